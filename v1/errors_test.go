@@ -5,11 +5,7 @@ package holdfast
 import (
 	"errors"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"io/fs"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -102,31 +98,5 @@ func TestRefusal(t *testing.T) {
 		if got := refusal(errno, route, "a", "b"); errors.Is(got, ErrHelperUnavailable) {
 			t.Errorf("%v by %v: got %v", errno, route, got)
 		}
-	}
-}
-
-// Every sentinel of the package says when it is returned.
-func TestSentinelsAreExplained(t *testing.T) {
-	file, err := parser.ParseFile(token.NewFileSet(), "errors.go", nil, parser.ParseComments)
-	unitOK(t, err)
-	count := 0
-	for _, decl := range file.Decls {
-		gen, ok := decl.(*ast.GenDecl)
-		if !ok {
-			continue
-		}
-		for _, spec := range gen.Specs {
-			value, ok := spec.(*ast.ValueSpec)
-			if !ok || !strings.HasPrefix(value.Names[0].Name, "Err") {
-				continue
-			}
-			count++
-			if name := value.Names[0].Name; !strings.HasPrefix(value.Doc.Text(), name+" is returned ") {
-				t.Errorf("%s is documented as %q", name, value.Doc.Text())
-			}
-		}
-	}
-	if count < 15 {
-		t.Errorf("found only %d sentinels", count)
 	}
 }

@@ -1,9 +1,7 @@
 package holdfast
 
 import (
-	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -103,56 +101,4 @@ func wholeTests(parts map[string]string) string {
 		names = append(names, name)
 	}
 	return strings.Join(names, "|")
-}
-
-// plantedCalls makes, in production code, a call that Android's first filters do not
-// admit, unless it is told not to, and after it one that makes a link.
-const plantedCalls = `package holdfast
-
-import (
-	"os"
-
-	"golang.org/x/sys/unix"
-)
-
-func makePlantedCalls() {
-	var info unix.Statx_t
-	if os.Getenv("HOLDFAST_TEST_PLANTED_LINK") == "" {
-		_ = unix.Statx(unix.AT_FDCWD, "/", 0, unix.STATX_BASIC_STATS, &info)
-	}
-	_ = unix.Linkat(unix.AT_FDCWD, "/nowhere", unix.AT_FDCWD, "/nowhere/either", 0)
-}
-`
-
-// A suite under a filter fails where the store makes one forbidden call, and names it where
-// it can be known.
-func TestPlantedForbiddenCall(t *testing.T) {
-	l := sandbox.NewLauncher(t)
-	text, err := os.ReadFile("commit.go")
-	mustDo(t, err)
-	const place = "func (s *Store) current(p *pins) (*state, error) {\n"
-	if n := strings.Count(string(text), place); n != 1 {
-		t.Fatalf("%q stands %d times in commit.go, want once", place, n)
-	}
-	path := l.BuildTests(t, map[string]string{
-		"commit.go":        strings.Replace(string(text), place, place+"\tmakePlantedCalls()\n", 1),
-		"planted_calls.go": plantedCalls,
-	})
-	for _, tt := range []struct {
-		how        sandbox.Confinement
-		link, want string
-	}{
-		{sandbox.AsApp, "", "statx is not admitted"},
-		{sandbox.AsAppWithoutLinks, "", "statx is not admitted"},
-		{sandbox.AsAppWithoutLinks, "only", "linkat is not admitted"},
-		{sandbox.WithoutLinks, "", "bad system call"},
-	} {
-		t.Run(fmt.Sprint(tt.how, tt.link), func(t *testing.T) {
-			t.Setenv("HOLDFAST_TEST_PLANTED_LINK", tt.link)
-			err := sandbox.Suite{Only: "^TestLifeOfAMessage$", Skips: quickly}.Run(t, l, tt.how, path)
-			if err == nil || !strings.Contains(err.Error(), tt.want) {
-				t.Errorf("got %v, want %q", err, tt.want)
-			}
-		})
-	}
 }

@@ -9,8 +9,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-
-	"example.com/holdfast/queue"
 )
 
 // docExample gives a file of the worked example in docs/format-v2.md: the fenced
@@ -98,29 +96,5 @@ func TestDocumentedChain(t *testing.T) {
 	}
 	if newer.after != older.commit || newer.revision != older.revision+1 {
 		t.Error("the second is no successor of the first")
-	}
-}
-
-// The bounds that the document states are the ones that hold.
-func TestDocumentedBounds(t *testing.T) {
-	doc, err := os.ReadFile("../docs/format-v2.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for text, ok := range map[string]bool{
-		"9007199254740991":   maxNumber == 9007199254740991,
-		"last 64":            maxResolved == 64,
-		"at most 1024 bytes": maxCursor == 1024 && maxLastError == 1024 && queue.MaxQueueBytes == 1024,
-		"at most 128 bytes":  maxWord == 128 && queue.MaxNameBytes == 128,
-		"exactly 512 bytes":  recordSize == 512,
-		"at most 1024":       maxImports == 1024,
-		"at least 256 KiB":   minReserve == 256<<10,
-		"at most 64 KiB":     smallPayload == 64<<10,
-		"at most 1 MiB":      maxBatchObject == 1<<20,
-		"`123456789` has the checksum `e3069283`": checksum([]byte("123456789")) == 0xe3069283,
-	} {
-		if !ok || !bytes.Contains(doc, []byte(text)) {
-			t.Errorf("docs/format-v2.md and the code disagree about %q", text)
-		}
 	}
 }

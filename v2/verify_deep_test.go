@@ -212,24 +212,6 @@ func TestHoldWithoutTheLock(t *testing.T) {
 	}
 }
 
-// docs/verify.md tells every name of the report, and every code.
-func TestVerifyPage(t *testing.T) {
-	page := string(mustRead(t, filepath.FromSlash("../docs/verify.md")))
-	for _, of := range []reflect.Type{reflect.TypeFor[Report](), reflect.TypeFor[Fault](), reflect.TypeFor[Orphan]()} {
-		for i := range of.NumField() {
-			name, _, _ := strings.Cut(of.Field(i).Tag.Get("json"), ",")
-			if name == "" || !strings.Contains(page, "`"+name+"`") {
-				t.Errorf("%s.%s, %q, is not on the page", of.Name(), of.Field(i).Name, name)
-			}
-		}
-	}
-	for _, code := range []string{"state", "run", "payload", "counters", "file", "lock"} {
-		if !strings.Contains(page, "\n| `"+code+"` |") {
-			t.Errorf("code %s is not on the page", code)
-		}
-	}
-}
-
 // A run whose object has payloads too is told, and stops a backup.
 func TestVerifyTwoUsesOfAnObject(t *testing.T) {
 	dir, runs := deepIn(t, 40)

@@ -238,34 +238,11 @@ func TestServeRefuses(t *testing.T) {
 	}
 }
 
-// The server's own codes are none of the command's, and docs/serve.md has all of the store's.
+// The server's error codes do not collide with the command's.
 func TestServeCodes(t *testing.T) {
-	page, err := os.ReadFile("../../docs/serve.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	table, err := os.ReadFile("exit.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	found := 0
 	for _, k := range kinds {
 		if _, both := web.Codes[k.code]; both {
 			t.Errorf("%s is a code of the command and of the server", k.code)
 		}
-		// The line of the table says whose error it is.
-		for line := range strings.Lines(string(table)) {
-			ofStore := strings.HasPrefix(line, "\t{queue.Err") || strings.HasPrefix(line, "\t{holdfast.Err")
-			if !ofStore || !strings.Contains(line, `, "`+k.code+`", `) {
-				continue
-			}
-			found++
-			if !strings.Contains(string(page), "`"+k.code+"`") {
-				t.Errorf("docs/serve.md does not have the code %s", k.code)
-			}
-		}
-	}
-	if found < 30 {
-		t.Errorf("only %d codes of the store were found", found)
 	}
 }

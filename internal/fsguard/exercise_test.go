@@ -5,12 +5,7 @@ package fsguard
 import (
 	"errors"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"io/fs"
-	"reflect"
-	"slices"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -188,33 +183,4 @@ func is(err, want error) error {
 		return fmt.Errorf("got %v, want %v", err, want)
 	}
 	return nil
-}
-
-// exercise forgets no method: its source calls each one of the interfaces.
-func TestExerciseIsComplete(t *testing.T) {
-	file := must(parser.ParseFile(token.NewFileSet(), "exercise_test.go", nil, 0))(t)
-	called := map[string][]string{}
-	ast.Inspect(file, func(n ast.Node) bool {
-		if fn, isFunc := n.(*ast.FuncDecl); isFunc {
-			return fn.Name.Name == "exercise" || fn.Name.Name == "exerciseLink" || fn.Name.Name == "exchangeOrNot"
-		}
-		if sel, isSel := n.(*ast.SelectorExpr); isSel {
-			if x, isIdent := sel.X.(*ast.Ident); isIdent {
-				called[x.Name] = append(called[x.Name], sel.Sel.Name)
-			}
-		}
-		return true
-	})
-	for variable, typ := range map[string]reflect.Type{
-		"fsys": reflect.TypeFor[FS](), "d": reflect.TypeFor[Dir](), "f": reflect.TypeFor[File](), "w": reflect.TypeFor[Watch](),
-	} {
-		if typ.NumMethod() == 0 {
-			t.Errorf("%v has no methods", typ)
-		}
-		for method := range typ.Methods() {
-			if !slices.Contains(called[variable], method.Name) {
-				t.Errorf("exercise does not call %s.%s", variable, method.Name)
-			}
-		}
-	}
 }

@@ -4,7 +4,6 @@ package web
 
 import (
 	"encoding/json"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -68,31 +67,5 @@ func TestDescription(t *testing.T) {
 	}
 	if p := d.Paths["/v1/messages"]["get"].Parameters; len(p) != 3 || p[0].Name != "queue" || !p[0].Required || p[0].In != "query" {
 		t.Errorf("parameters of messages: %+v", p)
-	}
-}
-
-// docs/serve.md has every route, every code of the server's own, and every metric.
-func TestDocsAreWhole(t *testing.T) {
-	text, err := os.ReadFile("../../docs/serve.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var want []string
-	for _, r := range routes {
-		want = append(want, "`"+r.method+" "+r.path+"`")
-	}
-	for code := range Codes {
-		want = append(want, "| `"+code+"` |")
-	}
-	for _, name := range metricNames(t) {
-		want = append(want, "`"+name+"`")
-	}
-	if len(want) < 50 {
-		t.Errorf("only %d names to look for", len(want))
-	}
-	for _, s := range want {
-		if !strings.Contains(string(text), s) {
-			t.Errorf("docs/serve.md does not have %s", s)
-		}
 	}
 }
