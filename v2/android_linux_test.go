@@ -66,7 +66,7 @@ const linksItself = "makes links itself, as bait"
 
 // quickly are the reasons for which tests leave themselves out of a quick run, and where
 // renameat2 is not called.
-var quickly = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1", "names cannot be exchanged here"}
+var quickly = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1"}
 
 // The store's whole suite passes where Android's filter traps every call that not all
 // devices admit, and where it traps every call that makes a link besides. One run shows both

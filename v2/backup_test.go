@@ -79,8 +79,8 @@ func TestBackupAndRestore(t *testing.T) {
 // restoredState compares what no call shows.
 func restoredState(t *testing.T, was, is *state) {
 	t.Helper()
-	if is.fence != was.fence+restoredFence || is.commit == was.commit || is.settings != was.settings || is.exchange != was.exchange {
-		t.Errorf("fence %d → %d, settings %+v → %+v, exchange %v → %v", was.fence, is.fence, was.settings, is.settings, was.exchange, is.exchange)
+	if is.fence != was.fence+restoredFence || is.commit == was.commit || is.settings != was.settings {
+		t.Errorf("fence %d → %d, settings %+v → %+v", was.fence, is.fence, was.settings, is.settings)
 	}
 	for i, q := range is.queues {
 		if q.next != was.queues[i].next || q.cursor != was.queues[i].cursor {
@@ -257,7 +257,7 @@ func TestBackupRefuses(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir, to := filepath.Join(t.TempDir(), "store"), filepath.Join(t.TempDir(), "copy")
-			s, err := Create(t.Context(), dir, &Options{prepare: -1})
+			s, err := Create(t.Context(), dir, nil)
 			mustDo(t, err)
 			defer s.Close()
 			mustEnqueue(t, s, "mail", small("a"))

@@ -181,7 +181,7 @@ func TestHugeSizeInTheState(t *testing.T) {
 	}
 	path := filepath.Join(dir, namespaceDir, stateFile)
 	text := string(mustRead(t, path))
-	planted := string(resummed([]byte(strings.Replace(text, `",0,9,"`, `",0,9007199254740990,"`, 1))))
+	planted := strings.Replace(text, `",0,9,"`, `",0,9007199254740990,"`, 1)
 	if !strings.Contains(planted, "9007199254740990") {
 		t.Fatal("the size was not found in the state")
 	}
@@ -218,7 +218,7 @@ func TestNumbersAtTheirEnd(t *testing.T) {
 		s.Close()
 		path := filepath.Join(dir, namespaceDir, stateFile)
 		text := string(mustRead(t, path))
-		planted := string(resummed([]byte(strings.Replace(text, change[0], change[1], 1))))
+		planted := strings.Replace(text, change[0], change[1], 1)
 		if !strings.Contains(planted, change[1]) {
 			t.Fatalf("%s is not in the state", change[0])
 		}

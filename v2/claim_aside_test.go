@@ -48,7 +48,7 @@ func manyDamaged(t *testing.T, n int, o *Options) *Store {
 func TestClaimOverManyDamaged(t *testing.T) {
 	t.Parallel()
 	const n = 2*maxAside + 100
-	s := manyDamaged(t, n, &Options{prepare: -1})
+	s := manyDamaged(t, n, nil)
 	before := s.Stats()
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 5})
 	mustDo(t, err)
@@ -69,7 +69,7 @@ func TestClaimOverManyDamaged(t *testing.T) {
 // bound gives as many as it was asked for, and so does each behind it.
 func TestClaimsOverManyDamagedInOneCommit(t *testing.T) {
 	t.Parallel()
-	s := manyDamaged(t, maxAside+50, &Options{prepare: -1})
+	s := manyDamaged(t, maxAside+50, nil)
 	claims := []struct{ max, aside, whole int }{{20, maxAside, 0}, {20, 20, 0}, {1, 1, 0}, {40, 29, 1}}
 	var changes []queue.Change
 	for _, c := range claims {
@@ -105,7 +105,7 @@ func TestClaimOverManyDamagedIsEnded(t *testing.T) {
 		{"by the disk", t.Context(), func() crashtest.Plan {
 			publications := 0
 			return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
-				published := op == fsguard.OpRename || op == fsguard.OpExchange
+				published := op == fsguard.OpRename
 				if published {
 					publications++
 				}
@@ -115,7 +115,7 @@ func TestClaimOverManyDamagedIsEnded(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
-			s := manyDamaged(t, maxAside+10, &Options{prepare: -1, fs: w})
+			s := manyDamaged(t, maxAside+10, &Options{fs: w})
 			w.Arm(c.plan())
 			got, err := s.Claim(c.ctx, "mail", queue.ClaimOptions{Max: 5})
 			if err != nil || len(got.Damaged) != maxAside || len(got.Deliveries) != 0 {

@@ -69,7 +69,6 @@ const (
 	KeptTemp       = "a temporary file's name, but no plain file"
 	KeptUnreadable = "cannot be read"
 	KeptRefused    = "cannot be removed"
-	KeptAhead      = "made ahead by this handle"
 )
 
 // Collect removes what no committed state can reach: objects that neither the state nor a

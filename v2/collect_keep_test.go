@@ -4,7 +4,6 @@ package holdfast
 
 import (
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 
@@ -12,7 +11,6 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/queue"
 )
 
 // What is not exactly an object or a temporary file of the store's stays, untouched and
@@ -99,46 +97,5 @@ func TestCollectGivesUp(t *testing.T) {
 			t.Errorf("after %v: %+v, %v", c.errno, r, err)
 		}
 		mustBeClean(t, s, 0, 0)
-	}
-}
-
-// What this handle has made ahead stays, and is used. What another has made goes: it finds
-// so under the lock, and makes anew what it needs.
-func TestCollectPrepared(t *testing.T) {
-	s, w, d := producing(t)
-	r, err := s.Collect(t.Context(), CollectOptions{})
-	if err != nil || r.Objects != 0 || r.kept(KeptAhead) != 1 {
-		t.Errorf("its own: %+v, %v", r, err)
-	}
-	ahead := s.pool.ready.name.String()
-	mustEnqueue(t, s, "mail", small("c"))
-	if shown, err := s.Show(t.Context(), "mail", "c"); err != nil || shown[0].Object != ahead {
-		t.Errorf("in object %s, want that made ahead: %v", shown[0].Object, err)
-	}
-	other := beside(t, d)
-	for _, named := range []bool{true, false} {
-		if !named {
-			for _, x := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: 9}) {
-				mustDo(t, s.Ack(t.Context(), x.Receipt))
-			}
-		}
-		r, err = other.Collect(t.Context(), CollectOptions{})
-		if err != nil || r.Objects != map[bool]int64{true: 0, false: 3}[named] || len(r.Kept) > 0 {
-			t.Errorf("another's, named %v: %+v, %v", named, r, err)
-		}
-	}
-	if s.pool.ready.name.String() != ahead {
-		t.Fatal("what was made ahead is not at hand any more")
-	}
-	mustEnqueue(t, s, "mail", small("d"))
-	var ids []string
-	for _, x := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: 9}) {
-		ids = append(ids, x.Receipt.ID)
-		if string(x.Payload) != string(small(x.Receipt.ID).Payload) {
-			t.Errorf("%s: %s", x.Receipt.ID, x.Payload)
-		}
-	}
-	if !slices.Equal(ids, []string{"d"}) {
-		t.Errorf("claimed %q\n%s", ids, w.Trace())
 	}
 }

@@ -9,9 +9,6 @@ import "example.com/holdfast/internal/fsguard"
 // off. Everything else stays. It is looked at and removed through its own descriptor, so
 // that what a path means by then does not matter.
 func (c *collection) orphan(p *pins, t token) error {
-	if x := c.s.pool.ready; x != nil && x.name == t { // commits of ours will write into it
-		return c.keep(KeptAhead, objectPath(t), nil)
-	}
 	name := t.String()
 	d, err := p.objects.OpenDir(name)
 	switch {

@@ -115,7 +115,6 @@ func TestCollectAfterALostSync(t *testing.T) {
 	p := d.Process()
 	liar, err := Open(context.Background(), crashDir, crashOptions(unsyncedDirs{p}))
 	mustDo(t, err)
-	liar.noExchange = true // else the commit is durable without that sync
 	_, err = liar.Clear(t.Context(), "mail", queue.ClearOptions{})
 	mustDo(t, err, liar.Close())
 
@@ -260,7 +259,7 @@ func TestGlanceOvertakenByACollection(t *testing.T) {
 func TestCollectGoesAlone(t *testing.T) {
 	d, s, w := collectScene(t, withThree)
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 3})
-	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpExchange }, unix.EIO, 1))
+	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRename }, unix.EIO, 1))
 	errs := together(t, d, s,
 		func() error {
 			_, err := s.Clear(t.Context(), "mail", queue.ClearOptions{Leased: true})
@@ -284,27 +283,6 @@ func TestCollectGoesAlone(t *testing.T) {
 	}
 }
 
-// What another handle has made ahead is an orphan, until its commit names it. That a run of
-// messages was sealed over it since, which no hold has read yet, keeps it too.
-func TestCollectOfARunSealedMeanwhile(t *testing.T) {
-	other, _, d := producing(t)
-	s := beside(t, d)
-	ahead := other.pool.ready
-	r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 1, Progress: func(r CollectReport) {
-		if r.Holds > 1 {
-			return
-		}
-		for _, id := range []string{"c", "d", "e", "f", "g"} {
-			mustEnqueue(t, other, "mail", small(id))
-		}
-	}})
-	if runs := len(other.cached.st.queue("mail").runs); err != nil || r.Objects != 0 || runs != 1 || ahead == nil {
-		t.Errorf("collect: %+v, %v; %d runs, %+v made ahead", r, err, runs, ahead)
-	}
-	if v, err := s.Verify(t.Context(), VerifyOptions{}); err != nil || !v.OK {
-		t.Errorf("verify: %+v, %v", v, err)
-	}
-}
 
 // Evidence in runs counts as any other.
 func TestCollectEvidence(t *testing.T) {

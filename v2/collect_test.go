@@ -114,7 +114,6 @@ func TestCollectWaitsForTheOperator(t *testing.T) {
 	d.WriteRaw(inCrash(lockFile), lock)
 	other := beside(t, d)
 
-	loseSpares(s)
 	w.Arm(crashtest.FailMatching(lastSync(), unix.EIO, 1))
 	if err := ackOf(s, "m010"); !errors.Is(err, queue.ErrUncertain) {
 		t.Fatalf("the commit: %v", err)
@@ -178,7 +177,7 @@ func TestCollectOnAFullDisk(t *testing.T) {
 	if err != nil || r.Objects != garbage {
 		t.Errorf("collect: %+v, %v", r, err)
 	}
-	if n := w.Count(fsguard.OpWrite, fsguard.OpCreate, fsguard.OpRename, fsguard.OpExchange, fsguard.OpAllocate); n > 0 {
+	if n := w.Count(fsguard.OpWrite, fsguard.OpCreate, fsguard.OpRename, fsguard.OpAllocate); n > 0 {
 		t.Errorf("%d operations that may need room\n%s", n, w.Trace())
 	}
 }

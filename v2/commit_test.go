@@ -5,10 +5,8 @@ package holdfast
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -46,8 +44,8 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 	mustDo(t, err)
 	text, err := fsguard.ReadAll(file, 1<<20)
 	mustDo(t, err)
-	changed := resummed(bytes.Replace(text, []byte(`"revision":"2"`), []byte(`"revision":"8"`), 1))
-	if bytes.Equal(changed, resummed(text)) {
+	changed := bytes.Replace(text, []byte(`"revision":"2"`), []byte(`"revision":"8"`), 1)
+	if bytes.Equal(changed, text) {
 		t.Fatalf("%s", text)
 	}
 	if _, err := file.WriteAt(changed, 0); err != nil {
@@ -63,41 +61,17 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 
 // A state that somebody puts there while a commit is written is not replaced by it.
 func TestReplacedInsideACommit(t *testing.T) {
-	for kind, plain := range map[string]bool{"exchanged": false, "renamed": true} {
-		t.Run(kind, func(t *testing.T) {
-			d, s, w := onDisk(t)
-			s.noExchange = plain
-			mustEnqueue(t, s, "mail", small("a"))
-			space := simSpace(t, d)
-			_, info, err := createIn(space, "foreign")
-			mustDo(t, err)
-			w.Arm(hookAt(fsguard.OpSyncDir, objectsDir, func() { mustDo(t, space.Rename("foreign", stateFile)) }))
-			_, err = s.Enqueue(t.Context(), "mail", small("b"))
-			refusal(t, "enqueue", err, ErrReplaced, stateFile)
-			if is, err := space.Lstat(stateFile); err != nil || is.Identity != info.Identity {
-				t.Errorf("what stands there is another file: %+v, %v", is, err)
-			}
-		})
-	}
-}
-
-// Nor is one made of a spare that somebody puts there meanwhile.
-func TestSpareReplacedInsideACommit(t *testing.T) {
 	d, s, w := onDisk(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	space := simSpace(t, d)
 	_, info, err := createIn(space, "foreign")
 	mustDo(t, err)
-	spare := spareName(s.seen.revision + 1)
-	w.Arm(hookAt(fsguard.OpSyncDir, objectsDir, func() { mustDo(t, space.Rename("foreign", spare)) }))
+	w.Arm(hookAt(fsguard.OpSyncDir, objectsDir, func() { mustDo(t, space.Rename("foreign", stateFile)) }))
 	_, err = s.Enqueue(t.Context(), "mail", small("b"))
-	refusal(t, "enqueue", err, ErrReplaced, spare)
-	if is, err := space.Lstat(spare); err != nil || is.Identity != info.Identity {
+	refusal(t, "enqueue", err, ErrReplaced, stateFile)
+	if is, err := space.Lstat(stateFile); err != nil || is.Identity != info.Identity {
 		t.Errorf("what stands there is another file: %+v, %v", is, err)
 	}
-	w.Arm(crashtest.Plan{})
-	mustEnqueue(t, s, "mail", small("b"))
-	mustStand(t, d, 2)
 }
 
 func createIn(in fsguard.Dir, name string) (fsguard.File, fsguard.Info, error) {
@@ -116,25 +90,22 @@ func TestRenameThatDidNotHappen(t *testing.T) {
 		"commit point": isCommitPoint,
 		"sync":         isStateSync,
 	} {
-		for kind, plain := range map[string]bool{"exchanged": false, "renamed": true} {
-			t.Run(name+", "+kind, func(t *testing.T) {
-				_, s, w := onDisk(t)
-				s.noExchange = plain
-				w.Arm(crashtest.FailMatching(match, syscall.EIO, 1))
-				_, err := s.Enqueue(t.Context(), "mail", small("a"))
-				if !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
-					t.Errorf("enqueue: %v, want EIO and no uncertainty", err)
-				}
-				st, err := s.Status(t.Context(), queue.StatusOptions{Orphans: true})
-				if err != nil || !st.Settled || st.Orphans != 0 {
-					t.Errorf("status %+v, %v; want it settled, without orphans", st, err)
-				}
-				report, err := s.Verify(t.Context(), VerifyOptions{})
-				if err != nil || !report.OK || report.Temps != 0 {
-					t.Errorf("verify %+v, %v", report, err)
-				}
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			_, s, w := onDisk(t)
+			w.Arm(crashtest.FailMatching(match, syscall.EIO, 1))
+			_, err := s.Enqueue(t.Context(), "mail", small("a"))
+			if !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
+				t.Errorf("enqueue: %v, want EIO and no uncertainty", err)
+			}
+			st, err := s.Status(t.Context(), queue.StatusOptions{Orphans: true})
+			if err != nil || !st.Settled || st.Orphans != 0 {
+				t.Errorf("status %+v, %v; want it settled, without orphans", st, err)
+			}
+			report, err := s.Verify(t.Context(), VerifyOptions{})
+			if err != nil || !report.OK || report.Temps != 0 {
+				t.Errorf("verify %+v, %v", report, err)
+			}
+		})
 	}
 }
 
@@ -162,7 +133,7 @@ func TestReserveIsSynced(t *testing.T) {
 		t.Fatal(err)
 	}
 	groups := w.SyncGroups()
-	for _, name := range slices.Concat(groups[:2]...) { // spares may be lengthened first
+	for _, name := range groups[0] {
 		if strings.Contains(name, reserveTempPrefix) {
 			return
 		}
@@ -190,20 +161,11 @@ func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
 
 // Between two calls no state is held open: a replaced one would keep its room.
 func TestNoStateIsHeldOpen(t *testing.T) {
-	for plain, pinned := range map[bool]int{
-		true:  5,  // root, namespace, objects/, format.json, the lock
-		false: 10, // and the state and the four spares, which nobody frees
-	} {
-		t.Run(fmt.Sprint("plain ", plain), func(t *testing.T) { stateHeldOpen(t, plain, pinned) })
-	}
-}
-
-func stateHeldOpen(t *testing.T, plain bool, pinned int) {
+	const pinned = 5 // root, namespace, objects/, format.json, lock
 	d := crashtest.NewDisk()
 	p := d.Process()
 	d.MkdirAll("/data")
 	o := crashOptions(p)
-	o.plain = plain
 	s, err := Create(t.Context(), crashDir, o)
 	mustDo(t, err)
 	defer s.Close()

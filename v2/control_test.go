@@ -76,7 +76,6 @@ func TestWaitBesideAFailedCommit(t *testing.T) {
 			d, s, w := onDisk(t)
 			mustEnqueue(t, s, "other", small("x"))
 			if name == "uncertain" {
-				loseSpares(s)
 			}
 			w.Arm(plan)
 			errs := together(t, d, s,

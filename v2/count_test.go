@@ -4,7 +4,6 @@ package holdfast
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -55,12 +54,12 @@ func TestSyncBudget(t *testing.T) {
 			return err
 		}
 	}
-	// The objects first, then the spare.
-	one, made := []int{1}, []int{3, 1}
+	// All new files are synced together, then the directory after the rename.
+	one, made := []int{1, 1}, []int{4, 1}
 	for _, step := range []struct {
 		name   string
 		do     func() error
-		groups []int // syncs submitted together, in order; without that of the namespace beside a spare
+		groups []int // syncs submitted together, in order
 	}{
 		{"enqueue", func() error { _, err := s.Enqueue(ctx, "mail", small("a")); return err }, made},
 		{"enqueue batch", func() error { _, err := s.EnqueueBatch(ctx, "mail", smalls(100)); return err }, made},
@@ -134,84 +133,23 @@ func TestSyncBudget(t *testing.T) {
 		{"recover nothing", func() error { _, err := s.Recover(ctx); return err }, nil},
 	} {
 		w.Arm(crashtest.Plan{})
-		before := s.commits.Load()
 		if err := step.do(); err != nil {
 			t.Fatalf("%s: %v", step.name, err)
 		}
 		want := step.groups
-		if s.commits.Load() > before {
-			want = budget(s, before == 0, want...)
-		}
 		if got := syncGroups(w); fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Errorf("%s: sync groups %v, want %v\n%s", step.name, w.SyncGroups(), want, w.Trace())
 		}
 	}
 }
 
-// budget gives the groups of syncs that a commit takes: objects, spare; and where it is the
-// first of the store, whose names it makes durable, or where commits replace, the namespace.
-func budget(s *Store, first bool, groups ...int) []int {
-	if first && s.cached.st.exchange {
-		return append(groups, 1)
-	}
-	if !s.cached.st.exchange { // and all but the last sync at once
-		all := 0
-		for _, n := range groups {
-			all += n
-		}
-		return []int{all, 1}
-	}
-	return groups
-}
-
-// syncsBesideNames tells how many syncs one commit took, but that of the namespace.
-func syncsBesideNames(s *Store, w *crashtest.Wrapper) (n int) {
-	for _, g := range syncGroups(w) {
-		n += g
-	}
-	if !s.cached.st.exchange {
-		n--
-	}
-	return n
-}
-
-// syncGroups tells how many files and directories were synced together, in order, without
-// the namespace where that was synced beside a spare, and without what lengthens the spares.
+// syncGroups returns the size of each group of concurrent syncs, in order.
 func syncGroups(w *crashtest.Wrapper) []int {
 	groups := []int{}
-	lengthened := false
-	for i, g := range w.SyncGroups() {
-		n := len(g)
-		switch {
-		case i == 0 && n == 1 && g[0] == namespaceDir && len(w.SyncGroups()) > 1:
-			lengthened = true
-			continue
-		case lengthened:
-			n -= len(slices.DeleteFunc(slices.Clone(g), func(path string) bool { return !isSparePath(path) }))
-			lengthened = false
-		case n > 1 && slices.Contains(g, namespaceDir):
-			n--
-		}
-		groups = append(groups, n)
+	for _, g := range w.SyncGroups() {
+		groups = append(groups, len(g))
 	}
 	return groups
-}
-
-// Every third commit syncs the namespace beside its spare, and no other one does.
-func TestNamesAreSyncedInTime(t *testing.T) {
-	s, w := counted(t)
-	if !s.cached.st.exchange {
-		skip(t, "names cannot be exchanged here")
-	}
-	mustEnqueue(t, s, "mail", small("first"))
-	for range 12 {
-		w.Arm(crashtest.Plan{})
-		mustDo(t, s.SetFailedNamespace(t.Context(), "mail", fmt.Sprint("x", s.seen.revision)))
-		groups := w.SyncGroups()
-		if revision := s.seen.revision; len(groups) != 1 || slices.Contains(groups[0], namespaceDir) != (revision%3 == 0) {
-			t.Errorf("revision %d: %v", revision, groups)
-		}
-	}
 }
 
 // A further object costs two syncs more: its file and its directory.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -48,7 +49,7 @@ func crashOptions(fs fsguard.FS) *Options {
 	} else {
 		binary.LittleEndian.PutUint64(seed[:], processes.Add(1))
 	}
-	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &holderSet{}, gather: -1, prepare: -1, block: 2}
+	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &holderSet{}, gather: -1, block: 2}
 }
 
 // replaying reports whether explorations only do one thing again: see CRASHTEST_REPLAY.
@@ -66,11 +67,6 @@ type crashScenario struct {
 	leave bool // an uncertain commit is left to the next process
 	quiet bool // the first process after the crash only looks
 	cold  bool // the steps need no receipts, and meet runs that the process has not read
-	plain bool // the disk exchanges no names: a store without the feature
-	stops bool // it exchanges none any more once the store is made
-	named bool // each commit makes its spare, and so syncs the namespace last
-
-	prepare int // Options.prepare; 0: never
 
 	collects bool // and so does the next process: then nothing is left over
 
@@ -83,9 +79,6 @@ type crashScenario struct {
 func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 	ctx := context.Background()
 	o := crashOptions(fs)
-	if c.prepare > 0 {
-		o.prepare = c.prepare
-	}
 	s, err := Open(ctx, crashDir, o)
 	if err != nil {
 		return
@@ -99,10 +92,6 @@ func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 	for i, step := range c.steps {
 		key := stepKey(i)
 		done := false
-		if c.named {
-			waitIdle(s)
-			loseSpares(s)
-		}
 		for try := 0; try < 2 && !done; try++ {
 			j.Begin(key, nil)
 			err := step(ctx, s, r)
@@ -237,16 +226,10 @@ func (c crashScenario) looks(t *testing.T) []string {
 // make creates the store of the scenario.
 func (c crashScenario) make(t testing.TB, d *crashtest.Disk) {
 	d.MkdirAll("/data")
-	if c.plain {
-		d.SetExchangeError(syscall.ENOSYS)
-	}
 	p := d.Process()
 	s, err := Create(context.Background(), crashDir, crashOptions(p))
 	if err != nil {
 		t.Fatal(err)
-	}
-	if c.stops {
-		d.SetExchangeError(syscall.ENOSYS)
 	}
 	if c.setup != nil {
 		c.setup(t, d, s)
@@ -387,3 +370,5 @@ func workOn(s *Store, j *crashtest.Journal) error {
 	j.Ack("probe", nil)
 	return nil
 }
+
+func inCrash(name string) string { return filepath.Join(crashDir, namespaceDir, name) }

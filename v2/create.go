@@ -200,11 +200,7 @@ func (s *Store) build(root fsguard.Dir) error {
 	if err != nil {
 		return err
 	}
-	exchange, err := s.proveExchange(space)
-	if err != nil {
-		return err
-	}
-	st := &state{revision: 1, exchange: exchange, settings: Settings{OnDeadOwner: s.opts.OnDeadOwner}}
+	st := &state{revision: 1, settings: Settings{OnDeadOwner: s.opts.OnDeadOwner}}
 	for _, t := range []*token{&st.store, &st.commit} {
 		if *t, err = newToken(s.rand); err != nil {
 			return err
@@ -217,19 +213,6 @@ func (s *Store) build(root fsguard.Dir) error {
 // last.
 func (s *Store) found(space fsguard.Dir, st *state) error {
 	text := encodeState(nil, st)
-	if st.exchange {
-		length := toBlocks(int64(len(text)))
-		text = padded(text, length)[:length]
-		for n := range uint64(spares) {
-			err := makeFile(space, spareName(n), func(f fsguard.File) error {
-				_, err := f.WriteAt(padded(nil, length)[:length], 0)
-				return err
-			})
-			if err != nil {
-				return err
-			}
-		}
-	}
 	if err := space.WriteFile(formatFile, encodeFormat(st.store)); err != nil {
 		return err
 	}
@@ -325,7 +308,7 @@ func nothingToLose(space fsguard.Dir) error {
 			continue
 		case formatFile, lockFile, reserveFile:
 		default:
-			if !isTemp(name) && !isSpare(name) {
+			if !isTemp(name) {
 				return &CorruptError{File: stateFile, Offset: -1, Reason: "missing, beside a file that is not the store's: " + name}
 			}
 		}

@@ -34,7 +34,6 @@ type draft struct {
 	base     *state
 	aside    int // damaged messages that claims of this draft set aside
 
-	ready func(size int) *preparedObject // where pack finds objects that were made ahead; nil: nowhere
 }
 
 // An item is a payload that has no object yet.

@@ -46,10 +46,8 @@ var (
 	// Options.MaxStateBytes let it read. Open it with a larger bound.
 	ErrBound = errors.New("the store is larger than this program's bound")
 
-	// ErrBusy is returned by Open, and by a look that did not wait for the lock
-	// (Options.LookAfter), when other processes committed so fast that state.json could
-	// not be read between two commits, or a collection was at work. Nothing is wrong: call
-	// it again.
+	// ErrBusy is returned when an unlocked read (Options.LookAfter) repeatedly
+	// races with commits and Collect. The store is healthy; call again.
 	ErrBusy = errors.New("the store changes too fast to be read without its lock")
 
 	// ErrCorrupt is returned when a file of the store is not what the format says.

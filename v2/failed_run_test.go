@@ -131,7 +131,7 @@ func TestFailedRunLife(t *testing.T) {
 		names = slices.DeleteFunc(names, func(n string) bool { return n == name })
 		mustBeFailed(t, s, names)
 	}
-	if st := stateOf(t, s); st.uses()&^sparesFeature != 0 || len(st.failed) != 0 {
+	if st := stateOf(t, s); st.uses() != 0 || len(st.failed) != 0 {
 		t.Errorf("left: %b, %+v", st.uses(), st.failed)
 	}
 }
@@ -401,23 +401,20 @@ func TestFailedRunSyncBudget(t *testing.T) {
 		do     func() error
 		groups []int
 	}{
-		{"a purge of an inline one", func() error { return s.Purge(ctx, "m007", queue.PurgeOptions{}) }, []int{1}},
-		{"an enqueue that seals", func() error { return second(s.Enqueue(ctx, "mail", small("m003"))) }, []int{5, 1}},
-		{"an enqueue that seals nothing", func() error { return second(s.Enqueue(ctx, "mail", small("m004"))) }, []int{3, 1}},
-		{"claim", func() (err error) { d = mustClaim(t, s, "mail", queue.ClaimOptions{})[0]; return nil }, []int{1}},
+		{"a purge of an inline one", func() error { return s.Purge(ctx, "m007", queue.PurgeOptions{}) }, []int{1, 1}},
+		{"an enqueue that seals", func() error { return second(s.Enqueue(ctx, "mail", small("m003"))) }, []int{6, 1}},
+		{"an enqueue that seals nothing", func() error { return second(s.Enqueue(ctx, "mail", small("m004"))) }, []int{4, 1}},
+		{"claim", func() (err error) { d = mustClaim(t, s, "mail", queue.ClaimOptions{})[0]; return nil }, []int{1, 1}},
 		{"a name that is taken", func() error { s.Fail(ctx, d.Receipt, queue.FailOptions{}); return nil }, nil},
-		{"fail", func() error { return second(s.Fail(ctx, d.Receipt, queue.FailOptions{As: "x"})) }, []int{1}},
-		{"a purge of a sealed one", func() error { return s.Purge(ctx, "m000", queue.PurgeOptions{}) }, []int{1}},
-		{"reprocess a sealed one", func() error { return s.Reprocess(ctx, "m001", queue.ReprocessOptions{}) }, []int{1}},
+		{"fail", func() error { return second(s.Fail(ctx, d.Receipt, queue.FailOptions{As: "x"})) }, []int{1, 1}},
+		{"a purge of a sealed one", func() error { return s.Purge(ctx, "m000", queue.PurgeOptions{}) }, []int{1, 1}},
+		{"reprocess a sealed one", func() error { return s.Reprocess(ctx, "m001", queue.ReprocessOptions{}) }, []int{1, 1}},
 	} {
 		w.Arm(crashtest.Plan{})
 		if err := step.do(); err != nil {
 			t.Fatalf("%s: %v", step.name, err)
 		}
 		want := step.groups
-		if want != nil {
-			want = budget(s, false, want...)
-		}
 		if groups := syncGroups(w); !slices.Equal(groups, want) {
 			t.Errorf("%s: sync groups %v, want %v\n%s", step.name, groups, want, w.Trace())
 		}

@@ -10,7 +10,6 @@ type feature uint8
 const (
 	importFeature feature = 1 << iota // the state remembers an import
 	runsFeature                       // messages lie in runs
-	sparesFeature                     // spares take turns with state.json, which may end in spaces
 )
 
 // knownFeatures are those of this program, in the order of their names.
@@ -20,7 +19,6 @@ var knownFeatures = []struct {
 }{
 	{importFeature, "import"},
 	{runsFeature, "runs"},
-	{sparesFeature, "spares"},
 }
 
 // uses gives the features that st makes use of.
@@ -28,9 +26,6 @@ func (st *state) uses() feature {
 	var f feature
 	if len(st.imports) > 0 {
 		f |= importFeature
-	}
-	if st.exchange {
-		f |= sparesFeature
 	}
 	for _, q := range st.queues {
 		if len(q.runs) > 0 {
@@ -80,6 +75,8 @@ func (d *decoder) features() (uses feature) {
 			}
 		}
 		switch {
+		case name == "spares":
+			d.final(at, ErrVersion, "feature %q is no longer supported; drain this store with the version that created it, then create a new store", name)
 		case is == 0:
 			d.final(at, ErrVersion, "feature %q: this program does not know it", name)
 		case list != nil:

@@ -243,8 +243,7 @@ func TestPassingError(t *testing.T) {
 						t.Fatalf("before operation %d", at)
 					}
 				}
-				// What settles overwrites the spare, whose blocks are there: no sync of it asks for others.
-				if n := sum(counts) - 1; n < 8 || (counts[saidRefused] > 0) != (f.name == "enqueue") {
+				if n := sum(counts) - 1; n < 8 || counts[saidRefused] == 0 {
 					t.Errorf("%d faults, %v: the test shows little", n, counts)
 				}
 				t.Logf("%d faults: %v", sum(counts)-1, counts)

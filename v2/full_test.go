@@ -134,28 +134,23 @@ func mustEmpty(t *testing.T, f *fullStore) {
 }
 
 // When the disk has not one byte left, an enqueue is refused and whatever settles goes
-// on, each by giving up the reserve, or in the room that the spare has. When there is room
+// on, each by giving up the reserve. When there is room
 // again, the next enqueue brings the reserve back.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	for _, name := range slices.Sorted(maps.Keys(fullActs)) {
-		for _, plain := range []bool{true, false} {
-			t.Run(fmt.Sprintf("%s, plain %v", name, plain), func(t *testing.T) { testFullDisk(t, name, plain) })
-		}
+		t.Run(name, func(t *testing.T) { testFullDisk(t, name) })
 	}
 }
 
-func testFullDisk(t *testing.T, name string, plain bool) {
-	f := newFullStore(t, Options{MinFreeBytes: -1, plain: plain})
+func testFullDisk(t *testing.T, name string) {
+	f := newFullStore(t, Options{MinFreeBytes: -1})
 	f.disk.SetFree(0)
 	f.mustBeFull(t, syscall.ENOSPC)
 	if !f.hasReserve() {
 		t.Error("an enqueue took the reserve")
 	}
 	mustDo(t, fullActs[name](t, f))
-	if stands := f.hasReserve(); stands == plain {
-		t.Errorf("the reserve stands: %v", stands)
-	}
 	if name != "clear" { // which makes room enough
 		f.mustBeFull(t, syscall.ENOSPC) // what the reserve left is not for enqueues
 		for range 20 {
@@ -208,30 +203,27 @@ func TestFullDiskInOneCommit(t *testing.T) {
 		for _, where := range []struct {
 			name  string
 			match func(op fsguard.Op, path string) bool
-			times int  // how often it fails: once for the enqueue, once for the rest
-			plain bool // commits replace
+			times int // how often it fails: once for the enqueue, once for the rest
 		}{
 			{"the payload's file", func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpCreate && strings.HasSuffix(path, payloadFile)
-			}, 1, false},
+			}, 1},
 			{"the payload's sync", func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpSync && strings.HasSuffix(path, payloadFile)
-			}, 1, false},
+			}, 1},
 			{"the sync of objects/", func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpSyncDir && strings.HasSuffix(path, objectsDir)
-			}, 1, false},
-			{"the spare's bytes", func(op fsguard.Op, path string) bool { return op == fsguard.OpWrite && isSparePath(path) }, 2, false},
-			{"the spare's sync", isStateSync, 2, false},
+			}, 1},
 			{"the state's temp", func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpCreate && strings.Contains(path, stateTempPrefix)
-			}, 2, true},
+			}, 2},
 			{"the state's bytes", func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpWrite && strings.Contains(path, stateTempPrefix)
-			}, 2, true},
-			{"the state's sync", isStateSync, 2, true},
+			}, 2},
+			{"the state's sync", isStateSync, 2},
 		} {
 			t.Run(fmt.Sprintf("%v at %s", errno, where.name), func(t *testing.T) {
-				f := newFullStore(t, Options{plain: where.plain})
+				f := newFullStore(t, Options{})
 				full, acked := make(chan error, 1), make(chan error, 1)
 				inOneCommit(t, f.Store, func() { full <- second(f.Enqueue(t.Context(), "mail", small("more"))) },
 					func() { acked <- f.Ack(t.Context(), f.held[0]) },
@@ -242,11 +234,8 @@ func TestFullDiskInOneCommit(t *testing.T) {
 				if err := <-acked; err != nil {
 					t.Errorf("ack: %v", err)
 				}
-				if given := !f.hasReserve(); given != (where.times == 2 && where.plain) {
+				if given := !f.hasReserve(); given != (where.times == 2) {
 					t.Errorf("the reserve was given up: %v", given)
-				}
-				if given := !f.disk.Exists(inSim(spareName(0))); given != (where.times == 2 || where.plain) {
-					t.Errorf("the spares were given up: %v", given)
 				}
 				st, err := f.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}, Orphans: true})
 				if q := st.Queues["mail"]; err != nil || q.Pending != 4 || q.Processing != 5 || q.Counters.Completed != 1 {

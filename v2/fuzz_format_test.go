@@ -25,10 +25,6 @@ func FuzzDecodeState(f *testing.F) {
 	f.Add(encodeState(nil, &state{commit: st.commit, store: st.store, revision: 1, settings: Settings{AutoRecover}}))
 	f.Add(encodeState(nil, bigState(3)))
 	f.Add(encodeState(nil, sampleImports()))
-	chained := sampleState()
-	chained.exchange, chained.after = true, namedToken("before")
-	f.Add(encodeState(nil, chained))
-	f.Add(append(encodeState(nil, chained), "   "...))
 	sealed, _ := sampleFailedRun()
 	f.Add(encodeState(nil, sealed))
 	withRuns, _, _ := sampleRuns()
@@ -49,9 +45,6 @@ func FuzzDecodeState(f *testing.F) {
 			return
 		}
 		clearTexts(got)
-		if got.exchange {
-			b = withoutPadding(b)
-		}
 		if again := encodeState(nil, got); !bytes.Equal(again, b) {
 			t.Fatalf("two spellings of one state\n   %q\nand %q", b, again)
 		}

@@ -27,6 +27,9 @@ func (s *Store) look(ctx context.Context, decide func(v *view) error) error {
 	return err
 }
 
+// maxReadings limits the retries of an unlocked read that races with Collect.
+const maxReadings = 100
+
 // glance looks without the lock. What is read is some whole state; that its commit is
 // durable, nobody has said.
 func (s *Store) glance(decide func(v *view) error) error {
@@ -53,12 +56,6 @@ func (s *Store) glanceOnce(decide func(v *view) error) (moved bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	stands := c.st
-	c, err = s.followUnlocked(p, c)
-	defer c.close()
-	if err != nil {
-		return false, err
-	}
 	c.st.reader = newRunFiles(func() fsguard.Dir { return p.objects })
 	if c.st.store != s.id {
 		return false, fmt.Errorf("%s is another store than the one that was opened: %w", s.dir, ErrReplaced)
@@ -66,7 +63,7 @@ func (s *Store) glanceOnce(decide func(v *view) error) (moved bool, err error) {
 	reader := &payloads{objects: p.objects}
 	defer reader.close()
 	d := newDraft(c.st, c.st.commit, s.clock.Now(), c.size)
-	v := &view{draft: d, load: reader.read, pins: p, unlocked: stands, owner: s.glanceOwner(p)}
+	v := &view{draft: d, load: reader.read, pins: p, unlocked: c.st, owner: s.glanceOwner(p)}
 	err = decide(v)
 	return !shared && errors.Is(v.unmoved(), errMoved), err
 }

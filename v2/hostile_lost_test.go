@@ -21,7 +21,7 @@ import (
 var lostParts = map[string]func(whole []byte) []byte{
 	"gone":  func([]byte) []byte { return nil },
 	"empty": func([]byte) []byte { return []byte{} },
-	"half":  func(whole []byte) []byte { return whole[:len(withoutPadding(whole))/2] },
+	"half":  func(whole []byte) []byte { return whole[:len(whole)/2] },
 	"zeros": func(whole []byte) []byte { return make([]byte, len(whole)) },
 }
 
@@ -42,7 +42,6 @@ func TestLostFiles(t *testing.T) {
 		// A lock that says nothing readable says that its owner died: the operator recovers.
 		{"lock", lockFile, map[string]string{"gone": stops, "empty": stale, "half": stale, "zeros": stale}},
 		{"reserve", reserveFile, map[string]string{"gone": harmless, "empty": harmless, "half": harmless, "zeros": harmless}},
-		{"spare", spareName(1), map[string]string{"gone": harmless, "empty": harmless, "half": harmless, "zeros": harmless}},
 		{"objects", objectsDir, map[string]string{"gone": stops}},
 		{"object", objectsDir + "/" + good.object, map[string]string{"gone": damages}},
 		{"payload", objectsDir + "/" + good.object + "/" + payloadFile, map[string]string{"gone": damages, "empty": damages, "half": damages, "zeros": damages}},
@@ -53,9 +52,6 @@ func TestLostFiles(t *testing.T) {
 			t.Run(c.name+"/"+how, func(t *testing.T) {
 				dir, at := copyOf(t, good.dir)
 				was := filepath.Join(filepath.Dir(dir), "was")
-				if _, err := os.Lstat(at(c.path)); c.name == "spare" && os.IsNotExist(err) {
-					skip(t, "names cannot be exchanged here: there is no spare")
-				}
 				mustDo(t, os.Rename(at(c.path), was))
 				if how != "gone" {
 					whole := mustRead(t, was)
@@ -147,7 +143,7 @@ func TestSizesThatLie(t *testing.T) {
 // lowest that is free. A state that is the same file by number, size and place and is not
 // the same state is noticed, and so is a payload.
 func TestReusedInodes(t *testing.T) {
-	d, s := simStore(t, &Options{plain: true}) // else state.json is held open, and its number stays its own
+	d, s := simStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"), small("b"))
 	old := d.ReadRaw(inSim(stateFile))
 	mustEnqueue(t, s, "mail", small("c"))

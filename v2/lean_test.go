@@ -14,9 +14,6 @@ import (
 // here what for. The claim reads a payload.
 func TestOperationsOfACommit(t *testing.T) {
 	s, w := counted(t)
-	if !s.cached.st.exchange {
-		skip(t, "names cannot be exchanged here")
-	}
 	ctx := t.Context()
 	var d []queue.Delivery
 	claim := func() error {
@@ -25,15 +22,11 @@ func TestOperationsOfACommit(t *testing.T) {
 		return err
 	}
 	enqueue := func() error { return second(s.Enqueue(ctx, "mail", queue.Message{Payload: []byte(`1`)})) }
-	for range preparesAfter {
-		mustDo(t, enqueue())
-	}
 	for _, step := range []struct {
 		name string
 		do   func() error
 		want int
 	}{
-		{"enqueue that prepares", enqueue, 59},
 		{"enqueue", enqueue, 45},
 		{"claim", claim, 38},
 		{"ack", func() error { return s.Ack(ctx, d[0].Receipt) }, 31},

@@ -204,8 +204,7 @@ func TestCancelledInsideACommit(t *testing.T) {
 	}
 }
 
-// lastSync matches the sync of the namespace that is the last of a commit, after its rename or
-// exchange. Few commits by exchange have one: see loseSpares.
+// lastSync matches the directory fsync that follows the rename of a commit.
 func lastSync() func(op fsguard.Op, path string) bool {
 	committed := false
 	return func(op fsguard.Op, path string) bool {
@@ -256,7 +255,6 @@ func TestTrial15UncertainCommit(t *testing.T) {
 			do(history.Step{Op: "enqueue", IDs: []string{"m1", "m2", "m3"}})
 			tt.op.Queue, tt.op.Receipt = "mail", do(history.Step{Op: "claim", N: 1}).Receipts()[0]
 
-			loseSpares(s)
 			w.Arm(crashtest.FailMatching(lastSync(), unix.EIO, 1))
 			_, err := history.Perform(ctx, s, tt.op)
 			var u *queue.UncertainError

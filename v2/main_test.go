@@ -3,7 +3,6 @@
 package holdfast
 
 import (
-	"bytes"
 	crand "crypto/rand"
 	"encoding/json"
 	"errors"
@@ -124,43 +123,14 @@ var (
 	turnPath  = filepath.Join(namespaceDir, formatFile)
 )
 
-// isCommitPoint reports whether an operation makes another file state.json: an exchange,
-// or the rename of a plain replacement.
+// isCommitPoint matches the rename over state.json.
 func isCommitPoint(op fsguard.Op, path string) bool {
-	return (op == fsguard.OpExchange || op == fsguard.OpRename) && strings.HasSuffix(path, statePath)
+	return op == fsguard.OpRename && strings.HasSuffix(path, statePath)
 }
 
 // isStateSync reports whether an operation makes a state durable before its commit point.
 func isStateSync(op fsguard.Op, path string) bool {
-	return op == fsguard.OpSyncData && isSparePath(path) ||
-		op == fsguard.OpSync && strings.Contains(path, stateTempPrefix)
-}
-
-// resummed gives the text of a state, changed by hand, with the checksum that it should have.
-func resummed(text []byte) []byte {
-	text = bytes.TrimRight(text, " ")
-	const field = `,"sum":`
-	i := bytes.LastIndex(text, []byte(field))
-	if i < 0 {
-		return text
-	}
-	return append(appendChecksum(append(text[:i:i], field...), checksum(text[:i])), text[i+len(field)+10:]...)
-}
-
-// loseSpares takes the spares of a store away: the next commit by exchange makes one, and
-// its last sync is that of the namespace.
-func loseSpares(s *Store) {
-	for n := range uint64(spares) {
-		if s.pins == nil {
-			return // it has just opened them anew, or failed to
-		}
-		_ = s.pins.space.Remove(spareName(n)) // a plain store has none
-	}
-}
-
-// isSparePath reports whether a path, as a wrapper tells it, is that of a spare.
-func isSparePath(path string) bool {
-	return filepath.Dir(path) == namespaceDir && isSpare(filepath.Base(path))
+	return op == fsguard.OpSync && strings.Contains(path, stateTempPrefix)
 }
 
 // copyStore copies a store that nobody uses, modes included.

@@ -60,14 +60,12 @@ type object struct {
 	name token
 	file string // payloadFile or runFile
 	data []byte
-
-	ready *preparedObject // that it is put into; nil: it is made
 }
 
 // pack puts the draft's payloads into objects and points their references at them.
 // A payload that its commit superseded again is not written. Small payloads that
 // come together share objects: a JSON array, each element verbatim. A payload that
-// is alone in its object is the object. In a prepared object either is an element.
+// is alone in its object is the object.
 func (d *draft) pack(newToken func() (token, error)) ([]object, error) {
 	var objects []object
 	var batch []item
@@ -76,29 +74,21 @@ func (d *draft) pack(newToken func() (token, error)) ([]object, error) {
 		if len(batch) == 0 {
 			return nil
 		}
-		size := batchBytes + 1
-		if len(batch) == 1 {
-			size = len(batch[0].payload)
-		}
-		name, ready, err := d.place(size, newToken)
+		name, err := newToken()
 		if err != nil {
 			return err
 		}
-		var at int64
-		if ready != nil {
-			at = ready.next + 1
-		}
 		if len(batch) == 1 {
-			d.pointAt(batch[0], name, at)
-			objects = append(objects, object{name, payloadFile, batch[0].payload, ready})
+			d.pointAt(batch[0], name, 0)
+			objects = append(objects, object{name, payloadFile, batch[0].payload})
 		} else {
-			data := make([]byte, 0, size)
+			data := make([]byte, 0, batchBytes+1)
 			for i, it := range batch {
 				data = append(data, "[,"[min(i, 1)])
-				d.pointAt(it, name, at+int64(len(data)))
+				d.pointAt(it, name, int64(len(data)))
 				data = append(data, it.payload...)
 			}
-			objects = append(objects, object{name, payloadFile, append(data, ']'), ready})
+			objects = append(objects, object{name, payloadFile, append(data, ']')})
 		}
 		batch, batchBytes = batch[:0], 0
 		return nil
@@ -128,18 +118,6 @@ func (d *draft) pack(newToken func() (token, error)) ([]object, error) {
 		return nil, err
 	}
 	return objects, nil
-}
-
-// place gives the name of an object that payloads share: of the prepared one, if that has
-// room for this size.
-func (d *draft) place(size int, newToken func() (token, error)) (token, *preparedObject, error) {
-	if d.ready != nil {
-		if x := d.ready(size); x != nil {
-			return x.name, x, nil
-		}
-	}
-	name, err := newToken()
-	return name, nil, err
 }
 
 // refOf finds where an item's generation stands in the draft; nil: it has left.

@@ -38,7 +38,7 @@ func TestChangesAreMadeAlone(t *testing.T) {
 			seen := map[fsguard.Op]bool{}
 			w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 				switch op {
-				case fsguard.OpCreate, fsguard.OpMkdir, fsguard.OpWrite, fsguard.OpSync, fsguard.OpSyncData, fsguard.OpSyncDir, fsguard.OpRename, fsguard.OpExchange, fsguard.OpRemove:
+				case fsguard.OpCreate, fsguard.OpMkdir, fsguard.OpWrite, fsguard.OpSync, fsguard.OpSyncDir, fsguard.OpRename, fsguard.OpRemove:
 				default:
 					return false
 				}
@@ -55,7 +55,7 @@ func TestChangesAreMadeAlone(t *testing.T) {
 				return false
 			}, nil, 0))
 			mustDo(t, tt.do(t, s))
-			if !seen[fsguard.OpRename] && !seen[fsguard.OpExchange] || !seen[fsguard.OpSyncDir] {
+			if !seen[fsguard.OpRename] || !seen[fsguard.OpSyncDir] {
 				t.Errorf("saw only %v", seen)
 			}
 		})

@@ -299,7 +299,7 @@ func (s *Store) let(t *tenure) {
 	}
 	if t.pins.spent {
 		s.drop()
-	} else if s.cached != nil && !s.cached.st.exchange {
+	} else if s.cached != nil {
 		s.cached.close() // a replaced state.json gives its room back at once
 	}
 }
@@ -307,9 +307,7 @@ func (s *Store) let(t *tenure) {
 // drop gives up every descriptor: the next call opens and admits them anew.
 func (s *Store) drop() {
 	s.forget()
-	s.forgetRetired()
 	if s.pins != nil {
-		s.pool.giveUp(s.pins.objects)
 		s.pins.close()
 		s.pins = nil
 	}

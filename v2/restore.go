@@ -44,8 +44,7 @@ type Restored struct {
 //   - it has an id of its own, so that no receipt and no uncertain commit of the copied
 //     store means anything in it;
 //   - what was claimed has come back, as if it had been released: the attempt is excused;
-//   - its fence is 2^32 higher, beyond what the copied store can have given out since;
-//   - whether its commits exchange files is found out where it stands.
+//   - its fence is 2^32 higher, beyond what the copied store can have given out since.
 //
 // Settings, counters, cursors, pauses, schedules and imports, open ones included, are as they
 // were. Options.OnDeadOwner is not looked at.

@@ -260,17 +260,14 @@ func (x *restoring) finish(text []byte) error {
 
 // found makes what the new state needs beside the objects, and the state itself last.
 func (x *restoring) found() error {
-	exchange, err := x.s.proveExchange(x.space)
-	if err != nil {
-		return err
-	}
+	var err error
 	var store, commit token
 	for _, t := range []*token{&store, &commit} {
 		if *t, err = newToken(x.s.rand); err != nil {
 			return err
 		}
 	}
-	x.st, x.out.Returned = x.old.restored(store, commit, exchange)
+	x.st, x.out.Returned = x.old.restored(store, commit)
 	if err := x.st.representable(); err != nil {
 		return err
 	}
@@ -301,13 +298,7 @@ func (x *restoring) verify(ctx context.Context, o VerifyOptions) error {
 		return err
 	}
 	defer p.lock.Close() // only read
-	file, err := openState(p)
-	if err != nil {
-		return err
-	}
-	c := &cachedState{file: file}
-	err = x.s.readState(p, c)
-	c.close()
+	c, err := x.s.readUnlocked(p)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -301,33 +300,6 @@ func TestRestoreThatCannotRead(t *testing.T) {
 		if open := w.Open(); len(open) > 0 {
 			t.Errorf("left open: %q", open)
 		}
-	}
-}
-
-// Where names cannot be exchanged the restored store does without, and the other way round.
-func TestRestoreProvesTheExchangeAnew(t *testing.T) {
-	for _, could := range []bool{true, false} {
-		d := crashtest.NewDisk()
-		refuse := func(on bool) {
-			var err error
-			if on {
-				err = syscall.ENOSYS
-			}
-			d.SetExchangeError(err)
-		}
-		refuse(!could)
-		copiedOnDisk(t, d)
-		refuse(could)
-		mustDo(t, restoreOnDisk(crashOptions(d.Process())))
-		s, err := Open(t.Context(), crashRestored, crashOptions(d.Process()))
-		mustDo(t, err)
-		defer s.Close()
-		names, err := s.pins.space.ReadDir()
-		mustDo(t, err)
-		if s.cached.st.exchange == could || slices.ContainsFunc(names, isSpare) == could {
-			t.Errorf("it could be exchanged: %v; restored where not: feature %v, %q", could, s.cached.st.exchange, names)
-		}
-		mustEnqueue(t, s, "mail", small("after"))
 	}
 }
 

@@ -62,7 +62,7 @@ func TestRestoreRefusesADirectory(t *testing.T) {
 // copy that they have linked is refused by name, and restores from one of its own. (This
 // makes hard links, which some sandboxes kill for: kept apart by its name.)
 func TestBackupByHardLinks_HardLink(t *testing.T) {
-	s, dir := newTestStore(t, &Options{prepare: -1})
+	s, dir := newTestStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"))
 	linked := filepath.Join(t.TempDir(), "linked")
 	link := func(from, to string) {
@@ -87,7 +87,7 @@ func TestBackupByHardLinks_HardLink(t *testing.T) {
 // A file of a copied directory that is larger than the disk is not read.
 func TestRestoreRefusesMoreThanTheDisk(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestStore(t, &Options{prepare: -1})
+	s, _ := newTestStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"))
 	copied := filepath.Join(t.TempDir(), "copy")
 	mustDo(t, second(s.Backup(t.Context(), copied, BackupOptions{})))
@@ -104,7 +104,7 @@ func TestRestoreRefusesMoreThanTheDisk(t *testing.T) {
 // The manifest of a directory is read first, and is no longer than the objects there can make it.
 func TestRestoreRefusesAManifestWithoutAnEnd(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestStore(t, &Options{prepare: -1})
+	s, _ := newTestStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"))
 	copied := filepath.Join(t.TempDir(), "copy")
 	mustDo(t, second(s.Backup(t.Context(), copied, BackupOptions{})))

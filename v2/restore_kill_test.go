@@ -39,7 +39,7 @@ func restoreAndDie(args []string) error {
 // one.
 func TestKilledRestore(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestStore(t, &Options{block: 2, prepare: -1})
+	s, _ := newTestStore(t, &Options{block: 2})
 	mustEnqueue(t, s, "mail", smalls(9)...)
 	mustEnqueue(t, s, "mail", small("one"))
 	copied := filepath.Join(t.TempDir(), "copy")

@@ -84,7 +84,7 @@ func (r wideReader) Read(b []byte) (int, error) {
 // oneLargeObject gives a copy in which some hundred messages lie in one object of many
 // megabytes. No store makes such a one.
 func oneLargeObject(t *testing.T) (entries []taped, bytesOfIt int) {
-	s, _ := newTestStore(t, &Options{block: -1, prepare: -1})
+	s, _ := newTestStore(t, &Options{block: -1})
 	const each = 40 << 10
 	payload := func(id string) []byte { return []byte(`"` + strings.Repeat(id, each/len(id)) + `"`) }
 	var ms []queue.Message
@@ -202,18 +202,21 @@ func TestBackupLeavesOutWhatIsSettled(t *testing.T) {
 	t.Parallel()
 	for _, form := range backupForms {
 		t.Run(form.name, func(t *testing.T) {
-			s, dir := newTestStore(t, &Options{prepare: 1})
+			s, dir := newTestStore(t, nil)
 			ctx := t.Context()
 			long := strings.Repeat("secret", 500)
 			const n = 40
 			kept := []string{"m20", "m21", "m31", "m38", "m39"}
+			var batch []queue.Message
 			for i := range n {
 				m := queue.Message{ID: fmt.Sprint("m", i), Payload: []byte(`"short"`)}
 				if !slices.Contains(kept, m.ID) || i == 21 || i == 38 {
 					m.Payload = fmt.Appendf(nil, `{"%s":%d}`, long, i)
 				}
-				mustEnqueue(t, s, "mail", m)
+				batch = append(batch, m)
 			}
+			mustEnqueue(t, s, "mail", batch[:30]...)
+			mustEnqueue(t, s, "mail", batch[30:]...)
 			for _, d := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: n}) {
 				if !slices.Contains(kept, d.Receipt.ID) {
 					mustDo(t, s.Ack(ctx, d.Receipt))

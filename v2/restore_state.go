@@ -10,9 +10,9 @@ const restoredFence = 1 << 32
 
 // restored gives a copied state as that of a store of its own: at the next revision, by
 // another commit, with no claim out. Nothing that it shares with st is changed.
-func (st *state) restored(store, commit token, exchange bool) (next *state, returned int64) {
+func (st *state) restored(store, commit token) (next *state, returned int64) {
 	c := *st
-	c.store, c.commit, c.exchange, c.after = store, commit, exchange, token{}
+	c.store, c.commit = store, commit
 	c.revision++
 	c.resolved = nil // of commits that nobody can ask this store about
 	if c.fence <= maxNumber-restoredFence {

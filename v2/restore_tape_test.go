@@ -54,7 +54,7 @@ func tape(t *testing.T, entries []taped) []byte {
 // one of one, the manifest.
 func tapedStore(t *testing.T) []taped {
 	t.Helper()
-	s, _ := newTestStore(t, &Options{block: 2, prepare: -1})
+	s, _ := newTestStore(t, &Options{block: 2})
 	mustEnqueue(t, s, "mail", smalls(9)...)
 	mustEnqueue(t, s, "mail", small("one"))
 	var b bytes.Buffer
@@ -220,7 +220,7 @@ func retimed(text []byte, taken string) []byte {
 // An entry with holes has the type of a plain file. A few bytes would be read as a gigabyte.
 func TestRestoreRefusesHoles(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestStore(t, &Options{prepare: -1})
+	s, _ := newTestStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"))
 	var copied bytes.Buffer
 	mustDo(t, second(s.BackupTar(t.Context(), &copied, BackupOptions{})))

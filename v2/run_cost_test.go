@@ -22,7 +22,7 @@ import (
 // The syncs of a commit that seals, and of one that brings a run back.
 func TestSyncBudgetOfRuns(t *testing.T) {
 	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
-	s, _ := newTestStore(t, &Options{fs: w, block: 2, prepare: -1, gather: -1, clock: &handClock{rigStart}})
+	s, _ := newTestStore(t, &Options{fs: w, block: 2, gather: -1, clock: &handClock{rigStart}})
 	ctx := t.Context()
 	for _, m := range smalls(6) {
 		mustEnqueue(t, s, "mail", m)
@@ -42,22 +42,22 @@ func TestSyncBudgetOfRuns(t *testing.T) {
 		syncs int
 		runs  int
 	}{
-		{"an enqueue that seals a run", func() error { return second(s.Enqueue(ctx, "mail", small("m006"))) }, 6, 1},
-		{"a batch that seals three", func() error { return second(s.EnqueueBatch(ctx, "mail", two())) }, 10, 4},
-		{"a claim before the runs", claim(1), 1, 4},
-		{"a claim that brings one back", claim(3), 1, 3},
+		{"an enqueue that seals a run", func() error { return second(s.Enqueue(ctx, "mail", small("m006"))) }, 7, 1},
+		{"a batch that seals three", func() error { return second(s.EnqueueBatch(ctx, "mail", two())) }, 11, 4},
+		{"a claim before the runs", claim(1), 2, 4},
+		{"a claim that brings one back", claim(3), 2, 3},
 		{"a load of a sealed message", func() error {
 			return second(s.Load(ctx, "mail", "n000", queue.LoadOptions{Lease: queue.NoDeadline, WithoutHolder: true}))
-		}, 1, 3},
+		}, 2, 3},
 		{"an update that claims", func() error {
 			return second(s.Update(ctx, queue.ClaimChange{Queue: "mail", Options: queue.ClaimOptions{Lease: queue.NoDeadline, WithoutHolder: true}}))
-		}, 1, 3},
-		{"a clearing", func() error { return second(s.Clear(ctx, "mail", queue.ClearOptions{})) }, 1, 0},
+		}, 2, 3},
+		{"a clearing", func() error { return second(s.Clear(ctx, "mail", queue.ClearOptions{})) }, 2, 0},
 	} {
 		waitIdle(s)
 		w.Arm(crashtest.Plan{})
 		mustDo(t, step.do())
-		if got := syncsBesideNames(s, w); got != step.syncs {
+		if got := w.Syncs(); got != step.syncs {
 			t.Errorf("%s: %d syncs, want %d\n%s", step.name, got, step.syncs, w.Trace())
 		}
 		if runs, _ := runsOf(t, s, "mail"); runs != step.runs {
@@ -69,7 +69,7 @@ func TestSyncBudgetOfRuns(t *testing.T) {
 // A commit that does not enqueue seals nothing, however much stands inline.
 func TestOnlyEnqueuesSeal(t *testing.T) {
 	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
-	s, _ := newTestStore(t, &Options{fs: w, block: -1, prepare: -1, clock: &handClock{rigStart}})
+	s, _ := newTestStore(t, &Options{fs: w, block: -1, clock: &handClock{rigStart}})
 	if _, err := s.EnqueueBatch(t.Context(), "mail", smalls(20)); err != nil {
 		t.Fatal(err)
 	}

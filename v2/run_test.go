@@ -19,7 +19,7 @@ import (
 func deep(t *testing.T, n int) (*Store, *handClock) {
 	t.Helper()
 	clock := &handClock{rigStart}
-	s, _ := newTestStore(t, &Options{block: 2, clock: clock, prepare: -1})
+	s, _ := newTestStore(t, &Options{block: 2, clock: clock})
 	for _, m := range smalls(n) {
 		mustEnqueue(t, s, "mail", m)
 	}
@@ -120,7 +120,7 @@ func TestRunLife(t *testing.T) {
 			t.Fatalf("after %d: %+v, %v", claimed+n, g, err)
 		}
 	}
-	if st := stateOf(t, s); st.uses()&^sparesFeature != 0 || len(st.queue("mail").slots) != 0 {
+	if st := stateOf(t, s); st.uses() != 0 || len(st.queue("mail").slots) != 0 {
 		t.Errorf("an empty queue still uses %b", st.uses())
 	}
 }

@@ -35,14 +35,11 @@ type Stats struct {
 	Parses uint64
 
 	// Syncs are the calls of fsync that Commits took, and BytesWritten what those wrote:
-	// payloads, runs and the state, without the padding of the latter and without the
-	// objects that were prepared ahead.
+	// payloads, runs and the state.
 	Syncs, BytesWritten uint64
 
-	// ObjectsMade are the payload objects that commits made, ObjectsPrepared those that they
-	// made ahead besides, for many commits each, and PreparedUsed the commits that put
-	// their payloads into one of these.
-	ObjectsMade, ObjectsPrepared, PreparedUsed uint64
+	// ObjectsMade counts the payload objects that commits created.
+	ObjectsMade uint64
 
 	// RunsSealed are the runs that commits moved a queue's middle, or failed messages, out
 	// into; RunsRead are runs that were read from the disk.
@@ -55,11 +52,11 @@ type Stats struct {
 // counters are what Stats tells, beside commits and parses. The run that owns the pipeline
 // adds; anybody reads.
 type counters struct {
-	calls, rounds, largest       atomic.Uint64
-	retries, uncertain, waits    atomic.Uint64
-	syncs, bytes                 atomic.Uint64
-	made, prepared, used, sealed atomic.Uint64
-	revision                     atomic.Uint64
+	calls, rounds, largest    atomic.Uint64
+	retries, uncertain, waits atomic.Uint64
+	syncs, bytes              atomic.Uint64
+	made, sealed              atomic.Uint64
+	revision                  atomic.Uint64
 }
 
 // Stats tells what this handle did since it was opened. It may be called at any time, also
@@ -71,8 +68,8 @@ func (s *Store) Stats() Stats {
 		Commits: uint64(s.commits.Load()), Retries: c.retries.Load(), Uncertain: c.uncertain.Load(),
 		LockWaits: c.waits.Load(), Parses: uint64(s.parses.Load()),
 		Syncs: c.syncs.Load(), BytesWritten: c.bytes.Load(),
-		ObjectsMade: c.made.Load(), ObjectsPrepared: c.prepared.Load(), PreparedUsed: c.used.Load(),
-		RunsSealed: c.sealed.Load(), RunsRead: s.runs.reads.Load(),
+		ObjectsMade: c.made.Load(),
+		RunsSealed:  c.sealed.Load(), RunsRead: s.runs.reads.Load(),
 		LastRevision: c.revision.Load(),
 	}
 }
@@ -91,19 +88,13 @@ func (c *counters) wrote(w *writing, objects []object, state int, revision uint6
 	bytes := uint64(state)
 	for _, o := range objects {
 		bytes += uint64(len(o.data))
-		switch {
-		case o.file == runFile:
+		if o.file == runFile {
 			c.sealed.Add(1)
-		case o.ready != nil:
-			c.used.Add(1)
-		default:
+		} else {
 			c.made.Add(1)
 		}
 	}
 	c.bytes.Add(bytes)
 	c.syncs.Add(uint64(w.syncs))
-	if w.prepared != nil {
-		c.prepared.Add(1)
-	}
 	c.revision.Store(revision)
 }

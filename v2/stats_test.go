@@ -21,7 +21,6 @@ func (s Stats) minus(before Stats) Stats {
 		Commits: s.Commits - before.Commits, Retries: s.Retries - before.Retries, Uncertain: s.Uncertain - before.Uncertain,
 		LockWaits: s.LockWaits - before.LockWaits, Parses: s.Parses - before.Parses, Syncs: s.Syncs - before.Syncs,
 		BytesWritten: s.BytesWritten - before.BytesWritten, ObjectsMade: s.ObjectsMade - before.ObjectsMade,
-		ObjectsPrepared: s.ObjectsPrepared - before.ObjectsPrepared, PreparedUsed: s.PreparedUsed - before.PreparedUsed,
 		RunsSealed: s.RunsSealed - before.RunsSealed, RunsRead: s.RunsRead - before.RunsRead, LastRevision: s.LastRevision,
 	}
 }
@@ -85,17 +84,6 @@ func TestStats(t *testing.T) {
 	st, err := s.Status(ctx, queue.StatusOptions{})
 	if err != nil || s.Stats().LastRevision != st.Revision {
 		t.Errorf("last revision %d, the store's is %d, %v", s.Stats().LastRevision, st.Revision, err)
-	}
-}
-
-// Objects that were made ahead are counted when they are made, and when they are used.
-func TestStatsOfPreparedObjects(t *testing.T) {
-	s, _ := newTestStore(t, &Options{prepare: 1, gather: -1})
-	for i := range 4 { // the second prepares one, for two
-		mustEnqueue(t, s, "mail", small(fmt.Sprint(i)))
-	}
-	if got := s.Stats(); got.ObjectsMade != 2 || got.ObjectsPrepared != 1 || got.PreparedUsed != 2 {
-		t.Errorf("made %d, prepared %d, used %d; want 2, 1, 2", got.ObjectsMade, got.ObjectsPrepared, got.PreparedUsed)
 	}
 }
 
@@ -166,7 +154,6 @@ func TestStatsOfTrouble(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			before := s.Stats()
-			loseSpares(s) // so that there is one behind it
 			w.Arm(crashtest.FailMatching(c.match, syscall.EIO, 1))
 			if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte("1")}); !errors.Is(err, syscall.EIO) {
 				t.Fatalf("got %v, want EIO", err)

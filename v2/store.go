@@ -44,15 +44,9 @@ type Store struct {
 	seen       outcome          // the newest state that was current under the lock
 	text       []byte           // buffer of the encoded state
 	open       *uncertainCommit // ours, not resolved yet
-	retired    []*cachedState   // spares that are held open, without their states, the one known longest first
-	noExchange bool             // it was refused here: commits replace
-	crowded    bool             // there was no room for spares: commits replace until one enqueues
 	blankLater []string         // owner tokens of records of ours, of which one could not be blanked
 	swept      string           // name of the file at which the last sweep of holders/ stopped
-	pool       pool             // objects that were made ahead
 	company    company          // who may join the next commit
-
-	followed atomic.Bool // state.json is the newest state: see successor.go
 
 	commits, parses atomic.Int64 // of Stats
 	counted         counters     // and the rest of it
@@ -93,8 +87,6 @@ func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
 		return nil, err
 	}
 	s.fs, s.clock, s.rand = s.opts.fs, s.opts.clock, s.opts.rand
-	s.noExchange = s.opts.plain
-	s.pool.after = s.opts.prepare
 	s.idle = sync.NewCond(&s.mu)
 	s.wake = newWaker(s)
 	s.runs = newRunFiles(func() fsguard.Dir { return s.pins.objects })
@@ -147,9 +139,6 @@ func (o *Options) fill() error {
 	}
 	if o.rand == nil {
 		o.rand = rand.Reader
-	}
-	if o.prepare == 0 {
-		o.prepare = preparesAfter
 	}
 	if o.gather == 0 {
 		o.gather = gatherIdle

@@ -54,7 +54,7 @@ func TestTrial21CollectBesideEnqueuers(t *testing.T) {
 	done := make(chan struct{})
 	var enqueuing, collecting sync.WaitGroup
 	for i := range enqueuers {
-		o := &Options{holders: &holderSet{}, prepare: 1}
+		o := &Options{holders: &holderSet{}}
 		if i == 0 {
 			o.fs = w
 		}
@@ -102,7 +102,7 @@ func TestTrial21CollectBesideEnqueuers(t *testing.T) {
 	collecting.Go(func() {
 		for last := false; ; {
 			r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 4})
-			if err != nil || r.kept(KeptAhead) > 0 || len(r.Kept) > 0 {
+			if err != nil || len(r.Kept) > 0 {
 				t.Errorf("collect: %+v, %v", r, err)
 				return
 			}

@@ -18,7 +18,7 @@ import (
 // On a full disk an update goes on that only settles, extends, reaps and purges, and
 // takes the reserve for it.
 func TestUpdateSettlesOnAFullDisk(t *testing.T) {
-	f := newFullStore(t, Options{MinFreeBytes: -1, plain: true})
+	f := newFullStore(t, Options{MinFreeBytes: -1})
 	f.disk.SetFree(0)
 	out, err := f.Update(t.Context(),
 		queue.ExtendChange{Receipt: f.held[0], Lease: time.Hour},
@@ -60,7 +60,7 @@ var fullChanges = map[string]func(a queue.Receipt) queue.Change{
 func TestUpdateNeedsRoomOnAFullDisk(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(fullChanges)) {
 		t.Run(name, func(t *testing.T) {
-			f := newFullStore(t, Options{MinFreeBytes: -1, plain: true})
+			f := newFullStore(t, Options{MinFreeBytes: -1})
 			f.disk.SetFree(0)
 			before := f.disk.ReadRaw(inSim(stateFile))
 			ack, other := queue.AckChange{Receipt: f.held[0]}, fullChanges[name](f.held[1])
@@ -137,7 +137,6 @@ func TestUpdateUncertain(t *testing.T) {
 	for i, id := range []string{"p", "q"} {
 		mustDo(t, second(s.Fail(t.Context(), d[i].Receipt, queue.FailOptions{As: id})))
 	}
-	loseSpares(s)
 	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
 	_, err := s.Update(t.Context(),
 		queue.LoadChange{Queue: "mail", ID: "m005"},
@@ -185,19 +184,19 @@ func TestUpdateSyncBudget(t *testing.T) {
 		change func(i int) queue.Change
 		syncs  int
 	}{
-		{"load", func(i int) queue.Change { return queue.LoadChange{Queue: "mail", ID: smalls(100)[i].ID} }, 1},
+		{"load", func(i int) queue.Change { return queue.LoadChange{Queue: "mail", ID: smalls(100)[i].ID} }, 2},
 		{"replace payload", func(i int) queue.Change {
 			return queue.ReplacePayloadChange{Receipt: held[i].Receipt, Payload: []byte("2")}
-		}, 4},
-		{"reap", func(i int) queue.Change { return queue.ReapChange{Receipt: held[i].Receipt} }, 1},
-		{"extend", func(i int) queue.Change { return queue.ExtendChange{Receipt: held[i].Receipt} }, 1},
-		{"fail", func(i int) queue.Change { return queue.FailChange{Receipt: held[i].Receipt} }, 1},
-		{"reprocess", func(i int) queue.Change { return queue.ReprocessChange{FailedName: held[i].Receipt.ID} }, 1},
-		{"load again", func(i int) queue.Change { return queue.LoadChange{Queue: "mail", ID: held[i].Receipt.ID} }, 1},
-		{"fail again", func(i int) queue.Change { return queue.FailChange{Receipt: held[i].Receipt} }, 1},
-		{"purge", func(i int) queue.Change { return queue.PurgeChange{FailedName: held[i].Receipt.ID} }, 1},
-		{"claim", func(int) queue.Change { return queue.ClaimChange{Queue: "mail"} }, 1},
-		{"ack", func(i int) queue.Change { return queue.AckChange{Receipt: held[i].Receipt} }, 1},
+		}, 5},
+		{"reap", func(i int) queue.Change { return queue.ReapChange{Receipt: held[i].Receipt} }, 2},
+		{"extend", func(i int) queue.Change { return queue.ExtendChange{Receipt: held[i].Receipt} }, 2},
+		{"fail", func(i int) queue.Change { return queue.FailChange{Receipt: held[i].Receipt} }, 2},
+		{"reprocess", func(i int) queue.Change { return queue.ReprocessChange{FailedName: held[i].Receipt.ID} }, 2},
+		{"load again", func(i int) queue.Change { return queue.LoadChange{Queue: "mail", ID: held[i].Receipt.ID} }, 2},
+		{"fail again", func(i int) queue.Change { return queue.FailChange{Receipt: held[i].Receipt} }, 2},
+		{"purge", func(i int) queue.Change { return queue.PurgeChange{FailedName: held[i].Receipt.ID} }, 2},
+		{"claim", func(int) queue.Change { return queue.ClaimChange{Queue: "mail"} }, 2},
+		{"ack", func(i int) queue.Change { return queue.AckChange{Receipt: held[i].Receipt} }, 2},
 	} {
 		changes := each(step.change)
 		w.Arm(crashtest.Plan{})
@@ -205,7 +204,7 @@ func TestUpdateSyncBudget(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", step.name, err)
 		}
-		if got := syncsBesideNames(s, w); got != step.syncs {
+		if got := w.Syncs(); got != step.syncs {
 			t.Errorf("%s: %d syncs, want %d\n%s", step.name, got, step.syncs, w.Trace())
 		}
 		if len(out[0].Claimed.Deliveries) > 0 {

@@ -146,7 +146,7 @@ func TestVerifyInParallel(t *testing.T) {
 // when, open imports, orphans with their ages, temps.
 func TestVerifyCounts(t *testing.T) {
 	clock := &fixedClock{crashClock.at}
-	s, dir := newTestStore(t, &Options{clock: clock, prepare: -1})
+	s, dir := newTestStore(t, &Options{clock: clock})
 	ctx := t.Context()
 	for i := range 4 {
 		mustEnqueue(t, s, "mail", small(fmt.Sprint("m", i)))

@@ -28,16 +28,6 @@ func verifyNamespace(p *pins, st *state, report *Report) error {
 		if err != nil {
 			return err
 		}
-		switch spare := isSpare(name); {
-		case spare && !st.exchange:
-			report.fault("file", name, "is not the store's")
-			continue
-		case spare && !info.Plain():
-			report.fault("file", name, "is not a plain file with one link")
-			continue
-		case spare:
-			continue
-		}
 		switch name {
 		case objectsDir, holdersDir:
 			if !info.Mode.IsDir() {

@@ -167,8 +167,8 @@ func (d *Disk) appendTo(b []byte) []byte {
 			names(n.ground)
 		}
 		for _, o := range n.ops {
-			b = appendNumbers(b, number[o.node], int(o.fate), number[o.other], len(o.keep))
-			for _, text := range slices.Concat([]string{string(o.kind), o.name, o.to, o.guard}, o.keep, o.stays) {
+			b = appendNumbers(b, number[o.node], int(o.fate), len(o.keep))
+			for _, text := range slices.Concat([]string{string(o.kind), o.name, o.to, o.guard}, o.keep) {
 				b = appendText(b, text)
 			}
 			for _, list := range [][]*nameOp{o.rests, o.under} {

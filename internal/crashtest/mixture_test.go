@@ -82,7 +82,7 @@ func TestMixturesOfWrites(t *testing.T) {
 	at := func(t *testing.T, f fsguard.File, i int) { must(f.WriteAt([]byte("n"), int64(i)))(t) }
 	d := overwritten(t, 1, func(f fsguard.File) {
 		at(t, f, 0)
-		ok(t, f.SyncData())
+		ok(t, f.Sync())
 		for i := 1; i < 4; i++ {
 			at(t, f, i)
 		}

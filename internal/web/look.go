@@ -121,28 +121,26 @@ func failedMessage(ctx context.Context, s *Server, in failedIn) (entryLine, erro
 
 // A statsLine is holdfast.Stats.
 type statsLine struct {
-	Calls           uint64 `json:"calls" doc:"that were served under the lock"`
-	Rounds          uint64 `json:"rounds" doc:"in which they were: calls that come together share one"`
-	LargestRound    uint64 `json:"largest_round"`
-	Commits         uint64 `json:"commits"`
-	Retries         uint64 `json:"retries" doc:"commits decided anew for want of room"`
-	Uncertain       uint64 `json:"uncertain" doc:"commits that may have happened or not"`
-	LockWaits       uint64 `json:"lock_waits" doc:"times that a call alone found the lock taken"`
-	Parses          uint64 `json:"parses" doc:"times that the state was read anew, after commits of others"`
-	Syncs           uint64 `json:"syncs" doc:"calls of fsync by commits"`
-	BytesWritten    uint64 `json:"bytes_written"`
-	ObjectsMade     uint64 `json:"objects_made"`
-	ObjectsPrepared uint64 `json:"objects_prepared"`
-	PreparedUsed    uint64 `json:"prepared_used"`
-	RunsSealed      uint64 `json:"runs_sealed"`
-	RunsRead        uint64 `json:"runs_read"`
-	LastRevision    uint64 `json:"last_revision" doc:"of this server's newest commit"`
+	Calls        uint64 `json:"calls" doc:"that were served under the lock"`
+	Rounds       uint64 `json:"rounds" doc:"in which they were: calls that come together share one"`
+	LargestRound uint64 `json:"largest_round"`
+	Commits      uint64 `json:"commits"`
+	Retries      uint64 `json:"retries" doc:"commits decided anew for want of room"`
+	Uncertain    uint64 `json:"uncertain" doc:"commits that may have happened or not"`
+	LockWaits    uint64 `json:"lock_waits" doc:"times that a call alone found the lock taken"`
+	Parses       uint64 `json:"parses" doc:"times that the state was read anew, after commits of others"`
+	Syncs        uint64 `json:"syncs" doc:"calls of fsync by commits"`
+	BytesWritten uint64 `json:"bytes_written"`
+	ObjectsMade  uint64 `json:"objects_made"`
+	RunsSealed   uint64 `json:"runs_sealed"`
+	RunsRead     uint64 `json:"runs_read"`
+	LastRevision uint64 `json:"last_revision" doc:"of this server's newest commit"`
 }
 
 func statsOf(s holdfast.Stats) statsLine {
 	return statsLine{
 		s.Calls, s.Rounds, s.LargestRound, s.Commits, s.Retries, s.Uncertain, s.LockWaits, s.Parses, s.Syncs,
-		s.BytesWritten, s.ObjectsMade, s.ObjectsPrepared, s.PreparedUsed, s.RunsSealed, s.RunsRead, s.LastRevision,
+		s.BytesWritten, s.ObjectsMade, s.RunsSealed, s.RunsRead, s.LastRevision,
 	}
 }
 

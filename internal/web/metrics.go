@@ -100,8 +100,6 @@ var handleMetrics = []metric[holdfast.Stats]{
 	ofHandle("syncs_total", "Calls of fsync by commits.", func(s holdfast.Stats) uint64 { return s.Syncs }),
 	ofHandle("written_bytes_total", "Bytes that commits wrote: payloads, runs and states.", func(s holdfast.Stats) uint64 { return s.BytesWritten }),
 	ofHandle("objects_made_total", "Payload objects that commits made.", func(s holdfast.Stats) uint64 { return s.ObjectsMade }),
-	ofHandle("objects_prepared_total", "Payload objects that were made ahead.", func(s holdfast.Stats) uint64 { return s.ObjectsPrepared }),
-	ofHandle("prepared_used_total", "Commits that put their payloads into one of those.", func(s holdfast.Stats) uint64 { return s.PreparedUsed }),
 	ofHandle("runs_sealed_total", "Runs that commits sealed.", func(s holdfast.Stats) uint64 { return s.RunsSealed }),
 	ofHandle("runs_read_total", "Runs that were read from the disk.", func(s holdfast.Stats) uint64 { return s.RunsRead }),
 	ofHandle("last_revision", "The revision of this server's newest commit; 0 before the first.", func(s holdfast.Stats) uint64 { return s.LastRevision }),
