@@ -96,6 +96,11 @@ var (
 	// [UncertainError].
 	ErrUncertain = errors.New("it is uncertain whether the commit happened")
 
+	// ErrNeedsOperator is wrapped by every engine error that repeating the call
+	// cannot cure: the store has to be recovered, restored or reopened. If the
+	// error also matches ErrUncertain, resolve that first.
+	ErrNeedsOperator = errors.New("the store needs an operator")
+
 	// ErrClosed is returned when the store was closed.
 	ErrClosed = errors.New("the store is closed")
 )

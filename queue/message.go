@@ -134,6 +134,8 @@ type Delivery struct {
 	// before this one, less the excused and the lapsed.
 	Failures uint64
 	Lapses   uint64 // claims of this generation that ended by reaping
+
+	followUps *followUps // see OnAck
 }
 
 // Attempt counts the claims of the generation, this one included: the fencing token

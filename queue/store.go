@@ -141,3 +141,12 @@ type Store interface {
 	// have not entered one answer ErrClosed. Claims stay as they are.
 	Close() error
 }
+
+// A Collector is a [Store] that frees the space of finished messages only when
+// asked to. worker.Options.CollectEvery requires one.
+type Collector interface {
+	// CollectGarbage deletes data that no message refers to and returns the
+	// number of bytes freed, also on error. It may run concurrently with other
+	// calls, and may be interrupted and repeated at any time.
+	CollectGarbage(ctx context.Context) (freed int64, err error)
+}

@@ -104,6 +104,13 @@ func (s *Store) Collect(ctx context.Context, o CollectOptions) (CollectReport, e
 	return c.report, c.trouble
 }
 
+// CollectGarbage implements queue.Collector. It calls [Store.Collect] with the
+// default options and returns the number of bytes freed.
+func (s *Store) CollectGarbage(ctx context.Context) (freed int64, err error) {
+	r, err := s.Collect(ctx, CollectOptions{})
+	return r.Bytes + r.TempBytes, err
+}
+
 func (r CollectReport) clone() CollectReport {
 	r.Kept = slices.Clone(r.Kept)
 	return r

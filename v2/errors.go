@@ -12,7 +12,7 @@ import (
 // Opening or creating a store meets these.
 var (
 	// ErrNoStore is returned when the directory holds no store.
-	ErrNoStore = errors.New("no store here")
+	ErrNoStore = needsOperator("no store here")
 
 	// ErrExists is returned by Create when the directory holds a store already.
 	ErrExists = errors.New("a store is here already")
@@ -23,28 +23,28 @@ var (
 
 	// ErrInterruptedInit is returned when a Create was cut off here. Nothing was
 	// ever accepted into such a store; ResumeCreate finishes it.
-	ErrInterruptedInit = errors.New("the creation of this store was interrupted")
+	ErrInterruptedInit = needsOperator("the creation of this store was interrupted")
 
 	// ErrInterruptedRestore is returned when a Restore was cut off here. Nothing was ever
 	// accepted into this directory; remove what is in it, and restore again.
-	ErrInterruptedRestore = errors.New("a restore was interrupted here")
+	ErrInterruptedRestore = needsOperator("a restore was interrupted here")
 
 	// ErrUnsafe is returned when the directory belongs to somebody else, can be
 	// written by others, or holds a symbolic or hard link or another type of file
 	// where the store has its own.
-	ErrUnsafe = errors.New("not safe to use")
+	ErrUnsafe = needsOperator("not safe to use")
 
 	// ErrFilesystem is returned when the filesystem lacks what the store stands
 	// on: flock, or a directory sync; or when it is a network filesystem.
-	ErrFilesystem = errors.New("the filesystem is not supported")
+	ErrFilesystem = needsOperator("the filesystem is not supported")
 
 	// ErrVersion is returned when the store says that it is of another version, or
 	// uses a feature that this program does not know. Use a newer program.
-	ErrVersion = errors.New("the store needs another version of this program")
+	ErrVersion = needsOperator("the store needs another version of this program")
 
 	// ErrBound is returned when the store is whole but larger than this program's
 	// Options.MaxStateBytes let it read. Open it with a larger bound.
-	ErrBound = errors.New("the store is larger than this program's bound")
+	ErrBound = needsOperator("the store is larger than this program's bound")
 
 	// ErrBusy is returned when an unlocked read (Options.LookAfter) repeatedly
 	// races with commits and Collect. The store is healthy; call again.
@@ -52,7 +52,7 @@ var (
 
 	// ErrCorrupt is returned when a file of the store is not what the format says.
 	// The store stops; nothing is repaired in passing.
-	ErrCorrupt = errors.New("the store is corrupt")
+	ErrCorrupt = needsOperator("the store is corrupt")
 )
 
 // ErrBackup is returned by Restore when what it reads is not a whole copy that Backup has
@@ -63,11 +63,11 @@ var ErrBackup = errors.New("not a whole copy of a store")
 var (
 	// ErrStaleLock is returned when the last owner of the transfer lock died inside
 	// a transition or left an uncertain commit. The operator decides: Recover.
-	ErrStaleLock = errors.New("the lock's last owner did not finish")
+	ErrStaleLock = needsOperator("the lock's last owner did not finish")
 
 	// ErrReplaced is returned when the directory was moved, or a part of the store
 	// was replaced under the open store. Close it and open it again.
-	ErrReplaced = errors.New("the store was moved or replaced while open")
+	ErrReplaced = needsOperator("the store was moved or replaced while open")
 
 	// ErrDeferred is returned by Collect when somebody reads objects by their paths, as a
 	// backup does. What was removed until then was nobody's. Call it again when that is
@@ -76,7 +76,7 @@ var (
 
 	// ErrReadOnly is returned when a store that was opened for looking is asked to
 	// change something.
-	ErrReadOnly = errors.New("the store was opened for looking only")
+	ErrReadOnly = needsOperator("the store was opened for looking only")
 
 	// ErrImporting is returned by every call that would change a queue, or a message of
 	// it, while an import into that queue is open: an *ImportingError names the import.
@@ -164,21 +164,10 @@ func (e *ImportingError) Error() string {
 
 func (e *ImportingError) Unwrap() error { return ErrImporting }
 
-// NeedsOperator reports whether err says that the store cannot be used until somebody
-// acts: recovers it, restores it, opens it otherwise. No repetition of a call helps. It
-// serves as worker.Options.Fatal. queue.ErrUncertain is none: the next call resolves it. Nor is
-// ErrImporting: the import may be at work.
-func NeedsOperator(err error) bool {
-	if errors.Is(err, queue.ErrUncertain) {
-		return false
-	}
-	for _, target := range []error{
-		ErrStaleLock, ErrCorrupt, ErrVersion, ErrBound, ErrReplaced, ErrUnsafe, ErrReadOnly, ErrNoStore, ErrInterruptedInit,
-		ErrInterruptedRestore, ErrFilesystem,
-	} {
-		if errors.Is(err, target) {
-			return true
-		}
-	}
-	return false
-}
+// needsOperator returns a sentinel that also matches queue.ErrNeedsOperator.
+func needsOperator(text string) error { return &operatorError{text} }
+
+type operatorError struct{ text string }
+
+func (e *operatorError) Error() string { return e.text }
+func (e *operatorError) Unwrap() error { return queue.ErrNeedsOperator }

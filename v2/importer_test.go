@@ -52,7 +52,7 @@ func TestImport(t *testing.T) {
 	if _, err := s.EnqueueBatch(ctx, "mail", smalls(3)); !errors.Is(err, ErrImporting) {
 		t.Errorf("enqueue: %v", err)
 	}
-	if NeedsOperator(open) {
+	if errors.Is(open, queue.ErrNeedsOperator) {
 		t.Error("an open import ends the worker")
 	}
 	// Looks go on: what came is there, and what it was.

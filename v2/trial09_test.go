@@ -48,7 +48,7 @@ func trial09Worker(args []string) error {
 		}
 		return nil
 	}, worker.Options{
-		Concurrency: 4, Lease: trial09Lease, ReapEvery: 10 * time.Millisecond, Fatal: NeedsOperator, Logger: slog.New(slog.DiscardHandler),
+		Concurrency: 4, Lease: trial09Lease, ReapEvery: 10 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 		Observe: func(e worker.Event) {
 			if e.Kind == worker.EventAcked {
 				fmt.Println("acked", e.ID)

@@ -43,7 +43,7 @@ func trial13Worker(args []string) error {
 		}
 		return nil
 	}, worker.Options{
-		Concurrency: 4, Fatal: NeedsOperator, Logger: slog.New(slog.DiscardHandler),
+		Concurrency: 4, Logger: slog.New(slog.DiscardHandler),
 		Retry: worker.RetryPolicy{Base: time.Millisecond, Max: time.Millisecond},
 	})
 }

@@ -11,30 +11,76 @@ import (
 
 // A Handler works on one message and says by what it returns what becomes of it:
 //
-//	nil                  acked: done for good
-//	AckWith(changes...)  acked in one commit with what the handler wants enqueued
-//	any other error      retried after a back-off; at the cap it goes to failed
+//	nil                  acked, in one commit with its follow-ups
+//	an ordinary error    retried after a back-off; at the cap it goes to failed
 //	RetryAfter(d, err)   retried after exactly d; at the cap it goes to failed
 //	Snooze(d)            returned, excused, due after d
 //	Fail(err)            to the failed messages at once
-//	Discard(reason)      acked without having been done; logged and counted apart
+//	Discard(reason)      deleted without being done; logged and counted apart
 //
-// The answers may be wrapped; of several the outermost counts, and in a join the
-// first. A panic and runtime.Goexit count as an error. The error's text, cut at
-// queue.MaxErrorBytes, is kept with the message as its last error: no payload or
-// secret belongs in it.
+// Only nil is success. The errors above may be wrapped, and the outermost one
+// counts. Among joined errors the most severe counts, in the order Fail,
+// RetryAfter, ordinary error, Snooze, Discard, so a join never hides a failure.
+// A panic or runtime.Goexit is an ordinary error. The error's text, cut at
+// queue.MaxErrorBytes, is stored as the message's last error: keep payloads and
+// secrets out of it.
 //
 // The context is cancelled when the lease is lost, when the time limit is over, and
 // at the end of a drain; context.Cause tells which (queue.ErrLost, [ErrTimeout],
 // [ErrDraining]). A handler should return then. The message may be kept and read
-// after the return, but settling it is the worker's: a handler that has something to
-// enqueue with the ack returns [AckWith].
+// after the return, but settling it is the worker's.
+//
+// # Follow-ups
+//
+// A handler may attach up to [MaxFollowUps] queue.EnqueueChange and
+// queue.CursorChange values with m.OnAck. They are committed only if it returns
+// nil. The ack is applied first, so a follow-up may reuse the message's ID.
+//
+// If a change is invalid or the store refuses it, nothing is committed and the
+// attempt is a failure. The exception is queue.ErrFull: the worker keeps the
+// lease and repeats the commit, and releases the message after
+// Options.StoreFailures tries or when it stops.
 type Handler[T any] func(ctx context.Context, m *queue.Received[T]) error
 
 // An answer is an error that says itself what becomes of the message.
 type answer interface {
 	error
 	verdict(verdict) verdict // given that of any other error
+}
+
+// answerIn returns the answer that decides err, or nil for an ordinary error.
+// errors.As would find a Discard that is joined with a failure.
+func answerIn(err error) answer {
+	switch err := err.(type) {
+	case answer:
+		return err
+	case interface{ Unwrap() error }:
+		return answerIn(err.Unwrap())
+	case interface{ Unwrap() []error }:
+		var worst answer
+		for i, part := range err.Unwrap() {
+			if a := answerIn(part); i == 0 || severity(a) > severity(worst) {
+				worst = a
+			}
+		}
+		return worst
+	}
+	return nil
+}
+
+// severity ranks an answer against an ordinary error, which is 0.
+func severity(a answer) int {
+	switch a.(type) {
+	case *failure:
+		return 2
+	case *retryAfter:
+		return 1
+	case snooze:
+		return -1
+	case discard:
+		return -2
+	}
+	return 0
 }
 
 // Snooze is returned by a handler to have the message again after d, at least 0. The

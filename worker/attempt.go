@@ -7,12 +7,16 @@ import (
 	"runtime"
 	"strings"
 	"time"
+
+	"example.com/holdfast/queue"
 )
 
 // attempt runs a handler in a goroutine of its own and hands its verdict to done,
 // exactly once and whatever the handler does: a panic, runtime.Goexit, or an error
 // whose methods panic while it is judged.
-func attempt(ctx context.Context, run func(context.Context) error, p RetryPolicy, failures uint64, done func(verdict)) {
+func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolicy, done func(verdict)) {
+	failures := d.Failures
+	d.OnAck() // from here on, copies of d share one list of follow-ups
 	go func() {
 		var v verdict
 		judged := false
@@ -30,7 +34,8 @@ func attempt(ctx context.Context, run func(context.Context) error, p RetryPolicy
 				v = judgePanic(&PanicError{Value: value, Goexit: value == nil, Stack: callStack()}, p, failures)
 			}
 		}()
-		v = judge(ctx, run(ctx), p, failures)
+		err := run(ctx, d)
+		v = judge(ctx, err, d.TakeFollowUps(), p, failures)
 		judged = true
 	}()
 }

@@ -1,16 +1,14 @@
 package worker
 
 import (
-	"errors"
-	"fmt"
-	"runtime/debug"
 	"sync"
 	"time"
+
+	"example.com/holdfast/queue"
 )
 
-// collecting lets Collect be called every CollectEvery, beside the loop: it may take its
-// time, and renewals must not wait for it. The function it gives begins the drain's end of
-// it, and waits for one that is under way.
+// collecting starts periodic collection in its own goroutine, so that renewals
+// never wait for it. The returned function stops it and waits.
 func (w *worker) collecting() (end func()) {
 	var calls sync.WaitGroup
 	if w.o.CollectEvery > 0 {
@@ -24,28 +22,20 @@ func (w *worker) collecting() (end func()) {
 
 // collect ends when the drain begins.
 func (w *worker) collect() {
-	for {
+	for w.soft.Err() == nil {
+		freed, err := w.store.(queue.Collector).CollectGarbage(w.soft)
+		w.guard("log", func() {
+			if freed > 0 {
+				w.o.Logger.InfoContext(w.base, "worker: collected", "bytes", freed)
+			}
+			if err != nil && !cutOff(w.soft, err) {
+				w.o.Logger.WarnContext(w.base, "worker: collection failed", "error", err)
+			}
+		})
 		spread := w.o.CollectEvery / 10
-		timer := time.NewTimer(w.o.CollectEvery - spread + w.o.seams.draw(2*spread))
 		select {
 		case <-w.soft.Done():
-			timer.Stop()
-			return
-		case <-timer.C:
-		}
-		if err := w.collectOnce(); err != nil && !cutOff(w.soft, err) {
-			w.o.Logger.WarnContext(w.base, "collecting failed: it is tried again when its time comes", "error", err)
+		case <-time.After(w.o.CollectEvery - spread + w.o.seams.draw(2*spread)):
 		}
 	}
-}
-
-var errCollectPanicked = errors.New("the collection panicked")
-
-func (w *worker) collectOnce() (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%w: %v\n%s", errCollectPanicked, p, debug.Stack())
-		}
-	}()
-	return w.o.Collect(w.soft)
 }

@@ -15,7 +15,7 @@ func TestCollects(t *testing.T) {
 	inScene(t, func(s *scene) {
 		s.enqueue("long")
 		handled, collected := make(chan struct{}), make(chan struct{})
-		o := Options{Lease: time.Minute, CollectEvery: time.Hour, Collect: func(ctx context.Context) error {
+		store := &collector{s.tap, func(ctx context.Context) error {
 			s.note("begin")
 			select {
 			case <-collected:
@@ -26,18 +26,19 @@ func TestCollects(t *testing.T) {
 				return ctx.Err()
 			}
 		}}
-		w := s.start(o, func(ctx context.Context, _ *queue.Received[string]) error {
+		h := func(ctx context.Context, _ *queue.Received[string]) error {
 			select {
 			case <-handled:
 				return nil
 			case <-ctx.Done():
 				return ctx.Err()
 			}
+		}
+		w := s.run(func(ctx context.Context) error {
+			return Run(ctx, queue.New[string](store, "mail"), h, s.options(Options{CollectEvery: time.Hour}))
 		})
-		s.pass(53 * time.Minute)
-		want(t, "before its time", s.noted(), []string(nil))
-		s.pass(14 * time.Minute)
-		want(t, "at its time", s.noted(), []string{"begin"})
+		s.pass(time.Second)
+		want(t, "at the start", s.noted(), []string{"begin"})
 		s.pass(3 * time.Hour)
 		want(t, "while one is under way", s.noted(), []string{"begin"})
 		want(t, "leases lost", s.seen(EventLost), []string(nil))
@@ -45,36 +46,29 @@ func TestCollects(t *testing.T) {
 		s.pass(time.Second)
 		want(t, "acked beside it", s.seen(EventAcked), []string{"acked long"})
 		collected <- struct{}{}
-		s.pass(67 * time.Minute)
+		s.pass(53 * time.Minute)
+		want(t, "within the interval", s.noted(), []string{"begin", "end"})
+		s.pass(14 * time.Minute)
 		want(t, "an hour after its end", s.noted(), []string{"begin", "end", "begin"})
 		w.wantStop()
 		want(t, "after the drain", s.noted(), []string{"begin", "end", "begin", "cut off"})
 	})
 }
 
-// A panic in it is told as an error, and harms nobody.
-func TestCollectPanics(t *testing.T) {
-	inScene(t, func(s *scene) {
-		n := 0
-		w := s.start(Options{CollectEvery: time.Minute, Collect: func(context.Context) error {
-			n++
-			panic("out of luck")
-		}}, func(context.Context, *queue.Received[string]) error { return nil })
-		s.pass(3*time.Minute + time.Second*30)
-		s.enqueue("a")
-		s.pass(time.Second)
-		want(t, "acked", s.seen(EventAcked), []string{"acked a"})
-		w.wantStop()
-		if n < 2 {
-			t.Errorf("called %d times", n)
-		}
-	})
+type collector struct {
+	queue.Store
+	collect func(context.Context) error
 }
 
-func TestCollectOptions(t *testing.T) {
-	for _, o := range []Options{{CollectEvery: -1}, {CollectEvery: time.Hour}} {
-		if _, err := o.group().checked(); !errors.Is(err, queue.ErrInvalid) {
-			t.Errorf("%+v: %v", o.CollectEvery, err)
+func (c *collector) CollectGarbage(ctx context.Context) (int64, error) { return 0, c.collect(ctx) }
+
+func TestCollectEveryRefused(t *testing.T) {
+	inScene(t, func(s *scene) { // its store is not a Collector
+		for _, every := range []time.Duration{-1, time.Hour} {
+			w := s.start(Options{CollectEvery: every}, func(context.Context, *queue.Received[string]) error { return nil })
+			if err := w.stop(); !errors.Is(err, queue.ErrInvalid) {
+				s.t.Errorf("CollectEvery %s: got %v, want ErrInvalid", every, err)
+			}
 		}
-	}
+	})
 }

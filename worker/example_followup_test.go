@@ -33,7 +33,8 @@ func Example_followUp() {
 		if err != nil {
 			return worker.Fail(err)
 		}
-		return worker.AckWith(queue.EnqueueChange{Queue: mails.Name(), Message: mail})
+		m.OnAck(queue.EnqueueChange{Queue: mails.Name(), Message: mail})
+		return nil
 	}, worker.QueueOptions{Retry: quick.Retry})
 	worker.Add(g, mails, func(_ context.Context, m *queue.Received[string]) error {
 		fmt.Println("mail of", m.Receipt.ID+":", m.Value)

@@ -57,6 +57,9 @@ func (g *Group) Run(ctx context.Context) error {
 	if len(g.sources) == 0 {
 		return fmt.Errorf("a group without a queue: %w", queue.ErrInvalid)
 	}
+	if _, ok := g.store.(queue.Collector); o.CollectEvery > 0 && !ok {
+		return fmt.Errorf("CollectEvery requires a queue.Collector; leave it zero for a %T: %w", g.store, queue.ErrInvalid)
+	}
 	return newWorker(ctx, g.store, g.sources, o).run(ctx)
 }
 
@@ -94,16 +97,19 @@ func same(a, b queue.Store) bool {
 type source struct {
 	name string
 	o    QueueOptions
-	run  func(context.Context, queue.Delivery) error
+	run  rawHandler
 
 	// The loop's own from here on.
 	dry    bool     // a claim found less than it asked for, and nothing became due since
 	claims patience // with claims that fail
 }
 
+// A rawHandler is a Handler that decodes the payload itself.
+type rawHandler func(context.Context, queue.Delivery) error
+
 // typed makes the function that decodes a delivery and calls the handler. It runs in
 // the handler's goroutine: decoding calls methods of T, which are foreign code too.
-func typed[T any](q queue.Queue[T], h Handler[T]) func(context.Context, queue.Delivery) error {
+func typed[T any](q queue.Queue[T], h Handler[T]) rawHandler {
 	return func(ctx context.Context, d queue.Delivery) error {
 		value, err := q.Decode(d)
 		if err != nil {

@@ -44,7 +44,7 @@ func (w *worker) start(m *held) {
 	}
 	run, d := m.source.run, m.d
 	m.d.Payload = nil // the handler's from here on
-	attempt(ctx, func(ctx context.Context) error { return run(ctx, d) }, m.source.o.Retry, d.Failures, func(v verdict) {
+	attempt(ctx, run, d, m.source.o.Retry, func(v verdict) {
 		cancel(nil)
 		w.results <- result{m, v} // has room for one of every slot: it never waits
 	})

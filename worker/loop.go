@@ -201,15 +201,12 @@ func (w *worker) fatal(err error) bool {
 			return true
 		}
 	}
-	return w.named(err)
+	return needsOperator(err)
 }
 
-// named asks the option Fatal about an error.
-func (w *worker) named(err error) (is bool) {
-	if w.o.Fatal != nil {
-		w.guard("option Fatal", func() { is = w.o.Fatal(err) })
-	}
-	return is
+// needsOperator excludes uncertain commits, which the next call resolves.
+func needsOperator(err error) bool {
+	return errors.Is(err, queue.ErrNeedsOperator) && !errors.Is(err, queue.ErrUncertain)
 }
 
 // cutOff reports whether err says no more than that ctx was cancelled by the worker:

@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -53,16 +52,14 @@ type Options struct {
 	// either side so that workers started together part. Zero: 15 s.
 	ReapEvery time.Duration
 
-	// CollectEvery is the time between two calls of Collect, spread as ReapEvery is; the
-	// first comes after one. Zero: it is never called.
+	// CollectEvery is the interval at which the worker frees the disk space of
+	// finished messages, with 10% jitter. The first collection starts with Run,
+	// so a process that restarts often still collects. Collection runs beside
+	// the handlers and stops when the drain begins. Its errors are logged.
+	//
+	// The store must be a queue.Collector, as v2's is; otherwise Run returns
+	// queue.ErrInvalid. Zero: never collect.
 	CollectEvery time.Duration
-
-	// Collect frees the room of messages that have left the store, for an engine that
-	// does not do so by itself: of v2 it is the store's Collect. It is called beside the
-	// handlers, never twice at once, and its context ends when the drain begins; Run waits
-	// for it. An error is logged, and it is called again when its time comes. Nil:
-	// CollectEvery must be zero.
-	Collect func(context.Context) error
 
 	// Label says who claims, for people who look. At most 128 bytes. Empty: none.
 	Label string
@@ -75,16 +72,10 @@ type Options struct {
 	// 30 s in between: by default some five minutes. Zero: 20. Negative: never.
 	// Reapings that fail are logged and repeated with the same back-off, however many
 	// they are: a worker that cannot bring back the messages of others can do its own.
-	// One that is fatal ends Run like any.
+	//
+	// Errors that repeating cannot cure end Run at once: queue.ErrNeedsOperator,
+	// queue.ErrInvalid, queue.ErrClosed and errors.ErrUnsupported.
 	StoreFailures int
-
-	// Fatal names further store errors that end Run at once, because no repetition can
-	// help. queue.ErrInvalid, queue.ErrClosed and errors.ErrUnsupported always do. Nil:
-	// none beside them. Every other error is tried again, StoreFailures times, logged
-	// each time: the worker cannot know which errors of an engine pass, and an operator
-	// may mend a store under a worker that waits. A panic in it is logged, and the
-	// error then counts as not fatal.
-	Fatal func(error) bool
 
 	// Logger takes the log. Nil: slog.Default().
 	Logger *slog.Logger
@@ -105,10 +96,8 @@ type GroupOptions struct {
 	Drain         time.Duration
 	ReapEvery     time.Duration
 	CollectEvery  time.Duration
-	Collect       func(context.Context) error
 	Label         string
 	StoreFailures int
-	Fatal         func(error) bool
 	Logger        *slog.Logger
 	Observe       func(Event)
 
@@ -151,8 +140,8 @@ func (s seams) checked() seams {
 func (o Options) group() GroupOptions {
 	return GroupOptions{
 		Concurrency: o.Concurrency, Grace: o.Grace, Drain: o.Drain, ReapEvery: o.ReapEvery, Label: o.Label,
-		CollectEvery: o.CollectEvery, Collect: o.Collect,
-		StoreFailures: o.StoreFailures, Fatal: o.Fatal, Logger: o.Logger, Observe: o.Observe, seams: o.seams,
+		CollectEvery:  o.CollectEvery,
+		StoreFailures: o.StoreFailures, Logger: o.Logger, Observe: o.Observe, seams: o.seams,
 	}
 }
 
@@ -177,8 +166,8 @@ func (o GroupOptions) checked() (GroupOptions, error) {
 	if err := atLeast("reaping interval", &o.ReapEvery, DefaultReapEvery, time.Millisecond); err != nil {
 		return o, err
 	}
-	if o.CollectEvery < 0 || o.CollectEvery > 0 && o.Collect == nil {
-		return o, fmt.Errorf("collecting every %s: from 0, and with Collect: %w", o.CollectEvery, queue.ErrInvalid)
+	if o.CollectEvery < 0 || o.CollectEvery > queue.MaxLease {
+		return o, fmt.Errorf("CollectEvery is %s, must be from 0 to %s: %w", o.CollectEvery, queue.MaxLease, queue.ErrInvalid)
 	}
 	if o.Drain == 0 {
 		o.Drain = DefaultDrain

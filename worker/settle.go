@@ -81,7 +81,7 @@ func (w *worker) retrySettling(m *held, err error) {
 type elsewhereError struct{ err error }
 
 func (e *elsewhereError) Error() string {
-	return e.err.Error() + "; settled elsewhere, perhaps by the handler itself: use AckWith"
+	return e.err.Error() + "; settled elsewhere, perhaps by the handler itself: use OnAck"
 }
 
 func (e *elsewhereError) Unwrap() error { return e.err }

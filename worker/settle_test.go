@@ -1,11 +1,9 @@
 package worker
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
@@ -144,18 +142,17 @@ func TestWorkerGivesUp(t *testing.T) {
 
 // Some errors end the worker at once: no repetition can help.
 func TestFatalErrors(t *testing.T) {
-	errCorrupt := errors.New("the store is corrupt")
 	for _, c := range []struct {
-		name  string
-		err   error
-		fatal func(error) bool
-		at    bool // at once
+		name string
+		err  error
+		at   bool // at once
 	}{
-		{"closed", queue.ErrClosed, nil, true},
-		{"invalid", &queue.UpdateError{Index: 0, Err: fmt.Errorf("x: %w", queue.ErrInvalidName)}, nil, true},
-		{"unsupported", fmt.Errorf("update: %w", errors.ErrUnsupported), nil, true},
-		{"named by the option", fmt.Errorf("state.json: %w", errCorrupt), func(err error) bool { return errors.Is(err, errCorrupt) }, true},
-		{"not named", fmt.Errorf("state.json: %w", errCorrupt), nil, false},
+		{"closed", queue.ErrClosed, true},
+		{"invalid", &queue.UpdateError{Index: 0, Err: fmt.Errorf("x: %w", queue.ErrInvalidName)}, true},
+		{"unsupported", fmt.Errorf("update: %w", errors.ErrUnsupported), true},
+		{"needs operator", fmt.Errorf("state.json: %w", queue.ErrNeedsOperator), true},
+		{"uncertain", &queue.UncertainError{Err: queue.ErrNeedsOperator}, false},
+		{"other", errDisk, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inScene(t, func(s *scene) {
@@ -165,7 +162,7 @@ func TestFatalErrors(t *testing.T) {
 					}
 					return nil
 				}
-				w := s.start(Options{Fatal: c.fatal}, func(context.Context, *queue.Received[string]) error { return nil })
+				w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
 				synctest.Wait()
 				select {
 				case err := <-w.done:
@@ -270,32 +267,6 @@ func TestReapingNeverGivesUp(t *testing.T) {
 		var gave *StoreError
 		if err := <-w.done; !errors.As(err, &gave) || gave.Op != "reap" || gave.Failures != 1 {
 			t.Errorf("Run: %v, want a StoreError of the first reaping", err)
-		}
-	})
-}
-
-// A panic of Fatal says nothing about the error: the worker goes on.
-func TestFatalThatPanics(t *testing.T) {
-	inScene(t, func(s *scene) {
-		s.enqueue("a")
-		fails := 0
-		s.tap.before = func(call string) error {
-			if fails++; fails < 3 {
-				return errDisk
-			}
-			return nil
-		}
-		var log bytes.Buffer
-		o := s.options(Options{Fatal: func(error) bool { panic("no idea") }})
-		o.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](s.tap, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, o)
-		})
-		s.pass(time.Second)
-		w.wantStop()
-		want(t, "events", s.seen(EventAcked, EventStoreFailed), []string{"store failed", "store failed", "acked a"})
-		if !strings.Contains(log.String(), `msg="worker: the option Fatal panicked" panic="no idea"`) {
-			t.Errorf("log: %s", log.String())
 		}
 	})
 }

@@ -33,12 +33,12 @@ type Result struct {
 
 	Cause string // what would be kept as the last error; empty: nothing
 
-	// Changes are made in one commit with ActionAck: those of an [AckWith]. What a store
+	// Changes are made in one commit with ActionAck: those given to OnAck. What a store
 	// would refuse of them is not known here.
 	Changes []queue.Change
 
-	// Err is what the handler returned, or a *PanicError; nil of an AckWith that is
-	// carried out. A *queue.DecodeError: the handler was not called.
+	// Err is what the handler returned, or a *PanicError, or the reason its
+	// follow-ups are invalid. A *queue.DecodeError: the handler was not called.
 	Err      error
 	Panicked bool // the handler panicked or called runtime.Goexit
 }
@@ -71,7 +71,7 @@ func Try[T any](ctx context.Context, h Handler[T], value T, o TryOptions) Result
 	defer cancel(nil)
 	run := typed(q, h)
 	verdicts := make(chan verdict, 1)
-	attempt(ctx, func(ctx context.Context) error { return run(ctx, d) }, checked.Retry, d.Failures, func(v verdict) { verdicts <- v })
+	attempt(ctx, run, d, checked.Retry, func(v verdict) { verdicts <- v })
 	v := <-verdicts
 	if v.action == ActionFail { // a retry at the cap has drawn one that nobody waits for
 		v.least, v.most = 0, 0

@@ -36,9 +36,12 @@ type verdict struct {
 // judge makes the verdict on what a handler returned under ctx. failures are those
 // before this attempt. It calls methods of the error, which are foreign code and may
 // panic.
-func judge(ctx context.Context, err error, p RetryPolicy, failures uint64) verdict {
+func judge(ctx context.Context, err error, followUps []queue.Change, p RetryPolicy, failures uint64) verdict {
 	if err == nil {
-		return verdict{action: ActionAck}
+		err = checkFollowUps(followUps)
+	}
+	if err == nil {
+		return verdict{action: ActionAck, with: followUps}
 	}
 	text := err.Error()
 	if errors.Is(err, context.DeadlineExceeded) && errors.Is(context.Cause(ctx), ErrTimeout) {
@@ -50,8 +53,7 @@ func judge(ctx context.Context, err error, p RetryPolicy, failures uint64) verdi
 		v.action, v.most = ActionRelease, 0
 		return v
 	}
-	var a answer
-	if errors.As(err, &a) {
+	if a := answerIn(err); a != nil {
 		v = a.verdict(v)
 	}
 	return v.capped(failures)

@@ -67,23 +67,18 @@ var answers = []struct {
 		want: Result{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
 	{name: "Fail without a reason", h: func() error { return Fail(nil) },
 		want: Result{Action: ActionFail, Cause: "no reason given"}, event: EventFailed},
-	{name: "AckWith nothing", h: func() error { return AckWith() }, want: Result{Action: ActionAck}, event: EventAcked},
-	{name: "AckWith", h: func() error { return AckWith(followUp("b")) },
-		want: Result{Action: ActionAck, Changes: []queue.Change{followUp("b")}}, event: EventAcked},
-	{name: "AckWith inside of an error", h: func() error { return fmt.Errorf("send: %w", AckWith(followUp("b"))) },
-		want: Result{Action: ActionAck, Changes: []queue.Change{followUp("b")}}, event: EventAcked},
-	{name: "AckWith a settlement", h: func() error { return AckWith(followUp("b"), queue.ReleaseChange{}) },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "acked with changes, number 1 is a queue.ReleaseChange: only queue.EnqueueChange and queue.CursorChange are for handlers: invalid argument"}, event: EventRetried},
-	{name: "AckWith no change", h: func() error { return AckWith(nil) }, before: 19,
-		want: Result{Action: ActionFail, Cause: "acked with changes, number 0 is a <nil>: only queue.EnqueueChange and queue.CursorChange are for handlers: invalid argument"}, event: EventFailed},
-	{name: "AckWith too many", h: func() error { return AckWith(make([]queue.Change, MaxAckWith+1)...) },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "acked with 9000 changes: at most 8999: invalid argument"}, event: EventRetried},
 	{name: "Discard", h: func() error { return Discard("too old") },
 		want: Result{Action: ActionDiscard, Cause: "discarded: too old"}, event: EventDiscarded},
 	{name: "a wrapped answer", h: func() error { return fmt.Errorf("send: %w", Fail(errFlaky)) },
 		want: Result{Action: ActionFail, Cause: "send: no answer from the server"}, event: EventFailed},
-	{name: "an answer in a join", h: func() error { return errors.Join(errFlaky, Snooze(time.Minute)) },
-		want: Result{Action: ActionSnooze, DelayMin: time.Minute, DelayMax: time.Minute, Cause: "no answer from the server\nsnoozed for 1m0s"}, event: EventSnoozed},
+	{name: "Snooze joined with an error", h: func() error { return errors.Join(errFlaky, Snooze(time.Minute)) },
+		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second}, event: EventRetried, cause: "no answer"},
+	{name: "Discard joined with an error", h: func() error { return fmt.Errorf("send: %w", errors.Join(Discard("old"), errFlaky)) },
+		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second}, event: EventRetried, cause: "no answer"},
+	{name: "Discard joined with nil", h: func() error { return errors.Join(nil, Discard("old")) },
+		want: Result{Action: ActionDiscard}, event: EventDiscarded, cause: "old"},
+	{name: "Fail joined with others", h: func() error { return fmt.Errorf("%w, %w, %w", Discard("old"), errFlaky, Fail(nil)) },
+		want: Result{Action: ActionFail}, event: EventFailed, cause: "no answer"},
 	{name: "an answer in an answer", h: func() error { return RetryAfter(time.Second, Fail(errFlaky)) },
 		want: Result{Action: ActionRetry, DelayMin: time.Second, DelayMax: time.Second, Cause: "no answer from the server"}, event: EventRetried},
 	{name: "its context's error without being cancelled", h: func() error { return context.Canceled },
@@ -147,10 +142,11 @@ func loopEquals(s *scene, h func() error, before uint64, kind EventKind, tried R
 		}
 	}
 	calls := 0
-	w := s.start(Options{}, func(context.Context, *queue.Received[string]) error {
+	w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
 		if calls++; calls > 1 {
 			return Discard("seen")
 		}
+		m.OnAck(followUp("b"))
 		return h()
 	})
 	synctest.Wait()
@@ -158,6 +154,7 @@ func loopEquals(s *scene, h func() error, before uint64, kind EventKind, tried R
 		t.Errorf("%d calls at once, want one", calls)
 	}
 	w.wantStop()
+	want(t, "follow-up enqueued", len(s.withPending()) > 0, kind == EventAcked)
 	e := s.events[1]
 	if tried.Panicked {
 		want(t, "event before", e.Kind, EventPanicked)

@@ -15,6 +15,7 @@ import (
 // only an operator asks of the v2 engine.
 type store interface {
 	queue.Store
+	queue.Collector
 	ID() string
 	Recover(ctx context.Context) (holdfast.Recovery, error)
 	Collect(ctx context.Context, o holdfast.CollectOptions) (holdfast.CollectReport, error)

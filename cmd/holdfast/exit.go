@@ -171,6 +171,7 @@ var kinds = []kind{
 	{v1.ErrOptions, "v1_options", exitUsage, "{command} --help"},
 	{v1.ErrNotFound, "v1_not_found", exitNothing, otherwise},
 
+	{queue.ErrNeedsOperator, "needs_operator", exitOperator, otherwise},
 	{queue.ErrClosed, "closed", exitIO, otherwise},
 	{errors.ErrUnsupported, "unsupported", exitRefused, "holdfast --help"},
 	{context.Canceled, "cancelled", exitIO, ""},

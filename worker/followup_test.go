@@ -15,6 +15,35 @@ import (
 	"example.com/holdfast/queue"
 )
 
+func onAck(m *queue.Received[string], changes ...queue.Change) error {
+	m.OnAck(changes...)
+	return nil
+}
+
+func TestOnAckThroughCopies(t *testing.T) {
+	got := Try(t.Context(), func(_ context.Context, m *queue.Received[string]) error {
+		retyped := queue.Received[int]{Delivery: m.Delivery}
+		retyped.OnAck(followUp("dropped"))
+		m.TakeFollowUps()
+		retyped.OnAck(followUp("a"))
+		return onAck(m, followUp("b"))
+	}, "", TryOptions{})
+	want(t, "follow-ups", got.Changes, []queue.Change{followUp("a"), followUp("b")})
+}
+
+func TestOnAckInvalid(t *testing.T) {
+	for name, changes := range map[string][]queue.Change{
+		"settlement": {followUp("b"), queue.ReleaseChange{}},
+		"nil":        {nil},
+		"too many":   slices.Repeat([]queue.Change{followUp("b")}, MaxFollowUps+1),
+	} {
+		got := Try(t.Context(), func(_ context.Context, m *queue.Received[string]) error { return onAck(m, changes...) }, "", TryOptions{})
+		if got.Action != ActionRetry || !errors.Is(got.Err, queue.ErrInvalid) {
+			t.Errorf("%s: got %s, %v; want a retry with ErrInvalid", name, got.Action, got.Err)
+		}
+	}
+}
+
 // withMade gives the calls that settled, in short.
 func (s *scene) withMade() []string {
 	return slices.DeleteFunc(s.tap.made(), func(call string) bool {
@@ -36,11 +65,11 @@ func (s *scene) withPending() (ids []string) {
 }
 
 // The ack, its follow-ups and a cursor are one commit, with the next claim in it.
-func TestAckWithIsOneCommit(t *testing.T) {
+func TestOnAckIsOneCommit(t *testing.T) {
 	inScene(t, func(s *scene) {
 		s.enqueue("a", "b")
 		w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
-			return AckWith(followUp(m.Value+"1"), followUp(m.Value+"2"), queue.CursorChange{Queue: "mail", Cursor: m.Value})
+			return onAck(m, followUp(m.Value+"1"), followUp(m.Value+"2"), queue.CursorChange{Queue: "mail", Cursor: m.Value})
 		})
 		synctest.Wait()
 		more := ", queue.EnqueueChange, queue.EnqueueChange, queue.CursorChange, claim mail 1"
@@ -59,7 +88,7 @@ func TestAckWithIsOneCommit(t *testing.T) {
 
 // withTogether has the acks of some messages meet in one commit, in that order, each
 // with what with says. The commit comes when commit is called.
-func withTogether(s *scene, o Options, ids []string, with func(id string) error) (w *worked, commit func()) {
+func withTogether(s *scene, o Options, ids []string, with func(*queue.Received[string]) error) (w *worked, commit func()) {
 	open := make(chan struct{})
 	s.tap.before = func(call string) error {
 		if strings.HasPrefix(call, "ack first") {
@@ -80,7 +109,7 @@ func withTogether(s *scene, o Options, ids []string, with func(id string) error)
 		if hand := hands[m.Value]; hand != nil {
 			<-hand
 		}
-		return with(m.Value)
+		return with(m)
 	})
 	for _, id := range ids {
 		synctest.Wait()
@@ -93,7 +122,7 @@ func withTogether(s *scene, o Options, ids []string, with func(id string) error)
 
 // A change that is refused is laid at the door of the message that brought it, and of
 // no other in the commit.
-func TestAckWithRefused(t *testing.T) {
+func TestOnAckRefused(t *testing.T) {
 	long := queue.EnqueueChange{Queue: "next", Message: queue.Message{ID: "no id", Payload: []byte("1")}}
 	for _, c := range []struct {
 		name  string
@@ -108,11 +137,12 @@ func TestAckWithRefused(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			inScene(t, func(s *scene) {
 				s.put("next", "taken", "")
-				w, commit := withTogether(s, Options{Retry: RetryPolicy{Base: time.Hour}}, []string{"a", "b", "c"}, func(id string) error {
+				w, commit := withTogether(s, Options{Retry: RetryPolicy{Base: time.Hour}}, []string{"a", "b", "c"}, func(m *queue.Received[string]) error {
+					id := m.Value
 					if id == "b" {
-						return AckWith(followUp("b1"), c.extra)
+						return onAck(m, followUp("b1"), c.extra)
 					}
-					return AckWith(followUp(id + "1"))
+					return onAck(m, followUp(id+"1"))
 				})
 				commit()
 				s.pass(time.Millisecond)
@@ -137,30 +167,31 @@ func TestAckWithRefused(t *testing.T) {
 }
 
 // At the cap a refused change is the end of the message.
-func TestAckWithRefusedAtTheCap(t *testing.T) {
+func TestOnAckRefusedAtTheCap(t *testing.T) {
 	inScene(t, func(s *scene) {
 		s.put("next", "taken", "")
 		s.enqueue("a")
-		w := s.start(Options{Retry: RetryPolicy{MaxFailures: 1}}, func(context.Context, *queue.Received[string]) error { return AckWith(followUp("taken")) })
+		w := s.start(Options{Retry: RetryPolicy{MaxFailures: 1}}, func(_ context.Context, m *queue.Received[string]) error { return onAck(m, followUp("taken")) })
 		synctest.Wait()
 		w.wantStop()
 		want(t, "events", s.seen(), []string{"failed a", "draining"})
-		if e := s.failed("a"); !strings.HasPrefix(e.LastError, "acked with changes: change 0 of the update refused") {
+		if e := s.failed("a"); !strings.HasPrefix(e.LastError, "OnAck: change 0 of the update refused") {
 			t.Errorf("last error %q", e.LastError)
 		}
 	})
 }
 
 // A claim that is lost takes its follow-ups with it; the others are acked.
-func TestAckWithOfALostClaim(t *testing.T) {
+func TestOnAckOfALostClaim(t *testing.T) {
 	inScene(t, func(s *scene) {
 		taken := false
-		w, commit := withTogether(s, Options{}, []string{"a", "b", "c"}, func(id string) error {
+		w, commit := withTogether(s, Options{}, []string{"a", "b", "c"}, func(m *queue.Received[string]) error {
+			id := m.Value
 			if id == "b" && !taken {
 				taken = true
 				s.take("b")
 			}
-			return AckWith(followUp(id+"1"), followUp(id+"2"))
+			return onAck(m, followUp(id+"1"), followUp(id+"2"))
 		})
 		commit()
 		synctest.Wait()
@@ -172,16 +203,17 @@ func TestAckWithOfALostClaim(t *testing.T) {
 
 // A store that is full is no failure of the message: it waits for room, alone, and keeps
 // its lease meanwhile.
-func TestAckWithFull(t *testing.T) {
+func TestOnAckFull(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		index int // of the refusal among the changes of a; -1: of the whole commit
 	}{{"refused", 2}, {"the disk", -1}} {
 		t.Run(c.name, func(t *testing.T) {
 			inScene(t, func(s *scene) {
-				w, commit := withTogether(s, Options{}, []string{"b", "a"}, func(id string) error {
+				w, commit := withTogether(s, Options{}, []string{"b", "a"}, func(m *queue.Received[string]) error {
+					id := m.Value
 					if id == "a" {
-						return AckWith(followUp("a1"), followUp("a2"))
+						return onAck(m, followUp("a1"), followUp("a2"))
 					}
 					return nil
 				})
@@ -217,8 +249,8 @@ func (s *scene) withFull(index int) {
 
 // It does not wait for ever: the slot may be what makes room. Nor does it hold up the
 // end of the worker.
-func TestAckWithFullForLong(t *testing.T) {
-	follow := func(context.Context, *queue.Received[string]) error { return AckWith(followUp("a1")) }
+func TestOnAckFullForLong(t *testing.T) {
+	follow := func(_ context.Context, m *queue.Received[string]) error { return onAck(m, followUp("a1")) }
 	t.Run("given back after so many tries", func(t *testing.T) {
 		inScene(t, func(s *scene) {
 			s.enqueue("a")
@@ -251,7 +283,7 @@ func TestAckWithFullForLong(t *testing.T) {
 
 // An uncertain commit that did happen is not taken for one whose follow-up is refused
 // because it is there already.
-func TestAckWithUncertain(t *testing.T) {
+func TestOnAckUncertain(t *testing.T) {
 	for _, happened := range []bool{true, false} {
 		t.Run(fmt.Sprintf("it happened %v", happened), func(t *testing.T) {
 			inScene(t, func(s *scene) {
@@ -274,7 +306,7 @@ func TestAckWithUncertain(t *testing.T) {
 				} else {
 					s.tap.before = func(call string) error { return uncertain(call, nil) }
 				}
-				w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return AckWith(followUp("a1")) })
+				w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error { return onAck(m, followUp("a1")) })
 				s.pass(time.Second)
 				w.wantStop()
 				want(t, "events", s.seen(EventAcked, EventRetried, EventLost), []string{"acked a"})
@@ -286,13 +318,13 @@ func TestAckWithUncertain(t *testing.T) {
 }
 
 // More follow-ups than one Update takes go into several.
-func TestAckWithMoreThanOneCommitTakes(t *testing.T) {
+func TestOnAckMoreThanOneCommitTakes(t *testing.T) {
 	inScene(t, func(s *scene) {
-		most := make([]queue.Change, MaxAckWith)
+		most := make([]queue.Change, MaxFollowUps)
 		for i := range most {
 			most[i] = queue.CursorChange{Queue: "mail", Cursor: fmt.Sprint(i)}
 		}
-		w, commit := withTogether(s, Options{}, []string{"a", "b"}, func(string) error { return AckWith(most...) })
+		w, commit := withTogether(s, Options{}, []string{"a", "b"}, func(m *queue.Received[string]) error { return onAck(m, most...) })
 		commit()
 		s.pass(time.Millisecond)
 		w.wantStop()
@@ -301,7 +333,7 @@ func TestAckWithMoreThanOneCommitTakes(t *testing.T) {
 }
 
 // A handler that settled its message itself, as it must not, does no harm, and the log
-// says what to do instead. That is no warning; a loss after AckWith is one.
+// says what to do instead. That is no warning; a loss after OnAck is one.
 func TestSettledByTheHandler(t *testing.T) {
 	inScene(t, func(s *scene) {
 		s.enqueue("a", "b")
@@ -314,7 +346,7 @@ func TestSettledByTheHandler(t *testing.T) {
 					t.Error(err)
 				}
 				if m.Value == "b" {
-					return AckWith(followUp("b1"))
+					return onAck(m, followUp("b1"))
 				}
 				return nil
 			}, o)
@@ -326,7 +358,7 @@ func TestSettledByTheHandler(t *testing.T) {
 			t.Errorf("error %v, want ErrGone", err)
 		}
 		lines := strings.Split(log.String(), "\n")
-		const hint = "settled elsewhere, perhaps by the handler itself: use AckWith"
+		const hint = "settled elsewhere, perhaps by the handler itself: use OnAck"
 		if !strings.Contains(lines[0], "level=INFO") || !strings.Contains(lines[0], hint) {
 			t.Errorf("a: %s", lines[0])
 		}

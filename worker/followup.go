@@ -1,0 +1,57 @@
+package worker
+
+import (
+	"errors"
+	"fmt"
+
+	"example.com/holdfast/queue"
+)
+
+// MaxFollowUps is the most changes a handler may attach to one delivery. It
+// leaves space in the Update for the ack and the next claims.
+const MaxFollowUps = queue.MaxUpdate - MaxConcurrency - 1
+
+func checkFollowUps(changes []queue.Change) error {
+	if len(changes) > MaxFollowUps {
+		return fmt.Errorf("OnAck: %d changes, at most %d are allowed: %w", len(changes), MaxFollowUps, queue.ErrInvalid)
+	}
+	for i, c := range changes {
+		switch c.(type) {
+		case queue.EnqueueChange, queue.CursorChange:
+		default:
+			return fmt.Errorf("OnAck: change %d is a %T, must be a queue.EnqueueChange or queue.CursorChange: %w", i, c, queue.ErrInvalid)
+		}
+	}
+	return nil
+}
+
+// full deals with an ack that brings changes for which the store has no room. It waits
+// alone, for settling the others may make room, and so may handlers in its slot: so it
+// does not wait for ever.
+func (w *worker) full(m *held, err error) {
+	if w.phase != releasing && (w.o.StoreFailures < 0 || m.tries+1 < w.o.StoreFailures) {
+		w.retrySettling(m, err)
+		return
+	}
+	v := verdict{action: ActionSnooze, least: longestPause, most: longestPause, cause: queue.CutError(err.Error()), err: err}
+	if w.phase != running {
+		v.action, v.least, v.most = ActionRelease, 0, 0
+	}
+	m.settleAs(v, w.o.seams)
+}
+
+// refuseWith deals with a change that the store refused, the one at that index of those
+// that an ack brings.
+func (w *worker) refuseWith(m *held, index int, err error) {
+	switch {
+	case errors.Is(err, queue.ErrClosed) || needsOperator(err):
+		m.err = err
+		w.failed("settle", &w.settling, err)
+	case errors.Is(err, queue.ErrFull):
+		w.full(m, err)
+	default:
+		err = fmt.Errorf("OnAck: %w", &queue.UpdateError{Index: index, Err: err})
+		m.doubt = false // what is refused now did not happen before
+		m.settleAs(failed(err, err.Error(), m.source.o.Retry, m.d.Failures).capped(m.d.Failures), w.o.seams)
+	}
+}
