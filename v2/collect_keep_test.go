@@ -57,7 +57,7 @@ func TestCollectKeeps(t *testing.T) {
 			d.Chmod(in+"/"+tok, 0o500)
 		}, KeptRefused, tok, unix.EACCES},
 		{"a temp that is a symlink", func(d *crashtest.Disk, in string) { d.Symlink(in, in+"/../"+stateTemp(token{5})) }, KeptTemp, "../" + stateTemp(token{5}), nil},
-		{"a temp that is a directory", func(d *crashtest.Disk, in string) { d.MkdirAll(inCrash(reserveTemp(token{5}))) }, KeptTemp, "../" + reserveTemp(token{5}), nil},
+		{"a temp that is a directory", func(d *crashtest.Disk, in string) { d.MkdirAll(inCrash(stateTemp(token{5}))) }, KeptTemp, "../" + stateTemp(token{5}), nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d, s, _ := collectScene(t, withGarbage)

@@ -283,7 +283,6 @@ func TestCollectGoesAlone(t *testing.T) {
 	}
 }
 
-
 // Evidence in runs counts as any other.
 func TestCollectEvidence(t *testing.T) {
 	d, s, _ := collectScene(t, func(t testing.TB, d *crashtest.Disk, s *Store) {

@@ -55,7 +55,7 @@ func (s *Store) publish(t *tenure, d *draft, room roomFor, parent fsguard.Dir) e
 			objects = append(objects, object{name: x.run.name, file: runFile, data: x.text})
 		}
 	}
-	if room == enqueuing || room == claiming && d.halfFull() && !s.opts.noSpill {
+	if room == enqueuing || room == claiming && !d.tight && d.halfFull() && !s.opts.noSpill {
 		evidence, err := s.sealFailed(d, fresh)
 		if err != nil {
 			return err
@@ -74,9 +74,12 @@ func (s *Store) publish(t *tenure, d *draft, room roomFor, parent fsguard.Dir) e
 	if err := d.st.representable(); err != nil {
 		return err
 	}
+	if err := s.ensureReserve(p, d, size, room); err != nil {
+		return err
+	}
 	w := &writing{p: p, temp: stateTemp(d.st.commit)}
 	defer w.closeObjects()
-	if err := w.write(s, d, objects, room); err != nil {
+	if err := w.write(objects, s.text); err != nil {
 		w.drop()
 		return err
 	}
@@ -88,10 +91,6 @@ func (s *Store) publish(t *tenure, d *draft, room roomFor, parent fsguard.Dir) e
 		return err
 	}
 	if err := s.stillCurrent(w); err != nil {
-		w.drop()
-		return err
-	}
-	if err := w.replaceReserve(); err != nil {
 		w.drop()
 		return err
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -122,23 +121,6 @@ func TestUncertainCommitKeepsItsObjects(t *testing.T) {
 	if err != nil || !report.OK || report.Messages != 2 {
 		t.Errorf("verify %+v, %v; want two messages, whole", report, err)
 	}
-}
-
-// A larger reserve is durable when it takes the place of the old one.
-func TestReserveIsSynced(t *testing.T) {
-	s, w := counted(t)
-	s.opts.block = -1 // a state that outgrows its reserve
-	w.Arm(crashtest.Plan{})
-	if _, err := s.EnqueueBatch(t.Context(), "mail", smalls(2000)); err != nil {
-		t.Fatal(err)
-	}
-	groups := w.SyncGroups()
-	for _, name := range groups[0] {
-		if strings.Contains(name, reserveTempPrefix) {
-			return
-		}
-	}
-	t.Errorf("no sync of the reserve before the rename: %v", groups)
 }
 
 // objects/ is opened anew when its sync failed and the commit is tried again without

@@ -207,7 +207,7 @@ func (s *Store) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions) 
 }
 
 func (s *Store) settle(ctx context.Context, f func(*draft) error, uncertain func(*queue.UncertainError)) error {
-	return s.submit(ctx, &call{writes: true, settles: true, decide: func(v *view) error { return f(v.draft) }, uncertain: uncertain})
+	return s.submit(ctx, &call{writes: true, decide: func(v *view) error { return f(v.draft) }, uncertain: uncertain})
 }
 
 // ReplacePayload gives a claimed message another payload, as a migration of its

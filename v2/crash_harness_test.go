@@ -49,7 +49,7 @@ func crashOptions(fs fsguard.FS) *Options {
 	} else {
 		binary.LittleEndian.PutUint64(seed[:], processes.Add(1))
 	}
-	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &holderSet{}, gather: -1, block: 2}
+	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &holderSet{}, gather: -1, minReserve: 4 << 10, block: 2}
 }
 
 // replaying reports whether explorations only do one thing again: see CRASHTEST_REPLAY.

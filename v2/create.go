@@ -196,7 +196,7 @@ func (s *Store) build(root fsguard.Dir) error {
 	if err != nil {
 		return err
 	}
-	err = makeFile(space, reserveFile, func(f fsguard.File) error { return f.Allocate(minReserve) })
+	err = createReserve(space, s.opts.minReserve)
 	if err != nil {
 		return err
 	}
@@ -306,9 +306,9 @@ func nothingToLose(space fsguard.Dir) error {
 				return &CorruptError{File: stateFile, Offset: -1, Reason: "missing, although " + name + "/ holds " + inside[0]}
 			}
 			continue
-		case formatFile, lockFile, reserveFile:
+		case formatFile, lockFile:
 		default:
-			if !isTemp(name) {
+			if !isTemp(name) && !isReserve(name) {
 				return &CorruptError{File: stateFile, Offset: -1, Reason: "missing, beside a file that is not the store's: " + name}
 			}
 		}

@@ -34,7 +34,7 @@
 //	    objects/TOKEN/payload.json   payloads, immutable
 //	    objects/TOKEN/run.json       a block of pending messages of a deep queue, immutable
 //	    holders/TOKEN           one per process that claims, locked while it lives
-//	    reserve                 room that lets settling work on a full disk
+//	    reserve, reserve.1-7    space for recovering and draining on a full disk
 //	    .state-transfer.lock    held with flock by whoever reads or changes the state
 //
 // docs/format-v2.md has every byte.

@@ -20,19 +20,20 @@ type draft struct {
 	millis int64 // now's wall clock
 	dirty  bool  // something changed: a commit is due
 
-	index    uint32             // of the next generation of this commit
-	items    []item             // payloads that the commit must write
-	itemOf   map[generation]int // the item of a generation that counts
-	own      map[string]bool    // queues that were copied
-	ownNS    map[string]bool    // failed namespaces that were copied since the last mark
-	undo     []undone           // puts since the first mark
-	limit    int64              // bound of the encoded state; 0: none
-	tight    bool               // the disk is full or the reserve is gone: no texts
-	block    int                // messages to a block of runs; 0: by the backlog; negative: none is sealed
-	promised int64              // owed, as enqueues of this draft add to it; 0: not counted yet
-	bytes    int64              // estimate of the encoded state
-	base     *state
-	aside    int // damaged messages that claims of this draft set aside
+	index     uint32             // of the next generation of this commit
+	items     []item             // payloads that the commit must write
+	itemOf    map[generation]int // the item of a generation that counts
+	own       map[string]bool    // queues that were copied
+	ownNS     map[string]bool    // failed namespaces that were copied since the last mark
+	undo      []undone           // puts since the first mark
+	limit     int64              // bound of the encoded state; 0: none
+	tight     bool               // the disk is full: omit labels and shorten errors
+	available int64              // if tight: free bytes plus the reserve
+	block     int                // messages to a block of runs; 0: by the backlog; negative: none is sealed
+	promised  int64              // owed, as enqueues of this draft add to it; 0: not counted yet
+	bytes     int64              // estimate of the encoded state
+	base      *state
+	aside     int // damaged messages that claims of this draft set aside
 
 }
 

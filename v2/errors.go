@@ -139,6 +139,11 @@ func (e *BackupError) Unwrap() []error {
 type StaleLockError struct{ Owner queue.Owner }
 
 func (e *StaleLockError) Error() string {
+	return e.Reason() + `; run "holdfast recover", call Store.Recover, or set Options.OnDeadOwner to AutoRecover`
+}
+
+// Reason describes what the lock's last owner left, without the remedy.
+func (e *StaleLockError) Reason() string {
 	o := e.Owner
 	switch {
 	case o.Token == "":

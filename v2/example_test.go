@@ -4,10 +4,14 @@ package holdfast_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log"
 	"os"
+	"os/signal"
 	"path/filepath"
+	"syscall"
+	"time"
 
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -20,10 +24,14 @@ type Mail struct {
 	Text string `json:"text"`
 }
 
-// run opens the store in dir, or makes it; accepts a mail, and sends what is there
-// until ctx ends.
+// run enqueues one mail, then sends queued mail until ctx ends or a signal arrives.
 func run(ctx context.Context, dir string, send func(context.Context, Mail) error) error {
-	store, err := holdfast.OpenOrCreate(ctx, dir, nil)
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM) // drain on a signal
+	defer stop()
+
+	store, err := holdfast.OpenOrCreate(ctx, dir, &holdfast.Options{
+		OnDeadOwner: holdfast.AutoRecover, // restart after a kill without an operator
+	})
 	if err != nil {
 		return err
 	}
@@ -31,14 +39,20 @@ func run(ctx context.Context, dir string, send func(context.Context, Mail) error
 	mail := queue.New[Mail](store, "mail")
 
 	m := Mail{To: "ann", Text: "hello"}
-	if _, err := mail.Enqueue(ctx, m, queue.EnqueueOptions{ID: "welcome-ann", IfExists: queue.Keep}); err != nil {
+	_, err = mail.Enqueue(ctx, m, queue.EnqueueOptions{ID: "welcome-ann", IfExists: queue.Keep})
+	if errors.Is(err, queue.ErrFull) {
+		log.Print("mail not accepted: ", err) // keep going: the worker frees space
+	} else if err != nil {
 		return err
 	}
-	// From here on the mail survives SIGKILL and the loss of power.
+	// An accepted mail survives SIGKILL and power loss.
 
 	return worker.Run(ctx, mail, func(ctx context.Context, m *queue.Received[Mail]) error {
-		return send(ctx, m.Value) // nil: done for good; an error: again, after a back-off
-	}, worker.Options{Concurrency: 4})
+		return send(ctx, m.Value) // nil acks the message; an error retries it after a back-off
+	}, worker.Options{
+		Concurrency:  4,
+		CollectEvery: 10 * time.Minute, // free the disk space of finished messages
+	})
 }
 
 func Example() {

@@ -5,6 +5,7 @@ package holdfast
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -147,7 +148,7 @@ func (f fullFilesystem) fullBut(t *testing.T, dir string, margin int64) {
 	}
 	mustEnqueue(t, s, "mail", small("again"))
 	f.mustHold(t, s, accepted+1)
-	if info, err := os.Stat(filepath.Join(at, namespaceDir, reserveFile)); err != nil || info.Size() < minReserve {
+	if info, err := os.Stat(filepath.Join(at, namespaceDir, reserveFile)); err != nil || info.Size() < minReserveFile {
 		t.Errorf("the reserve: %v, %v", info, err)
 	}
 	mustDo(t, os.RemoveAll(at))
@@ -195,7 +196,18 @@ func fill(t *testing.T, path string, margin int64) {
 	f, err := os.Create(path)
 	mustDo(t, err)
 	defer f.Close()
-	size := int64(0)
+	size := allocateAll(t, f)
+	if size < margin {
+		t.Fatalf("only %d bytes to fill", size)
+	}
+	mustDo(t, f.Truncate(size-margin), f.Sync())
+}
+
+// allocateAll extends f over all free blocks and returns its size.
+func allocateAll(t *testing.T, f *os.File) int64 {
+	t.Helper()
+	size, err := f.Seek(0, io.SeekEnd)
+	mustDo(t, err)
 	for chunk := int64(64 << 20); chunk >= 512; {
 		err := unix.Fallocate(int(f.Fd()), 0, size, chunk)
 		switch {
@@ -207,8 +219,5 @@ func fill(t *testing.T, path string, margin int64) {
 			t.Fatal(err)
 		}
 	}
-	if size < margin {
-		t.Fatalf("only %d bytes to fill", size)
-	}
-	mustDo(t, f.Truncate(size-margin), f.Sync())
+	return size
 }

@@ -133,9 +133,7 @@ func mustEmpty(t *testing.T, f *fullStore) {
 	}
 }
 
-// When the disk has not one byte left, an enqueue is refused and whatever settles goes
-// on, each by giving up the reserve. When there is room
-// again, the next enqueue brings the reserve back.
+// With no free space, enqueues are refused and the rest works from the reserve.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
 	for _, name := range slices.Sorted(maps.Keys(fullActs)) {
@@ -163,9 +161,9 @@ func testFullDisk(t *testing.T, name string) {
 		mustDo(t, f.Ack(t.Context(), f.held[1]))
 		f.mustBeFull(t, syscall.ENOSPC)
 	}
-	f.disk.SetFree(1 << 20)
+	f.disk.SetFree(2 << 20)
 	mustEnqueue(t, f.Store, "mail", small("more"))
-	if got := len(f.disk.ReadRaw(inSim(reserveFile))); got < minReserve {
+	if got := len(f.disk.ReadRaw(inSim(reserveFile))); got < minReserveFile {
 		t.Errorf("the reserve has %d bytes again", got)
 	}
 }
@@ -233,9 +231,6 @@ func TestFullDiskInOneCommit(t *testing.T) {
 				}
 				if err := <-acked; err != nil {
 					t.Errorf("ack: %v", err)
-				}
-				if given := !f.hasReserve(); given != (where.times == 2) {
-					t.Errorf("the reserve was given up: %v", given)
 				}
 				st, err := f.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}, Orphans: true})
 				if q := st.Queues["mail"]; err != nil || q.Pending != 4 || q.Processing != 5 || q.Counters.Completed != 1 {
@@ -350,37 +345,62 @@ func TestFullState(t *testing.T) {
 	mustEnqueue(t, s, "mail", small("x"), small("y"))
 }
 
-// A reserve below the minimum, as an earlier program made it, does for everything but an
-// enqueue on a disk that has no room for a larger one.
-func TestReserveOfAnEarlierProgram(t *testing.T) {
-	f := newFullStore(t, Options{MinFreeBytes: -1})
-	f.disk.Replace(inSim(reserveFile), make([]byte, minReserve/4))
-	f.disk.Chmod(inSim(reserveFile), 0o600)
-	f.disk.SetFree(minReserve / 2)
-	f.mustBeFull(t, syscall.ENOSPC)
-	if d := mustClaim(t, f.Store, "mail", queue.ClaimOptions{}); len(d) != 1 {
-		t.Errorf("claimed %d, want one", len(d))
-	}
-	mustDo(t, f.Pause(t.Context(), "mail"))
-	mustDo(t, f.Ack(t.Context(), f.held[0]))
-	if got := len(f.disk.ReadRaw(inSim(reserveFile))); got != minReserve/4 {
-		t.Errorf("the reserve has %d bytes, want what it had, %d", got, minReserve/4)
-	}
-	f.disk.SetFree(1 << 20)
-	mustEnqueue(t, f.Store, "mail", small("later"))
-	if got := len(f.disk.ReadRaw(inSim(reserveFile))); got != minReserve {
-		t.Errorf("after an enqueue the reserve has %d bytes, want %d", got, minReserve)
-	}
-}
-
 // Where sizes are told as 0, the reserve that stands is found all the same.
 func TestReserveWhereSizesLie(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
 	f.disk.SetSizeLies(true)
 	before := f.disk.ReadRaw(inSim(reserveFile))
-	f.disk.SetFree(minReserve / 2) // another one would not fit
+	f.disk.SetFree(minReserveFile / 2) // another one would not fit
 	mustEnqueue(t, f.Store, "mail", small("later"))
 	if got := f.disk.ReadRaw(inSim(reserveFile)); len(got) != len(before) {
 		t.Errorf("the reserve has %d bytes, want %d", len(got), len(before))
+	}
+}
+
+// A process dies before each operation of a claim and an ack on a full disk. The
+// next process must be able to recover and drain the store.
+func TestCrashOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	alone(t)
+	ctx := t.Context()
+	drain := func(fsys fsguard.FS) error {
+		o := crashOptions(fsys)
+		o.OnDeadOwner = AutoRecover
+		s, err := Open(ctx, crashDir, o)
+		if err != nil {
+			return err
+		}
+		defer s.Close()
+		defer o.holders.die()
+		if _, err := s.Reap(ctx, queue.ReapOptions{}); err != nil {
+			return err
+		}
+		c, err := s.Claim(ctx, "mail", queue.ClaimOptions{Max: 2})
+		for _, d := range c.Deliveries {
+			err = errors.Join(err, s.Ack(ctx, d.Receipt))
+		}
+		return err
+	}
+	for n, stopped := 1, true; stopped; n++ {
+		d, s, _ := collectScene(t, func(t testing.TB, _ *crashtest.Disk, s *Store) {
+			mustEnqueue(t, s, "mail", smalls(2)...)
+		})
+		d.SetFree(0)
+		p := d.Process()
+		w := crashtest.Wrap(p, crashtest.StopBefore(n))
+		_ = drain(w) // fails once stopped
+		_, err := w.Stat(crashDir)
+		stopped = errors.Is(err, crashtest.ErrStopped)
+		p.Kill()
+		if err := drain(d.Process()); err != nil {
+			t.Fatalf("after a kill before operation %d: %v", n, err)
+		}
+		st, err := s.Status(ctx, queue.StatusOptions{})
+		if err != nil || !st.Complete() || st.Queues["mail"].Counters.Completed != 2 {
+			t.Fatalf("after a kill before operation %d: %+v, %v", n, st, err)
+		}
+		if !stopped && n < 40 {
+			t.Fatalf("only %d operations were interrupted", n)
+		}
 	}
 }

@@ -274,9 +274,12 @@ func makeGolden(t *testing.T) {
 		mustDo(t, err)
 		build(t, s, now)
 		mustDo(t, s.Close())
+		for _, name := range reserveNames {
+			mustDo(t, os.Remove(filepath.Join(dir, namespaceDir, name)))
+		}
 		to := filepath.Join(goldenDir, name, namespaceDir)
 		mustDo(t, os.RemoveAll(to), os.MkdirAll(filepath.Dir(to), 0o755),
-			os.Remove(filepath.Join(dir, namespaceDir, reserveFile)), os.CopyFS(to, os.DirFS(filepath.Join(dir, namespaceDir))))
+			os.CopyFS(to, os.DirFS(filepath.Join(dir, namespaceDir))))
 	}
 }
 

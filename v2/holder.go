@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/queue"
 )
 
 // A holder is what stands for this process in a store: an empty file in holders/ of
@@ -75,13 +74,24 @@ func (s *Store) holder(p *pins) (token, error) {
 	if h := s.opts.holders.get(key); h != nil {
 		return h.name, nil
 	}
-	h, err := makeHolder(p, s.rand)
-	if err != nil {
-		err = fmt.Errorf("making the file of this process in %s/: %w", holdersDir, err)
-		if isFull(err) { // as a claim that finds no room for its commit
-			err = fmt.Errorf("%w: %w", queue.ErrFull, err)
-		}
+	// Every commit needs an inode, so the last reserve file must keep its own.
+	if _, err := p.space.Lstat(reserveNames[reserveFiles-1]); gone(err) {
+		s.restoreReserve(p)
+	} else if err != nil {
 		return token{}, err
+	}
+	h, err := makeHolder(p, s.rand)
+	if isFull(err) {
+		dead := newProver(s, p)
+		dead.sweep(s.cached.st.holds())
+		dead.close()
+		h, err = makeHolder(p, s.rand)
+	}
+	for isFull(err) && freeSpace(p, 1) {
+		h, err = makeHolder(p, s.rand)
+	}
+	if err != nil {
+		return token{}, asFull(fmt.Errorf("creating this process's file in %s/: %w", holdersDir, err))
 	}
 	s.opts.holders.put(key, h)
 	return h.name, nil

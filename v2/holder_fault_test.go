@@ -103,20 +103,17 @@ func TestHolderNameTaken(t *testing.T) {
 	}
 }
 
-// A full disk: no claim by a process that has not claimed yet.
+// Holder files may use the reserve, except for the last file, which commits need.
 func TestHolderOnAFullDisk(t *testing.T) {
 	b := simHolding(t)
-	d := b.disk
-	p, claimed := b.process(t), b.process(t)
-	name := mustHold(t, claimed.Store)
-	d.SetFree(0)
-	_, err := holdNow(p.Store)
+	for range reserveFiles - 1 {
+		b.disk.SetFree(0)
+		mustHold(t, b.process(t).Store)
+	}
+	b.disk.SetFree(0)
+	_, err := holdNow(b.process(t).Store)
 	refusal(t, "hold", err, queue.ErrFull, "holders/")
 	refusal(t, "hold", err, unix.ENOSPC, "holders/")
-	if got := mustHold(t, claimed.Store); got != name {
-		t.Errorf("another holder: %s", got)
-	}
-	b.wantFiles(t, name)
 }
 
 // holderFaults are what may go wrong with any operation.

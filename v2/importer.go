@@ -231,7 +231,7 @@ func (s *Store) checkImported(m Imported) error {
 // close a closed one changes nothing. Refusal: ErrNotImporting, when it was abandoned.
 // It works on a full disk.
 func (i *Import) Close(ctx context.Context) error {
-	err := i.s.submit(ctx, &call{writes: true, settles: true, decide: func(v *view) error {
+	err := i.s.submit(ctx, &call{writes: true, decide: func(v *view) error {
 		return v.draft.closeImport(i.token)
 	}})
 	if err == nil {
@@ -245,7 +245,7 @@ func (i *Import) Close(ctx context.Context) error {
 // durable; to abandon what the store does not remember changes nothing. Refusal:
 // ErrNotImporting, when it was closed. It works on a full disk.
 func (i *Import) Abandon(ctx context.Context) error {
-	return i.s.submit(ctx, &call{writes: true, settles: true, decide: func(v *view) error {
+	return i.s.submit(ctx, &call{writes: true, decide: func(v *view) error {
 		return v.draft.abandonImport(i.token)
 	}})
 }

@@ -257,9 +257,6 @@ func TestImportOnAFullDisk(t *testing.T) {
 			if n, err := i.Add(t.Context(), foreign("c", ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) || !errors.Is(err, syscall.ENOSPC) {
 				t.Errorf("added %d, %v", n, err)
 			}
-			if _, err := f.OpenImport(t.Context(), "more", NewImportToken()); !errors.Is(err, syscall.ENOSPC) {
-				t.Errorf("another import: %v", err)
-			}
 			if !f.hasReserve() {
 				t.Error("what takes room took the reserve")
 			}
@@ -267,9 +264,6 @@ func TestImportOnAFullDisk(t *testing.T) {
 			mustDo(t, err)
 			i = again
 			mustDo(t, end(t, i))
-			if f.hasReserve() {
-				t.Error("the reserve was not given up")
-			}
 			want := map[string]uint64{"close": 1, "abandon": 0}[name]
 			st, err := f.Status(t.Context(), queue.StatusOptions{})
 			if q := st.Queues["in"]; err != nil || q.Importing || q.Ready != want || q.Failed != want {

@@ -2,7 +2,10 @@
 
 package holdfast
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // The names of a store's files, as docs/format-v2.md draws them. No other file of
 // this package spells or parses a name.
@@ -12,7 +15,7 @@ const (
 	stateFile    = "state.json"           // replaced by every commit
 	objectsDir   = "objects"              // one directory for each object, named by its token
 	holdersDir   = "holders"              // one file for each process that claims, named by its token
-	reserveFile  = "reserve"              // room given up when the disk is full
+	reserveFile  = "reserve"              // the first of reserveNames
 	lockFile     = ".state-transfer.lock" // fixed size, overwritten in place, never removed
 	payloadFile  = "payload.json"         // in an object's directory, or
 	runFile      = "run.json"             // in that of a run
@@ -21,30 +24,30 @@ const (
 	manifestFile = "manifest.json"             // of a copy, beside its state.json and objects/: its last file
 )
 
+// reserveNames lists the reserve files in the order in which they are released.
+var reserveNames = [reserveFiles]string{
+	reserveFile, "reserve.1", "reserve.2", "reserve.3", "reserve.4", "reserve.5", "reserve.6", "reserve.7",
+}
+
+func isReserve(name string) bool { return slices.Contains(reserveNames[:], name) }
+
 const (
-	stateTempPrefix   = ".state-"
-	reserveTempPrefix = ".reserve-"
-	tempSuffix        = ".tmp"
+	stateTempPrefix = ".state-"
+	tempSuffix      = ".tmp"
 )
 
 // stateTemp is the name under which the state of commit t is written before it
 // replaces state.json.
 func stateTemp(t token) string { return stateTempPrefix + t.String() + tempSuffix }
 
-// reserveTemp is the name under which a new reserve is written before it
-// replaces the old one.
-func reserveTemp(t token) string { return reserveTempPrefix + t.String() + tempSuffix }
-
 // isTemp reports whether name is one that a writer of this format leaves when it
-// is cut off: exactly what stateTemp or reserveTemp makes, or what renameio makes
+// is cut off: exactly what stateTemp makes, or what renameio makes
 // on the way to format.json or state.json. Recover and Collect remove such files
 // and nothing else.
 func isTemp(name string) bool {
-	for _, prefix := range []string{stateTempPrefix, reserveTempPrefix} {
-		if t, ok := cutBoth(name, prefix, tempSuffix); ok {
-			_, ok = parseToken(t)
-			return ok
-		}
+	if t, ok := cutBoth(name, stateTempPrefix, tempSuffix); ok {
+		_, ok = parseToken(t)
+		return ok
 	}
 	for _, file := range []string{formatFile, stateFile} {
 		if digits, ok := strings.CutPrefix(name, "."+file); ok {

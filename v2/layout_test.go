@@ -14,16 +14,13 @@ func TestTempNames(t *testing.T) {
 	if got, want := stateTemp(tok), ".state-"+tok.String()+".tmp"; got != want {
 		t.Errorf("stateTemp: got %q, want %q", got, want)
 	}
-	if got, want := reserveTemp(tok), ".reserve-"+tok.String()+".tmp"; got != want {
-		t.Errorf("reserveTemp: got %q, want %q", got, want)
-	}
 }
 
 func TestIsTemp(t *testing.T) {
 	text := namedToken("temp").String()
 	for name, want := range map[string]bool{
 		".state-" + text + ".tmp":         true,
-		".reserve-" + text + ".tmp":       true,
+		".reserve-" + text + ".tmp":       false,
 		".state.json0":                    true,
 		".format.json9223372036854775807": true,
 
@@ -73,7 +70,7 @@ func TestIsTemp(t *testing.T) {
 func TestEveryTempIsOne(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		tok := drawToken(t)
-		for _, name := range []string{stateTemp(tok), reserveTemp(tok)} {
+		for _, name := range []string{stateTemp(tok)} {
 			if !isTemp(name) {
 				t.Errorf("isTemp(%q) is false", name)
 			}

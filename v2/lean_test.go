@@ -27,11 +27,11 @@ func TestOperationsOfACommit(t *testing.T) {
 		do   func() error
 		want int
 	}{
-		{"enqueue", enqueue, 45},
-		{"claim", claim, 38},
-		{"ack", func() error { return s.Ack(ctx, d[0].Receipt) }, 31},
-		{"empty claim", func() error { return second(s.Claim(ctx, "other", queue.ClaimOptions{WithoutHolder: true})) }, 14},
-		{"status", func() error { return second(s.Status(ctx, queue.StatusOptions{})) }, 13},
+		{"enqueue", enqueue, 41},
+		{"claim", claim, 36},
+		{"ack", func() error { return s.Ack(ctx, d[0].Receipt) }, 30},
+		{"empty claim", func() error { return second(s.Claim(ctx, "other", queue.ClaimOptions{WithoutHolder: true})) }, 15},
+		{"status", func() error { return second(s.Status(ctx, queue.StatusOptions{})) }, 15},
 	} {
 		w.Arm(crashtest.Plan{})
 		mustDo(t, step.do())

@@ -23,6 +23,8 @@ type tenure struct {
 	owner   queue.Owner // ours
 	written bool        // ours stands in the lock
 	keep    bool        // leave whatever record stands there
+
+	reserveUsed bool // restore the reserve before unlocking
 }
 
 // acquire waits in the kernel for the transfer lock. The turnstile, a lock on
@@ -113,19 +115,23 @@ func (t *tenure) leaveUncertain() error {
 	return err
 }
 
-// release blanks our record and lets the next one in. It reports whether a record
-// of ours may still stand there although nothing is open.
-func (t *tenure) release() (left bool) {
+// blank erases our owner record. It reports whether that failed, leaving a
+// record although the commit is finished.
+func (t *tenure) blank() (left bool) {
 	if t.written && !t.keep {
 		_, err := t.pins.lock.WriteAt([]byte(blankRecord), 0)
 		left = err != nil
 	}
+	return left
+}
+
+// release unlocks the transfer lock.
+func (t *tenure) release() {
 	// The lock also goes when the descriptor is closed; an unlock that fails must
 	// not keep it, so the pins are given up then.
 	if err := t.pins.lock.Unlock(); err != nil {
 		t.pins.spent = true
 	}
-	return left
 }
 
 // newOwner describes this process.

@@ -18,7 +18,7 @@ func (s *Store) Clear(ctx context.Context, name string, o queue.ClearOptions) (u
 		return 0, err
 	}
 	var n uint64
-	err := s.submit(ctx, &call{writes: true, settles: true, decide: func(v *view) (err error) {
+	err := s.submit(ctx, &call{writes: true, decide: func(v *view) (err error) {
 		n, err = v.draft.clear(name, o.Leased)
 		return err
 	}, uncertain: func(u *queue.UncertainError) { u.Cleared = n }})
@@ -34,7 +34,7 @@ func (s *Store) Purge(ctx context.Context, failedName string, o queue.PurgeOptio
 	if err := checkFailed(o.Namespace, failedName); err != nil {
 		return err
 	}
-	return s.submit(ctx, &call{writes: true, settles: true, decide: func(v *view) error {
+	return s.submit(ctx, &call{writes: true, decide: func(v *view) error {
 		return v.draft.purge(o.Namespace, failedName)
 	}})
 }
@@ -49,7 +49,7 @@ func (s *Store) PurgeLost(ctx context.Context, o queue.PurgeOptions) (uint64, er
 		return 0, err
 	}
 	var n uint64
-	err := s.submit(ctx, &call{writes: true, settles: true, decide: func(v *view) (err error) {
+	err := s.submit(ctx, &call{writes: true, decide: func(v *view) (err error) {
 		reader := newRunFiles(func() fsguard.Dir { return v.pins.objects }) // what is remembered may be lost since
 		n, err = v.draft.purgeLost(o.Namespace, reader)
 		return err
@@ -86,7 +86,7 @@ func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned
 	}
 	var out []queue.Returned
 	err = s.submit(ctx, &call{
-		writes: true, settles: true,
+		writes: true,
 		decide: func(v *view) (err error) {
 			v.reaps = true
 			out, err = v.draft.reap(o, v.dead)

@@ -50,7 +50,11 @@ type Options struct {
 	// ErrUnsafe. A look (OpenReadOnly) asks only that others cannot write it.
 	AllowUnsafeRoot bool
 
-	// OnDeadOwner is kept in the store by Create; Open ignores it. Zero: Stop.
+	// OnDeadOwner set to AutoRecover gives consent to recover after a process
+	// died inside a commit. It applies to this handle whatever the store's
+	// Settings say, and lets OpenOrCreate finish an interrupted creation. Create
+	// also saves it in Settings, for every program; Open never changes them.
+	// Zero or Stop: recover only if Settings consent. OpenReadOnly never recovers.
 	OnDeadOwner OnDeadOwner
 
 	// LookAfter is for OpenReadOnly: how long a look waits for the lock before it
@@ -65,6 +69,8 @@ type Options struct {
 	block   int  // messages to a block of runs; zero: by the backlog; negative: none is sealed
 	noSpill bool // claims seal no evidence: for tests of a state that it fills
 	pollOff bool // whoever waits is woken by events, commits and due times alone
+
+	minReserve int64 // smallest size of a reserve file; zero: minReserveFile
 
 	gather time.Duration // of gatherIdle's; negative: no commit waits for company
 

@@ -19,8 +19,7 @@ type call struct {
 
 	writes   bool  // may change the state
 	enqueues bool  // is refused below the free-space floor
-	grows    bool  // takes room: needs the reserve to stand, and is refused first when there is none
-	settles  bool  // may use the reserve when the disk is full
+	grows    bool  // enlarges the state: refused if that would leave no space to settle
 	mends    bool  // is served although the last owner did not finish
 	bytes    int64 // of payloads that it brings
 	objects  int   // that these need of their own
@@ -291,16 +290,22 @@ func (s *Store) repin(readOnly bool) (*pins, error) {
 
 // let releases the lock.
 func (s *Store) let(t *tenure) {
-	if t.release() {
+	if t.blank() {
 		// The disk may have refused our record too, so that the one before it stands.
 		s.blankLater = []string{t.owner.Token, t.found.Token}
 	} else if t.written {
 		s.blankLater = nil
 	}
+	if t.reserveUsed {
+		// After blank, which needs free space on a copy-on-write filesystem.
+		s.restoreReserve(t.pins)
+	}
+	if s.cached != nil {
+		s.cached.close() // before the next owner replaces it and needs its space
+	}
+	t.release()
 	if t.pins.spent {
 		s.drop()
-	} else if s.cached != nil {
-		s.cached.close() // a replaced state.json gives its room back at once
 	}
 }
 

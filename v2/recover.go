@@ -47,8 +47,14 @@ func (s *Store) recover(t *tenure, st *state) (*Recovery, error) {
 		return nil, err
 	}
 	defer parent.Close()
+	// No state refers to a temporary file. Remove them first, or repeatedly
+	// killed recoveries would fill the disk with their own.
+	temps := removeTemps(t.pins)
+	if whole, _ := reserveHolds(t.pins, s.opts.minReserve); !whole { // an error is handled like a gap
+		t.reserveUsed = true // by the dead owner
+	}
 	var fresh *draft
-	for gaveUp := false; ; gaveUp = true {
+	for {
 		commit, err := newToken(s.rand)
 		if err != nil {
 			return nil, err
@@ -61,14 +67,18 @@ func (s *Store) recover(t *tenure, st *state) (*Recovery, error) {
 		if err == nil {
 			break
 		}
-		if gaveUp || !isFull(err) || !s.giveUpReserve(t.pins) {
+		if !isFull(err) {
 			return nil, fmt.Errorf("recovering: %w", err)
+		}
+		t.reserveUsed = true
+		if !freeSpace(t.pins, 0) {
+			return nil, fmt.Errorf("recovering: %w; the reserve is used up, so free one inode and at least %d bytes on this filesystem", asFull(err), len(s.text))
 		}
 	}
 	owner := t.found
 	t.stale, t.written = false, true // what stands in the lock is now ours to blank
 	s.open, s.blankLater = nil, nil
-	return &Recovery{Owner: &owner, Revision: fresh.st.revision, TempsRemoved: removeTemps(t.pins)}, nil
+	return &Recovery{Owner: &owner, Revision: fresh.st.revision, TempsRemoved: temps}, nil
 }
 
 // remember appends what a recovery found; the oldest gives way.

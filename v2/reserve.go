@@ -11,12 +11,26 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
 
-// minReserve is the reserve of a small store. XFS makes no file while less than about 160 KiB
-// are free, so giving up less would not let anything be settled there.
-const minReserve = 256 << 10
+// The reserve is preallocated space that lets a store on a full disk recover,
+// claim and settle. Every commit needs blocks and an inode for a second copy of
+// the state, and every claiming process needs an inode for its holder file.
+//
+// The reserve is split into equal files, so it holds inodes as well as blocks.
+// A commit releases only as many files as it needs and restores them before it
+// unlocks, which leaves little for other programs to take. Files are released
+// from first to last and filled from last to first: if the first file has its
+// full size, so do the others.
+const (
+	reserveFiles = 8
+
+	// minReserveFile gives a small store 1 MiB in total. XFS creates no file
+	// unless a few hundred KiB are free (measured by filling one).
+	minReserveFile = 128 << 10
+)
 
 // isFull reports whether err is the disk's word that it has no room, said before
 // anything was committed: an uncertain commit is never tried again. EMLINK is that
@@ -65,61 +79,121 @@ const (
 	enqueuing
 )
 
-// provide sees to it that what this commit adds can be settled later on a full disk: by
-// a reserve that holds the state as it is and as it may become when everything in it is
-// claimed and failed. Enqueues make one where there is none; whatever else adds to the
-// state makes a larger one when it outgrows it, but no settlement is refused for that.
-// Where the reserve was given up, claims go on for as long as the disk has room for
-// the state twice: the new one and the one that settles it.
-func (w *writing) provide(s *Store, d *draft, size int64, room roomFor) error {
+// reserveFileSize returns the size of each reserve file for st, which encodes
+// to size bytes. Together the files hold two copies of the state as it would be
+// after claiming and failing every message in it. Doubling makes growth rare.
+func (s *Store) reserveFileSize(st *state, size int64) int64 {
+	need := 2 * (size + (&draft{st: st}).owed())
+	each := s.opts.minReserve
+	for each*reserveFiles < need {
+		each *= 2
+	}
+	return each
+}
+
+// ensureReserve checks that the messages of d can still be settled if the disk
+// fills up after this commit, and grows the reserve if necessary.
+func (s *Store) ensureReserve(p *pins, d *draft, size int64, room roomFor) error {
 	switch {
 	case room == settlingOnly && (size <= s.cached.size || d.tight):
 		return nil
-	case room == claiming && d.tight:
-		space, err := w.p.space.Space()
-		if err == nil && space.Free < uint64(2*size+recoveryRoom) {
-			err = fmt.Errorf("the disk has %d bytes left, and no reserve: %w", space.Free, unix.ENOSPC)
+	case d.tight:
+		// The reserve cannot grow. The state that settles this claim will
+		// need space next to the one being written now.
+		if d.available+s.cached.size < 2*size+s.opts.minReserve/2 {
+			return fmt.Errorf("the %d bytes left on the disk are needed to settle messages; claim fewer, or collect: %w", d.available, queue.ErrFull)
 		}
+		return nil
+	}
+	each := s.reserveFileSize(d.st, size)
+	if ok, err := reserveHolds(p, each); ok || err != nil {
 		return err
 	}
-	return w.growReserve(s, size+d.owed(), room)
+	return resizeReserve(p, each)
 }
 
-// growReserve makes a reserve of at least size. It grows by doubling, so that few
-// commits pay for it. What is no enqueue is content with any reserve that is large enough:
-// one below the minimum, of an earlier program, may stand on a disk that has no room for more.
-func (w *writing) growReserve(s *Store, size int64, room roomFor) error {
-	want := int64(minReserve)
-	for want < size {
-		want *= 2
+// createReserve makes the reserve of a new store.
+func createReserve(space fsguard.Dir, each int64) error {
+	for _, name := range reserveNames {
+		if err := makeFile(space, name, func(f fsguard.File) error { return f.Allocate(each) }); err != nil {
+			return err
+		}
 	}
-	enough := want
-	if room != enqueuing {
-		enough = size
-	}
-	if stands, err := reserveHolds(w.p, enough); stands || err != nil {
-		return err
-	}
-	tok, err := newToken(s.rand)
-	if err != nil {
-		return err
-	}
-	name := reserveTemp(tok)
-	file, err := w.p.space.Create(name)
-	if err != nil {
-		return err
-	}
-	w.reserve = name
-	w.open = append(w.open, unsynced{file: file})
-	if err := file.Allocate(want); err != nil {
-		return err
-	}
-	w.targets = append(w.targets, file)
 	return nil
 }
 
-// reserveHolds reports whether there is a reserve of that size. Where a smaller size is told
-// it is read: a filesystem may tell wrong ones.
+// resizeReserve gives every reserve file the size each. On an error it keeps
+// what it could allocate. It does not sync: the files hold no data, and a later
+// commit restores any that a power loss took.
+func resizeReserve(p *pins, each int64) error {
+	// Take the inodes first. Creating a file may need free blocks.
+	var files []fsguard.File
+	var openErr error
+	for _, name := range slices.Backward(reserveNames[:]) {
+		var file fsguard.File
+		if file, openErr = openReserveFile(p, name, each); openErr != nil {
+			break
+		}
+		defer file.Close() // holds no data
+		files = append(files, file)
+	}
+	for i, file := range files {
+		size := each
+		if i == len(files)-1 && isFull(openErr) {
+			size *= int64(reserveFiles - i) // also hold the blocks of the missing files
+		}
+		if err := extendFile(file, size); err != nil {
+			return err
+		}
+	}
+	return openErr
+}
+
+// extendFile allocates size bytes for file, or as many as fit.
+func extendFile(file fsguard.File, size int64) error {
+	info, err := file.Info()
+	if err != nil || info.Size >= size {
+		return err
+	}
+	if err := file.Allocate(size); !isFull(err) {
+		return err
+	}
+	// A failed fallocate may allocate nothing. Writes take what is left.
+	block := make([]byte, 4<<10)
+	for at := info.Size; at < size && err == nil; at += int64(len(block)) {
+		_, err = file.WriteAt(block[:min(size-at, int64(len(block)))], at)
+	}
+	return err
+}
+
+// openReserveFile opens or creates a reserve file of at most limit bytes.
+func openReserveFile(p *pins, name string, limit int64) (fsguard.File, error) {
+	info, err := p.space.Lstat(name)
+	switch {
+	case gone(err):
+	case err != nil:
+		return nil, err
+	case info.Size <= limit || !info.Plain(): // openFile refuses the latter
+		return openFile(p.space.OpenWrite, name)
+	default:
+		if err := p.space.Remove(name); err != nil {
+			return nil, err
+		}
+	}
+	return p.space.Create(name)
+}
+
+// restoreReserve fits the reserve to the committed state after a commit that
+// may have released or enlarged it.
+func (s *Store) restoreReserve(p *pins) {
+	if c := s.cached; c != nil { // nil after an uncertain commit: recovery restores it
+		// Best effort. The next enqueue tries again and reports the error.
+		_ = resizeReserve(p, s.reserveFileSize(c.st, c.size))
+	}
+}
+
+// reserveHolds reports whether the reserve files have at least size bytes. It
+// confirms a smaller st_size by reading, because some filesystems misreport it.
 func reserveHolds(p *pins, size int64) (bool, error) {
 	info, err := p.space.Lstat(reserveFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -143,18 +217,42 @@ func reserveHolds(p *pins, size int64) (bool, error) {
 	return err == nil, err
 }
 
-// reserved reports whether the reserve stands.
-func reserved(p *pins) (bool, error) {
-	_, err := p.space.Lstat(reserveFile)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
+// availableBytes returns the free space plus the size of the reserve.
+func availableBytes(p *pins) (int64, error) {
+	space, err := p.space.Space()
+	if err != nil {
+		return 0, err
 	}
-	return err == nil, err
+	total := int64(min(space.Free, 1<<60))
+	for _, name := range reserveNames {
+		info, err := p.space.Lstat(name)
+		if err != nil && !gone(err) {
+			return 0, err
+		}
+		total += info.Size
+	}
+	return total, nil
 }
 
-// giveUpReserve frees the reserve for a commit that settles, and reports whether
-// there was one. It is rebuilt before the next enqueue is accepted. No sync: a
-// reserve that comes back after a power loss is only larger than need be.
-func (s *Store) giveUpReserve(p *pins) bool {
-	return p.space.Remove(reserveFile) == nil
+// freeSpace removes leftover temporary files or, if there are none, one reserve
+// file. It leaves the last keep reserve files, and reports whether it removed
+// anything. The caller holds the transfer lock exclusively.
+func freeSpace(p *pins, keep int) bool {
+	if removeTemps(p) > 0 {
+		return true
+	}
+	for _, name := range reserveNames[:reserveFiles-keep] {
+		if p.space.Remove(name) == nil {
+			return true
+		}
+	}
+	return false
+}
+
+// asFull makes an out-of-space error match queue.ErrFull.
+func asFull(err error) error {
+	if isFull(err) {
+		return fmt.Errorf("%w: %w", queue.ErrFull, err)
+	}
+	return err
 }

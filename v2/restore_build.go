@@ -271,12 +271,7 @@ func (x *restoring) found() error {
 	if err := x.st.representable(); err != nil {
 		return err
 	}
-	size := int64(len(x.text)) + recoveryRoom + (&draft{st: x.st}).owed()
-	reserve := int64(minReserve)
-	for reserve < size {
-		reserve *= 2
-	}
-	err = makeFile(x.space, reserveFile, func(f fsguard.File) error { return f.Allocate(reserve) })
+	err = createReserve(x.space, x.s.reserveFileSize(x.st, int64(len(x.text))))
 	if err != nil {
 		return err
 	}

@@ -28,8 +28,9 @@ func (s *Store) serve(t *tenure, batch []*call) {
 	}
 	if t.stale {
 		mine := s.open != nil && t.found.Token != "" && t.found.Token == s.open.owner
+		consent := st.settings.OnDeadOwner == AutoRecover || s.opts.OnDeadOwner == AutoRecover
 		switch {
-		case !mine && st.settings.OnDeadOwner != AutoRecover && !anyMends(batch):
+		case !mine && !consent && !anyMends(batch):
 			v.settled = false
 		case s.readOnly:
 			v.settled = false
@@ -81,24 +82,17 @@ func anyMends(batch []*call) bool {
 	return false
 }
 
-// commitAll decides and commits until the batch is answered. When there is no room, on
-// the disk, in the state or for descriptors, enqueues are refused first, then claims
-// and what else takes room; the rest is tried without texts for people, and last
-// without the reserve.
+// commitAll applies the batch and commits it. If space or descriptors run out,
+// it retries: first without the calls that write payloads, then using the
+// reserve, and last without the other calls that enlarge the state.
 func (s *Store) commitAll(t *tenure, v *view, st *state, batch []*call) {
 	now := s.clock.Now()
-	stands := true // of no interest to looks
-	if t.mode == fsguard.Exclusive {
-		var err error
-		if stands, err = reserved(t.pins); err != nil {
-			failAll(batch, err)
-			return
-		}
-	}
+	var tight bool
+	var available int64
 	holders := newProver(s, t.pins)
 	defer holders.close()
 	v.dead = holders.dead
-	for tight := !stands; ; {
+	for {
 		commit, err := newToken(s.rand)
 		if err != nil {
 			failAll(batch, err)
@@ -106,6 +100,7 @@ func (s *Store) commitAll(t *tenure, v *view, st *state, batch []*call) {
 		}
 		v.draft = newDraft(st, commit, now, s.cached.size)
 		v.draft.limit, v.draft.tight, v.draft.block = s.opts.MaxStateBytes, tight, s.opts.block
+		v.draft.available = available
 		reader := &payloads{objects: t.pins.objects}
 		v.load = func(r *ref) ([]byte, string, error) {
 			if i, ok := v.draft.itemOf[r.gen]; ok {
@@ -122,6 +117,7 @@ func (s *Store) commitAll(t *tenure, v *view, st *state, batch []*call) {
 			return
 		}
 		err = s.commit(t, v.draft, room)
+		t.reserveUsed = t.reserveUsed || isFull(err)
 		switch {
 		case err == nil:
 			if v.reaps {
@@ -130,13 +126,22 @@ func (s *Store) commitAll(t *tenure, v *view, st *state, batch []*call) {
 			return
 		case noRoom(err) && room == enqueuing:
 			batch = refuse(batch, err, func(c *call) bool { return c.enqueues })
+		case noRoom(err) && slices.ContainsFunc(batch, (*call).writesPayload):
+			batch = refuse(batch, err, (*call).writesPayload)
+		case isFull(err) && !tight:
+			tight = true
+			removeTemps(t.pins)
+			// Measure before releasing the reserve: statfs may report
+			// freed blocks late.
+			if available, err = availableBytes(t.pins); err != nil {
+				failCommit(batch, err)
+				return
+			}
+		case isFull(err) && freeSpace(t.pins, 0):
 		case noRoom(err) && room == claiming:
 			batch = refuse(batch, err, func(c *call) bool { return c.grows })
-		case isFull(err) && anySettles(batch) && !tight && int64(len(s.text)) > s.cached.size:
-			tight = true
-		case isFull(err) && anySettles(batch) && s.giveUpReserve(t.pins):
 		default:
-			failCommit(batch, err)
+			failCommit(batch, asFull(err))
 			return
 		}
 		s.counted.retries.Add(1)
@@ -178,9 +183,7 @@ func (s *Store) decideAll(t *tenure, v *view, batch []*call) (takes roomFor) {
 // refuse answers the calls that there is no room for and gives the others, which are
 // decided again on a draft without them.
 func refuse(batch []*call, err error, takesRoom func(*call) bool) (rest []*call) {
-	if isFull(err) {
-		err = fmt.Errorf("%w: %w", queue.ErrFull, err)
-	}
+	err = asFull(err)
 	for _, c := range batch {
 		if takesRoom(c) {
 			c.err = err
@@ -191,14 +194,8 @@ func refuse(batch []*call, err error, takesRoom func(*call) bool) (rest []*call)
 	return rest
 }
 
-func anySettles(batch []*call) bool {
-	for _, c := range batch {
-		if c.settles && c.err == nil {
-			return true
-		}
-	}
-	return false
-}
+// writesPayload reports whether c was applied and adds a payload to the commit.
+func (c *call) writesPayload() bool { return c.bytes > 0 && c.err == nil }
 
 // failCommit gives every call of a failed commit its error: the cause, or, when the
 // commit is uncertain, that together with what the call would have returned.

@@ -140,6 +140,9 @@ func (o *Options) fill() error {
 	if o.rand == nil {
 		o.rand = rand.Reader
 	}
+	if o.minReserve == 0 {
+		o.minReserve = minReserveFile
+	}
 	if o.gather == 0 {
 		o.gather = gatherIdle
 	}
@@ -152,7 +155,7 @@ func (o *Options) fill() error {
 // Open opens an existing store; an empty dir is the current directory. It creates nothing and repairs nothing. Errors:
 // ErrNoStore, ErrInterruptedInit, ErrInterruptedRestore, ErrUnsafe, ErrFilesystem,
 // ErrVersion, ErrCorrupt. A store whose last owner did not finish opens; calls that change it
-// then answer ErrStaleLock until Recover.
+// then return ErrStaleLock until Recover, unless there is consent (Options.OnDeadOwner).
 func Open(ctx context.Context, dir string, o *Options) (*Store, error) {
 	return open(ctx, dir, o, false)
 }
@@ -164,14 +167,17 @@ func OpenReadOnly(ctx context.Context, dir string, o *Options) (*Store, error) {
 	return open(ctx, dir, o, true)
 }
 
-// OpenOrCreate opens the store at dir, or creates it where there is none. A store
-// that is there in part is an error all the same.
+// OpenOrCreate opens the store at dir, or creates it if there is none. If an
+// earlier creation was interrupted, it returns ErrInterruptedInit, unless
+// Options.OnDeadOwner is AutoRecover: then it calls ResumeCreate.
 func OpenOrCreate(ctx context.Context, dir string, o *Options) (*Store, error) {
 	s, err := Open(ctx, dir, o)
-	if !errors.Is(err, ErrNoStore) {
-		return s, err
+	if errors.Is(err, ErrNoStore) {
+		s, err = Create(ctx, dir, o)
 	}
-	s, err = Create(ctx, dir, o)
+	if errors.Is(err, ErrInterruptedInit) && o != nil && o.OnDeadOwner == AutoRecover {
+		s, err = ResumeCreate(ctx, dir, o)
+	}
 	if errors.Is(err, ErrExists) { // another process was first
 		return Open(ctx, dir, o)
 	}

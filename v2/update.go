@@ -16,13 +16,12 @@ type step func(v *view) (queue.Outcome, error)
 // store: all of them or none. On nil all are durable. What one change meets, a refusal
 // or a payload that cannot be read now, is a *queue.UpdateError and leaves no trace;
 // other errors are those of every call that changes the store.
-// An update that only settles, extends, reaps and purges may use the reserve on a full
-// disk; one that brings anything else is refused there, so settle alone then.
+// On a full disk, an update that writes a payload returns queue.ErrFull.
 func (s *Store) Update(ctx context.Context, changes ...queue.Change) ([]queue.Outcome, error) {
 	if err := queue.CheckChanges(changes); err != nil {
 		return nil, err
 	}
-	c := &call{writes: true, settles: true}
+	c := &call{writes: true}
 	steps := make([]step, len(changes))
 	for i, change := range changes {
 		var err error
@@ -63,8 +62,7 @@ func (v *view) update(steps []step) ([]queue.Outcome, error) {
 	return out, nil
 }
 
-// step prepares one change, and notes in c what a commit with it needs: the same as its
-// call does, and the reserve only where all changes may have it.
+// step prepares one change and records in c the space that it needs.
 func (s *Store) step(c *call, change queue.Change) (step, error) {
 	switch x := change.(type) {
 	case queue.EnqueueChange:
@@ -72,7 +70,7 @@ func (s *Store) step(c *call, change queue.Change) (step, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.enqueues, c.grows, c.settles = true, true, false
+		c.enqueues, c.grows = true, true
 		c.bytes += int64(len(a.payload))
 		c.objects += ownObjects(a)
 		return func(v *view) (out queue.Outcome, err error) {
@@ -84,7 +82,7 @@ func (s *Store) step(c *call, change queue.Change) (step, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.grows, c.settles = true, false
+		c.grows = true
 		return func(v *view) (out queue.Outcome, err error) {
 			out.Claimed, err = s.claim(v, x.Queue, o)
 			return out, err
@@ -94,7 +92,7 @@ func (s *Store) step(c *call, change queue.Change) (step, error) {
 		if err != nil {
 			return nil, err
 		}
-		c.grows, c.settles = true, false
+		c.grows = true
 		return func(v *view) (out queue.Outcome, err error) {
 			out.Claimed, err = s.loaded(v, x.Queue, x.ID, o)
 			return out, err
@@ -104,19 +102,19 @@ func (s *Store) step(c *call, change queue.Change) (step, error) {
 			return nil, err
 		}
 		payload := append([]byte(nil), x.Payload...)
-		c.grows, c.settles = true, false
+		c.grows = true
 		c.bytes += int64(len(payload))
 		c.objects += ownObjects(arrival{payload: payload})
 		return func(v *view) (queue.Outcome, error) {
 			return queue.Outcome{}, v.draft.replacePayload(x.Receipt, payload)
 		}, nil
 	case queue.ReprocessChange:
-		c.grows, c.settles = true, false
+		c.grows = true
 		return func(v *view) (queue.Outcome, error) {
 			return queue.Outcome{}, v.draft.reprocess(x.Options.Namespace, x.FailedName)
 		}, nil
 	case queue.CursorChange:
-		c.grows, c.settles = true, false
+		c.grows = true
 		return func(v *view) (queue.Outcome, error) {
 			return queue.Outcome{}, v.draft.setCursor(x.Queue, x.Cursor)
 		}, nil
@@ -139,7 +137,7 @@ func (s *Store) loaded(v *view, name, id string, o queue.LoadOptions) (out queue
 	return out, err
 }
 
-// settlement prepares a change that may use the reserve.
+// settlement prepares a change that needs no additional space.
 func settlement(change queue.Change) (step, error) {
 	switch x := change.(type) {
 	case queue.AckChange:

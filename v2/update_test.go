@@ -15,8 +15,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// On a full disk an update goes on that only settles, extends, reaps and purges, and
-// takes the reserve for it.
+// An update that writes no payload works on a full disk.
 func TestUpdateSettlesOnAFullDisk(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
 	f.disk.SetFree(0)
@@ -28,31 +27,26 @@ func TestUpdateSettlesOnAFullDisk(t *testing.T) {
 		queue.FailChange{Receipt: f.held[4], Options: queue.FailOptions{Cause: "no"}},
 		queue.ReapChange{Receipt: f.held[5], MaxLapses: 1},
 		queue.PurgeChange{FailedName: "bad"},
+		queue.ClaimChange{Queue: "mail"},
+		queue.CursorChange{Queue: "mail", Cursor: "1"},
 	)
 	mustDo(t, err)
 	if out[4].Failed != f.held[4].ID || out[5].Returned.FailedName != f.held[5].ID {
 		t.Errorf("outcomes %+v", out)
 	}
-	if f.hasReserve() {
-		t.Error("the reserve was not given up")
-	}
 	st, err := f.Status(t.Context(), queue.StatusOptions{})
 	mustDo(t, err)
-	if q := st.Queues["mail"]; q.Processing != 1 || q.Pending != 6 || q.Failed != 2 || q.Counters.Completed != 1 || q.Counters.Purged != 1 {
+	if q := st.Queues["mail"]; q.Processing != 2 || q.Pending != 5 || q.Failed != 2 || q.Counters.Completed != 1 || q.Counters.Purged != 1 {
 		t.Errorf("status %+v", q)
 	}
 }
 
-// fullChanges are the changes that need room; a holds a claim.
+// fullChanges are the changes that write payloads; a holds a claim.
 var fullChanges = map[string]func(a queue.Receipt) queue.Change{
 	"enqueue": func(queue.Receipt) queue.Change { return queue.EnqueueChange{Queue: "mail", Message: small("more")} },
-	"claim":   func(queue.Receipt) queue.Change { return queue.ClaimChange{Queue: "mail"} },
-	"load":    func(queue.Receipt) queue.Change { return queue.LoadChange{Queue: "mail", ID: "m009"} },
 	"replace payload": func(a queue.Receipt) queue.Change {
 		return queue.ReplacePayloadChange{Receipt: a, Payload: []byte("2")}
 	},
-	"reprocess": func(queue.Receipt) queue.Change { return queue.ReprocessChange{FailedName: "bad"} },
-	"cursor":    func(queue.Receipt) queue.Change { return queue.CursorChange{Queue: "mail", Cursor: "1"} },
 }
 
 // One change that needs room, and the whole update is refused, the settlement beside it

@@ -185,7 +185,7 @@ func (x *inspection) look(p *pins, st *state) error {
 	x.report = Report{
 		Faults: []Fault{}, Orphaned: []Orphan{}, Store: st.store.String(), Revision: st.revision, Settled: x.settled, Owner: x.owner,
 	}
-	if err := verifyNamespace(p, st, &x.report); err != nil {
+	if err := verifyNamespace(p, &x.report); err != nil {
 		return err
 	}
 	if err := verifyHolders(p, &x.report); err != nil {

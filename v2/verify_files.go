@@ -15,7 +15,7 @@ import (
 )
 
 // verifyNamespace looks at every name beside the objects.
-func verifyNamespace(p *pins, st *state, report *Report) error {
+func verifyNamespace(p *pins, report *Report) error {
 	names, err := p.space.ReadDir()
 	if err != nil {
 		return err
@@ -28,16 +28,16 @@ func verifyNamespace(p *pins, st *state, report *Report) error {
 		if err != nil {
 			return err
 		}
-		switch name {
-		case objectsDir, holdersDir:
+		switch {
+		case name == objectsDir, name == holdersDir:
 			if !info.Mode.IsDir() {
 				report.fault("file", name, "is not a directory")
 			}
-		case formatFile, stateFile, reserveFile:
+		case name == formatFile, name == stateFile, isReserve(name):
 			if !info.Plain() {
 				report.fault("file", name, "is not a plain file with one link")
 			}
-		case lockFile:
+		case name == lockFile:
 			var buf [recordSize + 1]byte // what is there is read: a size may be said wrong
 			n, err := readFull(p.lock, buf[:], 0)
 			if err != nil && !errors.Is(err, io.EOF) {

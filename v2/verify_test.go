@@ -152,7 +152,7 @@ func TestVerify(t *testing.T) {
 			mustDo(t, os.WriteFile(at(objectsDir, namedToken("full").String(), payloadFile), make([]byte, 1000), 0o600), os.WriteFile(at(objectsDir, "file"), nil, 0o600))
 		}, check: func(r Report) bool { return r.Orphans == 5 && r.OrphanBytes == 1013 }},
 		{name: "temps", spoil: func(t *testing.T, at func(...string) string) {
-			for _, name := range []string{stateTemp(namedToken("x")), reserveTemp(namedToken("y")), ".format.json123"} {
+			for _, name := range []string{stateTemp(namedToken("x")), stateTemp(namedToken("y")), ".format.json123"} {
 				mustDo(t, os.WriteFile(at(name), []byte("cut o"), 0o600))
 			}
 		}, check: func(r Report) bool { return r.Temps == 3 }},

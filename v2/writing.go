@@ -14,7 +14,6 @@ type writing struct {
 	p       *pins
 	temp    string   // the name of the file that becomes state.json
 	file    unsynced // that file
-	reserve string   // the temp of a new reserve; empty: none
 	made    []object
 	open    []unsynced
 	targets []fsguard.Syncer
@@ -23,7 +22,7 @@ type writing struct {
 }
 
 // write creates the objects and the temporary state file, without syncing them.
-func (w *writing) write(s *Store, d *draft, objects []object, room roomFor) error {
+func (w *writing) write(objects []object, state []byte) error {
 	for _, o := range objects {
 		u, err := writeObject(w.p.objects, o)
 		if !errors.Is(err, fs.ErrExist) { // else it is another's
@@ -38,15 +37,12 @@ func (w *writing) write(s *Store, d *draft, objects []object, room roomFor) erro
 	if len(objects) > 0 {
 		w.targets = append(w.targets, w.p.objects)
 	}
-	if err := w.provide(s, d, int64(len(s.text)), room); err != nil {
-		return err
-	}
 	var err error
 	if w.file.file, err = w.p.space.Create(w.temp); err != nil {
 		return err
 	}
 	w.targets = append(w.targets, w.file.file)
-	_, err = w.file.file.WriteAt(s.text, 0)
+	_, err = w.file.file.WriteAt(state, 0)
 	return err
 }
 
@@ -58,14 +54,6 @@ func (w *writing) sync(s *Store) error {
 	}
 	w.syncs += len(w.targets)
 	return nil
-}
-
-// replaceReserve puts a new reserve in place of the old one.
-func (w *writing) replaceReserve() error {
-	if w.reserve == "" {
-		return nil
-	}
-	return w.p.space.Rename(w.reserve, reserveFile)
 }
 
 func (w *writing) closeObjects() {
@@ -81,9 +69,6 @@ func (w *writing) drop() {
 	w.file.close()
 	w.closeObjects()
 	_ = w.p.space.Remove(w.temp)
-	if w.reserve != "" {
-		_ = w.p.space.Remove(w.reserve)
-	}
 	for _, o := range w.made {
 		dropObject(w.p.objects, o.name, o.file)
 	}

@@ -50,7 +50,7 @@ func (a *app) printRecovery(r holdfast.Recovery) {
 	case r.Owner == nil:
 		a.printf("nothing to recover\n")
 	default:
-		a.printf("%s\n", printable((&holdfast.StaleLockError{Owner: *r.Owner}).Error()))
+		a.printf("%s\n", printable((&holdfast.StaleLockError{Owner: *r.Owner}).Reason()))
 		a.printf("recovered at revision %d\n", r.Revision)
 	}
 	if !a.json && r.TempsRemoved > 0 {

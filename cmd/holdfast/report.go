@@ -133,6 +133,9 @@ func (a *app) report(err error) {
 	a.flush() // its error is sticky and comes out at the end
 	run := a.next(k, f)
 	text := strings.ReplaceAll(err.Error(), "\n", " ")
+	if stale, ok := errors.AsType[*holdfast.StaleLockError](err); ok {
+		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) // the exact command follows
+	}
 	switch {
 	case k.err == holdfast.ErrImporting:
 		text += "; that is the import of a v1 directory"

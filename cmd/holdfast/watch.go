@@ -131,7 +131,7 @@ func (a *app) unfinished(ctx context.Context, o queue.Owner) string {
 		way = "the next change recovers it"
 	}
 	if o.Token == "" || o.Uncertain {
-		return (&holdfast.StaleLockError{Owner: o}).Error() + ". If it still runs, wait; otherwise: " + way
+		return (&holdfast.StaleLockError{Owner: o}).Reason() + ". If it still runs, wait; otherwise: " + way
 	}
 	return fmt.Sprintf("what pid %d on %s began at %s is not finished. If it still runs, wait; otherwise: %s",
 		o.PID, o.Host, when(o.Since), way)

@@ -1,0 +1,121 @@
+package holdfast
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/mount"
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
+)
+
+func init() {
+	roles["die at the rename of a recovery"] = func(args []string) error {
+		fsys := crashtest.Wrap(fsguard.OS(), watch(func(op fsguard.Op, path string) {
+			if isCommitPoint(op, path) {
+				crashtest.KillSelf()
+			}
+		}))
+		s, err := Open(context.Background(), args[0], &Options{fs: fsys})
+		if err != nil {
+			return err
+		}
+		return second(s.Recover(context.Background()))
+	}
+}
+
+// A store recovers, drains and collects on a filesystem without free blocks or
+// inodes, although another program takes whatever is free between two calls.
+func TestExhaustedFilesystem(t *testing.T) {
+	thorough(t)
+	tmpfs, ext4 := mount.Tmpfs, mount.Ext4.Sized(32<<20)
+	tmpfs.Options = "size=16m,nr_inodes=512,mode=755"
+	ext4.Make = slices.Concat(ext4.Make, []string{"-N", "512"})
+	onEach(t, []mount.Kind{tmpfs, ext4, mount.XFS}, func(t *testing.T, k mount.Kind) {
+		root := mount.NewPlace(t).Mount(k).Dir
+		for _, resource := range []string{"blocks", "inodes", "both"} {
+			if resource == "inodes" && k.Type == "xfs" {
+				continue // XFS allocates inodes from free blocks
+			}
+			for _, keyed := range []bool{true, false} {
+				t.Run(fmt.Sprintf("%s,keyed=%v", resource, keyed), func(t *testing.T) {
+					dir, err := os.MkdirTemp(root, "")
+					mustDo(t, err)
+					defer os.RemoveAll(dir)
+					drainExhausted(t, filepath.Join(dir, "store"), keyed, exhauster(t, dir, resource))
+				})
+			}
+		}
+	})
+}
+
+// exhauster returns a function that uses up a resource of dir's filesystem.
+func exhauster(t *testing.T, dir, resource string) func() {
+	filler, err := os.Create(filepath.Join(dir, "filler"))
+	mustDo(t, err)
+	t.Cleanup(func() { filler.Close() })
+	return func() {
+		if resource != "inodes" {
+			allocateAll(t, filler)
+		}
+		for resource != "blocks" {
+			f, err := os.CreateTemp(dir, "")
+			if isFull(err) {
+				return
+			}
+			mustDo(t, err, f.Close())
+		}
+	}
+}
+
+func drainExhausted(t *testing.T, dir string, keyed bool, exhaust func()) {
+	ctx := t.Context()
+	s, err := Create(ctx, dir, &Options{MinFreeBytes: -1})
+	mustDo(t, err)
+	defer s.Close()
+	messages := smalls(2000)
+	for i := range messages {
+		if keyed {
+			messages[i].Key = messages[i].ID
+		}
+	}
+	mustEnqueue(t, s, "mail", messages...)
+	mustDo(t, s.Pause(ctx, "mail"), leaveDeadOwner(dir))
+	exhaust()
+	for range 2 * reserveFiles {
+		if _, err := start(t, "die at the rename of a recovery", dir).Rest(); killedBy(err) != syscall.SIGKILL {
+			t.Fatalf("recovery did not reach its rename: %v", err)
+		}
+	}
+	exhaust()
+	mustDo(t, second(s.Recover(ctx)), s.Resume(ctx, "mail"))
+
+	// Each batch has a new worker process, which needs a new holder file.
+	for range len(messages) / 200 {
+		o := &Options{holders: &holderSet{}}
+		defer o.holders.die()
+		worker, err := Open(ctx, dir, o)
+		mustDo(t, err)
+		exhaust()
+		var acks []queue.Change
+		for _, d := range mustClaim(t, worker, "mail", queue.ClaimOptions{Max: 200}) {
+			acks = append(acks, queue.AckChange{Receipt: d.Receipt})
+		}
+		exhaust()
+		mustDo(t, second(worker.Update(ctx, acks...)), worker.Close())
+		o.holders.die()
+	}
+	exhaust()
+	mustDo(t, second(s.Collect(ctx, CollectOptions{})))
+	status, err := s.Status(ctx, queue.StatusOptions{Orphans: true})
+	if err != nil || status.Orphans != 0 || status.Queues["mail"].Counters.Completed != uint64(len(messages)) {
+		t.Errorf("Status = %+v, %v; want every message completed and collected", status, err)
+	}
+	mustVerify(t, dir)
+}

@@ -1,0 +1,136 @@
+//go:build unix
+
+package holdfast_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+func init() {
+	holdfast.Roles["README program"] = func(args []string) error {
+		log.SetOutput(io.Discard)
+		return run(context.Background(), args[0], func(_ context.Context, m Mail) error {
+			time.Sleep(10 * time.Millisecond) // the work
+			_, err := fmt.Println(m.To)
+			return err
+		})
+	}
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// The README program is killed repeatedly on a store that was created without
+// consent to recover. Every restart must deliver mail, and none may be lost.
+func TestReadmeProgramSurvivesKills(t *testing.T) {
+	t.Parallel()
+	kills := 20
+	if testrun.Thorough() && !testrun.RaceDetector() {
+		kills = 200
+	}
+	ctx, dir := t.Context(), filepath.Join(t.TempDir(), "store")
+	rng := rand.New(rand.NewPCG(holdfast.NewSeed(t), 0))
+	store, err := holdfast.Create(ctx, dir, nil) // this handle never recovers
+	check(t, err)
+	defer store.Close()
+
+	unsent, accepted, stale := map[string]bool{}, 0, 0
+	for range kills {
+		p := reexec.Start(t, "README program", dir)
+		// Every start sends the welcome mail, so there is always a first line.
+		delete(unsent, p.Line(t))
+		var batch []queue.Message
+		for range 12 {
+			accepted++
+			unsent[strconv.Itoa(accepted)] = true
+			batch = append(batch, queue.Message{Payload: fmt.Appendf(nil, `{"to":"%d"}`, accepted)})
+		}
+		_, err := store.EnqueueBatch(ctx, "mail", batch)
+		check(t, err)
+		for range 9 + rng.IntN(4) {
+			delete(unsent, p.Line(t))
+		}
+		time.Sleep(time.Duration(rng.IntN(3000)) * time.Microsecond) // varies the kill point
+		check(t, p.Cmd.Process.Kill())
+		lines, err := p.Rest()
+		if reexec.KilledBy(err) != syscall.SIGKILL {
+			t.Fatalf("the program exited by itself: %v", err)
+		}
+		for _, to := range lines {
+			delete(unsent, to)
+		}
+		status, err := store.Status(ctx, queue.StatusOptions{})
+		check(t, err)
+		if !status.Settled {
+			stale++
+		}
+	}
+
+	p := reexec.Start(t, "README program", dir)
+	delete(unsent, p.Line(t))
+	status, err := store.Wait(ctx, queue.WaitOptions{})
+	check(t, err)
+	check(t, p.Cmd.Process.Signal(syscall.SIGTERM))
+	lines, err := p.Rest()
+	check(t, err)
+	for _, to := range lines {
+		delete(unsent, to)
+	}
+	if failed := status.Queues["mail"].Failed; len(unsent) > 0 || failed > 0 {
+		t.Errorf("%d failed; never sent: %v", failed, unsent)
+	}
+	report, err := store.Verify(ctx, holdfast.VerifyOptions{})
+	if err != nil || !report.OK {
+		t.Errorf("Verify = %+v, %v", report, err)
+	}
+	t.Logf("%d kills, %d inside a commit; %d mails accepted, %d lost", kills, stale, accepted, len(unsent))
+}
+
+func TestConsentAppliesToOneHandle(t *testing.T) {
+	ctx, dir := t.Context(), filepath.Join(t.TempDir(), "store")
+	strict, err := holdfast.Create(ctx, dir, nil)
+	check(t, err)
+	defer strict.Close()
+	consenting, err := holdfast.Open(ctx, dir, &holdfast.Options{OnDeadOwner: holdfast.AutoRecover})
+	check(t, err)
+	defer consenting.Close()
+	for range 2 {
+		check(t, holdfast.LeaveDeadOwner(dir))
+		if err := strict.Pause(ctx, "mail"); !errors.Is(err, holdfast.ErrStaleLock) {
+			t.Fatalf("without consent: %v, want ErrStaleLock", err)
+		}
+		check(t, consenting.Pause(ctx, "mail"))
+		check(t, strict.Resume(ctx, "mail"))
+	}
+}
+
+func TestConsentFinishesInterruptedCreation(t *testing.T) {
+	ctx, dir := t.Context(), filepath.Join(t.TempDir(), "store")
+	check(t, os.MkdirAll(filepath.Join(dir, ".fs-safe-queue-v2", "objects"), 0o700))
+	if _, err := holdfast.OpenOrCreate(ctx, dir, nil); !errors.Is(err, holdfast.ErrInterruptedInit) {
+		t.Fatalf("without consent: %v, want ErrInterruptedInit", err)
+	}
+	store, err := holdfast.OpenOrCreate(ctx, dir, &holdfast.Options{OnDeadOwner: holdfast.AutoRecover})
+	check(t, err)
+	check(t, store.Close())
+}
