@@ -1,0 +1,307 @@
+package index
+
+import (
+	"slices"
+	"strings"
+)
+
+// Config holds the thresholds for flushing and compacting. They are not part of
+// the format: writers with different values can share an index.
+type Config struct {
+	// BufferBytes triggers a flush when a commit would rewrite that many bytes
+	// of unchanged records. Changed records must be written anyway, so they
+	// count only towards MaxBufferBytes.
+	BufferBytes    int
+	MaxBufferBytes int
+
+	BlockBytes   int
+	SegmentBytes int // the top level holds half of this
+	Fanout       int // size ratio of adjacent levels
+	StepSegments int // most segments of the lower level that one step rewrites
+}
+
+// DefaultConfig is the configuration for real stores.
+var DefaultConfig = Config{
+	BufferBytes: 12 << 10, MaxBufferBytes: 256 << 10,
+	BlockBytes: 8 << 10, SegmentBytes: 256 << 10, Fanout: 8, StepSegments: 12,
+}
+
+// TinyConfig makes a handful of records flush and compact, for tests.
+var TinyConfig = Config{
+	BufferBytes: 600, MaxBufferBytes: 1200,
+	BlockBytes: 300, SegmentBytes: 1500, Fanout: 3, StepSegments: 2,
+}
+
+const (
+	maxInlineSegments = 2
+
+	// compactionRatio limits the bytes that a commit compacts, relative to the
+	// bytes it flushes. It exceeds the write amplification of five levels, so
+	// compaction keeps up.
+	compactionRatio = 32
+)
+
+// Object is a new segment or manifest. The caller must store it before it
+// reads from the tree again, and sync it before it commits the tree.
+type Object struct {
+	Name string
+	Data []byte
+}
+
+// NameFunc returns an unused object name.
+type NameFunc func() (string, error)
+
+// Maintain flushes the buffer if it is full, and then compacts the levels that
+// are too large. The work is proportional to the size of the buffer. On an
+// error the tree is unchanged.
+func (t *Tree) Maintain(cfg Config, name NameFunc) ([]Object, error) {
+	size, unchanged, err := t.encode()
+	if err != nil || unchanged < cfg.BufferBytes && size < cfg.MaxBufferBytes {
+		return nil, err
+	}
+	c := t.newCompaction(cfg, name)
+	if err := c.flush(); err != nil {
+		return nil, err
+	}
+	for budget := c.written + compactionRatio*size; c.written < budget; {
+		depth := c.fullestLevel()
+		if depth < 0 {
+			break
+		}
+		if err := c.step(depth); err != nil {
+			return nil, err
+		}
+	}
+	return c.finish()
+}
+
+// Compact does one step of a full compaction: it flushes the buffer if flush is
+// set, or else moves one segment towards the last level. It skips the levels
+// above from, and returns the level that it worked on, or -1 if it is done.
+// Passing that result to the next call keeps other writers' flushes from
+// prolonging the compaction. On an error the tree is unchanged.
+func (t *Tree) Compact(cfg Config, name NameFunc, flush bool, from int) (objects []Object, depth int, err error) {
+	if _, _, err := t.encode(); err != nil {
+		return nil, -1, err
+	}
+	c := t.newCompaction(cfg, name)
+	for depth = from; depth < len(c.levels) && c.levels[depth].Entries == 0; {
+		depth++
+	}
+	switch {
+	case flush && t.buffer.Len() > 0:
+		depth, err = 0, c.flush()
+	case depth < len(c.levels)-1:
+		err = c.step(depth)
+	default:
+		return nil, -1, nil
+	}
+	if err == nil {
+		objects, err = c.finish()
+	}
+	return objects, depth, err
+}
+
+// compaction builds the next version of a tree. A level that it has changed
+// has all its segments inline until finish.
+type compaction struct {
+	Config
+	tree    *Tree
+	name    NameFunc
+	levels  []Level
+	created map[string]newSegment
+	written int // bytes
+	flushed bool
+}
+
+type newSegment struct {
+	entries []entry
+	data    []byte
+}
+
+func (t *Tree) newCompaction(cfg Config, name NameFunc) *compaction {
+	return &compaction{Config: cfg, tree: t, name: name, levels: slices.Clone(t.version.levels), created: map[string]newSegment{}}
+}
+
+// fullestLevel returns the level that most exceeds its size limit, or -1.
+func (c *compaction) fullestLevel() int {
+	fullest, worst, limit := -1, 1.0, float64(c.SegmentBytes)/2
+	for depth, l := range c.levels {
+		if ratio := float64(l.Bytes) / limit; ratio > worst {
+			fullest, worst = depth, ratio
+		}
+		limit *= float64(c.Fanout)
+	}
+	return fullest
+}
+
+// level returns a copy of a level's segment list, adding the level if needed.
+func (c *compaction) level(depth int) ([]Segment, error) {
+	if depth == len(c.levels) {
+		c.levels = append(c.levels, Level{})
+	}
+	segments, err := c.tree.version.r.segments(c.levels[depth])
+	return slices.Clone(segments), err
+}
+
+func (c *compaction) setLevel(depth int, segments []Segment) {
+	l := Level{Segments: segments}
+	for _, s := range segments {
+		l.add(s.Totals)
+		l.Cursor = c.levels[depth].Cursor
+	}
+	c.levels[depth] = l
+}
+
+func (c *compaction) flush() error {
+	entries := make([]entry, 0, c.tree.buffer.Len())
+	for _, b := range c.tree.buffer.Values() {
+		entries = append(entries, b.entry)
+	}
+	top, err := c.level(0)
+	if err != nil {
+		return err
+	}
+	top, _, err = c.mergeInto(top, entries, len(top)+1)
+	c.setLevel(0, top)
+	c.flushed = true
+	return err
+}
+
+// step moves one segment, or its first part, down a level. It takes the
+// segments of a level in rotation.
+func (c *compaction) step(depth int) error {
+	upper, err := c.level(depth)
+	if err != nil {
+		return err
+	}
+	lower, err := c.level(depth + 1)
+	if err != nil {
+		return err
+	}
+	if len(upper) == 0 {
+		return &CorruptError{Offset: -1, Reason: "a level has totals but no segments"}
+	}
+	i := findSegment(upper, after(c.levels[depth].Cursor)) % len(upper)
+	s := upper[i]
+	c.levels[depth].Cursor = s.Last
+
+	var remainder []Segment
+	if j := findSegment(lower, s.First); !c.small(s) && (j == len(lower) || lower[j].First > s.Last) {
+		lower = slices.Insert(lower, j, s) // it fits into a gap unchanged
+	} else {
+		entries, err := c.consume(s)
+		if err != nil {
+			return err
+		}
+		var rest []entry
+		if lower, rest, err = c.mergeInto(lower, entries, c.StepSegments); err != nil {
+			return err
+		}
+		if remainder, err = c.write(rest); err != nil {
+			return err
+		}
+		c.levels[depth].Cursor = strings.Clone(entries[len(entries)-len(rest)-1].key)
+	}
+	c.setLevel(depth, slices.Replace(upper, i, i+1, remainder...))
+	c.setLevel(depth+1, lower)
+	return nil
+}
+
+func (c *compaction) small(s Segment) bool { return s.Bytes < int64(c.SegmentBytes/4) }
+
+// mergeInto merges entries into at most limit segments of a level. It returns
+// the new level and the entries that are left. Segments that receive no entry
+// are not rewritten, which matters because a queue changes only at both ends.
+func (c *compaction) mergeInto(level []Segment, entries []entry, limit int) (out []Segment, rest []entry, err error) {
+	if len(level) == 0 {
+		out, err = c.write(entries)
+		return out, nil, err
+	}
+	var merged []entry // content of adjacent rewritten segments
+	for i, s := range level {
+		n := len(entries) // how many belong to s
+		if i+1 < len(level) {
+			n, _ = slices.BinarySearchFunc(entries, level[i+1].First, compareKey)
+		}
+		// Also rewrite a small neighbour, so that small segments do not pile up.
+		beforeRewrite := len(entries) > 0 && (i+2 >= len(level) || entries[0].key < level[i+2].First)
+		if limit > 0 && (n > 0 || c.small(s) && (len(merged) > 0 || beforeRewrite && limit > 1)) {
+			older, err := c.consume(s)
+			if err != nil {
+				return nil, nil, err
+			}
+			merged = merge(merged, entries[:n], older)
+			entries, limit = entries[n:], limit-1
+			continue
+		}
+		written, err := c.write(merged)
+		if err != nil {
+			return nil, nil, err
+		}
+		out, merged = append(append(out, written...), s), nil
+	}
+	written, err := c.write(merged)
+	return append(out, written...), entries, err
+}
+
+// consume returns the entries of a segment that is being replaced.
+func (c *compaction) consume(s Segment) ([]entry, error) {
+	if created, ok := c.created[s.Object]; ok {
+		delete(c.created, s.Object)
+		return created.entries, nil
+	}
+	return c.tree.version.r.readSegment(s)
+}
+
+// write splits entries into segments of about equal size.
+func (c *compaction) write(entries []entry) (segments []Segment, err error) {
+	total := sizeOf(entries)
+	target := total / (total/c.SegmentBytes + 1)
+	for len(entries) > 0 {
+		n := 0
+		for size := 0; n < len(entries) && size <= target; n++ {
+			size += entries[n].size()
+		}
+		name, err := c.name()
+		if err != nil {
+			return nil, err
+		}
+		s, data := encodeSegment(name, entries[:n], c.BlockBytes)
+		c.created[name] = newSegment{entries[:n], data}
+		c.written += len(data)
+		segments, entries = append(segments, s), entries[n:]
+	}
+	return segments, nil
+}
+
+// finish writes the manifests and installs the new version.
+func (c *compaction) finish() (objects []Object, err error) {
+	r := c.tree.version.r
+	for len(c.levels) > 0 && c.levels[len(c.levels)-1].Entries == 0 {
+		c.levels = c.levels[:len(c.levels)-1]
+	}
+	for depth := range c.levels {
+		l := &c.levels[depth]
+		for _, s := range l.Segments {
+			if created, ok := c.created[s.Object]; ok {
+				objects = append(objects, Object{s.Object, created.data})
+			}
+		}
+		if len(l.Segments) > maxInlineSegments {
+			name, err := c.name()
+			if err != nil {
+				return nil, err
+			}
+			data := mustMarshal(l.Segments)
+			objects = append(objects, Object{name, data})
+			r.manifests.lru.Add(location{name, 0}, l.Segments)
+			l.Segments, l.Manifest = nil, &Manifest{name, extentOf(data, 0)}
+		}
+	}
+	if c.flushed {
+		c.tree.buffer = New(r).buffer
+	}
+	c.tree.version = &version{r: r, levels: c.levels}
+	return objects, nil
+}

@@ -1,0 +1,274 @@
+package index
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"testing"
+
+	"github.com/go-json-experiment/json"
+	"pgregory.net/rapid"
+)
+
+// fixture is a tree whose objects are in memory.
+type fixture struct {
+	*Tree
+	cfg                   Config
+	objects               map[string][]byte
+	names, reads, written int
+}
+
+type fataler interface {
+	Helper()
+	Fatalf(string, ...any)
+}
+
+func check(t fataler, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatalf("%v", err)
+	}
+}
+
+func newFixture(cfg Config) *fixture {
+	f := &fixture{cfg: cfg, objects: map[string][]byte{}}
+	f.Tree = New(f.reader())
+	return f
+}
+
+func (f *fixture) reader() *Reader {
+	return NewReader(func(object string, offset, size int64) ([]byte, error) {
+		f.reads++
+		data, ok := f.objects[object]
+		if !ok {
+			return nil, fs.ErrNotExist
+		}
+		if offset+size > int64(len(data)) {
+			return nil, io.EOF
+		}
+		return data[offset : offset+size], nil
+	}, func(_ string, text []byte) (value any, err error) {
+		err = json.Unmarshal(text, &value)
+		return value, err
+	})
+}
+
+func (f *fixture) name() (string, error) {
+	f.names++
+	return strconv.Itoa(f.names), nil
+}
+
+// store adds objects and deletes those that the tree no longer needs.
+func (f *fixture) store(t fataler, objects []Object) {
+	for _, o := range objects {
+		f.objects[o.Name] = o.Data
+		f.written += len(o.Data)
+	}
+	live, err := f.Objects()
+	check(t, err)
+	maps.DeleteFunc(f.objects, func(name string, _ []byte) bool { return live[name] == 0 })
+}
+
+func (f *fixture) commit(t fataler) {
+	objects, err := f.Maintain(f.cfg, f.name)
+	check(t, err)
+	f.store(t, objects)
+}
+
+func (f *fixture) compact(t fataler) {
+	for depth := 0; depth >= 0; {
+		var objects []Object
+		var err error
+		objects, depth, err = f.Compact(f.cfg, f.name, true, depth)
+		check(t, err)
+		f.store(t, objects)
+	}
+}
+
+// reopen encodes the tree and reads it back with an empty cache.
+func (f *fixture) reopen(t fataler) {
+	buffer, err := f.AppendBuffer(nil)
+	check(t, err)
+	var levels []Level
+	check(t, json.Unmarshal(mustMarshal(f.Levels()), &levels))
+	f.Tree, err = Open(f.reader(), levels, string(buffer))
+	check(t, err)
+}
+
+func (f *fixture) list(from, to string, limit int) (records []string, err error) {
+	err = f.Scan(from, to, func(key string, value any) bool {
+		records = append(records, fmt.Sprint(key, "=", value))
+		return len(records) < limit
+	})
+	return records, err
+}
+
+func keyOf(n int) string { return fmt.Sprintf("%07d", n) + []string{"", "\t\"", `é\`}[n%3] }
+
+func TestMatchesSortedMap(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		f, model, serial := newFixture(TinyConfig), map[string]any{}, 0
+		number := rapid.IntRange(0, 900)
+		change := func(remove bool) func(*rapid.T) {
+			return func(t *rapid.T) {
+				stride := rapid.SampledFrom([]int{1, 1, 7, 101}).Draw(t, "stride")
+				start := number.Draw(t, "start")
+				for i := range rapid.SampledFrom([]int{1, 5, 40, 500}).Draw(t, "count") {
+					key := keyOf((start + i*stride) % 900)
+					_, exists := model[key]
+					serial++
+					if model[key] = strconv.Itoa(serial); remove {
+						delete(model, key)
+					}
+					f.Set(key, model[key], exists)
+				}
+				if rapid.Bool().Draw(t, "commit") {
+					f.commit(t)
+				}
+			}
+		}
+		t.Repeat(map[string]func(*rapid.T){
+			"put": change(false), "delete": change(true),
+			"reopen": func(t *rapid.T) { f.reopen(t) },
+			"abandon a clone": func(t *rapid.T) {
+				f.commit(t)
+				clone := f.Clone()
+				for key := range model {
+					clone.Set(key, nil, true)
+				}
+				_, err := clone.Maintain(f.cfg, f.name)
+				check(t, err)
+			},
+			"": func(t *rapid.T) {
+				first := number.Draw(t, "from")
+				from, to := keyOf(first), keyOf(first+rapid.SampledFrom([]int{0, 3, 200, 900}).Draw(t, "width"))
+				var want []string
+				for _, key := range slices.Sorted(maps.Keys(model)) {
+					if from <= key && key < to {
+						want = append(want, fmt.Sprint(key, "=", model[key]))
+					}
+				}
+				for _, limit := range []int{1, 1000} {
+					if got, err := f.list(from, to, limit); err != nil || !slices.Equal(got, want[:min(limit, len(want))]) {
+						t.Fatalf("Scan = %q, %v; want the first %d of %q", got, err, limit, want)
+					}
+				}
+				if got, err := f.Count(from, to); err != nil || got != len(want) {
+					t.Fatalf("Count = %d, %v; want %d", got, err, len(want))
+				}
+				if got, err := f.Get(from); err != nil || got != model[from] {
+					t.Fatalf("Get = %v, %v; want %v", got, err, model[from])
+				}
+			},
+		})
+		check(t, errors.Join(f.Check()...))
+		f.compact(t)
+		if f.Obsolete() != 0 || f.Stored().Entries != len(model) {
+			t.Fatalf("after a full compaction: %+v, want %d entries", f.Stored(), len(model))
+		}
+		for name, data := range f.objects {
+			if err := json.Unmarshal(data, new(any)); err != nil {
+				t.Fatalf("object %s is not JSON: %v", name, err)
+			}
+		}
+	})
+}
+
+func filled(t *testing.T, cfg Config, n int) *fixture {
+	f := newFixture(cfg)
+	for i := range n {
+		f.Set(keyOf(i), "a value of some forty bytes, like an ID", false)
+	}
+	f.commit(t)
+	f.compact(t)
+	return f
+}
+
+func TestScanSkipsTombstones(t *testing.T) {
+	const n = 60000
+	f := filled(t, DefaultConfig, n)
+	for i := range n - 1 {
+		f.Set(keyOf(i), nil, true)
+	}
+	f.Set(keyOf(n/2), "reinserted", false)
+	objects, _, err := f.Compact(f.cfg, f.name, true, 0) // only flushes
+	check(t, err)
+	f.store(t, objects)
+	f.reopen(t)
+	f.reads = 0
+	got, err := f.list("", "z", 10)
+	if err != nil || len(got) != 2 || f.Obsolete() < n || f.reads > 80 {
+		t.Errorf("Scan = %q, %v after %d reads over %d obsolete entries; want 2 records in 80 reads", got, err, f.reads, f.Obsolete())
+	}
+}
+
+func TestCompactionIsBoundedAndKeepsUp(t *testing.T) {
+	cfg := Config{BufferBytes: 1 << 10, MaxBufferBytes: 1 << 10, BlockBytes: 1 << 10, SegmentBytes: 16 << 10, Fanout: 8, StepSegments: 12}
+	f, largest := newFixture(cfg), 0
+	for i, n := range rand.New(rand.NewPCG(1, 2)).Perm(30000) {
+		f.Set(keyOf(n), "a value of some forty bytes, like an ID", false)
+		if before := f.written; i%20 == 0 {
+			f.commit(t)
+			largest = max(largest, f.written-before)
+		}
+	}
+	if limit := 20 * cfg.SegmentBytes; largest > limit {
+		t.Errorf("one commit wrote %d bytes, want at most %d", largest, limit)
+	}
+	if ratio := int64(f.written) / f.Stored().Bytes; ratio > compactionRatio {
+		t.Errorf("write amplification is %d, want at most %d", ratio, compactionRatio)
+	}
+	if top := f.Levels()[0].Bytes; top > int64(cfg.SegmentBytes) {
+		t.Errorf("the top level grew to %d bytes", top)
+	}
+}
+
+// Damage never changes what a scan returns, and Check always names the object.
+func TestDamageFailsClosed(t *testing.T) {
+	f := filled(t, TinyConfig, 80)
+	want, err := f.list("", "z", 1000)
+	check(t, err)
+	for name, whole := range maps.Clone(f.objects) {
+		expect := func(damage string) {
+			f.reopen(t)
+			if got, err := f.list("", "z", 1000); err == nil && !slices.Equal(got, want) {
+				t.Fatalf("object %s %s: Scan returned other records", name, damage)
+			}
+			if e, ok := errors.AsType[*CorruptError](errors.Join(f.Check()...)); !ok || e.Object != name {
+				t.Fatalf("object %s %s: Check = %v", name, damage, e)
+			}
+		}
+		for i := 0; i < len(whole); i += 5 {
+			f.objects[name] = slices.Clone(whole)
+			f.objects[name][i] ^= 1
+			expect(fmt.Sprint("changed at byte ", i))
+		}
+		f.objects[name] = whole[:len(whole)/2]
+		expect("truncated")
+		delete(f.objects, name)
+		expect("missing")
+		f.objects[name] = whole
+	}
+}
+
+func FuzzParseLines(f *testing.F) {
+	f.Add("[\"a\\t\",1,{\"b\":2}],\n[\"c\",-1,null]\n")
+	f.Fuzz(func(t *testing.T, text string) {
+		entries, err := parseLines(text)
+		if err != nil {
+			return
+		}
+		var encoded []byte
+		for i, e := range entries {
+			encoded = e.appendLine(encoded, i == len(entries)-1)
+		}
+		if again, err := parseLines(string(encoded)); err != nil || !slices.Equal(again, entries) {
+			t.Errorf("round trip of %q = %v, %v; want %v", text, again, err, entries)
+		}
+	})
+}

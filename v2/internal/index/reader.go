@@ -1,0 +1,169 @@
+package index
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"io/fs"
+
+	"github.com/go-json-experiment/json"
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+)
+
+// CorruptError reports a damaged or missing part of the index.
+type CorruptError struct {
+	Object string // empty for the write buffer and the list of levels
+	Offset int64
+	Reason string
+}
+
+func (e *CorruptError) Error() string {
+	return fmt.Sprintf("index object %q at byte %d: %s", e.Object, e.Offset, e.Reason)
+}
+
+// ReadFunc reads a range of an object. It returns fs.ErrNotExist if the object
+// is missing and io.EOF if it is too short.
+type ReadFunc func(object string, offset, size int64) ([]byte, error)
+
+// DecodeFunc converts the JSON value of a record to a Go value.
+type DecodeFunc func(key string, value []byte) (any, error)
+
+// Reader reads index objects through a cache of about 16 MiB. Objects are
+// immutable, so the cache stays valid across revisions. A Reader and the trees
+// that use it must be used by one goroutine at a time.
+type Reader struct {
+	read      ReadFunc
+	decode    DecodeFunc
+	manifests cache[Segment]
+	lists     cache[block]
+	blocks    cache[entry]
+}
+
+// NewReader returns a Reader with an empty cache.
+func NewReader(read ReadFunc, decode DecodeFunc) *Reader {
+	return &Reader{
+		read: read, decode: decode,
+		manifests: newCache(8, parseList[Segment]),
+		lists:     newCache(2048, parseList[block]),
+		blocks:    newCache(512, func(text []byte) ([]entry, error) { return parseLines(string(text)) }),
+	}
+}
+
+// cache holds parsed extents of one kind.
+type cache[T any] struct {
+	lru   *simplelru.LRU[location, []T]
+	parse func([]byte) ([]T, error)
+}
+
+type location struct {
+	object string
+	offset int64
+}
+
+func newCache[T any](size int, parse func([]byte) ([]T, error)) cache[T] {
+	lru, _ := simplelru.NewLRU[location, []T](size, nil) // fails only for a size below 1
+	return cache[T]{lru, parse}
+}
+
+func (c cache[T]) get(read ReadFunc, object string, x Extent) ([]T, error) {
+	if list, ok := c.lru.Get(location{object, x.Offset}); ok {
+		return list, nil
+	}
+	list, err := c.load(read, object, x)
+	if err == nil {
+		c.lru.Add(location{object, x.Offset}, list)
+	}
+	return list, err
+}
+
+// load reads, verifies and parses an extent without using the cache.
+func (c cache[T]) load(read ReadFunc, object string, x Extent) ([]T, error) {
+	text, err := readRange(read, object, x.Offset, x.Size)
+	if err != nil {
+		return nil, err
+	}
+	if sum := crc32.Checksum(text, castagnoli); sum != x.Sum {
+		return nil, &CorruptError{object, x.Offset, fmt.Sprintf("checksum is %d, want %d", sum, x.Sum)}
+	}
+	list, err := c.parse(text)
+	if err != nil {
+		return nil, &CorruptError{object, x.Offset, err.Error()}
+	}
+	return list, nil
+}
+
+func readRange(read ReadFunc, object string, offset, size int64) ([]byte, error) {
+	if offset < 0 || size <= 0 {
+		return nil, &CorruptError{object, offset, "invalid byte range"}
+	}
+	text, err := read(object, offset, size)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, &CorruptError{object, -1, "missing"}
+	case errors.Is(err, io.EOF):
+		return nil, &CorruptError{object, offset, "truncated"}
+	}
+	return text, err
+}
+
+func parseList[T any](text []byte) (list []T, err error) {
+	if err = json.Unmarshal(text, &list, json.RejectUnknownMembers(true)); err == nil && len(list) == 0 {
+		err = errors.New("empty list")
+	}
+	return list, err
+}
+
+func (r *Reader) segments(l Level) ([]Segment, error) {
+	if l.Manifest == nil {
+		return l.Segments, nil
+	}
+	return r.manifests.get(r.read, l.Manifest.Object, l.Manifest.Extent)
+}
+
+// readSegment reads a whole segment with one call and checks every byte of it.
+// It bypasses the cache.
+func (r *Reader) readSegment(s Segment) ([]entry, error) {
+	data, err := readRange(r.read, s.Object, 0, s.Bytes)
+	if err != nil {
+		return nil, err
+	}
+	var covered int64
+	fromData := func(_ string, offset, size int64) ([]byte, error) {
+		if size > s.Bytes-offset {
+			return nil, io.EOF
+		}
+		covered += size
+		return data[offset : offset+size], nil
+	}
+	blocks, err := r.lists.load(fromData, s.Object, s.Blocks)
+	if err != nil {
+		return nil, err
+	}
+	all, live := make([]entry, 0, max(0, min(s.Entries, len(data)))), 0
+	for _, b := range blocks {
+		entries, err := r.blocks.load(fromData, s.Object, b.Extent)
+		if err != nil {
+			return nil, err
+		}
+		if b.Before != live || b.Last != entries[len(entries)-1].key || len(all) > 0 && all[len(all)-1].key >= entries[0].key {
+			return nil, &CorruptError{s.Object, b.Offset, "block does not match the block list"}
+		}
+		all, live = append(all, entries...), live+sumDeltas(entries)
+	}
+	if covered+int64(len(segmentPrefix+segmentMiddle+segmentSuffix)) != s.Bytes ||
+		!bytes.HasPrefix(data, []byte(segmentPrefix)) || !bytes.HasSuffix(data, []byte(segmentSuffix)) ||
+		!bytes.HasSuffix(data[:s.Blocks.Offset], []byte(segmentMiddle)) ||
+		s.First != all[0].key || s.Last != all[len(all)-1].key || s.Entries != len(all) || s.Live != live {
+		return nil, &CorruptError{s.Object, -1, "segment does not match its reference"}
+	}
+	return all, nil
+}
+
+func sumDeltas(entries []entry) (sum int) {
+	for _, e := range entries {
+		sum += e.delta
+	}
+	return sum
+}
