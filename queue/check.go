@@ -48,7 +48,10 @@ func (m Message) Check() error {
 	if !m.NotBefore.IsZero() && (m.NotBefore.Before(time.UnixMilli(0)) || m.NotBefore.After(maxTime)) {
 		return fmt.Errorf("not-before time: from 1970 to 9999: %w", ErrInvalid)
 	}
-	return nil
+	if m.Delay != 0 && !m.NotBefore.IsZero() {
+		return fmt.Errorf("set either Delay or NotBefore, not both: %w", ErrInvalid)
+	}
+	return checkDelay(m.Delay)
 }
 
 // Checked gives the options with their defaults filled in, or says what is wrong.

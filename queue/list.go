@@ -51,6 +51,11 @@ type Entry struct {
 type ListOptions struct {
 	After string // Page.Next of the page before. Empty: from the start
 	Limit int    // the most entries of a page, 10,000 at most. Zero: 100
+
+	// State and Key select messages. Empty: all. A filtered page may be short or
+	// empty although more follow, so continue until Page.Next is empty.
+	State State
+	Key   string
 }
 
 // A Page is a part of a listing. Each page is its own snapshot; a message that

@@ -25,6 +25,10 @@ type Message struct {
 	// millisecond, never earlier than asked. Zero: at once.
 	NotBefore time.Time
 
+	// Delay makes the message due this long after the enqueue, by the store's
+	// clock. At most [MaxLease]; it cannot be combined with NotBefore. Zero: at once.
+	Delay time.Duration
+
 	// IfExists says what happens when the ID is live already. The zero value
 	// refuses the message with ErrDuplicate.
 	IfExists IfExists

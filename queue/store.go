@@ -85,6 +85,11 @@ type Store interface {
 	// ones when asked, and says how many.
 	Clear(ctx context.Context, queue string, o ClearOptions) (uint64, error)
 
+	// DeleteQueue removes a queue with its settings, its counters and all its
+	// messages, including leased and failed ones, and returns their number. An
+	// unknown queue is not an error. A later enqueue creates the queue again.
+	DeleteQueue(ctx context.Context, queue string) (uint64, error)
+
 	// Purge removes a failed message. Refusals: ErrNotFailed.
 	Purge(ctx context.Context, failedName string, o PurgeOptions) error
 

@@ -45,14 +45,14 @@ func (c *confClock) advance(d time.Duration) {
 	c.now = c.now.Add(d)
 }
 
-// confParked counts the goroutines that stand in the select of sleep.
+// confParked counts the goroutines that stand in the select of Await.
 func confParked() int {
 	buf := make([]byte, 1<<20)
 	buf = buf[:runtime.Stack(buf, true)]
 	n := 0
 	for g := range strings.SplitSeq(string(buf), "\n\n") {
 		head, rest, _ := strings.Cut(g, "\n")
-		if strings.Contains(head, "[select") && strings.Contains(rest, "memory.sleep(") {
+		if strings.Contains(head, "[select") && strings.Contains(rest, "memory.(*database).Await(") {
 			n++
 		}
 	}

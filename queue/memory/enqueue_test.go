@@ -46,7 +46,7 @@ func TestEnqueueMeetsALiveID(t *testing.T) {
 				t.Run(how.String(), func(t *testing.T) {
 					s := newScene(t)
 					at.scene(s)
-					before, counted, revision := s.live(), s.counted(), s.state.revision
+					before, counted, revision := s.live(), s.counted(), s.db.revision
 					e, err := s.Enqueue(bg, "mail", queue.Message{ID: "m", Payload: []byte(`2`), IfExists: how})
 					if !at.live || how == queue.Replace {
 						s.must(err)
@@ -59,8 +59,8 @@ func TestEnqueueMeetsALiveID(t *testing.T) {
 					}
 					s.is("live", s.live(), before)
 					s.is("counters", s.counted(), counted)
-					if s.state.revision != revision {
-						t.Errorf("the revision moved from %d to %d", revision, s.state.revision)
+					if s.db.revision != revision {
+						t.Errorf("the revision moved from %d to %d", revision, s.db.revision)
 					}
 					if how == queue.Refuse {
 						s.wants(err, queue.ErrDuplicate)
@@ -106,7 +106,7 @@ func TestEnqueueRefusals(t *testing.T) {
 			if !errors.As(err, &refused) || refused.Index != 1 {
 				t.Errorf("an update: got %v, want the refusal of change 1", err)
 			}
-			if s.state.revision != 0 || len(s.state.queues) != 0 {
+			if s.db.revision != 0 || s.db.tables.tree.Len() != 0 {
 				t.Error("a refused enqueue left something")
 			}
 		})

@@ -39,12 +39,12 @@ func TestReprocess(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := newScene(t)
 			c.scene(s)
-			revision := s.state.revision
+			revision := s.db.revision
 			err := s.Reprocess(bg, "m", queue.ReprocessOptions{})
 			s.wants(err, c.err)
 			s.is("live", s.live(), c.live)
 			if c.err != nil {
-				if s.state.revision != revision {
+				if s.db.revision != revision {
 					t.Error("a refusal made a revision")
 				}
 				return

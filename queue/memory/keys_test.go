@@ -161,12 +161,12 @@ func TestExtendOfAReapedClaimMeetsItsKey(t *testing.T) {
 	r := s.take("a").Receipt
 	s.reaps(queue.ReapOptions{Receipt: &r}, 1)
 	other := s.take("b").Receipt
-	before, revision := s.live(), s.state.revision
+	before, revision := s.live(), s.db.revision
 	_, err := s.Extend(bg, r, time.Hour)
 	s.wants(err, queue.ErrStale)
 	s.is("error", err.Error(), "mail/a attempt 1: stale: reaped, and another message of its key is claimed")
 	s.is("live", s.live(), before)
-	if s.state.revision != revision {
+	if s.db.revision != revision {
 		t.Error("a refusal made a revision")
 	}
 	s.must(s.Ack(bg, other))
@@ -203,8 +203,8 @@ func TestFair(t *testing.T) {
 				got = append(got, s.claims(queue.ClaimOptions{Max: n, Fair: true}))
 			}
 			s.is("claimed", strings.Join(got, " | "), c.want)
-			if q := s.state.queues["mail"]; q != nil {
-				s.is("turn", q.turn, c.turn)
+			if q := s.record("mail"); q.Next > 0 {
+				s.is("turn", q.Turn, c.turn)
 			}
 		})
 	}
@@ -221,7 +221,9 @@ func TestFair(t *testing.T) {
 		t.Run("after "+turn, func(t *testing.T) {
 			s := newScene(t)
 			s.puts("1", "2", "e/e", "3", "c/c", "a/a")
-			s.state.queues["mail"].turn = turn
+			q := s.record("mail")
+			q.Turn = turn
+			s.db.tables.Set("queue mail", q, true)
 			s.is("claimed", s.claims(queue.ClaimOptions{Max: 9, Fair: true}), want)
 		})
 	}
@@ -252,6 +254,6 @@ func TestFair(t *testing.T) {
 		s.is("claimed", s.claims(queue.ClaimOptions{Fair: true}), "2")
 		s.claims(queue.ClaimOptions{Fair: true})
 		s.is("a claim that finds nothing", s.claims(queue.ClaimOptions{Fair: true}), "")
-		s.is("turn", s.state.queues["mail"].turn, "c")
+		s.is("turn", s.record("mail").Turn, "c")
 	})
 }

@@ -38,7 +38,7 @@ func TestList(t *testing.T) {
 					}
 				}
 				pages = append(pages, strings.Join(ids, " "))
-				if !page.Settled || page.Revision != s.state.revision {
+				if !page.Settled || page.Revision != s.db.revision {
 					t.Errorf("page of revision %d, settled %v", page.Revision, page.Settled)
 				}
 				if o.After = page.Next; o.After == "" {

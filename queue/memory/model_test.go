@@ -106,7 +106,7 @@ func (m *memRun) update() {
 	for i := range changes {
 		changes[i] = m.change()
 	}
-	before := dumpState(&m.state)
+	before := dumpState(m.db)
 	out, err := m.Update(bg, changes...)
 	next := m.memLedger.clone()
 	var refused *queue.UpdateError
@@ -139,7 +139,7 @@ func (m *memRun) update() {
 }
 
 func (m *memRun) unchanged(before string) {
-	if after := dumpState(&m.state); after != before {
+	if after := dumpState(m.db); after != before {
 		m.t.Fatalf("a refused call left a trace\n got %s\nwant %s", after, before)
 	}
 }
@@ -293,7 +293,7 @@ func naiveReady(entries []queue.Entry, now time.Time) []string {
 func (m *memRun) load() {
 	name, id := m.queue(), pick(m, "ID", "a", "b", "c", "d")
 	lease := pick(m, "lease", time.Second, time.Minute, queue.NoDeadline)
-	before := dumpState(&m.state)
+	before := dumpState(m.db)
 	d, err := m.Load(bg, name, id, queue.LoadOptions{Lease: lease, WithoutHolder: true})
 	switch {
 	case err == nil:
@@ -311,7 +311,7 @@ func (m *memRun) reap() {
 		r := m.receipt()
 		o.Receipt = &r
 	}
-	before := dumpState(&m.state)
+	before := dumpState(m.db)
 	out, err := m.Reap(bg, o)
 	if err != nil {
 		if _, leased := m.out[*o.Receipt]; leased || !errors.Is(err, queue.ErrLost) {
@@ -354,7 +354,7 @@ func (m *memRun) failed() {
 		m.must(m.Purge(bg, name, queue.PurgeOptions{Namespace: space}))
 		return
 	}
-	before := dumpState(&m.state)
+	before := dumpState(m.db)
 	if err := m.Reprocess(bg, name, queue.ReprocessOptions{Namespace: space}); err != nil {
 		m.wants(err, queue.ErrInFlight)
 		m.unchanged(before)
@@ -379,7 +379,7 @@ func (m *memRun) clear() {
 
 // see audits the state and holds what can be seen against the ledger.
 func (m *memRun) see() {
-	if faults := auditState(&m.state); faults != nil {
+	if faults := auditState(m.db); faults != nil {
 		m.t.Fatalf("audit: %q", faults)
 	}
 	out := 0
@@ -421,14 +421,14 @@ func TestModel(t *testing.T) {
 			"update": act(m.update), "update again": act(m.update), "claim": act(m.claim), "claim again": act(m.claim),
 			"load": act(m.load), "reap": act(m.reap), "failed": act(m.failed), "clear": act(m.clear),
 			"enqueue": act(func() {
-				before := dumpState(&m.state)
+				before := dumpState(m.db)
 				if _, err := m.Enqueue(bg, m.queue(), m.message()); err != nil {
 					m.wants(err, queue.ErrDuplicate)
 					m.unchanged(before)
 				}
 			}),
 			"batch": act(func() {
-				before := dumpState(&m.state)
+				before := dumpState(m.db)
 				if _, err := m.EnqueueBatch(bg, m.queue(), []queue.Message{m.message(), m.message(), m.message()}); err != nil {
 					m.wants(err, queue.ErrDuplicate)
 					m.unchanged(before)

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
@@ -38,15 +39,15 @@ func TestClear(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := newScene(t)
 			c.scene(s)
-			revision := s.state.revision
+			revision := s.db.revision
 			n, err := s.Clear(bg, "mail", queue.ClearOptions{Leased: c.leased})
 			s.must(err)
 			if cleared := s.status("mail").Counters.Cleared; n != c.removed || cleared != n {
 				t.Errorf("removed %d, counted %d, want %d", n, cleared, c.removed)
 			}
 			s.is("live", s.live(), c.live)
-			if (s.state.revision != revision) != (n > 0) {
-				t.Errorf("%d removed took revision %d to %d", n, revision, s.state.revision)
+			if (s.db.revision != revision) != (n > 0) {
+				t.Errorf("%d removed took revision %d to %d", n, revision, s.db.revision)
 			}
 			if n > 0 && s.status("post").Ready != 1 {
 				t.Error("another queue was touched")
@@ -77,18 +78,18 @@ func TestPause(t *testing.T) {
 		t.Errorf("peeked %+v", peeked)
 	}
 	s.must(s.Ack(bg, s.take("a").Receipt))
-	revision := s.state.revision
+	revision := s.db.revision
 	s.must(s.Pause(bg, "mail"))
-	if s.state.revision != revision {
+	if s.db.revision != revision {
 		t.Error("pausing again made a revision")
 	}
 	s.must(s.Resume(bg, "mail"))
 	s.is("after resume", s.claims(queue.ClaimOptions{}), "b")
-	revision = s.state.revision
+	revision = s.db.revision
 	s.must(s.Resume(bg, "mail"))
 	s.must(s.Resume(bg, "unknown"))
 	s.must(s.SetFailedNamespace(bg, "unknown", ""))
-	if s.state.revision != revision || s.state.queues["unknown"] != nil {
+	if s.db.revision != revision || s.record("unknown") != (core.Queue{}) {
 		t.Error("what changes nothing changed something")
 	}
 	s.wants(s.Pause(bg, "ack"), queue.ErrInvalidName)

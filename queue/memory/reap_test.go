@@ -61,7 +61,7 @@ func TestReap(t *testing.T) {
 			s := newScene(t)
 			s.leases(c.leases)
 			s.pass(30 * time.Second)
-			revision := s.state.revision
+			revision := s.db.revision
 			out, err := s.Reap(bg, c.o)
 			s.must(err)
 			s.is("reaped", reapedIDs(out), c.want)
@@ -73,7 +73,7 @@ func TestReap(t *testing.T) {
 					t.Errorf("%s: %+v", r.Queue, st)
 				}
 			}
-			if moved := s.state.revision - revision; moved != uint64(min(1, len(out))) {
+			if moved := s.db.revision - revision; moved != uint64(min(1, len(out))) {
 				t.Errorf("%d reaped made %d revisions", len(out), moved)
 			}
 		})

@@ -2,14 +2,14 @@ package memory
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
@@ -56,9 +56,9 @@ func newScene(t memT) *scene {
 // audit says what in the state cannot be.
 func (s *scene) audit() {
 	s.t.Helper()
-	s.Store.mu.Lock()
-	defer s.Store.mu.Unlock()
-	for _, fault := range auditState(&s.state) {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	for _, fault := range auditState(s.db) {
 		s.t.Errorf("audit: %s", fault)
 	}
 }
@@ -203,98 +203,21 @@ func countersText(c queue.Counters) string {
 	return strings.Join(out, ", ")
 }
 
-// auditState lists what in a state cannot be.
-func auditState(st *state) []string {
-	var faults []string
-	fault := func(format string, args ...any) { faults = append(faults, fmt.Sprintf(format, args...)) }
-	failedOf := map[string]uint64{}
-	generations := map[string]bool{}
-	once := func(m *message) {
-		if generations[m.generation] {
-			fault("generation %s stands in two places", m.generation)
-		}
-		generations[m.generation] = true
-		if m.excused+m.lapses > m.attempts || m.phase == leased && m.excused+m.lapses >= m.attempts {
-			fault("%s: %d attempts, %d excused, %d lapses", m.id, m.attempts, m.excused, m.lapses)
-		}
+func auditState(db *database) []string {
+	if err := (&core.Tx{Tables: &db.tables}).View((*core.Tx).Check); err != nil {
+		return []string{err.Error()}
 	}
-	for name, f := range st.failed {
-		failedOf[f.queue]++
-		once(f.message)
-		if err := queue.CheckFailedName(name.name); err != nil {
-			fault("failed: %v", err)
-		}
-	}
-	for name, q := range st.queues {
-		var line []*message
-		keys := map[string]bool{}
-		for id, s := range q.slots {
-			if s == (slot{}) {
-				fault("%s/%s: an empty slot", name, id)
-			}
-			if s.pending != nil && (s.pending.phase != fresh || s.pending.attempts != 0) {
-				fault("%s/%s: pending, but %q with %d attempts", name, id, s.pending.phase, s.pending.attempts)
-			}
-			if s.claimed != nil && (s.claimed.phase == fresh || s.claimed.attempts == 0) {
-				fault("%s/%s: on the claimed side, but %q with %d attempts", name, id, s.claimed.phase, s.claimed.attempts)
-			}
-			if s.pending != nil && s.claimed != nil && s.pending.seq < s.claimed.seq {
-				fault("%s/%s: the pending generation is the older", name, id)
-			}
-			for _, m := range s.generations() {
-				once(m)
-				if m.id != id || m.seq >= q.next {
-					fault("%s/%s: ID %s, sequence %d of %d", name, id, m.id, m.seq, q.next)
-				}
-				if m.phase == leased && m.key != "" {
-					if keys[m.key] {
-						fault("%s: two messages of key %q are leased", name, m.key)
-					}
-					keys[m.key] = true
-				}
-				line = append(line, m)
-			}
-		}
-		slices.SortFunc(line, func(a, b *message) int { return int(a.seq) - int(b.seq) })
-		if !slices.Equal(line, q.line) {
-			fault("%s: the line is not what the slots give", name)
-		}
-		if len(keys) != len(q.leasedKeys) {
-			fault("%s: leased keys %v, want %v", name, q.leasedKeys, keys)
-		}
-		c := q.counters
-		if got, want := c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared, uint64(len(line)); got != want {
-			fault("%s: the counters tell of %d live messages, there are %d: %s", name, got, want, countersText(c))
-		}
-		if got, want := c.Failed-c.Reprocessed-c.Purged, failedOf[name]; got != want {
-			fault("%s: the counters tell of %d failed messages, there are %d: %s", name, got, want, countersText(c))
-		}
-		// Every claim has ended in one way, or goes on. What cannot be told from the
-		// counters alone is how often an Extend took a reaped claim up again, and which
-		// clearings and failures met a claim.
-		if c.Claimed < c.Completed {
-			fault("%s: %s", name, countersText(c))
-		}
-	}
-	return faults
+	return nil
 }
 
-// dumpState writes down everything in a state.
-func dumpState(st *state) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%s revision %d fence %d\n", st.id, st.revision, st.fence)
-	for _, name := range slices.Sorted(maps.Keys(st.queues)) {
-		q := st.queues[name]
-		fmt.Fprintf(&b, "%s %+v %v %d slots\n", name, q.figures, q.leasedKeys, len(q.slots))
-		for _, m := range q.line {
-			fmt.Fprintf(&b, "  %+v in %v\n", *m, q.slots[m.id].claimed == m)
-		}
-	}
-	for _, f := range slices.SortedFunc(maps.Keys(st.failed), func(a, b failedName) int {
-		return strings.Compare(a.space+" "+a.name, b.space+" "+b.name)
-	}) {
-		e := st.failed[f]
-		fmt.Fprintf(&b, "failed %v from %s at %v: %+v\n", f, e.queue, e.at, *e.message)
-	}
-	return b.String()
+func dumpState(db *database) string {
+	k, v := db.tables.tree.KeyValues()
+	text, _ := json.Marshal([]any{db.revision, k, v})
+	return string(text)
+}
+
+func (s *scene) record(name string) core.Queue {
+	v, _ := s.db.tables.Get("queue " + name)
+	q, _ := v.(core.Queue)
+	return q
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
@@ -206,18 +207,18 @@ func TestReceiptIn(t *testing.T) {
 					if c.name == at.except {
 						want = queue.ErrStale
 					}
-					before, counted, revision := s.live(), s.counted(), s.state.revision
+					before, counted, revision := s.live(), s.counted(), s.db.revision
 					err := c.call(s, r)
 					s.wants(err, want)
 					if want == nil {
-						if s.state.revision != revision+1 {
-							t.Errorf("revision %d after %d", s.state.revision, revision)
+						if s.db.revision != revision+1 {
+							t.Errorf("revision %d after %d", s.db.revision, revision)
 						}
 						return
 					}
 					s.is("live", s.live(), before)
 					s.is("counters", s.counted(), counted)
-					if s.state.revision != revision {
+					if s.db.revision != revision {
 						t.Error("a refusal made a revision")
 					}
 					if want == queue.ErrInvalidReceipt {
@@ -377,6 +378,6 @@ func TestReplacePayloadRefusals(t *testing.T) {
 	s := newScene(t)
 	r := leased1(s)
 	s.wants(s.ReplacePayload(bg, r, []byte(`{`)), queue.ErrInvalidPayload)
-	s.Store.opts.MaxPayloadBytes = 3
+	s.Store.operations = core.NewStore(s.db, 1, 512)
 	s.wants(s.ReplacePayload(bg, r, []byte(`1234`)), queue.ErrTooLarge)
 }

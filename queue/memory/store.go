@@ -1,12 +1,12 @@
 package memory
 
 import (
-	"context"
+	"cmp"
 	"crypto/rand"
-	"encoding/base32"
-	"sync"
+	"strings"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
@@ -26,105 +26,46 @@ type Options struct {
 	Now func() time.Time
 }
 
-// A Store is a [queue.Store] in memory. It is made with [New].
+// Store is a [queue.Store] in memory. Create one with [New].
 type Store struct {
-	opts Options
-
-	mu      sync.Mutex
-	state   state
-	closed  bool
-	changed chan struct{} // closed, and another put in its place, by every change
+	*operations
+	db *database
 }
 
-// New makes an empty store. Nil options are the zero value.
+// operations provides the methods of queue.Store.
+type operations = core.Store
+
+// New returns an empty store. o may be nil.
 func New(o *Options) *Store {
-	s := &Store{changed: make(chan struct{})}
-	if o != nil {
-		s.opts = *o
+	o = cmp.Or(o, &Options{})
+	db := &database{id: newToken(), now: o.Now, changed: make(chan struct{})}
+	if db.now == nil {
+		db.now = time.Now
 	}
-	if s.opts.MaxPayloadBytes <= 0 {
-		s.opts.MaxPayloadBytes = queue.DefaultMaxPayloadBytes
-	}
-	if s.opts.MaxPayloadDepth <= 0 {
-		s.opts.MaxPayloadDepth = queue.DefaultMaxPayloadDepth
-	}
-	if s.opts.Now == nil {
-		s.opts.Now = time.Now
-	}
-	s.state = state{id: newToken(), queues: map[string]*queueState{}, failed: map[failedName]*failed{}}
-	return s
+	maxBytes := cmp.Or(max(o.MaxPayloadBytes, 0), queue.DefaultMaxPayloadBytes)
+	maxDepth := cmp.Or(max(o.MaxPayloadDepth, 0), queue.DefaultMaxPayloadDepth)
+	return &Store{core.NewStore(db, maxBytes, maxDepth), db}
 }
 
-var tokenText = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPadding(base32.NoPadding)
+func newToken() string { return strings.ToLower(rand.Text()) }
 
-// newToken gives 128 random bits as 26 characters. It is never given twice.
-func newToken() string {
-	var b [16]byte
-	rand.Read(b[:]) // never fails
-	return tokenText.EncodeToString(b[:])
-}
+// ID returns the store's random ID, which is part of every receipt.
+func (s *Store) ID() string { return s.db.id }
 
-// ID gives the store's id: random, made by New, part of every receipt.
-func (s *Store) ID() string { return s.state.id }
-
-// Close ends the use of the store: later calls answer queue.ErrClosed, and so do
-// the callers that are parked. Claims stay as they are. Closing twice is no error.
+// Close makes waiting and later calls return queue.ErrClosed. It may be called
+// more than once.
 func (s *Store) Close() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closed = true
-	s.wake()
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	s.db.closed = true
+	s.db.wake()
 	return nil
 }
 
-// Recheck lets every parked Wait and WaitDue look at the store and at the clock
-// again. Whoever gave the store a clock calls it after moving that clock; nobody else
-// needs to.
+// Recheck makes every waiting Wait and WaitDue read the clock again. Call it
+// after moving the clock given in Options.Now.
 func (s *Store) Recheck() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.wake()
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	s.db.wake()
 }
-
-// wake wakes those who are parked.
-func (s *Store) wake() {
-	close(s.changed)
-	s.changed = make(chan struct{})
-}
-
-// change decides and applies one call. When decide refuses, nothing has changed.
-func (s *Store) change(ctx context.Context, decide func(d *draft) error) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
-		return queue.ErrClosed
-	}
-	d := s.state.draft(s.now())
-	if err := decide(d); err != nil {
-		d.drop()
-		return err
-	}
-	if d.keep() {
-		s.wake()
-	}
-	return nil
-}
-
-// look shows one snapshot to see, which changes nothing.
-func (s *Store) look(ctx context.Context, see func(st *state, now time.Time) error) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
-		return queue.ErrClosed
-	}
-	return see(&s.state, s.now())
-}
-
-// now reads the wall clock alone, which is what deadlines and schedules are in.
-func (s *Store) now() time.Time { return s.opts.Now().Round(0) }

@@ -60,7 +60,7 @@ func TestCancelledAndClosed(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := newScene(t)
 			r := leased1(s)
-			before := dumpState(&s.state)
+			before := dumpState(s.db)
 			if c.close {
 				s.must(s.Close())
 				s.must(s.Close())
@@ -70,7 +70,7 @@ func TestCancelledAndClosed(t *testing.T) {
 					t.Errorf("%s: got %v, want %v", name, err, c.want)
 				}
 			}
-			s.is("state", dumpState(&s.state), before)
+			s.is("state", dumpState(s.db), before)
 		})
 	}
 }
@@ -91,12 +91,6 @@ func TestNew(t *testing.T) {
 	a, b := New(nil), New(&Options{MaxPayloadBytes: 5, MaxPayloadDepth: 7})
 	if !regexp.MustCompile(`^[a-z2-7]{26}$`).MatchString(a.ID()) || a.ID() == b.ID() {
 		t.Errorf("IDs %q and %q", a.ID(), b.ID())
-	}
-	if a.opts.MaxPayloadBytes != queue.DefaultMaxPayloadBytes || a.opts.MaxPayloadDepth != queue.DefaultMaxPayloadDepth || a.opts.Now == nil {
-		t.Errorf("defaults %+v", a.opts)
-	}
-	if b.opts.MaxPayloadBytes != 5 || b.opts.MaxPayloadDepth != 7 {
-		t.Errorf("options %+v", b.opts)
 	}
 	s := &scene{t: t, Store: a}
 	e := s.put(queue.Message{ID: "m"})

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
@@ -15,7 +16,7 @@ import (
 func TestUpdate(t *testing.T) {
 	s := newScene(t)
 	s.puts("a", "b", "c", "d", "e")
-	revision := s.state.revision
+	revision := s.db.revision
 	r := map[string]queue.Receipt{}
 	for _, id := range []string{"a", "b", "c", "d", "e"} {
 		r[id] = s.take(id).Receipt
@@ -34,8 +35,8 @@ func TestUpdate(t *testing.T) {
 		queue.CursorChange{Queue: "mail", Cursor: "offset 7"},
 	)
 	s.must(err)
-	if s.state.revision != revision+1 {
-		t.Errorf("revision %d after %d", s.state.revision, revision)
+	if s.db.revision != revision+1 {
+		t.Errorf("revision %d after %d", s.db.revision, revision)
 	}
 	s.is("live", s.live(), `b scheduled released 1-1-0 +1h0m0s, c scheduled retried 1-0-0 +1s "no", d processing 1-0-0 until +1h0m0s, `+
 		`a ready 0-0-0, e failed as f 1-0-0`)
@@ -140,21 +141,21 @@ func TestUpdateIsAtomic(t *testing.T) {
 
 	for n := range len(changes(r)) + 1 {
 		s, r := scene(t)
-		before := dumpState(&s.state)
+		before := dumpState(s.db)
 		refused := append(changes(r)[:n:n], queue.AckChange{Receipt: queue.Receipt{Store: s.ID(), Queue: "mail", ID: "zz"}})
 		_, err := s.Update(bg, refused...)
 		var update *queue.UpdateError
 		if !errors.As(err, &update) || update.Index != n || !errors.Is(err, queue.ErrGone) {
 			t.Fatalf("got %v, want the refusal of change %d", err, n)
 		}
-		s.is("state after "+err.Error(), dumpState(&s.state), before)
+		s.is("state after "+err.Error(), dumpState(s.db), before)
 	}
 }
 
 func TestUpdateRefusals(t *testing.T) {
 	s := newScene(t)
 	r := leased1(s)
-	revision := s.state.revision
+	revision := s.db.revision
 	for _, c := range []struct {
 		name string
 		c    queue.Change
@@ -185,11 +186,11 @@ func TestUpdateRefusals(t *testing.T) {
 	}
 	_, err := s.Update(bg, make([]queue.Change, queue.MaxUpdate+1)...)
 	s.wants(err, queue.ErrTooLarge)
-	if s.state.revision != revision {
+	if s.db.revision != revision {
 		t.Error("a refused update made a revision")
 	}
 	out, err := s.Update(bg)
-	if err != nil || len(out) != 0 || s.state.revision != revision {
+	if err != nil || len(out) != 0 || s.db.revision != revision {
 		t.Errorf("an update of nothing: %v, %v", out, err)
 	}
 }
@@ -208,7 +209,7 @@ func TestCursor(t *testing.T) {
 		read(set)
 	}
 	s.must(memUpdate(s, queue.CursorChange{Queue: "unknown"}))
-	if s.state.queues["unknown"] != nil {
+	if s.record("unknown") != (core.Queue{}) {
 		t.Error("unsetting nothing made a queue")
 	}
 	_, err := s.Cursor(bg, "ack")

@@ -1,0 +1,148 @@
+package core
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// MaxDamaged is about how many damaged messages one transaction fails. Each
+// costs a read while the store is locked.
+const MaxDamaged = 1000
+
+// claim leases ready messages and fails those with a damaged payload. more
+// reports that it stopped at a work limit, so another transaction may find more.
+func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more bool) {
+	q := tx.writable(name)
+	if q.Paused {
+		return out, false
+	}
+	mark, before := len(tx.undo), q.Queue
+
+	// While the queue is behind, a message enqueued after another came due must
+	// wait until that one is promoted. Otherwise it could overtake its own key.
+	horizon := int64(math.MaxInt64)
+	if more = q.catchUp(o.Max) > 0; more {
+		horizon = q.nextDue()
+	}
+	var size int64
+	for candidates := []indexEntry(nil); len(out.Deliveries) < o.Max; {
+		if len(candidates) == 0 {
+			if candidates = q.candidates(o.Fair, o.Max-len(out.Deliveries)); len(candidates) == 0 {
+				break
+			}
+		}
+		id := candidates[0].id
+		s, m := q.resolve(candidates[0])
+		if m.EnqueuedAt >= horizon || size > 0 && o.MaxBytes > 0 && size+m.Payload.Size > o.MaxBytes {
+			break
+		}
+		if !q.deliver(id, s, queue.LoadOptions{Lease: o.Lease, Label: o.Label, WithoutHolder: o.WithoutHolder}, &out) {
+			if tx.damaged >= MaxDamaged && len(out.Deliveries)+len(out.Damaged) >= o.Max {
+				return out, true
+			}
+			candidates = nil // failing it may have unblocked an older message
+			continue
+		}
+		if o.Fair {
+			q.Turn = m.Key
+		}
+		candidates, size = candidates[1:], size+m.Payload.Size
+	}
+	switch {
+	case len(out.Deliveries)+len(out.Damaged) > 0:
+	case more:
+		q.catchUp(maxPromote) // those promoted so far were all blocked
+	default:
+		tx.rollback(mark) // an empty claim commits nothing
+		q.Queue = before
+	}
+	return out, more
+}
+
+// candidates returns up to limit ready messages in claim order. A fair claim
+// serves the keys in byte order, then one message without a key, and repeats.
+func (q *queueTx) candidates(fair bool, limit int) []indexEntry {
+	if !fair {
+		return q.tx.oldest(q.inStates(queue.Ready), 0, limit)
+	}
+	keys := prefix(turnIndex, q.name)
+	if list := q.tx.entries(after(keys+q.Turn), end(keys), limit); list != nil {
+		return list
+	}
+	nextRound := q.tx.entries(keys, end(keys), limit)
+	if nextRound != nil {
+		limit = 1
+	}
+	return append(q.tx.oldest([]string{prefix(readyIndex, q.name)}, 0, limit), nextRound...)
+}
+
+// load claims one message whatever its schedule and position. It takes over a
+// lease that has ended, or that has neither a deadline nor a holder.
+func (tx *Tx) load(name, id string, o queue.LoadOptions) (out queue.Claimed, err error) {
+	q := tx.writable(name)
+	s := q.slot(id)
+	switch m := s.front(); {
+	case m == nil:
+		return out, fmt.Errorf("%s/%s: %w", name, id, queue.ErrNotFound)
+	case m.leased():
+		cause, err := tx.leaseEnded(m.Lease)
+		if err != nil {
+			return out, err
+		}
+		if cause == "" && (m.Lease.Deadline != 0 || m.Lease.Holder != "") {
+			return out, fmt.Errorf("%s/%s %s, attempt %d, label %q: %w", name, id, m.Lease.until(), m.Attempts, m.Lease.Label, queue.ErrLeased)
+		}
+	case q.keyLeased(m.Key):
+		return out, fmt.Errorf("%s/%s: another message of its key %q: %w", name, id, m.Key, queue.ErrLeased)
+	}
+	q.deliver(id, s, o, &out)
+	return out, nil
+}
+
+// deliver leases the front message of s and adds it to out. If the payload is
+// damaged, it fails the message instead and returns false.
+func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Claimed) bool {
+	tx, m := q.tx, *s.front()
+	payload, damage := tx.payload(m.Payload)
+	if damage != "" {
+		m.LastError = queue.CutError("damaged payload: " + damage)
+		q.Counters.Damaged++
+		tx.damaged++
+		out.Damaged = append(out.Damaged, &queue.DamagedError{Queue: q.name, ID: id, FailedName: q.giveUp(id, s, m), Reason: damage})
+		return false
+	}
+	if m.leased() { // a takeover is a reap and a claim in one
+		m.Expiries++
+		q.Counters.Reaped++
+	}
+	failures := m.failures()
+	m.Attempts = increment(m.Attempts, "the attempt number")
+	m.NotBefore, m.Returned, m.Lease = 0, "", tx.newLease(o)
+	q.Counters.Claimed++
+	q.putSlot(id, s, Slot{s.replace(s.front(), nil).Pending, &m})
+	out.Deliveries = append(out.Deliveries, queue.Delivery{
+		Receipt: tx.receipt(q.name, id, &m), Payload: payload, Key: m.Key,
+		Fence: m.Lease.Fence, Deadline: optionalTime(m.Lease.Deadline),
+		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), LastError: m.LastError,
+		Failures: failures, Lapses: m.Expiries,
+	})
+	return true
+}
+
+// payload returns a copy of a payload, or the reason why it is damaged.
+func (tx *Tx) payload(p *Payload) (data []byte, damage string) {
+	if p.Data != nil {
+		return bytes.Clone(p.Data), ""
+	}
+	data, damage, err := tx.ReadPayload(p)
+	abortIf(err)
+	return data, damage
+}
+
+func (tx *Tx) receipt(name, id string, m *Message) queue.Receipt {
+	return queue.Receipt{Store: tx.StoreID, Queue: name, ID: id, Generation: m.Generation, Attempt: m.Attempts}
+}

@@ -1,0 +1,114 @@
+package core
+
+import (
+	"strconv"
+	"strings"
+
+	"example.com/holdfast/queue"
+)
+
+// A key is a table name followed by fields, separated by spaces. A field that
+// may contain spaces ends with a tab (⇥) instead. Both sort before every
+// character of the field, so keys sort field by field.
+
+// Primary tables.
+const (
+	queueTable  = "queue"  // QUEUE → Queue
+	slotTable   = "slot"   // QUEUE ID → Slot
+	failedTable = "failed" // NAMESPACE NAME → Failed
+	importTable = "import" // TOKEN → queue name
+	fenceKey    = "fence"  // → number of claims so far
+)
+
+// Indexes. The value is the message's ID. Every live message is in exactly one
+// of the first five.
+const (
+	readyIndex      = "ready"      // QUEUE SEQ: ready, without a key
+	headIndex       = "head"       // QUEUE SEQ: ready, and first of its key
+	scheduledIndex  = "scheduled"  // QUEUE SEQ
+	blockedIndex    = "blocked"    // QUEUE SEQ
+	processingIndex = "processing" // QUEUE SEQ
+
+	dueIndex    = "due"    // QUEUE TIME SEQ: scheduled
+	keyIndex    = "key"    // QUEUE KEY⇥RANK SEQ: every live message with a key
+	turnIndex   = "turn"   // QUEUE KEY: the ready message of a key
+	leaseIndex  = "lease"  // QUEUE HOLDER⇥BOOT⇥DEADLINE SEQ: processing
+	originIndex = "origin" // QUEUE NAMESPACE NAME: failed
+)
+
+// Ranks in keyIndex. The first entry of a key decides who may be claimed.
+const (
+	rankLeased = "0 "
+	rankQueued = "1 " // due, or claimed before: it blocks later messages
+	rankAbsent = "2 " // not yet due for the first time, or behind an older generation
+)
+
+// stateIndexes lists the indexes that hold the messages of each live state.
+var stateIndexes = map[queue.State][]string{
+	queue.Ready:      {readyIndex, headIndex},
+	queue.Scheduled:  {scheduledIndex},
+	queue.Blocked:    {blockedIndex},
+	queue.Processing: {processingIndex},
+}
+
+// prefix returns the common start of a table's keys for one queue or namespace.
+func prefix(table, name string) string { return table + " " + name + " " }
+
+func keyPrefix(name, key string) string { return keyIndex + " " + name + " " + key + "\t" }
+
+// end returns the first key after all those that start with prefix, which must
+// end with a separator.
+func end(prefix string) string {
+	last := len(prefix) - 1
+	return prefix[:last] + string(prefix[last]+1)
+}
+
+// after returns the smallest key that is greater than key.
+func after(key string) string { return key + "\x00" }
+
+// splitKey returns the first field of a key and the rest.
+func splitKey(key string) (first, rest string) {
+	_, key, _ = strings.Cut(key, " ")
+	first, rest, _ = strings.Cut(key, " ")
+	return first, rest
+}
+
+// number encodes n so that text order is numeric order: a letter for the number
+// of digits, then the digits. For example a7, b42, c100.
+func number[T int64 | uint64](n T) string {
+	b := strconv.AppendUint(make([]byte, 1, 21), uint64(n), 10)
+	b[0] = 'a' + byte(len(b)-2)
+	return string(b)
+}
+
+// never sorts after every number.
+const never = "z"
+
+// indexKeys appends the index keys of a slot's messages.
+func indexKeys(keys []string, name string, s Slot) []string {
+	for m := range s.messages {
+		seq, byState, rank := number(m.Seq), stateIndexes[m.State][0], rankQueued
+		switch {
+		case m.State == queue.Processing:
+			keys, rank = append(keys, prefix(leaseIndex, name)+m.Lease.sortKey()+" "+seq), rankLeased
+		case m.State == queue.Scheduled:
+			keys = append(keys, prefix(dueIndex, name)+number(m.NotBefore)+" "+seq)
+		case m.State == queue.Ready && m.Key != "":
+			keys, byState = append(keys, prefix(turnIndex, name)+m.Key), headIndex
+		}
+		if m == s.Pending && (s.Claimed != nil || m.State == queue.Scheduled) {
+			rank = rankAbsent
+		}
+		if m.Key != "" {
+			keys = append(keys, keyPrefix(name, m.Key)+rank+seq)
+		}
+		keys = append(keys, prefix(byState, name)+seq)
+	}
+	return keys
+}
+
+func failedKey(namespace, name string) string { return prefix(failedTable, namespace) + name }
+
+func originKey(queueName, namespace, name string) string {
+	return prefix(originIndex, queueName) + namespace + " " + name
+}

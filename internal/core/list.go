@@ -1,0 +1,154 @@
+package core
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// stateOf returns the state that reads report for m. See queueTx.status.
+func (tx *Tx) stateOf(m *Message) queue.State {
+	if m.State == queue.Scheduled && m.NotBefore <= tx.Now.Millis() {
+		return queue.Ready
+	}
+	return m.State
+}
+
+func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
+	e := queue.Entry{
+		Queue: name, ID: id, Generation: m.Generation, State: tx.stateOf(m), Seq: m.Seq,
+		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), NotBefore: optionalTime(m.NotBefore), Key: m.Key,
+		Attempts: m.Attempts, Excused: m.Uncounted, Lapses: m.Expiries, LastError: m.LastError,
+		PayloadBytes: m.Payload.Size, Object: m.Payload.Object, Returned: m.Returned,
+	}
+	if m.leased() {
+		e.Receipt, e.Label, e.Fence = tx.receipt(name, id, m), m.Lease.Label, m.Lease.Fence
+		e.Deadline, e.Overdue = optionalTime(m.Lease.Deadline), m.Lease.Expired(tx.Now)
+	}
+	return e
+}
+
+func (tx *Tx) failedEntry(namespace, name string, f Failed) queue.Entry {
+	e := tx.entry(f.Queue, f.ID, f.Message)
+	e.Namespace, e.FailedName, e.FailedAt = namespace, name, time.UnixMilli(f.FailedAt)
+	return e
+}
+
+// withPayload adds m's payload to e, or reports damage in LastError.
+func (tx *Tx) withPayload(e queue.Entry, m *Message) queue.Entry {
+	var damage string
+	if e.Payload, damage = tx.payload(m.Payload); damage != "" {
+		e.LastError = "damaged payload: " + damage
+	}
+	return e
+}
+
+func (tx *Tx) peek(name string, n int) (out []queue.Entry) {
+	q := tx.queue(name)
+	if q.Paused || q.hides(queue.Ready) {
+		return nil
+	}
+	q.catchUp(n)
+	for _, e := range q.candidates(false, n) {
+		_, m := q.resolve(e)
+		out = append(out, tx.withPayload(tx.entry(name, e.id, m), m))
+	}
+	return out
+}
+
+func (tx *Tx) show(name, id string) (out []queue.Entry, err error) {
+	q := tx.queue(name)
+	q.catchUp(0)
+	for m := range q.visibleSlot(id).messages {
+		out = append(out, tx.withPayload(tx.entry(name, id, m), m))
+	}
+	if out == nil {
+		return nil, fmt.Errorf("%s/%s: %w", name, id, queue.ErrNotFound)
+	}
+	return out, nil
+}
+
+// list returns a page of live messages, starting at the sequence number from.
+// It examines at most queue.MaxClaim messages that do not match the filter.
+func (tx *Tx) list(name string, from uint64, o queue.ListOptions) queue.Page {
+	page := queue.Page{Revision: tx.Revision(), Settled: !tx.Unconfirmed}
+	q := tx.queue(name)
+	prefixes := q.listRanges(o, q.catchUp(0) > 0)
+	for skipped := 0; ; {
+		batch := tx.oldest(prefixes, from, o.Limit+1)
+		for _, e := range batch {
+			_, m := q.resolve(e)
+			match := !q.hides(m.State) && (o.State == "" || tx.stateOf(m) == o.State)
+			switch {
+			case match && len(page.Entries) == o.Limit, skipped == queue.MaxClaim:
+				page.Next = strconv.FormatUint(from-1, 10)
+				return page
+			case match:
+				page.Entries = append(page.Entries, tx.entry(name, e.id, m))
+			default:
+				skipped++
+			}
+			from = m.Seq + 1
+		}
+		if len(batch) <= o.Limit {
+			return page
+		}
+	}
+}
+
+// listRanges returns the index prefixes that contain the messages o selects.
+func (q *queueTx) listRanges(o queue.ListOptions, behind bool) []string {
+	states := []queue.State{o.State}
+	switch {
+	case o.Key != "":
+		p := keyPrefix(q.name, o.Key)
+		return []string{p + rankLeased, p + rankQueued, p + rankAbsent}
+	case o.State == "":
+		states = []queue.State{queue.Ready, queue.Scheduled, queue.Blocked, queue.Processing}
+	case o.State == queue.Ready && behind:
+		states = append(states, queue.Scheduled)
+	}
+	return q.inStates(slices.DeleteFunc(states, q.hides)...)
+}
+
+// listFailed returns a page of failed messages, with the same bound as list.
+func (tx *Tx) listFailed(filter queue.FailedOptions, o queue.ListOptions) queue.Page {
+	page := queue.Page{Revision: tx.Revision(), Settled: !tx.Unconfirmed}
+	p := failedKey(filter.Namespace, "")
+	if filter.Queue != "" {
+		p = originKey(filter.Queue, filter.Namespace, "")
+	}
+	last, skipped := "", 0
+	for key, record := range tx.scan(after(p+o.After), end(p)) {
+		f, ok := record.(Failed)
+		if !ok {
+			_, _, f = tx.resolveFailed(key)
+		}
+		match := !tx.queue(f.Queue).hides(queue.Failed) && (o.Key == "" || f.Message.Key == o.Key)
+		if match && len(page.Entries) == o.Limit || skipped == queue.MaxClaim {
+			page.Next = last
+			break
+		}
+		if last = strings.Clone(key[len(p):]); match {
+			page.Entries = append(page.Entries, tx.failedEntry(filter.Namespace, last, f))
+		} else {
+			skipped++
+		}
+	}
+	return page
+}
+
+func (tx *Tx) showFailed(namespace, name string) (queue.Entry, error) {
+	f, err := tx.failed(namespace, name)
+	if err == nil && tx.queue(f.Queue).hides(queue.Failed) {
+		err = fmt.Errorf("%q: %w", name, queue.ErrNotFailed)
+	}
+	if err != nil {
+		return queue.Entry{}, err
+	}
+	return tx.withPayload(tx.failedEntry(namespace, name, f), f.Message), nil
+}

@@ -1,0 +1,198 @@
+package core
+
+import (
+	"cmp"
+	"errors"
+	"iter"
+	"strings"
+
+	"example.com/holdfast/queue"
+)
+
+// Records are immutable once stored: a transition stores a changed copy. Times
+// are Unix milliseconds, and zero means none.
+
+// Queue is the record of one queue.
+type Queue struct {
+	Next      uint64         `json:"next,omitzero"` // sequence number of the next message
+	Counts    Counts         `json:"counts"`
+	Counters  queue.Counters `json:"counters"`
+	Paused    bool           `json:"paused,omitzero"`
+	Cursor    string         `json:"cursor,omitzero"`
+	Turn      string         `json:"turn,omitzero"`      // key that a fair claim served last
+	Namespace string         `json:"namespace,omitzero"` // for messages that fail from now on
+	Import    OpenImport     `json:"import,omitzero"`
+	Removal   Removal        `json:"removal,omitzero"`
+}
+
+// Counts holds the number of messages in each stored state.
+type Counts struct {
+	Ready      int64 `json:"ready,omitzero"`
+	Scheduled  int64 `json:"scheduled,omitzero"`
+	Blocked    int64 `json:"blocked,omitzero"`
+	Processing int64 `json:"processing,omitzero"`
+	Failed     int64 `json:"failed,omitzero"`
+}
+
+// of returns the count for state, or nil if there is no such state.
+func (c *Counts) of(state queue.State) *int64 {
+	switch state {
+	case queue.Ready:
+		return &c.Ready
+	case queue.Scheduled:
+		return &c.Scheduled
+	case queue.Blocked:
+		return &c.Blocked
+	case queue.Processing:
+		return &c.Processing
+	case queue.Failed:
+		return &c.Failed
+	}
+	return nil
+}
+
+func (c Counts) pending() int64 { return c.Ready + c.Scheduled + c.Blocked }
+
+// Slot holds the live generations of one ID. A generation moves to Claimed when
+// it is first claimed and stays there until it ends. A newer one waits behind
+// it in Pending.
+type Slot struct {
+	Pending *Message `json:"pending"`
+	Claimed *Message `json:"claimed"`
+}
+
+// front returns the generation that is delivered first, or nil.
+func (s Slot) front() *Message { return cmp.Or(s.Claimed, s.Pending) }
+
+// messages yields the generations in delivery order.
+func (s Slot) messages(yield func(*Message) bool) {
+	_ = (s.Claimed == nil || yield(s.Claimed)) && (s.Pending == nil || yield(s.Pending))
+}
+
+// replace returns s with m in place of old.
+func (s Slot) replace(old, m *Message) Slot {
+	if s.Claimed == old {
+		return Slot{s.Pending, m}
+	}
+	return Slot{m, s.Claimed}
+}
+
+// Message is one generation of an ID.
+type Message struct {
+	Generation string      `json:"gen"`
+	Seq        uint64      `json:"seq"`
+	State      queue.State `json:"state"`
+	Payload    *Payload    `json:"payload"`
+	EnqueuedAt int64       `json:"at"`
+	NotBefore  int64       `json:"due,omitzero"`
+	Key        string      `json:"key,omitzero"`
+	Attempts   uint64      `json:"attempts,omitzero"`
+	Uncounted  uint64      `json:"uncounted,omitzero"` // attempts that were released or reprocessed
+	Expiries   uint64      `json:"expiries,omitzero"`  // attempts whose lease was reaped
+	LastError  string      `json:"error,omitzero"`
+	Returned   string      `json:"returned,omitzero"` // how the last attempt ended
+
+	// Lease is set while the last receipt is valid: during processing, and
+	// after a reap until the next claim.
+	Lease *Lease `json:"lease,omitzero"`
+}
+
+// Values of Message.Returned.
+const (
+	reaped      = "reaped"
+	retried     = "retried"
+	released    = "released"
+	reprocessed = "reprocessed"
+)
+
+func (m *Message) leased() bool { return m.Lease != nil && m.Returned == "" }
+
+// failures returns the number of attempts that count towards MaxFailures.
+func (m *Message) failures() uint64 { return m.Attempts - m.Uncounted - m.Expiries }
+
+// Payload holds a message's bytes or their location. Transitions set Size and
+// Data. An engine that stores payloads elsewhere replaces Data with a location
+// before it commits.
+type Payload struct {
+	Object string `json:"object"`
+	Offset int64  `json:"offset,omitzero"`
+	Size   int64  `json:"size"`
+	Sum    uint32 `json:"sum"`
+	Data   []byte `json:"-"`
+}
+
+func newPayload(data []byte) *Payload { return &Payload{Size: int64(len(data)), Data: data} }
+
+// Failed is the record of a failed message.
+type Failed struct {
+	Queue    string   `json:"queue"`
+	ID       string   `json:"id"`
+	FailedAt int64    `json:"at"`
+	Message  *Message `json:"message"`
+}
+
+// Decode builds the record stored under key by passing a pointer to unmarshal.
+// It refuses a record that the transitions could not safely use.
+func Decode(key string, unmarshal func(any) error) (any, error) {
+	table, _, _ := strings.Cut(key, " ")
+	switch table {
+	case slotTable:
+		return decode(unmarshal, func(s Slot) bool {
+			return s.front() != nil &&
+				(s.Pending == nil || s.Pending.valid(false) && s.Pending.Lease == nil && s.Pending.Returned == "") &&
+				(s.Claimed == nil || s.Claimed.valid(false) && (s.Claimed.Lease != nil || s.Claimed.Returned != ""))
+		})
+	case failedTable:
+		return decode(unmarshal, func(f Failed) bool { return f.Message != nil && f.Message.valid(true) })
+	case queueTable:
+		return decode(unmarshal, func(q Queue) bool { return q.Next <= MaxNumber && (q.Removal == "" || removals[q.Removal] != nil) })
+	case fenceKey:
+		return decode(unmarshal, func(n uint64) bool { return n <= MaxNumber })
+	case importTable, readyIndex, headIndex, scheduledIndex, blockedIndex, processingIndex, dueIndex, keyIndex, turnIndex, leaseIndex, originIndex:
+		return decode(unmarshal, func(name string) bool { return name != "" })
+	}
+	return nil, errors.New("unknown table")
+}
+
+// MaxNumber is the largest sequence number, attempt or fence. Every JSON reader
+// represents it exactly.
+const MaxNumber = 1<<53 - 1
+
+func decode[T any](unmarshal func(any) error, valid func(T) bool) (any, error) {
+	var record T
+	if err := unmarshal(&record); err != nil {
+		return nil, err
+	}
+	if !valid(record) {
+		return nil, errors.New("missing or inconsistent fields")
+	}
+	return record, nil
+}
+
+func (m *Message) valid(failed bool) bool {
+	p := m.Payload
+	return p != nil && p.Size > 0 && p.Offset >= 0 && max(p.Size, p.Offset) <= MaxNumber &&
+		m.Generation != "" && m.NotBefore >= 0 && queue.CheckText("key", m.Key) == nil &&
+		max(m.Seq, m.Attempts, m.Uncounted, m.Expiries) <= MaxNumber && m.Uncounted+m.Expiries <= m.Attempts &&
+		new(Counts).of(m.State) != nil && (m.State == queue.Failed) == failed && (m.State == queue.Processing) == m.leased()
+}
+
+// Ref identifies a stored message.
+type Ref struct {
+	Record    string // key of its slot or failed record
+	Queue, ID string
+	*Message
+}
+
+// Refs yields the messages of a record. Most tables have none.
+func Refs(key string, record any) iter.Seq[Ref] {
+	return func(yield func(Ref) bool) {
+		switch r := record.(type) {
+		case Slot:
+			name, id := splitKey(key)
+			r.messages(func(m *Message) bool { return yield(Ref{key, name, id, m}) })
+		case Failed:
+			yield(Ref{key, r.Queue, r.ID, r.Message})
+		}
+	}
+}

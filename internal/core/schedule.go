@@ -1,0 +1,82 @@
+package core
+
+import "time"
+
+// A scheduled message keeps that stored state after its time has come, until an
+// operation promotes it. Normally an operation promotes everything that is due,
+// so claims follow the enqueue order exactly.
+//
+// If more than maxPromote messages come due at once, the queue is behind. A
+// claim then promotes only as many as it needs, earliest due time first. That
+// is the order in which a worker that had kept up would have received them.
+const maxPromote = 256
+
+// dueRange returns the index range of the scheduled messages that are due.
+func (q *queueTx) dueRange() (from, to string) {
+	p := prefix(dueIndex, q.name)
+	return p, p + number(q.tx.Now.Millis()+1)
+}
+
+// catchUp promotes every due message if there are few, and otherwise the first
+// need of them. It returns the number of due messages that are left.
+func (q *queueTx) catchUp(need int) (behind int) {
+	if q.Counts.Scheduled == 0 {
+		return 0
+	}
+	from, to := q.dueRange()
+	due := q.tx.count(from, to)
+	if q.tx.promoted+due <= maxPromote || due < need {
+		need = due
+	}
+	for _, e := range q.tx.entries(from, to, need) {
+		s, _ := q.resolve(e)
+		q.putSlot(e.id, s, s)
+	}
+	q.tx.promoted += need
+	return due - need
+}
+
+// nextDue returns the earliest time of a scheduled message, or 0.
+func (q *queueTx) nextDue() int64 {
+	p := prefix(dueIndex, q.name)
+	for _, e := range q.tx.entries(p, end(p), int(min(q.Counts.Scheduled, 1))) {
+		_, m := q.resolve(e)
+		return m.NotBefore
+	}
+	return 0
+}
+
+// Instant is one reading of the clocks.
+type Instant struct {
+	Wall   time.Time
+	BootID string        // empty if the boot clock is unknown
+	Boot   time.Duration // since boot, including suspend
+}
+
+// Millis returns the wall clock in Unix milliseconds, at least 0.
+func (i Instant) Millis() int64 { return max(0, i.Wall.UnixMilli()) }
+
+// MaxMillis is the latest time that is stored: the end of the year 9999.
+const MaxMillis = 253402300799999
+
+// after returns the time at which delay ends, or 0 if there is no delay.
+func (i Instant) after(delay time.Duration) int64 {
+	if delay <= 0 {
+		return 0
+	}
+	if i.Wall.Unix() < 0 {
+		i.Wall = time.Unix(0, 0)
+	}
+	return roundUp(i.Wall.Add(delay))
+}
+
+// roundUp converts t to milliseconds so that nothing happens earlier than asked.
+func roundUp(t time.Time) int64 { return min(t.Add(time.Millisecond-1).UnixMilli(), MaxMillis) }
+
+// optionalTime converts milliseconds to a time, and 0 to the zero time.
+func optionalTime(millis int64) time.Time {
+	if millis == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(millis)
+}

@@ -1,0 +1,129 @@
+package core
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// claimed returns the slot whose current claim r proves, for a change to it.
+// Every transition that takes a receipt starts here.
+func (tx *Tx) claimed(r queue.Receipt) (*queueTx, Slot, error) {
+	q := tx.writable(r.Queue)
+	s := q.slot(r.ID)
+	return q, s, tx.checkReceipt(r, s)
+}
+
+// Claimed returns the message whose current claim r proves, for reading.
+func (tx *Tx) Claimed(r queue.Receipt) (*Message, error) {
+	s := tx.queue(r.Queue).visibleSlot(r.ID)
+	return s.Claimed, tx.checkReceipt(r, s)
+}
+
+func (tx *Tx) checkReceipt(r queue.Receipt, s Slot) error {
+	switch m := s.Claimed; {
+	case r.Store != tx.StoreID:
+		return fmt.Errorf("%s names store %s, this is %s: %w", r, r.Store, tx.StoreID, queue.ErrInvalidReceipt)
+	case s.front() == nil:
+		return lost(r, 0, "settled, cleared or failed", queue.ErrGone)
+	case s.Pending != nil && s.Pending.Generation == r.Generation:
+		return lost(r, s.Pending.Attempts, "not claimed", queue.ErrStale)
+	case m == nil || m.Generation != r.Generation:
+		return lost(r, 0, "settled, cleared or failed; another generation of the ID is live", queue.ErrGone)
+	case m.Attempts != r.Attempt:
+		return lost(r, m.Attempts, "claimed again", queue.ErrStale)
+	case m.Lease == nil:
+		return lost(r, m.Attempts, m.Returned, queue.ErrStale)
+	}
+	return nil
+}
+
+func lost(r queue.Receipt, current uint64, reason string, err error) error {
+	return &queue.LostError{Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Current: current, Reason: reason, Err: err}
+}
+
+// finish removes the generation m from its slot and adds it to a counter.
+func (q *queueTx) finish(id string, s Slot, m *Message, counter *uint64) {
+	*counter++
+	q.putSlot(id, s, s.replace(m, nil))
+}
+
+func (tx *Tx) ack(r queue.Receipt) error {
+	q, s, err := tx.claimed(r)
+	if err == nil {
+		q.finish(r.ID, s, s.Claimed, &q.Counters.Completed)
+	}
+	return err
+}
+
+// unreaped returns a copy of m as it was before a reap. The worker has shown a
+// valid receipt, so the attempt does not count as an expiry.
+func unreaped(m Message) Message {
+	if m.Returned == reaped {
+		m.Expiries--
+		m.Returned = ""
+	}
+	return m
+}
+
+func (tx *Tx) release(r queue.Receipt, o queue.ReleaseOptions) error {
+	q, s, err := tx.claimed(r)
+	if err == nil {
+		q.release(r.ID, s, o.Delay)
+	}
+	return err
+}
+
+func (q *queueTx) release(id string, s Slot, delay time.Duration) {
+	m := unreaped(*s.Claimed)
+	m.Returned, m.Lease, m.NotBefore = released, nil, q.tx.Now.after(delay)
+	m.Uncounted++
+	q.Counters.Released++
+	q.putSlot(id, s, Slot{s.Pending, &m})
+}
+
+func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
+	q, s, err := tx.claimed(r)
+	if err != nil {
+		return queue.Returned{}, err
+	}
+	out := queue.Returned{Queue: r.Queue, ID: r.ID, Attempt: r.Attempt}
+	m := unreaped(*s.Claimed)
+	m.LastError = cmp.Or(o.Cause, m.LastError)
+	if m.failures() >= o.MaxFailures {
+		out.FailedName = q.giveUp(r.ID, s, m)
+		return out, nil
+	}
+	m.Returned, m.Lease, m.NotBefore = retried, nil, tx.Now.after(o.Delay)
+	q.Counters.Retried++
+	q.putSlot(r.ID, s, Slot{s.Pending, &m})
+	out.NotBefore = optionalTime(m.NotBefore)
+	return out, nil
+}
+
+func (tx *Tx) extend(r queue.Receipt, length time.Duration) (time.Time, error) {
+	q, s, err := tx.claimed(r)
+	if err != nil {
+		return time.Time{}, err
+	}
+	if !s.Claimed.leased() && q.keyLeased(s.Claimed.Key) {
+		return time.Time{}, lost(r, r.Attempt, "reaped, and another message of its key is claimed", queue.ErrStale)
+	}
+	m := unreaped(*s.Claimed)
+	m.Lease = m.Lease.renewed(tx.Now, length)
+	q.putSlot(r.ID, s, Slot{s.Pending, &m})
+	return optionalTime(m.Lease.Deadline), nil
+}
+
+func (tx *Tx) replacePayload(r queue.Receipt, payload []byte) error {
+	q, s, err := tx.claimed(r)
+	if err != nil {
+		return err
+	}
+	m := *s.Claimed
+	m.Payload = newPayload(payload)
+	q.putSlot(r.ID, s, Slot{s.Pending, &m})
+	return nil
+}

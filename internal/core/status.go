@@ -1,0 +1,74 @@
+package core
+
+import "example.com/holdfast/queue"
+
+// Status returns the status of the named queues, or of all.
+func (tx *Tx) Status(names []string) queue.Status {
+	out := queue.Status{
+		Revision: tx.Revision(), Settled: !tx.Unconfirmed,
+		Queues: map[string]queue.QueueStatus{}, Orphans: -1, OrphanBytes: -1,
+	}
+	for _, q := range tx.selectQueues(names) {
+		if len(names) > 0 || q.Removal != deleteQueue {
+			out.Queues[q.name] = q.status()
+		}
+	}
+	return out
+}
+
+func (q *queueTx) status() queue.QueueStatus {
+	// Due messages that are not promoted count as ready. Finding out which of
+	// them are blocked by their key would mean reading them all.
+	behind := int64(q.catchUp(0))
+	r, _ := q.visible()
+	behind = min(behind, r.Counts.Scheduled)
+	out := queue.QueueStatus{
+		Pending: uint64(r.Counts.pending()), Processing: uint64(r.Counts.Processing),
+		Ready: uint64(r.Counts.Ready + behind), Scheduled: uint64(r.Counts.Scheduled - behind),
+		Blocked: uint64(r.Counts.Blocked), Failed: uint64(r.Counts.Failed),
+		Paused: r.Paused, Importing: q.importing(), FailedNamespace: r.Namespace, Counters: r.Counters,
+	}
+	if out.Processing > 0 {
+		for g := range q.tx.leaseGroups(prefix(leaseIndex, q.name)) {
+			out.Overdue += uint64(q.tx.count(g.prefix, q.expiredEnd(g)))
+		}
+	}
+	return out
+}
+
+// complete returns the status and reports whether Wait may return it.
+func (tx *Tx) complete(o queue.WaitOptions) (queue.Status, bool) {
+	status := tx.Status(o.Queues)
+	for name, s := range status.Queues {
+		done := s.Complete()
+		switch {
+		case o.Message != "":
+			m := tx.queue(name).visibleSlot(o.Message).front()
+			done = m == nil || o.IgnoreScheduled && tx.stateOf(m) == queue.Scheduled
+		case o.IgnoreScheduled: // then whatever is blocked waits for a scheduled message
+			done = s.Ready == 0 && s.Processing == 0
+		}
+		if !done || s.Importing {
+			return queue.Status{}, false
+		}
+	}
+	return status, true
+}
+
+// due reports whether a claim has work to do in one of the queues. If not, next
+// is the earliest time at which that may change without a commit, or 0.
+func (tx *Tx) due(names []string) (yes bool, next int64) {
+	for _, q := range tx.selectQueues(names) {
+		if q.Paused || q.importing() || q.Removal != "" {
+			continue
+		}
+		// Give each queue the same limit as a claim, so that both agree.
+		if tx.promoted = 0; q.Counts.Ready > 0 || q.catchUp(0) > 0 || q.Counts.Ready > 0 {
+			return true, 0
+		}
+		if at := q.nextDue(); at != 0 && (next == 0 || at < next) {
+			next = at
+		}
+	}
+	return false, next
+}

@@ -1,0 +1,100 @@
+package core
+
+import (
+	"context"
+	"errors"
+
+	"example.com/holdfast/queue"
+)
+
+// Backend runs operations for a Store. Its methods are called concurrently.
+type Backend interface {
+	// Run passes op.Apply to Tx.Update, or to Tx.View for a Read, and returns
+	// once the result is durable. It may apply op again in a new transaction.
+	Run(ctx context.Context, op *Op) error
+
+	// Await calls check inside Tx.View until it reports done. It checks again
+	// after each commit, and at the time next unless that is 0.
+	Await(ctx context.Context, check func(*Tx) (done bool, next int64)) error
+}
+
+// Op is one atomic operation.
+type Op struct {
+	Apply    func(*Tx) error
+	Kind     Kind
+	Payloads []int // sizes of the payloads that it stores
+	Reaps    bool  // it ends the leases of dead holders
+
+	// Uncertain adds the operation's result to the error of an uncertain
+	// commit. It may be nil.
+	Uncertain func(*queue.UncertainError)
+}
+
+// Kind ranks operations for an engine that runs out of space: it refuses the
+// higher kinds first.
+type Kind int
+
+const (
+	Read    Kind = iota // changes nothing
+	Settle              // finishes or removes work
+	Grow                // starts work or changes a setting
+	Enqueue             // adds messages
+)
+
+// Store implements queue.Store, except for Close, on a Backend. The methods are
+// documented in package queue.
+type Store struct {
+	backend            Backend
+	maxBytes, maxDepth int
+}
+
+// NewStore returns a Store that limits the size and nesting depth of payloads.
+func NewStore(backend Backend, maxBytes, maxDepth int) *Store {
+	return &Store{backend, maxBytes, maxDepth}
+}
+
+// Run runs op on a backend. If op needs a queue with an unfinished removal, Run
+// finishes the removal and tries again.
+func Run(ctx context.Context, b Backend, op *Op) error {
+	for {
+		err := b.Run(ctx, op)
+		pending, ok := errors.AsType[removalPending](err)
+		if !ok || errors.Is(err, queue.ErrUncertain) {
+			return err
+		}
+		if err := FinishRemoval(ctx, b, pending.queue); err != nil {
+			if u, ok := errors.AsType[*queue.UncertainError](err); ok {
+				u.Refused = pending // op is not part of that commit
+			}
+			return err
+		}
+	}
+}
+
+// FinishRemoval runs the remaining steps of a queue's removal, if it has one.
+func FinishRemoval(ctx context.Context, b Backend, name string) (err error) {
+	for done := false; !done && err == nil; {
+		err = b.Run(ctx, &Op{Kind: Settle, Apply: func(tx *Tx) error {
+			done = tx.queue(name).continueRemoval()
+			return nil
+		}})
+	}
+	return err
+}
+
+// run runs apply as op and returns its result, or the zero value on an error.
+// uncertain, if not nil, copies the result into an uncertain commit's error.
+func run[T any](ctx context.Context, s *Store, op *Op, apply func(*Tx) (T, error), uncertain func(*queue.UncertainError, T)) (T, error) {
+	var out, zero T
+	op.Apply = func(tx *Tx) (err error) {
+		out, err = apply(tx)
+		return err
+	}
+	if uncertain != nil {
+		op.Uncertain = func(u *queue.UncertainError) { uncertain(u, out) }
+	}
+	if err := Run(ctx, s.backend, op); err != nil {
+		return zero, err
+	}
+	return out, nil
+}

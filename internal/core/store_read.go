@@ -1,0 +1,128 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+
+	"example.com/holdfast/queue"
+)
+
+// read runs apply as a read, unless the arguments were invalid.
+func read[T any](ctx context.Context, s *Store, invalid error, apply func(*Tx) (T, error)) (zero T, _ error) {
+	if invalid != nil {
+		return zero, invalid
+	}
+	return run(ctx, s, &Op{Kind: Read}, apply, nil)
+}
+
+// CheckQueues returns the error for the first invalid queue name.
+func CheckQueues(names []string) error {
+	for _, name := range names {
+		if err := queue.CheckQueue(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkLimit(limit int) error {
+	if limit < 1 || limit > queue.MaxClaim {
+		return fmt.Errorf("the limit is %d, want 1 to %d: %w", limit, queue.MaxClaim, queue.ErrInvalid)
+	}
+	return nil
+}
+
+const defaultPage = 100
+
+// Cursor implements queue.Store.
+func (s *Store) Cursor(ctx context.Context, name string) (string, error) {
+	return read(ctx, s, queue.CheckQueue(name), func(tx *Tx) (string, error) {
+		q, _ := tx.queue(name).visible()
+		return q.Cursor, nil
+	})
+}
+
+// Peek implements queue.Store.
+func (s *Store) Peek(ctx context.Context, name string, n int) ([]queue.Entry, error) {
+	err := cmp.Or(queue.CheckQueue(name), checkLimit(n))
+	return read(ctx, s, err, func(tx *Tx) ([]queue.Entry, error) { return tx.peek(name, n), nil })
+}
+
+// Show implements queue.Store.
+func (s *Store) Show(ctx context.Context, name, id string) ([]queue.Entry, error) {
+	err := cmp.Or(queue.CheckQueue(name), queue.CheckID(id))
+	return read(ctx, s, err, func(tx *Tx) ([]queue.Entry, error) { return tx.show(name, id) })
+}
+
+// List implements queue.Store.
+func (s *Store) List(ctx context.Context, name string, o queue.ListOptions) (queue.Page, error) {
+	if o.State != "" && stateIndexes[o.State] == nil {
+		return queue.Page{}, fmt.Errorf("state %q is not ready, scheduled, blocked or processing: %w", o.State, queue.ErrInvalid)
+	}
+	var from uint64
+	if o.After != "" {
+		last, err := strconv.ParseUint(o.After, 10, 53)
+		if err != nil {
+			return queue.Page{}, fmt.Errorf("page token %q is not from an earlier page: %w", o.After, queue.ErrInvalid)
+		}
+		from = last + 1
+	}
+	o.Limit = cmp.Or(o.Limit, defaultPage)
+	err := cmp.Or(queue.CheckQueue(name), checkLimit(o.Limit), queue.CheckText("key", o.Key))
+	return read(ctx, s, err, func(tx *Tx) (queue.Page, error) { return tx.list(name, from, o), nil })
+}
+
+// ListFailed implements queue.Store.
+func (s *Store) ListFailed(ctx context.Context, f queue.FailedOptions, o queue.ListOptions) (queue.Page, error) {
+	if o.State != "" && o.State != queue.Failed {
+		return queue.Page{}, fmt.Errorf("state %q does not apply to failed messages: %w", o.State, queue.ErrInvalid)
+	}
+	o.Limit = cmp.Or(o.Limit, defaultPage)
+	err := cmp.Or(checkLimit(o.Limit), queue.CheckNamespace(f.Namespace), queue.CheckText("key", o.Key))
+	if f.Queue != "" {
+		err = cmp.Or(err, queue.CheckQueue(f.Queue))
+	}
+	return read(ctx, s, err, func(tx *Tx) (queue.Page, error) { return tx.listFailed(f, o), nil })
+}
+
+// ShowFailed implements queue.Store.
+func (s *Store) ShowFailed(ctx context.Context, name string, f queue.FailedOptions) (queue.Entry, error) {
+	return read(ctx, s, checkFailed(f.Namespace, name), func(tx *Tx) (queue.Entry, error) { return tx.showFailed(f.Namespace, name) })
+}
+
+// Status implements queue.Store.
+func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+	return read(ctx, s, CheckQueues(o.Queues), func(tx *Tx) (queue.Status, error) {
+		out := tx.Status(o.Queues)
+		if o.Orphans {
+			out.Orphans, out.OrphanBytes = 0, 0
+		}
+		return out, nil
+	})
+}
+
+// Wait implements queue.Store.
+func (s *Store) Wait(ctx context.Context, o queue.WaitOptions) (queue.Status, error) {
+	if err := o.Check(); err != nil {
+		return queue.Status{}, err
+	}
+	var out queue.Status
+	err := s.backend.Await(ctx, func(tx *Tx) (done bool, _ int64) {
+		out, done = tx.complete(o)
+		return done, 0 // time alone completes nothing
+	})
+	if err != nil {
+		return queue.Status{}, err
+	}
+	return out, nil
+}
+
+// WaitDue implements queue.Store.
+func (s *Store) WaitDue(ctx context.Context, names ...string) error {
+	if err := CheckQueues(names); err != nil {
+		return err
+	}
+	return s.backend.Await(ctx, func(tx *Tx) (bool, int64) { return tx.due(names) })
+}

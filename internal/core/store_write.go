@@ -1,0 +1,204 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// Enqueue implements queue.Store.
+func (s *Store) Enqueue(ctx context.Context, name string, m queue.Message) (queue.Enqueued, error) {
+	out, err := s.change(ctx, queue.EnqueueChange{Queue: name, Message: m})
+	return out.Enqueued, err
+}
+
+// Ack implements queue.Store.
+func (s *Store) Ack(ctx context.Context, r queue.Receipt) error {
+	_, err := s.change(ctx, queue.AckChange{Receipt: r})
+	return err
+}
+
+// Release implements queue.Store.
+func (s *Store) Release(ctx context.Context, r queue.Receipt, o queue.ReleaseOptions) error {
+	_, err := s.change(ctx, queue.ReleaseChange{Receipt: r, Options: o})
+	return err
+}
+
+// Retry implements queue.Store.
+func (s *Store) Retry(ctx context.Context, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
+	out, err := s.change(ctx, queue.RetryChange{Receipt: r, Options: o})
+	return out.Returned, err
+}
+
+// Extend implements queue.Store.
+func (s *Store) Extend(ctx context.Context, r queue.Receipt, lease time.Duration) (time.Time, error) {
+	out, err := s.change(ctx, queue.ExtendChange{Receipt: r, Lease: lease})
+	return out.Deadline, err
+}
+
+// Fail implements queue.Store.
+func (s *Store) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
+	out, err := s.change(ctx, queue.FailChange{Receipt: r, Options: o})
+	return out.Failed, err
+}
+
+// ReplacePayload implements queue.Store.
+func (s *Store) ReplacePayload(ctx context.Context, r queue.Receipt, payload []byte) error {
+	_, err := s.change(ctx, queue.ReplacePayloadChange{Receipt: r, Payload: payload})
+	return err
+}
+
+// Reprocess implements queue.Store.
+func (s *Store) Reprocess(ctx context.Context, name string, o queue.ReprocessOptions) error {
+	_, err := s.change(ctx, queue.ReprocessChange{FailedName: name, Options: o})
+	return err
+}
+
+// Purge implements queue.Store.
+func (s *Store) Purge(ctx context.Context, name string, o queue.PurgeOptions) error {
+	_, err := s.change(ctx, queue.PurgeChange{FailedName: name, Options: o})
+	return err
+}
+
+// EnqueueBatch implements queue.Store.
+func (s *Store) EnqueueBatch(ctx context.Context, name string, messages []queue.Message) ([]queue.Enqueued, error) {
+	if err := queue.CheckQueue(name); err != nil || len(messages) == 0 {
+		return nil, err
+	}
+	op, prepared := &Op{Kind: Enqueue}, make([]queue.Message, len(messages))
+	err := eachOfBatch(len(messages), func(i int) (err error) {
+		prepared[i], err = s.prepareMessage(op, messages[i])
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return run(ctx, s, op, func(tx *Tx) ([]queue.Enqueued, error) {
+		out := make([]queue.Enqueued, len(prepared))
+		return out, eachOfBatch(len(prepared), func(i int) (err error) {
+			out[i], err = tx.enqueue(name, prepared[i])
+			return err
+		})
+	}, func(u *queue.UncertainError, out []queue.Enqueued) { u.Enqueued = out })
+}
+
+// Claim implements queue.Store.
+func (s *Store) Claim(ctx context.Context, name string, o queue.ClaimOptions) (queue.Claimed, error) {
+	o, err := o.Checked()
+	if err := cmp.Or(queue.CheckQueue(name), err); err != nil {
+		return queue.Claimed{}, err
+	}
+	// Keep going if a transaction reached its work limit before a deliverable
+	// message: an empty result must mean that nothing is due.
+	var all queue.Claimed
+	for more := true; more && len(all.Deliveries) == 0; {
+		out, err := run(ctx, s, &Op{Kind: Grow}, func(tx *Tx) (out queue.Claimed, _ error) {
+			out, more = tx.claim(name, o)
+			out.Damaged = slices.Concat(all.Damaged, out.Damaged)
+			return out, nil
+		}, func(u *queue.UncertainError, out queue.Claimed) {
+			u.Deliveries, u.Damaged = out.Deliveries, out.Damaged
+		})
+		switch {
+		case err == nil:
+			all = out
+		case len(all.Damaged) > 0 && !errors.Is(err, queue.ErrUncertain):
+			return all, nil // those are committed; the next claim returns the error
+		default:
+			return queue.Claimed{}, err
+		}
+	}
+	return all, nil
+}
+
+// Load implements queue.Store.
+func (s *Store) Load(ctx context.Context, name, id string, o queue.LoadOptions) (queue.Delivery, error) {
+	out, err := s.change(ctx, queue.LoadChange{Queue: name, ID: id, Options: o})
+	switch {
+	case err != nil:
+		return queue.Delivery{}, err
+	case len(out.Claimed.Damaged) > 0:
+		return queue.Delivery{}, out.Claimed.Damaged[0]
+	}
+	return out.Claimed.Deliveries[0], nil
+}
+
+// Reap implements queue.Store.
+func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+	o, err := o.Checked()
+	if err != nil {
+		return nil, err
+	}
+	return run(ctx, s, &Op{Kind: Settle, Reaps: true}, func(tx *Tx) ([]queue.Returned, error) {
+		if o.Receipt == nil {
+			return tx.reap(o)
+		}
+		out, err := tx.reapOne(*o.Receipt, o.MaxLapses)
+		return []queue.Returned{out}, err
+	}, func(u *queue.UncertainError, out []queue.Returned) { u.Returned = out })
+}
+
+// Clear implements queue.Store.
+func (s *Store) Clear(ctx context.Context, name string, o queue.ClearOptions) (uint64, error) {
+	if o.Leased {
+		return s.remove(ctx, name, clearAll)
+	}
+	return s.remove(ctx, name, clearPending)
+}
+
+// DeleteQueue implements queue.Store.
+func (s *Store) DeleteQueue(ctx context.Context, name string) (uint64, error) {
+	return s.remove(ctx, name, deleteQueue)
+}
+
+func (s *Store) remove(ctx context.Context, name string, removal Removal) (uint64, error) {
+	if err := queue.CheckQueue(name); err != nil {
+		return 0, err
+	}
+	var done bool
+	removed, err := run(ctx, s, &Op{Kind: Settle}, func(tx *Tx) (uint64, error) {
+		q := tx.writable(name)
+		q.Removal = removal
+		_, removed := q.visible()
+		done = q.continueRemoval()
+		return removed, nil
+	}, func(u *queue.UncertainError, removed uint64) { u.Cleared = removed })
+	if err == nil && !done {
+		// The marker is durable, so the call has succeeded. If a step fails, the
+		// next change to the queue repeats it and returns its error.
+		_ = FinishRemoval(ctx, s.backend, name)
+	}
+	return removed, err
+}
+
+// Pause implements queue.Store.
+func (s *Store) Pause(ctx context.Context, name string) error {
+	return s.configure(ctx, name, func(q *Queue) { q.Paused = true })
+}
+
+// Resume implements queue.Store.
+func (s *Store) Resume(ctx context.Context, name string) error {
+	return s.configure(ctx, name, func(q *Queue) { q.Paused = false })
+}
+
+// SetFailedNamespace implements queue.Store.
+func (s *Store) SetFailedNamespace(ctx context.Context, name, namespace string) error {
+	if err := queue.CheckNamespace(namespace); err != nil {
+		return err
+	}
+	return s.configure(ctx, name, func(q *Queue) { q.Namespace = namespace })
+}
+
+func (s *Store) configure(ctx context.Context, name string, change func(*Queue)) error {
+	if err := queue.CheckQueue(name); err != nil {
+		return err
+	}
+	return Run(ctx, s.backend, &Op{Kind: Grow, Apply: func(tx *Tx) error {
+		change(&tx.writable(name).Queue)
+		return nil
+	}})
+}

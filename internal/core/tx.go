@@ -1,0 +1,222 @@
+package core
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"example.com/holdfast/queue"
+)
+
+// Tables is an engine's ordered record storage inside one transaction. Reads see
+// the transaction's own writes. See keys.go for the tables and their types.
+type Tables interface {
+	// Get returns the record stored under key, or nil.
+	Get(key string) (any, error)
+
+	// Set stores record under key, or deletes the key if record is nil. exists
+	// says whether the key is present now. The engine reports a failed write
+	// when it commits.
+	Set(key string, record any, exists bool)
+
+	// Scan calls yield for the records in [from, to) in key order until it
+	// returns false. yield may read but does not write.
+	Scan(from, to string, yield func(key string, record any) bool) error
+
+	// Count returns the number of records in [from, to) without scanning them.
+	Count(from, to string) (int, error)
+}
+
+// Tx is one transaction. An engine fills in the exported fields, applies any
+// number of operations with Update and View, and commits if Changed is true.
+type Tx struct {
+	Tables  Tables
+	StoreID string
+	Commit  string // unique to this transaction; it names new generations
+	Base    uint64 // revision that the transaction starts from
+	Now     Instant
+
+	// Unconfirmed is set if the base revision may not be durable.
+	Unconfirmed bool
+
+	// ReadPayload reads a payload that has no Data. A non-empty damage says why
+	// it can never be delivered; an error says that it cannot be read now.
+	ReadPayload func(*Payload) (data []byte, damage string, err error)
+
+	// Holder returns the name of this process for a new lease.
+	Holder func() (string, error)
+
+	// Dead reports whether a holder is proven dead. Nil: none ever is.
+	Dead func(holder string) (bool, error)
+
+	// Importing returns the error for a change to a queue with an open import.
+	// Only an engine that opens imports needs it.
+	Importing func(queue, token string) error
+
+	undo        []undoEntry
+	generations int // created so far
+	damaged     int // messages failed for a damaged payload so far
+
+	// Reset for each operation.
+	queues   map[string]*queueTx
+	promoted int
+}
+
+// undoEntry records what one write replaced.
+type undoEntry struct {
+	key    string
+	old    any
+	exists bool // after the write
+}
+
+// Changed reports whether the transaction has anything to commit.
+func (tx *Tx) Changed() bool { return len(tx.undo) > 0 }
+
+// Revision returns the revision that the operations so far have produced.
+func (tx *Tx) Revision() uint64 {
+	if tx.Changed() {
+		return tx.Base + 1
+	}
+	return tx.Base
+}
+
+// Update calls f, and rolls back its changes if it fails. The methods of Tx that
+// use the tables may be called only inside Update or View.
+func (tx *Tx) Update(f func(*Tx) error) error {
+	mark := len(tx.undo)
+	tx.queues, tx.promoted = nil, 0
+	if err := catchAbort(func() error { return f(tx) }); err != nil {
+		tx.rollback(mark)
+		return err
+	}
+	for _, q := range tx.queues {
+		q.save()
+	}
+	return nil
+}
+
+// View calls f and always rolls back. A read may promote scheduled messages to
+// see their current state.
+func (tx *Tx) View(f func(*Tx) error) error {
+	defer tx.rollback(len(tx.undo))
+	return tx.Update(f)
+}
+
+func (tx *Tx) rollback(mark int) {
+	for _, u := range slices.Backward(tx.undo[mark:]) {
+		tx.Tables.Set(u.key, u.old, u.exists)
+	}
+	tx.undo = tx.undo[:mark]
+}
+
+// aborted carries an error up to Update, the way encoding/json unwinds. No
+// transition can therefore mistake a failed read for a missing record.
+type aborted struct{ err error }
+
+func abortIf(err error) {
+	if err != nil {
+		panic(aborted{err})
+	}
+}
+
+func catchAbort(f func() error) (err error) {
+	defer func() {
+		switch r := recover().(type) {
+		case nil:
+		case aborted:
+			err = r.err
+		default:
+			panic(r)
+		}
+	}()
+	return f()
+}
+
+// ErrInconsistent is returned when the records contradict each other.
+var ErrInconsistent = errors.New("inconsistent records")
+
+func inconsistent(format string, args ...any) error {
+	return fmt.Errorf("%w: %s", ErrInconsistent, fmt.Sprintf(format, args...))
+}
+
+// get returns the record under key, or the zero value and false.
+func get[T any](tx *Tx, key string) (record T, ok bool) {
+	value, err := tx.Tables.Get(key)
+	abortIf(err)
+	if value == nil {
+		return record, false
+	}
+	return value.(T), true
+}
+
+// set replaces old with record. For both, the zero value means no record.
+func set[T comparable](tx *Tx, key string, old, record T) {
+	if old != record {
+		tx.write(key, orNil(old), orNil(record))
+	}
+}
+
+func orNil[T comparable](record T) any {
+	var zero T
+	if record == zero {
+		return nil
+	}
+	return record
+}
+
+func (tx *Tx) write(key string, old, record any) {
+	tx.Tables.Set(key, record, old != nil)
+	tx.undo = append(tx.undo, undoEntry{key, old, record != nil})
+}
+
+// scan yields the records in [from, to). The loop body must not write.
+func (tx *Tx) scan(from, to string) iter.Seq2[string, any] {
+	return func(yield func(string, any) bool) { abortIf(tx.Tables.Scan(from, to, yield)) }
+}
+
+func (tx *Tx) count(from, to string) int {
+	n, err := tx.Tables.Count(from, to)
+	abortIf(err)
+	return n
+}
+
+// indexEntry is an index key and the ID that it points to.
+type indexEntry struct{ key, id string }
+
+// seq returns the encoded sequence number at the end of the key.
+func (e indexEntry) seq() string { return e.key[strings.LastIndexByte(e.key, ' ')+1:] }
+
+func bySeq(a, b indexEntry) int { return strings.Compare(a.seq(), b.seq()) }
+
+// entries returns the first limit entries of an index in [from, to).
+func (tx *Tx) entries(from, to string, limit int) (list []indexEntry) {
+	if limit <= 0 {
+		return nil
+	}
+	for key, id := range tx.scan(from, to) {
+		if list = append(list, indexEntry{key, id.(string)}); len(list) == limit {
+			break
+		}
+	}
+	return list
+}
+
+// oldest merges index ranges whose keys are a prefix and a sequence number. It
+// returns the first limit entries at or after the sequence number from.
+func (tx *Tx) oldest(prefixes []string, from uint64, limit int) (list []indexEntry) {
+	for _, p := range prefixes {
+		list = append(list, tx.entries(p+number(from), end(p), limit)...)
+	}
+	slices.SortFunc(list, bySeq)
+	return list[:min(limit, len(list))]
+}
+
+// increment returns n+1, and aborts if that would exceed MaxNumber.
+func increment(n uint64, what string) uint64 {
+	if n >= MaxNumber {
+		abortIf(fmt.Errorf("%s has reached %d: %w", what, n, queue.ErrFull))
+	}
+	return n + 1
+}

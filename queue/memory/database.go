@@ -1,0 +1,115 @@
+package memory
+
+import (
+	"context"
+	"fmt"
+	"sort"
+	"sync"
+	"time"
+
+	"github.com/tidwall/btree"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+)
+
+// database implements core.Backend: each operation is a transaction under a mutex.
+type database struct {
+	id  string
+	now func() time.Time
+
+	mu       sync.Mutex
+	tables   tables
+	revision uint64
+	closed   bool
+	changed  chan struct{} // closed and replaced by wake
+}
+
+func (db *database) wake() {
+	close(db.changed)
+	db.changed = make(chan struct{})
+}
+
+func (db *database) Run(ctx context.Context, op *core.Op) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	if db.closed {
+		return queue.ErrClosed
+	}
+	tx := &core.Tx{
+		Tables: &db.tables, StoreID: db.id, Commit: newToken(), Base: db.revision,
+		Now:    core.Instant{Wall: db.now()},
+		Holder: func() (string, error) { return "self", nil },
+	}
+	if op.Kind == core.Read {
+		return tx.View(op.Apply)
+	}
+	err := tx.Update(op.Apply)
+	if tx.Changed() {
+		db.revision++
+		db.wake()
+	}
+	return err
+}
+
+func (db *database) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) error {
+	for {
+		var done bool
+		var changed <-chan struct{}
+		var due <-chan time.Time
+		err := db.Run(ctx, &core.Op{Apply: func(tx *core.Tx) error {
+			var next int64
+			if done, next = check(tx); next != 0 {
+				due = time.After(time.UnixMilli(next).Sub(tx.Now.Wall))
+			}
+			changed = db.changed // under the mutex, so no change is missed
+			return nil
+		}})
+		if err != nil || done {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+		case <-changed:
+		case <-due:
+		}
+	}
+}
+
+// tables implements core.Tables with one B-tree.
+type tables struct{ tree btree.Map[string, any] }
+
+func (t *tables) Get(key string) (any, error) {
+	record, _ := t.tree.Get(key)
+	return record, nil
+}
+
+func (t *tables) Set(key string, record any, exists bool) {
+	var existed bool
+	if record == nil {
+		_, existed = t.tree.Delete(key)
+	} else {
+		_, existed = t.tree.Set(key, record)
+	}
+	if existed != exists { // this bug would corrupt the file engine's counts
+		panic(fmt.Sprintf("key %q: exists is %v, but the state machine assumed %v", key, existed, exists))
+	}
+}
+
+func (t *tables) Scan(from, to string, yield func(string, any) bool) error {
+	t.tree.Ascend(from, func(key string, record any) bool { return key < to && yield(key, record) })
+	return nil
+}
+
+func (t *tables) Count(from, to string) (int, error) { return t.rank(to) - t.rank(from), nil }
+
+// rank returns the number of keys that are less than key.
+func (t *tables) rank(key string) int {
+	return sort.Search(t.tree.Len(), func(i int) bool {
+		at, _, _ := t.tree.GetAt(i)
+		return at >= key
+	})
+}
