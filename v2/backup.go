@@ -3,11 +3,13 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -142,17 +144,12 @@ func (c *copying) take(v *view) (err error) {
 	if c.held, err = v.hold(); err != nil {
 		return err
 	}
-	c.text = encodeState(nil, v.draft.base)
-	return nil
+	c.text, err = encodeState(nil, v.base)
+	return err
 }
 
 // copy copies the state, then its runs, then what these name.
 func (c *copying) copy(ctx context.Context) error {
-	st, err := decodeState(c.text, stateFile, c.st.store)
-	if err != nil {
-		return err
-	}
-	c.st = c.reading(st)
 	x, err := c.inventory()
 	if err != nil {
 		return err
@@ -161,25 +158,28 @@ func (c *copying) copy(ctx context.Context) error {
 	for _, p := range x.parts {
 		c.total += p.size
 	}
-	runs := c.st.sealed()
-	for _, o := range runs {
-		c.total += o.size
+	sizes, err := c.st.indexObjects()
+	if err != nil {
+		return err
+	}
+	for _, size := range sizes {
+		c.total += size
 	}
 	c.manifest = newManifest(c.st, c.now, x.report)
 	if err := c.put(stateFile, c.text, int64(len(c.text))); err != nil {
 		return err
 	}
-	files := newRunFiles(func() fsguard.Dir { return c.objects })
-	for _, o := range runs {
+	// Manifests come first: a restore needs them to know the segments.
+	manifests := c.st.manifests()
+	for _, name := range slices.SortedFunc(maps.Keys(sizes), func(a, b token) int {
+		return cmp.Or(cmp.Compare(manifests[b], manifests[a]), slices.Compare(a[:], b[:]))
+	}) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		text, err := files.whole(o)
-		if err == nil && (int64(len(text)) != o.size || checksum(text) != o.sum) {
-			err = &CorruptError{File: runPath(o.name), Offset: -1, Reason: "changed while it was copied"}
-		}
+		text, err := readIndexObject(c.objects, name, 0, sizes[name])
 		if err == nil {
-			err = c.put(runPath(o.name), text, o.size)
+			err = c.put(indexPath(name.String()), text, sizes[name])
 		}
 		if err != nil {
 			return err
@@ -209,19 +209,16 @@ func (h *held) inventory() (*inspection, error) {
 	return x, nil
 }
 
-// sealed gives the runs of the state, in its order.
-func (st *state) sealed() (runs []*sealedObject) {
-	for _, q := range st.queues {
-		for _, r := range q.runs {
-			runs = append(runs, &r.sealedObject)
+// manifests returns the sizes of the index manifests. It reads no object.
+func (st *state) manifests() map[token]int64 {
+	sizes := map[token]int64{}
+	for _, l := range st.tree.Levels() {
+		if m := l.Manifest; m != nil {
+			name, _ := parseToken(m.Object) // an invalid name fails when it is read
+			sizes[name] = m.Size
 		}
 	}
-	for _, f := range st.failed {
-		for _, r := range f.runs {
-			runs = append(runs, &r.sealedObject)
-		}
-	}
-	return runs
+	return sizes
 }
 
 // byObject gives parts object by object, in the order of their tokens.

@@ -63,7 +63,7 @@ func (b *fileBatch) close() {
 func splitObject(name string) (object token, file string, ok bool) {
 	rest, ok := strings.CutPrefix(name, objectsDir+"/")
 	dir, file := path.Split(rest)
-	if !ok || file != payloadFile && file != runFile {
+	if !ok || file != payloadFile && file != indexFile {
 		return token{}, "", false
 	}
 	object, ok = parseToken(strings.TrimSuffix(dir, "/"))

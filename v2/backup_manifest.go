@@ -74,7 +74,7 @@ func decodeManifest(text []byte) (*manifest, error) {
 	}
 	switch {
 	case m.Format != manifestFormat:
-		return refuse(nil, "is no manifest: its format is %s", quoted(m.Format))
+		return refuse(nil, "is no manifest: its format is %.64q", m.Format)
 	case m.Version != manifestVersion:
 		return refuse(ErrVersion, "is of version %d, this program knows %d", m.Version, manifestVersion)
 	case !bytes.Equal(m.encode(), text), m.Taken.Location() != time.UTC:

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
 
@@ -90,12 +89,12 @@ func (s *Store) Collect(ctx context.Context, o CollectOptions) (CollectReport, e
 	if err := c.list(); err != nil {
 		return c.report, err
 	}
+	if err := c.mark(ctx); err != nil {
+		return c.report, err
+	}
 	for !c.report.Done {
-		if err := s.submit(ctx, c.call()); err != nil {
+		if err := s.submit(ctx, c.call(c.hold)); err != nil {
 			return c.report, err
-		}
-		if c.known && !c.sifted {
-			c.sift()
 		}
 		if c.o.Progress != nil {
 			c.o.Progress(c.report.clone())
@@ -137,10 +136,14 @@ func (c *collection) check() error {
 
 // call is one hold of the lock. It goes alone: it rests on the committed state, which
 // another call of its commit could not change under it, and its time is nobody else's.
-func (c *collection) call() *call {
+func (c *collection) call(f func(*view) error) *call {
 	return &call{writes: !c.o.DryRun, objects: maxGroupObjects + 1, decide: func(v *view) error {
+		if !v.settled { // a dry run; a writer was refused before
+			return &StaleLockError{Owner: *v.owner}
+		}
+		c.report.Revision = v.base.revision
 		began := c.s.clock.Now().Wall
-		err := c.hold(v)
+		err := f(v)
 		c.report.Holds++
 		c.report.LongestHold = max(c.report.LongestHold, c.s.clock.Now().Wall.Sub(began))
 		return err
@@ -166,7 +169,6 @@ func (c *collection) list() error {
 	if err != nil {
 		return err
 	}
-	c.left = make(map[token]struct{}, len(names))
 	for _, name := range names {
 		t, ok := parseToken(name)
 		if !ok {
@@ -175,10 +177,7 @@ func (c *collection) list() error {
 			continue
 		}
 		c.order = append(c.order, t)
-		c.left[t] = struct{}{}
 	}
 	c.report.Total = int64(len(names) + len(c.temps))
-	c.marks = map[token][]byte{}
-	c.runs = newRunFiles(func() fsguard.Dir { return c.objects })
 	return nil
 }

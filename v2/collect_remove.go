@@ -49,7 +49,7 @@ func objectFiles(d fsguard.Dir) (names []string, size int64, err error) {
 		return nil, 0, err
 	}
 	for _, name := range names {
-		if name != payloadFile && name != runFile {
+		if name != payloadFile && name != indexFile {
 			return nil, 0, fsguard.ErrNotPlain
 		}
 		info, err := d.Lstat(name)

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"syscall"
 
 	"example.com/holdfast/internal/fsguard"
@@ -20,15 +19,8 @@ type collection struct {
 	o      CollectOptions
 	report CollectReport
 
-	temps  []string           // listed, and not looked at yet
-	order  []token            // so are these objects
-	left   map[token]struct{} // of them, those that nothing was seen to refer to
-	known  bool               // what is left was looked for once in the whole state
-	sifted bool               // and order has no others
-
-	objects fsguard.Dir      // during a hold
-	runs    *runFiles        // reads runs for marks
-	marks   map[token][]byte // the runs whose members were taken off left: who was gone then
+	temps []string // listed, and not looked at yet
+	order []token  // so are these objects
 
 	trouble  error // the first error about a single entry
 	troubles int
@@ -40,31 +32,8 @@ const (
 	maxTroubles     = 64       // entries that meet an error, before it is taken for everybody's
 )
 
-// maxMarkedBytes is how much of runs one hold reads. Tests read less.
-var maxMarkedBytes int64 = 4 << 20
-
 // hold is what is done in one hold of the lock.
 func (c *collection) hold(v *view) error {
-	if !v.settled { // a dry run; whoever writes was refused before
-		return &StaleLockError{Owner: *v.owner}
-	}
-	// The committed state, never one in the making: what that drops is still named by what
-	// stands on the disk.
-	st := v.draft.base
-	c.report.Revision = st.revision
-	c.objects = v.pins.objects
-	marked, err := c.markRuns(st)
-	if err != nil || !marked {
-		return err
-	}
-	st.inlineRefs(func(_, _ string, r *ref) bool {
-		c.named(r.object)
-		return true
-	})
-	if !c.known {
-		c.known = true // what is named is sifted out before the next hold
-		return nil
-	}
 	if c.o.DryRun {
 		return c.step(v.pins)
 	}
@@ -101,14 +70,6 @@ func (c *collection) removing(p *pins, do func() error) (err error) {
 	return do()
 }
 
-// sift takes what is named off the list, outside of the lock.
-func (c *collection) sift() {
-	c.sifted = true
-	before := len(c.order)
-	c.order = slices.DeleteFunc(c.order, func(t token) bool { _, orphan := c.left[t]; return !orphan })
-	c.report.Looked += int64(before - len(c.order))
-}
-
 // step looks at the next entries, as many as one hold may.
 func (c *collection) step(p *pins) error {
 	before := c.report.Bytes + c.report.TempBytes
@@ -123,11 +84,8 @@ func (c *collection) step(p *pins) error {
 		case len(c.order) > 0:
 			t := c.order[0]
 			c.order = c.order[1:]
-			if _, orphan := c.left[t]; orphan {
-				delete(c.left, t)
-				n++
-				err = c.orphan(p, t)
-			}
+			n++
+			err = c.orphan(p, t)
 		default:
 			c.report.Done = true
 			return nil
@@ -139,14 +97,6 @@ func (c *collection) step(p *pins) error {
 	}
 	c.report.Done = len(c.temps) == 0 && len(c.order) == 0
 	return nil
-}
-
-// named takes an object off those that may go.
-func (c *collection) named(object token) {
-	if _, ok := c.left[object]; ok {
-		delete(c.left, object)
-		c.report.Named++
-	}
 }
 
 // keep counts something that stays. An error is told at the end; one that every further

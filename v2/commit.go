@@ -3,7 +3,6 @@
 package holdfast
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 
@@ -23,61 +22,28 @@ type uncertainCommit struct {
 func (u *uncertainCommit) Error() string { return "uncertain commit: " + u.err.Error() }
 func (u *uncertainCommit) Unwrap() error { return u.err }
 
-// commit makes the draft the committed state and durable. An error that is not an
+// commit makes next the committed state and durable. An error that is not an
 // *uncertainCommit says that nothing happened.
-func (s *Store) commit(t *tenure, d *draft, room roomFor) error {
+func (s *Store) commit(t *tenure, next *state, now instant, space spaceLimit) error {
 	owner, err := newToken(s.rand)
 	if err != nil {
 		return err
 	}
-	if err := t.sign(newOwner(owner, d.now)); err != nil {
+	if err := t.sign(newOwner(owner, now)); err != nil {
 		return err
 	}
-	return s.publish(t, d, room, t.pins.space)
+	return s.publish(t, next, space, t.pins.space)
 }
 
-// publish writes what the draft names, then the draft, and syncs parent last. The
+// publish writes what next names, then next, and syncs parent last. The
 // lock's record stands when it is called.
-func (s *Store) publish(t *tenure, d *draft, room roomFor, parent fsguard.Dir) error {
+func (s *Store) publish(t *tenure, next *state, space spaceLimit, parent fsguard.Dir) error {
 	p := t.pins
-	fresh := func() (token, error) { return newToken(s.rand) }
-	objects, err := d.pack(fresh)
+	objects, err := s.prepare(p, next, space)
 	if err != nil {
 		return err
 	}
-	if room == enqueuing { // settling costs no more syncs for the depth of a queue
-		sealed, err := d.sealRuns(fresh, d.ripe)
-		if err != nil {
-			return err
-		}
-		for _, x := range sealed {
-			s.runs.keep(x.run, x.body)
-			objects = append(objects, object{name: x.run.name, file: runFile, data: x.text})
-		}
-	}
-	if room == enqueuing || room == claiming && !d.tight && d.halfFull() && !s.opts.noSpill {
-		evidence, err := s.sealFailed(d, fresh)
-		if err != nil {
-			return err
-		}
-		objects = append(objects, evidence...)
-	}
-	s.text = encodeState(s.text[:0], d.st)
-	most := s.mostText()
-	if d.st.recoveries == d.base.recoveries {
-		most -= recoveryRoom // a recovery adds to the state, and must always find room
-	}
-	size := int64(len(s.text))
-	if size > most && size > s.cached.size { // what makes it smaller is never refused
-		return fmt.Errorf("%s would be %d bytes, more than readers take: %w", stateFile, len(s.text), queue.ErrFull)
-	}
-	if err := d.st.representable(); err != nil {
-		return err
-	}
-	if err := s.ensureReserve(p, d, size, room); err != nil {
-		return err
-	}
-	w := &writing{p: p, temp: stateTemp(d.st.commit)}
+	w := &writing{p: p, temp: stateTemp(next.commit)}
 	defer w.closeObjects()
 	if err := w.write(objects, s.text); err != nil {
 		w.drop()
@@ -101,18 +67,45 @@ func (s *Store) publish(t *tenure, d *draft, room roomFor, parent fsguard.Dir) e
 			w.drop()
 			return err // the old state stands: nothing happened
 		}
-		return s.leaveOpen(t, d, w, err)
+		return s.leaveOpen(t, next, w, err)
 	}
 	// Until this sync returns, the power may still take that back. A failure
 	// proves neither that it is durable nor that it is not, and is not repeated:
 	// the kernel may have dropped what it could not write and answer nil next time.
 	if err := parent.Sync(); err != nil {
-		return s.leaveOpen(t, d, w, err)
+		return s.leaveOpen(t, next, w, err)
 	}
 	w.syncs++
-	s.counted.wrote(w, objects, len(s.text), d.st.revision)
-	s.adopt(d, w)
+	s.counted.wrote(w, objects, len(s.text), next.revision)
+	s.adopt(next, w)
 	return nil
+}
+
+// prepare encodes next into s.text, returns the objects that it needs, and
+// checks that there is space for the commit.
+func (s *Store) prepare(p *pins, next *state, space spaceLimit) (objects []object, err error) {
+	if next.revision == 0 {
+		return nil, fmt.Errorf("the revision number is exhausted: %w", queue.ErrFull)
+	}
+	// Check the reserve first, to find a full disk before compacting.
+	reserved := s.reserveFileSize(s.cached.st, s.cached.size)
+	if err := ensureReserve(p, reserved, space); err != nil {
+		return nil, err
+	}
+	if objects, err = s.newObjects(next, !space.full); err != nil {
+		return nil, err
+	}
+	if s.text, err = encodeState(s.text, next); err != nil {
+		return nil, err
+	}
+	size := int64(len(s.text))
+	if err := space.check(next, s.cached.size, size); err != nil {
+		return nil, err
+	}
+	if each := s.reserveFileSize(next, size); each > reserved {
+		err = ensureReserve(p, each, space)
+	}
+	return objects, err
 }
 
 // stillCurrent re-admits everything right before the commit point.
@@ -126,15 +119,15 @@ func (s *Store) stillCurrent(w *writing) error {
 
 // leaveOpen records an uncertain commit: the owner record stays, marked, for every
 // process to see; all objects are kept; what we hold parsed is no longer trusted.
-func (s *Store) leaveOpen(t *tenure, d *draft, w *writing, cause error) error {
+func (s *Store) leaveOpen(t *tenure, next *state, w *writing, cause error) error {
 	w.file.close()
 	if !t.written { // publishing over a dead owner's record: it stays that one's
 		t.owner = t.found
 	}
 	s.counted.uncertain.Add(1)
 	u := &uncertainCommit{
-		owner: t.owner.Token, store: d.st.store, commit: d.st.commit, base: d.base.commit,
-		revision: d.st.revision, err: syncError(cause),
+		owner: t.owner.Token, store: next.store, commit: next.commit, base: s.cached.st.commit,
+		revision: next.revision, err: syncError(cause),
 	}
 	if err := t.leaveUncertain(); err != nil {
 		// The record of before still stands as it was: every process stops at it all the same.
@@ -147,21 +140,20 @@ func (s *Store) leaveOpen(t *tenure, d *draft, w *writing, cause error) error {
 	return u
 }
 
-// adopt makes the committed draft the state in memory.
-func (s *Store) adopt(d *draft, w *writing) {
+// adopt makes next the state in memory.
+func (s *Store) adopt(next *state, w *writing) {
 	s.forget()
-	d.seal()
-	s.seen = outcome{d.st.commit, d.st.revision}
+	s.seen = outcome{next.commit, next.revision}
 	s.commits.Add(1)
-	s.wake.committed(d.st.commit)
+	s.wake.committed(next.commit)
 	info, err := w.file.file.Info()
 	if err != nil {
 		w.file.close()
 		return // the commit is durable; the next call reads the file
 	}
 	s.cached = &cachedState{
-		st: d.st, file: w.file.file, info: info,
-		head: bytes.Clone(stateHead(s.text)), size: int64(len(s.text)),
+		st: next, file: w.file.file, info: info,
+		head: stateHead(next), size: int64(len(s.text)),
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/index"
 )
 
 // Create makes a store in dir, which is made too if it is missing (its parent is not)
@@ -200,7 +201,7 @@ func (s *Store) build(root fsguard.Dir) error {
 	if err != nil {
 		return err
 	}
-	st := &state{revision: 1, settings: Settings{OnDeadOwner: s.opts.OnDeadOwner}}
+	st := &state{revision: 1, tree: index.New(s.index), settings: Settings{OnDeadOwner: s.opts.OnDeadOwner}}
 	for _, t := range []*token{&st.store, &st.commit} {
 		if *t, err = newToken(s.rand); err != nil {
 			return err
@@ -212,7 +213,10 @@ func (s *Store) build(root fsguard.Dir) error {
 // found makes a namespace that lacks nothing else the store of a state. The state comes
 // last.
 func (s *Store) found(space fsguard.Dir, st *state) error {
-	text := encodeState(nil, st)
+	text, err := encodeState(nil, st)
+	if err != nil {
+		return err
+	}
 	if err := space.WriteFile(formatFile, encodeFormat(st.store)); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
@@ -41,10 +42,6 @@ var (
 	// ErrVersion is returned when the store says that it is of another version, or
 	// uses a feature that this program does not know. Use a newer program.
 	ErrVersion = needsOperator("the store needs another version of this program")
-
-	// ErrBound is returned when the store is whole but larger than this program's
-	// Options.MaxStateBytes let it read. Open it with a larger bound.
-	ErrBound = needsOperator("the store is larger than this program's bound")
 
 	// ErrBusy is returned when an unlocked read (Options.LookAfter) repeatedly
 	// races with commits and Collect. The store is healthy; call again.
@@ -85,7 +82,7 @@ var (
 
 	// ErrNotImporting is returned when an import is gone on with that is not open: it was
 	// closed, or abandoned. Nothing happened.
-	ErrNotImporting = errors.New("the import is not open")
+	ErrNotImporting = core.ErrNotImporting
 
 	// ErrUnresolved is returned by Resolve when the store no longer remembers
 	// enough to say whether a commit happened. It never guesses.

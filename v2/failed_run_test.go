@@ -229,7 +229,7 @@ func TestFailedRunUnreadable(t *testing.T) {
 	runs, _ := failedRunsOf(t, s, "")
 	whole := map[string][]byte{}
 	for _, r := range runs {
-		file := filepath.Join(s.dir, namespaceDir, objectsDir, r.name.String(), runFile)
+		file := filepath.Join(s.dir, namespaceDir, objectsDir, r.name.String(), indexFile)
 		whole[file] = mustRead(t, file)
 		mustDo(t, os.WriteFile(file, []byte(strings.Replace(string(whole[file]), `"filter":"`, `"filter":"_`, 1)), 0o600))
 	}
@@ -240,7 +240,7 @@ func TestFailedRunUnreadable(t *testing.T) {
 	needs := func(what string, err error) {
 		t.Helper()
 		var corrupt *CorruptError
-		if !errors.As(err, &corrupt) || !strings.HasSuffix(corrupt.File, runFile) {
+		if !errors.As(err, &corrupt) || !strings.HasSuffix(corrupt.File, indexFile) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -265,7 +265,7 @@ func TestFailedRunUnreadable(t *testing.T) {
 	report, err := s.Verify(ctx, VerifyOptions{})
 	faults := 0
 	for _, f := range report.Faults {
-		if f.Code == "run" && strings.HasSuffix(f.File, runFile) {
+		if f.Code == "run" && strings.HasSuffix(f.File, indexFile) {
 			faults++
 		}
 	}

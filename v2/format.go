@@ -3,145 +3,180 @@
 package holdfast
 
 import (
-	"math"
-	"strconv"
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"example.com/holdfast/v2/internal/index"
 )
 
-// The format in short; docs/format-v2.md has it in full. Every file is canonical
-// JSON: one spelling for one value, so that what decodes encodes to the same
-// bytes. encode.go writes it, decode.go reads it with the scanner of scan.go,
-// check.go holds what must be true across a whole state, record.go is the lock's.
+// docs/format-v2.md specifies these files.
 //
-//	format.json  {"protocol":"fs-safe-json-queue","version":2,"store":"TOKEN"}⏎
-//	state.json   {"commit":"TOKEN","protocol":…,"version":2,"store":"TOKEN","revision":"71",
-//	              "features":[],"settings":{"on_dead_owner":"stop"},"fence":12,"recoveries":0,
-//	              "resolved":[["TOKEN","6"],…],"queues":[QUEUE,…],"failed":[SPACE,…],"end":"TOKEN"}⏎
-//	              and with the feature "import", before the queues, "imports":[["TOKEN","QUEUE","open"],["TOKEN","QUEUE"],…]
-//	QUEUE        {"name":"mail","next":3,"counters":{…},"paused":true,"cursor":"…","turn":"…",
-//	              "failed_in":"…","slots":[SLOT,…]}, and with the feature "runs", before the slots, "runs":[RUN,…]
-//	SLOT         ["ID",REF] or ["ID",null,CLAIM] or ["ID",REF,CLAIM]
-//	REF          {"g":"TOKEN.INDEX","p":["OBJECT",OFFSET,SIZE,"CRC32C"],"s":SEQ,"t":ENQUEUED,
-//	              "a":ATTEMPTS,"e":EXCUSED,"l":LAPSES,"n":NOTBEFORE,"k":"KEY","r":"LAST ERROR","i":"IMPORT"}
-//	CLAIM        REF with, at its end, "back":"reaped" or "lease":LEASE
-//	LEASE        {"d":DEADLINE,"b":"BOOT ID","m":BOOT MS,"h":"HOLDER","w":"LABEL","f":FENCE}
-//	SPACE        {"name":"","entries":[["FAILED NAME","QUEUE","ID",REF,FAILED AT],…]}, and with the feature "runs", before the entries, "runs":[FAILEDRUN,…]
+//	format.json  {"protocol":"fs-safe-json-queue","version":2,"store":TOKEN}
+//
+//	state.json   {"commit":TOKEN,"protocol":…,"levels":[…],"records":[   header
+//	             ["slot mail a",1,{"pending":{…},"claimed":null}]         write buffer
+//	             ],"sum":CRC32C,"end":TOKEN}                              trailer
 const (
 	protocol = "fs-safe-json-queue"
 	version  = 2
+
+	// indexFeature is required in every state. Earlier layouts lack it.
+	indexFeature = "index"
+
+	recordsStart = `,"records":[` + "\n"
+
+	// maxStateBytes limits state.json. Only a write buffer that cannot be
+	// flushed, because the disk is full, comes near it.
+	maxStateBytes = 64 << 20
 )
 
-// Bounds of the format.
-const (
-	maxNumber = 1<<53 - 1 // of every number but a revision: what any JSON reader keeps exact
-	maxCursor = 1024      // bytes
-	maxWord   = 128       // bytes: a boot id, a feature's name, whatever else is one word
+// identity is the content of format.json.
+type identity struct {
+	Protocol string `json:"protocol"`
+	Version  int    `json:"version"`
+	Store    token  `json:"store"`
+}
 
-	maxImports = 1024 // that a state remembers
-)
+// header is the first line of state.json.
+type header struct {
+	Commit token `json:"commit"`
+	identity
+	Revision   uint64          `json:"revision,string"`
+	Features   []string        `json:"features"`
+	Settings   Settings        `json:"settings"`
+	Recoveries uint64          `json:"recoveries"`
+	Resolved   []storedOutcome `json:"resolved"`
+	Levels     []index.Level   `json:"levels"`
+}
 
-// The fields of each object, in the order in which they stand.
-var (
-	formatFields  = newFields("protocol", "version", "store")
-	stateFields   = newFields("commit", "protocol", "version", "store", "revision", "features", "settings", "fence", "recoveries", "resolved", "imports", "queues", "failed", "end")
-	settingFields = newFields("on_dead_owner")
-	queueFields   = newFields("name", "next", "counters", "paused", "cursor", "turn", "failed_in", "runs", "slots")
-	counterFields = newFields("enqueued", "superseded", "claimed", "completed", "retried", "released", "reaped", "failed", "reprocessed", "cleared", "purged", "damaged")
-	refFields     = newFields("g", "p", "s", "t", "a", "e", "l", "n", "k", "r", "i")
-	claimFields   = newFields("g", "p", "s", "t", "a", "e", "l", "n", "k", "r", "i", "back", "lease")
-	leaseFields   = newFields("d", "b", "m", "h", "w", "f")
-	spaceFields   = newFields("name", "runs", "entries")
-	ownerFields   = newFields("owner", "pid", "host", "boot", "since", "uncertain")
-)
+type storedOutcome struct {
+	Commit   token  `json:"commit"`
+	Revision uint64 `json:"revision,string"`
+}
 
-// headSize is at least the length of every state's head.
-const headSize = len(`{"commit":"","protocol":"`+protocol+`","version":2,"store":"","revision":""`) + 2*tokenChars + len("18446744073709551615")
+// mustMarshal encodes a value of this package that is always valid.
+func mustMarshal(v any) []byte {
+	text, err := json.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	return text
+}
 
-// encodeFormat gives format.json.
 func encodeFormat(store token) []byte {
-	b := append([]byte(`{"protocol":"`+protocol+`","version":`), strconv.Itoa(version)...)
-	b = append(b, `,"store":"`...)
-	b = store.append(b)
-	return append(b, "\"}\n"...)
+	return append(mustMarshal(identity{protocol, version, store}), '\n')
 }
 
-// decodeFormat reads format.json and gives the store's id. It takes only what
-// encodeFormat writes; any error is a *CorruptError.
-func decodeFormat(b []byte, file string) (token, error) {
-	s := newScanner(b)
-	o := s.open(formatFields)
-	s.identity(&o)
-	store := s.storeID(&o)
-	o.close()
-	s.end()
-	if s.err != nil {
-		return token{}, s.corrupt(file)
+// decodeFormat returns the store ID in format.json. Errors are *CorruptError.
+func decodeFormat(text []byte) (token, error) {
+	var id identity
+	err := json.Unmarshal(text, &id, strictJSON)
+	if err == nil && !bytes.Equal(text, encodeFormat(id.Store)) {
+		err = errors.New("not in canonical form")
 	}
-	return store, nil
-}
-
-// stateHead gives the first bytes of a state up to and including its revision:
-// enough to recognise a state without reading it all, for no two states share
-// revision and commit token. It gives nil when b, of which headSize bytes are
-// enough, does not begin as a state does.
-func stateHead(b []byte) []byte {
-	s := newScanner(b)
-	o := s.open(stateFields)
-	s.head(&o)
-	if s.err != nil {
-		return nil
+	if err != nil {
+		return token{}, diagnose(formatFile, text, err)
 	}
-	return b[:s.i]
+	return id.Store, nil
 }
 
-// A head is what the first bytes of a state say.
-type head struct {
-	commit, store token
-	revision      uint64
+// stateHead returns the first bytes of the state's file. They identify it.
+func stateHead(st *state) []byte {
+	return fmt.Appendf(nil, `{"commit":"%s","protocol":"%s","version":%d,"store":"%s","revision":"%d","features":["%s"],`,
+		st.commit, protocol, version, st.store, st.revision, indexFeature)
 }
 
-// head reads a state's fields up to the revision.
-func (s *scanner) head(o *members) head {
-	var h head
-	o.must("commit")
-	h.commit = s.token("commit token")
-	s.identity(o)
-	h.store = s.storeID(o)
-	o.must("revision")
-	h.revision = s.revision()
-	return h
+func stateTrailer(body []byte, commit token) string {
+	return fmt.Sprintf(`],"sum":%d,"end":"%s"}`+"\n", checksum(body), commit)
 }
 
-// identity reads the protocol and the version, and refuses others than ours.
-func (s *scanner) identity(o *members) {
-	o.must("protocol")
-	at := s.i
-	if p := s.string("protocol", maxWord); s.err == nil && string(p) != protocol {
-		s.final(at, ErrCorrupt, "protocol %q: this program knows %q", p, protocol)
+// encodeState returns the content of state.json. It may reuse buf.
+func encodeState(buf []byte, st *state) ([]byte, error) {
+	h := header{
+		Commit: st.commit, identity: identity{protocol, version, st.store}, Revision: st.revision,
+		Features: []string{indexFeature}, Settings: st.settings, Recoveries: st.recoveries, Levels: st.tree.Levels(),
 	}
-	o.must("version")
-	at = s.i
-	if v := s.number(); s.err == nil && v != version {
-		s.final(at, ErrVersion, "version %d: this program knows version %d", v, version)
+	for _, o := range st.resolved {
+		h.Resolved = append(h.Resolved, storedOutcome{o.commit, o.revision})
 	}
+	text := append(buf[:0], bytes.TrimSuffix(mustMarshal(h), []byte("}"))...)
+	text, err := st.tree.AppendBuffer(append(text, recordsStart...))
+	if err != nil {
+		return nil, err
+	}
+	return append(text, stateTrailer(text, st.commit)...), nil
 }
 
-func (s *scanner) storeID(o *members) token {
-	o.must("store")
-	return s.token("store id")
+// decodeState parses state.json and verifies its checksum. It decodes no record
+// and reads no segment. Errors are *CorruptError.
+func decodeState(text []byte, r *index.Reader) (*state, error) {
+	st, err := parseState(text, r)
+	if err != nil {
+		return nil, diagnose(stateFile, text, err)
+	}
+	return st, nil
 }
 
-// revision reads a revision: a decimal number from 1 in quotes, because it may
-// pass what every JSON reader keeps exact.
-func (s *scanner) revision() uint64 {
-	at := s.i
-	text := s.string("revision", maxWord)
-	if s.err != nil {
-		return 0
+func parseState(text []byte, r *index.Reader) (*state, error) {
+	end := bytes.LastIndex(text, []byte("\n]")) + 1
+	first, buffer, ok := bytes.Cut(text[:end], []byte(recordsStart))
+	if !ok {
+		return nil, errors.New("truncated or reformatted: the list of records is missing")
 	}
-	n, err := strconv.ParseUint(string(text), 10, 64)
-	if err != nil || n == 0 || strconv.FormatUint(n, 10) != string(text) {
-		s.fail(at, "revision %q is not a canonical decimal number from 1 to %d", text, uint64(math.MaxUint64))
-		return 0
+	var h header
+	if err := json.Unmarshal(slices.Concat(first, []byte("}")), &h, strictJSON); err != nil {
+		return nil, err
 	}
-	return n
+	st := &state{commit: h.Commit, store: h.Store, revision: h.Revision, settings: h.Settings, recoveries: h.Recoveries}
+	for _, o := range h.Resolved {
+		st.resolved = append(st.resolved, outcome{o.Commit, o.Revision})
+	}
+	switch {
+	case string(text[end:]) != stateTrailer(text[:end], st.commit):
+		return nil, errors.New("the checksum or the final commit token does not match")
+	case !bytes.HasPrefix(text, stateHead(st)) || st.revision == 0:
+		return nil, errors.New("the header is not in canonical form")
+	}
+	err := st.settings.check()
+	if err == nil {
+		st.tree, err = index.Open(r, h.Levels, string(buffer))
+	}
+	return st, err
+}
+
+// diagnose explains why a file could not be decoded. A file of another version
+// is ErrVersion, so that nobody takes it for damage.
+func diagnose(file string, text []byte, cause error) error {
+	e := &CorruptError{File: file, Offset: -1, Reason: cause.Error(), Err: ErrCorrupt}
+	if c, ok := errors.AsType[*index.CorruptError](cause); ok {
+		e.Reason = c.Reason
+	}
+	var found struct {
+		Protocol string   `json:"protocol"`
+		Version  int      `json:"version"`
+		Features []string `json:"features"`
+	}
+	if err := json.Unmarshal(text, &found); err != nil {
+		if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+			e.Offset, e.Reason = syntax.ByteOffset, "invalid JSON: "+syntax.Err.Error()
+		}
+		return e
+	}
+	unknown := slices.IndexFunc(found.Features, func(f string) bool { return f != indexFeature })
+	switch {
+	case found.Protocol != protocol:
+		e.Reason = fmt.Sprintf("protocol %.64q is not %q", found.Protocol, protocol)
+	case found.Version != version && found.Version != 0:
+		e.Err, e.Reason = ErrVersion, fmt.Sprintf("version %d is not supported; this program reads version %d", found.Version, version)
+	case found.Features != nil && !slices.Contains(found.Features, indexFeature):
+		e.Err, e.Reason = ErrVersion, "the store has an earlier layout without an index; drain it with the build that created it, then create a new store"
+	case unknown >= 0:
+		e.Err, e.Reason = ErrVersion, fmt.Sprintf("feature %.64q is not supported; use a newer program", found.Features[unknown])
+	}
+	return e
 }

@@ -11,8 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // sampleFailedRun is the sample with a run of four failed messages, of which ben has left,

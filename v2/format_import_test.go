@@ -9,8 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // importA sorts before importB, as text.

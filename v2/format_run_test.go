@@ -11,8 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // sampleRuns is the example of runs in docs/format-v2.md, and the texts of its two runs.

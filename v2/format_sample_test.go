@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"slices"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // namedToken gives a token that looks random and is the same in every run.

@@ -9,8 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // The one property of every decoder of the format: what it takes has one

@@ -56,15 +56,15 @@ func (s *Store) glanceOnce(decide func(v *view) error) (moved bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	c.st.reader = newRunFiles(func() fsguard.Dir { return p.objects })
+	c.st.tree = c.st.tree.CloneWith(newIndexReader(func() fsguard.Dir { return p.objects }))
 	if c.st.store != s.id {
 		return false, fmt.Errorf("%s is another store than the one that was opened: %w", s.dir, ErrReplaced)
 	}
 	reader := &payloads{objects: p.objects}
 	defer reader.close()
-	d := newDraft(c.st, c.st.commit, s.clock.Now(), c.size)
-	v := &view{draft: d, load: reader.read, pins: p, unlocked: c.st, owner: s.glanceOwner(p)}
-	err = decide(v)
+	v := &view{base: c.st, pins: p, unlocked: c.st, owner: s.glanceOwner(p)}
+	s.begin(v, c.st.commit, s.clock.Now(), reader)
+	err = indexError(decide(v))
 	return !shared && errors.Is(v.unmoved(), errMoved), err
 }
 

@@ -15,7 +15,7 @@ import (
 // them, and that takes the lock on objects/ exclusively, without waiting; a held has it
 // shared, on a description of its own, from before the transfer lock is released.
 type held struct {
-	st      *state // its runs are read through this
+	st      *state // with an index reader of its own
 	objects fsguard.Dir
 	now     instant
 	settled bool
@@ -32,14 +32,14 @@ func (v *view) hold() (*held, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &held{objects: objects, now: v.draft.now, settled: v.settled, owner: v.owner}
+	h := &held{objects: objects, now: v.tx.Now, settled: v.settled, owner: v.owner}
 	if v.unlocked != nil {
 		if err := v.unmoved(); err != nil {
 			h.release()
 			return nil, err
 		}
 	}
-	h.st = h.reading(v.draft.base)
+	h.st = h.reading(v.base)
 	return h, nil
 }
 
@@ -52,7 +52,7 @@ func (v *view) unmoved() error {
 	}
 	defer file.Close() // only read
 	st := v.unlocked
-	same, err := beginsWith(file, appendHead(nil, head{st.commit, st.store, st.revision}))
+	same, err := beginsWith(file, stateHead(st))
 	if err == nil && !same {
 		err = errMoved
 	}
@@ -62,7 +62,7 @@ func (v *view) unmoved() error {
 // reading gives st with a reader of its own: that of a store is its pipeline's.
 func (h *held) reading(st *state) *state {
 	own := *st
-	own.reader = newRunFiles(func() fsguard.Dir { return h.objects })
+	own.tree = st.tree.CloneWith(newIndexReader(func() fsguard.Dir { return h.objects }))
 	return &own
 }
 

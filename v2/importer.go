@@ -3,12 +3,14 @@
 package holdfast
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
 	"sync/atomic"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
@@ -43,6 +45,8 @@ const (
 	ImportedClaimed                      // it is delivered again: it becomes a message that was claimed once and released
 	ImportedFailed                       // it becomes a failed message of one attempt
 )
+
+var importedStates = [...]queue.State{ImportedPending: queue.Ready, ImportedClaimed: queue.Processing, ImportedFailed: queue.Failed}
 
 func (x ImportedState) String() string {
 	switch x {
@@ -100,7 +104,7 @@ type Import struct {
 //
 // Refusals: ErrImporting, when another import into the queue is open;
 // queue.ErrInvalid, when the token is of an import into another queue;
-// queue.ErrFull, in a full state, or when the store remembers 1,024 imports. Other errors
+// queue.ErrFull, on a full disk. Other errors
 // are those of every call that changes the store.
 func (s *Store) OpenImport(ctx context.Context, queueName string, t ImportToken) (*Import, error) {
 	if err := queue.CheckQueue(queueName); err != nil {
@@ -111,8 +115,8 @@ func (s *Store) OpenImport(ctx context.Context, queueName string, t ImportToken)
 	}
 	i := &Import{s: s, queue: queueName, token: token(t)}
 	var closed bool
-	err := s.submit(ctx, &call{writes: true, grows: true, decide: func(v *view) (err error) {
-		closed, err = v.draft.openImport(queueName, i.token)
+	err := core.Run(ctx, backend{s}, &core.Op{Kind: core.Grow, Apply: func(tx *core.Tx) (err error) {
+		closed, err = tx.OpenImport(queueName, t.String())
 		return err
 	}})
 	if err != nil {
@@ -128,10 +132,16 @@ func (s *Store) Imports(ctx context.Context) ([]ImportInfo, error) {
 	var out []ImportInfo
 	err := s.look(ctx, func(v *view) error {
 		out = nil
-		for _, m := range v.draft.st.imports {
-			out = append(out, ImportInfo{ImportToken(m.token), m.queue, !m.open})
-		}
-		return nil
+		return v.tx.View(func(tx *core.Tx) (err error) {
+			tx.Imports(func(text, name string, closed bool) {
+				t, ok := parseToken(text)
+				if !ok {
+					err = &CorruptError{File: stateFile, Offset: -1, Reason: "invalid import token"}
+				}
+				out = append(out, ImportInfo{ImportToken(t), name, closed})
+			})
+			return err
+		})
 	})
 	if err != nil {
 		return nil, err
@@ -159,14 +169,14 @@ func (i *Import) Closed() bool { return i.closed.Load() }
 // taken so; queue.ErrFull. ErrNotImporting says that the import was closed or abandoned.
 // Other errors are those of Enqueue.
 func (i *Import) Add(ctx context.Context, messages ...Imported) (added int, err error) {
-	ms, bytes, objects, err := i.s.admitImported(messages)
+	ms, sizes, err := i.s.admitImported(messages)
 	if err != nil || len(ms) == 0 {
 		return 0, err
 	}
-	err = i.s.submit(ctx, &call{
-		writes: true, enqueues: true, grows: true, bytes: bytes, objects: objects,
-		decide: func(v *view) (err error) {
-			added, err = v.draft.importAll(i.token, ms, i.s.opts.MaxStateBytes)
+	err = core.Run(ctx, backend{i.s}, &core.Op{
+		Kind: core.Enqueue, Payloads: sizes,
+		Apply: func(tx *core.Tx) (err error) {
+			added, err = tx.Import(i.token.String(), ms)
 			return err
 		},
 	})
@@ -178,13 +188,13 @@ func (i *Import) Add(ctx context.Context, messages ...Imported) (added int, err 
 
 // admitImported checks everything about messages that does not depend on the state, and
 // gives what room their payloads take.
-func (s *Store) admitImported(messages []Imported) (ms []imported, bytes int64, objects int, err error) {
+func (s *Store) admitImported(messages []Imported) (ms []core.Imported, sizes []int, err error) {
 	type side struct {
 		id    string
 		state ImportedState
 	}
 	sides := make(map[side]bool, len(messages))
-	ms = make([]imported, len(messages))
+	ms = make([]core.Imported, len(messages))
 	var refused []queue.Refusal
 	for i, m := range messages {
 		err := s.checkImported(m)
@@ -197,17 +207,13 @@ func (s *Store) admitImported(messages []Imported) (ms []imported, bytes int64, 
 			refused = append(refused, queue.Refusal{Index: i, Err: err})
 			continue
 		}
-		ms[i] = imported{id: m.ID, payload: append([]byte(nil), m.Payload...), state: m.State, millis: -1}
-		if !m.Time.IsZero() {
-			ms[i].millis = m.Time.UnixMilli()
-		}
-		bytes += int64(len(m.Payload))
-		objects += ownObjects(arrival{payload: m.Payload})
+		ms[i] = core.Imported{ID: m.ID, Payload: bytes.Clone(m.Payload), State: importedStates[m.State], Time: m.Time}
+		sizes = append(sizes, len(m.Payload))
 	}
 	if refused != nil {
-		return nil, 0, 0, &queue.BatchError{Refused: refused}
+		return nil, nil, &queue.BatchError{Refused: refused}
 	}
-	return ms, bytes, objects, nil
+	return ms, sizes, nil
 }
 
 func (s *Store) checkImported(m Imported) error {
@@ -217,7 +223,7 @@ func (s *Store) checkImported(m Imported) error {
 	if m.State < ImportedPending || m.State > ImportedFailed {
 		return fmt.Errorf("%s: %v: %w", m.ID, m.State, queue.ErrInvalid)
 	}
-	if millis := m.Time.UnixMilli(); !m.Time.IsZero() && (millis < 0 || millis > maxMillis) {
+	if millis := m.Time.UnixMilli(); !m.Time.IsZero() && (millis < 0 || millis > core.MaxMillis) {
 		return fmt.Errorf("%s: its time: from 1970 to 9999: %w", m.ID, queue.ErrInvalid)
 	}
 	if err := queue.CheckPayload(m.Payload, s.opts.MaxPayloadBytes, s.opts.MaxPayloadDepth); err != nil {
@@ -231,8 +237,8 @@ func (s *Store) checkImported(m Imported) error {
 // close a closed one changes nothing. Refusal: ErrNotImporting, when it was abandoned.
 // It works on a full disk.
 func (i *Import) Close(ctx context.Context) error {
-	err := i.s.submit(ctx, &call{writes: true, decide: func(v *view) error {
-		return v.draft.closeImport(i.token)
+	err := core.Run(ctx, backend{i.s}, &core.Op{Kind: core.Settle, Apply: func(tx *core.Tx) error {
+		return tx.CloseImport(i.token.String())
 	}})
 	if err == nil {
 		i.closed.Store(true)
@@ -245,7 +251,13 @@ func (i *Import) Close(ctx context.Context) error {
 // durable; to abandon what the store does not remember changes nothing. Refusal:
 // ErrNotImporting, when it was closed. It works on a full disk.
 func (i *Import) Abandon(ctx context.Context) error {
-	return i.s.submit(ctx, &call{writes: true, decide: func(v *view) error {
-		return v.draft.abandonImport(i.token)
+	var done bool
+	err := core.Run(ctx, backend{i.s}, &core.Op{Kind: core.Settle, Apply: func(tx *core.Tx) (err error) {
+		done, err = tx.AbandonImport(i.token.String())
+		return err
 	}})
+	if err != nil || done {
+		return err
+	}
+	return core.FinishRemoval(ctx, backend{i.s}, i.queue)
 }

@@ -18,7 +18,7 @@ const (
 	reserveFile  = "reserve"              // the first of reserveNames
 	lockFile     = ".state-transfer.lock" // fixed size, overwritten in place, never removed
 	payloadFile  = "payload.json"         // in an object's directory, or
-	runFile      = "run.json"             // in that of a run
+	indexFile    = "index.json"           // a segment or manifest of the index
 
 	restoringDir = namespaceDir + ".restoring" // in the root: what a restore makes, until it is whole
 	manifestFile = "manifest.json"             // of a copy, beside its state.json and objects/: its last file

@@ -10,8 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // A lineEntry is a message that a claim may take.

@@ -11,8 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // The calls, each on both sides, and their answers compared.

@@ -5,8 +5,9 @@ package holdfast
 import (
 	"errors"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // The changes of an update that name a message, or a failed one.

@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"slices"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // Imports, in the ledger and as calls on both sides.

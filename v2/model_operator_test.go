@@ -10,8 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // What an operator does, and several changes in one update.

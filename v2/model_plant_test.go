@@ -9,8 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // The property of TestModel must be able to fail: each of these bugs, planted in the

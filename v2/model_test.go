@@ -10,8 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // The core and the ledger take the same random calls, several to a commit; some

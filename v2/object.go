@@ -3,10 +3,12 @@
 package holdfast
 
 import (
+	"cmp"
 	"hash/crc32"
-	"unicode/utf8"
+	"slices"
 
-	"example.com/holdfast/queue"
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/v2/internal/index"
 )
 
 const (
@@ -20,133 +22,103 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // identity.
 func checksum(p []byte) uint32 { return crc32.Checksum(p, castagnoli) }
 
-const (
-	maxLastError = queue.MaxErrorBytes
-	crowdedError = 64 // bytes as they are written, in a state that has outgrown its bound
-)
-
-// written is how many bytes s takes in state.json, its quotes aside.
-func written(s string) int {
-	n := 0
-	for _, r := range s {
-		n += writtenRune(r)
-	}
-	return n
-}
-
-func writtenRune(r rune) int {
-	switch {
-	case r < ' ':
-		return len(`\u0000`)
-	case r == '"', r == '\\':
-		return 2
-	}
-	return utf8.RuneLen(r)
-}
-
-// cutWritten cuts s, on a rune, to at most so many written bytes.
-func cutWritten(s string, most int) string {
-	n := 0
-	for i, r := range s {
-		if n += writtenRune(r); n > most {
-			return s[:i]
-		}
-	}
-	return s
-}
-
-// An object is a file of objects/ in the making.
+// object is a new file in objects/.
 type object struct {
 	name token
-	file string // payloadFile or runFile
+	file string // payloadFile or indexFile
 	data []byte
 }
 
-// pack puts the draft's payloads into objects and points their references at them.
-// A payload that its commit superseded again is not written. Small payloads that
-// come together share objects: a JSON array, each element verbatim. A payload that
-// is alone in its object is the object.
-func (d *draft) pack(newToken func() (token, error)) ([]object, error) {
-	var objects []object
-	var batch []item
-	var batchBytes int
-	flush := func() error {
-		if len(batch) == 0 {
-			return nil
+// packPayloads moves the payloads of the changed records into new objects and
+// stores their locations in the records. Small payloads share an object as the
+// elements of a JSON array. A single payload is stored as it is.
+func packPayloads(tree *index.Tree, rand randReader) (objects []object, err error) {
+	var refs []core.Ref
+	for key, record := range tree.Changed() {
+		for ref := range core.Refs(key, record) {
+			if ref.Payload.Data != nil {
+				refs = append(refs, ref)
+			}
 		}
-		name, err := newToken()
+	}
+	// Keep delivery order, so that the messages of an object finish together.
+	slices.SortFunc(refs, func(a, b core.Ref) int { return cmp.Or(cmp.Compare(a.Queue, b.Queue), cmp.Compare(a.Seq, b.Seq)) })
+
+	var groups [][]*core.Payload
+	shared, size := 0, int64(maxBatchObject) // the group being filled; none yet
+	for _, ref := range refs {
+		p := ref.Payload
+		if p.Size > smallPayload {
+			groups = append(groups, []*core.Payload{p})
+			continue
+		}
+		if size+p.Size+2 > maxBatchObject {
+			shared, size, groups = len(groups), 0, append(groups, nil)
+		}
+		groups[shared], size = append(groups[shared], p), size+p.Size+1
+	}
+	for _, group := range groups {
+		name, err := newToken(rand)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if len(batch) == 1 {
-			d.pointAt(batch[0], name, 0)
-			objects = append(objects, object{name, payloadFile, batch[0].payload})
-		} else {
-			data := make([]byte, 0, batchBytes+1)
-			for i, it := range batch {
-				data = append(data, "[,"[min(i, 1)])
-				d.pointAt(it, name, int64(len(data)))
-				data = append(data, it.payload...)
-			}
-			objects = append(objects, object{name, payloadFile, append(data, ']')})
-		}
-		batch, batchBytes = batch[:0], 0
-		return nil
-	}
-	for i, it := range d.items {
-		if d.itemOf[it.gen] != i || d.refOf(it) == nil {
-			continue
-		}
-		if len(it.payload) > smallPayload {
-			name, err := newToken()
-			if err != nil {
-				return nil, err
-			}
-			d.pointAt(it, name, 0)
-			objects = append(objects, object{name: name, file: payloadFile, data: it.payload})
-			continue
-		}
-		if batchBytes+len(it.payload)+2 > maxBatchObject {
-			if err := flush(); err != nil {
-				return nil, err
-			}
-		}
-		batch = append(batch, it)
-		batchBytes += len(it.payload) + 1
-	}
-	if err := flush(); err != nil {
-		return nil, err
+		objects = append(objects, object{name, payloadFile, joinPayloads(name.String(), group)})
 	}
 	return objects, nil
 }
 
-// refOf finds where an item's generation stands in the draft; nil: it has left.
-// The slot or the failed entry was made by this draft, so its references may still be
-// changed.
-func (d *draft) refOf(it item) *ref {
-	if it.failed != "" {
-		if e := d.st.failedEntry(it.space, it.failed); e != nil && e.ref.gen == it.gen {
-			return &e.ref
+// joinPayloads returns the content of one object and points the payloads at it.
+func joinPayloads(name string, group []*core.Payload) []byte {
+	data := group[0].Data
+	if len(group) > 1 {
+		size := int64(1)
+		for _, p := range group {
+			p.Offset, size = size, size+p.Size+1
 		}
-		return nil
+		data = make([]byte, 0, size)
+		for i, p := range group {
+			data = append(append(data, opening(i)), p.Data...)
+		}
+		data = append(data, ']')
 	}
-	q := d.st.queue(it.queue)
-	if q == nil {
-		return nil
+	for _, p := range group {
+		p.Object, p.Sum, p.Data = name, checksum(p.Data), nil
 	}
-	s, _ := q.find(it.id)
-	switch {
-	case s == nil:
-		return nil
-	case s.pending != nil && s.pending.gen == it.gen:
-		return s.pending
-	case s.claimed != nil && s.claimed.gen == it.gen:
-		return &s.claimed.ref
-	}
-	return nil
+	return data
 }
 
-func (d *draft) pointAt(it item, name token, off int64) {
-	r := d.refOf(it)
-	r.object, r.off = name, off
+// ref is the location of a stored payload.
+type ref struct {
+	object    token
+	off, size int64
+	sum       uint32
+}
+
+func refOf(p *core.Payload) *ref {
+	object, _ := parseToken(p.Object) // validated by decodeIndexRecord
+	return &ref{object, p.Offset, p.Size, p.Sum}
+}
+
+// newObjects returns the objects that st needs: its new payloads and, if
+// maintain is set, the result of flushing and compacting its index.
+func (s *Store) newObjects(st *state, maintain bool) ([]object, error) {
+	objects, err := packPayloads(st.tree, s.rand)
+	if err != nil || !maintain {
+		return objects, err
+	}
+	segments, err := st.tree.Maintain(s.opts.index, s.newObjectName)
+	return appendIndexObjects(objects, segments), indexError(err)
+}
+
+func (s *Store) newObjectName() (string, error) {
+	name, err := newToken(s.rand)
+	return name.String(), err
+}
+
+func appendIndexObjects(objects []object, list []index.Object) []object {
+	for _, o := range list {
+		name, _ := parseToken(o.Name) // from newObjectName
+		objects = append(objects, object{name, indexFile, o.Data})
+	}
+	return objects
 }

@@ -8,13 +8,13 @@ import (
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/index"
 )
 
 // Bounds that hold when Options say nothing else.
 const (
 	DefaultMaxPayloadBytes = queue.DefaultMaxPayloadBytes
 	DefaultMaxPayloadDepth = queue.DefaultMaxPayloadDepth
-	DefaultMaxStateBytes   = 64 << 20
 	DefaultMinFreeBytes    = 8 << 20
 )
 
@@ -28,17 +28,6 @@ type Options struct {
 	// MaxPayloadDepth bounds how deeply arrays and objects may nest in a payload
 	// that is enqueued. Zero: 512.
 	MaxPayloadDepth int
-
-	// MaxStateBytes bounds state.json: an enqueue that would pass it, or that would
-	// leave no room to claim and fail everything that stands in it (about 320 bytes and
-	// the queue's name for each message), is refused with queue.ErrFull; so is a claim
-	// that has no room to bring messages back from a run until others are settled or
-	// purged; everything else goes on. Programs that share a store should agree on it: one whose bound is less
-	// than half of what another fills answers ErrBound. Zero: 64 MiB, room for some
-	// 200,000 messages that stand in it: leased, returned, failed or with a key. Other
-	// pending ones of a deep queue lie in runs, and some hundred million have room.
-	// From 64 KiB to 1 TiB.
-	MaxStateBytes int64
 
 	// MinFreeBytes is the free space below which an enqueue is refused with
 	// queue.ErrFull. Zero: 8 MiB. Negative: no floor.
@@ -66,9 +55,8 @@ type Options struct {
 	clock clock      // nil: the system's
 	rand  randReader // nil: the system's
 
-	block   int  // messages to a block of runs; zero: by the backlog; negative: none is sealed
-	noSpill bool // claims seal no evidence: for tests of a state that it fills
-	pollOff bool // whoever waits is woken by events, commits and due times alone
+	index   index.Config // zero: index.DefaultConfig
+	pollOff bool         // whoever waits is woken by events, commits and due times alone
 
 	minReserve int64 // smallest size of a reserve file; zero: minReserveFile
 

@@ -11,6 +11,7 @@ import (
 	"io"
 	"io/fs"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
@@ -42,12 +43,13 @@ func (s *Store) OpenPayload(ctx context.Context, r queue.Receipt) (*PayloadReade
 	}
 	err := s.look(ctx, func(v *view) error {
 		drop() // of a commit that is tried anew
-		slot, err := v.draft.held(r)
-		if err != nil {
+		return v.tx.View(func(tx *core.Tx) error {
+			m, err := tx.Claimed(r)
+			if err == nil {
+				out, err = v.openPayload(r.Queue+"/"+r.ID, m.Payload)
+			}
 			return err
-		}
-		out, err = v.openPayload(r.Queue+"/"+r.ID, &slot.claimed.ref)
-		return err
+		})
 	})
 	if err != nil {
 		drop()
@@ -56,12 +58,12 @@ func (s *Store) OpenPayload(ctx context.Context, r queue.Receipt) (*PayloadReade
 	return out, nil
 }
 
-// openPayload opens what r names: what is written over it later is another object.
-func (v *view) openPayload(name string, r *ref) (*PayloadReader, error) {
+// openPayload opens p: what is written over it later is another object.
+func (v *view) openPayload(name string, p *core.Payload) (*PayloadReader, error) {
+	r := refOf(p)
 	out := &PayloadReader{ref: *r, name: name}
-	if i, ok := v.draft.itemOf[r.gen]; ok { // of this commit: it is not in its place yet
-		out.from, out.ref.off = bytes.NewReader(bytes.Clone(v.draft.items[i].payload)), 0
-		out.ref.size, out.ref.sum = int64(len(v.draft.items[i].payload)), checksum(v.draft.items[i].payload)
+	if p.Data != nil { // added by this commit, so not in an object yet
+		out.from, out.ref.sum = bytes.NewReader(p.Data), checksum(p.Data)
 		return out, nil
 	}
 	file, err := openObject(v.pins.objects, r.object, payloadFile)

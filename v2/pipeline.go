@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
@@ -17,12 +18,11 @@ import (
 type call struct {
 	decide func(v *view) error
 
-	writes   bool  // may change the state
-	enqueues bool  // is refused below the free-space floor
-	grows    bool  // enlarges the state: refused if that would leave no space to settle
-	mends    bool  // is served although the last owner did not finish
-	bytes    int64 // of payloads that it brings
-	objects  int   // that these need of their own
+	writes  bool      // may change the state
+	kind    core.Kind // decides what is refused when space runs out
+	mends   bool      // is served although the last owner did not finish
+	bytes   int64     // of payloads that it brings
+	objects int       // that these need of their own
 
 	// uncertain adds what the call would have returned.
 	uncertain func(u *queue.UncertainError)
@@ -35,10 +35,10 @@ type call struct {
 
 // A view is what a call decides on.
 type view struct {
-	draft    *draft
-	load     loader
-	dead     deaths
-	reaps    bool // a call of the batch reaped: holders that nobody needs may go
+	base     *state   // committed
+	next     *state   // what the batch is building
+	tx       *core.Tx // on next.tree
+	reaps    bool     // a call of the batch reaped: holders that nobody needs may go
 	settled  bool
 	unlocked *state // what state.json held, where that was read without the lock; else nil
 	owner    *queue.Owner

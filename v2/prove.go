@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"sort"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -214,4 +215,15 @@ func verifyHolders(p *pins, report *Report) error {
 		}
 	}
 	return nil
+}
+
+// holds returns a function that reports whether a holder may still have a lease.
+// If the leases cannot be read, every holder may.
+func (st *state) holds() func(token) bool {
+	var holders map[string]bool
+	err := st.view(func(tx *core.Tx) error {
+		holders = tx.Holders()
+		return nil
+	})
+	return func(h token) bool { return err != nil || holders[h.String()] }
 }

@@ -3,11 +3,11 @@
 package holdfast
 
 import (
-	"math"
-	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
 
 	"example.com/holdfast/queue"
 )
@@ -24,22 +24,24 @@ var blankRecord = strings.Repeat(" ", recordSize-1) + "\n"
 
 const sinceLayout = "2006-01-02T15:04:05.000Z"
 
-// encodeRecord gives o as a record. Host and boot id are for people: each is cut at
-// maxWord bytes of text, so that the record always fits.
+// ownerRecord is the JSON form of the record.
+type ownerRecord struct {
+	Owner     string `json:"owner"`
+	PID       int32  `json:"pid"`
+	Host      string `json:"host"`
+	Boot      string `json:"boot"`
+	Since     string `json:"since"`
+	Uncertain bool   `json:"uncertain"`
+}
+
+// maxWord limits the host name and the boot ID, so that the record always fits.
+const maxWord = 128
+
 func encodeRecord(o queue.Owner) []byte {
-	b := append(make([]byte, 0, recordSize), `{"owner":`...)
-	b = appendString(b, cutText(o.Token, tokenChars))
-	b = append(b, `,"pid":`...)
-	b = strconv.AppendInt(b, int64(o.PID), 10)
-	b = append(b, `,"host":`...)
-	b = appendString(b, cutText(o.Host, maxWord))
-	b = append(b, `,"boot":`...)
-	b = appendString(b, cutText(o.Boot, maxWord))
-	b = append(b, `,"since":"`...)
-	b = o.Since.UTC().AppendFormat(b, sinceLayout)
-	b = append(b, `","uncertain":`...)
-	b = strconv.AppendBool(b, o.Uncertain)
-	b = append(b, '}')
+	b := mustMarshal(ownerRecord{
+		cutText(o.Token, tokenChars), int32(o.PID), cutText(o.Host, maxWord), cutText(o.Boot, maxWord),
+		o.Since.UTC().Format(sinceLayout), o.Uncertain,
+	})
 	return append(b, blankRecord[len(b):]...)
 }
 
@@ -72,30 +74,13 @@ func decodeRecord(b []byte) (o queue.Owner, blank bool) {
 	case string(b) == blankRecord:
 		return queue.Owner{}, true
 	}
-	s := newScanner(b)
-	m := s.open(ownerFields)
-	m.must("owner")
-	o.Token = s.token("owner").String()
-	m.must("pid")
-	pid := s.number()
-	m.must("host")
-	o.Host = string(s.string("host", recordSize))
-	m.must("boot")
-	o.Boot = string(s.string("boot", recordSize))
-	m.must("since")
-	since, err := time.Parse(sinceLayout, string(s.string("since", recordSize)))
-	o.Since = since
-	m.must("uncertain")
-	if o.Uncertain = s.peek('t'); o.Uncertain {
-		s.lit("true")
-	} else {
-		s.lit("false")
-	}
-	m.close()
-	if s.err != nil || err != nil || pid > math.MaxInt32 {
+	var r ownerRecord
+	err := json.Unmarshal(b, &r)
+	since, timeErr := time.Parse(sinceLayout, r.Since)
+	if _, ok := parseToken(r.Owner); !ok || r.PID < 0 || err != nil || timeErr != nil {
 		return queue.Owner{}, false
 	}
-	o.PID = int(pid)
+	o = queue.Owner{Token: r.Owner, PID: int(r.PID), Host: r.Host, Boot: r.Boot, Since: since, Uncertain: r.Uncertain}
 	// The one spelling, padding included.
 	if string(encodeRecord(o)) != string(b) {
 		return queue.Owner{}, false

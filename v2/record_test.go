@@ -8,8 +8,9 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 func sampleOwner() queue.Owner {

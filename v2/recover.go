@@ -30,7 +30,7 @@ func (s *Store) Recover(ctx context.Context) (Recovery, error) {
 			out = *v.recovery
 			return nil
 		}
-		out = Recovery{Revision: v.draft.base.revision, TempsRemoved: removeTemps(v.pins)}
+		out = Recovery{Revision: v.base.revision, TempsRemoved: removeTemps(v.pins)}
 		return nil
 	}})
 	return out, err
@@ -53,17 +53,16 @@ func (s *Store) recover(t *tenure, st *state) (*Recovery, error) {
 	if whole, _ := reserveHolds(t.pins, s.opts.minReserve); !whole { // an error is handled like a gap
 		t.reserveUsed = true // by the dead owner
 	}
-	var fresh *draft
+	var fresh *state
 	for {
 		commit, err := newToken(s.rand)
 		if err != nil {
 			return nil, err
 		}
-		fresh = newDraft(st, commit, s.clock.Now(), s.cached.size)
-		fresh.dirty, fresh.tight = true, true // it takes no room but its own
-		fresh.st.recoveries++
-		fresh.st.resolved = remember(st.resolved, outcome{st.commit, st.revision})
-		err = s.publish(t, fresh, settlingOnly, parent)
+		fresh = st.next(commit)
+		fresh.recoveries++
+		fresh.resolved = remember(st.resolved, outcome{st.commit, st.revision})
+		err = s.publish(t, fresh, spaceLimit{full: true}, parent)
 		if err == nil {
 			break
 		}
@@ -78,7 +77,7 @@ func (s *Store) recover(t *tenure, st *state) (*Recovery, error) {
 	owner := t.found
 	t.stale, t.written = false, true // what stands in the lock is now ours to blank
 	s.open, s.blankLater = nil, nil
-	return &Recovery{Owner: &owner, Revision: fresh.st.revision, TempsRemoved: temps}, nil
+	return &Recovery{Owner: &owner, Revision: fresh.revision, TempsRemoved: temps}, nil
 }
 
 // remember appends what a recovery found; the oldest gives way.
@@ -116,7 +115,7 @@ func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed
 		return false, fmt.Errorf("the commit is of store %q, this is %s: %w", u.Store, s.id, queue.ErrInvalid)
 	}
 	err = s.submit(ctx, &call{writes: true, decide: func(v *view) error {
-		committed, ok = v.draft.base.happened(commit, u.Revision)
+		committed, ok = v.base.happened(commit, u.Revision)
 		if !ok {
 			return fmt.Errorf("revision %d is too long ago: %w", u.Revision, ErrUnresolved)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
@@ -70,20 +71,14 @@ func (s *Store) room(p *pins) error {
 	return nil
 }
 
-// roomFor is what the calls of a commit take room for.
-type roomFor int
+// maxReserve limits the reserve. It holds two copies of a write buffer with the
+// tombstones of several thousand messages, plus one flush or compaction step.
+const maxReserve = 8 << 20
 
-const (
-	settlingOnly roomFor = iota
-	claiming             // or loading, or replacing a payload
-	enqueuing
-)
-
-// reserveFileSize returns the size of each reserve file for st, which encodes
-// to size bytes. Together the files hold two copies of the state as it would be
-// after claiming and failing every message in it. Doubling makes growth rare.
+// reserveFileSize returns the size of each reserve file for st, whose state.json
+// has size bytes. Doubling makes growth rare.
 func (s *Store) reserveFileSize(st *state, size int64) int64 {
-	need := 2 * (size + (&draft{st: st}).owed())
+	need := min(3*(size+st.tree.Stored().Bytes), maxReserve)
 	each := s.opts.minReserve
 	for each*reserveFiles < need {
 		each *= 2
@@ -91,25 +86,42 @@ func (s *Store) reserveFileSize(st *state, size int64) int64 {
 	return each
 }
 
-// ensureReserve checks that the messages of d can still be settled if the disk
-// fills up after this commit, and grows the reserve if necessary.
-func (s *Store) ensureReserve(p *pins, d *draft, size int64, room roomFor) error {
-	switch {
-	case room == settlingOnly && (size <= s.cached.size || d.tight):
-		return nil
-	case d.tight:
-		// The reserve cannot grow. The state that settles this claim will
-		// need space next to the one being written now.
-		if d.available+s.cached.size < 2*size+s.opts.minReserve/2 {
-			return fmt.Errorf("the %d bytes left on the disk are needed to settle messages; claim fewer, or collect: %w", d.available, queue.ErrFull)
-		}
+// spaceLimit describes the space that a commit may use.
+type spaceLimit struct {
+	kind core.Kind // highest of the commit's calls; zero for recovery and settings
+
+	// full is set once the disk has run out of space. The commit then uses the
+	// reserve and does not flush, so the write buffer grows until Collect.
+	full      bool
+	available int64 // if full: free bytes plus the reserve
+}
+
+// check refuses a state that grows so far that Collect could not flush it. It
+// refuses claims earlier, which leaves space to settle them.
+func (l spaceLimit) check(next *state, oldSize, size int64) error {
+	if !l.full || size <= oldSize || l.kind < core.Settle {
 		return nil
 	}
-	each := s.reserveFileSize(d.st, size)
-	if ok, err := reserveHolds(p, each); ok || err != nil {
-		return err
+	need := 2*size + min(next.tree.Stored().Bytes, maxReserve/8)
+	if l.kind > core.Settle {
+		need += size
 	}
-	return resizeReserve(p, each)
+	if need > min(l.available+oldSize, maxStateBytes) {
+		return fmt.Errorf("the disk is full and the reserve has %d bytes left; collect to free space: %w", l.available, queue.ErrFull)
+	}
+	return nil
+}
+
+// ensureReserve grows the reserve files to each bytes, unless the disk is full.
+func ensureReserve(p *pins, each int64, space spaceLimit) error {
+	if space.full {
+		return nil
+	}
+	ok, err := reserveHolds(p, each)
+	if !ok && err == nil {
+		err = resizeReserve(p, each)
+	}
+	return err
 }
 
 // createReserve makes the reserve of a new store.

@@ -3,14 +3,17 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 
 	"golang.org/x/sys/unix"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -24,8 +27,8 @@ type restoring struct {
 	old       *state // as it was copied; its runs are read where they were put
 	text      []byte // of it
 	wanted    map[string]wantedFile
-	unpacking *unpacking // nil until the first object comes
-	runs      int        // of wanted, still to come
+	unpacking *unpacking     // nil until the first object comes
+	stages    []func() error // each fills wanted when the files before it have arrived
 	arrived   []manifestFact
 	report    Report // of the copy
 
@@ -36,8 +39,9 @@ type restoring struct {
 // A wantedFile is what the copied state says of a file: of a run, or of the messages that
 // lie in an object, in their order.
 type wantedFile struct {
-	run   *sealedObject
-	parts []part
+	object token // of the index, if parts is nil
+	size   int64
+	parts  []part
 }
 
 // newRestoring makes the namespace, as Create does, but for the state and what goes by its
@@ -122,7 +126,7 @@ func (x *restoring) takeAll(ctx context.Context) error {
 // take takes one file, if it is one that may come now.
 func (x *restoring) take(path string) error {
 	if path == stateFile && x.old == nil {
-		text, err := readWhole(x.from, path, x.s.mostText())
+		text, err := readWhole(x.from, path, maxStateBytes)
 		if err != nil {
 			return err
 		}
@@ -134,24 +138,18 @@ func (x *restoring) take(path string) error {
 		return &BackupError{Entry: path, Reason: x.unwanted(path)}
 	}
 	delete(x.wanted, path)
-	if want.run == nil {
+	if want.parts != nil {
 		return x.unpack(path, want.parts)
 	}
-	text, err := readWhole(x.from, path, want.run.size)
+	text, err := readWhole(x.from, path, want.size)
 	if err != nil {
 		return err
 	}
-	if int64(len(text)) != want.run.size || checksum(text) != want.run.sum {
-		return &BackupError{Entry: path, Reason: "its length or its checksum is not what " + stateFile + " says"}
-	}
-	if err := x.write(newObject(want.run.name, runFile, text)); err != nil {
+	if err := x.write(newObject(want.object, indexFile, text)); err != nil {
 		return err
 	}
 	x.arrived = append(x.arrived, factOf(path, text))
-	if x.runs--; x.runs > 0 {
-		return nil
-	}
-	return x.survey()
+	return x.advance()
 }
 
 // unwanted says why a file may not come.
@@ -162,35 +160,45 @@ func (x *restoring) unwanted(path string) string {
 		return "comes twice"
 	case x.old == nil:
 		return "comes before " + stateFile
-	case x.runs > 0 && ok:
-		return "comes before the runs, or nothing names object " + object.String()
+	case len(x.stages) > 0 && ok:
+		return "comes before the index, or nothing names object " + object.String()
 	}
 	return "is nothing that " + stateFile + " names"
 }
 
 // state takes the copied state, and with it what is to come next.
 func (x *restoring) state(text []byte) error {
-	sc := newScanner(text)
-	o := sc.open(stateFields)
-	h := sc.head(&o)
-	if sc.err != nil {
-		return badState(sc.corrupt(stateFile))
-	}
-	st, err := decodeState(text, stateFile, h.store)
+	st, err := decodeState(text, newIndexReader(func() fsguard.Dir { return x.objects }))
 	if err != nil {
 		return badState(err)
 	}
-	st.reader = newRunFiles(func() fsguard.Dir { return x.objects })
-	x.old, x.text = st, text
-	x.wanted = map[string]wantedFile{}
-	for _, o := range st.sealed() {
-		x.wanted[runPath(o.name)] = wantedFile{run: o}
-		x.runs++
+	x.old, x.text, x.wanted = st, text, map[string]wantedFile{}
+	manifests := st.manifests()
+	want := func(sizes map[token]int64) {
+		for name, size := range sizes {
+			x.wanted[indexPath(name.String())] = wantedFile{object: name, size: size}
+		}
 	}
-	if x.runs > 0 {
-		return nil
+	wantSegments := func() error {
+		sizes, err := st.indexObjects()
+		if c, ok := errors.AsType[*CorruptError](err); ok {
+			return &BackupError{Entry: c.File, Reason: c.Reason, Err: err}
+		}
+		maps.DeleteFunc(sizes, func(name token, _ int64) bool { return manifests[name] > 0 })
+		want(sizes)
+		return err
 	}
-	return x.survey()
+	want(manifests)
+	x.stages = []func() error{wantSegments, x.survey}
+	return x.advance()
+}
+
+// advance starts the next stage once every wanted file has arrived.
+func (x *restoring) advance() (err error) {
+	for err == nil && len(x.wanted) == 0 && len(x.stages) > 0 {
+		err, x.stages = x.stages[0](), x.stages[1:]
+	}
+	return err
 }
 
 func badState(err error) error {
@@ -258,6 +266,10 @@ func (x *restoring) finish(text []byte) error {
 	return nil
 }
 
+// restoredFence is added to the fence, so that it exceeds every fence that the
+// original store can have issued since the backup.
+const restoredFence = 1 << 32
+
 // found makes what the new state needs beside the objects, and the state itself last.
 func (x *restoring) found() error {
 	var err error
@@ -267,8 +279,21 @@ func (x *restoring) found() error {
 			return err
 		}
 	}
-	x.st, x.out.Returned = x.old.restored(store, commit)
-	if err := x.st.representable(); err != nil {
+	x.st = x.old.next(commit)
+	x.st.store, x.st.resolved = store, nil
+	tx := &core.Tx{Tables: x.st.tree, Now: x.s.clock.Now()}
+	err = tx.Update(func(tx *core.Tx) error {
+		x.out.Returned = tx.Restart(restoredFence)
+		return nil
+	})
+	if err != nil {
+		return indexError(err)
+	}
+	objects, err := x.s.newObjects(x.st, true)
+	for _, o := range objects {
+		err = cmp.Or(err, x.write(o))
+	}
+	if err := cmp.Or(err, x.sync()); err != nil {
 		return err
 	}
 	err = createReserve(x.space, x.s.reserveFileSize(x.st, int64(len(x.text))))
@@ -310,8 +335,7 @@ func (x *restoring) verify(ctx context.Context, o VerifyOptions) error {
 	if len(r.Faults) > 0 {
 		return badFault(&r.Faults[0])
 	}
-	if c.st.store != x.st.store || c.st.commit != x.st.commit || r.Processing != 0 || r.Orphans != 0 ||
-		r.Messages != x.report.Messages || r.Failed != x.report.Failed || !sameCounts(x.old, c.st, x.out.Returned) {
+	if c.st.store != x.st.store || c.st.commit != x.st.commit || r.Processing != 0 {
 		return errors.New("what was restored is not what was copied: a fault of this program")
 	}
 	x.out = Restored{

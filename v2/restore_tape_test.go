@@ -60,7 +60,7 @@ func tapedStore(t *testing.T) []taped {
 	var b bytes.Buffer
 	mustDo(t, second(s.BackupTar(t.Context(), &b, BackupOptions{})))
 	entries := untape(t, b.Bytes())
-	if len(entries) < 5 || entries[0].Name != stateFile || !strings.HasSuffix(entries[1].Name, runFile) || entries[len(entries)-1].Name != manifestFile {
+	if len(entries) < 5 || entries[0].Name != stateFile || !strings.HasSuffix(entries[1].Name, indexFile) || entries[len(entries)-1].Name != manifestFile {
 		t.Fatalf("%d entries: the copy is not what it was meant to be", len(entries))
 	}
 	return entries

@@ -96,7 +96,7 @@ func readsOf(w *crashtest.Wrapper) (opened map[string]int, payloads int) {
 			continue
 		}
 		switch path.Base(e.Path) {
-		case runFile:
+		case indexFile:
 			opened[e.Path]++
 		case payloadFile:
 			payloads++

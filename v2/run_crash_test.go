@@ -90,7 +90,7 @@ func withDeadOwnerOfRuns(t testing.TB, d *crashtest.Disk, s *Store) {
 	space := crashDir + "/" + namespaceDir
 	d.WriteRaw(space+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
 	d.MkdirAll(space + "/" + objectsDir + "/" + token{8}.String())
-	d.WriteRaw(space+"/"+objectsDir+"/"+token{8}.String()+"/"+runFile, []byte("half"))
+	d.WriteRaw(space+"/"+objectsDir+"/"+token{8}.String()+"/"+indexFile, []byte("half"))
 }
 
 // two gives a batch that seals two runs at once: one of what is due, one of what is

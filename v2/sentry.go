@@ -110,7 +110,7 @@ func (s *sentry) poll() {
 		}
 	}
 	file, err := w.fs.Stat(filepath.Join(w.space, stateFile))
-	now := w.clock.Now().millis()
+	now := w.clock.Now().Millis()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for p := range w.waiters {

@@ -3,11 +3,11 @@
 package holdfast
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"slices"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
@@ -87,59 +87,54 @@ func anyMends(batch []*call) bool {
 // reserve, and last without the other calls that enlarge the state.
 func (s *Store) commitAll(t *tenure, v *view, st *state, batch []*call) {
 	now := s.clock.Now()
-	var tight bool
-	var available int64
 	holders := newProver(s, t.pins)
 	defer holders.close()
-	v.dead = holders.dead
+	v.base = st
+	var space spaceLimit
 	for {
 		commit, err := newToken(s.rand)
 		if err != nil {
 			failAll(batch, err)
 			return
 		}
-		v.draft = newDraft(st, commit, now, s.cached.size)
-		v.draft.limit, v.draft.tight, v.draft.block = s.opts.MaxStateBytes, tight, s.opts.block
-		v.draft.available = available
 		reader := &payloads{objects: t.pins.objects}
-		v.load = func(r *ref) ([]byte, string, error) {
-			if i, ok := v.draft.itemOf[r.gen]; ok {
-				return bytes.Clone(v.draft.items[i].payload), "", nil
-			}
-			return reader.read(r)
+		s.begin(v, commit, now, reader)
+		v.tx.Dead = func(name string) (bool, error) {
+			holder, _ := parseToken(name) // the zero token is never dead
+			return holders.dead(holder)
 		}
-		room := s.decideAll(t, v, batch)
+		space.kind = s.decideAll(t, v, batch)
 		reader.close()
-		if !v.draft.dirty {
-			if v.reaps && s.swept == "" { // what others left before this handle was opened
+		if !v.tx.Changed() && v.next.settings == st.settings {
+			if v.reaps && s.swept == "" { // files left before this handle was opened
 				holders.sweep(st.holds())
 			}
 			return
 		}
-		err = s.commit(t, v.draft, room)
+		err = s.commit(t, v.next, now, space)
 		t.reserveUsed = t.reserveUsed || isFull(err)
 		switch {
 		case err == nil:
 			if v.reaps {
-				holders.sweep(v.draft.st.holds())
+				holders.sweep(v.next.holds())
 			}
 			return
-		case noRoom(err) && room == enqueuing:
-			batch = refuse(batch, err, func(c *call) bool { return c.enqueues })
+		case noRoom(err) && space.kind == core.Enqueue:
+			batch = refuse(batch, err, func(c *call) bool { return c.kind == core.Enqueue })
 		case noRoom(err) && slices.ContainsFunc(batch, (*call).writesPayload):
 			batch = refuse(batch, err, (*call).writesPayload)
-		case isFull(err) && !tight:
-			tight = true
+		case isFull(err) && !space.full:
+			space.full = true
 			removeTemps(t.pins)
 			// Measure before releasing the reserve: statfs may report
 			// freed blocks late.
-			if available, err = availableBytes(t.pins); err != nil {
+			if space.available, err = availableBytes(t.pins); err != nil {
 				failCommit(batch, err)
 				return
 			}
 		case isFull(err) && freeSpace(t.pins, 0):
-		case noRoom(err) && room == claiming:
-			batch = refuse(batch, err, func(c *call) bool { return c.grows })
+		case noRoom(err) && space.kind == core.Grow:
+			batch = refuse(batch, err, func(c *call) bool { return c.kind >= core.Grow })
 		default:
 			failCommit(batch, asFull(err))
 			return
@@ -153,7 +148,7 @@ func (s *Store) commitAll(t *tenure, v *view, st *state, batch []*call) {
 }
 
 // decideAll runs every call of the batch on the draft and reports what room they take.
-func (s *Store) decideAll(t *tenure, v *view, batch []*call) (takes roomFor) {
+func (s *Store) decideAll(t *tenure, v *view, batch []*call) (takes core.Kind) {
 	var room error
 	asked := false
 	for _, c := range batch {
@@ -161,20 +156,15 @@ func (s *Store) decideAll(t *tenure, v *view, batch []*call) (takes roomFor) {
 		case c.writes && !v.settled:
 			c.err = &StaleLockError{Owner: t.found}
 			continue
-		case c.enqueues && !asked:
+		case c.kind == core.Enqueue && !asked:
 			room, asked = s.room(t.pins), true
 		}
-		if c.enqueues && room != nil {
+		if c.kind == core.Enqueue && room != nil {
 			c.err = room
 			continue
 		}
-		c.err = c.decide(v)
-		switch {
-		case c.err != nil:
-		case c.enqueues:
-			takes = enqueuing
-		case c.grows:
-			takes = max(takes, claiming)
+		if c.err = indexError(c.decide(v)); c.err == nil {
+			takes = max(takes, c.kind)
 		}
 	}
 	return takes

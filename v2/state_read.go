@@ -55,9 +55,13 @@ func (s *Store) current(p *pins) (*state, error) {
 		s.cached.file = file
 		return s.cached.st, nil
 	}
+	earlier := s.cached
 	s.forget()
 	if s.cached, err = s.readState(p, file); err != nil {
 		return nil, errors.Join(err, file.Close())
+	}
+	if earlier != nil {
+		s.cached.st.tree.Inherit(earlier.st.tree)
 	}
 	s.cached.file = file
 	return s.cached.st, nil
@@ -130,27 +134,22 @@ func (s *Store) readState(p *pins, file fsguard.File) (*cachedState, error) {
 	if err != nil {
 		return nil, err
 	}
-	text, err := fsguard.ReadAll(file, s.mostText())
+	text, err := fsguard.ReadAll(file, maxStateBytes)
 	if errors.Is(err, fsguard.ErrTooLong) {
-		return nil, s.tooLong()
+		return nil, &CorruptError{File: stateFile, Offset: maxStateBytes, Reason: "longer than any state file"}
 	}
 	if err != nil {
 		return nil, err
 	}
 	s.parses.Add(1)
-	st, err := decodeState(text, stateFile, store)
+	st, err := decodeState(text, s.index)
 	if err != nil {
 		return nil, err
 	}
-	st.reader = s.runs
-	return &cachedState{st: st, info: info, head: bytes.Clone(stateHead(text)), size: int64(len(text))}, nil
-}
-
-// mostText is the length of a state that this handle reads.
-func (s *Store) mostText() int64 { return 2 * s.opts.MaxStateBytes }
-
-func (s *Store) tooLong() error {
-	return fmt.Errorf("%s is longer than %d bytes, twice Options.MaxStateBytes: %w", stateFile, s.mostText(), ErrBound)
+	if st.store != store {
+		return nil, &CorruptError{File: stateFile, Offset: -1, Reason: fmt.Sprintf("belongs to store %s, but %s names %s", st.store, formatFile, store)}
+	}
+	return &cachedState{st: st, info: info, head: stateHead(st), size: int64(len(text))}, nil
 }
 
 func readFormat(p *pins) (token, error) {
@@ -161,5 +160,5 @@ func readFormat(p *pins) (token, error) {
 	if err != nil {
 		return token{}, err
 	}
-	return decodeFormat(text, formatFile)
+	return decodeFormat(text)
 }

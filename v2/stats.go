@@ -35,15 +35,15 @@ type Stats struct {
 	Parses uint64
 
 	// Syncs are the calls of fsync that Commits took, and BytesWritten what those wrote:
-	// payloads, runs and the state.
+	// payloads, index objects and the state.
 	Syncs, BytesWritten uint64
 
 	// ObjectsMade counts the payload objects that commits created.
 	ObjectsMade uint64
 
-	// RunsSealed are the runs that commits moved a queue's middle, or failed messages, out
-	// into; RunsRead are runs that were read from the disk.
-	RunsSealed, RunsRead uint64
+	// IndexObjects counts the segments and manifests that commits wrote.
+	// IndexReads counts the reads of them that missed the cache.
+	IndexObjects, IndexReads uint64
 
 	// LastRevision is that of the newest commit of this handle; 0: there is none.
 	LastRevision uint64
@@ -52,11 +52,11 @@ type Stats struct {
 // counters are what Stats tells, beside commits and parses. The run that owns the pipeline
 // adds; anybody reads.
 type counters struct {
-	calls, rounds, largest    atomic.Uint64
-	retries, uncertain, waits atomic.Uint64
-	syncs, bytes              atomic.Uint64
-	made, sealed              atomic.Uint64
-	revision                  atomic.Uint64
+	calls, rounds, largest         atomic.Uint64
+	retries, uncertain, waits      atomic.Uint64
+	syncs, bytes                   atomic.Uint64
+	made, indexObjects, indexReads atomic.Uint64
+	revision                       atomic.Uint64
 }
 
 // Stats tells what this handle did since it was opened. It may be called at any time, also
@@ -68,8 +68,8 @@ func (s *Store) Stats() Stats {
 		Commits: uint64(s.commits.Load()), Retries: c.retries.Load(), Uncertain: c.uncertain.Load(),
 		LockWaits: c.waits.Load(), Parses: uint64(s.parses.Load()),
 		Syncs: c.syncs.Load(), BytesWritten: c.bytes.Load(),
-		ObjectsMade: c.made.Load(),
-		RunsSealed:  c.sealed.Load(), RunsRead: s.runs.reads.Load(),
+		ObjectsMade:  c.made.Load(),
+		IndexObjects: c.indexObjects.Load(), IndexReads: c.indexReads.Load(),
 		LastRevision: c.revision.Load(),
 	}
 }
@@ -88,8 +88,8 @@ func (c *counters) wrote(w *writing, objects []object, state int, revision uint6
 	bytes := uint64(state)
 	for _, o := range objects {
 		bytes += uint64(len(o.data))
-		if o.file == runFile {
-			c.sealed.Add(1)
+		if o.file == indexFile {
+			c.indexObjects.Add(1)
 		} else {
 			c.made.Add(1)
 		}

@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -12,13 +13,20 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/index"
 )
 
 // A Store is an open store. All methods are safe for concurrent use; any number of
 // handles, in one process or many, may be open on one directory.
+//
+// It implements [queue.Store], which documents the queue methods. Each of them
+// may also return ErrStaleLock, ErrImporting, ErrCorrupt or a filesystem error.
 type Store struct {
+	*operations
+
 	dir      string
 	opts     Options
 	readOnly bool
@@ -40,7 +48,7 @@ type Store struct {
 	pins       *pins
 	known      *identities
 	cached     *cachedState
-	runs       *runFiles
+	index      *index.Reader
 	seen       outcome          // the newest state that was current under the lock
 	text       []byte           // buffer of the encoded state
 	open       *uncertainCommit // ours, not resolved yet
@@ -89,33 +97,19 @@ func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
 	s.fs, s.clock, s.rand = s.opts.fs, s.opts.clock, s.opts.rand
 	s.idle = sync.NewCond(&s.mu)
 	s.wake = newWaker(s)
-	s.runs = newRunFiles(func() fsguard.Dir { return s.pins.objects })
+	s.index = newIndexReader(func() fsguard.Dir {
+		s.counted.indexReads.Add(1)
+		return s.pins.objects
+	})
+	s.operations = core.NewStore(backend{s}, s.opts.MaxPayloadBytes, s.opts.MaxPayloadDepth)
 	return s, nil
 }
 
-// The range of Options.MaxStateBytes: a small one leaves no room beside what recovery
-// needs, and readers take twice the large one.
-const (
-	leastStateBytes = 64 << 10
-	mostStateBytes  = 1 << 40
-)
-
 func (o *Options) fill() error {
-	for _, bound := range []struct {
-		name string
-		v    *int64
-		def  int64
-	}{{"MaxStateBytes", &o.MaxStateBytes, DefaultMaxStateBytes}, {"LookAfter", (*int64)(&o.LookAfter), 0}} {
-		if *bound.v < 0 {
-			return fmt.Errorf("%s is negative: %w", bound.name, queue.ErrInvalid)
-		}
-		if *bound.v == 0 {
-			*bound.v = bound.def
-		}
+	if o.LookAfter < 0 {
+		return fmt.Errorf("LookAfter is negative: %w", queue.ErrInvalid)
 	}
-	if o.MaxStateBytes < leastStateBytes || o.MaxStateBytes > mostStateBytes {
-		return fmt.Errorf("MaxStateBytes is %d: from %d to %d: %w", o.MaxStateBytes, leastStateBytes, int64(mostStateBytes), queue.ErrInvalid)
-	}
+	o.index = cmp.Or(o.index, index.DefaultConfig)
 	if o.MaxPayloadBytes < 0 || o.MaxPayloadDepth < 0 {
 		return fmt.Errorf("MaxPayloadBytes or MaxPayloadDepth is negative: %w", queue.ErrInvalid)
 	}

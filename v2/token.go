@@ -6,8 +6,6 @@ import (
 	"encoding/base32"
 	"fmt"
 	"io"
-	"strconv"
-	"strings"
 )
 
 // A token is 128 random bits: it names a store, a commit, an object or a holder,
@@ -33,8 +31,6 @@ func (t token) String() string {
 	return string(b[:])
 }
 
-func (t token) append(b []byte) []byte { return tokenText.AppendEncode(b, t[:]) }
-
 func (t token) zero() bool { return t == token{} }
 
 // parseToken takes only the one spelling that String gives: the two bits that the
@@ -57,36 +53,15 @@ func parseToken[T string | []byte](s T) (token, bool) {
 	return t, true
 }
 
-// A generation names one acceptance of a message: the commit that accepted it and
-// its place in that commit. It is never reused, because a commit token never is,
-// not even that of a commit that was published and lost.
-type generation struct {
-	commit token
-	index  uint32
-}
+// MarshalText implements encoding.TextMarshaler.
+func (t token) MarshalText() ([]byte, error) { return tokenText.AppendEncode(nil, t[:]), nil }
 
-func (g generation) String() string {
-	return g.commit.String() + "." + strconv.FormatUint(uint64(g.index), 10)
-}
-
-func (g generation) append(b []byte) []byte {
-	b = g.commit.append(b)
-	b = append(b, '.')
-	return strconv.AppendUint(b, uint64(g.index), 10)
-}
-
-func parseGeneration(s string) (generation, bool) {
-	head, tail, ok := strings.Cut(s, ".")
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (t *token) UnmarshalText(text []byte) error {
+	parsed, ok := parseToken(text)
 	if !ok {
-		return generation{}, false
+		return fmt.Errorf("%.64q is not a token", text)
 	}
-	commit, ok := parseToken(head)
-	if !ok {
-		return generation{}, false
-	}
-	index, err := strconv.ParseUint(tail, 10, 32)
-	if err != nil || strconv.FormatUint(index, 10) != tail {
-		return generation{}, false
-	}
-	return generation{commit, uint32(index)}, true
+	*t = parsed
+	return nil
 }

@@ -8,8 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 func TestEnqueueByStanding(t *testing.T) {

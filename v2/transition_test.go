@@ -14,8 +14,9 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/queue"
 	"pgregory.net/rapid"
+
+	"example.com/holdfast/queue"
 )
 
 // The transitions are tested on drafts, without a disk: transition_*_test.go has a

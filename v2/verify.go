@@ -53,7 +53,7 @@ type Report struct {
 	Overdue      int64 `json:"overdue"`       // of those, with a lease that is over: for a reaping to end
 	Failed       int64 `json:"failed"`        // messages set aside, until somebody reprocesses or purges them
 	OpenImports  int64 `json:"open_imports"`  // whose queues wait for them
-	Runs         int64 `json:"runs"`          // sealed blocks of pending and failed messages
+	IndexObjects int64 `json:"index_objects"` // segments and manifests
 	Objects      int64 `json:"objects"`       // that something refers to, runs included
 	PayloadBytes int64 `json:"payload_bytes"` // of messages, live and failed
 
@@ -69,7 +69,7 @@ type Report struct {
 
 // A Fault is one thing that is not as it must be.
 type Fault struct {
-	Code   string `json:"code"` // state, run, payload, counters, file, lock
+	Code   string `json:"code"` // state, index, payload, file, lock
 	File   string `json:"file"`
 	Queue  string `json:"queue,omitempty"`
 	ID     string `json:"id,omitempty"`
@@ -210,10 +210,6 @@ func (x *inspection) finish(ctx context.Context, o VerifyOptions) error {
 	if err := x.gather(); err != nil {
 		return err
 	}
-	failed := x.st.failedOf()
-	for _, q := range x.st.queues {
-		verifyCounters(q, failed[q.name], &x.report)
-	}
 	if err := x.read(ctx, o); err != nil {
 		return err
 	}
@@ -224,33 +220,6 @@ func (x *inspection) finish(ctx context.Context, o VerifyOptions) error {
 	x.report.Faults = append(x.report.Faults, files...)
 	x.report.OK = len(x.report.Faults) == 0
 	return nil
-}
-
-// run notes what came of reading a run: sound, damaged, or not readable now.
-func (r *Report) run(name token, queueName string, err error) (sound bool, unread error) {
-	r.Runs++
-	switch {
-	case isDamage(err):
-		r.Faults = append(r.Faults, Fault{Code: "run", File: runPath(name), Queue: queueName, Reason: err.Error()})
-		return false, nil
-	case err != nil:
-		return false, err
-	}
-	return true, nil
-}
-
-// verifyCounters checks that what was counted and what is there agree.
-func verifyCounters(q *queueState, failed uint64, report *Report) {
-	live := uint64(q.live())
-	c := q.counters
-	if got := c.Enqueued + c.Reprocessed - c.Superseded - c.Completed - c.Failed - c.Cleared; got != live {
-		report.Faults = append(report.Faults, Fault{Code: "counters", File: stateFile, Queue: q.name,
-			Reason: fmt.Sprintf("the counters say %d live messages, there are %d", got, live)})
-	}
-	if got := c.Failed - c.Reprocessed - c.Purged; got != failed {
-		report.Faults = append(report.Faults, Fault{Code: "counters", File: stateFile, Queue: q.name,
-			Reason: fmt.Sprintf("the counters say %d failed messages, there are %d", got, failed)})
-	}
 }
 
 // isDamage reports whether what was read is not as it must be, rather than that the reading

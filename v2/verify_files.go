@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -93,33 +94,27 @@ func (x *inspection) weighOrphans() error {
 	return nil
 }
 
-// objectsOf gives every object that something refers to, runs included.
+// objectsOf returns every object that st refers to. It reads all its messages.
 func objectsOf(st *state) (map[token]bool, error) {
+	segments, err := st.indexObjects()
+	if err != nil {
+		return nil, err
+	}
 	named := map[token]bool{}
-	for _, q := range st.queues {
-		for _, r := range q.runs {
-			named[r.name] = true
-		}
+	for name := range segments {
+		named[name] = true
 	}
-	for _, f := range st.failed {
-		for _, r := range f.runs {
-			named[r.name] = true
+	return named, st.view(func(tx *core.Tx) error {
+		for m := range tx.Messages {
+			named[refOf(m.Payload).object] = true
 		}
-	}
-	err := st.refs(func(_, _ string, r *ref) bool {
-		named[r.object] = true
-		return true
+		return nil
 	})
-	return named, err
 }
 
 // orphans counts the objects that nothing refers to, and their bytes.
-func orphans(p *pins, st *state) (count, bytes int64, err error) {
-	names, err := p.objects.ReadDir()
-	if err != nil {
-		return 0, 0, err
-	}
-	named, err := objectsOf(st)
+func orphans(h *held, names []string) (count, bytes int64, err error) {
+	named, err := objectsOf(h.st)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -128,7 +123,7 @@ func orphans(p *pins, st *state) (count, bytes int64, err error) {
 			continue
 		}
 		count++
-		size, err := orphanBytes(p.objects, name)
+		size, err := orphanBytes(h.objects, name)
 		if err != nil {
 			return 0, 0, err
 		}
@@ -146,7 +141,7 @@ func orphanBytes(objects fsguard.Dir, name string) (size int64, err error) {
 		return 0, err
 	}
 	defer d.Close()
-	for _, file := range []string{payloadFile, runFile} {
+	for _, file := range []string{payloadFile, indexFile} {
 		info, err := d.Lstat(file)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

@@ -4,8 +4,13 @@ package holdfast
 
 import (
 	"cmp"
+	"errors"
 	"slices"
+	"strings"
 	"time"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
 )
 
 // A part is where the payload of one message lies.
@@ -20,121 +25,67 @@ func comparePlaces(a, b part) int {
 	return cmp.Or(slices.Compare(a.object[:], b.object[:]), cmp.Compare(a.off, b.off))
 }
 
-// gather goes once through everything that the state and its runs refer to, and reads each
-// run once. Damaged runs are left out: their messages cannot be looked at.
+// gather checks the index and lists the payloads. If the index is damaged, it
+// reports faults and the list is incomplete.
 func (x *inspection) gather() error {
-	r, sound := &x.report, newSoundness()
-	for _, m := range x.st.imports {
-		if m.open {
-			r.OpenImports++
+	errs := x.st.tree.Check()
+	if errs == nil {
+		errs = append(errs, x.st.view(x.gatherMessages))
+	}
+	for _, err := range errs {
+		if err = indexError(err); !isDamage(err) {
+			return err
+		}
+		x.damaged = true
+		if c, ok := errors.AsType[*CorruptError](err); ok {
+			x.report.fault("index", c.File, c.Reason)
+		} else {
+			x.report.fault("index", objectsDir, err.Error())
 		}
 	}
-	for _, q := range x.st.queues {
-		sound.queue()
-		for _, s := range q.slots {
-			sound.slot(q, s)
-			x.slot(q.name, s)
-		}
-		for _, run := range q.runs {
-			b, err := x.st.reader.members(run)
-			whole, err := x.readable(run.name, q.name, err)
-			if err != nil {
-				return err
-			}
-			if !whole {
-				continue
-			}
-			for i, s := range b.slots {
-				if run.has(i) {
-					sound.member(q, s)
-					x.slot(q.name, s)
-				}
-			}
-		}
-	}
-	oldest := int64(-1)
-	evidence := func(e *failedEntry) {
-		x.part(e.queue, e.id, &e.ref)
-		r.Failed++
-		if oldest < 0 || e.at < oldest {
-			oldest = e.at
-		}
-	}
-	for _, f := range x.st.failed {
-		sound.space()
-		for _, e := range f.entries {
-			sound.ref(&e.ref)
-			evidence(e)
-		}
-		for _, run := range f.runs {
-			all, err := x.st.reader.buried(run)
-			whole, err := x.readable(run.name, "", err)
-			if err != nil {
-				return err
-			}
-			if !whole {
-				continue
-			}
-			for i, e := range all {
-				if run.has(i) {
-					sound.buried(f, e)
-					evidence(e)
-				}
-			}
-		}
-	}
-	if oldest >= 0 {
-		at := time.UnixMilli(oldest).UTC()
-		r.OldestFailed = &at
-	}
-	if err := sound.verdict(); err != nil {
-		r.fault("run", stateFile, err.Error())
-	}
-	x.oneUseEach()
 	return nil
 }
 
-// oneUseEach notes messages whose payload lies in what is named as a run: an object has one
-// file. That no two runs are one the decoder sees to.
-func (x *inspection) oneUseEach() {
-	runs := map[token]bool{}
-	for _, run := range x.st.sealed() {
-		runs[run.name] = true
+func (x *inspection) gatherMessages(tx *core.Tx) error {
+	r := &x.report
+	segments, err := x.st.indexObjects()
+	if err != nil {
+		return err
 	}
-	for _, p := range x.parts {
-		if runs[p.object] {
-			x.report.Faults = append(x.report.Faults, Fault{
-				Code: "run", File: payloadPath(p.object), Queue: p.queue, ID: p.id, Reason: "the payload is said to lie in an object that is named as a run",
-			})
-		}
-	}
-}
-
-// readable notes a run that was read, or that is damaged.
-func (x *inspection) readable(name token, queueName string, err error) (whole bool, unread error) {
-	whole, err = x.report.run(name, queueName, err)
-	if whole {
+	for name := range segments {
 		x.named[name] = true
-	} else {
-		x.damaged = true
+		r.IndexObjects++
 	}
-	return whole, err
-}
-
-func (x *inspection) slot(name string, s *slot) {
-	for _, r := range s.refs() {
-		x.part(name, s.id, r)
-		x.report.Messages++
-	}
-	if c := s.claimed; c != nil && c.returned == leased {
-		x.report.Processing++
-		if c.lease.over(x.now) {
-			x.report.Overdue++
+	tx.Imports(func(_, _ string, closed bool) {
+		if !closed {
+			r.OpenImports++
+		}
+	})
+	for m := range tx.Messages {
+		p := refOf(m.Payload)
+		x.parts = append(x.parts, part{p.object, p.off, p.size, p.sum, strings.Clone(m.Queue), strings.Clone(m.ID)})
+		x.named[p.object] = true
+		if m.State == queue.Failed {
+			r.Failed++
+			if at := time.UnixMilli(m.FailedAt).UTC(); r.OldestFailed == nil || at.Before(*r.OldestFailed) {
+				r.OldestFailed = &at
+			}
+			continue
+		}
+		r.Messages++
+		if m.State == queue.Processing {
+			r.Processing++
+			if m.Lease.Expired(x.now) {
+				r.Overdue++
+			}
 		}
 	}
-}
-
-func (x *inspection) part(name, id string, r *ref) {
-	x.parts = append(x.parts, part{r.object, r.off, r.size, r.sum, name, id})
-	x.named[r.object] = true
+	for parts := range byObject(x.parts) {
+		for i, p := range parts {
+			if segments[p.object] > 0 || i > 0 && p.off < parts[i-1].off+parts[i-1].size {
+				return &CorruptError{File: payloadPath(p.object), Offset: p.off, Reason: "the payload of " + p.queue + "/" + p.id + " overlaps other data"}
+			}
+		}
+	}
+	return tx.Check()
 }

@@ -181,6 +181,7 @@ func (m *Message) valid(failed bool) bool {
 type Ref struct {
 	Record    string // key of its slot or failed record
 	Queue, ID string
+	FailedAt  int64
 	*Message
 }
 
@@ -190,9 +191,9 @@ func Refs(key string, record any) iter.Seq[Ref] {
 		switch r := record.(type) {
 		case Slot:
 			name, id := splitKey(key)
-			r.messages(func(m *Message) bool { return yield(Ref{key, name, id, m}) })
+			r.messages(func(m *Message) bool { return yield(Ref{key, name, id, 0, m}) })
 		case Failed:
-			yield(Ref{key, r.Queue, r.ID, r.Message})
+			yield(Ref{key, r.Queue, r.ID, r.FailedAt, r.Message})
 		}
 	}
 }

@@ -3,6 +3,7 @@ package core
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -126,4 +127,23 @@ func (tx *Tx) replacePayload(r queue.Receipt, payload []byte) error {
 	m.Payload = newPayload(payload)
 	q.putSlot(r.ID, s, Slot{s.Pending, &m})
 	return nil
+}
+
+// Restart prepares a restored copy: it releases every lease, raises the fence
+// by gap, and returns the number of released messages.
+func (tx *Tx) Restart(gap uint64) (count int64) {
+	for _, q := range tx.selectQueues(nil) {
+		for q.Removal != "" { // a released message must not fall under it
+			q.continueRemoval()
+		}
+		for _, e := range tx.oldest(q.inStates(queue.Processing), 0, math.MaxInt) {
+			s, _ := q.resolve(e)
+			q.release(e.id, s, 0)
+			count++
+		}
+	}
+	if fence := tx.Fence(); fence <= MaxNumber-gap {
+		set(tx, fenceKey, fence, fence+gap)
+	}
+	return count
 }

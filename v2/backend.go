@@ -1,0 +1,147 @@
+//go:build unix
+
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+)
+
+// operations provides the methods of queue.Store.
+type operations = core.Store
+
+// backend runs the state machine's operations through the commit pipeline.
+type backend struct{ *Store }
+
+func (b backend) Run(ctx context.Context, op *core.Op) error {
+	if op.Kind == core.Read {
+		return b.look(ctx, func(v *view) error { return v.tx.View(op.Apply) })
+	}
+	c := &call{writes: true, kind: op.Kind, uncertain: op.Uncertain, decide: func(v *view) error {
+		v.reaps = v.reaps || op.Reaps
+		return v.tx.Update(op.Apply)
+	}}
+	for _, size := range op.Payloads {
+		if c.bytes += int64(size); size > smallPayload {
+			c.objects++
+		}
+	}
+	return b.submit(ctx, c)
+}
+
+// Await always takes the lock: an unlocked read cannot prove completion.
+func (b backend) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	waiter, err := b.wake.join()
+	if err != nil {
+		return err
+	}
+	defer b.wake.leave(waiter)
+	for {
+		var done bool
+		var seen sight
+		err := b.submit(ctx, &call{decide: func(v *view) error {
+			b.wake.looks.Add(1)
+			if !v.settled {
+				return &StaleLockError{Owner: *v.owner}
+			}
+			seen = sight{file: b.cached.info, young: young(b.cached.info), commit: v.base.commit}
+			return v.tx.View(func(tx *core.Tx) error {
+				done, seen.next = check(tx)
+				return nil
+			})
+		}})
+		if _, ok := errors.AsType[*bystanderError](err); ok {
+			continue // the batch's commit failed, so the result is void
+		}
+		if err != nil || done {
+			return err
+		}
+		if err := b.wake.park(ctx, waiter, seen); err != nil {
+			return err
+		}
+	}
+}
+
+// begin starts a transaction on v.base.
+func (s *Store) begin(v *view, commit token, now instant, reader *payloads) {
+	v.next = v.base.next(commit)
+	v.tx = &core.Tx{
+		Tables: v.next.tree, StoreID: s.ID(), Commit: commit.String(), Base: v.base.revision,
+		Now: now, Unconfirmed: !v.settled,
+		ReadPayload: func(p *core.Payload) ([]byte, string, error) { return reader.read(refOf(p)) },
+		Holder: sync.OnceValues(func() (string, error) {
+			holder, err := s.holder(v.pins)
+			return holder.String(), err
+		}),
+		Importing: func(name, text string) error {
+			t, _ := parseToken(text) // only for the message
+			return &ImportingError{Queue: name, Token: ImportToken(t)}
+		},
+	}
+}
+
+// Status implements queue.Store. If the lock's last owner did not finish, the
+// status names it and is never complete. With o.Orphans it also reads the whole
+// index, after releasing the lock.
+func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+	if err := core.CheckQueues(o.Queues); err != nil {
+		return queue.Status{}, err
+	}
+	var out queue.Status
+	var snapshot *held
+	var names []string
+	defer func() { snapshot.release() }()
+	err := s.look(ctx, func(v *view) (err error) {
+		if o.Orphans {
+			snapshot.release() // from an earlier attempt
+			if snapshot, err = v.hold(); errors.Is(err, ErrBusy) || errors.Is(err, errMoved) {
+				err = nil // an unlocked read raced with a writer: the count is unknown
+			} else if err == nil {
+				names, err = v.pins.objects.ReadDir()
+			}
+		}
+		return cmp.Or(err, v.tx.View(func(tx *core.Tx) error {
+			out = tx.Status(o.Queues)
+			out.Owner = v.owner
+			return nil
+		}))
+	})
+	if err == nil && snapshot != nil {
+		if out.Orphans, out.OrphanBytes, err = orphans(snapshot, names); isDamage(err) {
+			out.Orphans, out.OrphanBytes, err = -1, -1, nil
+		}
+	}
+	if err != nil {
+		return queue.Status{}, err
+	}
+	return out, nil
+}
+
+// Settings returns the settings kept in the store.
+func (s *Store) Settings(ctx context.Context) (out Settings, err error) {
+	err = s.look(ctx, func(v *view) error {
+		out = v.next.settings
+		return nil
+	})
+	return out, err
+}
+
+// Set changes the settings for every process that uses the store. On nil the
+// change is durable.
+func (s *Store) Set(ctx context.Context, settings Settings) error {
+	if err := settings.check(); err != nil {
+		return err
+	}
+	return s.submit(ctx, &call{writes: true, decide: func(v *view) error {
+		v.next.settings = settings
+		return nil
+	}})
+}
