@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"io"
+	"os"
 
 	holdfast "example.com/holdfast/v2"
 
@@ -17,6 +18,7 @@ type store interface {
 	queue.Store
 	queue.Collector
 	ID() string
+	Holder(ctx context.Context) (*os.File, error)
 	Recover(ctx context.Context) (holdfast.Recovery, error)
 	Collect(ctx context.Context, o holdfast.CollectOptions) (holdfast.CollectReport, error)
 	PurgeLost(ctx context.Context, o queue.PurgeOptions) (uint64, error)

@@ -7,6 +7,9 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
+
+	"example.com/holdfast/internal/supervise"
 )
 
 // untilSignal gives a context that SIGINT, SIGTERM or SIGHUP ends. A second one ends the
@@ -29,8 +32,14 @@ func untilSignal() (ctx context.Context, stop func()) {
 	go func() {
 		<-told
 		cancel()
-		if again, ok := (<-told).(syscall.Signal); ok {
-			os.Exit(128 + int(again))
+		// One event can send two signals: timeout(1) signals its child and then
+		// its group, and both the shell and the kernel report a hangup.
+		first := time.Now()
+		for again := range told {
+			if time.Since(first) > 50*time.Millisecond {
+				supervise.KillAll()
+				os.Exit(128 + int(again.(syscall.Signal)))
+			}
 		}
 	}()
 	return ctx, func() {

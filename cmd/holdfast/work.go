@@ -6,13 +6,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"log/slog"
 	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"example.com/holdfast/internal/supervise"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
@@ -23,6 +22,7 @@ type workOrder struct {
 	argv          []string
 	options       worker.Options
 	drain         time.Duration
+	limits        supervise.Limits
 	untilComplete bool
 	verbose       bool
 }
@@ -46,15 +46,22 @@ HOLDFAST_DIR. Its exit status settles the message:
                    to that, and at --max-failures to failed
   ended by signal  a failure likewise
 
-The end of what it writes to stderr is kept as the last error. While the command runs
-its lease is renewed. If this process is killed the command goes on, and counts as
-alive: nobody else gets its message until it has ended, or until the lease is over.
-Leases of processes that died, and those past their deadline, are reaped while this
-one runs.
+An attempt is the command and every process it starts. The lease is renewed until all
+of them have ended; only then is the message settled. After exit 0, background
+processes are waited for. After a failure they are stopped. The end of stderr is kept
+as the last error.
 
-These drain: nothing more is claimed, running commands may end within
---drain. Then they get SIGTERM, and SIGKILL 10 seconds later; when they have ended
-their messages go back, excused. A second signal ends this process at once.
+Stopping an attempt sends SIGTERM to all its processes, and SIGKILL after --grace. A
+stopped attempt is never acked, whatever its exit status. At --timeout it is a failure.
+
+SIGINT, SIGTERM and SIGHUP drain: nothing more is claimed, and after --drain the
+remaining attempts are stopped and their messages released. A second signal kills
+them and exits at once.
+
+If the worker is killed, a running command goes on, with its whole payload and working
+output, for up to a third of --lease. Then it is stopped, so that it ends before its
+lease does. Its message is not acked, and is delivered again once the command has ended.
+A running worker reaps expired leases and those of dead workers.
 
 With --until-complete it ends when nothing is pending and nothing processing, and says
 how many of the queue's messages are in failed. Complete is not success: the exit code
@@ -62,7 +69,9 @@ is 0 whatever failed.
 
 Standard output belongs to the commands. What happens is logged on stderr; with -v acks
 too, with --json as JSON lines. What the commands write to stderr is passed through
-unchanged between the lines of the log, also with --json.`,
+unchanged between the lines of the log, also with --json. If standard output cannot be
+written, the message is released and the worker drains and exits with 4, unless
+standard output is the same file as stderr and so only a log.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dash := cmd.ArgsLenAtDash()
@@ -89,27 +98,33 @@ unchanged between the lines of the log, also with --json.`,
 				return usagef("--max-lapses 0: want at least 1")
 			case o.CollectEvery < 0:
 				return usagef("--collect-every %s: from 0s", o.CollectEvery)
+			case w.limits.Timeout < 0:
+				return usagef("--timeout %s: must not be negative", w.limits.Timeout)
+			case w.limits.Grace < 0:
+				return usagef("--grace %s: must not be negative", w.limits.Grace)
 			case w.drain < 0:
 				return usagef("--drain %s: from 0s", w.drain)
 			}
 			o.Lease = d
-			// The commands are ended by ourselves, so that their messages go back when they
-			// have ended and not before; the library's own bounds come behind that.
-			o.Drain = w.drain + endWithin + behind
-			o.Grace = endWithin + behind
+			// The handler stops its own processes. The worker must keep each lease
+			// until they have ended, so its limits are turned off.
+			o.Drain, o.Grace = queue.MaxLease, queue.MaxLease
+			// Leases are renewed every third, so two thirds remain if we die.
+			w.limits.OrphanStop, w.limits.OrphanKill = d/3, d/5*3
 			return about(a.work(cmd.Context(), w), facts{queue: w.queue})
 		},
 	}
 	flags := cmd.Flags()
 	flags.IntVarP(&o.Concurrency, "concurrency", "c", 1, "run up to this many commands at once")
 	flags.StringVar(&lease, "lease", worker.DefaultLease.String(), "how long a claim holds unless renewed")
-	flags.DurationVar(&o.Timeout, "timeout", 0, "end a command with SIGTERM after so long; a failure (0: no limit)")
+	flags.DurationVar(&w.limits.Timeout, "timeout", 0, "stop an attempt after this long and count a failure (0: no limit)")
+	flags.DurationVar(&w.limits.Grace, "grace", worker.DefaultGrace, "time from SIGTERM to SIGKILL when an attempt is stopped")
 	flags.Uint64Var(&o.Retry.MaxFailures, "max-failures", queue.DefaultMaxFailures, "to failed after so many failures")
 	flags.Uint64Var(&o.Retry.MaxLapses, "max-lapses", queue.DefaultMaxLapses, "to failed after so many claims that ended by reaping")
 	flags.DurationVar(&o.Retry.Base, "base-delay", worker.DefaultBase, "the longest delay after a first failure; it doubles with each")
 	flags.DurationVar(&o.Retry.Max, "max-delay", worker.DefaultMaxDelay, "the longest delay")
 	flags.DurationVar(&w.drain, "drain", worker.DefaultDrain, "how long running commands may go on after the signal")
-	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free what nothing refers to so often (0: never)")
+	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free the space of finished messages at start and at this interval (0: never)")
 	flags.StringVar(&o.Label, "label", "", "who claims, for people who look")
 	flags.BoolVar(&o.Fair, "fair", false, "rotate over the keys in place of the oldest first")
 	flags.BoolVar(&w.untilComplete, "until-complete", false, "end when nothing is pending and nothing processing in the queue")
@@ -118,113 +133,74 @@ unchanged between the lines of the log, also with --json.`,
 }
 
 func (a *app) work(ctx context.Context, w workOrder) error {
-	path, err := lookPath(w.argv[0], a.env("PATH"))
+	path, err := supervise.LookPath(w.argv[0], a.env("PATH"))
 	if err != nil {
 		return usagef("%v", err)
 	}
-	return a.withStore(ctx, func(s store) error {
-		c := &command{path: path, argv: w.argv, dir: a.dir, stdout: &lockedWriter{w: a.stdout}, stderr: a.stderr, within: endWithin}
-		if h, ok := s.(interface {
-			Holder(context.Context) (*os.File, error)
-		}); ok {
-			if c.holder, err = h.Holder(ctx); err != nil {
-				return err
-			}
-			defer c.holder.Close()
-		}
-		c.log = a.workLog(w.verbose)
-		if st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{w.queue}}); err == nil && st.Queues[w.queue].Importing {
-			a.note("importing", "an import into %s is open: nothing can be claimed until it ends; run the import of your v1 directory again, or take it back: holdfast import-v1 --abandon --queue %s --dir %s",
-				w.queue, shellWord(w.queue), shellWord(a.dir))
-		}
-		w.options.Logger = c.log
-		defer c.running.Wait() // none outlives this process by our doing
-		running, stop := context.WithCancel(ctx)
-		defer stop()
-		drained := make(chan struct{})
-		c.drained = drained
-		context.AfterFunc(running, func() { time.AfterFunc(w.drain, func() { close(drained) }) })
-		waited := make(chan error, 1)
-		complete := false // read when waited has told
-		if w.untilComplete {
-			go func() {
-				_, err := s.Wait(running, queue.WaitOptions{Queues: []string{w.queue}})
-				complete = err == nil
-				stop()
-				waited <- err
-			}()
-		} else {
-			waited <- nil
-		}
-		err := worker.Run(running, queue.New[json.RawMessage](s, w.queue), c.handle, w.options)
-		stop()
-		if e := <-waited; err == nil && !errors.Is(e, context.Canceled) {
-			err = e
-		}
-		if err == nil && complete {
-			return a.sayComplete(context.WithoutCancel(ctx), s, c.log, w.queue)
-		}
-		return err
-	})
-}
-
-// sayComplete ends a work that ran until its queue was complete: that is no success, so
-// it says how many have failed.
-func (a *app) sayComplete(ctx context.Context, s store, log *slog.Logger, name string) error {
-	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
+	stdout, flushStdout, err := asFile(a.stdout)
 	if err != nil {
 		return err
 	}
-	failed := st.Queues[name].Failed
-	if a.json {
-		log.Info("complete", "queue", name, "failed", failed)
+	defer flushStdout()
+	stderr, flushStderr, err := asFile(a.stderr)
+	if err != nil {
+		return err
+	}
+	defer flushStderr()
+	log, flushLog := a.workLog(w.verbose)
+	defer flushLog()
+	supervise.ReapOrphans()
+	c := &command{
+		template: supervise.Command{
+			Path: path, Args: w.argv, Limits: w.limits,
+			Stdout: stdout, Stderr: stderr, TempDirs: []string{os.TempDir(), a.dir},
+		},
+		dir: a.dir, log: log, drain: w.drain, stdoutIsLog: sameFile(stdout, stderr),
+	}
+	return a.withStore(ctx, func(s store) error {
+		if c.template.Hold, err = s.Holder(ctx); err != nil {
+			return err
+		}
+		defer c.template.Hold.Close()
+		only := queue.StatusOptions{Queues: []string{w.queue}}
+		if st, err := s.Status(ctx, only); err == nil && st.Queues[w.queue].Importing {
+			a.note("importing", "an import into %s is open: nothing can be claimed until it ends; run the import of your v1 directory again, or take it back: holdfast import-v1 --abandon --queue %s --dir %s",
+				w.queue, shellWord(w.queue), shellWord(a.dir))
+		}
+		if complete, err := c.consume(ctx, s, w); err != nil || !complete {
+			return err
+		}
+		st, err := s.Status(context.WithoutCancel(ctx), only)
+		if err != nil {
+			return err
+		}
+		if failed := st.Queues[w.queue].Failed; a.json {
+			log.Info("complete", "queue", w.queue, "failed", failed)
+		} else {
+			flushLog()
+			a.note("complete", "complete; %d failed in all", failed)
+		}
 		return nil
-	}
-	a.note("complete", "complete; %d failed in all", failed)
-	return nil
-}
-
-func (a *app) workLog(verbose bool) *slog.Logger {
-	o := &slog.HandlerOptions{Level: slog.LevelInfo}
-	if verbose {
-		o.Level = slog.LevelDebug
-	}
-	if a.json {
-		return slog.New(slog.NewJSONHandler(a.stderr, o))
-	}
-	return slog.New(slog.NewTextHandler(a.stderr, o))
-}
-
-// behind is how much later than the command's own bounds those of the library come.
-const behind = 5 * time.Second
-
-// exDataErr is the one exit status beside 0 with a meaning of its own; it has the name
-// that sysexits.h gives it. EX_TEMPFAIL, 75, is a failure as every other.
-const exDataErr = 65
-
-// notStarted is the delay after which a message is tried again whose command could
-// not be started: that is the system's fault and no failure of the message.
-const notStarted = 5 * time.Second
-
-// handle runs the command for one message and makes an answer of how it ended.
-func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]) error {
-	r := m.Receipt
-	end, err := c.run(ctx, m.Payload, []string{
-		"HOLDFAST_DIR=" + c.dir, "HOLDFAST_QUEUE=" + r.Queue, "HOLDFAST_ID=" + r.ID, "HOLDFAST_KEY=" + m.Key,
-		fmt.Sprintf("HOLDFAST_ATTEMPT=%d", r.Attempt), fmt.Sprintf("HOLDFAST_FENCE=%d", m.Fence), "HOLDFAST_RECEIPT=" + r.String(),
 	})
-	switch {
-	case err != nil:
-		c.log.Error("the command was not started", "queue", r.Queue, "id", r.ID, "error", err, "delay", notStarted)
-		return fmt.Errorf("%w: %v", worker.Snooze(notStarted), err)
-	case end.status.ExitStatus() == 0:
-		return nil
-	case ctx.Err() != nil: // the time limit, or a lost lease
-		return fmt.Errorf("%s: %w", end, ctx.Err())
-	case end.told: // by the end of the drain: no failure of its own
-		return worker.Snooze(0)
-	case end.status.ExitStatus() == exDataErr:
-		return worker.Fail(errors.New(end.String()))
+}
+
+// consume runs the worker until it has drained and all its commands have ended.
+// It reports whether --until-complete ended it.
+func (c *command) consume(ctx context.Context, s store, w workOrder) (complete bool, err error) {
+	c.claiming, c.shutdown = context.WithCancelCause(ctx)
+	if w.untilComplete {
+		c.running.Go(func() {
+			_, err := s.Wait(c.claiming, queue.WaitOptions{Queues: []string{w.queue}})
+			complete = err == nil
+			c.shutdown(err)
+		})
 	}
-	return errors.New(end.String())
+	w.options.Logger = c.log
+	err = worker.Run(c.claiming, queue.New[json.RawMessage](s, w.queue), c.handle, w.options)
+	c.shutdown(nil)
+	c.running.Wait()
+	if cause := context.Cause(c.claiming); err == nil && !errors.Is(cause, context.Canceled) {
+		err = cause
+	}
+	return complete, err
 }
