@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -23,6 +24,13 @@ type RetryPolicy struct {
 	// MaxLapses is the number of claims of a message ended by reaping at which it goes
 	// to failed: it may be what kills its workers. Zero: 10.
 	MaxLapses uint64
+}
+
+// DefaultDelay draws the delay that the zero [RetryPolicy] gives a message with
+// that many earlier failures (queue.Delivery.Failures). It is always positive.
+// It is for programs that call Store.Retry themselves.
+func DefaultDelay(failures uint64) time.Duration {
+	return max(time.Millisecond, rand.N(doubled(DefaultBase, DefaultMaxDelay, failures)+1))
 }
 
 func (p RetryPolicy) checked() (RetryPolicy, error) {

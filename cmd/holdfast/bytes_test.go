@@ -65,7 +65,7 @@ func TestT01BytesAreUnchangedAtEveryStage(t *testing.T) {
 			for _, cap := range []string{"2", "1"} { // returned, then failed at the cap
 				claim = s.run("claim", "chat", "--payload", "--lease", "none")
 				same("claim of what came back", claim.out)
-				s.must("retry", strings.TrimSuffix(claim.err, "\n"), "--max-failures", cap)
+				s.must("retry", "--delay=0s", strings.TrimSuffix(claim.err, "\n"), "--max-failures", cap)
 			}
 			same("failed at the cap", s.must("failed", "show", "m", "--payload"))
 			s.must("reprocess", "--all")

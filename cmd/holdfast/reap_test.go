@@ -98,7 +98,7 @@ func TestAReapedReceiptIsGoodUntilTheNextClaim(t *testing.T) {
 		left   string // the state afterwards; empty: gone
 	}{
 		"ack":     {[]string{"ack"}, "acked", ""},
-		"retry":   {[]string{"retry", "--cause", "late"}, "retried", "ready"},
+		"retry":   {[]string{"retry", "--delay=0s", "--cause", "late"}, "retried", "ready"},
 		"release": {[]string{"release"}, "released", "ready"},
 		"fail":    {[]string{"fail", "--cause", "late"}, "failed", ""},
 		"extend":  {[]string{"extend", "--lease", "none"}, "extended", "processing"},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"example.com/holdfast/internal/backoff"
 	"example.com/holdfast/queue"
 )
 
@@ -17,21 +18,29 @@ func (a *app) retryCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "retry RECEIPT...",
 		Short: "Return messages after a failure, which counts toward their cap",
-		Long: `Return messages after a failure, to be claimed again, at once or after --delay. Each
+		Long: `Return messages after a failure, to be claimed again after --delay. The default is the
+worker's back-off: a random delay of up to 2s, doubling with each failure to 1h. Each
 keeps the text of --cause as its last error. A message that has failed as often as
 --max-failures goes to the failed ones instead, under a name that is free: its ID, or
 ID~GENERATION where that is taken. The result says which of the two it was; the exit
 code is 0 for both. Attempts that were released, reaped or reprocessed are no failures.` + shortReceiptHelp,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var err error
-			if o.Delay, err = parseDelay(delay); err != nil {
-				return err
+			explicit := cmd.Flags().Changed("delay")
+			if explicit {
+				var err error
+				if o.Delay, err = parseDelay(delay); err != nil {
+					return err
+				}
 			}
 			if o.MaxFailures == 0 {
 				return usagef("--max-failures 0: want at least 1")
 			}
 			return a.eachReceipt(cmd, args, "settled", func(ctx context.Context, s store, r queue.Receipt) (func(), error) {
+				o := o
+				if !explicit {
+					o.Delay = backoff.Default(ctx, s, r)
+				}
 				returned, err := s.Retry(ctx, r, o)
 				u, err := certain(ctx, s, err)
 				if u != nil && len(u.Returned) > 0 {
@@ -45,7 +54,7 @@ code is 0 for both. Attempts that were released, reaped or reprocessed are no fa
 			})
 		},
 	}
-	cmd.Flags().StringVar(&delay, "delay", "0s", "how long until they are due again")
+	cmd.Flags().StringVar(&delay, "delay", "", "how long until they are due again; 0s is at once (default: back-off)")
 	cmd.Flags().Uint64Var(&o.MaxFailures, "max-failures", queue.DefaultMaxFailures,
 		"fail a message that has failed this often, this time included")
 	causeFlag(cmd, &o.Cause, fmt.Sprintf("why; kept as the last error, up to %d bytes", queue.MaxErrorBytes))

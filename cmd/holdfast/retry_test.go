@@ -18,7 +18,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 	for attempt := uint64(1); attempt <= 3; attempt++ {
 		c := s.claim("chat", "m")
 		flag := []string{"--cause", "--error"}[attempt%2] // the same
-		got := decode[settledLine](t, s.must("retry", c.Receipt, "--max-failures", "3", flag, fmt.Sprint("no answer ", attempt), "--json"))
+		got := decode[settledLine](t, s.must("retry", "--delay=0s", c.Receipt, "--max-failures", "3", flag, fmt.Sprint("no answer ", attempt), "--json"))
 		want := settledLine{Receipt: c.Receipt, Queue: "chat", ID: "m", Result: "retried"}
 		if attempt == 3 {
 			want.Result, want.FailedName = "failed", "m~"+c.Generation
@@ -55,7 +55,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 		t.Errorf("in flight: %+v", l)
 	}
 	c := s.claim("chat", "m")
-	if text := s.must("retry", c.Receipt, "--max-failures", "3"); text != "retried chat m\n" { // a first failure again
+	if text := s.must("retry", "--delay=0s", c.Receipt, "--max-failures", "3"); text != "retried chat m\n" { // a first failure again
 		t.Errorf("retry after reprocess: %q", text)
 	}
 }
@@ -108,4 +108,12 @@ func TestExtendMovesTheDeadline(t *testing.T) {
 	}
 	s.must("ack", c.Receipt)
 	s.refused(exitRefused, "gone", "extend", c.Receipt)
+}
+
+func TestRetryBacksOffByDefault(t *testing.T) {
+	s := newStore(t)
+	c := s.claimed("chat", "m", "none")
+	if got := decode[settledLine](t, s.must("retry", c.Receipt, "--json")); got.NotBefore == nil {
+		t.Errorf("got %+v, want a delay", got)
+	}
 }

@@ -79,7 +79,7 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	run("", 0, "show", "mail", "a", "--payload")
 	run("", 0, "ack", receipt("a"))
 	run("", 0, "release", receipt("b"))
-	run("", 0, "retry", receipt("b"), "--error", "later")
+	run("", 0, "retry", "--delay=0s", receipt("b"), "--error", "later")
 	run("", 0, "extend", receipt("b"), "--lease", "none")
 	run("", 1, "reap", "mail")
 	run("", 0, "fail", receipt("b"), "--cause", "no")

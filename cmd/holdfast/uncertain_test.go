@@ -86,7 +86,7 @@ func TestAnUncertainChangeIsResolved(t *testing.T) {
 	for _, try := range []struct{ args, want string }{
 		{"ack " + r, "acked chat m\n"},
 		{"release " + r, "released chat m\n"},
-		{"retry " + r, "failed chat m, kept as failed m~g\n"},
+		{"retry --delay=0s " + r, "failed chat m, kept as failed m~g\n"},
 		{"extend " + r, "extended chat m until " + until + "\n"},
 		{"fail " + r + " --cause x", "failed chat m, kept as failed kept\n"},
 		{"reap", "reaped chat m: its holder is dead; attempt 2, reaped 2 times so far\n"},

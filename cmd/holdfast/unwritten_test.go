@@ -61,10 +61,10 @@ func TestAChangeIsToldWhenStdoutFails(t *testing.T) {
 	}
 	tells(run("", "extend", receipt, "--lease", "none"), "holdfast: extended mail m, but")
 	tells(run("", "reap", "--receipt", receipt), "holdfast: reaped mail m, but")
-	tells(run("", "retry", receipt), "holdfast: retried mail m, but")
+	tells(run("", "retry", "--delay=0s", receipt), "holdfast: retried mail m, but")
 	tells(run("", "fail", s.claim("mail", "m").Receipt, "--cause", "x"), "holdfast: failed mail m, but")
 	tells(run("", "reprocess", "m"), "holdfast: reprocessed m, but")
-	tells(run("", "retry", s.claim("mail", "m").Receipt, "--max-failures", "1"), "holdfast: failed mail m, but")
+	tells(run("", "retry", "--delay=0s", s.claim("mail", "m").Receipt, "--max-failures", "1"), "holdfast: failed mail m, but")
 	tells(run("", "failed", "purge", "m"), "holdfast: purged m, but")
 	tells(run("", "pause", "mail"), "holdfast: paused mail, but")
 	tells(run("", "resume", "mail"), "holdfast: resumed mail, but")

@@ -61,7 +61,7 @@ func TestLifeThroughTheAPI(t *testing.T) {
 	if got := must[extendOut](t, 200, do("/v1/extend", `{"receipt":"`+d.Receipt+`","lease_ms":7200000}`)); got.Deadline == nil || !got.Deadline.After(*d.Deadline) {
 		t.Errorf("extended to %v from %v", got.Deadline, d.Deadline)
 	}
-	if got := must[returnedLine](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","cause":"no net"}`)); got.Result != "returned" {
+	if got := must[returnedLine](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","delay_ms":0,"cause":"no net"}`)); got.Result != "returned" {
 		t.Errorf("retried: %+v", got)
 	}
 	d = claimOne()
@@ -307,5 +307,22 @@ func TestAClientThatGoesInItsClaim(t *testing.T) {
 		if e := must[entriesLine](t, status, body).Entries[0]; e.State != "ready" || e.Attempts != e.Excused {
 			t.Errorf("%s: %+v", path, e)
 		}
+	}
+}
+
+func TestRetryBacksOffByDefault(t *testing.T) {
+	s := newScene(t)
+	now := time.Now().Truncate(time.Millisecond)
+	s.store.Store = memory.New(&memory.Options{Now: func() time.Time { return now }})
+	claim := func() []deliveryLine {
+		return must[claimedLine](t, 200, second(s.post("/v1/claim", `{"queue":"mail","lease_ms":60000}`))).Deliveries
+	}
+	s.post("/v1/enqueue", `{"queue":"mail","payload":1}`)
+	s.post("/v1/retry", `{"receipt":"`+claim()[0].Receipt+`"}`)
+	if len(claim()) != 0 {
+		t.Fatal("the message is due at once")
+	}
+	if now = now.Add(2 * time.Second); len(claim()) != 1 {
+		t.Error("the message is not due after the longest first delay")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"time"
 
+	"example.com/holdfast/internal/backoff"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
 )
@@ -266,18 +267,23 @@ func release(ctx context.Context, s *Server, in releaseIn) (nothing, error) {
 
 type retryIn struct {
 	receiptIn
-	DelayMS     int64  `json:"delay_ms" doc:"until it is due again, in milliseconds. Left out: at once"`
+	DelayMS     *int64 `json:"delay_ms" doc:"until it is due again, in milliseconds; 0 is at once. Left out or null: a random delay of up to 2 s, doubling with each failure to 1 h"`
 	MaxFailures uint64 `json:"max_failures" doc:"at this many real failures, this one among them, it is failed. Left out: 20"`
 	Cause       string `json:"cause" doc:"kept as the last error, cut at 1 KiB"`
 }
 
 func retry(ctx context.Context, s *Server, in retryIn) (out returnedLine, err error) {
-	delay, err := delayOf(in.DelayMS)
-	if err != nil {
-		return out, err
+	var delay time.Duration
+	if in.DelayMS != nil {
+		if delay, err = delayOf(*in.DelayMS); err != nil {
+			return out, err
+		}
 	}
 	var back queue.Returned
 	u, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) (err error) {
+		if in.DelayMS == nil {
+			delay = backoff.Default(ctx, s.Store, r)
+		}
 		back, err = s.Store.Retry(ctx, r, queue.RetryOptions{Delay: delay, MaxFailures: in.MaxFailures, Cause: in.Cause})
 		return err
 	})

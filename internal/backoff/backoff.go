@@ -1,0 +1,26 @@
+// Package backoff chooses the delay of a retry that names none, for the command
+// line and the HTTP API.
+package backoff
+
+import (
+	"context"
+	"time"
+
+	"example.com/holdfast/queue"
+	"example.com/holdfast/worker"
+)
+
+// Default returns the delay that a worker with the default RetryPolicy would
+// choose if the attempt r failed.
+func Default(ctx context.Context, s queue.Store, r queue.Receipt) time.Duration {
+	// If the message cannot be read, count every earlier attempt as a failure
+	// and let the retry itself report what is wrong.
+	failures := max(r.Attempt, 1) - 1
+	entries, _ := s.Show(ctx, r.Queue, r.ID)
+	for _, e := range entries {
+		if e.Generation == r.Generation {
+			failures -= min(failures, e.Excused+e.Lapses)
+		}
+	}
+	return worker.DefaultDelay(failures)
+}
