@@ -95,7 +95,7 @@ func TestProcessesAsAnApp(t *testing.T) {
 		// The command waits for a queue that nothing comes to.
 		_, errs := p.must(nil, "--dir", dir, "work", "mail", "--until-complete", "--timeout", "100ms", "--max-failures", "1",
 			"--", p.path, "--dir", dir, "wait", "mail")
-		if !strings.Contains(errs, "time limit is over: exit status 4") {
+		if !strings.Contains(errs, "timed out: ") {
 			t.Errorf("it was not told to end:\n%s", errs)
 		}
 	})

@@ -128,7 +128,7 @@ func TestWorkCollects(t *testing.T) {
 	s.settled("a")
 	s.must("enqueue", "chat", "1", "--id", "m")
 	got := s.run("work", "chat", "--until-complete", "--collect-every", "1ms", "--", "/bin/sh", "-c",
-		`for n in $(seq 5000); do [ -z "$(ls "$0" | sed -n 2p)" ] && exit 0; done; exit 65`, s.objects())
+		`until [ -z "$(ls "$0" | sed -n 2p)" ]; do :; done`, s.objects())
 	if got.code != 0 || !strings.Contains(got.err, "collected") || strings.Contains(got.err, "exit status") {
 		t.Errorf("work: %+v", got)
 	}

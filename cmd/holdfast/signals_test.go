@@ -32,14 +32,14 @@ func TestTheSecondSignalEndsAtOnce(t *testing.T) {
 			signal.Notify(heard, syscall.SIGHUP)
 			defer signal.Stop(heard)
 			s := newStore(t)
-			fifo := s.fifo(".go")
+			s.fifo(".go")
 			s.must("enqueue", "chat", "1", "--id", "m")
 			exe, err := os.Executable()
 			if err != nil {
 				t.Fatal(err)
 			}
 			cmd := exec.Command("/bin/sh", "-c", try.trap+`exec "$@"`, "sh", exe, "--dir", s.dir,
-				"work", "chat", "--drain", "1h", "--", "/bin/sh", "-c", `echo started; read go <"$HOLDFAST_DIR.go"`)
+				"work", "chat", "--drain", "1h", "--lease", "24h", "--", "/bin/sh", "-c", `echo started; read go <"$HOLDFAST_DIR.go"`)
 			cmd.Env = append(os.Environ(), asCommand+"=1")
 			out, err := cmd.StdoutPipe()
 			if err != nil {
@@ -52,7 +52,6 @@ func TestTheSecondSignalEndsAtOnce(t *testing.T) {
 			if said := bufio.NewScanner(out); !said.Scan() {
 				t.Fatal("the command did not start")
 			}
-			defer letGo(t, fifo) // it goes on without its worker
 			ended := make(chan error, 1)
 			go func() { ended <- cmd.Wait() }()
 			// Two that come before the process has taken the first count as one: more follow.
@@ -68,6 +67,7 @@ func TestTheSecondSignalEndsAtOnce(t *testing.T) {
 			if got := cmd.ProcessState.ExitCode(); got != try.want {
 				t.Errorf("exit code %d, want %d", got, try.want)
 			}
+			cliWithin(t, "the command is killed", func() bool { return s.run("reap").code == 0 })
 		})
 	}
 }
@@ -109,8 +109,14 @@ func TestAReaderThatIsGone(t *testing.T) {
 		s.must("release", rows[1])
 	}
 
+	got = run("work", "mail", "--until-complete", "--", "echo", "result")
+	if e := s.entry("mail"); got.code != exitIO || e.State != "ready" || e.Excused != e.Attempts {
+		t.Errorf("lost output: got %+v and %+v, want exit 4 and a release", got, e)
+	}
+
+	log := broken()
 	cmd := cliCommand(s.dir, "work", "mail", "-v", "--until-complete", "--", "/bin/sh", "-c", "echo said; echo said >&2")
-	cmd.Stdout, cmd.Stderr = broken(), broken()
+	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Run(); err != nil {
 		t.Errorf("a worker whose log nobody reads: %v", err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/internal/supervise"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/worker"
 )
 
@@ -23,6 +24,7 @@ type workOrder struct {
 	options       worker.Options
 	drain         time.Duration
 	limits        supervise.Limits
+	recover       bool
 	untilComplete bool
 	verbose       bool
 }
@@ -126,6 +128,7 @@ standard output is the same file as stderr and so only a log.`,
 	flags.DurationVar(&w.drain, "drain", worker.DefaultDrain, "how long running commands may go on after the signal")
 	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free the space of finished messages at start and at this interval (0: never)")
 	flags.StringVar(&o.Label, "label", "", "who claims, for people who look")
+	flags.BoolVar(&w.recover, "recover", false, "consent to recovering the store whenever a process died inside a commit")
 	flags.BoolVar(&o.Fair, "fair", false, "rotate over the keys in place of the oldest first")
 	flags.BoolVar(&w.untilComplete, "until-complete", false, "end when nothing is pending and nothing processing in the queue")
 	flags.BoolVarP(&w.verbose, "verbose", "v", false, "log every message")
@@ -147,7 +150,7 @@ func (a *app) work(ctx context.Context, w workOrder) error {
 		return err
 	}
 	defer flushStderr()
-	log, flushLog := a.workLog(w.verbose)
+	log, flushLog := a.workLog(w)
 	defer flushLog()
 	supervise.ReapOrphans()
 	c := &command{
@@ -157,7 +160,11 @@ func (a *app) work(ctx context.Context, w workOrder) error {
 		},
 		dir: a.dir, log: log, drain: w.drain, stdoutIsLog: sameFile(stdout, stderr),
 	}
-	return a.withStore(ctx, func(s store) error {
+	options := a.options()
+	if w.recover {
+		options.OnDeadOwner = holdfast.AutoRecover
+	}
+	return use(ctx, a.engine.open, a.dir, options, func(s store) error {
 		if c.template.Hold, err = s.Holder(ctx); err != nil {
 			return err
 		}

@@ -52,7 +52,8 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 	}
 	outputLost := end.StdoutError != "" && !c.stdoutIsLog
 	if outputLost {
-		c.shutdown(fmt.Errorf("the command's output was lost, so its message was not acked: %s", end.StdoutError))
+		err := fmt.Errorf("the command's output was lost, so its message was not acked: %s", end.StdoutError)
+		c.shutdown(about(err, facts{outside: true}))
 	}
 	switch {
 	case end.TimedOut:

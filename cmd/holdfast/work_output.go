@@ -53,9 +53,16 @@ func (q *logQueue) Write(line []byte) (int, error) {
 }
 
 // workLog returns the worker's logger. flush writes what is queued and ends it.
-func (a *app) workLog(verbose bool) (log *slog.Logger, flush func()) {
+func (a *app) workLog(w workOrder) (log *slog.Logger, flush func()) {
 	o := &slog.HandlerOptions{Level: slog.LevelInfo}
-	if verbose {
+	o.ReplaceAttr = func(_ []string, attr slog.Attr) slog.Attr {
+		// The worker would report its own drain limit, which is turned off.
+		if attr.Equal(slog.Duration("delay", w.options.Drain)) {
+			return slog.Duration("delay", w.drain)
+		}
+		return attr
+	}
+	if w.verbose {
 		o.Level = slog.LevelDebug
 	}
 	logTo := func(w io.Writer) *slog.Logger {

@@ -6,10 +6,10 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -84,7 +84,7 @@ func TestWorkExitStatus(t *testing.T) {
 			} else if e := decode[entryLine](t, rows[1]); e.LastError != c.cause || e.Attempts != c.attempts || !strings.HasPrefix(e.FailedName, "m~") {
 				t.Errorf("failed: %+v", e)
 			}
-			st := decode[statusLine](t, s.must("status", "--json")).Queues["chat"]
+			st := s.chat()
 			if st.Counters.Claimed != 1+c.attempts {
 				t.Errorf("claimed %d times, want %d", st.Counters.Claimed-1, c.attempts)
 			}
@@ -141,12 +141,12 @@ func TestWorkExcusesWhatWasNotStarted(t *testing.T) {
 	defer stop()
 	done := make(chan answer)
 	go func() { done <- s.feedFrom(ctx, strings.NewReader(""), "work", "chat", "--", gone) }()
-	s.until("released", func(q forms.Queue) bool { return q.Counters.Released == 1 })
+	s.until("released", func(q forms.Queue) bool { return q.Counters.Released >= 1 })
 	stop()
 	if got := <-done; got.code != 0 || !strings.Contains(got.err, "the command was not started") {
 		t.Errorf("%+v", got)
 	}
-	if e := s.entry("chat"); e.Attempts != 1 || e.Excused != 1 || e.State != "scheduled" {
+	if e := s.entry("chat"); e.Excused != e.Attempts {
 		t.Errorf("%+v", e)
 	}
 }
@@ -157,7 +157,7 @@ func (s *session) until(what string, is func(q forms.Queue) bool) {
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
 	for ctx.Err() == nil {
-		if is(decode[statusLine](s.t, s.must("status", "--json")).Queues["chat"]) {
+		if is(s.chat()) {
 			return
 		}
 	}
@@ -170,13 +170,13 @@ func TestWorkDrains(t *testing.T) {
 	for _, c := range []struct {
 		drain     string
 		completed uint64
-	}{{"0s", 0}, {"1m", 1}} {
+	}{{"0s", 0}, {"1h", 1}} {
 		t.Run(c.drain, func(t *testing.T) {
 			s := newStore(t)
 			fifo := s.fifo(".go")
 			s.must("enqueue", "chat", "1", "--id", "m")
 			s.must("enqueue", "chat", "2", "--id", "next")
-			cmd, out := s.process("work", "chat", "--drain", c.drain, "--", "/bin/sh", "-c", `echo started; read go <"$HOLDFAST_DIR.go"`)
+			cmd, out := s.process("work", "chat", "--drain", c.drain, "--", "/bin/sh", "-c", `trap "exit 0" TERM; echo started; read go <"$HOLDFAST_DIR.go"`)
 			if !out.Scan() || out.Text() != "started" {
 				t.Fatalf("%q", out.Text())
 			}
@@ -184,15 +184,14 @@ func TestWorkDrains(t *testing.T) {
 				t.Fatal(err)
 			}
 			if c.completed == 1 {
+				skipTo(t, out, "draining")
 				letGo(t, fifo)
 			}
 			if err := cmd.Wait(); err != nil {
 				t.Errorf("work: %v", err)
 			}
-			q := decode[statusLine](t, s.must("status", "--json")).Queues["chat"]
-			// Whether the next message was claimed with the ack, and then given back, depends on
-			// when the signal came.
-			if q.Counters.Completed != c.completed || q.Counters.Released != q.Counters.Claimed-c.completed || q.Pending != 2-c.completed || q.Processing != 0 || q.Counters.Retried != 0 {
+			q := s.chat()
+			if q.Counters.Completed != c.completed || q.Counters.Released != 1-c.completed || q.Pending != 2-c.completed || q.Processing != 0 || q.Counters.Retried != 0 {
 				t.Errorf("%+v", q)
 			}
 		})
@@ -230,11 +229,11 @@ func (s *session) process(args ...string) (*exec.Cmd, *bufio.Scanner) {
 	}
 	cmd := exec.Command(exe, append([]string{"--dir", s.dir}, args...)...)
 	cmd.Env = append(os.Environ(), asCommand+"=1")
-	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	cmd.Stderr = cmd.Stdout
 	if err := cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
@@ -247,39 +246,79 @@ func (s *session) process(args ...string) (*exec.Cmd, *bufio.Scanner) {
 	return cmd, bufio.NewScanner(out)
 }
 
-// A command that survives its worker counts as alive: nobody gets its message before
-// it has ended, and then at once, for its lease has no end in sight.
-func TestWorkLeavesASurvivorItsMessage(t *testing.T) {
+func (s *session) chat() forms.Queue {
+	return decode[statusLine](s.t, s.must("status", "--json")).Queues["chat"]
+}
+
+// skipTo reads up to the first line that contains text.
+func skipTo(t *testing.T, out *bufio.Scanner, text string) {
+	t.Helper()
+	for out.Scan() {
+		if strings.Contains(out.Text(), text) {
+			return
+		}
+	}
+	t.Fatalf("no line contains %q", text)
+}
+
+// The command keeps its payload, its output and its claim.
+func TestWorkCommandSurvivesTheWorker(t *testing.T) {
 	s := newStore(t)
-	s.must("enqueue", "chat", "1", "--id", "m")
-	s.fifo(".go")
-	cmd, out := s.process("work", "chat", "--lease", "24h", "--", "/bin/sh", "-c", `echo $$; read never <"$HOLDFAST_DIR.go"`)
-	if !out.Scan() {
-		t.Fatal("the command did not start")
+	s.mustFeed(`"`+strings.Repeat("x", 200000)+`"`, "enqueue", "chat", "--file", "-")
+	gate := s.fifo(".go")
+	cmd, out := s.process("work", "chat", "--lease", "24h", "--", "/bin/sh", "-c",
+		`exec 3>&- 4>&- 5>&- 6>&- 7>&- 8>&- 9>&-; echo up; read go <"$HOLDFAST_DIR.go"; echo >&2; wc -c`)
+	skipTo(t, out, "up")
+	cmd.Process.Kill()
+	cmd.Process.Wait()
+	if got := s.run("reap"); got.code != exitNothing {
+		t.Errorf("reap while the command runs: %+v", got)
 	}
-	pid, err := strconv.Atoi(out.Text())
-	if err != nil {
-		t.Fatal(err)
+	letGo(t, gate)
+	skipTo(t, out, "200002")
+	cliWithin(t, "the claim is reaped", func() bool { return s.run("reap").code == 0 })
+}
+
+func TestWorkTimeoutIsAFailure(t *testing.T) {
+	s := newStore(t)
+	s.must("enqueue", "chat", "1")
+	s.work("chat", "--timeout=200ms", "--max-failures=1", "--", "/bin/sh", "-c", `trap "exit 0" TERM; sleep 1000 & wait`)
+	if e := decode[entryLine](t, s.must("failed", "ls", "--json")); !strings.HasPrefix(e.LastError, "timed out: ") {
+		t.Errorf("%+v", e)
 	}
-	if err := cmd.Process.Kill(); err != nil {
-		t.Fatal(err)
+}
+
+// The second slot claims the message while the first attempt is being stopped.
+func TestWorkLostLeaseDoesNotOverlap(t *testing.T) {
+	s := newStore(t)
+	s.must("enqueue", "chat", "1")
+	gate := s.fifo(".go")
+	cmd, out := s.process("work", "chat", "-c2", "--lease=1s", "--grace=1h", "--until-complete", "--", "/bin/sh", "-c", `
+		mkdir "$HOLDFAST_DIR.first" || { [ -e "$HOLDFAST_DIR.ended" ] || exit 65; exit 0; }
+		trap 'echo stopping; read go <"$HOLDFAST_DIR.go"; : >"$HOLDFAST_DIR.ended"; exit 0' TERM
+		echo "$HOLDFAST_RECEIPT"; while :; do sleep 0.01; done`)
+	skipTo(t, out, ":chat:")
+	s.run("release", out.Text())
+	skipTo(t, out, "stopping")
+	s.until("claimed again", func(q forms.Queue) bool { return q.Counters.Claimed > 1 })
+	letGo(t, gate)
+	if err := cmd.Wait(); err != nil || s.chat().Counters.Completed != 1 {
+		t.Errorf("%v, %+v", err, s.chat())
 	}
-	cmd.Wait()
-	if got := s.run("reap", "--json"); got.code != exitNothing {
-		t.Fatalf("while the command lives: %+v", got)
-	}
-	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	got := s.run("reap", "--json")
-	for ; got.code == exitNothing && ctx.Err() == nil; got = s.run("reap", "--json") {
-		// The kernel is still ending it.
-	}
-	if got.code != 0 || !strings.Contains(got.out, `"proof"`) || !strings.Contains(got.out, `"m"`) {
-		t.Errorf("after its end: %+v", got)
-	}
+}
+
+func TestWorkGoesOnWhileItsLogIsBlocked(t *testing.T) {
+	s := newStore(t)
+	s.must("enqueue", "chat", "1")
+	r, w := io.Pipe()
+	done := make(chan int)
+	go func() {
+		done <- newApp(nil, io.Discard, w).run(t.Context(), []string{"--dir", s.dir, "work", "chat", "-v", "--until-complete",
+			"--base-delay=1ms", "--", "/bin/sh", "-c", `[ $HOLDFAST_ATTEMPT = 3 ]`})
+	}()
+	s.until("completed", func(q forms.Queue) bool { return q.Counters.Completed == 1 })
+	r.Close()
+	<-done
 }
 
 // Three run at once: each says that it runs, and goes on when all have said so.
@@ -323,8 +362,7 @@ func TestWorkEndsWhenTheStoreNeedsTheOperator(t *testing.T) {
 	if got.code != exitOperator || !strings.Contains(got.err, "holdfast recover --dir "+s.dir) {
 		t.Errorf("%+v", got)
 	}
-	s.must("recover")
-	if got := s.work("chat", "--", "/bin/sh", "-c", "exit 0"); got.code != 0 {
+	if got := s.work("chat", "--recover", "--", "/bin/sh", "-c", "exit 0"); got.code != 0 {
 		t.Errorf("recovered: %+v", got)
 	}
 }

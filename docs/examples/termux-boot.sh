@@ -12,7 +12,7 @@ termux-wake-lock
 log="$HOME/holdfast-mail.log"
 while :; do
 	code=0
-	"$HOME/bin/holdfast" work mail --label termux -- "$HOME/bin/on-mail" >>"$log" 2>&1 || code=$?
+	"$HOME/bin/holdfast" work mail --recover --collect-every 1h --label termux -- "$HOME/bin/on-mail" >>"$log" 2>&1 || code=$?
 	case $code in
 	2 | 3) # called wrongly, or the store needs the operator: starting again does not help
 		if command -v termux-notification >/dev/null; then
