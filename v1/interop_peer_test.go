@@ -230,8 +230,8 @@ func TestInteropVersions(t *testing.T) {
 	p := newInteropPeer(t)
 	var v struct{ Node, Package string }
 	p.must(t, "version", nil, &v)
-	if v.Package != "0.21.0" {
-		t.Errorf("the package is %s, want 0.21.0: docs/format-v1.md is about that", v.Package)
+	if v.Package != "0.26.7" {
+		t.Errorf("the package is %s, want 0.26.7: docs/format-v1.md is about that", v.Package)
 	}
 	t.Logf("@openclaw/fs-safe %s on Node %s", v.Package, v.Node)
 }
