@@ -9,6 +9,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"example.com/holdfast/internal/crashtest/inject"
+	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/fsguard"
 )
 
 func (d interopDirs) pendingFile() string { return filepath.Join(d.Queue, interopID+pendingSuffix) }
@@ -27,12 +31,7 @@ func interopPut(path, gen string) error { return os.WriteFile(path, interopGen(g
 func TestInteropAgree(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
-	for _, c := range []struct {
-		name   string
-		before func(d interopDirs) error
-		call   string // load, ack, fail, enqueue
-		want   string // the generation that is loaded, or a code
-	}{
+	for _, c := range []agreeCase{
 		{"load a pending one", func(d interopDirs) error { return interopPut(d.pendingFile(), "G1") }, "load", "G1"},
 		{"load a claimed one", func(d interopDirs) error { return interopPut(d.claimFile(), "G1") }, "load", "G1"},
 		{"load a claimed one before a newer one", func(d interopDirs) error {
@@ -115,41 +114,60 @@ func TestInteropAgree(t *testing.T) {
 		}, "enqueue", ""},
 		{"enqueue over a symlink", func(d interopDirs) error { return os.Symlink("x", d.pendingFile()) }, "enqueue", ""},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			var want string
-			for i, who := range []string{"javascript", HardLink.String(), RenameNoReplace.String()} {
-				d := newInteropDirs(t)
-				interopOK(t, c.before(d))
-				var side interopSide
-				switch i {
-				case 0:
-					side = newInteropJSSide(t, p, d)
-				default:
-					side = newInteropGoSide(t, d, Route(i-1))
-				}
-				got, code := "", ""
-				switch c.call {
-				case "load":
-					got, code = side.load(t)
-				case "ack":
-					code = side.ack(t)
-				case "fail":
-					code = side.fail(t)
-				case "enqueue":
-					code = side.enqueue(t, "G9")
-				}
-				if got+code != c.want {
-					t.Errorf("%s: %q, want %q", who, got+code, c.want)
-				}
-				// JSON in two layouts, and the directory of records that a route needs, are no difference.
-				picture := strings.NewReplacer("\\n", "", "  ", "", ": ", ":").Replace(d.withoutRecords(t).picture(t))
-				if i == 0 {
-					want = picture
-				} else if picture != want {
-					t.Errorf("%s left\n%sjavascript left\n%s", who, picture, want)
-				}
-			}
-		})
+		t.Run(c.name, func(t *testing.T) { c.check(t, p, "") })
+	}
+}
+
+func TestInteropDetectsFaults(t *testing.T) {
+	interopNode(t)
+	reexec.MustFail(t, "javascript left", func() {
+		c := agreeCase{call: "enqueue", before: func(interopDirs) error { return nil }}
+		c.check(t, newInteropPeer(t), inject.RenameByLink)
+	})
+}
+
+// An agreeCase is one call whose result and effects must be the same on both sides.
+type agreeCase struct {
+	name   string
+	before func(d interopDirs) error
+	call   string // load, ack, fail, enqueue
+	want   string // the generation that is loaded, or a code
+}
+
+// check compares JavaScript with Go, injecting fault into Go's filesystem.
+func (c agreeCase) check(t *testing.T, p *interopPeer, fault inject.FSFault) {
+	var want string
+	for i, who := range []string{"javascript", HardLink.String(), RenameNoReplace.String()} {
+		d := newInteropDirs(t)
+		interopOK(t, c.before(d))
+		var side interopSide
+		switch i {
+		case 0:
+			side = newInteropJSSide(t, p, d)
+		default:
+			side = interopGoSide{interopStore(t, d, Options{ClaimBy: Route(i - 1), fs: fault.Wrap(fsguard.OS())})}
+		}
+		got, code := "", ""
+		switch c.call {
+		case "load":
+			got, code = side.load(t)
+		case "ack":
+			code = side.ack(t)
+		case "fail":
+			code = side.fail(t)
+		case "enqueue":
+			code = side.enqueue(t, "G9")
+		}
+		if got+code != c.want {
+			t.Errorf("%s: %q, want %q", who, got+code, c.want)
+		}
+		// JSON in two layouts, and the directory of records that a route needs, are no difference.
+		picture := strings.NewReplacer("\\n", "", "  ", "", ": ", ":").Replace(d.withoutRecords(t).picture(t))
+		if i == 0 {
+			want = picture
+		} else if picture != want {
+			t.Errorf("%s left\n%sjavascript left\n%s", who, picture, want)
+		}
 	}
 }
 

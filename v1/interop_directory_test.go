@@ -42,8 +42,7 @@ func TestInteropSymlinkAbove(t *testing.T) {
 	}
 }
 
-// A link that the system refuses: helper-unavailable in Go, the system's own code in
-// this version of the package. Nothing is changed, and both go on elsewhere.
+// Both sides report a refused hard link as helper-unavailable and change nothing.
 func TestInteropOtherDevice(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -61,7 +60,7 @@ func TestInteropOtherDevice(t *testing.T) {
 	d.Failed = elsewhere
 	interopOK(t, interopPut(d.claimFile(), "G1"))
 	before := d.names(t)
-	if a := p.call(t, "fail", interopArgs{"queue": d.Queue, "failed": d.Failed, "id": interopID}); a.Code != "EXDEV" {
+	if a := p.call(t, "fail", interopArgs{"queue": d.Queue, "failed": d.Failed, "id": interopID}); a.Code != string(ErrHelperUnavailable) {
 		t.Errorf("javascript: %v", a)
 	}
 	for _, r := range []Route{HardLink, RenameNoReplace} {

@@ -17,7 +17,7 @@ func inMemory() map[string]string {
 	apart := map[string]string{}
 	for _, test := range []string{
 		"TestCrashCreate", "TestCrashImportRunAgain", "TestCrashThenLook", "TestCrashTwice", "TestFault", "TestFaultLeft", "TestUncertain",
-		"TestHolderCrash", "TestInterleave", "TestModelFindsPlantedBugs",
+		"TestHolderCrash", "TestInterleave", "TestModelDetectsFaults",
 	} {
 		apart["^"+test+"$"] = why
 	}
@@ -75,7 +75,7 @@ var quickly = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1"}
 func TestSuiteUnderFilters(t *testing.T) {
 	t.Parallel()
 	l := sandbox.NewLauncher(t)
-	path := l.BuildTests(t, nil)
+	path := l.BuildTests(t)
 	for how, s := range map[sandbox.Confinement]sandbox.Suite{
 		sandbox.AsAppWithoutLinks: {Apart: makeLinks},
 		sandbox.AsApp:             {Only: wholeTests(makeLinks)}, // whose links are no business of Android's filter

@@ -38,8 +38,14 @@ func FuzzDecodeState(f *testing.F) {
 	} {
 		f.Add([]byte(strings.Replace(string(good), change[0], change[1], 1)))
 	}
-	f.Fuzz(func(t *testing.T, b []byte) {
-		got, err := decodeState(b, stateFile, st.store)
+	f.Fuzz(stateOracle(st.store, decodeState))
+}
+
+// stateOracle checks that decode returns either a typed error or a state that
+// encodes to exactly the input.
+func stateOracle(store token, decode func([]byte, string, token) (*state, error)) func(*testing.T, []byte) {
+	return func(t *testing.T, b []byte) {
+		got, err := decode(b, stateFile, store)
 		if err != nil {
 			checkRefusal(t, b, err)
 			return
@@ -51,7 +57,7 @@ func FuzzDecodeState(f *testing.F) {
 		if head := stateHead(b); head == nil || len(head) > headSize {
 			t.Fatalf("head %q", head)
 		}
-	})
+	}
 }
 
 func FuzzDecodeFormat(f *testing.F) {

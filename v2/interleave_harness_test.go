@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
@@ -32,6 +33,7 @@ type interScene struct {
 	absent   bool                // there is no store yet
 	setup    func(c *interCalls) // calls that were made before
 	programs []func(c *interClient)
+	fault    inject.FSFault // injected into every client
 }
 
 // An interEvent is the beginning or the end of a call.
@@ -209,7 +211,7 @@ type interClient struct {
 }
 
 func (c *interClient) options() *Options {
-	return interOptions(c.FS, byte(c.Index), c.play.base.clock.Now())
+	return interOptions(c.play.scene.fault.Wrap(c.FS), byte(c.Index), c.play.base.clock.Now())
 }
 
 func (p *interPlay) Open(c *crashtest.Client) (err error) {

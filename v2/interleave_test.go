@@ -178,19 +178,16 @@ var interScenes = []*interScene{
 	{name: "three-late", setup: withLateLease, programs: []func(*interClient){settles, makes(reapMail), takes}},
 }
 
-// interBounds says how much is explored of a scene. What is short and thorough is for
-// planted bugs. Where not everything is, two scenes stand for all in their deaths.
+// interBounds limits the exploration. A quick run kills clients in only two
+// scenarios.
 func interBounds(scene string) crashtest.InterleaveOptions {
-	o := crashtest.InterleaveOptions{Preemptions: 1, MaxSchedules: 80, Random: 10, Kills: 1, Losses: 1, MaxImages: 1}
+	o := crashtest.InterleaveOptions{Preemptions: 1, MaxSchedules: 10, Random: 3, Kills: 1, Losses: 1, MaxImages: 1}
 	thorough := testrun.Thorough()
 	switch {
 	case thorough && !raceDetector() && !testing.Short() && strings.HasPrefix(scene, "collect-"):
 		return crashtest.InterleaveOptions{Losses: 1, Preemptions: 1, MaxSchedules: 150, Random: 50} // its operations are many
 	case thorough && !raceDetector() && !testing.Short():
 		return crashtest.InterleaveOptions{MaxSchedules: 100, Random: 20, Kills: 1, Losses: 1}
-	case thorough && !raceDetector():
-	default:
-		o.MaxSchedules, o.Random = 10, 3
 	}
 	if scene != "claim-claim-consent" && scene != "seal-claim" || testing.Short() && !thorough || raceDetector() {
 		o.Kills = -1

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
@@ -183,33 +184,37 @@ func TestKillAtEveryOperation(t *testing.T) {
 		}
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			template, base, next := prepared(t, tt)
-			for _, when := range tt.deaths() {
-				happened := false
-				for k := 1; ; k++ {
-					dir := copyStore(t, template)
-					p := start(t, "die at", dir, when, fmt.Sprint(k), jsonOf(next))
-					lines, err := p.Rest()
-					if err == nil { // the plan did not fire
-						if k < 8 || len(lines) != 1 {
-							t.Fatalf("%s: %d operations, answer %q", next.Op, k-1, lines)
-						}
-						break
-					}
-					if killedBy(err) != syscall.SIGKILL || len(lines) > 0 {
-						t.Fatalf("%s operation %d: %v, %q", when, k, err, lines)
-					}
-					now := goesOn(t, base.Clone(), dir, p.Cmd.Process.Pid, next)
-					if happened && !now {
-						t.Errorf("%s operation %d: gone, although a death earlier on left it there", when, k)
-					}
-					happened = now
-				}
-				if next.Op != "recover" && !happened {
-					t.Errorf("killed %s the last operation, and it had not happened", when)
-				}
-			}
+			killAtEveryOperation(t, tt)
 		})
+	}
+}
+
+func killAtEveryOperation(t *testing.T, tt fatalStep) {
+	template, base, next := prepared(t, tt)
+	for _, when := range tt.deaths() {
+		happened := false
+		for k := 1; ; k++ {
+			dir := copyStore(t, template)
+			p := start(t, "die at", dir, when, fmt.Sprint(k), jsonOf(next))
+			lines, err := p.Rest()
+			if err == nil { // the plan did not fire
+				if k < 8 || len(lines) != 1 {
+					t.Fatalf("%s: %d operations, answer %q", next.Op, k-1, lines)
+				}
+				break
+			}
+			if killedBy(err) != syscall.SIGKILL || len(lines) > 0 {
+				t.Fatalf("%s operation %d: %v, %q", when, k, err, lines)
+			}
+			now := goesOn(t, base.Clone(), dir, p.Cmd.Process.Pid, next)
+			if happened && !now {
+				t.Errorf("%s operation %d: gone, although a death earlier on left it there", when, k)
+			}
+			happened = now
+		}
+		if next.Op != "recover" && !happened {
+			t.Errorf("killed %s the last operation, and it had not happened", when)
+		}
 	}
 }
 
@@ -333,7 +338,7 @@ func callAgain(t testing.TB, m *history.Model, s *Store, next history.Step) {
 // step in which to die there.
 func dieAt(args []string) error {
 	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
-	s, err := Open(context.Background(), args[0], &Options{fs: w})
+	s, err := Open(context.Background(), args[0], &Options{fs: inject.FSFault(os.Getenv(faultEnv)).Wrap(w)})
 	if err != nil {
 		return err
 	}

@@ -224,5 +224,5 @@ func modelProperty(calls coreCalls) func(t *rapid.T) {
 func TestModel(t *testing.T) {
 	alone(t)
 	t.Parallel()
-	rapid.Check(t, modelProperty(soundCalls()))
+	rapid.Check(t, modelProperty(realCalls()))
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,7 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
 
@@ -36,6 +39,16 @@ func TestForbiddenCallsAreNotMade(t *testing.T) {
 			}
 			mustVerify(t, dir)
 		})
+	}
+}
+
+func TestSeccompDetectsFaults(t *testing.T) {
+	sandbox.Need(t)
+	t.Setenv(faultEnv, string(inject.RenameByLink))
+	dir := filepath.Join(t.TempDir(), "store")
+	_, err := start(t, "whole life", dir, strings.Join(sandbox.Known(sandbox.Links), ",")).Rest()
+	if killedBy(err) != syscall.SIGSYS {
+		t.Errorf("got %v, want SIGSYS", err)
 	}
 }
 
@@ -75,7 +88,7 @@ func wholeLifeUnderFilter(args []string) error {
 
 // wholeLife does everything with a store that can be done with one.
 func wholeLife(ctx context.Context, dir string) error {
-	s, err := Create(ctx, dir, nil)
+	s, err := Create(ctx, dir, &Options{fs: inject.FSFault(os.Getenv(faultEnv)).Wrap(fsguard.OS())})
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 func (r *rig) openImport(name string, t token) (closed bool, err error) {
 	r.Helper()
 	err = r.apply("openImport", func(d *draft) (err error) {
-		closed, err = r.calls.openImport(d, name, t)
+		closed, err = d.openImport(name, t)
 		return err
 	})
 	return closed, err
@@ -24,7 +24,7 @@ func (r *rig) openImport(name string, t token) (closed bool, err error) {
 func (r *rig) importAll(t token, ms ...imported) (added int, err error) {
 	r.Helper()
 	err = r.apply("importAll", func(d *draft) (err error) {
-		added, err = r.calls.importAll(d, t, ms, roomy)
+		added, err = d.importAll(t, ms, roomy)
 		return err
 	})
 	return added, err
@@ -32,12 +32,12 @@ func (r *rig) importAll(t token, ms ...imported) (added int, err error) {
 
 func (r *rig) closeImport(t token) error {
 	r.Helper()
-	return r.apply("closeImport", func(d *draft) error { return r.calls.closeImport(d, t) })
+	return r.apply("closeImport", func(d *draft) error { return d.closeImport(t) })
 }
 
 func (r *rig) abandonImport(t token) error {
 	r.Helper()
-	return r.apply("abandonImport", func(d *draft) error { return r.calls.abandonImport(d, t) })
+	return r.apply("abandonImport", func(d *draft) error { return d.abandonImport(t) })
 }
 
 func importedOf(id string, state ImportedState) imported {

@@ -22,43 +22,13 @@ import (
 // named case for each cell of the design's table, model_test.go takes them in any
 // order. Both drive the core through a rig.
 
-// A coreCalls is the transitions under test. The tests of the tests plant bugs by
-// putting something else in the place of one.
+// coreCalls holds the transitions that a test may replace.
 type coreCalls struct {
-	enqueue        func(d *draft, name string, a arrival, maxState int64) (queue.Enqueued, error)
-	enqueueAll     func(d *draft, name string, as []arrival, maxState int64) ([]queue.Enqueued, error)
-	claim          func(d *draft, name string, t taking, load loader) (queue.Claimed, error)
-	load           func(d *draft, name, id string, t taking, load loader, dead deaths) (queue.Delivery, error)
-	ack            func(d *draft, r queue.Receipt) error
-	release        func(d *draft, r queue.Receipt, delay time.Duration) error
-	retry          func(d *draft, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error)
-	extend         func(d *draft, r queue.Receipt, length time.Duration) (time.Time, error)
-	reap           func(d *draft, o queue.ReapOptions, dead deaths) ([]queue.Returned, error)
-	reprocess      func(d *draft, space, name string) error
-	fail           func(d *draft, r queue.Receipt, cause, as string) (string, error)
-	replacePayload func(d *draft, r queue.Receipt, payload []byte) error
-	purge          func(d *draft, space, name string) error
-	clear          func(d *draft, name string, leasedToo bool) (uint64, error)
-	pause          func(d *draft, name string, paused bool) error
-	setNamespace   func(d *draft, name, space string) error
-	setCursor      func(d *draft, name, cursor string) error
-	update         func(v *view, steps []step) ([]queue.Outcome, error)
-	openImport     func(d *draft, name string, t token) (closed bool, err error)
-	importAll      func(d *draft, t token, ms []imported, maxState int64) (added int, err error)
-	closeImport    func(d *draft, t token) error
-	abandonImport  func(d *draft, t token) error
-	pack           func(d *draft, newToken func() (token, error)) ([]object, error)
+	ack  func(d *draft, r queue.Receipt) error
+	pack func(d *draft, newToken func() (token, error)) ([]object, error)
 }
 
-func soundCalls() coreCalls {
-	return coreCalls{
-		(*draft).enqueue, (*draft).enqueueAll, (*draft).claim, (*draft).load, (*draft).ack, (*draft).release,
-		(*draft).retry, (*draft).extend, (*draft).reap, (*draft).reprocess,
-		(*draft).fail, (*draft).replacePayload, (*draft).purge, (*draft).clear,
-		(*draft).pause, (*draft).setNamespace, (*draft).setCursor, (*view).update,
-		(*draft).openImport, (*draft).importAll, (*draft).closeImport, (*draft).abandonImport, (*draft).pack,
-	}
-}
+func realCalls() coreCalls { return coreCalls{(*draft).ack, (*draft).pack} }
 
 // roomy is a bound that no test state reaches.
 const roomy = 1 << 30
@@ -99,7 +69,7 @@ var rigStart = instant{Wall: time.UnixMilli(1_764_500_000_000), BootID: "1111111
 
 func newRig(t rapid.TB) *rig {
 	r := &rig{
-		TB: t, calls: soundCalls(), now: rigStart,
+		TB: t, calls: realCalls(), now: rigStart,
 		objects: map[token][]byte{}, bodies: map[token]*body{}, graves: map[token][]*failedEntry{}, broken: map[spot]error{}, random: rand.NewChaCha8([32]byte{}),
 	}
 	r.base = &state{commit: r.token(), store: r.token(), revision: 1, settings: Settings{Stop}, reader: r}
@@ -452,7 +422,7 @@ func (r *rig) read(ref *ref) ([]byte, string, error) {
 func (r *rig) enqueue(name string, a arrival) (out queue.Enqueued, err error) {
 	r.Helper()
 	err = r.apply("enqueue", func(d *draft) (err error) {
-		out, err = r.calls.enqueue(d, name, a, roomy)
+		out, err = d.enqueue(name, a, roomy)
 		return err
 	})
 	return out, err
@@ -461,7 +431,7 @@ func (r *rig) enqueue(name string, a arrival) (out queue.Enqueued, err error) {
 func (r *rig) enqueueAll(name string, as ...arrival) (out []queue.Enqueued, err error) {
 	r.Helper()
 	err = r.apply("enqueueAll", func(d *draft) (err error) {
-		out, err = r.calls.enqueueAll(d, name, as, roomy)
+		out, err = d.enqueueAll(name, as, roomy)
 		return err
 	})
 	return out, err
@@ -470,7 +440,7 @@ func (r *rig) enqueueAll(name string, as ...arrival) (out []queue.Enqueued, err 
 func (r *rig) claim(name string, t taking) (out queue.Claimed, err error) {
 	r.Helper()
 	err = r.apply("claim", func(d *draft) (err error) {
-		out, err = r.calls.claim(d, name, t, r.read)
+		out, err = d.claim(name, t, r.read)
 		return err
 	})
 	return out, err
@@ -479,7 +449,7 @@ func (r *rig) claim(name string, t taking) (out queue.Claimed, err error) {
 func (r *rig) load(name, id string, t taking) (out queue.Delivery, err error) {
 	r.Helper()
 	err = r.apply("load", func(d *draft) (err error) {
-		out, err = r.calls.load(d, name, id, t, r.read, r.dead)
+		out, err = d.load(name, id, t, r.read, r.dead)
 		return err
 	})
 	return out, err
@@ -494,7 +464,7 @@ func (r *rig) release(x queue.Receipt) error { return r.snooze(x, 0) }
 
 func (r *rig) snooze(x queue.Receipt, delay time.Duration) error {
 	r.Helper()
-	return r.apply("release", func(d *draft) error { return r.calls.release(d, x, delay) })
+	return r.apply("release", func(d *draft) error { return d.release(x, delay) })
 }
 
 // The options of the calls that follow are as callers give them: their defaults are
@@ -506,7 +476,7 @@ func (r *rig) retry(x queue.Receipt, o queue.RetryOptions) (out queue.Returned, 
 		return out, err
 	}
 	err = r.apply("retry", func(d *draft) (err error) {
-		out, err = r.calls.retry(d, x, o)
+		out, err = d.retry(x, o)
 		return err
 	})
 	return out, err
@@ -518,7 +488,7 @@ func (r *rig) extend(x queue.Receipt, lease time.Duration) (until time.Time, err
 		return until, err
 	}
 	err = r.apply("extend", func(d *draft) (err error) {
-		until, err = r.calls.extend(d, x, lease)
+		until, err = d.extend(x, lease)
 		return err
 	})
 	return until, err
@@ -530,7 +500,7 @@ func (r *rig) reapAll(o queue.ReapOptions) (out []queue.Returned, err error) {
 		return nil, err
 	}
 	err = r.apply("reap", func(d *draft) (err error) {
-		out, err = r.calls.reap(d, o, r.dead)
+		out, err = d.reap(o, r.dead)
 		return err
 	})
 	return out, err
@@ -538,13 +508,13 @@ func (r *rig) reapAll(o queue.ReapOptions) (out []queue.Returned, err error) {
 
 func (r *rig) reprocess(space, name string) error {
 	r.Helper()
-	return r.apply("reprocess", func(d *draft) error { return r.calls.reprocess(d, space, name) })
+	return r.apply("reprocess", func(d *draft) error { return d.reprocess(space, name) })
 }
 
 func (r *rig) fail(x queue.Receipt, cause, as string) (name string, err error) {
 	r.Helper()
 	err = r.apply("fail", func(d *draft) (err error) {
-		name, err = r.calls.fail(d, x, cause, as)
+		name, err = d.fail(x, cause, as)
 		return err
 	})
 	return name, err
@@ -552,12 +522,12 @@ func (r *rig) fail(x queue.Receipt, cause, as string) (name string, err error) {
 
 func (r *rig) replacePayload(x queue.Receipt, payload string) error {
 	r.Helper()
-	return r.apply("replacePayload", func(d *draft) error { return r.calls.replacePayload(d, x, []byte(payload)) })
+	return r.apply("replacePayload", func(d *draft) error { return d.replacePayload(x, []byte(payload)) })
 }
 
 func (r *rig) purge(space, name string) error {
 	r.Helper()
-	return r.apply("purge", func(d *draft) error { return r.calls.purge(d, space, name) })
+	return r.apply("purge", func(d *draft) error { return d.purge(space, name) })
 }
 
 func (r *rig) clear(name string, leasedToo bool) uint64 {
@@ -572,7 +542,7 @@ func (r *rig) clear(name string, leasedToo bool) uint64 {
 func (r *rig) tryClear(name string, leasedToo bool) (n uint64, err error) {
 	r.Helper()
 	err = r.apply("clear", func(d *draft) (err error) {
-		n, err = r.calls.clear(d, name, leasedToo)
+		n, err = d.clear(name, leasedToo)
 		return err
 	})
 	return n, err
@@ -592,20 +562,20 @@ func (r *rig) reap(name, id string) {
 func (r *rig) pause(name string, paused bool) error {
 	r.Helper()
 	return r.apply("pause", func(d *draft) error {
-		return r.calls.pause(d, name, paused)
+		return d.pause(name, paused)
 	})
 }
 
 func (r *rig) setNamespace(name, space string) error {
 	r.Helper()
 	return r.apply("setNamespace", func(d *draft) error {
-		return r.calls.setNamespace(d, name, space)
+		return d.setNamespace(name, space)
 	})
 }
 
 func (r *rig) setCursor(name, cursor string) error {
 	r.Helper()
-	return r.apply("setCursor", func(d *draft) error { return r.calls.setCursor(d, name, cursor) })
+	return r.apply("setCursor", func(d *draft) error { return d.setCursor(name, cursor) })
 }
 
 // update takes changes as Store.Update does, which prepares them without the disk.
@@ -622,7 +592,7 @@ func (r *rig) update(changes ...queue.Change) (out []queue.Outcome, err error) {
 		}
 	}
 	err = r.apply("update", func(d *draft) (err error) {
-		out, err = r.calls.update(&view{draft: d, load: r.read, dead: r.dead}, steps)
+		out, err = (&view{draft: d, load: r.read, dead: r.dead}).update(steps)
 		return err
 	})
 	return out, err

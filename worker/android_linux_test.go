@@ -11,7 +11,7 @@ import (
 func TestSuiteAsApp(t *testing.T) {
 	l := sandbox.NewLauncher(t)
 	s := sandbox.Suite{Skips: []string{"HOLDFAST_REQUIRE_ALL=1"}}
-	if err := s.Run(t, l, sandbox.AsApp, l.BuildTests(t, nil)); err != nil {
+	if err := s.Run(t, l, sandbox.AsApp, l.BuildTests(t)); err != nil {
 		t.Error(err)
 	}
 }

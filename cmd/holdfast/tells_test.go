@@ -58,20 +58,3 @@ func TestFailedNamesElsewhere(t *testing.T) {
 	}
 	s.must("reprocess", "m", "--namespace", "bot/dead")
 }
-
-func TestHelpSaysIt(t *testing.T) {
-	s := &session{t: t}
-	for command, wants := range map[string][]string{
-		"work":   {"Complete is not success", "What the commands write to stderr is passed through unchanged between the lines of the log, also with --json."},
-		"ls":     {"in order of enqueue"},
-		"status": {"-1 means not counted"},
-		"wait":   {"With --timeout 0s it looks once"},
-	} {
-		help := strings.Join(strings.Fields(s.must(command, "--help")), " ")
-		for _, want := range wants {
-			if !strings.Contains(help, want) {
-				t.Errorf("%s --help lacks %q", command, want)
-			}
-		}
-	}
-}

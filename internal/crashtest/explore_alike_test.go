@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -159,11 +160,11 @@ func TestAlikeIsCheckedOnce(t *testing.T) {
 	if stats.Alike < stats.Images/4 || stats.Checks+stats.Alike < stats.Images+stats.Points {
 		t.Errorf("%v: checks and what is alike are all that there is, and much is alike", stats)
 	}
-	for _, bug := range []string{"temp not synced", "object edge not synced", "acknowledged before the sync"} {
-		first := finding(t, func(t testing.TB) { Explore(t, registerScenario(bug), Options{}) })
+	for _, fault := range []inject.FSFault{inject.EarlyRename, inject.DropDirSync} {
+		first := finding(t, func(t testing.TB) { Explore(t, registerScenario(fault), Options{}) })
 		for range 5 {
-			if again := finding(t, func(t testing.TB) { Explore(t, registerScenario(bug), Options{}) }); again != first {
-				t.Fatalf("%s: two explorations differ:\n%s\n%s", bug, first, again)
+			if again := finding(t, func(t testing.TB) { Explore(t, registerScenario(fault), Options{}) }); again != first {
+				t.Fatalf("%s: two explorations differ:\n%s\n%s", fault, first, again)
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -26,8 +27,8 @@ func TestInterleaveRightToyPasses(t *testing.T) {
 	}
 }
 
-// Each planted bug is found, and its line repeats it.
-func TestInterleaveFindsBugs(t *testing.T) {
+// Each fault is detected, and the printed replay line reproduces it.
+func TestInterleaveDetectsFaults(t *testing.T) {
 	none := InterleaveOptions{Random: -1, Kills: -1, Losses: -1}
 	random, kills, losses := none, none, none
 	random.Preemptions, random.Random = -1, 50
@@ -36,20 +37,19 @@ func TestInterleaveFindsBugs(t *testing.T) {
 	after := kills
 	after.AfterKill = 4
 	for _, c := range []struct {
-		bug  string
-		o    InterleaveOptions
-		want string // a pattern of the finding
+		fault inject.FSFault
+		o     InterleaveOptions
+		want  string // a pattern of the finding
 	}{
-		{"no lock", none, `toy: \d+:[ab].*(answered twice|want both|no such file)`},
-		{"no lock", random, `toy: \d+:[ab].*(answered twice|want both|no such file)`},
-		{"locks in another order", none, `nobody can go on: a waits in lock lock; b waits in lock turn`},
-		{"lock kept", none, `toy: usual: nobody can go on: b waits in lock turn`},
-		{"no recovery", kills, `kill-[ab]-(before|after)-\d+: left \d, right \d, want both`},
-		{"no last sync", losses, `off-at-(\d+|end) image=.*want both from`},
-		{"no last sync", after, `kill-[ab]-(before|after)-\d+ off-at-end image=.*want both from`},
+		{inject.NoLock, none, `toy: \d+:[ab].*(answered twice|want both|no such file)`},
+		{inject.NoLock, random, `toy: \d+:[ab].*(answered twice|want both|no such file)`},
+		{inject.NoUnlock, none, `toy: usual: nobody can go on: b waits in lock turn`},
+		{noRecovery, kills, `kill-[ab]-(before|after)-\d+: left \d, right \d, want both`},
+		{inject.DropDirSync, losses, `off-at-(\d+|end) image=.*want both from`},
+		{inject.DropDirSync, after, `kill-[ab]-(before|after)-\d+ off-at-end image=.*want both from`},
 	} {
-		t.Run(c.bug, func(t *testing.T) {
-			s := toyInterleaving(c.bug, 2, 1)
+		t.Run(string(c.fault), func(t *testing.T) {
+			s := toyInterleaving(c.fault, 2, 1)
 			_, err := interleave(t, s, c.o)
 			if err == nil {
 				t.Fatal("nothing was found")
@@ -81,18 +81,18 @@ func TestInterleaveFindsBugs(t *testing.T) {
 
 // What only some orders, only a death, or only a loss of power brings to light is not
 // found without.
-func TestInterleaveBugsHide(t *testing.T) {
+func TestInterleaveFaultsHide(t *testing.T) {
 	usual := InterleaveOptions{Preemptions: -1, Random: -1, Kills: -1, Losses: -1}
-	for _, bug := range []string{"no lock", "locks in another order", "no recovery", "no last sync"} {
-		if _, err := interleave(t, toyInterleaving(bug, 2, 1), usual); err != nil {
-			t.Errorf("%s: %v", bug, err)
+	for _, fault := range []inject.FSFault{inject.NoLock, noRecovery, inject.DropDirSync} {
+		if _, err := interleave(t, toyInterleaving(fault, 2, 1), usual); err != nil {
+			t.Errorf("%s: %v", fault, err)
 		}
 	}
-	for _, bug := range []string{"no recovery", "no last sync"} {
+	for _, fault := range []inject.FSFault{noRecovery, inject.DropDirSync} {
 		o := usual
 		o.Preemptions, o.MaxSchedules = 1, 40
-		if _, err := interleave(t, toyInterleaving(bug, 2, 1), o); err != nil {
-			t.Errorf("%s: %v", bug, err)
+		if _, err := interleave(t, toyInterleaving(fault, 2, 1), o); err != nil {
+			t.Errorf("%s: %v", fault, err)
 		}
 	}
 }

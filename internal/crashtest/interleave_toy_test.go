@@ -9,19 +9,22 @@ import (
 	"sync"
 	"testing"
 
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/fsguard"
 )
 
 // The toy protocol keeps two counters, /left and /right, that must be equal whenever
 // somebody looks under the lock. Whoever adds one writes first what both will be into
-// /intent; whoever finds that finishes it. A bug is planted by name; "" is the right
-// one.
+// /intent; whoever finds that finishes it.
 type toy struct {
-	bug  string
-	root fsguard.Dir
-	lock fsguard.File
-	turn fsguard.File // a second lock
+	fault inject.FSFault
+	root  fsguard.Dir
+	lock  fsguard.File
+	turn  fsguard.File // a second lock
 }
+
+// noRecovery makes the toy ignore an intent that a killed client left behind.
+const noRecovery inject.FSFault = "no recovery"
 
 func setUpToy(_ testing.TB, d *Disk) {
 	for _, name := range []string{"/left", "/right"} {
@@ -31,8 +34,8 @@ func setUpToy(_ testing.TB, d *Disk) {
 	d.WriteRaw("/turn", nil)
 }
 
-func openToy(fsys fsguard.FS, bug string) (*toy, error) {
-	root, err := fsys.OpenRoot("/")
+func openToy(fsys fsguard.FS, fault inject.FSFault) (*toy, error) {
+	root, err := fault.Wrap(fsys).OpenRoot("/")
 	if err != nil {
 		return nil, err
 	}
@@ -41,31 +44,22 @@ func openToy(fsys fsguard.FS, bug string) (*toy, error) {
 		return nil, err
 	}
 	turn, err := root.OpenWrite("turn")
-	return &toy{bug, root, lock, turn}, err
+	return &toy{fault, root, lock, turn}, err
 }
 
 // locked calls do under the locks.
-func (y *toy) locked(swap bool, do func() error) error {
-	if y.bug == "no lock" {
-		return do()
-	}
+func (y *toy) locked(do func() error) error {
 	locks := []fsguard.File{y.turn, y.lock}
-	if swap && y.bug == "locks in another order" {
-		locks = []fsguard.File{y.lock, y.turn}
-	}
 	if err := errors.Join(locks[0].Lock(fsguard.Exclusive), locks[1].Lock(fsguard.Exclusive)); err != nil {
 		return err
 	}
 	err := do()
-	if y.bug == "lock kept" {
-		return err
-	}
 	return errors.Join(err, locks[1].Unlock(), locks[0].Unlock())
 }
 
 // add adds one and gives the sum.
 func (y *toy) add() (sum int, err error) {
-	if y.bug != "no recovery" {
+	if y.fault != noRecovery {
 		if err := y.finish(); err != nil {
 			return 0, err
 		}
@@ -103,7 +97,7 @@ func (y *toy) finish() error {
 	if err == nil {
 		err = y.root.Remove("intent")
 	}
-	if err == nil && y.bug != "no last sync" {
+	if err == nil {
 		err = y.root.Sync()
 	}
 	return err
@@ -112,9 +106,6 @@ func (y *toy) finish() error {
 func (y *toy) write(name, text string) error {
 	if err := y.root.WriteFile(name, []byte(text)); err != nil {
 		return err
-	}
-	if y.bug == "no last sync" {
-		return nil
 	}
 	return y.root.Sync()
 }
@@ -139,7 +130,7 @@ func (y *toy) read(name string) (n int, err error) {
 
 // A toyPlay lets each client add one, so many times.
 type toyPlay struct {
-	bug   string
+	fault inject.FSFault
 	times int
 
 	mu          sync.Mutex
@@ -148,15 +139,15 @@ type toyPlay struct {
 	answers     map[int]bool // sums
 }
 
-func toyInterleaving(bug string, clients, times int) Interleaving {
+func toyInterleaving(fault inject.FSFault, clients, times int) Interleaving {
 	return Interleaving{
 		Name: "toy", Clients: clients, Setup: setUpToy,
-		Begin: func() Play { return &toyPlay{bug: bug, times: times, answers: map[int]bool{}} },
+		Begin: func() Play { return &toyPlay{fault: fault, times: times, answers: map[int]bool{}} },
 	}
 }
 
 func (p *toyPlay) Open(c *Client) error {
-	y, err := openToy(c.FS, p.bug)
+	y, err := openToy(c.FS, p.fault)
 	p.toys = append(p.toys, y)
 	return err
 }
@@ -169,7 +160,7 @@ func (p *toyPlay) Run(c *Client) error {
 		}
 		p.count(func() { p.open++ })
 		sum := 0
-		err := y.locked(c.Index == 1, func() (err error) {
+		err := y.locked(func() (err error) {
 			sum, err = y.add()
 			return err
 		})
@@ -202,7 +193,7 @@ func (p *toyPlay) Cut() func(t testing.TB, fs fsguard.FS, lost bool) error {
 		if err != nil {
 			return err
 		}
-		return y.locked(false, func() error {
+		return y.locked(func() error {
 			if err := y.finish(); err != nil {
 				return err
 			}

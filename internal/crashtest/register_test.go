@@ -9,18 +9,24 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A register is a toy protocol with the same bones as the store: a counter in
-// /store/state that names an object directory, replaced by temp, sync, rename,
-// directory sync. A bug is planted by name; "" is the right one.
+// A register is a minimal version of the store's commit protocol: a counter in
+// /store/state that names an object directory and is replaced atomically.
 type register struct {
 	fs    fsguard.FS
-	bug   string
 	store fsguard.Dir
 	value int
 }
+
+// Faults in the register's recovery. They exercise the parts of the explorer
+// that crash the recovering process.
+const (
+	recoveryNotDurable inject.FSFault = "recovery trusts unsynced state"
+	recoveryOnlySyncs  inject.FSFault = "recovery syncs without rewriting"
+)
 
 const base = 5 // the value that the set-up leaves
 
@@ -38,19 +44,17 @@ func setUpRegister(t testing.TB, d *Disk) {
 
 // openRegister takes the lock, reads the register and publishes what it read as
 // new, so that what it answers is durable.
-func openRegister(fs_ fsguard.FS, bug string) (*register, error) {
+func openRegister(fs_ fsguard.FS, fault inject.FSFault) (*register, error) {
+	fs_ = fault.Wrap(fs_)
 	store, err := fs_.OpenRoot("/store")
 	if err != nil {
 		return nil, err
 	}
-	r := &register{fs: fs_, bug: bug, store: store}
+	r := &register{fs: fs_, store: store}
 	if err := store.Lock(fsguard.Exclusive); err != nil {
 		return nil, err
 	}
 	text, err := r.read("state")
-	if bug == "error read as not there" && err != nil {
-		text, err = state(0, "none"), nil
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -63,17 +67,11 @@ func openRegister(fs_ fsguard.FS, bug string) (*register, error) {
 			return nil, err
 		}
 	}
-	switch bug {
-	case "visible state trusted":
+	switch fault {
+	case recoveryNotDurable:
 		return r, nil
-	case "visible state only synced":
+	case recoveryOnlySyncs:
 		return r, store.Sync()
-	case "recovery removes first":
-		if _, err := store.Lstat("state.tmp"); err == nil {
-			if err := store.Remove("state"); err != nil {
-				return nil, err
-			}
-		}
 	}
 	return r, r.publish(text)
 }
@@ -125,10 +123,6 @@ func (r *register) increment() (int, error) {
 		return 0, err
 	}
 	if err := r.publish(state(next, object)); err != nil {
-		var e *fsguard.Error
-		if r.bug == "failed rename taken for none" && errors.As(err, &e) && e.Op == fsguard.OpRename {
-			return 0, errors.Join(err, r.removeObject(object))
-		}
 		return 0, err
 	}
 	r.value = next
@@ -164,38 +158,11 @@ func (r *register) writeObject(value int) (string, error) {
 	if _, err := f.WriteAt([]byte(payload(value)), 0); err != nil {
 		return "", err
 	}
-	var targets []fsguard.Syncer
-	if r.bug != "object file not synced" {
-		targets = append(targets, f)
-	}
-	if r.bug != "object directory not synced" {
-		targets = append(targets, dir)
-	}
-	if r.bug != "object edge not synced" {
-		targets = append(targets, objects)
-	}
-	return name, r.fs.SyncAll(targets...)
-}
-
-func (r *register) removeObject(name string) error {
-	objects, err := r.store.OpenDir("objects")
-	if err != nil {
-		return err
-	}
-	defer objects.Close()
-	dir, err := objects.OpenDir(name)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return errors.Join(dir.Remove("payload"), objects.RemoveDir(name))
+	return name, r.fs.SyncAll(f, dir, objects)
 }
 
 // publish makes the state be text.
 func (r *register) publish(text string) error {
-	if r.bug == "in place" {
-		return r.inPlace(text)
-	}
 	f, err := r.store.Create("state.tmp")
 	if errors.Is(err, fs.ErrExist) { // left by a crash
 		if err := r.store.Remove("state.tmp"); err != nil {
@@ -207,67 +174,29 @@ func (r *register) publish(text string) error {
 		return err
 	}
 	defer f.Close()
-	if _, err := f.WriteAt([]byte(text), 0); err != nil && r.bug != "write error ignored" {
+	if _, err := f.WriteAt([]byte(text), 0); err != nil {
 		return err
 	}
-	if r.bug != "temp not synced" && r.bug != "temp synced after rename" {
-		err := f.Sync()
-		if err != nil && r.bug == "sync retried" {
-			err = f.Sync()
-		}
-		if err != nil && r.bug != "sync error ignored" {
-			return err
-		}
-	}
-	if r.bug == "directory synced before rename" {
-		if err := r.store.Sync(); err != nil {
-			return err
-		}
-	}
-	if r.bug == "closed too early" {
-		defer r.store.Info()
-		r.store.Close()
+	if err := f.Sync(); err != nil {
+		return err
 	}
 	if err := r.store.Rename("state.tmp", "state"); err != nil {
 		return err
 	}
-	switch r.bug {
-	case "directory not synced", "directory synced before rename":
-		return nil
-	case "temp synced after rename":
-		if err := f.Sync(); err != nil {
-			return err
-		}
-	}
 	return r.store.Sync()
-}
-
-func (r *register) inPlace(text string) error {
-	f, err := r.store.OpenWrite("state")
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if _, err := f.WriteAt([]byte(text), 0); err != nil {
-		return err
-	}
-	return f.Sync()
 }
 
 // readerScenario is registerScenario with a Check that changes nothing of its own
 // accord after it has answered.
-func readerScenario(bug string) Scenario { return scenario(bug, false) }
+func readerScenario(fault inject.FSFault) Scenario { return scenario(fault, false) }
 
 // registerScenario increments twice. The journal has the values that were
 // acknowledged; a begun increment may have added one.
-func registerScenario(bug string) Scenario { return scenario(bug, true) }
+func registerScenario(fault inject.FSFault) Scenario { return scenario(fault, true) }
 
-func scenario(bug string, goOn bool) Scenario {
+func scenario(fault inject.FSFault, goOn bool) Scenario {
 	increment := func(r *register, j *Journal) (int, error) {
 		j.Begin("add", 1)
-		if r.bug == "acknowledged before the sync" {
-			j.Ack("value", r.value+1)
-		}
 		v, err := r.increment()
 		if err != nil {
 			j.Fail("add", err)
@@ -280,7 +209,7 @@ func scenario(bug string, goOn bool) Scenario {
 		Name:  "register",
 		Setup: setUpRegister,
 		Run: func(fs fsguard.FS, j *Journal) {
-			r, err := openRegister(fs, bug)
+			r, err := openRegister(fs, fault)
 			for i := 0; i < 2 && err == nil; i++ {
 				_, err = increment(r, j)
 			}
@@ -299,7 +228,7 @@ func scenario(bug string, goOn bool) Scenario {
 					high++
 				}
 			}
-			r, err := openRegister(fs, bug)
+			r, err := openRegister(fs, fault)
 			if err != nil {
 				return err
 			}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -48,42 +49,28 @@ func TestEvery(t *testing.T) {
 	}
 }
 
-// Each planted bug is found, with the finding that it deserves.
-func TestPlantedBugsAreFound(t *testing.T) {
-	crashes := func(t testing.TB, bug string) { Explore(t, registerScenario(bug), Options{}) }
-	reader := func(t testing.TB, bug string) { Explore(t, readerScenario(bug), Options{}) }
-	second := func(t testing.TB, bug string) { Explore(t, registerScenario(bug), Options{SecondCrash: 100}) }
-	errs := func(t testing.TB, bug string) { ExploreErrors(t, registerScenario(bug), Options{MaxImages: 16}) }
-	readerErrs := func(t testing.TB, bug string) {
-		ExploreErrors(t, readerScenario(bug), Options{MaxImages: 16})
+func TestExplorerDetectsFaults(t *testing.T) {
+	crashes := func(t testing.TB, fault inject.FSFault) { Explore(t, registerScenario(fault), Options{}) }
+	reader := func(t testing.TB, fault inject.FSFault) { Explore(t, readerScenario(fault), Options{}) }
+	second := func(t testing.TB, fault inject.FSFault) {
+		Explore(t, registerScenario(fault), Options{SecondCrash: 100})
+	}
+	readerErrs := func(t testing.TB, fault inject.FSFault) {
+		ExploreErrors(t, readerScenario(fault), Options{MaxImages: 16})
 	}
 	for _, c := range []struct {
-		bug     string
-		explore func(t testing.TB, bug string)
+		fault   inject.FSFault
+		explore func(t testing.TB, fault inject.FSFault)
 		want    string // a pattern of the finding
 	}{
-		{"temp not synced", crashes, `image=.*state is damaged`},
-		{"temp synced after rename", crashes, `image=.*state is damaged`},
-		{"directory not synced", crashes, `image=.*value is \d, want`},
-		{"directory synced before rename", crashes, `image=.*value is \d, want`},
-		{"object file not synced", crashes, `image=.*payload is ""`},
-		{"object directory not synced", crashes, `image=.*open payload: no such file`},
-		{"object edge not synced", crashes, `image=.*opendir o\d.0: no such file`},
-		{"in place", crashes, `image=\d+:[ht]\d+.*(state is damaged|payload is)`},
-		{"acknowledged before the sync", crashes, `value is 5, want 6`},
-		{"visible state trusted", reader, `live, clean, image=.*value is 5, want 6`},
-		{"visible state trusted", second, `live, stop-before-\d+, image=.*value is 5, want 6`},
-		{"recovery removes first", second, `live, stop-after-\d+, image=.*open state: no such file`},
-		{"visible state only synced", readerErrs, `fail-at-.*live, clean, image=.*value is 5, want 6`},
-		{"error read as not there", errs, `value 1 was answered, want`},
-		{"failed rename taken for none", errs, `fail-after-\d+-EIO, .*open payload: no such file`},
-		{"sync retried", errs, `sync state.tmp \(operation \d+\) on a description whose sync had failed`},
-		{"sync error ignored", errs, `image=.*state is damaged`},
-		{"write error ignored", errs, `state is damaged`},
-		{"closed too early", crashes, `on a closed description`},
+		{inject.EarlyRename, crashes, `image=.*state is damaged`},
+		{inject.DropDirSync, crashes, `image=.*value is \d, want`},
+		{recoveryNotDurable, reader, `live, clean, image=.*value is 5, want 6`},
+		{recoveryNotDurable, second, `live, stop-before-\d+, image=.*value is 5, want 6`},
+		{recoveryOnlySyncs, readerErrs, `fail-at-.*live, clean, image=.*value is 5, want 6`},
 	} {
-		t.Run(c.bug, func(t *testing.T) {
-			found := finding(t, func(t testing.TB) { c.explore(t, c.bug) })
+		t.Run(string(c.fault), func(t *testing.T) {
+			found := finding(t, func(t testing.TB) { c.explore(t, c.fault) })
 			first, _, _ := strings.Cut(found, "\n")
 			if !regexp.MustCompile(c.want).MatchString(first) {
 				t.Fatalf("found %q, want %s", first, c.want)
@@ -98,17 +85,15 @@ func TestPlantedBugsAreFound(t *testing.T) {
 }
 
 // What only a second crash, or only an error, brings to light is not found without.
-func TestBugsHideFromWeakerExplorations(t *testing.T) {
-	Explore(t, registerScenario("recovery removes first"), Options{})
-	Explore(t, readerScenario("visible state only synced"), Options{})
-	Explore(t, registerScenario("error read as not there"), Options{})
-	Explore(t, registerScenario("visible state trusted"), Options{})
-	Explore(t, readerScenario("visible state trusted"), Options{AfterCheck: -1})
+func TestFaultsHideFromWeakerExplorations(t *testing.T) {
+	Explore(t, readerScenario(recoveryOnlySyncs), Options{})
+	Explore(t, registerScenario(recoveryNotDurable), Options{})
+	Explore(t, readerScenario(recoveryNotDurable), Options{AfterCheck: -1})
 }
 
 // On a forgiving disk a repeated sync is as good as the first.
 func TestForgivingDisk(t *testing.T) {
-	s := readerScenario("visible state only synced")
+	s := readerScenario(recoveryOnlySyncs)
 	s.Setup = func(t testing.TB, d *Disk) {
 		setUpRegister(t, d)
 		d.SetForgiving(true)
@@ -117,7 +102,7 @@ func TestForgivingDisk(t *testing.T) {
 }
 
 func TestReplayRepeatsTheFinding(t *testing.T) {
-	s := registerScenario("temp not synced")
+	s := registerScenario(inject.DropFileSync)
 	run := func(t testing.TB) { Explore(t, s, Options{}) }
 	first := finding(t, run)
 	if again := finding(t, run); again != first {

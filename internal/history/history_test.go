@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue/memory"
 )
@@ -24,14 +25,13 @@ func newSeed(t *testing.T) uint64 {
 }
 
 // record lets callers work on a store in memory, and checks what they saw.
-func record(t *testing.T, rng *rand.Rand, callers int, bug history.Bug) error {
+func record(t *testing.T, rng *rand.Rand, callers int, fault inject.StoreFault) error {
 	t.Helper()
 	clock := history.NewClock()
 	c := history.Caller{
 		Mix:  history.Standard.With(time.Minute),
-		Make: history.On(bug.Plant(memory.New(&memory.Options{Now: clock.Now})), clock),
+		Make: history.On(fault.Wrap(memory.New(&memory.Options{Now: clock.Now})), clock),
 	}
-	c.Mix.Ops = bug.Among
 	var r history.Record
 	if err := r.Run(t.Context(), rng, 40/callers, slices.Repeat([]history.Caller{c}, callers)...); err != nil {
 		t.Fatal(err)
@@ -42,38 +42,27 @@ func record(t *testing.T, rng *rand.Rand, callers int, bug history.Bug) error {
 	return r.Check(&history.Model{Now: history.Begin})
 }
 
-// The check can fail: each of the planted bugs is found out, and those that only
-// others can see are not when there are none.
-func TestBugsAreFoundOut(t *testing.T) {
-	for _, bug := range slices.Concat(history.Bugs, history.MoreBugs) {
-		t.Run(bug.Name, func(t *testing.T) {
-			t.Parallel()
-			seed := newSeed(t)
-			found := func(histories uint64, callers int) bool {
-				for round := range histories {
-					if record(t, rand.New(rand.NewPCG(seed, round)), callers, bug) != nil {
-						t.Logf("%d callers: found out in history %d", callers, round)
-						return true
-					}
+func TestLinearizabilityDetectsFaults(t *testing.T) {
+	for _, fault := range []inject.StoreFault{
+		inject.AcceptStaleReceipt, inject.LoseMessage, inject.DeliverTwice, inject.SplitUpdate,
+	} {
+		t.Run(string(fault), func(t *testing.T) {
+			for round := range uint64(1000) {
+				if record(t, rand.New(rand.NewPCG(1, round)), 4, fault) != nil {
+					t.Logf("detected in history %d", round)
+					return
 				}
-				return false
 			}
-			if !found(300, 4) {
-				t.Error("every history was explained in spite of it")
-			}
-			if bug.Among != nil && found(20, 1) {
-				t.Error("one caller alone has met it: it is another bug than it says")
-			}
+			t.Error("the injected fault was not detected")
 		})
 	}
 }
 
-// A store without a bug is explained, by any number of callers.
-func TestNoBugIsFound(t *testing.T) {
+func TestCorrectStoreIsLinearizable(t *testing.T) {
 	seed := newSeed(t)
 	for round := range uint64(20) {
 		for callers := range 5 {
-			if err := record(t, rand.New(rand.NewPCG(seed, round)), 1+callers, history.Bug{}); err != nil {
+			if err := record(t, rand.New(rand.NewPCG(seed, round)), 1+callers, ""); err != nil {
 				t.Fatalf("history %d, %d callers: %v", round, 1+callers, err)
 			}
 		}

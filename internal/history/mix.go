@@ -15,7 +15,6 @@ type Mix struct {
 	IDs    []string
 	Keys   []string // the empty one among them
 	Holder string   // the process that the steps are for; empty: leases name none
-	Ops    []string // what is drawn, one as often as another; none: everything, as weights says
 
 	// Unit is how far the clock is moved by one Advance; leases and delays are one or
 	// two of it. 0: the clock cannot be moved, and they are far or none.
@@ -106,9 +105,6 @@ func (x Mix) Step(rng *rand.Rand, k *Known) Step {
 }
 
 func (x Mix) op(rng *rand.Rand) string {
-	if x.Ops != nil {
-		return pick(rng, x.Ops...)
-	}
 	total := 0
 	for _, w := range weights {
 		total += w.n

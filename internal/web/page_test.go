@@ -42,7 +42,7 @@ func (s *webScene) fill() {
 	do("/v1/enqueue", `{"queue":"mail","id":"next","payload":"<i>x</i>"}`)
 }
 
-// site serves the scene on a real address; change may plant a fault in the page's files and
+// site serves the scene on a real address; change may inject a fault into the page's files and
 // headers.
 func (s *webScene) site(change func(path, text string, h http.Header) string) (url string) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -150,7 +150,7 @@ func usePage(t *testing.T, b *browser) {
 			t.Error("the page is open, or the wrong token is kept")
 		}
 	})
-	b.forgets() // the planted faults of other tests, and the 401 here
+	b.forgets() // the injected faults of other tests, and the 401 here
 	b.login(url)
 	t.Run("the token stays in the tab", func(t *testing.T) {
 		defer b.in(t)()
@@ -299,15 +299,17 @@ func payloadsAreText(t *testing.T, b *browser) {
 	s := newScene(t)
 	s.fill()
 	b.screen(360, 740, true)
-	const asText = `$("message-payload").textContent = `
+	// The injected fault makes the payload element parse its text as HTML.
+	const fault = `
+Object.defineProperty(document.getElementById("message-payload"), "textContent", {
+	get() { return this.innerText; },
+	set(text) { this.innerHTML = text; },
+});`
 	asMarkup := func(path, text string, h http.Header) string {
 		if path != "/page.js" {
 			return text
 		}
-		if strings.Count(text, asText) != 1 {
-			t.Fatalf("page.js has %s %d times: plant anew", asText, strings.Count(text, asText))
-		}
-		return strings.Replace(text, asText, `$("message-payload").innerHTML = `, 1)
+		return text + fault
 	}
 	for _, c := range []struct {
 		name   string

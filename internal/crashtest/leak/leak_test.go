@@ -65,7 +65,7 @@ var left *os.File // a file that nobody refers to is closed by the collector
 func TestLeave(t *testing.T) {
 	switch os.Getenv(leaves) {
 	case "":
-		t.Skip("leaves something behind for TestMainFails")
+		t.Skip("leaves something behind for TestLeakCheckDetectsFaults")
 	case "goroutine":
 		go func() { select {} }()
 	case "descriptor":
@@ -93,7 +93,7 @@ type tests func() int
 func (run tests) Run() int { return run() }
 
 // Main fails a run whose tests passed, and says what was left.
-func TestMainFails(t *testing.T) {
+func TestLeakCheckDetectsFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for what would not end")
 	}

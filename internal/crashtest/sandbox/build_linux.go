@@ -1,7 +1,6 @@
 package sandbox
 
 import (
-	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -50,34 +49,10 @@ func (l *Launcher) build(t *testing.T, pkg string, args ...string) string {
 	return path
 }
 
-// BuildTests builds the tests of the package whose test is running, with other texts in
-// the place of some of its files, or files besides, by their names.
-func (l *Launcher) BuildTests(t *testing.T, texts map[string]string) string {
+// BuildTests builds the calling package's tests and returns the binary's path.
+func (l *Launcher) BuildTests(t *testing.T) string {
 	t.Helper()
-	args := []string{"test", "-c", "-vet=off"}
-	if len(texts) > 0 {
-		here, err := os.Getwd()
-		if err != nil {
-			t.Fatal(err)
-		}
-		temp, replace := t.TempDir(), map[string]string{}
-		for name, text := range texts {
-			replace[filepath.Join(here, name)] = filepath.Join(temp, name)
-			if err := os.WriteFile(filepath.Join(temp, name), []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-		list, err := json.Marshal(map[string]any{"Replace": replace})
-		if err != nil {
-			t.Fatal(err)
-		}
-		overlay := filepath.Join(temp, "overlay.json")
-		if err := os.WriteFile(overlay, list, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		args = append(args, "-overlay", overlay)
-	}
-	return l.build(t, ".", args...)
+	return l.build(t, ".", "test", "-c", "-vet=off")
 }
 
 // Command prepares a built binary under a filter. What a thorough run demands is not

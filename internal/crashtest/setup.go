@@ -13,9 +13,8 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// The methods here are the hand of a test: they reach past permissions, need no
-// process, and what they do is durable at once. They panic when they are asked
-// for the impossible, for that is a mistake in the test.
+// These methods set up a disk for a test. They bypass permissions, need no
+// process and are durable at once. They panic if the request is impossible.
 
 // MkdirAll makes the directory at p and those above it, mode 0700.
 func (d *Disk) MkdirAll(p string) {
@@ -99,10 +98,10 @@ func (d *Disk) removeAll(dir *inode, name string) {
 }
 
 // Symlink makes a symbolic link at p.
-func (d *Disk) Symlink(target, p string) { d.plant(p, fs.ModeSymlink|0o777).target = target }
+func (d *Disk) Symlink(target, p string) { d.addInode(p, fs.ModeSymlink|0o777).target = target }
 
 // Fifo makes a FIFO at p.
-func (d *Disk) Fifo(p string) { d.plant(p, fs.ModeNamedPipe|0o600) }
+func (d *Disk) Fifo(p string) { d.addInode(p, fs.ModeNamedPipe|0o600) }
 
 // HardLink gives the file at oldPath a second name.
 func (d *Disk) HardLink(oldPath, newPath string) {
@@ -138,7 +137,7 @@ func (d *Disk) SetMtime(p string, nanos int64) {
 	n.mtime = nanos
 }
 
-func (d *Disk) plant(p string, mode fs.FileMode) *inode {
+func (d *Disk) addInode(p string, mode fs.FileMode) *inode {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	dir, name := d.parent(p)

@@ -1,0 +1,46 @@
+//go:build unix
+
+package holdfast
+
+import (
+	"slices"
+	"syscall"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/inject"
+	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/fsguard"
+)
+
+// Each test in this file proves that one harness can fail.
+
+// faultyScenario returns the named crash scenario with fault injected into
+// the process that crashes. Recovery runs on the correct filesystem.
+func faultyScenario(name string, fault inject.FSFault) crashtest.Scenario {
+	i := slices.IndexFunc(crashScenarios, func(c crashScenario) bool { return c.name == name })
+	sc := crashScenarios[i].scenario(HardLink, HardLink, false)
+	run := sc.Run
+	sc.Run = func(fs fsguard.FS, j *crashtest.Journal) { run(fault.Wrap(fs), j) }
+	return sc
+}
+
+func TestCrashExplorerDetectsFaults(t *testing.T) {
+	for fault, scenario := range map[inject.FSFault]string{
+		inject.DropFileSync: "enqueue",
+		inject.DropDirSync:  "load",
+	} {
+		t.Run(string(fault), func(t *testing.T) {
+			reexec.MustFail(t, `image=.*Check: `, func() {
+				crashtest.Explore(t, faultyScenario(scenario, fault), crashtest.Options{})
+			})
+		})
+	}
+}
+
+func TestErrorInjectionDetectsFaults(t *testing.T) {
+	reexec.MustFail(t, `fail-at-\d+-EIO.*Check: `, func() {
+		crashtest.ExploreErrors(t, faultyScenario("enqueue", inject.IgnoreSyncError),
+			crashtest.Options{Errnos: []syscall.Errno{syscall.EIO}})
+	})
+}

@@ -1,0 +1,130 @@
+//go:build unix
+
+package holdfast
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"syscall"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/inject"
+	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
+	"pgregory.net/rapid"
+)
+
+// Each test in this file proves that one harness can fail.
+
+// faultEnv passes an inject.FSFault to a child process.
+const faultEnv = "HOLDFAST_TEST_FAULT"
+
+// faultyScenario returns the named crash scenario with fault injected into
+// the process that crashes. Recovery runs on the correct filesystem.
+func faultyScenario(t *testing.T, name string, fault inject.FSFault) crashtest.Scenario {
+	i := slices.IndexFunc(crashScenarios, func(c crashScenario) bool { return c.name == name })
+	sc := crashScenarios[i].scenario(t)
+	run := sc.Run
+	sc.Run = func(fs fsguard.FS, j *crashtest.Journal) { run(fault.Wrap(fs), j) }
+	return sc
+}
+
+func TestCrashExplorerDetectsFaults(t *testing.T) {
+	for _, c := range []struct {
+		fault          inject.FSFault
+		scenario, want string
+	}{
+		{inject.DropFileSync, "enqueue", `image=.*Check: `},
+		{inject.DropDirSync, "ack", `image=.*Check: `},
+		{inject.EarlyRename, "ack", `stop-.*image=.*Check: `},
+	} {
+		t.Run(string(c.fault), func(t *testing.T) {
+			reexec.MustFail(t, c.want, func() {
+				crashtest.Explore(t, faultyScenario(t, c.scenario, c.fault), crashtest.Options{})
+			})
+		})
+	}
+}
+
+func TestErrorInjectionDetectsFaults(t *testing.T) {
+	for fault, want := range map[inject.FSFault]string{
+		inject.IgnoreSyncError: `fail-at-\d+-EIO.*Check: `,
+		inject.RetrySync:       `fail-at-\d+-EIO.*sync had failed`,
+	} {
+		t.Run(string(fault), func(t *testing.T) {
+			reexec.MustFail(t, want, func() {
+				crashtest.ExploreErrors(t, faultyScenario(t, "ack", fault), crashtest.Options{
+					MaxImages: 2, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO},
+				})
+			})
+		})
+	}
+}
+
+func TestInterleavingDetectsFaults(t *testing.T) {
+	reexec.MustFail(t, `interleaving no-lock: \d+:[ab]`, func() {
+		c := interScene{name: "no-lock", fault: inject.NoLock, setup: withA, programs: []func(*interClient){takes, takes}}
+		crashtest.Interleave(t, c.interleaving(), crashtest.InterleaveOptions{})
+	})
+}
+
+func TestKillDetectsFaults(t *testing.T) {
+	reexec.MustFail(t, stateFile, func() {
+		t.Setenv(faultEnv, string(inject.NonAtomicRename))
+		killAtEveryOperation(t, fatalSteps[0])
+	})
+}
+
+func TestLinearizabilityDetectsFaults(t *testing.T) {
+	for round := range uint64(100) {
+		if _, err := linRecord(t, rand.New(rand.NewPCG(1, round)), inject.DeliverTwice); err != nil {
+			return
+		}
+	}
+	t.Error("the injected fault was not detected")
+}
+
+func TestModelDetectsFaults(t *testing.T) {
+	alone(t)
+	faulty := realCalls()
+	faulty.ack = func(d *draft, r queue.Receipt) error {
+		if s, _ := d.st.queue(r.Queue).find(r.ID); s != nil && s.claimed != nil {
+			r.Attempt = s.claimed.attempts // accept a stale receipt
+		}
+		return d.ack(r)
+	}
+	run := func(calls coreCalls, seed int) string {
+		return rapid.Custom(func(t *rapid.T) (failure string) {
+			defer func() {
+				if p := recover(); p != nil {
+					failure = fmt.Sprint(p)
+				}
+			}()
+			modelProperty(calls)(t)
+			return ""
+		}).Example(seed)
+	}
+	for seed := range 2000 {
+		if run(faulty, seed) != "" {
+			if failure := run(realCalls(), seed); failure != "" {
+				t.Errorf("seed %d also fails without the fault: %s", seed, failure)
+			}
+			return
+		}
+	}
+	t.Error("the injected fault was not detected")
+}
+
+func TestFuzzOracleDetectsFaults(t *testing.T) {
+	lenient := func(b []byte, file string, store token) (*state, error) {
+		return decodeState(b[:bytes.LastIndexByte(b, '\n')+1], file, store)
+	}
+	reexec.MustFail(t, "two spellings", func() {
+		st := sampleState()
+		stateOracle(st.store, lenient)(t, append(encodeState(nil, st), "trailing bytes"...))
+	})
+}
