@@ -32,10 +32,6 @@ func interopStore(t testing.TB, d interopDirs, o Options) *Store {
 	return s
 }
 
-func interopClock(ahead time.Duration) func() time.Time {
-	return func() time.Time { return time.Now().Add(ahead) }
-}
-
 var interopRecord = regexp.MustCompile("^\\{\n  \"ownerToken\": \"([0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12})\",\n" +
 	"  \"createdAt\": \"(\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{3}Z)\"\n\\}\n\t{8}[ \t]{128}\n$")
 
@@ -93,12 +89,16 @@ func TestInteropJavaScriptHoldsLock(t *testing.T) {
 		t.Run(r.String(), func(t *testing.T) {
 			d := newInteropDirs(t)
 			ctx := context.Background()
-			before := interopStore(t, d, Options{ClaimBy: r, now: interopClock(29 * time.Second)})
-			stale := interopStore(t, d, Options{ClaimBy: r, now: interopClock(31 * time.Second)})
+			var created time.Time // of the lock, once JavaScript holds it
+			aged := func(age time.Duration) func() time.Time {
+				return func() time.Time { return created.Add(age) }
+			}
+			before := interopStore(t, d, Options{ClaimBy: r, now: aged(29 * time.Second)})
+			stale := interopStore(t, d, Options{ClaimBy: r, now: aged(31 * time.Second)})
 			_, err := stale.Enqueue(ctx, interopID, interopGen("G1"))
 			interopOK(t, err)
 			waits, freed := make(chan struct{}, 1000), make(chan struct{})
-			s := interopStore(t, d, Options{ClaimBy: r, sleep: func(context.Context, time.Duration) error {
+			s := interopStore(t, d, Options{ClaimBy: r, now: aged(0), sleep: func(context.Context, time.Duration) error {
 				waits <- struct{}{}
 				<-freed
 				return nil
@@ -106,7 +106,8 @@ func TestInteropJavaScriptHoldsLock(t *testing.T) {
 			loaded := make(chan string)
 			p.whilePaused(func(string) {
 				text, err := os.ReadFile(d.lock(t))
-				owner, created := parseRecord(text)
+				var owner string
+				owner, created = parseRecord(text)
 				_, lockErr := stale.Load(ctx, interopID, nil)
 				var lock *LockError
 				if err != nil || !errors.Is(lockErr, ErrLockStale) || !errors.As(lockErr, &lock) || lock.Lock.Owner != owner || !lock.Lock.Created.Equal(created) {
@@ -181,7 +182,8 @@ func TestInteropGoHoldsLock(t *testing.T) {
 			if a := p.call(t, "load", args); a.Code != string(ErrLockStale) {
 				t.Errorf("31 s later: %v", a)
 			}
-			p.must(t, "shift", nil, nil)
+			_, created := parseRecord(text)
+			p.must(t, "shift", interopArgs{"at": created.UnixMilli()}, nil)
 			// It tries a third time: it waits. Then Go lets go.
 			p.whilePaused(func(string) {
 				if now, err := os.ReadFile(d.lock(t)); err != nil || string(now) != string(text) {
@@ -240,17 +242,17 @@ func TestInteropOddLocks(t *testing.T) {
 				interopOK(t, c.make(lock))
 			} else {
 				interopOK(t, os.WriteFile(lock, []byte(c.text), 0o600))
-				interopOK(t, os.Chtimes(lock, time.Time{}, time.Now().Add(-c.age)))
+				interopOK(t, os.Chtimes(lock, time.Time{}, now.Add(-c.age)))
 			}
 			// Patience runs out at once, and no lock grows old meanwhile.
-			p.must(t, "shift", interopArgs{"rate": 1e6}, nil)
+			p.must(t, "shift", interopArgs{"rate": 1e6, "at": now.UnixMilli()}, nil)
 			args := interopArgs{"queue": d.Queue, "id": interopID}
 			if a := p.call(t, "load", args); a.Code != string(c.want) {
 				t.Errorf("javascript: %v, want %s", a, c.want)
 			}
 			p.must(t, "shift", nil, nil)
 			tries := 0
-			s := interopStore(t, d, Options{sleep: func(context.Context, time.Duration) error { tries++; return nil }})
+			s := interopStore(t, d, Options{now: func() time.Time { return now }, sleep: func(context.Context, time.Duration) error { tries++; return nil }})
 			if _, err := s.Load(context.Background(), interopID, nil); !errors.Is(err, c.want) {
 				t.Errorf("go: %v, want %s", err, c.want)
 			}

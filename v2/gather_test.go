@@ -4,8 +4,8 @@ package holdfast
 
 import (
 	"fmt"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,30 +28,25 @@ func gathering(t *testing.T, idle time.Duration) *Store {
 	return s
 }
 
-// Callers that come back after every answer go on together: in about as many commits as
-// each of them makes calls.
+// Callers that call again right after each reply stay in one batch.
 func TestGatherKeepsCallersTogether(t *testing.T) {
-	const callers, begin, rounds = 64, 5, 15
-	s := gathering(t, 100*time.Millisecond) // whoever comes back at all is back by then
-	var made, before atomic.Int64
-	var together sync.WaitGroup
-	for range callers {
-		together.Go(func() {
-			for n := made.Add(1); n <= callers*(begin+rounds); n = made.Add(1) {
-				if n == callers*begin { // by now all have begun
-					before.Store(s.commits.Load())
-				}
-				if _, err := s.Enqueue(t.Context(), "mail", small(fmt.Sprint(n))); err != nil {
+	const callers, rounds = 64, 15
+	s := gathering(t, 30*time.Second) // only a hang guard: every batch fills
+	s.company = company{want: callers, back: callers, at: time.Now()}
+	before := s.commits.Load()
+	var wg sync.WaitGroup
+	for caller := range callers {
+		wg.Go(func() {
+			for round := range rounds {
+				if _, err := s.Enqueue(t.Context(), "mail", small(fmt.Sprint(caller, "-", round))); err != nil {
 					t.Error(err)
 				}
 			}
 		})
 	}
-	together.Wait()
-	commits := s.commits.Load() - before.Load()
-	t.Logf("%d calls took %d commits", callers*rounds, commits)
-	if commits > rounds+3*rounds/4 { // in two halves it is twice as many; a busy machine makes it some more
-		t.Errorf("%d commits for %d callers with %d calls each, want about %d", commits, callers, rounds, rounds)
+	wg.Wait()
+	if got := s.commits.Load() - before; got != rounds {
+		t.Errorf("got %d commits, want %d", got, rounds)
 	}
 }
 
@@ -68,39 +63,37 @@ func TestNobodyWaitsAlone(t *testing.T) {
 	}
 }
 
-// When nobody comes, the next commits do not wait, more of them each time; when somebody
-// comes again, all do.
+// The batching delay backs off exponentially while nobody joins, and resets
+// when a caller does.
 func TestGatherGivesUp(t *testing.T) {
-	s := gathering(t, time.Millisecond)
-	var got []int
-	commits := func(n int, come bool) {
-		for range n {
-			s.company.want, s.company.back, s.company.at = 2, 2, time.Now()
-			if come {
-				s.company.at = s.company.at.Add(time.Minute)
-				s.waiting = append(s.waiting, nil)
-				go func() {
-					s.mu.Lock()
-					defer s.mu.Unlock()
-					s.waiting = append(s.waiting, nil)
-				}()
+	synctest.Test(t, func(t *testing.T) {
+		s := gathering(t, gatherIdle)
+		c := &s.company
+		*c = company{want: 2, back: 2, at: time.Now()}
+		var delayed []int
+		for commit := range 14 {
+			if s.gather(); c.waits > len(delayed) {
+				delayed = append(delayed, commit)
 			}
+		}
+		if want := []int{0, 2, 6}; !slices.Equal(delayed, want) {
+			t.Fatalf("delayed commits %v, want %v", delayed, want)
+		}
+		s.opts.gather = 30 * time.Second
+		for c.waits == len(delayed) { // repeat if the callers came before the delay began
+			go func() {
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				s.waiting = make([]*call, 2)
+			}()
 			s.gather()
+			synctest.Wait()
 			s.waiting = nil
 		}
-		got = append(got, s.company.waits)
-	}
-	commits(1, false) // waits
-	commits(1, false)
-	commits(1, false) // waits
-	commits(3, false)
-	commits(1, false) // waits
-	commits(7, false)
-	commits(1, true) // waits, and is not alone
-	commits(2, true)
-	if want := []int{1, 1, 2, 2, 3, 3, 4, 6}; fmt.Sprint(got) != fmt.Sprint(want) {
-		t.Errorf("waits begun: %v, want %v", got, want)
-	}
+		if c.skip != 0 || c.skips != 0 {
+			t.Errorf("the back-off was not reset: %+v", *c)
+		}
+	})
 }
 
 // Where time stands still while anybody runs, a commit waits for no one for ever.

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"example.com/holdfast/internal/fsguard"
@@ -135,16 +136,18 @@ func TestPollTells(t *testing.T) {
 			}
 		})
 	}
-	for _, c := range []struct {
-		ctime time.Time
-		want  bool
-	}{
-		{time.Now(), true}, {time.Now().Add(-youngFile), false}, {time.Now().Add(time.Hour), false}, {time.Unix(0, 1), false},
-	} {
-		if got := young(fsguard.Info{CtimeNanos: c.ctime.UnixNano()}); got != c.want {
-			t.Errorf("made at %v: young %v, want %v", c.ctime, got, c.want)
+	synctest.Test(t, func(t *testing.T) {
+		for _, c := range []struct {
+			ctime time.Time
+			want  bool
+		}{
+			{time.Now(), true}, {time.Now().Add(-youngFile), false}, {time.Now().Add(time.Hour), false}, {time.Unix(0, 1), false},
+		} {
+			if got := young(fsguard.Info{CtimeNanos: c.ctime.UnixNano()}); got != c.want {
+				t.Errorf("made at %v: young %v, want %v", c.ctime, got, c.want)
+			}
 		}
-	}
+	})
 }
 
 // On a real filesystem a look right after a commit sees a young file.
@@ -166,7 +169,8 @@ func TestLookAfterACommitSeesAYoungFile(t *testing.T) {
 	})
 	stands, err := fsguard.OS().Stat(filepath.Join(dir, namespaceDir, stateFile))
 	mustDo(t, err)
-	if !saw.young || !sameFile(saw.file, stands) {
+	// A file that is still young now was young when the waiter read it.
+	if young(stands) && !saw.young || !sameFile(saw.file, stands) {
 		t.Errorf("saw %+v, there stands %+v", saw, stands)
 	}
 	mustDo(t, two.Close())

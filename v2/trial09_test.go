@@ -170,9 +170,10 @@ func TestTrial09RandomKills(t *testing.T) {
 			t.Fatalf("round %d: %+v %v", round, r, err)
 		}
 	}
-	total = add(rounds) // what it says of these tells that it listens to SIGTERM
+	total = add(rounds)              // what it says of these tells that it listens to SIGTERM
+	left := gaugesOf(t, s).Unacked() // before the worker can ack any
 	p := start(t, "trial 09 worker", dir, clock.file, "work")
-	for left := gaugesOf(t, s).Unacked(); left > 0; left-- {
+	for range left {
 		note([]string{p.Line(t)})
 	}
 	mustDo(t, p.Cmd.Process.Signal(syscall.SIGTERM))

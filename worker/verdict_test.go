@@ -253,7 +253,9 @@ func TestTryRefusals(t *testing.T) {
 	}
 }
 
-func TestTryContexts(t *testing.T) {
+func TestTryContexts(t *testing.T) { synctest.Test(t, tryContexts) }
+
+func tryContexts(t *testing.T) {
 	wait := func(ctx context.Context, _ *queue.Received[string]) error {
 		<-ctx.Done()
 		return fmt.Errorf("send: %w", ctx.Err())

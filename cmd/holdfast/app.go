@@ -46,6 +46,9 @@ type app struct {
 	started bool   // the arguments were good: what fails now is no usage error
 	worst   int    // the exit code so far
 	undone  tally  // changes whose lines were not yet written to stdout
+
+	// The constants of the same names. Tests lengthen them.
+	lookAfter, completeWithin time.Duration
 }
 
 // Main runs one command and returns its exit code. SIGINT, SIGTERM and SIGHUP end it
@@ -60,7 +63,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *app {
 	return &app{
 		in: stdin, out: bufio.NewWriter(stdout), stdout: stdout, stderr: &lockedWriter{w: stderr},
 		env: os.Getenv, tty: isTerminal, engine: v2Engine(), after: time.After,
-		now: time.Now, size: terminalSize,
+		now: time.Now, size: terminalSize, lookAfter: lookAfter, completeWithin: completeWithin,
 	}
 }
 
@@ -155,7 +158,7 @@ const lookBytes = 1 << 30
 // lookOptions are those of commands that add nothing to the store.
 func (a *app) lookOptions() *holdfast.Options {
 	o := a.options()
-	o.LookAfter, o.MaxStateBytes = lookAfter, lookBytes
+	o.LookAfter, o.MaxStateBytes = a.lookAfter, lookBytes
 	return o
 }
 

@@ -42,13 +42,14 @@ func TestMachineInterface(t *testing.T) {
 	s.refused(exitRefused, "duplicate", "enqueue", "chat", `{"n":2}`, "--id", "one")
 	s.must("enqueue", "chat", `{"n":3}`, "--id", "one", "--if-exists", "replace")
 
+	before := time.Now().Truncate(time.Millisecond)
 	line := s.must("claim", "chat", "--json", "--lease", "90s", "--label", "me")
 	c := decode[claimLine](t, line)
 	if string(c.Payload) != `{"n":3}` || c.Attempt != 1 || c.Queue != "chat" || c.ID != "one" || c.Deadline == nil {
 		t.Errorf("claim: %s", line)
 	}
-	if left := time.Until(*c.Deadline); left < time.Minute || left > 90*time.Second {
-		t.Errorf("the lease of 90s has %v left", left)
+	if at := c.Deadline.Add(-90 * time.Second); at.Before(before) || at.After(time.Now().Add(time.Millisecond)) {
+		t.Errorf("deadline %v is not 90s after the claim", c.Deadline)
 	}
 	want := fmt.Sprintf(`{"receipt":"%s","queue":"chat","id":"one","generation":"%s","attempt":1,"fence":%d,"deadline":"`, c.Receipt, c.Generation, c.Fence)
 	if !strings.HasPrefix(line, want) {

@@ -104,7 +104,7 @@ func (a *app) complete(o offer) cobra.CompletionFunc {
 		if flag := cmd.Flags().Lookup("namespace"); flag != nil {
 			t.space = flag.Value.String()
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), completeWithin)
+		ctx, cancel := context.WithTimeout(cmd.Context(), a.completeWithin)
 		defer cancel()
 		look := a.lookOptions()
 		look.LookAfter = completeLook

@@ -211,16 +211,13 @@ func TestImportTakenNext(t *testing.T) {
 func TestImportLocksNext(t *testing.T) {
 	const gone = ".fs-safe-transfer-00000000000000000000000000000000.lock"
 	s := newStore(t)
-	now := time.Now().UTC().Format("2006-01-02T15:04:05.000Z")
-	from, _ := importDirs(t, map[string]string{"q/a.json": "1", "q/" + importLock: `{"ownerToken":"me","createdAt":"` + now + `"}`})
+	future := time.Now().Add(time.Hour).UTC().Format("2006-01-02T15:04:05.000Z") // never stale
+	from, _ := importDirs(t, map[string]string{"q/a.json": "1", "q/" + importLock: `{"ownerToken":"me","createdAt":"` + future + `"}`})
 	base := "import-v1 --from " + from + " --queue mail"
 	args := append(strings.Fields(base), stopped)
 	got := s.importNext("; a program is at work, or died just now: stop it and look again; run: holdfast "+base+" --dry-run --dir "+s.dir, exitOperator, append(args, "--remove-lock", gone)...)
-	if got.out != "no lock of that name stands: "+gone+"\n"+importLock+", owner me, 0s old\n" {
-		t.Logf("a slow run may tell another age: %q", got.out)
-		if !strings.HasPrefix(got.out, "no lock of that name stands: "+gone+"\n"+importLock+", owner me, ") {
-			t.Errorf("stdout %q", got.out)
-		}
+	if !strings.HasPrefix(got.out, "no lock of that name stands: "+gone+"\n"+importLock+", owner me, ") {
+		t.Errorf("stdout %q", got.out)
 	}
 	if err := os.WriteFile(filepath.Join(from, importLock), []byte(importOldLock), 0o600); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/crashtest/leak"
 	"example.com/holdfast/internal/crashtest/testrun"
@@ -49,6 +50,10 @@ type session struct {
 	env    map[string]string
 	engine *engine // nil: the real one
 	tty    bool
+
+	// realTimers keeps the command's short timeouts, for a test that waits for
+	// one. Otherwise they are lengthened so that a slow machine cannot hit them.
+	realTimers bool
 }
 
 type answer struct {
@@ -70,6 +75,15 @@ func (s *session) feedFrom(ctx context.Context, stdin io.Reader, args ...string)
 	a := newApp(stdin, &out, &errs)
 	a.env = func(name string) string { return s.env[name] }
 	a.tty = func(any) bool { return s.tty }
+	if !s.realTimers {
+		a.lookAfter, a.completeWithin = time.Minute, time.Minute
+		a.after = func(d time.Duration) <-chan time.Time {
+			if d == chunkLinger || d == sayAfter {
+				d = time.Minute
+			}
+			return time.After(d)
+		}
+	}
 	if s.engine != nil {
 		a.engine = *s.engine
 	}

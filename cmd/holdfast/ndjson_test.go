@@ -165,6 +165,7 @@ func TestAnUncertainChunkIsResolved(t *testing.T) {
 
 func TestInterruptedStreamSaysWhatWasAccepted(t *testing.T) {
 	s := newStore(t)
+	s.realTimers = true
 	ctx, interrupt := context.WithCancel(t.Context())
 	in, feed := io.Pipe()
 	defer feed.Close()
@@ -174,9 +175,7 @@ func TestInterruptedStreamSaysWhatWasAccepted(t *testing.T) {
 	pending := func() uint64 {
 		return decode[statusLine](t, s.must("status", "chat", "--json")).Queues["chat"].Pending
 	}
-	for deadline := time.Now().Add(10 * time.Second); pending() < 3 && time.Now().Before(deadline); {
-		// a pause in the input commits what is there
-	}
+	cliWithin(t, "a pause in the input commits the lines so far", func() bool { return pending() >= 3 })
 	interrupt()
 	a := <-got
 	l := decode[errorLine](t, a.err)

@@ -168,7 +168,11 @@ func TestBadScenarios(t *testing.T) {
 			s := right
 			calls.Store(0)
 			c.spoil(&s)
-			found := finding(t, func(t testing.TB) { Explore(t, s, Options{Timeout: 200 * time.Millisecond}) })
+			var o Options
+			if c.name == "hangs" {
+				o.Timeout = 200 * time.Millisecond
+			}
+			found := finding(t, func(t testing.TB) { Explore(t, s, o) })
 			if !strings.Contains(found, c.want) {
 				t.Errorf("found %q, want %q", found, c.want)
 			}
@@ -225,7 +229,7 @@ func TestStopFreesWaitingGoroutines(t *testing.T) {
 		}
 		run(fs, j)
 	}
-	Explore(t, s, Options{Timeout: 20 * time.Second})
+	Explore(t, s, Options{})
 }
 
 // The set-up is durable, and its processes are gone, whatever it did.
@@ -248,7 +252,7 @@ func TestSetupIsSettled(t *testing.T) {
 		}
 		return check(t, fs, j)
 	}
-	Explore(t, s, Options{Timeout: 20 * time.Second})
+	Explore(t, s, Options{})
 }
 
 // The outcome of a parallel exploration is that of the first operation that fails,

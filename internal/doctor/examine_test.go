@@ -196,7 +196,7 @@ func TestEveryOperationMayFail(t *testing.T) {
 }
 
 func TestTheSystemsOwn(t *testing.T) {
-	m := System()
+	m := realMachine()
 	m.Floor = 1
 	m.Trial = func(_ context.Context, dir string) error { return os.Mkdir(dir, 0o700) }
 	dir := t.TempDir()
@@ -292,7 +292,7 @@ func TestTheSweepStaysInside(t *testing.T) {
 	if err := os.WriteFile(kept, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	m := System()
+	m := realMachine()
 	m.Trial = func(_ context.Context, store string) error {
 		return errors.Join(os.MkdirAll(filepath.Join(store, "a", "b"), 0o700), os.WriteFile(filepath.Join(store, "a", "f"), nil, 0o600),
 			os.Symlink(dir, filepath.Join(store, "a", "up")))

@@ -13,7 +13,7 @@ import (
 
 func init() {
 	roles["confined"] = func(args []string) error {
-		calls, m := sandbox.Android, System()
+		calls, m := sandbox.Android, realMachine()
 		m.Trial = func(context.Context, string) error { return nil } // the store has its own such test
 		if args[1] == "links" {
 			calls = slices.Concat(calls, sandbox.Links)

@@ -95,3 +95,10 @@ func weights(r Report, w Weight) string {
 	}
 	return strings.Join(names, " ")
 }
+
+// realMachine is System with its timeouts replaced by a hang guard.
+func realMachine() Machine {
+	m := System()
+	m.After = func(time.Duration) <-chan time.Time { return time.After(time.Minute) }
+	return m
+}

@@ -172,7 +172,7 @@ func waitBlocked(t *testing.T, l locker) {
 		return
 	}
 	inode := fmt.Sprintf(":%d ", must(l.Info())(t).Ino)
-	for deadline := time.Now().Add(20 * time.Second); time.Now().Before(deadline); runtime.Gosched() {
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); runtime.Gosched() {
 		for line := range strings.Lines(string(must(os.ReadFile("/proc/locks"))(t))) {
 			if strings.Contains(line, "-> FLOCK") && strings.Contains(line, inode) {
 				return

@@ -141,7 +141,7 @@ func TestSyncAllAtTheSameTime(t *testing.T) {
 			select {
 			case <-all:
 				return nil
-			case <-time.After(10 * time.Second):
+			case <-time.After(time.Minute):
 				return errors.New("alone")
 			}
 		})

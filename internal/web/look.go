@@ -6,7 +6,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	holdfast "example.com/holdfast/v2"
 
@@ -35,7 +34,7 @@ func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err er
 		return out, err
 	}
 	out = statusLine{
-		Store: s.Store.ID(), Now: time.Now().UTC(), Revision: st.Revision, Settled: st.Settled, Owner: st.Owner,
+		Store: s.Store.ID(), Now: s.now().UTC(), Revision: st.Revision, Settled: st.Settled, Owner: st.Owner,
 		Queues: map[string]queueLine{},
 	}
 	looked := 0

@@ -9,17 +9,22 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/memory"
 )
 
 // hostile is text that would be markup if anybody made markup of it.
 const hostile = `<img src=x onerror=document.title='owned'><b id=owned>bold</b>`
 
 // fill gives the scene two queues with something in every place of the page.
+// It stops the clocks of the store and the server.
 func (s *webScene) fill() {
 	s.t.Helper()
+	s.now = func() time.Time { return time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC) }
+	s.store.Store = memory.New(&memory.Options{Now: s.now})
 	do := func(path, body string, args ...any) string {
 		s.t.Helper()
 		status, text := s.post(path, fmt.Sprintf(body, args...))
@@ -38,7 +43,7 @@ func (s *webScene) fill() {
 		d := must[claimedLine](s.t, 200, do("/v1/claim", `{"queue":"mail","lease_ms":600000}`)).Deliveries[0]
 		do("/v1/fail", `{"receipt":%q,"cause":%q}`, d.Receipt, "smtp: 550 mailbox unavailable "+hostile)
 	}
-	do("/v1/enqueue", `{"queue":"mail","id":"later","payload":{"a":[1,2,3]},"delay_ms":7200000}`)
+	do("/v1/enqueue", `{"queue":"mail","id":"later","payload":{"a":[1,2,3]},"not_before":"2026-01-02T14:00:00Z"}`)
 	do("/v1/enqueue", `{"queue":"mail","id":"next","payload":"<i>x</i>"}`)
 }
 
@@ -127,6 +132,13 @@ func TestPage(t *testing.T) {
 		t.Skip("a browser tells nothing of races, and takes its time")
 	}
 	b := newBrowser(t) // one for all: its start is the longest of it
+	// Stop the page's clock and its periodic refresh. The clock differs from the
+	// server's, so relative times are right only if the page corrects for that.
+	b.ask("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": `{
+		Date.now = () => 1e12;
+		const real = setTimeout;
+		window.setTimeout = (f, ms) => (ms >= 1000 ? 0 : real(f, ms));
+	}`}, nil)
 	t.Run("payloads are text", func(t *testing.T) { payloadsAreText(t, b) })
 	t.Run("use", func(t *testing.T) { usePage(t, b) })
 }
@@ -174,7 +186,7 @@ func usePage(t *testing.T, b *browser) {
 	t.Run("holders and failures", func(t *testing.T) {
 		defer b.in(t)()
 		text := eval[string](b, `document.getElementById("queue").innerText`)
-		for _, want := range []string{"worker-3", "ends in 9 min", "smtp: 550 mailbox unavailable " + hostile, "later", "scheduled, due in 1 h"} {
+		for _, want := range []string{"worker-3", "ends in 10 min", "smtp: 550 mailbox unavailable " + hostile, "later", "scheduled, due in 2 h 0 min"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%q is missing in\n%s", want, text)
 			}

@@ -54,8 +54,9 @@ type Server struct {
 	Config
 	token   [sha256.Size]byte
 	handler http.Handler
-	waits   chan struct{}   // has room for the claims that may wait, and no more
-	ending  context.Context // ends the requests that wait
+	now     func() time.Time // the time that status reports; tests replace it
+	waits   chan struct{}    // has room for the claims that may wait, and no more
+	ending  context.Context  // ends the requests that wait
 	end     context.CancelFunc
 }
 
@@ -64,7 +65,7 @@ func New(c Config) *Server {
 	if c.MaxConnections == 0 {
 		c.MaxConnections = DefaultMaxConnections
 	}
-	s := &Server{Config: c, token: sha256.Sum256([]byte(c.Token)), waits: make(chan struct{}, max(1, c.MaxConnections/2))}
+	s := &Server{Config: c, now: time.Now, token: sha256.Sum256([]byte(c.Token)), waits: make(chan struct{}, max(1, c.MaxConnections/2))}
 	s.ending, s.end = context.WithCancel(context.Background())
 	mux := http.NewServeMux()
 	for _, r := range routes {

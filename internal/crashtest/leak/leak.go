@@ -33,13 +33,13 @@ func Main(m interface{ Run() int }, after ...func()) int {
 	return 1
 }
 
-// patience is how long something may still be on its way out. It is used up only before a
-// failure.
-const patience = 3 * time.Second
+// patience is how long goroutines may take to exit. Only a failing run waits
+// that long.
+var patience = 30 * time.Second
 
 // settle asks until nothing is left.
 func settle(ask func() []string) (left []string) {
-	for end := time.Now().Add(patience); ; runtime.Gosched() {
+	for end := time.Now().Add(patience); ; time.Sleep(time.Millisecond) {
 		if left = ask(); len(left) == 0 || time.Now().After(end) {
 			return left
 		}

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 )
 
 func mustOpen(t *testing.T, name string) *os.File {
@@ -67,8 +68,10 @@ func TestLeave(t *testing.T) {
 	case "":
 		t.Skip("leaves something behind for TestLeakCheckDetectsFaults")
 	case "goroutine":
+		patience = 0
 		go func() { select {} }()
 	case "descriptor":
+		patience = 0
 		left = mustOpen(t, os.DevNull)
 	case "failure":
 		t.Error("of its own")
@@ -77,6 +80,8 @@ func TestLeave(t *testing.T) {
 
 // What is to be done after the tests is done however they ended.
 func TestAfter(t *testing.T) {
+	defer func(d time.Duration) { patience = d }(patience)
+	patience = 0
 	for _, code := range []int{0, 1} {
 		var did []string
 		note := func(what string) func() { return func() { did = append(did, what) } }
@@ -94,12 +99,9 @@ func (run tests) Run() int { return run() }
 
 // Main fails a run whose tests passed, and says what was left.
 func TestLeakCheckDetectsFaults(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for what would not end")
-	}
 	for what, want := range map[string]string{
 		"nothing":    "PASS",
-		"goroutine":  "leak.TestLeave.func1",
+		"goroutine":  "leak.TestLeave",
 		"descriptor": "of " + os.DevNull,
 		"failure":    "of its own",
 	} {

@@ -97,14 +97,17 @@ for (const name of ["sync", "datasync", "write", "writev", "writeFile", "truncat
 }
 
 // The clock by which the package takes the age of a lock is ahead by wall ms, and the one
-// by which it loses its patience runs rate times as fast.
+// by which it loses its patience runs rate times as fast. If at is set, the first clock
+// stands still at that Unix time in ms.
+let at;
 let wall = 0;
 let rate = 1;
 const dateNow = Date.now;
 const performanceNow = performance.now.bind(performance);
-Date.now = () => dateNow() + wall;
+Date.now = () => at ?? dateNow() + wall;
 performance.now = () => performanceNow() * rate;
 export function shift(clock) {
+  at = clock.at;
   wall = clock.wall ?? 0;
   rate = clock.rate ?? 1;
 }
