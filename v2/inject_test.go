@@ -57,7 +57,7 @@ func TestErrorInjectionDetectsFaults(t *testing.T) {
 	} {
 		t.Run(string(fault), func(t *testing.T) {
 			reexec.MustFail(t, want, func() {
-				crashtest.ExploreErrors(t, faultyScenario(t, "ack", fault), crashtest.Options{
+				crashtest.ExploreErrors(t, faultyScenario(t, "fail", fault), crashtest.Options{
 					MaxImages: 2, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO},
 				})
 			})

@@ -10,7 +10,7 @@ import (
 	"example.com/holdfast/bench/peer"
 )
 
-// A fake is a queue in memory, with a bug where one was planted.
+// A fake is a queue in memory, with an optional injected fault.
 type fake struct {
 	bug string
 

@@ -81,7 +81,7 @@ func TestScenes(t *testing.T) {
 }
 
 // A peer that breaks its word is found out, whatever it is asked to do.
-func TestPlantedBugs(t *testing.T) {
+func TestLedgerDetectsFaults(t *testing.T) {
 	for bug, words := range map[string][]string{
 		"loses":        {"a claim found", "were lost"},
 		"doubles":      {"delivered twice", "too many"},

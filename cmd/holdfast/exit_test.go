@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -143,7 +144,7 @@ func TestEverySentinelHasACode(t *testing.T) {
 			}
 			for _, name := range sentinels(t, file) {
 				found++
-				if !strings.Contains(string(table), "\t{"+pkg+"."+name+", ") {
+				if !regexp.MustCompile(`\b` + pkg + `\.` + name + `\b`).Match(table) {
 					t.Errorf("%s.%s has no line in kinds", pkg, name)
 				}
 			}

@@ -34,7 +34,7 @@
 // In short. What is not synced may be lost, each name and each content for itself; it may
 // come in any order; content may be torn. What was synced is neither lost nor changed.
 // Outside of the model are disks that say done and have not, and bits that rot: tests of a
-// store plant these by hand, for they are damage to be found, not crashes to be survived.
+// store damage files directly and check that the damage is reported.
 //
 // SIGKILL loses the descriptors and the flocks of one process, nothing else: what
 // it wrote stays visible to the others, and may still be lost by a later power

@@ -221,7 +221,7 @@ func TestExploreUncertain(t *testing.T) {
 		t.Error("a bad plan is read")
 	}
 	found := finding(t, func(t testing.TB) {
-		ExploreUncertain(t, readerScenario("visible state only synced"), o, commit)
+		ExploreUncertain(t, readerScenario(recoveryOnlySyncs), o, commit)
 	})
 	if !strings.Contains(found, "fail-at-") {
 		t.Errorf("found %s", found)
@@ -232,10 +232,10 @@ func TestExploreUncertain(t *testing.T) {
 // its own, and comes to the same finding and to nothing else.
 func TestReplayCommand(t *testing.T) {
 	if os.Getenv("CRASHTEST_REPLAY") != "" { // we are the replay: it is to fail
-		Explore(t, registerScenario("temp not synced"), Options{})
+		Explore(t, registerScenario(inject.DropFileSync), Options{})
 		return
 	}
-	first := finding(t, func(t testing.TB) { Explore(t, registerScenario("temp not synced"), Options{}) })
+	first := finding(t, func(t testing.TB) { Explore(t, registerScenario(inject.DropFileSync), Options{}) })
 	command := regexp.MustCompile(`cd .* && CRASHTEST_REPLAY=.* go test -run .* \.\n`).FindString(first)
 	if command == "" {
 		t.Fatalf("no command in\n%s", first)

@@ -10,7 +10,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// An inode is a file, a directory or something odd that a test planted. It has
+// An inode is a file, a directory or something odd that a test created. It has
 // two lives: what processes see now, and what the platter is known to hold.
 type inode struct {
 	birth  uint64 // unique for ever, unlike num

@@ -19,7 +19,7 @@ import (
 // servePanic is the role of a process that serves a store with a bug, asks itself, and should
 // not live on.
 func servePanic(args []string) error {
-	store := &webStore{status: func(queue.StatusOptions) (queue.Status, error) { panic("a planted bug of the store") }}
+	store := &webStore{status: func(queue.StatusOptions) (queue.Status, error) { panic("injected store panic") }}
 	s := New(Config{Store: store, Token: webToken, Classify: webClassify})
 	l, err := Listen("127.0.0.1:0")
 	if err != nil {
@@ -50,7 +50,7 @@ func TestAPanicEndsTheProcess(t *testing.T) {
 			if err := cmd.Run(); !errors.As(err, &exit) || exit.ExitCode() != 2 {
 				t.Errorf("it ended with %v, want exit code 2", err)
 			}
-			for _, want := range []string{"panic: a planted bug of the store", "web.servePanic.func"} {
+			for _, want := range []string{"panic: injected store panic", "web.servePanic.func"} {
 				if !strings.Contains(errs.String(), want) {
 					t.Errorf("stderr does not have %q:\n%s", want, &errs)
 				}
