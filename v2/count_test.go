@@ -5,7 +5,6 @@ package holdfast
 import (
 	"fmt"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -199,31 +198,23 @@ func TestUnchangedStateIsNotParsedAgain(t *testing.T) {
 	}
 }
 
-// Many concurrent enqueues share commits.
+// Enqueues that wait for the lock together share one commit.
 func TestGroupCommit(t *testing.T) {
-	s, _ := newTestStore(t, nil)
-	before := s.commits.Load()
 	const callers = 64
-	var wg sync.WaitGroup
-	start := make(chan struct{})
+	s, dir := newTestStore(t, nil)
+	before := s.commits.Load()
+	lock := openLock(t, dir)
+	lock.lock(t)
 	errs := make(chan error, callers)
 	for i := range callers {
-		wg.Go(func() {
-			<-start
-			_, err := s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i)))
-			errs <- err
-		})
+		go func() { errs <- second(s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i)))) }()
 	}
-	close(start)
-	wg.Wait()
+	until(func() bool { return (waiter{Store: s}).queued() == callers })
+	lock.unlock(t)
 	for range callers {
-		if err := <-errs; err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, <-errs)
 	}
-	commits := s.commits.Load() - before
-	t.Logf("%d concurrent enqueues took %d commits", callers, commits)
-	if commits > callers/4 {
-		t.Errorf("%d commits for %d concurrent enqueues", commits, callers)
+	if got := s.commits.Load() - before; got != 1 {
+		t.Errorf("got %d commits, want 1", got)
 	}
 }

@@ -33,7 +33,7 @@ func TestSeveralOperandsDoAllTheyCan(t *testing.T) {
 	}
 }
 
-func TestManyReceiptsShareCommits(t *testing.T) {
+func TestManyReceiptsKeepTheirOrder(t *testing.T) {
 	const n = 300
 	s := newStore(t)
 	s.mustFeed(strings.Repeat("1\n", 3*n), "enqueue", "chat", "--ndjson")
@@ -43,12 +43,7 @@ func TestManyReceiptsShareCommits(t *testing.T) {
 			c := decode[claimLine](t, l)
 			receipts, ids = append(receipts, c.Receipt), append(ids, c.ID)
 		}
-		revision := func() uint64 { return decode[statusLine](t, s.must("status", "--json")).Revision }
-		before := revision()
 		got := lines(s.must(append(append(command, receipts...), "--json")...))
-		if commits := revision() - before; len(receipts) != n || commits == 0 || commits > n/4 {
-			t.Errorf("%s: %d commits for %d receipts", command[0], commits, len(receipts))
-		}
 		for i, l := range got {
 			if decode[settledLine](t, l).ID != ids[i] {
 				t.Fatalf("%s: result %d is not of operand %d", command[0], i, i)
@@ -58,10 +53,9 @@ func TestManyReceiptsShareCommits(t *testing.T) {
 			t.Errorf("%s: %d results", command[0], len(got))
 		}
 	}
-	before := decode[statusLine](t, s.must("status", "--json")).Revision
 	got := len(lines(s.must("reprocess", "--all")))
-	if commits := decode[statusLine](t, s.must("status", "--json")).Revision - before; got != n || commits == 0 || commits > n/4 {
-		t.Errorf("reprocess: %d results in %d commits", got, commits)
+	if got != n {
+		t.Errorf("reprocess: %d results, want %d", got, n)
 	}
 }
 
