@@ -141,10 +141,10 @@ func (s *wayScene) holds(st *v2.Store) map[string]string {
 			}
 		}
 	}
-	failed, err := st.ListFailed(ctx, queue.FailedOptions{}, queue.ListOptions{Limit: 10_000})
+	failed, err := st.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{Limit: 10_000})
 	wayOK(s.t, err)
 	for _, e := range failed.Entries {
-		shown, err := st.ShowFailed(ctx, e.FailedName, queue.FailedOptions{})
+		shown, err := st.ShowFailed(ctx, e.FailedName, queue.FailedFilter{})
 		wayOK(s.t, err)
 		got["failed/"+e.FailedName] = string(shown.Payload)
 	}

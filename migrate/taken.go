@@ -45,7 +45,7 @@ func (r *run) free(ctx context.Context, m *marker) error {
 		if err != nil {
 			return err
 		}
-		space := queue.FailedOptions{Namespace: st.Queues[r.o.Queue].FailedNamespace}
+		space := queue.FailedFilter{Namespace: st.Queues[r.o.Queue].FailedNamespace}
 		err = eachListed(func(o queue.ListOptions) (queue.Page, error) {
 			return r.store.ListFailed(ctx, space, o)
 		}, func(e queue.Entry) {

@@ -21,7 +21,7 @@ const (
 	MaxCursorBytes = 1024 // of a cursor, which is refused
 
 	DefaultMaxFailures = 20
-	DefaultMaxLapses   = 10
+	DefaultMaxExpiries = 10
 	DefaultReapLimit   = 100
 )
 
@@ -123,8 +123,8 @@ func (o ReapOptions) Checked() (ReapOptions, error) {
 	case o.Limit == 0:
 		o.Limit = DefaultReapLimit
 	}
-	if o.MaxLapses == 0 {
-		o.MaxLapses = DefaultMaxLapses
+	if o.MaxExpiries == 0 {
+		o.MaxExpiries = DefaultMaxExpiries
 	}
 	return o, nil
 }

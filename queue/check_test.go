@@ -63,7 +63,7 @@ func TestCheckedDefaults(t *testing.T) {
 	if o, err := (FailOptions{}).Checked(); err != nil || o != (FailOptions{}) {
 		t.Errorf("fail: %+v, %v", o, err)
 	}
-	if o, err := (ReapOptions{}).Checked(); err != nil || o.Limit != DefaultReapLimit || o.MaxLapses != DefaultMaxLapses {
+	if o, err := (ReapOptions{}).Checked(); err != nil || o.Limit != DefaultReapLimit || o.MaxExpiries != DefaultMaxExpiries {
 		t.Errorf("reap: %+v, %v", o, err)
 	}
 }
@@ -85,8 +85,8 @@ func TestCheckedLeavesWhatIsSet(t *testing.T) {
 	if o, err := fail.Checked(); err != nil || o != fail {
 		t.Errorf("fail: %+v, %v", o, err)
 	}
-	reap := ReapOptions{Queues: []string{"a", "b/c"}, Limit: MaxClaim, MaxLapses: 1}
-	if o, err := reap.Checked(); err != nil || o.Limit != MaxClaim || o.MaxLapses != 1 || !slices.Equal(o.Queues, reap.Queues) {
+	reap := ReapOptions{Queues: []string{"a", "b/c"}, Limit: MaxClaim, MaxExpiries: 1}
+	if o, err := reap.Checked(); err != nil || o.Limit != MaxClaim || o.MaxExpiries != 1 || !slices.Equal(o.Queues, reap.Queues) {
 		t.Errorf("reap: %+v, %v", o, err)
 	}
 	if o, err := (ReapOptions{Receipt: &Receipt{}}).Checked(); err != nil || o.Receipt == nil {

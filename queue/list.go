@@ -22,8 +22,8 @@ type Entry struct {
 	NotBefore             time.Time // zero: none
 	Key                   string
 	Attempts              uint64
-	Excused               uint64
-	Lapses                uint64
+	Uncounted             uint64
+	Expiries              uint64
 	LastError             string
 	PayloadBytes          int64
 	Object                string // where the payload lies, for people who look closer
@@ -61,14 +61,14 @@ type ListOptions struct {
 // A Page is a part of a listing. Each page is its own snapshot; a message that
 // moves between two pages may be seen twice or not at all.
 type Page struct {
-	Entries  []Entry
-	Next     string // pass as After for the next page. Empty: this was the last
-	Revision uint64
-	Settled  bool // as in Status
+	Entries   []Entry
+	Next      string // pass as After for the next page. Empty: this was the last
+	Revision  uint64
+	Confirmed bool // as in Status
 }
 
-// FailedOptions names failed messages.
-type FailedOptions struct {
+// FailedFilter names failed messages.
+type FailedFilter struct {
 	Namespace string // Empty: the default one
 	Queue     string // only those that came from this queue. Empty: all
 }

@@ -137,7 +137,7 @@ type Delivery struct {
 	// Failures counts the attempts that ended in a real failure so far: attempts
 	// before this one, less the excused and the lapsed.
 	Failures uint64
-	Lapses   uint64 // claims of this generation that ended by reaping
+	Expiries uint64 // claims of this generation that ended by reaping
 
 	followUps *followUps // see OnAck
 }
@@ -174,8 +174,8 @@ type Returned struct {
 	Attempt    uint64    // of the claim that ended
 
 	// Set by Reap.
-	Cause  ReapCause
-	Lapses uint64 // of the generation, this one among them
+	Cause    ReapCause
+	Expiries uint64 // of the generation, this one among them
 }
 
 // A ReapCause is why a lease was ended.
@@ -195,9 +195,9 @@ type FailOptions struct {
 
 // ReapOptions shapes a reaping.
 type ReapOptions struct {
-	Queues    []string // none: every queue
-	Limit     int      // the most leases to end. Zero: 100
-	MaxLapses uint64   // at this many lapses, this one among them, a message goes to failed. Zero: 10
+	Queues      []string // none: every queue
+	Limit       int      // the most leases to end. Zero: 100
+	MaxExpiries uint64   // at this many lapses, this one among them, a message goes to failed. Zero: 10
 
 	// Receipt names one claim to end whatever its deadline: the operator's act.
 	// Nil: only leases past their deadline or with a holder proven dead.

@@ -8,12 +8,12 @@ import "time"
 type Status struct {
 	Revision uint64
 
-	// Settled says that the snapshot is committed and durable: taken under the
+	// Confirmed says that the snapshot is committed and durable: taken under the
 	// store's lock, with no dead owner's work open. Only a settled status can be
 	// complete.
-	Settled bool
+	Confirmed bool
 
-	// Owner tells, where Settled is false because of one, whose unfinished work
+	// Owner tells, where Confirmed is false because of one, whose unfinished work
 	// was found. Nil otherwise.
 	Owner *Owner
 
@@ -32,7 +32,7 @@ type Status struct {
 // true of an unsettled one. It says nothing about success, nor that no more will
 // come.
 func (s Status) Complete() bool {
-	if !s.Settled {
+	if !s.Confirmed {
 		return false
 	}
 	for _, q := range s.Queues {

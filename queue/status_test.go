@@ -18,7 +18,7 @@ func TestComplete(t *testing.T) {
 		{"processing", true, map[string]QueueStatus{"a": {Processing: 1}, "b": {}}, false},
 		{"importing", true, map[string]QueueStatus{"a": {}, "b": {Importing: true}}, false},
 	} {
-		s := Status{Settled: c.settled, Queues: c.queues}
+		s := Status{Confirmed: c.settled, Queues: c.queues}
 		if got := s.Complete(); got != c.want {
 			t.Errorf("%s: complete %v, want %v", c.name, got, c.want)
 		}

@@ -124,10 +124,10 @@ type Store interface {
 	Show(ctx context.Context, queue, id string) ([]Entry, error)
 
 	// ListFailed shows failed messages in order of their names.
-	ListFailed(ctx context.Context, f FailedOptions, o ListOptions) (Page, error)
+	ListFailed(ctx context.Context, f FailedFilter, o ListOptions) (Page, error)
 
 	// ShowFailed shows one failed message, payload included. None: ErrNotFailed.
-	ShowFailed(ctx context.Context, failedName string, f FailedOptions) (Entry, error)
+	ShowFailed(ctx context.Context, failedName string, f FailedFilter) (Entry, error)
 
 	// Status gives the gauges and counters of queues in one snapshot.
 	Status(ctx context.Context, o StatusOptions) (Status, error)

@@ -182,7 +182,7 @@ func TestTypedUndecodable(t *testing.T) {
 	if b.Undecodable[1].FailedName != "worse" {
 		t.Errorf("the second fault is %+v", b.Undecodable[1])
 	}
-	kept, err := s.ShowFailed(ctx, fault.FailedName, queue.FailedOptions{})
+	kept, err := s.ShowFailed(ctx, fault.FailedName, queue.FailedFilter{})
 	if err != nil || string(kept.Payload) != bad || kept.LastError != fault.Error() || kept.Attempts != 1 {
 		t.Errorf("the evidence is %+v, %v", kept, err)
 	}

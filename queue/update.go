@@ -75,8 +75,8 @@ type (
 	// ReapChange is Store.Reap of one named claim, whatever its deadline: the
 	// operator's act. It refuses a claim that came back already.
 	ReapChange struct {
-		Receipt   Receipt
-		MaxLapses uint64 // as in ReapOptions
+		Receipt     Receipt
+		MaxExpiries uint64 // as in ReapOptions
 	}
 	// ReprocessChange is Store.Reprocess.
 	ReprocessChange struct {

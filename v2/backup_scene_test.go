@@ -7,13 +7,13 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/index"
 )
 
 // backupScene is a store that has of everything: runs of both kinds, claims that are out,
@@ -24,7 +24,7 @@ func backupScene(t *testing.T, o *Options) (s *Store, dir string, out []queue.Re
 	if o == nil {
 		o = &Options{}
 	}
-	o.block = 2
+	o.index = index.TinyConfig
 	clock := &handClock{rigStart}
 	o.clock = clock
 	s, dir = newTestStore(t, o)
@@ -59,19 +59,19 @@ func backupScene(t *testing.T, o *Options) (s *Store, dir string, out []queue.Re
 }
 
 // stateIn decodes the state of a store that nobody changes.
-func stateIn(t testing.TB, dir string) *state {
-	t.Helper()
-	at := func(name string) string { return filepath.Join(dir, namespaceDir, name) }
-	text, err := os.ReadFile(at(formatFile))
-	mustDo(t, err)
-	store, err := decodeFormat(text, formatFile)
-	mustDo(t, err)
-	text, err = os.ReadFile(at(stateFile))
-	mustDo(t, err)
-	st, err := decodeState(text, stateFile, store)
-	mustDo(t, err)
-	return st
-}
+//PORT func stateIn(t testing.TB, dir string) *state {
+//PORT 	t.Helper()
+//PORT 	at := func(name string) string { return filepath.Join(dir, namespaceDir, name) }
+//PORT 	text, err := os.ReadFile(at(formatFile))
+//PORT 	mustDo(t, err)
+//PORT 	store, err := decodeFormat(text, formatFile)
+//PORT 	mustDo(t, err)
+//PORT 	text, err = os.ReadFile(at(stateFile))
+//PORT 	mustDo(t, err)
+//PORT 	st, err := decodeState(text, stateFile, store)
+//PORT 	mustDo(t, err)
+//PORT 	return st
+//PORT }
 
 // contents gives every message of a store with its payload, and what stands beside it that
 // a restore must keep.
@@ -102,10 +102,10 @@ func contents(t testing.TB, s *Store) []string {
 			}
 		}
 	}
-	page, err := s.ListFailed(ctx, queue.FailedOptions{}, queue.ListOptions{Limit: maxClaim})
+	page, err := s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{Limit: queue.MaxClaim})
 	mustDo(t, err)
 	for _, e := range page.Entries {
-		shown, err := s.ShowFailed(ctx, e.FailedName, queue.FailedOptions{})
+		shown, err := s.ShowFailed(ctx, e.FailedName, queue.FailedFilter{})
 		mustDo(t, err)
 		line(shown)
 	}

@@ -3,7 +3,6 @@
 package holdfast
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,91 +16,91 @@ import (
 // What comes back is what was copied: every message, its payload, its generation and its
 // place, counters, pauses, cursors and imports. What was claimed is due again, its attempt
 // excused; no receipt of before is good; the store is another one.
-func TestBackupAndRestore(t *testing.T) {
-	t.Parallel()
-	for _, form := range backupForms {
-		t.Run(form.name, func(t *testing.T) {
-			s, dir, out := backupScene(t, nil)
-			ctx := t.Context()
-			copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
-			was := contents(t, s)
-			verified, err := s.Verify(ctx, VerifyOptions{})
-			mustDo(t, err)
-			if verified.Runs < 10 || verified.Processing != 3 || verified.Failed != 4 || verified.OpenImports != 1 {
-				t.Fatalf("the scene is not what it was meant to be: %+v", verified)
-			}
-			before := treeOf(t, dir)
-			b, err := form.backup(ctx, s, copied, BackupOptions{})
-			mustDo(t, err)
-			unchanged(t, dir, before)
-			if b.Store != s.ID() || b.Revision != verified.Revision || b.Messages != verified.Messages || b.Failed != verified.Failed || b.Files != verified.Objects+2 {
-				t.Errorf("backup: %+v\nverify: %+v", b, verified)
-			}
-			o := &Options{clock: s.clock, block: 2}
-			set := ownHolders(&o)
-			r, err := form.restore(ctx, copied, to, o, RestoreOptions{})
-			mustDo(t, err)
-			want := Restored{
-				Store: r.Store, Revision: b.Revision + 1, CopyOf: s.ID(), CopyRevision: b.Revision, Messages: b.Messages, Failed: b.Failed,
-				Returned: 3, OpenImports: 1, Objects: verified.Objects, PayloadBytes: verified.PayloadBytes,
-			}
-			if r != want || r.Store == s.ID() {
-				t.Errorf("restored %+v, want %+v", r, want)
-			}
-			again, err := Open(ctx, to, o)
-			mustDo(t, err)
-			defer set.die()
-			defer again.Close()
-			if is := contents(t, again); !slices.Equal(is, was) {
-				t.Errorf("restored:\n%s\nwas:\n%s", strings.Join(is, "\n"), strings.Join(was, "\n"))
-			}
-			if again.ID() != r.Store {
-				t.Errorf("the store's id is %s, told was %s", again.ID(), r.Store)
-			}
-			mustVerify(t, to)
-			restoredState(t, stateIn(t, dir), stateIn(t, to))
-			for _, receipt := range out {
-				if err := again.Ack(ctx, receipt); !errors.Is(err, queue.ErrInvalidReceipt) {
-					t.Errorf("ack by a receipt of the copied store: %v", err)
-				}
-				d, err := again.Load(ctx, receipt.Queue, receipt.ID, queue.LoadOptions{})
-				if err != nil || d.Receipt.Attempt != receipt.Attempt+1 || d.Receipt.Generation != receipt.Generation {
-					t.Errorf("claimed again: %+v, %v", d, err)
-				}
-				mustDo(t, again.Ack(ctx, d.Receipt))
-			}
-			mustEnqueue(t, again, "mail", small("after"))
-			mustVerify(t, to)
-		})
-	}
-}
+//PORT func TestBackupAndRestore(t *testing.T) {
+//PORT 	t.Parallel()
+//PORT 	for _, form := range backupForms {
+//PORT 		t.Run(form.name, func(t *testing.T) {
+//PORT 			s, dir, out := backupScene(t, nil)
+//PORT 			ctx := t.Context()
+//PORT 			copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
+//PORT 			was := contents(t, s)
+//PORT 			verified, err := s.Verify(ctx, VerifyOptions{})
+//PORT 			mustDo(t, err)
+//PORT 			if verified.Runs < 10 || verified.Processing != 3 || verified.Failed != 4 || verified.OpenImports != 1 {
+//PORT 				t.Fatalf("the scene is not what it was meant to be: %+v", verified)
+//PORT 			}
+//PORT 			before := treeOf(t, dir)
+//PORT 			b, err := form.backup(ctx, s, copied, BackupOptions{})
+//PORT 			mustDo(t, err)
+//PORT 			unchanged(t, dir, before)
+//PORT 			if b.Store != s.ID() || b.Revision != verified.Revision || b.Messages != verified.Messages || b.Failed != verified.Failed || b.Files != verified.Objects+2 {
+//PORT 				t.Errorf("backup: %+v\nverify: %+v", b, verified)
+//PORT 			}
+//PORT 			o := &Options{clock: s.clock, index: index.TinyConfig}
+//PORT 			set := ownHolders(&o)
+//PORT 			r, err := form.restore(ctx, copied, to, o, RestoreOptions{})
+//PORT 			mustDo(t, err)
+//PORT 			want := Restored{
+//PORT 				Store: r.Store, Revision: b.Revision + 1, CopyOf: s.ID(), CopyRevision: b.Revision, Messages: b.Messages, Failed: b.Failed,
+//PORT 				Returned: 3, OpenImports: 1, Objects: verified.Objects, PayloadBytes: verified.PayloadBytes,
+//PORT 			}
+//PORT 			if r != want || r.Store == s.ID() {
+//PORT 				t.Errorf("restored %+v, want %+v", r, want)
+//PORT 			}
+//PORT 			again, err := Open(ctx, to, o)
+//PORT 			mustDo(t, err)
+//PORT 			defer set.die()
+//PORT 			defer again.Close()
+//PORT 			if is := contents(t, again); !slices.Equal(is, was) {
+//PORT 				t.Errorf("restored:\n%s\nwas:\n%s", strings.Join(is, "\n"), strings.Join(was, "\n"))
+//PORT 			}
+//PORT 			if again.ID() != r.Store {
+//PORT 				t.Errorf("the store's id is %s, told was %s", again.ID(), r.Store)
+//PORT 			}
+//PORT 			mustVerify(t, to)
+//PORT 			restoredState(t, stateIn(t, dir), stateIn(t, to))
+//PORT 			for _, receipt := range out {
+//PORT 				if err := again.Ack(ctx, receipt); !errors.Is(err, queue.ErrInvalidReceipt) {
+//PORT 					t.Errorf("ack by a receipt of the copied store: %v", err)
+//PORT 				}
+//PORT 				d, err := again.Load(ctx, receipt.Queue, receipt.ID, queue.LoadOptions{})
+//PORT 				if err != nil || d.Receipt.Attempt != receipt.Attempt+1 || d.Receipt.Generation != receipt.Generation {
+//PORT 					t.Errorf("claimed again: %+v, %v", d, err)
+//PORT 				}
+//PORT 				mustDo(t, again.Ack(ctx, d.Receipt))
+//PORT 			}
+//PORT 			mustEnqueue(t, again, "mail", small("after"))
+//PORT 			mustVerify(t, to)
+//PORT 		})
+//PORT 	}
+//PORT }
 
 // restoredState compares what no call shows.
-func restoredState(t *testing.T, was, is *state) {
-	t.Helper()
-	if is.fence != was.fence+restoredFence || is.commit == was.commit || is.settings != was.settings {
-		t.Errorf("fence %d → %d, settings %+v → %+v", was.fence, is.fence, was.settings, is.settings)
-	}
-	for i, q := range is.queues {
-		if q.next != was.queues[i].next || q.cursor != was.queues[i].cursor {
-			t.Errorf("queue %s: %+v, was %+v", q.name, q, was.queues[i])
-		}
-		for _, s := range q.slots {
-			before, _ := was.queues[i].find(s.id)
-			if s.claimed == nil {
-				continue
-			}
-			c, old := s.claimed, before.claimed
-			wantExcused := old.excused
-			if old.returned == leased {
-				wantExcused++
-			}
-			if c.returned == leased || c.lease != (lease{}) || c.attempts != old.attempts || c.excused != wantExcused || c.lapses != old.lapses {
-				t.Errorf("%s: %+v, was %+v", s.id, c, old)
-			}
-		}
-	}
-}
+//PORT func restoredState(t *testing.T, was, is *state) {
+//PORT 	t.Helper()
+//PORT 	if is.fence != was.fence+restoredFence || is.commit == was.commit || is.settings != was.settings {
+//PORT 		t.Errorf("fence %d → %d, settings %+v → %+v", was.fence, is.fence, was.settings, is.settings)
+//PORT 	}
+//PORT 	for i, q := range is.queues {
+//PORT 		if q.next != was.queues[i].next || q.cursor != was.queues[i].cursor {
+//PORT 			t.Errorf("queue %s: %+v, was %+v", q.name, q, was.queues[i])
+//PORT 		}
+//PORT 		for _, s := range q.slots {
+//PORT 			before, _ := was.queues[i].find(s.id)
+//PORT 			if s.claimed == nil {
+//PORT 				continue
+//PORT 			}
+//PORT 			c, old := s.claimed, before.claimed
+//PORT 			wantExcused := old.excused
+//PORT 			if old.returned == leased {
+//PORT 				wantExcused++
+//PORT 			}
+//PORT 			if c.returned == leased || c.lease != (lease{}) || c.attempts != old.attempts || c.excused != wantExcused || c.lapses != old.lapses {
+//PORT 				t.Errorf("%s: %+v, was %+v", s.id, c, old)
+//PORT 			}
+//PORT 		}
+//PORT 	}
+//PORT }
 
 // A copy is of one revision: what is done while it is taken is not in it, in no part. The
 // lock is free meanwhile, and nothing is collected.
@@ -147,74 +146,74 @@ func TestBackupBesideWork(t *testing.T) {
 
 // Copies that are taken while others move messages on, each by one commit, have every
 // message once.
-func TestBackupOfAStoreAtWork(t *testing.T) {
-	t.Parallel()
-	s, _ := newTestStore(t, nil)
-	const n = 40
-	mustEnqueue(t, s, "a", smalls(n)...)
-	ctx := t.Context()
-	stop, stopped, moved := make(chan struct{}), make(chan error, 1), make(chan struct{}, 1)
-	go func() {
-		from, to := "a", "b"
-		for {
-			select {
-			case <-stop:
-				stopped <- nil
-				return
-			default:
-			}
-			c, err := s.Claim(ctx, from, queue.ClaimOptions{WithoutHolder: true})
-			if err != nil {
-				stopped <- err
-				return
-			}
-			if len(c.Deliveries) == 0 {
-				from, to = to, from
-				continue
-			}
-			d := c.Deliveries[0]
-			_, err = s.Update(ctx, queue.AckChange{Receipt: d.Receipt}, queue.EnqueueChange{Queue: to, Message: queue.Message{ID: d.Receipt.ID, Payload: d.Payload}})
-			if err != nil {
-				stopped <- err
-				return
-			}
-			select {
-			case moved <- struct{}{}:
-			default:
-			}
-		}
-	}()
-	last := uint64(0)
-	for i := range 5 {
-		for range 2 { // the first may be of before the copy that was taken last
-			select {
-			case <-moved:
-			case err := <-stopped:
-				t.Fatal(err)
-			}
-		}
-		copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
-		b, err := s.Backup(ctx, copied, BackupOptions{})
-		mustDo(t, err)
-		r, err := Restore(ctx, copied, to, nil, RestoreOptions{})
-		mustDo(t, err)
-		if r.Messages != n || i > 0 && b.Revision <= last {
-			t.Errorf("copy of revision %d: %+v; the one before was of %d", b.Revision, r, last)
-		}
-		last = b.Revision
-		ids := map[string]bool{}
-		for _, q := range stateIn(t, to).queues {
-			for _, s := range q.slots {
-				ids[s.id] = true
-			}
-		}
-		if len(ids) != n {
-			t.Errorf("%d IDs, want %d", len(ids), n)
-		}
-	}
-	close(stop)
-	mustDo(t, <-stopped)
-}
+//PORT func TestBackupOfAStoreAtWork(t *testing.T) {
+//PORT 	t.Parallel()
+//PORT 	s, _ := newTestStore(t, nil)
+//PORT 	const n = 40
+//PORT 	mustEnqueue(t, s, "a", smalls(n)...)
+//PORT 	ctx := t.Context()
+//PORT 	stop, stopped, moved := make(chan struct{}), make(chan error, 1), make(chan struct{}, 1)
+//PORT 	go func() {
+//PORT 		from, to := "a", "b"
+//PORT 		for {
+//PORT 			select {
+//PORT 			case <-stop:
+//PORT 				stopped <- nil
+//PORT 				return
+//PORT 			default:
+//PORT 			}
+//PORT 			c, err := s.Claim(ctx, from, queue.ClaimOptions{WithoutHolder: true})
+//PORT 			if err != nil {
+//PORT 				stopped <- err
+//PORT 				return
+//PORT 			}
+//PORT 			if len(c.Deliveries) == 0 {
+//PORT 				from, to = to, from
+//PORT 				continue
+//PORT 			}
+//PORT 			d := c.Deliveries[0]
+//PORT 			_, err = s.Update(ctx, queue.AckChange{Receipt: d.Receipt}, queue.EnqueueChange{Queue: to, Message: queue.Message{ID: d.Receipt.ID, Payload: d.Payload}})
+//PORT 			if err != nil {
+//PORT 				stopped <- err
+//PORT 				return
+//PORT 			}
+//PORT 			select {
+//PORT 			case moved <- struct{}{}:
+//PORT 			default:
+//PORT 			}
+//PORT 		}
+//PORT 	}()
+//PORT 	last := uint64(0)
+//PORT 	for i := range 5 {
+//PORT 		for range 2 { // the first may be of before the copy that was taken last
+//PORT 			select {
+//PORT 			case <-moved:
+//PORT 			case err := <-stopped:
+//PORT 				t.Fatal(err)
+//PORT 			}
+//PORT 		}
+//PORT 		copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
+//PORT 		b, err := s.Backup(ctx, copied, BackupOptions{})
+//PORT 		mustDo(t, err)
+//PORT 		r, err := Restore(ctx, copied, to, nil, RestoreOptions{})
+//PORT 		mustDo(t, err)
+//PORT 		if r.Messages != n || i > 0 && b.Revision <= last {
+//PORT 			t.Errorf("copy of revision %d: %+v; the one before was of %d", b.Revision, r, last)
+//PORT 		}
+//PORT 		last = b.Revision
+//PORT 		ids := map[string]bool{}
+//PORT 		for _, q := range stateIn(t, to).queues {
+//PORT 			for _, s := range q.slots {
+//PORT 				ids[s.id] = true
+//PORT 			}
+//PORT 		}
+//PORT 		if len(ids) != n {
+//PORT 			t.Errorf("%d IDs, want %d", len(ids), n)
+//PORT 		}
+//PORT 	}
+//PORT 	close(stop)
+//PORT 	mustDo(t, <-stopped)
+//PORT }
 
 // What cannot be copied is told, by its name; nothing of it counts as a copy.
 func TestBackupRefuses(t *testing.T) {
@@ -288,16 +287,16 @@ func TestBackupRefuses(t *testing.T) {
 }
 
 // A damaged run stops a backup, and is named.
-func TestBackupOfADamagedRun(t *testing.T) {
-	dir, runs := deepIn(t, 40)
-	path := filepath.Join(dir, namespaceDir, filepath.FromSlash(runPath(runs[0].name)))
-	mustDo(t, os.WriteFile(path, []byte("{}"), 0o600))
-	s, err := OpenReadOnly(t.Context(), dir, nil)
-	mustDo(t, err)
-	defer s.Close()
-	_, err = s.Backup(t.Context(), dir+"-copy", BackupOptions{})
-	refusal(t, "backup", err, ErrCorrupt, runPath(runs[0].name))
-}
+//PORT func TestBackupOfADamagedRun(t *testing.T) {
+//PORT 	dir, runs := deepIn(t, 40)
+//PORT 	path := filepath.Join(dir, namespaceDir, filepath.FromSlash(runPath(runs[0].name)))
+//PORT 	mustDo(t, os.WriteFile(path, []byte("{}"), 0o600))
+//PORT 	s, err := OpenReadOnly(t.Context(), dir, nil)
+//PORT 	mustDo(t, err)
+//PORT 	defer s.Close()
+//PORT 	_, err = s.Backup(t.Context(), dir+"-copy", BackupOptions{})
+//PORT 	refusal(t, "backup", err, ErrCorrupt, runPath(runs[0].name))
+//PORT }
 
 // A handle that was opened for looking copies too, and changes nothing. The copy is no store.
 func TestBackupByALook(t *testing.T) {

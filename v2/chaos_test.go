@@ -114,7 +114,7 @@ func chaosWorker(args []string) error {
 	}
 	return worker.Run(ctx, queue.New[string](s, chaosQueue), handler, worker.Options{
 		Concurrency: 3, Lease: chaosLease, ReapEvery: 10 * time.Millisecond, StoreFailures: -1, Label: fmt.Sprint(os.Getpid()),
-		Retry:  worker.RetryPolicy{Base: time.Millisecond, Max: 4 * time.Millisecond, MaxFailures: 6, MaxLapses: 100},
+		Retry:  worker.RetryPolicy{Base: time.Millisecond, Max: 4 * time.Millisecond, MaxFailures: 6, MaxExpiries: 100},
 		Logger: slog.New(slog.DiscardHandler),
 		Observe: func(e worker.Event) {
 			switch e.Kind {
@@ -355,7 +355,7 @@ func (c *chaos) end(ctx context.Context, ids []string) {
 		t.Errorf("of %d messages: %+v", chaosMessages, n)
 	}
 	failed := map[string]bool{}
-	page, err := c.s.ListFailed(ctx, queue.FailedOptions{}, queue.ListOptions{Limit: 1000})
+	page, err := c.s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{Limit: 1000})
 	mustDo(t, err)
 	for _, e := range page.Entries {
 		failed[e.ID] = true

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -47,7 +48,7 @@ func manyDamaged(t *testing.T, n int, o *Options) *Store {
 // one all the same.
 func TestClaimOverManyDamaged(t *testing.T) {
 	t.Parallel()
-	const n = 2*maxAside + 100
+	const n = 2*core.MaxDamaged + 100
 	s := manyDamaged(t, n, nil)
 	before := s.Stats()
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 5})
@@ -69,8 +70,8 @@ func TestClaimOverManyDamaged(t *testing.T) {
 // bound gives as many as it was asked for, and so does each behind it.
 func TestClaimsOverManyDamagedInOneCommit(t *testing.T) {
 	t.Parallel()
-	s := manyDamaged(t, maxAside+50, nil)
-	claims := []struct{ max, aside, whole int }{{20, maxAside, 0}, {20, 20, 0}, {1, 1, 0}, {40, 29, 1}}
+	s := manyDamaged(t, core.MaxDamaged+50, nil)
+	claims := []struct{ max, aside, whole int }{{20, core.MaxDamaged, 0}, {20, 20, 0}, {1, 1, 0}, {40, 29, 1}}
 	var changes []queue.Change
 	for _, c := range claims {
 		changes = append(changes, queue.ClaimChange{Queue: "mail", Options: queue.ClaimOptions{Max: c.max}})
@@ -115,10 +116,10 @@ func TestClaimOverManyDamagedIsEnded(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
-			s := manyDamaged(t, maxAside+10, &Options{fs: w})
+			s := manyDamaged(t, core.MaxDamaged+10, &Options{fs: w})
 			w.Arm(c.plan())
 			got, err := s.Claim(c.ctx, "mail", queue.ClaimOptions{Max: 5})
-			if err != nil || len(got.Damaged) != maxAside || len(got.Deliveries) != 0 {
+			if err != nil || len(got.Damaged) != core.MaxDamaged || len(got.Deliveries) != 0 {
 				t.Errorf("%d set aside, %d delivered, %v", len(got.Damaged), len(got.Deliveries), err)
 			}
 			if _, err := s.Claim(c.ctx, "mail", queue.ClaimOptions{}); !errors.Is(err, c.next) {

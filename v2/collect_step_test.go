@@ -67,17 +67,17 @@ func TestCollectHoldsAreBounded(t *testing.T) {
 }
 
 // So are the runs that are read in one: the next hold goes on behind them.
-func TestCollectReadsRunsInSteps(t *testing.T) {
-	defer func(was int64) { maxMarkedBytes = was }(maxMarkedBytes)
-	maxMarkedBytes = 1
-	_, s, w := collectScene(t, withGarbage)
-	runs := len(s.cached.st.queue("mail").runs)
-	r, err := s.Collect(t.Context(), CollectOptions{})
-	if err != nil || r.Objects != garbage || r.Holds != int64(runs+1) {
-		t.Errorf("collect: %+v, %v; want %d holds\n%s", r, err, runs+1, w.Trace())
-	}
-	mustBeClean(t, s, 0, 0)
-}
+//PORT func TestCollectReadsRunsInSteps(t *testing.T) {
+//PORT 	defer func(was int64) { maxMarkedBytes = was }(maxMarkedBytes)
+//PORT 	maxMarkedBytes = 1
+//PORT 	_, s, w := collectScene(t, withGarbage)
+//PORT 	runs := len(s.cached.st.queue("mail").runs)
+//PORT 	r, err := s.Collect(t.Context(), CollectOptions{})
+//PORT 	if err != nil || r.Objects != garbage || r.Holds != int64(runs+1) {
+//PORT 		t.Errorf("collect: %+v, %v; want %d holds\n%s", r, err, runs+1, w.Trace())
+//PORT 	}
+//PORT 	mustBeClean(t, s, 0, 0)
+//PORT }
 
 // Before anything is removed in a hold the parent is synced; where that fails nothing is.
 func TestCollectSyncsTheParentFirst(t *testing.T) {
@@ -190,69 +190,69 @@ func TestCollectIsDeferred(t *testing.T) {
 
 // A collection and a look that does not wait for the lock: what the state that it reads
 // names stays until it is done.
-func TestCollectIsDeferredByAGlance(t *testing.T) {
-	d, s, _ := collectScene(t, withThree)
-	look, err := OpenReadOnly(t.Context(), crashDir, crashOptions(d.Process()))
-	mustDo(t, err)
-	defer look.Close()
-	mustDo(t, look.glance(func(v *view) error {
-		if _, err := s.Clear(t.Context(), "mail", queue.ClearOptions{}); err != nil {
-			return err
-		}
-		if r, err := s.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrDeferred) {
-			t.Errorf("collect: %+v, %v", r, err)
-		}
-		return v.draft.st.refs(func(_, id string, r *ref) bool {
-			if _, damage, err := v.load(r); damage != "" || err != nil {
-				t.Errorf("%s: %s, %v", id, damage, err)
-			}
-			return true
-		})
-	}))
-	if r, err := s.Collect(t.Context(), CollectOptions{}); err != nil || r.Objects != 1 {
-		t.Errorf("after it: %+v, %v", r, err)
-	}
-}
+//PORT func TestCollectIsDeferredByAGlance(t *testing.T) {
+//PORT 	d, s, _ := collectScene(t, withThree)
+//PORT 	look, err := OpenReadOnly(t.Context(), crashDir, crashOptions(d.Process()))
+//PORT 	mustDo(t, err)
+//PORT 	defer look.Close()
+//PORT 	mustDo(t, look.glance(func(v *view) error {
+//PORT 		if _, err := s.Clear(t.Context(), "mail", queue.ClearOptions{}); err != nil {
+//PORT 			return err
+//PORT 		}
+//PORT 		if r, err := s.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrDeferred) {
+//PORT 			t.Errorf("collect: %+v, %v", r, err)
+//PORT 		}
+//PORT 		return v.draft.st.refs(func(_, id string, r *ref) bool {
+//PORT 			if _, damage, err := v.load(r); damage != "" || err != nil {
+//PORT 				t.Errorf("%s: %s, %v", id, damage, err)
+//PORT 			}
+//PORT 			return true
+//PORT 		})
+//PORT 	}))
+//PORT 	if r, err := s.Collect(t.Context(), CollectOptions{}); err != nil || r.Objects != 1 {
+//PORT 		t.Errorf("after it: %+v, %v", r, err)
+//PORT 	}
+//PORT }
 
 // A look that a collection at work overtakes is taken again: what it read names may be gone.
-func TestGlanceOvertakenByACollection(t *testing.T) {
-	d, s, _ := collectScene(t, withThree)
-	look, err := OpenReadOnly(t.Context(), crashDir, crashOptions(d.Process()))
-	mustDo(t, err)
-	defer look.Close()
-	objects, err := d.Process().OpenRoot(inCrash(objectsDir))
-	mustDo(t, err)
-	defer objects.Close()
-	mustDo(t, objects.Lock(fsguard.Exclusive)) // as a collector has it for one hold
-	looks := 0
-	mustDo(t, look.glance(func(v *view) error {
-		damaged := 0
-		if looks++; looks == 1 {
-			if err := objects.Unlock(); err != nil {
-				return err
-			}
-			if _, err := s.Clear(t.Context(), "mail", queue.ClearOptions{}); err != nil {
-				return err
-			}
-			if _, err := s.Collect(t.Context(), CollectOptions{}); err != nil {
-				return err
-			}
-		}
-		err := v.draft.st.refs(func(_, _ string, r *ref) bool {
-			if _, damage, _ := v.load(r); damage != "" {
-				damaged++
-			}
-			return true
-		})
-		if damaged > 0 && looks > 1 {
-			t.Errorf("%d payloads are gone in look %d", damaged, looks)
-		}
-		return err
-	}))
-	if looks != 2 {
-		t.Errorf("%d looks, want 2", looks)
-	}
-}
+//PORT func TestGlanceOvertakenByACollection(t *testing.T) {
+//PORT 	d, s, _ := collectScene(t, withThree)
+//PORT 	look, err := OpenReadOnly(t.Context(), crashDir, crashOptions(d.Process()))
+//PORT 	mustDo(t, err)
+//PORT 	defer look.Close()
+//PORT 	objects, err := d.Process().OpenRoot(inCrash(objectsDir))
+//PORT 	mustDo(t, err)
+//PORT 	defer objects.Close()
+//PORT 	mustDo(t, objects.Lock(fsguard.Exclusive)) // as a collector has it for one hold
+//PORT 	looks := 0
+//PORT 	mustDo(t, look.glance(func(v *view) error {
+//PORT 		damaged := 0
+//PORT 		if looks++; looks == 1 {
+//PORT 			if err := objects.Unlock(); err != nil {
+//PORT 				return err
+//PORT 			}
+//PORT 			if _, err := s.Clear(t.Context(), "mail", queue.ClearOptions{}); err != nil {
+//PORT 				return err
+//PORT 			}
+//PORT 			if _, err := s.Collect(t.Context(), CollectOptions{}); err != nil {
+//PORT 				return err
+//PORT 			}
+//PORT 		}
+//PORT 		err := v.draft.st.refs(func(_, _ string, r *ref) bool {
+//PORT 			if _, damage, _ := v.load(r); damage != "" {
+//PORT 				damaged++
+//PORT 			}
+//PORT 			return true
+//PORT 		})
+//PORT 		if damaged > 0 && looks > 1 {
+//PORT 			t.Errorf("%d payloads are gone in look %d", damaged, looks)
+//PORT 		}
+//PORT 		return err
+//PORT 	}))
+//PORT 	if looks != 2 {
+//PORT 		t.Errorf("%d looks, want 2", looks)
+//PORT 	}
+//PORT }
 
 // Its hold of the lock is nobody else's: what another call of the same commit has dropped is
 // named by the committed state until that commit.

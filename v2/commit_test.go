@@ -97,7 +97,7 @@ func TestRenameThatDidNotHappen(t *testing.T) {
 				t.Errorf("enqueue: %v, want EIO and no uncertainty", err)
 			}
 			st, err := s.Status(t.Context(), queue.StatusOptions{Orphans: true})
-			if err != nil || !st.Settled || st.Orphans != 0 {
+			if err != nil || !st.Confirmed || st.Orphans != 0 {
 				t.Errorf("status %+v, %v; want it settled, without orphans", st, err)
 			}
 			report, err := s.Verify(t.Context(), VerifyOptions{})

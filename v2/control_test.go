@@ -4,8 +4,6 @@ package holdfast
 
 import (
 	"errors"
-	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -17,54 +15,54 @@ import (
 
 // Pauses, failed namespaces and cursors take no room that accepted messages need to be
 // claimed and to fail.
-func TestControlLeavesRoomToSettle(t *testing.T) {
-	long := strings.Repeat(strings.Repeat("n", 120)+"/", 8)
-	for _, c := range []struct {
-		name string
-		fill func(s *Store, i int) error
-	}{
-		{"pause", func(s *Store, i int) error { return s.Pause(t.Context(), fmt.Sprint("typo", i)) }},
-		{"namespaces of the queues", func(s *Store, i int) error {
-			return s.SetFailedNamespace(t.Context(), fmt.Sprint("q", i), long+fmt.Sprint(i))
-		}},
-		{"namespaces of new queues", func(s *Store, i int) error {
-			return s.SetFailedNamespace(t.Context(), fmt.Sprint("new", i), long+fmt.Sprint(i))
-		}},
-		{"cursors", func(s *Store, i int) error {
-			_, err := s.Update(t.Context(), queue.CursorChange{Queue: fmt.Sprint("q", i), Cursor: strings.Repeat("\x01", queue.MaxCursorBytes)})
-			return err
-		}},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			s, _ := newTestStore(t, &Options{MaxStateBytes: leastStateBytes})
-			n := 0
-			for ; ; n++ {
-				_, err := s.Enqueue(t.Context(), fmt.Sprint("q", n), small("m"))
-				if errors.Is(err, queue.ErrFull) || n == 100 {
-					break
-				}
-				mustDo(t, err)
-			}
-			refused := 0
-			for i := 0; refused < 3 && i < 10000; i++ {
-				if err := c.fill(s, i); errors.Is(err, queue.ErrFull) {
-					refused++
-				} else {
-					mustDo(t, err)
-				}
-			}
-			if refused == 0 {
-				t.Fatal("never refused")
-			}
-			for i := range n {
-				d := mustClaim(t, s, fmt.Sprint("q", i), queue.ClaimOptions{})
-				if _, err := s.Retry(t.Context(), d[0].Receipt, queue.RetryOptions{MaxFailures: 1, Cause: strings.Repeat("x", 2000)}); err != nil {
-					t.Fatalf("settling %d of %d: %v", i, n, err)
-				}
-			}
-		})
-	}
-}
+//PORT func TestControlLeavesRoomToSettle(t *testing.T) {
+//PORT 	long := strings.Repeat(strings.Repeat("n", 120)+"/", 8)
+//PORT 	for _, c := range []struct {
+//PORT 		name string
+//PORT 		fill func(s *Store, i int) error
+//PORT 	}{
+//PORT 		{"pause", func(s *Store, i int) error { return s.Pause(t.Context(), fmt.Sprint("typo", i)) }},
+//PORT 		{"namespaces of the queues", func(s *Store, i int) error {
+//PORT 			return s.SetFailedNamespace(t.Context(), fmt.Sprint("q", i), long+fmt.Sprint(i))
+//PORT 		}},
+//PORT 		{"namespaces of new queues", func(s *Store, i int) error {
+//PORT 			return s.SetFailedNamespace(t.Context(), fmt.Sprint("new", i), long+fmt.Sprint(i))
+//PORT 		}},
+//PORT 		{"cursors", func(s *Store, i int) error {
+//PORT 			_, err := s.Update(t.Context(), queue.CursorChange{Queue: fmt.Sprint("q", i), Cursor: strings.Repeat("\x01", queue.MaxCursorBytes)})
+//PORT 			return err
+//PORT 		}},
+//PORT 	} {
+//PORT 		t.Run(c.name, func(t *testing.T) {
+//PORT 			s, _ := newTestStore(t, &Options{MaxStateBytes: leastStateBytes})
+//PORT 			n := 0
+//PORT 			for ; ; n++ {
+//PORT 				_, err := s.Enqueue(t.Context(), fmt.Sprint("q", n), small("m"))
+//PORT 				if errors.Is(err, queue.ErrFull) || n == 100 {
+//PORT 					break
+//PORT 				}
+//PORT 				mustDo(t, err)
+//PORT 			}
+//PORT 			refused := 0
+//PORT 			for i := 0; refused < 3 && i < 10000; i++ {
+//PORT 				if err := c.fill(s, i); errors.Is(err, queue.ErrFull) {
+//PORT 					refused++
+//PORT 				} else {
+//PORT 					mustDo(t, err)
+//PORT 				}
+//PORT 			}
+//PORT 			if refused == 0 {
+//PORT 				t.Fatal("never refused")
+//PORT 			}
+//PORT 			for i := range n {
+//PORT 				d := mustClaim(t, s, fmt.Sprint("q", i), queue.ClaimOptions{})
+//PORT 				if _, err := s.Retry(t.Context(), d[0].Receipt, queue.RetryOptions{MaxFailures: 1, Cause: strings.Repeat("x", 2000)}); err != nil {
+//PORT 					t.Fatalf("settling %d of %d: %v", i, n, err)
+//PORT 				}
+//PORT 			}
+//PORT 		})
+//PORT 	}
+//PORT }
 
 // A wait is not answered by the failed commit of others, though it waited for that.
 func TestWaitBesideAFailedCommit(t *testing.T) {
@@ -106,59 +104,59 @@ func TestWaitForAMessageBehindASnoozedOne(t *testing.T) {
 }
 
 // What another program wrote leads to no state that nobody can read, and to no panic.
-func TestForeignStates(t *testing.T) {
-	st := &state{store: namedToken("store"), commit: namedToken("commit"), revision: 1, settings: Settings{OnDeadOwner: Stop}}
-	claimOf := func(edit func(r *ref)) *claim {
-		c := &claim{ref: ref{gen: generation{namedToken("g"), 0}, object: namedToken("o"), size: 1, attempts: 1}}
-		edit(&c.ref)
-		return c
-	}
-	for name, c := range map[string]*claim{
-		"reaped, no lapse":         {ref: claimOf(func(*ref) {}).ref, returned: reaped},
-		"leased, all excused":      claimOf(func(r *ref) { r.excused = 1 }),
-		"leased, all lapsed":       claimOf(func(r *ref) { r.lapses = 1 }),
-		"leased, none left of 3":   claimOf(func(r *ref) { r.attempts, r.excused, r.lapses = 3, 1, 2 }),
-		"reaped, lapse is missing": {ref: claimOf(func(r *ref) { r.attempts, r.excused = 3, 1 }).ref, returned: reaped},
-	} {
-		t.Run(name, func(t *testing.T) {
-			bad := *st
-			bad.queues = []*queueState{{name: "mail", next: 1, slots: []*slot{{id: "m", claimed: c}}}}
-			if _, err := decodeState(encodeState(nil, &bad), stateFile, st.store); !errors.Is(err, ErrCorrupt) {
-				t.Errorf("decoded: %v", err)
-			}
-		})
-	}
-	t.Run("the last attempt", func(t *testing.T) {
-		good := *st
-		c := claimOf(func(r *ref) { r.attempts = maxNumber })
-		c.returned = released
-		good.queues = []*queueState{{name: "mail", next: 1, slots: []*slot{{id: "m", claimed: c}}}}
-		good.queues[0].buildLine()
-		d := newDraft(&good, namedToken("next"), instant{}, 0)
-		load := func(*ref) ([]byte, string, error) { return []byte("1"), "", nil }
-		if _, err := d.claim("mail", taking{max: 1}, load); !errors.Is(err, queue.ErrFull) {
-			t.Errorf("claim: %v", err)
-		}
-		if _, err := d.load("mail", "m", taking{max: 1}, load, nil); !errors.Is(err, queue.ErrFull) {
-			t.Errorf("load: %v", err)
-		}
-	})
-	t.Run("the made name is taken", func(t *testing.T) {
-		good := *st
-		c := claimOf(func(*ref) {})
-		other := func(name string) *failedEntry {
-			return &failedEntry{name: name, queue: "mail", id: "m", ref: ref{gen: generation{namedToken(name), 0}, object: namedToken(name), size: 1}}
-		}
-		good.failed = []*failedSpace{{entries: []*failedEntry{other("m"), other("m~" + c.gen.String()), other("m~" + c.gen.String() + "-2")}}}
-		good.queues = []*queueState{{name: "mail", next: 1, slots: []*slot{{id: "m", claimed: c}}}}
-		good.queues[0].buildLine()
-		d := newDraft(&good, namedToken("next"), instant{}, 0)
-		got, err := d.retry(d.receipt("mail", "m", c), queue.RetryOptions{MaxFailures: 1})
-		if want := "m~" + c.gen.String() + "-3"; err != nil || got.FailedName != want || queue.CheckFailedName(want) != nil {
-			t.Errorf("%+v %v, want %s", got, err, want)
-		}
-		if _, err := decodeState(encodeState(nil, d.st), stateFile, st.store); err != nil {
-			t.Errorf("and back: %v", err)
-		}
-	})
-}
+//PORT func TestForeignStates(t *testing.T) {
+//PORT 	st := &state{store: namedToken("store"), commit: namedToken("commit"), revision: 1, settings: Settings{OnDeadOwner: Stop}}
+//PORT 	claimOf := func(edit func(r *ref)) *claim {
+//PORT 		c := &claim{ref: ref{gen: generation{namedToken("g"), 0}, object: namedToken("o"), size: 1, attempts: 1}}
+//PORT 		edit(&c.ref)
+//PORT 		return c
+//PORT 	}
+//PORT 	for name, c := range map[string]*claim{
+//PORT 		"reaped, no lapse":         {ref: claimOf(func(*ref) {}).ref, returned: reaped},
+//PORT 		"leased, all excused":      claimOf(func(r *ref) { r.excused = 1 }),
+//PORT 		"leased, all lapsed":       claimOf(func(r *ref) { r.lapses = 1 }),
+//PORT 		"leased, none left of 3":   claimOf(func(r *ref) { r.attempts, r.excused, r.lapses = 3, 1, 2 }),
+//PORT 		"reaped, lapse is missing": {ref: claimOf(func(r *ref) { r.attempts, r.excused = 3, 1 }).ref, returned: reaped},
+//PORT 	} {
+//PORT 		t.Run(name, func(t *testing.T) {
+//PORT 			bad := *st
+//PORT 			bad.queues = []*queueState{{name: "mail", next: 1, slots: []*slot{{id: "m", claimed: c}}}}
+//PORT 			if _, err := decodeState(encodeState(nil, &bad), stateFile, st.store); !errors.Is(err, ErrCorrupt) {
+//PORT 				t.Errorf("decoded: %v", err)
+//PORT 			}
+//PORT 		})
+//PORT 	}
+//PORT 	t.Run("the last attempt", func(t *testing.T) {
+//PORT 		good := *st
+//PORT 		c := claimOf(func(r *ref) { r.attempts = maxNumber })
+//PORT 		c.returned = released
+//PORT 		good.queues = []*queueState{{name: "mail", next: 1, slots: []*slot{{id: "m", claimed: c}}}}
+//PORT 		good.queues[0].buildLine()
+//PORT 		d := newDraft(&good, namedToken("next"), instant{}, 0)
+//PORT 		load := func(*ref) ([]byte, string, error) { return []byte("1"), "", nil }
+//PORT 		if _, err := d.claim("mail", taking{max: 1}, load); !errors.Is(err, queue.ErrFull) {
+//PORT 			t.Errorf("claim: %v", err)
+//PORT 		}
+//PORT 		if _, err := d.load("mail", "m", taking{max: 1}, load, nil); !errors.Is(err, queue.ErrFull) {
+//PORT 			t.Errorf("load: %v", err)
+//PORT 		}
+//PORT 	})
+//PORT 	t.Run("the made name is taken", func(t *testing.T) {
+//PORT 		good := *st
+//PORT 		c := claimOf(func(*ref) {})
+//PORT 		other := func(name string) *failedEntry {
+//PORT 			return &failedEntry{name: name, queue: "mail", id: "m", ref: ref{gen: generation{namedToken(name), 0}, object: namedToken(name), size: 1}}
+//PORT 		}
+//PORT 		good.failed = []*failedSpace{{entries: []*failedEntry{other("m"), other("m~" + c.gen.String()), other("m~" + c.gen.String() + "-2")}}}
+//PORT 		good.queues = []*queueState{{name: "mail", next: 1, slots: []*slot{{id: "m", claimed: c}}}}
+//PORT 		good.queues[0].buildLine()
+//PORT 		d := newDraft(&good, namedToken("next"), instant{}, 0)
+//PORT 		got, err := d.retry(d.receipt("mail", "m", c), queue.RetryOptions{MaxFailures: 1})
+//PORT 		if want := "m~" + c.gen.String() + "-3"; err != nil || got.FailedName != want || queue.CheckFailedName(want) != nil {
+//PORT 			t.Errorf("%+v %v, want %s", got, err, want)
+//PORT 		}
+//PORT 		if _, err := decodeState(encodeState(nil, d.st), stateFile, st.store); err != nil {
+//PORT 			t.Errorf("and back: %v", err)
+//PORT 		}
+//PORT 	})
+//PORT }

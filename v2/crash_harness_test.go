@@ -20,6 +20,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/index"
 )
 
 // The crash tests compare what a new process finds with what the dead one had been
@@ -49,7 +50,7 @@ func crashOptions(fs fsguard.FS) *Options {
 	} else {
 		binary.LittleEndian.PutUint64(seed[:], processes.Add(1))
 	}
-	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &holderSet{}, gather: -1, minReserve: 4 << 10, block: 2}
+	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &holderSet{}, gather: -1, minReserve: 4 << 10, index: index.TinyConfig}
 }
 
 // replaying reports whether explorations only do one thing again: see CRASHTEST_REPLAY.
@@ -266,7 +267,7 @@ func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string
 	if err != nil {
 		return fmt.Errorf("status: %w", err)
 	}
-	if !status.Settled {
+	if !status.Confirmed {
 		if status.Complete() {
 			return errors.New("an unsettled status says complete")
 		}
@@ -278,7 +279,7 @@ func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string
 		}
 	}
 	report, err := s.Verify(ctx, VerifyOptions{})
-	if err != nil || !report.Settled || report.OK == c.damaged {
+	if err != nil || !report.Confirmed || report.OK == c.damaged {
 		return fmt.Errorf("verify: %+v, %v", report, err)
 	}
 	got, err := look(s)

@@ -69,12 +69,12 @@ func look(s *Store) (string, error) {
 		}
 	}
 	for _, space := range []string{"", asideSpace} {
-		failed, err := s.ListFailed(ctx, queue.FailedOptions{Namespace: space}, queue.ListOptions{})
+		failed, err := s.ListFailed(ctx, queue.FailedFilter{Namespace: space}, queue.ListOptions{})
 		if err != nil {
 			return "", err
 		}
 		for _, e := range failed.Entries {
-			x, err := s.ShowFailed(ctx, e.FailedName, queue.FailedOptions{Namespace: space})
+			x, err := s.ShowFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: space})
 			if err != nil {
 				return "", err
 			}
@@ -90,5 +90,5 @@ func describe(e queue.Entry) string {
 		payload = fmt.Sprintf("%s… (%d bytes, %08x)", payload[:20], len(payload), checksum(e.Payload))
 	}
 	return fmt.Sprintf("%s %s %s seq=%d attempts=%d excused=%d lapses=%d back=%q deadline=%d label=%q fence=%d key=%q error=%q %s",
-		e.ID, e.State, e.NotBefore.UTC(), e.Seq, e.Attempts, e.Excused, e.Lapses, e.Returned, e.Deadline.UnixMilli(), e.Label, e.Fence, e.Key, e.LastError, payload)
+		e.ID, e.State, e.NotBefore.UTC(), e.Seq, e.Attempts, e.Uncounted, e.Expiries, e.Returned, e.Deadline.UnixMilli(), e.Label, e.Fence, e.Key, e.LastError, payload)
 }

@@ -91,7 +91,7 @@ var returnScenarios = []crashScenario{
 			return err
 		},
 		func(ctx context.Context, s *Store, r receipts) error {
-			_, err := s.Reap(ctx, queue.ReapOptions{MaxLapses: 1})
+			_, err := s.Reap(ctx, queue.ReapOptions{MaxExpiries: 1})
 			return err
 		},
 	}},

@@ -228,7 +228,7 @@ func checkCreatedIn(t testing.TB, dir string, fs fsguard.FS, j *crashtest.Journa
 	if err != nil {
 		return err
 	}
-	if !report.Settled {
+	if !report.Confirmed {
 		if _, err := s.Recover(ctx); err != nil {
 			return err
 		}

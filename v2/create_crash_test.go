@@ -64,7 +64,7 @@ func TestCrashCreatedIsSettled(t *testing.T) {
 		}
 		defer s.Close()
 		st, err := s.Status(context.Background(), queue.StatusOptions{})
-		if err == nil && !st.Settled {
+		if err == nil && !st.Confirmed {
 			err = fmt.Errorf("a created store is unsettled: %+v", st.Owner)
 		}
 		return err

@@ -377,7 +377,7 @@ func resumed(t *testing.T, d *crashtest.Disk, at, state string) {
 	}
 	mustEnqueue(t, s, "mail", small("a"))
 	r, err := s.Verify(t.Context(), VerifyOptions{})
-	if err != nil || !r.OK || !r.Settled || r.Temps > 0 || r.Messages != 1 {
+	if err != nil || !r.OK || !r.Confirmed || r.Temps > 0 || r.Messages != 1 {
 		t.Errorf("%s: %s: verify: %+v, %v", at, state, r, err)
 	}
 	s.Close()

@@ -179,7 +179,7 @@ func TestUncertaintyIsSeenByEveryProcess(t *testing.T) {
 		t.Errorf("resolve by another process: %v, want ErrStaleLock", err)
 	}
 	status, err := other.Status(t.Context(), queue.StatusOptions{})
-	if err != nil || status.Settled || status.Complete() || status.Owner == nil || !status.Owner.Uncertain {
+	if err != nil || status.Confirmed || status.Complete() || status.Owner == nil || !status.Owner.Uncertain {
 		t.Fatalf("status: %+v, %v", status, err)
 	}
 	recovery, err := other.Recover(t.Context())

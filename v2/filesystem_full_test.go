@@ -185,7 +185,7 @@ func (f fullFilesystem) mustHold(t *testing.T, s *Store, accepted int) {
 		t.Errorf("status: %+v, %v", q, err)
 	}
 	r, err := s.Verify(t.Context(), VerifyOptions{})
-	if err != nil || !r.OK || !r.Settled || r.Temps != 0 {
+	if err != nil || !r.OK || !r.Confirmed || r.Temps != 0 {
 		t.Errorf("verify: %+v, %v", r, err)
 	}
 }

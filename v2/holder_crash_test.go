@@ -56,7 +56,7 @@ func holderScenario() crashtest.Scenario {
 			if err != nil {
 				return err
 			}
-			if report, err := s.Verify(context.Background(), VerifyOptions{}); err != nil || !report.OK || !report.Settled {
+			if report, err := s.Verify(context.Background(), VerifyOptions{}); err != nil || !report.OK || !report.Confirmed {
 				return fmt.Errorf("verify: %+v, %v", report, err)
 			}
 			return proveUnderLock(s, func(v *prover) error {

@@ -82,7 +82,7 @@ func TestLostFiles(t *testing.T) {
 					if len(claimed.Damaged) != 1 || claimed.Damaged[0].ID != "a" || len(claimed.Deliveries) != 1 || claimed.Deliveries[0].Receipt.ID != "b" {
 						t.Fatalf("claimed %+v, want b, and a damaged", claimed)
 					}
-					failed, err := s.ShowFailed(t.Context(), "a", queue.FailedOptions{})
+					failed, err := s.ShowFailed(t.Context(), "a", queue.FailedFilter{})
 					if err != nil || !strings.Contains(failed.LastError, "damaged") {
 						t.Fatalf("the evidence: %+v, %v", failed, err)
 					}

@@ -14,9 +14,11 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/index"
 )
 
 // The interleaving tests let several processes use one store, one operation of one of
@@ -32,6 +34,7 @@ type interScene struct {
 	absent   bool                // there is no store yet
 	setup    func(c *interCalls) // calls that were made before
 	programs []func(c *interClient)
+	fault    inject.FSFault // injected into every client
 }
 
 // An interEvent is the beginning or the end of a call.
@@ -143,7 +146,7 @@ func interOptions(fs fsguard.FS, who byte, now time.Time) *Options {
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], uint64(who)+1<<40)
 	o.rand = rand.NewChaCha8(seed)
-	o.block = 1 // the fourth message of a queue seals two
+	o.index = index.DefaultConfig
 	at := crashClock.at
 	at.Boot += now.Sub(at.Wall)
 	at.Wall = now
@@ -209,7 +212,7 @@ type interClient struct {
 }
 
 func (c *interClient) options() *Options {
-	return interOptions(c.FS, byte(c.Index), c.play.base.clock.Now())
+	return interOptions(c.play.scene.fault.Wrap(c.FS), byte(c.Index), c.play.base.clock.Now())
 }
 
 func (p *interPlay) Open(c *crashtest.Client) (err error) {
@@ -326,7 +329,7 @@ func (c *interScene) find(o *Options, made int) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("status: %w", err)
 	}
-	if !status.Settled {
+	if !status.Confirmed {
 		if _, err := s.Clear(ctx, "nothing", queue.ClearOptions{}); !errors.Is(err, ErrStaleLock) || c.consent {
 			return nil, fmt.Errorf("a call under a dead owner's record: %v", err)
 		}
@@ -335,7 +338,7 @@ func (c *interScene) find(o *Options, made int) (*Store, error) {
 		}
 	}
 	report, err := s.Verify(ctx, VerifyOptions{})
-	if err != nil || !report.OK || !report.Settled {
+	if err != nil || !report.OK || !report.Confirmed {
 		return nil, fmt.Errorf("verify: %+v, %v", report, err)
 	}
 	return s, nil

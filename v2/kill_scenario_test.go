@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/index"
 )
 
 func init() { roles["die in"] = dieIn }
@@ -85,7 +86,7 @@ func killStride() int {
 }
 
 func realOptions() *Options {
-	return &Options{clock: crashClock, holders: &holderSet{}, block: 2}
+	return &Options{clock: crashClock, holders: &holderSet{}, index: index.TinyConfig}
 }
 
 // A real process is killed after every second operation of every other transition, creation

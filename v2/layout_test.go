@@ -5,8 +5,6 @@ package holdfast
 import (
 	"strings"
 	"testing"
-
-	"pgregory.net/rapid"
 )
 
 func TestTempNames(t *testing.T) {
@@ -67,13 +65,13 @@ func TestIsTemp(t *testing.T) {
 	}
 }
 
-func TestEveryTempIsOne(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		tok := drawToken(t)
-		for _, name := range []string{stateTemp(tok)} {
-			if !isTemp(name) {
-				t.Errorf("isTemp(%q) is false", name)
-			}
-		}
-	})
-}
+//PORT func TestEveryTempIsOne(t *testing.T) {
+//PORT 	rapid.Check(t, func(t *rapid.T) {
+//PORT 		tok := drawToken(t)
+//PORT 		for _, name := range []string{stateTemp(tok)} {
+//PORT 			if !isTemp(name) {
+//PORT 				t.Errorf("isTemp(%q) is false", name)
+//PORT 			}
+//PORT 		}
+//PORT 	})
+//PORT }

@@ -94,7 +94,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	}
 	// For the model, which knows no time, that was done by name.
 	if _, ok := m.Apply(history.Step{Op: history.Reap, Receipt: receipts[0]}, &history.Answer{
-		Reaped: []history.Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByOperator, Lapses: 1}},
+		Reaped: []history.Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByOperator, Expiries: 1}},
 	}); !ok {
 		t.Fatal("the model had not leased it")
 	}

@@ -81,7 +81,7 @@ func looksAt(t testing.TB, s *Store, queues []string) []history.Step {
 	t.Helper()
 	mix := history.Mix{Queues: queues}
 	for _, name := range queues {
-		page, err := s.List(t.Context(), name, queue.ListOptions{Limit: maxClaim})
+		page, err := s.List(t.Context(), name, queue.ListOptions{Limit: queue.MaxClaim})
 		if err != nil {
 			t.Fatal(err)
 		}

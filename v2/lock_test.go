@@ -277,7 +277,7 @@ func TestTrial15UncertainCommit(t *testing.T) {
 			}
 
 			st, err := s.Status(ctx, queue.StatusOptions{})
-			if err != nil || !st.Settled || st.Revision != u.Revision+1 || lock.record(t) != blankRecord {
+			if err != nil || !st.Confirmed || st.Revision != u.Revision+1 || lock.record(t) != blankRecord {
 				t.Fatalf("this process's next call: %+v %v, record %q", st, err, lock.record(t))
 			}
 			m, happened := settled(t, m, s, []string{"mail"}, &tt.op)

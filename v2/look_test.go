@@ -104,10 +104,10 @@ var looksAtAll = []struct {
 	{"show", func(ctx context.Context, s *Store) error { return second(s.Show(ctx, "mail", "b")) }},
 	{"peek", func(ctx context.Context, s *Store) error { return second(s.Peek(ctx, "mail", 3)) }},
 	{"list failed", func(ctx context.Context, s *Store) error {
-		return second(s.ListFailed(ctx, queue.FailedOptions{}, queue.ListOptions{}))
+		return second(s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{}))
 	}},
 	{"show failed", func(ctx context.Context, s *Store) error {
-		return second(s.ShowFailed(ctx, "a", queue.FailedOptions{}))
+		return second(s.ShowFailed(ctx, "a", queue.FailedFilter{}))
 	}},
 	{"settings", func(ctx context.Context, s *Store) error { return second(s.Settings(ctx)) }},
 	{"imports", func(ctx context.Context, s *Store) error { return second(s.Imports(ctx)) }},
@@ -215,7 +215,7 @@ func TestLookWithoutPermission(t *testing.T) {
 				}
 			}
 			st, err := s.Status(t.Context(), queue.StatusOptions{})
-			if q := st.Queues["mail"]; err != nil || !st.Settled || q.Pending != 2 || q.Failed != 1 {
+			if q := st.Queues["mail"]; err != nil || !st.Confirmed || q.Pending != 2 || q.Failed != 1 {
 				t.Errorf("status: %+v, %v", st, err)
 			}
 			mustDo(t, s.Close())
@@ -242,7 +242,7 @@ func TestLookAfter(t *testing.T) {
 	patient, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), LookAfter: time.Hour})
 	mustDo(t, err)
 	defer patient.Close()
-	if st, err := patient.Status(t.Context(), queue.StatusOptions{}); err != nil || !st.Settled || !st.Complete() {
+	if st, err := patient.Status(t.Context(), queue.StatusOptions{}); err != nil || !st.Confirmed || !st.Complete() {
 		t.Errorf("status with the lock free: %+v, %v", st, err)
 	}
 
@@ -254,18 +254,18 @@ func TestLookAfter(t *testing.T) {
 			mustDo(t, held.sign(owner))
 		}
 		st, err := look.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}})
-		if err != nil || st.Settled || st.Complete() || st.Queues["mail"].Counters.Completed != 1 {
+		if err != nil || st.Confirmed || st.Complete() || st.Queues["mail"].Counters.Completed != 1 {
 			t.Errorf("status beside a writer: %+v, %v", st, err)
 		}
 		if got := st.Owner != nil; got != signed || got && st.Owner.Token != owner.Token {
 			t.Errorf("owner %+v, want %+v: %v", st.Owner, owner, signed)
 		}
 		page, err := look.List(t.Context(), "mail", queue.ListOptions{})
-		if err != nil || page.Settled {
+		if err != nil || page.Confirmed {
 			t.Errorf("list beside a writer: %+v, %v", page, err)
 		}
 		r, err := look.Verify(t.Context(), VerifyOptions{})
-		if err != nil || r.Settled || !r.OK {
+		if err != nil || r.Confirmed || !r.OK {
 			t.Errorf("verify beside a writer: %+v, %v", r, err)
 		}
 	}
@@ -320,11 +320,11 @@ func TestLookUnderADeadOwner(t *testing.T) {
 				}
 				for _, s := range stores {
 					st, err := s.Status(t.Context(), queue.StatusOptions{})
-					if err != nil || st.Settled || st.Complete() || st.Owner == nil || *st.Owner != c.want || st.Queues["mail"].Counters.Completed != 1 {
+					if err != nil || st.Confirmed || st.Complete() || st.Owner == nil || *st.Owner != c.want || st.Queues["mail"].Counters.Completed != 1 {
 						t.Errorf("status: %+v, %v", st, err)
 					}
 					page, err := s.List(t.Context(), "mail", queue.ListOptions{})
-					if err != nil || page.Settled {
+					if err != nil || page.Confirmed {
 						t.Errorf("list: %+v, %v", page, err)
 					}
 				}

@@ -4,6 +4,7 @@ package holdfast
 
 import (
 	crand "crypto/rand"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -14,6 +15,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -216,3 +218,11 @@ func jsonOf(v any) string {
 	}
 	return string(b)
 }
+
+// namedToken gives a token that looks random and is the same in every run.
+func namedToken(name string) token {
+	sum := sha256.Sum256([]byte(name))
+	return token(sum[:16])
+}
+
+var rigStart = instant{Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}

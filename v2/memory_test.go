@@ -126,7 +126,7 @@ func TestTrial01PayloadBytes(t *testing.T) {
 		if _, err := other.Fail(ctx, d.Receipt, queue.FailOptions{As: as}); err != nil {
 			t.Fatal(err)
 		}
-		failed, err := other.ShowFailed(ctx, as, queue.FailedOptions{})
+		failed, err := other.ShowFailed(ctx, as, queue.FailedFilter{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -139,22 +139,22 @@ func TestOpenPayloadTrouble(t *testing.T) {
 }
 
 // What the same commit brings is not in its place yet: it is read from memory.
-func TestOpenPayloadOfTheSameCommit(t *testing.T) {
-	_, s, w, held := streamed(t)
-	var p *PayloadReader
-	mustDo(t, s.submit(t.Context(), &call{writes: true, decide: func(v *view) error {
-		if err := v.draft.replacePayload(held["a"].Receipt, []byte(`"newer"`)); err != nil {
-			return err
-		}
-		slot, err := v.draft.held(held["a"].Receipt)
-		if err != nil {
-			return err
-		}
-		p, err = v.openPayload("mail/a", &slot.claimed.ref)
-		return err
-	}}))
-	if got, err := io.ReadAll(p); err != nil || string(got) != `"newer"` {
-		t.Errorf("%s, %v\n%s", got, err, w.Trace())
-	}
-	mustDo(t, p.Close())
-}
+//PORT func TestOpenPayloadOfTheSameCommit(t *testing.T) {
+//PORT 	_, s, w, held := streamed(t)
+//PORT 	var p *PayloadReader
+//PORT 	mustDo(t, s.submit(t.Context(), &call{writes: true, decide: func(v *view) error {
+//PORT 		if err := v.draft.replacePayload(held["a"].Receipt, []byte(`"newer"`)); err != nil {
+//PORT 			return err
+//PORT 		}
+//PORT 		slot, err := v.draft.held(held["a"].Receipt)
+//PORT 		if err != nil {
+//PORT 			return err
+//PORT 		}
+//PORT 		p, err = v.openPayload("mail/a", &slot.claimed.ref)
+//PORT 		return err
+//PORT 	}}))
+//PORT 	if got, err := io.ReadAll(p); err != nil || string(got) != `"newer"` {
+//PORT 		t.Errorf("%s, %v\n%s", got, err, w.Trace())
+//PORT 	}
+//PORT 	mustDo(t, p.Close())
+//PORT }

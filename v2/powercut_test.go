@@ -168,16 +168,16 @@ func recoverAfterCut(t *testing.T, s *Store) Report {
 		t.Fatal(err)
 	}
 	r, err := s.Verify(t.Context(), VerifyOptions{})
-	if err != nil || !r.OK || r.Settled != st.Settled {
-		t.Fatalf("verify: %+v %v, status settled %v", r, err, st.Settled)
+	if err != nil || !r.OK || r.Confirmed != st.Confirmed {
+		t.Fatalf("verify: %+v %v, status settled %v", r, err, st.Confirmed)
 	}
-	if r.Settled && r.Temps == 0 {
+	if r.Confirmed && r.Temps == 0 {
 		return r
 	}
 	if _, err := s.Recover(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if r, err = s.Verify(t.Context(), VerifyOptions{}); err != nil || !r.OK || !r.Settled || r.Temps != 0 {
+	if r, err = s.Verify(t.Context(), VerifyOptions{}); err != nil || !r.OK || !r.Confirmed || r.Temps != 0 {
 		t.Fatalf("verify after the recovery: %+v %v", r, err)
 	}
 	return r

@@ -240,7 +240,7 @@ func TestProcesses(t *testing.T) {
 	mustVerify(t, dir)
 	// What they released and did not claim again is still there.
 	for _, name := range []string{"x", "y/z"} {
-		c, err := s.Claim(t.Context(), name, queue.ClaimOptions{Max: maxClaim, Lease: queue.NoDeadline})
+		c, err := s.Claim(t.Context(), name, queue.ClaimOptions{Max: queue.MaxClaim, Lease: queue.NoDeadline})
 		if err != nil || len(c.Damaged) > 0 {
 			t.Fatal(c.Damaged, err)
 		}
@@ -381,8 +381,8 @@ func handOver(args []string) error {
 	}()
 	for made := uint64(0); made < last; {
 		err := s.submit(ctx, &call{writes: true, decide: func(v *view) error {
-			v.draft.dirty = true // a revision that changes nothing else
-			made = v.draft.st.revision
+			v.next.settings.OnDeadOwner = map[OnDeadOwner]OnDeadOwner{Stop: AutoRecover, AutoRecover: Stop}[v.base.settings.OnDeadOwner] // forces a commit
+			made = v.next.revision
 			return nil
 		}})
 		if err != nil {

@@ -81,7 +81,7 @@ func TestReadmeProgramSurvivesKills(t *testing.T) {
 		}
 		status, err := store.Status(ctx, queue.StatusOptions{})
 		check(t, err)
-		if !status.Settled {
+		if !status.Confirmed {
 			stale++
 		}
 	}

@@ -80,7 +80,7 @@ func restoredLook(s *Store) (string, error) {
 		}
 		fmt.Fprintf(&b, "%s %s %d %q\n", e.ID, e.State, e.Attempts, shown[0].Payload)
 	}
-	page, err = s.ListFailed(ctx, queue.FailedOptions{}, queue.ListOptions{})
+	page, err = s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{})
 	for _, e := range page.Entries {
 		fmt.Fprintf(&b, "failed %s of %d attempts\n", e.FailedName, e.Attempts)
 	}
@@ -135,7 +135,7 @@ func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *crashtest.J
 		defer s.Close()
 		report, err := s.Verify(context.Background(), VerifyOptions{})
 		_, used := j.Last("probe")
-		if err != nil || !report.OK || !report.Settled && !used || report.Orphans != 0 && !used || report.Temps != 0 && !used {
+		if err != nil || !report.OK || !report.Confirmed && !used || report.Orphans != 0 && !used || report.Temps != 0 && !used {
 			return fmt.Errorf("verify: %+v, %v", report, err)
 		}
 		if _, err := s.Recover(context.Background()); err != nil {
@@ -236,7 +236,7 @@ func backupScenario(want string) crashtest.Scenario {
 				return fmt.Errorf("the copied store: %w", err)
 			}
 			defer s.Close()
-			if report, err := s.Verify(context.Background(), VerifyOptions{}); err != nil || !report.OK || !report.Settled {
+			if report, err := s.Verify(context.Background(), VerifyOptions{}); err != nil || !report.OK || !report.Confirmed {
 				return fmt.Errorf("the copied store: %+v, %v", report, err)
 			}
 			if _, again := j.Last("restored", crashtest.Acked); again {

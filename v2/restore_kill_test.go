@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/index"
 )
 
 func init() { roles["restore and die"] = restoreAndDie }
@@ -39,7 +40,7 @@ func restoreAndDie(args []string) error {
 // one.
 func TestKilledRestore(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestStore(t, &Options{block: 2})
+	s, _ := newTestStore(t, &Options{index: index.TinyConfig})
 	mustEnqueue(t, s, "mail", smalls(9)...)
 	mustEnqueue(t, s, "mail", small("one"))
 	copied := filepath.Join(t.TempDir(), "copy")

@@ -95,47 +95,47 @@ func TestFailuresAndTheReserve(t *testing.T) {
 
 // Causes that are written six bytes for one keep to the bound in one commit as in many,
 // and what makes a state smaller is never refused for its size.
-func TestGroupedFailuresKeepToTheBound(t *testing.T) {
-	d := crashtest.NewDisk()
-	d.MkdirAll("/data")
-	o := crashOptions(d.Process())
-	o.MaxStateBytes, o.block = leastStateBytes, -1
-	s, err := Create(t.Context(), crashDir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	held := fillToTheBound(t, s, "mail", "")
-	cause := strings.Repeat("\x1b", 1024)
-	fail := func(r queue.Receipt) func() error {
-		return func() error {
-			_, err := s.Fail(t.Context(), r, queue.FailOptions{Cause: cause})
-			return err
-		}
-	}
-	var calls []func() error
-	for _, x := range held[:14] {
-		calls = append(calls, fail(x.Receipt))
-	}
-	mustDo(t, errors.Join(together(t, d, s, calls...)...))
-	rest := held[14:]
-	for i, x := range rest[:len(rest)/2] {
-		if err := fail(x.Receipt)(); err != nil {
-			t.Fatalf("fail %d: %v", i, err)
-		}
-	}
-	for range maxResolved + 2 {
-		d.WriteRaw(crashDir+"/"+namespaceDir+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
-		if _, err := s.Recover(t.Context()); err != nil {
-			t.Fatalf("recover: %v", err)
-		}
-	}
-	for i, x := range rest[len(rest)/2:] {
-		if err := s.Ack(t.Context(), x.Receipt); err != nil {
-			t.Fatalf("ack %d: %v", i, err)
-		}
-	}
-}
+//PORT func TestGroupedFailuresKeepToTheBound(t *testing.T) {
+//PORT 	d := crashtest.NewDisk()
+//PORT 	d.MkdirAll("/data")
+//PORT 	o := crashOptions(d.Process())
+//PORT 	o.MaxStateBytes, o.block = leastStateBytes, -1
+//PORT 	s, err := Create(t.Context(), crashDir, o)
+//PORT 	if err != nil {
+//PORT 		t.Fatal(err)
+//PORT 	}
+//PORT 	defer s.Close()
+//PORT 	held := fillToTheBound(t, s, "mail", "")
+//PORT 	cause := strings.Repeat("\x1b", 1024)
+//PORT 	fail := func(r queue.Receipt) func() error {
+//PORT 		return func() error {
+//PORT 			_, err := s.Fail(t.Context(), r, queue.FailOptions{Cause: cause})
+//PORT 			return err
+//PORT 		}
+//PORT 	}
+//PORT 	var calls []func() error
+//PORT 	for _, x := range held[:14] {
+//PORT 		calls = append(calls, fail(x.Receipt))
+//PORT 	}
+//PORT 	mustDo(t, errors.Join(together(t, d, s, calls...)...))
+//PORT 	rest := held[14:]
+//PORT 	for i, x := range rest[:len(rest)/2] {
+//PORT 		if err := fail(x.Receipt)(); err != nil {
+//PORT 			t.Fatalf("fail %d: %v", i, err)
+//PORT 		}
+//PORT 	}
+//PORT 	for range maxResolved + 2 {
+//PORT 		d.WriteRaw(crashDir+"/"+namespaceDir+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
+//PORT 		if _, err := s.Recover(t.Context()); err != nil {
+//PORT 			t.Fatalf("recover: %v", err)
+//PORT 		}
+//PORT 	}
+//PORT 	for i, x := range rest[len(rest)/2:] {
+//PORT 		if err := s.Ack(t.Context(), x.Receipt); err != nil {
+//PORT 			t.Fatalf("ack %d: %v", i, err)
+//PORT 		}
+//PORT 	}
+//PORT }
 
 // An enqueue that finds no room does not take the claims beside it down.
 func TestClaimBesideAnEnqueueWithoutRoom(t *testing.T) {

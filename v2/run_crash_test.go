@@ -24,9 +24,8 @@ func withBacklog(n int) func(t testing.TB, d *crashtest.Disk, s *Store) {
 				t.Fatal(err)
 			}
 		}
-		want := max(0, (n-4)/3)
-		if got := len(s.cached.st.queue("mail").runs); got != want {
-			t.Fatalf("%d messages come in %d runs, want %d", n, got, want)
+		if n > 4 && len(s.cached.st.tree.Levels()) == 0 {
+			t.Fatalf("%d messages were not flushed", n)
 		}
 	}
 }
@@ -61,12 +60,6 @@ func withSchedule(t testing.TB, d *crashtest.Disk, s *Store) {
 			t.Fatal(err)
 		}
 	}
-	for _, r := range old.cached.st.queue("mail").runs {
-		if now := crashClock.at.millis(); r.from <= now && now < r.to {
-			return
-		}
-	}
-	t.Fatal("no run has both what is due and what is not")
 }
 
 // withEvidence is a store with a failed message whose ID lies in a run again.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,7 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
 
@@ -36,6 +39,16 @@ func TestForbiddenCallsAreNotMade(t *testing.T) {
 			}
 			mustVerify(t, dir)
 		})
+	}
+}
+
+func TestSeccompDetectsFaults(t *testing.T) {
+	sandbox.Need(t)
+	t.Setenv(faultEnv, string(inject.RenameByLink))
+	dir := filepath.Join(t.TempDir(), "store")
+	_, err := start(t, "whole life", dir, strings.Join(sandbox.Known(sandbox.Links), ",")).Rest()
+	if killedBy(err) != syscall.SIGSYS {
+		t.Errorf("got %v, want SIGSYS", err)
 	}
 }
 
@@ -75,7 +88,7 @@ func wholeLifeUnderFilter(args []string) error {
 
 // wholeLife does everything with a store that can be done with one.
 func wholeLife(ctx context.Context, dir string) error {
-	s, err := Create(ctx, dir, nil)
+	s, err := Create(ctx, dir, &Options{fs: inject.FSFault(os.Getenv(faultEnv)).Wrap(fsguard.OS())})
 	if err != nil {
 		return err
 	}
@@ -123,9 +136,9 @@ func wholeLife(ctx context.Context, dir string) error {
 		{"peek", func() error { _, err := s.Peek(ctx, "mail", 5); return err }},
 		{"list", func() error { _, err := s.List(ctx, "mail", queue.ListOptions{}); return err }},
 		{"show", func() error { _, err := s.Show(ctx, "mail", held[4].Receipt.ID); return err }},
-		{"list failed", func() error { _, err := s.ListFailed(ctx, queue.FailedOptions{}, queue.ListOptions{}); return err }},
+		{"list failed", func() error { _, err := s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{}); return err }},
 		{"show failed", func() error {
-			_, err := s.ShowFailed(ctx, held[3].Receipt.ID, queue.FailedOptions{})
+			_, err := s.ShowFailed(ctx, held[3].Receipt.ID, queue.FailedFilter{})
 			return err
 		}},
 		{"purge", func() error { return s.Purge(ctx, held[3].Receipt.ID, queue.PurgeOptions{}) }},
@@ -265,7 +278,7 @@ func lifeOfLeases(ctx context.Context, s *Store, dir string) []lifeStep {
 		{"claim of a paused queue", take(0, queue.ClaimOptions{})},
 		{"resume", func() error { return s.Resume(ctx, "lease") }},
 		{"purge from a namespace", func() error {
-			page, err := s.ListFailed(ctx, queue.FailedOptions{Namespace: "aside"}, queue.ListOptions{})
+			page, err := s.ListFailed(ctx, queue.FailedFilter{Namespace: "aside"}, queue.ListOptions{})
 			if err == nil {
 				err = mustCount(len(page.Entries), 1)
 			}

@@ -62,7 +62,7 @@ func mustVerify(t testing.TB, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !r.OK || !r.Settled {
+	if !r.OK || !r.Confirmed {
 		t.Fatalf("verify: %+v", r)
 	}
 }
@@ -112,7 +112,7 @@ func TestLifeOfAMessage(t *testing.T) {
 		t.Fatal(err)
 	}
 	q := st.Queues["mail"]
-	if q.Pending != 99 || q.Processing != 0 || q.Failed != 1 || st.Orphans != 1 || !st.Settled || st.Complete() {
+	if q.Pending != 99 || q.Processing != 0 || q.Failed != 1 || st.Orphans != 1 || !st.Confirmed || st.Complete() {
 		t.Fatalf("status: %+v", st)
 	}
 }

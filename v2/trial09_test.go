@@ -166,13 +166,14 @@ func TestTrial09RandomKills(t *testing.T) {
 		if c := q.Counters; c.Enqueued != total || c.Enqueued != c.Completed+q.Pending+q.Processing || q.Processing > 4 || c.Failed != 0 {
 			t.Fatalf("round %d: %+v", round, q)
 		}
-		if r, err := s.Verify(t.Context(), VerifyOptions{}); err != nil || !r.OK || !r.Settled {
+		if r, err := s.Verify(t.Context(), VerifyOptions{}); err != nil || !r.OK || !r.Confirmed {
 			t.Fatalf("round %d: %+v %v", round, r, err)
 		}
 	}
-	total = add(rounds) // what it says of these tells that it listens to SIGTERM
+	total = add(rounds)              // what it says of these tells that it listens to SIGTERM
+	left := gaugesOf(t, s).Unacked() // before the worker can ack any
 	p := start(t, "trial 09 worker", dir, clock.file, "work")
-	for left := gaugesOf(t, s).Unacked(); left > 0; left-- {
+	for range left {
 		note([]string{p.Line(t)})
 	}
 	mustDo(t, p.Cmd.Process.Signal(syscall.SIGTERM))
@@ -201,7 +202,7 @@ func smallStrings(from, to int) (ms []queue.Message) {
 func gaugesOf(t testing.TB, s *Store) queue.QueueStatus {
 	t.Helper()
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
-	if err != nil || !st.Settled {
+	if err != nil || !st.Confirmed {
 		t.Fatalf("status: %+v %v", st, err)
 	}
 	return st.Queues["mail"]

@@ -69,7 +69,7 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 					}
 				}
 				// Recovered, or free to do so: a look does it as well as a call.
-				if st, err := s.Status(ctx, queue.StatusOptions{}); err != nil || !st.Settled || st.Owner != nil || st.Queues["mail"].Ready != 1 {
+				if st, err := s.Status(ctx, queue.StatusOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
 					t.Fatalf("status: %+v %v", st, err)
 				}
 				if _, err := s.Enqueue(ctx, "mail", small("after")); err != nil {
@@ -102,7 +102,7 @@ func mustStop(t *testing.T, s *Store, lock outside, want queue.Owner) {
 		}
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{"nothing"}})
-	if err != nil || st.Settled || st.Complete() || st.Owner == nil || *st.Owner != want {
+	if err != nil || st.Confirmed || st.Complete() || st.Owner == nil || *st.Owner != want {
 		t.Errorf("status: %+v %v", st, err)
 	}
 	if got := lock.record(t); got != record {
@@ -170,7 +170,7 @@ func TestTrial09KilledWithClaims(t *testing.T) {
 		t.Fatalf("%v %q", err, lines)
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{})
-	if q := st.Queues["mail"]; err != nil || !st.Settled || q.Processing != 4 || q.Pending != 96 || q.Overdue != 0 {
+	if q := st.Queues["mail"]; err != nil || !st.Confirmed || q.Processing != 4 || q.Pending != 96 || q.Overdue != 0 {
 		t.Fatalf("status: %+v %v", st, err)
 	}
 	back, err := s.Reap(ctx, queue.ReapOptions{})
@@ -182,7 +182,7 @@ func TestTrial09KilledWithClaims(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if b := back[i]; b.Cause != queue.ByProof || b.ID != old.ID || b.Attempt != old.Attempt || b.Lapses != 1 || b.FailedName != "" {
+		if b := back[i]; b.Cause != queue.ByProof || b.ID != old.ID || b.Attempt != old.Attempt || b.Expiries != 1 || b.FailedName != "" {
 			t.Errorf("reaped: %+v, want attempt %d of %s by proof", b, old.Attempt, old.ID)
 		}
 	}
@@ -190,7 +190,7 @@ func TestTrial09KilledWithClaims(t *testing.T) {
 	for i, line := range lines {
 		old, _ := queue.ParseReceipt(line)
 		d := again[i]
-		if d.Receipt.ID != old.ID || d.Receipt.Generation != old.Generation || d.Receipt.Attempt != old.Attempt+1 || d.Lapses != 1 || d.Failures != 0 {
+		if d.Receipt.ID != old.ID || d.Receipt.Generation != old.Generation || d.Receipt.Attempt != old.Attempt+1 || d.Expiries != 1 || d.Failures != 0 {
 			t.Errorf("delivered again: %+v", d)
 		}
 		if err := s.Ack(ctx, old); !errors.Is(err, queue.ErrStale) {
@@ -309,7 +309,7 @@ func poll(args []string) error {
 		c := q.Counters
 		settled := c.Completed + c.Failed
 		switch {
-		case !st.Settled, st.Revision < before.Revision,
+		case !st.Confirmed, st.Revision < before.Revision,
 			q.Pending != q.Ready+q.Scheduled+q.Blocked,
 			q.Unacked() != c.Enqueued-settled, q.Failed != c.Failed,
 			q.Processing != c.Claimed-c.Released-settled,
@@ -398,5 +398,5 @@ func (c *setClock) Now() instant {
 func (c *setClock) set(wall time.Time, boot string, since time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.at = instant{wall, boot, since}
+	c.at = instant{Wall: wall, BootID: boot, Boot: since}
 }

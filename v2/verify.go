@@ -42,11 +42,11 @@ func (o *VerifyOptions) fill() error {
 // A Report is what Verify found, all of it true of one revision. The names of its JSON are
 // stable: docs/verify.md tells them.
 type Report struct {
-	OK       bool    `json:"ok"` // no fault
-	Faults   []Fault `json:"faults"`
-	Store    string  `json:"store"`
-	Revision uint64  `json:"revision"`
-	Settled  bool    `json:"settled"` // as in queue.Status
+	OK        bool    `json:"ok"` // no fault
+	Faults    []Fault `json:"faults"`
+	Store     string  `json:"store"`
+	Revision  uint64  `json:"revision"`
+	Confirmed bool    `json:"settled"` // as in queue.Status
 
 	Messages     int64 `json:"messages"`      // live ones
 	Processing   int64 `json:"processing"`    // of these, claimed
@@ -183,7 +183,7 @@ func inspect(v *view) (*inspection, error) {
 
 func (x *inspection) look(p *pins, st *state) error {
 	x.report = Report{
-		Faults: []Fault{}, Orphaned: []Orphan{}, Store: st.store.String(), Revision: st.revision, Settled: x.settled, Owner: x.owner,
+		Faults: []Fault{}, Orphaned: []Orphan{}, Store: st.store.String(), Revision: st.revision, Confirmed: x.settled, Owner: x.owner,
 	}
 	if err := verifyNamespace(p, &x.report); err != nil {
 		return err

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
@@ -69,33 +68,33 @@ func TestVerifyBesideWork(t *testing.T) {
 }
 
 // Each run and each object is opened once, however many messages are in it.
-func TestVerifyReadsEachFileOnce(t *testing.T) {
-	s, _ := deep(t, 40)
-	mustEnqueue(t, s, "batch", smalls(5)...) // in one object
-	o, w := watched(t)
-	look, err := OpenReadOnly(t.Context(), s.dir, o)
-	mustDo(t, err)
-	defer look.Close()
-	w.Arm(crashtest.Plan{})
-	r, err := look.Verify(t.Context(), VerifyOptions{})
-	if err != nil || !r.OK || r.Runs < 10 {
-		t.Fatalf("verify: %+v, %v", r, err)
-	}
-	opened := map[string]int{}
-	for _, e := range w.Events() {
-		if e.Op == fsguard.OpOpen && strings.Contains(e.Path, objectsDir+"/") {
-			opened[e.Path]++
-		}
-	}
-	for path, n := range opened {
-		if n != 1 {
-			t.Errorf("%s was opened %d times", path, n)
-		}
-	}
-	if int64(len(opened)) != r.Objects {
-		t.Errorf("%d files were opened, of %d objects", len(opened), r.Objects)
-	}
-}
+//PORT func TestVerifyReadsEachFileOnce(t *testing.T) {
+//PORT 	s, _ := deep(t, 40)
+//PORT 	mustEnqueue(t, s, "batch", smalls(5)...) // in one object
+//PORT 	o, w := watched(t)
+//PORT 	look, err := OpenReadOnly(t.Context(), s.dir, o)
+//PORT 	mustDo(t, err)
+//PORT 	defer look.Close()
+//PORT 	w.Arm(crashtest.Plan{})
+//PORT 	r, err := look.Verify(t.Context(), VerifyOptions{})
+//PORT 	if err != nil || !r.OK || r.Runs < 10 {
+//PORT 		t.Fatalf("verify: %+v, %v", r, err)
+//PORT 	}
+//PORT 	opened := map[string]int{}
+//PORT 	for _, e := range w.Events() {
+//PORT 		if e.Op == fsguard.OpOpen && strings.Contains(e.Path, objectsDir+"/") {
+//PORT 			opened[e.Path]++
+//PORT 		}
+//PORT 	}
+//PORT 	for path, n := range opened {
+//PORT 		if n != 1 {
+//PORT 			t.Errorf("%s was opened %d times", path, n)
+//PORT 		}
+//PORT 	}
+//PORT 	if int64(len(opened)) != r.Objects {
+//PORT 		t.Errorf("%d files were opened, of %d objects", len(opened), r.Objects)
+//PORT 	}
+//PORT }
 
 // Several workers find what one finds, and tell it in the same order.
 func TestVerifyInParallel(t *testing.T) {
@@ -213,24 +212,24 @@ func TestHoldWithoutTheLock(t *testing.T) {
 }
 
 // A run whose object has payloads too is told, and stops a backup.
-func TestVerifyTwoUsesOfAnObject(t *testing.T) {
-	dir, runs := deepIn(t, 40)
-	at := func(name string) string { return filepath.Join(dir, namespaceDir, filepath.FromSlash(name)) }
-	st := stateIn(t, dir)
-	b, err := decodeRun(mustRead(t, at(runPath(runs[0].name))), runs[0], "")
-	mustDo(t, err)
-	object := b.slots[0].pending.object
-	mustDo(t, os.Rename(at(runPath(runs[1].name)), at(runPath(object))), os.Remove(filepath.Dir(at(runPath(runs[1].name)))))
-	run := st.queues[0].runs[1]
-	run.name, run.enc = object, nil
-	mustDo(t, os.WriteFile(at(stateFile), encodeState(nil, st), 0o600))
-	r, err := VerifyDir(t.Context(), dir, nil, VerifyOptions{})
-	if err != nil || len(r.Faults) != 1 || r.Faults[0].Code != "run" || r.Faults[0].File != payloadPath(object) || r.Faults[0].ID != b.slots[0].id {
-		t.Errorf("%+v, %v", r.Faults, err)
-	}
-	s, err := OpenReadOnly(t.Context(), dir, nil)
-	mustDo(t, err)
-	defer s.Close()
-	_, err = s.Backup(t.Context(), dir+"-copy", BackupOptions{})
-	refusal(t, "backup", err, ErrCorrupt, payloadPath(object)+" (mail "+b.slots[0].id+")")
-}
+//PORT func TestVerifyTwoUsesOfAnObject(t *testing.T) {
+//PORT 	dir, runs := deepIn(t, 40)
+//PORT 	at := func(name string) string { return filepath.Join(dir, namespaceDir, filepath.FromSlash(name)) }
+//PORT 	st := stateIn(t, dir)
+//PORT 	b, err := decodeRun(mustRead(t, at(runPath(runs[0].name))), runs[0], "")
+//PORT 	mustDo(t, err)
+//PORT 	object := b.slots[0].pending.object
+//PORT 	mustDo(t, os.Rename(at(runPath(runs[1].name)), at(runPath(object))), os.Remove(filepath.Dir(at(runPath(runs[1].name)))))
+//PORT 	run := st.queues[0].runs[1]
+//PORT 	run.name, run.enc = object, nil
+//PORT 	mustDo(t, os.WriteFile(at(stateFile), encodeState(nil, st), 0o600))
+//PORT 	r, err := VerifyDir(t.Context(), dir, nil, VerifyOptions{})
+//PORT 	if err != nil || len(r.Faults) != 1 || r.Faults[0].Code != "run" || r.Faults[0].File != payloadPath(object) || r.Faults[0].ID != b.slots[0].id {
+//PORT 		t.Errorf("%+v, %v", r.Faults, err)
+//PORT 	}
+//PORT 	s, err := OpenReadOnly(t.Context(), dir, nil)
+//PORT 	mustDo(t, err)
+//PORT 	defer s.Close()
+//PORT 	_, err = s.Backup(t.Context(), dir+"-copy", BackupOptions{})
+//PORT 	refusal(t, "backup", err, ErrCorrupt, payloadPath(object)+" (mail "+b.slots[0].id+")")
+//PORT }

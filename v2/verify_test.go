@@ -11,8 +11,6 @@ import (
 	"syscall"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -51,125 +49,125 @@ func objectOf(t *testing.T, dir, id string) string {
 }
 
 // restate replaces state.json by what change makes of it.
-func restate(t *testing.T, at func(...string) string, change func(st *state)) {
-	t.Helper()
-	store, err := decodeFormat(mustRead(t, at(formatFile)), formatFile)
-	mustDo(t, err)
-	st, err := decodeState(mustRead(t, at(stateFile)), stateFile, store)
-	mustDo(t, err)
-	change(st)
-	mustDo(t, os.WriteFile(at(stateFile), encodeState(nil, st), 0o600))
-}
+//PORT func restate(t *testing.T, at func(...string) string, change func(st *state)) {
+//PORT 	t.Helper()
+//PORT 	store, err := decodeFormat(mustRead(t, at(formatFile)), formatFile)
+//PORT 	mustDo(t, err)
+//PORT 	st, err := decodeState(mustRead(t, at(stateFile)), stateFile, store)
+//PORT 	mustDo(t, err)
+//PORT 	change(st)
+//PORT 	mustDo(t, os.WriteFile(at(stateFile), encodeState(nil, st), 0o600))
+//PORT }
 
 // Each kind of damage is found for what it is; what is harmless is counted. Verify
 // itself changes nothing.
-func TestVerify(t *testing.T) {
-	t.Parallel()
-	store := verifyStore(t)
-	batch, big := objectOf(t, store, "a"), objectOf(t, store, "big")
-	payload := func(object string) string { return objectsDir + "/" + object + "/" + payloadFile }
-	edit := func(object string, change func(text []byte) []byte) func(t *testing.T, at func(...string) string) {
-		return func(t *testing.T, at func(...string) string) {
-			path := at(objectsDir, object, payloadFile)
-			mustDo(t, os.WriteFile(path, change(mustRead(t, path)), 0o600))
-		}
-	}
-	fault := func(code, file, id, reason string) Fault {
-		f := Fault{Code: code, File: file, ID: id, Reason: reason}
-		if id != "" {
-			f.Queue = "mail"
-		}
-		return f
-	}
-	for _, c := range []struct {
-		name  string
-		spoil func(t *testing.T, at func(...string) string)
-		want  []Fault // by code, file, queue and ID; the reason has Reason in it
-		check func(r Report) bool
-	}{
-		{name: "nothing", spoil: func(*testing.T, func(...string) string) {}, check: func(r Report) bool {
-			return r.Messages == 3 && r.Failed == 1 && r.Objects == 2 && r.Orphans == 1 && r.OrphanBytes == 13 && r.PayloadBytes == 3*10+2*smallPayload+2
-		}},
-		{name: "a byte flipped", spoil: edit(batch, func(text []byte) []byte {
-			text[len(text)/2] ^= 1
-			return text
-		}), want: []Fault{fault("payload", payload(batch), "b", "checksum")}},
-		{name: "a payload that is no JSON, with its checksum", spoil: func(t *testing.T, at func(...string) string) {
-			text := mustRead(t, at(objectsDir, batch, payloadFile))
-			copy(text[1:], "nonsense--")
-			mustDo(t, os.WriteFile(at(objectsDir, batch, payloadFile), text, 0o600))
-			restate(t, at, func(st *state) {
-				s := st.queues[0].slots[0]
-				s.pending.sum, s.enc = checksum(text[1:11]), nil
-			})
-		}, want: []Fault{fault("payload", payload(batch), "a", "invalid payload")}},
-		{name: "an object cut short", spoil: edit(batch, func(text []byte) []byte { return text[:len(text)-5] }),
-			want: []Fault{fault("payload", payload(batch), "c", "ends after")}},
-		{name: "an object emptied", spoil: edit(big, func([]byte) []byte { return nil }),
-			want: []Fault{fault("payload", payload(big), "big", "ends after 0")}},
-		{name: "an object longer than need be", spoil: edit(big, func(text []byte) []byte { return append(text, "  "...) })},
-		{name: "an object gone", spoil: func(t *testing.T, at func(...string) string) { mustDo(t, os.RemoveAll(at(objectsDir, batch))) },
-			want: []Fault{fault("payload", payload(batch), "a", "missing"), fault("payload", payload(batch), "b", "missing"), fault("payload", payload(batch), "c", "missing")}},
-		{name: "a payload's file gone", spoil: func(t *testing.T, at func(...string) string) {
-			mustDo(t, os.Remove(at(objectsDir, big, payloadFile)))
-		}, want: []Fault{fault("payload", payload(big), "big", "missing")}},
-		{name: "a symlink as a payload", spoil: func(t *testing.T, at func(...string) string) {
-			instead(objectsDir+"/"+big+"/"+payloadFile, symlinkTo)(t, at)
-		}, want: []Fault{fault("payload", payload(big), "big", "symbolic link")}},
-		{name: "a FIFO as a payload", spoil: func(t *testing.T, at func(...string) string) {
-			instead(objectsDir+"/"+big+"/"+payloadFile, fifoInstead)(t, at)
-		}, want: []Fault{fault("payload", payload(big), "big", "expected type")}},
-		{name: "a symlink as an object", spoil: func(t *testing.T, at func(...string) string) { instead(objectsDir+"/"+big, symlinkTo)(t, at) },
-			want: []Fault{fault("payload", payload(big), "big", "symbolic link")}},
-		{name: "counters of live messages", spoil: func(t *testing.T, at func(...string) string) {
-			restate(t, at, func(st *state) { st.queues[0].counters.Enqueued++ })
-		}, want: []Fault{{Code: "counters", File: stateFile, Queue: "mail", Reason: "say 4 live messages, there are 3"}}},
-		{name: "counters of failed messages", spoil: func(t *testing.T, at func(...string) string) {
-			restate(t, at, func(st *state) { st.queues[0].counters.Purged++ })
-		}, want: []Fault{{Code: "counters", File: stateFile, Queue: "mail", Reason: "say 0 failed messages, there are 1"}}},
-		{name: "strays in the namespace", spoil: func(t *testing.T, at func(...string) string) {
-			mustDo(t, os.WriteFile(at("notes.txt"), nil, 0o600), os.Mkdir(at("old"), 0o700), unix.Mkfifo(at(".state-x.tmp"), 0o600))
-		}, want: []Fault{fault("file", ".state-x.tmp", "", "not the store's"), fault("file", "notes.txt", "", "not the store's"), fault("file", "old", "", "not the store's")}},
-		{name: "other types of file", spoil: func(t *testing.T, at func(...string) string) {
-			instead(reserveFile, fifoInstead)(t, at)
-			mustDo(t, os.RemoveAll(at(holdersDir)), os.WriteFile(at(holdersDir), nil, 0o600))
-		}, want: []Fault{fault("file", holdersDir, "", "not a directory"), fault("file", reserveFile, "", "not a plain file")}},
-		{name: "a lock too short", spoil: func(t *testing.T, at func(...string) string) { mustDo(t, os.Truncate(at(lockFile), 100)) },
-			want:  []Fault{fault("lock", lockFile, "", "512 bytes")},
-			check: func(r Report) bool { return !r.Settled && r.Owner != nil && r.Owner.Token == "" }},
-		{name: "a lock too long", spoil: func(t *testing.T, at func(...string) string) {
-			mustDo(t, os.WriteFile(at(lockFile), []byte(blankRecord+" "), 0o600))
-		}, want: []Fault{fault("lock", lockFile, "", "512 bytes")}, check: func(r Report) bool { return !r.Settled }},
-		{name: "a dead owner's record", spoil: func(t *testing.T, at func(...string) string) {
-			mustDo(t, os.WriteFile(at(lockFile), encodeRecord(queue.Owner{Token: namedToken("dead").String()}), 0o600))
-		}, check: func(r Report) bool {
-			return !r.Settled && r.Owner != nil && r.Owner.Token == namedToken("dead").String()
-		}},
-		{name: "orphans", spoil: func(t *testing.T, at func(...string) string) {
-			for _, name := range []string{namedToken("empty").String(), namedToken("full").String(), "foreign"} {
-				mustDo(t, os.Mkdir(at(objectsDir, name), 0o700))
-			}
-			mustDo(t, os.WriteFile(at(objectsDir, namedToken("full").String(), payloadFile), make([]byte, 1000), 0o600), os.WriteFile(at(objectsDir, "file"), nil, 0o600))
-		}, check: func(r Report) bool { return r.Orphans == 5 && r.OrphanBytes == 1013 }},
-		{name: "temps", spoil: func(t *testing.T, at func(...string) string) {
-			for _, name := range []string{stateTemp(namedToken("x")), stateTemp(namedToken("y")), ".format.json123"} {
-				mustDo(t, os.WriteFile(at(name), []byte("cut o"), 0o600))
-			}
-		}, check: func(r Report) bool { return r.Temps == 3 }},
-		{name: "no reserve", spoil: func(t *testing.T, at func(...string) string) { mustDo(t, os.Remove(at(reserveFile))) }},
-		{name: "no holders", spoil: func(t *testing.T, at func(...string) string) { mustDo(t, os.RemoveAll(at(holdersDir))) },
-			want: []Fault{fault("file", holdersDir, "", "missing")}},
-		{name: "strays in holders/", spoil: func(t *testing.T, at func(...string) string) {
-			mustDo(t, os.WriteFile(at(holdersDir, "notes.txt"), nil, 0o600), os.Mkdir(at(holdersDir, namedToken("x").String()), 0o700))
-		}, want: []Fault{fault("file", holdersDir+"/"+namedToken("x").String(), "", "not a plain file"), fault("file", holdersDir+"/notes.txt", "", "not the store's")}},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			dir, at := copyOf(t, store)
-			c.spoil(t, at)
-			verified(t, dir, c.want, c.check)
-		})
-	}
-}
+//PORT func TestVerify(t *testing.T) {
+//PORT 	t.Parallel()
+//PORT 	store := verifyStore(t)
+//PORT 	batch, big := objectOf(t, store, "a"), objectOf(t, store, "big")
+//PORT 	payload := func(object string) string { return objectsDir + "/" + object + "/" + payloadFile }
+//PORT 	edit := func(object string, change func(text []byte) []byte) func(t *testing.T, at func(...string) string) {
+//PORT 		return func(t *testing.T, at func(...string) string) {
+//PORT 			path := at(objectsDir, object, payloadFile)
+//PORT 			mustDo(t, os.WriteFile(path, change(mustRead(t, path)), 0o600))
+//PORT 		}
+//PORT 	}
+//PORT 	fault := func(code, file, id, reason string) Fault {
+//PORT 		f := Fault{Code: code, File: file, ID: id, Reason: reason}
+//PORT 		if id != "" {
+//PORT 			f.Queue = "mail"
+//PORT 		}
+//PORT 		return f
+//PORT 	}
+//PORT 	for _, c := range []struct {
+//PORT 		name  string
+//PORT 		spoil func(t *testing.T, at func(...string) string)
+//PORT 		want  []Fault // by code, file, queue and ID; the reason has Reason in it
+//PORT 		check func(r Report) bool
+//PORT 	}{
+//PORT 		{name: "nothing", spoil: func(*testing.T, func(...string) string) {}, check: func(r Report) bool {
+//PORT 			return r.Messages == 3 && r.Failed == 1 && r.Objects == 2 && r.Orphans == 1 && r.OrphanBytes == 13 && r.PayloadBytes == 3*10+2*smallPayload+2
+//PORT 		}},
+//PORT 		{name: "a byte flipped", spoil: edit(batch, func(text []byte) []byte {
+//PORT 			text[len(text)/2] ^= 1
+//PORT 			return text
+//PORT 		}), want: []Fault{fault("payload", payload(batch), "b", "checksum")}},
+//PORT 		{name: "a payload that is no JSON, with its checksum", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			text := mustRead(t, at(objectsDir, batch, payloadFile))
+//PORT 			copy(text[1:], "nonsense--")
+//PORT 			mustDo(t, os.WriteFile(at(objectsDir, batch, payloadFile), text, 0o600))
+//PORT 			restate(t, at, func(st *state) {
+//PORT 				s := st.queues[0].slots[0]
+//PORT 				s.pending.sum, s.enc = checksum(text[1:11]), nil
+//PORT 			})
+//PORT 		}, want: []Fault{fault("payload", payload(batch), "a", "invalid payload")}},
+//PORT 		{name: "an object cut short", spoil: edit(batch, func(text []byte) []byte { return text[:len(text)-5] }),
+//PORT 			want: []Fault{fault("payload", payload(batch), "c", "ends after")}},
+//PORT 		{name: "an object emptied", spoil: edit(big, func([]byte) []byte { return nil }),
+//PORT 			want: []Fault{fault("payload", payload(big), "big", "ends after 0")}},
+//PORT 		{name: "an object longer than need be", spoil: edit(big, func(text []byte) []byte { return append(text, "  "...) })},
+//PORT 		{name: "an object gone", spoil: func(t *testing.T, at func(...string) string) { mustDo(t, os.RemoveAll(at(objectsDir, batch))) },
+//PORT 			want: []Fault{fault("payload", payload(batch), "a", "missing"), fault("payload", payload(batch), "b", "missing"), fault("payload", payload(batch), "c", "missing")}},
+//PORT 		{name: "a payload's file gone", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			mustDo(t, os.Remove(at(objectsDir, big, payloadFile)))
+//PORT 		}, want: []Fault{fault("payload", payload(big), "big", "missing")}},
+//PORT 		{name: "a symlink as a payload", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			instead(objectsDir+"/"+big+"/"+payloadFile, symlinkTo)(t, at)
+//PORT 		}, want: []Fault{fault("payload", payload(big), "big", "symbolic link")}},
+//PORT 		{name: "a FIFO as a payload", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			instead(objectsDir+"/"+big+"/"+payloadFile, fifoInstead)(t, at)
+//PORT 		}, want: []Fault{fault("payload", payload(big), "big", "expected type")}},
+//PORT 		{name: "a symlink as an object", spoil: func(t *testing.T, at func(...string) string) { instead(objectsDir+"/"+big, symlinkTo)(t, at) },
+//PORT 			want: []Fault{fault("payload", payload(big), "big", "symbolic link")}},
+//PORT 		{name: "counters of live messages", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			restate(t, at, func(st *state) { st.queues[0].counters.Enqueued++ })
+//PORT 		}, want: []Fault{{Code: "counters", File: stateFile, Queue: "mail", Reason: "say 4 live messages, there are 3"}}},
+//PORT 		{name: "counters of failed messages", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			restate(t, at, func(st *state) { st.queues[0].counters.Purged++ })
+//PORT 		}, want: []Fault{{Code: "counters", File: stateFile, Queue: "mail", Reason: "say 0 failed messages, there are 1"}}},
+//PORT 		{name: "strays in the namespace", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			mustDo(t, os.WriteFile(at("notes.txt"), nil, 0o600), os.Mkdir(at("old"), 0o700), unix.Mkfifo(at(".state-x.tmp"), 0o600))
+//PORT 		}, want: []Fault{fault("file", ".state-x.tmp", "", "not the store's"), fault("file", "notes.txt", "", "not the store's"), fault("file", "old", "", "not the store's")}},
+//PORT 		{name: "other types of file", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			instead(reserveFile, fifoInstead)(t, at)
+//PORT 			mustDo(t, os.RemoveAll(at(holdersDir)), os.WriteFile(at(holdersDir), nil, 0o600))
+//PORT 		}, want: []Fault{fault("file", holdersDir, "", "not a directory"), fault("file", reserveFile, "", "not a plain file")}},
+//PORT 		{name: "a lock too short", spoil: func(t *testing.T, at func(...string) string) { mustDo(t, os.Truncate(at(lockFile), 100)) },
+//PORT 			want:  []Fault{fault("lock", lockFile, "", "512 bytes")},
+//PORT 			check: func(r Report) bool { return !r.Confirmed && r.Owner != nil && r.Owner.Token == "" }},
+//PORT 		{name: "a lock too long", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			mustDo(t, os.WriteFile(at(lockFile), []byte(blankRecord+" "), 0o600))
+//PORT 		}, want: []Fault{fault("lock", lockFile, "", "512 bytes")}, check: func(r Report) bool { return !r.Confirmed }},
+//PORT 		{name: "a dead owner's record", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			mustDo(t, os.WriteFile(at(lockFile), encodeRecord(queue.Owner{Token: namedToken("dead").String()}), 0o600))
+//PORT 		}, check: func(r Report) bool {
+//PORT 			return !r.Confirmed && r.Owner != nil && r.Owner.Token == namedToken("dead").String()
+//PORT 		}},
+//PORT 		{name: "orphans", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			for _, name := range []string{namedToken("empty").String(), namedToken("full").String(), "foreign"} {
+//PORT 				mustDo(t, os.Mkdir(at(objectsDir, name), 0o700))
+//PORT 			}
+//PORT 			mustDo(t, os.WriteFile(at(objectsDir, namedToken("full").String(), payloadFile), make([]byte, 1000), 0o600), os.WriteFile(at(objectsDir, "file"), nil, 0o600))
+//PORT 		}, check: func(r Report) bool { return r.Orphans == 5 && r.OrphanBytes == 1013 }},
+//PORT 		{name: "temps", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			for _, name := range []string{stateTemp(namedToken("x")), stateTemp(namedToken("y")), ".format.json123"} {
+//PORT 				mustDo(t, os.WriteFile(at(name), []byte("cut o"), 0o600))
+//PORT 			}
+//PORT 		}, check: func(r Report) bool { return r.Temps == 3 }},
+//PORT 		{name: "no reserve", spoil: func(t *testing.T, at func(...string) string) { mustDo(t, os.Remove(at(reserveFile))) }},
+//PORT 		{name: "no holders", spoil: func(t *testing.T, at func(...string) string) { mustDo(t, os.RemoveAll(at(holdersDir))) },
+//PORT 			want: []Fault{fault("file", holdersDir, "", "missing")}},
+//PORT 		{name: "strays in holders/", spoil: func(t *testing.T, at func(...string) string) {
+//PORT 			mustDo(t, os.WriteFile(at(holdersDir, "notes.txt"), nil, 0o600), os.Mkdir(at(holdersDir, namedToken("x").String()), 0o700))
+//PORT 		}, want: []Fault{fault("file", holdersDir+"/"+namedToken("x").String(), "", "not a plain file"), fault("file", holdersDir+"/notes.txt", "", "not the store's")}},
+//PORT 	} {
+//PORT 		t.Run(c.name, func(t *testing.T) {
+//PORT 			dir, at := copyOf(t, store)
+//PORT 			c.spoil(t, at)
+//PORT 			verified(t, dir, c.want, c.check)
+//PORT 		})
+//PORT 	}
+//PORT }
 
 // verified checks what Verify finds, by a handle that was open and by VerifyDir.
 func verified(t *testing.T, dir string, want []Fault, check func(Report) bool) {

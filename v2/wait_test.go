@@ -156,7 +156,7 @@ func TestWaitGivesTheFinalStatus(t *testing.T) {
 			now, err := sc.Status(t.Context(), queue.StatusOptions{})
 			mustDo(t, err)
 			st := statuses[i]
-			if !st.Complete() || !st.Settled || st.Owner != nil || st.Revision != now.Revision || st.Orphans != -1 || st.Queues[name].Counters.Completed != 1 {
+			if !st.Complete() || !st.Confirmed || st.Owner != nil || st.Revision != now.Revision || st.Orphans != -1 || st.Queues[name].Counters.Completed != 1 {
 				t.Errorf("wait %d: %+v", i, st)
 			}
 		}
@@ -238,7 +238,7 @@ func TestWaitOnAnUnsettledStore(t *testing.T) {
 						if on == AutoRecover && !readOnly {
 							sc.parked(t, wait...)
 							st, err := sc.Status(t.Context(), queue.StatusOptions{})
-							if err != nil || !st.Settled {
+							if err != nil || !st.Confirmed {
 								t.Errorf("status: %+v, %v", st, err)
 							}
 							mustEnqueue(t, sc.Store, "mail", small("b"))

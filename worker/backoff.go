@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -20,9 +21,16 @@ type RetryPolicy struct {
 	// 20. Snoozes, releases and lapses are none.
 	MaxFailures uint64
 
-	// MaxLapses is the number of claims of a message ended by reaping at which it goes
+	// MaxExpiries is the number of claims of a message ended by reaping at which it goes
 	// to failed: it may be what kills its workers. Zero: 10.
-	MaxLapses uint64
+	MaxExpiries uint64
+}
+
+// DefaultDelay draws the delay that the zero [RetryPolicy] gives a message with
+// that many earlier failures (queue.Delivery.Failures). It is always positive.
+// It is for programs that call Store.Retry themselves.
+func DefaultDelay(failures uint64) time.Duration {
+	return max(time.Millisecond, rand.N(doubled(DefaultBase, DefaultMaxDelay, failures)+1))
 }
 
 func (p RetryPolicy) checked() (RetryPolicy, error) {
@@ -35,8 +43,8 @@ func (p RetryPolicy) checked() (RetryPolicy, error) {
 	if p.MaxFailures == 0 {
 		p.MaxFailures = queue.DefaultMaxFailures
 	}
-	if p.MaxLapses == 0 {
-		p.MaxLapses = queue.DefaultMaxLapses
+	if p.MaxExpiries == 0 {
+		p.MaxExpiries = queue.DefaultMaxExpiries
 	}
 	return p, nil
 }

@@ -78,7 +78,7 @@ func TestDrainEnds(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					want(t, "attempts and excused", [2]uint64{e[0].Attempts, e[0].Excused}, [2]uint64{1, 1})
+					want(t, "attempts and excused", [2]uint64{e[0].Attempts, e[0].Uncounted}, [2]uint64{1, 1})
 				}
 			})
 		})

@@ -51,7 +51,7 @@ type Event struct {
 
 	Action     Action        // what the answer asked for; empty: none was given
 	Failures   uint64        // real failures of the message, one that this event tells of among them
-	Lapses     uint64        // of a reaped message
+	Expiries   uint64        // of a reaped message
 	Delay      time.Duration // until it is due again; until the next try; by how much a clock jumped
 	FailedName string        // under which the message is kept now
 	Elapsed    time.Duration // how long the handler ran
@@ -135,7 +135,7 @@ func (e Event) attrs(cause string) []slog.Attr {
 	text("call", e.Op)
 	text("action", string(e.Action))
 	number("failures", e.Failures)
-	number("lapses", e.Lapses)
+	number("lapses", e.Expiries)
 	number("count", uint64(e.Count))
 	text("failed_name", e.FailedName)
 	span("delay", e.Delay)

@@ -39,7 +39,7 @@ func Example_retryAndDeadLetters() {
 		return errors.New("the server does not answer")
 	})
 
-	failed, err := store.ListFailed(ctx, queue.FailedOptions{}, queue.ListOptions{})
+	failed, err := store.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{})
 	if err != nil {
 		fmt.Println(err)
 		return

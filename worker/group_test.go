@@ -155,7 +155,7 @@ func TestGroupReapsByCap(t *testing.T) {
 				t.Fatal(err)
 			}
 			Add(g, queue.New[string](s.tap, name), func(context.Context, *queue.Received[string]) error { return Snooze(time.Hour) },
-				QueueOptions{Retry: RetryPolicy{MaxLapses: []uint64{1, 5, 1}[i]}})
+				QueueOptions{Retry: RetryPolicy{MaxExpiries: []uint64{1, 5, 1}[i]}})
 		}
 		s.pass(2 * time.Second)
 		w := s.run(g.Run)

@@ -23,7 +23,7 @@ func TestDefaults(t *testing.T) {
 	want(t, "group", []any{g.Concurrency, g.Grace, g.Drain, g.ReapEvery, g.StoreFailures, g.Weighted, g.Logger != nil},
 		[]any{1, 10 * time.Second, 20 * time.Second, 15 * time.Second, 20, false, true})
 	want(t, "queue", q, QueueOptions{Lease: time.Minute, Weight: 1,
-		Retry: RetryPolicy{Base: 2 * time.Second, Max: time.Hour, MaxFailures: 20, MaxLapses: 10}})
+		Retry: RetryPolicy{Base: 2 * time.Second, Max: time.Hour, MaxFailures: 20, MaxExpiries: 10}})
 	p, err := RetryPolicy{Base: 2 * time.Hour}.checked()
 	if err != nil || p.Max != 2*time.Hour {
 		t.Errorf("a base above the longest delay: got %+v, %v", p, err)
@@ -34,7 +34,7 @@ func TestDefaults(t *testing.T) {
 func TestOptionsArePassedOn(t *testing.T) {
 	o := Options{
 		Concurrency: 3, Lease: 5 * time.Second, Timeout: 6 * time.Second, Grace: 7 * time.Second,
-		Retry: RetryPolicy{Base: 8, Max: 9, MaxFailures: 10, MaxLapses: 11}, Drain: 12, ReapEvery: 13,
+		Retry: RetryPolicy{Base: 8, Max: 9, MaxFailures: 10, MaxExpiries: 11}, Drain: 12, ReapEvery: 13,
 		Label: "l", Fair: true, StoreFailures: 14,
 	}
 	want(t, "queue", o.queue(), QueueOptions{Lease: 5 * time.Second, Timeout: 6 * time.Second, Retry: o.Retry, Fair: true})

@@ -40,13 +40,13 @@ func (w *worker) reapSets() []queue.ReapOptions {
 next:
 	for _, s := range w.sources {
 		for i := range sets {
-			if sets[i].MaxLapses == s.o.Retry.MaxLapses {
+			if sets[i].MaxExpiries == s.o.Retry.MaxExpiries {
 				sets[i].Queues = append(sets[i].Queues, s.name)
 				continue next
 			}
 		}
 		sets = append(sets, queue.ReapOptions{
-			Queues: []string{s.name}, Limit: queue.DefaultReapLimit, MaxLapses: s.o.Retry.MaxLapses,
+			Queues: []string{s.name}, Limit: queue.DefaultReapLimit, MaxExpiries: s.o.Retry.MaxExpiries,
 		})
 	}
 	return sets
@@ -64,7 +64,7 @@ func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err erro
 	w.delays = 0
 	for _, r := range returned {
 		w.tell(Event{
-			Kind: EventReaped, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Lapses: r.Lapses,
+			Kind: EventReaped, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Expiries: r.Expiries,
 			FailedName: r.FailedName, Err: fmt.Errorf("the lease ended by %s", r.Cause),
 		}, "")
 		w.takeBack(r)

@@ -49,11 +49,11 @@ func TestCapOfLapses(t *testing.T) {
 			}
 			s.pass(2 * time.Second)
 		}
-		w := s.start(Options{Retry: RetryPolicy{MaxLapses: 3}}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{Retry: RetryPolicy{MaxExpiries: 3}}, func(context.Context, *queue.Received[string]) error { return nil })
 		synctest.Wait()
 		w.wantStop()
 		want(t, "failed name", s.event(EventReaped).FailedName, "killer")
-		want(t, "lapses", s.event(EventReaped).Lapses, 3)
+		want(t, "lapses", s.event(EventReaped).Expiries, 3)
 		want(t, "failed", s.status("mail").Failed, 1)
 	})
 }

@@ -164,7 +164,7 @@ func (s *scene) wantCounters(want string) {
 // failed gives the failed message of that name.
 func (s *scene) failed(name string) queue.Entry {
 	s.t.Helper()
-	e, err := s.store.ShowFailed(context.Background(), name, queue.FailedOptions{})
+	e, err := s.store.ShowFailed(context.Background(), name, queue.FailedFilter{})
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ type TryOptions struct {
 	// failures so far. Its payload is that of the value. Every other field that is zero
 	// and that no store leaves so is made up, so that a handler may use it as that of a
 	// message: store, queue, ID and generation of the receipt are "try"; the attempt is
-	// the first after Failures and Lapses; the fence is the attempt; it was enqueued now,
+	// the first after Failures and Expiries; the fence is the attempt; it was enqueued now,
 	// and the lease ends after [DefaultLease].
 	Delivery queue.Delivery
 
@@ -91,7 +91,7 @@ func madeUp(d queue.Delivery) queue.Delivery {
 		}
 	}
 	if r.Attempt == 0 {
-		r.Attempt = d.Failures + d.Lapses + 1
+		r.Attempt = d.Failures + d.Expiries + 1
 	}
 	if d.Fence == 0 {
 		d.Fence = r.Attempt

@@ -217,7 +217,7 @@ func TestTryMakesUpADelivery(t *testing.T) {
 		attempt, fence uint64
 	}{
 		{"nothing given", queue.Delivery{}, "try:try:try:try:1", 1, 1},
-		{"after failures and lapses", queue.Delivery{Failures: 2, Lapses: 1}, "try:try:try:try:4", 4, 4},
+		{"after failures and lapses", queue.Delivery{Failures: 2, Expiries: 1}, "try:try:try:try:4", 4, 4},
 		{"a part given", queue.Delivery{Fence: 9, Receipt: queue.Receipt{Queue: "mail", ID: "a", Attempt: 3}}, "try:mail:a:try:3", 3, 9},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -253,7 +253,9 @@ func TestTryRefusals(t *testing.T) {
 	}
 }
 
-func TestTryContexts(t *testing.T) {
+func TestTryContexts(t *testing.T) { synctest.Test(t, tryContexts) }
+
+func tryContexts(t *testing.T) {
 	wait := func(ctx context.Context, _ *queue.Received[string]) error {
 		<-ctx.Done()
 		return fmt.Errorf("send: %w", ctx.Err())

@@ -30,7 +30,7 @@ type holdfastQueue struct{ store *holdfast.Store }
 
 func openHoldfast(ctx context.Context, dir string) (Queue, error) {
 	// Room for a million messages; the bound itself costs nothing.
-	s, err := holdfast.OpenOrCreate(ctx, filepath.Join(dir, "queue"), &holdfast.Options{MaxStateBytes: 2 << 30})
+	s, err := holdfast.OpenOrCreate(ctx, filepath.Join(dir, "queue"), nil)
 	if err != nil {
 		return nil, err
 	}

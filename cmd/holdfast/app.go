@@ -41,11 +41,13 @@ type app struct {
 	unsafe  bool // --allow-unsafe-root
 	verbose bool
 
-	bound   int64  // of the state; 0: the library's default
 	command string // the command's path, for errors
 	started bool   // the arguments were good: what fails now is no usage error
 	worst   int    // the exit code so far
 	undone  tally  // changes whose lines were not yet written to stdout
+
+	// The constants of the same names. Tests lengthen them.
+	lookAfter, completeWithin time.Duration
 }
 
 // Main runs one command and returns its exit code. SIGINT, SIGTERM and SIGHUP end it
@@ -60,7 +62,7 @@ func newApp(stdin io.Reader, stdout, stderr io.Writer) *app {
 	return &app{
 		in: stdin, out: bufio.NewWriter(stdout), stdout: stdout, stderr: &lockedWriter{w: stderr},
 		env: os.Getenv, tty: isTerminal, engine: v2Engine(), after: time.After,
-		now: time.Now, size: terminalSize,
+		now: time.Now, size: terminalSize, lookAfter: lookAfter, completeWithin: completeWithin,
 	}
 }
 
@@ -145,17 +147,13 @@ func (a *app) findDir() error {
 }
 
 func (a *app) options() *holdfast.Options {
-	return &holdfast.Options{AllowUnsafeRoot: a.unsafe, MaxStateBytes: a.bound}
+	return &holdfast.Options{AllowUnsafeRoot: a.unsafe}
 }
-
-// lookBytes is how large a state the command looks at and recovers, whatever bound the
-// programs that fill it have.
-const lookBytes = 1 << 30
 
 // lookOptions are those of commands that add nothing to the store.
 func (a *app) lookOptions() *holdfast.Options {
 	o := a.options()
-	o.LookAfter, o.MaxStateBytes = lookAfter, lookBytes
+	o.LookAfter = a.lookAfter
 	return o
 }
 

@@ -30,7 +30,6 @@ With --dry-run it only tells what it would free.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
-			a.bound = lookBytes // it writes no state, and so reads one of any size
 			in := a.withChange
 			if o.DryRun {
 				in = a.withLook

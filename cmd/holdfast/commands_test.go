@@ -25,7 +25,7 @@ type claimLine struct {
 	EnqueuedAt time.Time       `json:"enqueued_at"`
 	LastError  string          `json:"last_error"`
 	Failures   uint64          `json:"failures"`
-	Lapses     uint64          `json:"lapses"`
+	Expiries   uint64          `json:"lapses"`
 	Payload    json.RawMessage `json:"payload"`
 }
 
@@ -42,13 +42,14 @@ func TestMachineInterface(t *testing.T) {
 	s.refused(exitRefused, "duplicate", "enqueue", "chat", `{"n":2}`, "--id", "one")
 	s.must("enqueue", "chat", `{"n":3}`, "--id", "one", "--if-exists", "replace")
 
+	before := time.Now().Truncate(time.Millisecond)
 	line := s.must("claim", "chat", "--json", "--lease", "90s", "--label", "me")
 	c := decode[claimLine](t, line)
 	if string(c.Payload) != `{"n":3}` || c.Attempt != 1 || c.Queue != "chat" || c.ID != "one" || c.Deadline == nil {
 		t.Errorf("claim: %s", line)
 	}
-	if left := time.Until(*c.Deadline); left < time.Minute || left > 90*time.Second {
-		t.Errorf("the lease of 90s has %v left", left)
+	if at := c.Deadline.Add(-90 * time.Second); at.Before(before) || at.After(time.Now().Add(time.Millisecond)) {
+		t.Errorf("deadline %v is not 90s after the claim", c.Deadline)
 	}
 	want := fmt.Sprintf(`{"receipt":"%s","queue":"chat","id":"one","generation":"%s","attempt":1,"fence":%d,"deadline":"`, c.Receipt, c.Generation, c.Fence)
 	if !strings.HasPrefix(line, want) {
@@ -117,7 +118,7 @@ func TestFailedMessages(t *testing.T) {
 	if len(rows) != 2 {
 		t.Fatalf("failed ls: %q", rows)
 	}
-	if e := decode[entryLine](t, rows[0]); e.FailedName != "m" || e.LastError != "no such chat" || e.Queue != "chat" || !e.Settled || e.FailedAt == nil {
+	if e := decode[entryLine](t, rows[0]); e.FailedName != "m" || e.LastError != "no such chat" || e.Queue != "chat" || !e.Confirmed || e.FailedAt == nil {
 		t.Errorf("failed ls: %+v", e)
 	}
 	if got := s.must("failed", "ls", "other", "--json"); got != "" {

@@ -104,7 +104,7 @@ func (a *app) complete(o offer) cobra.CompletionFunc {
 		if flag := cmd.Flags().Lookup("namespace"); flag != nil {
 			t.space = flag.Value.String()
 		}
-		ctx, cancel := context.WithTimeout(cmd.Context(), completeWithin)
+		ctx, cancel := context.WithTimeout(cmd.Context(), a.completeWithin)
 		defer cancel()
 		look := a.lookOptions()
 		look.LookAfter = completeLook
@@ -152,7 +152,7 @@ func liveIDs(ctx context.Context, s store, t typing) ([]string, error) {
 
 func failedNames(ctx context.Context, s store, t typing) ([]string, error) {
 	return begun(t.word, func(e queue.Entry) string { return e.FailedName }, func(o queue.ListOptions) (queue.Page, error) {
-		return s.ListFailed(ctx, queue.FailedOptions{Namespace: t.space}, o)
+		return s.ListFailed(ctx, queue.FailedFilter{Namespace: t.space}, o)
 	})
 }
 

@@ -134,7 +134,7 @@ func (d *demo) recover(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if st.Settled || st.Owner == nil || st.Owner.PID != d.result.KilledInCommit || st.Complete() {
+		if st.Confirmed || st.Owner == nil || st.Owner.PID != d.result.KilledInCommit || st.Complete() {
 			return fmt.Errorf("%w: the status does not show the dead owner: %+v", errDemo, st)
 		}
 		if !d.a.json {

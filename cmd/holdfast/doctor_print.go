@@ -87,7 +87,7 @@ func (l *storeLine) text() string {
 	}
 	text := plural(int64(l.Pending), "message") + " pending, " + plural(int64(l.Processing), "message") + " processing, " +
 		plural(int64(l.Failed), "message") + " failed; on_dead_owner is " + string(l.OnDeadOwner)
-	if !l.Settled {
+	if !l.Confirmed {
 		text += "; not settled: another process holds its lock, or held it"
 	}
 	return text

@@ -60,7 +60,7 @@ func (a *app) trial(ctx context.Context, dir string) error {
 type storeLine struct {
 	ID          string               `json:"id"`
 	Revision    uint64               `json:"revision"`
-	Settled     bool                 `json:"settled"`
+	Confirmed   bool                 `json:"settled"`
 	Pending     uint64               `json:"pending"`
 	Processing  uint64               `json:"processing"`
 	Failed      uint64               `json:"failed"`
@@ -87,13 +87,13 @@ func (a *app) storeThere(ctx context.Context) *storeLine {
 		if err != nil {
 			return err
 		}
-		l.ID, l.Revision, l.Settled, l.OnDeadOwner = s.ID(), st.Revision, st.Settled, set.OnDeadOwner
+		l.ID, l.Revision, l.Confirmed, l.OnDeadOwner = s.ID(), st.Revision, st.Confirmed, set.OnDeadOwner
 		for _, q := range st.Queues {
 			l.Pending += q.Pending
 			l.Processing += q.Processing
 			l.Failed += q.Failed
 		}
-		if !st.Settled && st.Owner != nil {
+		if !st.Confirmed && st.Owner != nil {
 			l.Weight, l.next = doctor.Warning, "holdfast recover --dir "+shellWord(a.dir)
 		}
 		return nil

@@ -24,7 +24,7 @@ func TestDoctorBesideAStore(t *testing.T) {
 	if x.Fit == doctor.No || !x.Exists || x.Place != s.dir || len(x.Checks) != len(doctor.Names())+1 {
 		t.Errorf("%+v", x)
 	}
-	if l := x.Store; l == nil || l.ID == "" || l.Pending != 1 || l.Processing != 1 || l.Failed != 0 || !l.Settled || l.OnDeadOwner != holdfast.Stop || l.Error != "" {
+	if l := x.Store; l == nil || l.ID == "" || l.Pending != 1 || l.Processing != 1 || l.Failed != 0 || !l.Confirmed || l.OnDeadOwner != holdfast.Stop || l.Error != "" {
 		t.Errorf("the store: %+v", l)
 	}
 	if c, _ := x.Check("store"); c.Outcome != doctor.Works {

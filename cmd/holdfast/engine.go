@@ -5,6 +5,7 @@ package main
 import (
 	"context"
 	"io"
+	"os"
 
 	holdfast "example.com/holdfast/v2"
 
@@ -17,9 +18,9 @@ type store interface {
 	queue.Store
 	queue.Collector
 	ID() string
+	Holder(ctx context.Context) (*os.File, error)
 	Recover(ctx context.Context) (holdfast.Recovery, error)
 	Collect(ctx context.Context, o holdfast.CollectOptions) (holdfast.CollectReport, error)
-	PurgeLost(ctx context.Context, o queue.PurgeOptions) (uint64, error)
 	Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error)
 	Settings(ctx context.Context) (holdfast.Settings, error)
 	Set(ctx context.Context, s holdfast.Settings) error

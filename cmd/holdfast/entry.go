@@ -26,7 +26,7 @@ func eachLive(ctx context.Context, s store, q string, see func(queue.Entry)) err
 }
 
 // eachFailed goes over the failed messages that f names, in order of their names.
-func eachFailed(ctx context.Context, s store, f queue.FailedOptions, see func(queue.Entry)) error {
+func eachFailed(ctx context.Context, s store, f queue.FailedFilter, see func(queue.Entry)) error {
 	o := queue.ListOptions{Limit: pageSize}
 	return eachPage(&o, func() (queue.Page, error) { return s.ListFailed(ctx, f, o) }, func(p queue.Page) {
 		for _, e := range p.Entries {
@@ -53,7 +53,7 @@ func eachPage(o *queue.ListOptions, get func() (queue.Page, error), see func(que
 // entryLine is the JSON form of an entry, without its payload.
 type entryLine struct {
 	forms.Entry
-	Settled bool `json:"settled"`
+	Confirmed bool `json:"settled"`
 }
 
 func lineOf(e queue.Entry, settled bool) entryLine { return entryLine{forms.EntryOf(e), settled} }
@@ -104,11 +104,11 @@ func (a *app) row(name, format string, args ...any) {
 // attemptsText counts the claims of a message, and those that are no failures apart.
 func attemptsText(e queue.Entry) string {
 	text := strconv.FormatUint(e.Attempts, 10)
-	if e.Excused > 0 {
-		text += fmt.Sprintf(", %d excused", e.Excused)
+	if e.Uncounted > 0 {
+		text += fmt.Sprintf(", %d excused", e.Uncounted)
 	}
-	if e.Lapses > 0 {
-		text += fmt.Sprintf(", %d lapsed", e.Lapses)
+	if e.Expiries > 0 {
+		text += fmt.Sprintf(", %d lapsed", e.Expiries)
 	}
 	return text
 }

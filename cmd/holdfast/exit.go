@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strings"
 	"syscall"
 
 	"example.com/holdfast/internal/web"
@@ -117,7 +116,6 @@ var kinds = []kind{
 	{holdfast.ErrBackup, "bad_copy", exitRefused, ""}, // its text names the file; another copy is needed
 	{holdfast.ErrUnsafe, "unsafe", exitOperator, "ls -la {dir}"},
 	{holdfast.ErrVersion, "version", exitOperator, "holdfast version"},
-	{holdfast.ErrBound, "bound", exitOperator, ""},     // its text says which bound is to be raised
 	{holdfast.ErrCorrupt, "corrupt", exitOperator, ""}, // see adviceFor
 	{holdfast.ErrReplaced, "replaced", exitOperator, otherwise},
 
@@ -209,19 +207,9 @@ func nothingf(format string, args ...any) error { return nothingError(fmt.Sprint
 // noRepair is the advice for a store that cannot be read.
 const noRepair = "no command repairs this; restore a copy, into another directory (holdfast restore)"
 
-// What is lost with a run is a block of messages: all else goes on.
-const (
-	noRepairOfRuns = noRepair + ", or give up what lies in that file: messages that wait by holdfast clear QUEUE, which drops all that wait there, failed ones by holdfast failed purge --lost"
-	noRepairOfRun  = noRepairOfRuns + "; holdfast verify names the queue, or none where they have failed"
-)
-
 func adviceFor(k kind, err error) string {
-	var c *holdfast.CorruptError
-	switch {
-	case k.err != holdfast.ErrCorrupt:
+	if k.err != holdfast.ErrCorrupt {
 		return ""
-	case errors.As(err, &c) && strings.HasSuffix(c.File, "/run.json"):
-		return noRepairOfRun
 	}
 	return noRepair
 }

@@ -31,7 +31,7 @@ func (a *app) failedCmd() *cobra.Command {
 
 func (a *app) failedLsCmd() *cobra.Command {
 	var f pageFlags
-	var from queue.FailedOptions
+	var from queue.FailedFilter
 	cmd := &cobra.Command{
 		Use:   "ls [QUEUE]",
 		Short: "List the failed messages, of all queues or of one",
@@ -88,7 +88,7 @@ func (a *app) failedShowCmd() *cobra.Command {
 			ctx := cmd.Context()
 			return a.withLook(ctx, func(s store) error {
 				return a.withFailed(ctx, s, forLooks, space, args[0], func(name string) error {
-					e, err := s.ShowFailed(ctx, name, queue.FailedOptions{Namespace: space})
+					e, err := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: space})
 					if err != nil {
 						return err
 					}
@@ -108,27 +108,14 @@ func (a *app) failedShowCmd() *cobra.Command {
 
 func (a *app) failedPurgeCmd() *cobra.Command {
 	var space string
-	var lost bool
 	cmd := &cobra.Command{
-		Use:   "purge NAME... | --lost",
+		Use:   "purge NAME...",
 		Short: "Remove failed messages for good",
 		Long: `Remove failed messages for good. A name must be whole; of a generated ID 8 characters
-of its beginning or end are enough, if only one has them.
-
-With --lost those go of which nothing can be read any more: their block of messages is
-missing or damaged, as verify tells by the code run and without a queue. Restore a copy
-into another directory first, if there is one: their names and payloads may be in it.`,
-		Args: func(cmd *cobra.Command, args []string) error {
-			if lost {
-				return cobra.NoArgs(cmd, args)
-			}
-			return cobra.MinimumNArgs(1)(cmd, args)
-		},
+of its beginning or end are enough, if only one has them.`,
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			if lost {
-				return a.withChange(ctx, func(s store) error { return a.purgeLost(ctx, s, space) })
-			}
 			return a.withChange(ctx, func(s store) error {
 				ops := make([]operand, len(args))
 				for i, given := range args {
@@ -147,32 +134,7 @@ into another directory first, if there is one: their names and payloads may be i
 		},
 	}
 	spaceFlag(cmd, &space)
-	cmd.Flags().BoolVar(&lost, "lost", false, "purge those that cannot be read any more, because their file is missing or damaged")
 	return cmd
-}
-
-func (a *app) purgeLost(ctx context.Context, s store, space string) error {
-	n, err := s.PurgeLost(ctx, queue.PurgeOptions{Namespace: space})
-	u, err := certain(ctx, s, err)
-	if err != nil {
-		return about(err, facts{space: space})
-	}
-	if u != nil {
-		n = u.Cleared
-	}
-	if n == 0 {
-		return about(nothingf("no failed message is lost"), facts{run: "holdfast verify --dir {dir}"})
-	}
-	a.did("purged", plural(int64(n), "lost message"))
-	if a.json {
-		a.printJSON(struct {
-			Lost   uint64 `json:"lost"`
-			Result string `json:"result"`
-		}{n, "purged"})
-		return nil
-	}
-	a.printf("purged %s\n", plural(int64(n), "lost message"))
-	return nil
 }
 
 func (a *app) printPurged(name string) {
@@ -194,7 +156,7 @@ func spaceFlag(cmd *cobra.Command, space *string) {
 
 // findSpace settles which namespace is meant where none was given: that of the queue,
 // if there is one, else the common one. Then it says which queues have others.
-func (a *app) findSpace(ctx context.Context, s store, cmd *cobra.Command, from *queue.FailedOptions) error {
+func (a *app) findSpace(ctx context.Context, s store, cmd *cobra.Command, from *queue.FailedFilter) error {
 	if cmd.Flags().Changed("namespace") {
 		return queue.CheckNamespace(from.Namespace)
 	}
@@ -231,7 +193,7 @@ func (a *app) elsewhere(ctx context.Context, s store, space, name string, err er
 	}
 	delete(others, space)
 	for _, other := range slices.Sorted(maps.Keys(others)) {
-		if _, no := s.ShowFailed(ctx, name, queue.FailedOptions{Namespace: other}); no != nil && !errors.Is(no, queue.ErrDamaged) {
+		if _, no := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: other}); no != nil && !errors.Is(no, queue.ErrDamaged) {
 			continue
 		}
 		where, flag := "the store's common namespace", ""

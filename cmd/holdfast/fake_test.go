@@ -81,9 +81,9 @@ func (*overdueStore) Claim(context.Context, string, queue.ClaimOptions) (queue.C
 }
 
 func (*overdueStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
-	return queue.Status{Settled: true, Queues: map[string]queue.QueueStatus{"mail": {Processing: 3, Overdue: 2}}}, nil
+	return queue.Status{Confirmed: true, Queues: map[string]queue.QueueStatus{"mail": {Processing: 3, Overdue: 2}}}, nil
 }
 
 func (*overdueStore) List(context.Context, string, queue.ListOptions) (queue.Page, error) {
-	return queue.Page{Settled: true, Entries: []queue.Entry{{ID: "w"}, {ID: "x", Overdue: true}, {ID: "y", Overdue: true}}}, nil
+	return queue.Page{Confirmed: true, Entries: []queue.Entry{{ID: "w"}, {ID: "x", Overdue: true}, {ID: "y", Overdue: true}}}, nil
 }

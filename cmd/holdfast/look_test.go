@@ -172,7 +172,7 @@ func TestUnsettledIsMarkedAndNeverComplete(t *testing.T) {
 	for _, o := range []*queue.Owner{nil, owner} {
 		s := &session{t: t, dir: "/fake", engine: with(&lookStore{owner: o})}
 		st := decode[statusLine](t, s.must("status", "--json"))
-		if st.Settled || st.Queues["chat"].Complete || (st.Owner == nil) != (o == nil) {
+		if st.Confirmed || st.Queues["chat"].Complete || (st.Owner == nil) != (o == nil) {
 			t.Errorf("status --json: %+v", st)
 		}
 		text := s.must("status")

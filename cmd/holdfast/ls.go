@@ -120,14 +120,14 @@ func (a *app) listOverdue(ctx context.Context, s store, queues []string) error {
 	if err != nil {
 		return err
 	}
-	found := queue.Page{Settled: st.Settled}
+	found := queue.Page{Confirmed: st.Confirmed}
 	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
 		if st.Queues[name].Overdue == 0 {
 			continue
 		}
 		o := queue.ListOptions{Limit: pageSize}
 		err := eachPage(&o, func() (queue.Page, error) { return s.List(ctx, name, o) }, func(p queue.Page) {
-			found.Settled = found.Settled && p.Settled
+			found.Confirmed = found.Confirmed && p.Confirmed
 			for _, e := range p.Entries {
 				if e.Overdue {
 					found.Entries = append(found.Entries, e)
@@ -138,7 +138,7 @@ func (a *app) listOverdue(ctx context.Context, s store, queues []string) error {
 			return about(err, facts{queue: name})
 		}
 	}
-	if !found.Settled {
+	if !found.Confirmed {
 		a.unsettledListing(ctx, len(found.Entries) == 0)
 	}
 	a.printPage(found, overdueRow, true)
@@ -162,7 +162,7 @@ func (a *app) listing(ctx context.Context, f pageFlags, again string, row func(*
 		if err != nil {
 			return err
 		}
-		if !p.Settled && !marked {
+		if !p.Confirmed && !marked {
 			marked = true
 			a.unsettledListing(ctx, len(p.Entries) == 0)
 		}
@@ -198,7 +198,7 @@ func (a *app) unsettledListing(ctx context.Context, empty bool) {
 func (a *app) printPage(p queue.Page, row func(*queue.Entry) string, first bool) {
 	if a.json {
 		for _, e := range p.Entries {
-			a.printJSON(lineOf(e, p.Settled))
+			a.printJSON(lineOf(e, p.Confirmed))
 		}
 		return
 	}

@@ -97,7 +97,7 @@ func (a *app) withFailed(ctx context.Context, s store, how shortening, space, na
 		return about(err, facts{name: name, space: space})
 	}
 	m := matcher{given: name}
-	listErr := eachFailed(ctx, s, queue.FailedOptions{Namespace: space}, func(e queue.Entry) { m.look(e.FailedName) })
+	listErr := eachFailed(ctx, s, queue.FailedFilter{Namespace: space}, func(e queue.Entry) { m.look(e.FailedName) })
 	if listErr != nil {
 		return listErr
 	}

@@ -27,7 +27,7 @@ does not exist yet is paused all the same, and it says so.`,
 // isNew reports whether the store has no such queue. What it cannot tell is not new.
 func isNew(ctx context.Context, s store, q string) bool {
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{q}})
-	return err == nil && st.Settled && st.Queues[q] == queue.QueueStatus{}
+	return err == nil && st.Confirmed && st.Queues[q] == queue.QueueStatus{}
 }
 
 // eachQueue makes one change to every queue given: a name that is bad is reported

@@ -23,7 +23,7 @@ func flowOf(before, now *survey, name string) flow {
 	}
 	then, known := before.status.Queues[name]
 	seconds := now.at.Sub(before.at).Seconds()
-	if !known && !before.status.Settled || seconds <= 0 {
+	if !known && !before.status.Confirmed || seconds <= 0 {
 		return flow{}
 	}
 	was, is := then.Counters, now.status.Queues[name].Counters

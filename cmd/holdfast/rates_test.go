@@ -10,7 +10,7 @@ import (
 )
 
 func surveyOf(second int, settled bool, c *queue.Counters) *survey {
-	v := &survey{at: time.Unix(int64(second), 0), status: queue.Status{Settled: settled, Queues: map[string]queue.QueueStatus{}}}
+	v := &survey{at: time.Unix(int64(second), 0), status: queue.Status{Confirmed: settled, Queues: map[string]queue.QueueStatus{}}}
 	if c != nil {
 		v.status.Queues["q"] = queue.QueueStatus{Counters: *c}
 	}

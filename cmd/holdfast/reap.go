@@ -29,7 +29,7 @@ without deadline whose worker is known to be gone. It may be given several times
 			switch {
 			case o.Limit < 1 || o.Limit > queue.MaxClaim:
 				return usagef("--limit %d: from 1 to %d", o.Limit, queue.MaxClaim)
-			case o.MaxLapses == 0:
+			case o.MaxExpiries == 0:
 				return usagef("--max-lapses 0: want at least 1")
 			case len(receipts) > 0 && len(args) > 0:
 				return usagef("give queues or --receipt, not both; each receipt has a --receipt of its own")
@@ -50,7 +50,7 @@ without deadline whose worker is known to be gone. It may be given several times
 	}
 	flags := cmd.Flags()
 	flags.IntVar(&o.Limit, "limit", queue.DefaultReapLimit, "end at most this many leases")
-	flags.Uint64Var(&o.MaxLapses, "max-lapses", queue.DefaultMaxLapses, "fail a message that was reaped this often, this time included")
+	flags.Uint64Var(&o.MaxExpiries, "max-lapses", queue.DefaultMaxExpiries, "fail a message that was reaped this often, this time included")
 	flags.StringArrayVar(&receipts, "receipt", nil, "end the claim of this receipt, whatever its deadline")
 	return cmd
 }
@@ -109,7 +109,7 @@ type reapedLine struct {
 	Result     string `json:"result"`  // reaped or failed
 	Cause      string `json:"cause"`   // deadline, proof or operator
 	Attempt    uint64 `json:"attempt"` // of the claim that ended
-	Lapses     uint64 `json:"lapses"`
+	Expiries   uint64 `json:"lapses"`
 	FailedName string `json:"failed_name,omitempty"`
 }
 
@@ -120,7 +120,7 @@ func (a *app) printReaped(r queue.Returned, receipt string) {
 	}
 	a.did(result, r.Queue+" "+r.ID)
 	if a.json {
-		a.printJSON(reapedLine{receipt, r.Queue, r.ID, result, string(r.Cause), r.Attempt, r.Lapses, r.FailedName})
+		a.printJSON(reapedLine{receipt, r.Queue, r.ID, result, string(r.Cause), r.Attempt, r.Expiries, r.FailedName})
 		return
 	}
 	why := map[queue.ReapCause]string{
@@ -128,5 +128,5 @@ func (a *app) printReaped(r queue.Returned, receipt string) {
 		queue.ByProof:    "its holder is dead",
 		queue.ByOperator: "it was named",
 	}[r.Cause]
-	a.printf("%s %s %s%s: %s; attempt %d, reaped %s so far\n", result, r.Queue, r.ID, kept, why, r.Attempt, plural(int64(r.Lapses), "time"))
+	a.printf("%s %s %s%s: %s; attempt %d, reaped %s so far\n", result, r.Queue, r.ID, kept, why, r.Attempt, plural(int64(r.Expiries), "time"))
 }

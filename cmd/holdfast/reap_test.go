@@ -58,7 +58,7 @@ func TestT04ALateReceiptIsStale(t *testing.T) {
 	s.must("enqueue", "chat", `"other"`, "--id", "n")
 	other := s.claim("chat", "n", "--lease", "none")
 	reaped := s.reapUntil("chat")
-	if want := (reapedLine{Queue: "chat", ID: "m", Result: "reaped", Cause: "deadline", Attempt: 1, Lapses: 1}); len(reaped) != 1 || reaped[0] != want {
+	if want := (reapedLine{Queue: "chat", ID: "m", Result: "reaped", Cause: "deadline", Attempt: 1, Expiries: 1}); len(reaped) != 1 || reaped[0] != want {
 		t.Fatalf("reaped %+v, want %+v", reaped, want)
 	}
 	b := s.claim("chat", "m", "--lease", "none")
@@ -98,7 +98,7 @@ func TestAReapedReceiptIsGoodUntilTheNextClaim(t *testing.T) {
 		left   string // the state afterwards; empty: gone
 	}{
 		"ack":     {[]string{"ack"}, "acked", ""},
-		"retry":   {[]string{"retry", "--cause", "late"}, "retried", "ready"},
+		"retry":   {[]string{"retry", "--delay=0s", "--cause", "late"}, "retried", "ready"},
 		"release": {[]string{"release"}, "released", "ready"},
 		"fail":    {[]string{"fail", "--cause", "late"}, "failed", ""},
 		"extend":  {[]string{"extend", "--lease", "none"}, "extended", "processing"},
@@ -107,7 +107,7 @@ func TestAReapedReceiptIsGoodUntilTheNextClaim(t *testing.T) {
 			s := newStore(t)
 			c := s.claimed("chat", "m", "1ms")
 			s.reapUntil()
-			if e := s.entry("chat"); e.State != "ready" || e.Returned != "reaped" || e.Lapses != 1 || e.Attempts != 1 || e.Receipt != "" {
+			if e := s.entry("chat"); e.State != "ready" || e.Returned != "reaped" || e.Expiries != 1 || e.Attempts != 1 || e.Receipt != "" {
 				t.Errorf("after reap: %+v", e)
 			}
 			if text := s.must("show", "chat", "m"); !strings.Contains(text, "  state       ready, returned: reaped\n") || !strings.Contains(text, "  attempts    1, 1 lapsed\n") {
@@ -126,7 +126,7 @@ func TestAReapedReceiptIsGoodUntilTheNextClaim(t *testing.T) {
 				t.Errorf("it is %q, want %q", state, try.left)
 			}
 			if name == "extend" { // the claim is the worker's again
-				if e := s.entry("chat"); e.Lapses != 0 || e.Receipt != c.Receipt {
+				if e := s.entry("chat"); e.Expiries != 0 || e.Receipt != c.Receipt {
 					t.Errorf("extended: %+v", e)
 				}
 				s.must("ack", c.Receipt)

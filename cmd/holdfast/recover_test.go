@@ -34,7 +34,7 @@ func TestRecover(t *testing.T) {
 	}
 	s.refused(exitOperator, "stale_lock", "enqueue", "chat", "2")
 	st := decode[statusLine](t, s.must("status", "--json"))
-	if st.Settled || st.Owner == nil || st.Queues["chat"].Pending != 1 {
+	if st.Confirmed || st.Owner == nil || st.Queues["chat"].Pending != 1 {
 		t.Errorf("status: %+v", st)
 	}
 	if got := s.must("ls", "chat"); !strings.HasPrefix(got, "UNSETTLED: ") {

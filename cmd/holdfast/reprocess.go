@@ -15,7 +15,7 @@ import (
 type reprocessFlags struct {
 	match string
 	all   bool
-	from  queue.FailedOptions
+	from  queue.FailedFilter
 }
 
 func (a *app) reprocessCmd() *cobra.Command {
@@ -80,7 +80,7 @@ func (a *app) reprocessNamed(ctx context.Context, s store, space string, names [
 	for i, given := range names {
 		ops[i] = operand{key: given, do: func(ctx context.Context) (say func(), err error) {
 			err = a.withFailed(ctx, s, forChanges, space, given, func(name string) error {
-				e, err := s.ShowFailed(ctx, name, queue.FailedOptions{Namespace: space}) // where it goes to
+				e, err := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: space}) // where it goes to
 				if err != nil {
 					return err
 				}

@@ -33,7 +33,6 @@ delivered again, those that were enqueued since are gone.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := a.options()
-			o.MaxStateBytes = lookBytes
 			var over func()
 			r.Progress, over = a.progress()
 			out, err := a.restoreFrom(cmd.Context(), args[0], o, r)

@@ -18,7 +18,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 	for attempt := uint64(1); attempt <= 3; attempt++ {
 		c := s.claim("chat", "m")
 		flag := []string{"--cause", "--error"}[attempt%2] // the same
-		got := decode[settledLine](t, s.must("retry", c.Receipt, "--max-failures", "3", flag, fmt.Sprint("no answer ", attempt), "--json"))
+		got := decode[settledLine](t, s.must("retry", "--delay=0s", c.Receipt, "--max-failures", "3", flag, fmt.Sprint("no answer ", attempt), "--json"))
 		want := settledLine{Receipt: c.Receipt, Queue: "chat", ID: "m", Result: "retried"}
 		if attempt == 3 {
 			want.Result, want.FailedName = "failed", "m~"+c.Generation
@@ -43,7 +43,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 	if got := s.must("reprocess", name, "--json"); got != fmt.Sprintf(`{"failed_name":"%s","queue":"chat","id":"m","result":"reprocessed"}`+"\n", name) {
 		t.Errorf("reprocess: %s", got)
 	}
-	if e := s.entry("chat"); e.Excused != 3 || e.Attempts != 3 || e.LastError != "no answer 3" || e.Returned != "reprocessed" || e.State != "ready" {
+	if e := s.entry("chat"); e.Uncounted != 3 || e.Attempts != 3 || e.LastError != "no answer 3" || e.Returned != "reprocessed" || e.State != "ready" {
 		t.Errorf("reprocessed: %+v", e)
 	}
 	if text := s.must("show", "chat", "m"); !strings.Contains(text, "  attempts    3, 3 excused\n") {
@@ -55,7 +55,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 		t.Errorf("in flight: %+v", l)
 	}
 	c := s.claim("chat", "m")
-	if text := s.must("retry", c.Receipt, "--max-failures", "3"); text != "retried chat m\n" { // a first failure again
+	if text := s.must("retry", "--delay=0s", c.Receipt, "--max-failures", "3"); text != "retried chat m\n" { // a first failure again
 		t.Errorf("retry after reprocess: %q", text)
 	}
 }
@@ -74,7 +74,7 @@ func TestRetryAndReleaseWithADelay(t *testing.T) {
 			if command == "retry" && (line.NotBefore == nil || !line.NotBefore.Equal(*e.NotBefore)) {
 				t.Errorf("%s says %v, the store %v", command, line.NotBefore, e.NotBefore)
 			}
-			if command == "release" && (e.Excused != 1 || e.Returned != "released") {
+			if command == "release" && (e.Uncounted != 1 || e.Returned != "released") {
 				t.Errorf("a snooze is excused: %+v", e)
 			}
 			if q := decode[statusLine](t, s.must("status", "--json")).Queues["chat"]; q.Scheduled != 1 || q.Ready != 0 || q.Complete {
@@ -108,4 +108,12 @@ func TestExtendMovesTheDeadline(t *testing.T) {
 	}
 	s.must("ack", c.Receipt)
 	s.refused(exitRefused, "gone", "extend", c.Receipt)
+}
+
+func TestRetryBacksOffByDefault(t *testing.T) {
+	s := newStore(t)
+	c := s.claimed("chat", "m", "none")
+	if got := decode[settledLine](t, s.must("retry", c.Receipt, "--json")); got.NotBefore == nil {
+		t.Errorf("got %+v, want a delay", got)
+	}
 }

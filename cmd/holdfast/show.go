@@ -85,12 +85,12 @@ func (a *app) printEntries(ctx context.Context, s store, q string, entries []que
 	if err != nil {
 		return err
 	}
-	a.markUnsettled(ctx, st.Settled, st.Owner)
+	a.markUnsettled(ctx, st.Confirmed, st.Owner)
 	for _, e := range entries {
 		if !a.json && e.State == queue.Ready && st.Queues[q].Importing {
 			e.State = importing
 		}
-		a.printEntry(e, st.Settled)
+		a.printEntry(e, st.Confirmed)
 	}
 	return nil
 }

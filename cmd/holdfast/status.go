@@ -73,19 +73,19 @@ orphans is their number and orphan_bytes their size; -1 means not counted.`,
 
 // statusLine is the fixed machine form.
 type statusLine struct {
-	Revision uint64                 `json:"revision"` // a number, as in enqueue
-	Settled  bool                   `json:"settled"`
-	Queues   map[string]forms.Queue `json:"queues"`
-	Orphans  int64                  `json:"orphans"`      // -1: not counted
-	Bytes    int64                  `json:"orphan_bytes"` // of these
-	Owner    *queue.Owner           `json:"owner"`
-	Message  *messageLine           `json:"message,omitempty"` // of wait --message
+	Revision  uint64                 `json:"revision"` // a number, as in enqueue
+	Confirmed bool                   `json:"settled"`
+	Queues    map[string]forms.Queue `json:"queues"`
+	Orphans   int64                  `json:"orphans"`      // -1: not counted
+	Bytes     int64                  `json:"orphan_bytes"` // of these
+	Owner     *queue.Owner           `json:"owner"`
+	Message   *messageLine           `json:"message,omitempty"` // of wait --message
 }
 
 func statusLineOf(st queue.Status) statusLine {
-	l := statusLine{Revision: st.Revision, Settled: st.Settled, Queues: map[string]forms.Queue{}, Orphans: st.Orphans, Bytes: st.OrphanBytes, Owner: st.Owner}
+	l := statusLine{Revision: st.Revision, Confirmed: st.Confirmed, Queues: map[string]forms.Queue{}, Orphans: st.Orphans, Bytes: st.OrphanBytes, Owner: st.Owner}
 	for name, q := range st.Queues {
-		l.Queues[name] = forms.QueueOf(q, st.Settled)
+		l.Queues[name] = forms.QueueOf(q, st.Confirmed)
 	}
 	return l
 }
@@ -95,7 +95,7 @@ func (a *app) printStatus(ctx context.Context, st queue.Status) {
 		a.printJSON(statusLineOf(st))
 		return
 	}
-	a.markUnsettled(ctx, st.Settled, st.Owner)
+	a.markUnsettled(ctx, st.Confirmed, st.Owner)
 	if len(st.Queues) == 0 {
 		a.printf("no queues\n")
 	} else {
@@ -105,11 +105,11 @@ func (a *app) printStatus(ctx context.Context, st queue.Status) {
 			q := st.Queues[name]
 			complete := "no"
 			switch {
-			case st.Settled && q == queue.QueueStatus{}:
+			case st.Confirmed && q == queue.QueueStatus{}:
 				complete = "unknown (empty)" // one that the store knew has counted something
-			case st.Settled && q.Complete():
+			case st.Confirmed && q.Complete():
 				complete = "yes"
-			case !st.Settled:
+			case !st.Confirmed:
 				complete = "unsettled"
 			}
 			fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%s\n", name, q.Pending, q.Ready, q.Scheduled,

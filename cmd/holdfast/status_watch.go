@@ -184,7 +184,7 @@ func (a *app) appendLines(head bool, v *survey, flows map[string]flow) {
 	var rows [][]string
 	for _, name := range v.names() {
 		row := queueRow(v, name, flows[name])
-		if last := len(row) - 1; !v.status.Settled {
+		if last := len(row) - 1; !v.status.Confirmed {
 			row[last] = strings.TrimPrefix(row[last]+", unsettled", ", ")
 		}
 		rows = append(rows, append([]string{when(v.at), utoa(v.status.Revision)}, row...))

@@ -46,7 +46,7 @@ func (r *cliReel) Status(ctx context.Context, o queue.StatusOptions) (queue.Stat
 }
 
 func cliFrame(revision, ready, scheduled uint64) queue.Status {
-	return queue.Status{Revision: revision, Settled: true, Orphans: -1, Queues: map[string]queue.QueueStatus{
+	return queue.Status{Revision: revision, Confirmed: true, Orphans: -1, Queues: map[string]queue.QueueStatus{
 		"chat": {Pending: ready + scheduled, Ready: ready, Scheduled: scheduled, Counters: queue.Counters{Enqueued: 1, Completed: 1 - ready - scheduled}},
 	}}
 }
@@ -148,7 +148,7 @@ func TestStatusWatchOnATerminal(t *testing.T) {
 		q.Paused = true
 		long.Queues[name] = q
 	}
-	long.Settled, long.Owner = false, &queue.Owner{Token: "x", PID: 42, Host: "phone\x1b]0;evil\a", Since: time.Unix(1, 0)}
+	long.Confirmed, long.Owner = false, &queue.Owner{Token: "x", PID: 42, Host: "phone\x1b]0;evil\a", Since: time.Unix(1, 0)}
 	run = watchOver(t, []queue.Status{long}, nil, true, map[string]string{"NO_COLOR": "1"}, 40, 7)
 	text := ansi.Strip(run.out.String())
 	if got := lines(text); len(got) > 6 || !strings.HasPrefix(got[1], "store busy") || got[len(got)-1] != "… 4 more queues" {

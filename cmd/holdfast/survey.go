@@ -47,12 +47,12 @@ func (a *app) survey(ctx context.Context, queues []string, whole bool) (*survey,
 	defer cancel()
 	v := &survey{oldest: map[string]time.Time{}}
 	err := a.lookWithin(ctx, busyAfter, func(s store) (err error) {
-		if v.status, err = s.Status(ctx, queue.StatusOptions{Queues: queues}); err != nil || !v.status.Settled {
+		if v.status, err = s.Status(ctx, queue.StatusOptions{Queues: queues}); err != nil || !v.status.Confirmed {
 			return err
 		}
 		return v.list(ctx, s, whole)
 	})
-	if err == nil && !v.status.Settled {
+	if err == nil && !v.status.Confirmed {
 		err = a.lookWithin(ctx, atOnce, func(s store) error { return v.list(ctx, s, whole) })
 	}
 	if err != nil {
@@ -128,7 +128,7 @@ func (v *survey) listFailed(ctx context.Context, s store) error {
 	}
 	for _, space := range slices.Sorted(maps.Keys(spaces)) {
 		o := queue.ListOptions{Limit: mostListed}
-		p, err := s.ListFailed(ctx, queue.FailedOptions{Namespace: space}, o)
+		p, err := s.ListFailed(ctx, queue.FailedFilter{Namespace: space}, o)
 		if err != nil {
 			return about(err, facts{space: space})
 		}
@@ -155,7 +155,7 @@ func (v *survey) age(name string) string {
 // busy says, of a survey that is not settled, whom the store waits for.
 func (v *survey) busy(dir string) string {
 	switch o := v.status.Owner; {
-	case v.status.Settled:
+	case v.status.Confirmed:
 		return ""
 	case o == nil || o.Token == "":
 		return "store busy: another process holds the lock; shown is the last committed state"

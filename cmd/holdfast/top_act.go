@@ -80,7 +80,7 @@ func (d deed) on(ctx context.Context, s store) (string, error) {
 		return d.release(ctx, s)
 	}
 	// A failed name says which message is meant only as long as that one has it.
-	now, err := s.ShowFailed(ctx, e.FailedName, queue.FailedOptions{Namespace: e.Namespace})
+	now, err := s.ShowFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: e.Namespace})
 	switch {
 	case err != nil:
 		return "", err
@@ -96,7 +96,7 @@ func (d deed) on(ctx context.Context, s store) (string, error) {
 
 // release is the operator's reap of one claim, whatever its deadline.
 func (d deed) release(ctx context.Context, s store) (string, error) {
-	reaped, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d.entry.Receipt, Limit: 1, MaxLapses: queue.DefaultMaxLapses})
+	reaped, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d.entry.Receipt, Limit: 1, MaxExpiries: queue.DefaultMaxExpiries})
 	u, err := certain(ctx, s, err)
 	if u != nil {
 		reaped = u.Returned

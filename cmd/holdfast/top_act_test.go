@@ -124,11 +124,11 @@ func (*refusingStore) List(_ context.Context, q string, _ queue.ListOptions) (qu
 	return p, nil
 }
 
-func (*refusingStore) ListFailed(_ context.Context, f queue.FailedOptions, _ queue.ListOptions) (queue.Page, error) {
+func (*refusingStore) ListFailed(_ context.Context, f queue.FailedFilter, _ queue.ListOptions) (queue.Page, error) {
 	return queue.Page{Entries: topSurvey().failed}, nil
 }
 
-func (*refusingStore) ShowFailed(_ context.Context, name string, _ queue.FailedOptions) (queue.Entry, error) {
+func (*refusingStore) ShowFailed(_ context.Context, name string, _ queue.FailedFilter) (queue.Entry, error) {
 	for _, e := range topSurvey().failed {
 		if e.FailedName == name {
 			return e, nil
@@ -179,7 +179,7 @@ type busyStore struct{ *refusingStore }
 
 func (*busyStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
 	st := topSurvey().status
-	st.Settled, st.Owner = false, &queue.Owner{Token: "t", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
+	st.Confirmed, st.Owner = false, &queue.Owner{Token: "t", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
 	return st, nil
 }
 
@@ -193,7 +193,7 @@ func TestSurveyDoesNotWaitForALock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if v.status.Settled || len(v.claims) != 1 || len(v.failed) != 1 || !strings.HasPrefix(v.busy(s.dir), "store busy") {
+	if v.status.Confirmed || len(v.claims) != 1 || len(v.failed) != 1 || !strings.HasPrefix(v.busy(s.dir), "store busy") {
 		t.Errorf("%+v, %q", v, v.busy(s.dir))
 	}
 }

@@ -160,7 +160,7 @@ func topSurvey() *survey {
 	}
 	return &survey{
 		at: at,
-		status: queue.Status{Revision: 41, Settled: true, Queues: map[string]queue.QueueStatus{
+		status: queue.Status{Revision: 41, Confirmed: true, Queues: map[string]queue.QueueStatus{
 			"chat":                             {Pending: 7, Ready: 5, Scheduled: 1, Blocked: 1, Processing: 2, Overdue: 1, Failed: 1},
 			"mail":                             {Paused: true, Failed: 1, Counters: queue.Counters{Enqueued: 1, Failed: 1}},
 			"uploads/thumbnails-of-everything": {Pending: 1234567, Ready: 1234567},

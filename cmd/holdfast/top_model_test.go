@@ -113,7 +113,7 @@ func TestTopShowsErrorsInPlace(t *testing.T) {
 	b.has("> chat") // what was seen before stays
 
 	store.err = nil
-	store.view.status.Settled = false
+	store.view.status.Confirmed = false
 	b.send(tickMsg{})
 	b.has("store busy: another process holds the lock; shown is the last committed state")
 	store.view.status.Owner = &queue.Owner{Token: "t", PID: 42, Host: "pho\x1bne", Since: time.Unix(1, 0)}

@@ -102,7 +102,7 @@ func (m *topModel) head() []string {
 		second = m.style.warn(m.text("no look: %v", m.lookErr))
 	case m.now == nil:
 		second = "looking…"
-	case !m.now.status.Settled:
+	case !m.now.status.Confirmed:
 		second = m.style.warn(m.text("%s", m.now.busy(m.dir)))
 	default:
 		second = m.text("%s", m.totals())

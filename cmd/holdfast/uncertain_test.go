@@ -54,14 +54,14 @@ func (f *cliUncertain) Fail(_ context.Context, r queue.Receipt, o queue.FailOpti
 }
 
 func (f *cliUncertain) Reap(_ context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
-	back := []queue.Returned{{Queue: "chat", ID: "m", Attempt: 2, Cause: queue.ByProof, Lapses: 2}}
+	back := []queue.Returned{{Queue: "chat", ID: "m", Attempt: 2, Cause: queue.ByProof, Expiries: 2}}
 	if o.Receipt != nil {
-		back = []queue.Returned{{Queue: "chat", ID: "m", Attempt: 1, Cause: queue.ByOperator, Lapses: 10, FailedName: "m"}}
+		back = []queue.Returned{{Queue: "chat", ID: "m", Attempt: 1, Cause: queue.ByOperator, Expiries: 10, FailedName: "m"}}
 	}
 	return nil, f.err(queue.UncertainError{Returned: back})
 }
 
-func (f *cliUncertain) ShowFailed(_ context.Context, name string, o queue.FailedOptions) (queue.Entry, error) {
+func (f *cliUncertain) ShowFailed(_ context.Context, name string, o queue.FailedFilter) (queue.Entry, error) {
 	return queue.Entry{FailedName: name, Queue: "chat", ID: "m", Namespace: o.Namespace}, nil
 }
 
@@ -86,7 +86,7 @@ func TestAnUncertainChangeIsResolved(t *testing.T) {
 	for _, try := range []struct{ args, want string }{
 		{"ack " + r, "acked chat m\n"},
 		{"release " + r, "released chat m\n"},
-		{"retry " + r, "failed chat m, kept as failed m~g\n"},
+		{"retry --delay=0s " + r, "failed chat m, kept as failed m~g\n"},
 		{"extend " + r, "extended chat m until " + until + "\n"},
 		{"fail " + r + " --cause x", "failed chat m, kept as failed kept\n"},
 		{"reap", "reaped chat m: its holder is dead; attempt 2, reaped 2 times so far\n"},

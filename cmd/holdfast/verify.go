@@ -41,11 +41,8 @@ says nothing about the store; 2, usage.`,
 			a.printReport(cmd.Context(), r)
 			if !r.OK || len(r.Faults) > 0 {
 				err := fmt.Errorf("%s: %w", plural(int64(len(r.Faults)), "fault"), errFaults)
-				switch {
-				case !counted(r):
+				if !counted(r) || slices.ContainsFunc(r.Faults, func(f holdfast.Fault) bool { return f.Code == "index" }) {
 					return about(err, facts{advice: noRepair})
-				case slices.ContainsFunc(r.Faults, func(f holdfast.Fault) bool { return strings.HasSuffix(f.File, "/run.json") }):
-					return about(err, facts{advice: noRepairOfRuns})
 				}
 				return err
 			}
@@ -84,7 +81,7 @@ func (a *app) printReport(ctx context.Context, r holdfast.Report) {
 		return
 	}
 	if r.OK || r.Owner != nil { // of a store that cannot be read nobody asks whether it is settled
-		a.markUnsettled(ctx, r.Settled, r.Owner)
+		a.markUnsettled(ctx, r.Confirmed, r.Owner)
 	}
 	for _, f := range r.Faults {
 		a.printf("fault %s: %s", f.Code, f.File)
@@ -101,8 +98,8 @@ func (a *app) printReport(ctx context.Context, r holdfast.Report) {
 		a.printf("ok: ")
 	}
 	a.printf("%s, %d failed, in %s of %d bytes", plural(r.Messages, "message"), r.Failed, plural(r.Objects, "object"), r.PayloadBytes)
-	if r.Runs > 0 {
-		a.printf(", %s among them", plural(r.Runs, "run"))
+	if r.IndexObjects > 0 {
+		a.printf(", %s among them", plural(r.IndexObjects, "index object"))
 	}
 	a.printf("; revision %d\n", r.Revision)
 	if r.Processing > 0 {

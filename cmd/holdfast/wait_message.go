@@ -38,7 +38,7 @@ func messageOf(ctx context.Context, s store, o queue.WaitOptions) (*messageLine,
 	case !errors.Is(err, queue.ErrNotFound):
 		return nil, err
 	}
-	from := queue.FailedOptions{Queue: m.Queue, Namespace: spaceOf(ctx, s, m.Queue)}
+	from := queue.FailedFilter{Queue: m.Queue, Namespace: spaceOf(ctx, s, m.Queue)}
 	var last time.Time
 	err = eachFailed(ctx, s, from, func(e queue.Entry) {
 		if e.ID == m.ID && (m.Name == "" || e.FailedAt.After(last)) {
@@ -96,7 +96,7 @@ func (a *app) lookOnce(ctx context.Context, o queue.WaitOptions, within time.Dur
 // isComplete answers what Wait waits for, of a status that was just taken. The message
 // is looked for after the status.
 func isComplete(ctx context.Context, s store, st queue.Status, o queue.WaitOptions) (bool, *messageLine, error) {
-	if !st.Settled {
+	if !st.Confirmed {
 		return false, nil, nil
 	}
 	if o.Message != "" {

@@ -15,7 +15,7 @@ import (
 
 func TestWait(t *testing.T) {
 	s := newStore(t)
-	if st := decode[statusLine](t, s.must("wait", "--json")); len(st.Queues) != 0 || !st.Settled {
+	if st := decode[statusLine](t, s.must("wait", "--json")); len(st.Queues) != 0 || !st.Confirmed {
 		t.Errorf("an empty store: %+v", st)
 	}
 	c := s.claimed("chat", "m", "none")
@@ -58,13 +58,13 @@ func (*lateStore) Wait(ctx context.Context, _ queue.WaitOptions) (queue.Status, 
 }
 
 func (*lateStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
-	return queue.Status{Settled: true}, nil
+	return queue.Status{Confirmed: true}, nil
 }
 
 // What the last look finds counts: nobody is shown that all is done and told that it is not.
 func TestWaitThatEndsComplete(t *testing.T) {
 	s := &session{t: t, dir: "/fake", engine: with(&lateStore{})}
-	if st := decode[statusLine](t, s.must("wait", "--timeout", "1ms", "--json")); !st.Settled {
+	if st := decode[statusLine](t, s.must("wait", "--timeout", "1ms", "--json")); !st.Confirmed {
 		t.Errorf("%+v", st)
 	}
 }

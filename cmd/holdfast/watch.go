@@ -72,7 +72,7 @@ func (a *app) holder(ctx context.Context) (held bool, who string) {
 		return err
 	})
 	switch {
-	case err != nil || st.Settled:
+	case err != nil || st.Confirmed:
 		return false, ""
 	case st.Owner == nil || st.Owner.Token == "":
 		return true, ""

@@ -128,7 +128,7 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 		Receipt: tx.receipt(q.name, id, &m), Payload: payload, Key: m.Key,
 		Fence: m.Lease.Fence, Deadline: optionalTime(m.Lease.Deadline),
 		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), LastError: m.LastError,
-		Failures: failures, Lapses: m.Expiries,
+		Failures: failures, Expiries: m.Expiries,
 	})
 	return true
 }

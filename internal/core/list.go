@@ -22,7 +22,7 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 	e := queue.Entry{
 		Queue: name, ID: id, Generation: m.Generation, State: tx.stateOf(m), Seq: m.Seq,
 		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), NotBefore: optionalTime(m.NotBefore), Key: m.Key,
-		Attempts: m.Attempts, Excused: m.Uncounted, Lapses: m.Expiries, LastError: m.LastError,
+		Attempts: m.Attempts, Uncounted: m.Uncounted, Expiries: m.Expiries, LastError: m.LastError,
 		PayloadBytes: m.Payload.Size, Object: m.Payload.Object, Returned: m.Returned,
 	}
 	if m.leased() {
@@ -75,7 +75,7 @@ func (tx *Tx) show(name, id string) (out []queue.Entry, err error) {
 // list returns a page of live messages, starting at the sequence number from.
 // It examines at most queue.MaxClaim messages that do not match the filter.
 func (tx *Tx) list(name string, from uint64, o queue.ListOptions) queue.Page {
-	page := queue.Page{Revision: tx.Revision(), Settled: !tx.Unconfirmed}
+	page := queue.Page{Revision: tx.Revision(), Confirmed: !tx.Unconfirmed}
 	q := tx.queue(name)
 	prefixes := q.listRanges(o, q.catchUp(0) > 0)
 	for skipped := 0; ; {
@@ -116,8 +116,8 @@ func (q *queueTx) listRanges(o queue.ListOptions, behind bool) []string {
 }
 
 // listFailed returns a page of failed messages, with the same bound as list.
-func (tx *Tx) listFailed(filter queue.FailedOptions, o queue.ListOptions) queue.Page {
-	page := queue.Page{Revision: tx.Revision(), Settled: !tx.Unconfirmed}
+func (tx *Tx) listFailed(filter queue.FailedFilter, o queue.ListOptions) queue.Page {
+	page := queue.Page{Revision: tx.Revision(), Confirmed: !tx.Unconfirmed}
 	p := failedKey(filter.Namespace, "")
 	if filter.Queue != "" {
 		p = originKey(filter.Queue, filter.Namespace, "")

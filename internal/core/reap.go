@@ -34,7 +34,7 @@ func (tx *Tx) reap(o queue.ReapOptions) (out []queue.Returned, err error) {
 			s, m := q.resolve(e)
 			cause, err := tx.leaseEnded(m.Lease)
 			if skipped = cmp.Or(skipped, err); cause != "" {
-				out = append(out, q.expire(e.id, s, cause, o.MaxLapses))
+				out = append(out, q.expire(e.id, s, cause, o.MaxExpiries))
 			}
 		}
 		if len(out) == o.Limit {
@@ -88,7 +88,7 @@ func (q *queueTx) expire(id string, s Slot, cause queue.ReapCause, maxExpiries u
 	m.Returned, m.Lease = reaped, &lease
 	m.Expiries++
 	q.Counters.Reaped++
-	out := queue.Returned{Queue: q.name, ID: id, Attempt: m.Attempts, Cause: cause, Lapses: m.Expiries}
+	out := queue.Returned{Queue: q.name, ID: id, Attempt: m.Attempts, Cause: cause, Expiries: m.Expiries}
 	if m.Expiries < maxExpiries {
 		q.putSlot(id, s, Slot{s.Pending, &m})
 		return out

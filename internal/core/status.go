@@ -5,7 +5,7 @@ import "example.com/holdfast/queue"
 // Status returns the status of the named queues, or of all.
 func (tx *Tx) Status(names []string) queue.Status {
 	out := queue.Status{
-		Revision: tx.Revision(), Settled: !tx.Unconfirmed,
+		Revision: tx.Revision(), Confirmed: !tx.Unconfirmed,
 		Queues: map[string]queue.QueueStatus{}, Orphans: -1, OrphanBytes: -1,
 	}
 	for _, q := range tx.selectQueues(names) {

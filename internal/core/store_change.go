@@ -41,7 +41,7 @@ func (s *Store) prepare(op *Op, change queue.Change) (_ queue.Change, err error)
 		c.Payload, err = s.preparePayload(op, c.Payload)
 		change, kind = c, Grow
 	case queue.ReapChange:
-		c.MaxLapses = cmp.Or(c.MaxLapses, queue.DefaultMaxLapses)
+		c.MaxExpiries = cmp.Or(c.MaxExpiries, queue.DefaultMaxExpiries)
 		change, op.Reaps = c, true
 	case queue.ReprocessChange:
 		kind, err = Grow, checkFailed(c.Options.Namespace, c.FailedName)
@@ -105,7 +105,7 @@ func (tx *Tx) apply(change queue.Change) (out queue.Outcome, err error) {
 	case queue.ReplacePayloadChange:
 		err = tx.replacePayload(c.Receipt, c.Payload)
 	case queue.ReapChange:
-		out.Returned, err = tx.reapOne(c.Receipt, c.MaxLapses)
+		out.Returned, err = tx.reapOne(c.Receipt, c.MaxExpiries)
 	case queue.ReprocessChange:
 		err = tx.reprocess(c.Options.Namespace, c.FailedName)
 	case queue.PurgeChange:

@@ -75,7 +75,7 @@ func (s *Store) List(ctx context.Context, name string, o queue.ListOptions) (que
 }
 
 // ListFailed implements queue.Store.
-func (s *Store) ListFailed(ctx context.Context, f queue.FailedOptions, o queue.ListOptions) (queue.Page, error) {
+func (s *Store) ListFailed(ctx context.Context, f queue.FailedFilter, o queue.ListOptions) (queue.Page, error) {
 	if o.State != "" && o.State != queue.Failed {
 		return queue.Page{}, fmt.Errorf("state %q does not apply to failed messages: %w", o.State, queue.ErrInvalid)
 	}
@@ -88,7 +88,7 @@ func (s *Store) ListFailed(ctx context.Context, f queue.FailedOptions, o queue.L
 }
 
 // ShowFailed implements queue.Store.
-func (s *Store) ShowFailed(ctx context.Context, name string, f queue.FailedOptions) (queue.Entry, error) {
+func (s *Store) ShowFailed(ctx context.Context, name string, f queue.FailedFilter) (queue.Entry, error) {
 	return read(ctx, s, checkFailed(f.Namespace, name), func(tx *Tx) (queue.Entry, error) { return tx.showFailed(f.Namespace, name) })
 }
 

@@ -137,7 +137,7 @@ func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned
 		if o.Receipt == nil {
 			return tx.reap(o)
 		}
-		out, err := tx.reapOne(*o.Receipt, o.MaxLapses)
+		out, err := tx.reapOne(*o.Receipt, o.MaxExpiries)
 		return []queue.Returned{out}, err
 	}, func(u *queue.UncertainError, out []queue.Returned) { u.Returned = out })
 }

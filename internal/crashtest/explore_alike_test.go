@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -159,11 +160,11 @@ func TestAlikeIsCheckedOnce(t *testing.T) {
 	if stats.Alike < stats.Images/4 || stats.Checks+stats.Alike < stats.Images+stats.Points {
 		t.Errorf("%v: checks and what is alike are all that there is, and much is alike", stats)
 	}
-	for _, bug := range []string{"temp not synced", "object edge not synced", "acknowledged before the sync"} {
-		first := finding(t, func(t testing.TB) { Explore(t, registerScenario(bug), Options{}) })
+	for _, fault := range []inject.FSFault{inject.EarlyRename, inject.DropDirSync} {
+		first := finding(t, func(t testing.TB) { Explore(t, registerScenario(fault), Options{}) })
 		for range 5 {
-			if again := finding(t, func(t testing.TB) { Explore(t, registerScenario(bug), Options{}) }); again != first {
-				t.Fatalf("%s: two explorations differ:\n%s\n%s", bug, first, again)
+			if again := finding(t, func(t testing.TB) { Explore(t, registerScenario(fault), Options{}) }); again != first {
+				t.Fatalf("%s: two explorations differ:\n%s\n%s", fault, first, again)
 			}
 		}
 	}
@@ -220,7 +221,7 @@ func TestExploreUncertain(t *testing.T) {
 		t.Error("a bad plan is read")
 	}
 	found := finding(t, func(t testing.TB) {
-		ExploreUncertain(t, readerScenario("visible state only synced"), o, commit)
+		ExploreUncertain(t, readerScenario(recoveryOnlySyncs), o, commit)
 	})
 	if !strings.Contains(found, "fail-at-") {
 		t.Errorf("found %s", found)
@@ -231,10 +232,10 @@ func TestExploreUncertain(t *testing.T) {
 // its own, and comes to the same finding and to nothing else.
 func TestReplayCommand(t *testing.T) {
 	if os.Getenv("CRASHTEST_REPLAY") != "" { // we are the replay: it is to fail
-		Explore(t, registerScenario("temp not synced"), Options{})
+		Explore(t, registerScenario(inject.DropFileSync), Options{})
 		return
 	}
-	first := finding(t, func(t testing.TB) { Explore(t, registerScenario("temp not synced"), Options{}) })
+	first := finding(t, func(t testing.TB) { Explore(t, registerScenario(inject.DropFileSync), Options{}) })
 	command := regexp.MustCompile(`cd .* && CRASHTEST_REPLAY=.* go test -run .* \.\n`).FindString(first)
 	if command == "" {
 		t.Fatalf("no command in\n%s", first)

@@ -19,7 +19,7 @@ type Delivery struct {
 	EnqueuedAt time.Time  `json:"enqueued_at"`
 	LastError  string     `json:"last_error,omitempty"`
 	Failures   uint64     `json:"failures" doc:"attempts so far that ended in a real failure"`
-	Lapses     uint64     `json:"lapses" doc:"claims so far that ended by reaping"`
+	Expiries   uint64     `json:"lapses" doc:"claims so far that ended by reaping"`
 }
 
 // DeliveryOf gives the form of a delivery.
@@ -27,6 +27,6 @@ func DeliveryOf(d queue.Delivery) Delivery {
 	r := d.Receipt
 	return Delivery{
 		r.String(), r.Queue, r.ID, r.Generation, r.Attempt, d.Fence, OrNull(d.Deadline), d.Key,
-		d.EnqueuedAt.UTC(), d.LastError, d.Failures, d.Lapses,
+		d.EnqueuedAt.UTC(), d.LastError, d.Failures, d.Expiries,
 	}
 }

@@ -17,8 +17,8 @@ type Entry struct {
 	NotBefore    *time.Time `json:"not_before"`
 	Key          string     `json:"key,omitempty"`
 	Attempts     uint64     `json:"attempts"`
-	Excused      uint64     `json:"excused"`
-	Lapses       uint64     `json:"lapses"`
+	Uncounted    uint64     `json:"excused"`
+	Expiries     uint64     `json:"lapses"`
 	LastError    string     `json:"last_error,omitempty"`
 	PayloadBytes int64      `json:"payload_bytes"`
 	Object       string     `json:"object,omitempty"`
@@ -40,7 +40,7 @@ func EntryOf(e queue.Entry) Entry {
 	l := Entry{
 		Queue: e.Queue, ID: e.ID, Generation: e.Generation, State: string(e.State), Seq: e.Seq,
 		EnqueuedAt: OrNull(e.EnqueuedAt), NotBefore: OrNull(e.NotBefore), Key: e.Key,
-		Attempts: e.Attempts, Excused: e.Excused, Lapses: e.Lapses, LastError: e.LastError,
+		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: e.LastError,
 		PayloadBytes: e.PayloadBytes, Object: e.Object,
 		Deadline: OrNull(e.Deadline), Overdue: e.Overdue, Label: e.Label, Fence: e.Fence, Returned: e.Returned,
 		FailedName: e.FailedName, Namespace: e.Namespace, FailedAt: OrNull(e.FailedAt),

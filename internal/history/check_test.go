@@ -24,7 +24,7 @@ var (
 	unknown  = Answer{Unknown: true}
 	dieP     = Step{Op: Die, Holder: "p"}
 	reapAll  = Step{Op: Reap}
-	byProof  = Answer{Reaped: []Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByProof, Lapses: 1}}}
+	byProof  = Answer{Reaped: []Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByProof, Expiries: 1}}}
 	listMail = Step{Op: List, Queue: "mail"}
 )
 
@@ -48,7 +48,7 @@ func TestCheck(t *testing.T) {
 	ack := Step{Op: Ack, Receipt: "s:mail:a:g.0:1"}
 	stale := Answer{Refused: queue.ErrStale.Error(), Current: 2}
 	loadA := Step{Op: Load, Queue: "mail", IDs: []string{"a"}}
-	second := Answer{Deliveries: []Delivered{{Receipt: "s:mail:a:g.0:2", Fence: 2, Lapses: 1}}}
+	second := Answer{Deliveries: []Delivered{{Receipt: "s:mail:a:g.0:2", Fence: 2, Expiries: 1}}}
 	type ops = []porcupine.Operation
 	there := ops{at(1, 2, enqueueA, accepted)}
 	taken := append(there, at(3, 4, claimA, given("g.0", 1)))

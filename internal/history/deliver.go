@@ -146,7 +146,7 @@ func (m *Model) take(q *line, x *message, st Step, got *Answer, i int) Delivered
 	return Delivered{
 		Receipt: m.receipt(st.Queue, x, receipt), Version: x.version, Key: x.key, Fence: x.fence,
 		Deadline: x.deadline, EnqueuedAt: x.enqueuedAt, LastError: x.lastError,
-		Failures: failures, Lapses: x.lapses,
+		Failures: failures, Expiries: x.lapses,
 	}
 }
 

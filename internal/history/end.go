@@ -144,8 +144,8 @@ func (m *Model) lapse(name string, seq int, why queue.ReapCause, st Step, got *A
 		x.holder = ""
 	}
 	q.counters.Reaped++
-	out := Reaped{Queue: name, ID: x.id, Attempt: x.attempts, Cause: why, Lapses: x.lapses}
-	if x.lapses >= orElse(st.Most, queue.DefaultMaxLapses) {
+	out := Reaped{Queue: name, ID: x.id, Attempt: x.attempts, Cause: why, Expiries: x.lapses}
+	if x.lapses >= orElse(st.Most, queue.DefaultMaxExpiries) {
 		text := fmt.Sprintf("lapsed %d times without settlement", x.lapses)
 		if x.lastError != "" {
 			text += "; last error: " + x.lastError

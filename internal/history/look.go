@@ -14,7 +14,7 @@ func look(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
 	case Status:
 		var status queue.Status
 		status, err = s.Status(ctx, queue.StatusOptions{Queues: st.Queues})
-		if err == nil && !status.Settled {
+		if err == nil && !status.Confirmed {
 			err = fmt.Errorf("an unsettled status: %+v", status.Owner)
 		}
 		a.Revision, a.Gauges, a.Complete = status.Revision, status.Queues, status.Complete()
@@ -26,7 +26,7 @@ func look(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
 		a.Revision, entries = page.Revision, page.Entries
 	case ListFailed:
 		var page queue.Page
-		page, err = s.ListFailed(ctx, queue.FailedOptions{Namespace: st.Space, Queue: st.Queue}, queue.ListOptions{Limit: queue.MaxClaim})
+		page, err = s.ListFailed(ctx, queue.FailedFilter{Namespace: st.Space, Queue: st.Queue}, queue.ListOptions{Limit: queue.MaxClaim})
 		a.Revision, entries = page.Revision, page.Entries
 	case Peek:
 		entries, err = s.Peek(ctx, st.Queue, st.N)
@@ -49,7 +49,7 @@ func sight(e queue.Entry) (Sight, error) {
 	s := Sight{
 		Queue: e.Queue, ID: e.ID, Gen: e.Generation, State: e.State, Key: e.Key,
 		EnqueuedAt: millis(e.EnqueuedAt), NotBefore: millis(e.NotBefore),
-		Attempts: e.Attempts, Excused: e.Excused, Lapses: e.Lapses, LastError: e.LastError,
+		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: e.LastError,
 		Returned: e.Returned, Fence: e.Fence, Deadline: millis(e.Deadline), Overdue: e.Overdue,
 		Failed: e.FailedName, Space: e.Namespace, FailedAt: millis(e.FailedAt),
 	}

@@ -144,20 +144,20 @@ func (a *Answer) deliver(ds ...queue.Delivery) error {
 		a.Deliveries = append(a.Deliveries, Delivered{
 			Receipt: d.Receipt.String(), Version: version, Key: d.Key, Fence: d.Fence,
 			Deadline: millis(d.Deadline), EnqueuedAt: millis(d.EnqueuedAt),
-			LastError: d.LastError, Failures: d.Failures, Lapses: d.Lapses,
+			LastError: d.LastError, Failures: d.Failures, Expiries: d.Expiries,
 		})
 	}
 	return nil
 }
 
 func reap(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (a Answer, err error) {
-	o := queue.ReapOptions{Queues: st.Queues, Limit: st.N, MaxLapses: st.Most}
+	o := queue.ReapOptions{Queues: st.Queues, Limit: st.N, MaxExpiries: st.Most}
 	if st.Receipt != "" {
 		o.Receipt = &r
 	}
 	out, err := s.Reap(ctx, o)
 	for _, x := range out {
-		a.Reaped = append(a.Reaped, Reaped{x.Queue, x.ID, x.Attempt, x.Cause, x.Lapses, x.FailedName})
+		a.Reaped = append(a.Reaped, Reaped{x.Queue, x.ID, x.Attempt, x.Cause, x.Expiries, x.FailedName})
 	}
 	return a, err
 }

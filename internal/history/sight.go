@@ -98,7 +98,7 @@ func (m *Model) sights(st Step, got *Answer, asked func(x message) bool) (out []
 func (m *Model) sight(st Step, name string, x *message) Sight {
 	s := Sight{
 		Queue: name, ID: x.id, Gen: x.gen, Key: x.key, EnqueuedAt: x.enqueuedAt,
-		Attempts: x.attempts, Excused: x.excused, Lapses: x.lapses, LastError: x.lastError,
+		Attempts: x.attempts, Uncounted: x.excused, Expiries: x.lapses, LastError: x.lastError,
 	}
 	if st.Op == Peek || st.Op == Show {
 		s.Version = x.version

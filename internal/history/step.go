@@ -134,17 +134,17 @@ type Delivered struct {
 	EnqueuedAt int64  `json:"enqueued_at"`
 	LastError  string `json:"last_error,omitempty"`
 	Failures   uint64 `json:"failures,omitempty"`
-	Lapses     uint64 `json:"lapses,omitempty"`
+	Expiries   uint64 `json:"lapses,omitempty"`
 }
 
 // A Reaped is a queue.Returned, as Reap gives it.
 type Reaped struct {
-	Queue   string          `json:"queue"`
-	ID      string          `json:"id"`
-	Attempt uint64          `json:"attempt"`
-	Cause   queue.ReapCause `json:"cause"`
-	Lapses  uint64          `json:"lapses"`
-	Failed  string          `json:"failed,omitempty"`
+	Queue    string          `json:"queue"`
+	ID       string          `json:"id"`
+	Attempt  uint64          `json:"attempt"`
+	Cause    queue.ReapCause `json:"cause"`
+	Expiries uint64          `json:"lapses"`
+	Failed   string          `json:"failed,omitempty"`
 }
 
 // A Sight is a queue.Entry, as far as every engine shows the same.
@@ -157,8 +157,8 @@ type Sight struct {
 	EnqueuedAt int64       `json:"enqueued_at"`
 	NotBefore  int64       `json:"not_before,omitempty"`
 	Attempts   uint64      `json:"attempts,omitempty"`
-	Excused    uint64      `json:"excused,omitempty"`
-	Lapses     uint64      `json:"lapses,omitempty"`
+	Uncounted  uint64      `json:"excused,omitempty"`
+	Expiries   uint64      `json:"lapses,omitempty"`
 	LastError  string      `json:"last_error,omitempty"`
 	Returned   string      `json:"returned,omitempty"`
 	Receipt    string      `json:"receipt,omitempty"`

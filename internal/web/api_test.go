@@ -61,7 +61,7 @@ func TestLifeThroughTheAPI(t *testing.T) {
 	if got := must[extendOut](t, 200, do("/v1/extend", `{"receipt":"`+d.Receipt+`","lease_ms":7200000}`)); got.Deadline == nil || !got.Deadline.After(*d.Deadline) {
 		t.Errorf("extended to %v from %v", got.Deadline, d.Deadline)
 	}
-	if got := must[returnedLine](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","cause":"no net"}`)); got.Result != "returned" {
+	if got := must[returnedLine](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","delay_ms":0,"cause":"no net"}`)); got.Result != "returned" {
 		t.Errorf("retried: %+v", got)
 	}
 	d = claimOne()
@@ -98,7 +98,7 @@ func TestLifeThroughTheAPI(t *testing.T) {
 		t.Errorf("claimed while paused: %+v", got)
 	}
 	st := must[statusLine](t, 200, second(s.get("/v1/status?queue=chat/in&queue=other&oldest=true")))
-	if q := st.Queues["chat/in"]; !q.Paused || q.Pending != 2 || q.Counters.Completed != 1 || q.Oldest == nil || len(st.Queues) != 2 || !st.Settled || st.Store != "teststore" {
+	if q := st.Queues["chat/in"]; !q.Paused || q.Pending != 2 || q.Counters.Completed != 1 || q.Oldest == nil || len(st.Queues) != 2 || !st.Confirmed || st.Store != "teststore" {
 		t.Errorf("status: %+v", st)
 	}
 	do("/v1/resume", `{"queue":"chat/in"}`)
@@ -218,7 +218,7 @@ func TestClaimReaps(t *testing.T) {
 	}
 	now = now.Add(time.Second)
 	next := must[claimedLine](t, 200, second(s.post("/v1/claim", `{"queue":"mail","lease_ms":1000}`)))
-	if len(next.Deliveries) != 1 || next.Deliveries[0].Attempt != 2 || next.Deliveries[0].Lapses != 1 {
+	if len(next.Deliveries) != 1 || next.Deliveries[0].Attempt != 2 || next.Deliveries[0].Expiries != 1 {
 		t.Fatalf("after the deadline: %+v", next)
 	}
 	status, text := s.post("/v1/ack", `{"receipt":"`+first.Deliveries[0].Receipt+`"}`)
@@ -236,7 +236,7 @@ func TestClaimReapsWhileItWaits(t *testing.T) {
 		_, _ = s.post("/v1/claim", `{"queue":"mail","lease_ms":7000}`)
 		began := time.Now()
 		got := must[claimedLine](t, 200, second(s.post("/v1/claim", `{"queue":"mail","lease_ms":1000,"wait_ms":25000}`)))
-		if len(got.Deliveries) != 1 || got.Deliveries[0].Attempt != 2 || got.Deliveries[0].Lapses != 1 {
+		if len(got.Deliveries) != 1 || got.Deliveries[0].Attempt != 2 || got.Deliveries[0].Expiries != 1 {
 			t.Fatalf("got %+v", got)
 		}
 		if took := time.Since(began); took != 2*reapEvery {
@@ -304,8 +304,25 @@ func TestAClientThatGoesInItsClaim(t *testing.T) {
 			t.Errorf("%s: it was given %s", path, body)
 		}
 		status, body = s.get("/v1/message?queue=mail&id=a")
-		if e := must[entriesLine](t, status, body).Entries[0]; e.State != "ready" || e.Attempts != e.Excused {
+		if e := must[entriesLine](t, status, body).Entries[0]; e.State != "ready" || e.Attempts != e.Uncounted {
 			t.Errorf("%s: %+v", path, e)
 		}
+	}
+}
+
+func TestRetryBacksOffByDefault(t *testing.T) {
+	s := newScene(t)
+	now := time.Now().Truncate(time.Millisecond)
+	s.store.Store = memory.New(&memory.Options{Now: func() time.Time { return now }})
+	claim := func() []deliveryLine {
+		return must[claimedLine](t, 200, second(s.post("/v1/claim", `{"queue":"mail","lease_ms":60000}`))).Deliveries
+	}
+	s.post("/v1/enqueue", `{"queue":"mail","payload":1}`)
+	s.post("/v1/retry", `{"receipt":"`+claim()[0].Receipt+`"}`)
+	if len(claim()) != 0 {
+		t.Fatal("the message is due at once")
+	}
+	if now = now.Add(2 * time.Second); len(claim()) != 1 {
+		t.Error("the message is not due after the longest first delay")
 	}
 }

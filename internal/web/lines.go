@@ -57,13 +57,13 @@ type returnedLine struct {
 	Result     string     `json:"result" doc:"returned, or failed: it reached the cap"`
 	Cause      string     `json:"cause,omitempty" doc:"of a reaping: deadline, proof or operator"`
 	Attempt    uint64     `json:"attempt" doc:"of the claim that ended"`
-	Lapses     uint64     `json:"lapses,omitempty"`
+	Expiries   uint64     `json:"lapses,omitempty"`
 	NotBefore  *time.Time `json:"not_before,omitempty" doc:"when it is due again; left out: at once"`
 	FailedName string     `json:"failed_name,omitempty"`
 }
 
 func returnedOf(r queue.Returned) returnedLine {
-	l := returnedLine{r.Queue, r.ID, "returned", string(r.Cause), r.Attempt, r.Lapses, forms.OrNull(r.NotBefore), r.FailedName}
+	l := returnedLine{r.Queue, r.ID, "returned", string(r.Cause), r.Attempt, r.Expiries, forms.OrNull(r.NotBefore), r.FailedName}
 	if r.FailedName != "" {
 		l.Result = "failed"
 	}
@@ -76,12 +76,12 @@ type queueLine struct {
 }
 
 type statusLine struct {
-	Store    string               `json:"store" doc:"the store's id"`
-	Now      time.Time            `json:"now" doc:"by the server's clock"`
-	Revision uint64               `json:"revision"`
-	Settled  bool                 `json:"settled" doc:"false: a dead owner's work is open, or the look was not under the lock; the store may need the operator"`
-	Owner    *queue.Owner         `json:"owner" doc:"whose work is open"`
-	Queues   map[string]queueLine `json:"queues"`
+	Store     string               `json:"store" doc:"the store's id"`
+	Now       time.Time            `json:"now" doc:"by the server's clock"`
+	Revision  uint64               `json:"revision"`
+	Confirmed bool                 `json:"settled" doc:"false: a dead owner's work is open, or the look was not under the lock; the store may need the operator"`
+	Owner     *queue.Owner         `json:"owner" doc:"whose work is open"`
+	Queues    map[string]queueLine `json:"queues"`
 }
 
 type entryLine struct {
@@ -95,14 +95,14 @@ func entryOf(e queue.Entry) entryLine {
 }
 
 type pageLine struct {
-	Entries  []entryLine `json:"entries"`
-	Next     string      `json:"next" doc:"pass as after for the next page; empty: this was the last"`
-	Revision uint64      `json:"revision"`
-	Settled  bool        `json:"settled"`
+	Entries   []entryLine `json:"entries"`
+	Next      string      `json:"next" doc:"pass as after for the next page; empty: this was the last"`
+	Revision  uint64      `json:"revision"`
+	Confirmed bool        `json:"settled"`
 }
 
 func pageOf(p queue.Page) pageLine {
-	l := pageLine{Entries: []entryLine{}, Next: p.Next, Revision: p.Revision, Settled: p.Settled}
+	l := pageLine{Entries: []entryLine{}, Next: p.Next, Revision: p.Revision, Confirmed: p.Confirmed}
 	for _, e := range p.Entries {
 		l.Entries = append(l.Entries, entryOf(e))
 	}

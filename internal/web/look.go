@@ -6,7 +6,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	holdfast "example.com/holdfast/v2"
 
@@ -35,12 +34,12 @@ func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err er
 		return out, err
 	}
 	out = statusLine{
-		Store: s.Store.ID(), Now: time.Now().UTC(), Revision: st.Revision, Settled: st.Settled, Owner: st.Owner,
+		Store: s.Store.ID(), Now: s.now().UTC(), Revision: st.Revision, Confirmed: st.Confirmed, Owner: st.Owner,
 		Queues: map[string]queueLine{},
 	}
 	looked := 0
 	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
-		l := queueLine{Queue: forms.QueueOf(st.Queues[name], st.Settled)}
+		l := queueLine{Queue: forms.QueueOf(st.Queues[name], st.Confirmed)}
 		if in.Oldest && l.Unacked > 0 && looked < maxOldest {
 			looked++
 			p, err := s.Store.List(ctx, name, queue.ListOptions{Limit: 1})
@@ -110,12 +109,12 @@ func failed(ctx context.Context, s *Server, in failedListIn) (out pageLine, err 
 	if err != nil {
 		return out, err
 	}
-	p, err := s.Store.ListFailed(ctx, queue.FailedOptions{Namespace: in.Namespace, Queue: in.Queue}, o)
+	p, err := s.Store.ListFailed(ctx, queue.FailedFilter{Namespace: in.Namespace, Queue: in.Queue}, o)
 	return pageOf(p), err
 }
 
 func failedMessage(ctx context.Context, s *Server, in failedIn) (entryLine, error) {
-	e, err := s.Store.ShowFailed(ctx, in.Name, queue.FailedOptions{Namespace: in.Namespace})
+	e, err := s.Store.ShowFailed(ctx, in.Name, queue.FailedFilter{Namespace: in.Namespace})
 	return entryOf(e), err
 }
 
@@ -132,15 +131,15 @@ type statsLine struct {
 	Syncs        uint64 `json:"syncs" doc:"calls of fsync by commits"`
 	BytesWritten uint64 `json:"bytes_written"`
 	ObjectsMade  uint64 `json:"objects_made"`
-	RunsSealed   uint64 `json:"runs_sealed"`
-	RunsRead     uint64 `json:"runs_read"`
+	IndexObjects uint64 `json:"index_objects"`
+	IndexReads   uint64 `json:"index_reads"`
 	LastRevision uint64 `json:"last_revision" doc:"of this server's newest commit"`
 }
 
 func statsOf(s holdfast.Stats) statsLine {
 	return statsLine{
 		s.Calls, s.Rounds, s.LargestRound, s.Commits, s.Retries, s.Uncertain, s.LockWaits, s.Parses, s.Syncs,
-		s.BytesWritten, s.ObjectsMade, s.RunsSealed, s.RunsRead, s.LastRevision,
+		s.BytesWritten, s.ObjectsMade, s.IndexObjects, s.IndexReads, s.LastRevision,
 	}
 }
 

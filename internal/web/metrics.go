@@ -59,7 +59,7 @@ type look struct {
 // lookMetrics begins with those two that a look has which failed.
 var lookMetrics = []metric[look]{
 	ofStore("up", "1 if the store's status could be read for this scrape, else 0.", func(l look) uint64 { return flag(l.err == nil) }),
-	ofStore("settled", "1 if the status is committed and no dead owner's work is open, else 0.", func(l look) uint64 { return flag(l.err == nil && l.status.Settled) }),
+	ofStore("settled", "1 if the status is committed and no dead owner's work is open, else 0.", func(l look) uint64 { return flag(l.err == nil && l.status.Confirmed) }),
 	ofStore("revision", "The store's revision: one more with each commit of any process.", func(l look) uint64 { return l.status.Revision }),
 	ofStore("queues", "Queues of the store.", func(l look) uint64 { return uint64(len(l.status.Queues)) }),
 	ofStore("queues_hidden", "Queues without metrics of their own, past the bound of 500.", func(l look) uint64 { return uint64(l.hidden) }),
@@ -100,8 +100,8 @@ var handleMetrics = []metric[holdfast.Stats]{
 	ofHandle("syncs_total", "Calls of fsync by commits.", func(s holdfast.Stats) uint64 { return s.Syncs }),
 	ofHandle("written_bytes_total", "Bytes that commits wrote: payloads, runs and states.", func(s holdfast.Stats) uint64 { return s.BytesWritten }),
 	ofHandle("objects_made_total", "Payload objects that commits made.", func(s holdfast.Stats) uint64 { return s.ObjectsMade }),
-	ofHandle("runs_sealed_total", "Runs that commits sealed.", func(s holdfast.Stats) uint64 { return s.RunsSealed }),
-	ofHandle("runs_read_total", "Runs that were read from the disk.", func(s holdfast.Stats) uint64 { return s.RunsRead }),
+	ofHandle("index_objects_total", "Index segments and manifests written.", func(s holdfast.Stats) uint64 { return s.IndexObjects }),
+	ofHandle("index_reads_total", "Index reads that missed the cache.", func(s holdfast.Stats) uint64 { return s.IndexReads }),
 	ofHandle("last_revision", "The revision of this server's newest commit; 0 before the first.", func(s holdfast.Stats) uint64 { return s.LastRevision }),
 }
 

@@ -70,7 +70,7 @@ func TestMetrics(t *testing.T) {
 // The queues past the bound are counted, and the same ones are shown each time.
 func TestMetricsAreBounded(t *testing.T) {
 	s := newScene(t)
-	st := queue.Status{Settled: true, Queues: map[string]queue.QueueStatus{}}
+	st := queue.Status{Confirmed: true, Queues: map[string]queue.QueueStatus{}}
 	for i := range maxQueues + 7 {
 		st.Queues[fmt.Sprintf("q%04d", i)] = queue.QueueStatus{Ready: 1}
 	}

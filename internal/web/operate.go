@@ -9,10 +9,10 @@ import (
 )
 
 type reapIn struct {
-	Queues    []string `json:"queues" doc:"left out: all"`
-	Receipt   string   `json:"receipt" doc:"or one claim, which is ended whatever its deadline: the operator's act"`
-	Limit     int      `json:"limit" doc:"the most leases to end. Left out: 100"`
-	MaxLapses uint64   `json:"max_lapses" doc:"at this many lapses, this one among them, a message is failed. Left out: 10"`
+	Queues      []string `json:"queues" doc:"left out: all"`
+	Receipt     string   `json:"receipt" doc:"or one claim, which is ended whatever its deadline: the operator's act"`
+	Limit       int      `json:"limit" doc:"the most leases to end. Left out: 100"`
+	MaxExpiries uint64   `json:"max_lapses" doc:"at this many lapses, this one among them, a message is failed. Left out: 10"`
 }
 
 type reapOut struct {
@@ -20,7 +20,7 @@ type reapOut struct {
 }
 
 func reap(ctx context.Context, s *Server, in reapIn) (out reapOut, err error) {
-	o := queue.ReapOptions{Queues: in.Queues, Limit: in.Limit, MaxLapses: in.MaxLapses}
+	o := queue.ReapOptions{Queues: in.Queues, Limit: in.Limit, MaxExpiries: in.MaxExpiries}
 	if in.Receipt != "" {
 		r, err := queue.ParseReceipt(in.Receipt)
 		if err != nil {

@@ -9,17 +9,22 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/memory"
 )
 
 // hostile is text that would be markup if anybody made markup of it.
 const hostile = `<img src=x onerror=document.title='owned'><b id=owned>bold</b>`
 
 // fill gives the scene two queues with something in every place of the page.
+// It stops the clocks of the store and the server.
 func (s *webScene) fill() {
 	s.t.Helper()
+	s.now = func() time.Time { return time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC) }
+	s.store.Store = memory.New(&memory.Options{Now: s.now})
 	do := func(path, body string, args ...any) string {
 		s.t.Helper()
 		status, text := s.post(path, fmt.Sprintf(body, args...))
@@ -38,11 +43,11 @@ func (s *webScene) fill() {
 		d := must[claimedLine](s.t, 200, do("/v1/claim", `{"queue":"mail","lease_ms":600000}`)).Deliveries[0]
 		do("/v1/fail", `{"receipt":%q,"cause":%q}`, d.Receipt, "smtp: 550 mailbox unavailable "+hostile)
 	}
-	do("/v1/enqueue", `{"queue":"mail","id":"later","payload":{"a":[1,2,3]},"delay_ms":7200000}`)
+	do("/v1/enqueue", `{"queue":"mail","id":"later","payload":{"a":[1,2,3]},"not_before":"2026-01-02T14:00:00Z"}`)
 	do("/v1/enqueue", `{"queue":"mail","id":"next","payload":"<i>x</i>"}`)
 }
 
-// site serves the scene on a real address; change may plant a fault in the page's files and
+// site serves the scene on a real address; change may inject a fault into the page's files and
 // headers.
 func (s *webScene) site(change func(path, text string, h http.Header) string) (url string) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -127,6 +132,13 @@ func TestPage(t *testing.T) {
 		t.Skip("a browser tells nothing of races, and takes its time")
 	}
 	b := newBrowser(t) // one for all: its start is the longest of it
+	// Stop the page's clock and its periodic refresh. The clock differs from the
+	// server's, so relative times are right only if the page corrects for that.
+	b.ask("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": `{
+		Date.now = () => 1e12;
+		const real = setTimeout;
+		window.setTimeout = (f, ms) => (ms >= 1000 ? 0 : real(f, ms));
+	}`}, nil)
 	t.Run("payloads are text", func(t *testing.T) { payloadsAreText(t, b) })
 	t.Run("use", func(t *testing.T) { usePage(t, b) })
 }
@@ -150,7 +162,7 @@ func usePage(t *testing.T, b *browser) {
 			t.Error("the page is open, or the wrong token is kept")
 		}
 	})
-	b.forgets() // the planted faults of other tests, and the 401 here
+	b.forgets() // the injected faults of other tests, and the 401 here
 	b.login(url)
 	t.Run("the token stays in the tab", func(t *testing.T) {
 		defer b.in(t)()
@@ -174,7 +186,7 @@ func usePage(t *testing.T, b *browser) {
 	t.Run("holders and failures", func(t *testing.T) {
 		defer b.in(t)()
 		text := eval[string](b, `document.getElementById("queue").innerText`)
-		for _, want := range []string{"worker-3", "ends in 9 min", "smtp: 550 mailbox unavailable " + hostile, "later", "scheduled, due in 1 h"} {
+		for _, want := range []string{"worker-3", "ends in 10 min", "smtp: 550 mailbox unavailable " + hostile, "later", "scheduled, due in 2 h 0 min"} {
 			if !strings.Contains(text, want) {
 				t.Errorf("%q is missing in\n%s", want, text)
 			}
@@ -220,7 +232,7 @@ func usePage(t *testing.T, b *browser) {
 		}
 		b.press("Escape", 27, "")
 		b.mustBecome(`!document.getElementById("confirm").open`)
-		if _, err := s.store.ShowFailed(t.Context(), "welcome-ann", queue.FailedOptions{}); err != nil {
+		if _, err := s.store.ShowFailed(t.Context(), "welcome-ann", queue.FailedFilter{}); err != nil {
 			t.Errorf("after Escape: %v", err)
 		}
 	})
@@ -238,7 +250,7 @@ func usePage(t *testing.T, b *browser) {
 			b.press("Enter", 13, "\r")
 			b.mustBecome(step.gone)
 		}
-		_, err := s.store.ShowFailed(t.Context(), "welcome-ann", queue.FailedOptions{})
+		_, err := s.store.ShowFailed(t.Context(), "welcome-ann", queue.FailedFilter{})
 		st, _ := s.store.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}})
 		if q := st.Queues["mail"]; !errors.Is(err, queue.ErrNotFailed) || q.Failed != 0 || q.Processing != 0 || !q.Paused || q.Counters.Reprocessed != 1 {
 			t.Errorf("the store: %+v, %v", q, err)
@@ -299,15 +311,17 @@ func payloadsAreText(t *testing.T, b *browser) {
 	s := newScene(t)
 	s.fill()
 	b.screen(360, 740, true)
-	const asText = `$("message-payload").textContent = `
+	// The injected fault makes the payload element parse its text as HTML.
+	const fault = `
+Object.defineProperty(document.getElementById("message-payload"), "textContent", {
+	get() { return this.innerText; },
+	set(text) { this.innerHTML = text; },
+});`
 	asMarkup := func(path, text string, h http.Header) string {
 		if path != "/page.js" {
 			return text
 		}
-		if strings.Count(text, asText) != 1 {
-			t.Fatalf("page.js has %s %d times: plant anew", asText, strings.Count(text, asText))
-		}
-		return strings.Replace(text, asText, `$("message-payload").innerHTML = `, 1)
+		return text + fault
 	}
 	for _, c := range []struct {
 		name   string

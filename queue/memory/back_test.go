@@ -53,8 +53,8 @@ func TestCaps(t *testing.T) {
 				return s, s.take("m")
 			}
 			_, d := begin()
-			if d.Failures != c.failures || d.Lapses != c.lapses || d.Attempt() != uint64(len(c.history))+1 {
-				t.Errorf("attempt %d tells %d failures, %d lapses", d.Attempt(), d.Failures, d.Lapses)
+			if d.Failures != c.failures || d.Expiries != c.lapses || d.Attempt() != uint64(len(c.history))+1 {
+				t.Errorf("attempt %d tells %d failures, %d lapses", d.Attempt(), d.Failures, d.Expiries)
 			}
 			for _, below := range []bool{true, false} {
 				s, d := begin()
@@ -76,8 +76,8 @@ func TestCaps(t *testing.T) {
 				if below {
 					most++
 				}
-				reaped := s.reaps(queue.ReapOptions{Receipt: &d.Receipt, MaxLapses: most}, 1)[0]
-				if failed := reaped.FailedName == "m"; failed == below || reaped.Lapses != c.lapses+1 || reaped.Attempt != d.Attempt() {
+				reaped := s.reaps(queue.ReapOptions{Receipt: &d.Receipt, MaxExpiries: most}, 1)[0]
+				if failed := reaped.FailedName == "m"; failed == below || reaped.Expiries != c.lapses+1 || reaped.Attempt != d.Attempt() {
 					t.Errorf("a reaping at most %d lapses: %+v", most, reaped)
 				}
 			}
@@ -96,9 +96,9 @@ func TestDefaultCaps(t *testing.T) {
 			t.Errorf("failure %d: %+v", n, out)
 		}
 	}
-	for n := 1; n <= queue.DefaultMaxLapses; n++ {
+	for n := 1; n <= queue.DefaultMaxExpiries; n++ {
 		r := s.take("n").Receipt
-		if out := s.reaps(queue.ReapOptions{Receipt: &r}, 1); (out[0].FailedName != "") != (n == queue.DefaultMaxLapses) {
+		if out := s.reaps(queue.ReapOptions{Receipt: &r}, 1); (out[0].FailedName != "") != (n == queue.DefaultMaxExpiries) {
 			t.Errorf("lapse %d: %+v", n, out)
 		}
 	}
@@ -122,8 +122,8 @@ func TestLastError(t *testing.T) {
 		t.Errorf("a long cause: %d bytes kept", len(got))
 	}
 	r := mustShow(s, "m").Receipt
-	s.reaps(queue.ReapOptions{Receipt: &r, MaxLapses: 1}, 1)
-	e, err := s.ShowFailed(bg, "m", queue.FailedOptions{})
+	s.reaps(queue.ReapOptions{Receipt: &r, MaxExpiries: 1}, 1)
+	e, err := s.ShowFailed(bg, "m", queue.FailedFilter{})
 	s.must(err)
 	if want := "lapsed 1 times without settlement; last error: é"; !strings.HasPrefix(e.LastError, want) || len(e.LastError) > queue.MaxErrorBytes {
 		t.Errorf("at the cap of lapses: %d bytes, %.60q", len(e.LastError), e.LastError)
@@ -131,8 +131,8 @@ func TestLastError(t *testing.T) {
 
 	s.puts("n")
 	r = s.take("n").Receipt
-	s.reaps(queue.ReapOptions{Receipt: &r, MaxLapses: 1}, 1)
-	e, err = s.ShowFailed(bg, "n", queue.FailedOptions{})
+	s.reaps(queue.ReapOptions{Receipt: &r, MaxExpiries: 1}, 1)
+	e, err = s.ShowFailed(bg, "n", queue.FailedFilter{})
 	s.must(err)
 	s.is("without an earlier one", e.LastError, "lapsed 1 times without settlement")
 }

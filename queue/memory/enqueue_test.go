@@ -150,7 +150,7 @@ func TestPayloadBytes(t *testing.T) {
 	check("load", d.Payload)
 	_, err = s.Fail(bg, d.Receipt, queue.FailOptions{})
 	s.must(err)
-	failed, err := s.ShowFailed(bg, "m", queue.FailedOptions{})
+	failed, err := s.ShowFailed(bg, "m", queue.FailedFilter{})
 	s.must(err)
 	check("failed", failed.Payload)
 	s.must(s.Reprocess(bg, "m", queue.ReprocessOptions{}))

@@ -58,7 +58,7 @@ func TestReprocess(t *testing.T) {
 				t.Errorf("at place %d, want its old one", shown.Seq)
 			}
 			d := s.take("m")
-			if d.Attempt() != 4 || d.Failures != 0 || d.Lapses != 0 || d.LastError != "no" || d.Receipt.Generation != shown.Generation {
+			if d.Attempt() != 4 || d.Failures != 0 || d.Expiries != 0 || d.LastError != "no" || d.Receipt.Generation != shown.Generation {
 				t.Errorf("delivered %+v", d)
 			}
 		})
@@ -91,7 +91,7 @@ func TestFailedNamespace(t *testing.T) {
 	s.must(s.SetFailedNamespace(bg, "b", "elsewhere"))
 
 	for space, from := range map[string]string{"": "a", "aside": "b", "of/c": "c", "elsewhere": ""} {
-		page, err := s.ListFailed(bg, queue.FailedOptions{Namespace: space}, queue.ListOptions{})
+		page, err := s.ListFailed(bg, queue.FailedFilter{Namespace: space}, queue.ListOptions{})
 		s.must(err)
 		got := ""
 		for _, e := range page.Entries {
@@ -128,6 +128,6 @@ func TestPurge(t *testing.T) {
 	s.must(s.Purge(bg, "m", queue.PurgeOptions{}))
 	s.is("counters", s.counted(), "enqueued 1, claimed 1, failed 1, purged 1")
 	s.wants(s.Purge(bg, "m", queue.PurgeOptions{}), queue.ErrNotFailed)
-	_, err = s.ShowFailed(bg, "m", queue.FailedOptions{})
+	_, err = s.ShowFailed(bg, "m", queue.FailedFilter{})
 	s.wants(err, queue.ErrNotFailed)
 }

@@ -38,8 +38,8 @@ func TestList(t *testing.T) {
 					}
 				}
 				pages = append(pages, strings.Join(ids, " "))
-				if !page.Settled || page.Revision != s.db.revision {
-					t.Errorf("page of revision %d, settled %v", page.Revision, page.Settled)
+				if !page.Confirmed || page.Revision != s.db.revision {
+					t.Errorf("page of revision %d, settled %v", page.Revision, page.Confirmed)
 				}
 				if o.After = page.Next; o.After == "" {
 					break
@@ -57,7 +57,7 @@ func TestList(t *testing.T) {
 		s.is("next", page.Entries[0].ID, "m3")
 	})
 	page, err := s.List(bg, "unknown", queue.ListOptions{})
-	if err != nil || len(page.Entries) != 0 || page.Next != "" || !page.Settled {
+	if err != nil || len(page.Entries) != 0 || page.Next != "" || !page.Confirmed {
 		t.Errorf("an unknown queue: %+v, %v", page, err)
 	}
 	for _, after := range []string{"x", "-1", "1.0", "18446744073709551615"} {
@@ -79,16 +79,16 @@ func TestListFailed(t *testing.T) {
 		s.must(err)
 	}
 	for _, c := range []struct {
-		f     queue.FailedOptions
+		f     queue.FailedFilter
 		limit int
 		pages string
 	}{
-		{queue.FailedOptions{}, 0, "B a c d"},
-		{queue.FailedOptions{}, 3, "B a c | d"},
-		{queue.FailedOptions{}, 4, "B a c d"},
-		{queue.FailedOptions{Queue: "mail"}, 2, "B c | d"},
-		{queue.FailedOptions{Queue: "unknown"}, 2, ""},
-		{queue.FailedOptions{Namespace: "aside"}, 2, ""},
+		{queue.FailedFilter{}, 0, "B a c d"},
+		{queue.FailedFilter{}, 3, "B a c | d"},
+		{queue.FailedFilter{}, 4, "B a c d"},
+		{queue.FailedFilter{Queue: "mail"}, 2, "B c | d"},
+		{queue.FailedFilter{Queue: "unknown"}, 2, ""},
+		{queue.FailedFilter{Namespace: "aside"}, 2, ""},
 	} {
 		var pages []string
 		for o := (queue.ListOptions{Limit: c.limit}); ; {
@@ -105,7 +105,7 @@ func TestListFailed(t *testing.T) {
 		}
 		s.is(fmt.Sprintf("%+v", c.f), strings.Join(pages, " | "), c.pages)
 	}
-	e, err := s.ShowFailed(bg, "a", queue.FailedOptions{})
+	e, err := s.ShowFailed(bg, "a", queue.FailedFilter{})
 	s.must(err)
 	if e.Queue != "post" || e.State != queue.Failed || e.Attempts != 1 || e.LastError != "no a" || !e.FailedAt.Equal(noon.Add(2*time.Second)) || string(e.Payload) != "1" {
 		t.Errorf("got %+v", e)
@@ -124,18 +124,18 @@ func TestLookRefusals(t *testing.T) {
 		"list: limit":      func() error { _, err := s.List(bg, "mail", queue.ListOptions{Limit: -1}); return err },
 		"list: too many":   func() error { _, err := s.List(bg, "mail", queue.ListOptions{Limit: queue.MaxClaim + 1}); return err },
 		"list failed: queue name": func() error {
-			_, err := s.ListFailed(bg, queue.FailedOptions{Queue: "ack"}, queue.ListOptions{})
+			_, err := s.ListFailed(bg, queue.FailedFilter{Queue: "ack"}, queue.ListOptions{})
 			return err
 		},
 		"list failed: namespace": func() error {
-			_, err := s.ListFailed(bg, queue.FailedOptions{Namespace: "/"}, queue.ListOptions{})
+			_, err := s.ListFailed(bg, queue.FailedFilter{Namespace: "/"}, queue.ListOptions{})
 			return err
 		},
 		"list failed: limit": func() error {
-			_, err := s.ListFailed(bg, queue.FailedOptions{}, queue.ListOptions{Limit: -1})
+			_, err := s.ListFailed(bg, queue.FailedFilter{}, queue.ListOptions{Limit: -1})
 			return err
 		},
-		"show failed: name":  func() error { _, err := s.ShowFailed(bg, ".", queue.FailedOptions{}); return err },
+		"show failed: name":  func() error { _, err := s.ShowFailed(bg, ".", queue.FailedFilter{}); return err },
 		"status: queue name": func() error { _, err := s.Status(bg, queue.StatusOptions{Queues: []string{"ack"}}); return err },
 		"wait: queue name":   func() error { _, err := s.Wait(bg, queue.WaitOptions{Queues: []string{"ack"}}); return err },
 		"wait: two queues": func() error {
@@ -168,7 +168,7 @@ func TestStatus(t *testing.T) {
 	if unknown != (queue.QueueStatus{}) || !unknown.Complete() {
 		t.Errorf("an unknown queue: %+v", unknown)
 	}
-	if !st.Settled || st.Owner != nil || st.Revision != 4 || st.Orphans != -1 || st.OrphanBytes != -1 || st.Complete() {
+	if !st.Confirmed || st.Owner != nil || st.Revision != 4 || st.Orphans != -1 || st.OrphanBytes != -1 || st.Complete() {
 		t.Errorf("got %+v", st)
 	}
 	st, err = s.Status(bg, queue.StatusOptions{Orphans: true})

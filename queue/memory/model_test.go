@@ -306,7 +306,7 @@ func (m *memRun) load() {
 }
 
 func (m *memRun) reap() {
-	o := queue.ReapOptions{MaxLapses: pick[uint64](m, "most", 1, 2, 0)}
+	o := queue.ReapOptions{MaxExpiries: pick[uint64](m, "most", 1, 2, 0)}
 	if pick(m, "named", false, true) {
 		r := m.receipt()
 		o.Receipt = &r
@@ -343,7 +343,7 @@ func (m *memRun) reap() {
 
 func (m *memRun) failed() {
 	space := pick(m, "namespace", "", "aside")
-	page, err := m.ListFailed(bg, queue.FailedOptions{Namespace: space}, queue.ListOptions{})
+	page, err := m.ListFailed(bg, queue.FailedFilter{Namespace: space}, queue.ListOptions{})
 	m.must(err)
 	if len(page.Entries) == 0 {
 		m.wants(m.Purge(bg, "a", queue.PurgeOptions{Namespace: space}), queue.ErrNotFailed)

@@ -66,7 +66,7 @@ func TestReap(t *testing.T) {
 			s.must(err)
 			s.is("reaped", reapedIDs(out), c.want)
 			for _, r := range out {
-				if r.Cause != queue.ByDeadline || r.Attempt != 1 || r.Lapses != 1 || r.FailedName != "" || !r.NotBefore.IsZero() {
+				if r.Cause != queue.ByDeadline || r.Attempt != 1 || r.Expiries != 1 || r.FailedName != "" || !r.NotBefore.IsZero() {
 					t.Errorf("got %+v", r)
 				}
 				if st := s.status(r.Queue); st.Counters.Reaped == 0 || st.Pending != st.Counters.Reaped {
@@ -95,7 +95,7 @@ func TestReapOneClaim(t *testing.T) {
 	s.claims(queue.ClaimOptions{Lease: queue.NoDeadline})
 	r := mustShow(s, "m").Receipt
 	s.reaps(queue.ReapOptions{}, 0)
-	if out := s.reaps(queue.ReapOptions{Receipt: &r}, 1)[0]; out.Cause != queue.ByOperator || out.Lapses != 1 || out.ID != "m" || out.Queue != "mail" {
+	if out := s.reaps(queue.ReapOptions{Receipt: &r}, 1)[0]; out.Cause != queue.ByOperator || out.Expiries != 1 || out.ID != "m" || out.Queue != "mail" {
 		t.Errorf("got %+v", out)
 	}
 	s.is("live", s.live(), "m ready reaped 1-0-1")

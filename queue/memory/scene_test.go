@@ -146,7 +146,7 @@ func (s *scene) live() string {
 	s.t.Helper()
 	page, err := s.List(bg, "mail", queue.ListOptions{})
 	s.must(err)
-	failed, err := s.ListFailed(bg, queue.FailedOptions{}, queue.ListOptions{})
+	failed, err := s.ListFailed(bg, queue.FailedFilter{}, queue.ListOptions{})
 	s.must(err)
 	var out []string
 	for _, e := range append(page.Entries, failed.Entries...) {
@@ -157,7 +157,7 @@ func (s *scene) live() string {
 		if e.Returned != "" {
 			text += " " + e.Returned
 		}
-		text += fmt.Sprintf(" %d-%d-%d", e.Attempts, e.Excused, e.Lapses)
+		text += fmt.Sprintf(" %d-%d-%d", e.Attempts, e.Uncounted, e.Expiries)
 		if !e.NotBefore.IsZero() {
 			text += fmt.Sprintf(" +%v", e.NotBefore.Sub(noon))
 		}

@@ -162,7 +162,7 @@ func TestReceiptIn(t *testing.T) {
 		}, queue.ErrGone, gone, 0, ""},
 		{"failed at the cap of lapses", func(s *scene) queue.Receipt {
 			r := leased1(s)
-			s.reaps(queue.ReapOptions{Receipt: &r, MaxLapses: 1}, 1)
+			s.reaps(queue.ReapOptions{Receipt: &r, MaxExpiries: 1}, 1)
 			return r
 		}, queue.ErrGone, gone, 0, ""},
 		{"cleared", func(s *scene) queue.Receipt {

@@ -80,7 +80,7 @@ func TestUpdateDefaults(t *testing.T) {
 	}
 	_, err = s.Update(bg, queue.FailChange{Receipt: mustShow(s, "a").Receipt, Options: queue.FailOptions{Cause: strings.Repeat("é", 600)}})
 	s.must(err)
-	e, err := s.ShowFailed(bg, "a", queue.FailedOptions{})
+	e, err := s.ShowFailed(bg, "a", queue.FailedFilter{})
 	s.must(err)
 	s.is("a long cause", e.LastError, strings.Repeat("é", 512))
 }

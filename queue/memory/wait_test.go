@@ -213,7 +213,7 @@ func TestWait(t *testing.T) {
 	wait := func(s *scene, o queue.WaitOptions) parked {
 		return s.park(func(ctx context.Context) error {
 			st, err := s.Wait(ctx, o)
-			if err == nil && !st.Settled {
+			if err == nil && !st.Confirmed {
 				return errors.New("an unsettled status")
 			}
 			return err

@@ -115,7 +115,7 @@ func (s *scene) auditEntry(name string, e queue.Entry) {
 		s.Errorf("what stands only while processing: %s", entryLine(e))
 	case e.Overdue != over:
 		s.Errorf("overdue must be %v: %s", over, entryLine(e))
-	case e.Excused > ended || e.Lapses > ended-e.Excused:
+	case e.Uncounted > ended || e.Expiries > ended-e.Uncounted:
 		s.Errorf("more attempts are excused and lapsed than have ended: %s", entryLine(e))
 	case e.FailedName != "" || e.Namespace != "" || !e.FailedAt.IsZero():
 		s.Errorf("a live message shows as failed: %s", entryLine(e))

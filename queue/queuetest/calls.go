@@ -167,7 +167,7 @@ func (s *scene) entry(name, id string) queue.Entry {
 // evidence gives a failed message of the default namespace.
 func (s *scene) evidence(name string) queue.Entry {
 	s.Helper()
-	e, err := s.Store.ShowFailed(s.ctx, name, queue.FailedOptions{})
+	e, err := s.Store.ShowFailed(s.ctx, name, queue.FailedFilter{})
 	s.must(err)
 	return e
 }

@@ -51,7 +51,7 @@ func claimDelivery(s *scene) {
 	equal(s, "payload", string(d.Payload), string(payloadOf("a")))
 	equal(s, "key", d.Key, "k")
 	equal(s, "last error", d.LastError, "")
-	equal(s, "failures and lapses", d.Failures+d.Lapses, 0)
+	equal(s, "failures and lapses", d.Failures+d.Expiries, 0)
 	equal(s, "attempt", d.Attempt(), 1)
 	s.sameTime("deadline", d.Deadline, s.Now().Add(90*time.Second))
 	s.sameTime("enqueued at", d.EnqueuedAt, enqueued)
@@ -184,11 +184,11 @@ func claimHistory(s *scene) {
 	d := s.take(mail, "a")
 	equal(s, "attempt", d.Attempt(), 5)
 	equal(s, "failures", d.Failures, 2)
-	equal(s, "lapses", d.Lapses, 1)
+	equal(s, "lapses", d.Expiries, 1)
 	equal(s, "last error", d.LastError, "smtp: 551")
 	s.sameTime("enqueued at", d.EnqueuedAt, enqueued)
 	e := s.entry(mail, "a")
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Excused, e.Lapses}, [3]uint64{5, 1, 1})
+	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{5, 1, 1})
 }
 
 func claimLabel(s *scene) {

@@ -50,10 +50,10 @@ func (s *scene) calls() []call {
 		{"List", func(ctx context.Context) error { return none(s.Store.List(ctx, mail, queue.ListOptions{})) }},
 		{"Show", func(ctx context.Context) error { return none(s.Store.Show(ctx, mail, "a")) }},
 		{"ListFailed", func(ctx context.Context) error {
-			return none(s.Store.ListFailed(ctx, queue.FailedOptions{}, queue.ListOptions{}))
+			return none(s.Store.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{}))
 		}},
 		{"ShowFailed", func(ctx context.Context) error {
-			return none(s.Store.ShowFailed(ctx, "failed", queue.FailedOptions{}))
+			return none(s.Store.ShowFailed(ctx, "failed", queue.FailedFilter{}))
 		}},
 		{"Status", func(ctx context.Context) error { return none(s.Store.Status(ctx, queue.StatusOptions{})) }},
 		{"Wait", func(ctx context.Context) error {

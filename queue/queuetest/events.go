@@ -92,7 +92,7 @@ var matrixEvents = []matrixEvent{
 	}),
 	gone.named("failed at the cap of lapses", Standing{queue.Failed, "", 1, 0, 1}, func(s *scene, d queue.Delivery) {
 		s.Advance(minute)
-		s.reap(queue.ReapOptions{MaxLapses: 1})
+		s.reap(queue.ReapOptions{MaxExpiries: 1})
 	}),
 	returnedOnce.named("failed, reprocessed", returned("reprocessed", 1, 1, 0), func(s *scene, d queue.Delivery) {
 		s.fail(d.Receipt, "no")

@@ -57,7 +57,7 @@ func extendReaped(s *scene) {
 	s.sameTime("deadline", s.extend(d.Receipt, time.Hour), s.Now().Add(time.Hour))
 	e := s.entry(mail, "a")
 	equal(s, "state, returned", fmt.Sprint(e.State, e.Returned), fmt.Sprint(queue.Processing, ""))
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Excused, e.Lapses}, [3]uint64{1, 0, 0})
+	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{1, 0, 0})
 	equal(s, "receipt", e.Receipt, d.Receipt)
 	s.sameTime("deadline shown", e.Deadline, s.Now().Add(time.Hour))
 	s.gauged(mail, gauges{ready: 1, blocked: 1, processing: 1})

@@ -46,7 +46,7 @@ func failAs(s *scene) {
 	s.must(err)
 	equal(s, "failed name", name, "mail.a")
 	equal(s, "ID", s.evidence("mail.a").ID, "a")
-	_, err = s.Store.ShowFailed(s.ctx, "a", queue.FailedOptions{})
+	_, err = s.Store.ShowFailed(s.ctx, "a", queue.FailedFilter{})
 	s.is(err, queue.ErrNotFailed)
 }
 
@@ -132,7 +132,7 @@ func failNames(s *scene) {
 		})
 	}
 	for _, name := range []string{"", "a/b", "a~"} {
-		_, err := s.Store.ShowFailed(s.ctx, name, queue.FailedOptions{})
+		_, err := s.Store.ShowFailed(s.ctx, name, queue.FailedFilter{})
 		s.is(err, queue.ErrInvalidName)
 		s.is(s.Store.Reprocess(s.ctx, name, queue.ReprocessOptions{}), queue.ErrInvalidName)
 	}

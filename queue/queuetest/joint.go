@@ -131,7 +131,7 @@ func jointOutcomes(s *scene) {
 	out := s.update(
 		queue.LoadChange{Queue: mail, ID: "loaded", Options: queue.LoadOptions{Lease: minute, Label: "w"}},
 		queue.ReapChange{Receipt: named},
-		queue.ReapChange{Receipt: capped, MaxLapses: 1},
+		queue.ReapChange{Receipt: capped, MaxExpiries: 1},
 		queue.ReprocessChange{FailedName: "failed"},
 		queue.PurgeChange{FailedName: "purged"},
 	)
@@ -144,8 +144,8 @@ func jointOutcomes(s *scene) {
 	equal(s, "label", e.Label, "w")
 	equal(s, "key, payload", ds[0].Key+string(ds[0].Payload), "k1")
 	s.sameTime("deadline", ds[0].Deadline, s.Now().Add(minute))
-	equal(s, "reaped", out[1].Returned, queue.Returned{Queue: mail, ID: "named", Attempt: 1, Cause: queue.ByOperator, Lapses: 1})
-	equal(s, "reaped", out[2].Returned, queue.Returned{Queue: mail, ID: "capped", Attempt: 1, Cause: queue.ByOperator, Lapses: 1, FailedName: "capped"})
+	equal(s, "reaped", out[1].Returned, queue.Returned{Queue: mail, ID: "named", Attempt: 1, Cause: queue.ByOperator, Expiries: 1})
+	equal(s, "reaped", out[2].Returned, queue.Returned{Queue: mail, ID: "capped", Attempt: 1, Cause: queue.ByOperator, Expiries: 1, FailedName: "capped"})
 	s.gauged(mail, gauges{ready: 2, processing: 1, failed: 1})
 	s.counted(mail, queue.Counters{Enqueued: 5, Claimed: 5, Reaped: 2, Failed: 3, Reprocessed: 1, Purged: 1})
 	s.ack(ds[0].Receipt)
@@ -161,7 +161,7 @@ func jointLoads(s *scene) {
 	load := func(id string) queue.Change { return queue.LoadChange{Queue: mail, ID: id} }
 	out := s.update(load("late"), load("k2"), load("over"))
 	equal(s, "attempt of a takeover", out[2].Claimed.Deliveries[0].Attempt(), over.Attempt()+1)
-	equal(s, "lapses of a takeover", out[2].Claimed.Deliveries[0].Lapses, 1)
+	equal(s, "lapses of a takeover", out[2].Claimed.Deliveries[0].Expiries, 1)
 	s.sameTime("deadline by default", out[0].Claimed.Deliveries[0].Deadline, s.Now().Add(queue.DefaultLease))
 	k2 := out[1].Claimed.Deliveries[0].Receipt
 	s.refusedAt(0, queue.ErrLeased, load("k1"), queue.AckChange{Receipt: k2})
@@ -276,7 +276,7 @@ func jointReap(s *scene) {
 		queue.ReapChange{Receipt: ds[1].Receipt}, queue.ClaimChange{Queue: mail},
 	)
 	d := out[3].Claimed.Deliveries[0]
-	equal(s, "b's attempt, failures, lapses", [3]uint64{d.Attempt(), d.Failures, d.Lapses}, [3]uint64{2, 0, 1})
+	equal(s, "b's attempt, failures, lapses", [3]uint64{d.Attempt(), d.Failures, d.Expiries}, [3]uint64{2, 0, 1})
 	s.loses(ds[1].Receipt, queue.ErrStale, 2, func() error { return s.Store.Ack(s.ctx, ds[1].Receipt) })
 	s.refusedAt(1, queue.ErrStale, queue.ReapChange{Receipt: d.Receipt}, queue.ReapChange{Receipt: d.Receipt})
 	s.ack(d.Receipt)

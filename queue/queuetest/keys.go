@@ -94,7 +94,7 @@ func keysNextFollows(s *scene) {
 		{"capped", func(d queue.Delivery) { s.retry(d.Receipt, queue.RetryOptions{MaxFailures: 1}) }},
 		{"lapsed", func(d queue.Delivery) {
 			s.Advance(minute)
-			s.reap(queue.ReapOptions{MaxLapses: 1})
+			s.reap(queue.ReapOptions{MaxExpiries: 1})
 		}},
 		{"late", func(d queue.Delivery) {
 			s.Advance(minute)

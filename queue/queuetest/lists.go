@@ -51,7 +51,7 @@ func listsOrder(s *scene) {
 	}
 	equal(s, "states", states, "scheduled processing scheduled blocked ready ")
 	equal(s, "next page", p.Next, "")
-	equal(s, "settled", p.Settled, true)
+	equal(s, "settled", p.Confirmed, true)
 	equal(s, "revision", p.Revision, s.statusOf().Revision)
 }
 
@@ -107,7 +107,7 @@ func listsMoving(s *scene) {
 		s.failIn(spool, id)
 	}
 	list := func(after string) queue.Page {
-		p, err := s.Store.ListFailed(s.ctx, queue.FailedOptions{}, queue.ListOptions{After: after, Limit: 1})
+		p, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{}, queue.ListOptions{After: after, Limit: 1})
 		s.must(err)
 		return p
 	}
@@ -149,12 +149,12 @@ func listsNothing(s *scene) {
 	p := s.page("unknown", queue.ListOptions{})
 	equal(s, "listed", len(p.Entries), 0)
 	equal(s, "next page", p.Next, "")
-	f, err := s.Store.ListFailed(s.ctx, queue.FailedOptions{Queue: "unknown"}, queue.ListOptions{})
+	f, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{Queue: "unknown"}, queue.ListOptions{})
 	s.must(err)
 	equal(s, "failed", len(f.Entries), 0)
 	_, err = s.Store.Show(s.ctx, "unknown", "a")
 	s.is(err, queue.ErrNotFound)
-	_, err = s.Store.ShowFailed(s.ctx, "unknown", queue.FailedOptions{})
+	_, err = s.Store.ShowFailed(s.ctx, "unknown", queue.FailedFilter{})
 	s.is(err, queue.ErrNotFailed)
 }
 
@@ -190,7 +190,7 @@ func listsRefused(s *scene) {
 	for _, limit := range []int{-1, queue.MaxClaim + 1} {
 		_, err := s.Store.List(s.ctx, mail, queue.ListOptions{Limit: limit})
 		s.is(err, queue.ErrInvalid)
-		_, err = s.Store.ListFailed(s.ctx, queue.FailedOptions{}, queue.ListOptions{Limit: limit})
+		_, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{}, queue.ListOptions{Limit: limit})
 		s.is(err, queue.ErrInvalid)
 	}
 	_, err := s.Store.Peek(s.ctx, "a//b", 1)
@@ -199,6 +199,6 @@ func listsRefused(s *scene) {
 	s.is(err, queue.ErrInvalidName)
 	_, err = s.Store.Show(s.ctx, mail, "a/b")
 	s.is(err, queue.ErrInvalidName)
-	_, err = s.Store.ListFailed(s.ctx, queue.FailedOptions{Queue: "a//b"}, queue.ListOptions{})
+	_, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{Queue: "a//b"}, queue.ListOptions{})
 	s.is(err, queue.ErrInvalidName)
 }

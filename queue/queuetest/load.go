@@ -52,7 +52,7 @@ func loadReturned(s *scene) {
 	d := s.load(mail, "a")
 	equal(s, "attempt", d.Attempt(), 2)
 	equal(s, "failures", d.Failures, 1)
-	equal(s, "lapses", d.Lapses, 0)
+	equal(s, "lapses", d.Expiries, 0)
 	equal(s, "last error", d.LastError, "no")
 	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 2, Retried: 1})
 }
@@ -84,10 +84,10 @@ func loadTakeover(s *scene) {
 	if d.Fence <= first.Fence {
 		s.Fatalf("fence %d after %d", d.Fence, first.Fence)
 	}
-	equal(s, "lapses", d.Lapses, 1)
+	equal(s, "lapses", d.Expiries, 1)
 	equal(s, "failures", d.Failures, 0)
 	e := s.entry(mail, "a")
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Excused, e.Lapses}, [3]uint64{2, 0, 1})
+	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{2, 0, 1})
 	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 2, Reaped: 1})
 	s.gauged(mail, gauges{processing: 1})
 	s.ack(d.Receipt)
@@ -99,7 +99,7 @@ func loadNoDeadline(s *scene) {
 	d, err := s.Store.Load(s.ctx, mail, "a", queue.LoadOptions{Lease: queue.NoDeadline, WithoutHolder: true})
 	s.must(err)
 	equal(s, "attempt", d.Attempt(), 2)
-	equal(s, "lapses", d.Lapses, 1)
+	equal(s, "lapses", d.Expiries, 1)
 	s.loses(c.Receipt, queue.ErrStale, 2, func() error { return s.Store.Ack(s.ctx, c.Receipt) })
 	s.gauged(mail, gauges{processing: 1})
 	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 2, Reaped: 1})

@@ -36,7 +36,7 @@ func (s *scene) look() sight {
 		s.must(err)
 	}
 	for space := range s.spaces {
-		v.failed[space] = s.listFailed(queue.FailedOptions{Namespace: space}, st.Revision)
+		v.failed[space] = s.listFailed(queue.FailedFilter{Namespace: space}, st.Revision)
 	}
 	return v
 }
@@ -76,14 +76,14 @@ func (s *scene) list(name string, revision uint64) []queue.Entry {
 
 // listFailed gives the failed messages of a namespace, with their payloads while
 // they are few.
-func (s *scene) listFailed(f queue.FailedOptions, revision uint64) []queue.Entry {
+func (s *scene) listFailed(f queue.FailedFilter, revision uint64) []queue.Entry {
 	s.Helper()
 	es := s.pages(revision, func(o queue.ListOptions) (queue.Page, error) { return s.Store.ListFailed(s.ctx, f, o) })
 	if len(es) > showMost {
 		return es
 	}
 	for i, e := range es {
-		one, err := s.Store.ShowFailed(s.ctx, e.FailedName, queue.FailedOptions{Namespace: f.Namespace})
+		one, err := s.Store.ShowFailed(s.ctx, e.FailedName, queue.FailedFilter{Namespace: f.Namespace})
 		s.must(err)
 		e.Payload = one.Payload
 		if got, want := entryLine(one), entryLine(e); got != want {
@@ -101,8 +101,8 @@ func (s *scene) pages(revision uint64, page func(queue.ListOptions) (queue.Page,
 	for after := ""; ; {
 		p, err := page(queue.ListOptions{After: after, Limit: queue.MaxClaim})
 		s.must(err)
-		if p.Revision != revision || !p.Settled {
-			s.Fatalf("a page of revision %d, settled %v; the store stood at %d", p.Revision, p.Settled, revision)
+		if p.Revision != revision || !p.Confirmed {
+			s.Fatalf("a page of revision %d, settled %v; the store stood at %d", p.Revision, p.Confirmed, revision)
 		}
 		es = append(es, p.Entries...)
 		if after = p.Next; after == "" {
@@ -113,7 +113,7 @@ func (s *scene) pages(revision uint64, page func(queue.ListOptions) (queue.Page,
 
 // lines writes a sight down, a fact a line.
 func (v sight) lines() []string {
-	lines := []string{fmt.Sprintf("revision %d, settled %v", v.status.Revision, v.status.Settled)}
+	lines := []string{fmt.Sprintf("revision %d, settled %v", v.status.Revision, v.status.Confirmed)}
 	for _, name := range slices.Sorted(maps.Keys(v.status.Queues)) {
 		lines = append(lines,
 			fmt.Sprintf("queue %s: %+v", name, v.status.Queues[name]),

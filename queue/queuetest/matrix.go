@@ -8,11 +8,11 @@ import (
 
 // A Standing is where a generation stands.
 type Standing struct {
-	State    queue.State // empty: it is gone
-	Returned string      // as in queue.Entry
-	Attempts uint64
-	Excused  uint64
-	Lapses   uint64
+	State     queue.State // empty: it is gone
+	Returned  string      // as in queue.Entry
+	Attempts  uint64
+	Uncounted uint64
+	Expiries  uint64
 }
 
 // A Cell says what one call answers that is made with the receipt of a claim, the
@@ -92,19 +92,19 @@ var matrixCalls = []struct {
 	after func(x Standing) Standing
 }{
 	{"ack", func(Standing) Standing { return Standing{} }},
-	{"retry", func(x Standing) Standing { return returned("retried", x.Attempts, x.Excused, x.settledLapses()) }},
-	{"release", func(x Standing) Standing { return returned("released", x.Attempts, x.Excused+1, x.settledLapses()) }},
-	{"extend", func(x Standing) Standing { return leased(x.Attempts, x.Excused, x.settledLapses()) }},
-	{"fail", func(x Standing) Standing { return Standing{queue.Failed, "", x.Attempts, x.Excused, x.Lapses} }},
+	{"retry", func(x Standing) Standing { return returned("retried", x.Attempts, x.Uncounted, x.settledLapses()) }},
+	{"release", func(x Standing) Standing { return returned("released", x.Attempts, x.Uncounted+1, x.settledLapses()) }},
+	{"extend", func(x Standing) Standing { return leased(x.Attempts, x.Uncounted, x.settledLapses()) }},
+	{"fail", func(x Standing) Standing { return Standing{queue.Failed, "", x.Attempts, x.Uncounted, x.Expiries} }},
 	{"replace payload", func(x Standing) Standing { return x }},
-	{"reap", func(x Standing) Standing { return returned("reaped", x.Attempts, x.Excused, x.Lapses+1) }},
+	{"reap", func(x Standing) Standing { return returned("reaped", x.Attempts, x.Uncounted, x.Expiries+1) }},
 }
 
 // settledLapses are the lapses once the claim was settled or goes on: a reaping that
 // its worker answers was no lapse.
 func (x Standing) settledLapses() uint64 {
 	if x.Returned == "reaped" {
-		return x.Lapses - 1
+		return x.Expiries - 1
 	}
-	return x.Lapses
+	return x.Expiries
 }

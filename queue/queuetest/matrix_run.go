@@ -51,7 +51,7 @@ func (s *scene) sweep() {
 	s.Helper()
 	_, err := s.Store.Clear(s.ctx, mail, queue.ClearOptions{Leased: true})
 	s.must(err)
-	page, err := s.Store.ListFailed(s.ctx, queue.FailedOptions{}, queue.ListOptions{})
+	page, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{}, queue.ListOptions{})
 	s.must(err)
 	var purge []queue.Change
 	for _, e := range page.Entries {
@@ -68,7 +68,7 @@ func (s *scene) standing(generation string) Standing {
 		for _, es := range all {
 			for _, e := range es {
 				if e.Generation == generation {
-					return Standing{e.State, e.Returned, e.Attempts, e.Excused, e.Lapses}
+					return Standing{e.State, e.Returned, e.Attempts, e.Uncounted, e.Expiries}
 				}
 			}
 		}

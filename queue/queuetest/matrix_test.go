@@ -48,7 +48,7 @@ func TestMatrixSaysWhatItMust(t *testing.T) {
 		if stale != (c.Current > 0) || stale && (c.After.State == "" || c.After.State == queue.Failed) || gone && c.After.Attempts > 0 && c.After.State != queue.Failed {
 			t.Errorf("%s: %s: %+v", c.Event, c.Call, c)
 		}
-		if c.After.Excused+c.After.Lapses > c.After.Attempts {
+		if c.After.Uncounted+c.After.Expiries > c.After.Attempts {
 			t.Errorf("%s: %s: more attempts are excused and lapsed than there were: %+v", c.Event, c.Call, c.After)
 		}
 	}
@@ -61,18 +61,18 @@ func TestMatrixCells(t *testing.T) {
 		{Event: "overdue", Call: "retry", After: queuetest.Standing{State: queue.Ready, Returned: "retried", Attempts: 1}},
 		{Event: "reaped", Call: "ack"},
 		{Event: "reaped", Call: "retry", After: queuetest.Standing{State: queue.Ready, Returned: "retried", Attempts: 1}},
-		{Event: "reaped", Call: "release", After: queuetest.Standing{State: queue.Ready, Returned: "released", Attempts: 1, Excused: 1}},
+		{Event: "reaped", Call: "release", After: queuetest.Standing{State: queue.Ready, Returned: "released", Attempts: 1, Uncounted: 1}},
 		{Event: "reaped", Call: "extend", After: queuetest.Standing{State: queue.Processing, Attempts: 1}},
-		{Event: "reaped", Call: "fail", After: queuetest.Standing{State: queue.Failed, Attempts: 1, Lapses: 1}},
-		{Event: "reaped", Call: "replace payload", After: queuetest.Standing{State: queue.Ready, Returned: "reaped", Attempts: 1, Lapses: 1}},
+		{Event: "reaped", Call: "fail", After: queuetest.Standing{State: queue.Failed, Attempts: 1, Expiries: 1}},
+		{Event: "reaped", Call: "replace payload", After: queuetest.Standing{State: queue.Ready, Returned: "reaped", Attempts: 1, Expiries: 1}},
 		{Event: "reaped", Call: "reap", Refused: queue.ErrStale, Current: 1,
-			After: queuetest.Standing{State: queue.Ready, Returned: "reaped", Attempts: 1, Lapses: 1}},
+			After: queuetest.Standing{State: queue.Ready, Returned: "reaped", Attempts: 1, Expiries: 1}},
 		{Event: "taken over by load", Call: "ack", Refused: queue.ErrStale, Current: 2,
-			After: queuetest.Standing{State: queue.Processing, Attempts: 2, Lapses: 1}},
+			After: queuetest.Standing{State: queue.Processing, Attempts: 2, Expiries: 1}},
 		{Event: "snoozed", Call: "ack", Refused: queue.ErrStale, Current: 1,
-			After: queuetest.Standing{State: queue.Scheduled, Returned: "released", Attempts: 1, Excused: 1}},
+			After: queuetest.Standing{State: queue.Scheduled, Returned: "released", Attempts: 1, Uncounted: 1}},
 		{Event: "failed, reprocessed", Call: "fail", Refused: queue.ErrStale, Current: 1,
-			After: queuetest.Standing{State: queue.Ready, Returned: "reprocessed", Attempts: 1, Excused: 1}},
+			After: queuetest.Standing{State: queue.Ready, Returned: "reprocessed", Attempts: 1, Uncounted: 1}},
 		{Event: "failed", Call: "extend", Refused: queue.ErrGone, After: queuetest.Standing{State: queue.Failed, Attempts: 1}},
 		{Event: "acked", Call: "reap", Refused: queue.ErrGone},
 	} {

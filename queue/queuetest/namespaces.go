@@ -22,7 +22,7 @@ func (s *scene) failIn(name, id string) {
 // failedIn checks what has failed in a namespace, in order.
 func (s *scene) failedIn(space, want string) {
 	s.Helper()
-	page, err := s.Store.ListFailed(s.ctx, queue.FailedOptions{Namespace: space}, queue.ListOptions{})
+	page, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{Namespace: space}, queue.ListOptions{})
 	s.must(err)
 	got := ""
 	for _, e := range page.Entries {
@@ -43,10 +43,10 @@ func namespacesApart(s *scene) {
 	s.failedIn("unknown", "")
 	s.gauged(mail, gauges{failed: 1})
 	s.gauged(spool, gauges{failed: 1})
-	e, err := s.Store.ShowFailed(s.ctx, "a", queue.FailedOptions{Namespace: "spooled/bad"})
+	e, err := s.Store.ShowFailed(s.ctx, "a", queue.FailedFilter{Namespace: "spooled/bad"})
 	s.must(err)
 	equal(s, "payload", string(e.Payload), `"spool/out a"`)
-	_, err = s.Store.ShowFailed(s.ctx, "a", queue.FailedOptions{Namespace: "unknown"})
+	_, err = s.Store.ShowFailed(s.ctx, "a", queue.FailedFilter{Namespace: "unknown"})
 	s.is(err, queue.ErrNotFailed)
 }
 
@@ -97,7 +97,7 @@ func namespacesCap(s *scene) {
 	e := s.put(spool, "a")
 	s.take(spool, "a")
 	s.Advance(minute)
-	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{MaxLapses: 1})), "a→a~"+e.Generation)
+	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{MaxExpiries: 1})), "a→a~"+e.Generation)
 	s.failedIn("bad", "spool/out a, spool/out a~"+e.Generation+", ")
 }
 
@@ -124,7 +124,7 @@ func namespacesListed(s *scene) {
 	s.failedIn("", "spool/out A, mail B, mail _, mail a, mail a-1, mail a.1, spool/out aa, mail b, ")
 	var got []queue.Entry
 	for after := ""; ; {
-		page, err := s.Store.ListFailed(s.ctx, queue.FailedOptions{Queue: mail}, queue.ListOptions{After: after, Limit: 2})
+		page, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{Queue: mail}, queue.ListOptions{After: after, Limit: 2})
 		s.must(err)
 		if len(page.Entries) > 2 || after != "" && len(page.Entries) == 0 {
 			s.Fatalf("a page of %d entries", len(page.Entries))
@@ -141,7 +141,7 @@ func namespacesListed(s *scene) {
 func namespacesRefused(s *scene) {
 	for _, space := range []string{"a//b", "/", "bad/", "..", "x/status"} {
 		s.refuses(queue.ErrInvalidName, func() error { return s.Store.SetFailedNamespace(s.ctx, mail, space) })
-		f := queue.FailedOptions{Namespace: space}
+		f := queue.FailedFilter{Namespace: space}
 		_, err := s.Store.ShowFailed(s.ctx, "a", f)
 		s.is(err, queue.ErrInvalidName)
 		s.is(s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Namespace: space}), queue.ErrInvalidName)

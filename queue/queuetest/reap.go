@@ -64,21 +64,21 @@ func reapSays(s *scene) {
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
 	s.take(mail, "a")
 	s.Advance(minute)
-	if r, want := s.reapOne(), (queue.Returned{Queue: mail, ID: "a", Attempt: 2, Cause: queue.ByDeadline, Lapses: 1}); r != want {
+	if r, want := s.reapOne(), (queue.Returned{Queue: mail, ID: "a", Attempt: 2, Cause: queue.ByDeadline, Expiries: 1}); r != want {
 		s.Fatalf("got %+v, want %+v", r, want)
 	}
 	e := s.entry(mail, "a")
 	equal(s, "state, returned", fmt.Sprint(e.State, e.Returned), fmt.Sprint(queue.Ready, "reaped"))
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Excused, e.Lapses}, [3]uint64{2, 0, 1})
+	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{2, 0, 1})
 	equal(s, "last error", e.LastError, "before")
 	s.sameTime("not before", e.NotBefore, time.Time{})
 	s.gauged(mail, gauges{ready: 1})
 	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 2, Retried: 1, Reaped: 1})
 	d := s.take(mail, "a")
 	equal(s, "failures", d.Failures, 1)
-	equal(s, "lapses", d.Lapses, 1)
+	equal(s, "lapses", d.Expiries, 1)
 	s.Advance(minute)
-	equal(s, "lapses", s.reapOne().Lapses, 2)
+	equal(s, "lapses", s.reapOne().Expiries, 2)
 }
 
 func reapLimit(s *scene) {
@@ -136,7 +136,7 @@ func reapPlace(s *scene) {
 func reapCap(s *scene) {
 	s.put(mail, "a")
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
-	o := queue.ReapOptions{MaxLapses: 2}
+	o := queue.ReapOptions{MaxExpiries: 2}
 	s.take(mail, "a")
 	s.Advance(minute)
 	equal(s, "reaped", reapedIDs(s.reap(o)), "a")
@@ -144,11 +144,11 @@ func reapCap(s *scene) {
 	d := s.take(mail, "a")
 	s.Advance(minute)
 	rs := s.reap(o)
-	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 4, Cause: queue.ByDeadline, Lapses: 2, FailedName: "a"}); len(rs) != 1 || rs[0] != want {
+	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 4, Cause: queue.ByDeadline, Expiries: 2, FailedName: "a"}); len(rs) != 1 || rs[0] != want {
 		s.Fatalf("got %+v, want %+v", rs, want)
 	}
 	e := s.evidence("a")
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Excused, e.Lapses}, [3]uint64{4, 1, 2})
+	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{4, 1, 2})
 	if !strings.HasPrefix(e.LastError, "lapsed 2 times without settlement") {
 		s.Fatalf("the last error is %q", e.LastError)
 	}
@@ -159,12 +159,12 @@ func reapCap(s *scene) {
 
 func reapDefaultCap(s *scene) {
 	s.put(mail, "a")
-	for i := range queue.DefaultMaxLapses {
+	for i := range queue.DefaultMaxExpiries {
 		s.take(mail, "a")
 		s.Advance(minute)
 		r := s.reapOne()
-		equal(s, "lapses", r.Lapses, uint64(i+1))
-		equal(s, "failed", r.FailedName != "", i == queue.DefaultMaxLapses-1)
+		equal(s, "lapses", r.Expiries, uint64(i+1))
+		equal(s, "failed", r.FailedName != "", i == queue.DefaultMaxExpiries-1)
 	}
 	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 10, Reaped: 10, Failed: 1})
 }
@@ -175,7 +175,7 @@ func reapFreeName(s *scene) {
 	e := s.put(mail, "a", holding("2"))
 	s.take(mail, "a")
 	s.Advance(minute)
-	rs := s.reap(queue.ReapOptions{MaxLapses: 1})
+	rs := s.reap(queue.ReapOptions{MaxExpiries: 1})
 	want := "a~" + e.Generation
 	equal(s, "reaped", reapedIDs(rs), "a→"+want)
 	equal(s, "payloads", string(s.evidence("a").Payload)+string(s.evidence(want).Payload), "12")
@@ -187,7 +187,7 @@ func reapNamed(s *scene) {
 	c := s.claim(mail, queue.ClaimOptions{Lease: queue.NoDeadline})[0]
 	for _, r := range []queue.Receipt{d.Receipt, c.Receipt} {
 		rs := s.reap(queue.ReapOptions{Receipt: &r})
-		if want := (queue.Returned{Queue: mail, ID: r.ID, Attempt: 1, Cause: queue.ByOperator, Lapses: 1}); len(rs) != 1 || rs[0] != want {
+		if want := (queue.Returned{Queue: mail, ID: r.ID, Attempt: 1, Cause: queue.ByOperator, Expiries: 1}); len(rs) != 1 || rs[0] != want {
 			s.Fatalf("got %+v, want %+v", rs, want)
 		}
 	}
@@ -201,7 +201,7 @@ func reapNamed(s *scene) {
 func reapNamedCap(s *scene) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
-	rs := s.reap(queue.ReapOptions{Receipt: &r, MaxLapses: 1})
+	rs := s.reap(queue.ReapOptions{Receipt: &r, MaxExpiries: 1})
 	equal(s, "reaped", reapedIDs(rs), "a→a")
 	equal(s, "cause", rs[0].Cause, queue.ByOperator)
 	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 1, Reaped: 1, Failed: 1})

@@ -32,7 +32,7 @@ func reprocessBack(s *scene) {
 	equal(s, "generation", e.Generation, first.Generation)
 	equal(s, "sequence", e.Seq, first.Seq)
 	equal(s, "state, returned", fmt.Sprint(e.State, e.Returned), fmt.Sprint(queue.Ready, "reprocessed"))
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Excused, e.Lapses}, [3]uint64{3, 3, 0})
+	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{3, 3, 0})
 	equal(s, "last error", e.LastError, "no")
 	equal(s, "payload", string(e.Payload), string(payloadOf("a")))
 	s.sameTime("enqueued at", e.EnqueuedAt, first.EnqueuedAt)
@@ -41,7 +41,7 @@ func reprocessBack(s *scene) {
 	s.loses(d.Receipt, queue.ErrStale, 3, func() error { return s.Store.Ack(s.ctx, d.Receipt) })
 	ds := s.takes(mail, 5, "a b")
 	equal(s, "attempt", ds[0].Attempt(), 4)
-	equal(s, "failures and lapses", ds[0].Failures+ds[0].Lapses, 0)
+	equal(s, "failures and lapses", ds[0].Failures+ds[0].Expiries, 0)
 	equal(s, "last error", ds[0].LastError, "no")
 }
 
@@ -56,7 +56,7 @@ func reprocessFreshCap(s *scene) {
 	s.reprocess("a")
 	s.take(mail, "a")
 	s.Advance(minute)
-	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{MaxLapses: 2})), "a")
+	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{MaxExpiries: 2})), "a")
 }
 
 func reprocessAhead(s *scene) {
@@ -147,7 +147,7 @@ func reprocessAgain(s *scene) {
 		equal(s, "generation", d.Receipt.Generation, e.Generation)
 		s.fail(d.Receipt, fmt.Sprint("round ", round))
 		s.reprocess("a")
-		equal(s, "excused", s.entry(mail, "a").Excused, round+1)
+		equal(s, "excused", s.entry(mail, "a").Uncounted, round+1)
 	}
 	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 3, Failed: 3, Reprocessed: 3})
 }

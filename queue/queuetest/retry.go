@@ -93,7 +93,7 @@ func retryCap(s *scene) {
 		s.Fatalf("got %+v, want %+v", r, want)
 	}
 	e := s.evidence("a")
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Excused, e.Lapses}, [3]uint64{3, 0, 0})
+	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{3, 0, 0})
 	equal(s, "last error", e.LastError, "no")
 	equal(s, "generation", e.Generation, d.Receipt.Generation)
 	s.gauged(mail, gauges{failed: 1})
@@ -130,11 +130,11 @@ func retryRealFailures(s *scene) {
 	s.release(s.take(mail, "a").Receipt, 0)
 	d := s.take(mail, "a")
 	equal(s, "failures", d.Failures, 1)
-	equal(s, "lapses", d.Lapses, 3)
+	equal(s, "lapses", d.Expiries, 3)
 	equal(s, "attempt", d.Attempt(), 8)
 	equal(s, "failed at the second failure", s.retry(d.Receipt, two).FailedName, "a")
 	e := s.evidence("a")
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Excused, e.Lapses}, [3]uint64{8, 3, 3})
+	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{8, 3, 3})
 }
 
 func retryReaped(s *scene) {
@@ -145,7 +145,7 @@ func retryReaped(s *scene) {
 	r := s.retry(d.Receipt, queue.RetryOptions{Delay: minute, Cause: "late, but it failed"})
 	s.sameTime("not before", r.NotBefore, s.Now().Add(minute))
 	e := s.entry(mail, "a")
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Excused, e.Lapses}, [3]uint64{1, 0, 0})
+	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{1, 0, 0})
 	equal(s, "returned", e.Returned, "retried")
 	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 1, Reaped: 1, Retried: 1})
 	s.Advance(minute)
@@ -154,7 +154,7 @@ func retryReaped(s *scene) {
 	s.Advance(minute)
 	s.reapOne()
 	equal(s, "failed at the second failure", s.retry(d.Receipt, queue.RetryOptions{MaxFailures: 2}).FailedName, "a")
-	equal(s, "lapses", s.evidence("a").Lapses, 0)
+	equal(s, "lapses", s.evidence("a").Expiries, 0)
 }
 
 func retryFreeName(s *scene) {

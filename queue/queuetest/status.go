@@ -20,7 +20,7 @@ func (s *scene) statusOf(names ...string) queue.Status {
 
 func statusUnknown(s *scene) {
 	st := s.statusOf("unknown")
-	if q, ok := st.Queues["unknown"]; !ok || q != (queue.QueueStatus{}) || len(st.Queues) != 1 || !st.Complete() || !st.Settled || st.Owner != nil {
+	if q, ok := st.Queues["unknown"]; !ok || q != (queue.QueueStatus{}) || len(st.Queues) != 1 || !st.Complete() || !st.Confirmed || st.Owner != nil {
 		s.Fatalf("got %+v", st)
 	}
 	if st = s.statusOf(); len(st.Queues) != 0 || !st.Complete() {

@@ -29,7 +29,7 @@ func waitAlready(s *scene) {
 	s.put(mail, "a")
 	s.fail(s.take(mail, "a").Receipt, "no")
 	st := s.wait(queue.WaitOptions{Queues: []string{mail, "unknown"}})
-	if len(st.Queues) != 2 || st.Queues[mail].Failed != 1 || !st.Settled {
+	if len(st.Queues) != 2 || st.Queues[mail].Failed != 1 || !st.Confirmed {
 		s.Fatalf("got %+v", st)
 	}
 	equal(s, "revision", st.Revision, s.statusOf().Revision)

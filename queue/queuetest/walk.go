@@ -56,7 +56,7 @@ func (w *walker) step() {
 		w.says("advance")
 		w.Advance(time.Duration(1+w.IntN(4)) * minute / 2)
 	case n == 17:
-		rs := w.reap(queue.ReapOptions{MaxLapses: 3})
+		rs := w.reap(queue.ReapOptions{MaxExpiries: 3})
 		w.says("reap: %s", reapedIDs(rs))
 	case n == 18:
 		w.reprocess()
@@ -117,7 +117,7 @@ func (w *walker) holds(d queue.Delivery) {
 	}
 	w.fence = d.Fence
 	e := w.show1(d.Receipt)
-	if e.Receipt != d.Receipt || e.Lapses != d.Lapses || e.Attempts-1-e.Excused-e.Lapses != d.Failures || e.LastError != d.LastError {
+	if e.Receipt != d.Receipt || e.Expiries != d.Expiries || e.Attempts-1-e.Uncounted-e.Expiries != d.Failures || e.LastError != d.LastError {
 		w.Fatalf("delivered %+v, shown is %s", d, entryLine(e))
 	}
 	w.receipts = append(w.receipts, d.Receipt)
@@ -174,7 +174,7 @@ func (w *walker) settle(r queue.Receipt) {
 }
 
 func (w *walker) reprocess() {
-	page, err := w.Store.ListFailed(w.ctx, queue.FailedOptions{}, queue.ListOptions{})
+	page, err := w.Store.ListFailed(w.ctx, queue.FailedFilter{}, queue.ListOptions{})
 	w.must(err)
 	if len(page.Entries) == 0 {
 		return
@@ -189,7 +189,7 @@ func (w *walker) reprocess() {
 	}
 	w.must(err)
 	now := w.show1(queue.Receipt{Queue: e.Queue, ID: e.ID, Generation: e.Generation})
-	if now.Seq != e.Seq || now.Excused != e.Attempts || now.Lapses != 0 || now.Returned != "reprocessed" {
+	if now.Seq != e.Seq || now.Uncounted != e.Attempts || now.Expiries != 0 || now.Returned != "reprocessed" {
 		w.Fatalf("reprocessed %s, shown is %s", entryLine(e), entryLine(now))
 	}
 }

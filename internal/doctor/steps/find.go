@@ -32,20 +32,20 @@ func Look(ctx context.Context, q queue.Store) (Sight, error) {
 		if err != nil {
 			return seen, err
 		}
-		seen.live = append(seen.live, line(e.ID, string(e.State), e.Returned != "", e.Attempts, e.Excused, e.LastError, payload))
+		seen.live = append(seen.live, line(e.ID, string(e.State), e.Returned != "", e.Attempts, e.Uncounted, e.LastError, payload))
 	}
 	failed, err := all(func(o queue.ListOptions) (queue.Page, error) {
-		return q.ListFailed(ctx, queue.FailedOptions{}, o)
+		return q.ListFailed(ctx, queue.FailedFilter{}, o)
 	})
 	if err != nil {
 		return seen, err
 	}
 	for _, e := range failed {
-		shown, err := q.ShowFailed(ctx, e.FailedName, queue.FailedOptions{})
+		shown, err := q.ShowFailed(ctx, e.FailedName, queue.FailedFilter{})
 		if err != nil {
 			return seen, err
 		}
-		seen.failed = append(seen.failed, line(e.FailedName, "failed", false, e.Attempts, e.Excused, e.LastError, shown.Payload))
+		seen.failed = append(seen.failed, line(e.FailedName, "failed", false, e.Attempts, e.Uncounted, e.LastError, shown.Payload))
 	}
 	return seen, nil
 }
