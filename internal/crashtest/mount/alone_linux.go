@@ -34,6 +34,11 @@ func Alone(t *testing.T) bool {
 		t.Fatal(err)
 	}
 	args := []string{"-test.v", "-test.run=" + partOf(t.Name())}
+	flag.Visit(func(f *flag.Flag) { // pass on the package's own flags
+		if !strings.HasPrefix(f.Name, "test.") {
+			args = append(args, "-"+f.Name+"="+f.Value.String())
+		}
+	})
 	if testing.Short() {
 		args = append(args, "-test.short")
 	}

@@ -50,6 +50,16 @@ func (p *Place) Format(k Kind) *Device {
 // Mount mounts the filesystem, with options besides those of its kind.
 func (d *Device) Mount(options ...string) *Mount { return d.mount(0, options...) }
 
+// Image returns the path of the image file. Write to it only while the device
+// is not mounted.
+func (d *Device) Image() string { return d.image }
+
+// Through returns a device that reaches the same filesystem through the file at
+// path, which must forward reads and writes to d's image.
+func (d *Device) Through(path string) *Device {
+	return &Device{Kind: d.Kind, t: d.t, p: d.p, image: path, again: d.again}
+}
+
 // MountReadOnly mounts it so that nobody can write.
 func (d *Device) MountReadOnly() *Mount { return d.mount(unix.MS_RDONLY) }
 
