@@ -8,10 +8,9 @@
 //	go -C bench run . -deep -out ../docs/benchmarks.md
 //	go -C bench run . -list
 //
-// One message is an enqueue, a claim and an ack of 512 bytes of JSON. Ratios carry over to
-// other machines, absolute figures do not. Every peer is checked: one that loses, alters
-// or doubles a message ends the run with an error. The v1 store has a bench of its own:
-// go -C bench run ./v1.
+// One message is an enqueue, a claim and an ack of 512 bytes of JSON. The run
+// fails if a peer loses, alters or duplicates a message. The workloads v1 and
+// v1-tmpfs compare the mechanisms of the v1 store with each other.
 package main
 
 import (

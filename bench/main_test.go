@@ -29,15 +29,14 @@ func TestRun(t *testing.T) {
 	var stdout, log bytes.Buffer
 	err := run(t.Context(), []string{
 		"-dir", dir, "-out", out, "-reps", "1", "-messages", "2", "-limit", "1ms",
-		"-only", "one,joint,two,1k,cpu", "-peers", "holdfast,control,worker,bolt,floor-append",
+		"-only", "one,joint,two,1k,cpu,v1", "-peers", "holdfast,control,worker,bolt,floor-rename",
 	}, &stdout, &log)
 	if err != nil {
 		t.Fatal(err, log.String())
 	}
 	page := stdout.String()
 	for _, want := range []string{
-		"# Benchmarks\n", "## At a glance\n", "## By depth\n", "## What the device does for a message\n",
-		"## Holdfast's state file\n", "### Two processes\n", "| bbolt | one process only |", "| holdfast v2, worker | ",
+		"| `off` (A/A control) | 4 | ", "| `require` | ", "| bbolt | one process only |", "| holdfast v2, worker | ",
 		"| 1,000 | ", "- **bbolt**: ",
 	} {
 		if !strings.Contains(page, want) {

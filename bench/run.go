@@ -98,11 +98,15 @@ func (b *bench) all(ctx context.Context) (page.Report, error) {
 		Peers: b.peers, Device: b.device != nil,
 	}
 	for _, w := range b.workloads {
-		result, err := b.measure(ctx, w)
+		run, results := b.measure, &r.Results
+		if w.V1 {
+			run, results = b.compareV1, &r.V1
+		}
+		result, err := run(ctx, w)
 		if err != nil {
 			return r, fmt.Errorf("%s: %w", w.Key, err)
 		}
-		r.Results = append(r.Results, result)
+		*results = append(*results, result)
 	}
 	var err error
 	r.Syncs, err = b.syncs(ctx)

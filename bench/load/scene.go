@@ -148,7 +148,6 @@ func (s *Scene) reopen(ctx context.Context) (sample measure.Sample, err error) {
 // State is what a peer's state takes. Size is negative where the peer has no such file.
 type State struct {
 	Size int64
-	Text int64 // without the padding at its end
 }
 
 // State looks at the size of the peer's state.
@@ -158,11 +157,7 @@ func (s *Scene) State() (State, error) {
 		return State{Size: -1}, nil
 	}
 	text, err := os.ReadFile(stater.StateFile())
-	n := len(text)
-	for n > 0 && (text[n-1] == ' ' || text[n-1] == '\n') {
-		n--
-	}
-	return State{Size: int64(len(text)), Text: int64(n)}, err
+	return State{Size: int64(len(text))}, err
 }
 
 // Finish checks that no message was lost and none is doubled, closes the peer and removes

@@ -19,6 +19,7 @@ type Workload struct {
 	Claimed   int  // messages that others have claimed meanwhile
 	Reopen    bool // not messages, but opening and the first claim
 	Memory    bool // on tmpfs, for the CPU time
+	V1        bool // compares the v1 mechanisms instead of the peers
 	Deep      bool // only when asked for: it takes minutes to fill
 }
 
@@ -29,18 +30,20 @@ func All() []Workload {
 		{Key: "64", Title: "64 goroutines", Workers: 64},
 		{Key: "256", Title: "256 goroutines", Workers: 256},
 		{Key: "batch", Title: "Batches of 100", Batch: 100},
-		{Key: "joint", Title: "Ack and next claim in one call, one chain", Joint: true},
-		{Key: "joint-64", Title: "Ack and next claim in one call, 64 chains", Joint: true, Workers: 64},
+		{Key: "joint", Title: "Ack and next claim in one call, one goroutine", Joint: true},
+		{Key: "joint-64", Title: "Ack and next claim in one call, 64 goroutines", Joint: true, Workers: 64},
 		{Key: "two", Title: "Two processes", Processes: 2},
 		{Key: "four", Title: "Four processes", Processes: 4},
-		{Key: "claimed", Title: "1,000 others claimed", Claimed: 1000},
-		{Key: "1k", Title: "1,000 others pending", Depth: 1000},
-		{Key: "10k", Title: "10,000 others pending", Depth: 10_000},
-		{Key: "100k", Title: "100,000 others pending", Depth: 100_000},
-		{Key: "1m", Title: "1,000,000 others pending", Depth: 1_000_000, Deep: true},
+		{Key: "claimed", Title: "1,000 messages processing", Claimed: 1000},
+		{Key: "1k", Title: "1,000 messages pending", Depth: 1000},
+		{Key: "10k", Title: "10,000 messages pending", Depth: 10_000},
+		{Key: "100k", Title: "100,000 messages pending", Depth: 100_000},
+		{Key: "1m", Title: "1,000,000 messages pending", Depth: 1_000_000, Deep: true},
 		{Key: "open", Title: "Opening and first claim, 100,000 pending", Depth: 100_000, Reopen: true},
 		{Key: "cpu", Title: "CPU time on tmpfs, one goroutine", Memory: true},
 		{Key: "cpu-64", Title: "CPU time on tmpfs, 64 goroutines", Workers: 64, Memory: true},
+		{Key: "v1", Title: "v1 on disk", V1: true},
+		{Key: "v1-tmpfs", Title: "v1 on tmpfs", V1: true, Memory: true},
 	}
 }
 

@@ -50,7 +50,7 @@ var (
 	own   = peer.Peer{Key: "holdfast", Name: "own"}
 	other = peer.Peer{Key: "other", Name: "other"}
 	gone  = peer.Peer{Key: "gone", Name: "gone", Missing: "not here"}
-	floor = peer.Peer{Key: floorOfSync, Name: "floor", Floor: true}
+	floor = peer.Peer{Key: "floor", Name: "floor", Floor: true}
 )
 
 // every makes samples of 100 messages that take so many milliseconds each.
@@ -67,7 +67,7 @@ func every(ms ...float64) (samples []measure.Sample) {
 func report() Report {
 	rows := func(own1, other1 []measure.Sample) []Row {
 		return []Row{
-			{Peer: own, Samples: own1, State: load.State{Size: 4096, Text: 300}},
+			{Peer: own, Samples: own1, State: load.State{Size: 4096}},
 			{Peer: other, Samples: other1, State: load.State{Size: -1}},
 			{Peer: gone, Without: "not here", State: load.State{Size: -1}},
 			{Peer: floor, Samples: every(0.9), State: load.State{Size: -1}},
@@ -86,8 +86,9 @@ func report() Report {
 			{Workload: load.Workload{Key: "open", Title: "Open", Depth: 1000, Reopen: true}, Rows: rows(fast, slow)},
 			{Workload: load.Workload{Key: "cpu", Title: "CPU", Memory: true}, Rows: rows(fast, slow)},
 		},
+		V1: []Result{{Rows: rows(fast, slow)}},
 		Syncs: []Syncs{
-			{Workload: one, PerMessage: map[string]float64{"holdfast": 9, "other": 1, floorOfSync: 3}},
+			{Workload: one, PerMessage: map[string]float64{"holdfast": 9, "other": 1, "floor": 3}},
 			{Workload: many, PerMessage: map[string]float64{"holdfast": 0.5, "other": 1}},
 		},
 	}
@@ -110,10 +111,10 @@ func TestWrite(t *testing.T) {
 		"depth":             "| other | 4.00 | 4.00 (1.00) |",
 		"depth of ours":     "| own | 2.00 | 3.00 (1.50) |",
 		"the device":        "| own | 512 B | 3.00 | 512 B | 3.00 |",
-		"the state":         "| 1,000 | 4.00 KiB | 300 B |",
-		"syncs that group":  "| own | 9.00 | 0.50 | 135% | 10.0% | the number of its syncs; 64 callers share syncs, 18.0 at a time |",
-		"syncs that do not": "| other | 1.00 | 1.00 | 7.50% | 10.0% | syncs that are dearer than an append's; 64 callers share no sync |",
-		"a set-up":          "- **gone**: left out, not here.",
+		"the state":         "| 1,000 | 4.00 KiB |",
+		"syncs that group":  "| own | 9.00 | 0.50 | 10.0% |",
+		"syncs that do not": "| other | 1.00 | 1.00 | 10.0% |",
+		"v1 ratios":         "| other | 3 | 250 | 0.50 (0.50–0.50) |",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("%s: %q is missing", name, want)
@@ -130,10 +131,8 @@ func TestWriteWithout(t *testing.T) {
 	r.Device = false
 	r.Syncs = []Syncs{{Without: "strace is not installed"}}
 	page := written(r)
-	for _, want := range []string{"Left out: there is no block device", "Left out: the syncs were not counted, for strace is not installed."} {
-		if !strings.Contains(page, want) {
-			t.Errorf("%q is missing", want)
-		}
+	if !strings.Contains(page, r.Syncs[0].Without) || strings.Contains(page, "512 B") {
+		t.Errorf("without strace and device counters:\n%s", page)
 	}
 	// Without the first peer there is nothing to compare with.
 	r = report()
@@ -143,19 +142,7 @@ func TestWriteWithout(t *testing.T) {
 	if page := written(r); !strings.Contains(page, "| other | 250 | 125–500 | – |") || strings.Contains(page, "NaN") {
 		t.Errorf("without the first peer:\n%s", page)
 	}
-	if page := written(Report{}); strings.Contains(page, "## At a glance") || strings.Contains(page, "%!") {
+	if page := written(Report{}); strings.Contains(page, "|") || strings.Contains(page, "%!") {
 		t.Errorf("of nothing:\n%s", page)
-	}
-}
-
-// A processor that works most of the time is what limits a peer.
-func TestBusy(t *testing.T) {
-	r := report()
-	samples := r.Results[0].Rows[0].Samples
-	for i := range samples {
-		samples[i].CPU = samples[i].Elapsed
-	}
-	if got, want := r.limit(own), "the processor; 64 callers share syncs, 18.0 at a time"; got != want {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -20,6 +20,7 @@ type Report struct {
 	Device  bool // the device's counters could be read
 	Peers   []peer.Peer
 	Results []Result
+	V1      []Result // the first row of each is the baseline
 	Syncs   []Syncs
 }
 

@@ -28,7 +28,7 @@ func (r Report) summary(w io.Writer) {
 	if len(columns) == 0 {
 		return
 	}
-	fmt.Fprint(w, "## At a glance\n\nMessages a second, medians.\n\n")
+	fmt.Fprint(w, "## Summary\n\nMessages per second, unless a column says otherwise.\n\n")
 	for _, p := range r.Peers {
 		cells := []string{p.Name}
 		for _, result := range columns {
@@ -57,7 +57,7 @@ func (r Report) depth(w io.Writer) {
 	if len(columns) < 2 {
 		return
 	}
-	fmt.Fprint(w, "## By depth\n\nMilliseconds a message with one goroutine, medians, and in parentheses how many times that with nothing else pending.\n\n")
+	fmt.Fprint(w, "## Cost by backlog\n\nMilliseconds per message with one goroutine. The ratio to an empty queue is in parentheses.\n\n")
 	for _, p := range r.Peers {
 		cells := []string{p.Name}
 		var flat float64
@@ -96,12 +96,12 @@ func (r Report) device(w io.Writer) {
 	if len(results) == 0 {
 		return
 	}
-	fmt.Fprint(w, "## What the device does for a message\n\n")
+	fmt.Fprint(w, "## Disk writes per message\n\n")
 	if !r.Device {
-		fmt.Fprint(w, "Left out: there is no block device whose counters could be read.\n\n")
+		fmt.Fprint(w, "Not measured: no block device counters are available.\n\n")
 		return
 	}
-	fmt.Fprint(w, "By the counters of the whole device, which count what anybody else on the machine writes too; what it did in an idle moment before each workload is taken off. Medians.\n\n")
+	fmt.Fprint(w, "These come from the block device's counters, which include other programs. The idle rate,\nmeasured before each workload, is subtracted.\n\n")
 	for _, p := range r.Peers {
 		cells := []string{p.Name}
 		some := false
@@ -125,17 +125,17 @@ func (r Report) device(w io.Writer) {
 
 // state prints how large a rewritten state is by depth.
 func (r Report) state(w io.Writer) {
-	t := table{head: []string{"pending", "state.json", "its text, without padding"}}
+	t := table{head: []string{"pending", "state.json"}}
 	for _, result := range r.Results {
 		l := result.Workload
 		row := result.row(first)
 		if row == nil || row.State.Size < 0 || l.Reopen || l.Depth == 0 && l.Key != "one" {
 			continue
 		}
-		t.add(thousands(fmt.Sprint(l.Depth)), size(float64(row.State.Size)), size(float64(row.State.Text)))
+		t.add(thousands(fmt.Sprint(l.Depth)), size(float64(row.State.Size)))
 	}
 	if len(t.rows) > 0 {
-		fmt.Fprint(w, "## Holdfast's state file\n\nEvery commit replaces it.\n\n")
+		fmt.Fprint(w, "## Size of state.json\n\nHoldfast rewrites this file in every commit.\n\n")
 		t.write(w)
 	}
 }

@@ -16,7 +16,7 @@ func (r Result) cost() (unit string, pick func(measure.Sample) float64, time boo
 	case r.Workload.Reopen:
 		return "ms", func(s measure.Sample) float64 { return s.Elapsed.Seconds() * 1e3 }, true
 	case r.Workload.Memory:
-		return "µs of CPU a message", func(s measure.Sample) float64 { return s.CPU.Seconds() * 1e6 / float64(s.Messages) }, true
+		return "µs of CPU per message", func(s measure.Sample) float64 { return s.CPU.Seconds() * 1e6 / float64(s.Messages) }, true
 	}
 	return "messages/s", measure.Sample.Rate, false
 }
@@ -25,7 +25,7 @@ func (r Result) cost() (unit string, pick func(measure.Sample) float64, time boo
 func (r Result) write(w io.Writer) {
 	unit, pick, time := r.cost()
 	fmt.Fprintf(w, "### %s\n\n", r.Workload.Title)
-	t := table{head: []string{"", unit, "min–max", "holdfast is … times as good (min–max)"}}
+	t := table{head: []string{"", unit, "min–max", "Holdfast speedup (min–max)"}}
 	base := r.row(first)
 	for i := range r.Rows {
 		row := &r.Rows[i]
@@ -42,7 +42,7 @@ func (r Result) write(w io.Writer) {
 
 // times says round by round how many times as good the first peer is as another.
 func times(base, row *Row, pick func(measure.Sample) float64, time bool) string {
-	if base == nil || base.Peer.Key == row.Peer.Key {
+	if base == nil || base == row {
 		return none
 	}
 	own, other := measure.Values(base.Samples, pick), measure.Values(row.Samples, pick)

@@ -17,7 +17,7 @@ import (
 func Bolt() Peer {
 	return Peer{
 		Key: "bolt", Name: "bbolt",
-		How: "A hand-made queue in bbolt: a bucket of what is pending and one of what is claimed, in order of a sequence number; a transaction for each call.",
+		How: "A minimal queue with a pending and a claimed bucket, keyed by sequence number. Each call is one transaction.",
 		Open: func(_ context.Context, dir string) (Queue, error) {
 			return openBolt(dir, func(db *bolt.DB) boltRun { return db.Update })
 		},
@@ -30,9 +30,9 @@ func Bolt() Peer {
 func BoltBatch(key, how string, size, minWorkers int) Peer {
 	p := Bolt()
 	p.Key, p.Name, p.MinWorkers = key, "bbolt, `db.Batch` "+how, max(minWorkers, 2)
-	p.How = "The same queue through `db.Batch` with its defaults: groups of at most 1,000 calls, waiting up to 10 ms for them."
+	p.How = "The same queue using `db.Batch` with its defaults: up to 1,000 calls per batch and a 10 ms delay."
 	if size > 0 {
-		p.How = fmt.Sprintf("The same with groups of at most %d, waiting up to %v.", size, boltDelay)
+		p.How = fmt.Sprintf("Up to %d calls per batch and a %v delay.", size, boltDelay)
 	}
 	p.Open = func(_ context.Context, dir string) (Queue, error) {
 		return openBolt(dir, func(db *bolt.DB) boltRun {

@@ -11,8 +11,8 @@ import (
 // FloorAppend appends to one file and syncs its data.
 func FloorAppend() Peer {
 	return Peer{
-		Key: "floor-append", Name: "floor: 3 × (append, fdatasync)",
-		How:   "The bytes of each call are appended to one file, and `fdatasync`.",
+		Key: "floor-append", Name: "reference: log append",
+		How:   "Each call appends to one file and calls `fdatasync`. This shows what a log-based commit costs on the same disk.",
 		Floor: true,
 		Open: func(_ context.Context, dir string) (Queue, error) {
 			f, err := os.OpenFile(filepath.Join(dir, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)

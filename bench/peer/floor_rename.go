@@ -12,8 +12,8 @@ import (
 // FloorRename replaces one file by a new one.
 func FloorRename() Peer {
 	return Peer{
-		Key: "floor-rename", Name: "floor: 3 × (temp, fsync, rename, fsync dir)",
-		How:   "The bytes of each call are written to a new file, `fsync`, which is renamed over the last, `fsync` of the directory.",
+		Key: "floor-rename", Name: "floor: rename commit",
+		How:   "Each call writes a temporary file, fsyncs it, renames it and fsyncs the directory. This is the minimum cost of Holdfast's commit protocol.",
 		Floor: true,
 		Open: func(_ context.Context, dir string) (Queue, error) {
 			d, err := os.Open(dir)

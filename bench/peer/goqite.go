@@ -19,8 +19,8 @@ import (
 func Goqite() Peer {
 	return Peer{
 		Key: "goqite", Name: "goqite (SQLite)",
-		How: "goqite on mattn/go-sqlite3, as its documentation sets it up: one connection, WAL, a busy timeout of 5 s; " +
-			"`synchronous=FULL`, so that a commit is durable when it returns; write transactions begin as such.",
+		How: "goqite on mattn/go-sqlite3 with one connection, WAL, `synchronous=FULL`, " +
+			"immediate transactions and a 5 s busy timeout.",
 		Open: openGoqite,
 	}
 }

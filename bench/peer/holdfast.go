@@ -21,7 +21,7 @@ const (
 func Holdfast() Peer {
 	return Peer{
 		Key: "holdfast", Name: "holdfast v2",
-		How:  "The store as a library, its options as they are, but for a bound on the state that leaves room for a million messages.",
+		How:  "The library with default options, except a 2 GiB `MaxStateBytes`.",
 		Open: openHoldfast,
 	}
 }

@@ -20,8 +20,8 @@ func Npm(pkg string) Peer {
 	n := &npm{pkg: pkg}
 	p := Peer{
 		Key: "npm", Name: "hard-link npm package",
-		How: "The npm package in a Node process that is asked through a pipe, which adds some 0.1 ms to a call. It has no claim of the oldest: the bench names the " +
-			"message that it enqueued, or lists the directory when it has enqueued none. Deep queues are planted as files.",
+		How: "@openclaw/fs-safe in a Node process, driven over a pipe, which adds about 0.1 ms per call. " +
+			"It claims only by ID, so the benchmark passes the ID it enqueued or lists the directory. Backlogs are written directly as files.",
 		Open: n.open, Warm: n.warm, Plant: plantNpm,
 		NoBatch: true, MaxDepth: 100_000,
 	}

@@ -115,11 +115,11 @@ const Control = "control"
 // the directory whose node_modules holds the npm package.
 func All(npm string) []Peer {
 	again := Holdfast()
-	again.Key, again.Name, again.How = Control, again.Name+", again (control)", "The same again."
+	again.Key, again.Name, again.How = Control, again.Name+" (A/A control)", "The same configuration, measured a second time."
 	return []Peer{
 		Holdfast(), again, Worker(), Goqite(),
-		Bolt(), BoltBatch("bolt-batch", "its defaults", 0, 0), BoltBatch("bolt-64", "of 64", 64, 0),
+		Bolt(), BoltBatch("bolt-batch", "with defaults", 0, 0), BoltBatch("bolt-64", "of 64", 64, 0),
 		BoltBatch("bolt-256", "of 256", 256, 256), Redis(), Npm(npm),
-		FloorAppend(), FloorRename(), FloorExchange(), FloorChained(),
+		FloorRename(), FloorAppend(),
 	}
 }

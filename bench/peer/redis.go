@@ -15,8 +15,8 @@ import (
 func Redis() Peer {
 	p := Peer{
 		Key: "redis", Name: "Redis, always",
-		How: "A Redis of its own on a private socket, `appendonly yes`, `appendfsync always`, no snapshots; one list of what is pending and one of what is claimed: " +
-			"`RPUSH`, `LMOVE`, `LREM` from the end where the newest claims are; several in one `MULTI`; a connection for each goroutine.",
+		How: "A private server on a Unix socket with `appendonly yes`, `appendfsync always` and no snapshots. " +
+			"It keeps a pending and a claimed list (`RPUSH`, `LMOVE`, `LREM`). Batches use `MULTI`. Each goroutine has its own connection.",
 		Open: openRedis,
 	}
 	if _, err := exec.LookPath(redisServer); err != nil {

@@ -18,7 +18,7 @@ import (
 func Worker() Peer {
 	p := Holdfast()
 	p.Key, p.Name = "worker", "holdfast v2, worker"
-	p.How = "Package worker on the store: the handler enqueues the next message, and the worker acks this one with its next claim."
+	p.How = "Package worker on a v2 store. The handler enqueues the next message, and the worker combines each ack with its next claim."
 	p.Chains = workerChains
 	p.NoSingles = true
 	return p
