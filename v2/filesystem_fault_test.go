@@ -328,3 +328,98 @@ func refusedReadOnly(t *testing.T, dir string) {
 		}
 	}
 }
+
+// A cutter holds a filesystem image that each injected fault starts from.
+type cutter struct{ before *mount.Device }
+
+// newCutter makes the filesystem, with a copy of a store in it unless template is empty.
+func newCutter(t *testing.T, k mount.Kind, template string) cutter {
+	d := mount.NewPlace(t).Format(k)
+	if template != "" {
+		m := d.Mount()
+		placeStore(t, template, filepath.Join(m.Dir, "store"))
+		m.Unmount() // which syncs
+	}
+	return cutter{d}
+}
+
+func sum(counts map[string]int) (n int) {
+	for _, c := range counts {
+		n += c
+	}
+	return n
+}
+
+// What a process had said about its call when its filesystem ended.
+const (
+	saidDone      = "done"
+	saidRefused   = "refused"
+	saidUncertain = "uncertain"
+)
+
+// An ending is how a process, or its filesystem, ended in a call.
+type ending struct {
+	said      string
+	uncertain *queue.UncertainError
+	orphans   int64 // that other calls may have left
+}
+
+// foundAfter opens the store in dir, in which next was under way, recovers it, compares it
+// with what was said, and makes the same call again.
+func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e ending) string {
+	t.Helper()
+	var o *Options
+	set := ownHolders(&o)
+	defer set.die()
+	s, err := Open(t.Context(), dir, o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	r := recoverAfterCut(t, s)
+	m, happened := settled(t, m, s, fatalQueues, &next)
+	if e.said == saidDone && !happened || e.said == saidRefused && happened {
+		t.Errorf("%s, and happened is %v", e.said, happened)
+	}
+	if e.uncertain != nil {
+		committed, err := s.Resolve(t.Context(), e.uncertain)
+		if committed != happened && !errors.Is(err, ErrUnresolved) {
+			t.Errorf("resolve: %v, %v, and happened is %v", committed, err, happened)
+		}
+	}
+	if next.Op == history.Enqueue && !happened {
+		e.orphans++ // its own
+	}
+	if r.Orphans > e.orphans {
+		t.Errorf("%d orphans after %s, want at most %d", r.Orphans, next.Op, e.orphans)
+	}
+	callAgain(t, m, s, next)
+	if happened {
+		return e.said + ", there"
+	}
+	return e.said + ", absent"
+}
+
+// recoverAfterCut brings a store back into use after the power was cut. Nobody syncs the
+// lock's record, so a leftover may lie there under a blank one.
+func recoverAfterCut(t *testing.T, s *Store) Report {
+	t.Helper()
+	st, err := s.Status(t.Context(), queue.StatusOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, err := s.Verify(t.Context(), VerifyOptions{})
+	if err != nil || !r.OK || r.Settled != st.Settled {
+		t.Fatalf("verify: %+v %v, status settled %v", r, err, st.Settled)
+	}
+	if r.Settled && r.Temps == 0 {
+		return r
+	}
+	if _, err := s.Recover(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if r, err = s.Verify(t.Context(), VerifyOptions{}); err != nil || !r.OK || !r.Settled || r.Temps != 0 {
+		t.Fatalf("verify after the recovery: %+v %v", r, err)
+	}
+	return r
+}
