@@ -56,7 +56,7 @@ func (c *powerCheckup) conclude() {
 	if c.mount == nil {
 		r.NotProven = append(r.NotProven, "anything, where a mount option turns barriers off: the options cannot be read here")
 	} else if option, _ := c.mount.Unsynced(); option != "" {
-		r.NotProven = append(r.NotProven, fmt.Sprintf("anything: %s is mounted with %s, and a pass is luck there", c.mount.Point, option))
+		r.NotProven = append(r.NotProven, fmt.Sprintf("durability: %s is mounted with %s, so commits are not flushed to the device", c.mount.Point, option))
 	}
 }
 

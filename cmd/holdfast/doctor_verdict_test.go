@@ -99,15 +99,16 @@ func TestPowerTestTellsTheBarriers(t *testing.T) {
 		mount *doctor.Mount
 		want  string // empty: nothing
 	}{
-		"barriers": {&doctor.Mount{Point: "/data", Options: []string{"rw"}}, ""},
-		"none":     {&doctor.Mount{Point: "/data", Options: []string{"rw", "nobarrier"}}, "anything: /data is mounted with nobarrier, and a pass is luck there"},
-		"unknown":  {nil, "anything, where a mount option turns barriers off: the options cannot be read here"},
+		"barriers":                     {&doctor.Mount{Point: "/data", Options: []string{"rw"}}, ""},
+		"none":                         {&doctor.Mount{Point: "/data", Options: []string{"rw", "nobarrier"}}, "/data is mounted with nobarrier"},
+		"f2fs checkpoints still flush": {&doctor.Mount{Point: "/data", Options: []string{"rw", "fsync_mode=nobarrier"}}, ""},
+		"unknown":                      {nil, "anything, where a mount option turns barriers off: the options cannot be read here"},
 	} {
 		n, rebooted := uint64(1), true
 		k := powerCheckup{mount: c.mount, result: powerResult{Steps: &n, Acknowledged: &n, Rebooted: &rebooted}}
 		k.conclude()
 		last := k.result.NotProven[len(k.result.NotProven)-1]
-		if (last == c.want) != (c.want != "") || c.want == "" && strings.Contains(strings.Join(k.result.NotProven, "\n"), "barrier") {
+		if !strings.Contains(last, c.want) || c.want == "" && strings.Contains(strings.Join(k.result.NotProven, "\n"), "barrier") {
 			t.Errorf("%s: %q, want %q", name, k.result.NotProven, c.want)
 		}
 	}

@@ -88,9 +88,8 @@ func unescape(s string) string {
 // unsynced are the options with which a completed sync may be lost with the power:
 // docs/durability.md says where each is documented.
 var unsynced = []struct{ option, why string }{
-	{"fsync_mode=nobarrier", "a completed sync may be lost with the power"},
-	{"nobarrier", "a completed sync may be lost with the power, unless the device's cache outlasts it"},
-	{"barrier=0", "a completed sync may be lost with the power, unless the device's cache outlasts it"},
+	{"nobarrier", "fsync does not flush the device's cache, so a power cut can lose commits unless that cache is protected"},
+	{"barrier=0", "fsync does not flush the device's cache, so a power cut can lose commits unless that cache is protected"},
 	{"volatile", "syncs are left out: a crash of the system may lose everything"},
 }
 
@@ -118,6 +117,11 @@ func (e *exam) mountOptions() finding {
 	}
 	if option, why := m.Unsynced(); option != "" {
 		return told(fmt.Sprintf("%s is mounted with %s: %s", m.Point, option, why)).weighing(Warning)
+	}
+	if slices.Contains(m.Options, "fsync_mode=nobarrier") { // see docs/power-cuts.md
+		return told(m.Point + " is mounted with fsync_mode=nobarrier: a file fsync does not flush the device's cache, " +
+			"but the directory fsync in every commit does. Emulated power cuts lost no commits, " +
+			"but emulation does not qualify a device: run holdfast doctor --power-test").weighing(Warning)
 	}
 	if !m.onDevice() {
 		return told(fmt.Sprintf("%s is mounted there, on no device of its own", m.Type))
