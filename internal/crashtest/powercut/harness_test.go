@@ -4,6 +4,7 @@ package powercut
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -66,6 +67,8 @@ type harness struct {
 	results map[string]*result // by phase
 }
 
+const everyCut = math.MaxInt
+
 type result struct {
 	cuts        int
 	interrupted int      // cuts that came before an acknowledgement
@@ -95,10 +98,15 @@ func (h *harness) run(k mount.Kind, ops []op) {
 	})
 	for _, s := range steps {
 		h.checkStep(r, s)
-		if s.phase() != transition {
-			cuts := r.cuts(s)
-			c := cuts[len(cuts)/2]
-			h.checkReboot(r.image(h.t, c, h.rng), s.allowed(c))
+		if s.phase() == transition {
+			continue
+		}
+		// Reboot after the middle cut, and in a full run after every fifth.
+		cuts := r.cuts(s)
+		for i, c := range cuts {
+			if n := i - len(cuts)/2; n == 0 || h.perStep == everyCut && n%5 == 0 {
+				h.checkReboot(r.image(h.t, c, h.rng), s.allowed(c))
+			}
 		}
 	}
 }

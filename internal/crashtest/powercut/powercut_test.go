@@ -4,7 +4,6 @@ package powercut
 
 import (
 	"flag"
-	"math"
 	"math/rand/v2"
 	"os"
 	"slices"
@@ -109,7 +108,7 @@ func onEach(t *testing.T, kinds []mount.Kind, test func(*testing.T, mount.Kind))
 
 func cutWorkload(t *testing.T, k mount.Kind, open func(*testing.T, string) engine) map[string]*result {
 	if *full {
-		return cutPower(t, k, open, append(workload(4), backlog()...), math.MaxInt)
+		return cutPower(t, k, open, append(workload(4), backlog()...), everyCut)
 	}
 	// At most two cuts follow an acknowledgement, so the third interrupts.
 	return cutPower(t, k, open, workload(1), 3)
