@@ -1,4 +1,4 @@
-# Nothing here but interop needs more than Go. `make help` says what there is.
+# `make help` lists the targets and what they need besides Go.
 GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
@@ -20,8 +20,10 @@ race: ## run every test under the race detector (needs a C compiler)
 fuzz: ## run each fuzz target for FUZZTIME (30s)
 	.ci/fuzz $(FUZZTIME)
 
-evidence: ## explore v2's crashes, errors and interleavings, and print what was explored (two minutes)
+evidence: ## explore v2's crashes and cut the power, f2fs included (30 minutes; see docs/power-cuts.md)
 	HOLDFAST_REQUIRE_ALL=1 $(GO) test -v -run '^Test(Crash|Fault|Uncertain|Interleave)' ./v2
+	$(GO) test -v -timeout 1h ./internal/crashtest/powercut -full
+	$(GO) test -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs
 
 arm64: ## run the tests of the store on linux/arm64 under qemu (needs qemu-user-static and root)
 	.ci/arm64
