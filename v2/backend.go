@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // operations provides the methods of queue.Store.
@@ -27,7 +28,7 @@ func (b backend) Run(ctx context.Context, op *core.Op) error {
 		return v.tx.Update(op.Apply)
 	}}
 	for _, size := range op.Payloads {
-		if c.bytes += int64(size); size > smallPayload {
+		if c.bytes += int64(size); size > disk.SmallPayload {
 			c.objects++
 		}
 	}
@@ -52,7 +53,7 @@ func (b backend) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) 
 			if !v.settled {
 				return &StaleLockError{Owner: *v.owner}
 			}
-			seen = sight{file: b.cached.info, young: young(b.cached.info), commit: v.base.commit}
+			seen = sight{file: b.cached.Info, young: young(b.cached.Info), commit: v.base.Commit}
 			return v.tx.View(func(tx *core.Tx) error {
 				done, seen.next = check(tx)
 				return nil
@@ -71,18 +72,18 @@ func (b backend) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) 
 }
 
 // begin starts a transaction on v.base.
-func (s *Store) begin(v *view, commit token, now instant, reader *payloads) {
-	v.next = v.base.next(commit)
+func (s *Store) begin(v *view, commit disk.Token, now instant, reader *disk.PayloadReader) {
+	v.next = v.base.Next(commit)
 	v.tx = &core.Tx{
-		Tables: v.next.tree, StoreID: s.ID(), Commit: commit.String(), Base: v.base.revision,
+		Tables: v.next.Tree, StoreID: s.ID(), Commit: commit.String(), Base: v.base.Revision,
 		Now: now, Unconfirmed: !v.settled,
-		ReadPayload: func(p *core.Payload) ([]byte, string, error) { return reader.read(refOf(p)) },
+		ReadPayload: func(p *core.Payload) ([]byte, string, error) { return reader.Read(disk.RefOf(p)) },
 		Holder: sync.OnceValues(func() (string, error) {
 			holder, err := s.holder(v.pins)
 			return holder.String(), err
 		}),
 		Importing: func(name, text string) error {
-			t, _ := parseToken(text) // only for the message
+			t, _ := disk.ParseToken(text) // only for the message
 			return &ImportingError{Queue: name, Token: ImportToken(t)}
 		},
 	}
@@ -96,16 +97,16 @@ func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status
 		return queue.Status{}, err
 	}
 	var out queue.Status
-	var snapshot *held
+	var snapshot *disk.Snapshot
 	var names []string
-	defer func() { snapshot.release() }()
+	defer func() { snapshot.Release() }()
 	err := s.look(ctx, func(v *view) (err error) {
 		if o.Orphans {
-			snapshot.release() // from an earlier attempt
+			snapshot.Release() // from an earlier attempt
 			if snapshot, err = v.hold(); errors.Is(err, ErrBusy) || errors.Is(err, errMoved) {
 				err = nil // an unlocked read raced with a writer: the count is unknown
 			} else if err == nil {
-				names, err = v.pins.objects.ReadDir()
+				names, err = v.pins.Objects.ReadDir()
 			}
 		}
 		return cmp.Or(err, v.tx.View(func(tx *core.Tx) error {
@@ -128,7 +129,7 @@ func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status
 // Settings returns the settings kept in the store.
 func (s *Store) Settings(ctx context.Context) (out Settings, err error) {
 	err = s.look(ctx, func(v *view) error {
-		out = v.next.settings
+		out = v.next.Settings
 		return nil
 	})
 	return out, err
@@ -137,11 +138,11 @@ func (s *Store) Settings(ctx context.Context) (out Settings, err error) {
 // Set changes the settings for every process that uses the store. On nil the
 // change is durable.
 func (s *Store) Set(ctx context.Context, settings Settings) error {
-	if err := settings.check(); err != nil {
+	if err := settings.Check(); err != nil {
 		return err
 	}
 	return s.submit(ctx, &call{writes: true, decide: func(v *view) error {
-		v.next.settings = settings
+		v.next.Settings = settings
 		return nil
 	}})
 }

@@ -16,6 +16,7 @@ import (
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // BackupOptions shape a Backup.
@@ -103,15 +104,15 @@ type sink interface {
 
 func (s *Store) backup(ctx context.Context, o BackupOptions, open func(taken time.Time) (sink, error)) (BackupReport, error) {
 	c := &copying{progress: o.Progress}
-	defer func() { c.release() }()
+	defer func() { c.Release() }()
 	err := s.submit(ctx, &call{decide: func(v *view) error {
-		c.release() // of a commit that was decided before, and is decided anew
+		c.Release() // of a commit that was decided before, and is decided anew
 		return c.take(v)
 	}})
 	if err != nil {
 		return BackupReport{}, err
 	}
-	c.sink, err = open(c.now.Wall)
+	c.sink, err = open(c.Now.Wall)
 	if err != nil {
 		return BackupReport{}, err
 	}
@@ -124,7 +125,7 @@ func (s *Store) backup(ctx context.Context, o BackupOptions, open func(taken tim
 
 // A copying is a backup on its way.
 type copying struct {
-	*held
+	*disk.Snapshot
 	sink     sink
 	text     []byte // of the state
 	manifest manifest
@@ -137,20 +138,20 @@ type copying struct {
 // take holds the state and takes its text, under the lock: what is encoded there is
 // remembered by what the pipeline goes on with.
 func (c *copying) take(v *view) (err error) {
-	c.held = nil
+	c.Snapshot = nil
 	if !v.settled {
 		return &StaleLockError{Owner: *v.owner}
 	}
-	if c.held, err = v.hold(); err != nil {
+	if c.Snapshot, err = v.hold(); err != nil {
 		return err
 	}
-	c.text, err = encodeState(nil, v.base)
+	c.text, err = disk.EncodeState(nil, v.base)
 	return err
 }
 
 // copy copies the state, then its runs, then what these name.
 func (c *copying) copy(ctx context.Context) error {
-	x, err := c.inventory()
+	x, err := inventory(c.Snapshot)
 	if err != nil {
 		return err
 	}
@@ -158,28 +159,28 @@ func (c *copying) copy(ctx context.Context) error {
 	for _, p := range x.parts {
 		c.total += p.size
 	}
-	sizes, err := c.st.indexObjects()
+	sizes, err := c.State.IndexObjects()
 	if err != nil {
 		return err
 	}
 	for _, size := range sizes {
 		c.total += size
 	}
-	c.manifest = newManifest(c.st, c.now, x.report)
-	if err := c.put(stateFile, c.text, int64(len(c.text))); err != nil {
+	c.manifest = newManifest(c.State, c.Now, x.report)
+	if err := c.put(disk.StateFile, c.text, int64(len(c.text))); err != nil {
 		return err
 	}
 	// Manifests come first: a restore needs them to know the segments.
-	manifests := c.st.manifests()
-	for _, name := range slices.SortedFunc(maps.Keys(sizes), func(a, b token) int {
+	manifests := c.State.Manifests()
+	for _, name := range slices.SortedFunc(maps.Keys(sizes), func(a, b disk.Token) int {
 		return cmp.Or(cmp.Compare(manifests[b], manifests[a]), slices.Compare(a[:], b[:]))
 	}) {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		text, err := readIndexObject(c.objects, name, 0, sizes[name])
+		text, err := disk.ReadIndexObject(c.Objects, name, 0, sizes[name])
 		if err == nil {
-			err = c.put(indexPath(name.String()), text, sizes[name])
+			err = c.put(disk.IndexPath(name.String()), text, sizes[name])
 		}
 		if err != nil {
 			return err
@@ -198,8 +199,8 @@ func (c *copying) copy(ctx context.Context) error {
 
 // inventory tells what the state and its runs name. Whatever is wrong with them stops the
 // backup.
-func (h *held) inventory() (*inspection, error) {
-	x := &inspection{held: h, named: map[token]bool{}}
+func inventory(h *disk.Snapshot) (*inspection, error) {
+	x := &inspection{Snapshot: h, named: map[disk.Token]bool{}}
 	if err := x.gather(); err != nil {
 		return nil, err
 	}
@@ -207,18 +208,6 @@ func (h *held) inventory() (*inspection, error) {
 		return nil, &CorruptError{File: f.where(), Offset: -1, Reason: f.Reason}
 	}
 	return x, nil
-}
-
-// manifests returns the sizes of the index manifests. It reads no object.
-func (st *state) manifests() map[token]int64 {
-	sizes := map[token]int64{}
-	for _, l := range st.tree.Levels() {
-		if m := l.Manifest; m != nil {
-			name, _ := parseToken(m.Object) // an invalid name fails when it is read
-			sizes[name] = m.Size
-		}
-	}
-	return sizes
 }
 
 // byObject gives parts object by object, in the order of their tokens.
@@ -245,8 +234,8 @@ func byObject(parts []part) func(yield func([]part) bool) {
 // has its place, the state says.
 func (c *copying) object(parts []part) error {
 	path := payloadPath(parts[0].object)
-	reader := &payloads{objects: c.objects}
-	defer reader.close()
+	reader := &disk.PayloadReader{Objects: c.Objects}
+	defer reader.Close()
 	var text []byte
 	var size int64
 	for i := range parts {
@@ -260,7 +249,7 @@ func (c *copying) object(parts []part) error {
 		case len(parts) == 1:
 			text = payload
 		default:
-			text = append(append(text, opening(i)), payload...)
+			text = append(append(text, disk.ArraySeparator(i)), payload...)
 		}
 		size += p.size
 	}
@@ -269,9 +258,6 @@ func (c *copying) object(parts []part) error {
 	}
 	return c.put(path, text, size)
 }
-
-// opening is what stands before an element of an array.
-func opening(i int) byte { return "[,"[min(i, 1)] }
 
 // put gives the sink a file, which counts for so many bytes of progress.
 func (c *copying) put(path string, data []byte, counts int64) error {
@@ -293,7 +279,7 @@ func (c *copying) seal() error {
 	}
 	m := &c.manifest
 	c.report = BackupReport{
-		Store: m.Store, Revision: c.st.revision, Taken: m.Taken, Messages: m.Messages, Failed: m.Failed,
+		Store: m.Store, Revision: c.State.Revision, Taken: m.Taken, Messages: m.Messages, Failed: m.Failed,
 		Files: int64(len(m.Files) + 1), Bytes: int64(len(text)),
 	}
 	for _, f := range m.Files {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // unsyncedFiles is how many files are written before they are synced together.
@@ -17,23 +18,23 @@ const unsyncedFiles = 32
 type fileBatch struct {
 	fs      fsguard.FS
 	objects fsguard.Dir
-	written []unsynced
+	written []disk.Unsynced
 }
 
 // write makes an object of one file.
-func (b *fileBatch) write(o object) error {
-	return b.make(o.name, o.file, func(f fsguard.File) error {
-		_, err := f.WriteAt(o.data, 0)
+func (b *fileBatch) write(o disk.Object) error {
+	return b.make(o.Name, o.File, func(f fsguard.File) error {
+		_, err := f.WriteAt(o.Data, 0)
 		return err
 	})
 }
 
 // make is write with a file that fill fills.
-func (b *fileBatch) make(name token, file string, fill func(fsguard.File) error) error {
-	u, err := makeObject(b.objects, name, file)
+func (b *fileBatch) make(name disk.Token, file string, fill func(fsguard.File) error) error {
+	u, err := disk.CreateObject(b.objects, name, file)
 	b.written = append(b.written, u)
 	if err == nil {
-		err = fill(u.file)
+		err = fill(u.File)
 	}
 	if err == nil && len(b.written) == unsyncedFiles {
 		err = b.sync()
@@ -45,29 +46,29 @@ func (b *fileBatch) make(name token, file string, fill func(fsguard.File) error)
 func (b *fileBatch) sync() error {
 	var targets []fsguard.Syncer
 	for _, u := range b.written {
-		targets = append(targets, u.file, u.dir)
+		targets = append(targets, u.File, u.Dir)
 	}
 	err := b.fs.SyncAll(targets...)
 	b.close()
-	return syncError(err)
+	return disk.SyncError(err)
 }
 
 func (b *fileBatch) close() {
 	for _, u := range b.written {
-		u.close()
+		u.Close()
 	}
 	b.written = nil
 }
 
 // splitObject takes the path of an object's file apart. No other path is one.
-func splitObject(name string) (object token, file string, ok bool) {
-	rest, ok := strings.CutPrefix(name, objectsDir+"/")
+func splitObject(name string) (object disk.Token, file string, ok bool) {
+	rest, ok := strings.CutPrefix(name, disk.ObjectsDir+"/")
 	dir, file := path.Split(rest)
-	if !ok || file != payloadFile && file != indexFile {
-		return token{}, "", false
+	if !ok || file != disk.PayloadFile && file != disk.IndexFile {
+		return disk.Token{}, "", false
 	}
-	object, ok = parseToken(strings.TrimSuffix(dir, "/"))
-	return object, file, ok && name == objectsDir+"/"+object.String()+"/"+file
+	object, ok = disk.ParseToken(strings.TrimSuffix(dir, "/"))
+	return object, file, ok && name == disk.ObjectsDir+"/"+object.String()+"/"+file
 }
 
 // A dirSink makes a directory of a copy.
@@ -77,12 +78,12 @@ type dirSink struct {
 }
 
 func newDirSink(fsys fsguard.FS, dir string, o *Options) (sink, error) {
-	if _, err := makeRoot(fsys, dir, true); err != nil {
+	if _, err := disk.MakeRoot(fsys, dir, true); err != nil {
 		return nil, err
 	}
 	root, err := fsys.OpenRoot(dir)
 	if err != nil {
-		return nil, typed(err)
+		return nil, disk.AsUnsafe(err)
 	}
 	d := &dirSink{root: root, fileBatch: fileBatch{fs: fsys}}
 	if err := d.begin(dir, o); err != nil {
@@ -95,7 +96,7 @@ func newDirSink(fsys fsguard.FS, dir string, o *Options) (sink, error) {
 // begin refuses a directory that holds anything. Of two backups into one, the second does
 // not make objects/.
 func (d *dirSink) begin(dir string, o *Options) error {
-	if err := admitOwner(d.root, o, false); err != nil {
+	if err := disk.CheckOwner(d.root, o.AllowUnsafeRoot, false); err != nil {
 		return err
 	}
 	names, err := d.root.ReadDir()
@@ -105,10 +106,10 @@ func (d *dirSink) begin(dir string, o *Options) error {
 	if len(names) > 0 {
 		return fmt.Errorf("%s holds %q: %w", dir, names[0], ErrNotEmpty)
 	}
-	if err := d.root.Mkdir(objectsDir); err != nil {
+	if err := d.root.Mkdir(disk.ObjectsDir); err != nil {
 		return err
 	}
-	d.objects, err = openDir(d.root, objectsDir)
+	d.objects, err = disk.OpenDir(d.root, disk.ObjectsDir)
 	return err
 }
 
@@ -116,14 +117,14 @@ func (d *dirSink) put(name string, data []byte) error {
 	if object, file, ok := splitObject(name); ok {
 		return d.write(newObject(object, file, data))
 	}
-	return makeFile(d.root, name, func(f fsguard.File) error {
+	return disk.CreateSynced(d.root, name, func(f fsguard.File) error {
 		_, err := f.WriteAt(data, 0)
 		return err
 	})
 }
 
-func newObject(name token, file string, data []byte) object {
-	return object{name: name, file: file, data: data}
+func newObject(name disk.Token, file string, data []byte) disk.Object {
+	return disk.Object{Name: name, File: file, Data: data}
 }
 
 // seal writes the manifest behind a sync of all that it names, so that no crash leaves it
@@ -133,12 +134,12 @@ func (d *dirSink) seal(manifest []byte) error {
 		return err
 	}
 	if err := d.fs.SyncAll(d.objects, d.root); err != nil {
-		return syncError(err)
+		return disk.SyncError(err)
 	}
-	if err := d.root.WriteFile(manifestFile, manifest); err != nil {
+	if err := d.root.WriteFile(disk.ManifestFile, manifest); err != nil {
 		return err
 	}
-	return syncError(d.root.Sync())
+	return disk.SyncError(d.root.Sync())
 }
 
 func (d *dirSink) close() {

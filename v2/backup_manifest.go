@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // What a manifest says of itself. In a copy of version 1 an object stood as it was, up to the
@@ -40,10 +42,10 @@ type manifestFact struct {
 	SHA256 string `json:"sha256"`
 }
 
-func newManifest(st *state, now instant, r Report) manifest {
+func newManifest(st *disk.State, now instant, r Report) manifest {
 	return manifest{
-		Format: manifestFormat, Version: manifestVersion, Store: st.store.String(), Revision: strconv.FormatUint(st.revision, 10),
-		Commit: st.commit.String(), Taken: now.Wall.UTC().Truncate(time.Millisecond), Messages: r.Messages, Failed: r.Failed,
+		Format: manifestFormat, Version: manifestVersion, Store: st.Store.String(), Revision: strconv.FormatUint(st.Revision, 10),
+		Commit: st.Commit.String(), Taken: now.Wall.UTC().Truncate(time.Millisecond), Messages: r.Messages, Failed: r.Failed,
 	}
 }
 
@@ -66,7 +68,7 @@ func (m *manifest) encode() []byte {
 // as such.
 func decodeManifest(text []byte) (*manifest, error) {
 	refuse := func(err error, format string, args ...any) (*manifest, error) {
-		return nil, &BackupError{Entry: manifestFile, Reason: fmt.Sprintf(format, args...), Err: err}
+		return nil, &BackupError{Entry: disk.ManifestFile, Reason: fmt.Sprintf(format, args...), Err: err}
 	}
 	var m manifest
 	if err := json.Unmarshal(text, &m); err != nil {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 )
 
@@ -33,7 +34,7 @@ func backupScene(t *testing.T, o *Options) (s *Store, dir string, out []queue.Re
 		mustEnqueue(t, s, "mail", small(fmt.Sprintf("m%02d", i)))
 	}
 	mustEnqueue(t, s, "mail", smalls(20)...)
-	mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: fmt.Appendf(nil, `"%s"`, strings.Repeat("x", 2*smallPayload)), Key: "k"})
+	mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: fmt.Appendf(nil, `"%s"`, strings.Repeat("x", 2*disk.SmallPayload)), Key: "k"})
 	mustEnqueue(t, s, "later", queue.Message{ID: "scheduled", Payload: []byte(`1`), NotBefore: clock.Wall.Add(time.Hour)})
 	for i, d := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: 12, Lease: time.Hour, Label: "w"}) {
 		switch i % 4 {

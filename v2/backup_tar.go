@@ -6,6 +6,8 @@ import (
 	"archive/tar"
 	"io"
 	"time"
+
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A tarSink writes a copy as a tar stream.
@@ -28,7 +30,7 @@ func (t *tarSink) put(path string, data []byte) error {
 }
 
 func (t *tarSink) seal(manifest []byte) error {
-	if err := t.put(manifestFile, manifest); err != nil {
+	if err := t.put(disk.ManifestFile, manifest); err != nil {
 		return err
 	}
 	return t.w.Close()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // What comes back is what was copied: every message, its payload, its generation and its
@@ -219,7 +220,7 @@ func TestBackupBesideWork(t *testing.T) {
 func TestBackupRefuses(t *testing.T) {
 	t.Parallel()
 	payload := func(t *testing.T, dir, id string) string {
-		return filepath.Join(dir, namespaceDir, objectsDir, objectOf(t, dir, id), payloadFile)
+		return filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, objectOf(t, dir, id), disk.PayloadFile)
 	}
 	for _, c := range []struct {
 		name  string
@@ -236,13 +237,13 @@ func TestBackupRefuses(t *testing.T) {
 		}, want: ErrUnsafe, names: "0777"},
 		{name: "the store's own directory", to: func(dir, _ string) string { return dir }, want: queue.ErrInvalid, names: "elsewhere"},
 		{name: "inside of the store", to: func(dir, _ string) string { return filepath.Join(dir, "copy") }, want: queue.ErrInvalid, names: "elsewhere"},
-		{name: "inside of a directory of the store", to: func(dir, _ string) string { return filepath.Join(dir, namespaceDir, objectsDir, "copy") }, want: queue.ErrInvalid, names: "elsewhere"},
+		{name: "inside of a directory of the store", to: func(dir, _ string) string { return filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, "copy") }, want: queue.ErrInvalid, names: "elsewhere"},
 		{name: "a link to the store", spoil: func(t *testing.T, _ *Store, dir, to string) { mustDo(t, os.Symlink(dir, to)) }, want: queue.ErrInvalid, names: "elsewhere"},
 		{name: "behind a link into the store", spoil: func(t *testing.T, _ *Store, dir, to string) {
-			mustDo(t, os.Symlink(filepath.Join(dir, namespaceDir), to))
+			mustDo(t, os.Symlink(filepath.Join(dir, disk.NamespaceDir), to))
 		}, to: func(_, to string) string { return filepath.Join(to, "copy") }, want: queue.ErrInvalid, names: "elsewhere"},
 		{name: "above a link into the store", spoil: func(t *testing.T, _ *Store, dir, to string) {
-			mustDo(t, os.Symlink(filepath.Join(dir, namespaceDir, objectsDir), to))
+			mustDo(t, os.Symlink(filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir), to))
 		}, to: func(_, to string) string { return to + "/../other" }},
 		{name: "a link that leads nowhere", spoil: func(t *testing.T, _ *Store, dir, to string) {
 			mustDo(t, os.Symlink(filepath.Join(dir, "copy"), to))
@@ -276,7 +277,7 @@ func TestBackupRefuses(t *testing.T) {
 			if !objectsAreFree(t, dir) {
 				t.Error("collections are kept out")
 			}
-			if _, err := os.Lstat(filepath.Join(to, manifestFile)); err == nil {
+			if _, err := os.Lstat(filepath.Join(to, disk.ManifestFile)); err == nil {
 				t.Error("there is a manifest")
 			}
 			if _, err := Restore(t.Context(), to, dir+"-restored", nil, RestoreOptions{}); err == nil {

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // fillToTheBound enqueues until the state refuses, and claims everything.
@@ -137,7 +138,7 @@ func TestNeighboursOfACallWithoutRoom(t *testing.T) {
 			}
 			held := mustClaim(t, s, "mail", queue.ClaimOptions{})
 			w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
-				return op == fsguard.OpCreate && strings.HasSuffix(path, payloadFile)
+				return op == fsguard.OpCreate && strings.HasSuffix(path, disk.PayloadFile)
 			}, errno, 0))
 			errs := together(t, d, s,
 				func() error { return s.Ack(t.Context(), held[0].Receipt) },
@@ -157,7 +158,7 @@ func TestCancelledLookThatIsTakenAgain(t *testing.T) {
 	if err := s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}); err != nil {
 		t.Fatal(err)
 	}
-	d.WriteRaw(crashDir+"/"+namespaceDir+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
+	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
 	ctx, cancel := context.WithCancel(t.Context())
 	c := &call{decide: func(*view) error { return nil }, ctx: ctx, done: make(chan struct{}), err: errAgain, entered: true}
 	cancel()
@@ -178,7 +179,7 @@ func TestHugeSizeInTheState(t *testing.T) {
 	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"1234567"`)}); err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(dir, namespaceDir, stateFile)
+	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 	text := string(mustRead(t, path))
 	planted := strings.Replace(text, `",0,9,"`, `",0,9007199254740990,"`, 1)
 	if !strings.Contains(planted, "9007199254740990") {
@@ -215,7 +216,7 @@ func TestNumbersAtTheirEnd(t *testing.T) {
 		mustEnqueue(t, s, "mail", small("a"))
 		mustDo(t, s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
 		s.Close()
-		path := filepath.Join(dir, namespaceDir, stateFile)
+		path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 		text := string(mustRead(t, path))
 		planted := strings.Replace(text, change[0], change[1], 1)
 		if !strings.Contains(planted, change[1]) {
@@ -269,7 +270,7 @@ func TestLinkedObjectIsNotDamage_HardLink(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	object := crashDir + "/" + namespaceDir + "/" + objectsDir + "/" + shown[0].Object + "/" + payloadFile
+	object := crashDir + "/" + disk.NamespaceDir + "/" + disk.ObjectsDir + "/" + shown[0].Object + "/" + disk.PayloadFile
 	d.HardLink(object, "/data/backup")
 	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); !errors.Is(err, ErrUnsafe) {
 		t.Errorf("claim: %v, want ErrUnsafe", err)
@@ -296,7 +297,7 @@ func TestNotBeforeBeyondBounds(t *testing.T) {
 // receipts out a second time.
 func TestStateThatGoesBack(t *testing.T) {
 	s, dir := newTestStore(t, nil)
-	path := filepath.Join(dir, namespaceDir, stateFile)
+	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 	mustEnqueue(t, s, "mail", small("a"))
 	old := mustRead(t, path)
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{})

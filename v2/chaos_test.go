@@ -24,6 +24,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/worker"
 )
 
@@ -236,8 +237,8 @@ func stands(t testing.TB, pid int) {
 }
 
 func (c *chaos) locksAreFree() bool {
-	for _, name := range []string{formatFile, lockFile} {
-		f, err := os.OpenFile(filepath.Join(c.dir, namespaceDir, name), os.O_RDWR, 0)
+	for _, name := range []string{disk.FormatFile, disk.LockFile} {
+		f, err := os.OpenFile(filepath.Join(c.dir, disk.NamespaceDir, name), os.O_RDWR, 0)
 		if err != nil {
 			c.t.Fatal(err)
 		}

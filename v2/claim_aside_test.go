@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // manyDamaged gives a store with so many damaged messages, m0000 and on, and "whole" behind
@@ -34,7 +35,7 @@ func manyDamaged(t *testing.T, n int, o *Options) *Store {
 		ms = append(ms, queue.Message{ID: fmt.Sprintf("m%04d", i), Payload: []byte(`1`)})
 	}
 	mustEnqueue(t, s, "mail", ms...)
-	files, err := filepath.Glob(filepath.Join(dir, namespaceDir, objectsDir, "*", payloadFile))
+	files, err := filepath.Glob(filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, "*", disk.PayloadFile))
 	if err != nil || len(files) != 1 {
 		t.Fatal(files, err)
 	}

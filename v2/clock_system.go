@@ -5,16 +5,8 @@ package holdfast
 import (
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"example.com/holdfast/internal/bootclock"
 )
-
-// lockUnsupported are the answers of a filesystem that has no flock.
-var lockUnsupported = []error{unix.ENOSYS, unix.ENOTSUP, unix.EOPNOTSUPP, unix.EINVAL, unix.ENOLCK}
-
-// syncUnsupported are the answers of a filesystem that cannot sync a directory.
-var syncUnsupported = []error{unix.ENOSYS, unix.ENOTSUP, unix.EOPNOTSUPP, unix.EINVAL}
 
 // systemClock reads the machine's clocks.
 type systemClock struct{}

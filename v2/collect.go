@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // CollectOptions shape a Collect. The zero value works.
@@ -141,7 +142,7 @@ func (c *collection) call(f func(*view) error) *call {
 		if !v.settled { // a dry run; a writer was refused before
 			return &StaleLockError{Owner: *v.owner}
 		}
-		c.report.Revision = v.base.revision
+		c.report.Revision = v.base.Revision
 		began := c.s.clock.Now().Wall
 		err := f(v)
 		c.report.Holds++
@@ -157,22 +158,22 @@ func (c *collection) list() error {
 	if err != nil {
 		return err
 	}
-	defer p.close()
-	temps, err := p.space.ReadDir()
+	defer p.Close()
+	temps, err := p.Namespace.ReadDir()
 	if err != nil {
 		return err
 	}
 	c.temps = slices.DeleteFunc(temps, func(name string) bool {
-		return !isTemp(name)
+		return !disk.IsTemp(name)
 	})
-	names, err := p.objects.ReadDir()
+	names, err := p.Objects.ReadDir()
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		t, ok := parseToken(name)
+		t, ok := disk.ParseToken(name)
 		if !ok {
-			c.keep(KeptName, objectsDir+"/"+name, nil)
+			c.keep(KeptName, disk.ObjectsDir+"/"+name, nil)
 			c.report.Looked++
 			continue
 		}

@@ -11,12 +11,13 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // What is not exactly an object or a temporary file of the store's stays, untouched and
 // counted by its reason. All else goes all the same.
 func TestCollectKeeps(t *testing.T) {
-	tok := token{7}.String()
+	tok := disk.Token{7}.String()
 	for _, c := range []struct {
 		name   string
 		plant  func(d *crashtest.Disk, objects string)
@@ -29,22 +30,22 @@ func TestCollectKeeps(t *testing.T) {
 		{"a file", func(d *crashtest.Disk, in string) { d.WriteRaw(in+"/"+tok, nil) }, KeptKind, tok, nil},
 		{"a symlink", func(d *crashtest.Disk, in string) {
 			d.MkdirAll("/data/other")
-			d.WriteRaw("/data/other/"+payloadFile, []byte("precious"))
+			d.WriteRaw("/data/other/"+disk.PayloadFile, []byte("precious"))
 			d.Symlink("/data/other", in+"/"+tok)
 		}, KeptKind, tok, nil},
 		{"a payload that is a symlink", func(d *crashtest.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
-			d.Symlink("/data/other", in+"/"+tok+"/"+payloadFile)
-		}, KeptKind, tok + "/" + payloadFile, nil},
-		{"a payload that is a directory", func(d *crashtest.Disk, in string) { d.MkdirAll(in + "/" + tok + "/" + payloadFile) }, KeptKind, tok + "/" + payloadFile, nil},
+			d.Symlink("/data/other", in+"/"+tok+"/"+disk.PayloadFile)
+		}, KeptKind, tok + "/" + disk.PayloadFile, nil},
+		{"a payload that is a directory", func(d *crashtest.Disk, in string) { d.MkdirAll(in + "/" + tok + "/" + disk.PayloadFile) }, KeptKind, tok + "/" + disk.PayloadFile, nil},
 		{"a payload with a second link", func(d *crashtest.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
-			d.WriteRaw(in+"/"+tok+"/"+payloadFile, []byte("1"))
-			d.HardLink(in+"/"+tok+"/"+payloadFile, "/data/backup")
-		}, KeptKind, tok + "/" + payloadFile, nil},
+			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
+			d.HardLink(in+"/"+tok+"/"+disk.PayloadFile, "/data/backup")
+		}, KeptKind, tok + "/" + disk.PayloadFile, nil},
 		{"more than an object", func(d *crashtest.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
-			d.WriteRaw(in+"/"+tok+"/"+payloadFile, []byte("1"))
+			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.WriteRaw(in+"/"+tok+"/payload.json~", []byte("1"))
 		}, KeptKind, tok + "/payload.json~", nil},
 		{"unreadable", func(d *crashtest.Disk, in string) {
@@ -53,27 +54,27 @@ func TestCollectKeeps(t *testing.T) {
 		}, KeptUnreadable, tok, unix.EACCES},
 		{"unremovable", func(d *crashtest.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
-			d.WriteRaw(in+"/"+tok+"/"+payloadFile, []byte("1"))
+			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.Chmod(in+"/"+tok, 0o500)
 		}, KeptRefused, tok, unix.EACCES},
-		{"a temp that is a symlink", func(d *crashtest.Disk, in string) { d.Symlink(in, in+"/../"+stateTemp(token{5})) }, KeptTemp, "../" + stateTemp(token{5}), nil},
-		{"a temp that is a directory", func(d *crashtest.Disk, in string) { d.MkdirAll(inCrash(stateTemp(token{5}))) }, KeptTemp, "../" + stateTemp(token{5}), nil},
+		{"a temp that is a symlink", func(d *crashtest.Disk, in string) { d.Symlink(in, in+"/../"+disk.StateTemp(disk.Token{5})) }, KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
+		{"a temp that is a directory", func(d *crashtest.Disk, in string) { d.MkdirAll(inCrash(disk.StateTemp(disk.Token{5}))) }, KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d, s, _ := collectScene(t, withGarbage)
-			c.plant(d, inCrash(objectsDir))
+			c.plant(d, inCrash(disk.ObjectsDir))
 			r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 3})
 			if !errors.Is(err, c.fails) || !r.Done || r.Objects != garbage || r.Temps != 1 {
 				t.Errorf("collect: %+v, %v; want the others gone, and %v", r, err, c.fails)
 			}
-			if len(r.Kept) != 1 || r.kept(c.reason) != 1 || !strings.Contains(objectsDir+"/"+c.entry+" "+strings.TrimPrefix(c.entry, "../"), r.Kept[0].First) || (r.Kept[0].Error != "") != (c.fails != nil) {
+			if len(r.Kept) != 1 || r.kept(c.reason) != 1 || !strings.Contains(disk.ObjectsDir+"/"+c.entry+" "+strings.TrimPrefix(c.entry, "../"), r.Kept[0].First) || (r.Kept[0].Error != "") != (c.fails != nil) {
 				t.Errorf("kept %+v, want one %q", r.Kept, c.reason)
 			}
-			d.Chmod(inCrash(objectsDir), 0o700)
-			if !d.Exists(inCrash(objectsDir + "/" + c.entry)) {
+			d.Chmod(inCrash(disk.ObjectsDir), 0o700)
+			if !d.Exists(inCrash(disk.ObjectsDir + "/" + c.entry)) {
 				t.Error("it is gone")
 			}
-			if c.name == "a symlink" && string(d.ReadRaw("/data/other/"+payloadFile)) != "precious" {
+			if c.name == "a symlink" && string(d.ReadRaw("/data/other/"+disk.PayloadFile)) != "precious" {
 				t.Error("what it points to was touched")
 			}
 		})

@@ -5,6 +5,8 @@ package holdfast
 import (
 	"context"
 	"slices"
+
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // mark takes the referenced objects off the list of candidates. It holds the
@@ -12,25 +14,25 @@ import (
 // under one hold of the lock, so an object that was listed before the snapshot
 // and is unreferenced in it stays unreferenced for ever.
 func (c *collection) mark(ctx context.Context) error {
-	var snapshot *held
-	defer func() { snapshot.release() }()
+	var snapshot *disk.Snapshot
+	defer func() { snapshot.Release() }()
 	err := c.s.submit(ctx, c.call(func(v *view) (err error) {
-		snapshot.release() // from an earlier attempt
+		snapshot.Release() // from an earlier attempt
 		snapshot, err = v.hold()
 		return err
 	}))
 	if err != nil {
 		return err
 	}
-	if errs := snapshot.st.tree.Check(); errs != nil {
-		return indexError(errs[0])
+	if errs := snapshot.State.Tree.Check(); errs != nil {
+		return disk.IndexError(errs[0])
 	}
-	named, err := objectsOf(snapshot.st)
+	named, err := disk.ReferencedObjects(snapshot.State)
 	if err != nil {
 		return err
 	}
 	listed := len(c.order)
-	c.order = slices.DeleteFunc(c.order, func(t token) bool { return named[t] })
+	c.order = slices.DeleteFunc(c.order, func(t disk.Token) bool { return named[t] })
 	c.report.Named = int64(listed - len(c.order))
 	c.report.Looked += c.report.Named
 	return nil

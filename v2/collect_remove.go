@@ -2,15 +2,18 @@
 
 package holdfast
 
-import "example.com/holdfast/internal/fsguard"
+import (
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
+)
 
 // orphan removes an object that nothing refers to: its file, then its directory. An object
 // is a directory with a payload, a run, or nothing, where a removal or a making was cut
 // off. Everything else stays. It is looked at and removed through its own descriptor, so
 // that what a path means by then does not matter.
-func (c *collection) orphan(p *pins, t token) error {
+func (c *collection) orphan(p *disk.Handles, t disk.Token) error {
 	name := t.String()
-	d, err := p.objects.OpenDir(name)
+	d, err := p.Objects.OpenDir(name)
 	switch {
 	case gone(err):
 		return nil
@@ -33,7 +36,7 @@ func (c *collection) orphan(p *pins, t token) error {
 				return c.keep(KeptRefused, objectPath(t), err)
 			}
 		}
-		if err := p.objects.RemoveDir(name); err != nil && !gone(err) {
+		if err := p.Objects.RemoveDir(name); err != nil && !gone(err) {
 			return c.keep(KeptRefused, objectPath(t), err)
 		}
 	}
@@ -49,7 +52,7 @@ func objectFiles(d fsguard.Dir) (names []string, size int64, err error) {
 		return nil, 0, err
 	}
 	for _, name := range names {
-		if name != payloadFile && name != indexFile {
+		if name != disk.PayloadFile && name != disk.IndexFile {
 			return nil, 0, fsguard.ErrNotPlain
 		}
 		info, err := d.Lstat(name)
@@ -65,8 +68,8 @@ func objectFiles(d fsguard.Dir) (names []string, size int64, err error) {
 }
 
 // temp removes what a writer left that was cut off. Under the lock no writer is at work.
-func (c *collection) temp(p *pins, name string) error {
-	info, err := p.space.Lstat(name)
+func (c *collection) temp(p *disk.Handles, name string) error {
+	info, err := p.Namespace.Lstat(name)
 	switch {
 	case gone(err):
 		return nil
@@ -76,7 +79,7 @@ func (c *collection) temp(p *pins, name string) error {
 		return c.keep(KeptTemp, name, nil)
 	}
 	if !c.o.DryRun {
-		if err := p.space.Remove(name); err != nil && !gone(err) {
+		if err := p.Namespace.Remove(name); err != nil && !gone(err) {
 			return c.keep(KeptRefused, name, err)
 		}
 	}
@@ -85,4 +88,4 @@ func (c *collection) temp(p *pins, name string) error {
 	return nil
 }
 
-func objectPath(t token) string { return objectsDir + "/" + t.String() }
+func objectPath(t disk.Token) string { return disk.ObjectsDir + "/" + t.String() }

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // withGarbage is a store that has messages in every place that refers to an object, and
@@ -53,9 +54,9 @@ func withLittleGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
 // withLeftovers adds what a writer leaves that was killed; on no real disk.
 func withLeftovers(d *crashtest.Disk) {
 	if d != nil {
-		space := crashDir + "/" + namespaceDir + "/"
-		d.WriteRaw(space+stateTemp(token{9}), []byte("half"))
-		d.MkdirAll(space + objectsDir + "/" + token{0, 0, 8}.String()) // of an object that was being made: the first by its name
+		space := crashDir + "/" + disk.NamespaceDir + "/"
+		d.WriteRaw(space+disk.StateTemp(disk.Token{9}), []byte("half"))
+		d.MkdirAll(space + disk.ObjectsDir + "/" + disk.Token{0, 0, 8}.String()) // of an object that was being made: the first by its name
 	}
 }
 
@@ -65,7 +66,7 @@ const garbage = 4
 // objectNames lists what stands in objects/, for a comparison.
 func objectNames(t testing.TB, fs fsguard.FS, dir string) []string {
 	t.Helper()
-	d, err := fs.OpenRoot(dir + "/" + namespaceDir + "/" + objectsDir)
+	d, err := fs.OpenRoot(dir + "/" + disk.NamespaceDir + "/" + disk.ObjectsDir)
 	mustDo(t, err)
 	defer d.Close()
 	names, err := d.ReadDir()
@@ -120,7 +121,7 @@ func removals(w *crashtest.Wrapper) (holds [][]crashtest.Event) {
 	for _, e := range w.Events() {
 		switch e.Op {
 		case fsguard.OpLock:
-			if strings.HasSuffix(e.Path, lockFile) && e.Err == nil {
+			if strings.HasSuffix(e.Path, disk.LockFile) && e.Err == nil {
 				holds = append(holds, nil)
 			}
 		case fsguard.OpRemove, fsguard.OpRemoveDir:

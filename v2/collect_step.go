@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A collection is one Collect at work. Between two holds of the lock it belongs to its
@@ -19,8 +20,8 @@ type collection struct {
 	o      CollectOptions
 	report CollectReport
 
-	temps []string // listed, and not looked at yet
-	order []token  // so are these objects
+	temps []string     // listed, and not looked at yet
+	order []disk.Token // so are these objects
 
 	trouble  error // the first error about a single entry
 	troubles int
@@ -44,34 +45,34 @@ func (c *collection) hold(v *view) error {
 // rename of this one is made durable, through a newly opened descriptor: who committed it
 // has done so, but that is not known of who put it there by hand. And nobody may be reading
 // by path.
-func (c *collection) removing(p *pins, do func() error) (err error) {
-	free, err := p.ownObjects()
+func (c *collection) removing(p *disk.Handles, do func() error) (err error) {
+	free, err := p.OwnObjects()
 	if err != nil {
-		p.spent = true // whether it is held is not known: closing the descriptors lets it go
+		p.Poisoned = true // whether it is held is not known: closing the descriptors lets it go
 		return err
 	}
 	if !free {
 		c.report.Deferred = true
-		return fmt.Errorf("%s/: %w", objectsDir, ErrDeferred)
+		return fmt.Errorf("%s/: %w", disk.ObjectsDir, ErrDeferred)
 	}
 	defer func() {
-		if e := p.objects.Unlock(); e != nil {
-			p.spent = true // closing the descriptors lets the lock go
+		if e := p.Objects.Unlock(); e != nil {
+			p.Poisoned = true // closing the descriptors lets the lock go
 		}
 	}()
-	parent, err := p.space.OpenDir(".")
+	parent, err := p.Namespace.OpenDir(".")
 	if err != nil {
 		return err
 	}
 	defer parent.Close() // only synced
 	if err := parent.Sync(); err != nil {
-		return syncError(err)
+		return disk.SyncError(err)
 	}
 	return do()
 }
 
 // step looks at the next entries, as many as one hold may.
-func (c *collection) step(p *pins) error {
+func (c *collection) step(p *disk.Handles) error {
 	before := c.report.Bytes + c.report.TempBytes
 	for n := 0; n < c.o.StepEntries && c.report.Bytes+c.report.TempBytes-before < maxRemovedBytes; {
 		var err error
@@ -132,7 +133,7 @@ func (c *collection) keep(reason, name string, err error) error {
 // everywhere reports whether err is about the process or the filesystem, not about the one
 // entry that met it.
 func everywhere(err error) bool {
-	return isAny(err, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EROFS)
+	return disk.IsAny(err, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, syscall.EROFS)
 }
 
 // otherKind reports whether err says that something is not of the kind that it must be.

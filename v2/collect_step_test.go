@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // One hold of the lock takes a bounded number of entries, after a sync of the parent;
@@ -53,9 +54,9 @@ func TestCollectInSteps(t *testing.T) {
 func TestCollectHoldsAreBounded(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	for i := range 3 {
-		at := filepath.Join(dir, namespaceDir, objectsDir, token{byte(i + 1)}.String())
-		mustDo(t, os.Mkdir(at, 0o700), os.WriteFile(filepath.Join(at, payloadFile), nil, 0o600))
-		mustDo(t, os.Truncate(filepath.Join(at, payloadFile), maxRemovedBytes-1))
+		at := filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, disk.Token{byte(i + 1)}.String())
+		mustDo(t, os.Mkdir(at, 0o700), os.WriteFile(filepath.Join(at, disk.PayloadFile), nil, 0o600))
+		mustDo(t, os.Truncate(filepath.Join(at, disk.PayloadFile), maxRemovedBytes-1))
 	}
 	var before, most int64
 	r, err := s.Collect(t.Context(), CollectOptions{Progress: func(r CollectReport) {
@@ -83,7 +84,7 @@ func TestCollectHoldsAreBounded(t *testing.T) {
 func TestCollectSyncsTheParentFirst(t *testing.T) {
 	_, s, w := collectScene(t, withGarbage)
 	parent := func(op fsguard.Op, path string) bool {
-		return op == fsguard.OpSyncDir && strings.Contains(path, namespaceDir)
+		return op == fsguard.OpSyncDir && strings.Contains(path, disk.NamespaceDir)
 	}
 	w.Arm(crashtest.FailMatching(parent, unix.EIO, 0))
 	r, err := s.Collect(t.Context(), CollectOptions{})
@@ -96,7 +97,7 @@ func TestCollectSyncsTheParentFirst(t *testing.T) {
 	synced := false
 	for _, e := range w.Events() {
 		switch {
-		case e.Op == fsguard.OpLock && strings.HasSuffix(e.Path, lockFile):
+		case e.Op == fsguard.OpLock && strings.HasSuffix(e.Path, disk.LockFile):
 			synced = false
 		case parent(e.Op, e.Path):
 			synced = true
@@ -157,12 +158,12 @@ func TestCollectIsDeferred(t *testing.T) {
 	other := beside(t, d)
 	var reader fsguard.Dir
 	mustDo(t, other.look(t.Context(), func(v *view) (err error) {
-		reader, err = v.pins.shareObjects()
+		reader, err = v.pins.ShareObjects()
 		return err
 	}))
 	var second fsguard.Dir
 	mustDo(t, other.look(t.Context(), func(v *view) (err error) {
-		second, err = v.pins.shareObjects()
+		second, err = v.pins.ShareObjects()
 		return err
 	}))
 	mustDo(t, second.Close())
@@ -174,7 +175,7 @@ func TestCollectIsDeferred(t *testing.T) {
 	if r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 1, Progress: func(r CollectReport) {
 		if r.Objects == 2 {
 			mustDo(t, other.look(t.Context(), func(v *view) (err error) {
-				reader, err = v.pins.shareObjects()
+				reader, err = v.pins.ShareObjects()
 				return err
 			}))
 		}

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // Wherever a reference stands, inline or in a run, what it names stays, and all else goes.
@@ -24,7 +25,7 @@ func TestCollect(t *testing.T) {
 	mustBeClean(t, s, garbage, 1)
 
 	want := CollectReport{
-		Done: true, Revision: s.cached.st.revision, Objects: garbage, Bytes: 3 * int64(len(small("m000").Payload)), Temps: 1, TempBytes: int64(len("half")),
+		Done: true, Revision: s.cached.State.Revision, Objects: garbage, Bytes: 3 * int64(len(small("m000").Payload)), Temps: 1, TempBytes: int64(len("half")),
 		Named: int64(len(names)) - garbage, Looked: int64(len(names)) + 1, Total: int64(len(names)) + 1, Holds: 2, Kept: []CollectKept{},
 	}
 	got, err := s.Collect(t.Context(), CollectOptions{})
@@ -104,14 +105,14 @@ func TestCollectRefuses(t *testing.T) {
 // is committed is not known. One of its own is resolved first, as by any call.
 func TestCollectWaitsForTheOperator(t *testing.T) {
 	d, s, w := collectScene(t, withGarbage)
-	lock := d.ReadRaw(inCrash(lockFile))
-	d.WriteRaw(inCrash(lockFile), encodeRecord(newOwner(token{7}, crashClock.at)))
+	lock := d.ReadRaw(inCrash(disk.LockFile))
+	d.WriteRaw(inCrash(disk.LockFile), disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
 	for _, dry := range []bool{false, true} {
 		if _, err := s.Collect(t.Context(), CollectOptions{DryRun: dry}); !errors.Is(err, ErrStaleLock) {
 			t.Errorf("under a dead owner's record, dry %v: %v", dry, err)
 		}
 	}
-	d.WriteRaw(inCrash(lockFile), lock)
+	d.WriteRaw(inCrash(disk.LockFile), lock)
 	other := beside(t, d)
 
 	w.Arm(crashtest.FailMatching(lastSync(), unix.EIO, 1))
@@ -122,7 +123,7 @@ func TestCollectWaitsForTheOperator(t *testing.T) {
 	if _, err := other.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrStaleLock) {
 		t.Errorf("beside an uncertain commit: %v", err)
 	}
-	before := s.seen.revision
+	before := s.seen.Revision
 	r, err := s.Collect(t.Context(), CollectOptions{})
 	if err != nil || r.Revision <= before+1 || r.Objects != garbage {
 		t.Errorf("after an uncertain commit at revision %d: %+v, %v", before+1, r, err)

@@ -13,12 +13,13 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // simSpace opens the namespace of onDisk's store as another process.
 func simSpace(t *testing.T, d *crashtest.Disk) fsguard.Dir {
 	t.Helper()
-	space, err := d.Process().OpenRoot(crashDir + "/" + namespaceDir)
+	space, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
 	mustDo(t, err)
 	return space
 }
@@ -27,7 +28,7 @@ func simSpace(t *testing.T, d *crashtest.Disk) fsguard.Dir {
 // kind on a name in the namespace.
 func hookAt(kind fsguard.Op, name string, do func()) crashtest.Plan {
 	return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
-		if op == kind && path == filepath.Join(namespaceDir, name) {
+		if op == kind && path == filepath.Join(disk.NamespaceDir, name) {
 			do()
 		}
 		return false
@@ -39,7 +40,7 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 	d, s, _ := onDisk(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	waitIdle(s)
-	file, err := simSpace(t, d).OpenWrite(stateFile)
+	file, err := simSpace(t, d).OpenWrite(disk.StateFile)
 	mustDo(t, err)
 	text, err := fsguard.ReadAll(file, 1<<20)
 	mustDo(t, err)
@@ -50,7 +51,7 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 	if _, err := file.WriteAt(changed, 0); err != nil {
 		t.Fatal(err)
 	}
-	s.cached.info, err = file.Info() // as where the clock has not ticked since
+	s.cached.Info, err = file.Info() // as where the clock has not ticked since
 	mustDo(t, err)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	if err != nil || st.Revision != 8 {
@@ -65,10 +66,10 @@ func TestReplacedInsideACommit(t *testing.T) {
 	space := simSpace(t, d)
 	_, info, err := createIn(space, "foreign")
 	mustDo(t, err)
-	w.Arm(hookAt(fsguard.OpSyncDir, objectsDir, func() { mustDo(t, space.Rename("foreign", stateFile)) }))
+	w.Arm(hookAt(fsguard.OpSyncDir, disk.ObjectsDir, func() { mustDo(t, space.Rename("foreign", disk.StateFile)) }))
 	_, err = s.Enqueue(t.Context(), "mail", small("b"))
-	refusal(t, "enqueue", err, ErrReplaced, stateFile)
-	if is, err := space.Lstat(stateFile); err != nil || is.Identity != info.Identity {
+	refusal(t, "enqueue", err, ErrReplaced, disk.StateFile)
+	if is, err := space.Lstat(disk.StateFile); err != nil || is.Identity != info.Identity {
 		t.Errorf("what stands there is another file: %+v, %v", is, err)
 	}
 }
@@ -130,7 +131,7 @@ func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
 	mustEnqueue(t, s, "mail", small("a"))
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{})
 	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
-		return op == fsguard.OpSyncDir && path == filepath.Join(namespaceDir, objectsDir)
+		return op == fsguard.OpSyncDir && path == filepath.Join(disk.NamespaceDir, disk.ObjectsDir)
 	}, syscall.ENOSPC, 1))
 	errs := together(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("b")); return err },
@@ -178,11 +179,11 @@ func waitIdle(s *Store) {
 // A second name that a pinned file gets is noticed by the next call. (It makes hard
 // links, which some sandboxes kill for: kept apart by its name.)
 func TestLinkedWhileOpen_HardLink(t *testing.T) {
-	for _, name := range []string{stateFile, formatFile, lockFile} {
+	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile} {
 		t.Run(name, func(t *testing.T) {
 			s, dir := newTestStore(t, nil)
 			mustEnqueue(t, s, "mail", small("a"))
-			path := filepath.Join(dir, namespaceDir, name)
+			path := filepath.Join(dir, disk.NamespaceDir, name)
 			mustDo(t, os.Link(path, dir+"-link"))
 			_, err := s.Enqueue(t.Context(), "mail", small("b"))
 			refusal(t, "enqueue", err, ErrUnsafe, name)
@@ -196,9 +197,9 @@ func TestLinkedWhileOpen_HardLink(t *testing.T) {
 func TestRecoverRemovesTemps(t *testing.T) {
 	d, s, _ := onDisk(t)
 	space := simSpace(t, d)
-	temp := stateTemp(token{9})
-	d.WriteRaw(crashDir+"/"+namespaceDir+"/"+temp, []byte("half"))
-	d.WriteRaw(crashDir+"/"+namespaceDir+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
+	temp := disk.StateTemp(disk.Token{9})
+	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+temp, []byte("half"))
+	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
 	recovery, err := s.Recover(t.Context())
 	if err != nil || recovery.Owner == nil || recovery.TempsRemoved != 1 {
 		t.Errorf("recovery %+v, %v; want one temp removed", recovery, err)

@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // counted gives a store on the real filesystem whose operations are counted.
@@ -154,7 +155,7 @@ func syncGroups(w *crashtest.Wrapper) []int {
 // A further object costs two syncs more: its file and its directory.
 func TestSyncBudgetOfSeveralObjects(t *testing.T) {
 	s, w := counted(t)
-	big := queue.Message{ID: "big", Payload: []byte(`"` + strings.Repeat("x", smallPayload) + `"`)}
+	big := queue.Message{ID: "big", Payload: []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)}
 	w.Arm(crashtest.Plan{})
 	if _, err := s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), big, small("b")}); err != nil {
 		t.Fatal(err)

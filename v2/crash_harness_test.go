@@ -20,6 +20,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 )
 
@@ -372,4 +373,4 @@ func workOn(s *Store, j *crashtest.Journal) error {
 	return nil
 }
 
-func inCrash(name string) string { return filepath.Join(crashDir, namespaceDir, name) }
+func inCrash(name string) string { return filepath.Join(crashDir, disk.NamespaceDir, name) }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 func mustLook(t testing.TB, s *Store) string {
@@ -87,7 +88,7 @@ func look(s *Store) (string, error) {
 func describe(e queue.Entry) string {
 	payload := string(e.Payload)
 	if len(payload) > 40 {
-		payload = fmt.Sprintf("%s… (%d bytes, %08x)", payload[:20], len(payload), checksum(e.Payload))
+		payload = fmt.Sprintf("%s… (%d bytes, %08x)", payload[:20], len(payload), disk.Checksum(e.Payload))
 	}
 	return fmt.Sprintf("%s %s %s seq=%d attempts=%d excused=%d lapses=%d back=%q deadline=%d label=%q fence=%d key=%q error=%q %s",
 		e.ID, e.State, e.NotBefore.UTC(), e.Seq, e.Attempts, e.Uncounted, e.Expiries, e.Returned, e.Deadline.UnixMilli(), e.Label, e.Fence, e.Key, e.LastError, payload)

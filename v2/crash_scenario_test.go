@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // The scenarios of the crash tests: the stores that they begin with, and their steps.
@@ -71,10 +72,10 @@ func withFailed(t testing.TB, d *crashtest.Disk, s *Store) {
 // the leftovers that such a death may have.
 func withDeadOwner(t testing.TB, d *crashtest.Disk, s *Store) {
 	withThree(t, d, s)
-	space := crashDir + "/" + namespaceDir
-	d.WriteRaw(space+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
-	d.WriteRaw(space+"/"+stateTemp(token{9}), []byte("half"))
-	d.MkdirAll(space + "/" + objectsDir + "/" + token{8}.String())
+	space := crashDir + "/" + disk.NamespaceDir
+	d.WriteRaw(space+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
+	d.WriteRaw(space+"/"+disk.StateTemp(disk.Token{9}), []byte("half"))
+	d.MkdirAll(space + "/" + disk.ObjectsDir + "/" + disk.Token{8}.String())
 }
 
 // withConsent is withDeadOwner in a store that recovers by itself.
@@ -99,10 +100,10 @@ func withDamage(t testing.TB, d *crashtest.Disk, s *Store) {
 	}
 	lost := put("lost")
 	put("whole")
-	d.WriteRaw(crashDir+"/"+namespaceDir+"/"+objectsDir+"/"+lost.Object+"/"+payloadFile, []byte("{}"))
+	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.ObjectsDir+"/"+lost.Object+"/"+disk.PayloadFile, []byte("{}"))
 }
 
-var bigPayload = []byte(`"` + strings.Repeat("x", smallPayload) + `"`)
+var bigPayload = []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)
 
 // crashScenarios are all of them.
 var crashScenarios = slices.Concat(storeScenarios, returnScenarios, importScenarios, runScenarios, failedRunScenarios)

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A death is a moment at which a process dies in a step and leaves something to recover.
@@ -35,7 +36,7 @@ func deathsIn(events []crashtest.Event, all bool) (list []death) {
 	}
 	owned := false
 	for _, e := range events {
-		record := e.Op == fsguard.OpWrite && path.Base(e.Path) == lockFile
+		record := e.Op == fsguard.OpWrite && path.Base(e.Path) == disk.LockFile
 		switch {
 		case e.N == 0:
 			continue

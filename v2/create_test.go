@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // simStore gives a disk in memory with a store in /data/store, and the process that
@@ -47,7 +48,7 @@ func simCreate(t testing.TB, d *crashtest.Disk, o *Options) *Store {
 const simDir = "/data/store"
 
 func inSim(names ...string) string {
-	return filepath.Join(append([]string{simDir, namespaceDir}, names...)...)
+	return filepath.Join(append([]string{simDir, disk.NamespaceDir}, names...)...)
 }
 
 func mustEnqueue(t testing.TB, s *Store, name string, ms ...queue.Message) {
@@ -110,14 +111,14 @@ func TestCreateWhere(t *testing.T) {
 		{name: "a directory beside", prepare: inside("lost+found/"), want: ErrNotEmpty, names: `"lost+found"`},
 		{name: "a store", prepare: store, want: ErrExists, names: "store"},
 		{name: "a store and a file", prepare: func(t *testing.T, dir string) { store(t, dir); inside("zebra")(t, dir) }, want: ErrExists, names: "store"},
-		{name: "an empty namespace", prepare: inside(namespaceDir + "/"), want: ErrInterruptedInit, names: "store"},
-		{name: "a namespace of somebody's", prepare: inside(namespaceDir + "/notes.txt"), want: ErrCorrupt, names: "notes.txt"},
-		{name: "a namespace with an object", prepare: inside(namespaceDir + "/objects/a/"), want: ErrCorrupt, names: "objects/ holds a"},
-		{name: "a file as the namespace", prepare: inside(namespaceDir), want: ErrUnsafe, names: namespaceDir},
+		{name: "an empty namespace", prepare: inside(disk.NamespaceDir + "/"), want: ErrInterruptedInit, names: "store"},
+		{name: "a namespace of somebody's", prepare: inside(disk.NamespaceDir + "/notes.txt"), want: ErrCorrupt, names: "notes.txt"},
+		{name: "a namespace with an object", prepare: inside(disk.NamespaceDir + "/objects/a/"), want: ErrCorrupt, names: "objects/ holds a"},
+		{name: "a file as the namespace", prepare: inside(disk.NamespaceDir), want: ErrUnsafe, names: disk.NamespaceDir},
 		{name: "a symlink as the namespace", prepare: func(t *testing.T, dir string) {
 			store(t, dir+"-other")
-			mustDo(t, os.Mkdir(dir, 0o700), os.Symlink(filepath.Join(dir+"-other", namespaceDir), filepath.Join(dir, namespaceDir)))
-		}, want: ErrUnsafe, names: namespaceDir},
+			mustDo(t, os.Mkdir(dir, 0o700), os.Symlink(filepath.Join(dir+"-other", disk.NamespaceDir), filepath.Join(dir, disk.NamespaceDir)))
+		}, want: ErrUnsafe, names: disk.NamespaceDir},
 		{name: "a directory that the world may write", prepare: mode(0o707), want: ErrUnsafe, names: "0707"},
 		{name: "a directory that the group may write", prepare: mode(0o770), want: ErrUnsafe, names: "0770"},
 		{name: "a directory as /tmp is", prepare: mode(0o777 | fs.ModeSticky), want: ErrUnsafe, names: "0777"},
@@ -185,7 +186,7 @@ func TestTwoSpellings(t *testing.T) {
 }
 
 func TestRootOfAnotherUser(t *testing.T) {
-	for _, part := range []string{"", namespaceDir} {
+	for _, part := range []string{"", disk.NamespaceDir} {
 		d, s := simStore(t, nil)
 		mustEnqueue(t, s, "mail", small("a"))
 		s.Close()

@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // onDisk creates a store on a simulated disk and opens it through a wrapper.
@@ -40,11 +41,11 @@ func onDisk(t *testing.T) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
 // together makes calls enter one commit: the lock is held elsewhere until all wait.
 func together(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) []error {
 	t.Helper()
-	root, err := d.Process().OpenRoot(crashDir + "/" + namespaceDir)
+	root, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	lock, err := root.OpenWrite(lockFile)
+	lock, err := root.OpenWrite(disk.LockFile)
 	if err != nil {
 		t.Fatal(err)
 	}

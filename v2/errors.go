@@ -7,73 +7,73 @@ import (
 	"fmt"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // Opening or creating a store meets these.
 var (
 	// ErrNoStore is returned when the directory holds no store.
-	ErrNoStore = needsOperator("no store here")
+	ErrNoStore = disk.ErrNoStore
 
 	// ErrExists is returned by Create when the directory holds a store already.
-	ErrExists = errors.New("a store is here already")
+	ErrExists = disk.ErrExists
 
 	// ErrNotEmpty is returned by Create when the directory holds anything that is
 	// not a store's; the error names it.
-	ErrNotEmpty = errors.New("the directory is not empty")
+	ErrNotEmpty = disk.ErrNotEmpty
 
 	// ErrInterruptedInit is returned when a Create was cut off here. Nothing was
 	// ever accepted into such a store; ResumeCreate finishes it.
-	ErrInterruptedInit = needsOperator("the creation of this store was interrupted")
+	ErrInterruptedInit = disk.ErrInterruptedInit
 
 	// ErrInterruptedRestore is returned when a Restore was cut off here. Nothing was ever
 	// accepted into this directory; remove what is in it, and restore again.
-	ErrInterruptedRestore = needsOperator("a restore was interrupted here")
+	ErrInterruptedRestore = disk.ErrInterruptedRestore
 
 	// ErrUnsafe is returned when the directory belongs to somebody else, can be
 	// written by others, or holds a symbolic or hard link or another type of file
 	// where the store has its own.
-	ErrUnsafe = needsOperator("not safe to use")
+	ErrUnsafe = disk.ErrUnsafe
 
 	// ErrFilesystem is returned when the filesystem lacks what the store stands
 	// on: flock, or a directory sync; or when it is a network filesystem.
-	ErrFilesystem = needsOperator("the filesystem is not supported")
+	ErrFilesystem = disk.ErrFilesystem
 
 	// ErrVersion is returned when the store says that it is of another version, or
 	// uses a feature that this program does not know. Use a newer program.
-	ErrVersion = needsOperator("the store needs another version of this program")
+	ErrVersion = disk.ErrVersion
 
 	// ErrBusy is returned when an unlocked read (Options.LookAfter) repeatedly
 	// races with commits and Collect. The store is healthy; call again.
-	ErrBusy = errors.New("the store changes too fast to be read without its lock")
+	ErrBusy = disk.ErrBusy
 
 	// ErrCorrupt is returned when a file of the store is not what the format says.
 	// The store stops; nothing is repaired in passing.
-	ErrCorrupt = needsOperator("the store is corrupt")
+	ErrCorrupt = disk.ErrCorrupt
 )
 
 // ErrBackup is returned by Restore when what it reads is not a whole copy that Backup has
 // made, or not any more: a *BackupError names the file. Nothing was restored.
-var ErrBackup = errors.New("not a whole copy of a store")
+var ErrBackup = disk.ErrBackup
 
 // Any call on an open store can meet these.
 var (
 	// ErrStaleLock is returned when the last owner of the transfer lock died inside
 	// a transition or left an uncertain commit. The operator decides: Recover.
-	ErrStaleLock = needsOperator("the lock's last owner did not finish")
+	ErrStaleLock = disk.ErrStaleLock
 
 	// ErrReplaced is returned when the directory was moved, or a part of the store
 	// was replaced under the open store. Close it and open it again.
-	ErrReplaced = needsOperator("the store was moved or replaced while open")
+	ErrReplaced = disk.ErrReplaced
 
 	// ErrDeferred is returned by Collect when somebody reads objects by their paths, as a
 	// backup does. What was removed until then was nobody's. Call it again when that is
 	// done.
-	ErrDeferred = errors.New("objects are being read: nothing can be removed now")
+	ErrDeferred = disk.ErrDeferred
 
 	// ErrReadOnly is returned when a store that was opened for looking is asked to
 	// change something.
-	ErrReadOnly = needsOperator("the store was opened for looking only")
+	ErrReadOnly = disk.ErrReadOnly
 
 	// ErrImporting is returned by every call that would change a queue, or a message of
 	// it, while an import into that queue is open: an *ImportingError names the import.
@@ -89,28 +89,10 @@ var (
 	ErrUnresolved = errors.New("the store cannot tell any more")
 )
 
-// A CorruptError says which file breaks the format, where and how. It unwraps to
-// [ErrCorrupt], or to [ErrVersion] when the file is of another version.
-type CorruptError struct {
-	File   string // relative to the store
-	Offset int64  // -1: not at one place
-	Reason string
-	Err    error // ErrCorrupt or ErrVersion
-}
-
-func (e *CorruptError) Error() string {
-	if e.Offset < 0 {
-		return fmt.Sprintf("%s: %s", e.File, e.Reason)
-	}
-	return fmt.Sprintf("%s: at byte %d: %s", e.File, e.Offset, e.Reason)
-}
-
-func (e *CorruptError) Unwrap() error {
-	if e.Err == nil {
-		return ErrCorrupt
-	}
-	return e.Err
-}
+// CorruptError reports a file that violates the format. Its fields are File
+// (relative to the store), Offset (in bytes, or -1), Reason and Err. It unwraps
+// to [ErrCorrupt], or to [ErrVersion] for a file of another version.
+type CorruptError = disk.CorruptError
 
 // A BackupError tells which file of a copy is not as it must be. It unwraps to
 // [ErrBackup], and to what was found there if that is an error too.
@@ -121,7 +103,7 @@ type BackupError struct {
 }
 
 func (e *BackupError) Error() string {
-	return fmt.Sprintf("%q in the copy: %s", cutText(e.Entry, 256), e.Reason)
+	return fmt.Sprintf("%.256q in the copy: %s", e.Entry, e.Reason)
 }
 
 func (e *BackupError) Unwrap() []error {
@@ -131,27 +113,9 @@ func (e *BackupError) Unwrap() []error {
 	return []error{ErrBackup, e.Err}
 }
 
-// A StaleLockError tells what the dead owner left in the lock. It unwraps to
-// [ErrStaleLock].
-type StaleLockError struct{ Owner queue.Owner }
-
-func (e *StaleLockError) Error() string {
-	return e.Reason() + `; run "holdfast recover", call Store.Recover, or set Options.OnDeadOwner to AutoRecover`
-}
-
-// Reason describes what the lock's last owner left, without the remedy.
-func (e *StaleLockError) Reason() string {
-	o := e.Owner
-	switch {
-	case o.Token == "":
-		return "the lock holds an owner record that cannot be read: its owner died inside a transition"
-	case o.Uncertain:
-		return fmt.Sprintf("the lock's owner (pid %d on %s, since %s) left a commit that may survive or not", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
-	}
-	return fmt.Sprintf("the lock's owner (pid %d on %s, since %s) died inside a transition", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
-}
-
-func (e *StaleLockError) Unwrap() error { return ErrStaleLock }
+// StaleLockError reports that the lock's last owner did not finish. Its field
+// Owner is that process's record. It unwraps to [ErrStaleLock].
+type StaleLockError = disk.StaleLockError
 
 // An ImportingError tells which import is open into which queue. It unwraps to
 // [ErrImporting].
@@ -165,11 +129,3 @@ func (e *ImportingError) Error() string {
 }
 
 func (e *ImportingError) Unwrap() error { return ErrImporting }
-
-// needsOperator returns a sentinel that also matches queue.ErrNeedsOperator.
-func needsOperator(text string) error { return &operatorError{text} }
-
-type operatorError struct{ text string }
-
-func (e *operatorError) Error() string { return e.text }
-func (e *operatorError) Unwrap() error { return queue.ErrNeedsOperator }

@@ -15,6 +15,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/mount"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A fullFilesystem is one that can be filled.
@@ -148,7 +149,7 @@ func (f fullFilesystem) fullBut(t *testing.T, dir string, margin int64) {
 	}
 	mustEnqueue(t, s, "mail", small("again"))
 	f.mustHold(t, s, accepted+1)
-	if info, err := os.Stat(filepath.Join(at, namespaceDir, reserveFile)); err != nil || info.Size() < minReserveFile {
+	if info, err := os.Stat(filepath.Join(at, disk.NamespaceDir, disk.ReserveFile)); err != nil || info.Size() < minReserveFile {
 		t.Errorf("the reserve: %v, %v", info, err)
 	}
 	mustDo(t, os.RemoveAll(at))

@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A fullStore is a store on a simulated disk that is about to run full: six messages
@@ -83,12 +84,12 @@ func (f *fullStore) check(t *testing.T) {
 	}
 }
 
-func (f *fullStore) hasReserve() bool { return f.disk.Exists(inSim(reserveFile)) }
+func (f *fullStore) hasReserve() bool { return f.disk.Exists(inSim(disk.ReserveFile)) }
 
 // mustBeFull checks that an enqueue is refused and nothing is enqueued by it.
 func (f *fullStore) mustBeFull(t *testing.T, because ...error) {
 	t.Helper()
-	before := f.disk.ReadRaw(inSim(stateFile))
+	before := f.disk.ReadRaw(inSim(disk.StateFile))
 	_, err := f.Enqueue(t.Context(), "mail", small("more"))
 	for _, want := range append(because, queue.ErrFull) {
 		if !errors.Is(err, want) {
@@ -99,7 +100,7 @@ func (f *fullStore) mustBeFull(t *testing.T, because ...error) {
 	if !errors.Is(err, queue.ErrFull) && !errors.Is(err, queue.ErrDuplicate) {
 		t.Errorf("enqueue of a batch: %v", err)
 	}
-	if after := f.disk.ReadRaw(inSim(stateFile)); string(after) != string(before) {
+	if after := f.disk.ReadRaw(inSim(disk.StateFile)); string(after) != string(before) {
 		t.Errorf("a refused enqueue changed the state:\n%s\n%s", before, after)
 	}
 }
@@ -163,7 +164,7 @@ func testFullDisk(t *testing.T, name string) {
 	}
 	f.disk.SetFree(2 << 20)
 	mustEnqueue(t, f.Store, "mail", small("more"))
-	if got := len(f.disk.ReadRaw(inSim(reserveFile))); got < minReserveFile {
+	if got := len(f.disk.ReadRaw(inSim(disk.ReserveFile))); got < minReserveFile {
 		t.Errorf("the reserve has %d bytes again", got)
 	}
 }
@@ -204,19 +205,19 @@ func TestFullDiskInOneCommit(t *testing.T) {
 			times int // how often it fails: once for the enqueue, once for the rest
 		}{
 			{"the payload's file", func(op fsguard.Op, path string) bool {
-				return op == fsguard.OpCreate && strings.HasSuffix(path, payloadFile)
+				return op == fsguard.OpCreate && strings.HasSuffix(path, disk.PayloadFile)
 			}, 1},
 			{"the payload's sync", func(op fsguard.Op, path string) bool {
-				return op == fsguard.OpSync && strings.HasSuffix(path, payloadFile)
+				return op == fsguard.OpSync && strings.HasSuffix(path, disk.PayloadFile)
 			}, 1},
 			{"the sync of objects/", func(op fsguard.Op, path string) bool {
-				return op == fsguard.OpSyncDir && strings.HasSuffix(path, objectsDir)
+				return op == fsguard.OpSyncDir && strings.HasSuffix(path, disk.ObjectsDir)
 			}, 1},
 			{"the state's temp", func(op fsguard.Op, path string) bool {
-				return op == fsguard.OpCreate && strings.Contains(path, stateTempPrefix)
+				return op == fsguard.OpCreate && strings.Contains(path, disk.StateTempPrefix)
 			}, 2},
 			{"the state's bytes", func(op fsguard.Op, path string) bool {
-				return op == fsguard.OpWrite && strings.Contains(path, stateTempPrefix)
+				return op == fsguard.OpWrite && strings.Contains(path, disk.StateTempPrefix)
 			}, 2},
 			{"the state's sync", isStateSync, 2},
 		} {
@@ -247,17 +248,17 @@ func second[T any](_ T, err error) error { return err }
 // inOneCommit lets two calls wait for the lock, so that one commit serves both.
 func inOneCommit(t *testing.T, s *Store, a, b, before func()) {
 	t.Helper()
-	p, err := pin(s.fs, s.dir, &s.opts, false)
+	p, err := disk.OpenHandles(s.fs, s.dir, s.opts.AllowUnsafeRoot, false)
 	mustDo(t, err)
-	defer p.close()
-	held, err := acquire(p, fsguard.Exclusive)
+	defer p.Close()
+	held, err := disk.Acquire(p, fsguard.Exclusive)
 	mustDo(t, err)
 	go a()
 	waitFor(s, 1)
 	go b()
 	waitFor(s, 2)
 	before()
-	held.release()
+	held.Release()
 }
 
 // waitFor returns when n calls wait in s.
@@ -276,8 +277,8 @@ func waitFor(s *Store, n int) {
 // A recovery works on a full disk too.
 func TestRecoverOnAFullDisk(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
-	record := encodeRecord(queue.Owner{Token: namedToken("dead").String(), Since: time.UnixMilli(0)})
-	f.disk.WriteRaw(inSim(lockFile), record)
+	record := disk.EncodeOwner(queue.Owner{Token: namedToken("dead").String(), Since: time.UnixMilli(0)})
+	f.disk.WriteRaw(inSim(disk.LockFile), record)
 	f.disk.SetFree(0)
 	if err := f.Ack(t.Context(), f.held[0]); !errors.Is(err, ErrStaleLock) {
 		t.Fatalf("ack: %v", err)
@@ -349,10 +350,10 @@ func TestRecoverOnAFullDisk(t *testing.T) {
 func TestReserveWhereSizesLie(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
 	f.disk.SetSizeLies(true)
-	before := f.disk.ReadRaw(inSim(reserveFile))
+	before := f.disk.ReadRaw(inSim(disk.ReserveFile))
 	f.disk.SetFree(minReserveFile / 2) // another one would not fit
 	mustEnqueue(t, f.Store, "mail", small("later"))
-	if got := f.disk.ReadRaw(inSim(reserveFile)); len(got) != len(before) {
+	if got := f.disk.ReadRaw(inSim(disk.ReserveFile)); len(got) != len(before) {
 		t.Errorf("the reserve has %d bytes, want %d", len(got), len(before))
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // look submits a call that changes nothing. With a LookAfter it shows, when the
@@ -38,7 +39,7 @@ func (s *Store) glance(decide func(v *view) error) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%s changed during each of %d readings: %w", stateFile, maxReadings, ErrBusy)
+	return fmt.Errorf("%s changed during each of %d readings: %w", disk.StateFile, maxReadings, ErrBusy)
 }
 
 // glanceOnce reports moved when what was seen may be of objects that are gone.
@@ -47,32 +48,32 @@ func (s *Store) glanceOnce(decide func(v *view) error) (moved bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	defer p.close()
+	defer p.Close()
 	// Taken before the state is read, it keeps what that names until p is closed. A collector
 	// at work refuses it; it removes nothing that the state of now names either, so that what
 	// was seen holds where that is the state still.
-	shared, _ := p.objects.TryLock(fsguard.Shared)
+	shared, _ := p.Objects.TryLock(fsguard.Shared)
 	c, err := s.readUnlocked(p)
 	if err != nil {
 		return false, err
 	}
-	c.st.tree = c.st.tree.CloneWith(newIndexReader(func() fsguard.Dir { return p.objects }))
-	if c.st.store != s.id {
+	c.State.Tree = c.State.Tree.CloneWith(disk.NewIndexReader(func() fsguard.Dir { return p.Objects }))
+	if c.State.Store != s.id {
 		return false, fmt.Errorf("%s is another store than the one that was opened: %w", s.dir, ErrReplaced)
 	}
-	reader := &payloads{objects: p.objects}
-	defer reader.close()
-	v := &view{base: c.st, pins: p, unlocked: c.st, owner: s.glanceOwner(p)}
-	s.begin(v, c.st.commit, s.clock.Now(), reader)
-	err = indexError(decide(v))
+	reader := &disk.PayloadReader{Objects: p.Objects}
+	defer reader.Close()
+	v := &view{base: c.State, pins: p, unlocked: c.State, owner: s.glanceOwner(p)}
+	s.begin(v, c.State.Commit, s.clock.Now(), reader)
+	err = disk.IndexError(decide(v))
 	return !shared && errors.Is(v.unmoved(), errMoved), err
 }
 
 // glanceOwner reads who holds the lock now, for people.
-func (s *Store) glanceOwner(p *pins) *queue.Owner {
-	var buf [recordSize + 1]byte
-	n, _ := p.lock.ReadAt(buf[:], 0) // an unreadable record shows as an unknown owner
-	owner, blank := decodeRecord(buf[:n])
+func (s *Store) glanceOwner(p *disk.Handles) *queue.Owner {
+	var buf [disk.RecordSize + 1]byte
+	n, _ := p.Lock.ReadAt(buf[:], 0) // an unreadable record shows as an unknown owner
+	owner, blank := disk.DecodeOwner(buf[:n])
 	if blank {
 		return nil
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 )
 
@@ -127,7 +128,7 @@ func goldenCopy(t *testing.T, from string) string {
 	t.Helper()
 	dir, at := copyOf(t, from)
 	mustDo(t, os.RemoveAll(filepath.Join(dir, "want.json")))
-	for _, name := range []string{objectsDir, holdersDir} {
+	for _, name := range []string{disk.ObjectsDir, disk.HoldersDir} {
 		if err := os.Mkdir(at(name), 0o700); !errors.Is(err, fs.ErrExist) {
 			mustDo(t, err)
 		}

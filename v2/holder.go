@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A holder is what stands for this process in a store: an empty file in holders/ of
@@ -25,7 +26,7 @@ import (
 // It is never synced. After a loss of power it may be there or not: no process of
 // before lives, and the boot id in the lease says so too.
 type holder struct {
-	name  token
+	name  disk.Token
 	file  fsguard.File
 	space fsguard.Dir // held open, so that holderKey.space can name no other directory
 }
@@ -34,7 +35,7 @@ type holder struct {
 type holderKey struct {
 	fs    fsguard.FS
 	space fsguard.Identity // of the namespace
-	store token
+	store disk.Token
 }
 
 // A holderSet has the holders of a process. They are not a handle's: closing one
@@ -63,27 +64,27 @@ func (h *holderSet) put(key holderKey, made *holder) {
 	h.made[key] = made
 }
 
-func (s *Store) holderKey(p *pins) holderKey { return holderKey{s.fs, p.spaceID, s.id} }
+func (s *Store) holderKey(p *disk.Handles) holderKey { return holderKey{s.fs, p.NamespaceID, s.id} }
 
 // holder gives the token of this process, and makes its file if this is the first time
 // for this store. Called under the exclusive lock, which keeps another handle of this
 // process from making a second one meanwhile. On an error no file is left, or one that
 // nobody names and a sweep removes.
-func (s *Store) holder(p *pins) (token, error) {
+func (s *Store) holder(p *disk.Handles) (disk.Token, error) {
 	key := s.holderKey(p)
 	if h := s.opts.holders.get(key); h != nil {
 		return h.name, nil
 	}
 	// Every commit needs an inode, so the last reserve file must keep its own.
-	if _, err := p.space.Lstat(reserveNames[reserveFiles-1]); gone(err) {
+	if _, err := p.Namespace.Lstat(disk.ReserveNames[disk.ReserveFiles-1]); gone(err) {
 		s.restoreReserve(p)
 	} else if err != nil {
-		return token{}, err
+		return disk.Token{}, err
 	}
 	h, err := makeHolder(p, s.rand)
 	if isFull(err) {
 		dead := newProver(s, p)
-		dead.sweep(s.cached.st.holds())
+		dead.sweep(s.cached.State.HasLease())
 		dead.close()
 		h, err = makeHolder(p, s.rand)
 	}
@@ -91,14 +92,14 @@ func (s *Store) holder(p *pins) (token, error) {
 		h, err = makeHolder(p, s.rand)
 	}
 	if err != nil {
-		return token{}, asFull(fmt.Errorf("creating this process's file in %s/: %w", holdersDir, err))
+		return disk.Token{}, asFull(fmt.Errorf("creating this process's file in %s/: %w", disk.HoldersDir, err))
 	}
 	s.opts.holders.put(key, h)
 	return h.name, nil
 }
 
-func makeHolder(p *pins, rand randReader) (*holder, error) {
-	name, err := newToken(rand)
+func makeHolder(p *disk.Handles, rand randReader) (*holder, error) {
+	name, err := disk.NewToken(rand)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +108,7 @@ func makeHolder(p *pins, rand randReader) (*holder, error) {
 		return nil, err
 	}
 	defer dir.Close() // only passed through
-	space, err := p.space.OpenDir(".")
+	space, err := p.Namespace.OpenDir(".")
 	if err != nil {
 		return nil, err
 	}
@@ -129,16 +130,16 @@ func makeHolder(p *pins, rand randReader) (*holder, error) {
 func lockHolder(file fsguard.File) error {
 	free, err := file.TryLock(fsguard.Exclusive)
 	if err == nil && !free {
-		return fmt.Errorf("%s/%s was locked by somebody else as soon as it was made: %w", holdersDir, file.Name(), ErrUnsafe)
+		return fmt.Errorf("%s/%s was locked by somebody else as soon as it was made: %w", disk.HoldersDir, file.Name(), ErrUnsafe)
 	}
-	return lockError(err)
+	return disk.LockError(err)
 }
 
 // openHolders opens holders/, which creation makes.
-func openHolders(p *pins) (fsguard.Dir, error) {
-	d, err := openDir(p.space, holdersDir)
+func openHolders(p *disk.Handles) (fsguard.Dir, error) {
+	d, err := disk.OpenDir(p.Namespace, disk.HoldersDir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, &CorruptError{File: holdersDir, Offset: -1, Reason: "missing"}
+		return nil, &CorruptError{File: disk.HoldersDir, Offset: -1, Reason: "missing"}
 	}
 	return d, err
 }

@@ -10,24 +10,25 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // holderScenario makes a holder, asks about two dead ones, and sweeps while a lease
 // names the first of these.
 func holderScenario() crashtest.Scenario {
-	named, garbage := token{1}, token{2}
+	named, garbage := disk.Token{1}, disk.Token{2}
 	open := func(fs fsguard.FS) (*Store, error) {
 		o := crashOptions(fs)
 		o.holders = &holderSet{}
 		return Open(context.Background(), crashDir, o)
 	}
-	keepNamed := func(h token) bool { return h == named }
+	keepNamed := func(h disk.Token) bool { return h == named }
 	return crashtest.Scenario{
 		Name: "holder",
 		Setup: func(t testing.TB, d *crashtest.Disk) {
 			crashScenario{}.make(t, d)
-			for _, h := range []token{named, garbage} {
-				d.WriteRaw(crashDir+"/"+namespaceDir+"/"+holdersDir+"/"+h.String(), nil)
+			for _, h := range []disk.Token{named, garbage} {
+				d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.HoldersDir+"/"+h.String(), nil)
 			}
 		},
 		Run: func(fs fsguard.FS, j *crashtest.Journal) {
@@ -73,7 +74,7 @@ func holderScenario() crashtest.Scenario {
 					return err
 				}
 				for _, name := range there {
-					h, ok := parseToken(name)
+					h, ok := disk.ParseToken(name)
 					if !ok {
 						return fmt.Errorf("%q is no holder", name)
 					}
@@ -81,9 +82,9 @@ func holderScenario() crashtest.Scenario {
 						return fmt.Errorf("%s is dead: %v, %v", name, dead, err)
 					}
 				}
-				if e, acked := j.Last("holder", crashtest.Acked); acked && !slices.Contains(there, e.Value.(token).String()) {
+				if e, acked := j.Last("holder", crashtest.Acked); acked && !slices.Contains(there, e.Value.(disk.Token).String()) {
 					// The power took its name, and the process with it: nobody can tell any more.
-					if dead, err := v.dead(e.Value.(token)); dead || err != nil {
+					if dead, err := v.dead(e.Value.(disk.Token)); dead || err != nil {
 						return fmt.Errorf("the holder that is gone is dead: %v, %v", dead, err)
 					}
 				}

@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // The file of a process that cannot lock it is removed again, and the next try works.
@@ -34,12 +35,12 @@ func TestHolderThatCannotBeLocked(t *testing.T) {
 		} {
 			p := b.process(t)
 			w := crashtest.Wrap(b.inner(p), crashtest.FailMatching(func(op fsguard.Op, path string) bool {
-				return op == fsguard.OpLock && filepath.Dir(path) == filepath.Join(namespaceDir, holdersDir)
+				return op == fsguard.OpLock && filepath.Dir(path) == filepath.Join(disk.NamespaceDir, disk.HoldersDir)
 			}, c.err, 1))
 			s := b.handle(t, p, w)
 			name, err := holdNow(s)
 			refusal(t, c.name, err, c.want, "holders/")
-			if !name.zero() {
+			if !name.IsZero() {
 				t.Errorf("%s: a name beside an error", c.name)
 			}
 			b.wantFiles(t)
@@ -59,7 +60,7 @@ func TestHolderLockedFirstByAnother(t *testing.T) {
 	p := b.process(t)
 	var once sync.Once
 	w := crashtest.Wrap(p.sim, watch(func(op fsguard.Op, path string) {
-		if op != fsguard.OpLock || filepath.Dir(path) != filepath.Join(namespaceDir, holdersDir) {
+		if op != fsguard.OpLock || filepath.Dir(path) != filepath.Join(disk.NamespaceDir, disk.HoldersDir) {
 			return
 		}
 		once.Do(func() {
@@ -82,7 +83,7 @@ func TestHolderLockedFirstByAnother(t *testing.T) {
 // A name that is taken is left to whoever has it.
 func TestHolderNameTaken(t *testing.T) {
 	b := simHolding(t)
-	name := token{3}
+	name := disk.Token{3}
 	b.disk.WriteRaw(b.at(name.String()), []byte("theirs"))
 	p := b.process(t)
 	holdingStatus(t, p.Store)
@@ -106,7 +107,7 @@ func TestHolderNameTaken(t *testing.T) {
 // Holder files may use the reserve, except for the last file, which commits need.
 func TestHolderOnAFullDisk(t *testing.T) {
 	b := simHolding(t)
-	for range reserveFiles - 1 {
+	for range disk.ReserveFiles - 1 {
 		b.disk.SetFree(0)
 		mustHold(t, b.process(t).Store)
 	}
@@ -139,7 +140,7 @@ func holderFault(t *testing.T, b holdingBench, plan crashtest.Plan) (fired bool)
 	s := b.handle(t, p, w)
 	plan.Reads = true
 	what := fmt.Sprintf("%v at %d", plan.Err, plan.N)
-	var name token
+	var name disk.Token
 	var failed error
 	mustDo(t, s.submit(t.Context(), &call{writes: true, decide: func(v *view) error {
 		before := w.Open()
@@ -153,7 +154,7 @@ func holderFault(t *testing.T, b holdingBench, plan crashtest.Plan) (fired bool)
 		return nil
 	}}))
 	if failed != nil {
-		if !errors.Is(failed, plan.Err) || !name.zero() || len(p.set.made) > 0 {
+		if !errors.Is(failed, plan.Err) || !name.IsZero() || len(p.set.made) > 0 {
 			t.Errorf("%s: %v, holder %s, %d made", what, failed, name, len(p.set.made))
 		}
 		if left := b.files(t); len(left) > 1 || len(left) == 1 && plan.Mode == crashtest.FailingAt {

@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A holding is a process of a test: handles on one store that share a set of holders.
@@ -46,7 +47,7 @@ func osHolding(t *testing.T) holdingBench {
 }
 
 // deadHolder leaves the file of a process that is gone.
-func (b holdingBench) deadHolder(t testing.TB) token {
+func (b holdingBench) deadHolder(t testing.TB) disk.Token {
 	t.Helper()
 	p := b.process(t)
 	name := mustHold(t, p.Store)
@@ -106,7 +107,7 @@ func (h *holding) kill() {
 }
 
 // holdNow makes the holder, as a claim would.
-func holdNow(s *Store) (name token, err error) {
+func holdNow(s *Store) (name disk.Token, err error) {
 	err = s.submit(context.Background(), &call{writes: true, decide: func(v *view) (err error) {
 		name, err = s.holder(v.pins)
 		return err
@@ -114,11 +115,11 @@ func holdNow(s *Store) (name token, err error) {
 	return name, err
 }
 
-func mustHold(t testing.TB, s *Store) token {
+func mustHold(t testing.TB, s *Store) disk.Token {
 	t.Helper()
 	name, err := holdNow(s)
 	mustDo(t, err)
-	if name.zero() {
+	if name.IsZero() {
 		t.Fatal("a holder without a name")
 	}
 	return name
@@ -133,7 +134,7 @@ func proveUnderLock(s *Store, f func(v *prover) error) error {
 	}})
 }
 
-func holderDead(s *Store, h token) (dead bool, err error) {
+func holderDead(s *Store, h disk.Token) (dead bool, err error) {
 	err = proveUnderLock(s, func(v *prover) (err error) {
 		dead, err = v.dead(h)
 		return err
@@ -141,7 +142,7 @@ func holderDead(s *Store, h token) (dead bool, err error) {
 	return dead, err
 }
 
-func wantHolderDead(t testing.TB, s *Store, h token, want bool) {
+func wantHolderDead(t testing.TB, s *Store, h disk.Token, want bool) {
 	t.Helper()
 	if got, err := holderDead(s, h); err != nil || got != want {
 		t.Fatalf("dead: %v, %v; want %v", got, err, want)
@@ -149,10 +150,10 @@ func wantHolderDead(t testing.TB, s *Store, h token, want bool) {
 }
 
 // sweepHolders sweeps as after a commit whose leases name only these.
-func sweepHolders(t testing.TB, s *Store, named ...token) {
+func sweepHolders(t testing.TB, s *Store, named ...disk.Token) {
 	t.Helper()
 	mustDo(t, proveUnderLock(s, func(v *prover) error {
-		v.sweep(func(h token) bool { return slices.Contains(named, h) })
+		v.sweep(func(h disk.Token) bool { return slices.Contains(named, h) })
 		return nil
 	}))
 }
@@ -176,10 +177,10 @@ func (b holdingBench) files(t testing.TB) []string {
 
 // at gives a path in holders/.
 func (b holdingBench) at(names ...string) string {
-	return filepath.Join(append([]string{b.dir, namespaceDir, holdersDir}, names...)...)
+	return filepath.Join(append([]string{b.dir, disk.NamespaceDir, disk.HoldersDir}, names...)...)
 }
 
-func (b holdingBench) wantFiles(t testing.TB, want ...token) {
+func (b holdingBench) wantFiles(t testing.TB, want ...disk.Token) {
 	t.Helper()
 	var names []string
 	for _, h := range want {

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 func init() {
@@ -83,10 +84,10 @@ func holdAndRun(args []string) error {
 }
 
 // startHolder starts a role that prints its holder and that it is there.
-func startHolder(t *testing.T, role string, args ...string) (*process, token) {
+func startHolder(t *testing.T, role string, args ...string) (*process, disk.Token) {
 	t.Helper()
 	p := start(t, role, args...)
-	name, ok := parseToken(p.Line(t))
+	name, ok := disk.ParseToken(p.Line(t))
 	if line := p.Line(t); !ok || line != "here" {
 		t.Fatalf("holder %v, %v, %q", name, ok, line)
 	}
@@ -174,7 +175,7 @@ func TestInheritedHolder(t *testing.T) {
 }
 
 // awaitFree waits in the kernel until nobody holds.
-func (b holdingBench) awaitFree(t *testing.T, h token) {
+func (b holdingBench) awaitFree(t *testing.T, h disk.Token) {
 	t.Helper()
 	f, err := os.Open(b.at(h.String()))
 	mustDo(t, err)
@@ -252,7 +253,7 @@ func holdMany(args []string) error {
 
 // stillHolds checks that a living holder is not dead and that its path names the file
 // that it has locked.
-func stillHolds(s *Store, p *holding, name token) error {
+func stillHolds(s *Store, p *holding, name disk.Token) error {
 	return proveUnderLock(s, func(v *prover) error {
 		if dead, err := v.dead(name); dead || err != nil {
 			return fmt.Errorf("dead: %v, %w", dead, err)

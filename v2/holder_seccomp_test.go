@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 func init() { roles["prove under a filter"] = proveUnderFilter }
@@ -28,7 +29,7 @@ func TestHolderMakesNoForbiddenCalls(t *testing.T) {
 	if err != nil || len(lines) != 1 {
 		t.Fatalf("under the filter: %v (signal %v) %q", err, killedBy(err), lines)
 	}
-	ours, ok := parseToken(lines[0])
+	ours, ok := disk.ParseToken(lines[0])
 	if !ok {
 		t.Fatal(lines[0])
 	}
@@ -56,13 +57,13 @@ func proveUnderFilter(args []string) error {
 		return err
 	}
 	for i, text := range []string{args[2], args[3], ours.String()} {
-		h, _ := parseToken(text)
+		h, _ := disk.ParseToken(text)
 		if dead, err := holderDead(s, h); dead != (i == 0) || err != nil {
 			return fmt.Errorf("%s is dead: %v, %v", text, dead, err)
 		}
 	}
 	err = proveUnderLock(s, func(v *prover) error {
-		v.sweep(func(token) bool { return false })
+		v.sweep(func(disk.Token) bool { return false })
 		return nil
 	})
 	if err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // The handles of one process share a holder; it outlives them, and is found again.
@@ -76,7 +77,7 @@ func TestHolderCost(t *testing.T) {
 			}}))
 			return ops, changes
 		}
-		var name token
+		var name disk.Token
 		holder := func(v *view) (err error) {
 			name, err = s.holder(v.pins)
 			return err
@@ -90,7 +91,7 @@ func TestHolderCost(t *testing.T) {
 		ops, _ := count(func(v *view) error {
 			p := newProver(s, v.pins)
 			defer p.close()
-			for _, h := range []token{name, {}} {
+			for _, h := range []disk.Token{name, {}} {
 				if dead, err := p.dead(h); dead || err != nil {
 					t.Errorf("dead: %v, %v", dead, err)
 				}
@@ -111,22 +112,22 @@ func TestHolderOfARestoredStore(t *testing.T) {
 	d := b.disk
 	p := b.process(t)
 	name := mustHold(t, p.Store)
-	space, err := p.sim.Stat(b.dir + "/" + namespaceDir)
+	space, err := p.sim.Stat(b.dir + "/" + disk.NamespaceDir)
 	mustDo(t, err, p.Close())
 
 	backup := map[string][]byte{}
-	for _, file := range []string{formatFile, stateFile, lockFile, reserveFile, holdersDir + "/" + name.String()} {
-		backup[file] = d.ReadRaw(b.dir + "/" + namespaceDir + "/" + file)
+	for _, file := range []string{disk.FormatFile, disk.StateFile, disk.LockFile, disk.ReserveFile, disk.HoldersDir + "/" + name.String()} {
+		backup[file] = d.ReadRaw(b.dir + "/" + disk.NamespaceDir + "/" + file)
 	}
-	d.Remove(b.dir + "/" + namespaceDir)
-	for _, dir := range []string{"", objectsDir, holdersDir} {
-		d.MkdirAll(b.dir + "/" + namespaceDir + "/" + dir)
+	d.Remove(b.dir + "/" + disk.NamespaceDir)
+	for _, dir := range []string{"", disk.ObjectsDir, disk.HoldersDir} {
+		d.MkdirAll(b.dir + "/" + disk.NamespaceDir + "/" + dir)
 	}
 	for file, data := range backup {
-		d.WriteRaw(b.dir+"/"+namespaceDir+"/"+file, data)
+		d.WriteRaw(b.dir+"/"+disk.NamespaceDir+"/"+file, data)
 	}
 	again := b.handle(t, p, nil)
-	restored, err := p.sim.Stat(b.dir + "/" + namespaceDir)
+	restored, err := p.sim.Stat(b.dir + "/" + disk.NamespaceDir)
 	mustDo(t, err)
 	if restored.Identity == space.Identity {
 		t.Error("the namespace has its old identity: nothing keeps it")
@@ -239,7 +240,7 @@ func TestHoldersDirectory(t *testing.T) {
 		fault string // of verify
 	}{
 		{"missing", func(d *crashtest.Disk, at string) {}, ErrCorrupt, "holders: missing", "holders is missing"},
-		{"a symlink", func(d *crashtest.Disk, at string) { d.Symlink(objectsDir, at) }, ErrUnsafe, "holders", ""},
+		{"a symlink", func(d *crashtest.Disk, at string) { d.Symlink(disk.ObjectsDir, at) }, ErrUnsafe, "holders", ""},
 		{"a file", func(d *crashtest.Disk, at string) { d.WriteRaw(at, nil) }, ErrUnsafe, "holders", ""},
 		{"not readable", func(d *crashtest.Disk, at string) { d.MkdirAll(at); d.Chmod(at, 0) }, fs.ErrPermission, "holders", ""},
 	} {

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // lostParts are the ways in which a disk that lied about a sync brings a file back.
@@ -37,16 +38,16 @@ func TestLostFiles(t *testing.T) {
 		name, path string
 		does       map[string]string
 	}{
-		{"state", stateFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
-		{"format", formatFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
+		{"state", disk.StateFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
+		{"format", disk.FormatFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
 		// A lock that says nothing readable says that its owner died: the operator recovers.
-		{"lock", lockFile, map[string]string{"gone": stops, "empty": stale, "half": stale, "zeros": stale}},
-		{"reserve", reserveFile, map[string]string{"gone": harmless, "empty": harmless, "half": harmless, "zeros": harmless}},
-		{"objects", objectsDir, map[string]string{"gone": stops}},
-		{"object", objectsDir + "/" + good.object, map[string]string{"gone": damages}},
-		{"payload", objectsDir + "/" + good.object + "/" + payloadFile, map[string]string{"gone": damages, "empty": damages, "half": damages, "zeros": damages}},
-		{"holders", holdersDir, map[string]string{"gone": stops}},
-		{"holder", holdersDir + "/" + good.holder, map[string]string{"gone": harmless, "empty": harmless}},
+		{"lock", disk.LockFile, map[string]string{"gone": stops, "empty": stale, "half": stale, "zeros": stale}},
+		{"reserve", disk.ReserveFile, map[string]string{"gone": harmless, "empty": harmless, "half": harmless, "zeros": harmless}},
+		{"objects", disk.ObjectsDir, map[string]string{"gone": stops}},
+		{"object", disk.ObjectsDir + "/" + good.object, map[string]string{"gone": damages}},
+		{"payload", disk.ObjectsDir + "/" + good.object + "/" + disk.PayloadFile, map[string]string{"gone": damages, "empty": damages, "half": damages, "zeros": damages}},
+		{"holders", disk.HoldersDir, map[string]string{"gone": stops}},
+		{"holder", disk.HoldersDir + "/" + good.holder, map[string]string{"gone": harmless, "empty": harmless}},
 	} {
 		for how, does := range c.does {
 			t.Run(c.name+"/"+how, func(t *testing.T) {
@@ -145,7 +146,7 @@ func TestSizesThatLie(t *testing.T) {
 func TestReusedInodes(t *testing.T) {
 	d, s := simStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"), small("b"))
-	old := d.ReadRaw(inSim(stateFile))
+	old := d.ReadRaw(inSim(disk.StateFile))
 	mustEnqueue(t, s, "mail", small("c"))
 
 	number := func(path string) uint64 {
@@ -169,13 +170,13 @@ func TestReusedInodes(t *testing.T) {
 			t.Fatalf("%s was inode %d, is %d: the test shows nothing", path, was, is)
 		}
 	}
-	state := d.ReadRaw(inSim(stateFile))
-	again(inSim(stateFile), old)
-	refusal(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), ErrReplaced, stateFile)
-	again(inSim(stateFile), state)
+	state := d.ReadRaw(inSim(disk.StateFile))
+	again(inSim(disk.StateFile), old)
+	refusal(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), ErrReplaced, disk.StateFile)
+	again(inSim(disk.StateFile), state)
 	shown, err := s.Show(t.Context(), "mail", "c")
 	mustDo(t, err)
-	again(inSim(objectsDir, shown[0].Object, payloadFile), bytes.ToUpper(small("c").Payload))
+	again(inSim(disk.ObjectsDir, shown[0].Object, disk.PayloadFile), bytes.ToUpper(small("c").Payload))
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 9})
 	if err != nil || len(c.Deliveries) != 2 || len(c.Damaged) != 1 || c.Damaged[0].ID != "c" {
 		t.Errorf("claimed %+v, %v; want a and b, and c damaged", c, err)
@@ -272,7 +273,7 @@ func TestObjectsFullOfForeignFiles(t *testing.T) {
 		mustDo(t, err)
 		defer s.Close()
 		for i := range foreign {
-			mustDo(t, os.WriteFile(filepath.Join(dir, namespaceDir, objectsDir, fmt.Sprintf("IMG_%05d.JPG", i)), nil, 0o600))
+			mustDo(t, os.WriteFile(filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, fmt.Sprintf("IMG_%05d.JPG", i)), nil, 0o600))
 		}
 		mustEnqueue(t, s, "mail", smalls(3)...)
 		mustClaim(t, s, "mail", queue.ClaimOptions{}) // the process has its holder

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // An oddStore is a store with three messages, each in an object of its own: "held" is
@@ -43,7 +44,7 @@ func newOddStore(t *testing.T) oddStore {
 	shown, err := s.Show(t.Context(), "mail", "a")
 	mustDo(t, err, s.Close())
 	set.die()
-	holders, err := os.ReadDir(filepath.Join(dir, namespaceDir, holdersDir))
+	holders, err := os.ReadDir(filepath.Join(dir, disk.NamespaceDir, disk.HoldersDir))
 	if err != nil || len(holders) != 1 {
 		t.Fatal(holders, err)
 	}
@@ -62,25 +63,25 @@ var oddPlaces = []struct {
 	// A root is reached by any path: through a symlink to it all goes on, see oddRoot.
 	{"root", true, under(".."), "replaced replaced unsafe unsafe unsafe unsafe unsafe replaced replaced replaced", ""},
 	{"namespace", true, under(""), "replaced replaced unsafe unsafe unsafe unsafe unsafe replaced replaced replaced", ""},
-	{"format", false, under(formatFile), "replaced replaced unsafe unsafe unsafe exists exists replaced replaced replaced",
+	{"format", false, under(disk.FormatFile), "replaced replaced unsafe unsafe unsafe exists exists replaced replaced replaced",
 		"unsafe unsafe unsafe unsafe unsafe exists exists unsafe unsafe unsafe"},
-	{"state", false, under(stateFile), "unsafe unsafe unsafe unsafe unsafe exists exists unsafe unsafe unsafe",
+	{"state", false, under(disk.StateFile), "unsafe unsafe unsafe unsafe unsafe exists exists unsafe unsafe unsafe",
 		"unsafe unsafe unsafe unsafe unsafe exists exists unsafe unsafe unsafe"},
 	// The second call of an open store has opened all anew.
-	{"lock", false, under(lockFile), "replaced unsafe unsafe unsafe unsafe exists exists replaced unsafe unsafe",
+	{"lock", false, under(disk.LockFile), "replaced unsafe unsafe unsafe unsafe exists exists replaced unsafe unsafe",
 		"unsafe unsafe unsafe unsafe unsafe exists exists unsafe unsafe unsafe"},
 	// What settles and what only looks does not need it.
-	{"reserve", false, under(reserveFile), "done done fault done done exists exists done unsafe unsafe",
+	{"reserve", false, under(disk.ReserveFile), "done done fault done done exists exists done unsafe unsafe",
 		"done done fault done done exists exists done unsafe unsafe"},
-	{"objects", true, under(objectsDir), "replaced replaced unsafe unsafe unsafe exists exists replaced replaced replaced", ""},
+	{"objects", true, under(disk.ObjectsDir), "replaced replaced unsafe unsafe unsafe exists exists replaced replaced replaced", ""},
 	// One message is damaged, the others go on. A second link is no damage: it can go again.
-	{"object", true, func(o oddStore) string { return objectsDir + "/" + o.object },
+	{"object", true, func(o oddStore) string { return disk.ObjectsDir + "/" + o.object },
 		"done damage fault done done exists exists done done damage", ""},
-	{"payload", false, func(o oddStore) string { return objectsDir + "/" + o.object + "/" + payloadFile },
+	{"payload", false, func(o oddStore) string { return disk.ObjectsDir + "/" + o.object + "/" + disk.PayloadFile },
 		"done damage fault done done exists exists done done damage", "done unsafe fault done done exists exists done done unsafe"},
 	// Nobody is proven dead by it, and no claim can name a holder in it.
-	{"holders", true, under(holdersDir), "done done fault done done exists exists no-proof done unsafe", ""},
-	{"holder", false, func(o oddStore) string { return holdersDir + "/" + o.holder },
+	{"holders", true, under(disk.HoldersDir), "done done fault done done exists exists no-proof done unsafe", ""},
+	{"holder", false, func(o oddStore) string { return disk.HoldersDir + "/" + o.holder },
 		"done done fault done done exists exists no-proof done done", "done done fault done done exists exists no-proof done done"},
 }
 
@@ -283,7 +284,7 @@ func sameContent(t *testing.T, before, after map[string]string) {
 		}
 	}
 	for path := range after {
-		if _, ok := before[path]; !ok && filepath.Base(filepath.Dir(path)) != holdersDir {
+		if _, ok := before[path]; !ok && filepath.Base(filepath.Dir(path)) != disk.HoldersDir {
 			t.Errorf("%s is new", path)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // IDs and queue names are no file names: those that a filesystem would fold into one, or
@@ -38,7 +39,7 @@ func TestNamesThatFilesystemsFold(t *testing.T) {
 		}
 	}
 	// No name of the store's own differs from another, or from its lower case, by case only.
-	mustDo(t, filepath.WalkDir(filepath.Join(dir, namespaceDir), func(path string, e fs.DirEntry, err error) error {
+	mustDo(t, filepath.WalkDir(filepath.Join(dir, disk.NamespaceDir), func(path string, e fs.DirEntry, err error) error {
 		if err == nil && e.Name() != strings.ToLower(e.Name()) {
 			t.Errorf("%s has upper case", e.Name())
 		}
@@ -83,15 +84,15 @@ func TestModesAndOwnersInside(t *testing.T) {
 		spoil func(d *crashtest.Disk)
 		names string // in the error of an enqueue; empty: it works
 	}{
-		{"files that others may read", mode(0o644, stateFile, formatFile, lockFile, reserveFile), ""},
-		{"a state that nobody may write", mode(0o400, stateFile), ""},
-		{"a state that nobody may read", mode(0o200, stateFile), stateFile},
-		{"a lock that nobody may write", mode(0o400, lockFile), lockFile},
-		{"a format that nobody may read", mode(0, formatFile), formatFile},
-		{"objects/ that nobody may write", mode(0o500, objectsDir), "permission denied"},
-		{"a namespace of another user", func(d *crashtest.Disk) { d.Chown(inSim(), 4711) }, namespaceDir},
-		{"a state of another user", func(d *crashtest.Disk) { d.Chown(inSim(stateFile), 4711) }, stateFile},
-		{"a lock of another user", func(d *crashtest.Disk) { d.Chown(inSim(lockFile), 4711) }, lockFile},
+		{"files that others may read", mode(0o644, disk.StateFile, disk.FormatFile, disk.LockFile, disk.ReserveFile), ""},
+		{"a state that nobody may write", mode(0o400, disk.StateFile), ""},
+		{"a state that nobody may read", mode(0o200, disk.StateFile), disk.StateFile},
+		{"a lock that nobody may write", mode(0o400, disk.LockFile), disk.LockFile},
+		{"a format that nobody may read", mode(0, disk.FormatFile), disk.FormatFile},
+		{"objects/ that nobody may write", mode(0o500, disk.ObjectsDir), "permission denied"},
+		{"a namespace of another user", func(d *crashtest.Disk) { d.Chown(inSim(), 4711) }, disk.NamespaceDir},
+		{"a state of another user", func(d *crashtest.Disk) { d.Chown(inSim(disk.StateFile), 4711) }, disk.StateFile},
+		{"a lock of another user", func(d *crashtest.Disk) { d.Chown(inSim(disk.LockFile), 4711) }, disk.LockFile},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d, s := simStore(t, nil)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 func mustDo(t testing.TB, errs ...error) {
@@ -156,9 +157,9 @@ func chmod(name string, mode fs.FileMode) func(t *testing.T, at func(...string) 
 
 // climb names an object outside objects/.
 func climb(t *testing.T, at func(...string) string) {
-	names, err := os.ReadDir(at(objectsDir))
+	names, err := os.ReadDir(at(disk.ObjectsDir))
 	mustDo(t, err)
-	text(stateFile, `"`+names[0].Name()+`"`, `"../x"`)(t, at)
+	text(disk.StateFile, `"`+names[0].Name()+`"`, `"../x"`)(t, at)
 }
 
 // overlap lets two messages name the same bytes.
@@ -184,7 +185,7 @@ func spoiltBy(spoil func(t *testing.T, at func(...string) string)) func(t *testi
 	return func(t *testing.T, s *Store, _ *handClock) {
 		mustEnqueue(t, s, "mail", small("a"), small("b"))
 		spoil(t, func(names ...string) string {
-			return filepath.Join(append([]string{s.dir, namespaceDir}, names...)...)
+			return filepath.Join(append([]string{s.dir, disk.NamespaceDir}, names...)...)
 		})
 	}
 }
@@ -202,8 +203,8 @@ func goodStore(t *testing.T) string {
 	}
 	id := s.ID()
 	mustDo(t, s.Close())
-	for _, file := range []string{formatFile, stateFile} {
-		path := filepath.Join(dir, namespaceDir, file)
+	for _, file := range []string{disk.FormatFile, disk.StateFile} {
+		path := filepath.Join(dir, disk.NamespaceDir, file)
 		mustDo(t, os.WriteFile(path, []byte(strings.Replace(string(mustRead(t, path)), id, namedToken("ours").String(), 1)), 0o600))
 	}
 	mustVerify(t, dir)
@@ -230,7 +231,7 @@ func copyOf(t *testing.T, store string) (dir string, at func(names ...string) st
 		return os.WriteFile(to, data, 0o600)
 	}))
 	return dir, func(names ...string) string {
-		return filepath.Join(append([]string{dir, namespaceDir}, names...)...)
+		return filepath.Join(append([]string{dir, disk.NamespaceDir}, names...)...)
 	}
 }
 
@@ -252,7 +253,7 @@ func copyOf(t *testing.T, store string) (dir string, at func(names ...string) st
 // sandboxes kill for: kept apart by their name.)
 func TestBadStoresHardLink(t *testing.T) {
 	good := goodStore(t)
-	for _, name := range []string{stateFile, formatFile, lockFile} {
+	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile} {
 		t.Run(name, func(t *testing.T) {
 			dir, at := copyOf(t, good)
 			mustDo(t, os.Link(at(name), dir+"-link"))
@@ -265,13 +266,13 @@ func TestBadStoresHardLink(t *testing.T) {
 func TestBadStoresCutOff(t *testing.T) {
 	t.Parallel()
 	dir, at := copyOf(t, goodStore(t))
-	path := at(stateFile)
+	path := at(disk.StateFile)
 	whole := mustRead(t, path)
 	for n := 0; n < len(whole); n += 50 {
 		mustDo(t, os.Truncate(path, int64(n)))
-		mustBeRefused(t, dir, ErrCorrupt, stateFile)
+		mustBeRefused(t, dir, ErrCorrupt, disk.StateFile)
 		mustDo(t, os.WriteFile(path, whole[:n], 0o600), os.Truncate(path, int64(len(whole)))) // zeros at its end
-		mustBeRefused(t, dir, ErrCorrupt, stateFile)
+		mustBeRefused(t, dir, ErrCorrupt, disk.StateFile)
 		mustDo(t, os.WriteFile(path, whole, 0o600))
 	}
 }
@@ -335,29 +336,29 @@ func TestResumeRefusesWhatItDidNotMake(t *testing.T) {
 	good := goodStore(t)
 	for _, c := range []badStore{
 		{"an object", func(t *testing.T, at func(...string) string) {
-			mustDo(t, os.Mkdir(at(objectsDir, namedToken("x").String()), 0o700))
-		}, ErrCorrupt, stateFile},
+			mustDo(t, os.Mkdir(at(disk.ObjectsDir, namedToken("x").String()), 0o700))
+		}, ErrCorrupt, disk.StateFile},
 		{"a file in holders/", func(t *testing.T, at func(...string) string) {
-			mustDo(t, os.WriteFile(at(holdersDir, namedToken("x").String()), nil, 0o600))
-		}, ErrCorrupt, stateFile},
+			mustDo(t, os.WriteFile(at(disk.HoldersDir, namedToken("x").String()), nil, 0o600))
+		}, ErrCorrupt, disk.StateFile},
 		{"a foreign file", func(t *testing.T, at func(...string) string) {
 			mustDo(t, os.WriteFile(at("notes.txt"), []byte("mine"), 0o600))
 		}, ErrCorrupt, "notes.txt"},
 		{"a foreign directory", func(t *testing.T, at func(...string) string) { mustDo(t, os.Mkdir(at("old"), 0o700)) }, ErrCorrupt, "old"},
 		{"a directory as the reserve", func(t *testing.T, at func(...string) string) {
-			mustDo(t, os.Remove(at(reserveFile)), os.MkdirAll(at(reserveFile, "photos"), 0o700))
-		}, ErrUnsafe, reserveFile},
-		{"a symlink as the format", instead(formatFile, symlinkTo), ErrUnsafe, formatFile},
-		{"a FIFO as the lock", instead(lockFile, fifoInstead), ErrUnsafe, lockFile},
-		{"a file as objects/", instead(objectsDir, fileInstead), ErrUnsafe, objectsDir},
-		{"a symlink as holders/", instead(holdersDir, symlinkTo), ErrUnsafe, holdersDir},
+			mustDo(t, os.Remove(at(disk.ReserveFile)), os.MkdirAll(at(disk.ReserveFile, "photos"), 0o700))
+		}, ErrUnsafe, disk.ReserveFile},
+		{"a symlink as the format", instead(disk.FormatFile, symlinkTo), ErrUnsafe, disk.FormatFile},
+		{"a FIFO as the lock", instead(disk.LockFile, fifoInstead), ErrUnsafe, disk.LockFile},
+		{"a file as objects/", instead(disk.ObjectsDir, fileInstead), ErrUnsafe, disk.ObjectsDir},
+		{"a symlink as holders/", instead(disk.HoldersDir, symlinkTo), ErrUnsafe, disk.HoldersDir},
 		{"a directory named as a temp", func(t *testing.T, at func(...string) string) {
-			mustDo(t, os.Mkdir(at(stateTemp(namedToken("x"))), 0o700))
-		}, ErrUnsafe, stateTemp(namedToken("x"))},
+			mustDo(t, os.Mkdir(at(disk.StateTemp(namedToken("x"))), 0o700))
+		}, ErrUnsafe, disk.StateTemp(namedToken("x"))},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir, at := copyOf(t, good)
-			mustDo(t, os.Remove(at(stateFile)), os.RemoveAll(at(objectsDir)), os.Mkdir(at(objectsDir), 0o700), os.RemoveAll(at(holdersDir)), os.Mkdir(at(holdersDir), 0o700))
+			mustDo(t, os.Remove(at(disk.StateFile)), os.RemoveAll(at(disk.ObjectsDir)), os.Mkdir(at(disk.ObjectsDir), 0o700), os.RemoveAll(at(disk.HoldersDir)), os.Mkdir(at(disk.HoldersDir), 0o700))
 			c.spoil(t, at)
 			before := treeOf(t, filepath.Dir(dir))
 			o, w := watched(t)

@@ -12,6 +12,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // An ImportToken names one import, for as long as the store remembers it. Its text is 26
@@ -28,14 +29,14 @@ func NewImportToken() (t ImportToken) {
 // ParseImportToken reads what [ImportToken.String] writes; anything else is
 // queue.ErrInvalid.
 func ParseImportToken(s string) (ImportToken, error) {
-	t, ok := parseToken(s)
-	if !ok || t.zero() {
+	t, ok := disk.ParseToken(s)
+	if !ok || t.IsZero() {
 		return ImportToken{}, fmt.Errorf("%q is no import token: %w", s, queue.ErrInvalid)
 	}
 	return ImportToken(t), nil
 }
 
-func (t ImportToken) String() string { return token(t).String() }
+func (t ImportToken) String() string { return disk.Token(t).String() }
 
 // An ImportedState is where a message stood in the store that it comes from.
 type ImportedState int
@@ -94,7 +95,7 @@ type ImportInfo struct {
 type Import struct {
 	s      *Store
 	queue  string
-	token  token
+	token  disk.Token
 	closed atomic.Bool
 }
 
@@ -110,10 +111,10 @@ func (s *Store) OpenImport(ctx context.Context, queueName string, t ImportToken)
 	if err := queue.CheckQueue(queueName); err != nil {
 		return nil, err
 	}
-	if token(t).zero() {
+	if disk.Token(t).IsZero() {
 		return nil, fmt.Errorf("the zero import token: make one: %w", queue.ErrInvalid)
 	}
-	i := &Import{s: s, queue: queueName, token: token(t)}
+	i := &Import{s: s, queue: queueName, token: disk.Token(t)}
 	var closed bool
 	err := core.Run(ctx, backend{s}, &core.Op{Kind: core.Grow, Apply: func(tx *core.Tx) (err error) {
 		closed, err = tx.OpenImport(queueName, t.String())
@@ -134,9 +135,9 @@ func (s *Store) Imports(ctx context.Context) ([]ImportInfo, error) {
 		out = nil
 		return v.tx.View(func(tx *core.Tx) (err error) {
 			tx.Imports(func(text, name string, closed bool) {
-				t, ok := parseToken(text)
+				t, ok := disk.ParseToken(text)
 				if !ok {
-					err = &CorruptError{File: stateFile, Offset: -1, Reason: "invalid import token"}
+					err = &CorruptError{File: disk.StateFile, Offset: -1, Reason: "invalid import token"}
 				}
 				out = append(out, ImportInfo{ImportToken(t), name, closed})
 			})

@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // importTime is the time of the files in these tests.
@@ -20,7 +21,7 @@ func foreign(id string, state ImportedState) Imported {
 	return Imported{ID: id, Payload: []byte(`{"v1":"` + id + `","was":"` + state.String() + `"}`), State: state, Time: importTime}
 }
 
-func mustImport(t testing.TB, s *Store, name string, x token, ms ...Imported) *Import {
+func mustImport(t testing.TB, s *Store, name string, x disk.Token, ms ...Imported) *Import {
 	t.Helper()
 	i, err := s.OpenImport(t.Context(), name, ImportToken(x))
 	mustDo(t, err)

@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // Each test in this file proves that one harness can fail.
@@ -69,7 +70,7 @@ func TestInterleavingDetectsFaults(t *testing.T) {
 }
 
 func TestKillDetectsFaults(t *testing.T) {
-	reexec.MustFail(t, stateFile, func() {
+	reexec.MustFail(t, disk.StateFile, func() {
 		t.Setenv(faultEnv, string(inject.NonAtomicRename))
 		killAtEveryOperation(t, fatalSteps[0])
 	})

@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 )
 
@@ -184,9 +185,9 @@ func (c *interScene) make(t testing.TB, d *crashtest.Disk, base *interCalls) {
 	}
 	s.Close()
 	if c.dead {
-		space := crashDir + "/" + namespaceDir
-		d.WriteRaw(space+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
-		d.WriteRaw(space+"/"+stateTemp(token{9}), []byte("half"))
+		space := crashDir + "/" + disk.NamespaceDir
+		d.WriteRaw(space+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
+		d.WriteRaw(space+"/"+disk.StateTemp(disk.Token{9}), []byte("half"))
 	}
 }
 

@@ -5,11 +5,13 @@ package holdfast
 import (
 	"strings"
 	"testing"
+
+	"example.com/holdfast/v2/internal/disk"
 )
 
 func TestTempNames(t *testing.T) {
 	tok := namedToken("temp")
-	if got, want := stateTemp(tok), ".state-"+tok.String()+".tmp"; got != want {
+	if got, want := disk.StateTemp(tok), ".state-"+tok.String()+".tmp"; got != want {
 		t.Errorf("stateTemp: got %q, want %q", got, want)
 	}
 }
@@ -24,14 +26,14 @@ func TestIsTemp(t *testing.T) {
 
 		"":                            false,
 		".":                           false,
-		namespaceDir:                  false,
-		formatFile:                    false,
-		stateFile:                     false,
-		objectsDir:                    false,
-		holdersDir:                    false,
-		reserveFile:                   false,
-		lockFile:                      false,
-		payloadFile:                   false,
+		disk.NamespaceDir:             false,
+		disk.FormatFile:               false,
+		disk.StateFile:                false,
+		disk.ObjectsDir:               false,
+		disk.HoldersDir:               false,
+		disk.ReserveFile:              false,
+		disk.LockFile:                 false,
+		disk.PayloadFile:              false,
 		text:                          false,
 		".state-.tmp":                 false,
 		".state-" + text:              false,
@@ -41,25 +43,25 @@ func TestIsTemp(t *testing.T) {
 		".state-" + text + ".tmp.tmp": false,
 		".state-" + text + "a.tmp":    false,
 		".state-" + text[1:] + ".tmp": false,
-		".state-" + strings.ToUpper(text) + ".tmp": false,
-		".state-" + text[:tokenChars-1] + "b.tmp":  false, // spare bits
-		".state-" + text[:tokenChars-1] + "1.tmp":  false,
-		".state-../../" + text[6:] + ".tmp":        false,
-		".object-" + text + ".tmp":                 false,
-		".state.json":                              false,
-		".format.json":                             false,
-		".state.json-1":                            false,
-		".state.json12345678901234567890":          false, // 20 digits
-		".state.json12x":                           false,
-		".state.json１":                             false,
-		"state.json1":                              false,
-		".reserve1":                                false,
-		"..state.json1":                            false,
-		".state.json1\n":                           false,
-		".state-transfer.lock1":                    false,
-		strings.Repeat(".state-"+text+".tmp", 2):   false,
+		".state-" + strings.ToUpper(text) + ".tmp":     false,
+		".state-" + text[:disk.TokenChars-1] + "b.tmp": false, // spare bits
+		".state-" + text[:disk.TokenChars-1] + "1.tmp": false,
+		".state-../../" + text[6:] + ".tmp":            false,
+		".object-" + text + ".tmp":                     false,
+		".state.json":                                  false,
+		".format.json":                                 false,
+		".state.json-1":                                false,
+		".state.json12345678901234567890":              false, // 20 digits
+		".state.json12x":                               false,
+		".state.json１":                                 false,
+		"state.json1":                                  false,
+		".reserve1":                                    false,
+		"..state.json1":                                false,
+		".state.json1\n":                               false,
+		".state-transfer.lock1":                        false,
+		strings.Repeat(".state-"+text+".tmp", 2):       false,
 	} {
-		if got := isTemp(name); got != want {
+		if got := disk.IsTemp(name); got != want {
 			t.Errorf("isTemp(%q): got %v, want %v", name, got, want)
 		}
 	}

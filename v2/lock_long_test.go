@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A lock file that is longer than its record could never be blanked again: it is
@@ -20,12 +21,12 @@ func TestLockFileTooLong(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	lock := filepath.Join(dir, namespaceDir, lockFile)
-	if err := os.WriteFile(lock, []byte(blankRecord+" "), 0o600); err != nil {
+	lock := filepath.Join(dir, disk.NamespaceDir, disk.LockFile)
+	if err := os.WriteFile(lock, []byte(disk.BlankRecord+" "), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var corrupt *CorruptError
-	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`1`)}); !errors.As(err, &corrupt) || corrupt.File != lockFile {
+	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`1`)}); !errors.As(err, &corrupt) || corrupt.File != disk.LockFile {
 		t.Errorf("enqueue: %v", err)
 	}
 	if _, err := s.Recover(t.Context()); !errors.Is(err, ErrCorrupt) {
@@ -35,7 +36,7 @@ func TestLockFileTooLong(t *testing.T) {
 	if err != nil || r.OK || len(r.Faults) != 1 || r.Faults[0].Code != "lock" {
 		t.Errorf("verify: %+v, %v", r, err)
 	}
-	if err := os.WriteFile(lock, []byte(blankRecord), 0o600); err != nil {
+	if err := os.WriteFile(lock, []byte(disk.BlankRecord), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`1`)}); err != nil {

@@ -19,6 +19,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 func init() {
@@ -209,7 +210,7 @@ func lastSync() func(op fsguard.Op, path string) bool {
 	committed := false
 	return func(op fsguard.Op, path string) bool {
 		committed = committed || isCommitPoint(op, path)
-		return committed && op == fsguard.OpSyncDir && path == namespaceDir
+		return committed && op == fsguard.OpSyncDir && path == disk.NamespaceDir
 	}
 }
 
@@ -262,7 +263,7 @@ func TestTrial15UncertainCommit(t *testing.T) {
 				t.Fatalf("%v: %+v", err, u)
 			}
 			lock := openLock(t, s.dir)
-			owner, _ := decodeRecord([]byte(lock.record(t)))
+			owner, _ := disk.DecodeOwner([]byte(lock.record(t)))
 			if !owner.Uncertain || owner.PID != os.Getpid() {
 				t.Errorf("the record left: %+v", owner)
 			}
@@ -277,7 +278,7 @@ func TestTrial15UncertainCommit(t *testing.T) {
 			}
 
 			st, err := s.Status(ctx, queue.StatusOptions{})
-			if err != nil || !st.Confirmed || st.Revision != u.Revision+1 || lock.record(t) != blankRecord {
+			if err != nil || !st.Confirmed || st.Revision != u.Revision+1 || lock.record(t) != disk.BlankRecord {
 				t.Fatalf("this process's next call: %+v %v, record %q", st, err, lock.record(t))
 			}
 			m, happened := settled(t, m, s, []string{"mail"}, &tt.op)
@@ -349,7 +350,7 @@ func TestTrial15UncertainAndDead(t *testing.T) {
 		}
 		if consent == Stop {
 			lock := openLock(t, dir)
-			owner, _ := decodeRecord([]byte(lock.record(t)))
+			owner, _ := disk.DecodeOwner([]byte(lock.record(t)))
 			if !owner.Uncertain || owner.PID != p.Cmd.Process.Pid {
 				t.Errorf("the record left: %+v", owner)
 			}

@@ -19,6 +19,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // changing are the operations that change a disk, or what is durable on it.
@@ -138,10 +139,10 @@ var writers = []struct {
 	{"set", func(ctx context.Context, s *Store) error { return s.Set(ctx, Settings{OnDeadOwner: AutoRecover}) }},
 	{"open an import", func(ctx context.Context, s *Store) error { return second(s.OpenImport(ctx, "mail", NewImportToken())) }},
 	{"import", func(ctx context.Context, s *Store) error {
-		return second((&Import{s: s, token: token{1}}).Add(ctx, foreign("z", ImportedPending)))
+		return second((&Import{s: s, token: disk.Token{1}}).Add(ctx, foreign("z", ImportedPending)))
 	}},
-	{"close an import", func(ctx context.Context, s *Store) error { return (&Import{s: s, token: token{1}}).Close(ctx) }},
-	{"abandon an import", func(ctx context.Context, s *Store) error { return (&Import{s: s, token: token{1}}).Abandon(ctx) }},
+	{"close an import", func(ctx context.Context, s *Store) error { return (&Import{s: s, token: disk.Token{1}}).Close(ctx) }},
+	{"abandon an import", func(ctx context.Context, s *Store) error { return (&Import{s: s, token: disk.Token{1}}).Abandon(ctx) }},
 	{"recover", func(ctx context.Context, s *Store) error { return second(s.Recover(ctx)) }},
 	{"resolve", func(ctx context.Context, s *Store) error {
 		return second(s.Resolve(ctx, &queue.UncertainError{Store: s.ID(), Commit: namedToken("x").String()}))
@@ -153,7 +154,7 @@ var writers = []struct {
 // change anything, before it touches a file.
 func TestLooksChangeNothing(t *testing.T) {
 	dir, at := copyOf(t, goodStore(t))
-	mustDo(t, os.WriteFile(at(stateTemp(namedToken("x"))), []byte("cut o"), 0o600), os.Mkdir(at(objectsDir, namedToken("orphan").String()), 0o700))
+	mustDo(t, os.WriteFile(at(disk.StateTemp(namedToken("x"))), []byte("cut o"), 0o600), os.Mkdir(at(disk.ObjectsDir, namedToken("orphan").String()), 0o700))
 	before := treeOf(t, dir)
 	for name, open := range map[string]func(context.Context, string, *Options) (*Store, error){"Open": Open, "OpenReadOnly": OpenReadOnly} {
 		o, w := watched(t)
@@ -186,10 +187,10 @@ func TestLookWithoutPermission(t *testing.T) {
 	for name, lack := range map[string]func(d *crashtest.Disk){
 		"a read-only mount": func(d *crashtest.Disk) { d.SetReadOnly(true) },
 		"a tree of no write permission": func(d *crashtest.Disk) {
-			for _, dir := range []string{"/data", simDir, inSim(), inSim(objectsDir), inSim(holdersDir)} {
+			for _, dir := range []string{"/data", simDir, inSim(), inSim(disk.ObjectsDir), inSim(disk.HoldersDir)} {
 				d.Chmod(dir, 0o500)
 			}
-			for _, file := range []string{stateFile, formatFile, lockFile, reserveFile} {
+			for _, file := range []string{disk.StateFile, disk.FormatFile, disk.LockFile, disk.ReserveFile} {
 				d.Chmod(inSim(file), 0o400)
 			}
 		},
@@ -246,12 +247,12 @@ func TestLookAfter(t *testing.T) {
 		t.Errorf("status with the lock free: %+v, %v", st, err)
 	}
 
-	held, err := acquire(s.pins, fsguard.Exclusive)
+	held, err := disk.Acquire(s.pins, fsguard.Exclusive)
 	mustDo(t, err)
-	owner := newOwner(namedToken("a writer"), systemClock{}.Now())
+	owner := disk.NewOwner(namedToken("a writer"), systemClock{}.Now())
 	for _, signed := range []bool{false, true} {
 		if signed {
-			mustDo(t, held.sign(owner))
+			mustDo(t, held.Sign(owner))
 		}
 		st, err := look.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}})
 		if err != nil || st.Confirmed || st.Complete() || st.Queues["mail"].Counters.Completed != 1 {
@@ -284,7 +285,7 @@ func TestLookAfter(t *testing.T) {
 		waits <- st
 	}()
 	waitFor(patient, 1)
-	held.release()
+	held.Release()
 	if st := <-waits; !st.Complete() {
 		t.Errorf("status after the wait: %+v", st)
 	}
@@ -300,16 +301,16 @@ func TestLookUnderADeadOwner(t *testing.T) {
 		record string
 		want   queue.Owner
 	}{
-		{"a record", string(encodeRecord(dead)), dead},
-		{"a record that nobody can read", strings.Repeat("x", recordSize), queue.Owner{}},
-		{"half a record", string(encodeRecord(dead)[:100]) + strings.Repeat(" ", recordSize-101) + "\n", queue.Owner{}},
+		{"a record", string(disk.EncodeOwner(dead)), dead},
+		{"a record that nobody can read", strings.Repeat("x", disk.RecordSize), queue.Owner{}},
+		{"half a record", string(disk.EncodeOwner(dead)[:100]) + strings.Repeat(" ", disk.RecordSize-101) + "\n", queue.Owner{}},
 	} {
 		for _, on := range []OnDeadOwner{Stop, AutoRecover} {
 			t.Run(c.name+", "+string(on), func(t *testing.T) {
 				d, s := simStore(t, &Options{OnDeadOwner: on})
 				mustEnqueue(t, s, "mail", small("b"))
 				mustDo(t, s.Ack(t.Context(), mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt))
-				d.WriteRaw(inSim(lockFile), []byte(c.record))
+				d.WriteRaw(inSim(disk.LockFile), []byte(c.record))
 				before := d.Tree()
 				look, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process()})
 				mustDo(t, err)

@@ -23,6 +23,7 @@ import (
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // roles are the parts that this binary plays in a process of its own. Each file adds its
@@ -78,7 +79,7 @@ type outside struct{ file *os.File }
 
 func openLock(t testing.TB, dir string) outside {
 	t.Helper()
-	f, err := os.OpenFile(filepath.Join(dir, namespaceDir, lockFile), os.O_RDWR, 0)
+	f, err := os.OpenFile(filepath.Join(dir, disk.NamespaceDir, disk.LockFile), os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,9 +121,9 @@ func watch(told func(op fsguard.Op, path string)) crashtest.Plan {
 
 // The paths of the store's files as a wrapper tells them.
 var (
-	statePath = filepath.Join(namespaceDir, stateFile)
-	lockPath  = filepath.Join(namespaceDir, lockFile)
-	turnPath  = filepath.Join(namespaceDir, formatFile)
+	statePath = filepath.Join(disk.NamespaceDir, disk.StateFile)
+	lockPath  = filepath.Join(disk.NamespaceDir, disk.LockFile)
+	turnPath  = filepath.Join(disk.NamespaceDir, disk.FormatFile)
 )
 
 // isCommitPoint matches the rename over state.json.
@@ -132,7 +133,7 @@ func isCommitPoint(op fsguard.Op, path string) bool {
 
 // isStateSync reports whether an operation makes a state durable before its commit point.
 func isStateSync(op fsguard.Op, path string) bool {
-	return op == fsguard.OpSync && strings.Contains(path, stateTempPrefix)
+	return op == fsguard.OpSync && strings.Contains(path, disk.StateTempPrefix)
 }
 
 // copyStore copies a store that nobody uses, modes included.
@@ -201,14 +202,14 @@ func (o outside) probe(t testing.TB, how string) string {
 
 // leaveDeadOwner leaves what a writer leaves that died inside a transition.
 func leaveDeadOwner(dir string) error {
-	tok, err := newToken(crand.Reader)
+	tok, err := disk.NewToken(crand.Reader)
 	if err != nil {
 		return err
 	}
-	space := filepath.Join(dir, namespaceDir)
-	record := encodeRecord(newOwner(tok, systemClock{}.Now()))
-	return errors.Join(os.WriteFile(filepath.Join(space, lockFile), record, 0o600),
-		os.WriteFile(filepath.Join(space, stateTemp(tok)), []byte("cut o"), 0o600))
+	space := filepath.Join(dir, disk.NamespaceDir)
+	record := disk.EncodeOwner(disk.NewOwner(tok, systemClock{}.Now()))
+	return errors.Join(os.WriteFile(filepath.Join(space, disk.LockFile), record, 0o600),
+		os.WriteFile(filepath.Join(space, disk.StateTemp(tok)), []byte("cut o"), 0o600))
 }
 
 func jsonOf(v any) string {
@@ -220,9 +221,9 @@ func jsonOf(v any) string {
 }
 
 // namedToken gives a token that looks random and is the same in every run.
-func namedToken(name string) token {
+func namedToken(name string) disk.Token {
 	sum := sha256.Sum256([]byte(name))
-	return token(sum[:16])
+	return disk.Token(sum[:16])
 }
 
 var rigStart = instant{Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}

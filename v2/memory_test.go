@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // heap gives the bytes in use after a collection.
@@ -36,7 +37,7 @@ func TestBacklog(t *testing.T) {
 	}
 	s, dir := newTestStore(t, nil)
 	size := func() int64 {
-		info, err := os.Stat(filepath.Join(dir, namespaceDir, stateFile))
+		info, err := os.Stat(filepath.Join(dir, disk.NamespaceDir, disk.StateFile))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // Open finds a store that a Create in progress is making either not at all or whole.
@@ -79,7 +80,7 @@ func TestReplacedWhileOpen(t *testing.T) {
 	}
 	swap := func(name string) func(t *testing.T, dir string) {
 		return func(t *testing.T, dir string) {
-			ours, theirs := filepath.Join(dir, namespaceDir, name), filepath.Join(other(t, dir), namespaceDir, name)
+			ours, theirs := filepath.Join(dir, disk.NamespaceDir, name), filepath.Join(other(t, dir), disk.NamespaceDir, name)
 			mustDo(t, os.Rename(ours, ours+"-ours"), os.Rename(theirs, ours), os.Rename(ours+"-ours", theirs))
 		}
 	}
@@ -99,23 +100,23 @@ func TestReplacedWhileOpen(t *testing.T) {
 		{"the root became a symlink to another", "store", func(t *testing.T, dir string) {
 			mustDo(t, os.Rename(dir, dir+"-moved"), os.Symlink(other(t, dir), dir))
 		}, ErrReplaced},
-		{"the namespace was swapped", namespaceDir, swap(""), ErrReplaced},
-		{"the namespace is gone", namespaceDir, func(t *testing.T, dir string) {
-			mustDo(t, os.Rename(filepath.Join(dir, namespaceDir), dir+"-away"))
+		{"the namespace was swapped", disk.NamespaceDir, swap(""), ErrReplaced},
+		{"the namespace is gone", disk.NamespaceDir, func(t *testing.T, dir string) {
+			mustDo(t, os.Rename(filepath.Join(dir, disk.NamespaceDir), dir+"-away"))
 		}, ErrReplaced},
-		{"the lock was swapped", lockFile, swap(lockFile), ErrReplaced},
-		{"the lock is gone", lockFile, func(t *testing.T, dir string) {
-			mustDo(t, os.Remove(filepath.Join(dir, namespaceDir, lockFile)))
+		{"the lock was swapped", disk.LockFile, swap(disk.LockFile), ErrReplaced},
+		{"the lock is gone", disk.LockFile, func(t *testing.T, dir string) {
+			mustDo(t, os.Remove(filepath.Join(dir, disk.NamespaceDir, disk.LockFile)))
 		}, ErrReplaced},
-		{"the lock was removed and made anew", lockFile, func(t *testing.T, dir string) {
-			path := filepath.Join(dir, namespaceDir, lockFile)
-			mustDo(t, os.Remove(path), os.WriteFile(path, []byte(blankRecord), 0o600))
+		{"the lock was removed and made anew", disk.LockFile, func(t *testing.T, dir string) {
+			path := filepath.Join(dir, disk.NamespaceDir, disk.LockFile)
+			mustDo(t, os.Remove(path), os.WriteFile(path, []byte(disk.BlankRecord), 0o600))
 		}, ErrReplaced},
-		{"the format was swapped", formatFile, swap(formatFile), ErrReplaced},
-		{"objects/ was swapped", objectsDir, swap(objectsDir), ErrReplaced},
-		{"the state is another store's", stateFile, swap(stateFile), ErrCorrupt},
-		{"the state is gone", stateFile, func(t *testing.T, dir string) {
-			mustDo(t, os.Remove(filepath.Join(dir, namespaceDir, stateFile)))
+		{"the format was swapped", disk.FormatFile, swap(disk.FormatFile), ErrReplaced},
+		{"objects/ was swapped", disk.ObjectsDir, swap(disk.ObjectsDir), ErrReplaced},
+		{"the state is another store's", disk.StateFile, swap(disk.StateFile), ErrCorrupt},
+		{"the state is gone", disk.StateFile, func(t *testing.T, dir string) {
+			mustDo(t, os.Remove(filepath.Join(dir, disk.NamespaceDir, disk.StateFile)))
 		}, ErrCorrupt},
 	} {
 		t.Run(c.name, func(t *testing.T) {

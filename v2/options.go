@@ -3,11 +3,11 @@
 package holdfast
 
 import (
-	"fmt"
 	"time"
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 )
 
@@ -65,28 +65,19 @@ type Options struct {
 	holders *holderSet // nil: this process's; tests play several processes in one
 }
 
-// OnDeadOwner is what a process does when it finds that the last owner of the
-// transfer lock died inside a transition.
-type OnDeadOwner string
+// OnDeadOwner says what a process does when the last owner of the transfer lock
+// died inside a commit. It is a string: "stop" or "recover".
+type OnDeadOwner = disk.OnDeadOwner
 
 const (
-	// Stop answers ErrStaleLock until an operator calls Recover.
-	Stop OnDeadOwner = "stop"
+	// Stop returns ErrStaleLock until an operator calls Recover.
+	Stop = disk.Stop
 
-	// AutoRecover recovers and goes on: the operator's consent given in advance.
-	// The proof of death is that the kernel released the lock.
-	AutoRecover OnDeadOwner = "recover"
+	// AutoRecover recovers and continues. The kernel's release of the lock is the
+	// proof that the owner is dead.
+	AutoRecover = disk.AutoRecover
 )
 
-// Settings are kept in the store, so that every process agrees on them.
-type Settings struct {
-	OnDeadOwner OnDeadOwner `json:"on_dead_owner"`
-}
-
-func (s Settings) check() error {
-	switch s.OnDeadOwner {
-	case Stop, AutoRecover:
-		return nil
-	}
-	return fmt.Errorf("on_dead_owner %q is not stop or recover: %w", s.OnDeadOwner, queue.ErrInvalid)
-}
+// Settings are kept in the store, so that every process agrees on them. The
+// only field is OnDeadOwner.
+type Settings = disk.Settings

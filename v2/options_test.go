@@ -20,6 +20,7 @@ import (
 	"example.com/holdfast/internal/crashtest/sandbox"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // again starts this test binary as another process that runs only the test of t,
@@ -163,7 +164,7 @@ func TestT28Environment(t *testing.T) {
 		mustEnqueue(t, s, "mail", small("a"), small("b"))
 		d := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 2})
 		mustDo(t, s.Ack(t.Context(), d[0].Receipt))
-		plantRecord(t, dir, encodeRecord(queue.Owner{Token: namedToken("dead").String(), Host: "localhost"}))
+		plantRecord(t, dir, disk.EncodeOwner(queue.Owner{Token: namedToken("dead").String(), Host: "localhost"}))
 		mustDo(t, s.Release(t.Context(), d[1].Receipt, queue.ReleaseOptions{}), s.Close())
 		for _, e := range w.Events() {
 			if e.Op == fsguard.OpOpenRoot && e.Path != dir && e.Path != filepath.Dir(dir) {
@@ -198,7 +199,7 @@ func TestT28Environment(t *testing.T) {
 // plantRecord puts a record into a store's lock, as an owner that died leaves it.
 func plantRecord(t testing.TB, dir string, record []byte) {
 	t.Helper()
-	f, err := os.OpenFile(filepath.Join(dir, namespaceDir, lockFile), os.O_WRONLY, 0)
+	f, err := os.OpenFile(filepath.Join(dir, disk.NamespaceDir, disk.LockFile), os.O_WRONLY, 0)
 	mustDo(t, err)
 	_, err = f.WriteAt(record, 0)
 	mustDo(t, err, f.Close())

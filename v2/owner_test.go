@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // Whatever a transition changes, it changes under the transfer lock held alone and with
@@ -31,9 +32,9 @@ func TestChangesAreMadeAlone(t *testing.T) {
 			d, s, w := onDisk(t)
 			mustDo(t, s.Set(t.Context(), tt.set))
 			if tt.dead {
-				d.WriteRaw(crashDir+"/"+namespaceDir+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
+				d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
 			}
-			lock, err := simSpace(t, d).Open(lockFile)
+			lock, err := simSpace(t, d).Open(disk.LockFile)
 			mustDo(t, err)
 			seen := map[fsguard.Op]bool{}
 			w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
@@ -47,9 +48,9 @@ func TestChangesAreMadeAlone(t *testing.T) {
 					t.Errorf("%s of %s: another gets the lock: %v, %v", op, path, free, err)
 					_ = lock.Unlock() // or what is tested waits for ever
 				}
-				var buf [recordSize]byte
+				var buf [disk.RecordSize]byte
 				_, err := lock.ReadAt(buf[:], 0)
-				if _, blank := decodeRecord(buf[:]); err != nil || blank && path != filepath.Join(namespaceDir, lockFile) {
+				if _, blank := disk.DecodeOwner(buf[:]); err != nil || blank && path != filepath.Join(disk.NamespaceDir, disk.LockFile) {
 					t.Errorf("%s of %s without an owner's record: %v", op, path, err)
 				}
 				return false
@@ -66,11 +67,11 @@ func TestChangesAreMadeAlone(t *testing.T) {
 func TestFailedUnlock(t *testing.T) {
 	d, s, w := onDisk(t)
 	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
-		return op == fsguard.OpUnlock && path == filepath.Join(namespaceDir, lockFile)
+		return op == fsguard.OpUnlock && path == filepath.Join(disk.NamespaceDir, disk.LockFile)
 	}, syscall.EIO, 1))
 	mustEnqueue(t, s, "mail", small("a"))
 	waitIdle(s)
-	lock, err := simSpace(t, d).Open(lockFile)
+	lock, err := simSpace(t, d).Open(disk.LockFile)
 	mustDo(t, err)
 	if free, err := lock.TryLock(fsguard.Exclusive); err != nil || !free {
 		t.Errorf("the lock is still held: %v, %v", free, err)
@@ -80,7 +81,7 @@ func TestFailedUnlock(t *testing.T) {
 // lockWrite matches writes of the record, the n-th of them.
 func lockWrite(n int) func(op fsguard.Op, path string) bool {
 	return func(op fsguard.Op, path string) bool {
-		if op == fsguard.OpWrite && path == filepath.Join(namespaceDir, lockFile) {
+		if op == fsguard.OpWrite && path == filepath.Join(disk.NamespaceDir, disk.LockFile) {
 			n--
 			return n == 0
 		}
@@ -98,7 +99,7 @@ func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 		w.Arm(crashtest.Plan{})
 		waitIdle(s)
 		if others {
-			d.WriteRaw(crashDir+"/"+namespaceDir+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
+			d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
 		}
 		_, err := s.Enqueue(t.Context(), "mail", small("b"))
 		if others != errors.Is(err, ErrStaleLock) || !others && err != nil {
@@ -134,7 +135,7 @@ func TestAnothersDeathAfterOurUncertainty(t *testing.T) {
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); !errors.Is(err, queue.ErrUncertain) {
 		t.Fatal(err)
 	}
-	d.WriteRaw(crashDir+"/"+namespaceDir+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
+	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
 	if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, ErrStaleLock) {
 		t.Errorf("under another's record: %v, want ErrStaleLock", err)
 	}
@@ -144,8 +145,8 @@ func TestAnothersDeathAfterOurUncertainty(t *testing.T) {
 // store's next call resolves it.
 func TestUncertainRecovery(t *testing.T) {
 	d, s, w := onDisk(t)
-	dead := newOwner(token{7}, crashClock.at)
-	d.WriteRaw(crashDir+"/"+namespaceDir+"/"+lockFile, encodeRecord(dead))
+	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
+	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(dead))
 	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
 	if _, err := s.Recover(t.Context()); !errors.Is(err, queue.ErrUncertain) && !errors.Is(err, syscall.EIO) {
 		t.Fatal(err)
@@ -165,8 +166,8 @@ func TestUncertainRecovery(t *testing.T) {
 // the need to recover.
 func TestFailedRecovery(t *testing.T) {
 	d, s, w := onDisk(t)
-	dead := newOwner(token{7}, crashClock.at)
-	d.WriteRaw(crashDir+"/"+namespaceDir+"/"+lockFile, encodeRecord(dead))
+	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
+	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(dead))
 	w.Arm(crashtest.FailMatching(isStateSync, syscall.EIO, 1))
 	if _, err := s.Recover(t.Context()); !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A PayloadReader reads the payload of a claimed message from its beginning to its end,
@@ -22,7 +23,7 @@ import (
 type PayloadReader struct {
 	from io.ReaderAt
 	file io.Closer // nil: it is in memory
-	ref  ref
+	ref  disk.Ref
 	name string
 	done int64
 	sum  uint32
@@ -60,27 +61,27 @@ func (s *Store) OpenPayload(ctx context.Context, r queue.Receipt) (*PayloadReade
 
 // openPayload opens p: what is written over it later is another object.
 func (v *view) openPayload(name string, p *core.Payload) (*PayloadReader, error) {
-	r := refOf(p)
+	r := disk.RefOf(p)
 	out := &PayloadReader{ref: *r, name: name}
 	if p.Data != nil { // added by this commit, so not in an object yet
-		out.from, out.ref.sum = bytes.NewReader(p.Data), checksum(p.Data)
+		out.from, out.ref.Sum = bytes.NewReader(p.Data), disk.Checksum(p.Data)
 		return out, nil
 	}
-	file, err := openObject(v.pins.objects, r.object, payloadFile)
+	file, err := disk.OpenObject(v.pins.Objects, r.Object, disk.PayloadFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, out.damaged("its object is missing")
 	case errors.Is(err, fsguard.ErrSymlink), errors.Is(err, fsguard.ErrNotPlain):
 		return nil, out.damaged(err.Error())
 	case err != nil: // a second link of it is a backup's doing: the bytes are there
-		return nil, typed(err)
+		return nil, disk.AsUnsafe(err)
 	}
 	out.from, out.file = file, file
 	return out, nil
 }
 
 // Size is the payload's length in bytes.
-func (p *PayloadReader) Size() int64 { return p.ref.size }
+func (p *PayloadReader) Size() int64 { return p.ref.Size }
 
 // Read is io.Reader's. The end is told, as io.EOF, only when all bytes were read and match
 // their checksum; else it answers queue.ErrDamaged, and what was read is not the payload.
@@ -88,18 +89,18 @@ func (p *PayloadReader) Read(b []byte) (int, error) {
 	if p.err != nil || len(b) == 0 {
 		return 0, p.err
 	}
-	if p.done == p.ref.size {
-		if p.err = io.EOF; p.sum != p.ref.sum {
-			p.err = p.damaged(fmt.Sprintf("its checksum is %08x, not %08x", p.sum, p.ref.sum))
+	if p.done == p.ref.Size {
+		if p.err = io.EOF; p.sum != p.ref.Sum {
+			p.err = p.damaged(fmt.Sprintf("its checksum is %08x, not %08x", p.sum, p.ref.Sum))
 		}
 		return 0, p.err
 	}
-	n, err := p.from.ReadAt(b[:min(int64(len(b)), p.ref.size-p.done)], p.ref.off+p.done)
-	p.sum = crc32.Update(p.sum, castagnoli, b[:n])
+	n, err := p.from.ReadAt(b[:min(int64(len(b)), p.ref.Size-p.done)], p.ref.Offset+p.done)
+	p.sum = crc32.Update(p.sum, disk.Castagnoli, b[:n])
 	switch p.done += int64(n); {
 	case n > 0: // an error comes again
 	case errors.Is(err, io.EOF):
-		p.err = p.damaged(fmt.Sprintf("its object ends after %d of %d bytes", p.done, p.ref.size))
+		p.err = p.damaged(fmt.Sprintf("its object ends after %d of %d bytes", p.done, p.ref.Size))
 	case err != nil:
 		p.err = err
 	}

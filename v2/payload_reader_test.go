@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // reading gives a store with a large message and a small one of a batch, claimed, and a
@@ -62,7 +63,7 @@ func TestOpenPayload(t *testing.T) {
 				}
 			}
 			for _, path := range w.Open() {
-				if strings.HasSuffix(path, payloadFile) {
+				if strings.HasSuffix(path, disk.PayloadFile) {
 					t.Errorf("%s is still open", path)
 				}
 			}
@@ -75,7 +76,7 @@ func TestOpenPayloadRefuses(t *testing.T) {
 	_, s, _, held := streamed(t)
 	mustDo(t, s.Ack(t.Context(), held["a"].Receipt), s.Release(t.Context(), held["b"].Receipt, queue.ReleaseOptions{}))
 	other := held["big"].Receipt
-	other.Store = token{1}.String()
+	other.Store = disk.Token{1}.String()
 	for _, c := range []struct {
 		r    queue.Receipt
 		want error
@@ -100,7 +101,7 @@ func TestOpenPayloadDamaged(t *testing.T) {
 			d, s, _, held := streamed(t)
 			shown, err := s.Show(t.Context(), "mail", "big")
 			mustDo(t, err)
-			file := inCrash(objectsDir + "/" + shown[0].Object + "/" + payloadFile)
+			file := inCrash(disk.ObjectsDir + "/" + shown[0].Object + "/" + disk.PayloadFile)
 			if d.Remove(file); c.text != nil {
 				d.WriteRaw(file, c.text)
 			}
@@ -126,7 +127,7 @@ func TestOpenPayloadTrouble(t *testing.T) {
 	mustDo(t, err)
 	defer p.Close()
 	on := func(want fsguard.Op) func(op fsguard.Op, path string) bool {
-		return func(op fsguard.Op, path string) bool { return op == want && strings.HasSuffix(path, payloadFile) }
+		return func(op fsguard.Op, path string) bool { return op == want && strings.HasSuffix(path, disk.PayloadFile) }
 	}
 	w.Arm(crashtest.FailMatching(on(fsguard.OpRead), unix.EIO, 1))
 	if _, err := p.Read(make([]byte, 10)); !errors.Is(err, unix.EIO) || errors.Is(err, queue.ErrDamaged) {

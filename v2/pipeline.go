@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A call is one request on its way through the pipeline. Its decide function is
@@ -35,14 +36,14 @@ type call struct {
 
 // A view is what a call decides on.
 type view struct {
-	base     *state   // committed
-	next     *state   // what the batch is building
-	tx       *core.Tx // on next.tree
-	reaps    bool     // a call of the batch reaped: holders that nobody needs may go
+	base     *disk.State // committed
+	next     *disk.State // what the batch is building
+	tx       *core.Tx    // on next.tree
+	reaps    bool        // a call of the batch reaped: holders that nobody needs may go
 	settled  bool
-	unlocked *state // what state.json held, where that was read without the lock; else nil
+	unlocked *disk.State // what state.json held, where that was read without the lock; else nil
 	owner    *queue.Owner
-	pins     *pins
+	pins     *disk.Handles
 	recovery *Recovery // what serving this batch recovered; nil: nothing
 }
 
@@ -112,7 +113,7 @@ func (s *Store) withdraw(c *call) bool {
 func (s *Store) lead() {
 	if s.company.want == 0 {
 		mode := s.wanted()
-		if t, err := s.obtain(mode, acquireFree); err != nil || t != nil {
+		if t, err := s.obtain(mode, disk.TryAcquire); err != nil || t != nil {
 			s.round(t, mode, err)
 			if s.rest() {
 				return
@@ -131,7 +132,7 @@ func (s *Store) run() {
 	for {
 		s.gather()
 		mode := s.wanted()
-		t, err := s.obtain(mode, acquire)
+		t, err := s.obtain(mode, disk.Acquire)
 		s.round(t, mode, err)
 		if s.rest() {
 			return
@@ -140,7 +141,7 @@ func (s *Store) run() {
 }
 
 // round serves what waits under the lock that was obtained, or answers it with the error.
-func (s *Store) round(t *tenure, mode fsguard.LockMode, err error) {
+func (s *Store) round(t *disk.Lock, mode fsguard.LockMode, err error) {
 	batch := s.take(mode, err != nil)
 	if err == nil {
 		if len(batch) > 0 {
@@ -256,7 +257,7 @@ func failAll(batch []*call, err error) {
 }
 
 // obtain gets the lock on usable descriptors.
-func (s *Store) obtain(mode fsguard.LockMode, acquire func(*pins, fsguard.LockMode) (*tenure, error)) (*tenure, error) {
+func (s *Store) obtain(mode fsguard.LockMode, acquire func(*disk.Handles, fsguard.LockMode) (*disk.Lock, error)) (*disk.Lock, error) {
 	if s.pins == nil {
 		p, err := s.repin(s.readOnly)
 		if err != nil {
@@ -273,38 +274,38 @@ func (s *Store) obtain(mode fsguard.LockMode, acquire func(*pins, fsguard.LockMo
 
 // repin opens and admits the store's files again: they must be the ones that were
 // there when it was opened.
-func (s *Store) repin(readOnly bool) (*pins, error) {
-	p, err := pin(s.fs, s.dir, &s.opts, readOnly)
+func (s *Store) repin(readOnly bool) (*disk.Handles, error) {
+	p, err := disk.OpenHandles(s.fs, s.dir, s.opts.AllowUnsafeRoot, readOnly)
 	if errors.Is(err, ErrNoStore) || errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: %w", ErrReplaced, err)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := s.known.still(s.dir, p.ids()); err != nil {
-		p.close()
+	if err := s.known.still(s.dir, identitiesOf(p)); err != nil {
+		p.Close()
 		return nil, err
 	}
 	return p, nil
 }
 
 // let releases the lock.
-func (s *Store) let(t *tenure) {
-	if t.blank() {
+func (s *Store) let(t *disk.Lock) {
+	if t.Blank() {
 		// The disk may have refused our record too, so that the one before it stands.
-		s.blankLater = []string{t.owner.Token, t.found.Token}
-	} else if t.written {
+		s.blankLater = []string{t.Owner.Token, t.Found.Token}
+	} else if t.Written {
 		s.blankLater = nil
 	}
-	if t.reserveUsed {
+	if t.ReserveUsed {
 		// After blank, which needs free space on a copy-on-write filesystem.
-		s.restoreReserve(t.pins)
+		s.restoreReserve(t.Handles)
 	}
 	if s.cached != nil {
-		s.cached.close() // before the next owner replaces it and needs its space
+		s.cached.Close() // before the next owner replaces it and needs its space
 	}
-	t.release()
-	if t.pins.spent {
+	t.Release()
+	if t.Handles.Poisoned {
 		s.drop()
 	}
 }
@@ -313,7 +314,7 @@ func (s *Store) let(t *tenure) {
 func (s *Store) drop() {
 	s.forget()
 	if s.pins != nil {
-		s.pins.close()
+		s.pins.Close()
 		s.pins = nil
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"io/fs"
 	"sort"
 
-	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 const (
@@ -26,21 +26,21 @@ const (
 // and one whose child inherited the descriptor leaves it to the child.
 type prover struct {
 	s     *Store
-	p     *pins
-	dir   fsguard.Dir            // holders/, opened when first needed
-	known map[token]bool         // dead or not, as it was found
-	found []token                // the dead, in the order in which they were found
-	locks map[token]fsguard.File // of the dead
+	p     *disk.Handles
+	dir   fsguard.Dir                 // holders/, opened when first needed
+	known map[disk.Token]bool         // dead or not, as it was found
+	found []disk.Token                // the dead, in the order in which they were found
+	locks map[disk.Token]fsguard.File // of the dead
 }
 
-func newProver(s *Store, p *pins) *prover {
+func newProver(s *Store, p *disk.Handles) *prover {
 	return &prover{s: s, p: p}
 }
 
 // dead reports whether the process of a holder is proven to be gone. An error says
 // that it could not be asked now, and proves nothing.
-func (v *prover) dead(h token) (bool, error) {
-	if h.zero() || v.own(h) {
+func (v *prover) dead(h disk.Token) (bool, error) {
+	if h.IsZero() || v.own(h) {
 		return false, nil
 	}
 	if dead, asked := v.known[h]; asked {
@@ -51,7 +51,7 @@ func (v *prover) dead(h token) (bool, error) {
 		return false, fmt.Errorf("asking whether holder %s is dead: %w", h, err)
 	}
 	if v.known == nil {
-		v.known = map[token]bool{}
+		v.known = map[disk.Token]bool{}
 	}
 	if v.known[h] = dead; dead {
 		v.found = append(v.found, h)
@@ -60,12 +60,12 @@ func (v *prover) dead(h token) (bool, error) {
 }
 
 // own reports whether h is this process, on whatever handle.
-func (v *prover) own(h token) bool {
+func (v *prover) own(h disk.Token) bool {
 	mine := v.s.opts.holders.get(v.s.holderKey(v.p))
 	return mine != nil && mine.name == h
 }
 
-func (v *prover) ask(h token) (dead bool, err error) {
+func (v *prover) ask(h disk.Token) (dead bool, err error) {
 	dir, err := v.holders()
 	if err != nil {
 		return false, unlessSilent(err)
@@ -77,10 +77,10 @@ func (v *prover) ask(h token) (dead bool, err error) {
 	free, err := file.TryLock(fsguard.Exclusive)
 	if err != nil || !free {
 		_ = file.Close() // it is nobody's lock
-		return false, lockError(err)
+		return false, disk.LockError(err)
 	}
 	if v.locks == nil {
-		v.locks = map[token]fsguard.File{}
+		v.locks = map[disk.Token]fsguard.File{}
 	}
 	v.locks[h] = file
 	if len(v.locks) > maxProof {
@@ -102,7 +102,7 @@ func unlessSilent(err error) error {
 
 func (v *prover) holders() (fsguard.Dir, error) {
 	if v.dir == nil {
-		d, err := v.p.space.OpenDir(holdersDir)
+		d, err := v.p.Namespace.OpenDir(disk.HoldersDir)
 		if err != nil {
 			return nil, err
 		}
@@ -120,7 +120,7 @@ func (v *prover) holders() (fsguard.Dir, error) {
 // Beside those that were proven dead already, a sweep lists holders/ and asks about
 // maxSweep files at most. The next sweep of this handle begins behind the last of
 // them, so that many living ones hide no dead ones.
-func (v *prover) sweep(live func(token) bool) {
+func (v *prover) sweep(live func(disk.Token) bool) {
 	dir, err := v.holders()
 	if err != nil {
 		return
@@ -137,7 +137,7 @@ func (v *prover) sweep(live func(token) bool) {
 	asked, begin := 0, sort.Search(len(names), func(i int) bool { return names[i] > v.s.swept })
 	for i := range names {
 		name := names[(begin+i)%len(names)]
-		h, ok := parseToken(name)
+		h, ok := disk.ParseToken(name)
 		if !ok || v.own(h) || live(h) {
 			continue // an unknown name is left alone
 		}
@@ -156,14 +156,14 @@ func (v *prover) sweep(live func(token) bool) {
 }
 
 // remove removes the file of a dead holder.
-func (v *prover) remove(h token) {
+func (v *prover) remove(h disk.Token) {
 	_ = v.dir.Remove(h.String()) // what stays harms nothing, and is found again
 	v.let(h)
 }
 
 // let gives up the lock of a dead holder. Unlocking says so at once: a child that this
 // process is just starting has the descriptor too, until its exec.
-func (v *prover) let(h token) {
+func (v *prover) let(h disk.Token) {
 	if file := v.locks[h]; file != nil {
 		_ = file.Unlock() // closing does it too, but for a child between fork and exec
 		_ = file.Close()  // nothing was written
@@ -184,11 +184,11 @@ func (v *prover) close() {
 
 // verifyHolders looks at every name in holders/ and takes no lock: a file that is
 // locked and one that nobody holds any more are both as they must be.
-func verifyHolders(p *pins, report *Report) error {
-	dir, err := p.space.OpenDir(holdersDir)
+func verifyHolders(p *disk.Handles, report *Report) error {
+	dir, err := p.Namespace.OpenDir(disk.HoldersDir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		report.fault("file", holdersDir, "is missing: no claim can name its process")
+		report.fault("file", disk.HoldersDir, "is missing: no claim can name its process")
 		return nil
 	case errors.Is(err, fsguard.ErrSymlink), errors.Is(err, fsguard.ErrNotPlain):
 		return nil // told with the namespace
@@ -208,22 +208,11 @@ func verifyHolders(p *pins, report *Report) error {
 		if err != nil {
 			return err
 		}
-		if _, ok := parseToken(name); !ok {
-			report.fault("file", holdersDir+"/"+name, "is not the store's")
+		if _, ok := disk.ParseToken(name); !ok {
+			report.fault("file", disk.HoldersDir+"/"+name, "is not the store's")
 		} else if !info.Plain() {
-			report.fault("file", holdersDir+"/"+name, "is not a plain file with one link")
+			report.fault("file", disk.HoldersDir+"/"+name, "is not a plain file with one link")
 		}
 	}
 	return nil
-}
-
-// holds returns a function that reports whether a holder may still have a lease.
-// If the leases cannot be read, every holder may.
-func (st *state) holds() func(token) bool {
-	var holders map[string]bool
-	err := st.view(func(tx *core.Tx) error {
-		holders = tx.Holders()
-		return nil
-	})
-	return func(h token) bool { return err != nil || holders[h.String()] }
 }

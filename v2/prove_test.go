@@ -14,12 +14,13 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // What is no evidence stays none, and is left alone.
 func TestAbsenceOfEvidence(t *testing.T) {
 	b := osHolding(t)
-	name := func(i byte) token { return token{0: i, 15: 1} }
+	name := func(i byte) disk.Token { return disk.Token{0: i, 15: 1} }
 	mustDo(t,
 		os.Mkdir(b.at(name(2).String()), 0o700),
 		os.Symlink("nowhere", b.at(name(3).String())),
@@ -33,10 +34,10 @@ func TestAbsenceOfEvidence(t *testing.T) {
 	before := b.files(t)
 	p := b.process(t)
 	for _, c := range []struct {
-		name token
+		name disk.Token
 		what string
 	}{
-		{token{}, "nobody"}, {name(1), "missing"}, {name(2), "a directory"}, {name(3), "a dangling link"}, {name(4), "a FIFO"},
+		{disk.Token{}, "nobody"}, {name(1), "missing"}, {name(2), "a directory"}, {name(3), "a dangling link"}, {name(4), "a FIFO"},
 		{name(5), "two links"}, {name(6), "the other link"}, {name(7), "a link"},
 	} {
 		if dead, err := holderDead(p.Store, c.name); dead || err != nil {
@@ -54,11 +55,11 @@ func TestAbsenceOfEvidence(t *testing.T) {
 	for _, f := range report.Faults {
 		got = append(got, f.File+" "+f.Reason)
 	}
-	want := []string{holdersDir + "/" + strings.ToUpper(name(8).String()) + " is not the store's"}
+	want := []string{disk.HoldersDir + "/" + strings.ToUpper(name(8).String()) + " is not the store's"}
 	for i := byte(2); i <= 7; i++ {
-		want = append(want, fmt.Sprintf("%s/%s is not a plain file with one link", holdersDir, name(i)))
+		want = append(want, fmt.Sprintf("%s/%s is not a plain file with one link", disk.HoldersDir, name(i)))
 	}
-	want = append(want, holdersDir+"/notes is not the store's")
+	want = append(want, disk.HoldersDir+"/notes is not the store's")
 	slices.Sort(want)
 	slices.Sort(got)
 	if !slices.Equal(got, want) {
@@ -101,7 +102,7 @@ func TestProverAsksOnce(t *testing.T) {
 		mustDo(t, proveUnderLock(s, func(v *prover) error {
 			w.Arm(crashtest.Plan{})
 			for range 5 {
-				for h, want := range map[token]bool{gone: true, theirs: false, {1}: false} {
+				for h, want := range map[disk.Token]bool{gone: true, theirs: false, {1}: false} {
 					if dead, err := v.dead(h); dead != want || err != nil {
 						t.Errorf("dead: %v, %v; want %v", dead, err, want)
 					}
@@ -131,7 +132,7 @@ func TestProverAsksOnce(t *testing.T) {
 // However many are dead, a prover keeps so many descriptors at most.
 func TestProverKeepsFewDescriptors(t *testing.T) {
 	b := simHolding(t)
-	var gone []token
+	var gone []disk.Token
 	for range maxProof + 20 {
 		gone = append(gone, b.deadHolder(t))
 	}
@@ -148,7 +149,7 @@ func TestProverKeepsFewDescriptors(t *testing.T) {
 		if more := p.sim.Open() - before; more != maxProof+1 {
 			t.Errorf("%d descriptors, want one for each of %d locks and one for holders/", more, maxProof)
 		}
-		v.sweep(func(h token) bool { return h == gone[0] || h == gone[len(gone)-1] })
+		v.sweep(func(h disk.Token) bool { return h == gone[0] || h == gone[len(gone)-1] })
 		return nil
 	}))
 	b.wantFiles(t, gone[0], gone[len(gone)-1])
@@ -172,9 +173,9 @@ func TestSweep(t *testing.T) {
 			if dead, err := v.dead(named); !dead || err != nil {
 				t.Errorf("dead: %v, %v", dead, err)
 			}
-			v.sweep(func(token) bool { return true }) // its last lease is still there
+			v.sweep(func(disk.Token) bool { return true }) // its last lease is still there
 			b.wantFiles(t, named, theirs, ours)
-			v.sweep(func(token) bool { return false })
+			v.sweep(func(disk.Token) bool { return false })
 			return nil
 		}))
 		b.wantFiles(t, theirs, ours)
@@ -192,7 +193,7 @@ func TestSweepIsBounded(t *testing.T) {
 	} {
 		t.Run(fmt.Sprintf("%d living, %d dead", c.living, c.dead), func(t *testing.T) {
 			b := simHolding(t)
-			var living []token
+			var living []disk.Token
 			for range c.living {
 				living = append(living, mustHold(t, b.process(t).Store))
 			}
@@ -205,7 +206,7 @@ func TestSweepIsBounded(t *testing.T) {
 			for range c.sweeps {
 				mustDo(t, proveUnderLock(s, func(v *prover) error {
 					w.Arm(crashtest.Plan{})
-					v.sweep(func(token) bool { return false })
+					v.sweep(func(disk.Token) bool { return false })
 					if n := w.Count(fsguard.OpOpen); n > maxSweep {
 						t.Errorf("one sweep asked about %d files", n)
 					}
@@ -237,7 +238,7 @@ func TestProverFaults(t *testing.T) {
 		p := b.process(t)
 		w := crashtest.Wrap(b.inner(p), crashtest.Plan{})
 		s := b.handle(t, p, w)
-		for _, h := range []token{gone, theirs} {
+		for _, h := range []disk.Token{gone, theirs} {
 			for _, errno := range holderFaults {
 				for _, plan := range []func(int, error) crashtest.Plan{crashtest.FailAt, crashtest.FailAfter, crashtest.FailAlwaysFrom} {
 					for k, fired := 1, true; fired; k++ {
@@ -281,7 +282,7 @@ func TestSweepFaults(t *testing.T) {
 		p := b.process(t)
 		w := crashtest.Wrap(b.inner(p), crashtest.Plan{})
 		s := b.handle(t, p, w)
-		live := func(h token) bool { return h == named }
+		live := func(h disk.Token) bool { return h == named }
 		for _, errno := range holderFaults {
 			for _, plan := range []func(int, error) crashtest.Plan{crashtest.FailAt, crashtest.FailAfter, crashtest.FailAlwaysFrom} {
 				for k, fired := 1, true; fired; k++ {
@@ -297,7 +298,7 @@ func TestSweepFaults(t *testing.T) {
 						return nil
 					}))
 					left := b.files(t)
-					for _, h := range []token{named, theirs} {
+					for _, h := range []disk.Token{named, theirs} {
 						if !slices.Contains(left, h.String()) {
 							t.Fatalf("%v at %d removed %s", errno, k, h)
 						}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A Recovery says what Recover found and did.
@@ -30,7 +31,7 @@ func (s *Store) Recover(ctx context.Context) (Recovery, error) {
 			out = *v.recovery
 			return nil
 		}
-		out = Recovery{Revision: v.base.revision, TempsRemoved: removeTemps(v.pins)}
+		out = Recovery{Revision: v.base.Revision, TempsRemoved: disk.RemoveTemps(v.pins)}
 		return nil
 	}})
 	return out, err
@@ -41,27 +42,27 @@ func (s *Store) Recover(ctx context.Context) (Recovery, error) {
 // nil without having written anything. So the state is written anew, as a fresh
 // revision, and its rename synced through a newly opened descriptor. Until that has
 // succeeded, the record that was found stays in the lock.
-func (s *Store) recover(t *tenure, st *state) (*Recovery, error) {
-	parent, err := t.pins.space.OpenDir(".")
+func (s *Store) recover(t *disk.Lock, st *disk.State) (*Recovery, error) {
+	parent, err := t.Handles.Namespace.OpenDir(".")
 	if err != nil {
 		return nil, err
 	}
 	defer parent.Close()
 	// No state refers to a temporary file. Remove them first, or repeatedly
 	// killed recoveries would fill the disk with their own.
-	temps := removeTemps(t.pins)
-	if whole, _ := reserveHolds(t.pins, s.opts.minReserve); !whole { // an error is handled like a gap
-		t.reserveUsed = true // by the dead owner
+	temps := disk.RemoveTemps(t.Handles)
+	if whole, _ := reserveHolds(t.Handles, s.opts.minReserve); !whole { // an error is handled like a gap
+		t.ReserveUsed = true // by the dead owner
 	}
-	var fresh *state
+	var fresh *disk.State
 	for {
-		commit, err := newToken(s.rand)
+		commit, err := disk.NewToken(s.rand)
 		if err != nil {
 			return nil, err
 		}
-		fresh = st.next(commit)
-		fresh.recoveries++
-		fresh.resolved = remember(st.resolved, outcome{st.commit, st.revision})
+		fresh = st.Next(commit)
+		fresh.Recoveries++
+		fresh.Resolved = remember(st.Resolved, disk.Outcome{st.Commit, st.Revision})
 		err = s.publish(t, fresh, spaceLimit{full: true}, parent)
 		if err == nil {
 			break
@@ -69,40 +70,24 @@ func (s *Store) recover(t *tenure, st *state) (*Recovery, error) {
 		if !isFull(err) {
 			return nil, fmt.Errorf("recovering: %w", err)
 		}
-		t.reserveUsed = true
-		if !freeSpace(t.pins, 0) {
+		t.ReserveUsed = true
+		if !freeSpace(t.Handles, 0) {
 			return nil, fmt.Errorf("recovering: %w; the reserve is used up, so free one inode and at least %d bytes on this filesystem", asFull(err), len(s.text))
 		}
 	}
-	owner := t.found
-	t.stale, t.written = false, true // what stands in the lock is now ours to blank
+	owner := t.Found
+	t.Stale, t.Written = false, true // what stands in the lock is now ours to blank
 	s.open, s.blankLater = nil, nil
-	return &Recovery{Owner: &owner, Revision: fresh.revision, TempsRemoved: temps}, nil
+	return &Recovery{Owner: &owner, Revision: fresh.Revision, TempsRemoved: temps}, nil
 }
 
 // remember appends what a recovery found; the oldest gives way.
-func remember(list []outcome, o outcome) []outcome {
+func remember(list []disk.Outcome, o disk.Outcome) []disk.Outcome {
 	if n := len(list); n > 0 && list[n-1] == o {
 		return list
 	}
 	list = append(slices.Clone(list), o)
-	return list[max(0, len(list)-maxResolved):]
-}
-
-// removeTemps removes what writers left that were cut off. A name of any other form
-// stays, and so does a temp that cannot be removed: it is harmless.
-func removeTemps(p *pins) int {
-	names, err := p.space.ReadDir()
-	if err != nil {
-		return 0
-	}
-	n := 0
-	for _, name := range names {
-		if isTemp(name) && p.space.Remove(name) == nil {
-			n++
-		}
-	}
-	return n
+	return list[max(0, len(list)-disk.MaxResolved):]
 }
 
 // Resolve tells whether the uncertain commit of u happened. Where it is still open,
@@ -110,39 +95,16 @@ func removeTemps(p *pins) int {
 // ErrStaleLock when another owner's work is open, and ErrUnresolved when the store
 // no longer remembers.
 func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
-	commit, ok := parseToken(u.Commit)
+	commit, ok := disk.ParseToken(u.Commit)
 	if u.Store != s.ID() || !ok {
 		return false, fmt.Errorf("the commit is of store %q, this is %s: %w", u.Store, s.id, queue.ErrInvalid)
 	}
 	err = s.submit(ctx, &call{writes: true, decide: func(v *view) error {
-		committed, ok = v.base.happened(commit, u.Revision)
+		committed, ok = v.base.Happened(commit, u.Revision)
 		if !ok {
 			return fmt.Errorf("revision %d is too long ago: %w", u.Revision, ErrUnresolved)
 		}
 		return nil
 	}})
 	return committed, err
-}
-
-// happened reports whether the commit that would have made revision is part of this
-// state's past. known is false when the state no longer tells.
-func (st *state) happened(commit token, revision uint64) (yes, known bool) {
-	switch {
-	case st.commit == commit:
-		return true, true
-	case st.revision <= revision: // its revision was taken by another, or never came
-		return false, true
-	}
-	known = false
-	for _, o := range st.resolved {
-		switch {
-		case o.commit == commit:
-			return true, true
-		case o.revision == revision, o.revision+1 == revision:
-			// A recovery found another commit at that revision, or the one before it
-			// and published its own over it.
-			known = true
-		}
-	}
-	return false, known
 }

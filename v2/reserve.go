@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // The reserve is preallocated space that lets a store on a full disk recover,
@@ -26,7 +27,6 @@ import (
 // from first to last and filled from last to first: if the first file has its
 // full size, so do the others.
 const (
-	reserveFiles = 8
 
 	// minReserveFile gives a small store 1 MiB in total. XFS creates no file
 	// unless a few hundred KiB are free (measured by filling one).
@@ -37,13 +37,13 @@ const (
 // anything was committed: an uncertain commit is never tried again. EMLINK is that
 // word for a directory that can hold no further one.
 func isFull(err error) bool {
-	return !isUncertain(err) && isAny(err, unix.ENOSPC, unix.EDQUOT, unix.EMLINK)
+	return !isUncertain(err) && disk.IsAny(err, unix.ENOSPC, unix.EDQUOT, unix.EMLINK)
 }
 
 // noRoom is isFull, or that the state or the process has no room: without the calls
 // that take it, the others of the commit can still go through.
 func noRoom(err error) bool {
-	return isFull(err) || !isUncertain(err) && isAny(err, queue.ErrFull, unix.EMFILE, unix.ENFILE)
+	return isFull(err) || !isUncertain(err) && disk.IsAny(err, queue.ErrFull, unix.EMFILE, unix.ENFILE)
 }
 
 func isUncertain(err error) bool {
@@ -51,17 +51,13 @@ func isUncertain(err error) bool {
 	return errors.As(err, &open)
 }
 
-func isAny(err error, targets ...error) bool {
-	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
-}
-
 // room says why nothing may be enqueued now, or nil.
-func (s *Store) room(p *pins) error {
+func (s *Store) room(p *disk.Handles) error {
 	floor := s.opts.MinFreeBytes
 	if floor < 0 {
 		return nil
 	}
-	space, err := p.space.Space()
+	space, err := p.Namespace.Space()
 	if err != nil {
 		return err
 	}
@@ -77,10 +73,10 @@ const maxReserve = 8 << 20
 
 // reserveFileSize returns the size of each reserve file for st, whose state.json
 // has size bytes. Doubling makes growth rare.
-func (s *Store) reserveFileSize(st *state, size int64) int64 {
-	need := min(3*(size+st.tree.Stored().Bytes), maxReserve)
+func (s *Store) reserveFileSize(st *disk.State, size int64) int64 {
+	need := min(3*(size+st.Tree.Stored().Bytes), maxReserve)
 	each := s.opts.minReserve
-	for each*reserveFiles < need {
+	for each*disk.ReserveFiles < need {
 		each *= 2
 	}
 	return each
@@ -98,22 +94,22 @@ type spaceLimit struct {
 
 // check refuses a state that grows so far that Collect could not flush it. It
 // refuses claims earlier, which leaves space to settle them.
-func (l spaceLimit) check(next *state, oldSize, size int64) error {
+func (l spaceLimit) check(next *disk.State, oldSize, size int64) error {
 	if !l.full || size <= oldSize || l.kind < core.Settle {
 		return nil
 	}
-	need := 2*size + min(next.tree.Stored().Bytes, maxReserve/8)
+	need := 2*size + min(next.Tree.Stored().Bytes, maxReserve/8)
 	if l.kind > core.Settle {
 		need += size
 	}
-	if need > min(l.available+oldSize, maxStateBytes) {
+	if need > min(l.available+oldSize, disk.MaxStateBytes) {
 		return fmt.Errorf("the disk is full and the reserve has %d bytes left; collect to free space: %w", l.available, queue.ErrFull)
 	}
 	return nil
 }
 
 // ensureReserve grows the reserve files to each bytes, unless the disk is full.
-func ensureReserve(p *pins, each int64, space spaceLimit) error {
+func ensureReserve(p *disk.Handles, each int64, space spaceLimit) error {
 	if space.full {
 		return nil
 	}
@@ -126,8 +122,8 @@ func ensureReserve(p *pins, each int64, space spaceLimit) error {
 
 // createReserve makes the reserve of a new store.
 func createReserve(space fsguard.Dir, each int64) error {
-	for _, name := range reserveNames {
-		if err := makeFile(space, name, func(f fsguard.File) error { return f.Allocate(each) }); err != nil {
+	for _, name := range disk.ReserveNames {
+		if err := disk.CreateSynced(space, name, func(f fsguard.File) error { return f.Allocate(each) }); err != nil {
 			return err
 		}
 	}
@@ -137,11 +133,11 @@ func createReserve(space fsguard.Dir, each int64) error {
 // resizeReserve gives every reserve file the size each. On an error it keeps
 // what it could allocate. It does not sync: the files hold no data, and a later
 // commit restores any that a power loss took.
-func resizeReserve(p *pins, each int64) error {
+func resizeReserve(p *disk.Handles, each int64) error {
 	// Take the inodes first. Creating a file may need free blocks.
 	var files []fsguard.File
 	var openErr error
-	for _, name := range slices.Backward(reserveNames[:]) {
+	for _, name := range slices.Backward(disk.ReserveNames[:]) {
 		var file fsguard.File
 		if file, openErr = openReserveFile(p, name, each); openErr != nil {
 			break
@@ -152,7 +148,7 @@ func resizeReserve(p *pins, each int64) error {
 	for i, file := range files {
 		size := each
 		if i == len(files)-1 && isFull(openErr) {
-			size *= int64(reserveFiles - i) // also hold the blocks of the missing files
+			size *= int64(disk.ReserveFiles - i) // also hold the blocks of the missing files
 		}
 		if err := extendFile(file, size); err != nil {
 			return err
@@ -179,50 +175,50 @@ func extendFile(file fsguard.File, size int64) error {
 }
 
 // openReserveFile opens or creates a reserve file of at most limit bytes.
-func openReserveFile(p *pins, name string, limit int64) (fsguard.File, error) {
-	info, err := p.space.Lstat(name)
+func openReserveFile(p *disk.Handles, name string, limit int64) (fsguard.File, error) {
+	info, err := p.Namespace.Lstat(name)
 	switch {
 	case gone(err):
 	case err != nil:
 		return nil, err
 	case info.Size <= limit || !info.Plain(): // openFile refuses the latter
-		return openFile(p.space.OpenWrite, name)
+		return disk.OpenFile(p.Namespace.OpenWrite, name)
 	default:
-		if err := p.space.Remove(name); err != nil {
+		if err := p.Namespace.Remove(name); err != nil {
 			return nil, err
 		}
 	}
-	return p.space.Create(name)
+	return p.Namespace.Create(name)
 }
 
 // restoreReserve fits the reserve to the committed state after a commit that
 // may have released or enlarged it.
-func (s *Store) restoreReserve(p *pins) {
+func (s *Store) restoreReserve(p *disk.Handles) {
 	if c := s.cached; c != nil { // nil after an uncertain commit: recovery restores it
 		// Best effort. The next enqueue tries again and reports the error.
-		_ = resizeReserve(p, s.reserveFileSize(c.st, c.size))
+		_ = resizeReserve(p, s.reserveFileSize(c.State, c.Size))
 	}
 }
 
 // reserveHolds reports whether the reserve files have at least size bytes. It
 // confirms a smaller st_size by reading, because some filesystems misreport it.
-func reserveHolds(p *pins, size int64) (bool, error) {
-	info, err := p.space.Lstat(reserveFile)
+func reserveHolds(p *disk.Handles, size int64) (bool, error) {
+	info, err := p.Namespace.Lstat(disk.ReserveFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
 	if err == nil {
-		err = admitPlain(reserveFile, info)
+		err = disk.CheckPlain(disk.ReserveFile, info)
 	}
 	if err != nil || info.Size >= size {
 		return err == nil, err
 	}
-	file, err := openFile(p.space.Open, reserveFile)
+	file, err := disk.OpenFile(p.Namespace.Open, disk.ReserveFile)
 	if err != nil {
 		return false, err
 	}
 	defer file.Close() // only read
-	_, err = readFull(file, make([]byte, 1), size-1)
+	_, err = disk.ReadFull(file, make([]byte, 1), size-1)
 	if errors.Is(err, io.EOF) {
 		return false, nil
 	}
@@ -230,14 +226,14 @@ func reserveHolds(p *pins, size int64) (bool, error) {
 }
 
 // availableBytes returns the free space plus the size of the reserve.
-func availableBytes(p *pins) (int64, error) {
-	space, err := p.space.Space()
+func availableBytes(p *disk.Handles) (int64, error) {
+	space, err := p.Namespace.Space()
 	if err != nil {
 		return 0, err
 	}
 	total := int64(min(space.Free, 1<<60))
-	for _, name := range reserveNames {
-		info, err := p.space.Lstat(name)
+	for _, name := range disk.ReserveNames {
+		info, err := p.Namespace.Lstat(name)
 		if err != nil && !gone(err) {
 			return 0, err
 		}
@@ -249,12 +245,12 @@ func availableBytes(p *pins) (int64, error) {
 // freeSpace removes leftover temporary files or, if there are none, one reserve
 // file. It leaves the last keep reserve files, and reports whether it removed
 // anything. The caller holds the transfer lock exclusively.
-func freeSpace(p *pins, keep int) bool {
-	if removeTemps(p) > 0 {
+func freeSpace(p *disk.Handles, keep int) bool {
+	if disk.RemoveTemps(p) > 0 {
 		return true
 	}
-	for _, name := range reserveNames[:reserveFiles-keep] {
-		if p.space.Remove(name) == nil {
+	for _, name := range disk.ReserveNames[:disk.ReserveFiles-keep] {
+		if p.Namespace.Remove(name) == nil {
 			return true
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/crashtest/mount"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 func init() {
@@ -88,7 +89,7 @@ func drainExhausted(t *testing.T, dir string, keyed bool, exhaust func()) {
 	mustEnqueue(t, s, "mail", messages...)
 	mustDo(t, s.Pause(ctx, "mail"), leaveDeadOwner(dir))
 	exhaust()
-	for range 2 * reserveFiles {
+	for range 2 * disk.ReserveFiles {
 		if _, err := start(t, "die at the rename of a recovery", dir).Rest(); killedBy(err) != syscall.SIGKILL {
 			t.Fatalf("recovery did not reach its rename: %v", err)
 		}

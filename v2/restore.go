@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // RestoreOptions shape a Restore.
@@ -80,13 +81,13 @@ func restore(ctx context.Context, dir string, o *Options, r RestoreOptions, open
 		return Restored{}, err
 	}
 	defer from.close()
-	made, err := makeRoot(s.fs, s.dir, true)
+	made, err := disk.MakeRoot(s.fs, s.dir, true)
 	if err != nil {
 		return Restored{}, err
 	}
 	out, err := s.restoreAlone(ctx, from, verify)
 	if err != nil && made {
-		unmakeRoot(s.fs, s.dir) // unless something is left in it
+		disk.RemoveRoot(s.fs, s.dir) // unless something is left in it
 	}
 	return out, err
 }
@@ -103,11 +104,11 @@ func (s *Store) restoreAlone(ctx context.Context, from source, o VerifyOptions) 
 	}
 	// A directory sync that does not work here is met before anything is made.
 	if err := root.Sync(); err != nil {
-		return Restored{}, syncError(err)
+		return Restored{}, disk.SyncError(err)
 	}
 	out, err := s.restoreIn(ctx, root, from, o)
 	if err != nil {
-		dropTree(root, restoringDir) // what cannot be removed is told by whoever opens it
+		dropTree(root, disk.RestoringDir) // what cannot be removed is told by whoever opens it
 		return Restored{}, err
 	}
 	return out, nil
@@ -121,10 +122,10 @@ func nothingThere(root fsguard.Dir, dir string) error {
 	}
 	for _, name := range names {
 		switch name {
-		case namespaceDir:
+		case disk.NamespaceDir:
 			return fmt.Errorf("%s: %w", dir, ErrExists)
-		case restoringDir:
-			return noStore(root, dir)
+		case disk.RestoringDir:
+			return disk.NoStore(root, dir)
 		}
 	}
 	return fmt.Errorf("%s holds %q: %w", dir, names[0], ErrNotEmpty)
@@ -142,17 +143,17 @@ func (s *Store) restoreIn(ctx context.Context, root fsguard.Dir, from source, o 
 		return Restored{}, err
 	}
 	if err := x.found(); err != nil {
-		return Restored{}, syncError(err)
+		return Restored{}, disk.SyncError(err)
 	}
 	if err := x.verify(ctx, o); err != nil {
 		return Restored{}, err
 	}
 	// The commit point. Before it there is no store here, after it there is a whole one.
-	if err := root.Rename(restoringDir, namespaceDir); err != nil {
+	if err := root.Rename(disk.RestoringDir, disk.NamespaceDir); err != nil {
 		return Restored{}, err
 	}
 	if err := root.Sync(); err != nil {
-		return Restored{}, fmt.Errorf("it is not known whether the name of the store lasts; do not use it: remove it, and restore again: %w", syncError(err))
+		return Restored{}, fmt.Errorf("it is not known whether the name of the store lasts; do not use it: remove it, and restore again: %w", disk.SyncError(err))
 	}
 	return x.out, nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A restoring is a store in the making, of a copy.
@@ -24,22 +25,22 @@ type restoring struct {
 	space fsguard.Dir // under its name for the time being
 	fileBatch
 
-	old       *state // as it was copied; its runs are read where they were put
-	text      []byte // of it
+	old       *disk.State // as it was copied; its runs are read where they were put
+	text      []byte      // of it
 	wanted    map[string]wantedFile
 	unpacking *unpacking     // nil until the first object comes
 	stages    []func() error // each fills wanted when the files before it have arrived
 	arrived   []manifestFact
 	report    Report // of the copy
 
-	st  *state // the new one
+	st  *disk.State // the new one
 	out Restored
 }
 
 // A wantedFile is what the copied state says of a file: of a run, or of the messages that
 // lie in an object, in their order.
 type wantedFile struct {
-	object token // of the index, if parts is nil
+	object disk.Token // of the index, if parts is nil
 	size   int64
 	parts  []part
 }
@@ -56,26 +57,26 @@ func (s *Store) newRestoring(root fsguard.Dir, from source) (*restoring, error) 
 }
 
 func (x *restoring) begin(root fsguard.Dir) error {
-	err := root.Mkdir(restoringDir)
+	err := root.Mkdir(disk.RestoringDir)
 	if err != nil {
 		return err
 	}
-	if x.space, err = openDir(root, restoringDir); err != nil {
+	if x.space, err = disk.OpenDir(root, disk.RestoringDir); err != nil {
 		return err
 	}
-	for _, name := range []string{objectsDir, holdersDir} {
+	for _, name := range []string{disk.ObjectsDir, disk.HoldersDir} {
 		if err := x.space.Mkdir(name); err != nil {
 			return err
 		}
 	}
-	err = makeFile(x.space, lockFile, func(f fsguard.File) error {
-		_, err := f.WriteAt([]byte(blankRecord), 0)
+	err = disk.CreateSynced(x.space, disk.LockFile, func(f fsguard.File) error {
+		_, err := f.WriteAt([]byte(disk.BlankRecord), 0)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	x.objects, err = openDir(x.space, objectsDir)
+	x.objects, err = disk.OpenDir(x.space, disk.ObjectsDir)
 	return err
 }
 
@@ -97,10 +98,10 @@ func (x *restoring) takeAll(ctx context.Context) error {
 		path, err := x.from.next()
 		switch {
 		case err == io.EOF:
-			return &BackupError{Entry: manifestFile, Reason: "is missing: the copy is cut off, or was not finished"}
+			return &BackupError{Entry: disk.ManifestFile, Reason: "is missing: the copy is cut off, or was not finished"}
 		case err != nil:
 			return err
-		case path != manifestFile:
+		case path != disk.ManifestFile:
 			if err := x.take(path); err != nil {
 				return err
 			}
@@ -125,8 +126,8 @@ func (x *restoring) takeAll(ctx context.Context) error {
 
 // take takes one file, if it is one that may come now.
 func (x *restoring) take(path string) error {
-	if path == stateFile && x.old == nil {
-		text, err := readWhole(x.from, path, maxStateBytes)
+	if path == disk.StateFile && x.old == nil {
+		text, err := readWhole(x.from, path, disk.MaxStateBytes)
 		if err != nil {
 			return err
 		}
@@ -145,7 +146,7 @@ func (x *restoring) take(path string) error {
 	if err != nil {
 		return err
 	}
-	if err := x.write(newObject(want.object, indexFile, text)); err != nil {
+	if err := x.write(newObject(want.object, disk.IndexFile, text)); err != nil {
 		return err
 	}
 	x.arrived = append(x.arrived, factOf(path, text))
@@ -159,32 +160,32 @@ func (x *restoring) unwanted(path string) string {
 	case slices.ContainsFunc(x.arrived, func(f manifestFact) bool { return f.Path == path }):
 		return "comes twice"
 	case x.old == nil:
-		return "comes before " + stateFile
+		return "comes before " + disk.StateFile
 	case len(x.stages) > 0 && ok:
 		return "comes before the index, or nothing names object " + object.String()
 	}
-	return "is nothing that " + stateFile + " names"
+	return "is nothing that " + disk.StateFile + " names"
 }
 
 // state takes the copied state, and with it what is to come next.
 func (x *restoring) state(text []byte) error {
-	st, err := decodeState(text, newIndexReader(func() fsguard.Dir { return x.objects }))
+	st, err := disk.DecodeState(text, disk.NewIndexReader(func() fsguard.Dir { return x.objects }))
 	if err != nil {
 		return badState(err)
 	}
 	x.old, x.text, x.wanted = st, text, map[string]wantedFile{}
-	manifests := st.manifests()
-	want := func(sizes map[token]int64) {
+	manifests := st.Manifests()
+	want := func(sizes map[disk.Token]int64) {
 		for name, size := range sizes {
-			x.wanted[indexPath(name.String())] = wantedFile{object: name, size: size}
+			x.wanted[disk.IndexPath(name.String())] = wantedFile{object: name, size: size}
 		}
 	}
 	wantSegments := func() error {
-		sizes, err := st.indexObjects()
+		sizes, err := st.IndexObjects()
 		if c, ok := errors.AsType[*CorruptError](err); ok {
 			return &BackupError{Entry: c.File, Reason: c.Reason, Err: err}
 		}
-		maps.DeleteFunc(sizes, func(name token, _ int64) bool { return manifests[name] > 0 })
+		maps.DeleteFunc(sizes, func(name disk.Token, _ int64) bool { return manifests[name] > 0 })
 		want(sizes)
 		return err
 	}
@@ -202,7 +203,7 @@ func (x *restoring) advance() (err error) {
 }
 
 func badState(err error) error {
-	return &BackupError{Entry: stateFile, Reason: err.Error(), Err: err}
+	return &BackupError{Entry: disk.StateFile, Reason: err.Error(), Err: err}
 }
 
 func badFault(f *Fault) error {
@@ -211,8 +212,8 @@ func badFault(f *Fault) error {
 
 // survey finds out, when all runs are there, which objects are to come.
 func (x *restoring) survey() error {
-	h := &held{st: x.old, objects: x.objects, now: x.s.clock.Now(), settled: true}
-	i := &inspection{held: h, named: map[token]bool{}}
+	h := &disk.Snapshot{State: x.old, Objects: x.objects, Now: x.s.clock.Now(), Confirmed: true}
+	i := &inspection{Snapshot: h, named: map[disk.Token]bool{}}
 	if err := i.gather(); err != nil {
 		return err
 	}
@@ -243,7 +244,7 @@ func (x *restoring) finish(text []byte) error {
 		return err
 	}
 	if x.old == nil {
-		return &BackupError{Entry: stateFile, Reason: "is missing"}
+		return &BackupError{Entry: disk.StateFile, Reason: "is missing"}
 	}
 	for path := range x.wanted {
 		return &BackupError{Entry: path, Reason: "is missing"}
@@ -261,7 +262,7 @@ func (x *restoring) finish(text []byte) error {
 	}
 	want := newManifest(x.old, instant{Wall: m.Taken}, x.report)
 	if want.Files = m.Files; string(want.encode()) != string(text) {
-		return &BackupError{Entry: manifestFile, Reason: "tells of another state than that of the copy"}
+		return &BackupError{Entry: disk.ManifestFile, Reason: "tells of another state than that of the copy"}
 	}
 	return nil
 }
@@ -273,21 +274,21 @@ const restoredFence = 1 << 32
 // found makes what the new state needs beside the objects, and the state itself last.
 func (x *restoring) found() error {
 	var err error
-	var store, commit token
-	for _, t := range []*token{&store, &commit} {
-		if *t, err = newToken(x.s.rand); err != nil {
+	var store, commit disk.Token
+	for _, t := range []*disk.Token{&store, &commit} {
+		if *t, err = disk.NewToken(x.s.rand); err != nil {
 			return err
 		}
 	}
-	x.st = x.old.next(commit)
-	x.st.store, x.st.resolved = store, nil
-	tx := &core.Tx{Tables: x.st.tree, Now: x.s.clock.Now()}
+	x.st = x.old.Next(commit)
+	x.st.Store, x.st.Resolved = store, nil
+	tx := &core.Tx{Tables: x.st.Tree, Now: x.s.clock.Now()}
 	err = tx.Update(func(tx *core.Tx) error {
 		x.out.Returned = tx.Restart(restoredFence)
 		return nil
 	})
 	if err != nil {
-		return indexError(err)
+		return disk.IndexError(err)
 	}
 	objects, err := x.s.newObjects(x.st, true)
 	for _, o := range objects {
@@ -303,29 +304,29 @@ func (x *restoring) found() error {
 	if err := x.objects.Sync(); err != nil {
 		return err
 	}
-	return x.s.found(x.space, x.st)
+	return disk.WriteFirstState(x.space, x.st)
 }
 
 // verify reads the new store from the disk, all of it, before it is called one.
 func (x *restoring) verify(ctx context.Context, o VerifyOptions) error {
-	p := &pins{space: x.space, objects: x.objects}
+	p := &disk.Handles{Namespace: x.space, Objects: x.objects}
 	var err error
-	if p.format, err = openFile(x.space.Open, formatFile); err != nil {
+	if p.Format, err = disk.OpenFile(x.space.Open, disk.FormatFile); err != nil {
 		return err
 	}
-	defer p.format.Close() // only read
-	if p.lock, err = openFile(x.space.Open, lockFile); err != nil {
+	defer p.Format.Close() // only read
+	if p.Lock, err = disk.OpenFile(x.space.Open, disk.LockFile); err != nil {
 		return err
 	}
-	defer p.lock.Close() // only read
+	defer p.Lock.Close() // only read
 	c, err := x.s.readUnlocked(p)
 	if err != nil {
 		return err
 	}
-	h := &held{objects: x.objects, now: x.s.clock.Now(), settled: true}
-	h.st = h.reading(c.st)
-	i := &inspection{held: h, named: map[token]bool{}}
-	if err := i.look(p, h.st); err != nil {
+	h := &disk.Snapshot{Objects: x.objects, Now: x.s.clock.Now(), Confirmed: true}
+	h.State = h.WithOwnReader(c.State)
+	i := &inspection{Snapshot: h, named: map[disk.Token]bool{}}
+	if err := i.look(p, h.State); err != nil {
 		return err
 	}
 	if err := i.finish(ctx, o); err != nil {
@@ -335,11 +336,11 @@ func (x *restoring) verify(ctx context.Context, o VerifyOptions) error {
 	if len(r.Faults) > 0 {
 		return badFault(&r.Faults[0])
 	}
-	if c.st.store != x.st.store || c.st.commit != x.st.commit || r.Processing != 0 {
+	if c.State.Store != x.st.Store || c.State.Commit != x.st.Commit || r.Processing != 0 {
 		return errors.New("what was restored is not what was copied: a fault of this program")
 	}
 	x.out = Restored{
-		Store: r.Store, Revision: r.Revision, CopyOf: x.old.store.String(), CopyRevision: x.old.revision,
+		Store: r.Store, Revision: r.Revision, CopyOf: x.old.Store.String(), CopyRevision: x.old.Revision,
 		Messages: r.Messages, Failed: r.Failed, Returned: x.out.Returned, OpenImports: r.OpenImports,
 		Objects: r.Objects, PayloadBytes: r.PayloadBytes,
 	}

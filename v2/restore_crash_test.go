@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 const (
@@ -163,7 +164,7 @@ func restoreAgain(fsys fsguard.FS, is error) (*Store, error) {
 			return nil, err
 		}
 		defer root.Close()
-		if !dropTree(root, restoringDir) {
+		if !dropTree(root, disk.RestoringDir) {
 			return nil, errors.New("what an interrupted restore left cannot be removed")
 		}
 	}
@@ -249,7 +250,7 @@ func backupScenario(want string) crashtest.Scenario {
 			case err == nil:
 			case acked:
 				return fmt.Errorf("restoring a whole copy: %w", err)
-			case errors.Is(err, fs.ErrNotExist), errors.As(err, &bad) && bad.Entry == manifestFile:
+			case errors.Is(err, fs.ErrNotExist), errors.As(err, &bad) && bad.Entry == disk.ManifestFile:
 				return nil // there is none, and that is said
 			default:
 				return fmt.Errorf("restoring a part of a copy: %w", err)
@@ -288,7 +289,7 @@ func TestRestoreThatCannotRead(t *testing.T) {
 	copiedOnDisk(t, d)
 	for _, op := range []fsguard.Op{fsguard.OpRead, fsguard.OpOpen, fsguard.OpOpenDir} {
 		w := crashtest.Wrap(d.Process(), crashtest.FailMatching(func(o fsguard.Op, path string) bool {
-			return o == op && strings.Contains(path, objectsDir)
+			return o == op && strings.Contains(path, disk.ObjectsDir)
 		}, syscall.EIO, 1))
 		err := restoreOnDisk(crashOptions(w))
 		if !errors.Is(err, syscall.EIO) || errors.Is(err, ErrBackup) {

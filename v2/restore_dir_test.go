@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // The same of a directory: what is not a plain file of one link is not read.
@@ -16,7 +18,7 @@ func TestRestoreRefusesADirectory(t *testing.T) {
 	s, _, _ := backupScene(t, nil)
 	copied := filepath.Join(t.TempDir(), "copy")
 	mustDo(t, second(s.Backup(t.Context(), copied, BackupOptions{})))
-	m, err := decodeManifest(mustRead(t, filepath.Join(copied, manifestFile)))
+	m, err := decodeManifest(mustRead(t, filepath.Join(copied, disk.ManifestFile)))
 	mustDo(t, err)
 	object := m.Files[len(m.Files)-1].Path
 	for _, c := range []struct {
@@ -24,9 +26,9 @@ func TestRestoreRefusesADirectory(t *testing.T) {
 		spoil      func(t *testing.T, path string)
 		ok         bool
 	}{
-		{name: "no manifest", path: manifestFile, spoil: func(t *testing.T, path string) { mustDo(t, os.Remove(path)) }},
-		{name: "a manifest cut", path: manifestFile, spoil: func(t *testing.T, path string) { mustDo(t, os.Truncate(path, 100)) }},
-		{name: "no state", path: stateFile, spoil: func(t *testing.T, path string) { mustDo(t, os.Remove(path)) }},
+		{name: "no manifest", path: disk.ManifestFile, spoil: func(t *testing.T, path string) { mustDo(t, os.Remove(path)) }},
+		{name: "a manifest cut", path: disk.ManifestFile, spoil: func(t *testing.T, path string) { mustDo(t, os.Truncate(path, 100)) }},
+		{name: "no state", path: disk.StateFile, spoil: func(t *testing.T, path string) { mustDo(t, os.Remove(path)) }},
 		{name: "an object gone", path: object, spoil: func(t *testing.T, path string) { mustDo(t, os.RemoveAll(filepath.Dir(path))) }},
 		{name: "an object cut", path: object, spoil: func(t *testing.T, path string) { mustDo(t, os.Truncate(path, 1)) }},
 		{name: "a symbolic link", path: object, spoil: func(t *testing.T, path string) {
@@ -36,7 +38,7 @@ func TestRestoreRefusesADirectory(t *testing.T) {
 			dir := filepath.Dir(path)
 			mustDo(t, os.Rename(dir, dir+"-real"), os.Symlink(dir+"-real", dir))
 		}},
-		{name: "a directory as a file", path: stateFile, spoil: func(t *testing.T, path string) { mustDo(t, os.Remove(path), os.Mkdir(path, 0o700)) }},
+		{name: "a directory as a file", path: disk.StateFile, spoil: func(t *testing.T, path string) { mustDo(t, os.Remove(path), os.Mkdir(path, 0o700)) }},
 		{name: "files that are nobody's", path: "notes.txt", spoil: func(t *testing.T, path string) { mustDo(t, os.WriteFile(path, nil, 0o600)) }, ok: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -66,8 +68,8 @@ func TestBackupByHardLinks_HardLink(t *testing.T) {
 	link := func(from, to string) {
 		mustDo(t, os.MkdirAll(filepath.Dir(to), 0o700), os.Link(from, to))
 	}
-	link(filepath.Join(dir, namespaceDir, stateFile), filepath.Join(linked, stateFile))
-	if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, ErrUnsafe) || !strings.Contains(err.Error(), stateFile) {
+	link(filepath.Join(dir, disk.NamespaceDir, disk.StateFile), filepath.Join(linked, disk.StateFile))
+	if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, ErrUnsafe) || !strings.Contains(err.Error(), disk.StateFile) {
 		t.Errorf("enqueue beside a linked state: %v", err)
 	}
 	mustDo(t, os.RemoveAll(linked))
@@ -76,7 +78,7 @@ func TestBackupByHardLinks_HardLink(t *testing.T) {
 	copied := filepath.Join(t.TempDir(), "copy")
 	mustDo(t, second(s.Backup(t.Context(), copied, BackupOptions{})))
 	own := copyStore(t, copied)
-	link(filepath.Join(copied, stateFile), filepath.Join(linked, stateFile))
+	link(filepath.Join(copied, disk.StateFile), filepath.Join(linked, disk.StateFile))
 	_, err := Restore(t.Context(), copied, filepath.Join(t.TempDir(), "store"), nil, RestoreOptions{})
 	refusal(t, "restore", err, ErrBackup, "cp -r")
 	mustDo(t, second(Restore(t.Context(), own, filepath.Join(t.TempDir(), "store"), nil, RestoreOptions{})))
@@ -106,7 +108,7 @@ func TestRestoreRefusesAManifestWithoutAnEnd(t *testing.T) {
 	mustEnqueue(t, s, "mail", small("a"))
 	copied := filepath.Join(t.TempDir(), "copy")
 	mustDo(t, second(s.Backup(t.Context(), copied, BackupOptions{})))
-	mustDo(t, os.Truncate(filepath.Join(copied, manifestFile), 1<<30))
+	mustDo(t, os.Truncate(filepath.Join(copied, disk.ManifestFile), 1<<30))
 	_, err := Restore(t.Context(), copied, filepath.Join(t.TempDir(), "store"), nil, RestoreOptions{})
 	refusal(t, "restore", err, ErrBackup, "is longer than")
 }

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 )
 
@@ -67,7 +68,7 @@ func TestKilledRestore(t *testing.T) {
 			found["interrupted"]++
 			root, err := fsguard.OS().OpenRoot(dir)
 			mustDo(t, err)
-			if !dropTree(root, restoringDir) {
+			if !dropTree(root, disk.RestoringDir) {
 				t.Errorf("operation %d: what is left cannot be removed", n)
 			}
 			mustDo(t, root.Close(), second(Restore(t.Context(), copied, dir, nil, RestoreOptions{})))

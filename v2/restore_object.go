@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // unpackBuffer is how much of an object a restore holds at a time, once as it comes and once
@@ -36,7 +37,7 @@ func (x *restoring) unpack(path string, parts []part) error {
 	came := &digest{Hash: sha256.New()}
 	u.in.Reset(io.TeeReader(in, came))
 	u.path, u.at = path, 0
-	err = x.make(parts[0].object, payloadFile, func(f fsguard.File) error {
+	err = x.make(parts[0].object, disk.PayloadFile, func(f fsguard.File) error {
 		u.out.Reset(&appending{File: f})
 		return u.object(parts)
 	})
@@ -61,11 +62,11 @@ func (u *unpacking) object(parts []part) error {
 	for i := range parts {
 		p := &parts[i]
 		if several {
-			if err := u.expect(opening(i)); err != nil {
+			if err := u.expect(disk.ArraySeparator(i)); err != nil {
 				return err
 			}
 		}
-		if err := u.blank(opening(i), p.off-u.at); err != nil {
+		if err := u.blank(disk.ArraySeparator(i), p.off-u.at); err != nil {
 			return err
 		}
 		n, err := io.CopyN(u.out, u.in, p.size)
@@ -83,7 +84,7 @@ func (u *unpacking) object(parts []part) error {
 	}
 	switch _, err := u.in.ReadByte(); {
 	case err == nil:
-		return u.bad("is longer than what %s names of it", stateFile)
+		return u.bad("is longer than what %s names of it", disk.StateFile)
 	case err != io.EOF:
 		return err
 	}

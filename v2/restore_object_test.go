@@ -18,6 +18,7 @@ import (
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A wideFS notes the longest buffer that payloads are read into or written from.
@@ -47,7 +48,7 @@ func (d wideDir) Create(name string) (fsguard.File, error) { return d.file(d.Dir
 
 func (d wideDir) file(open func(string) (fsguard.File, error), name string) (fsguard.File, error) {
 	f, err := open(name)
-	if err == nil && name == payloadFile {
+	if err == nil && name == disk.PayloadFile {
 		f = wideFile{f, d.most}
 	}
 	return f, err
@@ -241,7 +242,7 @@ func TestBackupLeavesOutWhatIsSettled(t *testing.T) {
 			if is := contents(t, again); !slices.Equal(is, was) {
 				t.Errorf("restored:\n%s\nwas:\n%s", strings.Join(is, "\n"), strings.Join(was, "\n"))
 			}
-			files, err := filepath.Glob(filepath.Join(to, namespaceDir, objectsDir, "*", payloadFile))
+			files, err := filepath.Glob(filepath.Join(to, disk.NamespaceDir, disk.ObjectsDir, "*", disk.PayloadFile))
 			if err != nil || len(files) < 2 {
 				t.Fatalf("%d objects, %v", len(files), err)
 			}
@@ -281,8 +282,8 @@ func countIn(t *testing.T, path, what string) (count int) {
 func TestRestoreRefusesAnObject(t *testing.T) {
 	t.Parallel()
 	good := tapedStore(t)
-	at := slices.IndexFunc(good, func(e taped) bool { return strings.HasSuffix(e.Name, payloadFile) && e.data[0] == '[' })
-	alone := slices.IndexFunc(good, func(e taped) bool { return strings.HasSuffix(e.Name, payloadFile) && e.data[0] == '{' })
+	at := slices.IndexFunc(good, func(e taped) bool { return strings.HasSuffix(e.Name, disk.PayloadFile) && e.data[0] == '[' })
+	alone := slices.IndexFunc(good, func(e taped) bool { return strings.HasSuffix(e.Name, disk.PayloadFile) && e.data[0] == '{' })
 	for _, c := range []struct {
 		name   string
 		at     int

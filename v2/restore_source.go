@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A source gives the files of a copy in the order in which they were written: state.json,
@@ -76,13 +77,13 @@ func newDirSource(fsys fsguard.FS, from string) (source, error) {
 func (d *dirSource) begin() error {
 	var missing error
 	var names []string
-	if d.objects, missing = openDir(d.root, objectsDir); missing == nil {
+	if d.objects, missing = disk.OpenDir(d.root, disk.ObjectsDir); missing == nil {
 		var err error
 		if names, err = d.objects.ReadDir(); err != nil {
-			return fmt.Errorf("reading %s/ of the copy: %w", objectsDir, err)
+			return fmt.Errorf("reading %s/ of the copy: %w", disk.ObjectsDir, err)
 		}
 	}
-	d.path = manifestFile
+	d.path = disk.ManifestFile
 	text, err := readWhole(d, d.path, mostManifest(len(names)))
 	if err != nil {
 		return err
@@ -94,9 +95,9 @@ func (d *dirSource) begin() error {
 	for _, f := range m.Files {
 		d.paths = append(d.paths, f.Path)
 	}
-	d.paths = append(d.paths, manifestFile)
+	d.paths = append(d.paths, disk.ManifestFile)
 	d.manifest = text
-	return admitEntry(objectsDir, missing)
+	return admitEntry(disk.ObjectsDir, missing)
 }
 
 func (d *dirSource) next() (string, error) {
@@ -109,9 +110,9 @@ func (d *dirSource) next() (string, error) {
 
 func (d *dirSource) open() (io.ReadCloser, error) {
 	switch {
-	case d.path == manifestFile && d.manifest != nil: // it is one and the same that is followed and held against
+	case d.path == disk.ManifestFile && d.manifest != nil: // it is one and the same that is followed and held against
 		return io.NopCloser(bytes.NewReader(d.manifest)), nil
-	case d.path == manifestFile, d.path == stateFile:
+	case d.path == disk.ManifestFile, d.path == disk.StateFile:
 		return d.file(d.root, d.path)
 	}
 	object, file, ok := splitObject(d.path)
@@ -156,14 +157,14 @@ func admitEntry(entry string, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, fs.ErrNotExist) && entry == manifestFile:
+	case errors.Is(err, fs.ErrNotExist) && entry == disk.ManifestFile:
 		return &BackupError{Entry: entry, Reason: "is missing: this is no copy, or one that was not finished"}
 	case errors.Is(err, fs.ErrNotExist):
 		return &BackupError{Entry: entry, Reason: "is missing"}
 	case errors.Is(err, fsguard.ErrLinked):
-		return &BackupError{Entry: entry, Reason: "has more than one hard link; make a copy of its own first, as with cp -r", Err: typed(err)}
+		return &BackupError{Entry: entry, Reason: "has more than one hard link; make a copy of its own first, as with cp -r", Err: disk.AsUnsafe(err)}
 	case errors.Is(err, fsguard.ErrSymlink), errors.Is(err, fsguard.ErrNotPlain), errors.Is(err, ErrUnsafe):
-		return &BackupError{Entry: entry, Reason: err.Error(), Err: typed(err)}
+		return &BackupError{Entry: entry, Reason: err.Error(), Err: disk.AsUnsafe(err)}
 	}
 	return fmt.Errorf("opening %s of the copy: %w", entry, err)
 }

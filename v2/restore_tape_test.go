@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 )
 
@@ -61,7 +62,7 @@ func tapedStore(t *testing.T) []taped {
 	var b bytes.Buffer
 	mustDo(t, second(s.BackupTar(t.Context(), &b, BackupOptions{})))
 	entries := untape(t, b.Bytes())
-	if len(entries) < 5 || entries[0].Name != stateFile || !strings.HasSuffix(entries[1].Name, indexFile) || entries[len(entries)-1].Name != manifestFile {
+	if len(entries) < 5 || entries[0].Name != disk.StateFile || !strings.HasSuffix(entries[1].Name, disk.IndexFile) || entries[len(entries)-1].Name != disk.ManifestFile {
 		t.Fatalf("%d entries: the copy is not what it was meant to be", len(entries))
 	}
 	return entries
@@ -88,7 +89,7 @@ func TestRestoreRefusesATape(t *testing.T) {
 	t.Parallel()
 	good := tapedStore(t)
 	last := len(good) - 1
-	first := slices.IndexFunc(good, func(e taped) bool { return strings.HasSuffix(e.Name, payloadFile) }) // behind the runs
+	first := slices.IndexFunc(good, func(e taped) bool { return strings.HasSuffix(e.Name, disk.PayloadFile) }) // behind the runs
 	plain := func(name string, data string) taped {
 		return taped{tar.Header{Typeflag: tar.TypeReg, Name: name, Mode: 0o600}, []byte(data)}
 	}
@@ -120,7 +121,7 @@ func TestRestoreRefusesATape(t *testing.T) {
 		{name: "an absolute path", change: insert(1, plain("/tmp/escaped", "x")), names: "/tmp/escaped"},
 		{name: "a path that leads back in", change: insert(1, plain("objects/../state.json", "x")), names: "objects/../state.json"},
 		{name: "a name that only begins so", change: insert(last, plain(object+"/x", "x")), names: object + "/x"},
-		{name: "the store's own files", change: insert(1, plain(namespaceDir+"/"+lockFile, blankRecord)), names: lockFile},
+		{name: "the store's own files", change: insert(1, plain(disk.NamespaceDir+"/"+disk.LockFile, disk.BlankRecord)), names: disk.LockFile},
 		{name: "an object that nothing names", change: insert(last, plain(payloadPath(namedToken("x")), "1")), names: namedToken("x").String()},
 		{name: "an object before its run", change: func(x []taped) []taped { return slices.Insert(slices.Delete(x, first, first+1), 1, good[first]) }, names: "comes before the runs"},
 		{name: "an object before the state", change: func(x []taped) []taped { x[0], x[1] = x[1], x[0]; return x }, names: "comes before state.json"},
@@ -133,17 +134,17 @@ func TestRestoreRefusesATape(t *testing.T) {
 		{name: "an object twice", change: insert(last, good[last-1]), names: "comes twice"},
 		{name: "the manifest twice", change: insert(last+1, good[last]), names: "stands behind the manifest"},
 		{name: "something behind the manifest", change: insert(last+1, plain("more", "x")), names: `"more"`},
-		{name: "no manifest", change: drop(last), names: manifestFile},
-		{name: "nothing", change: func([]taped) []taped { return nil }, names: manifestFile},
-		{name: "a manifest alone", change: func(x []taped) []taped { return x[last:] }, names: stateFile},
+		{name: "no manifest", change: drop(last), names: disk.ManifestFile},
+		{name: "nothing", change: func([]taped) []taped { return nil }, names: disk.ManifestFile},
+		{name: "a manifest alone", change: func(x []taped) []taped { return x[last:] }, names: disk.StateFile},
 		{name: "an object missing", change: drop(last - 1), names: object},
 		{name: "a run missing", change: drop(1), names: good[first].Name},
 		{name: "cut in an object", change: func(x []taped) []taped { return x }, cut: 0, names: ""},
-		{name: "a byte of the state", change: change(0, flip), names: stateFile},
+		{name: "a byte of the state", change: change(0, flip), names: disk.StateFile},
 		{name: "another state", change: change(0, func(b []byte) []byte {
 			return bytes.Replace(b, []byte(`"revision":"`), []byte(`"revision":"1`), 1)
-		}), names: stateFile},
-		{name: "a state that is too long for its grammar", change: change(0, func(b []byte) []byte { return append(b, ' ') }), names: stateFile},
+		}), names: disk.StateFile},
+		{name: "a state that is too long for its grammar", change: change(0, func(b []byte) []byte { return append(b, ' ') }), names: disk.StateFile},
 		{name: "a byte of a run", change: change(1, flip), names: good[1].Name},
 		{name: "a run that goes on", change: change(1, func(b []byte) []byte { return append(b, '\n') }), names: good[1].Name},
 		{name: "a byte of a payload", change: change(last-1, flip), names: object},
@@ -155,22 +156,22 @@ func TestRestoreRefusesATape(t *testing.T) {
 			i := bytes.Index(b, []byte(`"sha256":"`)) + len(`"sha256":"`)
 			b[i] = '0' + (b[i]+1)%2
 			return b
-		}), names: stateFile},
+		}), names: disk.StateFile},
 		{name: "another version", change: change(last, func(b []byte) []byte {
 			return bytes.Replace(b, []byte(`"version":2`), []byte(`"version":3`), 1)
 		}), names: "version 3"},
 		{name: "an older version", change: change(last, func(b []byte) []byte {
 			return bytes.Replace(b, []byte(`"version":2`), []byte(`"version":1`), 1)
 		}), names: "version 1"},
-		{name: "spaces in the manifest", change: change(last, func(b []byte) []byte { return append(b, ' ') }), names: manifestFile},
-		{name: "a time that is none in UTC", change: change(last, func(b []byte) []byte { return retimed(b, "9999-12-31T23:59:59-23:59") }), names: manifestFile},
+		{name: "spaces in the manifest", change: change(last, func(b []byte) []byte { return append(b, ' ') }), names: disk.ManifestFile},
+		{name: "a time that is none in UTC", change: change(last, func(b []byte) []byte { return retimed(b, "9999-12-31T23:59:59-23:59") }), names: disk.ManifestFile},
 		{name: "a manifest without an end", change: change(last, func([]byte) []byte {
 			return []byte(`{"files":[{}` + strings.Repeat(",{}", 100_000) + `]}`)
 		}), names: "is longer than"},
 		{name: "a long name", change: insert(1, plain(strings.Repeat("x", 100_000), "x")), names: "xxx\" in the copy"},
 		{name: "counts that are not so", change: change(last, func(b []byte) []byte {
 			return bytes.Replace(b, []byte(`"failed":0`), []byte(`"failed":1`), 1)
-		}), names: manifestFile},
+		}), names: disk.ManifestFile},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			entries := c.change(slices.Clone(good))

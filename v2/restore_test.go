@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // Nothing is overwritten, and what stood there stands there.
@@ -31,9 +33,9 @@ func TestRestoreOverwritesNothing(t *testing.T) {
 			mustDo(t, os.WriteFile(filepath.Join(dir, "notes.txt"), []byte("x"), 0o600))
 		}, ErrNotEmpty, "notes.txt"},
 		{"an interrupted restore", func(t *testing.T, dir string) {
-			mustDo(t, os.MkdirAll(filepath.Join(dir, restoringDir, objectsDir), 0o700))
+			mustDo(t, os.MkdirAll(filepath.Join(dir, disk.RestoringDir, disk.ObjectsDir), 0o700))
 		}, ErrInterruptedRestore, "store"},
-		{"an interrupted creation", func(t *testing.T, dir string) { mustDo(t, os.Mkdir(filepath.Join(dir, namespaceDir), 0o700)) }, ErrExists, "store"},
+		{"an interrupted creation", func(t *testing.T, dir string) { mustDo(t, os.Mkdir(filepath.Join(dir, disk.NamespaceDir), 0o700)) }, ErrExists, "store"},
 		{"a directory that others write", func(t *testing.T, dir string) { mustDo(t, os.Chmod(dir, 0o777)) }, ErrUnsafe, "0777"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

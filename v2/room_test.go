@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // onFullableDisk is a store on a simulated disk, without a floor.
@@ -52,7 +53,7 @@ func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
 					break
 				}
 			}
-			d.WriteRaw(crashDir+"/"+namespaceDir+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
+			d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
 			if _, err := s.Recover(t.Context()); err != nil {
 				t.Errorf("recover after %d claims: %v", len(held), err)
 			}

@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // The scenarios of runs. Their stores seal blocks of two messages: of a backlog that
@@ -24,7 +25,7 @@ func withBacklog(n int) func(t testing.TB, d *crashtest.Disk, s *Store) {
 				t.Fatal(err)
 			}
 		}
-		if n > 4 && len(s.cached.st.tree.Levels()) == 0 {
+		if n > 4 && len(s.cached.State.Tree.Levels()) == 0 {
 			t.Fatalf("%d messages were not flushed", n)
 		}
 	}
@@ -80,10 +81,10 @@ func withEvidence(t testing.TB, d *crashtest.Disk, s *Store) {
 // withDeadOwnerOfRuns is withDeadOwner after a backlog.
 func withDeadOwnerOfRuns(t testing.TB, d *crashtest.Disk, s *Store) {
 	withBacklog(9)(t, d, s)
-	space := crashDir + "/" + namespaceDir
-	d.WriteRaw(space+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
-	d.MkdirAll(space + "/" + objectsDir + "/" + token{8}.String())
-	d.WriteRaw(space+"/"+objectsDir+"/"+token{8}.String()+"/"+indexFile, []byte("half"))
+	space := crashDir + "/" + disk.NamespaceDir
+	d.WriteRaw(space+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
+	d.MkdirAll(space + "/" + disk.ObjectsDir + "/" + disk.Token{8}.String())
+	d.WriteRaw(space+"/"+disk.ObjectsDir+"/"+disk.Token{8}.String()+"/"+disk.IndexFile, []byte("half"))
 }
 
 // two gives a batch that seals two runs at once: one of what is due, one of what is

@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/internal/crashtest/sandbox"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 func init() {
@@ -110,7 +111,7 @@ func wholeLife(ctx context.Context, dir string) error {
 		{"duplicate", func() error { _, err := s.Enqueue(ctx, "mail", small("a")); return mustBe(err, queue.ErrDuplicate) }},
 		{"without an ID", func() error { _, err := s.Enqueue(ctx, "mail", queue.Message{Payload: []byte(`1`)}); return err }},
 		{"large", func() error {
-			_, err := s.Enqueue(ctx, "mail", queue.Message{Payload: []byte(`"` + strings.Repeat("x", 2*smallPayload) + `"`)})
+			_, err := s.Enqueue(ctx, "mail", queue.Message{Payload: []byte(`"` + strings.Repeat("x", 2*disk.SmallPayload) + `"`)})
 			return err
 		}},
 		{"batch", func() error { _, err := s.EnqueueBatch(ctx, "mail", smalls(200)); return err }},

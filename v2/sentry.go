@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // How often state.json is looked at by its path while somebody waits: one system
@@ -36,7 +37,7 @@ func (s *sentry) arm() {
 	s.w.watches.Add(1)
 	s.missed = 0
 	var err error
-	if s.watch, err = s.w.fs.Watch(s.w.space, stateFile); err != nil {
+	if s.watch, err = s.w.fs.Watch(s.w.space, disk.StateFile); err != nil {
 		s.watch = nil
 		s.never = errors.Is(err, errors.ErrUnsupported)
 	}
@@ -109,7 +110,7 @@ func (s *sentry) poll() {
 			renewed = s.watch != nil
 		}
 	}
-	file, err := w.fs.Stat(filepath.Join(w.space, stateFile))
+	file, err := w.fs.Stat(filepath.Join(w.space, disk.StateFile))
 	now := w.clock.Now().Millis()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -120,7 +121,7 @@ func (s *sentry) poll() {
 		// same. Where a watch has told of both that is no matter.
 		blind := saw.young && (s.watch == nil || !s.watch.Sure())
 		if renewed || err != nil || blind || !sameFile(file, saw.file) || saw.next != 0 && now >= saw.next {
-			p.tell(token{})
+			p.tell(disk.Token{})
 		}
 	}
 }

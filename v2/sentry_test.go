@@ -12,6 +12,7 @@ import (
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A watch that was lost is closed and another made before anybody looks; while none
@@ -165,9 +166,9 @@ func TestLookAfterACommitSeesAYoungFile(t *testing.T) {
 		for p := range two.wake.waiters {
 			saw = p.last
 		}
-		return saw.commit != token{}
+		return saw.commit != disk.Token{}
 	})
-	stands, err := fsguard.OS().Stat(filepath.Join(dir, namespaceDir, stateFile))
+	stands, err := fsguard.OS().Stat(filepath.Join(dir, disk.NamespaceDir, disk.StateFile))
 	mustDo(t, err)
 	// A file that is still young now was young when the waiter read it.
 	if young(stands) && !saw.young || !sameFile(saw.file, stands) {

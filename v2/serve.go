@@ -10,31 +10,32 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // serve decides the calls of a batch in order and commits what they change. Every
 // answer of the batch is given after that commit, and fails with it: a refusal or
 // an empty claim may rest on what the commit holds.
-func (s *Store) serve(t *tenure, batch []*call) {
-	st, err := s.current(t.pins)
+func (s *Store) serve(t *disk.Lock, batch []*call) {
+	st, err := s.current(t.Handles)
 	if err != nil {
 		failAll(batch, err)
 		return
 	}
-	v := &view{settled: true, pins: t.pins}
-	if t.stale && t.found.Token != "" && slices.Contains(s.blankLater, t.found.Token) {
+	v := &view{settled: true, pins: t.Handles}
+	if t.Stale && t.Found.Token != "" && slices.Contains(s.blankLater, t.Found.Token) {
 		// Ours: that commit was whole, only the blanking failed. It is made up for now.
-		t.stale, t.owner, t.written = false, t.found, t.mode == fsguard.Exclusive
+		t.Stale, t.Owner, t.Written = false, t.Found, t.Mode == fsguard.Exclusive
 	}
-	if t.stale {
-		mine := s.open != nil && t.found.Token != "" && t.found.Token == s.open.owner
-		consent := st.settings.OnDeadOwner == AutoRecover || s.opts.OnDeadOwner == AutoRecover
+	if t.Stale {
+		mine := s.open != nil && t.Found.Token != "" && t.Found.Token == s.open.owner
+		consent := st.Settings.OnDeadOwner == AutoRecover || s.opts.OnDeadOwner == AutoRecover
 		switch {
 		case !mine && !consent && !anyMends(batch):
 			v.settled = false
 		case s.readOnly:
 			v.settled = false
-		case t.mode != fsguard.Exclusive:
+		case t.Mode != fsguard.Exclusive:
 			failAll(batch, errAgain) // what was left open is closed under the exclusive lock
 			return
 		default:
@@ -42,17 +43,17 @@ func (s *Store) serve(t *tenure, batch []*call) {
 				failAll(batch, err)
 				return
 			}
-			if st, err = s.current(t.pins); err != nil {
+			if st, err = s.current(t.Handles); err != nil {
 				failAll(batch, err)
 				return
 			}
 		}
 		if !v.settled {
-			owner := t.found
+			owner := t.Found
 			v.owner = &owner
 		}
 	}
-	if !t.stale {
+	if !t.Stale {
 		s.open = nil // resolved, by us or by another process
 		if err := s.advance(st); err != nil {
 			failAll(batch, err)
@@ -65,11 +66,11 @@ func (s *Store) serve(t *tenure, batch []*call) {
 // advance refuses a settled state that is older than one that this handle has seen, or
 // of the same revision and another commit: somebody put an old copy in its place, and
 // receipts of the claims made since then would be given out a second time.
-func (s *Store) advance(st *state) error {
-	if st.revision < s.seen.revision || st.revision == s.seen.revision && st.commit != s.seen.commit {
-		return fmt.Errorf("%s went back from revision %d to %d: %w", stateFile, s.seen.revision, st.revision, ErrReplaced)
+func (s *Store) advance(st *disk.State) error {
+	if st.Revision < s.seen.Revision || st.Revision == s.seen.Revision && st.Commit != s.seen.Commit {
+		return fmt.Errorf("%s went back from revision %d to %d: %w", disk.StateFile, s.seen.Revision, st.Revision, ErrReplaced)
 	}
-	s.seen = outcome{st.commit, st.revision}
+	s.seen = disk.Outcome{st.Commit, st.Revision}
 	return nil
 }
 
@@ -85,38 +86,38 @@ func anyMends(batch []*call) bool {
 // commitAll applies the batch and commits it. If space or descriptors run out,
 // it retries: first without the calls that write payloads, then using the
 // reserve, and last without the other calls that enlarge the state.
-func (s *Store) commitAll(t *tenure, v *view, st *state, batch []*call) {
+func (s *Store) commitAll(t *disk.Lock, v *view, st *disk.State, batch []*call) {
 	now := s.clock.Now()
-	holders := newProver(s, t.pins)
+	holders := newProver(s, t.Handles)
 	defer holders.close()
 	v.base = st
 	var space spaceLimit
 	for {
-		commit, err := newToken(s.rand)
+		commit, err := disk.NewToken(s.rand)
 		if err != nil {
 			failAll(batch, err)
 			return
 		}
-		reader := &payloads{objects: t.pins.objects}
+		reader := &disk.PayloadReader{Objects: t.Handles.Objects}
 		s.begin(v, commit, now, reader)
 		v.tx.Dead = func(name string) (bool, error) {
-			holder, _ := parseToken(name) // the zero token is never dead
+			holder, _ := disk.ParseToken(name) // the zero token is never dead
 			return holders.dead(holder)
 		}
 		space.kind = s.decideAll(t, v, batch)
-		reader.close()
-		if !v.tx.Changed() && v.next.settings == st.settings {
+		reader.Close()
+		if !v.tx.Changed() && v.next.Settings == st.Settings {
 			if v.reaps && s.swept == "" { // files left before this handle was opened
-				holders.sweep(st.holds())
+				holders.sweep(st.HasLease())
 			}
 			return
 		}
 		err = s.commit(t, v.next, now, space)
-		t.reserveUsed = t.reserveUsed || isFull(err)
+		t.ReserveUsed = t.ReserveUsed || isFull(err)
 		switch {
 		case err == nil:
 			if v.reaps {
-				holders.sweep(v.next.holds())
+				holders.sweep(v.next.HasLease())
 			}
 			return
 		case noRoom(err) && space.kind == core.Enqueue:
@@ -125,14 +126,14 @@ func (s *Store) commitAll(t *tenure, v *view, st *state, batch []*call) {
 			batch = refuse(batch, err, (*call).writesPayload)
 		case isFull(err) && !space.full:
 			space.full = true
-			removeTemps(t.pins)
+			disk.RemoveTemps(t.Handles)
 			// Measure before releasing the reserve: statfs may report
 			// freed blocks late.
-			if space.available, err = availableBytes(t.pins); err != nil {
+			if space.available, err = availableBytes(t.Handles); err != nil {
 				failCommit(batch, err)
 				return
 			}
-		case isFull(err) && freeSpace(t.pins, 0):
+		case isFull(err) && freeSpace(t.Handles, 0):
 		case noRoom(err) && space.kind == core.Grow:
 			batch = refuse(batch, err, func(c *call) bool { return c.kind >= core.Grow })
 		default:
@@ -140,7 +141,7 @@ func (s *Store) commitAll(t *tenure, v *view, st *state, batch []*call) {
 			return
 		}
 		s.counted.retries.Add(1)
-		if err := t.pins.renew(); err != nil {
+		if err := t.Handles.ReopenObjects(); err != nil {
 			failAll(batch, err)
 			return
 		}
@@ -148,22 +149,22 @@ func (s *Store) commitAll(t *tenure, v *view, st *state, batch []*call) {
 }
 
 // decideAll runs every call of the batch on the draft and reports what room they take.
-func (s *Store) decideAll(t *tenure, v *view, batch []*call) (takes core.Kind) {
+func (s *Store) decideAll(t *disk.Lock, v *view, batch []*call) (takes core.Kind) {
 	var room error
 	asked := false
 	for _, c := range batch {
 		switch {
 		case c.writes && !v.settled:
-			c.err = &StaleLockError{Owner: t.found}
+			c.err = &StaleLockError{Owner: t.Found}
 			continue
 		case c.kind == core.Enqueue && !asked:
-			room, asked = s.room(t.pins), true
+			room, asked = s.room(t.Handles), true
 		}
 		if c.kind == core.Enqueue && room != nil {
 			c.err = room
 			continue
 		}
-		if c.err = indexError(c.decide(v)); c.err == nil {
+		if c.err = disk.IndexError(c.decide(v)); c.err == nil {
 			takes = max(takes, c.kind)
 		}
 	}

@@ -2,7 +2,11 @@
 
 package holdfast
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"example.com/holdfast/v2/internal/disk"
+)
 
 // Stats are what this handle did since it was opened: counted in memory, told without the
 // lock and without a look at the disk. They say how busy the handle is and what its calls
@@ -84,11 +88,11 @@ func (c *counters) served(calls int) {
 }
 
 // wrote counts a commit that is durable.
-func (c *counters) wrote(w *writing, objects []object, state int, revision uint64) {
+func (c *counters) wrote(w *writing, objects []disk.Object, state int, revision uint64) {
 	bytes := uint64(state)
 	for _, o := range objects {
-		bytes += uint64(len(o.data))
-		if o.file == indexFile {
+		bytes += uint64(len(o.Data))
+		if o.File == disk.IndexFile {
 			c.indexObjects.Add(1)
 		} else {
 			c.made.Add(1)

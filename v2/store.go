@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 )
 
@@ -33,7 +34,7 @@ type Store struct {
 	fs       fsguard.FS
 	clock    clock
 	rand     randReader
-	id       token
+	id       disk.Token
 	wake     *waker
 
 	mu            sync.Mutex
@@ -45,11 +46,11 @@ type Store struct {
 	closed        bool
 
 	// Owned by run, and by open and Close while it is not alive.
-	pins       *pins
+	pins       *disk.Handles
 	known      *identities
-	cached     *cachedState
+	cached     *disk.CachedState
 	index      *index.Reader
-	seen       outcome          // the newest state that was current under the lock
+	seen       disk.Outcome     // the newest state that was current under the lock
 	text       []byte           // buffer of the encoded state
 	open       *uncertainCommit // ours, not resolved yet
 	blankLater []string         // owner tokens of records of ours, of which one could not be blanked
@@ -66,14 +67,14 @@ var _ queue.Store = (*Store)(nil)
 // another lock file than its other processes, a store would have two owners at once.
 type identities struct{ root, space, lock fsguard.Identity }
 
-func (p *pins) ids() identities { return identities{p.rootID, p.spaceID, p.lockID} }
+func identitiesOf(p *disk.Handles) identities { return identities{p.RootID, p.NamespaceID, p.LockID} }
 
 // still says which of them is another than it was, or nil.
 func (was *identities) still(dir string, is identities) error {
 	for _, x := range []struct {
 		name    string
 		was, is fsguard.Identity
-	}{{dir, was.root, is.root}, {namespaceDir, was.space, is.space}, {lockFile, was.lock, is.lock}} {
+	}{{dir, was.root, is.root}, {disk.NamespaceDir, was.space, is.space}, {disk.LockFile, was.lock, is.lock}} {
 		if x.was != x.is {
 			return fmt.Errorf("%s is another than when the store was opened: %w", x.name, ErrReplaced)
 		}
@@ -97,9 +98,9 @@ func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
 	s.fs, s.clock, s.rand = s.opts.fs, s.opts.clock, s.opts.rand
 	s.idle = sync.NewCond(&s.mu)
 	s.wake = newWaker(s)
-	s.index = newIndexReader(func() fsguard.Dir {
+	s.index = disk.NewIndexReader(func() fsguard.Dir {
 		s.counted.indexReads.Add(1)
-		return s.pins.objects
+		return s.pins.Objects
 	})
 	s.operations = core.NewStore(backend{s}, s.opts.MaxPayloadBytes, s.opts.MaxPayloadDepth)
 	return s, nil
@@ -143,7 +144,7 @@ func (o *Options) fill() error {
 	if o.holders == nil {
 		o.holders = &processHolders
 	}
-	return Settings{OnDeadOwner: o.OnDeadOwner}.check()
+	return Settings{OnDeadOwner: o.OnDeadOwner}.Check()
 }
 
 // Open opens an existing store; an empty dir is the current directory. It creates nothing and repairs nothing. Errors:
@@ -190,7 +191,7 @@ func open(ctx context.Context, dir string, o *Options, readOnly bool) (*Store, e
 	if incomplete(err) {
 		// Perhaps a Create or a Restore is at work. It holds the root's lock until it is done.
 		s.drop()
-		if err = whole(ctx, s.fs, s.dir, &s.opts, readOnly); err == nil {
+		if err = disk.AwaitComplete(ctx, s.fs, s.dir, s.opts.AllowUnsafeRoot, readOnly); err == nil {
 			err = s.admit()
 		}
 	}
@@ -204,32 +205,32 @@ func open(ctx context.Context, dir string, o *Options, readOnly bool) (*Store, e
 // admit pins and checks the store. The lock is not needed for that: a reader finds a
 // whole state without it.
 func (s *Store) admit() error {
-	p, err := pin(s.fs, s.dir, &s.opts, s.readOnly)
+	p, err := disk.OpenHandles(s.fs, s.dir, s.opts.AllowUnsafeRoot, s.readOnly)
 	if err != nil {
 		return err
 	}
 	s.pins = p
-	ids := p.ids()
+	ids := identitiesOf(p)
 	s.known = &ids
-	if ok, err := p.lock.TryLock(fsguard.Shared); err != nil {
-		return lockError(err) // flock does not work here: say so now, not at the first call
+	if ok, err := p.Lock.TryLock(fsguard.Shared); err != nil {
+		return disk.LockError(err) // flock does not work here: say so now, not at the first call
 	} else if ok {
-		if err := p.lock.Unlock(); err != nil {
-			return lockError(err)
+		if err := p.Lock.Unlock(); err != nil {
+			return disk.LockError(err)
 		}
 	}
 	c, err := s.readUnlocked(p)
 	if err != nil {
 		return err
 	}
-	s.id = c.st.store
+	s.id = c.State.Store
 	s.cached = c
 	if !s.readOnly {
 		// A directory sync that does not work here is met now, not inside the first
 		// commit. The root's names are durable since it was created and never change,
 		// so a failure here spoils nothing that another process has still to sync.
-		if err := p.root.Sync(); err != nil {
-			return syncError(err)
+		if err := p.Root.Sync(); err != nil {
+			return disk.SyncError(err)
 		}
 	}
 	return nil

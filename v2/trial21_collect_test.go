@@ -147,7 +147,7 @@ func readByPath(args []string) error {
 	}
 	var shared fsguard.Dir
 	if err := s.look(context.Background(), func(v *view) (err error) {
-		shared, err = v.pins.shareObjects()
+		shared, err = v.pins.ShareObjects()
 		return err
 	}); err != nil {
 		return err

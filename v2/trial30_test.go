@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // trial30Jumps are what happens to the clocks of a machine: of the wall clock, and of the
@@ -129,7 +130,7 @@ func TestTrial30LockIsNoMatterOfTime(t *testing.T) {
 			s, dir := newTestStore(t, &Options{clock: clock})
 			lock := openLock(t, dir)
 			lock.lock(t)
-			plantRecord(t, dir, encodeRecord(newOwner(token{9}, clock.Now())))
+			plantRecord(t, dir, disk.EncodeOwner(disk.NewOwner(disk.Token{9}, clock.Now())))
 			answer := make(chan error, 1)
 			go func() { answer <- second(s.Enqueue(t.Context(), "mail", small("a"))) }()
 			until(func() bool { return (waiter{Store: s}).queued() == 1 })

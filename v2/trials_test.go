@@ -21,6 +21,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 func init() {
@@ -32,12 +33,12 @@ func init() {
 // T07: whatever record stands in a free lock, its owner did not finish. It is never
 // stolen, and never judged by a pid.
 func TestTrial07RecordInTheLock(t *testing.T) {
-	tok := token{1, 2, 3}
+	tok := disk.Token{1, 2, 3}
 	now := systemClock{}.Now()
 	owner := func(pid int, uncertain bool) string {
-		o := newOwner(tok, now)
+		o := disk.NewOwner(tok, now)
 		o.PID, o.Uncertain = pid, uncertain
-		return string(encodeRecord(o))
+		return string(disk.EncodeOwner(o))
 	}
 	for name, record := range map[string]string{
 		"our own pid, another token": owner(os.Getpid(), false),
@@ -46,9 +47,9 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 		"uncertain":                  owner(os.Getpid(), true),
 		"empty":                      "",
 		"cut":                        owner(7, false)[:40],
-		"one byte short":             blankRecord[1:],
-		"unparseable":                strings.Repeat("x", recordSize),
-		"zeros":                      strings.Repeat("\x00", recordSize),
+		"one byte short":             disk.BlankRecord[1:],
+		"unparseable":                strings.Repeat("x", disk.RecordSize),
+		"zeros":                      strings.Repeat("\x00", disk.RecordSize),
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, consent := range []OnDeadOwner{Stop, AutoRecover} {
@@ -61,7 +62,7 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 				if err := os.WriteFile(lock.file.Name(), []byte(record), 0o600); err != nil {
 					t.Fatal(err)
 				}
-				want, _ := decodeRecord([]byte(record))
+				want, _ := disk.DecodeOwner([]byte(record))
 				if consent == Stop {
 					mustStop(t, s, lock, want)
 					if r, err := s.Recover(ctx); err != nil || r.Owner == nil || *r.Owner != want {
@@ -75,11 +76,11 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 				if _, err := s.Enqueue(ctx, "mail", small("after")); err != nil {
 					t.Fatal(err)
 				}
-				if lock.record(t) != blankRecord {
+				if lock.record(t) != disk.BlankRecord {
 					t.Errorf("the record is %q", lock.record(t))
 				}
-				if s.cached.st.recoveries != 1 {
-					t.Errorf("%d recoveries were counted", s.cached.st.recoveries)
+				if s.cached.State.Recoveries != 1 {
+					t.Errorf("%d recoveries were counted", s.cached.State.Recoveries)
 				}
 			}
 		})
@@ -116,7 +117,7 @@ func TestTrial07LiveOwner(t *testing.T) {
 	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
 	lock := openLock(t, dir)
 	lock.lock(t)
-	if _, err := lock.file.WriteAt(encodeRecord(newOwner(token{9}, systemClock{}.Now())), 0); err != nil {
+	if _, err := lock.file.WriteAt(disk.EncodeOwner(disk.NewOwner(disk.Token{9}, systemClock{}.Now())), 0); err != nil {
 		t.Fatal(err)
 	}
 	before := lock.record(t)
@@ -200,7 +201,7 @@ func TestTrial09KilledWithClaims(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if left, err := os.ReadDir(filepath.Join(dir, namespaceDir, holdersDir)); err != nil || len(left) != 1 {
+	if left, err := os.ReadDir(filepath.Join(dir, disk.NamespaceDir, disk.HoldersDir)); err != nil || len(left) != 1 {
 		t.Errorf("holders/ has %v (%v), want our own only", left, err)
 	}
 }
@@ -211,11 +212,11 @@ func TestTrial15FailedSync(t *testing.T) {
 	s, w := counted(t)
 	for i, match := range []func(op fsguard.Op, path string) bool{
 		func(op fsguard.Op, path string) bool {
-			return op == fsguard.OpSync && strings.HasSuffix(path, payloadFile)
+			return op == fsguard.OpSync && strings.HasSuffix(path, disk.PayloadFile)
 		},
 		isStateSync,
 		func(op fsguard.Op, path string) bool {
-			return op == fsguard.OpSyncDir && strings.HasSuffix(path, objectsDir)
+			return op == fsguard.OpSyncDir && strings.HasSuffix(path, disk.ObjectsDir)
 		},
 	} {
 		w.Arm(crashtest.FailMatching(match, unix.EIO, 1))

@@ -9,9 +9,10 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/v2/internal/disk"
 )
 
-func isCommit(path string) bool { return filepath.Base(path) == stateFile }
+func isCommit(path string) bool { return filepath.Base(path) == disk.StateFile }
 
 // Every kind of commit whose last sync fails, whether it had made the rename durable or
 // not. The process is told and goes on: it asks Resolve, and calls again what did not

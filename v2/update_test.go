@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // An update that writes no payload works on a full disk.
@@ -56,7 +57,7 @@ func TestUpdateNeedsRoomOnAFullDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newFullStore(t, Options{MinFreeBytes: -1})
 			f.disk.SetFree(0)
-			before := f.disk.ReadRaw(inSim(stateFile))
+			before := f.disk.ReadRaw(inSim(disk.StateFile))
 			ack, other := queue.AckChange{Receipt: f.held[0]}, fullChanges[name](f.held[1])
 			for _, changes := range [][]queue.Change{{other}, {ack, other}, {other, ack}} {
 				_, err := f.Update(t.Context(), changes...)
@@ -64,7 +65,7 @@ func TestUpdateNeedsRoomOnAFullDisk(t *testing.T) {
 					t.Errorf("%d changes: %v, want ErrFull", len(changes), err)
 				}
 			}
-			if after := f.disk.ReadRaw(inSim(stateFile)); string(after) != string(before) || !f.hasReserve() {
+			if after := f.disk.ReadRaw(inSim(disk.StateFile)); string(after) != string(before) || !f.hasReserve() {
 				t.Errorf("a refused update left a trace; reserve %v", f.hasReserve())
 			}
 			mustDo(t, second(f.Update(t.Context(), ack)))

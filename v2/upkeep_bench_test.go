@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A collection of a hundred thousand orphans of 1 KiB beside a thousand messages: how many
@@ -32,10 +33,10 @@ func BenchmarkCollect(b *testing.B) {
 		}
 		payload := make([]byte, 1<<10)
 		for i := range orphans {
-			var t token
+			var t disk.Token
 			binary.BigEndian.PutUint64(t[:], uint64(i+1)*0x9e3779b97f4a7c15)
-			at := filepath.Join(dir, namespaceDir, objectsDir, t.String())
-			mustDo(b, os.Mkdir(at, 0o700), os.WriteFile(filepath.Join(at, payloadFile), payload, 0o600))
+			at := filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, t.String())
+			mustDo(b, os.Mkdir(at, 0o700), os.WriteFile(filepath.Join(at, disk.PayloadFile), payload, 0o600))
 		}
 		b.StartTimer()
 		r, err := s.Collect(b.Context(), CollectOptions{})

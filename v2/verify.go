@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // VerifyOptions shape a Verify.
@@ -129,7 +130,7 @@ func (s *Store) verify(ctx context.Context, o VerifyOptions) (Report, error) {
 		}
 		return x.report, nil
 	}
-	return Report{}, fmt.Errorf("%s changed during each of %d readings: %w", stateFile, maxReadings, ErrBusy)
+	return Report{}, fmt.Errorf("%s changed during each of %d readings: %w", disk.StateFile, maxReadings, ErrBusy)
 }
 
 // VerifyDir verifies a store that may be too corrupt to open: then the corruption
@@ -150,7 +151,7 @@ func corruptReport(err error) Report {
 	fault := Fault{Code: "state", Reason: err.Error()}
 	var corrupt *CorruptError
 	if errors.As(err, &corrupt) {
-		if fault.File = corrupt.File; fault.File == lockFile {
+		if fault.File = corrupt.File; fault.File == disk.LockFile {
 			fault.Code = "lock"
 		}
 	}
@@ -159,12 +160,12 @@ func corruptReport(err error) Report {
 
 // An inspection is a verification on its way.
 type inspection struct {
-	*held
+	*disk.Snapshot
 	report  Report
 	listed  []string // what lies in objects/
 	parts   []part
-	named   map[token]bool // objects that something refers to, runs included
-	damaged bool           // a run is: what it names is not known
+	named   map[disk.Token]bool // objects that something refers to, runs included
+	damaged bool                // a run is: what it names is not known
 }
 
 // inspect takes what has to be seen under the lock.
@@ -173,17 +174,17 @@ func inspect(v *view) (*inspection, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &inspection{held: h, named: map[token]bool{}}
-	if err := x.look(v.pins, h.st); err != nil {
+	x := &inspection{Snapshot: h, named: map[disk.Token]bool{}}
+	if err := x.look(v.pins, h.State); err != nil {
 		x.end()
 		return nil, err
 	}
 	return x, nil
 }
 
-func (x *inspection) look(p *pins, st *state) error {
+func (x *inspection) look(p *disk.Handles, st *disk.State) error {
 	x.report = Report{
-		Faults: []Fault{}, Orphaned: []Orphan{}, Store: st.store.String(), Revision: st.revision, Confirmed: x.settled, Owner: x.owner,
+		Faults: []Fault{}, Orphaned: []Orphan{}, Store: st.Store.String(), Revision: st.Revision, Confirmed: x.Confirmed, Owner: x.Owner,
 	}
 	if err := verifyNamespace(p, &x.report); err != nil {
 		return err
@@ -192,13 +193,13 @@ func (x *inspection) look(p *pins, st *state) error {
 		return err
 	}
 	var err error
-	x.listed, err = p.objects.ReadDir()
+	x.listed, err = p.Objects.ReadDir()
 	return err
 }
 
 func (x *inspection) end() {
 	if x != nil {
-		x.release()
+		x.Release()
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // mustHaveNoOrphans asks the status, which finds orphans by itself.
@@ -29,7 +30,7 @@ func mustHaveNoOrphans(t *testing.T, s *Store) {
 // objectsAreFree reports whether a collection could begin.
 func objectsAreFree(t *testing.T, dir string) bool {
 	t.Helper()
-	d, err := fsguard.OS().OpenRoot(filepath.Join(dir, namespaceDir, objectsDir))
+	d, err := fsguard.OS().OpenRoot(filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir))
 	mustDo(t, err)
 	defer d.Close()
 	free, err := d.TryLock(fsguard.Exclusive)
@@ -100,13 +101,13 @@ func TestVerifyBesideWork(t *testing.T) {
 func TestVerifyInParallel(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	big := func(i int) queue.Message {
-		return queue.Message{ID: fmt.Sprintf("big%d", i), Payload: fmt.Appendf(nil, `"%d%s"`, i, strings.Repeat("x", 2*smallPayload))}
+		return queue.Message{ID: fmt.Sprintf("big%d", i), Payload: fmt.Appendf(nil, `"%d%s"`, i, strings.Repeat("x", 2*disk.SmallPayload))}
 	}
 	for i := range 12 {
 		mustEnqueue(t, s, "mail", big(i))
 	}
 	for _, i := range []int{3, 7, 8} {
-		path := filepath.Join(dir, namespaceDir, objectsDir, objectOf(t, dir, fmt.Sprint("big", i)), payloadFile)
+		path := filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, objectOf(t, dir, fmt.Sprint("big", i)), disk.PayloadFile)
 		text := mustRead(t, path)
 		defer func() { mustDo(t, os.WriteFile(path, text, 0o600)) }()
 		mustDo(t, os.WriteFile(path, text[:100], 0o600))
@@ -163,13 +164,13 @@ func TestVerifyCounts(t *testing.T) {
 	i := mustImport(t, s, "old", namedToken("import"))
 
 	at := func(names ...string) string {
-		return filepath.Join(append([]string{dir, namespaceDir}, names...)...)
+		return filepath.Join(append([]string{dir, disk.NamespaceDir}, names...)...)
 	}
 	older := namedToken("older").String()
-	mustDo(t, os.Mkdir(at(objectsDir, older), 0o700), os.WriteFile(at(objectsDir, older, payloadFile), make([]byte, 77), 0o600),
-		os.WriteFile(at(stateTemp(namedToken("x"))), []byte("cut o"), 0o600))
+	mustDo(t, os.Mkdir(at(disk.ObjectsDir, older), 0o700), os.WriteFile(at(disk.ObjectsDir, older, disk.PayloadFile), make([]byte, 77), 0o600),
+		os.WriteFile(at(disk.StateTemp(namedToken("x"))), []byte("cut o"), 0o600))
 	age := time.Unix(1_700_000_000, 0).UTC()
-	mustDo(t, os.Chtimes(at(objectsDir, older), age, age))
+	mustDo(t, os.Chtimes(at(disk.ObjectsDir, older), age, age))
 
 	r, err := s.Verify(ctx, VerifyOptions{})
 	if err != nil || !r.OK || r.Messages != 3 || r.Processing != 2 || r.Overdue != 1 || r.Failed != 1 || r.OpenImports != 1 ||
@@ -182,7 +183,7 @@ func TestVerifyCounts(t *testing.T) {
 	if len(r.Orphaned) != 2 || r.Orphaned[0] != (Orphan{older, 77, age}) || !r.Orphaned[1].Modified.After(age) || r.Orphaned[1].Bytes != 13 {
 		t.Errorf("orphaned: %+v", r.Orphaned)
 	}
-	mustDo(t, i.Abandon(ctx), os.Remove(at(stateTemp(namedToken("x")))))
+	mustDo(t, i.Abandon(ctx), os.Remove(at(disk.StateTemp(namedToken("x")))))
 }
 
 // A look without the lock that a commit overtakes is taken again, for a collection may have
@@ -194,7 +195,7 @@ func TestHoldWithoutTheLock(t *testing.T) {
 		return s.glance(func(v *view) error {
 			meanwhile()
 			h, err := v.hold()
-			h.release()
+			h.Release()
 			return err
 		})
 	}
@@ -202,7 +203,7 @@ func TestHoldWithoutTheLock(t *testing.T) {
 	if err := hold(func() { mustEnqueue(t, s, "mail", small("b")) }); !errors.Is(err, errMoved) {
 		t.Errorf("overtaken: %v", err)
 	}
-	d, err := fsguard.OS().OpenRoot(filepath.Join(dir, namespaceDir, objectsDir))
+	d, err := fsguard.OS().OpenRoot(filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir))
 	mustDo(t, err)
 	defer d.Close()
 	mustDo(t, d.Lock(fsguard.Exclusive))

@@ -11,18 +11,18 @@ import (
 	"slices"
 	"time"
 
-	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // verifyNamespace looks at every name beside the objects.
-func verifyNamespace(p *pins, report *Report) error {
-	names, err := p.space.ReadDir()
+func verifyNamespace(p *disk.Handles, report *Report) error {
+	names, err := p.Namespace.ReadDir()
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		info, err := p.space.Lstat(name)
+		info, err := p.Namespace.Lstat(name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // a look without the lock can see a temp go
 		}
@@ -30,25 +30,25 @@ func verifyNamespace(p *pins, report *Report) error {
 			return err
 		}
 		switch {
-		case name == objectsDir, name == holdersDir:
+		case name == disk.ObjectsDir, name == disk.HoldersDir:
 			if !info.Mode.IsDir() {
 				report.fault("file", name, "is not a directory")
 			}
-		case name == formatFile, name == stateFile, isReserve(name):
+		case name == disk.FormatFile, name == disk.StateFile, disk.IsReserve(name):
 			if !info.Plain() {
 				report.fault("file", name, "is not a plain file with one link")
 			}
-		case name == lockFile:
-			var buf [recordSize + 1]byte // what is there is read: a size may be said wrong
-			n, err := readFull(p.lock, buf[:], 0)
+		case name == disk.LockFile:
+			var buf [disk.RecordSize + 1]byte // what is there is read: a size may be said wrong
+			n, err := disk.ReadFull(p.Lock, buf[:], 0)
 			if err != nil && !errors.Is(err, io.EOF) {
 				return err
 			}
-			if !info.Plain() || n != recordSize {
-				report.fault("lock", name, fmt.Sprintf("is not a plain file of %d bytes", recordSize))
+			if !info.Plain() || n != disk.RecordSize {
+				report.fault("lock", name, fmt.Sprintf("is not a plain file of %d bytes", disk.RecordSize))
 			}
 		default:
-			if isTemp(name) {
+			if disk.IsTemp(name) {
 				report.Temps++
 				report.TempBytes += info.Size
 			} else {
@@ -71,17 +71,17 @@ func (x *inspection) weighOrphans() error {
 		return nil
 	}
 	for _, name := range x.listed {
-		if tok, ok := parseToken(name); ok && x.named[tok] {
+		if tok, ok := disk.ParseToken(name); ok && x.named[tok] {
 			continue
 		}
-		info, err := x.objects.Lstat(name)
+		info, err := x.Objects.Lstat(name)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		size, err := orphanBytes(x.objects, name)
+		size, err := orphanBytes(x.Objects, name)
 		if err != nil {
 			return err
 		}
@@ -94,36 +94,18 @@ func (x *inspection) weighOrphans() error {
 	return nil
 }
 
-// objectsOf returns every object that st refers to. It reads all its messages.
-func objectsOf(st *state) (map[token]bool, error) {
-	segments, err := st.indexObjects()
-	if err != nil {
-		return nil, err
-	}
-	named := map[token]bool{}
-	for name := range segments {
-		named[name] = true
-	}
-	return named, st.view(func(tx *core.Tx) error {
-		for m := range tx.Messages {
-			named[refOf(m.Payload).object] = true
-		}
-		return nil
-	})
-}
-
 // orphans counts the objects that nothing refers to, and their bytes.
-func orphans(h *held, names []string) (count, bytes int64, err error) {
-	named, err := objectsOf(h.st)
+func orphans(h *disk.Snapshot, names []string) (count, bytes int64, err error) {
+	named, err := disk.ReferencedObjects(h.State)
 	if err != nil {
 		return 0, 0, err
 	}
 	for _, name := range names {
-		if tok, ok := parseToken(name); ok && named[tok] {
+		if tok, ok := disk.ParseToken(name); ok && named[tok] {
 			continue
 		}
 		count++
-		size, err := orphanBytes(h.objects, name)
+		size, err := orphanBytes(h.Objects, name)
 		if err != nil {
 			return 0, 0, err
 		}
@@ -141,7 +123,7 @@ func orphanBytes(objects fsguard.Dir, name string) (size int64, err error) {
 		return 0, err
 	}
 	defer d.Close()
-	for _, file := range []string{payloadFile, indexFile} {
+	for _, file := range []string{disk.PayloadFile, disk.IndexFile} {
 		info, err := d.Lstat(file)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

@@ -11,11 +11,12 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A part is where the payload of one message lies.
 type part struct {
-	object    token
+	object    disk.Token
 	off, size int64
 	sum       uint32
 	queue, id string
@@ -28,19 +29,19 @@ func comparePlaces(a, b part) int {
 // gather checks the index and lists the payloads. If the index is damaged, it
 // reports faults and the list is incomplete.
 func (x *inspection) gather() error {
-	errs := x.st.tree.Check()
+	errs := x.State.Tree.Check()
 	if errs == nil {
-		errs = append(errs, x.st.view(x.gatherMessages))
+		errs = append(errs, x.State.View(x.gatherMessages))
 	}
 	for _, err := range errs {
-		if err = indexError(err); !isDamage(err) {
+		if err = disk.IndexError(err); !isDamage(err) {
 			return err
 		}
 		x.damaged = true
 		if c, ok := errors.AsType[*CorruptError](err); ok {
 			x.report.fault("index", c.File, c.Reason)
 		} else {
-			x.report.fault("index", objectsDir, err.Error())
+			x.report.fault("index", disk.ObjectsDir, err.Error())
 		}
 	}
 	return nil
@@ -48,7 +49,7 @@ func (x *inspection) gather() error {
 
 func (x *inspection) gatherMessages(tx *core.Tx) error {
 	r := &x.report
-	segments, err := x.st.indexObjects()
+	segments, err := x.State.IndexObjects()
 	if err != nil {
 		return err
 	}
@@ -62,9 +63,9 @@ func (x *inspection) gatherMessages(tx *core.Tx) error {
 		}
 	})
 	for m := range tx.Messages {
-		p := refOf(m.Payload)
-		x.parts = append(x.parts, part{p.object, p.off, p.size, p.sum, strings.Clone(m.Queue), strings.Clone(m.ID)})
-		x.named[p.object] = true
+		p := disk.RefOf(m.Payload)
+		x.parts = append(x.parts, part{p.Object, p.Offset, p.Size, p.Sum, strings.Clone(m.Queue), strings.Clone(m.ID)})
+		x.named[p.Object] = true
 		if m.State == queue.Failed {
 			r.Failed++
 			if at := time.UnixMilli(m.FailedAt).UTC(); r.OldestFailed == nil || at.Before(*r.OldestFailed) {
@@ -75,7 +76,7 @@ func (x *inspection) gatherMessages(tx *core.Tx) error {
 		r.Messages++
 		if m.State == queue.Processing {
 			r.Processing++
-			if m.Lease.Expired(x.now) {
+			if m.Lease.Expired(x.Now) {
 				r.Overdue++
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // aloneBytes is how many payload bytes one goroutine reads sooner than others are started.
@@ -55,8 +56,8 @@ func (x *inspection) read(ctx context.Context, o VerifyOptions) error {
 }
 
 // payloadPath names an object's file in errors.
-func payloadPath(object token) string {
-	return objectsDir + "/" + object.String() + "/" + payloadFile
+func payloadPath(object disk.Token) string {
+	return disk.ObjectsDir + "/" + object.String() + "/" + disk.PayloadFile
 }
 
 // A damage says why the payload of a part cannot be delivered.
@@ -99,8 +100,8 @@ func (r *reading) take(ctx context.Context) (parts []int) {
 
 // work reads objects until there is no more. Each worker has one open at a time.
 func (r *reading) work(ctx context.Context) {
-	file := &payloads{objects: r.x.objects}
-	defer file.close()
+	file := &disk.PayloadReader{Objects: r.x.Objects}
+	defer file.Close()
 	for parts := r.take(ctx); len(parts) > 0; parts = r.take(ctx) {
 		for _, i := range parts {
 			if !r.note(i, r.x.parts[i].size, file) {
@@ -111,7 +112,7 @@ func (r *reading) work(ctx context.Context) {
 }
 
 // note reads one part and notes what came of it. False: it could not be read.
-func (r *reading) note(i int, size int64, file *payloads) bool {
+func (r *reading) note(i int, size int64, file *disk.PayloadReader) bool {
 	why, err := r.x.parts[i].admit(file)
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -133,7 +134,7 @@ func (r *reading) note(i int, size int64, file *payloads) bool {
 const wholePayload = 1 << 20
 
 // admit reads a payload as a claim would, and its JSON again. A long one it reads in pieces.
-func (p *part) admit(file *payloads) (damage string, err error) {
+func (p *part) admit(file *disk.PayloadReader) (damage string, err error) {
 	if p.size > wholePayload {
 		damage, err = p.admitPieces(file)
 	} else {
@@ -146,8 +147,8 @@ func (p *part) admit(file *payloads) (damage string, err error) {
 }
 
 // read gives the payload if nothing is wrong with it.
-func (p *part) read(file *payloads) (payload []byte, damage string, err error) {
-	payload, damage, err = file.read(&ref{object: p.object, off: p.off, size: p.size, sum: p.sum})
+func (p *part) read(file *disk.PayloadReader) (payload []byte, damage string, err error) {
+	payload, damage, err = file.Read(&disk.Ref{Object: p.object, Offset: p.off, Size: p.size, Sum: p.sum})
 	if err != nil || damage != "" {
 		return nil, damage, err
 	}
@@ -159,15 +160,15 @@ func (p *part) read(file *payloads) (payload []byte, damage string, err error) {
 }
 
 // admitPieces is read without the payload in memory.
-func (p *part) admitPieces(file *payloads) (damage string, err error) {
-	if damage, err := file.open(p.object); damage != "" || err != nil {
+func (p *part) admitPieces(file *disk.PayloadReader) (damage string, err error) {
+	if damage, err := file.Open(p.object); damage != "" || err != nil {
 		return damage, err
 	}
 	var sum uint32
 	var json jsonScan
 	valid, buf := true, make([]byte, unpackBuffer)
 	for done := int64(0); done < p.size; {
-		n, err := readFull(file.file, buf[:min(int64(len(buf)), p.size-done)], p.off+done)
+		n, err := disk.ReadFull(file.File, buf[:min(int64(len(buf)), p.size-done)], p.off+done)
 		done += int64(n)
 		switch {
 		case errors.Is(err, io.EOF):
@@ -175,7 +176,7 @@ func (p *part) admitPieces(file *payloads) (damage string, err error) {
 		case err != nil:
 			return "", err
 		}
-		sum = crc32.Update(sum, castagnoli, buf[:n])
+		sum = crc32.Update(sum, disk.Castagnoli, buf[:n])
 		valid = valid && json.write(buf[:n])
 	}
 	switch {

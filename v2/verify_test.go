@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // verifyStore makes a store of three objects: a batch of a, b and c, of which c has
@@ -24,7 +25,7 @@ func verifyStore(t *testing.T) string {
 	s, err := Create(t.Context(), dir, nil)
 	mustDo(t, err)
 	mustEnqueue(t, s, "mail", small("a"), small("b"), small("c"))
-	mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: []byte(`"` + strings.Repeat("x", 2*smallPayload) + `"`)})
+	mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: []byte(`"` + strings.Repeat("x", 2*disk.SmallPayload) + `"`)})
 	mustEnqueue(t, s, "mail", small("gone"))
 	for id, settle := range map[string]func(r queue.Receipt) error{
 		"c":    func(r queue.Receipt) error { return second(s.Fail(t.Context(), r, queue.FailOptions{})) },
@@ -213,10 +214,10 @@ func verified(t *testing.T, dir string, want []Fault, check func(Report) bool) {
 func TestVerifyHardLink(t *testing.T) {
 	dir, at := copyOf(t, verifyStore(t))
 	big := objectOf(t, dir, "big")
-	mustDo(t, os.Link(at(objectsDir, big, payloadFile), dir+"-link"), os.Link(at(reserveFile), dir+"-reserve"))
+	mustDo(t, os.Link(at(disk.ObjectsDir, big, disk.PayloadFile), dir+"-link"), os.Link(at(disk.ReserveFile), dir+"-reserve"))
 	verified(t, dir, []Fault{
-		{Code: "payload", File: objectsDir + "/" + big + "/" + payloadFile, Queue: "mail", ID: "big", Reason: "hard link"},
-		{Code: "file", File: reserveFile, Reason: "one link"},
+		{Code: "payload", File: disk.ObjectsDir + "/" + big + "/" + disk.PayloadFile, Queue: "mail", ID: "big", Reason: "hard link"},
+		{Code: "file", File: disk.ReserveFile, Reason: "one link"},
 	}, nil)
 }
 
@@ -227,7 +228,7 @@ func TestVerifyThatCannotRead(t *testing.T) {
 			d, s := simStore(t, nil)
 			mustEnqueue(t, s, "mail", small("a"))
 			w := crashtest.Wrap(d.Process(), crashtest.FailMatching(func(o fsguard.Op, path string) bool {
-				return o == op && strings.Contains(path, objectsDir+"/")
+				return o == op && strings.Contains(path, disk.ObjectsDir+"/")
 			}, errno, 0))
 			r, err := VerifyDir(t.Context(), simDir, &Options{fs: w}, VerifyOptions{})
 			if !errors.Is(err, errno) || r.OK || len(r.Faults) > 0 {

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // waitKeyed gives a message with a key.
@@ -228,8 +229,8 @@ func TestWaitOnAnUnsettledStore(t *testing.T) {
 							wait = waits()
 							sc.parked(t, wait...)
 						}
-						dead := newOwner(namedToken("dead"), sc.clock.Now())
-						sc.disk.WriteRaw(inSim(lockFile), encodeRecord(dead))
+						dead := disk.NewOwner(namedToken("dead"), sc.clock.Now())
+						sc.disk.WriteRaw(inSim(disk.LockFile), disk.EncodeOwner(dead))
 						if parkedBefore {
 							sc.wake.all()
 						} else {
@@ -273,7 +274,7 @@ func TestWaitForLookingOnly(t *testing.T) {
 		mustDo(t, err)
 		defer look.Close()
 		ops.Arm(crashtest.Plan{})
-		held, err := acquire(writer.pins, fsguard.Exclusive)
+		held, err := disk.Acquire(writer.pins, fsguard.Exclusive)
 		mustDo(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		empty := wakeGo(func() error { return second(look.Wait(ctx, queue.WaitOptions{Queues: []string{"mail"}})) })
@@ -286,7 +287,7 @@ func TestWaitForLookingOnly(t *testing.T) {
 			return second(look.Wait(t.Context(), queue.WaitOptions{Queues: []string{"busy"}, Message: "a"}))
 		})
 		synctest.Wait()
-		held.release()
+		held.Release()
 		sc.parked(t, busy)
 		mustDo(t, sc.Ack(t.Context(), r))
 		sc.pass(t, pollWithoutEvents)

@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A waker wakes the calls of one handle that wait for a change of the store. The
@@ -47,13 +48,13 @@ type waker struct {
 // parked is one call that waits.
 type parked struct {
 	told   chan struct{} // of capacity 1: look again
-	commit token         // why: that commit; zero: for another reason, or several
+	commit disk.Token    // why: that commit; zero: for another reason, or several
 	last   sight
 }
 
 // A sight is what a look saw.
 type sight struct {
-	commit token        // of the committed state
+	commit disk.Token   // of the committed state
 	file   fsguard.Info // state.json
 	young  bool         // the file had only just been made
 	next   int64        // when a message becomes due, Unix milliseconds; 0: never by itself
@@ -61,7 +62,7 @@ type sight struct {
 
 func newWaker(s *Store) *waker {
 	return &waker{
-		fs: s.fs, clock: s.clock, space: filepath.Join(s.dir, namespaceDir), pollOff: s.opts.pollOff,
+		fs: s.fs, clock: s.clock, space: filepath.Join(s.dir, disk.NamespaceDir), pollOff: s.opts.pollOff,
 		arming: make(chan struct{}, 1), waiters: map[*parked]bool{}, shut: make(chan struct{}),
 	}
 }
@@ -122,10 +123,10 @@ func (w *waker) close() {
 }
 
 // all lets every waiter look again.
-func (w *waker) all() { w.committed(token{}) }
+func (w *waker) all() { w.committed(disk.Token{}) }
 
 // committed lets every waiter look again that has not seen that commit.
-func (w *waker) committed(commit token) {
+func (w *waker) committed(commit disk.Token) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for p := range w.waiters {
@@ -134,13 +135,13 @@ func (w *waker) committed(commit token) {
 }
 
 // tell is called under waker.mu.
-func (p *parked) tell(commit token) {
+func (p *parked) tell(commit disk.Token) {
 	select {
 	case p.told <- struct{}{}:
 		p.commit = commit
 	default:
 		if p.commit != commit {
-			p.commit = token{}
+			p.commit = disk.Token{}
 		}
 	}
 }

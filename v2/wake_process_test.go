@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 func init() {
@@ -287,7 +288,7 @@ func TestWaitMeetsAMovedStore(t *testing.T) {
 	two := byEvent(t, dir, Open)
 	wait := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
 	looked(two, 1)
-	space := filepath.Join(dir, namespaceDir)
+	space := filepath.Join(dir, disk.NamespaceDir)
 	mustDo(t, os.Rename(space, space+"-moved")) // the directory that is watched
 	refusal(t, "a wait", <-wait, ErrReplaced, "")
 	mustDo(t, os.Rename(space+"-moved", space), s.Close())

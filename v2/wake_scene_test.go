@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A wakeFS is a filesystem whose watches are in the test's hand.
@@ -33,7 +34,7 @@ func (f *wakeFS) Watch(dir, name string) (fsguard.Watch, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if dir != inSim() || name != stateFile {
+	if dir != inSim() || name != disk.StateFile {
 		return nil, errors.New("a watch of something else than state.json")
 	}
 	if f.tried++; f.refuse != nil {

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // Every commit of a handle wakes who waits on it, with no watch and no poll, and each
@@ -46,7 +47,7 @@ func TestCommitsWake(t *testing.T) {
 		}, func(ctx context.Context, sc *wakeScene, _ queue.Receipt) error { return sc.Resume(ctx, "mail") }, true},
 		{"recovery", func(t *testing.T, sc *wakeScene) queue.Receipt { return queue.Receipt{} },
 			func(ctx context.Context, sc *wakeScene, _ queue.Receipt) error {
-				sc.disk.WriteRaw(inSim(lockFile), encodeRecord(newOwner(namedToken("dead"), sc.clock.Now())))
+				sc.disk.WriteRaw(inSim(disk.LockFile), disk.EncodeOwner(disk.NewOwner(namedToken("dead"), sc.clock.Now())))
 				return second(sc.Recover(ctx))
 			}, false},
 	} {
@@ -207,19 +208,19 @@ func TestToldBeforeParking(t *testing.T) {
 	one, two := namedToken("one"), namedToken("two")
 	for _, c := range []struct {
 		name string
-		told []token
-		saw  token
+		told []disk.Token
+		saw  disk.Token
 		want bool // it looks again
 	}{
 		{"nothing", nil, one, false},
-		{"the commit that it saw", []token{one}, one, false},
-		{"the same one twice", []token{one, one}, one, false},
-		{"another commit", []token{two}, one, true},
-		{"that commit and another", []token{one, two}, one, true},
-		{"another and then that", []token{two, one}, one, true},
-		{"an event", []token{{}}, one, true},
-		{"an event and that commit", []token{{}, one}, one, true},
-		{"that commit and an event", []token{one, {}}, one, true},
+		{"the commit that it saw", []disk.Token{one}, one, false},
+		{"the same one twice", []disk.Token{one, one}, one, false},
+		{"another commit", []disk.Token{two}, one, true},
+		{"that commit and another", []disk.Token{one, two}, one, true},
+		{"another and then that", []disk.Token{two, one}, one, true},
+		{"an event", []disk.Token{{}}, one, true},
+		{"an event and that commit", []disk.Token{{}, one}, one, true},
+		{"that commit and an event", []disk.Token{one, {}}, one, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			bubble(t, Options{pollOff: true}, func(t *testing.T, sc *wakeScene) {

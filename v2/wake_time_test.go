@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // wakeLater gives a message that is due after so long by the scene's clock.
@@ -201,7 +202,7 @@ func TestCloseReleasesWaits(t *testing.T) {
 			}))
 		}
 		sc.parked(t, waits...)
-		held, err := acquire(sc.other(t).pins, fsguard.Exclusive) // the next look waits for the lock
+		held, err := disk.Acquire(sc.other(t).pins, fsguard.Exclusive) // the next look waits for the lock
 		mustDo(t, err)
 		synctest.Wait()
 		sc.wake.all()
@@ -221,7 +222,7 @@ func TestCloseReleasesWaits(t *testing.T) {
 		if _, n := sc.fs.last(); n != 1 {
 			t.Error("a closed store makes a watch")
 		}
-		held.release()
+		held.Release()
 		mustDo(t, sc.Close())
 	})
 }

@@ -7,24 +7,25 @@ import (
 	"io/fs"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 // A writing is everything that one commit has put on the disk before its commit point.
 type writing struct {
-	p       *pins
-	temp    string   // the name of the file that becomes state.json
-	file    unsynced // that file
-	made    []object
-	open    []unsynced
+	p       *disk.Handles
+	temp    string        // the name of the file that becomes state.json
+	file    disk.Unsynced // that file
+	made    []disk.Object
+	open    []disk.Unsynced
 	targets []fsguard.Syncer
 	syncs   int // that succeeded
 
 }
 
 // write creates the objects and the temporary state file, without syncing them.
-func (w *writing) write(objects []object, state []byte) error {
+func (w *writing) write(objects []disk.Object, state []byte) error {
 	for _, o := range objects {
-		u, err := writeObject(w.p.objects, o)
+		u, err := disk.WriteObject(w.p.Objects, o)
 		if !errors.Is(err, fs.ErrExist) { // else it is another's
 			w.made = append(w.made, o)
 		}
@@ -32,25 +33,25 @@ func (w *writing) write(objects []object, state []byte) error {
 		if err != nil {
 			return err
 		}
-		w.targets = append(w.targets, u.file, u.dir)
+		w.targets = append(w.targets, u.File, u.Dir)
 	}
 	if len(objects) > 0 {
-		w.targets = append(w.targets, w.p.objects)
+		w.targets = append(w.targets, w.p.Objects)
 	}
 	var err error
-	if w.file.file, err = w.p.space.Create(w.temp); err != nil {
+	if w.file.File, err = w.p.Namespace.Create(w.temp); err != nil {
 		return err
 	}
-	w.targets = append(w.targets, w.file.file)
-	_, err = w.file.file.WriteAt(state, 0)
+	w.targets = append(w.targets, w.file.File)
+	_, err = w.file.File.WriteAt(state, 0)
 	return err
 }
 
 // sync makes durable what was written.
 func (w *writing) sync(s *Store) error {
 	if err := s.fs.SyncAll(w.targets...); err != nil {
-		w.p.spent = true
-		return syncError(err)
+		w.p.Poisoned = true
+		return disk.SyncError(err)
 	}
 	w.syncs += len(w.targets)
 	return nil
@@ -58,7 +59,7 @@ func (w *writing) sync(s *Store) error {
 
 func (w *writing) closeObjects() {
 	for _, u := range w.open {
-		u.close()
+		u.Close()
 	}
 	w.open = nil
 }
@@ -66,10 +67,10 @@ func (w *writing) closeObjects() {
 // drop takes back what was written before a commit point that did not come. What cannot
 // be removed stays: temps go with Recover, objects are orphans.
 func (w *writing) drop() {
-	w.file.close()
+	w.file.Close()
 	w.closeObjects()
-	_ = w.p.space.Remove(w.temp)
+	_ = w.p.Namespace.Remove(w.temp)
 	for _, o := range w.made {
-		dropObject(w.p.objects, o.name, o.file)
+		disk.RemoveObject(w.p.Objects, o.Name, o.File)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package disk
 
 import (
 	"bytes"
@@ -30,21 +30,21 @@ const (
 
 	recordsStart = `,"records":[` + "\n"
 
-	// maxStateBytes limits state.json. Only a write buffer that cannot be
+	// MaxStateBytes limits state.json. Only a write buffer that cannot be
 	// flushed, because the disk is full, comes near it.
-	maxStateBytes = 64 << 20
+	MaxStateBytes = 64 << 20
 )
 
 // identity is the content of format.json.
 type identity struct {
 	Protocol string `json:"protocol"`
 	Version  int    `json:"version"`
-	Store    token  `json:"store"`
+	Store    Token  `json:"store"`
 }
 
 // header is the first line of state.json.
 type header struct {
-	Commit token `json:"commit"`
+	Commit Token `json:"commit"`
 	identity
 	Revision   uint64          `json:"revision,string"`
 	Features   []string        `json:"features"`
@@ -55,7 +55,7 @@ type header struct {
 }
 
 type storedOutcome struct {
-	Commit   token  `json:"commit"`
+	Commit   Token  `json:"commit"`
 	Revision uint64 `json:"revision,string"`
 }
 
@@ -68,61 +68,63 @@ func mustMarshal(v any) []byte {
 	return text
 }
 
-func encodeFormat(store token) []byte {
+// EncodeFormat returns the content of format.json.
+func EncodeFormat(store Token) []byte {
 	return append(mustMarshal(identity{protocol, version, store}), '\n')
 }
 
-// decodeFormat returns the store ID in format.json. Errors are *CorruptError.
-func decodeFormat(text []byte) (token, error) {
+// DecodeFormat returns the store ID in format.json. Errors are *CorruptError.
+func DecodeFormat(text []byte) (Token, error) {
 	var id identity
 	err := json.Unmarshal(text, &id, strictJSON)
-	if err == nil && !bytes.Equal(text, encodeFormat(id.Store)) {
+	if err == nil && !bytes.Equal(text, EncodeFormat(id.Store)) {
 		err = errors.New("not in canonical form")
 	}
 	if err != nil {
-		return token{}, diagnose(formatFile, text, err)
+		return Token{}, diagnose(FormatFile, text, err)
 	}
 	return id.Store, nil
 }
 
-// stateHead returns the first bytes of the state's file. They identify it.
-func stateHead(st *state) []byte {
+// StateHead returns the first bytes of the state's file. They identify it.
+func StateHead(st *State) []byte {
 	return fmt.Appendf(nil, `{"commit":"%s","protocol":"%s","version":%d,"store":"%s","revision":"%d","features":["%s"],`,
-		st.commit, protocol, version, st.store, st.revision, indexFeature)
+		st.Commit, protocol, version, st.Store, st.Revision, indexFeature)
 }
 
-func stateTrailer(body []byte, commit token) string {
-	return fmt.Sprintf(`],"sum":%d,"end":"%s"}`+"\n", checksum(body), commit)
+// StateTrailer returns the last line of a state.json that starts with body.
+func StateTrailer(body []byte, commit Token) string {
+	return fmt.Sprintf(`],"sum":%d,"end":"%s"}`+"\n", Checksum(body), commit)
 }
 
-// encodeState returns the content of state.json. It may reuse buf.
-func encodeState(buf []byte, st *state) ([]byte, error) {
+// EncodeState returns the content of state.json. It may reuse buf.
+func EncodeState(buf []byte, st *State) ([]byte, error) {
 	h := header{
-		Commit: st.commit, identity: identity{protocol, version, st.store}, Revision: st.revision,
-		Features: []string{indexFeature}, Settings: st.settings, Recoveries: st.recoveries, Levels: st.tree.Levels(),
+		Commit: st.Commit, identity: identity{protocol, version, st.Store}, Revision: st.Revision,
+		Features: []string{indexFeature}, Settings: st.Settings, Recoveries: st.Recoveries, Levels: st.Tree.Levels(),
 	}
-	for _, o := range st.resolved {
-		h.Resolved = append(h.Resolved, storedOutcome{o.commit, o.revision})
+	for _, o := range st.Resolved {
+		h.Resolved = append(h.Resolved, storedOutcome{o.Commit, o.Revision})
 	}
 	text := append(buf[:0], bytes.TrimSuffix(mustMarshal(h), []byte("}"))...)
-	text, err := st.tree.AppendBuffer(append(text, recordsStart...))
+	text, err := st.Tree.AppendBuffer(append(text, recordsStart...))
 	if err != nil {
 		return nil, err
 	}
-	return append(text, stateTrailer(text, st.commit)...), nil
+	return append(text, StateTrailer(text, st.Commit)...), nil
 }
 
-// decodeState parses state.json and verifies its checksum. It decodes no record
+// DecodeState parses state.json and verifies its checksum. It decodes no record
 // and reads no segment. Errors are *CorruptError.
-func decodeState(text []byte, r *index.Reader) (*state, error) {
+func DecodeState(text []byte, r *index.Reader) (*State, error) {
 	st, err := parseState(text, r)
 	if err != nil {
-		return nil, diagnose(stateFile, text, err)
+		return nil, diagnose(StateFile, text, err)
 	}
 	return st, nil
 }
 
-func parseState(text []byte, r *index.Reader) (*state, error) {
+func parseState(text []byte, r *index.Reader) (*State, error) {
 	end := bytes.LastIndex(text, []byte("\n]")) + 1
 	first, buffer, ok := bytes.Cut(text[:end], []byte(recordsStart))
 	if !ok {
@@ -132,19 +134,19 @@ func parseState(text []byte, r *index.Reader) (*state, error) {
 	if err := json.Unmarshal(slices.Concat(first, []byte("}")), &h, strictJSON); err != nil {
 		return nil, err
 	}
-	st := &state{commit: h.Commit, store: h.Store, revision: h.Revision, settings: h.Settings, recoveries: h.Recoveries}
+	st := &State{Commit: h.Commit, Store: h.Store, Revision: h.Revision, Settings: h.Settings, Recoveries: h.Recoveries}
 	for _, o := range h.Resolved {
-		st.resolved = append(st.resolved, outcome{o.Commit, o.Revision})
+		st.Resolved = append(st.Resolved, Outcome{o.Commit, o.Revision})
 	}
 	switch {
-	case string(text[end:]) != stateTrailer(text[:end], st.commit):
+	case string(text[end:]) != StateTrailer(text[:end], st.Commit):
 		return nil, errors.New("the checksum or the final commit token does not match")
-	case !bytes.HasPrefix(text, stateHead(st)) || st.revision == 0:
+	case !bytes.HasPrefix(text, StateHead(st)) || st.Revision == 0:
 		return nil, errors.New("the header is not in canonical form")
 	}
-	err := st.settings.check()
+	err := st.Settings.Check()
 	if err == nil {
-		st.tree, err = index.Open(r, h.Levels, string(buffer))
+		st.Tree, err = index.Open(r, h.Levels, string(buffer))
 	}
 	return st, err
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package disk
 
 import (
 	"strings"
@@ -17,10 +17,10 @@ import (
 // blanks it after; see docs/format-v2.md.
 //
 //	{"owner":"TOKEN","pid":123,"host":"phone","boot":"…","since":"2026-01-02T03:04:05.678Z","uncertain":false}     ⏎
-const recordSize = 512
+const RecordSize = 512
 
-// blankRecord is the record of a lock whose last owner finished.
-var blankRecord = strings.Repeat(" ", recordSize-1) + "\n"
+// BlankRecord is the record of a lock whose last owner finished.
+var BlankRecord = strings.Repeat(" ", RecordSize-1) + "\n"
 
 const sinceLayout = "2006-01-02T15:04:05.000Z"
 
@@ -37,16 +37,17 @@ type ownerRecord struct {
 // maxWord limits the host name and the boot ID, so that the record always fits.
 const maxWord = 128
 
-func encodeRecord(o queue.Owner) []byte {
+// EncodeOwner returns the lock file's content for o.
+func EncodeOwner(o queue.Owner) []byte {
 	b := mustMarshal(ownerRecord{
-		cutText(o.Token, tokenChars), int32(o.PID), cutText(o.Host, maxWord), cutText(o.Boot, maxWord),
+		cutText(o.Token, TokenChars), int32(o.PID), cutText(o.Host, maxWord), cutText(o.Boot, maxWord),
 		o.Since.UTC().Format(sinceLayout), o.Uncertain,
 	})
-	return append(b, blankRecord[len(b):]...)
+	return append(b, BlankRecord[len(b):]...)
 }
 
-// cutText gives as much of s as a string of limit bytes holds, escapes counted and
-// quotes not.
+// cutText returns the longest prefix of s that takes at most limit bytes inside
+// a JSON string.
 func cutText(s string, limit int) string {
 	s = strings.ToValidUTF8(s, "\uFFFD")
 	for i, r := range s {
@@ -64,25 +65,25 @@ func cutText(s string, limit int) string {
 	return s
 }
 
-// decodeRecord reads what stands in the lock. blank is true of exactly a blank
-// record. Whatever is neither blank nor exactly what encodeRecord writes gives an
-// owner without a token: somebody was there, and it cannot be read who.
-func decodeRecord(b []byte) (o queue.Owner, blank bool) {
+// DecodeOwner parses the lock file. Content that is neither blank nor valid
+// returns an owner without a token: somebody did not finish, but it is unknown
+// who.
+func DecodeOwner(b []byte) (o queue.Owner, blank bool) {
 	switch {
-	case len(b) != recordSize:
+	case len(b) != RecordSize:
 		return queue.Owner{}, false
-	case string(b) == blankRecord:
+	case string(b) == BlankRecord:
 		return queue.Owner{}, true
 	}
 	var r ownerRecord
 	err := json.Unmarshal(b, &r)
 	since, timeErr := time.Parse(sinceLayout, r.Since)
-	if _, ok := parseToken(r.Owner); !ok || r.PID < 0 || err != nil || timeErr != nil {
+	if _, ok := ParseToken(r.Owner); !ok || r.PID < 0 || err != nil || timeErr != nil {
 		return queue.Owner{}, false
 	}
 	o = queue.Owner{Token: r.Owner, PID: int(r.PID), Host: r.Host, Boot: r.Boot, Since: since, Uncertain: r.Uncertain}
-	// The one spelling, padding included.
-	if string(encodeRecord(o)) != string(b) {
+	// Accept only the canonical form, including its padding.
+	if string(EncodeOwner(o)) != string(b) {
 		return queue.Owner{}, false
 	}
 	return o, false

@@ -1,0 +1,106 @@
+//go:build unix
+
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sys/unix"
+
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
+)
+
+// Package holdfast exports and documents these errors.
+var (
+	ErrNoStore            = needsOperator("no store here")
+	ErrExists             = errors.New("a store is here already")
+	ErrNotEmpty           = errors.New("the directory is not empty")
+	ErrInterruptedInit    = needsOperator("the creation of this store was interrupted")
+	ErrInterruptedRestore = needsOperator("a restore was interrupted here")
+	ErrUnsafe             = needsOperator("not safe to use")
+	ErrFilesystem         = needsOperator("the filesystem is not supported")
+	ErrVersion            = needsOperator("the store needs another version of this program")
+	ErrBusy               = errors.New("the store changes too fast to be read without its lock")
+	ErrCorrupt            = needsOperator("the store is corrupt")
+	ErrBackup             = errors.New("not a whole copy of a store")
+	ErrStaleLock          = needsOperator("the lock's last owner did not finish")
+	ErrReplaced           = needsOperator("the store was moved or replaced while open")
+	ErrDeferred           = errors.New("objects are being read: nothing can be removed now")
+	ErrReadOnly           = needsOperator("the store was opened for looking only")
+)
+
+// CorruptError reports a file that violates the format.
+type CorruptError struct {
+	File   string // relative to the store
+	Offset int64  // -1: not at one place
+	Reason string
+	Err    error // ErrCorrupt or ErrVersion
+}
+
+func (e *CorruptError) Error() string {
+	if e.Offset < 0 {
+		return fmt.Sprintf("%s: %s", e.File, e.Reason)
+	}
+	return fmt.Sprintf("%s: at byte %d: %s", e.File, e.Offset, e.Reason)
+}
+
+func (e *CorruptError) Unwrap() error {
+	if e.Err == nil {
+		return ErrCorrupt
+	}
+	return e.Err
+}
+
+// StaleLockError reports that the lock's last owner did not finish.
+type StaleLockError struct{ Owner queue.Owner }
+
+func (e *StaleLockError) Error() string {
+	return e.Reason() + `; run "holdfast recover", call Store.Recover, or set Options.OnDeadOwner to AutoRecover`
+}
+
+// Reason describes what the lock's last owner left, without the remedy.
+func (e *StaleLockError) Reason() string {
+	o := e.Owner
+	switch {
+	case o.Token == "":
+		return "the lock holds an owner record that cannot be read: its owner died inside a transition"
+	case o.Uncertain:
+		return fmt.Sprintf("the lock's owner (pid %d on %s, since %s) left a commit that may survive or not", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
+	}
+	return fmt.Sprintf("the lock's owner (pid %d on %s, since %s) died inside a transition", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
+}
+
+func (e *StaleLockError) Unwrap() error { return ErrStaleLock }
+
+// needsOperator returns a sentinel that also matches queue.ErrNeedsOperator.
+func needsOperator(text string) error { return &operatorError{text} }
+
+type operatorError struct{ text string }
+
+func (e *operatorError) Error() string { return e.text }
+func (e *operatorError) Unwrap() error { return queue.ErrNeedsOperator }
+
+// SyncError makes the error of a filesystem that cannot sync directories match
+// ErrFilesystem.
+func SyncError(err error) error {
+	var e *fsguard.Error
+	if errors.As(err, &e) && e.Op == fsguard.OpSyncDir && IsAny(err, syncUnsupported...) {
+		return fmt.Errorf("%w: a directory cannot be synced here: %w", err, ErrFilesystem)
+	}
+	return err
+}
+
+// IsAny reports whether err matches one of targets.
+func IsAny(err error, targets ...error) bool {
+	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
+}
+
+// lockUnsupported lists the errors of a filesystem without flock.
+var lockUnsupported = []error{unix.ENOSYS, unix.ENOTSUP, unix.EOPNOTSUPP, unix.EINVAL, unix.ENOLCK}
+
+// syncUnsupported lists the errors of a filesystem that cannot sync a
+// directory.
+var syncUnsupported = []error{unix.ENOSYS, unix.ENOTSUP, unix.EOPNOTSUPP, unix.EINVAL}

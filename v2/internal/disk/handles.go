@@ -1,0 +1,241 @@
+//go:build unix
+
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"example.com/holdfast/internal/fsguard"
+)
+
+// Handles holds the open descriptors of a store. flock belongs to a descriptor,
+// so each Store needs its own.
+type Handles struct {
+	Root      fsguard.Dir
+	Namespace fsguard.Dir
+	Objects   fsguard.Dir
+	Format    fsguard.File // the turnstile
+	Lock      fsguard.File // the transfer lock
+
+	RootID, NamespaceID, objectsID, formatID, LockID fsguard.Identity
+
+	Poisoned bool // an fsync or unlock failed: close them after this commit
+}
+
+// OpenHandles opens and validates a store's directories and fixed files. It
+// follows no symlink inside the store.
+func OpenHandles(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (*Handles, error) {
+	p := &Handles{}
+	done := false
+	defer func() {
+		if !done {
+			p.Close()
+		}
+	}()
+	var err error
+	if p.Root, err = OpenRoot(fsys, dir, allowUnsafe, readOnly); err != nil {
+		return nil, err
+	}
+	if p.Namespace, err = OpenDir(p.Root, NamespaceDir); err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil, NoStore(p.Root, dir)
+		}
+		return nil, err
+	}
+	if err := CheckOwner(p.Namespace, allowUnsafe, readOnly); err != nil {
+		return nil, err
+	}
+	if p.Format, err = OpenFile(p.Namespace.Open, FormatFile); err != nil {
+		return nil, err
+	}
+	open := p.Namespace.OpenWrite
+	if readOnly {
+		open = p.Namespace.Open
+	}
+	if p.Lock, err = OpenFile(open, LockFile); err != nil {
+		return nil, err
+	}
+	if p.Objects, err = OpenDir(p.Namespace, ObjectsDir); err != nil {
+		return nil, err
+	}
+	for _, x := range []struct {
+		of interface{ Info() (fsguard.Info, error) }
+		to *fsguard.Identity
+	}{{p.Root, &p.RootID}, {p.Namespace, &p.NamespaceID}, {p.Objects, &p.objectsID}, {p.Format, &p.formatID}, {p.Lock, &p.LockID}} {
+		info, err := x.of.Info()
+		if err != nil {
+			return nil, err
+		}
+		*x.to = info.Identity
+	}
+	done = true
+	return p, nil
+}
+
+// NoStore returns the error for a root that has no namespace.
+func NoStore(root fsguard.Dir, dir string) error {
+	switch _, err := root.Lstat(RestoringDir); {
+	case err == nil:
+		return fmt.Errorf("%s: %w", dir, ErrInterruptedRestore)
+	case !errors.Is(err, fs.ErrNotExist):
+		return err
+	}
+	return fmt.Errorf("%s: %w", dir, ErrNoStore)
+}
+
+// OpenRoot opens dir and checks its filesystem type, owner and permissions.
+func OpenRoot(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (fsguard.Dir, error) {
+	root, err := fsys.OpenRoot(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s: %w: %w", dir, ErrNoStore, err)
+	}
+	if err != nil {
+		return nil, AsUnsafe(err)
+	}
+	space, err := root.Space()
+	if err == nil && space.Network {
+		err = fmt.Errorf("%s is on %s, a network filesystem, where locks and syncs cannot be trusted: %w", dir, space.Type, ErrFilesystem)
+	}
+	if err == nil {
+		err = CheckOwner(root, allowUnsafe, readOnly)
+	}
+	if err != nil {
+		return nil, errors.Join(err, root.Close())
+	}
+	return root, nil
+}
+
+// CheckOwner refuses a directory that others may write and, unless readOnly is
+// set, one that belongs to another user.
+func CheckOwner(d fsguard.Dir, allowUnsafe, readOnly bool) error {
+	if allowUnsafe {
+		return nil
+	}
+	info, err := d.Info()
+	if err != nil {
+		return err
+	}
+	if uid := uint32(os.Geteuid()); info.UID != uid && !readOnly {
+		return fmt.Errorf("%s belongs to user %d, not to %d: %w", d.Name(), info.UID, uid, ErrUnsafe)
+	}
+	if perm := info.Mode.Perm(); perm&0o022 != 0 {
+		return fmt.Errorf("%s has mode %04o, others may write it: %w", d.Name(), perm, ErrUnsafe)
+	}
+	return nil
+}
+
+// OpenDir opens a directory of the store.
+func OpenDir(in fsguard.Dir, name string) (fsguard.Dir, error) {
+	d, err := in.OpenDir(name)
+	return d, AsUnsafe(err)
+}
+
+// OpenFile opens a file of the store with open.
+func OpenFile(open func(string) (fsguard.File, error), name string) (fsguard.File, error) {
+	f, err := open(name)
+	return f, AsUnsafe(err)
+}
+
+// AsUnsafe makes an error about a symlink, a hard link or an unexpected file
+// type match ErrUnsafe.
+func AsUnsafe(err error) error {
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, fsguard.ErrSymlink), errors.Is(err, fsguard.ErrNotPlain), errors.Is(err, fsguard.ErrLinked):
+		return fmt.Errorf("%w: %w", err, ErrUnsafe)
+	}
+	return err
+}
+
+// Validate checks that every path still names the open file. The comparison is
+// exact, because an open file's inode number cannot be reused.
+func (p *Handles) Validate(fsys fsguard.FS, dir string) error {
+	info, err := fsys.Stat(dir)
+	if err := CheckIdentity(dir, info, err, p.RootID); err != nil {
+		return err
+	}
+	for _, x := range []struct {
+		in   fsguard.Dir
+		name string
+		id   fsguard.Identity
+		file bool
+	}{
+		{p.Root, NamespaceDir, p.NamespaceID, false},
+		{p.Namespace, ObjectsDir, p.objectsID, false},
+		{p.Namespace, FormatFile, p.formatID, true},
+		{p.Namespace, LockFile, p.LockID, true},
+	} {
+		info, err := x.in.Lstat(x.name)
+		if err := CheckIdentity(x.name, info, err, x.id); err != nil {
+			return err
+		}
+		if x.file {
+			if err := CheckPlain(x.name, info); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// ReopenObjects replaces the descriptor of objects/ after a failed fsync. A
+// second fsync on the same descriptor could falsely succeed.
+func (p *Handles) ReopenObjects() error {
+	if !p.Poisoned {
+		return nil
+	}
+	d, err := OpenDir(p.Namespace, ObjectsDir)
+	if err != nil {
+		return err
+	}
+	info, err := d.Info()
+	if err := CheckIdentity(ObjectsDir, info, err, p.objectsID); err != nil {
+		return errors.Join(err, d.Close())
+	}
+	_ = p.Objects.Close() // it has no unsynced data that is needed
+	p.Objects = d
+	return nil
+}
+
+// CheckPlain returns ErrUnsafe unless info describes a regular file with one
+// link.
+func CheckPlain(name string, info fsguard.Info) error {
+	if !info.Plain() {
+		return fmt.Errorf("%s is not a plain file with one link: %w", name, ErrUnsafe)
+	}
+	return nil
+}
+
+// CheckIdentity takes the result of a stat and returns ErrReplaced unless it
+// describes the file id.
+func CheckIdentity(name string, info fsguard.Info, err error, id fsguard.Identity) error {
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("%s is gone: %w", name, ErrReplaced)
+	case err != nil:
+		return err
+	case info.Identity != id:
+		return fmt.Errorf("%s is another file than before: %w", name, ErrReplaced)
+	}
+	return nil
+}
+
+// Close closes all descriptors, which releases their locks.
+func (p *Handles) Close() {
+	// Nothing was written through these that a close could lose: every file that
+	// matters was synced, and a failed close changes nothing about it.
+	for _, d := range []fsguard.Dir{p.Objects, p.Namespace, p.Root} {
+		if d != nil {
+			_ = d.Close()
+		}
+	}
+	for _, f := range []fsguard.File{p.Lock, p.Format} {
+		if f != nil {
+			_ = f.Close()
+		}
+	}
+}

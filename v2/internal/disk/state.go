@@ -1,0 +1,167 @@
+//go:build unix
+
+package disk
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/go-json-experiment/json"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/index"
+)
+
+// State is one revision of the store. A committed state is never changed; a
+// transaction works on the copy that next returns.
+type State struct {
+	Commit     Token
+	Store      Token
+	Revision   uint64
+	Settings   Settings
+	Recoveries uint64
+	Resolved   []Outcome
+	Tree       *index.Tree // the records of package core
+}
+
+// Outcome records which commit a recovery found on disk, so that Resolve can
+// report later whether an uncertain commit happened.
+type Outcome struct {
+	Commit   Token
+	Revision uint64
+}
+
+// MaxResolved is the number of outcomes that a state keeps.
+const MaxResolved = 64
+
+// Next returns a copy of st for the following revision.
+func (st *State) Next(commit Token) *State {
+	next := *st
+	next.Commit, next.Revision, next.Tree = commit, st.Revision+1, st.Tree.Clone()
+	return &next
+}
+
+// View runs a read on a state that no other goroutine uses.
+func (st *State) View(f func(*core.Tx) error) error {
+	tx := &core.Tx{Tables: st.Tree.Clone(), Base: st.Revision}
+	return IndexError(tx.View(f))
+}
+
+// IndexObjects returns the sizes of the segments and manifests.
+func (st *State) IndexObjects() (map[Token]int64, error) {
+	sizes, err := st.Tree.Objects()
+	objects := make(map[Token]int64, len(sizes))
+	for name, size := range sizes {
+		t, ok := ParseToken(name)
+		if !ok {
+			return nil, invalidObjectName(name)
+		}
+		objects[t] = size
+	}
+	return objects, IndexError(err)
+}
+
+func invalidObjectName(name string) error {
+	return &CorruptError{File: StateFile, Offset: -1, Reason: fmt.Sprintf("object name %.64q is not a token", name)}
+}
+
+// NewIndexReader returns a reader of the index objects in the directory that
+// objects returns.
+func NewIndexReader(objects func() fsguard.Dir) *index.Reader {
+	return index.NewReader(func(name string, offset, size int64) ([]byte, error) {
+		object, ok := ParseToken(name)
+		if !ok {
+			return nil, invalidObjectName(name)
+		}
+		return ReadIndexObject(objects(), object, offset, size)
+	}, decodeIndexRecord)
+}
+
+// ReadIndexObject reads a range of a segment or manifest.
+func ReadIndexObject(objects fsguard.Dir, name Token, offset, size int64) ([]byte, error) {
+	file, err := OpenObject(objects, name, IndexFile)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", IndexPath(name.String()), AsUnsafe(err))
+	}
+	defer file.Close() // read-only
+	return ReadRange(file, offset, size)
+}
+
+// IndexPath returns the path of an index object within the namespace.
+func IndexPath(object string) string { return ObjectsDir + "/" + object + "/" + IndexFile }
+
+var strictJSON = json.RejectUnknownMembers(true)
+
+func decodeIndexRecord(key string, text []byte) (any, error) {
+	record, err := core.Decode(key, func(v any) error { return json.Unmarshal(text, v, strictJSON) })
+	for ref := range core.Refs(key, record) {
+		if _, ok := ParseToken(ref.Payload.Object); !ok {
+			return nil, invalidObjectName(ref.Payload.Object)
+		}
+	}
+	return record, err
+}
+
+// IndexError converts damage that the index or the state machine found into a
+// *CorruptError.
+func IndexError(err error) error {
+	if e, ok := errors.AsType[*index.CorruptError](err); ok {
+		file := StateFile
+		if e.Object != "" {
+			file = IndexPath(e.Object)
+		}
+		return &CorruptError{File: file, Offset: e.Offset, Reason: e.Reason}
+	}
+	if errors.Is(err, core.ErrInconsistent) {
+		return &CorruptError{File: StateFile, Offset: -1, Reason: err.Error()}
+	}
+	return err
+}
+
+// Manifests returns the sizes of the index manifests. It reads no object.
+func (st *State) Manifests() map[Token]int64 {
+	sizes := map[Token]int64{}
+	for _, l := range st.Tree.Levels() {
+		if m := l.Manifest; m != nil {
+			name, _ := ParseToken(m.Object) // an invalid name fails when it is read
+			sizes[name] = m.Size
+		}
+	}
+	return sizes
+}
+
+// HasLease returns a function that reports whether a holder may still have a lease.
+// If the leases cannot be read, every holder may.
+func (st *State) HasLease() func(Token) bool {
+	var holders map[string]bool
+	err := st.View(func(tx *core.Tx) error {
+		holders = tx.Holders()
+		return nil
+	})
+	return func(h Token) bool { return err != nil || holders[h.String()] }
+}
+
+// Happened reports whether the commit that would have produced revision is in
+// this state's history. known is false if the state no longer records enough to
+// decide.
+func (st *State) Happened(commit Token, revision uint64) (yes, known bool) {
+	switch {
+	case st.Commit == commit:
+		return true, true
+	case st.Revision <= revision: // its revision was taken by another, or never came
+		return false, true
+	}
+	known = false
+	for _, o := range st.Resolved {
+		switch {
+		case o.Commit == commit:
+			return true, true
+		case o.Revision == revision, o.Revision+1 == revision:
+			// A recovery found another commit at that revision, or the one before it
+			// and published its own over it.
+			known = true
+		}
+	}
+	return false, known
+}
