@@ -21,7 +21,7 @@ const (
 func Holdfast() Peer {
 	return Peer{
 		Key: "holdfast", Name: "holdfast v2",
-		How:  "The library with default options, except a 2 GiB `MaxStateBytes`.",
+		How:  "The library with default options.",
 		Open: openHoldfast,
 	}
 }
@@ -29,7 +29,6 @@ func Holdfast() Peer {
 type holdfastQueue struct{ store *holdfast.Store }
 
 func openHoldfast(ctx context.Context, dir string) (Queue, error) {
-	// Room for a million messages; the bound itself costs nothing.
 	s, err := holdfast.OpenOrCreate(ctx, filepath.Join(dir, "queue"), nil)
 	if err != nil {
 		return nil, err

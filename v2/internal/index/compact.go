@@ -109,18 +109,13 @@ type compaction struct {
 	tree    *Tree
 	name    NameFunc
 	levels  []Level
-	created map[string]newSegment
-	written int // bytes
+	created map[string][]entry // new segments; finish encodes those that remain
+	written int                // bytes
 	flushed bool
 }
 
-type newSegment struct {
-	entries []entry
-	data    []byte
-}
-
 func (t *Tree) newCompaction(cfg Config, name NameFunc) *compaction {
-	return &compaction{Config: cfg, tree: t, name: name, levels: slices.Clone(t.version.levels), created: map[string]newSegment{}}
+	return &compaction{Config: cfg, tree: t, name: name, levels: slices.Clone(t.version.levels), created: map[string][]entry{}}
 }
 
 // fullestLevel returns the level that most exceeds its size limit, or -1.
@@ -184,7 +179,7 @@ func (c *compaction) step(depth int) error {
 	}
 	i := findSegment(upper, after(c.levels[depth].Cursor)) % len(upper)
 	s := upper[i]
-	c.levels[depth].Cursor = s.Last
+	c.levels[depth].Cursor = strings.Clone(s.Last)
 
 	var remainder []Segment
 	if j := findSegment(lower, s.First); !c.small(s) && (j == len(lower) || lower[j].First > s.Last) {
@@ -249,7 +244,7 @@ func (c *compaction) mergeInto(level []Segment, entries []entry, limit int) (out
 func (c *compaction) consume(s Segment) ([]entry, error) {
 	if created, ok := c.created[s.Object]; ok {
 		delete(c.created, s.Object)
-		return created.entries, nil
+		return created, nil
 	}
 	return c.tree.version.r.readSegment(s)
 }
@@ -259,17 +254,17 @@ func (c *compaction) write(entries []entry) (segments []Segment, err error) {
 	total := sizeOf(entries)
 	target := total / (total/c.SegmentBytes + 1)
 	for len(entries) > 0 {
-		n := 0
-		for size := 0; n < len(entries) && size <= target; n++ {
+		n, size := 0, 0
+		for ; n < len(entries) && size <= target; n++ {
 			size += entries[n].size()
 		}
 		name, err := c.name()
 		if err != nil {
 			return nil, err
 		}
-		s, data := encodeSegment(name, entries[:n], c.BlockBytes)
-		c.created[name] = newSegment{entries[:n], data}
-		c.written += len(data)
+		s := Segment{Object: name, First: entries[0].key, Last: entries[n-1].key, Totals: Totals{Bytes: int64(size), Entries: n}}
+		c.created[name] = entries[:n]
+		c.written += size
 		segments, entries = append(segments, s), entries[n:]
 	}
 	return segments, nil
@@ -283,10 +278,15 @@ func (c *compaction) finish() (objects []Object, err error) {
 	}
 	for depth := range c.levels {
 		l := &c.levels[depth]
-		for _, s := range l.Segments {
-			if created, ok := c.created[s.Object]; ok {
-				objects = append(objects, Object{s.Object, created.data})
+		for i, s := range l.Segments {
+			if entries, ok := c.created[s.Object]; ok {
+				var data []byte
+				l.Segments[i], data = encodeSegment(s.Object, entries, c.BlockBytes)
+				objects = append(objects, Object{s.Object, data})
 			}
+		}
+		if l.Manifest == nil {
+			c.setLevel(depth, l.Segments) // the totals were estimates
 		}
 		if len(l.Segments) > maxInlineSegments {
 			name, err := c.name()

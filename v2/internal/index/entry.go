@@ -21,6 +21,7 @@ type entry struct {
 	key   string
 	value string // JSON text
 	delta int
+	line  string // the text that it was parsed from, without the comma; may be empty
 }
 
 const tombstone = "null"
@@ -34,13 +35,15 @@ func compareKey(e entry, key string) int { return strings.Compare(e.key, key) }
 
 // appendLine appends e's line. The last line of an array has no comma.
 func (e entry) appendLine(b []byte, last bool) []byte {
-	b, _ = jsontext.AppendQuote(append(b, '['), e.key) // fails only for invalid UTF-8, which Set refuses
-	b = strconv.AppendInt(append(b, ','), int64(e.delta), 10)
-	b = append(append(b, ','), e.value...)
-	if last {
-		return append(b, "]\n"...)
+	if b = append(b, e.line...); e.line == "" {
+		b, _ = jsontext.AppendQuote(append(b, '['), e.key) // fails only for invalid UTF-8, which Set refuses
+		b = strconv.AppendInt(append(b, ','), int64(e.delta), 10)
+		b = append(append(append(b, ','), e.value...), ']')
 	}
-	return append(b, "],\n"...)
+	if !last {
+		b = append(b, ',')
+	}
+	return append(b, '\n')
 }
 
 // parseLines splits text into entries. It leaves the values undecoded, because
@@ -87,7 +90,7 @@ func parseLine(line string) (e entry, err error) {
 		e.key = string(key)
 	}
 	delta, value, _ := strings.Cut(line[end+2:len(line)-1], ",")
-	e.value = value
+	e.value, e.line = value, line
 	e.delta, err = strconv.Atoi(delta)
 	if err != nil || e.key == "" || value == "" || e.delta < -1 || e.delta > 1 || e.deleted() != (e.delta < 0) {
 		return e, errLine
@@ -103,7 +106,7 @@ func merge(out, newer, older []entry) []entry {
 			out, older = append(out, older[0]), older[1:]
 		}
 		if len(older) > 0 && older[0].key == e.key {
-			e.delta, older = e.delta+older[0].delta, older[1:]
+			e.delta, e.line, older = e.delta+older[0].delta, "", older[1:]
 		}
 		if !e.deleted() || e.delta != 0 {
 			out = append(out, e)

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/go-json-experiment/json"
@@ -108,7 +109,13 @@ func (f *fixture) list(from, to string, limit int) (records []string, err error)
 	return records, err
 }
 
-func keyOf(n int) string { return fmt.Sprintf("%07d", n) + []string{"", "\t\"", `é\`}[n%3] }
+// keyOf returns keys that need escaping, some of them in groups.
+func keyOf(n int) string {
+	if n/10%2 == 0 {
+		return fmt.Sprintf("%06d\t%d", n/10, n%10)
+	}
+	return fmt.Sprintf(`%07d"é\`, n)
+}
 
 func TestMatchesSortedMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -207,12 +214,26 @@ func TestScanSkipsTombstones(t *testing.T) {
 	}
 }
 
+func TestAbsentKeysReadFewBlocks(t *testing.T) {
+	f := filled(t, DefaultConfig, 20000)
+	f.reopen(t)
+	f.reads = 0
+	for n := 10; n < 20000; n += 100 {
+		if value, err := f.Get(keyOf(n) + "x"); value != nil || err != nil {
+			t.Fatalf("Get = %v, %v", value, err)
+		}
+	}
+	if f.reads > 20 {
+		t.Errorf("200 lookups took %d reads, want at most 20", f.reads)
+	}
+}
+
 func TestCompactionIsBoundedAndKeepsUp(t *testing.T) {
-	cfg := Config{BufferBytes: 1 << 10, MaxBufferBytes: 1 << 10, BlockBytes: 1 << 10, SegmentBytes: 16 << 10, Fanout: 8, StepSegments: 12}
+	cfg := DefaultConfig
 	f, largest := newFixture(cfg), 0
-	for i, n := range rand.New(rand.NewPCG(1, 2)).Perm(30000) {
-		f.Set(keyOf(n), "a value of some forty bytes, like an ID", false)
-		if before := f.written; i%20 == 0 {
+	for i, n := range rand.New(rand.NewPCG(1, 2)).Perm(12000) {
+		f.Set(keyOf(n), strings.Repeat("x", 1000), false)
+		if before := f.written; i%5 == 0 {
 			f.commit(t)
 			largest = max(largest, f.written-before)
 		}
@@ -265,9 +286,10 @@ func FuzzParseLines(f *testing.F) {
 		}
 		var encoded []byte
 		for i, e := range entries {
+			e.line = ""
 			encoded = e.appendLine(encoded, i == len(entries)-1)
 		}
-		if again, err := parseLines(string(encoded)); err != nil || !slices.Equal(again, entries) {
+		if again, err := parseLines(string(encoded)); err != nil || !slices.EqualFunc(again, entries, func(a, b entry) bool { a.line = b.line; return a == b }) {
 			t.Errorf("round trip of %q = %v, %v; want %v", text, again, err, entries)
 		}
 	})

@@ -30,7 +30,7 @@ type ReadFunc func(object string, offset, size int64) ([]byte, error)
 // DecodeFunc converts the JSON value of a record to a Go value.
 type DecodeFunc func(key string, value []byte) (any, error)
 
-// Reader reads index objects through a cache of about 16 MiB. Objects are
+// Reader reads index objects through a cache of at most about 32 MiB. Objects are
 // immutable, so the cache stays valid across revisions. A Reader and the trees
 // that use it must be used by one goroutine at a time.
 type Reader struct {
@@ -46,7 +46,7 @@ func NewReader(read ReadFunc, decode DecodeFunc) *Reader {
 	return &Reader{
 		read: read, decode: decode,
 		manifests: newCache(8, parseList[Segment]),
-		lists:     newCache(2048, parseList[block]),
+		lists:     newCache(4096, parseList[block]),
 		blocks:    newCache(512, func(text []byte) ([]entry, error) { return parseLines(string(text)) }),
 	}
 }

@@ -61,6 +61,7 @@ type Segment struct {
 type block struct {
 	Last   string `json:"last"`   // largest key
 	Before int    `json:"before"` // sum of the deltas in earlier blocks
+	Filter filter `json:"filter"`
 	Extent
 }
 
@@ -85,14 +86,14 @@ func encodeSegment(name string, entries []entry, blockBytes int) (Segment, []byt
 	s := Segment{Object: name, First: strings.Clone(entries[0].key), Last: strings.Clone(entries[len(entries)-1].key)}
 	data := append(make([]byte, 0, sizeOf(entries)*17/16+256), segmentPrefix...)
 	var blocks []block
-	start, before := len(data), 0
+	start, before, first := len(data), 0, 0
 	for i, e := range entries {
 		last := i == len(entries)-1
 		data = e.appendLine(data, last)
 		s.Live += e.delta
 		if last || len(data)-start >= blockBytes {
-			blocks = append(blocks, block{e.key, before, extentOf(data, start)})
-			start, before = len(data), s.Live
+			blocks = append(blocks, block{e.key, before, newFilter(entries[first : i+1]), extentOf(data, start)})
+			start, before, first = len(data), s.Live, i+1
 		}
 	}
 	data = append(append(data, segmentMiddle...), mustMarshal(blocks)...)

@@ -70,6 +70,9 @@ func (v *version) seek(r run, from, to string) (p position, err error) {
 		return p, err
 	}
 	p.blocks = blocks[sort.Search(len(blocks)-1, func(i int) bool { return blocks[i].Last >= from }):]
+	if inOneGroup(from, to) && p.blocks[0].Filter.excludes(from) {
+		return p, nil
+	}
 	entries, err := v.r.blocks.get(v.r.read, s.Object, p.blocks[0].Extent)
 	if err != nil {
 		return p, err

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"os"
+	"testing"
+
+	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/memory"
+)
+
+func TestMain(m *testing.M) {
+	if os.Getenv(childEnv) != "" {
+		main()
+		return
+	}
+	m.Run()
+}
+
+func TestShapesBuildTheirBacklog(t *testing.T) {
+	type counts struct{ pending, processing, failed uint64 }
+	special := map[string]counts{"processing": {0, 200, 0}, "failed": {0, 0, 200}, "drained-queues": {}, "end-of-drain": {2, 0, 0}}
+	for _, sh := range shapes {
+		s := memory.New(nil)
+		err := sh.fill(t.Context(), s, 200)
+		status, statusErr := s.Status(t.Context(), queue.StatusOptions{})
+		var got counts
+		for _, q := range status.Queues {
+			got = counts{got.pending + q.Pending, got.processing + q.Processing, got.failed + q.Failed}
+		}
+		want, ok := special[sh.name]
+		if !ok {
+			want.pending = 200
+		}
+		if err := errors.Join(err, statusErr); err != nil || got != want {
+			t.Errorf("%s: %+v, %v; want %+v", sh.name, got, err, want)
+		}
+	}
+}
+
+func TestMeasureCountsWrites(t *testing.T) {
+	r, err := config{t.TempDir(), 200, 40, true}.measure(t.Context(), shapes[0])
+	if size := float64(len(payload)); err != nil || r.written < size || r.garbage < size || r.collected < 200*size || r.residentKiB == 0 {
+		t.Errorf("measure = %+v, %v", r, err)
+	}
+}
+
+// lossyStore accepts messages and drops them.
+type lossyStore struct{ queue.Store }
+
+func (lossyStore) Enqueue(context.Context, string, queue.Message) (queue.Enqueued, error) {
+	return queue.Enqueued{}, nil
+}
+
+func TestCycleDetectsFaults(t *testing.T) {
+	if _, err := shapes[0].cycle(t.Context(), lossyStore{memory.New(nil)}, nil, 0, 1); err == nil {
+		t.Error("a lost message was not noticed")
+	}
+}
