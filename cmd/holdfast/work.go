@@ -153,12 +153,13 @@ func (a *app) work(ctx context.Context, w workOrder) error {
 	log, flushLog := a.workLog(w)
 	defer flushLog()
 	supervise.ReapOrphans()
+	w.limits.NeedStdout = !sameFile(stdout, stderr) // otherwise it is only a log
 	c := &command{
 		template: supervise.Command{
 			Path: path, Args: w.argv, Limits: w.limits,
 			Stdout: stdout, Stderr: stderr, TempDirs: []string{os.TempDir(), a.dir},
 		},
-		dir: a.dir, log: log, drain: w.drain, stdoutIsLog: sameFile(stdout, stderr),
+		dir: a.dir, log: log, drain: w.drain,
 	}
 	options := a.options()
 	if w.recover {

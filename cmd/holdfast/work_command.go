@@ -24,10 +24,9 @@ const (
 
 // A command is the handler of `work`: it runs one process tree per message.
 type command struct {
-	template    supervise.Command
-	dir         string // of the store
-	log         *slog.Logger
-	stdoutIsLog bool // stdout and stderr are one file
+	template supervise.Command
+	dir      string // of the store
+	log      *slog.Logger
 
 	claiming context.Context         // ends when the drain begins
 	shutdown context.CancelCauseFunc // ends claiming
@@ -50,7 +49,7 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 		log.Error("the command was not started", "error", err, "delay", notStarted)
 		return fmt.Errorf("%w: %v", worker.Snooze(notStarted), err)
 	}
-	outputLost := end.StdoutError != "" && !c.stdoutIsLog
+	outputLost := end.StdoutError != "" && c.template.NeedStdout
 	if outputLost {
 		err := fmt.Errorf("the command's output was lost, so its message was not acked: %s", end.StdoutError)
 		c.shutdown(about(err, facts{outside: true}))

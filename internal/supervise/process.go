@@ -50,6 +50,10 @@ type Limits struct {
 	// OrphanStop and OrphanKill are the times from the caller's death to the
 	// equivalents of [Process.Stop] and [Process.Kill].
 	OrphanStop, OrphanKill time.Duration
+
+	// NeedStdout stops the tree when its standard output cannot be written. The
+	// tree itself never sees the error, so it might go on writing for ever.
+	NeedStdout bool
 }
 
 // A Result says how a tree ended.

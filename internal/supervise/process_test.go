@@ -224,3 +224,15 @@ func TestInputSurvivesTheSupervisor(t *testing.T) {
 		})
 	}
 }
+
+func TestLostStdoutStopsTheTree(t *testing.T) {
+	r, w := pipe(t)
+	r.Close()
+	end := must(must(Start(Command{
+		Path: must(LookPath("sh", os.Getenv("PATH"))), Args: []string{"sh", "-c", "while echo y; do :; done"},
+		Stdout: w, Stderr: w, Limits: Limits{NeedStdout: true, Timeout: 2 * time.Minute},
+	})).Wait())
+	if !end.Interrupted || end.TimedOut || end.StdoutError == "" {
+		t.Errorf("got %+v, want an interruption and a write error", end)
+	}
+}

@@ -23,6 +23,8 @@ type relay struct {
 	buf  []byte
 	done chan struct{}
 
+	failed chan struct{} // closed at the first write error
+
 	tail []byte
 	err  error // the last write error; the relay keeps reading after one
 }
@@ -32,7 +34,7 @@ func startRelay(dst *os.File) (*relay, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &relay{r: r, w: w, dst: dst, buf: make([]byte, maxPipeBytes), done: make(chan struct{})}
+	c := &relay{r: r, w: w, dst: dst, buf: make([]byte, maxPipeBytes), done: make(chan struct{}), failed: make(chan struct{})}
 	go func() {
 		defer close(c.done)
 		for {
@@ -76,6 +78,9 @@ func (c *relay) write(p []byte) {
 			n = i + 1
 		}
 		if _, err := c.dst.Write(p[:n]); err != nil {
+			if c.err == nil {
+				close(c.failed)
+			}
 			c.err = err
 			return
 		}

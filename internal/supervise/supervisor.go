@@ -105,7 +105,7 @@ func (s *supervisor) run() error {
 		return fmt.Errorf("start %s: %w", s.Path, err)
 	}
 
-	if !s.await() {
+	if !s.await(stdout.failed) {
 		// A command that had already failed keeps its own status.
 		s.result.Interrupted = s.result.Interrupted || s.result.Status == 0
 		s.result.TimedOut = s.result.TimedOut && s.result.Interrupted
@@ -156,7 +156,10 @@ func (s *supervisor) poll() <-chan time.Time {
 
 // await returns true when the tree has ended by itself, and false when it has
 // to be stopped.
-func (s *supervisor) await() (ended bool) {
+func (s *supervisor) await(stdoutFailed <-chan struct{}) (ended bool) {
+	if !s.Limits.NeedStdout {
+		stdoutFailed = nil
+	}
 	var timeout, linger <-chan time.Time
 	if s.Limits.Timeout > 0 {
 		timeout = time.After(s.Limits.Timeout)
@@ -176,6 +179,8 @@ func (s *supervisor) await() (ended bool) {
 		case <-timeout:
 			s.result.TimedOut = s.alive()
 			return !s.result.TimedOut
+		case <-stdoutFailed:
+			return !s.alive()
 		case <-s.stop:
 			return !s.alive()
 		case <-s.signals:
