@@ -3,11 +3,13 @@
 package supervise
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 )
 
 // executable returns a path that runs this program. The one in /proc keeps
@@ -53,4 +55,31 @@ func runnable(path string) error {
 		return errors.New("is not executable")
 	}
 	return nil
+}
+
+// forkExec starts a program. Like a shell, it runs a script that has no #! line
+// with sh.
+func forkExec(path string, args []string, attr *syscall.ProcAttr) (int, error) {
+	pid, err := syscall.ForkExec(path, args, attr)
+	if err != syscall.ENOEXEC || !isPlainScript(path) {
+		return pid, err
+	}
+	sh, err := LookPath("sh", os.Getenv("PATH"))
+	if err != nil {
+		return 0, err
+	}
+	return syscall.ForkExec(sh, append([]string{"sh", path}, args[1:]...), attr)
+}
+
+// isPlainScript reports whether path holds text without a #! line. An empty
+// file does not count: a truncated program would succeed without doing anything.
+func isPlainScript(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	head := make([]byte, 128)
+	n, _ := f.Read(head)
+	return n > 0 && bytes.IndexByte(head[:n], 0) < 0 && !bytes.HasPrefix(head, []byte("#!"))
 }

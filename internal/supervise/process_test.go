@@ -236,3 +236,15 @@ func TestLostStdoutStopsTheTree(t *testing.T) {
 		t.Errorf("got %+v, want an interruption and a write error", end)
 	}
 }
+
+func TestScriptWithoutInterpreterLine(t *testing.T) {
+	for text, runs := range map[string]bool{"exit $1\n": true, "": false, "\x7fELF\x00\n": false} {
+		path := t.TempDir() + "/job"
+		must(0, os.WriteFile(path, []byte(text), 0o700))
+		_, w := pipe(t)
+		end, err := must(Start(Command{Path: path, Args: []string{"job", "7"}, Stdout: w, Stderr: w})).Wait()
+		if (err == nil) != runs || runs && end.Status.ExitStatus() != 7 {
+			t.Errorf("%q: got %+v, %v; want it to run: %v", text, end, err, runs)
+		}
+	}
+}

@@ -97,7 +97,7 @@ func (s *supervisor) run() error {
 	if err != nil {
 		return err
 	}
-	s.pid, err = syscall.ForkExec(s.Path, s.Args, &syscall.ProcAttr{
+	s.pid, err = forkExec(s.Path, s.Args, &syscall.ProcAttr{
 		Env: os.Environ(), Files: []uintptr{0, stdout.w.Fd(), stderr.w.Fd()},
 		Sys: &syscall.SysProcAttr{Setpgid: true}, // keeps `kill 0` away from us
 	})
