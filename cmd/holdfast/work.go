@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"os"
 	"time"
 
@@ -166,7 +167,7 @@ func (a *app) work(ctx context.Context, w workOrder) error {
 		options.OnDeadOwner = holdfast.AutoRecover
 	}
 	return use(ctx, a.engine.open, a.dir, options, func(s store) error {
-		if c.template.Hold, err = s.Holder(ctx); err != nil {
+		if c.template.Hold, err = openHolder(ctx, s, w, log); err != nil {
 			return err
 		}
 		defer c.template.Hold.Close()
@@ -190,6 +191,26 @@ func (a *app) work(ctx context.Context, w workOrder) error {
 		}
 		return nil
 	})
+}
+
+// openHolder returns the file that marks the worker's claims as alive. On a
+// full disk, the files of dead workers may occupy the last inodes until their
+// leases are reaped.
+func openHolder(ctx context.Context, s store, w workOrder, log *slog.Logger) (*os.File, error) {
+	for {
+		f, err := s.Holder(ctx)
+		if !errors.Is(err, queue.ErrFull) {
+			return f, err
+		}
+		reaped, reapErr := s.Reap(ctx, queue.ReapOptions{Queues: []string{w.queue}, MaxLapses: w.options.Retry.MaxLapses})
+		if reapErr != nil {
+			return nil, reapErr
+		}
+		if len(reaped) == 0 {
+			return nil, err
+		}
+		log.Warn("reaped leases to start on a full disk", "queue", w.queue, "count", len(reaped))
+	}
 }
 
 // consume runs the worker until it has drained and all its commands have ended.

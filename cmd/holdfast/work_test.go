@@ -18,6 +18,7 @@ import (
 
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // work runs the command for what is in the queue, until that is complete, with delays
@@ -364,5 +365,42 @@ func TestWorkEndsWhenTheStoreNeedsTheOperator(t *testing.T) {
 	}
 	if got := s.work("chat", "--recover", "--", "/bin/sh", "-c", "exit 0"); got.code != 0 {
 		t.Errorf("recovered: %+v", got)
+	}
+}
+
+// A noInodeStore cannot create a holder file until a lease has been reaped.
+type noInodeStore struct {
+	store
+	expired []queue.Returned
+	freed   bool
+}
+
+func (s *noInodeStore) Holder(ctx context.Context) (*os.File, error) {
+	if !s.freed {
+		return nil, queue.ErrFull
+	}
+	return s.store.Holder(ctx)
+}
+
+func (s *noInodeStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+	if s.freed {
+		return s.store.Reap(ctx, o)
+	}
+	s.freed = len(s.expired) > 0
+	return s.expired, nil
+}
+
+func TestWorkReapsToStartOnAFullDisk(t *testing.T) {
+	for expired, want := range []int{exitRefused, 0} {
+		s, e := newStore(t), v2Engine()
+		s.must("enqueue", "chat", "1")
+		e.open = func(ctx context.Context, dir string, o *holdfast.Options) (store, error) {
+			inner, err := v2Engine().open(ctx, dir, o)
+			return &noInodeStore{store: inner, expired: make([]queue.Returned, expired)}, err
+		}
+		s.engine = &e
+		if got := s.work("chat", "--", "/bin/sh", "-c", ":"); got.code != want {
+			t.Errorf("%d expired leases: got %+v, want exit %d", expired, got, want)
+		}
 	}
 }
