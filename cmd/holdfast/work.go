@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"os"
 	"time"
 
@@ -153,19 +154,20 @@ func (a *app) work(ctx context.Context, w workOrder) error {
 	log, flushLog := a.workLog(w)
 	defer flushLog()
 	supervise.ReapOrphans()
+	w.limits.NeedStdout = !sameFile(stdout, stderr) // otherwise it is only a log
 	c := &command{
 		template: supervise.Command{
 			Path: path, Args: w.argv, Limits: w.limits,
 			Stdout: stdout, Stderr: stderr, TempDirs: []string{os.TempDir(), a.dir},
 		},
-		dir: a.dir, log: log, drain: w.drain, stdoutIsLog: sameFile(stdout, stderr),
+		dir: a.dir, log: log, drain: w.drain,
 	}
 	options := a.options()
 	if w.recover {
 		options.OnDeadOwner = holdfast.AutoRecover
 	}
 	return use(ctx, a.engine.open, a.dir, options, func(s store) error {
-		if c.template.Hold, err = s.Holder(ctx); err != nil {
+		if c.template.Hold, err = openHolder(ctx, s, w, log); err != nil {
 			return err
 		}
 		defer c.template.Hold.Close()
@@ -189,6 +191,26 @@ func (a *app) work(ctx context.Context, w workOrder) error {
 		}
 		return nil
 	})
+}
+
+// openHolder returns the file that marks the worker's claims as alive. On a
+// full disk, the files of dead workers may occupy the last inodes until their
+// leases are reaped.
+func openHolder(ctx context.Context, s store, w workOrder, log *slog.Logger) (*os.File, error) {
+	for {
+		f, err := s.Holder(ctx)
+		if !errors.Is(err, queue.ErrFull) {
+			return f, err
+		}
+		reaped, reapErr := s.Reap(ctx, queue.ReapOptions{Queues: []string{w.queue}, MaxExpiries: w.options.Retry.MaxExpiries})
+		if reapErr != nil {
+			return nil, reapErr
+		}
+		if len(reaped) == 0 {
+			return nil, err
+		}
+		log.Warn("reaped leases to start on a full disk", "queue", w.queue, "count", len(reaped))
+	}
 }
 
 // consume runs the worker until it has drained and all its commands have ended.
