@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/notify"
 )
 
 // operations provides the methods of queue.Store.
@@ -40,22 +41,22 @@ func (b backend) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) 
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	waiter, err := b.wake.join()
+	waiter, err := b.wake.Join()
 	if err != nil {
 		return err
 	}
-	defer b.wake.leave(waiter)
+	defer b.wake.Leave(waiter)
 	for {
 		var done bool
-		var seen sight
+		var seen notify.Observed
 		err := b.submit(ctx, &call{decide: func(v *view) error {
-			b.wake.looks.Add(1)
+			b.wake.Checks.Add(1)
 			if !v.settled {
 				return &StaleLockError{Owner: *v.owner}
 			}
-			seen = sight{file: b.cached.Info, young: young(b.cached.Info), commit: v.base.Commit}
+			seen = notify.Observe(v.base.Commit, b.cached.Info)
 			return v.tx.View(func(tx *core.Tx) error {
-				done, seen.next = check(tx)
+				done, seen.Next = check(tx)
 				return nil
 			})
 		}})
@@ -65,7 +66,7 @@ func (b backend) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) 
 		if err != nil || done {
 			return err
 		}
-		if err := b.wake.park(ctx, waiter, seen); err != nil {
+		if err := b.wake.Wait(ctx, waiter, seen); err != nil {
 			return err
 		}
 	}

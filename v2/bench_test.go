@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // What a message costs, from the enqueue to the ack. TMPDIR chooses the filesystem; the
@@ -31,7 +32,7 @@ func benchMessages(b *testing.B, callers, pending int) {
 		b.Fatal(err)
 	}
 	defer os.RemoveAll(dir)
-	s, err := Create(ctx, dir+"/store", &Options{holders: &holderSet{}})
+	s, err := Create(ctx, dir+"/store", &Options{holders: &liveness.Registry{}})
 	if err != nil {
 		b.Fatal(err)
 	}

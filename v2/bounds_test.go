@@ -151,28 +151,6 @@ func TestNeighboursOfACallWithoutRoom(t *testing.T) {
 	}
 }
 
-// A look that has to be taken again under the exclusive lock still ends with its
-// caller's context.
-func TestCancelledLookThatIsTakenAgain(t *testing.T) {
-	d, s, _ := onDisk(t)
-	if err := s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}); err != nil {
-		t.Fatal(err)
-	}
-	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
-	ctx, cancel := context.WithCancel(t.Context())
-	c := &call{decide: func(*view) error { return nil }, ctx: ctx, done: make(chan struct{}), err: errAgain, entered: true}
-	cancel()
-	s.requeue([]*call{c})
-	select {
-	case <-c.done:
-	default:
-		t.Fatal("a look whose caller has gone waits on")
-	}
-	if !errors.Is(c.err, context.Canceled) {
-		t.Error(c.err)
-	}
-}
-
 // A size that only a planted state can name takes no memory and no panic.
 func TestHugeSizeInTheState(t *testing.T) {
 	s, dir := newTestStore(t, nil)

@@ -28,7 +28,7 @@ func manyDamaged(t *testing.T, n int, o *Options) *Store {
 	mustDo(t, err)
 	t.Cleanup(func() {
 		mustDo(t, s.Close())
-		set.die()
+		set.CloseAll()
 	})
 	var ms []queue.Message
 	for i := range n {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"example.com/holdfast/internal/groupcommit"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -127,9 +128,7 @@ func (c *collection) check() error {
 	case c.s.readOnly && !c.o.DryRun:
 		return ErrReadOnly
 	}
-	c.s.mu.Lock()
-	defer c.s.mu.Unlock()
-	if c.s.closed {
+	if c.s.batcher.State().Closed {
 		return queue.ErrClosed
 	}
 	return nil
@@ -138,7 +137,7 @@ func (c *collection) check() error {
 // call is one hold of the lock. It goes alone: it rests on the committed state, which
 // another call of its commit could not change under it, and its time is nobody else's.
 func (c *collection) call(f func(*view) error) *call {
-	return &call{writes: !c.o.DryRun, objects: maxGroupObjects + 1, decide: func(v *view) error {
+	return &call{writes: !c.o.DryRun, objects: groupcommit.MaxFiles + 1, decide: func(v *view) error {
 		if !v.settled { // a dry run; a writer was refused before
 			return &StaleLockError{Owner: *v.owner}
 		}

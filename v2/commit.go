@@ -137,7 +137,7 @@ func (s *Store) leaveOpen(t *disk.Lock, next *disk.State, w *writing, cause erro
 	s.open = u
 	t.Handles.Poisoned = true
 	s.forget()
-	s.wake.all() // it may be there for everybody to see: whoever looks resolves it
+	s.wake.WakeAll() // it may be there for everybody to see: whoever looks resolves it
 	return u
 }
 
@@ -146,7 +146,7 @@ func (s *Store) adopt(next *disk.State, w *writing) {
 	s.forget()
 	s.seen = disk.Outcome{next.Commit, next.Revision}
 	s.commits.Add(1)
-	s.wake.committed(next.Commit)
+	s.wake.Committed(next.Commit)
 	info, err := w.file.File.Info()
 	if err != nil {
 		w.file.Close()

@@ -167,14 +167,8 @@ func TestNoStateIsHeldOpen(t *testing.T) {
 	}
 }
 
-// waitIdle returns when no run of the pipeline is alive.
-func waitIdle(s *Store) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for s.running {
-		s.idle.Wait()
-	}
-}
+// waitIdle returns when no goroutine is serving calls.
+func waitIdle(s *Store) { until(func() bool { return !s.batcher.State().Running }) }
 
 // A second name that a pinned file gets is noticed by the next call. (It makes hard
 // links, which some sandboxes kill for: kept apart by its name.)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/holdfast/queue/queuetest"
+	"example.com/holdfast/v2/internal/notify"
 )
 
 func TestConformance(t *testing.T) {
@@ -21,7 +22,7 @@ func TestConformance(t *testing.T) {
 			Now:   func() time.Time { return clock.Now().Wall },
 			Advance: func(d time.Duration) {
 				clock.advance(d)
-				s.wake.all() // its timers go by the machine's clock
+				s.wake.WakeAll() // its timers go by the machine's clock
 			},
 			Parked: func() int { return confJoined(s.wake) },
 		}
@@ -49,12 +50,10 @@ func (c *confClock) advance(d time.Duration) {
 
 // confJoined counts the calls that wait and have seen the store once: whatever
 // happens from then on they are told.
-func confJoined(w *waker) int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func confJoined(w *notify.Notifier) int {
 	n := 0
-	for p := range w.waiters {
-		if p.last.file.Size > 0 {
+	for _, seen := range w.Observations() {
+		if seen.File.Size > 0 {
 			n++
 		}
 	}

@@ -22,6 +22,7 @@ import (
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // The crash tests compare what a new process finds with what the dead one had been
@@ -51,7 +52,7 @@ func crashOptions(fs fsguard.FS) *Options {
 	} else {
 		binary.LittleEndian.PutUint64(seed[:], processes.Add(1))
 	}
-	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &holderSet{}, gather: -1, minReserve: 4 << 10, index: index.TinyConfig}
+	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &liveness.Registry{}, gather: -1, minReserve: 4 << 10, index: index.TinyConfig}
 }
 
 // replaying reports whether explorations only do one thing again: see CRASHTEST_REPLAY.

@@ -60,9 +60,7 @@ func together(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) 
 			done <- i
 		}()
 		for waiting := 0; waiting < i+1; runtime.Gosched() {
-			s.mu.Lock()
-			waiting = len(s.waiting)
-			s.mu.Unlock()
+			waiting = s.batcher.State().Waiting
 		}
 	}
 	if err := lock.Unlock(); err != nil {

@@ -15,6 +15,7 @@ import (
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 func init() { roles["short of descriptors"] = shortOfDescriptors }
@@ -130,12 +131,12 @@ func shortOfDescriptors(args []string) error {
 
 // short does the act with so many descriptors to open, and reports whether they were enough.
 func (act scarceAct) short(ctx context.Context, dir string, n int) (enough bool, err error) {
-	o := &Options{holders: &holderSet{}}
+	o := &Options{holders: &liveness.Registry{}}
 	s, err := Create(ctx, dir, o)
 	if err != nil {
 		return false, err
 	}
-	defer o.holders.die()
+	defer o.holders.CloseAll()
 	defer s.Close()
 	if _, err := s.EnqueueBatch(ctx, "mail", []queue.Message{small("a"), small("b"), small("c")}); err != nil {
 		return false, err

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // A filesystemFault ends a filesystem's work while a store is at work in it.
@@ -87,13 +88,13 @@ type struckStore struct {
 	d   *mount.Device
 	m   *mount.Mount
 	w   *crashtest.Wrapper
-	set *holderSet
+	set *liveness.Registry
 	dir string
 }
 
 func (c cutter) open(t *testing.T) *struckStore {
 	t.Helper()
-	x := &struckStore{d: c.before.Copy(), set: &holderSet{}, w: crashtest.Wrap(fsguard.OS(), crashtest.Plan{})}
+	x := &struckStore{d: c.before.Copy(), set: &liveness.Registry{}, w: crashtest.Wrap(fsguard.OS(), crashtest.Plan{})}
 	x.m = x.d.Mount()
 	x.dir = filepath.Join(x.m.Dir, "store")
 	var err error
@@ -101,7 +102,7 @@ func (c cutter) open(t *testing.T) *struckStore {
 	mustDo(t, err)
 	t.Cleanup(func() { // of a test that failed
 		_ = x.Close()
-		x.set.die()
+		x.set.CloseAll()
 	})
 	return x
 }
@@ -110,7 +111,7 @@ func (c cutter) open(t *testing.T) *struckStore {
 func (x *struckStore) end(t *testing.T) {
 	t.Helper()
 	mustDo(t, x.Close())
-	x.set.die()
+	x.set.CloseAll()
 	x.m.Unmount()
 	for _, v := range x.w.Violations() {
 		t.Error(v)
@@ -295,7 +296,7 @@ func TestReadOnlyFilesystem(t *testing.T) {
 		}
 		mustEnqueue(t, x.Store, "later", small("a"))
 		mustDo(t, x.Close())
-		x.set.die()
+		x.set.CloseAll()
 		mustDo(t, x.m.ReadOnly())
 		refusedReadOnly(t, x.dir)
 		x.m.Unmount()
@@ -370,7 +371,7 @@ func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e
 	t.Helper()
 	var o *Options
 	set := ownHolders(&o)
-	defer set.die()
+	defer set.CloseAll()
 	s, err := Open(t.Context(), dir, o)
 	if err != nil {
 		t.Fatal(err)

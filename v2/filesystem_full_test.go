@@ -100,7 +100,7 @@ func (f fullFilesystem) fullBut(t *testing.T, dir string, margin int64) {
 	ctx := t.Context()
 	o := &Options{MinFreeBytes: -1}
 	set := ownHolders(&o)
-	defer set.die()
+	defer set.CloseAll()
 	at := filepath.Join(dir, fmt.Sprint("store", margin))
 	s, err := Create(ctx, at, o)
 	mustDo(t, err)

@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // A fullStore is a store on a simulated disk that is about to run full: six messages
@@ -35,13 +36,13 @@ func newFullStore(t *testing.T, o Options) *fullStore {
 	f.disk.MkdirAll("/data")
 	p := f.disk.Process()
 	f.w = crashtest.Wrap(p, crashtest.Plan{})
-	o.fs, o.holders = f.w, &holderSet{}
+	o.fs, o.holders = f.w, &liveness.Registry{}
 	s, err := Create(t.Context(), simDir, &o)
 	mustDo(t, err)
 	f.Store = s
 	t.Cleanup(func() {
 		mustDo(t, s.Close())
-		o.holders.die()
+		o.holders.CloseAll()
 		for _, v := range f.w.Violations() {
 			t.Error(v)
 		}
@@ -264,9 +265,7 @@ func inOneCommit(t *testing.T, s *Store, a, b, before func()) {
 // waitFor returns when n calls wait in s.
 func waitFor(s *Store, n int) {
 	for {
-		s.mu.Lock()
-		waiting := len(s.waiting)
-		s.mu.Unlock()
+		waiting := s.batcher.State().Waiting
 		if waiting == n {
 			return
 		}
@@ -372,7 +371,7 @@ func TestCrashOnAFullDisk(t *testing.T) {
 			return err
 		}
 		defer s.Close()
-		defer o.holders.die()
+		defer o.holders.CloseAll()
 		if _, err := s.Reap(ctx, queue.ReapOptions{}); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // holderScenario makes a holder, asks about two dead ones, and sweeps while a lease
@@ -19,7 +20,7 @@ func holderScenario() crashtest.Scenario {
 	named, garbage := disk.Token{1}, disk.Token{2}
 	open := func(fs fsguard.FS) (*Store, error) {
 		o := crashOptions(fs)
-		o.holders = &holderSet{}
+		o.holders = &liveness.Registry{}
 		return Open(context.Background(), crashDir, o)
 	}
 	keepNamed := func(h disk.Token) bool { return h == named }
@@ -41,9 +42,9 @@ func holderScenario() crashtest.Scenario {
 			if name, err := holdNow(s); err == nil {
 				j.Ack("holder", name)
 			}
-			_ = proveUnderLock(s, func(v *prover) error {
-				_, _ = v.dead(named)
-				v.sweep(keepNamed)
+			_ = proveUnderLock(s, func(v *liveness.Prover) error {
+				_, _ = v.Dead(named)
+				v.Sweep(keepNamed)
 				return nil
 			})
 		},
@@ -60,15 +61,12 @@ func holderScenario() crashtest.Scenario {
 			if report, err := s.Verify(context.Background(), VerifyOptions{}); err != nil || !report.OK || !report.Confirmed {
 				return fmt.Errorf("verify: %+v, %v", report, err)
 			}
-			return proveUnderLock(s, func(v *prover) error {
-				var report Report
-				if err := verifyHolders(v.p, &report); err != nil || len(report.Faults) > 0 {
-					return fmt.Errorf("verify: %+v, %v", report, err)
-				}
-				dir, err := v.holders()
+			return proveUnderLock(s, func(v *liveness.Prover) error {
+				dir, err := s.pins.Namespace.OpenDir(disk.HoldersDir)
 				if err != nil {
 					return err
 				}
+				defer dir.Close()
 				there, err := dir.ReadDir()
 				if err != nil {
 					return err
@@ -78,17 +76,17 @@ func holderScenario() crashtest.Scenario {
 					if !ok {
 						return fmt.Errorf("%q is no holder", name)
 					}
-					if dead, err := v.dead(h); dead != (h != ours) || err != nil {
+					if dead, err := v.Dead(h); dead != (h != ours) || err != nil {
 						return fmt.Errorf("%s is dead: %v, %v", name, dead, err)
 					}
 				}
 				if e, acked := j.Last("holder", crashtest.Acked); acked && !slices.Contains(there, e.Value.(disk.Token).String()) {
 					// The power took its name, and the process with it: nobody can tell any more.
-					if dead, err := v.dead(e.Value.(disk.Token)); dead || err != nil {
+					if dead, err := v.Dead(e.Value.(disk.Token)); dead || err != nil {
 						return fmt.Errorf("the holder that is gone is dead: %v, %v", dead, err)
 					}
 				}
-				v.sweep(keepNamed)
+				v.Sweep(keepNamed)
 				left, err := dir.ReadDir()
 				want := []string{named.String(), ours.String()}
 				slices.Sort(want)

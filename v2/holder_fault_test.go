@@ -89,11 +89,11 @@ func TestHolderNameTaken(t *testing.T) {
 	holdingStatus(t, p.Store)
 	before, open := b.disk.Tree(), p.sim.Open()
 	mustDo(t, p.submit(t.Context(), &call{writes: true, decide: func(v *view) error {
-		held, err := makeHolder(v.pins, bytes.NewReader(name[:]))
+		held, err := p.set.Create(p.holderKey(v.pins), v.pins, bytes.NewReader(name[:]))
 		if held != nil || !errors.Is(err, fs.ErrExist) {
 			t.Errorf("%v, %v", held, err)
 		}
-		held, err = makeHolder(v.pins, bytes.NewReader(nil))
+		held, err = p.set.Create(p.holderKey(v.pins), v.pins, bytes.NewReader(nil))
 		if held != nil || !errors.Is(err, io.EOF) {
 			t.Errorf("without randomness: %v, %v", held, err)
 		}
@@ -154,8 +154,8 @@ func holderFault(t *testing.T, b holdingBench, plan crashtest.Plan) (fired bool)
 		return nil
 	}}))
 	if failed != nil {
-		if !errors.Is(failed, plan.Err) || !name.IsZero() || len(p.set.made) > 0 {
-			t.Errorf("%s: %v, holder %s, %d made", what, failed, name, len(p.set.made))
+		if !errors.Is(failed, plan.Err) || !name.IsZero() || p.set.Get(p.holderKey(p.pins)) != nil {
+			t.Errorf("%s: %v, holder %s", what, failed, name)
 		}
 		if left := b.files(t); len(left) > 1 || len(left) == 1 && plan.Mode == crashtest.FailingAt {
 			t.Errorf("%s: left %q", what, left)

@@ -11,12 +11,13 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // A holding is a process of a test: handles on one store that share a set of holders.
 type holding struct {
 	*Store
-	set *holderSet
+	set *liveness.Registry
 	sim *crashtest.Process // nil: on the real filesystem
 }
 
@@ -64,7 +65,7 @@ func holdingOnBoth(t *testing.T, test func(t *testing.T, b holdingBench)) {
 // process starts another process and opens the store in it.
 func (b holdingBench) process(t testing.TB) *holding {
 	t.Helper()
-	h := &holding{set: &holderSet{}}
+	h := &holding{set: &liveness.Registry{}}
 	if b.disk != nil {
 		h.sim = b.disk.Process()
 	}
@@ -103,7 +104,7 @@ func (h *holding) kill() {
 		h.sim.Kill()
 	}
 	h.Close()
-	h.set.die()
+	h.set.CloseAll()
 }
 
 // holdNow makes the holder, as a claim would.
@@ -126,17 +127,17 @@ func mustHold(t testing.TB, s *Store) disk.Token {
 }
 
 // proveUnderLock runs f with a prover, under the lock.
-func proveUnderLock(s *Store, f func(v *prover) error) error {
+func proveUnderLock(s *Store, f func(v *liveness.Prover) error) error {
 	return s.submit(context.Background(), &call{writes: true, decide: func(v *view) error {
-		p := newProver(s, v.pins)
-		defer p.close()
+		p := s.newProver(v.pins)
+		defer p.Close()
 		return f(p)
 	}})
 }
 
 func holderDead(s *Store, h disk.Token) (dead bool, err error) {
-	err = proveUnderLock(s, func(v *prover) (err error) {
-		dead, err = v.dead(h)
+	err = proveUnderLock(s, func(v *liveness.Prover) (err error) {
+		dead, err = v.Dead(h)
 		return err
 	})
 	return dead, err
@@ -152,8 +153,8 @@ func wantHolderDead(t testing.TB, s *Store, h disk.Token, want bool) {
 // sweepHolders sweeps as after a commit whose leases name only these.
 func sweepHolders(t testing.TB, s *Store, named ...disk.Token) {
 	t.Helper()
-	mustDo(t, proveUnderLock(s, func(v *prover) error {
-		v.sweep(func(h disk.Token) bool { return slices.Contains(named, h) })
+	mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
+		v.Sweep(func(h disk.Token) bool { return slices.Contains(named, h) })
 		return nil
 	}))
 }

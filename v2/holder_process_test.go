@@ -17,6 +17,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 func init() {
@@ -232,7 +233,7 @@ func holdMany(args []string) error {
 		return err
 	}
 	for range lives {
-		p := &holding{set: &holderSet{}}
+		p := &holding{set: &liveness.Registry{}}
 		if p.Store, err = Open(context.Background(), args[0], &Options{holders: p.set}); err != nil {
 			return err
 		}
@@ -254,20 +255,21 @@ func holdMany(args []string) error {
 // stillHolds checks that a living holder is not dead and that its path names the file
 // that it has locked.
 func stillHolds(s *Store, p *holding, name disk.Token) error {
-	return proveUnderLock(s, func(v *prover) error {
-		if dead, err := v.dead(name); dead || err != nil {
+	return proveUnderLock(s, func(v *liveness.Prover) error {
+		if dead, err := v.Dead(name); dead || err != nil {
 			return fmt.Errorf("dead: %v, %w", dead, err)
 		}
-		dir, err := v.holders()
+		dir, err := s.pins.Namespace.OpenDir(disk.HoldersDir)
 		if err != nil {
 			return err
 		}
+		defer dir.Close()
 		info, err := dir.Lstat(name.String())
 		if err != nil {
 			return err
 		}
-		for _, made := range p.set.made {
-			if is, err := made.file.Info(); err != nil || is.Identity != info.Identity {
+		if made := p.set.Get(p.holderKey(p.pins)); made != nil {
+			if is, err := made.File.Info(); err != nil || is.Identity != info.Identity {
 				return fmt.Errorf("the path names %v, locked is %v, %v", info.Identity, is.Identity, err)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/sandbox"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 func init() { roles["prove under a filter"] = proveUnderFilter }
@@ -62,8 +63,8 @@ func proveUnderFilter(args []string) error {
 			return fmt.Errorf("%s is dead: %v, %v", text, dead, err)
 		}
 	}
-	err = proveUnderLock(s, func(v *prover) error {
-		v.sweep(func(disk.Token) bool { return false })
+	err = proveUnderLock(s, func(v *liveness.Prover) error {
+		v.Sweep(func(disk.Token) bool { return false })
 		return nil
 	})
 	if err != nil {

@@ -52,7 +52,7 @@ func TestHolderFile(t *testing.T) {
 	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
 		p := b.process(t)
 		name := mustHold(t, p.Store)
-		info, err := p.set.made[p.holderKey(p.pins)].file.Info()
+		info, err := p.set.Get(p.holderKey(p.pins)).File.Info()
 		mustDo(t, err)
 		if !info.Plain() || info.Mode.Perm() != 0o600 || info.Size != 0 {
 			t.Errorf("%s is %v, %d bytes", name, info.Mode, info.Size)
@@ -89,10 +89,10 @@ func TestHolderCost(t *testing.T) {
 			t.Errorf("again: %d operations", ops)
 		}
 		ops, _ := count(func(v *view) error {
-			p := newProver(s, v.pins)
-			defer p.close()
+			p := s.newProver(v.pins)
+			defer p.Close()
 			for _, h := range []disk.Token{name, {}} {
-				if dead, err := p.dead(h); dead || err != nil {
+				if dead, err := p.Dead(h); dead || err != nil {
 					t.Errorf("dead: %v, %v", dead, err)
 				}
 			}

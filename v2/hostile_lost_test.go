@@ -268,7 +268,7 @@ func TestObjectsFullOfForeignFiles(t *testing.T) {
 		o, w := watched(t)
 		dir := filepath.Join(t.TempDir(), "store")
 		set := ownHolders(&o)
-		defer set.die()
+		defer set.CloseAll()
 		s, err := Create(t.Context(), dir, o)
 		mustDo(t, err)
 		defer s.Close()

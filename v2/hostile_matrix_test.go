@@ -43,7 +43,7 @@ func newOddStore(t *testing.T) oddStore {
 	mustEnqueue(t, s, "mail", small("b"))
 	shown, err := s.Show(t.Context(), "mail", "a")
 	mustDo(t, err, s.Close())
-	set.die()
+	set.CloseAll()
 	holders, err := os.ReadDir(filepath.Join(dir, disk.NamespaceDir, disk.HoldersDir))
 	if err != nil || len(holders) != 1 {
 		t.Fatal(holders, err)
@@ -225,7 +225,7 @@ func checkOdd(t *testing.T, good oddStore, path string, thing func(path, was str
 	home := filepath.Dir(dir)
 	var o *Options
 	set := ownHolders(&o)
-	defer set.die()
+	defer set.CloseAll()
 	s, err := Open(t.Context(), dir, o)
 	mustDo(t, err)
 	defer s.Close()

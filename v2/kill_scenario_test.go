@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/index"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 func init() { roles["die in"] = dieIn }
@@ -86,7 +87,7 @@ func killStride() int {
 }
 
 func realOptions() *Options {
-	return &Options{clock: crashClock, holders: &holderSet{}, index: index.TinyConfig}
+	return &Options{clock: crashClock, holders: &liveness.Registry{}, index: index.TinyConfig}
 }
 
 // A real process is killed after every second operation of every other transition, creation
@@ -189,7 +190,7 @@ func inReal(t *testing.T, dir string, fresh bool, work func(*Store)) string {
 	o := realOptions()
 	s, err := open(t.Context(), dir, o)
 	mustDo(t, err)
-	defer o.holders.die()
+	defer o.holders.CloseAll()
 	defer s.Close()
 	afterDeath(t, s, 0)
 	work(s)

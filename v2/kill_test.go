@@ -269,7 +269,7 @@ func prepared(t *testing.T, f fatalStep) (dir string, m *history.Model, next his
 	do := func(st history.Step) (a history.Answer) {
 		var err error
 		if st.Op == history.Die {
-			s.opts.holders.die()
+			s.opts.holders.CloseAll()
 		} else if a, err = history.Perform(t.Context(), s, st); err != nil {
 			t.Fatalf("%+v: %v", st, err)
 		}
@@ -301,7 +301,7 @@ func goesOn(t testing.TB, m *history.Model, dir string, pid int, next history.St
 	t.Helper()
 	var o *Options
 	set := ownHolders(&o)
-	defer set.die()
+	defer set.CloseAll()
 	s, err := Open(t.Context(), dir, o)
 	if err != nil {
 		t.Fatal(err)

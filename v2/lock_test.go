@@ -73,9 +73,7 @@ func (w waiter) locks() string {
 
 // queued counts the calls that wait.
 func (w waiter) queued() int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.waiting)
+	return w.batcher.State().Waiting
 }
 
 // A cancelled waiter returns before the lock is free, and the wait that it leaves
@@ -123,7 +121,7 @@ func TestAbandonedWaitLetsGo(t *testing.T) {
 	if got := w.lock.probe(t, "wait"); got != "taken" {
 		t.Fatalf("the lock is %s", got)
 	}
-	until(func() bool { w.mu.Lock(); defer w.mu.Unlock(); return !w.running })
+	waitIdle(w.Store)
 	if got := w.w.Count(fsguard.OpWrite, fsguard.OpCreate); got != 0 {
 		t.Errorf("the abandoned wait wrote:\n%s", w.w.Trace())
 	}
@@ -187,7 +185,6 @@ func TestCloseWhileWaiting(t *testing.T) {
 // A context that is cancelled once the call has entered a commit no longer counts.
 func TestCancelledInsideACommit(t *testing.T) {
 	s, w := counted(t)
-	s.company.want = 2 // so that the caller does not make the commit itself
 	ctx, cancel := context.WithCancel(t.Context())
 	w.Arm(watch(func(op fsguard.Op, path string) {
 		if op == fsguard.OpCreate { // of the object: the lock is held, the commit under way
@@ -392,4 +389,45 @@ func dieUncertain(args []string) error {
 	fmt.Println(jsonOf(u))
 	crashtest.KillSelf()
 	return nil
+}
+
+// Handles that wait for the lock sleep in the kernel: each asks for the turnstile and for
+// the lock once, however long it waits, and nobody tries again.
+func TestHandOverDoesNotPoll(t *testing.T) {
+	_, dir := newTestStore(t, nil)
+	out := openLock(t, dir)
+	out.lock(t)
+	var handles []*Store
+	var ops []*crashtest.Wrapper
+	var waiting sync.WaitGroup
+	for i := range 4 {
+		w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+		o := &Options{fs: w}
+		ownHolders(&o)
+		s, err := Open(t.Context(), dir, o)
+		mustDo(t, err)
+		defer s.Close()
+		w.Arm(crashtest.Plan{})
+		waiting.Go(func() {
+			if _, err := s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i))); err != nil {
+				t.Error(err)
+			}
+		})
+		handles, ops = append(handles, s), append(ops, w)
+	}
+	for _, s := range handles {
+		until(func() bool {
+			return s.batcher.State().Locking
+		})
+	}
+	out.unlock(t)
+	waiting.Wait()
+	for i, w := range ops {
+		// Each is asked for once without waiting, the second only if the first was free, and
+		// then waited for once.
+		locks, unlocks := w.Count(fsguard.OpLock), w.Count(fsguard.OpUnlock)
+		if (locks != 3 && locks != 4) || unlocks != locks-1 {
+			t.Errorf("handle %d: %d locks and %d unlocks, want 3 or 4 and one less\n%s", i, locks, unlocks, w.Trace())
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // Bounds that hold when Options say nothing else.
@@ -62,7 +63,7 @@ type Options struct {
 
 	gather time.Duration // of gatherIdle's; negative: no commit waits for company
 
-	holders *holderSet // nil: this process's; tests play several processes in one
+	holders *liveness.Registry // nil: this process's; tests play several processes in one
 }
 
 // OnDeadOwner says what a process does when the last owner of the transfer lock

@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/internal/groupcommit"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -28,10 +30,7 @@ type call struct {
 	// uncertain adds what the call would have returned.
 	uncertain func(u *queue.UncertainError)
 
-	ctx     context.Context
-	entered bool // taken into a commit: cancelling it is over; guarded by Store.mu
-	err     error
-	done    chan struct{}
+	err error
 }
 
 // A view is what a call decides on.
@@ -47,208 +46,54 @@ type view struct {
 	recovery *Recovery // what serving this batch recovered; nil: nothing
 }
 
-// Bounds of what enters one commit together, so that no caller waits for a crowd and
-// none spends the descriptors or the memory of all. A call that passes them alone
-// goes alone.
-const (
-	maxGroup        = 4096
-	maxGroupBytes   = 16 << 20
-	maxGroupObjects = 64
-)
-
-// submit puts c in the pipeline and waits for its answer.
+// submit runs c in a batch and returns its result.
 func (s *Store) submit(ctx context.Context, c *call) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
 	if c.writes && s.readOnly {
-		return ErrReadOnly
+		return cmp.Or(ctx.Err(), ErrReadOnly)
 	}
-	c.ctx, c.done = ctx, make(chan struct{})
-	s.mu.Lock()
-	if s.closed {
-		s.mu.Unlock()
-		return queue.ErrClosed
-	}
-	s.waiting = append(s.waiting, c)
-	first := !s.running
-	s.running = true
-	s.mu.Unlock()
-	if first {
-		s.lead()
-	}
-
-	select {
-	case <-c.done:
-		return c.err
-	case <-ctx.Done():
-	}
-	if s.withdraw(c) {
-		return ctx.Err()
-	}
-	<-c.done // it had entered a commit: its result counts
-	return c.err
-}
-
-// withdraw takes a call back that has not entered a commit.
-func (s *Store) withdraw(c *call) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if c.entered {
-		return false
-	}
-	for i, w := range s.waiting {
-		if w == c {
-			s.waiting = append(s.waiting[:i], s.waiting[i+1:]...)
-			break
+	for cost := (groupcommit.Cost{Exclusive: c.writes, Bytes: c.bytes, Files: c.objects}); ; cost.Exclusive = true {
+		if err := s.batcher.Submit(ctx, c, cost); err != nil {
+			return err
 		}
-	}
-	return true
-}
-
-// lead serves the calls that wait in the goroutine of the first of them, if nobody else
-// holds the lock: who calls alone waits for no other goroutine. Nobody who calls waits in
-// here but for the disk, as for any commit: where the lock is not free, or company is
-// expected, run takes over.
-func (s *Store) lead() {
-	if s.company.want == 0 {
-		mode := s.wanted()
-		if t, err := s.obtain(mode, disk.TryAcquire); err != nil || t != nil {
-			s.round(t, mode, err)
-			if s.rest() {
-				return
-			}
-		} else {
-			s.counted.waits.Add(1)
-		}
-	}
-	go s.run()
-}
-
-// run is the one writer of this handle. It lives while calls wait: it is also the
-// one thread that waits for the lock, so a waiter that gives up leaves the wait to
-// the next caller, or the lock is let go as soon as it is obtained.
-func (s *Store) run() {
-	for {
-		s.gather()
-		mode := s.wanted()
-		t, err := s.obtain(mode, disk.Acquire)
-		s.round(t, mode, err)
-		if s.rest() {
-			return
+		if c.err != errAgain {
+			return c.err
 		}
 	}
 }
 
-// round serves what waits under the lock that was obtained, or answers it with the error.
-func (s *Store) round(t *disk.Lock, mode fsguard.LockMode, err error) {
-	batch := s.take(mode, err != nil)
-	if err == nil {
-		if len(batch) > 0 {
-			s.counted.served(len(batch))
-			s.serve(t, batch)
-		}
-		s.let(t)
-	} else {
-		failAll(batch, err)
-	}
-	s.part(batch)
-	for _, c := range batch {
-		if !c.again() {
-			close(c.done)
-		}
-	}
-	s.requeue(batch)
+// errAgain asks submit to repeat a read under the exclusive lock, so that the
+// store can be recovered first.
+var errAgain = errors.New("the exclusive lock is needed")
+
+// engine implements groupcommit.Engine.
+type engine struct {
+	*Store
+	held *disk.Lock
 }
 
-// wanted says how the lock must be held for what waits: a lone look shares it.
-func (s *Store) wanted() fsguard.LockMode {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.lockWait = true
-	s.idle.Broadcast() // Close does not wait for a wait
-	if s.needExclusive && !s.readOnly {
-		return fsguard.Exclusive
+func (e *engine) Lock(exclusive, wait bool) (_ bool, err error) {
+	mode, acquire := fsguard.Shared, disk.TryAcquire
+	if exclusive {
+		mode = fsguard.Exclusive
 	}
-	for _, c := range s.waiting {
-		if c.writes {
-			return fsguard.Exclusive
-		}
+	if wait {
+		acquire = disk.Acquire
 	}
-	return fsguard.Shared
+	if e.held, err = e.obtain(mode, acquire); e.held == nil && err == nil {
+		e.counted.waits.Add(1)
+	}
+	return e.held != nil, err
 }
 
-// take moves waiting calls into a commit. Under a shared lock only looks go.
-func (s *Store) take(mode fsguard.LockMode, all bool) []*call {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.lockWait = false
-	var batch []*call
-	var bytes int64
-	var objects int
-	rest := s.waiting[:0:0]
-	for i, c := range s.waiting {
-		if !all && mode != fsguard.Exclusive && c.writes {
-			rest = append(rest, c)
-			continue
-		}
-		bytes += c.bytes
-		objects += c.objects
-		full := len(batch) == maxGroup || bytes > maxGroupBytes || objects > maxGroupObjects
-		if !all && full && len(batch) > 0 {
-			rest = append(rest, s.waiting[i:]...) // in order: nobody overtakes
-			break
-		}
-		c.entered = true
-		batch = append(batch, c)
+func (e *engine) Serve(batch []*call) {
+	if len(batch) > 0 {
+		e.counted.served(len(batch))
+		e.serve(e.held, batch)
 	}
-	s.waiting = rest
-	return batch
+	e.let(e.held)
 }
 
-// errAgain is the answer of a look that has to be taken under the exclusive lock.
-var errAgain = errors.New("again")
-
-func (c *call) again() bool { return c.err == errAgain }
-
-// requeue puts looks back that need the exclusive lock.
-func (s *Store) requeue(batch []*call) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.needExclusive = false
-	for _, c := range batch {
-		if !c.again() {
-			continue
-		}
-		// Its caller may have given up meanwhile, and waits for this answer alone.
-		c.err = c.ctx.Err()
-		if s.closed {
-			c.err = queue.ErrClosed
-		}
-		if c.err != nil {
-			close(c.done)
-			continue
-		}
-		c.entered = false
-		s.waiting = append(s.waiting, c)
-		s.needExclusive = true
-	}
-}
-
-// rest ends the run when nothing waits.
-func (s *Store) rest() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.waiting) > 0 {
-		return false
-	}
-	s.running = false
-	if s.closed {
-		s.drop()
-	}
-	s.idle.Broadcast()
-	return true
-}
+func (e *engine) Release() { e.drop() }
 
 func failAll(batch []*call, err error) {
 	for _, c := range batch {

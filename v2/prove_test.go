@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // What is no evidence stays none, and is left alone.
@@ -99,11 +100,11 @@ func TestProverAsksOnce(t *testing.T) {
 		file, err := holders.Open(gone.String())
 		mustDo(t, err)
 		defer file.Close()
-		mustDo(t, proveUnderLock(s, func(v *prover) error {
+		mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
 			w.Arm(crashtest.Plan{})
 			for range 5 {
 				for h, want := range map[disk.Token]bool{gone: true, theirs: false, {1}: false} {
-					if dead, err := v.dead(h); dead != want || err != nil {
+					if dead, err := v.Dead(h); dead != want || err != nil {
 						t.Errorf("dead: %v, %v; want %v", dead, err, want)
 					}
 				}
@@ -115,8 +116,8 @@ func TestProverAsksOnce(t *testing.T) {
 				t.Errorf("the proof is let go: %v, %v", free, err)
 			}
 			open := len(w.Open())
-			v.close()
-			v.close()
+			v.Close()
+			v.Close()
 			if closed := open - len(w.Open()); closed != 2 {
 				t.Errorf("close closed %d, want holders/ and the dead one's file", closed)
 			}
@@ -133,23 +134,23 @@ func TestProverAsksOnce(t *testing.T) {
 func TestProverKeepsFewDescriptors(t *testing.T) {
 	b := simHolding(t)
 	var gone []disk.Token
-	for range maxProof + 20 {
+	for range liveness.MaxProof + 20 {
 		gone = append(gone, b.deadHolder(t))
 	}
 	p := b.process(t)
 	holdingStatus(t, p.Store)
 	idle := p.sim.Open()
-	mustDo(t, proveUnderLock(p.Store, func(v *prover) error {
+	mustDo(t, proveUnderLock(p.Store, func(v *liveness.Prover) error {
 		before := p.sim.Open()
 		for _, h := range slices.Concat(gone, gone) {
-			if dead, err := v.dead(h); !dead || err != nil {
+			if dead, err := v.Dead(h); !dead || err != nil {
 				t.Fatal(dead, err)
 			}
 		}
-		if more := p.sim.Open() - before; more != maxProof+1 {
-			t.Errorf("%d descriptors, want one for each of %d locks and one for holders/", more, maxProof)
+		if more := p.sim.Open() - before; more != liveness.MaxProof+1 {
+			t.Errorf("%d descriptors, want one for each of %d locks and one for holders/", more, liveness.MaxProof)
 		}
-		v.sweep(func(h disk.Token) bool { return h == gone[0] || h == gone[len(gone)-1] })
+		v.Sweep(func(h disk.Token) bool { return h == gone[0] || h == gone[len(gone)-1] })
 		return nil
 	}))
 	b.wantFiles(t, gone[0], gone[len(gone)-1])
@@ -169,13 +170,13 @@ func TestSweep(t *testing.T) {
 		b.wantFiles(t, named, theirs, ours)
 		sweepHolders(t, p.Store, named) // again, by a handle that stopped behind the last
 		b.wantFiles(t, named, theirs, ours)
-		mustDo(t, proveUnderLock(p.Store, func(v *prover) error {
-			if dead, err := v.dead(named); !dead || err != nil {
+		mustDo(t, proveUnderLock(p.Store, func(v *liveness.Prover) error {
+			if dead, err := v.Dead(named); !dead || err != nil {
 				t.Errorf("dead: %v, %v", dead, err)
 			}
-			v.sweep(func(disk.Token) bool { return true }) // its last lease is still there
+			v.Sweep(func(disk.Token) bool { return true }) // its last lease is still there
 			b.wantFiles(t, named, theirs, ours)
-			v.sweep(func(disk.Token) bool { return false })
+			v.Sweep(func(disk.Token) bool { return false })
 			return nil
 		}))
 		b.wantFiles(t, theirs, ours)
@@ -187,9 +188,9 @@ func TestSweep(t *testing.T) {
 // A sweep is bounded, and many living holders hide no dead one from the next.
 func TestSweepIsBounded(t *testing.T) {
 	for _, c := range []struct{ living, dead, sweeps int }{
-		{0, 3 * maxSweep, 3},
-		{2 * maxSweep, 5, 3},
-		{maxSweep - 1, 1, 1},
+		{0, 3 * liveness.MaxSweep, 3},
+		{2 * liveness.MaxSweep, 5, 3},
+		{liveness.MaxSweep - 1, 1, 1},
 	} {
 		t.Run(fmt.Sprintf("%d living, %d dead", c.living, c.dead), func(t *testing.T) {
 			b := simHolding(t)
@@ -204,10 +205,10 @@ func TestSweepIsBounded(t *testing.T) {
 			w := crashtest.Wrap(p.sim, crashtest.Plan{})
 			s := b.handle(t, p, w)
 			for range c.sweeps {
-				mustDo(t, proveUnderLock(s, func(v *prover) error {
+				mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
 					w.Arm(crashtest.Plan{})
-					v.sweep(func(disk.Token) bool { return false })
-					if n := w.Count(fsguard.OpOpen); n > maxSweep {
+					v.Sweep(func(disk.Token) bool { return false })
+					if n := w.Count(fsguard.OpOpen); n > liveness.MaxSweep {
 						t.Errorf("one sweep asked about %d files", n)
 					}
 					return nil
@@ -245,9 +246,9 @@ func TestProverFaults(t *testing.T) {
 						plan := plan(k, errno)
 						plan.Reads = true
 						what := fmt.Sprintf("%v at %d", errno, k)
-						mustDo(t, proveUnderLock(s, func(v *prover) error {
+						mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
 							w.Arm(plan)
-							dead, err := v.dead(h)
+							dead, err := v.Dead(h)
 							fired = w.Fired()
 							hit := slices.IndexFunc(w.Events(), func(e crashtest.Event) bool { return e.Err != nil })
 							spoilt := fired && w.Events()[hit].Op != fsguard.OpClose
@@ -256,7 +257,7 @@ func TestProverFaults(t *testing.T) {
 								t.Errorf("%s: %v, %v", what, dead, err)
 							}
 							// The same prover asks again, for an error is not kept.
-							if dead, err := v.dead(h); dead != (h == gone) || err != nil {
+							if dead, err := v.Dead(h); dead != (h == gone) || err != nil {
 								t.Errorf("%s, and then: %v, %v", what, dead, err)
 							}
 							return nil
@@ -289,10 +290,10 @@ func TestSweepFaults(t *testing.T) {
 					b.deadHolder(t)
 					plan := plan(k, errno)
 					plan.Reads = true
-					mustDo(t, proveUnderLock(s, func(v *prover) error {
+					mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
 						w.Arm(plan)
-						v.sweep(live)
-						v.close()
+						v.Sweep(live)
+						v.Close()
 						fired = w.Fired()
 						w.Arm(crashtest.Plan{})
 						return nil

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 func init() {
@@ -99,8 +100,8 @@ func drainExhausted(t *testing.T, dir string, keyed bool, exhaust func()) {
 
 	// Each batch has a new worker process, which needs a new holder file.
 	for range len(messages) / 200 {
-		o := &Options{holders: &holderSet{}}
-		defer o.holders.die()
+		o := &Options{holders: &liveness.Registry{}}
+		defer o.holders.CloseAll()
 		worker, err := Open(ctx, dir, o)
 		mustDo(t, err)
 		exhaust()
@@ -110,7 +111,7 @@ func drainExhausted(t *testing.T, dir string, keyed bool, exhaust func()) {
 		}
 		exhaust()
 		mustDo(t, second(worker.Update(ctx, acks...)), worker.Close())
-		o.holders.die()
+		o.holders.CloseAll()
 	}
 	exhaust()
 	mustDo(t, second(s.Collect(ctx, CollectOptions{})))

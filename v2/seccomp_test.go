@@ -313,7 +313,7 @@ func mustCount(got, want int) error {
 func leaveDeadHolder(ctx context.Context, dir, name string) error {
 	var o *Options
 	set := ownHolders(&o)
-	defer set.die()
+	defer set.CloseAll()
 	other, err := Open(ctx, dir, o)
 	if err != nil {
 		return err
@@ -332,7 +332,7 @@ func whileParked(ctx context.Context, dir string, wait func(waiter *Store) error
 	defer waiter.Close()
 	done := make(chan error)
 	go func() { done <- wait(waiter) }()
-	until(func() bool { return waiter.wake.looks.Load() > 0 })
+	until(func() bool { return waiter.wake.Checks.Load() > 0 })
 	return errors.Join(change(), <-done)
 }
 

@@ -88,8 +88,8 @@ func anyMends(batch []*call) bool {
 // reserve, and last without the other calls that enlarge the state.
 func (s *Store) commitAll(t *disk.Lock, v *view, st *disk.State, batch []*call) {
 	now := s.clock.Now()
-	holders := newProver(s, t.Handles)
-	defer holders.close()
+	holders := s.newProver(t.Handles)
+	defer holders.Close()
 	v.base = st
 	var space spaceLimit
 	for {
@@ -102,13 +102,13 @@ func (s *Store) commitAll(t *disk.Lock, v *view, st *disk.State, batch []*call) 
 		s.begin(v, commit, now, reader)
 		v.tx.Dead = func(name string) (bool, error) {
 			holder, _ := disk.ParseToken(name) // the zero token is never dead
-			return holders.dead(holder)
+			return holders.Dead(holder)
 		}
 		space.kind = s.decideAll(t, v, batch)
 		reader.Close()
 		if !v.tx.Changed() && v.next.Settings == st.Settings {
 			if v.reaps && s.swept == "" { // files left before this handle was opened
-				holders.sweep(st.HasLease())
+				holders.Sweep(st.HasLease())
 			}
 			return
 		}
@@ -117,7 +117,7 @@ func (s *Store) commitAll(t *disk.Lock, v *view, st *disk.State, batch []*call) 
 		switch {
 		case err == nil:
 			if v.reaps {
-				holders.sweep(v.next.HasLease())
+				holders.Sweep(v.next.HasLease())
 			}
 			return
 		case noRoom(err) && space.kind == core.Enqueue:

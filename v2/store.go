@@ -10,14 +10,15 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/internal/groupcommit"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
+	"example.com/holdfast/v2/internal/notify"
 )
 
 // A Store is an open store. All methods are safe for concurrent use; any number of
@@ -35,15 +36,9 @@ type Store struct {
 	clock    clock
 	rand     randReader
 	id       disk.Token
-	wake     *waker
+	wake     *notify.Notifier
 
-	mu            sync.Mutex
-	idle          *sync.Cond // running became false, or the wait for the lock began
-	waiting       []*call
-	running       bool // run is alive
-	lockWait      bool // and waits for the lock
-	needExclusive bool
-	closed        bool
+	batcher *groupcommit.Batcher[*call]
 
 	// Owned by run, and by open and Close while it is not alive.
 	pins       *disk.Handles
@@ -55,7 +50,6 @@ type Store struct {
 	open       *uncertainCommit // ours, not resolved yet
 	blankLater []string         // owner tokens of records of ours, of which one could not be blanked
 	swept      string           // name of the file at which the last sweep of holders/ stopped
-	company    company          // who may join the next commit
 
 	commits, parses atomic.Int64 // of Stats
 	counted         counters     // and the rest of it
@@ -96,8 +90,8 @@ func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
 		return nil, err
 	}
 	s.fs, s.clock, s.rand = s.opts.fs, s.opts.clock, s.opts.rand
-	s.idle = sync.NewCond(&s.mu)
-	s.wake = newWaker(s)
+	s.batcher = groupcommit.New[*call](&engine{Store: s}, s.opts.gather)
+	s.wake = notify.New(s.fs, s.clock.Now, dir, s.opts.pollOff)
 	s.index = disk.NewIndexReader(func() fsguard.Dir {
 		s.counted.indexReads.Add(1)
 		return s.pins.Objects
@@ -137,9 +131,6 @@ func (o *Options) fill() error {
 	}
 	if o.minReserve == 0 {
 		o.minReserve = minReserveFile
-	}
-	if o.gather == 0 {
-		o.gather = gatherIdle
 	}
 	if o.holders == nil {
 		o.holders = &processHolders
@@ -258,22 +249,7 @@ func (s *Store) ID() string { return s.id.String() }
 // calls that have not entered one answer queue.ErrClosed. Claims stay as they are, and
 // this process goes on counting as their live holder. Closing twice is no error.
 func (s *Store) Close() error {
-	s.wake.close()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closed = true
-	for _, c := range s.waiting {
-		c.err = queue.ErrClosed
-		close(c.done)
-	}
-	s.waiting = nil
-	// A run that waits for the lock is not waited for: it lets the lock go as soon
-	// as it obtains it, and then gives up the descriptors.
-	for s.running && !s.lockWait {
-		s.idle.Wait()
-	}
-	if !s.running {
-		s.drop()
-	}
+	s.wake.Close()
+	s.batcher.Close()
 	return nil
 }

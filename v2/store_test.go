@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // newStore gives a store in a temporary directory; when the test ends it must still
@@ -25,34 +26,23 @@ func newTestStore(t *testing.T, o *Options) (*Store, string) {
 		if err := s.Close(); err != nil {
 			t.Error(err)
 		}
-		set.die()
+		set.CloseAll()
 		mustVerify(t, dir)
 	})
 	return s, dir
 }
 
 // ownHolders gives the options a set of holders that can die before this process does.
-func ownHolders(o **Options) *holderSet {
+func ownHolders(o **Options) *liveness.Registry {
 	var own Options
 	if *o != nil {
 		own = **o
 	}
 	if own.holders == nil {
-		own.holders = &holderSet{}
+		own.holders = &liveness.Registry{}
 	}
 	*o = &own
 	return own.holders
-}
-
-// die closes every holder, as the end of the process does.
-func (h *holderSet) die() {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for key, x := range h.made {
-		_ = x.file.Close()
-		_ = x.space.Close()
-		delete(h.made, key)
-	}
 }
 
 // mustVerify fails the test if the store at dir has a fault or was left unsettled.

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 func init() { roles["read by path"] = readByPath }
@@ -54,7 +55,7 @@ func TestTrial21CollectBesideEnqueuers(t *testing.T) {
 	done := make(chan struct{})
 	var enqueuing, collecting sync.WaitGroup
 	for i := range enqueuers {
-		o := &Options{holders: &holderSet{}}
+		o := &Options{holders: &liveness.Registry{}}
 		if i == 0 {
 			o.fs = w
 		}

@@ -54,7 +54,7 @@ func TestTrial30TwoReceiptsAreNeverGood(t *testing.T) {
 				o.clock = clock
 				other, err := Open(ctx, dir, o)
 				mustDo(t, err)
-				defer set.die()
+				defer set.CloseAll()
 				defer other.Close()
 				jump(j.wall, j.boot)
 				var good []queue.Receipt

@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // A collection of a hundred thousand orphans of 1 KiB beside a thousand messages: how many
@@ -26,7 +27,7 @@ func BenchmarkCollect(b *testing.B) {
 	for range b.N {
 		b.StopTimer()
 		dir := filepath.Join(b.TempDir(), "store")
-		s, err := Create(b.Context(), dir, &Options{holders: &holderSet{}})
+		s, err := Create(b.Context(), dir, &Options{holders: &liveness.Registry{}})
 		mustDo(b, err)
 		for _, m := range smalls(1000) {
 			mustEnqueue(b, s, "mail", m)
@@ -59,7 +60,7 @@ func BenchmarkCollect(b *testing.B) {
 //	go test -run - -bench Verify ./v2
 func BenchmarkVerify(b *testing.B) {
 	const messages = 256
-	s, err := Create(b.Context(), filepath.Join(b.TempDir(), "store"), &Options{holders: &holderSet{}})
+	s, err := Create(b.Context(), filepath.Join(b.TempDir(), "store"), &Options{holders: &liveness.Registry{}})
 	mustDo(b, err)
 	defer s.Close()
 	payload := bytes.Repeat([]byte(`{"to":"ann","text":"as a mail may be"},`), 1<<20/39)

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/notify"
 )
 
 // waitKeyed gives a message with a key.
@@ -120,7 +121,7 @@ func TestWaitDecides(t *testing.T) {
 					} else {
 						sc.parked(t, wait)
 					}
-					sc.counted(t, "looks", &sc.wake.looks, 1)
+					sc.counted(t, "looks", &sc.wake.Checks, 1)
 					cancel()
 					if !o.want {
 						if err := <-wait; !errors.Is(err, context.Canceled) {
@@ -232,7 +233,7 @@ func TestWaitOnAnUnsettledStore(t *testing.T) {
 						dead := disk.NewOwner(namedToken("dead"), sc.clock.Now())
 						sc.disk.WriteRaw(inSim(disk.LockFile), disk.EncodeOwner(dead))
 						if parkedBefore {
-							sc.wake.all()
+							sc.wake.WakeAll()
 						} else {
 							wait = waits()
 						}
@@ -290,7 +291,7 @@ func TestWaitForLookingOnly(t *testing.T) {
 		held.Release()
 		sc.parked(t, busy)
 		mustDo(t, sc.Ack(t.Context(), r))
-		sc.pass(t, pollWithoutEvents)
+		sc.pass(t, notify.PollWithoutEvents)
 		sc.over(t, busy)
 		if n := ops.Count(append(changing, fsguard.OpSync, fsguard.OpSyncDir)...); n != 0 {
 			t.Errorf("%d operations that change something:\n%s", n, ops.Trace())

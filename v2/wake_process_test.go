@@ -44,13 +44,13 @@ func byEvent(t *testing.T, dir string, open func(context.Context, string, *Optio
 	mustDo(t, err)
 	t.Cleanup(func() {
 		s.Close()
-		holders.die()
+		holders.CloseAll()
 	})
 	return s
 }
 
 // looked waits until s has looked n times for those who wait.
-func looked(s *Store, n int64) { until(func() bool { return s.wake.looks.Load() >= n }) }
+func looked(s *Store, n int64) { until(func() bool { return s.wake.Checks.Load() >= n }) }
 
 // Two handles of one process wake each other by event, one that was opened for looking
 // too: no poll helps.
@@ -115,7 +115,7 @@ func parkRole(args []string) error {
 		return err
 	}
 	for range 3 {
-		before := s.wake.looks.Load()
+		before := s.wake.Checks.Load()
 		wait := wakeGo(func() error { return s.WaitDue(ctx, "mail") })
 		looked(s, before+1)
 		fmt.Println("parked")
@@ -169,7 +169,7 @@ func TestNoiseDoesNotWake(t *testing.T) {
 	}
 	mustEnqueue(t, s, "mail", small("b"))
 	mustDo(t, <-wait)
-	if got := two.wake.looks.Load(); got != 2 {
+	if got := two.wake.Checks.Load(); got != 2 {
 		t.Errorf("%d looks, want 2", got)
 	}
 	if got := two.commits.Load() + noisy.commits.Load(); got != 0 {
@@ -233,7 +233,7 @@ func TestWaitsLeaveNothing(t *testing.T) {
 	for name, end := range map[string]func(s *Store, cancel func()){
 		"cancelled": func(s *Store, cancel func()) {
 			cancel()
-			s.wake.posted.Wait()
+			until(func() bool { return slices.Equal(wakeDescriptors(t), before) })
 		},
 		"closed": func(s *Store, _ func()) { s.Close() },
 	} {

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // A wakeFS is a filesystem whose watches are in the test's hand.
@@ -100,7 +101,7 @@ func bubble(t *testing.T, o Options, play func(t *testing.T, sc *wakeScene)) {
 		sc := &wakeScene{disk: d, clock: &wakeClock{}}
 		sc.ops = crashtest.Wrap(d.Process(), crashtest.Plan{})
 		sc.fs = &wakeFS{FS: sc.ops}
-		o.fs, o.clock, o.holders, o.gather = sc.fs, sc.clock, &holderSet{}, -1
+		o.fs, o.clock, o.holders, o.gather = sc.fs, sc.clock, &liveness.Registry{}, -1
 		var err error
 		sc.Store, err = Create(t.Context(), simDir, &o)
 		mustDo(t, err)
@@ -112,7 +113,7 @@ func bubble(t *testing.T, o Options, play func(t *testing.T, sc *wakeScene)) {
 // other opens the store of a scene as another process does.
 func (sc *wakeScene) other(t *testing.T) *Store {
 	t.Helper()
-	s, err := Open(t.Context(), simDir, &Options{fs: sc.disk.Process(), clock: sc.clock, holders: &holderSet{}})
+	s, err := Open(t.Context(), simDir, &Options{fs: sc.disk.Process(), clock: sc.clock, holders: &liveness.Registry{}})
 	mustDo(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s

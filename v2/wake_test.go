@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/notify"
 )
 
 // Every commit of a handle wakes who waits on it, with no watch and no poll, and each
@@ -62,15 +63,15 @@ func TestCommitsWake(t *testing.T) {
 				defer cancel()
 				wait := sc.due(ctx, "mail")
 				sc.parked(t, wait)
-				sc.counted(t, "looks", &sc.wake.looks, 1)
+				sc.counted(t, "looks", &sc.wake.Checks, 1)
 				mustDo(t, c.do(ctx, sc, r))
 				if c.due {
 					sc.over(t, wait)
 				} else {
 					sc.parked(t, wait)
 				}
-				sc.counted(t, "looks", &sc.wake.looks, 2)
-				sc.counted(t, "wake-ups", &sc.wake.wakes, 1)
+				sc.counted(t, "looks", &sc.wake.Checks, 2)
+				sc.counted(t, "wake-ups", &sc.wake.Wakes, 1)
 			})
 		})
 	}
@@ -119,10 +120,10 @@ func TestOneLookForOneCommit(t *testing.T) {
 		}))
 		mustEnqueue(t, sc.Store, "other", small("a"))
 		sc.parked(t, wait)
-		sc.counted(t, "looks", &sc.wake.looks, 2)
+		sc.counted(t, "looks", &sc.wake.Checks, 2)
 		mustEnqueue(t, sc.Store, "mail", small("a"))
 		sc.over(t, wait)
-		sc.counted(t, "looks", &sc.wake.looks, 3)
+		sc.counted(t, "looks", &sc.wake.Checks, 3)
 	})
 }
 
@@ -142,12 +143,12 @@ func TestNobodyIsWokenBeforeTheLastSync(t *testing.T) {
 				renamed = false
 				synced++
 				synctest.Wait() // whoever was told has come to rest
-				sc.counted(t, "wake-ups", &sc.wake.wakes, 0)
+				sc.counted(t, "wake-ups", &sc.wake.Wakes, 0)
 			}
 		}))
 		mustEnqueue(t, sc.Store, "mail", small("a"))
 		sc.over(t, wait)
-		sc.counted(t, "wake-ups", &sc.wake.wakes, 1)
+		sc.counted(t, "wake-ups", &sc.wake.Wakes, 1)
 		if synced != 1 {
 			t.Errorf("%d last syncs, want 1", synced)
 		}
@@ -173,7 +174,7 @@ func TestArmThenLookThenPark(t *testing.T) {
 			sc.fs.onWatch = func() { <-stands }
 			waits := []<-chan error{sc.due(t.Context(), "mail"), sc.due(t.Context(), "mail")}
 			sc.parked(t, waits...)
-			sc.counted(t, "looks", &sc.wake.looks, 0)
+			sc.counted(t, "looks", &sc.wake.Checks, 0)
 			mustEnqueue(t, sc.other(t), "mail", small("a"))
 			close(stands)
 			sc.over(t, waits...)
@@ -197,7 +198,7 @@ func TestArmThenLookThenPark(t *testing.T) {
 			}))
 			sc.over(t, sc.due(t.Context(), "mail"))
 			<-committed
-			sc.counted(t, "looks", &sc.wake.looks, 2)
+			sc.counted(t, "looks", &sc.wake.Checks, 2)
 		})
 	})
 }
@@ -225,13 +226,13 @@ func TestToldBeforeParking(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			bubble(t, Options{pollOff: true}, func(t *testing.T, sc *wakeScene) {
 				ctx, cancel := context.WithCancel(t.Context())
-				p, err := sc.wake.join()
+				p, err := sc.wake.Join()
 				mustDo(t, err)
-				defer sc.wake.leave(p)
+				defer sc.wake.Leave(p)
 				for _, commit := range c.told {
-					sc.wake.committed(commit)
+					sc.wake.Committed(commit)
 				}
-				wait := wakeGo(func() error { return sc.wake.park(ctx, p, sight{commit: c.saw}) })
+				wait := wakeGo(func() error { return sc.wake.Wait(ctx, p, notify.Observed{Commit: c.saw}) })
 				if c.want {
 					sc.over(t, wait)
 				} else {

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/notify"
 )
 
 // wakeLater gives a message that is due after so long by the scene's clock.
@@ -35,9 +36,9 @@ func TestDueTimeWakes(t *testing.T) {
 			if got := time.Since(begin); got != after {
 				t.Errorf("woken after %v, want %v", got, after)
 			}
-			sc.counted(t, "looks", &sc.wake.looks, 2)
+			sc.counted(t, "looks", &sc.wake.Checks, 2)
 			if !o.pollOff {
-				sc.counted(t, "polls", &sc.wake.polls, int64(after/pollBehindEvents))
+				sc.counted(t, "polls", &sc.wake.Polls, int64(after/notify.PollWithEvents))
 			}
 			if got := mustClaim(t, sc.Store, "mail", queue.ClaimOptions{})[0].Receipt.ID; got != "early" {
 				t.Errorf("claimed %s", got)
@@ -71,7 +72,7 @@ func TestDueTimeMoves(t *testing.T) {
 		if got := time.Since(begin); got != 2*time.Hour {
 			t.Errorf("woken after %v, want two hours", got)
 		}
-		sc.counted(t, "looks", &sc.wake.looks, 1+3+1)
+		sc.counted(t, "looks", &sc.wake.Checks, 1+3+1)
 	})
 }
 
@@ -83,10 +84,10 @@ func TestClockIsSet(t *testing.T) {
 		wait := sc.due(t.Context(), "mail")
 		sc.pass(t, 10*time.Minute, wait)
 		sc.clock.set.Store(int64(time.Hour))
-		sc.pass(t, pollBehindEvents-1, wait)
+		sc.pass(t, notify.PollWithEvents-1, wait)
 		sc.pass(t, 1)
 		sc.over(t, wait)
-		sc.counted(t, "looks", &sc.wake.looks, 2)
+		sc.counted(t, "looks", &sc.wake.Checks, 2)
 	})
 	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
 		mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", time.Hour))
@@ -98,7 +99,7 @@ func TestClockIsSet(t *testing.T) {
 		if got := time.Since(begin); got != 2*time.Hour {
 			t.Errorf("woken after %v, want two hours", got)
 		}
-		sc.counted(t, "looks", &sc.wake.looks, 2)
+		sc.counted(t, "looks", &sc.wake.Checks, 2)
 	})
 }
 
@@ -109,12 +110,12 @@ func TestClockMovedByATest(t *testing.T) {
 		wait := sc.due(t.Context(), "mail")
 		sc.parked(t, wait)
 		sc.clock.set.Store(int64(time.Hour) - 1)
-		sc.wake.all()
+		sc.wake.WakeAll()
 		sc.parked(t, wait)
 		sc.clock.set.Store(int64(time.Hour))
-		sc.wake.all()
+		sc.wake.WakeAll()
 		sc.over(t, wait)
-		sc.counted(t, "looks", &sc.wake.looks, 3)
+		sc.counted(t, "looks", &sc.wake.Checks, 3)
 	})
 }
 
@@ -125,7 +126,7 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 		name   string
 		refuse error
 		every  time.Duration
-	}{{"with a watch", nil, pollBehindEvents}, {"without", errors.ErrUnsupported, pollWithoutEvents}} {
+	}{{"with a watch", nil, notify.PollWithEvents}, {"without", errors.ErrUnsupported, notify.PollWithoutEvents}} {
 		t.Run(c.name, func(t *testing.T) {
 			bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
 				sc.fs.refuse = c.refuse
@@ -137,9 +138,9 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 				const idle = time.Hour
 				sc.pass(t, idle, waits...)
 				polls := int(idle / c.every)
-				sc.counted(t, "looks", &sc.wake.looks, int64(len(waits)))
-				sc.counted(t, "wake-ups", &sc.wake.wakes, 0)
-				sc.counted(t, "polls", &sc.wake.polls, int64(polls))
+				sc.counted(t, "looks", &sc.wake.Checks, int64(len(waits)))
+				sc.counted(t, "wake-ups", &sc.wake.Wakes, 0)
+				sc.counted(t, "polls", &sc.wake.Polls, int64(polls))
 				if all, stats := sc.ops.Count(), sc.ops.Count(fsguard.OpStat); all != polls || stats != polls {
 					t.Errorf("%d operations, %d of them a stat; want %d", all, stats, polls)
 				}
@@ -153,7 +154,7 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 				// Nobody waits: no timer at all.
 				synctest.Wait()
 				sc.pass(t, idle)
-				sc.counted(t, "polls", &sc.wake.polls, int64(polls))
+				sc.counted(t, "polls", &sc.wake.Polls, int64(polls))
 			})
 		})
 	}
@@ -205,7 +206,7 @@ func TestCloseReleasesWaits(t *testing.T) {
 		held, err := disk.Acquire(sc.other(t).pins, fsguard.Exclusive) // the next look waits for the lock
 		mustDo(t, err)
 		synctest.Wait()
-		sc.wake.all()
+		sc.wake.WakeAll()
 		waits = append(waits, sc.due(t.Context(), "mail"))
 		synctest.Wait()
 		mustDo(t, sc.Close())
