@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // inMemory are tests that play on a disk in memory, or on none, for longer than all others
@@ -17,7 +18,7 @@ func inMemory() map[string]string {
 	apart := map[string]string{}
 	for _, test := range []string{
 		"TestCrashCreate", "TestCrashImportRunAgain", "TestCrashThenLook", "TestCrashTwice", "TestFault", "TestFaultLeft", "TestUncertain",
-		"TestHolderCrash", "TestInterleave", "TestModelDetectsFaults",
+		"TestHolderCrash", "TestInterleave", "TestCrashDuringRemoval", "TestWriteCostIsFlat",
 	} {
 		apart["^"+test+"$"] = why
 	}
@@ -54,8 +55,6 @@ var makeLinks = map[string]string{
 	"^TestAbsenceOfEvidence$":                     linksItself,
 	"^TestVerify$/symlink":                        linksItself,
 	"^TestVerifyHardLink$":                        linksItself,
-	"^TestRunDamage$/link":                        linksItself,
-	"^TestPurgeLost$":                             linksItself,
 	"^TestBackupRefuses$/link":                    linksItself,
 	"^TestLinkedWhileOpen_HardLink$":              linksItself,
 	"^TestBackupByHardLinks_HardLink$":            linksItself,
@@ -74,6 +73,9 @@ var quickly = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1"}
 // cgo, so that the start of Go's runtime is under the filters too.
 func TestSuiteUnderFilters(t *testing.T) {
 	t.Parallel()
+	if !testrun.Thorough() {
+		t.Skip("rebuilds and repeats the suite: set HOLDFAST_REQUIRE_ALL=1")
+	}
 	l := sandbox.NewLauncher(t)
 	path := l.BuildTests(t)
 	for how, s := range map[sandbox.Confinement]sandbox.Suite{

@@ -19,80 +19,6 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// fillToTheBound enqueues until the state refuses, and claims everything.
-func fillToTheBound(t *testing.T, s *Store, name string, label string) []queue.Delivery {
-	t.Helper()
-	ctx := t.Context()
-	for step := 64; step > 0; {
-		ms := make([]queue.Message, step)
-		for i := range ms {
-			ms[i].Payload = []byte(`1`)
-		}
-		_, err := s.EnqueueBatch(ctx, name, ms)
-		switch {
-		case errors.Is(err, queue.ErrFull):
-			step /= 2
-		case err != nil:
-			t.Fatal(err)
-		}
-	}
-	c, err := s.Claim(ctx, name, queue.ClaimOptions{Max: queue.MaxClaim, Label: label})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c.Deliveries
-}
-
-// A state that was filled to its bound lets everything in it be claimed and failed,
-// under long names and with causes that are written six bytes for one, and after all
-// that a dead owner can still be recovered from.
-//PORT func TestEverythingAcceptedCanBeSettled(t *testing.T) {
-//PORT 	for _, name := range []string{"m", strings.TrimSuffix(strings.Repeat(strings.Repeat("q", 100)+"/", 5), "/")} {
-//PORT 		t.Run(fmt.Sprint(len(name)), func(t *testing.T) {
-//PORT 			o := &Options{MaxStateBytes: leastStateBytes} // everything stands inline
-//PORT 			s, dir := newTestStore(t, o)
-//PORT 			held := fillToTheBound(t, s, name, strings.Repeat("w", queue.MaxNameBytes))
-//PORT 			if len(held) < 50 {
-//PORT 				t.Fatalf("only %d messages were accepted", len(held))
-//PORT 			}
-//PORT 			for _, d := range held {
-//PORT 				as := d.Receipt.ID + strings.Repeat("x", queue.MaxNameBytes-len(d.Receipt.ID))
-//PORT 				if _, err := s.Fail(t.Context(), d.Receipt, queue.FailOptions{Cause: strings.Repeat("\x1b", 2000), As: as}); err != nil {
-//PORT 					t.Fatalf("fail: %v", err)
-//PORT 				}
-//PORT 			}
-//PORT 			for range 3 {
-//PORT 				if err := leaveDeadOwner(dir); err != nil {
-//PORT 					t.Fatal(err)
-//PORT 				}
-//PORT 				if _, err := s.Recover(t.Context()); err != nil {
-//PORT 					t.Fatalf("recover: %v", err)
-//PORT 				}
-//PORT 			}
-//PORT 			if _, err := Open(t.Context(), dir, o); err != nil {
-//PORT 				t.Error(err)
-//PORT 			}
-//PORT 		})
-//PORT 	}
-//PORT }
-
-// A store that is larger than a program's bound is not called corrupt.
-//PORT func TestStateBeyondThisProgramsBound(t *testing.T) {
-//PORT 	_, dir := newTestStore(t, nil)
-//PORT 	s, err := Open(t.Context(), dir, &Options{})
-//PORT 	if err != nil {
-//PORT 		t.Fatal(err)
-//PORT 	}
-//PORT 	defer s.Close()
-//PORT 	if _, err := s.EnqueueBatch(t.Context(), "mail", smalls(2000)); err != nil {
-//PORT 		t.Fatal(err)
-//PORT 	}
-//PORT 	_, err = Open(t.Context(), dir, &Options{MaxStateBytes: leastStateBytes})
-//PORT 	if !errors.Is(err, ErrBound) || errors.Is(err, ErrCorrupt) {
-//PORT 		t.Errorf("open: %v, want ErrBound", err)
-//PORT 	}
-//PORT }
-
 // What claims add is provided for too: the disk fills after them, and every claim can
 // still be settled, also while another handle sits idle on the store.
 func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
@@ -181,7 +107,7 @@ func TestHugeSizeInTheState(t *testing.T) {
 	}
 	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 	text := string(mustRead(t, path))
-	planted := strings.Replace(text, `",0,9,"`, `",0,9007199254740990,"`, 1)
+	planted := withValidSum(strings.Replace(text, `"size":9,`, `"size":9007199254740990,`, 1))
 	if !strings.Contains(planted, "9007199254740990") {
 		t.Fatal("the size was not found in the state")
 	}
@@ -206,7 +132,6 @@ func TestNumbersAtTheirEnd(t *testing.T) {
 	for _, change := range [][2]string{
 		{`"revision":"3"`, `"revision":"18446744073709551615"`},
 		{`"next":1`, `"next":9007199254740991`},
-		{`"enqueued":1`, `"enqueued":9007199254740991`},
 	} {
 		dir := filepath.Join(t.TempDir(), "store")
 		s, err := Create(t.Context(), dir, nil)
@@ -218,7 +143,7 @@ func TestNumbersAtTheirEnd(t *testing.T) {
 		s.Close()
 		path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 		text := string(mustRead(t, path))
-		planted := strings.Replace(text, change[0], change[1], 1)
+		planted := withValidSum(strings.Replace(text, change[0], change[1], 1))
 		if !strings.Contains(planted, change[1]) {
 			t.Fatalf("%s is not in the state", change[0])
 		}

@@ -287,8 +287,8 @@ func TestCollectGoesAlone(t *testing.T) {
 // Evidence in runs counts as any other.
 func TestCollectEvidence(t *testing.T) {
 	d, s, _ := collectScene(t, func(t testing.TB, d *crashtest.Disk, s *Store) {
-		withFailedRun(t, d, s)
-		mustDo(t, s.Purge(t.Context(), "d", queue.PurgeOptions{}))
+		withFailed(t, d, s)
+		mustDo(t, s.Purge(t.Context(), "a", queue.PurgeOptions{}))
 	})
 	want := mustLook(t, s)
 	mustDo(t, collectAll(beside(t, d), want))

@@ -48,10 +48,9 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 	if bytes.Equal(changed, text) {
 		t.Fatalf("%s", text)
 	}
-	if _, err := file.WriteAt(changed, 0); err != nil {
-		t.Fatal(err)
-	}
-	s.cached.Info, err = file.Info() // as where the clock has not ticked since
+	changed = []byte(withValidSum(string(changed)))
+	d.WriteRaw(inCrash(disk.StateFile), changed) // the checksum may have another length
+	s.cached.Info, err = file.Info()             // as where the clock has not ticked since
 	mustDo(t, err)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	if err != nil || st.Revision != 8 {

@@ -8,14 +8,24 @@ import (
 	"time"
 
 	"example.com/holdfast/queue/queuetest"
+	"example.com/holdfast/v2/internal/index"
 )
 
-func TestConformance(t *testing.T) {
+func TestConformance(t *testing.T) { runConformance(t, index.DefaultConfig) }
+
+func TestConformanceWithTinyIndex(t *testing.T) {
+	config := index.TinyConfig
+	config.SegmentBytes = 16 << 10 // or the large cases would sync thousands of files
+	runConformance(t, config)
+}
+
+func runConformance(t *testing.T, config index.Config) {
+	t.Parallel()
 	queuetest.Run(t, func(t *testing.T) queuetest.Engine {
 		clock := &confClock{at: instant{
 			Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour,
 		}}
-		s, _ := newTestStore(t, &Options{clock: clock})
+		s, _ := newTestStore(t, &Options{clock: clock, index: config})
 		return queuetest.Engine{
 			Store: s,
 			Now:   func() time.Time { return clock.Now().Wall },

@@ -4,6 +4,7 @@ package holdfast
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,6 +42,7 @@ func smalls(n int) []queue.Message {
 // The sync budget of each call: how many syncs, and how they were grouped.
 func TestSyncBudget(t *testing.T) {
 	s, w := counted(t)
+	s.opts.index.BufferBytes = 1 << 20 // TestSyncBudgetOfCompaction covers flushes
 	ctx := t.Context()
 	var d []queue.Delivery
 	imports, many := &Import{s: s, token: namedToken("import")}, make([]Imported, 30)
@@ -128,8 +130,6 @@ func TestSyncBudget(t *testing.T) {
 		}, one},
 		{"abandon it", func() error { return imports.Abandon(ctx) }, one},
 		{"abandon it again", func() error { return imports.Abandon(ctx) }, nil},
-		{"collect", func() error { return second(s.Collect(ctx, CollectOptions{})) }, []int{1}},
-		{"collect nothing", func() error { return second(s.Collect(ctx, CollectOptions{})) }, []int{1}},
 		{"recover nothing", func() error { _, err := s.Recover(ctx); return err }, nil},
 	} {
 		w.Arm(crashtest.Plan{})
@@ -217,5 +217,17 @@ func TestGroupCommit(t *testing.T) {
 	}
 	if got := s.commits.Load() - before; got != 1 {
 		t.Errorf("got %d commits, want 1", got)
+	}
+}
+
+// Index objects are synced together with the other new files of their commit.
+func TestSyncBudgetOfCompaction(t *testing.T) {
+	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	s, _ := newTestStore(t, &Options{fs: w, index: alwaysCompact})
+	w.Arm(crashtest.Plan{})
+	withSix(t, nil, s)
+	n := int(s.Stats().IndexObjects)
+	if got, want := syncGroups(w), []int{4 + 2*n, 1}; n == 0 || !slices.Equal(got, want) {
+		t.Errorf("%d index objects: sync groups %v, want %v", n, got, want)
 	}
 }

@@ -51,7 +51,7 @@ func crashOptions(fs fsguard.FS) *Options {
 	} else {
 		binary.LittleEndian.PutUint64(seed[:], processes.Add(1))
 	}
-	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &holderSet{}, gather: -1, minReserve: 4 << 10, index: index.TinyConfig}
+	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &holderSet{}, gather: -1, minReserve: 4 << 10}
 }
 
 // replaying reports whether explorations only do one thing again: see CRASHTEST_REPLAY.
@@ -68,11 +68,23 @@ type crashScenario struct {
 	steps []crashStep
 	leave bool // an uncertain commit is left to the next process
 	quiet bool // the first process after the crash only looks
-	cold  bool // the steps need no receipts, and meet runs that the process has not read
+	cold  bool // the steps need no receipts, and meet segments that the process has not read
 
 	collects bool // and so does the next process: then nothing is left over
 
 	damaged bool // verify finds the payload that the set-up damaged
+
+	// index, if set, makes the steps flush the index. The process that checks
+	// the result uses the default thresholds.
+	index index.Config
+}
+
+func (c crashScenario) flushes() bool { return c.index != index.Config{} }
+
+// configure applies the scenario's index thresholds to o.
+func (c crashScenario) configure(o *Options) *Options {
+	o.index = c.index
+	return o
 }
 
 // run takes the steps one by one. A step that failed without a doubt is tried once
@@ -80,7 +92,7 @@ type crashScenario struct {
 // into the journal under wrongKey.
 func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 	ctx := context.Background()
-	o := crashOptions(fs)
+	o := c.configure(crashOptions(fs))
 	s, err := Open(ctx, crashDir, o)
 	if err != nil {
 		return
@@ -203,7 +215,7 @@ func allowed(j *crashtest.Journal, steps int) []int {
 func (c crashScenario) looks(t *testing.T) []string {
 	d := crashtest.NewDisk()
 	c.make(t, d)
-	s, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
+	s, err := Open(t.Context(), crashDir, c.configure(crashOptions(d.Process())))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -212,9 +224,11 @@ func (c crashScenario) looks(t *testing.T) []string {
 	r.load(s)
 	out := []string{mustLook(t, s)}
 	for i, step := range c.steps {
+		before := d.ReadRaw(inCrash(disk.StateFile))
 		if err := step(t.Context(), s, r); err != nil {
 			t.Fatalf("step %d: %v", i, err)
 		}
+		c.wantIndexWork(t, before, d.ReadRaw(inCrash(disk.StateFile)))
 		out = append(out, mustLook(t, s))
 	}
 	for i := 1; i < len(out); i++ {
@@ -229,7 +243,7 @@ func (c crashScenario) looks(t *testing.T) []string {
 func (c crashScenario) make(t testing.TB, d *crashtest.Disk) {
 	d.MkdirAll("/data")
 	p := d.Process()
-	s, err := Create(context.Background(), crashDir, crashOptions(p))
+	s, err := Create(context.Background(), crashDir, c.configure(crashOptions(p)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -163,6 +163,6 @@ func TestCrashImportRunAgain(t *testing.T) {
 		if raceDetector() {
 			return // explored without it
 		}
-		crashtest.ExploreErrors(t, sc, crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}})
+		crashtest.ExploreErrors(t, sc, fewer(crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}))
 	})
 }

@@ -106,7 +106,7 @@ func withDamage(t testing.TB, d *crashtest.Disk, s *Store) {
 var bigPayload = []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)
 
 // crashScenarios are all of them.
-var crashScenarios = slices.Concat(storeScenarios, returnScenarios, importScenarios, runScenarios, failedRunScenarios)
+var crashScenarios = slices.Concat(storeScenarios, returnScenarios, importScenarios, indexScenarios)
 
 var storeScenarios = []crashScenario{
 	{name: "enqueue", steps: []crashStep{

@@ -6,7 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"slices"
 	"syscall"
 	"testing"
 
@@ -15,41 +15,45 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// smaller bounds an exploration where it would take too long.
+// smaller samples the points and the disk images of an exploration, unless the
+// run is exhaustive.
 func smaller(o crashtest.Options) crashtest.Options {
-	if raceDetector() || testing.Short() {
-		o.MaxImages, o.AfterCheck, o.SecondCrash = min(o.MaxImages, 4), -1, 0
+	if !testrun.Exhaustive() {
+		o.MaxImages, o.AfterCheck, o.SecondCrash = min(o.MaxImages, 4), min(o.AfterCheck, 1), 0
 	}
 	return fewer(o)
 }
 
-// fewer takes a sample of the points under the race detector: from one to the next the same
-// goroutines run the same code. All are explored without it.
+// fewer samples the points of an exploration, unless the run is exhaustive. It
+// takes every o.Every-th point, by default every seventh. Strides are prime so
+// that a sample includes each kind of fault.
 func fewer(o crashtest.Options) crashtest.Options {
-	if raceDetector() {
-		o.Every = 9
+	switch {
+	case testrun.Exhaustive():
+		o.Every = 1
+	case raceDetector():
+		o.Every = max(o.Every, 23)
+	case o.Every == 0:
+		o.Every = 7
 	}
 	return o
 }
 
-// explored are the scenarios of an exploration: all of them, but a sample under the race
-// detector. They go through the same goroutines, whatever the transition.
-func explored() (list []crashScenario) {
-	for _, c := range crashScenarios {
-		switch c.name {
-		case "enqueue", "claim", "ack", "update", "recover", "run-seal", "run-claim":
-			list = append(list, c)
-		default:
-			if !raceDetector() {
-				list = append(list, c)
-			}
-		}
-	}
-	return list
+// representative reports whether c stands for one shape of commit. All
+// transitions share the commit code, so sampled runs concentrate on these.
+func (c crashScenario) representative() bool {
+	return slices.Contains([]string{"enqueue", "ack", "recover", "index-compact"}, c.name)
 }
 
-// ofRuns reports whether c is one of runScenarios, or takes as long.
-func ofRuns(c crashScenario) bool { return strings.HasPrefix(c.name, "run-") || c.name == "collect" }
+// explored returns every scenario, or a sample under the race detector.
+func explored() []crashScenario {
+	return slices.DeleteFunc(slices.Clone(crashScenarios), func(c crashScenario) bool {
+		return raceDetector() && !c.representative()
+	})
+}
+
+// manyObjects reports whether c touches so many files that it needs lower bounds.
+func (c crashScenario) manyObjects() bool { return c.flushes() || c.collects }
 
 // Every transition, cut off before and after each of its operations: by SIGKILL, and
 // by the loss of power in every way that the disk may come back.
@@ -58,8 +62,11 @@ func TestCrash(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			o := crashtest.Options{MaxImages: 200, AfterCheck: 3}
-			if ofRuns(c) { // a run is one more object, and those are explored beside it
+			if c.manyObjects() {
 				o.MaxImages = 48
+			}
+			if c.name == "enqueue" {
+				o.Every = 1
 			}
 			crashtest.Explore(t, c.scenario(t), smaller(o))
 		})
@@ -87,15 +94,16 @@ func TestFault(t *testing.T) {
 	for _, c := range explored() {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			o := crashtest.Options{MaxImages: 2, AfterCheck: -1, Uneven: true}
+			o := crashtest.Options{MaxImages: 2, AfterCheck: -1, Uneven: true, Every: 41}
 			switch {
 			case raceDetector():
 				o.Errnos = []syscall.Errno{syscall.EIO} // the others are explored without it
 				o.MaxImages = 1
-			case ofRuns(c):
-				o.Errnos = []syscall.Errno{syscall.EIO} // TestRunReadFaults has the others where a run is read
+			case c.manyObjects():
+				o.Errnos = []syscall.Errno{syscall.EIO}
+				o.Every = 7
 				o.MaxImages = 1
-			case testrun.Thorough() && (c.name == "enqueue" || c.name == "recover"):
+			case testrun.Exhaustive() && (c.name == "enqueue" || c.name == "recover"):
 				o.Errnos = crashtest.EveryErrno // no code asks for these: a few scenarios stand for all
 			}
 			crashtest.ExploreErrors(t, c.scenario(t), fewer(o))
@@ -107,7 +115,7 @@ func TestFault(t *testing.T) {
 func TestFaultLeft(t *testing.T) {
 	for _, c := range crashScenarios {
 		switch c.name {
-		case "enqueue", "claim", "ack", "recover", "run-seal":
+		case "enqueue", "claim", "ack", "recover", "index-compact":
 			if raceDetector() {
 				continue // explored without it
 			}
@@ -115,11 +123,11 @@ func TestFaultLeft(t *testing.T) {
 			t.Run(c.name, func(t *testing.T) {
 				t.Parallel()
 				o := crashtest.Options{MaxImages: 2, AfterCheck: 2, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}
-				if ofRuns(c) {
+				if c.manyObjects() {
 					o.Errnos = o.Errnos[:1]
 				}
 				c.quiet = true
-				crashtest.ExploreErrors(t, c.scenario(t), o)
+				crashtest.ExploreErrors(t, c.scenario(t), fewer(o))
 			})
 		}
 	}

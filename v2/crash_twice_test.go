@@ -74,7 +74,7 @@ func (c crashScenario) dying(t *testing.T, start *crashtest.Disk, n, at int, j *
 	p := d.Process()
 	defer p.Kill()
 	w := crashtest.Wrap(p, crashtest.Plan{})
-	s, err := Open(ctx, crashDir, sameOptions(w, 1))
+	s, err := Open(ctx, crashDir, c.configure(sameOptions(w, 1)))
 	mustDo(t, err)
 	defer s.Close()
 	r := receipts{}
@@ -132,8 +132,8 @@ func TestCrashTwice(t *testing.T) {
 		if raceDetector() && c.name != "enqueue" {
 			continue // each recovers by the same code: explored without it
 		}
-		if ofRuns(c) && c.name != "run-seal" && c.name != "run-claim" {
-			continue // a recovery publishes references to runs, and reads none
+		if !testrun.Exhaustive() && !c.representative() {
+			continue
 		}
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -141,7 +141,7 @@ func TestCrashTwice(t *testing.T) {
 			start := crashtest.NewDisk()
 			c.make(t, start)
 			start.Settle()
-			every := testrun.Thorough() && !raceDetector() && (c.name == "ack" || c.name == "recover")
+			every := testrun.Exhaustive() && !raceDetector() && (c.name == "ack" || c.name == "recover")
 			points, cuts, checks := 0, 0, 0
 			for n := range c.steps {
 				_, events := c.dying(t, start, n, 0, &crashtest.Journal{})

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -277,10 +278,10 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 	ops := cutOff(d, Create, crashtest.Plan{Mode: crashtest.StoppingBefore})
 	found := map[string]int{}
 	step := 1
-	if raceDetector() {
-		step = 3 // a creation is one goroutine's: all are tried without it
+	if !testrun.Exhaustive() {
+		step = 11
 	}
-	for n := 1; n <= ops; n += step {
+	for n := 1; n <= ops; n++ {
 		for _, mode := range []crashtest.Mode{crashtest.StoppingBefore, crashtest.StoppingAfter} {
 			d := crashtest.NewDisk()
 			d.MkdirAll("/data")
@@ -293,7 +294,7 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 				continue
 			}
 			resumeOps := cutOff(d.Clone(), ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingBefore})
-			for m := 1; m <= resumeOps; m += step {
+			for m := 1 + n%step; m <= resumeOps; m += step {
 				d := d.Clone()
 				cutOff(d, ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingAfter, N: m})
 				at := fmt.Sprintf("%s, resume at %d of %d", at, m, resumeOps)

@@ -3,76 +3,57 @@
 package holdfast
 
 import (
+	"bytes"
 	"os"
-	"strings"
+	"path/filepath"
+	"regexp"
 	"testing"
+
+	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
-// docExample gives a file of the worked example in docs/format-v2.md: the fenced
-// block that names it, with the newline at its end.
-func docExample(t *testing.T, file string) []byte {
-	t.Helper()
-	doc, err := os.ReadFile("../docs/format-v2.md")
-	if err != nil {
-		t.Fatal(err)
+// exampleFiles returns the files of the example in docs/format-v2.md by path.
+func exampleFiles(t testing.TB) map[string][]byte {
+	files := map[string][]byte{}
+	for _, m := range regexp.MustCompile("(?s)```json (\\S+)\n(.*?)```").FindAllSubmatch(mustRead(t, "../docs/format-v2.md"), -1) {
+		if m[2][0] == '[' { // arrays are stored without a final newline
+			m[2] = bytes.TrimSpace(m[2])
+		}
+		files[string(m[1])] = m[2]
 	}
-	_, rest, ok := strings.Cut(string(doc), "\n```json "+file+"\n")
-	text, _, closed := strings.Cut(rest, "\n```\n")
-	if !ok || !closed {
-		t.Fatalf("docs/format-v2.md has no example of %s", file)
-	}
-	return []byte(text + "\n")
+	return files
 }
 
-// The example that a second implementation would be tried on must be true.
-//PORT func TestDocumentedExample(t *testing.T) {
-//PORT 	same := func(file string, want []byte) {
-//PORT 		t.Helper()
-//PORT 		if got := docExample(t, file); !bytes.Equal(got, want) {
-//PORT 			t.Errorf("%s in docs/format-v2.md\n got %s\nwant %s", file, got, want)
-//PORT 		}
-//PORT 	}
-//PORT 	want := sampleState()
-//PORT 	same("state.json", encodeState(nil, want))
-//PORT 	same("format.json", encodeFormat(want.store))
-//PORT 	same("payload.json of several", []byte(sampleObject+"\n"))
-//PORT
-//PORT 	store, err := decodeFormat(docExample(t, "format.json"), formatFile)
-//PORT 	if err != nil {
-//PORT 		t.Fatal(err)
-//PORT 	}
-//PORT 	got, err := decodeState(docExample(t, "state.json"), stateFile, store)
-//PORT 	if err != nil {
-//PORT 		t.Fatal(err)
-//PORT 	}
-//PORT 	if !reflect.DeepEqual(got, want) {
-//PORT 		t.Error("the example decodes to something else than what was encoded")
-//PORT 	}
-//PORT
-//PORT 	// The lock's record stands in the text without its padding.
-//PORT 	record := bytes.TrimSuffix(docExample(t, ".state-transfer.lock"), []byte("\n"))
-//PORT 	record = append(record, strings.Repeat(" ", 511-len(record))+"\n"...)
-//PORT 	if owner, blank := decodeRecord(record); owner != sampleOwner() || blank {
-//PORT 		t.Errorf("the lock's record reads as %+v, blank %v", owner, blank)
-//PORT 	}
-//PORT
-//PORT 	// The objects hold what the references say.
-//PORT 	objects := map[token][]byte{
-//PORT 		namedToken("object 1"): bytes.TrimSuffix(docExample(t, "payload.json of several"), []byte("\n")),
-//PORT 		namedToken("object 2"): bytes.TrimSuffix(docExample(t, "payload.json of one"), []byte("\n")),
-//PORT 	}
-//PORT 	checked := 0
-//PORT 	got.refs(func(_, id string, r *ref) bool {
-//PORT 		if object, ok := objects[r.object]; ok {
-//PORT 			payload := object[r.off : r.off+r.size]
-//PORT 			if sum := crc32.Checksum(payload, crc32.MakeTable(crc32.Castagnoli)); sum != r.sum {
-//PORT 				t.Errorf("%s: %q has checksum %08x, its reference says %08x", id, payload, sum, r.sum)
-//PORT 			}
-//PORT 			checked++
-//PORT 		}
-//PORT 		return true
-//PORT 	})
-//PORT 	if checked != 4 {
-//PORT 		t.Errorf("%d payloads of the example were checked, want 4", checked)
-//PORT 	}
-//PORT }
+// exampleStore writes the documented example to a new directory.
+func exampleStore(t *testing.T) (dir string, at func(...string) string) {
+	dir, at = copyOf(t, t.TempDir())
+	for name, data := range exampleFiles(t) {
+		mustDo(t, os.MkdirAll(filepath.Dir(at(name)), 0o700), os.WriteFile(at(name), data, 0o600))
+	}
+	mustDo(t, os.Mkdir(at(disk.HoldersDir), 0o700), os.WriteFile(at(disk.LockFile), []byte(disk.BlankRecord), 0o600))
+	return dir, at
+}
+
+func TestDocumentedExample(t *testing.T) {
+	dir, _ := exampleStore(t)
+	mustVerify(t, dir)
+	s, err := Open(t.Context(), dir, nil)
+	mustDo(t, err)
+	defer s.Close()
+	for id, want := range map[string]queue.State{"ann": queue.Processing, "bob": queue.Ready} {
+		got, err := s.Show(t.Context(), "mail", id)
+		if err != nil || got[0].State != want || !bytes.Equal(got[0].Payload, small(id).Payload) {
+			t.Errorf("%s: got %+v, %v; want it %s", id, got, err, want)
+		}
+	}
+	files := exampleFiles(t)
+	st, err := disk.DecodeState(files[disk.StateFile], nil)
+	mustDo(t, err)
+	if got, err := disk.EncodeState(nil, st); err != nil || !bytes.Equal(got, files[disk.StateFile]) {
+		t.Errorf("the state encodes as %s, %v", got, err)
+	}
+	if got := disk.EncodeOwner(sampleOwner()); !bytes.Equal(bytes.TrimSpace(got), bytes.TrimSpace(files[disk.LockFile])) {
+		t.Errorf("the owner record encodes as %s", got)
+	}
+}

@@ -26,10 +26,13 @@ func holderScenario() crashtest.Scenario {
 	return crashtest.Scenario{
 		Name: "holder",
 		Setup: func(t testing.TB, d *crashtest.Disk) {
-			crashScenario{}.make(t, d)
-			for _, h := range []disk.Token{named, garbage} {
-				d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.HoldersDir+"/"+h.String(), nil)
-			}
+			crashScenario{setup: func(t testing.TB, d *crashtest.Disk, s *Store) {
+				withClaims(t, d, s)
+				var err error
+				named, err = holdNow(s)
+				mustDo(t, err)
+			}}.make(t, d)
+			d.WriteRaw(inCrash(disk.HoldersDir+"/"+garbage.String()), nil)
 		},
 		Run: func(fs fsguard.FS, j *crashtest.Journal) {
 			s, err := open(fs)

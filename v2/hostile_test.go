@@ -58,7 +58,7 @@ func text(file, old, with string) func(t *testing.T, at func(...string) string) 
 		if is == was {
 			t.Fatalf("%q does not stand in %s", old, was)
 		}
-		mustDo(t, os.WriteFile(at(file), []byte(is), 0o600))
+		mustDo(t, os.WriteFile(at(file), []byte(withValidSum(is)), 0o600))
 	}
 }
 
@@ -96,98 +96,61 @@ func socketInstead(path, _ string) error {
 }
 
 // badStores lists what is wrong in each, and which error says so.
-//PORT func badStores() []badStore {
-//PORT 	bad := []badStore{
-//PORT 		{"empty state", text(stateFile, "", ""), ErrCorrupt, stateFile},
-//PORT 		{"foreign state", text(stateFile, "", `{"jobs":[{"id":1}]}`), ErrCorrupt, stateFile},
-//PORT 		{"state of zeros", text(stateFile, "", strings.Repeat("\x00", 900)), ErrCorrupt, stateFile},
-//PORT 		{"no JSON", text(stateFile, "", "hello"), ErrCorrupt, stateFile},
-//PORT 		{"future version", text(stateFile, `"version":2`, `"version":3`), ErrVersion, "version 3"},
-//PORT 		{"unknown feature", text(stateFile, `"features":[]`, `"features":["wings"]`), ErrVersion, `feature "wings"`},
-//PORT 		{"other protocol", text(stateFile, protocol, "fs-safe-xml-queue"), ErrCorrupt, "fs-safe-xml-queue"},
-//PORT 		{"duplicate key", text(stateFile, `"fence":`, `"fence":0,"fence":`), ErrCorrupt, `duplicate field "fence"`},
-//PORT 		{"case variant of a key", text(stateFile, `"fence":`, `"Fence":`), ErrCorrupt, `field "Fence"`},
-//PORT 		{"unknown key", text(stateFile, `"fence":`, `"hedge":0,"fence":`), ErrCorrupt, `"hedge"`},
-//PORT 		{"token that climbs", climb, ErrCorrupt, "token"},
-//PORT 		{"revision that is not canonical", text(stateFile, `"revision":"`, `"revision":"0`), ErrCorrupt, "revision"},
-//PORT 		{"overlapping ranges", overlap, ErrCorrupt, "overlap"},
-//PORT 		{"other store's state", func(t *testing.T, at func(...string) string) {
-//PORT 			text(stateFile, `"store":"`+namedToken("ours").String(), `"store":"`+namedToken("theirs").String())(t, at)
-//PORT 		}, ErrCorrupt, namedToken("theirs").String()},
-//PORT 		{"trailing bytes in the state", text(stateFile, "\"}\n", "\"}\n{}"), ErrCorrupt, "trailing"},
-//PORT
-//PORT 		{"empty format", text(formatFile, "", ""), ErrCorrupt, formatFile},
-//PORT 		{"foreign format", text(formatFile, "", `{"name":"app","version":"1.0"}`), ErrCorrupt, formatFile},
-//PORT 		{"format of a future version", text(formatFile, `"version":2`, `"version":3`), ErrVersion, formatFile},
-//PORT 		{"other store's format", text(formatFile, namedToken("ours").String(), namedToken("theirs").String()), ErrCorrupt, stateFile},
-//PORT 		{"case variant in the format", text(formatFile, `"store"`, `"Store"`), ErrCorrupt, formatFile},
-//PORT 		{"duplicate key in the format", text(formatFile, `"version":2`, `"version":2,"version":2`), ErrCorrupt, formatFile},
-//PORT 		{"format cut off", text(formatFile, "\"}\n", ""), ErrCorrupt, formatFile},
-//PORT 		{"format without end", text(formatFile, "}\n", strings.Repeat(" ", 5000)), ErrCorrupt, formatFile},
-//PORT
-//PORT 		{"root that others may write", chmod("..", 0o702), ErrUnsafe, "0702"},
-//PORT 		{"root that the group may write", chmod("..", 0o720), ErrUnsafe, "0720"},
-//PORT 		{"namespace that others may write", chmod("", 0o702), ErrUnsafe, namespaceDir + " has mode 0702"},
-//PORT 		{"namespace that the group may write", chmod("", 0o770), ErrUnsafe, namespaceDir + " has mode 0770"},
-//PORT 		{"symlink as the namespace", instead("", symlinkTo), ErrUnsafe, namespaceDir},
-//PORT 		{"file as the namespace", instead("", fileInstead), ErrUnsafe, namespaceDir},
-//PORT 		{"no namespace", instead("", nothing), ErrNoStore, "store"},
-//PORT 		{"no root", func(t *testing.T, at func(...string) string) { mustDo(t, os.Rename(at(".."), at("..", "..", "was"))) }, ErrNoStore, "store"},
-//PORT 	}
-//PORT 	for _, name := range []string{stateFile, formatFile, lockFile, objectsDir} {
-//PORT 		bad = append(bad,
-//PORT 			badStore{"no " + name, instead(name, nothing), ErrCorrupt, name + ": missing"},
-//PORT 			badStore{"symlink as " + name, instead(name, symlinkTo), ErrUnsafe, name},
-//PORT 			badStore{"dangling symlink as " + name, instead(name, danglingLink), ErrUnsafe, name},
-//PORT 			badStore{"FIFO as " + name, instead(name, fifoInstead), ErrUnsafe, name},
-//PORT 			badStore{"socket as " + name, instead(name, socketInstead), ErrUnsafe, name},
-//PORT 		)
-//PORT 		if name == objectsDir {
-//PORT 			bad = append(bad, badStore{"file as " + name, instead(name, fileInstead), ErrUnsafe, name})
-//PORT 		} else {
-//PORT 			bad = append(bad, badStore{"directory as " + name, instead(name, dirInstead), ErrUnsafe, name})
-//PORT 		}
-//PORT 	}
-//PORT 	return bad
-//PORT }
+func badStores() []badStore {
+	bad := []badStore{
+		{"empty state", text(disk.StateFile, "", ""), ErrCorrupt, disk.StateFile},
+		{"foreign state", text(disk.StateFile, "", `{"jobs":[{"id":1}]}`), ErrCorrupt, disk.StateFile},
+		{"state of zeros", text(disk.StateFile, "", strings.Repeat("\x00", 900)), ErrCorrupt, disk.StateFile},
+		{"no JSON", text(disk.StateFile, "", "hello"), ErrCorrupt, disk.StateFile},
+		{"future version", text(disk.StateFile, `"version":2`, `"version":3`), ErrVersion, "version 3"},
+		{"unknown feature", text(disk.StateFile, `["index"]`, `["index","wings"]`), ErrVersion, `feature "wings"`},
+		{"other protocol", text(disk.StateFile, "fs-safe-json-queue", "fs-safe-xml-queue"), ErrCorrupt, "fs-safe-xml-queue"},
+		{"duplicate key", text(disk.StateFile, `"recoveries":`, `"recoveries":0,"recoveries":`), ErrCorrupt, "duplicate"},
+		{"case variant of a key", text(disk.StateFile, `"recoveries":`, `"Recoveries":`), ErrCorrupt, "Recoveries"},
+		{"unknown key", text(disk.StateFile, `"recoveries":`, `"hedge":0,"recoveries":`), ErrCorrupt, `"hedge"`},
+		{"revision that is not canonical", text(disk.StateFile, `"revision":"`, `"revision":"0`), ErrCorrupt, disk.StateFile},
+		{"other store's state", func(t *testing.T, at func(...string) string) {
+			text(disk.StateFile, `"store":"`+namedToken("ours").String(), `"store":"`+namedToken("theirs").String())(t, at)
+		}, ErrCorrupt, namedToken("theirs").String()},
+		{"trailing bytes in the state", text(disk.StateFile, "\"}\n", "\"}\n{}"), ErrCorrupt, "invalid JSON"},
+
+		{"empty format", text(disk.FormatFile, "", ""), ErrCorrupt, disk.FormatFile},
+		{"foreign format", text(disk.FormatFile, "", `{"name":"app","version":"1.0"}`), ErrCorrupt, disk.FormatFile},
+		{"format of a future version", text(disk.FormatFile, `"version":2`, `"version":3`), ErrVersion, disk.FormatFile},
+		{"other store's format", text(disk.FormatFile, namedToken("ours").String(), namedToken("theirs").String()), ErrCorrupt, disk.StateFile},
+		{"case variant in the format", text(disk.FormatFile, `"store"`, `"Store"`), ErrCorrupt, disk.FormatFile},
+		{"duplicate key in the format", text(disk.FormatFile, `"version":2`, `"version":2,"version":2`), ErrCorrupt, disk.FormatFile},
+		{"format cut off", text(disk.FormatFile, "\"}\n", ""), ErrCorrupt, disk.FormatFile},
+		{"format without end", text(disk.FormatFile, "}\n", strings.Repeat(" ", 5000)), ErrCorrupt, disk.FormatFile},
+
+		{"root that others may write", chmod("..", 0o702), ErrUnsafe, "0702"},
+		{"root that the group may write", chmod("..", 0o720), ErrUnsafe, "0720"},
+		{"namespace that others may write", chmod("", 0o702), ErrUnsafe, disk.NamespaceDir + " has mode 0702"},
+		{"namespace that the group may write", chmod("", 0o770), ErrUnsafe, disk.NamespaceDir + " has mode 0770"},
+		{"symlink as the namespace", instead("", symlinkTo), ErrUnsafe, disk.NamespaceDir},
+		{"file as the namespace", instead("", fileInstead), ErrUnsafe, disk.NamespaceDir},
+		{"no namespace", instead("", nothing), ErrNoStore, "store"},
+		{"no root", func(t *testing.T, at func(...string) string) { mustDo(t, os.Rename(at(".."), at("..", "..", "was"))) }, ErrNoStore, "store"},
+	}
+	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile, disk.ObjectsDir} {
+		bad = append(bad,
+			badStore{"no " + name, instead(name, nothing), ErrCorrupt, name + ": missing"},
+			badStore{"symlink as " + name, instead(name, symlinkTo), ErrUnsafe, name},
+			badStore{"dangling symlink as " + name, instead(name, danglingLink), ErrUnsafe, name},
+			badStore{"FIFO as " + name, instead(name, fifoInstead), ErrUnsafe, name},
+			badStore{"socket as " + name, instead(name, socketInstead), ErrUnsafe, name},
+		)
+		if name == disk.ObjectsDir {
+			bad = append(bad, badStore{"file as " + name, instead(name, fileInstead), ErrUnsafe, name})
+		} else {
+			bad = append(bad, badStore{"directory as " + name, instead(name, dirInstead), ErrUnsafe, name})
+		}
+	}
+	return bad
+}
 
 func chmod(name string, mode fs.FileMode) func(t *testing.T, at func(...string) string) {
 	return func(t *testing.T, at func(...string) string) { mustDo(t, os.Chmod(at(name), mode)) }
-}
-
-// climb names an object outside objects/.
-func climb(t *testing.T, at func(...string) string) {
-	names, err := os.ReadDir(at(disk.ObjectsDir))
-	mustDo(t, err)
-	text(disk.StateFile, `"`+names[0].Name()+`"`, `"../x"`)(t, at)
-}
-
-// overlap lets two messages name the same bytes.
-//PORT func overlap(t *testing.T, at func(...string) string) {
-//PORT 	store, err := decodeFormat(mustRead(t, at(formatFile)), formatFile)
-//PORT 	mustDo(t, err)
-//PORT 	st, err := decodeState(mustRead(t, at(stateFile)), stateFile, store)
-//PORT 	mustDo(t, err)
-//PORT 	slots := st.queues[0].slots
-//PORT 	slots[0].pending.off = slots[1].pending.off
-//PORT 	for _, s := range slots {
-//PORT 		s.enc = nil
-//PORT 	}
-//PORT 	mustDo(t, os.WriteFile(at(stateFile), encodeState(nil, st), 0o600))
-//PORT }
-
-// spoilt makes a store with two messages and then one thing of it wrong.
-func spoilt(file, old, with string) func(t *testing.T, s *Store, now *handClock) {
-	return spoiltBy(text(file, old, with))
-}
-
-func spoiltBy(spoil func(t *testing.T, at func(...string) string)) func(t *testing.T, s *Store, now *handClock) {
-	return func(t *testing.T, s *Store, _ *handClock) {
-		mustEnqueue(t, s, "mail", small("a"), small("b"))
-		spoil(t, func(names ...string) string {
-			return filepath.Join(append([]string{s.dir, disk.NamespaceDir}, names...)...)
-		})
-	}
 }
 
 // goodStore makes a store to copy and spoil. Its id is that of namedToken("ours").
@@ -205,7 +168,7 @@ func goodStore(t *testing.T) string {
 	mustDo(t, s.Close())
 	for _, file := range []string{disk.FormatFile, disk.StateFile} {
 		path := filepath.Join(dir, disk.NamespaceDir, file)
-		mustDo(t, os.WriteFile(path, []byte(strings.Replace(string(mustRead(t, path)), id, namedToken("ours").String(), 1)), 0o600))
+		mustDo(t, os.WriteFile(path, []byte(withValidSum(strings.Replace(string(mustRead(t, path)), id, namedToken("ours").String(), 1))), 0o600))
 	}
 	mustVerify(t, dir)
 	return dir
@@ -237,17 +200,17 @@ func copyOf(t *testing.T, store string) (dir string, at func(names ...string) st
 
 // Every way into a bad store ends in the error that says what is wrong and where, and
 // leaves every byte, name, mode and time as it was.
-//PORT func TestBadStores(t *testing.T) {
-//PORT 	t.Parallel()
-//PORT 	good := goodStore(t)
-//PORT 	for _, c := range badStores() {
-//PORT 		t.Run(c.name, func(t *testing.T) {
-//PORT 			dir, at := copyOf(t, good)
-//PORT 			c.spoil(t, at)
-//PORT 			mustBeRefused(t, dir, c.want, c.names)
-//PORT 		})
-//PORT 	}
-//PORT }
+func TestBadStores(t *testing.T) {
+	t.Parallel()
+	good := goodStore(t)
+	for _, c := range badStores() {
+		t.Run(c.name, func(t *testing.T) {
+			dir, at := copyOf(t, good)
+			c.spoil(t, at)
+			mustBeRefused(t, dir, c.want, c.names)
+		})
+	}
+}
 
 // The links of the store's files are one each. (These make hard links, which some
 // sandboxes kill for: kept apart by their name.)

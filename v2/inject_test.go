@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"slices"
 	"syscall"
@@ -13,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/index"
 )
 
 // Each test in this file proves that one harness can fail.
@@ -85,43 +87,13 @@ func TestLinearizabilityDetectsFaults(t *testing.T) {
 	t.Error("the injected fault was not detected")
 }
 
-//PORT func TestModelDetectsFaults(t *testing.T) {
-//PORT 	alone(t)
-//PORT 	faulty := realCalls()
-//PORT 	faulty.ack = func(d *draft, r queue.Receipt) error {
-//PORT 		if s, _ := d.st.queue(r.Queue).find(r.ID); s != nil && s.claimed != nil {
-//PORT 			r.Attempt = s.claimed.attempts // accept a stale receipt
-//PORT 		}
-//PORT 		return d.ack(r)
-//PORT 	}
-//PORT 	run := func(calls coreCalls, seed int) string {
-//PORT 		return rapid.Custom(func(t *rapid.T) (failure string) {
-//PORT 			defer func() {
-//PORT 				if p := recover(); p != nil {
-//PORT 					failure = fmt.Sprint(p)
-//PORT 				}
-//PORT 			}()
-//PORT 			modelProperty(calls)(t)
-//PORT 			return ""
-//PORT 		}).Example(seed)
-//PORT 	}
-//PORT 	for seed := range 2000 {
-//PORT 		if run(faulty, seed) != "" {
-//PORT 			if failure := run(realCalls(), seed); failure != "" {
-//PORT 				t.Errorf("seed %d also fails without the fault: %s", seed, failure)
-//PORT 			}
-//PORT 			return
-//PORT 		}
-//PORT 	}
-//PORT 	t.Error("the injected fault was not detected")
-//PORT }
-
-//PORT func TestFuzzOracleDetectsFaults(t *testing.T) {
-//PORT 	lenient := func(b []byte, file string, store token) (*state, error) {
-//PORT 		return decodeState(b[:bytes.LastIndexByte(b, '\n')+1], file, store)
-//PORT 	}
-//PORT 	reexec.MustFail(t, "two spellings", func() {
-//PORT 		st := sampleState()
-//PORT 		stateOracle(st.store, lenient)(t, append(encodeState(nil, st), "trailing bytes"...))
-//PORT 	})
-//PORT }
+func TestFuzzOracleDetectsFaults(t *testing.T) {
+	ignoreSum := func(text []byte, r *index.Reader) (*disk.State, error) {
+		return disk.DecodeState([]byte(withValidSum(string(text))), r)
+	}
+	damaged := bytes.Replace(exampleFiles(t)[disk.StateFile], []byte(`"recoveries":0`), []byte(`"recoveries":1`), 1)
+	mustDo(t, checkStateDecoder(disk.DecodeState, damaged))
+	if checkStateDecoder(ignoreSum, damaged) == nil {
+		t.Error("the injected fault was not detected")
+	}
+}

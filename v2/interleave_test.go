@@ -171,7 +171,7 @@ var interScenes = []*interScene{
 		takes,
 	}},
 	{name: "three-claim", consent: true, setup: withA, programs: []func(*interClient){takes, takes, claims}},
-	{name: "seal-claim", setup: withABC, programs: []func(*interClient){
+	{name: "replace-claim-many", setup: withABC, programs: []func(*interClient){
 		makes(interEnqueue("d", queue.Refuse), interEnqueue("b", queue.Replace)),
 		makes(history.Step{Op: history.Claim, Queue: "mail", N: 3}),
 	}},
@@ -182,14 +182,14 @@ var interScenes = []*interScene{
 // scenarios.
 func interBounds(scene string) crashtest.InterleaveOptions {
 	o := crashtest.InterleaveOptions{Preemptions: 1, MaxSchedules: 10, Random: 3, Kills: 1, Losses: 1, MaxImages: 1}
-	thorough := testrun.Thorough()
+	thorough := testrun.Exhaustive()
 	switch {
 	case thorough && !raceDetector() && !testing.Short() && strings.HasPrefix(scene, "collect-"):
 		return crashtest.InterleaveOptions{Losses: 1, Preemptions: 1, MaxSchedules: 150, Random: 50} // its operations are many
 	case thorough && !raceDetector() && !testing.Short():
 		return crashtest.InterleaveOptions{MaxSchedules: 100, Random: 20, Kills: 1, Losses: 1}
 	}
-	if scene != "claim-claim-consent" && scene != "seal-claim" || testing.Short() && !thorough || raceDetector() {
+	if scene != "claim-claim-consent" && scene != "replace-claim-many" || testing.Short() && !thorough || raceDetector() {
 		o.Kills = -1
 	}
 	return o

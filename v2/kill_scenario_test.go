@@ -9,13 +9,13 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/v2/internal/index"
 )
 
 func init() { roles["die in"] = dieIn }
@@ -25,8 +25,7 @@ func init() { roles["die in"] = dieIn }
 var killedIn = []string{
 	"load", "release", "release-delay", "replace", "clear", "purge", "set", "pause",
 	"failed-namespace", "reap-named", "claim-fair", "import", "import-close", "import-abandon",
-	"run-seal", "run-claim", "run-load", "run-replace", "run-clear", "run-reprocess", "run-update",
-	"run-failed-seal", "run-failed-settle", "run-failed-taken", "collect",
+	"index-flush", "index-compact", "index-delete", "collect",
 }
 
 // notKilledIn are the scenarios in which no real process dies, and why.
@@ -35,9 +34,7 @@ var notKilledIn = map[string]string{
 	"claim-damaged":      "a claim whose payload was damaged on a simulated disk",
 	"recover-by-consent": "a recover whose dead owner was put on a simulated disk",
 	"extend-reaped":      "an extend of what was claimed by a simulated process of another clock",
-	"run-claim-both":     "a run-claim of two runs at once",
-	"run-due":            "a run-claim of what was sealed by a simulated process of another clock",
-	"run-recover":        "a recover whose dead owner was put on a simulated disk",
+	"index-recover":      "a recover whose dead owner was put on a simulated disk",
 }
 
 // In the steps of every scenario real processes die: here, or in the step of that name of
@@ -79,20 +76,23 @@ func killStride() int {
 	switch {
 	case raceDetector() || testing.Short():
 		return 9
-	case testrun.Thorough():
+	case testrun.Exhaustive():
 		return 2
 	}
 	return 6
 }
 
 func realOptions() *Options {
-	return &Options{clock: crashClock, holders: &holderSet{}, index: index.TinyConfig}
+	return &Options{clock: crashClock, holders: &holderSet{}}
 }
 
-// A real process is killed after every second operation of every other transition, creation
-// among them. To die before an operation is to die after the one before it.
+// A real process is killed inside the remaining transitions and inside
+// creation. To die before an operation is to die after the one before it.
 func TestKillInEveryTransition(t *testing.T) {
 	for i, name := range killedIn {
+		if !testrun.Exhaustive() && i > 0 && name != "collect" && !strings.HasPrefix(name, "index-") {
+			continue
+		}
 		if raceDetector() && i > 0 {
 			break // a process that is killed reports no race
 		}
@@ -101,10 +101,11 @@ func TestKillInEveryTransition(t *testing.T) {
 			c, err := crashScenarioOf(name)
 			mustDo(t, err)
 			template := filepath.Join(t.TempDir(), "store")
-			looks := []string{inReal(t, template, true, func(s *Store) { c.setup(t, nil, s) })}
+			looks := []string{c.inReal(t, template, true, func(s *Store) { c.setup(t, nil, s) })}
 			for i := range c.steps {
 				next := copyStore(t, template)
-				looks = append(looks, inReal(t, next, false, c.stepIn(t, i)))
+				looks = append(looks, c.inReal(t, next, false, c.stepIn(t, i)))
+				c.wantIndexWork(t, stateTextOf(t, template), stateTextOf(t, next))
 				c.killedInStep(t, i, template, looks[i], looks[i+1])
 				template = next
 			}
@@ -161,7 +162,7 @@ func (c crashScenario) killedInStep(t *testing.T, i int, template, before, after
 		if !diesIn(t, c.name, dir, k, i) {
 			break
 		}
-		got := inReal(t, dir, false, func(*Store) {})
+		got := c.inReal(t, dir, false, func(*Store) {})
 		switch {
 		case got != before && got != after:
 			t.Fatalf("killed in step %d after operation %d: found\n%swant\n%sor\n%s", i, k, got, before, after)
@@ -172,7 +173,7 @@ func (c crashScenario) killedInStep(t *testing.T, i int, template, before, after
 		if happened {
 			continue
 		}
-		if again := inReal(t, dir, false, c.stepIn(t, i)); again != after {
+		if again := c.inReal(t, dir, false, c.stepIn(t, i)); again != after {
 			t.Errorf("killed in step %d after operation %d, and called again: found\n%swant\n%s", i, k, again, after)
 		}
 	}
@@ -180,13 +181,13 @@ func (c crashScenario) killedInStep(t *testing.T, i int, template, before, after
 
 // inReal opens the store, or creates it, brings it back into use where somebody died in it,
 // works on it, and tells what it looks like then.
-func inReal(t *testing.T, dir string, fresh bool, work func(*Store)) string {
+func (c crashScenario) inReal(t *testing.T, dir string, fresh bool, work func(*Store)) string {
 	t.Helper()
 	open := Open
 	if fresh {
 		open = Create
 	}
-	o := realOptions()
+	o := c.configure(realOptions())
 	s, err := open(t.Context(), dir, o)
 	mustDo(t, err)
 	defer o.holders.die()
@@ -246,7 +247,7 @@ func dieIn(args []string) error {
 		if err != nil {
 			return err
 		}
-		s, err := Open(ctx, args[1], o)
+		s, err := Open(ctx, args[1], c.configure(o))
 		if err != nil {
 			return err
 		}

@@ -19,12 +19,14 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/inject"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/index"
 )
 
-var killRounds = flag.Int("kill.rounds", 60, "how often TestKillAtRandom kills a process")
+var killRounds = flag.Int("kill.rounds", 60, "how often TestKillAtRandom kills a process in an exhaustive run; otherwise a quarter")
 
 func init() {
 	roles["work until killed"] = workUntilKilled
@@ -82,7 +84,7 @@ func (l *track) run() error {
 // workUntilKilled takes a directory, the tracks, its name as a holder and a seed.
 func workUntilKilled(args []string) error {
 	seed, _ := strconv.ParseUint(args[3], 10, 64)
-	s, err := Open(context.Background(), args[0], nil)
+	s, err := Open(context.Background(), args[0], &Options{index: index.TinyConfig})
 	if err != nil {
 		return err
 	}
@@ -119,8 +121,8 @@ func TestKillAtRandom(t *testing.T) {
 	ops := map[string]int{}
 	var steps, stale, open, applied int
 	rounds := *killRounds
-	if raceDetector() {
-		rounds = max(1, rounds/4) // the kernel kills no better with it
+	if !testrun.Exhaustive() {
+		rounds = max(1, rounds/4)
 	}
 	for round := range rounds {
 		holder := fmt.Sprint("round", round)
@@ -147,6 +149,9 @@ func TestKillAtRandom(t *testing.T) {
 	t.Logf("%d rounds, %d calls answered; found: %d stale locks, %d calls without an answer, %d of which had happened",
 		rounds, steps, stale, open, applied)
 	t.Logf("%v", ops)
+	if len(storedIndexOf(t, stateTextOf(t, dir)).Levels) < 2 {
+		t.Error("the killed processes never compacted the index")
+	}
 }
 
 // afterDeath brings a store back into use after pid died (0: some other process did
@@ -179,8 +184,8 @@ func afterDeath(t testing.TB, s *Store, pid int) (stale bool, r Report) {
 // before and after operation k, for k = 1, 2… until it has none left.
 func TestKillAtEveryOperation(t *testing.T) {
 	for _, tt := range fatalSteps {
-		if raceDetector() && tt.name != "enqueue" {
-			continue // a process that is killed reports no race
+		if tt.name != "enqueue" && (raceDetector() || !testrun.Exhaustive() && tt.name != "claim" && tt.name != "recover") {
+			continue
 		}
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
@@ -230,7 +235,7 @@ type fatalStep struct {
 }
 
 func (f fatalStep) deaths() []string {
-	if f.briefly || raceDetector() {
+	if f.briefly || !testrun.Exhaustive() {
 		return []string{"after"}
 	}
 	return []string{"before", "after"}

@@ -66,14 +66,3 @@ func TestIsTemp(t *testing.T) {
 		}
 	}
 }
-
-//PORT func TestEveryTempIsOne(t *testing.T) {
-//PORT 	rapid.Check(t, func(t *rapid.T) {
-//PORT 		tok := drawToken(t)
-//PORT 		for _, name := range []string{stateTemp(tok)} {
-//PORT 			if !isTemp(name) {
-//PORT 				t.Errorf("isTemp(%q) is false", name)
-//PORT 			}
-//PORT 		}
-//PORT 	})
-//PORT }

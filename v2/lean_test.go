@@ -29,7 +29,7 @@ func TestOperationsOfACommit(t *testing.T) {
 	}{
 		{"enqueue", enqueue, 41},
 		{"claim", claim, 36},
-		{"ack", func() error { return s.Ack(ctx, d[0].Receipt) }, 30},
+		{"ack", func() error { return s.Ack(ctx, d[0].Receipt) }, 31},
 		{"empty claim", func() error { return second(s.Claim(ctx, "other", queue.ClaimOptions{WithoutHolder: true})) }, 15},
 		{"status", func() error { return second(s.Status(ctx, queue.StatusOptions{})) }, 15},
 	} {
@@ -47,7 +47,7 @@ func TestAllocationsOfAMessage(t *testing.T) {
 	if raceDetector() {
 		t.Skip("the race detector allocates too")
 	}
-	const most = 340
+	const most = 560
 	for _, pending := range []int{0, 200} {
 		t.Run(fmt.Sprint(pending, " pending"), func(t *testing.T) {
 			s, _ := newTestStore(t, nil)

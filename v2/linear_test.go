@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/history"
+	"example.com/holdfast/v2/internal/index"
 )
 
 var linRounds = flag.Int("linear.rounds", 12, "how many histories TestLinearizable records; TestLinearizableProcesses half as many")
@@ -48,7 +49,8 @@ func TestLinearizable(t *testing.T) {
 func linRecord(t *testing.T, rng *rand.Rand, fault inject.StoreFault) (*history.Record, error) {
 	t.Helper()
 	clock := history.NewClock()
-	s, dir := newTestStore(t, &Options{clock: linClock{clock}})
+	config := []index.Config{index.DefaultConfig, index.TinyConfig, alwaysCompact}[rng.IntN(3)]
+	s, dir := newTestStore(t, &Options{clock: linClock{clock}, index: config})
 	other, err := Open(t.Context(), dir, &s.opts)
 	if err != nil {
 		t.Fatal(err)

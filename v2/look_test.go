@@ -247,6 +247,7 @@ func TestLookAfter(t *testing.T) {
 		t.Errorf("status with the lock free: %+v, %v", st, err)
 	}
 
+	waitIdle(s)
 	held, err := disk.Acquire(s.pins, fsguard.Exclusive)
 	mustDo(t, err)
 	owner := disk.NewOwner(namedToken("a writer"), systemClock{}.Now())

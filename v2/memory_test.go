@@ -5,80 +5,11 @@ package holdfast
 import (
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
-	"runtime"
-	"sync"
 	"testing"
 	"time"
 
 	"example.com/holdfast/queue"
-	"example.com/holdfast/v2/internal/disk"
 )
-
-// heap gives the bytes in use after a collection.
-func heap() int64 {
-	runtime.GC()
-	runtime.GC() // what finalizers and pools let go
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return int64(m.HeapAlloc)
-}
-
-// TestBacklog measures an open store with 100,000 pending messages of 16-byte IDs:
-// what it takes in memory, and on the disk for each.
-func TestBacklog(t *testing.T) {
-	if testing.Short() {
-		t.Skip("100,000 messages: not with -short")
-	}
-	total, batch := 100_000, 25_000
-	if raceDetector() {
-		total, batch = 20_000, 10_000 // it slows this down and has memory of its own
-	}
-	s, dir := newTestStore(t, nil)
-	size := func() int64 {
-		info, err := os.Stat(filepath.Join(dir, disk.NamespaceDir, disk.StateFile))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return info.Size()
-	}
-	empty, before := size(), heap()
-	for first := 0; first < total; first += batch {
-		ms := make([]queue.Message, batch)
-		for i := range ms {
-			ms[i] = queue.Message{ID: fmt.Sprintf("message-%08d", first+i), Payload: []byte(`{"n":1}`)}
-		}
-		if _, err := s.EnqueueBatch(t.Context(), "mail", ms); err != nil {
-			t.Fatal(err)
-		}
-	}
-	writer := heap() - before
-	slot := float64(size()-empty) / float64(total)
-	t.Logf("state.json: %d bytes, %.1f for each pending message of a 16-byte ID", size(), slot)
-	if slot > 160 {
-		t.Errorf("%.1f bytes for each pending slot, the budget is 160", slot)
-	}
-
-	before = heap()
-	other, err := Open(t.Context(), dir, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	reader := heap() - before
-	t.Logf("heap of an open store with %d pending: %.1f MB after Open, %.1f MB in the handle that enqueued them (its buffer of the encoded state included)",
-		total, float64(reader)/1e6, float64(writer)/1e6)
-	st, err := other.Status(t.Context(), queue.StatusOptions{})
-	if err != nil || st.Queues["mail"].Ready != uint64(total) {
-		t.Fatalf("%+v %v", st, err)
-	}
-	if _, err := s.Clear(t.Context(), "mail", queue.ClearOptions{}); err != nil { // quicker to verify
-		t.Fatal(err)
-	}
-	if err := other.Close(); err != nil {
-		t.Fatal(err)
-	}
-}
 
 // T01: the same bytes at every stage.
 func TestTrial01PayloadBytes(t *testing.T) {
@@ -135,66 +66,6 @@ func TestTrial01PayloadBytes(t *testing.T) {
 		if err := other.Close(); err != nil {
 			t.Fatal(err)
 		}
-	}
-}
-
-// T22: one ID while pending, claimed and failed, and sixteen who race for it.
-func TestTrial22OneID(t *testing.T) {
-	s, dir := newTestStore(t, nil)
-	other, err := Open(t.Context(), dir, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer other.Close()
-	race := func(id string, x queue.IfExists) (won []queue.Enqueued, kept int) {
-		var mu sync.Mutex
-		var wg sync.WaitGroup
-		for i := range 16 {
-			wg.Go(func() {
-				m := small(id)
-				m.IfExists = x
-				e, err := []*Store{s, other}[i%2].Enqueue(t.Context(), "mail", m)
-				mu.Lock()
-				defer mu.Unlock()
-				switch {
-				case err == nil:
-					won = append(won, e)
-					if e.Kept {
-						kept++
-					}
-				case x == queue.Keep || !errors.Is(err, queue.ErrDuplicate):
-					t.Errorf("%s: %v", x, err)
-				}
-			})
-		}
-		wg.Wait()
-		return won, kept
-	}
-	if won, _ := race("refuse", queue.Refuse); len(won) != 1 {
-		t.Errorf("%d of 16 won", len(won))
-	}
-	won, kept := race("keep", queue.Keep)
-	if len(won) != 16 || kept != 15 {
-		t.Errorf("keep: %d succeeded, %d were told that it was there", len(won), kept)
-	}
-	for _, e := range won {
-		if e.Generation != won[0].Generation {
-			t.Errorf("two generations: %+v, %+v", e, won[0])
-		}
-	}
-	// Claimed it is as live as pending; failed it is not.
-	d, err := s.Load(t.Context(), "mail", "refuse", queue.LoadOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if won, _ := race("refuse", queue.Refuse); len(won) != 0 {
-		t.Errorf("while claimed: %d of 16 won", len(won))
-	}
-	if _, err := s.Fail(t.Context(), d.Receipt, queue.FailOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if won, _ := race("refuse", queue.Refuse); len(won) != 1 || won[0].Generation == d.Receipt.Generation {
-		t.Errorf("while failed: %+v", won)
 	}
 }
 

@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -158,64 +159,61 @@ func TestReplacedWhileOpen(t *testing.T) {
 
 // However state.json is changed between two calls of an open handle, the second one
 // does not go on from what it remembers.
-//PORT func TestChangedStateIsNoticed(t *testing.T) {
-//PORT 	// later gives the state as another program would have left it: message "b" more.
-//PORT 	later := func(t *testing.T, text []byte, store token) []byte {
-//PORT 		st, err := decodeState(text, stateFile, store)
-//PORT 		mustDo(t, err)
-//PORT 		d := newDraft(st, namedToken("a later commit"), systemClock{}.Now(), 0)
-//PORT 		if _, err := d.enqueue("mail", arrival{id: "b", payload: []byte("2")}, 1<<20); err != nil {
-//PORT 			t.Fatal(err)
-//PORT 		}
-//PORT 		r := d.st.queues[0].slots[1].pending
-//PORT 		r.object = namedToken("an object")
-//PORT 		return encodeState(nil, d.st)
-//PORT 	}
-//PORT 	for _, c := range []struct {
-//PORT 		name   string
-//PORT 		change func(t *testing.T, path string, s *Store)
-//PORT 		check  func(t *testing.T, s *Store)
-//PORT 	}{
-//PORT 		{"by rename", func(t *testing.T, path string, s *Store) {
-//PORT 			mustDo(t, os.WriteFile(path+".new", later(t, mustRead(t, path), s.id), 0o600), os.Rename(path+".new", path))
-//PORT 		}, pendingAre(2)},
-//PORT 		{"in place", func(t *testing.T, path string, s *Store) {
-//PORT 			mustDo(t, os.WriteFile(path, later(t, mustRead(t, path), s.id), 0o600))
-//PORT 		}, pendingAre(2)},
-//PORT 		{"in place, same size, other revision", func(t *testing.T, path string, s *Store) {
-//PORT 			text := bytes.Replace(mustRead(t, path), []byte(`"revision":"2"`), []byte(`"revision":"8"`), 1)
-//PORT 			mustDo(t, os.WriteFile(path, text, 0o600))
-//PORT 		}, func(t *testing.T, s *Store) {
-//PORT 			st, err := s.Status(t.Context(), queue.StatusOptions{})
-//PORT 			if err != nil || st.Revision != 8 {
-//PORT 				t.Errorf("revision %d, %v; want 8", st.Revision, err)
-//PORT 			}
-//PORT 		}},
-//PORT 		{"by rename, same bytes", func(t *testing.T, path string, s *Store) {
-//PORT 			mustDo(t, os.WriteFile(path+".new", mustRead(t, path), 0o600), os.Rename(path+".new", path))
-//PORT 		}, pendingAre(1)},
-//PORT 		{"in place, cut off", func(t *testing.T, path string, s *Store) {
-//PORT 			mustDo(t, os.Truncate(path, 300))
-//PORT 		}, func(t *testing.T, s *Store) {
-//PORT 			_, err := s.Status(t.Context(), queue.StatusOptions{})
-//PORT 			refusal(t, "status", err, ErrCorrupt, stateFile)
-//PORT 		}},
-//PORT 	} {
-//PORT 		t.Run(c.name, func(t *testing.T) {
-//PORT 			dir := filepath.Join(t.TempDir(), "store")
-//PORT 			s, err := Create(t.Context(), dir, nil)
-//PORT 			mustDo(t, err)
-//PORT 			defer s.Close()
-//PORT 			mustEnqueue(t, s, "mail", small("a"))
-//PORT 			parses := s.parses.Load()
-//PORT 			c.change(t, filepath.Join(dir, namespaceDir, stateFile), s)
-//PORT 			c.check(t, s)
-//PORT 			if got := s.parses.Load() - parses; got != 1 {
-//PORT 				t.Errorf("the changed file was parsed %d times, want once", got)
-//PORT 			}
-//PORT 		})
-//PORT 	}
-//PORT }
+func TestChangedStateIsNoticed(t *testing.T) {
+	// later gives the state as another program would have left it: message "b" more.
+	later := func(t *testing.T, s *Store) []byte {
+		other, err := Open(t.Context(), copyStore(t, s.Dir()), nil)
+		mustDo(t, err)
+		defer other.Close()
+		mustEnqueue(t, other, "mail", small("b"))
+		return stateTextOf(t, other.Dir())
+	}
+	for _, c := range []struct {
+		name   string
+		change func(t *testing.T, path string, s *Store)
+		check  func(t *testing.T, s *Store)
+	}{
+		{"by rename", func(t *testing.T, path string, s *Store) {
+			mustDo(t, os.WriteFile(path+".new", later(t, s), 0o600), os.Rename(path+".new", path))
+		}, pendingAre(2)},
+		{"in place", func(t *testing.T, path string, s *Store) {
+			mustDo(t, os.WriteFile(path, later(t, s), 0o600))
+		}, pendingAre(2)},
+		{"in place, other revision", func(t *testing.T, path string, s *Store) {
+			text := bytes.Replace(mustRead(t, path), []byte(`"revision":"2"`), []byte(`"revision":"8"`), 1)
+			text = []byte(withValidSum(string(text)))
+			mustDo(t, os.WriteFile(path, text, 0o600))
+		}, func(t *testing.T, s *Store) {
+			st, err := s.Status(t.Context(), queue.StatusOptions{})
+			if err != nil || st.Revision != 8 {
+				t.Errorf("revision %d, %v; want 8", st.Revision, err)
+			}
+		}},
+		{"by rename, same bytes", func(t *testing.T, path string, s *Store) {
+			mustDo(t, os.WriteFile(path+".new", mustRead(t, path), 0o600), os.Rename(path+".new", path))
+		}, pendingAre(1)},
+		{"in place, cut off", func(t *testing.T, path string, s *Store) {
+			mustDo(t, os.Truncate(path, 300))
+		}, func(t *testing.T, s *Store) {
+			_, err := s.Status(t.Context(), queue.StatusOptions{})
+			refusal(t, "status", err, ErrCorrupt, disk.StateFile)
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := filepath.Join(t.TempDir(), "store")
+			s, err := Create(t.Context(), dir, nil)
+			mustDo(t, err)
+			defer s.Close()
+			mustEnqueue(t, s, "mail", small("a"))
+			parses := s.parses.Load()
+			c.change(t, filepath.Join(dir, disk.NamespaceDir, disk.StateFile), s)
+			c.check(t, s)
+			if got := s.parses.Load() - parses; got != 1 {
+				t.Errorf("the changed file was parsed %d times, want once", got)
+			}
+		})
+	}
+}
 
 func pendingAre(n uint64) func(t *testing.T, s *Store) {
 	return func(t *testing.T, s *Store) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -42,57 +43,55 @@ func again(t *testing.T, dir string, env ...string) string {
 	return string(out)
 }
 
-//PORT func TestOptions(t *testing.T) {
-//PORT 	t.Parallel()
-//PORT 	home := t.TempDir()
-//PORT 	for _, c := range []struct {
-//PORT 		name  string
-//PORT 		o     *Options
-//PORT 		names string // "": it works
-//PORT 	}{
-//PORT 		{"nil", nil, ""},
-//PORT 		{"zero", &Options{}, ""},
-//PORT 		{"all set", &Options{MaxPayloadBytes: 1, MaxPayloadDepth: 1, MaxStateBytes: 1 << 20, MinFreeBytes: 1, AllowUnsafeRoot: true, OnDeadOwner: AutoRecover, LookAfter: time.Second}, ""},
-//PORT 		{"no floor", &Options{MinFreeBytes: -1}, ""},
-//PORT 		{"the greatest", &Options{MaxPayloadBytes: math.MaxInt, MaxPayloadDepth: math.MaxInt, MaxStateBytes: mostStateBytes, LookAfter: math.MaxInt64}, ""},
-//PORT 		{"payload bytes", &Options{MaxPayloadBytes: -1}, "MaxPayloadBytes"},
-//PORT 		{"payload depth", &Options{MaxPayloadDepth: -1}, "MaxPayloadDepth"},
-//PORT 		{"state bytes", &Options{MaxStateBytes: -1}, "MaxStateBytes"},
-//PORT 		{"state bytes that cannot be doubled", &Options{MaxStateBytes: math.MaxInt64}, "MaxStateBytes"},
-//PORT 		{"look after", &Options{LookAfter: -1}, "LookAfter"},
-//PORT 		{"on dead owner", &Options{OnDeadOwner: "guess"}, `"guess"`},
-//PORT 		{"on dead owner in upper case", &Options{OnDeadOwner: "Stop"}, `"Stop"`},
-//PORT 	} {
-//PORT 		t.Run(c.name, func(t *testing.T) {
-//PORT 			dir := filepath.Join(home, strings.ReplaceAll(c.name, " ", "-"))
-//PORT 			s, err := Create(t.Context(), dir, c.o)
-//PORT 			if c.names != "" {
-//PORT 				refusal(t, "create", err, queue.ErrInvalid, c.names)
-//PORT 				if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
-//PORT 					t.Errorf("a refused create left %s: %v", dir, err)
-//PORT 				}
-//PORT 				_, err = Open(t.Context(), dir, c.o)
-//PORT 				refusal(t, "open", err, queue.ErrInvalid, c.names)
-//PORT 				return
-//PORT 			}
-//PORT 			mustDo(t, err)
-//PORT 			defer s.Close()
-//PORT 			mustEnqueue(t, s, "mail", queue.Message{ID: "a", Payload: []byte("1")})
-//PORT 			other, err := Open(t.Context(), dir, c.o)
-//PORT 			mustDo(t, err)
-//PORT 			defer other.Close()
-//PORT 			pendingAre(1)(t, other)
-//PORT 			set, err := other.Settings(t.Context())
-//PORT 			want := Stop
-//PORT 			if c.o != nil && c.o.OnDeadOwner != "" {
-//PORT 				want = c.o.OnDeadOwner
-//PORT 			}
-//PORT 			if err != nil || set.OnDeadOwner != want {
-//PORT 				t.Errorf("settings %+v, %v; want %s", set, err, want)
-//PORT 			}
-//PORT 		})
-//PORT 	}
-//PORT }
+func TestOptions(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	for _, c := range []struct {
+		name  string
+		o     *Options
+		names string // "": it works
+	}{
+		{"nil", nil, ""},
+		{"zero", &Options{}, ""},
+		{"all set", &Options{MaxPayloadBytes: 1, MaxPayloadDepth: 1, MinFreeBytes: 1, AllowUnsafeRoot: true, OnDeadOwner: AutoRecover, LookAfter: time.Second}, ""},
+		{"no floor", &Options{MinFreeBytes: -1}, ""},
+		{"the greatest", &Options{MaxPayloadBytes: math.MaxInt, MaxPayloadDepth: math.MaxInt, LookAfter: math.MaxInt64}, ""},
+		{"payload bytes", &Options{MaxPayloadBytes: -1}, "MaxPayloadBytes"},
+		{"payload depth", &Options{MaxPayloadDepth: -1}, "MaxPayloadDepth"},
+		{"look after", &Options{LookAfter: -1}, "LookAfter"},
+		{"on dead owner", &Options{OnDeadOwner: "guess"}, `"guess"`},
+		{"on dead owner in upper case", &Options{OnDeadOwner: "Stop"}, `"Stop"`},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			dir := filepath.Join(home, strings.ReplaceAll(c.name, " ", "-"))
+			s, err := Create(t.Context(), dir, c.o)
+			if c.names != "" {
+				refusal(t, "create", err, queue.ErrInvalid, c.names)
+				if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
+					t.Errorf("a refused create left %s: %v", dir, err)
+				}
+				_, err = Open(t.Context(), dir, c.o)
+				refusal(t, "open", err, queue.ErrInvalid, c.names)
+				return
+			}
+			mustDo(t, err)
+			defer s.Close()
+			mustEnqueue(t, s, "mail", queue.Message{ID: "a", Payload: []byte("1")})
+			other, err := Open(t.Context(), dir, c.o)
+			mustDo(t, err)
+			defer other.Close()
+			pendingAre(1)(t, other)
+			set, err := other.Settings(t.Context())
+			want := Stop
+			if c.o != nil && c.o.OnDeadOwner != "" {
+				want = c.o.OnDeadOwner
+			}
+			if err != nil || set.OnDeadOwner != want {
+				t.Errorf("settings %+v, %v; want %s", set, err, want)
+			}
+		})
+	}
+}
 
 // The options that the caller passed are not the store's to change.
 func TestOptionsAreCopied(t *testing.T) {

@@ -21,23 +21,23 @@ func sampleOwner() queue.Owner {
 	}
 }
 
-//PORT func TestRecordRoundTrip(t *testing.T) {
-//PORT 	rapid.Check(t, func(t *rapid.T) {
-//PORT 		o := queue.Owner{
-//PORT 			Token: drawToken(t).String(), PID: rapid.IntRange(0, 1<<31-1).Draw(t, "pid"),
-//PORT 			Host: drawText(t, 40), Boot: drawText(t, 20),
-//PORT 			Since:     time.UnixMilli(rapid.Int64Range(0, 253402300799999).Draw(t, "since")).UTC(),
-//PORT 			Uncertain: rapid.Bool().Draw(t, "uncertain"),
-//PORT 		}
-//PORT 		b := encodeRecord(o)
-//PORT 		if len(b) != recordSize {
-//PORT 			t.Fatalf("a record of %d bytes", len(b))
-//PORT 		}
-//PORT 		if got, blank := decodeRecord(b); got != o || blank {
-//PORT 			t.Fatalf("got %+v, blank %v; want %+v", got, blank, o)
-//PORT 		}
-//PORT 	})
-//PORT }
+func TestRecordRoundTrip(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		o := queue.Owner{
+			Token: namedToken(rapid.String().Draw(t, "token")).String(), PID: rapid.IntRange(0, 1<<31-1).Draw(t, "pid"),
+			Host: rapid.StringN(0, 20, -1).Draw(t, "host"), Boot: rapid.StringN(0, 20, -1).Draw(t, "boot"),
+			Since:     time.UnixMilli(rapid.Int64Range(0, 253402300799999).Draw(t, "since")).UTC(),
+			Uncertain: rapid.Bool().Draw(t, "uncertain"),
+		}
+		b := disk.EncodeOwner(o)
+		if len(b) != disk.RecordSize {
+			t.Fatalf("a record of %d bytes", len(b))
+		}
+		if got, blank := disk.DecodeOwner(b); got != o || blank {
+			t.Fatalf("got %+v, blank %v; want %+v", got, blank, o)
+		}
+	})
+}
 
 // A record has its size whatever is in it, and can be read again.
 func TestRecordIsCutToFit(t *testing.T) {

@@ -26,16 +26,16 @@ func TestUncertain(t *testing.T) {
 	}{{"told, and goes on", false, false}, {"told, and ends", true, false}, {"told, and the next only looks", true, true}} {
 		t.Run(ends.name, func(t *testing.T) {
 			for _, c := range crashScenarios {
-				if ends.quiet && !testrun.Thorough() || raceDetector() && c.name != "enqueue" && c.name != "update" {
-					continue // explored in CI, or without the race detector
+				if ends.quiet && !testrun.Exhaustive() || raceDetector() && c.name != "enqueue" && c.name != "update" {
+					continue // left to exhaustive runs
 				}
-				if ofRuns(c) && c.name != "run-seal" && c.name != "run-claim" && c.name != "run-update" {
-					continue // their commits name runs as these do
+				if !testrun.Exhaustive() && !c.representative() {
+					continue
 				}
 				c.leave, c.quiet = ends.leave, ends.quiet
 				t.Run(c.name, func(t *testing.T) {
 					t.Parallel()
-					o := crashtest.Options{MaxImages: 16, AfterCheck: 4, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}
+					o := crashtest.Options{MaxImages: 16, AfterCheck: 4, Every: 1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}
 					stats := crashtest.ExploreUncertain(t, c.scenario(t), smaller(o), isCommit)
 					if least := 1 + 2*len(c.steps); stats.Points < least && !replaying() && !raceDetector() {
 						t.Errorf("%d points in %d steps, want %d at least: a commit was not met", stats.Points, len(c.steps), least)

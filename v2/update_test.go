@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -76,53 +78,6 @@ func TestUpdateNeedsRoomOnAFullDisk(t *testing.T) {
 	}
 }
 
-// A load of a damaged message refuses nothing: the message goes to failed in the commit
-// of the other changes, and with them it stays where it was when one is refused.
-//PORT func TestUpdateLoadDamaged(t *testing.T) {
-//PORT 	r := newRig(t)
-//PORT 	x := r.stand("leased") // m
-//PORT 	for _, id := range []string{"hurt", "whole"} {
-//PORT 		r.put(id)
-//PORT 	}
-//PORT 	hurt, _ := r.base.queue("mail").find("hurt")
-//PORT 	r.damage(hurt.pending)
-//PORT 	load := func(id string) queue.Change {
-//PORT 		return queue.LoadChange{Queue: "mail", ID: id, Options: queue.LoadOptions{WithoutHolder: true}}
-//PORT 	}
-//PORT 	_, err := r.update(load("hurt"), queue.AckChange{Receipt: x}, queue.AckChange{Receipt: x})
-//PORT 	r.is(err, queue.ErrGone)
-//PORT 	if s, _ := r.st().queue("mail").find("hurt"); s == nil || r.d.dirty {
-//PORT 		t.Error("the damaged message moved in an update that was refused")
-//PORT 	}
-//PORT 	out, err := r.update(load("hurt"), load("whole"), queue.AckChange{Receipt: x})
-//PORT 	r.is(err, nil)
-//PORT 	if c := out[0].Claimed; len(c.Deliveries) != 0 || len(c.Damaged) != 1 || c.Damaged[0].ID != "hurt" || c.Damaged[0].FailedName != "hurt" {
-//PORT 		t.Errorf("loaded %+v, want the damage", c)
-//PORT 	}
-//PORT 	if c := out[1].Claimed; len(c.Deliveries) != 1 || len(c.Damaged) != 0 || c.Deliveries[0].Receipt.ID != "whole" {
-//PORT 		t.Errorf("loaded %+v", c)
-//PORT 	}
-//PORT 	r.commit()
-//PORT 	if r.base.failedEntry("", "hurt") == nil {
-//PORT 		t.Error("no evidence")
-//PORT 	}
-//PORT }
-
-// A payload that cannot be read now refuses the whole update.
-//PORT func TestUpdateLoadUnreadable(t *testing.T) {
-//PORT 	r := newRig(t)
-//PORT 	x := r.stand("leased")
-//PORT 	r.put("b")
-//PORT 	b, _ := r.base.queue("mail").find("b")
-//PORT 	r.broken[spot{b.pending.object, b.pending.off}] = errUnreadable
-//PORT 	_, err := r.update(queue.AckChange{Receipt: x}, queue.LoadChange{Queue: "mail", ID: "b", Options: queue.LoadOptions{WithoutHolder: true}})
-//PORT 	var refused *queue.UpdateError
-//PORT 	if r.is(err, errUnreadable); !errors.As(err, &refused) || refused.Index != 1 || r.d.dirty {
-//PORT 		t.Errorf("got %v, want change 1 refused", err)
-//PORT 	}
-//PORT 	r.is(r.ack(x), nil)
-//PORT }
-
 // An uncertain update carries the outcome of every change, and all of them are there
 // once it is known to have happened.
 func TestUpdateUncertain(t *testing.T) {
@@ -166,6 +121,7 @@ func TestUpdateUncertain(t *testing.T) {
 // However many messages it is for, an update costs the syncs of one of its calls.
 func TestUpdateSyncBudget(t *testing.T) {
 	s, w := counted(t)
+	s.opts.index.BufferBytes, s.opts.index.MaxBufferBytes = 1<<20, 1<<20 // no flushes
 	mustEnqueue(t, s, "mail", smalls(200)...)
 	var held []queue.Delivery
 	each := func(change func(i int) queue.Change) (changes []queue.Change) {
@@ -212,4 +168,26 @@ func TestUpdateSyncBudget(t *testing.T) {
 	if st, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil || !st.Complete() {
 		t.Errorf("status %+v, %v; want complete", st, err)
 	}
+}
+
+// A damaged payload is an outcome of an update. A read error refuses the update.
+func TestUpdateLoadsBadPayload(t *testing.T) {
+	s, w := counted(t)
+	ctx := t.Context()
+	mustEnqueue(t, s, "mail", small("a"), small("b"))
+	ack := queue.AckChange{Receipt: mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt}
+	load := queue.LoadChange{Queue: "mail", ID: "b"}
+	failPayload := func(errno syscall.Errno) {
+		w.Arm(crashtest.FailMatching(func(_ fsguard.Op, path string) bool { return strings.HasSuffix(path, disk.PayloadFile) }, errno, 1))
+	}
+	failPayload(syscall.EIO)
+	refusal(t, "unreadable", second(s.Update(ctx, ack, load)), syscall.EIO, disk.PayloadFile)
+	failPayload(syscall.ENOENT)
+	refusal(t, "second ack", second(s.Update(ctx, load, ack, ack)), queue.ErrGone, "mail")
+	failPayload(syscall.ENOENT)
+	out, err := s.Update(ctx, load, ack) // neither refused update changed anything
+	if err != nil || len(out[0].Claimed.Damaged) != 1 {
+		t.Fatalf("got %+v, %v; want one damaged message", out, err)
+	}
+	mustDo(t, second(s.ShowFailed(ctx, "b", queue.FailedFilter{})))
 }

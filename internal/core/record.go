@@ -174,6 +174,7 @@ func (m *Message) valid(failed bool) bool {
 	return p != nil && p.Size > 0 && p.Offset >= 0 && max(p.Size, p.Offset) <= MaxNumber &&
 		m.Generation != "" && m.NotBefore >= 0 && queue.CheckText("key", m.Key) == nil &&
 		max(m.Seq, m.Attempts, m.Uncounted, m.Expiries) <= MaxNumber && m.Uncounted+m.Expiries <= m.Attempts &&
+		(!m.leased() || m.failures() > 0) && (m.Returned != reaped || m.Expiries > 0) &&
 		new(Counts).of(m.State) != nil && (m.State == queue.Failed) == failed && (m.State == queue.Processing) == m.leased()
 }
 

@@ -13,16 +13,28 @@ import (
 // replaceCommitSync returns options for a store that calls instead in place of
 // the directory fsync that follows a rename.
 func replaceCommitSync(instead func() error) *holdfast.Options {
-	// The public API deliberately has no way to replace the filesystem, so set
-	// the unexported field of that type.
 	var o holdfast.Options
-	for _, field := range reflect.ValueOf(&o).Elem().Fields() {
-		if field.Type() == reflect.TypeFor[fsguard.FS]() {
-			*(*fsguard.FS)(field.Addr().UnsafePointer()) = &faultFS{FS: fsguard.OS(), instead: instead}
-			return &o
-		}
+	option(&o, "fs").Set(reflect.ValueOf(&faultFS{FS: fsguard.OS(), instead: instead}))
+	return &o
+}
+
+// tinyIndex returns options for a store that flushes and compacts its index in
+// every commit.
+func tinyIndex() *holdfast.Options {
+	var o holdfast.Options
+	for name, n := range map[string]int64{
+		"BufferBytes": 1, "MaxBufferBytes": 1, "BlockBytes": 300, "SegmentBytes": 400, "Fanout": 16, "StepSegments": 12,
+	} {
+		option(&o, "index").FieldByName(name).SetInt(n)
 	}
-	panic("holdfast.Options has no fsguard.FS field")
+	return &o
+}
+
+// option makes an unexported field of o settable. The public API deliberately
+// has no way to replace the filesystem or the index thresholds.
+func option(o *holdfast.Options, name string) reflect.Value {
+	field := reflect.ValueOf(o).Elem().FieldByName(name)
+	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
 }
 
 type faultFS struct {

@@ -3,9 +3,11 @@
 package powercut
 
 import (
+	"encoding/json"
 	"flag"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -38,6 +40,51 @@ func TestHoldfast(t *testing.T) {
 			t.Errorf("got %d cuts, want at least %d", total, want)
 		}
 	})
+}
+
+func TestIndexCompaction(t *testing.T) {
+	kinds, perStep := filesystems()[:1], 3
+	if *full {
+		kinds, perStep = filesystems(), 12
+	}
+	ops := []op{do("create"), do("enqueue", "a", "b", "c", "d", "e"), do("claim", "a", "b"), do("ack", "a"), do("fail", "b"), do("collect")}
+	onEach(t, kinds, func(t *testing.T, k mount.Kind) {
+		manifests := map[string]bool{}
+		results := cutPower(t, k, func(t *testing.T, dir string) engine {
+			return manifestRecorder{holdfastWith(tinyIndex())(t, dir).(*holdfastEngine), manifests}
+		}, ops, perStep)
+		for _, r := range results {
+			wantIntact(t, r)
+		}
+		if n := results[transition].interrupted; len(manifests) < 4 || n == 0 {
+			t.Errorf("%d manifests and %d interrupted commits: each of the four transitions must compact", len(manifests), n)
+		}
+	})
+}
+
+// manifestRecorder collects the manifests below the top level of the index.
+// Only a compaction writes those.
+type manifestRecorder struct {
+	*holdfastEngine
+	seen map[string]bool
+}
+
+func (e manifestRecorder) apply(o op) error {
+	if err := e.holdfastEngine.apply(o); err != nil {
+		return err
+	}
+	text, err := os.ReadFile(filepath.Join(e.dir, ".fs-safe-queue-v2", "state.json"))
+	must(e.t, err)
+	var state struct {
+		Levels []struct{ Manifest struct{ Object string } }
+	}
+	must(e.t, json.Unmarshal(text, &state))
+	for depth, l := range state.Levels {
+		if depth > 0 && l.Manifest.Object != "" {
+			e.seen[l.Manifest.Object] = true
+		}
+	}
+	return nil
 }
 
 // SQLite is both a comparison and a control: its transactions must survive

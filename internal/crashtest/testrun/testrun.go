@@ -28,3 +28,7 @@ func RaceDetector() bool {
 	info, _ := debug.ReadBuildInfo()
 	return info != nil && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }
+
+// Exhaustive reports whether HOLDFAST_EXHAUSTIVE=1 is set. Explorations then
+// visit every crash point instead of a sample.
+func Exhaustive() bool { return os.Getenv("HOLDFAST_EXHAUSTIVE") == "1" }
