@@ -117,6 +117,9 @@ func ensureReserve(p *disk.Handles, each int64, space spaceLimit) error {
 	if !ok && err == nil {
 		err = resizeReserve(p, each)
 	}
+	if space.kind <= core.Settle && errors.Is(err, ErrUnsafe) {
+		return nil // a linked or foreign reserve file must not block settling
+	}
 	return err
 }
 

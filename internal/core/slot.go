@@ -208,3 +208,14 @@ func (q *queueTx) updateHead(key string) {
 		}
 	}
 }
+
+// waitsForTime reports whether the front message m is scheduled, or blocked by
+// a scheduled message of its key.
+func (q *queueTx) waitsForTime(m *Message) bool {
+	if m.State == queue.Blocked {
+		if head, _ := q.head(m.Key); head.id != "" {
+			_, m = q.resolve(head)
+		}
+	}
+	return q.tx.stateOf(m) == queue.Scheduled
+}

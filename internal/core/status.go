@@ -44,7 +44,7 @@ func (tx *Tx) complete(o queue.WaitOptions) (queue.Status, bool) {
 		switch {
 		case o.Message != "":
 			m := tx.queue(name).visibleSlot(o.Message).front()
-			done = m == nil || o.IgnoreScheduled && tx.stateOf(m) == queue.Scheduled
+			done = m == nil || o.IgnoreScheduled && tx.queue(name).waitsForTime(m)
 		case o.IgnoreScheduled: // then whatever is blocked waits for a scheduled message
 			done = s.Ready == 0 && s.Processing == 0
 		}
