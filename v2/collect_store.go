@@ -9,6 +9,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/internal/groupcommit"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/gc"
@@ -53,7 +54,7 @@ func (s gcStore) locked(ctx context.Context, kind core.Kind, f func(*view) error
 // runCollection calls gc.Run, unless another collection is running. Two would be
 // safe, but each one's snapshots would keep the other from deleting.
 func (s *Store) runCollection(ctx context.Context, o gc.Options, r *gc.Report) error {
-if s.batcher.State().Closed {
+	if s.batcher.State().Closed {
 		return queue.ErrClosed
 	}
 	p, err := s.repin(true)

@@ -18,6 +18,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/liveness"
 )
 
 // padded returns n messages whose payloads have size bytes.
@@ -288,7 +289,7 @@ func TestDrainAndCollectOnAFullDisk(t *testing.T) {
 	alone(t)
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
-	s, err := Create(t.Context(), crashDir, &Options{fs: d.Process(), holders: &holderSet{}})
+	s, err := Create(t.Context(), crashDir, &Options{fs: d.Process(), holders: &liveness.Registry{}})
 	mustDo(t, err)
 	defer s.Close()
 	// The whole reserve would hold the tombstones of so few messages.
