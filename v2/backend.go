@@ -22,9 +22,9 @@ type backend struct{ *Store }
 
 func (b backend) Run(ctx context.Context, op *core.Op) error {
 	if op.Kind == core.Read {
-		return b.look(ctx, func(v *view) error { return v.tx.View(op.Apply) })
+		return b.read(ctx, func(v *view) error { return v.tx.View(op.Apply) })
 	}
-	c := &call{writes: true, kind: op.Kind, uncertain: op.Uncertain, decide: func(v *view) error {
+	c := &call{writes: true, kind: op.Kind, finishes: op.Acks, uncertain: op.Uncertain, apply: func(v *view) error {
 		v.reaps = v.reaps || op.Reaps
 		return v.tx.Update(op.Apply)
 	}}
@@ -49,18 +49,18 @@ func (b backend) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) 
 	for {
 		var done bool
 		var seen notify.Observed
-		err := b.submit(ctx, &call{decide: func(v *view) error {
+		err := b.submit(ctx, &call{apply: func(v *view) error {
 			b.wake.Checks.Add(1)
-			if !v.settled {
+			if !v.confirmed {
 				return &StaleLockError{Owner: *v.owner}
 			}
-			seen = notify.Observe(v.base.Commit, b.cached.Info)
+			seen = notify.Observe(v.base.Commit, b.session.Cached.Info)
 			return v.tx.View(func(tx *core.Tx) error {
 				done, seen.Next = check(tx)
 				return nil
 			})
 		}})
-		if _, ok := errors.AsType[*bystanderError](err); ok {
+		if _, ok := errors.AsType[*voidReadError](err); ok {
 			continue // the batch's commit failed, so the result is void
 		}
 		if err != nil || done {
@@ -77,10 +77,10 @@ func (s *Store) begin(v *view, commit disk.Token, now instant, reader *disk.Payl
 	v.next = v.base.Next(commit)
 	v.tx = &core.Tx{
 		Tables: v.next.Tree, StoreID: s.ID(), Commit: commit.String(), Base: v.base.Revision,
-		Now: now, Unconfirmed: !v.settled,
+		Now: now, Unconfirmed: !v.confirmed,
 		ReadPayload: func(p *core.Payload) ([]byte, string, error) { return reader.Read(disk.RefOf(p)) },
 		Holder: sync.OnceValues(func() (string, error) {
-			holder, err := s.holder(v.pins)
+			holder, err := s.holder(v.handles)
 			return holder.String(), err
 		}),
 		Importing: func(name, text string) error {
@@ -101,13 +101,13 @@ func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status
 	var snapshot *disk.Snapshot
 	var names []string
 	defer func() { snapshot.Release() }()
-	err := s.look(ctx, func(v *view) (err error) {
+	err := s.read(ctx, func(v *view) (err error) {
 		if o.Orphans {
 			snapshot.Release() // from an earlier attempt
-			if snapshot, err = v.hold(); errors.Is(err, ErrBusy) || errors.Is(err, errMoved) {
+			if snapshot, err = v.snapshot(); errors.Is(err, ErrBusy) || errors.Is(err, errMoved) {
 				err = nil // an unlocked read raced with a writer: the count is unknown
 			} else if err == nil {
-				names, err = v.pins.Objects.ReadDir()
+				names, err = v.handles.Objects.ReadDir()
 			}
 		}
 		return cmp.Or(err, v.tx.View(func(tx *core.Tx) error {
@@ -129,7 +129,7 @@ func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status
 
 // Settings returns the settings kept in the store.
 func (s *Store) Settings(ctx context.Context) (out Settings, err error) {
-	err = s.look(ctx, func(v *view) error {
+	err = s.read(ctx, func(v *view) error {
 		out = v.next.Settings
 		return nil
 	})
@@ -142,7 +142,7 @@ func (s *Store) Set(ctx context.Context, settings Settings) error {
 	if err := settings.Check(); err != nil {
 		return err
 	}
-	return s.submit(ctx, &call{writes: true, decide: func(v *view) error {
+	return s.submit(ctx, &call{writes: true, apply: func(v *view) error {
 		v.next.Settings = settings
 		return nil
 	}})

@@ -69,12 +69,12 @@ func (s *Store) BackupTar(ctx context.Context, w io.Writer, o BackupOptions) (Ba
 
 // confirmedSnapshot returns a snapshot of a revision that is known to be durable.
 func (s *Store) confirmedSnapshot(ctx context.Context) (snap *disk.Snapshot, err error) {
-	err = s.submit(ctx, &call{decide: func(v *view) (err error) {
-		if !v.settled {
+	err = s.submit(ctx, &call{apply: func(v *view) (err error) {
+		if !v.confirmed {
 			return &StaleLockError{Owner: *v.owner}
 		}
 		snap.Release() // from an earlier attempt
-		snap, err = v.hold()
+		snap, err = v.snapshot()
 		return err
 	}})
 	if err != nil {
@@ -153,7 +153,7 @@ func restoreTarget(dir string, o *Options, r RestoreOptions) (backup.Target, err
 		FS: s.fs, Dir: s.dir, AllowUnsafe: s.opts.AllowUnsafeRoot,
 		Now: s.clock.Now(), Rand: s.rand, Index: s.opts.index, Verify: verify.Options(r),
 		CreateReserve: func(namespace fsguard.Dir, st *disk.State, size int64) error {
-			return createReserve(namespace, s.reserveFileSize(st, size))
+			return disk.CreateReserve(namespace, s.session.ReserveFileSize(st, size))
 		},
 	}, nil
 }

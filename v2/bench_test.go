@@ -43,7 +43,7 @@ func benchMessages(b *testing.B, callers, pending int) {
 			b.Fatal(err)
 		}
 	}
-	commits := s.commits.Load()
+	commits := s.session.Stats.Commits.Load()
 	var left atomic.Int64
 	left.Store(int64(b.N))
 	b.ReportAllocs()
@@ -73,7 +73,7 @@ func benchMessages(b *testing.B, callers, pending int) {
 	b.StopTimer()
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "messages/s")
 	b.ReportMetric((usage(b)-began)/float64(b.N), "cpu-µs/message")
-	b.ReportMetric(float64(s.commits.Load()-commits)/float64(b.N), "commits/message")
+	b.ReportMetric(float64(s.session.Stats.Commits.Load()-commits)/float64(b.N), "commits/message")
 }
 
 // usage gives the processor time that this process has used, in microseconds.

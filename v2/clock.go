@@ -3,16 +3,25 @@
 package holdfast
 
 import (
-	"io"
+	"time"
 
+	"example.com/holdfast/internal/bootclock"
 	"example.com/holdfast/internal/core"
 )
 
-// randReader is where tokens come from.
-type randReader = io.Reader
-
 type instant = core.Instant
 
-// A clock tells the time. The store reads it once per commit, under the lock; calls that
-// wait read it too, at any time.
+// clock is read once per commit, under the lock, and by waiting calls.
 type clock interface{ Now() instant }
+
+type systemClock struct{}
+
+func (systemClock) Now() instant {
+	now := instant{Wall: time.Now()}
+	if id := bootclock.ID(); id != "" {
+		if boot, ok := bootclock.Now(); ok {
+			now.BootID, now.Boot = id, boot
+		}
+	}
+	return now
+}

@@ -144,13 +144,13 @@ func TestCollectIsDeferred(t *testing.T) {
 	d, s, w := collectScene(t, withGarbage)
 	other := beside(t, d)
 	var reader fsguard.Dir
-	mustDo(t, other.look(t.Context(), func(v *view) (err error) {
-		reader, err = v.pins.ShareObjects()
+	mustDo(t, other.read(t.Context(), func(v *view) (err error) {
+		reader, err = v.handles.ShareObjects()
 		return err
 	}))
 	var second fsguard.Dir
-	mustDo(t, other.look(t.Context(), func(v *view) (err error) {
-		second, err = v.pins.ShareObjects()
+	mustDo(t, other.read(t.Context(), func(v *view) (err error) {
+		second, err = v.handles.ShareObjects()
 		return err
 	}))
 	mustDo(t, second.Close())
@@ -161,8 +161,8 @@ func TestCollectIsDeferred(t *testing.T) {
 	mustDo(t, reader.Close())
 	if r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 1, Progress: func(r CollectReport) {
 		if r.Objects == 2 {
-			mustDo(t, other.look(t.Context(), func(v *view) (err error) {
-				reader, err = v.pins.ShareObjects()
+			mustDo(t, other.read(t.Context(), func(v *view) (err error) {
+				reader, err = v.handles.ShareObjects()
 				return err
 			}))
 		}

@@ -34,8 +34,8 @@ type gcStore struct {
 // locked runs f under the transfer lock, in a batch of its own.
 func (s gcStore) locked(ctx context.Context, kind core.Kind, f func(*view) error) error {
 	var start time.Time
-	err := s.submit(ctx, &call{writes: !s.report.DryRun, kind: kind, objects: groupcommit.MaxFiles + 1, decide: func(v *view) error {
-		if !v.settled {
+	err := s.submit(ctx, &call{writes: !s.report.DryRun, kind: kind, objects: groupcommit.MaxFiles + 1, apply: func(v *view) error {
+		if !v.confirmed {
 			return &StaleLockError{Owner: *v.owner}
 		}
 		if start.IsZero() {
@@ -57,7 +57,7 @@ func (s *Store) runCollection(ctx context.Context, o gc.Options, r *gc.Report) e
 	if s.batcher.State().Closed {
 		return queue.ErrClosed
 	}
-	p, err := s.repin(true)
+	p, err := s.session.Reopen(true)
 	if err != nil {
 		return err
 	}
@@ -87,8 +87,8 @@ func (s gcStore) Snapshot(ctx context.Context, f func(gc.Snapshot) error) (err e
 	defer func() { pinned.Release() }()
 	err = s.locked(ctx, core.Read, func(v *view) (err error) {
 		pinned.Release() // from an earlier attempt
-		snapshot.LowSpace = s.lowOnSpace(v.pins)
-		pinned, err = v.hold()
+		snapshot.LowSpace = s.session.LowOnSpace(v.handles)
+		pinned, err = v.snapshot()
 		return err
 	})
 	if err != nil {
@@ -100,7 +100,7 @@ func (s gcStore) Snapshot(ctx context.Context, f func(gc.Snapshot) error) (err e
 
 func (s gcStore) Exclusive(ctx context.Context, f func(gc.State) error) error {
 	return s.locked(ctx, core.Read, func(v *view) error {
-		p := v.pins
+		p := v.handles
 		state := gc.State{Tree: v.base.Tree, Dir: p.Namespace, Objects: p.Objects}
 		if s.report.DryRun {
 			return f(state)
@@ -124,16 +124,16 @@ func (s gcStore) Exclusive(ctx context.Context, f func(gc.State) error) error {
 		if err := dir.Sync(); err != nil {
 			return disk.SyncError(err)
 		}
-		defer s.refitReserve(p) // before another program takes the freed space
+		defer s.session.RefitReserve(p) // before another program takes the freed space
 		return f(state)
 	})
 }
 
 func (s gcStore) Commit(ctx context.Context, kind core.Kind, f func(*gc.Step) error) error {
 	return s.locked(ctx, kind, func(v *view) error {
-		step := gc.Step{Tx: v.tx, Tree: v.next.Tree, NewName: s.newObjectName}
+		step := gc.Step{Tx: v.tx, Tree: v.next.Tree, NewName: s.session.NewObjectName}
 		err := f(&step)
-		v.collect = collectStep{active: true, compacted: step.Compacted, segments: step.Segments}
+		v.collect = disk.CollectStep{Active: true, Compacted: step.Compacted, Segments: step.Segments}
 		return err
 	})
 }

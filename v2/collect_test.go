@@ -25,7 +25,7 @@ func TestCollect(t *testing.T) {
 	mustBeClean(t, s, garbage, 1)
 
 	want := CollectReport{
-		Done: true, Revision: s.cached.State.Revision, Objects: garbage, Bytes: 3 * int64(len(small("m000").Payload)), Temps: 1, TempBytes: int64(len("half")),
+		Done: true, Revision: s.session.Cached.State.Revision, Objects: garbage, Bytes: 3 * int64(len(small("m000").Payload)), Temps: 1, TempBytes: int64(len("half")),
 		Named: int64(len(names)) - garbage, Looked: int64(len(names)) + 1, Total: int64(len(names)) + 1, Holds: 2, Kept: []CollectKept{},
 	}
 	got, err := s.Collect(t.Context(), CollectOptions{})
@@ -111,7 +111,7 @@ func TestCollectWaitsForTheOperator(t *testing.T) {
 	if _, err := other.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrStaleLock) {
 		t.Errorf("beside an uncertain commit: %v", err)
 	}
-	before := s.seen.Revision
+	before := s.session.Cached.State.Revision
 	r, err := s.Collect(t.Context(), CollectOptions{})
 	if err != nil || r.Revision <= before+1 || r.Objects != garbage {
 		t.Errorf("after an uncertain commit at revision %d: %+v, %v", before+1, r, err)

@@ -50,7 +50,7 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 	}
 	changed = []byte(withValidSum(string(changed)))
 	d.WriteRaw(inCrash(disk.StateFile), changed) // the checksum may have another length
-	s.cached.Info, err = file.Info()             // as where the clock has not ticked since
+	s.session.Cached.Info, err = file.Info()     // as where the clock has not ticked since
 	mustDo(t, err)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	if err != nil || st.Revision != 8 {

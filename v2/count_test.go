@@ -174,7 +174,7 @@ func TestUnchangedStateIsNotParsedAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer other.Close()
-	before := s.parses.Load()
+	before := s.session.Stats.Parses.Load()
 	for i := range 20 {
 		if _, err := s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i))); err != nil {
 			t.Fatal(err)
@@ -183,7 +183,7 @@ func TestUnchangedStateIsNotParsedAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := s.parses.Load() - before; got != 0 {
+	if got := s.session.Stats.Parses.Load() - before; got != 0 {
 		t.Errorf("%d parses over own commits, want 0", got)
 	}
 	if _, err := other.Enqueue(t.Context(), "mail", small("other")); err != nil {
@@ -194,7 +194,7 @@ func TestUnchangedStateIsNotParsedAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := s.parses.Load() - before; got != 1 {
+	if got := s.session.Stats.Parses.Load() - before; got != 1 {
 		t.Errorf("%d parses after one foreign commit, want 1", got)
 	}
 }
@@ -203,7 +203,7 @@ func TestUnchangedStateIsNotParsedAgain(t *testing.T) {
 func TestGroupCommit(t *testing.T) {
 	const callers = 64
 	s, dir := newTestStore(t, nil)
-	before := s.commits.Load()
+	before := s.session.Stats.Commits.Load()
 	lock := openLock(t, dir)
 	lock.lock(t)
 	errs := make(chan error, callers)
@@ -215,7 +215,7 @@ func TestGroupCommit(t *testing.T) {
 	for range callers {
 		mustDo(t, <-errs)
 	}
-	if got := s.commits.Load() - before; got != 1 {
+	if got := s.session.Stats.Commits.Load() - before; got != 1 {
 		t.Errorf("got %d commits, want 1", got)
 	}
 }

@@ -52,7 +52,7 @@ func crashOptions(fs fsguard.FS) *Options {
 	} else {
 		binary.LittleEndian.PutUint64(seed[:], processes.Add(1))
 	}
-	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &liveness.Registry{}, gather: -1, minReserve: 4 << 10}
+	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &liveness.Registry{}, batchDelay: -1, minReserve: 4 << 10}
 }
 
 // replaying reports whether explorations only do one thing again: see CRASHTEST_REPLAY.

@@ -13,17 +13,19 @@ import (
 	"example.com/holdfast/v2/internal/index"
 )
 
-// Create makes a store in dir, which is made too if it is missing (its parent is not)
-// and must else be empty. On nil everything is durable, dir's own entry included. Of two racing
-// Creates one wins and the other answers ErrExists. On an error dir may hold a part
-// of a store: Open then answers ErrInterruptedInit, and ResumeCreate finishes it.
+// Create creates a store in dir, which must be empty or missing. Its parent
+// must exist. On nil the store is durable, including dir's own entry.
+//
+// If two calls race, one returns ErrExists. After another error dir may hold a
+// partial store: Open then returns ErrInterruptedInit, and ResumeCreate
+// finishes it.
 func Create(ctx context.Context, dir string, o *Options) (*Store, error) {
 	return create(ctx, dir, o, true, func(s *Store, root fsguard.Dir) error {
 		names, err := root.ReadDir()
 		if err != nil {
 			return err
 		}
-		if slices.Contains(names, disk.NamespaceDir) { // whatever else is there
+		if slices.Contains(names, disk.NamespaceDir) {
 			if err := disk.CheckComplete(root, dir); err != nil {
 				return err
 			}
@@ -35,7 +37,7 @@ func Create(ctx context.Context, dir string, o *Options) (*Store, error) {
 		if len(names) > 0 {
 			return fmt.Errorf("%s holds %q: %w", dir, names[0], ErrNotEmpty)
 		}
-		// A directory sync that does not work here is met before anything is made.
+		// Find out whether directory fsync works before creating anything.
 		if err := root.Sync(); err != nil {
 			return disk.SyncError(err)
 		}
@@ -43,9 +45,9 @@ func Create(ctx context.Context, dir string, o *Options) (*Store, error) {
 	})
 }
 
-// ResumeCreate finishes a Create that was cut off. It first proves, under the same
-// lock, that there is no state and no object to lose. It answers ErrExists when the
-// store is whole, ErrNoStore when there is none.
+// ResumeCreate finishes an interrupted Create, after checking that dir has no
+// state or object to lose. It returns ErrExists for a complete store and
+// ErrNoStore if there is none.
 func ResumeCreate(ctx context.Context, dir string, o *Options) (*Store, error) {
 	return create(ctx, dir, o, false, func(s *Store, root fsguard.Dir) error {
 		err := disk.CheckComplete(root, dir)
@@ -62,8 +64,8 @@ func ResumeCreate(ctx context.Context, dir string, o *Options) (*Store, error) {
 	})
 }
 
-// create runs the steps that both ways of creating share. The root's own lock keeps
-// two of them apart. fresh says that dir is made if it is missing.
+// create runs prepare and builds the store under the root's lock. If fresh is
+// set, it creates a missing dir.
 func create(ctx context.Context, dir string, o *Options, fresh bool, prepare func(*Store, fsguard.Dir) error) (*Store, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -79,25 +81,25 @@ func create(ctx context.Context, dir string, o *Options, fresh bool, prepare fun
 	root, err := lockRoot(ctx, s)
 	if err != nil {
 		if made && errors.Is(err, ErrFilesystem) {
-			disk.RemoveRoot(s.fs, s.dir) // no store will ever stand here
+			disk.RemoveRoot(s.fs, s.dir) // this filesystem cannot hold a store
 		}
 		return nil, err
 	}
-	defer root.Close() // and with it the lock
+	defer root.Close() // releases the lock
 	if err := prepare(s, root); err != nil {
 		return nil, err
 	}
 	if err := s.build(root); err != nil {
 		return nil, disk.SyncError(err)
 	}
-	if err := s.admit(); err != nil {
-		s.drop()
+	if err := s.attach(); err != nil {
+		s.session.Close()
 		return nil, err
 	}
 	return s, nil
 }
 
-// lockRoot pins the root under its own exclusive lock.
+// lockRoot opens the root directory and locks it exclusively.
 func lockRoot(ctx context.Context, s *Store) (fsguard.Dir, error) {
 	root, err := disk.OpenRoot(s.fs, s.dir, s.opts.AllowUnsafeRoot, false)
 	if err != nil {
@@ -109,9 +111,8 @@ func lockRoot(ctx context.Context, s *Store) (fsguard.Dir, error) {
 	return root, nil
 }
 
-// build fills the namespace. Everything is durable before state.json appears, the
-// root's edge first: from then on the store counts as created, and a crash later on
-// cannot leave accepted messages in a directory that is not there.
+// build fills the namespace. Everything else is durable before state.json
+// appears, because other processes may accept messages from then on.
 func (s *Store) build(root fsguard.Dir) error {
 	space, err := disk.OpenDir(root, disk.NamespaceDir)
 	if err != nil {
@@ -133,11 +134,11 @@ func (s *Store) build(root fsguard.Dir) error {
 	if err != nil {
 		return err
 	}
-	err = createReserve(space, s.opts.minReserve)
+	err = disk.CreateReserve(space, s.opts.minReserve)
 	if err != nil {
 		return err
 	}
-	st := &disk.State{Revision: 1, Tree: index.New(s.index), Settings: Settings{OnDeadOwner: s.opts.OnDeadOwner}}
+	st := &disk.State{Revision: 1, Tree: index.New(nil), Settings: Settings{OnDeadOwner: s.opts.OnDeadOwner}}
 	for _, t := range []*disk.Token{&st.Store, &st.Commit} {
 		if *t, err = disk.NewToken(s.rand); err != nil {
 			return err

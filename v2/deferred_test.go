@@ -76,7 +76,7 @@ func together(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) 
 // before it.
 func TestOneCommitForAllThatWait(t *testing.T) {
 	d, s, _ := onDisk(t)
-	before := s.commits.Load()
+	before := s.session.Stats.Commits.Load()
 	var claimed queue.Claimed
 	errs := together(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
@@ -92,7 +92,7 @@ func TestOneCommitForAllThatWait(t *testing.T) {
 	if len(claimed.Deliveries) != 1 || string(claimed.Deliveries[0].Payload) != `{"id":"a"}` {
 		t.Errorf("claimed %+v", claimed)
 	}
-	if got := s.commits.Load() - before; got != 1 {
+	if got := s.session.Stats.Commits.Load() - before; got != 1 {
 		t.Errorf("%d commits, want 1", got)
 	}
 }

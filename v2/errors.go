@@ -10,7 +10,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// Opening or creating a store meets these.
+// Errors from opening or creating a store.
 var (
 	// ErrNoStore is returned when the directory holds no store.
 	ErrNoStore = disk.ErrNoStore
@@ -18,16 +18,16 @@ var (
 	// ErrExists is returned by Create when the directory holds a store already.
 	ErrExists = disk.ErrExists
 
-	// ErrNotEmpty is returned by Create when the directory holds anything that is
-	// not a store's; the error names it.
+	// ErrNotEmpty is returned by Create when the directory holds other files.
+	// The error names one.
 	ErrNotEmpty = disk.ErrNotEmpty
 
-	// ErrInterruptedInit is returned when a Create was cut off here. Nothing was
-	// ever accepted into such a store; ResumeCreate finishes it.
+	// ErrInterruptedInit is returned when Create was interrupted. Such a store
+	// has no messages, and ResumeCreate finishes it.
 	ErrInterruptedInit = disk.ErrInterruptedInit
 
-	// ErrInterruptedRestore is returned when a Restore was cut off here. Nothing was ever
-	// accepted into this directory; remove what is in it, and restore again.
+	// ErrInterruptedRestore is returned when Restore was interrupted. Empty the
+	// directory and restore again.
 	ErrInterruptedRestore = disk.ErrInterruptedRestore
 
 	// ErrUnsafe is returned when the directory belongs to somebody else, can be
@@ -35,28 +35,28 @@ var (
 	// where the store has its own.
 	ErrUnsafe = disk.ErrUnsafe
 
-	// ErrFilesystem is returned when the filesystem lacks what the store stands
-	// on: flock, or a directory sync; or when it is a network filesystem.
+	// ErrFilesystem is returned for a network filesystem, and for one without
+	// flock or directory fsync.
 	ErrFilesystem = disk.ErrFilesystem
 
-	// ErrVersion is returned when the store says that it is of another version, or
-	// uses a feature that this program does not know. Use a newer program.
+	// ErrVersion is returned when the store has a format that this program does
+	// not read. The error names the remedy.
 	ErrVersion = disk.ErrVersion
 
 	// ErrBusy is returned when an unlocked read (Options.LookAfter) repeatedly
 	// races with commits and Collect. The store is healthy; call again.
 	ErrBusy = disk.ErrBusy
 
-	// ErrCorrupt is returned when a file of the store is not what the format says.
-	// The store stops; nothing is repaired in passing.
+	// ErrCorrupt is returned when a file violates the format. Nothing is
+	// repaired automatically.
 	ErrCorrupt = disk.ErrCorrupt
 )
 
-// ErrBackup is returned by Restore when what it reads is not a whole copy that Backup has
-// made, or not any more: a *BackupError names the file. Nothing was restored.
+// ErrBackup is returned by Restore for an incomplete or damaged backup. A
+// *BackupError names the file. Nothing was restored.
 var ErrBackup = disk.ErrBackup
 
-// Any call on an open store can meet these.
+// Errors from calls on an open store.
 var (
 	// ErrStaleLock is returned when the last owner of the transfer lock died inside
 	// a transition or left an uncertain commit. The operator decides: Recover.
@@ -66,27 +66,23 @@ var (
 	// was replaced under the open store. Close it and open it again.
 	ErrReplaced = disk.ErrReplaced
 
-	// ErrDeferred is returned by Collect when somebody reads objects by their paths, as a
-	// backup does. What was removed until then was nobody's. Call it again when that is
-	// done.
+	// ErrDeferred is returned by Collect while a backup, a verification or
+	// another collection is running. Call it again later.
 	ErrDeferred = disk.ErrDeferred
 
-	// ErrReadOnly is returned when a store that was opened for looking is asked to
-	// change something.
+	// ErrReadOnly is returned for a change to a store opened with OpenReadOnly.
 	ErrReadOnly = disk.ErrReadOnly
 
-	// ErrImporting is returned by every call that would change a queue, or a message of
-	// it, while an import into that queue is open: an *ImportingError names the import.
-	// Looks go on. Run the import again until it closes, or abandon it.
+	// ErrImporting is returned for a change to a queue with an open import.
+	// Reads still work. Finish or abandon the import.
 	ErrImporting = errors.New("an import into the queue is open")
 
-	// ErrNotImporting is returned when an import is gone on with that is not open: it was
-	// closed, or abandoned. Nothing happened.
+	// ErrNotImporting is returned for an import that was closed or abandoned.
 	ErrNotImporting = core.ErrNotImporting
 
 	// ErrUnresolved is returned by Resolve when the store no longer remembers
 	// enough to say whether a commit happened. It never guesses.
-	ErrUnresolved = errors.New("the store cannot tell any more")
+	ErrUnresolved = errors.New("the outcome is no longer recorded")
 )
 
 // CorruptError reports a file that violates the format. Its fields are File
@@ -98,7 +94,7 @@ type CorruptError = disk.CorruptError
 // Owner is that process's record. It unwraps to [ErrStaleLock].
 type StaleLockError = disk.StaleLockError
 
-// An ImportingError tells which import is open into which queue. It unwraps to
+// ImportingError names the open import that locks a queue. It unwraps to
 // [ErrImporting].
 type ImportingError struct {
 	Queue string

@@ -149,7 +149,7 @@ func (f fullFilesystem) fullBut(t *testing.T, dir string, margin int64) {
 	}
 	mustEnqueue(t, s, "mail", small("again"))
 	f.mustHold(t, s, accepted+1)
-	if info, err := os.Stat(filepath.Join(at, disk.NamespaceDir, disk.ReserveFile)); err != nil || info.Size() < minReserveFile {
+	if info, err := os.Stat(filepath.Join(at, disk.NamespaceDir, disk.ReserveFile)); err != nil || info.Size() < disk.MinReserveFile {
 		t.Errorf("the reserve: %v, %v", info, err)
 	}
 	mustDo(t, os.RemoveAll(at))

@@ -165,7 +165,7 @@ func testFullDisk(t *testing.T, name string) {
 	}
 	f.disk.SetFree(2 << 20)
 	mustEnqueue(t, f.Store, "mail", small("more"))
-	if got := len(f.disk.ReadRaw(inSim(disk.ReserveFile))); got < minReserveFile {
+	if got := len(f.disk.ReadRaw(inSim(disk.ReserveFile))); got < disk.MinReserveFile {
 		t.Errorf("the reserve has %d bytes again", got)
 	}
 }
@@ -180,6 +180,7 @@ func TestFreeSpaceFloor(t *testing.T) {
 	if n := f.w.Count(changing...); n != 0 {
 		t.Errorf("a refused enqueue did %d operations that change something:\n%s", n, f.w.Trace())
 	}
+	mustDo(t, second(f.Update(t.Context(), queue.AckChange{Receipt: f.held[1]}, queue.EnqueueChange{Queue: "mail", Message: small("follow-up")})))
 	for _, name := range []string{"ack", "purge"} {
 		mustDo(t, fullActs[name](t, f))
 	}
@@ -295,7 +296,7 @@ func TestReserveWhereSizesLie(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
 	f.disk.SetSizeLies(true)
 	before := f.disk.ReadRaw(inSim(disk.ReserveFile))
-	f.disk.SetFree(minReserveFile / 2) // another one would not fit
+	f.disk.SetFree(disk.MinReserveFile / 2) // another one would not fit
 	mustEnqueue(t, f.Store, "mail", small("later"))
 	if got := f.disk.ReadRaw(inSim(disk.ReserveFile)); len(got) != len(before) {
 		t.Errorf("the reserve has %d bytes, want %d", len(got), len(before))

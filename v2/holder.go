@@ -30,23 +30,23 @@ func (s *Store) holder(p *disk.Handles) (disk.Token, error) {
 		return h.Name, nil
 	}
 	// Every commit needs an inode, so the last reserve file must keep its own.
-	if _, err := p.Namespace.Lstat(disk.ReserveNames[disk.ReserveFiles-1]); gone(err) {
-		s.restoreReserve(p)
+	if _, err := p.Namespace.Lstat(disk.ReserveNames[disk.ReserveFiles-1]); errors.Is(err, fs.ErrNotExist) {
+		s.session.RestoreReserve(p)
 	} else if err != nil {
 		return disk.Token{}, err
 	}
 	h, err := s.opts.holders.Create(key, p, s.rand)
-	if isFull(err) {
+	if disk.IsFull(err) {
 		dead := s.newProver(p)
-		dead.Sweep(s.cached.State.HasLease())
+		dead.Sweep(s.session.Cached.State.HasLease())
 		dead.Close()
 		h, err = s.opts.holders.Create(key, p, s.rand)
 	}
-	for isFull(err) && freeSpace(p, 1) {
+	for disk.IsFull(err) && disk.FreeSpace(p, 1) {
 		h, err = s.opts.holders.Create(key, p, s.rand)
 	}
 	if err != nil {
-		return disk.Token{}, asFull(fmt.Errorf("creating this process's file in %s/: %w", disk.HoldersDir, err))
+		return disk.Token{}, disk.AsFull(fmt.Errorf("creating this process's file in %s/: %w", disk.HoldersDir, err))
 	}
 	return h.Name, nil
 }
@@ -61,9 +61,9 @@ func (s *Store) holder(p *disk.Handles) (disk.Token, error) {
 // missing.
 func (s *Store) Holder(ctx context.Context) (*os.File, error) {
 	var key liveness.Key
-	err := s.submit(ctx, &call{writes: true, decide: func(v *view) error {
-		key = s.holderKey(v.pins)
-		_, err := s.holder(v.pins)
+	err := s.submit(ctx, &call{writes: true, apply: func(v *view) error {
+		key = s.holderKey(v.handles)
+		_, err := s.holder(v.handles)
 		return err
 	}})
 	if err != nil {

@@ -65,7 +65,7 @@ func holderScenario() crashtest.Scenario {
 				return fmt.Errorf("verify: %+v, %v", report, err)
 			}
 			return proveUnderLock(s, func(v *liveness.Prover) error {
-				dir, err := s.pins.Namespace.OpenDir(disk.HoldersDir)
+				dir, err := s.session.Handles.Namespace.OpenDir(disk.HoldersDir)
 				if err != nil {
 					return err
 				}

@@ -88,12 +88,12 @@ func TestHolderNameTaken(t *testing.T) {
 	p := b.process(t)
 	holdingStatus(t, p.Store)
 	before, open := b.disk.Tree(), p.sim.Open()
-	mustDo(t, p.submit(t.Context(), &call{writes: true, decide: func(v *view) error {
-		held, err := p.set.Create(p.holderKey(v.pins), v.pins, bytes.NewReader(name[:]))
+	mustDo(t, p.submit(t.Context(), &call{writes: true, apply: func(v *view) error {
+		held, err := p.set.Create(p.holderKey(v.handles), v.handles, bytes.NewReader(name[:]))
 		if held != nil || !errors.Is(err, fs.ErrExist) {
 			t.Errorf("%v, %v", held, err)
 		}
-		held, err = p.set.Create(p.holderKey(v.pins), v.pins, bytes.NewReader(nil))
+		held, err = p.set.Create(p.holderKey(v.handles), v.handles, bytes.NewReader(nil))
 		if held != nil || !errors.Is(err, io.EOF) {
 			t.Errorf("without randomness: %v, %v", held, err)
 		}
@@ -142,10 +142,10 @@ func holderFault(t *testing.T, b holdingBench, plan crashtest.Plan) (fired bool)
 	what := fmt.Sprintf("%v at %d", plan.Err, plan.N)
 	var name disk.Token
 	var failed error
-	mustDo(t, s.submit(t.Context(), &call{writes: true, decide: func(v *view) error {
+	mustDo(t, s.submit(t.Context(), &call{writes: true, apply: func(v *view) error {
 		before := w.Open()
 		w.Arm(plan)
-		name, failed = s.holder(v.pins)
+		name, failed = s.holder(v.handles)
 		fired = w.Fired()
 		w.Arm(crashtest.Plan{})
 		if after := w.Open(); failed != nil && !slices.Equal(after, before) {

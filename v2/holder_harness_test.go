@@ -109,8 +109,8 @@ func (h *holding) kill() {
 
 // holdNow makes the holder, as a claim would.
 func holdNow(s *Store) (name disk.Token, err error) {
-	err = s.submit(context.Background(), &call{writes: true, decide: func(v *view) (err error) {
-		name, err = s.holder(v.pins)
+	err = s.submit(context.Background(), &call{writes: true, apply: func(v *view) (err error) {
+		name, err = s.holder(v.handles)
 		return err
 	}})
 	return name, err
@@ -128,8 +128,8 @@ func mustHold(t testing.TB, s *Store) disk.Token {
 
 // proveUnderLock runs f with a prover, under the lock.
 func proveUnderLock(s *Store, f func(v *liveness.Prover) error) error {
-	return s.submit(context.Background(), &call{writes: true, decide: func(v *view) error {
-		p := s.newProver(v.pins)
+	return s.submit(context.Background(), &call{writes: true, apply: func(v *view) error {
+		p := s.newProver(v.handles)
 		defer p.Close()
 		return f(p)
 	}})

@@ -259,7 +259,7 @@ func stillHolds(s *Store, p *holding, name disk.Token) error {
 		if dead, err := v.Dead(name); dead || err != nil {
 			return fmt.Errorf("dead: %v, %w", dead, err)
 		}
-		dir, err := s.pins.Namespace.OpenDir(disk.HoldersDir)
+		dir, err := s.session.Handles.Namespace.OpenDir(disk.HoldersDir)
 		if err != nil {
 			return err
 		}

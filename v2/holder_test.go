@@ -69,7 +69,7 @@ func TestHolderCost(t *testing.T) {
 		w := crashtest.Wrap(b.inner(p), crashtest.Plan{})
 		s := b.handle(t, p, w)
 		count := func(f func(v *view) error) (ops, changes int) {
-			mustDo(t, s.submit(t.Context(), &call{writes: true, decide: func(v *view) error {
+			mustDo(t, s.submit(t.Context(), &call{writes: true, apply: func(v *view) error {
 				w.Arm(crashtest.Plan{})
 				err := f(v)
 				ops, changes = w.Count(), w.Ops()
@@ -79,7 +79,7 @@ func TestHolderCost(t *testing.T) {
 		}
 		var name disk.Token
 		holder := func(v *view) (err error) {
-			name, err = s.holder(v.pins)
+			name, err = s.holder(v.handles)
 			return err
 		}
 		if _, changes := count(holder); changes != 2 || w.Syncs() != 0 {
@@ -89,7 +89,7 @@ func TestHolderCost(t *testing.T) {
 			t.Errorf("again: %d operations", ops)
 		}
 		ops, _ := count(func(v *view) error {
-			p := s.newProver(v.pins)
+			p := s.newProver(v.handles)
 			defer p.Close()
 			for _, h := range []disk.Token{name, {}} {
 				if dead, err := p.Dead(h); dead || err != nil {

@@ -127,7 +127,7 @@ func (s *Store) OpenImport(ctx context.Context, queueName string, t ImportToken)
 // Imports returns the open and closed imports, sorted by token.
 func (s *Store) Imports(ctx context.Context) ([]ImportInfo, error) {
 	var out []ImportInfo
-	err := s.look(ctx, func(v *view) error {
+	err := s.read(ctx, func(v *view) error {
 		out = nil
 		return v.tx.View(func(tx *core.Tx) (err error) {
 			tx.Imports(func(text, name string, closed bool) {

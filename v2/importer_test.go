@@ -192,7 +192,7 @@ func TestImportInAGroup(t *testing.T) {
 	d, s, _ := onDisk(t)
 	x := namedToken("import")
 	mustImport(t, s, "mail", x, foreign("a", ImportedPending))
-	commits := s.commits.Load()
+	commits := s.session.Stats.Commits.Load()
 	var added int
 	errs := together(t, d, s,
 		func() error { return second(s.Enqueue(t.Context(), "mail", small("z"))) },
@@ -210,7 +210,7 @@ func TestImportInAGroup(t *testing.T) {
 			t.Errorf("call %d: %v, want %v", i, errs[i], want)
 		}
 	}
-	if n := s.commits.Load() - commits; n != 1 || added != 1 {
+	if n := s.session.Stats.Commits.Load() - commits; n != 1 || added != 1 {
 		t.Errorf("%d commits, %d added; want one of each", n, added)
 	}
 	st, err := s.Status(t.Context(), queue.StatusOptions{})

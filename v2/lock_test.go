@@ -147,13 +147,13 @@ func TestManyWaitAsOne(t *testing.T) {
 	if got := w.locks(); got != "2 turnstile, 2 lock" { // asked for without waiting, and then waited for
 		t.Errorf("while %d callers wait: %s", callers+1, got)
 	}
-	before := w.commits.Load()
+	before := w.session.Stats.Commits.Load()
 	w.lock.unlock(t)
 	wg.Wait()
 	if err := <-first; err != nil {
 		t.Fatal(err)
 	}
-	if got := w.commits.Load() - before; got != 1 {
+	if got := w.session.Stats.Commits.Load() - before; got != 1 {
 		t.Errorf("%d callers that waited together took %d commits", callers+1, got)
 	}
 }

@@ -248,7 +248,7 @@ func TestLookAfter(t *testing.T) {
 	}
 
 	waitIdle(s)
-	held, err := disk.Acquire(s.pins, fsguard.Exclusive)
+	held, err := disk.Acquire(s.session.Handles, fsguard.Exclusive)
 	mustDo(t, err)
 	owner := disk.NewOwner(namedToken("a writer"), systemClock{}.Now())
 	for _, signed := range []bool{false, true} {

@@ -205,10 +205,10 @@ func TestChangedStateIsNoticed(t *testing.T) {
 			mustDo(t, err)
 			defer s.Close()
 			mustEnqueue(t, s, "mail", small("a"))
-			parses := s.parses.Load()
+			parses := s.session.Stats.Parses.Load()
 			c.change(t, filepath.Join(dir, disk.NamespaceDir, disk.StateFile), s)
 			c.check(t, s)
-			if got := s.parses.Load() - parses; got != 1 {
+			if got := s.session.Stats.Parses.Load() - parses; got != 1 {
 				t.Errorf("the changed file was parsed %d times, want once", got)
 			}
 		})

@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"io"
 	"time"
 
 	"example.com/holdfast/internal/fsguard"
@@ -12,15 +13,15 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// Bounds that hold when Options say nothing else.
+// Defaults of Options.
 const (
 	DefaultMaxPayloadBytes = queue.DefaultMaxPayloadBytes
 	DefaultMaxPayloadDepth = queue.DefaultMaxPayloadDepth
 	DefaultMinFreeBytes    = 8 << 20
 )
 
-// Options shape how a store is created or opened. A nil *Options is the zero
-// value, and the zero value works. There is no option that turns syncing off.
+// Options configures a store handle. Nil and the zero value select the
+// defaults. No option turns fsync off.
 type Options struct {
 	// MaxPayloadBytes bounds one payload. Zero: 16 MiB. A payload that was accepted
 	// under a higher bound is still delivered.
@@ -30,14 +31,14 @@ type Options struct {
 	// that is enqueued. Zero: 512.
 	MaxPayloadDepth int
 
-	// MinFreeBytes is the free space below which an enqueue is refused with
-	// queue.ErrFull. Zero: 8 MiB. Negative: no floor.
+	// MinFreeBytes is the free space below which an enqueue returns
+	// queue.ErrFull. An Update that also acks a message is exempt, so that
+	// workers with follow-ups can drain. Zero: 8 MiB. Negative: no limit.
 	MinFreeBytes int64
 
-	// AllowUnsafeRoot accepts a directory that belongs to another user or can be
-	// written by others. Files that this process makes are its own, mode 0600: the
-	// directory's owner may then be locked out of the store. Zero: it is refused with
-	// ErrUnsafe. A look (OpenReadOnly) asks only that others cannot write it.
+	// AllowUnsafeRoot accepts a directory that belongs to another user or that
+	// others can write. New files have mode 0600, which may lock that user out.
+	// Zero: such a directory is ErrUnsafe. OpenReadOnly checks only the mode.
 	AllowUnsafeRoot bool
 
 	// OnDeadOwner set to AutoRecover gives consent to recover after a process
@@ -47,23 +48,24 @@ type Options struct {
 	// Zero or Stop: recover only if Settings consent. OpenReadOnly never recovers.
 	OnDeadOwner OnDeadOwner
 
-	// LookAfter is for OpenReadOnly: how long a look waits for the lock before it
-	// shows the last committed state, marked as unsettled. Zero: it waits for as
-	// long as the context lets it.
+	// LookAfter applies to OpenReadOnly. A read that has waited this long for
+	// the lock returns the last committed state, marked as unconfirmed. Zero:
+	// wait until the context ends.
 	LookAfter time.Duration
 
+	// The rest is set only by tests.
 	fs    fsguard.FS // nil: the operating system
 	clock clock      // nil: the system's
-	rand  randReader // nil: the system's
+	rand  io.Reader  // nil: the system's
 
 	index   index.Config // zero: index.DefaultConfig
-	pollOff bool         // whoever waits is woken by events, commits and due times alone
+	pollOff bool         // waiters rely on filesystem events alone
 
 	minReserve int64 // smallest size of a reserve file; zero: minReserveFile
 
-	gather time.Duration // of gatherIdle's; negative: no commit waits for company
+	batchDelay time.Duration // see groupcommit.New
 
-	holders *liveness.Registry // nil: this process's; tests play several processes in one
+	holders *liveness.Registry // nil: this process's; another one simulates another process
 }
 
 // OnDeadOwner says what a process does when the last owner of the transfer lock

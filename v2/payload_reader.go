@@ -42,7 +42,7 @@ func (s *Store) OpenPayload(ctx context.Context, r queue.Receipt) (*PayloadReade
 			out = nil
 		}
 	}
-	err := s.look(ctx, func(v *view) error {
+	err := s.read(ctx, func(v *view) error {
 		drop() // from an earlier attempt
 		return v.tx.View(func(tx *core.Tx) error {
 			m, err := tx.Claimed(r)
@@ -67,7 +67,7 @@ func (v *view) openPayload(name string, p *core.Payload) (*PayloadReader, error)
 		out.from, out.ref.Sum = bytes.NewReader(p.Data), disk.Checksum(p.Data)
 		return out, nil
 	}
-	file, err := disk.OpenObject(v.pins.Objects, r.Object, disk.PayloadFile)
+	file, err := disk.OpenObject(v.handles.Objects, r.Object, disk.PayloadFile)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, out.damaged("its object is missing")

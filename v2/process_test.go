@@ -380,7 +380,7 @@ func handOver(args []string) error {
 		}
 	}()
 	for made := uint64(0); made < last; {
-		err := s.submit(ctx, &call{writes: true, decide: func(v *view) error {
+		err := s.submit(ctx, &call{writes: true, apply: func(v *view) error {
 			v.next.Settings.OnDeadOwner = map[OnDeadOwner]OnDeadOwner{Stop: AutoRecover, AutoRecover: Stop}[v.base.Settings.OnDeadOwner] // forces a commit
 			made = v.next.Revision
 			return nil

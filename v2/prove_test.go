@@ -78,7 +78,7 @@ func TestVerifyHolders(t *testing.T) {
 	s := b.handle(t, p, w)
 	w.Arm(crashtest.Plan{})
 	var report Report
-	mustDo(t, verifyHolders(s.pins, &report))
+	mustDo(t, verifyHolders(s.session.Handles, &report))
 	if len(report.Faults) > 0 || w.Ops() > 0 || w.Count(fsguard.OpLstat) != 2 {
 		t.Errorf("%+v after\n%s", report.Faults, w.Trace())
 	}

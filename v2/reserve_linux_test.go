@@ -69,7 +69,7 @@ func exhauster(t *testing.T, dir, resource string) func() {
 		}
 		for resource != "blocks" {
 			f, err := os.CreateTemp(dir, "")
-			if isFull(err) {
+			if disk.IsFull(err) {
 				return
 			}
 			mustDo(t, err, f.Close())

@@ -8,9 +8,9 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
-	"sync/atomic"
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
@@ -21,7 +21,7 @@ import (
 	"example.com/holdfast/v2/internal/notify"
 )
 
-// A Store is an open store. All methods are safe for concurrent use; any number of
+// Store is an open store. All methods are safe for concurrent use; any number of
 // handles, in one process or many, may be open on one directory.
 //
 // It implements [queue.Store], which documents the queue methods. Each of them
@@ -34,51 +34,22 @@ type Store struct {
 	readOnly bool
 	fs       fsguard.FS
 	clock    clock
-	rand     randReader
+	rand     io.Reader
 	id       disk.Token
 	wake     *notify.Notifier
 
 	batcher *groupcommit.Batcher[*call]
 
-	// Owned by run, and by open and Close while it is not alive.
-	pins       *disk.Handles
-	known      *identities
-	cached     *disk.CachedState
-	index      *index.Reader
-	seen       disk.Outcome     // the newest state that was current under the lock
-	text       []byte           // buffer of the encoded state
-	open       *uncertainCommit // ours, not resolved yet
-	blankLater []string         // owner tokens of records of ours, of which one could not be blanked
-	swept      string           // name of the file at which the last sweep of holders/ stopped
-
-	commits, parses atomic.Int64 // of Stats
-	counted         counters     // and the rest of it
+	session *disk.Session // used by the goroutine that serves a batch
+	swept   string        // where the last sweep of holders/ stopped
+	counted counters
 }
 
 var _ queue.Store = (*Store)(nil)
 
-// identities are what a store was when it was opened. The lock is one of them: under
-// another lock file than its other processes, a store would have two owners at once.
-type identities struct{ root, space, lock fsguard.Identity }
-
-func identitiesOf(p *disk.Handles) identities { return identities{p.RootID, p.NamespaceID, p.LockID} }
-
-// still says which of them is another than it was, or nil.
-func (was *identities) still(dir string, is identities) error {
-	for _, x := range []struct {
-		name    string
-		was, is fsguard.Identity
-	}{{dir, was.root, is.root}, {disk.NamespaceDir, was.space, is.space}, {disk.LockFile, was.lock, is.lock}} {
-		if x.was != x.is {
-			return fmt.Errorf("%s is another than when the store was opened: %w", x.name, ErrReplaced)
-		}
-	}
-	return nil
-}
-
-// newStore fills in what the options leave out.
+// newStore returns a handle that is not attached to its files yet.
 func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
-	dir, err := filepath.Abs(dir) // the store stays where it is when the process moves
+	dir, err := filepath.Abs(dir) // the process may change its working directory
 	if err != nil {
 		return nil, err
 	}
@@ -90,12 +61,13 @@ func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
 		return nil, err
 	}
 	s.fs, s.clock, s.rand = s.opts.fs, s.opts.clock, s.opts.rand
-	s.batcher = groupcommit.New[*call](&engine{Store: s}, s.opts.gather)
+	s.batcher = groupcommit.New[*call](&engine{Store: s}, s.opts.batchDelay)
 	s.wake = notify.New(s.fs, s.clock.Now, dir, s.opts.pollOff)
-	s.index = disk.NewIndexReader(func() fsguard.Dir {
-		s.counted.indexReads.Add(1)
-		return s.pins.Objects
-	})
+	s.session = &disk.Session{Config: disk.Config{
+		FS: s.fs, Dir: dir, AllowUnsafe: s.opts.AllowUnsafeRoot, ReadOnly: readOnly, Rand: s.rand,
+		Index: s.opts.index, MinReserve: s.opts.minReserve, MinFreeBytes: s.opts.MinFreeBytes,
+		OnCommit: s.wake.Committed,
+	}}
 	s.operations = core.NewStore(backend{s}, s.opts.MaxPayloadBytes, s.opts.MaxPayloadDepth)
 	return s, nil
 }
@@ -130,7 +102,7 @@ func (o *Options) fill() error {
 		o.rand = rand.Reader
 	}
 	if o.minReserve == 0 {
-		o.minReserve = minReserveFile
+		o.minReserve = disk.MinReserveFile
 	}
 	if o.holders == nil {
 		o.holders = &processHolders
@@ -138,17 +110,18 @@ func (o *Options) fill() error {
 	return Settings{OnDeadOwner: o.OnDeadOwner}.Check()
 }
 
-// Open opens an existing store; an empty dir is the current directory. It creates nothing and repairs nothing. Errors:
-// ErrNoStore, ErrInterruptedInit, ErrInterruptedRestore, ErrUnsafe, ErrFilesystem,
-// ErrVersion, ErrCorrupt. A store whose last owner did not finish opens; calls that change it
-// then return ErrStaleLock until Recover, unless there is consent (Options.OnDeadOwner).
+// Open opens an existing store. An empty dir is the current directory. It
+// creates and repairs nothing. Errors include ErrNoStore, ErrInterruptedInit,
+// ErrInterruptedRestore, ErrUnsafe, ErrFilesystem, ErrVersion and ErrCorrupt.
+//
+// A store that needs recovery opens too. Changes then return ErrStaleLock until
+// Recover, unless there is consent (Options.OnDeadOwner).
 func Open(ctx context.Context, dir string, o *Options) (*Store, error) {
 	return open(ctx, dir, o, false)
 }
 
-// OpenReadOnly opens a store for looking: status, list, show, peek and verify. It
-// writes nothing, needs no write permission and works on a read-only mount. Calls
-// that would change the store answer ErrReadOnly.
+// OpenReadOnly opens a store for reading. It writes nothing and works on a
+// read-only mount. Changes return ErrReadOnly.
 func OpenReadOnly(ctx context.Context, dir string, o *Options) (*Store, error) {
 	return open(ctx, dir, o, true)
 }
@@ -178,76 +151,51 @@ func open(ctx context.Context, dir string, o *Options, readOnly bool) (*Store, e
 	if err != nil {
 		return nil, err
 	}
-	err = s.admit()
+	err = s.attach()
 	if incomplete(err) {
-		// Perhaps a Create or a Restore is at work. It holds the root's lock until it is done.
-		s.drop()
+		// A Create or Restore may be running. Wait for it and try again.
+		s.session.Close()
 		if err = disk.AwaitComplete(ctx, s.fs, s.dir, s.opts.AllowUnsafeRoot, readOnly); err == nil {
-			err = s.admit()
+			err = s.attach()
 		}
 	}
 	if err != nil {
-		s.drop()
+		s.session.Close()
 		return nil, err
 	}
 	return s, nil
 }
 
-// admit pins and checks the store. The lock is not needed for that: a reader finds a
-// whole state without it.
-func (s *Store) admit() error {
-	p, err := disk.OpenHandles(s.fs, s.dir, s.opts.AllowUnsafeRoot, s.readOnly)
-	if err != nil {
-		return err
+// attach opens the store's files and reads its ID.
+func (s *Store) attach() error {
+	err := s.session.Open()
+	if err == nil {
+		s.id = s.session.Cached.State.Store
 	}
-	s.pins = p
-	ids := identitiesOf(p)
-	s.known = &ids
-	if ok, err := p.Lock.TryLock(fsguard.Shared); err != nil {
-		return disk.LockError(err) // flock does not work here: say so now, not at the first call
-	} else if ok {
-		if err := p.Lock.Unlock(); err != nil {
-			return disk.LockError(err)
-		}
-	}
-	c, err := s.readUnlocked(p)
-	if err != nil {
-		return err
-	}
-	s.id = c.State.Store
-	s.cached = c
-	if !s.readOnly {
-		// A directory sync that does not work here is met now, not inside the first
-		// commit. The root's names are durable since it was created and never change,
-		// so a failure here spoils nothing that another process has still to sync.
-		if err := p.Root.Sync(); err != nil {
-			return disk.SyncError(err)
-		}
-	}
-	return nil
+	return err
 }
 
-// incomplete reports whether err is what a store in the making answers.
+// incomplete reports whether err may come from a store that is being created.
 func incomplete(err error) bool {
 	var corrupt *CorruptError
 	if errors.As(err, &corrupt) {
 		return corrupt.Reason == "missing"
 	}
-	if errors.Is(err, ErrInterruptedRestore) { // perhaps it is at work
+	if errors.Is(err, ErrInterruptedRestore) {
 		return true
 	}
 	return errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrNoStore)
 }
 
-// Dir is the directory that the store was opened at, absolute.
+// Dir returns the store's absolute directory.
 func (s *Store) Dir() string { return s.dir }
 
-// ID gives the store's id: random, made by Create, part of every receipt.
+// ID returns the store's random ID, which is part of every receipt.
 func (s *Store) ID() string { return s.id.String() }
 
-// Close ends the use of the store. Commits under way are finished and answered;
-// calls that have not entered one answer queue.ErrClosed. Claims stay as they are, and
-// this process goes on counting as their live holder. Closing twice is no error.
+// Close waits for a running commit and makes all other calls return
+// queue.ErrClosed. Claims remain, and this process still counts as their live
+// holder. Close may be called more than once.
 func (s *Store) Close() error {
 	s.wake.Close()
 	s.batcher.Close()

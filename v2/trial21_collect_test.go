@@ -146,8 +146,8 @@ func readByPath(args []string) error {
 		return err
 	}
 	var shared fsguard.Dir
-	if err := s.look(context.Background(), func(v *view) (err error) {
-		shared, err = v.pins.ShareObjects()
+	if err := s.read(context.Background(), func(v *view) (err error) {
+		shared, err = v.handles.ShareObjects()
 		return err
 	}); err != nil {
 		return err

@@ -79,8 +79,8 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 				if lock.record(t) != disk.BlankRecord {
 					t.Errorf("the record is %q", lock.record(t))
 				}
-				if s.cached.State.Recoveries != 1 {
-					t.Errorf("%d recoveries were counted", s.cached.State.Recoveries)
+				if s.session.Cached.State.Recoveries != 1 {
+					t.Errorf("%d recoveries were counted", s.session.Cached.State.Recoveries)
 				}
 			}
 		})

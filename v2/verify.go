@@ -59,10 +59,10 @@ func (s *Store) Verify(ctx context.Context, o VerifyOptions) (Report, error) {
 	var files *verify.Listing
 	defer func() { snap.Release() }()
 	for range maxReadings {
-		err := s.look(ctx, func(v *view) (err error) {
+		err := s.read(ctx, func(v *view) (err error) {
 			snap.Release() // from an earlier attempt
-			if snap, err = v.hold(); err == nil {
-				files, err = verify.List(v.pins)
+			if snap, err = v.snapshot(); err == nil {
+				files, err = verify.List(v.handles)
 			}
 			return err
 		})

@@ -96,12 +96,13 @@ func TestUnlockedSnapshot(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"))
 	hold := func(meanwhile func()) error {
-		return s.glance(func(v *view) error {
+		_, err := s.readUnlocked(func(v *view) error {
 			meanwhile()
-			h, err := v.hold()
+			h, err := v.snapshot()
 			h.Release()
 			return err
 		})
+		return err
 	}
 	mustDo(t, hold(func() {}))
 	if err := hold(func() { mustEnqueue(t, s, "mail", small("b")) }); !errors.Is(err, errMoved) {

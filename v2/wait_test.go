@@ -275,7 +275,7 @@ func TestWaitForLookingOnly(t *testing.T) {
 		mustDo(t, err)
 		defer look.Close()
 		ops.Arm(crashtest.Plan{})
-		held, err := disk.Acquire(writer.pins, fsguard.Exclusive)
+		held, err := disk.Acquire(writer.session.Handles, fsguard.Exclusive)
 		mustDo(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		empty := wakeGo(func() error { return second(look.Wait(ctx, queue.WaitOptions{Queues: []string{"mail"}})) })

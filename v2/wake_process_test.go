@@ -172,7 +172,7 @@ func TestNoiseDoesNotWake(t *testing.T) {
 	if got := two.wake.Checks.Load(); got != 2 {
 		t.Errorf("%d looks, want 2", got)
 	}
-	if got := two.commits.Load() + noisy.commits.Load(); got != 0 {
+	if got := two.session.Stats.Commits.Load() + noisy.session.Stats.Commits.Load(); got != 0 {
 		t.Errorf("%d commits", got)
 	}
 }

@@ -203,7 +203,7 @@ func TestCloseReleasesWaits(t *testing.T) {
 			}))
 		}
 		sc.parked(t, waits...)
-		held, err := disk.Acquire(sc.other(t).pins, fsguard.Exclusive) // the next look waits for the lock
+		held, err := disk.Acquire(sc.other(t).session.Handles, fsguard.Exclusive) // the next look waits for the lock
 		mustDo(t, err)
 		synctest.Wait()
 		sc.wake.WakeAll()

@@ -23,6 +23,7 @@ type Op struct {
 	Apply    func(*Tx) error
 	Kind     Kind
 	Payloads []int // sizes of the payloads that it stores
+	Acks     bool  // it acks a message
 	Reaps    bool  // it ends the leases of dead holders
 
 	// Uncertain adds the operation's result to the error of an uncertain

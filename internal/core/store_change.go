@@ -26,6 +26,7 @@ func (s *Store) prepare(op *Op, change queue.Change) (_ queue.Change, err error)
 		c.Options, err = c.Options.Checked()
 		change, kind, err = c, Grow, cmp.Or(queue.CheckQueue(c.Queue), queue.CheckID(c.ID), err)
 	case queue.AckChange:
+		op.Acks = true
 	case queue.ReleaseChange:
 		_, err = c.Options.Checked()
 	case queue.RetryChange:

@@ -30,10 +30,10 @@ var ReserveNames = [ReserveFiles]string{
 	ReserveFile, "reserve.1", "reserve.2", "reserve.3", "reserve.4", "reserve.5", "reserve.6", "reserve.7",
 }
 
-// SpareNames lists empty reserve files that hold inodes for Collect: two for each
+// InodeReserveNames lists empty reserve files that hold inodes for Collect: two for each
 // object of the largest flush and of one compaction step. A store gets them when
 // its reserve grows above the minimum. They all exist if the first one does.
-var SpareNames = func() (names []string) {
+var InodeReserveNames = func() (names []string) {
 	for i := range 48 {
 		names = append(names, fmt.Sprintf("%s.%d", ReserveFile, ReserveFiles+i))
 	}
@@ -42,7 +42,7 @@ var SpareNames = func() (names []string) {
 
 // IsReserve reports whether name is a reserve file.
 func IsReserve(name string) bool {
-	return slices.Contains(ReserveNames[:], name) || slices.Contains(SpareNames, name)
+	return slices.Contains(ReserveNames[:], name) || slices.Contains(InodeReserveNames, name)
 }
 
 const (

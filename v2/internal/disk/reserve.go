@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package disk
 
 import (
 	"errors"
@@ -14,7 +14,6 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 )
 
@@ -28,33 +27,33 @@ import (
 // from first to last and filled from last to first: if the first file has its
 // full size, so do the others.
 const (
-	// minReserveFile gives a small store 1 MiB in total. XFS creates no file
+	// MinReserveFile gives a small store 1 MiB in total. XFS creates no file
 	// unless a few hundred KiB are free (measured by filling one).
-	minReserveFile = 128 << 10
+	MinReserveFile = 128 << 10
 )
 
-// isFull reports whether a commit certainly failed for lack of blocks, inodes or
+// IsFull reports whether a commit certainly failed for lack of blocks, inodes or
 // quota. EMLINK means that objects/ can hold no more directories.
-func isFull(err error) bool {
-	return !isUncertain(err) && disk.IsAny(err, unix.ENOSPC, unix.EDQUOT, unix.EMLINK)
+func IsFull(err error) bool {
+	return !isUncertain(err) && IsAny(err, unix.ENOSPC, unix.EDQUOT, unix.EMLINK)
 }
 
-// noRoom reports whether a commit ran out of space or file descriptors, so that
+// IsExhausted reports whether a commit ran out of space or file descriptors, so that
 // a smaller batch may succeed.
-func noRoom(err error) bool {
-	return isFull(err) || !isUncertain(err) && disk.IsAny(err, queue.ErrFull, unix.EMFILE, unix.ENFILE)
+func IsExhausted(err error) bool {
+	return IsFull(err) || !isUncertain(err) && IsAny(err, queue.ErrFull, unix.EMFILE, unix.ENFILE)
 }
 
 func isUncertain(err error) bool {
-	var open *uncertainCommit
+	var open *UncertainCommit
 	return errors.As(err, &open)
 }
 
 func gone(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
-// room returns queue.ErrFull if free space is below Options.MinFreeBytes.
-func (s *Store) room(p *disk.Handles) error {
-	floor := s.opts.MinFreeBytes
+// CheckFreeSpace returns queue.ErrFull if free space is below Options.MinFreeBytes.
+func (s *Session) CheckFreeSpace(p *Handles) error {
+	floor := s.MinFreeBytes
 	if floor < 0 {
 		return nil
 	}
@@ -72,80 +71,80 @@ func (s *Store) room(p *disk.Handles) error {
 // tombstones of several thousand messages, plus one flush or compaction step.
 const maxReserve = 8 << 20
 
-// reserveFileSize returns the size of each reserve file for st, whose state.json
+// ReserveFileSize returns the size of each reserve file for st, whose state.json
 // has size bytes. Doubling makes growth rare.
-func (s *Store) reserveFileSize(st *disk.State, size int64) int64 {
+func (s *Session) ReserveFileSize(st *State, size int64) int64 {
 	need := min(3*(size+st.Tree.Stored().Bytes), maxReserve)
-	each := s.opts.minReserve
-	for each*disk.ReserveFiles < need {
+	each := s.MinReserve
+	for each*ReserveFiles < need {
 		each *= 2
 	}
 	return each
 }
 
-// spaceLimit describes the space that a commit may use.
-type spaceLimit struct {
-	kind core.Kind // highest of the commit's calls; zero for recovery and settings
+// SpaceLimit describes the space that a commit may use.
+type SpaceLimit struct {
+	Kind core.Kind // highest of the commit's calls; zero for recovery and settings
 
 	// full is set once the disk has run out of space. The commit then uses the
 	// reserve and does not flush, so the write buffer grows until Collect.
-	full      bool
-	available int64 // if full: free bytes plus the reserve
+	Full      bool
+	Available int64 // if full: free bytes plus the reserve
 
-	collect collectStep
+	Collect CollectStep
 }
 
-// collectStep describes a commit of Collect. It is zero for any other commit.
-type collectStep struct {
-	active    bool
-	compacted bool           // the index changed, although no record did
-	segments  []index.Object // written by that compaction
+// CollectStep describes a commit of Collect. It is zero for any other commit.
+type CollectStep struct {
+	Active    bool
+	Compacted bool           // the index changed, although no record did
+	Segments  []index.Object // written by that compaction
 }
 
 // check refuses a state that grows so far that Collect could not flush it. It
 // refuses claims earlier, which leaves space to settle them.
-func (l spaceLimit) check(next *disk.State, oldSize, size int64) error {
-	if !l.full || size <= oldSize || l.kind < core.Settle {
+func (l SpaceLimit) check(next *State, oldSize, size int64) error {
+	if !l.Full || size <= oldSize || l.Kind < core.Settle {
 		return nil
 	}
 	step := min(next.Tree.Stored().Bytes, maxReserve/8) // of a compaction
 	need := 2*size + step
-	if l.kind > core.Settle {
+	if l.Kind > core.Settle {
 		need += size + step/8
 	}
-	if need > min(l.available+oldSize, maxReserve) {
-		return fmt.Errorf("the disk is full and the reserve has %d bytes left; collect to free space: %w", l.available, queue.ErrFull)
+	if need > min(l.Available+oldSize, maxReserve) {
+		return fmt.Errorf("the disk is full and the reserve has %d bytes left; collect to free space: %w", l.Available, queue.ErrFull)
 	}
 	return nil
 }
 
 // ensureReserve grows the reserve files to each bytes, unless the disk is full.
-func ensureReserve(p *disk.Handles, each int64, space spaceLimit) error {
-	if space.full {
+func ensureReserve(p *Handles, each int64, space SpaceLimit) error {
+	if space.Full {
 		return nil
 	}
 	ok, err := reserveHolds(p, each)
-	if err == nil && (!ok || lacksSpares(p, each)) {
+	if err == nil && (!ok || lacksInodes(p, each)) {
 		err = resizeReserve(p, each)
 	}
-	if space.kind <= core.Settle && errors.Is(err, ErrUnsafe) {
+	if space.Kind <= core.Settle && errors.Is(err, ErrUnsafe) {
 		return nil // a linked or foreign reserve file must not block settling
 	}
 	return err
 }
 
-// lacksSpares reports whether a reserve with files of each bytes needs spare
+// lacksInodes reports whether a reserve with files of each bytes needs spare
 // inodes that it does not have.
-func lacksSpares(p *disk.Handles, each int64) bool {
-	if each <= minReserveFile {
+func lacksInodes(p *Handles, each int64) bool {
+	if each <= MinReserveFile {
 		return false
 	}
-	_, err := p.Namespace.Lstat(disk.SpareNames[0])
+	_, err := p.Namespace.Lstat(InodeReserveNames[0])
 	return gone(err)
 }
 
-func createSpares(p *disk.Handles) error {
-	for _, name := range slices.Backward(disk.SpareNames) {
+func reserveInodes(p *Handles) error {
+	for _, name := range slices.Backward(InodeReserveNames) {
 		file, err := openReserveFile(p, name, 0)
 		if err != nil {
 			return err
@@ -155,37 +154,37 @@ func createSpares(p *disk.Handles) error {
 	return nil
 }
 
-// releaseSpares frees the spare inodes and reports whether there were any.
-func releaseSpares(p *disk.Handles) (released bool) {
-	for _, name := range disk.SpareNames {
+// ReleaseInodes frees the spare inodes and reports whether there were any.
+func ReleaseInodes(p *Handles) (released bool) {
+	for _, name := range InodeReserveNames {
 		released = p.Namespace.Remove(name) == nil || released
 	}
 	return released
 }
 
-// refitReserve restores a depleted reserve, or shrinks one that the store no
+// RefitReserve restores a depleted reserve, or shrinks one that the store no
 // longer needs.
-func (s *Store) refitReserve(p *disk.Handles) {
-	each := s.reserveFileSize(s.cached.State, s.cached.Size)
-	if info, _ := p.Namespace.Lstat(disk.ReserveFile); info.Size != each || lacksSpares(p, each) {
-		s.restoreReserve(p)
+func (s *Session) RefitReserve(p *Handles) {
+	each := s.ReserveFileSize(s.Cached.State, s.Cached.Size)
+	if info, _ := p.Namespace.Lstat(ReserveFile); info.Size != each || lacksInodes(p, each) {
+		s.RestoreReserve(p)
 	}
 }
 
-// lowOnSpace reports whether the disk is full or nearly so. Free bytes say
+// LowOnSpace reports whether the disk is full or nearly so. Free bytes say
 // nothing about quotas or inodes, so it also checks for their effects: a
 // depleted reserve, or a write buffer that commits could not flush.
-func (s *Store) lowOnSpace(p *disk.Handles) bool {
+func (s *Session) LowOnSpace(p *Handles) bool {
 	space, err := p.Namespace.Space()
-	intact, _ := reserveHolds(p, s.reserveFileSize(s.cached.State, s.cached.Size))
-	return err == nil && space.Free < uint64(max(s.opts.MinFreeBytes, maxReserve)) ||
-		!intact || s.cached.Size > maxReserve/16
+	intact, _ := reserveHolds(p, s.ReserveFileSize(s.Cached.State, s.Cached.Size))
+	return err == nil && space.Free < uint64(max(s.MinFreeBytes, maxReserve)) ||
+		!intact || s.Cached.Size > maxReserve/16
 }
 
-// createReserve makes the reserve of a new store.
-func createReserve(space fsguard.Dir, each int64) error {
-	for _, name := range disk.ReserveNames {
-		if err := disk.CreateSynced(space, name, func(f fsguard.File) error { return f.Allocate(each) }); err != nil {
+// CreateReserve makes the reserve of a new store.
+func CreateReserve(space fsguard.Dir, each int64) error {
+	for _, name := range ReserveNames {
+		if err := CreateSynced(space, name, func(f fsguard.File) error { return f.Allocate(each) }); err != nil {
 			return err
 		}
 	}
@@ -195,11 +194,11 @@ func createReserve(space fsguard.Dir, each int64) error {
 // resizeReserve gives every reserve file the size each. On an error it keeps
 // what it could allocate. It does not sync: the files hold no data, and a later
 // commit restores any that a power loss took.
-func resizeReserve(p *disk.Handles, each int64) error {
+func resizeReserve(p *Handles, each int64) error {
 	// Take the inodes first. Creating a file may need free blocks.
 	var files []fsguard.File
 	var openErr error
-	for _, name := range slices.Backward(disk.ReserveNames[:]) {
+	for _, name := range slices.Backward(ReserveNames[:]) {
 		var file fsguard.File
 		if file, openErr = openReserveFile(p, name, each); openErr != nil {
 			break
@@ -207,20 +206,20 @@ func resizeReserve(p *disk.Handles, each int64) error {
 		defer file.Close() // holds no data
 		files = append(files, file)
 	}
-	var spareErr error
-	if openErr == nil && lacksSpares(p, each) {
-		spareErr = createSpares(p)
+	var inodeErr error
+	if openErr == nil && lacksInodes(p, each) {
+		inodeErr = reserveInodes(p)
 	}
 	for i, file := range files {
 		size := each
-		if i == len(files)-1 && isFull(openErr) {
-			size *= int64(disk.ReserveFiles - i) // also hold the blocks of the missing files
+		if i == len(files)-1 && IsFull(openErr) {
+			size *= int64(ReserveFiles - i) // also hold the blocks of the missing files
 		}
 		if err := extendFile(file, size); err != nil {
 			return err
 		}
 	}
-	return errors.Join(openErr, spareErr)
+	return errors.Join(openErr, inodeErr)
 }
 
 // extendFile allocates size bytes for file, or as many as fit.
@@ -229,7 +228,7 @@ func extendFile(file fsguard.File, size int64) error {
 	if err != nil || info.Size >= size {
 		return err
 	}
-	if err := file.Allocate(size); !isFull(err) {
+	if err := file.Allocate(size); !IsFull(err) {
 		return err
 	}
 	// A failed fallocate may allocate nothing. Writes take what is left.
@@ -241,14 +240,14 @@ func extendFile(file fsguard.File, size int64) error {
 }
 
 // openReserveFile opens or creates a reserve file of at most limit bytes.
-func openReserveFile(p *disk.Handles, name string, limit int64) (fsguard.File, error) {
+func openReserveFile(p *Handles, name string, limit int64) (fsguard.File, error) {
 	info, err := p.Namespace.Lstat(name)
 	switch {
 	case gone(err):
 	case err != nil:
 		return nil, err
-	case info.Size <= limit || !info.Plain(): // openFile refuses the latter
-		return disk.OpenFile(p.Namespace.OpenWrite, name)
+	case info.Size <= limit || !info.Plain(): // OpenFile refuses the latter
+		return OpenFile(p.Namespace.OpenWrite, name)
 	default:
 		if err := p.Namespace.Remove(name); err != nil {
 			return nil, err
@@ -257,48 +256,48 @@ func openReserveFile(p *disk.Handles, name string, limit int64) (fsguard.File, e
 	return p.Namespace.Create(name)
 }
 
-// restoreReserve fits the reserve to the committed state after a commit that
+// RestoreReserve fits the reserve to the committed state after a commit that
 // may have released or enlarged it.
-func (s *Store) restoreReserve(p *disk.Handles) {
-	if c := s.cached; c != nil { // nil after an uncertain commit: recovery restores it
+func (s *Session) RestoreReserve(p *Handles) {
+	if c := s.Cached; c != nil { // nil after an uncertain commit: recovery restores it
 		// Best effort. The next enqueue tries again and reports the error.
-		_ = resizeReserve(p, s.reserveFileSize(c.State, c.Size))
+		_ = resizeReserve(p, s.ReserveFileSize(c.State, c.Size))
 	}
 }
 
 // reserveHolds reports whether the reserve files have at least size bytes. It
 // confirms a smaller st_size by reading, because some filesystems misreport it.
-func reserveHolds(p *disk.Handles, size int64) (bool, error) {
-	info, err := p.Namespace.Lstat(disk.ReserveFile)
+func reserveHolds(p *Handles, size int64) (bool, error) {
+	info, err := p.Namespace.Lstat(ReserveFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
 	if err == nil {
-		err = disk.CheckPlain(disk.ReserveFile, info)
+		err = CheckPlain(ReserveFile, info)
 	}
 	if err != nil || info.Size >= size {
 		return err == nil, err
 	}
-	file, err := disk.OpenFile(p.Namespace.Open, disk.ReserveFile)
+	file, err := OpenFile(p.Namespace.Open, ReserveFile)
 	if err != nil {
 		return false, err
 	}
 	defer file.Close() // only read
-	_, err = disk.ReadFull(file, make([]byte, 1), size-1)
+	_, err = ReadFull(file, make([]byte, 1), size-1)
 	if errors.Is(err, io.EOF) {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-// availableBytes returns the free space plus the size of the reserve.
-func availableBytes(p *disk.Handles) (int64, error) {
+// AvailableBytes returns the free space plus the size of the reserve.
+func AvailableBytes(p *Handles) (int64, error) {
 	space, err := p.Namespace.Space()
 	if err != nil {
 		return 0, err
 	}
 	total := int64(min(space.Free, 1<<60))
-	for _, name := range disk.ReserveNames {
+	for _, name := range ReserveNames {
 		info, err := p.Namespace.Lstat(name)
 		if err != nil && !gone(err) {
 			return 0, err
@@ -308,14 +307,14 @@ func availableBytes(p *disk.Handles) (int64, error) {
 	return total, nil
 }
 
-// freeSpace removes leftover temporary files or, if there are none, one reserve
+// FreeSpace removes leftover temporary files or, if there are none, one reserve
 // file. It leaves the last keep reserve files, and reports whether it removed
 // anything. The caller holds the transfer lock exclusively.
-func freeSpace(p *disk.Handles, keep int) bool {
-	if disk.RemoveTemps(p) > 0 {
+func FreeSpace(p *Handles, keep int) bool {
+	if RemoveTemps(p) > 0 {
 		return true
 	}
-	for _, name := range disk.ReserveNames[:disk.ReserveFiles-keep] {
+	for _, name := range ReserveNames[:ReserveFiles-keep] {
 		if p.Namespace.Remove(name) == nil {
 			return true
 		}
@@ -323,9 +322,9 @@ func freeSpace(p *disk.Handles, keep int) bool {
 	return false
 }
 
-// asFull makes an out-of-space error match queue.ErrFull.
-func asFull(err error) error {
-	if isFull(err) {
+// AsFull makes an out-of-space error match queue.ErrFull.
+func AsFull(err error) error {
+	if IsFull(err) {
 		return fmt.Errorf("%w: %w", queue.ErrFull, err)
 	}
 	return err

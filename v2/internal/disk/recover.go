@@ -1,0 +1,60 @@
+//go:build unix
+
+package disk
+
+import (
+	"fmt"
+	"slices"
+)
+
+// OwnsRecord reports whether the record in a stale lock belongs to this
+// session's own uncertain commit, which it may recover without consent.
+func (s *Session) OwnsRecord(l *Lock) bool { return s.uncertain != "" && l.Found.Token == s.uncertain }
+
+// Recover commits the state that Current returned again, as a new revision, and
+// returns the number of temporary files it removed. Repeating the fsync alone
+// would prove nothing, because it can succeed after a failure without writing.
+// On an error the lock stays stale.
+func (s *Session) Recover(l *Lock) (temps int, err error) {
+	h, st := l.Handles, s.Cached.State
+	namespace, err := h.Namespace.OpenDir(".") // no fsync has failed on this descriptor
+	if err != nil {
+		return 0, err
+	}
+	defer namespace.Close()
+
+	// No state refers to a temporary file. Remove them first, or repeatedly
+	// killed recoveries would fill the disk with their own.
+	temps = RemoveTemps(h)
+	if whole, _ := reserveHolds(h, s.MinReserve); !whole { // an error is handled like a gap
+		l.ReserveUsed = true // by the dead owner
+	}
+	for {
+		commit, err := NewToken(s.Rand)
+		if err != nil {
+			return 0, err
+		}
+		next := st.Next(commit)
+		next.Recoveries++
+		next.Resolved = remember(st.Resolved, Outcome{st.Commit, st.Revision})
+
+		// Full skips flushing and growing the reserve, which recovery does not need.
+		if err = s.publish(l, next, SpaceLimit{Full: true}, namespace); err == nil {
+			break
+		}
+		if !IsFull(err) {
+			return 0, fmt.Errorf("recovering: %w", err)
+		}
+		if l.ReserveUsed = true; !FreeSpace(h, 0) && !ReleaseInodes(h) {
+			return 0, fmt.Errorf("recovering: %w; the reserve is used up, so free one inode and at least %d bytes on this filesystem", AsFull(err), len(s.text))
+		}
+	}
+	l.Stale, l.Written = false, true // Unlock now blanks the dead owner's record
+	s.uncertain, s.unblanked = "", nil
+	return temps, nil
+}
+
+// remember returns a copy of list with o added, dropping the oldest if it is full.
+func remember(list []Outcome, o Outcome) []Outcome {
+	return slices.Concat(list[max(0, len(list)+1-MaxResolved):], []Outcome{o})
+}

@@ -1,0 +1,100 @@
+//go:build unix
+
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/disk"
+)
+
+// maxReadings limits the retries of an unlocked read that races with Collect.
+const maxReadings = 100
+
+// errMoved reports that a commit replaced the state of an unlocked read.
+var errMoved = errors.New("the state changed during an unlocked read")
+
+// read runs a call that changes nothing. If Options.LookAfter passes before it
+// gets the lock, it reads without the lock and the result is unconfirmed.
+func (s *Store) read(ctx context.Context, apply func(*view) error) error {
+	c := &call{apply: apply}
+	if s.opts.LookAfter <= 0 || !s.readOnly {
+		return s.submit(ctx, c)
+	}
+	short, cancel := context.WithTimeout(ctx, s.opts.LookAfter)
+	defer cancel()
+	if err := s.submit(short, c); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+		return err
+	}
+	for range maxReadings {
+		if retry, err := s.readUnlocked(apply); !retry {
+			return err
+		}
+	}
+	return fmt.Errorf("%s changed during each of %d readings: %w", disk.StateFile, maxReadings, ErrBusy)
+}
+
+// readUnlocked runs apply on the current state.json. It asks for a retry if
+// Collect may have deleted objects of that state meanwhile.
+func (s *Store) readUnlocked(apply func(*view) error) (retry bool, err error) {
+	h, err := s.session.Reopen(true)
+	if err != nil {
+		return false, err
+	}
+	defer h.Close()
+	// This lock keeps Collect out. Without it, the result is valid only if the
+	// state is still current afterwards.
+	protected, _ := h.Objects.TryLock(fsguard.Shared)
+	c, err := disk.ReadUnlocked(h, disk.NewIndexReader(func() fsguard.Dir { return h.Objects }))
+	if err != nil {
+		return false, err
+	}
+	if c.State.Store != s.id {
+		return false, fmt.Errorf("%s holds another store than the one that was opened: %w", s.dir, ErrReplaced)
+	}
+	v := &view{base: c.State, handles: h, unlocked: true}
+	var record [disk.RecordSize + 1]byte
+	n, _ := h.Lock.ReadAt(record[:], 0) // an unreadable record shows as an unknown owner
+	if owner, blank := disk.DecodeOwner(record[:n]); !blank {
+		v.owner = &owner
+	}
+	reader := &disk.PayloadReader{Objects: h.Objects}
+	defer reader.Close()
+	s.begin(v, c.State.Commit, s.clock.Now(), reader)
+	err = disk.IndexError(apply(v))
+	return !protected && errors.Is(v.checkCurrent(), errMoved), err
+}
+
+// checkCurrent returns errMoved if state.json no longer holds v.base.
+func (v *view) checkCurrent() error {
+	file, err := disk.OpenState(v.handles)
+	if err != nil {
+		return err
+	}
+	defer file.Close() // read-only
+	same, err := disk.BeginsWith(file, disk.StateHead(v.base))
+	if err == nil && !same {
+		err = errMoved
+	}
+	return err
+}
+
+// snapshot returns a snapshot of v.base, which the caller must release.
+func (v *view) snapshot() (*disk.Snapshot, error) {
+	objects, err := v.handles.ShareObjects()
+	if err != nil {
+		return nil, err
+	}
+	s := &disk.Snapshot{Objects: objects, Now: v.tx.Now, Confirmed: v.confirmed, Owner: v.owner}
+	if v.unlocked {
+		if err := v.checkCurrent(); err != nil {
+			s.Release()
+			return nil, err
+		}
+	}
+	s.State = s.WithOwnReader(v.base)
+	return s, nil
+}
