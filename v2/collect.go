@@ -3,182 +3,132 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/gc"
 )
 
-// CollectOptions shape a Collect. The zero value works.
+// CollectOptions configure [Store.Collect]. The zero value works.
 type CollectOptions struct {
-	// DryRun only looks: it tells what would be freed, and works on a store that was
-	// opened for looking.
+	// DryRun measures the store and changes nothing. It works on a read-only
+	// handle.
 	DryRun bool
 
-	// StepEntries is how many objects and temporary files are looked at in one hold of
-	// the lock; then others have their turn. Zero: 256. From 1 to 65536.
+	// StepEntries is the most objects that one hold of the lock deletes or
+	// repacks, from 1 to 65536. Zero: 256.
 	StepEntries int
 
-	// Progress is told after each hold of the lock, outside of it: it may use the
-	// store. Nil: nobody is told.
+	// Progress, if not nil, is called between steps. It may use the store.
 	Progress func(CollectReport)
 }
 
 const (
 	defaultStepEntries = 256
-	mostStepEntries    = 1 << 16
+	maxStepEntries     = 1 << 16
 )
 
-// A CollectReport says what Collect has freed, and what stays and why.
+// CollectReport describes what Collect did and the space that is still in use.
 type CollectReport struct {
-	DryRun   bool   `json:"dry_run"`  // nothing was removed: Objects, Bytes, Temps and TempBytes are what would be
-	Done     bool   `json:"done"`     // all that was there at the beginning was looked at
-	Deferred bool   `json:"deferred"` // it stopped because somebody reads objects by their paths: see ErrDeferred
-	Revision uint64 `json:"revision"` // of the state that was looked at last
+	DryRun     bool   `json:"dry_run"`
+	Done       bool   `json:"done"`         // it ran to the end
+	Deferred   bool   `json:"deferred"`     // it stopped with ErrDeferred
+	OutOfSpace bool   `json:"out_of_space"` // it skipped work that did not fit on the disk
+	Revision   uint64 `json:"revision"`     // the last one that it read
 
-	Objects   int64 `json:"objects"` // freed
-	Bytes     int64 `json:"bytes"`   // of their files
-	Temps     int64 `json:"temps"`   // leftover temporary files that were removed
+	// Bytes of allocated blocks, as du counts them. The first three add up to
+	// the size of the store when Collect returns. The gain from repacking and
+	// compacting is an estimate.
+	LiveBytes        int64 `json:"live_bytes"`        // what a collection keeps
+	ReclaimableBytes int64 `json:"reclaimable_bytes"` // what a collection can still free
+	ReserveBytes     int64 `json:"reserve_bytes"`
+	FreedBytes       int64 `json:"freed_bytes"` // net; zero in a dry run
+
+	// Deleted objects and temporary files, and the lengths of their files. A dry
+	// run counts those that are unreferenced now.
+	Objects   int64 `json:"objects"`
+	Bytes     int64 `json:"bytes"`
+	Temps     int64 `json:"temps"`
 	TempBytes int64 `json:"temp_bytes"`
-	Named     int64 `json:"named"` // objects that the state or a run refers to
 
-	// Kept is what nothing refers to and what stays all the same, by its reason.
+	Named       int64 `json:"named"`       // objects in use
+	Repacked    int64 `json:"repacked"`    // payloads moved to new objects
+	Compactions int64 `json:"compactions"` // commits that compacted the index
+
+	// Kept lists what Collect could not safely delete or repack, by reason.
 	Kept []CollectKept `json:"kept"`
 
-	Looked int64 `json:"looked"` // of Total
-	Total  int64 `json:"total"`  // objects and temporary files at the beginning
+	Looked int64 `json:"looked"` // entries examined in the current pass
+	Total  int64 `json:"total"`  // entries of the current pass
 
-	Holds       int64         `json:"holds"`           // how often the lock was held
-	LongestHold time.Duration `json:"longest_hold_ns"` // of these, once the state was read
+	Holds       int64         `json:"holds"`           // times that it took the lock
+	LongestHold time.Duration `json:"longest_hold_ns"` // not counting reading the state
 }
 
-// A CollectKept is one reason for which something stays.
-type CollectKept struct {
-	Reason string `json:"reason"`
-	Count  int64  `json:"count"`
-	First  string `json:"first"`           // the first of them, relative to the store
-	Error  string `json:"error,omitempty"` // that it met
-}
+// CollectKept holds the Count of entries that Collect kept for one Reason, the
+// path of the First of them, and the first Error, if any.
+type CollectKept = gc.Kept
 
-// Why something is kept.
+// Values of CollectKept.Reason.
 const (
-	KeptName       = "not the name of an object"
-	KeptKind       = "not a directory with an object's plain files alone"
-	KeptTemp       = "a temporary file's name, but no plain file"
-	KeptUnreadable = "cannot be read"
-	KeptRefused    = "cannot be removed"
+	KeptName       = gc.KeptName       // a foreign name in objects/
+	KeptKind       = gc.KeptKind       // an object with links or foreign files
+	KeptTemp       = gc.KeptTemp       // a temporary file that is not a regular file
+	KeptUnreadable = gc.KeptUnreadable // reading failed
+	KeptRefused    = gc.KeptRefused    // deleting failed
+	KeptDamaged    = gc.KeptDamaged    // an object in use that failed its checksum
 )
 
-// Collect removes what no committed state can reach: objects that neither the state nor a
-// run of it refers to, and temporary files of writers that were cut off. Nothing else calls
-// it. It holds the lock for a bounded number of entries at a time and lets others in
-// between. What it is not sure of it keeps, and counts in the report.
+// Collect frees disk space. The store never calls it by itself.
 //
-// An error tells why it stopped, and the report what was done until then: ErrStaleLock, a
-// *CorruptError that names a run, for then nobody knows what that run refers to, or
-// ErrDeferred. Where single entries could not be read or removed it goes on, and answers
-// the first of these errors at its end. Nothing of it needs to be durable: whatever a crash
-// leaves of a removal, nothing refers to it. It may be called again at any time, and takes
-// what is left. It writes no state, and so works on a full disk.
+// It first deletes unreferenced objects and leftover temporary files. Then it
+// finishes interrupted removals, repacks small or sparse objects and compacts
+// the index. Those steps are durable commits that change no visible message or
+// receipt. They may use the reserve, so Collect works on a full disk. It commits
+// nothing if there is little to gain. Other calls run between its steps.
+//
+// On an error the report covers the work done so far, and it is always safe to
+// call Collect again. It returns ErrDeferred while a backup, a verification or
+// another Collect runs, ErrStaleLock if the store needs recovery, and a
+// *CorruptError, before deleting anything, if the index is damaged. If single
+// entries cannot be read or deleted, it continues and returns the first such
+// error at the end.
 func (s *Store) Collect(ctx context.Context, o CollectOptions) (CollectReport, error) {
-	c := &collection{s: s, o: o, report: CollectReport{DryRun: o.DryRun, Kept: []CollectKept{}}}
-	if err := c.check(); err != nil {
-		return c.report, err
+	r := gc.Report{DryRun: o.DryRun, Kept: []gc.Kept{}}
+	switch {
+	case o.StepEntries < 0 || o.StepEntries > maxStepEntries:
+		return CollectReport(r), fmt.Errorf("StepEntries is %d, must be from 0 to %d: %w", o.StepEntries, maxStepEntries, queue.ErrInvalid)
+	case s.readOnly && !o.DryRun:
+		return CollectReport(r), ErrReadOnly
 	}
-	if err := c.list(); err != nil {
-		return c.report, err
+	err := s.runCollection(ctx, gc.Options{
+		Layout: gcLayout, Index: s.opts.index,
+		DryRun: o.DryRun, StepEntries: cmp.Or(o.StepEntries, defaultStepEntries),
+		Progress: func() {
+			if o.Progress != nil {
+				report := CollectReport(r)
+				report.Kept = slices.Clone(r.Kept)
+				o.Progress(report)
+			}
+		},
+	}, &r)
+	r.Deferred = errors.Is(err, ErrDeferred)
+	if u, ok := errors.AsType[*queue.UncertainError](err); ok {
+		// Both outcomes hold the same messages, so there is nothing to resolve.
+		err = fmt.Errorf("collection stopped at an unconfirmed commit: %w", u.Err)
 	}
-	if err := c.mark(ctx); err != nil {
-		return c.report, err
-	}
-	for !c.report.Done {
-		if err := s.submit(ctx, c.call(c.hold)); err != nil {
-			return c.report, err
-		}
-		if c.o.Progress != nil {
-			c.o.Progress(c.report.clone())
-		}
-	}
-	return c.report, c.trouble
+	return CollectReport(r), disk.IndexError(err)
 }
 
 // CollectGarbage implements queue.Collector. It calls [Store.Collect] with the
-// default options and returns the number of bytes freed.
+// default options and returns the report's FreedBytes.
 func (s *Store) CollectGarbage(ctx context.Context) (freed int64, err error) {
 	r, err := s.Collect(ctx, CollectOptions{})
-	return r.Bytes + r.TempBytes, err
-}
-
-func (r CollectReport) clone() CollectReport {
-	r.Kept = slices.Clone(r.Kept)
-	return r
-}
-
-// check fills in the options and refuses before anything is read.
-func (c *collection) check() error {
-	if c.o.StepEntries == 0 {
-		c.o.StepEntries = defaultStepEntries
-	}
-	switch {
-	case c.o.StepEntries < 1 || c.o.StepEntries > mostStepEntries:
-		return invalidf("a collection in steps of %d entries: from 1 to %d", c.o.StepEntries, mostStepEntries)
-	case c.s.readOnly && !c.o.DryRun:
-		return ErrReadOnly
-	}
-	c.s.mu.Lock()
-	defer c.s.mu.Unlock()
-	if c.s.closed {
-		return queue.ErrClosed
-	}
-	return nil
-}
-
-// call is one hold of the lock. It goes alone: it rests on the committed state, which
-// another call of its commit could not change under it, and its time is nobody else's.
-func (c *collection) call(f func(*view) error) *call {
-	return &call{writes: !c.o.DryRun, objects: maxGroupObjects + 1, decide: func(v *view) error {
-		if !v.settled { // a dry run; a writer was refused before
-			return &StaleLockError{Owner: *v.owner}
-		}
-		c.report.Revision = v.base.Revision
-		began := c.s.clock.Now().Wall
-		err := f(v)
-		c.report.Holds++
-		c.report.LongestHold = max(c.report.LongestHold, c.s.clock.Now().Wall.Sub(began))
-		return err
-	}}
-}
-
-// list notes what there is. It does so without the lock: under it every name is held
-// against the state of that moment, and a name that comes later is of the next collection.
-func (c *collection) list() error {
-	p, err := c.s.repin(true)
-	if err != nil {
-		return err
-	}
-	defer p.Close()
-	temps, err := p.Namespace.ReadDir()
-	if err != nil {
-		return err
-	}
-	c.temps = slices.DeleteFunc(temps, func(name string) bool {
-		return !disk.IsTemp(name)
-	})
-	names, err := p.Objects.ReadDir()
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		t, ok := disk.ParseToken(name)
-		if !ok {
-			c.keep(KeptName, disk.ObjectsDir+"/"+name, nil)
-			c.report.Looked++
-			continue
-		}
-		c.order = append(c.order, t)
-	}
-	c.report.Total = int64(len(names) + len(c.temps))
-	return nil
+	return r.FreedBytes, err
 }

@@ -14,8 +14,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// What is not exactly an object or a temporary file of the store's stays, untouched and
-// counted by its reason. All else goes all the same.
+// Collect keeps and reports foreign entries, and still deletes the garbage.
 func TestCollectKeeps(t *testing.T) {
 	tok := disk.Token{7}.String()
 	for _, c := range []struct {
@@ -81,7 +80,7 @@ func TestCollectKeeps(t *testing.T) {
 	}
 }
 
-// An error that every entry would meet ends the collection; so do many of single ones.
+// Collect stops at an error that would affect every entry.
 func TestCollectGivesUp(t *testing.T) {
 	for _, c := range []struct {
 		errno unix.Errno

@@ -14,13 +14,16 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/index"
 )
 
 // withGarbage is a store that has messages in every place that refers to an object, and
 // objects that nothing refers to any more. Each message has an object of its own.
 func withGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
+	defer func(cfg index.Config) { s.opts.index = cfg }(s.opts.index)
+	s.opts.index = index.DefaultConfig // no segments, so that the garbage is known
 	ctx := t.Context()
-	for _, m := range smalls(12) { // m002 to m007 in two runs
+	for _, m := range smalls(12) {
 		_, err := s.Enqueue(ctx, "mail", m)
 		mustDo(t, err)
 	}
@@ -32,7 +35,7 @@ func withGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
 	keep := func(queue.Receipt) error { return nil }
 	fail := func(r queue.Receipt) error { _, err := s.Fail(ctx, r, queue.FailOptions{}); return err }
 	do("m000", func(r queue.Receipt) error { return s.Ack(ctx, r) }) // an orphan
-	do("m002", func(r queue.Receipt) error { return s.Ack(ctx, r) }) // one that a run names as gone
+	do("m002", func(r queue.Receipt) error { return s.Ack(ctx, r) })
 	do("m003", keep)
 	do("m005", func(r queue.Receipt) error { return s.Release(ctx, r, queue.ReleaseOptions{}) })
 	do("m008", fail)
@@ -43,7 +46,7 @@ func withGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
 
 // withLittleGarbage is of the same kinds, for explorations.
 func withLittleGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
-	for _, m := range smalls(7) { // m002 to m004 in a run
+	for _, m := range smalls(7) {
 		_, err := s.Enqueue(t.Context(), "mail", m)
 		mustDo(t, err)
 	}
@@ -51,7 +54,7 @@ func withLittleGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
 	withLeftovers(d)
 }
 
-// withLeftovers adds what a writer leaves that was killed; on no real disk.
+// withLeftovers adds the files of a killed writer, unless d is nil.
 func withLeftovers(d *crashtest.Disk) {
 	if d != nil {
 		space := crashDir + "/" + disk.NamespaceDir + "/"
@@ -74,7 +77,8 @@ func objectNames(t testing.TB, fs fsguard.FS, dir string) []string {
 	return names
 }
 
-// collectScene gives a store with garbage on a simulated disk, and its operations.
+// collectScene returns a store on a simulated disk, and a record of its
+// operations.
 func collectScene(t testing.TB, setup func(testing.TB, *crashtest.Disk, *Store)) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
 	t.Helper()
 	d := crashtest.NewDisk()
@@ -97,7 +101,7 @@ func beside(t testing.TB, d *crashtest.Disk) *Store {
 	return s
 }
 
-// mustBeClean checks that all is whole and that so many orphans are there.
+// mustBeClean verifies the store and checks the amount of garbage.
 func mustBeClean(t testing.TB, s *Store, orphans, temps int64) {
 	t.Helper()
 	r, err := s.Verify(t.Context(), VerifyOptions{})
@@ -116,7 +120,7 @@ func (r CollectReport) kept(reason string) int64 {
 	return 0
 }
 
-// removals are the operations of w that took something away, by hold of the lock.
+// removals returns the deletions of w, grouped by hold of the lock.
 func removals(w *crashtest.Wrapper) (holds [][]crashtest.Event) {
 	for _, e := range w.Events() {
 		switch e.Op {

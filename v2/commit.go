@@ -93,7 +93,9 @@ func (s *Store) prepare(p *disk.Handles, next *disk.State, space spaceLimit) (ob
 	if err := ensureReserve(p, reserved, space); err != nil {
 		return nil, err
 	}
-	if objects, err = s.newObjects(next, !space.full); err != nil {
+	if space.collect.compacted {
+		objects = disk.AppendIndexObjects(nil, space.collect.segments)
+	} else if objects, err = s.newObjects(next, !space.full); err != nil {
 		return nil, err
 	}
 	if s.text, err = disk.EncodeState(s.text, next); err != nil {

@@ -70,8 +70,8 @@ func limitedTree(t *testing.T, dir string) string {
 // fullMargins are the bytes that are left free.
 var fullMargins = []int64{0, 4 << 10, 20 << 10, 64 << 10, 160 << 10, 512 << 10}
 
-// A real disk runs full, to the last byte or nearly, and is then worked on until an enqueue
-// is refused. Whatever is claimed can be settled; when there is room again, all goes on.
+// On a real full disk every claim can be settled, and enqueues work again once
+// there is space.
 func TestFullFilesystem(t *testing.T) {
 	thorough(t)
 	full := firstOf(fullFilesystems...)

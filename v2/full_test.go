@@ -291,62 +291,7 @@ func TestRecoverOnAFullDisk(t *testing.T) {
 	f.mustBeFull(t)
 }
 
-// The bound of the state refuses enqueues and nothing else, and lets them in again
-// when there is room. Readers take twice the bound.
-//PORT func TestFullState(t *testing.T) {
-//PORT 	const bound = leastStateBytes
-//PORT 	s, dir := newTestStore(t, &Options{MaxStateBytes: bound}) // everything stands inline
-//PORT 	ctx := t.Context()
-//PORT 	n := 0
-//PORT 	var err error
-//PORT 	for ; err == nil; n++ {
-//PORT 		_, err = s.Enqueue(ctx, "mail", small(fmt.Sprintf("m%03d", n)))
-//PORT 	}
-//PORT 	refusal(t, "enqueue", err, queue.ErrFull, "65536")
-//PORT 	n--
-//PORT 	if n < 150 {
-//PORT 		t.Errorf("full after %d messages", n)
-//PORT 	}
-//PORT 	var batch *queue.BatchError
-//PORT 	if _, err := s.EnqueueBatch(ctx, "mail", []queue.Message{small("x"), small("y")}); !errors.As(err, &batch) || !errors.Is(err, queue.ErrFull) || len(batch.Refused) != 2 {
-//PORT 		t.Errorf("batch: %v", err)
-//PORT 	}
-//PORT 	kept, err := s.Enqueue(ctx, "mail", queue.Message{ID: "m000", Payload: []byte("1"), IfExists: queue.Keep})
-//PORT 	if err != nil || !kept.Kept {
-//PORT 		t.Errorf("keep: %+v, %v", kept, err)
-//PORT 	}
-//PORT 	d := mustClaim(t, s, "mail", queue.ClaimOptions{Max: n})
-//PORT 	if len(d) != n {
-//PORT 		t.Errorf("claimed %d of %d", len(d), n)
-//PORT 	}
-//PORT 	for _, x := range d[:n-20] {
-//PORT 		as := x.Receipt.ID + strings.Repeat("x", queue.MaxNameBytes-len(x.Receipt.ID))
-//PORT 		if _, err := s.Fail(ctx, x.Receipt, queue.FailOptions{Cause: strings.Repeat("c", queue.MaxErrorBytes), As: as}); err != nil {
-//PORT 			t.Fatal(err)
-//PORT 		}
-//PORT 	}
-//PORT 	if len(mustRead(t, dir+"/"+namespaceDir+"/"+stateFile)) <= bound {
-//PORT 		t.Error("the failures did not pass the bound: the test shows nothing")
-//PORT 	}
-//PORT 	d = d[n-20:]
-//PORT 	mustDo(t, s.Release(ctx, d[1].Receipt, queue.ReleaseOptions{}))
-//PORT 	other, err := Open(ctx, dir, &Options{MaxStateBytes: bound})
-//PORT 	mustDo(t, err)
-//PORT 	defer other.Close()
-//PORT 	for i, d := range d {
-//PORT 		if i != 1 {
-//PORT 			mustDo(t, other.Ack(ctx, d.Receipt))
-//PORT 		}
-//PORT 	}
-//PORT 	page, err := s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{Limit: n})
-//PORT 	mustDo(t, err)
-//PORT 	for _, e := range page.Entries {
-//PORT 		mustDo(t, s.Purge(ctx, e.FailedName, queue.PurgeOptions{}))
-//PORT 	}
-//PORT 	mustEnqueue(t, s, "mail", small("x"), small("y"))
-//PORT }
-
-// Where sizes are told as 0, the reserve that stands is found all the same.
+// The reserve is recognized on a filesystem that reports every size as 0.
 func TestReserveWhereSizesLie(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
 	f.disk.SetSizeLies(true)

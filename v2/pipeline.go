@@ -44,6 +44,7 @@ type view struct {
 	unlocked *disk.State // what state.json held, where that was read without the lock; else nil
 	owner    *queue.Owner
 	pins     *disk.Handles
+	collect  collectStep
 	recovery *Recovery // what serving this batch recovered; nil: nothing
 }
 

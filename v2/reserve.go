@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/index"
 )
 
 // The reserve is preallocated space that lets a store on a full disk recover,
@@ -27,21 +28,19 @@ import (
 // from first to last and filled from last to first: if the first file has its
 // full size, so do the others.
 const (
-
 	// minReserveFile gives a small store 1 MiB in total. XFS creates no file
 	// unless a few hundred KiB are free (measured by filling one).
 	minReserveFile = 128 << 10
 )
 
-// isFull reports whether err is the disk's word that it has no room, said before
-// anything was committed: an uncertain commit is never tried again. EMLINK is that
-// word for a directory that can hold no further one.
+// isFull reports whether a commit certainly failed for lack of blocks, inodes or
+// quota. EMLINK means that objects/ can hold no more directories.
 func isFull(err error) bool {
 	return !isUncertain(err) && disk.IsAny(err, unix.ENOSPC, unix.EDQUOT, unix.EMLINK)
 }
 
-// noRoom is isFull, or that the state or the process has no room: without the calls
-// that take it, the others of the commit can still go through.
+// noRoom reports whether a commit ran out of space or file descriptors, so that
+// a smaller batch may succeed.
 func noRoom(err error) bool {
 	return isFull(err) || !isUncertain(err) && disk.IsAny(err, queue.ErrFull, unix.EMFILE, unix.ENFILE)
 }
@@ -51,7 +50,9 @@ func isUncertain(err error) bool {
 	return errors.As(err, &open)
 }
 
-// room says why nothing may be enqueued now, or nil.
+func gone(err error) bool { return errors.Is(err, fs.ErrNotExist) }
+
+// room returns queue.ErrFull if free space is below Options.MinFreeBytes.
 func (s *Store) room(p *disk.Handles) error {
 	floor := s.opts.MinFreeBytes
 	if floor < 0 {
@@ -90,6 +91,15 @@ type spaceLimit struct {
 	// reserve and does not flush, so the write buffer grows until Collect.
 	full      bool
 	available int64 // if full: free bytes plus the reserve
+
+	collect collectStep
+}
+
+// collectStep describes a commit of Collect. It is zero for any other commit.
+type collectStep struct {
+	active    bool
+	compacted bool           // the index changed, although no record did
+	segments  []index.Object // written by that compaction
 }
 
 // check refuses a state that grows so far that Collect could not flush it. It
@@ -98,11 +108,12 @@ func (l spaceLimit) check(next *disk.State, oldSize, size int64) error {
 	if !l.full || size <= oldSize || l.kind < core.Settle {
 		return nil
 	}
-	need := 2*size + min(next.Tree.Stored().Bytes, maxReserve/8)
+	step := min(next.Tree.Stored().Bytes, maxReserve/8) // of a compaction
+	need := 2*size + step
 	if l.kind > core.Settle {
-		need += size
+		need += size + step/8
 	}
-	if need > min(l.available+oldSize, disk.MaxStateBytes) {
+	if need > min(l.available+oldSize, maxReserve) {
 		return fmt.Errorf("the disk is full and the reserve has %d bytes left; collect to free space: %w", l.available, queue.ErrFull)
 	}
 	return nil
@@ -114,10 +125,58 @@ func ensureReserve(p *disk.Handles, each int64, space spaceLimit) error {
 		return nil
 	}
 	ok, err := reserveHolds(p, each)
-	if !ok && err == nil {
+	if err == nil && (!ok || lacksSpares(p, each)) {
 		err = resizeReserve(p, each)
 	}
 	return err
+}
+
+// lacksSpares reports whether a reserve with files of each bytes needs spare
+// inodes that it does not have.
+func lacksSpares(p *disk.Handles, each int64) bool {
+	if each <= minReserveFile {
+		return false
+	}
+	_, err := p.Namespace.Lstat(disk.SpareNames[0])
+	return gone(err)
+}
+
+func createSpares(p *disk.Handles) error {
+	for _, name := range slices.Backward(disk.SpareNames) {
+		file, err := openReserveFile(p, name, 0)
+		if err != nil {
+			return err
+		}
+		_ = file.Close() // empty
+	}
+	return nil
+}
+
+// releaseSpares frees the spare inodes and reports whether there were any.
+func releaseSpares(p *disk.Handles) (released bool) {
+	for _, name := range disk.SpareNames {
+		released = p.Namespace.Remove(name) == nil || released
+	}
+	return released
+}
+
+// refitReserve restores a depleted reserve, or shrinks one that the store no
+// longer needs.
+func (s *Store) refitReserve(p *disk.Handles) {
+	each := s.reserveFileSize(s.cached.State, s.cached.Size)
+	if info, _ := p.Namespace.Lstat(disk.ReserveFile); info.Size != each || lacksSpares(p, each) {
+		s.restoreReserve(p)
+	}
+}
+
+// lowOnSpace reports whether the disk is full or nearly so. Free bytes say
+// nothing about quotas or inodes, so it also checks for their effects: a
+// depleted reserve, or a write buffer that commits could not flush.
+func (s *Store) lowOnSpace(p *disk.Handles) bool {
+	space, err := p.Namespace.Space()
+	intact, _ := reserveHolds(p, s.reserveFileSize(s.cached.State, s.cached.Size))
+	return err == nil && space.Free < uint64(max(s.opts.MinFreeBytes, maxReserve)) ||
+		!intact || s.cached.Size > maxReserve/16
 }
 
 // createReserve makes the reserve of a new store.
@@ -145,6 +204,10 @@ func resizeReserve(p *disk.Handles, each int64) error {
 		defer file.Close() // holds no data
 		files = append(files, file)
 	}
+	var spareErr error
+	if openErr == nil && lacksSpares(p, each) {
+		spareErr = createSpares(p)
+	}
 	for i, file := range files {
 		size := each
 		if i == len(files)-1 && isFull(openErr) {
@@ -154,7 +217,7 @@ func resizeReserve(p *disk.Handles, each int64) error {
 			return err
 		}
 	}
-	return openErr
+	return errors.Join(openErr, spareErr)
 }
 
 // extendFile allocates size bytes for file, or as many as fit.

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"syscall"
 	"testing"
 
@@ -119,4 +120,22 @@ func drainExhausted(t *testing.T, dir string, keyed bool, exhaust func()) {
 		t.Errorf("Status = %+v, %v; want every message completed and collected", status, err)
 	}
 	mustVerify(t, dir)
+}
+
+// Draining and collecting empties a filesystem without free blocks or inodes,
+// although the tombstones do not fit into the reserve.
+func TestDrainAndCollectExhaustedFilesystem(t *testing.T) {
+	n, _ := strconv.Atoi(os.Getenv("HOLDFAST_DRAIN_MESSAGES"))
+	if n == 0 {
+		t.Skip("run by make evidence, which sets HOLDFAST_DRAIN_MESSAGES")
+	}
+	ext4 := mount.Ext4.Sized(int64(n) * 20 << 10)
+	ext4.Make = slices.Concat(ext4.Make, []string{"-N", "20000"})
+	onEach(t, []mount.Kind{ext4}, func(t *testing.T, k mount.Kind) {
+		root := mount.NewPlace(t).Mount(k).Dir
+		s, err := Create(t.Context(), filepath.Join(root, "store"), nil)
+		mustDo(t, err)
+		defer s.Close()
+		drainInRandomOrder(t, s, n, 1000, exhauster(t, root, "both"))
+	})
 }

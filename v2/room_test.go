@@ -29,8 +29,7 @@ func onFullableDisk(t *testing.T, n int) (*crashtest.Disk, *Store) {
 	return d, s
 }
 
-// After a settlement gave the reserve up, claims go on only for as long as what they
-// take can be settled, with the longest labels, and recovered from.
+// A full disk grants only claims that can be recovered and settled.
 func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
 	alone(t)
 	for _, label := range []string{strings.Repeat("w", queue.MaxNameBytes), strings.Repeat(`"`, queue.MaxNameBytes), ""} {
@@ -94,51 +93,7 @@ func TestFailuresAndTheReserve(t *testing.T) {
 	}
 }
 
-// Causes that are written six bytes for one keep to the bound in one commit as in many,
-// and what makes a state smaller is never refused for its size.
-//PORT func TestGroupedFailuresKeepToTheBound(t *testing.T) {
-//PORT 	d := crashtest.NewDisk()
-//PORT 	d.MkdirAll("/data")
-//PORT 	o := crashOptions(d.Process())
-//PORT 	o.MaxStateBytes, o.block = leastStateBytes, -1
-//PORT 	s, err := Create(t.Context(), crashDir, o)
-//PORT 	if err != nil {
-//PORT 		t.Fatal(err)
-//PORT 	}
-//PORT 	defer s.Close()
-//PORT 	held := fillToTheBound(t, s, "mail", "")
-//PORT 	cause := strings.Repeat("\x1b", 1024)
-//PORT 	fail := func(r queue.Receipt) func() error {
-//PORT 		return func() error {
-//PORT 			_, err := s.Fail(t.Context(), r, queue.FailOptions{Cause: cause})
-//PORT 			return err
-//PORT 		}
-//PORT 	}
-//PORT 	var calls []func() error
-//PORT 	for _, x := range held[:14] {
-//PORT 		calls = append(calls, fail(x.Receipt))
-//PORT 	}
-//PORT 	mustDo(t, errors.Join(together(t, d, s, calls...)...))
-//PORT 	rest := held[14:]
-//PORT 	for i, x := range rest[:len(rest)/2] {
-//PORT 		if err := fail(x.Receipt)(); err != nil {
-//PORT 			t.Fatalf("fail %d: %v", i, err)
-//PORT 		}
-//PORT 	}
-//PORT 	for range maxResolved + 2 {
-//PORT 		d.WriteRaw(crashDir+"/"+namespaceDir+"/"+lockFile, encodeRecord(newOwner(token{7}, crashClock.at)))
-//PORT 		if _, err := s.Recover(t.Context()); err != nil {
-//PORT 			t.Fatalf("recover: %v", err)
-//PORT 		}
-//PORT 	}
-//PORT 	for i, x := range rest[len(rest)/2:] {
-//PORT 		if err := s.Ack(t.Context(), x.Receipt); err != nil {
-//PORT 			t.Fatalf("ack %d: %v", i, err)
-//PORT 		}
-//PORT 	}
-//PORT }
-
-// An enqueue that finds no room does not take the claims beside it down.
+// An enqueue that does not fit does not fail the claims of its batch.
 func TestClaimBesideAnEnqueueWithoutRoom(t *testing.T) {
 	d, s := onFullableDisk(t, 3)
 	d.SetFree(30 << 10)

@@ -106,7 +106,8 @@ func (s *Store) commitAll(t *disk.Lock, v *view, st *disk.State, batch []*call) 
 		}
 		space.kind = s.decideAll(t, v, batch)
 		reader.Close()
-		if !v.tx.Changed() && v.next.Settings == st.Settings {
+		space.collect, v.collect = v.collect, collectStep{}
+		if !v.tx.Changed() && !space.collect.compacted && v.next.Settings == st.Settings {
 			if v.reaps && s.swept == "" { // files left before this handle was opened
 				holders.sweep(st.HasLease())
 			}
@@ -134,6 +135,7 @@ func (s *Store) commitAll(t *disk.Lock, v *view, st *disk.State, batch []*call) 
 				return
 			}
 		case isFull(err) && freeSpace(t.Handles, 0):
+		case isFull(err) && space.collect.active && releaseSpares(t.Handles):
 		case noRoom(err) && space.kind == core.Grow:
 			batch = refuse(batch, err, func(c *call) bool { return c.kind >= core.Grow })
 		default:

@@ -37,9 +37,8 @@ func (h *halt) plan() crashtest.Plan {
 	}, errors.New("never"), 0)
 }
 
-// T21, the crowd: a collector in a loop beside eight that enqueue, ack and replace, of which
-// one stands still between its payload and its commit. The collector waits for him, and
-// can be called off; nothing that anybody refers to goes, and in the end nothing else is there.
+// Collect loops while eight handles enqueue, ack and replace. One of them pauses
+// between writing its payload and committing.
 func TestTrial21CollectBesideEnqueuers(t *testing.T) {
 	t.Parallel()
 	const enqueuers = 8
@@ -157,8 +156,7 @@ func readByPath(args []string) error {
 	return errors.Join(err, shared.Close(), s.Close())
 }
 
-// A real process that reads by path defers a collection of another for as long as it lives,
-// and no longer.
+// Another process's pin defers Collect until that process dies.
 func TestCollectIsDeferredByAProcess(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"), small("b"))

@@ -16,9 +16,8 @@ import (
 // trial21Operations are more than an enqueue has, so that some are not killed.
 const trial21Operations = 18
 
-// T21, the kills: two hundred enqueues into one store, each killed at a step of its own,
-// before and after each in turn. Nothing that is referenced is gone; of what was cut off
-// there is an object too many at most, and collecting takes these and nothing else.
+// Each enqueue is killed at a different operation. Collect deletes what they
+// leave and no accepted message.
 func TestTrial21KilledEnqueues(t *testing.T) {
 	t.Parallel()
 	kills := 8 // fewer would meet no commit

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"errors"
 	"sync"
 	"time"
 
@@ -20,6 +21,16 @@ func (w *worker) collecting() (end func()) {
 	}
 }
 
+// collectIfFull starts the next collection early if err is queue.ErrFull.
+func (w *worker) collectIfFull(err error) {
+	if errors.Is(err, queue.ErrFull) {
+		select {
+		case w.collectNow <- struct{}{}:
+		default: // already requested
+		}
+	}
+}
+
 // collect ends when the drain begins.
 func (w *worker) collect() {
 	for w.soft.Err() == nil {
@@ -35,6 +46,7 @@ func (w *worker) collect() {
 		spread := w.o.CollectEvery / 10
 		select {
 		case <-w.soft.Done():
+		case <-w.collectNow:
 		case <-time.After(w.o.CollectEvery - spread + w.o.seams.draw(2*spread)):
 		}
 	}

@@ -72,3 +72,24 @@ func TestCollectEveryRefused(t *testing.T) {
 		}
 	})
 }
+
+func TestCollectsAtOnceWhenFull(t *testing.T) {
+	inScene(t, func(s *scene) {
+		s.enqueue("a")
+		s.tap.before = func(string) error { return queue.ErrFull }
+		collections := 0
+		store := &collector{s.tap, func(context.Context) error {
+			if collections++; collections == 2 { // the first starts with Run
+				s.tap.heal()
+			}
+			return nil
+		}}
+		w := s.run(func(ctx context.Context) error {
+			h := func(context.Context, *queue.Received[string]) error { return nil }
+			return Run(ctx, queue.New[string](store, "mail"), h, s.options(Options{CollectEvery: time.Hour}))
+		})
+		s.pass(time.Second)
+		want(t, "acked", s.seen(EventAcked), []string{"acked a"})
+		w.wantStop()
+	})
+}

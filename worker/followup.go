@@ -29,6 +29,7 @@ func checkFollowUps(changes []queue.Change) error {
 // alone, for settling the others may make room, and so may handlers in its slot: so it
 // does not wait for ever.
 func (w *worker) full(m *held, err error) {
+	w.collectIfFull(err)
 	if w.phase != releasing && (w.o.StoreFailures < 0 || m.tries+1 < w.o.StoreFailures) {
 		w.retrySettling(m, err)
 		return

@@ -29,6 +29,8 @@ type worker struct {
 	woken    chan error  // what WaitDue returned
 	watching *watch
 
+	collectNow chan struct{} // asks for an early collection
+
 	now   time.Time // of this turn, with the monotonic clock
 	seen  time.Time // the wall clock at the same moment
 	wake  time.Time // the earliest time at which something is to be done; zero: none
@@ -57,6 +59,8 @@ func newWorker(ctx context.Context, store queue.Store, sources []source, o Group
 		results:  make(chan result, o.Concurrency),
 		returned: make(chan func()),
 		woken:    make(chan error),
+
+		collectNow: make(chan struct{}, 1),
 	}
 	for _, s := range sources {
 		w.sources = append(w.sources, &s)
@@ -177,6 +181,7 @@ func (w *worker) begin(call func() (apply func())) {
 // failed notes that a store call failed, and ends the worker where that is useless to
 // repeat. It is not told of calls that only the end of the worker cut off.
 func (w *worker) failed(op string, p *patience, err error) {
+	w.collectIfFull(err)
 	pause := p.fail(w.now, w.o.seams)
 	e := Event{Kind: EventStoreFailed, Op: op, Err: err, Delay: pause, Count: p.failures}
 	useless := &StoreError{Op: op, Err: err}

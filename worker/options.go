@@ -56,6 +56,7 @@ type Options struct {
 	// finished messages, with 10% jitter. The first collection starts with Run,
 	// so a process that restarts often still collects. Collection runs beside
 	// the handlers and stops when the drain begins. Its errors are logged.
+	// The worker also collects at once when the store returns queue.ErrFull.
 	//
 	// The store must be a queue.Collector, as v2's is; otherwise Run returns
 	// queue.ErrInvalid. Zero: never collect.

@@ -116,6 +116,7 @@ func (n *inode) info(sizeLies bool) fsguard.Info {
 		Identity:   fsguard.Identity{Dev: device, Ino: n.num},
 		Mode:       n.mode,
 		Links:      uint64(n.links),
+		Allocated:  int64(len(n.data)),
 		UID:        n.uid,
 		CtimeNanos: n.ctime,
 		MtimeNanos: n.mtime,

@@ -88,6 +88,7 @@ type Info struct {
 	Mode       fs.FileMode // type and permission bits
 	Links      uint64
 	Size       int64 // a hint: some filesystems answer 0 for a full file
+	Allocated  int64 // bytes of disk blocks
 	UID        uint32
 	CtimeNanos int64 // changes with every change of the inode
 	MtimeNanos int64 // of the content, as the filesystem or anybody says

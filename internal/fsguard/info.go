@@ -17,6 +17,7 @@ func infoOf(st *unix.Stat_t) Info {
 		Mode:       modeOf(uint32(st.Mode)),
 		Links:      uint64(st.Nlink),
 		Size:       int64(st.Size),
+		Allocated:  int64(st.Blocks) * 512,
 		UID:        uint32(st.Uid),
 		CtimeNanos: st.Ctim.Nano(),
 		MtimeNanos: st.Mtim.Nano(),

@@ -3,6 +3,7 @@
 package disk
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -29,8 +30,20 @@ var ReserveNames = [ReserveFiles]string{
 	ReserveFile, "reserve.1", "reserve.2", "reserve.3", "reserve.4", "reserve.5", "reserve.6", "reserve.7",
 }
 
+// SpareNames lists empty reserve files that hold inodes for Collect: two for each
+// object of the largest flush and of one compaction step. A store gets them when
+// its reserve grows above the minimum. They all exist if the first one does.
+var SpareNames = func() (names []string) {
+	for i := range 48 {
+		names = append(names, fmt.Sprintf("%s.%d", ReserveFile, ReserveFiles+i))
+	}
+	return names
+}()
+
 // IsReserve reports whether name is a reserve file.
-func IsReserve(name string) bool { return slices.Contains(ReserveNames[:], name) }
+func IsReserve(name string) bool {
+	return slices.Contains(ReserveNames[:], name) || slices.Contains(SpareNames, name)
+}
 
 const (
 	StateTempPrefix = ".state-"

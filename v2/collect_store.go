@@ -1,0 +1,141 @@
+//go:build unix
+
+package holdfast
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/gc"
+)
+
+var gcLayout = gc.Layout{
+	ObjectsDir: disk.ObjectsDir, ObjectFiles: []string{disk.PayloadFile, disk.IndexFile},
+	IsTemp: disk.IsTemp, IsReserve: disk.IsReserve,
+	IsObject: func(name string) bool {
+		_, ok := disk.ParseToken(name)
+		return ok
+	},
+}
+
+// gcStore implements gc.Store on the commit pipeline.
+type gcStore struct {
+	*Store
+	report *gc.Report
+	own    *disk.Handles // for use without the transfer lock
+}
+
+// locked runs f under the transfer lock, in a batch of its own.
+func (s gcStore) locked(ctx context.Context, kind core.Kind, f func(*view) error) error {
+	var start time.Time
+	err := s.submit(ctx, &call{writes: !s.report.DryRun, kind: kind, objects: maxGroupObjects + 1, decide: func(v *view) error {
+		if !v.settled {
+			return &StaleLockError{Owner: *v.owner}
+		}
+		if start.IsZero() {
+			start = s.clock.Now().Wall
+		}
+		s.report.Revision = v.base.Revision
+		return f(v)
+	}})
+	if !start.IsZero() {
+		s.report.Holds++
+		s.report.LongestHold = max(s.report.LongestHold, s.clock.Now().Wall.Sub(start))
+	}
+	return err
+}
+
+// runCollection calls gc.Run, unless another collection is running. Two would be
+// safe, but each one's snapshots would keep the other from deleting.
+func (s *Store) runCollection(ctx context.Context, o gc.Options, r *gc.Report) error {
+	s.mu.Lock()
+	closed := s.closed
+	s.mu.Unlock()
+	if closed {
+		return queue.ErrClosed
+	}
+	p, err := s.repin(true)
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	if !o.DryRun {
+		if ok, err := p.Namespace.TryLock(fsguard.Exclusive); err != nil {
+			return disk.LockError(err)
+		} else if !ok {
+			return fmt.Errorf("another collection is running: %w", ErrDeferred)
+		}
+		defer p.Namespace.Unlock() // a forked child may still share the descriptor
+	}
+	return gc.Run(ctx, gcStore{s, r, p}, o, r)
+}
+
+func (s gcStore) Snapshot(ctx context.Context, f func(gc.Snapshot) error) (err error) {
+	p := s.own
+	// List first. An object created after the snapshot would look unreferenced.
+	var snapshot gc.Snapshot
+	if snapshot.Names, err = p.Namespace.ReadDir(); err != nil {
+		return err
+	}
+	if snapshot.ObjectNames, err = p.Objects.ReadDir(); err != nil {
+		return err
+	}
+	var pinned *disk.Snapshot
+	defer func() { pinned.Release() }()
+	err = s.locked(ctx, core.Read, func(v *view) (err error) {
+		pinned.Release() // from an earlier attempt
+		snapshot.LowSpace = s.lowOnSpace(v.pins)
+		pinned, err = v.hold()
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	snapshot.State = gc.State{Tree: pinned.State.Tree, Dir: p.Namespace, Objects: pinned.Objects}
+	return f(snapshot)
+}
+
+func (s gcStore) Exclusive(ctx context.Context, f func(gc.State) error) error {
+	return s.locked(ctx, core.Read, func(v *view) error {
+		p := v.pins
+		state := gc.State{Tree: v.base.Tree, Dir: p.Namespace, Objects: p.Objects}
+		if s.report.DryRun {
+			return f(state)
+		}
+		// If locking or unlocking fails, closing the descriptors drops the lock.
+		if ok, err := p.OwnObjects(); err != nil {
+			p.Poisoned = true
+			return err
+		} else if !ok {
+			return fmt.Errorf("%s/: %w", disk.ObjectsDir, ErrDeferred)
+		}
+		defer func() { p.Poisoned = p.Objects.Unlock() != nil || p.Poisoned }()
+
+		// A state.json that was put in place by hand may not be durable, and a
+		// power loss would bring back a state that needs the deleted objects.
+		dir, err := p.Namespace.OpenDir(".")
+		if err != nil {
+			return err
+		}
+		defer dir.Close() // nothing to flush
+		if err := dir.Sync(); err != nil {
+			return disk.SyncError(err)
+		}
+		defer s.refitReserve(p) // before another program takes the freed space
+		return f(state)
+	})
+}
+
+func (s gcStore) Commit(ctx context.Context, kind core.Kind, f func(*gc.Step) error) error {
+	return s.locked(ctx, kind, func(v *view) error {
+		step := gc.Step{Tx: v.tx, Tree: v.next.Tree, NewName: s.newObjectName}
+		err := f(&step)
+		v.collect = collectStep{active: true, compacted: step.Compacted, segments: step.Segments}
+		return err
+	})
+}

@@ -1,0 +1,361 @@
+//go:build unix
+
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
+)
+
+// padded returns n messages whose payloads have size bytes.
+func padded(n, size int) []queue.Message {
+	messages := smalls(n)
+	for i, m := range messages {
+		messages[i].Payload = fmt.Appendf(nil, `"%*s"`, size-2, m.ID)
+	}
+	return messages
+}
+
+// du returns the allocated bytes of a store without its reserve.
+func du(t *testing.T, dir string) (bytes int64) {
+	t.Helper()
+	mustDo(t, filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil && !disk.IsReserve(info.Name()) {
+			bytes += info.Sys().(*syscall.Stat_t).Blocks * 512
+		}
+		return err
+	}))
+	return bytes
+}
+
+// After Collect a store takes at most twice its live data, the reserve and 4 MiB.
+func TestCollectBoundsDiskUse(t *testing.T) {
+	const recordBytes = 180 // at least, per message
+	for _, c := range []struct {
+		name                      string
+		n, size, batch, failEvery int
+	}{
+		{"one percent failed", 20_000, 4000, 1000, 100},
+		{"enqueued one at a time", 1400, 100, 1, 0},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			alone(t)
+			ctx := t.Context()
+			s, dir := newTestStore(t, nil)
+			for batch := range slices.Chunk(padded(c.n, c.size), c.batch) {
+				mustEnqueue(t, s, "mail", batch...)
+			}
+			left := c.n
+			for done := 0; c.failEvery > 0 && done < c.n; {
+				var changes []queue.Change
+				for _, d := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: 1000}) {
+					if done++; done%c.failEvery == 0 {
+						changes = append(changes, queue.FailChange{Receipt: d.Receipt})
+					} else {
+						changes, left = append(changes, queue.AckChange{Receipt: d.Receipt}), left-1
+					}
+				}
+				mustDo(t, second(s.Update(ctx, changes...)))
+			}
+			before := du(t, dir)
+			dry, err := s.Collect(ctx, CollectOptions{DryRun: true})
+			mustDo(t, err)
+			r, err := s.Collect(ctx, CollectOptions{})
+			mustDo(t, err)
+			after, live := du(t, dir), int64(left*(c.size+recordBytes))
+			t.Logf("%d bytes before, %d after, %d live: %+v", before, after, live, r)
+			if after > 2*live+4<<20 {
+				t.Errorf("%d bytes on disk for %d live", after, live)
+			}
+			for name, off := range map[string]int64{
+				"LiveBytes": r.LiveBytes - after, "FreedBytes": r.FreedBytes - (before - after), "ReclaimableBytes": r.ReclaimableBytes,
+				"dry run's LiveBytes": dry.LiveBytes - after, "dry run's ReclaimableBytes": dry.ReclaimableBytes - (before - after),
+			} {
+				if max(off, -off) > 512<<10 {
+					t.Errorf("%s is off by %d", name, off)
+				}
+			}
+			if again, err := s.Collect(ctx, CollectOptions{}); err != nil || again.Revision != r.Revision || again.Objects > 0 {
+				t.Errorf("second Collect = %+v, %v; want no change", again, err)
+			}
+			mustBeClean(t, s, 0, 0)
+		})
+	}
+}
+
+// withSparseObject leaves an object that is worth repacking and an index that is
+// worth compacting. m000 is processing, m001 failed and m002 pending.
+func withSparseObject(t testing.TB, _ *crashtest.Disk, s *Store) {
+	ctx := t.Context()
+	mustEnqueue(t, s, "mail", padded(12, 300)...)
+	claimed := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 12, Lease: queue.NoDeadline})
+	changes := []queue.Change{queue.FailChange{Receipt: claimed[1].Receipt}, queue.ReleaseChange{Receipt: claimed[2].Receipt}}
+	for _, d := range claimed[3:] {
+		changes = append(changes, queue.AckChange{Receipt: d.Receipt})
+	}
+	mustDo(t, second(s.Update(ctx, changes...)))
+}
+
+// sparseEntries describes the messages of withSparseObject, payloads included.
+func sparseEntries(s *Store) (string, error) {
+	ctx := context.Background()
+	processing, err1 := s.Show(ctx, "mail", "m000")
+	failed, err2 := s.ShowFailed(ctx, "m001", queue.FailedFilter{})
+	pending, err3 := s.Show(ctx, "mail", "m002")
+	return jsonOf([]any{processing, failed, pending}), errors.Join(err1, err2, err3)
+}
+
+func TestCrashWhileRepackingAndCompacting(t *testing.T) {
+	t.Parallel()
+	alone(t)
+	ctx := context.Background()
+	open := func(fsys fsguard.FS) (*Store, error) {
+		o := crashOptions(fsys)
+		o.OnDeadOwner, o.MinFreeBytes = AutoRecover, 1<<62 // low space lowers the thresholds
+		return Open(ctx, crashDir, o)
+	}
+	c := crashScenario{setup: withSparseObject}
+	d := crashtest.NewDisk()
+	c.make(t, d)
+	s, err := open(d.Process())
+	mustDo(t, err)
+	defer s.Close()
+	want := mustLook(t, s)
+	before, err := sparseEntries(s)
+	mustDo(t, err)
+	if r, err := s.Collect(ctx, CollectOptions{}); err != nil || r.Repacked != 3 || r.Compactions == 0 {
+		t.Fatalf("Collect = %+v, %v; want it to repack and compact", r, err)
+	}
+	if after, err := sparseEntries(s); err != nil || after != before {
+		t.Fatalf("messages after Collect: %s, %v; want %s", after, err, before)
+	}
+	crashtest.Explore(t, crashtest.Scenario{
+		Name: "repack", Setup: c.make,
+		Run: func(fsys fsguard.FS, _ *crashtest.Journal) {
+			if s, err := open(fsys); err == nil {
+				defer s.Close()
+				_, _ = s.Collect(ctx, CollectOptions{}) // fails at the crash
+			}
+		},
+		Check: func(_ testing.TB, fsys fsguard.FS, _ *crashtest.Journal) error {
+			s, err := open(fsys)
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			return collectAll(s, want)
+		},
+	}, crashtest.Options{MaxImages: 8, AfterCheck: -1})
+}
+
+// Another process changes a message after each step of a collection in turn.
+func TestRepackRaces(t *testing.T) {
+	ctx := t.Context()
+	for name, act := range map[string]func(*Store, queue.Receipt) error{
+		"ack":       func(s *Store, r queue.Receipt) error { return s.Ack(ctx, r) },
+		"fail":      func(s *Store, r queue.Receipt) error { return second(s.Fail(ctx, r, queue.FailOptions{})) },
+		"reprocess": func(s *Store, _ queue.Receipt) error { return s.Reprocess(ctx, "m001", queue.ReprocessOptions{}) },
+		"replace":   func(s *Store, r queue.Receipt) error { return s.ReplacePayload(ctx, r, []byte(`"new"`)) },
+		"collect": func(s *Store, _ queue.Receipt) error {
+			if _, err := s.Collect(ctx, CollectOptions{}); !errors.Is(err, ErrDeferred) {
+				return fmt.Errorf("second Collect: %w, want ErrDeferred", err)
+			}
+			return nil
+		},
+		"supersede": func(s *Store, _ queue.Receipt) error {
+			return second(s.Enqueue(ctx, "mail", queue.Message{ID: "m002", Payload: []byte(`"new"`), IfExists: queue.Replace}))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for at, step := 1, 1; at <= step; at++ {
+				d, s, _ := collectScene(t, withSparseObject)
+				other := beside(t, d)
+				shown, err := s.Show(ctx, "mail", "m000")
+				mustDo(t, err)
+				var want string
+				step = 0
+				mustDo(t, second(s.Collect(ctx, CollectOptions{Progress: func(CollectReport) {
+					if step++; step == at {
+						mustDo(t, act(other, shown[0].Receipt))
+						want = mustLook(t, other)
+					}
+				}})))
+				if step >= at {
+					mustDo(t, collectAll(other, want))
+				}
+			}
+		})
+	}
+}
+
+// A backup that starts just before a repack can still read the old object.
+func TestRepackDuringBackup(t *testing.T) {
+	ctx := t.Context()
+	d, s, _ := collectScene(t, withSparseObject)
+	other := beside(t, d)
+	w := &stalledWriter{started: make(chan struct{}, 1), resume: make(chan struct{})}
+	done := make(chan error)
+	r, err := s.Collect(ctx, CollectOptions{Progress: func(CollectReport) {
+		go func() { done <- second(other.BackupTar(ctx, w, BackupOptions{})) }()
+		<-w.started
+	}})
+	if !errors.Is(err, ErrDeferred) || r.Repacked != 3 {
+		t.Errorf("Collect = %+v, %v; want a repack and then ErrDeferred", r, err)
+	}
+	close(w.resume)
+	mustDo(t, <-done)
+	mustDo(t, second(RestoreTar(ctx, strings.NewReader(w.text.String()), "/data/restored", crashOptions(d.Process()), RestoreOptions{})))
+	mustDo(t, collectAll(s, mustLook(t, s)))
+}
+
+type stalledWriter struct {
+	text            strings.Builder
+	started, resume chan struct{}
+}
+
+func (w *stalledWriter) Write(p []byte) (int, error) {
+	if w.text.Len() == 0 {
+		w.started <- struct{}{}
+	}
+	<-w.resume
+	return w.text.Write(p)
+}
+
+// objectFilePaths returns the paths of all object files with the given name.
+func objectFilePaths(t *testing.T, d *crashtest.Disk, file string) (paths []string) {
+	for _, name := range objectNames(t, d.Process(), crashDir) {
+		if path := inCrash(filepath.Join(disk.ObjectsDir, name, file)); d.Exists(path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+func TestRepackKeepsDamagedObject(t *testing.T) {
+	d, s, _ := collectScene(t, withSparseObject)
+	path := objectFilePaths(t, d, disk.PayloadFile)[0]
+	d.WriteRaw(path, []byte(strings.Replace(string(d.ReadRaw(path)), "m002", "oops", 1)))
+	r, err := s.Collect(t.Context(), CollectOptions{})
+	if err != nil || r.Repacked != 0 || r.kept(KeptDamaged) != 1 || !slices.Equal(objectFilePaths(t, d, disk.PayloadFile), []string{path}) {
+		t.Errorf("Collect = %+v, %v; want the object kept and not copied", r, err)
+	}
+}
+
+func TestCollectStopsAtDamagedSegment(t *testing.T) {
+	d, s, w := collectScene(t, withGarbage)
+	mustEnqueue(t, s, "other", smalls(20)...)
+	for _, path := range objectFilePaths(t, d, disk.IndexFile) {
+		d.WriteRaw(path, []byte("damaged"))
+	}
+	w.Arm(crashtest.Plan{})
+	if r, err := s.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrCorrupt) || len(removals(w)) > 0 {
+		t.Errorf("Collect = %+v, %v; want ErrCorrupt and nothing deleted", r, err)
+	}
+}
+
+func TestCollectFinishesRemoval(t *testing.T) {
+	f := newFullStore(t, Options{})
+	mustEnqueue(t, f.Store, "bulk", smalls(1200)...)
+	commits := 0
+	f.w.Arm(crashtest.FailMatching(func(op fsguard.Op, _ string) bool {
+		if op == fsguard.OpRename {
+			commits++
+		}
+		return op == fsguard.OpRename && commits > 1
+	}, syscall.EIO, 0))
+	_, _ = f.DeleteQueue(t.Context(), "bulk") // commits only its first step
+	f.w.Arm(crashtest.Plan{})
+	f.disk.SetFree(0)
+	if r, err := f.Collect(t.Context(), CollectOptions{}); err != nil || commits < 2 || r.LiveBytes > 16<<10 {
+		t.Errorf("Collect = %+v, %v after %d commits; want the queue's space freed", r, err, commits)
+	}
+}
+
+func TestDrainAndCollectOnAFullDisk(t *testing.T) {
+	alone(t)
+	d := crashtest.NewDisk()
+	d.MkdirAll("/data")
+	s, err := Create(t.Context(), crashDir, &Options{fs: d.Process(), holders: &holderSet{}})
+	mustDo(t, err)
+	defer s.Close()
+	// The whole reserve would hold the tombstones of so few messages.
+	shrink := true
+	drainInRandomOrder(t, s, 3000, 100, func() {
+		for _, name := range disk.ReserveNames {
+			if shrink {
+				d.WriteRaw(inCrash(name), make([]byte, 200<<10))
+			}
+		}
+		shrink = false
+		d.SetFree(0)
+	})
+}
+
+// drainInRandomOrder enqueues n keyed messages and acks them in random order,
+// collecting whenever a call returns ErrFull. Before each call, exhaust takes all
+// free space, including what Collect has freed.
+func drainInRandomOrder(t *testing.T, s *Store, n, batch int, exhaust func()) {
+	ctx, random := t.Context(), rand.New(rand.NewPCG(1, 2))
+	messages := padded(n, 200)
+	for i := range messages {
+		messages[i].Key = fmt.Sprintf("%x", random.Uint64())
+	}
+	for chunk := range slices.Chunk(messages, 1000) {
+		mustEnqueue(t, s, "mail", chunk...)
+	}
+	var acks []queue.Change
+	claim := func() error {
+		c, err := s.Claim(ctx, "mail", queue.ClaimOptions{Max: batch, Lease: queue.NoDeadline})
+		for _, d := range c.Deliveries {
+			acks = append(acks, queue.AckChange{Receipt: d.Receipt})
+		}
+		return err
+	}
+	collect := func() CollectReport {
+		r, err := s.Collect(ctx, CollectOptions{})
+		mustDo(t, err)
+		t.Logf("%d bytes live, %d freed, %d repacked, %d compactions, out of space %v, longest hold %v",
+			r.LiveBytes, r.FreedBytes, r.Repacked, r.Compactions, r.OutOfSpace, r.LongestHold)
+		return r
+	}
+	for len(acks) < n*4/5 { // the rest is claimed on the full disk
+		mustDo(t, claim())
+	}
+	collect() // leave no garbage that would be free to delete
+	refusals := 0
+	do := func(call func() error) {
+		exhaust()
+		err := call()
+		if errors.Is(err, queue.ErrFull) {
+			refusals++
+			collect()
+			exhaust()
+			err = call()
+		}
+		mustDo(t, err)
+	}
+	for do(claim); len(acks) > 0; do(claim) {
+		random.Shuffle(len(acks), func(i, j int) { acks[i], acks[j] = acks[j], acks[i] })
+		do(func() error { return second(s.Update(ctx, acks[:batch]...)) })
+		acks = acks[batch:]
+	}
+	r := collect()
+	status, err := s.Status(ctx, queue.StatusOptions{})
+	if err != nil || status.Queues["mail"].Counters.Completed != uint64(n) || r.LiveBytes+r.ReclaimableBytes > 1<<20 || refusals == 0 {
+		t.Errorf("after %d refusals: %+v, %+v, %v; want an empty store", refusals, r, status, err)
+	}
+	mustBeClean(t, s, 0, 0)
+}
