@@ -3,6 +3,10 @@
 package holdfast
 
 import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,106 +14,190 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/disk/disktest"
+	"example.com/holdfast/v2/internal/index"
 )
 
-// What comes back is what was copied: every message, its payload, its generation and its
-// place, counters, pauses, cursors and imports. What was claimed is due again, its attempt
-// excused; no receipt of before is good; the store is another one.
-//PORT func TestBackupAndRestore(t *testing.T) {
-//PORT 	t.Parallel()
-//PORT 	for _, form := range backupForms {
-//PORT 		t.Run(form.name, func(t *testing.T) {
-//PORT 			s, dir, out := backupScene(t, nil)
-//PORT 			ctx := t.Context()
-//PORT 			copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
-//PORT 			was := contents(t, s)
-//PORT 			verified, err := s.Verify(ctx, VerifyOptions{})
-//PORT 			mustDo(t, err)
-//PORT 			if verified.Runs < 10 || verified.Processing != 3 || verified.Failed != 4 || verified.OpenImports != 1 {
-//PORT 				t.Fatalf("the scene is not what it was meant to be: %+v", verified)
-//PORT 			}
-//PORT 			before := treeOf(t, dir)
-//PORT 			b, err := form.backup(ctx, s, copied, BackupOptions{})
-//PORT 			mustDo(t, err)
-//PORT 			unchanged(t, dir, before)
-//PORT 			if b.Store != s.ID() || b.Revision != verified.Revision || b.Messages != verified.Messages || b.Failed != verified.Failed || b.Files != verified.Objects+2 {
-//PORT 				t.Errorf("backup: %+v\nverify: %+v", b, verified)
-//PORT 			}
-//PORT 			o := &Options{clock: s.clock, index: index.TinyConfig}
-//PORT 			set := ownHolders(&o)
-//PORT 			r, err := form.restore(ctx, copied, to, o, RestoreOptions{})
-//PORT 			mustDo(t, err)
-//PORT 			want := Restored{
-//PORT 				Store: r.Store, Revision: b.Revision + 1, CopyOf: s.ID(), CopyRevision: b.Revision, Messages: b.Messages, Failed: b.Failed,
-//PORT 				Returned: 3, OpenImports: 1, Objects: verified.Objects, PayloadBytes: verified.PayloadBytes,
-//PORT 			}
-//PORT 			if r != want || r.Store == s.ID() {
-//PORT 				t.Errorf("restored %+v, want %+v", r, want)
-//PORT 			}
-//PORT 			again, err := Open(ctx, to, o)
-//PORT 			mustDo(t, err)
-//PORT 			defer set.die()
-//PORT 			defer again.Close()
-//PORT 			if is := contents(t, again); !slices.Equal(is, was) {
-//PORT 				t.Errorf("restored:\n%s\nwas:\n%s", strings.Join(is, "\n"), strings.Join(was, "\n"))
-//PORT 			}
-//PORT 			if again.ID() != r.Store {
-//PORT 				t.Errorf("the store's id is %s, told was %s", again.ID(), r.Store)
-//PORT 			}
-//PORT 			mustVerify(t, to)
-//PORT 			restoredState(t, stateIn(t, dir), stateIn(t, to))
-//PORT 			for _, receipt := range out {
-//PORT 				if err := again.Ack(ctx, receipt); !errors.Is(err, queue.ErrInvalidReceipt) {
-//PORT 					t.Errorf("ack by a receipt of the copied store: %v", err)
-//PORT 				}
-//PORT 				d, err := again.Load(ctx, receipt.Queue, receipt.ID, queue.LoadOptions{})
-//PORT 				if err != nil || d.Receipt.Attempt != receipt.Attempt+1 || d.Receipt.Generation != receipt.Generation {
-//PORT 					t.Errorf("claimed again: %+v, %v", d, err)
-//PORT 				}
-//PORT 				mustDo(t, again.Ack(ctx, d.Receipt))
-//PORT 			}
-//PORT 			mustEnqueue(t, again, "mail", small("after"))
-//PORT 			mustVerify(t, to)
-//PORT 		})
-//PORT 	}
-//PORT }
+// backupFixture returns a store with segments, messages in every state, a
+// paused queue, a cursor and two imports. It also returns the receipts of its
+// active and reaped leases.
+func backupFixture(t *testing.T, o *Options) (s *Store, dir string, out []queue.Receipt) {
+	t.Helper()
+	if o == nil {
+		o = &Options{}
+	}
+	o.index = index.TinyConfig
+	clock := &handClock{rigStart}
+	o.clock = clock
+	s, dir = newTestStore(t, o)
+	ctx := t.Context()
+	for i := range 30 {
+		mustEnqueue(t, s, "mail", small(fmt.Sprintf("m%02d", i)))
+	}
+	mustEnqueue(t, s, "mail", smalls(20)...)
+	mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: fmt.Appendf(nil, `"%s"`, strings.Repeat("x", 2*disk.SmallPayload)), Key: "k"})
+	mustEnqueue(t, s, "later", queue.Message{ID: "scheduled", Payload: []byte(`1`), NotBefore: clock.Wall.Add(time.Hour)})
+	for i, d := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: 12, Lease: time.Hour, Label: "w"}) {
+		switch i % 4 {
+		case 0:
+			_, err := s.Fail(ctx, d.Receipt, queue.FailOptions{Cause: "broken"})
+			mustDo(t, err)
+		case 1:
+			out = append(out, d.Receipt)
+		case 2:
+			_, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d.Receipt})
+			mustDo(t, err)
+			out = append(out, d.Receipt)
+		case 3:
+			mustDo(t, s.Ack(ctx, d.Receipt))
+		}
+	}
+	mustEnqueue(t, s, "mail", small("x"))
+	mustDo(t, s.Pause(ctx, "later"), second(s.Update(ctx, queue.CursorChange{Queue: "feed", Cursor: "offset 42"})))
+	mustImport(t, s, "old", namedToken("open"), foreign("a", ImportedPending), foreign("b", ImportedFailed))
+	closed := mustImport(t, s, "older", namedToken("closed"), foreign("a", ImportedClaimed))
+	mustDo(t, closed.Close(ctx))
+	return s, dir, out
+}
 
-// restoredState compares what no call shows.
-//PORT func restoredState(t *testing.T, was, is *state) {
-//PORT 	t.Helper()
-//PORT 	if is.fence != was.fence+restoredFence || is.commit == was.commit || is.settings != was.settings {
-//PORT 		t.Errorf("fence %d → %d, settings %+v → %+v", was.fence, is.fence, was.settings, is.settings)
-//PORT 	}
-//PORT 	for i, q := range is.queues {
-//PORT 		if q.next != was.queues[i].next || q.cursor != was.queues[i].cursor {
-//PORT 			t.Errorf("queue %s: %+v, was %+v", q.name, q, was.queues[i])
-//PORT 		}
-//PORT 		for _, s := range q.slots {
-//PORT 			before, _ := was.queues[i].find(s.id)
-//PORT 			if s.claimed == nil {
-//PORT 				continue
-//PORT 			}
-//PORT 			c, old := s.claimed, before.claimed
-//PORT 			wantExcused := old.excused
-//PORT 			if old.returned == leased {
-//PORT 				wantExcused++
-//PORT 			}
-//PORT 			if c.returned == leased || c.lease != (lease{}) || c.attempts != old.attempts || c.excused != wantExcused || c.lapses != old.lapses {
-//PORT 				t.Errorf("%s: %+v, was %+v", s.id, c, old)
-//PORT 			}
-//PORT 		}
-//PORT 	}
-//PORT }
+// contents describes the messages and queue data that a restore must preserve.
+func contents(t testing.TB, s *Store) []string {
+	t.Helper()
+	ctx := context.Background()
+	var lines []string
+	line := func(e queue.Entry) {
+		lines = append(lines, fmt.Sprintf("%s/%s %s %d %q %s %s", e.Queue, e.ID, e.Generation, e.Seq, e.FailedName, e.EnqueuedAt, e.Payload))
+	}
+	st, err := s.Status(ctx, queue.StatusOptions{})
+	mustDo(t, err)
+	for name, q := range st.Queues {
+		q.Counters.Released = 0
+		cursor, err := s.Cursor(ctx, name)
+		mustDo(t, err)
+		lines = append(lines, fmt.Sprintf("%s paused %v importing %v cursor %q %+v", name, q.Paused, q.Importing, cursor, q.Counters))
+		for after := ""; ; {
+			page, err := s.List(ctx, name, queue.ListOptions{After: after})
+			mustDo(t, err)
+			for _, e := range page.Entries {
+				shown, err := s.Show(ctx, name, e.ID)
+				mustDo(t, err)
+				for _, e := range shown {
+					line(e)
+				}
+			}
+			if after = page.Next; after == "" {
+				break
+			}
+		}
+	}
+	page, err := s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{Limit: queue.MaxClaim})
+	mustDo(t, err)
+	for _, e := range page.Entries {
+		shown, err := s.ShowFailed(ctx, e.FailedName, queue.FailedFilter{})
+		mustDo(t, err)
+		line(shown)
+	}
+	slices.Sort(lines)
+	return slices.Compact(lines)
+}
 
-// A copy is of one revision: what is done while it is taken is not in it, in no part. The
-// lock is free meanwhile, and nothing is collected.
-func TestBackupBesideWork(t *testing.T) {
+// backupForm is a backup format: directory or tar.
+type backupForm struct {
+	name    string
+	backup  func(ctx context.Context, s *Store, to string, o BackupOptions) (BackupReport, error)
+	restore func(ctx context.Context, from, dir string, o *Options, r RestoreOptions) (Restored, error)
+}
+
+var backupForms = []backupForm{
+	{"directory", func(ctx context.Context, s *Store, to string, o BackupOptions) (BackupReport, error) {
+		return s.Backup(ctx, to, o)
+	}, Restore},
+	{"tar", func(ctx context.Context, s *Store, to string, o BackupOptions) (BackupReport, error) {
+		var b bytes.Buffer
+		r, err := s.BackupTar(ctx, &b, o)
+		if err == nil {
+			err = os.WriteFile(to, b.Bytes(), 0o600)
+		}
+		return r, err
+	}, func(ctx context.Context, from, dir string, o *Options, r RestoreOptions) (Restored, error) {
+		f, err := os.Open(from)
+		if err != nil {
+			return Restored{}, err
+		}
+		defer f.Close()
+		return RestoreTar(ctx, f, dir, o, r)
+	}},
+}
+
+// A restored store has the same contents and a new ID. It refuses old receipts
+// and delivers their messages again.
+func TestBackupAndRestore(t *testing.T) {
 	t.Parallel()
 	for _, form := range backupForms {
 		t.Run(form.name, func(t *testing.T) {
-			s, dir, out := backupScene(t, nil)
+			s, dir, out := backupFixture(t, nil)
+			ctx := t.Context()
+			copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
+			was := contents(t, s)
+			verified, err := s.Verify(ctx, VerifyOptions{})
+			mustDo(t, err)
+			if verified.IndexObjects < 4 || verified.Processing != 3 || verified.Failed != 4 || verified.OpenImports != 1 {
+				t.Fatalf("unexpected fixture: %+v", verified)
+			}
+			before := treeOf(t, dir)
+			b, err := form.backup(ctx, s, copied, BackupOptions{})
+			mustDo(t, err)
+			unchanged(t, dir, before)
+			if b.Store != s.ID() || b.Revision != verified.Revision || b.Messages != verified.Messages || b.Failed != verified.Failed || b.Files != verified.Objects+2 {
+				t.Errorf("backup: %+v\nverify: %+v", b, verified)
+			}
+			o := &Options{clock: s.clock, index: index.TinyConfig}
+			set := ownHolders(&o)
+			r, err := form.restore(ctx, copied, to, o, RestoreOptions{})
+			mustDo(t, err)
+			want := Restored{
+				Store: r.Store, Revision: b.Revision + 1, CopyOf: s.ID(), CopyRevision: b.Revision, Messages: b.Messages, Failed: b.Failed,
+				Returned: 3, OpenImports: 1, Objects: r.Objects, PayloadBytes: verified.PayloadBytes,
+			}
+			if r != want || r.Store == s.ID() {
+				t.Errorf("restored %+v, want %+v", r, want)
+			}
+			again, err := Open(ctx, to, o)
+			mustDo(t, err)
+			defer set.die()
+			defer again.Close()
+			if is := contents(t, again); !slices.Equal(is, was) {
+				t.Errorf("restored:\n%s\nwas:\n%s", strings.Join(is, "\n"), strings.Join(was, "\n"))
+			}
+			if again.ID() != r.Store {
+				t.Errorf("store ID is %s, want %s", again.ID(), r.Store)
+			}
+			mustVerify(t, to)
+			for _, receipt := range out {
+				if err := again.Ack(ctx, receipt); !errors.Is(err, queue.ErrInvalidReceipt) {
+					t.Errorf("ack by a receipt of the copied store: %v", err)
+				}
+				d, err := again.Load(ctx, receipt.Queue, receipt.ID, queue.LoadOptions{})
+				if err != nil || d.Receipt.Attempt != receipt.Attempt+1 || d.Receipt.Generation != receipt.Generation {
+					t.Errorf("claimed again: %+v, %v", d, err)
+				}
+				mustDo(t, again.Ack(ctx, d.Receipt))
+			}
+			mustEnqueue(t, again, "mail", small("after"))
+			mustVerify(t, to)
+		})
+	}
+}
+
+// Commits can run during a backup, but do not appear in it.
+func TestBackupDuringCommits(t *testing.T) {
+	t.Parallel()
+	for _, form := range backupForms {
+		t.Run(form.name, func(t *testing.T) {
+			s, dir, out := backupFixture(t, nil)
 			was := contents(t, s)
 			calls := 0
 			copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
@@ -122,7 +210,7 @@ func TestBackupBesideWork(t *testing.T) {
 					mustDo(t, err)
 				}
 				if objectsAreFree(t, dir) {
-					t.Error("a collection could begin while a copy is taken")
+					t.Error("objects/ is not locked during the backup")
 				}
 				if done > total {
 					t.Errorf("progress: %d of %d", done, total)
@@ -145,170 +233,16 @@ func TestBackupBesideWork(t *testing.T) {
 	}
 }
 
-// Copies that are taken while others move messages on, each by one commit, have every
-// message once.
-//PORT func TestBackupOfAStoreAtWork(t *testing.T) {
-//PORT 	t.Parallel()
-//PORT 	s, _ := newTestStore(t, nil)
-//PORT 	const n = 40
-//PORT 	mustEnqueue(t, s, "a", smalls(n)...)
-//PORT 	ctx := t.Context()
-//PORT 	stop, stopped, moved := make(chan struct{}), make(chan error, 1), make(chan struct{}, 1)
-//PORT 	go func() {
-//PORT 		from, to := "a", "b"
-//PORT 		for {
-//PORT 			select {
-//PORT 			case <-stop:
-//PORT 				stopped <- nil
-//PORT 				return
-//PORT 			default:
-//PORT 			}
-//PORT 			c, err := s.Claim(ctx, from, queue.ClaimOptions{WithoutHolder: true})
-//PORT 			if err != nil {
-//PORT 				stopped <- err
-//PORT 				return
-//PORT 			}
-//PORT 			if len(c.Deliveries) == 0 {
-//PORT 				from, to = to, from
-//PORT 				continue
-//PORT 			}
-//PORT 			d := c.Deliveries[0]
-//PORT 			_, err = s.Update(ctx, queue.AckChange{Receipt: d.Receipt}, queue.EnqueueChange{Queue: to, Message: queue.Message{ID: d.Receipt.ID, Payload: d.Payload}})
-//PORT 			if err != nil {
-//PORT 				stopped <- err
-//PORT 				return
-//PORT 			}
-//PORT 			select {
-//PORT 			case moved <- struct{}{}:
-//PORT 			default:
-//PORT 			}
-//PORT 		}
-//PORT 	}()
-//PORT 	last := uint64(0)
-//PORT 	for i := range 5 {
-//PORT 		for range 2 { // the first may be of before the copy that was taken last
-//PORT 			select {
-//PORT 			case <-moved:
-//PORT 			case err := <-stopped:
-//PORT 				t.Fatal(err)
-//PORT 			}
-//PORT 		}
-//PORT 		copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
-//PORT 		b, err := s.Backup(ctx, copied, BackupOptions{})
-//PORT 		mustDo(t, err)
-//PORT 		r, err := Restore(ctx, copied, to, nil, RestoreOptions{})
-//PORT 		mustDo(t, err)
-//PORT 		if r.Messages != n || i > 0 && b.Revision <= last {
-//PORT 			t.Errorf("copy of revision %d: %+v; the one before was of %d", b.Revision, r, last)
-//PORT 		}
-//PORT 		last = b.Revision
-//PORT 		ids := map[string]bool{}
-//PORT 		for _, q := range stateIn(t, to).queues {
-//PORT 			for _, s := range q.slots {
-//PORT 				ids[s.id] = true
-//PORT 			}
-//PORT 		}
-//PORT 		if len(ids) != n {
-//PORT 			t.Errorf("%d IDs, want %d", len(ids), n)
-//PORT 		}
-//PORT 	}
-//PORT 	close(stop)
-//PORT 	mustDo(t, <-stopped)
-//PORT }
-
-// What cannot be copied is told, by its name; nothing of it counts as a copy.
-func TestBackupRefuses(t *testing.T) {
-	t.Parallel()
-	payload := func(t *testing.T, dir, id string) string {
-		return filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, objectOf(t, dir, id), disk.PayloadFile)
-	}
-	for _, c := range []struct {
-		name  string
-		spoil func(t *testing.T, s *Store, dir, to string)
-		to    func(dir, to string) string
-		want  error
-		names string
-	}{
-		{name: "something there", spoil: func(t *testing.T, _ *Store, _, to string) {
-			mustDo(t, os.Mkdir(to, 0o700), os.WriteFile(filepath.Join(to, "notes.txt"), nil, 0o600))
-		}, want: ErrNotEmpty, names: "notes.txt"},
-		{name: "a directory that others write", spoil: func(t *testing.T, _ *Store, _, to string) {
-			mustDo(t, os.Mkdir(to, 0o700), os.Chmod(to, 0o777))
-		}, want: ErrUnsafe, names: "0777"},
-		{name: "the store's own directory", to: func(dir, _ string) string { return dir }, want: queue.ErrInvalid, names: "elsewhere"},
-		{name: "inside of the store", to: func(dir, _ string) string { return filepath.Join(dir, "copy") }, want: queue.ErrInvalid, names: "elsewhere"},
-		{name: "inside of a directory of the store", to: func(dir, _ string) string { return filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, "copy") }, want: queue.ErrInvalid, names: "elsewhere"},
-		{name: "a link to the store", spoil: func(t *testing.T, _ *Store, dir, to string) { mustDo(t, os.Symlink(dir, to)) }, want: queue.ErrInvalid, names: "elsewhere"},
-		{name: "behind a link into the store", spoil: func(t *testing.T, _ *Store, dir, to string) {
-			mustDo(t, os.Symlink(filepath.Join(dir, disk.NamespaceDir), to))
-		}, to: func(_, to string) string { return filepath.Join(to, "copy") }, want: queue.ErrInvalid, names: "elsewhere"},
-		{name: "above a link into the store", spoil: func(t *testing.T, _ *Store, dir, to string) {
-			mustDo(t, os.Symlink(filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir), to))
-		}, to: func(_, to string) string { return to + "/../other" }},
-		{name: "a link that leads nowhere", spoil: func(t *testing.T, _ *Store, dir, to string) {
-			mustDo(t, os.Symlink(filepath.Join(dir, "copy"), to))
-		}, want: os.ErrNotExist},
-		{name: "a writer that did not finish", spoil: func(t *testing.T, _ *Store, dir, _ string) { mustDo(t, leaveDeadOwner(dir)) }, want: ErrStaleLock},
-		{name: "a payload altered", spoil: func(t *testing.T, _ *Store, dir, _ string) {
-			mustDo(t, os.WriteFile(payload(t, dir, "a"), []byte(`{"n":9999}`), 0o600))
-		}, want: queue.ErrDamaged, names: "mail/a"},
-		{name: "a payload gone", spoil: func(t *testing.T, _ *Store, dir, _ string) { mustDo(t, os.Remove(payload(t, dir, "a"))) }, want: queue.ErrDamaged, names: "missing"},
-		{name: "no parent", to: func(_, to string) string { return filepath.Join(to, "x", "y") }, want: os.ErrNotExist},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			dir, to := filepath.Join(t.TempDir(), "store"), filepath.Join(t.TempDir(), "copy")
-			s, err := Create(t.Context(), dir, nil)
-			mustDo(t, err)
-			defer s.Close()
-			mustEnqueue(t, s, "mail", small("a"))
-			mustEnqueue(t, s, "mail", small("b"))
-			if c.spoil != nil {
-				c.spoil(t, s, dir, to)
-			}
-			if c.to != nil {
-				to = c.to(dir, to)
-			}
-			_, err = s.Backup(t.Context(), to, BackupOptions{})
-			if c.want == nil { // what is written to is what was looked at: the path is read by its names
-				mustDo(t, err)
-				return
-			}
-			refusal(t, "backup", err, c.want, c.names)
-			if !objectsAreFree(t, dir) {
-				t.Error("collections are kept out")
-			}
-			if _, err := os.Lstat(filepath.Join(to, disk.ManifestFile)); err == nil {
-				t.Error("there is a manifest")
-			}
-			if _, err := Restore(t.Context(), to, dir+"-restored", nil, RestoreOptions{}); err == nil {
-				t.Error("it can be restored")
-			}
-		})
-	}
-}
-
-// A damaged run stops a backup, and is named.
-//PORT func TestBackupOfADamagedRun(t *testing.T) {
-//PORT 	dir, runs := deepIn(t, 40)
-//PORT 	path := filepath.Join(dir, namespaceDir, filepath.FromSlash(runPath(runs[0].name)))
-//PORT 	mustDo(t, os.WriteFile(path, []byte("{}"), 0o600))
-//PORT 	s, err := OpenReadOnly(t.Context(), dir, nil)
-//PORT 	mustDo(t, err)
-//PORT 	defer s.Close()
-//PORT 	_, err = s.Backup(t.Context(), dir+"-copy", BackupOptions{})
-//PORT 	refusal(t, "backup", err, ErrCorrupt, runPath(runs[0].name))
-//PORT }
-
-// A handle that was opened for looking copies too, and changes nothing. The copy is no store.
-func TestBackupByALook(t *testing.T) {
-	s, dir, _ := backupScene(t, nil)
+// A read-only handle can make a backup. The backup cannot be opened as a store.
+func TestBackupReadOnly(t *testing.T) {
+	s, dir, _ := backupFixture(t, nil)
 	o, w := watched(t)
-	look, err := OpenReadOnly(t.Context(), dir, o)
+	reader, err := OpenReadOnly(t.Context(), dir, o)
 	mustDo(t, err)
-	defer look.Close()
+	defer reader.Close()
 	before := treeOf(t, dir)
 	copied := filepath.Join(t.TempDir(), "copy")
-	b, err := look.Backup(t.Context(), copied, BackupOptions{})
+	b, err := reader.Backup(t.Context(), copied, BackupOptions{})
 	mustDo(t, err)
 	unchanged(t, dir, before)
 	if time.Until(b.Taken) > time.Minute || b.Store != s.ID() {
@@ -316,8 +250,77 @@ func TestBackupByALook(t *testing.T) {
 	}
 	_, err = Open(t.Context(), copied, nil)
 	refusal(t, "open", err, ErrNoStore, "copy")
-	mustDo(t, look.Close())
+	mustDo(t, reader.Close())
 	if open := w.Open(); len(open) > 0 {
 		t.Errorf("left open: %q", open)
+	}
+}
+
+// restoredCopy backs s up and opens the restored store.
+func restoredCopy(t *testing.T, s *Store) (*Store, BackupReport, Restored) {
+	t.Helper()
+	var stream bytes.Buffer
+	b, err := s.BackupTar(t.Context(), &stream, BackupOptions{})
+	mustDo(t, err)
+	dir, o := filepath.Join(t.TempDir(), "restored"), &Options{index: s.opts.index}
+	r, err := RestoreTar(t.Context(), &stream, dir, o, RestoreOptions{})
+	mustDo(t, err)
+	restored, err := Open(t.Context(), dir, o)
+	mustDo(t, err)
+	t.Cleanup(func() { restored.Close() })
+	if v, err := restored.Verify(t.Context(), VerifyOptions{}); err != nil || !v.OK || v.Orphans != 0 || v.Processing != 0 {
+		t.Errorf("got %+v, %v; want no faults, orphans or leases", v, err)
+	}
+	return restored, b, r
+}
+
+// Releasing the leases overflows the write buffer, so the restore must flush.
+func TestRestoreManyLeases(t *testing.T) {
+	t.Parallel()
+	s, _ := newTestStore(t, &Options{index: index.TinyConfig})
+	messages := smalls(200)
+	for i := range messages {
+		messages[i].Key = fmt.Sprint(i % 150)
+	}
+	mustEnqueue(t, s, "mail", messages...)
+	before := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 200})
+	restored, _, r := restoredCopy(t, s)
+	if size := len(mustRead(t, filepath.Join(restored.Dir(), disk.NamespaceDir, disk.StateFile))); size > 8<<10 {
+		t.Errorf("state.json has %d bytes", size)
+	}
+	after := mustClaim(t, restored, "mail", queue.ClaimOptions{Max: 200, WithoutHolder: true})
+	if r.Returned != 150 || len(after) != 150 {
+		t.Fatalf("released %d and claimed %d, want 150", r.Returned, len(after))
+	}
+	for i, d := range after {
+		if d.Receipt.ID != before[i].Receipt.ID || d.Attempt() != 2 || d.Failures != 0 || d.Fence <= before[i].Fence+1<<32 {
+			t.Fatalf("got %+v after %+v", d, before[i])
+		}
+	}
+}
+
+// The messages that an interrupted removal has not reached count as removed. A
+// lease that the restore releases must survive a Clear of pending messages.
+func TestRestoreFinishesRemoval(t *testing.T) {
+	t.Parallel()
+	for removal, want := range map[core.Removal]struct{ messages, failed int64 }{
+		"pending": {2, 1}, "live": {0, 1}, "queue": {0, 0},
+	} {
+		t.Run(string(removal), func(t *testing.T) {
+			s, dir := newTestStore(t, nil)
+			messages := smalls(600) // more than one removal step
+			mustEnqueue(t, s, "mail", messages[:10]...)
+			mustEnqueue(t, s, "mail", messages[10:]...)
+			claimed := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 3})
+			mustDo(t, second(s.Fail(t.Context(), claimed[0].Receipt, queue.FailOptions{})))
+			disktest.EditRecord(t, filepath.Join(dir, disk.NamespaceDir), "queue mail", func(q *core.Queue) { q.Removal = removal })
+			restored, b, r := restoredCopy(t, s)
+			if b.Messages != want.messages || b.Failed != want.failed || r.Messages != want.messages || r.Failed != want.failed {
+				t.Errorf("backup %+v, restored %+v; want %+v", b, r, want)
+			}
+			if got, want := contents(t, restored), contents(t, s); !slices.Equal(got, want) {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// The scenarios of imports. Each step opens the import first, as a process does that
-// goes on with one; where that is there already it makes no commit.
+// Each step first opens the import, as a resuming process would. Opening an
+// existing import makes no commit.
 
 func importStep(f func(ctx context.Context, i *Import) error) crashStep {
 	return func(ctx context.Context, s *Store, _ receipts) error {
@@ -27,25 +27,24 @@ func importStep(f func(ctx context.Context, i *Import) error) crashStep {
 	}
 }
 
-// adding is a step that brings some messages, of which so many are new.
+// adding returns a step that adds ms and expects n of them to be new.
 func adding(n int, ms ...Imported) crashStep {
 	return importStep(func(ctx context.Context, i *Import) error {
 		got, err := i.Add(ctx, ms...)
-		if err == nil && got != n && got != 0 { // 0: an uncertain try had happened
+		if err == nil && got != n && got != 0 { // 0 if an uncertain attempt did commit
 			return fmt.Errorf("added %d, want %d", got, n)
 		}
 		return err
 	})
 }
 
-// What a v1 directory may hold: two claims, one with a newer message of its ID, a message
-// that waits, and a failed one.
+// These messages cover every state, and an ID that is both claimed and pending.
 var (
 	importFirst  = []Imported{foreign("x", ImportedClaimed), foreign("y", ImportedClaimed), foreign("x", ImportedPending)}
 	importSecond = []Imported{foreign("f", ImportedFailed), foreign("z", ImportedPending)}
 )
 
-// withImport is withClaims with an import open that has brought its first messages.
+// withImport extends withClaims with an open import that holds importFirst.
 func withImport(t testing.TB, d *crashtest.Disk, s *Store) {
 	withClaims(t, d, s)
 	mustImport(t, s, "mail", namedToken("import"), importFirst...)
@@ -67,7 +66,7 @@ var importScenarios = []crashScenario{
 	}},
 }
 
-// importAll is what an importer does, from the beginning: it is run as often as it takes.
+// importAll runs a whole import. It reports whether that was already closed.
 func importAll(ctx context.Context, s *Store) (closed bool, err error) {
 	i, err := s.OpenImport(ctx, "mail", ImportToken(namedToken("import")))
 	if err != nil || i.Closed() {
@@ -81,8 +80,8 @@ func importAll(ctx context.Context, s *Store) (closed bool, err error) {
 	return false, i.Close(ctx)
 }
 
-// An import that is cut off anywhere and run again from its beginning comes to the same
-// end: nothing is lost, nothing comes twice, and what has gone since does not come back.
+// Repeating an interrupted import neither loses nor duplicates messages, and
+// does not bring back those that were cleared after it closed.
 func TestCrashImportRunAgain(t *testing.T) {
 	c := crashScenario{}
 	d := crashtest.NewDisk()
@@ -96,7 +95,7 @@ func TestCrashImportRunAgain(t *testing.T) {
 	cleared := mustLook(t, s)
 	mustDo(t, s.Close())
 	if imported == cleared {
-		t.Fatal("what went cannot be seen")
+		t.Fatal("Clear had no visible effect")
 	}
 
 	run := func(fs fsguard.FS, j *crashtest.Journal) {

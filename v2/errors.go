@@ -94,25 +94,6 @@ var (
 // to [ErrCorrupt], or to [ErrVersion] for a file of another version.
 type CorruptError = disk.CorruptError
 
-// A BackupError tells which file of a copy is not as it must be. It unwraps to
-// [ErrBackup], and to what was found there if that is an error too.
-type BackupError struct {
-	Entry  string // as it is named in the copy
-	Reason string
-	Err    error // nil: the reason says it all
-}
-
-func (e *BackupError) Error() string {
-	return fmt.Sprintf("%.256q in the copy: %s", e.Entry, e.Reason)
-}
-
-func (e *BackupError) Unwrap() []error {
-	if e.Err == nil {
-		return []error{ErrBackup}
-	}
-	return []error{ErrBackup, e.Err}
-}
-
 // StaleLockError reports that the lock's last owner did not finish. Its field
 // Owner is that process's record. It unwraps to [ErrStaleLock].
 type StaleLockError = disk.StaleLockError

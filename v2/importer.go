@@ -15,36 +15,35 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// An ImportToken names one import, for as long as the store remembers it. Its text is 26
-// characters of a-z and 2-7. The importer keeps it where it will find it again: only
-// under the same token does it go on with what it began.
+// ImportToken identifies an import. Its text is 26 characters of a-z and 2-7.
+// Save it before you open the import: resuming requires the same token.
 type ImportToken [16]byte
 
-// NewImportToken makes one from the system's randomness.
+// NewImportToken returns a random token.
 func NewImportToken() (t ImportToken) {
-	_, _ = rand.Read(t[:]) // ends the program rather than fail
+	_, _ = rand.Read(t[:]) // never returns an error
 	return t
 }
 
-// ParseImportToken reads what [ImportToken.String] writes; anything else is
+// ParseImportToken parses the result of [ImportToken.String]. Any other text is
 // queue.ErrInvalid.
 func ParseImportToken(s string) (ImportToken, error) {
 	t, ok := disk.ParseToken(s)
 	if !ok || t.IsZero() {
-		return ImportToken{}, fmt.Errorf("%q is no import token: %w", s, queue.ErrInvalid)
+		return ImportToken{}, fmt.Errorf("%q is not an import token: %w", s, queue.ErrInvalid)
 	}
 	return ImportToken(t), nil
 }
 
 func (t ImportToken) String() string { return disk.Token(t).String() }
 
-// An ImportedState is where a message stood in the store that it comes from.
+// ImportedState is the state that a message had in its original store.
 type ImportedState int
 
 const (
-	ImportedPending ImportedState = iota // it becomes pending
-	ImportedClaimed                      // it is delivered again: it becomes a message that was claimed once and released
-	ImportedFailed                       // it becomes a failed message of one attempt
+	ImportedPending ImportedState = iota // becomes pending
+	ImportedClaimed                      // becomes pending, as if claimed once and released
+	ImportedFailed                       // becomes failed, with one attempt
 )
 
 var importedStates = [...]queue.State{ImportedPending: queue.Ready, ImportedClaimed: queue.Processing, ImportedFailed: queue.Failed}
@@ -61,37 +60,36 @@ func (x ImportedState) String() string {
 	return fmt.Sprintf("ImportedState(%d)", int(x))
 }
 
-// An Imported is one message that an import brings. An ID may come in each state once: a
-// claimed one and a pending one are two messages, of which the claimed one is delivered
-// first.
+// Imported is a message to import. An ID may appear once per state. If it is
+// both claimed and pending, the claimed message is delivered first.
 type Imported struct {
-	// ID names the message, and a failed one among the failed messages; see
-	// [queue.CheckID]. It must be given: by it a repeated Add knows what has come.
+	// ID is required, because Add uses it to recognize repeats. It also becomes
+	// the name of a failed message. See [queue.CheckID].
 	ID string
 
-	Payload []byte // one JSON value, admitted and kept as by Enqueue
+	Payload []byte // one JSON value, validated as by Enqueue
 	State   ImportedState
 
-	// Time is kept, to the millisecond, as the time of the enqueue; of a failed message
-	// as the time of the failure too. From 1970 to 9999. Zero: the time of the Add.
+	// Time becomes the enqueue time and, for a failed message, the failure
+	// time. It is truncated to milliseconds and must be in the years 1970 to
+	// 9999. Zero: the time of the Add.
 	Time time.Time
 }
 
-// An ImportInfo is what the store remembers of an import.
+// ImportInfo describes an open or closed import.
 type ImportInfo struct {
 	Token  ImportToken
 	Queue  string
 	Closed bool
 }
 
-// An Import brings foreign messages into one queue, over as many calls and processes as
-// it takes. From OpenImport until Close the queue refuses every other call that would
-// change it, with ErrImporting, and is not complete; so nobody sees half of what is to
-// come, and nobody can have claimed what is taken back.
+// Import adds messages from another store to one queue, and may span many calls
+// and processes. Until Close, every other change to the queue fails with
+// ErrImporting and the queue does not count as complete. No worker can
+// therefore claim a message that Abandon would remove.
 //
-// All methods are safe for concurrent use. Each may be called again after any error,
-// queue.ErrUncertain and the death of the process included: what has happened does not
-// happen twice.
+// All methods are idempotent and safe for concurrent use. Repeat a call after a
+// crash or any error, including queue.ErrUncertain.
 type Import struct {
 	s      *Store
 	queue  string
@@ -99,20 +97,19 @@ type Import struct {
 	closed atomic.Bool
 }
 
-// OpenImport opens an import into a queue, which is made if it is new, or goes on with
-// the one of this token. On nil that is durable. A token that the store has recorded as
-// closed gives an Import that is Closed, and nothing changes.
+// OpenImport starts or resumes the import t, and creates the queue if needed.
+// On nil the import is durably recorded. If it was already closed, nothing
+// changes and the result reports Closed.
 //
-// Refusals: ErrImporting, when another import into the queue is open;
-// queue.ErrInvalid, when the token is of an import into another queue;
-// queue.ErrFull, on a full disk. Other errors
-// are those of every call that changes the store.
+// Besides the errors of any commit, it returns ErrImporting if the queue has
+// another open import, queue.ErrInvalid if t belongs to another queue, and
+// queue.ErrFull if the disk is full.
 func (s *Store) OpenImport(ctx context.Context, queueName string, t ImportToken) (*Import, error) {
 	if err := queue.CheckQueue(queueName); err != nil {
 		return nil, err
 	}
 	if disk.Token(t).IsZero() {
-		return nil, fmt.Errorf("the zero import token: make one: %w", queue.ErrInvalid)
+		return nil, fmt.Errorf("the import token is zero; use NewImportToken: %w", queue.ErrInvalid)
 	}
 	i := &Import{s: s, queue: queueName, token: disk.Token(t)}
 	var closed bool
@@ -127,8 +124,7 @@ func (s *Store) OpenImport(ctx context.Context, queueName string, t ImportToken)
 	return i, nil
 }
 
-// Imports gives what the store remembers of imports, in the order of their tokens: those
-// that are open, and those that were closed.
+// Imports returns the open and closed imports, sorted by token.
 func (s *Store) Imports(ctx context.Context) ([]ImportInfo, error) {
 	var out []ImportInfo
 	err := s.look(ctx, func(v *view) error {
@@ -150,27 +146,27 @@ func (s *Store) Imports(ctx context.Context) ([]ImportInfo, error) {
 	return out, nil
 }
 
-// Token names the import.
+// Token returns the import's token.
 func (i *Import) Token() ImportToken { return ImportToken(i.token) }
 
-// Queue is where it brings its messages.
+// Queue returns the name of the destination queue.
 func (i *Import) Queue() string { return i.queue }
 
-// Closed reports whether the store had recorded the import as closed when it was opened
-// here, or Close has done so since: nothing is left to do.
+// Closed reports whether OpenImport found the import closed, or Close has
+// succeeded on i. It does not read the store.
 func (i *Import) Closed() bool { return i.closed.Load() }
 
-// Add brings messages, in order, in one commit; those that this import has brought
-// before, by ID and state, are skipped, and added counts the others. On nil all of them
-// are durable. It costs as many syncs as an EnqueueBatch of them.
+// Add imports messages in order, in one commit, and returns how many were new.
+// It skips those whose ID and state this import has already added. On nil all
+// of them are durable.
 //
-// A refusal is a *queue.BatchError, and then nothing has changed: queue.ErrInvalid…,
-// queue.ErrTooLarge; queue.ErrDuplicate, where something else than this import has
-// taken the ID's pending or claimed side; queue.ErrFailedExists, where the failed name is
-// taken so; queue.ErrFull. ErrNotImporting says that the import was closed or abandoned.
-// Other errors are those of Enqueue.
+// If any message is refused, nothing changes and the error is a
+// *queue.BatchError. Apart from invalid input, the reasons are
+// queue.ErrDuplicate and queue.ErrFailedExists, for a conflict with a message
+// from outside this import. Add returns ErrNotImporting after Close or Abandon.
+// Its other errors are those of Enqueue.
 func (i *Import) Add(ctx context.Context, messages ...Imported) (added int, err error) {
-	ms, sizes, err := i.s.admitImported(messages)
+	ms, sizes, err := i.s.validateImported(messages)
 	if err != nil || len(ms) == 0 {
 		return 0, err
 	}
@@ -187,9 +183,9 @@ func (i *Import) Add(ctx context.Context, messages ...Imported) (added int, err 
 	return added, nil
 }
 
-// admitImported checks everything about messages that does not depend on the state, and
-// gives what room their payloads take.
-func (s *Store) admitImported(messages []Imported) (ms []core.Imported, sizes []int, err error) {
+// validateImported makes the checks that need no state. It returns copies of
+// the messages and the sizes of their payloads.
+func (s *Store) validateImported(messages []Imported) (ms []core.Imported, sizes []int, err error) {
 	type side struct {
 		id    string
 		state ImportedState
@@ -200,7 +196,7 @@ func (s *Store) admitImported(messages []Imported) (ms []core.Imported, sizes []
 	for i, m := range messages {
 		err := s.checkImported(m)
 		if at := (side{m.ID, m.State}); err == nil && sides[at] {
-			err = fmt.Errorf("%s comes twice as %s: %w", m.ID, m.State, queue.ErrInvalid)
+			err = fmt.Errorf("%s appears twice as %s: %w", m.ID, m.State, queue.ErrInvalid)
 		} else {
 			sides[at] = true
 		}
@@ -222,10 +218,10 @@ func (s *Store) checkImported(m Imported) error {
 		return err
 	}
 	if m.State < ImportedPending || m.State > ImportedFailed {
-		return fmt.Errorf("%s: %v: %w", m.ID, m.State, queue.ErrInvalid)
+		return fmt.Errorf("%s: State is %v; use ImportedPending, ImportedClaimed or ImportedFailed: %w", m.ID, m.State, queue.ErrInvalid)
 	}
 	if millis := m.Time.UnixMilli(); !m.Time.IsZero() && (millis < 0 || millis > core.MaxMillis) {
-		return fmt.Errorf("%s: its time: from 1970 to 9999: %w", m.ID, queue.ErrInvalid)
+		return fmt.Errorf("%s: Time must be in the years 1970 to 9999: %w", m.ID, queue.ErrInvalid)
 	}
 	if err := queue.CheckPayload(m.Payload, s.opts.MaxPayloadBytes, s.opts.MaxPayloadDepth); err != nil {
 		return fmt.Errorf("%s: %w", m.ID, err)
@@ -233,10 +229,9 @@ func (s *Store) checkImported(m Imported) error {
 	return nil
 }
 
-// Close ends the import: its messages become like any other, and the queue takes every
-// call again. On nil that is durable, and the store remembers the token as closed; to
-// close a closed one changes nothing. Refusal: ErrNotImporting, when it was abandoned.
-// It works on a full disk.
+// Close finishes the import and makes its messages available. On nil that is
+// durable. It works on a full disk, and returns ErrNotImporting if the import
+// was abandoned.
 func (i *Import) Close(ctx context.Context) error {
 	err := core.Run(ctx, backend{i.s}, &core.Op{Kind: core.Settle, Apply: func(tx *core.Tx) error {
 		return tx.CloseImport(i.token.String())
@@ -247,10 +242,10 @@ func (i *Import) Close(ctx context.Context) error {
 	return err
 }
 
-// Abandon takes back everything that the import has brought, and forgets it: nobody can
-// have claimed any of it. The counters keep it, as cleared and purged. On nil that is
-// durable; to abandon what the store does not remember changes nothing. Refusal:
-// ErrNotImporting, when it was closed. It works on a full disk.
+// Abandon removes the import and its messages, which are counted as cleared or
+// purged. On nil that is durable. A large import takes several commits; if they
+// are interrupted, the next change to the queue finishes the removal. Abandon
+// works on a full disk, and returns ErrNotImporting if the import is closed.
 func (i *Import) Abandon(ctx context.Context) error {
 	var done bool
 	err := core.Run(ctx, backend{i.s}, &core.Op{Kind: core.Settle, Apply: func(tx *core.Tx) (err error) {

@@ -17,33 +17,33 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// A PayloadReader reads the payload of a claimed message from its beginning to its end,
-// piece by piece. It goes on whatever becomes of the message meanwhile: acked, superseded,
-// claimed by another, collected. It is used by one goroutine at a time.
+// PayloadReader streams the payload of a claimed message. It stays valid even
+// if the message is acked, replaced or collected. It is not safe for concurrent
+// use.
 type PayloadReader struct {
 	from io.ReaderAt
-	file io.Closer // nil: it is in memory
+	file io.Closer // nil for a payload in memory
 	ref  disk.Ref
 	name string
 	done int64
 	sum  uint32
-	err  error // sticks
+	err  error // returned by every later Read
 }
 
-// OpenPayload opens the payload that a receipt is for, for a handler that does not want a
-// large one in memory a second time, or hands it on. The receipt must be good: the errors
-// are those of Ack. Close the reader: it holds a descriptor, and the room of a payload that
-// was collected meanwhile.
+// OpenPayload opens the payload of a claimed message for streaming. It checks
+// the receipt as Ack does, and returns queue.ErrDamaged if the object is
+// missing. Close the reader to release its descriptor, which also keeps the
+// disk space of a collected payload allocated.
 func (s *Store) OpenPayload(ctx context.Context, r queue.Receipt) (*PayloadReader, error) {
 	var out *PayloadReader
 	drop := func() {
 		if out != nil {
-			_ = out.Close() // only opened
+			_ = out.Close() // read-only
 			out = nil
 		}
 	}
 	err := s.look(ctx, func(v *view) error {
-		drop() // of a commit that is tried anew
+		drop() // from an earlier attempt
 		return v.tx.View(func(tx *core.Tx) error {
 			m, err := tx.Claimed(r)
 			if err == nil {
@@ -59,7 +59,7 @@ func (s *Store) OpenPayload(ctx context.Context, r queue.Receipt) (*PayloadReade
 	return out, nil
 }
 
-// openPayload opens p: what is written over it later is another object.
+// openPayload opens p. Objects are immutable, so reading needs no lock.
 func (v *view) openPayload(name string, p *core.Payload) (*PayloadReader, error) {
 	r := disk.RefOf(p)
 	out := &PayloadReader{ref: *r, name: name}
@@ -73,18 +73,18 @@ func (v *view) openPayload(name string, p *core.Payload) (*PayloadReader, error)
 		return nil, out.damaged("its object is missing")
 	case errors.Is(err, fsguard.ErrSymlink), errors.Is(err, fsguard.ErrNotPlain):
 		return nil, out.damaged(err.Error())
-	case err != nil: // a second link of it is a backup's doing: the bytes are there
+	case err != nil: // includes a hard link, which leaves the payload intact
 		return nil, disk.AsUnsafe(err)
 	}
 	out.from, out.file = file, file
 	return out, nil
 }
 
-// Size is the payload's length in bytes.
+// Size returns the payload's length in bytes.
 func (p *PayloadReader) Size() int64 { return p.ref.Size }
 
-// Read is io.Reader's. The end is told, as io.EOF, only when all bytes were read and match
-// their checksum; else it answers queue.ErrDamaged, and what was read is not the payload.
+// Read implements io.Reader. It returns io.EOF only after the whole payload has
+// matched its checksum. If it returns queue.ErrDamaged, discard what was read.
 func (p *PayloadReader) Read(b []byte) (int, error) {
 	if p.err != nil || len(b) == 0 {
 		return 0, p.err
@@ -98,7 +98,7 @@ func (p *PayloadReader) Read(b []byte) (int, error) {
 	n, err := p.from.ReadAt(b[:min(int64(len(b)), p.ref.Size-p.done)], p.ref.Offset+p.done)
 	p.sum = crc32.Update(p.sum, disk.Castagnoli, b[:n])
 	switch p.done += int64(n); {
-	case n > 0: // an error comes again
+	case n > 0: // the next Read meets any error again
 	case errors.Is(err, io.EOF):
 		p.err = p.damaged(fmt.Sprintf("its object ends after %d of %d bytes", p.done, p.ref.Size))
 	case err != nil:
@@ -111,7 +111,7 @@ func (p *PayloadReader) damaged(why string) error {
 	return fmt.Errorf("%s: %s: %w", p.name, why, queue.ErrDamaged)
 }
 
-// Close gives the descriptor back. Reading afterwards answers fs.ErrClosed.
+// Close releases the descriptor. Later reads return fs.ErrClosed.
 func (p *PayloadReader) Close() error {
 	p.err = fs.ErrClosed
 	if p.file == nil {

@@ -18,9 +18,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// reading gives a store with a large message and a small one of a batch, claimed, and a
-// reader of each.
-func streamed(t *testing.T) (d *crashtest.Disk, s *Store, w *crashtest.Wrapper, held map[string]queue.Delivery) {
+// claimedPayloads returns a store with one large and two small claimed messages.
+func claimedPayloads(t *testing.T) (d *crashtest.Disk, s *Store, w *crashtest.Wrapper, held map[string]queue.Delivery) {
 	d, s, w = collectScene(t, func(t testing.TB, _ *crashtest.Disk, s *Store) {
 		mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: bigPayload}, small("a"), small("b"))
 	})
@@ -31,7 +30,7 @@ func streamed(t *testing.T) (d *crashtest.Disk, s *Store, w *crashtest.Wrapper, 
 	return d, s, w, held
 }
 
-// A payload is read whole whatever happens to the message around it.
+// An open reader is not affected by changes to its message.
 func TestOpenPayload(t *testing.T) {
 	for name, around := range map[string]func(s *Store, r queue.Receipt) error{
 		"nothing":    func(s *Store, r queue.Receipt) error { return nil },
@@ -40,7 +39,7 @@ func TestOpenPayload(t *testing.T) {
 		"released":   func(s *Store, r queue.Receipt) error { return s.Release(t.Context(), r, queue.ReleaseOptions{}) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, s, w, held := streamed(t)
+			_, s, w, held := claimedPayloads(t)
 			for _, id := range []string{"big", "a", "b"} {
 				p, err := s.OpenPayload(t.Context(), held[id].Receipt)
 				mustDo(t, err)
@@ -71,9 +70,9 @@ func TestOpenPayload(t *testing.T) {
 	}
 }
 
-// A receipt that is no longer good opens nothing; neither does one of another store.
+// OpenPayload refuses stale receipts and those of another store.
 func TestOpenPayloadRefuses(t *testing.T) {
-	_, s, _, held := streamed(t)
+	_, s, _, held := claimedPayloads(t)
 	mustDo(t, s.Ack(t.Context(), held["a"].Receipt), s.Release(t.Context(), held["b"].Receipt, queue.ReleaseOptions{}))
 	other := held["big"].Receipt
 	other.Store = disk.Token{1}.String()
@@ -87,7 +86,7 @@ func TestOpenPayloadRefuses(t *testing.T) {
 	}
 }
 
-// What is not the payload any more is told at the end at the latest, and never as its end.
+// A damaged payload ends in ErrDamaged, never in io.EOF.
 func TestOpenPayloadDamaged(t *testing.T) {
 	for name, c := range map[string]struct {
 		text []byte
@@ -98,7 +97,7 @@ func TestOpenPayloadDamaged(t *testing.T) {
 		"missing": {nil, "missing"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d, s, _, held := streamed(t)
+			d, s, _, held := claimedPayloads(t)
 			shown, err := s.Show(t.Context(), "mail", "big")
 			mustDo(t, err)
 			file := inCrash(disk.ObjectsDir + "/" + shown[0].Object + "/" + disk.PayloadFile)
@@ -120,9 +119,9 @@ func TestOpenPayloadDamaged(t *testing.T) {
 	}
 }
 
-// Trouble of the disk is itself, and says nothing about the payload.
-func TestOpenPayloadTrouble(t *testing.T) {
-	_, s, w, held := streamed(t)
+// An I/O error is not reported as damage.
+func TestOpenPayloadReadError(t *testing.T) {
+	_, s, w, held := claimedPayloads(t)
 	p, err := s.OpenPayload(t.Context(), held["big"].Receipt)
 	mustDo(t, err)
 	defer p.Close()
@@ -139,23 +138,18 @@ func TestOpenPayloadTrouble(t *testing.T) {
 	}
 }
 
-// What the same commit brings is not in its place yet: it is read from memory.
-//PORT func TestOpenPayloadOfTheSameCommit(t *testing.T) {
-//PORT 	_, s, w, held := streamed(t)
-//PORT 	var p *PayloadReader
-//PORT 	mustDo(t, s.submit(t.Context(), &call{writes: true, decide: func(v *view) error {
-//PORT 		if err := v.draft.replacePayload(held["a"].Receipt, []byte(`"newer"`)); err != nil {
-//PORT 			return err
-//PORT 		}
-//PORT 		slot, err := v.draft.held(held["a"].Receipt)
-//PORT 		if err != nil {
-//PORT 			return err
-//PORT 		}
-//PORT 		p, err = v.openPayload("mail/a", &slot.claimed.ref)
-//PORT 		return err
-//PORT 	}}))
-//PORT 	if got, err := io.ReadAll(p); err != nil || string(got) != `"newer"` {
-//PORT 		t.Errorf("%s, %v\n%s", got, err, w.Trace())
-//PORT 	}
-//PORT 	mustDo(t, p.Close())
-//PORT }
+// A payload that the same commit replaces has no object yet.
+func TestOpenPayloadInSameCommit(t *testing.T) {
+	d, s, _, held := claimedPayloads(t)
+	var p *PayloadReader
+	mustDo(t, together(t, d, s,
+		func() error { return s.ReplacePayload(t.Context(), held["a"].Receipt, []byte(`"newer"`)) },
+		func() (err error) {
+			p, err = s.OpenPayload(t.Context(), held["a"].Receipt)
+			return err
+		})...)
+	defer p.Close()
+	if got, err := io.ReadAll(p); err != nil || string(got) != `"newer"` {
+		t.Errorf("got %s, %v", got, err)
+	}
+}

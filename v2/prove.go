@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"sort"
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
+	"sort"
 )
 
 const (
@@ -180,39 +180,4 @@ func (v *prover) close() {
 		_ = v.dir.Close() // only read
 		v.dir = nil
 	}
-}
-
-// verifyHolders looks at every name in holders/ and takes no lock: a file that is
-// locked and one that nobody holds any more are both as they must be.
-func verifyHolders(p *disk.Handles, report *Report) error {
-	dir, err := p.Namespace.OpenDir(disk.HoldersDir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		report.fault("file", disk.HoldersDir, "is missing: no claim can name its process")
-		return nil
-	case errors.Is(err, fsguard.ErrSymlink), errors.Is(err, fsguard.ErrNotPlain):
-		return nil // told with the namespace
-	case err != nil:
-		return err
-	}
-	defer dir.Close()
-	names, err := dir.ReadDir()
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		info, err := dir.Lstat(name)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // a look without the lock can see one go
-		}
-		if err != nil {
-			return err
-		}
-		if _, ok := disk.ParseToken(name); !ok {
-			report.fault("file", disk.HoldersDir+"/"+name, "is not the store's")
-		} else if !info.Plain() {
-			report.fault("file", disk.HoldersDir+"/"+name, "is not a plain file with one link")
-		}
-	}
-	return nil
 }

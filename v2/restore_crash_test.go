@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/backup"
 	"example.com/holdfast/v2/internal/disk"
 )
 
@@ -23,10 +24,9 @@ const (
 	crashRestored = "/data/restored"
 )
 
-// copiedOnDisk makes a store with a run, a claim that is out, a failed message and a
-// payload of its own, and a copy of it.
-func copiedOnDisk(t testing.TB, d *crashtest.Disk) {
-	atWorkOnDisk(t, d)
+// setupBackup calls setupBackupSource and backs the store up.
+func setupBackup(t testing.TB, d *crashtest.Disk) {
+	setupBackupSource(t, d)
 	s, err := OpenReadOnly(t.Context(), crashDir, crashOptions(d.Process()))
 	if err != nil {
 		t.Fatal(err)
@@ -37,8 +37,9 @@ func copiedOnDisk(t testing.TB, d *crashtest.Disk) {
 	}
 }
 
-// atWorkOnDisk is copiedOnDisk without the copy.
-func atWorkOnDisk(t testing.TB, d *crashtest.Disk) {
+// setupBackupSource creates a store with segments, a lease and a failed
+// message.
+func setupBackupSource(t testing.TB, d *crashtest.Disk) {
 	d.MkdirAll("/data")
 	p := d.Process()
 	defer p.Kill()
@@ -66,8 +67,8 @@ func atWorkOnDisk(t testing.TB, d *crashtest.Disk) {
 	}
 }
 
-// restoredLook says what a restored store holds, and not what is new with each set-up.
-func restoredLook(s *Store) (string, error) {
+// describeRestored lists a store's messages without their random tokens.
+func describeRestored(s *Store) (string, error) {
 	ctx := context.Background()
 	page, err := s.List(ctx, "mail", queue.ListOptions{})
 	if err != nil {
@@ -88,7 +89,7 @@ func restoredLook(s *Store) (string, error) {
 	return b.String(), err
 }
 
-// restoredAs restores the copy on a disk of its own, and says what that holds.
+// restoredAs describes the result of a restore without faults.
 func restoredAs(t testing.TB, setup func(testing.TB, *crashtest.Disk), restore func(o *Options) error) string {
 	t.Helper()
 	d := crashtest.NewDisk()
@@ -101,25 +102,24 @@ func restoredAs(t testing.TB, setup func(testing.TB, *crashtest.Disk), restore f
 		t.Fatal(err)
 	}
 	defer s.Close()
-	look, err := restoredLook(s)
-	if err != nil || !strings.Contains(look, "m1 ") || strings.Contains(look, "processing") || !strings.Contains(look, "failed m0 ") {
-		t.Fatalf("restored: %s, %v", look, err)
+	text, err := describeRestored(s)
+	if err != nil || !strings.Contains(text, "m1 ") || strings.Contains(text, "processing") || !strings.Contains(text, "failed m0 ") {
+		t.Fatalf("restored: %s, %v", text, err)
 	}
-	return look
+	return text
 }
 
 func restoreOnDisk(o *Options) error {
 	return second(Restore(context.Background(), crashCopy, crashRestored, o, RestoreOptions{Workers: 1}))
 }
 
-// noStoreYet reports whether err is one of the answers of a directory that no restore has
-// come to its end in.
+// noStoreYet reports whether err from Open means that no restore has finished.
 func noStoreYet(err error) bool {
 	return errors.Is(err, ErrNoStore) || errors.Is(err, ErrInterruptedRestore)
 }
 
-// checkRestored is the process that comes after a restore: it finds a whole store, or none
-// and does what it is told.
+// checkRestored requires a complete store. If an unacknowledged restore left
+// none, it restores again first.
 func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
 	return func(t testing.TB, fsys fsguard.FS, j *crashtest.Journal) error {
 		_, acked := j.Last("restore", crashtest.Acked)
@@ -142,14 +142,14 @@ func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *crashtest.J
 		if _, err := s.Recover(context.Background()); err != nil {
 			return fmt.Errorf("recover: %w", err)
 		}
-		if got, err := restoredLook(s); err != nil || got != want {
+		if got, err := describeRestored(s); err != nil || got != want {
 			return fmt.Errorf("found\n%swant\n%s%v", got, want, err)
 		}
 		return workOn(s, j)
 	}
 }
 
-// restoreAgain removes what an interrupted restore left, as its error says, and restores.
+// restoreAgain removes any interrupted restore and repeats it.
 func restoreAgain(fsys fsguard.FS, is error) (*Store, error) {
 	o := crashOptions(fsys)
 	if errors.Is(is, ErrInterruptedRestore) {
@@ -164,7 +164,7 @@ func restoreAgain(fsys fsguard.FS, is error) (*Store, error) {
 			return nil, err
 		}
 		defer root.Close()
-		if !dropTree(root, disk.RestoringDir) {
+		if backup.RemoveAll(root, disk.RestoringDir) != nil {
 			return nil, errors.New("what an interrupted restore left cannot be removed")
 		}
 	}
@@ -176,7 +176,7 @@ func restoreAgain(fsys fsguard.FS, is error) (*Store, error) {
 
 func restoreScenario(want string) crashtest.Scenario {
 	return crashtest.Scenario{
-		Name: "restore", Setup: copiedOnDisk,
+		Name: "restore", Setup: setupBackup,
 		Run: func(fs fsguard.FS, j *crashtest.Journal) {
 			j.Begin("restore", nil)
 			if err := restoreOnDisk(crashOptions(fs)); err != nil {
@@ -189,21 +189,21 @@ func restoreScenario(want string) crashtest.Scenario {
 	}
 }
 
-// A restore that the power or a kill ends anywhere leaves a whole store or none, and what
-// to do about it is said; one that succeeded stays.
+// A crash leaves a complete store or none. A successful restore is durable.
 func TestCrashRestore(t *testing.T) {
 	t.Parallel()
-	crashtest.Explore(t, restoreScenario(restoredAs(t, copiedOnDisk, restoreOnDisk)), backupBounds(crashtest.Options{MaxImages: 8, AfterCheck: 1}))
+	crashtest.Explore(t, restoreScenario(restoredAs(t, setupBackup, restoreOnDisk)), backupBounds(crashtest.Options{MaxImages: 8, AfterCheck: 1}))
 }
 
-// The same with an error of the disk at each operation, reads of the copy included.
+// TestFaultRestore injects an I/O error at each operation, including reads.
 func TestFaultRestore(t *testing.T) {
 	t.Parallel()
-	s := restoreScenario(restoredAs(t, copiedOnDisk, restoreOnDisk))
+	s := restoreScenario(restoredAs(t, setupBackup, restoreOnDisk))
 	crashtest.ExploreErrors(t, s, backupBounds(crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}))
 }
 
-// backupBounds are for what has many operations that are alike: the files of a copy.
+// backupBounds reduces an exploration, because most of its operations are
+// alike.
 func backupBounds(o crashtest.Options) crashtest.Options {
 	if !testrun.Thorough() {
 		o.MaxImages, o.AfterCheck = min(o.MaxImages, 4), -1
@@ -217,7 +217,7 @@ func backupBounds(o crashtest.Options) crashtest.Options {
 
 func backupScenario(want string) crashtest.Scenario {
 	return crashtest.Scenario{
-		Name: "backup", Setup: atWorkOnDisk,
+		Name: "backup", Setup: setupBackupSource,
 		Run: func(fs fsguard.FS, j *crashtest.Journal) {
 			s, err := OpenReadOnly(context.Background(), crashDir, crashOptions(fs))
 			if err != nil {
@@ -251,7 +251,7 @@ func backupScenario(want string) crashtest.Scenario {
 			case acked:
 				return fmt.Errorf("restoring a whole copy: %w", err)
 			case errors.Is(err, fs.ErrNotExist), errors.As(err, &bad) && bad.Entry == disk.ManifestFile:
-				return nil // there is none, and that is said
+				return nil // correctly reported as missing or incomplete
 			default:
 				return fmt.Errorf("restoring a part of a copy: %w", err)
 			}
@@ -260,7 +260,7 @@ func backupScenario(want string) crashtest.Scenario {
 				return err
 			}
 			defer r.Close()
-			if got, err := restoredLook(r); err != nil || got != want {
+			if got, err := describeRestored(r); err != nil || got != want {
 				return fmt.Errorf("restored\n%swant\n%s%v", got, want, err)
 			}
 			j.Ack("restored", nil)
@@ -269,24 +269,24 @@ func backupScenario(want string) crashtest.Scenario {
 	}
 }
 
-// A backup that is cut off anywhere leaves a copy without a manifest, which is refused by
-// that name, or a whole one; and the store as it was. One that succeeded stays.
+// After a crash the store is intact, and the backup is complete or has no
+// manifest. A successful backup is durable.
 func TestCrashBackup(t *testing.T) {
 	t.Parallel()
-	crashtest.Explore(t, backupScenario(restoredAs(t, copiedOnDisk, restoreOnDisk)), backupBounds(crashtest.Options{MaxImages: 8, AfterCheck: -1}))
+	crashtest.Explore(t, backupScenario(restoredAs(t, setupBackup, restoreOnDisk)), backupBounds(crashtest.Options{MaxImages: 8, AfterCheck: -1}))
 }
 
-// The same with an error of the disk at each operation.
+// TestFaultBackup injects an I/O error at each operation.
 func TestFaultBackup(t *testing.T) {
 	t.Parallel()
-	s := backupScenario(restoredAs(t, copiedOnDisk, restoreOnDisk))
+	s := backupScenario(restoredAs(t, setupBackup, restoreOnDisk))
 	crashtest.ExploreErrors(t, s, backupBounds(crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}))
 }
 
-// An error of the disk is told as what it is: it is no word against the copy.
-func TestRestoreThatCannotRead(t *testing.T) {
+// An I/O error is not reported as a bad backup.
+func TestRestoreReadError(t *testing.T) {
 	d := crashtest.NewDisk()
-	copiedOnDisk(t, d)
+	setupBackup(t, d)
 	for _, op := range []fsguard.Op{fsguard.OpRead, fsguard.OpOpen, fsguard.OpOpenDir} {
 		w := crashtest.Wrap(d.Process(), crashtest.FailMatching(func(o fsguard.Op, path string) bool {
 			return o == op && strings.Contains(path, disk.ObjectsDir)
@@ -304,12 +304,12 @@ func TestRestoreThatCannotRead(t *testing.T) {
 	}
 }
 
-// A restore that an error of the disk ends, wherever, leaves nothing: no empty directory
-// either. Only the errors behind the commit point leave a store, which is whole.
+// An error before the commit point leaves nothing, not even the directory. A
+// later error leaves a complete store.
 func TestRestoreThatFailsLeavesNothing(t *testing.T) {
 	t.Parallel()
 	copied := crashtest.NewDisk()
-	copiedOnDisk(t, copied)
+	setupBackup(t, copied)
 	for name, plan := range map[string]func(n int, err error) crashtest.Plan{"before": crashtest.FailAt, "after": crashtest.FailAfter} {
 		failed, whole := 0, 0
 		for n := 1; ; n++ {
@@ -321,9 +321,9 @@ func TestRestoreThatFailsLeavesNothing(t *testing.T) {
 				break
 			}
 			if err == nil {
-				continue // of what it could do without
+				continue // the operation was not essential
 			}
-			if failed++; !d.Exists(crashRestored) || strings.HasPrefix(err.Error(), "mkdir restored:") && name == "after" { // whose that is nobody can say
+			if failed++; !d.Exists(crashRestored) || strings.HasPrefix(err.Error(), "mkdir restored:") && name == "after" { // Restore cannot know that it created it
 				continue
 			}
 			s, no := Open(t.Context(), crashRestored, crashOptions(d.Process()))

@@ -14,14 +14,15 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/v2/internal/backup"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 )
 
 func init() { roles["restore and die"] = restoreAndDie }
 
-// restoreAndDie takes a copy, a directory, and the number of the operation after which to
-// die.
+// restoreAndDie restores args[0] to args[1], and kills itself after args[2]
+// filesystem operations.
 func restoreAndDie(args []string) error {
 	n, err := strconv.Atoi(args[2])
 	if err != nil {
@@ -36,9 +37,8 @@ func restoreAndDie(args []string) error {
 	return err
 }
 
-// A process that restores is killed after each of its operations, on the real filesystem:
-// there is no store until the last ones, and what is there is told; then there is a whole
-// one.
+// A restore that is killed on a real filesystem leaves nothing, a reported
+// interruption or a complete store.
 func TestKilledRestore(t *testing.T) {
 	t.Parallel()
 	s, _ := newTestStore(t, &Options{index: index.TinyConfig})
@@ -54,7 +54,7 @@ func TestKilledRestore(t *testing.T) {
 	for n := 1; ; n += step {
 		dir := filepath.Join(t.TempDir(), "store")
 		lines, err := start(t, "restore and die", copied, dir, fmt.Sprint(n)).Rest()
-		if err == nil { // it has not so many
+		if err == nil { // the restore needs fewer than n operations
 			if len(lines) != 1 || n < 20 {
 				t.Fatalf("%d operations, %q", n, lines)
 			}
@@ -68,7 +68,7 @@ func TestKilledRestore(t *testing.T) {
 			found["interrupted"]++
 			root, err := fsguard.OS().OpenRoot(dir)
 			mustDo(t, err)
-			if !dropTree(root, disk.RestoringDir) {
+			if backup.RemoveAll(root, disk.RestoringDir) != nil {
 				t.Errorf("operation %d: what is left cannot be removed", n)
 			}
 			mustDo(t, root.Close(), second(Restore(t.Context(), copied, dir, nil, RestoreOptions{})))

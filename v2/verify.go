@@ -6,139 +6,84 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
-	"strings"
-	"time"
 
-	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/verify"
 )
 
-// VerifyOptions shape a Verify.
+// VerifyOptions configures Verify. The zero value works.
 type VerifyOptions struct {
-	// Progress is called with payload bytes, by one goroutine at a time and without the
-	// lock. It must return soon. Nil: it is not called.
+	// Progress, if set, receives the number of payload bytes checked so far.
+	// Calls do not overlap, and are made without the transfer lock.
 	Progress func(done, total int64)
 
-	// Workers is how many goroutines read payloads. Zero: one for each CPU, at most 8.
-	// From 1 to 64.
+	// Workers is the number of goroutines that read payloads, at most 64.
+	// Zero: one per CPU, up to 8.
 	Workers int
 }
 
-const (
-	usualVerifiers = 8
-	mostVerifiers  = 64
-)
+// Report is the result of Verify. docs/verify.md describes its stable JSON
+// form. Its fields are:
+//
+//   - OK, which is set if Faults is empty;
+//   - Store, Revision, Confirmed and Owner, as in [queue.Status];
+//   - Messages (pending and processing), Processing, Overdue (lease expired),
+//     Failed, OldestFailed (a time, or nil) and OpenImports;
+//   - Objects (all that are referenced), IndexObjects and PayloadBytes;
+//   - Orphans and OrphanBytes (-1 if the index is damaged), and Orphaned (the
+//     100 oldest);
+//   - Temps and TempBytes, for leftover temporary files.
+type Report = verify.Report
 
-func (o *VerifyOptions) fill() error {
-	if o.Workers < 0 || o.Workers > mostVerifiers {
-		return fmt.Errorf("%d workers: from 1 to %d: %w", o.Workers, mostVerifiers, queue.ErrInvalid)
-	}
-	if o.Workers == 0 {
-		o.Workers = min(runtime.GOMAXPROCS(0), usualVerifiers)
-	}
-	return nil
-}
+// Fault describes damage. Its fields are Code ("state", "index", "payload",
+// "file" or "lock"), File, Reason and, for a payload, Queue and ID.
+type Fault = verify.Fault
 
-// A Report is what Verify found, all of it true of one revision. The names of its JSON are
-// stable: docs/verify.md tells them.
-type Report struct {
-	OK        bool    `json:"ok"` // no fault
-	Faults    []Fault `json:"faults"`
-	Store     string  `json:"store"`
-	Revision  uint64  `json:"revision"`
-	Confirmed bool    `json:"settled"` // as in queue.Status
+// Orphan is a harmless unreferenced object. Its fields are Object (the name),
+// Bytes and Modified.
+type Orphan = verify.Orphan
 
-	Messages     int64 `json:"messages"`      // live ones
-	Processing   int64 `json:"processing"`    // of these, claimed
-	Overdue      int64 `json:"overdue"`       // of those, with a lease that is over: for a reaping to end
-	Failed       int64 `json:"failed"`        // messages set aside, until somebody reprocesses or purges them
-	OpenImports  int64 `json:"open_imports"`  // whose queues wait for them
-	IndexObjects int64 `json:"index_objects"` // segments and manifests
-	Objects      int64 `json:"objects"`       // that something refers to, runs included
-	PayloadBytes int64 `json:"payload_bytes"` // of messages, live and failed
-
-	Orphans     int64    `json:"orphans"`      // objects that nothing refers to: harmless
-	OrphanBytes int64    `json:"orphan_bytes"` // -1, as Orphans: not known, for a run is damaged
-	Orphaned    []Orphan `json:"orphaned"`     // the oldest of them, at most 100
-	Temps       int64    `json:"temps"`        // leftover temporary files: harmless
-	TempBytes   int64    `json:"temp_bytes"`
-
-	OldestFailed *time.Time   `json:"oldest_failed"` // when the first of the failed messages failed; nil: there is none
-	Owner        *queue.Owner `json:"owner"`
-}
-
-// A Fault is one thing that is not as it must be.
-type Fault struct {
-	Code   string `json:"code"` // state, index, payload, file, lock
-	File   string `json:"file"`
-	Queue  string `json:"queue,omitempty"`
-	ID     string `json:"id,omitempty"`
-	Reason string `json:"reason"`
-}
-
-// where names the file, and the message or the queue that it is about.
-func (f *Fault) where() string {
-	if of := strings.TrimSpace(f.Queue + " " + f.ID); of != "" {
-		return f.File + " (" + of + ")"
-	}
-	return f.File
-}
-
-// An Orphan is an object that nothing refers to: of a commit that did not come, of messages
-// that are gone, or made ahead for a commit to come.
-type Orphan struct {
-	Object   string    `json:"object"`
-	Bytes    int64     `json:"bytes"`
-	Modified time.Time `json:"modified"`
-}
-
-// Verify reads the whole store and changes nothing: the state, every run and every object
-// once, every reference and range, every payload's size, checksum and JSON, the sums of the
-// counters, what lies beside them. It is one revision that it reads. The lock is held
-// while that is taken and the directories are listed; work goes on while objects are
-// read, and what it settles meanwhile is read all the same: until Verify is done, nothing
-// is collected. Damage is in the report; an error says that the looking failed.
+// Verify checks one revision of the store and changes nothing. It checks the
+// index, the counters, the checksum and JSON of every payload, and the types of
+// all other files.
+//
+// It holds the transfer lock only to take a snapshot and list the directories.
+// Commits then continue, but Collect deletes nothing until Verify returns.
+//
+// Damage appears in Report.Faults. An error means that the check did not finish.
 func (s *Store) Verify(ctx context.Context, o VerifyOptions) (Report, error) {
-	if err := o.fill(); err != nil {
+	if err := verify.Options(o).Validate(); err != nil {
 		return Report{}, err
 	}
-	report, err := s.verify(ctx, o)
-	if errors.Is(err, ErrCorrupt) {
-		return corruptReport(err), nil
-	}
-	return report, err
-}
-
-func (s *Store) verify(ctx context.Context, o VerifyOptions) (Report, error) {
+	var snap *disk.Snapshot
+	var files *verify.Listing
+	defer func() { snap.Release() }()
 	for range maxReadings {
-		var x *inspection
 		err := s.look(ctx, func(v *view) (err error) {
-			x.end() // of a commit that was decided before, and is decided anew
-			x, err = inspect(v)
+			snap.Release() // from an earlier attempt
+			if snap, err = v.hold(); err == nil {
+				files, err = verify.List(v.pins)
+			}
 			return err
 		})
-		if err == nil {
-			err = x.finish(ctx, o)
-		}
-		x.end()
 		switch {
-		case errors.Is(err, errMoved):
-			continue
-		case err != nil:
+		case err == nil:
+			return verify.Run(ctx, snap, files, verify.Options(o))
+		case errors.Is(err, ErrCorrupt):
+			return verify.CorruptReport(err), nil
+		case !errors.Is(err, errMoved):
 			return Report{}, err
 		}
-		return x.report, nil
 	}
-	return Report{}, fmt.Errorf("%s changed during each of %d readings: %w", disk.StateFile, maxReadings, ErrBusy)
+	return Report{}, fmt.Errorf("%s changed during each of %d reads: %w", disk.StateFile, maxReadings, ErrBusy)
 }
 
-// VerifyDir verifies a store that may be too corrupt to open: then the corruption
-// is the report's fault.
+// VerifyDir opens the store in dir read-only and verifies it. If the store is
+// too corrupt to open, the report has that as its only fault.
 func VerifyDir(ctx context.Context, dir string, o *Options, v VerifyOptions) (Report, error) {
 	s, err := OpenReadOnly(ctx, dir, o)
 	if errors.Is(err, ErrCorrupt) {
-		return corruptReport(err), nil
+		return verify.CorruptReport(err), nil
 	}
 	if err != nil {
 		return Report{}, err
@@ -147,86 +92,15 @@ func VerifyDir(ctx context.Context, dir string, o *Options, v VerifyOptions) (Re
 	return report, errors.Join(err, s.Close())
 }
 
-func corruptReport(err error) Report {
-	fault := Fault{Code: "state", Reason: err.Error()}
-	var corrupt *CorruptError
-	if errors.As(err, &corrupt) {
-		if fault.File = corrupt.File; fault.File == disk.LockFile {
-			fault.Code = "lock"
-		}
-	}
-	return Report{Faults: []Fault{fault}, Orphaned: []Orphan{}}
-}
-
-// An inspection is a verification on its way.
-type inspection struct {
-	*disk.Snapshot
-	report  Report
-	listed  []string // what lies in objects/
-	parts   []part
-	named   map[disk.Token]bool // objects that something refers to, runs included
-	damaged bool                // a run is: what it names is not known
-}
-
-// inspect takes what has to be seen under the lock.
-func inspect(v *view) (*inspection, error) {
-	h, err := v.hold()
+// orphans returns the number and size of the unreferenced objects in names.
+func orphans(snap *disk.Snapshot, names []string) (count, bytes int64, err error) {
+	referenced, err := disk.ReferencedObjects(snap.State)
 	if err != nil {
-		return nil, err
+		return 0, 0, err
 	}
-	x := &inspection{Snapshot: h, named: map[disk.Token]bool{}}
-	if err := x.look(v.pins, h.State); err != nil {
-		x.end()
-		return nil, err
-	}
-	return x, nil
+	list, bytes, err := verify.Orphans(snap.Objects, names, referenced)
+	return int64(len(list)), bytes, err
 }
 
-func (x *inspection) look(p *disk.Handles, st *disk.State) error {
-	x.report = Report{
-		Faults: []Fault{}, Orphaned: []Orphan{}, Store: st.Store.String(), Revision: st.Revision, Confirmed: x.Confirmed, Owner: x.Owner,
-	}
-	if err := verifyNamespace(p, &x.report); err != nil {
-		return err
-	}
-	if err := verifyHolders(p, &x.report); err != nil {
-		return err
-	}
-	var err error
-	x.listed, err = p.Objects.ReadDir()
-	return err
-}
-
-func (x *inspection) end() {
-	if x != nil {
-		x.Release()
-	}
-}
-
-// finish does what needs no lock. Faults stand in the report in this order: of runs, of
-// what the state says, of payloads, of files.
-func (x *inspection) finish(ctx context.Context, o VerifyOptions) error {
-	files := x.report.Faults
-	x.report.Faults = []Fault{}
-	if err := x.gather(); err != nil {
-		return err
-	}
-	if err := x.read(ctx, o); err != nil {
-		return err
-	}
-	x.report.Objects = int64(len(x.named))
-	if err := x.weighOrphans(); err != nil {
-		return err
-	}
-	x.report.Faults = append(x.report.Faults, files...)
-	x.report.OK = len(x.report.Faults) == 0
-	return nil
-}
-
-// isDamage reports whether what was read is not as it must be, rather than that the reading
-// failed.
-func isDamage(err error) bool { return errors.Is(err, ErrCorrupt) || errors.Is(err, ErrUnsafe) }
-
-func (r *Report) fault(code, file, reason string) {
-	r.Faults = append(r.Faults, Fault{Code: code, File: file, Reason: reason})
-}
+// isDamage reports whether err describes a bad file rather than a failed read.
+func isDamage(err error) bool { return disk.IsAny(err, ErrCorrupt, ErrUnsafe) }

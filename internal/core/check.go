@@ -22,6 +22,10 @@ func (tx *Tx) Messages(yield func(Ref) bool) {
 	}
 }
 
+// Hidden reports whether an unfinished removal is going to delete m. Its
+// payload will not be read again.
+func (tx *Tx) Hidden(m Ref) bool { return tx.queue(m.Queue).hides(m.State) }
+
 // Check reads every record and returns ErrInconsistent if the indexes, counts
 // or counters do not match the messages.
 func (tx *Tx) Check() error {

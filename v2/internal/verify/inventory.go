@@ -1,0 +1,116 @@
+//go:build unix
+
+package verify
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
+)
+
+// Inventory lists what the index of a snapshot refers to. It is incomplete if
+// Report has faults.
+type Inventory struct {
+	Report     Report              // counts and index faults
+	Referenced map[disk.Token]bool // index and payload objects
+	Payloads   [][]Payload         // one list per object; sorted by token and offset
+}
+
+// ReadInventory checks the whole index. It reads no payload.
+func ReadInventory(ctx context.Context, snap *disk.Snapshot) (*Inventory, error) {
+	st := snap.State
+	inv := &Inventory{Referenced: map[disk.Token]bool{}, Report: Report{
+		Store: st.Store.String(), Revision: st.Revision, Confirmed: snap.Confirmed, Owner: snap.Owner,
+		Faults: []Fault{}, Orphaned: []Orphan{},
+	}}
+	errs := st.Tree.Check()
+	if errs == nil {
+		errs = append(errs, st.View(func(tx *core.Tx) error { return inv.scan(ctx, snap, tx) }))
+	}
+	for _, err := range errs {
+		switch corrupt, ok := errors.AsType[*disk.CorruptError](disk.IndexError(err)); {
+		case ok:
+			inv.Report.addFault("index", corrupt.File, corrupt.Reason)
+		case errors.Is(err, disk.ErrUnsafe):
+			inv.Report.addFault("index", disk.ObjectsDir, err.Error())
+		case err != nil:
+			return nil, err
+		}
+	}
+	inv.Report.Objects = int64(len(inv.Referenced))
+	return inv, nil
+}
+
+func (inv *Inventory) scan(ctx context.Context, snap *disk.Snapshot, tx *core.Tx) error {
+	r := &inv.Report
+	indexObjects, err := snap.State.IndexObjects()
+	if err != nil {
+		return err
+	}
+	for name := range indexObjects {
+		inv.Referenced[name] = true
+	}
+	r.IndexObjects = int64(len(indexObjects))
+	tx.Imports(func(_, _ string, closed bool) {
+		if !closed {
+			r.OpenImports++
+		}
+	})
+	byObject := map[disk.Token][]Payload{}
+	for m := range tx.Messages {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		// Clone the names, which would otherwise keep whole blocks in memory.
+		p := Payload{*disk.RefOf(m.Payload), strings.Clone(m.Queue), strings.Clone(m.ID)}
+		inv.Referenced[p.Object] = true
+		if !tx.Hidden(m) {
+			byObject[p.Object] = append(byObject[p.Object], p)
+			r.count(m, snap.Now)
+		}
+	}
+	for _, name := range SortedTokens(byObject) {
+		list := byObject[name]
+		slices.SortFunc(list, func(a, b Payload) int { return cmp.Compare(a.Offset, b.Offset) })
+		for i, p := range list {
+			if indexObjects[name] > 0 || i > 0 && p.Offset-list[i-1].Offset < list[i-1].Size {
+				r.addFault("index", p.Path(), fmt.Sprintf("the payload of %s/%s overlaps other data", p.Queue, p.ID))
+			}
+			r.PayloadBytes += p.Size
+		}
+		inv.Payloads = append(inv.Payloads, list)
+	}
+	return tx.Check()
+}
+
+func (r *Report) count(m core.Ref, now core.Instant) {
+	switch m.State {
+	case queue.Failed:
+		r.Failed++
+		if at := time.UnixMilli(m.FailedAt).UTC(); r.OldestFailed == nil || at.Before(*r.OldestFailed) {
+			r.OldestFailed = &at
+		}
+		return
+	case queue.Processing:
+		r.Processing++
+		if m.Lease.Expired(now) {
+			r.Overdue++
+		}
+	}
+	r.Messages++
+}
+
+// SortedTokens returns the keys of m in byte order.
+func SortedTokens[V any](m map[disk.Token]V) []disk.Token {
+	return slices.SortedFunc(maps.Keys(m), func(a, b disk.Token) int { return bytes.Compare(a[:], b[:]) })
+}
