@@ -37,7 +37,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	fs.StringVar(&o.out, "out", "", "write the page to this file too")
 	fs.IntVar(&o.reps, "reps", 5, "trials of each peer in each workload")
 	fs.IntVar(&o.size.Messages, "messages", 1000, "the most messages that one goroutine has in one trial")
-	fs.DurationVar(&o.size.Limit, "limit", 400*time.Millisecond, "no message is begun later than this in a trial")
+	fs.DurationVar(&o.size.Limit, "limit", 250*time.Millisecond, "no message is begun later than this in a trial")
 	fs.BoolVar(&o.list, "list", false, "list the workloads and the peers, and why one is left out here")
 	only := fs.String("only", "", "workloads, separated by commas; empty: all")
 	peers := fs.String("peers", "", "peers, separated by commas; empty: all")
