@@ -67,7 +67,12 @@ type harness struct {
 	results map[string]*result // by phase
 }
 
-const everyCut = math.MaxInt
+// Values of harness.perStep.
+const (
+	ackOnly  = 1 // one deterministic cut per step, and no reboots
+	sample   = 3 // at most two cuts follow an acknowledgement; the third interrupts
+	everyCut = math.MaxInt
+)
 
 type result struct {
 	cuts        int
@@ -98,7 +103,7 @@ func (h *harness) run(k mount.Kind, ops []op) {
 	})
 	for _, s := range steps {
 		h.checkStep(r, s)
-		if s.phase() == transition {
+		if s.phase() == transition || h.perStep == ackOnly {
 			continue
 		}
 		// Reboot after the middle cut, and in a full run after every fifth.

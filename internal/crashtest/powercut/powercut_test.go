@@ -57,7 +57,7 @@ func TestSQLite(t *testing.T) {
 func TestDroppedDirectorySyncIsCaught(t *testing.T) {
 	onEach(t, filesystems(), func(t *testing.T, k mount.Kind) {
 		dropped := replaceCommitSync(func() error { return nil })
-		wantLoss(t, cutPower(t, k, holdfastWith(dropped), oneMessage, 1)[transition])
+		wantLoss(t, cutPower(t, k, holdfastWith(dropped), oneMessage, ackOnly)[transition])
 	})
 }
 
@@ -70,11 +70,11 @@ func TestMissingFlushIsCaught(t *testing.T) {
 		k = f2fs("nobarrier")
 	}
 	onEach(t, []mount.Kind{k}, func(t *testing.T, k mount.Kind) {
-		wantLoss(t, cutPower(t, k, holdfastWith(nil), oneMessage, 1)[transition])
+		wantLoss(t, cutPower(t, k, holdfastWith(nil), oneMessage, ackOnly)[transition])
 	})
 }
 
-var oneMessage = []op{do("create"), do("enqueue", "a"), do("claim", "a"), do("ack", "a")}
+var oneMessage = []op{do("create"), do("enqueue", "a"), do("claim", "a"), do("fail", "a")}
 
 func filesystems() []mount.Kind {
 	if *onF2FS {
@@ -110,8 +110,7 @@ func cutWorkload(t *testing.T, k mount.Kind, open func(*testing.T, string) engin
 	if *full {
 		return cutPower(t, k, open, append(workload(4), backlog()...), everyCut)
 	}
-	// At most two cuts follow an acknowledgement, so the third interrupts.
-	return cutPower(t, k, open, workload(1), 3)
+	return cutPower(t, k, open, workload(1), sample)
 }
 
 func cutPower(t *testing.T, k mount.Kind, open func(*testing.T, string) engine, ops []op, perStep int) map[string]*result {
