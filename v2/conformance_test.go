@@ -25,7 +25,7 @@ func runConformance(t *testing.T, config index.Config) {
 		clock := &confClock{at: instant{
 			Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour,
 		}}
-		s, _ := newTestStore(t, &Options{clock: clock, index: config})
+		s, _ := newTestStore(t, &Options{clock: clock, index: config, minReserve: 4 << 10})
 		return queuetest.Engine{
 			Store: s,
 			Now:   func() time.Time { return clock.Now().Wall },

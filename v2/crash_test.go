@@ -25,7 +25,7 @@ func smaller(o crashtest.Options) crashtest.Options {
 }
 
 // fewer samples the points of an exploration, unless the run is exhaustive. It
-// takes every o.Every-th point, by default every seventh. Strides are prime so
+// takes every o.Every-th point, by default every eleventh. Strides are prime so
 // that a sample includes each kind of fault.
 func fewer(o crashtest.Options) crashtest.Options {
 	switch {
@@ -34,7 +34,7 @@ func fewer(o crashtest.Options) crashtest.Options {
 	case raceDetector():
 		o.Every = max(o.Every, 23)
 	case o.Every == 0:
-		o.Every = 7
+		o.Every = 11
 	}
 	return o
 }

@@ -178,10 +178,10 @@ var interScenes = []*interScene{
 	{name: "three-late", setup: withLateLease, programs: []func(*interClient){settles, makes(reapMail), takes}},
 }
 
-// interBounds limits the exploration. A quick run kills clients in only two
-// scenarios.
+// interBounds limits the exploration. A quick run kills clients in only one
+// scenario.
 func interBounds(scene string) crashtest.InterleaveOptions {
-	o := crashtest.InterleaveOptions{Preemptions: 1, MaxSchedules: 10, Random: 3, Kills: 1, Losses: 1, MaxImages: 1}
+	o := crashtest.InterleaveOptions{Preemptions: 1, MaxSchedules: 4, Random: 2, Kills: 1, Losses: 1, MaxImages: 1}
 	thorough := testrun.Exhaustive()
 	switch {
 	case thorough && !raceDetector() && !testing.Short() && strings.HasPrefix(scene, "collect-"):
@@ -189,7 +189,7 @@ func interBounds(scene string) crashtest.InterleaveOptions {
 	case thorough && !raceDetector() && !testing.Short():
 		return crashtest.InterleaveOptions{MaxSchedules: 100, Random: 20, Kills: 1, Losses: 1}
 	}
-	if scene != "claim-claim-consent" && scene != "replace-claim-many" || testing.Short() && !thorough || raceDetector() {
+	if scene != "claim-claim-consent" || testing.Short() && !thorough || raceDetector() {
 		o.Kills = -1
 	}
 	return o

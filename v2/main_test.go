@@ -13,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -31,6 +32,7 @@ import (
 var roles = map[string]func(args []string) error{"probe the lock": probeLock}
 
 func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // explorations allocate much and keep little
 	reexec.Main(m, roles, func() { crashtest.PrintExplored(os.Stdout) })
 }
 
