@@ -36,6 +36,7 @@ type interScene struct {
 	setup    func(c *interCalls) // calls that were made before
 	programs []func(c *interClient)
 	fault    inject.FSFault // injected into every client
+	index    index.Config   // thresholds of every client
 }
 
 // An interEvent is the beginning or the end of a call.
@@ -147,7 +148,6 @@ func interOptions(fs fsguard.FS, who byte, now time.Time) *Options {
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], uint64(who)+1<<40)
 	o.rand = rand.NewChaCha8(seed)
-	o.index = index.DefaultConfig
 	at := crashClock.at
 	at.Boot += now.Sub(at.Wall)
 	at.Wall = now
@@ -213,7 +213,9 @@ type interClient struct {
 }
 
 func (c *interClient) options() *Options {
-	return interOptions(c.play.scene.fault.Wrap(c.FS), byte(c.Index), c.play.base.clock.Now())
+	o := interOptions(c.play.scene.fault.Wrap(c.FS), byte(c.Index), c.play.base.clock.Now())
+	o.index = c.play.scene.index
+	return o
 }
 
 func (p *interPlay) Open(c *crashtest.Client) (err error) {

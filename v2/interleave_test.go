@@ -171,7 +171,7 @@ var interScenes = []*interScene{
 		takes,
 	}},
 	{name: "three-claim", consent: true, setup: withA, programs: []func(*interClient){takes, takes, claims}},
-	{name: "replace-claim-many", setup: withABC, programs: []func(*interClient){
+	{name: "flush-claim", index: alwaysFlush, setup: withABC, programs: []func(*interClient){
 		makes(interEnqueue("d", queue.Refuse), interEnqueue("b", queue.Replace)),
 		makes(history.Step{Op: history.Claim, Queue: "mail", N: 3}),
 	}},

@@ -286,6 +286,7 @@ func TestLookAfter(t *testing.T) {
 		waits <- st
 	}()
 	waitFor(patient, 1)
+	held.Blank()
 	held.Release()
 	if st := <-waits; !st.Complete() {
 		t.Errorf("status after the wait: %+v", st)

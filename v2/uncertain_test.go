@@ -36,6 +36,9 @@ func TestUncertain(t *testing.T) {
 				t.Run(c.name, func(t *testing.T) {
 					t.Parallel()
 					o := crashtest.Options{MaxImages: 16, AfterCheck: 4, Every: 1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}
+					if c.flushes() {
+						o.Every = 5
+					}
 					stats := crashtest.ExploreUncertain(t, c.scenario(t), smaller(o), isCommit)
 					if least := 1 + 2*len(c.steps); stats.Points < least && !replaying() && !raceDetector() {
 						t.Errorf("%d points in %d steps, want %d at least: a commit was not met", stats.Points, len(c.steps), least)
