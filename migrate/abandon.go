@@ -10,17 +10,20 @@ import (
 	v2 "example.com/holdfast/v2"
 )
 
-// Abandon takes back everything that the open import of Options.From into Options.Queue has
-// brought, and removes the markers: all are as they were. On nil that is durable; after
-// an error call it again. With an empty From it takes back whatever import the store
-// remembers as open into the queue, for a v1 directory that is not there any more;
-// markers elsewhere then stay, and a re-run of Import goes on from those that are open.
+// Abandon rolls back the open import of Options.From into Options.Queue. It
+// removes the imported messages and the markers. On nil that is durable; after
+// an error, call it again.
 //
-// Refusals: ErrNoImport; ErrOtherImport; ErrClosedSource, once the closing commit
-// happened: what was brought may have been claimed since; ErrNotClosed, when
-// the marker says that it did and the store forgot it.
+// If the v1 directory is lost, leave From empty to abandon the queue's open
+// import. The markers then remain, and Import would restart from an open one.
+//
+// It returns ErrNoImport, ErrOtherImport, ErrClosedSource if the import is
+// closed, or ErrNotClosed if only the marker says that it is.
 func Abandon(ctx context.Context, store *v2.Store, o Options) (Report, error) {
 	rep := Report{Store: store.ID(), Queue: o.Queue}
+	if o.DryRun {
+		return rep, errDryRun
+	}
 	if o.From == "" {
 		return abandonOpen(ctx, store, rep)
 	}
@@ -28,16 +31,16 @@ func Abandon(ctx context.Context, store *v2.Store, o Options) (Report, error) {
 	if err != nil {
 		return rep, err
 	}
-	src, _, err := openMarked(&o, m) // the failed directory's marker goes too
+	src, _, err := openMarked(&o, m) // also opens the failed directory
 	if err != nil {
 		return rep, err
 	}
-	r := &run{o: &o, store: store, src: src, rep: &rep}
+	r := &migration{o: &o, store: store, src: src, rep: &rep}
 	err = r.abandon(ctx)
 	return rep, errors.Join(err, src.Close())
 }
 
-func (r *run) abandon(ctx context.Context) error {
+func (r *migration) abandon(ctx context.Context) error {
 	if err := r.src.Hold(); err != nil {
 		return err
 	}
@@ -48,28 +51,28 @@ func (r *run) abandon(ctx context.Context) error {
 	case m == nil:
 		return fmt.Errorf("%s: %w", r.src.Dir(), ErrNoImport)
 	}
-	if err := r.stillOpen(ctx, m, stays); err != nil {
+	if err := r.checkOpen(ctx, m, stays); err != nil {
 		return err
 	}
 	if r.src.FailedDir() != "" {
-		if err := r.sameFailed(m); err != nil {
+		if err := r.checkSameFailed(m); err != nil {
 			return err
 		}
 	}
 	r.rep.Token = m.Token
 	r.count(m)
-	closed, known, err := remembered(ctx, r.store, m.Token)
+	closed, known, err := findImport(ctx, r.store, m.Token)
 	switch {
 	case err != nil:
 		return err
 	case closed:
-		return m.fault(ErrClosedSource, r.store.ID(), r.src.Dir(), stays)
+		return m.conflict(ErrClosedSource, r.store.ID(), r.src.Dir(), stays)
 	case known:
-		if err := takeBack(ctx, r.store, r.o.Queue, m); err != nil {
+		if err := abandonMarked(ctx, r.store, r.o.Queue, m); err != nil {
 			return err
 		}
 	}
-	// Only now: without the marker nobody would know that the import is to be ended.
+	// Remove the markers last, so that a retry can still find the import.
 	r.o.at("abandoned")
 	if err := r.unmarkFailed(m); err != nil {
 		return err
@@ -78,9 +81,9 @@ func (r *run) abandon(ctx context.Context) error {
 	return r.src.RemoveMarker()
 }
 
-const stays = "what was brought stays"
+const stays = "its messages stay in the store"
 
-func takeBack(ctx context.Context, store *v2.Store, queue string, m *marker) error {
+func abandonMarked(ctx context.Context, store *v2.Store, queue string, m *marker) error {
 	token, err := m.token()
 	if err != nil {
 		return err
@@ -92,7 +95,7 @@ func takeBack(ctx context.Context, store *v2.Store, queue string, m *marker) err
 	return imp.Abandon(ctx)
 }
 
-// abandonOpen ends the open import into a queue by the store's own record.
+// abandonOpen abandons a queue's open import without using a marker.
 func abandonOpen(ctx context.Context, store *v2.Store, rep Report) (Report, error) {
 	all, err := store.Imports(ctx)
 	if err != nil {

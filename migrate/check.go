@@ -16,9 +16,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// check reads every entry and gives the manifest. What cannot be imported is a
-// ProblemsError, or skipped.
-func (r *run) check(ctx context.Context, found []v1.Entry) ([]entry, error) {
+// check reads every entry and returns the manifest. Invalid entries cause a
+// *ProblemsError unless SkipInvalid is set.
+func (r *migration) check(ctx context.Context, found []v1.Entry) ([]entry, error) {
 	out := []entry{}
 	for i, file := range found {
 		if err := ctx.Err(); err != nil {
@@ -45,15 +45,16 @@ func (r *run) check(ctx context.Context, found []v1.Entry) ([]entry, error) {
 	return out, nil
 }
 
-// checkOne reads one entry. A problem is the entry's; an error is not.
-func (r *run) checkOne(e *entry) (problem, err error) {
+// checkOne validates an entry and sets its checksum. It returns problem if the
+// entry is invalid, and err if the import must stop.
+func (r *migration) checkOne(e *entry) (problem, err error) {
 	switch {
 	case !e.file.Plain:
 		return v1.ErrNotFile, nil
 	case e.file.Links > 1 && r.src.FailedDir() == "" && e.file.State == v1.EntryClaimed:
-		return fmt.Errorf("%w: it has %d links: was it on its way to a failed directory? then name that (--failed)", v1.ErrPathMismatch, e.file.Links), nil
+		return fmt.Errorf("%w: it has %d links: if one is in a failed directory, pass that as --failed", v1.ErrPathMismatch, e.file.Links), nil
 	case e.file.Links > 1:
-		return fmt.Errorf("%w: it has %d links: it is not this queue's alone", v1.ErrPathMismatch, e.file.Links), nil
+		return fmt.Errorf("%w: it has %d links: remove the links outside the queue", v1.ErrPathMismatch, e.file.Links), nil
 	}
 	if err := queue.CheckID(e.ID); err != nil {
 		return err, nil
@@ -64,8 +65,8 @@ func (r *run) checkOne(e *entry) (problem, err error) {
 		return err, nil
 	case errors.Is(err, v1.ErrNotFound), errors.Is(err, v1.ErrChanged):
 		return nil, &ProblemsError{ErrFence, []Problem{{e.file.File, err}}}
-	case errors.Is(err, v1.ErrPathMismatch) && r.before:
-		return nil, nil // two names that a recovery would make one
+	case errors.Is(err, v1.ErrPathMismatch) && r.unrecovered:
+		return nil, nil // recovery will remove the second link
 	case err != nil:
 		return nil, err
 	}
@@ -78,8 +79,8 @@ func (r *run) checkOne(e *entry) (problem, err error) {
 	return nil, nil
 }
 
-// count puts into the report what the import is of.
-func (r *run) count(m *marker) {
+// count sets the report's totals from the manifest.
+func (r *migration) count(m *marker) {
 	r.rep.Claimed, r.rep.Pending, r.rep.Failed, r.rep.Bytes = 0, 0, 0, 0
 	for _, e := range m.Entries {
 		if e.Skipped {

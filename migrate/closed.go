@@ -9,40 +9,40 @@ import (
 	v1 "example.com/holdfast/v1"
 )
 
-// stillOpen refuses a marker that is not of this store and queue, or of an import that is
-// closed: then with this to say about it.
-func (r *run) stillOpen(ctx context.Context, m *marker, why string) error {
+// checkOpen returns an error unless m marks an open import into this store and
+// queue. If the import is closed, why is added to the error.
+func (r *migration) checkOpen(ctx context.Context, m *marker, why string) error {
 	store, dir := r.store.ID(), r.src.Dir()
 	switch {
 	case m.Store != store && m.State == markerClosed:
-		return m.fault(ErrClosedSource, store, dir, "")
+		return m.conflict(ErrClosedSource, store, dir, "")
 	case m.Store != store:
-		return m.fault(ErrOtherImport, store, dir, "")
+		return m.conflict(ErrOtherImport, store, dir, "")
 	case m.State == markerClosed:
-		if err := r.forgotten(ctx, m); err != nil {
+		if err := r.checkClosedInStore(ctx, m); err != nil {
 			return err
 		}
 		if m.Queue != r.o.Queue {
 			why = ""
 		}
-		return m.fault(ErrClosedSource, store, dir, why)
+		return m.conflict(ErrClosedSource, store, dir, why)
 	case m.Queue != r.o.Queue:
-		return m.fault(ErrOtherImport, store, dir, "go on with that one, or abandon it")
+		return m.conflict(ErrOtherImport, store, dir, "resume or abandon that import")
 	}
 	return nil
 }
 
-// forgotten refuses a marker that says closed where its own store does not: that store was
-// put back from a copy that is older than the closing commit. The marker is no word of
-// the store's then, and only the operator can tell which of the two is right.
-func (r *run) forgotten(ctx context.Context, m *marker) error {
-	closed, known, err := remembered(ctx, r.store, m.Token)
+// checkClosedInStore returns an error if the store does not confirm a closed
+// marker. That happens when the store was replaced by an older copy, and the
+// operator must decide how to proceed.
+func (r *migration) checkClosedInStore(ctx context.Context, m *marker) error {
+	closed, known, err := findImport(ctx, r.store, m.Token)
 	if err != nil || closed {
 		return err
 	}
-	why := "the marker says that it is, and the store does not remember it: was the store put back from an older copy?"
+	why := "the marker is closed, but the store does not remember it: was the store put back from an older copy?"
 	if known {
-		why = "the marker says that it is, and the store has it open: was the store put back from an older copy?"
+		why = "the marker is closed, but the store has it open: was the store put back from an older copy?"
 	}
 	failed, err := r.failedOf(m)
 	return errors.Join(&MarkerError{
@@ -51,9 +51,8 @@ func (r *run) forgotten(ctx context.Context, m *marker) error {
 	}, err)
 }
 
-// failedOf finds the failed directory that has the marker of the same import; empty: none
-// does.
-func (r *run) failedOf(m *marker) (string, error) {
+// failedOf returns the failed directory that is marked with m's token, or "".
+func (r *migration) failedOf(m *marker) (string, error) {
 	if f, err := r.failedMarker(); err != nil || f != nil && f.Token == m.Token {
 		return r.src.FailedDir(), err
 	}

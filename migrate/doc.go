@@ -1,39 +1,33 @@
 //go:build unix
 
-// Package migrate takes a v1 queue directory over into a queue of a v2 store: once, whole,
-// and only after the old programs were stopped and fenced. docs/migrating.md is the
-// operator's side of it.
+// Package migrate imports a v1 queue directory into a queue of a v2 store. All
+// programs that use the directory must be fenced first: stopped, and unable to
+// restart. docs/migrating.md is the operator's guide.
 //
-// # What arrives
+// # Messages
 //
-// A pending entry arrives pending, a claimed one as a message that was claimed once and
-// given back, a failed one among the failed messages; each under its own ID, with its
-// bytes as they are in the file, and with the file's modification time as its time of
-// enqueue. An ID that is claimed and pending at once arrives as two messages, the claimed
-// one first in the line. Equal bytes under two IDs stay two messages. v1 keeps no order
-// and no count of attempts; the line is the claimed ones, then the pending ones, each by
-// time and ID.
+// Pending and failed entries keep their state. A claimed entry becomes a
+// message that was claimed once and released. Each keeps its ID and its exact
+// bytes, and the file's modification time becomes the enqueue time. An ID that
+// is both claimed and pending becomes two messages. v1 records no order, so
+// claimed entries come first, then pending ones, each sorted by time and ID.
 //
-// # What a crash leaves
+// # Crash safety
 //
-// Import can be cut off at any moment and run again. It goes
+// Import can be interrupted at any point and run again. It takes these steps:
 //
-//	look ▸ check all ▸ recover ▸ check all ▸ markers, open ▸ import open ▸ bring … ▸ look again ▸ import closed ▸ marker, closed
+//  1. Validate the entries, finish interrupted v1 transitions, validate again.
+//  2. Write a marker file to the queue directory. It holds the import token and
+//     a manifest of the files. Then mark the failed directory.
+//  3. Open the import in the store and add the messages in batches.
+//  4. Check that the directories still match the manifest.
+//  5. Close the import. This is the commit point.
+//  6. Record in the marker that the import is closed.
 //
-// Until the marker is written nothing was begun. It is a file in the v1 directory with the
-// token of the import and the manifest: which files are meant, and what is in them. Until the
-// closing commit of the store nobody can claim anything of what was brought, and Abandon
-// takes all of it back. From that commit on the v2 queue is the queue: a re-run only brings
-// the marker up to date. The v1 files stay until RemoveSource.
+// Before step 5 no imported message can be claimed, and Abandon removes them
+// all. After it, another run only repeats step 6. The v1 files remain until
+// RemoveSource deletes them.
 //
-// The failed directory has a marker too, which says with which queue directory it goes: so
-// that its evidence does not come over twice, and neither directory is taken for the
-// other. It is the second one written and the first one removed; what is open is the
-// queue directory's to tell.
-//
-// # The fence
-//
-// The look before the closing commit finds what a program did that was not fenced, and
-// then nothing is closed. It is a net, not the fence: what is written between that look
-// and the commit, or later, nobody finds.
+// Step 4 detects most programs that were not fenced, but not one that writes
+// after the check.
 package migrate

@@ -18,8 +18,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A program that breaks the fence between the reading and the closing is noticed, whatever
-// it does; nothing is closed, and after Abandon everything is as the program left it.
+// Any change to the source during an import keeps the import open. Abandon
+// preserves that change.
 func TestBrokenFence(t *testing.T) {
 	ctx := context.Background()
 	replace := func(path, text string) error {
@@ -30,31 +30,31 @@ func TestBrokenFence(t *testing.T) {
 		return os.Rename(temp, path)
 	}
 	for name, breach := range map[string]struct {
-		do   func(s *wayScene) error
+		do   func(s *fixture) error
 		file string
 	}{
-		"a new entry":        {func(s *wayScene) error { return replace(s.path(v1.EntryPending, "new"), "1") }, "new.json"},
-		"a replaced entry":   {func(s *wayScene) error { return replace(s.path(v1.EntryPending, "a"), `"newer"`) }, "a.json"},
-		"equal bytes again":  {func(s *wayScene) error { return replace(s.path(v1.EntryPending, "a"), `"pending"`) }, "a.json"},
-		"a claim":            {func(s *wayScene) error { return os.Rename(s.path(v1.EntryPending, "a"), s.path(v1.EntryClaimed, "a")) }, "a.json"},
-		"an acknowledgement": {func(s *wayScene) error { return os.Remove(s.path(v1.EntryClaimed, "b")) }, "b.processing"},
-		"a quarantine":       {func(s *wayScene) error { return replace(s.path(v1.EntryFailed, "z"), "1") }, "z.json"},
-		"a transfer lock":    {func(s *wayScene) error { return replace(filepath.Join(s.from, wayLock), "{") }, wayLock},
-		"a retirement": {func(s *wayScene) error {
+		"a new entry":        {func(s *fixture) error { return replace(s.path(v1.EntryPending, "new"), "1") }, "new.json"},
+		"a replaced entry":   {func(s *fixture) error { return replace(s.path(v1.EntryPending, "a"), `"newer"`) }, "a.json"},
+		"equal bytes again":  {func(s *fixture) error { return replace(s.path(v1.EntryPending, "a"), `"pending"`) }, "a.json"},
+		"a claim":            {func(s *fixture) error { return os.Rename(s.path(v1.EntryPending, "a"), s.path(v1.EntryClaimed, "a")) }, "a.json"},
+		"an acknowledgement": {func(s *fixture) error { return os.Remove(s.path(v1.EntryClaimed, "b")) }, "b.processing"},
+		"a quarantine":       {func(s *fixture) error { return replace(s.path(v1.EntryFailed, "z"), "1") }, "z.json"},
+		"a transfer lock":    {func(s *fixture) error { return replace(filepath.Join(s.from, staleLock), "{") }, staleLock},
+		"a retirement": {func(s *fixture) error {
 			return os.MkdirAll(filepath.Join(s.from, ".fs-safe-retirements/a.json"), 0o700)
 		}, "a.json"},
-		"bytes written within": {func(s *wayScene) error { return os.WriteFile(s.path(v1.EntryPending, "a"), []byte(`"PENDING"`), 0o600) }, "a.json"},
+		"bytes written within": {func(s *fixture) error { return os.WriteFile(s.path(v1.EntryPending, "a"), []byte(`"PENDING"`), 0o600) }, "a.json"},
 	} {
 		for _, moment := range []string{"checked", "import open", "added"} {
 			t.Run(name+" when "+moment, func(t *testing.T) {
-				s := newWayScene(t, t.TempDir())
+				s := newFixture(t, t.TempDir())
 				s.put(v1.EntryPending, "a", `"pending"`, 1)
 				s.put(v1.EntryClaimed, "b", `"claimed"`, 2)
 				st := s.open()
 				o := s.options()
 				o.step = func(step string) {
 					if step == moment {
-						wayOK(t, breach.do(s))
+						must(t, breach.do(s))
 					}
 				}
 				rep, err := Import(ctx, st, o)
@@ -69,14 +69,14 @@ func TestBrokenFence(t *testing.T) {
 					t.Errorf("enqueue meanwhile: %v", err)
 				}
 				_, err = Abandon(ctx, st, o)
-				wayOK(t, err)
+				must(t, err)
 				if got := s.holds(st); len(got) > 0 {
 					t.Errorf("left in the store: %v", got)
 				}
 				if _, err := os.Lstat(filepath.Join(s.from, ".holdfast-import")); !errors.Is(err, os.ErrNotExist) {
 					t.Errorf("the marker: %v", err)
 				}
-				o.RemoveLocks = []string{wayLock}
+				o.RemoveLocks = []string{staleLock}
 				if _, err := Import(ctx, st, o); err != nil {
 					t.Errorf("once more from the beginning: %v", err)
 				}
@@ -85,12 +85,12 @@ func TestBrokenFence(t *testing.T) {
 	}
 }
 
-const wayLock = ".fs-safe-transfer-0123456789abcdef0123456789abcdef.lock"
+const staleLock = ".fs-safe-transfer-0123456789abcdef0123456789abcdef.lock"
 
-// An import is of one directory, one store and one queue.
+// An import cannot be resumed with another directory, store or queue.
 func TestOtherImports(t *testing.T) {
 	ctx := context.Background()
-	s := newWayScene(t, t.TempDir())
+	s := newFixture(t, t.TempDir())
 	s.put(v1.EntryPending, "a", `"pending"`, 1)
 	s.put(v1.EntryFailed, "f", `"failed"`, 2)
 	st := s.open()
@@ -113,7 +113,7 @@ func TestOtherImports(t *testing.T) {
 		}
 	})
 	t.Run("a failed directory that it did not begin with", func(t *testing.T) {
-		other := newWayScene(t, t.TempDir())
+		other := newFixture(t, t.TempDir())
 		other.put(v1.EntryPending, "x", "1", 1)
 		st := other.open()
 		part, cut := context.WithCancel(ctx)
@@ -132,7 +132,7 @@ func TestOtherImports(t *testing.T) {
 		}
 	})
 	t.Run("another store", func(t *testing.T) {
-		other := newWayScene(t, t.TempDir())
+		other := newFixture(t, t.TempDir())
 		there := other.open()
 		if _, err := Import(ctx, there, o); !errors.Is(err, ErrOtherImport) || !strings.Contains(err.Error(), st.ID()) {
 			t.Errorf("import: %v", err)
@@ -142,7 +142,7 @@ func TestOtherImports(t *testing.T) {
 		}
 	})
 	t.Run("another directory into the queue", func(t *testing.T) {
-		other := newWayScene(t, t.TempDir())
+		other := newFixture(t, t.TempDir())
 		other.put(v1.EntryPending, "x", "1", 1)
 		into := o
 		into.From, into.Failed = other.from, ""
@@ -156,9 +156,9 @@ func TestOtherImports(t *testing.T) {
 	})
 	t.Run("two at work on one directory", func(t *testing.T) {
 		src, err := v1.OpenSource(s.from, nil)
-		wayOK(t, err)
+		must(t, err)
 		defer src.Close()
-		wayOK(t, src.Hold())
+		must(t, src.Hold())
 		if _, err := Import(ctx, st, o); !errors.Is(err, v1.ErrSourceBusy) {
 			t.Errorf("got %v", err)
 		}
@@ -166,27 +166,27 @@ func TestOtherImports(t *testing.T) {
 	if _, err := RemoveSource(ctx, st, o); !errors.Is(err, ErrNotClosed) {
 		t.Errorf("removed: %v", err)
 	}
-	o.Failed = "" // the marker knows it
+	o.Failed = "" // defaults to the marker's
 	rep, err := Import(ctx, st, o)
-	wayOK(t, err)
+	must(t, err)
 	if !rep.Resumed || rep.Added != 2 {
 		t.Errorf("report %+v", rep)
 	}
-	if diff := wayDiffer(s.holds(st), s.want); diff != "" {
+	if diff := diffMessages(s.holds(st), s.want); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// An import can be taken back by the store's record alone, when its directory is lost.
+// Abandon works without the source directory.
 func TestAbandonWithoutTheDirectory(t *testing.T) {
 	ctx := context.Background()
-	s := newWayScene(t, t.TempDir())
+	s := newFixture(t, t.TempDir())
 	s.put(v1.EntryPending, "a", `"pending"`, 1)
 	st := s.open()
 	o := s.options()
 	o.step = func(step string) {
 		if step == "added" {
-			wayOK(t, os.Remove(s.path(v1.EntryPending, "a")))
+			must(t, os.Remove(s.path(v1.EntryPending, "a")))
 		}
 	}
 	if _, err := Import(ctx, st, o); !errors.Is(err, ErrFence) {
@@ -194,25 +194,25 @@ func TestAbandonWithoutTheDirectory(t *testing.T) {
 	}
 	gone := Options{Queue: "mail"}
 	rep, err := Abandon(ctx, st, gone)
-	wayOK(t, err)
+	must(t, err)
 	if got := s.holds(st); len(got) > 0 || rep.Token == "" {
 		t.Errorf("left %v, %+v", got, rep)
 	}
 	if _, err := Abandon(ctx, st, gone); !errors.Is(err, ErrNoImport) {
 		t.Errorf("again: %v", err)
 	}
-	// The marker that stayed goes with the directory's own Abandon, or leads on.
+	// The remaining marker can still be abandoned or resumed.
 	_, err = Abandon(ctx, st, s.options())
-	wayOK(t, err)
+	must(t, err)
 	if _, err := Abandon(ctx, st, s.options()); !errors.Is(err, ErrNoImport) {
 		t.Errorf("without a marker: %v", err)
 	}
 }
 
-// RemoveSource takes exactly what was imported and is still the same.
+// RemoveSource deletes only imported files that have not changed.
 func TestRemoveSource(t *testing.T) {
 	ctx := context.Background()
-	s := newWayScene(t, t.TempDir())
+	s := newFixture(t, t.TempDir())
 	s.mixed()
 	st := s.open()
 	o := s.options()
@@ -220,20 +220,20 @@ func TestRemoveSource(t *testing.T) {
 		t.Errorf("before: %v", err)
 	}
 	_, err := Import(ctx, st, o)
-	wayOK(t, err)
-	other := newWayScene(t, t.TempDir())
+	must(t, err)
+	other := newFixture(t, t.TempDir())
 	if _, err := RemoveSource(ctx, other.open(), o); !errors.Is(err, ErrOtherImport) {
 		t.Errorf("by another store: %v", err)
 	}
 
-	// What came or changed after the closing commit is not the import's.
-	wayOK(t, os.WriteFile(filepath.Join(s.from, "late.json"), []byte("1"), 0o600),
+	// Add and change files after the import has closed.
+	must(t, os.WriteFile(filepath.Join(s.from, "late.json"), []byte("1"), 0o600),
 		os.WriteFile(filepath.Join(s.from, "b.json"), []byte(`"changed"`), 0o600),
 		os.Remove(filepath.Join(s.from, "c.json")))
 	text, err := os.ReadFile(s.path(v1.EntryPending, "a"))
-	wayOK(t, err, os.Remove(s.path(v1.EntryPending, "a")), os.WriteFile(s.path(v1.EntryPending, "a"), text, 0o600))
+	must(t, err, os.Remove(s.path(v1.EntryPending, "a")), os.WriteFile(s.path(v1.EntryPending, "a"), text, 0o600))
 
-	// Cut off in the middle, and again.
+	// Interrupt the removal, then repeat it.
 	part, cut := context.WithCancel(ctx)
 	o.step = func(step string) {
 		if step == "removed" {
@@ -244,9 +244,9 @@ func TestRemoveSource(t *testing.T) {
 	if !errors.Is(err, context.Canceled) || first.Removed+len(first.Kept)+first.Gone != 1 {
 		t.Fatalf("cut: %+v, %v", first, err)
 	}
-	o.step, o.Failed = nil, "" // the marker knows the failed directory
+	o.step, o.Failed = nil, "" // Failed defaults to the marker's
 	got, err := RemoveSource(ctx, st, o)
-	wayOK(t, err)
+	must(t, err)
 	var kept []string
 	for _, p := range got.Kept {
 		kept = append(kept, p.File)
@@ -263,23 +263,22 @@ func TestRemoveSource(t *testing.T) {
 	if left := strings.Join(got.Left, " "); !strings.Contains(left, "late.json") || !strings.Contains(left, "README") || strings.Contains(left, ".holdfast-import") {
 		t.Errorf("told of %q", left)
 	}
-	if diff := wayDiffer(s.holds(st), s.want); diff != "" {
+	if diff := diffMessages(s.holds(st), s.want); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// A marker says closed, and the store has never heard of it: a store that was put back from
-// an older copy must not cost the v1 files.
+// RemoveSource keeps the v1 files if the store has no record of the import.
 func TestRemoveSourceAsksTheStore(t *testing.T) {
 	ctx := context.Background()
-	s := newWayScene(t, t.TempDir())
+	s := newFixture(t, t.TempDir())
 	s.put(v1.EntryPending, "a", "1", 1)
 	copied := filepath.Join(s.dir, "copy")
-	wayOK(t, os.CopyFS(copied, os.DirFS(s.store)))
+	must(t, os.CopyFS(copied, os.DirFS(s.store)))
 	st := s.open()
 	_, err := Import(ctx, st, s.options())
-	wayOK(t, err, st.Close(), os.RemoveAll(s.store), os.Rename(copied, s.store))
-	wayOK(t, os.Chmod(s.store, 0o700))
+	must(t, err, st.Close(), os.RemoveAll(s.store), os.Rename(copied, s.store))
+	must(t, os.Chmod(s.store, 0o700))
 	older := s.open()
 	if _, err := RemoveSource(ctx, older, s.options()); !errors.Is(err, ErrNotClosed) || !strings.Contains(err.Error(), "older copy") {
 		t.Errorf("got %v", err)
@@ -289,53 +288,65 @@ func TestRemoveSourceAsksTheStore(t *testing.T) {
 	}
 }
 
-// A restart of the system may give a filesystem another device number. Files are then told
-// by the rest.
+// Files are still recognized after a reboot changes the device number.
 func TestDeviceNumbersMayChange(t *testing.T) {
 	ctx := context.Background()
-	s := newWayScene(t, t.TempDir())
+	s := newFixture(t, t.TempDir())
 	s.put(v1.EntryPending, "a", "1", 1)
 	s.put(v1.EntryFailed, "f", "1", 1)
 	st := s.open()
 	_, err := Import(ctx, st, s.options())
-	wayOK(t, err)
+	must(t, err)
 	src, err := v1.OpenSource(s.from, &v1.Options{FailedDir: s.fails})
-	wayOK(t, err)
+	must(t, err)
 	m, err := readMarker(src)
-	wayOK(t, err)
+	must(t, err)
 	m.Device, m.FailedDevice = 999_999, 999_999
 	for i := range m.Entries {
 		m.Entries[i].Dev = 999_999
 	}
-	wayOK(t, src.SetMarker(m.encode()), src.Close())
+	must(t, src.SetMarker(m.encode()), src.Close())
 	got, err := RemoveSource(ctx, st, s.options())
-	if wayOK(t, err); got.Removed != 2 || len(got.Kept) > 0 {
+	if must(t, err); got.Removed != 2 || len(got.Kept) > 0 {
 		t.Errorf("%+v", got)
 	}
 }
 
-// A store that is full takes what fits; with more room the same import goes on.
+// An import that fails with ErrFull can be resumed once there is space.
 func TestFullStore(t *testing.T) {
 	ctx := context.Background()
-	s := newWayScene(t, t.TempDir())
+	s := newFixture(t, t.TempDir())
 	for i := range 400 {
 		s.put(v1.EntryPending, fmt.Sprintf("m%03d", i), fmt.Sprint(i), i)
 	}
-	small, err := v2.Open(ctx, s.store, &v2.Options{MaxStateBytes: 64 << 10})
-	wayOK(t, err)
+	small, err := v2.Open(ctx, s.store, &v2.Options{MinFreeBytes: 1 << 60})
+	must(t, err)
 	o := s.options()
 	o.batch = 50
 	rep, err := Import(ctx, small, o)
-	if !errors.Is(err, queue.ErrFull) || errors.Is(err, ErrUnimportable) || rep.Added == 0 || rep.Added%50 != 0 || rep.Closed {
+	if !errors.Is(err, queue.ErrFull) || errors.Is(err, ErrUnimportable) || rep.Added != 0 || rep.Closed {
 		t.Fatalf("got %+v, %v", rep, err)
 	}
-	wayOK(t, small.Close())
+	must(t, small.Close())
 	st := s.open()
 	more, err := Import(ctx, st, o)
-	if wayOK(t, err); more.Added != 400-rep.Added || !more.Resumed {
+	if must(t, err); more.Added != 400 || !more.Resumed {
 		t.Errorf("then %+v", more)
 	}
-	if diff := wayDiffer(s.holds(st), s.want); diff != "" {
+	if diff := diffMessages(s.holds(st), s.want); diff != "" {
 		t.Error(diff)
+	}
+}
+
+// Ignoring DryRun would delete what the caller only wanted to inspect.
+func TestDeletingCallsRefuseDryRun(t *testing.T) {
+	s := newFixture(t, t.TempDir())
+	store, o := s.open(), s.options()
+	o.DryRun = true
+	if _, err := Abandon(t.Context(), store, o); !errors.Is(err, queue.ErrInvalid) {
+		t.Errorf("Abandon: %v, want ErrInvalid", err)
+	}
+	if _, err := RemoveSource(t.Context(), store, o); !errors.Is(err, queue.ErrInvalid) {
+		t.Errorf("RemoveSource: %v, want ErrInvalid", err)
 	}
 }

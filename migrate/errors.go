@@ -12,78 +12,76 @@ import (
 	v1 "example.com/holdfast/v1"
 )
 
-// Import meets these before anything was begun: nothing was changed, but for locks that
-// were named and interrupted transitions that were finished.
+// Import returns these before it starts. At most, it has removed the named
+// locks and finished interrupted v1 transitions.
 var (
-	// ErrNotFenced is returned when the operator has not said that old programs are
-	// stopped and fenced.
-	ErrNotFenced = errors.New("old programs may still be at work: stop them, make sure that they cannot come back, and say so")
+	// ErrNotFenced is returned when neither Options.Fenced nor DryRun is set.
+	ErrNotFenced = errors.New("old programs may still be running: stop them, prevent them from restarting, and confirm that")
 
-	// ErrLocked is returned when a transfer lock stands that was not named: a
-	// *LocksError tells which.
-	ErrLocked = errors.New("a transfer lock stands")
+	// ErrLocked is returned, in a *LocksError, when a transfer lock exists that
+	// is not in Options.RemoveLocks.
+	ErrLocked = errors.New("a transfer lock exists")
 
-	// ErrAmbiguous is returned when a retirement record does not tell which entry is
-	// which: a *RecordsError tells which.
+	// ErrAmbiguous is returned, in a *RecordsError, when a retirement record
+	// cannot be recovered safely.
 	ErrAmbiguous = errors.New("a retirement record is ambiguous")
 
-	// ErrUnimportable is returned when entries cannot be imported: a *ProblemsError
-	// lists all of them.
+	// ErrUnimportable is returned, in a *ProblemsError, when entries are
+	// invalid.
 	ErrUnimportable = errors.New("not every entry can be imported")
 
-	// ErrTaken is returned when messages that did not come by this import have the IDs of
-	// entries: a *ProblemsError lists them.
-	ErrTaken = errors.New("the queue has messages of the same IDs")
+	// ErrTaken is returned, in a *ProblemsError, when entries have the IDs of
+	// messages that are already in the store.
+	ErrTaken = errors.New("the queue has messages with the same IDs")
 
-	// ErrOtherImport is returned when the directory is being imported elsewhere, or by
-	// the store's record into another queue: a *MarkerError tells where.
+	// ErrOtherImport is returned, in a *MarkerError, when the marker names
+	// another store, queue or failed directory.
 	ErrOtherImport = errors.New("the directory belongs to another import")
 
-	// ErrClosedSource is returned when the directory was imported already: a *MarkerError
-	// tells where.
+	// ErrClosedSource is returned, in a *MarkerError, when the directory has
+	// already been imported.
 	ErrClosedSource = errors.New("the directory was imported already")
 
-	// ErrOtherRole is returned when a failed directory is named as the queue directory that
-	// it is not, or the reverse: a *MarkerError tells what it was imported as.
-	ErrOtherRole = errors.New("the directory was imported as something else")
+	// ErrOtherRole is returned, in a *MarkerError, when an imported failed
+	// directory is given as a queue directory, or the reverse.
+	ErrOtherRole = errors.New("the directory was imported in another role")
 
-	// ErrFailedTaken is returned when the failed directory went over with another queue
-	// directory: a *MarkerError tells with which.
+	// ErrFailedTaken is returned, in a *MarkerError, when the failed directory
+	// was imported with another queue directory.
 	ErrFailedTaken = errors.New("the failed directory was imported with another queue directory")
 
-	// ErrSwapped is returned when the failed directory has names in it that only a queue
-	// directory has. A *DirectoryError, as the next two.
+	// ErrSwapped is returned, in a *DirectoryError, when the failed directory
+	// holds files that only a queue directory has.
 	ErrSwapped = errors.New("looks like a queue directory: are --from and --failed swapped?")
 
-	// ErrInStore is returned when a directory is one of a v2 store, or has a store in it.
-	ErrInStore = errors.New("a v1 directory and a v2 store may not be in one another")
+	// ErrInStore is returned, in a *DirectoryError, when a v1 directory is
+	// inside a v2 store or contains one.
+	ErrInStore = errors.New("a v1 directory and a v2 store must not contain each other")
 
-	// ErrNothing is returned when nothing in the queue directory tells that it is one.
-	ErrNothing = errors.New("no v1 queue: no entry is in it, and nothing else of the protocol")
+	// ErrNothing is returned, in a *DirectoryError, when the queue directory
+	// holds no v1 files.
+	ErrNothing = errors.New("no v1 queue: the directory has no entry or other v1 file")
 
-	// ErrMarker is returned when the marker in the directory is not what this package
-	// writes.
+	// ErrMarker is returned when a marker file is invalid.
 	ErrMarker = errors.New("the import marker cannot be read")
 )
 
-// Import, Abandon and RemoveSource meet these once something was begun.
+// These errors concern an import that has started.
 var (
-	// ErrFence is returned when the directory is not as it was read: a program was not
-	// fenced. The import stays open, and nothing of it can be claimed. A *ProblemsError
-	// tells which files.
-	ErrFence = errors.New("the fence did not hold: a program changed the directory during the import")
+	// ErrFence is returned, in a *ProblemsError, when files change during the
+	// import. The import stays open, so its messages cannot be claimed.
+	ErrFence = errors.New("a program changed the directory during the import")
 
-	// ErrNoImport is returned when there is no import to abandon, or to remove the
-	// source of.
-	ErrNoImport = errors.New("no import was begun")
+	// ErrNoImport is returned when Abandon or RemoveSource finds no import.
+	ErrNoImport = errors.New("no import was started")
 
-	// ErrNotClosed is returned by RemoveSource when the import is not closed; and by all
-	// three when the marker says that it is and the store, put back from an older copy,
-	// does not: a *MarkerError with Forgotten.
+	// ErrNotClosed is returned when RemoveSource finds the import open. Import
+	// and Abandon also return it, with MarkerError.Forgotten set, when the
+	// marker is closed but the store has no record of that.
 	ErrNotClosed = errors.New("the import is not closed")
 )
 
-// A LocksError tells which transfer locks stand. It unwraps to ErrLocked.
+// LocksError lists existing transfer locks. It unwraps to ErrLocked.
 type LocksError struct{ Locks []v1.HeldLock }
 
 func (e *LocksError) Error() string {
@@ -91,22 +89,21 @@ func (e *LocksError) Error() string {
 	for i, l := range e.Locks {
 		texts[i] = LockText(l)
 	}
-	next := "its age proves nothing: when you know that its owner is gone, name it as a lock to remove"
+	next := "remove it only if you know that its owner is dead"
 	if e.AtWork() {
-		next = "a program is at work, or died just now: stop it and look again"
+		next = "its owner may still be running: stop it and try again"
 	}
-	return fmt.Sprintf("%v: %s; %s", ErrLocked, some(texts), next)
+	return fmt.Sprintf("%v: %s; %s", ErrLocked, summarize(texts), next)
 }
 
-// AtWork reports whether one of the locks is so young that its owner may well be at work
-// at this moment.
+// AtWork reports whether a lock is recent enough to suggest a running owner.
 func (e *LocksError) AtWork() bool {
 	return slices.ContainsFunc(e.Locks, func(l v1.HeldLock) bool { return !l.Stale() })
 }
 
 func (e *LocksError) Unwrap() error { return ErrLocked }
 
-// LockText tells of a lock in one line.
+// LockText describes a lock in one line.
 func LockText(l v1.HeldLock) string {
 	s := l.File
 	if l.ID != "" {
@@ -118,7 +115,7 @@ func LockText(l v1.HeldLock) string {
 	return fmt.Sprintf("%s, %v old", s, l.Age.Round(time.Second))
 }
 
-// A RecordsError tells which retirement records are ambiguous. It unwraps to ErrAmbiguous.
+// RecordsError lists ambiguous retirement records. It unwraps to ErrAmbiguous.
 type RecordsError struct{ Records []v1.Record }
 
 func (e *RecordsError) Error() string {
@@ -126,12 +123,12 @@ func (e *RecordsError) Error() string {
 	for i, r := range e.Records {
 		texts[i] = r.File + ": " + r.Why
 	}
-	return fmt.Sprintf("%v: %s; docs/format-v1.md tells what may be in it", ErrAmbiguous, some(texts))
+	return fmt.Sprintf("%v: %s; docs/format-v1.md describes valid records", ErrAmbiguous, summarize(texts))
 }
 
 func (e *RecordsError) Unwrap() error { return ErrAmbiguous }
 
-// A ProblemsError lists files. It unwraps to What, and to what is wrong with each.
+// ProblemsError lists files. It unwraps to What and to the error of each file.
 type ProblemsError struct {
 	What     error
 	Problems []Problem
@@ -142,7 +139,7 @@ func (e *ProblemsError) Error() string {
 	for i, p := range e.Problems {
 		texts[i] = p.String()
 	}
-	return fmt.Sprintf("%v: %s", e.What, some(texts))
+	return fmt.Sprintf("%v: %s", e.What, summarize(texts))
 }
 
 func (e *ProblemsError) Unwrap() []error {
@@ -153,7 +150,7 @@ func (e *ProblemsError) Unwrap() []error {
 	return errs
 }
 
-// String names the file once.
+// String returns the error text, starting with the file name.
 func (p Problem) String() string {
 	text := p.Err.Error()
 	if strings.HasPrefix(text, p.File+": ") {
@@ -162,8 +159,8 @@ func (p Problem) String() string {
 	return p.File + ": " + text
 }
 
-// some joins the first few.
-func some(texts []string) string {
+// summarize joins the first few texts and counts the rest.
+func summarize(texts []string) string {
 	const most = 3
 	if len(texts) <= most {
 		return strings.Join(texts, "; ")
@@ -171,15 +168,16 @@ func some(texts []string) string {
 	return fmt.Sprintf("%s; and %d more", strings.Join(texts[:most], "; "), len(texts)-most)
 }
 
-// A MarkerError tells where a directory goes, or went. It unwraps to ErrOtherImport,
-// ErrClosedSource, ErrNotClosed, ErrOtherRole or ErrFailedTaken.
+// MarkerError describes the import that a directory belongs to. It unwraps to
+// ErrOtherImport, ErrClosedSource, ErrNotClosed, ErrOtherRole or
+// ErrFailedTaken.
 type MarkerError struct {
 	What                error
 	Dir                 string
 	Store, Queue, Token string
-	Elsewhere           bool // Store is not the store that was to take it
+	Elsewhere           bool // Store differs from the store passed to the call
 
-	Forgotten bool   // the marker says closed, and its own store does not
+	Forgotten bool   // the marker is closed, but the store disagrees
 	Open      bool   // if forgotten: the import is open in the store
 	FailedDir string // if forgotten: a failed directory with a marker of the same import
 	Why       string // may be empty
@@ -199,8 +197,8 @@ func (e *MarkerError) Error() string {
 
 func (e *MarkerError) Unwrap() error { return e.What }
 
-// A DirectoryError says why a directory cannot be what it was named as. It unwraps to
-// ErrSwapped, ErrInStore or ErrNothing.
+// DirectoryError reports an unsuitable directory. It unwraps to ErrSwapped,
+// ErrInStore or ErrNothing.
 type DirectoryError struct {
 	Dir  string
 	What error

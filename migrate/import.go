@@ -12,14 +12,13 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Import takes a v1 directory over into a queue, or goes on with what an earlier run
-// began. On nil every entry of the report is durably a message of the queue, the store
-// remembers the import as closed, and the marker says so.
+// Import imports a v1 directory into a queue, or resumes an interrupted import.
+// On nil the messages are durable, and the import is closed in both the store
+// and the marker.
 //
-// After an error before the marker was written (the report names no token) nothing was
-// begun; after a later one the import is open: run it again, or Abandon it. Refusals are
-// the errors of this package, those of v1 about a directory, and those of the store:
-// queue.ErrFull, v2.ErrImporting (another import into the queue is open), and so on.
+// After an error, an empty Report.Token means that no import was started.
+// Otherwise call Import again, or Abandon. Errors come from this package, from
+// v1 and from the store, for example queue.ErrFull and v2.ErrImporting.
 func Import(ctx context.Context, store *v2.Store, o Options) (Report, error) {
 	rep := Report{Store: store.ID(), Queue: o.Queue, DryRun: o.DryRun}
 	if !o.Fenced && !o.DryRun {
@@ -36,7 +35,7 @@ func Import(ctx context.Context, store *v2.Store, o Options) (Report, error) {
 		if err := checkPlaces(o.From, o.Failed); err != nil {
 			return rep, err
 		}
-	case m.State == markerOpen && o.Failed == "": // a re-run need not name it
+	case m.State == markerOpen && o.Failed == "": // optional when resuming
 		o.Failed = m.Failed
 	}
 	if err := checkApart(store.Dir(), o.From, o.Failed); err != nil {
@@ -47,12 +46,12 @@ func Import(ctx context.Context, store *v2.Store, o Options) (Report, error) {
 		return rep, err
 	}
 	rep.FailedDir = src.FailedDir()
-	r := &run{o: &o, store: store, src: src, rep: &rep}
-	err = r.work(ctx)
+	r := &migration{o: &o, store: store, src: src, rep: &rep}
+	err = r.run(ctx)
 	return rep, errors.Join(err, src.Close())
 }
 
-func (r *run) work(ctx context.Context) error {
+func (r *migration) run(ctx context.Context) error {
 	if !r.o.DryRun {
 		if err := r.src.Hold(); err != nil {
 			return err
@@ -74,21 +73,21 @@ func (r *run) work(ctx context.Context) error {
 		return err
 	}
 	r.o.at("marked")
-	return r.bring(ctx, m)
+	return r.transfer(ctx, m)
 }
 
-func (r *run) mark(m *marker) error {
+func (r *migration) mark(m *marker) error {
 	r.rep.Token = m.Token
 	return r.src.SetMarker(m.encode())
 }
 
-// resume goes on with the import of a marker.
-func (r *run) resume(ctx context.Context, m *marker) error {
+// resume continues the import that m describes.
+func (r *migration) resume(ctx context.Context, m *marker) error {
 	why := ""
 	if m.Failed == "" && r.src.FailedDir() != "" {
-		why = "without a failed directory; docs/migrating.md tells how that can come over later"
+		why = "without a failed directory; docs/migrating.md explains how to import one later"
 	}
-	if err := r.stillOpen(ctx, m, why); err != nil {
+	if err := r.checkOpen(ctx, m, why); err != nil {
 		return err
 	}
 	r.rep.Resumed, r.rep.Token = true, m.Token
@@ -98,27 +97,27 @@ func (r *run) resume(ctx context.Context, m *marker) error {
 			r.rep.Skipped = append(r.rep.Skipped, Problem{e.file.File, errSkippedBefore})
 		}
 	}
-	if closed, _, err := remembered(ctx, r.store, m.Token); err != nil {
+	if closed, _, err := findImport(ctx, r.store, m.Token); err != nil {
 		return err
 	} else if closed {
-		return r.note(m)
+		return r.markClosed(m)
 	}
-	if err := r.sameFailed(m); err != nil {
+	if err := r.checkSameFailed(m); err != nil {
 		return err
 	}
-	if _, err := r.failedFree(m.Token); err != nil {
+	if _, err := r.checkFailedOwner(m.Token); err != nil {
 		return err
 	}
 	if err := r.compare(m); err != nil || r.o.DryRun {
 		return err
 	}
-	return r.bring(ctx, m)
+	return r.transfer(ctx, m)
 }
 
 var errSkippedBefore = errors.New("was skipped when the import began")
 
-// bring adds what the manifest names and closes the import.
-func (r *run) bring(ctx context.Context, m *marker) error {
+// transfer adds the entries of the manifest and closes the import.
+func (r *migration) transfer(ctx context.Context, m *marker) error {
 	if err := r.markFailed(m); err != nil {
 		return err
 	}
@@ -132,26 +131,26 @@ func (r *run) bring(ctx context.Context, m *marker) error {
 	}
 	r.o.at("import open")
 	if imp.Closed() {
-		return r.note(m)
+		return r.markClosed(m)
 	}
 	if err := r.addAll(ctx, imp, m); err != nil {
 		return err
 	}
-	// The fence's net: what was read must be what stands.
+	// Detect changes by a program that was not fenced.
 	if err := r.compare(m); err != nil {
 		return err
 	}
 	r.o.at("compared")
-	// The closing commit: from here on the v2 queue is the queue.
+	// Commit point: workers can claim the messages after this.
 	if err := imp.Close(ctx); err != nil {
 		return err
 	}
 	r.o.at("closed")
-	return r.note(m)
+	return r.markClosed(m)
 }
 
-// note writes into the marker that the import is closed.
-func (r *run) note(m *marker) error {
+// markClosed records in the marker that the import is closed.
+func (r *migration) markClosed(m *marker) error {
 	r.rep.Closed = true
 	if r.o.DryRun {
 		return nil
@@ -164,8 +163,8 @@ func (r *run) note(m *marker) error {
 	return nil
 }
 
-// compare refuses to go on when the directory is not as the manifest says.
-func (r *run) compare(m *marker) error {
+// compare returns ErrFence if the directories differ from the manifest.
+func (r *migration) compare(m *marker) error {
 	v, err := r.src.Survey()
 	if err != nil {
 		return err
@@ -177,8 +176,8 @@ func (r *run) compare(m *marker) error {
 	return nil
 }
 
-// remembered tells what the store knows of an import.
-func remembered(ctx context.Context, store *v2.Store, token string) (closed, known bool, err error) {
+// findImport looks a token up in the store.
+func findImport(ctx context.Context, store *v2.Store, token string) (closed, known bool, err error) {
 	all, err := store.Imports(ctx)
 	if err != nil {
 		return false, false, err

@@ -26,10 +26,10 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	reexec.Main(m, map[string]func(args []string) error{"die at a step": wayChild})
+	reexec.Main(m, map[string]func(args []string) error{"die at a step": runChild})
 }
 
-var wayCalls = map[string]func(ctx context.Context, st *v2.Store, o Options) error{
+var operations = map[string]func(ctx context.Context, st *v2.Store, o Options) error{
 	"import": func(ctx context.Context, st *v2.Store, o Options) error {
 		_, err := Import(ctx, st, o)
 		return err
@@ -44,22 +44,22 @@ var wayCalls = map[string]func(ctx context.Context, st *v2.Store, o Options) err
 	},
 }
 
-// wayChild is the process that dies. It takes the scene, what it does there, and after how
-// many steps it kills itself (0: never; somebody else does).
-func wayChild(args []string) error {
+// runChild runs in a subprocess. Its arguments are the fixture, the operation
+// and the step after which it kills itself (0: never).
+func runChild(args []string) error {
 	dir, call := args[0], args[1]
 	diesAt, err := strconv.Atoi(args[2])
 	if err != nil {
 		return err
 	}
 	ctx := context.Background()
-	s := &wayScene{dir: dir, from: dir + "/queue", fails: dir + "/failed", store: dir + "/store"}
+	s := &fixture{dir: dir, from: dir + "/queue", fails: dir + "/failed", store: dir + "/store"}
 	st, err := v2.Open(ctx, s.store, nil)
 	if err != nil {
 		return err
 	}
 	o := s.options()
-	o.RemoveLocks, o.batch = []string{wayLock}, 4
+	o.RemoveLocks, o.batch = []string{staleLock}, 4
 	n := 0
 	o.step = func(step string) {
 		fmt.Println(step) // the parent may kill us at any time after any line
@@ -68,16 +68,16 @@ func wayChild(args []string) error {
 			select {}
 		}
 	}
-	return errors.Join(wayCalls[call](ctx, st, o), st.Close())
+	return errors.Join(operations[call](ctx, st, o), st.Close())
 }
 
-func (s *wayScene) child(call string, diesAt int) *exec.Cmd {
+func (s *fixture) child(call string, diesAt int) *exec.Cmd {
 	return reexec.Command(s.t, "die at a step", s.dir, call, strconv.Itoa(diesAt))
 }
 
-// diesAt runs the call in a process that kills itself at a step, and reports the last
-// step; ended: it came to its end before.
-func (s *wayScene) diesAt(call string, n int) (last string, ended bool) {
+// diesAt runs an operation in a process that kills itself at a step. It returns
+// the last step reached and whether the operation finished first.
+func (s *fixture) diesAt(call string, n int) (last string, ended bool) {
 	s.t.Helper()
 	out, err := s.child(call, n).Output()
 	steps := strings.Fields(strings.ReplaceAll(strings.TrimSpace(string(out)), " ", "-"))
@@ -93,24 +93,23 @@ func (s *wayScene) diesAt(call string, n int) (last string, ended bool) {
 	return last, false
 }
 
-// crowded is mixed with enough beside it for several batches, and a lock to remove.
-func (s *wayScene) crowded() {
+// crowded extends mixed with several batches of entries and a stale lock.
+func (s *fixture) crowded() {
 	s.t.Helper()
 	s.mixed()
 	for i := range 10 {
 		s.put(v1.EntryPending, fmt.Sprintf("m%d", i), fmt.Sprint(i), 100+i)
 	}
-	wayOK(s.t, os.WriteFile(s.from+"/"+wayLock, []byte("{"), 0o600))
+	must(s.t, os.WriteFile(s.from+"/"+staleLock, []byte("{"), 0o600))
 }
 
-// Killed after each step and run again: nothing is lost, nothing comes twice. Where the
-// closing commit had happened, a message is acknowledged before the second run, and stays
-// away.
+// An import that is killed after any step resumes without losing or duplicating
+// messages. A message acked after the import closed does not come back.
 func TestKilledAtEachStep(t *testing.T) {
 	ctx := context.Background()
 	seen := map[string]bool{}
 	for n := 1; ; n++ {
-		s := newWayScene(t, t.TempDir())
+		s := newFixture(t, t.TempDir())
 		s.crowded()
 		step, ended := s.diesAt("import", n)
 		seen[step] = true
@@ -119,10 +118,10 @@ func TestKilledAtEachStep(t *testing.T) {
 		}
 		st := s.open()
 		all, err := st.Imports(ctx)
-		wayOK(t, err)
+		must(t, err)
 		if step == "closed" || step == "noted" {
 			d, err := st.Load(ctx, "mail", "d", queue.LoadOptions{})
-			wayOK(t, err, st.Ack(ctx, d.Receipt))
+			must(t, err, st.Ack(ctx, d.Receipt))
 			delete(s.want, "claimed/d")
 		} else {
 			if len(all) > 0 && all[0].Closed {
@@ -133,7 +132,7 @@ func TestKilledAtEachStep(t *testing.T) {
 			}
 		}
 		o := s.options()
-		o.RemoveLocks = []string{wayLock}
+		o.RemoveLocks = []string{staleLock}
 		rep, err := Import(ctx, st, o)
 		switch {
 		case step == "noted":
@@ -143,11 +142,11 @@ func TestKilledAtEachStep(t *testing.T) {
 		case err != nil || !rep.Closed:
 			t.Errorf("killed after %s, run again: %+v, %v", step, rep, err)
 		}
-		if diff := wayDiffer(s.holds(st), s.want); diff != "" {
+		if diff := diffMessages(s.holds(st), s.want); diff != "" {
 			t.Errorf("killed after %s, run again:\n%s", step, diff)
 		}
-		wayOK(t, st.Close())
-		s.sound()
+		must(t, st.Close())
+		s.verify()
 	}
 	for _, step := range []string{"surveyed", "unlocked", "recovered", "synced", "checked", "marked", "failed-marked", "import-open", "added", "compared", "closed", "noted"} {
 		if !seen[step] {
@@ -156,11 +155,11 @@ func TestKilledAtEachStep(t *testing.T) {
 	}
 }
 
-var waySeed = flag.Int64("import.seed", 0, "replays the moments of TestKilledAtRandomMoments, as far as they can be")
+var seedFlag = flag.Int64("import.seed", 0, "replays the moments of TestKilledAtRandomMoments, as far as they can be")
 
-// Killed at any moment, again and again, until it is through.
+// An import finishes although it is repeatedly killed at random moments.
 func TestKilledAtRandomMoments(t *testing.T) {
-	seed := *waySeed
+	seed := *seedFlag
 	if seed == 0 {
 		seed = time.Now().UnixNano()
 	}
@@ -168,13 +167,13 @@ func TestKilledAtRandomMoments(t *testing.T) {
 	t.Logf("seed %d", seed)
 	ctx := context.Background()
 	for range 6 {
-		s := newWayScene(t, t.TempDir())
+		s := newFixture(t, t.TempDir())
 		s.crowded()
 		for try := 0; ; try++ {
 			cmd := s.child("import", 0)
 			out, err := cmd.StdoutPipe()
-			wayOK(t, err, cmd.Start())
-			// Wherever it is when the line has come through: between two system calls.
+			must(t, err, cmd.Start())
+			// The child keeps running, so the kill lands at an arbitrary point.
 			lines := bufio.NewScanner(out)
 			for left := rng.IntN(14); left > 0 && lines.Scan(); left-- {
 			}
@@ -187,36 +186,36 @@ func TestKilledAtRandomMoments(t *testing.T) {
 		}
 		st := s.open()
 		o := s.options()
-		o.RemoveLocks = []string{wayLock}
-		if locked := wayOwnLocks(t, s); locked != nil {
+		o.RemoveLocks = []string{staleLock}
+		if locked := leftoverLocks(t, s); locked != nil {
 			o.RemoveLocks = append(o.RemoveLocks, locked...) // of the processes that we killed
 		}
 		if _, err := Import(ctx, st, o); err != nil && !errors.Is(err, ErrClosedSource) {
 			t.Fatal(err)
 		}
-		if diff := wayDiffer(s.holds(st), s.want); diff != "" {
+		if diff := diffMessages(s.holds(st), s.want); diff != "" {
 			t.Error(diff)
 		}
-		wayOK(t, st.Close())
-		s.sound()
+		must(t, st.Close())
+		s.verify()
 	}
 }
 
-// wayOwnLocks names the transfer locks that killed importers left.
-func wayOwnLocks(t *testing.T, s *wayScene) (names []string) {
+// leftoverLocks returns the transfer locks that killed importers left.
+func leftoverLocks(t *testing.T, s *fixture) (names []string) {
 	src, err := v1.OpenSource(s.from, nil)
-	wayOK(t, err)
+	must(t, err)
 	defer src.Close()
 	v, err := src.Survey()
-	wayOK(t, err)
+	must(t, err)
 	for _, l := range v.Locks {
 		names = append(names, l.File)
 	}
 	return names
 }
 
-// Abandon, killed between the store and the markers, is finished by itself or undone by
-// an import.
+// If Abandon is killed before it removes the markers, either Abandon or Import
+// can follow.
 func TestAbandonIsKilled(t *testing.T) {
 	ctx := context.Background()
 	for name, c := range map[string]struct {
@@ -231,7 +230,7 @@ func TestAbandonIsKilled(t *testing.T) {
 	} {
 		next := c.next
 		t.Run(name, func(t *testing.T) {
-			s := newWayScene(t, t.TempDir())
+			s := newFixture(t, t.TempDir())
 			s.mixed()
 			st := s.open()
 			o := s.options()
@@ -244,7 +243,7 @@ func TestAbandonIsKilled(t *testing.T) {
 			if _, err := Import(part, st, o); !errors.Is(err, context.Canceled) {
 				t.Fatal(err)
 			}
-			wayOK(t, st.Close())
+			must(t, st.Close())
 			if step, ended := s.diesAt("abandon", c.steps); ended || step != c.last {
 				t.Fatalf("died at %s, ended %v", step, ended)
 			}
@@ -252,11 +251,11 @@ func TestAbandonIsKilled(t *testing.T) {
 			if got := s.holds(again); len(got) > 0 {
 				t.Errorf("left %v", got)
 			}
-			wayOK(t, wayCalls[next](ctx, again, s.options()))
+			must(t, operations[next](ctx, again, s.options()))
 			if next == "abandon" {
-				wayOK(t, wayCalls["import"](ctx, again, s.options()))
+				must(t, operations["import"](ctx, again, s.options()))
 			}
-			if diff := wayDiffer(s.holds(again), s.want); diff != "" {
+			if diff := diffMessages(s.holds(again), s.want); diff != "" {
 				t.Error(diff)
 			}
 		})
@@ -266,11 +265,11 @@ func TestAbandonIsKilled(t *testing.T) {
 // RemoveSource is killed after each file and run again.
 func TestRemovalIsKilled(t *testing.T) {
 	ctx := context.Background()
-	s := newWayScene(t, t.TempDir())
+	s := newFixture(t, t.TempDir())
 	s.mixed()
 	st := s.open()
 	_, err := Import(ctx, st, s.options())
-	wayOK(t, err, st.Close())
+	must(t, err, st.Close())
 	for tries := 0; ; tries++ {
 		if _, ended := s.diesAt("remove", 1+tries); ended {
 			if tries < 3 {

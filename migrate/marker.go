@@ -27,28 +27,28 @@ const (
 	roleFailed = "failed"
 )
 
-// A marker is the content of v1.MarkerFile in a v1 directory: where it goes,
-// and which files of it. It is written before the first message is brought, so that a
-// re-run brings what the first run read or nothing.
+// marker is the content of v1.MarkerFile. It fixes the destination and the list
+// of files before any message is added, so a resumed import adds the same ones.
 type marker struct {
 	Protocol string `json:"protocol"`
 	Version  int    `json:"version"`
-	Role     string `json:"role,omitempty"` // empty: of a queue directory
+	Role     string `json:"role,omitempty"` // empty for a queue directory
 	Token    string `json:"token"`          // of the import in the v2 store
 	Store    string `json:"store"`
 	Queue    string `json:"queue"`
-	State    string `json:"state"`          // open, or closed: the store has recorded the token as closed
+	State    string `json:"state"`          // markerOpen or markerClosed
 	Failed   string `json:"failed"`         // the failed directory; empty: none
 	From     string `json:"from,omitempty"` // in the marker of a failed directory: its queue directory
 
-	// The device numbers of the directories when the files were looked at: see Source.Device.
+	// Device numbers of the directories when the manifest was made. A reboot
+	// can change them.
 	Device       uint64 `json:"device,string"`
 	FailedDevice uint64 `json:"failed_device,string"`
 
-	Entries []entry `json:"entries"` // the manifest, in the order in which they are brought
+	Entries []entry `json:"entries"` // the manifest, in import order
 }
 
-// An entry is one file of the manifest.
+// entry is one file of the manifest.
 type entry struct {
 	ID       string `json:"id"`
 	State    string `json:"state"`
@@ -57,7 +57,7 @@ type entry struct {
 	Size     int64  `json:"size,string"`
 	Modified int64  `json:"modified,string"`   // Unix nanoseconds
 	SHA256   string `json:"sha256"`            // of the content; empty: skipped
-	Skipped  bool   `json:"skipped,omitempty"` // it is not imported, and stays
+	Skipped  bool   `json:"skipped,omitempty"` // neither imported nor removed
 
 	file v1.Entry
 	sum  [sha256.Size]byte
@@ -74,7 +74,7 @@ func entryOf(file v1.Entry) entry {
 	}
 }
 
-// encode gives the text of a marker. Only its own types are in it: they always encode.
+// encode returns the marker's JSON. Its field types cannot fail to encode.
 func (m *marker) encode() []byte {
 	text, err := json.MarshalIndent(m, "", " ")
 	if err != nil {
@@ -83,16 +83,17 @@ func (m *marker) encode() []byte {
 	return append(text, '\n')
 }
 
-// readMarker gives the marker of a directory; nil: there is none.
+// readMarker returns the queue directory's marker, or nil.
 func readMarker(src *v1.Source) (*marker, error) {
 	m, err := markerIn(src.Dir(), src, src.Marker)
 	if m != nil && m.Role == roleFailed {
-		return nil, m.fault(ErrOtherRole, m.Store, src.Dir(), "it is the failed directory of "+m.From)
+		return nil, m.conflict(ErrOtherRole, m.Store, src.Dir(), "it is the failed directory of "+m.From)
 	}
 	return m, err
 }
 
-// markerIn decodes the marker that read gives of the directory dir; nil: there is none.
+// markerIn reads and decodes the marker of dir. It returns nil if there is
+// none.
 func markerIn(dir string, src *v1.Source, read func() ([]byte, bool, error)) (*marker, error) {
 	text, there, err := read()
 	if err != nil || !there {
@@ -113,7 +114,7 @@ func decodeMarker(text []byte, src *v1.Source) (*marker, error) {
 		return nil, err
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return nil, fmt.Errorf("it goes on after its end")
+		return nil, fmt.Errorf("unexpected data after the JSON value")
 	}
 	switch {
 	case m.Protocol != markerProtocol || m.Version != markerVersion:
@@ -134,7 +135,7 @@ func decodeMarker(text []byte, src *v1.Source) (*marker, error) {
 	return m, nil
 }
 
-// decode fills in what the other fields mean now.
+// decode sets e.sum and e.file, using the current device number.
 func (e *entry) decode(m *marker, src *v1.Source) error {
 	state, ok := states[e.State]
 	if !ok {
@@ -158,17 +159,17 @@ func (e *entry) decode(m *marker, src *v1.Source) error {
 
 func (m *marker) token() (v2.ImportToken, error) { return v2.ParseImportToken(m.Token) }
 
-// fault is the answer to a store that may not have what the marker marks.
-func (m *marker) fault(what error, store, dir, why string) error {
+// conflict returns a *MarkerError that describes m.
+func (m *marker) conflict(what error, store, dir, why string) error {
 	return &MarkerError{What: what, Dir: dir, Store: m.Store, Queue: m.Queue, Token: m.Token, Elsewhere: m.Store != store, Why: why}
 }
 
-// differences compares the manifest with what stands now.
+// differences lists the files in which v differs from the manifest.
 func (m *marker) differences(v v1.Survey) []Problem {
-	now := bySide(v.Entries)
+	now := byKey(v.Entries)
 	var out []Problem
 	for _, e := range m.Entries {
-		at := side{e.ID, e.file.State}
+		at := entryKey{e.ID, e.file.State}
 		switch is, there := now[at]; {
 		case !there:
 			out = append(out, Problem{e.file.File, errGone})
@@ -191,9 +192,9 @@ func (m *marker) differences(v v1.Survey) []Problem {
 }
 
 var (
-	errGone      = fmt.Errorf("is gone since it was read")
-	errOther     = fmt.Errorf("is another file than the one that was read")
-	errNew       = fmt.Errorf("came after the directory was read")
+	errGone      = fmt.Errorf("was removed after it was read")
+	errOther     = fmt.Errorf("was changed after it was read")
+	errNew       = fmt.Errorf("was created after the directory was read")
 	errNewLock   = fmt.Errorf("a transition began after the directory was read")
 	errNewRecord = fmt.Errorf("a retirement began after the directory was read")
 )

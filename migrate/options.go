@@ -4,59 +4,64 @@ package migrate
 
 import (
 	"cmp"
+	"fmt"
 
 	v1 "example.com/holdfast/v1"
 
 	"example.com/holdfast/queue"
 )
 
-// Options say what goes where.
+// Options describes the source and destination of an import.
 type Options struct {
 	// From is the v1 queue directory.
 	From string
 
-	// Failed is its failed directory. Empty: what failed stays where it is; once an
-	// import was begun, the one that it was begun with. A failed directory that several
-	// queues share goes with one of them: ErrFailedTaken for the others.
+	// Failed is the v1 failed directory. If it is empty, a new import omits
+	// failed entries and a resumed one uses its original directory. A shared
+	// failed directory can be imported only once; see ErrFailedTaken.
 	Failed string
 
-	// Queue is the v2 queue that takes the entries.
+	// Queue is the destination queue.
 	Queue string
 
-	// Fenced is the operator's word that every program which writes to or reads from the
-	// v1 directories was stopped, and cannot come back. Without it only a dry run is made:
-	// ErrNotFenced.
+	// Fenced confirms that every program using the v1 directories has stopped
+	// and cannot restart. Import requires it unless DryRun is set.
 	Fenced bool
 
-	// RemoveLocks names transfer locks to remove, by their file names. It is the
-	// operator's word that their owners are gone. A lock that stands and is not named
-	// stops the import; a name at which none stands is told in the report.
+	// RemoveLocks lists the file names of transfer locks to remove. List a lock
+	// only if you know that its owner is dead. Any other lock stops the import.
+	// Names that do not exist appear in Report.LocksMissing.
 	RemoveLocks []string
 
-	// DryRun looks and checks, and changes nothing anywhere.
+	// DryRun makes Import validate and report without changing anything.
+	// Abandon and RemoveSource refuse it with queue.ErrInvalid.
 	DryRun bool
 
-	// SkipInvalid leaves the entries that cannot be imported where they are, and never
-	// removes them. Without it one of them stops the import before it is opened.
+	// SkipInvalid leaves invalid entries in the v1 directory, where
+	// RemoveSource also keeps them. By default an invalid entry prevents the
+	// import.
 	SkipInvalid bool
 
-	// V1 is how the v1 directory is opened; its FailedDir is not used. Its ClaimBy is how
-	// interrupted transitions are finished. Nil: by RenameNoReplace, which needs no hard
-	// link whatever the old programs used, and so works where links are refused.
+	// V1 holds the options for opening the v1 directory. FailedDir is ignored,
+	// and ClaimBy selects how interrupted transitions are finished. Nil:
+	// RenameNoReplace, which works where hard links are forbidden.
 	V1 *v1.Options
 
-	// MaxPayloadBytes and MaxPayloadDepth are those of the v2 store's options, so that
-	// an entry which it would refuse is found before anything is opened. Zero: its defaults.
+	// MaxPayloadBytes and MaxPayloadDepth should match the store's options, so
+	// that invalid entries are found before the import starts. Zero: the
+	// store's defaults.
 	MaxPayloadBytes, MaxPayloadDepth int
 
-	// Progress is called now and then. Nil: nobody is told.
+	// Progress, if set, is called about every 64 entries.
 	Progress func(Progress)
 
-	step  func(string) // called between the steps; tests stop there
-	batch int          // messages of one commit; 0: batchMessages
+	step  func(string) // test hook, called after each step
+	batch int          // messages per commit; zero: batchMessages
 }
 
-// A Phase is a part of an import that takes a while.
+var errDryRun = fmt.Errorf("only Import supports DryRun: %w", queue.ErrInvalid)
+
+// Phase names a long-running step.
 type Phase string
 
 const (
@@ -65,7 +70,7 @@ const (
 	Removing  Phase = "removing"
 )
 
-// Progress tells how far a phase has come.
+// Progress reports how much of a phase is done.
 type Progress struct {
 	Phase       Phase
 	Done, Total int // entries
@@ -96,31 +101,31 @@ func (o *Options) progress(p Phase, done, total int) {
 	}
 }
 
-// A Report tells what an import did, or a dry run would do. With an error it tells what
-// was done before it.
+// Report describes what an import did, or what a dry run would do. After an
+// error it covers the steps that were completed.
 type Report struct {
 	Store, Queue string
-	FailedDir    string // that goes with it; empty: none, and what failed is not imported
-	Token        string // of the import; empty: none was begun
+	FailedDir    string // empty if failed entries are not imported
+	Token        string // empty if no import was started
 	DryRun       bool
-	Resumed      bool // it went on with one that was begun before
-	Closed       bool // the closing commit is durable: the v2 queue is the queue
+	Resumed      bool // an earlier call started the import
+	Closed       bool // the import is durably closed
 
-	Claimed, Pending, Failed int   // entries that the import is of
-	Bytes                    int64 // of them
-	Added                    int   // messages that this run brought; the others had come before
+	Claimed, Pending, Failed int   // entries in the whole import
+	Bytes                    int64 // their total size
+	Added                    int   // messages added by this call
 
-	Recovered    []string      // IDs whose interrupted transition was finished (would be)
-	LocksRemoved []v1.HeldLock // (would be)
-	LocksMissing []string      // that were named, and did not stand
-	Skipped      []Problem     // entries that stay where they are
-	Delivered    []string      // markers of work that was done: no messages
-	Temps        []string      // never part of the queue
-	Strays       []string      // names that are no entries
+	Recovered    []string      // IDs whose interrupted transition was finished
+	LocksRemoved []v1.HeldLock // from Options.RemoveLocks
+	LocksMissing []string      // in Options.RemoveLocks, but not found
+	Skipped      []Problem     // invalid entries, with SkipInvalid
+	Delivered    []string      // markers of finished work; not imported
+	Temps        []string      // temporary files; not imported
+	Strays       []string      // other files; not imported
 }
 
-// A Problem is one file and what is wrong with it.
+// Problem is an error that concerns one file.
 type Problem struct {
-	File string // in the v1 directory; one in the failed directory by its path
+	File string // a name in the queue directory, or a path in the failed one
 	Err  error
 }

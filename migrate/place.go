@@ -10,10 +10,10 @@ import (
 	v1 "example.com/holdfast/v1"
 )
 
-// storeDir is what a v2 store keeps everything in: docs/format-v2.md.
+// storeDir is the namespace directory of a v2 store; see docs/format-v2.md.
 const storeDir = ".fs-safe-queue-v2"
 
-// checkApart refuses a directory that the store lies in, however deep.
+// checkApart returns ErrInStore if store is anywhere below one of dirs.
 func checkApart(store string, dirs ...string) error {
 	for _, dir := range dirs {
 		if inside(store, dir) {
@@ -23,8 +23,8 @@ func checkApart(store string, dirs ...string) error {
 	return nil
 }
 
-// inside reports whether a path lies below a directory, symlinks followed. What is not
-// there is not inside: whoever opens it says why.
+// inside reports whether path is below dir, following symlinks. It returns
+// false for a path that it cannot resolve; opening that path reports the error.
 func inside(path, dir string) bool {
 	if dir == "" {
 		return false
@@ -43,8 +43,8 @@ func inside(path, dir string) bool {
 	return err == nil && rel != "." && filepath.IsLocal(rel)
 }
 
-// checkPlaces refuses a directory that is a v2 store, lies inside one, or has one in it:
-// what was imported and what was not would be under one roof, and go with one rm.
+// checkPlaces returns ErrInStore if a directory is a v2 store, is inside one or
+// directly contains one. Deleting the v1 directory must not delete a store.
 func checkPlaces(dirs ...string) error {
 	fsys := fsguard.OS()
 	for _, dir := range dirs {
@@ -56,10 +56,10 @@ func checkPlaces(dirs ...string) error {
 			return err
 		}
 		if real, err := filepath.EvalSymlinks(path); err == nil {
-			path = real // else whoever opens it says why
+			path = real // otherwise OpenSource reports the error
 		}
 		for at := path; ; at = filepath.Dir(at) {
-			// An error says nothing here: on Android an app may not look into those above.
+			// Ignore errors: an Android app cannot read its parent directories.
 			if _, err := fsys.Stat(filepath.Join(at, storeDir)); err == nil {
 				why := "it is inside the store " + at
 				if at == path {
@@ -73,7 +73,7 @@ func checkPlaces(dirs ...string) error {
 		}
 		d, err := fsys.OpenRoot(path)
 		if err != nil {
-			continue // whoever opens it says why
+			continue // OpenSource reports the error
 		}
 		names, err := d.ReadDir()
 		if err := errors.Join(err, d.Close()); err != nil {

@@ -12,36 +12,36 @@ import (
 	v2 "example.com/holdfast/v2"
 )
 
-// A run is one call of Import.
-type run struct {
+// migration holds the state of one call of Import, Abandon or RemoveSource.
+type migration struct {
 	o     *Options
 	store *v2.Store
 	src   *v1.Source
 	rep   *Report
 
-	before bool // it checks what a recovery has not made whole yet
+	unrecovered bool // interrupted transitions are not finished yet
 }
 
-// plan looks at the directories, finishes what was interrupted, checks everything, and
-// gives the marker that begins an import. In a dry run nothing is finished.
-func (r *run) plan(ctx context.Context) (*marker, error) {
+// plan recovers and validates the directories, and returns the marker for a new
+// import. A dry run only simulates the recovery.
+func (r *migration) plan(ctx context.Context) (*marker, error) {
 	v, err := r.src.Survey()
 	if err != nil {
 		return nil, err
 	}
 	r.o.at("surveyed")
-	if err := r.right(v); err != nil {
+	if err := r.checkRoles(v); err != nil {
 		return nil, err
 	}
-	if v, err = r.settle(ctx, v); err != nil {
+	if v, err = r.recoverSource(ctx, v); err != nil {
 		return nil, err
 	}
 	r.rep.Delivered, r.rep.Temps, r.rep.Strays = v.Delivered, v.Temps, v.Strays
-	return r.admit(ctx, v)
+	return r.validate(ctx, v)
 }
 
-// admit checks everything and gives the marker.
-func (r *run) admit(ctx context.Context, v v1.Survey) (m *marker, err error) {
+// validate checks the entries and their IDs, and returns the marker.
+func (r *migration) validate(ctx context.Context, v v1.Survey) (m *marker, err error) {
 	m = &marker{
 		Protocol: markerProtocol, Version: markerVersion, Store: r.store.ID(), Queue: r.o.Queue, State: markerOpen, Failed: r.src.FailedDir(),
 		Device: r.src.Device(v1.EntryPending), FailedDevice: r.src.Device(v1.EntryFailed),
@@ -50,12 +50,12 @@ func (r *run) admit(ctx context.Context, v v1.Survey) (m *marker, err error) {
 		return nil, err
 	}
 	r.count(m)
-	return m, r.free(ctx, m)
+	return m, r.checkConflicts(ctx, m)
 }
 
-// right refuses directories that are not what they were named as.
-func (r *run) right(v v1.Survey) error {
-	if _, err := r.failedFree(""); err != nil {
+// checkRoles refuses directories that are swapped, empty or already imported.
+func (r *migration) checkRoles(v v1.Survey) error {
+	if _, err := r.checkFailedOwner(""); err != nil {
 		return err
 	}
 	if len(v.Misplaced) > 0 {
@@ -68,9 +68,9 @@ func (r *run) right(v v1.Survey) error {
 	return nil
 }
 
-// settle refuses what only the operator may decide, does what the operator decided, and
-// finishes every transition that was cut off. It gives the survey after that.
-func (r *run) settle(ctx context.Context, v v1.Survey) (v1.Survey, error) {
+// recoverSource removes the named locks, finishes interrupted transitions and
+// returns a new survey. It refuses other locks and ambiguous records.
+func (r *migration) recoverSource(ctx context.Context, v v1.Survey) (v1.Survey, error) {
 	var named, unnamed []v1.HeldLock
 	for _, l := range v.Locks {
 		if slices.Contains(r.o.RemoveLocks, l.File) {
@@ -93,14 +93,14 @@ func (r *run) settle(ctx context.Context, v v1.Survey) (v1.Survey, error) {
 	}
 	cut := interrupted(v)
 	if r.o.DryRun {
-		r.rep.LocksRemoved, r.rep.Recovered, r.before = named, cut, true
+		r.rep.LocksRemoved, r.rep.Recovered, r.unrecovered = named, cut, true
 		return recovered(v), nil
 	}
-	// What is refused anyway is refused before anything is touched.
+	// Validate first, so that a refused import changes nothing.
 	if len(named)+len(cut) > 0 {
-		r.before = true
-		_, err := r.admit(ctx, recovered(v))
-		r.before, r.rep.Skipped = false, nil
+		r.unrecovered = true
+		_, err := r.validate(ctx, recovered(v))
+		r.unrecovered, r.rep.Skipped = false, nil
 		if err != nil {
 			return v, err
 		}
@@ -123,8 +123,8 @@ func (r *run) settle(ctx context.Context, v v1.Survey) (v1.Survey, error) {
 		r.rep.Recovered = append(r.rep.Recovered, id)
 		r.o.at("recovered")
 	}
-	// What a dead program named last may not be durable. The manifest must not say more
-	// than the disk.
+	// A dead program's last rename may not be durable. Sync, so that the
+	// manifest lists only files that survive a power loss.
 	if err := r.src.Sync(); err != nil {
 		return v, err
 	}
@@ -136,7 +136,7 @@ func (r *run) settle(ctx context.Context, v v1.Survey) (v1.Survey, error) {
 	return v, err
 }
 
-// interrupted gives the IDs of which a transition was cut off.
+// interrupted returns the IDs that have an unfinished transition.
 func interrupted(v v1.Survey) []string {
 	ids := []string{}
 	for _, r := range v.Records {
@@ -151,14 +151,14 @@ func interrupted(v v1.Survey) []string {
 	return slices.Compact(ids)
 }
 
-// recovered gives what a recovery would leave of the entries, but for what is in records: of
-// the two names of one file the one that the transition was on its way to.
+// recovered predicts the entries after recovery. A file with two names keeps
+// the destination of its transition. Entries in retirement records are omitted.
 func recovered(v v1.Survey) v1.Survey {
-	all := bySide(v.Entries)
+	all := byKey(v.Entries)
 	var out []v1.Entry
 	for _, e := range v.Entries {
 		twin := func(state v1.EntryState) bool {
-			o, there := all[side{e.ID, state}]
+			o, there := all[entryKey{e.ID, state}]
 			return there && o.Dev == e.Dev && o.Ino == e.Ino
 		}
 		switch {
@@ -173,16 +173,16 @@ func recovered(v v1.Survey) v1.Survey {
 	return v
 }
 
-// A side is where one entry of an ID stands.
-type side struct {
+// entryKey identifies an entry. An ID can have one entry per state.
+type entryKey struct {
 	id    string
 	state v1.EntryState
 }
 
-func bySide(entries []v1.Entry) map[side]v1.Entry {
-	all := make(map[side]v1.Entry, len(entries))
+func byKey(entries []v1.Entry) map[entryKey]v1.Entry {
+	all := make(map[entryKey]v1.Entry, len(entries))
 	for _, e := range entries {
-		all[side{e.ID, e.State}] = e
+		all[entryKey{e.ID, e.State}] = e
 	}
 	return all
 }

@@ -11,29 +11,32 @@ import (
 	v2 "example.com/holdfast/v2"
 )
 
-// A Removal tells what RemoveSource did.
+// Removal describes the result of RemoveSource.
 type Removal struct {
 	Store, Queue, Token string
 
-	Removed int       // files of the manifest
-	Gone    int       // that were gone before
-	Kept    []Problem // that are not what was imported: they stay
-	Left    []string  // what else is in the directories, the markers aside
+	Removed int       // files that this call deleted
+	Gone    int       // files that were already missing
+	Kept    []Problem // files that changed after the import
+	Left    []string  // all remaining files except the markers
 
-	FailedGone string // the failed directory, when it is not there any more; its files count as gone
+	FailedGone string // the failed directory if it is missing; its files count as Gone
 }
 
-// RemoveSource is the last step, when nobody wants to go back any more: it removes from
-// the v1 directories exactly the files that were imported and still are the same, and leaves
-// everything else, the markers too. Of the options From, Failed, Queue and V1 count; a
-// queue may be left out, and so may the failed directory: the marker knows both. If that
-// directory is not there any more, the report says so, and the rest is done. On nil
-// what it removed is durably gone; after an error, or a crash, call it again.
+// RemoveSource deletes the v1 files that were imported and have not changed
+// since. It keeps all other files, including the markers. On nil the deletion
+// is durable; after an error or a crash, call it again.
 //
-// Refusals: ErrNoImport; ErrNotClosed; ErrOtherImport, when another store took the
-// directory over.
+// Only Options.From is required: Queue and Failed default to the marker's
+// values. A missing failed directory is reported and is not an error.
+//
+// It returns ErrNoImport, ErrNotClosed, or ErrOtherImport if the directory was
+// imported into another store or queue.
 func RemoveSource(ctx context.Context, store *v2.Store, o Options) (Removal, error) {
 	var out Removal
+	if o.DryRun {
+		return out, errDryRun
+	}
 	m, err := peekMarker(&o)
 	if err != nil {
 		return out, err
@@ -51,8 +54,7 @@ func RemoveSource(ctx context.Context, store *v2.Store, o Options) (Removal, err
 	return out, errors.Join(err, src.Close())
 }
 
-// peekMarker reads the marker before it is known which failed directory goes with it; nil:
-// there is none.
+// peekMarker returns the marker, or nil, without opening a failed directory.
 func peekMarker(o *Options) (*marker, error) {
 	alone := *o
 	alone.Failed = ""
@@ -64,9 +66,9 @@ func peekMarker(o *Options) (*marker, error) {
 	return m, errors.Join(err, src.Close())
 }
 
-// openMarked opens what the marker m is about; nil: only what the options name. Where they
-// name no failed directory it is the marker's. If that is not there any more, there is
-// nothing in it to see to: it is left out, and gone tells it.
+// openMarked opens the source. The failed directory defaults to that of m,
+// which may be nil. If m's failed directory no longer exists, openMarked omits
+// it and returns its path as gone.
 func openMarked(o *Options, m *marker) (src *v1.Source, gone string, err error) {
 	if m != nil && o.Failed == "" {
 		o.Failed = m.Failed
@@ -90,16 +92,16 @@ func removeFrom(ctx context.Context, store *v2.Store, o *Options, src *v1.Source
 	case m == nil:
 		return fmt.Errorf("%s: %w", src.Dir(), ErrNoImport)
 	case m.Store != store.ID() || o.Queue != "" && m.Queue != o.Queue:
-		return m.fault(ErrOtherImport, store.ID(), src.Dir(), "")
+		return m.conflict(ErrOtherImport, store.ID(), src.Dir(), "")
 	case m.State != markerClosed:
-		return m.fault(ErrNotClosed, store.ID(), src.Dir(), "run the import again until it ends")
+		return m.conflict(ErrNotClosed, store.ID(), src.Dir(), "run the import again until it ends")
 	}
-	r := &run{o: o, store: store, src: src}
-	if err := r.forgotten(ctx, m); err != nil {
+	r := &migration{o: o, store: store, src: src}
+	if err := r.checkClosedInStore(ctx, m); err != nil {
 		return err
 	}
 	if out.FailedGone == "" {
-		if err := r.sameFailed(m); err != nil {
+		if err := r.checkSameFailed(m); err != nil {
 			return err
 		}
 	}

@@ -14,13 +14,13 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// What one commit brings at most. A message of more bytes comes alone.
+// Limits for one commit. A larger message gets a commit of its own.
 const (
 	batchMessages = 500
 	batchBytes    = 4 << 20
 )
 
-func (r *run) addAll(ctx context.Context, imp *v2.Import, m *marker) error {
+func (r *migration) addAll(ctx context.Context, imp *v2.Import, m *marker) error {
 	var batch []v2.Imported
 	var files []string
 	bytes, most := 0, cmp.Or(r.o.batch, batchMessages)
@@ -72,15 +72,15 @@ func importedOf(e entry, payload []byte) v2.Imported {
 	case v1.EntryFailed:
 		x.State = v2.ImportedFailed
 	}
-	// A time that the store cannot keep is no time: it becomes that of the import.
+	// If the store cannot represent the time, it uses the time of the import.
 	if year := e.file.Modified.UTC().Year(); year >= 1970 && year <= 9999 {
 		x.Time = e.file.Modified
 	}
 	return x
 }
 
-// refused names the files that the store did not take. That it is full is about none of
-// them.
+// refused converts a batch error to a list of the refused files. ErrFull is
+// returned unchanged, because no file is at fault.
 func refused(err error, files []string) error {
 	var batch *queue.BatchError
 	if !errors.As(err, &batch) || errors.Is(err, queue.ErrFull) {

@@ -11,13 +11,13 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// listed is how many messages one look at the queue takes.
-const listed = 1000
+// pageSize is the number of messages listed per call.
+const pageSize = 1000
 
-// free refuses an import beside another one into the queue, and one whose messages would
-// meet others of the same ID: before it is opened, all at once. The store refuses them
-// anyway, one batch after the other.
-func (r *run) free(ctx context.Context, m *marker) error {
+// checkConflicts returns an error if the queue has an open import or messages
+// with the same IDs. The store would refuse these too, but only batch by batch,
+// after the import has started.
+func (r *migration) checkConflicts(ctx context.Context, m *marker) error {
 	all, err := r.store.Imports(ctx)
 	if err != nil {
 		return err
@@ -27,7 +27,7 @@ func (r *run) free(ctx context.Context, m *marker) error {
 			return &v2.ImportingError{Queue: i.Queue, Token: i.Token}
 		}
 	}
-	taken := map[side]bool{}
+	taken := map[entryKey]bool{}
 	err = eachListed(func(o queue.ListOptions) (queue.Page, error) {
 		return r.store.List(ctx, r.o.Queue, o)
 	}, func(e queue.Entry) {
@@ -35,7 +35,7 @@ func (r *run) free(ctx context.Context, m *marker) error {
 		if e.State == queue.Processing || e.Returned != "" {
 			state = v1.EntryClaimed
 		}
-		taken[side{e.ID, state}] = true
+		taken[entryKey{e.ID, state}] = true
 	})
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ func (r *run) free(ctx context.Context, m *marker) error {
 		err = eachListed(func(o queue.ListOptions) (queue.Page, error) {
 			return r.store.ListFailed(ctx, space, o)
 		}, func(e queue.Entry) {
-			taken[side{e.FailedName, v1.EntryFailed}] = true
+			taken[entryKey{e.FailedName, v1.EntryFailed}] = true
 		})
 		if err != nil {
 			return err
@@ -57,7 +57,7 @@ func (r *run) free(ctx context.Context, m *marker) error {
 	}
 	var problems []Problem
 	for _, e := range m.Entries {
-		if e.Skipped || !taken[side{e.ID, e.file.State}] {
+		if e.Skipped || !taken[entryKey{e.ID, e.file.State}] {
 			continue
 		}
 		err := queue.ErrDuplicate
@@ -72,9 +72,9 @@ func (r *run) free(ctx context.Context, m *marker) error {
 	return nil
 }
 
-// eachListed goes through a list, page by page.
+// eachListed calls see for every entry of a paged list.
 func eachListed(get func(queue.ListOptions) (queue.Page, error), see func(queue.Entry)) error {
-	for o := (queue.ListOptions{Limit: listed}); ; {
+	for o := (queue.ListOptions{Limit: pageSize}); ; {
 		page, err := get(o)
 		if err != nil {
 			return err
