@@ -30,7 +30,7 @@ func badEntry(path, format string, args ...any) error {
 	return &Error{Entry: path, Reason: fmt.Sprintf(format, args...)}
 }
 
-func missing(path string) error { return badEntry(path, "is missing; the backup is incomplete") }
+func missing(path string) error { return badEntry(path, "is missing: this is not a complete backup") }
 
 // asBackupError attributes corruption that a restore found to the backup.
 func asBackupError(err error) error {
