@@ -102,6 +102,14 @@ type collectStep struct {
 	segments  []index.Object // written by that compaction
 }
 
+// maxCauseBytes keeps long error texts from using up the reserve.
+func (l spaceLimit) maxCauseBytes() int {
+	if l.full {
+		return 64
+	}
+	return 0
+}
+
 // check refuses a state that grows so far that Collect could not flush it. It
 // refuses claims earlier, which leaves space to settle them.
 func (l spaceLimit) check(next *disk.State, oldSize, size int64) error {

@@ -5,6 +5,7 @@ package holdfast
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -56,10 +57,12 @@ func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
 			if _, err := s.Recover(t.Context()); err != nil {
 				t.Errorf("recover after %d claims: %v", len(held), err)
 			}
-			for i, x := range held {
-				if err := s.Ack(t.Context(), x.Receipt); err != nil {
-					t.Fatalf("label %.3q, ack %d of %d: %v", label, i, len(held), err)
+			for batch := range slices.Chunk(held, 20) {
+				var acks []queue.Change
+				for _, x := range batch {
+					acks = append(acks, queue.AckChange{Receipt: x.Receipt})
 				}
+				mustDo(t, second(s.Update(t.Context(), acks...)))
 			}
 		}
 	}

@@ -104,6 +104,7 @@ func (s *Store) commitAll(t *disk.Lock, v *view, st *disk.State, batch []*call) 
 			holder, _ := disk.ParseToken(name) // the zero token is never dead
 			return holders.dead(holder)
 		}
+		v.tx.MaxCauseBytes = space.maxCauseBytes()
 		space.kind = s.decideAll(t, v, batch)
 		reader.Close()
 		space.collect, v.collect = v.collect, collectStep{}

@@ -206,7 +206,7 @@ func TestRepackDuringBackup(t *testing.T) {
 	ctx := t.Context()
 	d, s, _ := collectScene(t, withSparseObject)
 	other := beside(t, d)
-	w := &stalledWriter{started: make(chan struct{}, 1), resume: make(chan struct{})}
+	w := &stalledWriter{started: make(chan struct{}), resume: make(chan struct{})}
 	done := make(chan error)
 	r, err := s.Collect(ctx, CollectOptions{Progress: func(CollectReport) {
 		go func() { done <- second(other.BackupTar(ctx, w, BackupOptions{})) }()
@@ -227,10 +227,10 @@ type stalledWriter struct {
 }
 
 func (w *stalledWriter) Write(p []byte) (int, error) {
-	if w.text.Len() == 0 {
-		w.started <- struct{}{}
+	if w.text.Len() == 0 && len(p) > 0 {
+		close(w.started)
+		<-w.resume
 	}
-	<-w.resume
 	return w.text.Write(p)
 }
 

@@ -19,7 +19,7 @@ func (tx *Tx) fail(r queue.Receipt, o queue.FailOptions) (string, error) {
 		return "", err
 	}
 	m := *s.Claimed
-	m.LastError = cmp.Or(o.Cause, m.LastError)
+	m.LastError = cmp.Or(tx.cause(o.Cause), m.LastError)
 	q.finish(r.ID, s, s.Claimed, &q.Counters.Failed)
 	q.addFailed(name, r.ID, m, tx.Now.Millis())
 	return name, nil

@@ -92,7 +92,7 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 	}
 	out := queue.Returned{Queue: r.Queue, ID: r.ID, Attempt: r.Attempt}
 	m := unreaped(*s.Claimed)
-	m.LastError = cmp.Or(o.Cause, m.LastError)
+	m.LastError = cmp.Or(tx.cause(o.Cause), m.LastError)
 	if m.failures() >= o.MaxFailures {
 		out.FailedName = q.giveUp(r.ID, s, m)
 		return out, nil

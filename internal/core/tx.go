@@ -41,6 +41,9 @@ type Tx struct {
 	// Unconfirmed is set if the base revision may not be durable.
 	Unconfirmed bool
 
+	// MaxCauseBytes, unless zero, shortens the causes of retries and failures.
+	MaxCauseBytes int
+
 	// ReadPayload reads a payload that has no Data. A non-empty damage says why
 	// it can never be delivered; an error says that it cannot be read now.
 	ReadPayload func(*Payload) (data []byte, damage string, err error)
@@ -211,6 +214,14 @@ func (tx *Tx) oldest(prefixes []string, from uint64, limit int) (list []indexEnt
 	}
 	slices.SortFunc(list, bySeq)
 	return list[:min(limit, len(list))]
+}
+
+// cause applies MaxCauseBytes without splitting a character.
+func (tx *Tx) cause(text string) string {
+	if tx.MaxCauseBytes == 0 || len(text) <= tx.MaxCauseBytes {
+		return text
+	}
+	return strings.ToValidUTF8(text[:tx.MaxCauseBytes], "")
 }
 
 // increment returns n+1, and aborts if that would exceed MaxNumber.
