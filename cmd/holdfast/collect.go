@@ -75,6 +75,10 @@ func (a *app) printCollected(r holdfast.CollectReport) {
 	} else {
 		a.printf("; %d of %d were not looked at\n", r.Total-r.Looked, r.Total)
 	}
+	a.printf("on disk: %d bytes live, %d reclaimable, %d reserved; %d freed\n", r.LiveBytes, r.ReclaimableBytes, r.ReserveBytes, r.FreedBytes)
+	if r.OutOfSpace {
+		a.printf("the disk is too full to free everything; collect again after more messages are finished\n")
+	}
 	for _, k := range r.Kept {
 		a.printf("kept %d, %s: %s", k.Count, k.Reason, k.First)
 		if k.Error != "" {

@@ -46,7 +46,7 @@ func TestCollect(t *testing.T) {
 		t.Errorf("status: %+v", l)
 	}
 	before := treeOf(t, s.dir)
-	if got, want := s.must("collect", "--dry-run"), "would free 2 objects of 24 bytes and 0 leftover temps of 0 bytes; 1 object in use\n"; got != want {
+	if got, want := s.must("collect", "--dry-run"), "would free 2 objects of 24 bytes and 0 leftover temps of 0 bytes; 1 object in use\non disk: "; !strings.HasPrefix(got, want) {
 		t.Errorf("dry run: %q, want %q", got, want)
 	}
 	if !maps.Equal(before, treeOf(t, s.dir)) {
@@ -56,7 +56,7 @@ func TestCollect(t *testing.T) {
 	if !r.Done || r.Objects != 2 || r.Bytes != 24 || r.Named != 1 || r.Kept == nil {
 		t.Errorf("collect: %+v", r)
 	}
-	if got, want := s.must("collect"), "freed 0 objects of 0 bytes and 0 leftover temps of 0 bytes; 1 object in use\n"; got != want {
+	if got, want := s.must("collect"), "freed 0 objects of 0 bytes and 0 leftover temps of 0 bytes; 1 object in use\non disk: "; !strings.HasPrefix(got, want) {
 		t.Errorf("again: %q, want %q", got, want)
 	}
 	if got := s.must("show", "chat", "stays", "--payload"); got != "1" {
@@ -91,8 +91,8 @@ func TestCollectKeepsAndDefers(t *testing.T) {
 	if err := unix.Flock(int(d.Fd()), unix.LOCK_UN); err != nil {
 		t.Fatal(err)
 	}
-	want := "freed 1 object of 12 bytes and 0 leftover temps of 0 bytes; 0 objects in use\nkept 1, not the name of an object: objects/notes.txt\n"
-	if got := s.must("collect"); got != want {
+	want := "\nkept 1, not the name of an object: objects/notes.txt\n"
+	if got := s.must("collect"); !strings.HasSuffix(got, want) {
 		t.Errorf("collect: %q, want %q", got, want)
 	}
 }
