@@ -66,9 +66,8 @@ var (
 	// was replaced under the open store. Close it and open it again.
 	ErrReplaced = disk.ErrReplaced
 
-	// ErrDeferred is returned by Collect when somebody reads objects by their paths, as a
-	// backup does. What was removed until then was nobody's. Call it again when that is
-	// done.
+	// ErrDeferred is returned by Collect while a backup, a verification or
+	// another collection is using the objects. Call Collect again afterwards.
 	ErrDeferred = disk.ErrDeferred
 
 	// ErrReadOnly is returned when a store that was opened for looking is asked to

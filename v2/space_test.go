@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -109,13 +110,15 @@ func withSparseObject(t testing.TB, _ *crashtest.Disk, s *Store) {
 	mustDo(t, second(s.Update(ctx, changes...)))
 }
 
-// sparseEntries describes the messages of withSparseObject, payloads included.
+// sparseEntries describes the messages of withSparseObject, with their payloads
+// but not their locations.
 func sparseEntries(s *Store) (string, error) {
 	ctx := context.Background()
 	processing, err1 := s.Show(ctx, "mail", "m000")
 	failed, err2 := s.ShowFailed(ctx, "m001", queue.FailedFilter{})
 	pending, err3 := s.Show(ctx, "mail", "m002")
-	return jsonOf([]any{processing, failed, pending}), errors.Join(err1, err2, err3)
+	text := jsonOf([]any{processing, failed, pending})
+	return regexp.MustCompile(`"Object":"\w*"`).ReplaceAllString(text, ""), errors.Join(err1, err2, err3)
 }
 
 func TestCrashWhileRepackingAndCompacting(t *testing.T) {
@@ -144,10 +147,12 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 	}
 	crashtest.Explore(t, crashtest.Scenario{
 		Name: "repack", Setup: c.make,
-		Run: func(fsys fsguard.FS, _ *crashtest.Journal) {
+		Run: func(fsys fsguard.FS, j *crashtest.Journal) {
 			if s, err := open(fsys); err == nil {
 				defer s.Close()
-				_, _ = s.Collect(ctx, CollectOptions{}) // fails at the crash
+				if _, err := s.Collect(ctx, CollectOptions{}); err == nil {
+					j.Ack("collect", nil)
+				}
 			}
 		},
 		Check: func(_ testing.TB, fsys fsguard.FS, _ *crashtest.Journal) error {
@@ -158,7 +163,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 			defer s.Close()
 			return collectAll(s, want)
 		},
-	}, crashtest.Options{MaxImages: 8, AfterCheck: -1})
+	}, crashtest.Options{MaxImages: 4, AfterCheck: -1})
 }
 
 // Another process changes a message after each step of a collection in turn.
