@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -101,8 +102,8 @@ func TestCollectBoundsDiskUse(t *testing.T) {
 // worth compacting. m000 is processing, m001 failed and m002 pending.
 func withSparseObject(t testing.TB, _ *crashtest.Disk, s *Store) {
 	ctx := t.Context()
-	mustEnqueue(t, s, "mail", padded(12, 300)...)
-	claimed := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 12, Lease: queue.NoDeadline})
+	mustEnqueue(t, s, "mail", padded(7, 600)...)
+	claimed := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 7, Lease: queue.NoDeadline})
 	changes := []queue.Change{queue.FailChange{Receipt: claimed[1].Receipt}, queue.ReleaseChange{Receipt: claimed[2].Receipt}}
 	for _, d := range claimed[3:] {
 		changes = append(changes, queue.AckChange{Receipt: d.Receipt})
@@ -145,6 +146,10 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 	if after, err := sparseEntries(s); err != nil || after != before {
 		t.Fatalf("messages after Collect: %s, %v; want %s", after, err, before)
 	}
+	o := crashtest.Options{MaxImages: 4, AfterCheck: -1}
+	if !testrun.Thorough() {
+		o.Every = 7
+	}
 	crashtest.Explore(t, crashtest.Scenario{
 		Name: "repack", Setup: c.make,
 		Run: func(fsys fsguard.FS, j *crashtest.Journal) {
@@ -161,9 +166,15 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 				return err
 			}
 			defer s.Close()
-			return collectAll(s, want)
+			if r, err := s.Verify(ctx, VerifyOptions{}); err != nil || !r.OK {
+				return fmt.Errorf("Verify = %+v, %w", r, err)
+			}
+			if got, err := look(s); err != nil || got != want {
+				return fmt.Errorf("found %s, %w; want %s", got, err, want)
+			}
+			return nil
 		},
-	}, crashtest.Options{MaxImages: 4, AfterCheck: -1})
+	}, o)
 }
 
 // Another process changes a message after each step of a collection in turn.
