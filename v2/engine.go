@@ -88,6 +88,7 @@ func (e *engine) commit(v *view, batch []*call) {
 			holder, _ := disk.ParseToken(name) // the zero token is never dead
 			return holders.Dead(holder)
 		}
+		v.tx.MaxCauseBytes = space.MaxCauseBytes()
 		space.Kind = e.apply(v, batch)
 		space.Collect, v.collect = v.collect, disk.CollectStep{}
 		reader.Close()

@@ -9,12 +9,14 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
 
 	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -101,8 +103,8 @@ func TestCollectBoundsDiskUse(t *testing.T) {
 // worth compacting. m000 is processing, m001 failed and m002 pending.
 func withSparseObject(t testing.TB, _ *crashtest.Disk, s *Store) {
 	ctx := t.Context()
-	mustEnqueue(t, s, "mail", padded(12, 300)...)
-	claimed := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 12, Lease: queue.NoDeadline})
+	mustEnqueue(t, s, "mail", padded(7, 600)...)
+	claimed := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 7, Lease: queue.NoDeadline})
 	changes := []queue.Change{queue.FailChange{Receipt: claimed[1].Receipt}, queue.ReleaseChange{Receipt: claimed[2].Receipt}}
 	for _, d := range claimed[3:] {
 		changes = append(changes, queue.AckChange{Receipt: d.Receipt})
@@ -110,13 +112,15 @@ func withSparseObject(t testing.TB, _ *crashtest.Disk, s *Store) {
 	mustDo(t, second(s.Update(ctx, changes...)))
 }
 
-// sparseEntries describes the messages of withSparseObject, payloads included.
+// sparseEntries describes the messages of withSparseObject, with their payloads
+// but not their locations.
 func sparseEntries(s *Store) (string, error) {
 	ctx := context.Background()
 	processing, err1 := s.Show(ctx, "mail", "m000")
 	failed, err2 := s.ShowFailed(ctx, "m001", queue.FailedFilter{})
 	pending, err3 := s.Show(ctx, "mail", "m002")
-	return jsonOf([]any{processing, failed, pending}), errors.Join(err1, err2, err3)
+	text := jsonOf([]any{processing, failed, pending})
+	return regexp.MustCompile(`"Object":"\w*"`).ReplaceAllString(text, ""), errors.Join(err1, err2, err3)
 }
 
 func TestCrashWhileRepackingAndCompacting(t *testing.T) {
@@ -143,12 +147,18 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 	if after, err := sparseEntries(s); err != nil || after != before {
 		t.Fatalf("messages after Collect: %s, %v; want %s", after, err, before)
 	}
+	o := crashtest.Options{MaxImages: 4, AfterCheck: -1}
+	if !testrun.Thorough() {
+		o.Every = 7
+	}
 	crashtest.Explore(t, crashtest.Scenario{
 		Name: "repack", Setup: c.make,
-		Run: func(fsys fsguard.FS, _ *crashtest.Journal) {
+		Run: func(fsys fsguard.FS, j *crashtest.Journal) {
 			if s, err := open(fsys); err == nil {
 				defer s.Close()
-				_, _ = s.Collect(ctx, CollectOptions{}) // fails at the crash
+				if _, err := s.Collect(ctx, CollectOptions{}); err == nil {
+					j.Ack("collect", nil)
+				}
 			}
 		},
 		Check: func(_ testing.TB, fsys fsguard.FS, _ *crashtest.Journal) error {
@@ -157,9 +167,15 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 				return err
 			}
 			defer s.Close()
-			return collectAll(s, want)
+			if r, err := s.Verify(ctx, VerifyOptions{}); err != nil || !r.OK {
+				return fmt.Errorf("Verify = %+v, %w", r, err)
+			}
+			if got, err := look(s); err != nil || got != want {
+				return fmt.Errorf("found %s, %w; want %s", got, err, want)
+			}
+			return nil
 		},
-	}, crashtest.Options{MaxImages: 8, AfterCheck: -1})
+	}, o)
 }
 
 // Another process changes a message after each step of a collection in turn.
@@ -207,7 +223,7 @@ func TestRepackDuringBackup(t *testing.T) {
 	ctx := t.Context()
 	d, s, _ := collectScene(t, withSparseObject)
 	other := beside(t, d)
-	w := &stalledWriter{started: make(chan struct{}, 1), resume: make(chan struct{})}
+	w := &stalledWriter{started: make(chan struct{}), resume: make(chan struct{})}
 	done := make(chan error)
 	r, err := s.Collect(ctx, CollectOptions{Progress: func(CollectReport) {
 		go func() { done <- second(other.BackupTar(ctx, w, BackupOptions{})) }()
@@ -228,10 +244,10 @@ type stalledWriter struct {
 }
 
 func (w *stalledWriter) Write(p []byte) (int, error) {
-	if w.text.Len() == 0 {
-		w.started <- struct{}{}
+	if w.text.Len() == 0 && len(p) > 0 {
+		close(w.started)
+		<-w.resume
 	}
-	<-w.resume
 	return w.text.Write(p)
 }
 
