@@ -34,7 +34,11 @@ func (tx *Tx) Check() error {
 		name, rest := splitKey(key)
 		switch r := record.(type) {
 		case Queue:
-			tx.queue(name)
+			if q := tx.queue(name); q.importing() {
+				if into, _ := get[string](tx, importKey(r.Import.Token)); into != name {
+					return inconsistent("queue %s is locked by an unknown import", name)
+				}
+			}
 		case Slot:
 			for _, key := range indexKeys(nil, name, r) {
 				balance[name] += hash(key, rest)

@@ -3,7 +3,6 @@ package core
 import (
 	"bytes"
 	"fmt"
-	"math"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -22,9 +21,9 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 	}
 	mark, before := len(tx.undo), q.Queue
 
-	// While the queue is behind, a message enqueued after another came due must
+	// While the queue is behind, a message that came due after another must
 	// wait until that one is promoted. Otherwise it could overtake its own key.
-	horizon := int64(math.MaxInt64)
+	var horizon *Message
 	if more = q.catchUp(o.Max) > 0; more {
 		horizon = q.nextDue()
 	}
@@ -37,7 +36,7 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 		}
 		id := candidates[0].id
 		s, m := q.resolve(candidates[0])
-		if m.EnqueuedAt >= horizon || size > 0 && o.MaxBytes > 0 && size+m.Payload.Size > o.MaxBytes {
+		if more && m.dueAfter(horizon) || size > 0 && o.MaxBytes > 0 && size+m.Payload.Size > o.MaxBytes {
 			break
 		}
 		if !q.deliver(id, s, queue.LoadOptions{Lease: o.Lease, Label: o.Label, WithoutHolder: o.WithoutHolder}, &out) {

@@ -28,6 +28,7 @@ func (tx *Tx) fail(r queue.Receipt, o queue.FailOptions) (string, error) {
 // checkFailedName returns queue.ErrFailedExists if name is taken.
 func (q *queueTx) checkFailedName(name string) error {
 	if f, taken := get[Failed](q.tx, failedKey(q.Namespace, name)); taken {
+		q.tx.queue(f.Queue).awaitRemoval() // it may free the name
 		return fmt.Errorf("failed %q, from %s/%s: %w", name, f.Queue, f.ID, queue.ErrFailedExists)
 	}
 	return nil

@@ -80,16 +80,15 @@ func (q *queueTx) visible() (record Queue, hidden uint64) {
 // reports whether it is finished.
 func (q *queueTx) continueRemoval() (done bool) {
 	budget := removeStep
-	for _, state := range removals[q.Removal] {
-		if state == queue.Failed {
-			budget -= q.removeSomeFailed(budget)
-			continue
+	for budget > 0 {
+		n := q.removeSomeLive(budget)
+		if n == 0 {
+			break
 		}
-		for _, e := range q.tx.oldest(q.inStates(state), q.Import.FirstSeq, budget) {
-			s, m := q.resolve(e)
-			q.finish(e.id, s, m, &q.Counters.Cleared)
-			budget--
-		}
+		budget -= n
+	}
+	if slices.Contains(removals[q.Removal], queue.Failed) {
+		budget -= q.removeSomeFailed(budget)
 	}
 	if budget == 0 {
 		return false
@@ -100,6 +99,37 @@ func (q *queueTx) continueRemoval() (done bool) {
 	}
 	q.deleted, q.Removal = q.Removal == deleteQueue, ""
 	return true
+}
+
+// removeSomeLive removes up to limit messages of one state and returns how many.
+// Removing a message can move another one to any pending state, so only a result
+// of 0 shows that none is left.
+func (q *queueTx) removeSomeLive(limit int) int {
+	for _, state := range removals[q.Removal] {
+		list := q.tx.oldest(q.inStates(state), q.Import.FirstSeq, limit)
+		for _, e := range list {
+			s := q.slot(e.id)
+			m := s.withSeq(e.seq())
+			if m == nil || m.leased() != (state == queue.Processing) {
+				abortIf(inconsistent("index entry %q does not match message %s", e.key, e.id))
+			}
+			q.finish(e.id, s, m, &q.Counters.Cleared)
+		}
+		if len(list) > 0 {
+			return len(list)
+		}
+	}
+	return 0
+}
+
+// withSeq returns the generation with an encoded sequence number, or nil.
+func (s Slot) withSeq(seq string) *Message {
+	for m := range s.messages {
+		if number(m.Seq) == seq {
+			return m
+		}
+	}
+	return nil
 }
 
 // removeSomeFailed examines up to limit failed messages and returns how many.

@@ -36,14 +36,20 @@ func (q *queueTx) catchUp(need int) (behind int) {
 	return due - need
 }
 
-// nextDue returns the earliest time of a scheduled message, or 0.
-func (q *queueTx) nextDue() int64 {
+// nextDue returns the scheduled message with the earliest time, or nil.
+func (q *queueTx) nextDue() *Message {
 	p := prefix(dueIndex, q.name)
 	for _, e := range q.tx.entries(p, end(p), int(min(q.Counts.Scheduled, 1))) {
 		_, m := q.resolve(e)
-		return m.NotBefore
+		return m
 	}
-	return 0
+	return nil
+}
+
+// dueAfter reports whether m came due later than the scheduled message other.
+func (m *Message) dueAfter(other *Message) bool {
+	at := max(m.EnqueuedAt, m.NotBefore)
+	return at > other.NotBefore || at == other.NotBefore && m.Seq > other.Seq
 }
 
 // Instant is one reading of the clocks.

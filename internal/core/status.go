@@ -46,6 +46,12 @@ func (tx *Tx) complete(o queue.WaitOptions) (queue.Status, bool) {
 			m := tx.queue(name).visibleSlot(o.Message).front()
 			done = m == nil || o.IgnoreScheduled && tx.stateOf(m) == queue.Scheduled
 		case o.IgnoreScheduled: // then whatever is blocked waits for a scheduled message
+			if s.Ready > 0 {
+				// Other queues may have used up the promotion limit.
+				tx.promoted = 0
+				s = tx.queue(name).status()
+				status.Queues[name] = s
+			}
 			done = s.Ready == 0 && s.Processing == 0
 		}
 		if !done || s.Importing {
@@ -66,8 +72,8 @@ func (tx *Tx) due(names []string) (yes bool, next int64) {
 		if tx.promoted = 0; q.Counts.Ready > 0 || q.catchUp(0) > 0 || q.Counts.Ready > 0 {
 			return true, 0
 		}
-		if at := q.nextDue(); at != 0 && (next == 0 || at < next) {
-			next = at
+		if m := q.nextDue(); m != nil && (next == 0 || m.NotBefore < next) {
+			next = m.NotBefore
 		}
 	}
 	return false, next

@@ -1,0 +1,57 @@
+package core
+
+import (
+	"errors"
+	"testing"
+
+	"example.com/holdfast/queue"
+)
+
+func TestCheckFindsInconsistencies(t *testing.T) {
+	f := newFixture(t)
+	f.populate()
+	must(f.openImport("q", "token"))
+
+	// setState keeps the indexes and counts in step with the wrong state.
+	setState := func(id string, state queue.State) func(*queueTx) {
+		return func(q *queueTx) {
+			s := q.slot(id)
+			q.writeSlot(id, s, s.withState(s.front(), state))
+		}
+	}
+	faults := map[string]func(*queueTx){
+		"count":                 func(q *queueTx) { q.Counts.Ready++ },
+		"live counter":          func(q *queueTx) { q.Counters.Completed++ },
+		"failed counter":        func(q *queueTx) { q.Counters.Purged++ },
+		"sequence number":       func(q *queueTx) { q.Next-- },
+		"extra index entry":     func(q *queueTx) { q.tx.write("ready q b99", nil, "ready") },
+		"blocked without a key": setState("ready", queue.Blocked),
+		"head blocked":          setState("head", queue.Blocked),
+		"ready behind a lease":  setState("waiting", queue.Ready),
+		"two leases of a key": func(q *queueTx) {
+			q.deliver("waiting", q.slot("waiting"), queue.LoadOptions{}, new(queue.Claimed))
+		},
+		"newer generation ready": func(q *queueTx) {
+			s := q.slot("leased")
+			q.writeSlot("leased", s, Slot{q.newMessage([]byte("1")), s.Claimed})
+		},
+	}
+	for key, record := range f.tables.tree.Scan {
+		faults["missing "+key] = func(q *queueTx) {
+			q.tx.write(key, record, nil)
+			clear(q.tx.queues)
+		}
+		if _, ok := record.(string); ok {
+			faults["wrong "+key] = func(q *queueTx) { q.tx.write(key, record, "other") }
+		}
+	}
+	for name, inject := range faults {
+		err := f.Run(ctx, &Op{Kind: Read, Apply: func(tx *Tx) error {
+			inject(tx.queue("q"))
+			return tx.Check()
+		}})
+		if !errors.Is(err, ErrInconsistent) {
+			t.Errorf("%s: got %v, want ErrInconsistent", name, err)
+		}
+	}
+}
