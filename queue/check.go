@@ -186,14 +186,6 @@ func CheckNamespace(name string) error {
 	return CheckQueue(name)
 }
 
-// checkFailed says why no failed message can have that name in that namespace, or nil.
-func checkFailed(namespace, name string) error {
-	if err := CheckNamespace(namespace); err != nil {
-		return err
-	}
-	return CheckFailedName(name)
-}
-
 // CutError makes any text fit to be kept as a last error: valid UTF-8, at most
 // [MaxErrorBytes] bytes, cut on a rune.
 func CutError(s string) string {
@@ -206,61 +198,4 @@ func CutError(s string) string {
 		most--
 	}
 	return s[:most]
-}
-
-// checkChange says what is wrong with a change by itself, its payload aside, or nil.
-func checkChange(c Change) error {
-	var err error
-	switch c := c.(type) {
-	case EnqueueChange:
-		if err = CheckQueue(c.Queue); err == nil {
-			err = c.Message.Check()
-		}
-	case ClaimChange:
-		if err = CheckQueue(c.Queue); err == nil {
-			_, err = c.Options.Checked()
-		}
-	case LoadChange:
-		if err = CheckQueue(c.Queue); err == nil {
-			err = CheckID(c.ID)
-		}
-		if err == nil {
-			_, err = c.Options.Checked()
-		}
-	case ReleaseChange:
-		_, err = c.Options.Checked()
-	case RetryChange:
-		_, err = c.Options.Checked()
-	case ExtendChange:
-		_, err = CheckLease(c.Lease)
-	case FailChange:
-		_, err = c.Options.Checked()
-	case AckChange, ReplacePayloadChange, ReapChange:
-	case ReprocessChange:
-		err = checkFailed(c.Options.Namespace, c.FailedName)
-	case PurgeChange:
-		err = checkFailed(c.Options.Namespace, c.FailedName)
-	case CursorChange:
-		if err = CheckQueue(c.Queue); err == nil {
-			err = CheckCursor(c.Cursor)
-		}
-	default:
-		err = fmt.Errorf("a change of type %T: %w", c, ErrInvalid)
-	}
-	return err
-}
-
-// CheckChanges says what is wrong with the changes of an Update by themselves, or
-// nil; payloads are the engine's to check. An error is an *UpdateError, or says that
-// there are too many.
-func CheckChanges(changes []Change) error {
-	if len(changes) > MaxUpdate {
-		return fmt.Errorf("an update of %d changes: at most %d: %w", len(changes), MaxUpdate, ErrTooLarge)
-	}
-	for i, c := range changes {
-		if err := checkChange(c); err != nil {
-			return &UpdateError{Index: i, Err: err}
-		}
-	}
-	return nil
 }

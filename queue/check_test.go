@@ -2,7 +2,6 @@ package queue
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -189,57 +188,4 @@ func TestCutError(t *testing.T) {
 			t.Errorf("%q is cut again", got)
 		}
 	}
-}
-
-func TestCheckChanges(t *testing.T) {
-	good := []Change{
-		EnqueueChange{Queue: "a"}, ClaimChange{Queue: "a"}, AckChange{}, ReleaseChange{}, RetryChange{}, ExtendChange{}, FailChange{},
-		CursorChange{Queue: "a"}, LoadChange{Queue: "a", ID: "b"}, ReplacePayloadChange{}, ReapChange{},
-		ReprocessChange{FailedName: "a~b.0"}, PurgeChange{FailedName: "a", Options: PurgeOptions{Namespace: "b/c"}},
-	}
-	if err := CheckChanges(good); err != nil {
-		t.Errorf("good ones: %v", err)
-	}
-	if err := CheckChanges(nil); err != nil {
-		t.Errorf("none: %v", err)
-	}
-	for i, c := range []struct {
-		bad  Change
-		want error
-	}{
-		{EnqueueChange{Queue: ""}, ErrInvalidName},
-		{EnqueueChange{Queue: "a", Message: Message{ID: "."}}, ErrInvalidName},
-		{ClaimChange{Queue: "a/"}, ErrInvalidName},
-		{ClaimChange{Queue: "a", Options: ClaimOptions{Max: -1}}, ErrInvalid},
-		{ReleaseChange{Options: ReleaseOptions{Delay: -1}}, ErrInvalid},
-		{RetryChange{Options: RetryOptions{Delay: -1}}, ErrInvalid},
-		{ExtendChange{Lease: 1}, ErrInvalid},
-		{FailChange{Options: FailOptions{As: "a b"}}, ErrInvalidName},
-		{LoadChange{Queue: "a/", ID: "b"}, ErrInvalidName},
-		{LoadChange{Queue: "a"}, ErrInvalidName},
-		{LoadChange{Queue: "a", ID: "b", Options: LoadOptions{Lease: 1}}, ErrInvalid},
-		{ReprocessChange{}, ErrInvalidName},
-		{ReprocessChange{FailedName: "a", Options: ReprocessOptions{Namespace: "a/"}}, ErrInvalidName},
-		{PurgeChange{FailedName: "a/b"}, ErrInvalidName},
-		{PurgeChange{FailedName: "a", Options: PurgeOptions{Namespace: ".."}}, ErrInvalidName},
-		{CursorChange{Queue: "a//b"}, ErrInvalidName},
-		{CursorChange{Queue: "a", Cursor: "\xff"}, ErrInvalid},
-		{CursorChange{Queue: "a", Cursor: strings.Repeat("x", MaxCursorBytes+1)}, ErrTooLarge},
-		{nil, ErrInvalid},
-		{&AckChange{}, ErrInvalid}, // a pointer is another type
-	} {
-		t.Run(fmt.Sprintf("%T", c.bad), func(t *testing.T) {
-			at := i % len(good)
-			err := CheckChanges(slices.Insert(slices.Clone(good), at, c.bad))
-			checkRefused(t, err, c.want)
-			var refused *UpdateError
-			if !errors.As(err, &refused) || refused.Index != at {
-				t.Errorf("got %v, want a *UpdateError at index %d", err, at)
-			}
-		})
-	}
-	if err := CheckChanges(slices.Repeat([]Change{AckChange{}}, MaxUpdate)); err != nil {
-		t.Errorf("as many as may be: %v", err)
-	}
-	checkRefused(t, CheckChanges(slices.Repeat([]Change{AckChange{}}, MaxUpdate+1)), ErrTooLarge)
 }

@@ -17,17 +17,17 @@ import (
 // A value is written as encoding/json writes it, with <, > and & for themselves.
 // With T json.RawMessage the payload is passed byte for byte.
 type Queue[T any] struct {
-	store Store
+	store Client
 	name  string
 }
 
 // New gives a typed handle on the named queue. Nothing is checked or made: a name
 // that is not acceptable is refused by the first call, and the queue begins with its
 // first message.
-func New[T any](store Store, name string) Queue[T] { return Queue[T]{store, name} }
+func New[T any](store Client, name string) Queue[T] { return Queue[T]{store, name} }
 
 // Store gives the store of the queue, to settle what was claimed.
-func (q Queue[T]) Store() Store { return q.store }
+func (q Queue[T]) Store() Client { return q.store }
 
 // Name gives the name of the queue.
 func (q Queue[T]) Name() string { return q.name }
@@ -37,6 +37,7 @@ type EnqueueOptions struct {
 	ID        string
 	Key       string
 	NotBefore time.Time
+	Delay     time.Duration
 	IfExists  IfExists
 }
 
@@ -73,7 +74,7 @@ func (q Queue[T]) Message(value T, o EnqueueOptions) (Message, error) {
 	if err != nil {
 		return Message{}, fmt.Errorf("%w: %w", ErrInvalidPayload, err)
 	}
-	return Message{ID: o.ID, Payload: payload, Key: o.Key, NotBefore: o.NotBefore, IfExists: o.IfExists}, nil
+	return Message{ID: o.ID, Payload: payload, Key: o.Key, NotBefore: o.NotBefore, Delay: o.Delay, IfExists: o.IfExists}, nil
 }
 
 // encode gives the payload of a value.
@@ -93,6 +94,7 @@ func encode(value any) ([]byte, error) {
 // A Received is a delivery with its payload decoded.
 type Received[T any] struct {
 	Delivery
+	ID    string // same as Receipt.ID
 	Value T
 }
 
@@ -117,7 +119,7 @@ func (q Queue[T]) Claim(ctx context.Context, o ClaimOptions) (Batch[T], error) {
 	for _, d := range claimed.Deliveries {
 		value, err := q.Decode(d)
 		if err == nil {
-			b.Received = append(b.Received, Received[T]{d, value})
+			b.Received = append(b.Received, Received[T]{d, d.Receipt.ID, value})
 			continue
 		}
 		fault := err.(*DecodeError)

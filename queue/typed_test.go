@@ -27,7 +27,7 @@ func typedStore(t *testing.T) *memory.Store {
 }
 
 // typedPayload is what lies in the store.
-func typedPayload(t *testing.T, s queue.Store, id string) string {
+func typedPayload(t *testing.T, s queue.Inspector, id string) string {
 	t.Helper()
 	es, err := s.Show(t.Context(), "mail", id)
 	if err != nil || len(es) != 1 {
@@ -38,7 +38,8 @@ func typedPayload(t *testing.T, s queue.Store, id string) string {
 
 func TestTypedValues(t *testing.T) {
 	ctx := t.Context()
-	q := queue.New[typedMail](typedStore(t), "mail")
+	s := typedStore(t)
+	q := queue.New[typedMail](s, "mail")
 	if q.Name() != "mail" || q.Store() == nil {
 		t.Fatalf("a handle on %q of %v", q.Name(), q.Store())
 	}
@@ -49,7 +50,7 @@ func TestTypedValues(t *testing.T) {
 		t.Fatalf("enqueued %+v, %v", e, err)
 	}
 	// encoding/json escapes U+2028 whatever it is told; the rest stands for itself.
-	if got := typedPayload(t, q.Store(), "a"); got != `{"to":"<a&b>@example.org\u2028","size":1.5}` {
+	if got := typedPayload(t, s, "a"); got != `{"to":"<a&b>@example.org\u2028","size":1.5}` {
 		t.Errorf("the payload is %s", got)
 	}
 	if _, err := q.Enqueue(ctx, want, queue.EnqueueOptions{ID: "a"}); !errors.Is(err, queue.ErrDuplicate) {
@@ -62,7 +63,7 @@ func TestTypedValues(t *testing.T) {
 	if err != nil || len(b.Received) != 1 || len(b.Undecodable)+len(b.Damaged) != 0 {
 		t.Fatalf("claimed %+v, %v", b, err)
 	}
-	if r := b.Received[0]; r.Value != want || r.Key != "k" || r.Receipt.Generation != e.Generation || r.Attempt() != 1 {
+	if r := b.Received[0]; r.Value != want || r.ID != "a" || r.Key != "k" || r.Receipt.Generation != e.Generation || r.Attempt() != 1 {
 		t.Errorf("received %+v", r)
 	}
 	if err := q.Store().Ack(ctx, b.Received[0].Receipt); err != nil {
@@ -115,14 +116,15 @@ func TestTypedRefusals(t *testing.T) {
 
 func TestTypedRawMessage(t *testing.T) {
 	ctx := t.Context()
-	q := queue.New[json.RawMessage](typedStore(t), "mail")
+	s := typedStore(t)
+	q := queue.New[json.RawMessage](s, "mail")
 	for _, raw := range []string{
 		`{ "b":9007199254740993, "a":1.0, "z":-0, "e":1e400, "s":"<a&b>` + "\u2028" + `" }`, " [1 , 2]\n", `"\ud800"`, `null`,
 	} {
 		if _, err := q.Enqueue(ctx, json.RawMessage(raw), queue.EnqueueOptions{ID: "a"}); err != nil {
 			t.Fatal(err)
 		}
-		if got := typedPayload(t, q.Store(), "a"); got != raw {
+		if got := typedPayload(t, s, "a"); got != raw {
 			t.Errorf("the payload is %q, want %q", got, raw)
 		}
 		b, err := q.Claim(ctx, queue.ClaimOptions{})
@@ -258,5 +260,12 @@ func TestTypedInUpdate(t *testing.T) {
 	if !errors.As(err, &fault) || fault.Receipt != out[1].Claimed.Deliveries[0].Receipt || fault.Type != "[]int" || fault.FailedName != "" ||
 		!strings.Contains(err.Error(), "mail/a: the payload does not decode as []int") {
 		t.Errorf("decoded as []int: %v", err)
+	}
+}
+
+func TestTypedDelay(t *testing.T) {
+	m, err := queue.New[int](nil, "mail").Message(1, queue.EnqueueOptions{Delay: time.Hour})
+	if err != nil || m.Delay != time.Hour {
+		t.Errorf("got %+v, %v, want a delay of 1h", m, err)
 	}
 }

@@ -24,14 +24,14 @@ func Run[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o Options) 
 // A Group consumes several queues of one store with one set of slots. It is made with
 // [NewGroup], filled with [Add], and then run.
 type Group struct {
-	store   queue.Store
+	store   Store
 	o       GroupOptions
 	sources []source
 	err     error // the first that Add met
 }
 
 // NewGroup makes a group without queues. Options are checked by [Group.Run].
-func NewGroup(store queue.Store, o GroupOptions) *Group { return &Group{store: store, o: o} }
+func NewGroup(store Store, o GroupOptions) *Group { return &Group{store: store, o: o} }
 
 // Add puts a queue into a group, before it is run. In a strict group the order of Add
 // is that of priority. What is wrong with the arguments is an error of [Group.Run].
@@ -63,7 +63,7 @@ func (g *Group) Run(ctx context.Context) error {
 	return newWorker(ctx, g.store, g.sources, o).run(ctx)
 }
 
-func (g *Group) add(s source, store queue.Store) error {
+func (g *Group) add(s source, store Store) error {
 	switch {
 	case store == nil || g.store == nil:
 		return fmt.Errorf("no store: %w", queue.ErrInvalid)
@@ -89,7 +89,7 @@ func (g *Group) add(s source, store queue.Store) error {
 }
 
 // same compares two stores; of a type that cannot be compared any two pass.
-func same(a, b queue.Store) bool {
+func same(a, b Store) bool {
 	return reflect.TypeOf(a) == reflect.TypeOf(b) && (!reflect.TypeOf(a).Comparable() || a == b)
 }
 
@@ -115,6 +115,6 @@ func typed[T any](q queue.Queue[T], h Handler[T]) rawHandler {
 		if err != nil {
 			return Fail(err) // no later attempt could do better; the bytes stay
 		}
-		return h(ctx, &queue.Received[T]{Delivery: d, Value: value})
+		return h(ctx, &queue.Received[T]{Delivery: d, ID: d.Receipt.ID, Value: value})
 	}
 }

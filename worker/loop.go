@@ -11,7 +11,7 @@ import (
 // A worker is one Run. Its fields belong to the loop, which alone reads and writes
 // them; other goroutines reach it through the channels.
 type worker struct {
-	store   queue.Store
+	store   Store
 	sources []*source
 	o       GroupOptions
 	lease   time.Duration // the shortest of the sources
@@ -50,7 +50,7 @@ type worker struct {
 	err   error     // why Run gives up
 }
 
-func newWorker(ctx context.Context, store queue.Store, sources []source, o GroupOptions) *worker {
+func newWorker(ctx context.Context, store Store, sources []source, o GroupOptions) *worker {
 	w := &worker{
 		store: store, o: o,
 		base:     context.WithoutCancel(ctx),

@@ -93,7 +93,7 @@ func (q *queueTx) expire(id string, s Slot, cause queue.ReapCause, maxExpiries u
 		q.putSlot(id, s, Slot{s.Pending, &m})
 		return out
 	}
-	reason := fmt.Sprintf("lapsed %d times without settlement", m.Expiries)
+	reason := fmt.Sprintf("lease expired %d times", m.Expiries)
 	if m.LastError != "" {
 		reason += "; last error: " + m.LastError
 	}

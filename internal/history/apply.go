@@ -34,6 +34,8 @@ func (m *Model) apply(st Step, got *Answer) Answer {
 		return m.unbury(st)
 	case Clear:
 		return m.clear(st)
+	case DeleteQueue:
+		return m.deleteQueue(st.Queue)
 	case Pause:
 		m.line(st.Queue).paused = true
 	case Resume:
@@ -111,7 +113,7 @@ func (m *Model) enqueue(st Step, got *Answer) Answer {
 	var want Answer
 	var at []int
 	for i, id := range st.IDs {
-		x := message{id: id, notBefore: st.NotBefore, enqueuedAt: m.Now, how: pending}
+		x := message{id: id, notBefore: max(st.NotBefore, m.later(st.Delay)), enqueuedAt: m.Now, how: pending}
 		if i < len(st.Keys) {
 			x.key = st.Keys[i]
 		}

@@ -146,7 +146,7 @@ func (m *Model) lapse(name string, seq int, why queue.ReapCause, st Step, got *A
 	q.counters.Reaped++
 	out := Reaped{Queue: name, ID: x.id, Attempt: x.attempts, Cause: why, Expiries: x.lapses}
 	if x.lapses >= orElse(st.Most, queue.DefaultMaxExpiries) {
-		text := fmt.Sprintf("lapsed %d times without settlement", x.lapses)
+		text := fmt.Sprintf("lease expired %d times", x.lapses)
 		if x.lastError != "" {
 			text += "; last error: " + x.lastError
 		}
@@ -210,4 +210,11 @@ func (m *Model) clear(st Step) Answer {
 	cleared := uint64(n - len(q.live))
 	q.counters.Cleared += cleared
 	return Answer{Count: cleared}
+}
+
+func (m *Model) deleteQueue(name string) Answer {
+	n := len(m.line(name).live) + len(m.failed)
+	delete(m.queues, name)
+	m.failed = slices.DeleteFunc(m.failed, func(f failed) bool { return f.queue == name })
+	return Answer{Count: uint64(n - len(m.failed))}
 }

@@ -32,6 +32,7 @@ func record(t *testing.T, rng *rand.Rand, callers int, fault inject.StoreFault) 
 		Mix:  history.Standard.With(time.Minute),
 		Make: history.On(fault.Wrap(memory.New(&memory.Options{Now: clock.Now})), clock),
 	}
+	c.Mix.Holder = "self"
 	var r history.Record
 	if err := r.Run(t.Context(), rng, 40/callers, slices.Repeat([]history.Caller{c}, callers)...); err != nil {
 		t.Fatal(err)
@@ -42,18 +43,24 @@ func record(t *testing.T, rng *rand.Rand, callers int, fault inject.StoreFault) 
 	return r.Check(&history.Model{Now: history.Begin})
 }
 
-func TestLinearizabilityDetectsFaults(t *testing.T) {
+func TestChecksDetectFaults(t *testing.T) {
 	for _, fault := range []inject.StoreFault{
 		inject.AcceptStaleReceipt, inject.LoseMessage, inject.DeliverTwice, inject.SplitUpdate,
 	} {
 		t.Run(string(fault), func(t *testing.T) {
+			clock := history.NewClock()
+			s := fault.Wrap(memory.New(&memory.Options{Now: clock.Now}))
+			c := history.Caller{Mix: history.Standard.With(time.Minute), Make: history.On(s, clock)}
+			if history.CheckSequence(t.Context(), c, 1, 5000, nil) == nil {
+				t.Error("the property test missed the injected fault")
+			}
 			for round := range uint64(1000) {
 				if record(t, rand.New(rand.NewPCG(1, round)), 4, fault) != nil {
 					t.Logf("detected in history %d", round)
 					return
 				}
 			}
-			t.Error("the injected fault was not detected")
+			t.Error("the linearizability check missed the injected fault")
 		})
 	}
 }

@@ -15,14 +15,14 @@ func look(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
 		var status queue.Status
 		status, err = s.Status(ctx, queue.StatusOptions{Queues: st.Queues})
 		if err == nil && !status.Confirmed {
-			err = fmt.Errorf("an unsettled status: %+v", status.Owner)
+			err = fmt.Errorf("unconfirmed status: %+v", status)
 		}
 		a.Revision, a.Gauges, a.Complete = status.Revision, status.Queues, status.Complete()
 	case Cursor:
 		a.Cursor, err = s.Cursor(ctx, st.Queue)
 	case List:
 		var page queue.Page
-		page, err = s.List(ctx, st.Queue, queue.ListOptions{Limit: queue.MaxClaim})
+		page, err = s.List(ctx, st.Queue, queue.ListOptions{State: st.State, Key: st.Key, Limit: queue.MaxClaim})
 		a.Revision, entries = page.Revision, page.Entries
 	case ListFailed:
 		var page queue.Page
@@ -33,7 +33,7 @@ func look(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
 	case Show:
 		entries, err = s.Show(ctx, st.Queue, st.IDs[0])
 	default:
-		err = fmt.Errorf("no step %q", st.Op)
+		err = fmt.Errorf("unknown step %q", st.Op)
 	}
 	for _, e := range entries {
 		seen, wrong := sight(e)

@@ -93,6 +93,7 @@ var weights = []struct {
 	{Enqueue, 8}, {Claim, 8}, {Ack, 4}, {Retry, 4}, {Release, 2}, {Extend, 2}, {Fail, 2}, {ReplacePayload, 1},
 	{Reap, 4}, {Load, 2}, {Reprocess, 3}, {Purge, 1}, {Clear, 1}, {Pause, 1}, {Resume, 2}, {Namespace, 1},
 	{Update, 8}, {Status, 5}, {List, 2}, {ListFailed, 1}, {Peek, 1}, {Show, 1}, {Cursor, 1}, {Advance, 3},
+	{DeleteQueue, 1},
 }
 
 // Step draws one.
@@ -115,7 +116,7 @@ func (x Mix) op(rng *rand.Rand) string {
 			return w.op
 		}
 	}
-	panic("the weights add up to more than their sum")
+	panic("unreachable")
 }
 
 // Prime are the steps with which a history begins, so that there is something to
@@ -165,6 +166,10 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		st.Space = pick(rng, "", aside)
 	case Status:
 		st.Queue, st.Queues = "", x.Queues
+	case DeleteQueue:
+		return st, rng.IntN(3) == 0 // rarely, so that queues can fill
+	case List:
+		st.State, st.Key = pick(rng, "", queue.Ready, queue.Scheduled, queue.Blocked, queue.Processing), pick(rng, x.Keys...)
 	case Peek:
 		st.N = 1 + rng.IntN(3)
 	case Show:
@@ -197,7 +202,7 @@ func (x Mix) change(rng *rand.Rand, k *Known) (Step, bool) {
 }
 
 func (x Mix) messages(st *Step, rng *rand.Rand, n int) {
-	st.IDs, st.Keys, st.NotBefore = nil, nil, 0
+	st.IDs, st.Keys, st.NotBefore, st.Delay = nil, nil, 0, 0
 	for range n {
 		st.IDs, st.Keys = append(st.IDs, pick(rng, x.IDs...)), append(st.Keys, pick(rng, x.Keys...))
 	}
@@ -207,6 +212,8 @@ func (x Mix) messages(st *Step, rng *rand.Rand, n int) {
 		if x.Unit == 0 {
 			st.NotBefore = Begin + far.Milliseconds()
 		}
+	} else if rng.IntN(3) == 0 {
+		st.Delay = x.delay(rng)
 	}
 }
 

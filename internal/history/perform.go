@@ -80,6 +80,8 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Answer, err error) 
 		err = s.Purge(ctx, st.IDs[0], queue.PurgeOptions{Namespace: st.Space})
 	case Clear:
 		a.Count, err = s.Clear(ctx, st.Queue, queue.ClearOptions{Leased: st.Leased})
+	case DeleteQueue:
+		a.Count, err = s.DeleteQueue(ctx, st.Queue)
 	case Pause:
 		err = s.Pause(ctx, st.Queue)
 	case Resume:
@@ -114,7 +116,7 @@ func enqueue(ctx context.Context, s queue.Store, st Step) (a Answer, err error) 
 func messages(st Step) []queue.Message {
 	var ms []queue.Message
 	for i, id := range st.IDs {
-		m := queue.Message{ID: id, Payload: Payload(id, 0), IfExists: st.IfExists}
+		m := queue.Message{ID: id, Payload: Payload(id, 0), Delay: st.Delay, IfExists: st.IfExists}
 		if i < len(st.Keys) {
 			m.Key = st.Keys[i]
 		}

@@ -69,7 +69,7 @@ func (m *Model) sights(st Step, got *Answer, asked func(x message) bool) (out []
 	q := m.line(st.Queue)
 	for i, state := range m.states(q) {
 		x := &q.live[i]
-		if !asked(*x) {
+		if !asked(*x) || st.State != "" && state != st.State || st.Key != "" && x.key != st.Key {
 			continue
 		}
 		if n := len(out); n < len(got.Seen) {

@@ -22,6 +22,7 @@ const (
 	Reap           = "reap" // of one claim, if there is a receipt
 	Reprocess      = "reprocess"
 	Clear          = "clear"
+	DeleteQueue    = "delete queue"
 	Purge          = "purge"
 	Pause          = "pause"
 	Resume         = "resume"
@@ -64,6 +65,9 @@ type Step struct {
 	As      string        `json:"as,omitempty"`     // fail
 	Leased  bool          `json:"leased,omitempty"` // clear
 	Version int           `json:"version,omitempty"`
+
+	State queue.State `json:"state,omitempty"` // list filter
+	Key   string      `json:"key,omitempty"`   // list filter
 
 	Space   string   `json:"space,omitempty"`  // purge, reprocess, list failed: the failed namespace; namespace: the one to set
 	Cursor  string   `json:"cursor,omitempty"` // cursor, inside an update

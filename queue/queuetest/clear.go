@@ -3,6 +3,7 @@ package queuetest
 import "example.com/holdfast/queue"
 
 var clearTrials = []trial{
+	{"delete a queue", deleteQueue},
 	{"pending and returned ones", clearPending},
 	{"leased ones too", clearLeased},
 	{"nothing there", clearNothing},
@@ -67,4 +68,40 @@ func clearFrees(s *scene) {
 	equal(s, "attempt", d.Attempt(), 1)
 	s.ack(d.Receipt)
 	s.take(mail, "a")
+}
+
+func deleteQueue(s *scene) {
+	s.puts(mail+"/sub", "x", "y")
+	s.fail(s.take(mail+"/sub", "x").Receipt, "")
+	before := s.look()
+
+	s.putKeyed(mail, "k", "f1", "f2", "a", "blocked")
+	s.fail(s.take(mail, "f1").Receipt, "")
+	s.keepFailedIn(mail, "other")
+	s.fail(s.take(mail, "f2").Receipt, "")
+	old := s.take(mail, "a")
+	s.put(mail, "ready")
+	s.put(mail, "scheduled", s.after(minute))
+	s.update(queue.CursorChange{Queue: mail, Cursor: "7"})
+	s.pause(mail)
+	for _, want := range []uint64{6, 0} {
+		n, err := s.Store.DeleteQueue(s.ctx, mail)
+		s.must(err)
+		equal(s, "deleted", n, want)
+	}
+	after := s.look()
+	equal(s, "queues", len(after.status.Queues), len(before.status.Queues))
+	equal(s, "failed", idsOf(after.failed[""])+idsOf(after.failed["other"]), "x")
+	equal(s, "status", s.status(mail), queue.QueueStatus{})
+	s.gauged(mail+"/sub", gauges{ready: 1, failed: 1})
+	cursor, err := s.Store.Cursor(s.ctx, mail)
+	s.must(err)
+	equal(s, "cursor", cursor, "")
+
+	// A late worker cannot settle a message of the new queue.
+	s.put(mail, "a", key("k"))
+	equal(s, "fence grew", s.take(mail, "a").Fence > old.Fence, true)
+	s.loses(old.Receipt, queue.ErrGone, 0, func() error { return s.Store.Ack(s.ctx, old.Receipt) })
+	_, err = s.Store.DeleteQueue(s.ctx, "")
+	s.is(err, queue.ErrInvalidName)
 }

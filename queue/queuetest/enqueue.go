@@ -9,6 +9,7 @@ import (
 )
 
 var enqueueTrials = []trial{
+	{"delay", enqueueDelay},
 	{"accepted", enqueueAccepted},
 	{"made IDs", enqueueMadeIDs},
 	{"equal bytes are two generations", enqueueEqualBytes},
@@ -199,4 +200,21 @@ func enqueueOwnSlice(s *scene) {
 	s.must(err)
 	copy(m.Payload, bytes.Repeat([]byte("x"), len(m.Payload)))
 	equal(s, "payload", string(s.take(mail, "a").Payload), `"before"`)
+}
+
+func enqueueDelay(s *scene) {
+	delay := func(d time.Duration) with { return func(m *queue.Message) { m.Delay = d } }
+	s.put(mail, "a", delay(minute-1))
+	s.sameTime("due time, rounded up", s.entry(mail, "a").NotBefore, s.Now().Add(minute))
+	s.Advance(minute - time.Millisecond)
+	s.takes(mail, 1, "")
+	s.Advance(time.Millisecond)
+	s.take(mail, "a")
+	s.put(mail, "b", delay(queue.MaxLease))
+	for _, bad := range [][]with{{delay(-1)}, {delay(queue.MaxLease + 1)}, {delay(minute), s.after(minute)}} {
+		s.refuses(queue.ErrInvalid, func() error {
+			_, err := s.Store.Enqueue(s.ctx, mail, message("c", bad...))
+			return err
+		})
+	}
 }

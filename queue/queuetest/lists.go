@@ -7,6 +7,7 @@ import (
 )
 
 var listTrials = []trial{
+	{"by state and key", listFiltered},
 	{"in order of delivery, leased ones too", listsOrder},
 	{"a page at a time", listsPages},
 	{"the default page", listsDefaultPage},
@@ -201,4 +202,48 @@ func listsRefused(s *scene) {
 	s.is(err, queue.ErrInvalidName)
 	_, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{Queue: "a//b"}, queue.ListOptions{})
 	s.is(err, queue.ErrInvalidName)
+}
+
+func listFiltered(s *scene) {
+	s.putKeyed(mail, "k", "f1", "a", "b")
+	s.putKeyed(mail, "k 1", "f2", "c")
+	s.put(mail, "d", key("k"), s.after(2*minute))
+	s.put(mail, "e", s.after(minute))
+	s.put(spool, "other", key("k"))
+	s.fail(s.load(mail, "f1").Receipt, "")
+	s.fail(s.load(mail, "f2").Receipt, "")
+	s.load(mail, "b")
+	s.Advance(minute)
+	for filter, want := range map[queue.ListOptions]string{
+		{State: queue.Ready}:               "c e",
+		{State: queue.Scheduled}:           "d",
+		{State: queue.Blocked}:             "a",
+		{State: queue.Processing}:          "b",
+		{Key: "k"}:                         "a b d",
+		{Key: "unknown"}:                   "",
+		{Key: "k", State: queue.Scheduled}: "d",
+		{Key: "k", State: queue.Ready}:     "",
+		{Key: "k 1", State: queue.Failed}:  "f2",
+	} {
+		var got []queue.Entry
+		o := filter
+		for o.Limit = 1; len(got) < 10; {
+			page, err := s.Store.List(s.ctx, mail, o)
+			if o.State == queue.Failed {
+				s.is(err, queue.ErrInvalid)
+				page, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{}, o)
+			}
+			s.must(err)
+			if got, o.After = append(got, page.Entries...), page.Next; o.After == "" {
+				break
+			}
+		}
+		equal(s, fmt.Sprintf("%+v", filter), idsOf(got), want)
+	}
+	for _, bad := range []queue.ListOptions{{State: "unknown"}, {Key: "k\t"}} {
+		_, err := s.Store.List(s.ctx, mail, bad)
+		s.is(err, queue.ErrInvalid)
+		_, err = s.Store.ListFailed(s.ctx, queue.FailedFilter{}, bad)
+		s.is(err, queue.ErrInvalid)
+	}
 }

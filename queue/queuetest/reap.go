@@ -149,7 +149,7 @@ func reapCap(s *scene) {
 	}
 	e := s.evidence("a")
 	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{4, 1, 2})
-	if !strings.HasPrefix(e.LastError, "lapsed 2 times without settlement") {
+	if !strings.HasPrefix(e.LastError, "lease expired 2 times") {
 		s.Fatalf("the last error is %q", e.LastError)
 	}
 	s.gauged(mail, gauges{failed: 1})

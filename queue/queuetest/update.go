@@ -8,6 +8,7 @@ import (
 )
 
 var updateTrials = []trial{
+	{"every kind of change is validated", updateValidatesChanges},
 	{"nothing to change", updateNothing},
 	{"every change, each with its outcome", updateEvery},
 	{"ack and claim the next in one", updateAckAndClaim},
