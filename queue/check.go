@@ -7,32 +7,31 @@ import (
 	"unicode/utf8"
 )
 
-// What engines check alike, so that a program gets the same verdict from each.
+// All engines validate arguments with the functions in this file.
 
-// Bounds and defaults of the contract.
+// Limits and defaults.
 const (
 	DefaultMaxPayloadBytes = 16 << 20
 	DefaultMaxPayloadDepth = 512
 
-	MaxClaim  = 10000 // messages of one claim
-	MaxUpdate = 10000 // changes of one Update
+	MaxClaim  = 10000 // messages per claim
+	MaxUpdate = 10000 // changes per Update
 
-	MaxErrorBytes  = 1024 // of a last error, which is cut
-	MaxCursorBytes = 1024 // of a cursor, which is refused
+	MaxErrorBytes  = 1024 // a longer last error is truncated
+	MaxCursorBytes = 1024 // a longer cursor is refused
 
 	DefaultMaxFailures = 20
 	DefaultMaxExpiries = 10
 	DefaultReapLimit   = 100
 )
 
-// MaxLease bounds a lease and a delay.
+// MaxLease is the longest lease or delay.
 const MaxLease = 100 * 365 * 24 * time.Hour
 
-// maxTime is the latest time that is kept: the last millisecond of the year 9999.
+// maxTime is the last millisecond of the year 9999.
 var maxTime = time.UnixMilli(253402300799999).UTC()
 
-// Check says what is wrong with a message, its payload aside, or nil. An empty ID
-// is fine: the engine makes one.
+// Check validates every field except Payload. An empty ID is valid.
 func (m Message) Check() error {
 	if m.ID != "" {
 		if err := CheckID(m.ID); err != nil {
@@ -43,10 +42,10 @@ func (m Message) Check() error {
 		return err
 	}
 	if m.IfExists < Refuse || m.IfExists > Replace {
-		return fmt.Errorf("%v: %w", m.IfExists, ErrInvalid)
+		return fmt.Errorf("%v must be Refuse, Keep or Replace: %w", m.IfExists, ErrInvalid)
 	}
 	if !m.NotBefore.IsZero() && (m.NotBefore.Before(time.UnixMilli(0)) || m.NotBefore.After(maxTime)) {
-		return fmt.Errorf("not-before time: from 1970 to 9999: %w", ErrInvalid)
+		return fmt.Errorf("NotBefore must be in the years 1970 to 9999: %w", ErrInvalid)
 	}
 	if m.Delay != 0 && !m.NotBefore.IsZero() {
 		return fmt.Errorf("set either Delay or NotBefore, not both: %w", ErrInvalid)
@@ -54,13 +53,13 @@ func (m Message) Check() error {
 	return checkDelay(m.Delay)
 }
 
-// Checked gives the options with their defaults filled in, or says what is wrong.
+// Checked fills in the defaults. An invalid option returns ErrInvalid.
 func (o ClaimOptions) Checked() (ClaimOptions, error) {
 	switch {
 	case o.Max < 0 || o.Max > MaxClaim:
-		return o, fmt.Errorf("a claim of %d messages: from 1 to %d: %w", o.Max, MaxClaim, ErrInvalid)
+		return o, fmt.Errorf("option Max is %d, must be from 1 to %d: %w", o.Max, MaxClaim, ErrInvalid)
 	case o.MaxBytes < 0:
-		return o, fmt.Errorf("a claim of %d bytes: from 1, or 0 for no bound: %w", o.MaxBytes, ErrInvalid)
+		return o, fmt.Errorf("MaxBytes is %d, must be positive, or 0 for no limit: %w", o.MaxBytes, ErrInvalid)
 	case o.Max == 0:
 		o.Max = 1
 	}
@@ -72,7 +71,7 @@ func (o ClaimOptions) Checked() (ClaimOptions, error) {
 	return o, err
 }
 
-// Checked is as [ClaimOptions.Checked].
+// Checked fills in the defaults. An invalid option returns ErrInvalid.
 func (o LoadOptions) Checked() (LoadOptions, error) {
 	if err := CheckText("label", o.Label); err != nil {
 		return o, err
@@ -82,7 +81,8 @@ func (o LoadOptions) Checked() (LoadOptions, error) {
 	return o, err
 }
 
-// Checked is as [ClaimOptions.Checked]. The cause comes back fit to be kept.
+// Checked fills in the defaults and truncates Cause. An invalid option returns
+// ErrInvalid.
 func (o RetryOptions) Checked() (RetryOptions, error) {
 	if err := checkDelay(o.Delay); err != nil {
 		return o, err
@@ -94,10 +94,10 @@ func (o RetryOptions) Checked() (RetryOptions, error) {
 	return o, nil
 }
 
-// Checked is as [ClaimOptions.Checked].
+// Checked returns ErrInvalid if Delay is out of range.
 func (o ReleaseOptions) Checked() (ReleaseOptions, error) { return o, checkDelay(o.Delay) }
 
-// Checked is as [ClaimOptions.Checked]. The cause comes back fit to be kept.
+// Checked truncates Cause. It returns ErrInvalidName if As is not a valid ID.
 func (o FailOptions) Checked() (FailOptions, error) {
 	if o.As != "" {
 		if err := CheckID(o.As); err != nil {
@@ -108,7 +108,7 @@ func (o FailOptions) Checked() (FailOptions, error) {
 	return o, nil
 }
 
-// Checked is as [ClaimOptions.Checked].
+// Checked fills in the defaults. An invalid option returns ErrInvalid.
 func (o ReapOptions) Checked() (ReapOptions, error) {
 	for _, name := range o.Queues {
 		if err := CheckQueue(name); err != nil {
@@ -117,9 +117,9 @@ func (o ReapOptions) Checked() (ReapOptions, error) {
 	}
 	switch {
 	case o.Receipt != nil && len(o.Queues) > 0:
-		return o, fmt.Errorf("a reaping of queues and of one receipt: give one of them: %w", ErrInvalid)
+		return o, fmt.Errorf("set either Queues or Receipt, not both: %w", ErrInvalid)
 	case o.Limit < 0 || o.Limit > MaxClaim:
-		return o, fmt.Errorf("a reaping of %d leases: from 1 to %d: %w", o.Limit, MaxClaim, ErrInvalid)
+		return o, fmt.Errorf("option Limit is %d, must be from 1 to %d: %w", o.Limit, MaxClaim, ErrInvalid)
 	case o.Limit == 0:
 		o.Limit = DefaultReapLimit
 	}
@@ -129,7 +129,7 @@ func (o ReapOptions) Checked() (ReapOptions, error) {
 	return o, nil
 }
 
-// Check says what is wrong with the options, or nil.
+// Check returns ErrInvalid if an option is invalid.
 func (o WaitOptions) Check() error {
 	for _, name := range o.Queues {
 		if err := CheckQueue(name); err != nil {
@@ -140,12 +140,13 @@ func (o WaitOptions) Check() error {
 		return nil
 	}
 	if len(o.Queues) != 1 {
-		return fmt.Errorf("waiting for one message: name its one queue: %w", ErrInvalid)
+		return fmt.Errorf("waiting for a message requires exactly one queue: %w", ErrInvalid)
 	}
 	return CheckID(o.Message)
 }
 
-// CheckLease gives a lease with its default filled in, or says what is wrong.
+// CheckLease returns lease, or [DefaultLease] for zero. It returns ErrInvalid
+// if lease is out of range.
 func CheckLease(lease time.Duration) (time.Duration, error) {
 	switch {
 	case lease == 0:
@@ -153,20 +154,20 @@ func CheckLease(lease time.Duration) (time.Duration, error) {
 	case lease == NoDeadline:
 		return lease, nil
 	case lease < time.Millisecond || lease > MaxLease:
-		return 0, fmt.Errorf("lease %s: from 1ms to %s, or none: %w", lease, MaxLease, ErrInvalid)
+		return 0, fmt.Errorf("lease is %s, must be from 1ms to %s, or NoDeadline: %w", lease, MaxLease, ErrInvalid)
 	}
 	return lease, nil
 }
 
 func checkDelay(delay time.Duration) error {
 	if delay < 0 || delay > MaxLease {
-		return fmt.Errorf("delay %s: from 0 to %s: %w", delay, MaxLease, ErrInvalid)
+		return fmt.Errorf("delay is %s, must be from 0 to %s: %w", delay, MaxLease, ErrInvalid)
 	}
 	return nil
 }
 
-// CheckCursor says why s cannot be a cursor, or nil: at most [MaxCursorBytes] of
-// valid UTF-8.
+// CheckCursor returns ErrInvalid unless s is valid UTF-8 of at most
+// [MaxCursorBytes].
 func CheckCursor(s string) error {
 	if len(s) > MaxCursorBytes {
 		return fmt.Errorf("cursor of %d bytes: at most %d: %w", len(s), MaxCursorBytes, ErrTooLarge)
@@ -177,8 +178,7 @@ func CheckCursor(s string) error {
 	return nil
 }
 
-// CheckNamespace says why name cannot be a failed namespace, or nil. It is empty,
-// which is the default one, or formed as a queue name.
+// CheckNamespace returns ErrInvalidName unless name is empty or a valid queue name.
 func CheckNamespace(name string) error {
 	if name == "" {
 		return nil
@@ -186,8 +186,8 @@ func CheckNamespace(name string) error {
 	return CheckQueue(name)
 }
 
-// CutError makes any text fit to be kept as a last error: valid UTF-8, at most
-// [MaxErrorBytes] bytes, cut on a rune.
+// CutError prepares s for storage as a last error. It replaces invalid UTF-8
+// and truncates to [MaxErrorBytes] at a rune boundary.
 func CutError(s string) string {
 	s = strings.ToValidUTF8(s, "\uFFFD")
 	if len(s) <= MaxErrorBytes {

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// checkRefused checks that a verdict is want and is invalid in the wide sense.
+// checkRefused checks that err matches both want and ErrInvalid.
 func checkRefused(t *testing.T, err, want error) {
 	t.Helper()
 	if !errors.Is(err, want) || !errors.Is(err, ErrInvalid) {

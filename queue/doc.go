@@ -1,16 +1,17 @@
-// Package queue is the contract of a durable JSON queue: the values that pass
-// between a program and an engine, the errors that both understand, and the
-// [Store] interface that every engine implements.
+// Package queue defines the contract of a durable JSON queue: the [Store]
+// interface that every engine implements, its types and its errors. It imports
+// no engine.
 //
 // # The life of a message
 //
-// A message is enqueued into a queue of a store and is pending. A claim leases
-// it to one worker: it is processing, and the worker holds a [Receipt]. The
-// worker settles it: Ack removes it, Release and Retry return it, Fail moves it
-// to the failed messages, where it stays as evidence until it is reprocessed or
-// purged. A lease that is not settled is ended by Reap, once its deadline has
-// passed or its holder is proven dead, or by a Load that takes it over. A claim
-// alone never gives out a message that is leased, not even an overdue one.
+// An enqueued message is pending. A claim leases it to one worker, which gets a
+// [Receipt]; the message is then processing. The worker settles it: Ack removes
+// it, Release and Retry return it, and Fail keeps it as a failed message until
+// it is reprocessed or purged. Pending and processing messages are called live.
+//
+// If a lease expires or its holder (the claiming process) dies, Reap returns
+// the message, or Load takes it over. Claim never delivers a leased message,
+// even after its deadline.
 //
 //	enqueue ──▶ pending ──claim──▶ processing ──ack──▶ (gone)
 //	               ▲                   │
@@ -19,16 +20,30 @@
 //	               ▲                               │
 //	               └──────────reprocess────────────┘
 //
-// # What holds in every engine
+// # Guarantees
 //
-// One generation of an ID is in flight at a time. An attempt is the fencing
-// token of a claim: it only grows within a generation, and a settlement that
-// carries an older one is refused with [ErrStale]. A queue is complete when one
-// snapshot shows that nothing is pending and nothing is processing; counters
-// and process-local knowledge take no part in that.
+// Each enqueue creates a new generation of an ID, and only one generation is
+// processed at a time. Each claim increments the generation's attempt number. A
+// receipt for an earlier attempt is refused with [ErrStale]. A queue is
+// complete when one snapshot shows no live message.
 //
-// Delivery is at least once: a side effect may repeat when the process dies
-// before the settlement is durable.
+// Delivery is at least once: a side effect may repeat if the process dies
+// before the ack is durable.
 //
-// This package imports no engine, and nothing else of this module.
+// # Large backlogs
+//
+// Two rules keep the work of one commit independent of the size of a queue.
+//
+// If more than 256 scheduled messages are due at once in the queues that a call
+// uses, the store makes them ready in steps, earliest due time first. They may
+// then be delivered by due time instead of enqueue order, as if a worker had
+// kept up with them. Messages of a key are still delivered one at a time, and
+// in order if they were enqueued and came due in the same order. Until the
+// store has caught up, reads may report a blocked message as ready, Peek may
+// differ from the next claim, and a claim may return fewer messages than are
+// due. Claim returns at least one; a [ClaimChange] may return none.
+//
+// Clear and DeleteQueue take effect in their first commit and then free the
+// records in further commits. No call sees a partly cleared queue. After an
+// interruption, the next change to the queue finishes the work first.
 package queue

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A class is a sentinel that belongs to a wider one, without repeating its text.
+// A class is a sentinel that wraps a more general one without repeating its text.
 type class struct {
 	text string
 	of   error
@@ -17,10 +17,10 @@ func (c *class) Unwrap() error { return c.of }
 
 func kind(text string, of error) error { return &class{text, of} }
 
-// A producer or an operator meets these when what it hands in cannot be taken.
+// Errors for refused input.
 var (
-	// ErrInvalid is wrapped by every error that says an argument is not
-	// acceptable: nothing was attempted, and the same call fails again.
+	// ErrInvalid is wrapped by every error for a bad argument. Nothing was
+	// changed, and repeating the call will not help.
 	ErrInvalid = errors.New("invalid argument")
 
 	// ErrInvalidName is returned when a queue name, an ID, a failed name, a key
@@ -35,62 +35,60 @@ var (
 	// another store.
 	ErrInvalidReceipt = kind("invalid receipt", ErrInvalid)
 
-	// ErrTooLarge is returned when a payload or a text exceeds its bound.
+	// ErrTooLarge is returned when a payload, cursor or update exceeds its limit.
 	ErrTooLarge = kind("too large", ErrInvalid)
 
-	// ErrDuplicate is returned when an ID is enqueued that is live already
-	// (pending or processing) and the message does not say Keep or Replace.
+	// ErrDuplicate is returned when an enqueued ID is already pending or
+	// processing and IfExists is Refuse.
 	ErrDuplicate = errors.New("the ID is live already")
 
-	// ErrFull is returned when an enqueue would pass a bound of the store: its
-	// state, or the free space of its disk. Settling goes on.
+	// ErrFull is returned when the store has no space for new work. Messages
+	// can still be settled.
 	ErrFull = errors.New("the store is full")
 )
 
-// A consumer meets these when it asks for one named message.
+// Errors from requesting a message by ID.
 var (
-	// ErrNotFound is returned when no such message is there.
+	// ErrNotFound is returned when the ID is neither pending nor processing.
 	ErrNotFound = errors.New("no such message")
 
 	// ErrLeased is returned by Load when the message, or another one of its key, is
 	// leased and that lease cannot be taken over.
 	ErrLeased = errors.New("the message is leased")
 
-	// ErrDamaged is returned by Load, and named in a claim's result, when a
-	// payload cannot be delivered because its bytes are missing, short or
-	// altered. The message was moved to the failed ones.
+	// ErrDamaged is returned by Load, and reported in [Claimed], when a payload
+	// is missing, truncated or altered. The message is now failed.
 	ErrDamaged = errors.New("the payload is damaged")
 )
 
-// A consumer meets these when it settles with a receipt that is no longer good.
+// Errors for a receipt that is no longer valid.
 var (
-	// ErrLost is wrapped by ErrStale and ErrGone: the message is no longer
-	// yours. Drop the work; the message is in other hands or at rest.
+	// ErrLost is wrapped by ErrStale and ErrGone. The caller no longer owns the
+	// message and should stop working on it.
 	ErrLost = errors.New("the claim is lost")
 
-	// ErrStale is returned when the generation is still there, under another
-	// attempt or returned.
+	// ErrStale is returned when the message was returned or claimed again.
 	ErrStale = kind("stale receipt", ErrLost)
 
-	// ErrGone is returned when the generation has left: acked, cleared or failed.
+	// ErrGone is returned when the message was acked, removed or failed.
 	ErrGone = kind("the message is gone", ErrLost)
 )
 
-// An operator meets these among the failed messages.
+// Errors about failed messages.
 var (
 	// ErrFailedExists is returned by Fail when the failed name is taken. The
-	// claim stays as it was; fail under another name.
+	// claim is unchanged; call Fail with another name.
 	ErrFailedExists = errors.New("a failed message has that name")
 
 	// ErrNotFailed is returned when no failed message has that name.
 	ErrNotFailed = errors.New("no failed message has that name")
 
-	// ErrInFlight is returned by Reprocess when a generation of the same ID is
-	// processing or returned. The evidence stays.
+	// ErrInFlight is returned by Reprocess when another generation of the ID
+	// has been claimed and is still live. The failed message is kept.
 	ErrInFlight = errors.New("a generation of that ID is in flight")
 )
 
-// Any caller can meet these.
+// Errors that any call can return.
 var (
 	// ErrUncertain is returned when a commit may or may not have happened: see
 	// [UncertainError].
@@ -105,12 +103,12 @@ var (
 	ErrClosed = errors.New("the store is closed")
 )
 
-// A LostError says what has become of a claim. It unwraps to [ErrStale] or
-// [ErrGone], and so to [ErrLost].
+// A LostError explains why a receipt is no longer valid. It wraps [ErrStale] or
+// [ErrGone].
 type LostError struct {
 	Queue, ID string
 	Attempt   uint64 // of the receipt
-	Current   uint64 // the message's attempt now: Attempt itself when it was returned; 0 when it is gone
+	Current   uint64 // the message's latest attempt; 0 if it is gone
 	Reason    string // one clause, such as "claimed again" or "released"
 	Err       error  // ErrStale or ErrGone
 }
@@ -127,8 +125,8 @@ func (e *LostError) Error() string {
 
 func (e *LostError) Unwrap() error { return e.Err }
 
-// A DamagedError says which payload could not be delivered and under which
-// failed name its evidence is kept. It unwraps to [ErrDamaged].
+// A DamagedError identifies a message that was failed because its payload is
+// damaged. It wraps [ErrDamaged].
 type DamagedError struct {
 	Queue, ID  string
 	FailedName string
@@ -141,10 +139,9 @@ func (e *DamagedError) Error() string {
 
 func (e *DamagedError) Unwrap() error { return ErrDamaged }
 
-// A BatchError is returned by EnqueueBatch when at least one message was
-// refused. The batch is all or nothing: none of it was enqueued. It names every
-// message that is invalid in itself; only where there is none, every one that the
-// store refuses. It unwraps to every refusal in it.
+// A BatchError is returned when EnqueueBatch refuses a batch. Nothing was
+// enqueued. It lists all invalid messages or, if there are none, all that
+// conflict with the store's contents.
 type BatchError struct {
 	Refused []Refusal // in the order of the batch
 }
@@ -163,7 +160,7 @@ func (e *BatchError) Error() string {
 	return fmt.Sprintf("batch refused, nothing was enqueued: %d refused, the first at index %d: %v", len(e.Refused), first.Index, first.Err)
 }
 
-// Unwrap gives every refusal, so that errors.Is finds any of them.
+// Unwrap returns the error of each refused message.
 func (e *BatchError) Unwrap() []error {
 	errs := make([]error, len(e.Refused))
 	for i, r := range e.Refused {
@@ -172,29 +169,28 @@ func (e *BatchError) Unwrap() []error {
 	return errs
 }
 
-// An UncertainError is returned to every caller of a commit that may survive or
-// not: a sync of names failed, or one of data and then what should have taken it
-// back. It carries what the
-// call would have returned, so that a caller whose commit proves to have
-// happened can go on; ask the store's Resolve. It unwraps to [ErrUncertain] and
-// to the cause.
+// An UncertainError is returned to every caller in a commit whose outcome is
+// unknown, for example after a failed directory fsync. It wraps [ErrUncertain]
+// and the cause.
+//
+// It carries the result that the call would have returned. Use that result only
+// after the store's Resolve method confirms the commit. If the commit was lost,
+// another worker may be given the same receipts.
 type UncertainError struct {
 	Store    string // store id
 	Revision uint64 // the revision that the commit would have
 	Commit   string // its commit token
 	Base     string // the commit token of the revision before it
 
-	Enqueued []Enqueued // what Enqueue would have returned
-	// Good only once Resolve says that the commit happened: the claim of another
-	// worker may else come to have the same receipt.
-	Deliveries []Delivery      // what Claim or Load would have returned
-	Damaged    []*DamagedError // what Claim would have reported beside them
-	Returned   []Returned      // what Retry or Reap would have returned
-	Deadline   time.Time       // what Extend would have returned
-	Failed     string          // what Fail would have returned
-	Cleared    uint64          // what Clear would have returned
-	Outcomes   []Outcome       // what Update would have returned; of its deliveries the same holds
-	Refused    error           // the refusal that the call would have met
+	Enqueued   []Enqueued      // from Enqueue or EnqueueBatch
+	Deliveries []Delivery      // from Claim or Load
+	Damaged    []*DamagedError // from Claim or Load
+	Returned   []Returned      // from Retry or Reap
+	Deadline   time.Time       // from Extend
+	Failed     string          // from Fail
+	Cleared    uint64          // from Clear or DeleteQueue
+	Outcomes   []Outcome       // from Update
+	Refused    error           // the error that the call would have returned
 
 	Err error // the cause
 }
@@ -203,5 +199,5 @@ func (e *UncertainError) Error() string {
 	return fmt.Sprintf("uncertain whether revision %d happened: %v", e.Revision, e.Err)
 }
 
-// Unwrap gives ErrUncertain and the cause.
+// Unwrap returns ErrUncertain and the cause.
 func (e *UncertainError) Unwrap() []error { return []error{ErrUncertain, e.Err} }

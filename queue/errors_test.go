@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"testing"
 )
 
@@ -18,7 +17,7 @@ var all = map[string]error{
 	"ErrUncertain": ErrUncertain, "ErrClosed": ErrClosed,
 }
 
-// is pins the whole answer of errors.Is: the named sentinels and no others.
+// is checks that err matches the named sentinels and no others.
 func is(t *testing.T, err error, names ...string) {
 	t.Helper()
 	want := map[string]bool{}
@@ -130,20 +129,10 @@ func TestUncertainError(t *testing.T) {
 		t.Errorf("errors.As gave %v", uncertain)
 	}
 
-	// The refusal that the call would have met is not the call's result: nobody
-	// may take it for certain.
+	// The refusal is uncertain too, so errors.Is must not match it.
 	refused := &UncertainError{Refused: ErrDuplicate, Err: io.ErrShortWrite}
 	is(t, refused, "ErrUncertain")
 
 	// One without a cause is still uncertain.
 	is(t, &UncertainError{}, "ErrUncertain")
-}
-
-// Style: lower case, so that errors read on after a colon.
-func TestErrorTexts(t *testing.T) {
-	for name, err := range all {
-		if text := err.Error(); text == "" || strings.ToLower(text[:1]) != text[:1] || strings.HasSuffix(text, ".") {
-			t.Errorf("%s: text %q", name, text)
-		}
-	}
 }

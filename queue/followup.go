@@ -19,8 +19,8 @@ type followUps struct {
 // copies of its delivery, until it returns. It must not modify the payloads
 // afterwards.
 //
-// [Store.Ack] sees only a receipt and ignores follow-ups. Without a worker,
-// pass an [AckChange] and the changes to [Store.Update].
+// Store.Ack sees only a receipt and ignores follow-ups. Without a worker,
+// pass an [AckChange] and the changes to Store.Update.
 func (d *Delivery) OnAck(changes ...Change) {
 	if d.followUps == nil {
 		d.followUps = new(followUps)

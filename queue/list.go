@@ -2,22 +2,22 @@ package queue
 
 import "time"
 
-// State is where a message stands.
+// State is the state of a message.
 type State string
 
 const (
 	Ready      State = "ready"      // pending and due: the next claim may take it
 	Scheduled  State = "scheduled"  // pending until NotBefore
 	Blocked    State = "blocked"    // pending behind an older generation, or its key
-	Processing State = "processing" // leased to a worker, who moves it on
-	Failed     State = "failed"     // at rest as evidence; the operator moves it on
+	Processing State = "processing" // leased until it is settled or reaped
+	Failed     State = "failed"     // kept until it is reprocessed or purged
 )
 
-// An Entry is what a look at one message shows. Looking moves nothing.
+// An Entry describes one stored message.
 type Entry struct {
 	Queue, ID, Generation string
 	State                 State
-	Seq                   uint64 // the enqueue sequence: order of delivery
+	Seq                   uint64 // position in enqueue order
 	EnqueuedAt            time.Time
 	NotBefore             time.Time // zero: none
 	Key                   string
@@ -26,7 +26,7 @@ type Entry struct {
 	Expiries              uint64
 	LastError             string
 	PayloadBytes          int64
-	Object                string // where the payload lies, for people who look closer
+	Object                string // storage location of the payload, for debugging
 
 	// Set while processing.
 	Receipt  Receipt
@@ -47,10 +47,10 @@ type Entry struct {
 	Payload []byte
 }
 
-// ListOptions shapes a listing. The zero value gives the first 100 entries.
+// ListOptions configures List and ListFailed.
 type ListOptions struct {
-	After string // Page.Next of the page before. Empty: from the start
-	Limit int    // the most entries of a page, 10,000 at most. Zero: 100
+	After string // Next of the previous page. Empty: the first page
+	Limit int    // entries per page, at most 10,000. Zero: 100
 
 	// State and Key select messages. Empty: all. A filtered page may be short or
 	// empty although more follow, so continue until Page.Next is empty.
@@ -67,8 +67,8 @@ type Page struct {
 	Confirmed bool // as in Status
 }
 
-// FailedFilter names failed messages.
+// FailedFilter selects failed messages.
 type FailedFilter struct {
-	Namespace string // Empty: the default one
-	Queue     string // only those that came from this queue. Empty: all
+	Namespace string // Empty: the default namespace
+	Queue     string // queue of origin, for ListFailed. Empty: all
 }

@@ -5,42 +5,39 @@ import (
 	"time"
 )
 
-// A Message is what a producer hands in.
+// A Message is the input to Enqueue.
 type Message struct {
-	// ID names the message in its queue; see [CheckID]. Empty: a UUIDv7 is made.
+	// ID identifies the message in its queue; see [CheckID]. Empty: a new UUIDv7.
 	ID string
 
-	// Payload is one JSON value. It comes back byte for byte.
+	// Payload is one JSON value. It is delivered byte for byte.
 	Payload []byte
 
-	// Key puts the message in a lane: messages of one key are delivered in order of
-	// their enqueue and one at a time, and a message that came back holds the later
-	// ones of its key until it has ended. A message takes its place in its lane when it
-	// is due for the first time and no older generation of its ID is in flight: one that
-	// is scheduled holds nobody until then. At most [MaxNameBytes] bytes; see
-	// [CheckText]. Empty: no lane.
+	// Key groups messages that are delivered one at a time, in enqueue order. A
+	// message starts to block later ones of its key when it is first due and
+	// has no older live generation. It keeps blocking them during retries. See
+	// [CheckText] for valid keys. Empty: no key.
 	Key string
 
-	// NotBefore is the earliest time at which the message is due, kept to the
-	// millisecond, never earlier than asked. Zero: at once.
+	// NotBefore is the time at which the message becomes due, rounded up to a
+	// millisecond. Zero: at once.
 	NotBefore time.Time
 
 	// Delay makes the message due this long after the enqueue, by the store's
 	// clock. At most [MaxLease]; it cannot be combined with NotBefore. Zero: at once.
 	Delay time.Duration
 
-	// IfExists says what happens when the ID is live already. The zero value
-	// refuses the message with ErrDuplicate.
+	// IfExists applies if the ID is already pending or processing. Zero: Refuse.
 	IfExists IfExists
 }
 
-// IfExists is what an enqueue does when it meets a live message of its ID.
+// IfExists selects how an enqueue handles an ID that is already live.
 type IfExists int
 
 const (
-	Refuse  IfExists = iota // refuse the newcomer with ErrDuplicate
-	Keep                    // keep the live one and report it as success
-	Replace                 // supersede the pending generation; a claimed one is never touched, the newcomer waits behind it
+	Refuse  IfExists = iota // return ErrDuplicate
+	Keep                    // keep the existing message and report success
+	Replace                 // replace a generation that was never claimed; wait behind one that was
 )
 
 func (x IfExists) String() string {
@@ -55,7 +52,7 @@ func (x IfExists) String() string {
 	return fmt.Sprintf("IfExists(%d)", int(x))
 }
 
-// ParseIfExists reads what [IfExists.String] writes.
+// ParseIfExists is the inverse of [IfExists.String].
 func ParseIfExists(s string) (IfExists, error) {
 	for _, x := range []IfExists{Refuse, Keep, Replace} {
 		if s == x.String() {
@@ -65,156 +62,150 @@ func ParseIfExists(s string) (IfExists, error) {
 	return 0, fmt.Errorf("%q is not refuse, keep or replace: %w", s, ErrInvalid)
 }
 
-// Enqueued says what became of a message.
+// Enqueued is the result of an enqueue.
 type Enqueued struct {
 	Queue      string
 	ID         string
-	Generation string // names this acceptance; two enqueues of equal bytes differ
-	Revision   uint64 // the store's revision in which it became durable, or is known to be
-	Kept       bool   // the ID was live and the message said Keep: this is the live one
+	Generation string // unique to this enqueue, even for an identical message
+	Revision   uint64 // a revision in which the message is durable
+	Kept       bool   // IfExists was Keep, and this describes the existing message
 }
 
-// NoDeadline as a lease makes one that ends only by settlement, by proof of
-// death or by the operator.
+// NoDeadline is a lease length that never expires. The lease can still be
+// reaped by receipt or after its holder dies.
 const NoDeadline time.Duration = -1
 
-// DefaultLease is the lease of a claim that names none.
+// DefaultLease is used when a lease length is zero.
 const DefaultLease = 5 * time.Minute
 
-// ClaimOptions shapes a claim. The zero value claims one message for
+// ClaimOptions configures Claim. The zero value claims one message for
 // [DefaultLease].
 type ClaimOptions struct {
-	// Max is the most messages to claim, 10,000 at most. Zero: 1.
+	// Max limits the number of messages, up to 10,000. Zero: 1.
 	Max int
 
-	// MaxBytes ends a claim of several before the message with which their payloads
-	// would have more bytes than this. The first is claimed whatever it has. Zero: no
-	// bound.
+	// MaxBytes limits the total size of the payloads. The first message is
+	// claimed even if it is larger. Zero: no limit.
 	MaxBytes int64
 
-	// Lease is how long the claim is the worker's alone, from 1 ms to 100 years.
-	// Zero: [DefaultLease]. [NoDeadline]: for ever. Past its deadline the claim
-	// still stands, and its receipt is still good, until the message is reaped or
-	// taken over by Load; a plain Claim does not give it out again. At now = deadline
-	// a lease is over.
+	// Lease is the time until the claim may be reaped: 1 ms to 100 years, or
+	// [NoDeadline]. It expires when now ≥ deadline, but the receipt stays valid
+	// until the message is claimed again, failed or removed. Zero:
+	// [DefaultLease].
 	Lease time.Duration
 
-	// Label says who claims, for people who look. At most 128 bytes. Empty: none.
+	// Label identifies the worker in listings. At most 128 bytes. Empty: none.
 	Label string
 
-	// Fair rotates over keys instead of taking the oldest due message: each turn
-	// takes the oldest of the next key, in the order of the keys' bytes and after the
-	// one that was served last; the messages without a key share one turn. The place
-	// in the rotation is kept in the queue.
+	// Fair serves keys in turn, in byte order, instead of taking the oldest
+	// message. Messages without a key share one turn. The queue remembers which
+	// key it served last.
 	Fair bool
 
-	// WithoutHolder names no holder in the lease: the claim is meant to outlive
-	// this process, and the death of the process does not end it. A lease without
-	// holder and without deadline can be taken over by Load; one that names a holder
-	// only when that is proven dead, which in an engine that ends with its process it
-	// never is.
+	// WithoutHolder lets the lease outlive this process. Otherwise it can be
+	// reaped as soon as the process dies. Load can always take over a lease
+	// that has neither a holder nor a deadline.
 	WithoutHolder bool
 }
 
-// LoadOptions shapes a Load. The zero value leases for [DefaultLease].
+// LoadOptions configures Load.
 type LoadOptions struct {
 	Lease         time.Duration // as in ClaimOptions
 	Label         string        // as in ClaimOptions
 	WithoutHolder bool          // as in ClaimOptions
 }
 
-// A Delivery is one message in the hands of a worker.
+// A Delivery is a claimed message.
 type Delivery struct {
 	Receipt  Receipt
 	Payload  []byte    // the bytes that were enqueued
 	Key      string    // empty: none
-	Fence    uint64    // the store's claim number: grows with every claim of the store, never repeats
+	Fence    uint64    // increases with every claim in the store
 	Deadline time.Time // when the lease ends; zero: no deadline
 
 	EnqueuedAt time.Time // to the millisecond
-	LastError  string    // what Retry kept last; empty: none
+	LastError  string    // cause of the latest failure; empty: none
 
-	// Failures counts the attempts that ended in a real failure so far: attempts
-	// before this one, less the excused and the lapsed.
+	// Failures counts the earlier attempts that count towards MaxFailures.
+	// Releases and lease expiries do not.
 	Failures uint64
 	Expiries uint64 // claims of this generation that ended by reaping
 
 	followUps *followUps // see OnAck
 }
 
-// Attempt counts the claims of the generation, this one included: the fencing token
-// of this claim.
+// Attempt returns the number of claims of this generation, including this one.
 func (d Delivery) Attempt() uint64 { return d.Receipt.Attempt }
 
-// A Claimed is the result of a claim. Both lists empty: nothing is due. Behind very many
-// damaged messages it may end before it comes to a whole one: then it has at least as many,
-// the damaged ones counted, as were asked for, and the next claim goes on.
+// Claimed is the result of a claim. Both lists are empty if nothing is due. A
+// claim that finds very many damaged messages may stop early. The two lists
+// then hold at least Max messages together, and the next claim continues.
 type Claimed struct {
 	Deliveries []Delivery
 	Damaged    []*DamagedError // messages that were moved to failed instead
 }
 
-// ReleaseOptions shapes a release. The zero value returns the message at once.
+// ReleaseOptions configures Release.
 type ReleaseOptions struct {
 	Delay time.Duration // until the message is due again (a snooze). Zero: at once
 }
 
-// RetryOptions shapes a retry.
+// RetryOptions configures Retry.
 type RetryOptions struct {
 	Delay       time.Duration // until the message is due again. Zero: at once
-	MaxFailures uint64        // at this many real failures, this one among them, the message goes to failed. Zero: 20
-	Cause       string        // kept as the last error, cut at 1 KiB on a rune. Empty: the last error stays
+	MaxFailures uint64        // fail the message at this many failures, including this one. Zero: 20
+	Cause       string        // new last error, truncated to 1 KiB. Empty: keep the previous one
 }
 
-// Returned says where Retry or Reap sent a message.
+// Returned is the result of Retry or Reap for one message.
 type Returned struct {
 	Queue, ID  string
-	FailedName string    // set: it reached the cap and is failed under this name
+	FailedName string    // set if the message reached the limit and failed
 	NotBefore  time.Time // when it is due again; zero: at once
 	Attempt    uint64    // of the claim that ended
 
 	// Set by Reap.
 	Cause    ReapCause
-	Expiries uint64 // of the generation, this one among them
+	Expiries uint64 // including this one
 }
 
 // A ReapCause is why a lease was ended.
 type ReapCause string
 
 const (
-	ByDeadline ReapCause = "deadline" // it was past its deadline
-	ByProof    ReapCause = "proof"    // its holder is proven dead
-	ByOperator ReapCause = "operator" // it was named
+	ByDeadline ReapCause = "deadline" // the lease expired
+	ByProof    ReapCause = "proof"    // the holder is dead
+	ByOperator ReapCause = "operator" // the caller passed the receipt
 )
 
-// FailOptions shapes a Fail.
+// FailOptions configures Fail.
 type FailOptions struct {
-	Cause string // kept as the last error, cut at 1 KiB on a rune. Empty: the last error stays
+	Cause string // new last error, truncated to 1 KiB. Empty: keep the previous one
 	As    string // the failed name. Empty: the ID
 }
 
-// ReapOptions shapes a reaping.
+// ReapOptions configures Reap.
 type ReapOptions struct {
 	Queues      []string // none: every queue
-	Limit       int      // the most leases to end. Zero: 100
-	MaxExpiries uint64   // at this many lapses, this one among them, a message goes to failed. Zero: 10
+	Limit       int      // leases to end, at most 10,000. Zero: 100
+	MaxExpiries uint64   // fail a message at this many expiries, including this one. Zero: 10
 
-	// Receipt names one claim to end whatever its deadline: the operator's act.
-	// Nil: only leases past their deadline or with a holder proven dead.
+	// Receipt selects one lease to end whatever its deadline. It cannot be
+	// combined with Queues. Nil: end expired leases and those of dead holders.
 	Receipt *Receipt
 }
 
-// ReprocessOptions shapes a reprocessing.
+// ReprocessOptions configures Reprocess.
 type ReprocessOptions struct {
 	Namespace string // the failed namespace. Empty: the default one
 }
 
-// ClearOptions shapes a clearing.
+// ClearOptions configures Clear.
 type ClearOptions struct {
-	Leased bool // remove leased messages too; their workers then meet ErrGone
+	Leased bool // also remove leased messages; their workers get ErrGone
 }
 
-// PurgeOptions shapes a purge.
+// PurgeOptions configures Purge.
 type PurgeOptions struct {
 	Namespace string // the failed namespace. Empty: the default one
 }

@@ -7,25 +7,24 @@ import (
 	"unicode/utf8"
 )
 
-// MaxNameBytes bounds an ID, each component of a queue name, a key and a label.
+// MaxNameBytes limits an ID, a key, a label and each component of a queue name.
 const MaxNameBytes = 128
 
-// MaxQueueBytes bounds a whole queue name.
+// MaxQueueBytes limits a whole queue name.
 const MaxQueueBytes = 1024
 
-// reserved are the words that end a control path in systems that mount queues as
-// files; a queue may not end in one (seed: QueueFS control names).
+// reserved lists the control file names of systems that mount queues as
+// directories, such as QueueFS. A queue name must not end in one.
 var reserved = []string{"enqueue", "dequeue", "peek", "size", "status", "messages", "clear", "ack"}
 
-// CheckID says why id is not usable as a message ID, or nil. An ID is
-// [A-Za-z0-9_-][A-Za-z0-9._-]*, at most [MaxNameBytes] bytes, and neither a
-// Windows device name nor ended by a dot.
+// CheckID returns ErrInvalidName unless id is a valid message ID. An ID matches
+// [A-Za-z0-9._-]+ and has at most [MaxNameBytes] bytes. It must not begin or
+// end with a dot, or be a Windows device name.
 func CheckID(id string) error { return checkComponent("ID", id) }
 
-// CheckQueue says why name is not usable as a queue name, or nil. A queue name
-// is one or more components, each formed as an ID, separated by slashes; the last
-// may not be one of enqueue, dequeue, peek, size, status, messages, clear, ack, in
-// any case.
+// CheckQueue returns ErrInvalidName unless name is one or more valid IDs joined
+// by slashes. Ignoring case, the last must not be enqueue, dequeue, peek, size,
+// status, messages, clear or ack.
 func CheckQueue(name string) error {
 	if len(name) > MaxQueueBytes {
 		return fmt.Errorf("queue name of %d bytes: at most %d: %w", len(name), MaxQueueBytes, ErrInvalidName)
@@ -51,9 +50,8 @@ func CheckQueue(name string) error {
 	return nil
 }
 
-// CheckFailedName says why name cannot be the name of a failed message, or nil.
-// Beside IDs, ID~generation is a failed name: engines make it when a cap meets a
-// name that is taken.
+// CheckFailedName returns ErrInvalidName unless name is an ID or ID~generation.
+// Engines use the second form when the first is taken.
 func CheckFailedName(name string) error {
 	id, generation, made := strings.Cut(name, "~")
 	if err := checkComponent("failed name", id); err != nil {
@@ -65,9 +63,10 @@ func CheckFailedName(name string) error {
 	return nil
 }
 
-// CheckText says why s cannot be a label or a key, or nil: at most [MaxNameBytes]
-// bytes of valid UTF-8 without control characters, the ones above ASCII included:
-// U+009B alone starts an escape sequence on some terminals.
+// CheckText validates a key or label, which the error calls what. It returns
+// ErrInvalidName unless s is at most [MaxNameBytes] bytes of UTF-8 without
+// control characters. That includes non-ASCII ones: U+009B starts an escape
+// sequence on some terminals.
 func CheckText(what, s string) error {
 	if len(s) > MaxNameBytes {
 		return fmt.Errorf("%s of %d bytes: at most %d: %w", what, len(s), MaxNameBytes, ErrInvalidName)
@@ -96,7 +95,7 @@ func checkComponent(what, s string) error {
 	}
 	for i := range len(s) {
 		if !nameByte(s[i]) {
-			return fmt.Errorf("%s %q: only A-Z a-z 0-9 . _ - may stand in it: %w", what, s, ErrInvalidName)
+			return fmt.Errorf("%s %q: only A-Z a-z 0-9 . _ - are allowed: %w", what, s, ErrInvalidName)
 		}
 	}
 	if isDevice(s) {

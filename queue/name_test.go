@@ -25,17 +25,17 @@ func TestCheckID(t *testing.T) {
 		{"..", "begin with a dot"},
 		{".x", "begin with a dot"},
 		{"x.", "end with a dot"},
-		{"a/b", "may stand"},
+		{"a/b", "are allowed"},
 		{"../x", "begin with a dot"},
-		{`a\b`, "may stand"},
-		{"a b", "may stand"},
-		{"a:b", "may stand"},
-		{"a~b", "may stand"},
-		{"a\x00", "may stand"},
-		{"a\n", "may stand"},
-		{"\xff", "may stand"},
-		{"\u00e9", "may stand"},  // é, composed
-		{"e\u0301", "may stand"}, // é, decomposed
+		{`a\b`, "are allowed"},
+		{"a b", "are allowed"},
+		{"a:b", "are allowed"},
+		{"a~b", "are allowed"},
+		{"a\x00", "are allowed"},
+		{"a\n", "are allowed"},
+		{"\xff", "are allowed"},
+		{"\u00e9", "are allowed"},  // é, composed
+		{"e\u0301", "are allowed"}, // é, decomposed
 		{"CON", "device name"},
 		{"con", "device name"},
 		{"nul.txt", "device name"},
@@ -119,8 +119,8 @@ func TestCheckText(t *testing.T) {
 	}
 }
 
-// FuzzNames holds accepted names against what they must never be: anything that
-// means more than one plain name on some filesystem, terminal or command line.
+// FuzzNames checks that no accepted name has a special meaning to a filesystem,
+// terminal or shell.
 func FuzzNames(f *testing.F) {
 	for _, seed := range []string{
 		"", "a", "a/b", "..", "a/..", "x.", "con", "com1.txt", "a~b", "status", "é", "\x1b[0m", "a\\b", "a:b", strings.Repeat("a", 129),

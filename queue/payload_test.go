@@ -70,7 +70,7 @@ func TestCheckPayloadBounds(t *testing.T) {
 		if !errors.Is(err, ErrTooLarge) || !errors.Is(err, ErrInvalid) {
 			t.Errorf("past the bound: error %v; want ErrTooLarge", err)
 		}
-		// A payload past the bound is not looked into.
+		// The size is checked first.
 		if err := CheckPayload([]byte("\xff\xff"), 1, 0); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("past the bound and invalid: error %v; want ErrTooLarge", err)
 		}
@@ -100,7 +100,7 @@ func TestCheckPayloadBounds(t *testing.T) {
 				t.Errorf("depth %d of %d: error %v; want ErrInvalidPayload with %q", depth, depth-1, err, want)
 			}
 
-			// The innermost bracket closed by the other kind.
+			// Mismatch the innermost bracket.
 			wrong := bytes.Clone(p)
 			k := deepest + bytes.IndexAny(p[deepest:], "]}")
 			wrong[k] ^= ']' ^ '}'
@@ -117,7 +117,7 @@ func TestCheckPayloadBounds(t *testing.T) {
 	})
 }
 
-// An error goes into logs; a payload must not.
+// Errors are logged, so they must not contain the payload.
 func TestCheckPayloadErrorKeepsPayloadOut(t *testing.T) {
 	const secret = "hunter2"
 	for _, p := range []string{
@@ -130,8 +130,8 @@ func TestCheckPayloadErrorKeepsPayloadOut(t *testing.T) {
 	}
 }
 
-// FuzzCheckPayload compares the scanner with encoding/json, which has the same
-// grammar but another depth bound and no mind for UTF-8.
+// FuzzCheckPayload compares CheckPayload with encoding/json plus separate
+// checks of depth and UTF-8.
 func FuzzCheckPayload(f *testing.F) {
 	for _, seed := range []string{
 		``, ` `, `null`, `-0`, `1e400`, `01`, `1.`, `"\ud800"`, `"\u12"`, "\"\xff\"", "\"\xed\xa0\x80\"", "\ufeff{}",
@@ -154,7 +154,7 @@ func FuzzCheckPayload(f *testing.F) {
 	})
 }
 
-// depthOf gives how deeply the brackets of a valid JSON text nest.
+// depthOf returns the nesting depth of valid JSON.
 func depthOf(p []byte) int {
 	depth, most, quoted := 0, 0, false
 	for i := 0; i < len(p); i++ {

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// A Receipt is proof of one claim: it names the store, the queue, the ID, the
-// generation and the attempt, and is good for as long as exactly that claim is
-// the message's current one. It holds no secret; it fences, it does not authorise.
+// A Receipt identifies one claim, and is valid while that claim is the
+// message's current one. It stops late workers. It is not secret and provides
+// no access control.
 type Receipt struct {
 	Store      string // store id
 	Queue      string
@@ -17,19 +17,17 @@ type Receipt struct {
 	Attempt    uint64 // 1 for the first claim of a generation
 }
 
-// String gives the receipt as one word that needs no quoting in a shell:
+// String formats the receipt as one word that needs no shell quoting:
 //
 //	STORE:QUEUE:ID:GENERATION:ATTEMPT
-//
-// [ParseReceipt] reads it.
 func (r Receipt) String() string {
 	return r.Store + ":" + r.Queue + ":" + r.ID + ":" + r.Generation + ":" + strconv.FormatUint(r.Attempt, 10)
 }
 
-// MarshalText gives the text form.
+// MarshalText implements encoding.TextMarshaler.
 func (r Receipt) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// UnmarshalText reads the text form.
+// UnmarshalText implements encoding.TextUnmarshaler.
 func (r *Receipt) UnmarshalText(text []byte) error {
 	parsed, err := ParseReceipt(string(text))
 	if err != nil {
@@ -39,13 +37,13 @@ func (r *Receipt) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// ParseReceipt reads the text form of a receipt. Only the exact form that
-// [Receipt.String] writes is taken; anything else is [ErrInvalidReceipt].
+// ParseReceipt parses the exact output of [Receipt.String]. For any other text
+// it returns [ErrInvalidReceipt].
 func ParseReceipt(text string) (Receipt, error) {
-	// Text that cannot be a receipt is not shown: it may be somebody's payload.
+	// Do not quote arbitrary text in the error: it might be a payload.
 	for i := range len(text) {
 		if c := text[i]; !nameByte(c) && c != '/' && c != ':' {
-			return Receipt{}, fmt.Errorf("text of %d bytes: byte %d cannot stand in a receipt: %w", len(text), i, ErrInvalidReceipt)
+			return Receipt{}, fmt.Errorf("text of %d bytes: byte %d is not allowed in a receipt: %w", len(text), i, ErrInvalidReceipt)
 		}
 	}
 	parts := strings.Split(text, ":")
@@ -66,13 +64,13 @@ func ParseReceipt(text string) (Receipt, error) {
 	}
 	attempt, err := strconv.ParseUint(parts[4], 10, 64)
 	if err != nil || attempt == 0 || strconv.FormatUint(attempt, 10) != parts[4] {
-		return Receipt{}, fmt.Errorf("%q: the attempt is not a number from 1: %w", clip(text), ErrInvalidReceipt)
+		return Receipt{}, fmt.Errorf("%q: the attempt must be a positive integer: %w", clip(text), ErrInvalidReceipt)
 	}
 	r.Attempt = attempt
 	return r, nil
 }
 
-// clip keeps an error short when somebody passes something else for a receipt.
+// clip shortens s for an error message.
 func clip(s string) string {
 	const most = 200
 	if len(s) <= most {

@@ -46,7 +46,7 @@ func TestParseReceiptRefuses(t *testing.T) {
 	}
 }
 
-// Somebody may pass a payload, or a file, where a receipt belongs.
+// A user may pass a payload instead of a receipt by mistake.
 func TestParseReceiptErrorIsShortAndShowsNoPayload(t *testing.T) {
 	for _, text := range []string{`{"password":"hunter2"}`, "hunter2 " + strings.Repeat("x", 1<<20), strings.Repeat("x:", 1<<19)} {
 		_, err := ParseReceipt(text)
@@ -56,8 +56,7 @@ func TestParseReceiptErrorIsShortAndShowsNoPayload(t *testing.T) {
 	}
 }
 
-// FuzzParseReceipt: whatever parses is written back as the same text, and any
-// refusal has the one type.
+// FuzzParseReceipt checks that text either round-trips or is ErrInvalidReceipt.
 func FuzzParseReceipt(f *testing.F) {
 	for _, seed := range []string{
 		"s:q:i:g:1", "abcdefghijklmnopqrstuvwxyz:bot/inbox:update.42:zyxwvutsrqponmlkjihgfedcba.7:18446744073709551615",

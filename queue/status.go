@@ -2,35 +2,29 @@ package queue
 
 import "time"
 
-// A Status is one snapshot of a store: everything in it was true at the same
-// revision. It is a value for programs; what `holdfast status --json` prints has
-// field names of its own.
+// A Status is a snapshot of a store at one revision. The output of `holdfast
+// status --json` uses different field names.
 type Status struct {
 	Revision uint64
 
-	// Confirmed says that the snapshot is committed and durable: taken under the
-	// store's lock, with no dead owner's work open. Only a settled status can be
-	// complete.
+	// Confirmed is true if the snapshot is known to be durable. It is false
+	// while the store needs recovery.
 	Confirmed bool
 
-	// Owner tells, where Confirmed is false because of one, whose unfinished work
-	// was found. Nil otherwise.
+	// Owner is the writer whose unfinished commit makes Confirmed false, or nil.
 	Owner *Owner
 
-	// Queues has each queue that was asked for, an unknown one as empty; all
-	// queues when none was named.
+	// Queues holds the requested queues, or all of them. An unknown queue is empty.
 	Queues map[string]QueueStatus
 
-	// Orphans and OrphanBytes count the objects that nothing refers to. They are
-	// looked for only when StatusOptions.Orphans asks, else -1; so they are where it
-	// cannot be known, for damage hides what is referred to.
+	// Orphans and OrphanBytes count unreferenced objects. They are -1 if
+	// StatusOptions.Orphans is not set or damage prevents counting.
 	Orphans     int64
 	OrphanBytes int64
 }
 
-// Complete reports whether every queue of the snapshot is complete. It is never
-// true of an unsettled one. It says nothing about success, nor that no more will
-// come.
+// Complete reports whether the snapshot is confirmed and all its queues are
+// complete. Messages may have failed, and more may be enqueued later.
 func (s Status) Complete() bool {
 	if !s.Confirmed {
 		return false
@@ -43,7 +37,7 @@ func (s Status) Complete() bool {
 	return true
 }
 
-// A QueueStatus holds the gauges of one queue and its counters.
+// A QueueStatus holds the message counts, settings and counters of one queue.
 type QueueStatus struct {
 	Pending    uint64 // waiting to be claimed: Ready + Scheduled + Blocked
 	Processing uint64 // leased
@@ -56,64 +50,62 @@ type QueueStatus struct {
 	Failed  uint64 // failed messages that came from this queue
 	Paused  bool
 
-	// Importing says that an import into the queue is open: more will come, what is here
-	// may be taken back, and the queue is not complete. An engine without imports never
-	// says so.
+	// Importing is true while an import into the queue is open. The import may
+	// still add messages or be rolled back.
 	Importing bool
 
-	// FailedNamespace is where messages of the queue that fail are kept. Empty: the
-	// default one.
+	// FailedNamespace is the namespace for newly failed messages. Empty: the
+	// default.
 	FailedNamespace string
 
 	Counters Counters
 }
 
-// Unacked is Pending + Processing: the messages that are not settled for good.
+// Unacked returns Pending + Processing.
 func (q QueueStatus) Unacked() uint64 { return q.Pending + q.Processing }
 
-// Complete reports whether nothing is pending, nothing processing, and no import open.
+// Complete reports whether the queue has no live message and no open import.
 func (q QueueStatus) Complete() bool { return q.Pending == 0 && q.Processing == 0 && !q.Importing }
 
-// Counters are cumulative over the life of a queue and live in the same commit as
-// what they count. They are never used to decide completion. They add up:
+// Counters are totals over the life of a queue, committed together with the
+// changes that they count. They always satisfy:
 //
 //	Enqueued + Reprocessed - Superseded - Completed - Failed - Cleared = Pending + Processing
 //	Failed - Reprocessed - Purged                                      = failed messages
 type Counters struct {
 	Enqueued    uint64 `json:"enqueued"`
 	Superseded  uint64 `json:"superseded"` // pending generations that a Replace removed
-	Claimed     uint64 `json:"claimed"`    // claims, loads among them
+	Claimed     uint64 `json:"claimed"`    // including loads
 	Completed   uint64 `json:"completed"`  // acks
 	Retried     uint64 `json:"retried"`    // retries that returned the message
 	Released    uint64 `json:"released"`
 	Reaped      uint64 `json:"reaped"` // leases that ended without settlement
-	Failed      uint64 `json:"failed"` // every way into the failed messages, damage included
+	Failed      uint64 `json:"failed"` // for any reason, including damage
 	Reprocessed uint64 `json:"reprocessed"`
 	Cleared     uint64 `json:"cleared"`
 	Purged      uint64 `json:"purged"`
-	Damaged     uint64 `json:"damaged"` // those of Failed whose payload was damaged
+	Damaged     uint64 `json:"damaged"` // failed because of a damaged payload
 }
 
-// An Owner is what a writer leaves in the store's lock while it is inside a
-// transition.
+// An Owner identifies the writer that holds the store's lock.
 type Owner struct {
 	Token     string    `json:"token"` // empty: the record could not be read
-	PID       int       `json:"pid"`   // for people only; never evidence
+	PID       int       `json:"pid"`   // informational; never used to decide liveness
 	Host      string    `json:"host"`
 	Boot      string    `json:"boot"` // boot id; empty: unknown
 	Since     time.Time `json:"since"`
-	Uncertain bool      `json:"uncertain"` // it met uncertain completion and said so
+	Uncertain bool      `json:"uncertain"` // the writer recorded an uncertain commit
 }
 
-// StatusOptions shapes a Status call.
+// StatusOptions configures Status.
 type StatusOptions struct {
 	Queues  []string // none: every queue
 	Orphans bool     // count orphaned objects too, which lists a directory
 }
 
-// WaitOptions shapes a Wait.
+// WaitOptions configures Wait.
 type WaitOptions struct {
 	Queues          []string // none: every queue. An unknown queue is empty
-	Message         string   // wait until no generation of this ID is live in the one queue named
-	IgnoreScheduled bool     // do not wait for messages that are not due yet, nor for what they hold back
+	Message         string   // wait only for this ID; requires exactly one queue
+	IgnoreScheduled bool     // ignore scheduled messages and those that they block
 }

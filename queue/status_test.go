@@ -2,8 +2,6 @@ package queue
 
 import "testing"
 
-// Complete is false of whatever is not settled, of what is not empty, and of what more
-// is to come into.
 func TestComplete(t *testing.T) {
 	for _, c := range []struct {
 		name    string

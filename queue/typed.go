@@ -11,28 +11,27 @@ import (
 	"time"
 )
 
-// A Queue is one queue of a store, of messages that are Go values of type T. It
-// holds no state of its own: it is made with [New] and copied freely.
+// A Queue is a handle for one queue whose payloads are values of type T. Create
+// it with [New]. It may be copied.
 //
-// A value is written as encoding/json writes it, with <, > and & for themselves.
-// With T json.RawMessage the payload is passed byte for byte.
+// Values are encoded with encoding/json, without HTML escaping. A
+// json.RawMessage is passed through byte for byte.
 type Queue[T any] struct {
 	store Client
 	name  string
 }
 
-// New gives a typed handle on the named queue. Nothing is checked or made: a name
-// that is not acceptable is refused by the first call, and the queue begins with its
-// first message.
+// New returns a handle for the named queue without accessing the store. The
+// first call reports an invalid name.
 func New[T any](store Client, name string) Queue[T] { return Queue[T]{store, name} }
 
-// Store gives the store of the queue, to settle what was claimed.
+// Store returns the store passed to [New], for settling claimed messages.
 func (q Queue[T]) Store() Client { return q.store }
 
-// Name gives the name of the queue.
+// Name returns the name of the queue.
 func (q Queue[T]) Name() string { return q.name }
 
-// EnqueueOptions shapes the enqueue of a value. Each field is that of [Message].
+// EnqueueOptions holds the fields of [Message] other than the payload.
 type EnqueueOptions struct {
 	ID        string
 	Key       string
@@ -41,8 +40,8 @@ type EnqueueOptions struct {
 	IfExists  IfExists
 }
 
-// Enqueue accepts one value; see [Store.Enqueue]. A value that encoding/json refuses
-// is ErrInvalidPayload.
+// Enqueue adds one value; see [Producer]. It returns ErrInvalidPayload if the
+// value cannot be encoded.
 func (q Queue[T]) Enqueue(ctx context.Context, value T, o EnqueueOptions) (Enqueued, error) {
 	m, err := q.Message(value, o)
 	if err != nil {
@@ -51,8 +50,7 @@ func (q Queue[T]) Enqueue(ctx context.Context, value T, o EnqueueOptions) (Enque
 	return q.store.Enqueue(ctx, q.name, m)
 }
 
-// EnqueueBatch accepts all the values in one commit or none of them, under IDs that
-// are made for them; see [Store.EnqueueBatch].
+// EnqueueBatch adds all the values or none, with generated IDs; see [Producer].
 func (q Queue[T]) EnqueueBatch(ctx context.Context, values []T) ([]Enqueued, error) {
 	ms := make([]Message, len(values))
 	var refused []Refusal
@@ -68,7 +66,7 @@ func (q Queue[T]) EnqueueBatch(ctx context.Context, values []T) ([]Enqueued, err
 	return q.store.EnqueueBatch(ctx, q.name, ms)
 }
 
-// Message gives the message of a value, for a batch or an Update.
+// Message encodes a value for use in a batch or an Update.
 func (q Queue[T]) Message(value T, o EnqueueOptions) (Message, error) {
 	payload, err := encode(value)
 	if err != nil {
@@ -77,7 +75,6 @@ func (q Queue[T]) Message(value T, o EnqueueOptions) (Message, error) {
 	return Message{ID: o.ID, Payload: payload, Key: o.Key, NotBefore: o.NotBefore, Delay: o.Delay, IfExists: o.IfExists}, nil
 }
 
-// encode gives the payload of a value.
 func encode(value any) ([]byte, error) {
 	if raw, ok := value.(json.RawMessage); ok {
 		return raw, nil
@@ -98,18 +95,18 @@ type Received[T any] struct {
 	Value T
 }
 
-// A Batch is the result of a typed claim. All lists empty: nothing is due.
+// A Batch is the result of a typed claim. All lists are empty if nothing is due.
 type Batch[T any] struct {
 	Received []Received[T]
 	Damaged  []*DamagedError // as in Claimed
 
-	// Undecodable lists messages whose payload is no T. Each was moved to failed, its
-	// bytes kept and the fault as its last error, unless Unfailed says why not.
+	// Undecodable lists messages whose payload is not a valid T. Each has been
+	// failed with its payload intact, unless Unfailed is set.
 	Undecodable []*DecodeError
 }
 
-// Claim leases the oldest due messages and decodes them; see [Store.Claim]. A
-// message that does not decode fails at once: no later attempt could do better.
+// Claim leases and decodes messages; see [Claimer]. It fails a message that
+// does not decode, because retrying would not help.
 func (q Queue[T]) Claim(ctx context.Context, o ClaimOptions) (Batch[T], error) {
 	claimed, err := q.store.Claim(ctx, q.name, o)
 	if err != nil {
@@ -123,7 +120,7 @@ func (q Queue[T]) Claim(ctx context.Context, o ClaimOptions) (Batch[T], error) {
 			continue
 		}
 		fault := err.(*DecodeError)
-		// Not with the caller's context: it may end here, and the fault stays known.
+		// Record the failure even if the caller's context has ended.
 		returned, err := q.store.Retry(context.WithoutCancel(ctx), d.Receipt, RetryOptions{MaxFailures: 1, Cause: fault.Error()})
 		fault.FailedName, fault.Unfailed = returned.FailedName, err
 		b.Undecodable = append(b.Undecodable, fault)
@@ -131,7 +128,7 @@ func (q Queue[T]) Claim(ctx context.Context, o ClaimOptions) (Batch[T], error) {
 	return b, nil
 }
 
-// Decode gives the value of a delivery's payload. The error is a *DecodeError.
+// Decode decodes a delivery's payload, or returns a *DecodeError.
 func (q Queue[T]) Decode(d Delivery) (T, error) {
 	var value T
 	if raw, ok := any(&value).(*json.RawMessage); ok {
@@ -144,19 +141,19 @@ func (q Queue[T]) Decode(d Delivery) (T, error) {
 	return value, nil
 }
 
-// A DecodeError says that a payload is not of the type that its queue is read as.
+// A DecodeError reports a payload that does not match the type of its [Queue].
 type DecodeError struct {
 	Receipt    Receipt
 	Type       string // the Go type
-	FailedName string // under which the message is kept now; empty: it was not moved
-	Unfailed   error  // why it could not be moved; the claim stands then
-	Err        error  // what encoding/json said
+	FailedName string // set if the message was failed
+	Unfailed   error  // the error from trying to fail the message, if any
+	Err        error  // from encoding/json
 }
 
 func (e *DecodeError) Error() string {
 	why := fmt.Sprint(e.Err)
 	var mismatch *json.UnmarshalTypeError
-	if errors.As(e.Err, &mismatch) { // its own text may hold a number of the payload
+	if errors.As(e.Err, &mismatch) { // its text may quote a number from the payload
 		what, _, _ := strings.Cut(mismatch.Value, " ")
 		why = fmt.Sprintf("%s at byte %d, want %s", what, mismatch.Offset, mismatch.Type)
 		if mismatch.Field != "" {

@@ -13,7 +13,6 @@ import (
 	"example.com/holdfast/queue/memory"
 )
 
-// A typedMail is what the typed tests enqueue.
 type typedMail struct {
 	To   string  `json:"to"`
 	Size float64 `json:"size,omitempty"`
@@ -26,7 +25,7 @@ func typedStore(t *testing.T) *memory.Store {
 	return s
 }
 
-// typedPayload is what lies in the store.
+// typedPayload returns the stored payload.
 func typedPayload(t *testing.T, s queue.Inspector, id string) string {
 	t.Helper()
 	es, err := s.Show(t.Context(), "mail", id)
@@ -49,7 +48,7 @@ func TestTypedValues(t *testing.T) {
 	if err != nil || e.ID != "a" || e.Queue != "mail" {
 		t.Fatalf("enqueued %+v, %v", e, err)
 	}
-	// encoding/json escapes U+2028 whatever it is told; the rest stands for itself.
+	// encoding/json always escapes U+2028.
 	if got := typedPayload(t, s, "a"); got != `{"to":"<a&b>@example.org\u2028","size":1.5}` {
 		t.Errorf("the payload is %s", got)
 	}
@@ -145,7 +144,7 @@ func TestTypedRawMessage(t *testing.T) {
 	}
 }
 
-// What does not decode fails at once, its bytes kept; the others of the claim go on.
+// An undecodable message fails without affecting the rest of the claim.
 func TestTypedUndecodable(t *testing.T) {
 	ctx := t.Context()
 	s := typedStore(t)
@@ -166,7 +165,7 @@ func TestTypedUndecodable(t *testing.T) {
 	if _, err := s.Fail(ctx, taken.Receipt, queue.FailOptions{Cause: "before"}); err != nil {
 		t.Fatal(err)
 	}
-	e := put("bad", bad) // whose name is taken among the failed
+	e := put("bad", bad) // its failed name is taken
 	put("good", `{"to":"x"}`)
 	put("worse", `{"to":1e400}`)
 
@@ -186,7 +185,7 @@ func TestTypedUndecodable(t *testing.T) {
 	}
 	kept, err := s.ShowFailed(ctx, fault.FailedName, queue.FailedFilter{})
 	if err != nil || string(kept.Payload) != bad || kept.LastError != fault.Error() || kept.Attempts != 1 {
-		t.Errorf("the evidence is %+v, %v", kept, err)
+		t.Errorf("the failed message is %+v, %v", kept, err)
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{"mail"}})
 	if g := st.Queues["mail"]; err != nil || g.Processing != 1 || g.Pending != 0 || g.Failed != 3 || g.Counters.Retried != 0 {
@@ -194,7 +193,7 @@ func TestTypedUndecodable(t *testing.T) {
 	}
 }
 
-// A typedBusy store loses what it claims at once, or its caller's patience.
+// typedBusy lets a test interfere right after a claim.
 type typedBusy struct {
 	queue.Store
 	claimed func(c queue.Claimed)
@@ -225,7 +224,7 @@ func TestTypedUndecodableLost(t *testing.T) {
 	}
 }
 
-// A context that ends after the claim does not keep what is undecodable from failing.
+// An undecodable message is failed even if the context ends after the claim.
 func TestTypedUndecodableCancelled(t *testing.T) {
 	s := typedStore(t)
 	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte("[]")}); err != nil {
@@ -239,7 +238,6 @@ func TestTypedUndecodableCancelled(t *testing.T) {
 	}
 }
 
-// A message of a typed queue goes into an Update, and its delivery out of one.
 func TestTypedInUpdate(t *testing.T) {
 	ctx := t.Context()
 	q := queue.New[typedMail](typedStore(t), "mail")

@@ -5,27 +5,15 @@ import (
 	"time"
 )
 
-// A Change is one step of an [Store.Update]. The types that implement it are the
-// ones of this file; each refuses what its call refuses.
+// A Change is one step of an Update. Each type of change behaves like the
+// method of the same name and returns the same errors.
 //
-// An engine applies the changes in order, each to what those before it made. A
-// message that the Update itself enqueued may be claimed by it.
+// A change sees the effects of those before it, so an Update can claim a
+// message that it has just enqueued.
 //
-// Many of one kind in one commit, the batch form of each call:
-//
-//	Enqueue                         EnqueueBatch; across queues an EnqueueChange each
-//	Claim                           its Max; across queues a ClaimChange each
-//	Load                            a LoadChange each
-//	Ack, Release, Retry, Extend,
-//	Fail, ReplacePayload            the change of that name each
-//	Reap                            its Limit; of named claims a ReapChange each
-//	Reprocess, Purge                the change of that name each
-//	Clear                           is one: of a whole queue
-//	Pause, Resume,
-//	SetFailedNamespace              none: a queue has one of each
-//
-// One refusal refuses an Update whole. Where each message is to have an answer of its
-// own, make the calls at the same time: an engine on a disk puts them in one commit too.
+// Update is also the way to ack, retry or purge many messages in one commit.
+// One refused change rolls back all of them. For independent results, make
+// concurrent calls instead: the file engine merges those into one commit too.
 type Change interface{ change() }
 
 type (
@@ -39,8 +27,8 @@ type (
 		Queue   string
 		Options ClaimOptions
 	}
-	// LoadChange is Store.Load. A damaged message is no refusal: it moves to failed,
-	// and stands in Outcome.Claimed.
+	// LoadChange is Store.Load, except that a damaged payload is reported in
+	// Outcome.Claimed instead of as an error.
 	LoadChange struct {
 		Queue, ID string
 		Options   LoadOptions
@@ -72,8 +60,7 @@ type (
 		Receipt Receipt
 		Payload []byte
 	}
-	// ReapChange is Store.Reap of one named claim, whatever its deadline: the
-	// operator's act. It refuses a claim that came back already.
+	// ReapChange is Store.Reap with ReapOptions.Receipt.
 	ReapChange struct {
 		Receipt     Receipt
 		MaxExpiries uint64 // as in ReapOptions
@@ -88,8 +75,8 @@ type (
 		FailedName string
 		Options    PurgeOptions
 	}
-	// CursorChange sets the queue's cursor: an intake loop's offset, at most
-	// 1 KiB, durable with the batch that it belongs to.
+	// CursorChange stores up to 1 KiB of text with a queue. A producer can use
+	// it to commit its input offset together with the messages.
 	CursorChange struct {
 		Queue  string
 		Cursor string
@@ -110,25 +97,24 @@ func (ReprocessChange) change()      {}
 func (PurgeChange) change()          {}
 func (CursorChange) change()         {}
 
-// An Outcome is what one Change of an Update came to; the field that belongs to
-// the change's type is set.
+// An Outcome is the result of one Change. At most one field is set.
 type Outcome struct {
 	Enqueued Enqueued
-	Claimed  Claimed   // of a claim, empty: nothing was due; of a load, its one message
-	Returned Returned  // of a retry or a reaping
-	Deadline time.Time // of an extension; zero: none
-	Failed   string    // the failed name
+	Claimed  Claimed   // ClaimChange and LoadChange
+	Returned Returned  // RetryChange and ReapChange
+	Deadline time.Time // ExtendChange; zero: no deadline
+	Failed   string    // FailChange: the failed name
 }
 
-// An UpdateError is returned by Update when a change was refused: none of them
-// happened. It unwraps to the refusal.
+// An UpdateError identifies the change that made an Update fail. No change was
+// applied.
 type UpdateError struct {
 	Index int // of the change
 	Err   error
 }
 
 func (e *UpdateError) Error() string {
-	return fmt.Sprintf("change %d of the update refused, none was made: %v", e.Index, e.Err)
+	return fmt.Sprintf("change %d of the update was refused, nothing was changed: %v", e.Index, e.Err)
 }
 
 func (e *UpdateError) Unwrap() error { return e.Err }

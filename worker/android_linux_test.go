@@ -6,8 +6,7 @@ import (
 	"example.com/holdfast/internal/crashtest/sandbox"
 )
 
-// The workers' whole suite passes where Android's filter traps every call that not all
-// devices admit.
+// Run this package's tests under Android's seccomp filter.
 func TestSuiteAsApp(t *testing.T) {
 	l := sandbox.NewLauncher(t)
 	s := sandbox.Suite{Skips: []string{"HOLDFAST_REQUIRE_ALL=1"}}

@@ -11,9 +11,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// attempt runs a handler in a goroutine of its own and hands its verdict to done,
-// exactly once and whatever the handler does: a panic, runtime.Goexit, or an error
-// whose methods panic while it is judged.
+// attempt runs a handler in a new goroutine and calls done exactly once, even
+// if the handler or a method of its error panics or calls runtime.Goexit.
 func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolicy, done func(verdict)) {
 	failures := d.Failures
 	d.OnAck() // from here on, copies of d share one list of follow-ups
@@ -21,15 +20,15 @@ func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolic
 		var v verdict
 		judged := false
 		defer func() {
-			if v.action == "" { // the value of a panic ended the goroutine when it was read
+			if v.action == "" { // formatting the panic value called Goexit
 				v = failed(&PanicError{Goexit: true}, "the handler panicked with a value that cannot be read", p, failures).capped(failures)
 				v.panicked = true
 			}
 			done(v)
 		}()
 		defer func() {
-			// Goexit leaves nothing to recover; a panic always does, for panic(nil)
-			// panics with a *runtime.PanicNilError.
+			// recover returns nil only for Goexit, because panic(nil) becomes a
+			// *runtime.PanicNilError.
 			if value := recover(); !judged {
 				v = judgePanic(&PanicError{Value: value, Goexit: value == nil, Stack: callStack()}, p, failures)
 			}
@@ -40,8 +39,8 @@ func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolic
 	}()
 }
 
-// limited gives the context of one attempt.
-func limited(parent context.Context, timeout time.Duration) (context.Context, context.CancelCauseFunc) {
+// attemptContext returns the context for one attempt.
+func attemptContext(parent context.Context, timeout time.Duration) (context.Context, context.CancelCauseFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
 	if timeout == 0 {
 		return ctx, cancel
@@ -50,24 +49,23 @@ func limited(parent context.Context, timeout time.Duration) (context.Context, co
 	return ctx, func(cause error) { cancel(cause); stop() }
 }
 
-// maxCalls is how much of a stack is kept: about what a last error has room for.
+// maxCalls is about as many stack frames as fit in a last error.
 const maxCalls = 8
 
-// callStack gives the innermost calls that led to the panic or Goexit whose deferred
-// calls are running, one a line. Files are named without their directories, which say
-// more about a machine than about a fault.
+// callStack formats the innermost frames of the current panic or Goexit, one
+// per line. It omits directories, which are specific to the build machine.
 func callStack() string {
 	counters := make([]uintptr, 64)
 	frames := runtime.CallersFrames(counters[:runtime.Callers(2, counters)])
 	var calls []string
-	led := false
+	inHandler := false
 	for more := true; more && len(calls) < maxCalls; {
 		var f runtime.Frame
 		f, more = frames.Next()
 		switch {
 		case f.Function == "runtime.gopanic" || f.Function == "runtime.Goexit":
-			led = true // what came before is the worker's own
-		case led && f.Function != "" && !strings.HasPrefix(f.Function, "runtime."):
+			inHandler = true // the earlier frames are the worker's deferred calls
+		case inHandler && f.Function != "" && !strings.HasPrefix(f.Function, "runtime."):
 			calls = append(calls, fmt.Sprintf("%s (%s:%d)", f.Function, path.Base(f.File), f.Line))
 		}
 	}

@@ -13,8 +13,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// T18: each way in which a handler can fail to return is one failure, and the slot is
-// free for the next message.
+// T18: a panic or Goexit counts as one failure and frees the slot.
 func TestHandlersThatDoNotReturn(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -25,11 +24,11 @@ func TestHandlersThatDoNotReturn(t *testing.T) {
 		{"nil panic", func() { panic(nil) }, "the handler panicked: panic called with nil argument"},
 		{"Goexit", runtime.Goexit, "the handler called runtime.Goexit\n"},
 		{"Goexit while panicking", func() { defer runtime.Goexit(); panic("x") }, "the handler called runtime.Goexit\n"},
-		{"panic with a value that panics when it is read", func() { panic(broke{}) }, "the handler panicked: %!v(PANIC="},
+		{"panic with a value that panics when it is read", func() { panic(panickingError{}) }, "the handler panicked: %!v(PANIC="},
 		{"panic while panicking", func() { defer func() { panic("second") }(); panic("first") }, "the handler panicked: second"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				s.enqueue("bad", "good")
 				calls := 0
 				w := s.start(Options{Retry: RetryPolicy{MaxFailures: 3}}, func(_ context.Context, m *queue.Received[string]) error {
@@ -54,13 +53,13 @@ func TestHandlersThatDoNotReturn(t *testing.T) {
 	}
 }
 
-// A value that ends its goroutine when it is read must not take the slot along.
+// The slot is freed even if formatting the panic value calls Goexit.
 func TestPanicWithValueThatCannotBeRead(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("bad", "good")
 		w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
 			if m.Value == "bad" {
-				panic(quitter{})
+				panic(goexitError{})
 			}
 			return nil
 		})
@@ -70,13 +69,13 @@ func TestPanicWithValueThatCannotBeRead(t *testing.T) {
 	})
 }
 
-type quitter struct{}
+type goexitError struct{}
 
-func (quitter) Error() string { runtime.Goexit(); return "" }
+func (goexitError) Error() string { runtime.Goexit(); return "" }
 
 // T18: a panic while the lease is being extended.
 func TestPanicDuringRenewal(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		boom, disk := make(chan struct{}), make(chan struct{})
 		s.tap.before = func(call string) error {
@@ -108,7 +107,7 @@ func TestPanicDuringRenewal(t *testing.T) {
 }
 
 func TestPayloadThatDoesNotDecode(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("good")
 		odd := `{"n": 9007199254740993}`
 		if _, err := s.store.Enqueue(t.Context(), "mail", queue.Message{ID: "odd", Payload: []byte(odd)}); err != nil {
@@ -131,16 +130,15 @@ func TestPayloadThatDoesNotDecode(t *testing.T) {
 	})
 }
 
-// A decoder is foreign code too.
-type bomb struct{}
+type panickingValue struct{}
 
-func (*bomb) UnmarshalJSON([]byte) error { panic("cannot read") }
+func (*panickingValue) UnmarshalJSON([]byte) error { panic("cannot read") }
 
 func TestDecoderThatPanics(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[bomb](s.tap, "mail"), func(context.Context, *queue.Received[bomb]) error { return nil }, s.options(Options{}))
+			return Run(ctx, queue.New[panickingValue](s.tap, "mail"), func(context.Context, *queue.Received[panickingValue]) error { return nil }, s.options(Options{}))
 		})
 		synctest.Wait()
 		w.wantStop()
@@ -149,7 +147,7 @@ func TestDecoderThatPanics(t *testing.T) {
 }
 
 func TestRawPayloadIsPassedAsItIs(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		raw := `{ "b":9007199254740993, "a":1.0, "z":-0, "e":1e400, "s":"<a&b>` + "\u2028" + `" }`
 		if _, err := s.store.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(raw)}); err != nil {
 			t.Fatal(err)

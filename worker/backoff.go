@@ -7,37 +7,36 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// RetryPolicy says when a message that failed is tried again, and how often.
+// RetryPolicy sets the delay and the number of retries.
 //
-// The delay after a failure is drawn uniformly from 0 to the smaller of Max and
-// Base·2ⁿ, both ends included, where n counts the message's failures before this
-// one: full jitter. With the defaults the first delay is at most 2 s, the second at
-// most 4 s, and from the twelfth on at most 1 h.
+// The delay is uniformly random in [0, min(Max, Base·2ⁿ)], where n is the
+// number of earlier failures ("full jitter"). By default the first delay is at
+// most 2 s, the second at most 4 s, and the twelfth and later ones at most 1 h.
 type RetryPolicy struct {
 	Base time.Duration // zero: 2 s
-	Max  time.Duration // zero: 1 h, or Base where that is longer
+	Max  time.Duration // zero: the longer of 1 h and Base
 
-	// MaxFailures is the number of failures at which a message goes to failed. Zero:
-	// 20. Snoozes, releases and lapses are none.
+	// MaxFailures is the number of failed attempts at which a message is
+	// failed. Snoozes, releases and lease expiries do not count. Zero: 20.
 	MaxFailures uint64
 
-	// MaxExpiries is the number of claims of a message ended by reaping at which it goes
-	// to failed: it may be what kills its workers. Zero: 10.
+	// MaxExpiries is the number of reaped leases at which a message is failed.
+	// It stops a message that crashes its workers. Zero: 10.
 	MaxExpiries uint64
 }
 
-// DefaultDelay draws the delay that the zero [RetryPolicy] gives a message with
-// that many earlier failures (queue.Delivery.Failures). It is always positive.
-// It is for programs that call Store.Retry themselves.
+// DefaultDelay returns a random, positive delay under the zero [RetryPolicy]
+// for a message with the given queue.Delivery.Failures. It is for programs that
+// call Retry themselves.
 func DefaultDelay(failures uint64) time.Duration {
 	return max(time.Millisecond, rand.N(doubled(DefaultBase, DefaultMaxDelay, failures)+1))
 }
 
 func (p RetryPolicy) checked() (RetryPolicy, error) {
-	if err := atLeast("base delay", &p.Base, DefaultBase, time.Millisecond); err != nil {
+	if err := atLeast("Retry.Base", &p.Base, DefaultBase, time.Millisecond); err != nil {
 		return p, err
 	}
-	if err := atLeast("longest delay", &p.Max, max(DefaultMaxDelay, p.Base), p.Base); err != nil {
+	if err := atLeast("Retry.Max", &p.Max, max(DefaultMaxDelay, p.Base), p.Base); err != nil {
 		return p, err
 	}
 	if p.MaxFailures == 0 {
@@ -49,11 +48,10 @@ func (p RetryPolicy) checked() (RetryPolicy, error) {
 	return p, nil
 }
 
-// longest gives the longest delay after a failure that n failures came before:
-// the smaller of Max and Base·2ⁿ.
+// longest returns the maximum delay for a message with n earlier failures.
 func (p RetryPolicy) longest(n uint64) time.Duration { return doubled(p.Base, p.Max, n) }
 
-// doubled gives the smaller of most and base·2ⁿ.
+// doubled returns min(most, base·2ⁿ) without overflow.
 func doubled(base, most time.Duration, n uint64) time.Duration {
 	for ; n > 0 && base < most; n-- {
 		if base > most/2 {
@@ -64,22 +62,22 @@ func doubled(base, most time.Duration, n uint64) time.Duration {
 	return min(base, most)
 }
 
-// How a store call that failed is repeated.
+// Backoff limits for failed store calls.
 const (
 	firstPause   = 100 * time.Millisecond
 	longestPause = 30 * time.Second
 )
 
-// patience counts the failures in a row of one kind of store call, and says from
-// when on it may be made again. The zero value is full of it.
-type patience struct {
+// callBackoff tracks consecutive failures of one kind of store call and the
+// earliest time for the next try.
+type callBackoff struct {
 	failures int
 	after    time.Time
 }
 
-// fail notes one more failure and gives the pause until the next call: from half of
-// 100 ms·2ⁿ to all of it, at most 30 s, so that workers that failed together part.
-func (p *patience) fail(now time.Time, s seams) time.Duration {
+// fail records a failure and returns the pause before the next try. Jitter
+// keeps workers that failed together from retrying together.
+func (p *callBackoff) fail(now time.Time, s seams) time.Duration {
 	pause := doubled(firstPause, longestPause, uint64(p.failures))
 	pause -= s.draw(pause / 2)
 	p.failures++
@@ -87,5 +85,5 @@ func (p *patience) fail(now time.Time, s seams) time.Duration {
 	return pause
 }
 
-// reset forgets the failures: a call succeeded.
-func (p *patience) reset() { *p = patience{} }
+// reset records a success.
+func (p *callBackoff) reset() { *p = callBackoff{} }

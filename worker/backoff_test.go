@@ -24,7 +24,7 @@ func TestLongestDelay(t *testing.T) {
 	}
 }
 
-// The delay is uniform over the whole of its range, both ends included.
+// The delay is uniform over its inclusive range.
 func TestFullJitter(t *testing.T) {
 	s := seams{}.checked()
 	v := verdict{least: 0, most: 3}
@@ -42,8 +42,8 @@ func TestFullJitter(t *testing.T) {
 	}
 }
 
-func TestPatience(t *testing.T) {
-	var p patience
+func TestCallBackoff(t *testing.T) {
+	var p callBackoff
 	now := time.Unix(0, 0)
 	most := seams{draw: func(time.Duration) time.Duration { return 0 }}
 	var got []time.Duration

@@ -6,25 +6,23 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A batch is what work puts into one commit: settlements, some of which bring changes
-// of their handlers, and then claims.
+// A batch is one Update: settlements, each with its follow-ups, then claims.
 type batch struct {
-	ready   []*held
-	first   []int // the index of the first change of each that is ready, its settlement
+	ready   []*job
+	first   []int // index in changes of each ready message's settlement
 	shares  []share
 	claims  int // the index of the first claim
 	changes []queue.Change
 }
 
-func (w *worker) batch(ready []*held, shares []share) *batch {
+func (w *worker) batch(ready []*job, shares []share) *batch {
 	b := &batch{ready: ready, shares: shares}
 	for _, m := range ready {
 		b.first = append(b.first, len(b.changes))
-		// The settlement first: repeated after an uncertain commit that did happen, the
-		// batch is then refused because the claim is gone, not because a follow-up is
-		// there already.
+		// Put the settlement first. If an uncertain commit succeeded, repeating
+		// it then reports a lost claim instead of a duplicate follow-up.
 		b.changes = append(b.changes, m.verdict.change(m.d.Receipt, m.delay))
-		b.changes = append(b.changes, m.verdict.with...)
+		b.changes = append(b.changes, m.verdict.followUps...)
 	}
 	b.claims = len(b.changes)
 	for _, s := range shares {
@@ -35,26 +33,26 @@ func (w *worker) batch(ready []*held, shares []share) *batch {
 	return b
 }
 
-// fitting gives those of ready, from the first on, that one commit takes beside claims.
-func fitting(ready []*held) []*held {
+// fitting returns the longest prefix of ready that leaves space for the claims.
+func fitting(ready []*job) []*job {
 	room := queue.MaxUpdate - MaxConcurrency
 	for i, m := range ready {
-		if room -= 1 + len(m.verdict.with); room < 0 {
+		if room -= 1 + len(m.verdict.followUps); room < 0 {
 			return ready[:i]
 		}
 	}
 	return ready
 }
 
-// made takes what a commit came to.
-func (w *worker) made(b *batch, outcomes []queue.Outcome, began mark) {
+// batchCommitted handles the outcomes of a successful batch.
+func (w *worker) batchCommitted(b *batch, outcomes []queue.Outcome, began mark) {
 	w.settling.reset()
 	found := 0
 	for _, o := range outcomes[b.claims:] {
 		found += len(o.Claimed.Deliveries) + len(o.Claimed.Damaged)
 	}
 	if len(b.ready)+found > 0 { // else nothing was committed
-		w.pace.committed(w.now.Sub(began.at))
+		w.timings.committed(w.now.Sub(began.at))
 	}
 	for i, m := range b.ready {
 		w.settled(m, outcomes[b.first[i]].Returned)
@@ -64,11 +62,11 @@ func (w *worker) made(b *batch, outcomes []queue.Outcome, began mark) {
 	}
 }
 
-// unmade deals with a commit that did not happen, or may not have.
-func (w *worker) unmade(b *batch, err error) {
+// batchFailed handles a failed or uncertain batch.
+func (w *worker) batchFailed(b *batch, err error) {
 	if errors.Is(err, queue.ErrUncertain) {
 		for _, m := range b.ready {
-			m.doubt = true
+			m.uncertain = true
 		}
 	}
 	var refused *queue.UpdateError
@@ -78,26 +76,26 @@ func (w *worker) unmade(b *batch, err error) {
 	}
 	switch {
 	case at >= 0 && at < b.claims:
-		// The others are tried again at once, with what has become ready meanwhile.
+		// The next iteration retries the rest of the batch.
 		b.refuse(w, at, refused.Err)
 	case at >= b.claims && at < len(b.changes):
 		s := b.shares[at-b.claims].source
 		w.failed("claim", &s.claims, err)
 	case errors.Is(err, queue.ErrFull) && !errors.Is(err, queue.ErrUncertain) && b.claims > len(b.ready):
-		// A full disk takes settlements, and nothing that is made together with more.
+		// A full disk accepts settlements only without follow-ups.
 		for _, m := range b.ready {
-			if len(m.verdict.with) > 0 {
-				w.refuseWith(m, 0, err)
+			if len(m.verdict.followUps) > 0 {
+				w.refuseFollowUp(m, 0, err)
 			}
 		}
 	case len(b.shares) > 0:
-		if cutOff(w.soft, err) {
+		if cancelledBy(w.claimCtx, err) {
 			return
 		}
 		for _, s := range b.shares {
 			w.failed("claim", &s.source.claims, err)
 		}
-	case !cutOff(w.hard, err):
+	case !cancelledBy(w.settleCtx, err):
 		for _, m := range b.ready {
 			m.tries++
 			m.err = err
@@ -106,7 +104,7 @@ func (w *worker) unmade(b *batch, err error) {
 	}
 }
 
-// refuse deals with a change, not a claim, that the store refused.
+// refuse handles a refused settlement or follow-up.
 func (b *batch) refuse(w *worker, at int, err error) {
 	i := len(b.first) - 1
 	for b.first[i] > at {
@@ -116,5 +114,5 @@ func (b *batch) refuse(w *worker, at int, err error) {
 		w.refuse(b.ready[i], err)
 		return
 	}
-	w.refuseWith(b.ready[i], at-b.first[i]-1, err)
+	w.refuseFollowUp(b.ready[i], at-b.first[i]-1, err)
 }

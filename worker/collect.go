@@ -22,19 +22,19 @@ func (w *worker) collecting() (end func()) {
 
 // collect ends when the drain begins.
 func (w *worker) collect() {
-	for w.soft.Err() == nil {
-		freed, err := w.store.(queue.Collector).CollectGarbage(w.soft)
+	for w.claimCtx.Err() == nil {
+		freed, err := w.store.(queue.Collector).CollectGarbage(w.claimCtx)
 		w.guard("log", func() {
 			if freed > 0 {
 				w.o.Logger.InfoContext(w.base, "worker: collected", "bytes", freed)
 			}
-			if err != nil && !cutOff(w.soft, err) {
+			if err != nil && !cancelledBy(w.claimCtx, err) {
 				w.o.Logger.WarnContext(w.base, "worker: collection failed", "error", err)
 			}
 		})
 		spread := w.o.CollectEvery / 10
 		select {
-		case <-w.soft.Done():
+		case <-w.claimCtx.Done():
 		case <-time.After(w.o.CollectEvery - spread + w.o.seams.draw(2*spread)):
 		}
 	}

@@ -9,10 +9,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Collecting is asked for only when told to, beside the handlers: a long one keeps no
-// renewal waiting, none begins beside another, and Run ends it.
+// Collection is opt-in, does not delay renewals, never overlaps and ends with Run.
 func TestCollects(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("long")
 		handled, collected := make(chan struct{}), make(chan struct{})
 		store := &collector{s.tap, func(ctx context.Context) error {
@@ -63,7 +62,7 @@ type collector struct {
 func (c *collector) CollectGarbage(ctx context.Context) (int64, error) { return 0, c.collect(ctx) }
 
 func TestCollectEveryRefused(t *testing.T) {
-	inScene(t, func(s *scene) { // its store is not a Collector
+	withFixture(t, func(s *fixture) { // its store is not a Collector
 		for _, every := range []time.Duration{-1, time.Hour} {
 			w := s.start(Options{CollectEvery: every}, func(context.Context, *queue.Received[string]) error { return nil })
 			if err := w.stop(); !errors.Is(err, queue.ErrInvalid) {

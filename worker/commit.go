@@ -8,14 +8,13 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A resolver is a store that can tell what became of an uncertain commit.
+// A resolver is a store that can determine the outcome of an uncertain commit.
 type resolver interface {
 	Resolve(context.Context, *queue.UncertainError) (committed bool, err error)
 }
 
-// commit makes changes in one commit beside the loop; apply is then run in the loop.
-// An uncertain commit is resolved first where the store can tell. An error that wraps
-// queue.ErrUncertain is left where it cannot: the changes may have been made.
+// commit runs an Update in the background and calls apply from the loop. apply
+// gets queue.ErrUncertain only if the outcome could not be resolved.
 func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, apply func([]queue.Outcome, error)) {
 	w.begin(func() func() {
 		outcomes, err := w.store.Update(ctx, changes...)
@@ -23,7 +22,7 @@ func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, 
 		if !errors.As(err, &u) {
 			return func() { apply(outcomes, err) }
 		}
-		met := err
+		original := err
 		if committed, open := w.resolve(u, err); open != nil {
 			outcomes, err = nil, open
 		} else if committed && len(u.Outcomes) == len(changes) {
@@ -32,20 +31,20 @@ func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, 
 			outcomes, err = nil, u.Refused
 		}
 		return func() {
-			w.tell(Event{Kind: EventUncertain, Op: op, Err: met, Count: len(changes)}, "")
+			w.emit(Event{Kind: EventUncertain, Op: op, Err: original, Count: len(changes)}, "")
 			apply(outcomes, err)
 		}
 	})
 }
 
-// resolve asks the store about an uncertain commit that a call met as err. The error
-// that it gives is for the caller: the commit did not happen, or nobody can tell.
+// resolve asks the store whether the commit that returned err succeeded. It
+// returns an error if the commit was lost or is still uncertain.
 func (w *worker) resolve(u *queue.UncertainError, err error) (committed bool, open error) {
 	r, ok := w.store.(resolver)
 	if !ok {
 		return false, err
 	}
-	committed, failed := r.Resolve(w.hard, u)
+	committed, failed := r.Resolve(w.settleCtx, u)
 	switch {
 	case failed != nil:
 		return false, fmt.Errorf("%w; resolving it: %w", err, failed)

@@ -11,17 +11,19 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A foggy store meets uncertain commits, and can tell later what became of them.
-type foggy struct {
+// resolvingStore adds a Resolve method to a store.
+type resolvingStore struct {
 	*tap
 	resolve func(*queue.UncertainError) (bool, error)
 }
 
-func (f foggy) Resolve(_ context.Context, u *queue.UncertainError) (bool, error) { return f.resolve(u) }
+func (f resolvingStore) Resolve(_ context.Context, u *queue.UncertainError) (bool, error) {
+	return f.resolve(u)
+}
 
-// An uncertain commit of a settlement and a claim, in each way in which it can come out.
+// Each possible outcome of an uncertain commit that settles and claims.
 func TestUncertainCommit(t *testing.T) {
-	errForgot := errors.New("the store cannot tell any more")
+	errForgot := errors.New("Resolve fails")
 	for _, c := range []struct {
 		name      string
 		committed bool
@@ -30,11 +32,11 @@ func TestUncertainCommit(t *testing.T) {
 		counters  string
 		acked     []string
 	}{
-		{"it happened, and the store says so", true, func(is bool) (bool, error) { return is, nil },
+		{"it happened, according to Resolve", true, func(is bool) (bool, error) { return is, nil },
 			[]string{"ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"acked a", "acked b"}},
-		{"it did not happen, and the store says so", false, func(is bool) (bool, error) { return is, nil },
+		{"it did not happen, according to Resolve", false, func(is bool) (bool, error) { return is, nil },
 			[]string{"ack a", "claim mail 1", "ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"acked a", "acked b"}},
-		// b is leased to us and nobody works on it, until its lease is over.
+		// b stays leased without a handler until its lease expires.
 		{"it happened, and the store forgot", true, func(bool) (bool, error) { return false, errForgot },
 			[]string{"ack a", "claim mail 1", "wait mail", "claim mail 1", "ack b, claim mail 1", "wait mail"},
 			"claimed 3, completed 2, reaped 1", []string{"acked a", "acked b"}},
@@ -45,7 +47,7 @@ func TestUncertainCommit(t *testing.T) {
 			[]string{"ack a", "claim mail 1", "ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"acked a", "acked b"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				s.enqueue("a", "b")
 				u := &queue.UncertainError{Revision: 4, Err: errDisk}
 				once := false
@@ -54,7 +56,7 @@ func TestUncertainCommit(t *testing.T) {
 						return outs, err
 					}
 					once = true
-					s.tap.made()
+					s.tap.takeCalls()
 					u.Outcomes = outs
 					return nil, u
 				}
@@ -63,13 +65,13 @@ func TestUncertainCommit(t *testing.T) {
 						return nil
 					}
 					once = true
-					s.tap.made()
+					s.tap.takeCalls()
 					u.Outcomes = make([]queue.Outcome, 2)
 					return u
 				}
 				var store queue.Store = s.tap
 				if c.resolve != nil {
-					store = foggy{s.tap, func(got *queue.UncertainError) (bool, error) {
+					store = resolvingStore{s.tap, func(got *queue.UncertainError) (bool, error) {
 						if got != u {
 							t.Errorf("asked about %v", got)
 						}
@@ -81,24 +83,24 @@ func TestUncertainCommit(t *testing.T) {
 				})
 				s.pass(2 * time.Minute)
 				w.wantStop()
-				calls := slices.DeleteFunc(s.tap.made(), func(call string) bool { return strings.HasPrefix(call, "reap") })
+				calls := slices.DeleteFunc(s.tap.takeCalls(), func(call string) bool { return strings.HasPrefix(call, "reap") })
 				want(t, "store calls", calls, c.calls)
 				want(t, "acked", s.seen(EventAcked, EventLost), c.acked)
-				want(t, "uncertainty told", errors.Is(s.event(EventUncertain).Err, queue.ErrUncertain), true)
+				want(t, "uncertainty reported", errors.Is(s.event(EventUncertain).Err, queue.ErrUncertain), true)
 				s.wantCounters(c.counters)
 			})
 		})
 	}
 }
 
-// Each other settlement counts as done too, when it is refused after it may have
-// happened.
+// Any settlement counts as done if repeating it after an uncertain commit finds
+// the claim lost.
 func TestUncertainSettlements(t *testing.T) {
 	for _, c := range []struct {
-		name     string
-		answer   error
-		event    EventKind
-		counters string
+		name      string
+		directive error
+		event     EventKind
+		counters  string
 	}{
 		{"discard", Discard("old"), EventDiscarded, "claimed 1, completed 1"},
 		{"retry", RetryAfter(time.Hour, errFlaky), EventRetried, "claimed 1, retried 1"},
@@ -106,7 +108,7 @@ func TestUncertainSettlements(t *testing.T) {
 		{"fail", Fail(errFlaky), EventFailed, "claimed 1, failed 1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				s.enqueue("a")
 				once := false
 				s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
@@ -116,7 +118,7 @@ func TestUncertainSettlements(t *testing.T) {
 					once = true
 					return nil, &queue.UncertainError{Outcomes: outs, Err: errDisk}
 				}
-				w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return c.answer })
+				w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return c.directive })
 				s.pass(time.Second)
 				w.wantStop()
 				want(t, "events", s.seen(c.event, EventLost, EventUnsettled), []string{string(c.event) + " a"})
@@ -126,9 +128,9 @@ func TestUncertainSettlements(t *testing.T) {
 	}
 }
 
-// The refusal that an uncertain call would have met is dealt with as that refusal.
+// A refusal inside a resolved commit is handled like a direct refusal.
 func TestUncertainRefusal(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b")
 		once := false
 		s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
@@ -138,7 +140,7 @@ func TestUncertainRefusal(t *testing.T) {
 			once = true
 			return nil, &queue.UncertainError{Refused: err, Err: errDisk}
 		}
-		store := foggy{s.tap, func(*queue.UncertainError) (bool, error) { return true, nil }}
+		store := resolvingStore{s.tap, func(*queue.UncertainError) (bool, error) { return true, nil }}
 		w := s.run(func(ctx context.Context) error {
 			return Run(ctx, queue.New[string](store, "mail"), func(ctx context.Context, m *queue.Received[string]) error {
 				return sleep(ctx, time.Second)
@@ -152,16 +154,16 @@ func TestUncertainRefusal(t *testing.T) {
 	})
 }
 
-// What an uncertain reaping brought back is told of once it is known to have happened.
+// Reaped messages are reported once the commit is confirmed.
 func TestUncertainReaping(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		if _, err := s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: time.Second}); err != nil {
 			t.Fatal(err)
 		}
 		s.pass(2 * time.Second)
 		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](&foggyReap{tap: s.tap}, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, s.options(Options{}))
+			return Run(ctx, queue.New[string](&uncertainReapStore{tap: s.tap}, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, s.options(Options{}))
 		})
 		s.pass(time.Second)
 		w.wantStop()
@@ -169,14 +171,16 @@ func TestUncertainReaping(t *testing.T) {
 	})
 }
 
-type foggyReap struct {
+type uncertainReapStore struct {
 	*tap
 	once bool
 }
 
-func (f *foggyReap) Resolve(context.Context, *queue.UncertainError) (bool, error) { return true, nil }
+func (f *uncertainReapStore) Resolve(context.Context, *queue.UncertainError) (bool, error) {
+	return true, nil
+}
 
-func (f *foggyReap) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+func (f *uncertainReapStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
 	returned, err := f.tap.Reap(ctx, o)
 	if f.once || err != nil {
 		return returned, err

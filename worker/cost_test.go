@@ -9,21 +9,22 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A spring is a store that costs nothing: so many messages flow from it, and every
-// settlement is taken.
-type spring struct {
+// stubStore delivers a fixed number of messages and accepts every settlement.
+type stubStore struct {
 	queue.Store
 	left int
 }
 
-func (s *spring) Reap(context.Context, queue.ReapOptions) ([]queue.Returned, error) { return nil, nil }
+func (s *stubStore) Reap(context.Context, queue.ReapOptions) ([]queue.Returned, error) {
+	return nil, nil
+}
 
-func (s *spring) WaitDue(ctx context.Context, _ ...string) error {
+func (s *stubStore) WaitDue(ctx context.Context, _ ...string) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
 
-func (s *spring) Update(_ context.Context, changes ...queue.Change) ([]queue.Outcome, error) {
+func (s *stubStore) Update(_ context.Context, changes ...queue.Change) ([]queue.Outcome, error) {
 	outs := make([]queue.Outcome, len(changes))
 	for i, c := range changes {
 		if c, ok := c.(queue.ClaimChange); ok {
@@ -38,8 +39,7 @@ func (s *spring) Update(_ context.Context, changes ...queue.Change) ([]queue.Out
 	return outs, nil
 }
 
-// What a worker allocates for each message, handler and decoding included, beside what
-// the store does. Measured were 31 and 25.
+// The count includes the handler and decoding, but not a real store.
 func TestAllocationsForEachMessage(t *testing.T) {
 	const messages = 6400
 	for _, c := range []struct {
@@ -49,7 +49,7 @@ func TestAllocationsForEachMessage(t *testing.T) {
 		acked := 0
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		err := Run(ctx, queue.New[int](&spring{left: messages}, "mail"), func(context.Context, *queue.Received[int]) error { return nil }, Options{
+		err := Run(ctx, queue.New[int](&stubStore{left: messages}, "mail"), func(context.Context, *queue.Received[int]) error { return nil }, Options{
 			Concurrency: c.slots,
 			Logger:      slog.New(slog.DiscardHandler),
 			Observe: func(e Event) {

@@ -5,26 +5,25 @@ import (
 	"time"
 )
 
-// A phase is how far the worker is in ending. Each begins when the one before it has
-// nothing left to wait for, or at its bound.
+// A phase is a stage of shutdown. It ends when its work is done or its time is up.
 type phase int
 
 const (
 	running    phase = iota
-	finishing        // nothing is claimed any more; handlers run on, for Drain
-	cancelling       // their contexts are cancelled; they have lastMoment to return
-	releasing        // what has not returned was given back; settlements have lastBound
+	finishing        // no more claims; handlers may run for Drain
+	cancelling       // handlers are cancelled and have cancelTimeout to return
+	releasing        // unfinished messages are released within settleTimeout
 	ended
 )
 
-// Bounds on the end of a drain. Run returns after Drain and both of them at the
-// latest, and whatever a commit takes that is under way.
+// Run returns at most Drain plus these two timeouts after cancellation, plus
+// the time of a commit in progress.
 const (
-	lastMoment = time.Second
-	lastBound  = 10 * time.Second
+	cancelTimeout = time.Second
+	settleTimeout = 10 * time.Second
 )
 
-// drain begins the end: nothing is claimed any more.
+// drain stops claiming and starts the shutdown.
 func (w *worker) drain(most time.Duration) {
 	if w.phase != running {
 		return
@@ -33,14 +32,14 @@ func (w *worker) drain(most time.Duration) {
 	w.stop()
 	w.unwatch()
 	e := Event{Kind: EventDraining, Count: w.working()}
-	if e.Count > 0 { // else nothing is waited for
+	if e.Count > 0 {
 		e.Delay = max(most, 0)
 	}
-	w.tell(e, "")
+	w.emit(e, "")
 }
 
-// fail ends the worker because going on is useless. Handlers are not given the time
-// of a drain: most likely their settlements would not be taken either.
+// fail shuts the worker down after a fatal error. It skips the drain time,
+// because the store is unlikely to accept the handlers' results.
 func (w *worker) fail(err error) {
 	if w.err == nil {
 		w.err = err
@@ -51,20 +50,20 @@ func (w *worker) fail(err error) {
 	}
 }
 
-// advance goes from phase to phase.
+// advance moves to the next phase when the current one has ended.
 func (w *worker) advance() {
 	if w.phase == finishing && (w.working() == 0 || w.due(w.until)) {
-		w.phase, w.until = cancelling, w.now.Add(lastMoment)
-		for _, m := range w.held {
+		w.phase, w.until = cancelling, w.now.Add(cancelTimeout)
+		for _, m := range w.jobs {
 			if m.running {
 				w.interrupt(m, ErrDraining)
 			}
 		}
 	}
 	if w.phase == cancelling && (w.working() == 0 || w.due(w.until)) {
-		w.phase, w.until = releasing, w.now.Add(lastBound)
-		for _, m := range append([]*held(nil), w.held...) {
-			m.after = time.Time{} // a settlement that waits may have no other chance
+		w.phase, w.until = releasing, w.now.Add(settleTimeout)
+		for _, m := range append([]*job(nil), w.jobs...) {
+			m.after = time.Time{} // last chance for a settlement in backoff
 			if m.running {
 				w.abandon(m)
 			}
@@ -76,10 +75,10 @@ func (w *worker) advance() {
 	}
 }
 
-// working counts the handlers that are worth waiting for.
+// working counts the handlers that are running and not stuck.
 func (w *worker) working() int {
 	n := 0
-	for _, m := range w.held {
+	for _, m := range w.jobs {
 		if m.running && !m.stuck {
 			n++
 		}
@@ -87,8 +86,8 @@ func (w *worker) working() int {
 	return n
 }
 
-// abandon gives back a message whose handler did not return in time.
-func (w *worker) abandon(m *held) {
+// abandon releases a message whose handler did not return in time.
+func (w *worker) abandon(m *job) {
 	m.abandoned = true
 	if m.lost != nil {
 		w.forget(m)
@@ -99,38 +98,38 @@ func (w *worker) abandon(m *held) {
 	w.release(m)
 }
 
-// release has a message returned at once, excused.
-func (w *worker) release(m *held) {
+// release queues an immediate release, which does not count as a failure.
+func (w *worker) release(m *job) {
 	m.settleAs(verdict{action: ActionRelease, err: ErrDraining, cause: ErrDraining.Error()}, w.o.seams)
 }
 
-// over reports whether nothing is left to do or to wait for.
-func (w *worker) over() bool {
+// finished reports whether Run can return.
+func (w *worker) finished() bool {
 	if w.phase == running || w.calling || w.watching != nil {
 		return false
 	}
-	// A worker that gave up repeats no settlement that fails.
-	useless := w.err != nil && w.phase == releasing && w.settling.failures > 0
-	return len(w.held) == 0 || w.phase == ended || useless
+	// After a fatal error, do not retry failed settlements.
+	giveUp := w.err != nil && w.phase == releasing && w.settling.failures > 0
+	return len(w.jobs) == 0 || w.phase == ended || giveUp
 }
 
-// end says what Run returns.
+// end reports unsettled messages and returns the error for Run.
 func (w *worker) end() error {
-	if len(w.held) == 0 {
+	if len(w.jobs) == 0 {
 		return w.err
 	}
 	left := &UnsettledError{Cause: w.err}
-	for _, m := range w.held {
+	for _, m := range w.jobs {
 		left.Receipts = append(left.Receipts, m.d.Receipt)
 		if m.err != nil {
 			left.Err = m.err
 		}
-		e := about(EventUnsettled, m)
+		e := eventFor(EventUnsettled, m)
 		e.Action, e.Elapsed, e.Err = m.verdict.action, m.elapsed, m.err
-		w.tell(e, "")
+		w.emit(e, "")
 	}
 	if left.Err == nil {
-		left.Err = fmt.Errorf("no settlement was answered within %s", lastBound)
+		left.Err = fmt.Errorf("the store accepted no settlement within %s", settleTimeout)
 	}
 	return left
 }

@@ -12,26 +12,26 @@ import (
 )
 
 func TestDrainLetsHandlersFinish(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c")
 		w := s.start(Options{Concurrency: 2}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, 15*time.Second) })
 		synctest.Wait()
-		s.tap.made()
+		s.tap.takeCalls()
 		w.wantStop()
 		want(t, "took", s.at(), 15*time.Second)
 		want(t, "events", len(s.seen(EventAcked)), 2)
-		for _, call := range s.tap.made() {
+		for _, call := range s.tap.takeCalls() {
 			if strings.Contains(call, "claim") || strings.Contains(call, "reap") {
 				t.Errorf("call %q while draining", call)
 			}
 		}
-		want(t, "handlers told of", s.event(EventDraining).Count, 2)
+		want(t, "handlers reported", s.event(EventDraining).Count, 2)
 		s.wantCounters("claimed 2, completed 2")
 		want(t, "left", s.status("mail").Pending, 1)
 	})
 }
 
-// What is not done when the drain is over goes back, excused and due at once.
+// Unfinished messages are released when the drain ends.
 func TestDrainEnds(t *testing.T) {
 	deaf := make(chan struct{})
 	for _, c := range []struct {
@@ -61,7 +61,7 @@ func TestDrainEnds(t *testing.T) {
 		}, 21 * time.Second, []string{"draining", "released a"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				deaf = make(chan struct{})
 				s.enqueue("a")
 				w := s.start(Options{}, c.h)
@@ -78,7 +78,7 @@ func TestDrainEnds(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					want(t, "attempts and excused", [2]uint64{e[0].Attempts, e[0].Uncounted}, [2]uint64{1, 1})
+					want(t, "attempts and uncounted", [2]uint64{e[0].Attempts, e[0].Uncounted}, [2]uint64{1, 1})
 				}
 			})
 		})
@@ -86,7 +86,7 @@ func TestDrainEnds(t *testing.T) {
 }
 
 func TestDrainAtOnce(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		w := s.start(Options{Drain: -1}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, time.Hour) })
 		synctest.Wait()
@@ -96,9 +96,9 @@ func TestDrainAtOnce(t *testing.T) {
 	})
 }
 
-// A drain is longer than a lease: renewals go on in it.
+// Renewals continue during a drain that is longer than a lease.
 func TestDrainKeepsLeases(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		w := s.start(Options{Drain: 5 * time.Minute}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, 4*time.Minute) })
 		synctest.Wait()
@@ -112,9 +112,9 @@ func TestDrainKeepsLeases(t *testing.T) {
 	})
 }
 
-// A stuck handler is not waited for.
+// The drain does not wait for a stuck handler.
 func TestDrainWithStuckHandler(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		free := make(chan struct{})
 		w := s.start(Options{Timeout: time.Second}, func(context.Context, *queue.Received[string]) error { <-free; return nil })
@@ -126,11 +126,11 @@ func TestDrainWithStuckHandler(t *testing.T) {
 	})
 }
 
-// The claim of a commit that was under way when the drain began goes back.
+// A claim that commits after the drain has started is released.
 func TestDrainDuringAClaim(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b")
-		var w *worked
+		var w *runningWorker
 		known := make(chan struct{})
 		s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
 			if call == "ack a, claim mail 1" {
@@ -149,12 +149,11 @@ func TestDrainDuringAClaim(t *testing.T) {
 	})
 }
 
-// The final ack never uses the cancelled context: one that was cut off with its claim
-// is made again without it.
+// An ack that was cancelled together with a claim is repeated alone.
 func TestFinalAckIsNotCancelled(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b")
-		var w *worked
+		var w *runningWorker
 		known := make(chan struct{})
 		s.tap.before = func(call string) error {
 			if call == "ack a, claim mail 1" {
@@ -169,14 +168,14 @@ func TestFinalAckIsNotCancelled(t *testing.T) {
 		close(known)
 		s.pass(2 * time.Second)
 		w.wantStop()
-		want(t, "store calls", s.tap.made(), []string{"reap mail", "claim mail 1", "ack a, claim mail 1", "ack a"})
+		want(t, "store calls", s.tap.takeCalls(), []string{"reap mail", "claim mail 1", "ack a, claim mail 1", "ack a"})
 		want(t, "events", s.seen(), []string{"draining", "acked a"})
 	})
 }
 
-// A store that takes nothing any more is given ten seconds, and then Run says so.
+// Run retries settlements for ten seconds and then returns an error.
 func TestDrainWithoutSettlement(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		s.tap.before = func(call string) error {
 			if strings.HasPrefix(call, "ack") || strings.HasPrefix(call, "extend") {
@@ -194,17 +193,17 @@ func TestDrainWithoutSettlement(t *testing.T) {
 		want(t, "took", s.at(), 11*time.Second)
 		want(t, "unsettled", s.event(EventUnsettled).Action, ActionAck)
 		if n := len(s.seen(EventStoreFailed)); n < 7 || n > 12 {
-			t.Errorf("%d tries told of, want about 8: they are spaced", n)
+			t.Errorf("%d tries reported, want about 8 because of the backoff", n)
 		}
 	})
 }
 
-// A call that hangs is cut off at the end of the bound.
+// A hanging call is cancelled after settleTimeout.
 func TestDrainWithStoreThatHangs(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](wedged{s.tap}, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, s.options(Options{}))
+			return Run(ctx, queue.New[string](hangingStore{s.tap}, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, s.options(Options{}))
 		})
 		s.pass(time.Second)
 		err := w.stop()
@@ -216,10 +215,10 @@ func TestDrainWithStoreThatHangs(t *testing.T) {
 	})
 }
 
-// A wedged store answers no settlement before its context ends.
-type wedged struct{ *tap }
+// hangingStore blocks settlements until their context ends.
+type hangingStore struct{ *tap }
 
-func (w wedged) Update(ctx context.Context, changes ...queue.Change) ([]queue.Outcome, error) {
+func (w hangingStore) Update(ctx context.Context, changes ...queue.Change) ([]queue.Outcome, error) {
 	if _, ok := changes[0].(queue.AckChange); ok {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -228,7 +227,7 @@ func (w wedged) Update(ctx context.Context, changes ...queue.Change) ([]queue.Ou
 }
 
 func TestCancelledBeforeItBegins(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
@@ -236,6 +235,6 @@ func TestCancelledBeforeItBegins(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		want(t, "store calls", s.tap.made(), []string(nil))
+		want(t, "store calls", s.tap.takeCalls(), []string(nil))
 	})
 }

@@ -7,24 +7,23 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A handler finds these with context.Cause, beside an error that wraps queue.ErrLost
-// when the claim of its message is no longer its own.
+// Causes of a handler's cancelled context. The third possible cause is an error
+// that wraps queue.ErrLost.
 var (
-	// ErrTimeout is the cause of a context that was cancelled because the time limit of
-	// the handler is over. What the handler then returns counts like any answer.
+	// ErrTimeout means that Options.Timeout has passed. The handler's result is
+	// still used.
 	ErrTimeout = errors.New("the handler's time limit is over")
 
-	// ErrDraining is the cause of a context that was cancelled because the worker ends.
-	// A handler that then returns the error of its context has its message released:
-	// excused, and due at once.
+	// ErrDraining means that the worker is shutting down. If the handler
+	// returns the context's error, its message is released without counting a
+	// failure.
 	ErrDraining = errors.New("the worker is ending")
 )
 
-// A StoreError is returned by Run when it gave up because of the store. It unwraps
-// to the store's error.
+// A StoreError is returned when Run stops because store calls fail.
 type StoreError struct {
 	Op       string // claim, settle, renew, reap or wait
-	Failures int    // in a row; of reaping 1, for only a fatal error of it ends a worker
+	Failures int    // consecutive; 1 for a fatal error
 	Err      error
 }
 
@@ -37,25 +36,24 @@ func (e *StoreError) Error() string {
 
 func (e *StoreError) Unwrap() error { return e.Err }
 
-// An UnsettledError is returned by Run when the store took no settlement of these
-// claims before the worker had to end. Their messages come back when their leases
-// end; what their handlers did may then happen again. It unwraps to why Run ended and
-// to the last refusal of a settlement.
+// An UnsettledError is returned when Run had to stop before it could settle
+// some claims. Those messages are delivered again after their leases are
+// reaped.
 type UnsettledError struct {
 	Receipts []queue.Receipt
-	Err      error // the last that a settlement met
+	Err      error // the last settlement error
 	Cause    error // why Run ended; nil: its context was cancelled
 }
 
 func (e *UnsettledError) Error() string {
-	text := fmt.Sprintf("%d messages were not settled and come back when their leases end: %v", len(e.Receipts), e.Err)
+	text := fmt.Sprintf("%d messages were not settled and will be delivered again after their leases are reaped: %v", len(e.Receipts), e.Err)
 	if e.Cause != nil {
 		return e.Cause.Error() + "; " + text
 	}
 	return text
 }
 
-// Unwrap gives the errors that are set.
+// Unwrap returns Cause and Err, omitting nil.
 func (e *UnsettledError) Unwrap() []error {
 	var errs []error
 	for _, err := range []error{e.Cause, e.Err} {
@@ -66,8 +64,8 @@ func (e *UnsettledError) Unwrap() []error {
 	return errs
 }
 
-// A PanicError is what becomes of a handler that panicked or ended its goroutine.
-// It counts as one failure.
+// A PanicError reports a handler that panicked or called runtime.Goexit. It
+// counts as one failure.
 type PanicError struct {
 	Value  any    // of the panic; nil when Goexit
 	Goexit bool   // the handler called runtime.Goexit, as testing's FailNow does
@@ -87,7 +85,7 @@ func (e *PanicError) Error() string {
 
 const maxPanicBytes = 300
 
-// Unwrap gives the value of the panic where it is an error.
+// Unwrap returns the panic value if it is an error.
 func (e *PanicError) Unwrap() error {
 	err, _ := e.Value.(error)
 	return err

@@ -7,40 +7,40 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// An EventKind says what happened.
+// EventKind is the type of an [Event].
 type EventKind string
 
-// What happens to messages. One that was claimed comes to exactly one of acked,
-// discarded, retried, failed, snoozed, released, lost and unsettled. Panicked and stuck
-// come before one of these, dropped after lost or released.
+// Message events. Each claim ends with exactly one of acked, discarded,
+// retried, failed, snoozed, released, lost and unsettled. Panicked and stuck
+// may precede that event, and dropped may follow lost or released.
 const (
 	EventClaimed   EventKind = "claimed"
 	EventAcked     EventKind = "acked"
-	EventDiscarded EventKind = "discarded" // acked without having been done
-	EventRetried   EventKind = "retried"   // Err and Delay say why and when again
+	EventDiscarded EventKind = "discarded" // acked without being processed
+	EventRetried   EventKind = "retried"   // see Err and Delay
 	EventFailed    EventKind = "failed"    // kept under FailedName
-	EventSnoozed   EventKind = "snoozed"   // Delay says how long
-	EventReleased  EventKind = "released"  // because the worker ends
-	EventLost      EventKind = "lost"      // the claim is not ours any more
-	EventUnsettled EventKind = "unsettled" // the worker ended before the store took the settlement
+	EventSnoozed   EventKind = "snoozed"   // see Delay
+	EventReleased  EventKind = "released"  // during shutdown
+	EventLost      EventKind = "lost"      // the worker no longer owns the claim
+	EventUnsettled EventKind = "unsettled" // the worker stopped before it could settle
 	EventPanicked  EventKind = "panicked"  // or called runtime.Goexit; Err is a *PanicError
 	EventStuck     EventKind = "stuck"     // the handler ignores its cancelled context; renewals ended
-	EventDropped   EventKind = "dropped"   // an answer that came too late; Action is what it asked for
+	EventDropped   EventKind = "dropped"   // the handler returned too late; see Action
 
-	EventReaped  EventKind = "reaped"  // the lease of some worker ended; Err says how
-	EventDamaged EventKind = "damaged" // went to failed instead of being delivered
+	EventReaped  EventKind = "reaped"  // any worker's lease was reaped; see Err
+	EventDamaged EventKind = "damaged" // failed because its payload is damaged
 )
 
-// What happens to the worker.
+// Worker events.
 const (
 	EventRenewed     EventKind = "renewed"      // Count leases, in one commit
-	EventStoreFailed EventKind = "store failed" // the call Op; it is made again after Delay
-	EventUncertain   EventKind = "uncertain"    // whether the commit of the call Op happened
-	EventJumped      EventKind = "jumped"       // the clock, by Delay; or the process stood still for so long
-	EventDraining    EventKind = "draining"     // Count handlers are still running, and may for Delay
+	EventStoreFailed EventKind = "store failed" // Op failed and is retried after Delay
+	EventUncertain   EventKind = "uncertain"    // Op returned an uncertain commit
+	EventJumped      EventKind = "jumped"       // the clock jumped, or the process paused, for Delay
+	EventDraining    EventKind = "draining"     // Count running handlers have Delay to finish
 )
 
-// An Event is one thing that happened. Fields that do not belong to the kind are zero.
+// An Event is passed to Options.Observe. Fields that do not apply are zero.
 type Event struct {
 	Kind EventKind
 
@@ -49,28 +49,28 @@ type Event struct {
 	Attempt uint64 // of the claim
 	Fence   uint64
 
-	Action     Action        // what the answer asked for; empty: none was given
-	Failures   uint64        // real failures of the message, one that this event tells of among them
+	Action     Action        // requested by the handler; empty if it has not returned
+	Failures   uint64        // of the message, including this one
 	Expiries   uint64        // of a reaped message
-	Delay      time.Duration // until it is due again; until the next try; by how much a clock jumped
-	FailedName string        // under which the message is kept now
+	Delay      time.Duration // see the event's kind
+	FailedName string        // set if the message is now failed
 	Elapsed    time.Duration // how long the handler ran
-	Count      int           // of what the kind says; of failures in a row
+	Count      int           // see the kind; for EventStoreFailed, consecutive failures
 	Op         string        // claim, settle, renew, reap or wait
 	Err        error
 }
 
-// about begins an event of one message.
-func about(kind EventKind, m *held) Event {
+// eventFor returns an event that identifies m.
+func eventFor(kind EventKind, m *job) Event {
 	r := m.d.Receipt
 	return Event{Kind: kind, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Fence: m.d.Fence, Failures: m.d.Failures}
 }
 
-// tell logs an event and gives it to the observer. A panic in either must not take
-// the worker down with the messages in its hands.
-func (w *worker) tell(e Event, cause string) {
+// emit logs an event and passes it to the observer. It recovers from a panic in
+// either.
+func (w *worker) emit(e Event, cause string) {
 	w.guard("log", func() {
-		if level := e.level(); w.o.Logger.Enabled(w.base, level) { // most events of a busy worker are for debugging
+		if level := e.level(); w.o.Logger.Enabled(w.base, level) { // skip building attributes for debug events
 			w.o.Logger.LogAttrs(w.base, level, "worker: "+string(e.Kind), e.attrs(cause)...)
 		}
 	})
@@ -110,8 +110,8 @@ func (e Event) level() slog.Level {
 	return slog.LevelDebug
 }
 
-// attrs gives what the log shows: cause is the text of e.Err where foreign code would
-// have to be called for it.
+// attrs returns the log attributes. A non-empty cause replaces e.Err.Error(),
+// which may be user code.
 func (e Event) attrs(cause string) []slog.Attr {
 	var as []slog.Attr
 	text := func(key, value string) {
@@ -147,7 +147,7 @@ func (e Event) attrs(cause string) []slog.Attr {
 	return as
 }
 
-// damaged tells of a message that the claim moved to failed.
+// damaged reports a message that a claim failed.
 func (w *worker) damaged(d *queue.DamagedError) {
-	w.tell(Event{Kind: EventDamaged, Queue: d.Queue, ID: d.ID, FailedName: d.FailedName, Err: d}, "")
+	w.emit(Event{Kind: EventDamaged, Queue: d.Queue, ID: d.ID, FailedName: d.FailedName, Err: d}, "")
 }

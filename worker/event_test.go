@@ -13,9 +13,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A panic of the observer, or of the log, does no harm.
+// The worker survives a panic in the observer or the logger.
 func TestObserverThatPanics(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b")
 		o := s.options(Options{Observe: func(Event) { panic("metrics are down") }})
 		var log bytes.Buffer
@@ -30,10 +30,10 @@ func TestObserverThatPanics(t *testing.T) {
 			t.Errorf("log: %s", log.String())
 		}
 	})
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		o := s.options(Options{})
-		o.Logger = slog.New(angry{})
+		o.Logger = slog.New(panickingLogHandler{})
 		w := s.run(func(ctx context.Context) error {
 			return Run(ctx, queue.New[string](s.tap, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, o)
 		})
@@ -43,16 +43,16 @@ func TestObserverThatPanics(t *testing.T) {
 	})
 }
 
-type angry struct{ slog.Handler }
+type panickingLogHandler struct{ slog.Handler }
 
-func (angry) Enabled(context.Context, slog.Level) bool  { return true }
-func (angry) Handle(context.Context, slog.Record) error { panic("no log") }
-func (a angry) WithAttrs([]slog.Attr) slog.Handler      { return a }
-func (a angry) WithGroup(string) slog.Handler           { return a }
+func (panickingLogHandler) Enabled(context.Context, slog.Level) bool  { return true }
+func (panickingLogHandler) Handle(context.Context, slog.Record) error { panic("no log") }
+func (a panickingLogHandler) WithAttrs([]slog.Attr) slog.Handler      { return a }
+func (a panickingLogHandler) WithGroup(string) slog.Handler           { return a }
 
-// What the log says, line by line, and that it never has a payload in it.
+// The log has the expected lines and no payloads.
 func TestLog(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		for _, id := range []string{"a", "b", "c", "d"} {
 			m := queue.Message{ID: id, Payload: []byte(`"secret-` + id + `"`)}
 			if _, err := s.store.Enqueue(t.Context(), "mail", m); err != nil {
@@ -91,10 +91,9 @@ func TestLog(t *testing.T) {
 	})
 }
 
-// A message whose payload the store could not deliver is told of, and the slot asks for
-// the next one.
-func TestDamagedDeliveryIsTold(t *testing.T) {
-	inScene(t, func(s *scene) {
+// A damaged message is reported, and its slot claims the next one.
+func TestDamagedMessageIsReported(t *testing.T) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("bad", "good")
 		s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
 			last := &outs[len(outs)-1].Claimed
@@ -105,16 +104,15 @@ func TestDamagedDeliveryIsTold(t *testing.T) {
 		}
 		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
 		synctest.Wait()
-		want(t, "store calls", s.tap.made(), []string{"reap mail", "claim mail 1", "claim mail 1", "ack good, claim mail 1", "wait mail"})
+		want(t, "store calls", s.tap.takeCalls(), []string{"reap mail", "claim mail 1", "claim mail 1", "ack good, claim mail 1", "wait mail"})
 		want(t, "events", s.seen(), []string{"damaged bad", "acked good"})
 		want(t, "kept as", s.event(EventDamaged).FailedName, "bad")
 		w.wantStop()
 	})
 }
 
-// Every claimed message comes to exactly one end.
 func TestEachClaimHasOneEnd(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		for i := range 60 {
 			s.enqueue(fmt.Sprint(i))
 		}
@@ -160,10 +158,10 @@ func TestEachClaimHasOneEnd(t *testing.T) {
 	})
 }
 
-// A panic is logged with its stack once: what became of the message says only what it
-// was. A drain says how long it may last only where it waits for handlers.
+// A panic's stack is logged only once. A drain logs its time limit only if
+// handlers are running.
 func TestLogOfAPanicAndADrain(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b")
 		var log bytes.Buffer
 		o := s.options(Options{Concurrency: 2, Drain: 30 * time.Second})

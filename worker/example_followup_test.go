@@ -10,9 +10,9 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// One message leads to others: an order that was packed has its mail sent. The ack and
-// the follow-up are one commit, so that a crash at any moment leaves either the order to
-// be packed again or the mail to be sent, and never both or none.
+// Packing an order enqueues a confirmation mail. The ack and the follow-up
+// share one commit, so after a crash exactly one of the two messages is in the
+// store.
 func Example_followUp() {
 	store, done := openStore()
 	defer done()

@@ -17,16 +17,15 @@ type update struct {
 	Text   string `json:"text"`
 }
 
-// updates stands for a chat service that gives what comes behind an offset, again and
-// again until it is asked for what comes behind that.
+// updates simulates a chat service that returns the updates after an offset.
 func updates(after int) []update {
 	var all = []update{{1, 42, "hello"}, {2, 7, "hi"}, {3, 42, "are you there?"}}
 	return all[min(after, len(all)):]
 }
 
-// The intake of a chat bot. A batch and the offset behind it are one commit, so a
-// crash neither loses an update nor takes one twice. Each chat is a key: its updates are
-// answered in order and one at a time, while other chats go on.
+// A chat bot commits each batch of updates together with the next offset, so a
+// crash neither loses nor duplicates an update. Using the chat as the key keeps
+// each chat in order without blocking the others.
 func Example_chatBotIntake() {
 	store, done := openStore()
 	defer done()

@@ -12,8 +12,8 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// Back-off, and a message that fails too often: it goes to failed with its last error,
-// and comes back when the operator says so.
+// A message is retried with backoff until it reaches MaxFailures. It is then
+// kept with its last error until it is reprocessed.
 func Example_retryAndDeadLetters() {
 	store, done := openStore()
 	defer done()
@@ -62,8 +62,7 @@ func Example_retryAndDeadLetters() {
 	// attempt 4, 0 failures that count
 }
 
-// A handler that is told when to come back, and one that waits for something without
-// that being a failure.
+// A handler can choose its retry delay, or wait without counting a failure.
 func Example_retryAfterAndSnooze() {
 	handler := func(_ context.Context, m *queue.Received[string]) error {
 		switch m.Value {

@@ -11,8 +11,7 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// A message for later. It waits in the store, so a restart does not forget it; the
-// worker is woken when it is due.
+// A scheduled message survives restarts. The worker wakes when it is due.
 func Example_delayedMessage() {
 	store, done := openStore()
 	defer done()
@@ -35,9 +34,9 @@ func Example_delayedMessage() {
 	// ended: <nil>
 }
 
-// "Run once more after the running one": however often a rebuild is asked for while
-// one is running, exactly one more follows, with what was asked for last. The ID is
-// what is rebuilt; Replace supersedes the one that waits and never the one that runs.
+// Any number of requests during a rebuild cause exactly one more rebuild, with
+// the latest value. They share an ID, and Replace replaces only the waiting
+// generation.
 func Example_onceMoreAfterTheRunningOne() {
 	store, done := openStore()
 	defer done()

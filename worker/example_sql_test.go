@@ -11,7 +11,7 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// A ledger stands for a database of one's own, with a table of what was done:
+// ledger simulates an application database with a table of processed messages:
 //
 //	CREATE TABLE done (message TEXT PRIMARY KEY)
 type ledger struct {
@@ -34,10 +34,10 @@ func (l *ledger) book(message string, amount int) (booked bool) {
 	return true
 }
 
-// A transaction of one's own database cannot join the ack: they are two commits on
-// two systems, and the process can die between them. So the database comes first, with
-// the message's ID under a unique constraint in the same transaction, and the ack
-// second. A delivery that is repeated finds the row and only acks.
+// The ack cannot be part of a transaction in your own database, and the process
+// may die between the two commits. Commit to the database first, and record the
+// message ID under a unique constraint in the same transaction. A repeated
+// delivery then finds the row and only acks.
 //
 // Acking first would lose the booking if the process died in between.
 func Example_yourOwnTransaction() {
@@ -57,7 +57,7 @@ func Example_yourOwnTransaction() {
 		booked := db.book(m.Receipt.ID, m.Value)
 		fmt.Printf("attempt %d booked: %v\n", m.Attempt(), booked)
 		if m.Attempt() == 1 {
-			return errors.New("the process dies here, before the ack") // what that comes to
+			return errors.New("the process dies here, before the ack") // simulates a crash
 		}
 		return nil
 	}, quick)

@@ -14,7 +14,7 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// openStore makes a store in a directory of its own, for one example.
+// openStore creates a store in a temporary directory.
 func openStore() (store *holdfast.Store, done func()) {
 	dir, err := os.MkdirTemp("", "holdfast-example-")
 	if err != nil {
@@ -30,13 +30,13 @@ func openStore() (store *holdfast.Store, done func()) {
 	}
 }
 
-// stopWhenComplete ends an example when everything is settled. A program goes on.
+// stopWhenComplete ends an example when all messages are settled.
 func stopWhenComplete(ctx context.Context, store queue.Store, stop func()) {
 	store.Wait(ctx, queue.WaitOptions{})
 	stop()
 }
 
-// quick has short delays and no log: for examples.
+// quick uses short delays and discards the log.
 var quick = worker.Options{
 	Retry:  worker.RetryPolicy{Base: time.Millisecond, Max: 10 * time.Millisecond},
 	Logger: slog.New(slog.DiscardHandler),

@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// A Mail is what the queue "mail" holds.
+// Mail is the payload type of the queue "mail".
 type Mail struct {
 	To   string `json:"to"`
 	Text string `json:"text"`
@@ -25,7 +25,7 @@ var errNoSuchUser = errors.New("no such user")
 func send(_ context.Context, m *queue.Received[Mail]) error {
 	switch {
 	case m.Value.To == "":
-		return worker.Fail(errNoSuchUser) // no repetition can help
+		return worker.Fail(errNoSuchUser) // retrying would not help
 	case !m.EnqueuedAt.IsZero() && time.Since(m.EnqueuedAt) > 24*time.Hour:
 		return worker.Discard("older than a day")
 	case m.Value.To == "busy":
@@ -85,7 +85,7 @@ func ExampleTry() {
 	// fail 0s no such user
 }
 
-// Urgent messages before all others, with four handlers at once.
+// Four handlers share the queues, and urgent messages have priority.
 func ExampleGroup() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()

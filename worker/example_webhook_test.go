@@ -19,9 +19,9 @@ type webhook struct {
 	Body string `json:"body"`
 }
 
-// A spool of webhooks: what is to be sent survives a crash, and is sent until the
-// other side takes it. The message's ID is the idempotency key, for it may be sent
-// twice: the process can die between the answer and the ack.
+// Queued webhooks survive a crash and are retried until the receiver accepts
+// them. A crash before the ack sends one twice, so the message ID serves as the
+// idempotency key.
 func Example_webhookSpool() {
 	store, done := openStore()
 	defer done()
@@ -48,7 +48,7 @@ func Example_webhookSpool() {
 	err := worker.Run(ctx, hooks, func(ctx context.Context, m *queue.Received[webhook]) error {
 		req, err := http.NewRequestWithContext(ctx, http.MethodPost, m.Value.URL, strings.NewReader(m.Value.Body))
 		if err != nil {
-			return worker.Fail(err) // no repetition can help
+			return worker.Fail(err) // retrying would not help
 		}
 		req.Header.Set("Idempotency-Key", m.Receipt.ID)
 		answer, err := http.DefaultClient.Do(req)

@@ -25,10 +25,10 @@ func checkFollowUps(changes []queue.Change) error {
 	return nil
 }
 
-// full deals with an ack that brings changes for which the store has no room. It waits
-// alone, for settling the others may make room, and so may handlers in its slot: so it
-// does not wait for ever.
-func (w *worker) full(m *held, err error) {
+// full handles an ack whose follow-ups do not fit in the store. Only this
+// message waits, because settling others may free space. The wait is limited,
+// because freeing space may also need its slot.
+func (w *worker) full(m *job, err error) {
 	if w.phase != releasing && (w.o.StoreFailures < 0 || m.tries+1 < w.o.StoreFailures) {
 		w.retrySettling(m, err)
 		return
@@ -40,9 +40,8 @@ func (w *worker) full(m *held, err error) {
 	m.settleAs(v, w.o.seams)
 }
 
-// refuseWith deals with a change that the store refused, the one at that index of those
-// that an ack brings.
-func (w *worker) refuseWith(m *held, index int, err error) {
+// refuseFollowUp handles the refusal of m's follow-up at index.
+func (w *worker) refuseFollowUp(m *job, index int, err error) {
 	switch {
 	case errors.Is(err, queue.ErrClosed) || needsOperator(err):
 		m.err = err
@@ -51,7 +50,7 @@ func (w *worker) refuseWith(m *held, index int, err error) {
 		w.full(m, err)
 	default:
 		err = fmt.Errorf("OnAck: %w", &queue.UpdateError{Index: index, Err: err})
-		m.doubt = false // what is refused now did not happen before
+		m.uncertain = false // the ack was still valid, so no earlier try was committed
 		m.settleAs(failed(err, err.Error(), m.source.o.Retry, m.d.Failures).capped(m.d.Failures), w.o.seams)
 	}
 }

@@ -44,15 +44,15 @@ func TestOnAckInvalid(t *testing.T) {
 	}
 }
 
-// withMade gives the calls that settled, in short.
-func (s *scene) withMade() []string {
-	return slices.DeleteFunc(s.tap.made(), func(call string) bool {
+// settleCalls summarizes the calls that settled messages.
+func (s *fixture) settleCalls() []string {
+	return slices.DeleteFunc(s.tap.takeCalls(), func(call string) bool {
 		return !strings.Contains(call, "ack") && !strings.Contains(call, "retry") && !strings.Contains(call, "release")
 	})
 }
 
-// withPending gives the IDs that are pending in "next".
-func (s *scene) withPending() (ids []string) {
+// pendingFollowUps returns the pending IDs of the queue "next".
+func (s *fixture) pendingFollowUps() (ids []string) {
 	s.t.Helper()
 	b, err := s.store.Claim(s.t.Context(), "next", queue.ClaimOptions{Max: 100})
 	if err != nil {
@@ -66,18 +66,18 @@ func (s *scene) withPending() (ids []string) {
 
 // The ack, its follow-ups and a cursor are one commit, with the next claim in it.
 func TestOnAckIsOneCommit(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b")
 		w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
 			return onAck(m, followUp(m.Value+"1"), followUp(m.Value+"2"), queue.CursorChange{Queue: "mail", Cursor: m.Value})
 		})
 		synctest.Wait()
 		more := ", queue.EnqueueChange, queue.EnqueueChange, queue.CursorChange, claim mail 1"
-		want(t, "store calls", s.withMade(), []string{"ack a" + more, "ack b" + more})
+		want(t, "store calls", s.settleCalls(), []string{"ack a" + more, "ack b" + more})
 		w.wantStop()
 		want(t, "events", s.seen(), []string{"acked a", "acked b", "draining"})
 		want(t, "error of an ack", s.events[1].Err, error(nil))
-		want(t, "follow-ups", s.withPending(), []string{"a1", "a2", "b1", "b2"})
+		want(t, "follow-ups", s.pendingFollowUps(), []string{"a1", "a2", "b1", "b2"})
 		cursor, err := s.store.Cursor(t.Context(), "mail")
 		if err != nil || cursor != "b" {
 			t.Errorf("cursor %q, %v; want b", cursor, err)
@@ -86,9 +86,9 @@ func TestOnAckIsOneCommit(t *testing.T) {
 	})
 }
 
-// withTogether has the acks of some messages meet in one commit, in that order, each
-// with what with says. The commit comes when commit is called.
-func withTogether(s *scene, o Options, ids []string, with func(*queue.Received[string]) error) (w *worked, commit func()) {
+// ackTogether runs a handler on each message and holds the acks until commit is
+// called, so that they share one batch in the given order.
+func ackTogether(s *fixture, o Options, ids []string, followUps func(*queue.Received[string]) error) (w *runningWorker, commit func()) {
 	open := make(chan struct{})
 	s.tap.before = func(call string) error {
 		if strings.HasPrefix(call, "ack first") {
@@ -109,19 +109,18 @@ func withTogether(s *scene, o Options, ids []string, with func(*queue.Received[s
 		if hand := hands[m.Value]; hand != nil {
 			<-hand
 		}
-		return with(m)
+		return followUps(m)
 	})
 	for _, id := range ids {
 		synctest.Wait()
 		close(hands[id])
 	}
 	synctest.Wait()
-	s.tap.made()
+	s.tap.takeCalls()
 	return w, func() { close(open) }
 }
 
-// A change that is refused is laid at the door of the message that brought it, and of
-// no other in the commit.
+// A refused follow-up affects only the message that attached it.
 func TestOnAckRefused(t *testing.T) {
 	long := queue.EnqueueChange{Queue: "next", Message: queue.Message{ID: "no id", Payload: []byte("1")}}
 	for _, c := range []struct {
@@ -135,9 +134,9 @@ func TestOnAckRefused(t *testing.T) {
 		{"a cursor that is too long", queue.CursorChange{Queue: "mail", Cursor: strings.Repeat("x", 2000)}, queue.ErrTooLarge},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				s.put("next", "taken", "")
-				w, commit := withTogether(s, Options{Retry: RetryPolicy{Base: time.Hour}}, []string{"a", "b", "c"}, func(m *queue.Received[string]) error {
+				w, commit := ackTogether(s, Options{Retry: RetryPolicy{Base: time.Hour}}, []string{"a", "b", "c"}, func(m *queue.Received[string]) error {
 					id := m.Value
 					if id == "b" {
 						return onAck(m, followUp("b1"), c.extra)
@@ -159,16 +158,16 @@ func TestOnAckRefused(t *testing.T) {
 					t.Fatal(err)
 				}
 				want(t, "last error kept", entries[0].LastError, e.Err.Error())
-				want(t, "follow-ups", s.withPending(), []string{"taken", "a1", "c1"})
+				want(t, "follow-ups", s.pendingFollowUps(), []string{"taken", "a1", "c1"})
 				s.wantCounters("claimed 4, completed 3, retried 1")
 			})
 		})
 	}
 }
 
-// At the cap a refused change is the end of the message.
+// A refused follow-up fails the message at MaxFailures.
 func TestOnAckRefusedAtTheCap(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.put("next", "taken", "")
 		s.enqueue("a")
 		w := s.start(Options{Retry: RetryPolicy{MaxFailures: 1}}, func(_ context.Context, m *queue.Received[string]) error { return onAck(m, followUp("taken")) })
@@ -181,11 +180,11 @@ func TestOnAckRefusedAtTheCap(t *testing.T) {
 	})
 }
 
-// A claim that is lost takes its follow-ups with it; the others are acked.
+// A lost claim drops its follow-ups. The other messages are acked.
 func TestOnAckOfALostClaim(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		taken := false
-		w, commit := withTogether(s, Options{}, []string{"a", "b", "c"}, func(m *queue.Received[string]) error {
+		w, commit := ackTogether(s, Options{}, []string{"a", "b", "c"}, func(m *queue.Received[string]) error {
 			id := m.Value
 			if id == "b" && !taken {
 				taken = true
@@ -197,27 +196,27 @@ func TestOnAckOfALostClaim(t *testing.T) {
 		synctest.Wait()
 		w.wantStop()
 		want(t, "events", s.seen(EventAcked, EventLost, EventRetried), []string{"acked first", "lost b", "acked a", "acked c"})
-		want(t, "follow-ups", s.withPending(), []string{"a1", "a2", "c1", "c2"})
+		want(t, "follow-ups", s.pendingFollowUps(), []string{"a1", "a2", "c1", "c2"})
 	})
 }
 
-// A store that is full is no failure of the message: it waits for room, alone, and keeps
-// its lease meanwhile.
+// A full store does not count as a failure. The message keeps its lease and
+// waits without blocking others.
 func TestOnAckFull(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		index int // of the refusal among the changes of a; -1: of the whole commit
 	}{{"refused", 2}, {"the disk", -1}} {
 		t.Run(c.name, func(t *testing.T) {
-			inScene(t, func(s *scene) {
-				w, commit := withTogether(s, Options{}, []string{"b", "a"}, func(m *queue.Received[string]) error {
+			withFixture(t, func(s *fixture) {
+				w, commit := ackTogether(s, Options{}, []string{"b", "a"}, func(m *queue.Received[string]) error {
 					id := m.Value
 					if id == "a" {
 						return onAck(m, followUp("a1"), followUp("a2"))
 					}
 					return nil
 				})
-				s.withFull(c.index)
+				s.refuseFollowUpsAsFull(c.index)
 				commit()
 				s.pass(DefaultLease * 3 / 2)
 				want(t, "events while it is full", s.seen(EventAcked, EventRetried, EventLost, EventSnoozed), []string{"acked first", "acked b"})
@@ -225,14 +224,14 @@ func TestOnAckFull(t *testing.T) {
 				s.pass(time.Minute)
 				w.wantStop()
 				want(t, "events", s.seen(EventAcked, EventRetried, EventLost, EventReaped), []string{"acked first", "acked b", "acked a"})
-				want(t, "follow-ups", s.withPending(), []string{"a1", "a2"})
+				want(t, "follow-ups", s.pendingFollowUps(), []string{"a1", "a2"})
 			})
 		})
 	}
 }
 
-// withFull has the store refuse every follow-up, as it does when it is full.
-func (s *scene) withFull(index int) {
+// refuseFollowUpsAsFull makes every follow-up return ErrFull.
+func (s *fixture) refuseFollowUpsAsFull(index int) {
 	s.tap.mu.Lock()
 	defer s.tap.mu.Unlock()
 	s.tap.before = func(call string) error {
@@ -247,14 +246,13 @@ func (s *scene) withFull(index int) {
 	}
 }
 
-// It does not wait for ever: the slot may be what makes room. Nor does it hold up the
-// end of the worker.
+// The wait for space is limited and does not delay shutdown.
 func TestOnAckFullForLong(t *testing.T) {
 	follow := func(_ context.Context, m *queue.Received[string]) error { return onAck(m, followUp("a1")) }
 	t.Run("given back after so many tries", func(t *testing.T) {
-		inScene(t, func(s *scene) {
+		withFixture(t, func(s *fixture) {
 			s.enqueue("a")
-			s.withFull(1)
+			s.refuseFollowUpsAsFull(1)
 			w := s.start(Options{StoreFailures: 4}, follow)
 			s.pass(2 * time.Second)
 			want(t, "events", s.seen(), []string{"store failed a", "store failed a", "store failed a", "snoozed a"})
@@ -267,11 +265,11 @@ func TestOnAckFullForLong(t *testing.T) {
 		})
 	})
 	t.Run("given back at the end", func(t *testing.T) {
-		inScene(t, func(s *scene) {
+		withFixture(t, func(s *fixture) {
 			s.enqueue("a")
-			s.withFull(1)
+			s.refuseFollowUpsAsFull(1)
 			w := s.start(Options{}, follow)
-			s.pass(100 * time.Second) // it waits for some 10 s between tries by now
+			s.pass(100 * time.Second) // the backoff is now about 10 s
 			began := s.at()
 			w.wantStop()
 			want(t, "took", s.at()-began, time.Duration(0))
@@ -281,12 +279,12 @@ func TestOnAckFullForLong(t *testing.T) {
 	})
 }
 
-// An uncertain commit that did happen is not taken for one whose follow-up is refused
-// because it is there already.
+// Repeating a successful but uncertain commit is not mistaken for a duplicate
+// follow-up.
 func TestOnAckUncertain(t *testing.T) {
 	for _, happened := range []bool{true, false} {
 		t.Run(fmt.Sprintf("it happened %v", happened), func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				s.enqueue("a")
 				once := false
 				uncertain := func(call string, outs []queue.Outcome) error {
@@ -310,21 +308,21 @@ func TestOnAckUncertain(t *testing.T) {
 				s.pass(time.Second)
 				w.wantStop()
 				want(t, "events", s.seen(EventAcked, EventRetried, EventLost), []string{"acked a"})
-				want(t, "follow-ups", s.withPending(), []string{"a1"})
+				want(t, "follow-ups", s.pendingFollowUps(), []string{"a1"})
 				s.wantCounters("claimed 1, completed 1")
 			})
 		})
 	}
 }
 
-// More follow-ups than one Update takes go into several.
+// Acks are split across commits if their follow-ups exceed one Update.
 func TestOnAckMoreThanOneCommitTakes(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		most := make([]queue.Change, MaxFollowUps)
 		for i := range most {
 			most[i] = queue.CursorChange{Queue: "mail", Cursor: fmt.Sprint(i)}
 		}
-		w, commit := withTogether(s, Options{}, []string{"a", "b"}, func(m *queue.Received[string]) error { return onAck(m, most...) })
+		w, commit := ackTogether(s, Options{}, []string{"a", "b"}, func(m *queue.Received[string]) error { return onAck(m, most...) })
 		commit()
 		s.pass(time.Millisecond)
 		w.wantStop()
@@ -332,10 +330,10 @@ func TestOnAckMoreThanOneCommitTakes(t *testing.T) {
 	})
 }
 
-// A handler that settled its message itself, as it must not, does no harm, and the log
-// says what to do instead. That is no warning; a loss after OnAck is one.
+// If a handler acks its own message, the log suggests OnAck. It warns only if
+// follow-ups were lost.
 func TestSettledByTheHandler(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b")
 		var log bytes.Buffer
 		o := s.options(Options{})
@@ -365,6 +363,6 @@ func TestSettledByTheHandler(t *testing.T) {
 		if !strings.Contains(lines[1], "level=WARN") || strings.Contains(lines[1], hint) {
 			t.Errorf("b: %s", lines[1])
 		}
-		want(t, "follow-ups", s.withPending(), []string(nil))
+		want(t, "follow-ups", s.pendingFollowUps(), []string(nil))
 	})
 }

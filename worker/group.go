@@ -8,33 +8,34 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Run consumes a queue until ctx is cancelled, drains, and returns nil: every message
-// that it claimed is then settled or released, durably. A message whose handler was
-// still running when the drain was over has been released too; that handler may run on.
+// Run consumes a queue until ctx is cancelled, then drains. If it returns nil,
+// every claimed message has been durably settled or released. A handler that
+// outlasted the drain may still be running, but its message has been released.
 //
-// An error says that going on is useless, or that something is left: queue.ErrInvalid
-// for bad options, a *[StoreError] when the store needs someone, an *[UnsettledError]
-// for claims that the store let nobody settle in the end. Run may be called again.
+// Run returns queue.ErrInvalid for bad options, a *[StoreError] if the store
+// keeps failing, and an *[UnsettledError] if claims remain. It may be called
+// again.
 func Run[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o Options) error {
 	g := NewGroup(q.Store(), o.group())
 	Add(g, q, h, o.queue())
 	return g.Run(ctx)
 }
 
-// A Group consumes several queues of one store with one set of slots. It is made with
-// [NewGroup], filled with [Add], and then run.
+// A Group consumes several queues of one store under one concurrency limit.
+// Create it with [NewGroup], call [Add] for each queue, and then run it.
 type Group struct {
 	store   Store
 	o       GroupOptions
 	sources []source
-	err     error // the first that Add met
+	err     error // first error from Add
 }
 
-// NewGroup makes a group without queues. Options are checked by [Group.Run].
+// NewGroup returns an empty group. [Group.Run] validates the options.
 func NewGroup(store Store, o GroupOptions) *Group { return &Group{store: store, o: o} }
 
-// Add puts a queue into a group, before it is run. In a strict group the order of Add
-// is that of priority. What is wrong with the arguments is an error of [Group.Run].
+// Add adds a queue to a group that is not running yet. Unless the group is
+// Weighted, earlier queues have priority. [Group.Run] reports invalid
+// arguments.
 func Add[T any](g *Group, q queue.Queue[T], h Handler[T], o QueueOptions) {
 	s := source{name: q.Name(), o: o}
 	if h != nil {
@@ -55,7 +56,7 @@ func (g *Group) Run(ctx context.Context) error {
 		return err
 	}
 	if len(g.sources) == 0 {
-		return fmt.Errorf("a group without a queue: %w", queue.ErrInvalid)
+		return fmt.Errorf("the group has no queue; call Add: %w", queue.ErrInvalid)
 	}
 	if _, ok := g.store.(queue.Collector); o.CollectEvery > 0 && !ok {
 		return fmt.Errorf("CollectEvery requires a queue.Collector; leave it zero for a %T: %w", g.store, queue.ErrInvalid)
@@ -88,32 +89,33 @@ func (g *Group) add(s source, store Store) error {
 	return nil
 }
 
-// same compares two stores; of a type that cannot be compared any two pass.
+// same reports whether a and b are the same store. Values of an incomparable
+// type are assumed to be.
 func same(a, b Store) bool {
 	return reflect.TypeOf(a) == reflect.TypeOf(b) && (!reflect.TypeOf(a).Comparable() || a == b)
 }
 
-// A source is one queue of a group, the type of its values erased.
+// A source is one queue of a group, without its type parameter.
 type source struct {
 	name string
 	o    QueueOptions
 	run  rawHandler
 
-	// The loop's own from here on.
-	dry    bool     // a claim found less than it asked for, and nothing became due since
-	claims patience // with claims that fail
+	// Owned by the loop.
+	empty  bool // the last claim was short, and nothing has become due since
+	claims callBackoff
 }
 
 // A rawHandler is a Handler that decodes the payload itself.
 type rawHandler func(context.Context, queue.Delivery) error
 
-// typed makes the function that decodes a delivery and calls the handler. It runs in
-// the handler's goroutine: decoding calls methods of T, which are foreign code too.
+// typed adapts h to a rawHandler. Decoding runs in the handler's goroutine,
+// because it can call user code.
 func typed[T any](q queue.Queue[T], h Handler[T]) rawHandler {
 	return func(ctx context.Context, d queue.Delivery) error {
 		value, err := q.Decode(d)
 		if err != nil {
-			return Fail(err) // no later attempt could do better; the bytes stay
+			return Fail(err) // retrying would not help
 		}
 		return h(ctx, &queue.Received[T]{Delivery: d, ID: d.Receipt.ID, Value: value})
 	}

@@ -12,8 +12,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// group runs a group over queues, whose handlers note "queue/id" and take a second.
-func (s *scene) group(o GroupOptions, names []string, weights ...int) *worked {
+// group runs a group whose handlers record "queue/id" and take one second.
+func (s *fixture) group(o GroupOptions, names []string, weights ...int) *runningWorker {
 	p := s.options(Options{Concurrency: o.Concurrency})
 	o.Observe, o.Logger = p.Observe, p.Logger
 	if o.seams.draw == nil {
@@ -34,18 +34,18 @@ func (s *scene) group(o GroupOptions, names []string, weights ...int) *worked {
 }
 
 func TestStrictGroup(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		for i := range 3 {
 			s.put("low", fmt.Sprint(i), "")
 		}
 		w := s.group(GroupOptions{}, []string{"high", "low"})
-		s.pass(1500 * time.Millisecond) // inside of low/1
+		s.pass(1500 * time.Millisecond) // low/1 is running
 		s.put("high", "0", "")
 		s.put("high", "1", "")
 		s.pass(10 * time.Second)
 		want(t, "order", s.noted(), []string{"low/0", "low/1", "high/0", "high/1", "low/2"})
 		w.wantStop()
-		for _, call := range s.tap.made() {
+		for _, call := range s.tap.takeCalls() {
 			if strings.Count(call, "claim") > 1 {
 				t.Errorf("a strict group claimed from two queues at once: %s", call)
 			}
@@ -53,15 +53,15 @@ func TestStrictGroup(t *testing.T) {
 	})
 }
 
-// Idle, a group waits for all its queues in one call and reaps them in one.
+// An idle group uses one WaitDue call and one Reap call for all its queues.
 func TestGroupWaitsInOneCall(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		w := s.group(GroupOptions{Concurrency: 2}, []string{"x", "y", "z"})
 		synctest.Wait()
-		calls := s.tap.made()
+		calls := s.tap.takeCalls()
 		want(t, "last call", calls[len(calls)-1], "wait x y z")
 		s.pass(time.Hour)
-		for _, call := range s.tap.made() {
+		for _, call := range s.tap.takeCalls() {
 			if call != "reap x y z" {
 				t.Errorf("call %q of an idle group", call)
 			}
@@ -76,7 +76,7 @@ func TestGroupWaitsInOneCall(t *testing.T) {
 
 // Free slots are drawn one by one, by weight, and claimed in one commit.
 func TestWeightedGroup(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		for i := range 20 {
 			s.put("big", fmt.Sprint(i), "")
 			s.put("small", fmt.Sprint(i), "")
@@ -94,7 +94,7 @@ func TestWeightedGroup(t *testing.T) {
 		}
 		w := s.group(o, []string{"big", "small"}, 3, 1)
 		synctest.Wait()
-		want(t, "store calls", s.tap.made(), []string{"reap big small", "claim big 3, claim small 1"})
+		want(t, "store calls", s.tap.takeCalls(), []string{"reap big small", "claim big 3, claim small 1"})
 		s.pass(3500 * time.Millisecond)
 		w.wantStop()
 		big, small := s.status("big").Counters.Completed, s.status("small").Counters.Completed
@@ -102,9 +102,9 @@ func TestWeightedGroup(t *testing.T) {
 	})
 }
 
-// A queue of a weighted group that has nothing leaves its share to the others.
+// An empty queue's share goes to the other queues.
 func TestWeightedGroupWithEmptyQueue(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		for i := range 8 {
 			s.put("small", fmt.Sprint(i), "")
 		}
@@ -115,11 +115,11 @@ func TestWeightedGroupWithEmptyQueue(t *testing.T) {
 	})
 }
 
-// Claims of one queue that fail hold up neither the settlements nor the other queues.
+// Failing claims on one queue block neither settlements nor other queues.
 func TestGroupWithQueueThatCannotBeClaimed(t *testing.T) {
 	for _, weighted := range []bool{false, true} {
 		t.Run(fmt.Sprintf("weighted %v", weighted), func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				s.put("bad", "0", "")
 				for i := range 40 {
 					s.put("good", fmt.Sprint(i), "")
@@ -145,9 +145,9 @@ func TestGroupWithQueueThatCannotBeClaimed(t *testing.T) {
 	}
 }
 
-// Each queue has its own cap of lapses.
+// Each queue has its own MaxExpiries.
 func TestGroupReapsByCap(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		g := NewGroup(s.tap, s.options(Options{}).group())
 		for i, name := range []string{"x", "y", "z"} {
 			s.put(name, "0", "")
@@ -160,7 +160,7 @@ func TestGroupReapsByCap(t *testing.T) {
 		s.pass(2 * time.Second)
 		w := s.run(g.Run)
 		synctest.Wait()
-		want(t, "reapings", s.tap.made()[:2], []string{"reap x z", "reap y"})
+		want(t, "reapings", s.tap.takeCalls()[:2], []string{"reap x z", "reap y"})
 		want(t, "reaped", s.seen(EventReaped), []string{"reaped 0", "reaped 0", "reaped 0"})
 		want(t, "failed of x, y, z", [3]uint64{s.status("x").Failed, s.status("y").Failed, s.status("z").Failed}, [3]uint64{1, 0, 1})
 		w.wantStop()
@@ -168,7 +168,7 @@ func TestGroupReapsByCap(t *testing.T) {
 }
 
 func TestGroupRefusals(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		h := func(context.Context, *queue.Received[string]) error { return nil }
 		mail := queue.New[string](s.tap, "mail")
 		for _, c := range []struct {
@@ -176,7 +176,7 @@ func TestGroupRefusals(t *testing.T) {
 			group func() *Group
 			want  string
 		}{
-			{"no queue", func() *Group { return NewGroup(s.tap, GroupOptions{}) }, "a group without a queue"},
+			{"no queue", func() *Group { return NewGroup(s.tap, GroupOptions{}) }, "the group has no queue; call Add"},
 			{"no store", func() *Group {
 				g := NewGroup(nil, GroupOptions{})
 				Add(g, queue.New[string](nil, "mail"), h, QueueOptions{})

@@ -2,18 +2,17 @@ package worker
 
 import "time"
 
-// How much the clocks may part between two turns of the loop before it is a jump.
-// Slewing by a time daemon stays far below.
+// maxSlip is the drift between the wall and monotonic clocks, within one loop
+// iteration, that counts as a jump. NTP slewing stays far below it.
 const maxSlip = time.Second
 
-// maxDelays is how many times in a row reaping is put off. A phone that dozes more
-// often than a lease is long would else never reap.
+// maxDelays limits consecutive postponements of reaping. Without it, a phone
+// that suspends more than once per lease would never reap.
 const maxDelays = 3
 
-// tick reads the clocks at the begin of a turn and looks for a jump. There are two
-// kinds. The wall clock went another way than the monotonic one: it was set, or the
-// machine was suspended, which stops the monotonic clock. Or the loop woke long after
-// the time that it had set itself: the process was stopped.
+// tick reads the clocks and detects two kinds of jump. If the wall and
+// monotonic clocks disagree, the time was set or the machine was suspended. If
+// the timer fired very late, the process was stopped.
 func (w *worker) tick() {
 	now := time.Now()
 	seen := w.o.seams.wall(now).Round(0) // without the monotonic clock
@@ -27,35 +26,34 @@ func (w *worker) tick() {
 	case slip >= w.maxSlip() || -slip >= w.maxSlip():
 		w.jump(slip)
 	case late >= w.lease/3:
-		w.putOff(late)
+		w.postponeReap(late)
 	}
 }
 
 func (w *worker) maxSlip() time.Duration { return min(maxSlip, w.lease/3) }
 
-// jump deals with a clock that went on without us: by it, leases may be over whose
-// holders live. So this worker renews its own before anything else, those that a call
-// under way is claiming among them, and reaps later.
+// jump handles a clock jump, which may have expired the leases of live workers.
+// The worker first renews its own, including those being claimed, and reaps
+// later.
 func (w *worker) jump(by time.Duration) {
 	w.jumps++
 	w.justRenewed = false
-	for _, m := range w.held {
+	for _, m := range w.jobs {
 		m.leased = time.Time{}
 	}
-	w.putOff(by)
+	w.postponeReap(by)
 }
 
-// putOff gives the other workers one lease to renew theirs before this one reaps. Its
-// own leases need no more: it counted their time by the clock that went on.
-func (w *worker) putOff(by time.Duration) {
+// postponeReap gives other workers one lease length to renew before this one reaps.
+func (w *worker) postponeReap(by time.Duration) {
 	if later := w.now.Add(w.lease); w.delays < maxDelays && later.After(w.reapAt) {
 		w.reapAt = later
 		w.delays++
 	}
-	w.tell(Event{Kind: EventJumped, Delay: by, Count: len(w.held)}, "")
+	w.emit(Event{Kind: EventJumped, Delay: by, Count: len(w.jobs)}, "")
 }
 
-// A mark is when a store call began.
+// A mark records the start of a store call.
 type mark struct {
 	at    time.Time
 	jumps int // seen so far
@@ -63,9 +61,8 @@ type mark struct {
 
 func (w *worker) mark() mark { return mark{w.now, w.jumps} }
 
-// leasedSince gives the time from which a lease is counted that a call gave: when the
-// call began, for the store read its clock later than that. Zero, which asks to renew
-// at once, where a jump was seen since.
+// leasedSince returns the earliest time at which a call's lease can have
+// started. After a clock jump it returns zero, which forces a renewal.
 func (w *worker) leasedSince(began mark) time.Time {
 	if w.jumps > began.jumps {
 		return time.Time{}

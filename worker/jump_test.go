@@ -23,7 +23,7 @@ func TestJumps(t *testing.T) {
 		{"one hour back", -time.Hour},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				s.enqueue("ours")
 				s.put("mail", "theirs", "")
 				w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, 5*time.Minute) })
@@ -34,18 +34,18 @@ func TestJumps(t *testing.T) {
 				}
 				s.pass(8 * time.Second)
 				s.jump(c.by)
-				s.tap.made()
+				s.tap.takeCalls()
 				s.pass(10 * time.Second) // a reaping would be due at 15 s
 				synctest.Wait()
-				want(t, "store calls after the jump", s.tap.made(), []string{"extend ours"})
-				want(t, "jump told", s.event(EventJumped).Delay, c.by)
+				want(t, "store calls after the jump", s.tap.takeCalls(), []string{"extend ours"})
+				want(t, "jump reported", s.event(EventJumped).Delay, c.by)
 				// The other one renews too, a little later.
 				s.pass(20 * time.Second)
 				if _, err := s.store.Extend(t.Context(), other.Deliveries[0].Receipt, time.Minute); err != nil {
 					t.Fatal(err)
 				}
 				s.pass(40 * time.Second)
-				if calls := s.tap.made(); !slices.Contains(calls, "reap mail") {
+				if calls := s.tap.takeCalls(); !slices.Contains(calls, "reap mail") {
 					t.Errorf("calls %v, want a reaping one lease after the jump", calls)
 				}
 				want(t, "reaped or lost", s.seen(EventReaped, EventLost), []string(nil))
@@ -60,9 +60,9 @@ func TestJumps(t *testing.T) {
 	}
 }
 
-// A jump while a claim is on its way: what it brings is renewed before anything else.
+// Messages claimed during a clock jump are renewed first.
 func TestJumpDuringAClaim(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
 			if call == "claim mail 1" {
@@ -72,16 +72,16 @@ func TestJumpDuringAClaim(t *testing.T) {
 		}
 		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, 5*time.Second) })
 		synctest.Wait()
-		want(t, "store calls", s.tap.made(), []string{"reap mail", "claim mail 1", "extend a"})
+		want(t, "store calls", s.tap.takeCalls(), []string{"reap mail", "claim mail 1", "extend a"})
 		s.pass(time.Minute)
 		w.wantStop()
 		s.wantCounters("claimed 1, completed 1")
 	})
 }
 
-// A jump that an idle worker sees only when it is about to reap.
+// An idle worker notices a jump just before it would reap.
 func TestJumpBeforeReaping(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("theirs")
 		if _, err := s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: time.Minute}); err != nil {
 			t.Fatal(err)
@@ -89,9 +89,9 @@ func TestJumpBeforeReaping(t *testing.T) {
 		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
 		synctest.Wait()
 		s.jump(time.Hour)
-		s.tap.made()
+		s.tap.takeCalls()
 		s.pass(DefaultLease)
-		for _, call := range s.tap.made() {
+		for _, call := range s.tap.takeCalls() {
 			if strings.HasPrefix(call, "reap") {
 				t.Error("reaped within a lease of the jump")
 			}
@@ -102,7 +102,7 @@ func TestJumpBeforeReaping(t *testing.T) {
 	})
 }
 
-// The loop woke long after its timer: the process was stopped. Reaping waits a lease.
+// A very late timer postpones reaping by one lease.
 func TestStoppedProcess(t *testing.T) {
 	w := &worker{o: GroupOptions{Logger: slog.New(slog.DiscardHandler)}, lease: time.Minute}
 	var err error
@@ -110,13 +110,13 @@ func TestStoppedProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.base = t.Context()
-	var told []time.Duration
-	w.o.Observe = func(e Event) { told = append(told, e.Delay.Round(time.Second)) }
+	var reported []time.Duration
+	w.o.Observe = func(e Event) { reported = append(reported, e.Delay.Round(time.Second)) }
 	start := time.Now()
 	for _, c := range []struct {
 		name string
-		wake time.Duration // the timer, from the last turn
-		away time.Duration // what the turn took
+		wake time.Duration // timer set by the previous iteration
+		away time.Duration // time that actually passed
 		put  bool
 	}{
 		{"in time", time.Minute, time.Minute, false},
@@ -124,8 +124,8 @@ func TestStoppedProcess(t *testing.T) {
 		{"a third of a lease late", time.Minute, 80 * time.Second, true},
 		{"no timer", 0, time.Hour, false},
 	} {
-		told, w.delays = nil, 0
-		// The clocks are read inside of tick, so the turn before is put back instead.
+		reported, w.delays = nil, 0
+		// tick reads the clocks itself, so backdate the previous iteration.
 		w.now = time.Now().Add(-c.away)
 		w.seen = w.now.Round(0)
 		w.wake = time.Time{}
@@ -134,18 +134,18 @@ func TestStoppedProcess(t *testing.T) {
 		}
 		w.reapAt = start
 		w.tick()
-		if put := w.reapAt.After(start); put != c.put || len(told) > 0 != c.put {
-			t.Errorf("%s: reaping put off: %v, told %v; want %v", c.name, put, told, c.put)
+		if put := w.reapAt.After(start); put != c.put || len(reported) > 0 != c.put {
+			t.Errorf("%s: reap postponed: %v, reported %v; want %v", c.name, put, reported, c.put)
 		}
 	}
 }
 
-// Jumps that come again and again do not put reaping off for ever.
+// Repeated jumps cannot postpone reaping indefinitely.
 func TestEndlessJumps(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		w := s.start(Options{ReapEvery: time.Minute}, func(context.Context, *queue.Received[string]) error { return nil })
 		synctest.Wait()
-		s.tap.made()
+		s.tap.takeCalls()
 		for range 10 {
 			s.pass(50 * time.Second)
 			s.jump(10 * time.Minute)
@@ -153,7 +153,7 @@ func TestEndlessJumps(t *testing.T) {
 			synctest.Wait()
 		}
 		n := 0
-		for _, call := range s.tap.made() {
+		for _, call := range s.tap.takeCalls() {
 			if call == "reap mail" {
 				n++
 			}
@@ -165,9 +165,9 @@ func TestEndlessJumps(t *testing.T) {
 	})
 }
 
-// While a store call hangs, the others cannot renew either: reaping waits a lease.
+// A slow store call postpones reaping, because other workers could not renew.
 func TestCallThatHangs(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("theirs", "ours")
 		theirs, err := s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: time.Minute})
 		if err != nil {

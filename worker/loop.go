@@ -8,46 +8,46 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A worker is one Run. Its fields belong to the loop, which alone reads and writes
-// them; other goroutines reach it through the channels.
+// A worker is the state of one Run. Only the loop changes its fields. Other
+// goroutines communicate through the channels.
 type worker struct {
 	store   Store
 	sources []*source
 	o       GroupOptions
 	lease   time.Duration // the shortest of the sources
 
-	base context.Context // of handlers and logs: never cancelled
-	soft context.Context // of claims, reaping and waiting: ends when the drain begins
-	hard context.Context // of settling and renewing: ends when Run has to
-	stop context.CancelFunc
-	kill context.CancelFunc
+	base      context.Context // for handlers and logs; never cancelled
+	claimCtx  context.Context // for claims, reaps and waits; ends when the drain starts
+	settleCtx context.Context // for settlements and renewals; ends at the last timeout
+	stop      context.CancelFunc
+	kill      context.CancelFunc
 
-	held     []*held
+	jobs     []*job
 	results  chan result
-	returned chan func() // what is to be done with the result of a store call
-	calling  bool        // one is under way
-	woken    chan error  // what WaitDue returned
+	returned chan func() // callbacks of finished store calls
+	calling  bool        // a store call is in progress
+	woken    chan error  // results of WaitDue
 	watching *watch
 
-	now   time.Time // of this turn, with the monotonic clock
+	now   time.Time // start of this iteration, with a monotonic reading
 	seen  time.Time // the wall clock at the same moment
-	wake  time.Time // the earliest time at which something is to be done; zero: none
+	wake  time.Time // next timer; zero: none
 	jumps int       // seen so far
 
-	settling, renewing, reaping, waiting patience
-	pace                                 pace
+	settling, renewing, reaping, waiting callBackoff
+	timings                              timings
 
-	passed      bool // claims that failed before gave way to settlements
-	justRenewed bool // the last store call was a renewal
-	vain        int  // times in a row that WaitDue returned and nothing was found
+	passed       bool // the last batch skipped a queue whose claims are failing
+	justRenewed  bool // the last store call was a renewal
+	emptyWakeups int  // consecutive wake-ups that found no message
 
 	reapAt  time.Time
-	delays  int // times in a row that reaping was put off
-	reapSet int // the next of the sets that are reaped one by one
+	delays  int // consecutive postponements of reaping
+	reapSet int // next index into reapSets
 
 	phase phase
 	until time.Time // when the phase ends
-	err   error     // why Run gives up
+	err   error     // first fatal error
 }
 
 func newWorker(ctx context.Context, store Store, sources []source, o GroupOptions) *worker {
@@ -64,13 +64,13 @@ func newWorker(ctx context.Context, store Store, sources []source, o GroupOption
 			w.lease = s.o.Lease
 		}
 	}
-	w.soft, w.stop = context.WithCancel(ctx)
-	w.hard, w.kill = context.WithCancel(w.base)
+	w.claimCtx, w.stop = context.WithCancel(ctx)
+	w.settleCtx, w.kill = context.WithCancel(w.base)
 	return w
 }
 
-// run is the loop: each turn does what is due, then sleeps until something happens or
-// the next thing is due.
+// run is the main loop. Each iteration starts the work that is due, then waits
+// for an event or the timer.
 func (w *worker) run(ctx context.Context) error {
 	defer w.kill()
 	defer w.collecting()()
@@ -89,7 +89,7 @@ func (w *worker) run(ctx context.Context) error {
 		w.advance()
 		w.reportStuck()
 		w.watch()
-		if w.over() {
+		if w.finished() {
 			return w.end()
 		}
 		if !w.calling && w.phase != ended {
@@ -102,7 +102,7 @@ func (w *worker) run(ctx context.Context) error {
 		var happened func()
 		select {
 		case <-cancelled:
-			happened = func() {} // the turn begins with it
+			happened = func() {} // handled at the top of the loop
 		case r := <-w.results:
 			happened = func() { w.finish(r.m, r.v) }
 		case apply := <-w.returned:
@@ -112,14 +112,13 @@ func (w *worker) run(ctx context.Context) error {
 		case <-timer.C:
 			happened = func() {}
 		}
-		w.tick() // first: what happened is judged by the clock of now
+		w.tick() // handle the event with the current time
 		happened()
 		w.finishMore()
 	}
 }
 
-// finishMore takes the results that are there by now: one turn, and one commit, is
-// enough for all of them.
+// finishMore collects all waiting results, so that they share one commit.
 func (w *worker) finishMore() {
 	for {
 		select {
@@ -131,7 +130,7 @@ func (w *worker) finishMore() {
 	}
 }
 
-// due reports whether a time has come, and else sees to it that the loop wakes then.
+// due reports whether t has been reached. If not, it schedules a wake-up for t.
 func (w *worker) due(t time.Time) bool {
 	if !t.After(w.now) {
 		return true
@@ -142,11 +141,11 @@ func (w *worker) due(t time.Time) bool {
 	return false
 }
 
-// call begins the most urgent store call that there is reason for. One at a time:
-// they all wait for the same lock of the store, and the worker can say in which order
-// its own take effect. Renewals go before reaping, so that the worker does not reap
-// what it could keep; reaping before claims, so that a busy queue does not starve it.
-// On a store so slow that renewals are owed all the time, each second call is another.
+// call starts the most urgent store call. Calls run one at a time, which fixes
+// their order. Renewing comes before reaping, so that the worker does not reap
+// its own leases. Reaping comes before claiming, so that a busy queue cannot
+// starve it. Work goes first after a renewal, so that a very slow store still
+// makes progress.
 func (w *worker) call() {
 	if w.justRenewed {
 		w.justRenewed = false
@@ -159,7 +158,7 @@ func (w *worker) call() {
 	}
 }
 
-// begin runs a store call beside the loop; apply is then run in the loop.
+// begin runs call in the background. The loop then runs the function it returns.
 func (w *worker) begin(call func() (apply func())) {
 	w.calling = true
 	began := w.now
@@ -167,37 +166,38 @@ func (w *worker) begin(call func() (apply func())) {
 		apply := call()
 		w.returned <- func() {
 			if took := w.now.Sub(began); took >= w.lease/3 {
-				w.putOff(took) // others could not renew meanwhile either
+				w.postponeReap(took) // other workers could not renew either
 			}
 			apply()
 		}
 	}()
 }
 
-// failed notes that a store call failed, and ends the worker where that is useless to
-// repeat. It is not told of calls that only the end of the worker cut off.
-func (w *worker) failed(op string, p *patience, err error) {
+// failed records a failed store call, and stops the worker if the error is
+// fatal or has occurred too often. Callers filter out cancellations by
+// shutdown.
+func (w *worker) failed(op string, p *callBackoff, err error) {
 	pause := p.fail(w.now, w.o.seams)
 	e := Event{Kind: EventStoreFailed, Op: op, Err: err, Delay: pause, Count: p.failures}
-	useless := &StoreError{Op: op, Err: err}
+	giveUp := &StoreError{Op: op, Err: err}
 	switch {
 	case w.fatal(err):
-		useless.Failures = 1
+		giveUp.Failures = 1
 	case op != "reap" && w.o.StoreFailures > 0 && p.failures >= w.o.StoreFailures:
-		useless.Failures = p.failures
+		giveUp.Failures = p.failures
 	default:
-		w.tell(e, "")
+		w.emit(e, "")
 		return
 	}
-	e.Delay = 0 // it is not made again
-	w.tell(e, "")
-	w.fail(useless)
+	e.Delay = 0 // there is no retry
+	w.emit(e, "")
+	w.fail(giveUp)
 }
 
-// fatal reports whether no repetition of a store call that answered err can help.
+// fatal reports whether retrying cannot cure err.
 func (w *worker) fatal(err error) bool {
-	for _, sure := range []error{queue.ErrInvalid, queue.ErrClosed, errors.ErrUnsupported} {
-		if errors.Is(err, sure) {
+	for _, target := range []error{queue.ErrInvalid, queue.ErrClosed, errors.ErrUnsupported} {
+		if errors.Is(err, target) {
 			return true
 		}
 	}
@@ -209,8 +209,8 @@ func needsOperator(err error) bool {
 	return errors.Is(err, queue.ErrNeedsOperator) && !errors.Is(err, queue.ErrUncertain)
 }
 
-// cutOff reports whether err says no more than that ctx was cancelled by the worker:
-// the call had not entered a commit, and nothing happened.
-func cutOff(ctx context.Context, err error) bool {
+// cancelledBy reports whether err only means that ctx ended before the call
+// entered a commit.
+func cancelledBy(ctx context.Context, err error) bool {
 	return ctx.Err() != nil && errors.Is(err, ctx.Err()) && !errors.Is(err, queue.ErrUncertain)
 }

@@ -12,11 +12,11 @@ import (
 )
 
 func TestOneCommitForEachMessage(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c")
 		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
 		synctest.Wait()
-		want(t, "store calls", s.tap.made(), []string{
+		want(t, "store calls", s.tap.takeCalls(), []string{
 			"reap mail",
 			"claim mail 1",
 			"ack a, claim mail 1",
@@ -26,20 +26,20 @@ func TestOneCommitForEachMessage(t *testing.T) {
 		})
 		s.enqueue("d")
 		synctest.Wait()
-		want(t, "store calls for one more", s.tap.made(), []string{"claim mail 1", "ack d, claim mail 1", "wait mail"})
+		want(t, "store calls for one more", s.tap.takeCalls(), []string{"claim mail 1", "ack d, claim mail 1", "wait mail"})
 		w.wantStop()
 		s.wantCounters("claimed 4, completed 4")
 	})
 }
 
 func TestIdleWorkerDoesNothing(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		w := s.start(Options{Concurrency: 4}, func(context.Context, *queue.Received[string]) error { return nil })
 		synctest.Wait()
-		want(t, "store calls at first", s.tap.made(), []string{"reap mail", "claim mail 4", "wait mail"})
+		want(t, "store calls at first", s.tap.takeCalls(), []string{"reap mail", "claim mail 4", "wait mail"})
 		before := s.turns.Load()
 		s.pass(time.Hour)
-		calls := s.tap.made()
+		calls := s.tap.takeCalls()
 		for _, call := range calls {
 			if call != "reap mail" {
 				t.Errorf("call %q of an idle worker", call)
@@ -48,7 +48,7 @@ func TestIdleWorkerDoesNothing(t *testing.T) {
 		if len(calls) != 240 {
 			t.Errorf("%d reapings in an hour, want one every 15 s", len(calls))
 		}
-		// Each reaping is two turns of the loop: the timer, and the call's return.
+		// Each reap takes two iterations: the timer and the call's return.
 		if turns := s.turns.Load() - before; turns != 2*240 {
 			t.Errorf("%d turns of the loop, want 480", turns)
 		}
@@ -56,8 +56,8 @@ func TestIdleWorkerDoesNothing(t *testing.T) {
 	})
 }
 
-func TestReadyAnswersShareACommit(t *testing.T) {
-	inScene(t, func(s *scene) {
+func TestResultsShareACommit(t *testing.T) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c", "d", "e")
 		disk := make(chan struct{})
 		s.tap.before = func(call string) error {
@@ -83,7 +83,7 @@ func TestReadyAnswersShareACommit(t *testing.T) {
 		synctest.Wait()
 		close(hands["e"])
 		synctest.Wait()
-		want(t, "store calls", s.tap.made(), []string{
+		want(t, "store calls", s.tap.takeCalls(), []string{
 			"reap mail", "claim mail 4",
 			"ack a, claim mail 1",
 			"ack b, ack c, ack d, claim mail 3", "wait mail",
@@ -93,9 +93,9 @@ func TestReadyAnswersShareACommit(t *testing.T) {
 	})
 }
 
-// T16: a message that fails at once, and good ones behind it.
+// T16: a failing message does not block the messages behind it.
 func TestFailingMessageIsSpacedAndHoldsNobodyUp(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("bad")
 		for i := range 20 {
 			s.enqueue(fmt.Sprintf("good-%d", i))
@@ -120,13 +120,13 @@ func TestFailingMessageIsSpacedAndHoldsNobodyUp(t *testing.T) {
 		e := s.failed("bad")
 		want(t, "last error", e.LastError, "no")
 		want(t, "events", s.seen(EventRetried, EventFailed), []string{"retried bad", "retried bad", "retried bad", "retried bad", "failed bad"})
-		want(t, "failures told", s.event(EventFailed).Failures, 5)
+		want(t, "failures reported", s.event(EventFailed).Failures, 5)
 		s.wantCounters("claimed 25, completed 20, retried 4, failed 1")
 	})
 }
 
 func TestMessageIsDeliveredWhole(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.put("mail", "a", "chat-42")
 		var got queue.Received[string]
 		w := s.start(Options{Label: "phone"}, func(_ context.Context, m *queue.Received[string]) error {
@@ -140,20 +140,20 @@ func TestMessageIsDeliveredWhole(t *testing.T) {
 		})
 		synctest.Wait()
 		w.wantStop()
-		want(t, "message", fmt.Sprint(got.Receipt.ID, got.Key, got.Attempt(), got.Fence, string(got.Payload), got.Value), `achat-421 1"a"a`)
+		want(t, "message", fmt.Sprint(got.ID, got.Key, got.Attempt(), got.Fence, string(got.Payload), got.Value), `achat-421 1"a"a`)
 		want(t, "deadline", got.Deadline.Sub(s.began), DefaultLease)
 	})
 }
 
-// The next message of a key is claimed in the commit that acks the one before it, also
-// when the queue seemed to hold nothing more.
+// The commit that acks a message also claims the next one of its key, even if
+// the queue appeared empty.
 func TestNextOfAKeyComesWithTheAck(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.put("mail", "a", "k")
 		s.put("mail", "b", "k")
 		w := s.start(Options{Concurrency: 3}, func(ctx context.Context, m *queue.Received[string]) error { return sleep(ctx, time.Second) })
 		s.pass(5 * time.Second)
-		want(t, "store calls", s.tap.made(), []string{
+		want(t, "store calls", s.tap.takeCalls(), []string{
 			"reap mail", "claim mail 3", "wait mail",
 			"ack a, claim mail 3", "ack b, claim mail 3",
 		})
@@ -161,15 +161,15 @@ func TestNextOfAKeyComesWithTheAck(t *testing.T) {
 	})
 }
 
-func TestOthersFasterIsNoSpin(t *testing.T) {
-	inScene(t, func(s *scene) {
-		// A store that says that something is due, and has nothing.
+func TestEmptyWakeupsDoNotSpin(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		// WaitDue returns although the queue is empty.
 		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](liar{s.tap}, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, s.options(Options{}))
+			return Run(ctx, queue.New[string](alwaysDueStore{s.tap}, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, s.options(Options{}))
 		})
 		s.pass(time.Second - time.Millisecond)
-		calls := len(s.tap.made())
-		// One reaping, then a wait and a claim three times at once and each 50 ms.
+		calls := len(s.tap.takeCalls())
+		// One reap, three immediate wait-and-claim rounds, then one every 50 ms.
 		if most := 1 + 2*(1+3+20); calls > most {
 			t.Errorf("%d store calls in a second, want at most %d", calls, most)
 		}
@@ -177,9 +177,9 @@ func TestOthersFasterIsNoSpin(t *testing.T) {
 	})
 }
 
-type liar struct{ *tap }
+type alwaysDueStore struct{ *tap }
 
-func (l liar) WaitDue(ctx context.Context, _ ...string) error {
+func (l alwaysDueStore) WaitDue(ctx context.Context, _ ...string) error {
 	l.note("wait")
 	return ctx.Err()
 }
@@ -189,7 +189,7 @@ func TestFairOverKeys(t *testing.T) {
 		fair bool
 		want []string
 	}{{false, []string{"x1", "x2", "y1"}}, {true, []string{"x1", "y1", "x2"}}} {
-		inScene(t, func(s *scene) {
+		withFixture(t, func(s *fixture) {
 			s.put("mail", "x1", "x")
 			s.put("mail", "x2", "x")
 			s.put("mail", "y1", "y")

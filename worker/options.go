@@ -9,7 +9,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Defaults and bounds of the options.
+// Defaults and limits of the options.
 const (
 	DefaultLease         = time.Minute
 	DefaultGrace         = 10 * time.Second
@@ -23,33 +23,32 @@ const (
 	MinLease       = 100 * time.Millisecond
 )
 
-// Options shapes a [Run]. The zero value works; a bad value is an error.
+// Options configures [Run]. The zero value is valid.
 type Options struct {
 	// Concurrency is how many handlers run at once, [MaxConcurrency] at most. Zero: 1.
 	Concurrency int
 
-	// Lease is how long a claim lasts unless renewed; it is renewed at a third of it
-	// while the handler runs. The messages of a process that dies come back after it
-	// at the latest. From [MinLease] to queue.MaxLease. Zero: 1 minute.
+	// Lease is the length of each lease, from [MinLease] to queue.MaxLease. The
+	// worker renews it after a third of that time. A dead worker's messages can
+	// be reaped after at most this long. Zero: 1 minute.
 	Lease time.Duration
 
-	// Timeout is the time limit of a handler for one message; then its context is
-	// cancelled with [ErrTimeout]. Zero: none.
+	// Timeout is the time after which a handler's context is cancelled with
+	// [ErrTimeout]. Zero: none.
 	Timeout time.Duration
 
-	// Grace is how long after its context was cancelled a handler may still run before
-	// it is reported as stuck and its lease is no longer renewed. Zero: 10 s.
+	// Grace is how long a cancelled handler may keep running. After that it is
+	// reported as stuck and its lease is not renewed. Zero: 10 s.
 	Grace time.Duration
 
-	// Retry says when a message that failed is tried again, and how often.
+	// Retry sets the delay and the number of retries.
 	Retry RetryPolicy
 
-	// Drain is how long running handlers may go on, uncancelled, after the context of
-	// Run was cancelled. Zero: 20 s. Negative: not at all.
+	// Drain is how long handlers may keep running after Run's context is
+	// cancelled, before their own contexts are. Zero: 20 s. Negative: no time.
 	Drain time.Duration
 
-	// ReapEvery is the time between two reapings of the queue, spread by a tenth to
-	// either side so that workers started together part. Zero: 15 s.
+	// ReapEvery is the interval between reaps, with 10% jitter. Zero: 15 s.
 	ReapEvery time.Duration
 
 	// CollectEvery is the interval at which the worker frees the disk space of
@@ -61,35 +60,34 @@ type Options struct {
 	// queue.ErrInvalid. Zero: never collect.
 	CollectEvery time.Duration
 
-	// Label says who claims, for people who look. At most 128 bytes. Empty: none.
+	// Label identifies the worker in listings. At most 128 bytes. Empty: none.
 	Label string
 
 	// Fair rotates over keys; see queue.ClaimOptions. False: oldest first.
 	Fair bool
 
-	// StoreFailures is how many times in a row one kind of store call (claim, settle,
-	// renew, wait) may fail before Run gives up, with back-off from 100 ms doubling to
-	// 30 s in between: by default some five minutes. Zero: 20. Negative: never.
-	// Reapings that fail are logged and repeated with the same back-off, however many
-	// they are: a worker that cannot bring back the messages of others can do its own.
+	// StoreFailures is the number of consecutive failures of one kind of call
+	// (claim, settle, renew or wait) at which Run stops. The backoff doubles
+	// from 100 ms to 30 s. Failed reaps are logged and retried without limit.
+	// Zero: 20, which takes about five minutes. Negative: no limit.
 	//
 	// Errors that repeating cannot cure end Run at once: queue.ErrNeedsOperator,
 	// queue.ErrInvalid, queue.ErrClosed and errors.ErrUnsupported.
 	StoreFailures int
 
-	// Logger takes the log. Nil: slog.Default().
+	// Logger receives the log. Nil: slog.Default().
 	Logger *slog.Logger
 
-	// Observe is told of everything that happens, for metrics. It is called by the
-	// loop itself, one event at a time and outside of locks: it must be quick. A panic
-	// in it is logged and does no harm. Nil: nobody is told.
+	// Observe receives every event, for example for metrics. The loop calls it
+	// with one event at a time, so it must return quickly. A panic in it is
+	// recovered and logged. It may be nil.
 	Observe func(Event)
 
 	seams seams
 }
 
-// GroupOptions shapes a [Group]. Each field is that of [Options], for all queues of
-// the group together.
+// GroupOptions configures a [Group]. The fields shared with [Options] apply to
+// all its queues together.
 type GroupOptions struct {
 	Concurrency   int
 	Grace         time.Duration
@@ -101,15 +99,16 @@ type GroupOptions struct {
 	Logger        *slog.Logger
 	Observe       func(Event)
 
-	// Weighted draws the queue of each free slot at random by weight. False: strict;
-	// a queue is claimed from only while nothing is due in those added before it.
+	// Weighted assigns each free slot to a random queue, by weight. If it is
+	// false, a queue is served only when those added before it have nothing
+	// due.
 	Weighted bool
 
 	seams seams
 }
 
-// QueueOptions shapes one queue of a [Group]. Each field but Weight is that of
-// [Options].
+// QueueOptions configures one queue of a [Group]. See [Options] for the fields
+// other than Weight.
 type QueueOptions struct {
 	Lease   time.Duration
 	Timeout time.Duration
@@ -121,9 +120,9 @@ type QueueOptions struct {
 	Weight int
 }
 
-// seams are what tests put in place of the system.
+// seams lets tests replace the wall clock and the random source.
 type seams struct {
-	wall func(now time.Time) time.Time          // what the wall clock says now; nil: as now does
+	wall func(now time.Time) time.Time          // nil: returns now
 	draw func(most time.Duration) time.Duration // uniform in [0, most]; nil: math/rand/v2
 }
 
@@ -149,10 +148,10 @@ func (o Options) queue() QueueOptions {
 	return QueueOptions{Lease: o.Lease, Timeout: o.Timeout, Retry: o.Retry, Fair: o.Fair}
 }
 
-// checked gives the options with their defaults filled in, or says what is wrong.
+// checked validates the options and fills in the defaults.
 func (o GroupOptions) checked() (GroupOptions, error) {
 	if o.Concurrency < 0 || o.Concurrency > MaxConcurrency {
-		return o, fmt.Errorf("concurrency %d: from 1 to %d: %w", o.Concurrency, MaxConcurrency, queue.ErrInvalid)
+		return o, fmt.Errorf("concurrency is %d, must be from 1 to %d: %w", o.Concurrency, MaxConcurrency, queue.ErrInvalid)
 	}
 	if o.Concurrency == 0 {
 		o.Concurrency = 1
@@ -163,7 +162,7 @@ func (o GroupOptions) checked() (GroupOptions, error) {
 	if err := atLeast("grace", &o.Grace, DefaultGrace, 1); err != nil {
 		return o, err
 	}
-	if err := atLeast("reaping interval", &o.ReapEvery, DefaultReapEvery, time.Millisecond); err != nil {
+	if err := atLeast("ReapEvery", &o.ReapEvery, DefaultReapEvery, time.Millisecond); err != nil {
 		return o, err
 	}
 	if o.CollectEvery < 0 || o.CollectEvery > queue.MaxLease {
@@ -182,16 +181,16 @@ func (o GroupOptions) checked() (GroupOptions, error) {
 	return o, nil
 }
 
-// checked is as [GroupOptions.checked].
+// checked validates the options and fills in the defaults.
 func (o QueueOptions) checked() (QueueOptions, error) {
 	if err := atLeast("lease", &o.Lease, DefaultLease, MinLease); err != nil {
 		return o, err
 	}
 	if o.Timeout < 0 {
-		return o, fmt.Errorf("time limit %s: from 0: %w", o.Timeout, queue.ErrInvalid)
+		return o, fmt.Errorf("timeout is %s, must not be negative: %w", o.Timeout, queue.ErrInvalid)
 	}
 	if o.Weight < 0 || o.Weight > 1e6 {
-		return o, fmt.Errorf("weight %d: from 1 to 1000000: %w", o.Weight, queue.ErrInvalid)
+		return o, fmt.Errorf("weight is %d, must be from 1 to 1000000: %w", o.Weight, queue.ErrInvalid)
 	}
 	if o.Weight == 0 {
 		o.Weight = 1
@@ -207,7 +206,7 @@ func atLeast(what string, d *time.Duration, zero, least time.Duration) error {
 		*d = zero
 	}
 	if *d < least || *d > queue.MaxLease {
-		return fmt.Errorf("%s %s: from %s to %s: %w", what, *d, least, queue.MaxLease, queue.ErrInvalid)
+		return fmt.Errorf("%s is %s, must be from %s to %s: %w", what, *d, least, queue.MaxLease, queue.ErrInvalid)
 	}
 	return nil
 }

@@ -49,16 +49,16 @@ func TestBadOptions(t *testing.T) {
 		o    Options
 		want string
 	}{
-		{Options{Concurrency: -1}, "concurrency -1"},
-		{Options{Concurrency: MaxConcurrency + 1}, "concurrency 1001"},
+		{Options{Concurrency: -1}, "concurrency is -1"},
+		{Options{Concurrency: MaxConcurrency + 1}, "concurrency is 1001"},
 		{Options{Lease: -1}, "lease"},
 		{Options{Lease: MinLease - 1}, "lease"},
 		{Options{Lease: queue.MaxLease + 1}, "lease"},
-		{Options{Timeout: -1}, "time limit"},
+		{Options{Timeout: -1}, "timeout"},
 		{Options{Grace: -1}, "grace"},
-		{Options{ReapEvery: -1}, "reaping interval"},
-		{Options{Retry: RetryPolicy{Base: -1}}, "base delay"},
-		{Options{Retry: RetryPolicy{Base: time.Minute, Max: time.Second}}, "longest delay"},
+		{Options{ReapEvery: -1}, "ReapEvery"},
+		{Options{Retry: RetryPolicy{Base: -1}}, "Retry.Base"},
+		{Options{Retry: RetryPolicy{Base: time.Minute, Max: time.Second}}, "Retry.Max"},
 		{Options{Label: strings.Repeat("x", 129)}, "label"},
 	} {
 		err := Run(t.Context(), queue.New[string](memory.New(nil), "mail"), h, c.o)

@@ -7,34 +7,33 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// reap ends the leases of workers that died, first when the worker starts and then
-// every ReapEvery, as long as it runs. Not while the worker owes a renewal: it would
-// end its own.
+// reap starts a Reap call at startup and every ReapEvery. It waits for any due
+// renewal, so that the worker does not reap its own leases.
 func (w *worker) reap() bool {
-	if w.phase != running || !w.due(w.reapAt) || !w.due(w.reaping.after) || w.owed() {
+	if w.phase != running || !w.due(w.reapAt) || !w.due(w.reaping.after) || w.renewalDue() {
 		return false
 	}
 	o := w.reapSets()[w.reapSet]
 	w.begin(func() func() {
-		returned, err := w.store.Reap(w.soft, o)
+		returned, err := w.store.Reap(w.claimCtx, o)
 		var u *queue.UncertainError
 		if !errors.As(err, &u) {
 			return func() { w.reaped(o, returned, err) }
 		}
-		met := err
+		original := err
 		committed, err := w.resolve(u, err)
 		if committed {
 			returned, err = u.Returned, u.Refused
 		}
 		return func() {
-			w.tell(Event{Kind: EventUncertain, Op: "reap", Err: met}, "")
+			w.emit(Event{Kind: EventUncertain, Op: "reap", Err: original}, "")
 			w.reaped(o, returned, err)
 		}
 	})
 	return true
 }
 
-// reapSets gives the reapings of one round: one for all queues with the same cap.
+// reapSets groups the queues by MaxExpiries, one Reap call per group.
 func (w *worker) reapSets() []queue.ReapOptions {
 	var sets []queue.ReapOptions
 next:
@@ -52,10 +51,10 @@ next:
 	return sets
 }
 
-// reaped takes what a reaping came to, and says when the next one is.
+// reaped handles the result of a Reap call and schedules the next.
 func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err error) {
 	if err != nil {
-		if !cutOff(w.soft, err) {
+		if !cancelledBy(w.claimCtx, err) {
 			w.failed("reap", &w.reaping, err)
 		}
 		return
@@ -63,14 +62,14 @@ func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err erro
 	w.reaping.reset()
 	w.delays = 0
 	for _, r := range returned {
-		w.tell(Event{
+		w.emit(Event{
 			Kind: EventReaped, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Expiries: r.Expiries,
 			FailedName: r.FailedName, Err: fmt.Errorf("the lease ended by %s", r.Cause),
 		}, "")
-		w.takeBack(r)
+		w.renewIfOwn(r)
 	}
 	if len(returned) >= o.Limit {
-		return // there may be more: again at once
+		return // there may be more, so reap again at once
 	}
 	if w.reapSet++; w.reapSet < len(w.reapSets()) {
 		return
@@ -80,10 +79,10 @@ func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err erro
 	w.reapAt = w.now.Add(w.o.ReapEvery - spread + w.o.seams.draw(2*spread))
 }
 
-// takeBack renews at once what the worker reaped of its own, before a claim can give
-// it out a second time.
-func (w *worker) takeBack(r queue.Returned) {
-	for _, m := range w.held {
+// renewIfOwn forces a renewal if the worker has reaped its own lease, before a
+// claim can deliver the message again.
+func (w *worker) renewIfOwn(r queue.Returned) {
+	for _, m := range w.jobs {
 		if own := m.d.Receipt; own.Queue == r.Queue && own.ID == r.ID && own.Attempt == r.Attempt {
 			m.leased = m.leased.Add(-m.source.o.Lease)
 		}

@@ -10,10 +10,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// T09's kind: what a dead worker had comes back while another one runs, and the
-// reaping is repeated while there is more than one call may end.
+// T09: a running worker reaps a dead one's messages, in several calls if needed.
 func TestReapsWhileRunning(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		for i := range 250 {
 			s.enqueue(fmt.Sprint(i))
 		}
@@ -24,11 +23,11 @@ func TestReapsWhileRunning(t *testing.T) {
 		w := s.start(Options{Concurrency: 10}, func(context.Context, *queue.Received[string]) error { return nil })
 		s.pass(DefaultReapEvery * 3 / 2)
 		want(t, "reaped before the deadline", s.seen(EventReaped), []string(nil))
-		s.tap.made()
+		s.tap.takeCalls()
 		s.pass(DefaultReapEvery)
 		want(t, "reaped after it", len(s.seen(EventReaped)), 250)
 		reapings := 0
-		for _, call := range s.tap.made() {
+		for _, call := range s.tap.takeCalls() {
 			if call == "reap mail" {
 				reapings++
 			}
@@ -39,9 +38,9 @@ func TestReapsWhileRunning(t *testing.T) {
 	})
 }
 
-// A message that kills its worker again and again goes to failed.
-func TestCapOfLapses(t *testing.T) {
-	inScene(t, func(s *scene) {
+// A message that keeps crashing its worker is failed.
+func TestMaxExpiries(t *testing.T) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("killer")
 		for range 3 {
 			if _, err := s.store.Load(t.Context(), "mail", "killer", queue.LoadOptions{Lease: time.Second}); err != nil {
@@ -58,20 +57,19 @@ func TestCapOfLapses(t *testing.T) {
 	})
 }
 
-// Should the worker reap a message of its own, it renews it before anything else: it
-// has not lost it.
+// A worker that reaps its own lease renews it at once.
 func TestReapsItsOwn(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](&hasty{tap: s.tap}, "mail"), func(ctx context.Context, _ *queue.Received[string]) error {
+			return Run(ctx, queue.New[string](&earlyReapStore{tap: s.tap}, "mail"), func(ctx context.Context, _ *queue.Received[string]) error {
 				return sleep(ctx, 30*time.Second)
 			}, s.options(Options{Concurrency: 2}))
 		})
 		synctest.Wait()
-		s.tap.made()
+		s.tap.takeCalls()
 		s.pass(16 * time.Second)
-		calls := s.tap.made()
+		calls := s.tap.takeCalls()
 		want(t, "store calls", calls[:2], []string{"reap mail", "extend a"})
 		s.pass(time.Minute)
 		want(t, "events", s.seen(EventReaped, EventLost, EventAcked), []string{"reaped a", "acked a"})
@@ -79,13 +77,13 @@ func TestReapsItsOwn(t *testing.T) {
 	})
 }
 
-// A hasty store reaps a lease that is not over yet, the second time it is asked.
-type hasty struct {
+// earlyReapStore ends an unexpired lease in its second Reap call.
+type earlyReapStore struct {
 	*tap
 	n int
 }
 
-func (h *hasty) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+func (h *earlyReapStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
 	returned, err := h.tap.Reap(ctx, o)
 	if h.n++; h.n != 2 {
 		return returned, err
@@ -97,13 +95,13 @@ func (h *hasty) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned
 	return h.tap.Store.Reap(ctx, queue.ReapOptions{Receipt: &e[0].Receipt})
 }
 
-// The interval is spread, so that workers started together do not reap together.
+// Jitter keeps workers that started together from reaping together.
 func TestReapingIsSpread(t *testing.T) {
 	for _, c := range []struct {
 		draw time.Duration
 		want time.Duration
 	}{{0, 13500 * time.Millisecond}, {1 << 62, 16500 * time.Millisecond}} {
-		inScene(t, func(s *scene) {
+		withFixture(t, func(s *fixture) {
 			o := s.options(Options{})
 			o.seams.draw = func(most time.Duration) time.Duration { return min(most, c.draw) }
 			var at []time.Duration

@@ -6,38 +6,36 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// renewable reports whether the lease of a message is to be kept alive. That of an
-// answer that waits for its settlement is too, once a settlement has failed.
-func (m *held) renewable() bool {
+// renewable reports whether the lease should be renewed: the handler is running
+// normally, or the settlement is being retried.
+func (m *job) renewable() bool {
 	if m.running {
 		return m.lost == nil && !m.stuck
 	}
 	return m.tries > 0
 }
 
-// owed reports whether a lease has to be renewed now. Leases are renewed at a third
-// of their length, counted from before the call that gave them: two renewals may fail
-// before one ends.
-func (w *worker) owed() bool {
-	owed := false
-	for _, m := range w.held {
+// renewalDue reports whether any lease has used a third of its length. That
+// leaves time to retry a failed renewal.
+func (w *worker) renewalDue() bool {
+	renewalDue := false
+	for _, m := range w.jobs {
 		if m.renewable() && w.due(m.leased.Add(m.source.o.Lease/3)) {
-			owed = true
+			renewalDue = true
 		}
 	}
-	return owed
+	return renewalDue
 }
 
-// renew extends all leases in one commit when the first of them is owed it. A claim
-// that is lost is refused and leaves the others as they were; they are tried again at
-// once without it.
+// renew extends all leases in one commit when the first is due. If one is lost,
+// the next iteration retries the others without it.
 func (w *worker) renew() bool {
-	if !w.owed() || !w.due(w.renewing.after) {
+	if !w.renewalDue() || !w.due(w.renewing.after) {
 		return false
 	}
-	var kept []*held
+	var kept []*job
 	var changes []queue.Change
-	for _, m := range w.held {
+	for _, m := range w.jobs {
 		if m.renewable() {
 			kept = append(kept, m)
 			changes = append(changes, queue.ExtendChange{Receipt: m.d.Receipt, Lease: m.source.o.Lease})
@@ -45,11 +43,11 @@ func (w *worker) renew() bool {
 	}
 	w.justRenewed = true
 	began := w.mark()
-	w.commit(w.hard, "renew", changes, func(_ []queue.Outcome, err error) { w.renewed(kept, began, err) })
+	w.commit(w.settleCtx, "renew", changes, func(_ []queue.Outcome, err error) { w.renewed(kept, began, err) })
 	return true
 }
 
-func (w *worker) renewed(kept []*held, began mark, err error) {
+func (w *worker) renewed(kept []*job, began mark, err error) {
 	var refused *queue.UpdateError
 	switch {
 	case err == nil:
@@ -57,11 +55,11 @@ func (w *worker) renewed(kept []*held, began mark, err error) {
 		for _, m := range kept {
 			m.leased = w.leasedSince(began)
 		}
-		w.tell(Event{Kind: EventRenewed, Count: len(kept)}, "")
+		w.emit(Event{Kind: EventRenewed, Count: len(kept)}, "")
 	case errors.As(err, &refused) && refused.Index < len(kept) && errors.Is(refused, queue.ErrLost):
 		w.renewing.reset()
 		w.refuse(kept[refused.Index], refused.Err)
-	case cutOff(w.hard, err):
+	case cancelledBy(w.settleCtx, err):
 	default:
 		w.failed("renew", &w.renewing, err)
 	}

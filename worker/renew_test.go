@@ -12,7 +12,7 @@ import (
 )
 
 func TestRenewalsShareACommit(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c")
 		w := s.start(Options{Concurrency: 4, ReapEvery: time.Hour}, func(ctx context.Context, _ *queue.Received[string]) error {
 			return sleep(ctx, 70*time.Second)
@@ -20,28 +20,28 @@ func TestRenewalsShareACommit(t *testing.T) {
 		s.pass(10 * time.Second)
 		s.enqueue("d") // claimed later, renewed with the others
 		synctest.Wait()
-		s.tap.made()
+		s.tap.takeCalls()
 		s.pass(55 * time.Second)
 		one := "extend a, extend b, extend c, extend d"
-		want(t, "store calls from 10 s to 65 s", s.tap.made(), []string{one, one, one})
+		want(t, "store calls from 10 s to 65 s", s.tap.takeCalls(), []string{one, one, one})
 		w.wantStop()
 		want(t, "lost", s.seen(EventLost, EventReaped), []string(nil))
 		s.wantCounters("claimed 4, completed 4")
 	})
 }
 
-// A claim that is lost is refused; the others are renewed at once, without it.
+// If one claim is lost, the others are renewed at once without it.
 func TestRenewalRefusedByOne(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c")
 		w := s.start(Options{Concurrency: 3, ReapEvery: time.Hour}, func(ctx context.Context, _ *queue.Received[string]) error {
 			return sleep(ctx, 50*time.Second)
 		})
 		synctest.Wait()
 		s.take("b")
-		s.tap.made()
+		s.tap.takeCalls()
 		s.pass(30 * time.Second)
-		want(t, "store calls", s.tap.made(), []string{"extend a, extend b, extend c", "extend a, extend c", "claim mail 1", "wait mail"})
+		want(t, "store calls", s.tap.takeCalls(), []string{"extend a, extend b, extend c", "extend a, extend c", "claim mail 1", "wait mail"})
 		s.pass(30 * time.Second)
 		want(t, "events of the lost one", s.seen(EventLost, EventDropped), []string{"lost b", "dropped b"})
 		want(t, "the others", len(s.seen(EventAcked)), 2)
@@ -49,9 +49,9 @@ func TestRenewalRefusedByOne(t *testing.T) {
 	})
 }
 
-// A handler that ignores the loss of its lease holds its slot and nothing else.
+// A handler that ignores a lost lease blocks only its own slot.
 func TestLostAndStuck(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		free := make(chan struct{})
 		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { <-free; return nil })
@@ -70,9 +70,9 @@ func TestLostAndStuck(t *testing.T) {
 	})
 }
 
-// Until the store says that a lease is lost it may still be ours, and the work goes on.
+// The handler keeps running until the store reports that the lease is lost.
 func TestRenewalFailsForAWhile(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		s.tap.before = func(call string) error {
 			if call == "extend a" {
@@ -92,15 +92,15 @@ func TestRenewalFailsForAWhile(t *testing.T) {
 		}
 		want(t, "in the end", s.seen(EventAcked), []string{"acked a"})
 		if n := len(s.seen(EventStoreFailed)); n < 8 || n > 14 {
-			t.Errorf("%d failures told in 100 s, want about 10: they are spaced", n)
+			t.Errorf("%d failures reported in 100 s, want about 10 because of the backoff", n)
 		}
 		s.wantCounters("claimed 1, completed 1")
 	})
 }
 
-// A store so slow that a renewal is owed again when one returns still gets settled.
-func TestSlowStoreIsSettledAllTheSame(t *testing.T) {
-	inScene(t, func(s *scene) {
+// Messages are settled even if a renewal is always due.
+func TestRenewalsDoNotStarveSettlements(t *testing.T) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("long", "short")
 		s.tap.before = func(string) error { time.Sleep(25 * time.Second); return nil }
 		w := s.start(Options{Concurrency: 2}, func(ctx context.Context, m *queue.Received[string]) error {
@@ -118,10 +118,9 @@ func TestSlowStoreIsSettledAllTheSame(t *testing.T) {
 	})
 }
 
-// A lease is counted from before the call that gave it: the store may have read its
-// clock at once and answered late.
-func TestLeaseIsCountedFromTheBeginOfItsCall(t *testing.T) {
-	inScene(t, func(s *scene) {
+// A lease is timed from the start of the call, because the reply may be slow.
+func TestLeaseIsTimedFromCallStart(t *testing.T) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		var at []time.Duration
 		s.tap.before = func(call string) error {
@@ -142,9 +141,9 @@ func TestLeaseIsCountedFromTheBeginOfItsCall(t *testing.T) {
 	})
 }
 
-// The lease of an answer that the store does not take yet is kept alive too.
-func TestUnsettledAnswerIsRenewed(t *testing.T) {
-	inScene(t, func(s *scene) {
+// A lease is renewed while its settlement is being retried.
+func TestUnsettledJobIsRenewed(t *testing.T) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		s.tap.before = func(call string) error {
 			if strings.HasPrefix(call, "ack") {
@@ -162,9 +161,9 @@ func TestUnsettledAnswerIsRenewed(t *testing.T) {
 	})
 }
 
-// A renewal may be what finds out that an uncertain settlement has happened.
-func TestRenewalSettlesADoubt(t *testing.T) {
-	inScene(t, func(s *scene) {
+// A renewal can reveal that an uncertain settlement was committed.
+func TestRenewalResolvesUncertainSettlement(t *testing.T) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		acks := 0
 		s.tap.before = func(call string) error {

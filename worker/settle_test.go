@@ -13,10 +13,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// One stale claim among the answers that are settled together: the others are settled
-// without it.
+// One stale claim in a batch does not prevent the other settlements.
 func TestUpdateRefusedByOneStaleClaim(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c", "d")
 		open := make(chan struct{})
 		s.tap.before = func(call string) error {
@@ -38,14 +37,14 @@ func TestUpdateRefusedByOneStaleClaim(t *testing.T) {
 			close(hands[id])
 		}
 		synctest.Wait()
-		s.tap.made()
+		s.tap.takeCalls()
 		taken := s.take("c")
 		close(open)
 		synctest.Wait()
-		calls := slices.DeleteFunc(s.tap.made(), func(call string) bool { return call == "wait mail" })
+		calls := slices.DeleteFunc(s.tap.takeCalls(), func(call string) bool { return call == "wait mail" })
 		want(t, "store calls", calls, []string{"ack b, ack c, ack d, claim mail 4", "ack b, ack d, claim mail 4"})
 		want(t, "events", s.seen(), []string{"acked a", "lost c", "acked b", "acked d"})
-		want(t, "the lost answer", s.event(EventLost).Action, ActionAck)
+		want(t, "the lost result", s.event(EventLost).Action, ActionAck)
 		if err := s.store.Ack(t.Context(), taken); err != nil {
 			t.Error(err)
 		}
@@ -54,12 +53,11 @@ func TestUpdateRefusedByOneStaleClaim(t *testing.T) {
 	})
 }
 
-// T15's kind: each store call fails in turn, a few times, for a reason that passes.
-// Every message is settled in the end, once.
+// T15: every message is settled once despite transient errors in each kind of call.
 func TestTransientErrors(t *testing.T) {
 	for _, op := range []string{"claim", "ack", "retry", "release", "extend", "reap", "wait"} {
 		t.Run(op, func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				var fails int
 				s.tap.before = func(call string) (err error) {
 					s.locked(func() {
@@ -93,7 +91,7 @@ func TestTransientErrors(t *testing.T) {
 				s.pass(5 * time.Minute)
 				want(t, "faults", fails, 3)
 				if n := len(s.seen(EventStoreFailed)); n < 2 || n > 3 {
-					t.Errorf("%d failures told, want those faults that were not told by cutting a claim off", n)
+					t.Errorf("%d failures reported, want one per fault, except for cancelled claims", n)
 				}
 				w.wantStop()
 				s.wantCounters("claimed 8, completed 6, retried 1, released 1")
@@ -103,11 +101,11 @@ func TestTransientErrors(t *testing.T) {
 	}
 }
 
-// A store that fails for good ends the worker after a bounded number of calls.
+// The worker stops after a limited number of failed calls.
 func TestWorkerGivesUp(t *testing.T) {
 	for _, op := range []string{"claim", "ack", "extend", "wait"} {
 		t.Run(op, func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				s.tap.before = func(call string) error {
 					if strings.HasPrefix(call, op) {
 						return errDisk
@@ -140,7 +138,7 @@ func TestWorkerGivesUp(t *testing.T) {
 	}
 }
 
-// Some errors end the worker at once: no repetition can help.
+// Fatal errors stop the worker without a retry.
 func TestFatalErrors(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -155,7 +153,7 @@ func TestFatalErrors(t *testing.T) {
 		{"other", errDisk, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				s.tap.before = func(call string) error {
 					if strings.HasPrefix(call, "claim") {
 						return c.err
@@ -181,7 +179,7 @@ func TestFatalErrors(t *testing.T) {
 }
 
 func TestClosedStore(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, time.Minute) })
 		s.pass(time.Second)
@@ -191,16 +189,16 @@ func TestClosedStore(t *testing.T) {
 		if !errors.Is(err, queue.ErrClosed) || !errors.As(err, &left) {
 			t.Errorf("Run: %v, want ErrClosed and what is left", err)
 		}
-		if s.at() > 21*time.Second { // the renewal at 20 s meets it, or the reaping at 15 s
+		if s.at() > 21*time.Second { // noticed by the reap at 15 s or the renewal at 20 s
 			t.Errorf("it took %s", s.at())
 		}
 	})
 }
 
-// A settlement that is refused for an odd reason waits alone, and is let go of in the
-// end, in plain sight.
-func TestSettlementRefusedOddly(t *testing.T) {
-	inScene(t, func(s *scene) {
+// After an unexpected refusal, only that settlement is retried. It is finally
+// reported as lost.
+func TestUnexpectedRefusal(t *testing.T) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("odd", "b", "c")
 		s.tap.before = func(call string) error {
 			if i := strings.Index(call, "ack odd"); i >= 0 {
@@ -212,14 +210,14 @@ func TestSettlementRefusedOddly(t *testing.T) {
 		s.pass(10 * time.Second)
 		want(t, "events", s.seen(EventAcked, EventLost), []string{"acked b", "acked c", "lost odd"})
 		want(t, "why", s.event(EventLost).Err, errDisk)
-		want(t, "told before", len(s.seen(EventStoreFailed)), 3)
+		want(t, "reported before", len(s.seen(EventStoreFailed)), 3)
 		w.wantStop()
 	})
 }
 
 // Fail finds a name that is free.
 func TestFailNeverCollides(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return Fail(errFlaky) })
 		for range 2 {
 			s.enqueue("a")
@@ -235,9 +233,9 @@ func TestFailNeverCollides(t *testing.T) {
 	})
 }
 
-// Reapings that fail never end a worker by their number, only by a fatal error.
+// Failed reaps stop the worker only if the error is fatal.
 func TestReapingNeverGivesUp(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.tap.before = func(call string) error {
 			if strings.HasPrefix(call, "reap") {
 				return errDisk
@@ -256,7 +254,7 @@ func TestReapingNeverGivesUp(t *testing.T) {
 		}
 		w.wantStop()
 	})
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.tap.before = func(call string) error {
 			if strings.HasPrefix(call, "reap") {
 				return queue.ErrClosed

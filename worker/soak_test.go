@@ -11,11 +11,10 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// T13: eight slots of two workers, errors and panics, and somebody who polls the
-// status all the time.
+// T13: two workers with eight slots, errors, panics and constant status polling.
 func TestManyMessages(t *testing.T) {
 	const messages = 2000
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		q := queue.New[int](s.tap, "mail")
 		values := make([]int, messages)
 		for i := range values {
@@ -43,7 +42,7 @@ func TestManyMessages(t *testing.T) {
 			s.locked(func() { done[m.Value]++ })
 			return nil
 		}
-		var workers []*worked
+		var workers []*runningWorker
 		for range 2 {
 			workers = append(workers, s.run(func(ctx context.Context) error {
 				return Run(ctx, q, h, s.options(Options{Concurrency: 4, Retry: RetryPolicy{Base: time.Second, Max: 10 * time.Second}}))

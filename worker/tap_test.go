@@ -9,17 +9,16 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A tap stands between a worker and its store: it notes the calls and lets a test
-// put faults in their way.
+// A tap wraps a store to record calls and inject faults.
 type tap struct {
 	queue.Store
 
 	mu    sync.Mutex
 	calls []string
 
-	// before is asked before a call is made, with its text; an error is the answer.
+	// before receives the text of each call. If it returns an error, the call fails.
 	before func(call string) error
-	// after may put another answer in the place of an Update's.
+	// after may replace the result of an Update.
 	after func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error)
 }
 
@@ -34,20 +33,20 @@ func (c *tap) note(call string) error {
 	return before(call)
 }
 
-// heal ends the faults.
+// heal removes the faults.
 func (c *tap) heal() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.before = nil
 }
 
-// made gives the calls so far and forgets them.
-func (c *tap) made() []string {
+// takeCalls returns and clears the recorded calls.
+func (c *tap) takeCalls() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	made := c.calls
+	takeCalls := c.calls
 	c.calls = nil
-	return made
+	return takeCalls
 }
 
 func (c *tap) Update(ctx context.Context, changes ...queue.Change) ([]queue.Outcome, error) {

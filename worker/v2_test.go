@@ -14,8 +14,7 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// On the store on disk too, the ack of a message and the claim of the next one are one
-// commit.
+// With the file engine, an ack and the next claim share one commit.
 func TestOneCommitForEachMessageOnDisk(t *testing.T) {
 	store, err := holdfast.Create(t.Context(), filepath.Join(t.TempDir(), "store"), nil)
 	if err != nil {
@@ -62,8 +61,8 @@ func TestOneCommitForEachMessageOnDisk(t *testing.T) {
 	}
 }
 
-// With a producer that keeps ahead, a message costs two commits: its enqueue, and the ack
-// that claims the next one.
+// If the producer stays ahead, each message costs two commits: its enqueue and
+// its ack.
 func TestTwoCommitsForEachMessageOnDisk(t *testing.T) {
 	store, err := holdfast.Create(t.Context(), filepath.Join(t.TempDir(), "store"), nil)
 	if err != nil {
@@ -112,7 +111,7 @@ func TestTwoCommitsForEachMessageOnDisk(t *testing.T) {
 	}
 }
 
-// A store that is closed under the worker ends it.
+// Closing the store stops the worker.
 func TestStoreOnDiskClosed(t *testing.T) {
 	store, err := holdfast.Create(t.Context(), filepath.Join(t.TempDir(), "store"), nil)
 	if err != nil {

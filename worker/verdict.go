@@ -10,66 +10,64 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// An Action is what becomes of a message after its handler ended.
+// An Action is the way in which the worker settles a message.
 type Action string
 
 const (
-	ActionAck     Action = "ack"     // done for good
-	ActionDiscard Action = "discard" // acked without having been done
-	ActionRetry   Action = "retry"   // returned, one failure more
-	ActionFail    Action = "fail"    // to the failed messages
-	ActionSnooze  Action = "snooze"  // returned with a delay, excused
-	ActionRelease Action = "release" // returned at once, excused: the worker ends
+	ActionAck     Action = "ack"     // processed successfully
+	ActionDiscard Action = "discard" // acked without being processed
+	ActionRetry   Action = "retry"   // returned, counting a failure
+	ActionFail    Action = "fail"    // kept as a failed message
+	ActionSnooze  Action = "snooze"  // returned with a delay, not counting a failure
+	ActionRelease Action = "release" // returned during shutdown, not counting a failure
 )
 
-// A verdict is what the worker makes of a handler's answer.
+// A verdict describes how to settle a message.
 type verdict struct {
 	action      Action
-	least, most time.Duration  // the delay is drawn from these, both included
-	maxFailures uint64         // the cap of a retry
-	cause       string         // what is kept as the last error
+	least, most time.Duration  // inclusive range of the delay
+	maxFailures uint64         // for RetryOptions
+	cause       string         // stored as the last error
 	err         error          // what the handler returned, or the *PanicError
-	panicked    bool           // it did not return
-	with        []queue.Change // made in one commit with an ack
+	panicked    bool           // or called Goexit
+	followUps   []queue.Change // committed with the ack
 }
 
-// judge makes the verdict on what a handler returned under ctx. failures are those
-// before this attempt. It calls methods of the error, which are foreign code and may
-// panic.
+// judge converts a handler's result to a verdict. failures excludes this
+// attempt. judge calls methods of err, which may panic.
 func judge(ctx context.Context, err error, followUps []queue.Change, p RetryPolicy, failures uint64) verdict {
 	if err == nil {
 		err = checkFollowUps(followUps)
 	}
 	if err == nil {
-		return verdict{action: ActionAck, with: followUps}
+		return verdict{action: ActionAck, followUps: followUps}
 	}
 	text := err.Error()
 	if errors.Is(err, context.DeadlineExceeded) && errors.Is(context.Cause(ctx), ErrTimeout) {
 		text = ErrTimeout.Error() + ": " + text
 	}
 	v := failed(err, text, p, failures)
-	// Also inside of a Fail or RetryAfter: the worker made this error, not the message.
+	// Shutdown is not the message's fault, even if wrapped in Fail or RetryAfter.
 	if endedByDrain(ctx, err) {
 		v.action, v.most = ActionRelease, 0
 		return v
 	}
-	if a := answerIn(err); a != nil {
+	if a := directiveIn(err); a != nil {
 		v = a.verdict(v)
 	}
 	return v.capped(failures)
 }
 
-// judgePanic makes the verdict on a handler that did not return: one failure, even
-// where the value of the panic is an error that means something else when returned.
+// judgePanic counts a panic as one failure, even if its value is a directive.
 func judgePanic(err *PanicError, p RetryPolicy, failures uint64) verdict {
 	v := failed(err, err.Error(), p, failures).capped(failures)
 	v.panicked = true
 	return v
 }
 
-// failed is the verdict on a failure of no special kind.
+// failed returns the verdict for an ordinary error.
 func failed(err error, text string, p RetryPolicy, failures uint64) verdict {
-	if text == "" { // which would leave the last error as it was
+	if text == "" { // an empty cause would keep the previous last error
 		text = fmt.Sprintf("an error of type %T without a text", err)
 	}
 	return verdict{
@@ -78,7 +76,7 @@ func failed(err error, text string, p RetryPolicy, failures uint64) verdict {
 	}
 }
 
-// capped says what the store will make of a retry, which counts as this does.
+// capped turns a retry into ActionFail if the store will fail the message.
 func (v verdict) capped(failures uint64) verdict {
 	if v.action == ActionRetry && failures+1 >= v.maxFailures {
 		v.action = ActionFail
@@ -90,7 +88,7 @@ func endedByDrain(ctx context.Context, err error) bool {
 	return errors.Is(context.Cause(ctx), ErrDraining) && (errors.Is(err, ctx.Err()) || errors.Is(err, ErrDraining))
 }
 
-// change gives the settlement that carries the verdict out.
+// change returns the store change for the verdict.
 func (v verdict) change(r queue.Receipt, delay time.Duration) queue.Change {
 	switch v.action {
 	case ActionAck, ActionDiscard:
@@ -101,7 +99,7 @@ func (v verdict) change(r queue.Receipt, delay time.Duration) queue.Change {
 	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: delay, MaxFailures: v.maxFailures, Cause: v.cause}}
 }
 
-// line gives the cause for the log, where EventPanicked has told the stack already.
+// line returns the cause without the stack, which EventPanicked has logged.
 func (v verdict) line() string {
 	if !v.panicked {
 		return v.cause
@@ -110,7 +108,7 @@ func (v verdict) line() string {
 	return first
 }
 
-// delay draws the delay of the verdict.
+// delay picks a random delay in the verdict's range.
 func (v verdict) delay(s seams) time.Duration {
 	if v.least == v.most {
 		return v.least

@@ -14,14 +14,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// mute is an error without a text; broke is one whose text cannot be had.
+// emptyError has no text, and panickingError panics when asked for it.
 type (
-	mute  struct{}
-	broke struct{ why *string }
+	emptyError     struct{}
+	panickingError struct{ why *string }
 )
 
-func (mute) Error() string    { return "" }
-func (b broke) Error() string { return *b.why }
+func (emptyError) Error() string       { return "" }
+func (b panickingError) Error() string { return *b.why }
 
 // followUp enqueues a message into "next".
 func followUp(id string) queue.Change {
@@ -30,15 +30,15 @@ func followUp(id string) queue.Change {
 
 var errFlaky = errors.New("no answer from the server")
 
-// answers has each kind of answer, what Try says of it, and what the loop makes of it.
-// Base is 2 s and MaxFailures 20.
-var answers = []struct {
+// handlerResults lists handler results and their verdicts, for a Base of 2 s
+// and a MaxFailures of 20.
+var handlerResults = []struct {
 	name   string
 	h      func() error
-	before uint64 // failures before
-	want   Result // Err aside
+	before uint64 // earlier failures
+	want   Result // except Err
 	event  EventKind
-	cause  string // a part of it; empty: want.Cause is all of it
+	cause  string // expected substring; empty: compare with want.Cause
 }{
 	{name: "nil", h: func() error { return nil }, want: Result{Action: ActionAck}, event: EventAcked},
 	{name: "any error", h: func() error { return errFlaky },
@@ -47,8 +47,8 @@ var answers = []struct {
 		want: Result{Action: ActionRetry, DelayMax: 8 * time.Second, Cause: "no answer from the server"}, event: EventRetried},
 	{name: "the last failure", h: func() error { return errFlaky }, before: 19,
 		want: Result{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
-	{name: "an error without a text", h: func() error { return mute{} },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "an error of type worker.mute without a text"}, event: EventRetried},
+	{name: "an error without a text", h: func() error { return emptyError{} },
+		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "an error of type worker.emptyError without a text"}, event: EventRetried},
 	{name: "a long error", h: func() error { return errors.New(strings.Repeat("ä", 600)) },
 		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: strings.Repeat("ä", 512)}, event: EventRetried},
 	{name: "RetryAfter", h: func() error { return RetryAfter(90*time.Second, errFlaky) },
@@ -69,7 +69,7 @@ var answers = []struct {
 		want: Result{Action: ActionFail, Cause: "no reason given"}, event: EventFailed},
 	{name: "Discard", h: func() error { return Discard("too old") },
 		want: Result{Action: ActionDiscard, Cause: "discarded: too old"}, event: EventDiscarded},
-	{name: "a wrapped answer", h: func() error { return fmt.Errorf("send: %w", Fail(errFlaky)) },
+	{name: "a wrapped directive", h: func() error { return fmt.Errorf("send: %w", Fail(errFlaky)) },
 		want: Result{Action: ActionFail, Cause: "send: no answer from the server"}, event: EventFailed},
 	{name: "Snooze joined with an error", h: func() error { return errors.Join(errFlaky, Snooze(time.Minute)) },
 		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second}, event: EventRetried, cause: "no answer"},
@@ -79,7 +79,7 @@ var answers = []struct {
 		want: Result{Action: ActionDiscard}, event: EventDiscarded, cause: "old"},
 	{name: "Fail joined with others", h: func() error { return fmt.Errorf("%w, %w, %w", Discard("old"), errFlaky, Fail(nil)) },
 		want: Result{Action: ActionFail}, event: EventFailed, cause: "no answer"},
-	{name: "an answer in an answer", h: func() error { return RetryAfter(time.Second, Fail(errFlaky)) },
+	{name: "nested directives", h: func() error { return RetryAfter(time.Second, Fail(errFlaky)) },
 		want: Result{Action: ActionRetry, DelayMin: time.Second, DelayMax: time.Second, Cause: "no answer from the server"}, event: EventRetried},
 	{name: "its context's error without being cancelled", h: func() error { return context.Canceled },
 		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "context canceled"}, event: EventRetried},
@@ -89,19 +89,19 @@ var answers = []struct {
 		want: Result{Action: ActionFail, Panicked: true}, event: EventFailed, cause: "the handler panicked: out of luck\n"},
 	{name: "panic with nil", h: func() error { panic(nil) },
 		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: panic called with nil argument"},
-	{name: "panic with an answer", h: func() error { panic(Discard("no")) },
+	{name: "panic with a directive", h: func() error { panic(Discard("no")) },
 		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: discarded: no"},
 	{name: "panic with a long text", h: func() error { panic(strings.Repeat("ä", 5000)) },
 		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "verdict_test.go:"},
 	{name: "Goexit", h: func() error { runtime.Goexit(); return nil },
 		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler called runtime.Goexit\nexample.com/holdfast/worker."},
-	{name: "an error that panics when it is read", h: func() error { return broke{} },
+	{name: "an error that panics when it is read", h: func() error { return panickingError{} },
 		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "nil pointer dereference"},
 }
 
-// What Try says is what the loop does, answer by answer.
-func TestAnswers(t *testing.T) {
-	for _, c := range answers {
+// Try and the real loop agree on every result.
+func TestHandlerResults(t *testing.T) {
+	for _, c := range handlerResults {
 		t.Run(c.name, func(t *testing.T) {
 			got := Try(t.Context(), func(context.Context, *queue.Received[string]) error { return c.h() }, "a",
 				TryOptions{Delivery: queue.Delivery{Failures: c.before}})
@@ -121,14 +121,13 @@ func TestAnswers(t *testing.T) {
 			got.Err = nil
 			want(t, "Try", got, c.want)
 
-			inScene(t, func(s *scene) { loopEquals(s, c.h, c.before, c.event, tried) })
+			withFixture(t, func(s *fixture) { loopEquals(s, c.h, c.before, c.event, tried) })
 		})
 	}
 }
 
-// loopEquals has a worker meet the answer on a message that failed that often before,
-// and compares what it does with what Try said.
-func loopEquals(s *scene, h func() error, before uint64, kind EventKind, tried Result) {
+// loopEquals runs a handler in a real worker and compares the outcome with Try's.
+func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried Result) {
 	t := s.t
 	s.enqueue("a")
 	q := queue.New[string](s.store, "mail")
@@ -154,16 +153,16 @@ func loopEquals(s *scene, h func() error, before uint64, kind EventKind, tried R
 		t.Errorf("%d calls at once, want one", calls)
 	}
 	w.wantStop()
-	want(t, "follow-up enqueued", len(s.withPending()) > 0, kind == EventAcked)
+	want(t, "follow-up enqueued", len(s.pendingFollowUps()) > 0, kind == EventAcked)
 	e := s.events[1]
 	if tried.Panicked {
 		want(t, "event before", e.Kind, EventPanicked)
 		e = s.events[2]
 	}
 	want(t, "event", e.Kind, kind)
-	want(t, "action told", e.Action, tried.Action)
+	want(t, "action reported", e.Action, tried.Action)
 	if kind == EventRetried || kind == EventSnoozed {
-		want(t, "delay", e.Delay, tried.DelayMax) // the scene draws the longest
+		want(t, "delay", e.Delay, tried.DelayMax) // the fixture picks the maximum
 	}
 	text := ""
 	switch kind {
@@ -182,7 +181,7 @@ func loopEquals(s *scene, h func() error, before uint64, kind EventKind, tried R
 	default:
 		return
 	}
-	// The stacks differ in the call that led here, not in what they begin with.
+	// The stacks differ only in their outer frames.
 	if tried.Panicked {
 		text, _, _ = strings.Cut(text, "\n")
 		tried.Cause, _, _ = strings.Cut(tried.Cause, "\n")
@@ -206,9 +205,8 @@ func TestTryPassesTheValueThroughItsPayload(t *testing.T) {
 	want(t, "value", got, value{1, ""})
 }
 
-// A handler that is tried with nothing but a value sees a whole delivery: that of a
-// first attempt, or of the one after the failures and lapses that it is given.
-func TestTryMakesUpADelivery(t *testing.T) {
+// Try fills in a delivery that is consistent with the given failures and expiries.
+func TestTryDeliveryDefaults(t *testing.T) {
 	before := time.Now()
 	for _, c := range []struct {
 		name           string
@@ -217,7 +215,7 @@ func TestTryMakesUpADelivery(t *testing.T) {
 		attempt, fence uint64
 	}{
 		{"nothing given", queue.Delivery{}, "try:try:try:try:1", 1, 1},
-		{"after failures and lapses", queue.Delivery{Failures: 2, Expiries: 1}, "try:try:try:try:4", 4, 4},
+		{"after failures and expiries", queue.Delivery{Failures: 2, Expiries: 1}, "try:try:try:try:4", 4, 4},
 		{"a part given", queue.Delivery{Fence: 9, Receipt: queue.Receipt{Queue: "mail", ID: "a", Attempt: 3}}, "try:mail:a:try:3", 3, 9},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -6,47 +6,45 @@ import (
 	"time"
 )
 
-// The worker rests for vainPause before it waits again once the store said this many
-// times in a row that something is due and no claim found it: others were faster, or
-// the store errs. It keeps either from becoming a spin.
+// WaitDue can return although the next claim finds nothing, for example if
+// another worker was faster. To avoid spinning, the worker pauses after several
+// such wake-ups in a row.
 const (
-	maxVain   = 3
-	vainPause = 50 * time.Millisecond
+	maxEmptyWakeups  = 3
+	emptyWakeupPause = 50 * time.Millisecond
 )
 
-// A watch is a call of WaitDue under way. It goes on while handlers run and answers
-// are settled: what it waits for does not change by that.
+// A watch is a WaitDue call in progress. It runs alongside other store calls.
 type watch struct {
 	names  []string
 	cancel context.CancelFunc
-	ended  bool // by us
+	ended  bool // cancelled by the worker
 }
 
-// watch sees to it that the store tells when something becomes due in the sources
-// that had nothing. It is the only way in which the worker learns of new messages.
+// watch keeps a WaitDue call running for the empty queues.
 func (w *worker) watch() {
-	var dry []string
+	var empty []string
 	if w.phase == running {
 		for _, s := range w.sources {
-			if s.dry {
-				dry = append(dry, s.name)
+			if s.empty {
+				empty = append(empty, s.name)
 			}
 		}
 	}
 	if w.watching != nil {
-		for _, name := range dry {
+		for _, name := range empty {
 			if !slices.Contains(w.watching.names, name) {
-				w.unwatch() // and begin anew when it has returned
+				w.unwatch() // restarted when the call has returned
 			}
 		}
 		return
 	}
-	if len(dry) == 0 || !w.due(w.waiting.after) {
+	if len(empty) == 0 || !w.due(w.waiting.after) {
 		return
 	}
-	ctx, cancel := context.WithCancel(w.soft)
-	w.watching = &watch{names: dry, cancel: cancel}
-	go func() { w.woken <- w.store.WaitDue(ctx, dry...) }()
+	ctx, cancel := context.WithCancel(w.claimCtx)
+	w.watching = &watch{names: empty, cancel: cancel}
+	go func() { w.woken <- w.store.WaitDue(ctx, empty...) }()
 }
 
 func (w *worker) unwatch() {
@@ -56,7 +54,7 @@ func (w *worker) unwatch() {
 	}
 }
 
-// awake takes what WaitDue returned.
+// awake handles the result of WaitDue.
 func (w *worker) awake(err error) {
 	ended := w.watching
 	w.watching = nil
@@ -66,13 +64,13 @@ func (w *worker) awake(err error) {
 		w.waiting.reset()
 		for _, s := range w.sources {
 			if slices.Contains(ended.names, s.name) {
-				s.dry = false
+				s.empty = false
 			}
 		}
-		if w.vain++; w.vain > maxVain {
-			w.waiting.after = w.now.Add(vainPause)
+		if w.emptyWakeups++; w.emptyWakeups > maxEmptyWakeups {
+			w.waiting.after = w.now.Add(emptyWakeupPause)
 		}
-	case ended.ended || cutOff(w.soft, err):
+	case ended.ended || cancelledBy(w.claimCtx, err):
 	default:
 		w.failed("wait", &w.waiting, err)
 	}

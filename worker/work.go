@@ -6,25 +6,23 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A share is how many messages are to be claimed from a source.
+// A share is the number of messages to claim from a source.
 type share struct {
 	source *source
 	n      int
 }
 
-// work settles all answers that are ready and claims for the slots that are free
-// then, in one commit: with one slot that is one commit for each message.
+// work settles the finished jobs and refills the free slots in one commit.
 //
-// Where claims fail they are made apart from settlements, and apart from each other,
-// until they succeed: what cannot be claimed must not keep what is done from being
-// settled.
+// A queue whose claims are failing gets separate commits until it recovers, so
+// that it cannot block settlements or other queues.
 func (w *worker) work() bool {
 	ready := fitting(w.ready())
-	if len(ready) > 0 && w.company() {
+	if len(ready) > 0 && w.delayBatch() {
 		return false
 	}
 	open, failing := w.open(ready)
-	free := w.o.Concurrency - len(w.held)
+	free := w.o.Concurrency - len(w.jobs)
 	if len(failing) > 0 && free > 0 && (w.passed || len(ready) == 0 && len(open) == 0) {
 		ready, open, w.passed = nil, failing[:1], false
 	} else {
@@ -35,10 +33,10 @@ func (w *worker) work() bool {
 		return false
 	}
 	b := w.batch(ready, shares)
-	// A claim must not enter a commit once the drain has begun; a settlement must.
-	op, ctx := "settle", w.hard
+	// The drain cancels claims but not settlements.
+	op, ctx := "settle", w.settleCtx
 	if len(shares) > 0 {
-		ctx = w.soft
+		ctx = w.claimCtx
 		if len(ready) == 0 {
 			op = "claim"
 		}
@@ -46,25 +44,25 @@ func (w *worker) work() bool {
 	began := w.mark()
 	w.commit(ctx, op, b.changes, func(outcomes []queue.Outcome, err error) {
 		if err != nil {
-			w.unmade(b, err)
+			w.batchFailed(b, err)
 			return
 		}
-		w.made(b, outcomes, began)
+		w.batchCommitted(b, outcomes, began)
 	})
 	return true
 }
 
-// open gives the sources that may have something to claim, those apart whose last
+// open returns the sources that may have messages, split by whether their last
 // claim failed.
-func (w *worker) open(ready []*held) (open, failing []*source) {
+func (w *worker) open(ready []*job) (open, failing []*source) {
 	if w.phase != running {
 		return nil, nil
 	}
 	for _, s := range w.sources {
-		// What is settled here may have held back another message of its key or ID:
-		// asking in the same commit costs nothing.
+		// A settlement may unblock a message with the same key or ID, and a
+		// claim in the same commit is free.
 		switch {
-		case s.dry && !settles(ready, s) || !w.due(s.claims.after):
+		case s.empty && !settles(ready, s) || !w.due(s.claims.after):
 		case s.claims.failures > 0:
 			failing = append(failing, s)
 		default:
@@ -74,7 +72,7 @@ func (w *worker) open(ready []*held) (open, failing []*source) {
 	return open, failing
 }
 
-// shares says how many messages to claim from where.
+// shares divides the free slots among the sources.
 func (w *worker) shares(open []*source, free int) []share {
 	switch {
 	case free <= 0 || len(open) == 0:
@@ -82,18 +80,18 @@ func (w *worker) shares(open []*source, free int) []share {
 	case !w.o.Weighted || len(open) == 1:
 		return []share{{open[0], free}}
 	}
-	return w.drawn(free, open)
+	return w.weightedShares(free, open)
 }
 
-// drawn gives each free slot to a source by weight.
-func (w *worker) drawn(free int, open []*source) []share {
+// weightedShares assigns each free slot to a random source, by weight.
+func (w *worker) weightedShares(free int, open []*source) []share {
 	total := 0
 	for _, s := range open {
 		total += s.o.Weight
 	}
 	n := make([]int, len(open))
 	for range free {
-		// draw gives durations; here they are mere numbers.
+		// The duration serves as a plain integer here.
 		at := int(w.o.seams.draw(time.Duration(total - 1)))
 		for i, s := range open {
 			if at -= s.o.Weight; at < 0 {
@@ -111,7 +109,7 @@ func (w *worker) drawn(free int, open []*source) []share {
 	return shares
 }
 
-func settles(ready []*held, s *source) bool {
+func settles(ready []*job, s *source) bool {
 	for _, m := range ready {
 		if m.source == s {
 			return true
@@ -120,21 +118,21 @@ func settles(ready []*held, s *source) bool {
 	return false
 }
 
-// claimed takes what a claim brought.
+// claimed starts handlers for the result of a claim.
 func (w *worker) claimed(s share, c queue.Claimed, began mark) {
 	found := len(c.Deliveries) + len(c.Damaged)
 	s.source.claims.reset()
-	s.source.dry = found < s.n
+	s.source.empty = found < s.n
 	if found > 0 {
-		w.vain = 0
+		w.emptyWakeups = 0
 	}
 	for _, d := range c.Damaged {
 		w.damaged(d)
 	}
 	for _, d := range c.Deliveries {
-		m := &held{source: s.source, d: d, leased: w.leasedSince(began)}
-		w.held = append(w.held, m)
-		w.tell(about(EventClaimed, m), "")
+		m := &job{source: s.source, d: d, leased: w.leasedSince(began)}
+		w.jobs = append(w.jobs, m)
+		w.emit(eventFor(EventClaimed, m), "")
 		if w.phase == running {
 			w.start(m)
 		} else {

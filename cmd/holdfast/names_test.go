@@ -16,7 +16,7 @@ func TestT24RefusedNamesNameTheRule(t *testing.T) {
 		{"chat", "x.", "may not end with a dot"},
 		{"chat", ".x", "may not begin with a dot"},
 		{"chat", "..", "may not begin with a dot"},
-		{"chat", "a/b", "only A-Z a-z 0-9 . _ - may stand in it"},
+		{"chat", "a/b", "only A-Z a-z 0-9 . _ - are allowed"},
 		{"chat", "é", "only A-Z a-z 0-9"},
 		{"chat", "e\u0301", "only A-Z a-z 0-9"},
 		{"chat", strings.Repeat("x", 129), "at most 128"},

@@ -7,15 +7,16 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Apply makes a step and gives what it must answer. What is the store's to choose (a
-// generation, a revision) is taken from got; nil: nobody was told what came of it. It
-// reports whether got is a right answer. Only if it is, the model may be used on.
+// Apply runs a step on the model, returns the expected result and reports
+// whether got matches it. Generations and revisions are taken from got, which
+// is nil if the result is unknown. After a mismatch the model must be
+// discarded.
 func (m *Model) Apply(st Step, got *Answer) (want Answer, ok bool) {
 	if got == nil {
 		return m.apply(st, &Answer{}), true
 	}
 	want = m.apply(st, got)
-	return want, reflect.DeepEqual(m.blur(want), m.blur(*got))
+	return want, reflect.DeepEqual(m.normalize(want), m.normalize(*got))
 }
 
 func (m *Model) apply(st Step, got *Answer) Answer {
@@ -31,17 +32,17 @@ func (m *Model) apply(st Step, got *Answer) Answer {
 	case Reap:
 		return m.reap(st, got)
 	case Reprocess, Purge:
-		return m.unbury(st)
+		return m.removeFailed(st)
 	case Clear:
 		return m.clear(st)
 	case DeleteQueue:
 		return m.deleteQueue(st.Queue)
 	case Pause:
-		m.line(st.Queue).paused = true
+		m.queue(st.Queue).paused = true
 	case Resume:
-		m.line(st.Queue).paused = false
+		m.queue(st.Queue).paused = false
 	case Namespace:
-		m.line(st.Queue).space = st.Space
+		m.queue(st.Queue).namespace = st.Space
 	case Update:
 		return m.update(st, got)
 	case Advance:
@@ -49,16 +50,16 @@ func (m *Model) apply(st Step, got *Answer) Answer {
 	case Die:
 		m.dead = append(m.dead, st.Holder)
 	default:
-		return m.look(st, got)
+		return m.read(st, got)
 	}
 	return Answer{}
 }
 
 func refused(err error) Answer { return Answer{Refused: err.Error()} }
 
-// blur takes out of an answer what cannot be known here.
-func (m *Model) blur(a Answer) Answer {
-	at := func(times ...*int64) { // there is one, or none
+// normalize clears the fields that the model cannot predict.
+func (m *Model) normalize(a Answer) Answer {
+	at := func(times ...*int64) { // keep only whether the time is set
 		for _, t := range times {
 			if m.Timeless {
 				*t = min(*t, 1)
@@ -84,9 +85,9 @@ func (m *Model) blur(a Answer) Answer {
 		at(&d.Deadline)
 		stamp(&d.EnqueuedAt)
 	}
-	a.Seen = slices.Clone(a.Seen)
-	for i := range a.Seen {
-		x := &a.Seen[i]
+	a.Entries = slices.Clone(a.Entries)
+	for i := range a.Entries {
+		x := &a.Entries[i]
 		number(&x.Fence)
 		at(&x.NotBefore, &x.Deadline)
 		stamp(&x.EnqueuedAt)
@@ -94,26 +95,25 @@ func (m *Model) blur(a Answer) Answer {
 	}
 	a.Outcomes = slices.Clone(a.Outcomes)
 	for i := range a.Outcomes {
-		a.Outcomes[i] = m.blur(a.Outcomes[i])
+		a.Outcomes[i] = m.normalize(a.Outcomes[i])
 	}
 	return a
 }
 
-// reach notes a revision that an answer names: it may not be older than one that an
-// answer before it named.
-func (m *Model) reach(revision uint64) uint64 {
+// observeRevision returns the highest revision seen. A result with a lower one
+// will not match.
+func (m *Model) observeRevision(revision uint64) uint64 {
 	m.revision = max(m.revision, revision)
 	return m.revision
 }
 
-// enqueue accepts all the messages or none. The refusal names every one that was
-// refused.
+// enqueue adds all the messages, or none and lists the duplicates.
 func (m *Model) enqueue(st Step, got *Answer) Answer {
 	before := m.Clone()
 	var want Answer
 	var at []int
 	for i, id := range st.IDs {
-		x := message{id: id, notBefore: max(st.NotBefore, m.later(st.Delay)), enqueuedAt: m.Now, how: pending}
+		x := message{id: id, notBefore: max(st.NotBefore, m.later(st.Delay)), enqueuedAt: m.Now, phase: pending}
 		if i < len(st.Keys) {
 			x.key = st.Keys[i]
 		}
@@ -121,7 +121,7 @@ func (m *Model) enqueue(st Step, got *Answer) Answer {
 		if i < len(got.Gens) {
 			gen = got.Gens[i]
 		}
-		as, kept := m.arrive(st.Queue, x, st.IfExists, gen)
+		as, kept := m.enqueueOne(st.Queue, x, st.IfExists, gen)
 		if as == nil {
 			at = append(at, i)
 			continue
@@ -137,15 +137,14 @@ func (m *Model) enqueue(st Step, got *Answer) Answer {
 		return want
 	}
 	if slices.Contains(want.Kept, false) {
-		want.Revision = m.reach(got.Revision)
+		want.Revision = m.observeRevision(got.Revision)
 	}
 	return want
 }
 
-// arrive accepts one message and gives the generation that is live by that; nil: it is
-// refused.
-func (m *Model) arrive(name string, x message, exists queue.IfExists, gen string) (as *message, kept bool) {
-	q := m.line(name)
+// enqueueOne returns the new or kept generation, or nil for a duplicate.
+func (m *Model) enqueueOne(name string, x message, exists queue.IfExists, gen string) (as *message, kept bool) {
+	q := m.queue(name)
 	newest := q.find(x.id, true)
 	if newest == nil {
 		newest = q.find(x.id, false)
@@ -157,7 +156,7 @@ func (m *Model) arrive(name string, x message, exists queue.IfExists, gen string
 	case exists == queue.Keep:
 		m.learn(newest, x.id, gen)
 		return newest, true
-	case newest.how == pending: // Replace
+	case newest.phase == pending: // Replace
 		q.remove(newest)
 		q.counters.Superseded++
 	}
@@ -169,20 +168,20 @@ func (m *Model) arrive(name string, x message, exists queue.IfExists, gen string
 	return &x, false
 }
 
-// update makes the changes in order, all or none.
+// update applies all the changes in order, or none.
 func (m *Model) update(st Step, got *Answer) Answer {
 	before := m.Clone()
 	var want Answer
 	for i, c := range st.Changes {
-		var its Answer
+		var result Answer
 		if i < len(got.Outcomes) {
-			its = got.Outcomes[i]
+			result = got.Outcomes[i]
 		}
 		var out Answer
 		if c.Op == Cursor {
-			m.line(c.Queue).cursor = c.Cursor
+			m.queue(c.Queue).cursor = c.Cursor
 		} else {
-			out = m.apply(c, &its)
+			out = m.apply(c, &result)
 		}
 		if out.Refused != "" {
 			*m = *before

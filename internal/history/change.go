@@ -7,7 +7,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// single makes a call that can be a change too.
+// single calls the method for a step and returns the result as an Outcome.
 func single(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (out queue.Outcome, err error) {
 	switch st.Op {
 	case Claim:
@@ -85,7 +85,7 @@ func change(st Step) (queue.Change, error) {
 	return nil, fmt.Errorf("no change %q", st.Op)
 }
 
-// outcome gives what one change came to.
+// outcome converts the result of one change.
 func outcome(st Step, out queue.Outcome) (a Answer, err error) {
 	if len(out.Claimed.Damaged) > 0 {
 		return a, out.Claimed.Damaged[0]

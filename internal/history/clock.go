@@ -5,26 +5,26 @@ import (
 	"time"
 )
 
-// A Clock stands where it was moved.
+// A Clock is a fake clock that moves only by Advance.
 type Clock struct {
 	mu  sync.Mutex
 	now time.Time
 }
 
-// Begin is where a Clock and a Model that follow one another begin.
+// Begin is the initial time of a Clock.
 const Begin int64 = 1_764_500_000_000 // Unix milliseconds
 
-// NewClock gives one that stands at Begin.
+// NewClock returns a clock set to Begin.
 func NewClock() *Clock { return &Clock{now: time.UnixMilli(Begin)} }
 
-// Now reads it.
+// Now returns the clock's time.
 func (c *Clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.now
 }
 
-// Advance moves it forward.
+// Advance moves the clock forward by d.
 func (c *Clock) Advance(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

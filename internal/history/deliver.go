@@ -7,8 +7,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// states says where each message of a queue stands.
-func (m *Model) states(q *line) []queue.State {
+// states returns the state of each live message.
+func (m *Model) states(q *queueState) []queue.State {
 	out := make([]queue.State, len(q.live))
 	for i := range q.live {
 		out[i] = m.state(q, i)
@@ -16,10 +16,10 @@ func (m *Model) states(q *line) []queue.State {
 	return out
 }
 
-func (m *Model) state(q *line, i int) queue.State {
+func (m *Model) state(q *queueState, i int) queue.State {
 	x := q.live[i]
 	switch {
-	case x.how == leased:
+	case x.phase == leased:
 		return queue.Processing
 	case q.behind(x):
 		return queue.Blocked
@@ -29,7 +29,7 @@ func (m *Model) state(q *line, i int) queue.State {
 		return queue.Ready
 	}
 	for j, y := range q.live {
-		if y.key == x.key && (y.how == leased || j < i && m.inLane(q, y)) {
+		if y.key == x.key && (y.phase == leased || j < i && m.blocksKey(q, y)) {
 			return queue.Blocked
 		}
 	}
@@ -37,23 +37,22 @@ func (m *Model) state(q *line, i int) queue.State {
 }
 
 // behind reports whether an older generation of the ID of x is in flight.
-func (q *line) behind(x message) bool { return x.how == pending && q.find(x.id, false) != nil }
+func (q *queueState) behind(x message) bool { return x.phase == pending && q.find(x.id, false) != nil }
 
-// inLane reports whether y, which is not leased, holds the later ones of its key: it
-// came back, or it is due for the first time.
-func (m *Model) inLane(q *line, y message) bool {
-	return y.how != pending || m.due(y) && !q.behind(y)
+// blocksKey reports whether the unleased message y blocks later ones of its key.
+func (m *Model) blocksKey(q *queueState, y message) bool {
+	return y.phase != pending || m.due(y) && !q.behind(y)
 }
 
 func (m *Model) due(x message) bool { return x.notBefore == 0 || m.past(x.notBefore) }
 
-// ready gives the sequences of the messages that a claim may take, in its order.
-func (m *Model) ready(q *line, fair bool) []int {
+// ready returns the sequence numbers of the claimable messages in claim order.
+func (m *Model) ready(q *queueState, fair bool) []int {
 	if q.paused {
 		return nil
 	}
 	byKey := map[string][]int{}
-	var keys []string // in their order, and then those without
+	var keys []string // sorted, with the empty key last
 	var order []int
 	for i, state := range m.states(q) {
 		if state == queue.Ready {
@@ -85,7 +84,7 @@ func (m *Model) ready(q *line, fair bool) []int {
 }
 
 func (m *Model) claim(st Step, got *Answer) (want Answer) {
-	q := m.line(st.Queue)
+	q := m.queue(st.Queue)
 	for i, seq := range m.ready(q, st.Fair) {
 		if i == max(1, st.N) {
 			break
@@ -100,7 +99,7 @@ func (m *Model) claim(st Step, got *Answer) (want Answer) {
 }
 
 func (m *Model) load(st Step, got *Answer) (want Answer) {
-	q := m.line(st.Queue)
+	q := m.queue(st.Queue)
 	x := q.find(st.IDs[0], false)
 	if x == nil {
 		x = q.find(st.IDs[0], true)
@@ -108,7 +107,7 @@ func (m *Model) load(st Step, got *Answer) (want Answer) {
 	if x == nil {
 		return refused(queue.ErrNotFound)
 	}
-	if _, over := m.over(x); x.how == leased && !over && (x.deadline != 0 || x.holder != "") {
+	if _, ended := m.leaseEnded(x); x.phase == leased && !ended && (x.deadline != 0 || x.holder != "") {
 		return refused(queue.ErrLeased)
 	}
 	if q.keyLeased(x) {
@@ -119,20 +118,20 @@ func (m *Model) load(st Step, got *Answer) (want Answer) {
 }
 
 // keyLeased reports whether another message of the key of x is leased.
-func (q *line) keyLeased(x *message) bool {
+func (q *queueState) keyLeased(x *message) bool {
 	return slices.ContainsFunc(q.live, func(y message) bool {
-		return y.seq != x.seq && y.key == x.key && y.key != "" && y.how == leased
+		return y.seq != x.seq && y.key == x.key && y.key != "" && y.phase == leased
 	})
 }
 
-// take leases x. It is delivery i of the answer.
-func (m *Model) take(q *line, x *message, st Step, got *Answer, i int) Delivered {
-	if x.how == leased { // taken over
-		x.lapses++
+// take leases x as delivery i of the result.
+func (m *Model) take(q *queueState, x *message, st Step, got *Answer, i int) Delivered {
+	if x.phase == leased { // taken over
+		x.expiries++
 		q.counters.Reaped++
 	}
-	failures := x.attempts - x.excused - x.lapses
-	x.how = leased
+	failures := x.attempts - x.uncounted - x.expiries
+	x.phase = leased
 	x.attempts++
 	x.notBefore = 0
 	x.deadline, x.holder = m.later(st.Lease), st.Holder
@@ -146,11 +145,11 @@ func (m *Model) take(q *line, x *message, st Step, got *Answer, i int) Delivered
 	return Delivered{
 		Receipt: m.receipt(st.Queue, x, receipt), Version: x.version, Key: x.key, Fence: x.fence,
 		Deadline: x.deadline, EnqueuedAt: x.enqueuedAt, LastError: x.lastError,
-		Failures: failures, Expiries: x.lapses,
+		Failures: failures, Expiries: x.expiries,
 	}
 }
 
-// receipt gives the text of the receipt of x, which is the text got if that is right.
+// receipt returns the expected receipt of x. It learns unknown parts from got.
 func (m *Model) receipt(name string, x *message, got string) string {
 	if r, err := queue.ParseReceipt(got); err == nil {
 		m.learn(x, r.ID, r.Generation)

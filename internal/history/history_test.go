@@ -14,7 +14,7 @@ import (
 
 var seedFlag = flag.Uint64("history.seed", 0, "seed of the random histories; 0: a new one")
 
-// newSeed gives the seed of a random run and prints it.
+// newSeed returns and logs the seed for a random test.
 func newSeed(t *testing.T) uint64 {
 	seed := *seedFlag
 	if seed == 0 {
@@ -24,7 +24,7 @@ func newSeed(t *testing.T) uint64 {
 	return seed
 }
 
-// record lets callers work on a store in memory, and checks what they saw.
+// record runs concurrent callers on a memory store and checks the history.
 func record(t *testing.T, rng *rand.Rand, callers int, fault inject.StoreFault) error {
 	t.Helper()
 	clock := history.NewClock()

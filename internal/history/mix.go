@@ -9,47 +9,47 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A Mix says from what steps are drawn.
+// A Mix generates random steps.
 type Mix struct {
 	Queues []string
 	IDs    []string
-	Keys   []string // the empty one among them
-	Holder string   // the process that the steps are for; empty: leases name none
+	Keys   []string // may include ""
+	Holder string   // the calling process; empty: leases have no holder
 
-	// Unit is how far the clock is moved by one Advance; leases and delays are one or
-	// two of it. 0: the clock cannot be moved, and they are far or none.
+	// Unit is the length of one Advance. Leases and delays are small multiples
+	// of it. With 0 the clock does not move, and they are absent or very long.
 	Unit time.Duration
 }
 
 // Standard is the mix of most tests.
 var Standard = Mix{Queues: []string{"mail", "post"}, IDs: []string{"a", "b", "c"}, Keys: []string{"", "k", "k", "l"}}
 
-// With gives the mix for a store whose clock the steps move.
+// With returns a copy of x with Unit set.
 func (x Mix) With(unit time.Duration) Mix {
 	x.Unit = unit
 	return x
 }
 
-// Known is what the callers of one store tell one another, so that receipts are used
-// by others than those who were given them, and again when they are no longer good.
+// Known shares receipts and failed names between callers, so that steps also
+// use other callers' receipts and stale ones.
 type Known struct {
 	mu       sync.Mutex
 	receipts []string
 	failed   [][2]string // namespace and name
 }
 
-// aside is a failed namespace, beside the default one.
-const aside = "aside"
+// otherNamespace is the second failed namespace.
+const otherNamespace = "aside"
 
-// Learn takes what an answer tells.
+// Learn remembers the receipts and failed names in a result.
 func (k *Known) Learn(a Answer) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.receipts = append(k.receipts, a.Receipts()...)
-	if a.Failed != "" { // in which namespace it does not say
+	if a.Failed != "" { // the result has no namespace, so guess
 		k.failed = append(k.failed, [2]string{"", a.Failed})
 	}
-	for _, s := range a.Seen {
+	for _, s := range a.Entries {
 		switch {
 		case s.Receipt != "" && !slices.Contains(k.receipts, s.Receipt):
 			k.receipts = append(k.receipts, s.Receipt)
@@ -59,10 +59,10 @@ func (k *Known) Learn(a Answer) {
 	}
 }
 
-// receipt gives one of the last ones; empty: there is none.
+// receipt returns a random recent receipt, or "" if there is none.
 func (k *Known) receipt(rng *rand.Rand) string { return k.receiptBefore(rng.IntN(5)) }
 
-// receiptBefore gives the last but n, or the first.
+// receiptBefore returns the receipt n before the latest, or the oldest.
 func (k *Known) receiptBefore(n int) string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -72,20 +72,20 @@ func (k *Known) receiptBefore(n int) string {
 	return k.receipts[max(0, len(k.receipts)-1-n)]
 }
 
-// failedName gives the name of a failed message, or of one that may have failed.
-func (k *Known) failedName(rng *rand.Rand, ids []string) (space, name string) {
+// failedName returns a name that is likely to belong to a failed message.
+func (k *Known) failedName(rng *rand.Rand, ids []string) (namespace, name string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if n := len(k.failed); n > 0 && rng.IntN(3) > 0 {
 		g := k.failed[max(0, n-1-rng.IntN(3))]
 		return g[0], g[1]
 	}
-	return pick(rng, "", "", aside), pick(rng, ids...)
+	return pick(rng, "", "", otherNamespace), pick(rng, ids...)
 }
 
 func pick[T any](rng *rand.Rand, from ...T) T { return from[rng.IntN(len(from))] }
 
-// weights say how often each step is drawn.
+// weights holds the relative frequency of each step.
 var weights = []struct {
 	op string
 	n  int
@@ -96,7 +96,7 @@ var weights = []struct {
 	{DeleteQueue, 1},
 }
 
-// Step draws one.
+// Step returns a random step.
 func (x Mix) Step(rng *rand.Rand, k *Known) Step {
 	for {
 		if st, ok := x.step(x.op(rng), rng, k); ok {
@@ -119,8 +119,8 @@ func (x Mix) op(rng *rand.Rand) string {
 	panic("unreachable")
 }
 
-// Prime are the steps with which a history begins, so that there is something to
-// settle and to reprocess from the first. The last receipt is for those that need one.
+// Prime returns initial steps that create leased and failed messages. The
+// caller fills in the latest receipt with [Step.With].
 func (x Mix) Prime() []Step {
 	var out []Step
 	for _, name := range x.Queues {
@@ -132,7 +132,7 @@ func (x Mix) Prime() []Step {
 	return out
 }
 
-// step draws a step that does op; false: it cannot be done now.
+// step returns a random step of kind op, or false to choose another kind.
 func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 	st = Step{Op: op, Queue: pick(rng, x.Queues...)}
 	switch op {
@@ -163,7 +163,7 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 	case Clear:
 		st.Leased = rng.IntN(3) == 0
 	case Namespace, ListFailed:
-		st.Space = pick(rng, "", aside)
+		st.Space = pick(rng, "", otherNamespace)
 	case Status:
 		st.Queue, st.Queues = "", x.Queues
 	case DeleteQueue:
@@ -188,7 +188,7 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 	return st, true
 }
 
-// change draws a change of an update.
+// change returns a random change for an update.
 func (x Mix) change(rng *rand.Rand, k *Known) (Step, bool) {
 	op := pick(rng, Enqueue, Enqueue, Enqueue, Claim, Claim, Ack, Ack, Retry, Release, Extend, Fail, Cursor)
 	st, ok := x.step(op, rng, k)
@@ -217,7 +217,7 @@ func (x Mix) messages(st *Step, rng *rand.Rand, n int) {
 	}
 }
 
-// settlement draws a step with a receipt, for those that are good and those that are not.
+// settlement returns a random step with a receipt, which may be stale.
 func (x Mix) settlement(op string, rng *rand.Rand, k *Known) (Step, bool) {
 	st := Step{Op: op, Receipt: k.receipt(rng)}
 	switch op {
@@ -237,7 +237,7 @@ func (x Mix) settlement(op string, rng *rand.Rand, k *Known) (Step, bool) {
 	return st, st.Receipt != ""
 }
 
-// far does not end while a test runs.
+// far is longer than any test.
 const far = 50 * 365 * 24 * time.Hour
 
 func (x Mix) delay(rng *rand.Rand) time.Duration {

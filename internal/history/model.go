@@ -11,50 +11,49 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A Model is a store as its contract describes it, whose calls are made one after
-// another. The zero value is an empty one that stands still in time.
+// A Model is a sequential implementation of the contract. The zero value is an
+// empty store.
 type Model struct {
-	// Timeless: nobody knows the store's clock, and nothing becomes due. Of each time
-	// in an answer only whether there is one is compared.
+	// Timeless is for a store on the real clock. Nothing becomes due, and times
+	// are compared only as set or unset.
 	Timeless bool
 
-	// Shared: other callers, whom the model does not follow, claim from other queues of
-	// the store. Claim numbers and revisions are not compared.
+	// Shared is for a store whose other queues are in use. Fences and revisions
+	// are not compared.
 	Shared bool
 
 	Now int64 // Unix milliseconds
 
-	store    string // its id, from the first receipt
-	revision uint64 // at least
+	store    string // store ID, learned from the first receipt
+	revision uint64 // highest seen
 	fence    uint64 // claims so far
-	queues   map[string]*line
+	queues   map[string]*queueState
 	failed   []failed // by namespace and name
 	dead     []string // holders
-	gens     []string // that were given to anybody
+	gens     []string // all generations seen
 }
 
-// A line is one queue.
-type line struct {
-	live     []message // in order of delivery: by sequence
-	next     int       // sequence
-	counters queue.Counters
-	paused   bool
-	space    string // failed namespace
-	turn     string // key served last under fair rotation
-	cursor   string
+type queueState struct {
+	live      []message // sorted by seq
+	next      int       // sequence
+	counters  queue.Counters
+	paused    bool
+	namespace string // failed namespace
+	turn      string // key served last under fair rotation
+	cursor    string
 }
 
 // A message is one generation.
 type message struct {
-	id, gen, key string // gen empty: nobody was told of it yet
+	id, gen, key string // gen is empty until a result shows it
 	seq          int
 	enqueuedAt   int64
 	notBefore    int64 // 0: none
 	version      int   // of the payload
-	how          how
+	phase        phase
 
-	attempts, excused, lapses uint64
-	lastError                 string
+	attempts, uncounted, expiries uint64
+	lastError                     string
 
 	// Of the last claim.
 	deadline int64  // 0: none
@@ -62,26 +61,26 @@ type message struct {
 	fence    uint64
 }
 
-// how is where a generation stands. All but pending ones were claimed once.
-type how string
+// phase is a message's latest transition. Only pending means never claimed.
+type phase string
 
 const (
-	pending     how = "pending"
-	leased      how = "leased"
-	reaped      how = "reaped"
-	retried     how = "retried"
-	released    how = "released"
-	reprocessed how = "reprocessed"
+	pending     phase = "pending"
+	leased      phase = "leased"
+	reaped      phase = "reaped"
+	retried     phase = "retried"
+	released    phase = "released"
+	reprocessed phase = "reprocessed"
 )
 
-// A failed is evidence at rest.
+// failed is a failed message.
 type failed struct {
-	space, name, queue string
+	namespace, name, queue string
 	message
 	at int64
 }
 
-// Clone gives a model that goes its own way from here.
+// Clone returns an independent copy.
 func (m *Model) Clone() *Model {
 	c := *m
 	c.queues = maps.Clone(m.queues)
@@ -95,12 +94,12 @@ func (m *Model) Clone() *Model {
 	return &c
 }
 
-// String tells everything by which two models can differ in what they answer.
+// String describes the state. The checker compares models by this text.
 func (m *Model) String() string {
 	var b strings.Builder
 	fmt.Fprintln(&b, m.Now, m.revision, m.fence, m.dead, len(m.gens))
 	for _, name := range slices.Sorted(maps.Keys(m.queues)) {
-		if text := fmt.Sprintf("%+v", *m.queues[name]); text != emptyLine {
+		if text := fmt.Sprintf("%+v", *m.queues[name]); text != emptyQueue {
 			fmt.Fprintf(&b, "%s: %s\n", name, text)
 		}
 	}
@@ -110,52 +109,51 @@ func (m *Model) String() string {
 	return b.String()
 }
 
-var emptyLine = fmt.Sprintf("%+v", line{})
+var emptyQueue = fmt.Sprintf("%+v", queueState{})
 
-// line gives a queue; one that is not known is empty.
-func (m *Model) line(name string) *line {
+// queue returns the named queue, creating it if necessary.
+func (m *Model) queue(name string) *queueState {
 	q := m.queues[name]
 	if q == nil {
 		if m.queues == nil {
-			m.queues = map[string]*line{}
+			m.queues = map[string]*queueState{}
 		}
-		q = &line{}
+		q = &queueState{}
 		m.queues[name] = q
 	}
 	return q
 }
 
-// find gives the generation of an ID that is pending, or the one that is not.
-func (q *line) find(id string, waits bool) *message {
+// find returns the never-claimed generation of an ID if waits is set, and
+// otherwise the claimed one.
+func (q *queueState) find(id string, waits bool) *message {
 	for i := range q.live {
-		if x := &q.live[i]; x.id == id && (x.how == pending) == waits {
+		if x := &q.live[i]; x.id == id && (x.phase == pending) == waits {
 			return x
 		}
 	}
 	return nil
 }
 
-// remove takes x out.
-func (q *line) remove(x *message) {
+func (q *queueState) remove(x *message) {
 	seq := x.seq
 	q.live = slices.DeleteFunc(q.live, func(y message) bool { return y.seq == seq })
 }
 
-// insert puts x in its place.
-func (q *line) insert(x message) {
+func (q *queueState) insert(x message) {
 	i, _ := slices.BinarySearchFunc(q.live, x.seq, func(y message, seq int) int { return cmp.Compare(y.seq, seq) })
 	q.live = slices.Insert(q.live, i, x)
 }
 
-// failedAt gives where a failed message stands, or would stand.
-func (m *Model) failedAt(space, name string) (int, bool) {
-	return slices.BinarySearchFunc(m.failed, [2]string{space, name}, func(f failed, at [2]string) int {
-		return cmp.Or(cmp.Compare(f.space, at[0]), cmp.Compare(f.name, at[1]))
+// failedAt searches m.failed like slices.BinarySearch.
+func (m *Model) failedAt(namespace, name string) (int, bool) {
+	return slices.BinarySearchFunc(m.failed, [2]string{namespace, name}, func(f failed, at [2]string) int {
+		return cmp.Or(cmp.Compare(f.namespace, at[0]), cmp.Compare(f.name, at[1]))
 	})
 }
 
-// learn takes the generation of a message that nobody was told of from the first
-// answer that shows it. It must be one that nobody was ever given.
+// learn sets the generation of x if it is still unknown. It ignores a
+// generation that was seen before, so that reuse causes a mismatch.
 func (m *Model) learn(x *message, id, gen string) {
 	if x.gen == "" && x.id == id && gen != "" && !slices.Contains(m.gens, gen) {
 		x.gen = gen
@@ -163,7 +161,7 @@ func (m *Model) learn(x *message, id, gen string) {
 	}
 }
 
-// later gives the time that lies that far ahead; 0: none.
+// later returns now + d, or 0 if d is 0.
 func (m *Model) later(d time.Duration) int64 {
 	if d == 0 {
 		return 0
@@ -171,5 +169,5 @@ func (m *Model) later(d time.Duration) int64 {
 	return m.Now + d.Milliseconds()
 }
 
-// past reports whether a time, which is not 0, has come.
+// past reports whether the non-zero time at has been reached.
 func (m *Model) past(at int64) bool { return !m.Timeless && at <= m.Now }

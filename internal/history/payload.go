@@ -6,8 +6,8 @@ import (
 	"strconv"
 )
 
-// Payload is what the message of an ID holds: of version 0 as it is enqueued, of
-// others as the step ReplacePayload makes it.
+// Payload returns the test payload for an ID. Enqueue uses version 0, and
+// ReplacePayload later ones.
 func Payload(id string, version int) []byte {
 	v := ""
 	if version != 0 {
@@ -16,13 +16,12 @@ func Payload(id string, version int) []byte {
 	return []byte(`{ ` + v + `"id":"` + id + `", "n":9007199254740993, "s":"😀 <&> \u2028" }`)
 }
 
-// versionOf tells which version a payload is of. One that differs in any byte is
-// none.
+// versionOf returns a payload's version, or an error if any byte is wrong.
 func versionOf(id string, payload []byte) (int, error) {
 	version := 0
 	if rest, found := bytes.CutPrefix(payload, []byte(`{ "v":`)); found {
 		number, _, _ := bytes.Cut(rest, []byte(`,`))
-		version, _ = strconv.Atoi(string(number)) // what is no number has no such payload either
+		version, _ = strconv.Atoi(string(number)) // the comparison below catches an error
 	}
 	if !bytes.Equal(payload, Payload(id, version)) {
 		return 0, fmt.Errorf("the payload of %s is %q", id, payload)

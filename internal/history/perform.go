@@ -9,14 +9,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// refusals are the errors that are answers: the model knows when they are due.
+// refusals lists the errors that the model predicts.
 var refusals = []error{
 	queue.ErrDuplicate, queue.ErrStale, queue.ErrGone, queue.ErrFailedExists, queue.ErrNotFailed,
 	queue.ErrNotFound, queue.ErrLeased, queue.ErrInFlight,
 }
 
-// Perform makes the call of a step. A refusal is part of the answer; an error is
-// anything else that a call can meet, a payload among it that is not what it was.
+// Perform runs a step on a store. Errors that the model predicts become part of
+// the Answer. Any other error, or a corrupt payload, is returned as an error.
 func Perform(ctx context.Context, s queue.Store, st Step) (Answer, error) {
 	a, err := perform(ctx, s, st)
 	for _, refusal := range refusals {
@@ -65,7 +65,6 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Answer, err error) 
 	case Fail:
 		a.Failed, err = s.Fail(ctx, r, queue.FailOptions{Cause: st.Cause, As: st.As})
 	case Claim, Ack, Release, Retry, Extend:
-		// The outcome of a change of one is what the call returns.
 		var out queue.Outcome
 		if out, err = single(ctx, s, st, r); err == nil {
 			a, err = outcome(st, out)
@@ -91,7 +90,7 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Answer, err error) 
 	case Update:
 		return update(ctx, s, st)
 	default:
-		return look(ctx, s, st)
+		return read(ctx, s, st)
 	}
 	return a, err
 }
@@ -128,8 +127,8 @@ func messages(st Step) []queue.Message {
 	return ms
 }
 
-// accept notes an accepted message. The revision of a kept one is any in which it was
-// live: nothing to compare.
+// accept adds an enqueue result. A kept message may report any revision in
+// which it was live, so that revision is ignored.
 func (a *Answer) accept(e queue.Enqueued) {
 	a.Gens, a.Kept = append(a.Gens, e.Generation), append(a.Kept, e.Kept)
 	if !e.Kept {
@@ -164,7 +163,7 @@ func reap(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (a Answe
 	return a, err
 }
 
-// leaseOf gives a step's lease as a call takes it.
+// leaseOf converts a step's lease to an option value.
 func leaseOf(st Step) time.Duration {
 	if st.Lease == 0 {
 		return queue.NoDeadline

@@ -18,8 +18,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// ErrDied is what a caller gets whose call was cut off by the death of the process
-// that made it: it happened or not.
+// ErrDied reports that a process died during a call, so the outcome is unknown.
 var ErrDied = errors.New("the process died inside the call")
 
 // A Caller makes calls one after another.
@@ -28,7 +27,7 @@ type Caller struct {
 	Make func(ctx context.Context, st Step) (Answer, error)
 }
 
-// On makes the calls of a caller on a store; the step Advance moves the clock.
+// On returns a Caller.Make function for a store and its clock.
 func On(s queue.Store, clock *Clock) func(context.Context, Step) (Answer, error) {
 	return func(ctx context.Context, st Step) (Answer, error) {
 		if st.Op == Advance {
@@ -39,17 +38,16 @@ func On(s queue.Store, clock *Clock) func(context.Context, Step) (Answer, error)
 	}
 }
 
-// A Record is what the callers of one store did. It is safe for concurrent use.
+// A Record is the history of calls to one store. It is safe for concurrent use.
 type Record struct {
 	Known   Known
-	instant atomic.Int64 // beginnings and ends of calls, in their real order
+	instant atomic.Int64 // logical clock for the starts and ends of calls
 
 	mu  sync.Mutex
 	ops []porcupine.Operation
 }
 
-// Do makes one call and records it. An error is one that the model knows nothing of,
-// or ErrDied, which is recorded.
+// Do makes a call and records it, unless it fails with an error other than ErrDied.
 func (r *Record) Do(caller int, st Step, do func() (Answer, error)) (Answer, error) {
 	begin := r.instant.Add(1)
 	a, err := do()
@@ -67,8 +65,8 @@ func (r *Record) Do(caller int, st Step, do func() (Answer, error)) (Answer, err
 	return a, err
 }
 
-// Run begins a history with the first caller alone, and then lets all make so many
-// calls at the same time. A caller that dies is done.
+// Run primes the store, then runs the callers concurrently for the given number
+// of calls each. A caller that dies stops without an error.
 func (r *Record) Run(ctx context.Context, rng *rand.Rand, calls int, callers ...Caller) error {
 	for _, st := range callers[0].Mix.Prime() {
 		if err := r.one(ctx, 0, callers[0], st.With(r.Known.receiptBefore(0))); err != nil {
@@ -86,7 +84,7 @@ func (r *Record) Run(ctx context.Context, rng *rand.Rand, calls int, callers ...
 				if errs[i] = r.one(ctx, i, c, c.Mix.Step(own, &r.Known)); errs[i] != nil {
 					return
 				}
-				runtime.Gosched() // calls can be short: one caller would be done before the next one begins
+				runtime.Gosched() // interleave the callers even if calls are fast
 			}
 		})
 	}
@@ -105,7 +103,7 @@ func (r *Record) one(ctx context.Context, caller int, c Caller, st Step) error {
 	return err
 }
 
-// Look records everything that can be seen when all is over.
+// Look records reads of the whole store, to end a history.
 func (r *Record) Look(ctx context.Context, caller int, c Caller) error {
 	for _, st := range c.Mix.Looks() {
 		if err := r.one(ctx, caller, c, st); err != nil {
@@ -115,13 +113,13 @@ func (r *Record) Look(ctx context.Context, caller int, c Caller) error {
 	return nil
 }
 
-// Looks are steps that show everything of the queues of a mix.
+// Looks returns the steps that read everything in the mix's queues.
 func (x Mix) Looks() []Step {
 	out := []Step{{Op: Status, Queues: x.Queues}}
 	for _, name := range x.Queues {
 		out = append(out, Step{Op: List, Queue: name}, Step{Op: Cursor, Queue: name})
-		for _, space := range []string{"", aside} {
-			out = append(out, Step{Op: ListFailed, Queue: name, Space: space})
+		for _, namespace := range []string{"", otherNamespace} {
+			out = append(out, Step{Op: ListFailed, Queue: name, Space: namespace})
 		}
 		for _, id := range x.IDs {
 			out = append(out, Step{Op: Show, Queue: name, IDs: []string{id}})
@@ -130,7 +128,7 @@ func (x Mix) Looks() []Step {
 	return out
 }
 
-// Calls counts the recorded calls, and those among them without an answer.
+// Calls returns the number of recorded calls and of those with unknown outcome.
 func (r *Record) Calls() (all, unknown int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -142,9 +140,8 @@ func (r *Record) Calls() (all, unknown int) {
 	return len(r.ops), unknown
 }
 
-// Check returns nil if there is an order of the calls, each at some instant between
-// its beginning and its end, in which a store that begins as begin gives all their
-// answers. Else the error shows the history.
+// Check returns an error that lists the history unless it is linearizable,
+// starting from the state begin.
 func (r *Record) Check(begin *Model) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -152,46 +149,46 @@ func (r *Record) Check(begin *Model) error {
 		return nil
 	}
 	var b strings.Builder
-	b.WriteString("no order of these calls gives their answers:\n")
+	b.WriteString("the history is not linearizable:\n")
 	for _, op := range slices.SortedFunc(slices.Values(r.ops), func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) }) {
 		fmt.Fprintf(&b, "%d %d..%d %s -> %s\n", op.ClientId, op.Call, op.Return, text(op.Input), text(op.Output))
 	}
 	return errors.New(b.String())
 }
 
-// A stage is a model between two steps, which nobody changes, and its text.
-type stage struct {
+// A snapshot is an immutable model with its text and hash.
+type snapshot struct {
 	model *Model
 	text  string
 	hash  uint64
 }
 
-func stageOf(m *Model) stage {
+func snapshotOf(m *Model) snapshot {
 	text := m.String()
 	h := fnv.New64a()
 	h.Write([]byte(text))
-	return stage{m, text, h.Sum64()}
+	return snapshot{m, text, h.Sum64()}
 }
 
-// sequential is the model as the checker wants it. A call without an answer leads to
-// two stages.
+// sequential adapts the model to porcupine. A call with an unknown outcome has
+// two successor states.
 func sequential(begin *Model) porcupine.Model {
 	m := porcupine.NondeterministicModel{
-		Init: func() []any { return []any{stageOf(begin.Clone())} },
+		Init: func() []any { return []any{snapshotOf(begin.Clone())} },
 		Step: func(state, input, output any) []any {
-			st, got, before := input.(Step), output.(Answer), state.(stage)
+			st, got, before := input.(Step), output.(Answer), state.(snapshot)
 			next := before.model.Clone()
 			if got.Unknown {
 				next.Apply(st, nil)
-				return []any{before, stageOf(next)}
+				return []any{before, snapshotOf(next)}
 			}
 			if _, ok := next.Apply(st, &got); !ok {
 				return nil
 			}
-			return []any{stageOf(next)}
+			return []any{snapshotOf(next)}
 		},
-		Equal: func(a, b any) bool { return a.(stage).text == b.(stage).text },
-		Hash:  func(a any) uint64 { return a.(stage).hash },
+		Equal: func(a, b any) bool { return a.(snapshot).text == b.(snapshot).text },
+		Hash:  func(a any) uint64 { return a.(snapshot).hash },
 	}
 	return m.ToModel()
 }

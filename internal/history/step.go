@@ -7,8 +7,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// What a step does. Each is the call of [queue.Store] of the same name, where no
-// other is named.
+// Values of Step.Op. Unless noted, each calls the [queue.Store] method of the
+// same name.
 const (
 	Enqueue        = "enqueue" // EnqueueBatch, if there are several IDs
 	Claim          = "claim"
@@ -29,7 +29,7 @@ const (
 	Namespace      = "namespace" // SetFailedNamespace
 	Update         = "update"
 
-	// Looks.
+	// Reads.
 	Status     = "status"
 	List       = "list"
 	ListFailed = "list failed"
@@ -37,30 +37,29 @@ const (
 	Show       = "show"
 	Cursor     = "cursor" // inside an update it sets the cursor
 
-	// These are no calls: Perform does not know them.
+	// Events outside the store. Perform does not accept them.
 	Advance = "advance" // the clock is moved
-	Die     = "die"     // the process that Holder names is gone
+	Die     = "die"     // the process Holder exits
 )
 
-// A Step is one call on a store, as its caller notes it before making it. Times are
-// Unix milliseconds, 0 is none.
+// A Step describes one call. Times are Unix milliseconds, and 0 means none.
 type Step struct {
 	Op      string   `json:"op"`
 	Queue   string   `json:"queue,omitempty"`
-	IDs     []string `json:"ids,omitempty"`     // enqueue: the messages; load, show: the one; purge, reprocess: the failed name
-	Receipt string   `json:"receipt,omitempty"` // what settles, extend, reap, replace payload
+	IDs     []string `json:"ids,omitempty"` // message IDs; purge, reprocess: the failed name
+	Receipt string   `json:"receipt,omitempty"`
 
-	Keys      []string       `json:"keys,omitempty"` // enqueue: of the messages; missing: none
+	Keys      []string       `json:"keys,omitempty"`
 	NotBefore int64          `json:"not_before,omitempty"`
 	IfExists  queue.IfExists `json:"if_exists,omitempty"`
 
-	N      int           `json:"n,omitempty"`      // claim, peek: so many messages; reap: so many leases, 0: the default
+	N      int           `json:"n,omitempty"`      // limit for claim, peek and reap
 	Fair   bool          `json:"fair,omitempty"`   // claim
 	Lease  time.Duration `json:"lease,omitempty"`  // claim, load, extend; 0: no deadline
-	Holder string        `json:"holder,omitempty"` // claim, load: the process that makes the call, to be named in the lease; empty: WithoutHolder
+	Holder string        `json:"holder,omitempty"` // claim, load: the calling process; empty: WithoutHolder
 
-	Delay   time.Duration `json:"delay,omitempty"`  // release, retry; advance: by so much
-	Most    uint64        `json:"most,omitempty"`   // retry, reap: the cap; 0: the default
+	Delay   time.Duration `json:"delay,omitempty"`  // enqueue, release, retry, advance
+	Most    uint64        `json:"most,omitempty"`   // MaxFailures or MaxExpiries
 	Cause   string        `json:"cause,omitempty"`  // retry, fail
 	As      string        `json:"as,omitempty"`     // fail
 	Leased  bool          `json:"leased,omitempty"` // clear
@@ -69,13 +68,13 @@ type Step struct {
 	State queue.State `json:"state,omitempty"` // list filter
 	Key   string      `json:"key,omitempty"`   // list filter
 
-	Space   string   `json:"space,omitempty"`  // purge, reprocess, list failed: the failed namespace; namespace: the one to set
+	Space   string   `json:"space,omitempty"`  // failed namespace
 	Cursor  string   `json:"cursor,omitempty"` // cursor, inside an update
 	Queues  []string `json:"queues,omitempty"` // status, reap
 	Changes []Step   `json:"changes,omitempty"`
 }
 
-// With gives the step, and its changes, the receipt where they need one.
+// With returns the step with receipt filled in wherever one is required.
 func (st Step) With(receipt string) Step {
 	switch st.Op {
 	case Ack, Release, Retry, Extend, Fail, ReplacePayload:
@@ -89,14 +88,14 @@ func (st Step) With(receipt string) Step {
 	return st
 }
 
-// An Answer is what a call returned: of its fields those that belong to the step.
+// An Answer is the result of a step. Fields that do not apply are zero.
 type Answer struct {
-	// Unknown says that the caller died: the call happened, or not.
+	// Unknown is set if the caller died before the call returned.
 	Unknown bool `json:"unknown,omitempty"`
 
 	Refused string `json:"refused,omitempty"` // the sentinel's text
-	At      []int  `json:"at,omitempty"`      // which ones of a batch were refused; which change of an update
-	Current uint64 `json:"current,omitempty"` // a lost receipt: the attempt that is current
+	At      []int  `json:"at,omitempty"`      // refused indexes of a batch or update
+	Current uint64 `json:"current,omitempty"` // LostError.Current
 
 	Gens     []string `json:"gens,omitempty"`     // enqueue
 	Kept     []bool   `json:"kept,omitempty"`     // enqueue
@@ -106,9 +105,9 @@ type Answer struct {
 	Until      int64       `json:"until,omitempty"`      // extend: the deadline; retry: when it is due again
 	Failed     string      `json:"failed,omitempty"`     // fail, retry: the failed name
 	Reaped     []Reaped    `json:"reaped,omitempty"`
-	Count      uint64      `json:"count,omitempty"`  // clear
+	Count      uint64      `json:"count,omitempty"`  // clear, delete queue
 	Cursor     string      `json:"cursor,omitempty"` // cursor
-	Seen       []Sight     `json:"seen,omitempty"`   // list, list failed, peek, show
+	Entries    []Entry     `json:"seen,omitempty"`   // list, list failed, peek, show
 
 	Gauges   map[string]queue.QueueStatus `json:"gauges,omitempty"` // status
 	Complete bool                         `json:"complete,omitempty"`
@@ -116,7 +115,7 @@ type Answer struct {
 	Outcomes []Answer `json:"outcomes,omitempty"` // update
 }
 
-// Receipts gives those of the deliveries, of an update too.
+// Receipts returns the receipts of all deliveries, including those of an update.
 func (a Answer) Receipts() []string {
 	var out []string
 	for _, d := range a.Deliveries {
@@ -138,21 +137,21 @@ type Delivered struct {
 	EnqueuedAt int64  `json:"enqueued_at"`
 	LastError  string `json:"last_error,omitempty"`
 	Failures   uint64 `json:"failures,omitempty"`
-	Expiries   uint64 `json:"lapses,omitempty"`
+	Expiries   uint64 `json:"expiries,omitempty"`
 }
 
-// A Reaped is a queue.Returned, as Reap gives it.
+// A Reaped is a queue.Returned from Reap.
 type Reaped struct {
 	Queue    string          `json:"queue"`
 	ID       string          `json:"id"`
 	Attempt  uint64          `json:"attempt"`
 	Cause    queue.ReapCause `json:"cause"`
-	Expiries uint64          `json:"lapses"`
+	Expiries uint64          `json:"expiries"`
 	Failed   string          `json:"failed,omitempty"`
 }
 
-// A Sight is a queue.Entry, as far as every engine shows the same.
-type Sight struct {
+// An Entry holds the engine-independent fields of a queue.Entry.
+type Entry struct {
 	Queue      string      `json:"queue"`
 	ID         string      `json:"id"`
 	Gen        string      `json:"gen"`
@@ -161,8 +160,8 @@ type Sight struct {
 	EnqueuedAt int64       `json:"enqueued_at"`
 	NotBefore  int64       `json:"not_before,omitempty"`
 	Attempts   uint64      `json:"attempts,omitempty"`
-	Uncounted  uint64      `json:"excused,omitempty"`
-	Expiries   uint64      `json:"lapses,omitempty"`
+	Uncounted  uint64      `json:"uncounted,omitempty"`
+	Expiries   uint64      `json:"expiries,omitempty"`
 	LastError  string      `json:"last_error,omitempty"`
 	Returned   string      `json:"returned,omitempty"`
 	Receipt    string      `json:"receipt,omitempty"`
@@ -175,7 +174,7 @@ type Sight struct {
 	Version    int         `json:"version,omitempty"` // of the payload; peek and show only
 }
 
-// text shows a step or an answer in a line: what is not set does not show.
+// text formats a step or result as one line of JSON.
 func text(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {

@@ -12,17 +12,17 @@ import (
 
 var _ queue.Store = (*Store)(nil)
 
-// Options shape a store. The zero value works.
+// Options configures a store. The zero value is valid.
 type Options struct {
-	// MaxPayloadBytes bounds one payload. Zero or less: 16 MiB.
+	// MaxPayloadBytes limits the size of a payload. Zero or less: 16 MiB.
 	MaxPayloadBytes int
 
-	// MaxPayloadDepth bounds how deeply arrays and objects may nest in a payload.
+	// MaxPayloadDepth limits the nesting of arrays and objects, up to 10,000.
 	// Zero or less: 512.
 	MaxPayloadDepth int
 
-	// Now tells the time; it is called with the store's mutex held. Nil: time.Now.
-	// A clock that does not go at the pace of time is followed by [Store.Recheck].
+	// Now returns the current time. It is called with the store's mutex held.
+	// After moving a fake clock, call [Store.Recheck]. Nil: time.Now.
 	Now func() time.Time
 }
 

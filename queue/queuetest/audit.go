@@ -7,15 +7,15 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// audit checks what holds of every store at rest, whatever was done with it.
-func (s *scene) audit() {
+// audit checks the invariants of an idle store.
+func (s *fixture) audit() {
 	s.Helper()
-	if s.shut || s.Failed() {
+	if s.closed || s.Failed() {
 		return
 	}
-	v := s.look()
+	v := s.snapshot()
 	if v.status.Orphans != -1 || v.status.OrphanBytes != -1 {
-		s.Errorf("orphans %d of %d bytes: want -1, nobody asked", v.status.Orphans, v.status.OrphanBytes)
+		s.Errorf("orphans %d of %d bytes: want -1 unless requested", v.status.Orphans, v.status.OrphanBytes)
 	}
 	seen := map[string]bool{} // generations
 	fences := map[uint64]bool{}
@@ -23,7 +23,7 @@ func (s *scene) audit() {
 		s.auditQueue(name, v, es)
 		for _, e := range es {
 			if seen[e.Generation] || e.Fence != 0 && fences[e.Fence] {
-				s.Errorf("generation or fence is there twice: %s", entryLine(e))
+				s.Errorf("generation or fence is not unique: %s", entryLine(e))
 			}
 			seen[e.Generation], fences[e.Fence] = true, true
 		}
@@ -40,7 +40,7 @@ func (s *scene) audit() {
 				s.Errorf("a failed message of %q shows as %s", space, entryLine(e))
 			}
 			if seen[e.Generation] {
-				s.Errorf("generation is there twice: %s", entryLine(e))
+				s.Errorf("generation is not unique: %s", entryLine(e))
 			}
 			seen[e.Generation] = true
 		}
@@ -53,7 +53,7 @@ func (s *scene) audit() {
 }
 
 // auditQueue compares the entries, the gauges and the counters of one queue.
-func (s *scene) auditQueue(name string, v sight, es []queue.Entry) {
+func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 	s.Helper()
 	var due []string
 	got, n := v.status.Queues[name], queue.QueueStatus{}
@@ -83,7 +83,7 @@ func (s *scene) auditQueue(name string, v sight, es []queue.Entry) {
 	n.Pending = n.Ready + n.Scheduled + n.Blocked
 	n.Failed, n.Paused, n.FailedNamespace, n.Counters = got.Failed, got.Paused, got.FailedNamespace, got.Counters
 	if got != n {
-		s.Errorf("queue %s: the status is %+v, the listing makes %+v", name, got, n)
+		s.Errorf("queue %s: the status is %+v, but the listing has %+v", name, got, n)
 	}
 	if c := got.Counters; c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared != got.Unacked() {
 		s.Errorf("queue %s: the counters do not add up to %d unacked: %+v", name, got.Unacked(), c)
@@ -96,8 +96,8 @@ func (s *scene) auditQueue(name string, v sight, es []queue.Entry) {
 	}
 }
 
-// auditEntry checks one live entry by itself.
-func (s *scene) auditEntry(name string, e queue.Entry) {
+// auditEntry checks the fields of one live entry.
+func (s *fixture) auditEntry(name string, e queue.Entry) {
 	s.Helper()
 	leased := e.State == queue.Processing
 	receipt := queue.Receipt{Store: e.Receipt.Store, Queue: e.Queue, ID: e.ID, Generation: e.Generation, Attempt: e.Attempts}
@@ -112,21 +112,20 @@ func (s *scene) auditEntry(name string, e queue.Entry) {
 		s.Errorf("queue %s shows %s", name, entryLine(e))
 	case leased && (e.Receipt != receipt || e.Receipt.Store == "" || e.Attempts == 0 || e.Fence == 0 || e.Returned != ""),
 		!leased && (e.Receipt != queue.Receipt{} || !e.Deadline.IsZero() || e.Fence != 0 || e.Label != ""):
-		s.Errorf("what stands only while processing: %s", entryLine(e))
+		s.Errorf("lease fields must be set exactly while processing: %s", entryLine(e))
 	case e.Overdue != over:
 		s.Errorf("overdue must be %v: %s", over, entryLine(e))
 	case e.Uncounted > ended || e.Expiries > ended-e.Uncounted:
-		s.Errorf("more attempts are excused and lapsed than have ended: %s", entryLine(e))
+		s.Errorf("uncounted attempts and expiries exceed the finished attempts: %s", entryLine(e))
 	case e.FailedName != "" || e.Namespace != "" || !e.FailedAt.IsZero():
 		s.Errorf("a live message shows as failed: %s", entryLine(e))
 	case !slices.Contains([]string{"", "reaped", "retried", "released", "reprocessed"}, e.Returned):
-		s.Errorf("returned as what? %s", entryLine(e))
+		s.Errorf("unknown value of Returned: %s", entryLine(e))
 	}
 }
 
-// stateOf is the state of e among the live messages of its queue, by the rules of
-// IDs and keys.
-func (s *scene) stateOf(e queue.Entry, es []queue.Entry) queue.State {
+// stateOf derives the expected state of e from its queue's live messages.
+func (s *fixture) stateOf(e queue.Entry, es []queue.Entry) queue.State {
 	switch {
 	case e.Receipt.Attempt > 0:
 		return queue.Processing
@@ -140,14 +139,13 @@ func (s *scene) stateOf(e queue.Entry, es []queue.Entry) queue.State {
 	return queue.Ready
 }
 
-// behind: an older generation of the ID of e is in flight.
+// behind reports whether e has an older live generation.
 func behind(e queue.Entry, es []queue.Entry) bool {
 	return slices.ContainsFunc(es, func(x queue.Entry) bool { return x.ID == e.ID && x.Seq < e.Seq })
 }
 
-// holdsKey: x, of the same key, is leased, or has come back or was due before e, and
-// stands at the head of its ID.
-func (s *scene) holdsKey(x, e queue.Entry, es []queue.Entry) bool {
+// holdsKey reports whether x blocks e, given that they have the same key.
+func (s *fixture) holdsKey(x, e queue.Entry, es []queue.Entry) bool {
 	if x.Receipt.Attempt > 0 {
 		return true
 	}

@@ -8,36 +8,36 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var claimTrials = []trial{
+var claimCases = []testCase{
 	{"nothing due is an empty result", claimNothing},
-	{"what a delivery says", claimDelivery},
-	{"as many as asked", claimMax},
-	{"as many bytes as asked", claimMaxBytes},
+	{"delivery fields", claimDelivery},
+	{"Max", claimMax},
+	{"MaxBytes", claimMaxBytes},
 	{"leases", claimLeases},
-	{"a lease is over at its deadline", claimOver},
-	{"a leased one is not given out, not even an overdue one", claimNotAgain},
+	{"a lease expires at its deadline", claimOver},
+	{"skips leased and overdue messages", claimNotAgain},
 	{"due exactly at its time", claimDueAtItsTime},
-	{"what has failed so far", claimHistory},
+	{"failure and expiry counts", claimHistory},
 	{"a label is shown", claimLabel},
 	{"refused options", claimRefused},
-	{"many claimers share out", claimMany},
-	{"the payload's slice is the caller's", claimOwnSlice},
+	{"concurrent claims do not overlap", claimMany},
+	{"the payload is copied", claimOwnSlice},
 }
 
-func claimNothing(s *scene) {
-	before := s.look()
+func claimNothing(s *fixture) {
+	before := s.snapshot()
 	s.takes("unknown", 5, "")
 	s.unchanged(before)
 	s.put(mail, "a")
 	s.ack(s.take(mail, "a").Receipt)
-	before = s.look()
+	before = s.snapshot()
 	s.takes(mail, 5, "")
 	s.claim(mail, queue.ClaimOptions{Fair: true})
 	s.unchanged(before)
-	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 1, Completed: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 1, Completed: 1})
 }
 
-func claimDelivery(s *scene) {
+func claimDelivery(s *fixture) {
 	e := s.put(mail, "a", key("k"))
 	enqueued := s.Now()
 	s.Advance(time.Second)
@@ -51,7 +51,7 @@ func claimDelivery(s *scene) {
 	equal(s, "payload", string(d.Payload), string(payloadOf("a")))
 	equal(s, "key", d.Key, "k")
 	equal(s, "last error", d.LastError, "")
-	equal(s, "failures and lapses", d.Failures+d.Expiries, 0)
+	equal(s, "failures and expiries", d.Failures+d.Expiries, 0)
 	equal(s, "attempt", d.Attempt(), 1)
 	s.sameTime("deadline", d.Deadline, s.Now().Add(90*time.Second))
 	s.sameTime("enqueued at", d.EnqueuedAt, enqueued)
@@ -67,27 +67,27 @@ func claimDelivery(s *scene) {
 	read, err := queue.ParseReceipt(d.Receipt.String())
 	s.must(err)
 	s.ack(read)
-	s.gauged(mail, gauges{})
+	s.wantGauges(mail, gauges{})
 }
 
-func claimMax(s *scene) {
+func claimMax(s *fixture) {
 	s.puts(mail, "a", "b", "c", "d", "e", "f")
 	equal(s, "claimed", ids(s.claim(mail, queue.ClaimOptions{})), "a")
 	equal(s, "claimed", ids(s.claim(mail, queue.ClaimOptions{Max: 2})), "b c")
 	equal(s, "claimed", ids(s.claim(mail, queue.ClaimOptions{Max: queue.MaxClaim})), "d e f")
-	s.gauged(mail, gauges{processing: 6})
-	s.counted(mail, queue.Counters{Enqueued: 6, Claimed: 6})
+	s.wantGauges(mail, gauges{processing: 6})
+	s.wantCounters(mail, queue.Counters{Enqueued: 6, Claimed: 6})
 }
 
-// The bound is of payloads together. It keeps to the order: a smaller one behind the one
-// that is too much waits too.
-func claimMaxBytes(s *scene) {
+// MaxBytes limits the total. A small message does not overtake one that is too
+// large.
+func claimMaxBytes(s *fixture) {
 	for _, id := range []string{"a", "b", "c", "d", "e"} {
 		payload := `"four"`
 		if id == "d" {
 			payload = `"much more than four"`
 		}
-		s.put(mail, id, holding(payload))
+		s.put(mail, id, withPayload(payload))
 	}
 	four := int64(len(`"four"`))
 	for _, c := range []struct {
@@ -109,7 +109,7 @@ func claimMaxBytes(s *scene) {
 	equal(s, "claimed", ids(s.claim(mail, queue.ClaimOptions{MaxBytes: 1})), "a")
 }
 
-func claimLeases(s *scene) {
+func claimLeases(s *fixture) {
 	for _, lease := range []time.Duration{0, time.Millisecond, time.Hour, queue.MaxLease, queue.NoDeadline} {
 		deadline := s.ends(lease)
 		s.put(mail, "")
@@ -125,8 +125,8 @@ func claimLeases(s *scene) {
 	}
 }
 
-// ends is the deadline of a lease that begins now.
-func (s *scene) ends(lease time.Duration) time.Time {
+// ends returns the deadline of a lease that starts now.
+func (s *fixture) ends(lease time.Duration) time.Time {
 	switch lease {
 	case 0:
 		return s.Now().Add(queue.DefaultLease)
@@ -136,62 +136,62 @@ func (s *scene) ends(lease time.Duration) time.Time {
 	return s.Now().Add(lease)
 }
 
-func claimOver(s *scene) {
+func claimOver(s *fixture) {
 	s.put(mail, "a")
 	s.take(mail, "a")
 	s.Advance(minute - time.Millisecond)
-	s.gauged(mail, gauges{processing: 1})
+	s.wantGauges(mail, gauges{processing: 1})
 	s.Advance(time.Millisecond)
-	s.gauged(mail, gauges{processing: 1, overdue: 1})
+	s.wantGauges(mail, gauges{processing: 1, overdue: 1})
 	equal(s, "overdue", s.entry(mail, "a").Overdue, true)
 	s.put(mail, "b")
 	s.claim(mail, queue.ClaimOptions{Lease: queue.NoDeadline})
 	s.Advance(10 * queue.DefaultLease)
-	s.gauged(mail, gauges{processing: 2, overdue: 1})
+	s.wantGauges(mail, gauges{processing: 2, overdue: 1})
 }
 
-func claimNotAgain(s *scene) {
+func claimNotAgain(s *fixture) {
 	s.puts(mail, "a", "b")
 	d := s.take(mail, "a")
 	s.Advance(time.Hour)
 	s.takes(mail, 5, "b")
 	s.takes(mail, 5, "")
-	s.ack(d.Receipt) // past its deadline the receipt is still good
-	s.counted(mail, queue.Counters{Enqueued: 2, Claimed: 2, Completed: 1})
+	s.ack(d.Receipt) // the receipt is valid after the deadline
+	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 2, Completed: 1})
 }
 
-func claimDueAtItsTime(s *scene) {
+func claimDueAtItsTime(s *fixture) {
 	s.put(mail, "a", s.after(minute))
 	s.put(mail, "past", at(s.Now().Add(-time.Hour)))
 	s.takes(mail, 5, "past")
 	s.Advance(minute - time.Millisecond)
-	s.gauged(mail, gauges{scheduled: 1, processing: 1})
+	s.wantGauges(mail, gauges{scheduled: 1, processing: 1})
 	s.takes(mail, 5, "")
 	s.Advance(time.Millisecond)
-	s.gauged(mail, gauges{ready: 1, processing: 1, overdue: 1})
+	s.wantGauges(mail, gauges{ready: 1, processing: 1, overdue: 1})
 	s.takes(mail, 5, "a")
 }
 
-func claimHistory(s *scene) {
+func claimHistory(s *fixture) {
 	s.put(mail, "a")
 	enqueued := s.Now()
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "smtp: 550"}) // a failure
-	s.release(s.take(mail, "a").Receipt, 0)                                    // excused
+	s.release(s.take(mail, "a").Receipt, 0)                                    // not counted
 	s.take(mail, "a")
 	s.Advance(minute)
-	s.reapOne() // a lapse
+	s.reapOne() // an expiry
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "smtp: 551"})
 	d := s.take(mail, "a")
 	equal(s, "attempt", d.Attempt(), 5)
 	equal(s, "failures", d.Failures, 2)
-	equal(s, "lapses", d.Expiries, 1)
+	equal(s, "expiries", d.Expiries, 1)
 	equal(s, "last error", d.LastError, "smtp: 551")
 	s.sameTime("enqueued at", d.EnqueuedAt, enqueued)
 	e := s.entry(mail, "a")
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{5, 1, 1})
+	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{5, 1, 1})
 }
 
-func claimLabel(s *scene) {
+func claimLabel(s *fixture) {
 	s.puts(mail, "a", "b")
 	d := s.claim(mail, queue.ClaimOptions{Label: "worker 1 \U0001f4ec"})[0]
 	equal(s, "label", s.entry(mail, "a").Label, "worker 1 \U0001f4ec")
@@ -202,7 +202,7 @@ func claimLabel(s *scene) {
 	equal(s, "label", s.entry(mail, "b").Label, "b's")
 }
 
-func claimRefused(s *scene) {
+func claimRefused(s *fixture) {
 	s.put(mail, "a")
 	for _, o := range []queue.ClaimOptions{
 		{Max: -1}, {Max: queue.MaxClaim + 1}, {Max: 1, MaxBytes: -1},
@@ -226,7 +226,7 @@ func claimRefused(s *scene) {
 	})
 }
 
-func claimMany(s *scene) {
+func claimMany(s *fixture) {
 	const messages, claimers = 120, 8
 	var ms []queue.Message
 	for range messages {
@@ -263,8 +263,8 @@ func claimMany(s *scene) {
 	equal(s, "claimed", len(seen), messages)
 }
 
-func claimOwnSlice(s *scene) {
-	s.put(mail, "a", holding(`"before"`))
+func claimOwnSlice(s *fixture) {
+	s.put(mail, "a", withPayload(`"before"`))
 	d := s.take(mail, "a")
 	copy(d.Payload, "xxxxxxxx")
 	equal(s, "payload shown", string(s.entry(mail, "a").Payload), `"before"`)

@@ -2,20 +2,20 @@ package queuetest
 
 import "example.com/holdfast/queue"
 
-var closeTrials = []trial{
-	{"calls answer ErrClosed", closeCalls},
-	{"twice is no error", closeTwice},
-	{"who is parked is told", closeParked},
-	{"beside calls under way", closeBeside},
+var closeCases = []testCase{
+	{"calls return ErrClosed", closeCalls},
+	{"idempotent", closeTwice},
+	{"wakes blocked calls", closeParked},
+	{"during other calls", closeBeside},
 }
 
-func (s *scene) close() {
+func (s *fixture) close() {
 	s.Helper()
-	s.shut = true
+	s.closed = true
 	s.must(s.Store.Close())
 }
 
-func closeCalls(s *scene) {
+func closeCalls(s *fixture) {
 	calls := s.calls()
 	s.close()
 	for _, c := range calls {
@@ -24,16 +24,16 @@ func closeCalls(s *scene) {
 	}
 }
 
-func closeTwice(s *scene) {
+func closeTwice(s *fixture) {
 	s.close()
 	s.close()
 }
 
-func closeParked(s *scene) {
+func closeParked(s *fixture) {
 	s.put(mail, "a", s.after(minute))
 	due, wait := s.parkDue(mail), s.parkWait(queue.WaitOptions{})
-	due.stays()
-	wait.stays()
+	due.stillBlocked()
+	wait.stillBlocked()
 	due.allowed.Store(true)
 	wait.allowed.Store(true)
 	s.close()
@@ -41,12 +41,12 @@ func closeParked(s *scene) {
 	s.is((<-wait.done).err, queue.ErrClosed)
 }
 
-func closeBeside(s *scene) {
+func closeBeside(s *fixture) {
 	entered := make(chan struct{}, 8)
 	errs := s.together(9, func(i int) error {
 		if i == 8 {
 			<-entered
-			s.shut = true
+			s.closed = true
 			return s.Store.Close()
 		}
 		for {

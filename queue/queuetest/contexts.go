@@ -7,14 +7,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A call is one call of the store, made with a context that is given.
+// A call invokes one store method with a given context.
 type call struct {
 	name string
 	make func(ctx context.Context) error
 }
 
-// calls are every call of the store, each of which would succeed.
-func (s *scene) calls() []call {
+// calls returns a valid call of each store method.
+func (s *fixture) calls() []call {
 	s.Helper()
 	s.puts(mail, "a", "b", "failed", "ready")
 	s.fail(s.load(mail, "failed").Receipt, "no")
@@ -63,27 +63,27 @@ func (s *scene) calls() []call {
 	}
 }
 
-var contextTrials = []trial{
+var contextCases = []testCase{
 	{"cancelled before the call", contextsCancelled},
 	{"past its deadline before the call", contextsPast},
-	{"cancelled while parked", contextsParked},
+	{"cancelled while blocked", contextsParked},
 	{"cancelled after the call", contextsAfter},
 }
 
-func contextsCancelled(s *scene) {
+func contextsCancelled(s *fixture) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	cancel()
 	s.refusedBy(ctx, context.Canceled)
 }
 
-func contextsPast(s *scene) {
+func contextsPast(s *fixture) {
 	ctx, cancel := context.WithDeadline(s.ctx, time.Unix(0, 0))
 	defer cancel()
 	s.refusedBy(ctx, context.DeadlineExceeded)
 }
 
-// refusedBy makes every call with a context that has ended, and then for real.
-func (s *scene) refusedBy(ctx context.Context, want error) {
+// refusedBy makes each call with an ended context and then with a live one.
+func (s *fixture) refusedBy(ctx context.Context, want error) {
 	s.Helper()
 	for _, c := range s.calls() {
 		s.Log(c.name)
@@ -91,9 +91,9 @@ func (s *scene) refusedBy(ctx context.Context, want error) {
 	}
 }
 
-func contextsParked(s *scene) {
+func contextsParked(s *fixture) {
 	s.put(mail, "a", s.after(minute))
-	for _, p := range []*parked{
+	for _, p := range []*waiter{
 		s.parkDue(mail), s.parkDue(), s.parkWait(queue.WaitOptions{}), s.parkWait(queue.WaitOptions{Queues: []string{mail}, Message: "a"}),
 	} {
 		p.ends(context.Canceled, p.cancel)
@@ -102,13 +102,13 @@ func contextsParked(s *scene) {
 	s.isDue(mail)
 }
 
-func contextsAfter(s *scene) {
+func contextsAfter(s *fixture) {
 	ctx, cancel := context.WithCancel(s.ctx)
 	_, err := s.Store.Enqueue(ctx, mail, message("a"))
 	s.must(err)
 	c, err := s.Store.Claim(ctx, mail, queue.ClaimOptions{})
 	s.must(err)
 	cancel()
-	s.gauged(mail, gauges{processing: 1})
+	s.wantGauges(mail, gauges{processing: 1})
 	s.ack(c.Deliveries[0].Receipt)
 }

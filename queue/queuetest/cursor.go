@@ -6,27 +6,27 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var cursorTrials = []trial{
+var cursorCases = []testCase{
 	{"none is set at first", cursorNone},
-	{"with the batch that it belongs to", cursorWithBatch},
+	{"commits with its batch", cursorWithBatch},
 	{"any text", cursorTexts},
 	{"each queue has its own", cursorPerQueue},
 	{"it outlives the messages", cursorOutlives},
 }
 
-func (s *scene) setCursor(name, text string) {
+func (s *fixture) setCursor(name, text string) {
 	s.Helper()
 	s.update(queue.CursorChange{Queue: name, Cursor: text})
 }
 
-func (s *scene) cursorIs(name, want string) {
+func (s *fixture) cursorIs(name, want string) {
 	s.Helper()
 	got, err := s.Store.Cursor(s.ctx, name)
 	s.must(err)
 	equal(s, "cursor of "+name, got, want)
 }
 
-func cursorNone(s *scene) {
+func cursorNone(s *fixture) {
 	s.cursorIs("unknown", "")
 	s.put(mail, "a")
 	s.cursorIs(mail, "")
@@ -34,7 +34,7 @@ func cursorNone(s *scene) {
 	s.is(err, queue.ErrInvalidName)
 }
 
-func cursorWithBatch(s *scene) {
+func cursorWithBatch(s *fixture) {
 	offset := func(m string) []queue.Change {
 		return []queue.Change{
 			queue.EnqueueChange{Queue: mail, Message: message("a" + m)},
@@ -44,13 +44,13 @@ func cursorWithBatch(s *scene) {
 	}
 	s.update(offset("1")...)
 	s.cursorIs(mail, "offset 1")
-	s.refusedAt(0, queue.ErrDuplicate, offset("1")...) // the intake that did not hear the answer
+	s.refusedAt(0, queue.ErrDuplicate, offset("1")...) // a producer repeats a call whose reply was lost
 	s.update(offset("2")...)
 	s.cursorIs(mail, "offset 2")
-	s.counted(mail, queue.Counters{Enqueued: 4})
+	s.wantCounters(mail, queue.Counters{Enqueued: 4})
 }
 
-func cursorTexts(s *scene) {
+func cursorTexts(s *fixture) {
 	for _, text := range []string{
 		"{\"at\": 9007199254740993}", "<a&b>\u2028\n\t\x00\x1b\"\\", strings.Repeat("é", queue.MaxCursorBytes/2), " ", "",
 	} {
@@ -62,7 +62,7 @@ func cursorTexts(s *scene) {
 	s.refusedAt(0, queue.ErrInvalidName, queue.CursorChange{Queue: "", Cursor: "c"})
 }
 
-func cursorPerQueue(s *scene) {
+func cursorPerQueue(s *fixture) {
 	s.setCursor(mail, "1")
 	s.setCursor(spool, "2")
 	s.cursorIs(mail, "1")
@@ -70,7 +70,7 @@ func cursorPerQueue(s *scene) {
 	s.cursorIs("mail/in", "")
 }
 
-func cursorOutlives(s *scene) {
+func cursorOutlives(s *fixture) {
 	s.put(mail, "a")
 	s.setCursor(mail, "1")
 	s.clear(mail, true, 1)

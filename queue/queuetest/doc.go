@@ -1,6 +1,4 @@
-// Package queuetest is the conformance suite of [queue.Store]: what every engine must
-// do, whatever it keeps its messages in. A program passes the same way over any engine
-// that passes it.
+// Package queuetest is the conformance suite for implementations of [queue.Store].
 //
 //	func TestConformance(t *testing.T) {
 //		queuetest.Run(t, func(t *testing.T) queuetest.Engine {
@@ -9,13 +7,13 @@
 //		})
 //	}
 //
-// Each subtest opens an empty store of its own. After it the suite looks at the whole
-// store once more: its listings, gauges and counters must agree with each other, and
-// with what the rules of keys and generations say of every message.
+// Each subtest opens an empty store. Afterwards the suite checks that the
+// store's listings, counts and counters agree and follow the rules for keys and
+// generations.
 //
-// Left to the tests of an engine: what a crash, a damaged payload, a full disk or the
-// death of a holder does, for these the suite cannot bring about.
+// The suite cannot cause crashes, damaged payloads, a full disk or dead
+// holders. Each engine must test those itself.
 //
-// [Matrix] is the table of what a receipt may still do, as data; docs/states.md shows
-// it, and the suite has one subtest for each cell.
+// [Matrix] lists the result of each call for each state of a receipt. The suite
+// tests every cell, and docs/states.md shows the table.
 package queuetest

@@ -7,31 +7,31 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var dueTrials = []trial{
+var dueCases = []testCase{
 	{"due already", dueAlready},
 	{"an enqueue wakes", dueEnqueue},
 	{"any queue", dueAnyQueue},
-	{"the time wakes", dueTime},
+	{"wakes at the due time", dueTime},
 	{"the earliest of several times", dueEarliest},
 	{"a return wakes", dueReturn},
-	{"a key that is free wakes", dueKey},
-	{"a generation whose elder has left wakes", dueGeneration},
+	{"wakes when a key is unblocked", dueKey},
+	{"wakes when the older generation ends", dueGeneration},
 	{"a resume wakes", dueResume},
 	{"an update wakes", dueUpdate},
-	{"all who wait are woken", dueMany},
+	{"wakes every waiter", dueMany},
 	{"no wake-up is missed", dueNoneMissed},
 	{"refused names", dueRefused},
 }
 
-func dueAlready(s *scene) {
+func dueAlready(s *fixture) {
 	s.put(mail, "a", at(s.Now()))
 	s.isDue(mail)
 	s.isDue("unknown", mail)
 	s.isDue()
-	s.gauged(mail, gauges{ready: 1}) // it claims nothing
+	s.wantGauges(mail, gauges{ready: 1}) // it claims nothing
 }
 
-func dueEnqueue(s *scene) {
+func dueEnqueue(s *fixture) {
 	p := s.parkDue(mail)
 	p.returns(func() { s.put(mail, "a") })
 	s.take(mail, "a")
@@ -39,10 +39,10 @@ func dueEnqueue(s *scene) {
 	p.returns(func() { s.enqueueBatch(mail, message("b", s.after(minute)), message("c")) })
 }
 
-func dueAnyQueue(s *scene) {
+func dueAnyQueue(s *fixture) {
 	named, any := s.parkDue("x", spool), s.parkDue()
 	any.returns(func() { s.put(mail, "a") })
-	named.stays()
+	named.stillBlocked()
 	named.returns(func() { s.put(spool, "a") })
 	s.takes(mail, 1, "a")
 	s.takes(spool, 1, "a")
@@ -50,33 +50,33 @@ func dueAnyQueue(s *scene) {
 	p.returns(func() { s.put("never/heard/of", "a") })
 }
 
-func dueTime(s *scene) {
+func dueTime(s *fixture) {
 	s.put(mail, "a", s.after(minute))
 	p := s.parkDue(mail)
 	s.Advance(minute - time.Millisecond)
-	p.stays()
+	p.stillBlocked()
 	p.returns(func() { s.Advance(time.Millisecond) })
 	s.take(mail, "a")
 	p = s.parkDue()
-	s.Advance(time.Hour) // a lease that is over makes nothing due
-	p.stays()
+	s.Advance(time.Hour) // an expired lease does not make a message due
+	p.stillBlocked()
 	p.returns(func() { s.reapOne() })
 }
 
-func dueEarliest(s *scene) {
+func dueEarliest(s *fixture) {
 	s.put(mail, "a", s.after(3*minute))
 	p := s.parkDue(mail, spool)
 	s.put(spool, "b", s.after(2*minute))
 	s.put(mail, "c", s.after(minute))
-	p.stays()
-	s.clear(mail, false, 2) // the earliest is no more
+	p.stillBlocked()
+	s.clear(mail, false, 2) // removes the earliest
 	s.Advance(minute)
-	p.stays()
+	p.stillBlocked()
 	p.returns(func() { s.Advance(minute) })
 	s.takes(spool, 1, "b")
 }
 
-func dueReturn(s *scene) {
+func dueReturn(s *fixture) {
 	s.put(mail, "a")
 	for _, c := range []struct {
 		name string
@@ -105,73 +105,73 @@ func dueReturn(s *scene) {
 	}
 }
 
-func dueKey(s *scene) {
+func dueKey(s *fixture) {
 	s.putKeyed(mail, "k", "a", "b")
 	d := s.take(mail, "a")
 	p := s.parkDue(mail)
 	s.extend(d.Receipt, time.Hour)
-	p.stays()
+	p.stillBlocked()
 	s.release(d.Receipt, minute) // it holds its key
-	p.stays()
+	p.stillBlocked()
 	d = s.load(mail, "a")
 	p.returns(func() { s.ack(d.Receipt) })
 	s.take(mail, "b")
 }
 
-func dueGeneration(s *scene) {
+func dueGeneration(s *fixture) {
 	s.put(mail, "a")
 	d := s.take(mail, "a")
 	p := s.parkDue(mail)
-	s.put(mail, "a", how(queue.Replace))
-	p.stays()
+	s.put(mail, "a", ifExists(queue.Replace))
+	p.stillBlocked()
 	p.returns(func() { s.fail(d.Receipt, "no") })
 }
 
-func dueResume(s *scene) {
+func dueResume(s *fixture) {
 	s.pause(mail)
 	s.put(mail, "a")
 	p := s.parkDue(mail)
 	any := s.parkDue()
 	s.put(mail, "b")
-	any.stays()
+	any.stillBlocked()
 	any.allowed.Store(true)
 	p.returns(func() { s.resume(mail) })
-	any.answers()
+	any.await()
 }
 
-func dueUpdate(s *scene) {
+func dueUpdate(s *fixture) {
 	s.put(mail, "a")
 	d := s.take(mail, "a")
 	p := s.parkDue(mail)
 	q := s.parkDue(spool)
 	s.refusedAt(1, queue.ErrInvalidName,
 		queue.EnqueueChange{Queue: spool, Message: message("x")}, queue.EnqueueChange{Queue: "a//b"})
-	q.stays()
+	q.stillBlocked()
 	q.returns(func() {
 		s.update(queue.AckChange{Receipt: d.Receipt}, queue.EnqueueChange{Queue: spool, Message: message("x")})
 	})
-	p.stays()
+	p.stillBlocked()
 	p.returns(func() { s.update(queue.EnqueueChange{Queue: mail, Message: message("b")}) })
 }
 
-func dueMany(s *scene) {
-	var ps []*parked
+func dueMany(s *fixture) {
+	var ps []*waiter
 	for range 8 {
 		ps = append(ps, s.parkDue(mail))
 	}
 	for _, p := range ps {
-		p.stays()
+		p.stillBlocked()
 		p.allowed.Store(true)
 	}
-	s.put(mail, "a") // which nobody claims
+	s.put(mail, "a") // never claimed
 	for _, p := range ps {
-		p.answers()
+		p.await()
 	}
 }
 
-// dueNoneMissed lets a claimer that only WaitDue tells of messages race with who
-// enqueues the next one when the one before is settled.
-func dueNoneMissed(s *scene) {
+// dueNoneMissed races a consumer that relies on WaitDue against a producer that
+// enqueues each message after the previous one is settled.
+func dueNoneMissed(s *fixture) {
 	const rounds = 50
 	settled := make(chan error, 1)
 	go func() {
@@ -198,6 +198,6 @@ func dueNoneMissed(s *scene) {
 	s.wait(queue.WaitOptions{})
 }
 
-func dueRefused(s *scene) {
+func dueRefused(s *fixture) {
 	s.is(s.Store.WaitDue(s.ctx, mail, "a//b"), queue.ErrInvalidName)
 }

@@ -8,21 +8,21 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var enqueueTrials = []trial{
+var enqueueCases = []testCase{
 	{"delay", enqueueDelay},
 	{"accepted", enqueueAccepted},
-	{"made IDs", enqueueMadeIDs},
+	{"generated IDs", enqueueMadeIDs},
 	{"equal bytes are two generations", enqueueEqualBytes},
 	{"not before is rounded up to the millisecond", enqueueRoundedUp},
-	{"queues are apart", enqueueQueuesApart},
+	{"queues are independent", enqueueQueuesApart},
 	{"T22 refused while live", enqueueRefusedWhileLive},
 	{"T22 an ID is free once its message has left", enqueueFreeAgain},
 	{"T22 sixteen at once", enqueueSixteen},
 	{"refused arguments", enqueueRefusedArguments},
-	{"the payload's slice is the caller's again", enqueueOwnSlice},
+	{"the payload is copied", enqueueOwnSlice},
 }
 
-func enqueueAccepted(s *scene) {
+func enqueueAccepted(s *fixture) {
 	e := s.put(mail, "a", key("k"))
 	equal(s, "queue", e.Queue, mail)
 	equal(s, "ID", e.ID, "a")
@@ -45,11 +45,11 @@ func enqueueAccepted(s *scene) {
 	equal(s, "payload", string(got.Payload), string(payloadOf("a")))
 	s.sameTime("enqueued at", got.EnqueuedAt, s.Now())
 	s.sameTime("not before", got.NotBefore, time.Time{})
-	s.gauged(mail, gauges{ready: 2})
-	s.counted(mail, queue.Counters{Enqueued: 2})
+	s.wantGauges(mail, gauges{ready: 2})
+	s.wantCounters(mail, queue.Counters{Enqueued: 2})
 }
 
-func enqueueMadeIDs(s *scene) {
+func enqueueMadeIDs(s *fixture) {
 	seen := map[string]bool{}
 	for range 10 {
 		e := s.put(mail, "")
@@ -62,20 +62,20 @@ func enqueueMadeIDs(s *scene) {
 	}
 }
 
-func enqueueEqualBytes(s *scene) {
-	a, b := s.put(mail, "a", holding("1")), s.put(mail, "b", holding("1"))
+func enqueueEqualBytes(s *fixture) {
+	a, b := s.put(mail, "a", withPayload("1")), s.put(mail, "b", withPayload("1"))
 	if a.Generation == b.Generation {
 		s.Fatalf("both are generation %s", a.Generation)
 	}
 	first := s.take(mail, "a")
 	s.ack(first.Receipt)
-	if again := s.put(mail, "a", holding("1")); again.Generation == a.Generation {
+	if again := s.put(mail, "a", withPayload("1")); again.Generation == a.Generation {
 		s.Fatalf("an ID enqueued again has its old generation %s", a.Generation)
 	}
 	s.loses(first.Receipt, queue.ErrGone, 0, func() error { return s.Store.Ack(s.ctx, first.Receipt) })
 }
 
-func enqueueRoundedUp(s *scene) {
+func enqueueRoundedUp(s *fixture) {
 	asked := s.Now().Add(time.Second)
 	s.put(mail, "a", at(asked.Add(time.Nanosecond)))
 	s.put(mail, "b", at(asked))
@@ -87,18 +87,18 @@ func enqueueRoundedUp(s *scene) {
 	s.takes(mail, 2, "a")
 }
 
-func enqueueQueuesApart(s *scene) {
-	s.put(mail, "a", holding("1"))
-	s.put(spool, "a", holding("2"))
-	s.put("Mail", "a", holding("3"))
+func enqueueQueuesApart(s *fixture) {
+	s.put(mail, "a", withPayload("1"))
+	s.put(spool, "a", withPayload("2"))
+	s.put("Mail", "a", withPayload("3"))
 	equal(s, "payload", string(s.take(spool, "a").Payload), "2")
-	s.gauged(mail, gauges{ready: 1})
-	s.gauged("Mail", gauges{ready: 1})
-	s.gauged(spool, gauges{processing: 1})
-	s.gauged("other", gauges{})
+	s.wantGauges(mail, gauges{ready: 1})
+	s.wantGauges("Mail", gauges{ready: 1})
+	s.wantGauges(spool, gauges{processing: 1})
+	s.wantGauges("other", gauges{})
 }
 
-func enqueueRefusedWhileLive(s *scene) {
+func enqueueRefusedWhileLive(s *fixture) {
 	again := func() error {
 		_, err := s.Store.Enqueue(s.ctx, mail, message("a"))
 		return err
@@ -117,51 +117,51 @@ func enqueueRefusedWhileLive(s *scene) {
 	s.refuses(queue.ErrDuplicate, again) // returned with a delay
 }
 
-func enqueueFreeAgain(s *scene) {
+func enqueueFreeAgain(s *fixture) {
 	s.put(mail, "a")
 	s.ack(s.take(mail, "a").Receipt)
 	s.put(mail, "a")
 	s.fail(s.take(mail, "a").Receipt, "no")
-	s.put(mail, "a") // a failed message of the ID is no obstacle
+	s.put(mail, "a") // a failed message is not a duplicate
 	s.clear(mail, false, 1)
 	s.put(mail, "a")
-	s.gauged(mail, gauges{ready: 1, failed: 1})
-	s.counted(mail, queue.Counters{Enqueued: 4, Claimed: 2, Completed: 1, Failed: 1, Cleared: 1})
+	s.wantGauges(mail, gauges{ready: 1, failed: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 4, Claimed: 2, Completed: 1, Failed: 1, Cleared: 1})
 }
 
-func enqueueSixteen(s *scene) {
+func enqueueSixteen(s *fixture) {
 	for _, x := range []queue.IfExists{queue.Refuse, queue.Keep, queue.Replace} {
 		id := x.String()
-		answers := make([]queue.Enqueued, 16)
+		await := make([]queue.Enqueued, 16)
 		errs := s.together(16, func(i int) (err error) {
-			answers[i], err = s.Store.Enqueue(s.ctx, mail, message(id, how(x)))
+			await[i], err = s.Store.Enqueue(s.ctx, mail, message(id, ifExists(x)))
 			return err
 		})
 		accepted := map[string]int{}
 		for i, err := range errs {
 			switch {
-			case err == nil && !answers[i].Kept:
-				accepted[answers[i].Generation]++
+			case err == nil && !await[i].Kept:
+				accepted[await[i].Generation]++
 			case err != nil && x == queue.Refuse:
 				s.is(err, queue.ErrDuplicate)
 			case err != nil || x != queue.Keep:
-				s.Fatalf("%s: got %+v, %v", x, answers[i], err)
+				s.Fatalf("%s: got %+v, %v", x, await[i], err)
 			}
 		}
 		live := s.entry(mail, id)
 		for i, err := range errs {
-			if err == nil && answers[i].Kept && answers[i].Generation != live.Generation {
-				s.Fatalf("%s: kept %s, live is %s", x, answers[i].Generation, live.Generation)
+			if err == nil && await[i].Kept && await[i].Generation != live.Generation {
+				s.Fatalf("%s: kept %s, live is %s", x, await[i].Generation, live.Generation)
 			}
 		}
 		if want := map[bool]int{false: 1, true: 16}[x == queue.Replace]; len(accepted) != want || accepted[live.Generation] != 1 {
 			s.Fatalf("%s: accepted %v, want %d; live is %s", x, accepted, want, live.Generation)
 		}
 	}
-	s.counted(mail, queue.Counters{Enqueued: 18, Superseded: 15})
+	s.wantCounters(mail, queue.Counters{Enqueued: 18, Superseded: 15})
 }
 
-func enqueueRefusedArguments(s *scene) {
+func enqueueRefusedArguments(s *fixture) {
 	for _, c := range []struct {
 		why   string
 		queue string
@@ -178,7 +178,7 @@ func enqueueRefusedArguments(s *scene) {
 		{"a long key", mail, message("a", key(strings.Repeat("k", queue.MaxNameBytes+1))), queue.ErrInvalidName},
 		{"a key with a control character", mail, message("a", key("a\nb")), queue.ErrInvalidName},
 		{"a key of invalid UTF-8", mail, message("a", key("\xff")), queue.ErrInvalidName},
-		{"no such IfExists", mail, message("a", how(3)), queue.ErrInvalid},
+		{"no such IfExists", mail, message("a", ifExists(3)), queue.ErrInvalid},
 		{"before 1970", mail, message("a", at(time.UnixMilli(-1))), queue.ErrInvalid},
 		{"after 9999", mail, message("a", at(time.UnixMilli(253402300800000))), queue.ErrInvalid},
 		{"no payload", mail, queue.Message{ID: "a"}, queue.ErrInvalidPayload},
@@ -194,16 +194,16 @@ func enqueueRefusedArguments(s *scene) {
 		key("\U0001f4ec é"+strings.Repeat("k", 100)), at(time.UnixMilli(253402300799999)))
 }
 
-func enqueueOwnSlice(s *scene) {
-	m := message("a", holding(`"before"`))
+func enqueueOwnSlice(s *fixture) {
+	m := message("a", withPayload(`"before"`))
 	_, err := s.Store.Enqueue(s.ctx, mail, m)
 	s.must(err)
 	copy(m.Payload, bytes.Repeat([]byte("x"), len(m.Payload)))
 	equal(s, "payload", string(s.take(mail, "a").Payload), `"before"`)
 }
 
-func enqueueDelay(s *scene) {
-	delay := func(d time.Duration) with { return func(m *queue.Message) { m.Delay = d } }
+func enqueueDelay(s *fixture) {
+	delay := func(d time.Duration) messageOption { return func(m *queue.Message) { m.Delay = d } }
 	s.put(mail, "a", delay(minute-1))
 	s.sameTime("due time, rounded up", s.entry(mail, "a").NotBefore, s.Now().Add(minute))
 	s.Advance(minute - time.Millisecond)
@@ -211,7 +211,7 @@ func enqueueDelay(s *scene) {
 	s.Advance(time.Millisecond)
 	s.take(mail, "a")
 	s.put(mail, "b", delay(queue.MaxLease))
-	for _, bad := range [][]with{{delay(-1)}, {delay(queue.MaxLease + 1)}, {delay(minute), s.after(minute)}} {
+	for _, bad := range [][]messageOption{{delay(-1)}, {delay(queue.MaxLease + 1)}, {delay(minute), s.after(minute)}} {
 		s.refuses(queue.ErrInvalid, func() error {
 			_, err := s.Store.Enqueue(s.ctx, mail, message("c", bad...))
 			return err

@@ -7,16 +7,16 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var extendTrials = []trial{
+var extendCases = []testCase{
 	{"the deadline moves", extendMoves},
-	{"an overdue one", extendOverdue},
-	{"a reaped one goes back into processing", extendReaped},
-	{"a reaped one whose key was claimed meanwhile", extendKeyTaken},
-	{"a reaped one with a newer one behind it", extendNewerBehind},
+	{"an overdue message", extendOverdue},
+	{"a reaped message goes back into processing", extendReaped},
+	{"a reaped message whose key was claimed meanwhile", extendKeyTaken},
+	{"a reaped message with a newer one behind it", extendNewerBehind},
 	{"refused leases", extendRefused},
 }
 
-func extendMoves(s *scene) {
+func extendMoves(s *fixture) {
 	s.put(mail, "a")
 	d := s.take(mail, "a")
 	s.Advance(time.Second)
@@ -32,72 +32,72 @@ func extendMoves(s *scene) {
 	equal(s, "reaped", len(s.reap(queue.ReapOptions{})), 0)
 	s.Advance(time.Millisecond)
 	equal(s, "reaped", s.reapOne().ID, "a")
-	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 1, Reaped: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 1, Reaped: 1})
 }
 
-func extendOverdue(s *scene) {
+func extendOverdue(s *fixture) {
 	s.put(mail, "a")
 	d := s.take(mail, "a")
 	s.Advance(time.Hour)
-	s.gauged(mail, gauges{processing: 1, overdue: 1})
+	s.wantGauges(mail, gauges{processing: 1, overdue: 1})
 	s.extend(d.Receipt, minute)
-	s.gauged(mail, gauges{processing: 1})
+	s.wantGauges(mail, gauges{processing: 1})
 	equal(s, "reaped", len(s.reap(queue.ReapOptions{})), 0)
 	s.ack(d.Receipt)
 }
 
-func extendReaped(s *scene) {
+func extendReaped(s *fixture) {
 	s.put(mail, "first")
 	s.put(mail, "a", key("k"))
 	d := s.claim(mail, queue.ClaimOptions{Max: 2, Lease: minute, Label: "w"})[1]
 	s.put(mail, "b", key("k"))
 	s.Advance(minute)
 	s.reap(queue.ReapOptions{})
-	s.gauged(mail, gauges{ready: 2, blocked: 1})
+	s.wantGauges(mail, gauges{ready: 2, blocked: 1})
 	s.sameTime("deadline", s.extend(d.Receipt, time.Hour), s.Now().Add(time.Hour))
 	e := s.entry(mail, "a")
 	equal(s, "state, returned", fmt.Sprint(e.State, e.Returned), fmt.Sprint(queue.Processing, ""))
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{1, 0, 0})
+	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{1, 0, 0})
 	equal(s, "receipt", e.Receipt, d.Receipt)
 	s.sameTime("deadline shown", e.Deadline, s.Now().Add(time.Hour))
-	s.gauged(mail, gauges{ready: 1, blocked: 1, processing: 1})
+	s.wantGauges(mail, gauges{ready: 1, blocked: 1, processing: 1})
 	s.takes(mail, 5, "first")
 	s.Advance(minute)
 	equal(s, "reaped", s.reapOne().ID, "first")
-	s.counted(mail, queue.Counters{Enqueued: 3, Claimed: 3, Reaped: 3})
+	s.wantCounters(mail, queue.Counters{Enqueued: 3, Claimed: 3, Reaped: 3})
 	s.ack(d.Receipt)
 }
 
-func extendKeyTaken(s *scene) {
+func extendKeyTaken(s *fixture) {
 	s.put(mail, "a", key("k"))
 	s.put(mail, "b", key("k"))
 	d := s.take(mail, "a")
 	s.Advance(minute)
 	s.reapOne()
-	other := s.load(mail, "b") // which does not keep to the order of the key
+	other := s.load(mail, "b") // Load ignores key order
 	s.loses(d.Receipt, queue.ErrStale, 1, func() error {
 		_, err := s.Store.Extend(s.ctx, d.Receipt, minute)
 		return err
 	})
 	s.ack(other.Receipt)
-	s.extend(d.Receipt, minute) // nobody has claimed a itself
+	s.extend(d.Receipt, minute) // message a has not been claimed again
 	s.ack(d.Receipt)
 }
 
-func extendNewerBehind(s *scene) {
-	s.put(mail, "a", holding("1"))
+func extendNewerBehind(s *fixture) {
+	s.put(mail, "a", withPayload("1"))
 	d := s.take(mail, "a")
-	s.put(mail, "a", holding("2"), how(queue.Replace))
+	s.put(mail, "a", withPayload("2"), ifExists(queue.Replace))
 	s.Advance(minute)
 	s.reapOne()
-	s.gauged(mail, gauges{ready: 1, blocked: 1})
+	s.wantGauges(mail, gauges{ready: 1, blocked: 1})
 	s.extend(d.Receipt, minute)
-	s.gauged(mail, gauges{blocked: 1, processing: 1})
+	s.wantGauges(mail, gauges{blocked: 1, processing: 1})
 	s.ack(d.Receipt)
 	equal(s, "payload", string(s.take(mail, "a").Payload), "2")
 }
 
-func extendRefused(s *scene) {
+func extendRefused(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
 	for _, lease := range []time.Duration{-2, time.Millisecond - 1, queue.MaxLease + 1} {

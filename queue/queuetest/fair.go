@@ -6,46 +6,46 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var fairTrials = []trial{
+var fairCases = []testCase{
 	{"a turn for each key", fairTurns},
-	{"begins at the smallest key and goes on where it was", fairGoesOn},
-	{"the ones without a key share a turn", fairKeyless},
-	{"one claim goes round", fairOneClaim},
+	{"starts at the smallest key and resumes", fairGoesOn},
+	{"the messages without a key share a turn", fairKeyless},
+	{"one claim wraps around", fairOneClaim},
 	{"the oldest of a key", fairOldest},
-	{"who cannot be claimed is passed over", fairPassedOver},
+	{"skips unclaimable keys", fairPassedOver},
 	{"a new key joins at its place", fairNewKey},
 	{"a plain claim does not move the turn", fairPlain},
 	{"each queue has its own turn", fairPerQueue},
 	{"without keys it is first in, first out", fairNoKeys},
 }
 
-// fairly claims by turns and checks which come, in order.
-func (s *scene) fairly(name string, max int, want string) []queue.Delivery {
+// claimFair makes a fair claim and checks the IDs and their order.
+func (s *fixture) claimFair(name string, max int, want string) []queue.Delivery {
 	s.Helper()
 	ds := s.claim(name, queue.ClaimOptions{Max: max, Fair: true})
 	equal(s, "claimed by turns", ids(ds), want)
 	return ds
 }
 
-// fairAck claims one by turns and acks it.
-func (s *scene) fairAck(name, want string) {
+// fairAck makes a fair claim of one message and acks it.
+func (s *fixture) fairAck(name, want string) {
 	s.Helper()
-	s.ack(s.fairly(name, 1, want)[0].Receipt)
+	s.ack(s.claimFair(name, 1, want)[0].Receipt)
 }
 
-func fairTurns(s *scene) {
+func fairTurns(s *fixture) {
 	s.putKeyed(mail, "c", "c1", "c2", "c3")
 	s.putKeyed(mail, "a", "a1", "a2")
 	s.putKeyed(mail, "b", "b1")
 	for _, want := range []string{"a1", "b1", "c1", "a2", "c2", "c3"} {
 		s.fairAck(mail, want)
 	}
-	s.fairly(mail, 1, "")
+	s.claimFair(mail, 1, "")
 }
 
-func fairGoesOn(s *scene) {
+func fairGoesOn(s *fixture) {
 	s.putKeyed(mail, "m", "m1", "m2")
-	s.putKeyed(mail, "B", "B1", "B2") // in the order of bytes
+	s.putKeyed(mail, "B", "B1", "B2") // keys sort by bytes
 	s.putKeyed(mail, "é", "e1")
 	s.fairAck(mail, "B1")
 	s.fairAck(mail, "m1")
@@ -56,7 +56,7 @@ func fairGoesOn(s *scene) {
 	s.fairAck(mail, "m2")
 }
 
-func fairKeyless(s *scene) {
+func fairKeyless(s *fixture) {
 	s.puts(mail, "x", "y", "z")
 	s.putKeyed(mail, "a", "a1", "a2")
 	s.putKeyed(mail, "b", "b1", "b2")
@@ -65,32 +65,32 @@ func fairKeyless(s *scene) {
 	}
 }
 
-func fairOneClaim(s *scene) {
+func fairOneClaim(s *fixture) {
 	s.puts(mail, "x", "y", "z")
 	s.putKeyed(mail, "b", "b1", "b2")
 	s.putKeyed(mail, "a", "a1", "a2")
-	ds := s.fairly(mail, 4, "a1 b1 x y") // a key gives one at a time, the keyless turn comes round
+	ds := s.claimFair(mail, 4, "a1 b1 x y") // one per key, then only messages without a key
 	for _, d := range ds {
 		s.ack(d.Receipt)
 	}
 	s.putKeyed(mail, "c", "c1")
-	s.fairly(mail, 10, "a2 b2 c1 z")
-	s.fairly(mail, 10, "")
+	s.claimFair(mail, 10, "a2 b2 c1 z")
+	s.claimFair(mail, 10, "")
 }
 
-func fairOldest(s *scene) {
+func fairOldest(s *fixture) {
 	s.puts(mail, "y", "x")
 	s.put(mail, "b3", key("b"), s.after(minute))
 	s.putKeyed(mail, "b", "b2", "b1")
-	d := s.fairly(mail, 1, "b2")[0]
+	d := s.claimFair(mail, 1, "b2")[0]
 	s.release(d.Receipt, 0)
-	d = s.fairly(mail, 1, "y")[0]
+	d = s.claimFair(mail, 1, "y")[0]
 	s.release(d.Receipt, 0)
 	s.Advance(minute)
-	s.fairly(mail, 2, "b3 y")
+	s.claimFair(mail, 2, "b3 y")
 }
 
-func fairPassedOver(s *scene) {
+func fairPassedOver(s *fixture) {
 	s.putKeyed(mail, "a", "a1", "a2")
 	s.putKeyed(mail, "b", "b1")
 	s.put(mail, "c1", key("c"), s.after(time.Hour))
@@ -99,14 +99,14 @@ func fairPassedOver(s *scene) {
 	s.take(mail, "a1")
 	s.fairAck(mail, "d1")
 	s.fairAck(mail, "d2")
-	s.fairly(mail, 1, "")
+	s.claimFair(mail, 1, "")
 	s.Advance(time.Hour)
 	s.fairAck(mail, "b1")
 	s.fairAck(mail, "c1")
-	s.fairly(mail, 1, "") // a1 is overdue, and holds its key
+	s.claimFair(mail, 1, "") // a1 is overdue, and holds its key
 }
 
-func fairNewKey(s *scene) {
+func fairNewKey(s *fixture) {
 	s.putKeyed(mail, "a", "a1", "a2", "a3")
 	s.fairAck(mail, "a1")
 	s.fairAck(mail, "a2")
@@ -117,7 +117,7 @@ func fairNewKey(s *scene) {
 	s.fairAck(mail, "a3")
 }
 
-func fairPlain(s *scene) {
+func fairPlain(s *fixture) {
 	for _, k := range []string{"a", "c", "e", "b", "d", "f"} {
 		s.put(mail, k+"1", key(k))
 	}
@@ -129,7 +129,7 @@ func fairPlain(s *scene) {
 	s.fairAck(mail, "f1")
 }
 
-func fairPerQueue(s *scene) {
+func fairPerQueue(s *fixture) {
 	for _, name := range []string{mail, spool} {
 		s.putKeyed(name, "a", "a1", "a2")
 		s.putKeyed(name, "b", "b1")
@@ -141,10 +141,10 @@ func fairPerQueue(s *scene) {
 	s.fairAck(spool, "b1")
 }
 
-func fairNoKeys(s *scene) {
+func fairNoKeys(s *fixture) {
 	s.puts(mail, "c", "a", "b")
-	s.put(mail, "a", how(queue.Replace))
-	d := s.fairly(mail, 1, "c")[0]
+	s.put(mail, "a", ifExists(queue.Replace))
+	d := s.claimFair(mail, 1, "c")[0]
 	s.release(d.Receipt, 0)
-	s.fairly(mail, 5, "c b a")
+	s.claimFair(mail, 5, "c b a")
 }

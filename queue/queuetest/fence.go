@@ -6,14 +6,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var fenceTrials = []trial{
+var fenceCases = []testCase{
 	{"T04 a late worker", fenceLateWorker},
-	{"attempts grow within a generation and begin anew with the next", fenceAttempts},
+	{"attempts are counted per generation", fenceAttempts},
 	{"sixteen settle one claim at once", fenceSixteen},
 	{"fences grow in the whole store and never repeat", fenceGrows},
 }
 
-func fenceLateWorker(s *scene) {
+func fenceLateWorker(s *fixture) {
 	s.puts(mail, "a", "b")
 	late := s.claim(mail, queue.ClaimOptions{Lease: time.Second})[0]
 	s.Advance(2 * time.Second)
@@ -32,10 +32,10 @@ func fenceLateWorker(s *scene) {
 		s.loses(late.Receipt, queue.ErrGone, 0, func() error { return c.call(late.Receipt) })
 	}
 	s.ack(s.take(mail, "b").Receipt)
-	s.counted(mail, queue.Counters{Enqueued: 2, Claimed: 3, Completed: 2, Reaped: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 3, Completed: 2, Reaped: 1})
 }
 
-func fenceAttempts(s *scene) {
+func fenceAttempts(s *fixture) {
 	s.put(mail, "a")
 	for attempt := range uint64(4) {
 		d := s.take(mail, "a")
@@ -49,14 +49,14 @@ func fenceAttempts(s *scene) {
 			s.fail(d.Receipt, "no")
 			s.reprocess("a")
 		case 3:
-			s.put(mail, "a", how(queue.Replace))
+			s.put(mail, "a", ifExists(queue.Replace))
 			s.ack(d.Receipt)
 		}
 	}
 	equal(s, "attempt of the next generation", s.take(mail, "a").Attempt(), 1)
 }
 
-func fenceSixteen(s *scene) {
+func fenceSixteen(s *fixture) {
 	for range 5 {
 		s.put(mail, "a")
 		r := s.take(mail, "a").Receipt
@@ -88,7 +88,7 @@ func fenceSixteen(s *scene) {
 	}
 }
 
-func fenceGrows(s *scene) {
+func fenceGrows(s *fixture) {
 	last := uint64(0)
 	next := func(d queue.Delivery) {
 		s.Helper()

@@ -6,41 +6,41 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var listTrials = []trial{
+var listCases = []testCase{
 	{"by state and key", listFiltered},
-	{"in order of delivery, leased ones too", listsOrder},
+	{"in order of delivery, leased messages too", listsOrder},
 	{"a page at a time", listsPages},
 	{"the default page", listsDefaultPage},
 	{"between two pages messages may move", listsMoving},
 	{"peek is what a claim would take", listsPeek},
-	{"show gives the older first", listsShow},
-	{"nothing there", listsNothing},
-	{"looking moves nothing", listsMoveNothing},
-	{"what a look gives is the caller's", listsOwnSlices},
+	{"Show returns the older generation first", listsShow},
+	{"empty results", listsNothing},
+	{"reads change nothing", listsMoveNothing},
+	{"results are copies", listsOwnSlices},
 	{"refused bounds and names", listsRefused},
 }
 
-func (s *scene) peek(name string, n int) []queue.Entry {
+func (s *fixture) peek(name string, n int) []queue.Entry {
 	s.Helper()
 	es, err := s.Store.Peek(s.ctx, name, n)
 	s.must(err)
 	return es
 }
 
-func (s *scene) page(name string, o queue.ListOptions) queue.Page {
+func (s *fixture) page(name string, o queue.ListOptions) queue.Page {
 	s.Helper()
 	p, err := s.Store.List(s.ctx, name, o)
 	s.must(err)
 	return p
 }
 
-func listsOrder(s *scene) {
+func listsOrder(s *fixture) {
 	s.puts(mail, "a", "b", "c")
 	s.put(mail, "d", s.after(minute))
 	ds := s.takes(mail, 2, "a b")
-	s.put(mail, "b", how(queue.Replace))
+	s.put(mail, "b", ifExists(queue.Replace))
 	s.release(ds[0].Receipt, minute)
-	s.put(mail, "c", how(queue.Replace))
+	s.put(mail, "c", ifExists(queue.Replace))
 	p := s.page(mail, queue.ListOptions{})
 	equal(s, "listed", idsOf(p.Entries), "a b d b c")
 	var states string
@@ -56,13 +56,13 @@ func listsOrder(s *scene) {
 	equal(s, "revision", p.Revision, s.statusOf().Revision)
 }
 
-func listsPages(s *scene) {
+func listsPages(s *fixture) {
 	var want []queue.Entry
 	for i := range 7 {
 		s.put(mail, fmt.Sprint("m", 9-i))
 	}
 	s.takes(mail, 2, "m9 m8")
-	s.put(mail, "m8", how(queue.Replace))
+	s.put(mail, "m8", ifExists(queue.Replace))
 	want = s.page(mail, queue.ListOptions{}).Entries
 	for limit := 1; limit <= 9; limit++ {
 		var got []queue.Entry
@@ -80,7 +80,7 @@ func listsPages(s *scene) {
 	}
 }
 
-func listsDefaultPage(s *scene) {
+func listsDefaultPage(s *fixture) {
 	var ms []queue.Message
 	for range 101 {
 		ms = append(ms, message(""))
@@ -93,12 +93,12 @@ func listsDefaultPage(s *scene) {
 	equal(s, "next page", p.Next, "")
 }
 
-func listsMoving(s *scene) {
+func listsMoving(s *fixture) {
 	s.puts(mail, "a", "b", "c", "d")
 	p := s.page(mail, queue.ListOptions{Limit: 2})
 	equal(s, "listed", idsOf(p.Entries), "a b")
 	for _, d := range s.takes(mail, 3, "a b c") {
-		s.ack(d.Receipt) // the one that the mark stands for too
+		s.ack(d.Receipt) // including the message that the page token refers to
 	}
 	s.puts(mail, "e")
 	p = s.page(mail, queue.ListOptions{After: p.Next, Limit: 2})
@@ -117,12 +117,12 @@ func listsMoving(s *scene) {
 	equal(s, "listed", idsOf(list(p.Next).Entries), "b")
 }
 
-func listsPeek(s *scene) {
+func listsPeek(s *fixture) {
 	s.put(mail, "a", s.after(minute))
 	s.putKeyed(mail, "k", "b", "c")
 	s.puts(mail, "d", "e", "f")
 	s.take(mail, "b")
-	s.put(mail, "e", how(queue.Replace))
+	s.put(mail, "e", ifExists(queue.Replace))
 	for n, want := range []string{1: "d", 2: "d f", 3: "d f e", queue.MaxClaim: "d f e"} {
 		if want != "" {
 			es := s.peek(mail, n)
@@ -134,10 +134,10 @@ func listsPeek(s *scene) {
 	s.takes(mail, 10, "d f e")
 }
 
-func listsShow(s *scene) {
-	s.put(mail, "a", holding("1"))
+func listsShow(s *fixture) {
+	s.put(mail, "a", withPayload("1"))
 	s.take(mail, "a")
-	s.put(mail, "a", holding("2"), how(queue.Replace), key("k"))
+	s.put(mail, "a", withPayload("2"), ifExists(queue.Replace), key("k"))
 	es := s.show(mail, "a", 2)
 	if es[0].Seq >= es[1].Seq || es[0].Attempts != 1 || es[1].Attempts != 0 || es[1].Key != "k" ||
 		string(es[0].Payload) != "1" || string(es[1].Payload) != "2" {
@@ -145,7 +145,7 @@ func listsShow(s *scene) {
 	}
 }
 
-func listsNothing(s *scene) {
+func listsNothing(s *fixture) {
 	equal(s, "peeked", len(s.peek("unknown", 5)), 0)
 	p := s.page("unknown", queue.ListOptions{})
 	equal(s, "listed", len(p.Entries), 0)
@@ -159,10 +159,10 @@ func listsNothing(s *scene) {
 	s.is(err, queue.ErrNotFailed)
 }
 
-func listsMoveNothing(s *scene) {
+func listsMoveNothing(s *fixture) {
 	s.puts(mail, "a", "b")
 	s.fail(s.take(mail, "a").Receipt, "no")
-	before := s.look()
+	before := s.snapshot()
 	for range 3 {
 		s.unchanged(before)
 	}
@@ -170,12 +170,12 @@ func listsMoveNothing(s *scene) {
 	equal(s, "attempt", d.Attempt(), 1)
 }
 
-func listsOwnSlices(s *scene) {
-	s.put(mail, "a", holding(`"before"`))
-	s.put(mail, "b", holding(`"before"`))
+func listsOwnSlices(s *fixture) {
+	s.put(mail, "a", withPayload(`"before"`))
+	s.put(mail, "b", withPayload(`"before"`))
 	s.fail(s.take(mail, "a").Receipt, "no")
 	for range 2 {
-		for _, es := range [][]queue.Entry{s.peek(mail, 1), s.show(mail, "b", 1), {s.evidence("a")}} {
+		for _, es := range [][]queue.Entry{s.peek(mail, 1), s.show(mail, "b", 1), {s.showFailed("a")}} {
 			equal(s, "payload", string(es[0].Payload), `"before"`)
 			copy(es[0].Payload, "xxxxxxxx")
 		}
@@ -183,7 +183,7 @@ func listsOwnSlices(s *scene) {
 	equal(s, "payload", string(s.take(mail, "b").Payload), `"before"`)
 }
 
-func listsRefused(s *scene) {
+func listsRefused(s *fixture) {
 	for _, n := range []int{-1, 0, queue.MaxClaim + 1} {
 		_, err := s.Store.Peek(s.ctx, mail, n)
 		s.is(err, queue.ErrInvalid)
@@ -204,7 +204,7 @@ func listsRefused(s *scene) {
 	s.is(err, queue.ErrInvalidName)
 }
 
-func listFiltered(s *scene) {
+func listFiltered(s *fixture) {
 	s.putKeyed(mail, "k", "f1", "a", "b")
 	s.putKeyed(mail, "k 1", "f2", "c")
 	s.put(mail, "d", key("k"), s.after(2*minute))

@@ -6,8 +6,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A Standing is where a generation stands.
-type Standing struct {
+// A MessageState is the state and attempt counts of one generation.
+type MessageState struct {
 	State     queue.State // empty: it is gone
 	Returned  string      // as in queue.Entry
 	Attempts  uint64
@@ -15,23 +15,23 @@ type Standing struct {
 	Expiries  uint64
 }
 
-// A Cell says what one call answers that is made with the receipt of a claim, the
-// first of its generation, to which something has happened.
+// A Cell is the expected result of using the receipt of a message's first claim
+// after some event.
 type Cell struct {
-	Event string // what has happened to the claim
-	Call  string // what is called with its receipt
+	Event string // what happened after the claim
+	Call  string // the call made with the receipt
 
-	// Refused is the refusal: nil, queue.ErrStale or queue.ErrGone. A refused call
-	// changes nothing; its *queue.LostError has Current.
+	// Refused is nil, queue.ErrStale or queue.ErrGone. A refused call changes
+	// nothing, and its *queue.LostError reports Current.
 	Refused error
 	Current uint64
 
-	// After is where the generation stands then.
-	After Standing
+	// After is the message's state after the call.
+	After MessageState
 }
 
-// Answer is the answer in a word, as a page shows it: ok, ErrStale or ErrGone.
-func (c Cell) Answer() string {
+// Result returns "ok", "ErrStale" or "ErrGone".
+func (c Cell) Result() string {
 	switch {
 	case errors.Is(c.Refused, queue.ErrStale):
 		return "ErrStale"
@@ -41,7 +41,7 @@ func (c Cell) Answer() string {
 	return "ok"
 }
 
-// Calls are the columns of [Matrix], in order.
+// Calls returns the columns of [Matrix] in order.
 func Calls() []string {
 	var names []string
 	for _, c := range matrixCalls {
@@ -50,20 +50,19 @@ func Calls() []string {
 	return names
 }
 
-// Matrix is the table of what a receipt may still do: for each thing that can have
-// happened to a claim, in order, each of [Calls].
+// Matrix returns a cell for each event and each of [Calls], row by row.
 func Matrix() []Cell {
 	var cells []Cell
 	for _, event := range matrixEvents {
 		for _, call := range matrixCalls {
-			c := Cell{Event: event.name, Call: call.name, Refused: event.refused, Current: event.current, After: event.stands}
+			c := Cell{Event: event.name, Call: call.name, Refused: event.refused, Current: event.current, After: event.after}
 			switch {
 			case c.Refused != nil:
-			case call.name == "reap" && event.stands.Returned == "reaped":
-				// The lease that it would end has ended.
-				c.Refused, c.Current = queue.ErrStale, event.stands.Attempts
+			case call.name == "reap" && event.after.Returned == "reaped":
+				// The lease has already ended.
+				c.Refused, c.Current = queue.ErrStale, event.after.Attempts
 			default:
-				c.After = call.after(event.stands)
+				c.After = call.after(event.after)
 			}
 			cells = append(cells, c)
 		}
@@ -71,38 +70,43 @@ func Matrix() []Cell {
 	return cells
 }
 
-// leased is how a claimed generation stands.
-func leased(attempts, excused, lapses uint64) Standing {
-	return Standing{queue.Processing, "", attempts, excused, lapses}
+// leased returns the state of a processing message.
+func leased(attempts, uncounted, expiries uint64) MessageState {
+	return MessageState{queue.Processing, "", attempts, uncounted, expiries}
 }
 
-func returned(how string, attempts, excused, lapses uint64) Standing {
-	return Standing{queue.Ready, how, attempts, excused, lapses}
+func returned(ifExists string, attempts, uncounted, expiries uint64) MessageState {
+	return MessageState{queue.Ready, ifExists, attempts, uncounted, expiries}
 }
 
-func (x Standing) scheduled() Standing {
+func (x MessageState) scheduled() MessageState {
 	x.State = queue.Scheduled
 	return x
 }
 
-// matrixCalls are the columns: the call, and where a generation goes by it that the
-// receipt is good for.
+// matrixCalls lists each call with its effect when the receipt is valid.
 var matrixCalls = []struct {
 	name  string
-	after func(x Standing) Standing
+	after func(x MessageState) MessageState
 }{
-	{"ack", func(Standing) Standing { return Standing{} }},
-	{"retry", func(x Standing) Standing { return returned("retried", x.Attempts, x.Uncounted, x.settledLapses()) }},
-	{"release", func(x Standing) Standing { return returned("released", x.Attempts, x.Uncounted+1, x.settledLapses()) }},
-	{"extend", func(x Standing) Standing { return leased(x.Attempts, x.Uncounted, x.settledLapses()) }},
-	{"fail", func(x Standing) Standing { return Standing{queue.Failed, "", x.Attempts, x.Uncounted, x.Expiries} }},
-	{"replace payload", func(x Standing) Standing { return x }},
-	{"reap", func(x Standing) Standing { return returned("reaped", x.Attempts, x.Uncounted, x.Expiries+1) }},
+	{"ack", func(MessageState) MessageState { return MessageState{} }},
+	{"retry", func(x MessageState) MessageState {
+		return returned("retried", x.Attempts, x.Uncounted, x.settledExpiries())
+	}},
+	{"release", func(x MessageState) MessageState {
+		return returned("released", x.Attempts, x.Uncounted+1, x.settledExpiries())
+	}},
+	{"extend", func(x MessageState) MessageState { return leased(x.Attempts, x.Uncounted, x.settledExpiries()) }},
+	{"fail", func(x MessageState) MessageState {
+		return MessageState{queue.Failed, "", x.Attempts, x.Uncounted, x.Expiries}
+	}},
+	{"replace payload", func(x MessageState) MessageState { return x }},
+	{"reap", func(x MessageState) MessageState { return returned("reaped", x.Attempts, x.Uncounted, x.Expiries+1) }},
 }
 
-// settledLapses are the lapses once the claim was settled or goes on: a reaping that
-// its worker answers was no lapse.
-func (x Standing) settledLapses() uint64 {
+// settledExpiries returns the expiry count after the worker has used its
+// receipt, which cancels the expiry counted by a reap.
+func (x MessageState) settledExpiries() uint64 {
 	if x.Returned == "reaped" {
 		return x.Expiries - 1
 	}

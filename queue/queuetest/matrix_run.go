@@ -6,31 +6,31 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// matrixTrials are the rows of the matrix; each has a subtest for each of its cells.
-func matrixTrials() []trial {
+// matrixCases returns a case for each row, with a subtest for each cell.
+func matrixCases() []testCase {
 	rows := map[string][]Cell{}
 	for _, c := range Matrix() {
 		rows[c.Event] = append(rows[c.Event], c)
 	}
-	var trials []trial
+	var cases []testCase
 	for _, e := range matrixEvents {
-		trials = append(trials, trial{e.name, func(s *scene) {
+		cases = append(cases, testCase{e.name, func(s *fixture) {
 			for _, c := range rows[e.name] {
 				s.T.Run(c.Call, func(t *testing.T) { runCell(s.in(t), c, e.happens) })
 			}
 		}})
 	}
-	return trials
+	return cases
 }
 
-// in gives the scene to a subtest of its own that goes on with the same store.
-func (s *scene) in(t *testing.T) *scene {
+// in shares the fixture's store with a subtest.
+func (s *fixture) in(t *testing.T) *fixture {
 	sub := *s
 	sub.T, sub.ctx = t, t.Context()
 	return &sub
 }
 
-func runCell(s *scene, c Cell, happens func(s *scene, d queue.Delivery)) {
+func runCell(s *fixture, c Cell, happens func(s *fixture, d queue.Delivery)) {
 	s.sweep()
 	s.put(mail, "a")
 	d := s.take(mail, "a")
@@ -40,14 +40,14 @@ func runCell(s *scene, c Cell, happens func(s *scene, d queue.Delivery)) {
 		s.must(s.settle(c.Call, d.Receipt))
 	} else {
 		s.loses(d.Receipt, c.Refused, c.Current, func() error { return s.settle(c.Call, d.Receipt) })
-		s.loses(d.Receipt, c.Refused, c.Current, func() error { return s.settle(jointly+c.Call, d.Receipt) })
+		s.loses(d.Receipt, c.Refused, c.Current, func() error { return s.settle(updatePrefix+c.Call, d.Receipt) })
 	}
-	equal(s, "stands", s.standing(d.Receipt.Generation), c.After)
+	equal(s, "state", s.messageState(d.Receipt.Generation), c.After)
 	s.audit()
 }
 
-// sweep removes what the cell before left.
-func (s *scene) sweep() {
+// sweep removes the previous cell's messages.
+func (s *fixture) sweep() {
 	s.Helper()
 	_, err := s.Store.Clear(s.ctx, mail, queue.ClearOptions{Leased: true})
 	s.must(err)
@@ -60,18 +60,18 @@ func (s *scene) sweep() {
 	s.update(purge...)
 }
 
-// standing finds a generation in the whole store.
-func (s *scene) standing(generation string) Standing {
+// messageState looks up a generation among the live and failed messages.
+func (s *fixture) messageState(generation string) MessageState {
 	s.Helper()
-	v := s.look()
+	v := s.snapshot()
 	for _, all := range []map[string][]queue.Entry{v.live, v.failed} {
 		for _, es := range all {
 			for _, e := range es {
 				if e.Generation == generation {
-					return Standing{e.State, e.Returned, e.Attempts, e.Uncounted, e.Expiries}
+					return MessageState{e.State, e.Returned, e.Attempts, e.Uncounted, e.Expiries}
 				}
 			}
 		}
 	}
-	return Standing{}
+	return MessageState{}
 }

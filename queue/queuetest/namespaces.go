@@ -2,25 +2,25 @@ package queuetest
 
 import "example.com/holdfast/queue"
 
-var namespaceTrials = []trial{
-	{"failed messages of a namespace are apart", namespacesApart},
+var namespaceCases = []testCase{
+	{"namespaces are independent", namespacesApart},
 	{"queues of one namespace share its names", namespacesShared},
-	{"what has failed stays where it is", namespacesStay},
-	{"a cap's names are those of the namespace", namespacesCap},
-	{"reprocess and purge name it", namespacesNamed},
+	{"failed messages keep their namespace", namespacesStay},
+	{"generated names are per namespace", namespacesCap},
+	{"Reprocess and Purge", namespacesNamed},
 	{"listed in order and by queue", namespacesListed},
 	{"refused names", namespacesRefused},
 }
 
 // failIn makes a message fail.
-func (s *scene) failIn(name, id string) {
+func (s *fixture) failIn(name, id string) {
 	s.Helper()
-	s.put(name, id, holding(`"`+name+" "+id+`"`))
+	s.put(name, id, withPayload(`"`+name+" "+id+`"`))
 	s.fail(s.load(name, id).Receipt, "no")
 }
 
 // failedIn checks what has failed in a namespace, in order.
-func (s *scene) failedIn(space, want string) {
+func (s *fixture) failedIn(space, want string) {
 	s.Helper()
 	page, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{Namespace: space}, queue.ListOptions{})
 	s.must(err)
@@ -32,7 +32,7 @@ func (s *scene) failedIn(space, want string) {
 	equal(s, "failed in "+space, got, want)
 }
 
-func namespacesApart(s *scene) {
+func namespacesApart(s *fixture) {
 	equal(s, "namespace", s.status(mail).FailedNamespace, "")
 	s.keepFailedIn(spool, "spooled/bad")
 	equal(s, "namespace", s.status(spool).FailedNamespace, "spooled/bad")
@@ -41,8 +41,8 @@ func namespacesApart(s *scene) {
 	s.failedIn("", "mail a, ")
 	s.failedIn("spooled/bad", "spool/out a, ")
 	s.failedIn("unknown", "")
-	s.gauged(mail, gauges{failed: 1})
-	s.gauged(spool, gauges{failed: 1})
+	s.wantGauges(mail, gauges{failed: 1})
+	s.wantGauges(spool, gauges{failed: 1})
 	e, err := s.Store.ShowFailed(s.ctx, "a", queue.FailedFilter{Namespace: "spooled/bad"})
 	s.must(err)
 	equal(s, "payload", string(e.Payload), `"spool/out a"`)
@@ -50,7 +50,7 @@ func namespacesApart(s *scene) {
 	s.is(err, queue.ErrNotFailed)
 }
 
-func namespacesShared(s *scene) {
+func namespacesShared(s *fixture) {
 	s.keepFailedIn(mail, "bad")
 	s.keepFailedIn(spool, "bad")
 	s.failIn(mail, "a")
@@ -68,7 +68,7 @@ func namespacesShared(s *scene) {
 	s.failedIn("bad", "spool/out a, ")
 }
 
-func namespacesStay(s *scene) {
+func namespacesStay(s *fixture) {
 	s.failIn(mail, "a")
 	s.keepFailedIn(mail, "bad")
 	s.failIn(mail, "a")
@@ -81,14 +81,14 @@ func namespacesStay(s *scene) {
 		return err
 	})
 	s.keepFailedIn(mail, "worse")
-	s.fail(d.Receipt, "no") // where the queue keeps them now, not where it did when this was claimed
+	s.fail(d.Receipt, "no") // uses the current namespace, not the one at the claim
 	s.failedIn("", "mail a, ")
 	s.failedIn("bad", "mail a, ")
 	s.failedIn("worse", "mail a, ")
-	s.gauged(mail, gauges{failed: 3})
+	s.wantGauges(mail, gauges{failed: 3})
 }
 
-func namespacesCap(s *scene) {
+func namespacesCap(s *fixture) {
 	s.failIn(mail, "a")
 	s.keepFailedIn(spool, "bad")
 	s.put(spool, "a")
@@ -101,7 +101,7 @@ func namespacesCap(s *scene) {
 	s.failedIn("bad", "spool/out a, spool/out a~"+e.Generation+", ")
 }
 
-func namespacesNamed(s *scene) {
+func namespacesNamed(s *fixture) {
 	s.keepFailedIn(mail, "bad")
 	s.failIn(mail, "a")
 	s.failIn(mail, "b")
@@ -110,12 +110,12 @@ func namespacesNamed(s *scene) {
 	s.must(s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Namespace: "bad"}))
 	s.must(s.Store.Reprocess(s.ctx, "b", queue.ReprocessOptions{Namespace: "bad"}))
 	s.failedIn("bad", "")
-	s.gauged(mail, gauges{ready: 1})
-	s.counted(mail, queue.Counters{Enqueued: 2, Claimed: 2, Failed: 2, Reprocessed: 1, Purged: 1})
+	s.wantGauges(mail, gauges{ready: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 2, Failed: 2, Reprocessed: 1, Purged: 1})
 	equal(s, "namespace", s.status(mail).FailedNamespace, "bad")
 }
 
-func namespacesListed(s *scene) {
+func namespacesListed(s *fixture) {
 	for _, id := range []string{"b", "a-1", "a", "B", "a.1", "_"} {
 		s.failIn(mail, id)
 	}
@@ -138,7 +138,7 @@ func namespacesListed(s *scene) {
 	equal(s, "payload in a listing", len(got[0].Payload), 0)
 }
 
-func namespacesRefused(s *scene) {
+func namespacesRefused(s *fixture) {
 	for _, space := range []string{"a//b", "/", "bad/", "..", "x/status"} {
 		s.refuses(queue.ErrInvalidName, func() error { return s.Store.SetFailedNamespace(s.ctx, mail, space) })
 		f := queue.FailedFilter{Namespace: space}

@@ -6,15 +6,15 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var orderTrials = []trial{
+var orderCases = []testCase{
 	{"first in, first out", orderFIFO},
-	{"by place, not by the time of being due", orderByPlace},
-	{"a returned one keeps its place", orderReturned},
+	{"by enqueue order, not due time", orderByPlace},
+	{"a returned message keeps its place", orderReturned},
 	{"the older generation before the newer", orderGenerations},
 	{"an older generation that waits holds back only its ID", orderOlderWaits},
 }
 
-func orderFIFO(s *scene) {
+func orderFIFO(s *fixture) {
 	s.puts(mail, "b", "a", "Z", "10", "9")
 	for _, want := range []string{"b", "a", "Z", "10", "9"} {
 		s.Advance(time.Second)
@@ -22,7 +22,7 @@ func orderFIFO(s *scene) {
 	}
 }
 
-func orderByPlace(s *scene) {
+func orderByPlace(s *fixture) {
 	s.put(mail, "late", s.after(3*time.Second))
 	s.put(mail, "soon", s.after(time.Second))
 	s.put(mail, "now")
@@ -35,7 +35,7 @@ func orderByPlace(s *scene) {
 	s.takes(mail, 10, "later")
 }
 
-func orderReturned(s *scene) {
+func orderReturned(s *fixture) {
 	s.puts(mail, "a", "b", "c", "d", "e")
 	ds := s.takes(mail, 5, "a b c d e")
 	s.release(ds[3].Receipt, 0)
@@ -47,11 +47,11 @@ func orderReturned(s *scene) {
 	s.takes(mail, 10, "a b c d e f")
 }
 
-func orderGenerations(s *scene) {
-	s.put(mail, "a", holding("1"))
+func orderGenerations(s *fixture) {
+	s.put(mail, "a", withPayload("1"))
 	s.put(mail, "b")
 	d := s.take(mail, "a")
-	s.put(mail, "a", holding("2"), how(queue.Replace))
+	s.put(mail, "a", withPayload("2"), ifExists(queue.Replace))
 	s.release(d.Receipt, 0)
 	ds := s.takes(mail, 10, "a b")
 	equal(s, "payload", string(ds[0].Payload), "1")
@@ -61,10 +61,10 @@ func orderGenerations(s *scene) {
 	equal(s, "attempt", d.Attempt(), 1)
 }
 
-func orderOlderWaits(s *scene) {
+func orderOlderWaits(s *fixture) {
 	s.put(mail, "a")
 	d := s.take(mail, "a")
-	s.put(mail, "a", how(queue.Replace))
+	s.put(mail, "a", ifExists(queue.Replace))
 	s.put(mail, "b")
 	s.release(d.Receipt, time.Hour)
 	s.takes(mail, 10, "b")

@@ -6,24 +6,24 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var pauseTrials = []trial{
+var pauseCases = []testCase{
 	{"claims find nothing until it is resumed", pauseClaims},
-	{"enqueue and settling go on", pauseOthers},
-	{"twice is no error", pauseTwice},
-	{"other queues go on", pauseOneQueue},
+	{"enqueue and settlement still work", pauseOthers},
+	{"idempotent", pauseTwice},
+	{"other queues are unaffected", pauseOneQueue},
 	{"a queue without messages", pauseUnknown},
 	{"it outlives the messages", pauseOutlives},
-	{"pause, cursor and namespace are set apart", pauseApart},
+	{"settings are independent", pauseApart},
 }
 
-func pauseClaims(s *scene) {
+func pauseClaims(s *fixture) {
 	s.puts(mail, "a", "b")
 	s.pause(mail)
 	equal(s, "paused", s.status(mail).Paused, true)
-	s.gauged(mail, gauges{ready: 2})
-	before := s.look()
+	s.wantGauges(mail, gauges{ready: 2})
+	before := s.snapshot()
 	s.takes(mail, 5, "")
-	s.fairly(mail, 5, "")
+	s.claimFair(mail, 5, "")
 	equal(s, "claimed", ids(s.update(queue.ClaimChange{Queue: mail})[0].Claimed.Deliveries), "")
 	equal(s, "peek", idsOf(s.peek(mail, 5)), "")
 	s.unchanged(before)
@@ -32,7 +32,7 @@ func pauseClaims(s *scene) {
 	s.takes(mail, 5, "a b")
 }
 
-func pauseOthers(s *scene) {
+func pauseOthers(s *fixture) {
 	s.puts(mail, "a", "b", "c", "d")
 	ds := s.takes(mail, 4, "a b c d")
 	s.pause(mail)
@@ -46,18 +46,18 @@ func pauseOthers(s *scene) {
 	s.reprocess("c")
 	s.ack(s.load(mail, "b").Receipt)
 	s.takes(mail, 5, "")
-	s.gauged(mail, gauges{ready: 3})
+	s.wantGauges(mail, gauges{ready: 3})
 	s.resume(mail)
 	s.takes(mail, 5, "c d e")
 }
 
-func pauseTwice(s *scene) {
+func pauseTwice(s *fixture) {
 	s.put(mail, "a")
-	before := s.look()
+	before := s.snapshot()
 	s.resume(mail)
 	s.unchanged(before)
 	s.pause(mail)
-	before = s.look()
+	before = s.snapshot()
 	s.pause(mail)
 	s.unchanged(before)
 	s.resume(mail)
@@ -65,7 +65,7 @@ func pauseTwice(s *scene) {
 	s.takes(mail, 5, "a")
 }
 
-func pauseOneQueue(s *scene) {
+func pauseOneQueue(s *fixture) {
 	s.puts(mail, "a")
 	s.puts(spool, "a")
 	s.pause(mail)
@@ -75,7 +75,7 @@ func pauseOneQueue(s *scene) {
 	s.isDue(spool)
 }
 
-func pauseUnknown(s *scene) {
+func pauseUnknown(s *fixture) {
 	s.pause(mail)
 	equal(s, "paused", s.status(mail).Paused, true)
 	s.put(mail, "a")
@@ -86,7 +86,7 @@ func pauseUnknown(s *scene) {
 	s.refuses(queue.ErrInvalidName, func() error { return s.Store.Resume(s.ctx, "a/") })
 }
 
-func pauseOutlives(s *scene) {
+func pauseOutlives(s *fixture) {
 	s.put(mail, "a")
 	s.pause(mail)
 	s.clear(mail, true, 1)
@@ -96,7 +96,7 @@ func pauseOutlives(s *scene) {
 	s.takes(mail, 5, "")
 }
 
-func pauseApart(s *scene) {
+func pauseApart(s *fixture) {
 	check := func(paused bool, cursor, space string) {
 		s.Helper()
 		q := s.status(mail)

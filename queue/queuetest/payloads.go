@@ -7,66 +7,66 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var payloadTrials = []trial{
+var payloadCases = []testCase{
 	{"T01 the same bytes at every stage", payloadsEveryStage},
-	{"odd ones", payloadsOdd},
-	{"big ones", payloadsBig},
+	{"unusual JSON", payloadsOdd},
+	{"big messages", payloadsBig},
 	{"the largest", payloadsLargest},
 	{"the deepest", payloadsDeepest},
-	{"refused ones", payloadsRefused},
+	{"refused messages", payloadsRefused},
 }
 
-// trial01 is the payload of the trial.
-const trial01 = `{ "b":9007199254740993, "a":1.0, "z":-0, "e":1e400, "s":"<a&b>` + "\u2028" + `" }`
+// fragilePayload would change if it were decoded and encoded again.
+const fragilePayload = `{ "b":9007199254740993, "a":1.0, "z":-0, "e":1e400, "s":"<a&b>` + "\u2028" + `" }`
 
-// blank is a payload of so many bytes.
+// blank returns a payload of the given size.
 func blank(bytes int) string { return `"` + strings.Repeat("x", bytes-2) + `"` }
 
-// nested is a payload nested so deeply.
+// nested returns a payload of the given depth.
 func nested(depth int) string {
 	return strings.Repeat(`[{"a":`, depth/2) + strings.Repeat("[", depth%2) +
 		strings.Repeat("]", depth%2) + strings.Repeat("0", 1-depth%2) + strings.Repeat("}]", depth/2)
 }
 
-func payloadsEveryStage(s *scene) {
-	stays := func(what string, got []byte) {
+func payloadsEveryStage(s *fixture) {
+	stillBlocked := func(what string, got []byte) {
 		s.Helper()
-		equal(s, what, string(got), trial01)
+		equal(s, what, string(got), fragilePayload)
 	}
-	s.put(mail, "a", holding(trial01))
-	stays("shown", s.entry(mail, "a").Payload)
-	stays("peeked", s.peek(mail, 1)[0].Payload)
+	s.put(mail, "a", withPayload(fragilePayload))
+	stillBlocked("shown", s.entry(mail, "a").Payload)
+	stillBlocked("peeked", s.peek(mail, 1)[0].Payload)
 	d := s.take(mail, "a")
-	stays("claimed", d.Payload)
-	s.retry(d.Receipt, queue.RetryOptions{Cause: trial01})
-	stays("shown after retry", s.entry(mail, "a").Payload)
+	stillBlocked("claimed", d.Payload)
+	s.retry(d.Receipt, queue.RetryOptions{Cause: fragilePayload})
+	stillBlocked("shown after retry", s.entry(mail, "a").Payload)
 	d = s.load(mail, "a")
-	stays("loaded", d.Payload)
-	equal(s, "last error", d.LastError, trial01)
+	stillBlocked("loaded", d.Payload)
+	equal(s, "last error", d.LastError, fragilePayload)
 	s.Advance(minute)
 	s.reapOne()
-	stays("shown after reap", s.entry(mail, "a").Payload)
+	stillBlocked("shown after reap", s.entry(mail, "a").Payload)
 	s.release(d.Receipt, 0)
 	d = s.take(mail, "a")
 	s.fail(d.Receipt, "no")
-	stays("failed", s.evidence("a").Payload)
+	stillBlocked("failed", s.showFailed("a").Payload)
 	s.reprocess("a")
-	stays("shown after reprocess", s.entry(mail, "a").Payload)
-	stays("claimed after reprocess", s.take(mail, "a").Payload)
+	stillBlocked("shown after reprocess", s.entry(mail, "a").Payload)
+	stillBlocked("claimed after reprocess", s.take(mail, "a").Payload)
 
-	s.enqueueBatch(mail, message("x", holding(trial01)), message("y", holding(trial01+"\n")))
-	out := s.update(queue.EnqueueChange{Queue: mail, Message: message("z", holding(trial01))},
+	s.enqueueBatch(mail, message("x", withPayload(fragilePayload)), message("y", withPayload(fragilePayload+"\n")))
+	out := s.update(queue.EnqueueChange{Queue: mail, Message: message("z", withPayload(fragilePayload))},
 		queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 3, Lease: minute}})
 	ds := out[1].Claimed.Deliveries
 	equal(s, "claimed", ids(ds), "x y z")
-	stays("of a batch", ds[0].Payload)
-	equal(s, "of a batch", string(ds[1].Payload), trial01+"\n")
-	stays("of an update", ds[2].Payload)
-	s.must(s.Store.ReplacePayload(s.ctx, ds[1].Receipt, []byte(trial01)))
-	stays("replaced", s.entry(mail, "y").Payload)
+	stillBlocked("of a batch", ds[0].Payload)
+	equal(s, "of a batch", string(ds[1].Payload), fragilePayload+"\n")
+	stillBlocked("of an update", ds[2].Payload)
+	s.must(s.Store.ReplacePayload(s.ctx, ds[1].Receipt, []byte(fragilePayload)))
+	stillBlocked("replaced", s.entry(mail, "y").Payload)
 }
 
-func payloadsOdd(s *scene) {
+func payloadsOdd(s *fixture) {
 	odd := []string{
 		`null`, `0`, `""`, `[]`, `{}`, `-0`, `-0.0e-0`, `1E400`, strings.Repeat("9", 400),
 		` 1`, "\t[ 1 , 2 ]\r\n", "\n\n{}\n\n", `{"a":1,"a":2,"A":3}`, `{"":{"":""}}`,
@@ -75,7 +75,7 @@ func payloadsOdd(s *scene) {
 	}
 	var ms []queue.Message
 	for i, p := range odd {
-		ms = append(ms, message(fmt.Sprint("m", i), holding(p)))
+		ms = append(ms, message(fmt.Sprint("m", i), withPayload(p)))
 	}
 	s.enqueueBatch(mail, ms...)
 	for i, d := range s.claim(mail, queue.ClaimOptions{Max: len(odd)}) {
@@ -84,12 +84,12 @@ func payloadsOdd(s *scene) {
 		equal(s, "bytes", s.entry(mail, d.Receipt.ID).PayloadBytes, int64(len(odd[i])))
 		s.replacePayload(d.Receipt, odd[len(odd)-1-i])
 		s.fail(d.Receipt, "no")
-		equal(s, "replaced and failed", string(s.evidence(d.Receipt.ID).Payload), odd[len(odd)-1-i])
+		equal(s, "replaced and failed", string(s.showFailed(d.Receipt.ID).Payload), odd[len(odd)-1-i])
 		s.must(s.Store.Purge(s.ctx, d.Receipt.ID, queue.PurgeOptions{}))
 	}
 }
 
-func payloadsBig(s *scene) {
+func payloadsBig(s *fixture) {
 	var b strings.Builder
 	b.WriteString("[\n")
 	for i := range 100_000 {
@@ -100,10 +100,10 @@ func payloadsBig(s *scene) {
 	edge := []int{64<<10 - 1, 64 << 10, 64<<10 + 1, 1<<20 - 2, 1 << 20, 5 << 20}
 	var ms []queue.Message
 	for _, n := range edge {
-		ms = append(ms, message(fmt.Sprint("m", n), holding(blank(min(n, s.MaxPayloadBytes)))))
+		ms = append(ms, message(fmt.Sprint("m", n), withPayload(blank(min(n, s.MaxPayloadBytes)))))
 	}
 	if len(big) <= s.MaxPayloadBytes {
-		ms = append(ms, message("lines", holding(big)))
+		ms = append(ms, message("lines", withPayload(big)))
 	}
 	s.enqueueBatch(mail, ms...)
 	s.put(spool, "small")
@@ -122,37 +122,37 @@ func payloadsBig(s *scene) {
 	equal(s, "beside big ones", string(s.take(spool, "small").Payload), string(payloadOf("small")))
 }
 
-func payloadsLargest(s *scene) {
+func payloadsLargest(s *fixture) {
 	s.refuses(queue.ErrTooLarge, func() error {
-		_, err := s.Store.Enqueue(s.ctx, mail, message("a", holding(blank(s.MaxPayloadBytes+1))))
+		_, err := s.Store.Enqueue(s.ctx, mail, message("a", withPayload(blank(s.MaxPayloadBytes+1))))
 		return err
 	})
-	s.put(mail, "a", holding(blank(s.MaxPayloadBytes)))
+	s.put(mail, "a", withPayload(blank(s.MaxPayloadBytes)))
 	d := s.take(mail, "a")
 	equal(s, "bytes", len(d.Payload), s.MaxPayloadBytes)
 	s.ack(d.Receipt)
-	s.refusedAt(0, queue.ErrTooLarge, queue.EnqueueChange{Queue: mail, Message: message("a", holding(blank(s.MaxPayloadBytes+1)))})
-	s.batchRefused([]queue.Message{message("a"), message("b", holding(blank(s.MaxPayloadBytes+1)))}, map[int]error{1: queue.ErrTooLarge})
+	s.refusedAt(0, queue.ErrTooLarge, queue.EnqueueChange{Queue: mail, Message: message("a", withPayload(blank(s.MaxPayloadBytes+1)))})
+	s.batchRefused([]queue.Message{message("a"), message("b", withPayload(blank(s.MaxPayloadBytes+1)))}, map[int]error{1: queue.ErrTooLarge})
 }
 
-func payloadsDeepest(s *scene) {
+func payloadsDeepest(s *fixture) {
 	s.refuses(queue.ErrInvalidPayload, func() error {
-		_, err := s.Store.Enqueue(s.ctx, mail, message("a", holding(nested(s.MaxPayloadDepth+1))))
+		_, err := s.Store.Enqueue(s.ctx, mail, message("a", withPayload(nested(s.MaxPayloadDepth+1))))
 		return err
 	})
-	s.put(mail, "a", holding(nested(s.MaxPayloadDepth)))
-	s.put(mail, "b", holding(nested(s.MaxPayloadDepth-1)))
+	s.put(mail, "a", withPayload(nested(s.MaxPayloadDepth)))
+	s.put(mail, "b", withPayload(nested(s.MaxPayloadDepth-1)))
 	ds := s.takes(mail, 2, "a b")
 	equal(s, "deepest", string(ds[0].Payload), nested(s.MaxPayloadDepth))
 }
 
-func payloadsRefused(s *scene) {
+func payloadsRefused(s *fixture) {
 	s.put(mail, "live")
 	for _, p := range []string{
 		"", " ", "{", "}", "1 2", "[1,]", `{"a":1,}`, "'a'", "NaN", "01", "1.", "\"\n\"", "\"\xff\"", "\"\xed\xa0\x80\"", "\ufeff{}", "{}\x00", `"\u12"`,
 	} {
 		s.refuses(queue.ErrInvalidPayload, func() error {
-			_, err := s.Store.Enqueue(s.ctx, mail, message("a", holding(p)))
+			_, err := s.Store.Enqueue(s.ctx, mail, message("a", withPayload(p)))
 			return err
 		})
 	}

@@ -8,23 +8,23 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var reapTrials = []trial{
-	{"nothing over is an empty result", reapNothing},
+var reapCases = []testCase{
+	{"no expired lease", reapNothing},
 	{"exactly at the deadline", reapAtDeadline},
-	{"what it says", reapSays},
+	{"result fields", reapResult},
 	{"oldest first, a limit at a time", reapLimit},
 	{"the queues that are named", reapQueues},
-	{"the place in the line stays", reapPlace},
-	{"to failed at the cap of lapses", reapCap},
-	{"the default cap of lapses", reapDefaultCap},
-	{"at the cap under a name that is free", reapFreeName},
-	{"one named claim", reapNamed},
-	{"one named claim to the cap", reapNamedCap},
-	{"a named claim that came back", reapNamedReturned},
+	{"keeps the position", reapPlace},
+	{"fails at MaxExpiries", reapCap},
+	{"default MaxExpiries", reapDefaultCap},
+	{"finds a free failed name", reapFreeName},
+	{"by receipt", reapNamed},
+	{"by receipt at MaxExpiries", reapNamedCap},
+	{"by a stale receipt", reapNamedReturned},
 	{"refused options", reapRefused},
 }
 
-// reapedIDs names what was reaped, and where it failed.
+// reapedIDs formats the IDs and failed names of reaped messages.
 func reapedIDs(rs []queue.Returned) string {
 	var names []string
 	for _, r := range rs {
@@ -37,17 +37,17 @@ func reapedIDs(rs []queue.Returned) string {
 	return strings.Join(names, " ")
 }
 
-func reapNothing(s *scene) {
+func reapNothing(s *fixture) {
 	s.puts(mail, "a", "b", "c")
 	s.take(mail, "a")
 	s.claim(mail, queue.ClaimOptions{Lease: queue.NoDeadline})
-	before := s.look()
+	before := s.snapshot()
 	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{})), "")
 	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{Queues: []string{"unknown"}})), "")
 	s.unchanged(before)
 }
 
-func reapAtDeadline(s *scene) {
+func reapAtDeadline(s *fixture) {
 	s.puts(mail, "a", "b")
 	s.claim(mail, queue.ClaimOptions{Max: 2, Lease: time.Millisecond})
 	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{})), "")
@@ -59,7 +59,7 @@ func reapAtDeadline(s *scene) {
 	equal(s, "reaped without a deadline", reapedIDs(s.reap(queue.ReapOptions{})), "")
 }
 
-func reapSays(s *scene) {
+func reapResult(s *fixture) {
 	s.put(mail, "a")
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
 	s.take(mail, "a")
@@ -69,25 +69,25 @@ func reapSays(s *scene) {
 	}
 	e := s.entry(mail, "a")
 	equal(s, "state, returned", fmt.Sprint(e.State, e.Returned), fmt.Sprint(queue.Ready, "reaped"))
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{2, 0, 1})
+	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{2, 0, 1})
 	equal(s, "last error", e.LastError, "before")
 	s.sameTime("not before", e.NotBefore, time.Time{})
-	s.gauged(mail, gauges{ready: 1})
-	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 2, Retried: 1, Reaped: 1})
+	s.wantGauges(mail, gauges{ready: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 2, Retried: 1, Reaped: 1})
 	d := s.take(mail, "a")
 	equal(s, "failures", d.Failures, 1)
-	equal(s, "lapses", d.Expiries, 1)
+	equal(s, "expiries", d.Expiries, 1)
 	s.Advance(minute)
-	equal(s, "lapses", s.reapOne().Expiries, 2)
+	equal(s, "expiries", s.reapOne().Expiries, 2)
 }
 
-func reapLimit(s *scene) {
+func reapLimit(s *fixture) {
 	s.puts(mail, "e", "d", "c", "b", "a")
 	for _, lease := range []time.Duration{5, 4, 3, 2, 1} { // the oldest message ends last
 		s.claim(mail, queue.ClaimOptions{Lease: lease * time.Second})
 	}
 	s.Advance(4 * time.Second)
-	s.gauged(mail, gauges{processing: 5, overdue: 4})
+	s.wantGauges(mail, gauges{processing: 5, overdue: 4})
 	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{Limit: 3})), "d c b")
 	s.Advance(time.Second)
 	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{Limit: 3})), "e a")
@@ -103,14 +103,14 @@ func reapLimit(s *scene) {
 	equal(s, "reaped of the rest", len(s.reap(queue.ReapOptions{})), 1)
 }
 
-func reapQueues(s *scene) {
+func reapQueues(s *fixture) {
 	for _, name := range []string{"x", "y", "z"} {
 		s.puts(name, name+"1", name+"2")
 		s.claim(name, queue.ClaimOptions{Max: 2})
 	}
 	s.Advance(time.Hour)
 	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{Queues: []string{"y", "unknown"}})), "y1 y2")
-	s.gauged("x", gauges{processing: 2, overdue: 2})
+	s.wantGauges("x", gauges{processing: 2, overdue: 2})
 	rs := s.reap(queue.ReapOptions{})
 	order := map[string]string{}
 	for _, r := range rs {
@@ -121,19 +121,19 @@ func reapQueues(s *scene) {
 	}
 }
 
-func reapPlace(s *scene) {
-	s.put(mail, "a", holding("1"))
+func reapPlace(s *fixture) {
+	s.put(mail, "a", withPayload("1"))
 	s.put(mail, "b")
 	s.take(mail, "a")
-	s.put(mail, "a", holding("2"), how(queue.Replace))
+	s.put(mail, "a", withPayload("2"), ifExists(queue.Replace))
 	s.Advance(minute)
 	s.reapOne()
-	s.gauged(mail, gauges{ready: 2, blocked: 1})
+	s.wantGauges(mail, gauges{ready: 2, blocked: 1})
 	ds := s.takes(mail, 5, "a b")
 	equal(s, "payload", string(ds[0].Payload), "1")
 }
 
-func reapCap(s *scene) {
+func reapCap(s *fixture) {
 	s.put(mail, "a")
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
 	o := queue.ReapOptions{MaxExpiries: 2}
@@ -147,41 +147,41 @@ func reapCap(s *scene) {
 	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 4, Cause: queue.ByDeadline, Expiries: 2, FailedName: "a"}); len(rs) != 1 || rs[0] != want {
 		s.Fatalf("got %+v, want %+v", rs, want)
 	}
-	e := s.evidence("a")
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{4, 1, 2})
+	e := s.showFailed("a")
+	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{4, 1, 2})
 	if !strings.HasPrefix(e.LastError, "lease expired 2 times") {
 		s.Fatalf("the last error is %q", e.LastError)
 	}
-	s.gauged(mail, gauges{failed: 1})
-	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 4, Retried: 1, Released: 1, Reaped: 2, Failed: 1})
+	s.wantGauges(mail, gauges{failed: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 4, Retried: 1, Released: 1, Reaped: 2, Failed: 1})
 	s.loses(d.Receipt, queue.ErrGone, 0, func() error { return s.Store.Ack(s.ctx, d.Receipt) })
 }
 
-func reapDefaultCap(s *scene) {
+func reapDefaultCap(s *fixture) {
 	s.put(mail, "a")
 	for i := range queue.DefaultMaxExpiries {
 		s.take(mail, "a")
 		s.Advance(minute)
 		r := s.reapOne()
-		equal(s, "lapses", r.Expiries, uint64(i+1))
+		equal(s, "expiries", r.Expiries, uint64(i+1))
 		equal(s, "failed", r.FailedName != "", i == queue.DefaultMaxExpiries-1)
 	}
-	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 10, Reaped: 10, Failed: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 10, Reaped: 10, Failed: 1})
 }
 
-func reapFreeName(s *scene) {
-	s.put(mail, "a", holding("1"))
+func reapFreeName(s *fixture) {
+	s.put(mail, "a", withPayload("1"))
 	s.fail(s.take(mail, "a").Receipt, "first")
-	e := s.put(mail, "a", holding("2"))
+	e := s.put(mail, "a", withPayload("2"))
 	s.take(mail, "a")
 	s.Advance(minute)
 	rs := s.reap(queue.ReapOptions{MaxExpiries: 1})
 	want := "a~" + e.Generation
 	equal(s, "reaped", reapedIDs(rs), "a→"+want)
-	equal(s, "payloads", string(s.evidence("a").Payload)+string(s.evidence(want).Payload), "12")
+	equal(s, "payloads", string(s.showFailed("a").Payload)+string(s.showFailed(want).Payload), "12")
 }
 
-func reapNamed(s *scene) {
+func reapNamed(s *fixture) {
 	s.puts(mail, "a", "b", "c")
 	d := s.takes(mail, 2, "a b")[1]
 	c := s.claim(mail, queue.ClaimOptions{Lease: queue.NoDeadline})[0]
@@ -191,23 +191,23 @@ func reapNamed(s *scene) {
 			s.Fatalf("got %+v, want %+v", rs, want)
 		}
 	}
-	s.gauged(mail, gauges{ready: 2, processing: 1})
-	s.counted(mail, queue.Counters{Enqueued: 3, Claimed: 3, Reaped: 2})
-	s.extend(d.Receipt, minute) // its worker lives, and goes on
+	s.wantGauges(mail, gauges{ready: 2, processing: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 3, Claimed: 3, Reaped: 2})
+	s.extend(d.Receipt, minute) // the worker is still alive
 	s.takes(mail, 5, "c")
 	s.ack(d.Receipt)
 }
 
-func reapNamedCap(s *scene) {
+func reapNamedCap(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
 	rs := s.reap(queue.ReapOptions{Receipt: &r, MaxExpiries: 1})
 	equal(s, "reaped", reapedIDs(rs), "a→a")
 	equal(s, "cause", rs[0].Cause, queue.ByOperator)
-	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 1, Reaped: 1, Failed: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 1, Reaped: 1, Failed: 1})
 }
 
-func reapNamedReturned(s *scene) {
+func reapNamedReturned(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
 	again := func() error {
@@ -216,13 +216,13 @@ func reapNamedReturned(s *scene) {
 	}
 	s.must(again())
 	s.loses(r, queue.ErrStale, 1, again)
-	s.release(r, 0) // the refusal did not spoil the receipt
+	s.release(r, 0) // the receipt is still valid
 	s.loses(r, queue.ErrStale, 1, again)
 	s.take(mail, "a")
 	s.loses(r, queue.ErrStale, 2, again)
 }
 
-func reapRefused(s *scene) {
+func reapRefused(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
 	s.Advance(minute)

@@ -8,21 +8,21 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var retryTrials = []trial{
+var retryCases = []testCase{
 	{"at once", retryAtOnce},
 	{"after a delay", retryDelay},
 	{"an empty cause leaves the last error", retryNoCause},
-	{"a cause is cut on a rune", retryCut},
-	{"to failed at the cap", retryCap},
-	{"the default cap", retryDefaultCap},
-	{"the cap counts real failures", retryRealFailures},
-	{"a reaped one's lapse becomes a failure", retryReaped},
-	{"at the cap under a name that is free", retryFreeName},
-	{"a cap of one never meets a taken name", retryAtFirst},
+	{"the cause is truncated at a rune boundary", retryCut},
+	{"fails at MaxFailures", retryCap},
+	{"default MaxFailures", retryDefaultCap},
+	{"only failures count", retryRealFailures},
+	{"turns an expiry into a failure", retryReaped},
+	{"finds a free failed name", retryFreeName},
+	{"MaxFailures of one avoids a taken name", retryAtFirst},
 	{"refused delays", retryRefused},
 }
 
-func retryAtOnce(s *scene) {
+func retryAtOnce(s *fixture) {
 	s.puts(mail, "a", "b")
 	d := s.take(mail, "a")
 	r := s.retry(d.Receipt, queue.RetryOptions{Cause: "smtp: 550"})
@@ -33,19 +33,19 @@ func retryAtOnce(s *scene) {
 	equal(s, "state, returned", fmt.Sprint(e.State, e.Returned), fmt.Sprint(queue.Ready, "retried"))
 	equal(s, "last error", e.LastError, "smtp: 550")
 	s.sameTime("not before", e.NotBefore, time.Time{})
-	s.counted(mail, queue.Counters{Enqueued: 2, Claimed: 1, Retried: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 1, Retried: 1})
 	d = s.take(mail, "a")
 	equal(s, "failures", d.Failures, 1)
 	equal(s, "last error", d.LastError, "smtp: 550")
 }
 
-func retryDelay(s *scene) {
+func retryDelay(s *fixture) {
 	s.puts(mail, "a", "b")
 	r := s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Delay: 90 * time.Second})
 	s.sameTime("not before", r.NotBefore, s.Now().Add(90*time.Second))
 	equal(s, "failed name", r.FailedName, "")
 	s.sameTime("not before shown", s.entry(mail, "a").NotBefore, r.NotBefore)
-	s.gauged(mail, gauges{ready: 1, scheduled: 1})
+	s.wantGauges(mail, gauges{ready: 1, scheduled: 1})
 	s.Advance(90*time.Second - time.Millisecond)
 	equal(s, "peek", idsOf(s.peek(mail, 5)), "b")
 	s.Advance(time.Millisecond)
@@ -55,7 +55,7 @@ func retryDelay(s *scene) {
 	s.sameTime("not before", r.NotBefore, s.Now().Add(time.Millisecond))
 }
 
-func retryNoCause(s *scene) {
+func retryNoCause(s *fixture) {
 	s.put(mail, "a")
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "first"})
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{})
@@ -65,10 +65,10 @@ func retryNoCause(s *scene) {
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "second"})
 	equal(s, "last error", s.entry(mail, "a").LastError, "second")
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{MaxFailures: 1})
-	equal(s, "last error", s.evidence("a").LastError, "second")
+	equal(s, "last error", s.showFailed("a").LastError, "second")
 }
 
-func retryCut(s *scene) {
+func retryCut(s *fixture) {
 	long := strings.Repeat("x", queue.MaxErrorBytes-2) + "\U0001f4ec tail"
 	s.put(mail, "a")
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: long})
@@ -77,10 +77,10 @@ func retryCut(s *scene) {
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: odd})
 	equal(s, "last error", s.entry(mail, "a").LastError, strings.ToValidUTF8(odd, "\ufffd"))
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: long, MaxFailures: 1})
-	equal(s, "last error", s.evidence("a").LastError, long[:queue.MaxErrorBytes-2])
+	equal(s, "last error", s.showFailed("a").LastError, long[:queue.MaxErrorBytes-2])
 }
 
-func retryCap(s *scene) {
+func retryCap(s *fixture) {
 	s.put(mail, "a")
 	o := queue.RetryOptions{MaxFailures: 3, Delay: minute, Cause: "no"}
 	for range 2 {
@@ -92,16 +92,16 @@ func retryCap(s *scene) {
 	if want := (queue.Returned{Queue: mail, ID: "a", Attempt: 3, FailedName: "a"}); r != want {
 		s.Fatalf("got %+v, want %+v", r, want)
 	}
-	e := s.evidence("a")
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{3, 0, 0})
+	e := s.showFailed("a")
+	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{3, 0, 0})
 	equal(s, "last error", e.LastError, "no")
 	equal(s, "generation", e.Generation, d.Receipt.Generation)
-	s.gauged(mail, gauges{failed: 1})
-	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 3, Retried: 2, Failed: 1})
+	s.wantGauges(mail, gauges{failed: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 3, Retried: 2, Failed: 1})
 	s.loses(d.Receipt, queue.ErrGone, 0, func() error { return s.Store.Ack(s.ctx, d.Receipt) })
 }
 
-func retryDefaultCap(s *scene) {
+func retryDefaultCap(s *fixture) {
 	s.put(mail, "a")
 	for i := range queue.DefaultMaxFailures {
 		want := ""
@@ -110,10 +110,10 @@ func retryDefaultCap(s *scene) {
 		}
 		equal(s, "failed name", s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{}).FailedName, want)
 	}
-	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 20, Retried: 19, Failed: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 20, Retried: 19, Failed: 1})
 }
 
-func retryRealFailures(s *scene) {
+func retryRealFailures(s *fixture) {
 	s.put(mail, "a")
 	two := queue.RetryOptions{MaxFailures: 2}
 	s.release(s.take(mail, "a").Receipt, 0)
@@ -130,14 +130,14 @@ func retryRealFailures(s *scene) {
 	s.release(s.take(mail, "a").Receipt, 0)
 	d := s.take(mail, "a")
 	equal(s, "failures", d.Failures, 1)
-	equal(s, "lapses", d.Expiries, 3)
+	equal(s, "expiries", d.Expiries, 3)
 	equal(s, "attempt", d.Attempt(), 8)
 	equal(s, "failed at the second failure", s.retry(d.Receipt, two).FailedName, "a")
-	e := s.evidence("a")
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{8, 3, 3})
+	e := s.showFailed("a")
+	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{8, 3, 3})
 }
 
-func retryReaped(s *scene) {
+func retryReaped(s *fixture) {
 	s.put(mail, "a")
 	d := s.take(mail, "a")
 	s.Advance(minute)
@@ -145,32 +145,32 @@ func retryReaped(s *scene) {
 	r := s.retry(d.Receipt, queue.RetryOptions{Delay: minute, Cause: "late, but it failed"})
 	s.sameTime("not before", r.NotBefore, s.Now().Add(minute))
 	e := s.entry(mail, "a")
-	equal(s, "attempts, excused, lapses", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{1, 0, 0})
+	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{1, 0, 0})
 	equal(s, "returned", e.Returned, "retried")
-	s.counted(mail, queue.Counters{Enqueued: 1, Claimed: 1, Reaped: 1, Retried: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 1, Reaped: 1, Retried: 1})
 	s.Advance(minute)
 	d = s.take(mail, "a")
 	equal(s, "failures", d.Failures, 1)
 	s.Advance(minute)
 	s.reapOne()
 	equal(s, "failed at the second failure", s.retry(d.Receipt, queue.RetryOptions{MaxFailures: 2}).FailedName, "a")
-	equal(s, "lapses", s.evidence("a").Expiries, 0)
+	equal(s, "expiries", s.showFailed("a").Expiries, 0)
 }
 
-func retryFreeName(s *scene) {
-	s.put(mail, "a", holding("1"))
+func retryFreeName(s *fixture) {
+	s.put(mail, "a", withPayload("1"))
 	s.fail(s.take(mail, "a").Receipt, "first")
-	e := s.put(mail, "a", holding("2"))
+	e := s.put(mail, "a", withPayload("2"))
 	want := "a~" + e.Generation
 	r := s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{MaxFailures: 1, Cause: "second"})
 	equal(s, "failed name", r.FailedName, want)
 	s.must(queue.CheckFailedName(r.FailedName))
-	equal(s, "payloads", string(s.evidence("a").Payload)+string(s.evidence(want).Payload), "12")
-	equal(s, "ID", s.evidence(want).ID, "a")
-	s.gauged(mail, gauges{failed: 2})
+	equal(s, "payloads", string(s.showFailed("a").Payload)+string(s.showFailed(want).Payload), "12")
+	equal(s, "ID", s.showFailed(want).ID, "a")
+	s.wantGauges(mail, gauges{failed: 2})
 }
 
-func retryAtFirst(s *scene) {
+func retryAtFirst(s *fixture) {
 	seen := map[string]bool{}
 	for i := range 5 {
 		name := mail
@@ -184,11 +184,11 @@ func retryAtFirst(s *scene) {
 		}
 		seen[failed] = true
 	}
-	s.gauged(mail, gauges{failed: 3})
-	s.gauged(spool, gauges{failed: 2})
+	s.wantGauges(mail, gauges{failed: 3})
+	s.wantGauges(spool, gauges{failed: 2})
 }
 
-func retryRefused(s *scene) {
+func retryRefused(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
 	for _, delay := range []time.Duration{-1, queue.NoDeadline, queue.MaxLease + 1} {

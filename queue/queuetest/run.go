@@ -10,85 +10,84 @@ import (
 
 // An Engine is one empty store under test.
 type Engine struct {
-	// Store is the store. The suite closes it only to test Close; whatever else must be
-	// cleaned up is the caller's, who should close it again.
+	// Store is closed by the suite only to test Close. The caller must close it
+	// in its own cleanup.
 	Store queue.Store
 
-	// Now reads the engine's clock, which stands still at a whole millisecond, some time
-	// between 1971 and 9000, until Advance moves it.
+	// Now reads the engine's fake clock. It must start at a whole millisecond
+	// between the years 1971 and 9000, and move only by Advance.
 	Now func() time.Time
 
-	// Advance moves the engine's clock forward, and makes parked calls look again if the
-	// engine's own timers do not follow that clock.
+	// Advance moves the clock forward and makes blocked calls read it again.
 	Advance func(d time.Duration)
 
-	// Parked says how many calls of Wait and WaitDue are parked now. Nil: nobody can
-	// tell, and the suite cannot be sure that a call parked before what should wake it.
+	// Parked returns the number of calls blocked in Wait or WaitDue. If it is
+	// nil, a test may send its wake-up before the call has blocked.
 	Parked func() int
 
-	// MaxPayloadBytes is the store's bound of one payload. Zero: the default,
+	// MaxPayloadBytes is the store's size limit. Zero:
 	// [queue.DefaultMaxPayloadBytes].
 	MaxPayloadBytes int
 
-	// MaxPayloadDepth is the store's bound of nesting. Zero: the default,
+	// MaxPayloadDepth is the store's nesting limit. Zero:
 	// [queue.DefaultMaxPayloadDepth].
 	MaxPayloadDepth int
 }
 
-// A trial is one subtest with a store of its own, which it may share out to subtests.
-type trial struct {
+// A testCase is a subtest with its own store.
+type testCase struct {
 	name string
-	run  func(s *scene)
+	run  func(s *fixture)
 }
 
-// groups are the suite, each in the file of its name.
+// groups lists all cases. Each group is defined in the file of the same name.
 var groups = []struct {
-	name   string
-	trials []trial
+	name  string
+	cases []testCase
 }{
-	{"enqueue", enqueueTrials},
-	{"replace", replaceTrials},
-	{"batch", batchTrials},
-	{"claim", claimTrials},
-	{"order", orderTrials},
-	{"load", loadTrials},
-	{"settle", settleTrials},
-	{"fence", fenceTrials},
-	{"retry", retryTrials},
-	{"release", releaseTrials},
-	{"extend", extendTrials},
-	{"fail", failTrials},
-	{"reap", reapTrials},
-	{"reprocess", reprocessTrials},
-	{"matrix", matrixTrials()},
-	{"keys", keyTrials},
-	{"lanes", laneTrials},
-	{"fair", fairTrials},
-	{"update", updateTrials},
-	{"joint", jointTrials},
-	{"undone", undoneTrials},
-	{"cursor", cursorTrials},
-	{"namespaces", namespaceTrials},
-	{"pause", pauseTrials},
-	{"clear", clearTrials},
-	{"status", statusTrials},
-	{"crowd", crowdTrials},
-	{"wait", waitTrials},
-	{"due", dueTrials},
-	{"contexts", contextTrials},
-	{"payloads", payloadTrials},
-	{"lists", listTrials},
-	{"walk", walkTrials},
-	{"close", closeTrials},
+	{"enqueue", enqueueCases},
+	{"replace", replaceCases},
+	{"batch", batchCases},
+	{"claim", claimCases},
+	{"order", orderCases},
+	{"load", loadCases},
+	{"settle", settleCases},
+	{"fence", fenceCases},
+	{"retry", retryCases},
+	{"release", releaseCases},
+	{"extend", extendCases},
+	{"fail", failCases},
+	{"reap", reapCases},
+	{"reprocess", reprocessCases},
+	{"matrix", matrixCases()},
+	{"keys", keyCases},
+	{"blocking", blockingCases},
+	{"fair", fairCases},
+	{"update", updateCases},
+	{"combined", combinedCases},
+	{"rollback", rollbackCases},
+	{"cursor", cursorCases},
+	{"namespaces", namespaceCases},
+	{"pause", pauseCases},
+	{"clear", clearCases},
+	{"status", statusCases},
+	{"concurrent", concurrentCases},
+	{"wait", waitCases},
+	{"due", dueCases},
+	{"contexts", contextCases},
+	{"payloads", payloadCases},
+	{"lists", listCases},
+	{"walk", walkCases},
+	{"close", closeCases},
 }
 
-// Run runs the suite. open gives an empty store for each subtest.
+// Run runs the suite. open must return a new, empty store for each subtest.
 func Run(t *testing.T, open func(t *testing.T) Engine) {
 	for _, g := range groups {
 		t.Run(g.name, func(t *testing.T) {
-			for _, c := range g.trials {
+			for _, c := range g.cases {
 				t.Run(c.name, func(t *testing.T) {
-					s := newScene(t, open(t))
+					s := newFixture(t, open(t))
 					c.run(s)
 					s.audit()
 				})
@@ -97,8 +96,8 @@ func Run(t *testing.T, open func(t *testing.T) Engine) {
 	}
 }
 
-// newScene checks what the suite needs to know of the engine.
-func newScene(t *testing.T, e Engine) *scene {
+// newFixture validates e and fills in its defaults.
+func newFixture(t *testing.T, e Engine) *fixture {
 	t.Helper()
 	if e.Store == nil || e.Now == nil || e.Advance == nil {
 		t.Fatal("the engine lacks Store, Now or Advance")
@@ -112,10 +111,10 @@ func newScene(t *testing.T, e Engine) *scene {
 	if e.MaxPayloadDepth == 0 {
 		e.MaxPayloadDepth = queue.DefaultMaxPayloadDepth
 	}
-	return &scene{T: t, Engine: e, ctx: t.Context(), spaces: map[string]bool{"": true}}
+	return &fixture{T: t, Engine: e, ctx: t.Context(), spaces: map[string]bool{"": true}}
 }
 
-// yield lets other goroutines run, for what no channel tells.
+// yield lets other goroutines run when there is no event to wait for.
 func yield() {
 	for range 100 {
 		runtime.Gosched()

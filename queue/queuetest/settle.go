@@ -6,20 +6,20 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var settleTrials = []trial{
+var settleCases = []testCase{
 	{"ack", settleAck},
 	{"a receipt that names something else", settleOther},
-	{"past its deadline a receipt is good", settleOverdue},
+	{"a receipt is valid after its deadline", settleOverdue},
 	{"a payload is replaced", settlePayload},
 	{"a payload is refused", settlePayloadRefused},
 }
 
-func settleAck(s *scene) {
+func settleAck(s *fixture) {
 	s.puts(mail, "a", "b")
 	d := s.take(mail, "a")
 	s.ack(d.Receipt)
-	s.gauged(mail, gauges{ready: 1})
-	s.counted(mail, queue.Counters{Enqueued: 2, Claimed: 1, Completed: 1})
+	s.wantGauges(mail, gauges{ready: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 1, Completed: 1})
 	_, err := s.Store.Show(s.ctx, mail, "a")
 	s.is(err, queue.ErrNotFound)
 	s.loses(d.Receipt, queue.ErrGone, 0, func() error { return s.Store.Ack(s.ctx, d.Receipt) })
@@ -31,9 +31,9 @@ type settlement struct {
 	call func(r queue.Receipt) error
 }
 
-// settlements are every call that takes a receipt, and the change of an Update that is
-// that call, which must answer the same.
-func (s *scene) settlements() []settlement {
+// settlements returns every call that takes a receipt, both as a method and as
+// a change in an Update.
+func (s *fixture) settlements() []settlement {
 	all := []settlement{
 		{"ack", func(r queue.Receipt) error { return s.Store.Ack(s.ctx, r) }},
 		{"release", func(r queue.Receipt) error { return s.Store.Release(s.ctx, r, queue.ReleaseOptions{}) }},
@@ -60,7 +60,7 @@ func (s *scene) settlements() []settlement {
 		}},
 	}
 	for _, c := range settlingChanges {
-		all = append(all, settlement{jointly + c.name, func(r queue.Receipt) error {
+		all = append(all, settlement{updatePrefix + c.name, func(r queue.Receipt) error {
 			_, err := s.Store.Update(s.ctx, c.change(r))
 			return err
 		}})
@@ -68,8 +68,8 @@ func (s *scene) settlements() []settlement {
 	return all
 }
 
-// jointly stands before the name of a call that is made as a change of an Update.
-const jointly = "update: "
+// updatePrefix starts the name of a call that is made through Update.
+const updatePrefix = "update: "
 
 // settlingChanges are the changes that take a receipt.
 var settlingChanges = []struct {
@@ -91,7 +91,7 @@ var settlingChanges = []struct {
 }
 
 // settle makes the named call.
-func (s *scene) settle(name string, r queue.Receipt) error {
+func (s *fixture) settle(name string, r queue.Receipt) error {
 	s.Helper()
 	for _, c := range s.settlements() {
 		if c.name == name {
@@ -102,7 +102,7 @@ func (s *scene) settle(name string, r queue.Receipt) error {
 	return nil
 }
 
-func settleOther(s *scene) {
+func settleOther(s *fixture) {
 	s.puts(mail, "a", "b", "pending")
 	s.put(spool, "a")
 	d := s.take(mail, "a")
@@ -138,7 +138,7 @@ func settleOther(s *scene) {
 	s.ack(d.Receipt)
 }
 
-func settleOverdue(s *scene) {
+func settleOverdue(s *fixture) {
 	for _, c := range s.settlements() {
 		s.Log(c.name)
 		id := s.put(mail, "").ID
@@ -149,7 +149,7 @@ func settleOverdue(s *scene) {
 	}
 }
 
-func settlePayload(s *scene) {
+func settlePayload(s *fixture) {
 	s.puts(mail, "a", "b")
 	d := s.take(mail, "a")
 	before := s.entry(mail, "a")
@@ -158,20 +158,20 @@ func settlePayload(s *scene) {
 	equal(s, "payload", string(after.Payload), " {\"v\" : 2} ")
 	after.Payload, after.PayloadBytes, after.Object = before.Payload, before.PayloadBytes, before.Object
 	equal(s, "the rest of the entry", entryLine(after), entryLine(before))
-	s.counted(mail, queue.Counters{Enqueued: 2, Claimed: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 1})
 
 	s.release(d.Receipt, 0)
-	d = s.take(mail, "a") // the place stays
+	d = s.take(mail, "a") // it keeps its position
 	equal(s, "payload", string(d.Payload), " {\"v\" : 2} ")
 	equal(s, "attempt", d.Attempt(), 2)
 	payload := []byte(`"before"`)
 	s.must(s.Store.ReplacePayload(s.ctx, d.Receipt, payload))
 	copy(payload, "xxxxxxxx")
 	s.fail(d.Receipt, "no")
-	equal(s, "payload", string(s.evidence("a").Payload), `"before"`)
+	equal(s, "payload", string(s.showFailed("a").Payload), `"before"`)
 }
 
-func settlePayloadRefused(s *scene) {
+func settlePayloadRefused(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
 	for _, c := range []struct {

@@ -2,7 +2,7 @@ package queuetest
 
 import "example.com/holdfast/queue"
 
-var statusTrials = []trial{
+var statusCases = []testCase{
 	{"an unknown queue is empty and complete", statusUnknown},
 	{"the queues that were asked for", statusQueues},
 	{"complete exactly when nothing is unacked", statusComplete},
@@ -11,14 +11,14 @@ var statusTrials = []trial{
 	{"refused names", statusRefused},
 }
 
-func (s *scene) statusOf(names ...string) queue.Status {
+func (s *fixture) statusOf(names ...string) queue.Status {
 	s.Helper()
 	st, err := s.Store.Status(s.ctx, queue.StatusOptions{Queues: names})
 	s.must(err)
 	return st
 }
 
-func statusUnknown(s *scene) {
+func statusUnknown(s *fixture) {
 	st := s.statusOf("unknown")
 	if q, ok := st.Queues["unknown"]; !ok || q != (queue.QueueStatus{}) || len(st.Queues) != 1 || !st.Complete() || !st.Confirmed || st.Owner != nil {
 		s.Fatalf("got %+v", st)
@@ -28,7 +28,7 @@ func statusUnknown(s *scene) {
 	}
 }
 
-func statusQueues(s *scene) {
+func statusQueues(s *fixture) {
 	s.puts(mail, "a", "b")
 	s.puts(spool, "a")
 	if st := s.statusOf(); len(st.Queues) != 2 || st.Queues[mail].Ready != 2 || st.Queues[spool].Ready != 1 {
@@ -39,7 +39,7 @@ func statusQueues(s *scene) {
 	}
 }
 
-func statusComplete(s *scene) {
+func statusComplete(s *fixture) {
 	complete := func(want bool) {
 		s.Helper()
 		st := s.statusOf(mail)
@@ -67,7 +67,7 @@ func statusComplete(s *scene) {
 	equal(s, "the whole store complete", s.statusOf().Complete(), false)
 }
 
-func statusRevision(s *scene) {
+func statusRevision(s *fixture) {
 	last := s.statusOf().Revision
 	grows := func() {
 		s.Helper()
@@ -95,7 +95,7 @@ func statusRevision(s *scene) {
 	grows()
 }
 
-func statusOrphans(s *scene) {
+func statusOrphans(s *fixture) {
 	s.put(mail, "a")
 	st, err := s.Store.Status(s.ctx, queue.StatusOptions{Orphans: true})
 	s.must(err)
@@ -104,7 +104,7 @@ func statusOrphans(s *scene) {
 	}
 }
 
-func statusRefused(s *scene) {
+func statusRefused(s *fixture) {
 	_, err := s.Store.Status(s.ctx, queue.StatusOptions{Queues: []string{mail, "a//b"}})
 	s.is(err, queue.ErrInvalidName)
 }

@@ -2,8 +2,8 @@ package queuetest
 
 import "sync"
 
-// together makes n calls at once and gives their errors.
-func (s *scene) together(n int, call func(i int) error) []error {
+// together makes n concurrent calls and returns their errors.
+func (s *fixture) together(n int, call func(i int) error) []error {
 	errs := make([]error, n)
 	start := make(chan struct{})
 	var wg sync.WaitGroup

@@ -7,29 +7,29 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var updateTrials = []trial{
+var updateCases = []testCase{
 	{"every kind of change is validated", updateValidatesChanges},
 	{"nothing to change", updateNothing},
 	{"every change, each with its outcome", updateEvery},
 	{"ack and claim the next in one", updateAckAndClaim},
 	{"enqueue and claim it in one", updateEnqueueAndClaim},
 	{"across queues in one revision", updateAcross},
-	{"each change meets what those before it made", updateInOrder},
-	{"a claim that finds nothing is no refusal", updateEmptyClaim},
-	{"to failed at the cap", updateCap},
+	{"each change sees the earlier ones", updateInOrder},
+	{"an empty claim succeeds", updateEmptyClaim},
+	{"fails at MaxFailures", updateCap},
 	{"sixteen at once", updateSixteen},
-	{"the receipts of an update are good", updateReceipts},
-	{"the payloads' slices are the caller's again", updateOwnSlices},
+	{"its receipts are valid", updateReceipts},
+	{"payloads are copied", updateOwnSlices},
 }
 
-func updateNothing(s *scene) {
+func updateNothing(s *fixture) {
 	s.put(mail, "a")
-	before := s.look()
+	before := s.snapshot()
 	s.update()
 	s.unchanged(before)
 }
 
-func updateEvery(s *scene) {
+func updateEvery(s *fixture) {
 	s.puts(mail, "a", "b", "c", "d", "e", "f")
 	ds := s.takes(mail, 5, "a b c d e")
 	out := s.update(
@@ -59,35 +59,35 @@ func updateEvery(s *scene) {
 	equal(s, "cursor", cursor, "offset 6")
 	equal(s, "b's returned", s.entry(mail, "b").Returned, "released")
 	equal(s, "c's last error", s.entry(mail, "c").LastError, "no")
-	equal(s, "e's last error", s.evidence("e.bad").LastError, "never")
-	s.gauged(mail, gauges{scheduled: 2, processing: 2, failed: 1})
-	s.gauged(spool, gauges{scheduled: 1})
-	s.counted(mail, queue.Counters{Enqueued: 6, Claimed: 6, Completed: 1, Released: 1, Retried: 1, Failed: 1})
-	s.counted(spool, queue.Counters{Enqueued: 1})
+	equal(s, "e's last error", s.showFailed("e.bad").LastError, "never")
+	s.wantGauges(mail, gauges{scheduled: 2, processing: 2, failed: 1})
+	s.wantGauges(spool, gauges{scheduled: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 6, Claimed: 6, Completed: 1, Released: 1, Retried: 1, Failed: 1})
+	s.wantCounters(spool, queue.Counters{Enqueued: 1})
 }
 
-func updateAckAndClaim(s *scene) {
+func updateAckAndClaim(s *fixture) {
 	s.putKeyed(mail, "k", "a", "b", "c")
 	d := s.take(mail, "a")
 	for _, want := range []string{"b", "c", ""} {
-		before := s.look().status.Revision
+		before := s.snapshot().status.Revision
 		out := s.update(queue.AckChange{Receipt: d.Receipt}, queue.ClaimChange{Queue: mail})
 		equal(s, "claimed", ids(out[1].Claimed.Deliveries), want)
-		if after := s.look().status.Revision; after != before+1 {
+		if after := s.snapshot().status.Revision; after != before+1 {
 			s.Fatalf("from revision %d to %d: want one commit", before, after)
 		}
 		if want != "" {
 			d = out[1].Claimed.Deliveries[0]
 		}
 	}
-	s.counted(mail, queue.Counters{Enqueued: 3, Claimed: 3, Completed: 3})
+	s.wantCounters(mail, queue.Counters{Enqueued: 3, Claimed: 3, Completed: 3})
 }
 
-func updateEnqueueAndClaim(s *scene) {
+func updateEnqueueAndClaim(s *fixture) {
 	big := blank(100_000)
 	out := s.update(
 		queue.EnqueueChange{Queue: mail, Message: message("a", key("k"))},
-		queue.EnqueueChange{Queue: mail, Message: message("b", holding(big))},
+		queue.EnqueueChange{Queue: mail, Message: message("b", withPayload(big))},
 		queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 5}},
 	)
 	ds := out[2].Claimed.Deliveries
@@ -96,15 +96,15 @@ func updateEnqueueAndClaim(s *scene) {
 	equal(s, "payload of b", string(ds[1].Payload), big)
 	equal(s, "generation", ds[0].Receipt.Generation, out[0].Enqueued.Generation)
 	equal(s, "key", ds[0].Key, "k")
-	s.gauged(mail, gauges{processing: 2})
-	s.counted(mail, queue.Counters{Enqueued: 2, Claimed: 2})
+	s.wantGauges(mail, gauges{processing: 2})
+	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 2})
 	equal(s, "payload shown", string(s.entry(mail, "b").Payload), big)
 	s.ack(ds[0].Receipt)
 	s.release(ds[1].Receipt, 0)
 	equal(s, "payload again", string(s.take(mail, "b").Payload), big)
 }
 
-func updateAcross(s *scene) {
+func updateAcross(s *fixture) {
 	s.put(mail, "a")
 	d := s.take(mail, "a")
 	out := s.update(
@@ -113,28 +113,28 @@ func updateAcross(s *scene) {
 		queue.AckChange{Receipt: d.Receipt},
 		queue.CursorChange{Queue: "w", Cursor: "1"},
 	)
-	v := s.look()
+	v := s.snapshot()
 	for _, i := range []int{0, 1} {
 		equal(s, "revision", out[i].Enqueued.Revision, v.status.Revision)
 	}
-	s.gauged("x", gauges{ready: 1})
-	s.gauged("y/z", gauges{ready: 1})
-	s.gauged(mail, gauges{})
+	s.wantGauges("x", gauges{ready: 1})
+	s.wantGauges("y/z", gauges{ready: 1})
+	s.wantGauges(mail, gauges{})
 	equal(s, "cursor", v.cursors["w"], "1")
 }
 
-func updateInOrder(s *scene) {
-	s.put(mail, "a", holding("1"))
+func updateInOrder(s *fixture) {
+	s.put(mail, "a", withPayload("1"))
 	d := s.take(mail, "a")
 	s.update(
 		queue.AckChange{Receipt: d.Receipt},
-		queue.EnqueueChange{Queue: mail, Message: message("a", holding("2"))}, // no duplicate any more
-		queue.EnqueueChange{Queue: mail, Message: message("a", holding("3"), how(queue.Replace))},
+		queue.EnqueueChange{Queue: mail, Message: message("a", withPayload("2"))}, // no duplicate any more
+		queue.EnqueueChange{Queue: mail, Message: message("a", withPayload("3"), ifExists(queue.Replace))},
 		queue.CursorChange{Queue: mail, Cursor: "first"},
 		queue.CursorChange{Queue: mail, Cursor: "second"},
 	)
-	s.counted(mail, queue.Counters{Enqueued: 3, Superseded: 1, Claimed: 1, Completed: 1})
-	equal(s, "cursor", s.look().cursors[mail], "second")
+	s.wantCounters(mail, queue.Counters{Enqueued: 3, Superseded: 1, Claimed: 1, Completed: 1})
+	equal(s, "cursor", s.snapshot().cursors[mail], "second")
 	d = s.take(mail, "a")
 	equal(s, "payload", string(d.Payload), "3")
 	out := s.update(
@@ -153,10 +153,10 @@ func updateInOrder(s *scene) {
 	out = s.update(queue.ExtendChange{Receipt: r}, queue.AckChange{Receipt: r}, queue.EnqueueChange{Queue: mail, Message: message("c")}, queue.ClaimChange{Queue: mail})
 	s.sameTime("deadline by default", out[0].Deadline, s.Now().Add(queue.DefaultLease))
 	s.sameTime("deadline by default", out[3].Claimed.Deliveries[0].Deadline, s.Now().Add(queue.DefaultLease))
-	s.gauged(mail, gauges{processing: 2})
+	s.wantGauges(mail, gauges{processing: 2})
 }
 
-func updateEmptyClaim(s *scene) {
+func updateEmptyClaim(s *fixture) {
 	s.put(mail, "a", s.after(minute))
 	out := s.update(
 		queue.ClaimChange{Queue: mail},
@@ -164,13 +164,13 @@ func updateEmptyClaim(s *scene) {
 		queue.EnqueueChange{Queue: mail, Message: message("b")},
 	)
 	equal(s, "claimed", ids(out[0].Claimed.Deliveries)+ids(out[1].Claimed.Deliveries), "")
-	s.gauged(mail, gauges{ready: 1, scheduled: 1})
-	before := s.look()
+	s.wantGauges(mail, gauges{ready: 1, scheduled: 1})
+	before := s.snapshot()
 	s.update(queue.ClaimChange{Queue: "unknown"})
 	s.unchanged(before)
 }
 
-func updateCap(s *scene) {
+func updateCap(s *fixture) {
 	s.puts(mail, "a", "b")
 	s.fail(s.take(mail, "a").Receipt, "first")
 	e := s.put(mail, "a")
@@ -180,12 +180,12 @@ func updateCap(s *scene) {
 		queue.RetryChange{Receipt: ds[1].Receipt, Options: queue.RetryOptions{MaxFailures: 1, Cause: "a's"}},
 	)
 	equal(s, "failed names", out[0].Returned.FailedName+" "+out[1].Returned.FailedName, "b a~"+e.Generation)
-	s.counted(mail, queue.Counters{Enqueued: 3, Claimed: 3, Failed: 3})
+	s.wantCounters(mail, queue.Counters{Enqueued: 3, Claimed: 3, Failed: 3})
 }
 
-// updateSixteen: of sixteen that settle one claim and enqueue what follows from it, one
-// does both and the others neither.
-func updateSixteen(s *scene) {
+// Sixteen callers try to ack one claim and enqueue a follow-up. Exactly one
+// does both, and the others do neither.
+func updateSixteen(s *fixture) {
 	for range 5 {
 		s.put(mail, "a")
 		r := s.take(mail, "a").Receipt
@@ -207,10 +207,10 @@ func updateSixteen(s *scene) {
 		s.ack(s.takes(spool, 16, won)[0].Receipt)
 		s.cursorIs(spool, won)
 	}
-	s.counted(spool, queue.Counters{Enqueued: 5, Claimed: 5, Completed: 5})
+	s.wantCounters(spool, queue.Counters{Enqueued: 5, Claimed: 5, Completed: 5})
 }
 
-func updateReceipts(s *scene) {
+func updateReceipts(s *fixture) {
 	s.puts(mail, "a", "b", "c")
 	ds := s.update(queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 3, Lease: minute}})[0].Claimed.Deliveries
 	equal(s, "receipt shown", s.entry(mail, "b").Receipt, ds[1].Receipt)
@@ -221,8 +221,8 @@ func updateReceipts(s *scene) {
 	s.takes(mail, 5, "b")
 }
 
-func updateOwnSlices(s *scene) {
-	m := message("a", holding(`"before"`))
+func updateOwnSlices(s *fixture) {
+	m := message("a", withPayload(`"before"`))
 	out := s.update(queue.EnqueueChange{Queue: mail, Message: m}, queue.ClaimChange{Queue: mail})
 	copy(m.Payload, "xxxxxxxx")
 	d := out[1].Claimed.Deliveries[0]

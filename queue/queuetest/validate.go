@@ -8,7 +8,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-func updateValidatesChanges(s *scene) {
+func updateValidatesChanges(s *fixture) {
 	var valid queue.Change = queue.CursorChange{Queue: mail, Cursor: "1"}
 	for _, c := range []struct {
 		bad  queue.Change

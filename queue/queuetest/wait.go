@@ -6,19 +6,19 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var waitTrials = []trial{
+var waitCases = []testCase{
 	{"complete already", waitAlready},
 	{"until the last settlement", waitLast},
-	{"a lease that is over is not the end", waitOverdue},
+	{"waits for an overdue message", waitOverdue},
 	{"several queues, and all", waitQueues},
 	{"one message", waitMessage},
-	{"scheduled ones left aside", waitIgnoreScheduled},
-	{"what waits behind a scheduled one is left aside too", waitBehindScheduled},
+	{"IgnoreScheduled", waitIgnoreScheduled},
+	{"IgnoreScheduled covers blocked messages", waitBehindScheduled},
 	{"many waiters", waitMany},
 	{"refused options", waitRefused},
 }
 
-func waitAlready(s *scene) {
+func waitAlready(s *fixture) {
 	for _, o := range []queue.WaitOptions{
 		{}, {Queues: []string{"unknown"}}, {Queues: []string{"unknown"}, Message: "a"}, {IgnoreScheduled: true},
 	} {
@@ -35,15 +35,15 @@ func waitAlready(s *scene) {
 	equal(s, "revision", st.Revision, s.statusOf().Revision)
 }
 
-func waitLast(s *scene) {
+func waitLast(s *fixture) {
 	s.puts(mail, "a", "b", "c")
 	p := s.parkWait(queue.WaitOptions{Queues: []string{mail}})
 	ds := s.takes(mail, 3, "a b c")
-	p.stays() // pending is zero, processing is not
+	p.stillBlocked() // pending is zero, processing is not
 	s.ack(ds[1].Receipt)
 	s.fail(ds[2].Receipt, "no")
 	s.release(ds[0].Receipt, minute)
-	p.stays() // processing is zero, pending is not
+	p.stillBlocked() // processing is zero, pending is not
 	d := s.load(mail, "a")
 	st := p.returns(func() { s.ack(d.Receipt) })
 	if q := st.Queues[mail]; !st.Complete() || q.Unacked() != 0 || q.Counters.Completed != 2 || q.Failed != 1 {
@@ -51,41 +51,41 @@ func waitLast(s *scene) {
 	}
 }
 
-func waitOverdue(s *scene) {
+func waitOverdue(s *fixture) {
 	s.put(mail, "a")
 	d := s.take(mail, "a")
 	p := s.parkWait(queue.WaitOptions{})
 	s.Advance(time.Hour)
-	p.stays()
+	p.stillBlocked()
 	s.reapOne()
-	p.stays()
+	p.stillBlocked()
 	p.returns(func() { s.ack(d.Receipt) })
 }
 
-func waitQueues(s *scene) {
+func waitQueues(s *fixture) {
 	s.puts("x", "a")
 	s.puts("y", "a")
 	s.puts("z", "a")
 	two := s.parkWait(queue.WaitOptions{Queues: []string{"x", "y"}})
 	all := s.parkWait(queue.WaitOptions{})
 	s.clear("x", false, 1)
-	two.stays()
+	two.stillBlocked()
 	st := two.returns(func() { s.clear("y", false, 1) })
 	equal(s, "queues of the status", len(st.Queues), 2)
 	s.put("later", "a")
 	s.clear("z", false, 1)
-	all.stays()
+	all.stillBlocked()
 	st = all.returns(func() { s.clear("later", false, 1) })
 	equal(s, "queues of the status", len(st.Queues), 4)
 }
 
-func waitMessage(s *scene) {
+func waitMessage(s *fixture) {
 	s.puts(mail, "a", "b")
 	p := s.parkWait(queue.WaitOptions{Queues: []string{mail}, Message: "a"})
 	d := s.take(mail, "a")
-	s.put(mail, "a", how(queue.Replace))
+	s.put(mail, "a", ifExists(queue.Replace))
 	s.ack(d.Receipt)
-	p.stays() // its newer generation is live
+	p.stillBlocked() // its newer generation is live
 	d = s.load(mail, "a")
 	st := p.returns(func() { s.fail(d.Receipt, "no") })
 	equal(s, "ready", st.Queues[mail].Ready, 1)
@@ -94,7 +94,7 @@ func waitMessage(s *scene) {
 	p.returns(func() { s.clear(mail, false, 1) })
 }
 
-func waitIgnoreScheduled(s *scene) {
+func waitIgnoreScheduled(s *fixture) {
 	o := queue.WaitOptions{Queues: []string{mail}, IgnoreScheduled: true}
 	s.put(mail, "later", s.after(time.Hour))
 	if st := s.wait(o); st.Complete() || st.Queues[mail].Scheduled != 1 {
@@ -103,7 +103,7 @@ func waitIgnoreScheduled(s *scene) {
 	s.put(mail, "a")
 	p := s.parkWait(o)
 	d := s.take(mail, "a")
-	p.stays()
+	p.stillBlocked()
 	p.returns(func() { s.retry(d.Receipt, queue.RetryOptions{Delay: minute}) })
 	all := s.parkWait(queue.WaitOptions{Queues: []string{mail}})
 	s.Advance(minute)
@@ -112,15 +112,15 @@ func waitIgnoreScheduled(s *scene) {
 	all.returns(func() { s.ack(s.load(mail, "later").Receipt) })
 }
 
-// waitBehindScheduled: until the snoozed ones are due, nobody can deliver the others.
-func waitBehindScheduled(s *scene) {
+// Messages blocked by a snoozed one cannot be delivered until it is due.
+func waitBehindScheduled(s *fixture) {
 	s.putKeyed(mail, "k", "a", "b")
 	s.put(mail, "c")
 	for _, d := range s.takes(mail, 2, "a c") {
 		s.release(d.Receipt, minute)
 	}
-	s.put(mail, "c", how(queue.Replace))
-	s.gauged(mail, gauges{scheduled: 2, blocked: 2})
+	s.put(mail, "c", ifExists(queue.Replace))
+	s.wantGauges(mail, gauges{scheduled: 2, blocked: 2})
 	all := queue.WaitOptions{IgnoreScheduled: true}
 	one := queue.WaitOptions{IgnoreScheduled: true, Queues: []string{mail}, Message: "c"}
 	s.wait(all)
@@ -132,24 +132,24 @@ func waitBehindScheduled(s *scene) {
 	p.returns(func() { s.release(s.take(mail, "a").Receipt, minute) })
 }
 
-func waitMany(s *scene) {
+func waitMany(s *fixture) {
 	s.put(mail, "a")
-	var ps []*parked
+	var ps []*waiter
 	for range 8 {
 		ps = append(ps, s.parkWait(queue.WaitOptions{}))
 	}
 	d := s.take(mail, "a")
 	for _, p := range ps {
-		p.stays()
+		p.stillBlocked()
 		p.allowed.Store(true)
 	}
 	s.ack(d.Receipt)
 	for _, p := range ps {
-		p.answers()
+		p.await()
 	}
 }
 
-func waitRefused(s *scene) {
+func waitRefused(s *fixture) {
 	for _, o := range []queue.WaitOptions{
 		{Queues: []string{"a/"}}, {Message: "a"}, {Queues: []string{"x", "y"}, Message: "a"}, {Queues: []string{mail}, Message: "a/b"},
 	} {

@@ -10,25 +10,24 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var walkTrials = []trial{
-	{"of many steps 1", func(s *scene) { walk(s, 1) }},
-	{"of many steps 2", func(s *scene) { walk(s, 2) }},
-	{"of many steps 3", func(s *scene) { walk(s, 3) }},
+var walkCases = []testCase{
+	{"of many steps 1", func(s *fixture) { walk(s, 1) }},
+	{"of many steps 2", func(s *fixture) { walk(s, 2) }},
+	{"of many steps 3", func(s *fixture) { walk(s, 3) }},
 }
 
-// A walker takes steps at random, the same ones for the same seed, over a few IDs,
-// keys and queues. After each step the store must be sound, and what the step said
-// must be what the store shows.
+// A walker makes seeded random calls over a few IDs, keys and queues. After
+// each call the store must be consistent and agree with the call's result.
 type walker struct {
-	*scene
+	*fixture
 	*rand.Rand
-	receipts []queue.Receipt // every one that was given out, most are no longer good
+	receipts []queue.Receipt // all issued so far, mostly stale
 	fence    uint64
 	log      []string
 }
 
-func walk(s *scene, seed uint64) {
-	w := &walker{scene: s, Rand: rand.New(rand.NewPCG(seed, 0))}
+func walk(s *fixture, seed uint64) {
+	w := &walker{fixture: s, Rand: rand.New(rand.NewPCG(seed, 0))}
 	for range 150 {
 		w.step()
 		if s.audit(); s.Failed() {
@@ -67,7 +66,7 @@ func (w *walker) step() {
 
 func (w *walker) enqueue(name string) {
 	id := string(rune('a' + w.IntN(6)))
-	m := message(id, how(queue.IfExists(w.IntN(3))), key([]string{"", "k", "l"}[w.IntN(3)]))
+	m := message(id, ifExists(queue.IfExists(w.IntN(3))), key([]string{"", "k", "l"}[w.IntN(3)]))
 	if w.IntN(4) == 0 {
 		m.NotBefore = w.Now().Add(time.Duration(w.IntN(3)) * minute)
 	}
@@ -85,32 +84,32 @@ func (w *walker) enqueue(name string) {
 	}
 	after, err := w.Store.Show(w.ctx, name, id)
 	w.must(err)
-	equal(w.scene, "the newest generation", after[len(after)-1].Generation, e.Generation)
+	equal(w.fixture, "the newest generation", after[len(after)-1].Generation, e.Generation)
 }
 
 func (w *walker) claim(name string, o queue.ClaimOptions) {
 	next := w.peek(name, queue.MaxClaim)
-	ds := w.scene.claim(name, o)
+	ds := w.fixture.claim(name, o)
 	w.says("claim %s of %d, fair %v: %s", name, o.Max, o.Fair, ids(ds))
 	want := idsOf(next[:min(o.Max, len(next))])
 	got := ids(ds)
 	if o.Fair {
-		// The same number, all of them due, in an order that only turns decide.
-		equal(w.scene, "claimed", len(ds), min(o.Max, len(next)))
+		// A fair claim returns as many due messages, in a different order.
+		equal(w.fixture, "claimed", len(ds), min(o.Max, len(next)))
 		for _, d := range ds {
 			if !slices.ContainsFunc(next, func(e queue.Entry) bool { return e.Generation == d.Receipt.Generation }) {
 				w.Fatalf("claimed %s, due were %s", got, idsOf(next))
 			}
 		}
 	} else {
-		equal(w.scene, "claimed", got, want)
+		equal(w.fixture, "claimed", got, want)
 	}
 	for _, d := range ds {
 		w.holds(d)
 	}
 }
 
-// holds notes a delivery.
+// holds records a delivery.
 func (w *walker) holds(d queue.Delivery) {
 	if d.Fence <= w.fence {
 		w.Fatalf("fence %d came after %d", d.Fence, w.fence)
@@ -123,7 +122,7 @@ func (w *walker) holds(d queue.Delivery) {
 	w.receipts = append(w.receipts, d.Receipt)
 }
 
-// show1 gives the live generation that r names, or an empty entry.
+// show1 returns the live generation of r, or a zero entry.
 func (w *walker) show1(r queue.Receipt) queue.Entry {
 	es, err := w.Store.Show(w.ctx, r.Queue, r.ID)
 	if err != nil && !errors.Is(err, queue.ErrNotFound) {
@@ -149,14 +148,14 @@ func (w *walker) load(name string) {
 	}
 }
 
-// settle makes some call with a receipt; whether it is good, the store shows.
+// settle makes a random call with a receipt. Show predicts whether it succeeds.
 func (w *walker) settle(r queue.Receipt) {
 	names := []string{"ack", "ack", "ack", "release", "retry", "retry at the cap", "extend", "fail", "reap", "replace payload"}
 	name := names[w.IntN(len(names))]
 	e := w.show1(r)
 	good := e.Attempts == r.Attempt && (e.State == queue.Processing || e.Returned == "reaped" && name != "reap")
-	before := w.look()
-	err := w.scene.settle(name, r)
+	before := w.snapshot()
+	err := w.fixture.settle(name, r)
 	w.says("%s %s: %v", name, r, err)
 	switch {
 	case !good && e.Generation != "":
@@ -194,7 +193,7 @@ func (w *walker) reprocess() {
 	}
 }
 
-// rare takes a step that changes much.
+// rare makes one of the calls that affect a whole queue.
 func (w *walker) rare(name string) {
 	switch n := w.IntN(6); n {
 	case 0:

@@ -11,54 +11,52 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// slowed makes each commit of a scene take so long, and gives what was settled and
-// claimed by each and when it began.
-func (s *scene) slowed(commit time.Duration) (commits func() []string) {
-	var made []string
+// slowed delays every commit and records its contents and start time.
+func (s *fixture) slowed(commit time.Duration) (commits func() []string) {
+	var takeCalls []string
 	s.tap.before = func(call string) error {
 		if !strings.HasPrefix(call, "ack") && !strings.HasPrefix(call, "claim") {
 			return nil
 		}
 		s.locked(func() {
-			made = append(made, fmt.Sprintf("%s: %d, %d", s.at(), strings.Count(call, "ack "), strings.Count(call, "claim ")))
+			takeCalls = append(takeCalls, fmt.Sprintf("%s: %d, %d", s.at(), strings.Count(call, "ack "), strings.Count(call, "claim ")))
 		})
 		time.Sleep(commit)
 		return nil
 	}
 	return func() (commits []string) {
-		s.locked(func() { commits, made = made, nil })
+		s.locked(func() { commits, takeCalls = takeCalls, nil })
 		return commits
 	}
 }
 
-// batch enqueues so many messages at once.
-func (s *scene) batch(n int) {
+// batch enqueues messages in one call.
+func (s *fixture) batch(n int) {
 	s.t.Helper()
 	if _, err := queue.New[string](s.store, "mail").EnqueueBatch(s.t.Context(), make([]string, n)); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-// In the steady state one commit settles what all the slots worked on and fills all of
-// them again: one for each message with one slot, one for 64 with 64.
+// In the steady state, one commit settles and refills all slots.
 func TestCommitsOfTheSteadyState(t *testing.T) {
 	const commit, rounds = 4 * time.Millisecond, 10
 	for _, slots := range []int{1, 2, 8, 64} {
 		for _, takes := range []time.Duration{0, time.Microsecond, commit / 4, commit * 3 / 8} {
 			t.Run(fmt.Sprintf("%d slots, handlers take %s", slots, takes), func(t *testing.T) {
-				inScene(t, func(s *scene) {
+				withFixture(t, func(s *fixture) {
 					s.batch(rounds * slots)
 					commits := s.slowed(commit)
 					w := s.start(Options{Concurrency: slots}, func(ctx context.Context, _ *queue.Received[string]) error {
 						return sleep(ctx, takes)
 					})
 					s.pass(time.Second)
-					// The last of them claims for a queue that is empty by then.
-					made := []string{"0s: 0, 1"}
+					// The last commit finds the queue empty.
+					takeCalls := []string{"0s: 0, 1"}
 					for i := range rounds {
-						made = append(made, fmt.Sprintf("%s: %d, 1", time.Duration(i+1)*(commit+takes), slots))
+						takeCalls = append(takeCalls, fmt.Sprintf("%s: %d, 1", time.Duration(i+1)*(commit+takes), slots))
 					}
-					want(t, "commits", commits(), made)
+					want(t, "commits", commits(), takeCalls)
 					w.wantStop()
 					s.wantCounters(fmt.Sprintf("claimed %d, completed %[1]d", rounds*slots))
 				})
@@ -67,9 +65,9 @@ func TestCommitsOfTheSteadyState(t *testing.T) {
 	}
 }
 
-// What is done does not wait for what takes long: for a straggler half a commit, once,
-// and never more than maxCompany; for handlers that are slow as a rule not at all.
-func TestCompanyIsNotWaitedForLong(t *testing.T) {
+// The batching delay is at most half a commit and maxBatchDelay. It is skipped
+// if handlers are usually slow.
+func TestBatchingDelayIsLimited(t *testing.T) {
 	const hour = time.Hour
 	ms := func(n int) time.Duration { return time.Duration(n) * time.Millisecond }
 	for _, c := range []struct {
@@ -87,7 +85,7 @@ func TestCompanyIsNotWaitedForLong(t *testing.T) {
 			[]string{"0s: 0, 1", "6ms: 1, 1", "11ms: 1, 1", "16ms: 1, 1"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				s.batch(len(c.takes))
 				commits := s.slowed(c.commit)
 				n := 0
@@ -106,9 +104,8 @@ func TestCompanyIsNotWaitedForLong(t *testing.T) {
 	}
 }
 
-// A drain waits for no company.
-func TestDrainWaitsForNoCompany(t *testing.T) {
-	inScene(t, func(s *scene) {
+func TestDrainSkipsBatchingDelay(t *testing.T) {
+	withFixture(t, func(s *fixture) {
 		s.batch(2)
 		commits := s.slowed(4 * time.Millisecond)
 		n := 0

@@ -12,28 +12,28 @@ import (
 	"example.com/holdfast/queue"
 )
 
-var crowdTrials = []trial{
-	{"T13 every snapshot adds up", crowdSnapshots},
-	{"T13 never complete while a message is unacked", crowdComplete},
-	{"each message is settled once", crowdOnce},
+var concurrentCases = []testCase{
+	{"T13 every snapshot adds up", concurrentSnapshots},
+	{"T13 never complete while a message is unacked", concurrentComplete},
+	{"each message is settled once", concurrentOnce},
 }
 
-// A crowd is many workers on one queue, and what they have begun and done.
-type crowd struct {
-	s        *scene
+// A workerPool tracks the progress of many workers on one queue.
+type workerPool struct {
+	s        *fixture
 	messages int
-	begun    atomic.Int64 // settlements for good, counted before the call
+	begun    atomic.Int64 // final settlements, counted before the call
 	acked    sync.Map     // by ID
 	twice    atomic.Value // an ID that was acked twice
 	polled   atomic.Int64 // snapshots so far
-	blind    atomic.Bool  // nobody polls any more
+	pollDone atomic.Bool  // polling has stopped
 }
 
-// crowded enqueues the messages and lets the workers at them, until all have left
-// the queue. Some retry, some release, some fail, some stall and are reaped.
-func (s *scene) crowded(messages, workers int, beside func(c *crowd, done <-chan struct{}) error) *crowd {
+// runPool enqueues messages and runs workers until the queue is empty. The
+// workers retry, release, fail or stall on some messages.
+func (s *fixture) runPool(messages, workers int, beside func(c *workerPool, done <-chan struct{}) error) *workerPool {
 	s.Helper()
-	c := &crowd{s: s, messages: messages}
+	c := &workerPool{s: s, messages: messages}
 	var ms []queue.Message
 	for i := range messages {
 		m := message(strconv.Itoa(i))
@@ -63,7 +63,7 @@ func (s *scene) crowded(messages, workers int, beside func(c *crowd, done <-chan
 }
 
 // work settles messages until nothing is unacked.
-func (c *crowd) work() error {
+func (c *workerPool) work() error {
 	ctx, store := c.s.ctx, c.s.Store
 	for c.begun.Load() < int64(c.messages) {
 		claimed, err := store.Claim(ctx, mail, queue.ClaimOptions{Max: 3})
@@ -80,8 +80,8 @@ func (c *crowd) work() error {
 	return nil
 }
 
-// settle treats a message by its number and attempt.
-func (c *crowd) settle(ctx context.Context, store queue.Store, d queue.Delivery) error {
+// settle chooses an outcome from the message's number and attempt.
+func (c *workerPool) settle(ctx context.Context, store queue.Store, d queue.Delivery) error {
 	n, err := strconv.Atoi(d.Receipt.ID)
 	if err != nil {
 		return err
@@ -114,17 +114,17 @@ func (c *crowd) settle(ctx context.Context, store queue.Store, d queue.Delivery)
 	return store.Ack(ctx, d.Receipt)
 }
 
-// awaitSnapshot returns when a whole snapshot was taken since it was called, so that
-// claims are seen by one, the last of them while nothing else is left.
-func (c *crowd) awaitSnapshot() {
-	for before := c.polled.Load(); c.polled.Load() < before+2 && !c.blind.Load(); {
+// awaitSnapshot waits for a new status snapshot, so that the poller sees the
+// caller's claim even if it is the last one.
+func (c *workerPool) awaitSnapshot() {
+	for before := c.polled.Load(); c.polled.Load() < before+2 && !c.pollDone.Load(); {
 		runtime.Gosched()
 	}
 }
 
 // poll asks for the status in a tight loop and once more at the end.
-func (c *crowd) poll(done <-chan struct{}, see func(st queue.Status) error) error {
-	defer c.blind.Store(true)
+func (c *workerPool) poll(done <-chan struct{}, see func(st queue.Status) error) error {
+	defer c.pollDone.Store(true)
 	for last := false; ; c.polled.Add(1) {
 		select {
 		case <-done:
@@ -141,10 +141,10 @@ func (c *crowd) poll(done <-chan struct{}, see func(st queue.Status) error) erro
 	}
 }
 
-func crowdSnapshots(s *scene) {
+func concurrentSnapshots(s *fixture) {
 	var revision uint64
 	var before queue.Counters
-	s.crowded(200, 8, func(c *crowd, done <-chan struct{}) error {
+	s.runPool(200, 8, func(c *workerPool, done <-chan struct{}) error {
 		return c.poll(done, func(st queue.Status) error {
 			q := st.Queues[mail]
 			n := q.Counters
@@ -161,11 +161,11 @@ func crowdSnapshots(s *scene) {
 			return nil
 		})
 	})
-	s.gauged(mail, gauges{failed: 10})
+	s.wantGauges(mail, gauges{failed: 10})
 }
 
-func crowdComplete(s *scene) {
-	s.crowded(100, 8, func(c *crowd, done <-chan struct{}) error {
+func concurrentComplete(s *fixture) {
+	s.runPool(100, 8, func(c *workerPool, done <-chan struct{}) error {
 		return c.poll(done, func(st queue.Status) error {
 			if begun := c.begun.Load(); st.Complete() && begun < int64(c.messages) {
 				return fmt.Errorf("complete, with %d of %d settled: %+v", begun, c.messages, st.Queues[mail])
@@ -176,9 +176,9 @@ func crowdComplete(s *scene) {
 	equal(s, "complete", s.status(mail).Complete(), true)
 }
 
-func crowdOnce(s *scene) {
-	c := s.crowded(100, 8, func(c *crowd, _ <-chan struct{}) error {
-		c.blind.Store(true)
+func concurrentOnce(s *fixture) {
+	c := s.runPool(100, 8, func(c *workerPool, _ <-chan struct{}) error {
+		c.pollDone.Store(true)
 		st, err := s.Store.Wait(s.ctx, queue.WaitOptions{Queues: []string{mail}})
 		if begun := c.begun.Load(); err == nil && begun < int64(c.messages) {
 			return fmt.Errorf("wait returned with %d of %d settled: %+v", begun, c.messages, st.Queues[mail])

@@ -7,24 +7,23 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Many calls of one kind in one commit, and of different kinds of one message.
+// These cases combine many changes in one Update.
 
-var jointTrials = []trial{
-	{"a hundred of each call in one commit", jointBatches},
-	{"what each brings back", jointOutcomes},
-	{"a load as it goes alone", jointLoads},
-	{"settle, follow up, claim the next", jointFollowUp},
-	{"claimed, ended, extended, failed, back and claimed again", jointLife},
-	{"another payload and what follows", jointPayload},
-	{"a failed message and what follows", jointFailed},
-	{"ended by name and what follows", jointReap},
+var combinedCases = []testCase{
+	{"a hundred of each call in one commit", combinedBatches},
+	{"outcomes", combinedOutcomes},
+	{"LoadChange behaves like Load", combinedLoads},
+	{"settle, follow up, claim the next", combinedFollowUp},
+	{"a whole life cycle", combinedLife},
+	{"changes after ReplacePayload", combinedPayload},
+	{"changes after Fail", combinedFailed},
+	{"changes after Reap", combinedReap},
 }
 
-// batchSize is how many messages the batches are of.
 const batchSize = 100
 
-// many gives the messages of a batch, and claims them.
-func (s *scene) many(claimed bool) (names []string, ds []queue.Delivery) {
+// many enqueues and claims a batch of messages.
+func (s *fixture) many(claimed bool) (names []string, ds []queue.Delivery) {
 	s.Helper()
 	var ms []queue.Message
 	for i := range batchSize {
@@ -39,9 +38,9 @@ func (s *scene) many(claimed bool) (names []string, ds []queue.Delivery) {
 	return names, ds
 }
 
-func jointBatches(s *scene) {
-	receipts := func(change func(r queue.Receipt) queue.Change) func(s *scene) []queue.Change {
-		return func(s *scene) (changes []queue.Change) {
+func combinedBatches(s *fixture) {
+	receipts := func(change func(r queue.Receipt) queue.Change) func(s *fixture) []queue.Change {
+		return func(s *fixture) (changes []queue.Change) {
 			_, ds := s.many(true)
 			for _, d := range ds {
 				changes = append(changes, change(d.Receipt))
@@ -49,8 +48,8 @@ func jointBatches(s *scene) {
 			return changes
 		}
 	}
-	failed := func(change func(name string) queue.Change) func(s *scene) []queue.Change {
-		return func(s *scene) (changes []queue.Change) {
+	failed := func(change func(name string) queue.Change) func(s *fixture) []queue.Change {
+		return func(s *fixture) (changes []queue.Change) {
 			names, ds := s.many(true)
 			var fail []queue.Change
 			for i, d := range ds {
@@ -62,25 +61,25 @@ func jointBatches(s *scene) {
 		}
 	}
 	for _, c := range []struct {
-		name    string
-		changes func(s *scene) []queue.Change
-		gauged  gauges
-		counter func(c *queue.Counters) *uint64
+		name       string
+		changes    func(s *fixture) []queue.Change
+		wantGauges gauges
+		counter    func(c *queue.Counters) *uint64
 	}{
-		{"enqueue", func(*scene) (changes []queue.Change) {
+		{"enqueue", func(*fixture) (changes []queue.Change) {
 			for i := range batchSize {
 				changes = append(changes, queue.EnqueueChange{Queue: mail, Message: message(fmt.Sprint("m", i))})
 			}
 			return changes
 		}, gauges{ready: batchSize}, func(c *queue.Counters) *uint64 { return &c.Enqueued }},
-		{"claim", func(s *scene) (changes []queue.Change) {
+		{"claim", func(s *fixture) (changes []queue.Change) {
 			s.many(false)
 			for range batchSize {
 				changes = append(changes, queue.ClaimChange{Queue: mail})
 			}
 			return changes
 		}, gauges{processing: batchSize}, func(c *queue.Counters) *uint64 { return &c.Claimed }},
-		{"load", func(s *scene) (changes []queue.Change) {
+		{"load", func(s *fixture) (changes []queue.Change) {
 			names, _ := s.many(false)
 			for _, id := range names {
 				changes = append(changes, queue.LoadChange{Queue: mail, ID: id})
@@ -110,20 +109,20 @@ func jointBatches(s *scene) {
 	} {
 		s.Log(c.name)
 		changes := c.changes(s)
-		want, before := s.status(mail).Counters, s.look().status.Revision
+		want, before := s.status(mail).Counters, s.snapshot().status.Revision
 		s.update(changes...)
-		equal(s, "revision", s.look().status.Revision, before+1)
-		s.gauged(mail, c.gauged)
+		equal(s, "revision", s.snapshot().status.Revision, before+1)
+		s.wantGauges(mail, c.wantGauges)
 		if c.counter != nil {
 			*c.counter(&want) += batchSize
 		}
-		s.counted(mail, want)
+		s.wantCounters(mail, want)
 		s.sweep()
 	}
 }
 
-func jointOutcomes(s *scene) {
-	s.put(mail, "loaded", s.after(time.Hour), key("k"), holding("1"))
+func combinedOutcomes(s *fixture) {
+	s.put(mail, "loaded", s.after(time.Hour), key("k"), withPayload("1"))
 	s.puts(mail, "named", "capped", "failed", "purged")
 	s.fail(s.load(mail, "failed").Receipt, "before")
 	s.fail(s.load(mail, "purged").Receipt, "before")
@@ -146,12 +145,12 @@ func jointOutcomes(s *scene) {
 	s.sameTime("deadline", ds[0].Deadline, s.Now().Add(minute))
 	equal(s, "reaped", out[1].Returned, queue.Returned{Queue: mail, ID: "named", Attempt: 1, Cause: queue.ByOperator, Expiries: 1})
 	equal(s, "reaped", out[2].Returned, queue.Returned{Queue: mail, ID: "capped", Attempt: 1, Cause: queue.ByOperator, Expiries: 1, FailedName: "capped"})
-	s.gauged(mail, gauges{ready: 2, processing: 1, failed: 1})
-	s.counted(mail, queue.Counters{Enqueued: 5, Claimed: 5, Reaped: 2, Failed: 3, Reprocessed: 1, Purged: 1})
+	s.wantGauges(mail, gauges{ready: 2, processing: 1, failed: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 5, Claimed: 5, Reaped: 2, Failed: 3, Reprocessed: 1, Purged: 1})
 	s.ack(ds[0].Receipt)
 }
 
-func jointLoads(s *scene) {
+func combinedLoads(s *fixture) {
 	s.putKeyed(mail, "k", "k1", "k2")
 	s.put(mail, "late", s.after(time.Hour))
 	s.puts(mail, "over")
@@ -161,23 +160,23 @@ func jointLoads(s *scene) {
 	load := func(id string) queue.Change { return queue.LoadChange{Queue: mail, ID: id} }
 	out := s.update(load("late"), load("k2"), load("over"))
 	equal(s, "attempt of a takeover", out[2].Claimed.Deliveries[0].Attempt(), over.Attempt()+1)
-	equal(s, "lapses of a takeover", out[2].Claimed.Deliveries[0].Expiries, 1)
+	equal(s, "expiries of a takeover", out[2].Claimed.Deliveries[0].Expiries, 1)
 	s.sameTime("deadline by default", out[0].Claimed.Deliveries[0].Deadline, s.Now().Add(queue.DefaultLease))
 	k2 := out[1].Claimed.Deliveries[0].Receipt
 	s.refusedAt(0, queue.ErrLeased, load("k1"), queue.AckChange{Receipt: k2})
 	out = s.update(queue.AckChange{Receipt: k2}, load("k1")) // its key is free by then
 	equal(s, "loaded", ids(out[1].Claimed.Deliveries), "k1")
 	s.refusedAt(2, queue.ErrLeased, queue.EnqueueChange{Queue: mail, Message: message("new")}, load("new"), load("new"))
-	s.counted(mail, queue.Counters{Enqueued: 4, Claimed: 5, Reaped: 1, Completed: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 4, Claimed: 5, Reaped: 1, Completed: 1})
 }
 
-func jointFollowUp(s *scene) {
+func combinedFollowUp(s *fixture) {
 	s.puts(mail, "a", "b")
 	d := s.take(mail, "a")
 	out := s.update(
 		queue.AckChange{Receipt: d.Receipt},
-		queue.EnqueueChange{Queue: spool, Message: message("a.1", holding("1"))},
-		queue.EnqueueChange{Queue: spool, Message: message("a.2", holding("2"))},
+		queue.EnqueueChange{Queue: spool, Message: message("a.1", withPayload("1"))},
+		queue.EnqueueChange{Queue: spool, Message: message("a.2", withPayload("2"))},
 		queue.CursorChange{Queue: spool, Cursor: "a"},
 		queue.ClaimChange{Queue: mail},
 		queue.ClaimChange{Queue: spool, Options: queue.ClaimOptions{Max: 9}},
@@ -194,47 +193,47 @@ func jointFollowUp(s *scene) {
 	)
 	equal(s, "claimed again", ids(out[3].Claimed.Deliveries)+" "+ids(out[4].Claimed.Deliveries), "a.2 b")
 	s.cursorIs(spool, "a")
-	s.counted(spool, queue.Counters{Enqueued: 2, Claimed: 3, Completed: 1, Released: 1})
+	s.wantCounters(spool, queue.Counters{Enqueued: 2, Claimed: 3, Completed: 1, Released: 1})
 }
 
-func jointLife(s *scene) {
+func combinedLife(s *fixture) {
 	s.puts(spool, "x")
-	r := s.take(spool, "x").Receipt // a receipt can be told before its claim
+	r := s.take(spool, "x").Receipt // used to predict a later receipt
 	r.Queue, r.ID, r.Generation = mail, "a", s.put(mail, "a").Generation
 	out := s.update(
 		queue.LoadChange{Queue: mail, ID: "a"},
 		queue.ReapChange{Receipt: r},
-		queue.ExtendChange{Receipt: r, Lease: minute}, // its worker lives
+		queue.ExtendChange{Receipt: r, Lease: minute}, // the worker is still alive
 		queue.FailChange{Receipt: r},
 		queue.ReprocessChange{FailedName: "a"},
 		queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 9}},
-		queue.EnqueueChange{Queue: mail, Message: message("a", how(queue.Replace))},
+		queue.EnqueueChange{Queue: mail, Message: message("a", ifExists(queue.Replace))},
 		queue.ClaimChange{Queue: mail}, // the newer generation waits
 	)
 	equal(s, "claimed", ids(out[5].Claimed.Deliveries)+ids(out[7].Claimed.Deliveries), "a")
 	equal(s, "attempt", out[5].Claimed.Deliveries[0].Attempt(), 2)
 	r.Attempt = 2
 	s.update(queue.AckChange{Receipt: r}, queue.ClaimChange{Queue: mail})
-	s.gauged(mail, gauges{processing: 1})
-	s.counted(mail, queue.Counters{Enqueued: 2, Claimed: 3, Reaped: 1, Failed: 1, Reprocessed: 1, Completed: 1})
+	s.wantGauges(mail, gauges{processing: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 3, Reaped: 1, Failed: 1, Reprocessed: 1, Completed: 1})
 }
 
-func jointPayload(s *scene) {
+func combinedPayload(s *fixture) {
 	s.puts(mail, "a", "b", "c", "d")
 	ds := s.takes(mail, 4, "a b c d")
 	payload := []byte("2")
-	with := func(d queue.Delivery) queue.Change {
+	messageOption := func(d queue.Delivery) queue.Change {
 		return queue.ReplacePayloadChange{Receipt: d.Receipt, Payload: payload}
 	}
 	out := s.update(
-		with(ds[0]), queue.ReleaseChange{Receipt: ds[0].Receipt}, queue.LoadChange{Queue: mail, ID: "a"},
-		with(ds[1]), queue.FailChange{Receipt: ds[1].Receipt},
-		with(ds[2]), queue.AckChange{Receipt: ds[2].Receipt},
-		with(ds[3]), queue.ReplacePayloadChange{Receipt: ds[3].Receipt, Payload: []byte(blank(100_000))},
+		messageOption(ds[0]), queue.ReleaseChange{Receipt: ds[0].Receipt}, queue.LoadChange{Queue: mail, ID: "a"},
+		messageOption(ds[1]), queue.FailChange{Receipt: ds[1].Receipt},
+		messageOption(ds[2]), queue.AckChange{Receipt: ds[2].Receipt},
+		messageOption(ds[3]), queue.ReplacePayloadChange{Receipt: ds[3].Receipt, Payload: []byte(blank(100_000))},
 	)
-	copy(payload, "3") // the caller's again
+	copy(payload, "3") // the store must have copied it
 	equal(s, "payload of a", string(out[2].Claimed.Deliveries[0].Payload), "2")
-	equal(s, "payload of b", string(s.evidence("b").Payload), "2")
+	equal(s, "payload of b", string(s.showFailed("b").Payload), "2")
 	equal(s, "payload of d", string(s.entry(mail, "d").Payload), blank(100_000))
 	s.release(out[2].Claimed.Deliveries[0].Receipt, 0)
 	equal(s, "payload of a", string(s.take(mail, "a").Payload), "2")
@@ -242,13 +241,13 @@ func jointPayload(s *scene) {
 	equal(s, "payload of b", string(s.take(mail, "b").Payload), "2")
 	out = s.update(queue.EnqueueChange{Queue: spool, Message: message("x")}, queue.ClaimChange{Queue: spool})
 	x := out[1].Claimed.Deliveries[0]
-	s.update(with(x), queue.ReleaseChange{Receipt: x.Receipt, Options: queue.ReleaseOptions{Delay: minute}})
+	s.update(messageOption(x), queue.ReleaseChange{Receipt: x.Receipt, Options: queue.ReleaseOptions{Delay: minute}})
 	equal(s, "payload of x", string(s.entry(spool, "x").Payload), "3")
 }
 
-func jointFailed(s *scene) {
+func combinedFailed(s *fixture) {
 	s.puts(mail, "a", "b")
-	s.put(mail, "c", holding("1"))
+	s.put(mail, "c", withPayload("1"))
 	ds := s.takes(mail, 3, "a b c")
 	out := s.update(
 		queue.FailChange{Receipt: ds[0].Receipt}, queue.PurgeChange{FailedName: "a"},
@@ -257,28 +256,28 @@ func jointFailed(s *scene) {
 		queue.LoadChange{Queue: mail, ID: "c"},
 	)
 	equal(s, "failed names", out[0].Failed+out[2].Failed+out[3].Failed, "aac")
-	equal(s, "b failed as", s.evidence("a").ID, "b")
+	equal(s, "b failed as", s.showFailed("a").ID, "b")
 	c := out[5].Claimed.Deliveries[0]
 	equal(s, "payload of c", string(c.Payload), "1")
 	equal(s, "attempt, failures of c", [2]uint64{c.Attempt(), c.Failures}, [2]uint64{2, 0})
 	s.refusedAt(2, queue.ErrInFlight,
 		queue.EnqueueChange{Queue: mail, Message: message("b")}, queue.LoadChange{Queue: mail, ID: "b"},
 		queue.ReprocessChange{FailedName: "a"})
-	s.gauged(mail, gauges{processing: 1, failed: 1})
-	s.counted(mail, queue.Counters{Enqueued: 3, Claimed: 4, Failed: 3, Reprocessed: 1, Purged: 1})
+	s.wantGauges(mail, gauges{processing: 1, failed: 1})
+	s.wantCounters(mail, queue.Counters{Enqueued: 3, Claimed: 4, Failed: 3, Reprocessed: 1, Purged: 1})
 }
 
-func jointReap(s *scene) {
+func combinedReap(s *fixture) {
 	s.puts(mail, "a", "b")
 	ds := s.takes(mail, 2, "a b")
 	out := s.update(
-		queue.ReapChange{Receipt: ds[0].Receipt}, queue.AckChange{Receipt: ds[0].Receipt}, // good until the next claim
+		queue.ReapChange{Receipt: ds[0].Receipt}, queue.AckChange{Receipt: ds[0].Receipt}, // valid until the next claim
 		queue.ReapChange{Receipt: ds[1].Receipt}, queue.ClaimChange{Queue: mail},
 	)
 	d := out[3].Claimed.Deliveries[0]
-	equal(s, "b's attempt, failures, lapses", [3]uint64{d.Attempt(), d.Failures, d.Expiries}, [3]uint64{2, 0, 1})
+	equal(s, "b's attempt, failures, expiries", [3]uint64{d.Attempt(), d.Failures, d.Expiries}, [3]uint64{2, 0, 1})
 	s.loses(ds[1].Receipt, queue.ErrStale, 2, func() error { return s.Store.Ack(s.ctx, ds[1].Receipt) })
 	s.refusedAt(1, queue.ErrStale, queue.ReapChange{Receipt: d.Receipt}, queue.ReapChange{Receipt: d.Receipt})
 	s.ack(d.Receipt)
-	s.counted(mail, queue.Counters{Enqueued: 2, Claimed: 3, Completed: 2, Reaped: 2})
+	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 3, Completed: 2, Reaped: 2})
 }

@@ -7,8 +7,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// look makes a call that changes nothing.
-func look(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
+// read performs a read-only step.
+func read(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
 	var entries []queue.Entry
 	switch st.Op {
 	case Status:
@@ -36,17 +36,17 @@ func look(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
 		err = fmt.Errorf("unknown step %q", st.Op)
 	}
 	for _, e := range entries {
-		seen, wrong := sight(e)
-		if wrong != nil {
-			return a, wrong
+		listed, invalid := entry(e)
+		if invalid != nil {
+			return a, invalid
 		}
-		a.Seen = append(a.Seen, seen)
+		a.Entries = append(a.Entries, listed)
 	}
 	return a, err
 }
 
-func sight(e queue.Entry) (Sight, error) {
-	s := Sight{
+func entry(e queue.Entry) (Entry, error) {
+	s := Entry{
 		Queue: e.Queue, ID: e.ID, Gen: e.Generation, State: e.State, Key: e.Key,
 		EnqueuedAt: millis(e.EnqueuedAt), NotBefore: millis(e.NotBefore),
 		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: e.LastError,

@@ -9,11 +9,11 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// showMost bounds for how many messages of a queue a look asks for payloads.
-const showMost = 50
+// maxShown limits how many payloads per queue a snapshot reads.
+const maxShown = 50
 
-// A sight is everything that can be seen of a store.
-type sight struct {
+// A snapshot holds everything that the API shows of a store.
+type snapshot struct {
 	status  queue.Status
 	live    map[string][]queue.Entry // by queue, in order of delivery
 	failed  map[string][]queue.Entry // by namespace, in order of names
@@ -21,12 +21,12 @@ type sight struct {
 	next    map[string][]queue.Entry // by queue: what Peek shows
 }
 
-// look sees the whole store. Nothing else may use it meanwhile.
-func (s *scene) look() sight {
+// snapshot reads the whole store, which must be idle.
+func (s *fixture) snapshot() snapshot {
 	s.Helper()
 	st, err := s.Store.Status(s.ctx, queue.StatusOptions{})
 	s.must(err)
-	v := sight{st, map[string][]queue.Entry{}, map[string][]queue.Entry{}, map[string]string{}, map[string][]queue.Entry{}}
+	v := snapshot{st, map[string][]queue.Entry{}, map[string][]queue.Entry{}, map[string]string{}, map[string][]queue.Entry{}}
 	for name, q := range st.Queues {
 		s.spaces[q.FailedNamespace] = true
 		v.live[name] = s.list(name, st.Revision)
@@ -41,11 +41,11 @@ func (s *scene) look() sight {
 	return v
 }
 
-// list gives every live message of a queue, with their payloads while they are few.
-func (s *scene) list(name string, revision uint64) []queue.Entry {
+// list returns a queue's live messages, with payloads if there are few.
+func (s *fixture) list(name string, revision uint64) []queue.Entry {
 	s.Helper()
 	es := s.pages(revision, func(o queue.ListOptions) (queue.Page, error) { return s.Store.List(s.ctx, name, o) })
-	if len(es) > showMost {
+	if len(es) > maxShown {
 		return es
 	}
 	shown := map[string][]queue.Entry{}
@@ -74,12 +74,11 @@ func (s *scene) list(name string, revision uint64) []queue.Entry {
 	return es
 }
 
-// listFailed gives the failed messages of a namespace, with their payloads while
-// they are few.
-func (s *scene) listFailed(f queue.FailedFilter, revision uint64) []queue.Entry {
+// listFailed returns a namespace's failed messages, with payloads if there are few.
+func (s *fixture) listFailed(f queue.FailedFilter, revision uint64) []queue.Entry {
 	s.Helper()
 	es := s.pages(revision, func(o queue.ListOptions) (queue.Page, error) { return s.Store.ListFailed(s.ctx, f, o) })
-	if len(es) > showMost {
+	if len(es) > maxShown {
 		return es
 	}
 	for i, e := range es {
@@ -95,7 +94,7 @@ func (s *scene) listFailed(f queue.FailedFilter, revision uint64) []queue.Entry 
 }
 
 // pages reads a listing to its end.
-func (s *scene) pages(revision uint64, page func(queue.ListOptions) (queue.Page, error)) []queue.Entry {
+func (s *fixture) pages(revision uint64, page func(queue.ListOptions) (queue.Page, error)) []queue.Entry {
 	s.Helper()
 	var es []queue.Entry
 	for after := ""; ; {
@@ -111,8 +110,8 @@ func (s *scene) pages(revision uint64, page func(queue.ListOptions) (queue.Page,
 	}
 }
 
-// lines writes a sight down, a fact a line.
-func (v sight) lines() []string {
+// lines formats a snapshot for comparison.
+func (v snapshot) lines() []string {
 	lines := []string{fmt.Sprintf("revision %d, settled %v", v.status.Revision, v.status.Confirmed)}
 	for _, name := range slices.Sorted(maps.Keys(v.status.Queues)) {
 		lines = append(lines,
@@ -130,7 +129,7 @@ func (v sight) lines() []string {
 	return lines
 }
 
-// entryLine writes an entry down; a payload too long to read is told by its ends.
+// entryLine formats an entry and abbreviates a long payload.
 func entryLine(e queue.Entry) string {
 	payload := fmt.Sprintf("%q", e.Payload)
 	if n := len(e.Payload); n > 1000 {
@@ -140,10 +139,10 @@ func entryLine(e queue.Entry) string {
 	return fmt.Sprintf("entry %+v payload %s", e, payload)
 }
 
-// unchanged checks that the store is as it was.
-func (s *scene) unchanged(before sight) {
+// unchanged checks that the store still matches a snapshot.
+func (s *fixture) unchanged(before snapshot) {
 	s.Helper()
-	was, now := before.lines(), s.look().lines()
+	was, now := before.lines(), s.snapshot().lines()
 	if slices.Equal(was, now) {
 		return
 	}

@@ -9,14 +9,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A Handler works on one message and says by what it returns what becomes of it:
+// A Handler processes one message. Its return value decides the outcome:
 //
-//	nil                  acked, in one commit with its follow-ups
-//	an ordinary error    retried after a back-off; at the cap it goes to failed
-//	RetryAfter(d, err)   retried after exactly d; at the cap it goes to failed
-//	Snooze(d)            returned, excused, due after d
-//	Fail(err)            to the failed messages at once
-//	Discard(reason)      deleted without being done; logged and counted apart
+//	nil                  ack, in one commit with the follow-ups
+//	an ordinary error    retry after a backoff; fail at MaxFailures
+//	RetryAfter(d, err)   retry after exactly d; fail at MaxFailures
+//	Snooze(d)            deliver again after d without counting a failure
+//	Fail(err)            fail at once
+//	Discard(reason)      delete, and report it as discarded
 //
 // Only nil is success. The errors above may be wrapped, and the outermost one
 // counts. Among joined errors the most severe counts, in the order Fail,
@@ -25,10 +25,9 @@ import (
 // queue.MaxErrorBytes, is stored as the message's last error: keep payloads and
 // secrets out of it.
 //
-// The context is cancelled when the lease is lost, when the time limit is over, and
-// at the end of a drain; context.Cause tells which (queue.ErrLost, [ErrTimeout],
-// [ErrDraining]). A handler should return then. The message may be kept and read
-// after the return, but settling it is the worker's.
+// The handler should return when its context is cancelled. context.Cause is
+// then queue.ErrLost, [ErrTimeout] or [ErrDraining]. The handler may keep m
+// after it returns, but must leave settling to the worker.
 //
 // # Follow-ups
 //
@@ -42,24 +41,24 @@ import (
 // Options.StoreFailures tries or when it stops.
 type Handler[T any] func(ctx context.Context, m *queue.Received[T]) error
 
-// An answer is an error that says itself what becomes of the message.
-type answer interface {
+// A directive is an error that selects the outcome for a message.
+type directive interface {
 	error
-	verdict(verdict) verdict // given that of any other error
+	verdict(verdict) verdict // adjusts the verdict for an ordinary error
 }
 
-// answerIn returns the answer that decides err, or nil for an ordinary error.
-// errors.As would find a Discard that is joined with a failure.
-func answerIn(err error) answer {
+// directiveIn returns the directive that decides err, or nil for an ordinary
+// error. errors.As would find a Discard that is joined with a failure.
+func directiveIn(err error) directive {
 	switch err := err.(type) {
-	case answer:
+	case directive:
 		return err
 	case interface{ Unwrap() error }:
-		return answerIn(err.Unwrap())
+		return directiveIn(err.Unwrap())
 	case interface{ Unwrap() []error }:
-		var worst answer
+		var worst directive
 		for i, part := range err.Unwrap() {
-			if a := answerIn(part); i == 0 || severity(a) > severity(worst) {
+			if a := directiveIn(part); i == 0 || severity(a) > severity(worst) {
 				worst = a
 			}
 		}
@@ -68,8 +67,8 @@ func answerIn(err error) answer {
 	return nil
 }
 
-// severity ranks an answer against an ordinary error, which is 0.
-func severity(a answer) int {
+// severity ranks a directive against an ordinary error, which is 0.
+func severity(a directive) int {
 	switch a.(type) {
 	case *failure:
 		return 2
@@ -83,8 +82,8 @@ func severity(a answer) int {
 	return 0
 }
 
-// Snooze is returned by a handler to have the message again after d, at least 0. The
-// attempt is excused: it counts towards no cap.
+// Snooze returns a handler result that delivers the message again after d
+// without counting a failure. A negative d means 0.
 func Snooze(d time.Duration) error { return snooze{bounded(d)} }
 
 type snooze struct{ delay time.Duration }
@@ -96,8 +95,8 @@ func (a snooze) verdict(v verdict) verdict {
 	return v
 }
 
-// RetryAfter is returned by a handler that failed, to be tried again after exactly
-// d, at least 0. A nil err is one without a reason.
+// RetryAfter returns a handler result that counts a failure and retries after
+// exactly d. A negative d means 0. err may be nil.
 func RetryAfter(d time.Duration, err error) error { return &retryAfter{bounded(d), reason(err)} }
 
 type retryAfter struct {
@@ -113,9 +112,9 @@ func (a *retryAfter) verdict(v verdict) verdict {
 	return v
 }
 
-// Fail is returned by a handler when no repetition can help: the message goes to the
-// failed ones at once, under its ID, or ID~generation where that name is taken. A nil
-// err is one without a reason.
+// Fail returns a handler result that fails the message without further retries.
+// The failed name is its ID or, if that is taken, ID~generation. err may be
+// nil.
 func Fail(err error) error { return &failure{reason(err)} }
 
 type failure struct{ err error }
@@ -125,12 +124,12 @@ func (a *failure) Unwrap() error { return a.err }
 
 func (a *failure) verdict(v verdict) verdict {
 	v.action, v.least, v.most = ActionFail, 0, 0
-	v.maxFailures = 1 // a Retry at its cap never collides in the failed names, as Fail may
+	v.maxFailures = 1 // unlike Store.Fail, Retry always finds a free name
 	return v
 }
 
-// Discard is returned by a handler to be rid of a message that is not worth doing:
-// it is acked, and nothing of it is kept but the log.
+// Discard returns a handler result that deletes a message without processing
+// it. The worker acks the message and logs the reason.
 func Discard(reason string) error { return discard{reason} }
 
 type discard struct{ reason string }
@@ -142,7 +141,7 @@ func (a discard) verdict(v verdict) verdict {
 	return v
 }
 
-// bounded keeps a delay inside what every store takes.
+// bounded clamps a delay to the range that stores accept.
 func bounded(d time.Duration) time.Duration { return min(max(d, 0), queue.MaxLease) }
 
 func reason(err error) error {

@@ -12,7 +12,7 @@ import (
 )
 
 func TestTimeLimit(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("obeys", "done-all-the-same")
 		var cause error
 		w := s.start(Options{Timeout: time.Second, Retry: RetryPolicy{Base: time.Hour}}, func(ctx context.Context, m *queue.Received[string]) error {
@@ -40,10 +40,10 @@ func TestTimeLimit(t *testing.T) {
 	})
 }
 
-// A handler that ignores its time limit keeps its slot and loses its lease: the message
-// comes back and is done by another slot.
+// A handler that ignores its timeout keeps its slot but loses its lease.
+// Another slot then processes the message.
 func TestStuckHandler(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("wedge")
 		free := make(chan struct{})
 		calls := 0
@@ -62,10 +62,10 @@ func TestStuckHandler(t *testing.T) {
 		want(t, "events after it", s.seen(), []string{"stuck wedge"})
 		want(t, "what it is blamed for", s.event(EventStuck).Err, ErrTimeout)
 		want(t, "renewals before it", len(s.seen(EventRenewed)), 1)
-		s.tap.made()
+		s.tap.takeCalls()
 		s.pass(2 * time.Minute)
 		want(t, "events when the lease is over", s.seen(), []string{"stuck wedge", "reaped wedge", "acked wedge"})
-		for _, call := range s.tap.made() {
+		for _, call := range s.tap.takeCalls() {
 			if strings.Contains(call, "extend") || strings.HasSuffix(call, "claim mail 2") && !strings.HasPrefix(call, "ack") {
 				t.Errorf("call %q after the handler was found stuck", call)
 			}
@@ -73,7 +73,7 @@ func TestStuckHandler(t *testing.T) {
 		close(free)
 		synctest.Wait()
 		want(t, "events in the end", s.seen(), []string{"stuck wedge", "reaped wedge", "acked wedge", "lost wedge"})
-		want(t, "what the late answer asked for", s.event(EventLost).Action, ActionRetry)
+		want(t, "action of the late result", s.event(EventLost).Action, ActionRetry)
 		s.enqueue("next-1", "next-2")
 		synctest.Wait()
 		want(t, "both slots are free", len(s.seen(EventAcked)), 3)
@@ -82,9 +82,9 @@ func TestStuckHandler(t *testing.T) {
 	})
 }
 
-// The answer of a stuck handler counts when it comes before the lease is over.
+// A stuck handler's result is used if the lease is still valid.
 func TestStuckHandlerThatReturns(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("slow")
 		w := s.start(Options{Timeout: time.Second}, func(context.Context, *queue.Received[string]) error {
 			time.Sleep(15 * time.Second)
@@ -96,8 +96,7 @@ func TestStuckHandlerThatReturns(t *testing.T) {
 	})
 }
 
-// T04: the lease is over, another worker has the message. This one learns of it by its
-// renewal, or by its settlement.
+// T04: a renewal or a settlement finds that another worker has the message.
 func TestLostLease(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -117,7 +116,7 @@ func TestLostLease(t *testing.T) {
 		}, []string{"lost a", "acked b"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inScene(t, func(s *scene) {
+			withFixture(t, func(s *fixture) {
 				s.enqueue("a")
 				w := s.start(Options{}, func(ctx context.Context, m *queue.Received[string]) error {
 					if m.Value == "b" {
@@ -141,8 +140,8 @@ func TestLostLease(t *testing.T) {
 	}
 }
 
-// take gives a message that a worker has to another one.
-func (s *scene) take(id string) queue.Receipt {
+// take claims a leased message on behalf of another worker.
+func (s *fixture) take(id string) queue.Receipt {
 	s.t.Helper()
 	e, err := s.store.Show(s.t.Context(), "mail", id)
 	if err != nil {
@@ -158,10 +157,9 @@ func (s *scene) take(id string) queue.Receipt {
 	return d.Receipt
 }
 
-// A handler that ignores the end of the drain is told of for that, where the grace is
-// over first.
+// A handler is reported as stuck if Grace ends during shutdown.
 func TestStuckInDrain(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		free := make(chan struct{})
 		w := s.start(Options{Grace: 500 * time.Millisecond}, func(context.Context, *queue.Received[string]) error { <-free; return nil })

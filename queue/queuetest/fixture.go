@@ -11,15 +11,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A scene is one store under test and the calls that a subtest makes of it. Its
-// methods end the subtest on an error; a call that must be refused is made of the
-// Store itself.
-type scene struct {
+// A fixture wraps the store under test. Its helpers fail the test on any error,
+// so a test that expects one calls Store directly.
+type fixture struct {
 	*testing.T
 	Engine
 	ctx    context.Context
 	spaces map[string]bool // the failed namespaces that were used
-	shut   bool            // the store was closed
+	closed bool            // the store was closed
 }
 
 // The queues and the lease of most subtests.
@@ -30,53 +29,54 @@ const (
 	minute = time.Minute
 )
 
-// A with changes a message before it is enqueued.
-type with func(m *queue.Message)
+// A messageOption changes a message before it is enqueued.
+type messageOption func(m *queue.Message)
 
-func key(k string) with           { return func(m *queue.Message) { m.Key = k } }
-func at(t time.Time) with         { return func(m *queue.Message) { m.NotBefore = t } }
-func how(x queue.IfExists) with   { return func(m *queue.Message) { m.IfExists = x } }
-func holding(payload string) with { return func(m *queue.Message) { m.Payload = []byte(payload) } }
+func key(k string) messageOption              { return func(m *queue.Message) { m.Key = k } }
+func at(t time.Time) messageOption            { return func(m *queue.Message) { m.NotBefore = t } }
+func ifExists(x queue.IfExists) messageOption { return func(m *queue.Message) { m.IfExists = x } }
+func withPayload(payload string) messageOption {
+	return func(m *queue.Message) { m.Payload = []byte(payload) }
+}
 
-// after is due that long from now.
-func (s *scene) after(d time.Duration) with { return at(s.Now().Add(d)) }
+// after schedules a message for now + d.
+func (s *fixture) after(d time.Duration) messageOption { return at(s.Now().Add(d)) }
 
-func message(id string, withs ...with) queue.Message {
+func message(id string, options ...messageOption) queue.Message {
 	m := queue.Message{ID: id, Payload: payloadOf(id)}
-	for _, w := range withs {
+	for _, w := range options {
 		w(&m)
 	}
 	return m
 }
 
-// payloadOf is the payload of a message that needs none in particular.
+// payloadOf returns the default payload for an ID.
 func payloadOf(id string) []byte { return fmt.Appendf(nil, `{"id":%q}`, id) }
 
-func (s *scene) must(err error) {
+func (s *fixture) must(err error) {
 	s.Helper()
 	if err != nil {
 		s.Fatal(err)
 	}
 }
 
-// is checks an error; want nil: none.
-func (s *scene) is(err, want error) {
+// is checks that err matches want, which may be nil.
+func (s *fixture) is(err, want error) {
 	s.Helper()
 	if want == nil && err != nil || want != nil && !errors.Is(err, want) {
 		s.Fatalf("got error %v, want %v", err, want)
 	}
 }
 
-// equal checks a value.
-func equal[T comparable](s *scene, what string, got, want T) {
+func equal[T comparable](s *fixture, what string, got, want T) {
 	s.Helper()
 	if got != want {
 		s.Fatalf("%s: got %v, want %v", what, got, want)
 	}
 }
 
-// sameTime checks a time to the millisecond; both zero is equal too.
-func (s *scene) sameTime(what string, got, want time.Time) {
+// sameTime compares two times to the millisecond.
+func (s *fixture) sameTime(what string, got, want time.Time) {
 	s.Helper()
 	if got.IsZero() != want.IsZero() || !got.IsZero() && got.UnixMilli() != want.UnixMilli() {
 		s.Fatalf("%s: got %v, want %v", what, got, want)
@@ -84,17 +84,17 @@ func (s *scene) sameTime(what string, got, want time.Time) {
 }
 
 // refuses makes a call that must be refused and change nothing.
-func (s *scene) refuses(want error, call func() error) error {
+func (s *fixture) refuses(want error, call func() error) error {
 	s.Helper()
-	before := s.look()
+	before := s.snapshot()
 	err := call()
 	s.is(err, want)
 	s.unchanged(before)
 	return err
 }
 
-// lost checks the refusal of a receipt, its facts included.
-func (s *scene) lost(err error, r queue.Receipt, want error, current uint64) {
+// lost checks that err is the expected *queue.LostError.
+func (s *fixture) lost(err error, r queue.Receipt, want error, current uint64) {
 	s.Helper()
 	var lost *queue.LostError
 	if s.is(err, want); !errors.Is(err, queue.ErrLost) || !errors.As(err, &lost) {
@@ -109,12 +109,12 @@ func (s *scene) lost(err error, r queue.Receipt, want error, current uint64) {
 }
 
 // loses makes a call whose receipt must be refused and that must change nothing.
-func (s *scene) loses(r queue.Receipt, want error, current uint64, call func() error) {
+func (s *fixture) loses(r queue.Receipt, want error, current uint64, call func() error) {
 	s.Helper()
 	s.lost(s.refuses(want, call), r, want, current)
 }
 
-// ids names deliveries in their order.
+// ids joins the IDs of deliveries with spaces.
 func ids(ds []queue.Delivery) string {
 	var names []string
 	for _, d := range ds {
@@ -123,7 +123,7 @@ func ids(ds []queue.Delivery) string {
 	return strings.Join(names, " ")
 }
 
-// idsOf names entries in their order.
+// idsOf joins the IDs of entries with spaces.
 func idsOf(es []queue.Entry) string {
 	var names []string
 	for _, e := range es {

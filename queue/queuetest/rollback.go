@@ -10,11 +10,11 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A refused Update leaves no trace, whatever the refusal and wherever it stands.
+// These cases check that any refusal, at any index, rolls an Update back.
 
-// stage makes a store in which every one of the changes is good, each to something of
-// its own, and gives a claim that none of them names.
-func stage(s *scene) (changes []queue.Change, free queue.Receipt) {
+// stage prepares the store. It returns valid changes that each affect a
+// different message, and a receipt that none of them uses.
+func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 	s.keepFailedIn(spool, "spooled")
 	s.puts(mail, "a", "b", "c", "d", "e", "f", "failed", "pending")
 	s.putKeyed(mail, "k", "k1", "k2")
@@ -23,7 +23,7 @@ func stage(s *scene) (changes []queue.Change, free queue.Receipt) {
 	s.fail(s.load(mail, "failed").Receipt, "before")
 	s.update(queue.CursorChange{Queue: mail, Cursor: "before"})
 	ds := s.takes(mail, 6, "a b c d e f")
-	s.put(mail, "c", how(queue.Replace)) // behind the claimed one
+	s.put(mail, "c", ifExists(queue.Replace)) // behind the claimed one
 	s.Advance(minute)
 	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{Limit: 4})), "a b c d") // the others are overdue
 	s.puts(desk, "r", "n", "p", "q", "i")
@@ -41,8 +41,8 @@ func stage(s *scene) (changes []queue.Change, free queue.Receipt) {
 		queue.ExtendChange{Receipt: ds[3].Receipt, Lease: minute},
 		queue.FailChange{Receipt: ds[4].Receipt, Options: queue.FailOptions{Cause: "after"}},
 		queue.EnqueueChange{Queue: mail, Message: message("new")},
-		queue.EnqueueChange{Queue: mail, Message: message("pending", how(queue.Replace))},
-		queue.EnqueueChange{Queue: "unheard/of", Message: message("new", holding(blank(100_000)))},
+		queue.EnqueueChange{Queue: mail, Message: message("pending", ifExists(queue.Replace))},
+		queue.EnqueueChange{Queue: "unheard/of", Message: message("new", withPayload(blank(100_000)))},
 		queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 2, Fair: true}},
 		queue.ClaimChange{Queue: spool},
 		queue.CursorChange{Queue: mail, Cursor: "after"},
@@ -55,8 +55,8 @@ func stage(s *scene) (changes []queue.Change, free queue.Receipt) {
 	}, ds[5].Receipt
 }
 
-// spoilt gives a receipt that is not good.
-func spoilt(r queue.Receipt, spoil func(r *queue.Receipt)) queue.Receipt {
+// altered returns an invalid copy of a receipt.
+func altered(r queue.Receipt, spoil func(r *queue.Receipt)) queue.Receipt {
 	spoil(&r)
 	return r
 }
@@ -65,29 +65,29 @@ func future(r *queue.Receipt)    { r.Attempt++ }
 func unknown(r *queue.Receipt)   { r.ID = "unknown" }
 func elsewhere(r *queue.Receipt) { r.Store += "x" }
 
-// undoneBy are the changes that are refused; r is a good receipt.
-var undoneBy = []struct {
+// refusedChanges lists changes that must be refused. r is a valid receipt.
+var refusedChanges = []struct {
 	name   string
 	want   error
 	change func(r queue.Receipt) queue.Change
 }{
 	{"ack of a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
-		return queue.AckChange{Receipt: spoilt(r, future)}
+		return queue.AckChange{Receipt: altered(r, future)}
 	}},
 	{"ack of another store's receipt", queue.ErrInvalidReceipt, func(r queue.Receipt) queue.Change {
-		return queue.AckChange{Receipt: spoilt(r, elsewhere)}
+		return queue.AckChange{Receipt: altered(r, elsewhere)}
 	}},
 	{"release of a message gone", queue.ErrGone, func(r queue.Receipt) queue.Change {
-		return queue.ReleaseChange{Receipt: spoilt(r, unknown)}
+		return queue.ReleaseChange{Receipt: altered(r, unknown)}
 	}},
 	{"release with a bad delay", queue.ErrInvalid, func(r queue.Receipt) queue.Change {
 		return queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: -1}}
 	}},
 	{"retry of a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
-		return queue.RetryChange{Receipt: spoilt(r, future)}
+		return queue.RetryChange{Receipt: altered(r, future)}
 	}},
 	{"extend of a message gone", queue.ErrGone, func(r queue.Receipt) queue.Change {
-		return queue.ExtendChange{Receipt: spoilt(r, unknown)}
+		return queue.ExtendChange{Receipt: altered(r, unknown)}
 	}},
 	{"extend with a bad lease", queue.ErrInvalid, func(r queue.Receipt) queue.Change {
 		return queue.ExtendChange{Receipt: r, Lease: -7}
@@ -99,13 +99,13 @@ var undoneBy = []struct {
 		return queue.FailChange{Receipt: r, Options: queue.FailOptions{As: "a/b"}}
 	}},
 	{"fail of a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
-		return queue.FailChange{Receipt: spoilt(r, future)}
+		return queue.FailChange{Receipt: altered(r, future)}
 	}},
 	{"enqueue of a live ID", queue.ErrDuplicate, func(queue.Receipt) queue.Change {
 		return queue.EnqueueChange{Queue: mail, Message: message("k1")}
 	}},
 	{"enqueue of a bad payload", queue.ErrInvalidPayload, func(queue.Receipt) queue.Change {
-		return queue.EnqueueChange{Queue: mail, Message: message("z", holding("{"))}
+		return queue.EnqueueChange{Queue: mail, Message: message("z", withPayload("{"))}
 	}},
 	{"enqueue under a bad ID", queue.ErrInvalidName, func(queue.Receipt) queue.Change {
 		return queue.EnqueueChange{Queue: mail, Message: message("z/z")}
@@ -129,19 +129,19 @@ var undoneBy = []struct {
 		return queue.LoadChange{Queue: desk, ID: "l", Options: queue.LoadOptions{Lease: -7}}
 	}},
 	{"another payload for a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
-		return queue.ReplacePayloadChange{Receipt: spoilt(r, future), Payload: []byte("1")}
+		return queue.ReplacePayloadChange{Receipt: altered(r, future), Payload: []byte("1")}
 	}},
 	{"another payload for a message gone", queue.ErrGone, func(r queue.Receipt) queue.Change {
-		return queue.ReplacePayloadChange{Receipt: spoilt(r, unknown), Payload: []byte("1")}
+		return queue.ReplacePayloadChange{Receipt: altered(r, unknown), Payload: []byte("1")}
 	}},
 	{"another payload that is bad", queue.ErrInvalidPayload, func(r queue.Receipt) queue.Change {
 		return queue.ReplacePayloadChange{Receipt: r, Payload: []byte("{")}
 	}},
 	{"reaping of a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
-		return queue.ReapChange{Receipt: spoilt(r, future)}
+		return queue.ReapChange{Receipt: altered(r, future)}
 	}},
 	{"reaping of another store's receipt", queue.ErrInvalidReceipt, func(r queue.Receipt) queue.Change {
-		return queue.ReapChange{Receipt: spoilt(r, elsewhere)}
+		return queue.ReapChange{Receipt: altered(r, elsewhere)}
 	}},
 	{"reprocess under an unknown name", queue.ErrNotFailed, func(queue.Receipt) queue.Change {
 		return queue.ReprocessChange{FailedName: "unknown"}
@@ -170,17 +170,17 @@ var undoneBy = []struct {
 	{"no change at all", queue.ErrInvalid, func(queue.Receipt) queue.Change { return nil }},
 }
 
-var undoneTrials = []trial{
-	{"whatever is refused, and wherever", undoneWherever},
-	{"by what the update itself did", undoneByItself},
-	{"the last of many", undoneLastOfMany},
-	{"too many changes", undoneTooMany},
-	{"the turn of a fair claim", undoneTurn},
+var rollbackCases = []testCase{
+	{"any refusal at any index", rollbackWherever},
+	{"a conflict with an earlier change", rollbackByItself},
+	{"the last of many", rollbackLastOfMany},
+	{"too many changes", rollbackTooMany},
+	{"the turn of a fair claim", rollbackTurn},
 }
 
-func undoneWherever(s *scene) {
+func rollbackWherever(s *fixture) {
 	good, free := stage(s)
-	for _, c := range undoneBy {
+	for _, c := range refusedChanges {
 		if !s.T.Run(c.name, func(t *testing.T) {
 			for _, i := range []int{0, 1, len(good) / 2, len(good)} {
 				s.in(t).refusedAt(i, c.want, slices.Insert(slices.Clone(good), i, c.change(free))...)
@@ -189,15 +189,14 @@ func undoneWherever(s *scene) {
 			return
 		}
 	}
-	s.update(good...) // all of it was good
+	s.update(good...) // the other changes were valid
 	s.ack(free)
 }
 
-// refusedAt checks that an update is refused at the change of index i and leaves no
-// trace.
-func (s *scene) refusedAt(i int, want error, changes ...queue.Change) {
+// refusedAt checks that an update is refused at index i and changes nothing.
+func (s *fixture) refusedAt(i int, want error, changes ...queue.Change) {
 	s.Helper()
-	before := s.look()
+	before := s.snapshot()
 	out, err := s.Store.Update(s.ctx, changes...)
 	var refused *queue.UpdateError
 	if !errors.As(err, &refused) || len(out) > 0 {
@@ -209,7 +208,7 @@ func (s *scene) refusedAt(i int, want error, changes ...queue.Change) {
 	s.unchanged(before)
 }
 
-func undoneByItself(s *scene) {
+func rollbackByItself(s *fixture) {
 	good, free := stage(s)
 	n := len(good)
 	for _, c := range []struct {
@@ -233,7 +232,7 @@ func undoneByItself(s *scene) {
 	s.update(good...)
 }
 
-func undoneLastOfMany(s *scene) {
+func rollbackLastOfMany(s *fixture) {
 	var changes []queue.Change
 	s.put(mail, "a")
 	d := s.take(mail, "a")
@@ -247,11 +246,11 @@ func undoneLastOfMany(s *scene) {
 	s.refusedAt(len(changes), queue.ErrStale, append(slices.Clone(changes), queue.AckChange{Receipt: d.Receipt})...)
 	s.refusedAt(1, queue.ErrStale, append([]queue.Change{changes[0], queue.AckChange{Receipt: d.Receipt}}, changes[1:]...)...)
 	s.update(changes...)
-	s.gauged(mail, gauges{blocked: 99, processing: 2})
-	s.gauged(spool, gauges{ready: 100})
+	s.wantGauges(mail, gauges{blocked: 99, processing: 2})
+	s.wantGauges(spool, gauges{ready: 100})
 }
 
-func undoneTooMany(s *scene) {
+func rollbackTooMany(s *fixture) {
 	changes := []queue.Change{queue.EnqueueChange{Queue: mail, Message: message("a")}}
 	for len(changes) <= queue.MaxUpdate {
 		changes = append(changes, queue.CursorChange{Queue: mail, Cursor: "1"})
@@ -261,10 +260,10 @@ func undoneTooMany(s *scene) {
 		return err
 	})
 	s.update(changes[:queue.MaxUpdate]...)
-	s.gauged(mail, gauges{ready: 1})
+	s.wantGauges(mail, gauges{ready: 1})
 }
 
-func undoneTurn(s *scene) {
+func rollbackTurn(s *fixture) {
 	s.putKeyed(mail, "a", "a1", "a2")
 	s.putKeyed(mail, "b", "b1", "b2")
 	s.putKeyed(mail, "c", "c1", "c2")

@@ -7,35 +7,34 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A parked is a call that is expected to park.
-type parked struct {
-	s       *scene
+// A waiter is a call that is expected to block.
+type waiter struct {
+	s       *fixture
 	what    string
 	cancel  context.CancelFunc
-	allowed atomic.Bool // something has happened by which it may return
-	done    chan answer
+	allowed atomic.Bool // set once the call may return
+	done    chan waitResult
 }
 
-type answer struct {
+type waitResult struct {
 	status  queue.Status
 	err     error
-	allowed bool // as it stood when the call returned
+	allowed bool // value when the call returned
 }
 
-// begin starts a call and returns when it has parked or returned, as far as one can
-// tell.
-func (s *scene) begin(what string, call func(ctx context.Context) (queue.Status, error)) *parked {
+// begin starts a call and waits until it appears to have blocked or returned.
+func (s *fixture) begin(what string, call func(ctx context.Context) (queue.Status, error)) *waiter {
 	s.Helper()
 	before := 0
 	if s.Parked != nil {
 		before = s.Parked()
 	}
 	ctx, cancel := context.WithCancel(s.ctx)
-	p := &parked{s: s, what: what, cancel: cancel, done: make(chan answer, 1)}
+	p := &waiter{s: s, what: what, cancel: cancel, done: make(chan waitResult, 1)}
 	s.Cleanup(cancel)
 	go func() {
 		st, err := call(ctx)
-		p.done <- answer{st, err, p.allowed.Load()}
+		p.done <- waitResult{st, err, p.allowed.Load()}
 	}()
 	for yield(); s.Parked != nil && s.Parked() <= before && len(p.done) == 0; {
 		yield()
@@ -43,16 +42,16 @@ func (s *scene) begin(what string, call func(ctx context.Context) (queue.Status,
 	return p
 }
 
-// park starts a call that must park.
-func (s *scene) park(what string, call func(ctx context.Context) (queue.Status, error)) *parked {
+// park starts a call that must block.
+func (s *fixture) park(what string, call func(ctx context.Context) (queue.Status, error)) *waiter {
 	s.Helper()
 	p := s.begin(what, call)
-	p.stays()
+	p.stillBlocked()
 	return p
 }
 
-// atOnce makes a call that has nothing to wait for. Nobody else may be parked then.
-func (s *scene) atOnce(what string, call func(ctx context.Context) (queue.Status, error)) queue.Status {
+// atOnce makes a call that must not block. No other call may be waiting.
+func (s *fixture) atOnce(what string, call func(ctx context.Context) (queue.Status, error)) queue.Status {
 	s.Helper()
 	p := s.begin(what, call)
 	if s.Parked != nil && len(p.done) == 0 {
@@ -63,36 +62,36 @@ func (s *scene) atOnce(what string, call func(ctx context.Context) (queue.Status
 	return a.status
 }
 
-// parkDue parks in WaitDue.
-func (s *scene) parkDue(names ...string) *parked {
+// parkDue starts a WaitDue that must block.
+func (s *fixture) parkDue(names ...string) *waiter {
 	s.Helper()
 	return s.park("WaitDue", func(ctx context.Context) (queue.Status, error) {
 		return queue.Status{}, s.Store.WaitDue(ctx, names...)
 	})
 }
 
-// isDue calls WaitDue, which must not park.
-func (s *scene) isDue(names ...string) {
+// isDue calls WaitDue, which must not block.
+func (s *fixture) isDue(names ...string) {
 	s.Helper()
 	s.atOnce("WaitDue", func(ctx context.Context) (queue.Status, error) {
 		return queue.Status{}, s.Store.WaitDue(ctx, names...)
 	})
 }
 
-// parkWait parks in Wait.
-func (s *scene) parkWait(o queue.WaitOptions) *parked {
+// parkWait starts a Wait that must block.
+func (s *fixture) parkWait(o queue.WaitOptions) *waiter {
 	s.Helper()
 	return s.park("Wait", func(ctx context.Context) (queue.Status, error) { return s.Store.Wait(ctx, o) })
 }
 
-// wait calls Wait, which must not park.
-func (s *scene) wait(o queue.WaitOptions) queue.Status {
+// wait calls Wait, which must not block.
+func (s *fixture) wait(o queue.WaitOptions) queue.Status {
 	s.Helper()
 	return s.atOnce("Wait", func(ctx context.Context) (queue.Status, error) { return s.Store.Wait(ctx, o) })
 }
 
-// stays checks that the call has not returned.
-func (p *parked) stays() {
+// stillBlocked checks that the call has not returned.
+func (p *waiter) stillBlocked() {
 	p.s.Helper()
 	yield()
 	select {
@@ -102,18 +101,18 @@ func (p *parked) stays() {
 	}
 }
 
-// returns checks that the call returns after wake, and not before it began. If
-// nothing wakes it, the test hangs here until its time is up.
-func (p *parked) returns(wake func()) queue.Status {
+// returns checks that wake, and nothing earlier, unblocks the call. A missed
+// wake-up hangs until the test times out.
+func (p *waiter) returns(wake func()) queue.Status {
 	p.s.Helper()
-	p.stays()
+	p.stillBlocked()
 	p.allowed.Store(true)
 	wake()
-	return p.answers()
+	return p.await()
 }
 
-// answers waits for a call that may return by now.
-func (p *parked) answers() queue.Status {
+// await waits for a call that is now allowed to return.
+func (p *waiter) await() queue.Status {
 	p.s.Helper()
 	a := <-p.done
 	if !a.allowed || a.err != nil {
@@ -123,9 +122,9 @@ func (p *parked) answers() queue.Status {
 }
 
 // ends checks that the call returns want after end.
-func (p *parked) ends(want error, end func()) {
+func (p *waiter) ends(want error, end func()) {
 	p.s.Helper()
-	p.stays()
+	p.stillBlocked()
 	p.allowed.Store(true)
 	end()
 	a := <-p.done

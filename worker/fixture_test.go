@@ -17,14 +17,14 @@ import (
 	"example.com/holdfast/queue/memory"
 )
 
-// A scene is a worker on a store in memory, inside a bubble of its own time. Nothing
-// is drawn: every delay is the longest that it may be, every interval the middle one.
-type scene struct {
+// A fixture runs a worker on a memory store in a synctest bubble. Randomness is
+// fixed: delays take their maximum and intervals their mean.
+type fixture struct {
 	t     *testing.T
 	store *memory.Store
 	tap   *tap
-	skew  atomic.Int64 // of the wall clock, which the store has too
-	turns atomic.Int64 // of the worker's loop
+	skew  atomic.Int64 // wall clock offset, shared with the store
+	turns atomic.Int64 // loop iterations
 
 	mu     sync.Mutex
 	events []Event
@@ -32,19 +32,19 @@ type scene struct {
 	began  time.Time
 }
 
-// inScene runs a test in a scene. All its goroutines must end with it.
-func inScene(t *testing.T, f func(s *scene)) {
+// withFixture runs a test, which must leave no goroutine running.
+func withFixture(t *testing.T, f func(s *fixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s := &scene{t: t, began: time.Now()}
+		s := &fixture{t: t, began: time.Now()}
 		s.store = memory.New(&memory.Options{Now: s.wall})
 		s.tap = &tap{Store: s.store}
 		f(s)
 	})
 }
 
-// options fills the seams in.
-func (s *scene) options(o Options) Options {
+// options installs the test seams.
+func (s *fixture) options(o Options) Options {
 	o.Logger = slog.New(slog.DiscardHandler)
 	if o.Observe == nil {
 		o.Observe = s.observe
@@ -61,56 +61,55 @@ func (s *scene) options(o Options) Options {
 	return o
 }
 
-func (s *scene) observe(e Event) {
+func (s *fixture) observe(e Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.events = append(s.events, e)
 }
 
-// A worked is a worker that a scene started.
-type worked struct {
-	s      *scene
+type runningWorker struct {
+	s      *fixture
 	cancel context.CancelFunc
 	done   chan error
 }
 
-// start runs a worker on the queue "mail", of strings.
-func (s *scene) start(o Options, h Handler[string]) *worked {
+// start runs a worker on the string queue "mail".
+func (s *fixture) start(o Options, h Handler[string]) *runningWorker {
 	return s.run(func(ctx context.Context) error {
 		return Run(ctx, queue.New[string](s.tap, "mail"), h, s.options(o))
 	})
 }
 
-func (s *scene) run(f func(context.Context) error) *worked {
+func (s *fixture) run(f func(context.Context) error) *runningWorker {
 	ctx, cancel := context.WithCancel(context.Background())
-	w := &worked{s, cancel, make(chan error, 1)}
+	w := &runningWorker{s, cancel, make(chan error, 1)}
 	go func() { w.done <- f(ctx) }()
 	return w
 }
 
-// stop cancels the worker and gives what Run returned.
-func (w *worked) stop() error {
+// stop cancels the worker and returns Run's error.
+func (w *runningWorker) stop() error {
 	w.cancel()
 	return <-w.done
 }
 
 // wantStop stops the worker, which must end without an error.
-func (w *worked) wantStop() {
+func (w *runningWorker) wantStop() {
 	w.s.t.Helper()
 	if err := w.stop(); err != nil {
 		w.s.t.Errorf("Run: %v", err)
 	}
 }
 
-// enqueue puts messages into "mail" whose values are their IDs.
-func (s *scene) enqueue(ids ...string) {
+// enqueue adds messages to "mail", with their IDs as values.
+func (s *fixture) enqueue(ids ...string) {
 	s.t.Helper()
 	for _, id := range ids {
 		s.put("mail", id, "")
 	}
 }
 
-func (s *scene) put(name, id, key string) {
+func (s *fixture) put(name, id, key string) {
 	s.t.Helper()
 	q := queue.New[string](s.store, name)
 	if _, err := q.Enqueue(context.Background(), id, queue.EnqueueOptions{ID: id, Key: key}); err != nil {
@@ -118,23 +117,22 @@ func (s *scene) put(name, id, key string) {
 	}
 }
 
-// note adds to what handlers note; noted gives it.
-func (s *scene) note(text string) { s.locked(func() { s.notes = append(s.notes, text) }) }
+// note records a string for noted to return.
+func (s *fixture) note(text string) { s.locked(func() { s.notes = append(s.notes, text) }) }
 
-func (s *scene) noted() (notes []string) {
+func (s *fixture) noted() (notes []string) {
 	s.locked(func() { notes = slices.Clone(s.notes) })
 	return notes
 }
 
-// locked lets handlers that run at once share a variable of the test.
-func (s *scene) locked(f func()) {
+// locked guards test variables that concurrent handlers share.
+func (s *fixture) locked(f func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f()
 }
 
-// status gives the gauges of a queue.
-func (s *scene) status(name string) queue.QueueStatus {
+func (s *fixture) status(name string) queue.QueueStatus {
 	s.t.Helper()
 	st, err := s.store.Status(context.Background(), queue.StatusOptions{Queues: []string{name}})
 	if err != nil {
@@ -143,8 +141,8 @@ func (s *scene) status(name string) queue.QueueStatus {
 	return st.Queues[name]
 }
 
-// wantCounters compares the counters of "mail" that are not zero, but for enqueued.
-func (s *scene) wantCounters(want string) {
+// wantCounters checks the non-zero counters of "mail", except Enqueued.
+func (s *fixture) wantCounters(want string) {
 	s.t.Helper()
 	c := s.status("mail").Counters
 	var got []string
@@ -161,8 +159,7 @@ func (s *scene) wantCounters(want string) {
 	}
 }
 
-// failed gives the failed message of that name.
-func (s *scene) failed(name string) queue.Entry {
+func (s *fixture) failed(name string) queue.Entry {
 	s.t.Helper()
 	e, err := s.store.ShowFailed(context.Background(), name, queue.FailedFilter{})
 	if err != nil {
@@ -171,9 +168,9 @@ func (s *scene) failed(name string) queue.Entry {
 	return e
 }
 
-// seen gives the events of these kinds, or all but claimed and renewed, as "kind id",
-// in order.
-func (s *scene) seen(kinds ...EventKind) []string {
+// seen formats the events of the given kinds as "kind id". The default is every
+// kind except claimed and renewed.
+func (s *fixture) seen(kinds ...EventKind) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var seen []string
@@ -185,8 +182,8 @@ func (s *scene) seen(kinds ...EventKind) []string {
 	return seen
 }
 
-// event gives the one event of that kind.
-func (s *scene) event(kind EventKind) Event {
+// event returns the only event of a kind.
+func (s *fixture) event(kind EventKind) Event {
 	s.t.Helper()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,20 +199,19 @@ func (s *scene) event(kind EventKind) Event {
 	return found[0]
 }
 
-// pass lets time pass, and what happens at its end happen.
-func (s *scene) pass(d time.Duration) {
+// pass advances the time and waits until all goroutines block.
+func (s *fixture) pass(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
-// at gives the time since the scene began.
-func (s *scene) at() time.Duration { return time.Since(s.began) }
+// at returns the time since the test started.
+func (s *fixture) at() time.Duration { return time.Since(s.began) }
 
-// wall tells the time of the wall clock.
-func (s *scene) wall() time.Time { return time.Now().Add(time.Duration(s.skew.Load())) }
+func (s *fixture) wall() time.Time { return time.Now().Add(time.Duration(s.skew.Load())) }
 
 // jump moves the wall clock, for the store and the worker.
-func (s *scene) jump(by time.Duration) {
+func (s *fixture) jump(by time.Duration) {
 	s.skew.Add(int64(by))
 	s.store.Recheck()
 }
@@ -229,7 +225,7 @@ func want[T any](t *testing.T, what string, got, want T) {
 
 var errDisk = errors.New("input/output error")
 
-// sleep lets time pass for the handler, or less when its context is cancelled.
+// sleep waits for a duration or until the context ends.
 func sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):

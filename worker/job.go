@@ -1,0 +1,135 @@
+package worker
+
+import (
+	"context"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// A job is a claimed message that is not settled yet. It occupies one of the
+// Concurrency slots.
+type job struct {
+	source *source
+	d      queue.Delivery
+
+	running   bool // its handler has not returned
+	lost      error
+	stuck     bool // still running Grace after its cancellation
+	abandoned bool // shutdown has stopped waiting for the handler
+
+	started   time.Time
+	cancel    context.CancelCauseFunc
+	cancelled time.Time // time of cancellation, or of the coming timeout; zero: none
+	cause     error     // of the cancellation
+
+	leased time.Time // start of the last claim or renewal call; zero: renew now
+
+	// Set when the handler has returned.
+	verdict   verdict
+	elapsed   time.Duration
+	delay     time.Duration // chosen once, so that every try uses the same
+	tries     int           // settlements that failed
+	after     time.Time     // earliest time of the next try
+	uncertain bool          // a settlement may have been committed
+	err       error         // from the last try
+}
+
+// start runs the handler of a message that was just claimed.
+func (w *worker) start(m *job) {
+	ctx, cancel := attemptContext(w.base, m.source.o.Timeout)
+	m.running, m.started, m.cancel = true, w.now, cancel
+	if m.source.o.Timeout > 0 {
+		m.cancelled, m.cause = m.started.Add(m.source.o.Timeout), ErrTimeout
+	}
+	run, d := m.source.run, m.d
+	m.d.Payload = nil // the handler owns it now
+	attempt(ctx, run, d, m.source.o.Retry, func(v verdict) {
+		cancel(nil)
+		w.results <- result{m, v} // never blocks: the buffer has one entry per slot
+	})
+}
+
+// A result carries a handler's verdict to the loop.
+type result struct {
+	m *job
+	v verdict
+}
+
+// finish records the result of a handler.
+func (w *worker) finish(m *job, v verdict) {
+	m.elapsed = w.now.Sub(m.started)
+	w.timings.handled(m.elapsed)
+	if v.panicked {
+		e := eventFor(EventPanicked, m)
+		e.Err, e.Elapsed = v.err, m.elapsed
+		w.emit(e, v.cause)
+	}
+	if m.abandoned || m.lost != nil {
+		w.drop(m, v)
+		return
+	}
+	m.running = false
+	m.settleAs(v, w.o.seams)
+}
+
+// settleAs sets the verdict for the next commit.
+func (m *job) settleAs(v verdict, s seams) {
+	m.verdict, m.delay = v, v.delay(s)
+}
+
+// drop reports a result that came too late, and frees the slot.
+func (w *worker) drop(m *job, v verdict) {
+	e := eventFor(EventDropped, m)
+	e.Action, e.Elapsed, e.Err = v.action, m.elapsed, v.err
+	w.emit(e, v.line())
+	if !m.abandoned { // otherwise the release frees it
+		w.forget(m)
+	}
+}
+
+// lose reports a lost claim. A running handler keeps its slot until it returns.
+func (w *worker) lose(m *job, err error) {
+	e := eventFor(EventLost, m)
+	e.Action, e.Elapsed, e.Err = m.verdict.action, m.elapsed, err
+	w.emit(e, "")
+	if !m.running {
+		w.forget(m)
+		return
+	}
+	m.lost = err
+	w.interrupt(m, err)
+}
+
+// interrupt cancels the context of a running handler.
+func (w *worker) interrupt(m *job, cause error) {
+	m.cancel(cause)
+	if m.cancelled.IsZero() || m.cancelled.After(w.now) {
+		m.cancelled, m.cause = w.now, cause
+	}
+}
+
+// forget frees the slot of a message.
+func (w *worker) forget(m *job) {
+	for i, other := range w.jobs {
+		if other == m {
+			w.jobs = append(w.jobs[:i], w.jobs[i+1:]...)
+			return
+		}
+	}
+}
+
+// reportStuck reports handlers that ignore cancellation, and stops renewing
+// their leases so that the messages can be reaped. They keep their slots:
+// goroutines cannot be killed, and replacing them could exhaust memory.
+func (w *worker) reportStuck() {
+	for _, m := range w.jobs {
+		if !m.running || m.stuck || m.cancelled.IsZero() || !w.due(m.cancelled.Add(w.o.Grace)) {
+			continue
+		}
+		m.stuck = true
+		e := eventFor(EventStuck, m)
+		e.Elapsed, e.Err = w.now.Sub(m.started), m.cause
+		w.emit(e, "")
+	}
+}
