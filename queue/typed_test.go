@@ -13,7 +13,6 @@ import (
 	"example.com/holdfast/queue/memory"
 )
 
-// A typedMail is what the typed tests enqueue.
 type typedMail struct {
 	To   string  `json:"to"`
 	Size float64 `json:"size,omitempty"`
@@ -26,8 +25,8 @@ func typedStore(t *testing.T) *memory.Store {
 	return s
 }
 
-// typedPayload is what lies in the store.
-func typedPayload(t *testing.T, s queue.Store, id string) string {
+// typedPayload returns the stored payload.
+func typedPayload(t *testing.T, s queue.Inspector, id string) string {
 	t.Helper()
 	es, err := s.Show(t.Context(), "mail", id)
 	if err != nil || len(es) != 1 {
@@ -38,7 +37,8 @@ func typedPayload(t *testing.T, s queue.Store, id string) string {
 
 func TestTypedValues(t *testing.T) {
 	ctx := t.Context()
-	q := queue.New[typedMail](typedStore(t), "mail")
+	s := typedStore(t)
+	q := queue.New[typedMail](s, "mail")
 	if q.Name() != "mail" || q.Store() == nil {
 		t.Fatalf("a handle on %q of %v", q.Name(), q.Store())
 	}
@@ -48,8 +48,8 @@ func TestTypedValues(t *testing.T) {
 	if err != nil || e.ID != "a" || e.Queue != "mail" {
 		t.Fatalf("enqueued %+v, %v", e, err)
 	}
-	// encoding/json escapes U+2028 whatever it is told; the rest stands for itself.
-	if got := typedPayload(t, q.Store(), "a"); got != `{"to":"<a&b>@example.org\u2028","size":1.5}` {
+	// encoding/json always escapes U+2028.
+	if got := typedPayload(t, s, "a"); got != `{"to":"<a&b>@example.org\u2028","size":1.5}` {
 		t.Errorf("the payload is %s", got)
 	}
 	if _, err := q.Enqueue(ctx, want, queue.EnqueueOptions{ID: "a"}); !errors.Is(err, queue.ErrDuplicate) {
@@ -62,7 +62,7 @@ func TestTypedValues(t *testing.T) {
 	if err != nil || len(b.Received) != 1 || len(b.Undecodable)+len(b.Damaged) != 0 {
 		t.Fatalf("claimed %+v, %v", b, err)
 	}
-	if r := b.Received[0]; r.Value != want || r.Key != "k" || r.Receipt.Generation != e.Generation || r.Attempt() != 1 {
+	if r := b.Received[0]; r.Value != want || r.ID != "a" || r.Key != "k" || r.Receipt.Generation != e.Generation || r.Attempt() != 1 {
 		t.Errorf("received %+v", r)
 	}
 	if err := q.Store().Ack(ctx, b.Received[0].Receipt); err != nil {
@@ -115,14 +115,15 @@ func TestTypedRefusals(t *testing.T) {
 
 func TestTypedRawMessage(t *testing.T) {
 	ctx := t.Context()
-	q := queue.New[json.RawMessage](typedStore(t), "mail")
+	s := typedStore(t)
+	q := queue.New[json.RawMessage](s, "mail")
 	for _, raw := range []string{
 		`{ "b":9007199254740993, "a":1.0, "z":-0, "e":1e400, "s":"<a&b>` + "\u2028" + `" }`, " [1 , 2]\n", `"\ud800"`, `null`,
 	} {
 		if _, err := q.Enqueue(ctx, json.RawMessage(raw), queue.EnqueueOptions{ID: "a"}); err != nil {
 			t.Fatal(err)
 		}
-		if got := typedPayload(t, q.Store(), "a"); got != raw {
+		if got := typedPayload(t, s, "a"); got != raw {
 			t.Errorf("the payload is %q, want %q", got, raw)
 		}
 		b, err := q.Claim(ctx, queue.ClaimOptions{})
@@ -143,7 +144,7 @@ func TestTypedRawMessage(t *testing.T) {
 	}
 }
 
-// What does not decode fails at once, its bytes kept; the others of the claim go on.
+// An undecodable message fails without affecting the rest of the claim.
 func TestTypedUndecodable(t *testing.T) {
 	ctx := t.Context()
 	s := typedStore(t)
@@ -164,7 +165,7 @@ func TestTypedUndecodable(t *testing.T) {
 	if _, err := s.Fail(ctx, taken.Receipt, queue.FailOptions{Cause: "before"}); err != nil {
 		t.Fatal(err)
 	}
-	e := put("bad", bad) // whose name is taken among the failed
+	e := put("bad", bad) // its failed name is taken
 	put("good", `{"to":"x"}`)
 	put("worse", `{"to":1e400}`)
 
@@ -184,7 +185,7 @@ func TestTypedUndecodable(t *testing.T) {
 	}
 	kept, err := s.ShowFailed(ctx, fault.FailedName, queue.FailedFilter{})
 	if err != nil || string(kept.Payload) != bad || kept.LastError != fault.Error() || kept.Attempts != 1 {
-		t.Errorf("the evidence is %+v, %v", kept, err)
+		t.Errorf("the failed message is %+v, %v", kept, err)
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{"mail"}})
 	if g := st.Queues["mail"]; err != nil || g.Processing != 1 || g.Pending != 0 || g.Failed != 3 || g.Counters.Retried != 0 {
@@ -192,7 +193,7 @@ func TestTypedUndecodable(t *testing.T) {
 	}
 }
 
-// A typedBusy store loses what it claims at once, or its caller's patience.
+// typedBusy lets a test interfere right after a claim.
 type typedBusy struct {
 	queue.Store
 	claimed func(c queue.Claimed)
@@ -223,7 +224,7 @@ func TestTypedUndecodableLost(t *testing.T) {
 	}
 }
 
-// A context that ends after the claim does not keep what is undecodable from failing.
+// An undecodable message is failed even if the context ends after the claim.
 func TestTypedUndecodableCancelled(t *testing.T) {
 	s := typedStore(t)
 	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte("[]")}); err != nil {
@@ -237,7 +238,6 @@ func TestTypedUndecodableCancelled(t *testing.T) {
 	}
 }
 
-// A message of a typed queue goes into an Update, and its delivery out of one.
 func TestTypedInUpdate(t *testing.T) {
 	ctx := t.Context()
 	q := queue.New[typedMail](typedStore(t), "mail")
@@ -258,5 +258,12 @@ func TestTypedInUpdate(t *testing.T) {
 	if !errors.As(err, &fault) || fault.Receipt != out[1].Claimed.Deliveries[0].Receipt || fault.Type != "[]int" || fault.FailedName != "" ||
 		!strings.Contains(err.Error(), "mail/a: the payload does not decode as []int") {
 		t.Errorf("decoded as []int: %v", err)
+	}
+}
+
+func TestTypedDelay(t *testing.T) {
+	m, err := queue.New[int](nil, "mail").Message(1, queue.EnqueueOptions{Delay: time.Hour})
+	if err != nil || m.Delay != time.Hour {
+		t.Errorf("got %+v, %v, want a delay of 1h", m, err)
 	}
 }

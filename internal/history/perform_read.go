@@ -7,22 +7,22 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// look makes a call that changes nothing.
-func look(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
+// read performs a read-only step.
+func read(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
 	var entries []queue.Entry
 	switch st.Op {
 	case Status:
 		var status queue.Status
 		status, err = s.Status(ctx, queue.StatusOptions{Queues: st.Queues})
 		if err == nil && !status.Confirmed {
-			err = fmt.Errorf("an unsettled status: %+v", status.Owner)
+			err = fmt.Errorf("unconfirmed status: %+v", status)
 		}
 		a.Revision, a.Gauges, a.Complete = status.Revision, status.Queues, status.Complete()
 	case Cursor:
 		a.Cursor, err = s.Cursor(ctx, st.Queue)
 	case List:
 		var page queue.Page
-		page, err = s.List(ctx, st.Queue, queue.ListOptions{Limit: queue.MaxClaim})
+		page, err = s.List(ctx, st.Queue, queue.ListOptions{State: st.State, Key: st.Key, Limit: queue.MaxClaim})
 		a.Revision, entries = page.Revision, page.Entries
 	case ListFailed:
 		var page queue.Page
@@ -33,20 +33,20 @@ func look(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
 	case Show:
 		entries, err = s.Show(ctx, st.Queue, st.IDs[0])
 	default:
-		err = fmt.Errorf("no step %q", st.Op)
+		err = fmt.Errorf("unknown step %q", st.Op)
 	}
 	for _, e := range entries {
-		seen, wrong := sight(e)
-		if wrong != nil {
-			return a, wrong
+		listed, invalid := entry(e)
+		if invalid != nil {
+			return a, invalid
 		}
-		a.Seen = append(a.Seen, seen)
+		a.Entries = append(a.Entries, listed)
 	}
 	return a, err
 }
 
-func sight(e queue.Entry) (Sight, error) {
-	s := Sight{
+func entry(e queue.Entry) (Entry, error) {
+	s := Entry{
 		Queue: e.Queue, ID: e.ID, Gen: e.Generation, State: e.State, Key: e.Key,
 		EnqueuedAt: millis(e.EnqueuedAt), NotBefore: millis(e.NotBefore),
 		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: e.LastError,
