@@ -4,7 +4,9 @@ package holdfast
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 
 	"example.com/holdfast/v2/internal/disk"

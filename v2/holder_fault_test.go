@@ -154,7 +154,7 @@ func holderFault(t *testing.T, b holdingBench, plan crashtest.Plan) (fired bool)
 		return nil
 	}}))
 	if failed != nil {
-		if !errors.Is(failed, plan.Err) || !name.IsZero() || p.set.Get(p.holderKey(p.pins)) != nil {
+		if !errors.Is(failed, plan.Err) || !name.IsZero() || p.set.Get(p.holderKey(p.session.Handles)) != nil {
 			t.Errorf("%s: %v, holder %s", what, failed, name)
 		}
 		if left := b.files(t); len(left) > 1 || len(left) == 1 && plan.Mode == crashtest.FailingAt {

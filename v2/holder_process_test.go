@@ -268,7 +268,7 @@ func stillHolds(s *Store, p *holding, name disk.Token) error {
 		if err != nil {
 			return err
 		}
-		if made := p.set.Get(p.holderKey(p.pins)); made != nil {
+		if made := p.set.Get(p.holderKey(p.session.Handles)); made != nil {
 			if is, err := made.File.Info(); err != nil || is.Identity != info.Identity {
 				return fmt.Errorf("the path names %v, locked is %v, %v", info.Identity, is.Identity, err)
 			}

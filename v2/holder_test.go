@@ -52,7 +52,7 @@ func TestHolderFile(t *testing.T) {
 	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
 		p := b.process(t)
 		name := mustHold(t, p.Store)
-		info, err := p.set.Get(p.holderKey(p.pins)).File.Info()
+		info, err := p.set.Get(p.holderKey(p.session.Handles)).File.Info()
 		mustDo(t, err)
 		if !info.Plain() || info.Mode.Perm() != 0o600 || info.Size != 0 {
 			t.Errorf("%s is %v, %d bytes", name, info.Mode, info.Size)
@@ -268,7 +268,7 @@ func TestHoldersDirectory(t *testing.T) {
 				return
 			}
 			var report Report
-			mustDo(t, verifyHolders(p.pins, &report))
+			mustDo(t, verifyHolders(p.session.Handles, &report))
 			reasons := ""
 			for _, f := range report.Faults {
 				reasons += f.File + " " + f.Reason

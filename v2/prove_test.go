@@ -51,7 +51,7 @@ func TestAbsenceOfEvidence(t *testing.T) {
 	}
 
 	var report Report
-	mustDo(t, verifyHolders(p.pins, &report))
+	mustDo(t, verifyHolders(p.session.Handles, &report))
 	var got []string
 	for _, f := range report.Faults {
 		got = append(got, f.File+" "+f.Reason)
