@@ -36,6 +36,7 @@ func (s *fixture) calls() []call {
 		{"Reap", func(ctx context.Context) error { return none(s.Store.Reap(ctx, queue.ReapOptions{Receipt: &r})) }},
 		{"Reprocess", func(ctx context.Context) error { return s.Store.Reprocess(ctx, "failed", queue.ReprocessOptions{}) }},
 		{"Clear", func(ctx context.Context) error { return none(s.Store.Clear(ctx, mail, queue.ClearOptions{})) }},
+		{"DeleteQueue", func(ctx context.Context) error { return none(s.Store.DeleteQueue(ctx, "x")) }},
 		{"Purge", func(ctx context.Context) error { return s.Store.Purge(ctx, "failed", queue.PurgeOptions{}) }},
 		{"Pause", func(ctx context.Context) error { return s.Store.Pause(ctx, mail) }},
 		{"Resume", func(ctx context.Context) error { return s.Store.Resume(ctx, mail) }},
