@@ -73,7 +73,7 @@ func TestCollectEveryRefused(t *testing.T) {
 }
 
 func TestCollectsAtOnceWhenFull(t *testing.T) {
-	inScene(t, func(s *scene) {
+	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		s.tap.before = func(string) error { return queue.ErrFull }
 		collections := 0
