@@ -84,7 +84,7 @@ func TestVerifyCounts(t *testing.T) {
 	if r.OldestFailed == nil || !r.OldestFailed.Equal(failedAt) {
 		t.Errorf("the oldest failed: %v, want %v", r.OldestFailed, failedAt)
 	}
-	if len(r.Orphaned) != 2 || r.Orphaned[0] != (Orphan{older, 77, age}) || !r.Orphaned[1].Modified.After(age) || r.Orphaned[1].Bytes != 13 {
+	if len(r.Orphaned) != 2 || r.Orphaned[0] != (Orphan{Object: older, Bytes: 77, Modified: age}) || !r.Orphaned[1].Modified.After(age) || r.Orphaned[1].Bytes != 13 {
 		t.Errorf("orphaned: %+v", r.Orphaned)
 	}
 	mustDo(t, i.Abandon(ctx), os.Remove(at(disk.StateTemp(namedToken("x")))))
