@@ -42,7 +42,7 @@ func smalls(n int) []queue.Message {
 // The sync budget of each call: how many syncs, and how they were grouped.
 func TestSyncBudget(t *testing.T) {
 	s, w := counted(t)
-	s.opts.index.BufferBytes = 1 << 20 // TestSyncBudgetOfCompaction covers flushes
+	s.session.Index.BufferBytes = 1 << 20 // TestSyncBudgetOfCompaction covers flushes
 	ctx := t.Context()
 	var d []queue.Delivery
 	imports, many := &Import{s: s, token: namedToken("import")}, make([]Imported, 30)

@@ -73,8 +73,11 @@ var indexScenarios = []crashScenario{
 		},
 	}},
 	{name: "index-recover", index: alwaysFlush, cold: true, setup: func(t testing.TB, d *crashtest.Disk, s *Store) {
-		s.opts.index = index.DefaultConfig // leave the flush to the recovery
+		s.session.Index = index.DefaultConfig // leave the flush to the recovery
 		withConsent(t, d, s)
+		if len(storedIndexOf(t, d.ReadRaw(inCrash(disk.StateFile))).Records) == 0 {
+			t.Fatal("the recovery has nothing to flush")
+		}
 	}, steps: []crashStep{put(small("new"))}},
 }
 

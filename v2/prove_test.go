@@ -56,11 +56,11 @@ func TestAbsenceOfEvidence(t *testing.T) {
 	for _, f := range report.Faults {
 		got = append(got, f.File+" "+f.Reason)
 	}
-	want := []string{disk.HoldersDir + "/" + strings.ToUpper(name(8).String()) + " is not the store's"}
+	want := []string{disk.HoldersDir + "/" + strings.ToUpper(name(8).String()) + " does not belong to the store"}
 	for i := byte(2); i <= 7; i++ {
 		want = append(want, fmt.Sprintf("%s/%s is not a plain file with one link", disk.HoldersDir, name(i)))
 	}
-	want = append(want, disk.HoldersDir+"/notes is not the store's")
+	want = append(want, disk.HoldersDir+"/notes does not belong to the store")
 	slices.Sort(want)
 	slices.Sort(got)
 	if !slices.Equal(got, want) {

@@ -121,7 +121,7 @@ func TestUpdateUncertain(t *testing.T) {
 // However many messages it is for, an update costs the syncs of one of its calls.
 func TestUpdateSyncBudget(t *testing.T) {
 	s, w := counted(t)
-	s.opts.index.BufferBytes, s.opts.index.MaxBufferBytes = 1<<20, 1<<20 // no flushes
+	s.session.Index.BufferBytes, s.session.Index.MaxBufferBytes = 1<<20, 1<<20 // no flushes
 	mustEnqueue(t, s, "mail", smalls(200)...)
 	var held []queue.Delivery
 	each := func(change func(i int) queue.Change) (changes []queue.Change) {
