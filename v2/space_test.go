@@ -20,6 +20,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/liveness"
 )
 
@@ -129,10 +130,11 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 	ctx := context.Background()
 	open := func(fsys fsguard.FS) (*Store, error) {
 		o := crashOptions(fsys)
+		o.index = index.TinyConfig
 		o.OnDeadOwner, o.MinFreeBytes = AutoRecover, 1<<62 // low space lowers the thresholds
 		return Open(ctx, crashDir, o)
 	}
-	c := crashScenario{setup: withSparseObject}
+	c := crashScenario{setup: withSparseObject, index: index.TinyConfig}
 	d := crashtest.NewDisk()
 	c.make(t, d)
 	s, err := open(d.Process())
@@ -148,7 +150,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 		t.Fatalf("messages after Collect: %s, %v; want %s", after, err, before)
 	}
 	o := crashtest.Options{MaxImages: 4, AfterCheck: -1}
-	if !testrun.Thorough() {
+	if !testrun.Exhaustive() {
 		o.Every = 7
 	}
 	crashtest.Explore(t, crashtest.Scenario{
