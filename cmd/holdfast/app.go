@@ -121,7 +121,7 @@ characters of the generation's token and the whole attempt, as in u4uxfcv2.0:1.`
 	flags.BoolVar(&a.unsafe, "allow-unsafe-root", false, "accept a directory that others own or can write to; files that another user makes in it may lock the owner out")
 	root.AddCommand(a.initCmd(), a.enqueueCmd(), a.claimCmd(), a.loadCmd(), a.ackCmd(), a.releaseCmd(),
 		a.retryCmd(), a.failCmd(), a.extendCmd(), a.reapCmd(), a.reprocessCmd(), a.pauseCmd(), a.resumeCmd(),
-		a.waitCmd(), a.workCmd(), a.cursorCmd(), a.statusCmd(), a.topCmd(), a.lsCmd(), a.showCmd(), a.peekCmd(), a.clearCmd(), a.failedCmd(),
+		a.waitCmd(), a.workCmd(), a.cursorCmd(), a.statusCmd(), a.topCmd(), a.lsCmd(), a.showCmd(), a.peekCmd(), a.clearCmd(), a.deleteQueueCmd(), a.failedCmd(),
 		a.verifyCmd(), a.collectCmd(), a.backupCmd(), a.restoreCmd(), a.recoverCmd(), a.setCmd(), a.importCmd(), a.doctorCmd(), a.doctorWorkerCmd(), a.demoCmd(), a.demoWorkerCmd(), a.completionCmd(), a.versionCmd(), a.treeCmd(), a.serveCmd())
 	plainArgs(root)
 	a.completeNames(root)

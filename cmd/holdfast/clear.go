@@ -56,6 +56,49 @@ the hands of workers too. On a terminal it asks first, unless --yes is given.`,
 	return cmd
 }
 
+func (a *app) deleteQueueCmd() *cobra.Command {
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "delete-queue QUEUE",
+		Short: "Delete a queue and all its messages",
+		Long: `Delete a queue with its settings, its counters and all its messages, including
+processing and failed ones. An unknown queue is not an error. A later enqueue creates
+the queue again. On a terminal it asks first, unless --yes is given.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx, name := cmd.Context(), args[0]
+			if err := queue.CheckQueue(name); err != nil {
+				return err
+			}
+			if !yes && a.tty(a.in) && !a.confirm(fmt.Sprintf("delete %s and all its messages, including failed ones?", name)) {
+				return fmt.Errorf("queue %s was not deleted: %w", name, errDeclined)
+			}
+			return about(a.withChange(ctx, func(s store) error {
+				n, err := s.DeleteQueue(ctx, name)
+				u, err := certain(ctx, s, err)
+				if err != nil {
+					return err
+				}
+				if u != nil {
+					n = u.Cleared
+				}
+				a.did("deleted", "queue "+name)
+				if a.json {
+					a.printJSON(struct {
+						Queue   string `json:"queue"`
+						Deleted uint64 `json:"deleted"`
+					}{name, n})
+					return nil
+				}
+				a.printf("deleted queue %s and %s\n", name, plural(int64(n), "message"))
+				return nil
+			}), facts{queue: name})
+		},
+	}
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	return cmd
+}
+
 // confirm asks on the terminal.
 func (a *app) confirm(question string) bool {
 	a.out.Flush()

@@ -245,3 +245,47 @@ func TestVersionAndCompletion(t *testing.T) {
 		}
 	}
 }
+
+func TestListFilters(t *testing.T) {
+	s := newStore(t)
+	s.claimed("chat", "held", "1h")
+	for _, id := range []string{"a", "b", "c"} {
+		s.must("enqueue", "chat", "1", "--id", id, "--key", "k")
+	}
+	s.must("enqueue", "chat", "1", "--id", "later", "--delay", "1h")
+	for flags, want := range map[string]string{
+		"--state processing": "held", "--state scheduled": "later", "--state ready": "a",
+		"--key k": "a b c", "--key k --state blocked": "b c", "--key other": "",
+	} {
+		var ids []string
+		for _, l := range lines(s.must(strings.Fields("ls chat --json " + flags)...)) {
+			ids = append(ids, decode[entryLine](t, l).ID)
+		}
+		if got := strings.Join(ids, " "); got != want {
+			t.Errorf("%s: got %q, want %q", flags, got, want)
+		}
+	}
+	if got := s.run("ls", "chat", "--state=blocked", "--key=k", "--limit=1"); !strings.Contains(got.err, "--state blocked --key k") {
+		t.Errorf("the command for the next page drops the filters: %q", got.err)
+	}
+	s.refused(exitUsage, "invalid", "ls", "chat", "--state", "bogus")
+}
+
+func TestDeleteQueue(t *testing.T) {
+	s := newStore(t)
+	s.must("fail", s.claimed("chat", "bad", "1h").Receipt, "--cause", "x")
+	held := s.claimed("chat", "held", "1h")
+	s.must("enqueue", "other", "1")
+	s.tty = true
+	if got := s.feed("n\n", "delete-queue", "chat"); got.code != exitRefused {
+		t.Errorf("declined: %+v", got)
+	}
+	s.tty = false
+	if got := s.must("delete-queue", "chat", "--json"); got != `{"queue":"chat","deleted":2}`+"\n" {
+		t.Errorf("got %q", got)
+	}
+	s.refused(exitRefused, "gone", "ack", held.Receipt)
+	if got := decode[statusLine](t, s.must("status", "--json")).Queues; len(got) != 1 || got["other"].Ready != 1 {
+		t.Errorf("remaining queues: %+v", got)
+	}
+}

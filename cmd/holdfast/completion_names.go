@@ -44,7 +44,7 @@ type offer struct {
 var offers = map[string]offer{
 	"enqueue": {of: []source{queueNames}}, "claim": {of: []source{queueNames}}, "peek": {of: []source{queueNames}},
 	"ls": {of: []source{queueNames}}, "clear": {of: []source{queueNames}}, "cursor": {of: []source{queueNames}},
-	"work": {of: []source{queueNames}}, "failed ls": {of: []source{queueNames}},
+	"delete-queue": {of: []source{queueNames}}, "work": {of: []source{queueNames}}, "failed ls": {of: []source{queueNames}},
 	"show": {of: []source{queueNames, liveIDs}}, "load": {of: []source{queueNames, liveIDs}},
 	"pause": {[]source{queueNames}, true}, "resume": {[]source{queueNames}, true}, "wait": {[]source{queueNames}, true},
 	"status": {[]source{queueNames}, true}, "reap": {[]source{queueNames}, true},
@@ -55,7 +55,11 @@ var offers = map[string]offer{
 // a few words.
 var (
 	flagNames  = map[string]source{"queue": queueNames, "namespace": namespaces}
-	flagValues = map[string][]string{"on-dead-owner": {"stop", "recover"}, "if-exists": {"refuse", "keep", "replace"}}
+	flagValues = map[string][]string{
+		"state":         {"ready", "scheduled", "blocked", "processing"},
+		"on-dead-owner": {"stop", "recover"},
+		"if-exists":     {"refuse", "keep", "replace"},
+	}
 )
 
 // completeNames gives the commands below cmd the names that their operands and flags take.

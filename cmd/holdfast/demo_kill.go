@@ -140,10 +140,8 @@ func (d *demo) recover(ctx context.Context) error {
 		if !d.a.json {
 			d.a.printStatus(ctx, st)
 		}
-		return eachLive(ctx, s, demoQueue, func(e queue.Entry) {
-			if e.State == queue.Processing {
-				d.say("   %s: %s; %s is dead, and no deadline will end its lease.", e.ID, stateText(e), e.Label)
-			}
+		return eachLive(ctx, s, demoQueue, queue.Processing, func(e queue.Entry) {
+			d.say("   %s: %s; %s is dead, and no deadline will end its lease.", e.ID, stateText(e), e.Label)
 		})
 	})
 	if err != nil {

@@ -18,11 +18,7 @@ func (d *demo) takeOver(ctx context.Context) error {
 		return err
 	}
 	var held []queue.Entry
-	err := eachLive(ctx, d.s, demoQueue, func(e queue.Entry) {
-		if e.State == queue.Processing {
-			held = append(held, e)
-		}
-	})
+	err := eachLive(ctx, d.s, demoQueue, queue.Processing, func(e queue.Entry) { held = append(held, e) })
 	if err != nil {
 		return err
 	}

@@ -20,20 +20,6 @@ type enqueueFlags struct {
 	ndjson             bool
 }
 
-// A schedule says when messages are due; the zero value is at once.
-type schedule struct {
-	delay time.Duration // from when the message is handed in
-	at    time.Time
-}
-
-// from gives the time before which a message that is handed in now is not due.
-func (s schedule) from(now time.Time) time.Time {
-	if s.delay > 0 {
-		return now.Add(s.delay)
-	}
-	return s.at
-}
-
 func (a *app) enqueueCmd() *cobra.Command {
 	var f enqueueFlags
 	cmd := &cobra.Command{
@@ -51,7 +37,7 @@ is due.
 With --ndjson every line of the input is a message. Any number of them streams
 through, many per commit. Blank lines are skipped; a bad line is reported with its
 number and the rest goes on. --key is that of all, and --delay counts for each from
-when it is read. Ctrl-C stops after the commit in flight and says how many messages
+when it is committed. Ctrl-C stops after the commit in flight and says how many messages
 were accepted.`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -80,19 +66,17 @@ were accepted.`,
 				return usagef("--key is empty: leave it out for none")
 			}
 			m.Key = f.key
-			var due schedule
 			switch {
 			case set("delay") && set("at"):
 				return usagef("give --delay or --at, not both")
 			case set("delay"):
-				due.delay, err = parseDelay(f.delay)
+				m.Delay, err = parseDelay(f.delay)
 			case set("at"):
-				due.at, err = parseTime(f.at)
+				m.NotBefore, err = parseTime(f.at)
 			}
 			if err != nil {
 				return err
 			}
-			m.NotBefore = due.from(time.Now()) // to be checked; what counts is set when it is handed in
 			if err = queue.CheckQueue(args[0]); err == nil {
 				err = m.Check()
 			}
@@ -100,9 +84,9 @@ were accepted.`,
 				return err
 			}
 			if f.ndjson {
-				return a.enqueueStream(cmd.Context(), args[0], f.file, m, due)
+				return a.enqueueStream(cmd.Context(), args[0], f.file, m)
 			}
-			return a.enqueueOne(cmd.Context(), args, f.file, m, due)
+			return a.enqueueOne(cmd.Context(), args, f.file, m)
 		},
 	}
 	cmd.SetFlagErrorFunc(minusPayload)
@@ -126,7 +110,7 @@ func parseTime(s string) (time.Time, error) {
 	return t, nil
 }
 
-func (a *app) enqueueOne(ctx context.Context, args []string, file string, m queue.Message, due schedule) error {
+func (a *app) enqueueOne(ctx context.Context, args []string, file string, m queue.Message) error {
 	if len(args) == 2 {
 		m.Payload = []byte(args[1])
 	} else {
@@ -143,7 +127,6 @@ func (a *app) enqueueOne(ctx context.Context, args []string, file string, m queu
 		}
 	}
 	return a.withChange(ctx, func(s store) error {
-		m.NotBefore = due.from(time.Now())
 		done, err := s.Enqueue(ctx, args[0], m)
 		u, err := certain(ctx, s, err)
 		if err != nil {

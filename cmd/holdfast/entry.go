@@ -16,8 +16,8 @@ import (
 const pageSize = 5000
 
 // eachLive goes over all live messages of a queue in order of delivery.
-func eachLive(ctx context.Context, s store, q string, see func(queue.Entry)) error {
-	o := queue.ListOptions{Limit: pageSize}
+func eachLive(ctx context.Context, s store, q string, state queue.State, see func(queue.Entry)) error {
+	o := queue.ListOptions{Limit: pageSize, State: state}
 	return eachPage(&o, func() (queue.Page, error) { return s.List(ctx, q, o) }, func(p queue.Page) {
 		for _, e := range p.Entries {
 			see(e)

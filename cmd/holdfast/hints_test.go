@@ -122,7 +122,7 @@ func TestACorruptStoreHasNoCommand(t *testing.T) {
 	}
 	got := s.run("verify").out
 	if !strings.HasSuffix(got, "\nnothing was counted: the store cannot be read\n") || strings.Contains(got, "0 messages") ||
-		!strings.HasPrefix(got, "fault state: state.json: at byte") {
+		!strings.HasPrefix(got, "fault state: state.json: ") {
 		t.Errorf("verify: %q", got)
 	}
 }

@@ -18,11 +18,14 @@ import (
 type pageFlags struct {
 	limit int
 	after string
+	state string
+	key   string
 }
 
 func (f *pageFlags) add(cmd *cobra.Command) {
 	cmd.Flags().IntVar(&f.limit, "limit", 0, "show at most this many (default: all)")
 	cmd.Flags().StringVar(&f.after, "after", "", "go on after a listing that was cut by --limit")
+	cmd.Flags().StringVar(&f.key, "key", "", "only messages with this key")
 }
 
 func (a *app) lsCmd() *cobra.Command {
@@ -52,7 +55,7 @@ With --overdue only leases past their deadline, of the queue or of all queues:
 			ctx := cmd.Context()
 			if overdue {
 				if f != (pageFlags{}) {
-					return usagef("--overdue shows all of them; it goes without --limit and --after")
+					return usagef("--overdue shows all of them; it goes without --limit, --after, --state and --key")
 				}
 				return a.withLook(ctx, func(s store) error { return a.listOverdue(ctx, s, args) })
 			}
@@ -68,6 +71,7 @@ With --overdue only leases past their deadline, of the queue or of all queues:
 		},
 	}
 	f.add(cmd)
+	cmd.Flags().StringVar(&f.state, "state", "", "only messages in this state: ready, scheduled, blocked or processing")
 	cmd.Flags().BoolVar(&overdue, "overdue", false, "only leases past their deadline; without a queue, of all")
 	return cmd
 }
@@ -125,7 +129,7 @@ func (a *app) listOverdue(ctx context.Context, s store, queues []string) error {
 		if st.Queues[name].Overdue == 0 {
 			continue
 		}
-		o := queue.ListOptions{Limit: pageSize}
+		o := queue.ListOptions{Limit: pageSize, State: queue.Processing}
 		err := eachPage(&o, func() (queue.Page, error) { return s.List(ctx, name, o) }, func(p queue.Page) {
 			found.Confirmed = found.Confirmed && p.Confirmed
 			for _, e := range p.Entries {
@@ -152,7 +156,13 @@ func (a *app) listing(ctx context.Context, f pageFlags, again string, row func(*
 		return usagef("--limit %d: want 0 for all, or more", f.limit)
 	}
 	left, marked, shown := f.limit, false, 0
-	o := queue.ListOptions{After: f.after}
+	o := queue.ListOptions{After: f.after, State: queue.State(f.state), Key: f.key}
+	if f.state != "" {
+		again += " --state " + shellWord(f.state)
+	}
+	if f.key != "" {
+		again += " --key " + shellWord(f.key)
+	}
 	for {
 		o.Limit = pageSize
 		if f.limit > 0 {

@@ -76,7 +76,7 @@ func (a *app) withID(ctx context.Context, s store, how shortening, q, id string,
 		return about(err, facts{queue: q, id: id})
 	}
 	m := matcher{given: id}
-	listErr := eachLive(ctx, s, q, func(e queue.Entry) { m.look(e.ID) })
+	listErr := eachLive(ctx, s, q, "", func(e queue.Entry) { m.look(e.ID) })
 	if listErr != nil {
 		return listErr
 	}

@@ -101,10 +101,10 @@ func (l *leaseFinder) list(ctx context.Context) error {
 		return err
 	}
 	for q, gauges := range st.Queues {
-		if gauges.Unacked() == 0 {
+		if gauges.Processing == 0 {
 			continue
 		}
-		err := eachLive(ctx, l.s, q, func(e queue.Entry) {
+		err := eachLive(ctx, l.s, q, queue.Processing, func(e queue.Entry) {
 			if e.Receipt.Store != "" {
 				l.texts = append(l.texts, e.Receipt.String())
 			}

@@ -91,8 +91,8 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	run("", 0, "failed", "ls")
 	run("", 0, "failed", "show", "b", "--payload")
 	run("", 0, "failed", "purge", "b")
-	run("", 1, "failed", "purge", "--lost")
 	run("", 0, "clear", "mail")
+	run("", 0, "delete-queue", "mail")
 	run("", 0, "wait", "mail")
 	run("", 0, "enqueue", "mail", "1", "--key", "k", "--delay", "1h")
 	run("", 1, "wait", "mail", "--timeout", "10ms") // parks before it gives up

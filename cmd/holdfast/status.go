@@ -37,7 +37,7 @@ A lock that another process holds is not waited for long: the last committed sta
 shown, and who holds it.
 
 With --orphans it counts the objects that nothing refers to, and their bytes, for which it
-reads the runs of deep queues and looks at each such object; collect frees them. In JSON
+reads the whole index and looks at each such object; collect frees them. In JSON
 orphans is their number and orphan_bytes their size; -1 means not counted.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, q := range args {

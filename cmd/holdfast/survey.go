@@ -23,11 +23,8 @@ const atOnce = time.Millisecond
 // surveyWithin ends a survey that a disk keeps from ending.
 const surveyWithin = 10 * time.Second
 
-// How much a survey lists. What is beyond is counted in the gauges.
-const (
-	mostListed  = 500  // claims, and failed messages
-	mostScanned = 2000 // live messages of a queue, in search of its claims
-)
+// mostListed limits the claims and the failed messages in a snapshot.
+const mostListed = 500
 
 // A survey is what people who watch a store are shown of it: some looks, one after the
 // other, that hardly wait for the lock.
@@ -78,42 +75,28 @@ func (v *survey) list(ctx context.Context, s store, whole bool) error {
 	return v.listFailed(ctx, s)
 }
 
-// listQueue finds the oldest live message of a queue, and its claims. Those that are
-// claimed are mostly the oldest, so that few others are read.
+// listQueue reads the oldest live message of a queue and, if whole is set, one
+// page of its claims. Neither read scans the backlog.
 func (v *survey) listQueue(ctx context.Context, s store, name string, q queue.QueueStatus, whole bool) error {
-	o := queue.ListOptions{Limit: 1}
-	claims := uint64(0)
-	if whole && q.Processing > 0 {
-		claims, o.Limit = q.Processing, mostListed
+	p, err := s.List(ctx, name, queue.ListOptions{Limit: 1})
+	if err != nil {
+		return err
 	}
-	for scanned := 0; ; {
-		p, err := s.List(ctx, name, o)
-		if err != nil {
-			return err
-		}
-		for _, e := range p.Entries {
-			if first, ok := v.oldest[name]; !ok || e.EnqueuedAt.Before(first) {
-				v.oldest[name] = e.EnqueuedAt
-			}
-			if e.State != queue.Processing || claims == 0 {
-				continue
-			}
-			if len(v.claims) == mostListed {
-				v.more = true
-				return nil
-			}
-			v.claims = append(v.claims, e)
-			claims--
-		}
-		scanned, o.After = scanned+len(p.Entries), p.Next
-		if claims == 0 || p.Next == "" {
-			return nil
-		}
-		if scanned >= mostScanned {
-			v.more = true
-			return nil
-		}
+	if len(p.Entries) > 0 {
+		v.oldest[name] = p.Entries[0].EnqueuedAt
 	}
+	if !whole || q.Processing == 0 {
+		return nil
+	}
+	limit := mostListed - len(v.claims)
+	if limit == 0 {
+		v.more = true
+		return nil
+	}
+	p, err = s.List(ctx, name, queue.ListOptions{Limit: limit, State: queue.Processing})
+	v.claims = append(v.claims, p.Entries...)
+	v.more = v.more || uint64(len(p.Entries)) < q.Processing && p.Next != ""
+	return err
 }
 
 func (v *survey) listFailed(ctx context.Context, s store) error {

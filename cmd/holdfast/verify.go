@@ -18,11 +18,11 @@ func (a *app) verifyCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify",
 		Short: "Check the whole store, every payload included; changes nothing",
-		Long: `Check the whole store, every payload included, and change nothing. The runs of a deep
-queue are blocks of its pending messages that lie in files of their own, and count as
-objects. Where one is damaged its messages are not counted, and neither are the objects
-that nothing refers to; in JSON orphans is -1 then. What else is not as it must be is told
-in faults, each with a code: state, run, payload, counters, file or lock.
+		Long: `Check the whole store, every payload included, and change nothing. The index is
+stored in segments, which count as objects. Where a segment is damaged its messages are
+not counted, and neither are the objects that nothing refers to; in JSON orphans is -1
+then. What else is not as it must be is told in faults, each with a code:
+state, index, payload, counters, file or lock.
 
 Work goes on meanwhile: what is told is true of one revision, the one that is named.
 

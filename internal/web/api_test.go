@@ -326,3 +326,20 @@ func TestRetryBacksOffByDefault(t *testing.T) {
 		t.Error("the message is not due after the longest first delay")
 	}
 }
+
+func TestListFiltersAndDeleteQueue(t *testing.T) {
+	s := newScene(t)
+	status, body := s.post("/v1/enqueue-batch", `{"queue":"q","messages":[
+		{"id":"a","payload":1,"key":"k"},{"id":"b","payload":1,"delay_ms":3600000}]}`)
+	must[enqueueBatchOut](t, status, body)
+	for filter, want := range map[string]string{"key=k": "a", "state=scheduled": "b"} {
+		status, body = s.get("/v1/messages?queue=q&" + filter)
+		if got := must[pageLine](t, status, body).Entries; len(got) != 1 || got[0].ID != want {
+			t.Errorf("%s: got %s, want only %s", filter, body, want)
+		}
+	}
+	status, body = s.post("/v1/delete-queue", `{"queue":"q"}`)
+	if got := must[deleteQueueOut](t, status, body).Deleted; got != 2 {
+		t.Errorf("deleted %d messages, want 2", got)
+	}
+}

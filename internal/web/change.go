@@ -47,7 +47,7 @@ func (m messageIn) message() (queue.Message, error) {
 	case m.NotBefore != nil:
 		out.NotBefore = *m.NotBefore
 	case delay > 0:
-		out.NotBefore = time.Now().Add(delay)
+		out.Delay = delay
 	}
 	return out, nil
 }

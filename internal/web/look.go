@@ -56,6 +56,7 @@ func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err er
 }
 
 type listIn struct {
+	Key   string `json:"key" doc:"only messages with this key. A filtered page may be short or empty: continue until next is empty"`
 	After string `json:"after" doc:"next of the page before. Left out: from the start"`
 	Limit int    `json:"limit" doc:"the most entries, 1,000 at most. Left out: 100"`
 }
@@ -64,11 +65,12 @@ func (in listIn) options() (queue.ListOptions, error) {
 	if in.Limit < 0 || in.Limit > maxPage {
 		return queue.ListOptions{}, badf("limit is %d: from 1 to %d", in.Limit, maxPage)
 	}
-	return queue.ListOptions{After: in.After, Limit: in.Limit}, nil
+	return queue.ListOptions{After: in.After, Limit: in.Limit, Key: in.Key}, nil
 }
 
 type messagesIn struct {
 	Queue string `json:"queue" required:"true"`
+	State string `json:"state" doc:"only messages in this state: ready, scheduled, blocked or processing"`
 	listIn
 }
 
@@ -77,6 +79,7 @@ func messages(ctx context.Context, s *Server, in messagesIn) (out pageLine, err 
 	if err != nil {
 		return out, err
 	}
+	o.State = queue.State(in.State)
 	p, err := s.Store.List(ctx, in.Queue, o)
 	return pageOf(p), err
 }

@@ -98,7 +98,7 @@ var handleMetrics = []metric[holdfast.Stats]{
 	ofHandle("lock_waits_total", "Times that a call alone found the store's lock taken.", func(s holdfast.Stats) uint64 { return s.LockWaits }),
 	ofHandle("parses_total", "Times that the state was read anew, after commits of others.", func(s holdfast.Stats) uint64 { return s.Parses }),
 	ofHandle("syncs_total", "Calls of fsync by commits.", func(s holdfast.Stats) uint64 { return s.Syncs }),
-	ofHandle("written_bytes_total", "Bytes that commits wrote: payloads, runs and states.", func(s holdfast.Stats) uint64 { return s.BytesWritten }),
+	ofHandle("written_bytes_total", "Bytes that commits wrote: payloads, index objects and states.", func(s holdfast.Stats) uint64 { return s.BytesWritten }),
 	ofHandle("objects_made_total", "Payload objects that commits made.", func(s holdfast.Stats) uint64 { return s.ObjectsMade }),
 	ofHandle("index_objects_total", "Index segments and manifests written.", func(s holdfast.Stats) uint64 { return s.IndexObjects }),
 	ofHandle("index_reads_total", "Index reads that missed the cache.", func(s holdfast.Stats) uint64 { return s.IndexReads }),

@@ -68,3 +68,16 @@ func resume(ctx context.Context, s *Server, in queueIn) (nothing, error) {
 	_, err := s.certain(ctx, s.Store.Resume(ctx, in.Queue))
 	return nothing{}, err
 }
+
+type deleteQueueOut struct {
+	Deleted uint64 `json:"deleted" doc:"the number of messages removed"`
+}
+
+func deleteQueue(ctx context.Context, s *Server, in queueIn) (deleteQueueOut, error) {
+	n, err := s.Store.DeleteQueue(ctx, in.Queue)
+	u, err := s.certain(ctx, err)
+	if u != nil {
+		n = u.Cleared
+	}
+	return deleteQueueOut{n}, err
+}

@@ -18,6 +18,7 @@ var routes = []route{
 	post("/v1/purge", smallBody, "Remove a failed message for good.", purge),
 	post("/v1/pause", smallBody, "Let claims of a queue find nothing.", pause),
 	post("/v1/resume", smallBody, "Let claims of a queue find messages again.", resume),
+	post("/v1/delete-queue", smallBody, "Delete a queue and all its messages, including processing and failed ones.", deleteQueue),
 
 	get("/v1/status", "Gauges and counters of the queues, in one snapshot.", status),
 	get("/v1/messages", "The live messages of a queue in order of enqueue, without payloads.", messages),
