@@ -1,10 +1,13 @@
 //go:build unix
 
-// Holdfast is the operator's command for a durable JSON queue on the local
-// filesystem. It reads its arguments and writes to streams; [Main] does both, so
-// that tests run every command in their own process.
+// Holdfast operates a durable JSON queue on the local filesystem.
+// Run "holdfast --help" for the list of commands.
 package main
 
-import "os"
+import (
+	"os"
 
-func main() { os.Exit(Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
+	"example.com/holdfast/internal/cli"
+)
+
+func main() { os.Exit(cli.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }

@@ -34,7 +34,7 @@ func main() {
 	}
 }
 
-// A command is one of the tree; its fields are those of cmd/holdfast/tree.go.
+// A command is one of the tree; its fields are those of internal/cli/tree.go.
 type command struct {
 	Name     string    `json:"name"`
 	Use      string    `json:"use"`

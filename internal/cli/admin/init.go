@@ -1,0 +1,66 @@
+//go:build unix
+
+package admin
+
+import (
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	holdfast "example.com/holdfast/v2"
+)
+
+func InitCommand(sess *session.Session) *cobra.Command {
+	var resume bool
+	var onDeadOwner string
+	cmd := &cobra.Command{
+		Use:   "init",
+		Short: "Create a store in an empty directory",
+		Long: `Create a store in the directory, which is made if it is missing and else must be
+empty and yours alone (mode 0700).
+
+--on-dead-owner is what a program does when it finds that another was killed
+inside a commit: stop, until "holdfast recover" is run; or recover, which is that
+consent given in advance. Without the flag it is stop, and recover under Termux,
+where Android kills programs at will. "holdfast set" changes it later.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			o := sess.Options()
+			why := ""
+			switch onDeadOwner {
+			case "":
+				o.OnDeadOwner = holdfast.Stop
+				if sess.InTermux() {
+					o.OnDeadOwner, why = holdfast.AutoRecover, " (chosen because this is Termux)"
+				}
+			case string(holdfast.Stop), string(holdfast.AutoRecover):
+				o.OnDeadOwner = holdfast.OnDeadOwner(onDeadOwner)
+			default:
+				return clierr.Usagef("--on-dead-owner %q: want stop or recover", onDeadOwner)
+			}
+			create, verb := sess.Engine.Create, "created"
+			if resume {
+				create, verb = sess.Engine.Resume, "finished creating"
+			}
+			return sess.ExplainMissingParent(session.Use(cmd.Context(), create, sess.Dir, o, func(s session.Store) error {
+				sess.RecordChange(verb, "a store in "+sess.Dir)
+				if sess.JSON {
+					sess.PrintJSON(struct {
+						Dir         string               `json:"dir"`
+						Store       string               `json:"store"`
+						OnDeadOwner holdfast.OnDeadOwner `json:"on_dead_owner"`
+						Resumed     bool                 `json:"resumed"`
+					}{sess.Dir, s.ID(), o.OnDeadOwner, resume})
+					return nil
+				}
+				sess.Printf("%s a store in %s\n", verb, display.Printable(sess.Dir))
+				sess.Printf("on_dead_owner is %s%s\n", o.OnDeadOwner, why)
+				return nil
+			}))
+		},
+	}
+	cmd.Flags().BoolVar(&resume, "resume", false, "finish a creation that was interrupted")
+	cmd.Flags().StringVar(&onDeadOwner, "on-dead-owner", "", "stop or recover")
+	return cmd
+}

@@ -1,0 +1,59 @@
+//go:build unix
+
+package admin
+
+import (
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+func RecoverCommand(sess *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "recover",
+		Short: "Let a store go on whose last writer died inside a commit",
+		Long: `Let a store go on after a program was killed inside a commit, or was left uncertain
+of one. Running this is your consent; that the writer is dead is known from the
+kernel, which let go of its lock. The state that is there is committed afresh:
+nothing that was accepted is lost, nothing is undone. Where there is nothing to
+recover, nothing is changed.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			ctx := cmd.Context()
+			return sess.WithChange(ctx, func(s session.Store) error {
+				r, err := s.Recover(ctx)
+				if err != nil {
+					return err
+				}
+				if r.Owner != nil {
+					sess.RecordChange("recovered", "the store in "+sess.Dir)
+				}
+				printRecovery(sess, r)
+				return nil
+			})
+		},
+	}
+}
+
+func printRecovery(sess *session.Session, r holdfast.Recovery) {
+	switch {
+	case sess.JSON:
+		sess.PrintJSON(struct {
+			Recovered    bool         `json:"recovered"`
+			Owner        *queue.Owner `json:"owner"`
+			Revision     uint64       `json:"revision"`
+			TempsRemoved int          `json:"temps_removed"`
+		}{r.Owner != nil, r.Owner, r.Revision, r.TempsRemoved})
+	case r.Owner == nil:
+		sess.Printf("nothing to recover\n")
+	default:
+		sess.Printf("%s\n", display.Printable((&holdfast.StaleLockError{Owner: *r.Owner}).Reason()))
+		sess.Printf("recovered at revision %d\n", r.Revision)
+	}
+	if !sess.JSON && r.TempsRemoved > 0 {
+		sess.Printf("removed %s\n", display.Plural(int64(r.TempsRemoved), "leftover temp"))
+	}
+}

@@ -1,0 +1,109 @@
+//go:build unix
+
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/cli/status"
+	holdfast "example.com/holdfast/v2"
+)
+
+func VerifyCommand(sess *session.Session) *cobra.Command {
+	var v holdfast.VerifyOptions
+	cmd := &cobra.Command{
+		Use:   "verify",
+		Short: "Check the whole store, every payload included; changes nothing",
+		Long: `Check the whole store, every payload included, and change nothing. The index is
+stored in segments, which count as objects. Where a segment is damaged its messages are
+not counted, and neither are the objects that nothing refers to; in JSON orphans is -1
+then. What else is not as it must be is told in faults, each with a code:
+state, index, payload, counters, file or lock.
+
+Work goes on meanwhile: what is told is true of one revision, the one that is named.
+
+Exit codes: 0, no fault; 3, faults, or no store to look at; 4, the looking failed, which
+says nothing about the store; 2, usage.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			o := sess.ReadOptions()
+			var over func()
+			v.Progress, over = sess.Progress()
+			r, err := sess.Engine.Verify(cmd.Context(), sess.Dir, o, v)
+			over()
+			if err != nil {
+				return err
+			}
+			printReport(cmd.Context(), sess, r)
+			if !r.OK || len(r.Faults) > 0 {
+				err := fmt.Errorf("%s: %w", display.Plural(int64(len(r.Faults)), "fault"), clierr.ErrFaults)
+				if !wasReadable(r) || slices.ContainsFunc(r.Faults, func(f holdfast.Fault) bool { return f.Code == "index" }) {
+					return clierr.With(err, clierr.Details{Advice: clierr.NoRepair})
+				}
+				return err
+			}
+			return nil
+		},
+	}
+	cmd.Flags().IntVar(&v.Workers, "workers", 0, "read payloads in so many places at once, from 1 to 64 (default: one for each CPU, at most 8)")
+	return cmd
+}
+
+func printReport(ctx context.Context, sess *session.Session, r holdfast.Report) {
+	if sess.JSON {
+		if r.Faults == nil {
+			r.Faults = []holdfast.Fault{}
+		}
+		if r.Orphaned == nil {
+			r.Orphaned = []holdfast.Orphan{}
+		}
+		sess.PrintJSON(r)
+		return
+	}
+	if r.OK || r.Owner != nil { // of a store that cannot be read nobody asks whether it is settled
+		sess.WarnUnconfirmed(ctx, r.Confirmed, r.Owner)
+	}
+	for _, f := range r.Faults {
+		sess.Printf("fault %s: %s", f.Code, f.File)
+		if f.Queue != "" {
+			sess.Printf(" (%s)", strings.TrimSpace(f.Queue+" "+f.ID))
+		}
+		sess.Printf(": %s\n", display.Printable(strings.TrimPrefix(f.Reason, f.File+": ")))
+	}
+	if !wasReadable(r) {
+		sess.Printf("nothing was counted: the store cannot be read\n")
+		return
+	}
+	if r.OK {
+		sess.Printf("ok: ")
+	}
+	sess.Printf("%s, %d failed, in %s of %d bytes", display.Plural(r.Messages, "message"), r.Failed, display.Plural(r.Objects, "object"), r.PayloadBytes)
+	if r.IndexObjects > 0 {
+		sess.Printf(", %s among them", display.Plural(r.IndexObjects, "index object"))
+	}
+	sess.Printf("; revision %d\n", r.Revision)
+	if r.Processing > 0 {
+		sess.Printf("%s claimed, %d of them overdue\n", display.Plural(r.Processing, "message"), r.Overdue)
+	}
+	if r.OldestFailed != nil {
+		sess.Printf("the oldest failed message failed at %s\n", display.Time(*r.OldestFailed))
+	}
+	if r.OpenImports > 0 {
+		sess.Printf("%s open\n", display.Plural(r.OpenImports, "import"))
+	}
+	status.PrintOrphans(sess, r.Orphans, r.OrphanBytes, r.Temps)
+	if len(r.Orphaned) > 0 {
+		sess.Printf("the oldest of these objects is of %s\n", display.Time(r.Orphaned[0].Modified))
+	}
+}
+
+// wasReadable reports whether the store could be read: one that was has an id.
+func wasReadable(r holdfast.Report) bool { return r.OK || r.Store != "" }

@@ -1,0 +1,5 @@
+//go:build unix
+
+// Package child starts, suspends and kills the worker processes of demo and
+// doctor. It imports only the standard library.
+package child

@@ -1,0 +1,139 @@
+//go:build unix
+
+package cli
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"syscall"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/internal/cli/admin"
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/consume"
+	"example.com/holdfast/internal/cli/deadletter"
+	"example.com/holdfast/internal/cli/demo"
+	"example.com/holdfast/internal/cli/doctorcmd"
+	"example.com/holdfast/internal/cli/enqueue"
+	"example.com/holdfast/internal/cli/importv1"
+	"example.com/holdfast/internal/cli/inspect"
+	"example.com/holdfast/internal/cli/queues"
+	"example.com/holdfast/internal/cli/serve"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/cli/status"
+	"example.com/holdfast/internal/cli/top"
+	"example.com/holdfast/internal/cli/work"
+)
+
+// Main runs one command and returns its exit code. SIGINT, SIGTERM and SIGHUP end it
+// after the commit in flight; a second one ends it at once.
+func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	ctx, stop := untilSignal()
+	defer stop()
+	return Run(ctx, session.New(stdin, stdout, stderr), args)
+}
+
+func Run(ctx context.Context, sess *session.Session, args []string) int {
+	root := newRoot(sess)
+	root.SetArgs(args)
+	cmd, err := root.ExecuteContextC(ctx)
+	if err != nil {
+		if !sess.Started { // cobra's own errors come before any command runs
+			before := args
+			if i := slices.Index(args, "--"); i >= 0 {
+				before = args[:i]
+			}
+			sess.JSON = sess.JSON || slices.Contains(before, "--json")
+			if !errors.Is(err, clierr.ErrUsage) {
+				err = usageFromCobra(root, err)
+			}
+		}
+		sess.Command = cmd.CommandPath()
+		sess.Report(err)
+	}
+	switch err := sess.Flush(); {
+	case errors.Is(err, syscall.EPIPE) && sess.Unreported.Count == 0:
+		sess.ExitCode = clierr.Worse(sess.ExitCode, clierr.ExitIO) // who reads has had enough, and misses nothing that was done
+	case err != nil:
+		sess.Report(sess.Unreported.WriteError(err))
+	}
+	return sess.ExitCode
+}
+
+func newRoot(sess *session.Session) *cobra.Command {
+	root := &cobra.Command{
+		Use:   "holdfast",
+		Short: "A durable JSON queue on the local filesystem",
+		Long: `A durable JSON queue on the local filesystem.
+
+Exit codes: 0 done; 1 nothing there; 2 usage, bad ID or payload; 3 the store
+needs the operator; 4 I/O; 5 refused. A call with several operands does all it
+can and exits with the worst, in this order: 3, 4, 2, 5, 1, 0.
+
+Commands that look take any part of an ID or failed name that begins or ends only
+one, and say which it is. Load, reprocess and failed purge take the whole name, or at
+least 8 characters of a generated ID. A receipt may be shortened to its end: at least 8
+characters of the generation's token and the whole attempt, as in u4uxfcv2.0:1.`,
+		SilenceErrors: true,
+		SilenceUsage:  true,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			sess.Command, sess.Started = cmd.CommandPath(), true
+			return sess.ResolveDir()
+		},
+		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
+	}
+	root.SetIn(sess.In)
+	root.SetOut(sess.Out)
+	root.SetErr(sess.Stderr)
+	flags := root.PersistentFlags()
+	flags.StringVar(&sess.DirFlag, "dir", "", "the store's directory (default: HOLDFAST_DIR, else the current directory)")
+	flags.BoolVar(&sess.JSON, "json", false, "write one JSON line per result, and errors as JSON lines to stderr")
+	flags.BoolVar(&sess.AllowUnsafeRoot, "allow-unsafe-root", false, "accept a directory that others own or can write to; files that another user makes in it may lock the owner out")
+	root.AddCommand(
+		admin.BackupCommand(sess),
+		admin.CollectCommand(sess),
+		admin.InitCommand(sess),
+		admin.RecoverCommand(sess),
+		admin.RestoreCommand(sess),
+		admin.SetCommand(sess),
+		admin.VerifyCommand(sess),
+		consume.AckCommand(sess),
+		consume.ClaimCommand(sess),
+		consume.ExtendCommand(sess),
+		consume.FailCommand(sess),
+		consume.LoadCommand(sess),
+		consume.ReapCommand(sess),
+		consume.ReleaseCommand(sess),
+		consume.RetryCommand(sess),
+		deadletter.FailedCommand(sess),
+		deadletter.ReprocessCommand(sess),
+		demo.Command(sess),
+		demo.WorkerCommand(sess),
+		doctorcmd.Command(sess),
+		doctorcmd.WorkerCommand(sess),
+		enqueue.Command(sess),
+		importv1.Command(sess),
+		inspect.LsCommand(sess),
+		inspect.PeekCommand(sess),
+		inspect.ShowCommand(sess),
+		queues.ClearCommand(sess),
+		queues.CursorCommand(sess),
+		queues.DeleteQueueCommand(sess),
+		queues.PauseCommand(sess),
+		queues.ResumeCommand(sess),
+		serve.Command(sess),
+		status.Command(sess),
+		status.WaitCommand(sess),
+		top.Command(sess),
+		work.Command(sess),
+		completionCommand(sess),
+		treeCommand(sess),
+		versionCommand(sess),
+	)
+	usageOnBadArgs(root)
+	completeNames(sess, root)
+	return root
+}

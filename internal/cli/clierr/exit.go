@@ -1,0 +1,25 @@
+//go:build unix
+
+package clierr
+
+import "slices"
+
+// The exit codes.
+const (
+	ExitDone     = 0
+	ExitNothing  = 1 // nothing there: empty, not found, a wait that timed out
+	ExitUsage    = 2 // usage, a bad ID or payload
+	ExitOperator = 3 // the store needs the operator
+	ExitIO       = 4
+	ExitRefused  = 5 // stale, gone, duplicate, leased, full and the like
+)
+
+// severity orders the exit codes from the best to the worst.
+var severity = []int{ExitDone, ExitNothing, ExitRefused, ExitUsage, ExitIO, ExitOperator}
+
+func Worse(a, b int) int {
+	if slices.Index(severity, b) > slices.Index(severity, a) {
+		return b
+	}
+	return a
+}

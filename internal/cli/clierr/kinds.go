@@ -1,0 +1,175 @@
+//go:build unix
+
+package clierr
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"syscall"
+
+	"example.com/holdfast/internal/web"
+	"example.com/holdfast/migrate"
+	"example.com/holdfast/queue"
+	v1 "example.com/holdfast/v1"
+	holdfast "example.com/holdfast/v2"
+)
+
+// A Kind is how one sentinel is told: the stable code of its JSON form, the exit
+// code, and the next command. In next, {dir}, {queue}, {id}, {receipt}, {name}
+// and {command} stand for what the error is about; where one is unknown, otherwise
+// is the next command. {space} is --namespace where one is known, else nothing. Empty:
+// no command helps, and none is named.
+type Kind struct {
+	Err  error
+	Code string
+	Exit int
+	Next string
+}
+
+const FallbackCommand = "holdfast status --dir {dir}"
+
+// Kinds lists every sentinel, the particular before the general: the first that
+// an error wraps decides. An error that wraps none is of the kind ioKind.
+var Kinds = []Kind{
+	{ErrUsage, "usage", ExitUsage, "{command} --help"},
+	{web.ErrAddress, "address", ExitUsage, "{command} --help"},
+	{ErrAmbiguous, "ambiguous", ExitUsage, "holdfast ls {queue} --dir {dir}"},
+	{ErrDemo, "demo", ExitOperator, "holdfast demo --keep"},
+	{ErrFaults, "faults", ExitOperator, ""},
+	{ErrUnfit, "unfit", ExitOperator, "df {dir}"},
+	{ErrKillTest, "kill_test", ExitOperator, "holdfast version --json"},
+	{ErrPowerTest, "power_test", ExitOperator, "holdfast doctor --dir {dir}"},
+	{ErrNoPowerCut, "no_power_cut", ExitNothing, "rm -r {dir}/holdfast-power-test"},
+	{ErrNoPowerTest, "no_power_test", ExitNothing, "holdfast doctor --power-test prepare --dir {dir}"},
+	{ErrPowerTestExists, "power_test_exists", ExitRefused, "holdfast doctor --power-test check --dir {dir}"},
+	{ErrPowerTestRunning, "power_test_runs", ExitRefused, ""}, // its text says how it ends
+	{ErrPowerMemory, "power_test_in_memory", ExitRefused, "df {dir}"},
+	{ErrJournal, "journal", ExitRefused, "{command} --help"},
+	{ErrNoDirectory, "no_directory", ExitRefused, "mkdir -m 700 -p {dir}"},
+	{ErrDeclined, "declined", ExitRefused, ""}, // nothing happened, as was wanted
+	{ErrEmpty, "empty", ExitNothing, "holdfast status {queue} --dir {dir}"},
+	{errNothing, "nothing", ExitNothing, FallbackCommand},
+	{ErrTimedOut, "timed_out", ExitNothing, "holdfast status {queue} --dir {dir}"},
+
+	// Of import-v1, before what they wrap; where the next command depends on the import it
+	// comes from aboutImport.
+	{migrate.ErrNotFenced, "not_fenced", ExitUsage, "{command} --help"},
+	{migrate.ErrLocked, "v1_locked", ExitOperator, "{command} --help"},
+	{migrate.ErrAmbiguous, "v1_ambiguous", ExitOperator, "{command} --help"},
+	{migrate.ErrUnimportable, "unimportable", ExitUsage, "{command} --help"},
+	{migrate.ErrTaken, "ids_taken", ExitRefused, "holdfast ls {queue} --dir {dir}"},
+	{migrate.ErrOtherImport, "other_import", ExitRefused, FallbackCommand},
+	{migrate.ErrClosedSource, "closed_source", ExitRefused, "holdfast status {queue} --dir {dir}"},
+	{migrate.ErrOtherRole, "other_role", ExitRefused, "{command} --help"},
+	{migrate.ErrFailedTaken, "failed_taken", ExitRefused, "{command} --help"},
+	{migrate.ErrSwapped, "swapped", ExitUsage, "{command} --help"},
+	{migrate.ErrInStore, "in_store", ExitRefused, "{command} --help"},
+	{migrate.ErrNothing, "v1_nothing", ExitNothing, "{command} --help"},
+	{migrate.ErrMarker, "marker", ExitOperator, FallbackCommand},
+	{migrate.ErrFence, "fence", ExitOperator, "{command} --help"},
+	{migrate.ErrNoImport, "no_import", ExitNothing, FallbackCommand},
+	{migrate.ErrNotClosed, "not_closed", ExitRefused, FallbackCommand},
+
+	{queue.ErrUncertain, "uncertain", ExitOperator, "holdfast recover --dir {dir}"},
+	{holdfast.ErrUnresolved, "unresolved", ExitOperator, FallbackCommand},
+	{holdfast.ErrStaleLock, "stale_lock", ExitOperator, "holdfast recover --dir {dir}"},
+	{holdfast.ErrNoStore, "no_store", ExitOperator, "holdfast init --dir {dir}"}, // see aboutNoStore
+	{holdfast.ErrInterruptedInit, "interrupted_init", ExitOperator, "holdfast init --resume --dir {dir}"},
+	{holdfast.ErrInterruptedRestore, "interrupted_restore", ExitOperator, "rm -r {dir}/.fs-safe-queue-v2.restoring"},
+	{holdfast.ErrBackup, "bad_copy", ExitRefused, ""}, // its text names the file; another copy is needed
+	{holdfast.ErrUnsafe, "unsafe", ExitOperator, "ls -la {dir}"},
+	{holdfast.ErrVersion, "version", ExitOperator, "holdfast version"},
+	{holdfast.ErrCorrupt, "corrupt", ExitOperator, ""}, // see adviceFor
+	{holdfast.ErrReplaced, "replaced", ExitOperator, FallbackCommand},
+
+	{holdfast.ErrBusy, "busy", ExitIO, FallbackCommand},
+	{holdfast.ErrExists, "exists", ExitRefused, FallbackCommand},
+	{holdfast.ErrNotEmpty, "not_empty", ExitRefused, "holdfast init --dir {dir}/holdfast"},
+	{holdfast.ErrFilesystem, "unsupported_filesystem", ExitRefused, "df {dir}"},
+	{holdfast.ErrDeferred, "deferred", ExitRefused, "holdfast collect --dir {dir}"},
+	{holdfast.ErrReadOnly, "read_only", ExitRefused, FallbackCommand},
+	{holdfast.ErrImporting, "importing", ExitRefused, "holdfast status {queue} --dir {dir}"},
+	{holdfast.ErrNotImporting, "not_importing", ExitRefused, "holdfast status {queue} --dir {dir}"},
+
+	{queue.ErrInvalidName, "invalid_name", ExitUsage, "{command} --help"},
+	{queue.ErrInvalidPayload, "invalid_payload", ExitUsage, "{command} --help"},
+	{queue.ErrInvalidReceipt, "invalid_receipt", ExitUsage, "holdfast ls {queue} --dir {dir}"},
+	{queue.ErrTooLarge, "too_large", ExitUsage, "{command} --help"},
+	{queue.ErrInvalid, "invalid", ExitUsage, "{command} --help"},
+	{queue.ErrDuplicate, "duplicate", ExitRefused, "holdfast show {queue} {id} --dir {dir}"},
+	{queue.ErrFull, "full", ExitRefused, "holdfast status --orphans --dir {dir}"},
+
+	{queue.ErrNotFound, "not_found", ExitNothing, "holdfast ls {queue} --dir {dir}"},
+	{queue.ErrLeased, "leased", ExitRefused, "holdfast show {queue} {id} --dir {dir}"},
+	{queue.ErrDamaged, "damaged", ExitRefused, "holdfast failed show {name}{space} --dir {dir}"},
+
+	{queue.ErrStale, "stale", ExitRefused, "holdfast show {queue} {id} --dir {dir}"},
+	{queue.ErrGone, "gone", ExitRefused, "holdfast status {queue} --dir {dir}"},
+	{queue.ErrLost, "lost", ExitRefused, "holdfast status {queue} --dir {dir}"},
+
+	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast failed show {name}{space} --dir {dir}"},
+	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast failed ls{space} --dir {dir}"},
+	{queue.ErrInFlight, "in_flight", ExitRefused, "holdfast show {queue} {id} --dir {dir}"},
+
+	// Of a v1 directory, by the package's codes where it has one.
+	{v1.ErrSourceBusy, "v1_busy", ExitRefused, FallbackCommand},
+	{v1.ErrNoDirectory, "v1_no_directory", ExitOperator, FallbackCommand},
+	{v1.ErrHelperUnavailable, "v1_helper_unavailable", ExitRefused, FallbackCommand},
+	{v1.ErrLockStale, "v1_lock_stale", ExitOperator, FallbackCommand},
+	{v1.ErrLockTimeout, "v1_lock_timeout", ExitOperator, FallbackCommand},
+	{v1.ErrPathMismatch, "v1_path_mismatch", ExitOperator, FallbackCommand},
+	{v1.ErrNotFile, "v1_not_file", ExitOperator, FallbackCommand},
+	{v1.ErrChanged, "v1_changed", ExitOperator, FallbackCommand},
+	{v1.ErrMigration, "v1_migration", ExitUsage, "{command} --help"},
+	{v1.ErrSettled, "v1_settled", ExitRefused, FallbackCommand},
+	{v1.ErrUncertain, "v1_uncertain", ExitIO, FallbackCommand},
+	{v1.ErrImported, "v1_imported", ExitRefused, FallbackCommand},
+	{v1.ErrAlreadyExists, "v1_already_exists", ExitRefused, FallbackCommand},
+	{v1.ErrNoFailedDir, "v1_no_failed_dir", ExitUsage, "{command} --help"},
+	{v1.ErrInvalidPath, "v1_invalid_path", ExitUsage, "{command} --help"},
+	{v1.ErrInvalidJSON, "v1_invalid_json", ExitUsage, "{command} --help"},
+	{v1.ErrTooLarge, "v1_too_large", ExitUsage, "{command} --help"},
+	{v1.ErrOptions, "v1_options", ExitUsage, "{command} --help"},
+	{v1.ErrNotFound, "v1_not_found", ExitNothing, FallbackCommand},
+
+	{queue.ErrNeedsOperator, "needs_operator", ExitOperator, FallbackCommand},
+	{queue.ErrClosed, "closed", ExitIO, FallbackCommand},
+	{errors.ErrUnsupported, "unsupported", ExitRefused, "holdfast --help"},
+	{context.Canceled, "cancelled", ExitIO, ""},
+	{context.DeadlineExceeded, "timed_out", ExitNothing, FallbackCommand},
+	{fs.ErrPermission, "io", ExitIO, "ls -ld {dir}"},
+}
+
+var IOKind = Kind{nil, "io", ExitIO, "holdfast verify --dir {dir}"}
+
+func KindOf(err error) Kind {
+	for _, k := range Kinds {
+		if errors.Is(err, k.Err) {
+			return k
+		}
+	}
+	return IOKind
+}
+
+// NoRepair is the advice for a store that cannot be read.
+const NoRepair = "no command repairs this; restore a copy, into another directory (holdfast restore)"
+
+func AdviceFor(k Kind, err error) string {
+	if k.Err != holdfast.ErrCorrupt {
+		return ""
+	}
+	return NoRepair
+}
+
+// WritableByOthers reports whether dir is ours and has a mode that lets others write:
+// then chmod is the way out.
+func WritableByOthers(dir string) bool {
+	info, err := os.Stat(dir)
+	if err != nil || info.Mode().Perm()&0o022 == 0 {
+		return false
+	}
+	st, ok := info.Sys().(*syscall.Stat_t)
+	return ok && int(st.Uid) == os.Geteuid()
+}

@@ -1,0 +1,151 @@
+//go:build unix
+
+package clitest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+// A FakeStore takes what enqueue sends it and remembers only sizes. What a test
+// does not script it must not call: the nil store inside panics.
+type FakeStore struct {
+	session.Store
+	Batches  []int // messages per accepted batch
+	MaxBytes int
+	held     [][]byte // payloads, kept only if keep is set
+	keep     bool
+
+	OnBatch   func(ms []queue.Message) error // scripts an answer; nil: accept
+	OnResolve func() (bool, error)
+}
+
+func (f *FakeStore) EnqueueBatch(ctx context.Context, q string, ms []queue.Message) ([]queue.Enqueued, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	done := make([]queue.Enqueued, len(ms))
+	for i := range ms {
+		done[i] = queue.Enqueued{Queue: q, ID: fmt.Sprint("m", i), Generation: "g", Revision: uint64(len(f.Batches))}
+	}
+	if f.OnBatch != nil {
+		if err := f.OnBatch(ms); err != nil {
+			var u *queue.UncertainError
+			if errors.As(err, &u) {
+				u.Enqueued = done
+			}
+			return nil, err
+		}
+	}
+	size := 0
+	for _, m := range ms {
+		size += len(m.Payload)
+		if f.keep {
+			f.held = append(f.held, m.Payload)
+		}
+	}
+	f.Batches = append(f.Batches, len(ms))
+	f.MaxBytes = max(f.MaxBytes, size)
+	return done, nil
+}
+
+func (f *FakeStore) Resolve(context.Context, *queue.UncertainError) (bool, error) {
+	return f.OnResolve()
+}
+func (f *FakeStore) Close() error { return nil }
+
+// Accepted counts the messages taken.
+func (f *FakeStore) Accepted() (n int) {
+	for _, b := range f.Batches {
+		n += b
+	}
+	return n
+}
+
+// EngineFor makes an engine that opens s, whatever is asked.
+func EngineFor(s session.Store) *session.Engine {
+	open := func(context.Context, string, *holdfast.Options) (session.Store, error) { return s, nil }
+	return &session.Engine{Create: open, Resume: open, Open: open, OpenReadOnly: open}
+}
+
+// An OverdueStore has nothing due, and two leases past their deadline.
+type OverdueStore struct{ session.Store }
+
+func (*OverdueStore) Close() error { return nil }
+
+func (*OverdueStore) Claim(context.Context, string, queue.ClaimOptions) (queue.Claimed, error) {
+	return queue.Claimed{}, nil
+}
+
+func (*OverdueStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
+	return queue.Status{Confirmed: true, Queues: map[string]queue.QueueStatus{"mail": {Processing: 3, Overdue: 2}}}, nil
+}
+
+func (*OverdueStore) List(context.Context, string, queue.ListOptions) (queue.Page, error) {
+	return queue.Page{Confirmed: true, Entries: []queue.Entry{{ID: "w"}, {ID: "x", Overdue: true}, {ID: "y", Overdue: true}}}, nil
+}
+
+// A UnconfirmedStore answers with an unsettled, empty queue.
+type UnconfirmedStore struct {
+	session.Store
+	Owner  *queue.Owner
+	Config holdfast.Settings
+}
+
+func (l *UnconfirmedStore) Settings(context.Context) (holdfast.Settings, error) { return l.Config, nil }
+
+func (l *UnconfirmedStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
+	return queue.Status{Revision: 7, Owner: l.Owner, Queues: map[string]queue.QueueStatus{"chat": {}}}, nil
+}
+
+func (l *UnconfirmedStore) List(context.Context, string, queue.ListOptions) (queue.Page, error) {
+	return queue.Page{}, nil
+}
+
+func (l *UnconfirmedStore) Show(context.Context, string, string) ([]queue.Entry, error) {
+	return []queue.Entry{{Queue: "chat", ID: "m", State: queue.Ready, Payload: []byte("1")}}, nil
+}
+
+func (l *UnconfirmedStore) Close() error { return nil }
+
+// An AckStore holds every ack until so many are in flight, and scripts the rest.
+type AckStore struct {
+	session.Store
+	mu              sync.Mutex
+	flying, Peak    int
+	Together, total int
+	Gate            chan struct{}
+	OnAck           func(r queue.Receipt) error
+}
+
+func (f *AckStore) ID() string   { return "s" }
+func (f *AckStore) Close() error { return nil }
+
+func (f *AckStore) Ack(ctx context.Context, r queue.Receipt) error {
+	f.mu.Lock()
+	f.flying++
+	f.total++
+	f.Peak = max(f.Peak, f.flying)
+	if f.Gate != nil && f.total == f.Together {
+		close(f.Gate)
+	}
+	f.mu.Unlock()
+	defer func() {
+		f.mu.Lock()
+		f.flying--
+		f.mu.Unlock()
+	}()
+	if f.Gate != nil {
+		<-f.Gate
+	}
+	if f.OnAck != nil {
+		return f.OnAck(r)
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,61 @@
+//go:build unix
+
+package clitest
+
+import (
+	"io"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+)
+
+// A Server is a server in the making: where it is and how to ask it.
+type Server struct {
+	t          *testing.T
+	URL, Token string
+	Client     http.Client
+}
+
+// Request makes a request; a body makes it a POST.
+func (s *Server) Request(path, body string) string {
+	s.t.Helper()
+	method := http.MethodGet
+	if body != "" {
+		method = http.MethodPost
+	}
+	r, err := http.NewRequest(method, s.URL+path, strings.NewReader(body))
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	r.Header.Set("Authorization", "Bearer "+s.Token)
+	r.Header.Set("Content-Type", "application/json")
+	answer, err := s.Client.Do(r)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	defer answer.Body.Close() // only read
+	text, err := io.ReadAll(answer.Body)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	if answer.StatusCode != http.StatusOK {
+		return answer.Status + " " + string(text)
+	}
+	return string(text)
+}
+
+// Connect reads the line that serve begins with.
+func Connect(t *testing.T, line, tokenFile string) *Server {
+	t.Helper()
+	notice := Decode[struct {
+		Serving string `json:"serving"`
+		Token   string `json:"token_file"`
+	}](t, line)
+	token, err := os.ReadFile(tokenFile)
+	if err != nil || notice.Token != tokenFile {
+		t.Fatalf("%s: %v", line, err)
+	}
+	return &Server{t: t, URL: strings.TrimSuffix(notice.Serving, "/"), Token: strings.TrimSpace(string(token)),
+		Client: http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
+}

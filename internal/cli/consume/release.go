@@ -1,0 +1,37 @@
+//go:build unix
+
+package consume
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/internal/cli/flagval"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+)
+
+func ReleaseCommand(sess *session.Session) *cobra.Command {
+	var delay string
+	cmd := &cobra.Command{
+		Use:   "release RECEIPT...",
+		Short: "Return messages unworked; this does not count as a failure",
+		Long: `Return messages unworked; this does not count as a failure. With --delay they are
+snoozed: not due before that time has passed.` + shortReceiptHelp,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			d, err := flagval.ParseDelay(delay)
+			if err != nil {
+				return err
+			}
+			return eachReceipt(sess, cmd, args, "settled", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
+				_, err := session.Resolve(ctx, s, s.Release(ctx, r, queue.ReleaseOptions{Delay: d}))
+				return func() { printSettled(sess, r, "released", "", time.Time{}) }, err
+			})
+		},
+	}
+	cmd.Flags().StringVar(&delay, "delay", "0s", "how long until they are due again")
+	return cmd
+}

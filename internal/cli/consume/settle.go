@@ -1,0 +1,67 @@
+//go:build unix
+
+package consume
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/queue"
+)
+
+// SettledLine is the machine form of a settlement.
+type SettledLine struct {
+	Receipt    string     `json:"receipt"`
+	Queue      string     `json:"queue"`
+	ID         string     `json:"id"`
+	Result     string     `json:"result"` // acked, released, retried or failed
+	FailedName string     `json:"failed_name,omitempty"`
+	NotBefore  *time.Time `json:"not_before,omitempty"` // of a retry with a delay
+}
+
+// printSettled tells a settlement. A message that went to failed has a name there;
+// one that is due later was returned.
+func printSettled(sess *session.Session, r queue.Receipt, result, failedName string, notBefore time.Time) {
+	sess.RecordChange(result, r.Queue+" "+r.ID)
+	switch {
+	case sess.JSON:
+		sess.PrintJSON(SettledLine{r.String(), r.Queue, r.ID, result, failedName, forms.OrNull(notBefore)})
+	case failedName != "":
+		sess.Printf("%s %s %s, kept as failed %s\n", result, r.Queue, r.ID, failedName)
+	case !notBefore.IsZero():
+		sess.Printf("%s %s %s, due again at %s\n", result, r.Queue, r.ID, display.Time(notBefore))
+	default:
+		sess.Printf("%s %s %s\n", result, r.Queue, r.ID)
+	}
+}
+
+// An receiptAction does something to one claim; say prints what came of it.
+type receiptAction func(ctx context.Context, s session.Store, r queue.Receipt) (show func(), err error)
+
+// eachReceipt acts on every receipt given: one that is refused is reported and the
+// others go on. Verb says what an interrupted command had done to some of them.
+func eachReceipt(sess *session.Session, cmd *cobra.Command, given []string, verb string, act receiptAction) error {
+	ctx := cmd.Context()
+	return sess.WithChange(ctx, func(s session.Store) error {
+		leases := leaseFinder{s: s}
+		ops := make([]session.Operand, len(given))
+		for i, text := range given {
+			r, err := leases.find(ctx, text)
+			if err != nil {
+				ops[i] = session.Operand{Key: text, Err: clierr.With(err, clierr.Details{Receipt: text})}
+				continue
+			}
+			ops[i] = session.Operand{Key: r.String(), Do: func(ctx context.Context) (func(), error) {
+				show, err := act(ctx, s, r)
+				return show, clierr.With(err, clierr.Details{Queue: r.Queue, ID: r.ID, Receipt: text})
+			}}
+		}
+		return sess.EachOperand(ctx, verb, ops)
+	})
+}

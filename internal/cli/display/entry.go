@@ -1,0 +1,68 @@
+//go:build unix
+
+package display
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/queue"
+)
+
+// EntryLine is the JSON form of an entry, without its payload.
+type EntryLine struct {
+	forms.Entry
+	Confirmed bool `json:"settled"`
+}
+
+func EntryLineOf(e queue.Entry, settled bool) EntryLine { return EntryLine{forms.EntryOf(e), settled} }
+
+// AttemptsText counts the claims of a message, and those that are no failures apart.
+func AttemptsText(e queue.Entry) string {
+	text := strconv.FormatUint(e.Attempts, 10)
+	if e.Uncounted > 0 {
+		text += fmt.Sprintf(", %d excused", e.Uncounted)
+	}
+	if e.Expiries > 0 {
+		text += fmt.Sprintf(", %d lapsed", e.Expiries)
+	}
+	return text
+}
+
+// StateText says in a few words where a message stands and until when.
+func StateText(e queue.Entry) string {
+	var b strings.Builder
+	b.WriteString(string(e.State))
+	switch {
+	case e.State == queue.Processing && e.Deadline.IsZero():
+		b.WriteString(", no deadline")
+	case e.State == queue.Processing && e.Overdue:
+		fmt.Fprintf(&b, ", overdue since %s", Time(e.Deadline))
+	case e.State == queue.Processing:
+		fmt.Fprintf(&b, " until %s", Time(e.Deadline))
+	case e.State == queue.Scheduled:
+		fmt.Fprintf(&b, " for %s", Time(e.NotBefore))
+	}
+	if e.Label != "" {
+		fmt.Fprintf(&b, " (%s)", e.Label)
+	}
+	if e.Returned != "" {
+		fmt.Fprintf(&b, ", returned: %s", e.Returned)
+	}
+	return b.String()
+}
+
+// MinAbbreviation is how much of a generated ID a change needs: the IDs that people choose
+// are often one the beginning of another.
+const MinAbbreviation = 8
+
+// ShortReceipt is the shortest end of a receipt that is taken for it.
+func ShortReceipt(r queue.Receipt) string {
+	dot := strings.LastIndexByte(r.Generation, '.')
+	if dot < MinAbbreviation {
+		return r.String()
+	}
+	return r.Generation[dot-MinAbbreviation:] + ":" + strconv.FormatUint(r.Attempt, 10)
+}

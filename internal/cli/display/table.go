@@ -1,0 +1,119 @@
+//go:build unix
+
+package display
+
+import (
+	"strings"
+
+	"github.com/charmbracelet/x/ansi"
+)
+
+// A Column is one of a table that must fit the width of a terminal.
+type Column struct {
+	Title      string
+	AlignRight bool // numbers stand to the right
+	MinWidth   int  // a column with a least width gives way down to it; the others are shown whole
+	DropOrder  int  // where there is no room the highest goes first; 0 always stays
+}
+
+// columnGap stands between two columns.
+const columnGap = "  "
+
+// Table gives the lines of a table, its heading first, none wider than width; 0 is no
+// bound. What the cells hold is made safe for a terminal here and nowhere else. Columns
+// without any value are left out.
+func Table(columns []Column, rows [][]string, width int) []string {
+	shown := make([]int, 0, len(columns))
+	need := make([]int, len(columns))
+	safe := make([][]string, len(rows))
+	for r, row := range rows {
+		safe[r] = make([]string, len(columns))
+		for i := range columns {
+			safe[r][i] = Printable(row[i])
+			if safe[r][i] != "" {
+				need[i] = max(need[i], ansi.StringWidth(safe[r][i]))
+			}
+		}
+	}
+	for i, c := range columns {
+		if need[i] > 0 || c.DropOrder == 0 || len(rows) == 0 {
+			need[i] = max(need[i], ansi.StringWidth(c.Title))
+			shown = append(shown, i)
+		}
+	}
+	shown, widths := fitColumns(columns, shown, need, width)
+	lines := make([]string, 0, len(rows)+1)
+	line := func(cell func(i int) string) {
+		parts := make([]string, len(shown))
+		for n, i := range shown {
+			parts[n] = Pad(cell(i), widths[i], columns[i].AlignRight)
+		}
+		lines = append(lines, Truncate(strings.TrimRight(strings.Join(parts, columnGap), " "), width))
+	}
+	line(func(i int) string { return columns[i].Title })
+	for _, row := range safe {
+		line(func(i int) string { return row[i] })
+	}
+	return lines
+}
+
+// fitColumns drops columns until the others fit at their least, and shares out what is left
+// among those that would take more.
+func fitColumns(columns []Column, shown, need []int, width int) ([]int, []int) {
+	widths := make([]int, len(columns))
+	total := func() int {
+		sum := len(columnGap) * (len(shown) - 1)
+		for _, i := range shown {
+			if widths[i] = need[i]; columns[i].MinWidth > 0 && width > 0 {
+				widths[i] = min(need[i], columns[i].MinWidth)
+			}
+			sum += widths[i]
+		}
+		return sum
+	}
+	sum := total()
+	for width > 0 && sum > width {
+		last := -1
+		for n, i := range shown {
+			if columns[i].DropOrder > 0 && (last < 0 || columns[i].DropOrder > columns[shown[last]].DropOrder) {
+				last = n
+			}
+		}
+		if last < 0 {
+			break // the line is cut
+		}
+		shown = append(shown[:last:last], shown[last+1:]...)
+		sum = total()
+	}
+	for ; sum < width; sum++ {
+		least := -1
+		for _, i := range shown {
+			if widths[i] < need[i] && (least < 0 || widths[i] < widths[least]) {
+				least = i
+			}
+		}
+		if least < 0 {
+			break
+		}
+		widths[least]++
+	}
+	return shown, widths
+}
+
+// Pad makes printable text exactly so wide: cut with an ellipsis, or filled.
+func Pad(s string, width int, right bool) string {
+	s = Truncate(s, width)
+	fill := strings.Repeat(" ", max(0, width-ansi.StringWidth(s)))
+	if right {
+		return fill + s
+	}
+	return s + fill
+}
+
+// Truncate cuts printable text to the cells of a terminal that it may take; 0 is no bound.
+func Truncate(s string, width int) string {
+	if width <= 0 || ansi.StringWidth(s) <= width {
+		return s
+	}
+	return ansi.Truncate(s, width, "…")
+}

@@ -1,0 +1,215 @@
+//go:build unix
+
+package doctorcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/doctor"
+	"example.com/holdfast/internal/doctor/steps"
+	holdfast "example.com/holdfast/v2"
+)
+
+func TestPowerTest(t *testing.T) {
+	const n = 25
+	s := prepared(t, 5, n)
+	for _, acknowledged := range []int{n, n - 1, 0} {
+		r := checked(s, powerPass, "--acknowledged", fmt.Sprint(acknowledged))
+		if *r.Steps != n || *r.Acknowledged != uint64(acknowledged) || *r.Seed != 5 || r.Recovered || len(r.Proven) != 2 || r.Next != "rm -r "+powerDir(s) {
+			t.Errorf("%+v", r)
+		}
+	}
+	if r := checked(s, powerConsistent); *r.Steps != n || r.Acknowledged != nil || len(r.Proven) != 1 || !strings.HasPrefix(r.NotProven[0], "that nothing is lost: ") {
+		t.Errorf("%+v", r)
+	}
+	if r := checked(s, powerFail, "--acknowledged", fmt.Sprint(n+1)); r.Reasons[0] != "step 26 was acknowledged, and the store holds 25: what came after is lost" {
+		t.Errorf("%+v", r)
+	}
+}
+
+// What a loss of power may leave of a store, and must not: each is a FAIL when a step was
+// acknowledged.
+func TestPowerTestFails(t *testing.T) {
+	inStore := func(name string) func(*clitest.Runner) string {
+		return func(s *clitest.Runner) string { return filepath.Join(powerRunner(s).Dir, ".fs-safe-queue-v2", name) }
+	}
+	state, format := inStore("state.json"), inStore("format.json")
+	for name, c := range map[string]struct {
+		spoil  func(s *clitest.Runner) error
+		reason string
+	}{
+		"an older copy is back": {func(s *clitest.Runner) error {
+			older := prepared(t, 5, 4) // the same script, four steps far
+			return errors.Join(os.RemoveAll(powerDir(s)), os.CopyFS(powerDir(s), os.DirFS(powerDir(older))), private(powerDir(s)))
+		}, "step 12 was acknowledged, and the store holds 4: what came after is lost"},
+		"all is gone":           {func(s *clitest.Runner) error { return os.RemoveAll(powerDir(s)) }, "is not there: if it is where the test was prepared, all of it is lost; else --dir is wrong"},
+		"the store is gone":     {func(s *clitest.Runner) error { return os.RemoveAll(powerRunner(s).Dir) }, "the store cannot be read: "},
+		"the state is gone":     {func(s *clitest.Runner) error { return os.Remove(state(s)) }, "the store cannot be read: "},
+		"the state is zeros":    {func(s *clitest.Runner) error { return os.WriteFile(state(s), make([]byte, 4096), 0o600) }, "the store cannot be read: "},
+		"the format is gone":    {func(s *clitest.Runner) error { return os.Remove(format(s)) }, "the store cannot be read: "},
+		"the first step's gone": {func(s *clitest.Runner) error { return clearCursor(powerRunner(s)) }, "the store is there, and does not know of the test"},
+		"a payload is gone":     {func(s *clitest.Runner) error { return removeAPayload(powerRunner(s).Dir) }, "verify found a fault: objects/"},
+		"a message too many": {func(s *clitest.Runner) error {
+			powerRunner(s).Must("enqueue", steps.Queue, "1")
+			return nil
+		}, "the store is in no state that the steps lead to: "},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := prepared(t, 5, 12)
+			if err := c.spoil(s); err != nil {
+				t.Fatal(err)
+			}
+			r := checked(s, powerFail, "--acknowledged", "12")
+			if !strings.Contains(strings.Join(r.Reasons, "\n"), c.reason) {
+				t.Errorf("%q, want %q", r.Reasons, c.reason)
+			}
+		})
+	}
+}
+
+// private makes a copied store its owner's alone again.
+func private(dir string) error {
+	return filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if e.IsDir() {
+			return os.Chmod(path, 0o700)
+		}
+		return os.Chmod(path, 0o600)
+	})
+}
+
+func removeAPayload(dir string) error {
+	// The newest message waits: what it refers to is still needed.
+	objects, err := filepath.Glob(filepath.Join(dir, ".fs-safe-queue-v2", "objects", "*", "payload.json"))
+	for _, o := range objects {
+		err = errors.Join(err, os.Remove(o))
+	}
+	return err
+}
+
+func clearCursor(s *clitest.Runner) error {
+	s.Must("cursor", steps.Queue, "--set", "")
+	return nil
+}
+
+// A record of an owner that the power took is recovered, and told.
+func TestPowerTestRecovers(t *testing.T) {
+	s := prepared(t, 2, 5)
+	leaveRecord(t, powerRunner(s).Dir)
+	if r := checked(s, powerPass, "--acknowledged", "5"); !r.Recovered {
+		t.Errorf("%+v", r)
+	}
+	leaveRecord(t, powerRunner(s).Dir)
+	if text := s.Must("doctor", "--power-test", "check", "--acknowledged", "5"); !strings.Contains(text, "\nrecovered  it stood inside a commit; nothing was undone\n") {
+		t.Errorf("%s", text)
+	}
+}
+
+// Without what was acknowledged, what cannot be read proves nothing and is no FAIL.
+func TestPowerTestRefusals(t *testing.T) {
+	s := &clitest.Runner{T: t, Dir: t.TempDir()}
+	none := s.Refused(clierr.ExitNothing, "no_power_test", "doctor", "--power-test", "check")
+	if l := clitest.Decode[session.ErrorLine](t, none.Err); l.Run != "holdfast doctor --power-test prepare --dir "+s.Dir {
+		t.Errorf("%+v", l)
+	}
+	s = prepared(t, 1, 1)
+	twice := s.Refused(clierr.ExitRefused, "power_test_exists", "doctor", "--power-test", "prepare")
+	if l := clitest.Decode[session.ErrorLine](t, twice.Err); l.Run != "holdfast doctor --power-test check --dir "+s.Dir || !strings.Contains(l.Error, "rm -r "+powerDir(s)) {
+		t.Errorf("%+v", l)
+	}
+	state := filepath.Join(powerRunner(s).Dir, ".fs-safe-queue-v2", "state.json")
+	spoilt := func(spoil error, exit int, code, says, run string) {
+		t.Helper()
+		if spoil != nil {
+			t.Fatal(spoil)
+		}
+		if l := clitest.Decode[session.ErrorLine](t, s.Refused(exit, code, "doctor", "--power-test", "check").Err); !strings.Contains(l.Error, says) || l.Run != run {
+			t.Errorf("%+v, want %q, %q", l, says, run)
+		}
+	}
+	const ended = "the preparation ended before its first step"
+	remove := "rm -r " + powerDir(s)
+	spoilt(clearCursor(powerRunner(s)), clierr.ExitNothing, "no_power_test", ended, remove)
+	spoilt(os.WriteFile(state, []byte("{}"), 0o600), clierr.ExitOperator, "corrupt", "give --acknowledged N, the last number that was read; if none was: "+remove, "")
+	spoilt(os.RemoveAll(powerRunner(s).Dir), clierr.ExitNothing, "no_power_test", ended, remove)
+}
+
+// Where there is nothing, there is nothing to judge, but where somebody knows that there
+// was.
+func TestPowerTestIsMissing(t *testing.T) {
+	s := &clitest.Runner{T: t, Dir: t.TempDir()}
+	gone := &clitest.Runner{T: t, Dir: filepath.Join(s.Dir, "gone")}
+	other := filepath.Join(t.TempDir(), doctor.PowerName)
+	journal := func(dir, rest string) string {
+		path := filepath.Join(t.TempDir(), "journal")
+		spoilFile(t, path, fmt.Sprintf("%v\ndir %q\n%s", powerOrigin{1, anotherBoot}, dir, rest))
+		return path
+	}
+	const did, not = "acknowledged 0\n", ""
+	for name, c := range map[string]struct {
+		s    *clitest.Runner
+		args []string
+		exit int
+		code string
+		says string
+	}{
+		"nobody knows":                      {s, nil, clierr.ExitNothing, "no_power_test", "no power test was prepared here"},
+		"no step":                           {s, []string{"--acknowledged", "0"}, clierr.ExitNothing, "no_power_test", "no power test was prepared here"},
+		"a step":                            {s, []string{"--acknowledged", "1"}, clierr.ExitOperator, "power_test", "all of it is lost; else --dir is wrong"},
+		"no directory":                      {gone, nil, clierr.ExitNothing, "no_power_test", "give the --dir that prepare was given"},
+		"no directory, a step":              {gone, []string{"--acknowledged", "1"}, clierr.ExitNothing, "no_power_test", "give the --dir that prepare was given"},
+		"a journal of it":                   {s, []string{"--journal", journal(powerDir(s), did)}, clierr.ExitOperator, "power_test", "the journal says that it was: all of it is lost"},
+		"a journal of it, no step":          {s, []string{"--journal", journal(powerDir(s), not)}, clierr.ExitNothing, "no_power_test", "no power test was prepared here"},
+		"a journal of another":              {s, []string{"--journal", journal(other, did)}, clierr.ExitRefused, "journal", "give --dir " + filepath.Dir(other)},
+		"no directory, a journal of it":     {gone, []string{"--journal", journal(powerDir(gone), did)}, clierr.ExitOperator, "power_test", "is not mounted"},
+		"no directory, a journal of others": {gone, []string{"--journal", journal(other, did)}, clierr.ExitRefused, "journal", "give --dir " + filepath.Dir(other)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			got := c.s.Refused(c.exit, c.code, append([]string{"doctor", "--power-test", "check"}, c.args...)...)
+			if !strings.Contains(got.Err, c.says) {
+				t.Errorf("%q, want %q", got.Err, c.says)
+			}
+			if c.code == "no_power_test" && got.Out != "" {
+				t.Errorf("a verdict: %s", got.Out)
+			}
+		})
+	}
+}
+
+// What keeps the doctor from looking is told as itself, and is no FAIL of the store.
+func TestPowerTestThatCannotLook(t *testing.T) {
+	s := prepared(t, 1, 1)
+	for _, c := range []struct {
+		err  error
+		code string
+		exit int
+	}{
+		{syscall.EROFS, "io", clierr.ExitIO},
+		{syscall.ENOSPC, "io", clierr.ExitIO},
+		{os.ErrPermission, "io", clierr.ExitIO},
+		{holdfast.ErrUnsafe, "unsafe", clierr.ExitOperator},
+		{holdfast.ErrFilesystem, "unsupported_filesystem", clierr.ExitRefused},
+		{context.Canceled, "cancelled", clierr.ExitIO},
+		{syscall.EIO, "power_test", clierr.ExitOperator}, // what cannot be read any more is lost
+		{holdfast.ErrInterruptedInit, "power_test", clierr.ExitOperator},
+	} {
+		e := session.V2Engine()
+		e.Open = func(context.Context, string, *holdfast.Options) (session.Store, error) {
+			return nil, fmt.Errorf("open: %w", c.err)
+		}
+		s.Engine = &e
+		s.Refused(c.exit, c.code, "doctor", "--power-test", "check", "--acknowledged", "1")
+	}
+}

@@ -1,0 +1,194 @@
+//go:build unix
+
+package doctorcmd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/doctor"
+	"example.com/holdfast/internal/doctor/steps"
+	"example.com/holdfast/internal/fsguard"
+)
+
+// A fakeTypeFS filesystem is the real one, and says of each directory what a test wants.
+type fakeTypeFS struct {
+	fsguard.FS
+	kinds map[string]string // of a filesystem, by the path of the directory; else ext4
+}
+
+func (p fakeTypeFS) OpenRoot(path string) (fsguard.Dir, error) {
+	d, err := p.FS.OpenRoot(path)
+	if err != nil {
+		return nil, err
+	}
+	return fakeTypeDir{d, p, path}, nil
+}
+
+func (p fakeTypeFS) Stat(path string) (fsguard.Info, error) {
+	info, err := p.FS.Stat(path)
+	return p.pose(path, info), err
+}
+
+// pose gives each kind of filesystem a device of its own.
+func (p fakeTypeFS) pose(path string, info fsguard.Info) fsguard.Info {
+	info.Dev = uint64(len(p.kinds[path]))
+	return info
+}
+
+type fakeTypeDir struct {
+	fsguard.Dir
+	p    fakeTypeFS
+	path string
+}
+
+func (d fakeTypeDir) Info() (fsguard.Info, error) {
+	info, err := d.Dir.Info()
+	return d.p.pose(d.path, info), err
+}
+
+func (d fakeTypeDir) Space() (fsguard.Space, error) {
+	space, err := d.Dir.Space()
+	space.Type = cmp.Or(d.p.kinds[d.path], "ext4")
+	return space, err
+}
+
+// onDisk is where tests prepare: theirs may be in memory.
+var onDisk = fakeTypeFS{FS: fsguard.OS()}
+
+// prepareOn prepares on a filesystem of the test's.
+func prepareOn(ctx context.Context, s *clitest.Runner, fsys fsguard.FS, f doctorFlags, asJSON bool) clitest.Result {
+	s.T.Helper()
+	var out, errs bytes.Buffer
+	sess := session.New(strings.NewReader(""), &out, &errs)
+	sess.Dir, sess.Command, sess.Started, sess.JSON = s.Dir, "holdfast doctor", true, asJSON
+	if s.Engine != nil {
+		sess.Engine = *s.Engine
+	}
+	if err := powerPrepare(ctx, sess, fsys, f); err != nil {
+		sess.Report(err)
+	}
+	if err := sess.Flush(); err != nil {
+		s.T.Fatal(err)
+	}
+	return clitest.Result{Code: sess.ExitCode, Out: out.String(), Err: errs.String()}
+}
+
+// refusedOn prepares and wants to be refused, with nothing said and nothing left.
+func refusedOn(s *clitest.Runner, fsys fsguard.FS, f doctorFlags, exit int, code string) session.ErrorLine {
+	s.T.Helper()
+	got := prepareOn(s.T.Context(), s, fsys, f, true)
+	l := clitest.Decode[session.ErrorLine](s.T, got.Err)
+	if got.Code != exit || l.Code != code || got.Out != "" {
+		s.T.Errorf("%+v, want exit %d, %s", got, exit, code)
+	}
+	if _, err := os.Lstat(powerDir(s)); !errors.Is(err, os.ErrNotExist) {
+		s.T.Errorf("%s: left behind: %v", code, err)
+	}
+	return l
+}
+
+// anotherBoot is the id of a boot before this one.
+const anotherBoot = "00000000-0000-0000-0000-000000000000"
+
+// prepared is a directory with a power test of n steps in it, prepared in an earlier boot.
+func prepared(t *testing.T, seed uint64, n int) *clitest.Runner {
+	t.Helper()
+	s := &clitest.Runner{T: t, Dir: t.TempDir()}
+	got := prepareOn(t.Context(), s, onDisk, doctorFlags{seed: seed, steps: uint64(n)}, false)
+	all := clitest.Lines(got.Out)
+	if got.Code != clierr.ExitDone || len(all) != n+3 || all[2] != "acknowledged 0" || all[n+2] != fmt.Sprint("acknowledged ", n) {
+		t.Fatalf("%+v", got)
+	}
+	if want := fmt.Sprintf("a power test in %s, seed %d: ", powerDir(s), seed); !strings.HasPrefix(all[0], want) {
+		t.Errorf("it begins with %q", all[0])
+	}
+	check := "holdfast doctor --power-test check --dir " + s.Dir + " --acknowledged N, the last number that you read"
+	if all[1] != "after the reboot: "+check || got.Err != fmt.Sprintf("holdfast: stopped after step %d, with the power on; the store stays as it is; after a reboot: %s\n", n, check) {
+		t.Errorf("what is to be done next: %q, %q", all[1], got.Err)
+	}
+	setOrigin(s, powerOrigin{seed, anotherBoot})
+	return s
+}
+
+func powerDir(s *clitest.Runner) string { return filepath.Join(s.Dir, doctor.PowerName) }
+
+// store is a session on the store of the power test.
+func powerRunner(s *clitest.Runner) *clitest.Runner {
+	return &clitest.Runner{T: s.T, Dir: filepath.Join(powerDir(s), powerStore)}
+}
+
+// uncut is the verdict where nothing is wrong and the power stayed.
+func uncut() string {
+	if doctor.SystemBoot().ID == "" {
+		return powerPass
+	}
+	return powerNoCut
+}
+
+// checked checks and wants a verdict and its exit code.
+func checked(s *clitest.Runner, verdict string, args ...string) powerResult {
+	s.T.Helper()
+	got := s.Run(append([]string{"doctor", "--power-test", "check", "--json"}, args...)...)
+	want := map[string]struct {
+		exit      int
+		code, run string
+	}{
+		powerPass: {}, powerConsistent: {},
+		powerNoCut: {clierr.ExitNothing, "no_power_cut", "rm -r " + powerDir(s)},
+		powerFail:  {clierr.ExitOperator, "power_test", "holdfast doctor --dir " + s.Dir},
+	}[verdict]
+	if got.Out == "" {
+		s.T.Fatalf("%q: %+v", args, got)
+	}
+	r := clitest.Decode[powerResult](s.T, got.Out)
+	if got.Code != want.exit || r.Verdict != verdict || r.OK != (want.exit == clierr.ExitDone) || (len(r.Reasons) > 0) != (verdict == powerFail) {
+		s.T.Fatalf("%q: exit %d, %+v", args, got.Code, r)
+	}
+	if want.exit != clierr.ExitDone {
+		if l := clitest.Decode[session.ErrorLine](s.T, got.Err); l.Code != want.code || l.Run != want.run || r.Next != want.run || len(r.Reasons) > 0 && !strings.Contains(l.Error, r.Reasons[0]) {
+			s.T.Errorf("%q: %+v", args, l)
+		}
+	}
+	return r
+}
+
+// narrow wants lines of at most 60 columns, but where a path needs more.
+func narrow(t *testing.T, text string) {
+	t.Helper()
+	for _, l := range clitest.Lines(text) {
+		if n := utf8.RuneCountInString(l); n > screenWidth && !strings.HasPrefix(l, "rm -r /") || n > reportWidth && !strings.Contains(l, "/") {
+			t.Errorf("%d columns: %s", n, l)
+		}
+	}
+}
+
+// setOrigin says that the test was prepared otherwise than it was.
+func setOrigin(s *clitest.Runner, o powerOrigin) {
+	s.T.Helper()
+	powerRunner(s).Must("cursor", steps.Queue, "--set", o.String())
+}
+
+func notInMemory(t *testing.T) {
+	t.Helper()
+	d, err := fsguard.OS().OpenRoot(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	if space, err := d.Space(); err != nil || inMemory(space) {
+		testrun.Skip(t, fmt.Sprintf("the tests' files are on %s, where no power test is prepared: %v", space.Type, err))
+	}
+}

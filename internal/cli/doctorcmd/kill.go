@@ -1,0 +1,292 @@
+//go:build unix
+
+package doctorcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"time"
+
+	"example.com/holdfast/internal/cli/child"
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/doctor"
+	"example.com/holdfast/internal/doctor/steps"
+	holdfast "example.com/holdfast/v2"
+)
+
+// stepsPerRound is how many steps a worker makes at most before it is killed.
+const stepsPerRound = 40
+
+// A killTest kills a worker again and again, and looks each time what it left behind.
+type killTest struct {
+	sess   *session.Session
+	rand   *rand.Rand
+	state  *steps.State  // what the store holds
+	pace   time.Duration // of a step, as seen last
+	result killResult
+}
+
+// killResult is the machine form of the test.
+type killResult struct {
+	OK             bool     `json:"ok"`
+	Seed           uint64   `json:"seed"`
+	Rounds         int      `json:"rounds"`       // that were finished
+	Acknowledged   uint64   `json:"acknowledged"` // calls that were answered
+	CutOff         int      `json:"cut_off"`      // calls that the kill left without an answer
+	CutOffDone     int      `json:"cut_off_done"` // those of them that had happened, whole
+	DeathsInCommit int      `json:"deaths_in_commit"`
+	Failures       []string `json:"failures"`
+	Dir            string   `json:"dir"` // of the store, kept after a failure; empty: it is removed
+}
+
+// runKillTest runs the rounds on a store of its own.
+func runKillTest(ctx context.Context, sess *session.Session, f doctorFlags) error {
+	if err := requireDir(sess); err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp(sess.Dir, doctor.KillPrefix)
+	if err != nil {
+		return explainDirError(sess, err)
+	}
+	k := newKillTest(sess, dir, f.seed)
+	if !sess.JSON {
+		sess.Printf("killing a worker in %s, seed %d\n", display.Plural(int64(f.rounds), "round"), f.seed)
+		sess.Out.Flush() // an error of stdout comes out at the end
+	}
+	err = k.run(ctx, f.rounds)
+	if err == nil && len(k.result.Failures) == 0 && k.result.Acknowledged == 0 && k.result.CutOff == 0 {
+		k.fail("no worker made a call: nothing was tested")
+	}
+	if err == nil && len(k.result.Failures) > 0 {
+		return k.failed()
+	}
+	if left := os.RemoveAll(dir); left != nil {
+		return explainDirError(sess, errors.Join(left, err))
+	}
+	if clierr.Interrupted(err) {
+		return &clierr.StoppedError{Text: fmt.Sprintf("stopped after %s; nothing was wrong, and the store is removed", display.Plural(int64(k.result.Rounds), "round"))}
+	}
+	if err != nil {
+		return explainDirError(sess, err)
+	}
+	k.result.OK, k.result.Dir = true, ""
+	k.print()
+	return nil
+}
+
+func newKillTest(sess *session.Session, dir string, seed uint64) *killTest {
+	return &killTest{
+		sess: sess, rand: rand.New(rand.NewPCG(seed, 1)), state: steps.New(seed), pace: time.Millisecond,
+		result: killResult{Seed: seed, Dir: dir, Failures: []string{}},
+	}
+}
+
+func (k *killTest) run(ctx context.Context, rounds int) error {
+	o := k.sess.Options()
+	o.OnDeadOwner = holdfast.Stop // so that a death inside a commit is seen
+	if err := session.Use(ctx, k.sess.Engine.Create, k.result.Dir, o, func(session.Store) error { return nil }); err != nil {
+		return err
+	}
+	for range rounds {
+		if err := k.round(ctx); err != nil {
+			return err
+		}
+		if len(k.result.Failures) > 0 {
+			return nil // what comes after would rest on it
+		}
+		k.result.Rounds++
+		if !k.sess.JSON && k.sess.IsTerminal(k.sess.Stderr) {
+			fmt.Fprintf(k.sess.Stderr, "\r%d of %d rounds\x1b[K", k.result.Rounds, rounds)
+		}
+	}
+	if !k.sess.JSON && k.sess.IsTerminal(k.sess.Stderr) {
+		fmt.Fprint(k.sess.Stderr, "\r\x1b[K")
+	}
+	return nil
+}
+
+// A killJournal is what the parent heard of the worker: it outlives the kill.
+type killJournal struct {
+	tried, acknowledged uint64
+	output              []string  // other than these
+	begun, answered     time.Time // when the first was tried and the last acknowledged
+	killAt              uint64    // once this one is tried, reached is closed
+	reached             chan struct{}
+}
+
+func (j *killJournal) note(line string) {
+	if n, ok := parseStep(line, "acknowledged"); ok {
+		j.acknowledged, j.answered = n, time.Now()
+		return
+	}
+	n, ok := parseStep(line, "trying")
+	if !ok {
+		j.output = append(j.output, line)
+		return
+	}
+	if j.tried = n; j.begun.IsZero() {
+		j.begun = time.Now()
+	}
+	if n == j.killAt {
+		close(j.reached)
+	}
+}
+
+// pace is how long a step took, from n on.
+func (j *killJournal) pace(from uint64) (time.Duration, bool) {
+	if j.acknowledged == from {
+		return 0, false
+	}
+	return j.answered.Sub(j.begun) / time.Duration(j.acknowledged-from), true
+}
+
+// round starts a worker, kills it at a random moment, and judges.
+func (k *killTest) round(ctx context.Context) error {
+	self, err := os.Executable() // an absolute path: nothing is searched for
+	if err != nil {
+		return err
+	}
+	from := k.state.Steps
+	j := &killJournal{
+		tried: from, acknowledged: from,
+		killAt: from + 1 + k.rand.Uint64N(stepsPerRound), reached: make(chan struct{}),
+	}
+	late := k.rand.Float64()
+	args := []string{
+		"doctor-worker", "--dir", k.result.Dir, "--seed", fmt.Sprint(k.result.Seed), "--from", fmt.Sprint(from), "--steps", fmt.Sprint(2 * stepsPerRound),
+	}
+	if k.sess.AllowUnsafeRoot {
+		args = append(args, "--allow-unsafe-root")
+	}
+	p, err := child.Start(self, args, j.note)
+	if err != nil {
+		return err
+	}
+	defer p.Kill()
+	select {
+	case <-j.reached:
+	case <-p.Done:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	// Somewhere in this step or the one behind it; how long they take is known from the
+	// last round.
+	if err := child.Sleep(ctx, time.Duration(late*float64(2*k.pace))); err != nil {
+		return err
+	}
+	code, err := p.KillAndWait()
+	if err != nil {
+		return err
+	}
+	if pace, ok := j.pace(from); ok {
+		k.pace = pace
+	}
+	if len(j.output) > 0 {
+		k.fail("the worker said: %s", strings.Join(j.output, "; "))
+		return nil
+	}
+	if done := j.acknowledged - from; code >= 0 && done < 2*stepsPerRound {
+		k.fail("the worker ended by itself, with exit code %d, after %s", code, display.Plural(int64(done), "call"))
+		return nil
+	}
+	return k.check(ctx, j.tried, j.acknowledged)
+}
+
+func (k *killTest) fail(format string, args ...any) {
+	k.result.Failures = append(k.result.Failures, fmt.Sprintf(format, args...))
+}
+
+// check compares the store with what was acknowledged: it must hold every step up to
+// that one, and of the next, if it was tried, all or nothing.
+func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error {
+	begun := k.state.Steps
+	for k.state.Steps < acknowledged {
+		k.state.Skip()
+	}
+	k.result.Acknowledged += acknowledged - begun
+	if tried > acknowledged {
+		k.result.CutOff++
+	}
+	var seen steps.Sight
+	err := session.Use(ctx, k.sess.Engine.Open, k.result.Dir, k.sess.Options(), func(s session.Store) error {
+		r, err := s.Recover(ctx)
+		if err != nil {
+			return err
+		}
+		if r.Owner != nil {
+			k.result.DeathsInCommit++
+		}
+		seen, err = steps.Look(ctx, s)
+		return err
+	})
+	var faults holdfast.Report
+	if err == nil {
+		faults, err = k.sess.Engine.Verify(ctx, k.result.Dir, k.sess.Options(), holdfast.VerifyOptions{})
+	}
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case isEnvironmentError(err):
+		return err
+	case err != nil:
+		k.fail("after step %d the store cannot be read: %v", acknowledged, err)
+		return nil
+	}
+	for _, f := range faults.Faults {
+		k.fail("after step %d verify found a fault: %s: %s", acknowledged, f.File, f.Reason)
+	}
+	why := k.state.Differs(seen)
+	if why != "" && tried > acknowledged {
+		next := k.state.Clone()
+		if next.Skip(); next.Differs(seen) == "" {
+			k.state, why = next, ""
+			k.result.CutOffDone++
+		}
+	}
+	if why != "" {
+		k.fail("step %d was acknowledged, step %d was begun, and the store holds neither: compared with step %d: %s", acknowledged, tried, acknowledged, why)
+	}
+	return nil
+}
+
+// failed tells what was wrong, and what to send to whoever can mend it.
+func (k *killTest) failed() error {
+	k.print()
+	return clierr.With(fmt.Errorf("%w in round %d: %s; please report it with this output, what \"holdfast doctor --json\" says here, and the store, which is kept in %s",
+		clierr.ErrKillTest, k.result.Rounds+1, k.result.Failures[0], k.result.Dir), clierr.Details{Run: "holdfast version --json"})
+}
+
+func (k *killTest) print() {
+	sess, r := k.sess, k.result
+	if sess.JSON {
+		sess.PrintJSON(r)
+		return
+	}
+	sess.Printf("%s, %s answered, %d cut off by the kill\n", display.Plural(int64(r.Rounds), "round"), display.Plural(int64(r.Acknowledged), "call"), r.CutOff)
+	sess.Printf("of those cut off %d had happened, whole, and %d had not (allowed)\n", r.CutOffDone, r.CutOff-r.CutOffDone)
+	sess.Printf("%s\n", deathsText(r.DeathsInCommit))
+	for _, f := range r.Failures {
+		sess.Printf("failure: %s\n", display.Printable(f))
+	}
+	if r.OK {
+		sess.Printf("PASS\n")
+	} else {
+		sess.Printf("FAIL\n")
+	}
+}
+
+func deathsText(n int) string {
+	switch n {
+	case 0:
+		return "no death inside a commit: that is chance; more rounds meet one"
+	case 1:
+		return "1 death inside a commit, recovered"
+	}
+	return fmt.Sprintf("%d deaths inside a commit, each recovered", n)
+}

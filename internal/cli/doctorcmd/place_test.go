@@ -1,0 +1,97 @@
+//go:build unix
+
+package doctorcmd
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/doctor"
+	holdfast "example.com/holdfast/v2"
+)
+
+// Where the directory is not there it is tried in the parent, and where that is not
+// there either it is said which is missing.
+func TestDoctorWithoutTheDirectory(t *testing.T) {
+	parent := t.TempDir()
+	s := &clitest.Runner{T: t, Dir: filepath.Join(parent, "store")}
+	if x := clitest.Decode[checkResult](t, s.Must("doctor", "--json")); x.Exists || x.Place != parent || x.Dir != s.Dir || x.Store != nil {
+		t.Errorf("%+v", x)
+	}
+	if names, err := os.ReadDir(parent); err != nil || len(names) != 0 {
+		t.Errorf("left behind: %v %v", names, err)
+	}
+	deep := &clitest.Runner{T: t, Dir: filepath.Join(parent, "a", "b")}
+	if got := deep.Run("doctor"); got.Code != clierr.ExitIO || !strings.HasSuffix(got.Err, "; run: mkdir -p "+filepath.Join(parent, "a")+"\n") {
+		t.Errorf("%+v", got)
+	}
+	for _, s := range []*clitest.Runner{s, deep} { // a test makes none
+		for _, args := range [][]string{{"doctor", "--kill-test", "1"}, {"doctor", "--power-test", "prepare"}} {
+			if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "no_directory", args...).Err); l.Run != "mkdir -m 700 -p "+s.Dir {
+				t.Errorf("%q: %+v", args, l)
+			}
+		}
+	}
+	if names, err := os.ReadDir(parent); err != nil || len(names) != 0 {
+		t.Errorf("left behind: %v %v", names, err)
+	}
+}
+
+// A file in the directory's place is named, by each of the doctor's tests.
+func TestDoctorOnAFile(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+	spoilFile(t, file, "")
+	for _, dir := range []string{file, filepath.Join(file, "below")} {
+		s := &clitest.Runner{T: t, Dir: dir}
+		for _, args := range [][]string{{"doctor"}, {"doctor", "--kill-test", "1"}, {"doctor", "--power-test", "prepare"}, {"doctor", "--power-test", "check"}} {
+			if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "no_directory", args...).Err); l.Error != file+" is a file: give a directory" || l.Run != "ls -ld "+file {
+				t.Errorf("%s: %q: %+v", dir, args, l)
+			}
+		}
+	}
+}
+
+// The next command looks at what is in the way.
+func TestDoctorsNextOfErrors(t *testing.T) {
+	sess := session.New(strings.NewReader(""), &bytes.Buffer{}, &bytes.Buffer{})
+	there := t.TempDir()
+	sess.Dir = filepath.Join(there, "not", "there")
+	for _, c := range []struct {
+		err  error
+		want string // the beginning
+	}{
+		{syscall.ENOSPC, "df " + there},
+		{syscall.EDQUOT, "df " + there},
+		{syscall.EACCES, "ls -ld " + there},
+		{syscall.EPERM, "ls -ld " + there},
+		{syscall.EIO, "holdfast doctor --dir " + sess.Dir},
+		{holdfast.ErrFilesystem, "df " + sess.Dir},
+		{clierr.With(syscall.ENOSPC, clierr.Details{Run: "its own"}), "its own"},
+	} {
+		err := explainDirError(sess, fmt.Errorf("mkdir: %w", c.err))
+		if got := sess.NextCommand(clierr.KindOf(err), clierr.DetailsOf(err)); got != c.want {
+			t.Errorf("%v: %q, want %q", c.err, got, c.want)
+		}
+	}
+	err := explainDirError(sess, syscall.EROFS)
+	if got := sess.NextCommand(clierr.KindOf(err), clierr.DetailsOf(err)); strings.HasPrefix(got, "df ") || got == "" {
+		t.Errorf("read-only: %q", got)
+	}
+	if got := mountLine(nil); got != "mount" {
+		t.Errorf("%q", got)
+	}
+	if got := mountLine(&doctor.Mount{Point: "/a b"}); got != `grep -F ' /a\040b ' /proc/self/mounts` {
+		t.Errorf("%q", got)
+	}
+	if explainDirError(sess, nil) != nil {
+		t.Error("nil became an error")
+	}
+}

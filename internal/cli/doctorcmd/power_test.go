@@ -1,0 +1,222 @@
+//go:build unix
+
+package doctorcmd
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/doctor"
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+// A process that is killed at random leaves what it said is done.
+func TestPowerTestKilled(t *testing.T) {
+	notInMemory(t)
+	rounds := 2
+	if testrun.Thorough() && !testrun.RaceDetector() {
+		rounds = 5
+	}
+	seed := rand.Uint64()
+	t.Logf("seed %d", seed)
+	r := rand.New(rand.NewPCG(seed, 0))
+	for range rounds {
+		s := &clitest.Runner{T: t, Dir: t.TempDir()}
+		cmd := clitest.Command(s.Dir, "doctor", "--power-test", "prepare", "--seed", fmt.Sprint(r.Uint32()))
+		out, err := cmd.StdoutPipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := cmd.Start(); err != nil {
+			t.Fatal(err)
+		}
+		last, enough := uint64(0), r.Uint64N(25)
+		notice := bufio.NewScanner(out)
+		for notice.Scan() {
+			n, ok := parseStep(notice.Text(), "acknowledged")
+			if !ok {
+				continue
+			}
+			if last = n; n == enough {
+				if err := cmd.Process.Kill(); err != nil { // and read what is still in the pipe
+					t.Fatal(err)
+				}
+			}
+		}
+		if err := cmd.Wait(); err == nil {
+			t.Fatal("it ended by itself")
+		}
+		got := checked(s, uncut(), "--acknowledged", fmt.Sprint(last))
+		if last < enough || *got.Steps > last+1 {
+			t.Errorf("acknowledged %d, the store holds %d", last, *got.Steps)
+		}
+	}
+}
+
+// While prepare works there is no verdict: what was read last may not be the last.
+func TestPowerTestStillRuns(t *testing.T) {
+	e := session.V2Engine()
+	create := e.Create
+	s := &clitest.Runner{T: t, Dir: t.TempDir(), Engine: &e}
+	looker := &clitest.Runner{T: t, Dir: s.Dir}
+	during := func() {
+		l := clitest.Decode[session.ErrorLine](t, looker.Refused(clierr.ExitRefused, "power_test_runs", "doctor", "--power-test", "check", "--acknowledged", "1").Err)
+		if !strings.Contains(l.Error, "prepare still works on it") || l.Run != "" {
+			t.Errorf("%+v", l)
+		}
+		if got := looker.Run("doctor", "--power-test", "check"); got.Out != "" || got.Code != clierr.ExitRefused {
+			t.Errorf("%+v", got)
+		}
+	}
+	e.Create = func(c context.Context, dir string, o *holdfast.Options) (session.Store, error) {
+		during() // before there is a store
+		s, err := create(c, dir, o)
+		return &interruptedStore{Store: s, cancel: during}, err
+	}
+	if got := prepareOn(t.Context(), s, onDisk, doctorFlags{steps: 20}, false); got.Code != clierr.ExitDone {
+		t.Fatalf("%+v", got)
+	}
+	checked(looker, uncut(), "--acknowledged", "20")
+}
+
+// What is acknowledged stands in directories that are durable, and what could not be made
+// so is not acknowledged, and goes.
+func TestPowerTestIsDurableFirst(t *testing.T) {
+	place := t.TempDir()
+	w := crashtest.Wrap(onDisk, crashtest.Plan{})
+	synced := 0
+	e := session.V2Engine()
+	create := e.Create
+	e.Create = func(c context.Context, dir string, o *holdfast.Options) (session.Store, error) {
+		s, err := create(c, dir, o)
+		return &interruptedStore{Store: s, claims: 2, cancel: func() { synced = w.Count(fsguard.OpSyncDir) }}, err
+	}
+	s := &clitest.Runner{T: t, Dir: place, Engine: &e}
+	if got := prepareOn(t.Context(), s, w, doctorFlags{steps: 20}, false); got.Code != clierr.ExitDone {
+		t.Fatalf("%+v", got)
+	}
+	if synced != 3 {
+		t.Errorf("%d directories were synced before the first claim, want the test's, the place and the one above", synced)
+	}
+	for n := range 3 {
+		left := n
+		failing := crashtest.Wrap(onDisk, crashtest.FailMatching(func(op fsguard.Op, _ string) bool {
+			if op != fsguard.OpSyncDir {
+				return false
+			}
+			left--
+			return left == -1
+		}, syscall.EIO, 0))
+		s := &clitest.Runner{T: t, Dir: t.TempDir()}
+		if l := refusedOn(s, failing, doctorFlags{steps: 1}, clierr.ExitIO, "io"); l.Run != "holdfast doctor --dir "+s.Dir {
+			t.Errorf("sync %d: %+v", n, l)
+		}
+	}
+}
+
+// Where no store can be made nothing is said, and nothing stays; an interrupt there is no
+// error.
+func TestPowerTestWithoutAStore(t *testing.T) {
+	e := session.V2Engine()
+	s := &clitest.Runner{T: t, Dir: t.TempDir(), Engine: &e}
+	journal := filepath.Join(t.TempDir(), "journal")
+	f := doctorFlags{journal: journal, steps: 1}
+	apart := fakeTypeFS{FS: fsguard.OS(), kinds: map[string]string{filepath.Dir(journal): "vfat"}}
+	for _, c := range []struct {
+		err  error
+		exit int
+		code string
+		run  string
+	}{
+		{holdfast.ErrFilesystem, clierr.ExitRefused, "unsupported_filesystem", "df " + s.Dir},
+		{syscall.ENOSPC, clierr.ExitIO, "io", "df " + s.Dir},
+		{syscall.EIO, clierr.ExitIO, "io", "holdfast doctor --dir " + s.Dir},
+	} {
+		e.Create = func(_ context.Context, dir string, _ *holdfast.Options) (session.Store, error) {
+			return nil, errors.Join(os.MkdirAll(filepath.Join(dir, "half"), 0o700), c.err)
+		}
+		if l := refusedOn(s, apart, f, c.exit, c.code); l.Run != c.run {
+			t.Errorf("%v: %+v", c.err, l)
+		}
+	}
+	e.Create = func(context.Context, string, *holdfast.Options) (session.Store, error) { return nil, context.Canceled }
+	if got := prepareOn(t.Context(), s, apart, f, false); got.Code != clierr.ExitDone || got.Out != "" || got.Err != "holdfast: stopped before the first step\n" {
+		t.Errorf("%+v", got)
+	}
+	e.Create = session.V2Engine().Create
+	syncs := 0
+	unsynced := crashtest.Wrap(apart, crashtest.FailMatching(func(op fsguard.Op, _ string) bool {
+		if op == fsguard.OpSyncDir {
+			syncs++
+		}
+		return syncs == 4 // that of the journal's directory
+	}, syscall.EIO, 0))
+	refusedOn(s, unsynced, f, clierr.ExitIO, "io")
+	for _, dir := range []string{s.Dir, filepath.Dir(journal)} {
+		if names, err := os.ReadDir(dir); err != nil || len(names) != 0 {
+			t.Errorf("left behind: %v %v", names, err)
+		}
+	}
+}
+
+// What does not outlast a reboot tests nothing.
+func TestPowerTestInMemory(t *testing.T) {
+	s := &clitest.Runner{T: t, Dir: t.TempDir()}
+	for _, kind := range []string{"tmpfs", "ramfs"} {
+		l := refusedOn(s, fakeTypeFS{FS: fsguard.OS(), kinds: map[string]string{s.Dir: kind}}, doctorFlags{}, clierr.ExitRefused, "power_test_in_memory")
+		if l.Run != "df "+s.Dir || !strings.Contains(l.Error, "is on "+kind) {
+			t.Errorf("%+v", l)
+		}
+	}
+}
+
+// An interrupt is the proper end of a preparation, in the middle of anything.
+func TestPowerTestInterrupted(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	e := session.V2Engine()
+	create := e.Create
+	e.Create = func(c context.Context, dir string, o *holdfast.Options) (session.Store, error) {
+		s, err := create(c, dir, o)
+		return &interruptedStore{Store: s, cancel: cancel}, err
+	}
+	s := &clitest.Runner{T: t, Dir: t.TempDir(), Engine: &e}
+	got := prepareOn(ctx, s, onDisk, doctorFlags{seed: 9}, true)
+	all := clitest.Lines(got.Out)
+	begun := clitest.Decode[powerBegun](t, all[0])
+	last := clitest.Decode[powerStep](t, all[len(all)-1])
+	if got.Code != clierr.ExitDone || begun.Seed != 9 || begun.Dir != powerDir(s) || begun.Boot != doctor.SystemBoot().ID ||
+		!strings.Contains(got.Err, fmt.Sprintf("stopped after step %d, with the power on", last.Acknowledged)) {
+		t.Errorf("%+v", got)
+	}
+	s.Engine = nil
+	checked(s, uncut(), "--acknowledged", fmt.Sprint(last.Acknowledged))
+}
+
+// An interruptedStore is interrupted, or looked at, at its third claim.
+type interruptedStore struct {
+	session.Store
+	cancel func()
+	claims int
+}
+
+func (i *interruptedStore) Claim(ctx context.Context, q string, o queue.ClaimOptions) (queue.Claimed, error) {
+	if i.claims++; i.claims == 3 {
+		i.cancel()
+	}
+	return i.Store.Claim(ctx, q, o)
+}

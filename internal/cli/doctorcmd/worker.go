@@ -1,0 +1,64 @@
+//go:build unix
+
+package doctorcmd
+
+import (
+	"context"
+	"os"
+	"os/signal"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/doctor/steps"
+)
+
+// A doctorWorker goes on with a script where another process was killed, and says so
+// before and after each step:
+//
+//	trying N
+//	acknowledged N
+type doctorWorker struct{ seed, from, steps uint64 }
+
+func WorkerCommand(sess *session.Session) *cobra.Command {
+	var w doctorWorker
+	cmd := &cobra.Command{
+		Use:    "doctor-worker",
+		Hidden: true,
+		Args:   cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			signal.Ignore(os.Interrupt) // that of the terminal is for the doctor, which kills this process
+			return sess.WithStore(cmd.Context(), func(s session.Store) error { return w.run(cmd.Context(), sess, s) })
+		},
+	}
+	flags := cmd.Flags()
+	flags.Uint64Var(&w.seed, "seed", 0, "")
+	flags.Uint64Var(&w.from, "from", 0, "")
+	flags.Uint64Var(&w.steps, "steps", 0, "")
+	return cmd
+}
+
+func (w doctorWorker) run(ctx context.Context, sess *session.Session, s session.Store) error {
+	state := steps.New(w.seed)
+	for state.Steps < w.from {
+		state.Skip()
+	}
+	for state.Steps < w.from+w.steps {
+		if err := printStep(sess, "trying", state.Steps+1); err != nil {
+			return nil // run tells that stdout is gone
+		}
+		if err := state.Do(ctx, s); err != nil {
+			return err
+		}
+		if err := printStep(sess, "acknowledged", state.Steps); err != nil {
+			return nil
+		}
+	}
+	return nil
+}
+
+// printStep writes one line for who outlives this process.
+func printStep(sess *session.Session, word string, n uint64) error {
+	sess.Printf("%s %d\n", word, n)
+	return sess.Out.Flush()
+}

@@ -1,0 +1,118 @@
+//go:build unix
+
+package enqueue
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+// MaxPayload bounds what is read for one payload.
+const MaxPayload = holdfast.DefaultMaxPayloadBytes
+
+// openInput opens what --file names: a file, or - for stdin. None was given: stdin,
+// unless it is a terminal.
+func openInput(sess *session.Session, file string) (io.ReadCloser, error) {
+	switch {
+	case file != "" && file != "-":
+		f, err := os.Open(file)
+		if err != nil {
+			return nil, clierr.FileError(file, err)
+		}
+		return f, nil
+	case file == "" && sess.IsTerminal(sess.In):
+		return nil, clierr.Usagef("no payload: give it as an argument, by --file, or on stdin")
+	}
+	return io.NopCloser(sess.In), nil
+}
+
+// readPayload reads one payload and never more than its bound.
+func readPayload(r io.Reader) ([]byte, error) {
+	payload, err := io.ReadAll(io.LimitReader(r, MaxPayload+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(payload) > MaxPayload {
+		return nil, tooLong()
+	}
+	return payload, nil
+}
+
+func tooLong() error {
+	return fmt.Errorf("payload of more than %d bytes: %w", MaxPayload, queue.ErrTooLarge)
+}
+
+// A line is one line of a stream, without its end. On tooLong the text was
+// skipped.
+type line struct {
+	number  int
+	text    []byte
+	tooLong bool
+	err     error // the stream ended with it; the other fields are empty
+}
+
+// readLines sends the lines of r until its end or the context's. One line of at
+// most the bound is in memory at a time; what is longer is skipped.
+func readLines(ctx context.Context, r io.Reader, limit int, lines chan<- line) {
+	defer close(lines)
+	send := func(l line) bool {
+		select {
+		case lines <- l:
+			return true
+		case <-ctx.Done():
+			return false
+		}
+	}
+	in := bufio.NewReaderSize(r, 64<<10)
+	for number := 1; ; number++ {
+		text, tooLong, err := readLine(in, limit)
+		if len(text) > 0 || tooLong || err == nil {
+			if !send(line{number: number, text: text, tooLong: tooLong}) {
+				return
+			}
+		}
+		if err == io.EOF {
+			return
+		}
+		if err != nil {
+			send(line{err: err})
+			return
+		}
+	}
+}
+
+// readLine reads up to the next line feed and drops it, and a carriage return
+// before it.
+func readLine(in *bufio.Reader, limit int) (text []byte, tooLong bool, err error) {
+	for {
+		part, err := in.ReadSlice('\n')
+		if err == nil {
+			part = part[:len(part)-1]
+		}
+		if len(text)+len(part) > limit+1 { // one more for a carriage return
+			text, tooLong = nil, true
+		}
+		if !tooLong {
+			text = append(text, part...)
+		}
+		if errors.Is(err, bufio.ErrBufferFull) {
+			continue
+		}
+		if n := len(text); n > 0 && text[n-1] == '\r' {
+			text = text[:n-1]
+		}
+		if len(text) > limit {
+			text, tooLong = nil, true
+		}
+		return text, tooLong, err
+	}
+}

@@ -1,0 +1,55 @@
+//go:build unix
+
+package flagval
+
+import (
+	"fmt"
+	"time"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/queue"
+)
+
+// ParseLease reads --lease: none, or how long.
+func ParseLease(s string) (time.Duration, error) {
+	if s == "none" {
+		return queue.NoDeadline, nil
+	}
+	d, err := time.ParseDuration(s)
+	if err != nil {
+		return 0, clierr.Usagef("--lease %q: want none or a duration such as 90s or 5m", s)
+	}
+	if d < time.Millisecond || d > queue.MaxLease {
+		return 0, clierr.Usagef("--lease %s: from 1ms to %s, or none", s, maxHours)
+	}
+	return d, nil
+}
+
+// ParseDelay reads --delay.
+func ParseDelay(s string) (time.Duration, error) {
+	d, err := time.ParseDuration(s)
+	if err != nil {
+		return 0, clierr.Usagef("--delay %q: want a duration such as 90s or 5m", s)
+	}
+	if d < 0 || d > queue.MaxLease {
+		return 0, clierr.Usagef("--delay %s: from 0s to %s", s, maxHours)
+	}
+	return d, nil
+}
+
+// NoTimeout is a --timeout of none.
+const NoTimeout time.Duration = -1
+
+// ParseTimeout reads --timeout: how long, or forEver.
+func ParseTimeout(s string) (time.Duration, error) {
+	if s == "none" {
+		return NoTimeout, nil
+	}
+	d, err := time.ParseDuration(s)
+	if err != nil || d < 0 {
+		return 0, clierr.Usagef("--timeout %q: want none or a duration such as 90s or 5m", s)
+	}
+	return d, nil
+}
+
+var maxHours = fmt.Sprintf("%dh", int64(queue.MaxLease/time.Hour))

@@ -1,0 +1,84 @@
+//go:build unix
+
+package importv1
+
+import (
+	"errors"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/migrate"
+	"example.com/holdfast/queue"
+	v1 "example.com/holdfast/v1"
+)
+
+// explainMarker says what comes next where a marker says that the directory is not for this
+// import. A command about this store helps only if the marker names this store.
+func explainMarker(sess *session.Session, c *options, err error, where *migrate.MarkerError, f *clierr.Details) error {
+	there := *c
+	there.queue = where.Queue
+	switch {
+	case where.Forgotten:
+		return explainForgotten(sess, err, where, f)
+	case errors.Is(err, migrate.ErrFailedTaken) && (c.abandon || c.remove):
+		f.Advice = "leave --failed out"
+	case errors.Is(err, migrate.ErrFailedTaken):
+		look := *c
+		look.failed, look.dryRun = "", true
+		f.Run = commandLine(sess, &look, look.repeatFlags()...)
+	case errors.Is(err, migrate.ErrOtherRole):
+		f.Advice = "name the directory of the queue with --from, and its failed directory with --failed"
+	case where.Elsewhere && errors.Is(err, migrate.ErrClosedSource):
+		f.Advice = "that store has it; nothing of it goes into this one"
+	case where.Elsewhere && c.remove:
+		f.Advice = "name that store (--dir): only it can tell that everything came over"
+	case where.Elsewhere:
+		f.Advice = "go on with it there (--dir), or take it back there; if that store is lost for good, docs/migrating.md says what to do"
+	case errors.Is(err, migrate.ErrClosedSource):
+		f.Run = "holdfast status {queue} --dir {dir}"
+	case errors.Is(err, migrate.ErrNotClosed):
+		there = options{from: c.from, queue: where.Queue}
+		f.Run = commandLine(sess, &there, there.repeatFlags()...)
+	case c.abandon:
+		f.Run = commandLine(sess, &there, "--abandon")
+	case c.remove:
+		f.Run = commandLine(sess, &there, "--remove-source")
+	default:
+		if where.Queue == c.queue { // with another failed directory than this
+			there.failed = ""
+		}
+		f.Run = commandLine(sess, &there, there.repeatFlags()...)
+	}
+	return err
+}
+
+// explainForgotten leads out of a store that was put back from a copy older than the end of
+// the import: by steps, each of which the next call names.
+func explainForgotten(sess *session.Session, err error, where *migrate.MarkerError, f *clierr.Details) error {
+	if where.Open {
+		f.Run = commandLine(sess, &options{queue: where.Queue}, "--abandon")
+		return hinted(err, "if it was: take back what is open there, then run this again")
+	}
+	f.Run = "rm " + display.ShellQuote(where.Dir+"/"+v1.MarkerFile)
+	if where.FailedDir != "" {
+		f.Run += " " + display.ShellQuote(where.FailedDir+"/"+v1.MarkerFile)
+	}
+	return hinted(err, "if it was: nothing of it is in the store; remove the markers, then import again: what had been done already comes again")
+}
+
+// explainTaken tells the way out of IDs that are there already: live messages can be settled,
+// or another queue be taken; names of failed messages are of a namespace, not of a queue.
+func explainTaken(err error, f *clierr.Details) error {
+	f.Run = "holdfast ls {queue} --dir {dir}"
+	if errors.Is(err, queue.ErrDuplicate) {
+		err = hinted(err, "take another queue, or let those messages be settled first")
+	}
+	if errors.Is(err, queue.ErrFailedExists) {
+		if !errors.Is(err, queue.ErrDuplicate) {
+			f.Run = "holdfast failed ls --dir {dir}"
+		}
+		err = hinted(err, "if those failed messages came from the same shared failed directory, with another queue, leave --failed out; else reprocess or purge them first")
+	}
+	return err
+}

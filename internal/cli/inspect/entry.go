@@ -1,0 +1,88 @@
+//go:build unix
+
+package inspect
+
+import (
+	"context"
+
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+)
+
+// PageSize is how many entries one page of a listing asks for.
+const PageSize = 5000
+
+// EachLive goes over all live messages of a queue in order of delivery.
+func EachLive(ctx context.Context, s session.Store, q string, state queue.State, visit func(queue.Entry)) error {
+	o := queue.ListOptions{Limit: PageSize, State: state}
+	return eachPage(&o, func() (queue.Page, error) { return s.List(ctx, q, o) }, func(p queue.Page) {
+		for _, e := range p.Entries {
+			visit(e)
+		}
+	})
+}
+
+// EachFailed goes over the failed messages that f names, in order of their names.
+func EachFailed(ctx context.Context, s session.Store, f queue.FailedFilter, visit func(queue.Entry)) error {
+	o := queue.ListOptions{Limit: PageSize}
+	return eachPage(&o, func() (queue.Page, error) { return s.ListFailed(ctx, f, o) }, func(p queue.Page) {
+		for _, e := range p.Entries {
+			visit(e)
+		}
+	})
+}
+
+// eachPage goes on from page to page; get reads the page that o names.
+func eachPage(o *queue.ListOptions, get func() (queue.Page, error), visit func(queue.Page)) error {
+	for {
+		p, err := get()
+		if err != nil {
+			return err
+		}
+		visit(p)
+		if p.Next == "" {
+			return nil
+		}
+		o.After = p.Next
+	}
+}
+
+// printEntry writes one entry in full: for show and peek, payload included.
+func printEntry(sess *session.Session, e queue.Entry, settled bool) {
+	if sess.JSON {
+		sess.PrintJSONPayload(display.EntryLineOf(e, settled), e.Payload)
+		return
+	}
+	sess.Printf("%s %s\n", e.Queue, e.ID)
+	sess.PrintField("state", "%s", display.StateText(e))
+	if e.FailedName != "" {
+		sess.PrintField("failed", "as %s at %s", e.FailedName, display.Time(e.FailedAt))
+	}
+	if e.Namespace != "" {
+		sess.PrintField("namespace", "%s", e.Namespace)
+	}
+	if e.Key != "" {
+		sess.PrintField("key", "%s", e.Key)
+	}
+	sess.PrintField("enqueued", "%s", display.Time(e.EnqueuedAt))
+	if !e.NotBefore.IsZero() && e.State != queue.Scheduled { // there the state says it
+		sess.PrintField("not before", "%s", display.Time(e.NotBefore))
+	}
+	sess.PrintField("attempts", "%s", display.AttemptsText(e))
+	if e.LastError != "" {
+		sess.PrintField("last error", "%s", e.LastError)
+	}
+	if e.Receipt.Store != "" {
+		sess.PrintField("receipt", "%s", e.Receipt)
+	}
+	if sess.Verbose {
+		sess.PrintField("generation", "%s, place %d", e.Generation, e.Seq)
+		sess.PrintField("object", "%s", e.Object)
+		sess.PrintField("fence", "%d", e.Fence)
+	}
+	sess.PrintField("payload", "%d bytes", e.PayloadBytes)
+	if len(e.Payload) > 0 {
+		sess.Printf("  %s\n", display.Printable(string(display.AppendCompact(nil, e.Payload))))
+	}
+}

@@ -1,0 +1,230 @@
+//go:build unix
+
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+)
+
+// PageFlags are the flags of the listings.
+type PageFlags struct {
+	limit int
+	after string
+	state string
+	key   string
+}
+
+func (f *PageFlags) Add(cmd *cobra.Command) {
+	cmd.Flags().IntVar(&f.limit, "limit", 0, "show at most this many (default: all)")
+	cmd.Flags().StringVar(&f.after, "after", "", "go on after a listing that was cut by --limit")
+	cmd.Flags().StringVar(&f.key, "key", "", "only messages with this key")
+}
+
+func LsCommand(sess *session.Session) *cobra.Command {
+	var f PageFlags
+	var overdue bool
+	cmd := &cobra.Command{
+		Use:   "ls QUEUE",
+		Short: "List the live messages of a queue in order of enqueue",
+		Long: `List the live messages of a queue in order of enqueue. RECEIPT is the short form of
+a claim's receipt, which ack, retry, release, fail, extend and reap take; show has the
+whole one. ATTEMPTS counts all claims, and apart those that are no failures: excused
+(released, snoozed, reprocessed) and lapsed (reaped, taken over). A claim is out until its
+lease is over or a reaping finds its process dead: a list does not ask.
+
+With --overdue only leases past their deadline, of the queue or of all queues:
+"holdfast reap" returns their messages.`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 && !overdue {
+				return clierr.Usagef("usage: holdfast ls QUEUE")
+			}
+			for _, q := range args {
+				if err := queue.CheckQueue(q); err != nil {
+					return err
+				}
+			}
+			ctx := cmd.Context()
+			if overdue {
+				if f != (PageFlags{}) {
+					return clierr.Usagef("--overdue shows all of them; it goes without --limit, --after, --state and --key")
+				}
+				return sess.WithReadOnly(ctx, func(s session.Store) error { return listOverdue(ctx, sess, s, args) })
+			}
+			return clierr.With(sess.WithReadOnly(ctx, func(s session.Store) error {
+				row, err := rowOf(ctx, s, args[0])
+				if err != nil {
+					return err
+				}
+				return PrintListing(ctx, sess, f, "holdfast ls "+args[0], row, func(o queue.ListOptions) (queue.Page, error) {
+					return s.List(ctx, args[0], o)
+				})
+			}), clierr.Details{Queue: args[0]})
+		},
+	}
+	f.Add(cmd)
+	cmd.Flags().StringVar(&f.state, "state", "", "only messages in this state: ready, scheduled, blocked or processing")
+	cmd.Flags().BoolVar(&overdue, "overdue", false, "only leases past their deadline; without a queue, of all")
+	return cmd
+}
+
+const liveHead = "ID\tSTATE\tKEY\tATTEMPTS\tBYTES\tENQUEUED\tRECEIPT"
+
+func liveRow(e *queue.Entry) string {
+	if e == nil {
+		return liveHead
+	}
+	receipt := "-"
+	if e.Receipt.Store != "" {
+		receipt = display.ShortReceipt(e.Receipt)
+	}
+	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%s", e.ID, display.Printable(display.StateText(*e)), cmp.Or(display.Printable(e.Key), "-"),
+		display.AttemptsText(*e), e.PayloadBytes, display.Time(e.EnqueuedAt), receipt)
+}
+
+// importing stands for ready while an import into the queue is open: nothing of it can
+// be claimed yet.
+const importing queue.State = "importing"
+
+// rowOf gives the rows of a queue's live messages.
+func rowOf(ctx context.Context, s session.Store, name string) (func(*queue.Entry) string, error) {
+	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
+	if err != nil || !st.Queues[name].Importing {
+		return liveRow, err
+	}
+	return func(e *queue.Entry) string {
+		if e == nil || e.State != queue.Ready {
+			return liveRow(e)
+		}
+		held := *e
+		held.State = importing
+		return liveRow(&held)
+	}, nil
+}
+
+func overdueRow(e *queue.Entry) string {
+	if e == nil {
+		return "QUEUE\t" + liveHead
+	}
+	return e.Queue + "\t" + liveRow(e)
+}
+
+// listOverdue lists the leases past their deadline, of the queues named or of all
+// that have some.
+func listOverdue(ctx context.Context, sess *session.Session, s session.Store, queues []string) error {
+	st, err := s.Status(ctx, queue.StatusOptions{Queues: queues})
+	if err != nil {
+		return err
+	}
+	found := queue.Page{Confirmed: st.Confirmed}
+	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
+		if st.Queues[name].Overdue == 0 {
+			continue
+		}
+		o := queue.ListOptions{Limit: PageSize, State: queue.Processing}
+		err := eachPage(&o, func() (queue.Page, error) { return s.List(ctx, name, o) }, func(p queue.Page) {
+			found.Confirmed = found.Confirmed && p.Confirmed
+			for _, e := range p.Entries {
+				if e.Overdue {
+					found.Entries = append(found.Entries, e)
+				}
+			}
+		})
+		if err != nil {
+			return clierr.With(err, clierr.Details{Queue: name})
+		}
+	}
+	if !found.Confirmed {
+		warnUnconfirmedListing(ctx, sess, len(found.Entries) == 0)
+	}
+	printPage(sess, found, overdueRow, true)
+	return nil
+}
+
+// PrintListing prints a listing page by page: all of it, or up to --limit, and then how
+// to go on. Row gives the row of an entry, and the heading for none.
+func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, again string, row func(*queue.Entry) string, get func(queue.ListOptions) (queue.Page, error)) error {
+	if f.limit < 0 {
+		return clierr.Usagef("--limit %d: want 0 for all, or more", f.limit)
+	}
+	left, marked, shown := f.limit, false, 0
+	o := queue.ListOptions{After: f.after, State: queue.State(f.state), Key: f.key}
+	if f.state != "" {
+		again += " --state " + display.ShellQuote(f.state)
+	}
+	if f.key != "" {
+		again += " --key " + display.ShellQuote(f.key)
+	}
+	for {
+		o.Limit = PageSize
+		if f.limit > 0 {
+			o.Limit = min(left, PageSize)
+		}
+		p, err := get(o)
+		if err != nil {
+			return err
+		}
+		if !p.Confirmed && !marked {
+			marked = true
+			warnUnconfirmedListing(ctx, sess, len(p.Entries) == 0)
+		}
+		printPage(sess, p, row, shown == 0)
+		if sess.Out.Flush() != nil {
+			return nil // run tells it: nobody reads the pages to come
+		}
+		shown, left, o.After = shown+len(p.Entries), left-len(p.Entries), p.Next
+		if p.Next == "" {
+			return nil
+		}
+		if f.limit > 0 && left <= 0 {
+			sess.Note("more", "there are more; run: %s --limit %d --after %s --dir %s", again, f.limit, display.ShellQuote(p.Next), display.ShellQuote(sess.Dir))
+			return nil
+		}
+	}
+}
+
+// warnUnconfirmedListing says that a listing is not settled. In JSON every line carries it,
+// so that only an empty one needs a word.
+func warnUnconfirmedListing(ctx context.Context, sess *session.Session, empty bool) {
+	owner := sess.LockOwner(ctx)
+	sess.WarnUnconfirmed(ctx, false, owner)
+	switch {
+	case !empty || !sess.JSON:
+	case owner != nil:
+		sess.Note("unsettled", "%s", sess.DescribeOwner(ctx, *owner))
+	default:
+		sess.Note("unsettled", session.NotUnderLock)
+	}
+}
+
+func printPage(sess *session.Session, p queue.Page, row func(*queue.Entry) string, first bool) {
+	if sess.JSON {
+		for _, e := range p.Entries {
+			sess.PrintJSON(display.EntryLineOf(e, p.Confirmed))
+		}
+		return
+	}
+	if len(p.Entries) == 0 {
+		return
+	}
+	t := tabwriter.NewWriter(sess.Out, 0, 8, 2, ' ', 0)
+	if first {
+		fmt.Fprintln(t, row(nil))
+	}
+	for i := range p.Entries {
+		fmt.Fprintln(t, row(&p.Entries[i]))
+	}
+	t.Flush()
+}

@@ -1,0 +1,43 @@
+//go:build unix
+
+package inspect
+
+import (
+	"context"
+	"fmt"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+)
+
+// ReapHint is what a hint to reap says of it.
+const ReapHint = "reap returns what is overdue or whose process is gone"
+
+// NothingDue says that nothing is due, what is there all the same, and what brings it
+// back.
+func NothingDue(ctx context.Context, s session.Store, name string) error {
+	nothing := fmt.Errorf("queue %s: %w", name, clierr.ErrEmpty)
+	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
+	if err != nil {
+		return nothing
+	}
+	q := st.Queues[name]
+	f := clierr.Details{Ready: q.Ready, Processing: q.Processing, Blocked: q.Blocked, Scheduled: q.Scheduled, Overdue: q.Overdue}
+	if q.Paused {
+		nothing = fmt.Errorf("%w: it is paused", nothing)
+	} else {
+		f.Ready = 0 // it came after the look for it
+	}
+	if there := f.CountsText(); there != "" {
+		nothing = fmt.Errorf("%w; %s", nothing, there)
+	}
+	switch {
+	case q.Paused:
+		f.Run = "holdfast resume {queue} --dir {dir}"
+	case q.Processing > 0:
+		nothing = fmt.Errorf("%w; %s", nothing, ReapHint)
+		f.Run = "holdfast reap {queue} --dir {dir}"
+	}
+	return clierr.With(nothing, f)
+}

@@ -1,0 +1,195 @@
+//go:build unix
+
+package inspect_test
+
+import (
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/cli/status"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+// looks are the commands that only look, for a store that fillForLooks filled.
+var looks = [][]string{
+	{"status"}, {"status", "chat", "--json"}, {"ls", "chat"}, {"ls", "chat", "--json"},
+	{"show", "chat", "m"}, {"show", "chat", "m", "--payload"}, {"peek", "chat", "-n", "5"},
+	{"failed", "ls"}, {"failed", "show", "bad"}, {"failed", "show", "bad", "--payload"},
+	{"verify"}, {"verify", "--json"}, {"collect", "--dry-run"}, {"status", "--orphans"}, {"set"}, {"set", "--queue", "chat"}, {"cursor", "chat"},
+	{"ls", "--overdue"}, {"failed", "ls", "chat"}, {"wait", "other"}, {"wait", "chat", "--message", "gone"},
+}
+
+func fillForLooks(s *clitest.Runner) {
+	s.Must("enqueue", "chat", "1", "--id", "bad")
+	s.Must("fail", clitest.Decode[clitest.ClaimLine](s.T, s.Must("claim", "chat", "--json")).Receipt, "--cause", "x")
+	s.Must("enqueue", "chat", "2", "--id", "held")
+	s.Must("claim", "chat", "--lease", "none")
+	s.Must("enqueue", "chat", "3", "--id", "m")
+	s.Must("cursor", "chat", "--set", "7")
+}
+
+func TestLooksChangeNoByte(t *testing.T) {
+	s := clitest.NewStore(t)
+	fillForLooks(s)
+	before := clitest.TreeOf(t, s.Dir)
+	for _, args := range looks {
+		s.Must(args...)
+		if after := clitest.TreeOf(t, s.Dir); !maps.Equal(before, after) {
+			t.Fatalf("%q changed the store", args)
+		}
+	}
+}
+
+func TestLooksNeedNoWritePermission(t *testing.T) {
+	const nobody = 65534
+	base, err := os.MkdirTemp("", "holdfast-look-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(base) })
+	s := &clitest.Runner{T: t, Dir: filepath.Join(base, "store")}
+	s.Must("init")
+	fillForLooks(s)
+	command := filepath.Join(base, "holdfast")
+	copyFile(t, os.Args[0], command)
+	attr := &syscall.SysProcAttr{}
+	if os.Geteuid() == 0 { // root may write anywhere: let somebody else look
+		attr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
+	}
+	chmod := func(mode fs.FileMode) {
+		err := filepath.WalkDir(s.Dir, func(path string, d fs.DirEntry, err error) error {
+			if err == nil && attr.Credential != nil {
+				err = os.Chown(path, nobody, nobody)
+			}
+			if err == nil && d.IsDir() {
+				return os.Chmod(path, mode|0o500)
+			}
+			if err == nil {
+				err = os.Chmod(path, mode|0o400)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	os.Chmod(base, 0o755)
+	chmod(0)
+	defer chmod(0o200)
+	for _, args := range [][]string{{"status", "--json"}, {"ls", "chat"}, {"show", "chat", "m", "--payload"}, {"failed", "show", "bad"}, {"verify"}, {"cursor", "chat"}, {"wait", "other"}} {
+		cmd := exec.Command(command, append([]string{"--dir", s.Dir}, args...)...)
+		cmd.Env = append(os.Environ(), clitest.AsCommand+"=1")
+		cmd.SysProcAttr = attr
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%q: %v: %s", args, err, out)
+		}
+	}
+}
+
+func copyFile(t *testing.T, from, to string) {
+	t.Helper()
+	in, err := os.Open(from)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer in.Close()
+	out, err := os.OpenFile(to, os.O_CREATE|os.O_WRONLY, 0o755)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = io.Copy(out, in)
+	if closeErr := out.Close(); err != nil || closeErr != nil {
+		t.Fatal(err, closeErr)
+	}
+}
+
+func TestUnsettledIsMarkedAndNeverComplete(t *testing.T) {
+	owner := &queue.Owner{Token: "abc", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
+	for _, o := range []*queue.Owner{nil, owner} {
+		s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(&clitest.UnconfirmedStore{Owner: o})}
+		st := clitest.Decode[status.Line](t, s.Must("status", "--json"))
+		if st.Confirmed || st.Queues["chat"].Complete || (st.Owner == nil) != (o == nil) {
+			t.Errorf("status --json: %+v", st)
+		}
+		text := s.Must("status")
+		if !strings.HasPrefix(text, "UNSETTLED: ") || strings.Contains(text, "yes") {
+			t.Errorf("status: %q", text)
+		}
+		if o != nil && (!strings.Contains(text, "pid 42 on phone") || !strings.Contains(text, "is not finished. If it still runs, wait; otherwise: holdfast recover --dir /fake\n")) {
+			t.Errorf("status: %q", text)
+		}
+		if o == nil && !strings.Contains(text, "another process holds the lock; try again\n") {
+			t.Errorf("status: %q", text)
+		}
+		for _, args := range [][]string{{"show", "chat", "m"}, {"ls", "chat"}} {
+			consents := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(&clitest.UnconfirmedStore{Owner: o, Config: holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}})}
+			if got := consents.Must(args...); o != nil && !strings.Contains(got, "otherwise: the next change recovers it\n") {
+				t.Errorf("%q with on_dead_owner=recover: %q", args, got)
+			}
+			if got := s.Must(args...); !strings.HasPrefix(got, "UNSETTLED: ") {
+				t.Errorf("%q: %q", args, got)
+			}
+		}
+		if got := s.Must("show", "chat", "m", "--json"); !strings.Contains(got, `"settled":false`) {
+			t.Errorf("show --json: %q", got)
+		}
+		if got := s.Run("ls", "chat", "--json"); got.Out != "" || !strings.Contains(got.Err, `"code":"unsettled"`) {
+			t.Errorf("ls --json of nothing: %+v", got)
+		}
+	}
+}
+
+func TestVerifyFaultsExit3(t *testing.T) {
+	s := &clitest.Runner{T: t, Dir: filepath.Join(t.TempDir(), "store")}
+	s.Must("init")
+	s.Must("enqueue", "chat", `"whole"`, "--id", "m")
+	payloads, err := filepath.Glob(filepath.Join(s.Dir, ".fs-safe-queue-v2", "objects", "*", "payload.json"))
+	if err != nil || len(payloads) != 1 {
+		t.Fatal(payloads, err)
+	}
+	if err := os.WriteFile(payloads[0], []byte(`"wh0le"`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	got := s.Run("verify", "--json")
+	r := clitest.Decode[holdfast.Report](t, got.Out)
+	if got.Code != clierr.ExitOperator || r.OK || len(r.Faults) != 1 || r.Faults[0].ID != "m" || clitest.Decode[session.ErrorLine](t, got.Err).Code != "faults" {
+		t.Errorf("exit %d, %s, %s", got.Code, got.Out, got.Err)
+	}
+	if got := s.Run("show", "chat", "m", "--payload"); got.Code != clierr.ExitRefused || got.Out != "" || !strings.Contains(got.Err, "the payload is damaged: its checksum") {
+		t.Errorf("show --payload: %+v", got)
+	}
+
+	// The damaged one is set aside, and the good one is delivered all the same.
+	s.Must("enqueue", "chat", `"good"`, "--id", "n")
+	got = s.Run("claim", "chat", "-n", "2", "--json")
+	if l := clitest.Decode[session.ErrorLine](t, got.Err); got.Code != clierr.ExitRefused || l.Code != "damaged" || l.ID != "m" || l.Name != "m" {
+		t.Errorf("exit %d, %s", got.Code, got.Err)
+	}
+	if c := clitest.Decode[clitest.ClaimLine](t, got.Out); c.ID != "n" {
+		t.Errorf("claimed: %s", got.Out)
+	}
+
+	state := filepath.Join(s.Dir, ".fs-safe-queue-v2", "state.json")
+	if err := os.WriteFile(state, []byte("{}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.Run("verify", "--json"); got.Code != clierr.ExitOperator || clitest.Decode[holdfast.Report](t, got.Out).OK {
+		t.Errorf("exit %d, %s", got.Code, got.Out)
+	}
+	if got := s.Run("verify"); strings.Contains(got.Out, "UNSETTLED") || !strings.Contains(got.Out, "fault state: ") {
+		t.Errorf("for people: %q", got.Out)
+	}
+	s.Refused(clierr.ExitOperator, "corrupt", "claim", "chat")
+}

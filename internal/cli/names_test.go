@@ -1,0 +1,123 @@
+//go:build unix
+
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/cli/status"
+)
+
+func TestT24RefusedNamesNameTheRule(t *testing.T) {
+	s := clitest.NewStore(t)
+	for _, try := range []struct{ queue, id, rule string }{
+		{"chat", "CON", "a device name on Windows"},
+		{"chat", "nul.txt", "a device name on Windows"},
+		{"chat", "lpt1.json", "a device name on Windows"},
+		{"chat", "x.", "may not end with a dot"},
+		{"chat", ".x", "may not begin with a dot"},
+		{"chat", "..", "may not begin with a dot"},
+		{"chat", "a/b", "only A-Z a-z 0-9 . _ - are allowed"},
+		{"chat", "é", "only A-Z a-z 0-9"},
+		{"chat", "e\u0301", "only A-Z a-z 0-9"},
+		{"chat", strings.Repeat("x", 129), "at most 128"},
+		{"status", "m", `the last component may not be "status"`},
+		{"a/ack", "m", `the last component may not be "ack"`},
+		{"a//b", "m", "an empty component beside a slash"},
+		{"", "m", "empty queue name"},
+		{"a/../b", "m", "may not begin with a dot"},
+	} {
+		got := s.Refused(clierr.ExitUsage, "invalid_name", "enqueue", try.queue, "1", "--id", try.id)
+		if !strings.Contains(got.Err, try.rule) {
+			// In JSON the quotes of the rule are escaped.
+			if !strings.Contains(clitest.Decode[session.ErrorLine](t, got.Err).Error, try.rule) {
+				t.Errorf("%q %q: %s does not name the rule %q", try.queue, try.id, got.Err, try.rule)
+			}
+		}
+	}
+	for _, id := range []string{"A", "a", "state", "format", "_", "-", "0"} {
+		s.Must("enqueue", "chat", `"`+id+`"`, "--id="+id)
+	}
+	for _, id := range []string{"A", "a", "state", "format", "_", "0"} {
+		if got := s.Must("show", "chat", id, "--payload"); got != `"`+id+`"` {
+			t.Errorf("%s: got %s", id, got)
+		}
+	}
+}
+
+// A bad name of a key, a cursor, a namespace or a queue never reaches the store.
+func TestBadTextsAreRefused(t *testing.T) {
+	s := &clitest.Runner{T: t, Dir: "/nonexistent"}
+	long := strings.Repeat("x", 1025)
+	for _, try := range []struct {
+		code string
+		args []string
+	}{
+		{"invalid_name", []string{"enqueue", "chat", "1", "--key", "a\nb"}},
+		{"invalid_name", []string{"enqueue", "chat", "1", "--key", long}},
+		{"invalid", []string{"enqueue", "chat", "1", "--at", "1969-12-31T23:59:59Z"}},
+		{"too_large", []string{"cursor", "chat", "--set", long}},
+		{"invalid", []string{"cursor", "chat", "--set", "\xff"}},
+		{"invalid_name", []string{"cursor", "status"}},
+		{"invalid_name", []string{"reap", "a", "status"}},
+		{"invalid_name", []string{"wait", "a", "status"}},
+		{"invalid_name", []string{"ls", "status", "--overdue"}},
+		{"invalid_name", []string{"wait", "a", "--message", "x."}},
+		{"invalid_name", []string{"set", "--queue", "status"}},
+		{"invalid_name", []string{"set", "--queue", "a", "failed_namespace=a/"}},
+		{"invalid_name", []string{"reprocess", "--all", "--queue", "status"}},
+		{"invalid_name", []string{"reprocess", "m", "--namespace", ".x"}},
+	} {
+		s.Refused(clierr.ExitUsage, try.code, try.args...)
+	}
+}
+
+func TestDirectoryComesFromFlagEnvironmentOrHere(t *testing.T) {
+	s := clitest.NewStore(t)
+	s.Must("enqueue", "chat", "1")
+	byEnv := &clitest.Runner{T: t, Env: map[string]string{"HOLDFAST_DIR": s.Dir}}
+	if got := clitest.Decode[status.Line](t, byEnv.Must("status", "--json")); got.Queues["chat"].Pending != 1 {
+		t.Errorf("HOLDFAST_DIR: %+v", got)
+	}
+	t.Chdir(s.Dir)
+	here := &clitest.Runner{T: t}
+	if got := clitest.Decode[status.Line](t, here.Must("status", "--json")); got.Queues["chat"].Pending != 1 {
+		t.Errorf("here: %+v", got)
+	}
+}
+
+func TestInitUnderTermuxChoosesRecover(t *testing.T) {
+	for name, env := range map[string]map[string]string{
+		"version": {"TERMUX_VERSION": "0.118"},
+		"prefix":  {"PREFIX": "/data/data/com.termux/files/usr"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &clitest.Runner{T: t, Dir: t.TempDir() + "/store", Env: env}
+			if got := s.Must("init"); !strings.Contains(got, "on_dead_owner is recover (chosen because this is Termux)") {
+				t.Errorf("it does not say so: %q", got)
+			}
+			if got := s.Must("set"); got != "on_dead_owner=recover\n" {
+				t.Errorf("settings: %q", got)
+			}
+		})
+	}
+	s := &clitest.Runner{T: t, Dir: t.TempDir() + "/store"}
+	s.Must("init")
+	if got := s.Must("set", "--json"); got != `{"on_dead_owner":"stop"}`+"\n" {
+		t.Errorf("elsewhere: %q", got)
+	}
+	s.Must("set", "on_dead_owner=recover")
+	if got := s.Must("set"); got != "on_dead_owner=recover\n" {
+		t.Errorf("after set: %q", got)
+	}
+	other := &clitest.Runner{T: t, Dir: t.TempDir() + "/store"}
+	other.Must("init", "--on-dead-owner", "recover")
+	if got := other.Must("set"); got != "on_dead_owner=recover\n" {
+		t.Errorf("by flag: %q", got)
+	}
+	other.Refused(clierr.ExitUsage, "usage", "init", "--on-dead-owner", "guess")
+}

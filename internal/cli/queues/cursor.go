@@ -1,0 +1,87 @@
+//go:build unix
+
+package queues
+
+import (
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+)
+
+func CursorCommand(sess *session.Session) *cobra.Command {
+	var text string
+	cmd := &cobra.Command{
+		Use:   "cursor QUEUE",
+		Short: "Show the cursor of a queue, or set it",
+		Long: `Show the cursor of a queue, or set it: a text of at most 1 KiB that a program keeps
+there in the same commit as a batch, such as the offset up to which it has read its
+source. Setting it to an empty text removes it. Exit code 1: there is none.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			name, ctx := args[0], cmd.Context()
+			if err := queue.CheckQueue(name); err != nil {
+				return err
+			}
+			if !cmd.Flags().Changed("set") {
+				return clierr.With(sess.WithReadOnly(ctx, func(s session.Store) error {
+					text, err := s.Cursor(ctx, name)
+					if err == nil && text == "" {
+						err = clierr.With(clierr.Nothingf("queue %s has no cursor", name), clierr.Details{Run: "holdfast cursor {queue} --set TEXT --dir {dir}"})
+					}
+					if err == nil {
+						printCursor(sess, name, text)
+					}
+					return err
+				}), clierr.Details{Queue: name})
+			}
+			if err := queue.CheckCursor(text); err != nil {
+				return err
+			}
+			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
+				_, err := s.Update(ctx, queue.CursorChange{Queue: name, Cursor: text})
+				_, err = session.Resolve(ctx, s, err)
+				var refused *queue.UpdateError
+				if errors.As(err, &refused) {
+					err = refused.Err // there is one change only
+				}
+				if err == nil {
+					printCursorSet(sess, name, text)
+				}
+				return err
+			}), clierr.Details{Queue: name})
+		},
+	}
+	cmd.Flags().StringVar(&text, "set", "", "set it to this text")
+	return cmd
+}
+
+// cursorLine is the machine form of a cursor.
+type cursorLine struct {
+	Queue  string `json:"queue"`
+	Cursor string `json:"cursor"`
+}
+
+func printCursor(sess *session.Session, name, text string) {
+	if sess.JSON {
+		sess.PrintJSON(cursorLine{name, text})
+		return
+	}
+	sess.Printf("%s\n", display.Printable(text))
+}
+
+func printCursorSet(sess *session.Session, name, text string) {
+	sess.RecordChange("set", "the cursor of "+name)
+	switch {
+	case sess.JSON:
+		sess.PrintJSON(cursorLine{name, text})
+	case text == "":
+		sess.Printf("removed the cursor of %s\n", name)
+	default:
+		sess.Printf("set the cursor of %s to %s\n", name, display.Printable(text))
+	}
+}

@@ -1,0 +1,66 @@
+//go:build unix
+
+package session
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	v1 "example.com/holdfast/v1"
+	holdfast "example.com/holdfast/v2"
+)
+
+// isV1Directory reports whether there is no store because the directory is a v1 queue: then it
+// needs an import, and no store in its place or inside it.
+func (sess *Session) isV1Directory(k clierr.Kind) bool {
+	if !slices.Contains([]error{holdfast.ErrNoStore, holdfast.ErrNotEmpty}, k.Err) {
+		return false
+	}
+	listed, err := os.ReadDir(sess.Dir)
+	if err != nil {
+		return false
+	}
+	names := make([]string, len(listed))
+	for i, e := range listed {
+		names[i] = e.Name()
+	}
+	return v1.LooksLikeQueue(names)
+}
+
+// explainNoStore says of a directory without a store what it is instead, where that can be
+// seen, and the command that goes on from there: a store is made only where nothing is.
+func explainNoStore(dir string) (text, run string) {
+	listed, err := os.ReadDir(dir)
+	has := func(name string) bool {
+		return slices.ContainsFunc(listed, func(e fs.DirEntry) bool { return e.Name() == name })
+	}
+	const mount = "; if a disk belongs there, mount it first"
+	switch {
+	case errors.Is(err, fs.ErrNotExist), err == nil && len(listed) == 0:
+		return mount, "holdfast init --dir {dir}"
+	case err != nil:
+		return mount, "ls -ld {dir}"
+	case has("manifest.json") && has("state.json"):
+		return "; this is a backup: restore it into another directory", "holdfast restore {dir} --dir NEW_DIRECTORY"
+	}
+	return "; there is something else", "ls -la {dir}"
+}
+
+// ExplainMissingParent says of a missing parent that it is the parent that is missing.
+func (sess *Session) ExplainMissingParent(err error) error {
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	parent := filepath.Dir(sess.Dir)
+	if _, statErr := os.Stat(parent); !errors.Is(statErr, fs.ErrNotExist) {
+		return err
+	}
+	return clierr.With(fmt.Errorf("the parent directory %s does not exist; make it first", parent),
+		clierr.Details{Run: "mkdir -p " + display.ShellQuote(parent)})
+}

@@ -1,0 +1,156 @@
+//go:build unix
+
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	holdfast "example.com/holdfast/v2"
+)
+
+// ErrorLine is the JSON form of an error. Code is stable, Error is for people.
+type ErrorLine struct {
+	Error     string `json:"error"`
+	Code      string `json:"code"`
+	Exit      int    `json:"exit"`
+	Queue     string `json:"queue,omitempty"`
+	ID        string `json:"id,omitempty"`
+	Receipt   string `json:"receipt,omitempty"`
+	Name      string `json:"failed_name,omitempty"`
+	Namespace string `json:"namespace,omitempty"`
+	Line      int    `json:"line,omitempty"`
+	Accepted  *int64 `json:"accepted,omitempty"`
+
+	// What the queue holds though nothing is due.
+	Ready      uint64 `json:"ready,omitempty"`
+	Processing uint64 `json:"processing,omitempty"`
+	Blocked    uint64 `json:"blocked,omitempty"`
+	Scheduled  uint64 `json:"scheduled,omitempty"`
+	Overdue    uint64 `json:"overdue,omitempty"`
+
+	Receipts []string `json:"receipts,omitempty"`
+	Run      string   `json:"run"` // empty: no command helps
+}
+
+// A stoppedLine is the errorLine of an interrupt, which calls for no next command.
+type stoppedLine struct {
+	ErrorLine
+	Run string `json:"run,omitempty"`
+}
+
+// Report tells one error on stderr and counts it into the exit code. What was
+// written to stdout before stands before it.
+func (sess *Session) Report(err error) {
+	k, f := clierr.KindOf(err), clierr.DetailsOf(err)
+	sess.ExitCode = clierr.Worse(sess.ExitCode, k.Exit)
+	sess.Flush() // its error is sticky and comes out at the end
+	run := sess.NextCommand(k, f)
+	text := strings.ReplaceAll(err.Error(), "\n", " ")
+	if stale, ok := errors.AsType[*holdfast.StaleLockError](err); ok {
+		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) // the exact command follows
+	}
+	switch {
+	case k.Err == holdfast.ErrImporting:
+		text += "; that is the import of a v1 directory"
+	case sess.isV1Directory(k):
+		text += "; this is a v1 queue directory: make a store elsewhere, and import this into it"
+		run = "holdfast import-v1 --help"
+	case k.Err == holdfast.ErrNoStore && !f.External && f.Path == "" && f.Run == "":
+		var more string
+		more, k.Next = explainNoStore(cmp.Or(sess.Dir, "."))
+		text, run = text+more, sess.NextCommand(k, f)
+	}
+	if advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err)); advice != "" {
+		text, run = text+"; "+advice, ""
+	}
+	if sess.JSON {
+		l := ErrorLine{
+			Error: text, Code: k.Code, Exit: k.Exit, Queue: f.Queue, ID: f.ID, Receipt: f.Receipt, Name: f.FailedName, Namespace: f.Namespace,
+			Line: f.Line, Accepted: f.Accepted, Ready: f.Ready, Processing: f.Processing, Blocked: f.Blocked, Scheduled: f.Scheduled,
+			Overdue: f.Overdue, Receipts: f.Receipts, Run: run,
+		}
+		if k.Err == context.Canceled {
+			sess.ErrJSON(stoppedLine{l, run})
+		} else {
+			sess.ErrJSON(l)
+		}
+		return
+	}
+	where := ""
+	if place := cmp.Or(f.Path, sess.Dir); k.Exit != clierr.ExitUsage && place != "" && !f.External && !strings.Contains(text, place) {
+		where = place + ": "
+	}
+	if f.Line != 0 {
+		where += fmt.Sprintf("line %d: ", f.Line)
+	}
+	if run != "" {
+		run = "; run: " + run
+	}
+	told := fmt.Sprintf("holdfast: %s%s%s\n", where, display.Printable(text), run)
+	for _, receipt := range f.Receipts {
+		told += receipt + "\n"
+	}
+	io.WriteString(sess.Stderr, told)
+}
+
+// Note tells people something that is no error.
+func (sess *Session) Note(code, format string, args ...any) {
+	sess.Flush()
+	text := fmt.Sprintf(format, args...)
+	if sess.JSON {
+		sess.ErrJSON(struct {
+			Note string `json:"note"`
+			Code string `json:"code"`
+		}{text, code})
+		return
+	}
+	fmt.Fprintf(sess.Stderr, "holdfast: %s\n", display.Printable(text))
+}
+
+func (sess *Session) ErrJSON(v any) {
+	sess.Stderr.Write(append(display.JSON(v), '\n'))
+}
+
+// NextCommand spells the next command. A fact that is missing makes it the general one;
+// where no command helps, there is none.
+func (sess *Session) NextCommand(k clierr.Kind, f clierr.Details) string {
+	if f.External {
+		return ""
+	}
+	dir := sess.Dir
+	if dir == "" {
+		dir = "."
+	}
+	space := ""
+	if f.Namespace != "" {
+		space = " --namespace " + display.ShellQuote(f.Namespace)
+	}
+	known := []struct{ mark, value string }{
+		{"{dir}", display.ShellQuote(dir)},
+		{"{queue}", display.ShellQuote(f.Queue)}, {"{id}", display.ShellQuote(f.ID)}, {"{receipt}", display.ShellQuote(f.Receipt)},
+		{"{name}", display.ShellQuote(f.FailedName)}, {"{command}", cmp.Or(sess.Command, "holdfast")},
+	}
+	run := cmp.Or(f.Run, k.Next)
+	if sess.Command == "holdfast verify" && strings.HasPrefix(run, "holdfast verify") {
+		return ""
+	}
+	if k.Err == holdfast.ErrUnsafe && clierr.WritableByOthers(sess.Dir) {
+		run = "chmod 700 {dir}"
+	}
+	for _, fact := range known {
+		if fact.value == "" && strings.Contains(run, fact.mark) {
+			run = clierr.FallbackCommand
+		}
+	}
+	for _, fact := range known {
+		run = strings.ReplaceAll(run, fact.mark, fact.value)
+	}
+	return strings.ReplaceAll(run, "{space}", space)
+}

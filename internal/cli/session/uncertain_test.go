@@ -1,0 +1,145 @@
+//go:build unix
+
+package session_test
+
+import (
+	"context"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+)
+
+// A uncertainStore is a store whose every commit is uncertain, and proves to have
+// happened or not.
+type uncertainStore struct {
+	session.Store
+	happened bool
+	refused  error
+}
+
+func (f *uncertainStore) ID() string   { return "s" }
+func (f *uncertainStore) Close() error { return nil }
+
+func (f *uncertainStore) Resolve(context.Context, *queue.UncertainError) (bool, error) {
+	return f.happened, nil
+}
+
+func (f *uncertainStore) err(u queue.UncertainError) error {
+	u.Err, u.Refused = syscall.EIO, f.refused
+	return &u
+}
+
+func (f *uncertainStore) Ack(context.Context, queue.Receipt) error {
+	return f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) Release(context.Context, queue.Receipt, queue.ReleaseOptions) error {
+	return f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) Retry(_ context.Context, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
+	back := queue.Returned{Queue: r.Queue, ID: r.ID, Attempt: 1, FailedName: "m~g"}
+	return queue.Returned{}, f.err(queue.UncertainError{Returned: []queue.Returned{back}})
+}
+
+func (f *uncertainStore) Extend(context.Context, queue.Receipt, time.Duration) (time.Time, error) {
+	return time.Time{}, f.err(queue.UncertainError{Deadline: time.Unix(4e9, 0)})
+}
+
+func (f *uncertainStore) Fail(_ context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
+	return "", f.err(queue.UncertainError{Failed: "kept"})
+}
+
+func (f *uncertainStore) Reap(_ context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+	back := []queue.Returned{{Queue: "chat", ID: "m", Attempt: 2, Cause: queue.ByProof, Expiries: 2}}
+	if o.Receipt != nil {
+		back = []queue.Returned{{Queue: "chat", ID: "m", Attempt: 1, Cause: queue.ByOperator, Expiries: 10, FailedName: "m"}}
+	}
+	return nil, f.err(queue.UncertainError{Returned: back})
+}
+
+func (f *uncertainStore) ShowFailed(_ context.Context, name string, o queue.FailedFilter) (queue.Entry, error) {
+	return queue.Entry{FailedName: name, Queue: "chat", ID: "m", Namespace: o.Namespace}, nil
+}
+
+func (f *uncertainStore) Reprocess(context.Context, string, queue.ReprocessOptions) error {
+	return f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) Pause(context.Context, string) error { return f.err(queue.UncertainError{}) }
+
+func (f *uncertainStore) SetFailedNamespace(context.Context, string, string) error {
+	return f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) Update(context.Context, ...queue.Change) ([]queue.Outcome, error) {
+	return nil, f.err(queue.UncertainError{})
+}
+
+// What an uncertain commit came to is asked, and told as if it had been certain.
+func TestAnUncertainChangeIsResolved(t *testing.T) {
+	const r = "s:chat:m:g.0:1"
+	until := display.Time(time.Unix(4e9, 0))
+	for _, try := range []struct{ args, want string }{
+		{"ack " + r, "acked chat m\n"},
+		{"release " + r, "released chat m\n"},
+		{"retry --delay=0s " + r, "failed chat m, kept as failed m~g\n"},
+		{"extend " + r, "extended chat m until " + until + "\n"},
+		{"fail " + r + " --cause x", "failed chat m, kept as failed kept\n"},
+		{"reap", "reaped chat m: its holder is dead; attempt 2, reaped 2 times so far\n"},
+		{"reap --receipt " + r, "failed chat m, kept as failed m: it was named; attempt 1, reaped 10 times so far\n"},
+		{"reprocess m", "reprocessed m: chat m is pending\n"},
+		{"pause chat", "paused chat\n"},
+		{"set --queue chat failed_namespace=x", "failed_namespace=x\n"},
+		{"cursor chat --set 7", "set the cursor of chat to 7\n"},
+	} {
+		args := strings.Fields(try.args)
+		t.Run(args[0], func(t *testing.T) {
+			f := &uncertainStore{happened: true}
+			s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(f)}
+			if got := s.Must(args...); got != try.want {
+				t.Errorf("it happened: got %q, want %q", got, try.want)
+			}
+			f.refused = &queue.LostError{Queue: "chat", ID: "m", Attempt: 1, Err: queue.ErrStale}
+			if got := s.Refused(clierr.ExitRefused, "stale", args...); got.Out != "" {
+				t.Errorf("it was refused: %q", got.Out)
+			}
+			f.happened, f.refused = false, nil
+			got := s.Refused(clierr.ExitIO, "io", args...)
+			if l := clitest.Decode[session.ErrorLine](t, got.Err); got.Out != "" || !strings.Contains(l.Error, "nothing happened: the commit failed") {
+				t.Errorf("it did not happen: %+v", got)
+			}
+		})
+	}
+}
+
+// One change of a command is no numbered one of many.
+func TestARefusedCursorIsToldPlainly(t *testing.T) {
+	f := &refusingStore{}
+	s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(f)}
+	got := s.Refused(clierr.ExitRefused, "full", "cursor", "chat", "--set", "7")
+	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Error != queue.ErrFull.Error() || l.Queue != "chat" {
+		t.Errorf("%+v", l)
+	}
+}
+
+// A refusingStore store refuses every Update.
+type refusingStore struct{ session.Store }
+
+func (f *refusingStore) Close() error { return nil }
+
+func (f *refusingStore) Update(context.Context, ...queue.Change) ([]queue.Outcome, error) {
+	return nil, &queue.UpdateError{Err: queue.ErrFull}
+}
+
+// Status is what pause asks for before it: nothing that it could rely on.
+func (*uncertainStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
+	return queue.Status{}, nil
+}

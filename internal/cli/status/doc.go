@@ -1,0 +1,5 @@
+//go:build unix
+
+// Package status implements status and wait, and takes the snapshots that top
+// shows. It imports inspect to find failed messages.
+package status

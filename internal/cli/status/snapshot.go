@@ -1,0 +1,152 @@
+//go:build unix
+
+package status
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+)
+
+// lockTimeout is how long a survey waits for the lock. Whoever holds it longer is named, and
+// what is shown is the last committed state.
+const lockTimeout = 300 * time.Millisecond
+
+// busyLockTimeout is for the rest of a survey whose first look found the lock in other hands.
+const busyLockTimeout = time.Millisecond
+
+// SnapshotTimeout ends a survey that a disk keeps from ending.
+const SnapshotTimeout = 10 * time.Second
+
+// MaxListed limits the claims and the failed messages in a snapshot.
+const MaxListed = 500
+
+// A Snapshot is what people who watch a store are shown of it: some looks, one after the
+// other, that hardly wait for the lock.
+type Snapshot struct {
+	At        time.Time
+	Status    queue.Status
+	Oldest    map[string]time.Time // when the oldest live message of a queue was enqueued
+	Claims    []queue.Entry        // messages in the hands of workers
+	Failed    []queue.Entry        // the latest first
+	Truncated bool                 // there are more claims or failed messages than are listed
+}
+
+// TakeSnapshot takes one of the queues named, or of all; whole says that claims and failed
+// messages are listed too.
+func TakeSnapshot(ctx context.Context, sess *session.Session, queues []string, whole bool) (*Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, SnapshotTimeout)
+	defer cancel()
+	v := &Snapshot{Oldest: map[string]time.Time{}}
+	err := sess.ReadWithin(ctx, lockTimeout, func(s session.Store) (err error) {
+		if v.Status, err = s.Status(ctx, queue.StatusOptions{Queues: queues}); err != nil || !v.Status.Confirmed {
+			return err
+		}
+		return v.list(ctx, s, whole)
+	})
+	if err == nil && !v.Status.Confirmed {
+		err = sess.ReadWithin(ctx, busyLockTimeout, func(s session.Store) error { return v.list(ctx, s, whole) })
+	}
+	if err != nil {
+		return nil, err
+	}
+	v.At = sess.Now()
+	return v, nil
+}
+
+func (v *Snapshot) list(ctx context.Context, s session.Store, whole bool) error {
+	for _, name := range v.Names() {
+		q := v.Status.Queues[name]
+		if q.Unacked() == 0 {
+			continue
+		}
+		if err := v.listQueue(ctx, s, name, q, whole); err != nil {
+			return clierr.With(err, clierr.Details{Queue: name})
+		}
+	}
+	if !whole {
+		return nil
+	}
+	return v.listFailed(ctx, s)
+}
+
+// listQueue reads the oldest live message of a queue and, if whole is set, one
+// page of its claims. Neither read scans the backlog.
+func (v *Snapshot) listQueue(ctx context.Context, s session.Store, name string, q queue.QueueStatus, whole bool) error {
+	p, err := s.List(ctx, name, queue.ListOptions{Limit: 1})
+	if err != nil {
+		return err
+	}
+	if len(p.Entries) > 0 {
+		v.Oldest[name] = p.Entries[0].EnqueuedAt
+	}
+	if !whole || q.Processing == 0 {
+		return nil
+	}
+	limit := MaxListed - len(v.Claims)
+	if limit == 0 {
+		v.Truncated = true
+		return nil
+	}
+	p, err = s.List(ctx, name, queue.ListOptions{Limit: limit, State: queue.Processing})
+	v.Claims = append(v.Claims, p.Entries...)
+	v.Truncated = v.Truncated || uint64(len(p.Entries)) < q.Processing && p.Next != ""
+	return err
+}
+
+func (v *Snapshot) listFailed(ctx context.Context, s session.Store) error {
+	spaces := map[string]bool{"": true}
+	failed := uint64(0)
+	for _, q := range v.Status.Queues {
+		spaces[q.FailedNamespace] = true
+		failed += q.Failed
+	}
+	if failed == 0 {
+		return nil
+	}
+	for _, space := range slices.Sorted(maps.Keys(spaces)) {
+		o := queue.ListOptions{Limit: MaxListed}
+		p, err := s.ListFailed(ctx, queue.FailedFilter{Namespace: space}, o)
+		if err != nil {
+			return clierr.With(err, clierr.Details{Namespace: space})
+		}
+		v.Failed = append(v.Failed, p.Entries...)
+		v.Truncated = v.Truncated || p.Next != ""
+	}
+	slices.SortStableFunc(v.Failed, func(a, b queue.Entry) int {
+		return cmp.Or(b.FailedAt.Compare(a.FailedAt), cmp.Compare(a.FailedName, b.FailedName))
+	})
+	return nil
+}
+
+func (v *Snapshot) Names() []string { return slices.Sorted(maps.Keys(v.Status.Queues)) }
+
+// Age tells how old the oldest live message of a queue is.
+func (v *Snapshot) Age(name string) string {
+	first, ok := v.Oldest[name]
+	if !ok || first.IsZero() {
+		return "-"
+	}
+	return display.ShortAge(v.At.Sub(first))
+}
+
+// BusyText says, of a survey that is not settled, whom the store waits for.
+func (v *Snapshot) BusyText(dir string) string {
+	switch o := v.Status.Owner; {
+	case v.Status.Confirmed:
+		return ""
+	case o == nil || o.Token == "":
+		return "store busy: another process holds the lock; shown is the last committed state"
+	default: // in a narrow window whom it waits for is what is left of it
+		return "store busy: pid " + strconv.Itoa(o.PID) + " on " + o.Host + " is inside a change since " + display.Time(o.Since) +
+			"; shown is the last committed state; if it does not run any more: holdfast recover --dir " + display.ShellQuote(dir)
+	}
+}

@@ -1,0 +1,217 @@
+//go:build unix
+
+package status
+
+import (
+	"context"
+	"reflect"
+	"strings"
+	"time"
+
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/queue"
+)
+
+// How often status --watch looks. A look takes the store's lock, shared with other
+// looks: what looks without pause would keep writers waiting.
+const (
+	DefaultInterval = 2 * time.Second
+	MinInterval     = 100 * time.Millisecond
+)
+
+// A watch is what status --watch has shown so far.
+type watch struct {
+	before *Snapshot        // the look before this one
+	shown  *Snapshot        // what was shown last, with its flows
+	rates  map[string]Rates // of shown
+	screen string           // what stands on the terminal
+}
+
+// watchStatus shows the status at once and then looks again and again: on a terminal a
+// table in one place; elsewhere, and with --json, what is new, each time that a look finds
+// something new by a commit of anybody, by the passing of time, or because it could not be
+// settled. An interrupt is its proper end.
+func watchStatus(ctx context.Context, sess *session.Session, queues []string, interval time.Duration) error {
+	var w watch
+	for {
+		v, err := TakeSnapshot(ctx, sess, queues, false)
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil:
+			return err
+		}
+		rates := map[string]Rates{}
+		for name := range v.Status.Queues {
+			rates[name] = RatesOf(w.before, v, name)
+		}
+		w.before = v
+		switch isNew := w.isNew(v, rates); {
+		case sess.JSON && isNew:
+			sess.PrintJSON(watchLineOf(v, rates))
+		case !sess.JSON && sess.IsTerminal(sess.Stdout) && sess.Env("TERM") != "dumb":
+			redraw(sess, &w, v, rates)
+		case !sess.JSON && isNew:
+			appendLines(sess, w.shown == nil, v, rates)
+		}
+		w.shown, w.rates = v, rates
+		if err := sess.Out.Flush(); err != nil {
+			return nil // run tells it
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-sess.After(interval):
+		}
+	}
+}
+
+// isNew tells whether a look found something else than was shown last. Ages grow all the
+// time and are nothing new.
+func (w *watch) isNew(v *Snapshot, rates map[string]Rates) bool {
+	if w.shown == nil || !reflect.DeepEqual(w.shown.Status, v.Status) {
+		return true
+	}
+	for name, f := range rates {
+		if f.differs(w.rates[name]) {
+			return true
+		}
+	}
+	return false
+}
+
+// watchLine is the machine form: that of status, and what only one who watches knows.
+type watchLine struct {
+	At time.Time `json:"at"`
+	Line
+	Watch map[string]watchedLine `json:"watch"`
+}
+
+type watchedLine struct {
+	Oldest *time.Time `json:"oldest"` // when the oldest live message was enqueued; null: none
+	Rates
+}
+
+func watchLineOf(v *Snapshot, rates map[string]Rates) watchLine {
+	l := watchLine{v.At.UTC(), lineOf(v.Status), map[string]watchedLine{}}
+	for name, f := range rates {
+		l.Watch[name] = watchedLine{forms.OrNull(v.Oldest[name]), f}
+	}
+	return l
+}
+
+// QueueColumns are those of a table of queues, on a screen of any width.
+var QueueColumns = []display.Column{
+	{Title: "QUEUE", MinWidth: 10},
+	{Title: "READY", AlignRight: true},
+	{Title: "SCHED", AlignRight: true, DropOrder: 5},
+	{Title: "BLOCK", AlignRight: true, DropOrder: 6}, // behind a key or an older generation
+	{Title: "PROC", AlignRight: true},
+	{Title: "FAIL", AlignRight: true},
+	{Title: "OLDEST", AlignRight: true, DropOrder: 2},
+	{Title: "IN/S", AlignRight: true, DropOrder: 4},
+	{Title: "OUT/S", AlignRight: true, DropOrder: 3},
+	{Title: "", MinWidth: 6, DropOrder: 1}, // what else there is to say
+}
+
+func QueueRow(v *Snapshot, name string, f Rates) []string {
+	q := v.Status.Queues[name]
+	return []string{
+		name, display.Uint(q.Ready), display.Uint(q.Scheduled), display.Uint(q.Blocked), display.Uint(q.Processing), display.Uint(q.Failed),
+		v.Age(name), rateText(f.In), rateText(f.Out), QueueNote(q),
+	}
+}
+
+func QueueNote(q queue.QueueStatus) string {
+	var notes []string
+	if q.Overdue > 0 {
+		notes = append(notes, display.Uint(q.Overdue)+" overdue")
+	}
+	if q.Paused {
+		notes = append(notes, "paused")
+	}
+	if q.Importing {
+		notes = append(notes, "importing")
+	}
+	return strings.Join(notes, ", ")
+}
+
+// redraw puts the table where it stood before. Every line is written over the one before
+// and its rest erased, all in one write: nothing flickers. Nothing is written where the
+// screen would be the same.
+func redraw(sess *session.Session, w *watch, v *Snapshot, rates map[string]Rates) {
+	width, height := sess.TerminalSize(sess.Stdout)
+	screen := strings.Join(frame(sess, v, rates, width, height), "\x1b[K\n") + "\x1b[K\n"
+	if screen == w.screen {
+		return
+	}
+	if w.screen == "" {
+		sess.Printf("\x1b[2J")
+	}
+	w.screen = screen
+	sess.Printf("\x1b[H%s\x1b[J", screen)
+}
+
+// frame gives the lines of the table, at most so many and so wide, and one less than the
+// screen has, where the cursor stands.
+func frame(sess *session.Session, v *Snapshot, rates map[string]Rates, width, height int) []string {
+	style := sess.Style()
+	lines := []string{display.Truncate(display.Time(v.At)+", revision "+display.Uint(v.Status.Revision), width)}
+	if busy := v.BusyText(sess.Dir); busy != "" {
+		lines = append(lines, style.Warn(display.Truncate(display.Printable(busy), width)))
+	}
+	if len(v.Status.Queues) == 0 {
+		return append(lines, "no queues")
+	}
+	var rows [][]string
+	for _, name := range v.Names() {
+		rows = append(rows, QueueRow(v, name, rates[name]))
+	}
+	table := display.Table(QueueColumns, rows, width)
+	if room := height - 1 - len(lines); height > 0 && len(table) > room {
+		hidden := len(table) - max(room-1, 1)
+		table = append(table[:max(room-1, 1)], display.Truncate("… "+display.Plural(int64(hidden), "more queue"), width))
+	}
+	table[0] = style.Bold(table[0])
+	return append(lines, table...)
+}
+
+// appendLines writes a line for each queue, with the time, for a file or a pipe.
+func appendLines(sess *session.Session, head bool, v *Snapshot, rates map[string]Rates) {
+	columns := append([]display.Column{{Title: "TIME"}, {Title: "REVISION"}}, QueueColumns...)
+	columns[len(columns)-1].Title = "NOTE"
+	var rows [][]string
+	for _, name := range v.Names() {
+		row := QueueRow(v, name, rates[name])
+		if last := len(row) - 1; !v.Status.Confirmed {
+			row[last] = strings.TrimPrefix(row[last]+", unsettled", ", ")
+		}
+		rows = append(rows, append([]string{display.Time(v.At), display.Uint(v.Status.Revision)}, row...))
+	}
+	lines := display.Table(withFixedWidths(columns), rows, 0)
+	if !head {
+		lines = lines[1:]
+	}
+	for _, line := range lines {
+		sess.Printf("%s\n", line)
+	}
+	if len(rows) == 0 {
+		sess.Printf("%s, revision %d: no queues\n", display.Time(v.At), v.Status.Revision)
+	}
+}
+
+// withFixedWidths makes every column stay and stand at the same place in most lines.
+func withFixedWidths(columns []display.Column) []display.Column {
+	out := make([]display.Column, len(columns))
+	for i, c := range columns {
+		out[i] = display.Column{Title: c.Title, AlignRight: c.AlignRight}
+		if c.Title == "QUEUE" {
+			out[i].Title = display.Pad(c.Title, 24, false)
+		} else if c.Title != "NOTE" {
+			out[i].Title = display.Pad(c.Title, 8, c.AlignRight)
+		}
+	}
+	return out
+}

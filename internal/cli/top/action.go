@@ -1,0 +1,113 @@
+//go:build unix
+
+package top
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+)
+
+// actionTimeout bounds how long a change waits for the lock.
+const actionTimeout = 10 * time.Second
+
+// A action is a change that top can make, with what it is made to as it was shown.
+type action struct {
+	verb  string // reprocess, purge, release, pause or resume
+	queue string
+	entry queue.Entry // of reprocess, purge and release
+}
+
+// question asks for the deed in a line that ends with what to press.
+func (d action) question() string {
+	switch e := d.entry; d.verb {
+	case "reprocess":
+		return fmt.Sprintf("return failed %s to %s?", e.FailedName, e.Queue)
+	case "purge":
+		return fmt.Sprintf("remove failed %s of %s for good?", e.FailedName, e.Queue)
+	case "release":
+		return fmt.Sprintf("end the claim of %s %s%s and return it? Its worker loses it.", e.Queue, e.ID, by(e.Label))
+	case "pause":
+		return fmt.Sprintf("pause %s? Claims will find nothing.", d.queue)
+	}
+	return fmt.Sprintf("%s %s?", d.verb, d.queue)
+}
+
+func by(label string) string {
+	if label == "" {
+		return ""
+	}
+	return " by " + label
+}
+
+// do makes the change and says what it did. What it did not do is an error.
+func (l *liveStore) do(ctx context.Context, d action) (notice string, err error) {
+	l.acting.RLock()
+	defer l.acting.RUnlock()
+	if l.ended {
+		return "", context.Canceled
+	}
+	short, cancel := context.WithTimeout(ctx, actionTimeout)
+	defer cancel()
+	err = l.sess.WithStore(short, func(s session.Store) error {
+		notice, err = d.apply(short, s)
+		return err
+	})
+	switch {
+	case err == nil:
+		return notice, nil
+	case clierr.TimedOut(err):
+		_, who := l.sess.LockHolder(ctx)
+		return "", fmt.Errorf("store busy for %s%s; nothing was changed", actionTimeout, who)
+	case clierr.Interrupted(err):
+		return "", fmt.Errorf("stopped while waiting for the store's lock; nothing was changed")
+	}
+	return "", err
+}
+
+func (d action) apply(ctx context.Context, s session.Store) (string, error) {
+	e := d.entry
+	switch d.verb {
+	case "pause":
+		_, err := session.Resolve(ctx, s, s.Pause(ctx, d.queue))
+		return "paused " + d.queue, err
+	case "resume":
+		_, err := session.Resolve(ctx, s, s.Resume(ctx, d.queue))
+		return "resumed " + d.queue, err
+	case "release":
+		return d.release(ctx, s)
+	}
+	// A failed name says which message is meant only as long as that one has it.
+	now, err := s.ShowFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: e.Namespace})
+	switch {
+	case err != nil:
+		return "", err
+	case now.Generation != e.Generation || !now.FailedAt.Equal(e.FailedAt):
+		return "", fmt.Errorf("failed %s is another message by now; look again: nothing was changed", e.FailedName)
+	case d.verb == "purge":
+		_, err := session.Resolve(ctx, s, s.Purge(ctx, e.FailedName, queue.PurgeOptions{Namespace: e.Namespace}))
+		return "purged " + e.FailedName, err
+	}
+	_, err = session.Resolve(ctx, s, s.Reprocess(ctx, e.FailedName, queue.ReprocessOptions{Namespace: e.Namespace}))
+	return fmt.Sprintf("reprocessed %s: %s %s is pending", e.FailedName, e.Queue, e.ID), err
+}
+
+// release is the operator's reap of one claim, whatever its deadline.
+func (d action) release(ctx context.Context, s session.Store) (string, error) {
+	reaped, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d.entry.Receipt, Limit: 1, MaxExpiries: queue.DefaultMaxExpiries})
+	u, err := session.Resolve(ctx, s, err)
+	if u != nil {
+		reaped = u.Returned
+	}
+	notice := fmt.Sprintf("returned %s %s", d.queue, d.entry.ID)
+	for _, r := range reaped {
+		if r.FailedName != "" {
+			notice = fmt.Sprintf("%s %s was reaped too often: kept as failed %s", r.Queue, r.ID, r.FailedName)
+		}
+	}
+	return notice, err
+}

@@ -1,0 +1,5 @@
+//go:build unix
+
+// Package top implements the interactive top command. It imports status for its
+// data.
+package top

@@ -1,0 +1,221 @@
+//go:build unix
+
+package top
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/status"
+	"example.com/holdfast/queue"
+)
+
+// A backend is what the view needs of a store. Both wait for a bounded time.
+type backend interface {
+	refresh(ctx context.Context) (*status.Snapshot, error)
+	do(ctx context.Context, d action) (notice string, err error)
+}
+
+// The pages of the view.
+const (
+	onQueues = iota
+	onClaims
+	onFailed
+	pages
+)
+
+// A model is the whole view: what was seen, and what the keys have asked for. It is
+// changed by Update and by nothing else; what waits is done by commands.
+type model struct {
+	ctx   context.Context
+	store backend
+	dir   string
+	style display.Style
+	tick  tea.Cmd // gives a tickMsg when it is time to look again
+
+	width, height int
+
+	before, now *status.Snapshot
+	seen        map[queue.Receipt]time.Time // since when each claim has been in view
+	refreshing  bool
+	stale       bool  // look again as soon as this look has ended
+	refreshErr  error // of the last look; now is then of an earlier one
+
+	page          int
+	selected      [pages]string // the key of the row that the cursor is on
+	lastIndex     [pages]int    // where that row stood last
+	top           [pages]int    // the first row in view
+	filter        string
+	typing        bool // keys go to the filter
+	detail        bool // of the row that the cursor is on
+	help          bool
+	confirming    *action // waits for y
+	running       *action
+	stop          context.CancelFunc // of doing
+	notice        string
+	noticeIsError bool
+	quitting      bool // once what is being done has ended
+}
+
+// What commands answer with.
+type (
+	tickMsg      struct{}
+	refreshedMsg struct {
+		v   *status.Snapshot
+		err error
+	}
+	actionDoneMsg struct {
+		notice string
+		err    error
+	}
+)
+
+func newModel(ctx context.Context, store backend, dir string, st display.Style, tick tea.Cmd) *model {
+	return &model{ctx: ctx, store: store, dir: dir, style: st, tick: tick, width: 80, height: 24, seen: map[queue.Receipt]time.Time{}}
+}
+
+// Init looks at once.
+func (m *model) Init() tea.Cmd { return m.refresh() }
+
+func (m *model) refresh() tea.Cmd {
+	m.refreshing, m.stale = true, false
+	return func() tea.Msg {
+		v, err := m.store.refresh(m.ctx)
+		return refreshedMsg{v, err}
+	}
+}
+
+// Update takes a key, the size of the window, or the end of something that was waited for.
+func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
+	switch msg := msg.(type) {
+	case tea.WindowSizeMsg:
+		if msg.Width > 0 && msg.Height > 0 {
+			m.width, m.height = msg.Width, msg.Height
+		}
+	case tickMsg:
+		if !m.refreshing {
+			return m, m.refresh()
+		}
+	case refreshedMsg:
+		return m, m.onRefresh(msg)
+	case actionDoneMsg:
+		return m, m.onActionDone(msg)
+	case tea.KeyPressMsg:
+		return m, m.press(msg)
+	}
+	return m, nil
+}
+
+// onRefresh takes what a look found. One that failed leaves what was seen before it.
+func (m *model) onRefresh(msg refreshedMsg) tea.Cmd {
+	m.refreshing, m.refreshErr = false, msg.err
+	if msg.err == nil {
+		m.before, m.now = m.now, msg.v
+		seen := map[queue.Receipt]time.Time{}
+		for _, e := range msg.v.Claims {
+			since, ok := m.seen[e.Receipt]
+			if !ok {
+				since = msg.v.At
+			}
+			seen[e.Receipt] = since
+		}
+		m.seen = seen
+		if m.detail && !slices.ContainsFunc(m.rows(), m.isSelected) {
+			m.detail, m.notice, m.noticeIsError = false, "what was shown here is gone", false
+		}
+	}
+	if m.stale {
+		return m.refresh()
+	}
+	return m.tick
+}
+
+// onActionDone takes the end of a change, and looks at what it made.
+func (m *model) onActionDone(msg actionDoneMsg) tea.Cmd {
+	m.running, m.stop = nil, nil
+	m.notice, m.noticeIsError = msg.notice, msg.err != nil
+	if msg.err != nil {
+		m.notice = msg.err.Error()
+	}
+	switch {
+	case m.quitting:
+		return tea.Quit
+	case m.refreshing:
+		m.stale = true
+		return nil
+	}
+	return m.refresh()
+}
+
+// begin starts the change that was confirmed.
+func (m *model) begin(d action) tea.Cmd {
+	ctx, cancel := context.WithCancel(m.ctx)
+	m.running, m.stop, m.notice = &d, cancel, ""
+	return func() tea.Msg {
+		defer cancel()
+		notice, err := m.store.do(ctx, d)
+		return actionDoneMsg{notice, err}
+	}
+}
+
+// A row is a row of a page: what it shows, and what a key would act on.
+type row struct {
+	key   string // the same for as long as it is the same thing
+	queue string
+	entry queue.Entry
+	cells []string
+}
+
+// rows gives those of the page in view that the filter lets through.
+func (m *model) rows() []row {
+	if m.now == nil {
+		return nil
+	}
+	var rows []row
+	switch m.page {
+	case onQueues:
+		for _, name := range m.now.Names() {
+			rows = append(rows, row{key: name, queue: name, cells: status.QueueRow(m.now, name, status.RatesOf(m.before, m.now, name))})
+		}
+	case onClaims:
+		for _, e := range m.now.Claims {
+			rows = append(rows, row{e.Receipt.String(), e.Queue, e, m.claimRow(e)})
+		}
+	case onFailed:
+		for _, e := range m.now.Failed {
+			rows = append(rows, row{e.Namespace + "/" + e.FailedName + "/" + e.Generation, e.Queue, e, m.failedRow(e)})
+		}
+	}
+	if m.filter == "" {
+		return rows
+	}
+	return slices.DeleteFunc(rows, func(r row) bool { return !r.matches(m.filter) })
+}
+
+// matches looks for the text in whatever names the row, capitals and small letters alike.
+func (r row) matches(text string) bool {
+	text = strings.ToLower(text)
+	for _, in := range []string{r.queue, r.entry.ID, r.entry.FailedName, r.entry.Label, r.entry.Key, r.entry.LastError} {
+		if strings.Contains(strings.ToLower(in), text) {
+			return true
+		}
+	}
+	return false
+}
+
+// cursor gives the place of the cursor: on the row that was chosen for as long as it is
+// there, then where it stood.
+func (m *model) cursor(rows []row) int {
+	if i := slices.IndexFunc(rows, m.isSelected); i >= 0 {
+		m.lastIndex[m.page] = i
+		return i
+	}
+	return max(0, min(m.lastIndex[m.page], len(rows)-1))
+}
+
+func (m *model) isSelected(r row) bool { return r.key == m.selected[m.page] }

@@ -1,0 +1,129 @@
+//go:build unix
+
+package work
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/supervise"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/worker"
+)
+
+const (
+	exDataErr  = 65              // EX_DATAERR of sysexits.h
+	notStarted = 5 * time.Second // delay after a command could not be started
+)
+
+// A command is the handler of `work`: it runs one process tree per message.
+type command struct {
+	template supervise.Command
+	dir      string // of the store
+	log      *slog.Logger
+
+	claiming context.Context         // ends when the drain begins
+	shutdown context.CancelCauseFunc // ends claiming
+	drain    time.Duration
+
+	running sync.WaitGroup
+	active  sync.Map // message ID → channel closed when its tree has ended
+}
+
+func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+	c.running.Add(1)
+	defer c.running.Done()
+	defer c.lock(m.Receipt.ID)()
+	if ctx.Err() != nil || c.claiming.Err() != nil {
+		return worker.Snooze(0)
+	}
+	log := c.log.With("queue", m.Receipt.Queue, "id", m.Receipt.ID)
+	end, err := c.run(ctx, m.Delivery, log)
+	if err != nil {
+		log.Error("the command was not started", "error", err, "delay", notStarted)
+		return fmt.Errorf("%w: %v", worker.Snooze(notStarted), err)
+	}
+	outputLost := end.StdoutError != "" && c.template.NeedStdout
+	if outputLost {
+		err := fmt.Errorf("the command's output was lost, so its message was not acked: %s", end.StdoutError)
+		c.shutdown(clierr.With(err, clierr.Details{External: true}))
+	}
+	switch {
+	case end.TimedOut:
+		return commandError("timed out: ", end)
+	case end.Interrupted && (c.claiming.Err() != nil || ctx.Err() != nil):
+		return worker.Snooze(0)
+	case end.Interrupted:
+		return commandError("interrupted: ", end)
+	case end.Status.ExitStatus() == exDataErr:
+		return worker.Fail(commandError("", end))
+	case end.Status != 0:
+		return commandError("", end)
+	case outputLost:
+		return worker.Snooze(0)
+	}
+	return nil
+}
+
+// lock waits until no tree is running for id. After a lost lease, another slot
+// can claim the message while the old tree is still in its grace period.
+func (c *command) lock(id string) (unlock func()) {
+	done := make(chan struct{})
+	for {
+		other, taken := c.active.LoadOrStore(id, done)
+		if !taken {
+			return func() { c.active.Delete(id); close(done) }
+		}
+		<-other.(chan struct{})
+	}
+}
+
+func (c *command) run(ctx context.Context, d queue.Delivery, log *slog.Logger) (supervise.Result, error) {
+	cmd, r := c.template, d.Receipt
+	cmd.Stdin = d.Payload
+	cmd.Env = []string{
+		"HOLDFAST_DIR=" + c.dir, "HOLDFAST_QUEUE=" + r.Queue, "HOLDFAST_ID=" + r.ID, "HOLDFAST_KEY=" + d.Key,
+		fmt.Sprint("HOLDFAST_ATTEMPT=", r.Attempt), fmt.Sprint("HOLDFAST_FENCE=", d.Fence), "HOLDFAST_RECEIPT=" + r.String(),
+	}
+	cmd.OnLinger = func() { log.Warn("the command exited; waiting for its background processes") }
+	p, err := supervise.Start(cmd)
+	if err != nil {
+		return supervise.Result{}, err
+	}
+	defer context.AfterFunc(c.claiming, func() {
+		time.AfterFunc(c.drain, func() {
+			p.Stop()
+			time.AfterFunc(cmd.Grace, p.Kill)
+		})
+	})()
+	defer context.AfterFunc(ctx, func() {
+		p.Stop()
+		if errors.Is(context.Cause(ctx), worker.ErrDraining) {
+			// The store has failed. The worker releases the message in a second.
+			time.AfterFunc(time.Second/2, p.Kill)
+		}
+	})()
+	return p.Wait()
+}
+
+// commandError describes how a command ended, followed by as much of the end of
+// its stderr as fits in a last error.
+func commandError(prefix string, end supervise.Result) error {
+	text := fmt.Sprintf("%sexit status %d", prefix, end.Status.ExitStatus())
+	if end.Status.Signaled() {
+		text = prefix + "ended by signal " + end.Status.Signal().String()
+	}
+	if tail := strings.TrimSpace(strings.ToValidUTF8(end.StderrTail, "\uFFFD")); tail != "" {
+		text += ": "
+		excess := max(0, len(text)+len(tail)-queue.MaxErrorBytes)
+		text += strings.ToValidUTF8(tail[excess:], "")
+	}
+	return errors.New(text)
+}
