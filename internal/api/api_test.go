@@ -2,202 +2,111 @@ package api
 
 import (
 	"flag"
+	"fmt"
+	"go/types"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"golang.org/x/tools/go/packages"
+	"golang.org/x/tools/go/types/typeutil"
 )
 
-var update = flag.Bool("update", false, "write the listings anew")
+var update = flag.Bool("update", false, "rewrite the listings")
 
-const listings = "../../api"
+const module = "example.com/holdfast/"
 
-// What the packages export is what api/ says. A change of it belongs into CHANGELOG.md.
-func TestExportedSurface(t *testing.T) {
-	dirs, err := Packages("../..")
-	if err != nil {
-		t.Fatal(err)
+func TestExportedAPI(t *testing.T) {
+	var public []string
+	for _, p := range load(t, packages.NeedFiles, module+"...") {
+		if p.Name == "main" || strings.Contains(p.PkgPath, "/internal/") {
+			continue
+		}
+		public = append(public, p.PkgPath)
 	}
-	for _, must := range []string{"queue", "queue/memory", "v1", "v2", "worker", "migrate"} {
-		if !slices.Contains(dirs, must) {
-			t.Errorf("no package %s among %q", must, dirs)
-		}
-	}
-	want := []string{"README.md"}
-	for _, dir := range dirs {
-		lines, faults, err := List(filepath.Join("../..", dir))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, fault := range faults {
-			t.Error(fault)
-		}
-		file := filepath.Join(listings, File(dir))
-		want = append(want, File(dir))
-		text := strings.Join(lines, "\n") + "\n"
+	unused, _ := filepath.Glob("../../api/*.txt")
+	for _, p := range load(t, packages.NeedTypes, public...) {
+		file := "../../api/" + strings.ReplaceAll(strings.TrimPrefix(p.PkgPath, module), "/", "-") + ".txt"
+		unused = slices.DeleteFunc(unused, func(f string) bool { return f == file })
+		got := list(p.Types)
 		if *update {
-			if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
+			if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			continue
 		}
-		was, err := os.ReadFile(file)
+		want, err := os.ReadFile(file)
 		if err != nil {
 			t.Error(err)
+		} else if diff := cmp.Diff(string(want), got); diff != "" {
+			t.Errorf("%s changed; if intended, run make api and update CHANGELOG.md:\n%s", p.PkgPath, diff)
+		}
+	}
+	if len(unused) > 0 {
+		t.Errorf("listings without a package: %q", unused)
+	}
+}
+
+func load(t *testing.T, mode packages.LoadMode, patterns ...string) []*packages.Package {
+	t.Helper()
+	pkgs, err := packages.Load(&packages.Config{
+		Mode: mode | packages.NeedName,
+		Dir:  "../..",
+		Env:  append(os.Environ(), "GOOS=linux", "GOARCH=amd64"),
+	}, patterns...)
+	if err != nil || packages.PrintErrors(pkgs) > 0 {
+		t.Fatalf("loading %q: %v", patterns, err)
+	}
+	// The test cache tracks only the files that this process accesses.
+	for _, p := range pkgs {
+		if len(p.GoFiles) > 0 {
+			os.ReadDir(filepath.Dir(p.GoFiles[0]))
+		}
+	}
+	return pkgs
+}
+
+// list returns one sorted line for each exported name, field and method of p.
+func list(p *types.Package) string {
+	qualify := func(other *types.Package) string {
+		if other == p {
+			return ""
+		}
+		return other.Name()
+	}
+	var lines []string
+	add := func(format string, args ...any) {
+		lines = append(lines, strings.TrimSpace(fmt.Sprintf(format, args...))+"\n")
+	}
+	for _, name := range p.Scope().Names() {
+		obj := p.Scope().Lookup(name)
+		if !obj.Exported() {
 			continue
 		}
-		for _, line := range Changes(string(was), text) {
-			t.Errorf("%s: %s", dir, line)
+		decl := types.ObjectString(obj, qualify)
+		switch obj := obj.(type) {
+		case *types.Const:
+			decl += " = " + obj.Val().ExactString()
+		case *types.TypeName:
+			decl, _, _ = strings.Cut(decl, "{")
+			if s, ok := obj.Type().Underlying().(*types.Struct); ok {
+				for i := range s.NumFields() {
+					if s.Field(i).Exported() {
+						add("type %s, %s %s", name, types.ObjectString(s.Field(i), qualify), s.Tag(i))
+					}
+				}
+			}
+			for _, m := range typeutil.IntuitiveMethodSet(obj.Type(), nil) {
+				// An unexported method prevents others from implementing an interface.
+				if m.Obj().Exported() || types.IsInterface(obj.Type()) {
+					add("%s", types.SelectionString(m, qualify))
+				}
+			}
 		}
+		add("%s", decl)
 	}
-	entries, err := os.ReadDir(listings)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, e := range entries {
-		if !slices.Contains(want, e.Name()) {
-			t.Errorf("api/%s is of no package", e.Name())
-		}
-	}
-	if t.Failed() {
-		t.Log("if that is meant, and CHANGELOG.md says it: go test ./internal/api -update")
-	}
-}
-
-const sample = `package sample
-
-import "context"
-
-// A Store is a sample.
-type Store struct {
-	Name, Path string
-	Size       int ` + "`json:\"size\"`" + `
-	hidden     bool
-	Inner
-	*other
-}
-
-type Inner struct{}
-
-type other struct{}
-
-type Set[K comparable, V any] struct{ All map[K]V }
-
-type Level uint8
-
-type Same = Level
-
-type Op interface {
-	Do(ctx context.Context, names ...string) (int, error)
-	closed()
-}
-
-type hidden struct{ Shown int }
-
-const (
-	One Level = iota + 1
-	Two
-	three
-)
-
-const Max = 64 << 20
-
-var ErrFull = kind("full")
-
-var Default, Other Store
-
-func New(ctx context.Context, a, b string, f func(old int) (bool, error)) *Store { return nil }
-
-func (s *Store) Close() error { return nil }
-
-func (Set[K, V]) Put(K, V) {}
-
-func (hidden) Seen() {}
-
-func kind(string) error { return nil }
-`
-
-const surface = `const Max = 64 << 20
-const One Level = iota + 1
-const Two Level
-func (*Store) Close() error
-func (Set[K, V]) Put(K, V)
-func New(context.Context, string, string, func(int) (bool, error)) *Store
-type Inner struct
-type Level uint8
-type Op interface
-type Op interface, Do(context.Context, ...string) (int, error)
-type Op interface, closed to other packages
-type Same = Level
-type Set[K comparable, V any] struct
-type Set[K comparable, V any] struct, All map[K]V
-type Store struct
-type Store struct, Name string
-type Store struct, Path string
-type Store struct, Size int ` + "`json:\"size\"`" + `
-type Store struct, embeds Inner
-var Default Store
-var ErrFull error
-var Other Store
-`
-
-func listOf(t *testing.T, source string) (string, []string) {
-	t.Helper()
-	dir := t.TempDir()
-	for name, text := range map[string]string{
-		"sample.go": source, "sample_test.go": "package sample\n\nfunc InTest() {}\n", "sample_windows.go": "package sample\n\nfunc Elsewhere() {}\n",
-	} {
-		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-	}
-	lines, faults, err := List(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return strings.Join(lines, "\n") + "\n", faults
-}
-
-func TestList(t *testing.T) {
-	if got, faults := listOf(t, sample); got != surface || len(faults) > 0 {
-		t.Errorf("got\n%s%q\nwant\n%s", got, faults, surface)
-	}
-}
-
-// Each change that others would notice changes the listing; what they cannot see does not.
-func TestListSeesAChange(t *testing.T) {
-	for _, c := range []struct{ name, from, to, want string }{
-		{"a field added", "Size       int", "Age, Size int", "added: type Store struct, Age int"},
-		{"a field's type", "Size       int", "Size       int64", "removed: type Store struct, Size int `"},
-		{"a tag", `json:\"size\"`, `json:\"bytes\"`, "json:"},
-		{"a method removed", "func (s *Store) Close() error { return nil }", "", "removed: func (*Store) Close() error"},
-		{"a receiver", "(s *Store) Close", "(s Store) Close", "added: func (Store) Close() error"},
-		{"a result", "Close() error { return nil }", "Close() {}", "removed: func (*Store) Close() error"},
-		{"a parameter's type", "a, b string", "a string, b int", "removed: func New("},
-		{"a constraint", "V any", "V comparable", "removed: type Set[K comparable, V any] struct"},
-		{"a method of an interface", "closed()\n", "", "removed: type Op interface, closed"},
-		{"a constant", "64 << 20", "32 << 20", "added: const Max = 32 << 20"},
-		{"a constant's type", "One Level = iota + 1", "One = iota + 1", "removed: const Two Level"},
-		{"an alias", "type Same = Level", "type Same Level", "added: type Same Level"},
-		{"what was hidden", "three", "Three", "added: const Three Level"},
-		{"a parameter's name", "a, b string", "from, to string", ""},
-		{"a hidden field", "hidden     bool", "hidden     int", ""},
-		{"a comment", "is a sample", "is another", ""},
-	} {
-		from := strings.ReplaceAll(c.from, `\"`, `"`)
-		source := strings.Replace(sample, from, strings.ReplaceAll(c.to, `\"`, `"`), 1)
-		got, _ := listOf(t, source)
-		changes := strings.Join(Changes(surface, got), "\n")
-		if source == sample || (changes == "") != (c.want == "") || !strings.Contains(changes, c.want) {
-			t.Errorf("%s: got %q, want %q", c.name, changes, c.want)
-		}
-	}
-}
-
-func TestListSaysWhatItCannotTell(t *testing.T) {
-	_, faults := listOf(t, strings.Replace(sample, "var Default, Other Store", "var Default = New(nil, \"\", \"\", nil)", 1))
-	if len(faults) != 1 || !strings.Contains(faults[0], "write down the type of Default") {
-		t.Errorf("got %q", faults)
-	}
+	slices.Sort(lines)
+	return strings.Join(lines, "")
 }

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/moby/sys/mountinfo"
+
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -22,7 +24,7 @@ type Machine struct {
 	// Resolve gives a path without symlinks, Mounts the kernel's list of mounts in the
 	// form of /proc/self/mountinfo.
 	Resolve func(path string) (string, error)
-	Mounts  func() ([]byte, error)
+	Mounts  func() ([]*mountinfo.Info, error)
 
 	// Boot reads what tells one boot from another.
 	Boot func() Boot

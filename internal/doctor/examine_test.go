@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/moby/sys/mountinfo"
+
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
@@ -69,14 +71,17 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 	}
 	mounted := func(options string) func(*testing.T) Machine {
 		return changed(func(m *Machine) {
-			m.Mounts = func() ([]byte, error) {
-				return []byte(plainMounts + "22 21 8:2 / /home rw - f2fs /dev/sda2 rw," + options + "\n"), nil
+			m.Mounts = func() ([]*mountinfo.Info, error) {
+				return []*mountinfo.Info{rootMount, {Mountpoint: "/home", FSType: "f2fs", Source: "/dev/sda2", Options: "rw", VFSOptions: options}}, nil
 			}
 		})
 	}
 	elsewhere := func(rest string) func(*testing.T) Machine {
 		return changed(func(m *Machine) {
-			m.Mounts = func() ([]byte, error) { return []byte(plainMounts + "22 21 0:2 / /home rw - " + rest + "\n"), nil }
+			m.Mounts = func() ([]*mountinfo.Info, error) {
+				f := strings.Fields(rest)
+				return []*mountinfo.Info{rootMount, {Mountpoint: "/home", FSType: f[0], Source: f[1], Options: "rw"}}, nil
+			}
 		})
 	}
 	on := func(kind string, network bool) func(*testing.T) Machine {
@@ -119,7 +124,7 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 		"no device":              {elsewhere("overlay overlay rw"), Yes, "", "mount_options", Told, "", "overlay is mounted there, on no device of its own", ""},
 		"in memory":              {elsewhere("tmpfs none rw"), Yes, "", "mount_options", Told, "", "tmpfs is mounted there, on no device of its own", ""},
 		"a program's":            {elsewhere("fuse /dev/fuse rw"), Yes, "", "mount_options", Told, "", "fuse is mounted there, on no device of its own", ""},
-		"no list of mounts":      {changed(func(m *Machine) { m.Mounts = func() ([]byte, error) { return nil, fs.ErrPermission } }), Yes, "", "mount_options", NotTried, "", "permission denied", ""},
+		"no list of mounts":      {changed(func(m *Machine) { m.Mounts = func() ([]*mountinfo.Info, error) { return nil, fs.ErrPermission } }), Yes, "", "mount_options", NotTried, "", "permission denied", ""},
 		"no boot id":             {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{Clock: true} } }), Yes, "", "boot_clock", Broken, "", "boot id", "Leases:the wall clock"},
 		"no boot clock":          {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{ID: "b"} } }), Yes, "", "boot_clock", Broken, "", "the clock cannot", "Leases:the wall clock"},
 		"neither of them":        {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{} } }), Yes, "", "boot_clock", NotTried, "", "neither", "Leases:the wall clock"},

@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/moby/sys/mountinfo"
 )
 
 // A Mount is what the kernel says of where a directory is mounted.
@@ -30,59 +31,31 @@ func (m Machine) Mount(dir string) (*Mount, error) {
 	if err != nil {
 		return nil, err
 	}
-	return mountOf(string(list), path)
+	return mountOf(list, path)
 }
 
-// mountOf finds in a list of the form of /proc/self/mountinfo (proc_pid_mountinfo(5))
-// what is mounted at the longest beginning of path. Of two mounts at one point the later
-// one hides the earlier. A device's number would be a poor guide: btrfs tells another
-// one to stat(2).
-func mountOf(list, path string) (*Mount, error) {
-	var found *Mount
-	for line := range strings.Lines(list) {
-		here, above, split := strings.Cut(strings.TrimSuffix(line, "\n"), " - ")
-		fields, rest := strings.Fields(here), strings.Fields(above)
-		if !split || len(fields) < 6 || len(rest) < 2 {
-			continue
-		}
-		point := unescape(fields[4])
-		if !within(path, point) || found != nil && len(point) < len(found.Point) {
-			continue
-		}
-		found = &Mount{Point: point, Type: rest[0], Source: unescape(rest[1]), Options: strings.Split(fields[5], ",")}
-		if len(rest) > 2 {
-			for _, o := range strings.Split(rest[2], ",") {
-				if !slices.Contains(found.Options, o) {
-					found.Options = append(found.Options, o)
-				}
-			}
+// mountOf returns the mount with the longest mount point that contains path.
+// A later mount hides an earlier one at the same point. Device numbers are not
+// used, because btrfs reports different ones to stat(2).
+func mountOf(list []*mountinfo.Info, path string) (*Mount, error) {
+	var found *mountinfo.Info
+	parents := mountinfo.ParentsFilter(path)
+	for _, m := range list {
+		if skip, _ := parents(m); !skip && (found == nil || len(m.Mountpoint) >= len(found.Mountpoint)) {
+			found = m
 		}
 	}
-	if found == nil {
+	// The BSDs list mounts without their options, which are what we need.
+	if found == nil || found.Options == "" {
 		return nil, errNoMount
 	}
-	return found, nil
-}
-
-// within reports whether path is point or below it.
-func within(path, point string) bool {
-	return point == "/" || path == point || strings.HasPrefix(path, point+"/")
-}
-
-// unescape undoes the kernel's \ooo for white space and backslashes.
-func unescape(s string) string {
-	var b strings.Builder
-	for i := 0; i < len(s); i++ {
-		if s[i] == '\\' && i+3 < len(s) {
-			if n, err := strconv.ParseUint(s[i+1:i+4], 8, 8); err == nil {
-				b.WriteByte(byte(n))
-				i += 3
-				continue
-			}
+	m := &Mount{Point: found.Mountpoint, Type: found.FSType, Source: found.Source}
+	for o := range strings.SplitSeq(found.Options+","+found.VFSOptions, ",") {
+		if o != "" && !slices.Contains(m.Options, o) {
+			m.Options = append(m.Options, o)
 		}
-		b.WriteByte(s[i])
 	}
-	return b.String()
+	return m, nil
 }
 
 // unsynced are the options with which a completed sync may be lost with the power:

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moby/sys/mountinfo"
+
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/fsguard"
@@ -21,14 +23,14 @@ var roles = map[string]func(args []string) error{}
 
 func TestMain(m *testing.M) { reexec.Main(m, roles) }
 
-const plainMounts = "21 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw\n"
+var rootMount = &mountinfo.Info{Mountpoint: "/", FSType: "ext4", Source: "/dev/sda1", Options: "rw"}
 
 // on is a machine with a filesystem of the test's; everything else is as it should be.
 func on(fs fsguard.FS) Machine {
 	return Machine{
 		FS: fs, UID: uint32(os.Geteuid()), Floor: 8 << 20,
 		Resolve: func(path string) (string, error) { return path, nil },
-		Mounts:  func() ([]byte, error) { return []byte(plainMounts), nil },
+		Mounts:  func() ([]*mountinfo.Info, error) { return []*mountinfo.Info{rootMount}, nil },
 		Boot:    func() Boot { return Boot{ID: "b", Clock: true} },
 		Trial:   func(context.Context, string) error { return nil },
 		After: func(time.Duration) <-chan time.Time {

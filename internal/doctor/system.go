@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/moby/sys/mountinfo"
+
 	"example.com/holdfast/internal/bootclock"
 	"example.com/holdfast/internal/fsguard"
 )
@@ -17,7 +19,7 @@ func System() Machine {
 	return Machine{
 		FS: fsguard.OS(), UID: uint32(os.Geteuid()), After: time.After, Boot: SystemBoot,
 		Resolve: filepath.EvalSymlinks,
-		Mounts:  func() ([]byte, error) { return os.ReadFile("/proc/self/mountinfo") },
+		Mounts:  func() ([]*mountinfo.Info, error) { return mountinfo.GetMounts(nil) },
 	}
 }
 

@@ -3,17 +3,17 @@
 package web
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"io"
 	"mime"
 	"net/http"
 	"net/url"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"example.com/holdfast/queue"
 )
@@ -40,73 +40,91 @@ func decodeBody(w http.ResponseWriter, r *http.Request, most int64, v any) error
 	return decodeJSON(body, v)
 }
 
+// opaquePayloads leaves the validation of payloads to the store, which accepts
+// duplicate names and unpaired surrogates inside them.
+var opaquePayloads = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+
+// decodeJSON decodes a request body. It checks each message of a batch as it
+// goes, so that an oversized batch is rejected before it is allocated.
 func decodeJSON(body []byte, v any) error {
-	if err := checkFields(body, reflect.TypeOf(v).Elem()); err != nil {
-		return err
+	n := 0
+	return decodeObject(body, v, json.UnmarshalFunc(func(text []byte, m *messageIn) error {
+		if n == queue.MaxUpdate {
+			return badf("messages has more than %d elements", queue.MaxUpdate)
+		}
+		if err := decodeObject(text, m, nil); err != nil {
+			return badf("messages[%d]: %v", n, err)
+		}
+		n++
+		return nil
+	}))
+}
+
+// A presence records that a field occurred, and rejects a second occurrence.
+type presence bool
+
+func (p *presence) UnmarshalJSON([]byte) error {
+	if *p {
+		return jsontext.ErrDuplicateName
 	}
-	err := json.Unmarshal(body, v)
-	var wrong *json.UnmarshalTypeError
-	switch {
-	case errors.As(err, &wrong):
-		return badf("%s: a %s cannot stand there", fieldPath(wrong.Field), wrong.Value)
-	case err != nil:
-		return badf("the body is not as it must be: %v", err)
-	}
+	*p = true
 	return nil
 }
 
-// fieldPath leaves out of a path the types that fields are embedded by, which are no part
-// of the request. They end in In, and no field's name has a capital letter.
-func fieldPath(path string) string {
-	parts := strings.Split(path, ".")
-	parts = slices.DeleteFunc(parts, func(p string) bool { return strings.HasSuffix(p, "In") })
-	return strings.Join(parts, ".")
-}
-
-// checkFields checks the names of an object's fields, and of those of the objects in them;
-// the values are not looked at, for a payload is not ours to judge here.
-func checkFields(text []byte, t reflect.Type) error {
-	d := json.NewDecoder(bytes.NewReader(text))
-	if open, err := d.Token(); err != nil || open != json.Delim('{') {
+// decodeObject decodes an object into v, a pointer to a struct. It rejects
+// unknown, duplicate and missing fields.
+func decodeObject(text []byte, v any, nested *json.Unmarshalers) error {
+	if jsontext.Value(text).Kind() != '{' {
 		return badf("the body is not one JSON object")
 	}
-	var seen []string
-	for d.More() {
-		token, err := d.Token()
-		name, _ := token.(string)
-		if err != nil {
-			return badf("the body is not one JSON object")
-		}
-		field, known := fieldOf(t, name)
-		switch {
-		case !known:
-			return badf("there is no field %s; the fields: %s", quoted(name), strings.Join(namesOf(t), ", "))
-		case slices.Contains(seen, name):
-			return badf("the field %s stands there twice", name)
-		}
-		seen = append(seen, name)
-		var value json.RawMessage
-		if err := d.Decode(&value); err != nil {
-			return badf("the value of %s is not JSON", name)
-		}
-		if e := field.Type; e.Kind() == reflect.Slice && e.Elem().Kind() == reflect.Struct {
-			if err := checkElements(name, value, e.Elem()); err != nil {
-				return err
-			}
-		}
+	t := reflect.TypeOf(v).Elem()
+	var present map[string]presence
+	err := json.Unmarshal(text, v, opaquePayloads, json.RejectUnknownMembers(true), json.WithUnmarshalers(nested))
+	if err == nil {
+		err = json.Unmarshal(text, &present, opaquePayloads)
 	}
-	if _, err := d.Token(); err != nil {
-		return badf("the body ends inside its object")
+	if err != nil {
+		return decodeError(err, t)
 	}
 	for _, f := range reflect.VisibleFields(t) {
-		if required(f) && !slices.Contains(seen, nameOf(f)) {
+		if required(f) && !bool(present[nameOf(f)]) {
 			return badf("the field %s is missing", nameOf(f))
 		}
 	}
-	if _, err := d.Token(); err != io.EOF {
-		return badf("more follows the body's object")
-	}
 	return nil
+}
+
+// decodeError rewords an error from decoding into t without Go type names.
+func decodeError(err error, t reflect.Type) error {
+	if own, ok := errors.AsType[*ownError](err); ok {
+		return own
+	}
+	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return badf("the body is not JSON: at byte %d: %v", e.ByteOffset, e.Err)
+	}
+	e, ok := errors.AsType[*json.SemanticError](err)
+	switch {
+	case !ok:
+		return badf("the body is not JSON: %v", err)
+	case errors.Is(err, json.ErrUnknownName):
+		return badf("there is no field %s; the fields: %s", quoted(e.JSONPointer.LastToken()), strings.Join(namesOf(t), ", "))
+	case errors.Is(err, jsontext.ErrDuplicateName):
+		return badf("the field %s stands there twice", e.JSONPointer.LastToken())
+	}
+	want := "a 64-bit integer"
+	switch e.GoType.Kind() {
+	case reflect.Uint64:
+		want = "an unsigned 64-bit integer"
+	case reflect.String:
+		want = "a string"
+	case reflect.Bool:
+		want = "true or false"
+	case reflect.Slice:
+		want = "an array"
+	case reflect.Struct:
+		want = "an RFC 3339 time"
+	}
+	return badf("%s must be %s", strings.TrimPrefix(string(e.JSONPointer), "/"), want)
 }
 
 // quoted gives a name as somebody sent it: as text, and no more of it than tells which.
@@ -116,28 +134,6 @@ func quoted(name string) string {
 		return strconv.QuoteToASCII(name[:most]) + "…"
 	}
 	return strconv.QuoteToASCII(name)
-}
-
-// checkElements is checkFields for each object of an array. It stops at the first that is
-// wrong and at the bound: a body of nothing but commas would else become gigabytes.
-func checkElements(name string, text []byte, t reflect.Type) error {
-	d := json.NewDecoder(bytes.NewReader(text))
-	if open, err := d.Token(); err != nil || open != json.Delim('[') {
-		return badf("%s is not an array", name)
-	}
-	for i := 0; d.More(); i++ {
-		if i == queue.MaxUpdate {
-			return badf("%s has more than %d elements", name, queue.MaxUpdate)
-		}
-		var element json.RawMessage
-		if err := d.Decode(&element); err != nil {
-			return badf("%s[%d] is not JSON", name, i)
-		}
-		if err := checkFields(element, t); err != nil {
-			return badf("%s[%d]: %v", name, i, err)
-		}
-	}
-	return nil
 }
 
 // decodeQuery reads the parameters of a request into v, a pointer to a struct, as strictly.

@@ -17,16 +17,16 @@ func TestBodiesThatAreRefused(t *testing.T) {
 	for name, c := range map[string]struct{ path, body, want string }{
 		"nothing":             {"/v1/ack", " ", "not one JSON object"},
 		"no object":           {"/v1/ack", `["a"]`, "not one JSON object"},
-		"half an object":      {"/v1/ack", `{"receipt":"a"`, "ends inside"},
+		"half an object":      {"/v1/ack", `{"receipt":"a"`, "not JSON"},
 		"half a value":        {"/v1/ack", `{"receipt":"a`, "not JSON"},
-		"more behind it":      {"/v1/ack", `{"receipt":"a"} {}`, "more follows"},
+		"more behind it":      {"/v1/ack", `{"receipt":"a"} {}`, "not JSON"},
 		"an unknown field":    {"/v1/ack", `{"receipt":"a","force":true}`, `there is no field "force"; the fields: receipt`},
 		"a long name":         {"/v1/ack", `{"` + strings.Repeat("\u00e9", 100) + `":1}`, `\u00e9\u00e9"…; the`},
 		"another case":        {"/v1/ack", `{"Receipt":"a"}`, "the fields: receipt"},
 		"a field twice":       {"/v1/ack", `{"receipt":"a","receipt":"b"}`, "receipt stands there twice"},
 		"a field missing":     {"/v1/ack", `{}`, "receipt is missing"},
-		"another type":        {"/v1/ack", `{"receipt":1}`, "receipt: a number cannot stand there"},
-		"a fraction":          {"/v1/claim", `{"queue":"a","lease_ms":1.5}`, "cannot stand there"},
+		"another type":        {"/v1/ack", `{"receipt":1}`, "receipt must be a string"},
+		"a fraction":          {"/v1/claim", `{"queue":"a","lease_ms":1.5}`, "lease_ms must be"},
 		"no lease":            {"/v1/claim", `{"queue":"a"}`, "lease_ms is missing"},
 		"a lease of zero":     {"/v1/claim", `{"queue":"a","lease_ms":0}`, "must have a deadline"},
 		"a lease for ever":    {"/v1/claim", `{"queue":"a","lease_ms":-1}`, "must have a deadline"},
@@ -40,11 +40,14 @@ func TestBodiesThatAreRefused(t *testing.T) {
 		"within a batch":      {"/v1/enqueue-batch", `{"queue":"a","messages":[{"payload":1},{"payload":1,"idd":"x"}]}`, `messages[1]: there is no field "idd"; the fields: `},
 		"missing in a batch":  {"/v1/enqueue-batch", `{"queue":"a","messages":[{"id":"x"}]}`, "payload is missing"},
 		"an empty batch":      {"/v1/enqueue-batch", `{"queue":"a","messages":[]}`, "from 1 to"},
-		"its type embedded":   {"/v1/retry", `{"receipt":1}`, "!receipt: a number cannot stand there"},
+		"its type embedded":   {"/v1/retry", `{"receipt":1}`, "!receipt must be a string"},
 		"in a query":          {"/v1/claim?max=5", `{"queue":"a","lease_ms":1}`, "none in the query"},
 		"a batch of too many": {"/v1/enqueue-batch", `{"queue":"a","messages":[` + strings.Repeat(`{"payload":1},`, 10000) + `{"payload":1}]}`, "more than 10000"},
-		"a batch of null":     {"/v1/enqueue-batch", `{"queue":"a","messages":null}`, "not an array"},
-		"a batch of no array": {"/v1/enqueue-batch", `{"queue":"a","messages":{}}`, "messages is not an array"},
+		"a batch of null":     {"/v1/enqueue-batch", `{"queue":"a","messages":null}`, "from 1 to"},
+		"a batch of no array": {"/v1/enqueue-batch", `{"queue":"a","messages":{}}`, "messages must be an array"},
+		"null":                {"/v1/reap", `null`, "not one JSON object"},
+		"a bad time":          {"/v1/enqueue", `{"queue":"a","payload":1,"not_before":"soon"}`, "not_before must be an RFC 3339 time"},
+		"twice in a batch":    {"/v1/enqueue-batch", `{"queue":"a","messages":[{"payload":null,"payload":1}]}`, "twice"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			status, body := s.post(c.path, c.body)
@@ -144,4 +147,17 @@ func FuzzDecodeRequest(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestDecodingKeepsPayloads(t *testing.T) {
+	for _, payload := range []string{`null`, `{"a":1, "a":2}`, `"\ud800"`, `1e999`, "\"\xff\""} {
+		var one enqueueIn
+		var batch enqueueBatchIn
+		err := errors.Join(
+			decodeJSON([]byte(`{"queue":"q","payload":`+payload+`}`), &one),
+			decodeJSON([]byte(`{"queue":"q","messages":[{"payload":`+payload+`}]}`), &batch))
+		if err != nil || string(one.Payload) != payload || string(batch.Messages[0].Payload) != payload {
+			t.Errorf("%q: got %q, %+v, %v", payload, one.Payload, batch.Messages, err)
+		}
+	}
 }

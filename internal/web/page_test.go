@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/queue/memory"
@@ -71,7 +74,7 @@ func (s *webScene) site(change func(path, text string, h http.Header) string) (u
 // visit opens the page, and waits until it can be typed into.
 func (b *browser) visit(url string) {
 	b.t.Helper()
-	b.open(url)
+	run(b, chromedp.Navigate(url))
 	b.mustBecome(`document.activeElement === document.getElementById("token")`)
 	// What is typed before the first frame goes to the page that was there.
 	eval[bool](b, `new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))`)
@@ -81,9 +84,9 @@ func (b *browser) visit(url string) {
 func (b *browser) login(url string) {
 	b.t.Helper()
 	b.visit(url)
-	b.ask("Input.insertText", map[string]any{"text": webToken}, nil)
+	run(b, chromedp.KeyEvent(webToken))
 	b.mustBecome(fmt.Sprintf(`document.getElementById("token").value === %q`, webToken))
-	b.press("Enter", 13, "\r")
+	run(b, chromedp.KeyEvent(kb.Enter))
 	b.mustBecome(`document.querySelector("#queues tbody tr")`)
 }
 
@@ -134,11 +137,11 @@ func TestPage(t *testing.T) {
 	b := newBrowser(t) // one for all: its start is the longest of it
 	// Stop the page's clock and its periodic refresh. The clock differs from the
 	// server's, so relative times are right only if the page corrects for that.
-	b.ask("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": `{
+	b.call("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": `{
 		Date.now = () => 1e12;
 		const real = setTimeout;
 		window.setTimeout = (f, ms) => (ms >= 1000 ? 0 : real(f, ms));
-	}`}, nil)
+	}`})
 	t.Run("payloads are text", func(t *testing.T) { payloadsAreText(t, b) })
 	t.Run("use", func(t *testing.T) { usePage(t, b) })
 }
@@ -155,14 +158,14 @@ func usePage(t *testing.T, b *browser) {
 		defer b.in(t)()
 		b.visit(url)
 		b.picture("login-360")
-		b.ask("Input.insertText", map[string]any{"text": "wrong"}, nil)
-		b.press("Enter", 13, "\r")
+		run(b, chromedp.KeyEvent("wrong"))
+		run(b, chromedp.KeyEvent(kb.Enter))
 		b.mustBecome(`document.getElementById("login-why").textContent.includes("not the one")`)
 		if got := eval[bool](b, `sessionStorage.getItem("token") === null && document.getElementById("store").hidden`); !got {
 			t.Error("the page is open, or the wrong token is kept")
 		}
 	})
-	b.forgets() // the injected faults of other tests, and the 401 here
+	b.takeConsole() // the injected faults of other tests, and the 401 here
 	b.login(url)
 	t.Run("the token stays in the tab", func(t *testing.T) {
 		defer b.in(t)()
@@ -230,7 +233,7 @@ func usePage(t *testing.T, b *browser) {
 		if got := eval[string](b, "document.activeElement.textContent"); got != "Cancel" {
 			t.Errorf("the focus is on %q", got)
 		}
-		b.press("Escape", 27, "")
+		run(b, chromedp.KeyEvent(kb.Escape))
 		b.mustBecome(`!document.getElementById("confirm").open`)
 		if _, err := s.store.ShowFailed(t.Context(), "welcome-ann", queue.FailedFilter{}); err != nil {
 			t.Errorf("after Escape: %v", err)
@@ -246,8 +249,8 @@ func usePage(t *testing.T, b *browser) {
 		} {
 			b.click(step.selector)
 			b.mustBecome(`document.getElementById("confirm").open`)
-			b.press("Tab", 9, "")
-			b.press("Enter", 13, "\r")
+			run(b, chromedp.KeyEvent(kb.Tab))
+			run(b, chromedp.KeyEvent(kb.Enter))
 			b.mustBecome(step.gone)
 		}
 		_, err := s.store.ShowFailed(t.Context(), "welcome-ann", queue.FailedFilter{})
@@ -272,7 +275,7 @@ func usePage(t *testing.T, b *browser) {
 		b.click("#logout")
 		b.mustBecome(`!document.getElementById("login").hidden && sessionStorage.length === 0 && !document.querySelector("#queues tr")`)
 	})
-	for _, said := range b.forgets() {
+	for _, said := range b.takeConsole() {
 		if !strings.Contains(said, "503") { // what the store that is closed was told of
 			t.Errorf("the page complains: %s", said)
 		}

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/moby/sys/mountinfo"
+
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/clitest"
 	"example.com/holdfast/internal/cli/session"
@@ -48,10 +50,12 @@ func simulatedMachine(t *testing.T, set func(*crashtest.Disk)) (m doctor.Machine
 	m = doctor.Machine{
 		FS: p, UID: uint32(os.Geteuid()), Floor: storeFloor,
 		Resolve: func(path string) (string, error) { return path, nil },
-		Mounts:  func() ([]byte, error) { return []byte("1 1 8:1 / / rw - ext4 /dev/sda1 rw\n"), nil },
-		Boot:    func() doctor.Boot { return doctor.Boot{ID: "b", Clock: true} },
-		Trial:   func(context.Context, string) error { return nil },
-		After:   func(time.Duration) <-chan time.Time { return nil },
+		Mounts: func() ([]*mountinfo.Info, error) {
+			return []*mountinfo.Info{{Mountpoint: "/", FSType: "ext4", Source: "/dev/sda1", Options: "rw"}}, nil
+		},
+		Boot:  func() doctor.Boot { return doctor.Boot{ID: "b", Clock: true} },
+		Trial: func(context.Context, string) error { return nil },
+		After: func(time.Duration) <-chan time.Time { return nil },
 	}
 	return m, sess, out, errs
 }
@@ -82,7 +86,9 @@ func TestDoctorsExit(t *testing.T) {
 		"read-only":     {func(d *crashtest.Disk) { d.SetReadOnly(true) }, nil, clierr.ExitOperator, "fit for v2: no", "grep -F ' / ' /proc/self/mounts"},
 		"full":          {func(d *crashtest.Disk) { d.SetFree(1) }, nil, clierr.ExitOperator, "fit for v2: no", "df /home"},
 		"full and read-only": {func(d *crashtest.Disk) { d.SetFree(1) }, func(m *doctor.Machine) {
-			m.Mounts = func() ([]byte, error) { return []byte("1 1 8:1 / /home ro - ext4 /dev/sda1 rw\n"), nil }
+			m.Mounts = func() ([]*mountinfo.Info, error) {
+				return []*mountinfo.Info{{Mountpoint: "/home", FSType: "ext4", Source: "/dev/sda1", Options: "ro"}}, nil
+			}
 		}, clierr.ExitOperator, "fit for v2: no", "grep -F ' /home ' /proc/self/mounts"},
 		"network": {func(d *crashtest.Disk) { d.SetSpace(fsguard.Space{Type: "nfs", Network: true}) }, nil, clierr.ExitOperator, "fit for v2: no", "df /home"},
 		"not permitted": {nil, func(m *doctor.Machine) {
