@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/internal/crashtest/sandbox"
 )
 
-// A phone is the command, built as for a phone, under the filter of an app.
+// A phone runs a cgo-free build of the command under Android's seccomp filter.
 type phone struct {
 	t    *testing.T
 	l    *sandbox.Launcher
@@ -29,7 +29,7 @@ func (p *phone) command(args ...string) *exec.Cmd {
 	return p.l.Command(p.t, sandbox.AsApp, p.path, args...)
 }
 
-// must runs it and wants exit code 0.
+// must runs the command and requires exit code 0.
 func (p *phone) must(env []string, args ...string) (out, errs string) {
 	p.t.Helper()
 	cmd := p.command(args...)
@@ -42,10 +42,9 @@ func (p *phone) must(env []string, args ...string) (out, errs string) {
 	return o.String(), e.String()
 }
 
-// T05: so it does where everything is trapped but what Android admits, from the first
-// instruction on. One command is for Android 9 and later: import-v1, where it has to put an
-// entry back under its name, renames without replacing.
-func TestT05CommandsAsAnApp(t *testing.T) {
+// The commands work under Android's allowlist from the first instruction.
+// import-v1 needs Android 9, because it may use a no-replace rename.
+func TestCommandsAsAnApp(t *testing.T) {
 	p := newPhone(t)
 	everyCommand(t, func(args ...string) *exec.Cmd {
 		if slices.Contains(args, "import-v1") {
@@ -65,9 +64,8 @@ func TestT05CommandsAsAnApp(t *testing.T) {
 	})
 }
 
-// `work` and `demo` start processes without a call that is trapped, where Go's os/exec
-// would make two: faccessat2 to look for the program, pidfd_open to wait for it. What they
-// start is under the filter too.
+// work and demo must avoid the two forbidden calls that os/exec makes:
+// faccessat2 and pidfd_open. Their children inherit the filter.
 func TestProcessesAsAnApp(t *testing.T) {
 	p := newPhone(t)
 	t.Run("work", func(t *testing.T) {
@@ -93,7 +91,7 @@ func TestProcessesAsAnApp(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "store")
 		p.must(nil, "--dir", dir, "init")
 		p.must(nil, "--dir", dir, "enqueue", "mail", "1", "--id", "a")
-		// The command waits for a queue that nothing comes to.
+		// The child command waits forever.
 		_, errs := p.must(nil, "--dir", dir, "work", "mail", "--until-complete", "--timeout", "100ms", "--max-failures", "1",
 			"--", p.path, "--dir", dir, "wait", "mail")
 		if !strings.Contains(errs, "timed out: ") {

@@ -16,14 +16,13 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// awkward is the payload of trial T01: each part is something that a decoder and
-// an encoder do not give back. All white space between tokens is in it too.
+// awkward is a payload that decoding and re-encoding would alter in many ways.
 const (
 	awkward    = "{ \"b\":9007199254740993, \"a\":1.0,\r\n\t\"z\":-0, \"e\":1e400, \"s\":\"<a&b>\u2028\", \"q\": \" \\\" \\\\\", \"u\":\"\\u00e9\\/\", \"a\":[ ] } "
 	awkwardRow = "{\"b\":9007199254740993,\"a\":1.0,\"z\":-0,\"e\":1e400,\"s\":\"<a&b>\u2028\",\"q\":\" \\\" \\\\\",\"u\":\"\\u00e9\\/\",\"a\":[]}"
 )
 
-func TestT01BytesAreUnchangedAtEveryStage(t *testing.T) {
+func TestBytesAreUnchangedAtEveryStage(t *testing.T) {
 	ways := map[string]func(s *clitest.Runner, file string){
 		"argument": func(s *clitest.Runner, _ string) { s.Must("enqueue", "chat", awkward, "--id", "m") },
 		"stdin":    func(s *clitest.Runner, _ string) { s.MustFeed(awkward, "enqueue", "chat", "--id", "m") },
@@ -120,7 +119,7 @@ func TestPayloadIsNeverReadWithoutBound(t *testing.T) {
 	}
 }
 
-func TestTextForPeopleCannotSteerATerminal(t *testing.T) {
+func TestTextOutputEscapesControlCharacters(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "\"\u009b2J\"", "--id", "m")
 	claim := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "chat", "--json"))

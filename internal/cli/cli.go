@@ -36,6 +36,8 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return Run(ctx, session.New(stdin, stdout, stderr), args)
 }
 
+// Run executes a command line in sess and returns the exit code. Unlike Main,
+// it installs no signal handlers.
 func Run(ctx context.Context, sess *session.Session, args []string) int {
 	root := newRoot(sess)
 	root.SetArgs(args)
@@ -56,7 +58,7 @@ func Run(ctx context.Context, sess *session.Session, args []string) int {
 	}
 	switch err := sess.Flush(); {
 	case errors.Is(err, syscall.EPIPE) && sess.Unreported.Count == 0:
-		sess.ExitCode = clierr.Worse(sess.ExitCode, clierr.ExitIO) // who reads has had enough, and misses nothing that was done
+		sess.ExitCode = clierr.Worse(sess.ExitCode, clierr.ExitIO) // the reader left, but missed no changes
 	case err != nil:
 		sess.Report(sess.Unreported.WriteError(err))
 	}

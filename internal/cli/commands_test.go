@@ -59,7 +59,7 @@ func TestMachineInterface(t *testing.T) {
 	s.Refused(clierr.ExitRefused, "gone", "ack", taken.Receipt)
 }
 
-func TestStatusMachineForm(t *testing.T) {
+func TestStatusJSON(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "a", "1")
 	last := clitest.Decode[enqueue.EnqueuedLine](t, s.Must("enqueue", "b", "1", "--delay", "1h", "--json"))

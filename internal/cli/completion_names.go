@@ -16,30 +16,30 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// completionLockTimeout is how long a completion waits for the lock before it goes by the last
-// committed state.
+// completionLockTimeout is how long completion waits for the lock before it
+// reads without it.
 const completionLockTimeout = 50 * time.Millisecond
 
 // maxCompletions bounds how many names are offered.
 const maxCompletions = 200
 
-// A completionInput is what stands in the line that is being completed.
+// A completionInput is the command line being completed.
 type completionInput struct {
-	args      []string // the operands before
-	word      string   // what there is of this one
+	args      []string // the preceding operands
+	word      string   // the partial word
 	namespace string   // the value of --namespace
 }
 
 // A nameSource looks up the names that begin with a word.
 type nameSource func(ctx context.Context, s session.Store, t completionInput) ([]string, error)
 
-// An operandSpec says which names a command takes as operands.
+// An operandSpec describes how to complete a command's operands.
 type operandSpec struct {
-	sources  []nameSource // in their order
-	variadic bool         // any number of the last one
+	sources  []nameSource // one per operand
+	variadic bool         // the last operand can repeat
 }
 
-// operandSpecs are those of each command, by its path.
+// operandSpecs is keyed by command path.
 var operandSpecs = map[string]operandSpec{
 	"enqueue": {sources: []nameSource{queueNames}}, "claim": {sources: []nameSource{queueNames}}, "peek": {sources: []nameSource{queueNames}},
 	"ls": {sources: []nameSource{queueNames}}, "clear": {sources: []nameSource{queueNames}}, "cursor": {sources: []nameSource{queueNames}},
@@ -50,8 +50,8 @@ var operandSpecs = map[string]operandSpec{
 	"failed show": {sources: []nameSource{failedNames}}, "failed purge": {[]nameSource{failedNames}, true}, "reprocess": {[]nameSource{failedNames}, true},
 }
 
-// flagNames are flags whose value is a name in the store, flagValues those that take one of
-// a few words.
+// flagNames lists flags that are completed from the store. flagValues lists
+// flags with fixed values.
 var (
 	flagNames  = map[string]nameSource{"queue": queueNames, "namespace": namespaces}
 	flagValues = map[string][]string{
@@ -61,7 +61,7 @@ var (
 	}
 )
 
-// completeNames gives the commands below cmd the names that their operands and flags take.
+// completeNames registers completions for all subcommands of cmd.
 func completeNames(sess *session.Session, cmd *cobra.Command) {
 	for _, c := range cmd.Commands() {
 		if o, ok := operandSpecs[commandName(c)]; ok {
@@ -81,21 +81,21 @@ func completeNames(sess *session.Session, cmd *cobra.Command) {
 	}
 }
 
-// commandName gives the path of a command without the program's name.
+// commandName returns a command's path without the program name.
 func commandName(c *cobra.Command) string {
 	_, name, _ := strings.Cut(c.CommandPath(), " ")
 	return name
 }
 
-// must is for what only our own mistake can make fail: here a flag with two completions.
+// must panics on an error that only a bug can cause.
 func must(err error) {
 	if err != nil {
 		panic(err)
 	}
 }
 
-// complete looks the names up. Whatever goes wrong, nothing is offered and nothing said: it
-// would stand in the middle of the line that is being typed.
+// complete returns a function that reads names from the store. It ignores
+// errors, because printing one would garble the line being typed.
 func complete(sess *session.Session, o operandSpec) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		const done = cobra.ShellCompDirectiveNoFileComp
@@ -159,8 +159,8 @@ func failedNames(ctx context.Context, s session.Store, t completionInput) ([]str
 	})
 }
 
-// namesWithPrefix reads page after page until enough names begin with the word: it may be the last
-// message of a deep queue that does.
+// namesWithPrefix reads pages until it has maxCompletions names that start with
+// word, or the listing ends.
 func namesWithPrefix(word string, name func(queue.Entry) string, get func(queue.ListOptions) (queue.Page, error)) ([]string, error) {
 	var names []string
 	o := queue.ListOptions{Limit: inspect.PageSize}

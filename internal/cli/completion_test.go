@@ -20,7 +20,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// offered gives what the shell is offered after a line.
+// offered returns the completions for a command line.
 func offered(s *clitest.Runner, args ...string) []string {
 	s.T.Helper()
 	got := s.Run(append([]string{"__complete"}, args...)...)
@@ -42,7 +42,7 @@ func TestCompletionOfNames(t *testing.T) {
 	}
 	s.Must("set", "--queue", "bot/in", "failed_namespace=dead")
 	s.Must("fail", receiptOf("bot/in"), "--cause", "no")
-	s.Must("fail", receiptOf("chat"), "--cause", "no") // one
+	s.Must("fail", receiptOf("chat"), "--cause", "no")
 	before := clitest.TreeOf(t, s.Dir)
 	for _, c := range []struct {
 		line string
@@ -78,7 +78,7 @@ func TestCompletionOfNames(t *testing.T) {
 	}
 }
 
-// Where the store cannot be looked at the shell is offered nothing, and told nothing.
+// An unreadable store yields no completions and no error output.
 func TestCompletionIsSilent(t *testing.T) {
 	empty := t.TempDir()
 	broken := newBrokenStore(t)
@@ -100,7 +100,7 @@ func TestCompletionIsSilent(t *testing.T) {
 	}
 }
 
-// A dead owner's lock, or one that is held, keeps nobody's shell waiting.
+// Completion does not block on a held or stale lock.
 func TestCompletionDoesNotWait(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
@@ -117,7 +117,7 @@ func TestCompletionDoesNotWait(t *testing.T) {
 	}
 }
 
-// The tables speak of commands and flags that there are.
+// The completion tables name only existing commands and flags.
 func TestCompletionTables(t *testing.T) {
 	var out, errs bytes.Buffer
 	root := newRoot(session.New(strings.NewReader(""), &out, &errs))
@@ -147,7 +147,7 @@ func TestCompletionTables(t *testing.T) {
 	}
 }
 
-// newBrokenStore makes a store whose state is not what the format says.
+// newBrokenStore creates a store with a corrupt state file.
 func newBrokenStore(t *testing.T) string {
 	t.Helper()
 	s := &clitest.Runner{T: t, Dir: filepath.Join(t.TempDir(), "store")}

@@ -14,7 +14,7 @@ import (
 	"example.com/holdfast/internal/cli/session"
 )
 
-// Each hint leads somewhere, or there is none.
+// An error suggests a command only if that command helps.
 func TestHints(t *testing.T) {
 	s := clitest.NewStore(t)
 	open := &clitest.Runner{T: t, Dir: t.TempDir()}
@@ -94,7 +94,7 @@ func TestHints(t *testing.T) {
 	}
 }
 
-func TestPermissionDeniedLooksAtTheDirectory(t *testing.T) {
+func TestPermissionDeniedReadsAtTheDirectory(t *testing.T) {
 	sess := session.New(strings.NewReader(""), os.Stdout, os.Stderr)
 	sess.Dir = "/a b"
 	if got := sess.NextCommand(clierr.KindOf(fmt.Errorf("open: %w", os.ErrPermission)), clierr.Details{}); got != "ls -ld '/a b'" {

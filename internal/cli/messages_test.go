@@ -25,7 +25,7 @@ func TestWorkSaysHowManyFailed(t *testing.T) {
 	}
 }
 
-func TestPauseTellsNewQueues(t *testing.T) {
+func TestPauseReportsNewQueues(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
 	s.Must("pause", "chat")
@@ -40,7 +40,7 @@ func TestPauseTellsNewQueues(t *testing.T) {
 	s.Refused(clierr.ExitNothing, "empty", "claim", "q3")
 }
 
-// A failed name that is not where it was looked for may be in another namespace.
+// The error for an unknown failed name points to a namespace that has it.
 func TestFailedNamesElsewhere(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("fail", s.Claimed("chat", "common", "none").Receipt, "--cause", "x")

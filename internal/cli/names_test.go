@@ -12,7 +12,7 @@ import (
 	"example.com/holdfast/internal/cli/status"
 )
 
-func TestT24RefusedNamesNameTheRule(t *testing.T) {
+func TestRefusedNamesNameTheRule(t *testing.T) {
 	s := clitest.NewStore(t)
 	for _, try := range []struct{ queue, id, rule string }{
 		{"chat", "CON", "a device name on Windows"},

@@ -14,9 +14,9 @@ import (
 	"example.com/holdfast/internal/crashtest/sandbox"
 )
 
-// T05: every command that starts no process works under a filter that kills at the
-// first call that an Android app may not make, or that makes a link.
-func TestT05CommandsUnderTheAndroidFilter(t *testing.T) {
+// Commands work under a filter that kills on hard links and on calls that
+// Android forbids.
+func TestCommandsUnderTheAndroidFilter(t *testing.T) {
 	sandbox.Need(t)
 	everyCommand(t, func(args ...string) *exec.Cmd {
 		cmd := exec.Command(os.Args[0], args...)
@@ -25,8 +25,8 @@ func TestT05CommandsUnderTheAndroidFilter(t *testing.T) {
 	})
 }
 
-// everyCommand runs each command that starts no process, as the function prepares it, and
-// fails where one ends otherwise than it should.
+// everyCommand runs each command that starts no subprocess and checks its exit
+// code.
 func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	dir := filepath.Join(t.TempDir(), "store")
 	seen := map[string]bool{}
@@ -85,7 +85,7 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	run("", 0, "delete-queue", "mail")
 	run("", 0, "wait", "mail")
 	run("", 0, "enqueue", "mail", "1", "--key", "k", "--delay", "1h")
-	run("", 1, "wait", "mail", "--timeout", "10ms") // parks before it gives up
+	run("", 1, "wait", "mail", "--timeout", "10ms") // blocks before it times out
 	run("", 0, "wait", "mail", "--ignore-scheduled")
 	run("", 0, "status", "--json")
 	run("", 2, "top") // without a terminal: TestTopUnderTheAndroidFilter has one
@@ -96,7 +96,7 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	run("", 0, "backup", dir+"-copy")
 	tape := run("", 0, "backup", "-")
 	run("", 5, "restore", dir+"-copy")
-	for at, from := range []string{dir + "-copy", "-"} { // into directories of their own: the last --dir counts
+	for at, from := range []string{dir + "-copy", "-"} { // the last --dir wins
 		run(tape, 0, "restore", from, "--dir", dir+"-restored"+string(rune('0'+at)))
 	}
 	run("", 0, "recover")

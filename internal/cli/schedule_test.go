@@ -26,7 +26,7 @@ func TestDelayedMessagesShow(t *testing.T) {
 		e := clitest.Decode[display.EntryLine](t, row)
 		id := e.ID
 		if len(id) > 8 {
-			id = "" // the one of the stream
+			id = "" // the NDJSON message
 		}
 		state := "scheduled"
 		if id == "past" {
@@ -72,7 +72,7 @@ func TestKeysKeepTheirOrder(t *testing.T) {
 	if rows := clitest.Lines(s.Must("ls", "chat")); !strings.HasPrefix(rows[0], "ID  STATE") || !strings.Contains(rows[0], "  KEY  ") || !strings.Contains(rows[2], "  blocked  ") || !strings.Contains(rows[2], "  a    0  ") {
 		t.Errorf("ls: %q", rows)
 	}
-	s.Must("retry", a1.Receipt, "--delay", "1h") // it came back, and holds the others of its key
+	s.Must("retry", a1.Receipt, "--delay", "1h") // the retried message still blocks its key
 	s.Refused(clierr.ExitNothing, "empty", "claim", "chat")
 	s.Must("ack", b1.Receipt, n1.Receipt)
 	s.Must("ack", clitest.Decode[clitest.ClaimLine](t, s.Must("load", "chat", "a1", "--json")).Receipt)

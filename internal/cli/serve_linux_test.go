@@ -18,8 +18,8 @@ import (
 	"example.com/holdfast/internal/crashtest/sandbox"
 )
 
-// T05 for the server, which everyCommand leaves out because it does not end by itself.
-func TestT05ServeUnderTheAndroidFilter(t *testing.T) {
+// everyCommand omits serve because it does not exit by itself.
+func TestServeUnderTheAndroidFilter(t *testing.T) {
 	sandbox.Need(t)
 	serveAsProcess(t, func(args ...string) *exec.Cmd {
 		cmd := exec.Command(os.Args[0], args...)
@@ -28,8 +28,8 @@ func TestT05ServeUnderTheAndroidFilter(t *testing.T) {
 	})
 }
 
-// serveAsProcess runs the server as a process of its own until it is told to end; its
-// arguments do not have the token.
+// serveAsProcess runs serve as a subprocess, exercises it and stops it. It also
+// checks that the token is not in the process's arguments.
 func serveAsProcess(t *testing.T, command func(args ...string) *exec.Cmd) {
 	for name, how := range map[string][]string{
 		"tcp":  {"--listen", "127.0.0.1:0"},

@@ -12,30 +12,29 @@ import (
 	"example.com/holdfast/internal/supervise"
 )
 
-// untilSignal gives a context that SIGINT, SIGTERM or SIGHUP ends. A second one ends the
-// process at once, with 128 and the signal's number as a shell says it. That is done here
-// and not left to the system: a script starts what it sends to the background with SIGINT
-// ignored, and the system's way would be to ignore it again. SIGHUP, which a terminal
-// sends when it goes away, stays ignored where nohup made it so.
+// untilSignal returns a context that is canceled by SIGINT, SIGTERM or SIGHUP.
+// A second signal exits with 128 plus its number. Restoring the original
+// handler would not do that, because scripts start background jobs with SIGINT
+// ignored. SIGHUP stays ignored under nohup.
 //
-// A reader of stdout or stderr that has gone must not end the process inside a commit: with
-// SIGPIPE taken here, the write fails instead. Programs that are started get it as ever.
+// SIGPIPE is caught so that a closed pipe fails the write instead of killing
+// the process during a commit. Child processes get the default behavior.
 func untilSignal() (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	told := make(chan os.Signal, 2)
-	signal.Notify(told, os.Interrupt, syscall.SIGTERM)
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	if !signal.Ignored(syscall.SIGHUP) {
-		signal.Notify(told, syscall.SIGHUP)
+		signal.Notify(signals, syscall.SIGHUP)
 	}
-	pipes := make(chan os.Signal, 1) // nobody reads it: the write's own error says enough
+	pipes := make(chan os.Signal, 1) // never read; the write returns EPIPE
 	signal.Notify(pipes, syscall.SIGPIPE)
 	go func() {
-		<-told
+		<-signals
 		cancel()
 		// One event can send two signals: timeout(1) signals its child and then
 		// its group, and both the shell and the kernel report a hangup.
 		first := time.Now()
-		for again := range told {
+		for again := range signals {
 			if time.Since(first) > 50*time.Millisecond {
 				supervise.KillAll()
 				os.Exit(128 + int(again.(syscall.Signal)))
@@ -43,7 +42,7 @@ func untilSignal() (ctx context.Context, stop func()) {
 		}
 	}()
 	return ctx, func() {
-		signal.Stop(told)
+		signal.Stop(signals)
 		cancel()
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"example.com/holdfast/internal/cli/status"
 )
 
-// A script starts what it sends to the background with SIGINT ignored; the second signal
-// ends the process all the same, while a command runs that the drain waits for.
+// A second signal ends a draining worker, even one that was started with SIGINT
+// ignored, as background jobs are.
 func TestTheSecondSignalEndsAtOnce(t *testing.T) {
 	for name, try := range map[string]struct {
 		trap   string
@@ -30,8 +30,8 @@ func TestTheSecondSignalEndsAtOnce(t *testing.T) {
 		"the terminal went away":    {"", syscall.SIGHUP, 129},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// Where nohup started the tests, SIGHUP would be ignored in the command too. What is
-			// handled here is as by default in a process that this one starts.
+			// Under nohup the child would inherit an ignored SIGHUP. Handling it here
+			// restores the default for children.
 			heard := make(chan os.Signal, 1)
 			signal.Notify(heard, syscall.SIGHUP)
 			defer signal.Stop(heard)
@@ -58,7 +58,7 @@ func TestTheSecondSignalEndsAtOnce(t *testing.T) {
 			}
 			ended := make(chan error, 1)
 			go func() { ended <- cmd.Wait() }()
-			// Two that come before the process has taken the first count as one: more follow.
+			// Signals can coalesce, so keep sending.
 			clitest.Within(t, "the process ends", func() bool {
 				cmd.Process.Signal(try.signal)
 				select {
@@ -76,8 +76,8 @@ func TestTheSecondSignalEndsAtOnce(t *testing.T) {
 	}
 }
 
-// A reader that has gone ends no command by a signal: what was done is told, a worker goes
-// on, and what only looked ends quietly.
+// A closed pipe never kills the command: changes are reported, a worker
+// continues, and a read-only command exits quietly.
 func TestAReaderThatIsGone(t *testing.T) {
 	s := clitest.NewStore(t)
 	broken := func() *os.File {

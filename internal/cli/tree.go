@@ -9,13 +9,13 @@ import (
 	"example.com/holdfast/internal/cli/session"
 )
 
-// A treeLine is a command with all that its help says, and the commands below it.
+// A treeLine describes a command and its subcommands.
 type treeLine struct {
 	Name     string     `json:"name"`
 	Use      string     `json:"use"`
 	Short    string     `json:"short"`
 	Long     string     `json:"long,omitempty"`
-	Runs     bool       `json:"runs"` // it does something itself
+	Runs     bool       `json:"runs"` // not just a group of subcommands
 	Flags    []flagLine `json:"flags"`
 	Commands []treeLine `json:"commands"`
 }
@@ -26,12 +26,11 @@ type flagLine struct {
 	Usage      string `json:"usage"`
 	Type       string `json:"type"`
 	Default    string `json:"default"`
-	Persistent bool   `json:"persistent,omitempty"` // of the commands below as well
+	Persistent bool   `json:"persistent,omitempty"` // inherited by subcommands
 }
 
-// treeCommand prints what the manual pages are made of. The program that makes them,
-// internal/mandoc, is a module of its own: what it needs to write a page is then neither in
-// this program nor among what those who use the library have to trust.
+// treeCommand prints the input for internal/mandoc, which writes the manual
+// pages. That is a separate module to keep its dependencies out of this one.
 func treeCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:    "tree",

@@ -14,7 +14,7 @@ import (
 	"example.com/holdfast/internal/cli/session"
 )
 
-// allCommands gives the commands below cmd, whatever their depth.
+// allCommands returns all descendants of cmd.
 func allCommands(cmd *cobra.Command) []*cobra.Command {
 	var all []*cobra.Command
 	for _, c := range cmd.Commands() {

@@ -11,8 +11,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 )
 
-// usageOnBadArgs makes every command answer a wrong number of operands with its usage,
-// in place of counts.
+// usageOnBadArgs replaces cobra's argument count errors with the usage line.
 func usageOnBadArgs(cmd *cobra.Command) {
 	for _, c := range cmd.Commands() {
 		if check := c.Args; check != nil {
@@ -27,7 +26,7 @@ func usageOnBadArgs(cmd *cobra.Command) {
 	}
 }
 
-// usageFromCobra puts what cobra says of the arguments into one sentence.
+// usageFromCobra shortens a cobra error to one line.
 func usageFromCobra(root *cobra.Command, err error) error {
 	first, _, _ := strings.Cut(err.Error(), "\n")
 	if rest, ok := strings.CutPrefix(first, `unknown command "`); ok {

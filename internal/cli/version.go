@@ -11,7 +11,7 @@ import (
 	"example.com/holdfast/internal/cli/session"
 )
 
-// versionLine is what the Go tool recorded when it built this program.
+// versionLine is the JSON output of version.
 type versionLine struct {
 	Version  string `json:"version"`
 	Commit   string `json:"commit,omitempty"`
@@ -21,7 +21,7 @@ type versionLine struct {
 	OS       string `json:"os"`
 	Arch     string `json:"arch"`
 	Cgo      bool   `json:"cgo"`
-	Trimmed  bool   `json:"trimpath"` // names no directory of the machine that built it
+	Trimmed  bool   `json:"trimpath"` // built with -trimpath
 }
 
 func versionCommand(sess *session.Session) *cobra.Command {
@@ -44,7 +44,7 @@ with it. A program that was built without git, or by "go run", knows no commit.`
 	}
 }
 
-// String gives the one line for people.
+// String returns the text output of version.
 func (v versionLine) String() string {
 	s := "holdfast " + v.Version
 	if v.Commit != "" {

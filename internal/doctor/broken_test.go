@@ -11,30 +11,30 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A liar is a filesystem that answers nil and does something else.
-type liar struct {
+// A brokenDir is a filesystem whose calls succeed with the wrong effect.
+type brokenDir struct {
 	fsguard.FS
 	dir  func(fsguard.Dir) fsguard.Dir
 	told chan struct{}
 }
 
-func (l liar) OpenRoot(path string) (fsguard.Dir, error) {
+func (l brokenDir) OpenRoot(path string) (fsguard.Dir, error) {
 	d, err := l.FS.OpenRoot(path)
 	if err != nil {
 		return nil, err
 	}
-	return liarRoot{d, l.dir}, nil
+	return brokenRoot{d, l.dir}, nil
 }
 
-func (l liar) Watch(string, string) (fsguard.Watch, error) { return deafWatch{l.told}, nil }
+func (l brokenDir) Watch(string, string) (fsguard.Watch, error) { return deafWatch{l.told}, nil }
 
-// A liarRoot lies in what is opened below it.
-type liarRoot struct {
+// A brokenRoot wraps the directories opened through it.
+type brokenRoot struct {
 	fsguard.Dir
 	dir func(fsguard.Dir) fsguard.Dir
 }
 
-func (r liarRoot) OpenDir(name string) (fsguard.Dir, error) {
+func (r brokenRoot) OpenDir(name string) (fsguard.Dir, error) {
 	d, err := r.Dir.OpenDir(name)
 	if err != nil {
 		return nil, err
@@ -114,8 +114,8 @@ func (lockedByAll) Lock(fsguard.LockMode) error            { return nil }
 func (lockedByAll) TryLock(fsguard.LockMode) (bool, error) { return true, nil }
 func (lockedByAll) Unlock() error                          { return nil }
 
-// What answers as if it had worked is found out.
-func TestLiesAreFoundOut(t *testing.T) {
+// The checks detect calls that only appear to succeed.
+func TestWrongEffectsAreDetected(t *testing.T) {
 	for name, c := range map[string]struct {
 		dir     func(fsguard.Dir) fsguard.Dir
 		check   string
@@ -127,7 +127,7 @@ func TestLiesAreFoundOut(t *testing.T) {
 		"a replacing rename":         {func(d fsguard.Dir) fsguard.Dir { return replacesAll{d} }, "rename_no_replace", Broken, "it replaced a file", Yes},
 		"a link that copies":         {func(d fsguard.Dir) fsguard.Dir { return copiesLinks{d} }, "hard_link", Broken, "another file", Yes},
 		"a link that is not counted": {func(d fsguard.Dir) fsguard.Dir { return countsOneLink{d} }, "hard_link", Broken, "its links are 1", Yes},
-		"folded case":                {func(d fsguard.Dir) fsguard.Dir { return foldsCase{d} }, "name_case", Told, "one name here", Yes},
+		"folded case":                {func(d fsguard.Dir) fsguard.Dir { return foldsCase{d} }, "name_case", Informational, "one name here", Yes},
 		"a create that opens":        {func(d fsguard.Dir) fsguard.Dir { return createsTwice{d} }, "exclusive_create", Broken, "a second time", No},
 		"open modes":                 {func(d fsguard.Dir) fsguard.Dir { return opensModes{d} }, "private_modes", Broken, "others may write it", No},
 		"locks for everybody":        {func(d fsguard.Dir) fsguard.Dir { return everybodyLocks{d} }, "file_lock", Broken, "two hold it", No},
@@ -136,8 +136,8 @@ func TestLiesAreFoundOut(t *testing.T) {
 			_, p := simulated(t)
 			told := make(chan struct{}, 1)
 			told <- struct{}{}
-			m := on(liar{p, c.dir, told})
-			m.After = func(time.Duration) <-chan time.Time { return nil } // what is told is there
+			m := on(brokenDir{p, c.dir, told})
+			m.After = func(time.Duration) <-chan time.Time { return nil } // events are already queued
 			r := examine(t, m, "/home")
 			got, _ := r.Check(c.check)
 			if got.Outcome != c.outcome || !strings.Contains(got.Seen, c.seen) || r.Verdict() != c.verdict {
@@ -153,10 +153,10 @@ func TestLiesAreFoundOut(t *testing.T) {
 	}
 }
 
-// A watch that tells nothing is given up, and the poll named in its place.
-func TestADeafWatch(t *testing.T) {
+// If no event arrives, the report falls back to polling.
+func TestWatchWithoutEvents(t *testing.T) {
 	_, p := simulated(t)
-	m := on(liar{p, func(d fsguard.Dir) fsguard.Dir { return d }, make(chan struct{})})
+	m := on(brokenDir{p, func(d fsguard.Dir) fsguard.Dir { return d }, make(chan struct{})})
 	r := examine(t, m, "/home")
 	watch, _ := r.Check("watch")
 	if watch.Outcome != Broken || watch.Seen != "nothing was told within 2s" || r.Verdict() != Yes || r.Mechanisms.Wake != "a look every second" {
@@ -164,8 +164,8 @@ func TestADeafWatch(t *testing.T) {
 	}
 }
 
-// The trial gets a directory that it can make, inside the scratch directory.
-func TestTheTrialsPlace(t *testing.T) {
+// Trial receives an unused path inside the scratch directory.
+func TestTrialDirectory(t *testing.T) {
 	_, p := simulated(t)
 	m := on(p)
 	at := ""

@@ -10,7 +10,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// contentTests try what is done to the content of files, and to make it durable.
+// contentTests checks writing, syncing and allocating files.
 var contentTests = []test{
 	{Check: Check{
 		Name: "file_sync", Needed: true,
@@ -34,10 +34,10 @@ var contentTests = []test{
 	}, inside: true, run: (*exam).allocate},
 }
 
-// filler is some content of more than one page.
+// filler is test data larger than one page.
 var filler = bytes.Repeat([]byte("holdfast "), 1000)
 
-// filled makes a file with the filler in it and hands it over.
+// filled creates a file that contains filler.
 func (e *exam) filled(name string, do func(fsguard.File) finding) finding {
 	f, err := e.scratch.Create(name)
 	if err != nil {
@@ -78,7 +78,7 @@ func (e *exam) sizeAfterWrite() finding {
 		}
 		for _, size := range []int64{open.Size, named.Size} {
 			if size != int64(len(filler)) {
-				return broken(fmt.Sprintf("%d bytes were written and the size is told as %d; a store goes by what it reads", len(filler), size)).weighing(Warning)
+				return broken(fmt.Sprintf("%d bytes were written and the size is told as %d; a store goes by what it reads", len(filler), size)).withSeverity(Warning)
 			}
 		}
 		return works("")

@@ -1,18 +1,17 @@
 //go:build unix
 
-// Package doctor tries out, in one directory, everything that a store would stand on
-// there, and says what came of each try.
+// Package doctor checks whether a directory supports the filesystem operations
+// that a store needs.
 //
-// The tries are made through package fsguard, by the calls that the store itself makes,
-// in a scratch directory of their own that is removed afterwards. No file of a store is
-// touched. [Examine] returns a [Report]; what it means for v2 is in each [Check] and in
-// [Report.Verdict]. A try that is refused is a finding and not an error.
+// The checks make the same fsguard calls as the store, in a scratch directory
+// that is removed afterwards. They never touch a store's files.
+// [Machine.Examine] returns a [Report]. A failed check is a result, not an
+// error.
 //
-// Two of the tries may meet a filter that kills at the call, and are left out by
-// [Machine].Skip: the rename that replaces nothing, which Android's filter of system
-// calls does not admit before Android 9; and the hard link, which passes that filter
-// (SELinux answers it) but not every other.
+// A seccomp filter may kill the process during two checks, so Machine.Skip can
+// omit them. Android before version 9 forbids the no-replace rename. Some other
+// sandboxes forbid hard links; Android only returns an error for those.
 //
-// What cannot be tried by a program is whether a completed sync survives the loss of
-// power. Package steps has the script of the test that finds out.
+// No check can show that synced data survives a power cut. Package steps
+// provides the workload for that test.
 package doctor

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// eventTests try what tells the time and the changes of others, and then a whole store.
+// eventTests checks the clock, change notification and a complete store.
 var eventTests = []test{
 	{Check: Check{
 		Name: "watch", Needed: false,
@@ -27,8 +27,8 @@ var eventTests = []test{
 	}, inside: true, run: (*exam).store},
 }
 
-// watchFor bounds how long an event may be on its way.
-const watchFor = 2 * time.Second
+// watchTimeout is how long to wait for a change notification.
+const watchTimeout = 2 * time.Second
 
 func (e *exam) watch() finding {
 	for _, name := range []string{"watched", "next"} {
@@ -40,8 +40,8 @@ func (e *exam) watch() finding {
 	if err != nil {
 		return refused(err)
 	}
-	defer w.Close() // nothing is lost by its failing
-	e.sure = w.Sure()
+	defer w.Close()
+	e.reliableWatch = w.Sure()
 	if err := e.scratch.Rename("next", "watched"); err != nil {
 		return refused(err)
 	}
@@ -51,16 +51,16 @@ func (e *exam) watch() finding {
 			return broken("the watch was lost")
 		}
 		return works("")
-	case <-e.After(watchFor):
-		return broken("nothing was told within " + watchFor.String())
+	case <-e.After(watchTimeout):
+		return broken("nothing was told within " + watchTimeout.String())
 	case <-e.ctx.Done():
 		return notTried("interrupted")
 	}
 }
 
-// A Boot is what tells one boot of the system from another.
+// A Boot identifies the current boot of the system.
 type Boot struct {
-	ID    string // empty: it cannot be read
+	ID    string // empty if unavailable
 	Clock bool   // the time since boot can be read, suspend included
 }
 

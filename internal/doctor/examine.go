@@ -16,45 +16,44 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A Machine is what an examination asks and by what.
+// A Machine provides the system interfaces and options for Examine.
 type Machine struct {
 	FS  fsguard.FS
 	UID uint32 // the caller's
 
-	// Resolve gives a path without symlinks, Mounts the kernel's list of mounts in the
-	// form of /proc/self/mountinfo.
+	// Resolve resolves the symlinks in a path. Mounts returns the mount table.
 	Resolve func(path string) (string, error)
 	Mounts  func() ([]*mountinfo.Info, error)
 
-	// Boot reads what tells one boot from another.
+	// Boot identifies the current boot.
 	Boot func() Boot
 
-	// Trial works on a store that it makes in a directory, which is not there yet.
+	// Trial creates and exercises a store in a new directory.
 	Trial func(ctx context.Context, dir string) error
 
 	After func(time.Duration) <-chan time.Time // time.After
 
-	Floor uint64            // bytes of free space below which a store enqueues nothing
-	Skip  map[string]string // checks that are left out, by name (see Names), and why
+	Floor uint64            // free bytes below which enqueues are refused
+	Skip  map[string]string // maps checks to skip (see Names) to the reason
 
 	AllowUnsafeRoot bool // as the store's option
 }
 
-// An exam is one examination under way.
+// An exam holds the state of one Examine call.
 type exam struct {
 	Machine
-	ctx      context.Context
-	report   *Report
-	root     fsguard.Dir
-	space    fsguard.Space
-	spaceErr error       // why nothing is known of the space
-	scratch  fsguard.Dir // nil: there is none
-	name     string      // of the scratch directory
-	refusal  error       // why there is no scratch directory
-	sure     bool        // what is watched for cannot be missed
+	ctx           context.Context
+	report        *Report
+	root          fsguard.Dir
+	space         fsguard.Space
+	spaceErr      error       // from reading the free space
+	scratch       fsguard.Dir // nil if it could not be created
+	name          string      // of the scratch directory
+	scratchErr    error       // from creating the scratch directory
+	reliableWatch bool        // the watcher cannot miss events
 }
 
-// A test is a check and how it is made.
+// A test pairs a Check with its implementation.
 type test struct {
 	Check
 	inside bool // it needs the scratch directory
@@ -66,8 +65,8 @@ func tests() []test {
 	return slices.Concat(placeTests, nameTests, contentTests, lockTests, eventTests)
 }
 
-// Names lists the checks that can be left out, in the order of the report: all but the
-// one that the others are made in.
+// Names lists the checks that can be skipped, in report order. Creating the
+// scratch directory cannot be skipped.
 func Names() (names []string) {
 	for _, t := range tests() {
 		if t.Name != scratchDirectory {
@@ -77,19 +76,19 @@ func Names() (names []string) {
 	return names
 }
 
-// Examine looks into the directory dir, or its parent where dir is not there. An error
-// says that the looking failed, or that the scratch directory could not be removed; the
-// report then has what was found until then.
+// Examine runs the checks in dir, or in its parent if dir does not exist. It
+// returns an error, with the results so far, if it cannot run the checks or
+// remove the scratch directory.
 func (m Machine) Examine(ctx context.Context, dir string) (report Report, err error) {
 	report = Report{Dir: dir, FloorBytes: m.Floor, Checks: []Check{}, Leftovers: []string{}}
 	e := &exam{Machine: m, ctx: ctx, report: &report}
-	if err := e.pin(dir); err != nil {
+	if err := e.openDir(dir); err != nil {
 		return report, err
 	}
 	defer func() { err = errors.Join(err, e.root.Close()) }()
 	e.space, e.spaceErr = e.root.Space()
 	report.Filesystem, report.FreeBytes = e.space.Type, e.space.Free
-	report.Mount, _ = e.Mount(report.Place) // its check says why there is none
+	report.Mount, _ = e.Mount(report.Place) // the mount check reports the error
 	names, err := e.root.ReadDir()
 	if err != nil {
 		return report, err
@@ -108,25 +107,25 @@ func (m Machine) Examine(ctx context.Context, dir string) (report Report, err er
 	}
 	defer func() {
 		if left := e.removeScratch(); left != nil {
-			err = left // even of an interrupt: it is what somebody has to see to
+			err = left // leftover files matter more than an interrupt
 		}
 	}()
 	for _, t := range tests() {
 		if err := ctx.Err(); err != nil {
 			return report, err
 		}
-		t.settle(e.find(t))
+		t.record(e.find(t))
 		report.Checks = append(report.Checks, t.Check)
 	}
-	if err := ctx.Err(); err != nil { // the last of them may have ended by it
+	if err := ctx.Err(); err != nil { // the last check may have been interrupted
 		return report, err
 	}
 	report.Mechanisms = e.mechanisms()
 	return report, nil
 }
 
-// pin opens the directory where it is tried.
-func (e *exam) pin(dir string) (err error) {
+// openDir opens the directory to examine.
+func (e *exam) openDir(dir string) (err error) {
 	e.report.Place, e.report.Exists = dir, true
 	e.root, err = e.FS.OpenRoot(dir)
 	if errors.Is(err, fs.ErrNotExist) && filepath.Dir(dir) != dir {
@@ -141,12 +140,12 @@ func (e *exam) find(t test) finding {
 	case skip && t.Name != scratchDirectory:
 		return notTried(why)
 	case t.inside && e.scratch == nil:
-		return notTried(WithoutScratch).weighing(Fit) // the check of that one weighs
+		return notTried(WithoutScratch).withSeverity(Fit) // the scratch check reports the failure
 	}
 	return t.run(e)
 }
 
-// mechanisms says what the store would choose, from what was found.
+// mechanisms derives from the results which mechanisms a store would use.
 func (e *exam) mechanisms() Mechanisms {
 	var m Mechanisms
 	r := e.report
@@ -159,7 +158,7 @@ func (e *exam) mechanisms() Mechanisms {
 	m.Wake = "a look every second"
 	if r.works("watch") {
 		m.Wake = "events, and a look every second"
-		if e.sure {
+		if e.reliableWatch {
 			m.Wake = "events, and a look every 30 seconds"
 		}
 	}
@@ -176,7 +175,7 @@ func (e *exam) mechanisms() Mechanisms {
 	return m
 }
 
-// bytesText gives a number of bytes to people.
+// bytesText formats a size for display.
 func bytesText(n uint64) string {
 	switch {
 	case n >= 10<<30:

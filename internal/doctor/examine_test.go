@@ -20,13 +20,12 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// On a disk where everything is as it should be nothing weighs, but what this disk does
-// not have.
-func TestASoundDisk(t *testing.T) {
+// A healthy disk causes warnings only for features that the simulation lacks.
+func TestHealthyDisk(t *testing.T) {
 	_, p := simulated(t)
 	r := examine(t, on(p), "/home")
 	if r.Verdict() != Yes {
-		t.Errorf("%s: %s; %s", r.Verdict(), weights(r, Unfit), weights(r, Warning))
+		t.Errorf("%s: %s; %s", r.Verdict(), checksWith(r, Unfit), checksWith(r, Warning))
 	}
 	if watch, _ := r.Check("watch"); watch.Outcome != Refused || watch.Seen != "this system has no such call" {
 		t.Errorf("watch: %+v", watch)
@@ -43,8 +42,8 @@ func TestASoundDisk(t *testing.T) {
 	}
 }
 
-// Each fault turns the verdict as it should, is told by its errno, and leaves no scratch
-// directory behind.
+// Each fault yields the expected verdict and errno, and leaves no scratch
+// directory.
 func TestFaultsTurnTheVerdict(t *testing.T) {
 	disk := func(set func(*crashtest.Disk)) func(*testing.T) Machine {
 		return func(t *testing.T) Machine {
@@ -90,12 +89,12 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 	for name, c := range map[string]struct {
 		machine   func(*testing.T) Machine
 		verdict   Verdict
-		weighs    string // the checks that decide
-		check     string // one of which this is to be told
+		deciding  string // the checks that decide
+		check     string // the check to inspect
 		outcome   Outcome
 		errno     string
-		seen      string // part of what is told
-		mechanism string // part of what would be chosen
+		seen      string // substring of Seen
+		mechanism string // substring of the mechanisms
 	}{
 		"no locks":               {disk(func(d *crashtest.Disk) { d.SetLockError(syscall.ENOSYS) }), No, "file_lock directory_lock", "file_lock", Refused, "ENOSYS", "", "Lock: "},
 		"no directory syncs":     {disk(func(d *crashtest.Disk) { d.SetSyncDirError(syscall.EINVAL) }), No, "directory_sync", "directory_sync", Refused, "EINVAL", "", "Publish: "},
@@ -105,31 +104,31 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 		"links are symlinks":     {disk(func(d *crashtest.Disk) { d.SetLinksAreSymlinks(true) }), Yes, "", "hard_link", Broken, "", "link2symlink", "V1:rename that replaces nothing"},
 		"nothing for v1":         {disk(func(d *crashtest.Disk) { d.SetLinkError(syscall.EPERM); d.SetMoveNewError(syscall.EINVAL) }), Yes, "", "rename_no_replace", Refused, "EINVAL", "", "V1: "},
 		"sizes lie":              {disk(func(d *crashtest.Disk) { d.SetSizeLies(true) }), Warnings, "size_after_write", "size_after_write", Broken, "", "told as 0", ""},
-		"no space":               {disk(func(d *crashtest.Disk) { d.SetFree(1 << 20) }), No, "free_space", "free_space", Told, "", "1 MiB are free, and the floor is 8 MiB", ""},
-		"network":                {on("nfs", true), No, "filesystem", "filesystem", Told, "", "network filesystem", ""},
-		"tmpfs":                  {on("tmpfs", false), Warnings, "filesystem", "filesystem", Told, "", "survives a reboot", ""},
-		"fuse":                   {on("fuse", false), Warnings, "filesystem", "filesystem", Told, "", "stands behind it", ""},
-		"vfat":                   {on("vfat", false), Warnings, "filesystem", "filesystem", Told, "", "no journal", ""},
+		"no space":               {disk(func(d *crashtest.Disk) { d.SetFree(1 << 20) }), No, "free_space", "free_space", Informational, "", "1 MiB are free, and the floor is 8 MiB", ""},
+		"network":                {on("nfs", true), No, "filesystem", "filesystem", Informational, "", "network filesystem", ""},
+		"tmpfs":                  {on("tmpfs", false), Warnings, "filesystem", "filesystem", Informational, "", "survives a reboot", ""},
+		"fuse":                   {on("fuse", false), Warnings, "filesystem", "filesystem", Informational, "", "stands behind it", ""},
+		"vfat":                   {on("vfat", false), Warnings, "filesystem", "filesystem", Informational, "", "no journal", ""},
 		"file syncs fail":        {failing(fsguard.OpSync, syscall.EIO), No, "file_sync", "file_sync", Refused, "EIO", "", ""},
 		"renames fail":           {failing(fsguard.OpRename, syscall.EXDEV), No, "rename_over", "rename_over", Refused, "EXDEV", "", "Publish: "},
 		"creates fail":           {failing(fsguard.OpCreate, syscall.EDQUOT), No, "private_modes exclusive_create rename_over file_sync size_after_write directory_sync allocate file_lock", "exclusive_create", Refused, "EDQUOT", "", ""},
 		"no room can be kept":    {failing(fsguard.OpAllocate, syscall.EOPNOTSUPP), No, "allocate", "allocate", Refused, "ENOTSUP", "", ""},
 		"writes fail":            {failing(fsguard.OpWrite, syscall.ENOSPC), No, "private_modes exclusive_create rename_over file_sync size_after_write directory_sync", "file_sync", Refused, "ENOSPC", "", ""},
 		"no watch":               {failing(fsguard.OpWatch, syscall.EMFILE), Yes, "", "watch", Refused, "EMFILE", "", "Wake:a look every second"},
-		"no barriers on f2fs":    {mounted("fsync_mode=nobarrier"), Warnings, "mount_options", "mount_options", Told, "", "/home is mounted with fsync_mode=nobarrier", ""},
-		"no barriers":            {mounted("nobarrier"), Warnings, "mount_options", "mount_options", Told, "", "nobarrier", ""},
-		"barriers off":           {mounted("barrier=0"), Warnings, "mount_options", "mount_options", Told, "", "barrier=0", ""},
-		"syncs left out":         {mounted("volatile"), Warnings, "mount_options", "mount_options", Told, "", "may lose everything", ""},
-		"data by writeback":      {mounted("data=writeback"), Yes, "", "mount_options", Told, "", "no option of /home turns barriers off", ""},
-		"no device":              {elsewhere("overlay overlay rw"), Yes, "", "mount_options", Told, "", "overlay is mounted there, on no device of its own", ""},
-		"in memory":              {elsewhere("tmpfs none rw"), Yes, "", "mount_options", Told, "", "tmpfs is mounted there, on no device of its own", ""},
-		"a program's":            {elsewhere("fuse /dev/fuse rw"), Yes, "", "mount_options", Told, "", "fuse is mounted there, on no device of its own", ""},
+		"no barriers on f2fs":    {mounted("fsync_mode=nobarrier"), Warnings, "mount_options", "mount_options", Informational, "", "/home is mounted with fsync_mode=nobarrier", ""},
+		"no barriers":            {mounted("nobarrier"), Warnings, "mount_options", "mount_options", Informational, "", "nobarrier", ""},
+		"barriers off":           {mounted("barrier=0"), Warnings, "mount_options", "mount_options", Informational, "", "barrier=0", ""},
+		"syncs left out":         {mounted("volatile"), Warnings, "mount_options", "mount_options", Informational, "", "may lose everything", ""},
+		"data by writeback":      {mounted("data=writeback"), Yes, "", "mount_options", Informational, "", "no option of /home turns barriers off", ""},
+		"no device":              {elsewhere("overlay overlay rw"), Yes, "", "mount_options", Informational, "", "overlay is mounted there, on no device of its own", ""},
+		"in memory":              {elsewhere("tmpfs none rw"), Yes, "", "mount_options", Informational, "", "tmpfs is mounted there, on no device of its own", ""},
+		"a program's":            {elsewhere("fuse /dev/fuse rw"), Yes, "", "mount_options", Informational, "", "fuse is mounted there, on no device of its own", ""},
 		"no list of mounts":      {changed(func(m *Machine) { m.Mounts = func() ([]*mountinfo.Info, error) { return nil, fs.ErrPermission } }), Yes, "", "mount_options", NotTried, "", "permission denied", ""},
 		"no boot id":             {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{Clock: true} } }), Yes, "", "boot_clock", Broken, "", "boot id", "Leases:the wall clock"},
 		"no boot clock":          {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{ID: "b"} } }), Yes, "", "boot_clock", Broken, "", "the clock cannot", "Leases:the wall clock"},
 		"neither of them":        {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{} } }), Yes, "", "boot_clock", NotTried, "", "neither", "Leases:the wall clock"},
-		"somebody else's":        {changed(func(m *Machine) { m.UID++ }), No, "owner private_modes", "owner", Told, "", "it belongs to user", ""},
-		"accepted":               {changed(func(m *Machine) { m.UID++; m.AllowUnsafeRoot = true }), Warnings, "owner private_modes", "owner", Told, "", "accepted, as was asked", ""},
+		"somebody else's":        {changed(func(m *Machine) { m.UID++ }), No, "owner private_modes", "owner", Informational, "", "it belongs to user", ""},
+		"accepted":               {changed(func(m *Machine) { m.UID++; m.AllowUnsafeRoot = true }), Warnings, "owner private_modes", "owner", Informational, "", "accepted, as was asked", ""},
 		"the store does not run": {changed(func(m *Machine) { m.Trial = func(context.Context, string) error { return syscall.EIO } }), No, "store", "store", Refused, "EIO", "", ""},
 		"links left out":         {changed(func(m *Machine) { m.Skip = map[string]string{"hard_link": "why"} }), Yes, "", "hard_link", NotTried, "", "why", "V1:rename that"},
 		"locks left out":         {changed(func(m *Machine) { m.Skip = map[string]string{"file_lock": "why"} }), Warnings, "file_lock", "file_lock", NotTried, "", "why", "Lock: "},
@@ -140,12 +139,12 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 			if r.Verdict() != c.verdict {
 				t.Errorf("the verdict is %q, want %q", r.Verdict(), c.verdict)
 			}
-			decide := weights(r, Unfit)
+			decide := checksWith(r, Unfit)
 			if c.verdict == Warnings {
-				decide = weights(r, Warning)
+				decide = checksWith(r, Warning)
 			}
-			if decide != c.weighs {
-				t.Errorf("%q decides, want %q", decide, c.weighs)
+			if decide != c.deciding {
+				t.Errorf("%q decides, want %q", decide, c.deciding)
 			}
 			got, _ := r.Check(c.check)
 			if got.Outcome != c.outcome || got.Errno != c.errno || !strings.Contains(got.Seen, c.seen) {
@@ -164,8 +163,7 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 	}
 }
 
-// Where anything fails, at every operation in turn, the examination ends, and nothing is
-// left that could be removed.
+// Fails each operation in turn. Examine must return and clean up if it can.
 func TestEveryOperationMayFail(t *testing.T) {
 	_, p := simulated(t)
 	count := crashtest.Wrap(p, crashtest.Plan{Reads: true})
@@ -200,7 +198,7 @@ func TestEveryOperationMayFail(t *testing.T) {
 	}
 }
 
-func TestTheSystemsOwn(t *testing.T) {
+func TestRealSystem(t *testing.T) {
 	m := realMachine()
 	m.Floor = 1
 	m.Trial = func(_ context.Context, dir string) error { return os.Mkdir(dir, 0o700) }
@@ -213,7 +211,7 @@ func TestTheSystemsOwn(t *testing.T) {
 		scratchDirectory, "private_modes", "exclusive_create", "rename_over", "file_sync", "size_after_write",
 		"directory_sync", "allocate", "file_lock", "directory_lock", "watch", "store",
 	} {
-		if c, _ := r.Check(name); c.Outcome != Works || c.Weight != Fit {
+		if c, _ := r.Check(name); c.Outcome != Works || c.Severity != Fit {
 			t.Errorf("%+v", c)
 		}
 	}
@@ -225,8 +223,9 @@ func TestTheSystemsOwn(t *testing.T) {
 	}
 }
 
-// What is not there is tried in its parent; what is there is not touched.
-func TestThePlace(t *testing.T) {
+// A missing directory is checked through its parent. Existing files are
+// untouched.
+func TestDirectorySelection(t *testing.T) {
 	_, p := simulated(t)
 	root, err := p.OpenRoot("/home")
 	if err != nil {
@@ -261,7 +260,7 @@ func TestThePlace(t *testing.T) {
 	}
 }
 
-// An interrupt ends it between two checks, and the scratch directory goes.
+// An interrupt stops between checks and removes the scratch directory.
 func TestAnInterruptCleansUp(t *testing.T) {
 	for _, during := range []string{"boot_clock", "store"} {
 		t.Run(during, func(t *testing.T) {
@@ -290,8 +289,8 @@ func TestAnInterruptCleansUp(t *testing.T) {
 	}
 }
 
-// The scratch directory goes with everything in it, and a symlink in it is not followed.
-func TestTheSweepStaysInside(t *testing.T) {
+// Cleanup is recursive and does not follow symlinks.
+func TestCleanupDoesNotFollowSymlinks(t *testing.T) {
 	dir := t.TempDir()
 	kept := filepath.Join(dir, "kept")
 	if err := os.WriteFile(kept, nil, 0o600); err != nil {

@@ -8,7 +8,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// lockTests try flock, on what the store locks.
+// lockTests checks flock on files and directories.
 var lockTests = []test{
 	{Check: Check{
 		Name: "file_lock", Needed: true,
@@ -50,13 +50,13 @@ func (e *exam) directoryLock() finding {
 	return exclude(first, second, first.Close)
 }
 
-// exclude tries whether a lock keeps another description out, lets it in when it is
-// given up, and when it is closed.
+// exclude checks that a lock excludes another open file description until it is
+// unlocked or closed.
 func exclude(first, second fsguard.Locker, closeFirst func() error) finding {
 	try := func(l fsguard.Locker, mode fsguard.LockMode, want bool, wrong string) error {
 		got, err := l.TryLock(mode)
 		if err == nil && got != want {
-			err = wrongLock(wrong)
+			err = lockError(wrong)
 		}
 		return err
 	}
@@ -72,7 +72,7 @@ func exclude(first, second fsguard.Locker, closeFirst func() error) finding {
 		func() error { return try(second, fsguard.Exclusive, true, "it is held after it was closed") },
 	} {
 		err := step()
-		var wrong wrongLock
+		var wrong lockError
 		switch {
 		case errors.As(err, &wrong):
 			return broken(string(wrong))
@@ -83,7 +83,7 @@ func exclude(first, second fsguard.Locker, closeFirst func() error) finding {
 	return works("")
 }
 
-// A wrongLock says how a lock did not do what locks do.
-type wrongLock string
+// A lockError describes incorrect lock behavior.
+type lockError string
 
-func (w wrongLock) Error() string { return string(w) }
+func (w lockError) Error() string { return string(w) }

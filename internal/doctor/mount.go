@@ -11,12 +11,12 @@ import (
 	"github.com/moby/sys/mountinfo"
 )
 
-// A Mount is what the kernel says of where a directory is mounted.
+// A Mount is an entry of the mount table.
 type Mount struct {
 	Point   string   `json:"point"`
 	Type    string   `json:"type"`
 	Source  string   `json:"source"`
-	Options []string `json:"options"` // of this mount, then of the filesystem
+	Options []string `json:"options"` // mount options, then superblock options
 }
 
 var errNoMount = errors.New("no mount in the list holds it")
@@ -58,16 +58,16 @@ func mountOf(list []*mountinfo.Info, path string) (*Mount, error) {
 	return m, nil
 }
 
-// unsynced are the options with which a completed sync may be lost with the power:
-// docs/durability.md says where each is documented.
+// unsynced lists the mount options under which a power cut can lose synced
+// data. See docs/durability.md for sources.
 var unsynced = []struct{ option, why string }{
 	{"nobarrier", "fsync does not flush the device's cache, so a power cut can lose commits unless that cache is protected"},
 	{"barrier=0", "fsync does not flush the device's cache, so a power cut can lose commits unless that cache is protected"},
 	{"volatile", "syncs are left out: a crash of the system may lose everything"},
 }
 
-// Unsynced is the option with which a completed sync may be lost, and what that means;
-// empty: none says so.
+// Unsynced returns an option of m that makes fsync unreliable, and an
+// explanation. Both are empty if there is none.
 func (m *Mount) Unsynced() (option, why string) {
 	for _, u := range unsynced {
 		if slices.Contains(m.Options, u.option) {
@@ -77,8 +77,7 @@ func (m *Mount) Unsynced() (option, why string) {
 	return "", ""
 }
 
-// onDevice reports whether a device stands below, whose cache a barrier flushes. That of
-// FUSE leads to a program.
+// onDevice reports whether m is backed by a block device.
 func (m *Mount) onDevice() bool {
 	return strings.HasPrefix(m.Source, "/dev/") && m.Source != "/dev/fuse"
 }
@@ -86,18 +85,18 @@ func (m *Mount) onDevice() bool {
 func (e *exam) mountOptions() finding {
 	m, err := e.Mount(e.report.Place)
 	if err != nil {
-		return notTried("it could not be told: " + plain(err))
+		return notTried("it could not be told: " + errorText(err))
 	}
 	if option, why := m.Unsynced(); option != "" {
-		return told(fmt.Sprintf("%s is mounted with %s: %s", m.Point, option, why)).weighing(Warning)
+		return informational(fmt.Sprintf("%s is mounted with %s: %s", m.Point, option, why)).withSeverity(Warning)
 	}
 	if slices.Contains(m.Options, "fsync_mode=nobarrier") { // see docs/power-cuts.md
-		return told(m.Point + " is mounted with fsync_mode=nobarrier: a file fsync does not flush the device's cache, " +
+		return informational(m.Point + " is mounted with fsync_mode=nobarrier: a file fsync does not flush the device's cache, " +
 			"but the directory fsync in every commit does. Emulated power cuts lost no commits, " +
-			"but emulation does not qualify a device: run holdfast doctor --power-test").weighing(Warning)
+			"but emulation does not qualify a device: run holdfast doctor --power-test").withSeverity(Warning)
 	}
 	if !m.onDevice() {
-		return told(fmt.Sprintf("%s is mounted there, on no device of its own", m.Type))
+		return informational(fmt.Sprintf("%s is mounted there, on no device of its own", m.Type))
 	}
-	return told(fmt.Sprintf("no option of %s turns barriers off", m.Point))
+	return informational(fmt.Sprintf("no option of %s turns barriers off", m.Point))
 }

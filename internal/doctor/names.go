@@ -12,7 +12,7 @@ import (
 
 const scratchDirectory = "scratch_directory"
 
-// nameTests try what is done to names.
+// nameTests checks creating, renaming and linking files.
 var nameTests = []test{
 	{Check: Check{
 		Name: scratchDirectory, Needed: true,
@@ -52,13 +52,13 @@ var nameTests = []test{
 }
 
 func (e *exam) scratchMade() finding {
-	if e.refusal != nil {
-		return refused(e.refusal)
+	if e.scratchErr != nil {
+		return refused(e.scratchErr)
 	}
 	return works("")
 }
 
-// make makes a file that holds its own name.
+// make creates a file whose content is its name.
 func (e *exam) make(name string) (fsguard.Identity, error) {
 	f, err := e.scratch.Create(name)
 	if err != nil {
@@ -88,18 +88,18 @@ func (e *exam) privateModes() finding {
 	}{{"a file", file, 0o600}, {"a directory", dir, 0o700}} {
 		switch perm := made.info.Mode.Perm(); {
 		case made.info.UID != e.UID:
-			return broken(fmt.Sprintf("%s was made for user %d, and you are %d", made.what, made.info.UID, e.UID)).weighing(e.unsafe())
+			return broken(fmt.Sprintf("%s was made for user %d, and you are %d", made.what, made.info.UID, e.UID)).withSeverity(e.unsafe())
 		case perm&0o022 != 0:
-			return broken(fmt.Sprintf("%s has mode %04o: others may write it", made.what, perm)).weighing(e.unsafe())
+			return broken(fmt.Sprintf("%s has mode %04o: others may write it", made.what, perm)).withSeverity(e.unsafe())
 		case perm != made.want:
-			return broken(fmt.Sprintf("%s has mode %04o in place of %04o: others may read it", made.what, perm, made.want)).weighing(Warning)
+			return broken(fmt.Sprintf("%s has mode %04o in place of %04o: others may read it", made.what, perm, made.want)).withSeverity(Warning)
 		}
 	}
 	return works("")
 }
 
-// unsafe is what a place weighs where others can write.
-func (e *exam) unsafe() Weight {
+// unsafe returns the severity of a directory that others can write to.
+func (e *exam) unsafe() Severity {
 	if e.AllowUnsafeRoot {
 		return Warning
 	}
@@ -131,7 +131,7 @@ func (e *exam) renameOver() finding {
 	return e.moved("newer", "older", newer)
 }
 
-// pair makes two files and gives the identity of the first.
+// pair creates two files and returns the identity of the first.
 func (e *exam) pair(first, second string) (fsguard.Identity, error) {
 	id, err := e.make(first)
 	if err == nil && second != "" {
@@ -140,7 +140,7 @@ func (e *exam) pair(first, second string) (fsguard.Identity, error) {
 	return id, err
 }
 
-// moved looks whether a file went from one name to another, whole.
+// moved checks that a rename moved a file intact.
 func (e *exam) moved(from, to string, id fsguard.Identity) finding {
 	if _, err := e.scratch.Lstat(from); !errors.Is(err, fs.ErrNotExist) {
 		return broken("the old name is still there" + alsoFailed(err))
@@ -184,8 +184,8 @@ func (e *exam) renameNoReplace() finding {
 	return e.moved("free", "elsewhere", free)
 }
 
-// hardLink also recognises the imitation of links that proot makes for apps on Android:
-// then the second name is a symlink, or the file still says that it has one link.
+// hardLink also detects proot's emulated links on Android, where the new name
+// is a symlink or the link count stays at one.
 func (e *exam) hardLink() finding {
 	id, err := e.make("first")
 	if err != nil {
@@ -215,9 +215,9 @@ func (e *exam) nameCase() finding {
 	_, err := e.scratch.Lstat("CASE")
 	switch {
 	case err == nil:
-		return told("case and CASE are one name here; that harms no store")
+		return informational("case and CASE are one name here; that harms no store")
 	case errors.Is(err, fs.ErrNotExist):
-		return told("case and CASE are two names")
+		return informational("case and CASE are two names")
 	}
 	return refused(err)
 }
@@ -226,5 +226,5 @@ func alsoFailed(err error) string {
 	if err == nil {
 		return ""
 	}
-	return ": " + plain(err)
+	return ": " + errorText(err)
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// placeTests look at the directory and what it is on. They change nothing.
+// placeTests inspects the directory and its filesystem without writing.
 var placeTests = []test{
 	{Check: Check{
 		Name: "filesystem", Needed: true,
@@ -31,11 +31,11 @@ var placeTests = []test{
 	}, run: (*exam).owner},
 }
 
-// kinds are the filesystems that there is something to say about.
+// kinds holds notes on particular filesystem types.
 var kinds = []struct {
-	types  []string
-	weight Weight
-	seen   string
+	types    []string
+	severity Severity
+	seen     string
 }{
 	{[]string{"tmpfs", "ramfs"}, Warning, "it is in memory: nothing in it survives a reboot"},
 	{[]string{"fuse", "sdcardfs"}, Warning, "a program or a layer stands behind it, and a sync is what that makes of it; in Termux, stay below $HOME"},
@@ -47,14 +47,14 @@ func (e *exam) filesystem() finding {
 		return refused(e.spaceErr)
 	}
 	if e.space.Network {
-		return told(e.space.Type + " is a network filesystem: a store refuses it").weighing(Unfit)
+		return informational(e.space.Type + " is a network filesystem: a store refuses it").withSeverity(Unfit)
 	}
 	for _, k := range kinds {
 		if slices.Contains(k.types, e.space.Type) {
-			return told(e.space.Type + ": " + k.seen).weighing(k.weight)
+			return informational(e.space.Type + ": " + k.seen).withSeverity(k.severity)
 		}
 	}
-	return told(e.space.Type)
+	return informational(e.space.Type)
 }
 
 func (e *exam) freeSpace() finding {
@@ -62,16 +62,16 @@ func (e *exam) freeSpace() finding {
 	case e.spaceErr != nil:
 		return notTried("the filesystem does not tell")
 	case e.space.Free < e.Floor:
-		return told(fmt.Sprintf("%s are free, and the floor is %s: free some", bytesText(e.space.Free), bytesText(e.Floor))).weighing(Unfit)
+		return informational(fmt.Sprintf("%s are free, and the floor is %s: free some", bytesText(e.space.Free), bytesText(e.Floor))).withSeverity(Unfit)
 	}
-	return told(fmt.Sprintf("%s are free, the floor is %s", bytesText(e.space.Free), bytesText(e.Floor)))
+	return informational(fmt.Sprintf("%s are free, the floor is %s", bytesText(e.space.Free), bytesText(e.Floor)))
 }
 
-// owner asks what the store asks of its root. Of a parent only that a store's directory
-// can be made in it matters, which the scratch directory shows.
+// owner applies the store's ownership rules to the directory. A parent
+// directory only has to be writable, which the scratch check covers.
 func (e *exam) owner() finding {
 	if !e.report.Exists {
-		return told("a store's directory would be made in it, and be yours alone")
+		return informational("a store's directory would be made in it, and be yours alone")
 	}
 	info, err := e.root.Info()
 	if err != nil {
@@ -87,5 +87,5 @@ func (e *exam) owner() finding {
 	if weight == Unfit && e.AllowUnsafeRoot {
 		seen, weight = seen+"; accepted, as was asked", Warning
 	}
-	return told(seen).weighing(weight)
+	return informational(seen).withSeverity(weight)
 }

@@ -12,69 +12,69 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// An Outcome is what came of a try.
+// An Outcome is the result of a check.
 type Outcome string
 
 const (
-	Works    Outcome = "works"
-	Refused  Outcome = "refused"   // it was answered with an error
-	Broken   Outcome = "broken"    // it was answered as done, and is not what was asked for
-	NotTried Outcome = "not tried" // Seen says why
-	Told     Outcome = "told"      // a fact; there was nothing to try
+	Works         Outcome = "works"
+	Refused       Outcome = "refused"   // the call returned an error
+	Broken        Outcome = "broken"    // the call succeeded but had the wrong effect
+	NotTried      Outcome = "not tried" // Seen says why
+	Informational Outcome = "told"      // information only
 )
 
-// A Weight is what a finding means for a v2 store.
-type Weight string
+// A Severity ranks the effect of a result on a v2 store.
+type Severity string
 
 const (
-	Fit     Weight = "fit"
-	Warning Weight = "warning" // a store works here, with what Seen says
-	Unfit   Weight = "unfit"   // a store would be refused here, or could not keep its promise
+	Fit     Severity = "fit"
+	Warning Severity = "warning" // a store works, with the caveat in Seen
+	Unfit   Severity = "unfit"   // a store would not open or not be safe
 )
 
-// A Check is one thing that was looked into.
+// A Check describes one check and its result.
 type Check struct {
-	Name    string  `json:"check"`
-	Tried   string  `json:"tried"`
-	For     string  `json:"for"`    // what Holdfast uses it for
-	Needed  bool    `json:"needed"` // by v2
-	Outcome Outcome `json:"outcome"`
-	Errno   string  `json:"errno"` // such as EACCES; empty: there was none
-	Seen    string  `json:"seen"`  // empty: nothing more to say
-	Weight  Weight  `json:"weight"`
+	Name     string   `json:"check"`
+	Tried    string   `json:"tried"`
+	For      string   `json:"for"`    // what Holdfast uses it for
+	Needed   bool     `json:"needed"` // by v2
+	Outcome  Outcome  `json:"outcome"`
+	Errno    string   `json:"errno"` // such as EACCES; may be empty
+	Seen     string   `json:"seen"`  // details; may be empty
+	Severity Severity `json:"weight"`
 }
 
-// Mechanisms are what a store would work by here. An empty one: there is none.
+// Mechanisms names the mechanisms a store would use. A field is empty if none
+// is available.
 type Mechanisms struct {
 	Lock    string `json:"lock"`
-	Publish string `json:"publish"` // of a commit
-	Wake    string `json:"wake"`    // of who waits for a change
-	Leases  string `json:"leases"`  // the clock that they count by
+	Publish string `json:"publish"` // how a commit becomes visible
+	Wake    string `json:"wake"`    // how waiters are notified
+	Leases  string `json:"leases"`  // the clock for lease deadlines
 	V1      string `json:"v1"`      // how the v1 store can claim
 }
 
-// A Report is all that was found.
+// A Report holds the results of Examine.
 type Report struct {
-	Dir        string     `json:"dir"`    // that was asked about
-	Place      string     `json:"place"`  // where it was tried: Dir, or its parent where Dir is not there
-	Exists     bool       `json:"exists"` // Dir is there
+	Dir        string     `json:"dir"`    // the requested directory
+	Place      string     `json:"place"`  // Dir, or its parent if Dir does not exist
+	Exists     bool       `json:"exists"` // Dir exists
 	Filesystem string     `json:"filesystem"`
 	FreeBytes  uint64     `json:"free_bytes"`
-	FloorBytes uint64     `json:"floor_bytes"` // of free space, below which nothing is enqueued
-	Mount      *Mount     `json:"mount"`       // nil: it could not be told
+	FloorBytes uint64     `json:"floor_bytes"` // Machine.Floor
+	Mount      *Mount     `json:"mount"`       // nil if unknown
 	Checks     []Check    `json:"checks"`
 	Mechanisms Mechanisms `json:"mechanisms"`
 
-	// Leftovers are directories of tests that were killed, that run just now, or that
-	// found something wrong; and that of a power test, which is meant to stay.
+	// Leftovers lists the directories of earlier or running doctor tests.
 	Leftovers []string `json:"leftovers"`
 
-	// Holds is the first other name in Dir; empty: there is none. Where there is no store
-	// it keeps one from being made.
+	// Holds is the first other entry in Dir, if any. A store cannot be created in
+	// a directory that is not empty.
 	Holds string `json:"holds"`
 }
 
-// A Verdict says whether a v2 store can stand here.
+// A Verdict states whether a directory is fit for a v2 store.
 type Verdict string
 
 const (
@@ -83,28 +83,28 @@ const (
 	No       Verdict = "no"
 )
 
-// Verdict is that of the gravest finding.
+// Verdict returns the verdict for the most severe result.
 func (r Report) Verdict() Verdict {
 	switch {
-	case len(r.Weighing(Unfit)) > 0:
+	case len(r.WithSeverity(Unfit)) > 0:
 		return No
-	case len(r.Weighing(Warning)) > 0:
+	case len(r.WithSeverity(Warning)) > 0:
 		return Warnings
 	}
 	return Yes
 }
 
-// Weighing gives the checks of one weight.
-func (r Report) Weighing(w Weight) (some []Check) {
+// WithSeverity returns the checks with the given severity.
+func (r Report) WithSeverity(w Severity) (some []Check) {
 	for _, c := range r.Checks {
-		if c.Weight == w {
+		if c.Severity == w {
 			some = append(some, c)
 		}
 	}
 	return some
 }
 
-// Check gives the check of that name.
+// Check returns the named check.
 func (r Report) Check(name string) (Check, bool) {
 	for _, c := range r.Checks {
 		if c.Name == name {
@@ -119,43 +119,43 @@ func (r Report) works(name string) bool {
 	return c.Outcome == Works
 }
 
-// A finding is what a try gives back.
+// A finding is the raw result of a check.
 type finding struct {
-	outcome Outcome
-	errno   string
-	seen    string
-	weight  Weight // empty: see settle
+	outcome  Outcome
+	errno    string
+	seen     string
+	severity Severity // if empty, Check.record derives it
 }
 
 func works(seen string) finding  { return finding{outcome: Works, seen: seen} }
 func broken(seen string) finding { return finding{outcome: Broken, seen: seen} }
 
-func told(seen string) finding { return finding{outcome: Told, seen: seen} }
+func informational(seen string) finding { return finding{outcome: Informational, seen: seen} }
 
 func notTried(why string) finding { return finding{outcome: NotTried, seen: why} }
 
-// refused keeps the errno beside the words: that is what a bug report needs.
+// refused returns the finding for a failed call, including its errno.
 func refused(err error) finding {
-	return finding{outcome: Refused, errno: errnoOf(err), seen: plain(err)}
+	return finding{outcome: Refused, errno: errnoOf(err), seen: errorText(err)}
 }
 
-func (f finding) weighing(w Weight) finding {
-	f.weight = w
+func (f finding) withSeverity(w Severity) finding {
+	f.severity = w
 	return f
 }
 
-// settle puts a finding into its check. What v2 needs and does not have makes the place
-// unfit; what it needs and nobody tried is a warning; the rest decides nothing.
-func (c *Check) settle(f finding) {
-	c.Outcome, c.Errno, c.Seen, c.Weight = f.outcome, f.errno, f.seen, f.weight
+// record stores a finding in the check. By default a required check is Unfit if
+// it failed and a Warning if it was skipped. Other checks are Fit.
+func (c *Check) record(f finding) {
+	c.Outcome, c.Errno, c.Seen, c.Severity = f.outcome, f.errno, f.seen, f.severity
 	switch {
-	case c.Weight != "":
+	case c.Severity != "":
 	case c.Needed && (c.Outcome == Refused || c.Outcome == Broken):
-		c.Weight = Unfit
+		c.Severity = Unfit
 	case c.Needed && c.Outcome == NotTried:
-		c.Weight = Warning
+		c.Severity = Warning
 	default:
-		c.Weight = Fit
+		c.Severity = Fit
 	}
 }
 
@@ -167,9 +167,9 @@ func errnoOf(err error) string {
 	return unix.ErrnoName(errno)
 }
 
-// plain gives an error in one line, the scratch names that nobody knows left out.
-func plain(err error) string {
-	if e, ok := err.(*fsguard.Error); ok { // not one that stands deeper: what is said around it counts
+// errorText formats an error on one line, without scratch file names.
+func errorText(err error) string {
+	if e, ok := err.(*fsguard.Error); ok { // not errors.As: keep a wrapper's context
 		err = e.Err
 	}
 	switch {

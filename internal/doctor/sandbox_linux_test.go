@@ -32,8 +32,8 @@ func init() {
 	}
 }
 
-// Every check is made under a filter that kills at a call that an Android app may not
-// make; all but the one of links under one that kills at links too.
+// All checks run under Android's filter. All except the hard link check also
+// run under a filter that kills on links.
 func TestTheChecksUnderTheAndroidFilter(t *testing.T) {
 	sandbox.Need(t)
 	for filter, want := range map[string]Outcome{"android": Works, "links": NotTried} {
@@ -48,8 +48,8 @@ func TestTheChecksUnderTheAndroidFilter(t *testing.T) {
 		if link, _ := r.Check("hard_link"); link.Outcome != want {
 			t.Errorf("%s: %+v", filter, link)
 		}
-		if len(r.Checks) != len(Names())+1 || len(r.Weighing(Unfit)) > 0 {
-			t.Errorf("%s: %d checks, unfit for %s", filter, len(r.Checks), weights(r, Unfit))
+		if len(r.Checks) != len(Names())+1 || len(r.WithSeverity(Unfit)) > 0 {
+			t.Errorf("%s: %d checks, unfit for %s", filter, len(r.Checks), checksWith(r, Unfit))
 		}
 	}
 }

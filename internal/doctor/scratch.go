@@ -14,26 +14,26 @@ import (
 // scratchPrefix begins the name of every scratch directory.
 const scratchPrefix = ".holdfast-doctor-"
 
-// The names that the doctor's other tests work under.
+// Directory names used by the kill test and the power test.
 const (
-	KillPrefix = "holdfast-kill-test-" // of the directory of a kill test's store
+	KillPrefix = "holdfast-kill-test-"
 	PowerName  = "holdfast-power-test"
 )
 
-// WithoutScratch is what is seen of a check that would be made in the scratch directory
-// where there is none.
+// WithoutScratch is the Seen text of a check that was skipped because there is
+// no scratch directory.
 const WithoutScratch = "without a scratch directory"
 
-// isLeftover tells the names that a doctor's tests leave when they are killed, or are
-// meant to.
+// isLeftover reports whether a name belongs to a doctor test.
 func isLeftover(name string) bool {
 	return name == PowerName || strings.HasPrefix(name, scratchPrefix) || strings.HasPrefix(name, KillPrefix)
 }
 
-// makeScratch makes the scratch directory. That it cannot be made is a finding.
+// makeScratch creates the scratch directory. A failure is recorded for the
+// report.
 func (e *exam) makeScratch() error {
 	e.name = scratchPrefix + strings.ToLower(rand.Text())
-	if e.refusal = e.root.Mkdir(e.name); e.refusal != nil {
+	if e.scratchErr = e.root.Mkdir(e.name); e.scratchErr != nil {
 		return nil
 	}
 	scratch, err := e.root.OpenDir(e.name)
@@ -44,20 +44,20 @@ func (e *exam) makeScratch() error {
 	return nil
 }
 
-// removeScratch removes it with all that the tries left in it.
+// removeScratch removes the scratch directory and its contents.
 func (e *exam) removeScratch() error {
 	if e.scratch == nil {
 		return nil
 	}
-	err := errors.Join(sweep(e.scratch), e.scratch.Close(), e.root.RemoveDir(e.name))
+	err := errors.Join(emptyDir(e.scratch), e.scratch.Close(), e.root.RemoveDir(e.name))
 	if err != nil {
 		return fmt.Errorf("the scratch directory %s could not be removed: %w", e.name, err)
 	}
 	return nil
 }
 
-// sweep empties a directory. A symlink is removed and never followed.
-func sweep(d fsguard.Dir) error {
+// emptyDir empties a directory. A symlink is removed and never followed.
+func emptyDir(d fsguard.Dir) error {
 	names, err := d.ReadDir()
 	if err != nil {
 		return err
@@ -68,7 +68,7 @@ func sweep(d fsguard.Dir) error {
 		switch {
 		case err != nil:
 		case info.Mode.IsDir():
-			err = sweepBelow(d, name)
+			err = emptySubdir(d, name)
 		default:
 			err = d.Remove(name)
 		}
@@ -77,10 +77,10 @@ func sweep(d fsguard.Dir) error {
 	return errors.Join(errs...)
 }
 
-func sweepBelow(d fsguard.Dir, name string) error {
+func emptySubdir(d fsguard.Dir, name string) error {
 	below, err := d.OpenDir(name)
 	if err != nil {
 		return err
 	}
-	return errors.Join(sweep(below), below.Close(), d.RemoveDir(name))
+	return errors.Join(emptyDir(below), below.Close(), d.RemoveDir(name))
 }

@@ -13,8 +13,8 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// System asks the operating system. Trial, Floor and what may be left out are the
-// caller's to set.
+// System returns a Machine for the real system. The caller sets Trial, Floor
+// and Skip.
 func System() Machine {
 	return Machine{
 		FS: fsguard.OS(), UID: uint32(os.Geteuid()), After: time.After, Boot: SystemBoot,
@@ -23,7 +23,7 @@ func System() Machine {
 	}
 }
 
-// SystemBoot reads what v2 reads for its leases.
+// SystemBoot reads the boot ID and clock that v2 uses for leases.
 func SystemBoot() Boot {
 	_, clock := bootclock.Now()
 	return Boot{ID: bootclock.ID(), Clock: clock}

@@ -22,7 +22,7 @@ type Delivery struct {
 	Expiries   uint64     `json:"lapses" doc:"claims so far that ended by reaping"`
 }
 
-// DeliveryOf gives the form of a delivery.
+// DeliveryOf converts a delivery to its JSON form.
 func DeliveryOf(d queue.Delivery) Delivery {
 	r := d.Receipt
 	return Delivery{

@@ -35,7 +35,7 @@ type Entry struct {
 	FailedAt   *time.Time `json:"failed_at,omitempty"`
 }
 
-// EntryOf gives the form of an entry.
+// EntryOf converts an entry to its JSON form.
 func EntryOf(e queue.Entry) Entry {
 	l := Entry{
 		Queue: e.Queue, ID: e.ID, Generation: e.Generation, State: string(e.State), Seq: e.Seq,

@@ -1,11 +1,11 @@
-// Package forms has the JSON forms of what a store tells, which the command and the server
-// share: each fact has one name. The doc tags describe them in the server's OpenAPI document.
-// Who embeds a form adds what it has besides, the payload foremost.
+// Package forms defines the JSON types shared by the command and the HTTP
+// server. Their doc tags appear in the OpenAPI document. Callers embed them to
+// add fields such as the payload.
 package forms
 
 import "time"
 
-// Enqueued is queue.Enqueued.
+// Enqueued is the JSON form of queue.Enqueued.
 type Enqueued struct {
 	Queue      string `json:"queue"`
 	ID         string `json:"id"`
@@ -14,7 +14,7 @@ type Enqueued struct {
 	Kept       bool   `json:"kept,omitempty" doc:"the ID was live and if_exists said keep: this is the live one"`
 }
 
-// OrNull makes a zero time null.
+// OrNull returns nil for the zero time, so that it encodes as null.
 func OrNull(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil

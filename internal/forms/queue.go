@@ -19,10 +19,11 @@ type Queue struct {
 	Counters   queue.Counters `json:"counters"`
 }
 
-// QueueOf gives the form of a queue; settled says whether completeness may be told.
-func QueueOf(q queue.QueueStatus, settled bool) Queue {
+// QueueOf converts a queue's status to its JSON form. An unconfirmed status is
+// never complete.
+func QueueOf(q queue.QueueStatus, confirmed bool) Queue {
 	return Queue{
-		Pending: q.Pending, Processing: q.Processing, Unacked: q.Unacked(), Complete: settled && q.Complete(), Ready: q.Ready,
+		Pending: q.Pending, Processing: q.Processing, Unacked: q.Unacked(), Complete: confirmed && q.Complete(), Ready: q.Ready,
 		Scheduled: q.Scheduled, Blocked: q.Blocked, Overdue: q.Overdue, Failed: q.Failed, Paused: q.Paused,
 		Importing: q.Importing, Space: q.FailedNamespace, Counters: q.Counters,
 	}

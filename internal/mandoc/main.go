@@ -1,12 +1,11 @@
-// Mandoc writes the manual pages of the command, from what "holdfast tree" prints on its
-// standard input, into a directory:
+// Mandoc reads the output of "holdfast tree" from standard input and writes
+// manual pages to a directory:
 //
 //	holdfast tree | go -C internal/mandoc run . -version v1.2.3 -date 2026-11-30 DIR
 //
-// The pages are cobra's own (cobra/doc), of a tree of commands that is built again here. It
-// is a module of its own because cobra/doc brings a Markdown renderer and a YAML library with
-// it: neither is to be in the command, nor in the go.sum of a program that uses the library.
-// The command is a package main and cannot be imported; hence the JSON between them.
+// It rebuilds the command tree and passes it to cobra/doc. It is a separate
+// module so that the Markdown and YAML dependencies of cobra/doc stay out of
+// the main module.
 package main
 
 import (
@@ -34,7 +33,7 @@ func main() {
 	}
 }
 
-// A command is one of the tree; its fields are those of internal/cli/tree.go.
+// A command mirrors treeLine in internal/cli/tree.go.
 type command struct {
 	Name     string    `json:"name"`
 	Use      string    `json:"use"`
@@ -54,8 +53,8 @@ type option struct {
 	Persistent bool   `json:"persistent"`
 }
 
-// write makes a page for each command. The date is told and not taken from a clock, so that
-// the same commit gives the same pages.
+// write writes one page per command. The date is a parameter so that builds are
+// reproducible.
 func write(tree io.Reader, dir, version, date string) error {
 	if dir == "" {
 		return errors.New("want a directory")
@@ -78,7 +77,7 @@ func write(tree io.Reader, dir, version, date string) error {
 	}, dir)
 }
 
-// build makes a command of cobra's again.
+// build reconstructs a cobra command.
 func (c command) build() *cobra.Command {
 	cmd := &cobra.Command{Use: c.Use, Short: c.Short, Long: markdown(c.Long), DisableAutoGenTag: true}
 	if c.Runs {
@@ -100,7 +99,7 @@ func (c command) build() *cobra.Command {
 	return cmd
 }
 
-// A value stands for that of a flag: its type and its default are all that a page tells.
+// A value is a placeholder flag value with only a type and a default.
 type value struct{ o option }
 
 func (v value) String() string   { return v.o.Default }
@@ -109,8 +108,8 @@ func (v value) Type() string     { return v.o.Type }
 
 var _ pflag.Value = value{}
 
-// markdown makes of a help text what reads the same as a page. A paragraph with an indented
-// line is a table and keeps its columns; in the others nothing is markup.
+// markdown converts help text to Markdown. A paragraph with an indented line
+// keeps its layout; all others are escaped.
 func markdown(text string) string {
 	paragraphs := strings.Split(text, "\n\n")
 	for i, p := range paragraphs {

@@ -15,7 +15,8 @@ import (
 
 const examples = "../../docs/examples"
 
-// The scripts of docs/examples are such as a shell reads, can be run, and begin as Termux wants.
+// The example scripts parse, are executable and have a shebang that Termux
+// accepts.
 func TestExampleScripts(t *testing.T) {
 	scripts, err := filepath.Glob(examples + "/termux-*")
 	if err != nil || len(scripts) != 4 {
@@ -51,7 +52,7 @@ func readByShell(text string) string {
 	return string(out)
 }
 
-// systemd finds nothing to say about the units of docs/examples.
+// systemd accepts the example units without warnings.
 func TestExampleUnits(t *testing.T) {
 	if _, err := exec.LookPath("systemd-analyze"); err != nil {
 		testrun.Skip(t, "no systemd-analyze")
@@ -59,7 +60,7 @@ func TestExampleUnits(t *testing.T) {
 	if testrun.RaceDetector() {
 		t.Skip("another program's work, and no race of ours")
 	}
-	if out := analyze(t, func(text string) string { return text }); out != "" { // of what is right nothing is said
+	if out := analyze(t, func(text string) string { return text }); out != "" {
 		t.Error(out)
 	}
 	out := analyze(t, strings.NewReplacer("RestartPreventExitStatus=", "RestartPreventedExitStatus=", "KillMode=mixed", "KillMode=gently", "Sun 03:30", "Sonntag").Replace)
@@ -70,7 +71,7 @@ func TestExampleUnits(t *testing.T) {
 	}
 }
 
-// A queue's name goes through the name of its unit and comes out as it was, whatever stands in it.
+// Any queue name survives being escaped into a unit name.
 func TestExampleUnitTakesAnyQueue(t *testing.T) {
 	for _, program := range []string{"systemd-analyze", "systemd-escape"} {
 		if _, err := exec.LookPath(program); err != nil {
@@ -110,8 +111,8 @@ func said(t *testing.T, program string, args ...string) string {
 	return strings.TrimSuffix(string(out), "\n")
 }
 
-// analyze gives what systemd says of the units as edit makes them, with programs in them that
-// there are.
+// analyze returns the output of systemd-analyze for the edited units, with
+// existing programs substituted.
 func analyze(t *testing.T, edit func(string) string) string {
 	t.Helper()
 	return analyzeAs(t, "holdfast-work@mail.service", edit)

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// CheckLinks tells each link of a text in a directory that leads to no file there, or to no
-// heading of the page that it names.
+// CheckLinks reports the links in a text that point to a missing file or
+// heading.
 func CheckLinks(text, dir string) []string {
 	var bad []string
 	for _, m := range linked.FindAllStringSubmatch(text, -1) {
@@ -41,7 +41,7 @@ func CheckLinks(text, dir string) []string {
 
 var linked = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 
-// headings gives the names that the headings of a text have in links.
+// headings returns the anchors of all headings in a text.
 func headings(text string) map[string]bool {
 	all := map[string]bool{}
 	for line := range strings.Lines(text) {
@@ -52,7 +52,7 @@ func headings(text string) map[string]bool {
 	return all
 }
 
-// anchor gives the name of one heading.
+// anchor returns the link fragment for a heading.
 func anchor(title string) string {
 	return strings.Map(func(r rune) rune {
 		switch {

@@ -7,7 +7,6 @@ import (
 	"testing"
 )
 
-// No link of a page leads nowhere.
 func TestLinks(t *testing.T) {
 	var pages []string
 	for _, form := range []string{"../../*.md", "../../docs/*.md", "../../docs/decisions/*.md", "../../api/*.md"} {

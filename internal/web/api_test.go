@@ -20,9 +20,9 @@ import (
 	"example.com/holdfast/queue/memory"
 )
 
-// The life of messages through every route.
+// Exercises the message lifecycle through the routes.
 func TestLifeThroughTheAPI(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	do := func(path, body string) string {
 		t.Helper()
 		status, text := s.post(path, body)
@@ -119,9 +119,9 @@ func second(status int, body string) string {
 	return body
 }
 
-// What the engine refuses has its code and HTTP status, and the facts of a typed error.
+// Store errors keep their code and details and get the right HTTP status.
 func TestRefusals(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	_, _ = s.post("/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`)
 	_, text := s.post("/v1/claim", `{"queue":"mail","lease_ms":60000}`)
 	d := must[claimedLine](t, 200, text).Deliveries[0]
@@ -173,10 +173,10 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
-// An uncertain commit is asked after. What happened is told as done, what did not as
-// failed, and what nobody knows as uncertain, with what would be there.
+// An uncertain commit is resolved to success or failure. If that is impossible,
+// the error includes the tentative results.
 func TestUncertain(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	open := &queue.UncertainError{Revision: 7, Enqueued: []queue.Enqueued{{Queue: "mail", ID: "a", Generation: "g", Revision: 7}}, Err: syscall.EIO}
 	s.store.refuse = open
 	const body = `{"queue":"mail","id":"a","payload":1}`
@@ -206,9 +206,9 @@ func TestUncertain(t *testing.T) {
 	refused(t, status, text, 409, "gone")
 }
 
-// A claim returns the leases of its queue that are over, and takes them.
+// A claim reaps its queue's expired leases and delivers those messages.
 func TestClaimReaps(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	now := time.Now().Truncate(time.Millisecond)
 	s.store.Store = memory.New(&memory.Options{Now: func() time.Time { return now }})
 	_, _ = s.post("/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`)
@@ -227,11 +227,11 @@ func TestClaimReaps(t *testing.T) {
 	}
 }
 
-// A claim that waits sees that a lease ends meanwhile, also one that nobody tells of: its
-// clock is the bubble's.
+// A waiting claim notices a lease expiry without a notification. Time is
+// simulated.
 func TestClaimReapsWhileItWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newScene(t)
+		s := newFixture(t)
 		_, _ = s.post("/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`)
 		_, _ = s.post("/v1/claim", `{"queue":"mail","lease_ms":7000}`)
 		began := time.Now()
@@ -245,9 +245,9 @@ func TestClaimReapsWhileItWaits(t *testing.T) {
 	})
 }
 
-// A claim that waits is answered when a message comes, and when its time is over.
+// A waiting claim returns when a message arrives or it times out.
 func TestClaimWaits(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	waits := make(chan struct{}, 1)
 	s.store.waits = func(ctx context.Context, q ...string) error {
 		waits <- struct{}{}
@@ -268,7 +268,7 @@ func TestClaimWaits(t *testing.T) {
 }
 
 func TestListsGoOnFromPageToPage(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	for i := range 5 {
 		_, _ = s.post("/v1/enqueue", fmt.Sprintf(`{"queue":"mail","id":"m%d","payload":%d}`, i, i))
 	}
@@ -288,10 +288,10 @@ func TestListsGoOnFromPageToPage(t *testing.T) {
 	}
 }
 
-// What a client has claimed that goes before it is answered goes back at once.
-func TestAClientThatGoesInItsClaim(t *testing.T) {
+// Messages claimed for a disconnected client are released at once.
+func TestDisconnectReleasesClaims(t *testing.T) {
 	for _, path := range []string{"/v1/claim", "/v1/load"} {
-		s := newScene(t)
+		s := newFixture(t)
 		status, body := s.post("/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`)
 		must[forms.Enqueued](t, status, body)
 		ctx, leave := context.WithCancel(t.Context())
@@ -311,7 +311,7 @@ func TestAClientThatGoesInItsClaim(t *testing.T) {
 }
 
 func TestRetryBacksOffByDefault(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	now := time.Now().Truncate(time.Millisecond)
 	s.store.Store = memory.New(&memory.Options{Now: func() time.Time { return now }})
 	claim := func() []deliveryLine {
@@ -328,7 +328,7 @@ func TestRetryBacksOffByDefault(t *testing.T) {
 }
 
 func TestListFiltersAndDeleteQueue(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	status, body := s.post("/v1/enqueue-batch", `{"queue":"q","messages":[
 		{"id":"a","payload":1,"key":"k"},{"id":"b","payload":1,"delay_ms":3600000}]}`)
 	must[enqueueBatchOut](t, status, body)

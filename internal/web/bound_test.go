@@ -15,7 +15,7 @@ import (
 	"example.com/holdfast/queue/memory"
 )
 
-// A pipeListener lets a test connect without a network, in a bubble.
+// A pipeListener provides in-memory connections for synctest.
 type pipeListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -44,17 +44,17 @@ func (l *pipeListener) Close() error {
 	return nil
 }
 
-// connect gives a connection once the server has taken it.
+// connect returns a connection once the server has accepted it.
 func (l *pipeListener) connect() net.Conn {
 	ours, theirs := net.Pipe()
 	l.conns <- theirs
 	return ours
 }
 
-// Who connects beyond the bound is let in when another has gone.
+// A client over the limit is accepted when another disconnects.
 func TestConnectionsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := New(Config{Store: &webStore{Store: memory.New(nil)}, Token: webToken, Classify: webClassify, MaxConnections: 2})
+		s := New(Config{Store: &hookStore{Store: memory.New(nil)}, Token: webToken, Classify: webClassify, MaxConnections: 2})
 		l := newPipeListener()
 		ctx, end := context.WithCancel(t.Context())
 		ended := make(chan error, 1)
@@ -78,12 +78,12 @@ func TestConnectionsAreBounded(t *testing.T) {
 	})
 }
 
-// Claims that wait leave half of the connections to others. One beyond the bound is told
-// so, unless something is due.
+// Waiting claims may use half of the connections. A further claim is refused
+// unless a message is due.
 func TestWaitsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store := &webStore{Store: memory.New(nil)}
-		s := &webScene{t, store, New(Config{Store: store, Token: webToken, Classify: webClassify, MaxConnections: 4})}
+		store := &hookStore{Store: memory.New(nil)}
+		s := &fixture{t, store, New(Config{Store: store, Token: webToken, Classify: webClassify, MaxConnections: 4})}
 		const waits = `{"queue":"mail","lease_ms":60000,"wait_ms":25000}`
 		answers := make(chan string, 2)
 		for range 2 {
@@ -108,18 +108,17 @@ func TestWaitsAreBounded(t *testing.T) {
 		must[nothing](t, 200, second(s.post("/v1/ack", `{"receipt":"`+got.Deliveries[0].Receipt+`"}`)))
 
 		for range 2 {
-			must[claimedLine](t, 200, <-answers) // their time is over
+			must[claimedLine](t, 200, <-answers) // they time out
 		}
 		must[claimedLine](t, 200, second(s.post("/v1/claim", waits)))
 	})
 }
 
-// A claim answers as many payloads as have 16 MiB together, and leaves the others to the
-// next.
+// A claim returns at most 16 MiB of payloads.
 func TestTheAnswerOfAClaimIsBounded(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	s.store.claims = func(o queue.ClaimOptions) queue.ClaimOptions {
-		o.MaxBytes /= 1 << 20 // of a payload of 6 bytes for one of 6 MiB
+		o.MaxBytes /= 1 << 20 // scale MiB down to bytes
 		return o
 	}
 	for _, id := range []string{"a", "b", "c"} {
@@ -133,9 +132,9 @@ func TestTheAnswerOfAClaimIsBounded(t *testing.T) {
 	}
 }
 
-// Only who shows the token keeps its connection.
-func TestWhoKeepsItsConnection(t *testing.T) {
-	s := newScene(t)
+// Only authenticated connections are kept alive.
+func TestKeepAliveNeedsTheToken(t *testing.T) {
+	s := newFixture(t)
 	for _, c := range []struct{ path, token, want string }{
 		{"/v1/status", webToken, ""}, {"/metrics", webToken, ""},
 		{"/v1/status", "another", "close"}, {"/metrics", "another", "close"}, {"/", "", "close"}, {"/page.js", "", "close"},

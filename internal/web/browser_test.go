@@ -145,7 +145,7 @@ func (b *browser) screen(width, height int, dark bool) {
 	b.call("Emulation.setEmulatedMedia", map[string]any{"features": []any{map[string]any{"name": "prefers-color-scheme", "value": scheme}}})
 }
 
-// click clicks with the mouse in the middle of what a selector finds, where it is seen.
+// click scrolls an element into view and clicks its center.
 func (b *browser) click(selector string) {
 	b.t.Helper()
 	b.mustBecome(fmt.Sprintf("document.querySelector(%q)", selector))
@@ -158,8 +158,8 @@ func (b *browser) click(selector string) {
 	run(b, chromedp.MouseClickXY(at.X, at.Y))
 }
 
-// picture keeps what is seen, where a directory for it is named.
-func (b *browser) picture(name string) {
+// screenshot saves a screenshot if HOLDFAST_PICTURES names a directory.
+func (b *browser) screenshot(name string) {
 	b.t.Helper()
 	dir := os.Getenv("HOLDFAST_PICTURES")
 	if dir == "" {

@@ -14,11 +14,11 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Bounds of the API that are narrower than the contract's.
+// Limits that are stricter than those of package queue.
 const (
-	maxLease = 24 * time.Hour // a client that lives extends it
-	maxClaim = 100            // whose payloads are all in one answer,
-	maxBytes = 16 << 20       // together, but for the first
+	maxLease = 24 * time.Hour // a live client can extend it
+	maxClaim = 100            // messages per response
+	maxBytes = 16 << 20       // payload bytes per response; the first message may exceed it
 )
 
 type messageIn struct {
@@ -63,7 +63,7 @@ func enqueue(ctx context.Context, s *Server, in enqueueIn) (forms.Enqueued, erro
 		return forms.Enqueued{}, err
 	}
 	done, err := s.Store.Enqueue(ctx, in.Queue, m)
-	u, err := s.certain(ctx, err)
+	u, err := s.resolve(ctx, err)
 	if u != nil && len(u.Enqueued) > 0 {
 		done = u.Enqueued[0]
 	}
@@ -91,7 +91,7 @@ func enqueueBatch(ctx context.Context, s *Server, in enqueueBatchIn) (enqueueBat
 		}
 	}
 	done, err := s.Store.EnqueueBatch(ctx, in.Queue, ms)
-	u, err := s.certain(ctx, err)
+	u, err := s.resolve(ctx, err)
 	if u != nil {
 		done = u.Enqueued
 	}
@@ -125,31 +125,31 @@ func claim(ctx context.Context, s *Server, in claimIn) (claimedLine, error) {
 	waits, done := context.WithTimeout(ctx, time.Duration(in.WaitMS)*time.Millisecond)
 	defer done()
 	defer context.AfterFunc(s.ending, done)()
-	for parked := false; ; {
+	for waiting := false; ; {
 		l, err := s.claimNow(ctx, in.Queue, o)
 		if err != nil || len(l.Deliveries)+len(l.Damaged) > 0 || waits.Err() != nil {
 			return l, err
 		}
-		if !parked { // what is due needs no room among those who wait
+		if !waiting { // take a wait slot only if nothing is due
 			select {
 			case s.waits <- struct{}{}:
-				parked = true
+				waiting = true
 				defer func() { <-s.waits }()
 			default:
-				return l, &ownError{"too_many_waits", fmt.Sprintf("nothing is due, and %d claims wait already: ask again later, or without wait_ms", cap(s.waits))}
+				return l, &serverError{"too_many_waits", fmt.Sprintf("nothing is due, and %d claims wait already: ask again later, or without wait_ms", cap(s.waits))}
 			}
 		}
 		if err := s.waitDue(waits, in.Queue); err != nil {
 			if waits.Err() == nil || ctx.Err() != nil {
 				return l, err
 			}
-			return l, nil // its time is over: nothing was due
+			return l, nil // the wait timed out
 		}
 	}
 }
 
-// waitDue waits for a message, at most until it is time to reap again: that a lease is over
-// tells the store nothing.
+// waitDue waits for a message, but no longer than the reap interval, because a
+// lease expiry does not wake waiters.
 func (s *Server) waitDue(ctx context.Context, name string) error {
 	step, done := context.WithTimeout(ctx, reapEvery)
 	defer done()
@@ -160,34 +160,34 @@ func (s *Server) waitDue(ctx context.Context, name string) error {
 	return err
 }
 
-// claimNow claims what is due. Leases that are over are reaped before: nobody else may do
-// it where all workers are clients of this server.
+// claimNow reaps expired leases and then claims. If all workers are HTTP
+// clients, nothing else would reap them.
 func (s *Server) claimNow(ctx context.Context, name string, o queue.ClaimOptions) (claimedLine, error) {
 	if err := queue.CheckQueue(name); err != nil {
 		return claimedLine{}, err
 	}
 	_, err := s.Store.Reap(ctx, queue.ReapOptions{Queues: []string{name}})
-	if _, err = s.certain(ctx, err); err != nil {
+	if _, err = s.resolve(ctx, err); err != nil {
 		return claimedLine{}, err
 	}
 	c, err := s.Store.Claim(ctx, name, o)
-	u, err := s.certain(ctx, err)
+	u, err := s.resolve(ctx, err)
 	if err != nil {
 		return claimedLine{}, err
 	}
 	if u != nil {
 		c = queue.Claimed{Deliveries: u.Deliveries, Damaged: u.Damaged}
 	}
-	if err := s.stillThere(ctx, c.Deliveries); err != nil {
+	if err := s.releaseIfGone(ctx, c.Deliveries); err != nil {
 		return claimedLine{}, err
 	}
 	return claimedOf(c.Deliveries, c.Damaged), nil
 }
 
-// stillThere releases what was claimed for a client that has gone meanwhile, and says that
-// it has: nobody could have the messages before their deadline else. Where that fails, or
-// the client goes only now, they come back then.
-func (s *Server) stillThere(ctx context.Context, claimed []queue.Delivery) error {
+// releaseIfGone releases the claims and returns an error if the client has
+// disconnected. This is best effort: otherwise the messages return when their
+// leases expire.
+func (s *Server) releaseIfGone(ctx context.Context, claimed []queue.Delivery) error {
 	if len(claimed) == 0 || ctx.Err() != context.Canceled {
 		return nil
 	}
@@ -197,7 +197,7 @@ func (s *Server) stillThere(ctx context.Context, claimed []queue.Delivery) error
 	}
 	own, cancel := context.WithTimeout(context.WithoutCancel(ctx), resolveWithin)
 	defer cancel()
-	_, _ = s.Store.Update(own, all...) // there is nobody to tell
+	_, _ = s.Store.Update(own, all...) // the client is gone
 	return ctx.Err()
 }
 
@@ -213,7 +213,7 @@ func load(ctx context.Context, s *Server, in loadIn) (deliveryLine, error) {
 		return deliveryLine{}, err
 	}
 	d, err := s.Store.Load(ctx, in.Queue, in.ID, queue.LoadOptions{Lease: lease, Label: in.Label, WithoutHolder: true})
-	u, err := s.certain(ctx, err)
+	u, err := s.resolve(ctx, err)
 	switch {
 	case err != nil:
 		return deliveryLine{}, err
@@ -224,7 +224,7 @@ func load(ctx context.Context, s *Server, in loadIn) (deliveryLine, error) {
 	case u != nil:
 		d = u.Deliveries[0]
 	}
-	if err := s.stillThere(ctx, []queue.Delivery{d}); err != nil {
+	if err := s.releaseIfGone(ctx, []queue.Delivery{d}); err != nil {
 		return deliveryLine{}, err
 	}
 	return deliveryOf(d), nil
@@ -234,14 +234,13 @@ type receiptIn struct {
 	Receipt string `json:"receipt" required:"true" doc:"as the claim gave it"`
 }
 
-// settle runs do with the receipt, and gives what an uncertain call that did happen would
-// have returned.
+// settle calls do with the parsed receipt and resolves an uncertain commit.
 func (s *Server) settle(ctx context.Context, text string, do func(queue.Receipt) error) (*queue.UncertainError, error) {
 	r, err := queue.ParseReceipt(text)
 	if err != nil {
 		return nil, err
 	}
-	return s.certain(ctx, do(r))
+	return s.resolve(ctx, do(r))
 }
 
 func ack(ctx context.Context, s *Server, in receiptIn) (nothing, error) {

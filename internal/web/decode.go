@@ -18,22 +18,21 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// decodeBody reads the JSON object of a request into v, a pointer to a struct. It takes
-// exactly the fields that the struct has, each once and by its exact name: a misspelt option
-// that is silently left out would change what a call does.
-func decodeBody(w http.ResponseWriter, r *http.Request, most int64, v any) error {
+// decodeBody decodes a request's JSON object into v, a pointer to a struct. It
+// is strict, because ignoring a misspelled option would change the call.
+func decodeBody(w http.ResponseWriter, r *http.Request, limit int64, v any) error {
 	kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if err != nil || kind != "application/json" {
-		return &ownError{"media_type", "the body must be JSON: send Content-Type: application/json"}
+		return &serverError{"media_type", "the body must be JSON: send Content-Type: application/json"}
 	}
 	if r.URL.RawQuery != "" {
 		return badf("this request takes its arguments in the body, and none in the query")
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	var long *http.MaxBytesError
 	switch {
 	case errors.As(err, &long):
-		return &ownError{"body_too_large", "the body of this request may have at most " + strconv.FormatInt(most, 10) + " bytes"}
+		return &serverError{"body_too_large", "the body of this request may have at most " + strconv.FormatInt(limit, 10) + " bytes"}
 	case err != nil:
 		return badf("the body did not arrive whole")
 	}
@@ -96,7 +95,7 @@ func decodeObject(text []byte, v any, nested *json.Unmarshalers) error {
 
 // decodeError rewords an error from decoding into t without Go type names.
 func decodeError(err error, t reflect.Type) error {
-	if own, ok := errors.AsType[*ownError](err); ok {
+	if own, ok := errors.AsType[*serverError](err); ok {
 		return own
 	}
 	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
@@ -127,16 +126,16 @@ func decodeError(err error, t reflect.Type) error {
 	return badf("%s must be %s", strings.TrimPrefix(string(e.JSONPointer), "/"), want)
 }
 
-// quoted gives a name as somebody sent it: as text, and no more of it than tells which.
+// quoted truncates and quotes a client-supplied name for an error message.
 func quoted(name string) string {
-	const most = 64
-	if len(name) > most {
-		return strconv.QuoteToASCII(name[:most]) + "…"
+	const limit = 64
+	if len(name) > limit {
+		return strconv.QuoteToASCII(name[:limit]) + "…"
 	}
 	return strconv.QuoteToASCII(name)
 }
 
-// decodeQuery reads the parameters of a request into v, a pointer to a struct, as strictly.
+// decodeQuery is like decodeBody for query parameters.
 func decodeQuery(query string, v any) error {
 	given, err := url.ParseQuery(query)
 	if err != nil {

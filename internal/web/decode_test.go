@@ -13,7 +13,7 @@ import (
 )
 
 func TestBodiesThatAreRefused(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	for name, c := range map[string]struct{ path, body, want string }{
 		"nothing":             {"/v1/ack", " ", "not one JSON object"},
 		"no object":           {"/v1/ack", `["a"]`, "not one JSON object"},
@@ -62,7 +62,7 @@ func TestBodiesThatAreRefused(t *testing.T) {
 }
 
 func TestQueriesThatAreRefused(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	for path, want := range map[string]string{
 		"/v1/messages":                    "queue is missing",
 		"/v1/messages?queue=a&limit=x":    "limit is not a number",
@@ -81,7 +81,7 @@ func TestQueriesThatAreRefused(t *testing.T) {
 }
 
 func TestMediaTypeAndSize(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	r := request("POST", "/v1/ack", "{}")
 	r.Header.Set("Content-Type", "text/plain")
 	status, body := s.send(r)
@@ -92,9 +92,8 @@ func TestMediaTypeAndSize(t *testing.T) {
 	refused(t, status, body, http.StatusRequestEntityTooLarge, "too_large")
 }
 
-// What is no batch costs no more than its bytes: one that is wrong at its start is not taken
-// apart to its end.
-func TestABatchOfNothingCostsLittle(t *testing.T) {
+// An invalid batch is rejected without allocating all its elements.
+func TestInvalidBatchAllocatesLittle(t *testing.T) {
 	body := []byte(`{"queue":"a","messages":[` + strings.Repeat("0,", 1<<20) + `0]}`)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -107,7 +106,8 @@ func TestABatchOfNothingCostsLittle(t *testing.T) {
 	}
 }
 
-// Whatever the bytes: no panic, and what is taken has each field by its exact name, once.
+// Decoding never panics, and accepted input has only known and all required
+// fields.
 func FuzzDecodeRequest(f *testing.F) {
 	var ins []reflect.Type
 	for _, r := range routes {
@@ -126,7 +126,7 @@ func FuzzDecodeRequest(f *testing.F) {
 		in := ins[int(which)%len(ins)]
 		v := reflect.New(in)
 		if err := decodeJSON(body, v.Interface()); err != nil {
-			var own *ownError
+			var own *serverError
 			if !errors.As(err, &own) || own.code != "bad_request" {
 				t.Errorf("an error of another kind: %v", err)
 			}

@@ -1,22 +1,20 @@
 //go:build unix
 
-// Package web serves one open store to programs in other languages and to people: a JSON
-// API over the contract of package queue, a page, and /metrics. It is what "holdfast
-// serve" runs; docs/serve.md has it from the outside.
+// Package web serves a store over HTTP: a JSON API, a dashboard and /metrics.
+// It implements "holdfast serve"; see docs/serve.md.
 //
-// # What it guards
+// # Security
 //
-// It listens on a loopback address or a unix socket and nowhere else ([Listen]). Whatever
-// tells or changes something of the store needs the token, which is compared in constant
-// time; the page's files and the description of the API tell nothing of it and need none.
-// The Host of a request must be a loopback address or localhost, so that no web page can
-// reach the server under a name of its own (DNS rebinding); no answer allows another origin
-// to read it. Requests are bounded in size and in time.
+// The server listens only on a loopback address or a Unix socket. Every request
+// that reads or changes the store needs the token, unless Config.MetricsOpen
+// exempts /metrics. Static files and the OpenAPI document do not. To prevent
+// DNS rebinding, the Host header must be localhost or a loopback address.
+// Cross-origin reads are not allowed. Requests have size and time limits.
 //
 // # Claims
 //
-// The server cannot prove a client dead: it is the server that the kernel knows, not who
-// asked it. So a claim through it names no holder, must have a deadline, and outlives the
-// server. Leases that are over are reaped by the next claim of their queue, and every few
-// seconds by one that waits.
+// The server cannot detect that a client has died. Its claims therefore have no
+// holder, require a deadline and outlive the server. Each claim request reaps
+// its queue's expired leases, and repeats that every few seconds while it
+// waits.
 package web

@@ -13,8 +13,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Codes are those of the server itself, with their HTTP status. All others are the
-// command's, of Config.Classify.
+// Codes maps the server's own error codes to HTTP statuses. All other codes
+// come from Config.Classify.
 var Codes = map[string]int{
 	"unauthorized":   http.StatusUnauthorized,
 	"host":           http.StatusForbidden,
@@ -27,16 +27,16 @@ var Codes = map[string]int{
 	"too_many_waits": http.StatusServiceUnavailable,
 }
 
-// statuses are by the command's exit codes.
+// statuses maps the command's exit codes to HTTP statuses.
 var statuses = map[int]int{
 	1: http.StatusNotFound,
 	2: http.StatusBadRequest,
-	3: http.StatusServiceUnavailable, // the operator is wanted, and nothing else helps
+	3: http.StatusServiceUnavailable, // needs an operator
 	4: http.StatusInternalServerError,
 	5: http.StatusConflict,
 }
 
-// statusOf gives the HTTP status of a code of the command's.
+// statusOf returns the HTTP status for a result of Config.Classify.
 func statusOf(code string, exit int) int {
 	switch code {
 	case "too_large":
@@ -52,16 +52,17 @@ func statusOf(code string, exit int) int {
 	return http.StatusInternalServerError
 }
 
-// An ownError is one of the server's own, with its code.
-type ownError struct{ code, text string }
+// A serverError is an error raised by the server, with a code from Codes.
+type serverError struct{ code, text string }
 
-func (e *ownError) Error() string { return e.text }
+func (e *serverError) Error() string { return e.text }
 
 func badf(format string, args ...any) error {
-	return &ownError{"bad_request", fmt.Sprintf(format, args...)}
+	return &serverError{"bad_request", fmt.Sprintf(format, args...)}
 }
 
-// An errorLine is what an error looks like. Code is stable, Error is for people.
+// An errorLine is the body of an error response. Code is stable; Error may
+// change.
 type errorLine struct {
 	Error string `json:"error" doc:"for people"`
 	Code  string `json:"code" doc:"stable: for programs"`
@@ -85,9 +86,9 @@ type refusalLine struct {
 	Error string `json:"error"`
 }
 
-// told gives an error's form and HTTP status.
-func (s *Server) told(err error) (errorLine, int) {
-	var own *ownError
+// errorResponse returns the response body and HTTP status for an error.
+func (s *Server) errorResponse(err error) (errorLine, int) {
+	var own *serverError
 	if errors.As(err, &own) {
 		return errorLine{Error: own.text, Code: own.code}, Codes[own.code]
 	}
@@ -113,15 +114,15 @@ func (s *Server) told(err error) (errorLine, int) {
 	return l, statusOf(l.Code, l.Exit)
 }
 
-// refuse answers with an error of the server's own.
-func refuse(w http.ResponseWriter, code, text string) {
+// writeError writes an error response with a code from Codes.
+func writeError(w http.ResponseWriter, code, text string) {
 	writeJSON(w, Codes[code], errorLine{Error: text, Code: code})
 }
 
-// certain asks the store what became of an uncertain commit. Committed: u has what the call
-// would have returned, and a refusal that it would have met is the error. Not committed: an
-// error that says so. Where the store cannot tell, the uncertain error stays.
-func (s *Server) certain(ctx context.Context, err error) (*queue.UncertainError, error) {
+// resolve determines the outcome of an uncertain commit. If it committed, u
+// holds the call's results and the error is the call's refusal, if any. If it
+// did not commit or is still uncertain, only an error is returned.
+func (s *Server) resolve(ctx context.Context, err error) (*queue.UncertainError, error) {
 	var u *queue.UncertainError
 	if !errors.As(err, &u) {
 		return nil, err

@@ -11,14 +11,13 @@ import (
 	"strings"
 )
 
-// policy is what a browser may do with the page: run and show its own files, and ask this
-// server. Nothing in line, nothing from elsewhere, no markup from text.
+// policy is the Content-Security-Policy. It allows only this server's files and
+// API, and forbids inline code and markup built from strings.
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; " +
 	"form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-// guarded lets through only requests that came by a name of this machine and from no page
-// of another origin, and says in every answer what a browser may do with it. Who has shown
-// no token keeps no connection.
+// guarded rejects cross-origin requests and non-local Host headers, and sets
+// the security headers. Unauthenticated connections are not kept alive.
 func guarded(next http.Handler) http.Handler {
 	origin := http.NewCrossOriginProtection()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -31,21 +30,21 @@ func guarded(next http.Handler) http.Handler {
 		h.Set("Cache-Control", "no-store")
 		h.Set("Connection", "close")
 		if !localHost(r.Host) {
-			refuse(w, "host", "this server is only reached by a loopback address or localhost")
+			writeError(w, "host", "this server is only reached by a loopback address or localhost")
 			return
 		}
-		if err := origin.Check(asChange(r)); err != nil {
-			refuse(w, "cross_origin", "a page of another origin may not ask this server")
+		if err := origin.Check(asMutation(r)); err != nil {
+			writeError(w, "cross_origin", "a page of another origin may not ask this server")
 			return
 		}
-		next.ServeHTTP(&plainErrors{ResponseWriter: w}, r)
+		next.ServeHTTP(&jsonErrorWriter{ResponseWriter: w}, r)
 	})
 }
 
-// asChange makes what looks be judged as what changes is: the check of net/http lets every
-// GET through, and another origin's page is not to make us look either, as it could with
-// open metrics. A link that leads to the page is followed.
-func asChange(r *http.Request) *http.Request {
+// asMutation makes a GET subject to net/http's cross-origin check, which would
+// otherwise let another site trigger reads of open metrics. Links to the
+// dashboard still work.
+func asMutation(r *http.Request) *http.Request {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead || r.Header.Get("Sec-Fetch-Mode") == "navigate" {
 		return r
 	}
@@ -68,15 +67,15 @@ func localHost(host string) bool {
 	return err == nil && addr.Unmap().IsLoopback() && addr.Zone() == ""
 }
 
-// authorised lets through only requests that show the token. The sums are compared, so that
-// neither the length nor a common beginning is told by the time it takes.
-func (s *Server) authorised(next http.Handler) http.Handler {
+// requireToken rejects requests without the token. It compares hashes, so that
+// timing reveals neither the token's length nor a prefix.
+func (s *Server) requireToken(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 		sum := sha256.Sum256([]byte(given))
 		if subtle.ConstantTimeCompare(sum[:], s.token[:]) != 1 || !ok {
 			w.Header().Set("WWW-Authenticate", `Bearer realm="holdfast"`)
-			refuse(w, "unauthorized", `the token is missing or wrong: send "Authorization: Bearer TOKEN", with what stands in the token file`)
+			writeError(w, "unauthorized", `the token is missing or wrong: send "Authorization: Bearer TOKEN", with what stands in the token file`)
 			return
 		}
 		w.Header().Del("Connection")
@@ -84,30 +83,29 @@ func (s *Server) authorised(next http.Handler) http.Handler {
 	})
 }
 
-// plainErrors gives what the router says of an unknown path or method the form of all other
-// errors.
-type plainErrors struct {
+// jsonErrorWriter converts the router's 404 and 405 responses to JSON errors.
+type jsonErrorWriter struct {
 	http.ResponseWriter
 	replaced bool
 }
 
-func (p *plainErrors) WriteHeader(status int) {
+func (p *jsonErrorWriter) WriteHeader(status int) {
 	if strings.HasPrefix(p.Header().Get("Content-Type"), "text/plain") {
 		switch status {
 		case http.StatusNotFound:
 			p.replaced = true
-			refuse(p.ResponseWriter, "no_route", "there is nothing at this path; /openapi.json lists what there is")
+			writeError(p.ResponseWriter, "no_route", "there is nothing at this path; /openapi.json lists what there is")
 			return
 		case http.StatusMethodNotAllowed:
 			p.replaced = true
-			refuse(p.ResponseWriter, "method", "this path takes another method; Allow says which")
+			writeError(p.ResponseWriter, "method", "this path takes another method; Allow says which")
 			return
 		}
 	}
 	p.ResponseWriter.WriteHeader(status)
 }
 
-func (p *plainErrors) Write(b []byte) (int, error) {
+func (p *jsonErrorWriter) Write(b []byte) (int, error) {
 	if p.replaced {
 		return len(b), nil
 	}
@@ -115,4 +113,4 @@ func (p *plainErrors) Write(b []byte) (int, error) {
 }
 
 // Unwrap is for http.ResponseController.
-func (p *plainErrors) Unwrap() http.ResponseWriter { return p.ResponseWriter }
+func (p *jsonErrorWriter) Unwrap() http.ResponseWriter { return p.ResponseWriter }

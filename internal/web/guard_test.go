@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// Whatever tells or changes something of the store needs the token; what does not, none.
+// Exactly the routes that access the store need the token.
 func TestEveryRouteNeedsTheToken(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	guardedPaths := []string{"GET /metrics"}
 	for _, r := range routes {
 		guardedPaths = append(guardedPaths, r.method+" "+r.path)
@@ -58,10 +58,9 @@ func TestEveryRouteNeedsTheToken(t *testing.T) {
 	}
 }
 
-// A name that is not this machine's is refused, whatever the request: a page that made its
-// own name mean this machine would be let through else.
+// A foreign Host header is always refused, to prevent DNS rebinding.
 func TestHost(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	for host, want := range map[string]int{
 		"127.0.0.1:7340": 200, "127.0.0.1": 200, "127.8.9.1:1": 200, "[::1]:7340": 200, "[::1]": 200, "localhost": 200,
 		"LocalHost:80": 200, "[::ffff:127.0.0.1]:80": 200,
@@ -79,9 +78,9 @@ func TestHost(t *testing.T) {
 	}
 }
 
-// A page of another origin may neither ask nor read.
+// Cross-origin requests are refused.
 func TestOtherOrigins(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	for name, c := range map[string]struct {
 		header, value string
 		want          int
@@ -137,7 +136,7 @@ func TestOtherOrigins(t *testing.T) {
 }
 
 func TestHeadersOfEveryAnswer(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	for _, path := range []string{"/", "/page.js", "/v1/status", "/v1/nothing", "/metrics"} {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, request("GET", path, ""))
@@ -156,9 +155,9 @@ func TestHeadersOfEveryAnswer(t *testing.T) {
 	}
 }
 
-// What the router refuses has the form of all errors.
+// Router errors use the JSON error format.
 func TestNoSuchRoute(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	status, body := s.get("/v1/nothing")
 	refused(t, status, body, http.StatusNotFound, "no_route")
 	status, body = s.get("/v1/enqueue")

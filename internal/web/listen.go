@@ -9,11 +9,12 @@ import (
 	"net/netip"
 )
 
-// ErrAddress is wrapped by what says that an address may not be listened on.
+// ErrAddress is returned when the server must not listen on an address.
 var ErrAddress = errors.New("not an address to serve on")
 
-// Listen listens on a loopback address and port, such as 127.0.0.1:7340; port 0 lets the
-// system choose. A name is refused: what it means is not decided on this machine.
+// Listen listens on a loopback address such as 127.0.0.1:7340. Port 0 selects a
+// free port. Host names are rejected, because DNS could resolve them to
+// anything.
 func Listen(address string) (net.Listener, error) {
 	at, err := netip.ParseAddrPort(address)
 	switch {

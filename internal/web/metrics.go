@@ -17,18 +17,19 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// maxQueues bounds the label: queues past it, in the order of their names, have no
-// metrics of their own and are counted.
+// maxQueues limits label cardinality. Further queues, in name order, are only
+// counted.
 const maxQueues = 500
 
-// A metric is one number of a thing, as /metrics tells it.
+// A metric extracts one Prometheus value from a T.
 type metric[T any] struct {
 	desc  *prometheus.Desc
 	kind  prometheus.ValueType
 	value func(T) uint64
 }
 
-// family makes metrics whose names begin alike. One that ends in _total only grows.
+// family returns a constructor for metrics with a common prefix. Names that end
+// in _total are counters.
 func family[T any](prefix string, labels ...string) func(name, help string, value func(T) uint64) metric[T] {
 	return func(name, help string, value func(T) uint64) metric[T] {
 		kind := prometheus.GaugeValue
@@ -44,25 +45,26 @@ func (m metric[T]) of(x T, labels ...string) prometheus.Metric {
 }
 
 var (
-	ofStore  = family[look]("holdfast_")
+	ofStore  = family[statusSample]("holdfast_")
 	ofQueue  = family[queue.QueueStatus]("holdfast_queue_", "queue")
 	ofHandle = family[holdfast.Stats]("holdfast_handle_")
 )
 
-// A look is what a scrape found.
-type look struct {
+// A statusSample holds the result of one status read.
+type statusSample struct {
 	status queue.Status
 	err    error
-	hidden int // queues past the bound
+	hidden int // queues beyond maxQueues
 }
 
-// lookMetrics begins with those two that a look has which failed.
-var lookMetrics = []metric[look]{
-	ofStore("up", "1 if the store's status could be read for this scrape, else 0.", func(l look) uint64 { return flag(l.err == nil) }),
-	ofStore("settled", "1 if the status is committed and no dead owner's work is open, else 0.", func(l look) uint64 { return flag(l.err == nil && l.status.Confirmed) }),
-	ofStore("revision", "The store's revision: one more with each commit of any process.", func(l look) uint64 { return l.status.Revision }),
-	ofStore("queues", "Queues of the store.", func(l look) uint64 { return uint64(len(l.status.Queues)) }),
-	ofStore("queues_hidden", "Queues without metrics of their own, past the bound of 500.", func(l look) uint64 { return uint64(l.hidden) }),
+// storeMetrics starts with the two metrics that are reported even if the read
+// fails.
+var storeMetrics = []metric[statusSample]{
+	ofStore("up", "1 if the store's status could be read for this scrape, else 0.", func(l statusSample) uint64 { return flag(l.err == nil) }),
+	ofStore("settled", "1 if the status is committed and no dead owner's work is open, else 0.", func(l statusSample) uint64 { return flag(l.err == nil && l.status.Confirmed) }),
+	ofStore("revision", "The store's revision: one more with each commit of any process.", func(l statusSample) uint64 { return l.status.Revision }),
+	ofStore("queues", "Queues of the store.", func(l statusSample) uint64 { return uint64(len(l.status.Queues)) }),
+	ofStore("queues_hidden", "Queues without metrics of their own, past the bound of 500.", func(l statusSample) uint64 { return uint64(l.hidden) }),
 }
 
 var queueMetrics = []metric[queue.QueueStatus]{
@@ -105,11 +107,11 @@ var handleMetrics = []metric[holdfast.Stats]{
 	ofHandle("last_revision", "The revision of this server's newest commit; 0 before the first.", func(s holdfast.Stats) uint64 { return s.LastRevision }),
 }
 
-// A collector looks at the store once for each scrape. Nothing is kept between two.
+// A collector reads the store's status once per scrape and caches nothing.
 type collector struct{ s *Server }
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {
-	for _, m := range lookMetrics {
+	for _, m := range storeMetrics {
 		out <- m.desc
 	}
 	for _, m := range queueMetrics {
@@ -127,15 +129,15 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 func (c collector) collect(out chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(c.s.ending, scrapeWithin)
 	defer cancel()
-	var l look
+	var l statusSample
 	l.status, l.err = c.s.Store.Status(ctx, queue.StatusOptions{})
 	names := slices.Sorted(maps.Keys(l.status.Queues))
 	l.hidden = max(0, len(names)-maxQueues)
-	told := lookMetrics
+	reported := storeMetrics
 	if l.err != nil {
-		told = lookMetrics[:2] // no number is made up
+		reported = storeMetrics[:2] // the other values are unknown
 	}
-	for _, m := range told {
+	for _, m := range reported {
 		out <- m.of(l)
 	}
 	for _, name := range names[:len(names)-l.hidden] {
@@ -156,8 +158,7 @@ func flag(b bool) uint64 {
 	return 0
 }
 
-// metrics is the handler of /metrics. The registry is the server's own: nothing that other
-// packages register is told.
+// metrics returns the handler of /metrics. It uses a private registry.
 func (s *Server) metrics() http.Handler {
 	r := prometheus.NewPedanticRegistry()
 	r.MustRegister(collector{s})

@@ -17,8 +17,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// scrape gives what /metrics says.
-func (s *webScene) scrape() string {
+// scrape returns the body of /metrics.
+func (s *fixture) scrape() string {
 	s.t.Helper()
 	status, body := s.get("/metrics")
 	if status != 200 {
@@ -27,9 +27,9 @@ func (s *webScene) scrape() string {
 	return body
 }
 
-// metricNames are those of a store with one queue.
+// metricNames lists the metrics of a store with one queue.
 func metricNames(t *testing.T) (names []string) {
-	s := newScene(t)
+	s := newFixture(t)
 	_, _ = s.post("/v1/enqueue", `{"queue":"mail","payload":1}`)
 	for _, m := range regexp.MustCompile(`(?m)^# TYPE (\S+)`).FindAllStringSubmatch(s.scrape(), -1) {
 		names = append(names, m[1])
@@ -38,7 +38,7 @@ func metricNames(t *testing.T) (names []string) {
 }
 
 func TestMetrics(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	s.store.stats = holdfast.Stats{Calls: 21, Commits: 4, Syncs: 9, BytesWritten: 1 << 40, LastRevision: 3}
 	_, _ = s.post("/v1/enqueue-batch", `{"queue":"chat/in","messages":[{"payload":1},{"payload":2},{"payload":3,"delay_ms":3600000}]}`)
 	_, _ = s.post("/v1/claim", `{"queue":"chat/in","lease_ms":60000}`)
@@ -67,9 +67,9 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-// The queues past the bound are counted, and the same ones are shown each time.
+// Queues over the limit are counted, and the selection is stable.
 func TestMetricsAreBounded(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	st := queue.Status{Confirmed: true, Queues: map[string]queue.QueueStatus{}}
 	for i := range maxQueues + 7 {
 		st.Queues[fmt.Sprintf("q%04d", i)] = queue.QueueStatus{Ready: 1}
@@ -84,10 +84,9 @@ func TestMetricsAreBounded(t *testing.T) {
 	}
 }
 
-// A store that cannot be read is told as such: the scrape itself goes well, and no number is
-// made up.
+// If the store is unreadable, the scrape succeeds and reports no queue metrics.
 func TestMetricsWhenTheStoreCannotBeRead(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	s.store.status = func(queue.StatusOptions) (queue.Status, error) { return queue.Status{}, errors.New("no disk") }
 	text := s.scrape()
 	if !strings.Contains(text, "\nholdfast_up 0\n") || !strings.Contains(text, "\nholdfast_settled 0\n") ||

@@ -13,8 +13,8 @@ import (
 
 type object = map[string]any
 
-// Description gives the OpenAPI document of the API. It is made of the same table and types
-// that answer requests, so that it cannot say otherwise than they do.
+// Description returns the OpenAPI document, generated from the route table and
+// its types.
 var Description = sync.OnceValue(func() []byte {
 	schemas := object{}
 	schemaOf(reflect.TypeFor[errorLine](), schemas)
@@ -58,10 +58,10 @@ var Description = sync.OnceValue(func() []byte {
 	return append(text, '\n')
 })
 
-func described() http.Handler {
+func serveDescription() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(Description()) // who has gone does not want it
+		_, _ = w.Write(Description()) // fails only if the client is gone
 	})
 }
 
@@ -80,7 +80,8 @@ func parametersOf(t reflect.Type, schemas object) (all []object) {
 	return all
 }
 
-// schemaOf describes a type. A struct is named, and described once.
+// schemaOf returns the schema of a type. Structs are defined once and
+// referenced by name.
 func schemaOf(t reflect.Type, schemas object) object {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
@@ -107,7 +108,7 @@ func schemaOf(t reflect.Type, schemas object) object {
 		name := strings.TrimSuffix(t.Name(), "Line")
 		name = strings.ToUpper(name[:1]) + name[1:]
 		if _, known := schemas[name]; !known {
-			schemas[name] = nil // it may hold itself
+			schemas[name] = nil // stops recursion
 			schemas[name] = structOf(t, schemas)
 		}
 		return object{"$ref": "#/components/schemas/" + name}

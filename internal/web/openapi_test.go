@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// The description has every route and nothing else; every reference in it leads somewhere,
-// and every field says what it is where its name does not.
+// The OpenAPI document matches the routes, its references resolve, and its
+// fields are described.
 func TestDescription(t *testing.T) {
 	var d struct {
 		OpenAPI  string

@@ -29,7 +29,7 @@ func reap(ctx context.Context, s *Server, in reapIn) (out reapOut, err error) {
 		o.Receipt = &r
 	}
 	returned, err := s.Store.Reap(ctx, o)
-	u, err := s.certain(ctx, err)
+	u, err := s.resolve(ctx, err)
 	if u != nil {
 		returned = u.Returned
 	}
@@ -46,12 +46,12 @@ type failedIn struct {
 }
 
 func reprocess(ctx context.Context, s *Server, in failedIn) (nothing, error) {
-	_, err := s.certain(ctx, s.Store.Reprocess(ctx, in.Name, queue.ReprocessOptions{Namespace: in.Namespace}))
+	_, err := s.resolve(ctx, s.Store.Reprocess(ctx, in.Name, queue.ReprocessOptions{Namespace: in.Namespace}))
 	return nothing{}, err
 }
 
 func purge(ctx context.Context, s *Server, in failedIn) (nothing, error) {
-	_, err := s.certain(ctx, s.Store.Purge(ctx, in.Name, queue.PurgeOptions{Namespace: in.Namespace}))
+	_, err := s.resolve(ctx, s.Store.Purge(ctx, in.Name, queue.PurgeOptions{Namespace: in.Namespace}))
 	return nothing{}, err
 }
 
@@ -60,12 +60,12 @@ type queueIn struct {
 }
 
 func pause(ctx context.Context, s *Server, in queueIn) (nothing, error) {
-	_, err := s.certain(ctx, s.Store.Pause(ctx, in.Queue))
+	_, err := s.resolve(ctx, s.Store.Pause(ctx, in.Queue))
 	return nothing{}, err
 }
 
 func resume(ctx context.Context, s *Server, in queueIn) (nothing, error) {
-	_, err := s.certain(ctx, s.Store.Resume(ctx, in.Queue))
+	_, err := s.resolve(ctx, s.Store.Resume(ctx, in.Queue))
 	return nothing{}, err
 }
 
@@ -75,7 +75,7 @@ type deleteQueueOut struct {
 
 func deleteQueue(ctx context.Context, s *Server, in queueIn) (deleteQueueOut, error) {
 	n, err := s.Store.DeleteQueue(ctx, in.Queue)
-	u, err := s.certain(ctx, err)
+	u, err := s.resolve(ctx, err)
 	if u != nil {
 		n = u.Cleared
 	}

@@ -12,13 +12,13 @@ import (
 //go:embed assets
 var assets embed.FS
 
-// contentTypes are set here: what the system's table says of a name is not to decide
-// whether a browser runs a file.
+// contentTypes is fixed, so that the system's MIME table cannot change what a
+// browser executes.
 var contentTypes = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8",
 }
 
-// page serves the page's files, which hold nothing of the store.
+// page serves the dashboard's static files.
 func page(mux *http.ServeMux) {
 	entries, err := fs.ReadDir(assets, "assets")
 	if err != nil {
@@ -35,7 +35,7 @@ func page(mux *http.ServeMux) {
 		}
 		mux.HandleFunc("GET "+at, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", contentTypes[path.Ext(e.Name())])
-			_, _ = w.Write(text) // who has gone does not want it
+			_, _ = w.Write(text) // fails only if the client is gone
 		})
 	}
 }

@@ -19,12 +19,12 @@ import (
 	"example.com/holdfast/queue/memory"
 )
 
-// hostile is text that would be markup if anybody made markup of it.
+// hostile is text that would execute if it were parsed as HTML.
 const hostile = `<img src=x onerror=document.title='owned'><b id=owned>bold</b>`
 
-// fill gives the scene two queues with something in every place of the page.
-// It stops the clocks of the store and the server.
-func (s *webScene) fill() {
+// fill creates two queues with data for every part of the page. It stops the
+// clocks of the store and the server.
+func (s *fixture) fill() {
 	s.t.Helper()
 	s.now = func() time.Time { return time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC) }
 	s.store.Store = memory.New(&memory.Options{Now: s.now})
@@ -50,9 +50,9 @@ func (s *webScene) fill() {
 	do("/v1/enqueue", `{"queue":"mail","id":"next","payload":"<i>x</i>"}`)
 }
 
-// site serves the scene on a real address; change may inject a fault into the page's files and
-// headers.
-func (s *webScene) site(change func(path, text string, h http.Header) string) (url string) {
+// site serves the fixture on a real address. change may inject a fault into the
+// files and headers.
+func (s *fixture) site(change func(path, text string, h http.Header) string) (url string) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if change == nil || strings.HasPrefix(r.URL.Path, "/v1/") {
 			s.ServeHTTP(w, r)
@@ -76,11 +76,11 @@ func (b *browser) visit(url string) {
 	b.t.Helper()
 	run(b, chromedp.Navigate(url))
 	b.mustBecome(`document.activeElement === document.getElementById("token")`)
-	// What is typed before the first frame goes to the page that was there.
+	// Keys sent before the first frame would go to the previous page.
 	eval[bool](b, `new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(() => done(true))))`)
 }
 
-// login opens the page and logs in as somebody does who pastes the token.
+// login opens the page and enters the token.
 func (b *browser) login(url string) {
 	b.t.Helper()
 	b.visit(url)
@@ -97,7 +97,7 @@ func (b *browser) openQueue(name string) {
 	b.mustBecome(fmt.Sprintf(`!document.getElementById("queue").hidden && document.getElementById("queue-head").textContent === %q`, name))
 }
 
-// nothingRan says what of a hostile text came alive, or is empty.
+// nothingRan describes any hostile text that executed, or returns "".
 func (b *browser) nothingRan() string {
 	b.t.Helper()
 	return eval[string](b, `[
@@ -107,8 +107,8 @@ func (b *browser) nothingRan() string {
 	].filter(Boolean).join("; ")`)
 }
 
-// showsPayload opens a failed message and says what is wrong with how its payload is shown,
-// or is empty.
+// showsPayload opens a failed message and describes any rendering error, or
+// returns "".
 func (b *browser) showsPayload(url string) string {
 	b.t.Helper()
 	b.login(url)
@@ -118,7 +118,7 @@ func (b *browser) showsPayload(url string) string {
 	if eval[bool](b, `!document.getElementById("message").open || !document.getElementById("message-payload").textContent`) {
 		return "the payload is not shown"
 	}
-	b.until(`!document.querySelector("img") || document.title === "owned"`) // an image that cannot be loaded says so a moment later
+	b.until(`!document.querySelector("img") || document.title === "owned"`) // onerror fires asynchronously
 	if ran := b.nothingRan(); ran != "" {
 		return ran
 	}
@@ -134,7 +134,7 @@ func TestPage(t *testing.T) {
 	if testing.Short() || testrun.RaceDetector() {
 		t.Skip("a browser tells nothing of races, and takes its time")
 	}
-	b := newBrowser(t) // one for all: its start is the longest of it
+	b := newBrowser(t) // shared, because starting is slow
 	// Stop the page's clock and its periodic refresh. The clock differs from the
 	// server's, so relative times are right only if the page corrects for that.
 	b.call("Page.addScriptToEvaluateOnNewDocument", map[string]any{"source": `{
@@ -149,7 +149,7 @@ func TestPage(t *testing.T) {
 // usePage uses the page by mouse and by keyboard.
 func usePage(t *testing.T, b *browser) {
 	defer b.in(t)()
-	s := newScene(t)
+	s := newFixture(t)
 	s.fill()
 	url := s.site(nil)
 	b.screen(360, 740, false)
@@ -157,7 +157,7 @@ func usePage(t *testing.T, b *browser) {
 	t.Run("a wrong token", func(t *testing.T) {
 		defer b.in(t)()
 		b.visit(url)
-		b.picture("login-360")
+		b.screenshot("login-360")
 		run(b, chromedp.KeyEvent("wrong"))
 		run(b, chromedp.KeyEvent(kb.Enter))
 		b.mustBecome(`document.getElementById("login-why").textContent.includes("not the one")`)
@@ -185,7 +185,7 @@ func usePage(t *testing.T, b *browser) {
 		}
 	})
 	b.openQueue("mail")
-	b.picture("queue-360-top")
+	b.screenshot("queue-360-top")
 	t.Run("holders and failures", func(t *testing.T) {
 		defer b.in(t)()
 		text := eval[string](b, `document.getElementById("queue").innerText`)
@@ -212,7 +212,7 @@ func usePage(t *testing.T, b *browser) {
 				if poor := b.poorContrast(); len(poor) > 0 {
 					t.Errorf("at %v, dark %v, hard to read: %q", size, dark, poor)
 				}
-				b.picture(fmt.Sprintf("queue-%d-dark-%v", size[0], dark))
+				b.screenshot(fmt.Sprintf("queue-%d-dark-%v", size[0], dark))
 			}
 		}
 		b.screen(360, 740, false)
@@ -229,7 +229,7 @@ func usePage(t *testing.T, b *browser) {
 		defer b.in(t)()
 		b.click(`#failed button[aria-label="Purge welcome-ann"]`)
 		b.mustBecome(`document.getElementById("confirm").open`)
-		b.picture("confirm-360")
+		b.screenshot("confirm-360")
 		if got := eval[string](b, "document.activeElement.textContent"); got != "Cancel" {
 			t.Errorf("the focus is on %q", got)
 		}
@@ -262,7 +262,7 @@ func usePage(t *testing.T, b *browser) {
 	t.Run("a refusal is told", func(t *testing.T) {
 		defer b.in(t)()
 		b.screen(1200, 800, true)
-		const again = `document.dispatchEvent(new Event("visibilitychange"))` // it looks at once
+		const again = `document.dispatchEvent(new Event("visibilitychange"))` // forces a refresh
 		s.store.status = func(queue.StatusOptions) (queue.Status, error) { return queue.Status{}, queue.ErrClosed }
 		eval[bool](b, again)
 		b.mustBecome(`!document.getElementById("trouble").hidden && document.getElementById("trouble").textContent.includes("closed")`)
@@ -275,9 +275,9 @@ func usePage(t *testing.T, b *browser) {
 		b.click("#logout")
 		b.mustBecome(`!document.getElementById("login").hidden && sessionStorage.length === 0 && !document.querySelector("#queues tr")`)
 	})
-	for _, said := range b.takeConsole() {
-		if !strings.Contains(said, "503") { // what the store that is closed was told of
-			t.Errorf("the page complains: %s", said)
+	for _, logged := range b.takeConsole() {
+		if !strings.Contains(logged, "503") { // expected from the closed store
+			t.Errorf("the page complains: %s", logged)
 		}
 	}
 }
@@ -307,11 +307,11 @@ func (b *browser) poorContrast() []string {
 	})()`)
 }
 
-// A payload is text, whatever is in it; and the test that says so finds a page that makes
-// markup of it, also where only the policy holds it back.
+// Payloads are rendered as text. Injected faults show that the test detects
+// HTML rendering, even if the security policy blocks it.
 func payloadsAreText(t *testing.T, b *browser) {
 	defer b.in(t)()
-	s := newScene(t)
+	s := newFixture(t)
 	s.fill()
 	b.screen(360, 740, true)
 	// The injected fault makes the payload element parse its text as HTML.
@@ -343,14 +343,14 @@ Object.defineProperty(document.getElementById("message-payload"), "textContent",
 			if got := b.showsPayload(s.site(c.change)); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
-			b.picture("payload-" + strings.ReplaceAll(c.name, " ", "-"))
+			b.screenshot("payload-" + strings.ReplaceAll(c.name, " ", "-"))
 		})
 	}
 }
 
-// What a browser loads, all of it: a page for a phone's network.
+// Limits the total download size for mobile networks.
 func TestPageWeight(t *testing.T) {
-	s := newScene(t)
+	s := newFixture(t)
 	total := 0
 	for _, path := range []string{"/", "/page.css", "/page.js"} {
 		status, text := s.get(path)

@@ -16,10 +16,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// servePanic is the role of a process that serves a store with a bug, asks itself, and should
-// not live on.
+// servePanic is a subprocess that sends a request to a store that panics.
 func servePanic(args []string) error {
-	store := &webStore{status: func(queue.StatusOptions) (queue.Status, error) { panic("injected store panic") }}
+	store := &hookStore{status: func(queue.StatusOptions) (queue.Status, error) { panic("injected store panic") }}
 	s := New(Config{Store: store, Token: webToken, Classify: webClassify})
 	l, err := Listen("127.0.0.1:0")
 	if err != nil {
@@ -28,7 +27,7 @@ func servePanic(args []string) error {
 	go func() { _ = s.Serve(context.Background(), l) }() // it ends with the process
 	r := request("GET", args[0], "")
 	r.RequestURI, r.URL.Scheme, r.URL.Host = "", "http", r.Host
-	client := http.Client{Timeout: answerWithin, Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+	client := http.Client{Timeout: storeTimeout, Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "tcp", l.Addr().String())
 	}}}
 	answer, err := client.Do(r)
@@ -38,8 +37,7 @@ func servePanic(args []string) error {
 	return errors.Join(errors.New("the server went on"), answer.Body.Close())
 }
 
-// A panic under a request ends the process as it would elsewhere, with the stack of where it
-// was: the lock that it may have held is told of by its record.
+// A panic in a handler ends the process and prints the original stack.
 func TestAPanicEndsTheProcess(t *testing.T) {
 	for _, path := range []string{"/v1/status", "/metrics"} {
 		t.Run(path, func(t *testing.T) {

@@ -10,31 +10,31 @@ import (
 	"reflect"
 )
 
-// Bounds of a request's body. The large ones hold payloads.
+// Request body limits, in bytes.
 const (
 	smallBody = 64 << 10
 	oneBody   = 17 << 20 // a payload of 16 MiB and its message
 	batchBody = 32 << 20
 )
 
-// A route is one call of the API. The forms of what goes in and comes out are in its types,
-// which the description is made of.
+// A route is one API endpoint. Its in and out types also generate the OpenAPI
+// document.
 type route struct {
 	method, path string
 	summary      string
-	body         int64 // its bound; 0: there is none, and in is of the query
+	body         int64 // size limit; 0: arguments are in the query
 	in, out      reflect.Type
 	do           func(ctx context.Context, s *Server, in any) (any, error)
 }
 
-// post is a route that changes something: its arguments are a JSON object.
+// post returns a mutating route that takes a JSON body.
 func post[I, O any](path string, body int64, summary string, do func(context.Context, *Server, I) (O, error)) route {
 	r := get(path, summary, do)
 	r.method, r.body = http.MethodPost, body
 	return r
 }
 
-// get is a route that looks: its arguments are in the query.
+// get returns a read-only route that takes query parameters.
 func get[I, O any](path, summary string, do func(context.Context, *Server, I) (O, error)) route {
 	return route{
 		method: http.MethodGet, path: path, summary: summary, in: reflect.TypeFor[I](), out: reflect.TypeFor[O](),
@@ -42,12 +42,12 @@ func get[I, O any](path, summary string, do func(context.Context, *Server, I) (O
 	}
 }
 
-// answer is the handler of a route.
-func (s *Server) answer(r route) http.Handler {
+// routeHandler returns the HTTP handler of a route.
+func (s *Server) routeHandler(r route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		out, err := s.call(w, req, r)
 		if err != nil {
-			line, status := s.told(err)
+			line, status := s.errorResponse(err)
 			if line.Code == "too_many_waits" {
 				w.Header().Set("Retry-After", "1")
 			}
@@ -69,12 +69,12 @@ func (s *Server) call(w http.ResponseWriter, req *http.Request, r route) (any, e
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(req.Context(), answerWithin)
+	ctx, cancel := context.WithTimeout(req.Context(), storeTimeout)
 	defer cancel()
 	return r.do(ctx, s, in)
 }
 
-// writeJSON writes v with <, > and & as themselves: it is never part of a page.
+// writeJSON writes v without HTML escaping.
 func writeJSON(w http.ResponseWriter, status int, v any) {
 	var text bytes.Buffer
 	e := json.NewEncoder(&text)
@@ -84,5 +84,5 @@ func writeJSON(w http.ResponseWriter, status int, v any) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_, _ = w.Write(text.Bytes()) // who has gone does not want it
+	_, _ = w.Write(text.Bytes()) // fails only if the client is gone
 }

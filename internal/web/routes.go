@@ -2,7 +2,7 @@
 
 package web
 
-// routes are all calls of the API, named as the command names them.
+// routes lists the API endpoints.
 var routes = []route{
 	post("/v1/enqueue", oneBody, "Accept one message. It is durable when the answer comes.", enqueue),
 	post("/v1/enqueue-batch", batchBody, "Accept many messages in one commit, or none of them.", enqueueBatch),

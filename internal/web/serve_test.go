@@ -12,8 +12,9 @@ import (
 	"testing"
 )
 
-// serving runs the scene's server on a listener, and gives a client and what ends it.
-func (s *webScene) serving(l net.Listener) (client *http.Client, end func() error) {
+// serving starts the server on a listener and returns a client and a stop
+// function.
+func (s *fixture) serving(l net.Listener) (client *http.Client, end func() error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(ctx, l) }()
@@ -35,7 +36,7 @@ func fetch(t *testing.T, c *http.Client, r *http.Request) (int, string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close() // only read
+	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
 	if err != nil {
 		t.Fatal(err)
@@ -43,14 +44,14 @@ func fetch(t *testing.T, c *http.Client, r *http.Request) (int, string) {
 	return answer.StatusCode, string(text)
 }
 
-// On its end the server answers who waits, and then is gone.
+// At shutdown, waiting claims get a response before the server exits.
 func TestServeEnds(t *testing.T) {
 	for name, listen := range map[string]func(t *testing.T) (net.Listener, error){
 		"tcp":  func(*testing.T) (net.Listener, error) { return Listen("127.0.0.1:0") },
 		"unix": func(t *testing.T) (net.Listener, error) { return ListenUnix(filepath.Join(t.TempDir(), "s")) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newScene(t)
+			s := newFixture(t)
 			waits := make(chan struct{})
 			s.store.waits = func(ctx context.Context, q ...string) error {
 				close(waits)

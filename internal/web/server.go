@@ -26,41 +26,40 @@ type Store interface {
 	Stats() holdfast.Stats
 }
 
-// A Config says what is served and to whom.
+// A Config configures a Server.
 type Config struct {
 	Store Store
 
-	// Token is what requests must show. [Token] reads one from a file.
+	// Token is the required bearer token. See also the function [Token].
 	Token string
 
-	// Classify gives the stable code of an error and the exit code that the command has for
-	// it, so that one table names both.
+	// Classify returns an error's stable code and the command's exit code for it.
 	Classify func(err error) (code string, exit int)
 
 	// MetricsOpen lets /metrics be read without the token.
 	MetricsOpen bool
 
-	// MaxConnections is how many clients may be connected at once. Those beyond it are let
-	// in as others go. Half as many claims may wait for a message. Zero:
-	// DefaultMaxConnections.
+	// MaxConnections limits concurrent connections; further clients wait. At most
+	// half of them may be waiting claims. Zero means DefaultMaxConnections.
 	MaxConnections int
 }
 
-// DefaultMaxConnections leaves descriptors for the store where a process may have 1,024.
+// DefaultMaxConnections leaves the store enough file descriptors under a limit
+// of 1,024.
 const DefaultMaxConnections = 256
 
-// A Server answers requests. Make it with [New].
+// A Server handles HTTP requests. Create one with [New].
 type Server struct {
 	Config
 	token   [sha256.Size]byte
 	handler http.Handler
 	now     func() time.Time // the time that status reports; tests replace it
-	waits   chan struct{}    // has room for the claims that may wait, and no more
-	ending  context.Context  // ends the requests that wait
+	waits   chan struct{}    // semaphore for waiting claims
+	ending  context.Context  // canceled at shutdown
 	end     context.CancelFunc
 }
 
-// New makes a server of a store.
+// New returns a server with the given configuration.
 func New(c Config) *Server {
 	if c.MaxConnections == 0 {
 		c.MaxConnections = DefaultMaxConnections
@@ -69,14 +68,14 @@ func New(c Config) *Server {
 	s.ending, s.end = context.WithCancel(context.Background())
 	mux := http.NewServeMux()
 	for _, r := range routes {
-		mux.Handle(r.method+" "+r.path, s.authorised(s.answer(r)))
+		mux.Handle(r.method+" "+r.path, s.requireToken(s.routeHandler(r)))
 	}
 	metrics := s.metrics()
 	if !c.MetricsOpen {
-		metrics = s.authorised(metrics)
+		metrics = s.requireToken(metrics)
 	}
 	mux.Handle("GET /metrics", metrics)
-	mux.Handle("GET /openapi.json", described())
+	mux.Handle("GET /openapi.json", serveDescription())
 	page(mux)
 	s.handler = guarded(mux)
 	return s
@@ -86,9 +85,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	unrecovered(func() { s.handler.ServeHTTP(w, r) })
 }
 
-// unrecovered runs f where nobody recovers a panic: it ends the process with its stack. The
-// store's lock may be held then, and net/http and the registry of metrics would go on.
-// Where f does not return, nor does this: an answer of nothing would say that all is well.
+// unrecovered runs f in a new goroutine so that a panic ends the process.
+// net/http and Prometheus would recover from it, possibly with the store's lock
+// held. If f panics, unrecovered never returns, because an empty response would
+// look like success.
 func unrecovered(f func()) {
 	done := make(chan struct{})
 	go func() {
@@ -98,28 +98,28 @@ func unrecovered(f func()) {
 	<-done
 }
 
-// Bounds of a connection. A request may wait for maxWait on top of the time that it needs.
+// Timeouts. A claim may wait up to maxWait in addition to its processing time.
 const (
-	headerWithin  = 5 * time.Second
-	readWithin    = 30 * time.Second
-	writeWithin   = 2 * time.Minute  // more than reading and answering take
-	idleWithin    = 30 * time.Second // while others may wait to be let in
-	answerWithin  = 60 * time.Second // of the store's own time, its lock included
+	headerTimeout = 5 * time.Second
+	readTimeout   = 30 * time.Second
+	writeTimeout  = 2 * time.Minute  // covers reading and processing
+	idleTimeout   = 30 * time.Second // frees the slot for other clients
+	storeTimeout  = 60 * time.Second // for store calls, including lock waits
 	drainWithin   = 10 * time.Second
 	maxHeader     = 16 << 10
 	maxWait       = 25 * time.Second
-	reapEvery     = 5 * time.Second // by a claim that waits
+	reapEvery     = 5 * time.Second // during a waiting claim
 	scrapeWithin  = 10 * time.Second
 	resolveWithin = 30 * time.Second
 )
 
-// Serve answers on l until ctx ends, then lets the requests under way finish. Requests that
-// wait for a message end at once. It closes l.
+// Serve serves on l until ctx is canceled, and then waits for active requests.
+// Waiting claims return at once. Serve closes l.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	server := &http.Server{
-		Handler: s, ReadHeaderTimeout: headerWithin, ReadTimeout: readWithin, WriteTimeout: writeWithin,
-		IdleTimeout: idleWithin, MaxHeaderBytes: maxHeader,
-		ErrorLog: log.New(discard{}, "", 0), // what is wrong with a client's connection is the client's to see
+		Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
+		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader,
+		ErrorLog: log.New(discard{}, "", 0), // do not log clients' connection errors
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(netutil.LimitListener(l, s.MaxConnections)) }()
@@ -134,7 +134,7 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	defer cancel()
 	err := server.Shutdown(ctx)
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = server.Close() // who has not read its answer by now does not want it
+		err = server.Close() // drop the remaining slow clients
 	}
 	if e := <-ended; err == nil && !errors.Is(e, http.ErrServerClosed) {
 		err = e

@@ -13,16 +13,15 @@ import (
 	"example.com/holdfast/internal/forms"
 )
 
-// A call may take as long as the page says, and no bound of another part of the request
-// ends it before: a client that waits for it is there.
+// No connection timeout cuts a store call short of its documented limit.
 func TestASlowStoreIsWaitedFor(t *testing.T) {
 	for _, c := range []struct {
 		takes  time.Duration
 		status int
 		code   string
-	}{{answerWithin - time.Second, 200, ""}, {answerWithin + time.Second, 503, "timed_out"}} {
+	}{{storeTimeout - time.Second, 200, ""}, {storeTimeout + time.Second, 503, "timed_out"}} {
 		synctest.Test(t, func(t *testing.T) {
-			s := newScene(t)
+			s := newFixture(t)
 			must[forms.Enqueued](t, 200, second(s.post("/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`)))
 			d := must[claimedLine](t, 200, second(s.post("/v1/claim", `{"queue":"mail","lease_ms":600000}`))).Deliveries[0]
 			s.store.acks = func(ctx context.Context) error {

@@ -13,14 +13,13 @@ import (
 	"syscall"
 )
 
-// maxSocketPath is what the kernel has room for.
+// maxSocketPath is the kernel's limit on a socket path.
 const maxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 
-// ListenUnix listens on a unix socket of mode 0600. While it does, it holds a lock on a file
-// beside it, PATH.lock, that the kernel lets go of when the process dies: of servers that
-// start at once one listens. A socket that a dead one left is replaced; anything else that
-// stands at either path stays. Closing removes both, but no socket of another. Where another
-// server listens the error is EADDRINUSE, as it is of Listen.
+// ListenUnix listens on a Unix socket with mode 0600. It holds a lock on
+// PATH.lock so that only one server can start; others get EADDRINUSE. It
+// replaces a dead server's socket but no other file. Closing the listener
+// removes its socket and lock file.
 func ListenUnix(path string) (net.Listener, error) {
 	switch {
 	case strings.HasPrefix(path, "@"):
@@ -40,8 +39,9 @@ func ListenUnix(path string) (net.Listener, error) {
 	return l, nil
 }
 
-// listenLocked clears the way and listens. Only after bind is there a mode to set, and only
-// after listen may anybody connect: nothing of the process, as its umask is, needs changing.
+// listenLocked removes a stale socket and listens. It sets the mode between
+// bind and listen, when no client can connect yet, so the umask need not
+// change.
 func listenLocked(path string) (*unixListener, error) {
 	if err := clearSocket(path); err != nil {
 		return nil, err
@@ -98,8 +98,8 @@ type unixListener struct {
 
 func (l *unixListener) Close() error { return l.close() }
 
-// remove removes the socket if it is still this one, and closes. While it is open no other
-// file can have its identity.
+// remove deletes the socket file if it is still ours, and then closes the
+// listener. Closing first would allow the inode to be reused.
 func (l *unixListener) remove() error {
 	now, err := os.Lstat(l.path)
 	switch {
@@ -111,7 +111,7 @@ func (l *unixListener) remove() error {
 	return errors.Join(err, l.Listener.Close(), unlockSocket(l.lock))
 }
 
-// clearSocket removes a socket that nobody answers.
+// clearSocket removes a socket that has no listener.
 func clearSocket(path string) error {
 	info, err := os.Lstat(path)
 	switch {
@@ -125,7 +125,7 @@ func clearSocket(path string) error {
 	c, err := net.Dial("unix", path)
 	switch {
 	case err == nil:
-		c.Close() // it was only to see who answers
+		c.Close()
 		return fmt.Errorf("%s: another server answers there: %w", path, syscall.EADDRINUSE)
 	case !errors.Is(err, syscall.ECONNREFUSED):
 		return err

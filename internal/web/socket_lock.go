@@ -10,11 +10,11 @@ import (
 	"syscall"
 )
 
-// lockSocket takes the lock of an empty file, which it makes where there is none. Who has
-// locked a file that was removed meanwhile tries again: the lock is that of the name.
+// lockSocket creates the lock file if needed and locks it. It retries if the
+// file was removed in between.
 func lockSocket(name string) (*os.File, error) {
 	for {
-		// Without blocking: a FIFO there would hold us for ever.
+		// O_NONBLOCK keeps a FIFO at this path from blocking the open.
 		f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0o600)
 		if err != nil {
 			return nil, err
@@ -30,7 +30,7 @@ func lockSocket(name string) (*os.File, error) {
 	}
 }
 
-// holdLock reports whether f is locked and still what the name means.
+// holdLock locks f and reports whether its name still refers to it.
 func holdLock(f *os.File, name string) (bool, error) {
 	info, err := f.Stat()
 	switch {
@@ -48,7 +48,7 @@ func holdLock(f *os.File, name string) (bool, error) {
 	case err != nil:
 		return false, &fs.PathError{Op: "flock", Path: name, Err: err}
 	}
-	if err := f.Chmod(0o600); err != nil { // a umask may have taken from it what the next one needs
+	if err := f.Chmod(0o600); err != nil { // override the umask
 		return false, err
 	}
 	now, err := os.Lstat(name)
@@ -58,5 +58,5 @@ func holdLock(f *os.File, name string) (bool, error) {
 	return err == nil && os.SameFile(now, info), err
 }
 
-// unlockSocket removes the file and then lets go of its lock.
+// unlockSocket removes the lock file and then unlocks it.
 func unlockSocket(f *os.File) error { return errors.Join(os.Remove(f.Name()), f.Close()) }

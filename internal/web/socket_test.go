@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// killed does to a listener what the end of its process does.
+// killed closes a listener without cleanup, as a crash would.
 func killed(l net.Listener) error {
 	u := l.(*unixListener)
 	return errors.Join(u.Listener.Close(), u.lock.Close())
@@ -47,7 +47,7 @@ func TestListenUnix(t *testing.T) {
 	}
 }
 
-// Of servers that start at once over a dead one's socket one listens, and is reached.
+// Exactly one of several racing servers replaces a stale socket.
 func TestListenUnixAtOnce(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	l, err := ListenUnix(path)
@@ -82,7 +82,7 @@ func TestListenUnixAtOnce(t *testing.T) {
 	}
 }
 
-// A socket that another made in the place of ours is not ours to remove.
+// Close leaves another server's socket alone.
 func TestListenUnixLeavesAnothersSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	l, err := ListenUnix(path)
@@ -157,8 +157,7 @@ func TestListenUnixRefuses(t *testing.T) {
 	})
 }
 
-// T32 for what the server makes besides: whatever the umask, the owner and nobody else can
-// use it.
+// The server's files are owner-only under any umask.
 func TestModesWhateverTheUmask(t *testing.T) {
 	for _, umask := range []int{0, 0o022, 0o077, 0o777} {
 		dir := t.TempDir()

@@ -20,9 +20,10 @@ const (
 	maxToken = 512
 )
 
-// Token reads the token in a file, which must be a plain file of the caller's that nobody
-// else can read. Where there is none it makes one, of 256 random bits and mode 0600, and
-// reports that it did. What it says of a token or its file does not name the file.
+// Token reads the token from a regular file that only the current user can
+// read. If the file does not exist, Token creates it with mode 0600 and 256
+// random bits, and reports that it did. The caller adds the file name to
+// errors.
 func Token(name string) (token string, made bool, err error) {
 	token, err = readToken(name)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -44,26 +45,26 @@ func makeToken(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err = f.Chmod(0o600); err == nil { // a umask may have taken from it what the next start needs
+	if err = f.Chmod(0o600); err == nil { // override the umask
 		_, err = f.WriteString(token + "\n")
 	}
 	if err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		_ = os.Remove(name) // half a token would be refused the next time
+		_ = os.Remove(name) // do not leave a partial token
 		return "", err
 	}
 	return token, nil
 }
 
 func readToken(name string) (string, error) {
-	// Without blocking: a FIFO there would hold us for ever.
+	// O_NONBLOCK keeps a FIFO at this path from blocking the open.
 	f, err := os.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return "", err
 	}
-	defer f.Close() // only read
+	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
 		return "", err

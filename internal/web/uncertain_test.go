@@ -16,16 +16,16 @@ import (
 	"example.com/holdfast/queue/memory"
 )
 
-// An unsure store answers one call as v2 does when the last sync of its commit fails.
-type unsure struct {
+// An uncertainStore reports one call as uncertain, as v2 does after a failed
+// sync.
+type uncertainStore struct {
 	queue.Store
 	at      string // the call; empty: none
 	happens bool   // the commit survived
 }
 
-// unsurely does the call, or seems to, and tells what it returns as a commit that may have
-// happened or not.
-func unsurely[T any](u *unsure, at string, do func() (T, error), told func(*queue.UncertainError, T)) (out T, err error) {
+// uncertainly wraps a call's results in an UncertainError, whether or not it ran.
+func uncertainly[T any](u *uncertainStore, at string, do func() (T, error), reported func(*queue.UncertainError, T)) (out T, err error) {
 	if u.at != at {
 		return do()
 	}
@@ -35,7 +35,7 @@ func unsurely[T any](u *unsure, at string, do func() (T, error), told func(*queu
 		if out, err = do(); err != nil {
 			return out, err
 		}
-		told(e, out)
+		reported(e, out)
 	}
 	var none T
 	return none, e
@@ -43,83 +43,83 @@ func unsurely[T any](u *unsure, at string, do func() (T, error), told func(*queu
 
 func untold(*queue.UncertainError, nothing) {}
 
-func (u *unsure) Enqueue(ctx context.Context, q string, m queue.Message) (queue.Enqueued, error) {
-	return unsurely(u, "enqueue", func() (queue.Enqueued, error) { return u.Store.Enqueue(ctx, q, m) },
+func (u *uncertainStore) Enqueue(ctx context.Context, q string, m queue.Message) (queue.Enqueued, error) {
+	return uncertainly(u, "enqueue", func() (queue.Enqueued, error) { return u.Store.Enqueue(ctx, q, m) },
 		func(e *queue.UncertainError, out queue.Enqueued) { e.Enqueued = []queue.Enqueued{out} })
 }
 
-func (u *unsure) EnqueueBatch(ctx context.Context, q string, ms []queue.Message) ([]queue.Enqueued, error) {
-	return unsurely(u, "enqueue-batch", func() ([]queue.Enqueued, error) { return u.Store.EnqueueBatch(ctx, q, ms) },
+func (u *uncertainStore) EnqueueBatch(ctx context.Context, q string, ms []queue.Message) ([]queue.Enqueued, error) {
+	return uncertainly(u, "enqueue-batch", func() ([]queue.Enqueued, error) { return u.Store.EnqueueBatch(ctx, q, ms) },
 		func(e *queue.UncertainError, out []queue.Enqueued) { e.Enqueued = out })
 }
 
-func (u *unsure) Claim(ctx context.Context, q string, o queue.ClaimOptions) (queue.Claimed, error) {
-	return unsurely(u, "claim", func() (queue.Claimed, error) { return u.Store.Claim(ctx, q, o) },
+func (u *uncertainStore) Claim(ctx context.Context, q string, o queue.ClaimOptions) (queue.Claimed, error) {
+	return uncertainly(u, "claim", func() (queue.Claimed, error) { return u.Store.Claim(ctx, q, o) },
 		func(e *queue.UncertainError, out queue.Claimed) { e.Deliveries = out.Deliveries })
 }
 
-func (u *unsure) Load(ctx context.Context, q, id string, o queue.LoadOptions) (queue.Delivery, error) {
-	return unsurely(u, "load", func() (queue.Delivery, error) { return u.Store.Load(ctx, q, id, o) },
+func (u *uncertainStore) Load(ctx context.Context, q, id string, o queue.LoadOptions) (queue.Delivery, error) {
+	return uncertainly(u, "load", func() (queue.Delivery, error) { return u.Store.Load(ctx, q, id, o) },
 		func(e *queue.UncertainError, out queue.Delivery) { e.Deliveries = []queue.Delivery{out} })
 }
 
-func (u *unsure) Ack(ctx context.Context, r queue.Receipt) error {
-	_, err := unsurely(u, "ack", func() (nothing, error) { return nothing{}, u.Store.Ack(ctx, r) }, untold)
+func (u *uncertainStore) Ack(ctx context.Context, r queue.Receipt) error {
+	_, err := uncertainly(u, "ack", func() (nothing, error) { return nothing{}, u.Store.Ack(ctx, r) }, untold)
 	return err
 }
 
-func (u *unsure) Release(ctx context.Context, r queue.Receipt, o queue.ReleaseOptions) error {
-	_, err := unsurely(u, "release", func() (nothing, error) { return nothing{}, u.Store.Release(ctx, r, o) }, untold)
+func (u *uncertainStore) Release(ctx context.Context, r queue.Receipt, o queue.ReleaseOptions) error {
+	_, err := uncertainly(u, "release", func() (nothing, error) { return nothing{}, u.Store.Release(ctx, r, o) }, untold)
 	return err
 }
 
-func (u *unsure) Retry(ctx context.Context, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
-	return unsurely(u, "retry", func() (queue.Returned, error) { return u.Store.Retry(ctx, r, o) },
+func (u *uncertainStore) Retry(ctx context.Context, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
+	return uncertainly(u, "retry", func() (queue.Returned, error) { return u.Store.Retry(ctx, r, o) },
 		func(e *queue.UncertainError, out queue.Returned) { e.Returned = []queue.Returned{out} })
 }
 
-func (u *unsure) Extend(ctx context.Context, r queue.Receipt, lease time.Duration) (time.Time, error) {
-	return unsurely(u, "extend", func() (time.Time, error) { return u.Store.Extend(ctx, r, lease) },
+func (u *uncertainStore) Extend(ctx context.Context, r queue.Receipt, lease time.Duration) (time.Time, error) {
+	return uncertainly(u, "extend", func() (time.Time, error) { return u.Store.Extend(ctx, r, lease) },
 		func(e *queue.UncertainError, out time.Time) { e.Deadline = out })
 }
 
-func (u *unsure) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
-	return unsurely(u, "fail", func() (string, error) { return u.Store.Fail(ctx, r, o) },
+func (u *uncertainStore) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
+	return uncertainly(u, "fail", func() (string, error) { return u.Store.Fail(ctx, r, o) },
 		func(e *queue.UncertainError, out string) { e.Failed = out })
 }
 
-func (u *unsure) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
-	return unsurely(u, "reap", func() ([]queue.Returned, error) { return u.Store.Reap(ctx, o) },
+func (u *uncertainStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+	return uncertainly(u, "reap", func() ([]queue.Returned, error) { return u.Store.Reap(ctx, o) },
 		func(e *queue.UncertainError, out []queue.Returned) { e.Returned = out })
 }
 
-func (u *unsure) Reprocess(ctx context.Context, name string, o queue.ReprocessOptions) error {
-	_, err := unsurely(u, "reprocess", func() (nothing, error) { return nothing{}, u.Store.Reprocess(ctx, name, o) }, untold)
+func (u *uncertainStore) Reprocess(ctx context.Context, name string, o queue.ReprocessOptions) error {
+	_, err := uncertainly(u, "reprocess", func() (nothing, error) { return nothing{}, u.Store.Reprocess(ctx, name, o) }, untold)
 	return err
 }
 
-func (u *unsure) Purge(ctx context.Context, name string, o queue.PurgeOptions) error {
-	_, err := unsurely(u, "purge", func() (nothing, error) { return nothing{}, u.Store.Purge(ctx, name, o) }, untold)
+func (u *uncertainStore) Purge(ctx context.Context, name string, o queue.PurgeOptions) error {
+	_, err := uncertainly(u, "purge", func() (nothing, error) { return nothing{}, u.Store.Purge(ctx, name, o) }, untold)
 	return err
 }
 
-func (u *unsure) Pause(ctx context.Context, q string) error {
-	_, err := unsurely(u, "pause", func() (nothing, error) { return nothing{}, u.Store.Pause(ctx, q) }, untold)
+func (u *uncertainStore) Pause(ctx context.Context, q string) error {
+	_, err := uncertainly(u, "pause", func() (nothing, error) { return nothing{}, u.Store.Pause(ctx, q) }, untold)
 	return err
 }
 
-func (u *unsure) Resume(ctx context.Context, q string) error {
-	_, err := unsurely(u, "resume", func() (nothing, error) { return nothing{}, u.Store.Resume(ctx, q) }, untold)
+func (u *uncertainStore) Resume(ctx context.Context, q string) error {
+	_, err := uncertainly(u, "resume", func() (nothing, error) { return nothing{}, u.Store.Resume(ctx, q) }, untold)
 	return err
 }
 
-// uncertainCalls are all that change something. Before each the message a is pending,
+// uncertainCalls lists mutating calls. Before each, message a is pending,
 // claimed (by RECEIPT) or failed.
 var uncertainCalls = []struct {
 	at, before, body string
-	done             string // is in the answer of a call that happened
-	again            string // what the same request answers when it had happened: a code, or what is in the answer
-	status           int    // of that
+	done             string // substring of a successful response
+	again            string // error code or substring when a committed call is repeated
+	status           int    // HTTP status of the repeat
 }{
 	{"enqueue", "", `{"queue":"mail","id":"a","payload":1,"if_exists":"keep"}`, `"id":"a","generation":"`, `"kept":true`, 200},
 	{"enqueue-batch", "", `{"queue":"mail","messages":[{"id":"a","payload":1,"if_exists":"keep"}]}`, `"id":"a","generation":"`, `"kept":true`, 200},
@@ -138,8 +138,8 @@ var uncertainCalls = []struct {
 	{"resume", "pending", `{"queue":"mail"}`, `{}`, `{}`, 200},
 }
 
-// A call whose commit is uncertain is answered as docs/serve.md says, and what that tells a
-// client to do leads on, whether it had happened or not.
+// The client procedure in docs/serve.md works whether or not an uncertain
+// commit happened.
 func TestUncertainCalls(t *testing.T) {
 	for _, c := range uncertainCalls {
 		for _, happens := range []bool{true, false} {
@@ -148,13 +148,13 @@ func TestUncertainCalls(t *testing.T) {
 				name = c.at + " did not happen"
 			}
 			t.Run(name, func(t *testing.T) {
-				s := newScene(t)
-				store := &unsure{Store: memory.New(nil)}
+				s := newFixture(t)
+				store := &uncertainStore{Store: memory.New(nil)}
 				s.store.Store = store
 				body := s.before(c.before, c.body)
 				path := "/v1/" + c.at
 
-				// The store knows.
+				// Resolve succeeds.
 				store.at, store.happens = c.at, happens
 				s.store.resolve = func(*queue.UncertainError) (bool, error) { return happens, nil }
 				status, text := s.post(path, body)
@@ -166,9 +166,9 @@ func TestUncertainCalls(t *testing.T) {
 					t.Errorf("got %d %s, want %s in it", status, text, c.done)
 				}
 
-				// Nobody knows until the operator has recovered the store. Then it is asked again.
-				s = newScene(t)
-				store = &unsure{Store: memory.New(nil)}
+				// Resolve fails. The client repeats the request after recovery.
+				s = newFixture(t)
+				store = &uncertainStore{Store: memory.New(nil)}
 				s.store.Store = store
 				body = s.before(c.before, c.body)
 				store.at, store.happens = c.at, happens
@@ -194,8 +194,8 @@ func TestUncertainCalls(t *testing.T) {
 	}
 }
 
-// before puts the message a into a state, and gives the body with its receipt.
-func (s *webScene) before(state, body string) string {
+// before puts message a into a state and returns the body with its receipt.
+func (s *fixture) before(state, body string) string {
 	s.t.Helper()
 	if state == "" {
 		return body

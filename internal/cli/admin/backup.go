@@ -21,6 +21,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
+// BackupCommand returns the backup command.
 func BackupCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "backup DIR|-",
@@ -41,11 +42,11 @@ store; until the copy is done, nothing is collected.`,
 				return clierr.Usagef("a tar stream is not for a terminal: give a directory, or redirect standard output")
 			}
 			o := sess.ReadOptions()
-			o.LookAfter = 0 // a copy is of what is settled
+			o.LookAfter = 0 // wait for the lock: copy only confirmed state
 			return session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.Store) error {
 				var b holdfast.BackupOptions
-				var over func()
-				b.Progress, over = sess.Progress()
+				var finish func()
+				b.Progress, finish = sess.Progress()
 				var r holdfast.BackupReport
 				var err error
 				if to == "-" {
@@ -53,7 +54,7 @@ store; until the copy is done, nothing is collected.`,
 				} else {
 					r, err = s.Backup(ctx, to, b)
 				}
-				over()
+				finish()
 				if err != nil {
 					return explainBackupError(err, to)
 				}
@@ -63,8 +64,8 @@ store; until the copy is done, nothing is collected.`,
 	}
 }
 
-// backupStream writes the copy to standard output. Where that fails it is no matter of the
-// store, and what was written is told to be no copy.
+// backupStream writes a tar backup to stdout. A write error is reported as an
+// incomplete backup, not as a problem with the store.
 func backupStream(ctx context.Context, sess *session.Session, s session.Store, o holdfast.BackupOptions) (holdfast.BackupReport, error) {
 	out := &errorWriter{w: sess.Stdout}
 	w := bufio.NewWriterSize(out, 64<<10)
@@ -82,7 +83,7 @@ func backupStream(ctx context.Context, sess *session.Session, s session.Store, o
 	return r, clierr.With(fmt.Errorf("%s: what it was given is not a whole copy, and restore refuses it: %w", what, out.err), clierr.Details{External: true, Advice: advice})
 }
 
-// A errorWriter remembers the error of a stream.
+// An errorWriter records the last write error.
 type errorWriter struct {
 	w   io.Writer
 	err error
@@ -96,7 +97,7 @@ func (f *errorWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// explainBackupError says what to do about a backup that did not come to its end.
+// explainBackupError adds advice to the error of a failed backup.
 func explainBackupError(err error, to string) error {
 	switch {
 	case errors.Is(err, queue.ErrDamaged):
@@ -104,7 +105,7 @@ func explainBackupError(err error, to string) error {
 	case errors.Is(err, fs.ErrNotExist) && to != "-":
 		return clierr.With(err, clierr.Details{Advice: "make the directory that it is to lie in first", Path: to})
 	case to != "-" && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)):
-		return clierr.With(err, clierr.Details{Advice: "what was written there is no copy: remove it, and give a directory where there is room", Path: to}) // the store is only read
+		return clierr.With(err, clierr.Details{Advice: "what was written there is no copy: remove it, and give a directory where there is room", Path: to})
 	case to != "-" && errors.Is(err, syscall.EROFS):
 		return clierr.With(err, clierr.Details{Advice: "give a directory that can be written", Path: to})
 	case errors.Is(err, holdfast.ErrNotEmpty), errors.Is(err, holdfast.ErrUnsafe) && to != "-":
@@ -126,7 +127,7 @@ func printBackup(sess *session.Session, r holdfast.BackupReport, to string) erro
 	}
 	where, err := filepath.Abs(to)
 	if err != nil {
-		where = to // for people only
+		where = to // only used for display
 	}
 	sess.Printf("copied revision %d to %s: %s, %d failed, in %s of %d bytes\n",
 		r.Revision, display.Printable(where), display.Plural(r.Messages, "message"), r.Failed, display.Plural(r.Files, "file"), r.Bytes)

@@ -20,8 +20,7 @@ type restoredLine struct {
 	holdfast.Restored
 }
 
-// A store is copied and restored by the command, as a directory and as a stream, and each
-// refusal has its code.
+// Covers directory and tar backups, and the error code of each refusal.
 func TestBackupAndRestore(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "mail", `{"n":1}`, "--id", "a")
@@ -92,7 +91,7 @@ func TestBackupAndRestore(t *testing.T) {
 	}
 }
 
-// A damaged payload stops a backup, and the next command is the one that names them all.
+// A damaged payload stops the backup, and the error suggests verify.
 func TestBackupOfADamagedStore(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: filepath.Join(t.TempDir(), "store")}
 	s.Must("init")
@@ -107,7 +106,7 @@ func TestBackupOfADamagedStore(t *testing.T) {
 	}
 }
 
-// A shortWriter takes so many bytes, then answers an error.
+// A shortWriter accepts a fixed number of bytes and then fails.
 type shortWriter struct {
 	room int
 	err  error
@@ -121,9 +120,9 @@ func (w *shortWriter) Write(b []byte) (int, error) {
 	return n, nil
 }
 
-// Where the stream of a backup cannot be written, what was written is said to be no copy,
-// once, and nothing is said of the store.
-func TestBackupToAReaderThatEnds(t *testing.T) {
+// A write error is reported once, as an incomplete backup and not a store
+// error.
+func TestBackupWriteError(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: filepath.Join(t.TempDir(), "store")}
 	s.Must("init")
 	s.Must("enqueue", "mail", `"`+strings.Repeat("x", 200_000)+`"`)
@@ -154,9 +153,8 @@ func TestBackupToAReaderThatEnds(t *testing.T) {
 	}
 }
 
-// A copy that the disk had no room for leaves a part of one, which the next backup into the
-// same directory would be refused for.
-func TestBackupWithoutRoomSaysWhatToRemove(t *testing.T) {
+// A full disk leaves a partial backup, which the user must be told to remove.
+func TestBackupToAFullDisk(t *testing.T) {
 	for err, want := range map[syscall.Errno]string{
 		syscall.ENOSPC: "no copy: remove it",
 		syscall.EDQUOT: "no copy: remove it",

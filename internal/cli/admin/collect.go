@@ -13,6 +13,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
+// CollectCommand returns the collect command.
 func CollectCommand(sess *session.Session) *cobra.Command {
 	var o holdfast.CollectOptions
 	cmd := &cobra.Command{

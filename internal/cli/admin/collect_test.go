@@ -72,7 +72,6 @@ func TestCollect(t *testing.T) {
 	s.TTY = false
 }
 
-// What stays is told with its reason; a reader by path defers it.
 func TestCollectKeepsAndDefers(t *testing.T) {
 	s := clitest.NewStore(t)
 	settled(s, "a")
@@ -100,7 +99,7 @@ func TestCollectKeepsAndDefers(t *testing.T) {
 	}
 }
 
-// Much of it is worth a word, in status and in verify.
+// Status and verify suggest collect once there is enough to free.
 func TestOrphansWorthCollecting(t *testing.T) {
 	s := clitest.NewStore(t)
 	at := filepath.Join(objects(s), "aaaaaaaaaaaaaaaaaaaaaaaaaa")
@@ -125,7 +124,6 @@ func TestOrphansWorthCollecting(t *testing.T) {
 	}
 }
 
-// A worker collects when it is told to.
 func TestWorkCollects(t *testing.T) {
 	s := clitest.NewStore(t)
 	settled(s, "a")

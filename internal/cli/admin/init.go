@@ -11,6 +11,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
+// InitCommand returns the init command.
 func InitCommand(sess *session.Session) *cobra.Command {
 	var resume bool
 	var onDeadOwner string

@@ -11,6 +11,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
+// RecoverCommand returns the recover command.
 func RecoverCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "recover",

@@ -15,8 +15,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A record that a dead owner left stops everything but looking, until the operator
-// recovers. This one cannot even be read.
+// A dead owner's record, even an unreadable one, blocks writes until recovery.
 func TestRecover(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1", "--id", "m")

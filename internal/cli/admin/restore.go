@@ -17,6 +17,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
+// RestoreCommand returns the restore command.
 func RestoreCommand(sess *session.Session) *cobra.Command {
 	var r holdfast.RestoreOptions
 	cmd := &cobra.Command{
@@ -36,10 +37,10 @@ delivered again, those that were enqueued since are gone.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := sess.Options()
-			var over func()
-			r.Progress, over = sess.Progress()
+			var finish func()
+			r.Progress, finish = sess.Progress()
 			out, err := restoreFrom(cmd.Context(), sess, args[0], o, r)
-			over()
+			finish()
 			switch {
 			case errors.Is(err, holdfast.ErrNotEmpty), errors.Is(err, holdfast.ErrExists):
 				return clierr.With(err, clierr.Details{Advice: "give another directory with --dir"})
@@ -57,7 +58,7 @@ delivered again, those that were enqueued since are gone.`,
 	return cmd
 }
 
-// notBackupAdvice is the advice where somebody would restore a store itself.
+// notBackupAdvice returns advice if from is a store rather than a backup.
 func notBackupAdvice(from string) string {
 	if s, err := os.Stat(filepath.Join(from, ".fs-safe-queue-v2")); err == nil && s.IsDir() {
 		return "this is a store: holdfast backup makes a copy of it"
@@ -80,7 +81,7 @@ func restoreFrom(ctx context.Context, sess *session.Session, from string, o *hol
 	if err != nil {
 		return holdfast.Restored{}, err
 	}
-	defer f.Close() // only read
+	defer f.Close()
 	return holdfast.RestoreTar(ctx, io.Reader(f), sess.Dir, o, r)
 }
 

@@ -14,6 +14,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
+// SetCommand returns the set command.
 func SetCommand(sess *session.Session) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{

@@ -17,6 +17,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
+// VerifyCommand returns the verify command.
 func VerifyCommand(sess *session.Session) *cobra.Command {
 	var v holdfast.VerifyOptions
 	cmd := &cobra.Command{
@@ -35,10 +36,10 @@ says nothing about the store; 2, usage.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o := sess.ReadOptions()
-			var over func()
-			v.Progress, over = sess.Progress()
+			var finish func()
+			v.Progress, finish = sess.Progress()
 			r, err := sess.Engine.Verify(cmd.Context(), sess.Dir, o, v)
-			over()
+			finish()
 			if err != nil {
 				return err
 			}
@@ -68,7 +69,7 @@ func printReport(ctx context.Context, sess *session.Session, r holdfast.Report) 
 		sess.PrintJSON(r)
 		return
 	}
-	if r.OK || r.Owner != nil { // of a store that cannot be read nobody asks whether it is settled
+	if r.OK || r.Owner != nil { // the warning is meaningless for an unreadable store
 		sess.WarnUnconfirmed(ctx, r.Confirmed, r.Owner)
 	}
 	for _, f := range r.Faults {
@@ -105,5 +106,5 @@ func printReport(ctx context.Context, sess *session.Session, r holdfast.Report) 
 	}
 }
 
-// wasReadable reports whether the store could be read: one that was has an id.
+// wasReadable reports whether verify could read the store's state.
 func wasReadable(r holdfast.Report) bool { return r.OK || r.Store != "" }

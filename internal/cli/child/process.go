@@ -11,16 +11,16 @@ import (
 	"time"
 )
 
-// A Process is a child of the demo. It is started, stopped and killed with the
-// plain system calls: they also work where an Android app may not use pidfds.
+// A Process is a child process. It uses raw system calls because os/exec uses
+// pidfds, which Android forbids.
 type Process struct {
 	PID   int
 	ended bool
-	Done  chan struct{} // closed when everything that it wrote was seen
+	Done  chan struct{} // closed when all output has been read
 }
 
-// Start starts an absolute path with its two output streams on one pipe,
-// and calls see for every line.
+// Start runs the program at the absolute path and calls visit for each line of
+// its stdout and stderr.
 func Start(path string, args []string, visit func(line string)) (*Process, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -52,7 +52,8 @@ func Start(path string, args []string, visit func(line string)) (*Process, error
 	return p, nil
 }
 
-// Stop halts the process and returns when it stands still; false: it has ended.
+// Stop suspends the process and waits until it has stopped. It returns false if
+// the process has exited.
 func (p *Process) Stop() (bool, error) {
 	if p.ended {
 		return false, nil
@@ -68,10 +69,11 @@ func (p *Process) Stop() (bool, error) {
 	return status.Stopped(), nil
 }
 
+// Resume continues a stopped process.
 func (p *Process) Resume() error { return syscall.Kill(p.PID, syscall.SIGCONT) }
 
-// Kill ends the process with SIGKILL, which it can neither catch nor delay, and
-// waits until all that it wrote was seen. It may be called again.
+// Kill sends SIGKILL and waits until all output has been read. It is
+// idempotent.
 func (p *Process) Kill() error {
 	if p.ended {
 		<-p.Done
@@ -81,8 +83,8 @@ func (p *Process) Kill() error {
 	return err
 }
 
-// KillAndWait is kill, of a process that was not waited for yet. It gives the exit code, if the
-// process had ended by itself before, and else -1.
+// KillAndWait kills a process that has not been waited for. It returns the exit
+// code if the process had already exited, and -1 otherwise.
 func (p *Process) KillAndWait() (int, error) {
 	if err := syscall.Kill(p.PID, syscall.SIGKILL); err != nil {
 		return -1, err
@@ -90,7 +92,7 @@ func (p *Process) KillAndWait() (int, error) {
 	return p.Wait()
 }
 
-// Wait waits for the end and gives the exit code, -1 after a signal.
+// Wait waits for the process and returns its exit code, or -1 after a signal.
 func (p *Process) Wait() (int, error) {
 	status, err := p.await(0)
 	if err != nil {
@@ -111,6 +113,7 @@ func (p *Process) await(options int) (syscall.WaitStatus, error) {
 	}
 }
 
+// Sleep waits for d or until ctx is canceled.
 func Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-time.After(d):

@@ -12,8 +12,8 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// CountsText counts what a queue holds though nothing is due; what is overdue is among what
-// is processing.
+// CountsText lists the nonzero message counts. Overdue messages also count as
+// processing.
 func (f Details) CountsText() string {
 	var parts []string
 	for _, part := range []struct {
@@ -27,25 +27,25 @@ func (f Details) CountsText() string {
 	return strings.Join(parts, ", ")
 }
 
-// Details are what an error is about. They fill in the next command, and stand
-// beside the error in its JSON form.
+// Details describe the subject of an error. They fill the placeholders of the
+// suggested command and appear in the JSON output.
 type Details struct {
 	Queue, ID, Receipt string
-	FailedName         string // of a failed message
-	Namespace          string // its failed namespace; empty: the default one
-	Line               int    // of an NDJSON stream, from 1
-	Accepted           *int64 // messages of a stream that were accepted before it
-	Run                string // the next command, where the kind of error does not know it
-	Advice             string // stands in the place of a next command
-	External           bool   // it is not about the store: no path and no next command
-	Path               string // what it is about where that is not the store's directory
-	Ready, Processing  uint64 // with the next three, what a queue holds though nothing is due
+	FailedName         string
+	Namespace          string // empty means the default
+	Line               int    // NDJSON line number, from 1
+	Accepted           *int64 // NDJSON messages accepted before the error
+	Run                string // overrides Kind.Next
+	Advice             string // printed instead of a command
+	External           bool   // not a store error: print no path or command
+	Path               string // overrides the store directory
+	Ready, Processing  uint64 // message counts when nothing is due
 	Blocked, Scheduled uint64
 	Overdue            uint64
-	Receipts           []string // of claims that happened and could not be printed
+	Receipts           []string // committed claims that could not be printed
 }
 
-// A detailedError is an error with its facts.
+// A detailedError attaches Details to an error.
 type detailedError struct {
 	err     error
 	details Details
@@ -54,7 +54,7 @@ type detailedError struct {
 func (e *detailedError) Error() string { return e.err.Error() }
 func (e *detailedError) Unwrap() error { return e.err }
 
-// With joins facts to an error. A nil error stays nil.
+// With attaches details to err. It returns nil if err is nil.
 func With(err error, f Details) error {
 	if err == nil {
 		return nil
@@ -62,8 +62,7 @@ func With(err error, f Details) error {
 	return &detailedError{err, f}
 }
 
-// DetailsOf collects what is known along the chain; what is nearer to the cause
-// was said first and stays.
+// DetailsOf merges the details in err's chain. The innermost value wins.
 func DetailsOf(err error) Details {
 	var f Details
 	var fe *detailedError

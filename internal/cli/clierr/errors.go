@@ -11,7 +11,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// The doctor's own errors.
+// Errors of the doctor command.
 var (
 	ErrUnfit            = errors.New("not fit for v2")
 	ErrKillTest         = errors.New("the kill test failed")
@@ -25,7 +25,7 @@ var (
 	ErrNoDirectory      = errors.New("no directory")
 )
 
-// The command's own errors.
+// Errors of the other commands.
 var (
 	ErrUsage     = errors.New("usage")
 	ErrAmbiguous = errors.New("more than one fits")
@@ -37,23 +37,25 @@ var (
 	ErrTimedOut  = errors.New("timed out")
 )
 
-// A UsageError says that the command was called wrongly.
+// A UsageError reports invalid arguments or flags.
 type UsageError string
 
 func (e UsageError) Error() string        { return string(e) }
 func (e UsageError) Is(target error) bool { return target == ErrUsage }
 
+// Usagef returns a formatted UsageError.
 func Usagef(format string, args ...any) error { return UsageError(fmt.Sprintf(format, args...)) }
 
-// A nothingError says that there was nothing to do it to.
+// A nothingError reports that the command found nothing to act on.
 type nothingError string
 
 func (e nothingError) Error() string        { return string(e) }
 func (e nothingError) Is(target error) bool { return target == errNothing }
 
+// Nothingf returns a formatted error that exits with ExitNothing.
 func Nothingf(format string, args ...any) error { return nothingError(fmt.Sprintf(format, args...)) }
 
-// FileError is what goes wrong with a file that is none of the store's.
+// FileError wraps an error about a file outside the store.
 func FileError(name string, err error) error {
 	var path *fs.PathError
 	if errors.As(err, &path) {
@@ -65,18 +67,18 @@ func FileError(name string, err error) error {
 	return With(fmt.Errorf("%s: %w", name, err), Details{External: true})
 }
 
-// A StoppedError says how far an interrupted command came.
+// A StoppedError reports the progress of an interrupted command.
 type StoppedError struct{ Text string }
 
 func (e *StoppedError) Error() string { return e.Text }
 func (e *StoppedError) Unwrap() error { return context.Canceled }
 
-// Interrupted reports whether a call was withdrawn before it entered a commit.
+// Interrupted reports whether a call was canceled before it entered a commit.
 func Interrupted(err error) bool {
 	return errors.Is(err, context.Canceled) && !errors.Is(err, queue.ErrUncertain)
 }
 
-// TimedOut says of a call that was withdrawn for its time what that means.
+// TimedOut reports whether a call timed out before it entered a commit.
 func TimedOut(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, queue.ErrUncertain)
 }

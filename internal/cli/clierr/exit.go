@@ -17,6 +17,7 @@ const (
 // severity orders the exit codes from the best to the worst.
 var severity = []int{ExitDone, ExitNothing, ExitRefused, ExitUsage, ExitIO, ExitOperator}
 
+// Worse returns the more severe of two exit codes.
 func Worse(a, b int) int {
 	if slices.Index(severity, b) > slices.Index(severity, a) {
 		return b

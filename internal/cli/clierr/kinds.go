@@ -16,11 +16,10 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// A Kind is how one sentinel is told: the stable code of its JSON form, the exit
-// code, and the next command. In next, {dir}, {queue}, {id}, {receipt}, {name}
-// and {command} stand for what the error is about; where one is unknown, otherwise
-// is the next command. {space} is --namespace where one is known, else nothing. Empty:
-// no command helps, and none is named.
+// A Kind maps a sentinel error to its stable JSON code, its exit code and a
+// suggested command, if any. Next may contain the placeholders {dir}, {queue},
+// {id}, {receipt}, {name} and {command}; if one has no value, FallbackCommand
+// is used instead. {space} expands to a --namespace flag or to nothing.
 type Kind struct {
 	Err  error
 	Code string
@@ -28,10 +27,11 @@ type Kind struct {
 	Next string
 }
 
+// FallbackCommand is suggested when no more specific command applies.
 const FallbackCommand = "holdfast status --dir {dir}"
 
-// Kinds lists every sentinel, the particular before the general: the first that
-// an error wraps decides. An error that wraps none is of the kind ioKind.
+// Kinds lists every sentinel, most specific first. The first match wins, and
+// IOKind is the default.
 var Kinds = []Kind{
 	{ErrUsage, "usage", ExitUsage, "{command} --help"},
 	{web.ErrAddress, "address", ExitUsage, "{command} --help"},
@@ -44,17 +44,17 @@ var Kinds = []Kind{
 	{ErrNoPowerCut, "no_power_cut", ExitNothing, "rm -r {dir}/holdfast-power-test"},
 	{ErrNoPowerTest, "no_power_test", ExitNothing, "holdfast doctor --power-test prepare --dir {dir}"},
 	{ErrPowerTestExists, "power_test_exists", ExitRefused, "holdfast doctor --power-test check --dir {dir}"},
-	{ErrPowerTestRunning, "power_test_runs", ExitRefused, ""}, // its text says how it ends
+	{ErrPowerTestRunning, "power_test_runs", ExitRefused, ""}, // the message has the remedy
 	{ErrPowerMemory, "power_test_in_memory", ExitRefused, "df {dir}"},
 	{ErrJournal, "journal", ExitRefused, "{command} --help"},
 	{ErrNoDirectory, "no_directory", ExitRefused, "mkdir -m 700 -p {dir}"},
-	{ErrDeclined, "declined", ExitRefused, ""}, // nothing happened, as was wanted
+	{ErrDeclined, "declined", ExitRefused, ""},
 	{ErrEmpty, "empty", ExitNothing, "holdfast status {queue} --dir {dir}"},
 	{errNothing, "nothing", ExitNothing, FallbackCommand},
 	{ErrTimedOut, "timed_out", ExitNothing, "holdfast status {queue} --dir {dir}"},
 
-	// Of import-v1, before what they wrap; where the next command depends on the import it
-	// comes from aboutImport.
+	// Import errors precede the errors they wrap. Package importv1 overrides most
+	// of these commands.
 	{migrate.ErrNotFenced, "not_fenced", ExitUsage, "{command} --help"},
 	{migrate.ErrLocked, "v1_locked", ExitOperator, "{command} --help"},
 	{migrate.ErrAmbiguous, "v1_ambiguous", ExitOperator, "{command} --help"},
@@ -75,13 +75,13 @@ var Kinds = []Kind{
 	{queue.ErrUncertain, "uncertain", ExitOperator, "holdfast recover --dir {dir}"},
 	{holdfast.ErrUnresolved, "unresolved", ExitOperator, FallbackCommand},
 	{holdfast.ErrStaleLock, "stale_lock", ExitOperator, "holdfast recover --dir {dir}"},
-	{holdfast.ErrNoStore, "no_store", ExitOperator, "holdfast init --dir {dir}"}, // see aboutNoStore
+	{holdfast.ErrNoStore, "no_store", ExitOperator, "holdfast init --dir {dir}"}, // refined by Session.Report
 	{holdfast.ErrInterruptedInit, "interrupted_init", ExitOperator, "holdfast init --resume --dir {dir}"},
 	{holdfast.ErrInterruptedRestore, "interrupted_restore", ExitOperator, "rm -r {dir}/.fs-safe-queue-v2.restoring"},
-	{holdfast.ErrBackup, "bad_copy", ExitRefused, ""}, // its text names the file; another copy is needed
+	{holdfast.ErrBackup, "bad_copy", ExitRefused, ""}, // only another backup helps
 	{holdfast.ErrUnsafe, "unsafe", ExitOperator, "ls -la {dir}"},
 	{holdfast.ErrVersion, "version", ExitOperator, "holdfast version"},
-	{holdfast.ErrCorrupt, "corrupt", ExitOperator, ""}, // see adviceFor
+	{holdfast.ErrCorrupt, "corrupt", ExitOperator, ""}, // see AdviceFor
 	{holdfast.ErrReplaced, "replaced", ExitOperator, FallbackCommand},
 
 	{holdfast.ErrBusy, "busy", ExitIO, FallbackCommand},
@@ -113,7 +113,7 @@ var Kinds = []Kind{
 	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast failed ls{space} --dir {dir}"},
 	{queue.ErrInFlight, "in_flight", ExitRefused, "holdfast show {queue} {id} --dir {dir}"},
 
-	// Of a v1 directory, by the package's codes where it has one.
+	// Errors from v1. The codes follow the npm package where it has one.
 	{v1.ErrSourceBusy, "v1_busy", ExitRefused, FallbackCommand},
 	{v1.ErrNoDirectory, "v1_no_directory", ExitOperator, FallbackCommand},
 	{v1.ErrHelperUnavailable, "v1_helper_unavailable", ExitRefused, FallbackCommand},
@@ -142,8 +142,10 @@ var Kinds = []Kind{
 	{fs.ErrPermission, "io", ExitIO, "ls -ld {dir}"},
 }
 
+// IOKind is the kind of an error that wraps no known sentinel.
 var IOKind = Kind{nil, "io", ExitIO, "holdfast verify --dir {dir}"}
 
+// KindOf classifies err.
 func KindOf(err error) Kind {
 	for _, k := range Kinds {
 		if errors.Is(err, k.Err) {
@@ -156,6 +158,7 @@ func KindOf(err error) Kind {
 // NoRepair is the advice for a store that cannot be read.
 const NoRepair = "no command repairs this; restore a copy, into another directory (holdfast restore)"
 
+// AdviceFor returns advice to print instead of a command, or "".
 func AdviceFor(k Kind, err error) string {
 	if k.Err != holdfast.ErrCorrupt {
 		return ""
@@ -163,8 +166,8 @@ func AdviceFor(k Kind, err error) string {
 	return NoRepair
 }
 
-// WritableByOthers reports whether dir is ours and has a mode that lets others write:
-// then chmod is the way out.
+// WritableByOthers reports whether the current user owns dir and others can
+// write to it, so that chmod would fix it.
 func WritableByOthers(dir string) bool {
 	info, err := os.Stat(dir)
 	if err != nil || info.Mode().Perm()&0o022 == 0 {

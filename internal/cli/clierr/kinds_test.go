@@ -24,7 +24,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// The codes are an interface: a change here breaks other people's programs.
+// Other programs depend on these codes.
 func TestErrorCodesArePinned(t *testing.T) {
 	for _, want := range []struct {
 		err  error
@@ -124,7 +124,6 @@ func TestErrorCodesArePinned(t *testing.T) {
 	}
 }
 
-// Whoever adds a sentinel must give it a code.
 func TestEverySentinelHasACode(t *testing.T) {
 	table, err := os.ReadFile("kinds.go")
 	if err != nil {

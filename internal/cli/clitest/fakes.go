@@ -13,16 +13,14 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// A FakeStore takes what enqueue sends it and remembers only sizes. What a test
-// does not script it must not call: the nil store inside panics.
+// A FakeStore accepts batches and records their sizes. Methods that it does not
+// implement panic.
 type FakeStore struct {
 	session.Store
 	Batches  []int // messages per accepted batch
 	MaxBytes int
-	held     [][]byte // payloads, kept only if keep is set
-	keep     bool
 
-	OnBatch   func(ms []queue.Message) error // scripts an answer; nil: accept
+	OnBatch   func(ms []queue.Message) error // nil accepts every batch
 	OnResolve func() (bool, error)
 }
 
@@ -46,9 +44,6 @@ func (f *FakeStore) EnqueueBatch(ctx context.Context, q string, ms []queue.Messa
 	size := 0
 	for _, m := range ms {
 		size += len(m.Payload)
-		if f.keep {
-			f.held = append(f.held, m.Payload)
-		}
 	}
 	f.Batches = append(f.Batches, len(ms))
 	f.MaxBytes = max(f.MaxBytes, size)
@@ -60,7 +55,7 @@ func (f *FakeStore) Resolve(context.Context, *queue.UncertainError) (bool, error
 }
 func (f *FakeStore) Close() error { return nil }
 
-// Accepted counts the messages taken.
+// Accepted returns the number of messages accepted.
 func (f *FakeStore) Accepted() (n int) {
 	for _, b := range f.Batches {
 		n += b
@@ -68,7 +63,7 @@ func (f *FakeStore) Accepted() (n int) {
 	return n
 }
 
-// EngineFor makes an engine that opens s, whatever is asked.
+// EngineFor returns an engine that always opens s.
 func EngineFor(s session.Store) *session.Engine {
 	open := func(context.Context, string, *holdfast.Options) (session.Store, error) { return s, nil }
 	return &session.Engine{Create: open, Resume: open, Open: open, OpenReadOnly: open}
@@ -91,7 +86,7 @@ func (*OverdueStore) List(context.Context, string, queue.ListOptions) (queue.Pag
 	return queue.Page{Confirmed: true, Entries: []queue.Entry{{ID: "w"}, {ID: "x", Overdue: true}, {ID: "y", Overdue: true}}}, nil
 }
 
-// A UnconfirmedStore answers with an unsettled, empty queue.
+// A UnconfirmedStore reports an empty queue with an unconfirmed status.
 type UnconfirmedStore struct {
 	session.Store
 	Owner  *queue.Owner
@@ -114,7 +109,7 @@ func (l *UnconfirmedStore) Show(context.Context, string, string) ([]queue.Entry,
 
 func (l *UnconfirmedStore) Close() error { return nil }
 
-// An AckStore holds every ack until so many are in flight, and scripts the rest.
+// An AckStore blocks acks on Gate until Together of them are in flight.
 type AckStore struct {
 	session.Store
 	mu              sync.Mutex

@@ -19,7 +19,7 @@ import (
 	"example.com/holdfast/internal/cli/display"
 )
 
-// ClaimLine is what a program reads from claim --json: these fields, no others.
+// ClaimLine lists exactly the fields of claim --json.
 type ClaimLine struct {
 	Receipt    string          `json:"receipt"`
 	Queue      string          `json:"queue"`
@@ -41,8 +41,8 @@ const (
 	ImportOldLock = "{\"ownerToken\":\"me\",\"createdAt\":\"2026-01-01T00:00:00.000Z\"}"
 )
 
-// ImportDirs makes a v1 directory with these files, and its failed directory. A name with
-// a slash is below one of the two: q or f.
+// ImportDirs creates a v1 queue directory and its failed directory. File names
+// start with "q/" or "f/" to select one.
 func ImportDirs(t *testing.T, files map[string]string) (from, failed string) {
 	t.Helper()
 	base := t.TempDir()
@@ -97,7 +97,7 @@ func (s *Runner) Claimed(q, id, lease string) ClaimLine {
 	return s.Claim(q, id, "--lease", lease)
 }
 
-// Claim claims one message and wants it to be this one.
+// Claim claims one message and checks that it has the given ID.
 func (s *Runner) Claim(q, id string, flags ...string) ClaimLine {
 	s.T.Helper()
 	c := Decode[ClaimLine](s.T, s.Must(append([]string{"claim", q, "--json"}, flags...)...))
@@ -107,17 +107,16 @@ func (s *Runner) Claim(q, id string, flags ...string) ClaimLine {
 	return c
 }
 
-// Entry gives the one live message of a queue.
+// Entry returns the only live message of a queue.
 func (s *Runner) Entry(q string) display.EntryLine {
 	s.T.Helper()
 	return Decode[display.EntryLine](s.T, s.Must("ls", q, "--json"))
 }
 
-// Listing gives the live messages of a queue, a line each.
+// Listing returns the output of ls --json.
 func (s *Runner) Listing(q string) string { s.T.Helper(); return s.Must("ls", q, "--json") }
 
-// UnsafeIn gives what could steer a terminal in text that is to stand on one; a line feed
-// between lines is none.
+// UnsafeIn returns the control characters in text, except for newlines.
 func UnsafeIn(text string) (found []string) {
 	for _, r := range text {
 		if unicode.IsControl(r) && r != '\n' || strings.ContainsRune("\u200b\u202e\u2066\ufeff", r) {
@@ -127,7 +126,7 @@ func UnsafeIn(text string) (found []string) {
 	return found
 }
 
-// Within calls done until it says so.
+// Within polls done until it returns true, and fails the test after 30 seconds.
 func Within(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	for end := time.Now().Add(30 * time.Second); !done(); {
@@ -137,8 +136,7 @@ func Within(t *testing.T, what string, done func() bool) {
 	}
 }
 
-// RunWork runs the command for what is in the queue, until that is complete, with delays
-// of a millisecond.
+// RunWork runs work --until-complete with retry delays of one millisecond.
 func (s *Runner) RunWork(name string, more ...string) Result {
 	s.T.Helper()
 	args := []string{"work", name, "--until-complete", "--base-delay", "1ms", "--max-delay", "1ms"}

@@ -17,17 +17,17 @@ import (
 	"example.com/holdfast/internal/cli/session"
 )
 
-// AsCommand makes the test binary be the command: the demo and some tests start
-// it again as a second process.
+// AsCommand is the environment variable that makes a test binary run the
+// command instead of its tests.
 const AsCommand = "HOLDFAST_TEST_AS_COMMAND"
 
-// Mute is a command that ends at once and says nothing.
+// Mute is a value of AsCommand: exit with 1 and print nothing.
 const Mute = "mute"
 
-// confine puts this process under a filter, where a test asks for one and has one.
+// confine installs a seccomp filter if one is requested and supported.
 var confine = func(how string) error { return nil }
 
-// A Runner is a way to call the command in this process.
+// A Runner runs the command in the test process.
 type Runner struct {
 	T      *testing.T
 	Dir    string
@@ -35,11 +35,12 @@ type Runner struct {
 	Engine *session.Engine // nil: the real one
 	TTY    bool
 
-	// realTimers keeps the command's short timeouts, for a test that waits for
-	// one. Otherwise they are lengthened so that a slow machine cannot hit them.
+	// RealTimers keeps the command's short timeouts. By default they are
+	// lengthened so that a slow machine cannot hit them.
 	RealTimers bool
 }
 
+// Result holds the exit code and output of a command.
 type Result struct {
 	Code     int
 	Out, Err string
@@ -53,6 +54,7 @@ func (s *Runner) Feed(stdin string, args ...string) Result {
 	return s.FeedFrom(context.Background(), strings.NewReader(stdin), args...)
 }
 
+// FeedFrom is like Feed with a context and a reader.
 func (s *Runner) FeedFrom(ctx context.Context, stdin io.Reader, args ...string) Result {
 	s.T.Helper()
 	var out, errs bytes.Buffer
@@ -73,12 +75,14 @@ func (s *Runner) FeedFrom(ctx context.Context, stdin io.Reader, args ...string) 
 	return Result{code, out.String(), errs.String()}
 }
 
-// Must runs the command and wants exit code 0 and a silent stderr.
+// Must runs the command and returns its stdout. It fails the test unless the
+// exit code is 0 and stderr is empty.
 func (s *Runner) Must(args ...string) string {
 	s.T.Helper()
 	return s.MustFeed("", args...)
 }
 
+// MustFeed is like Must with input.
 func (s *Runner) MustFeed(stdin string, args ...string) string {
 	s.T.Helper()
 	got := s.Feed(stdin, args...)
@@ -88,7 +92,7 @@ func (s *Runner) MustFeed(stdin string, args ...string) string {
 	return got.Out
 }
 
-// Refused runs the command and wants this exit code, and with --json this code.
+// Refused runs the command with --json and checks its exit code and error code.
 func (s *Runner) Refused(exit int, code string, args ...string) Result {
 	s.T.Helper()
 	got := s.Run(append([]string{"--json"}, args...)...)
@@ -103,7 +107,7 @@ func (s *Runner) Refused(exit int, code string, args ...string) Result {
 	return got
 }
 
-// NewStore makes a store; when the test ends it must verify.
+// NewStore creates a store that is verified when the test ends.
 func NewStore(t *testing.T) *Runner {
 	t.Helper()
 	s := &Runner{T: t, Dir: filepath.Join(t.TempDir(), "store")}
@@ -128,6 +132,7 @@ func Decode[T any](t *testing.T, text string) T {
 	return v
 }
 
+// Lines splits output into lines.
 func Lines(s string) []string {
 	if s == "" {
 		return nil
@@ -135,7 +140,7 @@ func Lines(s string) []string {
 	return strings.Split(strings.TrimSuffix(s, "\n"), "\n")
 }
 
-// Command makes the command a process of its own.
+// Command prepares the command as a subprocess.
 func Command(dir string, args ...string) *exec.Cmd {
 	cmd := exec.Command(os.Args[0], append([]string{"--dir", dir}, args...)...)
 	cmd.Env = append(os.Environ(), AsCommand+"=1")

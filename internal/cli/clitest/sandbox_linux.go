@@ -6,6 +6,7 @@ import (
 	"example.com/holdfast/internal/crashtest/sandbox"
 )
 
+// Confined is a value of AsCommand: run under Android's seccomp filter.
 const Confined = "confined"
 
 func init() {

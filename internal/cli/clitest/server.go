@@ -10,14 +10,15 @@ import (
 	"testing"
 )
 
-// A Server is a server in the making: where it is and how to ask it.
+// A Server is a client for a running serve command.
 type Server struct {
 	t          *testing.T
 	URL, Token string
 	Client     http.Client
 }
 
-// Request makes a request; a body makes it a POST.
+// Request sends a GET, or a POST if body is not empty, and returns the
+// response.
 func (s *Server) Request(path, body string) string {
 	s.t.Helper()
 	method := http.MethodGet
@@ -34,7 +35,7 @@ func (s *Server) Request(path, body string) string {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	defer answer.Body.Close() // only read
+	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
 	if err != nil {
 		s.t.Fatal(err)
@@ -45,7 +46,7 @@ func (s *Server) Request(path, body string) string {
 	return string(text)
 }
 
-// Connect reads the line that serve begins with.
+// Connect parses the first output line of serve and reads the token.
 func Connect(t *testing.T, line, tokenFile string) *Server {
 	t.Helper()
 	notice := Decode[struct {

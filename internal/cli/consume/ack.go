@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// AckCommand returns the ack command.
 func AckCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ack RECEIPT...",

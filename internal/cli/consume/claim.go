@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// ClaimCommand returns the claim command.
 func ClaimCommand(sess *session.Session) *cobra.Command {
 	var n int
 	var lease, label string
@@ -77,7 +78,7 @@ the others; messages without a key share one turn.`,
 	return cmd
 }
 
-// leaseFlags are the flags of claim and load.
+// leaseFlags adds the flags shared by claim and load.
 func leaseFlags(cmd *cobra.Command, lease, label *string, payload *bool) {
 	leaseFlag(cmd, lease)
 	cmd.Flags().StringVar(label, "label", "", "who claims, for people who look")
@@ -91,7 +92,7 @@ func leaseFlag(cmd *cobra.Command, lease *string) {
 func printDelivery(sess *session.Session, d queue.Delivery, payload bool) {
 	r := d.Receipt
 	sess.RecordChange("claimed", r.Queue+" "+r.ID)
-	if !payload { // there the receipt goes to stderr anyway
+	if !payload { // with --payload the receipt goes to stderr
 		sess.Unreported.Receipts = append(sess.Unreported.Receipts, r.String())
 	}
 	switch {

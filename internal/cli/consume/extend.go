@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// ExtendCommand returns the extend command.
 func ExtendCommand(sess *session.Session) *cobra.Command {
 	var lease string
 	cmd := &cobra.Command{
@@ -43,7 +44,7 @@ whole receipt, for a short one is looked up among the current claims.` + shortRe
 	return cmd
 }
 
-// extendedLine is the machine form of an extension.
+// extendedLine is the JSON output of extend.
 type extendedLine struct {
 	Receipt  string     `json:"receipt"`
 	Queue    string     `json:"queue"`

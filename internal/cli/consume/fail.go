@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// FailCommand returns the fail command.
 func FailCommand(sess *session.Session) *cobra.Command {
 	var cause, as string
 	cmd := &cobra.Command{

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// LoadCommand returns the load command.
 func LoadCommand(sess *session.Session) *cobra.Command {
 	var lease, label string
 	var payload bool

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// ReapCommand returns the reap command.
 func ReapCommand(sess *session.Session) *cobra.Command {
 	var o queue.ReapOptions
 	var receipts []string
@@ -40,7 +41,7 @@ without deadline whose worker is known to be gone. It may be given several times
 				return reapNamed(sess, cmd, receipts, o)
 			}
 			for _, q := range args {
-				if strings.Contains(q, ":") { // no queue has one
+				if strings.Contains(q, ":") { // queue names cannot contain a colon
 					return clierr.Usagef("to end one named claim: reap --receipt RECEIPT")
 				}
 				if err := queue.CheckQueue(q); err != nil {
@@ -58,7 +59,7 @@ without deadline whose worker is known to be gone. It may be given several times
 	return cmd
 }
 
-// reapExpired ends the leases that are over.
+// reapExpired ends expired leases and those of dead holders.
 func reapExpired(ctx context.Context, sess *session.Session, o queue.ReapOptions) error {
 	return sess.WithChange(ctx, func(s session.Store) error {
 		reaped, err := s.Reap(ctx, o)
@@ -86,7 +87,7 @@ func reapExpired(ctx context.Context, sess *session.Session, o queue.ReapOptions
 	})
 }
 
-// reapNamed ends each claim named, the operator's act.
+// reapNamed ends the given claims regardless of their deadlines.
 func reapNamed(sess *session.Session, cmd *cobra.Command, given []string, o queue.ReapOptions) error {
 	return eachReceipt(sess, cmd, given, "reaped", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
 		o := o
@@ -104,9 +105,9 @@ func reapNamed(sess *session.Session, cmd *cobra.Command, given []string, o queu
 	})
 }
 
-// reapedLine is the machine form of a lease that was ended.
+// reapedLine is the JSON output of reap.
 type reapedLine struct {
-	Receipt    string `json:"receipt,omitempty"` // as it was named
+	Receipt    string `json:"receipt,omitempty"` // only with --receipt
 	Queue      string `json:"queue"`
 	ID         string `json:"id"`
 	Result     string `json:"result"`  // reaped or failed

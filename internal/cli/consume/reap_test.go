@@ -14,7 +14,7 @@ import (
 	"example.com/holdfast/internal/cli/status"
 )
 
-// reapUntil reaps until a lease is over: a lease of 1 ms is so at once, or soon.
+// reapUntil repeats reap until a lease has expired.
 func reapUntil(s *clitest.Runner, args ...string) []reapedLine {
 	s.T.Helper()
 	var got clitest.Result
@@ -33,9 +33,9 @@ func reapUntil(s *clitest.Runner, args ...string) []reapedLine {
 	return reaped
 }
 
-// T04, by commands: a reaped worker's receipt is good until the next claim, and from
-// then on refused for everything; the next worker is not touched.
-func TestT04ALateReceiptIsStale(t *testing.T) {
+// A reaped worker's receipt is valid until the next claim. After that, every
+// command rejects it without affecting the new claim.
+func TestALateReceiptIsStale(t *testing.T) {
 	s := clitest.NewStore(t)
 	a := s.Claimed("chat", "m", "1ms")
 	s.Must("enqueue", "chat", `"other"`, "--id", "n")
@@ -70,7 +70,7 @@ func TestT04ALateReceiptIsStale(t *testing.T) {
 	s.Must("ack", b.Receipt, other.Receipt)
 }
 
-// Nothing stays in processing: what a reaped worker can still do, and what not.
+// Covers each command that a worker may run after it was reaped.
 func TestAReapedReceiptIsGoodUntilTheNextClaim(t *testing.T) {
 	for name, try := range map[string]struct {
 		args   []string // with the receipt
@@ -93,12 +93,12 @@ func TestAReapedReceiptIsGoodUntilTheNextClaim(t *testing.T) {
 			if text := s.Must("show", "chat", "m"); !strings.Contains(text, "  state       ready, returned: reaped\n") || !strings.Contains(text, "  attempts    1, 1 lapsed\n") {
 				t.Errorf("show: %q", text)
 			}
-			s.Refused(clierr.ExitUsage, "invalid_receipt", append(try.args, c.Receipt[len(c.Receipt)-12:])...) // it is no current claim's
+			s.Refused(clierr.ExitUsage, "invalid_receipt", append(try.args, c.Receipt[len(c.Receipt)-12:])...) // not a current claim
 			got := s.Must(append(try.args, c.Receipt, "--json")...)
 			if l := clitest.Decode[map[string]any](t, got); l["result"] != try.result || l["receipt"] != c.Receipt {
 				t.Errorf("%s", got)
 			}
-			state, late := "", "gone" // what a second settlement meets
+			state, late := "", "gone" // error code of a second settlement
 			if left := s.Listing("chat"); left != "" {
 				state, late = clitest.Decode[display.EntryLine](t, left).State, "stale"
 			}
@@ -128,7 +128,7 @@ func TestReapOfANamedClaim(t *testing.T) {
 	if l := clitest.Decode[reapedLine](t, got); l != (reapedLine{long.Receipt, "chat", "m", "reaped", "operator", 1, 1, ""}) {
 		t.Errorf("%s", got)
 	}
-	s.Refused(clierr.ExitRefused, "stale", "reap", "--receipt", long.Receipt) // it came back already
+	s.Refused(clierr.ExitRefused, "stale", "reap", "--receipt", long.Receipt) // already returned
 	both := s.Run("reap", "--receipt", long.Receipt, "--receipt", none.Receipt[len(none.Receipt)-12:])
 	if both.Code != clierr.ExitRefused || len(clitest.Lines(both.Err)) != 1 || both.Out != "reaped chat n: it was named; attempt 1, reaped 1 time so far\n" {
 		t.Errorf("%+v", both)
@@ -137,8 +137,7 @@ func TestReapOfANamedClaim(t *testing.T) {
 	s.Refused(clierr.ExitRefused, "gone", "reap", "--receipt", none.Receipt)
 }
 
-// The claims of claim and load name no holder: the end of the process that made them
-// proves nothing.
+// claim and load record no holder, so their exit does not end the lease.
 func TestClaimsOutliveTheCommand(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1", "--id", "m")
@@ -155,7 +154,7 @@ func TestClaimsOutliveTheCommand(t *testing.T) {
 	s.Must(ack...)
 }
 
-func TestReapFailsAtTheCapOfLapses(t *testing.T) {
+func TestReapFailsAtMaxExpiries(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Claimed("chat", "m", "none")
 	s.Must("fail", s.Entry("chat").Receipt, "--cause", "the first of this name")
@@ -170,7 +169,7 @@ func TestReapFailsAtTheCapOfLapses(t *testing.T) {
 	}
 }
 
-func TestReapIsBoundedAndOfQueues(t *testing.T) {
+func TestReapLimitAndQueueFilter(t *testing.T) {
 	s := clitest.NewStore(t)
 	for _, q := range []string{"a", "b"} {
 		for _, id := range []string{"m", "n"} {

@@ -25,8 +25,8 @@ generation's token and the whole attempt, as in u4uxfcv2.0:1. It must be the end
 one current claim's receipt.`
 )
 
-// A leaseFinder turns what the caller gave into receipts. It lists the current
-// leases once, and only if something is no full receipt.
+// A leaseFinder expands abbreviated receipts. It lists the current leases at
+// most once, on the first abbreviation.
 type leaseFinder struct {
 	s      session.Store
 	listed bool
@@ -37,12 +37,12 @@ func (l *leaseFinder) find(ctx context.Context, given string) (queue.Receipt, er
 	r, err := queue.ParseReceipt(given)
 	if err == nil {
 		if id := l.s.ID(); r.Store != id && strings.HasSuffix(id, r.Store) {
-			r.Store = id // a suffix that lacks only a part of the store's ID
+			r.Store = id // only the store ID was abbreviated
 		}
 		return r, nil
 	}
 	hint := clierr.Details{Run: "holdfast ls QUEUE --dir {dir}"}
-	parts := strings.Split(given, ":") // of the store's own ID the queue follows
+	parts := strings.Split(given, ":") // store ID, queue, ...
 	if len(parts) > 1 && len(parts[0]) >= display.MinAbbreviation && strings.HasSuffix(l.s.ID(), parts[0]) && queue.CheckQueue(parts[1]) == nil {
 		hint = clierr.Details{Queue: parts[1]}
 	}
@@ -68,8 +68,8 @@ func (l *leaseFinder) find(ctx context.Context, given string) (queue.Receipt, er
 	return queue.ParseReceipt(text)
 }
 
-// identifiesClaim reports whether a short receipt can stand for one claim only: it holds the
-// whole attempt, and enough of the generation's random token before it.
+// identifiesClaim reports whether an abbreviated receipt is specific enough: it
+// needs the full attempt number and enough of the generation's random token.
 //
 //	…u4uxfcv2.0:1
 //	 token    | attempt

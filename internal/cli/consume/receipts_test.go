@@ -15,7 +15,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A receipt that is given short still stands for one claim.
+// An abbreviated receipt must identify exactly one claim.
 func TestShortReceiptsPinTheClaim(t *testing.T) {
 	s := clitest.NewStore(t)
 	var receipts []string
@@ -55,10 +55,10 @@ func TestShortReceiptsPinTheClaim(t *testing.T) {
 	}
 	s.Must("ack", end)
 	s.Must("ack", receipts[1][len(receipts[1])-20:])
-	s.Must("release", receipts[2][5:]) // it lacks a part of the store's ID only
+	s.Must("release", receipts[2][5:]) // only the store ID is abbreviated
 	s.Must("fail", receipts[3][len(store)+1:], "--cause", "x")
 	s.Refused(clierr.ExitRefused, "gone", "ack", r)            // a whole receipt is used as it is
-	s.Refused(clierr.ExitUsage, "invalid_receipt", "ack", end) // a short one is of a current lease
+	s.Refused(clierr.ExitUsage, "invalid_receipt", "ack", end) // abbreviations match only current leases
 }
 
 // A late worker's short receipt does not settle the claim that came after its own.
@@ -74,9 +74,9 @@ func TestALateShortReceiptSettlesNothing(t *testing.T) {
 	s.Must("ack", now[len(now)-12:])
 }
 
-// A beginning can look like an end: here the ID like a generation, and the first
-// character of the generation like an attempt.
-func TestABeginningIsNotAnEnd(t *testing.T) {
+// A receipt's prefix can resemble a suffix: here the ID looks like a
+// generation, and the generation's first character like an attempt.
+func TestReceiptPrefixIsRejected(t *testing.T) {
 	const whole = "s:q:abcdefgh.0:2zzzzzzzzzzzzzzzzzzzzzzzzz.0:1"
 	l := &leaseFinder{s: &clitest.AckStore{}, listed: true, texts: []string{whole}}
 	if r, err := l.find(t.Context(), "s:q:abcdefgh.0:2"); !errors.Is(err, queue.ErrInvalidReceipt) {

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// ReleaseCommand returns the release command.
 func ReleaseCommand(sess *session.Session) *cobra.Command {
 	var delay string
 	cmd := &cobra.Command{

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// RetryCommand returns the retry command.
 func RetryCommand(sess *session.Session) *cobra.Command {
 	var o queue.RetryOptions
 	var delay string
@@ -64,12 +65,12 @@ code is 0 for both. Attempts that were released, reaped or reprocessed are no fa
 	return cmd
 }
 
-// causeFlag is the flag of retry and fail; --error is the same.
+// causeFlag adds --cause and its alias --error.
 func causeFlag(cmd *cobra.Command, cause *string, usage string) {
 	cmd.Flags().StringVar(cause, "cause", "", usage+" (--error is the same)")
 	cmd.Flags().StringVar(cause, "error", "", usage)
 	if err := cmd.Flags().MarkHidden("error"); err != nil {
-		panic(err) // the flag is there
+		panic(err)
 	}
 	cmd.MarkFlagsMutuallyExclusive("cause", "error")
 }

@@ -15,7 +15,7 @@ import (
 	"example.com/holdfast/internal/cli/status"
 )
 
-// To the cap, into failed under a free name, and back.
+// Retries to the limit, fails under a free name, and reprocesses.
 func TestRetryToTheCapAndReprocess(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Claimed("chat", "m", "none")
@@ -23,7 +23,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 	s.Must("enqueue", "chat", "1", "--id", "m")
 	for attempt := uint64(1); attempt <= 3; attempt++ {
 		c := s.Claim("chat", "m")
-		flag := []string{"--cause", "--error"}[attempt%2] // the same
+		flag := []string{"--cause", "--error"}[attempt%2] // aliases
 		got := clitest.Decode[SettledLine](t, s.Must("retry", "--delay=0s", c.Receipt, "--max-failures", "3", flag, fmt.Sprint("no answer ", attempt), "--json"))
 		want := SettledLine{Receipt: c.Receipt, Queue: "chat", ID: "m", Result: "retried"}
 		if attempt == 3 {
@@ -55,7 +55,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 	if text := s.Must("show", "chat", "m"); !strings.Contains(text, "  attempts    3, 3 excused\n") {
 		t.Errorf("show: %q", text)
 	}
-	// The other m is refused while this one is there, and its evidence stays.
+	// The other m stays failed while this one is live.
 	got := s.Refused(clierr.ExitRefused, "in_flight", "reprocess", "m")
 	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Run != "holdfast show chat m --dir "+s.Dir || l.Name != "m" {
 		t.Errorf("in flight: %+v", l)

@@ -15,18 +15,18 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// SettledLine is the machine form of a settlement.
+// SettledLine is the JSON output of ack, release, retry and fail.
 type SettledLine struct {
 	Receipt    string     `json:"receipt"`
 	Queue      string     `json:"queue"`
 	ID         string     `json:"id"`
 	Result     string     `json:"result"` // acked, released, retried or failed
 	FailedName string     `json:"failed_name,omitempty"`
-	NotBefore  *time.Time `json:"not_before,omitempty"` // of a retry with a delay
+	NotBefore  *time.Time `json:"not_before,omitempty"` // set by a delayed retry
 }
 
-// printSettled tells a settlement. A message that went to failed has a name there;
-// one that is due later was returned.
+// printSettled prints the result for one receipt. failedName and notBefore are
+// optional.
 func printSettled(sess *session.Session, r queue.Receipt, result, failedName string, notBefore time.Time) {
 	sess.RecordChange(result, r.Queue+" "+r.ID)
 	switch {
@@ -41,11 +41,12 @@ func printSettled(sess *session.Session, r queue.Receipt, result, failedName str
 	}
 }
 
-// An receiptAction does something to one claim; say prints what came of it.
+// A receiptAction changes one claim and returns a function that prints the
+// result.
 type receiptAction func(ctx context.Context, s session.Store, r queue.Receipt) (show func(), err error)
 
-// eachReceipt acts on every receipt given: one that is refused is reported and the
-// others go on. Verb says what an interrupted command had done to some of them.
+// eachReceipt applies act to each receipt, reporting errors and continuing.
+// verb is used in the summary after an interrupt.
 func eachReceipt(sess *session.Session, cmd *cobra.Command, given []string, verb string, act receiptAction) error {
 	ctx := cmd.Context()
 	return sess.WithChange(ctx, func(s session.Store) error {

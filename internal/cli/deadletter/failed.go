@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// FailedCommand returns the failed command.
 func FailedCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "failed",
@@ -152,13 +153,13 @@ func printPurged(sess *session.Session, name string) {
 	sess.Printf("purged %s\n", name)
 }
 
-// namespaceFlag is the flag of the commands that look for failed messages.
+// namespaceFlag adds --namespace.
 func namespaceFlag(cmd *cobra.Command, space *string) {
 	cmd.Flags().StringVar(space, "namespace", "", "the failed namespace (default: the store's common one)")
 }
 
-// resolveNamespace settles which namespace is meant where none was given: that of the queue,
-// if there is one, else the common one. Then it says which queues have others.
+// resolveNamespace defaults the namespace to that of the selected queue. If no
+// queue is selected, it notes which queues use other namespaces.
 func resolveNamespace(ctx context.Context, sess *session.Session, s session.Store, cmd *cobra.Command, from *queue.FailedFilter) error {
 	if cmd.Flags().Changed("namespace") {
 		return queue.CheckNamespace(from.Namespace)

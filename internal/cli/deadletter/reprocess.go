@@ -14,13 +14,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// reprocessFlags say which failed messages are meant, where they are not named.
+// reprocessFlags select failed messages when no names are given.
 type reprocessFlags struct {
 	match string
 	all   bool
 	from  queue.FailedFilter
 }
 
+// ReprocessCommand returns the reprocess command.
 func ReprocessCommand(sess *session.Session) *cobra.Command {
 	var f reprocessFlags
 	cmd := &cobra.Command{
@@ -83,7 +84,7 @@ func reprocessNamed(ctx context.Context, sess *session.Session, s session.Store,
 	for i, given := range names {
 		ops[i] = session.Operand{Key: given, Do: func(ctx context.Context) (show func(), err error) {
 			err = inspect.WithFailed(ctx, sess, s, inspect.ForWrite, space, given, func(name string) error {
-				e, err := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: space}) // where it goes to
+				e, err := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: space}) // to print its queue and ID
 				if err != nil {
 					return err
 				}
@@ -118,7 +119,7 @@ func reprocessMatching(ctx context.Context, sess *session.Session, s session.Sto
 	return clierr.With(err, clierr.Details{Namespace: f.from.Namespace, Run: "holdfast failed ls{space} --dir {dir}"})
 }
 
-// reprocess returns the failed message that e shows.
+// reprocess returns the failed message e to its queue.
 func reprocess(ctx context.Context, sess *session.Session, s session.Store, e queue.Entry) (show func(), err error) {
 	_, err = session.Resolve(ctx, s, s.Reprocess(ctx, e.FailedName, queue.ReprocessOptions{Namespace: e.Namespace}))
 	return func() { printReprocessed(sess, e) }, clierr.With(err, clierr.Details{Queue: e.Queue, ID: e.ID, FailedName: e.FailedName, Namespace: e.Namespace})

@@ -16,7 +16,7 @@ import (
 	"example.com/holdfast/internal/cli/status"
 )
 
-// failAll puts messages into failed: queue, ID, cause.
+// failAll creates failed messages from triples of queue, ID and cause.
 func failAll(s *clitest.Runner, rows ...[3]string) {
 	s.T.Helper()
 	for _, r := range rows {
@@ -71,7 +71,7 @@ func TestReprocessDoesAllItCan(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	got = s.Run("reprocess", "nobody", "m2", "m.")
-	if got.Code != clierr.ExitUsage || len(clitest.Lines(got.Err)) != 3 { // a bad name is worse than what is refused or not there
+	if got.Code != clierr.ExitUsage || len(clitest.Lines(got.Err)) != 3 { // the usage error determines the exit code
 		t.Errorf("%+v", got)
 	}
 	s.Must("ack", busy.Receipt)
@@ -80,7 +80,7 @@ func TestReprocessDoesAllItCan(t *testing.T) {
 	}
 }
 
-// What came back is ahead of a newer message of its ID, and at its old place.
+// A reprocessed message keeps its position, ahead of a newer one with its ID.
 func TestReprocessedComesFirst(t *testing.T) {
 	s := clitest.NewStore(t)
 	failAll(s, [3]string{"chat", "m", "x"})
@@ -112,7 +112,7 @@ func TestFailedNamespaces(t *testing.T) {
 	if got := s.Must("status"); !strings.Contains(got, "\nchat keeps what fails in the namespace bot/dead\n") {
 		t.Errorf("status: %q", got)
 	}
-	// What is taken is named with its namespace.
+	// A name conflict reports the namespace.
 	got := s.Refused(clierr.ExitRefused, "failed_exists", "fail", s.Claimed("chat", "m", "none").Receipt, "--cause", "x")
 	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Namespace != "bot/dead" || l.Run != "holdfast failed show m --namespace bot/dead --dir "+s.Dir {
 		t.Errorf("%+v", l)
@@ -163,7 +163,8 @@ func TestFailedNamespaces(t *testing.T) {
 	}
 }
 
-// A damaged message goes where the queue keeps what fails, and the hint leads there.
+// A damaged message moves to the queue's failed namespace, which the hint
+// names.
 func TestDamageInANamespace(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: filepath.Join(t.TempDir(), "store")}
 	s.Must("init")
@@ -181,7 +182,7 @@ func TestDamageInANamespace(t *testing.T) {
 		if l.Name != "m" || l.Namespace != "dead" || l.Run != "holdfast failed show m --namespace dead --dir "+s.Dir {
 			t.Errorf("%s: %+v", command[0], l)
 		}
-		// Mended by hand, it can be reprocessed.
+		// Once the payload is repaired, the message can be reprocessed.
 		if err := os.WriteFile(payloads[0], []byte(`"whole"`), 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -22,7 +22,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// demoUpdates are updates as a chat bot gets them, one per line.
+// demoUpdates holds sample chat bot updates, one per line.
 //
 //go:embed testdata/updates.ndjson
 var demoUpdates []byte
@@ -32,6 +32,7 @@ const (
 	demoTimeout = 2 * time.Minute
 )
 
+// Command returns the demo command.
 func Command(sess *session.Session) *cobra.Command {
 	var keep bool
 	cmd := &cobra.Command{
@@ -70,8 +71,8 @@ in the current directory, and removed at the end.`,
 	return cmd
 }
 
-// demoRoot makes the temporary folder. The system's folder for such is unusable
-// on Android, and TMPDIR may be missing or read-only.
+// demoRoot creates the temporary directory. It tries several parents: the
+// system default is unusable on Android, and TMPDIR may be unset or read-only.
 func demoRoot(sess *session.Session) (string, error) {
 	places := []string{sess.DirFlag}
 	if sess.DirFlag == "" {
@@ -94,7 +95,7 @@ func demoRoot(sess *session.Session) (string, error) {
 	return "", errors.Join(errs...)
 }
 
-// A demo is one performance.
+// A demo holds the state of one run.
 type demo struct {
 	sess   *session.Session
 	s      session.Store
@@ -102,7 +103,7 @@ type demo struct {
 	result demoResult
 }
 
-// demoResult is the machine form of the whole demo.
+// demoResult is the JSON output of demo.
 type demoResult struct {
 	OK       bool   `json:"ok"`
 	Messages int    `json:"messages"`
@@ -111,8 +112,8 @@ type demoResult struct {
 	verdict
 	KilledInMessage string  `json:"killed_in_message"` // the ID
 	KilledInCommit  int     `json:"killed_in_commit"`  // the pid
-	Looks           int     `json:"looks"`             // until a commit was met
-	AckedInFlight   int     `json:"acked_in_flight"`   // acks that happened without an answer
+	Looks           int     `json:"looks"`             // probes until one hit a commit
+	AckedInFlight   int     `json:"acked_in_flight"`   // acks committed but never reported
 	TakenOver       int     `json:"taken_over"`
 	Released        int     `json:"released"`
 	Faults          int     `json:"faults"`
@@ -129,7 +130,7 @@ func (d *demo) narrate(format string, args ...any) {
 	d.sess.Out.Flush()
 }
 
-// run tells the story from the start to the proof.
+// run creates the store and runs each step.
 func (d *demo) run(ctx context.Context) error {
 	begun := time.Now()
 	o := d.sess.Options()
@@ -147,7 +148,7 @@ func (d *demo) run(ctx context.Context) error {
 	})
 }
 
-// fill enqueues all updates in one commit and books what each one was.
+// fill enqueues all updates in one commit and records their hashes.
 func (d *demo) fill(ctx context.Context) error {
 	var ms []queue.Message
 	for text := range bytes.Lines(demoUpdates) {
@@ -165,7 +166,7 @@ func (d *demo) fill(ctx context.Context) error {
 	return nil
 }
 
-// finish lets a fresh worker process do the rest.
+// finish drains the queue with a new worker process.
 func (d *demo) finish(ctx context.Context) error {
 	d.narrate("6. A fresh worker does the rest.")
 	p, err := d.start("worker-C", nil, "--batch", "40")
@@ -183,7 +184,7 @@ func (d *demo) finish(ctx context.Context) error {
 	return nil
 }
 
-// verify checks the store with itself and with the ledger.
+// verify checks the store and compares it with the ledger.
 func (d *demo) verify(ctx context.Context) error {
 	st, err := d.s.Status(ctx, queue.StatusOptions{Orphans: true})
 	if err != nil {

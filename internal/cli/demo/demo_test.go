@@ -28,7 +28,7 @@ func TestDemo(t *testing.T) {
 	}
 }
 
-func TestDemoTellsItsStory(t *testing.T) {
+func TestDemoTextOutput(t *testing.T) {
 	t.Setenv(clitest.AsCommand, "1")
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
 	story := s.Must("demo", "--keep")
@@ -45,7 +45,7 @@ func TestDemoTellsItsStory(t *testing.T) {
 	s.Must("verify")
 }
 
-// The ledger must be able to say no.
+// The ledger must detect violations.
 func TestDemoLedgerNotices(t *testing.T) {
 	book := func(steps ...string) (verdict, error) {
 		l := newLedger()
@@ -74,7 +74,7 @@ func TestDemoLedgerNotices(t *testing.T) {
 	}
 }
 
-// The updates must stay as awkward as real ones.
+// The sample data must keep its hard cases.
 func TestDemoUpdates(t *testing.T) {
 	n, deep, large := 0, 0, 0
 	for text := range bytes.Lines(demoUpdates) {

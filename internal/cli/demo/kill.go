@@ -25,12 +25,12 @@ import (
 // demoStall is the message at which worker-A hangs.
 const demoStall = 15
 
-// maxProbes bounds how often the demo looks whether worker-B is inside a commit.
+// maxProbes limits the attempts to catch worker-B inside a commit.
 const maxProbes = 500
 
-// start runs a worker process of this same program and books what it says.
+// start runs this program as a worker and records its output in the ledger.
 func (d *demo) start(label string, stalled chan<- struct{}, args ...string) (*child.Process, error) {
-	self, err := os.Executable() // an absolute path: nothing is searched for
+	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
@@ -81,8 +81,8 @@ func (d *demo) kill(ctx context.Context) error {
 	return nil
 }
 
-// killInCommit halts the worker at odd moments. Where the lock's record names it,
-// it is inside a commit and is killed there; else it goes on.
+// killInCommit suspends the worker at irregular intervals until it is caught
+// holding the transfer lock, and then kills it.
 func (d *demo) killInCommit(ctx context.Context, p *child.Process) error {
 	for look := range maxProbes {
 		if err := child.Sleep(ctx, time.Duration(1+look*7%13)*300*time.Microsecond); err != nil {
@@ -110,8 +110,8 @@ func (d *demo) killInCommit(ctx context.Context, p *child.Process) error {
 	return fmt.Errorf("%w: worker-B was not met inside a commit in %d looks", clierr.ErrDemo, maxProbes)
 }
 
-// ownedBy reads the record in the transfer lock from outside, as an operator with
-// cat would: docs/format-v2.md has its form. It is blank between transitions.
+// ownedBy reports whether the owner record in the transfer lock names pid. The
+// record is blank between commits; see docs/format-v2.md.
 func (d *demo) ownedBy(pid int) (bool, error) {
 	record, err := os.ReadFile(filepath.Join(d.sess.Dir, ".fs-safe-queue-v2", ".state-transfer.lock"))
 	if err != nil {
@@ -124,7 +124,7 @@ func (d *demo) ownedBy(pid int) (bool, error) {
 		PID int `json:"pid"`
 	}
 	if json.Unmarshal(record, &owner) != nil {
-		return false, nil // it is being written just now
+		return false, nil // a partly written record
 	}
 	return owner.PID == pid, nil
 }

@@ -12,15 +12,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A ledger is the demo's own book, kept outside the store: what was sent, what
-// each claim was given, and which acks are known to have happened.
+// A ledger records enqueues, claims and acks independently of the store.
 type ledger struct {
 	mu      sync.Mutex
 	sent    map[string]string // ID: hash of the payload
 	acked   map[string]int
 	open    map[string]openClaim // claimed, and no ack seen
 	altered []string
-	output  []string // what workers said that is no step: their errors
+	output  []string // unrecognized worker output, such as errors
 }
 
 type openClaim struct {
@@ -32,7 +31,7 @@ func newLedger() *ledger {
 	return &ledger{sent: map[string]string{}, acked: map[string]int{}, open: map[string]openClaim{}}
 }
 
-// record books one line of a worker and reports whether the worker has stalled.
+// record parses one line of output and reports whether the worker has stalled.
 func (l *ledger) record(worker, text string) (stalled bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -59,21 +58,21 @@ func (l *ledger) ack(id string) {
 	delete(l.open, id)
 }
 
-// otherOutput gives what the workers said beside their steps.
+// otherOutput returns the lines that record did not recognize.
 func (l *ledger) otherOutput() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.output)
 }
 
-// ackedCount counts the messages of which an ack is known.
+// ackedCount returns the number of messages known to be acked.
 func (l *ledger) ackedCount() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.acked)
 }
 
-// openOf gives the claims of a worker that no ack was seen of.
+// openOf returns a worker's claims that have no recorded ack.
 func (l *ledger) openOf(worker string) map[string]openClaim {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -86,14 +85,14 @@ func (l *ledger) openOf(worker string) map[string]openClaim {
 	return of
 }
 
-// A verdict is what the ledger and the store come to together.
+// A verdict counts the violations that the ledger found.
 type verdict struct {
 	Lost       int `json:"lost"`
 	Altered    int `json:"altered"`
 	AckedTwice int `json:"acked_twice"`
 }
 
-// check compares the book with the number of acks that the store counted.
+// check verifies the ledger and compares it with the store's ack count.
 func (l *ledger) check(completed uint64) (verdict, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -12,8 +12,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// takeOver brings back what the dead workers held: worker-A's message by load,
-// worker-B's, if it held one, by release.
+// takeOver recovers the dead workers' messages. It loads worker-A's and
+// releases worker-B's, if there is one.
 func (d *demo) takeOver(ctx context.Context) error {
 	d.narrate("5. What the dead workers held:")
 	if err := d.decideInFlight(ctx); err != nil {
@@ -41,8 +41,8 @@ func (d *demo) takeOver(ctx context.Context) error {
 	return nil
 }
 
-// decideInFlight settles the claims of which no ack was seen: where the message is
-// gone from the store, its ack did happen and only the answer was lost.
+// decideInFlight resolves worker-B's open claims. If a message has left the
+// store, the ack was committed before the worker could report it.
 func (d *demo) decideInFlight(ctx context.Context) error {
 	for id := range d.ledger.openOf("worker-B") {
 		_, err := d.s.Show(ctx, demoQueue, id)

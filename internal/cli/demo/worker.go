@@ -16,7 +16,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// demoWork is how long a message of the demo takes.
+// demoWork is the simulated processing time per message.
 const demoWork = 2 * time.Millisecond
 
 // A demoWorker claims, works and acks until nothing is due. It writes one line
@@ -34,6 +34,7 @@ type demoWorker struct {
 	seen int
 }
 
+// WorkerCommand returns the demo-worker command.
 func WorkerCommand(sess *session.Session) *cobra.Command {
 	var w demoWorker
 	cmd := &cobra.Command{
@@ -76,7 +77,7 @@ func (w *demoWorker) run(ctx context.Context, sess *session.Session, s session.S
 				return ctx.Err()
 			}
 			time.Sleep(demoWork)
-			go func() { // acks made at once share a commit
+			go func() { // concurrent acks share a commit
 				err := s.Ack(ctx, d.Receipt)
 				if err == nil {
 					show("acked %s", d.Receipt.ID)

@@ -17,9 +17,13 @@ type EntryLine struct {
 	Confirmed bool `json:"settled"`
 }
 
-func EntryLineOf(e queue.Entry, settled bool) EntryLine { return EntryLine{forms.EntryOf(e), settled} }
+// EntryLineOf converts an entry to its JSON form.
+func EntryLineOf(e queue.Entry, confirmed bool) EntryLine {
+	return EntryLine{forms.EntryOf(e), confirmed}
+}
 
-// AttemptsText counts the claims of a message, and those that are no failures apart.
+// AttemptsText formats a message's attempts, uncounted attempts and lease
+// expiries.
 func AttemptsText(e queue.Entry) string {
 	text := strconv.FormatUint(e.Attempts, 10)
 	if e.Uncounted > 0 {
@@ -31,7 +35,7 @@ func AttemptsText(e queue.Entry) string {
 	return text
 }
 
-// StateText says in a few words where a message stands and until when.
+// StateText formats a message's state with its deadline or due time.
 func StateText(e queue.Entry) string {
 	var b strings.Builder
 	b.WriteString(string(e.State))
@@ -54,11 +58,11 @@ func StateText(e queue.Entry) string {
 	return b.String()
 }
 
-// MinAbbreviation is how much of a generated ID a change needs: the IDs that people choose
-// are often one the beginning of another.
+// MinAbbreviation is the shortest part of a generated ID or token that a
+// mutating command accepts.
 const MinAbbreviation = 8
 
-// ShortReceipt is the shortest end of a receipt that is taken for it.
+// ShortReceipt returns the shortest suffix of r that commands accept.
 func ShortReceipt(r queue.Receipt) string {
 	dot := strings.LastIndexByte(r.Generation, '.')
 	if dot < MinAbbreviation {

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 )
 
+// JSON encodes v without HTML escaping. It panics if v cannot be encoded.
 func JSON(v any) []byte {
 	var buf bytes.Buffer
 	enc := json.NewEncoder(&buf)
@@ -17,8 +18,8 @@ func JSON(v any) []byte {
 	return bytes.TrimSuffix(buf.Bytes(), []byte("\n"))
 }
 
-// AppendCompact appends one JSON value without the white space between its
-// tokens; everything else, and everything inside strings, is copied.
+// AppendCompact appends a JSON value without the white space between tokens.
+// All other bytes are copied unchanged.
 func AppendCompact(dst, value []byte) []byte {
 	inString, escaped := false, false
 	for _, c := range value {

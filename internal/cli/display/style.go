@@ -4,7 +4,8 @@ package display
 
 import "golang.org/x/sys/unix"
 
-// TerminalSize gives the columns and rows of a terminal; 0 where they cannot be known.
+// TerminalSize returns a terminal's columns and rows, or zeros if they are
+// unknown.
 func TerminalSize(stream any) (width, height int) {
 	f, ok := stream.(interface{ Fd() uintptr })
 	if !ok {
@@ -17,13 +18,16 @@ func TerminalSize(stream any) (width, height int) {
 	return int(ws.Col), int(ws.Row)
 }
 
-// A Style is how text stands out on a terminal.
+// A Style highlights text with ANSI escape sequences.
 type Style struct{ Plain, NoColor bool }
 
-func (s Style) Bold(text string) string    { return s.with("1", text) }
+// Bold makes text bold.
+func (s Style) Bold(text string) string { return s.with("1", text) }
+
+// Reverse swaps the foreground and background colors.
 func (s Style) Reverse(text string) string { return s.with("7", text) }
 
-// Warn is for what needs the operator: red, or bold without colour.
+// Warn makes text red, or bold if color is disabled.
 func (s Style) Warn(text string) string {
 	if s.NoColor {
 		return s.Bold(text)
@@ -38,7 +42,7 @@ func (s Style) with(how, text string) string {
 	return "\x1b[" + how + "m" + text + "\x1b[0m"
 }
 
-// IsTerminal reports whether a stream is a terminal; /dev/null is none.
+// IsTerminal reports whether stream is a terminal.
 func IsTerminal(stream any) bool {
 	f, ok := stream.(interface{ Fd() uintptr })
 	if !ok {

@@ -8,20 +8,20 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// A Column is one of a table that must fit the width of a terminal.
+// A Column describes one column of a table.
 type Column struct {
 	Title      string
-	AlignRight bool // numbers stand to the right
-	MinWidth   int  // a column with a least width gives way down to it; the others are shown whole
-	DropOrder  int  // where there is no room the highest goes first; 0 always stays
+	AlignRight bool
+	MinWidth   int // the column may shrink to this width; 0: it never shrinks
+	DropOrder  int // the highest is dropped first when space is short; 0: never
 }
 
-// columnGap stands between two columns.
+// columnGap separates columns.
 const columnGap = "  "
 
-// Table gives the lines of a table, its heading first, none wider than width; 0 is no
-// bound. What the cells hold is made safe for a terminal here and nowhere else. Columns
-// without any value are left out.
+// Table returns a header line and one line per row, each at most width cells
+// wide. A width of 0 means no limit. Cells are escaped with Printable. Empty
+// columns that may be dropped are omitted.
 func Table(columns []Column, rows [][]string, width int) []string {
 	shown := make([]int, 0, len(columns))
 	need := make([]int, len(columns))
@@ -57,8 +57,8 @@ func Table(columns []Column, rows [][]string, width int) []string {
 	return lines
 }
 
-// fitColumns drops columns until the others fit at their least, and shares out what is left
-// among those that would take more.
+// fitColumns drops columns until the rest fit at their minimum widths, and then
+// distributes the spare width, narrowest column first.
 func fitColumns(columns []Column, shown, need []int, width int) ([]int, []int) {
 	widths := make([]int, len(columns))
 	total := func() int {
@@ -80,7 +80,7 @@ func fitColumns(columns []Column, shown, need []int, width int) ([]int, []int) {
 			}
 		}
 		if last < 0 {
-			break // the line is cut
+			break // the caller truncates the line
 		}
 		shown = append(shown[:last:last], shown[last+1:]...)
 		sum = total()
@@ -100,7 +100,7 @@ func fitColumns(columns []Column, shown, need []int, width int) ([]int, []int) {
 	return shown, widths
 }
 
-// Pad makes printable text exactly so wide: cut with an ellipsis, or filled.
+// Pad truncates or pads s to exactly width cells.
 func Pad(s string, width int, right bool) string {
 	s = Truncate(s, width)
 	fill := strings.Repeat(" ", max(0, width-ansi.StringWidth(s)))
@@ -110,7 +110,7 @@ func Pad(s string, width int, right bool) string {
 	return s + fill
 }
 
-// Truncate cuts printable text to the cells of a terminal that it may take; 0 is no bound.
+// Truncate shortens s to width cells with an ellipsis. Zero means no limit.
 func Truncate(s string, width int) string {
 	if width <= 0 || ansi.StringWidth(s) <= width {
 		return s

@@ -10,7 +10,7 @@ import (
 	"unicode"
 )
 
-// Printable keeps text from steering a terminal: what does not print is escaped.
+// Printable escapes unprintable characters so that s cannot control a terminal.
 func Printable(s string) string {
 	s = strings.ToValidUTF8(s, "\uFFFD")
 	if strings.IndexFunc(s, unprintable) < 0 {
@@ -29,7 +29,8 @@ func Printable(s string) string {
 
 func unprintable(r rune) bool { return !unicode.IsPrint(r) && r != '\u200d' } // ZWJ joins emoji
 
-// TruncateRunes cuts text for a table on a rune.
+// TruncateRunes keeps the first limit runes of s, adding an ellipsis if it was
+// longer.
 func TruncateRunes(s string, limit int) string {
 	n := 0
 	for i := range s {
@@ -41,6 +42,7 @@ func TruncateRunes(s string, limit int) string {
 	return s
 }
 
+// Time formats t in local time, or as "-" if it is zero.
 func Time(t time.Time) string {
 	if t.IsZero() {
 		return "-"
@@ -48,6 +50,7 @@ func Time(t time.Time) string {
 	return t.Local().Format("2006-01-02 15:04:05")
 }
 
+// Plural formats a count and a noun, adding "s" unless n is 1.
 func Plural(n int64, one string) string {
 	if n == 1 {
 		return "1 " + one
@@ -55,7 +58,7 @@ func Plural(n int64, one string) string {
 	return fmt.Sprintf("%d %ss", n, one)
 }
 
-// ShellQuote quotes s where a shell would not take it as one plain word.
+// ShellQuote quotes s for a shell, if necessary.
 func ShellQuote(s string) string {
 	plain := func(r rune) bool {
 		return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || strings.ContainsRune("/._-~:+,=@%", r)
@@ -66,9 +69,10 @@ func ShellQuote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
+// Uint formats n in decimal.
 func Uint(n uint64) string { return strconv.FormatUint(n, 10) }
 
-// ShortAge tells a span in one number and its unit, of at most four cells up to years.
+// ShortAge formats a duration as one number and unit, such as 90s or 3h.
 func ShortAge(d time.Duration) string {
 	switch {
 	case d < time.Second:

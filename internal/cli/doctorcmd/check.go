@@ -21,18 +21,18 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// A powerChecker looks what a power test left.
+// A powerChecker checks the store left by a power test.
 type powerChecker struct {
 	sess    *session.Session
 	result  powerResult
-	journal *powerRecord  // nil: there is none
-	boot    string        // now; empty: it cannot be read
-	mount   *doctor.Mount // of the test; nil: it cannot be told
-	behind  bool          // the store is whole, and holds less than somebody read
+	journal *powerRecord  // nil without --journal
+	boot    string        // current boot ID; empty if unknown
+	mount   *doctor.Mount // nil if unknown
+	behind  bool          // consistent, but behind --acknowledged
 }
 
-// powerCheck compares the store of a power test with what was acknowledged before the
-// power went.
+// powerCheck compares a power test's store with the steps acknowledged before
+// the power cut.
 func powerCheck(ctx context.Context, sess *session.Session, f doctorFlags) error {
 	if err := rejectFile(sess.Dir); err != nil {
 		return err
@@ -41,7 +41,7 @@ func powerCheck(ctx context.Context, sess *session.Session, f doctorFlags) error
 	c := &powerChecker{sess: sess, boot: doctor.SystemBoot().ID, result: powerResult{
 		Dir: dir, Reasons: []string{}, Proven: []string{}, NotProven: []string{}, Next: "rm -r " + display.ShellQuote(dir),
 	}}
-	c.mount, _ = doctor.System().Mount(reachable(dir)) // conclude says when it is not known
+	c.mount, _ = doctor.System().Mount(reachable(dir)) // conclude handles nil
 	if f.hasAcknowledged {
 		c.result.Acknowledged = &f.acknowledged
 	}
@@ -64,7 +64,8 @@ func (c *powerChecker) reason(format string, args ...any) {
 	c.result.Reasons = append(c.result.Reasons, fmt.Sprintf(format, args...))
 }
 
-// find looks for the test, and at it, unless prepare still works on it.
+// find locates and reads the test's store. It fails if prepare is still
+// running.
 func (c *powerChecker) find(ctx context.Context) error {
 	dir, err := fsguard.OS().OpenRoot(c.result.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -73,7 +74,7 @@ func (c *powerChecker) find(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer dir.Close() // and with it the lock; it was only looked at
+	defer dir.Close() // releases the lock
 	free, err := dir.TryLock(fsguard.Shared)
 	if err != nil {
 		return err
@@ -84,9 +85,9 @@ func (c *powerChecker) find(ctx context.Context) error {
 	return c.readStore(ctx)
 }
 
-// missing judges a directory without a test in it. Before the first number was printed
-// the directory of the test was durable, if syncs are. So who read one has lost all of it,
-// or looks in another place; a journal tells which.
+// missing handles an absent test directory. Prepare syncs that directory before
+// it acknowledges anything, so an acknowledged step means either total loss or
+// a wrong --dir. A journal distinguishes the two.
 func (c *powerChecker) missing() error {
 	last := c.result.Acknowledged
 	_, err := os.Lstat(c.sess.Dir)
@@ -109,11 +110,11 @@ func (c *powerChecker) missing() error {
 	return nil
 }
 
-// readStore reads the store. What it finds wrong is a reason; an error says that it cannot be
-// judged.
+// readStore recovers and checks the store. Damage is recorded in the result; an
+// error means that no verdict is possible.
 func (c *powerChecker) readStore(ctx context.Context) error {
 	var cursor string
-	var seen steps.Sight
+	var seen steps.Snapshot
 	dir := filepath.Join(c.result.Dir, powerStore)
 	err := session.Use(ctx, c.sess.Engine.Open, dir, c.sess.Options(), func(s session.Store) error {
 		r, err := s.Recover(ctx)
@@ -124,7 +125,7 @@ func (c *powerChecker) readStore(ctx context.Context) error {
 		if cursor, err = s.Cursor(ctx, steps.Queue); err != nil {
 			return err
 		}
-		seen, err = steps.Look(ctx, s)
+		seen, err = steps.Read(ctx, s)
 		return err
 	})
 	var report holdfast.Report
@@ -148,7 +149,8 @@ func (c *powerChecker) readStore(ctx context.Context) error {
 	return c.compare(cursor, seen)
 }
 
-// unreadable says of a store that cannot be read what that means where nobody read a number.
+// unreadable explains an unreadable store when no step is known to be
+// acknowledged.
 func (c *powerChecker) unreadable(err error) error {
 	if errors.Is(err, holdfast.ErrNoStore) || errors.Is(err, holdfast.ErrInterruptedInit) || errors.Is(err, fs.ErrNotExist) {
 		return c.incomplete()
@@ -161,8 +163,8 @@ func (c *powerChecker) incomplete() error {
 	return clierr.With(fmt.Errorf("%s: the preparation ended before its first step: %w", c.result.Dir, clierr.ErrNoPowerTest), clierr.Details{Run: c.result.Next})
 }
 
-// isEnvironmentError reports whether an error is of whoever looks and of the room that is left,
-// and tells nothing of what a store holds.
+// isEnvironmentError reports whether err is caused by permissions or resource
+// limits rather than by the store's contents.
 func isEnvironmentError(err error) bool {
 	for _, e := range []error{
 		fs.ErrPermission, holdfast.ErrUnsafe, holdfast.ErrFilesystem, queue.ErrFull, syscall.EROFS, syscall.ENOSPC, syscall.EDQUOT,
@@ -175,8 +177,9 @@ func isEnvironmentError(err error) bool {
 	return false
 }
 
-// compare looks which step the store holds.
-func (c *powerChecker) compare(cursor string, seen steps.Sight) error {
+// compare finds the last step in the store and checks it against the last
+// acknowledged step.
+func (c *powerChecker) compare(cursor string, seen steps.Snapshot) error {
 	origin, ok := parseOrigin(cursor)
 	if !ok {
 		if c.result.Acknowledged == nil {
@@ -192,7 +195,7 @@ func (c *powerChecker) compare(cursor string, seen steps.Sight) error {
 	}
 	if c.journal != nil && c.journal.origin != origin {
 		return clierr.With(fmt.Errorf("the journal is that of another power test (%v) than the store's (%v): %w", c.journal.origin, origin, clierr.ErrJournal),
-			clierr.Details{Run: "holdfast doctor --power-test check --dir " + display.ShellQuote(c.sess.Dir)}) // says whether the store is whole
+			clierr.Details{Run: "holdfast doctor --power-test check --dir " + display.ShellQuote(c.sess.Dir)}) // checks consistency only
 	}
 	state, why := steps.Find(origin.seed, seen)
 	if state == nil {

@@ -37,8 +37,7 @@ func TestPowerTest(t *testing.T) {
 	}
 }
 
-// What a loss of power may leave of a store, and must not: each is a FAIL when a step was
-// acknowledged.
+// Each kind of damage is a FAIL once a step has been acknowledged.
 func TestPowerTestFails(t *testing.T) {
 	inStore := func(name string) func(*clitest.Runner) string {
 		return func(s *clitest.Runner) string { return filepath.Join(powerRunner(s).Dir, ".fs-safe-queue-v2", name) }
@@ -49,7 +48,7 @@ func TestPowerTestFails(t *testing.T) {
 		reason string
 	}{
 		"an older copy is back": {func(s *clitest.Runner) error {
-			older := prepared(t, 5, 4) // the same script, four steps far
+			older := prepared(t, 5, 4) // same seed, four steps
 			return errors.Join(os.RemoveAll(powerDir(s)), os.CopyFS(powerDir(s), os.DirFS(powerDir(older))), private(powerDir(s)))
 		}, "step 12 was acknowledged, and the store holds 4: what came after is lost"},
 		"all is gone":           {func(s *clitest.Runner) error { return os.RemoveAll(powerDir(s)) }, "is not there: if it is where the test was prepared, all of it is lost; else --dir is wrong"},
@@ -77,7 +76,7 @@ func TestPowerTestFails(t *testing.T) {
 	}
 }
 
-// private makes a copied store its owner's alone again.
+// private restores owner-only permissions on a copied store.
 func private(dir string) error {
 	return filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
 		if err != nil {
@@ -91,7 +90,7 @@ func private(dir string) error {
 }
 
 func removeAPayload(dir string) error {
-	// The newest message waits: what it refers to is still needed.
+	// The newest message is pending, so its object is live.
 	objects, err := filepath.Glob(filepath.Join(dir, ".fs-safe-queue-v2", "objects", "*", "payload.json"))
 	for _, o := range objects {
 		err = errors.Join(err, os.Remove(o))
@@ -104,7 +103,7 @@ func clearCursor(s *clitest.Runner) error {
 	return nil
 }
 
-// A record of an owner that the power took is recovered, and told.
+// A commit interrupted by the power cut is recovered and reported.
 func TestPowerTestRecovers(t *testing.T) {
 	s := prepared(t, 2, 5)
 	leaveRecord(t, powerRunner(s).Dir)
@@ -117,7 +116,7 @@ func TestPowerTestRecovers(t *testing.T) {
 	}
 }
 
-// Without what was acknowledged, what cannot be read proves nothing and is no FAIL.
+// An unreadable store is not a FAIL unless a step was acknowledged.
 func TestPowerTestRefusals(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
 	none := s.Refused(clierr.ExitNothing, "no_power_test", "doctor", "--power-test", "check")
@@ -146,8 +145,7 @@ func TestPowerTestRefusals(t *testing.T) {
 	spoilt(os.RemoveAll(powerRunner(s).Dir), clierr.ExitNothing, "no_power_test", ended, remove)
 }
 
-// Where there is nothing, there is nothing to judge, but where somebody knows that there
-// was.
+// A missing test is a FAIL only if a step was acknowledged.
 func TestPowerTestIsMissing(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
 	gone := &clitest.Runner{T: t, Dir: filepath.Join(s.Dir, "gone")}
@@ -188,8 +186,8 @@ func TestPowerTestIsMissing(t *testing.T) {
 	}
 }
 
-// What keeps the doctor from looking is told as itself, and is no FAIL of the store.
-func TestPowerTestThatCannotLook(t *testing.T) {
+// Permission and resource errors are reported as such, not as a FAIL.
+func TestPowerTestEnvironmentErrors(t *testing.T) {
 	s := prepared(t, 1, 1)
 	for _, c := range []struct {
 		err  error
@@ -202,7 +200,7 @@ func TestPowerTestThatCannotLook(t *testing.T) {
 		{holdfast.ErrUnsafe, "unsafe", clierr.ExitOperator},
 		{holdfast.ErrFilesystem, "unsupported_filesystem", clierr.ExitRefused},
 		{context.Canceled, "cancelled", clierr.ExitIO},
-		{syscall.EIO, "power_test", clierr.ExitOperator}, // what cannot be read any more is lost
+		{syscall.EIO, "power_test", clierr.ExitOperator}, // unreadable data is lost data
 		{holdfast.ErrInterruptedInit, "power_test", clierr.ExitOperator},
 	} {
 		e := session.V2Engine()

@@ -23,7 +23,7 @@ import (
 // maxRounds bounds a kill test.
 const maxRounds = 10_000
 
-// doctorFlags are what the command was told.
+// doctorFlags holds the command's flags.
 type doctorFlags struct {
 	skip, try    []string
 	rounds       int
@@ -37,6 +37,7 @@ type doctorFlags struct {
 	hasSeed, hasAcknowledged bool // --seed, --acknowledged were given
 }
 
+// Command returns the doctor command.
 func Command(sess *session.Session) *cobra.Command {
 	var f doctorFlags
 	cmd := &cobra.Command{
@@ -125,7 +126,7 @@ next.`,
 	return cmd
 }
 
-// check refuses flags that do not belong together.
+// check rejects invalid flag combinations.
 func (f *doctorFlags) check(killing bool) error {
 	powering, choosing := f.power != "", len(f.skip)+len(f.try) > 0
 	switch {
@@ -177,7 +178,7 @@ func examine(ctx context.Context, sess *session.Session, f doctorFlags) error {
 	return examineBy(ctx, sess, m)
 }
 
-// skippedChecks gives the checks that are not made, and why.
+// skippedChecks maps each check to skip to the reason.
 func skippedChecks(sess *session.Session, f doctorFlags) map[string]string {
 	out := map[string]string{}
 	if sess.InTermux() || runtime.GOOS == "android" {
@@ -213,7 +214,7 @@ func examineBy(ctx context.Context, sess *session.Session, m doctor.Machine) err
 			x.Fit = doctor.Warnings
 		}
 	}
-	unfit := report.Weighing(doctor.Unfit)
+	unfit := report.WithSeverity(doctor.Unfit)
 	if len(unfit) > 0 {
 		x.Next = unfitHint(sess, report, unfit[0])
 	}
@@ -224,10 +225,10 @@ func examineBy(ctx context.Context, sess *session.Session, m doctor.Machine) err
 	return nil
 }
 
-// reasonOf says in one sentence why a check weighs what it does.
+// reasonOf summarizes a check's result in one line.
 func reasonOf(c doctor.Check) string {
 	text := title(c.Name)
-	if c.Outcome != doctor.Told {
+	if c.Outcome != doctor.Informational {
 		text += ": " + string(c.Outcome)
 	}
 	if c.Errno != "" {

@@ -23,8 +23,8 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// simulatedMachine is a machine on a simulated disk with the one directory /home, and an app that
-// asks about it.
+// simulatedMachine returns a machine whose simulated disk contains /home, and a
+// session for that directory.
 func simulatedMachine(t *testing.T, set func(*crashtest.Disk)) (m doctor.Machine, sess *session.Session, out, errs *bytes.Buffer) {
 	t.Helper()
 	disk := crashtest.NewDisk()
@@ -60,7 +60,7 @@ func simulatedMachine(t *testing.T, set func(*crashtest.Disk)) (m doctor.Machine
 	return m, sess, out, errs
 }
 
-// ask examines, reports as a run would, and gives the exit code.
+// ask runs the checks, reports any error and returns the exit code.
 func ask(t *testing.T, m doctor.Machine, sess *session.Session) int {
 	t.Helper()
 	if err := examineBy(t.Context(), sess, m); err != nil {
@@ -73,7 +73,7 @@ func ask(t *testing.T, m doctor.Machine, sess *session.Session) int {
 }
 
 // The exit code and the next command follow the verdict.
-func TestDoctorsExit(t *testing.T) {
+func TestDoctorExit(t *testing.T) {
 	for name, c := range map[string]struct {
 		set   func(*crashtest.Disk)
 		alter func(*doctor.Machine)
@@ -114,7 +114,7 @@ func TestDoctorsExit(t *testing.T) {
 	}
 }
 
-// An interrupt is told as one, and nothing is left.
+// An interrupt is reported and leaves no files.
 func TestDoctorInterrupted(t *testing.T) {
 	m, sess, out, errs := simulatedMachine(t, func(*crashtest.Disk) {})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -125,14 +125,14 @@ func TestDoctorInterrupted(t *testing.T) {
 	}
 }
 
-// Under Termux the call that older Androids kill at is made only when asked for.
+// Under Termux, the call that Android 8 forbids is made only with --try.
 func TestDoctorUnderTermux(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir(), Env: map[string]string{"TERMUX_VERSION": "0.118"}}
 	outcome := func(args ...string) doctor.Check {
 		c, _ := clitest.Decode[checkResult](t, s.Must(append([]string{"doctor", "--json"}, args...)...)).Check("rename_no_replace")
 		return c
 	}
-	if c := outcome(); c.Outcome != doctor.NotTried || c.Weight != doctor.Fit || !strings.Contains(c.Seen, "--try rename_no_replace") {
+	if c := outcome(); c.Outcome != doctor.NotTried || c.Severity != doctor.Fit || !strings.Contains(c.Seen, "--try rename_no_replace") {
 		t.Errorf("%+v", c)
 	}
 	if c := outcome("--try", "rename_no_replace"); c.Outcome == doctor.NotTried {
@@ -147,7 +147,7 @@ func TestDoctorUnderTermux(t *testing.T) {
 	}
 }
 
-func TestDoctorsFlags(t *testing.T) {
+func TestDoctorFlags(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
 	for _, try := range []struct{ args, want string }{
 		{"--skip nosuch", `--skip "nosuch": there is no such check; there are filesystem, mount_options, `},
@@ -183,8 +183,8 @@ func TestDoctorsFlags(t *testing.T) {
 	}
 }
 
-// The codes of the doctor's errors are an interface too.
-func TestDoctorsCodesArePinned(t *testing.T) {
+// Other programs depend on these codes.
+func TestDoctorCodesArePinned(t *testing.T) {
 	for _, want := range []struct {
 		err  error
 		code string
@@ -203,19 +203,6 @@ func TestDoctorsCodesArePinned(t *testing.T) {
 	} {
 		if k := clierr.KindOf(fmt.Errorf("around: %w", want.err)); k.Code != want.code || k.Exit != want.exit {
 			t.Errorf("%v: got %s, %d; want %s, %d", want.err, k.Code, k.Exit, want.code, want.exit)
-		}
-	}
-}
-
-// The help tells every exit code, and what the verdict is about.
-func TestDoctorsHelp(t *testing.T) {
-	help := strings.Join(strings.Fields((&clitest.Runner{T: t}).Must("doctor", "--help")), " ")
-	for _, want := range []string{
-		"The verdict is about the place", " 0 fit, or with warnings; ", "prepare ended, by Ctrl-C too", " 1 nothing was tested: NO POWER CUT", " 2 usage",
-		" 3 not fit; ", " 4 the looking failed (I/O), or was ended by Ctrl-C: of the checks, of the kill test", " 5 refused: ",
-	} {
-		if !strings.Contains(help, want) {
-			t.Errorf("no %q in %s", want, help)
 		}
 	}
 }

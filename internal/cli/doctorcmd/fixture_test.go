@@ -23,10 +23,10 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A fakeTypeFS filesystem is the real one, and says of each directory what a test wants.
+// A fakeTypeFS wraps the real filesystem and reports chosen filesystem types.
 type fakeTypeFS struct {
 	fsguard.FS
-	kinds map[string]string // of a filesystem, by the path of the directory; else ext4
+	kinds map[string]string // type by directory; the default is ext4
 }
 
 func (p fakeTypeFS) OpenRoot(path string) (fsguard.Dir, error) {
@@ -42,7 +42,7 @@ func (p fakeTypeFS) Stat(path string) (fsguard.Info, error) {
 	return p.pose(path, info), err
 }
 
-// pose gives each kind of filesystem a device of its own.
+// pose assigns a device number per filesystem type.
 func (p fakeTypeFS) pose(path string, info fsguard.Info) fsguard.Info {
 	info.Dev = uint64(len(p.kinds[path]))
 	return info
@@ -65,10 +65,10 @@ func (d fakeTypeDir) Space() (fsguard.Space, error) {
 	return space, err
 }
 
-// onDisk is where tests prepare: theirs may be in memory.
+// onDisk reports ext4 even if the temporary directory is on tmpfs.
 var onDisk = fakeTypeFS{FS: fsguard.OS()}
 
-// prepareOn prepares on a filesystem of the test's.
+// prepareOn runs prepare on fsys.
 func prepareOn(ctx context.Context, s *clitest.Runner, fsys fsguard.FS, f doctorFlags, asJSON bool) clitest.Result {
 	s.T.Helper()
 	var out, errs bytes.Buffer
@@ -86,7 +86,7 @@ func prepareOn(ctx context.Context, s *clitest.Runner, fsys fsguard.FS, f doctor
 	return clitest.Result{Code: sess.ExitCode, Out: out.String(), Err: errs.String()}
 }
 
-// refusedOn prepares and wants to be refused, with nothing said and nothing left.
+// refusedOn checks that prepare fails without output or leftover files.
 func refusedOn(s *clitest.Runner, fsys fsguard.FS, f doctorFlags, exit int, code string) session.ErrorLine {
 	s.T.Helper()
 	got := prepareOn(s.T.Context(), s, fsys, f, true)
@@ -103,7 +103,8 @@ func refusedOn(s *clitest.Runner, fsys fsguard.FS, f doctorFlags, exit int, code
 // anotherBoot is the id of a boot before this one.
 const anotherBoot = "00000000-0000-0000-0000-000000000000"
 
-// prepared is a directory with a power test of n steps in it, prepared in an earlier boot.
+// prepared creates a power test of n steps that appears to be from an earlier
+// boot.
 func prepared(t *testing.T, seed uint64, n int) *clitest.Runner {
 	t.Helper()
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
@@ -125,12 +126,12 @@ func prepared(t *testing.T, seed uint64, n int) *clitest.Runner {
 
 func powerDir(s *clitest.Runner) string { return filepath.Join(s.Dir, doctor.PowerName) }
 
-// store is a session on the store of the power test.
+// powerRunner returns a runner for the power test's store.
 func powerRunner(s *clitest.Runner) *clitest.Runner {
 	return &clitest.Runner{T: s.T, Dir: filepath.Join(powerDir(s), powerStore)}
 }
 
-// uncut is the verdict where nothing is wrong and the power stayed.
+// uncut returns the expected verdict for an intact store without a reboot.
 func uncut() string {
 	if doctor.SystemBoot().ID == "" {
 		return powerPass
@@ -138,7 +139,7 @@ func uncut() string {
 	return powerNoCut
 }
 
-// checked checks and wants a verdict and its exit code.
+// checked runs check and requires the given verdict and its exit code.
 func checked(s *clitest.Runner, verdict string, args ...string) powerResult {
 	s.T.Helper()
 	got := s.Run(append([]string{"doctor", "--power-test", "check", "--json"}, args...)...)
@@ -165,7 +166,7 @@ func checked(s *clitest.Runner, verdict string, args ...string) powerResult {
 	return r
 }
 
-// narrow wants lines of at most 60 columns, but where a path needs more.
+// narrow checks that lines without paths fit in 60 columns.
 func narrow(t *testing.T, text string) {
 	t.Helper()
 	for _, l := range clitest.Lines(text) {
@@ -175,7 +176,7 @@ func narrow(t *testing.T, text string) {
 	}
 }
 
-// setOrigin says that the test was prepared otherwise than it was.
+// setOrigin overwrites the stored seed and boot ID.
 func setOrigin(s *clitest.Runner, o powerOrigin) {
 	s.T.Helper()
 	powerRunner(s).Must("cursor", steps.Queue, "--set", o.String())

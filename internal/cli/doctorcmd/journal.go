@@ -33,7 +33,7 @@ func parseStep(line, word string) (uint64, bool) {
 	return n, err == nil
 }
 
-// checkSteps refuses a number of steps that no test makes.
+// checkSteps rejects a step number above the maximum.
 func checkSteps(flag string, n uint64) error {
 	if n > steps.MaxSteps {
 		return clierr.Usagef("%s %d: a power test has at most %d steps", flag, n, steps.MaxSteps)
@@ -41,11 +41,11 @@ func checkSteps(flag string, n uint64) error {
 	return nil
 }
 
-// A powerOrigin is what a power test began with. It is the first line of the journal, and
-// kept in the store as the cursor of the script's queue.
+// A powerOrigin identifies a power test. It is stored in the journal's first
+// line and in the cursor of the test queue.
 type powerOrigin struct {
 	seed uint64
-	boot string // empty: it could not be read
+	boot string // boot ID; empty if unknown
 }
 
 const originForm = "holdfast-power-test-1"
@@ -67,16 +67,16 @@ func parseOrigin(text string) (o powerOrigin, ok bool) {
 	return o, err == nil
 }
 
-// A powerJournal notes what was acknowledged where the power test cannot lose it:
+// A powerJournal records acknowledged steps on another device:
 //
 //	holdfast-power-test-1 seed N boot ID
-//	dir "PATH"                               of the test, quoted as Go quotes
+//	dir "PATH"                               the test directory, in Go syntax
 //	acknowledged 0
 //	acknowledged 1
 type powerJournal struct{ file *os.File }
 
-// newPowerJournal makes the file, which must not be there, with the origin and the
-// directory of the test in it.
+// newPowerJournal creates a journal and writes its header. The file must not
+// exist.
 func newPowerJournal(fsys fsguard.FS, path, dir string, o powerOrigin) (*powerJournal, error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -93,7 +93,7 @@ func newPowerJournal(fsys fsguard.FS, path, dir string, o powerOrigin) (*powerJo
 	return j, nil
 }
 
-// explainJournalError says of an error that it is of the journal, and what to look at.
+// explainJournalError adds the journal's path and a diagnostic command to err.
 func explainJournalError(path string, err error) error {
 	run := "ls -ld " + display.ShellQuote(reachable(path))
 	switch info, statErr := os.Stat(path); {
@@ -105,18 +105,18 @@ func explainJournalError(path string, err error) error {
 	case errors.Is(err, syscall.EROFS), errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		run = "df " + display.ShellQuote(filepath.Dir(path))
 		if errors.Is(err, syscall.EROFS) {
-			m, _ := doctor.System().Mount(filepath.Dir(path)) // where there is none the list is shown
+			m, _ := doctor.System().Mount(filepath.Dir(path)) // mountLine handles nil
 			run = mountLine(m)
 		}
 	}
 	return clierr.With(err, clierr.Details{Path: path, Run: run})
 }
 
-// layered are the filesystems that lie over another one, which may be the store's.
+// layered lists filesystem types that may be stacked on the store's filesystem.
 var layered = []string{"fuse", "sdcardfs", "overlay", "ecryptfs", "union", "nullfs"}
 
-// checkJournalPath refuses a journal that would share the fate of the store, or that no reboot
-// leaves.
+// checkJournalPath rejects a journal that exists, is in memory, or may share a
+// device with the store.
 func checkJournalPath(fsys fsguard.FS, path, place string) error {
 	switch _, err := os.Stat(path); {
 	case err == nil:
@@ -162,7 +162,7 @@ func syncDirectory(fsys fsguard.FS, path string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// note adds one line, which is durable on nil.
+// note appends a line and syncs it.
 func (j *powerJournal) note(line string) error {
 	if _, err := j.file.WriteString(line + "\n"); err != nil {
 		return err
@@ -170,7 +170,7 @@ func (j *powerJournal) note(line string) error {
 	return j.file.Sync()
 }
 
-// close keeps a nil journal usable.
+// close does nothing if j is nil.
 func (j *powerJournal) close() error {
 	if j == nil {
 		return nil
@@ -178,23 +178,23 @@ func (j *powerJournal) close() error {
 	return j.file.Close()
 }
 
-// A powerRecord is what a journal tells.
+// A powerRecord is a parsed journal.
 type powerRecord struct {
 	origin       powerOrigin
-	dir          string  // of the test; empty: that line was being written
-	acknowledged *uint64 // the last; nil: nothing was
+	dir          string  // test directory; empty if that line is torn
+	acknowledged *uint64 // last step; nil if none
 }
 
-// readPowerJournal reads what was acknowledged last. Each line was synced before the next
-// was written, so only the end of the file can be torn, and what follows the first line
-// that is not the next number is no evidence.
+// readPowerJournal parses a journal. Each line was synced before the next was
+// written, so only the end can be torn. Parsing stops at the first line that is
+// out of sequence.
 func readPowerJournal(path string) (r powerRecord, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return r, explainJournalError(path, err)
 	}
-	lines := bufio.NewScanner(bytes.NewReader(text[:bytes.LastIndexByte(text, '\n')+1])) // the rest was being written
-	lines.Scan()                                                                         // where there is no line, there is no origin in it
+	lines := bufio.NewScanner(bytes.NewReader(text[:bytes.LastIndexByte(text, '\n')+1])) // drop a torn line
+	lines.Scan()
 	origin, ok := parseOrigin(lines.Text())
 	if !ok {
 		return r, clierr.With(fmt.Errorf("%s is no journal of a power test: %w", path, clierr.ErrJournal), clierr.Details{Path: path, Run: "ls -l " + display.ShellQuote(path)})

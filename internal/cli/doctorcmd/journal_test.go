@@ -15,8 +15,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// The journal serves where it is on a filesystem of its own, which a reboot leaves, and
-// which lies over no other.
+// The journal must be on a separate, persistent, non-stacked filesystem.
 func TestPowerTestsJournal(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
 	journal := filepath.Join(t.TempDir(), "journal")
@@ -58,8 +57,8 @@ func TestPowerTestsJournal(t *testing.T) {
 	}
 }
 
-// A journal that is none, or that of another test, is refused, with what to look at.
-func TestJournalsThatCannotServe(t *testing.T) {
+// An invalid journal, or one from another test, is rejected with a hint.
+func TestInvalidJournals(t *testing.T) {
 	s := prepared(t, 3, 4)
 	dir := t.TempDir()
 	for name, c := range map[string]struct {
@@ -105,11 +104,11 @@ func TestTornJournals(t *testing.T) {
 		{dir + whole + "acknowledged 3", powerPass, "2"},
 		{dir + whole + "acknow\nacknowledged 9\n", powerPass, "2"},
 		{dir + whole + "\x00\x00\x00\n", powerPass, "2"},
-		{dir + whole + "acknowledged 9\n", powerPass, "2"}, // no number follows but the next
+		{dir + whole + "acknowledged 9\n", powerPass, "2"}, // numbers must be consecutive
 		{dir + "acknowledged 1\n", powerConsistent, "nobody"},
 		{dir, powerConsistent, "nobody"},
 		{"", powerConsistent, "nobody"},
-		{whole, powerConsistent, "nobody"}, // every line is where it belongs, or it is no evidence
+		{whole, powerConsistent, "nobody"}, // misplaced lines are ignored
 		{dir + whole + "acknowledged 3\nacknowledged 4\nacknowledged 5\n", powerFail, "5"},
 	} {
 		spoilFile(t, path, origin+c.text)

@@ -23,29 +23,29 @@ import (
 // stepsPerRound is how many steps a worker makes at most before it is killed.
 const stepsPerRound = 40
 
-// A killTest kills a worker again and again, and looks each time what it left behind.
+// A killTest repeatedly kills a worker and checks the store after each kill.
 type killTest struct {
 	sess   *session.Session
 	rand   *rand.Rand
-	state  *steps.State  // what the store holds
-	pace   time.Duration // of a step, as seen last
+	state  *steps.State  // expected contents of the store
+	pace   time.Duration // most recent time per step
 	result killResult
 }
 
-// killResult is the machine form of the test.
+// killResult is the JSON output of --kill-test.
 type killResult struct {
 	OK             bool     `json:"ok"`
 	Seed           uint64   `json:"seed"`
-	Rounds         int      `json:"rounds"`       // that were finished
-	Acknowledged   uint64   `json:"acknowledged"` // calls that were answered
-	CutOff         int      `json:"cut_off"`      // calls that the kill left without an answer
-	CutOffDone     int      `json:"cut_off_done"` // those of them that had happened, whole
+	Rounds         int      `json:"rounds"`       // completed rounds
+	Acknowledged   uint64   `json:"acknowledged"` // calls that returned
+	CutOff         int      `json:"cut_off"`      // calls interrupted by the kill
+	CutOffDone     int      `json:"cut_off_done"` // interrupted calls that had committed
 	DeathsInCommit int      `json:"deaths_in_commit"`
 	Failures       []string `json:"failures"`
-	Dir            string   `json:"dir"` // of the store, kept after a failure; empty: it is removed
+	Dir            string   `json:"dir"` // the store, if kept after a failure
 }
 
-// runKillTest runs the rounds on a store of its own.
+// runKillTest runs the kill test in a temporary store.
 func runKillTest(ctx context.Context, sess *session.Session, f doctorFlags) error {
 	if err := requireDir(sess); err != nil {
 		return err
@@ -57,7 +57,7 @@ func runKillTest(ctx context.Context, sess *session.Session, f doctorFlags) erro
 	k := newKillTest(sess, dir, f.seed)
 	if !sess.JSON {
 		sess.Printf("killing a worker in %s, seed %d\n", display.Plural(int64(f.rounds), "round"), f.seed)
-		sess.Out.Flush() // an error of stdout comes out at the end
+		sess.Out.Flush() // cli.Run reports write errors
 	}
 	err = k.run(ctx, f.rounds)
 	if err == nil && len(k.result.Failures) == 0 && k.result.Acknowledged == 0 && k.result.CutOff == 0 {
@@ -98,7 +98,7 @@ func (k *killTest) run(ctx context.Context, rounds int) error {
 			return err
 		}
 		if len(k.result.Failures) > 0 {
-			return nil // what comes after would rest on it
+			return nil // later rounds depend on this one
 		}
 		k.result.Rounds++
 		if !k.sess.JSON && k.sess.IsTerminal(k.sess.Stderr) {
@@ -111,12 +111,12 @@ func (k *killTest) run(ctx context.Context, rounds int) error {
 	return nil
 }
 
-// A killJournal is what the parent heard of the worker: it outlives the kill.
+// A killJournal records the worker's progress in the parent process.
 type killJournal struct {
 	tried, acknowledged uint64
-	output              []string  // other than these
-	begun, answered     time.Time // when the first was tried and the last acknowledged
-	killAt              uint64    // once this one is tried, reached is closed
+	output              []string  // unrecognized lines
+	begun, answered     time.Time // start of the first step, end of the last
+	killAt              uint64    // reached is closed when this step starts
 	reached             chan struct{}
 }
 
@@ -138,7 +138,7 @@ func (j *killJournal) note(line string) {
 	}
 }
 
-// pace is how long a step took, from n on.
+// pace returns the mean duration of the steps after from.
 func (j *killJournal) pace(from uint64) (time.Duration, bool) {
 	if j.acknowledged == from {
 		return 0, false
@@ -146,9 +146,9 @@ func (j *killJournal) pace(from uint64) (time.Duration, bool) {
 	return j.answered.Sub(j.begun) / time.Duration(j.acknowledged-from), true
 }
 
-// round starts a worker, kills it at a random moment, and judges.
+// round starts a worker, kills it at a random moment and checks the store.
 func (k *killTest) round(ctx context.Context) error {
-	self, err := os.Executable() // an absolute path: nothing is searched for
+	self, err := os.Executable()
 	if err != nil {
 		return err
 	}
@@ -175,8 +175,7 @@ func (k *killTest) round(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	// Somewhere in this step or the one behind it; how long they take is known from the
-	// last round.
+	// Kill during this step or the next, going by the last round's pace.
 	if err := child.Sleep(ctx, time.Duration(late*float64(2*k.pace))); err != nil {
 		return err
 	}
@@ -202,8 +201,8 @@ func (k *killTest) fail(format string, args ...any) {
 	k.result.Failures = append(k.result.Failures, fmt.Sprintf(format, args...))
 }
 
-// check compares the store with what was acknowledged: it must hold every step up to
-// that one, and of the next, if it was tried, all or nothing.
+// check verifies that the store holds every acknowledged step, and either all
+// or none of the interrupted one.
 func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error {
 	begun := k.state.Steps
 	for k.state.Steps < acknowledged {
@@ -213,7 +212,7 @@ func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error 
 	if tried > acknowledged {
 		k.result.CutOff++
 	}
-	var seen steps.Sight
+	var seen steps.Snapshot
 	err := session.Use(ctx, k.sess.Engine.Open, k.result.Dir, k.sess.Options(), func(s session.Store) error {
 		r, err := s.Recover(ctx)
 		if err != nil {
@@ -222,7 +221,7 @@ func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error 
 		if r.Owner != nil {
 			k.result.DeathsInCommit++
 		}
-		seen, err = steps.Look(ctx, s)
+		seen, err = steps.Read(ctx, s)
 		return err
 	})
 	var faults holdfast.Report
@@ -255,7 +254,7 @@ func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error 
 	return nil
 }
 
-// failed tells what was wrong, and what to send to whoever can mend it.
+// failed prints the result and returns an error that asks for a bug report.
 func (k *killTest) failed() error {
 	k.print()
 	return clierr.With(fmt.Errorf("%w in round %d: %s; please report it with this output, what \"holdfast doctor --json\" says here, and the store, which is kept in %s",

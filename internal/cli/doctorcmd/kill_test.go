@@ -48,7 +48,7 @@ func TestKillTest(t *testing.T) {
 	}
 }
 
-// A lossyStore does not show the first message of a queue.
+// A lossyStore hides the first message of a queue.
 type lossyStore struct{ session.Store }
 
 func (l lossyStore) List(ctx context.Context, q string, o queue.ListOptions) (queue.Page, error) {
@@ -59,8 +59,7 @@ func (l lossyStore) List(ctx context.Context, q string, o queue.ListOptions) (qu
 	return page, err
 }
 
-// A store that loses a message is found out: the test fails, says what to send, and keeps
-// the store.
+// A lost message fails the kill test, which keeps the store for a bug report.
 func TestKillTestNoticesALoss(t *testing.T) {
 	t.Setenv(clitest.AsCommand, "1")
 	e := session.V2Engine()
@@ -83,7 +82,7 @@ func TestKillTestNoticesALoss(t *testing.T) {
 		t.Errorf("%s", text)
 	}
 	kept := &clitest.Runner{T: t, Dir: r.Dir}
-	kept.Must("verify") // it is there, and sound: only the looking was spoilt
+	kept.Must("verify") // the fault only affected reads
 }
 
 func TestKillTestsDeaths(t *testing.T) {
@@ -94,7 +93,7 @@ func TestKillTestsDeaths(t *testing.T) {
 	}
 }
 
-// workedStore makes a store with some steps of a script in it.
+// workedStore creates a store and runs some steps on it.
 func workedStore(t *testing.T, seed uint64, n int) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "store")
@@ -114,9 +113,8 @@ func workedStore(t *testing.T, seed uint64, n int) (dir string) {
 	return dir
 }
 
-// The judgement of one round: the journal is what the parent heard, the store what the
-// worker left.
-func TestKillTestJudges(t *testing.T) {
+// Checks one round for combinations of reported steps and store contents.
+func TestKillTestChecksARound(t *testing.T) {
 	const did = 6
 	for name, c := range map[string]struct {
 		tried, acknowledged uint64
@@ -170,8 +168,8 @@ func spoilFile(t *testing.T, path, text string) {
 	}
 }
 
-// What keeps the doctor from looking is no failure of the store.
-func TestKillTestThatCannotLook(t *testing.T) {
+// Permission and resource errors do not count as test failures.
+func TestKillTestEnvironmentErrors(t *testing.T) {
 	sess := session.New(strings.NewReader(""), &strings.Builder{}, &strings.Builder{})
 	sess.Engine.Open = func(context.Context, string, *holdfast.Options) (session.Store, error) { return nil, syscall.ENOSPC }
 	k := newKillTest(sess, t.TempDir(), 1)
@@ -195,7 +193,7 @@ func TestKillTestCountsDeathsInACommit(t *testing.T) {
 	}
 }
 
-// leaveRecord does what an owner does that dies inside a commit.
+// leaveRecord leaves an owner record, as a crash during a commit would.
 func leaveRecord(t *testing.T, dir string) {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(dir, ".fs-safe-queue-v2", ".state-transfer.lock"), os.O_WRONLY, 0)
@@ -208,8 +206,8 @@ func leaveRecord(t *testing.T, dir string) {
 	}
 }
 
-// What a worker says that is no step is a failure, in its own words.
-func TestKillTestHearsTheWorker(t *testing.T) {
+// Unexpected worker output is quoted as a failure.
+func TestKillTestReportsWorkerOutput(t *testing.T) {
 	t.Setenv(clitest.AsCommand, "1")
 	k := newKillTest(session.New(strings.NewReader(""), &strings.Builder{}, &strings.Builder{}), t.TempDir(), 1)
 	if err := k.round(t.Context()); err != nil {
@@ -220,7 +218,7 @@ func TestKillTestHearsTheWorker(t *testing.T) {
 	}
 }
 
-// A worker that never works is no success.
+// The test must not pass if the worker does nothing.
 func TestKillTestWithoutWork(t *testing.T) {
 	t.Setenv(clitest.AsCommand, clitest.Mute)
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
@@ -230,14 +228,14 @@ func TestKillTestWithoutWork(t *testing.T) {
 	}
 }
 
-// An interrupt ends the worker, and the store goes.
+// An interrupt stops the worker and removes the store.
 func TestKillTestInterrupted(t *testing.T) {
 	t.Setenv(clitest.AsCommand, "1")
 	ctx, cancel := context.WithCancel(t.Context())
 	e := session.V2Engine()
 	verify := e.Verify
 	e.Verify = func(c context.Context, dir string, o *holdfast.Options, v holdfast.VerifyOptions) (holdfast.Report, error) {
-		defer cancel() // in the middle of the first round's judgement
+		defer cancel() // while the first round is being checked
 		return verify(c, dir, o, v)
 	}
 	s := &clitest.Runner{T: t, Dir: t.TempDir(), Engine: &e}
@@ -250,7 +248,7 @@ func TestKillTestInterrupted(t *testing.T) {
 	}
 }
 
-// Where no store can be made there is no test either, and nothing is left.
+// If the store cannot be created, no files are left.
 func TestKillTestWithoutAStore(t *testing.T) {
 	e := session.V2Engine()
 	e.Create = func(context.Context, string, *holdfast.Options) (session.Store, error) {

@@ -18,14 +18,15 @@ import (
 	"example.com/holdfast/internal/doctor"
 )
 
-// A noDirectoryError says that there is no directory to make a test in.
+// A noDirectoryError reports that the directory to test is missing or is a
+// file.
 type noDirectoryError string
 
 func (e noDirectoryError) Error() string        { return string(e) }
 func (e noDirectoryError) Is(target error) bool { return target == clierr.ErrNoDirectory }
 
-// requireDir looks whether the directory of a test is there. A test makes none: which one is
-// meant, and who may write it, is for its user to say.
+// requireDir checks that the directory exists. Tests do not create it, because
+// the user must choose its filesystem and permissions.
 func requireDir(sess *session.Session) error {
 	if err := rejectFile(sess.Dir); err != nil {
 		return err
@@ -37,18 +38,17 @@ func requireDir(sess *session.Session) error {
 	return explainDirError(sess, err)
 }
 
-// rejectFile tells a path that is a file, or that leads through one.
+// rejectFile returns an error if path or one of its ancestors is a file.
 func rejectFile(path string) error {
 	at := reachable(path)
 	info, err := os.Stat(at)
 	if err != nil || info.IsDir() {
-		return nil // what else is wrong shows when it is used
+		return nil // other errors surface on first use
 	}
 	return clierr.With(noDirectoryError(at+" is a file: give a directory"), clierr.Details{Path: at, Run: "ls -ld " + display.ShellQuote(at)})
 }
 
-// reachable is path, or the lowest directory above it that can be looked at: where the
-// way is barred, that is the one that bars it.
+// reachable returns path or its nearest ancestor for which Lstat succeeds.
 func reachable(path string) string {
 	for {
 		_, err := os.Lstat(path)
@@ -60,19 +60,19 @@ func reachable(path string) string {
 	}
 }
 
-// explainDirError joins the next command to an error that the directory of a test answered
-// with. A nil error stays nil.
+// explainDirError adds a diagnostic command to an error from the test
+// directory. It returns nil if err is nil.
 func explainDirError(sess *session.Session, err error) error {
 	run := ""
 	switch {
 	case errors.Is(err, syscall.EROFS):
-		m, _ := doctor.System().Mount(reachable(sess.Dir)) // where there is none the list is shown
+		m, _ := doctor.System().Mount(reachable(sess.Dir)) // mountLine handles nil
 		run = mountLine(m)
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		run = "df " + display.ShellQuote(reachable(sess.Dir))
 	case errors.Is(err, fs.ErrPermission):
 		run = "ls -ld " + display.ShellQuote(reachable(sess.Dir))
-	case clierr.KindOf(err).Err == nil: // nothing more is known of it
+	case clierr.KindOf(err).Err == nil: // unclassified
 		run = "holdfast doctor --dir " + display.ShellQuote(sess.Dir)
 	default:
 		return err
@@ -80,7 +80,7 @@ func explainDirError(sess *session.Session, err error) error {
 	return clierr.With(err, clierr.Details{Run: run})
 }
 
-// mountLine is the command that shows how a place is mounted.
+// mountLine returns a command that shows m, or all mounts if m is nil.
 func mountLine(m *doctor.Mount) string {
 	if m == nil {
 		return "mount"
@@ -88,7 +88,7 @@ func mountLine(m *doctor.Mount) string {
 	return "grep -F " + display.ShellQuote(" "+strings.ReplaceAll(m.Point, " ", `\040`)+" ") + " /proc/self/mounts"
 }
 
-// unfitHint is the command to run when a place is not fit.
+// unfitHint returns the command to suggest after check c has failed.
 func unfitHint(sess *session.Session, r doctor.Report, c doctor.Check) string {
 	place := display.ShellQuote(r.Place)
 	switch {
@@ -97,9 +97,9 @@ func unfitHint(sess *session.Session, r doctor.Report, c doctor.Check) string {
 	case c.Name == "owner", c.Name == "private_modes":
 		return "ls -ld " + place
 	case c.Errno == "EROFS", r.Mount != nil && slices.Contains(r.Mount.Options, "ro"):
-		return mountLine(r.Mount) // it may be full too, which nobody can change there
+		return mountLine(r.Mount) // takes precedence over a full disk
 	case c.Errno == "EACCES", c.Errno == "EPERM":
 		return "ls -ld " + place
 	}
-	return "df " + place // another filesystem, or room on this one
+	return "df " + place
 }

@@ -18,8 +18,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// Where the directory is not there it is tried in the parent, and where that is not
-// there either it is said which is missing.
+// A missing directory is checked through its parent. A missing parent is named.
 func TestDoctorWithoutTheDirectory(t *testing.T) {
 	parent := t.TempDir()
 	s := &clitest.Runner{T: t, Dir: filepath.Join(parent, "store")}
@@ -33,7 +32,7 @@ func TestDoctorWithoutTheDirectory(t *testing.T) {
 	if got := deep.Run("doctor"); got.Code != clierr.ExitIO || !strings.HasSuffix(got.Err, "; run: mkdir -p "+filepath.Join(parent, "a")+"\n") {
 		t.Errorf("%+v", got)
 	}
-	for _, s := range []*clitest.Runner{s, deep} { // a test makes none
+	for _, s := range []*clitest.Runner{s, deep} { // these do not create the directory
 		for _, args := range [][]string{{"doctor", "--kill-test", "1"}, {"doctor", "--power-test", "prepare"}} {
 			if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "no_directory", args...).Err); l.Run != "mkdir -m 700 -p "+s.Dir {
 				t.Errorf("%q: %+v", args, l)
@@ -45,7 +44,7 @@ func TestDoctorWithoutTheDirectory(t *testing.T) {
 	}
 }
 
-// A file in the directory's place is named, by each of the doctor's tests.
+// Every mode reports that the path is a file.
 func TestDoctorOnAFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
 	spoilFile(t, file, "")
@@ -59,14 +58,14 @@ func TestDoctorOnAFile(t *testing.T) {
 	}
 }
 
-// The next command looks at what is in the way.
-func TestDoctorsNextOfErrors(t *testing.T) {
+// The suggested command inspects the cause of the error.
+func TestDoctorErrorHints(t *testing.T) {
 	sess := session.New(strings.NewReader(""), &bytes.Buffer{}, &bytes.Buffer{})
 	there := t.TempDir()
 	sess.Dir = filepath.Join(there, "not", "there")
 	for _, c := range []struct {
 		err  error
-		want string // the beginning
+		want string // prefix
 	}{
 		{syscall.ENOSPC, "df " + there},
 		{syscall.EDQUOT, "df " + there},

@@ -20,27 +20,25 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// powerStore is the store of a power test, in the directory that is named for the test.
-// prepare holds that directory's lock as long as it lives: check sees by it that the test
-// still runs.
+// powerStore is the store's name inside the test directory. Prepare holds a
+// lock on the test directory, so that check can detect a running test.
 const powerStore = "store"
 
-// powerBegun is what prepare says first, in its machine form.
+// powerBegun is the first JSON line of prepare.
 type powerBegun struct {
 	Dir  string `json:"dir"`
 	Seed uint64 `json:"seed"`
-	Boot string `json:"boot"` // empty: it cannot be read
+	Boot string `json:"boot"` // boot ID; empty if unknown
 }
 
-// powerStep is what prepare says after each step, in its machine form.
+// powerStep is the JSON line that prepare prints after each step.
 type powerStep struct {
 	Acknowledged uint64 `json:"acknowledged"`
 }
 
-// powerPrepare makes a store and works on it until the power goes, or until it is
-// interrupted, which is a proper end too. A number that was printed is durable, if the
-// device keeps what it says. Nothing is printed before the store is made; where that
-// fails, what was made goes.
+// powerPrepare creates a store and runs steps until the power is cut or ctx is
+// canceled. It prints each step number once the step is durable. If setup
+// fails, it removes what it created.
 func powerPrepare(ctx context.Context, sess *session.Session, fsys fsguard.FS, f doctorFlags) (err error) {
 	if err := requireDir(sess); err != nil {
 		return err
@@ -76,7 +74,7 @@ func powerPrepare(ctx context.Context, sess *session.Session, fsys fsguard.FS, f
 	})
 	switch {
 	case sess.Out.Flush() != nil:
-		return nil // run tells it
+		return nil // cli.Run reports the write error
 	case !p.begun && clierr.Interrupted(err):
 		sess.Note("stopped", "stopped before the first step")
 		return p.remove()
@@ -89,19 +87,20 @@ func powerPrepare(ctx context.Context, sess *session.Session, fsys fsguard.FS, f
 	return nil
 }
 
-// A powerTest is one preparation under way.
+// A powerTest holds the state of prepare.
 type powerTest struct {
 	sess     *session.Session
-	dir      string // of the test
+	dir      string // test directory
 	origin   powerOrigin
-	path     string        // of the journal; empty: the numbers are read on another machine
-	journal  *powerJournal // nil: there is none yet
-	begun    bool          // something may have been printed, and the store must stay
-	maxSteps uint64        // steps
+	path     string        // journal path; empty without --journal
+	journal  *powerJournal // nil until begin creates it
+	begun    bool          // output has started, so keep the store
+	maxSteps uint64
 	state    steps.State
 }
 
-// checkDir refuses a place that cannot be tested, before anything is made.
+// checkDir rejects an unsuitable directory or journal before anything is
+// created.
 func (p *powerTest) checkDir(fsys fsguard.FS, root fsguard.Dir) error {
 	switch _, err := root.Lstat(doctor.PowerName); {
 	case err == nil:
@@ -126,7 +125,7 @@ func (p *powerTest) existsError() error {
 	return fmt.Errorf("%s: %w; check it, or remove it: rm -r %s", p.dir, clierr.ErrPowerTestExists, display.ShellQuote(p.dir))
 }
 
-// make makes the directory of the test, with its lock held.
+// make creates and locks the test directory.
 func (p *powerTest) make(root fsguard.Dir) (fsguard.Dir, error) {
 	err := root.Mkdir(doctor.PowerName)
 	if errors.Is(err, fs.ErrExist) {
@@ -145,12 +144,13 @@ func (p *powerTest) make(root fsguard.Dir) (fsguard.Dir, error) {
 	return lock, nil
 }
 
-// remove undoes make, and what was made in it. There is no journal yet: that is made last.
+// remove deletes the test directory. It is only called before the journal
+// exists.
 func (p *powerTest) remove() error { return os.RemoveAll(p.dir) }
 
-// begin makes durable that there is a test, all the way from the directory that was given:
-// a check that finds nothing must be able to say that it is lost. Then the journal is
-// made, and the test is told.
+// begin records the origin and syncs the enclosing directories, so that a
+// missing test later proves data loss. It then creates the journal and
+// announces the test.
 func (p *powerTest) begin(ctx context.Context, fsys fsguard.FS, root, dir fsguard.Dir, s session.Store) (err error) {
 	if _, err := s.Update(ctx, queue.CursorChange{Queue: steps.Queue, Cursor: p.origin.String()}); err != nil {
 		return err
@@ -159,7 +159,7 @@ func (p *powerTest) begin(ctx context.Context, fsys fsguard.FS, root, dir fsguar
 		return err
 	}
 	err = syncDirectory(fsys, filepath.Dir(p.sess.Dir))
-	if err != nil && !errors.Is(err, fs.ErrPermission) { // somebody else's directory, as on Android: theirs to sync
+	if err != nil && !errors.Is(err, fs.ErrPermission) { // on Android the parent may be unreadable
 		return err
 	}
 	if p.path != "" {
@@ -177,13 +177,13 @@ func (p *powerTest) begin(ctx context.Context, fsys fsguard.FS, root, dir fsguar
 	return nil
 }
 
-// checkCommand is what is to be run after the reboot.
+// checkCommand returns the command to run after the reboot.
 func (p *powerTest) checkCommand() string {
 	end := " --acknowledged N, the last number that you read"
 	if p.path != "" {
 		abs, err := filepath.Abs(p.path)
 		if err != nil {
-			abs = p.path // as good, from the same directory
+			abs = p.path
 		}
 		end = " --journal " + display.ShellQuote(abs)
 	}
@@ -202,7 +202,7 @@ func (p *powerTest) work(ctx context.Context, s session.Store) error {
 	}
 }
 
-// acknowledge tells that the store as it is now is durable, as far as the store was told.
+// acknowledge writes the last committed step to the journal and to stdout.
 func (p *powerTest) acknowledge() error {
 	if p.journal != nil {
 		if err := p.journal.note(fmt.Sprintf("acknowledged %d", p.state.Steps)); err != nil {

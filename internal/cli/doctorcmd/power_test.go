@@ -25,7 +25,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// A process that is killed at random leaves what it said is done.
+// After a kill, the store contains every acknowledged step.
 func TestPowerTestKilled(t *testing.T) {
 	notInMemory(t)
 	rounds := 2
@@ -68,7 +68,7 @@ func TestPowerTestKilled(t *testing.T) {
 	}
 }
 
-// While prepare works there is no verdict: what was read last may not be the last.
+// check refuses to run while prepare is still running.
 func TestPowerTestStillRuns(t *testing.T) {
 	e := session.V2Engine()
 	create := e.Create
@@ -94,8 +94,8 @@ func TestPowerTestStillRuns(t *testing.T) {
 	checked(looker, uncut(), "--acknowledged", "20")
 }
 
-// What is acknowledged stands in directories that are durable, and what could not be made
-// so is not acknowledged, and goes.
+// The directories are synced before the first step is acknowledged. If a sync
+// fails, the test is removed.
 func TestPowerTestIsDurableFirst(t *testing.T) {
 	place := t.TempDir()
 	w := crashtest.Wrap(onDisk, crashtest.Plan{})
@@ -129,7 +129,7 @@ func TestPowerTestIsDurableFirst(t *testing.T) {
 	}
 }
 
-// Where no store can be made nothing is said, and nothing stays; an interrupt there is no
+// Failed setup prints no steps and leaves no files. An interrupt is not an
 // error.
 func TestPowerTestWithoutAStore(t *testing.T) {
 	e := session.V2Engine()
@@ -164,7 +164,7 @@ func TestPowerTestWithoutAStore(t *testing.T) {
 		if op == fsguard.OpSyncDir {
 			syncs++
 		}
-		return syncs == 4 // that of the journal's directory
+		return syncs == 4 // the sync of the journal's directory
 	}, syscall.EIO, 0))
 	refusedOn(s, unsynced, f, clierr.ExitIO, "io")
 	for _, dir := range []string{s.Dir, filepath.Dir(journal)} {
@@ -174,7 +174,7 @@ func TestPowerTestWithoutAStore(t *testing.T) {
 	}
 }
 
-// What does not outlast a reboot tests nothing.
+// An in-memory filesystem is rejected.
 func TestPowerTestInMemory(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
 	for _, kind := range []string{"tmpfs", "ramfs"} {
@@ -185,7 +185,7 @@ func TestPowerTestInMemory(t *testing.T) {
 	}
 }
 
-// An interrupt is the proper end of a preparation, in the middle of anything.
+// An interrupt ends prepare normally at any point.
 func TestPowerTestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	e := session.V2Engine()
@@ -207,7 +207,7 @@ func TestPowerTestInterrupted(t *testing.T) {
 	checked(s, uncut(), "--acknowledged", fmt.Sprint(last.Acknowledged))
 }
 
-// An interruptedStore is interrupted, or looked at, at its third claim.
+// An interruptedStore calls a hook at its third claim.
 type interruptedStore struct {
 	session.Store
 	cancel func()

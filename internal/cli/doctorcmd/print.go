@@ -13,17 +13,17 @@ import (
 	"example.com/holdfast/internal/doctor"
 )
 
-// checkResult is the machine form of the checks: one object.
+// checkResult is the JSON output of the checks.
 type checkResult struct {
 	doctor.Report
 	Fit   doctor.Verdict `json:"fit"`
-	Store *storeLine     `json:"store"` // that is in the directory already; null: none
-	Next  string         `json:"next"`  // the next command; empty: nothing is to be done
+	Store *storeLine     `json:"store"` // the existing store, if any
+	Next  string         `json:"next"`  // suggested command, if any
 
-	warning string // of what stands in the directory
+	warning string // about the directory's contents
 }
 
-// title is a check's name as people read it.
+// title formats a check's name for display.
 func title(name string) string { return strings.ReplaceAll(name, "_", " ") }
 
 func printResult(sess *session.Session, x checkResult) {
@@ -55,12 +55,12 @@ func printResult(sess *session.Session, x checkResult) {
 	paragraph(sess, "", x.verdict())
 }
 
-// verdict is the first line of the report, and the last. What v2 needs and nobody tried
-// stands in it: the verdict holds for the rest.
+// verdict returns the summary line, which also names any required checks that
+// were skipped.
 func (x checkResult) verdict() string {
 	text := "fit for v2: " + string(x.Fit)
 	var untried []string
-	for _, c := range x.Weighing(doctor.Warning) {
+	for _, c := range x.WithSeverity(doctor.Warning) {
 		if c.Outcome == doctor.NotTried {
 			untried = append(untried, title(c.Name))
 		}
@@ -96,8 +96,8 @@ func (l *storeLine) text() string {
 	return text
 }
 
-// printBrief gives each check that is fine one short line. What was not made for want of
-// the scratch directory is told once.
+// printBrief prints one line per passed check and details for the rest. Checks
+// skipped for lack of a scratch directory share one line.
 func printBrief(sess *session.Session, checks []doctor.Check) {
 	without := 0
 	for _, c := range checks {
@@ -115,13 +115,13 @@ func printBrief(sess *session.Session, checks []doctor.Check) {
 func printShort(sess *session.Session, c doctor.Check) {
 	name := title(c.Name)
 	switch {
-	case c.Weight == doctor.Warning:
+	case c.Severity == doctor.Warning:
 		shortRow(sess, name, "WARN", checkDetails(c)...)
-	case c.Weight == doctor.Unfit:
+	case c.Severity == doctor.Unfit:
 		shortRow(sess, name, "NO", checkDetails(c)...)
 	case c.Outcome == doctor.NotTried:
 		shortRow(sess, name, "-", "not tried: "+c.Seen)
-	case c.Outcome == doctor.Refused, c.Outcome == doctor.Broken: // v2 does without
+	case c.Outcome == doctor.Refused, c.Outcome == doctor.Broken: // not required by v2
 		shortRow(sess, name, "-", cmp.Or(c.Errno, c.Seen)+"; for: "+c.For)
 	case c.Name == "filesystem":
 		shortRow(sess, name, "ok", c.Seen)
@@ -133,9 +133,9 @@ func printShort(sess *session.Session, c doctor.Check) {
 	}
 }
 
-// checkDetails is all that is known of a check that is not fine.
+// checkDetails returns the detail lines of a check that did not pass.
 func checkDetails(c doctor.Check) (texts []string) {
-	if c.Outcome != doctor.Told {
+	if c.Outcome != doctor.Informational {
 		texts = append(texts, cmp.Or(c.Errno, string(c.Outcome)))
 	}
 	texts = append(texts, "tried: "+c.Tried, "for: "+c.For)
@@ -145,7 +145,7 @@ func checkDetails(c doctor.Check) (texts []string) {
 	return texts
 }
 
-// shortRow prints one line, and below it what does not fit.
+// shortRow prints one row, wrapping the last column.
 func shortRow(sess *session.Session, name, mark string, texts ...string) {
 	const markWidth = 4
 	const indent = nameWidth + markWidth + 2

@@ -99,8 +99,8 @@ next       df /home
 fit for v2: no
 `
 
-// By default a check that is fine has one short line, and the whole is read on 60 columns.
-func TestDoctorsBriefReport(t *testing.T) {
+// By default, a passed check takes one line and the report fits in 60 columns.
+func TestDoctorBriefReport(t *testing.T) {
 	m, sess, out, _ := simulatedMachine(t, func(d *crashtest.Disk) {
 		d.SetLockError(syscall.ENOSYS)
 		d.SetLinkError(syscall.EACCES)
@@ -114,9 +114,9 @@ func TestDoctorsBriefReport(t *testing.T) {
 	narrow(t, out.String())
 }
 
-// What was not made for want of the scratch directory is one line; a needed check that
-// was left out is named in the verdict.
-func TestDoctorsBriefReportOfMany(t *testing.T) {
+// Checks that lack a scratch directory share one line. The verdict names
+// skipped required checks.
+func TestDoctorBriefReportOfMany(t *testing.T) {
 	m, sess, out, _ := simulatedMachine(t, func(d *crashtest.Disk) { d.SetReadOnly(true) })
 	m.Skip = map[string]string{"allocate": "left out, as was asked"}
 	ask(t, m, sess)
@@ -131,8 +131,8 @@ func TestDoctorsBriefReportOfMany(t *testing.T) {
 	narrow(t, text)
 }
 
-// The table is complete, is read on 80 columns, and ends with the verdict.
-func TestDoctorsTable(t *testing.T) {
+// The table lists every check, fits in 80 columns and ends with the verdict.
+func TestDoctorTable(t *testing.T) {
 	m, sess, out, errs := simulatedMachine(t, func(d *crashtest.Disk) {
 		d.SetLockError(syscall.ENOSYS)
 		d.SetLinkError(syscall.EACCES)
@@ -163,8 +163,8 @@ func TestDoctorsTable(t *testing.T) {
 	}
 }
 
-// The machine form is one object with these fields, no others.
-func TestDoctorsJSON(t *testing.T) {
+// The JSON output has exactly these fields.
+func TestDoctorJSON(t *testing.T) {
 	m, sess, out, errs := simulatedMachine(t, func(d *crashtest.Disk) { d.SetSyncDirError(syscall.EINVAL) })
 	sess.JSON = true
 	if got := ask(t, m, sess); got != clierr.ExitOperator {
@@ -190,8 +190,8 @@ func TestDoctorsJSON(t *testing.T) {
 	}
 }
 
-// What earlier tests left is told, with what removes it, and is no warning.
-func TestDoctorTellsLeftovers(t *testing.T) {
+// Leftovers are listed with a removal command and cause no warning.
+func TestDoctorReportsLeftovers(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
 	left := map[string]string{
 		".holdfast-doctor-old": "of a doctor that was killed, or that runs just now",

@@ -16,10 +16,11 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// storeFloor is the free space below which a store enqueues nothing.
+// storeFloor is the free space below which enqueues are refused.
 const storeFloor = holdfast.DefaultMinFreeBytes
 
-// trial makes a store in dir and takes a message through each of its ends.
+// trial creates a store in dir, acks one message, fails another and verifies
+// the result.
 func trial(ctx context.Context, sess *session.Session, dir string) error {
 	const q = "trial"
 	err := session.Use(ctx, sess.Engine.Create, dir, sess.Options(), func(s session.Store) error {
@@ -28,8 +29,7 @@ func trial(ctx context.Context, sess *session.Session, dir string) error {
 				return err
 			}
 		}
-		// A holder would stay open until this process ends, in a directory that is removed
-		// before.
+		// A holder file would stay open after the directory has been removed.
 		claimed, err := s.Claim(ctx, q, queue.ClaimOptions{Max: 2, WithoutHolder: true})
 		if err != nil {
 			return err
@@ -58,7 +58,7 @@ func trial(ctx context.Context, sess *session.Session, dir string) error {
 	return nil
 }
 
-// A storeLine is what is told of the store that is there already.
+// A storeLine summarizes an existing store.
 type storeLine struct {
 	ID          string               `json:"id"`
 	Revision    uint64               `json:"revision"`
@@ -67,17 +67,17 @@ type storeLine struct {
 	Processing  uint64               `json:"processing"`
 	Failed      uint64               `json:"failed"`
 	OnDeadOwner holdfast.OnDeadOwner `json:"on_dead_owner"`
-	Error       string               `json:"error"`  // why nothing is told; empty: it could be read
-	Weight      doctor.Weight        `json:"weight"` // fit, or warning where something is to be done about it
+	Error       string               `json:"error"`  // set if the store is unreadable
+	Severity    doctor.Severity      `json:"weight"` // fit or warning
 
-	next string // what that is
+	next string // suggested command for a warning
 }
 
-// existingStore looks at the store in the directory; nil: there is none. Payloads are not
-// read: that is for verify. Who else may write the directory is told by its own check,
-// and must not hide that there is no store.
+// existingStore summarizes the store in the directory, or returns nil if there
+// is none. It reads no payloads. It allows unsafe permissions, which a separate
+// check reports.
 func existingStore(ctx context.Context, sess *session.Session) *storeLine {
-	l := storeLine{Weight: doctor.Fit}
+	l := storeLine{Severity: doctor.Fit}
 	o := sess.ReadOptions()
 	o.AllowUnsafeRoot = true
 	err := session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.Store) error {
@@ -96,7 +96,7 @@ func existingStore(ctx context.Context, sess *session.Session) *storeLine {
 			l.Failed += q.Failed
 		}
 		if !st.Confirmed && st.Owner != nil {
-			l.Weight, l.next = doctor.Warning, "holdfast recover --dir "+display.ShellQuote(sess.Dir)
+			l.Severity, l.next = doctor.Warning, "holdfast recover --dir "+display.ShellQuote(sess.Dir)
 		}
 		return nil
 	})
@@ -104,19 +104,20 @@ func existingStore(ctx context.Context, sess *session.Session) *storeLine {
 	case errors.Is(err, holdfast.ErrNoStore):
 		return nil
 	case errors.Is(err, holdfast.ErrInterruptedInit), errors.Is(err, holdfast.ErrStaleLock):
-		return &storeLine{Error: err.Error(), Weight: doctor.Warning, next: sess.NextCommand(clierr.KindOf(err), clierr.DetailsOf(err))}
+		return &storeLine{Error: err.Error(), Severity: doctor.Warning, next: sess.NextCommand(clierr.KindOf(err), clierr.DetailsOf(err))}
 	case err != nil:
-		return &storeLine{Error: err.Error(), Weight: doctor.Warning, next: "holdfast verify --dir " + display.ShellQuote(sess.Dir)}
+		return &storeLine{Error: err.Error(), Severity: doctor.Warning, next: "holdfast verify --dir " + display.ShellQuote(sess.Dir)}
 	}
 	return &l
 }
 
-// contentsWarning warns of what stands in the directory, and gives the next command.
+// contentsWarning returns a warning about the directory's contents, if any, and
+// a command that addresses it.
 func contentsWarning(sess *session.Session, x checkResult) (warning, next string) {
 	switch {
 	case x.Store == nil && x.Holds != "":
 		return fmt.Sprintf("init wants an empty directory, and %s is there", x.Holds), "holdfast init --dir " + display.ShellQuote(filepath.Join(x.Dir, "holdfast"))
-	case x.Store == nil, x.Store.Weight == doctor.Fit:
+	case x.Store == nil, x.Store.Severity == doctor.Fit:
 		return "", ""
 	case x.Store.Error != "":
 		return "the store that is there cannot be read: " + x.Store.Error, x.Store.next

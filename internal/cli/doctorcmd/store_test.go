@@ -15,7 +15,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// On the real filesystem: a store that is there is told of and not touched.
+// An existing store is described but not modified.
 func TestDoctorBesideAStore(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
@@ -59,9 +59,9 @@ func tree(t *testing.T, dir string) string {
 	return b.String()
 }
 
-// A store that cannot be read is a warning, with the whole next command: what is asked is
-// whether one can stand here.
-func TestDoctorBesideAStoreInNeed(t *testing.T) {
+// An unreadable store is only a warning, because the verdict is about the
+// directory.
+func TestDoctorWithABrokenStore(t *testing.T) {
 	spoil := func(name, text string) func(*testing.T, *clitest.Runner) {
 		return func(t *testing.T, s *clitest.Runner) {
 			spoilFile(t, filepath.Join(s.Dir, ".fs-safe-queue-v2", name), text)
@@ -83,7 +83,7 @@ func TestDoctorBesideAStoreInNeed(t *testing.T) {
 			c.spoil(t, s)
 			next := c.next + " --dir " + s.Dir
 			x := clitest.Decode[checkResult](t, s.Must("doctor", "--json"))
-			if x.Fit != doctor.Warnings || x.Store == nil || (x.Store.Error == "") != c.told || x.Store.Weight != doctor.Warning || x.Next != next {
+			if x.Fit != doctor.Warnings || x.Store == nil || (x.Store.Error == "") != c.told || x.Store.Severity != doctor.Warning || x.Next != next {
 				t.Errorf("%+v, %+v", x.Store, x.Next)
 			}
 			words := strings.Join(strings.Fields(s.Must("doctor")), " ")
@@ -102,8 +102,8 @@ func lose(s *clitest.Runner, name string) {
 	}
 }
 
-// Where init would be refused for what is there, that is a warning; others being able to
-// write the directory does not hide it.
+// A non-empty directory causes a warning, even if its permissions are unsafe
+// too.
 func TestDoctorInAFullDirectory(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
 	spoilFile(t, filepath.Join(s.Dir, "notes"), "")
@@ -114,7 +114,7 @@ func TestDoctorInAFullDirectory(t *testing.T) {
 	if text := s.Must("doctor"); !strings.Contains(text, "\nwarning    init wants an empty directory, and notes is there\n") || !strings.HasSuffix(text, "\nfit for v2: with warnings\n") {
 		t.Errorf("%s", text)
 	}
-	(&clitest.Runner{T: t, Dir: s.Dir + "/holdfast"}).Must("init") // the next command leads somewhere
+	(&clitest.Runner{T: t, Dir: s.Dir + "/holdfast"}).Must("init") // the suggested command works
 	if err := os.Chmod(s.Dir, 0o777); err != nil {
 		t.Fatal(err)
 	}

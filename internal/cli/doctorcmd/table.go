@@ -9,7 +9,7 @@ import (
 	"example.com/holdfast/internal/doctor"
 )
 
-// The table's columns: the widest name, "v2", the widest outcome, and the rest of 80.
+// Column widths of the 80-column table.
 const (
 	nameWidth    = 17
 	neededWidth  = 4
@@ -17,7 +17,7 @@ const (
 	textWidth    = 80 - nameWidth - neededWidth - outcomeWidth - 3
 )
 
-// printTable gives the whole of every check, and what a store would work by.
+// printTable prints every check in full, then the mechanisms a store would use.
 func printTable(sess *session.Session, x checkResult) {
 	checkRow(sess, "CHECK", "V2", "OUTCOME", []string{"TRIED; WHAT FOR; WHAT WAS SEEN"})
 	for _, c := range x.Checks {
@@ -30,10 +30,10 @@ func printTable(sess *session.Session, x checkResult) {
 	} {
 		paragraph(sess, m.what, cmp.Or(m.by, "none"))
 	}
-	for _, w := range x.Weighing(doctor.Warning) {
+	for _, w := range x.WithSeverity(doctor.Warning) {
 		paragraph(sess, "warning", reasonOf(w))
 	}
-	for _, w := range x.Weighing(doctor.Unfit) {
+	for _, w := range x.WithSeverity(doctor.Unfit) {
 		paragraph(sess, "reason", reasonOf(w))
 	}
 }
@@ -44,7 +44,7 @@ func printCheck(sess *session.Session, c doctor.Check) {
 		needed = "yes"
 	}
 	if c.Errno != "" {
-		outcome = c.Errno // a refusal, and which
+		outcome = c.Errno
 	}
 	text := wrap(c.Tried, textWidth, textWidth)
 	text = append(text, wrap("for: "+c.For, textWidth, textWidth)...)
@@ -54,7 +54,7 @@ func printCheck(sess *session.Session, c doctor.Check) {
 	checkRow(sess, title(c.Name), needed, outcome, text)
 }
 
-// checkRow prints one line of the table, and below it what does not fit in the last column.
+// checkRow prints one row, continuing the last column on further lines.
 func checkRow(sess *session.Session, name, needed, outcome string, text []string) {
 	for i, part := range text {
 		if i > 0 {

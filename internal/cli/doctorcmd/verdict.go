@@ -12,28 +12,28 @@ import (
 // The verdicts of a power test.
 const (
 	powerPass       = "pass"
-	powerConsistent = "consistent"   // nobody said what was acknowledged
-	powerNoCut      = "no_power_cut" // nothing is wrong, and nothing was tested: there was no reboot
+	powerConsistent = "consistent"   // the last acknowledged step was not given
+	powerNoCut      = "no_power_cut" // consistent, but there was no reboot
 	powerFail       = "fail"
 )
 
-// powerResult is the machine form of a check.
+// powerResult is the JSON output of --power-test check.
 type powerResult struct {
 	OK           bool     `json:"ok"`
 	Verdict      string   `json:"verdict"` // pass, consistent, no_power_cut, fail
 	Dir          string   `json:"dir"`
-	Seed         *uint64  `json:"seed"`         // null: it could not be read
-	Steps        *uint64  `json:"steps"`        // that the store holds; null: it is the state after no number of steps
-	Acknowledged *uint64  `json:"acknowledged"` // the last; null: nobody said
-	Rebooted     *bool    `json:"rebooted"`     // since prepare; null: it cannot be told
-	Recovered    bool     `json:"recovered"`    // it stood inside a commit
-	Reasons      []string `json:"reasons"`      // of a fail
+	Seed         *uint64  `json:"seed"`         // null if unreadable
+	Steps        *uint64  `json:"steps"`        // last step in the store; null if none matches
+	Acknowledged *uint64  `json:"acknowledged"` // null if not given
+	Rebooted     *bool    `json:"rebooted"`     // since prepare; null if unknown
+	Recovered    bool     `json:"recovered"`    // a commit had been interrupted
+	Reasons      []string `json:"reasons"`      // why the test failed
 	Proven       []string `json:"proven"`
 	NotProven    []string `json:"not_proven"`
-	Next         string   `json:"next"` // removes the test; after a fail, looks at the place
+	Next         string   `json:"next"` // suggested command
 }
 
-// conclude says what this one check proves and what it does not.
+// conclude sets the verdict and lists what it does and does not prove.
 func (c *powerChecker) conclude() {
 	r := &c.result
 	if len(r.Reasons) > 0 {
@@ -65,7 +65,7 @@ func (c *powerChecker) conclude() {
 	}
 }
 
-// failure is the error of a check that is not passed. Its reasons stand in the report.
+// failure returns the error for the verdict, or nil if the check passed.
 func (c *powerChecker) failure() error {
 	r := c.result
 	switch {
@@ -84,7 +84,7 @@ func (c *powerChecker) failure() error {
 	return clierr.With(fmt.Errorf("%w: %s", clierr.ErrPowerTest, text), clierr.Details{Run: r.Next})
 }
 
-// readAgain is the first thing to do where the store holds less than somebody read.
+// readAgain is the advice when the store is behind --acknowledged.
 const readAgain = "read the number again: it is that of the last complete line"
 
 func (c *powerChecker) print() {

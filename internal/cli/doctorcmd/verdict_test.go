@@ -12,13 +12,13 @@ import (
 	"example.com/holdfast/internal/doctor"
 )
 
-// The text says the same, on 60 columns, with the verdict at its end. A reason is told
-// once; what is wrong is kept.
-func TestPowerTestInWords(t *testing.T) {
+// The text output fits in 60 columns, states each reason once and ends with the
+// verdict. A failed store is kept.
+func TestPowerTestTextOutput(t *testing.T) {
 	s := prepared(t, 5, 3)
 	remove := "remove it  rm -r " + powerDir(s) + "\n"
 	if len(remove) > reportWidth {
-		remove = "remove it\nrm -r " + powerDir(s) + "\n" // whole, on a line of its own
+		remove = "remove it\nrm -r " + powerDir(s) + "\n" // not wrapped
 	}
 	const keep = "keep it    the store, and send it with this output"
 	for _, c := range []struct {
@@ -36,7 +36,7 @@ func TestPowerTestInWords(t *testing.T) {
 		boot := c.boot
 		if boot == "this" {
 			if boot = doctor.SystemBoot().ID; boot == "" {
-				continue // that there was none cannot be told here
+				continue // no boot ID on this system
 			}
 		}
 		setOrigin(s, powerOrigin{5, boot})
@@ -60,9 +60,8 @@ func TestPowerTestInWords(t *testing.T) {
 	}
 }
 
-// Whether there was a reboot is told by the boot id, where it can be read. Without one
-// nothing was tested, which is no pass; what is wrong stays wrong.
-func TestPowerTestTellsAReboot(t *testing.T) {
+// An unchanged boot ID prevents a PASS, but not a FAIL.
+func TestPowerTestReportsAReboot(t *testing.T) {
 	s := prepared(t, 1, 2)
 	this := doctor.SystemBoot().ID
 	for name, c := range map[string]struct {
@@ -95,8 +94,8 @@ func TestPowerTestTellsAReboot(t *testing.T) {
 	}
 }
 
-// A mount that leaves syncs out is told of where it is one.
-func TestPowerTestTellsTheBarriers(t *testing.T) {
+// The result mentions mount options that disable syncing.
+func TestPowerTestReportsTheBarriers(t *testing.T) {
 	for name, c := range map[string]struct {
 		mount *doctor.Mount
 		want  string // empty: nothing

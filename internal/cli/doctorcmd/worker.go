@@ -13,13 +13,14 @@ import (
 	"example.com/holdfast/internal/doctor/steps"
 )
 
-// A doctorWorker goes on with a script where another process was killed, and says so
-// before and after each step:
+// A doctorWorker continues the step sequence after the previous worker was
+// killed. It prints a line before and after each step:
 //
 //	trying N
 //	acknowledged N
 type doctorWorker struct{ seed, from, steps uint64 }
 
+// WorkerCommand returns the doctor-worker command.
 func WorkerCommand(sess *session.Session) *cobra.Command {
 	var w doctorWorker
 	cmd := &cobra.Command{
@@ -27,7 +28,7 @@ func WorkerCommand(sess *session.Session) *cobra.Command {
 		Hidden: true,
 		Args:   cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			signal.Ignore(os.Interrupt) // that of the terminal is for the doctor, which kills this process
+			signal.Ignore(os.Interrupt) // the parent handles Ctrl-C
 			return sess.WithStore(cmd.Context(), func(s session.Store) error { return w.run(cmd.Context(), sess, s) })
 		},
 	}
@@ -45,7 +46,7 @@ func (w doctorWorker) run(ctx context.Context, sess *session.Session, s session.
 	}
 	for state.Steps < w.from+w.steps {
 		if err := printStep(sess, "trying", state.Steps+1); err != nil {
-			return nil // run tells that stdout is gone
+			return nil // cli.Run reports the write error
 		}
 		if err := state.Do(ctx, s); err != nil {
 			return err
@@ -57,7 +58,7 @@ func (w doctorWorker) run(ctx context.Context, sess *session.Session, s session.
 	return nil
 }
 
-// printStep writes one line for who outlives this process.
+// printStep writes and flushes one progress line.
 func printStep(sess *session.Session, word string, n uint64) error {
 	sess.Printf("%s %d\n", word, n)
 	return sess.Out.Flush()

@@ -10,14 +10,14 @@ import (
 	"example.com/holdfast/internal/cli/session"
 )
 
-// A report is as wide as reportWidth, so that it can be read on a phone; only what cannot
-// be broken well, such as a path, goes on to screenWidth.
+// Reports wrap at reportWidth to fit a phone. Long words such as paths may
+// extend to screenWidth.
 const (
 	reportWidth = 60
 	screenWidth = 80
 )
 
-// paragraph prints a text beside its name, wrapped.
+// paragraph prints wrapped text next to a label.
 func paragraph(sess *session.Session, name, text string) {
 	const indent = 11
 	if name == "" {
@@ -32,8 +32,8 @@ func paragraph(sess *session.Session, name, text string) {
 	}
 }
 
-// printCommand prints a command beside its name, or below it where it is too long. It is never
-// broken: half of a command is another one.
+// printCommand prints a command next to a label, or below it if it is long. It
+// never wraps, because a partly copied command could do harm.
 func printCommand(sess *session.Session, name, command string) {
 	const indent = 11
 	if utf8.RuneCountInString(command) <= reportWidth-indent {
@@ -43,8 +43,8 @@ func printCommand(sess *session.Session, name, command string) {
 	sess.Printf("%s\n%s\n", name, display.Printable(command))
 }
 
-// wrap breaks a text into lines of at most width runes, between words. A word that is
-// longer has a line of its own, and is broken after most runes.
+// wrap breaks text between words into lines of at most width runes. A longer
+// word gets its own line and is split after limit runes.
 func wrap(text string, width, limit int) (lines []string) {
 	line := ""
 	for _, word := range strings.Fields(display.Printable(text)) {

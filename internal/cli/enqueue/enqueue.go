@@ -18,13 +18,14 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// enqueueFlags are what enqueue was asked for.
+// enqueueFlags holds the command's flags.
 type enqueueFlags struct {
 	id, ifExists, file string
 	key, delay, at     string
 	ndjson             bool
 }
 
+// Command returns the enqueue command.
 func Command(sess *session.Session) *cobra.Command {
 	var f enqueueFlags
 	cmd := &cobra.Command{
@@ -145,10 +146,10 @@ func enqueueOne(ctx context.Context, sess *session.Session, args []string, file 
 	})
 }
 
-// EnqueuedLine is the fixed machine form.
+// EnqueuedLine is the JSON output of enqueue.
 type EnqueuedLine struct {
 	forms.Enqueued
-	Line int `json:"line,omitempty"` // of an NDJSON stream, from 1
+	Line int `json:"line,omitempty"` // NDJSON line number, from 1
 }
 
 func printEnqueued(sess *session.Session, e queue.Enqueued, line int) {
@@ -163,8 +164,8 @@ func printEnqueued(sess *session.Session, e queue.Enqueued, line int) {
 	}
 }
 
-// explainNegativePayload recognises a payload that was read as flags: JSON that begins with
-// a minus is a number.
+// explainNegativePayload improves the error for a negative number that was
+// parsed as a flag.
 func explainNegativePayload(_ *cobra.Command, err error) error {
 	_, flag, _ := strings.Cut(err.Error(), "unknown shorthand flag: ")
 	_, word, _ := strings.Cut(flag, " in -")

@@ -16,11 +16,11 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// MaxPayload bounds what is read for one payload.
+// MaxPayload is the largest payload that enqueue reads, in bytes.
 const MaxPayload = holdfast.DefaultMaxPayloadBytes
 
-// openInput opens what --file names: a file, or - for stdin. None was given: stdin,
-// unless it is a terminal.
+// openInput opens file, or stdin for "-". An empty name also means stdin,
+// unless that is a terminal.
 func openInput(sess *session.Session, file string) (io.ReadCloser, error) {
 	switch {
 	case file != "" && file != "-":
@@ -35,7 +35,7 @@ func openInput(sess *session.Session, file string) (io.ReadCloser, error) {
 	return io.NopCloser(sess.In), nil
 }
 
-// readPayload reads one payload and never more than its bound.
+// readPayload reads one payload of at most MaxPayload bytes.
 func readPayload(r io.Reader) ([]byte, error) {
 	payload, err := io.ReadAll(io.LimitReader(r, MaxPayload+1))
 	if err != nil {
@@ -51,17 +51,17 @@ func tooLong() error {
 	return fmt.Errorf("payload of more than %d bytes: %w", MaxPayload, queue.ErrTooLarge)
 }
 
-// A line is one line of a stream, without its end. On tooLong the text was
-// skipped.
+// A line is one input line without its terminator. If tooLong is set, text is
+// empty.
 type line struct {
 	number  int
 	text    []byte
 	tooLong bool
-	err     error // the stream ended with it; the other fields are empty
+	err     error // a read error; the other fields are empty
 }
 
-// readLines sends the lines of r until its end or the context's. One line of at
-// most the bound is in memory at a time; what is longer is skipped.
+// readLines sends the lines of r until EOF or cancellation. Lines longer than
+// limit are not kept in memory.
 func readLines(ctx context.Context, r io.Reader, limit int, lines chan<- line) {
 	defer close(lines)
 	send := func(l line) bool {
@@ -90,8 +90,7 @@ func readLines(ctx context.Context, r io.Reader, limit int, lines chan<- line) {
 	}
 }
 
-// readLine reads up to the next line feed and drops it, and a carriage return
-// before it.
+// readLine reads one line and strips its LF or CRLF.
 func readLine(in *bufio.Reader, limit int) (text []byte, tooLong bool, err error) {
 	for {
 		part, err := in.ReadSlice('\n')

@@ -15,7 +15,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// One commit takes at most this much of a stream; a longer message goes alone.
+// Limits per commit. A larger message gets a commit of its own.
 const (
 	chunkMessages = 1000
 	chunkBytes    = 1 << 20
@@ -25,17 +25,17 @@ const (
 // chunk is committed.
 const chunkLinger = 100 * time.Millisecond
 
-// A stream is a stream of messages on its way into a queue, chunk by chunk.
+// A stream enqueues NDJSON lines in chunks.
 type stream struct {
 	sess     *session.Session
 	s        session.Store
 	queue    string
-	template queue.Message // what every message of the stream has in common
+	template queue.Message // fields shared by all messages
 
 	chunk  []queue.Message
-	lines  []int // where each message of the chunk stands in the stream
+	lines  []int // line number of each message in chunk
 	bytes  int
-	linger <-chan time.Time // the chunk is to be committed then; nil: it is empty
+	linger <-chan time.Time // fires when chunk is due; nil if it is empty
 
 	accepted int64
 	refused  int64
@@ -71,7 +71,7 @@ func enqueueStream(ctx context.Context, sess *session.Session, q, file string, s
 	})
 }
 
-// run takes lines until the stream or the context ends.
+// run consumes lines until EOF or cancellation.
 func (f *stream) run(ctx context.Context, lines <-chan line) error {
 	for {
 		l, more, idle := f.nextLine(ctx, lines)
@@ -94,8 +94,8 @@ func (f *stream) run(ctx context.Context, lines <-chan line) error {
 	}
 }
 
-// nextLine waits for a line, with a chunk begun only until that has lingered: a stream
-// that never pauses must not hold its first message back.
+// nextLine waits for a line or the linger timer. The timer has priority, so
+// that steady input cannot delay a commit.
 func (f *stream) nextLine(ctx context.Context, lines <-chan line) (l line, more, idle bool) {
 	select {
 	case <-f.linger:
@@ -143,9 +143,8 @@ func (f *stream) refuse(number int, err error) {
 	f.sess.Report(clierr.With(err, clierr.Details{Queue: f.queue, Line: number}))
 }
 
-// flush commits the chunk. Messages that are refused are reported and dropped,
-// and the rest is sent again; a refusal that is not the message's own fault, such
-// as a full store, ends the stream.
+// flush commits the chunk. It reports and drops invalid or duplicate messages
+// and retries the rest. Any other error ends the stream.
 func (f *stream) flush(ctx context.Context) error {
 	for len(f.chunk) > 0 {
 		done, err := f.s.EnqueueBatch(ctx, f.queue, f.chunk)
@@ -208,10 +207,11 @@ func (f *stream) drop(batch *queue.BatchError) error {
 	return nil
 }
 
-// reset begins a new chunk. The old one may still be in use below.
+// reset starts a new chunk. It does not reuse the slices, which may still be
+// referenced.
 func (f *stream) reset() { f.chunk, f.lines, f.bytes, f.linger = nil, nil, 0, nil }
 
-// progress shows on a terminal how far the stream is.
+// progress updates or clears the progress line on a terminal.
 func (f *stream) progress(end bool) {
 	if f.sess.JSON || !f.sess.IsTerminal(f.sess.Stderr) {
 		return

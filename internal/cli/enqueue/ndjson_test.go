@@ -19,7 +19,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A tape plays back n lines, made as they are read.
+// A tape generates n lines on demand.
 type tape struct {
 	n, next int
 	line    func(i int) string
@@ -153,7 +153,7 @@ func TestAnUncertainChunkIsResolved(t *testing.T) {
 				}
 				return nil
 			}
-			big := `"` + strings.Repeat("x", chunkBytes) + `"` // goes alone, and so parts the chunks
+			big := `"` + strings.Repeat("x", chunkBytes) + `"` // needs its own chunk
 			s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(f)}
 			got := s.Feed("1\n"+big+"\n3\n4\n5\n", "enqueue", "chat", "--ndjson", "--json")
 			note := clitest.Decode[map[string]any](t, got.Err)
@@ -191,8 +191,8 @@ func TestInterruptedStreamSaysWhatWasAccepted(t *testing.T) {
 	}
 }
 
-// A stream that never pauses does not hold its first message back: once the chunk has
-// lingered, it is committed before the next line is taken.
+// Once the linger timer fires, the chunk is committed even if more input is
+// ready.
 func TestSteadyStreamIsCommitted(t *testing.T) {
 	lines := make(chan line, 1)
 	lines <- line{number: 2, text: []byte("2")}

@@ -10,7 +10,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// ParseLease reads --lease: none, or how long.
+// ParseLease parses --lease: a duration or "none".
 func ParseLease(s string) (time.Duration, error) {
 	if s == "none" {
 		return queue.NoDeadline, nil
@@ -37,10 +37,10 @@ func ParseDelay(s string) (time.Duration, error) {
 	return d, nil
 }
 
-// NoTimeout is a --timeout of none.
+// NoTimeout represents --timeout=none.
 const NoTimeout time.Duration = -1
 
-// ParseTimeout reads --timeout: how long, or forEver.
+// ParseTimeout parses --timeout: a duration or "none".
 func ParseTimeout(s string) (time.Duration, error) {
 	if s == "none" {
 		return NoTimeout, nil

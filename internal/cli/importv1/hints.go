@@ -17,7 +17,8 @@ import (
 	v1 "example.com/holdfast/v1"
 )
 
-// commandLine spells a call of import-v1 about the same directory, with these flags.
+// commandLine returns an import-v1 command for c's directories with the given
+// flags.
 func commandLine(sess *session.Session, c *options, flags ...string) string {
 	words := []string{"holdfast", "import-v1"}
 	if c.from != "" {
@@ -32,7 +33,7 @@ func commandLine(sess *session.Session, c *options, flags ...string) string {
 	return strings.Join(append(append(words, flags...), "--dir", display.ShellQuote(sess.Dir)), " ")
 }
 
-// repeatFlags are the flags of the same import.
+// repeatFlags returns the flags that repeat this import, followed by more.
 func (c *options) repeatFlags(more ...string) []string {
 	flags := []string{"--i-have-stopped-old-programs"}
 	if c.dryRun {
@@ -52,14 +53,14 @@ func (c *options) repeatFlags(more ...string) []string {
 	return append(flags, more...)
 }
 
-// sourceErrors are the errors that are about the v1 directory and not about the store.
+// sourceErrors concern the v1 directory rather than the store.
 var sourceErrors = []error{
 	migrate.ErrLocked, migrate.ErrAmbiguous, migrate.ErrUnimportable, migrate.ErrOtherImport, migrate.ErrClosedSource, migrate.ErrMarker,
 	migrate.ErrFence, migrate.ErrNoImport, migrate.ErrNotClosed, migrate.ErrOtherRole, migrate.ErrFailedTaken, migrate.ErrSwapped,
 	migrate.ErrInStore, migrate.ErrNothing,
 }
 
-// A hintedError says more than the error that it wraps, or in other words.
+// A hintedError replaces the message of the error it wraps.
 type hintedError struct {
 	text string
 	err  error
@@ -70,8 +71,8 @@ func (e *hintedError) Unwrap() error { return e.err }
 
 func hinted(err error, more string) error { return &hintedError{err.Error() + "; " + more, err} }
 
-// missingDirectory names the flag that named a directory which is not there, in place of
-// what the library advises programs.
+// missingDirectory rewords err to name the flag that gave the missing
+// directory.
 func (c *options) missingDirectory(file string, err error) error {
 	flag := "--from"
 	if file == c.failed {
@@ -84,7 +85,7 @@ func (c *options) missingDirectory(file string, err error) error {
 	return &hintedError{flag + " " + file + ": " + why, err}
 }
 
-// explainError says what comes next after an error of an import.
+// explainError adds a suggested command or advice to an import error.
 func explainError(sess *session.Session, c *options, err error) error {
 	if err == nil {
 		return nil

@@ -21,7 +21,7 @@ import (
 	v1 "example.com/holdfast/v1"
 )
 
-// importNext wants one line on stderr with this exit code, and this at its end.
+// importNext checks the exit code and the suffix of a one-line error.
 func importNext(s *clitest.Runner, want string, exit int, args ...string) clitest.Result {
 	s.T.Helper()
 	got := s.Run(args...)
@@ -31,7 +31,7 @@ func importNext(s *clitest.Runner, want string, exit int, args ...string) clites
 	return got
 }
 
-// A directory in the wrong role, or shared, leads to a command that works.
+// A swapped or shared directory yields a suggested command that works.
 func TestImportRoles(t *testing.T) {
 	s := clitest.NewStore(t)
 	from, failed := clitest.ImportDirs(t, map[string]string{"q/a.json": "1", "q/c.processing": "2", "f/x.json": "3"})
@@ -77,7 +77,7 @@ func TestImportRoles(t *testing.T) {
 	}
 }
 
-// Where a v1 directory stands no store is suggested, and none inside it.
+// Errors never suggest creating a store in a v1 directory.
 func TestNoStoreButV1(t *testing.T) {
 	for name, try := range map[string]struct {
 		files []string
@@ -110,8 +110,7 @@ func TestNoStoreButV1(t *testing.T) {
 	}
 }
 
-// A marker leads to its own queue in this store; of another store no command of this one
-// is named.
+// A hint names the marker's queue, unless the marker belongs to another store.
 func TestImportMarkerNext(t *testing.T) {
 	for _, open := range []bool{true, false} {
 		t.Run(fmt.Sprintf("open %v", open), func(t *testing.T) {
@@ -152,8 +151,8 @@ func TestImportMarkerNext(t *testing.T) {
 	}
 }
 
-// While an import is open the queue's messages are shown as held back, and everything
-// names the way out.
+// During an import, messages are shown as importing and commands explain how to
+// finish it.
 func TestImportingIsShown(t *testing.T) {
 	s := clitest.NewStore(t)
 	from, _ := clitest.ImportDirs(t, map[string]string{"q/a.json": "1", "q/c.processing": "1"})
@@ -174,7 +173,7 @@ func TestImportingIsShown(t *testing.T) {
 		t.Errorf("peek: %q", got)
 	}
 	if l := clitest.Decode[display.EntryLine](t, clitest.Lines(s.Must("ls", "mail", "--json"))[0]); l.State != "ready" {
-		t.Errorf("--json: %+v", l) // the machine form has the states of the contract
+		t.Errorf("--json: %+v", l) // JSON uses only the standard states
 	}
 
 	ctx, cut := context.WithCancel(context.Background())
@@ -210,8 +209,7 @@ func TestImportTakenNext(t *testing.T) {
 	importNext(s, "; take another queue, or let those messages be settled first; "+shared+"; run: holdfast ls mail --dir "+s.Dir, clierr.ExitRefused, args...)
 }
 
-// A lock that is young is no lock to remove; one that does not stand is named, and not
-// suggested again.
+// Hints do not suggest removing a recent lock or one that no longer exists.
 func TestImportLocksNext(t *testing.T) {
 	const gone = ".fs-safe-transfer-00000000000000000000000000000000.lock"
 	s := clitest.NewStore(t)
@@ -232,7 +230,7 @@ func TestImportLocksNext(t *testing.T) {
 	}
 }
 
-// Stopped while it reads, an import has begun nothing, and says so.
+// An import interrupted during its checks reports that nothing was started.
 func TestImportIsStoppedWhileChecking(t *testing.T) {
 	s := clitest.NewStore(t)
 	from, _ := clitest.ImportDirs(t, nil)
@@ -251,8 +249,8 @@ func TestImportIsStoppedWhileChecking(t *testing.T) {
 	}
 }
 
-// What was done to the v1 directory before an error is told; of a dry run nothing was.
-func TestImportToldBeforeAnError(t *testing.T) {
+// Changes made before an error are printed. A dry run has none.
+func TestImportReportsChangesBeforeAnError(t *testing.T) {
 	rep := migrate.Report{Recovered: []string{"a", "b"}, LocksRemoved: []v1.HeldLock{{Lock: v1.Lock{File: "l"}, ID: "a"}}, LocksMissing: []string{"m"}}
 	for _, try := range []struct {
 		dry  bool

@@ -19,7 +19,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// An options is the flags of import-v1.
+// options holds the command's flags.
 type options struct {
 	from, failed, queue string
 	fenced, dryRun      bool
@@ -28,9 +28,10 @@ type options struct {
 	locks               []string
 	claimBy             string
 
-	goneLocks []string // of locks: they do not stand, or not any more
+	goneLocks []string // entries of locks that are absent or were removed
 }
 
+// Command returns the import-v1 command.
 func Command(sess *session.Session) *cobra.Command {
 	var c options
 	cmd := &cobra.Command{
@@ -80,7 +81,7 @@ so also works on a phone, or link`)
 	return cmd
 }
 
-// checkImport says what is wrong with the flags.
+// checkImport validates the flags and normalizes their paths.
 func checkImport(sess *session.Session, c *options, given func(string) bool) error {
 	modes := 0
 	for _, on := range []bool{c.dryRun, c.abandon, c.remove} {
@@ -148,9 +149,9 @@ func checkImport(sess *session.Session, c *options, given func(string) bool) err
 	return nil
 }
 
-// migrateOptions are the library's. Recovery by rename is the default: it must work where the
-// directory came to stand still because links were refused, and it understands what
-// either route left.
+// migrateOptions converts the flags for package migrate. Recovery uses rename
+// by default, which works without hard links and handles the leftovers of both
+// claim methods.
 func migrateOptions(sess *session.Session, c *options) migrate.Options {
 	route := v1.RenameNoReplace
 	if c.claimBy == "link" {
@@ -225,10 +226,11 @@ func runImport(ctx context.Context, sess *session.Session, c *options) error {
 	})
 }
 
-// messages counts what an import is of.
+// messages returns the total number of messages in r.
 func messages(r migrate.Report) int { return r.Claimed + r.Pending + r.Failed }
 
-// stoppedImport says how far an import came that was interrupted, or found no room.
+// stoppedImport adds the import's progress to a cancellation or full-disk
+// error.
 func stoppedImport(rep migrate.Report, err error) error {
 	switch {
 	case rep.Token == "" && clierr.Interrupted(err):

@@ -37,7 +37,7 @@ func importFiles(t *testing.T, dir string) string {
 
 const stopped = "--i-have-stopped-old-programs"
 
-// The whole way, in text.
+// Runs a complete import with text output.
 func TestImport(t *testing.T) {
 	s := clitest.NewStore(t)
 	from, failed := clitest.ImportDirs(t, map[string]string{
@@ -89,13 +89,13 @@ func TestImport(t *testing.T) {
 	}
 	s.Refused(clierr.ExitRefused, "closed_source", append(flags, stopped)...)
 
-	// The last step is as the summary says it, and asks first.
+	// The suggested --remove-source command works and asks for confirmation.
 	args := strings.Fields(remove)[1:]
 	asked := &clitest.Runner{T: t, TTY: true}
 	if got := asked.Feed("n\n", args...); got.Code != clierr.ExitRefused || !strings.Contains(got.Err, "remove the imported files from "+from) || !strings.HasSuffix(got.Err, "is as it was: not confirmed\n") {
 		t.Errorf("declined: %+v", got)
 	}
-	s.Refused(clierr.ExitUsage, "usage", args...) // nobody is there to ask
+	s.Refused(clierr.ExitUsage, "usage", args...) // no terminal
 	done := (&clitest.Runner{T: t}).Must(append(args, "--yes")...)
 	if !strings.HasPrefix(done, "removed 7 files that had been imported into mail\n") || !strings.Contains(done, "left in the directories: done.delivered, x.1.2.tmp, README\n") {
 		t.Errorf("removed: %q", done)
@@ -105,7 +105,7 @@ func TestImport(t *testing.T) {
 	}
 }
 
-func TestImportMachineForm(t *testing.T) {
+func TestImportJSON(t *testing.T) {
 	s := clitest.NewStore(t)
 	from, failed := clitest.ImportDirs(t, map[string]string{
 		"q/a.json": "1", "q/b.processing": "2", "q/no..json": "3", "f/bad.json": "4", "q/t.tmp": "", "q/d.delivered": "", "q/other": "",
@@ -137,7 +137,7 @@ func TestImportMachineForm(t *testing.T) {
 	}
 }
 
-// Each refusal has its code, and names a command that leads on.
+// Each refusal has an error code and a suggested command.
 func TestImportRefusals(t *testing.T) {
 	for name, try := range map[string]struct {
 		files map[string]string
@@ -197,8 +197,8 @@ func TestImportUsage(t *testing.T) {
 	s.Refused(clierr.ExitUsage, "not_fenced", "import-v1", "--from", "x", "--queue", "q")
 }
 
-// While an import is open its queue says so, and what to do; it goes on, or is taken
-// back, with or without its directory.
+// Status reports an open import. It can be resumed, or abandoned with or
+// without its directory.
 func TestImportIsOpen(t *testing.T) {
 	for name, end := range map[string]func(t *testing.T, s *clitest.Runner, from string){
 		"it goes on": func(t *testing.T, s *clitest.Runner, from string) {
@@ -258,8 +258,8 @@ func TestImportIsOpen(t *testing.T) {
 	}
 }
 
-// importCut runs an import on a terminal and interrupts it when it shows this. At
-// "importing: " the last message was read: the import is open then, and none was brought.
+// importCut interrupts an import when its progress output contains the given
+// text. At "importing: ", the import is open but has added no messages.
 func importCut(s *clitest.Runner, at string, args ...string) clitest.Result {
 	s.T.Helper()
 	ctx, cut := context.WithCancel(context.Background())
@@ -273,7 +273,7 @@ func importCut(s *clitest.Runner, at string, args ...string) clitest.Result {
 	return clitest.Result{Code: code, Out: out.String(), Err: errs.text.String()}
 }
 
-// A cutter keeps what is written, and cuts when it comes to a word.
+// A cutter records its input and cancels when it sees a given word.
 type cutter struct {
 	text bytes.Buffer
 	at   string
@@ -287,8 +287,8 @@ func (c *cutter) Write(p []byte) (int, error) {
 	return c.text.Write(p)
 }
 
-// What stops an open import and is nobody's fault leads back to the same command; a route
-// that does not work here to the other.
+// A transient error suggests the same command. An unsupported claim method
+// suggests the other one.
 func TestImportNext(t *testing.T) {
 	sess := session.New(strings.NewReader(""), io.Discard, io.Discard)
 	sess.Dir, sess.Command = "/s", "holdfast import-v1"

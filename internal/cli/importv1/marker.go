@@ -13,8 +13,8 @@ import (
 	v1 "example.com/holdfast/v1"
 )
 
-// explainMarker says what comes next where a marker says that the directory is not for this
-// import. A command about this store helps only if the marker names this store.
+// explainMarker adds advice when a marker assigns the directory to another
+// import. It suggests commands for this store only if the marker names it.
 func explainMarker(sess *session.Session, c *options, err error, where *migrate.MarkerError, f *clierr.Details) error {
 	there := *c
 	there.queue = where.Queue
@@ -45,7 +45,7 @@ func explainMarker(sess *session.Session, c *options, err error, where *migrate.
 	case c.remove:
 		f.Run = commandLine(sess, &there, "--remove-source")
 	default:
-		if where.Queue == c.queue { // with another failed directory than this
+		if where.Queue == c.queue { // only the failed directory differs
 			there.failed = ""
 		}
 		f.Run = commandLine(sess, &there, there.repeatFlags()...)
@@ -53,8 +53,8 @@ func explainMarker(sess *session.Session, c *options, err error, where *migrate.
 	return err
 }
 
-// explainForgotten leads out of a store that was put back from a copy older than the end of
-// the import: by steps, each of which the next call names.
+// explainForgotten suggests the next recovery step for a store that was
+// restored from a backup older than the end of the import.
 func explainForgotten(sess *session.Session, err error, where *migrate.MarkerError, f *clierr.Details) error {
 	if where.Open {
 		f.Run = commandLine(sess, &options{queue: where.Queue}, "--abandon")
@@ -67,8 +67,8 @@ func explainForgotten(sess *session.Session, err error, where *migrate.MarkerErr
 	return hinted(err, "if it was: nothing of it is in the store; remove the markers, then import again: what had been done already comes again")
 }
 
-// explainTaken tells the way out of IDs that are there already: live messages can be settled,
-// or another queue be taken; names of failed messages are of a namespace, not of a queue.
+// explainTaken adds advice for ID conflicts. Choosing another queue helps only
+// with live messages, because failed names are scoped by namespace.
 func explainTaken(err error, f *clierr.Details) error {
 	f.Run = "holdfast ls {queue} --dir {dir}"
 	if errors.Is(err, queue.ErrDuplicate) {

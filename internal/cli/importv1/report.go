@@ -12,12 +12,12 @@ import (
 	v1 "example.com/holdfast/v1"
 )
 
-// importLine is the fixed machine form of an import and of a dry run.
+// importLine is the JSON output of an import or dry run.
 type importLine struct {
 	Queue        string        `json:"queue"`
 	Store        string        `json:"store"`
 	FailedDir    string        `json:"failed_dir"` // empty: none was given
-	Import       string        `json:"import"`     // its token; empty: a dry run
+	Import       string        `json:"import"`     // the token; empty for a dry run
 	DryRun       bool          `json:"dry_run"`
 	Resumed      bool          `json:"resumed"`
 	Closed       bool          `json:"closed"`
@@ -47,7 +47,7 @@ type lockLine struct {
 	Age   float64 `json:"age_seconds"`
 }
 
-// removalLine is that of --remove-source.
+// removalLine is the JSON output of --remove-source.
 type removalLine struct {
 	Queue   string        `json:"queue"`
 	Import  string        `json:"import"`
@@ -56,7 +56,7 @@ type removalLine struct {
 	Kept    []problemLine `json:"kept"`
 	Left    []string      `json:"left"`
 
-	FailedGone string `json:"failed_gone,omitempty"` // the failed directory, if it is not there any more
+	FailedGone string `json:"failed_gone,omitempty"` // the failed directory, if it is missing
 }
 
 func problemLines(problems []migrate.Problem) []problemLine {
@@ -132,7 +132,7 @@ func importLineOf(r migrate.Report) importLine {
 	}
 }
 
-// printTouched tells what was done to the v1 directory itself.
+// printTouched prints the changes made to the v1 directory.
 func printTouched(sess *session.Session, r migrate.Report) {
 	finished, removed := "finished", "removed"
 	if r.DryRun {
@@ -149,7 +149,7 @@ func printTouched(sess *session.Session, r migrate.Report) {
 	}
 }
 
-// printUnfinished tells what was done before an error: that has happened all the same.
+// printUnfinished prints the changes made before an error.
 func printUnfinished(sess *session.Session, r migrate.Report) {
 	switch {
 	case r.DryRun && len(r.LocksMissing) == 0, len(r.Recovered)+len(r.LocksRemoved)+len(r.LocksMissing)+r.Added == 0:
@@ -157,7 +157,7 @@ func printUnfinished(sess *session.Session, r migrate.Report) {
 		sess.PrintJSON(importLineOf(r))
 	default:
 		if r.DryRun {
-			r.Recovered, r.LocksRemoved = nil, nil // would be
+			r.Recovered, r.LocksRemoved = nil, nil // a dry run changed nothing
 		}
 		printTouched(sess, r)
 	}
@@ -199,8 +199,8 @@ func printRemoval(sess *session.Session, c *options, r migrate.Removal) {
 	}
 }
 
-// printProblems tells every file or lock that an error is about, a line each: the error
-// itself names only the first few.
+// printProblems prints every file or lock in err. The error message names only
+// the first few.
 func printProblems(sess *session.Session, err error) {
 	var files *migrate.ProblemsError
 	var locks *migrate.LocksError

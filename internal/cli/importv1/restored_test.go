@@ -18,7 +18,7 @@ import (
 	v1 "example.com/holdfast/v1"
 )
 
-// importBack puts the copy of a store back in its place.
+// importBack replaces a store with an earlier copy.
 func importBack(t *testing.T, copied, dir string) {
 	t.Helper()
 	for _, err := range []error{os.RemoveAll(dir), os.Rename(copied, dir), os.Chmod(dir, 0o700)} {
@@ -28,8 +28,7 @@ func importBack(t *testing.T, copied, dir string) {
 	}
 }
 
-// A store that was put back from an older copy leads out, step by step, by the commands
-// that it names.
+// Following the suggested commands recovers a store restored from an old copy.
 func TestImportIntoARestoredStore(t *testing.T) {
 	for _, open := range []bool{false, true} {
 		t.Run(fmt.Sprintf("open %v", open), func(t *testing.T) {
@@ -75,8 +74,7 @@ func TestImportIntoARestoredStore(t *testing.T) {
 	}
 }
 
-// When the failed directory was deleted meanwhile the old files go all the same, and that
-// is said.
+// --remove-source reports a missing failed directory and continues.
 func TestImportRemovesWithoutTheFailedDirectory(t *testing.T) {
 	s := clitest.NewStore(t)
 	from, failed := clitest.ImportDirs(t, map[string]string{"q/a.json": "1", "f/b.json": "2"})
@@ -98,7 +96,7 @@ func TestImportRemovesWithoutTheFailedDirectory(t *testing.T) {
 	}
 }
 
-// What the system says about a v1 directory is not told of the store.
+// An I/O error in the v1 directory is not attributed to the store.
 func TestImportBlamesTheDirectory(t *testing.T) {
 	s := clitest.NewStore(t)
 	from, _ := clitest.ImportDirs(t, map[string]string{"q/a.json": "1"})

@@ -10,10 +10,11 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// PageSize is how many entries one page of a listing asks for.
+// PageSize is the number of entries requested per page.
 const PageSize = 5000
 
-// EachLive goes over all live messages of a queue in order of delivery.
+// EachLive visits a queue's live messages in enqueue order. An empty state
+// selects all of them.
 func EachLive(ctx context.Context, s session.Store, q string, state queue.State, visit func(queue.Entry)) error {
 	o := queue.ListOptions{Limit: PageSize, State: state}
 	return eachPage(&o, func() (queue.Page, error) { return s.List(ctx, q, o) }, func(p queue.Page) {
@@ -23,7 +24,7 @@ func EachLive(ctx context.Context, s session.Store, q string, state queue.State,
 	})
 }
 
-// EachFailed goes over the failed messages that f names, in order of their names.
+// EachFailed visits the failed messages that match f, in name order.
 func EachFailed(ctx context.Context, s session.Store, f queue.FailedFilter, visit func(queue.Entry)) error {
 	o := queue.ListOptions{Limit: PageSize}
 	return eachPage(&o, func() (queue.Page, error) { return s.ListFailed(ctx, f, o) }, func(p queue.Page) {
@@ -33,7 +34,7 @@ func EachFailed(ctx context.Context, s session.Store, f queue.FailedFilter, visi
 	})
 }
 
-// eachPage goes on from page to page; get reads the page that o names.
+// eachPage calls get for each page, advancing o.After between calls.
 func eachPage(o *queue.ListOptions, get func() (queue.Page, error), visit func(queue.Page)) error {
 	for {
 		p, err := get()
@@ -48,10 +49,10 @@ func eachPage(o *queue.ListOptions, get func() (queue.Page, error), visit func(q
 	}
 }
 
-// printEntry writes one entry in full: for show and peek, payload included.
-func printEntry(sess *session.Session, e queue.Entry, settled bool) {
+// printEntry prints an entry with its payload.
+func printEntry(sess *session.Session, e queue.Entry, confirmed bool) {
 	if sess.JSON {
-		sess.PrintJSONPayload(display.EntryLineOf(e, settled), e.Payload)
+		sess.PrintJSONPayload(display.EntryLineOf(e, confirmed), e.Payload)
 		return
 	}
 	sess.Printf("%s %s\n", e.Queue, e.ID)
@@ -66,7 +67,7 @@ func printEntry(sess *session.Session, e queue.Entry, settled bool) {
 		sess.PrintField("key", "%s", e.Key)
 	}
 	sess.PrintField("enqueued", "%s", display.Time(e.EnqueuedAt))
-	if !e.NotBefore.IsZero() && e.State != queue.Scheduled { // there the state says it
+	if !e.NotBefore.IsZero() && e.State != queue.Scheduled { // StateText covers that case
 		sess.PrintField("not before", "%s", display.Time(e.NotBefore))
 	}
 	sess.PrintField("attempts", "%s", display.AttemptsText(e))

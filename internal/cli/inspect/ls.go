@@ -18,7 +18,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// PageFlags are the flags of the listings.
+// PageFlags holds the paging and filter flags of ls and failed ls.
 type PageFlags struct {
 	limit int
 	after string
@@ -32,6 +32,7 @@ func (f *PageFlags) Add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.key, "key", "", "only messages with this key")
 }
 
+// LsCommand returns the ls command.
 func LsCommand(sess *session.Session) *cobra.Command {
 	var f PageFlags
 	var overdue bool
@@ -94,11 +95,10 @@ func liveRow(e *queue.Entry) string {
 		display.AttemptsText(*e), e.PayloadBytes, display.Time(e.EnqueuedAt), receipt)
 }
 
-// importing stands for ready while an import into the queue is open: nothing of it can
-// be claimed yet.
+// importing is shown instead of ready while an open import prevents claims.
 const importing queue.State = "importing"
 
-// rowOf gives the rows of a queue's live messages.
+// rowOf returns the row formatter for a queue.
 func rowOf(ctx context.Context, s session.Store, name string) (func(*queue.Entry) string, error) {
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
 	if err != nil || !st.Queues[name].Importing {
@@ -121,8 +121,7 @@ func overdueRow(e *queue.Entry) string {
 	return e.Queue + "\t" + liveRow(e)
 }
 
-// listOverdue lists the leases past their deadline, of the queues named or of all
-// that have some.
+// listOverdue prints the overdue leases of the given queues, or of all queues.
 func listOverdue(ctx context.Context, sess *session.Session, s session.Store, queues []string) error {
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: queues})
 	if err != nil {
@@ -153,8 +152,9 @@ func listOverdue(ctx context.Context, sess *session.Session, s session.Store, qu
 	return nil
 }
 
-// PrintListing prints a listing page by page: all of it, or up to --limit, and then how
-// to go on. Row gives the row of an entry, and the heading for none.
+// PrintListing prints the pages returned by get. If --limit cuts the listing
+// short, it suggests the command again with flags for the next page. row
+// formats an entry, or the header if passed nil.
 func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, again string, row func(*queue.Entry) string, get func(queue.ListOptions) (queue.Page, error)) error {
 	if f.limit < 0 {
 		return clierr.Usagef("--limit %d: want 0 for all, or more", f.limit)
@@ -182,7 +182,7 @@ func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, again
 		}
 		printPage(sess, p, row, shown == 0)
 		if sess.Out.Flush() != nil {
-			return nil // run tells it: nobody reads the pages to come
+			return nil // cli.Run reports the write error
 		}
 		shown, left, o.After = shown+len(p.Entries), left-len(p.Entries), p.Next
 		if p.Next == "" {
@@ -195,8 +195,8 @@ func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, again
 	}
 }
 
-// warnUnconfirmedListing says that a listing is not settled. In JSON every line carries it,
-// so that only an empty one needs a word.
+// warnUnconfirmedListing warns that a listing is unconfirmed. JSON entries have
+// a field for that, so with --json only an empty listing needs a note.
 func warnUnconfirmedListing(ctx context.Context, sess *session.Session, empty bool) {
 	owner := sess.LockOwner(ctx)
 	sess.WarnUnconfirmed(ctx, false, owner)

@@ -18,11 +18,10 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// maxCandidates bounds how many names an ambiguous one is answered with.
+// maxCandidates limits the names listed in an ambiguity error.
 const maxCandidates = 10
 
-// A Matcher collects the names that begin or end with what was given. The whole
-// name itself beats any that only contain it.
+// A Matcher collects names that start or end with Given. An exact match wins.
 type Matcher struct {
 	Given   string
 	matches []string
@@ -40,8 +39,8 @@ func (m *Matcher) Add(name string) {
 	}
 }
 
-// Unique gives the name that fits, none when nothing does, and errAmbiguous with
-// the candidates when several do.
+// Unique returns the only match. Otherwise it returns ErrNoMatch, or
+// clierr.ErrAmbiguous with the candidates.
 func (m *Matcher) Unique(what string) (string, error) {
 	switch len(m.matches) {
 	case 0:
@@ -57,19 +56,20 @@ func (m *Matcher) Unique(what string) (string, error) {
 	return "", fmt.Errorf("%s %q: %w: %s%s", what, m.Given, clierr.ErrAmbiguous, strings.Join(shown, " "), more)
 }
 
-// ErrNoMatch says that nothing fits; the caller knows the error to give.
+// ErrNoMatch is returned when no name matches.
 var ErrNoMatch = errors.New("no name fits")
 
-// A MatchMode says what a command takes for a name that was not given whole.
+// A MatchMode selects which abbreviations a command accepts. Writes are
+// stricter, because one user-chosen ID is often a prefix of another.
 type MatchMode int
 
 const (
-	ForRead  MatchMode = iota // whatever one name alone begins or ends with; told on stderr
-	ForWrite                  // a generated ID, given by at least minShort characters
+	ForRead  MatchMode = iota // any unique prefix or suffix
+	ForWrite                  // generated IDs only; see display.MinAbbreviation
 )
 
-// WithID runs do for an ID, and if there is no such message, for the one live ID
-// of the queue that it may be short for.
+// WithID calls do with id. If there is no such message, it expands id as an
+// abbreviation and calls do again.
 func WithID(ctx context.Context, sess *session.Session, s session.Store, how MatchMode, q, id string, do func(id string) error) error {
 	err := do(id)
 	if !errors.Is(err, queue.ErrNotFound) && !errors.Is(err, queue.ErrInvalidName) || queue.CheckQueue(q) != nil || !how.allows(id) {
@@ -87,7 +87,7 @@ func WithID(ctx context.Context, sess *session.Session, s session.Store, how Mat
 	return clierr.With(do(name), clierr.Details{Queue: q, ID: name})
 }
 
-// WithFailed is withID for the name of a failed message of a namespace.
+// WithFailed is like WithID for the name of a failed message.
 func WithFailed(ctx context.Context, sess *session.Session, s session.Store, how MatchMode, space, name string, do func(name string) error) error {
 	err := do(name)
 	if errors.Is(err, queue.ErrNotFailed) {
@@ -112,8 +112,7 @@ func (how MatchMode) allows(given string) bool {
 	return given != "" && (how == ForRead || len(given) >= display.MinAbbreviation)
 }
 
-// expandName gives the name that the one given is short for. None: the first answer
-// stands.
+// expandName returns m's unique match, or the error first if there is none.
 func expandName(sess *session.Session, m *Matcher, how MatchMode, first error, what string) (string, error) {
 	if how == ForWrite && !slices.ContainsFunc(m.matches, isGeneratedID) {
 		return "", first
@@ -131,14 +130,14 @@ func expandName(sess *session.Session, m *Matcher, how MatchMode, first error, w
 	return name, nil
 }
 
-// isGeneratedID reports whether a name is an ID as enqueue makes them.
+// isGeneratedID reports whether name is a canonical UUIDv7.
 func isGeneratedID(name string) bool {
 	id, err := uuid.Parse(name)
 	return err == nil && id.Version() == 7 && id.String() == name
 }
 
-// suggestNamespace adds to the error for a failed name that is not in a namespace that it is
-// in another one, which a queue of the store uses. A purge is shown first.
+// suggestNamespace extends err if another namespace has a failed message of
+// that name. It suggests "failed show" rather than a purge.
 func suggestNamespace(ctx context.Context, sess *session.Session, s session.Store, space, name string, err error) error {
 	st, statusErr := s.Status(ctx, queue.StatusOptions{})
 	if statusErr != nil {
@@ -166,8 +165,7 @@ func suggestNamespace(ctx context.Context, sess *session.Session, s session.Stor
 	return err
 }
 
-// NamespaceOf gives the namespace in which messages of a queue that fail are kept, to
-// name it in a hint. Without an answer it is the default one.
+// NamespaceOf returns a queue's failed namespace, or the default one on error.
 func NamespaceOf(ctx context.Context, s session.Store, q string) string {
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{q}})
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"example.com/holdfast/internal/cli/session"
 )
 
-// The newcomer's IDs: one is the beginning of another, and the other is not meant.
-func TestLooksTakeShortNamesAndSaySo(t *testing.T) {
+// A user-chosen ID must not be taken as an abbreviation of a longer one.
+func TestReadsAcceptAbbreviations(t *testing.T) {
 	s := clitest.NewStore(t)
 	for _, id := range []string{"order-1", "order-11", "parcel.7"} {
 		s.Must("enqueue", "chat", `"`+id+`"`, "--id", id)

@@ -11,11 +11,11 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// ReapHint is what a hint to reap says of it.
+// ReapHint explains why reap is suggested.
 const ReapHint = "reap returns what is overdue or whose process is gone"
 
-// NothingDue says that nothing is due, what is there all the same, and what brings it
-// back.
+// NothingDue returns the error for an empty claim, with the queue's counts and
+// a suggested command.
 func NothingDue(ctx context.Context, s session.Store, name string) error {
 	nothing := fmt.Errorf("queue %s: %w", name, clierr.ErrEmpty)
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
@@ -27,7 +27,7 @@ func NothingDue(ctx context.Context, s session.Store, name string) error {
 	if q.Paused {
 		nothing = fmt.Errorf("%w: it is paused", nothing)
 	} else {
-		f.Ready = 0 // it came after the look for it
+		f.Ready = 0 // these became ready after the claim
 	}
 	if there := f.CountsText(); there != "" {
 		nothing = fmt.Errorf("%w; %s", nothing, there)

@@ -10,7 +10,7 @@ import (
 	"example.com/holdfast/internal/cli/clitest"
 )
 
-// An empty claim and an empty peek say what is there, in words and in numbers.
+// An empty claim or peek reports the queue's counts in text and JSON.
 func TestNothingDueSaysWhatIsThere(t *testing.T) {
 	s := clitest.NewStore(t)
 	for range 2 {

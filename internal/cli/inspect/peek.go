@@ -10,6 +10,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// PeekCommand returns the peek command.
 func PeekCommand(sess *session.Session) *cobra.Command {
 	var n int
 	cmd := &cobra.Command{

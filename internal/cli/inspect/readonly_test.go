@@ -22,7 +22,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// looks are the commands that only look, for a store that fillForLooks filled.
+// looks lists read-only commands that succeed after fillForLooks.
 var looks = [][]string{
 	{"status"}, {"status", "chat", "--json"}, {"ls", "chat"}, {"ls", "chat", "--json"},
 	{"show", "chat", "m"}, {"show", "chat", "m", "--payload"}, {"peek", "chat", "-n", "5"},
@@ -40,7 +40,7 @@ func fillForLooks(s *clitest.Runner) {
 	s.Must("cursor", "chat", "--set", "7")
 }
 
-func TestLooksChangeNoByte(t *testing.T) {
+func TestReadsChangeNoByte(t *testing.T) {
 	s := clitest.NewStore(t)
 	fillForLooks(s)
 	before := clitest.TreeOf(t, s.Dir)
@@ -52,7 +52,7 @@ func TestLooksChangeNoByte(t *testing.T) {
 	}
 }
 
-func TestLooksNeedNoWritePermission(t *testing.T) {
+func TestReadsNeedNoWritePermission(t *testing.T) {
 	const nobody = 65534
 	base, err := os.MkdirTemp("", "holdfast-look-")
 	if err != nil {
@@ -65,7 +65,7 @@ func TestLooksNeedNoWritePermission(t *testing.T) {
 	command := filepath.Join(base, "holdfast")
 	copyFile(t, os.Args[0], command)
 	attr := &syscall.SysProcAttr{}
-	if os.Geteuid() == 0 { // root may write anywhere: let somebody else look
+	if os.Geteuid() == 0 { // root ignores permissions, so use another user
 		attr.Credential = &syscall.Credential{Uid: nobody, Gid: nobody}
 	}
 	chmod := func(mode fs.FileMode) {
@@ -115,7 +115,7 @@ func copyFile(t *testing.T, from, to string) {
 	}
 }
 
-func TestUnsettledIsMarkedAndNeverComplete(t *testing.T) {
+func TestUnconfirmedIsMarkedAndNeverComplete(t *testing.T) {
 	owner := &queue.Owner{Token: "abc", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
 	for _, o := range []*queue.Owner{nil, owner} {
 		s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(&clitest.UnconfirmedStore{Owner: o})}
@@ -171,7 +171,7 @@ func TestVerifyFaultsExit3(t *testing.T) {
 		t.Errorf("show --payload: %+v", got)
 	}
 
-	// The damaged one is set aside, and the good one is delivered all the same.
+	// The damaged message fails, and the intact one is still delivered.
 	s.Must("enqueue", "chat", `"good"`, "--id", "n")
 	got = s.Run("claim", "chat", "-n", "2", "--json")
 	if l := clitest.Decode[session.ErrorLine](t, got.Err); got.Code != clierr.ExitRefused || l.Code != "damaged" || l.ID != "m" || l.Name != "m" {

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// ShowCommand returns the show command.
 func ShowCommand(sess *session.Session) *cobra.Command {
 	var payload bool
 	var generation string
@@ -68,8 +69,9 @@ func ofGeneration(entries []queue.Entry, generation string) []queue.Entry {
 	return fit
 }
 
+// PrintPayload writes the raw payload of the first entry.
 func PrintPayload(sess *session.Session, entries []queue.Entry) error {
-	if e := entries[0]; len(e.Payload) == 0 { // a whole one has at least one byte
+	if e := entries[0]; len(e.Payload) == 0 { // an intact payload is never empty
 		reason := strings.TrimPrefix(e.LastError, "damaged payload: ")
 		return clierr.With(fmt.Errorf("%s/%s: %w: %s", e.Queue, e.ID, queue.ErrDamaged, reason), clierr.Details{Queue: e.Queue, ID: e.ID, FailedName: e.FailedName})
 	}
@@ -80,8 +82,8 @@ func PrintPayload(sess *session.Session, entries []queue.Entry) error {
 	return nil
 }
 
-// PrintEntries writes entries with their payloads. The calls that give them do not
-// say whether the look was settled, so the store is asked in the same breath.
+// PrintEntries prints entries with their payloads. Show and Peek do not report
+// whether their read was confirmed, so it calls Status for that.
 func PrintEntries(ctx context.Context, sess *session.Session, s session.Store, q string, entries []queue.Entry) error {
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{q}})
 	if err != nil {

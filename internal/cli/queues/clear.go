@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// ClearCommand returns the clear command.
 func ClearCommand(sess *session.Session) *cobra.Command {
 	var leased, yes bool
 	cmd := &cobra.Command{
@@ -57,6 +58,7 @@ the hands of workers too. On a terminal it asks first, unless --yes is given.`,
 	return cmd
 }
 
+// DeleteQueueCommand returns the delete-queue command.
 func DeleteQueueCommand(sess *session.Session) *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{

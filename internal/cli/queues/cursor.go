@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// CursorCommand returns the cursor command.
 func CursorCommand(sess *session.Session) *cobra.Command {
 	var text string
 	cmd := &cobra.Command{
@@ -60,7 +61,7 @@ source. Setting it to an empty text removes it. Exit code 1: there is none.`,
 	return cmd
 }
 
-// cursorLine is the machine form of a cursor.
+// cursorLine is the JSON output of cursor.
 type cursorLine struct {
 	Queue  string `json:"queue"`
 	Cursor string `json:"cursor"`

@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// PauseCommand returns the pause command.
 func PauseCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "pause QUEUE...",
@@ -26,14 +27,14 @@ does not exist yet is paused all the same, and it says so.`,
 	}
 }
 
-// isNew reports whether the store has no such queue. What it cannot tell is not new.
+// isNew reports whether the queue is known not to exist.
 func isNew(ctx context.Context, s session.Store, q string) bool {
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{q}})
 	return err == nil && st.Confirmed && st.Queues[q] == queue.QueueStatus{}
 }
 
-// eachQueue makes one change to every queue given: a name that is bad is reported
-// and the others go on. Before that, fresh finds those that are to be told as new.
+// eachQueue applies change to each queue, reporting errors and continuing. It
+// calls fresh first to decide whether to report the queue as new.
 func eachQueue(sess *session.Session, cmd *cobra.Command, queues []string, result string, change func(s session.Store, ctx context.Context, q string) error, fresh func(ctx context.Context, s session.Store, q string) bool) error {
 	ctx := cmd.Context()
 	return sess.WithChange(ctx, func(s session.Store) error {
@@ -65,6 +66,7 @@ func printSwitched(sess *session.Session, q, result string, isNew bool) {
 	}
 }
 
+// ResumeCommand returns the resume command.
 func ResumeCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "resume QUEUE...",

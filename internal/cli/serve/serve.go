@@ -15,19 +15,20 @@ import (
 	"example.com/holdfast/internal/web"
 )
 
-// defaultListen is an address that no other device reaches.
+// defaultListen is a loopback address.
 const defaultListen = "127.0.0.1:7340"
 
-// maxConnections is more than a process may have descriptors for, as a rule.
+// maxConnections exceeds the usual file descriptor limit.
 const maxConnections = 1 << 16
 
-// serveFlags are what serve was asked for.
+// serveFlags holds the command's flags.
 type serveFlags struct {
 	listen, unix, tokenFile string
 	metricsOpen             bool
 	connections             int
 }
 
+// Command returns the serve command.
 func Command(sess *session.Session) *cobra.Command {
 	var f serveFlags
 	cmd := &cobra.Command{
@@ -96,7 +97,7 @@ func serve(ctx context.Context, sess *session.Session, s session.Store, f serveF
 	} else {
 		sess.Printf("serving %s at %s; the token is in %s\n", sess.Dir, where, f.tokenFile)
 	}
-	sess.Flush() // its error is sticky and comes out at the end
+	sess.Flush() // cli.Run reports write errors
 	server := web.New(web.Config{
 		Store: s, Token: token, MetricsOpen: f.metricsOpen, MaxConnections: f.connections,
 		Classify: func(err error) (string, int) {
@@ -107,7 +108,7 @@ func serve(ctx context.Context, sess *session.Session, s session.Store, f serveF
 	return server.Serve(ctx, l)
 }
 
-// listen opens what is served on, and says how to reach it.
+// listen returns the listener and its URL.
 func listen(f serveFlags) (net.Listener, string, error) {
 	if f.unix != "" {
 		l, err := web.ListenUnix(f.unix)
@@ -120,7 +121,7 @@ func listen(f serveFlags) (net.Listener, string, error) {
 	return l, "http://" + l.Addr().String() + "/", nil
 }
 
-// listenError is an error of something that is none of the store's.
+// listenError marks err as external to the store and adds advice.
 func listenError(err error) error {
 	f := clierr.Details{External: true}
 	if errors.Is(err, syscall.EADDRINUSE) {

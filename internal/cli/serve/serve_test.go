@@ -19,7 +19,8 @@ import (
 	"example.com/holdfast/internal/web"
 )
 
-// startServer starts the command in this process, until end is called, which gives the exit code.
+// startServer runs serve in this process. end stops it and returns its exit
+// code.
 func startServer(s *clitest.Runner, args ...string) (server *clitest.Server, end func() clitest.Result) {
 	s.T.Helper()
 	tokenFile := filepath.Join(s.T.TempDir(), "token")
@@ -48,15 +49,14 @@ func startServer(s *clitest.Runner, args ...string) (server *clitest.Server, end
 	}
 }
 
-// The server and the command work on one store side by side, and call things by the same
-// names.
+// The server and the command share a store and use the same field names.
 func TestServe(t *testing.T) {
 	s := clitest.NewStore(t)
 	server, end := startServer(s)
 	if got := server.Request("/v1/enqueue", `{"queue":"mail","id":"a","payload":{"n":1.50}}`); !strings.Contains(got, `"id":"a"`) {
 		t.Fatal(got)
 	}
-	// What the command says, the server says too.
+	// The server's response includes the command's fields.
 	claimed := s.Must("claim", "mail", "--json", "--label", "by hand")
 	receipt := receiptIn(t, claimed)
 	fields := func(text string) (names []string) {

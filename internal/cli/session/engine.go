@@ -11,8 +11,8 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// A Store is what the command needs of an open store: the contract, and what
-// only an operator asks of the v2 engine.
+// A Store is the queue contract plus the maintenance methods of the file
+// engine.
 type Store interface {
 	queue.Store
 	queue.Collector
@@ -30,12 +30,13 @@ type Store interface {
 
 type openFunc func(ctx context.Context, dir string, o *holdfast.Options) (Store, error)
 
-// An Engine is how stores are opened. Tests put a simpler one in its place.
+// An Engine opens stores. Tests substitute fakes.
 type Engine struct {
 	Create, Resume, Open, OpenReadOnly openFunc
 	Verify                             func(ctx context.Context, dir string, o *holdfast.Options, v holdfast.VerifyOptions) (holdfast.Report, error)
 }
 
+// V2Engine returns the file engine.
 func V2Engine() Engine {
 	return Engine{
 		Create:       opener(holdfast.Create),
@@ -46,7 +47,7 @@ func V2Engine() Engine {
 	}
 }
 
-// opener keeps a nil *Store from becoming a store that is not nil.
+// opener adapts open, taking care not to wrap a nil pointer in an interface.
 func opener(open func(context.Context, string, *holdfast.Options) (*holdfast.Store, error)) openFunc {
 	return func(ctx context.Context, dir string, o *holdfast.Options) (Store, error) {
 		s, err := open(ctx, dir, o)

@@ -15,15 +15,16 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// LockNoticeDelay is how long a command waits for the lock before it says so.
+// LockNoticeDelay is how long a command waits for the lock before it prints a
+// notice.
 const LockNoticeDelay = 2 * time.Second
 
-// quickReadTimeout is how long a look at who holds the lock waits for the lock itself.
+// quickReadTimeout is how long quickRead waits for the lock.
 const quickReadTimeout = 50 * time.Millisecond
 
-// WithChange is withStore for a command that makes one change and ends: if it has
-// to wait long for the lock it says who holds it, and if it is interrupted, that
-// nothing was changed.
+// WithChange is WithStore for a command that makes one change. It reports a
+// long wait for the lock, and after an interrupt it reports that nothing
+// changed.
 func (sess *Session) WithChange(ctx context.Context, do func(s Store) error) error {
 	stop := sess.WatchLock(ctx)
 	err := sess.WithStore(ctx, do)
@@ -35,8 +36,8 @@ func (sess *Session) WithChange(ctx context.Context, do func(s Store) error) err
 	return err
 }
 
-// WatchLock says once, on stderr, that the lock is in other hands for long. The
-// function it gives ends the watch.
+// WatchLock prints one notice if another process holds the lock for long. It
+// watches until stop is called.
 func (sess *Session) WatchLock(ctx context.Context) (stop func()) {
 	if sess.JSON {
 		return func() {}
@@ -64,8 +65,8 @@ func (sess *Session) WatchLock(ctx context.Context) (stop func()) {
 	return func() { cancel(); <-ended }
 }
 
-// LockHolder tells whether another process holds the lock, and what its record says.
-// One that only looks leaves no record.
+// LockHolder reports whether another process holds the lock. who is empty if
+// there is no owner record, as for a reader.
 func (sess *Session) LockHolder(ctx context.Context) (held bool, who string) {
 	var st queue.Status
 	err := sess.quickRead(ctx, func(s Store) (err error) {
@@ -83,9 +84,9 @@ func (sess *Session) LockHolder(ctx context.Context) (held bool, who string) {
 	return true, fmt.Sprintf(", held by pid %d on %s since %s", st.Owner.PID, st.Owner.Host, display.Time(st.Owner.Since))
 }
 
-// LockOwner gives the record in the lock, which a listing does not carry.
+// LockOwner returns the lock's owner record, or nil if it is unknown.
 func (sess *Session) LockOwner(ctx context.Context) (o *queue.Owner) {
-	sess.quickRead(ctx, func(s Store) error { // without an answer the owner is unknown
+	sess.quickRead(ctx, func(s Store) error {
 		st, err := s.Status(ctx, queue.StatusOptions{})
 		o = st.Owner
 		return err
@@ -93,23 +94,23 @@ func (sess *Session) LockOwner(ctx context.Context) (o *queue.Owner) {
 	return o
 }
 
-// quickRead runs do on the store, opened for a look that hardly waits.
+// quickRead is ReadWithin with a short timeout.
 func (sess *Session) quickRead(ctx context.Context, do func(s Store) error) error {
 	return sess.ReadWithin(ctx, quickReadTimeout, do)
 }
 
-// ReadWithin runs do on the store, opened for looks each of which waits so long for the
-// lock at most.
+// ReadWithin is like WithReadOnly, but each read waits at most wait for the
+// lock.
 func (sess *Session) ReadWithin(ctx context.Context, wait time.Duration, do func(s Store) error) error {
 	o := sess.ReadOptions()
 	o.LookAfter = wait
 	return Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, do)
 }
 
-// WarnUnconfirmed says first what keeps a look from being the last word.
-func (sess *Session) WarnUnconfirmed(ctx context.Context, settled bool, owner *queue.Owner) {
+// WarnUnconfirmed prints a warning if a read was not confirmed.
+func (sess *Session) WarnUnconfirmed(ctx context.Context, confirmed bool, owner *queue.Owner) {
 	switch {
-	case settled || sess.JSON: // in JSON every line carries it
+	case confirmed || sess.JSON: // JSON lines have a field for this
 	case owner != nil:
 		sess.Printf("UNSETTLED: %s\n", display.Printable(sess.DescribeOwner(ctx, *owner)))
 	default:
@@ -117,10 +118,11 @@ func (sess *Session) WarnUnconfirmed(ctx context.Context, settled bool, owner *q
 	}
 }
 
+// NotUnderLock explains an unconfirmed read that found no owner record.
 const NotUnderLock = "the last committed state; another process holds the lock; try again"
 
-// DescribeOwner says what a record in the lock means. A look that did not get the lock
-// cannot tell a dead owner from one at work; recover can: it waits for the lock.
+// DescribeOwner explains an owner record. An unlocked read cannot distinguish a
+// dead owner from a busy one, so the text covers both.
 func (sess *Session) DescribeOwner(ctx context.Context, o queue.Owner) string {
 	way := "holdfast recover --dir " + display.ShellQuote(sess.Dir)
 	var set holdfast.Settings

@@ -17,7 +17,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// A stuckStore waits for the lock until it is let in or the call is withdrawn.
+// A stuckStore blocks until it is released or the call is canceled.
 type stuckStore struct {
 	session.Store
 	waiting chan struct{} // closed when the call waits
@@ -44,7 +44,7 @@ func (f *stuckStore) Recover(ctx context.Context) (holdfast.Recovery, error) {
 
 func (f *stuckStore) Close() error { return nil }
 
-// A signalled buffer tells of every write.
+// A signalled buffer signals each write.
 type signalled struct {
 	bytes.Buffer
 	wrote chan struct{}
@@ -55,7 +55,7 @@ func (s *signalled) Write(p []byte) (int, error) {
 	return s.Buffer.Write(p)
 }
 
-func TestALongWaitForTheLockIsTold(t *testing.T) {
+func TestALongWaitForTheLockIsReported(t *testing.T) {
 	owner := &queue.Owner{Token: "abc", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
 	for _, try := range []struct {
 		name      string
@@ -105,8 +105,9 @@ func TestALongWaitForTheLockIsTold(t *testing.T) {
 	}
 }
 
-// With --json nothing is watched; when the lock is free, or ours, nothing is said.
-func TestAShortWaitIsNotTold(t *testing.T) {
+// There is no notice with --json, or if the lock is free or held by this
+// process.
+func TestAShortWaitIsNotReported(t *testing.T) {
 	s := clitest.NewStore(t)
 	sess := session.New(strings.NewReader(""), &bytes.Buffer{}, &bytes.Buffer{})
 	sess.Dir, sess.JSON = s.Dir, true

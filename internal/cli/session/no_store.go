@@ -16,8 +16,8 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// isV1Directory reports whether there is no store because the directory is a v1 queue: then it
-// needs an import, and no store in its place or inside it.
+// isV1Directory reports whether an error of kind k was caused by pointing --dir
+// at a v1 queue.
 func (sess *Session) isV1Directory(k clierr.Kind) bool {
 	if !slices.Contains([]error{holdfast.ErrNoStore, holdfast.ErrNotEmpty}, k.Err) {
 		return false
@@ -33,8 +33,8 @@ func (sess *Session) isV1Directory(k clierr.Kind) bool {
 	return v1.LooksLikeQueue(names)
 }
 
-// explainNoStore says of a directory without a store what it is instead, where that can be
-// seen, and the command that goes on from there: a store is made only where nothing is.
+// explainNoStore describes a directory that has no store and suggests a
+// command. It suggests init only if the directory is empty or missing.
 func explainNoStore(dir string) (text, run string) {
 	listed, err := os.ReadDir(dir)
 	has := func(name string) bool {
@@ -52,7 +52,8 @@ func explainNoStore(dir string) (text, run string) {
 	return "; there is something else", "ls -la {dir}"
 }
 
-// ExplainMissingParent says of a missing parent that it is the parent that is missing.
+// ExplainMissingParent rewords err if the store's parent directory does not
+// exist.
 func (sess *Session) ExplainMissingParent(err error) error {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err

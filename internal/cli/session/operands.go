@@ -10,15 +10,14 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 )
 
-// MaxConcurrent bounds how many operands are worked on at once. Calls that are made
-// at the same time share a commit.
+// MaxConcurrent limits the operands in flight. Concurrent calls share a commit.
 const MaxConcurrent = 256
 
 // An Operand is one thing that a command was asked to change.
 type Operand struct {
-	Key string                                             // operands with the same key go one after the other
-	Do  func(ctx context.Context) (show func(), err error) // say prints the result
-	Err error                                              // what is wrong with it; do is then not called
+	Key string                                             // operands with equal keys run in order
+	Do  func(ctx context.Context) (show func(), err error) // the returned function prints the result
+	Err error                                              // if set, reported instead of calling Do
 }
 
 type outcome struct {
@@ -26,9 +25,8 @@ type outcome struct {
 	err   error
 }
 
-// EachOperand works on many operands at once and tells the results in the order in
-// which they were given. What fails is reported and the others go on. After an
-// interrupt one line says how far it came.
+// EachOperand runs ops concurrently and prints their results in input order. It
+// reports errors and continues. After an interrupt it returns a summary.
 func (sess *Session) EachOperand(ctx context.Context, verb string, ops []Operand) error {
 	results := make([]chan outcome, len(ops))
 	for i := range ops {
@@ -90,8 +88,8 @@ func (o *Operand) run(ctx context.Context) outcome {
 	return outcome{show, err}
 }
 
-// GroupByKey puts operands with the same key together: the same one twice has the
-// same results as one call after the other.
+// GroupByKey groups the indexes of ops by key, so that duplicates run
+// sequentially.
 func GroupByKey(ops []Operand) [][]int {
 	var groups [][]int
 	at := map[string]int{}

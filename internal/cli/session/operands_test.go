@@ -71,7 +71,7 @@ func fakeReceipts(n int) (receipts []string) {
 }
 
 func TestOperandsAreBounded(t *testing.T) {
-	// It would never end if fewer were worked on at once.
+	// This deadlocks if fewer operands run concurrently.
 	f := &clitest.AckStore{Together: session.MaxConcurrent, Gate: make(chan struct{})}
 	s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(f)}
 	if got := clitest.Lines(s.Must(append([]string{"ack"}, fakeReceipts(1000)...)...)); len(got) != 1000 || got[999] != "acked chat m999" {
@@ -120,7 +120,7 @@ func TestInterruptedOperandsAreOneLine(t *testing.T) {
 			}
 			return nil
 		}
-		if try.gone != "" { // all in one commit, which has taken the refused one
+		if try.gone != "" { // the refused ack is in the same commit
 			f.OnAck = func(r queue.Receipt) error {
 				var i int
 				fmt.Sscanf(r.ID, "m%d", &i)

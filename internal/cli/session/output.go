@@ -10,17 +10,18 @@ import (
 	"example.com/holdfast/internal/cli/display"
 )
 
+// Printf writes to buffered stdout. Flush reports write errors.
 func (sess *Session) Printf(format string, args ...any) { fmt.Fprintf(sess.Out, format, args...) }
 
-// PrintJSON writes v as one line, with <>& as themselves.
+// PrintJSON writes v as one line without HTML escaping.
 func (sess *Session) PrintJSON(v any) {
 	sess.Out.Write(display.JSON(v))
 	sess.Out.WriteByte('\n')
 }
 
-// PrintJSONPayload writes v, an object with at least one field, as one line with
-// the payload as its last field. The payload's bytes never pass an encoder:
-// digits and escapes stay as they are.
+// PrintJSONPayload writes v, a non-empty object, with payload as its last
+// field. The payload is not re-encoded, so its numbers and escapes are
+// preserved.
 func (sess *Session) PrintJSONPayload(v any, payload []byte) {
 	line := display.JSON(v)
 	line = append(line[:len(line)-1], `,"payload":`...)
@@ -30,7 +31,7 @@ func (sess *Session) PrintJSONPayload(v any, payload []byte) {
 	sess.Out.Write(append(display.AppendCompact(line, payload), "}\n"...))
 }
 
-// Confirm asks on the terminal.
+// Confirm asks a yes-or-no question. The default is no.
 func (sess *Session) Confirm(question string) bool {
 	sess.Out.Flush()
 	fmt.Fprintf(sess.Stderr, "%s [y/N] ", question)
@@ -39,27 +40,29 @@ func (sess *Session) Confirm(question string) bool {
 	return answer == "y" || answer == "yes"
 }
 
+// PrintField prints an indented name and an escaped value.
 func (sess *Session) PrintField(name, format string, args ...any) {
 	sess.Printf("  %-11s %s\n", name, display.Printable(fmt.Sprintf(format, args...)))
 }
 
-// Style gives none where stdout is no terminal, and no colour where NO_COLOR says so.
+// Style returns the style for stdout, honoring TERM and NO_COLOR.
 func (sess *Session) Style() display.Style {
 	return display.Style{Plain: !sess.IsTerminal(sess.Stdout) || sess.Env("TERM") == "dumb", NoColor: sess.Env("NO_COLOR") != ""}
 }
 
-// Progress gives what tells people on a terminal how many bytes are done, and what wipes
-// that out again; nil and a no-op for others.
-func (sess *Session) Progress() (tell func(done, total int64), over func()) {
+// Progress returns functions that update and clear a byte counter on stderr.
+// With --json or without a terminal, the first is nil and the second does
+// nothing.
+func (sess *Session) Progress() (update func(done, total int64), finish func()) {
 	if sess.JSON || !sess.IsTerminal(sess.Stderr) {
 		return nil, func() {}
 	}
 	last := int64(-1)
-	tell = func(done, total int64) {
+	update = func(done, total int64) {
 		if done>>20 != last {
 			last = done >> 20
 			fmt.Fprintf(sess.Stderr, "\r%d of %d MiB\x1b[K", last, total>>20)
 		}
 	}
-	return tell, func() { fmt.Fprint(sess.Stderr, "\r\x1b[K") }
+	return update, func() { fmt.Fprint(sess.Stderr, "\r\x1b[K") }
 }

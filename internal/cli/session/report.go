@@ -15,7 +15,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// ErrorLine is the JSON form of an error. Code is stable, Error is for people.
+// ErrorLine is the JSON form of an error. Code is stable; Error may change.
 type ErrorLine struct {
 	Error     string `json:"error"`
 	Code      string `json:"code"`
@@ -28,7 +28,7 @@ type ErrorLine struct {
 	Line      int    `json:"line,omitempty"`
 	Accepted  *int64 `json:"accepted,omitempty"`
 
-	// What the queue holds though nothing is due.
+	// Message counts, set when nothing is due.
 	Ready      uint64 `json:"ready,omitempty"`
 	Processing uint64 `json:"processing,omitempty"`
 	Blocked    uint64 `json:"blocked,omitempty"`
@@ -36,21 +36,20 @@ type ErrorLine struct {
 	Overdue    uint64 `json:"overdue,omitempty"`
 
 	Receipts []string `json:"receipts,omitempty"`
-	Run      string   `json:"run"` // empty: no command helps
+	Run      string   `json:"run"` // suggested command, if any
 }
 
-// A stoppedLine is the errorLine of an interrupt, which calls for no next command.
+// A stoppedLine is the ErrorLine of an interrupt. It omits an empty Run.
 type stoppedLine struct {
 	ErrorLine
 	Run string `json:"run,omitempty"`
 }
 
-// Report tells one error on stderr and counts it into the exit code. What was
-// written to stdout before stands before it.
+// Report flushes stdout, prints err to stderr and updates the exit code.
 func (sess *Session) Report(err error) {
 	k, f := clierr.KindOf(err), clierr.DetailsOf(err)
 	sess.ExitCode = clierr.Worse(sess.ExitCode, k.Exit)
-	sess.Flush() // its error is sticky and comes out at the end
+	sess.Flush() // cli.Run reports write errors
 	run := sess.NextCommand(k, f)
 	text := strings.ReplaceAll(err.Error(), "\n", " ")
 	if stale, ok := errors.AsType[*holdfast.StaleLockError](err); ok {
@@ -93,14 +92,14 @@ func (sess *Session) Report(err error) {
 	if run != "" {
 		run = "; run: " + run
 	}
-	told := fmt.Sprintf("holdfast: %s%s%s\n", where, display.Printable(text), run)
+	output := fmt.Sprintf("holdfast: %s%s%s\n", where, display.Printable(text), run)
 	for _, receipt := range f.Receipts {
-		told += receipt + "\n"
+		output += receipt + "\n"
 	}
-	io.WriteString(sess.Stderr, told)
+	io.WriteString(sess.Stderr, output)
 }
 
-// Note tells people something that is no error.
+// Note prints an informational message to stderr.
 func (sess *Session) Note(code, format string, args ...any) {
 	sess.Flush()
 	text := fmt.Sprintf(format, args...)
@@ -114,12 +113,13 @@ func (sess *Session) Note(code, format string, args ...any) {
 	fmt.Fprintf(sess.Stderr, "holdfast: %s\n", display.Printable(text))
 }
 
+// ErrJSON writes v as one line to stderr.
 func (sess *Session) ErrJSON(v any) {
 	sess.Stderr.Write(append(display.JSON(v), '\n'))
 }
 
-// NextCommand spells the next command. A fact that is missing makes it the general one;
-// where no command helps, there is none.
+// NextCommand returns the command to suggest for an error, with its
+// placeholders expanded, or "" if there is none.
 func (sess *Session) NextCommand(k clierr.Kind, f clierr.Details) string {
 	if f.External {
 		return ""

@@ -15,38 +15,39 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// DefaultReadLockTimeout is how long a look waits for the lock before it shows the last
-// committed state, marked as unsettled.
+// DefaultReadLockTimeout is how long a read waits for the lock before it
+// returns the last committed state as unconfirmed.
 const DefaultReadLockTimeout = 2 * time.Second
 
-// An Session is one run of the command: its streams, its flags and its exit code.
+// A Session holds the streams, global flags and exit code of one invocation.
 type Session struct {
 	In           io.Reader
-	Out          *bufio.Writer // keeps the first error of stdout until the end
+	Out          *bufio.Writer // buffered stdout; write errors are sticky
 	Stderr       io.Writer
 	Env          func(string) string
 	IsTerminal   func(stream any) bool
-	Stdout       io.Writer // under out; asked only whether it is a terminal
+	Stdout       io.Writer // the stream under Out
 	Engine       Engine
-	After        func(time.Duration) <-chan time.Time // time.After; tests put their own in its place
-	Now          func() time.Time                     // time.Now, likewise
-	TerminalSize func(stream any) (width, height int) // terminalSize, likewise
+	After        func(time.Duration) <-chan time.Time // replaced in tests
+	Now          func() time.Time                     // replaced in tests
+	TerminalSize func(stream any) (width, height int) // replaced in tests
 
-	Dir             string // of the store, absolute
+	Dir             string // absolute path of the store
 	DirFlag         string
 	JSON            bool
-	AllowUnsafeRoot bool // --allow-unsafe-root
+	AllowUnsafeRoot bool
 	Verbose         bool
 
 	Command    string  // the command's path, for errors
-	Started    bool    // the arguments were good: what fails now is no usage error
-	ExitCode   int     // the exit code so far
+	Started    bool    // cobra accepted the arguments
+	ExitCode   int     // the worst so far
 	Unreported Changes // changes whose lines were not yet written to stdout
 
-	// The constants of the same names. Tests lengthen them.
+	// Tests lengthen these timeouts.
 	ReadLockTimeout, CompletionTimeout time.Duration
 }
 
+// New returns a session that uses the real environment, clock and engine.
 func New(stdin io.Reader, stdout, stderr io.Writer) *Session {
 	return &Session{
 		In: stdin, Out: bufio.NewWriter(stdout), Stdout: stdout, Stderr: &LockedWriter{W: stderr},
@@ -55,8 +56,8 @@ func New(stdin io.Reader, stdout, stderr io.Writer) *Session {
 	}
 }
 
-// ResolveDir settles which directory the command is about: --dir, HOLDFAST_DIR, the
-// current one. An absolute path makes the commands that errors name exact.
+// ResolveDir sets Dir from --dir, HOLDFAST_DIR or the working directory. The
+// path is absolute so that suggested commands work from anywhere.
 func (sess *Session) ResolveDir() error {
 	dir := sess.DirFlag
 	if dir == "" {
@@ -73,42 +74,43 @@ func (sess *Session) ResolveDir() error {
 	return nil
 }
 
+// Options returns the store options set by the global flags.
 func (sess *Session) Options() *holdfast.Options {
 	return &holdfast.Options{AllowUnsafeRoot: sess.AllowUnsafeRoot}
 }
 
-// ReadOptions are those of commands that add nothing to the store.
+// ReadOptions returns the store options for read-only commands.
 func (sess *Session) ReadOptions() *holdfast.Options {
 	o := sess.Options()
 	o.LookAfter = sess.ReadLockTimeout
 	return o
 }
 
-// WithStore runs do on the store, opened for changes. A command that makes one
-// change and ends uses withChange.
+// WithStore opens the store for writing and calls do. See also WithChange.
 func (sess *Session) WithStore(ctx context.Context, do func(s Store) error) error {
 	return Use(ctx, sess.Engine.Open, sess.Dir, sess.Options(), do)
 }
 
-// WithReadOnly runs do on the store, opened for looking: nothing is created, and no
-// write permission is needed.
+// WithReadOnly opens the store read-only and calls do. It creates no files and
+// needs no write permission.
 func (sess *Session) WithReadOnly(ctx context.Context, do func(s Store) error) error {
 	return Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, sess.ReadOptions(), do)
 }
 
+// Use opens a store, calls do and closes the store.
 func Use(ctx context.Context, open openFunc, dir string, o *holdfast.Options, do func(s Store) error) error {
 	s, err := open(ctx, dir, o)
 	if err != nil {
 		return err
 	}
 	if err := do(s); err != nil {
-		s.Close() // the first error says more
+		s.Close() // keep the first error
 		return err
 	}
 	return s.Close()
 }
 
-// completionTimeout bounds how long the names of a store may take: the shell waits for them.
+// completionTimeout limits how long completion may block the shell.
 const completionTimeout = time.Second
 
 // InTermux reports whether this is Termux on Android.

@@ -11,13 +11,13 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// resolveTimeout bounds how long the command asks what became of a commit.
+// resolveTimeout limits Resolve.
 const resolveTimeout = 30 * time.Second
 
-// Resolve asks the store what became of an uncertain commit. Committed: what the
-// call would have returned, and the refusal that it would have met. Not committed:
-// an error that says so. The store cannot tell: the uncertain error stays. Any
-// other error, and nil, passes through.
+// Resolve determines the outcome of an uncertain commit. If it committed,
+// Resolve returns the UncertainError, which holds the call's results, and the
+// call's refusal, if any. If it did not commit or is still uncertain, Resolve
+// returns only an error. Any other err, including nil, is returned unchanged.
 func Resolve(ctx context.Context, s Store, err error) (*queue.UncertainError, error) {
 	var u *queue.UncertainError
 	if !errors.As(err, &u) {

@@ -16,8 +16,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A uncertainStore is a store whose every commit is uncertain, and proves to have
-// happened or not.
+// A uncertainStore reports every commit as uncertain, with a chosen outcome.
 type uncertainStore struct {
 	session.Store
 	happened bool
@@ -83,7 +82,7 @@ func (f *uncertainStore) Update(context.Context, ...queue.Change) ([]queue.Outco
 	return nil, f.err(queue.UncertainError{})
 }
 
-// What an uncertain commit came to is asked, and told as if it had been certain.
+// A resolved commit produces the same output as a normal one.
 func TestAnUncertainChangeIsResolved(t *testing.T) {
 	const r = "s:chat:m:g.0:1"
 	until := display.Time(time.Unix(4e9, 0))
@@ -120,8 +119,8 @@ func TestAnUncertainChangeIsResolved(t *testing.T) {
 	}
 }
 
-// One change of a command is no numbered one of many.
-func TestARefusedCursorIsToldPlainly(t *testing.T) {
+// The error for a single change has no batch index.
+func TestARefusedCursorIsReportedPlainly(t *testing.T) {
 	f := &refusingStore{}
 	s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(f)}
 	got := s.Refused(clierr.ExitRefused, "full", "cursor", "chat", "--set", "7")
@@ -130,7 +129,7 @@ func TestARefusedCursorIsToldPlainly(t *testing.T) {
 	}
 }
 
-// A refusingStore store refuses every Update.
+// A refusingStore refuses every Update.
 type refusingStore struct{ session.Store }
 
 func (f *refusingStore) Close() error { return nil }
@@ -139,7 +138,7 @@ func (f *refusingStore) Update(context.Context, ...queue.Change) ([]queue.Outcom
 	return nil, &queue.UpdateError{Err: queue.ErrFull}
 }
 
-// Status is what pause asks for before it: nothing that it could rely on.
+// Status is needed because pause calls it first.
 func (*uncertainStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
 	return queue.Status{}, nil
 }

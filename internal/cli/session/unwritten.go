@@ -11,16 +11,16 @@ import (
 	"example.com/holdfast/internal/cli/display"
 )
 
-// A Changes is what this command changed and has not yet told on stdout. When
-// stdout fails, it is told on stderr: the change happened all the same.
+// Changes summarizes committed changes whose output is still buffered. If
+// stdout fails, the summary goes to stderr instead.
 type Changes struct {
 	verb     string
-	first    string // the first
+	first    string // describes the first change
 	Count    int64
 	Receipts []string
 }
 
-// RecordChange notes a change before its line is printed.
+// RecordChange records a committed change. Call it before printing the result.
 func (sess *Session) RecordChange(verb, what string) {
 	if sess.Unreported.Count == 0 {
 		sess.Unreported.verb, sess.Unreported.first = verb, what
@@ -28,7 +28,7 @@ func (sess *Session) RecordChange(verb, what string) {
 	sess.Unreported.Count++
 }
 
-// Flush writes what was printed. Once it is out, nothing is left to be told.
+// Flush flushes stdout and, on success, clears Unreported.
 func (sess *Session) Flush() error {
 	err := sess.Out.Flush()
 	if err == nil {
@@ -37,7 +37,7 @@ func (sess *Session) Flush() error {
 	return err
 }
 
-// WriteError is the error for output that could not be written.
+// WriteError wraps a stdout error with the changes that were not reported.
 func (t *Changes) WriteError(err error) error {
 	f := clierr.Details{External: true, Receipts: t.Receipts}
 	switch t.Count {
@@ -50,8 +50,7 @@ func (t *Changes) WriteError(err error) error {
 		t.verb, display.Plural(t.Count, "message"), t.first, err), f)
 }
 
-// A LockedWriter is a stream on which a command and the one who watches it write
-// whole lines.
+// A LockedWriter serializes concurrent writes.
 type LockedWriter struct {
 	mu sync.Mutex
 	W  io.Writer
@@ -63,7 +62,7 @@ func (l *LockedWriter) Write(p []byte) (int, error) {
 	return l.W.Write(p)
 }
 
-// Fd is that of the stream; where it has none, one that nobody has.
+// Fd returns W's file descriptor, or an invalid one if it has none.
 func (l *LockedWriter) Fd() uintptr {
 	if f, ok := l.W.(interface{ Fd() uintptr }); ok {
 		return f.Fd()

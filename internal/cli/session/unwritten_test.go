@@ -16,8 +16,8 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// What a command did it also tells when stdout takes nothing any more.
-func TestAChangeIsToldWhenStdoutFails(t *testing.T) {
+// If stdout fails, committed changes are reported on stderr.
+func TestAChangeIsReportedWhenStdoutFails(t *testing.T) {
 	s := clitest.NewStore(t)
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {

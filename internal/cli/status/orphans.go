@@ -7,14 +7,14 @@ import (
 	"example.com/holdfast/internal/cli/session"
 )
 
-// worthCollecting is from how many bytes, or objects, that nothing refers to people are
-// told that they can be freed.
+// PrintOrphans suggests collect at either of these thresholds.
 const (
 	CollectHintBytes   = 16 << 20
 	collectHintObjects = 10_000
 )
 
-// PrintOrphans tells what nothing refers to, and what to do about it when it is much.
+// PrintOrphans prints the totals of unreferenced objects and suggests collect
+// if they are large.
 func PrintOrphans(sess *session.Session, objects, bytes, temps int64) {
 	if objects <= 0 && temps <= 0 {
 		return

@@ -8,15 +8,15 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Rates is how many messages a second came into a queue and left it between two looks, by
-// its counters. In less out is what pending and processing grew by.
+// Rates holds the messages per second that entered and left a queue between two
+// snapshots.
 type Rates struct {
 	In  *float64 `json:"in_per_second"` // null: not known
 	Out *float64 `json:"out_per_second"`
 }
 
-// RatesOf compares two surveys. Nothing is known at the first, nor where a counter went
-// back: an unsettled look may have seen what then was not, and a store may be restored.
+// RatesOf computes a queue's rates. They are unknown if before is nil or a
+// counter decreased, as it can after an unconfirmed read or a restore.
 func RatesOf(before, now *Snapshot, name string) Rates {
 	if before == nil {
 		return Rates{}
@@ -44,8 +44,7 @@ func decreased(was, is queue.Counters) bool {
 		is.Completed < was.Completed || is.Failed < was.Failed || is.Cleared < was.Cleared
 }
 
-// differs reports whether two flows differ to somebody who reads them. One that is not
-// known and one that is zero are the same to them.
+// differs compares rates, treating unknown as zero.
 func (f Rates) differs(other Rates) bool {
 	return value(f.In) != value(other.In) || value(f.Out) != value(other.Out)
 }
@@ -57,7 +56,7 @@ func value(rate *float64) float64 {
 	return *rate
 }
 
-// rateText tells a rate in at most five cells.
+// rateText formats a rate in at most five cells.
 func rateText(rate *float64) string {
 	switch {
 	case rate == nil:

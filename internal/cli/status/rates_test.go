@@ -17,7 +17,7 @@ func snapshotOf(second int, settled bool, c *queue.Counters) *Snapshot {
 	return v
 }
 
-func TestFlow(t *testing.T) {
+func TestRates(t *testing.T) {
 	was := &queue.Counters{Enqueued: 10, Reprocessed: 1, Completed: 5, Failed: 1, Superseded: 1, Cleared: 1}
 	for _, try := range []struct {
 		name    string

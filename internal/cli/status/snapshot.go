@@ -16,32 +16,32 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// lockTimeout is how long a survey waits for the lock. Whoever holds it longer is named, and
-// what is shown is the last committed state.
+// lockTimeout is how long a snapshot waits for the lock before it reads without
+// it.
 const lockTimeout = 300 * time.Millisecond
 
-// busyLockTimeout is for the rest of a survey whose first look found the lock in other hands.
+// busyLockTimeout applies to the remaining reads once the lock was found busy.
 const busyLockTimeout = time.Millisecond
 
-// SnapshotTimeout ends a survey that a disk keeps from ending.
+// SnapshotTimeout limits a whole snapshot, in case the disk hangs.
 const SnapshotTimeout = 10 * time.Second
 
 // MaxListed limits the claims and the failed messages in a snapshot.
 const MaxListed = 500
 
-// A Snapshot is what people who watch a store are shown of it: some looks, one after the
-// other, that hardly wait for the lock.
+// A Snapshot is the data for one refresh of top or status --watch. It comes
+// from several reads, which may see different revisions.
 type Snapshot struct {
 	At        time.Time
 	Status    queue.Status
 	Oldest    map[string]time.Time // when the oldest live message of a queue was enqueued
-	Claims    []queue.Entry        // messages in the hands of workers
+	Claims    []queue.Entry        // processing messages
 	Failed    []queue.Entry        // the latest first
 	Truncated bool                 // there are more claims or failed messages than are listed
 }
 
-// TakeSnapshot takes one of the queues named, or of all; whole says that claims and failed
-// messages are listed too.
+// TakeSnapshot reads the given queues, or all queues. If whole is set, it also
+// lists claims and failed messages.
 func TakeSnapshot(ctx context.Context, sess *session.Session, queues []string, whole bool) (*Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, SnapshotTimeout)
 	defer cancel()
@@ -127,9 +127,10 @@ func (v *Snapshot) listFailed(ctx context.Context, s session.Store) error {
 	return nil
 }
 
+// Names returns the sorted queue names.
 func (v *Snapshot) Names() []string { return slices.Sorted(maps.Keys(v.Status.Queues)) }
 
-// Age tells how old the oldest live message of a queue is.
+// Age formats the age of a queue's oldest live message.
 func (v *Snapshot) Age(name string) string {
 	first, ok := v.Oldest[name]
 	if !ok || first.IsZero() {
@@ -138,14 +139,14 @@ func (v *Snapshot) Age(name string) string {
 	return display.ShortAge(v.At.Sub(first))
 }
 
-// BusyText says, of a survey that is not settled, whom the store waits for.
+// BusyText describes the lock holder, or returns "" for a confirmed snapshot.
 func (v *Snapshot) BusyText(dir string) string {
 	switch o := v.Status.Owner; {
 	case v.Status.Confirmed:
 		return ""
 	case o == nil || o.Token == "":
 		return "store busy: another process holds the lock; shown is the last committed state"
-	default: // in a narrow window whom it waits for is what is left of it
+	default: // the owner comes first, to survive truncation
 		return "store busy: pid " + strconv.Itoa(o.PID) + " on " + o.Host + " is inside a change since " + display.Time(o.Since) +
 			"; shown is the last committed state; if it does not run any more: holdfast recover --dir " + display.ShellQuote(dir)
 	}

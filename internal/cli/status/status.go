@@ -19,6 +19,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// Command returns the status command.
 func Command(sess *session.Session) *cobra.Command {
 	var watch, orphans bool
 	var interval time.Duration
@@ -74,15 +75,15 @@ orphans is their number and orphan_bytes their size; -1 means not counted.`,
 	return cmd
 }
 
-// Line is the fixed machine form.
+// Line is the JSON output of status.
 type Line struct {
-	Revision  uint64                 `json:"revision"` // a number, as in enqueue
+	Revision  uint64                 `json:"revision"`
 	Confirmed bool                   `json:"settled"`
 	Queues    map[string]forms.Queue `json:"queues"`
-	Orphans   int64                  `json:"orphans"`      // -1: not counted
-	Bytes     int64                  `json:"orphan_bytes"` // of these
+	Orphans   int64                  `json:"orphans"` // -1: not counted
+	Bytes     int64                  `json:"orphan_bytes"`
 	Owner     *queue.Owner           `json:"owner"`
-	Message   *messageLine           `json:"message,omitempty"` // of wait --message
+	Message   *messageLine           `json:"message,omitempty"` // set by wait --message
 }
 
 func lineOf(st queue.Status) Line {
@@ -93,6 +94,7 @@ func lineOf(st queue.Status) Line {
 	return l
 }
 
+// Print writes st as a table or as JSON.
 func Print(ctx context.Context, sess *session.Session, st queue.Status) {
 	if sess.JSON {
 		sess.PrintJSON(lineOf(st))
@@ -109,7 +111,7 @@ func Print(ctx context.Context, sess *session.Session, st queue.Status) {
 			complete := "no"
 			switch {
 			case st.Confirmed && q == queue.QueueStatus{}:
-				complete = "unknown (empty)" // one that the store knew has counted something
+				complete = "unknown (empty)" // a known queue has nonzero counters
 			case st.Confirmed && q.Complete():
 				complete = "yes"
 			case !st.Confirmed:
@@ -133,7 +135,7 @@ func Print(ctx context.Context, sess *session.Session, st queue.Status) {
 		}
 	}
 	if st.Orphans == 0 {
-		sess.Printf("0 objects that nothing refers to\n") // --orphans asked
+		sess.Printf("0 objects that nothing refers to\n") // only with --orphans
 	}
 	PrintOrphans(sess, st.Orphans, st.OrphanBytes, -1)
 }

@@ -21,6 +21,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
+// WaitCommand returns the wait command.
 func WaitCommand(sess *session.Session) *cobra.Command {
 	var o queue.WaitOptions
 	var timeout string
@@ -62,7 +63,8 @@ is not settled is not complete.`,
 	return cmd
 }
 
-// wait waits and prints the final status; within may be forEver.
+// wait waits for completion and prints the final status. within may be
+// flagval.NoTimeout.
 func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, within time.Duration) error {
 	if within == 0 {
 		return checkOnce(ctx, sess, o, 0)
@@ -95,9 +97,9 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 	return err
 }
 
-// openToWait opens the store as one who may recover it, where the operator consented,
-// or where that is not permitted, for looking. It waits for the lock: what is
-// complete is never decided without it.
+// openToWait opens the store for writing, so that automatic recovery can run,
+// or read-only if writing is denied. Reads wait for the lock, because only a
+// confirmed state can be complete.
 func openToWait(ctx context.Context, sess *session.Session, dir string, o *holdfast.Options) (session.Store, error) {
 	o.LookAfter = 0
 	s, err := sess.Engine.Open(ctx, dir, o)
@@ -107,7 +109,7 @@ func openToWait(ctx context.Context, sess *session.Session, dir string, o *holdf
 	return s, err
 }
 
-// notComplete prints the status, and gives the error that says what is not complete.
+// notComplete prints the status and returns the timeout error.
 func notComplete(ctx context.Context, sess *session.Session, o queue.WaitOptions, st queue.Status, within time.Duration) error {
 	Print(ctx, sess, st)
 	f := clierr.Details{Run: clierr.FallbackCommand}

@@ -10,8 +10,7 @@ import (
 	"example.com/holdfast/internal/cli/clitest"
 )
 
-// waitUntilWatching returns when the process watches something for changes: what it waits for was
-// not there when it looked, or it would have ended.
+// waitUntilWatching returns once the process has set up a file watch.
 func waitUntilWatching(t *testing.T, pid int) {
 	t.Helper()
 	clitest.Within(t, "the process waits", func() bool {

@@ -12,20 +12,20 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A messageLine says what became of the one message that wait waited for. Nothing keeps
-// what was settled: without a failed name it was settled, or never there.
+// A messageLine is the result of wait --message. The store keeps no record of
+// acked messages, so they look the same as unknown ones.
 type messageLine struct {
 	Queue     string `json:"queue"`
 	ID        string `json:"id"`
-	Live      bool   `json:"live"`                  // true: put off to later, with --ignore-scheduled
-	Name      string `json:"failed_name,omitempty"` // the latest of this ID in failed
-	Namespace string `json:"namespace,omitempty"`   // where that is; empty: the default one
+	Live      bool   `json:"live"`                  // possible with --ignore-scheduled
+	Name      string `json:"failed_name,omitempty"` // the latest failed message with this ID
+	Namespace string `json:"namespace,omitempty"`   // empty means the default
 
 	scheduled bool // live, and not due yet
 }
 
-// messageOf looks for the message that o names: nil where it names none. A failed one is
-// looked for where those of its queue that fail now are kept.
+// messageOf looks up o.Message among the live messages, then in the queue's
+// current failed namespace. It returns nil if o.Message is empty.
 func messageOf(ctx context.Context, s session.Store, o queue.WaitOptions) (*messageLine, error) {
 	if o.Message == "" {
 		return nil, nil
@@ -35,7 +35,7 @@ func messageOf(ctx context.Context, s session.Store, o queue.WaitOptions) (*mess
 	switch {
 	case err == nil, errors.Is(err, queue.ErrDamaged):
 		m.Live = true
-		m.scheduled = len(live) > 0 && live[0].State == queue.Scheduled // the older decides
+		m.scheduled = len(live) > 0 && live[0].State == queue.Scheduled // the older generation
 		return m, nil
 	case !errors.Is(err, queue.ErrNotFound):
 		return nil, err
@@ -50,7 +50,7 @@ func messageOf(ctx context.Context, s session.Store, o queue.WaitOptions) (*mess
 	return m, err
 }
 
-// printWaited prints the final status, and what became of the message that was named.
+// printWaited prints the final status and the result for m, if any.
 func printWaited(ctx context.Context, sess *session.Session, st queue.Status, m *messageLine) {
 	if sess.JSON {
 		l := lineOf(st)
@@ -70,7 +70,7 @@ func printWaited(ctx context.Context, sess *session.Session, st queue.Status, m 
 	}
 }
 
-// checkOnce is a wait without waiting.
+// checkOnce checks for completion without waiting.
 func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, within time.Duration) error {
 	var late error
 	err := sess.WithReadOnly(ctx, func(s session.Store) error {
@@ -95,8 +95,8 @@ func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, 
 	return late
 }
 
-// isComplete answers what Wait waits for, of a status that was just taken. The message
-// is looked for after the status.
+// isComplete evaluates the condition of Wait against st. o.Message is looked up
+// in a separate read.
 func isComplete(ctx context.Context, s session.Store, st queue.Status, o queue.WaitOptions) (bool, *messageLine, error) {
 	if !st.Confirmed {
 		return false, nil, nil

@@ -12,7 +12,7 @@ import (
 	"example.com/holdfast/internal/cli/session"
 )
 
-// What became of the message that wait --message waited for.
+// wait --message reports the message's outcome.
 func TestWaitSaysWhatBecameOfTheMessage(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("set", "--queue", "bot", "failed_namespace=dead")
@@ -43,8 +43,8 @@ func TestWaitSaysWhatBecameOfTheMessage(t *testing.T) {
 	}
 }
 
-// With a timeout of nothing wait looks once.
-func TestWaitLooksOnce(t *testing.T) {
+// A zero timeout checks once.
+func TestWaitWithZeroTimeout(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Claimed("chat", "m", "none")
 	s.Must("enqueue", "mail", "1", "--id", "later", "--delay", "1h")

@@ -4,5 +4,6 @@ package status
 
 import "testing"
 
-// waitUntilWatching cannot look into another process here: it may be woken before it parks.
+// waitUntilWatching does nothing on this system, so the change may precede the
+// wait.
 func waitUntilWatching(*testing.T, int) {}

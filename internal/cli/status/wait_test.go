@@ -49,7 +49,7 @@ func TestWait(t *testing.T) {
 	}
 }
 
-// A lateStore is complete when the time to wait for that is over.
+// A lateStore becomes complete just as the wait times out.
 type lateStore struct{ session.Store }
 
 func (*lateStore) Close() error { return nil }
@@ -63,7 +63,7 @@ func (*lateStore) Status(context.Context, queue.StatusOptions) (queue.Status, er
 	return queue.Status{Confirmed: true}, nil
 }
 
-// What the last look finds counts: nobody is shown that all is done and told that it is not.
+// The exit code must agree with the final status that is printed.
 func TestWaitThatEndsComplete(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(&lateStore{})}
 	if st := clitest.Decode[Line](t, s.Must("wait", "--timeout", "1ms", "--json")); !st.Confirmed {

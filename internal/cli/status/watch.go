@@ -14,25 +14,24 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// How often status --watch looks. A look takes the store's lock, shared with other
-// looks: what looks without pause would keep writers waiting.
+// Refresh intervals. Each refresh takes the shared lock, so continuous polling
+// would delay writers.
 const (
 	DefaultInterval = 2 * time.Second
 	MinInterval     = 100 * time.Millisecond
 )
 
-// A watch is what status --watch has shown so far.
+// A watch holds the state of status --watch.
 type watch struct {
-	before *Snapshot        // the look before this one
-	shown  *Snapshot        // what was shown last, with its flows
-	rates  map[string]Rates // of shown
-	screen string           // what stands on the terminal
+	before *Snapshot        // the previous snapshot
+	shown  *Snapshot        // the snapshot shown last
+	rates  map[string]Rates // the rates shown last
+	screen string           // current terminal contents
 }
 
-// watchStatus shows the status at once and then looks again and again: on a terminal a
-// table in one place; elsewhere, and with --json, what is new, each time that a look finds
-// something new by a commit of anybody, by the passing of time, or because it could not be
-// settled. An interrupt is its proper end.
+// watchStatus polls the store until ctx is canceled, which is not an error. On
+// a terminal it redraws a table. Otherwise, and with --json, it appends output
+// whenever the status changes.
 func watchStatus(ctx context.Context, sess *session.Session, queues []string, interval time.Duration) error {
 	var w watch
 	for {
@@ -58,7 +57,7 @@ func watchStatus(ctx context.Context, sess *session.Session, queues []string, in
 		}
 		w.shown, w.rates = v, rates
 		if err := sess.Out.Flush(); err != nil {
-			return nil // run tells it
+			return nil // cli.Run reports the write error
 		}
 		select {
 		case <-ctx.Done():
@@ -68,8 +67,7 @@ func watchStatus(ctx context.Context, sess *session.Session, queues []string, in
 	}
 }
 
-// isNew tells whether a look found something else than was shown last. Ages grow all the
-// time and are nothing new.
+// isNew reports whether the status or rates have changed. It ignores ages.
 func (w *watch) isNew(v *Snapshot, rates map[string]Rates) bool {
 	if w.shown == nil || !reflect.DeepEqual(w.shown.Status, v.Status) {
 		return true
@@ -82,7 +80,7 @@ func (w *watch) isNew(v *Snapshot, rates map[string]Rates) bool {
 	return false
 }
 
-// watchLine is the machine form: that of status, and what only one who watches knows.
+// watchLine is the JSON output of status --watch.
 type watchLine struct {
 	At time.Time `json:"at"`
 	Line
@@ -102,7 +100,7 @@ func watchLineOf(v *Snapshot, rates map[string]Rates) watchLine {
 	return l
 }
 
-// QueueColumns are those of a table of queues, on a screen of any width.
+// QueueColumns describes the cells returned by QueueRow.
 var QueueColumns = []display.Column{
 	{Title: "QUEUE", MinWidth: 10},
 	{Title: "READY", AlignRight: true},
@@ -113,9 +111,10 @@ var QueueColumns = []display.Column{
 	{Title: "OLDEST", AlignRight: true, DropOrder: 2},
 	{Title: "IN/S", AlignRight: true, DropOrder: 4},
 	{Title: "OUT/S", AlignRight: true, DropOrder: 3},
-	{Title: "", MinWidth: 6, DropOrder: 1}, // what else there is to say
+	{Title: "", MinWidth: 6, DropOrder: 1}, // notes
 }
 
+// QueueRow returns the cells for QueueColumns.
 func QueueRow(v *Snapshot, name string, f Rates) []string {
 	q := v.Status.Queues[name]
 	return []string{
@@ -124,6 +123,7 @@ func QueueRow(v *Snapshot, name string, f Rates) []string {
 	}
 }
 
+// QueueNote lists a queue's unusual conditions, such as being paused.
 func QueueNote(q queue.QueueStatus) string {
 	var notes []string
 	if q.Overdue > 0 {
@@ -138,9 +138,8 @@ func QueueNote(q queue.QueueStatus) string {
 	return strings.Join(notes, ", ")
 }
 
-// redraw puts the table where it stood before. Every line is written over the one before
-// and its rest erased, all in one write: nothing flickers. Nothing is written where the
-// screen would be the same.
+// redraw updates the terminal if the table has changed. It overwrites lines in
+// place to avoid flicker.
 func redraw(sess *session.Session, w *watch, v *Snapshot, rates map[string]Rates) {
 	width, height := sess.TerminalSize(sess.Stdout)
 	screen := strings.Join(frame(sess, v, rates, width, height), "\x1b[K\n") + "\x1b[K\n"
@@ -154,8 +153,7 @@ func redraw(sess *session.Session, w *watch, v *Snapshot, rates map[string]Rates
 	sess.Printf("\x1b[H%s\x1b[J", screen)
 }
 
-// frame gives the lines of the table, at most so many and so wide, and one less than the
-// screen has, where the cursor stands.
+// frame returns the lines to draw, leaving the last row free for the cursor.
 func frame(sess *session.Session, v *Snapshot, rates map[string]Rates, width, height int) []string {
 	style := sess.Style()
 	lines := []string{display.Truncate(display.Time(v.At)+", revision "+display.Uint(v.Status.Revision), width)}
@@ -202,7 +200,8 @@ func appendLines(sess *session.Session, head bool, v *Snapshot, rates map[string
 	}
 }
 
-// withFixedWidths makes every column stay and stand at the same place in most lines.
+// withFixedWidths pads the titles and disables dropping, so that rows printed
+// at different times usually line up.
 func withFixedWidths(columns []display.Column) []display.Column {
 	out := make([]display.Column, len(columns))
 	for i, c := range columns {

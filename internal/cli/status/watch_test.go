@@ -21,11 +21,11 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A replayStore plays back the statuses that looks find, and interrupts at its end.
+// A replayStore returns a series of statuses and then cancels the command.
 type replayStore struct {
 	session.Store
 	statuses []queue.Status
-	end      error // of the last look; nil: it is interrupted
+	end      error // returned at the end; nil cancels instead
 	stop     context.CancelFunc
 	asked    []queue.StatusOptions
 }
@@ -56,7 +56,8 @@ func statusAt(revision, ready, scheduled uint64) queue.Status {
 	}}
 }
 
-// A watchRun is one run of status --watch over frames, with a clock that goes on by a second a look.
+// A watchRun records one run of status --watch. Its clock advances one second
+// per refresh.
 type watchRun struct {
 	r         *replayStore
 	code      int
@@ -134,7 +135,7 @@ func TestStatusWatch(t *testing.T) {
 	}
 }
 
-// On a terminal the table stays in one place, is as wide as it, and is cleared once.
+// On a terminal, the screen is cleared once and the table is redrawn to fit.
 func TestStatusWatchOnATerminal(t *testing.T) {
 	run := watchOver(t, watchFrames[:2], nil, true, nil, 80, 24)
 	want := "\x1b[2J\x1b[H" + display.Time(time.Unix(161, 0)) + ", revision 7\x1b[K\n" +
@@ -169,7 +170,6 @@ func TestStatusWatchOnATerminal(t *testing.T) {
 	}
 }
 
-// On a real store, between commits of others.
 func TestStatusWatchSeesCommits(t *testing.T) {
 	s := clitest.NewStore(t)
 	ctx, interrupt := context.WithCancel(t.Context())

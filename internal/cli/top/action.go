@@ -15,14 +15,14 @@ import (
 // actionTimeout bounds how long a change waits for the lock.
 const actionTimeout = 10 * time.Second
 
-// A action is a change that top can make, with what it is made to as it was shown.
+// An action is a change requested in top, with its target as it was displayed.
 type action struct {
 	verb  string // reprocess, purge, release, pause or resume
 	queue string
-	entry queue.Entry // of reprocess, purge and release
+	entry queue.Entry // set for reprocess, purge and release
 }
 
-// question asks for the deed in a line that ends with what to press.
+// question returns the confirmation prompt.
 func (d action) question() string {
 	switch e := d.entry; d.verb {
 	case "reprocess":
@@ -44,7 +44,7 @@ func by(label string) string {
 	return " by " + label
 }
 
-// do makes the change and says what it did. What it did not do is an error.
+// do applies an action and returns a message for the user.
 func (l *liveStore) do(ctx context.Context, d action) (notice string, err error) {
 	l.acting.RLock()
 	defer l.acting.RUnlock()
@@ -81,7 +81,7 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 	case "release":
 		return d.release(ctx, s)
 	}
-	// A failed name says which message is meant only as long as that one has it.
+	// The name may have been reused since it was displayed.
 	now, err := s.ShowFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: e.Namespace})
 	switch {
 	case err != nil:
@@ -96,7 +96,7 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 	return fmt.Sprintf("reprocessed %s: %s %s is pending", e.FailedName, e.Queue, e.ID), err
 }
 
-// release is the operator's reap of one claim, whatever its deadline.
+// release reaps one claim regardless of its deadline.
 func (d action) release(ctx context.Context, s session.Store) (string, error) {
 	reaped, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d.entry.Receipt, Limit: 1, MaxExpiries: queue.DefaultMaxExpiries})
 	u, err := session.Resolve(ctx, s, err)

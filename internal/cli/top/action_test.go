@@ -25,7 +25,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// topOn is a view of the store in dir, without a terminal.
+// topOn runs the view on a session's store without a terminal.
 func topOn(t *testing.T, sess *session.Session) *fixture {
 	t.Helper()
 	l := &liveStore{sess: sess}
@@ -43,8 +43,8 @@ func topApp(dir string, e *session.Engine) *session.Session {
 	return sess
 }
 
-// Every deed on a real store, by its keys.
-func TestTopDeeds(t *testing.T) {
+// Triggers every action by its key on a real store.
+func TestTopActions(t *testing.T) {
 	s := clitest.NewStore(t)
 	for _, id := range []string{"back", "gone"} {
 		s.Must("fail", s.Claimed("mail", id, "none").Receipt, "--cause", "bad "+evil)
@@ -82,8 +82,8 @@ func TestTopDeeds(t *testing.T) {
 	}
 }
 
-// What is no longer as it was shown stays as it is.
-func TestTopDeedsOnWhatHasChanged(t *testing.T) {
+// An action is refused if its target changed after it was displayed.
+func TestTopActionsOnWhatHasChanged(t *testing.T) {
 	s := clitest.NewStore(t)
 	first := s.Claimed("chat", "m", "none")
 	b := topOn(t, topApp(s.Dir, nil))
@@ -154,7 +154,7 @@ func (r *refusingStore) Reap(context.Context, queue.ReapOptions) ([]queue.Return
 	return nil, r.err
 }
 
-func TestTopDeedsThatFail(t *testing.T) {
+func TestTopActionsThatFail(t *testing.T) {
 	for _, keys := range []string{"p y", "down p y", "2 x y", "3 r y", "3 down d y"} {
 		b := topOn(t, topApp("/fake", clitest.EngineFor(&refusingStore{err: errors.New("state.json: input/output error")})))
 		b.press(keys)
@@ -163,7 +163,7 @@ func TestTopDeedsThatFail(t *testing.T) {
 	}
 }
 
-// A change that waits for the lock is given up, and says who has it. Looks go on.
+// An action that times out names the lock holder. Refreshes continue.
 func TestTopSaysThatTheStoreIsBusy(t *testing.T) {
 	fake := &refusingStore{err: context.DeadlineExceeded}
 	sess := topApp("/fake", clitest.EngineFor(fake))
@@ -188,8 +188,8 @@ func (*busyStore) Status(context.Context, queue.StatusOptions) (queue.Status, er
 	return st, nil
 }
 
-// A survey of a store whose lock is held for long answers all the same.
-func TestSurveyDoesNotWaitForALock(t *testing.T) {
+// A snapshot succeeds while another process holds the lock.
+func TestSnapshotDoesNotWaitForALock(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Claimed("chat", "m", "none")
 	s.Must("fail", s.Claimed("chat", "n", "none").Receipt, "--cause", "x")
@@ -203,8 +203,7 @@ func TestSurveyDoesNotWaitForALock(t *testing.T) {
 	}
 }
 
-// cliLocked holds the store's lock until the test ends, as a process does that is stopped
-// inside a change.
+// cliLocked holds the store's lock until the test ends.
 func cliLocked(t *testing.T, dir string) {
 	t.Helper()
 	f, err := os.Open(filepath.Join(dir, ".fs-safe-queue-v2", ".state-transfer.lock"))
@@ -217,7 +216,7 @@ func cliLocked(t *testing.T, dir string) {
 	}
 }
 
-func TestSurveyIsBounded(t *testing.T) {
+func TestSnapshotIsBounded(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.MustFeed(strings.Repeat("1\n", status.MaxListed+3), "enqueue", "chat", "--ndjson")
 	s.Must("claim", "chat", "-n", strconv.Itoa(status.MaxListed+1), "--lease", "none")
@@ -253,8 +252,8 @@ func TestTopIsRefused(t *testing.T) {
 	}
 }
 
-// What asks a terminal for newer keys does not reach it; all else does.
-func TestPlainKeys(t *testing.T) {
+// Only capability queries are filtered from the output.
+func TestQueryFilter(t *testing.T) {
 	for in, want := range map[string]string{
 		"\x1b[?2026$p\x1b[?2027$p": "", "\x1b[>4;2m\x1b[>1u\x1b[?u": "", "\x1b[>4m\x1b[<1u\x1b[=0;1u": "",
 		"\x1b[?1049h\x1b[?25l\x1b[1mup\x1b[0m\x1b[4;2H": "\x1b[?1049h\x1b[?25l\x1b[1mup\x1b[0m\x1b[4;2H",

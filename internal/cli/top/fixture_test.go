@@ -17,13 +17,13 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A topFake is a store that shows what it is given and notes what it is asked to do.
+// A topFake returns a fixed snapshot and records actions.
 type topFake struct {
 	view   *status.Snapshot
 	err    error
 	did    []string
 	doErr  error
-	before func(ctx context.Context) // runs when a deed begins
+	before func(ctx context.Context) // called when an action starts
 }
 
 func (f *topFake) refresh(context.Context) (*status.Snapshot, error) { return f.view, f.err }
@@ -40,18 +40,18 @@ func (f *topFake) do(ctx context.Context, d action) (string, error) {
 	return "did " + did, nil
 }
 
-// A fixture drives a model without a terminal: commands run at once, and the time to look
-// again comes when the test says so.
+// A fixture drives a model without a terminal. Commands run synchronously, and
+// the test triggers each refresh.
 type fixture struct {
 	t     *testing.T
 	m     tea.Model
 	store *topFake
 	quit  bool
-	held  []tea.Cmd // with hold: commands that wait to be run
+	held  []tea.Cmd // commands deferred while hold is set
 	hold  bool
 }
 
-type topAsleep struct{} // what the tick of a bench gives
+type topAsleep struct{} // returned by the fixture's tick
 
 func newFixture(t *testing.T, store *topFake, width, height int) *fixture {
 	t.Helper()
@@ -87,7 +87,7 @@ func (b *fixture) send(msg tea.Msg) {
 	b.check()
 }
 
-// release runs what was held.
+// release runs the deferred commands.
 func (b *fixture) release() {
 	held := b.held
 	b.hold, b.held = false, nil
@@ -102,7 +102,7 @@ var topNamed = map[string]tea.Key{
 	"ctrl+c": {Code: 'c', Mod: tea.ModCtrl}, "ctrl+u": {Code: 'u', Mod: tea.ModCtrl}, "shift+tab": {Code: tea.KeyTab, Mod: tea.ModShift},
 }
 
-// press presses keys, named or single characters, with spaces between them.
+// press sends a space-separated list of keys.
 func (b *fixture) press(keys string) {
 	b.t.Helper()
 	for key := range strings.FieldsSeq(keys) {
@@ -120,8 +120,7 @@ func (b *fixture) press(keys string) {
 
 func (b *fixture) screen() []string { return strings.Split(b.m.View().Content, "\n") }
 
-// check holds every screen to what must be true of all: it fits the window, and nothing in
-// it steers the terminal.
+// check verifies that the screen fits the window and has no control characters.
 func (b *fixture) check() {
 	b.t.Helper()
 	m := b.m.(*model)
@@ -153,7 +152,7 @@ func (b *fixture) hasNot(text string) {
 	}
 }
 
-// evil is what somebody may write who wants to have the terminal do something.
+// evil contains terminal escape sequences.
 const evil = "\x1b]0;owned\a\x1b[2Jred\u009b31m\u202e\r\nnext"
 
 func topSurvey() *status.Snapshot {

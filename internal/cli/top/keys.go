@@ -9,13 +9,13 @@ import (
 	tea "charm.land/bubbletea/v2"
 )
 
-// A binding is a key with what it does, and on which page; -1: on all.
+// A binding describes a key for the help. A page of -1 means all pages.
 type binding struct {
 	key, short, long string
 	page             int
 }
 
-// bindings are in the order in which the last line has room for them.
+// bindings is ordered by importance. The footer shows as many as fit.
 var bindings = []binding{
 	{"?", "keys", "show or hide these keys", -1},
 	{"q", "quit", "quit", -1},
@@ -29,7 +29,7 @@ var bindings = []binding{
 	{"j k", "move", "down and up, as the arrows; pgup, pgdn, home, end", -1},
 }
 
-// press takes a key. What waits for an answer has it first: anything but y is a no.
+// press handles a key. During a confirmation, any key but y declines.
 func (m *model) press(msg tea.KeyPressMsg) tea.Cmd {
 	key := msg.String()
 	switch {
@@ -92,8 +92,8 @@ func (m *model) command(key string) tea.Cmd {
 	return nil
 }
 
-// quit ends the view; what is being done is withdrawn while it waits for the lock, and
-// waited for otherwise.
+// quit exits the view. It first cancels a running action and waits for its
+// result.
 func (m *model) quit() tea.Cmd {
 	if m.running == nil {
 		return tea.Quit
@@ -103,7 +103,8 @@ func (m *model) quit() tea.Cmd {
 	return nil
 }
 
-// escape leaves the innermost thing that is open. A change that waits is withdrawn.
+// escape cancels a running action, or else closes the help or detail view, or
+// else clears the filter.
 func (m *model) escape() {
 	switch {
 	case m.running != nil:
@@ -117,17 +118,17 @@ func (m *model) escape() {
 
 func (m *model) showPage(page int) { m.page, m.help, m.detail = page, false, false }
 
-// move moves the cursor by so many rows.
+// move moves the cursor by a number of rows.
 func (m *model) move(by int) {
 	if rows := m.rows(); len(rows) > 0 {
 		m.selected[m.page] = rows[min(max(m.cursor(rows)+by, 0), len(rows)-1)].key
 	}
 }
 
-// maxFilter is the most characters of a filter.
+// maxFilter limits the filter's length in runes.
 const maxFilter = 60
 
-// edit takes a key for the filter.
+// edit handles a key while the filter is being edited.
 func (m *model) edit(key, text string) {
 	switch key {
 	case "enter":
@@ -146,8 +147,7 @@ func (m *model) edit(key, text string) {
 	}
 }
 
-// requestAction asks to confirm the change that a key stands for, to the row that the cursor is on
-// as it is shown now.
+// requestAction asks the user to confirm key's action on the selected row.
 func (m *model) requestAction(key string) {
 	rows := m.rows()
 	verb := map[string]string{"p": "pause", "x": "release", "r": "reprocess", "d": "purge"}[key]
@@ -164,7 +164,7 @@ func (m *model) requestAction(key string) {
 		if verb == "pause" && m.now.Status.Queues[r.queue].Paused {
 			verb = "resume"
 		}
-		m.selected[m.page] = r.key // it stays on that row
+		m.selected[m.page] = r.key // follow this row across refreshes
 		m.confirming = &action{verb: verb, queue: r.queue, entry: r.entry}
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A backend is what the view needs of a store. Both wait for a bounded time.
+// A backend reads and changes the store. Both methods have a timeout.
 type backend interface {
 	refresh(ctx context.Context) (*status.Snapshot, error)
 	do(ctx context.Context, d action) (notice string, err error)
@@ -29,40 +29,40 @@ const (
 	pages
 )
 
-// A model is the whole view: what was seen, and what the keys have asked for. It is
-// changed by Update and by nothing else; what waits is done by commands.
+// A model is the Bubble Tea model of top. Blocking work runs in commands, which
+// report back through Update.
 type model struct {
 	ctx   context.Context
 	store backend
 	dir   string
 	style display.Style
-	tick  tea.Cmd // gives a tickMsg when it is time to look again
+	tick  tea.Cmd // returns a tickMsg when a refresh is due
 
 	width, height int
 
 	before, now *status.Snapshot
-	seen        map[queue.Receipt]time.Time // since when each claim has been in view
+	seen        map[queue.Receipt]time.Time // when each claim was first seen
 	refreshing  bool
-	stale       bool  // look again as soon as this look has ended
-	refreshErr  error // of the last look; now is then of an earlier one
+	stale       bool  // refresh again after the current refresh
+	refreshErr  error // if set, now is out of date
 
 	page          int
-	selected      [pages]string // the key of the row that the cursor is on
-	lastIndex     [pages]int    // where that row stood last
+	selected      [pages]string // key of the selected row
+	lastIndex     [pages]int    // its most recent index
 	top           [pages]int    // the first row in view
 	filter        string
 	typing        bool // keys go to the filter
-	detail        bool // of the row that the cursor is on
+	detail        bool // show the selected row in full
 	help          bool
 	confirming    *action // waits for y
 	running       *action
-	stop          context.CancelFunc // of doing
+	stop          context.CancelFunc // cancels running
 	notice        string
 	noticeIsError bool
-	quitting      bool // once what is being done has ended
+	quitting      bool // quit when running has finished
 }
 
-// What commands answer with.
+// Messages returned by commands.
 type (
 	tickMsg      struct{}
 	refreshedMsg struct {
@@ -79,7 +79,7 @@ func newModel(ctx context.Context, store backend, dir string, st display.Style, 
 	return &model{ctx: ctx, store: store, dir: dir, style: st, tick: tick, width: 80, height: 24, seen: map[queue.Receipt]time.Time{}}
 }
 
-// Init looks at once.
+// Init starts the first refresh.
 func (m *model) Init() tea.Cmd { return m.refresh() }
 
 func (m *model) refresh() tea.Cmd {
@@ -90,7 +90,7 @@ func (m *model) refresh() tea.Cmd {
 	}
 }
 
-// Update takes a key, the size of the window, or the end of something that was waited for.
+// Update handles keys, resizes and command results.
 func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	switch msg := msg.(type) {
 	case tea.WindowSizeMsg:
@@ -111,7 +111,7 @@ func (m *model) Update(msg tea.Msg) (tea.Model, tea.Cmd) {
 	return m, nil
 }
 
-// onRefresh takes what a look found. One that failed leaves what was seen before it.
+// onRefresh stores a new snapshot. After an error it keeps the previous one.
 func (m *model) onRefresh(msg refreshedMsg) tea.Cmd {
 	m.refreshing, m.refreshErr = false, msg.err
 	if msg.err == nil {
@@ -135,7 +135,7 @@ func (m *model) onRefresh(msg refreshedMsg) tea.Cmd {
 	return m.tick
 }
 
-// onActionDone takes the end of a change, and looks at what it made.
+// onActionDone shows an action's result and starts a refresh.
 func (m *model) onActionDone(msg actionDoneMsg) tea.Cmd {
 	m.running, m.stop = nil, nil
 	m.notice, m.noticeIsError = msg.notice, msg.err != nil
@@ -163,15 +163,15 @@ func (m *model) begin(d action) tea.Cmd {
 	}
 }
 
-// A row is a row of a page: what it shows, and what a key would act on.
+// A row holds the cells of one table row and the target for actions on it.
 type row struct {
-	key   string // the same for as long as it is the same thing
+	key   string // stable across refreshes
 	queue string
 	entry queue.Entry
 	cells []string
 }
 
-// rows gives those of the page in view that the filter lets through.
+// rows returns the current page's rows that match the filter.
 func (m *model) rows() []row {
 	if m.now == nil {
 		return nil
@@ -197,7 +197,7 @@ func (m *model) rows() []row {
 	return slices.DeleteFunc(rows, func(r row) bool { return !r.matches(m.filter) })
 }
 
-// matches looks for the text in whatever names the row, capitals and small letters alike.
+// matches reports whether a text field of the row contains text, ignoring case.
 func (r row) matches(text string) bool {
 	text = strings.ToLower(text)
 	for _, in := range []string{r.queue, r.entry.ID, r.entry.FailedName, r.entry.Label, r.entry.Key, r.entry.LastError} {
@@ -208,8 +208,8 @@ func (r row) matches(text string) bool {
 	return false
 }
 
-// cursor gives the place of the cursor: on the row that was chosen for as long as it is
-// there, then where it stood.
+// cursor returns the index of the selected row, or its last index if it is
+// gone.
 func (m *model) cursor(rows []row) int {
 	if i := slices.IndexFunc(rows, m.isSelected); i >= 0 {
 		m.lastIndex[m.page] = i

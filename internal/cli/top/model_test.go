@@ -17,8 +17,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A change is made after y and after no other key, to what was named in the question.
-func TestTopAsksBeforeEveryDeed(t *testing.T) {
+// Only y confirms an action, and it applies to the target in the prompt.
+func TestTopAsksBeforeEveryAction(t *testing.T) {
 	for _, try := range []struct{ keys, question, did string }{
 		{"p", "pause chat? Claims will find nothing. [y/N]", "pause chat"},
 		{"down p", "resume mail? [y/N]", "resume mail"},
@@ -44,7 +44,7 @@ func TestTopAsksBeforeEveryDeed(t *testing.T) {
 				}
 			}
 			b.press(try.keys)
-			// What is seen changes while it is asked: what was named is what is done.
+			// A refresh during the prompt does not change the target.
 			store.view = &status.Snapshot{At: store.view.At, Status: store.view.Status}
 			b.send(tickMsg{})
 			b.has(try.question)
@@ -61,7 +61,7 @@ func TestTopAsksBeforeEveryDeed(t *testing.T) {
 	}
 }
 
-// What is asked of one message is not done to another that has its place meanwhile.
+// An action never applies to a message that took over the selected row.
 func TestTopDoesWhatWasAsked(t *testing.T) {
 	store := &topFake{view: topSurvey()}
 	b := newFixture(t, store, 80, 24)
@@ -76,8 +76,7 @@ func TestTopDoesWhatWasAsked(t *testing.T) {
 	}
 }
 
-// The cursor stays on its message when others come and go, and where it stood when that
-// has gone.
+// The cursor follows its message, or keeps its position if the message is gone.
 func TestTopCursorStaysOnItsRow(t *testing.T) {
 	store := &topFake{view: topSurvey()}
 	b := newFixture(t, store, 80, 24)
@@ -112,7 +111,7 @@ func TestTopShowsErrorsInPlace(t *testing.T) {
 	store.err = errors.New("gone")
 	b.send(tickMsg{})
 	b.has("no look: gone")
-	b.has("> chat") // what was seen before stays
+	b.has("> chat") // the previous snapshot stays visible
 
 	store.err = nil
 	store.view.Status.Confirmed = false
@@ -133,7 +132,7 @@ func TestTopShowsErrorsInPlace(t *testing.T) {
 	b.hasNot("refused")
 }
 
-// While a look or a change takes long the view goes on: one of each at a time.
+// The view stays responsive, with at most one refresh and one action running.
 func TestTopGoesOnWhileTheStoreIsSlow(t *testing.T) {
 	store := &topFake{view: topSurvey()}
 	b := newFixture(t, store, 80, 24)
@@ -165,7 +164,7 @@ func TestTopGoesOnWhileTheStoreIsSlow(t *testing.T) {
 	b.press("p y")
 	held := b.held
 	b.hold, b.held = true, nil
-	b.send(held[1]()) // the change ends while a look is out: what it found is old
+	b.send(held[1]()) // finishing the action makes the running refresh stale
 	if len(b.held) != 0 {
 		t.Error("two looks at once")
 	}

@@ -28,7 +28,7 @@ func newTmux(t *testing.T, width, height int) *tmux {
 	if _, err := exec.LookPath("tmux"); err != nil {
 		testrun.Skip(t, "no tmux here, which is the terminal")
 	}
-	dir, err := os.MkdirTemp("", "holdfast-tmux-") // a socket's path is short
+	dir, err := os.MkdirTemp("", "holdfast-tmux-") // socket paths must be short
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,8 +74,8 @@ func (m *tmux) wait(texts ...string) string {
 	return screen
 }
 
-// In a real terminal, of the size of a phone's: what is drawn, what keys do, and that
-// every way out leaves the terminal as it was.
+// Checks drawing and keys in a phone-sized terminal, and that every exit
+// restores the terminal.
 func TestTopInATerminal(t *testing.T) {
 	switch {
 	case testing.Short():
@@ -101,7 +101,7 @@ func TestTopInATerminal(t *testing.T) {
 		}
 		if out == "q" {
 			s.Must("enqueue", "other", "1")
-			m.wait("other") // it looks again by itself
+			m.wait("other") // automatic refresh
 			m.do("send-keys", "3")
 			m.wait("\\u001b]0")
 			m.do("send-keys", "d")
@@ -132,7 +132,7 @@ func TestTopInATerminal(t *testing.T) {
 	}
 }
 
-// T05: it does not make a call that an Android app may not make, on a terminal too.
+// top makes no system call that Android forbids.
 func TestTopUnderTheAndroidFilter(t *testing.T) {
 	sandbox.Need(t)
 	if testing.Short() {
@@ -151,7 +151,7 @@ func TestTopUnderTheAndroidFilter(t *testing.T) {
 	m.wait("code=0=")
 }
 
-// topUnder is the line for a shell that runs top under a filter, or under none, and says its
+// topUnder returns a shell command that runs top under a filter and prints its
 // exit code.
 func topUnder(dir, filter, pidFile string) string {
 	line := "echo $$ >" + display.ShellQuote(pidFile) + "; exec env " + clitest.AsCommand + "=" + filter + " HOLDFAST_DIR=" + display.ShellQuote(dir) + " " + display.ShellQuote(os.Args[0]) + " top --interval 100ms"
@@ -171,7 +171,7 @@ func (m *tmux) pid(file string) int {
 	return pid
 }
 
-// settings gives those of the terminal.
+// settings returns the terminal's settings.
 func (m *tmux) settings() unix.Termios {
 	m.t.Helper()
 	f, err := os.OpenFile(strings.TrimSpace(m.do("display", "-p", "#{pane_tty}")), os.O_RDWR|unix.O_NOCTTY, 0)

@@ -20,6 +20,7 @@ import (
 	"example.com/holdfast/internal/cli/status"
 )
 
+// Command returns the top command.
 func Command(sess *session.Session) *cobra.Command {
 	var interval time.Duration
 	cmd := &cobra.Command{
@@ -44,7 +45,7 @@ claim: the store does not keep when one began. Where stdout is no terminal, use 
 				return clierr.With(clierr.Usagef("top needs a terminal for what it shows and for its keys"), clierr.Details{Run: "holdfast status --watch --dir {dir}"})
 			}
 			if _, err := status.TakeSnapshot(cmd.Context(), sess, nil, true); err != nil {
-				return err // told where it stays, and with its exit code
+				return err // fail before switching to the alternate screen
 			}
 			return run(cmd.Context(), sess, interval)
 		},
@@ -53,8 +54,8 @@ claim: the store does not keep when one began. Where stdout is no terminal, use 
 	return cmd
 }
 
-// run runs the view until a key or a signal ends it. The terminal is given back before
-// the change that may still be in flight is waited for.
+// run shows the view until a key or signal ends it. It restores the terminal
+// before waiting for a running action.
 func run(ctx context.Context, sess *session.Session, interval time.Duration) error {
 	ctx, cancel := context.WithCancel(ctx)
 	store := &liveStore{sess: sess}
@@ -71,22 +72,23 @@ func run(ctx context.Context, sess *session.Session, interval time.Duration) err
 	if !ok {
 		return clierr.Usagef("top needs a terminal for what it shows")
 	}
-	// A signal ends ctx, as for every command. What the terminal can show is not asked.
+	// Signals arrive through ctx. The color profile is fixed to avoid probing the
+	// terminal.
 	_, err := tea.NewProgram(m, tea.WithContext(ctx), tea.WithoutSignalHandler(), tea.WithInput(sess.In),
 		tea.WithOutput(queryFilter{out}), tea.WithColorProfile(colorprofile.ANSI), tea.WithEnvironment(os.Environ())).Run()
 	if errors.Is(err, tea.ErrProgramKilled) && ctx.Err() != nil {
-		return nil // interrupted, its proper end
+		return nil // an interrupt is a normal exit
 	}
 	return err
 }
 
-// queryFilter keeps from a terminal what asks it for newer forms of keys, or what it can do.
-// One that does not know them may show their letters (Termux up to 0.118 does), and what
-// it answers may come after the view has ended.
+// queryFilter strips capability queries from terminal output. Termux up to
+// 0.118 prints them as text, and other terminals may reply after top has
+// exited.
 type queryFilter struct{ term.File }
 
-// terminalQueries are the sequences of modifyOtherKeys and of kitty's keyboard protocol, and
-// the question for a mode.
+// terminalQueries matches modifyOtherKeys, kitty keyboard and mode request
+// sequences.
 var terminalQueries = regexp.MustCompile(`\x1b\[(?:[<>=?][0-9;]*u|>4(?:;[0-9]*)?m|\?[0-9;]*\$p)`)
 
 func (p queryFilter) Write(b []byte) (int, error) {
@@ -96,15 +98,14 @@ func (p queryFilter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// A liveStore is the store that top shows and changes, opened anew for every look and
-// every change: nothing of it is held between them.
+// A liveStore is the real backend. It reopens the store for every call.
 type liveStore struct {
 	sess   *session.Session
-	acting sync.RWMutex // shared by each change while it is made
+	acting sync.RWMutex // read-locked by each running action
 	ended  bool
 }
 
-// end waits for the changes that are being made, and lets none begin any more.
+// end waits for running actions and rejects new ones.
 func (l *liveStore) end() {
 	l.acting.Lock()
 	defer l.acting.Unlock()

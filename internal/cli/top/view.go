@@ -30,7 +30,7 @@ func (m *model) claimRow(e queue.Entry) []string {
 	return []string{e.Queue, e.ID, cmp.Or(e.Label, "-"), display.ShortAge(m.now.At.Sub(m.seen[e.Receipt])), m.deadline(e), display.Uint(e.Attempts), e.LastError}
 }
 
-// deadline tells how long a claim has, or how long ago it should have ended.
+// deadline formats the time until or since a claim's deadline.
 func (m *model) deadline(e queue.Entry) string {
 	switch left := e.Deadline.Sub(m.now.At); {
 	case e.Deadline.IsZero():
@@ -54,18 +54,18 @@ func (m *model) failedRow(e queue.Entry) []string {
 	return []string{e.FailedName, e.Queue, display.ShortAge(m.now.At.Sub(e.FailedAt)), display.Uint(e.Attempts), cmp.Or(e.LastError, "-")}
 }
 
-// View draws the whole screen. Everything from the store passes printable on its way: in
-// layOut, or in text.
+// View draws the screen. All text from the store must be escaped with
+// display.Printable, as display.Table and model.text do.
 func (m *model) View() tea.View {
 	v := tea.NewView(strings.Join(m.screen(), "\n"))
 	v.AltScreen = true
 	return v
 }
 
-// headLines are above the table's rows: three and the table's heading.
+// headLines counts the three header lines and the column titles.
 const headLines = 4
 
-// visibleRows is how many rows of a table are in view.
+// visibleRows returns the number of table rows that fit.
 func (m *model) visibleRows() int { return max(1, m.height-headLines-len(m.foot())) }
 
 func (m *model) screen() []string {
@@ -86,13 +86,12 @@ func (m *model) screen() []string {
 	return append(lines[:body:body], foot...)
 }
 
-// text makes a line of what may be anything: safe, and as wide as the window at most.
+// text formats a line, escapes it and truncates it to the window.
 func (m *model) text(format string, args ...any) string {
 	return display.Truncate(display.Printable(fmt.Sprintf(format, args...)), m.width)
 }
 
-// head gives the three lines above every page: what is looked at and when, what is to be
-// known of it, and the pages.
+// head returns the title, status and tab lines.
 func (m *model) head() []string {
 	title, second := m.text("holdfast top %s", m.dir), ""
 	if m.now != nil {
@@ -141,7 +140,7 @@ func (m *model) tabs() string {
 	return m.text("%s", line)
 }
 
-// table gives the rows of the page, the cursor's in view and reversed.
+// table renders the current page, scrolled to the highlighted row.
 func (m *model) table() []string {
 	rows := m.rows()
 	if len(rows) == 0 {
@@ -152,7 +151,7 @@ func (m *model) table() []string {
 	for i, r := range rows {
 		cells[i] = r.cells
 	}
-	const mark = 2 // the cursor is seen without reversed text too
+	const mark = 2 // width of the "> " marker
 	lines := display.Table(columns, cells, max(1, m.width-mark))
 	at, room := m.cursor(rows), m.visibleRows()
 	first := min(m.top[m.page], max(0, len(rows)-room))
@@ -179,7 +178,7 @@ func (m *model) empty() string {
 	return [pages]string{"no queues", "no claims: nothing is in the hands of a worker", "no failed messages"}[m.page]
 }
 
-// keyLines are the help.
+// keyLines renders the help.
 func (m *model) keyLines() []string {
 	var lines []string
 	for _, k := range bindings {
@@ -190,7 +189,7 @@ func (m *model) keyLines() []string {
 	return lines
 }
 
-// detailLines show the row that the cursor is on in full, the last error at the end.
+// detailLines renders all fields of the selected row.
 func (m *model) detailLines() []string {
 	rows := m.rows()
 	if len(rows) == 0 {
@@ -234,18 +233,16 @@ func (m *model) wrapped(text string) []string {
 	return strings.Split(ansi.Wrap(text, m.width, ""), "\n")
 }
 
-// footLines is the most lines that an answer may take, and a question where the window has
-// no more.
+// footLines limits the height of a notice. A prompt may be taller if it fits.
 const footLines = 4
 
-// foot gives what is asked or was said, and the keys. A question is cut only where the
-// window has no room for it: in a narrow one it takes more lines.
+// foot renders the confirmation prompt, or else the notice and the key hints.
 func (m *model) foot() []string {
 	var lines []string
 	switch {
 	case m.confirming != nil:
 		question := display.Printable(m.confirming.question())
-		room := max(footLines, m.height-headLines) - 1 // one to spare, for lines break between words
+		room := max(footLines, m.height-headLines) - 1 // word wrapping may need an extra line
 		lines = m.wrapped(display.Truncate(question, room*m.width-len(" [y/N]")) + " [y/N]")
 		for i := range lines {
 			lines[i] = m.style.Warn(lines[i])
@@ -271,7 +268,7 @@ func (m *model) foot() []string {
 	return append(lines, m.keyLine())
 }
 
-// keyLine has as many keys as there is room for.
+// keyLine lists as many key hints as fit.
 func (m *model) keyLine() string {
 	if m.typing {
 		return display.Truncate("enter keeps the filter, esc drops it", m.width)

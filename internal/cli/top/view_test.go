@@ -37,19 +37,20 @@ func TestTopScreens(t *testing.T) {
 	}
 }
 
-// Whatever the window, whatever is open.
+// Every view fits every window size.
 func TestTopFitsEveryWindow(t *testing.T) {
 	for _, keys := range []string{"", "2", "3 end", "2 down x", "3 down d", "? tab", "enter", "2 down enter", "/ ö ö", "3 down r y"} {
 		b := newFixture(t, &topFake{view: topSurvey(), doErr: errors.New("no " + evil + strings.Repeat("so long a story ", 60))}, 80, 24)
 		b.press(keys)
 		for width := 12; width < 130; width += 3 {
-			b.send(tea.WindowSizeMsg{Width: width, Height: 6 + width%20}) // check looks at each
+			b.send(tea.WindowSizeMsg{Width: width, Height: 6 + width%20}) // send checks each screen
 		}
 	}
 }
 
-// On a phone a question about long names is whole, where the window has lines for it.
-func TestTopAsksWhole(t *testing.T) {
+// A long prompt wraps rather than being truncated, if the window is tall
+// enough.
+func TestTopWrapsLongPrompts(t *testing.T) {
 	v := topSurvey()
 	id := strings.Repeat("x", 125) + "end"
 	v.Claims[0].ID, v.Claims[0].Label = id, strings.Repeat("l", 128)

@@ -22,7 +22,7 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// A config is what `work` was told.
+// A config holds the arguments and flags of work.
 type config struct {
 	queue         string
 	argv          []string
@@ -34,6 +34,7 @@ type config struct {
 	verbose       bool
 }
 
+// Command returns the work command.
 func Command(sess *session.Session) *cobra.Command {
 	var w config
 	var lease string

@@ -47,11 +47,11 @@ func TestWorkGivesTheCommandItsMessage(t *testing.T) {
 	}
 }
 
-// What each way to end makes of the message.
+// The exit status determines how the message is settled.
 func TestWorkExitStatus(t *testing.T) {
 	for _, c := range []struct {
 		name, script string
-		cause        string // of the message in failed; empty: it was acked
+		cause        string // of the failure; empty if acked
 		attempts     uint64
 	}{
 		{"done", "exit 0", "", 1},
@@ -65,7 +65,7 @@ func TestWorkExitStatus(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := clitest.NewStore(t)
-			// The name in failed is taken: an automatic failure does not mind.
+			// An automatic failure picks another name if the ID is taken.
 			s.Claimed("chat", "m", "none")
 			s.Must("fail", s.Entry("chat").Receipt, "--cause", "older")
 			s.MustFeed(`"`+strings.Repeat("x", 1<<20)+`"`, "enqueue", "chat", "--file", "-", "--id", "m")
@@ -128,7 +128,7 @@ func TestWorkRefusesWhatItCannotRun(t *testing.T) {
 }
 
 // A command that could not be started is no failure of its message.
-func TestWorkExcusesWhatWasNotStarted(t *testing.T) {
+func TestWorkDoesNotCountAFailedStart(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1", "--id", "m")
 	gone := filepath.Join(t.TempDir(), "gone")
@@ -162,8 +162,8 @@ func until(s *clitest.Runner, what string, is func(q forms.Queue) bool) {
 	s.T.Fatalf("never %s", what)
 }
 
-// The command is told to end when the drain is over, and its message goes back,
-// excused; one that ends well within the drain is acked.
+// A command that outlasts the drain is stopped and its message released.
+// One that finishes in time is acked.
 func TestWorkDrains(t *testing.T) {
 	for _, c := range []struct {
 		drain     string
@@ -196,7 +196,7 @@ func TestWorkDrains(t *testing.T) {
 	}
 }
 
-// letGo lets one reader of a FIFO go on. It waits until there is one.
+// letGo waits for a reader of the FIFO and unblocks it.
 func letGo(t *testing.T, fifo string) {
 	t.Helper()
 	f, err := os.OpenFile(fifo, os.O_WRONLY, 0)
@@ -310,10 +310,10 @@ func TestWorkGoesOnWhileItsLogIsBlocked(t *testing.T) {
 	<-done
 }
 
-// Three run at once: each says that it runs, and goes on when all have said so.
+// Three run at once: each blocks until all have started.
 func TestWorkConcurrency(t *testing.T) {
 	s := clitest.NewStore(t)
-	ready, err := os.OpenFile(s.FIFO(".ready"), os.O_RDWR, 0) // both ways, so that it never ends
+	ready, err := os.OpenFile(s.FIFO(".ready"), os.O_RDWR, 0) // read-write, to avoid EOF
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -41,7 +41,7 @@ func enqueueSome(s *State, _ *rand.Rand) step {
 }
 
 func replaceOne(s *State, r *rand.Rand) step {
-	id := s.some(r, func(m message) bool { return !m.leased && !m.returned })
+	id := s.pick(r, func(m message) bool { return !m.leased && !m.returned })
 	_, body := s.fresh(0)
 	return step{"replace " + id, func(after *State) {
 		after.bodies++
@@ -66,7 +66,7 @@ func claimSome(_ *State, r *rand.Rand) step {
 	}}
 }
 
-// claimed compares what a claim gave with what it had to give.
+// claimed compares the result of a claim with the prediction.
 func (s *State) claimed(got queue.Claimed, want []string) error {
 	var ids []string
 	for _, d := range got.Deliveries {
@@ -81,7 +81,7 @@ func (s *State) claimed(got queue.Claimed, want []string) error {
 	return nil
 }
 
-// settle makes a step of a call that takes the receipt of a leased message.
+// settle builds a step from a call that takes a receipt.
 func settle(name, id string, apply func(*State), call func(context.Context, queue.Store, queue.Receipt) error) step {
 	return step{name + " " + id, apply, func(ctx context.Context, q queue.Store, _ *State) error {
 		r, err := receiptOf(ctx, q, id)
@@ -92,8 +92,8 @@ func settle(name, id string, apply func(*State), call func(context.Context, queu
 	}}
 }
 
-// receiptOf asks the store for the receipt of a leased message: who began with the script
-// may be dead.
+// receiptOf reads a receipt from the store, because the process that claimed
+// the message may have been killed.
 func receiptOf(ctx context.Context, q queue.Store, id string) (queue.Receipt, error) {
 	entries, err := q.Show(ctx, Queue, id)
 	if err != nil {
@@ -108,21 +108,21 @@ func receiptOf(ctx context.Context, q queue.Store, id string) (queue.Receipt, er
 }
 
 func ackOne(s *State, r *rand.Rand) step {
-	id := s.someLeased(r)
+	id := s.pickLeased(r)
 	return settle("ack", id, func(after *State) { after.ack(id) },
 		func(ctx context.Context, q queue.Store, r queue.Receipt) error { return q.Ack(ctx, r) })
 }
 
-// retryOne never meets the cap: a message that has failed often is acked in its place.
+// retryOne retries a message, or acks it if it is close to the failure limit.
 func retryOne(s *State, r *rand.Rand) step {
-	id := s.someLeased(r)
+	id := s.pickLeased(r)
 	if m := s.live[s.find(id)]; m.attempts-m.excused >= 10 {
 		return ackOne(s, r)
 	}
 	cause := fmt.Sprintf("retried by step %d", s.Steps+1)
 	return settle("retry", id, func(after *State) {
 		after.counters.Retried++
-		after.giveBack(id, 0, cause)
+		after.requeue(id, 0, cause)
 	}, func(ctx context.Context, q queue.Store, r queue.Receipt) error {
 		_, err := q.Retry(ctx, r, queue.RetryOptions{Cause: cause})
 		return err
@@ -130,17 +130,17 @@ func retryOne(s *State, r *rand.Rand) step {
 }
 
 func releaseOne(s *State, r *rand.Rand) step {
-	id := s.someLeased(r)
+	id := s.pickLeased(r)
 	return settle("release", id, func(after *State) {
 		after.counters.Released++
-		after.giveBack(id, 1, "")
+		after.requeue(id, 1, "")
 	}, func(ctx context.Context, q queue.Store, r queue.Receipt) error {
 		return q.Release(ctx, r, queue.ReleaseOptions{})
 	})
 }
 
 func failOne(s *State, r *rand.Rand) step {
-	id := s.someLeased(r)
+	id := s.pickLeased(r)
 	cause := fmt.Sprintf("failed by step %d", s.Steps+1)
 	return settle("fail", id, func(after *State) { after.fail(id, cause) },
 		func(ctx context.Context, q queue.Store, r queue.Receipt) error {
@@ -169,7 +169,7 @@ func purgeOne(s *State, r *rand.Rand) step {
 
 // updateAll settles one message, enqueues another and claims the next, in one commit.
 func updateAll(s *State, r *rand.Rand) step {
-	old := s.someLeased(r)
+	old := s.pickLeased(r)
 	id, body := s.fresh(0)
 	var want []string
 	return step{"update: ack " + old + ", enqueue " + id + ", claim 1", func(after *State) {

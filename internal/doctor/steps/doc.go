@@ -1,12 +1,11 @@
-// Package steps has a script of numbered steps on a store, the same for the same seed,
-// and tells from a store how many of them it holds.
+// Package steps generates a deterministic workload from a seed, and determines
+// how many of its steps a store contains.
 //
-// It is the evidence of the tests that kill a process and that take away the power. Who
-// performs the script says after each step that it was acknowledged, to somebody who
-// outlives it. Afterwards the store must hold exactly the first m steps for one m, and m
-// must not be less than what was acknowledged; see [Find]. What the script predicts is
-// computed here by a few lines of its own and not by any engine.
+// The kill test and the power test report each acknowledged step to an observer
+// that survives the crash. Afterwards the store must contain exactly the first
+// m steps, where m is at least the last acknowledged step; see [Find]. The
+// expected state comes from a small model that shares no code with the engines.
 //
-// Each step is one call, and so one commit, and raises at least one counter of the queue.
-// So no two numbers of steps leave the same store behind.
+// Each step is one commit and increases at least one queue counter, so the
+// state after each step is unique.
 package steps

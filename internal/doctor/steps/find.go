@@ -9,15 +9,15 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A Sight is what was seen of a store.
-type Sight struct {
-	live, failed []string // one line for each message, in their order
+// A Snapshot holds the contents of the test queue.
+type Snapshot struct {
+	live, failed []string // one line per message, in order
 	counters     queue.Counters
 }
 
-// Look reads the whole of what the script works on.
-func Look(ctx context.Context, q queue.Store) (Sight, error) {
-	var seen Sight
+// Read reads the test queue's counters and messages.
+func Read(ctx context.Context, q queue.Store) (Snapshot, error) {
+	var seen Snapshot
 	st, err := q.Status(ctx, queue.StatusOptions{Queues: []string{Queue}})
 	if err != nil {
 		return seen, err
@@ -50,7 +50,7 @@ func Look(ctx context.Context, q queue.Store) (Sight, error) {
 	return seen, nil
 }
 
-// all reads a listing to its end, or to more than any script keeps.
+// all reads a listing, stopping once it is longer than the workload allows.
 func all(list func(queue.ListOptions) (queue.Page, error)) (entries []queue.Entry, err error) {
 	var o queue.ListOptions
 	for {
@@ -79,7 +79,7 @@ func payloadOf(ctx context.Context, q queue.Store, e queue.Entry) ([]byte, error
 	return nil, fmt.Errorf("%s is listed and cannot be shown: %w", e.ID, queue.ErrNotFound)
 }
 
-// line is one message in one line, payload included.
+// line formats a message and its payload for comparison.
 func line(id, state string, returned bool, attempts, excused uint64, cause string, payload []byte) string {
 	sum := sha256.Sum256(payload)
 	if returned {
@@ -89,9 +89,9 @@ func line(id, state string, returned bool, attempts, excused uint64, cause strin
 		id, state, attempts, excused, cause, hex.EncodeToString(sum[:8]))
 }
 
-// sight is what the store must look like.
-func (s *State) sight() Sight {
-	seen := Sight{counters: s.counters}
+// snapshot returns the expected contents of the store.
+func (s *State) snapshot() Snapshot {
+	seen := Snapshot{counters: s.counters}
 	for _, m := range s.live {
 		state := queue.Ready
 		if m.leased {
@@ -105,9 +105,9 @@ func (s *State) sight() Sight {
 	return seen
 }
 
-// Differs says how what was seen is not what the state says. Empty: it is.
-func (s *State) Differs(seen Sight) string {
-	want := s.sight()
+// Differs describes how a snapshot differs from the state, or returns "".
+func (s *State) Differs(seen Snapshot) string {
+	want := s.snapshot()
 	if seen.counters != want.counters {
 		return fmt.Sprintf("the counters are %+v, and must be %+v", seen.counters, want.counters)
 	}
@@ -131,11 +131,11 @@ func at(lines []string, i int) string {
 	return "none"
 }
 
-// Find gives the state that the store is in: there is at most one. Nil: the store is in
-// no state that the script leads to, and why says how it differs from the nearest.
-func Find(seed uint64, seen Sight) (found *State, why string) { return find(seed, seen, MaxSteps) }
+// Find returns the state that matches a snapshot. If there is none, it returns
+// nil and the difference from the nearest state.
+func Find(seed uint64, seen Snapshot) (found *State, why string) { return find(seed, seen, MaxSteps) }
 
-func find(seed uint64, seen Sight, most uint64) (found *State, why string) {
+func find(seed uint64, seen Snapshot, most uint64) (found *State, why string) {
 	s := New(seed)
 	for total(s.counters) < total(seen.counters) {
 		if s.Steps == most {

@@ -5,15 +5,15 @@ import (
 	"math/rand/v2"
 )
 
-// Sizes of payloads: most are small and share objects; one in largeEvery is larger than
-// any that do, and has an object of its own.
+// Most payloads are small enough to share an object. One in largeEvery is large
+// enough to get its own.
 const (
 	smallBytes = 2 << 10
 	largeBytes = 72 << 10
 	largeEvery = 32
 )
 
-// payload is the JSON that a number stands for.
+// payload derives a JSON payload from a number.
 func payload(seed, body uint64) []byte {
 	r := rand.New(rand.NewPCG(seed, body))
 	size := r.IntN(smallBytes)

@@ -7,17 +7,17 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Queue is the queue that the script works on.
+// Queue is the name of the test queue.
 const Queue = "steps"
 
-// MaxSteps is how long a script can be: a bound for who has to look for the last step.
+// MaxSteps limits the workload, and therefore the search in Find.
 const MaxSteps = 1_000_000
 
-// A message is what the script predicts of one message.
+// A message is the expected state of one message.
 type message struct {
 	id       string
-	body     uint64 // names its payload
-	seq      uint64 // its place: only the order counts
+	body     uint64 // payload number
+	seq      uint64 // relative order
 	leased   bool
 	returned bool
 	attempts uint64
@@ -25,35 +25,35 @@ type message struct {
 	cause    string // the last error
 }
 
-// A State is what a store holds after some steps of a script.
+// A State models a store after some number of steps.
 type State struct {
 	Seed  uint64
-	Steps uint64 // that were made
+	Steps uint64 // completed so far
 
 	live     []message // in order of seq
-	failed   []message // in order of their names, which are the IDs
+	failed   []message // sorted by name, which is the ID
 	counters queue.Counters
-	bodies   uint64 // payloads that were made
+	bodies   uint64 // payloads generated so far
 	seqs     uint64
 }
 
-// New is the state before the first step: an empty store.
+// New returns the state of an empty store.
 func New(seed uint64) *State { return &State{Seed: seed} }
 
-// Clone gives a copy that goes its own way.
+// Clone returns an independent copy.
 func (s *State) Clone() *State {
 	c := *s
 	c.live, c.failed = slices.Clone(s.live), slices.Clone(s.failed)
 	return &c
 }
 
-// total is a number that every step raises.
+// total returns a sum of counters that every step increases.
 func total(c queue.Counters) uint64 {
 	return c.Enqueued + c.Superseded + c.Claimed + c.Completed + c.Retried + c.Released + c.Reaped +
 		c.Failed + c.Reprocessed + c.Cleared + c.Purged + c.Damaged
 }
 
-// find gives the place of a live message.
+// find returns the index of a live message.
 func (s *State) find(id string) int {
 	return slices.IndexFunc(s.live, func(m message) bool { return m.id == id })
 }
@@ -71,7 +71,7 @@ func (s *State) supersede(id string, body uint64) {
 	s.enqueue(id, body)
 }
 
-// claim leases the oldest that are not leased, and says which.
+// claim leases and returns the oldest pending messages.
 func (s *State) claim(n int) (ids []string) {
 	for i := range s.live {
 		if m := &s.live[i]; !m.leased && len(ids) < n {
@@ -96,7 +96,7 @@ func (s *State) ack(id string) {
 	s.counters.Completed++
 }
 
-func (s *State) giveBack(id string, excused uint64, cause string) {
+func (s *State) requeue(id string, excused uint64, cause string) {
 	m := &s.live[s.find(id)]
 	m.leased, m.returned = false, true
 	m.excused += excused
@@ -111,7 +111,8 @@ func (s *State) fail(id, cause string) {
 	s.failed = slices.Insert(s.failed, at, m)
 }
 
-// reprocess puts a failed message back at its old place, its attempts excused.
+// reprocess returns a failed message to its old position and makes its attempts
+// uncounted.
 func (s *State) reprocess(id string) {
 	m := s.purge(id)
 	m.returned, m.excused = true, m.attempts

@@ -10,37 +10,37 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// How much the script keeps in the store at a time.
+// Limits on the number of messages in the store.
 const (
 	mostLive   = 24
 	mostLeased = 6
 	mostFailed = 6
 )
 
-// ErrDiverged is returned by Do when a step was acknowledged and its answer is not what
-// the script predicts.
+// ErrDiverged is returned by Do when a step succeeds with an unexpected result.
 var ErrDiverged = errors.New("the answer is not the one that the steps before it lead to")
 
-// A step is one call: what it makes of the state, and how it is made on a store. perform
-// sees the state before the step; after is the one behind it.
+// A step is one store call and its effect on the model. perform runs before the
+// model advances; after is the predicted state.
 type step struct {
 	name    string
 	apply   func(after *State)
 	perform func(ctx context.Context, q queue.Store, after *State) error
 }
 
-// claims outlive the process, so that its death changes nothing that the script does not.
+// claiming makes claims that outlive the process, so that a kill does not
+// change the expected state.
 func claiming(n int) queue.ClaimOptions {
 	return queue.ClaimOptions{Max: n, Lease: queue.NoDeadline, WithoutHolder: true}
 }
 
-// next chooses the step that follows, by the seed and the state alone.
+// next chooses the next step from the seed and the state alone.
 func (s *State) next() step {
 	r := rand.New(rand.NewPCG(s.Seed, ^s.Steps))
 	leased, waiting, fresh := s.count()
 	kinds := [...]struct {
 		weight int
-		is     bool // it can be made now
+		is     bool // possible in this state
 		make   func(*State, *rand.Rand) step
 	}{
 		{5, len(s.live) < mostLive-3, enqueueOne},
@@ -70,7 +70,7 @@ func (s *State) next() step {
 	}
 }
 
-// count gives how many messages are leased, wait for a claim, and were never claimed.
+// count returns the numbers of leased, pending and never-claimed messages.
 func (s *State) count() (leased, waiting, fresh int) {
 	for _, m := range s.live {
 		switch {
@@ -86,8 +86,8 @@ func (s *State) count() (leased, waiting, fresh int) {
 	return leased, waiting, fresh
 }
 
-// some gives the ID of a message for which is holds.
-func (s *State) some(r *rand.Rand, is func(message) bool) string {
+// pick returns the ID of a message that satisfies the predicate.
+func (s *State) pick(r *rand.Rand, is func(message) bool) string {
 	n := 0
 	for _, m := range s.live {
 		if is(m) {
@@ -104,27 +104,27 @@ func (s *State) some(r *rand.Rand, is func(message) bool) string {
 	return s.live[i].id
 }
 
-func (s *State) someLeased(r *rand.Rand) string {
-	return s.some(r, func(m message) bool { return m.leased })
+func (s *State) pickLeased(r *rand.Rand) string {
+	return s.pick(r, func(m message) bool { return m.leased })
 }
 
-// fresh numbers a payload that is not there yet, and names its message.
+// fresh returns an unused payload number and message ID.
 func (s *State) fresh(ahead uint64) (id string, body uint64) {
 	body = s.bodies + 1 + ahead
 	return fmt.Sprintf("m-%07d", body), body
 }
 
-// Next names the step that follows.
+// Next returns the name of the next step.
 func (s *State) Next() string { return s.next().name }
 
-// Skip goes one step on without a store.
+// Skip advances the model by one step without a store.
 func (s *State) Skip() {
 	s.next().apply(s)
 	s.Steps++
 }
 
-// Do makes the step that follows on the store, and goes on by it if that was acknowledged
-// with the right answer. On an error of the store it may have happened.
+// Do performs the next step on the store, and advances the model if the result
+// is as predicted. After a store error the step may still have committed.
 func (s *State) Do(ctx context.Context, q queue.Store) error {
 	x, after := s.next(), s.Clone()
 	x.apply(after)

@@ -26,17 +26,16 @@ func script(t *testing.T, seed uint64, n int) (queue.Store, *State) {
 	return q, s
 }
 
-func sightOf(t *testing.T, q queue.Store) Sight {
+func sightOf(t *testing.T, q queue.Store) Snapshot {
 	t.Helper()
-	seen, err := Look(context.Background(), q)
+	seen, err := Read(context.Background(), q)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return seen
 }
 
-// After every step an engine that knows nothing of the script is in the state that the
-// script predicts, and that state is found by what is seen alone.
+// After every step the engine matches the model, and Find identifies the step.
 func TestTheScriptPredictsAnEngine(t *testing.T) {
 	q, s := script(t, 7, 0)
 	kinds := map[string]bool{}
@@ -85,8 +84,8 @@ func TestTheSameSeedIsTheSameScript(t *testing.T) {
 	}
 }
 
-// Whatever is changed behind the script's back is noticed.
-func TestWhatIsWrongIsNotFound(t *testing.T) {
+// Any change made outside the workload is detected.
+func TestTamperingIsDetected(t *testing.T) {
 	ctx := context.Background()
 	for name, spoil := range map[string]func(t *testing.T, q queue.Store, s *State){
 		"a message too many": func(t *testing.T, q queue.Store, s *State) {
@@ -100,7 +99,7 @@ func TestWhatIsWrongIsNotFound(t *testing.T) {
 			}
 		},
 		"another payload": func(t *testing.T, q queue.Store, s *State) {
-			r, err := receiptOf(ctx, q, s.someLeased(rand.New(rand.NewPCG(1, 1))))
+			r, err := receiptOf(ctx, q, s.pickLeased(rand.New(rand.NewPCG(1, 1))))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -124,8 +123,8 @@ func TestWhatIsWrongIsNotFound(t *testing.T) {
 	}
 }
 
-// A sight of too much, or of too little, is of no state.
-func TestSightsThatCannotBe(t *testing.T) {
+// A snapshot with extra or missing messages matches no state.
+func TestImpossibleSnapshots(t *testing.T) {
 	q, s := script(t, 5, 30)
 	whole := sightOf(t, q)
 	if len(whole.live) < 2 {
@@ -135,7 +134,7 @@ func TestSightsThatCannotBe(t *testing.T) {
 	cut.live = whole.live[1:]
 	twice.live = append([]string{whole.live[0]}, whole.live...)
 	order.live = append([]string{whole.live[1], whole.live[0]}, whole.live[2:]...)
-	for name, seen := range map[string]Sight{"one is missing": cut, "one is there twice": twice, "two have changed places": order} {
+	for name, seen := range map[string]Snapshot{"one is missing": cut, "one is there twice": twice, "two have changed places": order} {
 		if found, why := Find(5, seen); found != nil || !strings.Contains(why, "compared with what 30 steps lead to: live message ") {
 			t.Errorf("%s: %+v, %q", name, found, why)
 		}
@@ -153,7 +152,7 @@ func TestSightsThatCannotBe(t *testing.T) {
 	}
 }
 
-// A step whose answer is wrong does not count as made.
+// A step with a wrong result does not advance the model.
 func TestAWrongAnswerDiverges(t *testing.T) {
 	ctx := context.Background()
 	q, s := script(t, 2, 20)

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	maxPage   = 1000 // entries of one answer
-	maxOldest = 100  // queues whose oldest message is looked for in one answer
+	maxPage   = 1000 // entries per response
+	maxOldest = 100  // queues per response that report their oldest message
 )
 
 type statusIn struct {
@@ -37,11 +37,11 @@ func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err er
 		Store: s.Store.ID(), Now: s.now().UTC(), Revision: st.Revision, Confirmed: st.Confirmed, Owner: st.Owner,
 		Queues: map[string]queueLine{},
 	}
-	looked := 0
+	listed := 0
 	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
 		l := queueLine{Queue: forms.QueueOf(st.Queues[name], st.Confirmed)}
-		if in.Oldest && l.Unacked > 0 && looked < maxOldest {
-			looked++
+		if in.Oldest && l.Unacked > 0 && listed < maxOldest {
+			listed++
 			p, err := s.Store.List(ctx, name, queue.ListOptions{Limit: 1})
 			if err != nil {
 				return out, err
@@ -121,7 +121,7 @@ func failedMessage(ctx context.Context, s *Server, in failedIn) (entryLine, erro
 	return entryOf(e), err
 }
 
-// A statsLine is holdfast.Stats.
+// A statsLine is the JSON form of holdfast.Stats.
 type statsLine struct {
 	Calls        uint64 `json:"calls" doc:"that were served under the lock"`
 	Rounds       uint64 `json:"rounds" doc:"in which they were: calls that come together share one"`

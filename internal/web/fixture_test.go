@@ -20,35 +20,35 @@ import (
 
 const webToken = "a-token-of-the-tests-0123456789"
 
-// A webStore is a store in memory that a test may put its own answers in front of.
-type webStore struct {
+// A hookStore is an in-memory store with optional hooks.
+type hookStore struct {
 	queue.Store
 	stats   holdfast.Stats
-	refuse  error                                           // what every change of a message answers
-	claims  func(queue.ClaimOptions) queue.ClaimOptions     // changes what is asked for; nil: it does not
-	leave   func()                                          // is called when something was claimed
-	resolve func(*queue.UncertainError) (bool, error)       // nil: it must not be asked
-	acks    func(ctx context.Context) error                 // comes before an ack; nil: nothing does
+	refuse  error                                           // returned by mutating calls
+	claims  func(queue.ClaimOptions) queue.ClaimOptions     // edits the options of a claim
+	leave   func()                                          // called after a successful claim
+	resolve func(*queue.UncertainError) (bool, error)       // must be set if Resolve is called
+	acks    func(ctx context.Context) error                 // called before an ack
 	waits   func(ctx context.Context, q ...string) error    // nil: the store's own
 	status  func(queue.StatusOptions) (queue.Status, error) // nil: the store's own
 }
 
-func (*webStore) ID() string { return "teststore" }
+func (*hookStore) ID() string { return "teststore" }
 
-func (s *webStore) Stats() holdfast.Stats { return s.stats }
+func (s *hookStore) Stats() holdfast.Stats { return s.stats }
 
-func (s *webStore) Resolve(_ context.Context, u *queue.UncertainError) (bool, error) {
+func (s *hookStore) Resolve(_ context.Context, u *queue.UncertainError) (bool, error) {
 	return s.resolve(u)
 }
 
-func (s *webStore) Enqueue(ctx context.Context, q string, m queue.Message) (queue.Enqueued, error) {
+func (s *hookStore) Enqueue(ctx context.Context, q string, m queue.Message) (queue.Enqueued, error) {
 	if s.refuse != nil {
 		return queue.Enqueued{}, s.refuse
 	}
 	return s.Store.Enqueue(ctx, q, m)
 }
 
-func (s *webStore) Claim(ctx context.Context, q string, o queue.ClaimOptions) (queue.Claimed, error) {
+func (s *hookStore) Claim(ctx context.Context, q string, o queue.ClaimOptions) (queue.Claimed, error) {
 	if s.refuse != nil {
 		return queue.Claimed{}, s.refuse
 	}
@@ -61,14 +61,14 @@ func (s *webStore) Claim(ctx context.Context, q string, o queue.ClaimOptions) (q
 	return s.Store.Claim(ctx, q, o)
 }
 
-func (s *webStore) Load(ctx context.Context, q, id string, o queue.LoadOptions) (queue.Delivery, error) {
+func (s *hookStore) Load(ctx context.Context, q, id string, o queue.LoadOptions) (queue.Delivery, error) {
 	if s.leave != nil {
 		defer s.leave()
 	}
 	return s.Store.Load(ctx, q, id, o)
 }
 
-func (s *webStore) Ack(ctx context.Context, r queue.Receipt) error {
+func (s *hookStore) Ack(ctx context.Context, r queue.Receipt) error {
 	if s.acks != nil {
 		if err := s.acks(ctx); err != nil {
 			return err
@@ -77,33 +77,33 @@ func (s *webStore) Ack(ctx context.Context, r queue.Receipt) error {
 	return s.Store.Ack(ctx, r)
 }
 
-func (s *webStore) WaitDue(ctx context.Context, queues ...string) error {
+func (s *hookStore) WaitDue(ctx context.Context, queues ...string) error {
 	if s.waits != nil {
 		return s.waits(ctx, queues...)
 	}
 	return s.Store.WaitDue(ctx, queues...)
 }
 
-func (s *webStore) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+func (s *hookStore) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
 	if s.status != nil {
 		return s.status(o)
 	}
 	return s.Store.Status(ctx, o)
 }
 
-// A webScene is a server and its store.
-type webScene struct {
+// A fixture is a server and its store.
+type fixture struct {
 	t     *testing.T
-	store *webStore
+	store *hookStore
 	*Server
 }
 
-func newScene(t *testing.T) *webScene {
-	store := &webStore{Store: memory.New(nil)}
-	return &webScene{t, store, New(Config{Store: store, Token: webToken, Classify: webClassify})}
+func newFixture(t *testing.T) *fixture {
+	store := &hookStore{Store: memory.New(nil)}
+	return &fixture{t, store, New(Config{Store: store, Token: webToken, Classify: webClassify})}
 }
 
-// webClassify stands for the command's table, whose own test holds it to the errors.
+// webClassify is a stand-in for the command's error table.
 func webClassify(err error) (string, int) {
 	for _, k := range []struct {
 		err  error
@@ -125,7 +125,7 @@ func webClassify(err error) (string, int) {
 	return "io", 4
 }
 
-// request makes a request as a client with the token makes it.
+// request builds an authenticated request.
 func request(method, target, body string) *http.Request {
 	r := httptest.NewRequest(method, target, strings.NewReader(body))
 	r.Host = "127.0.0.1:7340"
@@ -136,7 +136,7 @@ func request(method, target, body string) *http.Request {
 	return r
 }
 
-func (s *webScene) send(r *http.Request) (status int, body string) {
+func (s *fixture) send(r *http.Request) (status int, body string) {
 	s.t.Helper()
 	w := httptest.NewRecorder()
 	s.ServeHTTP(w, r)
@@ -147,17 +147,17 @@ func (s *webScene) send(r *http.Request) (status int, body string) {
 	return w.Code, string(text)
 }
 
-func (s *webScene) post(path, body string) (int, string) {
+func (s *fixture) post(path, body string) (int, string) {
 	s.t.Helper()
 	return s.send(request("POST", path, body))
 }
 
-func (s *webScene) get(path string) (int, string) {
+func (s *fixture) get(path string) (int, string) {
 	s.t.Helper()
 	return s.send(request("GET", path, ""))
 }
 
-// must gives the answer of a call that succeeds.
+// must decodes a successful response.
 func must[T any](t *testing.T, status int, body string) (v T) {
 	t.Helper()
 	if status != http.StatusOK {

@@ -18,14 +18,14 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// roles are what this binary plays as a second process.
+// roles are the subprocess entry points of this test binary.
 var roles = map[string]func(args []string) error{}
 
 func TestMain(m *testing.M) { reexec.Main(m, roles) }
 
 var rootMount = &mountinfo.Info{Mountpoint: "/", FSType: "ext4", Source: "/dev/sda1", Options: "rw"}
 
-// on is a machine with a filesystem of the test's; everything else is as it should be.
+// on returns a healthy machine with the given filesystem.
 func on(fs fsguard.FS) Machine {
 	return Machine{
 		FS: fs, UID: uint32(os.Geteuid()), Floor: 8 << 20,
@@ -56,7 +56,7 @@ func simulated(t *testing.T) (*crashtest.Disk, *crashtest.Process) {
 	return disk, p
 }
 
-// examine examines and wants that everything could be looked at.
+// examine calls Examine and fails the test on error.
 func examine(t *testing.T, m Machine, dir string) Report {
 	t.Helper()
 	r, err := m.Examine(t.Context(), dir)
@@ -65,7 +65,7 @@ func examine(t *testing.T, m Machine, dir string) Report {
 	}
 	var names []string
 	for _, c := range r.Checks {
-		if names = append(names, c.Name); c.Tried == "" || c.For == "" || c.Outcome == "" || c.Weight == "" {
+		if names = append(names, c.Name); c.Tried == "" || c.For == "" || c.Outcome == "" || c.Severity == "" {
 			t.Errorf("%s is incomplete: %+v", c.Name, c)
 		}
 	}
@@ -75,7 +75,7 @@ func examine(t *testing.T, m Machine, dir string) Report {
 	return r
 }
 
-// left lists what stands in a directory of a simulated disk.
+// left lists a directory of a simulated disk.
 func left(t *testing.T, p fsguard.FS, dir string) []string {
 	t.Helper()
 	d, err := p.OpenRoot(dir)
@@ -89,10 +89,10 @@ func left(t *testing.T, p fsguard.FS, dir string) []string {
 	return names
 }
 
-// weights gives the names of the checks of one weight.
-func weights(r Report, w Weight) string {
+// checksWith returns the names of the checks with a given severity.
+func checksWith(r Report, w Severity) string {
 	var names []string
-	for _, c := range r.Weighing(w) {
+	for _, c := range r.WithSeverity(w) {
 		names = append(names, c.Name)
 	}
 	return strings.Join(names, " ")

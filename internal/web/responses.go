@@ -10,15 +10,15 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// The forms of answers that the command does not share, or that have more here.
+// Response types that extend those of package forms or are not shared.
 
 type nothing struct{}
 
-func enqueuedLines(all []queue.Enqueued) (told []forms.Enqueued) {
+func enqueuedLines(all []queue.Enqueued) (reported []forms.Enqueued) {
 	for _, e := range all {
-		told = append(told, forms.Enqueued(e))
+		reported = append(reported, forms.Enqueued(e))
 	}
-	return told
+	return reported
 }
 
 type deliveryLine struct {
