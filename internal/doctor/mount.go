@@ -6,16 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/moby/sys/mountinfo"
 )
 
-// A Mount is what the kernel says of where a directory is mounted.
+// A Mount is an entry of the mount table.
 type Mount struct {
 	Point   string   `json:"point"`
 	Type    string   `json:"type"`
 	Source  string   `json:"source"`
-	Options []string `json:"options"` // of this mount, then of the filesystem
+	Options []string `json:"options"` // mount options, then superblock options
 }
 
 var errNoMount = errors.New("no mount in the list holds it")
@@ -30,71 +31,43 @@ func (m Machine) Mount(dir string) (*Mount, error) {
 	if err != nil {
 		return nil, err
 	}
-	return mountOf(string(list), path)
+	return mountOf(list, path)
 }
 
-// mountOf finds in a list of the form of /proc/self/mountinfo (proc_pid_mountinfo(5))
-// what is mounted at the longest beginning of path. Of two mounts at one point the later
-// one hides the earlier. A device's number would be a poor guide: btrfs tells another
-// one to stat(2).
-func mountOf(list, path string) (*Mount, error) {
-	var found *Mount
-	for line := range strings.Lines(list) {
-		here, above, split := strings.Cut(strings.TrimSuffix(line, "\n"), " - ")
-		fields, rest := strings.Fields(here), strings.Fields(above)
-		if !split || len(fields) < 6 || len(rest) < 2 {
-			continue
-		}
-		point := unescape(fields[4])
-		if !within(path, point) || found != nil && len(point) < len(found.Point) {
-			continue
-		}
-		found = &Mount{Point: point, Type: rest[0], Source: unescape(rest[1]), Options: strings.Split(fields[5], ",")}
-		if len(rest) > 2 {
-			for _, o := range strings.Split(rest[2], ",") {
-				if !slices.Contains(found.Options, o) {
-					found.Options = append(found.Options, o)
-				}
-			}
+// mountOf returns the mount with the longest mount point that contains path.
+// A later mount hides an earlier one at the same point. Device numbers are not
+// used, because btrfs reports different ones to stat(2).
+func mountOf(list []*mountinfo.Info, path string) (*Mount, error) {
+	var found *mountinfo.Info
+	parents := mountinfo.ParentsFilter(path)
+	for _, m := range list {
+		if skip, _ := parents(m); !skip && (found == nil || len(m.Mountpoint) >= len(found.Mountpoint)) {
+			found = m
 		}
 	}
-	if found == nil {
+	// The BSDs list mounts without their options, which are what we need.
+	if found == nil || found.Options == "" {
 		return nil, errNoMount
 	}
-	return found, nil
-}
-
-// within reports whether path is point or below it.
-func within(path, point string) bool {
-	return point == "/" || path == point || strings.HasPrefix(path, point+"/")
-}
-
-// unescape undoes the kernel's \ooo for white space and backslashes.
-func unescape(s string) string {
-	var b strings.Builder
-	for i := 0; i < len(s); i++ {
-		if s[i] == '\\' && i+3 < len(s) {
-			if n, err := strconv.ParseUint(s[i+1:i+4], 8, 8); err == nil {
-				b.WriteByte(byte(n))
-				i += 3
-				continue
-			}
+	m := &Mount{Point: found.Mountpoint, Type: found.FSType, Source: found.Source}
+	for o := range strings.SplitSeq(found.Options+","+found.VFSOptions, ",") {
+		if o != "" && !slices.Contains(m.Options, o) {
+			m.Options = append(m.Options, o)
 		}
-		b.WriteByte(s[i])
 	}
-	return b.String()
+	return m, nil
 }
 
-// unsynced are the options with which a completed sync may be lost with the power:
-// docs/durability.md says where each is documented.
+// unsynced lists the mount options under which a power cut can lose synced
+// data. See docs/durability.md for sources.
 var unsynced = []struct{ option, why string }{
 	{"nobarrier", "fsync does not flush the device's cache, so a power cut can lose commits unless that cache is protected"},
 	{"barrier=0", "fsync does not flush the device's cache, so a power cut can lose commits unless that cache is protected"},
 	{"volatile", "syncs are left out: a crash of the system may lose everything"},
 }
 
-// Unsynced is the option with which a completed sync may be lost, and what that means;
-// empty: none says so.
+// Unsynced returns an option of m that makes fsync unreliable, and an
+// explanation. Both are empty if there is none.
 func (m *Mount) Unsynced() (option, why string) {
 	for _, u := range unsynced {
 		if slices.Contains(m.Options, u.option) {
@@ -104,8 +77,7 @@ func (m *Mount) Unsynced() (option, why string) {
 	return "", ""
 }
 
-// onDevice reports whether a device stands below, whose cache a barrier flushes. That of
-// FUSE leads to a program.
+// onDevice reports whether m is backed by a block device.
 func (m *Mount) onDevice() bool {
 	return strings.HasPrefix(m.Source, "/dev/") && m.Source != "/dev/fuse"
 }
@@ -113,18 +85,18 @@ func (m *Mount) onDevice() bool {
 func (e *exam) mountOptions() finding {
 	m, err := e.Mount(e.report.Place)
 	if err != nil {
-		return notTried("it could not be told: " + plain(err))
+		return notTried("it could not be told: " + errorText(err))
 	}
 	if option, why := m.Unsynced(); option != "" {
-		return told(fmt.Sprintf("%s is mounted with %s: %s", m.Point, option, why)).weighing(Warning)
+		return informational(fmt.Sprintf("%s is mounted with %s: %s", m.Point, option, why)).withSeverity(Warning)
 	}
 	if slices.Contains(m.Options, "fsync_mode=nobarrier") { // see docs/power-cuts.md
-		return told(m.Point + " is mounted with fsync_mode=nobarrier: a file fsync does not flush the device's cache, " +
+		return informational(m.Point + " is mounted with fsync_mode=nobarrier: a file fsync does not flush the device's cache, " +
 			"but the directory fsync in every commit does. Emulated power cuts lost no commits, " +
-			"but emulation does not qualify a device: run holdfast doctor --power-test").weighing(Warning)
+			"but emulation does not qualify a device: run holdfast doctor --power-test").withSeverity(Warning)
 	}
 	if !m.onDevice() {
-		return told(fmt.Sprintf("%s is mounted there, on no device of its own", m.Type))
+		return informational(fmt.Sprintf("%s is mounted there, on no device of its own", m.Type))
 	}
-	return told(fmt.Sprintf("no option of %s turns barriers off", m.Point))
+	return informational(fmt.Sprintf("no option of %s turns barriers off", m.Point))
 }

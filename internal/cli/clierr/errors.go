@@ -1,0 +1,84 @@
+//go:build unix
+
+package clierr
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"example.com/holdfast/queue"
+)
+
+// Errors of the doctor command.
+var (
+	ErrUnfit            = errors.New("not fit for v2")
+	ErrKillTest         = errors.New("the kill test failed")
+	ErrPowerTest        = errors.New("the power test failed")
+	ErrNoPowerCut       = errors.New("the power was not away")
+	ErrNoPowerTest      = errors.New("no power test was prepared here")
+	ErrPowerTestExists  = errors.New("a power test is here already")
+	ErrPowerTestRunning = errors.New("prepare still works on it")
+	ErrPowerMemory      = errors.New("no reboot leaves what is in memory")
+	ErrJournal          = errors.New("the journal cannot serve")
+	ErrNoDirectory      = errors.New("no directory")
+)
+
+// Errors of the other commands.
+var (
+	ErrUsage     = errors.New("usage")
+	ErrAmbiguous = errors.New("more than one fits")
+	ErrEmpty     = errors.New("nothing is due")
+	ErrFaults    = errors.New("the store has faults")
+	ErrDemo      = errors.New("the demo did not go as it must")
+	ErrDeclined  = errors.New("not confirmed")
+	errNothing   = errors.New("nothing there")
+	ErrTimedOut  = errors.New("timed out")
+)
+
+// A UsageError reports invalid arguments or flags.
+type UsageError string
+
+func (e UsageError) Error() string        { return string(e) }
+func (e UsageError) Is(target error) bool { return target == ErrUsage }
+
+// Usagef returns a formatted UsageError.
+func Usagef(format string, args ...any) error { return UsageError(fmt.Sprintf(format, args...)) }
+
+// A nothingError reports that the command found nothing to act on.
+type nothingError string
+
+func (e nothingError) Error() string        { return string(e) }
+func (e nothingError) Is(target error) bool { return target == errNothing }
+
+// Nothingf returns a formatted error that exits with ExitNothing.
+func Nothingf(format string, args ...any) error { return nothingError(fmt.Sprintf(format, args...)) }
+
+// FileError wraps an error about a file outside the store.
+func FileError(name string, err error) error {
+	var path *fs.PathError
+	if errors.As(err, &path) {
+		err = path.Err
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return With(fmt.Errorf("%s: no such file", name), Details{External: true})
+	}
+	return With(fmt.Errorf("%s: %w", name, err), Details{External: true})
+}
+
+// A StoppedError reports the progress of an interrupted command.
+type StoppedError struct{ Text string }
+
+func (e *StoppedError) Error() string { return e.Text }
+func (e *StoppedError) Unwrap() error { return context.Canceled }
+
+// Interrupted reports whether a call was canceled before it entered a commit.
+func Interrupted(err error) bool {
+	return errors.Is(err, context.Canceled) && !errors.Is(err, queue.ErrUncertain)
+}
+
+// TimedOut reports whether a call timed out before it entered a commit.
+func TimedOut(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, queue.ErrUncertain)
+}

@@ -1,0 +1,126 @@
+//go:build unix
+
+package doctorcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/doctor"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+// storeFloor is the free space below which enqueues are refused.
+const storeFloor = holdfast.DefaultMinFreeBytes
+
+// trial creates a store in dir, acks one message, fails another and verifies
+// the result.
+func trial(ctx context.Context, sess *session.Session, dir string) error {
+	const q = "trial"
+	err := session.Use(ctx, sess.Engine.Create, dir, sess.Options(), func(s session.Store) error {
+		for _, id := range []string{"acked", "failed", "kept"} {
+			if _, err := s.Enqueue(ctx, q, queue.Message{ID: id, Payload: []byte(`{"trial":true}`)}); err != nil {
+				return err
+			}
+		}
+		// A holder file would stay open after the directory has been removed.
+		claimed, err := s.Claim(ctx, q, queue.ClaimOptions{Max: 2, WithoutHolder: true})
+		if err != nil {
+			return err
+		}
+		if len(claimed.Deliveries) != 2 {
+			return fmt.Errorf("a claim of two gave %s", display.Plural(int64(len(claimed.Deliveries)), "message"))
+		}
+		if err := s.Ack(ctx, claimed.Deliveries[0].Receipt); err != nil {
+			return err
+		}
+		_, err = s.Fail(ctx, claimed.Deliveries[1].Receipt, queue.FailOptions{Cause: "a trial"})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	r, err := sess.Engine.Verify(ctx, dir, sess.Options(), holdfast.VerifyOptions{})
+	switch {
+	case err != nil:
+		return err
+	case !r.OK:
+		return fmt.Errorf("verify found %s, the first: %s: %s", display.Plural(int64(len(r.Faults)), "fault"), r.Faults[0].File, r.Faults[0].Reason)
+	case r.Messages != 1 || r.Failed != 1:
+		return fmt.Errorf("of one message kept and one failed there are %d and %d", r.Messages, r.Failed)
+	}
+	return nil
+}
+
+// A storeLine summarizes an existing store.
+type storeLine struct {
+	ID          string               `json:"id"`
+	Revision    uint64               `json:"revision"`
+	Confirmed   bool                 `json:"settled"`
+	Pending     uint64               `json:"pending"`
+	Processing  uint64               `json:"processing"`
+	Failed      uint64               `json:"failed"`
+	OnDeadOwner holdfast.OnDeadOwner `json:"on_dead_owner"`
+	Error       string               `json:"error"`  // set if the store is unreadable
+	Severity    doctor.Severity      `json:"weight"` // fit or warning
+
+	next string // suggested command for a warning
+}
+
+// existingStore summarizes the store in the directory, or returns nil if there
+// is none. It reads no payloads. It allows unsafe permissions, which a separate
+// check reports.
+func existingStore(ctx context.Context, sess *session.Session) *storeLine {
+	l := storeLine{Severity: doctor.Fit}
+	o := sess.ReadOptions()
+	o.AllowUnsafeRoot = true
+	err := session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.Store) error {
+		st, err := s.Status(ctx, queue.StatusOptions{})
+		if err != nil {
+			return err
+		}
+		set, err := s.Settings(ctx)
+		if err != nil {
+			return err
+		}
+		l.ID, l.Revision, l.Confirmed, l.OnDeadOwner = s.ID(), st.Revision, st.Confirmed, set.OnDeadOwner
+		for _, q := range st.Queues {
+			l.Pending += q.Pending
+			l.Processing += q.Processing
+			l.Failed += q.Failed
+		}
+		if !st.Confirmed && st.Owner != nil {
+			l.Severity, l.next = doctor.Warning, "holdfast recover --dir "+display.ShellQuote(sess.Dir)
+		}
+		return nil
+	})
+	switch {
+	case errors.Is(err, holdfast.ErrNoStore):
+		return nil
+	case errors.Is(err, holdfast.ErrInterruptedInit), errors.Is(err, holdfast.ErrStaleLock):
+		return &storeLine{Error: err.Error(), Severity: doctor.Warning, next: sess.NextCommand(clierr.KindOf(err), clierr.DetailsOf(err))}
+	case err != nil:
+		return &storeLine{Error: err.Error(), Severity: doctor.Warning, next: "holdfast verify --dir " + display.ShellQuote(sess.Dir)}
+	}
+	return &l
+}
+
+// contentsWarning returns a warning about the directory's contents, if any, and
+// a command that addresses it.
+func contentsWarning(sess *session.Session, x checkResult) (warning, next string) {
+	switch {
+	case x.Store == nil && x.Holds != "":
+		return fmt.Sprintf("init wants an empty directory, and %s is there", x.Holds), "holdfast init --dir " + display.ShellQuote(filepath.Join(x.Dir, "holdfast"))
+	case x.Store == nil, x.Store.Severity == doctor.Fit:
+		return "", ""
+	case x.Store.Error != "":
+		return "the store that is there cannot be read: " + x.Store.Error, x.Store.next
+	}
+	return "the store that is there stands inside a commit, of a process that was killed or is at work", x.Store.next
+}
