@@ -111,7 +111,7 @@ func TestCollectWaitsForTheOperator(t *testing.T) {
 	if _, err := other.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrStaleLock) {
 		t.Errorf("beside an uncertain commit: %v", err)
 	}
-	before := s.session.Cached.State.Revision
+	before := other.session.Cached.State.Revision - 1 // other has read the uncertain commit
 	r, err := s.Collect(t.Context(), CollectOptions{})
 	if err != nil || r.Revision <= before+1 || r.Objects != garbage {
 		t.Errorf("after an uncertain commit at revision %d: %+v, %v", before+1, r, err)

@@ -148,8 +148,8 @@ func (e *engine) makeSpace(batch []*call, space *disk.SpaceLimit, cause error) (
 		// Measure before releasing the reserve: statfs may report freed blocks late.
 		space.Full = true
 		space.Available, err = disk.AvailableBytes(h)
+		space.ReleaseAhead(h, e.session.Cached.Size)
 	case full && disk.FreeSpace(h, 0):
-	case full && space.Collect.Active && disk.ReleaseInodes(h):
 	case space.Kind == core.Grow:
 		batch = refuse(batch, cause, func(c *call) bool { return c.kind >= core.Grow })
 	default:

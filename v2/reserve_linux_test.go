@@ -134,7 +134,9 @@ func TestDrainAndCollectExhaustedFilesystem(t *testing.T) {
 	ext4.Make = slices.Concat(ext4.Make, []string{"-N", "20000"})
 	onEach(t, []mount.Kind{ext4}, func(t *testing.T, k mount.Kind) {
 		root := mount.NewPlace(t).Mount(k).Dir
-		s, err := Create(t.Context(), filepath.Join(root, "store"), nil)
+		o := &Options{holders: &liveness.Registry{}}
+		defer o.holders.CloseAll()
+		s, err := Create(t.Context(), filepath.Join(root, "store"), o)
 		mustDo(t, err)
 		defer s.Close()
 		drainInRandomOrder(t, s, n, 1000, exhauster(t, root, "both"))

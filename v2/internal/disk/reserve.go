@@ -170,6 +170,27 @@ func ReleaseInodes(p *Handles) (released bool) {
 	return released
 }
 
+// ReleaseAhead frees the reserve files that a commit with a state of about size
+// bytes will need. Finding that out by failing would repeat the commit's work
+// for each file.
+func (l SpaceLimit) ReleaseAhead(p *Handles, size int64) {
+	if l.Collect.Active {
+		ReleaseInodes(p)
+	}
+	for _, segment := range l.Collect.Segments {
+		size += int64(len(segment.Data))
+	}
+	space, err := p.Namespace.Space()
+	for _, name := range ReserveNames {
+		if err != nil || space.Free >= uint64(size) {
+			return
+		}
+		if info, err := p.Namespace.Lstat(name); err == nil && p.Namespace.Remove(name) == nil {
+			space.Free += uint64(info.Size)
+		}
+	}
+}
+
 // RefitReserve restores a depleted reserve, or shrinks one that the store no
 // longer needs.
 func (s *Session) RefitReserve(p *Handles) {
