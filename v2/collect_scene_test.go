@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,8 +21,6 @@ import (
 // withGarbage is a store that has messages in every place that refers to an object, and
 // objects that nothing refers to any more. Each message has an object of its own.
 func withGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
-	defer func(cfg index.Config) { s.opts.index = cfg }(s.opts.index)
-	s.opts.index = index.DefaultConfig // no segments, so that the garbage is known
 	ctx := t.Context()
 	for _, m := range smalls(12) {
 		_, err := s.Enqueue(ctx, "mail", m)
@@ -79,12 +78,14 @@ func objectNames(t testing.TB, fs fsguard.FS, dir string) []string {
 
 // collectScene returns a store on a simulated disk, and a record of its
 // operations.
-func collectScene(t testing.TB, setup func(testing.TB, *crashtest.Disk, *Store)) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
+func collectScene(t testing.TB, setup func(testing.TB, *crashtest.Disk, *Store), cfg ...index.Config) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
 	t.Helper()
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
 	w := crashtest.Wrap(d.Process(), crashtest.Plan{})
-	s, err := Create(context.Background(), crashDir, crashOptions(w))
+	o := crashOptions(w)
+	o.index = cmp.Or(cfg...)
+	s, err := Create(context.Background(), crashDir, o)
 	mustDo(t, err)
 	t.Cleanup(func() { mustDo(t, s.Close()) })
 	setup(t, d, s)

@@ -131,6 +131,7 @@ func ackOf(s *Store, id string) error {
 // Deleting needs no space, even if nothing can be written at all.
 func TestCollectOnAFullDisk(t *testing.T) {
 	d, s, w := collectScene(t, withGarbage)
+	s.opts.index.BufferBytes = 100 // make compacting worthwhile
 	d.SetFree(0)
 	w.Arm(crashtest.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpCreate }, unix.ENOSPC, 0))
 	r, err := s.Collect(t.Context(), CollectOptions{})

@@ -200,7 +200,7 @@ func TestRepackRaces(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for at, step := 1, 1; at <= step; at++ {
-				d, s, _ := collectScene(t, withSparseObject)
+				d, s, _ := collectScene(t, withSparseObject, index.TinyConfig)
 				other := beside(t, d)
 				shown, err := s.Show(ctx, "mail", "m000")
 				mustDo(t, err)
@@ -212,6 +212,9 @@ func TestRepackRaces(t *testing.T) {
 						want = mustLook(t, other)
 					}
 				}})))
+				if at == 1 && step < 3 {
+					t.Fatal("Collect did not rewrite anything")
+				}
 				if step >= at {
 					mustDo(t, collectAll(other, want))
 				}
@@ -223,7 +226,7 @@ func TestRepackRaces(t *testing.T) {
 // A backup that starts just before a repack can still read the old object.
 func TestRepackDuringBackup(t *testing.T) {
 	ctx := t.Context()
-	d, s, _ := collectScene(t, withSparseObject)
+	d, s, _ := collectScene(t, withSparseObject, index.TinyConfig)
 	other := beside(t, d)
 	w := &stalledWriter{started: make(chan struct{}), resume: make(chan struct{})}
 	done := make(chan error)
@@ -264,7 +267,7 @@ func objectFilePaths(t *testing.T, d *crashtest.Disk, file string) (paths []stri
 }
 
 func TestRepackKeepsDamagedObject(t *testing.T) {
-	d, s, _ := collectScene(t, withSparseObject)
+	d, s, _ := collectScene(t, withSparseObject, index.TinyConfig)
 	path := objectFilePaths(t, d, disk.PayloadFile)[0]
 	d.WriteRaw(path, []byte(strings.Replace(string(d.ReadRaw(path)), "m002", "oops", 1)))
 	r, err := s.Collect(t.Context(), CollectOptions{})
@@ -274,7 +277,7 @@ func TestRepackKeepsDamagedObject(t *testing.T) {
 }
 
 func TestCollectStopsAtDamagedSegment(t *testing.T) {
-	d, s, w := collectScene(t, withGarbage)
+	d, s, w := collectScene(t, withGarbage, index.TinyConfig)
 	mustEnqueue(t, s, "other", smalls(20)...)
 	for _, path := range objectFilePaths(t, d, disk.IndexFile) {
 		d.WriteRaw(path, []byte("damaged"))
