@@ -8,9 +8,10 @@ import (
 // Config holds the thresholds for flushing and compacting. They are not part of
 // the format: writers with different values can share an index.
 type Config struct {
-	// BufferBytes triggers a flush when a commit would rewrite that many bytes
-	// of unchanged records. Changed records must be written anyway, so they
-	// count only towards MaxBufferBytes.
+	// The buffer is flushed at MaxBufferBytes, or when BufferBytes of it have
+	// been unchanged for more than MinAge commits. Younger records are often
+	// deleted soon, and flushing them would be wasted.
+	MinAge         int
 	BufferBytes    int
 	MaxBufferBytes int
 
@@ -22,7 +23,7 @@ type Config struct {
 
 // DefaultConfig is the configuration for real stores.
 var DefaultConfig = Config{
-	BufferBytes: 12 << 10, MaxBufferBytes: 256 << 10,
+	MinAge: 8, BufferBytes: 12 << 10, MaxBufferBytes: 256 << 10,
 	BlockBytes: 8 << 10, SegmentBytes: 256 << 10, Fanout: 8, StepSegments: 12,
 }
 
@@ -55,8 +56,9 @@ type NameFunc func() (string, error)
 // are too large. The work is proportional to the size of the buffer. On an
 // error the tree is unchanged.
 func (t *Tree) Maintain(cfg Config, name NameFunc) ([]Object, error) {
-	size, unchanged, err := t.encode()
-	if err != nil || unchanged < cfg.BufferBytes && size < cfg.MaxBufferBytes {
+	size, old, err := t.encode(cfg.MinAge)
+	t.commits++
+	if err != nil || old < cfg.BufferBytes && size < cfg.MaxBufferBytes {
 		return nil, err
 	}
 	c := t.newCompaction(cfg, name)
@@ -81,7 +83,7 @@ func (t *Tree) Maintain(cfg Config, name NameFunc) ([]Object, error) {
 // Passing that result to the next call keeps other writers' flushes from
 // prolonging the compaction. On an error the tree is unchanged.
 func (t *Tree) Compact(cfg Config, name NameFunc, flush bool, from int) (objects []Object, depth int, err error) {
-	if _, _, err := t.encode(); err != nil {
+	if _, _, err := t.encode(0); err != nil {
 		return nil, -1, err
 	}
 	c := t.newCompaction(cfg, name)

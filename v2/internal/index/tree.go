@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/tidwall/btree"
 )
 
@@ -15,17 +16,19 @@ import (
 type Tree struct {
 	buffer  *btree.Map[string, *buffered]
 	version *version
+	commits int // calls of Maintain since Open
 }
 
 // buffered is an entry of the write buffer. It is immutable once encoded.
 type buffered struct {
 	entry       // value is empty until encode is called
 	decoded any // nil for a tombstone and for an entry that was read from disk
+	setIn   int // number of the commit that set it; 0 if it was read from disk
 }
 
 // New returns an empty tree.
 func New(r *Reader) *Tree {
-	return &Tree{btree.NewMap[string, *buffered](16), &version{r: r}}
+	return &Tree{btree.NewMap[string, *buffered](16), &version{r: r}, 0}
 }
 
 // Open returns the tree described by the results of [Tree.Levels] and
@@ -54,12 +57,12 @@ func (t *Tree) Inherit(earlier *Tree) {
 }
 
 // Clone returns a copy in constant time. Changes to one do not affect the other.
-func (t *Tree) Clone() *Tree { return &Tree{t.buffer.Copy(), t.version} }
+func (t *Tree) Clone() *Tree { return &Tree{t.buffer.Copy(), t.version, t.commits} }
 
 // CloneWith returns a copy that reads through r, for use by another goroutine.
 // The tree must have no changes since it was opened or encoded.
 func (t *Tree) CloneWith(r *Reader) *Tree {
-	return &Tree{t.buffer.Copy(), &version{r: r, levels: t.version.levels}}
+	return &Tree{t.buffer.Copy(), &version{r: r, levels: t.version.levels}, t.commits}
 }
 
 // Get returns the value of key, or nil if there is none.
@@ -98,7 +101,7 @@ func (t *Tree) Set(key string, value any, exists bool) {
 	if key == "" || !utf8.ValidString(key) {
 		panic(fmt.Sprintf("invalid index key %q", key))
 	}
-	b := &buffered{entry{key: key}, value}
+	b := &buffered{entry{key: key}, value, t.commits + 1}
 	if value != nil {
 		b.delta++
 	}
@@ -176,26 +179,31 @@ func (t *Tree) Changed() iter.Seq2[string, any] {
 }
 
 // encode encodes the changed values. It returns the size of the buffer, and of
-// the part that was encoded before.
-func (t *Tree) encode() (size, unchanged int, err error) {
+// the entries that have been unchanged for more than minAge commits.
+func (t *Tree) encode(minAge int) (size, old int, err error) {
+	var scratch [64]byte
 	t.buffer.Scan(func(_ string, b *buffered) bool {
-		if b.value != "" {
-			unchanged += b.size()
-		} else {
+		if b.value == "" {
 			var text []byte
-			text, err = json.Marshal(b.decoded)
+			if s, ok := b.decoded.(string); ok { // most records; avoids reflection
+				text, err = jsontext.AppendQuote(scratch[:0], s)
+			} else {
+				text, err = json.Marshal(b.decoded)
+			}
 			b.value = string(text)
+		} else if b.setIn == 0 || t.commits-b.setIn >= minAge {
+			old += b.size()
 		}
 		size += b.size()
 		return err == nil
 	})
-	return size, unchanged, err
+	return size, old, err
 }
 
 // AppendBuffer appends the write buffer as the elements of a JSON array, one
 // per line.
 func (t *Tree) AppendBuffer(text []byte) ([]byte, error) {
-	if _, _, err := t.encode(); err != nil {
+	if _, _, err := t.encode(0); err != nil {
 		return nil, err
 	}
 	left := t.buffer.Len()

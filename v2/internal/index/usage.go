@@ -3,7 +3,7 @@ package index
 // Usage returns the size of the write buffer, and about how many bytes a full
 // compaction would free. It reads every block unless nothing is obsolete.
 func (t *Tree) Usage() (buffer, obsolete int64, err error) {
-	size, _, err := t.encode()
+	size, _, err := t.encode(0)
 	if err != nil || t.Obsolete() == 0 {
 		return int64(size), 0, err
 	}
