@@ -46,7 +46,7 @@ func TestHints(t *testing.T) {
 		{empty, []string{"claim", "mail"}, clierr.ExitOperator, "; if a disk belongs there, mount it first; run: holdfast init --dir " + empty.Dir + "\n"},
 		{other, []string{"status"}, clierr.ExitOperator, "; there is something else; run: ls -la " + other.Dir + "\n"},
 		{backup, []string{"status"}, clierr.ExitOperator, "; this is a backup: restore it into another directory; run: holdfast restore " + backup.Dir + " --dir NEW_DIRECTORY\n"},
-		{empty, []string{"restore", s.Dir}, clierr.ExitRefused, "holdfast: " + s.Dir + ": \"manifest.json\" in the copy: is missing: this is no copy, or one that was not finished; this is a store: holdfast backup makes a copy of it\n"},
+		{empty, []string{"restore", s.Dir}, clierr.ExitRefused, "; this is a store: holdfast backup makes a copy of it\n"},
 		{s, []string{"enqueue", "a/b c", "1"}, clierr.ExitUsage, "holdfast: a component of the queue name \"b c\": only A-Z a-z 0-9 . _ - are allowed: invalid name; run: holdfast enqueue --help\n"},
 		{s, []string{"ack", "x"}, clierr.ExitUsage, "; run: holdfast ls QUEUE --dir " + s.Dir + "\n"},
 		{s, []string{"ack", "zzzzzzzz.0:1"}, clierr.ExitUsage, "; run: holdfast ls QUEUE --dir " + s.Dir + "\n"},

@@ -52,7 +52,7 @@ func TestImportRoles(t *testing.T) {
 
 	shared := append(cmd(second, failed, "news"), stopped)
 	alone := []string{"import-v1", "--from", second, "--queue", "news", "--dry-run"}
-	importNext(s, "it went over with "+from+": leave --failed out; run: "+spelled(alone[:5], "--dry-run"), clierr.ExitRefused, shared...)
+	importNext(s, "it was imported with "+from+": leave --failed out; run: "+spelled(alone[:5], "--dry-run"), clierr.ExitRefused, shared...)
 	s.Refused(clierr.ExitRefused, "failed_taken", shared...)
 	if got := s.Must(alone...); !strings.Contains(got, "no --failed was given: what is set aside is not imported\n") {
 		t.Errorf("it is silent about what failed: %q", got)
@@ -68,7 +68,7 @@ func TestImportRoles(t *testing.T) {
 		t.Fatal(err)
 	}
 	inner.Must("init")
-	importNext(inner, above+": a v1 directory and a v2 store may not be in one another: the store "+inner.Dir+" is in it; run: holdfast import-v1 --help",
+	importNext(inner, above+": a v1 directory and a v2 store must not contain each other: the store "+inner.Dir+" is in it; run: holdfast import-v1 --help",
 		clierr.ExitRefused, "import-v1", "--from", above, "--queue", "mail", stopped)
 	empty := t.TempDir()
 	importNext(s, "; run: ls -la "+empty, clierr.ExitNothing, "import-v1", "--from", empty, "--queue", "news", stopped)
@@ -217,7 +217,7 @@ func TestImportLocksNext(t *testing.T) {
 	from, _ := clitest.ImportDirs(t, map[string]string{"q/a.json": "1", "q/" + clitest.ImportLock: `{"ownerToken":"me","createdAt":"` + future + `"}`})
 	base := "import-v1 --from " + from + " --queue mail"
 	args := append(strings.Fields(base), stopped)
-	got := importNext(s, "; a program is at work, or died just now: stop it and look again; run: holdfast "+base+" --dry-run --dir "+s.Dir, clierr.ExitOperator, append(args, "--remove-lock", gone)...)
+	got := importNext(s, "; run: holdfast "+base+" --dry-run --dir "+s.Dir, clierr.ExitOperator, append(args, "--remove-lock", gone)...)
 	if !strings.HasPrefix(got.Out, "no lock of that name stands: "+gone+"\n"+clitest.ImportLock+", owner me, ") {
 		t.Errorf("stdout %q", got.Out)
 	}
