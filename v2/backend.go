@@ -36,7 +36,8 @@ func (b backend) Run(ctx context.Context, op *core.Op) error {
 	return b.submit(ctx, c)
 }
 
-// Await always takes the lock: an unlocked read cannot prove completion.
+// Await blocks until check reports true. It always takes the lock, because an
+// unlocked read cannot prove completion.
 func (b backend) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) error {
 	if err := ctx.Err(); err != nil {
 		return err

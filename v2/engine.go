@@ -112,7 +112,8 @@ func (e *engine) commit(v *view, batch []*call) {
 	}
 }
 
-// apply runs the calls on v and returns the highest kind of those that succeed.
+// apply runs the calls on v. Of those that succeed, it returns the kind that
+// needs the most space.
 func (e *engine) apply(v *view, batch []*call) (kind core.Kind) {
 	checkFloor := sync.OnceValue(func() error { return e.session.CheckFreeSpace(v.handles) })
 	for _, c := range batch {
@@ -149,7 +150,7 @@ func (e *engine) makeSpace(batch []*call, space *disk.SpaceLimit, cause error) (
 		space.Full = true
 		space.Available, err = disk.AvailableBytes(h)
 		space.ReleaseAhead(h, e.session.Cached.Size)
-	case full && disk.FreeSpace(h, 0):
+	case full && disk.ReleaseReserve(h, 0): // released something, so retry
 	case space.Kind == core.Grow:
 		batch = refuse(batch, cause, func(c *call) bool { return c.kind >= core.Grow })
 	default:

@@ -44,7 +44,7 @@ func (s *Store) holder(p *disk.Handles) (disk.Token, error) {
 		dead.Close()
 		h, err = s.opts.holders.Create(key, p, s.rand)
 	}
-	for disk.IsFull(err) && disk.FreeSpace(p, 1) {
+	for disk.IsFull(err) && disk.ReleaseReserve(p, 1) {
 		h, err = s.opts.holders.Create(key, p, s.rand)
 	}
 	if err != nil {

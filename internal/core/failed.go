@@ -55,7 +55,7 @@ func (q *queueTx) addFailed(name, id string, m Message, at int64) {
 	q.Counts.Failed++
 }
 
-// removeFailed deletes a failed message and adds it to a counter.
+// removeFailed deletes a failed message and increments counter.
 func (q *queueTx) removeFailed(namespace, name string, f Failed, counter *uint64) {
 	q.tx.write(failedKey(namespace, name), f, nil)
 	q.tx.write(originKey(q.name, namespace, name), f.ID, nil)

@@ -45,7 +45,7 @@ func lost(r queue.Receipt, current uint64, reason string, err error) error {
 	return &queue.LostError{Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Current: current, Reason: reason, Err: err}
 }
 
-// finish removes the generation m from its slot and adds it to a counter.
+// finish removes the generation m from its slot and increments counter.
 func (q *queueTx) finish(id string, s Slot, m *Message, counter *uint64) {
 	*counter++
 	q.putSlot(id, s, s.replace(m, nil))

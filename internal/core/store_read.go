@@ -59,7 +59,7 @@ func (s *Store) Show(ctx context.Context, name, id string) ([]queue.Entry, error
 // List implements queue.Store.
 func (s *Store) List(ctx context.Context, name string, o queue.ListOptions) (queue.Page, error) {
 	if o.State != "" && stateIndexes[o.State] == nil {
-		return queue.Page{}, fmt.Errorf("state %q is not ready, scheduled, blocked or processing: %w", o.State, queue.ErrInvalid)
+		return queue.Page{}, fmt.Errorf("state %q is not ready, scheduled, blocked or processing (the first three are pending; failed messages have their own list): %w", o.State, queue.ErrInvalid)
 	}
 	var from uint64
 	if o.After != "" {

@@ -89,7 +89,8 @@ func (tx *Tx) Revision() uint64 {
 // use the tables may be called only inside Update or View.
 func (tx *Tx) Update(f func(*Tx) error) error {
 	mark := len(tx.undo)
-	tx.queues, tx.promoted = nil, 0
+	clear(tx.queues)
+	tx.promoted = 0
 	if err := catchAbort(func() error { return f(tx) }); err != nil {
 		tx.rollback(mark)
 		return err

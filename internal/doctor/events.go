@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// eventTests checks the clock, change notification and a complete store.
+// eventTests checks the clock, change notification and a store end to end.
 var eventTests = []test{
 	{Check: Check{
 		Name: "watch", Needed: false,

@@ -75,8 +75,8 @@ func leased(attempts, uncounted, expiries uint64) MessageState {
 	return MessageState{queue.Processing, "", attempts, uncounted, expiries}
 }
 
-func returned(ifExists string, attempts, uncounted, expiries uint64) MessageState {
-	return MessageState{queue.Ready, ifExists, attempts, uncounted, expiries}
+func returned(reason string, attempts, uncounted, expiries uint64) MessageState {
+	return MessageState{queue.Ready, reason, attempts, uncounted, expiries}
 }
 
 func (x MessageState) scheduled() MessageState {

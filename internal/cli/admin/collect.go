@@ -57,7 +57,7 @@ func collect(ctx context.Context, sess *session.Session, s session.Store, o hold
 	if r.Objects+r.Temps > 0 && !r.DryRun {
 		sess.RecordChange("freed", display.Plural(r.Objects, "object"))
 	}
-	if err == nil || r.Holds > 0 {
+	if err == nil || r.Looked > 0 || r.Deferred {
 		printCollected(sess, r)
 	}
 	return err

@@ -83,6 +83,10 @@ func printReport(ctx context.Context, sess *session.Session, r holdfast.Report) 
 		sess.Printf("nothing was counted: the store cannot be read\n")
 		return
 	}
+	if r.Orphans < 0 {
+		sess.Printf("messages were not counted: the index is damaged\n")
+		return
+	}
 	if r.OK {
 		sess.Printf("ok: ")
 	}

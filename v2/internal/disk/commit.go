@@ -37,7 +37,9 @@ func (s *Session) Commit(l *Lock, next *State, now core.Instant, space SpaceLimi
 }
 
 // publish is the commit protocol. The lock holds an owner record throughout.
-func (s *Session) publish(l *Lock, next *State, space SpaceLimit, namespace fsguard.Dir) error {
+// syncDir is a descriptor of the namespace. Recovery passes a new one, because
+// an fsync may have failed on the old one.
+func (s *Session) publish(l *Lock, next *State, space SpaceLimit, syncDir fsguard.Dir) error {
 	h := l.Handles
 	objects, err := s.prepare(h, next, space)
 	if err != nil {
@@ -70,7 +72,7 @@ func (s *Session) publish(l *Lock, next *State, space SpaceLimit, namespace fsgu
 
 	// A power loss can undo the rename until this fsync returns. If it fails, it
 	// must not be retried: the kernel may drop the dirty pages and then succeed.
-	if err := namespace.Sync(); err != nil {
+	if err := syncDir.Sync(); err != nil {
 		return s.markUncertain(l, next, err)
 	}
 	s.committed(next, w)

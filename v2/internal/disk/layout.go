@@ -30,9 +30,10 @@ var ReserveNames = [ReserveFiles]string{
 	ReserveFile, "reserve.1", "reserve.2", "reserve.3", "reserve.4", "reserve.5", "reserve.6", "reserve.7",
 }
 
-// InodeReserveNames lists empty reserve files that hold inodes for Collect: two for each
-// object of the largest flush and of one compaction step. A store gets them when
-// its reserve grows above the minimum. They all exist if the first one does.
+// InodeReserveNames lists empty reserve files that hold inodes for Collect. An
+// object needs two, for its directory and its file, so 48 cover the 24 objects
+// of a large flush. A store gets them when its reserve grows above the minimum.
+// They all exist if the first one does.
 var InodeReserveNames = func() (names []string) {
 	for i := range 48 {
 		names = append(names, fmt.Sprintf("%s.%d", ReserveFile, ReserveFiles+i))

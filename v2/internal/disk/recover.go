@@ -45,7 +45,7 @@ func (s *Session) Recover(l *Lock) (temps int, err error) {
 		if !IsFull(err) {
 			return 0, fmt.Errorf("recovering: %w", err)
 		}
-		if l.ReserveUsed = true; !FreeSpace(h, 0) && !ReleaseInodes(h) {
+		if l.ReserveUsed = true; !ReleaseReserve(h, 0) && !ReleaseInodes(h) {
 			return 0, fmt.Errorf("recovering: %w; the reserve is used up, so free one inode and at least %d bytes on this filesystem", AsFull(err), len(s.text))
 		}
 	}

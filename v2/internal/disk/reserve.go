@@ -336,10 +336,10 @@ func AvailableBytes(p *Handles) (int64, error) {
 	return total, nil
 }
 
-// FreeSpace removes leftover temporary files or, if there are none, one reserve
+// ReleaseReserve removes leftover temporary files or, if there are none, one reserve
 // file. It leaves the last keep reserve files, and reports whether it removed
 // anything. The caller holds the transfer lock exclusively.
-func FreeSpace(p *Handles, keep int) bool {
+func ReleaseReserve(p *Handles, keep int) bool {
 	if RemoveTemps(p) > 0 {
 		return true
 	}
