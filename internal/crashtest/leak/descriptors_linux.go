@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// open lists what this process has open, by descriptor.
+// open maps each open descriptor to its target.
 func open() map[string]string {
 	entries, err := os.ReadDir("/proc/self/fd")
 	if err != nil {
-		return nil // without /proc nothing is known, and nothing is compared
+		return nil // skip the check without /proc
 	}
 	list := map[string]string{}
 	for _, e := range entries {
-		// What has gone meanwhile, as the descriptor of this listing, has no target.
+		// Readlink fails for descriptors closed since the listing.
 		if target, err := os.Readlink(filepath.Join("/proc/self/fd", e.Name())); err == nil {
 			list[e.Name()] = target
 		}
@@ -22,9 +22,8 @@ func open() map[string]string {
 	return list
 }
 
-// since lists what is open after and was not before. Two things stay by right: what the
-// runtime waits with, and the holder of each store that was claimed from, which is the
-// process's until it ends.
+// since lists newly opened descriptors. It ignores the runtime poller and v2
+// holder files, which stay open until the process exits.
 func since(before, after map[string]string) (left []string) {
 	stay := holders(after)
 	for fd, target := range after {
@@ -40,8 +39,8 @@ func since(before, after map[string]string) (left []string) {
 	return left
 }
 
-// holders counts what the holders in list have open: a file each, and the namespace that
-// it lies in, twice.
+// holders counts the descriptors that holders may keep: one on the holder file
+// and two on its namespace directory.
 func holders(list map[string]string) map[string]int {
 	stay := map[string]int{}
 	for _, target := range list {

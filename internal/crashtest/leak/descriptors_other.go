@@ -2,7 +2,7 @@
 
 package leak
 
-// open knows nothing here: there is no list to read.
+// open returns nil: descriptors are checked only on Linux.
 func open() map[string]string { return nil }
 
 func since(before, after map[string]string) []string { return nil }

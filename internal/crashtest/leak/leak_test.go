@@ -3,7 +3,6 @@ package leak
 import (
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -18,75 +17,37 @@ func mustOpen(t *testing.T, name string) *os.File {
 	return f
 }
 
-// The list is taken by itself here: Main would look at this test's own goroutines too.
-func TestGoroutines(t *testing.T) {
-	release, started := make(chan struct{}), make(chan struct{})
-	go func() {
-		close(started)
-		<-release
-	}()
-	<-started
-	named := func() bool {
-		for _, stack := range goroutines() {
-			if strings.Contains(stack, "leak.TestGoroutines.func1") {
-				return true
-			}
-		}
-		return false
-	}
-	if !named() {
-		t.Errorf("a goroutine that stayed is not among them: %q", goroutines())
-	}
-	close(release)
-	for named() {
-		runtime.Gosched()
-	}
-}
-
-func TestSettle(t *testing.T) {
-	asked := 0
-	left := settle(func() []string {
-		if asked++; asked < 3 {
-			return []string{"on its way out"}
-		}
-		return nil
-	})
-	if len(left) != 0 || asked != 3 {
-		t.Errorf("asked %d times, left %q; want 3 times, nothing", asked, left)
-	}
-}
-
-// leaves is what TestMain's own test leaves behind, in a process of its own.
+// leaves selects what TestLeave leaks in a child process.
 const leaves = "HOLDFAST_TEST_LEAVES"
 
 func TestMain(m *testing.M) { os.Exit(Main(m)) }
 
-var left *os.File // a file that nobody refers to is closed by the collector
+var left *os.File // keeps the finalizer from closing the file
 
 func TestLeave(t *testing.T) {
 	switch os.Getenv(leaves) {
 	case "":
 		t.Skip("leaves something behind for TestLeakCheckDetectsFaults")
 	case "goroutine":
-		patience = 0
+		timeout = 0
 		go func() { select {} }()
 	case "descriptor":
-		patience = 0
+		timeout = 0
 		left = mustOpen(t, os.DevNull)
 	case "failure":
 		t.Error("of its own")
 	}
 }
 
-// What is to be done after the tests is done however they ended.
+// The after functions run even if tests fail.
 func TestAfter(t *testing.T) {
-	defer func(d time.Duration) { patience = d }(patience)
-	patience = 0
+	defer func(d time.Duration) { timeout = d }(timeout)
+	timeout = 0
 	for _, code := range []int{0, 1} {
 		var did []string
 		note := func(what string) func() { return func() { did = append(did, what) } }
 		got := Main(tests(func() int { note("tests")(); return code }), note("first"), note("second"))
-		// Main sees this test's own goroutines and those beside it: only what it hands on is certain.
+		// Main may report the running tests as leaks, so code is a lower bound.
 		if want := "tests first second"; strings.Join(did, " ") != want || got < code {
 			t.Errorf("code %d: did %q and gave %d, want %s", code, did, got, want)
 		}
@@ -97,7 +58,7 @@ type tests func() int
 
 func (run tests) Run() int { return run() }
 
-// Main fails a run whose tests passed, and says what was left.
+// A leak fails an otherwise passing run and is named in the output.
 func TestLeakCheckDetectsFaults(t *testing.T) {
 	for what, want := range map[string]string{
 		"nothing":    "PASS",
