@@ -4,30 +4,31 @@ package holdfast
 
 import "context"
 
-// Ack ends the claim c: its work is done. On nil the entry is durably gone. A claim that
-// is gone already, by this call's earlier try or by another consumer of the same claim,
-// is acknowledged, unless a newer entry waits under its ID: then, and when another claim
-// stands in its place, the answer is ErrPathMismatch and nothing was changed. An error
-// that wraps ErrUncertain is finished by calling again with the same Claim, whatever
-// waits or is claimed under its ID by then.
+// Ack marks the work of c as done. On nil the entry is durably removed.
+//
+// Ack also succeeds if an earlier call or another consumer already removed the
+// claim. It returns ErrPathMismatch, leaving the newer entry alone, if the ID
+// has since been enqueued or claimed again. After ErrUncertain, retry with the
+// same Claim; that is safe even if the ID has been reused.
 func (s *Store) Ack(ctx context.Context, c *Claim) error {
 	return c.settling(func() error {
 		return s.transfer(ctx, c.ID, func(t *transfer) error { return t.ack(c) })
 	})
 }
 
-// AckID ends whatever claim of id stands, as the npm package does: for a program that
-// lost its Claim with its last process. It cannot tell a newer claim from its own.
+// AckID acknowledges the current claim of id, as the npm package does. Use it
+// after a restart, when the Claim is lost. Unlike Ack, it cannot detect that
+// the claim belongs to a newer entry.
 func (s *Store) AckID(ctx context.Context, id string) error {
 	return s.transfer(ctx, id, func(t *transfer) error { return t.ack(nil) })
 }
 
-// ack ends the claim that stands, if it is the one that c names; nil: whichever.
+// ack acknowledges c, or the current claim if c is nil.
 func (t *transfer) ack(c *Claim) error {
-	if err := t.settled(); err != nil {
+	if err := t.finishInterrupted(); err != nil {
 		return err
 	}
-	claimed, _, err := t.standing()
+	claimed, _, err := t.resumeClaim()
 	if err != nil {
 		return err
 	}
@@ -35,15 +36,14 @@ func (t *transfer) ack(c *Claim) error {
 	if err != nil {
 		return err
 	}
-	// An earlier try may have ended this very claim and then failed. What stands or waits
-	// under its ID by now is newer.
+	// An earlier attempt may have renamed c and then failed. Any entry that has
+	// the ID now is newer and must be left alone.
 	ended := c != nil && (c.isEnded() || marked && marker.Identity == c.identity())
 	if claimed && !ended {
-		if err := t.belongs(c); err != nil {
+		if err := t.checkClaim(c); err != nil {
 			return err
 		}
-		// Over a marker of an earlier entry, if one was left. From here the entry is no
-		// longer claimed: it is delivered, whatever happens.
+		// Commit point. The rename replaces any marker left by an earlier entry.
 		if err := t.q.Rename(t.processing, t.delivered); err != nil {
 			return err
 		}
@@ -58,7 +58,7 @@ func (t *transfer) ack(c *Claim) error {
 			return err
 		}
 	}
-	// Without a claim an earlier try may have failed at this very sync.
+	// Sync even if nothing changed: an earlier attempt may have failed here.
 	if err := t.sync(); err != nil {
 		return err
 	}
@@ -74,8 +74,8 @@ func (t *transfer) ack(c *Claim) error {
 	return nil
 }
 
-// belongs says that the claim that stands is another than c, or nil.
-func (t *transfer) belongs(c *Claim) error {
+// checkClaim returns ErrPathMismatch unless c is nil or the current claim.
+func (t *transfer) checkClaim(c *Claim) error {
 	if c == nil {
 		return nil
 	}

@@ -14,7 +14,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// BatchOptions shape LoadPending. The zero value works.
+// BatchOptions configures LoadPending. The zero value is valid.
 type BatchOptions struct {
 	// Migrate is as in LoadOptions.
 	Migrate func(ctx context.Context, id string, payload []byte) ([]byte, error)
@@ -22,39 +22,41 @@ type BatchOptions struct {
 	// After loads only IDs that sort after this one. Zero: all.
 	After string
 
-	// Limit bounds how many claims come back, each of which holds a descriptor. Zero: no
-	// bound.
+	// Limit is the maximum number of claims to return. Each holds a file
+	// descriptor. Zero means no limit.
 	Limit int
 
-	// TempMaxAge removes temporary files (any name that ends in .tmp) whose last
-	// modification is at least so long ago. Zero: none are removed.
+	// TempMaxAge is the age, by modification time, at which *.tmp files are
+	// removed. Zero keeps them.
 	TempMaxAge time.Duration
 }
 
-// A Batch is what LoadPending found.
+// A Batch is the result of LoadPending.
 type Batch struct {
-	Claims  []*Claim  // by ID
-	Skipped []Skipped // by ID: entries that stay where they are
+	Claims  []*Claim  // sorted by ID
+	Skipped []Skipped // sorted by ID
 }
 
-// A Skipped entry could not be claimed, because it is not the queue's alone or its ID leaves
-// no room for the name of a claim, or it could not be read.
+// Skipped describes an entry that LoadPending left in the queue because it has
+// another hard link, its ID is too long, or it is unreadable.
 type Skipped struct {
 	ID  string
 	Err error
 }
 
-// LoadPending claims and reads every entry, pending or claimed already, in the order of
-// their IDs. What cannot be owned or parsed is skipped and reported. A transition or a
-// migration that fails is an error: the error names each, and the batch has whatever
-// else could be loaded. IDs whose lock is held come last, and are waited for together for
-// at most 45 s, or until the context ends. It also removes the delivered markers that
-// interrupted acknowledgements left.
+// LoadPending claims and reads all pending and claimed entries in ID order. The
+// returned claims are durable. It also removes delivered markers left by
+// interrupted acks.
+//
+// Invalid entries are reported in Batch.Skipped. Failed transitions and
+// migrations are joined in the error; the batch still holds every entry that
+// loaded. Locked IDs are tried last and share one wait of at most 45 s, which
+// ctx can cancel.
 func (s *Store) LoadPending(ctx context.Context, o *BatchOptions) (Batch, error) {
 	if o == nil {
 		o = &BatchOptions{}
 	}
-	q, err := s.enter()
+	q, err := s.openForWrite()
 	if err != nil {
 		return Batch{}, err
 	}
@@ -63,11 +65,11 @@ func (s *Store) LoadPending(ctx context.Context, o *BatchOptions) (Batch, error)
 	if err != nil {
 		return Batch{}, err
 	}
-	l := &loading{s: s, o: o, errs: s.sweep(ctx, q, listed, o.TempMaxAge)}
-	l.passOverLong(listed)
+	l := &batchLoader{s: s, o: o, errs: s.sweep(ctx, q, listed, o.TempMaxAge)}
+	l.skipLongIDs(listed)
 	ids := entryIDs(listed)
 	first, _ := slices.BinarySearch(ids, o.After+"\x00")
-	held := l.pass(ctx, ids[first:], s.opts.now().Add(-lockPatience), nil)
+	held := l.pass(ctx, ids[first:], s.opts.now().Add(-lockTimeout), nil)
 	held = l.pass(ctx, slices.Sorted(maps.Keys(held)), s.opts.now(), held)
 	for _, id := range slices.Sorted(maps.Keys(held)) {
 		l.errs = append(l.errs, held[id])
@@ -76,17 +78,17 @@ func (s *Store) LoadPending(ctx context.Context, o *BatchOptions) (Batch, error)
 	return l.batch, errors.Join(append(l.errs, ctx.Err())...)
 }
 
-// A loading is one LoadPending under way.
-type loading struct {
+// batchLoader holds the state of one LoadPending call.
+type batchLoader struct {
 	s     *Store
 	o     *BatchOptions
 	batch Batch
 	errs  []error
 }
 
-// pass loads what it can of the IDs, having waited for locks since began, and gives what
-// was said of those whose lock it did not get; before: by an earlier pass.
-func (l *loading) pass(ctx context.Context, ids []string, began time.Time, before map[string]error) map[string]error {
+// pass loads ids and returns the lock timeouts by ID. The timeout counts from
+// began. IDs that pass does not reach keep their error from before.
+func (l *batchLoader) pass(ctx context.Context, ids []string, began time.Time, before map[string]error) map[string]error {
 	held := map[string]error{}
 	for i, id := range ids {
 		if l.o.Limit > 0 && len(l.batch.Claims) == l.o.Limit || ctx.Err() != nil {
@@ -115,9 +117,9 @@ func (l *loading) pass(ctx context.Context, ids []string, began time.Time, befor
 	return held
 }
 
-// passOverLong reports the pending entries that only the npm package writes: their IDs
-// leave no room for the name of a claim, so nobody can ever claim them.
-func (l *loading) passOverLong(listed []string) {
+// skipLongIDs reports entries whose claim name would exceed the file name
+// limit. The npm package can write such entries, but nothing can claim them.
+func (l *batchLoader) skipLongIDs(listed []string) {
 	for _, name := range listed {
 		if id, ok := cutName(name, pendingSuffix); ok && len(id) > maxIDBytes && id > l.o.After {
 			l.batch.Skipped = append(l.batch.Skipped, Skipped{id, checkID(id)})
@@ -125,15 +127,14 @@ func (l *loading) passOverLong(listed []string) {
 	}
 }
 
-func (l *loading) sort() {
+func (l *batchLoader) sort() {
 	slices.SortFunc(l.batch.Claims, func(a, b *Claim) int { return strings.Compare(a.ID, b.ID) })
 	slices.SortFunc(l.batch.Skipped, func(a, b Skipped) int { return strings.Compare(a.ID, b.ID) })
 }
 
-// errLoad heads what failed for one entry of a batch.
 var errLoad = errors.New("could not be loaded")
 
-// entryIDs gives the IDs that have a pending or claimed name, sorted.
+// entryIDs returns the sorted IDs of pending and claimed entries.
 func entryIDs(listed []string) []string {
 	ids := map[string]bool{}
 	for _, name := range listed {
@@ -146,12 +147,12 @@ func entryIDs(listed []string) []string {
 	return slices.Sorted(maps.Keys(ids))
 }
 
-// loadOne is Load that tells what a batch passes over from what it fails on.
+// loadOne is like Load but separates reasons to skip an entry from failures.
 func (s *Store) loadOne(ctx context.Context, id string, began time.Time, o *LoadOptions) (c *Claim, skipped, err error) {
-	c, claimed, err := s.obtain(ctx, id, began, func(t *transfer) (claimed bool, err error) {
+	c, claimed, err := s.claimAndRead(ctx, id, began, func(t *transfer) (claimed bool, err error) {
 		claimed, err = t.claim()
 		if errors.Is(err, errUnowned) || errors.Is(err, ErrNotFile) {
-			skipped, err = err, nil // not a failed transition: there is no entry to make one of
+			skipped, err = err, nil
 		}
 		return claimed, err
 	})
@@ -159,7 +160,7 @@ func (s *Store) loadOne(ctx context.Context, id string, began time.Time, o *Load
 		return nil, skipped, err
 	}
 	if errors.Is(err, ErrNotFound) {
-		return nil, nil, nil // settled by another consumer just now
+		return nil, nil, nil // another consumer just settled it
 	}
 	if entryError(err) {
 		return nil, err, nil
@@ -173,8 +174,8 @@ func (s *Store) loadOne(ctx context.Context, id string, began time.Time, o *Load
 	return c, nil, nil
 }
 
-// entryError reports whether err is about the entry and not about the system: no other
-// call would fail by it.
+// entryError reports whether err is caused by an invalid or replaced entry
+// rather than a system failure.
 func entryError(err error) bool {
 	for _, what := range []error{ErrInvalidJSON, ErrTooLarge, ErrNotFile, ErrPathMismatch, ErrChanged} {
 		if errors.Is(err, what) {
@@ -184,14 +185,14 @@ func entryError(err error) bool {
 	return false
 }
 
-// sweep removes what no entry needs: delivered markers, and old temporary files.
+// sweep removes delivered markers and old temporary files.
 func (s *Store) sweep(ctx context.Context, q fsguard.Dir, listed []string, maxAge time.Duration) (errs []error) {
 	for _, name := range listed {
 		if ctx.Err() != nil {
 			return errs
 		}
 		if id, ok := cutID(name, deliveredSuffix); ok {
-			if err := s.unmark(ctx, id); err != nil {
+			if err := s.removeDelivered(ctx, id); err != nil {
 				errs = append(errs, err)
 			}
 		} else if maxAge > 0 && isTemp(name) {
@@ -203,13 +204,12 @@ func (s *Store) sweep(ctx context.Context, q fsguard.Dir, listed []string, maxAg
 	return errs
 }
 
-// unmark removes the delivered marker of id: its entry was acknowledged. One whose lock is
-// held is left to its holder.
-func (s *Store) unmark(ctx context.Context, id string) error {
-	err := s.transferSince(ctx, id, s.opts.now().Add(-lockPatience), func(t *transfer) error {
+// removeDelivered removes the delivered marker of id, unless id is locked.
+func (s *Store) removeDelivered(ctx context.Context, id string) error {
+	err := s.transferSince(ctx, id, s.opts.now().Add(-lockTimeout), func(t *transfer) error {
 		marker, there, err := lstat(t.q, t.delivered)
 		if err != nil || !there || !marker.Mode.IsRegular() {
-			return err // a stray is no marker
+			return err
 		}
 		if err := t.q.Remove(t.delivered); err != nil {
 			return err
@@ -222,7 +222,8 @@ func (s *Store) unmark(ctx context.Context, id string) error {
 	return err
 }
 
-// removeOld removes a temporary file of that age. A young one may be somebody's write.
+// removeOld removes a temporary file that is at least maxAge old. A newer one
+// may still be in use.
 func (s *Store) removeOld(q fsguard.Dir, name string, maxAge time.Duration) error {
 	info, there, err := lstat(q, name)
 	if err != nil || !there || !info.Mode.IsRegular() || s.opts.now().Sub(time.Unix(0, info.MtimeNanos)) < maxAge {

@@ -12,7 +12,6 @@ import (
 	"time"
 )
 
-// batchIDs tells what came of a batch.
 func batchIDs(b Batch) string {
 	var out []string
 	for _, c := range b.Claims {
@@ -31,8 +30,8 @@ func batchClose(t testing.TB, b Batch) {
 	}
 }
 
-// Everything comes, pending and claimed, in the order of the IDs; what cannot be owned or
-// read is named and stays.
+// Pending and claimed entries load in ID order. Invalid ones are reported and
+// kept.
 func TestLoadPending(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		d := newUnitDirs(t)
@@ -66,7 +65,6 @@ func TestLoadPending(t *testing.T) {
 	})
 }
 
-// Limit counts what comes back, and After goes on behind it: together they page.
 func TestLoadPendingPages(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		s, d := newUnitStore(t, w)
@@ -95,7 +93,6 @@ func TestLoadPendingPages(t *testing.T) {
 	})
 }
 
-// What lies behind the limit is not claimed.
 func TestLoadPendingLimitClaimsNoMore(t *testing.T) {
 	s, d := newUnitStore(t, unitWay{Auto, RenameNoReplace})
 	unitPut(t, d.at("a.json"), `1`)
@@ -108,7 +105,7 @@ func TestLoadPendingLimitClaimsNoMore(t *testing.T) {
 	d.wantNames(t, "a.processing 1, b.json 2", "")
 }
 
-// One failure does not keep the others from coming, and each is named.
+// Each failure is reported, and the other entries still load.
 func TestLoadPendingFailures(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		clock := newUnitClock()
@@ -148,7 +145,7 @@ func TestLoadPendingFailures(t *testing.T) {
 	})
 }
 
-// A context that ends on the way gives what came so far, and its error.
+// Cancellation returns a partial batch and the context's error.
 func TestLoadPendingCancelled(t *testing.T) {
 	s, d := newUnitStore(t, unitWay{Auto, RenameNoReplace})
 	for _, id := range []string{"a", "b", "c"} {
@@ -169,7 +166,7 @@ func TestLoadPendingCancelled(t *testing.T) {
 	d.wantNames(t, "a.processing 1, b.processing 1, c.json 1", "")
 }
 
-// Temporary files go by age, whoever made them, and only if that is asked for.
+// Temporary files are removed by age, and only if TempMaxAge is set.
 func TestLoadPendingTemporary(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		const age = time.Hour
@@ -199,7 +196,7 @@ func TestLoadPendingTemporary(t *testing.T) {
 	})
 }
 
-// Delivered markers that an interrupted ack left are taken away, and are no entries.
+// Delivered markers are removed and never loaded.
 func TestLoadPendingMarkers(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		s, d := newUnitStore(t, w)
@@ -218,7 +215,7 @@ func TestLoadPendingMarkers(t *testing.T) {
 		}
 		batchClose(t, b)
 		d.wantNames(t, `b.processing "newer", c.processing "claimed", not an ID.delivered`, "")
-		// An ack over a marker, and one that finds nothing else.
+		// Ack with a leftover marker, with and without a claim.
 		unitPut(t, d.at("c.delivered"), `"done"`)
 		unitPut(t, d.at("d.delivered"), `"done"`)
 		unitOK(t, s.AckID(t.Context(), "c"), s.AckID(t.Context(), "d"))

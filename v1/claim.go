@@ -9,19 +9,18 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// errUnowned is returned inside when a pending file has other names: it is not ours to
-// claim.
+// errUnowned marks an entry with a hard link that the queue did not create.
 var errUnowned = errors.New("has another hard link")
 
-// claim makes sure that the entry is claimed, durably and whole, and reports whether
-// there is one. A claim that stands already is the same claim for everybody.
+// claim durably claims the entry and reports whether it exists. An existing
+// claim is shared by all callers.
 func (t *transfer) claim() (bool, error) {
-	if err := t.settled(); err != nil {
+	if err := t.finishInterrupted(); err != nil {
 		return false, err
 	}
-	claimed, durable, err := t.standing()
+	claimed, durable, err := t.resumeClaim()
 	if claimed && !durable && err == nil {
-		// The name may be the work of a transition whose sync failed, or of a migration's.
+		// The claim or migration that created the name may have failed to sync.
 		err = t.sync()
 	}
 	if claimed || err != nil {
@@ -29,16 +28,16 @@ func (t *transfer) claim() (bool, error) {
 	}
 	pending, there, err := lstat(t.q, t.pending)
 	if err != nil || !there || !pending.Mode.IsRegular() {
-		return false, err // a stray is no entry
+		return false, err
 	}
 	if pending.Links > 1 {
 		return false, &Error{File: t.pending, What: ErrPathMismatch, Err: errUnowned}
 	}
-	// The claim: whichever generation has the pending name at this call is the claimed one.
+	// Commit point: this claims whichever generation is pending right now.
 	err = t.place(t.q, t.pending, t.q, t.processing)
 	switch {
 	case errors.Is(err, fs.ErrExist):
-		// Only a consumer without the lock can have been faster. Its claim is as good.
+		// A consumer that bypassed the lock won the race. Share its claim.
 		_, there, err := regular(t.q, t.processing, ErrNotFile)
 		if err != nil || !there {
 			return false, err
@@ -52,21 +51,21 @@ func (t *transfer) claim() (bool, error) {
 	if err := t.sync(); err != nil {
 		return false, err
 	}
-	return t.owned()
+	return t.finishClaim()
 }
 
-// owned checks what a fresh claim holds, and retires its source where the route left
-// one.
-func (t *transfer) owned() (bool, error) {
-	explained := uint64(2) // the claim's name and the pending one
+// finishClaim checks the link count of a new claim and, on the hard-link route,
+// retires the pending name.
+func (t *transfer) finishClaim() (bool, error) {
+	maxLinks := uint64(2) // the processing and pending names
 	if t.s.opts.ClaimBy == RenameNoReplace {
-		explained = 1
+		maxLinks = 1
 	}
 	claim, there, err := regular(t.q, t.processing, ErrNotFile)
 	if err != nil {
 		return false, err
 	}
-	if !there || claim.Links > explained {
+	if !there || claim.Links > maxLinks {
 		return false, &Error{File: t.processing, What: ErrPathMismatch, Err: errUnowned}
 	}
 	if t.s.opts.ClaimBy == RenameNoReplace {
@@ -75,9 +74,9 @@ func (t *transfer) owned() (bool, error) {
 	return true, t.retire()
 }
 
-// settled finishes what an earlier transition of this entry left undone: a retirement, and
-// a quarantine that was cut off between its two names.
-func (t *transfer) settled() error {
+// finishInterrupted completes an interrupted retirement, and a Fail that left
+// the entry in both directories.
+func (t *transfer) finishInterrupted() error {
 	if err := t.recover(); err != nil {
 		return err
 	}
@@ -88,21 +87,21 @@ func (t *transfer) settled() error {
 	if err != nil || !there || claim.Links == 1 {
 		return err
 	}
-	failed, err := t.s.fail.admit()
+	failed, err := t.s.fail.reopen()
 	if err != nil {
 		return err
 	}
 	defer failed.Close()
-	evidence, there, err := lstat(failed, t.failed())
-	if err != nil || !there || evidence.Identity != claim.Identity {
+	failedInfo, there, err := lstat(failed, t.failed())
+	if err != nil || !there || failedInfo.Identity != claim.Identity {
 		return err
 	}
-	return t.depart(failed, true)
+	return t.finishFail(failed, true)
 }
 
-// standing finishes a claim that stands, and reports whether there is one, and whether
-// its name was synced on the way.
-func (t *transfer) standing() (claimed, durable bool, err error) {
+// resumeClaim completes an existing claim. It reports whether there is one and
+// whether it synced the claim's name.
+func (t *transfer) resumeClaim() (claimed, durable bool, err error) {
 	claim, there, err := regular(t.q, t.processing, ErrNotFile)
 	if err != nil || !there {
 		return false, false, err
@@ -112,12 +111,12 @@ func (t *transfer) standing() (claimed, durable bool, err error) {
 		return false, false, err
 	}
 	if is && pending.Mode.IsRegular() && pending.Identity == claim.Identity {
-		return true, true, t.retire() // cut off between the link and the retirement
+		return true, true, t.retire() // interrupted between link and retirement
 	}
 	return true, false, nil
 }
 
-// same reports whether the claim that stands is the file that pin is.
+// same reports whether the current claim has the identity pin.
 func (t *transfer) same(pin fsguard.Identity) (bool, error) {
 	claim, there, err := regular(t.q, t.processing, ErrNotFile)
 	return there && claim.Identity == pin, err

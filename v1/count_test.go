@@ -14,7 +14,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// The names of what is synced, as a wrapper tells them. Both directories are ".".
+// Sync paths as a Wrapper reports them. Both root directories are ".".
 const (
 	syncDot    = "."
 	syncRoot   = retirementsDir
@@ -22,9 +22,8 @@ const (
 	syncTemp   = "temp"
 )
 
-// The sync budget of each call: what is synced, in order. In the column beside it is
-// how many syncs the npm package's call makes, by its source; its move to the failed
-// directory also syncs that one and every directory above it each time.
+// The exact syncs of each call. The npm package's counts come from its source;
+// on failing an entry it also syncs the failed directory and all its ancestors.
 func TestSyncBudget(t *testing.T) {
 	retire := []string{syncDot, syncRoot, syncRecord, syncDot, syncRecord, syncRoot}
 	claim := map[Route][]string{HardLink: append([]string{syncDot}, retire...), RenameNoReplace: {syncDot}}
@@ -93,7 +92,7 @@ func TestSyncBudget(t *testing.T) {
 	}
 }
 
-// A pending entry that is set aside costs its claim and its move.
+// Failing a pending entry costs a claim plus a move.
 func TestSyncBudgetOfFailingAPendingEntry(t *testing.T) {
 	for route, want := range map[Route]int{HardLink: 9, RenameNoReplace: 3} {
 		s, w := countedStore(t, route)
@@ -108,7 +107,6 @@ func TestSyncBudgetOfFailingAPendingEntry(t *testing.T) {
 	}
 }
 
-// The no-replace route makes no link, nor tries one.
 func TestNoReplaceRouteMakesNoLink(t *testing.T) {
 	s, w := countedStore(t, RenameNoReplace)
 	for range 2 {
@@ -126,7 +124,7 @@ func TestNoReplaceRouteMakesNoLink(t *testing.T) {
 	}
 }
 
-// countedStore gives a store on the real filesystem whose operations are counted.
+// countedStore returns a traced store on the real filesystem.
 func countedStore(t *testing.T, route Route) (*Store, *crashtest.Wrapper) {
 	t.Helper()
 	base := t.TempDir()
@@ -146,7 +144,7 @@ func countedStore(t *testing.T, route Route) (*Store, *crashtest.Wrapper) {
 	return s, w
 }
 
-// syncsOf tells what was synced since the last Arm.
+// syncsOf returns the paths synced since the last Arm.
 func syncsOf(w *crashtest.Wrapper) (out []string) {
 	for _, group := range w.SyncGroups() {
 		for _, name := range group {

@@ -15,23 +15,23 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// noLinks is a disk that refuses them.
+// noLinks wraps fsys so that Link fails.
 func noLinks(fsys fsguard.FS) *crashtest.Wrapper {
 	return crashtest.Wrap(fsys, crashtest.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpLink }, syscall.EACCES, 0))
 }
 
-// A crashCheck is the process after a crash.
+// crashCheck recovers and verifies a store after a crash.
 type crashCheck struct {
 	place  crashPlace
 	from   crashState
 	route  Route
 	since  time.Time
-	others map[string]crashState // that nothing may have touched
-	brief  bool                  // it only recovers
+	others map[string]crashState // entries that must be unchanged
+	brief  bool                  // stop after recovery
 }
 
-// check recovers, compares with what the journal admits, and works on. By the second
-// route it does so where every link is refused, and never asks for one.
+// check recovers the store, compares it with the journal and keeps using it.
+// With RenameNoReplace it also checks that no link is attempted.
 func (c crashCheck) check(fsys fsguard.FS, j *crashtest.Journal) (err error) {
 	if e, ok := j.Last(againKey); ok {
 		return fmt.Errorf("the same call again: %w", e.Value.(error))
@@ -65,7 +65,7 @@ func (c crashCheck) check(fsys fsguard.FS, j *crashtest.Journal) (err error) {
 	if err := r.s.transfer(context.Background(), crashID, recoverOnly); err != nil {
 		return fmt.Errorf("recovery: %w", err)
 	}
-	got, err := lookAt(r.s, crashID)
+	got, err := readState(r.s, crashID)
 	if err != nil {
 		return err
 	}
@@ -79,12 +79,12 @@ func (c crashCheck) check(fsys fsguard.FS, j *crashtest.Journal) (err error) {
 	return c.workOn(r, got)
 }
 
-// recoverOnly is what begins every transition, and then nothing.
+// recoverOnly runs just the recovery that starts each transition.
 func recoverOnly(t *transfer) error {
-	if err := t.settled(); err != nil {
+	if err := t.finishInterrupted(); err != nil {
 		return err
 	}
-	if _, _, err := t.standing(); err != nil {
+	if _, _, err := t.resumeClaim(); err != nil {
 		return err
 	}
 	return t.sync()
@@ -110,16 +110,16 @@ func (c crashCheck) workOn(r *crashRun, got crashState) error {
 		return errors.New("nothing can be enqueued")
 	}
 	may := oracleOf(c.from, r.j)
-	now, err := lookAt(r.s, crashID)
+	now, err := readState(r.s, crashID)
 	if err != nil || !slices.Contains(may.states(), now) {
 		return fmt.Errorf("worked on: found\n  %v, %w\nwant\n%v", now, err, may)
 	}
 	for id, want := range c.others {
-		if got, err := lookAt(r.s, id); err != nil || got != want {
+		if got, err := readState(r.s, id); err != nil || got != want {
 			return fmt.Errorf("%s: %v, %w; want %v", id, got, err, want)
 		}
 	}
-	return noLitter(r.s)
+	return checkNoLeftovers(r.s)
 }
 
 // operator removes the transfer lock of id, which must be reported as stale first.
@@ -138,8 +138,8 @@ func operator(s *Store, id string) error {
 	return s.queue.dir.Remove(lock)
 }
 
-// noLitter says what is left in the queue besides entries.
-func noLitter(s *Store) error {
+// checkNoLeftovers returns an error if the queue contains leftover files.
+func checkNoLeftovers(s *Store) error {
 	names, err := s.queue.dir.ReadDir()
 	if err != nil {
 		return err
@@ -160,8 +160,9 @@ func noLitter(s *Store) error {
 	return err
 }
 
-// lookAt tells where the generations of id are. Each must be whole, and have one name.
-func lookAt(s *Store, id string) (crashState, error) {
+// readState returns the state of id. Each generation must be intact and have one
+// name.
+func readState(s *Store, id string) (crashState, error) {
 	var st crashState
 	n := namesOf(id)
 	for _, at := range []struct {
@@ -184,8 +185,8 @@ func lookAt(s *Store, id string) (crashState, error) {
 	return st, nil
 }
 
-// present says that none of the states can be there, because the bytes of a generation
-// in it stand at no name at all, as told by their number. It changes nothing.
+// present checks, by file size and without recovery, that all generations of at
+// least one allowed state exist under some name.
 func present(s *Store, may []crashState) error {
 	n := namesOf(crashID)
 	sizes := map[int64]bool{0: true}

@@ -15,12 +15,10 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// The crash tests compare what a new process finds with what the dead one had been
-// promised: where each generation is after recovery must be a state that the oracle
-// of crash_model_test.go admits. A newer process has a later clock, so that the dead
-// one's transfer lock reads stale: it is refused, and removed as an operator would.
+// The crash tests require the recovered state to be one that the oracle in
+// crash_model_test.go allows. Each new process has a later clock, so it finds
+// any leftover lock stale and removes it as an operator would.
 
-// crashPlace is where the directories of a crash test are.
 type crashPlace struct{ queue, failed string }
 
 var simPlace = crashPlace{"/data/q", "/data/f"}
@@ -31,7 +29,7 @@ var (
 	errCrashSlept  = errors.New("waited for a lock that nobody holds")
 )
 
-// crashOptions gives a new process, an hour later than the one before.
+// options returns options whose clock is an hour ahead of the last process.
 func (p crashPlace) options(fsys fsguard.FS, r Route, since time.Time) *Options {
 	now := since.Add(time.Duration(crashProcesses.Add(1)) * time.Hour)
 	return &Options{
@@ -41,8 +39,7 @@ func (p crashPlace) options(fsys fsguard.FS, r Route, since time.Time) *Options 
 	}
 }
 
-// A crashRun is a process that will die. Its calls are noted in the journal, each
-// before and after.
+// crashRun is the process that crashes. It journals each call and its result.
 type crashRun struct {
 	place crashPlace
 	fs    fsguard.FS
@@ -51,7 +48,7 @@ type crashRun struct {
 	s     *Store // nil: could not be opened
 	since time.Time
 	calls *int
-	leave bool // the first error ends it
+	leave bool // stop at the first error
 }
 
 // startRun opens the store as a new process, at the second try if need be.
@@ -60,7 +57,7 @@ func startRun(place crashPlace, fsys fsguard.FS, route Route, j *crashtest.Journ
 	for range 2 {
 		s, err := Open(place.queue, place.options(fsys, route, since))
 		if err == nil {
-			s.link.proven = true // the probe has tests of its own; here it would be in every scenario
+			s.link.proven = true // skip the probe, which is tested separately
 			r.s = s
 			break
 		}
@@ -81,9 +78,8 @@ func (r *crashRun) key() string {
 	return fmt.Sprintf("call %d", *r.calls)
 }
 
-// do makes a call that is move, and makes it again after an error: then it must work. A
-// transfer lock that an error left behind is removed by an operator who knows that nobody
-// holds it.
+// do journals call as move. After an error it removes any leftover lock and
+// retries; the retry must succeed.
 func (r *crashRun) do(move crashMove, call func() (told func(crashState) bool, err error)) bool {
 	if r.s == nil {
 		return false
@@ -111,7 +107,7 @@ func (r *crashRun) do(move crashMove, call func() (told func(crashState) bool, e
 	return false
 }
 
-// againKey is noted when a call does not work although nothing fails any more.
+// againKey is journaled when a retry fails without an injected fault.
 const againKey = "again"
 
 func removeLocks(q fsguard.Dir) error {
@@ -181,7 +177,7 @@ func (r *crashRun) migrate(payload string) (c *Claim) {
 	return c
 }
 
-// batch is LoadPending of everything; it gives the claim of crashID, if there is one.
+// batch calls LoadPending and returns the claim of crashID, if any.
 func (r *crashRun) batch() (mine *Claim) {
 	r.do(moveAny(moveLoad), func() (func(crashState) bool, error) {
 		b, err := r.s.LoadPending(context.Background(), &BatchOptions{TempMaxAge: time.Minute})
@@ -201,7 +197,7 @@ func (r *crashRun) batch() (mine *Claim) {
 	return mine
 }
 
-// moveAny is m where it can be made.
+// moveAny applies m if possible and otherwise leaves the state unchanged.
 func moveAny(m crashMove) crashMove {
 	return func(s crashState) (crashState, bool) {
 		if next, ok := m(s); ok {
@@ -211,8 +207,7 @@ func moveAny(m crashMove) crashMove {
 	}
 }
 
-// during lets do happen just before the first operation that match means. What it does
-// is done past r's own calls.
+// during calls do just before the first matching operation.
 func (r *crashRun) during(match func(op fsguard.Op, path string) bool, do func()) {
 	if r.s == nil {
 		return
@@ -235,15 +230,15 @@ func (r *crashRun) during(match func(op fsguard.Op, path string) bool, do func()
 	r.s = s
 }
 
-// beside gives another process's calls on the same journal.
+// beside starts a second process that shares the journal.
 func (r *crashRun) beside() *crashRun {
 	b := startRun(r.place, r.fs, r.route, r.j, r.since)
 	b.calls, b.leave = r.calls, r.leave
 	return b
 }
 
-// watchOps gives a plan that changes nothing and tells each operation before it is
-// done. Nothing else passes the wrapper while told runs.
+// watchOps returns a plan that calls told before each operation, with the
+// Wrapper locked.
 func watchOps(told func(op fsguard.Op, path string)) crashtest.Plan {
 	return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 		told(op, path)
@@ -251,8 +246,7 @@ func watchOps(told func(op fsguard.Op, path string)) crashtest.Plan {
 	}, nil, 0)
 }
 
-// plantDirs makes both directories.
-func plantDirs(d *crashtest.Disk) {
+func createDirs(d *crashtest.Disk) {
 	d.MkdirAll(simPlace.queue)
 	d.MkdirAll(simPlace.failed)
 }

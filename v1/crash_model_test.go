@@ -11,15 +11,15 @@ import (
 	"example.com/holdfast/internal/crashtest"
 )
 
-// A crashState is where the generations of one ID are, each told by its payload; ""
-// is none. The payloads of a scenario differ, and differ in length.
+// crashState holds the payload in each state of one ID, or "". Payloads in a
+// scenario have distinct lengths.
 type crashState struct{ pending, claimed, failed string }
 
 func (s crashState) String() string {
 	return fmt.Sprintf("pending %q, claimed %q, failed %q", s.pending, s.claimed, s.failed)
 }
 
-// A crashMove is what a call does to a state, if it can.
+// A crashMove models a call. It returns false if the call cannot succeed.
 type crashMove func(crashState) (crashState, bool)
 
 func movePut(payload string) crashMove {
@@ -34,7 +34,7 @@ func moveLoad(s crashState) (crashState, bool) {
 	return s, s.claimed != ""
 }
 
-// moveEnd takes the claim of that payload away.
+// moveEnd acknowledges the claim with payload.
 func moveEnd(payload string) crashMove {
 	return func(s crashState) (crashState, bool) {
 		ok := s.claimed == payload
@@ -43,7 +43,7 @@ func moveEnd(payload string) crashMove {
 	}
 }
 
-// moveFail sets the claim of that payload aside.
+// moveFail fails the claim with payload.
 func moveFail(payload string) crashMove {
 	return func(s crashState) (crashState, bool) {
 		ok := s.claimed == payload && s.failed == ""
@@ -63,14 +63,13 @@ func moveMigrate(old, payload string) crashMove {
 // moveNothing is a call that changes nothing.
 func moveNothing(s crashState) (crashState, bool) { return s, true }
 
-// A crashConfig is a state that may be, and which of the open calls it takes to have
-// happened.
+// crashConfig is a possible state and the unfinished calls applied to reach it.
 type crashConfig struct {
 	crashState
 	done uint64
 }
 
-// A crashOracle knows every state that may be, given what was begun and answered.
+// crashOracle tracks all states consistent with the calls so far.
 type crashOracle struct {
 	may  map[crashConfig]bool
 	open []crashMove // by number; nil: free
@@ -81,7 +80,7 @@ func newOracle(s crashState) *crashOracle {
 	return &crashOracle{may: map[crashConfig]bool{{crashState: s}: true}, keys: map[string]int{}}
 }
 
-// begin opens a call: from now on, until its answer, it may have happened.
+// begin records a call that may take effect at any time until it returns.
 func (o *crashOracle) begin(key string, m crashMove) {
 	at := slices.IndexFunc(o.open, func(m crashMove) bool { return m == nil })
 	if at < 0 {
@@ -106,7 +105,7 @@ func (o *crashOracle) begin(key string, m crashMove) {
 	}
 }
 
-// answered takes a call to have happened, and to have been told what holds says.
+// answered keeps the states in which the call took effect and holds is true.
 func (o *crashOracle) answered(key string, holds func(crashState) bool) {
 	at := o.keys[key]
 	bit, may := uint64(1)<<at, o.may
@@ -119,7 +118,7 @@ func (o *crashOracle) answered(key string, holds func(crashState) bool) {
 	}
 }
 
-// states lists what may be now.
+// states lists the possible states.
 func (o *crashOracle) states() []crashState {
 	var out []crashState
 	for c := range o.may {
@@ -139,7 +138,7 @@ func (o *crashOracle) String() string {
 	return strings.Join(lines, "\n")
 }
 
-// foundKey is what a process has found after a crash, as a state.
+// foundKey journals the state observed after a crash.
 const foundKey = "found"
 
 // oracleOf reads a journal.

@@ -15,7 +15,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// The generations of the scenarios: JSON, no two of one length.
+// Payloads, each with a distinct length.
 const (
 	genA = `"A"`
 	genB = `"BB"`
@@ -24,18 +24,18 @@ const (
 	genX = `"older evidence"`
 )
 
-// A crashScenario is what a process does to an entry in a state, and dies of.
+// crashScenario is an initial state and the calls to interrupt.
 type crashScenario struct {
 	name   string
-	plant  func(d *crashtest.Disk) // nil: what from says
+	plant  func(d *crashtest.Disk) // nil: create the files of from
 	from   crashState
 	run    func(r *crashRun)
 	routes []Route // of the process that dies; nil: both
-	same   bool    // the one after goes on by the same route too, not by the other only
-	alike  bool    // both routes do the same: every day one of them is enough
-	crowd  bool    // there is another entry beside it
+	same   bool    // also recover with the same route
+	alike  bool    // route-independent; one route suffices by default
+	crowd  bool    // add an unrelated entry
 	two    bool    // another process enqueues meanwhile
-	twice  bool    // its recovery is cut off every day too
+	twice  bool    // crash during recovery even in default runs
 }
 
 // bystander is an entry that nobody settles.
@@ -49,8 +49,8 @@ func inRecord(name string) string {
 	return path.Join(simPlace.queue, retirementsDir, namesOf(crashID).pending, name)
 }
 
-// plantState plants the names of a state.
-func plantState(d *crashtest.Disk, id string, st crashState) {
+// createState creates the files of st.
+func createState(d *crashtest.Disk, id string, st crashState) {
 	n := namesOf(id)
 	for at, text := range map[string]string{inQueue(n.pending): st.pending, inQueue(n.processing): st.claimed, inFailed(n.failed()): st.failed} {
 		if text != "" {
@@ -59,10 +59,10 @@ func plantState(d *crashtest.Disk, id string, st crashState) {
 	}
 }
 
-// plantRecord plants a claim of genA and a retirement record.
-func plantRecord(more func(d *crashtest.Disk)) func(d *crashtest.Disk) {
+// createRecord creates a claim of genA and a retirement record.
+func createRecord(more func(d *crashtest.Disk)) func(d *crashtest.Disk) {
 	return func(d *crashtest.Disk) {
-		plantState(d, crashID, crashState{claimed: genA})
+		createState(d, crashID, crashState{claimed: genA})
 		d.MkdirAll(inRecord(""))
 		more(d)
 	}
@@ -70,15 +70,14 @@ func plantRecord(more func(d *crashtest.Disk)) func(d *crashtest.Disk) {
 
 var hardLinkOnly = []Route{HardLink}
 
-// crashScenarios are what processes die of: every transition, and after that the
-// recovery of every leftover that one can make.
+// crashScenarios covers every transition and the recovery of every partial one.
 var crashScenarios = []crashScenario{
 	{name: "enqueue", routes: hardLinkOnly, run: func(r *crashRun) { r.enqueue(genA) }},
 	{name: "enqueue-over", routes: hardLinkOnly, from: crashState{pending: genA}, run: func(r *crashRun) { r.enqueue(genB) }},
 	{name: "enqueue-claimed", routes: hardLinkOnly, from: crashState{claimed: genA}, run: func(r *crashRun) { r.enqueue(genB) }},
 
 	{name: "load", twice: true, same: true, from: crashState{pending: genA}, run: func(r *crashRun) { r.load().drop() }},
-	// The first claim of a store tries a link on a file of its own before.
+	// The first claim also runs the link probe.
 	{name: "load-first", routes: hardLinkOnly, from: crashState{pending: genA}, run: func(r *crashRun) {
 		if r.s != nil {
 			r.s.link.proven = false
@@ -104,8 +103,7 @@ var crashScenarios = []crashScenario{
 	{name: "load-newest", two: true, routes: hardLinkOnly, from: crashState{pending: genA}, run: func(r *crashRun) {
 		newest(r, func(b *crashRun) { b.enqueue(genC) })
 	}},
-	// Its producer has not synced yet: the first must not go for something that the power
-	// can take away.
+	// The newest entry is unsynced, so dropping the older one could lose both.
 	{name: "load-newest-unsynced", twice: true, same: true, two: true, routes: hardLinkOnly, from: crashState{pending: genA}, run: func(r *crashRun) {
 		newest(r, func(b *crashRun) { b.enqueueHalf(genC) })
 	}},
@@ -118,7 +116,7 @@ var crashScenarios = []crashScenario{
 		})
 	}},
 	{name: "ack-marked", alike: true, plant: func(d *crashtest.Disk) {
-		plantState(d, crashID, crashState{claimed: genB})
+		createState(d, crashID, crashState{claimed: genB})
 		d.WriteRaw(inQueue("a.delivered"), []byte(genA))
 	}, from: crashState{claimed: genB}, run: func(r *crashRun) { r.ack() }},
 
@@ -142,7 +140,7 @@ var crashScenarios = []crashScenario{
 		})
 	}},
 	{name: "fail-interrupted", twice: true, plant: func(d *crashtest.Disk) {
-		plantState(d, crashID, crashState{claimed: genA})
+		createState(d, crashID, crashState{claimed: genA})
 		d.HardLink(inQueue("a.processing"), inFailed("a.json"))
 	}, from: crashState{failed: genA}, run: func(r *crashRun) {
 		r.do(moveNothing, func() (func(crashState) bool, error) { return nil, r.s.FailID(context.Background(), crashID) })
@@ -150,28 +148,28 @@ var crashScenarios = []crashScenario{
 
 	{name: "migrate", from: crashState{pending: genA}, run: func(r *crashRun) { r.migrate(genM).drop() }},
 	{name: "delivered", alike: true, crowd: true, plant: func(d *crashtest.Disk) {
-		plantState(d, crashID, crashState{pending: genB})
+		createState(d, crashID, crashState{pending: genB})
 		d.WriteRaw(inQueue("a.delivered"), []byte(genA))
 		d.WriteRaw(inQueue("old.1.tmp"), nil)
 	}, from: crashState{pending: genB}, run: func(r *crashRun) { r.batch().drop() }},
 
 	{name: "two-names", twice: true, plant: func(d *crashtest.Disk) {
-		plantState(d, crashID, crashState{claimed: genA})
+		createState(d, crashID, crashState{claimed: genA})
 		d.HardLink(inQueue("a.processing"), inQueue("a.json"))
 	}, from: crashState{claimed: genA}, run: func(r *crashRun) { r.load().drop() }},
-	{name: "record-empty", alike: true, plant: plantRecord(func(*crashtest.Disk) {}), from: crashState{claimed: genA},
+	{name: "record-empty", alike: true, plant: createRecord(func(*crashtest.Disk) {}), from: crashState{claimed: genA},
 		run: func(r *crashRun) { r.load().drop() }},
-	{name: "record-claim", alike: true, plant: plantRecord(func(d *crashtest.Disk) {
+	{name: "record-claim", alike: true, plant: createRecord(func(d *crashtest.Disk) {
 		d.HardLink(inQueue("a.processing"), inRecord(retiredEntry))
 	}), from: crashState{claimed: genA}, run: func(r *crashRun) { r.load().drop() }},
-	{name: "record-newer", twice: true, plant: plantRecord(func(d *crashtest.Disk) {
+	{name: "record-newer", twice: true, plant: createRecord(func(d *crashtest.Disk) {
 		d.WriteRaw(inRecord(retiredEntry), []byte(genB))
 	}), from: crashState{claimed: genA, pending: genB}, run: func(r *crashRun) { r.ack() }},
-	{name: "record-restored", twice: true, plant: plantRecord(func(d *crashtest.Disk) {
+	{name: "record-restored", twice: true, plant: createRecord(func(d *crashtest.Disk) {
 		d.WriteRaw(inRecord(retiredEntry), []byte(genB))
 		d.HardLink(inRecord(retiredEntry), inQueue("a.json"))
 	}), from: crashState{claimed: genA, pending: genB}, run: func(r *crashRun) { r.ack() }},
-	{name: "record-superseded", alike: true, twice: true, plant: plantRecord(func(d *crashtest.Disk) {
+	{name: "record-superseded", alike: true, twice: true, plant: createRecord(func(d *crashtest.Disk) {
 		d.WriteRaw(inRecord(retiredEntry), []byte(genB))
 		d.WriteRaw(inQueue("a.json"), []byte(genC))
 	}), from: crashState{claimed: genA, pending: genC}, run: func(r *crashRun) { r.fail() }},
@@ -233,12 +231,12 @@ func (c *Claim) drop() {
 	}
 }
 
-// eachRoute runs a test for every scenario, route and route of the process after.
+// eachRoute runs f for every scenario, crash route and recovery route.
 func eachRoute(t *testing.T, f func(t *testing.T, c crashScenario, route, next Route)) {
 	race := raceDetector()
 	for _, c := range crashScenarios {
 		if race && !c.twice {
-			continue // explored without it
+			continue // covered without -race
 		}
 		routes := c.routes
 		if routes == nil {
@@ -262,7 +260,6 @@ func eachRoute(t *testing.T, f func(t *testing.T, c crashScenario, route, next R
 
 var bothRoutes = []Route{HardLink, RenameNoReplace}
 
-// scenario is c for the explorer.
 func (c crashScenario) scenario(route, next Route, brief bool) crashtest.Scenario {
 	var others map[string]crashState
 	if c.crowd {
@@ -271,12 +268,12 @@ func (c crashScenario) scenario(route, next Route, brief bool) crashtest.Scenari
 	return crashtest.Scenario{
 		Name: fmt.Sprintf("%s-%v-then-%v", c.name, route, next),
 		Setup: func(_ testing.TB, d *crashtest.Disk) {
-			plantDirs(d)
+			createDirs(d)
 			for id, st := range others {
-				plantState(d, id, st)
+				createState(d, id, st)
 			}
 			if c.plant == nil {
-				plantState(d, crashID, c.from)
+				createState(d, crashID, c.from)
 			} else {
 				c.plant(d)
 			}
@@ -292,8 +289,7 @@ func (c crashScenario) scenario(route, next Route, brief bool) crashtest.Scenari
 	}
 }
 
-// sized bounds an exploration by the time that there is for it: all images are tried
-// where nothing may be left out.
+// sized scales an exploration to the kind of test run.
 func sized(o crashtest.Options) crashtest.Options {
 	switch {
 	case raceDetector() || testing.Short():
@@ -301,18 +297,17 @@ func sized(o crashtest.Options) crashtest.Options {
 	case thorough():
 		o.MaxImages, o.AfterCheck, o.SecondCrash = 8*o.MaxImages, 4*o.AfterCheck, 4*o.SecondCrash
 	}
-	if raceDetector() { // from one point to the next the same goroutines run the same code
+	if raceDetector() { // more points add no race coverage
 		o.Every = 5
 	}
 	return o
 }
 
-// Every transition and every recovery, cut off before and after each of its
-// operations: by SIGKILL, and by the loss of power in every way that the disk may come
-// back. The process after goes on by the same route or by the other one.
+// Every transition and recovery is interrupted at each operation by SIGKILL and
+// power loss, then recovered with the same or the other route.
 func TestCrash(t *testing.T) {
 	eachRoute(t, func(t *testing.T, c crashScenario, route, next Route) {
-		// Going on by the same route, the process after only recovers.
+		// With the same route, check recovery only.
 		o := crashtest.Options{MaxImages: 10, AfterCheck: -1}
 		if c.twice || thorough() {
 			o.AfterCheck = 1
@@ -325,7 +320,7 @@ func TestCrash(t *testing.T) {
 func TestCrashTwice(t *testing.T) {
 	eachRoute(t, func(t *testing.T, c crashScenario, route, next Route) {
 		if !c.twice && !thorough() {
-			return // like another one, but for what its first process did
+			return // another scenario covers this recovery
 		}
 		if raceDetector() && !c.two {
 			return
@@ -334,8 +329,7 @@ func TestCrashTwice(t *testing.T) {
 	})
 }
 
-// Making the directories, cut off anywhere: once it was answered they are there for
-// good, and before that it can be called again.
+// OpenOrCreate is durable once it returns, and can be retried after a crash.
 func TestCrashOpenOrCreate(t *testing.T) {
 	create := func(fsys fsguard.FS) (*Store, error) {
 		return OpenOrCreate(simPlace.queue, simPlace.options(fsys, HardLink, crashTime))

@@ -12,8 +12,8 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A directory is pinned. What is done in it is done through the pin, and each
-// transition first checks that its path still means it.
+// directory is an open handle on a directory, with the path and identity needed
+// to detect that it was replaced.
 type directory struct {
 	fs   fsguard.FS
 	path string
@@ -22,7 +22,7 @@ type directory struct {
 	dir fsguard.Dir
 }
 
-func pinDirectory(fsys fsguard.FS, path string) (*directory, error) {
+func openDirectory(fsys fsguard.FS, path string) (*directory, error) {
 	if path == "" {
 		return nil, fmt.Errorf("empty directory name: %w", ErrOptions)
 	}
@@ -44,10 +44,10 @@ func pinDirectory(fsys fsguard.FS, path string) (*directory, error) {
 	return &directory{fs: fsys, path: path, id: info.Identity, dir: dir}, nil
 }
 
-// admit gives the directory for one transition, if its path still means the pinned one:
-// by a descriptor of its own, which the caller closes. A sync that fails is told to one
-// descriptor once; another transition must not hear success on it afterwards.
-func (d *directory) admit() (fsguard.Dir, error) {
+// reopen checks that the path still refers to d and returns a new descriptor,
+// which the caller closes. The kernel reports an fsync error only once per
+// descriptor, so transitions that shared one could see a false success.
+func (d *directory) reopen() (fsguard.Dir, error) {
 	now, err := d.fs.Stat(d.path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
@@ -62,17 +62,17 @@ func (d *directory) admit() (fsguard.Dir, error) {
 	return dir, nil
 }
 
-// within runs f in the directory.
+// within calls f with a new descriptor for d.
 func (d *directory) within(f func(dir fsguard.Dir) error) error {
-	dir, err := d.admit()
+	dir, err := d.reopen()
 	if err != nil {
 		return about(d.path, err)
 	}
 	return about(d.path, errors.Join(f(dir), dir.Close()))
 }
 
-// makeDirectory makes path and what is missing above it, and syncs every directory
-// that an entry on the way was made in, now or by a call that was cut off.
+// makeDirectory creates path and any missing parents. It syncs existing
+// ancestors too, because an interrupted call may have created them.
 func makeDirectory(fsys fsguard.FS, path string) error {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -105,8 +105,9 @@ func makeDirectory(fsys fsguard.FS, path string) error {
 	return syncAbove(fsys, path, info.UID)
 }
 
-// syncAbove syncs path and the directories above it, up to the first that belongs to
-// somebody else: its entries are not of our making, and on Android it may not be opened.
+// syncAbove syncs path and its ancestors, stopping at the first one that
+// another user owns. We created nothing above that, and Android may deny
+// opening it.
 func syncAbove(fsys fsguard.FS, path string, owner uint32) error {
 	for at := path; ; at = filepath.Dir(at) {
 		info, err := fsys.Stat(at)
@@ -135,8 +136,8 @@ func inDirectory(fsys fsguard.FS, path string, f func(fsguard.Dir) error) error 
 	return f(dir)
 }
 
-// lstat tells what stands at name. Only a missing name is not there; any other error
-// is one.
+// lstat returns the metadata of name and whether it exists. Only fs.ErrNotExist
+// counts as absent.
 func lstat(dir fsguard.Dir, name string) (fsguard.Info, bool, error) {
 	info, err := dir.Lstat(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -145,8 +146,8 @@ func lstat(dir fsguard.Dir, name string) (fsguard.Info, bool, error) {
 	return info, err == nil, err
 }
 
-// regular is lstat of a name at which only a plain file may stand; it may have several
-// links.
+// regular is like lstat but fails with the code otherwise if name is not a
+// regular file. It allows multiple links.
 func regular(dir fsguard.Dir, name string, otherwise Code) (fsguard.Info, bool, error) {
 	info, there, err := lstat(dir, name)
 	if there && !info.Mode.IsRegular() {

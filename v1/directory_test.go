@@ -20,7 +20,7 @@ func TestTrial32(t *testing.T) {
 	t.Parallel()
 	for _, w := range unitWays {
 		if w.mechanism == Require {
-			continue // the very filesystem that Auto has here
+			continue // same as Auto here
 		}
 		for _, umask := range []string{"000", "022", "077", "777"} {
 			t.Run(w.String()+"/"+umask, func(t *testing.T) {
@@ -73,7 +73,7 @@ func modesUnderUmask(args []string) error {
 			return nil
 		})
 	}
-	// A call that claims or restores is made while the lock stands, and the probe's files.
+	// Check around each link or move, while the lock and probe files exist.
 	watched := func(_, _ string, call func() error) error { return errors.Join(check(), call(), check()) }
 	o.fs = &refuseFS{FS: o.fs, link: watched, moveNew: watched}
 	ctx := context.Background()
@@ -104,7 +104,7 @@ func modesUnderUmask(args []string) error {
 	return nil
 }
 
-// What is not there, or no directory, is told by its own error and is not made.
+// Open rejects missing paths and non-directories and creates nothing.
 func TestOpenRefuses(t *testing.T) {
 	base := t.TempDir()
 	plain := filepath.Join(base, "plain")
@@ -149,7 +149,6 @@ func TestOpenRefuses(t *testing.T) {
 	unitUnchanged(t, before, unitTree(t, base))
 }
 
-// OpenOrCreate makes what is missing, and takes what is there.
 func TestOpenOrCreate(t *testing.T) {
 	base := t.TempDir()
 	queue, failed := filepath.Join(base, "a", "b", "queue"), filepath.Join(base, "a", "failed")
@@ -161,7 +160,7 @@ func TestOpenOrCreate(t *testing.T) {
 		}
 		unitOK(t, s.FailID(t.Context(), "a"), os.Remove(filepath.Join(failed, "a.json")), s.Close())
 	}
-	// A relative path means what it meant when the store was opened.
+	// Relative paths are resolved at Open.
 	t.Chdir(filepath.Join(base, "a"))
 	s, err := OpenOrCreate("relative", &Options{FailedDir: "failed", Mechanism: Off})
 	unitOK(t, err)
@@ -174,8 +173,7 @@ func TestOpenOrCreate(t *testing.T) {
 	}
 }
 
-// The path may lead through symlinks, its last component included, as a v2 root's may;
-// what matters is the directory that it leads to, and that it goes on doing so.
+// The path may contain symlinks as long as it resolves to the same directory.
 func TestSymlinkToDirectory(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		d := newUnitDirs(t)
@@ -197,7 +195,7 @@ func TestSymlinkToDirectory(t *testing.T) {
 	})
 }
 
-// A directory that was swapped is not worked in, and neither is the one that was opened.
+// After a swap, neither the old nor the new directory is modified.
 func TestSwappedDirectory(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		s, d := newUnitStore(t, w)
@@ -230,7 +228,7 @@ func TestSwappedDirectory(t *testing.T) {
 				before := unitTree(t, base)
 				for name, call := range calls {
 					if dir == d.failed && !slices.Contains([]string{"fail", "fail by ID", "status"}, name) {
-						continue // it does not go there
+						continue // this call does not use that directory
 					}
 					unitIs(t, name+", "+what, call(), ErrPathMismatch, dir, "not the directory that was opened")
 				}
@@ -243,7 +241,7 @@ func TestSwappedDirectory(t *testing.T) {
 	})
 }
 
-// What was handed over to a v2 store is refused, whatever the marker is.
+// An import marker of any file type blocks Open.
 func TestOpenImported(t *testing.T) {
 	for name, mark := range map[string]func(path string) error{
 		"file":      func(path string) error { return os.WriteFile(path, nil, 0o600) },
@@ -266,7 +264,7 @@ func TestOpenImported(t *testing.T) {
 	}
 }
 
-// Nothing inside may be a symlink: not the retirement records, not one of them.
+// The retirements directory and its records must not be symlinks.
 func TestSymlinkInside(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		for _, c := range []struct {

@@ -12,14 +12,17 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// Enqueue writes payload, one JSON value, as the pending entry of id, and replaces the
-// one that is pending, if any; a claimed one is not touched. It takes no lock. An empty id
-// becomes a UUIDv7. On nil the entry is durable. With ErrUncertain it may be visible, and
-// may not survive a loss of power: enqueue it again, which replaces it. After any other error
-// nothing was enqueued; a crash may leave a temporary file, which LoadPending cleans
-// by age.
+// Enqueue stores payload, one JSON value, as the pending entry of id and
+// returns the ID. An empty id generates a UUIDv7. Enqueue replaces an existing
+// pending entry, leaves a claimed one alone and takes no lock.
 //
-// The file has the layout of JSON.stringify with two spaces; numbers keep their digits.
+// On nil the entry is durable. After ErrUncertain it may be visible but not
+// durable; enqueue it again with the returned ID. After any other error nothing
+// was enqueued. A crash may leave a temporary file; see
+// BatchOptions.TempMaxAge.
+//
+// The payload is formatted like JSON.stringify with a two-space indent, except
+// that numbers are copied verbatim.
 func (s *Store) Enqueue(ctx context.Context, id string, payload []byte) (string, error) {
 	if err := ctx.Err(); err != nil {
 		return "", err
@@ -39,7 +42,7 @@ func (s *Store) Enqueue(ctx context.Context, id string, payload []byte) (string,
 	if err != nil {
 		return "", err
 	}
-	q, err := s.enter()
+	q, err := s.openForWrite()
 	if err != nil {
 		return "", err
 	}
@@ -49,8 +52,8 @@ func (s *Store) Enqueue(ctx context.Context, id string, payload []byte) (string,
 		return "", err
 	}
 	defer temp.Close()
-	// From this rename a consumer may take the entry: nothing at the name proves any
-	// more that it is ours.
+	// Commit point. A consumer may claim the entry at once, so after an error
+	// only the temporary name shows whether the rename happened.
 	if err := q.Rename(temp.Name(), name); err != nil {
 		_, there, lerr := lstat(q, temp.Name())
 		switch {
@@ -59,7 +62,7 @@ func (s *Store) Enqueue(ctx context.Context, id string, payload []byte) (string,
 		case lerr == nil && errors.Is(err, fs.ErrNotExist):
 			return "", &Error{File: temp.Name(), What: ErrChanged, Why: "the temporary file was removed before it got its name; nothing was enqueued", Err: err}
 		}
-		// It was done all the same, or nobody can tell.
+		// The rename happened despite the error, or its outcome is unknown.
 		return id, &Error{File: name, What: ErrUncertain, Err: errors.Join(err, lerr)}
 	}
 	if err := syncDir(q, s.queue.path); err != nil {
@@ -68,8 +71,8 @@ func (s *Store) Enqueue(ctx context.Context, id string, payload []byte) (string,
 	return id, nil
 }
 
-// writeTemp makes a temporary file with that content, durable but for its name. It comes
-// back open.
+// writeTemp writes text to a new temporary file, syncs the file but not the
+// directory, and returns it open.
 func writeTemp(dir fsguard.Dir, prefix string, text []byte) (fsguard.File, error) {
 	file, err := dir.Create(tempName(prefix))
 	if err != nil {

@@ -11,46 +11,43 @@ import (
 	"time"
 )
 
-// A Code is a failure of the protocol by the name that the npm package gives it. The
-// sentinels are Codes: errors.Is finds one, errors.As with a *Code tells which it is.
+// A Code is an error code shared with the npm package. Test for one with
+// errors.Is, or extract it with errors.As.
 type Code string
 
 func (c Code) Error() string { return string(c) }
 
-// Returned by every call.
+// Errors that any call may return.
 const (
-	// ErrHelperUnavailable is returned when what the chosen mechanism or route needs does
-	// not work here: a hard link is refused or imitated (see LinkError), the
-	// no-replace rename is missing, descriptor-relative calls are insisted on and are not
-	// there. Nothing was lost; a message may stand half claimed, and the next call that
-	// can goes on with it.
+	// ErrHelperUnavailable is returned when the system does not support the
+	// chosen Route (see LinkError) or Mechanism. Nothing is lost; the next call
+	// with a working route completes a partial claim.
 	ErrHelperUnavailable = Code("helper-unavailable")
 
-	// ErrPathMismatch is returned when a name is not what the protocol says it must be:
-	// another file than was claimed, a file with more links than its step explains, a
-	// retirement record that cannot be interpreted, a directory that was swapped.
-	// Nothing was changed on that ground; look at the file that the error names.
+	// ErrPathMismatch is returned when a claim or directory was replaced, a file
+	// has unexpected links, or a retirement record is ambiguous. The file named
+	// in the error is left for inspection.
 	ErrPathMismatch = Code("path-mismatch")
 
-	// ErrNotFile is returned when an entry's name is a directory, a symlink or another
-	// thing than a plain file.
+	// ErrNotFile is returned when an entry is not a regular file.
 	ErrNotFile = Code("not-file")
 
-	// ErrLockTimeout is returned when the transfer lock of an ID was held by others for
-	// 45 s, or until the context ended: then it wraps the context's error too.
+	// ErrLockTimeout is returned when a transfer lock stays busy for 45 s or
+	// until the context ends. In the latter case the error also wraps the
+	// context's error.
 	ErrLockTimeout = Code("file_lock_timeout")
 
-	// ErrLockStale is returned when the transfer lock of an ID is older than 30 s: its
-	// holder may be dead, or slow. It is never taken over. See LockError.
+	// ErrLockStale is returned when a transfer lock is older than 30 s. The lock
+	// is not removed, since its holder may only be slow. See LockError.
 	ErrLockStale = Code("file_lock_stale")
 )
 
-// Returned by calls that name an entry or write one.
+// Errors from calls that take an ID or write an entry.
 const (
-	// ErrInvalidPath is returned for an ID that cannot be a file name everywhere.
+	// ErrInvalidPath is returned when an ID is not a portable file name.
 	ErrInvalidPath = Code("invalid-path")
 
-	// ErrTooLarge is returned for an entry of more bytes than Options allow.
+	// ErrTooLarge is returned when an entry exceeds Options.MaxEntryBytes.
 	ErrTooLarge = Code("too-large")
 
 	// ErrAlreadyExists is returned by Fail when the failed directory holds another entry
@@ -58,55 +55,55 @@ const (
 	ErrAlreadyExists = Code("already-exists")
 )
 
-// What the npm package has no code for.
+// Errors with no equivalent code in the npm package.
 var (
 	// ErrNotFound is returned by Load and Fail when the ID has no entry.
 	ErrNotFound = errors.New("no such entry")
 
-	// ErrInvalidJSON is returned when an entry is not one JSON value in UTF-8. The
-	// entry stays where it is: Fail sets it aside.
+	// ErrInvalidJSON is returned when an entry is not one JSON value in UTF-8.
+	// Use FailID to move a stored entry out of the queue.
 	ErrInvalidJSON = errors.New("not one JSON value")
 
-	// ErrMigration is returned by a load whose Migrate gave something that cannot be an
-	// entry. The entry is as it was: the callback is at fault, so do not set it aside.
+	// ErrMigration is returned when Migrate returns an invalid payload. The
+	// stored entry is intact and should not be failed.
 	ErrMigration = errors.New("the migration gave no entry")
 
-	// ErrSettled is returned by Ack and Fail for a Claim that they have settled before, or
-	// that was closed. Nothing was done.
+	// ErrSettled is returned by Ack and Fail when the Claim was already
+	// acknowledged, failed or closed. The call has no effect.
 	ErrSettled = errors.New("this claim was settled or closed")
 
-	// ErrChanged is returned when somebody swapped a file while it was being read, or took
-	// a temporary file away before it had its name. Nothing was done.
+	// ErrChanged is returned when another program replaced a file during a read
+	// or removed a temporary file before its rename.
 	ErrChanged = errors.New("the file was changed by somebody else")
 
-	// ErrUncertain is returned when a step was taken and its directory could not be
-	// synced, or when the step's own call cannot tell whether it was: what was asked may be
-	// visible, and whether it survives the loss of power is open. The same call, made
-	// again, finishes it.
+	// ErrUncertain is returned when a directory fsync failed or the outcome of a
+	// step is unknown. The change may be visible but not durable. Repeat the
+	// call to complete it.
 	ErrUncertain = errors.New("perhaps done, and not known to be durable; call again")
 
 	// ErrNoFailedDir is returned by Fail on a store that was opened without a failed
 	// directory.
 	ErrNoFailedDir = errors.New("the store has no failed directory")
 
-	// ErrNoDirectory is returned by Open when a directory is missing or is none.
+	// ErrNoDirectory is returned by Open when a path is missing or is not a
+	// directory.
 	ErrNoDirectory = errors.New("no such queue directory")
 
-	// ErrImported is returned when the directory was handed over to a v2 store, or is
-	// being handed over.
+	// ErrImported is returned when an import of the directory into a v2 store
+	// has started or finished.
 	ErrImported = errors.New("the directory was imported into a v2 store")
 
-	// ErrOptions is returned for options that make no sense.
+	// ErrOptions is returned when an option is invalid.
 	ErrOptions = errors.New("invalid option")
 )
 
-// An Error is a failure at one file. Unwrap gives what happened, a Code or one of the
-// other sentinels, and what the system said, if it said anything.
+// An Error describes a failure on one file. It wraps What, a sentinel error,
+// and Err.
 type Error struct {
 	File string // relative to the queue directory, or a path
 	What error
-	Why  string // for people; may be empty
-	Err  error  // may be nil
+	Why  string // optional explanation
+	Err  error  // underlying error, if any
 }
 
 func (e *Error) Error() string {
@@ -128,13 +125,13 @@ func (e *Error) Unwrap() []error {
 	return []error{e.What, e.Err}
 }
 
-// A LinkError says that the call by which a route claims, restores or quarantines is
-// not to be had here. It is an ErrHelperUnavailable.
+// A LinkError reports that the system call a Route needs is unavailable. It
+// wraps ErrHelperUnavailable.
 type LinkError struct {
 	Route    Route
 	From, To string
-	Errno    syscall.Errno // 0 if the call answered success
-	Imitated bool          // the link turned out to be a symlink
+	Errno    syscall.Errno // 0 if the call reported success
+	Imitated bool          // the call created a symlink instead
 }
 
 func (e *LinkError) Error() string {
@@ -156,14 +153,14 @@ func (e *LinkError) Unwrap() []error {
 	return []error{ErrHelperUnavailable, e.Errno}
 }
 
-// A LockError says who holds the transfer lock of an ID, as far as its record tells.
-// It is ErrLockStale or ErrLockTimeout. Store.Locks lists what stands, and
-// Store.RemoveLock removes a lock whose holder you know to be gone.
+// A LockError describes a transfer lock that could not be acquired. It wraps
+// ErrLockStale or ErrLockTimeout. If you know that the holder has exited, call
+// Store.RemoveLock.
 type LockError struct {
 	What Code
 	Dir  string // the queue directory
 	Lock Lock
-	Err  error // why the wait ended before its time: the context's error; else nil
+	Err  error // the context's error, if it ended the wait
 }
 
 func (e *LockError) Error() string {

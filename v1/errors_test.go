@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// The codes are the npm package's, spelled as it spells them.
+// The codes must match the npm package exactly.
 func TestCodes(t *testing.T) {
 	for code, want := range map[Code]string{
 		ErrHelperUnavailable: "helper-unavailable", ErrPathMismatch: "path-mismatch", ErrNotFile: "not-file", ErrInvalidPath: "invalid-path",
@@ -71,31 +71,31 @@ func TestErrorTexts(t *testing.T) {
 	}
 }
 
-// What a system says is a refusal, or not, by route.
+// Only errnos that mean "unsupported" for the route become a LinkError.
 func TestRefusal(t *testing.T) {
 	wrapped := func(err error) error { return fmt.Errorf("op: %w", err) }
 	for route, refusals := range map[Route][]syscall.Errno{HardLink: linkErrnos, RenameNoReplace: renameErrnos} {
 		for _, errno := range refusals {
-			if err := wantRefusal(refusal(wrapped(errno), route, "a", "b"), route, errno); err != nil {
+			if err := wantRefusal(routeError(wrapped(errno), route, "a", "b"), route, errno); err != nil {
 				t.Error(err)
 			}
 		}
 		for _, errno := range []syscall.Errno{syscall.EIO, syscall.EMFILE, syscall.ENOSPC, syscall.EROFS, syscall.EDQUOT, syscall.EMLINK, syscall.EEXIST, syscall.ENOENT, syscall.EINTR} {
 			was := wrapped(errno)
-			if got := refusal(was, route, "a", "b"); got != was {
+			if got := routeError(was, route, "a", "b"); got != was {
 				t.Errorf("%v by %v: got %v", errno, route, got)
 			}
 		}
-		if err := wantRefusal(refusal(wrapped(errors.ErrUnsupported), route, "a", "b"), route, syscall.ENOSYS); err != nil {
+		if err := wantRefusal(routeError(wrapped(errors.ErrUnsupported), route, "a", "b"), route, syscall.ENOSYS); err != nil {
 			t.Error(err)
 		}
-		if got := refusal(nil, route, "a", "b"); got != nil {
+		if got := routeError(nil, route, "a", "b"); got != nil {
 			t.Errorf("of no error: %v", got)
 		}
 	}
-	// What only one of the routes may say.
+	// These mean "unsupported" only for the other route.
 	for route, errno := range map[Route]syscall.Errno{HardLink: syscall.EINVAL, RenameNoReplace: syscall.EACCES} {
-		if got := refusal(errno, route, "a", "b"); errors.Is(got, ErrHelperUnavailable) {
+		if got := routeError(errno, route, "a", "b"); errors.Is(got, ErrHelperUnavailable) {
 			t.Errorf("%v by %v: got %v", errno, route, got)
 		}
 	}

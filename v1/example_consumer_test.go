@@ -13,13 +13,12 @@ import (
 	holdfast "example.com/holdfast/v1"
 )
 
-// round takes what is in the directory and answers for each entry. A consumer calls it at
-// its start, and then again and again: v1 has nothing that wakes it, so it looks every few
-// seconds. The context should outlast 45 s, for so long a lock is waited for.
+// round processes every entry in the queue. Call it every few seconds, since v1
+// has no notifications. The context should outlast the 45 s lock timeout.
 func round(ctx context.Context, store *holdfast.Store, send func([]byte) error) error {
 	batch, err := store.LoadPending(ctx, &holdfast.BatchOptions{Limit: 100})
 	for _, skipped := range batch.Skipped {
-		if errors.Is(skipped.Err, holdfast.ErrInvalidJSON) { // it will never be better
+		if errors.Is(skipped.Err, holdfast.ErrInvalidJSON) { // retrying cannot help
 			err = errors.Join(err, store.FailID(ctx, skipped.ID))
 		}
 	}
@@ -28,12 +27,12 @@ func round(ctx context.Context, store *holdfast.Store, send func([]byte) error) 
 		if send(claim.Payload) != nil {
 			settle = store.Fail
 		}
-		// ErrAlreadyExists: the failed directory has another entry of this ID. It and
-		// the claim stay, and the claim comes again, until one of the two is moved away.
+		// On ErrAlreadyExists the claim is redelivered until you move it or the
+		// failed entry with the same ID.
 		err = errors.Join(err, settle(ctx, claim), claim.Close())
 	}
-	// A process that was killed inside a transition leaves a lock. Nobody takes it over:
-	// prove that the process is gone, then call store.RemoveLock(held.Lock.File).
+	// A killed process can leave a lock behind. Make sure that it has exited,
+	// then call store.RemoveLock(held.Lock.File).
 	var held *holdfast.LockError
 	if errors.As(err, &held) && errors.Is(err, holdfast.ErrLockStale) {
 		log.Printf("%s of owner %s, %v old", held.Lock.File, held.Lock.Owner, held.Lock.Age)
@@ -50,7 +49,7 @@ func Example_consumer() {
 	defer os.RemoveAll(dir)
 	store, err := holdfast.OpenOrCreate(filepath.Join(dir, "queue"), &holdfast.Options{
 		FailedDir: filepath.Join(dir, "failed"),
-		ClaimBy:   holdfast.RenameNoReplace, // the phone refuses hard links
+		ClaimBy:   holdfast.RenameNoReplace, // Android denies hard links
 	})
 	if err != nil {
 		log.Fatal(err)

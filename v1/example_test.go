@@ -40,7 +40,7 @@ func Example() {
 	}
 	defer claim.Close()
 	fmt.Printf("%s\n", claim.Payload)
-	if err := store.Ack(ctx, claim); err != nil { // done for good; store.Fail would set it aside
+	if err := store.Ack(ctx, claim); err != nil { // or store.Fail, if the work failed
 		log.Fatal(err)
 	}
 
@@ -53,8 +53,7 @@ func Example() {
 	// true
 }
 
-// Where the system refuses hard links, as Android does to every app, another route is
-// there to be chosen. It is never chosen for you.
+// Select RenameNoReplace where hard links are denied, as for Android apps.
 func Example_noReplace() {
 	dir, err := os.MkdirTemp("", "holdfast-example-")
 	if err != nil {
@@ -88,8 +87,7 @@ func Example_noReplace() {
 	// Output: a is claimed
 }
 
-// A consumer that starts takes whatever is there: what is pending, and what its last
-// run claimed and did not finish.
+// At startup, a consumer loads pending entries and any unfinished claims.
 func ExampleStore_LoadPending() {
 	dir, err := os.MkdirTemp("", "holdfast-example-")
 	if err != nil {
@@ -114,7 +112,7 @@ func ExampleStore_LoadPending() {
 
 	batch, err := store.LoadPending(ctx, nil)
 	if err != nil {
-		log.Fatal(err) // names each that failed; batch has the others
+		log.Fatal(err) // batch still holds the entries that loaded
 	}
 	for _, claim := range batch.Claims {
 		fmt.Println(claim.ID, len(claim.Payload))
@@ -122,7 +120,7 @@ func ExampleStore_LoadPending() {
 			log.Fatal(err)
 		}
 	}
-	for _, skipped := range batch.Skipped { // they stay until somebody decides
+	for _, skipped := range batch.Skipped { // these stay in the queue
 		fmt.Println(skipped.ID, errors.Is(skipped.Err, holdfast.ErrInvalidJSON))
 		if err := store.FailID(ctx, skipped.ID); err != nil {
 			log.Fatal(err)

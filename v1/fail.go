@@ -11,18 +11,21 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// Fail sets the claim c aside: it moves to the failed directory under its ID. On nil it
-// is durably there and no longer in the queue. An entry of that ID in the failed directory
-// is never replaced: ErrAlreadyExists, and both stay. An error that wraps ErrUncertain
-// is finished by calling again. Else as Ack.
+// Fail moves the entry of c to the failed directory. On nil the move is
+// durable. After ErrUncertain, call Fail again.
+//
+// If another failed entry has the same ID, Fail keeps both and returns
+// ErrAlreadyExists. It returns ErrPathMismatch if a newer claim replaced c, and
+// ErrNotFound if another consumer removed it.
 func (s *Store) Fail(ctx context.Context, c *Claim) error {
 	return c.settling(func() error {
 		return s.transfer(ctx, c.ID, func(t *transfer) error { return t.quarantine(c) })
 	})
 }
 
-// FailID sets aside whatever claim of id stands, and claims its pending entry first if
-// none does, as the npm package does. ErrNotFound: there is neither.
+// FailID is like Fail for the current claim of id. As in the npm package, it
+// claims the pending entry first if necessary. It returns ErrNotFound if id has
+// no entry.
 func (s *Store) FailID(ctx context.Context, id string) error {
 	return s.transfer(ctx, id, func(t *transfer) error { return t.quarantine(nil) })
 }
@@ -31,7 +34,7 @@ func (t *transfer) quarantine(c *Claim) error {
 	if t.s.fail == nil {
 		return ErrNoFailedDir
 	}
-	failed, err := t.s.fail.admit()
+	failed, err := t.s.fail.reopen()
 	if err != nil {
 		return err
 	}
@@ -39,43 +42,43 @@ func (t *transfer) quarantine(c *Claim) error {
 	if err := t.recover(); err != nil {
 		return err
 	}
-	claimed, durable, err := t.standing()
+	claimed, durable, err := t.resumeClaim()
 	if err != nil {
 		return err
 	}
-	evidence, there, err := regular(failed, t.failed(), ErrNotFile)
+	failedInfo, there, err := regular(failed, t.failed(), ErrNotFile)
 	if err != nil {
 		return err
 	}
-	// An earlier try may have set this very claim aside and then failed. What stands or
-	// waits under its ID by now is newer.
-	aside := there && c != nil && evidence.Identity == c.identity()
-	if aside {
+	// An earlier attempt may have moved c and then failed. Any entry that has
+	// the ID now is newer and must be left alone.
+	moved := there && c != nil && failedInfo.Identity == c.identity()
+	if moved {
 		half, err := t.same(c.identity())
 		if err != nil {
 			return err
 		}
-		aside = !half
+		moved = !half
 	}
 	switch {
-	case aside:
-		return t.departed(failed, evidence)
+	case moved:
+		return t.confirmFailed(failed, failedInfo)
 	case claimed:
-		if err := t.belongs(c); err != nil {
+		if err := t.checkClaim(c); err != nil {
 			return err
 		}
 		if c == nil && !durable {
-			// An earlier claim's sync may have failed. Lost with the power after the failed
-			// name became durable, it would leave the entry in both directories.
+			// The claim may not be durable. If power loss undid it after the
+			// failed name was synced, the entry would be in both directories.
 			if err := t.sync(); err != nil {
 				return err
 			}
 		}
 		if there {
-			return t.collide(failed, evidence)
+			return t.resumeFail(failed, failedInfo)
 		}
 	case there && c == nil:
-		if err := t.departed(failed, evidence); err != nil {
+		if err := t.confirmFailed(failed, failedInfo); err != nil {
 			return err
 		}
 		if _, waits, err := regular(t.q, t.pending, ErrNotFile); err != nil || waits {
@@ -91,36 +94,36 @@ func (t *transfer) quarantine(c *Claim) error {
 			return &Error{File: t.pending, What: ErrNotFound}
 		}
 	}
-	return t.publish(failed)
+	return t.moveToFailed(failed)
 }
 
-// publish puts the claim under its failed name and takes it out of the queue.
-func (t *transfer) publish(failed fsguard.Dir) error {
+// moveToFailed moves the claim to the failed directory.
+func (t *transfer) moveToFailed(failed fsguard.Dir) error {
 	err := t.place(t.q, t.processing, failed, t.failed())
 	if errors.Is(err, fs.ErrExist) {
-		evidence, _, err := regular(failed, t.failed(), ErrNotFile)
+		failedInfo, _, err := regular(failed, t.failed(), ErrNotFile)
 		if err != nil {
 			return err
 		}
-		return t.collide(failed, evidence)
+		return t.resumeFail(failed, failedInfo)
 	}
 	if err != nil {
 		return err
 	}
-	return t.depart(failed, t.s.opts.ClaimBy == HardLink)
+	return t.finishFail(failed, t.s.opts.ClaimBy == HardLink)
 }
 
-// collide finishes an interrupted publication of this very claim, or says that the evidence
-// that stands is another file.
-func (t *transfer) collide(failed fsguard.Dir, evidence fsguard.Info) error {
-	same, err := t.same(evidence.Identity)
+// resumeFail completes an interrupted Fail of this claim. It returns
+// ErrAlreadyExists if the failed entry is a different file.
+func (t *transfer) resumeFail(failed fsguard.Dir, failedInfo fsguard.Info) error {
+	same, err := t.same(failedInfo.Identity)
 	switch {
 	case err != nil:
 		return err
 	case !same:
 		return t.collision()
 	}
-	return t.depart(failed, true)
+	return t.finishFail(failed, true)
 }
 
 func (t *transfer) collision() error {
@@ -128,9 +131,9 @@ func (t *transfer) collision() error {
 		Why: "other evidence of this ID; it and the claim were left as they are"}
 }
 
-// depart takes the claim's name away, if it still has it, once its failed name is durable.
-// Never before: power could be lost between the two.
-func (t *transfer) depart(failed fsguard.Dir, named bool) error {
+// finishFail syncs the failed directory and then, if named is set, removes the
+// processing name. In the opposite order, power loss could drop both names.
+func (t *transfer) finishFail(failed fsguard.Dir, named bool) error {
 	if err := syncDir(failed, t.s.fail.path); err != nil {
 		return err
 	}
@@ -142,9 +145,9 @@ func (t *transfer) depart(failed fsguard.Dir, named bool) error {
 	return t.sync()
 }
 
-// departed answers for evidence that stands while nothing is claimed: an earlier try may
-// have failed at one of the two syncs.
-func (t *transfer) departed(failed fsguard.Dir, evidence fsguard.Info) error {
+// confirmFailed repeats both syncs for an entry that was already moved, because
+// an earlier attempt may have failed at either.
+func (t *transfer) confirmFailed(failed fsguard.Dir, failedInfo fsguard.Info) error {
 	if err := syncDir(failed, t.s.fail.path); err != nil {
 		return err
 	}
@@ -155,7 +158,7 @@ func (t *transfer) departed(failed fsguard.Dir, evidence fsguard.Info) error {
 	if err != nil {
 		return err
 	}
-	if !there || now.Identity != evidence.Identity {
+	if !there || now.Identity != failedInfo.Identity {
 		return &Error{File: t.s.opts.FailedDir + "/" + t.failed(), What: ErrPathMismatch, Why: "changed while it was looked at"}
 	}
 	return nil

@@ -14,18 +14,16 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// An error of the disk at each operation of each scenario, reads included, before and
-// after it took effect. The process lives on and makes the same call again, which
-// works; then the power goes.
+// Each operation fails, before and after taking effect. The process retries,
+// which must succeed, and then loses power.
 //
-// The disk forgives here: a later sync makes durable what a failed one had covered. The
-// protocol has no more than that to offer, for another process cannot know that a sync
-// failed; a filesystem whose directory syncs fail and then succeed over lost names is
-// beyond it. TestFaultLeft tells what holds even there.
+// Here a later sync persists what a failed one did not. The protocol must
+// assume this, because other processes cannot know that a sync failed.
+// TestFaultLeft covers disks without that property.
 func TestFault(t *testing.T) {
 	eachRoute(t, func(t *testing.T, c crashScenario, route, next Route) {
 		if route == next && c.routes == nil {
-			return // the other pair says as much
+			return // redundant with the other pair of routes
 		}
 		sc := c.scenario(route, next, true)
 		setup := sc.Setup
@@ -37,9 +35,8 @@ func TestFault(t *testing.T) {
 	})
 }
 
-// The same on a disk that does not forgive: the process ends with its first error, and
-// whatever comes back after a loss of power has every entry that was durable, under
-// some name from which recovery goes on.
+// Even if a failed sync drops changes for good, a process that stops at its
+// first error leaves every durable entry recoverable.
 func TestFaultLeft(t *testing.T) {
 	eachRoute(t, func(t *testing.T, c crashScenario, route, next Route) {
 		if route == next && c.routes == nil || c.two { // a second process would go on
@@ -101,9 +98,9 @@ func loadAnd(o *LoadOptions) func(ctx context.Context, s *Store) error {
 
 var faultErrnos = []syscall.Errno{syscall.EIO, syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.EMFILE, syscall.EACCES, syscall.EPERM, syscall.EXDEV, syscall.ENOSYS}
 
-// What an error at each operation comes back as, for each errno: itself, and uncertain
-// if a directory's sync failed, and helper-unavailable if the route's own call was
-// refused. Nothing is lost, no descriptor stays open, and the same call works again.
+// Errors wrap the errno, plus ErrUncertain for a directory sync or
+// ErrHelperUnavailable for an unsupported route. No entry is lost, no
+// descriptor leaks, and a retry succeeds.
 func TestFaultsAreTyped(t *testing.T) {
 	for _, c := range faultCalls {
 		for _, route := range bothRoutes {
@@ -124,8 +121,8 @@ func TestFaultsAreTyped(t *testing.T) {
 // at fails the k-th operation, and reports whether there is one.
 func (c faultCall) at(t *testing.T, route Route, k int, errno syscall.Errno) bool {
 	d := crashtest.NewDisk()
-	plantDirs(d)
-	plantState(d, crashID, c.from)
+	createDirs(d)
+	createState(d, crashID, c.from)
 	w := crashtest.Wrap(d.Process(), crashtest.Plan{})
 	s, err := Open(simPlace.queue, simPlace.options(w, route, crashTime))
 	if err != nil {
@@ -166,7 +163,7 @@ func (c faultCall) at(t *testing.T, route Route, k int, errno syscall.Errno) boo
 	if err != nil && !errors.Is(err, ErrNotFound) { // it had happened before the error
 		t.Errorf("%v: the same call again: %v", hit, err)
 	}
-	if got, err := lookAt(s, crashID); err != nil || got != c.want {
+	if got, err := readState(s, crashID); err != nil || got != c.want {
 		t.Errorf("%v: then %v, %v; want %v", hit, got, err, c.want)
 	}
 	if v := w.Violations(); len(v) > 0 {
@@ -192,16 +189,15 @@ func (c faultCall) typed(t *testing.T, route Route, hit crashtest.Event, errno s
 	if got, want := errors.Is(err, ErrUncertain), hit.Op == fsguard.OpSyncDir; got != want {
 		t.Errorf("%v: %v: uncertain %v, want %v", hit, err, got, want)
 	}
-	own := route == HardLink && hit.Op == fsguard.OpLink && slices.Contains(refused, errno) ||
-		route == RenameNoReplace && hit.Op == fsguard.OpMoveNew && slices.Contains(unknown, errno)
+	own := route == HardLink && hit.Op == fsguard.OpLink && slices.Contains(noLinkErrnos, errno) ||
+		route == RenameNoReplace && hit.Op == fsguard.OpMoveNew && slices.Contains(noRenameErrnos, errno)
 	var link *LinkError
 	if got := errors.Is(err, ErrHelperUnavailable); got != own || own && (!errors.As(err, &link) || link.Errno != errno || link.Route != route) {
 		t.Errorf("%v: %v: helper-unavailable %v, want %v", hit, err, got, own)
 	}
 }
 
-// A rename that answers with an error may have happened all the same: the entry is
-// enqueued or not, and the answer does not say that it is not.
+// A failed rename may have taken effect, and Enqueue must not claim otherwise.
 func TestFaultEnqueueAfterItsRename(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
@@ -214,8 +210,8 @@ func TestFaultEnqueueAfterItsRename(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			d := crashtest.NewDisk()
-			plantDirs(d)
-			plantState(d, crashID, crashState{pending: genA})
+			createDirs(d)
+			createState(d, crashID, crashState{pending: genA})
 			w := crashtest.Wrap(d.Process(), crashtest.Plan{})
 			s := mustOpen(t, w, HardLink)
 			w.Arm(tt.plan(4)) // create, write, sync, rename
@@ -223,10 +219,10 @@ func TestFaultEnqueueAfterItsRename(t *testing.T) {
 			if !errors.Is(err, syscall.EIO) || errors.Is(err, ErrUncertain) != tt.uncertain {
 				t.Errorf("%v, want %v, uncertain %v", err, syscall.EIO, tt.uncertain)
 			}
-			if got, err := lookAt(s, crashID); err != nil || got != tt.want {
+			if got, err := readState(s, crashID); err != nil || got != tt.want {
 				t.Errorf("%v, %v; want %v", got, err, tt.want)
 			}
-			if err := noLitter(s); err != nil {
+			if err := checkNoLeftovers(s); err != nil {
 				t.Error(err)
 			}
 		})

@@ -10,9 +10,8 @@ import (
 	"time"
 )
 
-// Whatever is one JSON value in UTF-8 gets a layout that is one too: the same tokens in the
-// same order, laid out once and for all. encoding/json's own indentation agrees where no
-// string has an escape.
+// layout preserves tokens and is idempotent. It matches json.Indent when no
+// string has escapes.
 func FuzzLayout(f *testing.F) {
 	for _, seed := range []string{
 		`null`, `{"a":[1,{},[]],"b":"x"}`, `"\ud83d\ude00\ud800\u0000\/"`, "[ 1.0 , -0,1e400]", `{"a":1,"a":{"":[[[]]]}}`, "\"\u2028<&>\"", `[1`, "\xff",
@@ -54,7 +53,7 @@ func FuzzLayout(f *testing.F) {
 	})
 }
 
-// No text at a lock's name upsets the reader, and what it reads is what stands there.
+// parseRecord accepts any input and returns only values present in it.
 func FuzzLockRecord(f *testing.F) {
 	whole, _ := newRecord(time.Date(2026, 1, 2, 3, 4, 5, 678e6, time.UTC))
 	f.Add(whole)
@@ -82,7 +81,7 @@ func FuzzLockRecord(f *testing.F) {
 	})
 }
 
-// What checkID takes can be a name, and cutID gives it back; nothing else does.
+// cutID round-trips exactly the IDs that checkID accepts.
 func FuzzID(f *testing.F) {
 	for _, seed := range []string{"a", "", ".a", "a/b", "con", "nul.txt", "a.json", "\u00e9", "A-_.9"} {
 		f.Add(seed)

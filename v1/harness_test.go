@@ -24,7 +24,7 @@ type unitWay struct {
 
 func (w unitWay) String() string { return string(w.mechanism) + ", " + w.route.String() }
 
-// unitWays are all of them: what they do and refuse is the same.
+// unitWays lists every combination. All must behave the same.
 var unitWays = []unitWay{
 	{Off, HardLink}, {Auto, HardLink}, {Require, HardLink},
 	{Off, RenameNoReplace}, {Auto, RenameNoReplace}, {Require, RenameNoReplace},
@@ -50,8 +50,7 @@ func newUnitDirs(t testing.TB) unitDirs {
 	return d
 }
 
-// open opens a store on d. Its clock is the system's and it may not have to wait, unless
-// o says otherwise.
+// open opens a store on d. By default it uses the real clock and must not wait.
 func (d unitDirs) open(t testing.TB, w unitWay, o Options) *Store {
 	t.Helper()
 	o.Mechanism, o.ClaimBy = w.mechanism, w.route
@@ -77,7 +76,7 @@ func newUnitStore(t testing.TB, w unitWay) (*Store, unitDirs) {
 	return d.open(t, w, Options{}), d
 }
 
-// at gives the path of a name in the queue directory.
+// at returns a path in the queue directory.
 func (d unitDirs) at(names ...string) string {
 	return filepath.Join(append([]string{d.queue}, names...)...)
 }
@@ -103,8 +102,7 @@ func unitIs(t testing.TB, what string, err, want error, words ...string) {
 	}
 }
 
-// unitTree tells everything below the directories but times: what must not change is
-// compared by it.
+// unitTree snapshots dirs, without timestamps, for comparison.
 func unitTree(t testing.TB, dirs ...string) string {
 	t.Helper()
 	var b strings.Builder
@@ -213,12 +211,12 @@ func unitLoad(t testing.TB, s *Store, id, payload string) *Claim {
 	return c
 }
 
-// A unitClock is moved by those who wait on it.
+// unitClock is a fake clock that advances on sleep.
 type unitClock struct {
 	mu    sync.Mutex
 	at    time.Time
 	slept []time.Duration
-	slow  time.Duration                // every pause takes so much longer
+	slow  time.Duration                // added to every sleep
 	while func(n int, d time.Duration) // runs in the n-th pause, from 1
 }
 

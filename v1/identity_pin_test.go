@@ -14,10 +14,10 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// pinScene is a claim of s whose transfer lock another program holds. While the
-// settlement waits, meanwhile runs; then the entry is gone, a newer one with the same bytes
-// is claimed under the lowest free inode number, and the lock is free.
-func pinScene(t *testing.T, route Route, meanwhile func(c *Claim)) (identityScene, *Claim) {
+// pinFixture returns a claim whose transfer lock is busy. During the wait it runs
+// meanwhile, replaces the claim with an identical file that gets the lowest
+// free inode number, and frees the lock.
+func pinFixture(t *testing.T, route Route, meanwhile func(c *Claim)) (identityFixture, *Claim) {
 	t.Helper()
 	s := identityStore(t, route, crashState{claimed: genA})
 	c := mustLoad(t, s.Store, genA)
@@ -40,9 +40,8 @@ func pinScene(t *testing.T, route Route, meanwhile func(c *Claim)) (identityScen
 	return s, c
 }
 
-// A claim that is closed, or settled by another goroutine, while an Ack or a Fail of it
-// waits for the lock keeps its descriptor until that is over: the newer claim, which would
-// have its inode number, is left alone.
+// A Claim closed while Ack or Fail waits for the lock must keep its descriptor,
+// or a newer claim could reuse the inode number and be settled by mistake.
 func TestPinOutlastsTheWait(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		for name, end := range map[string]func(c *Claim){
@@ -53,7 +52,7 @@ func TestPinOutlastsTheWait(t *testing.T) {
 				"ack":  func(s *Store, c *Claim) error { return s.Ack(t.Context(), c) },
 				"fail": func(s *Store, c *Claim) error { return s.Fail(t.Context(), c) },
 			} {
-				s, c := pinScene(t, route, end)
+				s, c := pinFixture(t, route, end)
 				if err := settle(s.Store, c); !errors.Is(err, ErrPathMismatch) {
 					t.Errorf("%s, %s: got %v, want %v", name, settlement, err, ErrPathMismatch)
 				}
@@ -69,7 +68,6 @@ func TestPinOutlastsTheWait(t *testing.T) {
 	})
 }
 
-// When no descriptor is to be had any more, the lock is given up all the same: nobody died.
 func TestLockIsReleasedWithoutDescriptors(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		s := identityStore(t, route, crashState{claimed: genA})
@@ -97,7 +95,7 @@ func TestLockIsReleasedWithoutDescriptors(t *testing.T) {
 	})
 }
 
-// A temporary file that somebody cleaned away was never enqueued, and the answer says so.
+// Enqueue reports a definite failure if its temporary file was removed.
 func TestEnqueueOfACleanedTemp(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		s := identityStore(t, route, crashState{})
@@ -125,7 +123,7 @@ func TestEnqueueOfACleanedTemp(t *testing.T) {
 	})
 }
 
-// A load that meets a quarantine between its two names waits for it, and finds nothing.
+// Load waits for a concurrent Fail and then finds no entry.
 func TestLoadBesideAQuarantine(t *testing.T) {
 	s := identityStore(t, HardLink, crashState{claimed: genA})
 	o := s.other(t, HardLink)

@@ -15,7 +15,7 @@ import (
 type settling struct {
 	name   string
 	call   func(*Store, context.Context, *Claim) error
-	failed string // what is set aside then
+	failed string // expected failed payload
 }
 
 var settlings = []settling{{"ack", (*Store).Ack, ""}, {"fail", (*Store).Fail, genA}}
@@ -47,8 +47,8 @@ func TestNewerEntryDuringASettling(t *testing.T) {
 	})
 }
 
-// A settling that failed after it took effect is finished by calling again, whatever
-// is pending or claimed under the ID by then, and that is left alone.
+// Retrying an Ack or Fail that took effect succeeds and leaves newer entries
+// alone.
 func TestSettlingIsFinishedBesideANewerEntry(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		for _, end := range settlings {
@@ -60,8 +60,7 @@ func TestSettlingIsFinishedBesideANewerEntry(t *testing.T) {
 	})
 }
 
-// again lets the k-th operation of a settling answer with an error although it was
-// done, and reports whether there is one.
+// again fails operation k after it takes effect and reports whether it exists.
 func (end settling) again(t *testing.T, route Route, k int, claimNewer bool) (more bool) {
 	t.Helper()
 	s := identityStore(t, route, crashState{claimed: genA})
@@ -78,9 +77,9 @@ func (end settling) again(t *testing.T, route Route, k int, claimNewer bool) (mo
 	if err := removeLocks(s.queue.dir); err != nil {
 		t.Fatal(err)
 	}
-	st, err := lookAt(s.Store, crashID)
+	st, err := readState(s.Store, crashID)
 	if err != nil || st.claimed != "" {
-		return true // it had not taken effect, or stands half: the crash tests' part
+		return true // the crash tests cover incomplete transitions
 	}
 	mustPut(t, s.Store, genB)
 	want := crashState{pending: genB, failed: end.failed}

@@ -13,37 +13,37 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// Which file an entry is, is told by its device and inode, never by its ID or bytes.
-// Every rule that rests on it has a test here, by both routes.
+// These tests check that entries are identified by device and inode, never by
+// ID or content.
 
-// identityScene is a store over a wrapper, on a simulated disk, which uses the numbers
-// of inodes again as soon as it can.
-type identityScene struct {
+// identityFixture is a store on a simulated disk that eagerly reuses inode
+// numbers.
+type identityFixture struct {
 	*Store
 	disk *crashtest.Disk
 	w    *crashtest.Wrapper
 }
 
-func identityStore(t *testing.T, route Route, st crashState) identityScene {
+func identityStore(t *testing.T, route Route, st crashState) identityFixture {
 	t.Helper()
 	d := crashtest.NewDisk()
-	plantDirs(d)
-	plantState(d, crashID, st)
+	createDirs(d)
+	createState(d, crashID, st)
 	w := crashtest.Wrap(d.Process(), crashtest.Plan{})
 	s := mustOpen(t, w, route)
 	s.link.proven = true
-	return identityScene{s, d, w}
+	return identityFixture{s, d, w}
 }
 
 // other is another process's store on the same disk.
-func (s identityScene) other(t *testing.T, route Route) *Store {
+func (s identityFixture) other(t *testing.T, route Route) *Store {
 	t.Helper()
 	return mustOpen(t, s.disk.Process(), route)
 }
 
-func (s identityScene) is(t *testing.T, want crashState) {
+func (s identityFixture) is(t *testing.T, want crashState) {
 	t.Helper()
-	if got, err := lookAt(s.Store, crashID); err != nil || got != want {
+	if got, err := readState(s.Store, crashID); err != nil || got != want {
 		t.Errorf("%v, %v; want %v", got, err, want)
 	}
 }
@@ -74,8 +74,7 @@ func byRoute(t *testing.T, f func(t *testing.T, route Route)) {
 	}
 }
 
-// Before any operation of a load: whichever has the pending name at the call that
-// claims is the claimed one, and the other waits or was replaced.
+// Load claims whichever generation is pending at its commit point.
 func TestNewerEntryDuringALoad(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		seen := map[string]int{}
@@ -110,8 +109,7 @@ func TestNewerEntryDuringALoad(t *testing.T) {
 	})
 }
 
-// One newer entry comes after the claim and is taken by the retirement, another before
-// any operation from then on: the last one waits, whichever was put back meanwhile.
+// An entry enqueued at any point during a restore supersedes the restored one.
 func TestNewestEntryDuringARestore(t *testing.T) {
 	for k := 1; ; k++ {
 		s := identityStore(t, HardLink, crashState{pending: genA})
@@ -141,7 +139,6 @@ func TestNewestEntryDuringARestore(t *testing.T) {
 	}
 }
 
-// The source of the claim is replaced just before the call, after it was looked at.
 func TestSourceReplacedJustBeforeTheClaim(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		s := identityStore(t, route, crashState{pending: genA})
@@ -156,7 +153,6 @@ func TestSourceReplacedJustBeforeTheClaim(t *testing.T) {
 	})
 }
 
-// Equal bytes under one ID are two generations all the same.
 func TestEqualBytesAreTwoGenerations(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		s := identityStore(t, route, crashState{pending: genA})
@@ -177,8 +173,7 @@ func TestEqualBytesAreTwoGenerations(t *testing.T) {
 	})
 }
 
-// Another consumer settled the claim and a newer one of equal bytes stands: it is left
-// alone.
+// A newer claim is left alone even if its content is identical.
 func TestSwappedClaimIsRefused(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		for _, end := range settlings {
@@ -196,7 +191,7 @@ func TestSwappedClaimIsRefused(t *testing.T) {
 	})
 }
 
-// swap settles the claim that stands and claims a newer one.
+// swap acknowledges the current claim and claims a newer entry.
 func swap(t *testing.T, o *Store, newer string) {
 	t.Helper()
 	if err := o.AckID(t.Context(), crashID); err != nil {
@@ -206,8 +201,7 @@ func swap(t *testing.T, o *Store, newer string) {
 	mustLoad(t, o, newer)
 }
 
-// The claim is swapped during the callback of a migration: its payload is not written
-// over the newer one.
+// A migration must not overwrite a claim that was replaced during its callback.
 func TestLateMigrationIsRefused(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		s := identityStore(t, route, crashState{pending: genA})
@@ -220,14 +214,12 @@ func TestLateMigrationIsRefused(t *testing.T) {
 			t.Errorf("%v, %v; want %v", c, err, ErrPathMismatch)
 		}
 		s.is(t, crashState{claimed: genA})
-		if err := noLitter(s.Store); err != nil {
+		if err := checkNoLeftovers(s.Store); err != nil {
 			t.Error(err)
 		}
 	})
 }
 
-// A number is not used again while the claim is held, and is once it is not: the
-// descriptor is what tells the two files apart.
 func TestHeldClaimKeepsItsInodeNumber(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		for _, held := range []bool{true, false} {
@@ -257,8 +249,8 @@ func TestHeldClaimKeepsItsInodeNumber(t *testing.T) {
 	})
 }
 
-// A rival without the lock claims between the look and the call: its claim is taken as
-// this one's, whole, and the entry that it left pending stays.
+// If a consumer without the lock claims first, Load shares that claim and keeps
+// the newer pending entry.
 func TestRivalClaimIsTaken(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		s := identityStore(t, route, crashState{pending: genA})
@@ -275,8 +267,6 @@ func TestRivalClaimIsTaken(t *testing.T) {
 	})
 }
 
-// A claim whose pending file has another name is nobody's alone: refused, and nothing
-// changed.
 func TestLinkedEntryIsNotClaimed(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		s := identityStore(t, route, crashState{pending: genA})
@@ -291,9 +281,9 @@ func TestLinkedEntryIsNotClaimed(t *testing.T) {
 	})
 }
 
-// A power loss may undo a producer's rename and not the link that a consumer made of the
-// new file: the claim and the producer's temporary file are one then. Nobody was answered.
-// It is refused, not guessed at, until the batch loader removes the old temporary file.
+// Power loss can undo an unacknowledged enqueue's rename but keep a consumer's
+// link, leaving the claim linked to the temporary file. It is rejected until
+// LoadPending removes that file.
 func TestClaimOfATemporaryFile(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		s := identityStore(t, route, crashState{pending: genA, claimed: genB})
@@ -310,7 +300,6 @@ func TestClaimOfATemporaryFile(t *testing.T) {
 	})
 }
 
-// A store that was swapped for another directory at its path is refused.
 func TestSwappedDirectoryIsRefused(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		s := identityStore(t, route, crashState{claimed: genA})

@@ -41,12 +41,11 @@ func wantImitated(t testing.TB, what string, err error) {
 	}
 }
 
-// A link that is a symlink is found out on a file of the package's own: the entries keep
-// their bytes, their inodes and their links, and only the probe's leavings stand beside.
+// The probe detects emulated links without touching any entry.
 func TestImitatedLink(t *testing.T) {
 	t.Parallel()
 	for _, w := range unitWays[:3] {
-		for _, scene := range refuseScenes {
+		for _, scene := range refuseFixtures {
 			t.Run(w.String()+"/"+scene.name, func(t *testing.T) {
 				d := newUnitDirs(t)
 				scene.build(t, d)
@@ -70,12 +69,12 @@ func TestImitatedLink(t *testing.T) {
 	}
 }
 
-// Where links begin to be imitated after the probe, that is found out too; what was
-// linked can still be read at both names, and no later call takes it for an entry.
+// Emulation that starts after the probe is detected too. The payload stays
+// readable, but is no longer treated as an entry.
 func TestImitatedLater(t *testing.T) {
 	t.Parallel()
 	for _, w := range unitWays[:3] {
-		for _, scene := range refuseScenes {
+		for _, scene := range refuseFixtures {
 			t.Run(w.String()+"/"+scene.name, func(t *testing.T) {
 				d := newUnitDirs(t)
 				scene.build(t, d)
@@ -113,7 +112,7 @@ func TestImitatedLater(t *testing.T) {
 	}
 }
 
-// The same on the simulated disk, whose imitation is another hand's work.
+// The simulated disk emulates links independently of imitate.
 func TestImitatedOnSimulatedDisk(t *testing.T) {
 	for _, route := range []Route{HardLink, RenameNoReplace} {
 		t.Run(route.String(), func(t *testing.T) {
@@ -143,7 +142,6 @@ func TestImitatedOnSimulatedDisk(t *testing.T) {
 	}
 }
 
-// A probe that passed is not made again.
 func TestProbeOnce(t *testing.T) {
 	d := newUnitDirs(t)
 	w := unitWay{Auto, HardLink}

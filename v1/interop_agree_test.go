@@ -26,8 +26,8 @@ func (d interopDirs) recordDir() string {
 // interopPut writes an entry's file.
 func interopPut(path, gen string) error { return os.WriteFile(path, interopGen(gen), 0o600) }
 
-// The same directory and the same call: JavaScript, Go by links and Go by renames answer
-// with the same code and leave the same files.
+// JavaScript and both Go routes must return the same code and leave the same
+// files.
 func TestInteropAgree(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -161,7 +161,7 @@ func (c agreeCase) check(t *testing.T, p *interopPeer, fault inject.FSFault) {
 		if got+code != c.want {
 			t.Errorf("%s: %q, want %q", who, got+code, c.want)
 		}
-		// JSON in two layouts, and the directory of records that a route needs, are no difference.
+		// Ignore JSON layout and an empty retirements directory.
 		picture := strings.NewReplacer("\\n", "", "  ", "", ": ", ":").Replace(d.withoutRecords(t).picture(t))
 		if i == 0 {
 			want = picture
@@ -171,8 +171,8 @@ func (c agreeCase) check(t *testing.T, p *interopPeer, fault inject.FSFault) {
 	}
 }
 
-// While one side's callback runs, outside the lock, the other settles the claim and claims
-// a newer entry: the migration is refused, on both sides, and the newer one untouched.
+// Both sides reject a migration if the other replaced the claim during the
+// callback.
 func TestInteropStaleMigration(t *testing.T) {
 	t.Parallel()
 	p, helper := newInteropPeer(t), newInteropPeer(t)
@@ -234,7 +234,7 @@ func (d interopDirs) withoutRecords(t testing.TB) interopDirs {
 	return d
 }
 
-// Every file that either side makes is its owner's alone.
+// Both sides create files that only the owner can access.
 func TestInteropModes(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)

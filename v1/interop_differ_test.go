@@ -14,10 +14,10 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// These tests are the list of what Go does otherwise than the package, on purpose. In
-// all else the two agree: TestInteropAgree. More of the list is in interop_directory_test.go.
+// These tests and interop_directory_test.go list the intended differences from
+// the npm package. TestInteropAgree covers the shared behavior.
 
-// interopPair gives both sides the same directories: JavaScript one, Go the other.
+// interopPair gives each side its own copy of the same fixture.
 func interopPair(t *testing.T, p *interopPeer, before func(d interopDirs) error) (js interopJSSide, g interopGoSide) {
 	t.Helper()
 	a, b := newInteropDirs(t), newInteropDirs(t)
@@ -25,14 +25,14 @@ func interopPair(t *testing.T, p *interopPeer, before func(d interopDirs) error)
 	return newInteropJSSide(t, p, a), newInteropGoSide(t, b, HardLink)
 }
 
-// halfClaim is a claim cut off between its link and its retirement.
+// interopHalfClaim creates a claim interrupted between link and retirement.
 func interopHalfClaim(d interopDirs) error {
 	return errors.Join(interopPut(d.pendingFile(), "G1"), os.Link(d.pendingFile(), d.claimFile()))
 }
 
-// Go finishes an interrupted claim before it acknowledges or quarantines. The package
-// does so at a load only: without one, what it acknowledged comes again, and what
-// it set aside stays pending with two names, which nobody may claim.
+// Go completes an interrupted claim before Ack or Fail. The npm package does so
+// only on load; otherwise an acked entry is redelivered, and a failed one stays
+// pending with two links and cannot be claimed.
 func TestInteropHalfClaim(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -46,7 +46,7 @@ func TestInteropHalfClaim(t *testing.T) {
 	if gen, code := g.load(t); gen+code != "" {
 		t.Errorf("go, after its acknowledgement: %s %s, want nothing", gen, code)
 	}
-	// Cut off one step later, the record stays behind beside no claim: the ID is stuck.
+	// One step later, a record without a claim remains and blocks the ID.
 	js, g = interopPair(t, p, func(d interopDirs) error {
 		return errors.Join(interopPut(d.claimFile(), "G1"), os.MkdirAll(d.recordDir(), 0o700), os.Link(d.claimFile(), d.recordDir()+"/entry"))
 	})
@@ -70,15 +70,14 @@ func TestInteropHalfClaim(t *testing.T) {
 	if gen, code := g.load(t); gen+code != "" {
 		t.Errorf("go, after its quarantine: %s %s, want nothing", gen, code)
 	}
-	// What JavaScript left so, Go does not touch either.
+	// Go rejects that state too.
 	if gen, code := newInteropGoSide(t, js.d, HardLink).load(t); gen != "" || code != string(ErrPathMismatch) {
 		t.Errorf("go, after javascript's quarantine: %s %s, want a path mismatch", gen, code)
 	}
 }
 
-// Go finishes an interrupted quarantine when it loads, if it knows the failed directory.
-// The package does so by its quarantine only, and until then refuses to read the claim;
-// Go without the directory refuses too.
+// Go completes an interrupted Fail on load if it has FailedDir. Otherwise it
+// rejects the claim, as the npm package does until the fail call is repeated.
 func TestInteropHalfQuarantine(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -108,9 +107,8 @@ func TestInteropHalfQuarantine(t *testing.T) {
 
 func (s *Store) dirs() interopDirs { return interopDirs{s.queue.path, s.fail.path} }
 
-// A consumer takes the entry at once, before its producer has looked at it again. The
-// package then reports a failure although the entry was written, and may be done. Go
-// does not look again.
+// The npm package rechecks a new entry and reports failure if a consumer has
+// already claimed it. Go does not recheck.
 func TestInteropTakenAtOnce(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -144,8 +142,7 @@ func TestInteropTakenAtOnce(t *testing.T) {
 	}
 }
 
-// A claim in Go knows its file: it never ends a newer claim of the same ID. The package
-// ends whatever stands, as AckID and FailID do.
+// A Go Claim never settles a newer claim. The npm package does, like AckID.
 func TestInteropStaleClaim(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -179,8 +176,8 @@ func TestInteropStaleClaim(t *testing.T) {
 	}
 }
 
-// Another consumer's migration is another file: a claim in Go that was loaded before it is
-// refused, and loaded again ends it. The package ends what stands.
+// After another consumer migrates an entry, Go must reload it before settling
+// it. The npm package settles the current claim.
 func TestInteropMigratedMeanwhile(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -202,8 +199,8 @@ func TestInteropMigratedMeanwhile(t *testing.T) {
 	interopOK(t, s.Ack(ctx, now))
 }
 
-// One entry that cannot be moved on: the package's batch fails with it, Go's has the
-// others and names it. What cannot be read both pass over; Go tells of it.
+// One failed transition fails the npm package's whole batch; Go returns the
+// rest. Both skip unreadable entries, but only Go reports them.
 func TestInteropBatch(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -240,8 +237,8 @@ func TestInteropBatch(t *testing.T) {
 	}
 }
 
-// A read callback that fails: the package's batch passes over its entry, Go's says so.
-// A load of that entry alone fails with it on both sides.
+// The npm package's batch silently skips an entry whose callback fails. Go
+// reports it. A single load fails on both sides.
 func TestInteropFailingCallback(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -300,7 +297,7 @@ func TestInteropContents(t *testing.T) {
 			}
 		})
 	}
-	// A producer of the package writes what no consumer takes; Go's is refused at once.
+	// The npm package enqueues IDs too long to claim. Go rejects them.
 	interopOK(t, os.Remove(d.claimFile()))
 	long := strings.Repeat("x", maxIDBytes+1)
 	p.must(t, "enqueue", interopArgs{"queue": d.Queue, "id": long, "entry": 1}, nil)

@@ -15,7 +15,7 @@ import (
 	"testing"
 )
 
-// The rest of the list of differences: what is about directories and filesystems.
+// Differences from the npm package that concern directories and filesystems.
 
 // Go follows symlinks above the queue directory; the package refuses them where it makes
 // the directories and in its quarantine, and follows them elsewhere.
@@ -75,9 +75,8 @@ func TestInteropOtherDevice(t *testing.T) {
 	}
 }
 
-// A directory that is not there: nothing to the package, which makes it when it writes;
-// an error to Go, which makes it only when told. Of one that is there the package sets
-// the mode, Go does not.
+// The npm package creates a missing directory on write and resets the mode of
+// an existing one. Go creates it only in OpenOrCreate and keeps the mode.
 func TestInteropDirectories(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)

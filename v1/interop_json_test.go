@@ -14,9 +14,8 @@ import (
 	"testing"
 )
 
-// An interopText is a JSON text and what JavaScript makes of it. Both sides always read the
-// same value. The bytes are those of JSON.stringify(value, null, 2), but where JavaScript's
-// value is not the text: numbers that it writes otherwise, keys that it orders or drops.
+// interopText is a JSON test case. otherwise is set if JSON.stringify changes
+// its numbers or reorders or drops keys.
 type interopText struct {
 	name, text string
 	otherwise  bool
@@ -83,8 +82,8 @@ func TestInteropLayout(t *testing.T) {
 	})
 }
 
-// interopJSON makes JSON texts that JavaScript writes as it read them, up to white space
-// and escapes.
+// interopJSON generates JSON that JavaScript round-trips, apart from white
+// space and escapes.
 type interopJSON struct{ *rand.Rand }
 
 func (g interopJSON) space() string {
@@ -103,7 +102,7 @@ func (g interopJSON) value(depth int) string {
 	case 1:
 		text = strconv.Itoa(int(g.Int32()) - g.IntN(1<<31))
 	case 2:
-		// Of a magnitude in which both sides write no exponent, and the shortest digits.
+		// Use a range in which neither side prints an exponent.
 		text = strconv.FormatFloat(g.NormFloat64()*1000, 'f', -1, 64)
 	case 3, 4:
 		text = g.text()
@@ -116,7 +115,7 @@ func (g interopJSON) value(depth int) string {
 	case 6:
 		var all []string
 		for i := range g.IntN(4) {
-			// The number keeps keys apart; no key is like an integer.
+			// Make keys unique and non-numeric.
 			key := strings.TrimSuffix(g.text(), `"`) + fmt.Sprintf(`k%d"`, i)
 			all = append(all, g.space()+key+g.space()+":"+g.value(depth-1))
 		}
@@ -125,7 +124,7 @@ func (g interopJSON) value(depth int) string {
 	return g.space() + text + g.space()
 }
 
-// text makes a string of all planes, in all the ways in which it may be written.
+// text generates a string using all Unicode planes and escape forms.
 func (g interopJSON) text() string {
 	b := []byte{'"'}
 	for range g.IntN(8) {

@@ -12,18 +12,18 @@ import (
 	"strings"
 )
 
-// expected reports whether rivals explain that a call failed. A lock of a dead process
-// does where one was killed.
+// expected reports whether a race, or a killed process's lock, explains the
+// error.
 func (e interopEvent) expected(kills bool) bool {
 	if kills && (e.Code == string(ErrLockStale) || e.What == "pending" && strings.Contains(e.Message, string(ErrLockStale))) {
 		return true
 	}
 	switch e.What {
 	case "enqueue":
-		// The package looks again at what it wrote: it may be claimed, or gone.
+		// The npm package rechecks an entry that may already be claimed.
 		return strings.HasPrefix(e.by, "javascript") && (e.Code == string(ErrPathMismatch) || e.Code == "hardlink")
 	case "load":
-		// Set aside between the claim and the reading, or settled before its migration.
+		// Another consumer settled it before the read or migration.
 		return e.Code == string(ErrPathMismatch) || e.Code == ErrChanged.Error() ||
 			strings.Contains(e.Message, "hardlinks are not allowed") || strings.Contains(e.Message, "changed during read") ||
 			strings.Contains(e.Message, ErrChanged.Error())
@@ -36,13 +36,13 @@ func (e interopEvent) expected(kills bool) bool {
 	return false
 }
 
-// An interopLife is what became of a generation.
+// interopLife is the history of one generation.
 type interopLife struct {
 	enqueues, loads, settled []interopEvent
 }
 
-// judge puts the journals together. killed: how many consumers were killed, each in the
-// middle of one call at most.
+// judge checks the merged journals. Each killed consumer accounts for at most
+// one unfinished call.
 func (r *interopRun) judge(killed int) {
 	t := r.t
 	lives := map[int]*interopLife{}
@@ -144,8 +144,7 @@ func (r *interopRun) evidence() map[int]bool {
 	return failed
 }
 
-// exclusive checks that no ID was claimed as two generations at a time: between loads of
-// one and of another somebody began to settle the first.
+// exclusive checks that two generations of an ID were never claimed at once.
 func (r *interopRun) exclusive(lives map[int]*interopLife, kills bool) {
 	loads := map[string][]interopEvent{}
 	for _, l := range lives {

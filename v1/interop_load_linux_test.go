@@ -40,7 +40,7 @@ type interopWorker struct {
 	name, side string
 	consumes   bool
 	kill       func()
-	end        func(ahead time.Duration) // lets it end after what it is at
+	end        func(ahead time.Duration) // stops it after the current call
 	ready      chan struct{}             // it has made a call
 	ended      chan struct{}
 }
@@ -113,9 +113,8 @@ func (r *interopRun) golang(name, role string, part interopPart) *interopWorker 
 	return w
 }
 
-// entries makes what a producer writes: mostly IDs of their own, and pairs of its hot
-// IDs. The second of a pair comes right behind the first and may supersede it. Nothing
-// supersedes the second: the next pair waits until nothing is left of this one.
+// entries generates unique IDs and pairs that share a hot ID. The second of a
+// pair may supersede the first, but is itself never superseded.
 func (r *interopRun) entries(hot ...string) (list []interopEntry) {
 	add := func(id string, alone bool) {
 		r.written[r.nextGen] = id
@@ -136,20 +135,19 @@ func (r *interopRun) entries(hot ...string) (list []interopEntry) {
 	return list
 }
 
-// round lets eight processes work until all is written and settled, or until those of a
-// side are killed. It tells how many consumers were.
+// round runs eight processes until the queue drains or side is killed. It
+// returns the number of consumers killed.
 func (r *interopRun) round(side string) (consumersKilled int) {
 	kill := side != ""
-	// A claim of the package is settled by whoever asks: of an ID that comes again only one
-	// consumer of JavaScript may do so, or it would end what another has just loaded. Go's
-	// consumers may contend.
+	// The npm package settles by ID, so a reused ID may have only one JavaScript
+	// consumer. Go consumers may compete.
 	queue := func(more interopArgs) interopArgs {
 		more["queue"], more["failed"] = r.d.Queue, r.d.Failed
 		return more
 	}
 	ahead := time.Duration(0)
 	if kill {
-		ahead = interopAhead // whoever waits for a dead one's lock then sees that it is old
+		ahead = interopAhead // makes dead processes' locks stale
 	}
 	workers := []*interopWorker{
 		r.javascript("javascript 0", "consume", queue(interopArgs{"prefixes": []string{"ua", "uj", "j0"}})),
@@ -200,7 +198,7 @@ func (r *interopRun) round(side string) (consumersKilled int) {
 	for _, w := range workers {
 		<-w.ended
 	}
-	// The operator: nobody is left, so every lock is that of a dead process.
+	// All processes have exited, so their locks can be removed.
 	for _, name := range r.d.names(r.t) {
 		if isLock(name) {
 			if !kill {
@@ -223,7 +221,7 @@ func (r *interopRun) empty() bool {
 	return len(entryIDs(names)) == 0
 }
 
-// drain takes what is left, by one consumer without rivals, into the journal.
+// drain consumes and journals the remaining entries.
 func (r *interopRun) drain() {
 	s := interopStore(r.t, r.d, Options{})
 	for range 3 {
@@ -244,10 +242,10 @@ func (r *interopRun) drain() {
 	}
 }
 
-// Both sides work one directory at the same time: nothing is lost, nothing is claimed as
-// two generations at a time, nothing comes back, and each side reads all that there is.
+// Under mixed Go and JavaScript load, no entry is lost, unreadable or
+// redelivered after an ack, and no ID has two claims.
 func TestInteropLoad(t *testing.T) {
-	// The seed settles what is written and when a side is killed, not who comes first.
+	// The seed fixes the entries and kill points, but not the scheduling.
 	r := &interopRun{t: t, d: newInteropDirs(t), rng: interopRandom(t), written: map[int]string{}, first: map[int]bool{}, nextGen: 1, progress: make(chan string, 1<<20)}
 	r.round("")
 	killed := 0

@@ -19,7 +19,7 @@ import (
 
 var errHadToWait = errors.New("it had to wait")
 
-// interopStore opens a store on d. It may not have to wait unless o says otherwise.
+// interopStore opens a store on d that by default must not wait for locks.
 func interopStore(t testing.TB, d interopDirs, o Options) *Store {
 	t.Helper()
 	o.FailedDir = d.Failed
@@ -35,7 +35,7 @@ func interopStore(t testing.TB, d interopDirs, o Options) *Store {
 var interopRecord = regexp.MustCompile("^\\{\n  \"ownerToken\": \"([0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12})\",\n" +
 	"  \"createdAt\": \"(\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{3}Z)\"\n\\}\n\t{8}[ \t]{128}\n$")
 
-// The record of a lock has one form, and each side reads the other's as its own.
+// Each side can parse the other's lock files.
 func TestInteropLockRecord(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -80,8 +80,7 @@ func TestInteropLockRecord(t *testing.T) {
 	}
 }
 
-// A lock that JavaScript holds in the middle of a migration: Go sees whose it is, does
-// not touch it however old it seems, waits, and goes on when it is let go.
+// Go reports the owner of a JavaScript lock, never removes it and waits for it.
 func TestInteropJavaScriptHoldsLock(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -144,7 +143,7 @@ func TestInteropJavaScriptHoldsLock(t *testing.T) {
 	}
 }
 
-// A lock that Go holds in the middle of a claim, likewise.
+// JavaScript waits for a lock that Go holds.
 func TestInteropGoHoldsLock(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -184,7 +183,7 @@ func TestInteropGoHoldsLock(t *testing.T) {
 			}
 			_, created := parseRecord(text)
 			p.must(t, "shift", interopArgs{"at": created.UnixMilli()}, nil)
-			// It tries a third time: it waits. Then Go lets go.
+			// A third attempt proves that it is waiting. Release the lock then.
 			p.whilePaused(func(string) {
 				if now, err := os.ReadFile(d.lock(t)); err != nil || string(now) != string(text) {
 					t.Errorf("the lock changed: %v", err)
@@ -205,7 +204,7 @@ func TestInteropGoHoldsLock(t *testing.T) {
 	}
 }
 
-// What else may stand at a lock's name: both sides judge it alike.
+// Both sides classify malformed locks the same way.
 func TestInteropOddLocks(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
@@ -244,7 +243,7 @@ func TestInteropOddLocks(t *testing.T) {
 				interopOK(t, os.WriteFile(lock, []byte(c.text), 0o600))
 				interopOK(t, os.Chtimes(lock, time.Time{}, now.Add(-c.age)))
 			}
-			// Patience runs out at once, and no lock grows old meanwhile.
+			// Time out immediately without aging the lock.
 			p.must(t, "shift", interopArgs{"rate": 1e6, "at": now.UnixMilli()}, nil)
 			args := interopArgs{"queue": d.Queue, "id": interopID}
 			if a := p.call(t, "load", args); a.Code != string(c.want) {
@@ -267,8 +266,7 @@ func TestInteropOddLocks(t *testing.T) {
 	}
 }
 
-// A lock that somebody took away and made anew while it was held: neither side removes
-// what is not its own. Go says that it happened, the package does not.
+// Neither side removes a lock that replaced its own. Only Go reports it.
 func TestInteropLockOfAnother(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)

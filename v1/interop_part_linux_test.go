@@ -23,8 +23,7 @@ func init() {
 	roles["interop consume"] = interopConsume
 }
 
-// An interopEvent is one call of one process, with the time before and after it by the
-// clock that all processes share.
+// interopEvent is one call, timed on the shared monotonic clock.
 type interopEvent struct {
 	What          string // enqueue, load, pending, ack, fail
 	ID            string
@@ -41,7 +40,7 @@ type interopEntry struct {
 	Gen  int    `json:"gen"`
 	Form int    `json:"form,omitempty"` // 2 once it was migrated
 
-	// Alone: it is written only when nothing is left of its ID. Not part of the payload.
+	// Alone delays the enqueue until the ID has no entry. It is not stored.
 	Alone bool `json:"alone,omitempty"`
 }
 
@@ -51,7 +50,7 @@ type interopPart struct {
 	Route    Route
 	Entries  []interopEntry // of a producer
 	Prefixes []string       // of a consumer
-	Ahead    time.Duration  // of the clock once it is to end
+	Ahead    time.Duration  // clock offset applied at shutdown
 }
 
 func interopNow() int64 {
@@ -60,7 +59,7 @@ func interopNow() int64 {
 	return ts.Nano()
 }
 
-// interopNote performs f and tells what came of it.
+// interopNote calls f and prints the event.
 func interopNote(e interopEvent, f func(e *interopEvent) error) error {
 	e.Begin = interopNow()
 	err := f(&e)
@@ -80,7 +79,7 @@ func interopTell(e interopEvent) {
 	os.Stdout.Write(append(text, '\n'))
 }
 
-// interopOpen opens a part's store. The part is to end when its input does.
+// interopOpen opens the store and returns a flag that is set when stdin closes.
 func interopOpen(arg string) (interopPart, *Store, *atomic.Bool, error) {
 	var p interopPart
 	if err := json.Unmarshal([]byte(arg), &p); err != nil {
@@ -120,13 +119,13 @@ func interopProduce(args []string) error {
 		_ = interopNote(interopEvent{What: "enqueue", ID: entry.ID, Gen: entry.Gen}, func(*interopEvent) error {
 			_, err := s.Enqueue(context.Background(), entry.ID, payload)
 			return err
-		}) // the judge has it
+		}) // judge checks the error
 	}
 	return nil
 }
 
-// left reports whether an ID is claimed, or pending, or now claimed: between the first
-// two looks it can only have gone from pending to claimed.
+// left reports whether id has an entry. It checks the claim twice, in case the
+// entry is claimed between checks.
 func (p interopPart) left(id string) bool {
 	for _, suffix := range []string{processingSuffix, pendingSuffix, processingSuffix} {
 		if _, err := os.Lstat(filepath.Join(p.Dirs.Queue, id+suffix)); err == nil {
@@ -213,7 +212,7 @@ func interopGenOf(c *Claim) int {
 	return e.Gen
 }
 
-// settle acknowledges or sets aside a claim that is this part's.
+// settle acks or fails c if its ID is assigned to p.
 func (p interopPart) settle(s *Store, c *Claim) error {
 	if !slices.ContainsFunc(p.Prefixes, func(prefix string) bool { return strings.HasPrefix(c.ID, prefix) }) {
 		return c.Close()

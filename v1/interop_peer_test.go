@@ -25,7 +25,7 @@ const interopEnv = "HOLDFAST_FS_SAFE"
 
 var interopSeed = flag.Uint64("interop.seed", 0, "seed of the random interop tests; 0: a new one")
 
-// interopRandom gives a random test its numbers, and prints their seed.
+// interopRandom returns a random source and logs its seed.
 func interopRandom(t *testing.T) *rand.Rand {
 	seed := *interopSeed
 	if seed == 0 {
@@ -43,7 +43,7 @@ type interopPeer struct {
 	out    *bufio.Scanner
 	gate   *os.File // a byte lets a paused peer go on
 	mu     sync.Mutex
-	paused func(what string) // what the test does while the peer stands still
+	paused func(what string) // called while the peer is paused
 	gated  chan struct{}     // closed when the peer's end of the gate is
 }
 
@@ -69,7 +69,7 @@ func (a interopAnswer) String() string {
 
 type interopArgs map[string]any
 
-// interopCommand prepares Node with the peer, or skips the test where the package is not.
+// interopCommand returns the peer command, or skips without the npm package.
 func interopCommand(t testing.TB) *exec.Cmd {
 	t.Helper()
 	dir, node := interopNode(t)
@@ -157,7 +157,7 @@ func interopOK(t testing.TB, errs ...error) {
 	}
 }
 
-// watch runs what the test has to do whenever the peer stands still.
+// watch runs the callback at each pause.
 func (p *interopPeer) watch(tell *os.File) {
 	defer close(p.gated)
 	defer tell.Close()
@@ -174,7 +174,7 @@ func (p *interopPeer) watch(tell *os.File) {
 	}
 }
 
-// whilePaused sets what is done while the peer stands still.
+// whilePaused sets the pause callback.
 func (p *interopPeer) whilePaused(do func(what string)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -195,7 +195,7 @@ func (p *interopPeer) send(t testing.TB, method string, args interopArgs) {
 	}
 }
 
-// answer waits for what the call gave.
+// answer waits for the call's result.
 func (p *interopPeer) answer(t testing.TB) (a interopAnswer) {
 	t.Helper()
 	if !p.out.Scan() {
@@ -225,7 +225,7 @@ func (p *interopPeer) must(t testing.TB, method string, args interopArgs, v any)
 	}
 }
 
-// TestInteropVersions: what the other tests ran beside.
+// TestInteropVersions logs the Node and npm package versions.
 func TestInteropVersions(t *testing.T) {
 	p := newInteropPeer(t)
 	var v struct{ Node, Package string }

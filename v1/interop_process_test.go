@@ -62,7 +62,7 @@ func interopLoadAnd(s *Store, o *LoadOptions) error {
 	return c.Close()
 }
 
-// interopDieAt does a step and dies in it. It prints "done" if it came through.
+// interopDieAt crashes during a step, or prints "done" if the step completes.
 func interopDieAt(args []string) error {
 	var d interopDeath
 	if err := json.Unmarshal([]byte(args[0]), &d); err != nil {

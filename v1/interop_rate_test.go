@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// BenchmarkInterop takes messages from their enqueue to their acknowledgement, one after
-// the other in one process: the package, Go by links, Go by renames, and the package
-// again, whose two figures differ by noise alone. The four take turns.
+// BenchmarkInterop measures sequential enqueue-to-ack cycles for the npm
+// package and both routes. The npm package runs twice to show the noise.
 func BenchmarkInterop(b *testing.B) {
 	const turn = 10 // messages
 	p := newInteropPeer(b)
@@ -47,7 +46,7 @@ func BenchmarkInterop(b *testing.B) {
 	for b.Loop() {
 		n++
 		for i := range sides {
-			at := (i + n) % len(sides) // each comes first as often as the others
+			at := (i + n) % len(sides) // rotate the order
 			sides[at].took += sides[at].do()
 		}
 	}

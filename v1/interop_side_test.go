@@ -27,7 +27,7 @@ func newInteropDirs(t testing.TB) interopDirs {
 	return d
 }
 
-// clone copies both directories, what has two names included.
+// clone copies both directories, preserving hard links.
 func (d interopDirs) clone(t testing.TB) interopDirs {
 	t.Helper()
 	base, to := filepath.Dir(d.Queue), t.TempDir()
@@ -70,7 +70,7 @@ func (d interopDirs) clone(t testing.TB) interopDirs {
 	return interopDirs{filepath.Join(to, "q"), filepath.Join(to, "f")}
 }
 
-// names lists what stands in the queue directory and the record of retirements.
+// names lists the queue directory recursively.
 func (d interopDirs) names(t testing.TB) (names []string) {
 	t.Helper()
 	err := filepath.WalkDir(d.Queue, func(path string, e fs.DirEntry, err error) error {
@@ -85,8 +85,7 @@ func (d interopDirs) names(t testing.TB) (names []string) {
 	return names
 }
 
-// picture tells what is seen in both directories, with other names for what has a new
-// one every time: two pictures are the same if nobody could tell which was which.
+// picture snapshots both directories, normalizing random names and inodes.
 func (d interopDirs) picture(t testing.TB) string {
 	t.Helper()
 	var b strings.Builder
@@ -128,7 +127,7 @@ func (d interopDirs) picture(t testing.TB) string {
 	return b.String()
 }
 
-// lock is the one transfer lock that stands, or empty.
+// lock returns the only transfer lock, or "".
 func (d interopDirs) lock(t testing.TB) string {
 	t.Helper()
 	found := slices.DeleteFunc(d.names(t), func(name string) bool { return !isLock(name) })
@@ -168,16 +167,16 @@ func genOf(t testing.TB, payload []byte) string {
 	return p.Gen
 }
 
-// An interopSide is Go by a route, or JavaScript: one that goes on where another was
-// stopped. Its clock is an hour ahead: what was left is old.
+// interopSide is an implementation that recovers after a crash. Its clock runs
+// an hour ahead so that leftovers are stale.
 type interopSide interface {
 	name() string
 	load(t testing.TB) (gen, code string)          // both empty: there is nothing
-	ack(t testing.TB) (code string)                // whatever claim stands
+	ack(t testing.TB) (code string)                // acts on the current claim
 	fail(t testing.TB) (code string)               // likewise
 	enqueue(t testing.TB, gen string) string       // gives a code too
 	sweep(t testing.TB)                            // LoadPending, with temporary files by age
-	staleOwner(t testing.TB, d interopDirs) string // who the stale lock is said to be of
+	staleOwner(t testing.TB, d interopDirs) string // reported owner of the stale lock
 }
 
 // codeOf gives the package's code of an error, or else its text.
@@ -192,7 +191,7 @@ func codeOf(err error) string {
 	return err.Error()
 }
 
-// interopAhead is what the clock of one that goes on is ahead.
+// interopAhead is the clock offset of a recovering process.
 const interopAhead = time.Hour
 
 type interopGoSide struct{ s *Store }
@@ -259,8 +258,7 @@ type interopJSSide struct {
 	p *interopPeer
 	d interopDirs
 
-	// hardlinked counts loads that the package refused because a quarantine was cut off
-	// between its two names. It finishes that by its own quarantine only.
+	// hardlinked counts loads rejected because of an interrupted Fail.
 	hardlinked *int
 }
 
@@ -310,8 +308,8 @@ func (j interopJSSide) ack(t testing.TB) string {
 	return j.p.call(t, "ack", j.args()).codeOrText()
 }
 
-// fail lets the package load first what is claimed by halves: its quarantine and its
-// acknowledgement go on without recovery. See TestInteropHalfClaim.
+// fail loads a partial claim first, because the npm package recovers only on
+// load. See TestInteropHalfClaim.
 func (j interopJSSide) fail(t testing.TB) string {
 	t.Helper()
 	if j.d.halfClaimed(t) {

@@ -19,18 +19,17 @@ import (
 
 var interopDie = flag.String("interop.die", "quarantine of a claim", "the scene in which TestInteropJavaScriptDies kills JavaScript")
 
-// An interopScene is a call in which one side dies, and what the other may find. What
-// is found is told as the generations that are delivered one after the other, and after
-// a bar the one in the failed directory. The deaths go from the first operation to the
-// last: what is found goes through stages and never back.
-type interopScene struct {
+// interopFixture is a call to interrupt and its allowed outcomes, written as
+// delivered generations, "|" and the failed generation. Later crash points must
+// never produce an earlier outcome.
+type interopFixture struct {
 	name   string
 	step   string // a name of interopSteps
 	before func(t *testing.T, s *Store, d interopDirs)
 	newer  bool
 	stages []string
 
-	// again is what is found if the same quarantine is called first. Empty: not tried.
+	// again lists the outcomes if Fail is retried first. Empty skips that case.
 	again []string
 }
 
@@ -54,7 +53,7 @@ func interopClaimed(newer ...string) func(*testing.T, *Store, interopDirs) {
 	}
 }
 
-var interopScenes = []interopScene{
+var interopFixtures = []interopFixture{
 	{name: "enqueue", step: "enqueue", before: interopPending(), stages: []string{"|", "G1 |"}},
 	{name: "enqueue over a pending one", step: "enqueue", before: interopPending("G0"), stages: []string{"G0 |", "G1 |"}},
 	{name: "enqueue behind a claim", step: "enqueue", before: func(t *testing.T, s *Store, d interopDirs) {
@@ -82,23 +81,23 @@ var interopScenes = []interopScene{
 	{name: "migration", step: "migrate", before: interopPending("G1"), stages: []string{"G1 |", "M1 |"}},
 }
 
-// An interopLeft is what a death left, and what those found who went on.
+// interopLeft collects the outcomes of a fixture's crash points.
 type interopLeft struct {
 	t        *testing.T
-	scene    interopScene
-	js       *interopPeer // lives on: one of those that go on
+	scene    interopFixture
+	js       *interopPeer // the recovering peer
 	stage    map[string]int
 	stale    int    // locks that were left
 	picture  string // of the last death
 	pictures int
-	twoNames int // quarantines cut off between their two names, which the package finishes by its own alone
+	twoNames int // interrupted Fail calls that left both names
 }
 
-// goOn lets JavaScript, and Go by the routes, each go on from a copy of d.
+// goOn recovers a copy of d with JavaScript and with each route.
 func (l *interopLeft) goOn(d interopDirs, how string, routes ...Route) {
 	picture := d.picture(l.t)
 	if picture == l.picture {
-		return // the operation between was a sync, or changed nothing else that is seen
+		return // same files as at the previous crash point
 	}
 	l.picture = picture
 	l.pictures++
@@ -147,11 +146,11 @@ func (l *interopLeft) goOn(d interopDirs, how string, routes ...Route) {
 	}
 }
 
-// from tells what a side finds in d, to the end.
+// from drains d with side and returns the outcome.
 func (l *interopLeft) from(side interopSide, d interopDirs, again bool) string {
 	t := l.t
 	if lock := d.lock(t); lock != "" {
-		// Never taken over; the operator's act.
+		// Remove the stale lock as an operator would.
 		var record struct{ OwnerToken string }
 		text, err := os.ReadFile(lock)
 		interopOK(t, err)
@@ -219,14 +218,14 @@ func interopPeers(t *testing.T) chan *interopPeer {
 	return peers
 }
 
-func newInteropLeft(t *testing.T, scene interopScene, peers chan *interopPeer) *interopLeft {
+func newInteropLeft(t *testing.T, scene interopFixture, peers chan *interopPeer) *interopLeft {
 	js := <-peers
 	t.Cleanup(func() { peers <- js })
 	return &interopLeft{t: t, scene: scene, js: js, stage: map[string]int{}}
 }
 
-// prepared makes directories as the scene needs them.
-func (f interopScene) prepared(t *testing.T) interopDirs {
+// prepared creates the fixture's directories.
+func (f interopFixture) prepared(t *testing.T) interopDirs {
 	t.Helper()
 	d := newInteropDirs(t)
 	s, err := Open(d.Queue, &Options{FailedDir: d.Failed})
@@ -236,19 +235,18 @@ func (f interopScene) prepared(t *testing.T) interopDirs {
 	return d
 }
 
-// An interopStop is what stood in the directories before one of JavaScript's operations.
+// interopStop is a snapshot taken before a JavaScript operation.
 type interopStop struct {
 	d    interopDirs
 	what string
 }
 
-// JavaScript is stopped before each of its operations, and what stands then is what it
-// would leave if it died there; the next test proves that. So is half of each file that it
-// writes. Go goes on from there by both routes, and finds what JavaScript itself does.
+// Both Go routes must recover like JavaScript from a snapshot before each of
+// its operations, including half-written files.
 func TestInteropJavaScriptStops(t *testing.T) {
 	t.Parallel()
 	peers := interopPeers(t)
-	for _, scene := range interopScenes {
+	for _, scene := range interopFixtures {
 		t.Run(scene.name, func(t *testing.T) {
 			t.Parallel()
 			l := newInteropLeft(t, scene, peers)
@@ -270,9 +268,8 @@ func TestInteropJavaScriptStops(t *testing.T) {
 	}
 }
 
-// stopInJavaScript makes the scene's call, and copies the directories before each
-// operation and after the last.
-func (f interopScene) stopInJavaScript(t *testing.T, p *interopPeer) (stops []interopStop) {
+// stopInJavaScript runs the call, taking snapshots around each operation.
+func (f interopFixture) stopInJavaScript(t *testing.T, p *interopPeer) (stops []interopStop) {
 	t.Helper()
 	d := f.prepared(t)
 	s, err := Open(d.Queue, nil)
@@ -301,8 +298,8 @@ func (f interopScene) stopInJavaScript(t *testing.T, p *interopPeer) (stops []in
 
 var interopRetires = regexp.MustCompile(`^rename .*\.json entry$`)
 
-// call is the scene's call in JavaScript.
-func (f interopScene) call(d interopDirs) (method string, args interopArgs) {
+// call returns the fixture's JavaScript call.
+func (f interopFixture) call(d interopDirs) (method string, args interopArgs) {
 	args = interopArgs{"queue": d.Queue, "failed": d.Failed, "id": interopID}
 	switch f.step {
 	case "enqueue":
@@ -314,16 +311,15 @@ func (f interopScene) call(d interopDirs) (method string, args interopArgs) {
 	return f.step, args
 }
 
-// The same with SIGKILL, in one call that takes every kind of step: what is left is what
-// stood there.
+// A real SIGKILL leaves the same files as the snapshots above.
 func TestInteropJavaScriptDies(t *testing.T) {
 	t.Parallel()
 	peers := interopPeers(t)
-	at := slices.IndexFunc(interopScenes, func(f interopScene) bool { return f.name == *interopDie && !f.newer })
+	at := slices.IndexFunc(interopFixtures, func(f interopFixture) bool { return f.name == *interopDie && !f.newer })
 	if at < 0 {
 		t.Fatalf("no scene %q in which JavaScript is alone", *interopDie)
 	}
-	scene := interopScenes[at]
+	scene := interopFixtures[at]
 	l := newInteropLeft(t, scene, peers)
 	l.js.must(t, "shift", interopArgs{"wall": 0}, nil)
 	stops := scene.stopInJavaScript(t, l.js)
@@ -346,13 +342,12 @@ func TestInteropJavaScriptDies(t *testing.T) {
 	l.end(len(stops) - 1)
 }
 
-// Go is killed before each of its operations, on both routes: JavaScript goes on from
-// what is left.
+// JavaScript recovers after Go is killed at each operation, on both routes.
 func TestInteropGoDies(t *testing.T) {
 	t.Parallel()
 	peers := interopPeers(t)
 	for _, r := range []Route{HardLink, RenameNoReplace} {
-		for _, scene := range interopScenes {
+		for _, scene := range interopFixtures {
 			t.Run(r.String()+"/"+scene.name, func(t *testing.T) {
 				t.Parallel()
 				l := newInteropLeft(t, scene, peers)

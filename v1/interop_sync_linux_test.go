@@ -20,8 +20,8 @@ import (
 
 func init() { roles["interop count"] = interopCount }
 
-// interopSteps that are counted, in this order, and then the end. Before them one entry
-// goes through them all: what a directory needs once is not counted.
+// interopCounted lists the measured steps. A warm-up pass excludes one-time
+// syncs.
 var interopCounted = []string{"enqueue", "claim", "claim again", "ack", "enqueue 2", "claim 2", "quarantine", "enqueue 3", "quarantine of a pending entry", "end"}
 
 // interopLifeCall is what is called for a counted step.
@@ -57,7 +57,7 @@ func interopCount(args []string) error {
 			return err
 		}
 		if interopLifeCall(step) == "fail" {
-			// Only one may stand there.
+			// Free the failed name for the next pass.
 			if err := os.Remove(filepath.Join(p.Dirs.Failed, interopID+pendingSuffix)); err != nil {
 				return err
 			}
@@ -92,8 +92,8 @@ func interopTrace(t *testing.T, file string) map[string]int {
 	return counts
 }
 
-// TestInteropSyncs counts the syncs of each step as the kernel sees them, and prints
-// them beside the package's. Go needs no more than the package, and by renames fewer.
+// Measured by strace, Go syncs no more than the npm package, and less with
+// RenameNoReplace.
 func TestInteropSyncs(t *testing.T) {
 	t.Parallel()
 	interopNode(t)

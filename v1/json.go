@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// checkJSON says that text is not one JSON value in UTF-8, or nil.
+// checkJSON returns ErrInvalidJSON unless text is one JSON value in UTF-8.
 func checkJSON(file string, text []byte) error {
 	switch {
 	case !utf8.Valid(text):
@@ -21,9 +21,8 @@ func checkJSON(file string, text []byte) error {
 	return nil
 }
 
-// layout gives a JSON value the form in which entries are written: what
-// JSON.stringify(value, null, 2) makes of it, but that numbers keep their digits and
-// keys their order and number.
+// layout formats value like JSON.stringify(value, null, 2), but preserves
+// number literals, key order and duplicate keys.
 func layout(file string, value []byte, limit int64) ([]byte, error) {
 	if err := checkJSON(file, value); err != nil {
 		return nil, err
@@ -39,10 +38,10 @@ func layout(file string, value []byte, limit int64) ([]byte, error) {
 // A writer copies one valid JSON text from in to out.
 type writer struct {
 	in, out []byte
-	limit   int64 // once out is longer it is indented no more: the layout of depth grows with its square
+	limit   int64 // stop indenting at this size; indentation is quadratic in depth
 }
 
-// next skips white space and gives the byte after it.
+// next skips white space and peeks at the following byte.
 func (w *writer) next() byte {
 	w.in = bytes.TrimLeft(w.in, " \t\r\n")
 	return w.in[0]
@@ -56,7 +55,7 @@ func (w *writer) value(depth int) {
 		w.group(depth, ']', false)
 	case '"':
 		w.text()
-	default: // a number or a word
+	default: // number, true, false or null
 		n := bytes.IndexAny(w.in, " \t\r\n,]}")
 		if n < 0 {
 			n = len(w.in)
@@ -65,7 +64,7 @@ func (w *writer) value(depth int) {
 	}
 }
 
-// group copies an array, or an object, whose members have keys.
+// group copies an array or, if keys is set, an object.
 func (w *writer) group(depth int, end byte, keys bool) {
 	w.out, w.in = append(w.out, w.in[0]), w.in[1:]
 	if w.next() == end {
@@ -102,8 +101,7 @@ func (w *writer) line(depth int) {
 	}
 }
 
-// text copies a string. Only what must be escaped is, and in the one way in which
-// JSON.stringify does.
+// text copies a string, normalizing escapes as JSON.stringify does.
 func (w *writer) text() {
 	w.out, w.in = append(w.out, '"'), w.in[1:]
 	for w.in[0] != '"' {
@@ -117,7 +115,7 @@ func (w *writer) text() {
 	w.out, w.in = append(w.out, '"'), w.in[1:]
 }
 
-// escape copies one escape sequence, or both of a surrogate pair.
+// escape copies one escape sequence or surrogate pair.
 func (w *writer) escape() {
 	c := w.in[1]
 	if c != 'u' {
@@ -140,7 +138,7 @@ func (w *writer) escape() {
 			}
 			w.in = rest
 		}
-		w.hex(r) // alone: it has no other form
+		w.hex(r) // a lone surrogate has no UTF-8 encoding
 		return
 	}
 	switch r {
@@ -165,9 +163,9 @@ func (w *writer) escape() {
 	}
 }
 
-// unit takes one \uXXXX from in.
+// unit consumes one \uXXXX escape.
 func (w *writer) unit() rune {
-	n, _ := strconv.ParseUint(string(w.in[2:6]), 16, 32) // checked: the text is valid
+	n, _ := strconv.ParseUint(string(w.in[2:6]), 16, 32) // already validated
 	w.in = w.in[6:]
 	return rune(n)
 }

@@ -100,7 +100,7 @@ func TestLayoutRefuses(t *testing.T) {
 	}
 }
 
-// The layout of something small can be huge: no more of it is made than is allowed.
+// Deep nesting must not expand far beyond the size limit.
 func TestLayoutOfDepth(t *testing.T) {
 	const depth = 9000
 	deep := []byte(strings.Repeat("[", depth) + strings.Repeat("]", depth))
@@ -118,7 +118,7 @@ func TestLayoutOfDepth(t *testing.T) {
 	}
 }
 
-// jsonTokens tells the tokens of a JSON text, numbers by their digits.
+// jsonTokens tokenizes text, preserving number literals.
 func jsonTokens(t testing.TB, text []byte) (tokens []string) {
 	t.Helper()
 	d := json.NewDecoder(bytes.NewReader(text))
@@ -135,7 +135,7 @@ func jsonTokens(t testing.TB, text []byte) (tokens []string) {
 	}
 }
 
-// What enqueue wrote comes back from a load, whichever way the file came there.
+// Load returns the stored bytes, whichever program wrote them.
 func TestEnqueueLayout(t *testing.T) {
 	s, d := newUnitStore(t, unitWay{Auto, HardLink})
 	payload := `{ "b":9007199254740993, "a":1.0, "z":-0, "e":1e400, "s":"<a&b>` + "\u2028" + `" }`
@@ -184,8 +184,8 @@ func TestEnqueueID(t *testing.T) {
 	}
 }
 
-// What stands at the pending name is replaced and never followed; a directory cannot be
-// replaced, and nothing is left of the try.
+// Enqueue replaces special files without following them. On a directory it
+// fails and cleans up.
 func TestEnqueueOverStrays(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		s, d := newUnitStore(t, w)

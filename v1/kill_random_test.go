@@ -28,8 +28,7 @@ var (
 
 func init() { roles["work until killed"] = workUntilKilled }
 
-// A killNote is one line of a process that is to be killed: a call before it is made,
-// or its answer.
+// killNote is a child's log line for the start or result of a call.
 type killNote struct {
 	N       int
 	ID      string
@@ -47,7 +46,7 @@ func (n killNote) move() crashMove {
 	case "ack":
 		return moveEnd(n.Payload)
 	case "fail":
-		// Over other evidence nothing happens.
+		// Fail has no effect if the failed name is taken.
 		return moveAny(moveFail(n.Payload))
 	case "migrate":
 		return moveMigrate(n.Payload, n.New)
@@ -55,8 +54,7 @@ func (n killNote) move() crashMove {
 	panic("no move " + n.Call)
 }
 
-// A killed is what the process knows: a producer and a consumer, in goroutines of
-// their own, work on a few IDs.
+// killed is the child process, which runs a producer and a consumer.
 type killed struct {
 	s     *Store
 	round string
@@ -66,7 +64,7 @@ type killed struct {
 
 var killIDs = []string{"a", "b", "c"}
 
-// begin notes a call, in one write: the line is there whole or not at all.
+// begin logs a call in one atomic write.
 func (w *killed) begin(n killNote) killNote {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -162,9 +160,8 @@ func workUntilKilled(args []string) error {
 	return <-ended // it does not end otherwise
 }
 
-// Whenever a process that produces and consumes is killed: what it was told is there,
-// once and in its right place, and what it was not told happened wholly or not at all.
-// Every other process goes on by the other route.
+// After a random SIGKILL, completed calls have taken effect exactly once and
+// unfinished ones atomically or not at all. Rounds alternate routes.
 func TestKillAtRandom(t *testing.T) {
 	t.Parallel()
 	seed := *killSeed
@@ -203,7 +200,7 @@ func TestKillAtRandom(t *testing.T) {
 	t.Logf("%d rounds, %d calls answered, %d stale locks", 2**killRounds, answered, stale)
 }
 
-// told is what an answer tells of the state just then: a load tells the claim.
+// told returns the constraint that a call's result puts on the state.
 func (n killNote) told(lines []string) func(crashState) bool {
 	for _, line := range lines {
 		var begun killNote
@@ -214,7 +211,7 @@ func (n killNote) told(lines []string) func(crashState) bool {
 	return nil
 }
 
-// afterKill recovers each ID, compares, and lets the oracle go on from what is there.
+// afterKill recovers and checks each ID, then resets its oracle.
 func afterKill(t *testing.T, p crashPlace, route Route, may map[string]*crashOracle, lines []string) (stale int) {
 	t.Helper()
 	s, err := Open(p.queue, p.options(fsguard.OS(), route, time.Now()))
@@ -234,14 +231,14 @@ func afterKill(t *testing.T, p crashPlace, route Route, may map[string]*crashOra
 		if err := s.transfer(t.Context(), id, recoverOnly); err != nil {
 			t.Fatalf("%s: recovery: %v", id, err)
 		}
-		got, err := lookAt(s, id)
+		got, err := readState(s, id)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if !slices.Contains(may[id].states(), got) {
 			t.Fatalf("%s: found\n  %v\nwant one of\n%v\nafter\n%s", id, got, may[id], strings.Join(lines, "\n"))
 		}
-		if got.failed != "" { // taken out, so that the next one has a place
+		if got.failed != "" { // free the name for the next round
 			if err := os.Remove(filepath.Join(p.failed, namesOf(id).failed())); err != nil {
 				t.Fatal(err)
 			}
@@ -264,7 +261,7 @@ func afterKill(t *testing.T, p crashPlace, route Route, may map[string]*crashOra
 			t.Fatal(err)
 		}
 	}
-	if err := noLitter(s); err != nil {
+	if err := checkNoLeftovers(s); err != nil {
 		t.Fatal(err)
 	}
 	return stale

@@ -51,7 +51,7 @@ func (p crashPlace) plant(t testing.TB, id string, st crashState) {
 	}
 }
 
-// fatalCalls are what a process dies in: those of fault_test.go, and what they do.
+// fatalCalls models the calls from fault_test.go.
 var fatalCalls = map[string][]crashMove{
 	"enqueue":      {movePut(genC)},
 	"load":         {moveLoad},
@@ -61,10 +61,8 @@ var fatalCalls = map[string][]crashMove{
 	"migrate":      {moveLoad, moveMigrate(genA, genM)},
 }
 
-// A real process kills itself after operation k of a call, for k = 1, 2… until it has
-// none left; to die before one is to die after the one before, or before all, which the
-// first k has too. A new process finds it done or not done, and once it was found done it
-// is for every later k.
+// A real process kills itself after operation k, for every k. The call must be
+// atomic, and once it takes effect it must do so for all larger k.
 func TestKillAtEveryOperation(t *testing.T) {
 	for _, call := range faultCalls {
 		moves, ok := fatalCalls[call.name]
@@ -73,7 +71,7 @@ func TestKillAtEveryOperation(t *testing.T) {
 		}
 		for i, route := range bothRoutes {
 			if raceDetector() && call.name != "load" {
-				continue // killed without it
+				continue // covered without -race
 			}
 			t.Run(fmt.Sprintf("%s/%v", call.name, route), func(t *testing.T) {
 				t.Parallel()
@@ -95,7 +93,7 @@ func TestKillAtEveryOperation(t *testing.T) {
 					for i, m := range moves {
 						j.Begin(fmt.Sprint("call ", i), m)
 					}
-					// The process after goes on by the other route at every other k.
+					// Alternate the recovery route.
 					c := crashCheck{place: p, from: call.from, route: bothRoutes[(i+k)%2], since: time.Now()}
 					if err := c.check(fsguard.OS(), j); err != nil {
 						t.Fatalf("after operation %d: %v", k, err)

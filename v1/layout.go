@@ -13,37 +13,35 @@ import (
 	"github.com/google/uuid"
 )
 
-// The names of the files, as docs/format-v1.md draws them. No other file of this
-// package spells or parses a name.
+// File names, as specified in docs/format-v1.md.
 const (
 	pendingSuffix    = ".json"
 	processingSuffix = ".processing"
 	deliveredSuffix  = ".delivered"
 	tempSuffix       = ".tmp"
 
-	retirementsDir = ".fs-safe-retirements" // a directory for each ID in retirement, named as its pending file
-	retiredEntry   = "entry"                // in that directory
+	retirementsDir = ".fs-safe-retirements" // holds one record directory per ID
+	retiredEntry   = "entry"                // the file inside a record
 
-	lockPrefix    = ".fs-safe-transfer-" // and 32 hex digits
+	lockPrefix    = ".fs-safe-transfer-" // followed by 32 hex digits
 	lockSuffix    = ".lock"
-	reclaimSuffix = ".reclaim" // after a lock's name: somebody is taking it away
+	reclaimSuffix = ".reclaim" // marks a lock that is being removed
 
-	// markerFile says that the directory is being handed over to a v2 store, or was. No
-	// ID can make this name, and the npm package looks at no name like it.
+	// markerFile cannot collide with an ID, and the npm package ignores it.
 	markerFile = MarkerFile
 )
 
-// MarkerFile is the name of the marker of a hand-over, in the queue directory and in the
-// failed one: see Source.
+// MarkerFile is the file that marks a queue or failed directory as imported.
+// See Source.
 const MarkerFile = ".holdfast-import"
 
 // maxIDBytes leaves room in 255 bytes for the longest suffix.
 const maxIDBytes = 255 - len(processingSuffix)
 
-// maxTempPrefix leaves room for a process number, a UUID and the suffix.
+// maxTempPrefix leaves space for a PID, a UUID and the suffix.
 const maxTempPrefix = 128
 
-// names are the names of one ID.
+// names holds the file names derived from one ID.
 type names struct {
 	id, pending, processing, delivered, lock string
 }
@@ -60,7 +58,7 @@ func namesOf(id string) names {
 // failed is the name in the failed directory.
 func (n names) failed() string { return n.pending }
 
-// entry is the name of an entry in that state, in its directory.
+// entry returns the file name for state.
 func (n names) entry(state EntryState) string {
 	switch state {
 	case EntryClaimed:
@@ -71,25 +69,22 @@ func (n names) entry(state EntryState) string {
 	return n.pending
 }
 
-// cutID gives the ID of name if it is an entry with that suffix.
+// cutID strips suffix from name and reports whether a valid ID remains.
 func cutID(name, suffix string) (string, bool) {
 	id, ok := cutName(name, suffix)
 	return id, ok && len(id) <= maxIDBytes
 }
 
-// cutName gives the ID of name if the npm package takes it for an entry with that suffix.
-// That package bounds no ID: of one that is too long for this package an importer must
-// hear all the same.
+// cutName is cutID without the length limit. The npm package has none, and an
+// import must not overlook its entries.
 func cutName(name, suffix string) (string, bool) {
 	id, ok := strings.CutSuffix(name, suffix)
 	return id, ok && badID(id) == ""
 }
 
-// IsLockFile reports whether a file of that name is a transfer lock, or a .reclaim beside
-// one.
+// IsLockFile reports whether name is a transfer lock or its .reclaim marker.
 func IsLockFile(name string) bool { return isLock(strings.TrimSuffix(name, reclaimSuffix)) }
 
-// isLock reports whether name is that of a transfer lock.
 func isLock(name string) bool {
 	digits, ok := strings.CutPrefix(name, lockPrefix)
 	if !ok {
@@ -102,14 +97,13 @@ func isLock(name string) bool {
 
 func isTemp(name string) bool { return strings.HasSuffix(name, tempSuffix) }
 
-// tempName is a name that nobody else uses, in the npm package's form: that package
-// cleans such files by age, and so do we.
+// tempName returns a unique name in the npm package's format, so that either
+// implementation can clean it up.
 func tempName(prefix string) string {
 	return prefix + "." + strconv.Itoa(os.Getpid()) + "." + uuid.NewString() + tempSuffix
 }
 
-// checkID says why id cannot be an ID, or nil. The rule is the npm package's, and the
-// length is what its names leave room for.
+// checkID applies the npm package's ID rules and a length limit.
 func checkID(id string) error {
 	why := badID(id)
 	if len(id) > maxIDBytes {
@@ -121,7 +115,7 @@ func checkID(id string) error {
 	return &Error{File: "ID " + strconv.Quote(id), What: ErrInvalidPath, Why: why}
 }
 
-// badID says why id, however long, cannot be an ID; empty: it can.
+// badID returns the reason id is invalid, or "". It has no length limit.
 func badID(id string) string {
 	switch {
 	case id == "":
@@ -136,7 +130,7 @@ func badID(id string) string {
 	return ""
 }
 
-// plainName reports whether only the characters of an ID stand in s.
+// plainName reports whether s has only characters allowed in an ID.
 func plainName(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool { return r > 127 || !nameByte(byte(r)) })
 }

@@ -12,10 +12,11 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A Claim is an entry that was claimed. It holds a descriptor on the claimed file, so that
-// no other file can be taken for it: Ack, Fail and Close give it back. The claim on disk
-// outlives the process, and any consumer that loads the ID gets the same one: delivery is
-// at least once, and a claim is no lease.
+// A Claim is a claimed entry. It keeps the file open so that its inode number
+// cannot be reused; call Ack, Fail or Close to release it.
+//
+// A claim is not a lease. It outlives the process, and every consumer that
+// loads the ID shares it.
 type Claim struct {
 	ID      string
 	Payload []byte // the file's bytes
@@ -23,25 +24,25 @@ type Claim struct {
 	mu     sync.Mutex
 	file   fsguard.File // nil: closed
 	fileID fsguard.Identity
-	ended  bool // an Ack of it has begun to take effect
-	shut   bool // settled or closed
-	users  int  // settlements under way, which compare by the descriptor
+	ended  bool // Ack has renamed the file to its delivered name
+	closed bool // acknowledged, failed or closed
+	users  int  // Ack and Fail calls in progress
 }
 
-// Close gives back the descriptor, once no Ack or Fail of this Claim is under way. The
-// entry stays claimed; Ack and Fail refuse this Claim from then on. A second Close does
-// nothing.
+// Close releases the file once any Ack or Fail in progress returns. The entry
+// stays claimed, but later Ack and Fail calls on c return ErrSettled. Close is
+// idempotent.
 func (c *Claim) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.shut = true
-	return c.unpin()
+	c.closed = true
+	return c.closeIfUnused()
 }
 
-// unpin closes the file of a claim that is shut, unless somebody still compares by it: its
-// inode number could mean a newer file then.
-func (c *Claim) unpin() error {
-	if !c.shut || c.users > 0 || c.file == nil {
+// closeIfUnused closes the file of a closed Claim. It must stay open during Ack
+// and Fail, or a newer entry could reuse the inode number they compare.
+func (c *Claim) closeIfUnused() error {
+	if !c.closed || c.users > 0 || c.file == nil {
 		return nil
 	}
 	file := c.file
@@ -61,7 +62,7 @@ func (c *Claim) isEnded() bool {
 	return c.ended
 }
 
-// end notes that c is no longer claimed, whatever happens. A nil Claim is nobody's.
+// end records that Ack passed its commit point. c may be nil.
 func (c *Claim) end() {
 	if c != nil {
 		c.mu.Lock()
@@ -70,10 +71,10 @@ func (c *Claim) end() {
 	}
 }
 
-// settling runs a transition that ends c.
+// settling runs f with the file held open and closes c if f succeeds.
 func (c *Claim) settling(f func() error) error {
 	c.mu.Lock()
-	if c.shut {
+	if c.closed {
 		c.mu.Unlock()
 		return &Error{File: c.ID + processingSuffix, What: ErrSettled}
 	}
@@ -83,26 +84,26 @@ func (c *Claim) settling(f func() error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.users--
-	c.shut = c.shut || err == nil
-	_ = c.unpin() // what was settled is: an error of a file that was only read does not undo it
+	c.closed = c.closed || err == nil
+	_ = c.closeIfUnused() // a close error does not undo the transition
 	return err
 }
 
-// LoadOptions shape a load. The zero value works.
+// LoadOptions configures Load. The zero value is valid.
 type LoadOptions struct {
-	// Migrate may give an entry a new payload, as from an older form of it. It runs
-	// after the claim and outside the transfer lock. A payload that is not nil replaces the
-	// claimed one, unless the claim is another file by then: ErrPathMismatch. Nil: the
-	// entry stays as it is.
+	// Migrate, if set, upgrades a payload. It runs after the claim, outside the
+	// transfer lock. A non-nil result replaces the stored payload. The load
+	// returns ErrPathMismatch if the claim changed in the meantime.
 	Migrate func(ctx context.Context, id string, payload []byte) ([]byte, error)
 }
 
-// Load claims the entry of id, or finds it claimed, and reads it. On nil the claim is
-// durable, and what an interrupted transition left of this entry was finished first.
-// ErrNotFound: there is no entry, or another consumer settled it just now. An error after
-// the claim leaves the entry claimed, and the next Load gives it again.
+// Load claims and reads the entry of id, or reads its existing claim. It first
+// completes any interrupted transition. On nil the claim is durable.
+//
+// Load returns ErrNotFound if id has no entry. Other errors may leave the entry
+// claimed; it is safe to call Load again.
 func (s *Store) Load(ctx context.Context, id string, o *LoadOptions) (*Claim, error) {
-	c, claimed, err := s.obtain(ctx, id, s.opts.now(), func(t *transfer) (bool, error) { return t.claim() })
+	c, claimed, err := s.claimAndRead(ctx, id, s.opts.now(), func(t *transfer) (bool, error) { return t.claim() })
 	if err != nil {
 		return nil, err
 	}
@@ -115,10 +116,10 @@ func (s *Store) Load(ctx context.Context, id string, o *LoadOptions) (*Claim, er
 	return c, nil
 }
 
-// obtain claims by the given call and reads the claim. An error beside claimed is one of
-// reading. A second name that the reading meets may be a quarantine under way: the lock
-// waits for that.
-func (s *Store) obtain(ctx context.Context, id string, began time.Time, claim func(t *transfer) (bool, error)) (c *Claim, claimed bool, err error) {
+// claimAndRead calls claim under the transfer lock, then reads the entry. If
+// claimed is true, err comes from the read. An extra link may belong to a
+// concurrent Fail, so it retries, waiting for that Fail's lock.
+func (s *Store) claimAndRead(ctx context.Context, id string, began time.Time, claim func(t *transfer) (bool, error)) (c *Claim, claimed bool, err error) {
 	for range 3 {
 		claimed = false
 		err = s.transferSince(ctx, id, began, func(t *transfer) (err error) {
@@ -135,9 +136,9 @@ func (s *Store) obtain(ctx context.Context, id string, began time.Time, claim fu
 	return c, true, err
 }
 
-// read opens and reads the claim of id, without the lock: what stands at its name now.
+// read reads the current claim of id without the transfer lock.
 func (s *Store) read(id string) (*Claim, error) {
-	q, err := s.queue.admit()
+	q, err := s.queue.reopen()
 	if err != nil {
 		return nil, err
 	}
@@ -156,8 +157,8 @@ func (s *Store) read(id string) (*Claim, error) {
 	return &Claim{ID: id, Payload: payload, file: file, fileID: info.Identity}, nil
 }
 
-// readEntry opens and reads the plain file name, whose identity it checks before, on the
-// descriptor, and after. The file comes back open.
+// readEntry reads name and returns it open. It returns ErrChanged if the file
+// was replaced while being opened.
 func readEntry(dir fsguard.Dir, name string, limit int64) (file fsguard.File, payload []byte, err error) {
 	before, err := inspect(dir, name)
 	if err != nil {
@@ -191,7 +192,7 @@ func readEntry(dir fsguard.Dir, name string, limit int64) (file fsguard.File, pa
 	return file, payload, nil
 }
 
-// inspect is lstat of an entry that must be a plain file with one link.
+// inspect is like lstat but requires a regular file with one link.
 func inspect(dir fsguard.Dir, name string) (fsguard.Info, error) {
 	info, there, err := regular(dir, name, ErrNotFile)
 	if err != nil {
@@ -206,7 +207,7 @@ func inspect(dir fsguard.Dir, name string) (fsguard.Info, error) {
 	return info, nil
 }
 
-// unreadable names an error of reading an entry.
+// unreadable maps a read error to this package's errors.
 func unreadable(name string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

@@ -14,7 +14,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// What can be claimed and not be read stays claimed, and can be set aside.
+// An unreadable entry stays claimed and can be failed.
 func TestLoadUnreadable(t *testing.T) {
 	for _, c := range []struct {
 		name, text string
@@ -53,8 +53,7 @@ func TestLoadUnreadable(t *testing.T) {
 	})
 }
 
-// A file with another name is nobody's to claim, whether the name is known or not; nor is
-// a claim with another name anybody's to read.
+// An entry with an extra hard link can be neither claimed nor read.
 func TestLoadLinked(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		s, d := newUnitStore(t, w)
@@ -88,7 +87,7 @@ func TestLoadLinked(t *testing.T) {
 	})
 }
 
-// A claim that is swapped while it is being read is not taken for the one that was.
+// Load detects a claim that is replaced during the read.
 func TestLoadSwapped(t *testing.T) {
 	swap := func(t *testing.T, path string) {
 		unitPut(t, path+".new", `"another"`)
@@ -157,8 +156,7 @@ func TestLoadSwapped(t *testing.T) {
 	}
 }
 
-// What the system fails at is passed on, named, and leaves nothing open; the entry stays
-// as far as it came.
+// System errors are returned with the file name and leak no descriptors.
 func TestLoadFails(t *testing.T) {
 	for _, c := range []struct {
 		op   fsguard.Op

@@ -14,27 +14,26 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// How long a transfer lock is waited for, and when it is called stale. Both sides of
-// the protocol use the same numbers.
+// Transfer lock timing. The values match the npm package.
 const (
 	lockTries     = 180
 	lockMinDelay  = 25 * time.Millisecond
 	lockMaxDelay  = 250 * time.Millisecond
 	lockFactor    = 1.1
-	lockPatience  = 45 * time.Second
+	lockTimeout   = 45 * time.Second
 	lockStaleness = 30 * time.Second
 )
 
-// A Lock tells of one transfer lock.
+// A Lock describes a transfer lock.
 type Lock struct {
 	File    string        // its name in the queue directory
-	Owner   string        // the owner's token; empty: not to be read
-	Created time.Time     // when the owner says, else the file's modification time
-	Age     time.Duration // since then, by this system's clock
+	Owner   string        // owner token; empty if unreadable
+	Created time.Time     // from the lock's content, or else its modification time
+	Age     time.Duration // time since Created, by the local clock
 }
 
-// Stale reports whether the lock is older than 30 s. That proves nothing about its
-// holder.
+// Stale reports whether the lock is older than 30 s. Its holder may still be
+// running.
 func (l Lock) Stale() bool { return l.Age > lockStaleness }
 
 // A transferLock is held by this process.
@@ -42,12 +41,12 @@ type transferLock struct {
 	dir  fsguard.Dir
 	name string
 	text []byte
-	file fsguard.File // open until the release, which must not need a descriptor
+	file fsguard.File // kept open so that release needs no new descriptor
 	id   fsguard.Identity
 }
 
-// acquire makes the lock file of n, or waits until it can, for so long since began.
-// Nothing that another process left is ever removed.
+// acquire creates the lock file of n, retrying until lockTimeout after began.
+// It never removes another process's lock.
 func (s *Store) acquire(ctx context.Context, dir fsguard.Dir, n names, began time.Time) (*transferLock, error) {
 	for try := 0; ; try++ {
 		if err := ctx.Err(); err != nil {
@@ -58,35 +57,35 @@ func (s *Store) acquire(ctx context.Context, dir fsguard.Dir, n names, began tim
 			return lock, err
 		}
 		waited := s.opts.now().Sub(began)
-		if try >= lockTries || waited >= lockPatience {
-			return nil, s.gaveUp(dir, n, nil)
+		if try >= lockTries || waited >= lockTimeout {
+			return nil, s.lockTimeoutError(dir, n, nil)
 		}
-		if err := s.opts.sleep(ctx, min(lockDelay(try), lockPatience-waited)); err != nil {
-			return nil, s.gaveUp(dir, n, err)
+		if err := s.opts.sleep(ctx, min(lockDelay(try), lockTimeout-waited)); err != nil {
+			return nil, s.lockTimeoutError(dir, n, err)
 		}
 	}
 }
 
-// gaveUp says what was waited for; why is the context's error, or nil when the time was
-// over.
-func (s *Store) gaveUp(dir fsguard.Dir, n names, why error) error {
-	held, err := s.holds(dir, n)
+// lockTimeoutError builds the error for an abandoned wait. why is the context's
+// error, if any.
+func (s *Store) lockTimeoutError(dir fsguard.Dir, n names, why error) error {
+	held, err := s.blockingLock(dir, n)
 	if err != nil {
 		return errors.Join(why, err)
 	}
 	return &LockError{What: ErrLockTimeout, Dir: s.queue.path, Lock: held, Err: why}
 }
 
-// holds tells what keeps the lock of n from being had. A .reclaim beside it comes first:
-// while that stands nobody gets the lock.
-func (s *Store) holds(dir fsguard.Dir, n names) (Lock, error) {
+// blockingLock describes what blocks the lock of n. A .reclaim marker takes
+// precedence, since it blocks every caller.
+func (s *Store) blockingLock(dir fsguard.Dir, n names) (Lock, error) {
 	info, reclaimed, err := lstat(dir, n.lock+reclaimSuffix)
 	if err != nil {
 		return Lock{}, err
 	}
 	held, err := s.lockAt(dir, n.lock)
 	if errors.Is(err, fs.ErrNotExist) {
-		held, err = Lock{File: n.lock}, nil // let go just now, or never there
+		held, err = Lock{File: n.lock}, nil // just released, or never created
 		if reclaimed {
 			held = s.reclaim(n.lock, info)
 		}
@@ -103,7 +102,6 @@ func lockDelay(try int) time.Duration {
 	return min(lockMaxDelay, time.Duration(ms)*time.Millisecond)
 }
 
-// sleep waits on the real clock.
 func sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -115,10 +113,10 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// errBusy is returned inside when the lock is held and not stale.
+// errBusy means that the lock is held and not stale.
 var errBusy = errors.New("busy")
 
-// tryAcquire makes the lock file, or says errBusy, or that it is stale.
+// tryAcquire creates the lock file, or returns errBusy or ErrLockStale.
 func (s *Store) tryAcquire(dir fsguard.Dir, n names) (*transferLock, error) {
 	if _, there, err := lstat(dir, n.lock+reclaimSuffix); err != nil || there {
 		return nil, cmp.Or(err, errBusy)
@@ -126,7 +124,7 @@ func (s *Store) tryAcquire(dir fsguard.Dir, n names) (*transferLock, error) {
 	now := s.opts.now()
 	file, err := dir.Create(n.lock)
 	if errors.Is(err, fs.ErrExist) {
-		return nil, s.judge(dir, n)
+		return nil, s.contentionError(dir, n)
 	}
 	if err != nil {
 		return nil, err
@@ -134,7 +132,7 @@ func (s *Store) tryAcquire(dir fsguard.Dir, n names) (*transferLock, error) {
 	lock := &transferLock{dir: dir, name: n.lock, file: file}
 	lock.text, _ = newRecord(now)
 	if _, err := file.WriteAt(lock.text, 0); err != nil {
-		// Ours by the descriptor: its text is not whole. Left behind it would go stale.
+		// Remove the partly written lock, which would otherwise go stale.
 		return nil, errors.Join(err, removeIf(dir, n.lock, file), file.Close())
 	}
 	info, err := file.Info()
@@ -143,16 +141,16 @@ func (s *Store) tryAcquire(dir fsguard.Dir, n names) (*transferLock, error) {
 	}
 	lock.id = info.Identity
 	if info.Links == 0 {
-		return nil, errors.Join(errBusy, file.Close()) // somebody took it away at once
+		return nil, errors.Join(errBusy, file.Close()) // already removed by another program
 	}
 	return lock, nil
 }
 
-// judge looks at a lock that stands: busy, stale, or no lock at all.
-func (s *Store) judge(dir fsguard.Dir, n names) error {
+// contentionError classifies an existing lock as busy, stale or invalid.
+func (s *Store) contentionError(dir fsguard.Dir, n names) error {
 	first, err := s.lockAt(dir, n.lock)
 	if errors.Is(err, fs.ErrNotExist) {
-		return errBusy // let go just now
+		return errBusy // just released
 	}
 	if err != nil {
 		return err
@@ -160,7 +158,7 @@ func (s *Store) judge(dir fsguard.Dir, n names) error {
 	if !first.Stale() {
 		return errBusy
 	}
-	// A lock that changed hands meanwhile is not the stale one that was read.
+	// Read again in case the stale lock has been replaced.
 	again, err := s.lockAt(dir, n.lock)
 	if errors.Is(err, fs.ErrNotExist) || err == nil && (again.Owner != first.Owner || !again.Created.Equal(first.Created)) {
 		return errBusy
@@ -205,13 +203,13 @@ func readLock(dir fsguard.Dir, name string) ([]byte, fsguard.Info, error) {
 	}
 	text, err := fsguard.ReadAll(file, maxRecordBytes)
 	if errors.Is(err, fsguard.ErrTooLong) {
-		text, err = nil, nil // nobody's record: its age is its file's
+		text, err = nil, nil // invalid content; the caller falls back to mtime
 	}
 	return text, info, err
 }
 
-// release removes the lock file if it is still this one. A lock that was taken away
-// meanwhile means that somebody else may have worked on the entry at the same time.
+// release removes the lock file. If the lock was removed or replaced it returns
+// ErrPathMismatch, since another transition may have run concurrently.
 func (l *transferLock) release() (err error) {
 	defer func() { err = errors.Join(err, l.file.Close()) }()
 	there, ok, err := lstat(l.dir, l.name)
@@ -230,7 +228,7 @@ func (l *transferLock) release() (err error) {
 	return l.dir.Remove(l.name)
 }
 
-// removeIf removes name if it still is the open file.
+// removeIf removes name if it still refers to file.
 func removeIf(dir fsguard.Dir, name string, file fsguard.File) error {
 	ours, err := file.Info()
 	if err != nil {

@@ -32,7 +32,7 @@ func TestNewRecord(t *testing.T) {
 	if len(owners) != 100 || len(lines) != 100 {
 		t.Errorf("100 records have %d owners and %d last lines", len(owners), len(lines))
 	}
-	// A random bit a character: 12,800 of them are nowhere near all alike.
+	// About half of 12,800 random bits should be set.
 	if tabs < 5800 || tabs > 7000 {
 		t.Errorf("%d of 12800 characters are tabs", tabs)
 	}

@@ -18,18 +18,18 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A lockScene is a store on a clock with one pending entry whose lock is held by others.
-type lockScene struct {
+// lockFixture is a store with a fake clock and one locked pending entry.
+type lockFixture struct {
 	*unitClock
 	s    *Store
 	d    unitDirs
 	lock string // the path
 }
 
-// newLockScene lets the record say that the lock was taken at created.
-func newLockScene(t *testing.T, created func(now time.Time) time.Time) *lockScene {
+// newLockFixture dates the lock at created.
+func newLockFixture(t *testing.T, created func(now time.Time) time.Time) *lockFixture {
 	t.Helper()
-	x := &lockScene{unitClock: newUnitClock(), d: newUnitDirs(t)}
+	x := &lockFixture{unitClock: newUnitClock(), d: newUnitDirs(t)}
 	x.s = x.d.open(t, unitWay{Auto, HardLink}, x.on(Options{}))
 	unitPut(t, x.d.at("a.json"), `1`)
 	x.lock = x.d.at(namesOf("a").lock)
@@ -39,7 +39,7 @@ func newLockScene(t *testing.T, created func(now time.Time) time.Time) *lockScen
 
 func lockForever(now time.Time) time.Time { return now.Add(time.Hour) }
 
-func (x *lockScene) load(ctx context.Context) error {
+func (x *lockFixture) load(ctx context.Context) error {
 	c, err := x.s.Load(ctx, "a", nil)
 	if err == nil {
 		err = c.Close()
@@ -49,7 +49,7 @@ func (x *lockScene) load(ctx context.Context) error {
 
 // The pauses: 180 of them, 25 ms growing by a tenth up to 250 ms, in whole milliseconds.
 func TestBackOff(t *testing.T) {
-	x := newLockScene(t, lockForever)
+	x := newLockFixture(t, lockForever)
 	err := x.load(t.Context())
 	var held *LockError
 	unitIs(t, "load", err, ErrLockTimeout)
@@ -70,7 +70,7 @@ func TestBackOff(t *testing.T) {
 		}
 		sum += got
 	}
-	if sum > lockPatience || sum < lockStaleness {
+	if sum > lockTimeout || sum < lockStaleness {
 		t.Errorf("the pauses take %v", sum)
 	}
 	if x.slept[0] != 25*time.Millisecond || x.slept[1] != 28*time.Millisecond || x.slept[179] != 250*time.Millisecond {
@@ -78,20 +78,20 @@ func TestBackOff(t *testing.T) {
 	}
 }
 
-// Where pauses take longer than they should, 45 s are the end of it.
+// The wait ends after 45 s even if sleeps overrun.
 func TestPatience(t *testing.T) {
-	x := newLockScene(t, lockForever)
+	x := newLockFixture(t, lockForever)
 	x.slow = 2 * time.Second
 	began := x.now()
 	unitIs(t, "load", x.load(t.Context()), ErrLockTimeout)
-	if took := x.now().Sub(began); took < lockPatience || took > lockPatience+x.slow {
+	if took := x.now().Sub(began); took < lockTimeout || took > lockTimeout+x.slow {
 		t.Errorf("it took %v", took)
 	}
-	// None begins that would end later.
+	// No sleep may extend past the deadline.
 	var planned time.Duration
 	for i, pause := range x.slept {
-		if planned+time.Duration(i)*x.slow+pause > lockPatience {
-			t.Errorf("pause %d of %v ends after %v", i, pause, lockPatience)
+		if planned+time.Duration(i)*x.slow+pause > lockTimeout {
+			t.Errorf("pause %d of %v ends after %v", i, pause, lockTimeout)
 		}
 		planned += pause
 	}
@@ -113,7 +113,7 @@ func TestStaleBoundary(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for _, recorded := range []bool{true, false} {
-				x := newLockScene(t, func(now time.Time) time.Time { return now.Add(-c.age) })
+				x := newLockFixture(t, func(now time.Time) time.Time { return now.Add(-c.age) })
 				if !recorded {
 					unitPut(t, x.lock, "")
 					at := x.now().Add(-c.age)
@@ -137,12 +137,11 @@ func TestStaleBoundary(t *testing.T) {
 	}
 }
 
-// A lock that goes stale while it is waited for ends the wait; one that is given back, or
-// whose .reclaim goes, is taken.
+// A wait fails when the lock goes stale and succeeds when it is released.
 func TestWaiting(t *testing.T) {
 	own := func(now time.Time) time.Time { return now }
 	t.Run("goes stale", func(t *testing.T) {
-		x := newLockScene(t, own)
+		x := newLockFixture(t, own)
 		began := x.now()
 		unitIs(t, "load", x.load(t.Context()), ErrLockStale)
 		if took := x.now().Sub(began); took <= lockStaleness || took > lockStaleness+lockMaxDelay {
@@ -150,7 +149,7 @@ func TestWaiting(t *testing.T) {
 		}
 	})
 	t.Run("given back", func(t *testing.T) {
-		x := newLockScene(t, own)
+		x := newLockFixture(t, own)
 		x.while = func(n int, _ time.Duration) {
 			if n == 3 {
 				unitOK(t, os.Remove(x.lock))
@@ -163,7 +162,7 @@ func TestWaiting(t *testing.T) {
 		x.d.wantNames(t, "a.processing 1", "")
 	})
 	t.Run("changes hands", func(t *testing.T) {
-		x := newLockScene(t, own)
+		x := newLockFixture(t, own)
 		x.while = func(n int, _ time.Duration) {
 			if n%100 == 0 { // every 20 s or so
 				unitPut(t, x.lock, strings.Replace(trialRecord(t, x.now(), nil), "another", "a third", 1))
@@ -175,7 +174,7 @@ func TestWaiting(t *testing.T) {
 		}
 	})
 	t.Run("reclaim goes", func(t *testing.T) {
-		x := newLockScene(t, own)
+		x := newLockFixture(t, own)
 		unitOK(t, os.Rename(x.lock, x.lock+reclaimSuffix))
 		x.while = func(n int, _ time.Duration) {
 			if n == 5 {
@@ -189,10 +188,9 @@ func TestWaiting(t *testing.T) {
 	})
 }
 
-// A context that has ended counts at once, before anything is touched; one that ends
-// while a lock is waited for, at the next look.
+// Cancellation takes effect before any change and during a lock wait.
 func TestCancelledContext(t *testing.T) {
-	x := newLockScene(t, lockForever)
+	x := newLockFixture(t, lockForever)
 	refuseClaimed(t, x.d, "b", `2`)
 	c := unitLoad(t, x.s, "b", "2")
 	unitPut(t, x.d.at("d.delivered"), "")
@@ -229,7 +227,6 @@ func TestCancelledContext(t *testing.T) {
 	unitUnchanged(t, before, x.d.tree(t))
 }
 
-// The system's own pause takes its time, and ends with the context at once.
 func TestSleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
@@ -246,8 +243,7 @@ func TestSleep(t *testing.T) {
 	})
 }
 
-// While a transition runs its lock stands with its record; it is gone afterwards. A lock
-// that was taken away meanwhile is missed, and another's is not removed.
+// Release removes its own lock, reports a missing one and keeps a replacement.
 func TestRelease(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -291,13 +287,13 @@ func TestRelease(t *testing.T) {
 					t.Errorf("afterwards the lock: %v", err)
 				}
 				unitOK(t, os.RemoveAll(path))
-				unitLoad(t, s, "a", "1") // the claim stands all the same
+				unitLoad(t, s, "a", "1") // the claim succeeded anyway
 			})
 		})
 	}
 }
 
-// A lock that cannot be written, or looked at, is not left behind: it would go stale.
+// A lock is removed if writing or statting it fails.
 func TestLockFails(t *testing.T) {
 	lock := namesOf("a").lock
 	for _, c := range []struct {
@@ -326,8 +322,8 @@ func TestLockFails(t *testing.T) {
 			unitLoad(t, s, "a", "1")
 		})
 	}
-	// One that cannot be read is no evidence of anything: the error is the system's.
-	x := newLockScene(t, lockForever)
+	// A read error is returned as is, not as a stale lock.
+	x := newLockFixture(t, lockForever)
 	w := crashtest.Wrap(fsguard.OS(), crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpRead && path == lock
 	}, syscall.EIO, 0))

@@ -11,17 +11,15 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A HeldLock is a transfer lock that stands, or what a program made that was taking one
-// away.
+// A HeldLock describes a transfer lock or .reclaim marker on disk.
 type HeldLock struct {
 	Lock
-	ID      string // the entry that it is for; empty: none that stands
-	Reclaim bool   // a .reclaim beside a lock: while it stands nobody gets that lock
+	ID      string // the locked entry; empty if it does not exist
+	Reclaim bool   // a .reclaim marker, which blocks the lock while it exists
 }
 
-// Locks lists the transfer locks that stand, and what stands beside one that somebody
-// takes away: those of transitions that run at this moment, and those that killed processes
-// left. A Stale one is worth a look; its age proves nothing.
+// Locks lists transfer locks and .reclaim markers, both those in use and those
+// left by crashes. Age alone cannot distinguish the two.
 func (s *Store) Locks() (out []HeldLock, err error) {
 	err = s.queue.within(func(q fsguard.Dir) error {
 		listed, ids, err := lockIDsIn(q)
@@ -34,11 +32,13 @@ func (s *Store) Locks() (out []HeldLock, err error) {
 	return out, err
 }
 
-// RemoveLock removes a lock, or a .reclaim, by the file name that Locks or a LockError
-// tells: the operator's act, whatever its age, for only you can know that its holder is
-// gone. It tells what it removed. A holder that lives finds out after its transition and
-// answers ErrPathMismatch; another may have worked on the same entry by then. A name that
-// is no lock's is ErrInvalidPath; ErrNotFound: none stands. On nil it is durably gone.
+// RemoveLock removes the lock or .reclaim marker named file (see Lock.File),
+// regardless of age, and returns its description. On nil the removal is
+// durable. It returns ErrInvalidPath if file is not a lock name and ErrNotFound
+// if it does not exist.
+//
+// Make sure first that the holder has exited. A live holder gets
+// ErrPathMismatch only after its transition, which may have raced with another.
 func (s *Store) RemoveLock(file string) (lock HeldLock, err error) {
 	if !IsLockFile(file) {
 		return lock, &Error{File: file, What: ErrInvalidPath, Why: "not the name of a transfer lock"}
@@ -60,7 +60,7 @@ func (s *Store) RemoveLock(file string) (lock HeldLock, err error) {
 		if err != nil {
 			return err
 		}
-		if info.Mode.IsDir() { // as the npm package makes a .reclaim
+		if info.Mode.IsDir() { // the npm package creates .reclaim as a directory
 			err = q.RemoveDir(file)
 		} else {
 			err = q.Remove(file)
@@ -73,7 +73,7 @@ func (s *Store) RemoveLock(file string) (lock HeldLock, err error) {
 	return lock, err
 }
 
-// locks tells of the locks among the listed names.
+// locks describes the locks among the listed names.
 func (s *Store) locks(q fsguard.Dir, listed []string, ids lockIDs) ([]HeldLock, error) {
 	var out []HeldLock
 	for _, name := range listed {
@@ -92,7 +92,7 @@ func (s *Store) locks(q fsguard.Dir, listed []string, ids lockIDs) ([]HeldLock, 
 	return out, nil
 }
 
-// heldLock tells of the lock, or the .reclaim, at name. False: let go just now.
+// heldLock describes a lock or .reclaim marker and reports whether it exists.
 func (s *Store) heldLock(q fsguard.Dir, name string) (HeldLock, bool, error) {
 	if strings.HasSuffix(name, reclaimSuffix) {
 		info, there, err := lstat(q, name)
@@ -105,15 +105,15 @@ func (s *Store) heldLock(q fsguard.Dir, name string) (HeldLock, bool, error) {
 	return HeldLock{Lock: lock}, err == nil, err
 }
 
-// reclaim tells of a .reclaim, which has no record: its age is its file's.
+// reclaim describes a .reclaim marker, dated by its modification time.
 func (s *Store) reclaim(name string, info fsguard.Info) Lock {
 	return s.aged(Lock{File: name, Created: time.Unix(0, info.MtimeNanos)})
 }
 
-// lockIDs are the entries that stand, by the names of their locks.
+// lockIDs maps lock file names to the IDs of existing entries.
 type lockIDs map[string]string
 
-// of tells which entry the lock, or the .reclaim, at name is for. Empty: none that stands.
+// of returns the ID for a lock or .reclaim name, or "".
 func (ids lockIDs) of(name string) string { return ids[strings.TrimSuffix(name, reclaimSuffix)] }
 
 func lockIDsOf(listed []string, retired []Record) lockIDs {
@@ -129,7 +129,7 @@ func lockIDsOf(listed []string, retired []Record) lockIDs {
 	return ids
 }
 
-// lockIDsIn looks for them in the queue directory, and gives the names in it too.
+// lockIDsIn lists q and returns its names and their lockIDs.
 func lockIDsIn(q fsguard.Dir) ([]string, lockIDs, error) {
 	listed, err := q.ReadDir()
 	if err != nil {

@@ -12,10 +12,9 @@ import (
 	"time"
 )
 
-// A store lists the locks of its directory, and removes the one that is named: the entry
-// is to be had again.
+// Removing a listed lock makes its entry available again.
 func TestLocksOfAStore(t *testing.T) {
-	x := newLockScene(t, func(now time.Time) time.Time { return now.Add(-time.Hour) })
+	x := newLockFixture(t, func(now time.Time) time.Time { return now.Add(-time.Hour) })
 	unitIs(t, "load", x.load(t.Context()), ErrLockStale, x.d.queue, "1h0m0s")
 	locks, err := x.s.Locks()
 	unitOK(t, err)
@@ -40,9 +39,9 @@ func TestLocksOfAStore(t *testing.T) {
 	}
 }
 
-// A wait that the context ends says what was waited for, and by whom it is held.
+// A canceled wait reports the lock and its owner.
 func TestEndedWaitTellsTheLock(t *testing.T) {
-	x := newLockScene(t, lockForever)
+	x := newLockFixture(t, lockForever)
 	ended := errors.New("that will do")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	x.s.opts.sleep = func(context.Context, time.Duration) error {
@@ -56,10 +55,10 @@ func TestEndedWaitTellsTheLock(t *testing.T) {
 	}
 }
 
-// What nobody holds comes at once, and the others are waited for together.
+// Unlocked entries load first; locked ones share one wait.
 func TestBatchWaitsForLocksLast(t *testing.T) {
 	for _, free := range []bool{false, true} {
-		x := newLockScene(t, lockForever)
+		x := newLockFixture(t, lockForever)
 		for _, id := range []string{"b", "c"} {
 			unitPut(t, x.d.at(id+".json"), `1`)
 		}
@@ -92,15 +91,15 @@ func TestBatchWaitsForLocksLast(t *testing.T) {
 		if !strings.Contains(atFirst, "c.processing") {
 			t.Errorf("free %v: at the first pause there was %q", free, atFirst)
 		}
-		if took := x.now().Sub(began); took > lockPatience {
-			t.Errorf("free %v: waited %v, want at most %v", free, took, lockPatience)
+		if took := x.now().Sub(began); took > lockTimeout {
+			t.Errorf("free %v: waited %v, want at most %v", free, took, lockTimeout)
 		}
 	}
 }
 
-// A full page leaves held IDs unwaited for, and names them.
+// A full batch reports locked IDs without waiting.
 func TestBatchPageNamesHeldLocks(t *testing.T) {
-	x := newLockScene(t, lockForever)
+	x := newLockFixture(t, lockForever)
 	unitPut(t, x.d.at("b.json"), `1`)
 	b, err := x.s.LoadPending(t.Context(), &BatchOptions{Limit: 1})
 	if len(b.Claims) != 1 || b.Claims[0].ID != "b" {
@@ -113,7 +112,7 @@ func TestBatchPageNamesHeldLocks(t *testing.T) {
 	}
 }
 
-// A store that is open when its directory is handed over changes nothing in it any more.
+// An import also blocks stores that are already open.
 func TestOpenStoreSeesTheMarker(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		s, d := newUnitStore(t, w)

@@ -9,8 +9,8 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// roles are the parts that this binary plays in a process of its own. Each file adds its
-// own in an init.
+// roles holds the entry points for child processes, registered in init
+// functions.
 var roles = map[string]func(args []string) error{}
 
 func TestMain(m *testing.M) { reexec.Main(m, roles) }

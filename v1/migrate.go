@@ -9,7 +9,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// migrate gives c its migrated payload, if there is one.
+// migrate runs o.Migrate and stores its result on disk and in c.
 func (s *Store) migrate(ctx context.Context, c *Claim, o *LoadOptions) error {
 	if o == nil || o.Migrate == nil {
 		return nil
@@ -20,7 +20,7 @@ func (s *Store) migrate(ctx context.Context, c *Claim, o *LoadOptions) error {
 	}
 	text, err := layout(c.ID+processingSuffix, payload, s.opts.MaxEntryBytes)
 	if err != nil {
-		// In words alone: nothing is wrong with the entry itself.
+		// Do not wrap err: callers would take the stored entry for invalid.
 		return &Error{File: c.ID + processingSuffix, What: ErrMigration, Why: err.Error()}
 	}
 	return s.transfer(ctx, c.ID, func(t *transfer) error {
@@ -28,7 +28,7 @@ func (s *Store) migrate(ctx context.Context, c *Claim, o *LoadOptions) error {
 		if file == nil {
 			return err
 		}
-		// The file is at the claim's name, whatever the sync said.
+		// The rename happened, so update c even if the sync failed.
 		c.mu.Lock()
 		old := c.file
 		c.file, c.Payload = file, text
@@ -39,8 +39,8 @@ func (s *Store) migrate(ctx context.Context, c *Claim, o *LoadOptions) error {
 	})
 }
 
-// replaceClaim writes text over the claim if that is still the file pin is. A file that
-// comes back stands at the claim's name; with an error beside it, perhaps not durably.
+// replaceClaim replaces the claim with text if its identity is still pin. It
+// returns both a file and an error if only the directory sync failed.
 func (t *transfer) replaceClaim(pin fsguard.Identity, text []byte) (fsguard.File, error) {
 	current := func() error {
 		claim, there, err := regular(t.q, t.processing, ErrPathMismatch)

@@ -20,7 +20,7 @@ func migrateTo(payload []byte, err error) *LoadOptions {
 	return &LoadOptions{Migrate: func(context.Context, string, []byte) ([]byte, error) { return payload, err }}
 }
 
-// A migration replaces the claim, which goes on being this Claim's.
+// A Claim stays valid after its own migration.
 func TestMigrate(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		for _, batch := range []bool{false, true} {
@@ -31,7 +31,7 @@ func TestMigrate(t *testing.T) {
 				if ctx.Value(migrateKey{}) != "ours" || id != "a" || string(payload) != `{"v":1}` {
 					t.Errorf("called with %v, %s, %s", ctx, id, payload)
 				}
-				// The lock is not held meanwhile: this entry's own transitions go on.
+				// The callback runs without the transfer lock.
 				d.wantNames(t, `a.processing {"v":1}`, "")
 				unitEnqueue(t, s, "a", `"newer"`)
 				return []byte(`{"v":2}`), nil
@@ -62,8 +62,7 @@ func TestMigrate(t *testing.T) {
 	})
 }
 
-// A migration that gives nothing changes nothing; one that fails is the load's error, and
-// the entry stays claimed as it was.
+// A nil or failed migration leaves the claim unchanged.
 func TestMigrateNothing(t *testing.T) {
 	failed := errors.New("too old")
 	for _, c := range []struct {
@@ -114,8 +113,7 @@ func TestMigrateNothing(t *testing.T) {
 	}
 }
 
-// A claim that is another file by the time that the callback returns is left alone, though
-// its bytes may be the same.
+// A claim replaced during the callback is kept, even with identical content.
 func TestMigrateChangedClaim(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -161,8 +159,7 @@ func TestMigrateChangedClaim(t *testing.T) {
 	}
 }
 
-// Whatever fails on the way, either the old payload stands or the new one, and no
-// temporary file is left.
+// After any failure the payload is old or new, with no temporary file left.
 func TestMigrateFails(t *testing.T) {
 	for n := 1; ; n++ {
 		d := newUnitDirs(t)

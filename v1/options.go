@@ -10,29 +10,28 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// DefaultMaxEntryBytes bounds an entry when Options say nothing else, as in the npm
-// package.
+// DefaultMaxEntryBytes is the default entry size limit, as in the npm package.
 const DefaultMaxEntryBytes = 16 << 20
 
-// Options shape how a store is opened. A nil *Options is the zero value, and the zero
-// value works. There is no option that turns syncing off.
+// Options configures a Store. Nil and the zero value select the defaults.
+// Syncing cannot be disabled.
 type Options struct {
-	// FailedDir is the directory that Fail moves entries to, on the same filesystem.
-	// Empty: none, and Fail answers ErrNoFailedDir.
+	// FailedDir is where Fail moves entries. It must be on the queue's
+	// filesystem. If empty, Fail returns ErrNoFailedDir.
 	FailedDir string
 
-	// ClaimBy is how an entry is claimed and quarantined. Zero: HardLink, which is what
-	// the npm package does. It is never changed on its own.
+	// ClaimBy selects the system call that claims and fails entries. There is no
+	// automatic fallback. The default is HardLink, as in the npm package.
 	ClaimBy Route
 
-	// Mechanism is how files are reached. Zero: Auto.
+	// Mechanism selects how file names are resolved. The default is Auto.
 	Mechanism Mechanism
 
-	// MaxEntryBytes bounds one entry, in its layout on disk. Zero: 16 MiB. The npm
-	// package reads no more than that unless it is told to.
+	// MaxEntryBytes limits the size of an entry as formatted on disk. The
+	// default is 16 MiB, which is also the npm package's default read limit.
 	MaxEntryBytes int64
 
-	// TempPrefix begins the names of temporary files. Zero: "holdfast".
+	// TempPrefix is the prefix of temporary files. The default is "holdfast".
 	TempPrefix string
 
 	fs    fsguard.FS                                 // nil: the operating system, by Mechanism
@@ -44,14 +43,13 @@ type Options struct {
 type Route int
 
 const (
-	// HardLink claims by link and retires the source through a record, as the npm
-	// package does. Android refuses it to apps.
+	// HardLink links the entry to its new name and then removes the old one, as
+	// the npm package does. Android denies hard links to apps.
 	HardLink Route = iota
 
-	// RenameNoReplace claims by one renameat2 with RENAME_NOREPLACE, and quarantines and
-	// restores by the same: no link is ever made. Consumers of both routes, here and in
-	// JavaScript, may work on one directory at the same time. Where the system or the
-	// filesystem has no such rename the answer is ErrHelperUnavailable.
+	// RenameNoReplace uses renameat2 with RENAME_NOREPLACE and never creates a
+	// link. It can share a directory with HardLink and JavaScript consumers.
+	// Where it is unsupported, calls return ErrHelperUnavailable.
 	RenameNoReplace
 )
 
@@ -62,24 +60,23 @@ func (r Route) String() string {
 	return "hard-link"
 }
 
-// A Mechanism is how names in the directories are reached. Results and refusals are
-// the same in all.
+// A Mechanism selects how file names are resolved. All mechanisms return the
+// same results and errors.
 type Mechanism string
 
 const (
-	// Auto uses calls relative to the pinned directory where the system has them, and
-	// paths elsewhere.
+	// Auto uses descriptor-relative calls if available, and paths otherwise.
 	Auto Mechanism = "auto"
 
-	// Off uses paths, and checks at each that the directory is still the pinned one.
+	// Off uses paths, checking on each call that the directory has not moved.
 	Off Mechanism = "off"
 
-	// Require insists on calls relative to the pinned directory: opening answers
-	// ErrHelperUnavailable where they do not work.
+	// Require uses descriptor-relative calls. Open returns ErrHelperUnavailable
+	// if they are unavailable.
 	Require Mechanism = "require"
 )
 
-// checked gives the options with every default in place.
+// checked validates o and fills in the defaults.
 func (o *Options) checked() (Options, error) {
 	var out Options
 	if o != nil {
@@ -123,7 +120,6 @@ func (o *Options) checked() (Options, error) {
 	return out, nil
 }
 
-// open gives the filesystem of a mechanism.
 func (m Mechanism) open() (fsguard.FS, error) {
 	if m == Off {
 		return fsguard.Paths(), nil

@@ -125,8 +125,7 @@ func TestWithoutFailedDir(t *testing.T) {
 			t.Errorf("status %+v, %v", st, err)
 		}
 		unitOK(t, s.Ack(t.Context(), c))
-		// A quarantine that a store with a failed directory began cannot be finished by one
-		// without; it says so and waits.
+		// A store without FailedDir cannot complete an interrupted Fail.
 		unitPut(t, d.at("c.processing"), `3`)
 		unitOK(t, os.Link(d.at("c.processing"), d.failed+"/c.json"))
 		before = d.tree(t)
@@ -142,7 +141,6 @@ func TestRouteText(t *testing.T) {
 	}
 }
 
-// A context without a deadline is all that a call needs; a nil store option is none.
 func TestNilOptions(t *testing.T) {
 	dir := t.TempDir()
 	s, err := Open(dir, nil)

@@ -9,15 +9,14 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A probe tries once, on a file of its own, whether a hard link is a hard link here.
-// Where links are imitated the call answers success and has put a symlink in the place of
-// both names: an entry must not be what that is learnt on.
+// probe tests hard links on a scratch file. Systems that emulate them report
+// success but turn both names into symlinks, which would damage a real entry.
 type probe struct {
 	mu     sync.Mutex
 	proven bool
 }
 
-// check answers nil when a link was once proven to be one.
+// check verifies that hard links work. It caches success.
 func (p *probe) check(prefix string, dir fsguard.Dir) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -37,15 +36,15 @@ func tryLink(prefix string, dir fsguard.Dir) error {
 	if err != nil {
 		return err
 	}
-	// What a crash leaves here is a temporary file like any other.
+	// After a crash, both names are ordinary temporary files.
 	defer file.Close()
 	if err := dir.Link(first, dir, second); err != nil {
-		return errors.Join(refusal(err, HardLink, first, second), dir.Remove(first))
+		return errors.Join(routeError(err, HardLink, first, second), dir.Remove(first))
 	}
-	return errors.Join(imitation(dir, first, second), dir.Remove(first), dir.Remove(second))
+	return errors.Join(checkRealLink(dir, first, second), dir.Remove(first), dir.Remove(second))
 }
 
-// tryCreate says why no file can be made in dir, or nil.
+// tryCreate checks that a file can be created in dir.
 func tryCreate(prefix string, dir fsguard.Dir) error {
 	file, err := dir.Create(tempName(prefix))
 	if err != nil {
@@ -54,9 +53,9 @@ func tryCreate(prefix string, dir fsguard.Dir) error {
 	return errors.Join(dir.Remove(file.Name()), file.Close())
 }
 
-// imitation says that what a link made at name is none. Its symlink is left if the
-// name that it was made of is not a file any more: the two belong together then.
-func imitation(dir fsguard.Dir, old, name string) error {
+// checkRealLink returns a LinkError if the link at name was emulated. It leaves
+// the symlink in place, since old may depend on it.
+func checkRealLink(dir fsguard.Dir, old, name string) error {
 	info, there, err := lstat(dir, name)
 	if err != nil || !there || info.Mode.IsRegular() {
 		return err

@@ -16,8 +16,8 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A refuseFS is a filesystem with another Link and MoveNew. The hooks are told the paths
-// and get the true call to make.
+// refuseFS intercepts calls with hooks that receive the paths and the real
+// call.
 type refuseFS struct {
 	fsguard.FS
 	link, moveNew refuseHook                                                                 // nil: the true call
@@ -85,14 +85,14 @@ func (d *refuseDir) hooked(hook refuseHook, do func(string, fsguard.Dir, string)
 	return hook(filepath.Join(d.path, old), filepath.Join(inner.path, name), call)
 }
 
-// always is a hook that makes no call.
+// always returns a hook that fails with err.
 func always(err error) refuseHook {
 	return func(old, new string, _ func() error) error {
 		return &fsguard.Error{Op: fsguard.OpLink, Name: filepath.Base(old) + " to " + filepath.Base(new), Err: err}
 	}
 }
 
-// onEntries leaves the probe's files, and all temporary ones, to the true call.
+// onEntries applies hook to everything but temporary files.
 func onEntries(hook refuseHook) refuseHook {
 	return func(old, new string, call func() error) error {
 		if isTemp(old) {
@@ -102,16 +102,16 @@ func onEntries(hook refuseHook) refuseHook {
 	}
 }
 
-// A refuseScene is something that needs a link, or a rename that replaces nothing.
-type refuseScene struct {
+// refuseFixture is an operation that needs Link or MoveNew.
+type refuseFixture struct {
 	name  string
 	build func(t testing.TB, d unitDirs)
 	do    func(ctx context.Context, s *Store) error
 
-	queue, failed string // what stands after do, once it is not refused
+	queue, failed string // expected contents after success
 }
 
-var refuseScenes = []refuseScene{
+var refuseFixtures = []refuseFixture{
 	{"claim", func(t testing.TB, d unitDirs) {
 		unitPut(t, d.at("a.json"), `1`)
 	}, func(ctx context.Context, s *Store) error {
@@ -169,8 +169,8 @@ var refuseScenes = []refuseScene{
 	}, "a.json 2", "a.json 1"},
 }
 
-// halfMade are scenes that another's death left, which need neither.
-var halfMade = []refuseScene{
+// halfMade lists crash leftovers whose recovery needs neither call.
+var halfMade = []refuseFixture{
 	{"claim of two links", func(t testing.TB, d unitDirs) {
 		refuseClaimed(t, d, "a", `1`)
 		unitOK(t, os.Link(d.at("a.processing"), d.at("a.json")))
@@ -243,7 +243,7 @@ func refuseRecord(t testing.TB, d unitDirs) {
 	unitPut(t, d.at(retirementsDir, "a.json", retiredEntry), `2`)
 }
 
-// wantRefusal says how err is not a refusal with that errno by route, or nil.
+// wantRefusal checks that err is a LinkError with route and errno.
 func wantRefusal(err error, route Route, errno syscall.Errno) error {
 	var refused *LinkError
 	var code Code
@@ -273,7 +273,7 @@ func (w unitWay) refusals() []syscall.Errno {
 	return slices.Compact(slices.Clone(linkErrnos))
 }
 
-// hooked gives the way's filesystem with its own call hooked and the other's forbidden.
+// hooked intercepts this route's call and forbids the other route's.
 func (w unitWay) hooked(t testing.TB, hook refuseHook) fsguard.FS {
 	t.Helper()
 	forbidden := func(old, new string, call func() error) error {

@@ -11,11 +11,11 @@ import (
 	"testing"
 )
 
-// T06, refused: typed, nothing changed, and a later retry works. First where every call is
-// refused, then where the probe's alone is not.
+// T06: an unsupported route returns a LinkError, changes nothing and can be
+// retried, whether or not the probe passed.
 func TestTrial06Refused(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		for _, scene := range refuseScenes {
+		for _, scene := range refuseFixtures {
 			for _, errno := range w.refusals() {
 				for name, hook := range map[string]refuseHook{"": always(errno), " of entries alone": onEntries(always(errno))} {
 					if name != "" && (w.route == RenameNoReplace || errno != syscall.EACCES) {
@@ -43,10 +43,10 @@ func TestTrial06Refused(t *testing.T) {
 	})
 }
 
-// T06, failed: what is no refusal is passed on as it is, and changes as little.
+// T06: other errors are returned as is and change nothing.
 func TestTrial06Failed(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		for _, scene := range refuseScenes {
+		for _, scene := range refuseFixtures {
 			for _, errno := range []syscall.Errno{syscall.EIO, syscall.EMFILE, syscall.ENOSPC} {
 				t.Run(fmt.Sprintf("%s, %v", scene.name, errno), func(t *testing.T) {
 					d := newUnitDirs(t)
@@ -69,8 +69,8 @@ func TestTrial06Failed(t *testing.T) {
 	})
 }
 
-// T06, raced by a consumer that takes no lock: its claim is the claim, and an entry that
-// it took away is none.
+// T06: when a consumer bypasses the lock, Load shares its claim or finds no
+// entry.
 func TestTrial06Rival(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		for _, batch := range []bool{false, true} {
@@ -152,7 +152,8 @@ func TestTrial06Rival(t *testing.T) {
 	})
 }
 
-// What another's death left half made is finished without the refused call, or waits.
+// Recovery completes if it does not need the denied call, and is deferred
+// otherwise.
 func TestRefusedRecovery(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		for _, scene := range halfMade {

@@ -10,17 +10,18 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// After a claim by link the pending name still means the claimed file, or already a
-// newer one: producers replace it without the lock. Retirement takes whatever is there into
-// a record, compares it with the claim by device and inode, and puts a newer one back
-// unless a still newer one came. Each step can be told from what it leaves:
+// Retirement removes the pending name after a hard-link claim. A plain unlink
+// could lose an entry, because producers replace that name without the lock.
+// Instead the file is moved into a record directory and compared with the claim
+// by device and inode. If it is newer, it is restored, unless an even newer
+// entry has arrived. Recovery infers the step from the files:
 //
-//	.fs-safe-retirements/                     may stay for ever
-//	.fs-safe-retirements/ID.json/             empty: nothing was taken, or it was dealt with
-//	.fs-safe-retirements/ID.json/entry        taken, not dealt with: recover does so
+//	.fs-safe-retirements/               permanent
+//	.fs-safe-retirements/ID.json/       if empty, not started or already resolved
+//	.fs-safe-retirements/ID.json/entry  moved but unresolved
 
-// recover finishes the retirement that an earlier transition began, if there is one. It
-// comes before every other step.
+// recover completes an interrupted retirement. It must run before any other
+// step of a transition.
 func (t *transfer) recover() error {
 	root, err := openIn(t.q, retirementsDir)
 	if root == nil || err != nil {
@@ -35,7 +36,7 @@ func (t *transfer) recover() error {
 	return t.finish(root, record)
 }
 
-// openIn opens the directory name in dir; nil if there is nothing.
+// openIn opens the subdirectory name, or returns nil if it does not exist.
 func openIn(dir fsguard.Dir, name string) (fsguard.Dir, error) {
 	sub, err := dir.OpenDir(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -50,14 +51,14 @@ func openIn(dir fsguard.Dir, name string) (fsguard.Dir, error) {
 	return sub, nil
 }
 
-// finish deals with what is in the record and takes the record away.
+// finish restores or discards the file in record, then removes the record.
 func (t *transfer) finish(root, record fsguard.Dir) error {
 	inside, err := record.ReadDir()
 	switch {
 	case err != nil:
 		return err
 	case len(inside) == 0:
-		return t.unrecord(root)
+		return t.removeRecord(root)
 	case len(inside) != 1 || inside[0] != retiredEntry:
 		return t.ambiguous("holds something else than one entry")
 	}
@@ -81,18 +82,18 @@ func (t *transfer) finish(root, record fsguard.Dir) error {
 			return err
 		}
 		if gone {
-			return errors.Join(syncDir(record, retirementsDir+"/"+t.pending), t.unrecord(root))
+			return errors.Join(syncDir(record, retirementsDir+"/"+t.pending), t.removeRecord(root))
 		}
 	}
-	// The taken file is the claim itself, or has its pending name back, or was superseded
-	// by a newer one under that name: the entry may go.
+	// The file is the claim itself, was restored or was superseded, so removing
+	// this name loses nothing.
 	if err := record.Remove(retiredEntry); err != nil {
 		return err
 	}
 	if err := syncDir(record, retirementsDir+"/"+t.pending); err != nil {
 		return err
 	}
-	return t.unrecord(root)
+	return t.removeRecord(root)
 }
 
 func (t *transfer) ambiguous(why string) error {
@@ -100,8 +101,8 @@ func (t *transfer) ambiguous(why string) error {
 		Why: "the retirement record " + why + "; docs/format-v1.md tells what may be in it"}
 }
 
-// restore gives a newer generation, which the retirement took, its pending name back,
-// unless a still newer one has it. It reports whether the entry is gone with that.
+// restore returns a newer generation from record to the pending name, unless it
+// was superseded. gone reports whether that emptied the record.
 func (t *transfer) restore(record fsguard.Dir, taken, claim fsguard.Info) (gone bool, err error) {
 	for range 2 {
 		there, is, err := regular(t.q, t.pending, ErrPathMismatch)
@@ -109,11 +110,11 @@ func (t *transfer) restore(record fsguard.Dir, taken, claim fsguard.Info) (gone 
 		case err != nil:
 			return false, err
 		case is && there.Identity == taken.Identity:
-			return false, t.sync() // restored by an earlier try, perhaps not durably
+			return false, t.sync() // restored earlier, but perhaps not synced
 		case is && there.Identity == claim.Identity && there.Links == 2:
-			// A loss of power undid the rename that had put the taken one in the place of the
-			// claim's own name, and not the move into the record. Its producer was never
-			// answered: it is the temporary file again that it was.
+			// Power loss undid the producer's rename but kept the move into the
+			// record. That Enqueue never succeeded, so make its file temporary
+			// again.
 			if err := record.Move(retiredEntry, t.q, tempName(t.s.opts.TempPrefix)); err != nil {
 				return false, err
 			}
@@ -121,13 +122,13 @@ func (t *transfer) restore(record fsguard.Dir, taken, claim fsguard.Info) (gone 
 		case is && there.Links > 1:
 			return false, &Error{File: t.pending, What: ErrPathMismatch, Why: "the newer entry has several links: which one it is cannot be told"}
 		case is:
-			// Superseded. But the producer may not have synced its rename yet: were the
-			// entry dropped first, a loss of power could take both.
+			// Superseded. Sync the producer's rename before dropping the older
+			// entry, or power loss could lose both.
 			return false, t.sync()
 		}
 		err = t.place(record, retiredEntry, t.q, t.pending)
 		if errors.Is(err, fs.ErrExist) {
-			continue // a producer was faster: look again
+			continue // lost a race with a producer
 		}
 		if err != nil {
 			return false, err
@@ -137,15 +138,14 @@ func (t *transfer) restore(record fsguard.Dir, taken, claim fsguard.Info) (gone 
 	return false, &Error{File: t.pending, What: ErrPathMismatch, Why: "appears and vanishes; is there a consumer that takes no lock?"}
 }
 
-// unrecord removes the empty record.
-func (t *transfer) unrecord(root fsguard.Dir) error {
+func (t *transfer) removeRecord(root fsguard.Dir) error {
 	if err := root.RemoveDir(t.pending); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return syncDir(root, retirementsDir)
 }
 
-// retire takes the pending name's file away from it. The caller made a claim.
+// retire removes the pending name of an entry that has been claimed.
 func (t *transfer) retire() error {
 	if err := t.recover(); err != nil {
 		return err
@@ -178,7 +178,7 @@ func (t *transfer) retire() error {
 	defer record.Close()
 	err = t.q.Move(t.pending, record, retiredEntry)
 	if errors.Is(err, fs.ErrNotExist) {
-		return t.unrecord(root)
+		return t.removeRecord(root)
 	}
 	if err != nil {
 		return err

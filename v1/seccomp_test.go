@@ -26,7 +26,7 @@ func init() {
 	roles["call under a filter"] = callUnderFilter
 }
 
-// Hard links are made by these; a rename that replaces nothing by that one alone.
+// The system calls of each route.
 const (
 	linkCalls   = "link,linkat"
 	renameCalls = "renameat2"
@@ -66,7 +66,7 @@ func refusing(calls string, errno syscall.Errno) string {
 	return fmt.Sprintf("%d:%s", int(errno), calls)
 }
 
-// under runs a role under filters in another process, which must end well.
+// under runs a role in a filtered child process and requires success.
 func (w unitWay) under(t *testing.T, role, filters string, args ...string) {
 	t.Helper()
 	args = append([]string{filters, string(w.mechanism), strconv.Itoa(int(w.route))}, args...)
@@ -76,7 +76,7 @@ func (w unitWay) under(t *testing.T, role, filters string, args ...string) {
 	}
 }
 
-// The way that under handed on, in a process under the filters.
+// seccompWay installs the filters and parses the arguments passed by under.
 func seccompWay(args []string) (unitWay, []string, error) {
 	route, err := strconv.Atoi(args[2])
 	if err != nil {
@@ -85,8 +85,8 @@ func seccompWay(args []string) (unitWay, []string, error) {
 	return unitWay{Mechanism(args[1]), Route(route)}, args[3:], seccompFilters(args[0])
 }
 
-// scenesUnderFilter takes filters, a way, the errno that every scene that needs the
-// refused call must be refused by (0: it must succeed), and a directory for each scene, or for the first ones.
+// scenesUnderFilter takes filters, a way, the expected errno (0 for success)
+// and one directory per fixture to run.
 func scenesUnderFilter(args []string) error {
 	w, args, err := seccompWay(args)
 	if err != nil {
@@ -96,12 +96,12 @@ func scenesUnderFilter(args []string) error {
 	if err != nil {
 		return err
 	}
-	var all sync.WaitGroup // at once: most of the time goes into syncs
+	var all sync.WaitGroup // overlap the syncs
 	bases := args[1:]
 	errs := make([]error, len(bases))
-	for i, scene := range slices.Concat(refuseScenes, halfMade)[:len(bases)] {
+	for i, scene := range slices.Concat(refuseFixtures, halfMade)[:len(bases)] {
 		all.Go(func() {
-			if err := sceneUnderFilter(w, scene, bases[i], i < len(refuseScenes), syscall.Errno(errno)); err != nil {
+			if err := sceneUnderFilter(w, scene, bases[i], i < len(refuseFixtures), syscall.Errno(errno)); err != nil {
 				errs[i] = fmt.Errorf("%s: %w", scene.name, err)
 			}
 		})
@@ -114,7 +114,7 @@ func scenesUnderFilter(args []string) error {
 	return nil
 }
 
-func sceneUnderFilter(w unitWay, scene refuseScene, base string, refused bool, errno syscall.Errno) error {
+func sceneUnderFilter(w unitWay, scene refuseFixture, base string, refused bool, errno syscall.Errno) error {
 	s, err := Open(filepath.Join(base, "queue"), &Options{FailedDir: filepath.Join(base, "failed"), ClaimBy: w.route, Mechanism: w.mechanism})
 	if err != nil {
 		return err
@@ -131,8 +131,8 @@ func sceneUnderFilter(w unitWay, scene refuseScene, base string, refused bool, e
 	return nil
 }
 
-// seccompScenes makes a directory for each scene and gives what is in them.
-func seccompScenes(t *testing.T, scenes []refuseScene) (dirs []unitDirs, bases []string, trees []string) {
+// seccompScenes creates and snapshots each fixture's directories.
+func seccompScenes(t *testing.T, scenes []refuseFixture) (dirs []unitDirs, bases []string, trees []string) {
 	t.Helper()
 	for _, scene := range scenes {
 		d := newUnitDirs(t)
@@ -142,9 +142,8 @@ func seccompScenes(t *testing.T, scenes []refuseScene) (dirs []unitDirs, bases [
 	return dirs, bases, trees
 }
 
-// A kernel that refuses the call of a route: each scene is refused with the kernel's errno
-// and changes nothing; what needs no such call goes on; and without the filter all does.
-// The other route's call is death: nothing is tried in its stead.
+// When seccomp denies a route's call, operations that need it fail without
+// changes. The other route's call is fatal, which proves there is no fallback.
 func TestRefusedByKernel(t *testing.T) {
 	sandbox.Need(t)
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
@@ -154,14 +153,14 @@ func TestRefusedByKernel(t *testing.T) {
 		}
 		for _, errno := range w.refusals() {
 			t.Run(errno.Error(), func(t *testing.T) {
-				scenes := refuseScenes
+				scenes := refuseFixtures
 				if errno == w.refusals()[0] {
-					scenes = slices.Concat(refuseScenes, halfMade)
+					scenes = slices.Concat(refuseFixtures, halfMade)
 				}
 				dirs, bases, trees := seccompScenes(t, scenes)
 				w.under(t, "scenes under a filter", refusing(calls, errno)+";kill:"+other, append([]string{strconv.Itoa(int(errno))}, bases...)...)
 				for i, scene := range scenes {
-					if i < len(refuseScenes) {
+					if i < len(refuseFixtures) {
 						unitUnchanged(t, trees[i], dirs[i].tree(t))
 						if errno != w.refusals()[0] {
 							continue
@@ -185,7 +184,7 @@ func TestNoReplaceWithoutLinks(t *testing.T) {
 			filters = append(filters, refusing(linkCalls, errno))
 		}
 		t.Run(w.String(), func(t *testing.T) {
-			var lives sync.WaitGroup // at once: most of their time goes into syncs
+			var lives sync.WaitGroup // overlap the syncs
 			for _, filter := range filters {
 				base := t.TempDir()
 				lives.Go(func() { w.under(t, "life under a filter", filter, base) })
@@ -194,7 +193,7 @@ func TestNoReplaceWithoutLinks(t *testing.T) {
 				if i > 0 && w.mechanism != Auto {
 					break
 				}
-				scenes := slices.Concat(refuseScenes, halfMade)
+				scenes := slices.Concat(refuseFixtures, halfMade)
 				dirs, bases, _ := seccompScenes(t, scenes)
 				w.under(t, "scenes under a filter", filter, append([]string{"0"}, bases...)...)
 				for i, scene := range scenes {
@@ -206,8 +205,8 @@ func TestNoReplaceWithoutLinks(t *testing.T) {
 	}
 }
 
-// The link route makes no call of the other, and neither makes one that an Android app may
-// not make. Nor does the link route make a symlink.
+// No route makes a call that Android's filter forbids. HardLink uses neither
+// renameat2 nor symlinks.
 func TestForbiddenCallsAreNotMade(t *testing.T) {
 	sandbox.Need(t)
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
@@ -221,8 +220,7 @@ func TestForbiddenCallsAreNotMade(t *testing.T) {
 	})
 }
 
-// Where no call may be relative to a directory, Off and Auto do everything by paths, and
-// Require does nothing at all.
+// Without descriptor-relative calls, Off and Auto work and Require fails.
 func TestWithoutRelativeCalls(t *testing.T) {
 	sandbox.Need(t)
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
@@ -296,7 +294,7 @@ func lifeUnderFilter(args []string) error {
 	return nil
 }
 
-// wholeLife does everything with a store that can be done with one, below base.
+// wholeLife exercises every store operation under base.
 func wholeLife(ctx context.Context, w unitWay, base string) error {
 	queue, failed := filepath.Join(base, "new", "queue"), filepath.Join(base, "new", "failed")
 	var s *Store

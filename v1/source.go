@@ -10,44 +10,42 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// ErrSourceBusy is returned by Source.Hold when another program is handing the directory
-// over.
+// ErrSourceBusy is returned by Source.Hold when another import is running.
 var ErrSourceBusy = errors.New("another import of this directory is at work")
 
-// A Source is a v1 directory on its way into another store; package migrate takes it
-// there. Nothing here keeps programs of the protocol off the directory: whoever uses a
-// Source has stopped and fenced them. docs/migrating.md tells what that means.
+// A Source is a v1 directory opened for import by package migrate. It does not
+// exclude producers or consumers; the caller must stop them and keep them from
+// restarting. See docs/migrating.md.
 type Source struct {
 	s    *Store
-	held []fsguard.Dir // whose flocks keep other importers off; none: not taken
+	held []fsguard.Dir // directories locked by Hold
 }
 
-// OpenSource opens a queue directory, and the failed directory if Options name one. Unlike
-// Open it also opens one that was handed over. It changes nothing. By Options.ClaimBy Recover
-// puts back what a retirement took: RenameNoReplace never makes a link, whatever left the
-// retirement.
+// OpenSource is like Open but also accepts an imported directory. It changes
+// nothing on disk. Options.ClaimBy selects the route Recover uses, regardless
+// of the route that was interrupted.
 func OpenSource(dir string, o *Options) (*Source, error) {
 	s, err := open(dir, o)
 	if err != nil {
-		return nil, about(atFault(dir, o), err)
+		return nil, about(unopenableDir(dir, o), err)
 	}
 	s.source = true
 	return &Source{s: s}, nil
 }
 
-// Close gives back the descriptors, and lets other importers in.
+// Close closes the directories and releases the locks taken by Hold.
 func (x *Source) Close() error {
 	var errs []error
 	for _, d := range x.held {
-		errs = append(errs, d.Close()) // and with it the flock
+		errs = append(errs, d.Close())
 	}
 	return errors.Join(append(errs, x.s.Close())...)
 }
 
-// Dir is the queue directory, absolute.
+// Dir returns the absolute path of the queue directory.
 func (x *Source) Dir() string { return x.s.queue.path }
 
-// FailedDir is the failed directory, absolute; empty: none.
+// FailedDir returns the absolute path of the failed directory, or "".
 func (x *Source) FailedDir() string {
 	if x.s.fail == nil {
 		return ""
@@ -55,16 +53,16 @@ func (x *Source) FailedDir() string {
 	return x.s.fail.path
 }
 
-// Hold keeps other importers off both directories until Close, by flock on the directories
-// themselves: no file is made, and the death of the process ends it. Programs of the
-// protocol do not look at it. ErrSourceBusy: another importer holds one. Any other error:
-// flock does not work here, and the directory cannot be handed over.
+// Hold excludes other importers until Close or process exit by taking flock on
+// both directories. It creates no files, and producers and consumers ignore it.
+// It returns ErrSourceBusy if another importer holds a lock. Do not import
+// after any error.
 func (x *Source) Hold() error {
 	for _, d := range []*directory{x.s.queue, x.s.fail} {
 		if d == nil {
 			continue
 		}
-		own, err := d.admit()
+		own, err := d.reopen()
 		if err != nil {
 			return about(d.path, err)
 		}
@@ -80,16 +78,15 @@ func (x *Source) Hold() error {
 	return nil
 }
 
-// Recover finishes what a crash left of the transitions of id, under its transfer lock: a
-// retirement, a claim with two names, a quarantine with two names. On nil the entry has one
-// name and that is durable. A record that does not say which entry is which is
-// ErrPathMismatch, and nothing was changed.
+// Recover completes an interrupted claim, retirement or Fail of id under its
+// transfer lock. On nil the entry durably has one name. An ambiguous retirement
+// record is left unchanged and reported as ErrPathMismatch.
 func (x *Source) Recover(ctx context.Context, id string) error {
 	return about(x.Dir(), x.s.transfer(ctx, id, func(t *transfer) error {
-		if err := t.settled(); err != nil {
+		if err := t.finishInterrupted(); err != nil {
 			return err
 		}
-		_, durable, err := t.standing()
+		_, durable, err := t.resumeClaim()
 		if err != nil || durable {
 			return err
 		}
@@ -97,11 +94,10 @@ func (x *Source) Recover(ctx context.Context, id string) error {
 	}))
 }
 
-// RemoveLock is that of a Store: for a directory that was handed over, too.
+// RemoveLock is like Store.RemoveLock and also works after an import.
 func (x *Source) RemoveLock(file string) (HeldLock, error) { return x.s.RemoveLock(file) }
 
-// Sync makes the names in both directories durable, whoever made them. ErrUncertain: call
-// again.
+// Sync makes all names in both directories durable. Retry after ErrUncertain.
 func (x *Source) Sync() error {
 	for _, d := range []*directory{x.s.queue, x.s.fail} {
 		if d == nil {
@@ -114,5 +110,4 @@ func (x *Source) Sync() error {
 	return nil
 }
 
-// failedPath names a file in the failed directory for people.
 func (x *Source) failedPath(name string) string { return filepath.Join(x.FailedDir(), name) }

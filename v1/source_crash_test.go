@@ -13,8 +13,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// Cut off anywhere, the marker is the old one or the new one, and the new one once that
-// was acknowledged.
+// Marker changes are atomic, and durable once acknowledged.
 func TestSourceMarkerCrash(t *testing.T) {
 	for name, c := range map[string]struct{ old, next string }{
 		"the first":    {"", "open"},
@@ -28,7 +27,7 @@ func TestSourceMarkerCrash(t *testing.T) {
 	}
 }
 
-// sourceMarkerCrash cuts off the change of the marker of one of the two directories.
+// sourceMarkerCrash explores crashes while the marker in dir changes.
 func sourceMarkerCrash(t *testing.T, dir, old, next string) {
 	open := func(fs fsguard.FS) (*Source, error) {
 		return OpenSource("/data/q", &Options{FailedDir: "/data/f", fs: fs})
@@ -82,7 +81,7 @@ func sourceMarkerCrash(t *testing.T, dir, old, next string) {
 	crashtest.ExploreErrors(t, sc, crashtest.Options{})
 }
 
-// Recovery that is itself cut off leaves what the next one finishes.
+// An interrupted Recover can be repeated.
 func TestSourceRecoverCrash(t *testing.T) {
 	for name, c := range map[string]struct {
 		set  func(d *crashtest.Disk)
@@ -111,7 +110,7 @@ func TestSourceRecoverCrash(t *testing.T) {
 					}
 					defer x.Close()
 					x.s.link.proven = true
-					// The dead one's lock: the operator names it.
+					// Remove the crashed process's lock.
 					if _, err := x.RemoveLock(namesOf("a").lock); err != nil && !errors.Is(err, ErrNotFound) {
 						return "", err
 					}

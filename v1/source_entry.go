@@ -9,15 +9,14 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// Same reports whether both are one file with one content, as far as identity, size and
-// modification time tell.
+// Same reports whether e and other have the same device, inode, size and
+// modification time.
 func (e Entry) Same(other Entry) bool {
 	return e.Dev == other.Dev && e.Ino == other.Ino && e.Size == other.Size && e.Modified.Equal(other.Modified)
 }
 
-// Device is the device number of the directory in which entries of that state stand. A
-// filesystem may come back with another one after a restart of the system; the numbers of
-// its files then change alike. Zero: there is no such directory.
+// Device returns the device number of the directory for state, or 0 if there is
+// none. Device numbers, including Entry.Dev, may change across reboots.
 func (x *Source) Device(state EntryState) uint64 {
 	if d := x.directory(state); d != nil {
 		return d.id.Dev
@@ -32,7 +31,7 @@ func (x *Source) directory(state EntryState) *directory {
 	return x.s.queue
 }
 
-// File names the file of an entry as a survey does.
+// File returns the value of Entry.File for id and state.
 func (x *Source) File(id string, state EntryState) string {
 	name := namesOf(id).entry(state)
 	if state == EntryFailed {
@@ -41,7 +40,7 @@ func (x *Source) File(id string, state EntryState) string {
 	return name
 }
 
-// at runs f in the directory of an entry, with its name there.
+// at calls f with the directory and file name of e.
 func (x *Source) at(e Entry, f func(dir fsguard.Dir, name string) error) error {
 	if err := checkID(e.ID); err != nil {
 		return err
@@ -53,9 +52,9 @@ func (x *Source) at(e Entry, f func(dir fsguard.Dir, name string) error) error {
 	return d.within(func(dir fsguard.Dir) error { return f(dir, namesOf(e.ID).entry(e.State)) })
 }
 
-// Read reads the file of an entry if it still is the one that the survey found:
-// ErrChanged if not, ErrNotFound if it is gone. Other errors about the entry are
-// ErrTooLarge, ErrNotFile and, with other links, ErrPathMismatch.
+// Read returns the payload of e. It returns ErrChanged if the file changed
+// since the survey, ErrNotFound if it is gone, and ErrTooLarge, ErrNotFile or
+// ErrPathMismatch (extra links) if it is invalid.
 func (x *Source) Read(e Entry) (payload []byte, err error) {
 	err = x.at(e, func(dir fsguard.Dir, name string) error {
 		var file fsguard.File
@@ -67,7 +66,7 @@ func (x *Source) Read(e Entry) (payload []byte, err error) {
 	return payload, err
 }
 
-// readSame reads the file at name, which comes back open, if it is the file of e.
+// readSame is like readEntry but also checks that the file matches e.
 func (x *Source) readSame(dir fsguard.Dir, name string, e Entry) (fsguard.File, []byte, error) {
 	file, payload, err := readEntry(dir, name, x.s.opts.MaxEntryBytes)
 	if err != nil {
@@ -76,7 +75,7 @@ func (x *Source) readSame(dir fsguard.Dir, name string, e Entry) (fsguard.File, 
 	info, err := file.Info()
 	if err == nil {
 		var now Entry
-		if now.look(info); !now.Same(e) {
+		if now.setInfo(info); !now.Same(e) {
 			err = &Error{File: e.File, What: ErrChanged, Why: "it is another file than the one that was found first"}
 		}
 	}
@@ -86,9 +85,9 @@ func (x *Source) readSame(dir fsguard.Dir, name string, e Entry) (fsguard.File, 
 	return file, payload, nil
 }
 
-// Remove removes the file of an entry if it still is that file and has this SHA-256:
-// ErrChanged if not, and it stays. False: it was gone already. The name is gone durably
-// after Sync.
+// Remove removes the file of e and reports whether it did; a missing file is
+// not an error. If the file no longer matches e and the SHA-256 sum, Remove
+// keeps it and returns ErrChanged. The removal is durable after Sync.
 func (x *Source) Remove(e Entry, sum [sha256.Size]byte) (removed bool, err error) {
 	err = x.at(e, func(dir fsguard.Dir, name string) error {
 		file, payload, err := x.readSame(dir, name, e)
@@ -102,7 +101,7 @@ func (x *Source) Remove(e Entry, sum [sha256.Size]byte) (removed bool, err error
 		if sha256.Sum256(payload) != sum {
 			return &Error{File: e.File, What: ErrChanged, Why: "its content is another"}
 		}
-		// Held open until here: no other file can have its identity.
+		// The file is still open, so its inode cannot have been reused.
 		err = removeIf(dir, name, file)
 		removed = err == nil
 		return err

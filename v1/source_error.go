@@ -8,9 +8,7 @@ import (
 	"syscall"
 )
 
-// A SourceError is an error of the system, and the directory of a Source that it is about:
-// an importer has two directories and a store, and the error alone names a file in one of
-// them.
+// A SourceError records the directory in which a system error occurred.
 type SourceError struct {
 	Dir string // absolute
 	Err error
@@ -19,7 +17,7 @@ type SourceError struct {
 func (e *SourceError) Error() string { return e.Dir + ": " + e.Err.Error() }
 func (e *SourceError) Unwrap() error { return e.Err }
 
-// about names the directory of an error of the system. Others tell it, or need none.
+// about wraps a bare system error in a SourceError.
 func about(dir string, err error) error {
 	var errno syscall.Errno
 	var own *Error
@@ -30,14 +28,14 @@ func about(dir string, err error) error {
 	return &SourceError{dir, err}
 }
 
-// atFault tells which of the two directories could not be opened.
-func atFault(dir string, o *Options) string {
+// unopenableDir returns whichever of the two directories failed to open.
+func unopenableDir(dir string, o *Options) string {
 	if o != nil && o.FailedDir != "" {
 		alone := *o
 		alone.FailedDir = ""
 		if s, err := open(dir, &alone); err == nil {
 			dir = o.FailedDir
-			s.Close() // it was opened to look only
+			s.Close()
 		}
 	}
 	if abs, err := filepath.Abs(dir); err == nil {

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// An error of the system tells of which directory it is; one of this package is as it was.
+// Only system errors are wrapped in a SourceError.
 func TestSourceErrorsNameTheDirectory(t *testing.T) {
 	d := newUnitDirs(t)
 	loop := filepath.Join(filepath.Dir(d.queue), "loop")
@@ -50,8 +50,7 @@ func TestSourceErrorsNameTheDirectory(t *testing.T) {
 	}
 }
 
-// An ID that the npm package writes and this package has no names for is an entry, that
-// nobody takes for a stray.
+// An overlong ID from the npm package is listed as an entry, not a stray.
 func TestSourceSurveyOfLongIDs(t *testing.T) {
 	d := newUnitDirs(t)
 	most := strings.Repeat("m", maxIDBytes)

@@ -9,14 +9,13 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// maxMarkerBytes bounds a marker: it names every entry that was handed over.
+// maxMarkerBytes is large because a marker lists every imported entry.
 const maxMarkerBytes = 1 << 30
 
-// Marker gives the content of the marker that says that the directory was handed over, or
-// is being handed over. False: there is none.
+// Marker returns the content of the import marker and whether it exists.
 func (x *Source) Marker() (text []byte, there bool, err error) { return x.s.queue.marker() }
 
-// FailedMarker gives that of the failed directory. Without one there is none.
+// FailedMarker is like Marker for the failed directory, if any.
 func (x *Source) FailedMarker() (text []byte, there bool, err error) { return x.s.fail.marker() }
 
 func (d *directory) marker() (text []byte, there bool, err error) {
@@ -38,13 +37,14 @@ func (d *directory) marker() (text []byte, there bool, err error) {
 	return text, there && err == nil, err
 }
 
-// SetMarker writes the marker, or another one in its place. A reader sees the old one or
-// the new one. On nil it is durable, and Open refuses the directory. With ErrUncertain it
-// is visible; after any other error, or a crash, the old one stands. Call again.
+// SetMarker atomically creates or replaces the import marker. On nil it is
+// durable and Open rejects the directory. After ErrUncertain it is visible but
+// may not be durable. It is safe to retry after any error or crash.
 func (x *Source) SetMarker(text []byte) error { return x.setMarker(x.s.queue, text) }
 
-// SetFailedMarker writes that of the failed directory, in the same way. Open does not look
-// at it: queues that share the directory go on. ErrNoFailedDir: there is no such directory.
+// SetFailedMarker is like SetMarker for the failed directory, or returns
+// ErrNoFailedDir. Open ignores this marker, so other queues that share the
+// directory keep working.
 func (x *Source) SetFailedMarker(text []byte) error { return x.setMarker(x.s.fail, text) }
 
 func (x *Source) setMarker(d *directory, text []byte) error {
@@ -64,11 +64,11 @@ func (x *Source) setMarker(d *directory, text []byte) error {
 	})
 }
 
-// RemoveMarker removes the marker: the directory is a queue again. On nil that is
-// durable; without a marker it is so already.
+// RemoveMarker removes the import marker, if any, making the queue usable
+// again. On nil the removal is durable.
 func (x *Source) RemoveMarker() error { return x.s.queue.removeMarker() }
 
-// RemoveFailedMarker removes that of the failed directory, if there is one.
+// RemoveFailedMarker is like RemoveMarker for the failed directory, if any.
 func (x *Source) RemoveFailedMarker() error { return x.s.fail.removeMarker() }
 
 func (d *directory) removeMarker() error {

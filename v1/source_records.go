@@ -4,7 +4,7 @@ package holdfast
 
 import "example.com/holdfast/internal/fsguard"
 
-// records looks into every retirement record.
+// records lists and checks the retirement records.
 func records(q fsguard.Dir) ([]Record, error) {
 	root, err := openIn(q, retirementsDir)
 	if root == nil || err != nil {
@@ -23,7 +23,7 @@ func records(q fsguard.Dir) ([]Record, error) {
 			r.Why = "its name is no entry's"
 		} else {
 			r.ID = id
-			if r.Why, err = doubt(q, root, namesOf(id)); err != nil {
+			if r.Why, err = recordProblem(q, root, namesOf(id)); err != nil {
 				return nil, err
 			}
 		}
@@ -32,8 +32,8 @@ func records(q fsguard.Dir) ([]Record, error) {
 	return out, nil
 }
 
-// doubt says why the record of n cannot be finished without a guess; empty: it can.
-func doubt(q, root fsguard.Dir, n names) (string, error) {
+// recordProblem returns the reason the record of n cannot be recovered, or "".
+func recordProblem(q, root fsguard.Dir, n names) (string, error) {
 	info, there, err := lstat(root, n.pending)
 	switch {
 	case err != nil || !there:

@@ -11,7 +11,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// An EntryState is by which name an entry stands.
+// An EntryState is the state that an entry's file name encodes.
 type EntryState int
 
 const (
@@ -32,52 +32,52 @@ func (x EntryState) String() string {
 	return fmt.Sprintf("EntryState(%d)", int(x))
 }
 
-// An Entry is one name of an entry, and the file at it.
+// An Entry describes one entry file.
 type Entry struct {
 	ID       string
 	State    EntryState
-	File     string // its name in the queue directory; of a failed one its path
+	File     string // name in the queue directory, or full path if failed
 	Dev, Ino uint64
 	Size     int64
 	Modified time.Time // when the content was written
-	Links    uint64    // 1, unless a transition was interrupted or somebody made another
-	Plain    bool      // a plain file; what claimed or failed and is none is in the way
+	Links    uint64    // above 1 after an interrupted transition or an external link
+	Plain    bool      // whether it is a regular file
 }
 
 // A Record is a retirement that was not finished.
 type Record struct {
-	ID   string // empty: its name is no entry's
+	ID   string // empty if the record's name is invalid
 	File string
-	Why  string // why it cannot be told what is in it; empty: Recover finishes it
+	Why  string // why the record is ambiguous; empty if Recover can finish it
 }
 
-// A Survey is what one listing of the directories shows, entry by entry. Of a directory
-// that programs still work on it is only an impression.
+// A Survey lists the contents of both directories. It is consistent only if no
+// program is changing them.
 type Survey struct {
-	Entries   []Entry // claimed, pending and failed ones, each by modification time and ID
+	Entries   []Entry // claimed, pending, then failed; each by mtime and ID
 	Locks     []HeldLock
 	Records   []Record
-	Delivered []string // acknowledged entries that were about to vanish: markers of no work
-	Temps     []string // being written, or left by a crash: never part of the queue
-	Strays    []string // other names, and pending ones that are no plain files: no entries
+	Delivered []string // markers left by interrupted acks
+	Temps     []string // temporary files
+	Strays    []string // unknown names, and pending names that are not regular files
 
-	// Queue says that the queue directory holds a name that only a queue directory has;
-	// Misplaced are such names in the failed directory.
+	// Queue reports whether the queue directory has protocol files, such as
+	// claims or locks. Misplaced lists such files in the failed directory.
 	Queue     bool
 	Misplaced []string
 }
 
-// queueName reports whether only a queue directory has that name, and not every
-// directory with JSON files in it.
+// queueName reports whether name is specific to the queue protocol, unlike an
+// ordinary JSON file.
 func queueName(name string) bool {
 	_, claimed := cutName(name, processingSuffix)
 	_, delivered := cutName(name, deliveredSuffix)
 	return claimed || delivered || name == retirementsDir || IsLockFile(name)
 }
 
-// LooksLikeQueue tells from the names in a directory whether programs of the protocol, or an
-// import, were at work in it: by a name that nothing else has, or because every name is
-// that of an entry, pending or being written.
+// LooksLikeQueue reports whether a directory listing looks like a v1 queue: it
+// has a protocol file or import marker, or it has pending entries and otherwise
+// only temporary files.
 func LooksLikeQueue(names []string) bool {
 	entries := 0
 	for _, name := range names {
@@ -93,7 +93,7 @@ func LooksLikeQueue(names []string) bool {
 	return entries > 0
 }
 
-// Survey looks at everything and changes nothing.
+// Survey lists both directories without changing them.
 func (x *Source) Survey() (Survey, error) {
 	v, err := x.survey()
 	return v, about(x.Dir(), err)
@@ -101,7 +101,7 @@ func (x *Source) Survey() (Survey, error) {
 
 func (x *Source) survey() (Survey, error) {
 	var v Survey
-	q, err := x.s.queue.admit()
+	q, err := x.s.queue.reopen()
 	if err != nil {
 		return v, err
 	}
@@ -137,15 +137,15 @@ func (x *Source) survey() (Survey, error) {
 		return v, about(x.FailedDir(), err)
 	}
 	slices.SortFunc(v.Entries, func(a, b Entry) int {
-		return cmp.Or(cmp.Compare(turns[a.State], turns[b.State]), a.Modified.Compare(b.Modified), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(stateOrder[a.State], stateOrder[b.State]), a.Modified.Compare(b.Modified), cmp.Compare(a.ID, b.ID))
 	})
 	return v, nil
 }
 
-// turns is the order of the states in a survey: who was claimed was first in the line.
-var turns = [...]int{EntryClaimed: 0, EntryPending: 1, EntryFailed: 2}
+// stateOrder sorts claimed entries first, since they were dequeued first.
+var stateOrder = [...]int{EntryClaimed: 0, EntryPending: 1, EntryFailed: 2}
 
-// cutEntry tells which entry of the queue directory has that name.
+// cutEntry parses the name of a pending or claimed entry.
 func cutEntry(name string) (string, EntryState, bool) {
 	if id, ok := cutName(name, pendingSuffix); ok {
 		return id, EntryPending, true
@@ -154,21 +154,21 @@ func cutEntry(name string) (string, EntryState, bool) {
 	return id, EntryClaimed, ok
 }
 
-// add looks at the file of e. One that is gone by now is no entry.
+// add stats e and records it, unless it no longer exists.
 func (v *Survey) add(dir fsguard.Dir, name string, e Entry) error {
 	info, there, err := lstat(dir, name)
 	if err != nil || !there {
 		return err
 	}
-	if e.look(info); e.State == EntryPending && !e.Plain {
-		v.Strays = append(v.Strays, name) // as every consumer takes it
+	if e.setInfo(info); e.State == EntryPending && !e.Plain {
+		v.Strays = append(v.Strays, name) // consumers ignore it too
 		return nil
 	}
 	v.Entries = append(v.Entries, e)
 	return nil
 }
 
-func (e *Entry) look(info fsguard.Info) {
+func (e *Entry) setInfo(info fsguard.Info) {
 	e.Dev, e.Ino, e.Size, e.Links = info.Dev, info.Ino, info.Size, info.Links
 	e.Modified, e.Plain = time.Unix(0, info.MtimeNanos), info.Mode.IsRegular()
 }
@@ -177,7 +177,7 @@ func (x *Source) surveyFailed(v *Survey) error {
 	if x.s.fail == nil {
 		return nil
 	}
-	failed, err := x.s.fail.admit()
+	failed, err := x.s.fail.reopen()
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,6 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// openSource opens a source on d.
 func (d unitDirs) openSource(t testing.TB, o Options) *Source {
 	t.Helper()
 	if o.FailedDir == "" {
@@ -30,7 +29,7 @@ func (d unitDirs) openSource(t testing.TB, o Options) *Source {
 	return x
 }
 
-// sourceText tells a survey in lines.
+// sourceText formats a survey.
 func sourceText(v Survey) string {
 	var b strings.Builder
 	for _, e := range v.Entries {
@@ -178,7 +177,7 @@ func sourceFiles(t testing.TB, dir string) string {
 	return strings.Join(out, " ")
 }
 
-// Reading and removing are of the very file that was found.
+// Read and Remove reject a file that changed since the survey.
 func TestSourceReadAndRemove(t *testing.T) {
 	for name, swap := range map[string]func(path string) error{
 		"another file of the same bytes": func(path string) error {
@@ -265,7 +264,7 @@ func TestSourceRemoveLock(t *testing.T) {
 	d.wantNames(t, "a.json 1", "")
 }
 
-// One importer at a time; v1's own programs are kept off by the marker alone.
+// Hold excludes importers; only the marker excludes v1 stores.
 func TestSourceMarker(t *testing.T) {
 	d := newUnitDirs(t)
 	x := d.openSource(t, Options{})
@@ -292,7 +291,7 @@ func TestSourceMarker(t *testing.T) {
 	d.wantNames(t, "", "")
 }
 
-// The failed directory has a marker of its own, which keeps no program off it.
+// The failed directory's marker does not block Open.
 func TestSourceFailedMarker(t *testing.T) {
 	d := newUnitDirs(t)
 	none, err := OpenSource(d.queue, nil)

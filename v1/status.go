@@ -8,26 +8,26 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// Status counts the names of one listing of each directory; what is no plain file is
-// left out. An ID that is claimed while a newer entry waits counts in both, and so does
-// one whose claim was cut off between its two names. With a lock for each ID there is
-// no moment at which all of it holds: zero does not say that a queue is complete.
+// Status holds file counts. Only regular files count as entries. An ID counts
+// as both pending and processing if it was enqueued again or its claim was
+// interrupted. The counts are not an atomic snapshot, so zero does not prove
+// that the queue is drained.
 type Status struct {
 	Pending, Processing, Failed int
 
 	Delivered   int  // markers that an interrupted acknowledgement left
-	Retirements bool // the directory of retirement records is there
-	Locks       int  // transfer locks, held or left behind, and what takes one away
+	Retirements bool // whether the retirements directory exists
+	Locks       int  // transfer locks and .reclaim markers
 	Temporary   int
 }
 
-// Status lists the directories.
+// Status counts the files in both directories without locking.
 func (s *Store) Status(ctx context.Context) (Status, error) {
 	var st Status
 	if err := ctx.Err(); err != nil {
 		return st, err
 	}
-	q, err := s.queue.admit()
+	q, err := s.queue.reopen()
 	if err != nil {
 		return st, err
 	}
@@ -55,7 +55,7 @@ func (s *Store) Status(ctx context.Context) (Status, error) {
 	if s.fail == nil {
 		return st, nil
 	}
-	failed, err := s.fail.admit()
+	failed, err := s.fail.reopen()
 	if err != nil {
 		return st, err
 	}
@@ -71,8 +71,8 @@ func (s *Store) Status(ctx context.Context) (Status, error) {
 	return st, nil
 }
 
-// tally counts a listed name with that suffix. One that is gone by now was there at
-// the listing; what stands there and is no plain file is no entry.
+// tally increments count if name is an entry with suffix. A file removed since
+// the listing still counts.
 func tally(dir fsguard.Dir, name, suffix string, count *int) error {
 	if _, ok := cutID(name, suffix); !ok {
 		return nil

@@ -46,7 +46,7 @@ func TestStatus(t *testing.T) {
 	})
 }
 
-// What cannot be listed or looked at is an error and not a zero.
+// I/O errors must not be reported as zero counts.
 func TestStatusFails(t *testing.T) {
 	for _, c := range []struct {
 		op   fsguard.Op
@@ -83,7 +83,7 @@ func TestStatusFails(t *testing.T) {
 	}
 }
 
-// An entry that goes away between the listing and the look counts as the listing has it.
+// An entry removed after the listing still counts.
 func TestStatusOfWhatGoes(t *testing.T) {
 	d := newUnitDirs(t)
 	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})

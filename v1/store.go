@@ -7,32 +7,32 @@ import (
 	"fmt"
 )
 
-// A Store is a queue directory, and perhaps a failed directory, that other programs
-// may work on at the same time. All methods are safe for concurrent use.
+// A Store is an open queue directory with an optional failed directory. It is
+// safe for concurrent use, and other processes may share the directories.
 type Store struct {
 	opts   Options
 	queue  *directory
 	fail   *directory // nil: none
 	link   probe
-	source bool // of a Source: what was handed over may be touched
+	source bool // opened by OpenSource; ignore the import marker
 }
 
-// Open opens a queue directory that is there, and the failed directory if Options name
-// one. It makes, repairs and removes nothing. A missing one is ErrNoDirectory, one that
-// was handed over to a v2 store ErrImported.
+// Open opens an existing queue without changing anything on disk. It returns
+// ErrNoDirectory if dir or Options.FailedDir is missing, and ErrImported if the
+// queue was imported into a v2 store.
 func Open(dir string, o *Options) (*Store, error) {
 	s, err := open(dir, o)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.unlessImported(s.queue.dir); err != nil {
+	if err := s.checkNotImported(s.queue.dir); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
-// OpenOrCreate is Open that first makes the directories that are missing, and those above
-// them, mode 0700. On nil they are durable, their own entries included.
+// OpenOrCreate is like Open but first creates missing directories and their
+// parents with mode 0700. On nil they are durable.
 func OpenOrCreate(dir string, o *Options) (*Store, error) {
 	opts, err := o.checked()
 	if err != nil {
@@ -55,13 +55,13 @@ func open(dir string, o *Options) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{opts: opts}
-	if s.queue, err = pinDirectory(opts.fs, dir); err != nil {
+	if s.queue, err = openDirectory(opts.fs, dir); err != nil {
 		return nil, err
 	}
 	if opts.FailedDir == "" {
 		return s, nil
 	}
-	if s.fail, err = pinDirectory(opts.fs, opts.FailedDir); err != nil {
+	if s.fail, err = openDirectory(opts.fs, opts.FailedDir); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	if s.fail.id == s.queue.id {
@@ -71,8 +71,8 @@ func open(dir string, o *Options) (*Store, error) {
 	return s, nil
 }
 
-// Close gives back the descriptors. Claims that are out stay good; calls that are under
-// way may fail.
+// Close closes the directories. Claimed entries stay claimed. Calls in progress
+// may fail.
 func (s *Store) Close() error {
 	var errs []error
 	for _, d := range []*directory{s.queue, s.fail} {

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// The life of an entry is the same in every way, down to the names.
+// Every mechanism and route produces the same files.
 func TestLife(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		s, d := newUnitStore(t, w)
@@ -38,12 +38,11 @@ func TestLife(t *testing.T) {
 		} {
 			unitIs(t, what, err, ErrNotFound, ".json")
 		}
-		unitIs(t, "fail again", s.FailID(ctx, "a"), nil) // evidence, and nothing left to move
+		unitIs(t, "fail again", s.FailID(ctx, "a"), nil) // already failed
 	})
 }
 
-// A claim that stands is the same for everybody: in one process without a pause,
-// whichever handle asks.
+// Stores in one process share a claim without polling the lock.
 func TestTwoHandles(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		d := newUnitDirs(t)
@@ -136,7 +135,7 @@ func TestMixedRoutes(t *testing.T) {
 	}
 }
 
-// What a Claim may do ends with its Close, its Ack and its Fail, not with the Store.
+// A Claim is valid until Close, Ack or Fail, even after its Store closes.
 func TestClosedClaim(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		s, d := newUnitStore(t, w)
@@ -164,7 +163,7 @@ func TestClosedClaim(t *testing.T) {
 	})
 }
 
-// An older Claim of an ID is told from the newer one that stands, and from a newer entry.
+// A stale Claim cannot settle a newer entry.
 func TestStaleClaim(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		s, d := newUnitStore(t, w)
@@ -183,13 +182,13 @@ func TestStaleClaim(t *testing.T) {
 		unitIs(t, "fail beside a newer claim", s.Fail(ctx, stale), ErrPathMismatch, "a.processing")
 		unitUnchanged(t, before, d.tree(t))
 		unitOK(t, s.Ack(ctx, newer))
-		unitOK(t, s.Ack(ctx, stale)) // nothing is left of its ID: as good as its own
+		unitOK(t, s.Ack(ctx, stale)) // succeeds once the ID has no entry
 		d.wantNames(t, "", "")
 	})
 }
 
-// A quarantine that was cut off between its two names is finished by whoever asks again,
-// with the Claim or by ID; other evidence is never taken for its own.
+// Fail and FailID complete an interrupted Fail, and distinguish it from another
+// failed entry with the same ID.
 func TestInterruptedQuarantine(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		s, d := newUnitStore(t, w)
@@ -207,7 +206,7 @@ func TestInterruptedQuarantine(t *testing.T) {
 				unitOK(t, s.Fail(t.Context(), c))
 			} else {
 				unitOK(t, s.FailID(t.Context(), "a"))
-				unitOK(t, s.Fail(t.Context(), c)) // its own evidence stands already
+				unitOK(t, s.Fail(t.Context(), c)) // already linked into the failed directory
 			}
 			d.wantNames(t, `a.json "newer"`, "a.json 1")
 			unitOK(t, os.Remove(evidence), os.Remove(d.at("a.json")))

@@ -21,13 +21,13 @@ type transfer struct {
 	q fsguard.Dir
 }
 
-// transfer runs f under the transfer lock of id. A cancelled context counts until the
-// lock is held.
+// transfer runs f under the transfer lock of id. ctx cancels only the wait for
+// the lock.
 func (s *Store) transfer(ctx context.Context, id string, f func(t *transfer) error) error {
 	return s.transferSince(ctx, id, s.opts.now(), f)
 }
 
-// transferSince is transfer that has waited for the lock since then.
+// transferSince is like transfer but counts the lock timeout from began.
 func (s *Store) transferSince(ctx context.Context, id string, began time.Time, f func(t *transfer) error) error {
 	if err := checkID(id); err != nil {
 		return err
@@ -37,7 +37,7 @@ func (s *Store) transferSince(ctx context.Context, id string, began time.Time, f
 		return err
 	}
 	defer busy.give(k)
-	q, err := s.enter()
+	q, err := s.openForWrite()
 	if err != nil {
 		return err
 	}
@@ -50,20 +50,19 @@ func (s *Store) transferSince(ctx context.Context, id string, began time.Time, f
 	return errors.Join(f(t), lock.release())
 }
 
-// enter gives the queue directory for a call that changes something, unless it was handed
-// over since the store was opened.
-func (s *Store) enter() (fsguard.Dir, error) {
-	q, err := s.queue.admit()
+// openForWrite reopens the queue directory, unless it has been imported.
+func (s *Store) openForWrite() (fsguard.Dir, error) {
+	q, err := s.queue.reopen()
 	if err != nil {
 		return nil, err
 	}
-	if err := s.unlessImported(q); err != nil {
+	if err := s.checkNotImported(q); err != nil {
 		return nil, errors.Join(err, q.Close())
 	}
 	return q, nil
 }
 
-func (s *Store) unlessImported(q fsguard.Dir) error {
+func (s *Store) checkNotImported(q fsguard.Dir) error {
 	if s.source {
 		return nil
 	}
@@ -75,11 +74,10 @@ func (s *Store) unlessImported(q fsguard.Dir) error {
 	return err
 }
 
-// sync makes what was done in the queue directory durable.
 func (t *transfer) sync() error { return syncDir(t.q, t.s.queue.path) }
 
-// syncDir makes the names in a directory durable. Whatever they are, they can be seen
-// already. After an error the transition ends, and its descriptor with it.
+// syncDir syncs dir. A failure is ErrUncertain because the changes are already
+// visible. The caller must then abandon the transition and the descriptor.
 func syncDir(dir fsguard.Dir, path string) error {
 	if err := dir.Sync(); err != nil {
 		return &Error{File: path, What: ErrUncertain, Err: err}
@@ -87,42 +85,40 @@ func syncDir(dir fsguard.Dir, path string) error {
 	return nil
 }
 
-// place puts the file old of from at name in to, which nothing may hold: by a second
-// link, or by a rename that leaves no link behind. fs.ErrExist when something is there.
+// place links or renames from/old to to/name, depending on the route. It
+// returns fs.ErrExist rather than replace a file.
 func (t *transfer) place(from fsguard.Dir, old string, to fsguard.Dir, name string) error {
 	if t.s.opts.ClaimBy == RenameNoReplace {
 		err := from.MoveNew(old, to, name)
-		return refusal(err, RenameNoReplace, old, name)
+		return routeError(err, RenameNoReplace, old, name)
 	}
 	if err := t.s.link.check(t.s.opts.TempPrefix, t.q); err != nil {
 		return err
 	}
 	if err := from.Link(old, to, name); err != nil {
 		if errors.Is(err, fs.ErrPermission) {
-			// The link was proven here: perhaps nothing at all may be made there.
+			// The probe could link, so the target may simply be unwritable.
 			if denied := tryCreate(t.s.opts.TempPrefix, to); denied != nil {
 				return denied
 			}
 		}
-		return refusal(err, HardLink, old, name)
+		return routeError(err, HardLink, old, name)
 	}
-	return imitation(to, old, name)
+	return checkRealLink(to, old, name)
 }
 
 var (
-	// refused is how systems say that they make no hard links: Android's policy (EACCES),
-	// shared storage (EPERM and others), another filesystem (EXDEV). On Linux ENOTSUP and
-	// EOPNOTSUPP are one number.
-	refused = []syscall.Errno{syscall.EACCES, syscall.EPERM, syscall.EXDEV, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.ENOSYS}
+	// noLinkErrnos mean that hard links are unavailable: Android policy
+	// (EACCES), shared storage (EPERM and others) or another filesystem (EXDEV).
+	noLinkErrnos = []syscall.Errno{syscall.EACCES, syscall.EPERM, syscall.EXDEV, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.ENOSYS}
 
-	// unknown is how they say that they do not know the no-replace rename (renameat2(2):
-	// EINVAL when the filesystem does not support the flag).
-	unknown = []syscall.Errno{syscall.EINVAL, syscall.EXDEV, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.ENOSYS}
+	// noRenameErrnos mean that RENAME_NOREPLACE is unavailable. Filesystems
+	// without the flag return EINVAL (renameat2(2)).
+	noRenameErrnos = []syscall.Errno{syscall.EINVAL, syscall.EXDEV, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.ENOSYS}
 )
 
-// refusal makes a LinkError of an error by which a system says that it does not do such
-// a thing. Any other error stays what it is.
-func refusal(err error, r Route, from, to string) error {
+// routeError converts err to a LinkError if it means that r is unsupported.
+func routeError(err error, r Route, from, to string) error {
 	var errno syscall.Errno
 	if !errors.As(err, &errno) {
 		if errors.Is(err, errors.ErrUnsupported) {
@@ -130,9 +126,9 @@ func refusal(err error, r Route, from, to string) error {
 		}
 		return err
 	}
-	refusals := refused
+	refusals := noLinkErrnos
 	if r == RenameNoReplace {
-		refusals = unknown
+		refusals = noRenameErrnos
 	}
 	if !slices.Contains(refusals, errno) {
 		return err

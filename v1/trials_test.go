@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// A trialLock is something that stands at a transfer lock's name.
+// trialLock is a valid or malformed lock file and the expected error.
 type trialLock struct {
 	name string
 	make func(t *testing.T, path string, now time.Time)
@@ -93,8 +93,8 @@ func trialReclaim(f func(path string) error) func(t *testing.T, path string, now
 	return trialPlain(func(path string) error { return f(path + reclaimSuffix) })
 }
 
-// T07: whatever stands at a transfer lock's name, no evidence of a pid takes it away.
-// Whoever waits for it ends within the deadline and learns whose it is, and how old.
+// T07: a lock is never removed based on a PID. Waiters return by the deadline
+// with its owner and age.
 func TestTrial07(t *testing.T) {
 	t.Parallel()
 	for _, lock := range trialLocks() {
@@ -127,7 +127,7 @@ func TestTrial07(t *testing.T) {
 					{"fail", func(ctx context.Context) error { return s.Fail(ctx, c) }},
 					{"fail by ID", func(ctx context.Context) error { return s.FailID(ctx, "a") }},
 				}
-				call := calls[i] // each way has another call: together they make the matrix's diagonal
+				call := calls[i] // one call per way keeps the test small
 				began := clock.now()
 				err := call.do(t.Context())
 				unitIs(t, call.name, err, lock.want, append([]string{lockPrefix}, lock.says...)...)
@@ -136,7 +136,7 @@ func TestTrial07(t *testing.T) {
 					t.Errorf("%s: the lock is %+v", call.name, held)
 				}
 				// A batch waits for all its IDs together.
-				if took := clock.now().Sub(began); took > lockPatience || (took > 0) != lock.slow {
+				if took := clock.now().Sub(began); took > lockTimeout || (took > 0) != lock.slow {
 					t.Errorf("%s took %v, %d pauses", call.name, took, len(clock.slept))
 				}
 				unitUnchanged(t, before, d.tree(t))
@@ -146,7 +146,7 @@ func TestTrial07(t *testing.T) {
 				unitEnqueue(t, s, "a", `4`) // a producer is not held up, nor are other IDs
 				unitEnqueue(t, s, "b", `3`)
 				unitOK(t, s.Ack(t.Context(), unitLoad(t, s, "b", "3")))
-				for _, id := range []string{"a", "c"} { // the operator's word: that file is removed
+				for _, id := range []string{"a", "c"} { // remove the locks as an operator would
 					unitOK(t, os.RemoveAll(d.at(namesOf(id).lock)), os.RemoveAll(d.at(namesOf(id).lock+reclaimSuffix)))
 				}
 				unitOK(t, s.AckID(t.Context(), "c"), s.Ack(t.Context(), unitLoad(t, s, "a", "4")))
@@ -156,7 +156,7 @@ func TestTrial07(t *testing.T) {
 	}
 }
 
-// T24, IDs: what can be a file's name everywhere, as the npm package has it.
+// T24: IDs follow the npm package's rules for portable file names.
 func TestTrial24IDs(t *testing.T) {
 	t.Parallel()
 	s, d := newUnitStore(t, unitWay{Auto, HardLink})
@@ -241,7 +241,7 @@ func TestTrial24IDs(t *testing.T) {
 	}
 }
 
-// T24, strays: what is no entry is passed over and stays as it is.
+// T24: files that are not entries are ignored and preserved.
 func TestTrial24Strays(t *testing.T) {
 	kinds := map[string]func(path string) error{
 		"directory": func(path string) error { return os.Mkdir(path, 0o700) },

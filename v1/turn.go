@@ -9,11 +9,11 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// busy keeps the transitions of one entry in this process apart, so that they do not
-// wait for one another by the lock file's slow pauses.
-var busy keyed
+// busy serializes each entry's transitions within this process, so that
+// goroutines need not poll the lock file.
+var busy keyedMutex
 
-type keyed struct {
+type keyedMutex struct {
 	mu   sync.Mutex
 	held map[key]*turn
 }
@@ -24,12 +24,12 @@ type key struct {
 }
 
 type turn struct {
-	free  chan struct{} // holds one token while nobody has the turn
+	free  chan struct{} // holds a token while unlocked
 	users int
 }
 
-// take waits for the turn of k.
-func (m *keyed) take(ctx context.Context, k key) error {
+// take locks k, or returns the context's error.
+func (m *keyedMutex) take(ctx context.Context, k key) error {
 	m.mu.Lock()
 	t := m.held[k]
 	if t == nil {
@@ -51,8 +51,8 @@ func (m *keyed) take(ctx context.Context, k key) error {
 	}
 }
 
-// give gives the turn up.
-func (m *keyed) give(k key) {
+// give unlocks k.
+func (m *keyedMutex) give(k key) {
 	m.mu.Lock()
 	t := m.held[k]
 	m.mu.Unlock()
@@ -60,7 +60,7 @@ func (m *keyed) give(k key) {
 	m.drop(k, t)
 }
 
-func (m *keyed) drop(k key, t *turn) {
+func (m *keyedMutex) drop(k key, t *turn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if t.users--; t.users == 0 {

@@ -14,9 +14,9 @@ import (
 
 func turnKey(id string) key { return key{fsguard.Identity{Dev: 1, Ino: 2}, id} }
 
-// One at a time for a key, others beside it; nothing is kept when all are done.
+// keyedMutex excludes per key and frees unused keys.
 func TestTurns(t *testing.T) {
-	var m keyed
+	var m keyedMutex
 	var wg sync.WaitGroup
 	inside := map[string]*int{"a": new(int), "b": new(int)}
 	counts := map[string]*int{"a": new(int), "b": new(int)}
@@ -43,9 +43,9 @@ func TestTurns(t *testing.T) {
 	}
 }
 
-// Another directory, or another ID, is another turn.
+// Different directories and IDs lock independently.
 func TestTurnKeys(t *testing.T) {
-	var m keyed
+	var m keyedMutex
 	keys := []key{turnKey("a"), turnKey("b"), {fsguard.Identity{Dev: 1, Ino: 3}, "a"}, {fsguard.Identity{Dev: 2, Ino: 2}, "a"}}
 	for _, k := range keys {
 		unitOK(t, m.take(t.Context(), k))
@@ -61,16 +61,16 @@ func TestTurnKeys(t *testing.T) {
 	}
 }
 
-// Who gives up waiting leaves nothing behind, and takes no turn away from those that go on.
+// A canceled waiter leaks nothing and does not block the others.
 func TestTurnCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var m keyed
+		var m keyedMutex
 		k := turnKey("a")
 		unitOK(t, m.take(t.Context(), k))
 		ctx, cancel := context.WithCancel(t.Context())
-		gaveUp, went := make(chan error, 3), make(chan error, 1)
+		lockTimeoutError, went := make(chan error, 3), make(chan error, 1)
 		for range 3 {
-			go func() { gaveUp <- m.take(ctx, k) }()
+			go func() { lockTimeoutError <- m.take(ctx, k) }()
 		}
 		go func() { went <- m.take(t.Context(), k) }()
 		synctest.Wait()
@@ -79,7 +79,7 @@ func TestTurnCancelled(t *testing.T) {
 		}
 		cancel()
 		for range 3 {
-			if err := <-gaveUp; !errors.Is(err, context.Canceled) {
+			if err := <-lockTimeoutError; !errors.Is(err, context.Canceled) {
 				t.Errorf("got %v, want %v", err, context.Canceled)
 			}
 		}
@@ -101,8 +101,8 @@ func TestTurnCancelled(t *testing.T) {
 	})
 }
 
-// A store's transition waits for another of the same ID by its turn, never by a pause, and
-// lets go of it when its context ends.
+// Transitions of one ID wait on the in-process lock, and the wait can be
+// canceled.
 func TestTurnOfTransition(t *testing.T) {
 	d := newUnitDirs(t)
 	w := unitWay{Auto, RenameNoReplace}
