@@ -6,7 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Now is the time since boot, suspend included (clock_gettime(2), CLOCK_BOOTTIME).
+// Now returns the time since boot, including suspend, and whether it is
+// available (clock_gettime(2), CLOCK_BOOTTIME).
 func Now() (time.Duration, bool) {
 	var ts unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &ts); err != nil {

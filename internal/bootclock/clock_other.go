@@ -4,5 +4,5 @@ package bootclock
 
 import "time"
 
-// Now is unknown here.
+// Now returns false: this system has no supported boot clock.
 func Now() (time.Duration, bool) { return 0, false }

@@ -1,5 +1,5 @@
-// Package bootclock tells which boot of the kernel this is and how long ago it was. Where one
-// of the two cannot be had, nobody is to go by the other alone.
+// Package bootclock provides the kernel's boot ID and the time since boot.
+// Callers must not rely on either unless both are available.
 package bootclock
 
 import (
@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// ID names this boot of the kernel; empty where it cannot be read, as in some Android
-// sandboxes. It cannot change while the process lives.
+// ID returns the kernel's boot ID, or "" if it is unreadable, as in some
+// Android sandboxes.
 var ID = sync.OnceValue(func() string {
 	text, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {

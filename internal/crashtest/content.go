@@ -11,41 +11,40 @@ import (
 	"strings"
 )
 
-// What becomes of an inode in a power loss is its choice, a short text. For a
-// directory it is one digit per operation that is not durable, oldest first: 1 if
-// it survives. For a file it is one of
+// A choice is a string that encodes what survives of an inode after power loss.
+// It is empty if everything is durable. For a directory it has one digit per
+// unsynced operation, oldest first, with 1 for survival. For a file:
 //
-//	l       the content when last synced (lost)
-//	f       the full new content
-//	h12     of the bytes written since, the first 12 (head)
-//	t12     all but the first 12 (tail)
-//	z       the new length, with zeros where the file grew
-//	m0110   of the pieces written since, the second and the third: see pieces
-//
-// An inode of which everything is durable has the choice "".
+//	l      all unsynced writes are lost
+//	f      the full new content survives
+//	h12    the first 12 unsynced bytes survive (head)
+//	t12    all but the first 12 survive (tail)
+//	z      only the new length survives, padded with zeros
+//	m0110  the second and third pieces survive (see pieces)
 
 // uncertain counts the writes or name operations that may be lost.
 func (n *inode) uncertain() (count int) {
 	for _, w := range n.writes {
-		if w.fate != settled {
+		if w.syncState != opSynced {
 			count++
 		}
 	}
 	for _, o := range n.ops {
-		if o.fate != settled {
+		if o.syncState != opSynced {
 			count++
 		}
 	}
 	return count
 }
 
-// namesUnder returns the names in directory n under a choice, without what is void.
+// namesUnder returns the entries of n under choice, skipping operations in
+// void.
 func (n *inode) namesUnder(choice string, void map[*nameOp]bool) map[string]*inode {
-	names := make(map[string]*inode, len(n.ground)+len(n.ops))
-	for name, node := range n.ground {
+	names := make(map[string]*inode, len(n.baseNames)+len(n.ops))
+	for name, node := range n.baseNames {
 		names[name] = node
 	}
-	for o, survives := range n.fates(choice) {
+	for o, survives := range n.outcomes(choice) {
 		if survives && !void[o] {
 			o.apply(names)
 		}
@@ -55,7 +54,7 @@ func (n *inode) namesUnder(choice string, void map[*nameOp]bool) map[string]*ino
 
 // contentUnder returns the content of file n under a choice.
 func (n *inode) contentUnder(choice string) []byte {
-	from, to := 0, 0 // which of the bytes that are not durable survive
+	from, to := 0, 0 // range of unsynced bytes that survive
 	switch {
 	case choice == "" || choice == "l" || choice == "z":
 	case choice == "f":
@@ -69,7 +68,7 @@ func (n *inode) contentUnder(choice string) []byte {
 	}
 	out, at := n.base, 0
 	for _, w := range n.writes {
-		if w.fate != settled {
+		if w.syncState != opSynced {
 			first, last := max(from-at, 0), min(to-at, len(w.data))
 			at += len(w.data)
 			if first >= last {
@@ -96,19 +95,18 @@ func number(choice string) int {
 // unsynced counts the bytes written that are not durable.
 func (n *inode) unsynced() (total int) {
 	for _, w := range n.writes {
-		if w.fate != settled {
+		if w.syncState != opSynced {
 			total += len(w.data)
 		}
 	}
 	return total
 }
 
-// changed returns the range of the unsynced bytes that make a difference: those
-// before first and from last on are what the file held there anyway.
+// changed returns the range of unsynced bytes that differ from the old content.
 func (n *inode) changed() (first, last int) {
 	lost, at := n.contentUnder("l"), 0
 	for _, w := range n.writes {
-		if w.fate == settled {
+		if w.syncState == opSynced {
 			continue
 		}
 		for i, b := range w.data {
@@ -124,14 +122,14 @@ func (n *inode) changed() (first, last int) {
 	return first, last
 }
 
-// tears lists the choices that are neither l nor f: the cuts after the first byte
-// that matters, in the middle, before the last one, and between two writes.
+// tears lists torn-write choices, including cuts after the first changed byte,
+// in the middle, before the last one and between writes.
 func (n *inode) tears() []string {
 	first, last := n.changed()
 	cuts := []int{first + 1, (first + last) / 2, last - 1}
 	at := 0
 	for _, w := range n.writes {
-		if w.fate != settled {
+		if w.syncState != opSynced {
 			at += len(w.data)
 			cuts = append(cuts, at)
 		}
@@ -146,12 +144,12 @@ func (n *inode) tears() []string {
 	return append(out, n.mixtures()...)
 }
 
-// most is how many unsynced operations of one directory are tried in every
-// combination. With more, images are sampled.
-const most = 12
+// maxExhaustiveOps is the most unsynced directory operations for which every
+// combination is tried. Beyond it, images are sampled.
+const maxExhaustiveOps = 12
 
-// choices lists the choices of n that differ in what they leave. ok is false when
-// there are too many to list.
+// choices lists the choices with distinct outcomes. ok is false if there are
+// too many.
 func (n *inode) choices() (list []string, ok bool) {
 	count := n.uncertain()
 	switch {
@@ -175,7 +173,7 @@ func (n *inode) choices() (list []string, ok bool) {
 			}
 		}
 		return list, true
-	case count > most:
+	case count > maxExhaustiveOps:
 		return nil, false
 	}
 	seen := map[string]bool{}
@@ -198,7 +196,7 @@ func signature(names map[string]*inode) string {
 	return strings.Join(lines, "//")
 }
 
-// anyChoice draws a choice: each operation survives with the probability p.
+// anyChoice returns a random choice; operations survive with probability p.
 func (n *inode) anyChoice(r *rand.Rand, p float64) string {
 	count := n.uncertain()
 	if count == 0 {

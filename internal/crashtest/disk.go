@@ -12,15 +12,14 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// device is the device number of every simulated disk: a disk keeps its own
-// through a crash.
+// device is the device number of every simulated disk and image.
 const device = 0x5d
 
 // rootNumber is the inode number of the root directory.
 const rootNumber = 2
 
-// A Disk is a filesystem in memory that knows what is durable. All of its methods
-// may be called concurrently, as may those of its processes.
+// A Disk is an in-memory filesystem that tracks which changes are durable. A
+// Disk and its processes are safe for concurrent use.
 type Disk struct {
 	mu   sync.Mutex
 	wake *sync.Cond // a lock was released or a process killed
@@ -31,16 +30,16 @@ type Disk struct {
 	clock   int64           // ctime: one step per change
 	used    uint64          // bytes of all files
 	procs   map[*Process]bool
-	waiting int // calls of Lock
+	waiting int // blocked Lock calls
 	conf    conf
 
-	linked []*inode // of a clone: all directories with operations, if any rests on another
+	linked []*inode // clones with dependencies only: directories with pending operations
 
 	desc  string
-	story func() string // both of an image
+	story func() string // desc and story are set only on images
 }
 
-// conf is how the disk behaves; images and clones keep it.
+// conf holds the settings, which images and clones inherit.
 type conf struct {
 	space     fsguard.Space // Free is not used
 	capacity  uint64
@@ -56,11 +55,10 @@ type conf struct {
 	linksAreSymlinks    bool
 }
 
-// NewDisk returns an empty disk with much free space. Its root directory and the
-// processes on it belong to the caller's user.
+// NewDisk returns an empty disk with unlimited space, owned by the current
+// user.
 func NewDisk() *Disk {
 	uid := uint32(os.Geteuid())
-	// It says that it is one of the filesystems whose model it is.
 	d := blank(conf{space: fsguard.Space{Type: "ext4"}, capacity: math.MaxInt64, uid: uid})
 	d.root = d.newInode(fs.ModeDir|0o700, uid)
 	d.root.links = 1
@@ -73,13 +71,13 @@ func blank(c conf) *Disk {
 	return d
 }
 
-// newInode makes an inode that no name shows yet. Callers hold d.mu.
+// newInode allocates an unlinked inode. The caller holds d.mu.
 func (d *Disk) newInode(mode fs.FileMode, uid uint32) *inode {
 	d.births++
 	n := &inode{birth: d.births, num: d.freeNumber(), mode: mode, uid: uid, locks: map[*desc]fsguard.LockMode{}}
 	d.numbers[n.num] = true
 	if mode.IsDir() {
-		n.names, n.ground = map[string]*inode{}, map[string]*inode{}
+		n.names, n.baseNames = map[string]*inode{}, map[string]*inode{}
 	}
 	d.modify(n)
 	return n
@@ -93,20 +91,19 @@ func (d *Disk) freeNumber() uint64 {
 	return num
 }
 
-// touch gives n a new ctime.
+// touch updates the ctime of n.
 func (d *Disk) touch(n *inode) {
 	d.clock++
 	n.ctime = d.clock
 }
 
-// modify gives n a new ctime, and an mtime of now: its content has changed, or its
-// names if it is a directory.
+// modify updates the ctime and mtime of n.
 func (d *Disk) modify(n *inode) {
 	d.touch(n)
 	n.mtime = d.conf.now
 }
 
-// release frees n's number and bytes once no name and no descriptor holds it.
+// release frees the inode number and space of n if it is unlinked and closed.
 func (d *Disk) release(n *inode) {
 	if n.links == 0 && n.opens == 0 && d.numbers[n.num] {
 		delete(d.numbers, n.num)
@@ -121,19 +118,19 @@ func (d *Disk) freeBytes() uint64 {
 	return d.conf.capacity - d.used
 }
 
-// attach names n in dir. The kind is what the operation is remembered as.
-func (d *Disk) attach(dir *inode, name string, n *inode, kind fsguard.Op, f fate) {
+// attach links n into dir and logs the operation as kind.
+func (d *Disk) attach(dir *inode, name string, n *inode, kind fsguard.Op, f syncState) {
 	n.links++
-	dir.change(&nameOp{kind: kind, name: name, node: n, fate: f})
+	dir.change(&nameOp{kind: kind, name: name, node: n, syncState: f})
 	d.touch(n)
 	d.modify(dir)
 }
 
 // detach removes a name from dir.
-func (d *Disk) detach(dir *inode, name string, kind fsguard.Op, f fate) {
+func (d *Disk) detach(dir *inode, name string, kind fsguard.Op, f syncState) {
 	n := dir.names[name]
 	n.links--
-	o := &nameOp{kind: kind, name: name, node: n, fate: f}
+	o := &nameOp{kind: kind, name: name, node: n, syncState: f}
 	dir.change(o.emptied(n, name))
 	d.touch(n)
 	d.modify(dir)
@@ -141,25 +138,25 @@ func (d *Disk) detach(dir *inode, name string, kind fsguard.Op, f fate) {
 }
 
 // move renames, within one directory or to another, and releases what it replaced.
-func (d *Disk) move(dir *inode, from string, toDir *inode, to string, f fate) {
+func (d *Disk) move(dir *inode, from string, toDir *inode, to string, f syncState) {
 	n, replaced := dir.names[from], toDir.names[to]
 	if n == replaced {
-		return // as rename(2): two links of one file, nothing happens
+		return // a no-op for links to the same file (rename(2))
 	}
 	if replaced != nil {
 		replaced.links--
 		d.touch(replaced)
 	}
 	if dir == toDir {
-		o := &nameOp{kind: fsguard.OpRename, name: from, to: to, node: n, fate: f}
+		o := &nameOp{kind: fsguard.OpRename, name: from, to: to, node: n, syncState: f}
 		dir.change(o.emptied(replaced, to))
 	} else {
-		arrive := &nameOp{kind: opArrive, name: to, node: n, fate: f}
+		arrive := &nameOp{kind: opArrive, name: to, node: n, syncState: f}
 		path := d.pathTo(toDir)
 		toDir.change(arrive)
 		dir.change(&nameOp{
-			kind: opLeave, name: from, node: n, fate: f,
-			rests: []*nameOp{arrive}, under: path, guard: from,
+			kind: opLeave, name: from, node: n, syncState: f,
+			deps: []*nameOp{arrive}, pathDeps: path, guard: from,
 		})
 		d.modify(toDir)
 	}
@@ -170,9 +167,8 @@ func (d *Disk) move(dir *inode, from string, toDir *inode, to string, f fate) {
 	}
 }
 
-// grow writes data at off, as much as there is room for, and returns how much
-// that was.
-func (d *Disk) grow(n *inode, off int, data []byte, f fate) (int, error) {
+// grow writes as much of data as fits and returns the byte count.
+func (d *Disk) grow(n *inode, off int, data []byte, f syncState) (int, error) {
 	more := off + len(data) - len(n.data)
 	if more > 0 && uint64(more) > d.freeBytes() {
 		room := len(n.data) + int(d.freeBytes()) - off
@@ -191,8 +187,8 @@ func (d *Disk) grow(n *inode, off int, data []byte, f fate) (int, error) {
 	return len(data), nil
 }
 
-// Settle is a clean shutdown: every process ends and all that is visible becomes
-// durable.
+// Settle simulates a clean shutdown: it kills all processes and makes every
+// change durable.
 func (d *Disk) Settle() {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,119 +1,83 @@
 //go:build unix
 
-// Package crashtest proves what a protocol on the filesystem promises after a
-// crash. Only tests import it.
+// Package crashtest tests code that uses package fsguard against crashes and
+// I/O errors. Only tests import it.
+//   - [Disk] is an in-memory filesystem that tracks durability. [Process.Kill]
+//     simulates SIGKILL. [Disk.Images] yields the images, the states in which
+//     power loss could leave the disk.
+//   - [Wrap] numbers the operations on any fsguard.FS and injects an error or a
+//     crash at one of them.
+//   - [Explore], [ExploreErrors] and [ExploreUncertain] inject a fault at each
+//     operation of a [Scenario] and check the outcomes. [PrintExplored] reports
+//     their coverage.
+//   - [Interleave] runs several processes under a deterministic scheduler, with
+//     kills and power loss.
 //
-// It has four tools, each behind or over the interfaces of package fsguard:
+// # Fault model
 //
-//   - [Disk] is a filesystem in memory that knows what is durable. [Disk.Process]
-//     gives a process on it; [Process.Kill] is SIGKILL; [Disk.Images] gives every
-//     disk that may be found after a power loss.
-//   - [Wrap] numbers the operations of any fsguard.FS and fails one, or lets the
-//     process die before or after one.
-//   - [Explore], [ExploreErrors], [ExploreUncertain] run a [Scenario] once for every
-//     operation in it, with the crash or the error there, and let the scenario check each
-//     outcome. [Explored], [Table] and [PrintExplored] tell what was
-//     explored.
-//   - [Interleave] runs several processes on one disk, one operation of one of them at
-//     a time, in every order with few preemptions and in some others; it kills each at
-//     each step, and takes the power away.
+// Unsynced changes may be lost, reordered or torn. Synced changes are safe. Bit
+// rot and drives that ignore flushes are not modeled; store tests corrupt files
+// directly instead.
 //
-// # Interleavings
+// SIGKILL closes a process's descriptors and releases its flocks. Its unsynced
+// writes stay visible and can still be lost to power loss. Operations are
+// atomic except WriteFile, which can stop between create, write, sync and
+// rename.
 //
-// [Interleave] runs a [Play] in a bubble of package testing/synctest, which tells when
-// everything is at rest: every goroutine of every client waits for the scheduler, or for
-// another one of its client. Then one of the operations that wait is let through. A Lock
-// that is not to be had waits there too, so that of several that wait for one lock each
-// is tried as the next. An order is a list of the steps at which somebody else goes on
-// than whoever can; a finding prints it, and CRASHTEST_REPLAY replays it. What a client
-// does between two operations, in its own memory, nobody interrupts: that is for the
-// race detector.
+// Power loss kills all processes and follows these rules:
+//   - Names. Create, mkdir, link, rename and removal are durable once the
+//     directory (for a link, the target directory) is synced. Until then each
+//     survives independently of the others and of file content. A rename within
+//     a directory is atomic.
+//   - Moves between directories. The old name, the new name or both survive,
+//     never neither. This is slightly weaker than a journaling filesystem,
+//     which logs the move as one transaction. Syncing the target makes the new
+//     name durable; syncing the source makes the whole move durable. A replaced
+//     file reappears only if the new name is lost.
+//   - Dependencies. A move is undone if the path to its target is lost, even
+//     after the source was synced. Removing a directory depends on the moves
+//     out of it, and reusing a name depends on the move or such removal that
+//     freed it. Those two survive only with their dependencies, and syncing
+//     them makes the dependencies durable.
+//   - Content. Writes and allocations are durable once the file is synced.
+//     Until then none, all, a prefix or a suffix of the new bytes may survive,
+//     or only the new length, padded with zeros. If the file had durable
+//     content, any subset of each write's sectors may survive.
+//   - Directories. Syncing a file or directory does not make its own name
+//     durable. A directory that was never synced may come back empty. A removed
+//     one may come back with its surviving entries.
+//   - Failed syncs. The affected changes never become durable, although later
+//     syncs on any descriptor succeed, because the kernel has marked the pages
+//     clean. [Disk.SetForgiving] disables this rule.
 //
-// # The fault model
+// An image replays the surviving name operations in order, as assignments to
+// the durable entries. A rename therefore takes effect even if the create
+// before it was lost. It also removes stale names of that inode left by a
+// partly lost chain of renames.
 //
-// In short. What is not synced may be lost, each name and each content for itself; it may
-// come in any order; content may be torn. What was synced is neither lost nor changed.
-// Outside of the model are disks that say done and have not, and bits that rot: tests of a
-// store damage files directly and check that the damage is reported.
+// An image never contains another file's bytes, unwritten bytes other than zero
+// padding, a second name that no link or move explains, or an altered mode,
+// owner or mtime.
 //
-// SIGKILL loses the descriptors and the flocks of one process, nothing else: what
-// it wrote stays visible to the others, and may still be lost by a later power
-// loss. An operation happens wholly or not at all, except WriteFile, which is
-// create, write, sync, rename and may be cut between any two.
+// # Exploration
 //
-// Power loss takes every process and leaves of the disk:
+// There is a crash point before and after each mutating operation. At each one
+// the explorer checks all images, or a seeded sample if there are more than
+// Options.MaxImages (see Stats.Exhaustive). It also checks recovery from
+// SIGKILL, power loss after that recovery and, with Options.SecondCrash,
+// crashes during recovery. Equivalent outcomes are checked once. A failure
+// prints a CRASHTEST_REPLAY command that reproduces it.
 //
-//   - Names. Each operation on a name (create, mkdir, link, rename, remove,
-//     removedir) is durable once its directory, which of a link is that of the new
-//     name, is synced after it. Until then it survives or not, whatever becomes of
-//     the others: later ones may survive without earlier ones, and names without
-//     content. A rename is one operation: the old name goes, the new one changes,
-//     both or neither. So is a move within one directory.
-//   - Moves of a file to another directory. None leaves the file under neither name:
-//     a journalling filesystem logs a rename across directories as one transaction.
-//     The model is a little weaker than that: it happened, or it did not, or both
-//     names stand. Once the target directory is synced the new name is durable, and
-//     the old one gone or still there; once the source directory is synced the old
-//     name is durably gone, and so the new one durably there. A file that was
-//     replaced comes back only where the new name does not stand.
-//   - What moves rest on. Where the target directory itself is lost, the file has its
-//     old name, even after the source was synced: a move is not durable before the
-//     path to its target is. A directory that files were moved out of is gone only
-//     where these moves happened; else it is there, and the files in it. A sync that
-//     makes its removal durable makes them durable too. What is done later to a name
-//     that a move or such a removal has freed survives only with it, and a sync that
-//     makes the one durable makes the other so.
-//   - Content. A write or allocation is durable once a descriptor of that file is
-//     synced after it. Until then the file may hold what it held when last synced
-//     (nothing, if never), the new content, the first bytes of what was written
-//     since (head), all but the first bytes (tail: later pages written, earlier
-//     not), or the new length with zeros where it grew. Head and tail of an
-//     overwrite in place are mixtures of old and new. In a file that had durable content,
-//     any sectors of what was written since may be new and the others old, each write for
-//     itself.
-//   - Directories. The names in a directory and the name of the directory are
-//     independent: a directory made and never synced may come back empty. Syncing
-//     a directory does not make its own name durable; nor does syncing a file.
-//   - A failed sync makes nothing durable, and later syncs, even on other
-//     descriptors, answer nil without making durable what it had covered: the
-//     kernel has marked those pages clean. Only what is written or renamed after
-//     it is covered by the next sync. [Disk.SetForgiving] turns this off.
+// [Interleave] uses testing/synctest to wait until every client is blocked and
+// then releases one operation. Lock waiters block in the scheduler too, so each
+// can be tried as the next holder. Code between operations is not preempted;
+// use the race detector for that.
 //
-// Surviving name operations are applied in the order in which they were made, over
-// the names that were durable, each as plain assignments: create makes its name
-// mean the new inode, remove makes it mean nothing, rename does both. So a rename
-// that survives the loss of the create before it still makes the new name mean
-// that inode. One rule is added: an inode that a surviving rename or move took away
-// has no name left in that directory that an earlier, partly lost chain of renames
-// gave it.
+// # Other behavior
 //
-// What never happens: synced content or names are lost or changed; one file's
-// bytes appear in another; bytes that nobody wrote appear, other than zeros where
-// a file grew; a rename is half done; an inode stands under two names unless it was
-// linked or is moving to another directory; a mode, an owner or an mtime differs
-// from what it was.
-//
-// Inode numbers are reused as soon as no name and no descriptor holds the inode,
-// lowest first. An image never has two inodes of one number: the older gets
-// another.
-//
-// A directory can be renamed where it is, but not be moved to another: that is
-// EXDEV, as on overlayfs. A removed one that comes back holds what was durable in it
-// and what else survived. Times are those of a wall clock that stands still until
-// [Disk.SetTime] moves it.
-//
-// # What is explored
-//
-// Every operation that changes anything is a point twice, before it and after it. At each
-// point every image is checked if there are at most Options.MaxImages, else a seeded sample
-// that has each single loss, survival and tear; Stats.Exhaustive tells which it was. Then
-// the disk as SIGKILL leaves it, what a power loss leaves after that was recovered, and at
-// Options.SecondCrash points a second crash at each operation of the recovery. Outcomes that
-// are alike are checked once. A finding ends in the command that repeats exactly it.
-//
-// # Details
-//
-// Permission bits are enforced for the owner, root or not. flock is per open
-// description and as on Linux: a conversion gives up the old lock first, so a
-// TryLock that cannot convert has lost it.
+// Inode numbers are reused, lowest first, once a file is unlinked and closed.
+// If two collide in an image, the older inode is renumbered. Moving a directory
+// to another parent fails with EXDEV, as on overlayfs. Only [Disk.SetTime]
+// changes the clock. Permission bits apply even to root. As on Linux,
+// converting a flock drops the old lock first, even if TryLock then fails.
 package crashtest

@@ -12,65 +12,58 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A Scenario is a piece of work on a disk, and what must be true after it was cut
-// short anywhere. Its functions are called many times, Run and Check by several
-// goroutines at once, each call with another disk.
+// A Scenario is a workload and the invariants that must hold wherever it is
+// interrupted. Run and Check are called concurrently on separate disks.
 type Scenario struct {
 	Name string
 
-	// Setup makes the starting point. It is called once; the disk is then settled
-	// (see Disk.Settle) and each run gets a copy.
+	// Setup is called once to build the initial disk. Each run gets a fully
+	// durable copy.
 	Setup func(t testing.TB, d *Disk)
 
-	// Run does the work, with the same operations every time, and records into the
-	// journal what it began and what was acknowledged. Operations may fail, with
-	// ErrStopped when the process has died; Run must then return. The process is
-	// killed after Run has returned.
+	// Run performs the workload deterministically, recording started and
+	// acknowledged work in j. It must return when operations fail with
+	// ErrStopped. Its process is killed afterwards.
 	Run func(fs fsguard.FS, j *Journal)
 
-	// Check is a new process that finds what is left. It opens, recovers, and
-	// compares with the journal: what was acknowledged is there, what was begun is
-	// there or not, nothing else. What it acknowledges itself it may record too: it
-	// must hold if the power goes after it. An error, or a failure of t, is a
-	// finding. What it finds must rest on nothing but the disk and the journal.
+	// Check recovers the disk in a new process and compares it with j:
+	// acknowledged work must exist, started work may, and nothing else. Anything
+	// it records in j must survive a later power loss. It fails by returning an
+	// error or failing t, and must depend only on fs and j.
 	Check func(t testing.TB, fs fsguard.FS, j *Journal) error
 }
 
-// Options bound an exploration. The zero value is a thorough one for a scenario of
-// some dozens of operations.
+// Options limits an exploration. The defaults suit a few dozen operations.
 type Options struct {
 	// MaxImages bounds the images that are checked per power loss; see Disk.Images.
 	// Default 64.
 	MaxImages int
 
-	// AfterCheck bounds the images of the disk that Check has recovered, after a
-	// SIGKILL and after a second crash. Default 16; negative is none.
+	// AfterCheck limits the images checked after recovery from SIGKILL and after
+	// a second crash. Default 16; negative skips the former.
 	AfterCheck int
 
-	// SecondCrash is at how many points, spread evenly, two outcomes (the disk as it
-	// is, and one image) are recovered with a second crash before and after each
-	// operation of Check. Default 0: none.
+	// SecondCrash is the number of evenly spaced points at which Check is itself
+	// crashed at every operation, on the live disk and on one image. Default 0.
 	SecondCrash int
 
-	// Seed draws the images of samples and the image of SecondCrash. Default 0.
+	// Seed seeds image sampling. Default 0.
 	Seed uint64
 
-	// Every takes of the points each n-th only, the same ones each time: a sample, where
-	// what matters is the code that runs and not what is left. Default 1: all.
+	// Every restricts the exploration to every nth point. Default 1.
 	Every int
 
-	// Reads crashes before and after operations that change nothing too.
-	// ExploreErrors always fails them too.
+	// Reads adds crash points at read-only operations. ExploreErrors implies it.
 	Reads bool
 
 	// Errnos are what ExploreErrors injects. Default: the first six of EveryErrno.
 	Errnos []syscall.Errno
 
-	// Persistent lets ExploreErrors also fail every operation from each one on.
+	// Persistent makes ExploreErrors also inject errors that never clear.
 	Persistent bool
 
-	// Uneven admits a Run whose operations differ from run to run. A point that is
-	// then not reached is counted in Stats.Missed instead of being a failure.
+	// Uneven allows a nondeterministic Run. Unreached points count toward
+	// Stats.Missed instead of failing the test.
 	Uneven bool
 
 	// Timeout is how long one Run or Check may take before it counts as hung.
@@ -94,23 +87,21 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// EveryErrno are the errors that any operation may end in: the medium's, no room, not to be
-// written, no descriptor, no permission; then a full table of the system's, no memory, a
-// call cut short by a signal.
+// EveryErrno lists the errors that any operation may return.
 var EveryErrno = []syscall.Errno{
 	syscall.EIO, syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.EMFILE, syscall.EACCES,
 	syscall.ENFILE, syscall.ENOMEM, syscall.EINTR,
 }
 
-// Stats tells what an exploration did.
+// Stats describes the coverage of an exploration.
 type Stats struct {
-	Ops        int  // operations of an undisturbed Run
-	Points     int  // runs that came to it: one per operation, side and error, and an undisturbed one
-	Images     int  // power-loss images of them
-	Exhaustive bool // these were all possible ones, at every point
+	Ops        int  // operations in a fault-free Run
+	Points     int  // runs that reached their fault, plus the fault-free run
+	Images     int  // power-loss images
+	Exhaustive bool // no point needed sampling
 	Second     int  // second crashes, during Check
 	Checks     int  // completed calls of Check
-	Alike      int  // outcomes that were not checked because their like had been
+	Alike      int  // outcomes skipped as duplicates
 	Missed     int  // points not reached; only with Options.Uneven
 }
 
@@ -127,15 +118,10 @@ func (s Stats) String() string {
 	return text
 }
 
-// Explore runs the scenario undisturbed, and then once for every operation and
-// side of it, with the process dying there. Each time Check must be content
-//
-//   - on every image that a power loss at that moment may leave;
-//   - on the same disk, as after SIGKILL, and then on every image that a power loss
-//     just after that Check may leave.
-//
-// The first finding, in the order of the operations, fails the test, with a line
-// that replays exactly it.
+// Explore runs s without faults, then kills it before and after each operation
+// in turn. Check must pass on the power-loss images, on the disk as SIGKILL
+// leaves it, and on the images of that disk after recovery. The earliest
+// failure fails the test and prints a replay command.
 func Explore(t testing.TB, s Scenario, o Options) Stats {
 	t.Helper()
 	return explore(t, s, o, false, func(clean []Event, o Options) (plans []string) {
@@ -148,10 +134,9 @@ func Explore(t testing.TB, s Scenario, o Options) Stats {
 	})
 }
 
-// ExploreErrors is Explore with errors instead of death: each operation, reads
-// included, fails with each errno, once without being performed and, if it changes
-// anything, once after it was. Run goes on with the error and returns; Check is
-// made as in Explore.
+// ExploreErrors is like Explore but injects errors. Each operation, including
+// reads, fails with each errno. Mutating operations also fail after taking
+// effect.
 func ExploreErrors(t testing.TB, s Scenario, o Options) Stats {
 	t.Helper()
 	o.Reads = true
@@ -172,19 +157,18 @@ func ExploreErrors(t testing.TB, s Scenario, o Options) Stats {
 	})
 }
 
-// ExploreUncertain is Explore with commits that nobody can be sure of: a rename has
-// happened, and the sync of its directory fails, without or after having made it durable.
-// commit tells which renames are meant, by their new names. Each time the process goes on
-// with the error, and each time anew dies before one of the next operations: before it has
-// left word of the doubt, before anybody was told, and while it finds out what became of it.
+// ExploreUncertain is like Explore for uncertain commits. For each rename whose
+// new path satisfies commit, it fails the following directory sync, both with
+// and without effect. It also kills the process at each of the next operations,
+// while it handles that error.
 func ExploreUncertain(t testing.TB, s Scenario, o Options, commit func(path string) bool) Stats {
 	t.Helper()
 	return explore(t, s, o, true, func(clean []Event, o Options) []string { return uncertain(clean, o, commit) })
 }
 
-// uncertain gives the plans. One whose process is done before it was to die is no point.
+// uncertain returns the plans for ExploreUncertain.
 func uncertain(clean []Event, o Options, commit func(path string) bool) (plans []string) {
-	const on = 20 // operations after the failure: until the doubt is resolved, about
+	const on = 20 // roughly the operations needed to resolve the commit
 	dir := ""
 	for _, e := range clean {
 		switch {

@@ -21,7 +21,8 @@ import (
 //go:noinline
 func is(value string) func(string) bool { return func(other string) bool { return other == value } }
 
-// Worlds are alike when disk and journal are, what is not durable included: and only then.
+// Fingerprints match exactly when journals and disks do, including unsynced
+// changes.
 func TestAlike(t *testing.T) {
 	make := func(change func(t *testing.T, d *Disk, p *Process, j *Journal)) fingerprint {
 		d, j := NewDisk(), &Journal{}
@@ -51,16 +52,15 @@ func TestAlike(t *testing.T) {
 	holding := func(value string) func(*testing.T, *Disk, *Process, *Journal) {
 		return func(_ *testing.T, _ *Disk, _ *Process, j *Journal) { j.Ack("told", is(value)) }
 	}
-	// Two names are removed whose removals have to wait for two arrivals in a directory that
-	// comes later, this way round or the other.
-	waiting := func(rests [2]int) func(*testing.T, *Disk, *Process, *Journal) {
+	// Two removals depend on two arrivals in a later directory, in either order.
+	waiting := func(deps [2]int) func(*testing.T, *Disk, *Process, *Journal) {
 		return func(_ *testing.T, d *Disk, _ *Process, _ *Journal) {
 			d.MkdirAll("/store/objects/later")
 			early, late := d.root.names["store"], d.root.names["store"].names["objects"].names["later"]
 			arrivals := []*nameOp{{kind: opArrive, name: "a", node: early.names["state"]}, {kind: opArrive, name: "b", node: early.names["state"]}}
 			late.ops = append(late.ops, arrivals...)
 			for i, name := range []string{"x", "y"} {
-				early.ops = append(early.ops, &nameOp{kind: opLeave, name: name, node: early.names["state"], rests: []*nameOp{arrivals[rests[i]]}})
+				early.ops = append(early.ops, &nameOp{kind: opLeave, name: name, node: early.names["state"], deps: []*nameOp{arrivals[deps[i]]}})
 			}
 		}
 	}
@@ -104,7 +104,7 @@ func TestAlike(t *testing.T) {
 	}
 }
 
-// An Aliker decides itself what of it counts.
+// twin supplies its own deduplication key.
 type twin struct{ text string }
 
 func (twin) Alike() string { return "a twin" }
@@ -153,8 +153,7 @@ func TestAliker(t *testing.T) {
 	}
 }
 
-// What is alike is not checked again, and the finding is the one that it would be else: that
-// of the first point, whichever goroutine is faster.
+// Deduplication must not change which failure is reported.
 func TestAlikeIsCheckedOnce(t *testing.T) {
 	stats := Explore(t, registerScenario(""), Options{})
 	if stats.Alike < stats.Images/4 || stats.Checks+stats.Alike < stats.Images+stats.Points {
@@ -170,7 +169,7 @@ func TestAlikeIsCheckedOnce(t *testing.T) {
 	}
 }
 
-// Moments of one point are the same, and those of two processes are not.
+// Moment is reproducible at one point and differs between processes.
 func TestMoment(t *testing.T) {
 	d := NewDisk()
 	d.MkdirAll("/store")
@@ -200,8 +199,7 @@ func TestMoment(t *testing.T) {
 	}
 }
 
-// An uncertain commit is met with the process going on, and with its death at each of the
-// next operations.
+// Each failed sync is explored alone and with a crash at each later operation.
 func TestExploreUncertain(t *testing.T) {
 	commit := func(path string) bool { return path == "state" }
 	o := Options{MaxImages: 8, Errnos: []syscall.Errno{syscall.EIO}, Uneven: true}
@@ -228,10 +226,9 @@ func TestExploreUncertain(t *testing.T) {
 	}
 }
 
-// The line that a finding prints is a command: it runs this test again, in a process of
-// its own, and comes to the same finding and to nothing else.
+// The printed replay command reproduces exactly the same failure.
 func TestReplayCommand(t *testing.T) {
-	if os.Getenv("CRASHTEST_REPLAY") != "" { // we are the replay: it is to fail
+	if os.Getenv("CRASHTEST_REPLAY") != "" { // this is the replay, which must fail
 		Explore(t, registerScenario(inject.DropFileSync), Options{})
 		return
 	}

@@ -13,33 +13,31 @@ import (
 	"testing"
 )
 
-// clean is the plan in which nothing goes wrong.
+// clean names the fault-free plan.
 const clean = "clean"
 
-// An explorer is one exploration.
 type explorer struct {
 	t     testing.TB
 	s     Scenario
 	o     Options
 	start *Disk
-	clean []Event // of the undisturbed Run
+	clean []Event // trace of the fault-free Run
 
 	mu    sync.Mutex
 	stats Stats
-	met   map[fingerprint]int // the rank of the first point that met a world
+	met   map[fingerprint]int // lowest rank that reached each world
 }
 
-// A world is a disk, what the oracle knows of it, and how it came about: plans and
-// losses in turn.
+// A world is a disk, its journal and the replay steps that produced them.
 type world struct {
 	disk    *Disk
 	journal *Journal
 	path    []string
 	played  []played
-	rank    int // of the point that it comes from, in the order of the operations
+	rank    int // index of the originating crash point
 }
 
-// played is what a process did on the way to a world.
+// played is the trace of one Run or Check.
 type played struct {
 	what string
 	ops  *Wrapper
@@ -97,8 +95,8 @@ func sampled(plans []string, n int) (some []string) {
 	return some
 }
 
-// inParallel calls f(0) … f(n-1), several at a time, and returns the error of the
-// lowest: after an error only lower ones are still started.
+// inParallel calls f(0) to f(n-1) concurrently, stops early on failure, and
+// returns the error with the lowest index.
 func inParallel(n int, f func(i int) error) error {
 	var (
 		mu   sync.Mutex
@@ -188,7 +186,7 @@ func lastAck(j *Journal) (Entry, bool) {
 
 var errUneven = errors.New("the run is not the same every time (Options.Uneven admits that)")
 
-// reached makes sure that the plan was carried out at the operation that is meant.
+// reached checks that the fault fired at the intended operation.
 func (e *explorer) reached(start, w world, wr *Wrapper) error {
 	if e.o.Uneven {
 		if !wr.Fired() {
@@ -211,15 +209,15 @@ func (e *explorer) reached(start, w world, wr *Wrapper) error {
 	return nil
 }
 
-// survived reports whether the process was done before the operation that it was to die
-// before: the point is none then, but that of the failure alone, which has a plan of its own.
+// survived reports whether the process finished before Plan.Die. Such a run
+// duplicates the plan without Die.
 func (w *Wrapper) survived() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.plan.Die != 0 && !w.stopped
 }
 
-// losses gives w after each power loss.
+// losses yields the power-loss images of w.
 func (e *explorer) losses(w world, limit int) func(func(world) bool) {
 	return func(yield func(world) bool) {
 		for img := range w.disk.Images(limit, e.o.Seed) {
@@ -233,14 +231,14 @@ func (e *explorer) losses(w world, limit int) func(func(world) bool) {
 // live is w after SIGKILL.
 func (e *explorer) live(w world) world { return w.after(w.disk, w.journal, "live") }
 
-// check calls Check on w, undisturbed, and returns what it left.
+// check runs Check on w without faults and returns the resulting world.
 func (e *explorer) check(w world) (world, error) {
 	out, _, err := e.play(w, clean, false)
 	e.count(func(s *Stats) { s.Checks++ })
 	return out, err
 }
 
-// checkFirst is check, where the like of w has not been checked.
+// checkFirst checks w unless an equivalent world was already checked.
 func (e *explorer) checkFirst(w world) error {
 	if !e.first("image", w) {
 		e.count(func(s *Stats) { s.Alike++ })
@@ -250,7 +248,7 @@ func (e *explorer) checkFirst(w world) error {
 	return err
 }
 
-// checkLive checks w as after SIGKILL, then what a power loss leaves of that.
+// checkLive checks w after SIGKILL, then the images of the recovered disk.
 func (e *explorer) checkLive(w world) error {
 	if !e.first("live", w) {
 		e.count(func(s *Stats) { s.Alike++ })
@@ -268,8 +266,8 @@ func (e *explorer) checkLive(w world) error {
 	return nil
 }
 
-// crashAgain lets Check of the outcome w die before and after each operation, and
-// checks every image of that. SIGKILL leaves what the image that lost nothing has.
+// crashAgain kills Check before and after each operation and checks the images.
+// The image that loses nothing covers SIGKILL.
 func (e *explorer) crashAgain(w world) error {
 	_, wr, err := e.play(w, clean, false)
 	if err != nil {

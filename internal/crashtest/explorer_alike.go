@@ -16,21 +16,16 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// Many points of a scenario leave the same disk: dying after an operation is dying before
-// the next, and what an operation adds may be lost. What Check finds rests on the disk and
-// the journal only, so outcomes that are alike in both are checked once, and counted as
-// often as they come up. Alike means the same names, contents, types, modes, owners and
-// mtimes, and the same that is not durable; inode numbers and ctimes may differ.
-//
-// A scenario whose processes draw the same random numbers each time has more of them: see
-// [Moment].
+// Many crash points produce the same disk and journal. Check depends on nothing
+// else, so duplicates are counted but checked only once. The comparison
+// includes unsynced changes and ignores inode numbers and ctimes. Seeding
+// randomness from [Moment] yields more duplicates.
 
-// A fingerprint is equal for worlds that are alike.
+// A fingerprint is equal for equivalent worlds.
 type fingerprint [sha256.Size]byte
 
-// first reports whether w is to be checked: whether no point before w's has met its like,
-// nor w's own. So a finding comes from the first point that has it, whichever goroutine is
-// faster.
+// first reports whether w is new at its rank or any lower one. Using ranks
+// makes the reported failure independent of goroutine scheduling.
 func (e *explorer) first(kind string, w world) bool {
 	key := w.fingerprint(kind)
 	e.mu.Lock()
@@ -42,7 +37,7 @@ func (e *explorer) first(kind string, w world) bool {
 	return true
 }
 
-// fingerprint tells w from others; kind is what will be done with it.
+// fingerprint hashes w together with the kind of check.
 func (w world) fingerprint(kind string) fingerprint {
 	buf := texts.Get().(*[]byte)
 	defer texts.Put(buf)
@@ -58,16 +53,15 @@ func (w world) fingerprint(kind string) fingerprint {
 	return sha256.Sum256(*buf)
 }
 
-// texts are what worlds were told as, to be written over.
+// texts pools the fingerprint buffers.
 var texts = sync.Pool{New: func() any { return new([]byte) }}
 
-// An Aliker is a value of a [Journal] that says itself what it is to Check. Others are
-// what fmt prints, where that is all that they are: one that has a function in it, or a
-// pointer to what is not printed, is unlike any other. Of a function fmt prints where its
-// code is, which closures with different values in them share.
+// An Aliker is a [Journal] value that supplies its own deduplication key. Other
+// values are compared by their fmt output. Values that fmt prints as addresses,
+// such as closures, are never considered equal.
 type Aliker interface{ Alike() string }
 
-// unlike numbers the values that are unlike any other.
+// unlike generates unique keys for incomparable values.
 var unlike atomic.Int64
 
 func (e Entry) alike() string {
@@ -80,12 +74,12 @@ func (e Entry) alike() string {
 	return fmt.Sprint(e.Value)
 }
 
-// printed reports whether fmt prints all of v, which is so deep in a value, and no address.
+// printed reports whether fmt prints v, nested at depth, without addresses.
 func printed(v reflect.Value, depth int) bool {
 	if v.IsValid() && v.CanInterface() {
 		switch v.Interface().(type) {
 		case error, fmt.Stringer, fmt.Formatter:
-			return true // it says itself what it is
+			return true
 		}
 	}
 	switch v.Kind() {
@@ -127,17 +121,17 @@ func printed(v reflect.Value, depth int) bool {
 	return true
 }
 
-// appendTo appends to b all of the disk that a process or an image can see of it.
+// appendTo appends an encoding of the disk's observable state to b.
 func (d *Disk) appendTo(b []byte) []byte {
 	b = appendText(b, fmt.Sprint(d.conf))
 	nodes := d.reachable()
-	for _, n := range d.linked { // a removed one has operations that others may rest on
+	for _, n := range d.linked { // removed directories may still hold dependencies
 		if !slices.Contains(nodes, n) {
 			nodes = append(nodes, n)
 		}
 	}
 	number := make(map[*inode]int, len(nodes))
-	ops := map[*nameOp]int{} // one that is durable and gone has no number: it is 0
+	ops := map[*nameOp]int{} // 0 for operations already folded
 	for i, n := range nodes {
 		number[n] = i
 		for _, o := range n.ops {
@@ -159,19 +153,19 @@ func (d *Disk) appendTo(b []byte) []byte {
 			b = appendContent(b, n.base)
 		}
 		for _, w := range n.writes {
-			b = appendNumbers(b, w.off, int(w.fate))
+			b = appendNumbers(b, w.off, int(w.syncState))
 			b = appendContent(b, w.data)
 		}
 		names(n.names)
 		if len(n.ops) > 0 {
-			names(n.ground)
+			names(n.baseNames)
 		}
 		for _, o := range n.ops {
-			b = appendNumbers(b, number[o.node], int(o.fate), len(o.keep))
+			b = appendNumbers(b, number[o.node], int(o.syncState), len(o.keep))
 			for _, text := range slices.Concat([]string{string(o.kind), o.name, o.to, o.guard}, o.keep) {
 				b = appendText(b, text)
 			}
-			for _, list := range [][]*nameOp{o.rests, o.under} {
+			for _, list := range [][]*nameOp{o.deps, o.pathDeps} {
 				b = appendNumbers(b, len(list))
 				for _, other := range list {
 					b = appendNumbers(b, ops[other])
@@ -186,7 +180,7 @@ func appendText(b []byte, text string) []byte {
 	return append(appendNumbers(b, len(text)), text...)
 }
 
-// appendContent spares the zeros at the end, of which a file may have many.
+// appendContent encodes data without its trailing zeros.
 func appendContent(b, data []byte) []byte {
 	text := data
 	for len(text) >= len(zeros) && bytes.Equal(text[len(text)-len(zeros):], zeros[:]) {
@@ -196,7 +190,7 @@ func appendContent(b, data []byte) []byte {
 	return append(appendNumbers(b, len(data), len(text)), text...)
 }
 
-// zeros are compared at once, which is faster than one by one.
+// zeros lets appendContent compare a block at a time.
 var zeros [512]byte
 
 func appendNumbers(b []byte, numbers ...int) []byte {
@@ -206,10 +200,9 @@ func appendNumbers(b []byte, numbers ...int) []byte {
 	return b
 }
 
-// Moment is a number for a process on fs to draw its random numbers by: the same whenever
-// a scenario comes to the same point, another each time that it is asked for, and another
-// than every process had that changed the disk before. It is false where fs is no Wrapper
-// over a simulated disk.
+// Moment returns a reproducible random seed for a process on fs. It differs
+// between calls and from the seeds of earlier processes that changed the disk.
+// ok is false unless fs is a Wrapper around a simulated process.
 func Moment(fs fsguard.FS) (moment [2]uint64, ok bool) {
 	w, ok := fs.(*Wrapper)
 	if !ok {

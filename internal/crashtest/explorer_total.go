@@ -13,10 +13,10 @@ import (
 	"text/tabwriter"
 )
 
-// A Total is all that one test of this process has explored of one scenario. Where it
-// explored the scenario several times, crash points that they share are counted by each.
+// A Total sums one test's explorations of a scenario, counting repeated points
+// each time.
 type Total struct {
-	Test    string // the whole name
+	Test    string // full test name
 	Name    string // of the scenario
 	Crashes Stats  // of Explore
 	Errors  Stats  // of ExploreErrors and ExploreUncertain
@@ -27,7 +27,6 @@ var totals struct {
 	of map[[2]string]*Total // by test and scenario
 }
 
-// addTotal adds what one exploration did.
 func addTotal(test, scenario string, failing bool, s Stats) {
 	totals.Lock()
 	defer totals.Unlock()
@@ -47,7 +46,7 @@ func addTotal(test, scenario string, failing bool, s Stats) {
 	}
 }
 
-// plus adds two explorations. All images were met if each met all of its own.
+// plus combines the statistics of two explorations.
 func (s Stats) plus(o Stats) Stats {
 	return Stats{
 		Ops:    max(s.Ops, o.Ops),
@@ -57,7 +56,7 @@ func (s Stats) plus(o Stats) Stats {
 	}
 }
 
-// Explored gives what this process has explored so far, by the names of tests and scenarios.
+// Explored returns this process's totals, sorted by test and scenario.
 func Explored() (list []Total) {
 	totals.Lock()
 	defer totals.Unlock()
@@ -68,8 +67,8 @@ func Explored() (list []Total) {
 	return list
 }
 
-// PrintExplored prints the table of what this process has explored, if it has and the run is
-// verbose. It is for a TestMain, which hands it to leak.Main or reexec.Main.
+// PrintExplored prints the totals in verbose runs. Call it from TestMain
+// through leak.Main or reexec.Main.
 func PrintExplored(w io.Writer) { printExplored(w, Explored(), testing.Verbose()) }
 
 func printExplored(w io.Writer, list []Total, verbose bool) {
@@ -100,7 +99,7 @@ func Table(list []Total) string {
 	}
 	sum.Test, sum.Name = "together", fmt.Sprint(len(names), " scenarios")
 	row(w, sum, "", "")
-	_ = w.Flush() // to memory
+	_ = w.Flush()
 	return b.String()
 }
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// rows gives the cells of a table, and of each line what they say.
+// rows splits a table into normalized lines.
 func rows(table string) (lines []string) {
 	for line := range strings.Lines(table) {
 		lines = append(lines, strings.Join(strings.Fields(line), " "))
@@ -17,8 +17,7 @@ func rows(table string) (lines []string) {
 	return lines
 }
 
-// Totals are told by test and scenario, and only what each of several explorations met
-// whole was met whole.
+// A total is exhaustive only if all its explorations were.
 func TestTotals(t *testing.T) {
 	total := func(t *testing.T) (mine Total) {
 		t.Helper()
@@ -69,7 +68,7 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// The table is printed where somebody asked to be told and there is something to tell.
+// The table is printed only if verbose and non-empty.
 func TestPrintExplored(t *testing.T) {
 	list := []Total{{Test: "TestA", Name: "a"}}
 	for _, tt := range []struct {
@@ -89,7 +88,7 @@ func TestPrintExplored(t *testing.T) {
 	}
 }
 
-// A process that is done before it was to die has met no point.
+// A run that ends before Plan.Die does not count as a point.
 func TestUncertainPoints(t *testing.T) {
 	s, d := registerScenario(""), NewDisk()
 	s.Setup(t, d)

@@ -11,9 +11,9 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A Wrapper is an fsguard.FS that passes every operation on to another, numbers
-// it, and does to it what the plan says. The numbers are 1, 2, 3… in the order in
-// which the operations begin. All methods may be called concurrently.
+// A Wrapper is an fsguard.FS that traces operations and injects faults
+// according to a Plan. It numbers operations from 1 as they start and is safe
+// for concurrent use.
 type Wrapper struct {
 	inner fsguard.FS
 
@@ -22,7 +22,7 @@ type Wrapper struct {
 	n          int
 	matched    int
 	groups     int
-	moments    uint64 // how often Moment was asked
+	moments    uint64 // calls to Moment
 	fired      bool
 	stopped    bool
 	events     []*Event
@@ -32,13 +32,12 @@ type Wrapper struct {
 
 var _ fsguard.FS = (*Wrapper)(nil)
 
-// Wrap puts a plan over a filesystem, simulated or real.
+// Wrap applies plan to a real or simulated filesystem.
 func Wrap(inner fsguard.FS, plan Plan) *Wrapper {
 	return &Wrapper{inner: inner, plan: plan, open: map[*handle]bool{}}
 }
 
-// Arm gives w another plan and starts numbers, counts and trace anew. What is open
-// stays open.
+// Arm replaces the plan and resets the counters and trace. Handles stay open.
 func (w *Wrapper) Arm(plan Plan) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -57,21 +56,21 @@ func (w *Wrapper) Open() []string {
 	return out
 }
 
-// A call is one operation on its way through the wrapper.
+// A call is an operation in progress.
 type call struct {
 	op   fsguard.Op
-	on   *handle // the description it is on, nil for a call of FS
+	on   *handle // nil for FS methods
 	also *handle // the target directory of a move or link
 	name string  // for the error
 	path string  // for the trace
-	from string  // the old path, of what has two
-	// group is the sync group, 0 to make one if it is a sync.
+	from string  // source of a rename, move or link
+	// group is the sync group. Zero gives a sync a group of its own.
 	group int
 	do    func() error
-	undo  func() // gives back what do has opened, when do's success is hidden
+	undo  func() // closes what do opened if an error is injected afterwards
 }
 
-// run numbers the call, does to it what the plan says and records it.
+// run applies the plan to c and records the result.
 func (w *Wrapper) run(c call) error {
 	e, act, fault := w.begin(c)
 	if e == nil {
@@ -96,8 +95,8 @@ func (w *Wrapper) run(c call) error {
 	return w.end(c, e, err)
 }
 
-// begin decides about the call and notes it in the trace. There is no event if the
-// process is dead. The error is the one to answer with, if any.
+// begin traces c and returns its action and the error to inject. The event is
+// nil if the process has stopped.
 func (w *Wrapper) begin(c call) (*Event, action, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -118,7 +117,7 @@ func (w *Wrapper) begin(c call) (*Event, action, error) {
 	if c.on != nil && c.on.closed || c.also != nil && c.also.closed {
 		w.violate(e, "on a closed description")
 	}
-	if c.on != nil && c.on.unsound && isSync {
+	if c.on != nil && c.on.syncFailed && isSync {
 		w.violate(e, "on a description whose sync had failed")
 	}
 	act := w.plan.decide(e.N, c.op, c.path, &w.matched)
@@ -130,7 +129,7 @@ func (w *Wrapper) violate(e *Event, what string) {
 	w.violations = append(w.violations, fmt.Sprintf("%s %s (operation %d) %s", e.Op, e.Path, e.N, what))
 }
 
-// end notes how the call went. A process that has died meanwhile learns nothing.
+// end records the result, which is ErrStopped if the process died meanwhile.
 func (w *Wrapper) end(c call, e *Event, err error) error {
 	w.mu.Lock()
 	if w.stopped {
@@ -145,7 +144,7 @@ func (w *Wrapper) end(c call, e *Event, err error) error {
 			c.on.closed = true
 			delete(w.open, c.on)
 		} else if err != nil && e.Group != 0 {
-			c.on.unsound = true
+			c.on.syncFailed = true
 		}
 	}
 	w.mu.Unlock()
@@ -155,7 +154,7 @@ func (w *Wrapper) end(c call, e *Event, err error) error {
 	return nil
 }
 
-// fail names err, unless the inner filesystem has.
+// fail wraps err in an fsguard.Error unless it already has one.
 func (w *Wrapper) fail(c call, err error) error {
 	var named *fsguard.Error
 	if errors.As(err, &named) {
@@ -164,8 +163,7 @@ func (w *Wrapper) fail(c call, err error) error {
 	return &fsguard.Error{Op: c.op, Name: c.name, Err: err}
 }
 
-// stop is the death of the process. Only one operation has the plan's number, so it
-// comes once.
+// stop simulates process death. A plan triggers it at most once.
 func (w *Wrapper) stop() {
 	w.mu.Lock()
 	w.stopped = true
@@ -208,8 +206,7 @@ func (w *Wrapper) Stat(name string) (info fsguard.Info, err error) {
 	return info, err
 }
 
-// SyncAll lets the inner filesystem sync the targets together, each as an
-// operation of its own, all in one group.
+// SyncAll traces each sync as a separate operation in one sync group.
 func (w *Wrapper) SyncAll(targets ...fsguard.Syncer) error {
 	w.mu.Lock()
 	w.groups++
@@ -225,7 +222,7 @@ func (w *Wrapper) SyncAll(targets ...fsguard.Syncer) error {
 	return w.inner.SyncAll(together...)
 }
 
-// inGroup is a target that knows which SyncAll it is part of.
+// inGroup tags a sync target with its group.
 type inGroup struct {
 	sync  func(group int) error
 	group int

@@ -17,9 +17,8 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A bench is a filesystem under a wrapper with something open to try each
-// operation on: a file that has unsynced content, and a locked directory that has
-// an unsynced name.
+// bench is a wrapped filesystem with an unsynced file and a locked, unsynced
+// directory.
 type bench struct {
 	w    *Wrapper
 	root string
@@ -204,7 +203,7 @@ func TestBeforeAndAfter(t *testing.T) {
 			if at != wantAt || stopBefore != untouched {
 				t.Errorf("before: got\n%s\nand\n%s\nwant\n%s\nand\n%s", at, stopBefore, wantAt, untouched)
 			}
-			opens := func(s string) string { // what was opened and not given out is closed again
+			opens := func(s string) string { // a failed open must not leak its descriptor
 				return strings.Replace(s, "4 open", "3 open", 1)
 			}
 			if opens(done) != after || opens(done) != stopAfter {
@@ -388,7 +387,7 @@ func TestKillSelf(t *testing.T) {
 	}
 }
 
-// A duplicate whose success is hidden is closed: it keeps no lock.
+// A Dup that fails after taking effect must not keep the lock.
 func TestHiddenDupKeepsNothing(t *testing.T) {
 	for name, plan := range map[string]Plan{
 		"fails after": FailAfter(1, syscall.EMFILE), "stops after": StopAfter(1),

@@ -16,7 +16,7 @@ type faultDir struct {
 
 var _ fsguard.Dir = (*faultDir)(nil)
 
-// openDir passes on an operation that opens a directory, to be known as at.
+// openDir runs open and wraps the directory, tracing it under the path at.
 func (w *Wrapper) openDir(c call, at string, open func() (fsguard.Dir, error)) (fsguard.Dir, error) {
 	var dir fsguard.Dir
 	c.do = func() (err error) {
@@ -117,8 +117,7 @@ func (d *faultDir) Link(oldName string, to fsguard.Dir, newName string) error {
 	return d.between(fsguard.OpLink, oldName, to, newName, d.dir.Link)
 }
 
-// between passes on an operation from d to another directory, which the inner
-// filesystem must know without its wrapper.
+// between runs a two-directory operation, unwrapping to for the inner FS.
 func (d *faultDir) between(op fsguard.Op, oldName string, to fsguard.Dir, newName string,
 	do func(string, fsguard.Dir, string) error) error {
 	c := d.call(op, newName, nil)

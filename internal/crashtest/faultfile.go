@@ -18,7 +18,7 @@ type faultFile struct {
 
 var _ fsguard.File = (*faultFile)(nil)
 
-// ReadAt passes on a read. The end of the file is not an error of the operation.
+// ReadAt does not trace io.EOF as a failure.
 func (f *faultFile) ReadAt(p []byte, off int64) (n int, err error) {
 	var end error
 	err = f.run(fsguard.OpRead, func() (err error) {
@@ -54,7 +54,7 @@ func (f *faultFile) syncIn(group int) error {
 	})
 }
 
-// Dup passes on a duplication. The wrapper does not follow the duplicate.
+// Dup returns a descriptor that the Wrapper does not track.
 func (f *faultFile) Dup() (dup *os.File, err error) {
 	err = f.w.run(call{
 		op: fsguard.OpDup, on: f.handle, name: f.Name(), path: f.path,

@@ -8,13 +8,13 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A handle is an open description: what a wrapped Dir and File have in common.
+// handle is the state common to faultDir and faultFile.
 type handle struct {
-	w       *Wrapper
-	inner   description
-	path    string
-	closed  bool // under w.mu, like unsound
-	unsound bool // a sync failed: none may follow
+	w          *Wrapper
+	inner      description
+	path       string
+	closed     bool // guarded by w.mu
+	syncFailed bool // guarded by w.mu; another sync is a violation
 }
 
 // description is what fsguard.Dir and fsguard.File share.

@@ -10,7 +10,6 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// Moves and links know their two directories by both paths, and are counted by kind.
 func TestMovesAreTraced(t *testing.T) {
 	_, p, _ := store(t)
 	b := newBench(t, p, "/store")
@@ -31,7 +30,7 @@ func TestMovesAreTraced(t *testing.T) {
 	}
 }
 
-// A plan matches the new name, below the root of the directory that it is in.
+// Plans match the destination path.
 func TestMovesAreMatched(t *testing.T) {
 	_, p, _ := store(t)
 	b := newBench(t, p, "/store")
@@ -45,7 +44,7 @@ func TestMovesAreMatched(t *testing.T) {
 	ok(t, b.dir.Move("f", b.sub, "x"))
 }
 
-// The other directory is used too: closed, it is a broken rule.
+// Moving into a closed directory is a violation.
 func TestMoveToAClosedDirectory(t *testing.T) {
 	for name, inner := range map[string]func() (fsguard.FS, string){
 		"sim": func() (fsguard.FS, string) { _, p, _ := store(t); return p, "/store" },

@@ -8,8 +8,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A faultWatch is a watch under a Wrapper, which counts it among what is open until
-// it is closed. What it tells is no operation.
+// faultWatch tracks a watch as an open handle. Its events are not traced.
 type faultWatch struct {
 	fsguard.Watch
 	w *Wrapper

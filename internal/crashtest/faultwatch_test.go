@@ -9,8 +9,8 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A watch counts as open until it is closed, and is closed once; one whose success is
-// hidden is closed. What it tells passes.
+// A wrapped watch forwards signals and is closed exactly once, even after
+// FailAfter.
 func TestWatchUnderAWrapper(t *testing.T) {
 	b := newBench(t, fsguard.OS(), t.TempDir())
 	before := len(b.w.Open())

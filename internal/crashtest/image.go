@@ -13,8 +13,8 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A loss is the choice of each uncertain inode, by birth. An inode that it does
-// not name loses all that is not durable.
+// A loss maps inode.birth to a choice (see content.go). An inode without an
+// entry loses all unsynced changes.
 type loss map[uint64]string
 
 // String is the description of an image: "4:011,7:h12", or "-" when nothing was
@@ -46,11 +46,11 @@ func parseLoss(desc string) (loss, error) {
 	return l, nil
 }
 
-// Desc is the description of an image that [Disk.Image] takes; "" for a disk that
-// is none.
+// Desc returns the string from which [Disk.Image] rebuilds this image, or "" if
+// d is not an image.
 func (d *Disk) Desc() string { return d.desc }
 
-// Story tells in words what the image lost and what survived, line by line.
+// Story lists the changes that the image lost and kept.
 func (d *Disk) Story() string {
 	if d.story == nil {
 		return ""
@@ -58,7 +58,7 @@ func (d *Disk) Story() string {
 	return d.story()
 }
 
-// Image makes the image that desc describes, of the disk as it is now.
+// Image returns the power-loss image of d that desc describes.
 func (d *Disk) Image(desc string) (*Disk, error) {
 	l, err := parseLoss(desc)
 	if err != nil {
@@ -67,26 +67,25 @@ func (d *Disk) Image(desc string) (*Disk, error) {
 	return d.Clone().after(l), nil
 }
 
-// Clone copies the disk, with what is not durable, without processes.
+// Clone copies the disk, including unsynced changes but not processes.
 func (d *Disk) Clone() *Disk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.copy(func(n *inode) (map[string]*inode, []byte) { return n.names, n.data }, true)
 }
 
-// after is the disk that a power loss leaves. d must be a clone that nobody else
-// uses.
+// after returns the image for l. d must be a private clone.
 func (d *Disk) after(l loss) *Disk {
 	void := d.void(l)
 	img := d.copy(func(n *inode) (map[string]*inode, []byte) {
 		return n.namesUnder(l[n.birth], void), n.contentUnder(l[n.birth])
 	}, false)
-	img.desc, img.story = l.String(), func() string { return d.tell(l) }
+	img.desc, img.story = l.String(), func() string { return d.describeLoss(l) }
 	return img
 }
 
-// copy makes a disk in which each inode has the names and the content that see
-// returns, and with unsettled also what is not durable.
+// copy copies d, taking each inode's entries and content from see. If unsettled
+// is set, it preserves pending changes; otherwise the copy is fully durable.
 func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), unsettled bool) *Disk {
 	out := blank(d.conf)
 	out.births, out.clock, out.desc, out.story = d.births, d.clock, d.desc, d.story
@@ -114,7 +113,7 @@ func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), unsettled bool
 		t.names, t.data = twins(names), data
 		if unsettled {
 			t.base, t.writes = n.base, slices.Clone(n.writes)
-			t.ground = twins(n.ground)
+			t.baseNames = twins(n.baseNames)
 			for _, o := range n.ops {
 				c := *o
 				c.node, ops[o] = twin(o.node), &c
@@ -127,8 +126,8 @@ func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), unsettled bool
 	}
 	out.root = twin(d.root)
 	for _, o := range ops {
-		o.rests, o.under = copied(o.rests, ops), copied(o.under, ops)
-		if len(o.rests)+len(o.under) > 0 {
+		o.deps, o.pathDeps = copied(o.deps, ops), copied(o.pathDeps, ops)
+		if len(o.deps)+len(o.pathDeps) > 0 {
 			out.linked = []*inode{}
 		}
 	}
@@ -139,8 +138,8 @@ func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), unsettled bool
 	return out
 }
 
-// copied is the copies of the operations that may not be in effect. One that has
-// none was in a directory that is durably gone.
+// copied maps list to its copies, dropping durable operations and those in
+// durably removed directories.
 func copied(list []*nameOp, ops map[*nameOp]*nameOp) (out []*nameOp) {
 	for _, o := range list {
 		if c := ops[o]; c != nil && !o.durable() {
@@ -150,8 +149,8 @@ func copied(list []*nameOp, ops map[*nameOp]*nameOp) (out []*nameOp) {
 	return out
 }
 
-// adopt counts links and bytes and gives numbers, the newest inode first: of two
-// with one number the older gets another.
+// adopt recomputes link counts and used space. If two inodes share a number, it
+// renumbers the older one.
 func (d *Disk) adopt(made map[*inode]*inode) {
 	d.root.links = 1
 	for _, n := range made {
@@ -164,7 +163,7 @@ func (d *Disk) adopt(made map[*inode]*inode) {
 	for _, n := range nodes {
 		n.locks = map[*desc]fsguard.LockMode{}
 		if n.links == 0 {
-			continue // only un-synced operations know it
+			continue // referenced only by unsynced operations
 		}
 		d.used += uint64(len(n.data))
 		if d.numbers[n.num] {
@@ -178,8 +177,7 @@ func (d *Disk) adopt(made map[*inode]*inode) {
 	}
 }
 
-// reachable lists the inodes that any image may show or any process sees by name,
-// parents first.
+// reachable lists the inodes visible now or in any image, parents first.
 func (d *Disk) reachable() []*inode {
 	list, seen := []*inode{d.root}, map[*inode]bool{d.root: true}
 	add := func(n *inode) {
@@ -189,7 +187,7 @@ func (d *Disk) reachable() []*inode {
 	}
 	for i := 0; i < len(list); i++ {
 		n := list[i]
-		for _, names := range []map[string]*inode{n.names, n.ground} {
+		for _, names := range []map[string]*inode{n.names, n.baseNames} {
 			for _, name := range slices.Sorted(maps.Keys(names)) {
 				add(names[name])
 			}
@@ -201,25 +199,25 @@ func (d *Disk) reachable() []*inode {
 	return list
 }
 
-// tell words a loss.
-func (d *Disk) tell(l loss) string {
+// describeLoss formats l for Story.
+func (d *Disk) describeLoss(l loss) string {
 	var b strings.Builder
 	paths, void := d.paths(), d.void(l)
 	for _, n := range d.reachable() {
 		choice, ok := l[n.birth]
 		if !n.mode.IsDir() {
 			if ok {
-				fmt.Fprintf(&b, "content of %s: %s\n", paths[n], tellContent(choice, n))
+				fmt.Fprintf(&b, "content of %s: %s\n", paths[n], describeContent(choice, n))
 			}
 			continue
 		}
-		for o, survives := range n.fates(choice) {
+		for o, survives := range n.outcomes(choice) {
 			word := "lost:    "
 			switch {
-			case o.fate == settled && !void[o], o.fate != settled && !ok:
+			case o.syncState == opSynced && !void[o], o.syncState != opSynced && !ok:
 				continue
-			case o.fate == settled:
-				word = "undone:  " // synced, but it rests on what is lost
+			case o.syncState == opSynced:
+				word = "undone:  " // synced, but a dependency was lost
 			case survives && !void[o]:
 				word = "survived:"
 			}
@@ -229,7 +227,7 @@ func (d *Disk) tell(l loss) string {
 	return b.String()
 }
 
-func tellContent(choice string, n *inode) string {
+func describeContent(choice string, n *inode) string {
 	switch {
 	case choice == "l":
 		return "as last synced"
@@ -257,8 +255,8 @@ func (d *Disk) paths() map[*inode]string {
 		for _, name := range slices.Sorted(maps.Keys(n.names)) {
 			give(name, n.names[name])
 		}
-		for _, name := range slices.Sorted(maps.Keys(n.ground)) {
-			give(name, n.ground[name])
+		for _, name := range slices.Sorted(maps.Keys(n.baseNames)) {
+			give(name, n.baseNames[name])
 		}
 		for _, o := range n.ops {
 			give(o.name, o.node)

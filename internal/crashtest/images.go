@@ -9,15 +9,13 @@ import (
 	"slices"
 )
 
-// Images gives every disk that may be found after a power loss now, each once and
-// no two alike, if there are at most limit. If there are more it gives a sample:
-// everything lost; everything survived; each name operation and each content lost
-// alone, and surviving alone; each tear of a content alone; and then, up to limit
-// in all, what the seed draws. So a sample can be larger than limit, and the same
-// seed gives the same images.
+// Images yields the distinct states in which power loss could leave the disk at
+// the time of the call. Each is fully durable and has no processes.
 //
-// An image has no descriptors and no locks, and all on it is durable. The disk may
-// go on changing while images are drawn: they are of the moment of the call.
+// If there are more than limit, it yields a sample determined by seed. The
+// sample always includes losing everything, losing nothing, each single loss,
+// each single survival and each torn write, even if that exceeds limit. Random
+// images fill the remainder.
 func (d *Disk) Images(limit int, seed uint64) iter.Seq[*Disk] {
 	d = d.Clone()
 	return func(yield func(*Disk) bool) {
@@ -33,8 +31,8 @@ func (d *Disk) Images(limit int, seed uint64) iter.Seq[*Disk] {
 	}
 }
 
-// CountImages returns how many images Images(limit, seed) gives, and whether these
-// are all.
+// CountImages returns the number of images that Images yields and whether they
+// are exhaustive.
 func (d *Disk) CountImages(limit int, seed uint64) (count int, exhaustive bool) {
 	d = d.Clone()
 	if count = d.count(limit); count <= limit {
@@ -57,9 +55,8 @@ func (d *Disk) count(limit int) (count int) {
 	return count
 }
 
-// everyLoss gives each loss that leaves a different disk: parents first, so that
-// nothing is asked of an inode that the choices before made unreachable; but see
-// expandLinked. It ends with nil if it meets too much to list.
+// everyLoss yields each loss with a distinct image, visiting parents first to
+// skip unreachable inodes. It yields nil and stops if there are too many.
 func (d *Disk) everyLoss() iter.Seq[loss] {
 	return func(yield func(loss) bool) {
 		x := expander{l: loss{}, listed: map[*inode][]string{}, yield: yield}
@@ -78,7 +75,7 @@ type expander struct {
 	yield  func(loss) bool
 }
 
-// expand goes through the choices of queue[at] and, for each, of what follows.
+// expand enumerates the choices for queue[at:].
 func (x *expander) expand(queue []*inode, at int) bool {
 	if at == len(queue) {
 		return x.yield(maps.Clone(x.l))
@@ -104,7 +101,7 @@ func (x *expander) expand(queue []*inode, at int) bool {
 	return true
 }
 
-// withChildren adds to queue what n shows under choice and what may matter.
+// withChildren appends the subdirectories and unsynced files of n under choice.
 func withChildren(queue []*inode, n *inode, choice string) []*inode {
 	if !n.mode.IsDir() {
 		return queue
@@ -120,9 +117,7 @@ func withChildren(queue []*inode, n *inode, choice string) []*inode {
 	return out
 }
 
-// reduce drops from l what it says of inodes that cannot be reached under it, and
-// adds what it does not say of those that can. Losses that reduce to one key are one
-// for a sample.
+// reduce restricts l to reachable inodes and returns a key for deduplication.
 func (d *Disk) reduce(l loss) (out loss, key string) {
 	if d.linked != nil {
 		return d.reduceLinked(l)
@@ -139,7 +134,7 @@ func (d *Disk) reduce(l loss) (out loss, key string) {
 	return out, out.String()
 }
 
-// sample gives the losses that Images documents.
+// sample yields the sample described at Images.
 func (d *Disk) sample(limit int, seed uint64) iter.Seq[loss] {
 	return func(yield func(loss) bool) {
 		var unsure []*inode
@@ -163,7 +158,7 @@ func (d *Disk) sample(limit int, seed uint64) iter.Seq[loss] {
 			}
 		}
 		r := rand.New(rand.NewPCG(seed, 0))
-		// Many draws in a row that have been given before: there are few others.
+		// Give up after 100 consecutive duplicates.
 		for try, last := 0, 0; len(given) < limit && try < last+100; try++ {
 			l, p := loss{}, []float64{0.2, 0.5, 0.8, 0.95}[try%4]
 			for _, n := range unsure {
@@ -180,7 +175,7 @@ func (d *Disk) sample(limit int, seed uint64) iter.Seq[loss] {
 	}
 }
 
-// special gives the losses that every sample has.
+// special yields the losses included in every sample.
 func special(unsure []*inode) iter.Seq[loss] {
 	all := func(survive bool) loss {
 		l := loss{}
@@ -194,7 +189,7 @@ func special(unsure []*inode) iter.Seq[loss] {
 			return
 		}
 		for _, n := range unsure {
-			for _, survive := range []bool{true, false} { // the rest
+			for _, survive := range []bool{true, false} { // outcome of all other changes
 				for _, c := range n.alone(!survive) {
 					l := all(survive)
 					l[n.birth] = c
@@ -222,7 +217,8 @@ func (n *inode) whole(survive bool) string {
 	return c
 }
 
-// alone lists the choices in which one thing of n fares unlike the rest.
+// alone lists the choices in which only one change survives, or only one is
+// lost.
 func (n *inode) alone(survive bool) []string {
 	if !n.mode.IsDir() {
 		list := []string{n.whole(survive)}

@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// trees collects what the images of d look like below /store. No two are alike.
+// trees returns /store in each image of d and checks that they are distinct.
 func trees(t *testing.T, d *Disk) []string {
 	t.Helper()
 	seen := map[string]string{}
@@ -139,8 +139,7 @@ func TestImagesAreExactlyThePossibleOnes(t *testing.T) {
 	}
 }
 
-// After a failed sync no later one makes durable what it had covered, only what
-// came after it.
+// Changes whose sync failed never become durable, but later changes do.
 func TestFailedSyncDooms(t *testing.T) {
 	for _, forgiving := range []bool{false, true} {
 		t.Run(fmt.Sprint("forgiving ", forgiving), func(t *testing.T) {
@@ -255,7 +254,7 @@ func TestSamples(t *testing.T) {
 			t.Errorf("%s comes back as %s:\n%s\nwas\n%s", desc, img.Desc(), img.Tree(), looks[i])
 		}
 	}
-	// What every sample has, however small.
+	// Even the smallest sample includes these images.
 	_, looks = list(1, 1)
 	full := d.Tree()
 	want := map[string]string{"everything lost": "/store/\n", "everything survived": full}
@@ -276,7 +275,7 @@ func TestSamples(t *testing.T) {
 	}
 }
 
-// Of the four images, none comes from another by leaving out what cannot be reached.
+// Choices for unreachable inodes must not produce duplicate images.
 func TestSmallSample(t *testing.T) {
 	d, _, dir := store(t)
 	ok(t, dir.Mkdir("a"))
@@ -309,10 +308,10 @@ func TestImagesAreOfTheMomentOfTheCall(t *testing.T) {
 
 func TestTooManyNamesAreSampled(t *testing.T) {
 	d, _, dir := store(t)
-	for i := range most + 1 {
+	for i := range maxExhaustiveOps + 1 {
 		ok(t, dir.Mkdir(fmt.Sprint(i)))
 	}
-	if n, all := d.CountImages(1<<14, 0); all || n <= 2*most {
+	if n, all := d.CountImages(1<<14, 0); all || n <= 2*maxExhaustiveOps {
 		t.Errorf("CountImages says %d, %v", n, all)
 	}
 }

@@ -10,10 +10,9 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// An inode is a file, a directory or something odd that a test created. It has
-// two lives: what processes see now, and what the platter is known to hold.
+// An inode holds both the visible and the durable state of a file or directory.
 type inode struct {
-	birth  uint64 // unique for ever, unlike num
+	birth  uint64 // never reused, unlike num
 	num    uint64
 	mode   fs.FileMode
 	uid    uint32
@@ -27,29 +26,29 @@ type inode struct {
 	// A plain file. The slices are never changed in place, so that images and
 	// clones may share them.
 	data   []byte  // what processes read
-	base   []byte  // what the platter holds below writes
-	writes []write // since then, oldest first
+	base   []byte  // durable content
+	writes []write // pending on top of base, oldest first
 
 	// A directory.
-	names  map[string]*inode // what processes see
-	ground map[string]*inode // what the platter holds below ops
-	ops    []*nameOp         // since then, oldest first
+	names     map[string]*inode // what processes see
+	baseNames map[string]*inode // durable entries
+	ops       []*nameOp         // pending on top of baseNames, oldest first
 }
 
-// A fate says whether a write or name operation is durable.
-type fate uint8
+// syncState is the durability of a write or name operation.
+type syncState uint8
 
 const (
-	free    fate = iota // not yet synced
-	settled             // synced, kept in the list only because of one before it or one that it rests on
-	doomed              // covered by a sync that failed: no later sync makes it durable
+	opUnsynced   syncState = iota // not yet synced
+	opSynced                      // still listed only while a predecessor or dependency is pending
+	opSyncFailed                  // its sync failed; it never becomes durable
 )
 
 // A write is one change of a file's content.
 type write struct {
-	off  int
-	data []byte
-	fate fate
+	off       int
+	data      []byte
+	syncState syncState
 }
 
 // over returns content with w written over it. content is not changed.
@@ -60,46 +59,47 @@ func (w write) over(content []byte) []byte {
 	return out
 }
 
-// put makes a change of content visible, and durable at once if f is settled.
-func (n *inode) put(off int, data []byte, f fate) {
-	w := write{off: off, data: slices.Clone(data), fate: f}
+// put applies a write with the sync state f.
+func (n *inode) put(off int, data []byte, f syncState) {
+	w := write{off: off, data: slices.Clone(data), syncState: f}
 	n.data = w.over(n.data)
 	n.writes = append(n.writes, w)
 	n.fold()
 }
 
-// sync makes durable all that no failed sync has covered.
-func (n *inode) sync() { n.mark(settled) }
+// sync makes pending changes durable, except those whose sync failed earlier.
+func (n *inode) sync() { n.mark(opSynced) }
 
-// failSync is a sync that failed: all that was not yet durable is doomed.
-func (n *inode) failSync() { n.mark(doomed) }
+// failSync prevents the pending changes from ever becoming durable.
+func (n *inode) failSync() { n.mark(opSyncFailed) }
 
-func (n *inode) mark(f fate) {
+func (n *inode) mark(f syncState) {
 	for i := range n.writes {
-		if n.writes[i].fate == free {
-			n.writes[i].fate = f
+		if n.writes[i].syncState == opUnsynced {
+			n.writes[i].syncState = f
 		}
 	}
 	for _, o := range n.ops {
 		switch {
-		case o.fate != free:
-		case f == settled:
+		case o.syncState != opUnsynced:
+		case f == opSynced:
 			o.settle()
 		default:
-			o.fate = f
+			o.syncState = f
 		}
 	}
 	n.fold()
 }
 
-// fold moves what is durable, up to the first that is not, into base and ground.
+// fold merges the durable prefix of the pending changes into base and
+// baseNames.
 func (n *inode) fold() {
-	for len(n.writes) > 0 && n.writes[0].fate == settled {
+	for len(n.writes) > 0 && n.writes[0].syncState == opSynced {
 		n.base = n.writes[0].over(n.base)
 		n.writes = n.writes[1:]
 	}
 	for len(n.ops) > 0 && n.ops[0].durable() {
-		n.ops[0].apply(n.ground)
+		n.ops[0].apply(n.baseNames)
 		n.ops = n.ops[1:]
 	}
 }
@@ -107,10 +107,9 @@ func (n *inode) fold() {
 // settle makes everything visible durable, whatever failed before.
 func (n *inode) settle() {
 	n.base, n.writes = n.data, nil
-	n.ground, n.ops = maps.Clone(n.names), nil
+	n.baseNames, n.ops = maps.Clone(n.names), nil
 }
 
-// info is what fstat tells.
 func (n *inode) info(sizeLies bool) fsguard.Info {
 	i := fsguard.Info{
 		Identity:   fsguard.Identity{Dev: device, Ino: n.num},

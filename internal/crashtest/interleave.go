@@ -11,79 +11,72 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// An Interleaving is what several processes do on one disk at the same time, and what
-// must be true in the end, whatever the order of their operations and whoever dies on
-// the way. Its functions are called many times, each run with a disk of its own.
+// An Interleaving is a workload of concurrent processes and the invariants that
+// must hold under any schedule or crash. Each run has its own disk.
 type Interleaving struct {
 	Name    string
 	Clients int // at most 26: they are called a, b, c…
 
-	// Setup makes the starting point. It is called once; the disk is then settled
-	// (see Disk.Settle) and each run gets a copy.
+	// Setup is called once to build the initial disk. Each run gets a fully
+	// durable copy.
 	Setup func(t testing.TB, d *Disk)
 
-	// Begin gives the oracle of one run.
+	// Begin returns a new Play for each run.
 	Begin func() Play
 }
 
-// A Play is one run: what each client does, and what the run proves. Its methods are
-// called one at a time, but for Run, of which all run at once; of these only one goes
-// on between two operations.
+// A Play supplies the clients and checks for one run. Only Run is called
+// concurrently, and the scheduler advances one client at a time.
 type Play interface {
-	// Open is called for each client in turn, before the first step: nobody schedules
-	// its operations.
+	// Open prepares each client before scheduling starts.
 	Open(c *Client) error
 
-	// Run is the client's program. It returns when it is done, or when the client is
-	// dead. Its descriptors stay open and its locks held until the run is over. An
-	// error is a finding, unless the client died.
+	// Run is the client's program. An error fails the test unless the client was
+	// killed. Descriptors and locks remain held after Run returns.
 	Run(c *Client) error
 
-	// Kill is told of each death: kill is the death itself, after which every call that
-	// the client had under way has returned.
+	// Kill must call kill, which kills c and waits for its calls to return.
 	Kill(c *Client, kill func())
 
-	// Cut gives the check of what a new process finds if everybody is killed now, on
-	// this disk, or with lost on what a power loss leaves of it. It may be called again
-	// later, and checks are made when the run is over, each on its own disk.
+	// Cut returns a check for a crash of all clients at this step; lost means
+	// power loss. Cut may be called many times. The checks execute after the
+	// run, each on its own disk.
 	Cut() func(t testing.TB, fs fsguard.FS, lost bool) error
 }
 
-// InterleaveOptions bound an exploration of interleavings. The zero value is good for
-// two clients of some dozens of operations.
+// InterleaveOptions limits Interleave. The defaults suit two clients with a few
+// dozen operations each.
 type InterleaveOptions struct {
-	// Preemptions is in up to how many places a client that could go on has to stand
-	// still for another. Default 2; negative is none. Where a client waits for a lock or
-	// is done, every way to go on is tried, whatever the number.
+	// Preemptions is the maximum number of switches away from a runnable client.
+	// Switches from a blocked or finished client do not count. Default 2;
+	// negative means none.
 	Preemptions int
 
-	// MaxSchedules bounds the schedules with each number of preemptions. If there are
-	// more, the seed draws so many of them. Default 200.
+	// MaxSchedules limits the schedules sampled per preemption count. Default
+	// 200.
 	MaxSchedules int
 
-	// Random is how many schedules with more preemptions than that the seed draws.
-	// Default 30; negative is none.
+	// Random is the number of extra random schedules with more preemptions.
+	// Default 30; negative means none.
 	Random int
 
-	// Kills is how many schedules, spread evenly over those that were explored, are run
-	// again once for each step and client, to kill that client before the step, and
-	// once for each step, to kill the client that made it after it. Default 2;
-	// negative is none.
+	// Kills is the number of schedules to rerun, killing each client before each
+	// step and the running client after it. Default 2; negative means none.
 	Kills int
 
-	// AfterKill bounds the images of the disk that the others left when they had run on
-	// to their end; of each kill. Default 1; negative is none.
+	// AfterKill limits the images checked at the end of each run with a kill.
+	// Default 1; negative means none.
 	AfterKill int
 
 	// Losses is how many schedules, spread evenly, lose power before every step.
 	// Default 2; negative is none.
 	Losses int
 
-	// MaxImages bounds the images of each such loss. Default 3. The first of several loses
-	// everything that is not durable; the seed draws the others.
+	// MaxImages limits the images per power loss. The first of several loses all
+	// unsynced changes; the rest are random. Default 3.
 	MaxImages int
 
-	// Seed draws what is drawn. Default 0.
+	// Seed seeds all sampling. Default 0.
 	Seed uint64
 
 	// Timeout is how long one check may take before it counts as hung. Default one
@@ -107,11 +100,11 @@ func (o InterleaveOptions) withDefaults() InterleaveOptions {
 	return o
 }
 
-// InterleaveStats tells what an exploration of interleavings did.
+// InterleaveStats describes the coverage of Interleave.
 type InterleaveStats struct {
 	Schedules []int // explored with 0, 1, 2… preemptions
-	Possible  []int // how many there are, as far as those that were explored tell
-	Random    int   // with more of them
+	Possible  []int // discovered, by preemption count
+	Random    int   // random schedules
 	Steps     int   // of all runs
 	Kills     int   // runs in which a client was killed
 	Losses    int   // steps at which the power was lost
@@ -133,13 +126,9 @@ func (s InterleaveStats) String() string {
 	return b.String()
 }
 
-// Interleave runs the clients under a scheduler that lets one operation of one of them
-// through at a time, and lets everything come to rest before it chooses the next. What
-// a client does between two operations belongs to the first of them. It explores the
-// schedules that the options say, kills clients in some of them and takes the power
-// away, and lets the play check what is left each time.
-//
-// The first finding fails the test, with a line that replays exactly it.
+// Interleave runs the clients one filesystem operation at a time under many
+// schedules, injects kills and power loss, and checks each outcome. The first
+// failure fails the test and prints a replay command.
 func Interleave(t *testing.T, s Interleaving, o InterleaveOptions) InterleaveStats {
 	t.Helper()
 	stats, err := interleave(t, s, o)

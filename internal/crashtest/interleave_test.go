@@ -12,7 +12,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// The right toy passes, and everything that can happen to it was tried.
+// The correct protocol passes every schedule, kill and power loss.
 func TestInterleaveRightToyPasses(t *testing.T) {
 	two := Interleave(t, toyInterleaving("", 2, 1), InterleaveOptions{MaxSchedules: 40, Random: 10, Kills: 1, Losses: 1})
 	if len(two.Schedules) != 2 || two.Schedules[0] != 2 || two.Schedules[1] != 40 || two.Possible[1] <= 40 || two.Random != 10 {
@@ -79,8 +79,7 @@ func TestInterleaveDetectsFaults(t *testing.T) {
 	}
 }
 
-// What only some orders, only a death, or only a loss of power brings to light is not
-// found without.
+// Each fault goes undetected without the exploration that targets it.
 func TestInterleaveFaultsHide(t *testing.T) {
 	usual := InterleaveOptions{Preemptions: -1, Random: -1, Kills: -1, Losses: -1}
 	for _, fault := range []inject.FSFault{inject.NoLock, noRecovery, inject.DropDirSync} {
@@ -97,7 +96,7 @@ func TestInterleaveFaultsHide(t *testing.T) {
 	}
 }
 
-// A schedule prints as what reads back as it.
+// String and parseSchedule round-trip.
 func TestInterleaveScheduleText(t *testing.T) {
 	for _, text := range []string{
 		"usual", "12:b", "12:b 40:a1", "kill-b-before-57", "3:b kill-a-after-0",
@@ -115,7 +114,7 @@ func TestInterleaveScheduleText(t *testing.T) {
 	}
 }
 
-// A program that panics, fails or does not do the same again is a finding.
+// Panics, errors and nondeterminism fail the test.
 func TestInterleaveBadPrograms(t *testing.T) {
 	for _, c := range []struct {
 		name string

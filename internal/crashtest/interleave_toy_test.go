@@ -13,9 +13,8 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// The toy protocol keeps two counters, /left and /right, that must be equal whenever
-// somebody looks under the lock. Whoever adds one writes first what both will be into
-// /intent; whoever finds that finishes it.
+// toy keeps /left and /right equal under a lock. An increment first logs the
+// new value to /intent, which recovery replays.
 type toy struct {
 	fault inject.FSFault
 	root  fsguard.Dir
@@ -78,7 +77,7 @@ func (y *toy) add() (sum int, err error) {
 	return left + 1, y.finish()
 }
 
-// finish does what an intent says.
+// finish replays the intent.
 func (y *toy) finish() error {
 	text, err := y.text("intent")
 	if errors.Is(err, fs.ErrNotExist) {
@@ -128,7 +127,7 @@ func (y *toy) read(name string) (n int, err error) {
 	return n, err
 }
 
-// A toyPlay lets each client add one, so many times.
+// In toyPlay, each client increments the counters repeatedly.
 type toyPlay struct {
 	fault inject.FSFault
 	times int

@@ -9,7 +9,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A gateFS is a simulated process whose operations pass the scheduler, one by one.
+// gateFS makes each operation of a simulated process wait for the scheduler.
 type gateFS struct {
 	c *Client
 	p *Process
@@ -33,7 +33,7 @@ func (g *gateFS) Stat(name string) (info fsguard.Info, err error) {
 	return info, err
 }
 
-// SyncAll syncs one after the other: each passes the scheduler by itself.
+// SyncAll schedules each sync separately.
 func (g *gateFS) SyncAll(targets ...fsguard.Syncer) error { return g.p.SyncAll(targets...) }
 
 func (g *gateFS) Watch(dir, name string) (watch fsguard.Watch, err error) {
@@ -61,8 +61,7 @@ func (g *gate) Info() (info fsguard.Info, err error) {
 	return info, err
 }
 
-// Lock waits before the gate: whoever is let through obtains it, so that among those
-// who wait the scheduler chooses.
+// Lock waits in the scheduler, so that the schedule picks the next holder.
 func (g *gate) Lock(mode fsguard.LockMode) (err error) {
 	for held := false; !held && err == nil; {
 		err = g.c.pass(fsguard.OpLock, g.d.name, func() bool { return g.d.obtainable(mode) }, func() (err error) {
@@ -225,7 +224,6 @@ type gateFile struct {
 
 var _ fsguard.File = (*gateFile)(nil)
 
-// ReadAt gives the end of the file as it is: it is no error of the operation.
 func (g *gateFile) ReadAt(p []byte, off int64) (n int, err error) {
 	passed := g.do(fsguard.OpRead, func() error {
 		n, err = g.s.ReadAt(p, off)

@@ -14,39 +14,39 @@ import (
 // A Client is one process of a Play.
 type Client struct {
 	Index int
-	FS    *Wrapper // what it does passes the scheduler
+	FS    *Wrapper // operations wait for the scheduler
 
 	name string
 	proc *Process
 
 	mu      sync.Mutex
-	stepped bool // operations wait to be let through
+	stepped bool // scheduling has started
 	dead    bool
 	arrived int
-	turns   []*turn // operations that wait, in the order in which they came
+	turns   []*turn // waiting operations
 }
 
 // opPause is a step without an operation.
 const opPause fsguard.Op = "pause"
 
-// A turn is an operation that waits to be let through.
+// A turn is an operation waiting for the scheduler.
 type turn struct {
 	op    fsguard.Op
 	path  string
-	n     int         // it was the n-th to come
+	n     int         // arrival order
 	ready func() bool // nil: always
 	told  chan verdict
 }
 
 func (t *turn) String() string { return fmt.Sprintf("%s %s", t.op, t.path) }
 
-// A verdict is what becomes of a turn.
+// A verdict is the scheduler's decision on a turn.
 type verdict int
 
 const (
 	passes   verdict = iota
-	passLast         // the client dies with it
-	dies             // the client is dead
+	passLast         // run the operation, then die
+	dies             // die without running it
 )
 
 func newClient(d *Disk, i int) *Client {
@@ -65,12 +65,12 @@ func (c *Client) Dead() bool {
 	return c.dead
 }
 
-// Pause is a step of its own: what comes next begins when the scheduler says so.
+// Pause yields to the scheduler without performing an operation.
 func (c *Client) Pause(what string) error {
 	return c.pass(opPause, what, nil, func() error { return nil })
 }
 
-// pass lets do through when the scheduler says so.
+// pass waits for the scheduler and then calls do.
 func (c *Client) pass(op fsguard.Op, path string, ready func() bool, do func() error) error {
 	killed := &fsguard.Error{Op: op, Name: path, Err: ErrKilled}
 	c.mu.Lock()
@@ -90,15 +90,14 @@ func (c *Client) pass(op fsguard.Op, path string, ready func() bool, do func() e
 	case dies:
 		return killed
 	case passLast:
-		_ = do() // the process never learns what came of it
+		_ = do() // the client dies before seeing the result
 		c.die()
 		return killed
 	}
 	return do()
 }
 
-// waiting lists the turns in an order that does not depend on which of two goroutines
-// came first.
+// waiting lists the waiting operations in a deterministic order.
 func (c *Client) waiting() []*turn {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -111,7 +110,7 @@ func (c *Client) waiting() []*turn {
 	return slices.Clone(c.turns)
 }
 
-// let gives a turn its verdict.
+// let unblocks t with the verdict v.
 func (c *Client) let(t *turn, v verdict) {
 	c.mu.Lock()
 	c.turns = slices.DeleteFunc(c.turns, func(x *turn) bool { return x == t })
@@ -119,7 +118,7 @@ func (c *Client) let(t *turn, v verdict) {
 	t.told <- v
 }
 
-// die is SIGKILL, for the operations too that wait.
+// die kills the client and fails its waiting operations.
 func (c *Client) die() {
 	c.proc.Kill()
 	c.mu.Lock()

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// finding describes what came up in a run.
+// finding builds the failure report for a run.
 func (x *interleaver) finding(r *run, s schedule, d *Disk, err error) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "interleaving %s: %v: %v\n", x.s.Name, s, err)
@@ -23,7 +23,7 @@ func (x *interleaver) finding(r *run, s schedule, d *Disk, err error) error {
 	return &findingError{b.String(), err}
 }
 
-// replay does what a finding's line says, and gives the finding again.
+// replay runs the schedule from a CRASHTEST_REPLAY value.
 func (x *interleaver) replay(text string) error {
 	rest, mine := strings.CutPrefix(text, x.s.Name+" ")
 	if !mine {

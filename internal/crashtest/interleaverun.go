@@ -14,23 +14,22 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// maxSteps is how many steps a run may have: clients that wait for one another in
-// turns would never end.
+// maxSteps ends runs that livelock.
 const maxSteps = 20_000
 
-// A choice is a client, and of its operations that wait the which-th.
+// A choice identifies a waiting operation by client and index.
 type choice struct{ client, which int }
 
-// A step is one that was made.
+// A step records one scheduling decision.
 type step struct {
 	choice
 	what   string   // the operation
-	others []choice // what else could have been let through
-	free   bool     // whoever made the step before could not go on
+	others []choice // runnable alternatives
+	free   bool     // the previous client could not continue, so no preemption
 	active []int    // the clients that were not done and not dead
 }
 
-// A cut is a run as it was before a step, or at its end.
+// A cut is a snapshot taken before a step or at the end of a run.
 type cut struct {
 	step  int
 	disk  *Disk
@@ -49,13 +48,13 @@ type run struct {
 	steps []step
 	cuts  []cut // before each step, if they are wanted
 	end   cut
-	err   error // a finding
+	err   error // the failure, if any
 }
 
-// errMisfit is what a schedule gets that names a client that cannot go on.
+// errMisfit means that a run diverged from its schedule.
 var errMisfit = errors.New("the schedule does not fit: the run is not the same every time")
 
-// stage runs a play on a copy of start. choose says who comes next.
+// stage runs a Play on a copy of start, with choose picking each step.
 func stage(t *testing.T, s Interleaving, start *Disk, plan schedule, choose chooser, cuts bool) *run {
 	r := &run{s: s, disk: start.Clone(), done: make([]bool, s.Clients), errs: make([]error, s.Clients)}
 	synctest.Test(t, func(*testing.T) {
@@ -102,7 +101,7 @@ func (r *run) client(c *Client) {
 	err = r.play.Run(c)
 }
 
-// schedule lets one operation after the other through until all are done.
+// schedule releases operations one at a time until all clients finish.
 func (r *run) schedule(plan schedule, choose chooser, cuts bool) error {
 	last := -1 // the client that made the last step
 	for kill := plan.kill; ; {
@@ -130,13 +129,13 @@ func (r *run) schedule(plan schedule, choose chooser, cuts bool) error {
 		if cuts {
 			r.cuts = append(r.cuts, cut{n, r.disk.Clone(), r.play.Cut()})
 		}
-		usual, free := usually(options, last)
+		usual, free := defaultChoice(options, last)
 		next, ok := choose(n, options, usual, free)
 		if !ok {
 			if plan.kill == nil || kill != nil {
 				return fmt.Errorf("step %d: %w", n, errMisfit)
 			}
-			next = usual // after a death all may be different
+			next = usual // runs may diverge after a kill
 		}
 		c := r.clients[next.client]
 		t := c.waiting()[next.which]
@@ -154,8 +153,7 @@ func (r *run) schedule(plan schedule, choose chooser, cuts bool) error {
 	}
 }
 
-// active lists the clients that are neither done nor dead. A client that failed is a
-// finding.
+// active lists the running clients, or returns a client's error.
 func (r *run) active() (out []int, err error) {
 	for i, c := range r.clients {
 		c.mu.Lock()
@@ -172,7 +170,7 @@ func (r *run) active() (out []int, err error) {
 	return out, nil
 }
 
-// options lists what can be let through.
+// options lists the runnable operations.
 func (r *run) options() (out []choice) {
 	for i, c := range r.clients {
 		for which, t := range c.waiting() {
@@ -184,9 +182,9 @@ func (r *run) options() (out []choice) {
 	return out
 }
 
-// usually gives who comes next where nothing else is said: whoever made the last step,
-// or, if it cannot go on, the next one in turn.
-func usually(options []choice, last int) (usual choice, free bool) {
+// defaultChoice continues the last client or, if it is not runnable, picks the
+// next one round-robin.
+func defaultChoice(options []choice, last int) (usual choice, free bool) {
 	for _, o := range options {
 		if o.client == last {
 			return o, false
@@ -200,7 +198,7 @@ func usually(options []choice, last int) (usual choice, free bool) {
 	return options[0], true
 }
 
-// waits tells who waits for what.
+// waits describes the blocked operations.
 func (r *run) waits() string {
 	var b strings.Builder
 	for _, c := range r.clients {

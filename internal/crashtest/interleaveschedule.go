@@ -10,21 +10,20 @@ import (
 	"strings"
 )
 
-// A schedule says who goes on at which step where that is not the usual one (see
-// usually), and what happens to the clients. As text, which is how a finding prints it
-// and CRASHTEST_REPLAY gives it back, after the name of the interleaving:
+// A schedule lists a run's faults and its deviations from defaultChoice.
+// Failure reports and CRASHTEST_REPLAY use these words:
 //
-//	12:b 40:a kill-b-before-57 off-at-60 image=4:011
-//
-// Step 12 is b's, step 40 a's (40:a1: not the first of its operations that wait, the
-// next); b is killed before step 57, or with kill-b-after-57 when its operation, step
-// 57, is done; the power goes before step 60, or with off-at-end when all are done. An
-// undisturbed run without a preemption is "usual".
+//	12:b              client b runs step 12
+//	40:a1             client a runs its second waiting operation at step 40
+//	kill-b-before-57  kill b before step 57 (or kill-b-after-57)
+//	off-at-60         lose power before step 60 (or off-at-end)
+//	image=4:011       the power-loss image
+//	usual             no deviations or faults
 type schedule struct {
 	switches []switchAt
 	kill     *killAt
-	like     []step // as these the run must begin
-	off      int    // one more than the step before which the power goes; 0: nowhere
+	like     []step // expected prefix of the run
+	off      int    // power is lost before step off-1; 0 means never
 	image    string
 }
 
@@ -109,7 +108,7 @@ func parseSchedule(text string) (s schedule, err error) {
 	return s, nil
 }
 
-// A chooser says who makes step n. It is not ok when it wants one that cannot go on.
+// A chooser picks step n. ok is false if its pick is not runnable.
 type chooser func(n int, options []choice, usual choice, free bool) (next choice, ok bool)
 
 // choose follows the schedule.
@@ -122,21 +121,21 @@ func (s schedule) choose(n int, options []choice, usual choice, _ bool) (choice,
 	return usual, true
 }
 
-// with gives s with one more switch, after the first steps of a run.
+// with returns s extended to choose c after the steps in first.
 func (s schedule) with(first []step, c choice) schedule {
 	s.switches = append(slices.Clip(s.switches), switchAt{len(first), c})
 	s.like = first
 	return s
 }
 
-// wander gives a chooser that preempts so many times, at random among the first steps,
-// and takes any where the usual one cannot go on. It notes in s what it did.
-func (s *schedule) wander(draw *rand.Rand, preemptions, steps int) chooser {
+// randomChooser returns a chooser that preempts at random points among the
+// first steps, and records its decisions in s.
+func (s *schedule) randomChooser(draw *rand.Rand, preemptions, steps int) chooser {
 	at := map[int]bool{}
 	for range preemptions {
 		at[draw.IntN(steps)] = true
 	}
-	late := false // the one who is to stand still was alone: the next time
+	late := false // a preemption is due once another client is runnable
 	return func(n int, options []choice, usual choice, free bool) (choice, bool) {
 		late = late || at[n]
 		if !free && !late {

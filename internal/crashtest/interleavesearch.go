@@ -9,7 +9,6 @@ import (
 	"testing"
 )
 
-// An interleaver is one exploration.
 type interleaver struct {
 	t     *testing.T
 	s     Interleaving
@@ -17,7 +16,7 @@ type interleaver struct {
 	start *Disk
 	draw  *rand.Rand
 	ran   []schedule // all that were explored
-	usual int        // steps of the usual one
+	usual int        // length of the default schedule
 	stats InterleaveStats
 }
 
@@ -39,8 +38,8 @@ func interleave(t *testing.T, s Interleaving, o InterleaveOptions) (InterleaveSt
 	return x.stats, nil
 }
 
-// bounded explores the schedules with few preemptions, those with fewer first. Each is
-// one that was run before it and one more switch, behind its last.
+// bounded explores schedules in order of preemption count. Each extends an
+// earlier schedule by one switch.
 func (x *interleaver) bounded() error {
 	level := []schedule{{}}
 	for p := 0; p <= x.o.Preemptions && len(level) > 0; p++ {
@@ -70,7 +69,7 @@ func (x *interleaver) bounded() error {
 		}
 		x.stats.Schedules, x.stats.Possible = append(x.stats.Schedules, ran), append(x.stats.Possible, len(level))
 		if ran < len(level) {
-			break // from here on not all of them are known
+			break // the next level would be incomplete
 		}
 		level = next
 	}
@@ -82,7 +81,7 @@ func (x *interleaver) random() error {
 	for range x.o.Random {
 		var s schedule
 		preemptions := len(x.stats.Schedules) + x.draw.IntN(4)
-		if _, err := x.explore(&s, s.wander(x.draw, preemptions, max(1, x.usual))); err != nil {
+		if _, err := x.explore(&s, s.randomChooser(x.draw, preemptions, max(1, x.usual))); err != nil {
 			return err
 		}
 		x.stats.Random++
@@ -108,7 +107,7 @@ func (x *interleaver) run(s schedule, choose chooser, cuts bool) *run {
 	return r
 }
 
-// spread gives so many of the schedules that were explored, evenly.
+// spread returns n evenly spaced explored schedules.
 func (x *interleaver) spread(n int) (out []schedule) {
 	n = min(n, len(x.ran))
 	for i := range n {
@@ -132,7 +131,7 @@ func (x *interleaver) kills() error {
 				x.stats.Kills++
 				found := r.end
 				if x.o.AfterKill > 0 {
-					found.disk = r.disk.Clone() // the check goes on with the other
+					found.disk = r.disk.Clone() // x.live modifies r.disk
 				}
 				if err := x.live(r, s); err != nil {
 					return err
@@ -148,7 +147,7 @@ func (x *interleaver) kills() error {
 	return nil
 }
 
-// losses takes the power away before every step of some schedules, and at their ends.
+// losses injects power loss at every step of some schedules.
 func (x *interleaver) losses() error {
 	for _, s := range x.spread(x.o.Losses) {
 		r := x.run(s, s.choose, true)
@@ -191,15 +190,14 @@ func (x *interleaver) off(r *run, s schedule, c cut, at, images int) error {
 	return nil
 }
 
-// drawn gives up to n losses of a disk, the first of which loses everything; of a lone
-// one that is a matter of luck.
+// drawn samples up to n losses. If n > 1, the first loses everything.
 func (x *interleaver) drawn(d *Disk, n int) (out []loss) {
 	const among = 64
 	losses := d.sample(among, x.draw.Uint64())
 	if d.count(among) <= among {
 		losses = d.everyLoss()
 	}
-	first := 1 // of those that can be replaced
+	first := 1 // lowest index that sampling may replace
 	if n == 1 {
 		first = x.draw.IntN(2)
 	}
@@ -215,7 +213,7 @@ func (x *interleaver) drawn(d *Disk, n int) (out []loss) {
 	return out
 }
 
-// check lets a new process look at what a run left.
+// check runs the check of c in a new process.
 func (x *interleaver) check(r *run, s schedule, c cut, lost bool) error {
 	p := c.disk.Process()
 	defer p.Kill()

@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-// A State is how far a journal saw a thing go.
+// A State is the progress of a journaled operation.
 type State string
 
 const (
@@ -27,19 +27,19 @@ type Entry struct {
 
 func (e Entry) String() string { return fmt.Sprintf("%s %s %v", e.State, e.Key, e.Value) }
 
-// A Journal is the oracle's memory: it lives outside the disk, as somebody who
-// watched the process would. Nothing is recorded once the process has died. Values
-// must not be changed afterwards.
+// A Journal records, outside the disk, what a process attempted and what was
+// acknowledged. It ignores entries after the process dies. Recorded values must
+// not be modified.
 type Journal struct {
 	mu      sync.Mutex
 	entries []Entry
 	closed  bool
 }
 
-// Begin records, before the call, what it is about to do.
+// Begin records that an operation is about to start.
 func (j *Journal) Begin(key string, value any) { j.add(Entry{Begun, key, value}) }
 
-// Ack records what a call that returned success promised.
+// Ack records that an operation succeeded.
 func (j *Journal) Ack(key string, value any) { j.add(Entry{Acked, key, value}) }
 
 // Fail records that a call returned err, which is kept as the value.
@@ -96,5 +96,5 @@ func (j *Journal) close() {
 	j.closed = true
 }
 
-// copy returns a journal that records on from here.
+// copy returns a copy that accepts new entries.
 func (j *Journal) copy() *Journal { return &Journal{entries: j.Entries()} }

@@ -17,7 +17,7 @@ func TestJournal(t *testing.T) {
 	c := j.copy()
 	j.Fail("b", bad)
 	j.close()
-	j.Ack("b", 2) // a dead process says nothing
+	j.Ack("b", 2) // ignored after close
 	c.Ack("c", 3)
 
 	if got, want := j.String(), "begun a 1\nacked a 1\nbegun b 2\nfailed b bad\n"; got != want {

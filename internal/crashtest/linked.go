@@ -9,20 +9,20 @@ import (
 	"strings"
 )
 
-// Where operations rest on others, what becomes of one directory depends on the
-// choices of the others, those that the image does not show included. So every
-// combination of the choices of all directories is tried, and those that leave the
-// same names are one. The contents of what they show are chosen then.
+// When operations have dependencies (see nameOp), directories cannot be
+// enumerated independently, even unreachable ones. This file tries all
+// combinations of directory choices, deduplicates the resulting trees and then
+// enumerates file contents.
 
-// void returns the operations that are not in effect under l, because of their own
-// loss or of that of another which they rest on. It is nil if none rests on another.
+// void returns the operations that l loses directly or through a dependency. It
+// returns nil if the disk has no dependencies.
 func (d *Disk) void(l loss) map[*nameOp]bool {
 	if d.linked == nil {
 		return nil
 	}
 	void, known := map[*nameOp]bool{}, map[*nameOp]bool{}
 	for _, n := range d.linked {
-		for o, survives := range n.fates(l[n.birth]) {
+		for o, survives := range n.outcomes(l[n.birth]) {
 			void[o] = !survives
 		}
 	}
@@ -30,7 +30,7 @@ func (d *Disk) void(l loss) map[*nameOp]bool {
 	lost = func(o *nameOp) bool {
 		if !known[o] {
 			known[o] = true
-			void[o] = void[o] || slices.ContainsFunc(o.rests, lost) || slices.ContainsFunc(o.under, lost)
+			void[o] = void[o] || slices.ContainsFunc(o.deps, lost) || slices.ContainsFunc(o.pathDeps, lost)
 		}
 		return void[o]
 	}
@@ -42,18 +42,18 @@ func (d *Disk) void(l loss) map[*nameOp]bool {
 	return void
 }
 
-// expandLinked is expand for a disk in which operations rest on others.
+// expandLinked is expand for a disk with dependencies.
 func (x *expander) expandLinked(d *Disk) {
 	total := 0
 	for _, n := range d.linked {
 		total += n.uncertain()
 	}
-	if total > most {
+	if total > maxExhaustiveOps {
 		x.yield(nil)
 		return
 	}
-	// In ascending order the first of those that look alike is the one in which the
-	// fewest operations survive: none that is void does.
+	// Ascending order finds each tree first with no void operation marked as
+	// surviving.
 	seen := map[string]bool{}
 	for bits := range 1 << total {
 		text := fmt.Sprintf("%0*b", total, bits)
@@ -73,8 +73,7 @@ func (x *expander) expandLinked(d *Disk) {
 	}
 }
 
-// shown tells what names there are under l, equal for equal ones, and lists the
-// files in them whose content is uncertain.
+// shown returns a key for the tree under l and lists its unsynced files.
 func (d *Disk) shown(l loss) (key string, files []*inode) {
 	void := d.void(l)
 	var b strings.Builder
@@ -85,7 +84,7 @@ func (d *Disk) shown(l loss) (key string, files []*inode) {
 		for _, name := range slices.Sorted(maps.Keys(names)) {
 			switch child := names[name]; {
 			case child.mode.IsDir():
-				queue = append(queue, child) // it has one name
+				queue = append(queue, child) // directories have no hard links
 			case child.uncertain() > 0 && !slices.Contains(files, child):
 				files = append(files, child)
 			}
@@ -94,8 +93,8 @@ func (d *Disk) shown(l loss) (key string, files []*inode) {
 	return b.String(), files
 }
 
-// reduceLinked is reduce for a disk in which operations rest on others: no choice of
-// a directory is left out.
+// reduceLinked is reduce for a disk with dependencies. It keeps all
+// directories.
 func (d *Disk) reduceLinked(l loss) (out loss, key string) {
 	out = loss{}
 	for _, n := range d.linked {

@@ -10,8 +10,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// errClosed is what a closed description answers: what package os says and what
-// the kernel says.
+// errClosed matches both fs.ErrClosed and EBADF.
 var errClosed = fmt.Errorf("%w (%w)", fs.ErrClosed, syscall.EBADF)
 
 // A desc is one open file description: what a simDir and a simFile have in common.
@@ -72,8 +71,7 @@ func (s *desc) Close() error {
 	})
 }
 
-// Lock waits until no other description, of any process, is in the way, or until
-// the process is killed or this description closed.
+// Lock blocks until it has the lock, the process is killed or s is closed.
 func (s *desc) Lock(mode fsguard.LockMode) error {
 	return s.do(fsguard.OpLock, s.name, func() error {
 		for {
@@ -93,8 +91,7 @@ func (s *desc) Lock(mode fsguard.LockMode) error {
 	})
 }
 
-// Waiting counts the calls of Lock that wait now, so that a test need not sleep to
-// be sure that one does.
+// Waiting returns the number of blocked Lock calls.
 func (d *Disk) Waiting() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -116,8 +113,8 @@ func (s *desc) Unlock() error {
 	})
 }
 
-// try takes the lock if nobody is in the way. A lock held in another mode is given
-// up first, as Linux does.
+// try locks without blocking. Like Linux, it first drops a lock in another
+// mode.
 func (s *desc) try(mode fsguard.LockMode) (bool, error) {
 	if err := s.p.d.conf.lockErr; err != nil {
 		return false, err
@@ -137,8 +134,7 @@ func (s *desc) try(mode fsguard.LockMode) (bool, error) {
 	return true, nil
 }
 
-// failSync is a sync of s that fails in the kernel, for the wrapper: what it would
-// have made durable is doomed.
+// failSync applies the effect of a sync failure injected by a Wrapper.
 func (s *desc) failSync() {
 	s.p.d.mu.Lock()
 	defer s.p.d.mu.Unlock()

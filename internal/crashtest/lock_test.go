@@ -59,7 +59,7 @@ func TestSharedLocksAndConversion(t *testing.T) {
 	try(t, a, fsguard.Exclusive, true)
 }
 
-// A Lock that waits ends with its process, and with its description.
+// Kill and Close unblock Lock.
 func TestWaitingLockEnds(t *testing.T) {
 	d, _, a := store(t)
 	ok(t, a.Lock(fsguard.Exclusive))

@@ -7,28 +7,27 @@ import (
 	"strings"
 )
 
-// Over content that was durable, a disk writes what is new sector by sector in any order.
-// The choice for that is m and one digit per piece, oldest write first: 1 if it is new.
-// There is such a choice from three pieces on: of two, head and tail are all mixtures.
+// A disk may overwrite sectors in any order. A mixture choice is "m" followed
+// by one digit per piece, oldest first, with 1 for new content.
 
 const (
-	sector     = 512 // what a disk writes wholly or not at all
-	mostPieces = 64  // of one write; with more, pieces are larger
-	fewPieces  = 5   // are tried in every combination; with more, images are sampled
+	sector    = 512 // atomic write unit
+	maxPieces = 64  // per write; larger writes use larger pieces
+	fewPieces = 5   // limit for trying every combination
 )
 
-// pieces cuts the writes that are not durable at the sectors of the file. There are none
-// where nothing was durable, or so few that head and tail are all their mixtures.
+// pieces splits unsynced writes at sector boundaries. It returns nil without
+// durable content, or below three pieces, where head and tail cover every case.
 func (n *inode) pieces() (list []write) {
 	if len(n.base) == 0 {
 		return nil
 	}
 	for _, w := range n.writes {
-		if w.fate == settled {
+		if w.syncState == opSynced {
 			continue
 		}
 		size := sector
-		for len(w.data) > size*mostPieces {
+		for len(w.data) > size*maxPieces {
 			size *= 2
 		}
 		for off, data := w.off, w.data; len(data) > 0; {
@@ -43,12 +42,12 @@ func (n *inode) pieces() (list []write) {
 	return list
 }
 
-// mixed is the content of n of which the pieces survive that digits says. What was synced
-// after one of them lies over it.
+// mixed returns the content if the synced writes and the selected pieces
+// survive.
 func (n *inode) mixed(digits string) []byte {
 	out, pieces := n.base, n.pieces()
 	for _, w := range n.writes {
-		if w.fate == settled {
+		if w.syncState == opSynced {
 			out = w.over(out)
 			continue
 		}
@@ -62,8 +61,8 @@ func (n *inode) mixed(digits string) []byte {
 	return out
 }
 
-// mixtures lists those that every sample has: every second piece, and the middle one alone
-// and lost alone.
+// mixtures lists the choices in every sample: alternating pieces, only the
+// middle piece, and all but the middle piece.
 func (n *inode) mixtures() []string {
 	count := len(n.pieces())
 	if count == 0 {
@@ -77,7 +76,6 @@ func (n *inode) mixtures() []string {
 	}
 }
 
-// anyMixture draws one.
 func anyMixture(r *rand.Rand, count int) string {
 	digits := []byte{'m'}
 	for range count {

@@ -26,7 +26,7 @@ func sectors(data []byte) (out string) {
 	return out
 }
 
-// overwritten gives the disk on which a durable file of so many sectors was written over.
+// overwritten returns a disk with an overwritten durable file of count sectors.
 func overwritten(t *testing.T, count int, write func(f fsguard.File)) *Disk {
 	t.Helper()
 	d, _, dir := store(t)
@@ -35,8 +35,7 @@ func overwritten(t *testing.T, count int, write func(f fsguard.File)) *Disk {
 	return d
 }
 
-// An overwrite of few sectors leaves every mixture; one of many leaves, besides the old,
-// the new, a head and a tail, what only a mixture is, and more with each image.
+// Small overwrites yield every mixture of sectors; large ones yield a sample.
 func TestOverwritesAreMixed(t *testing.T) {
 	for _, count := range []int{1, 2, 3, 5, 9, 100} {
 		t.Run(fmt.Sprint(count), func(t *testing.T) {
@@ -76,8 +75,7 @@ func TestOverwritesAreMixed(t *testing.T) {
 	}
 }
 
-// Writes are pieces each for itself, what was synced stays, and a file that had nothing
-// durable is only torn.
+// Writes mix independently, synced data survives, and new files are only torn.
 func TestMixturesOfWrites(t *testing.T) {
 	at := func(t *testing.T, f fsguard.File, i int) { must(f.WriteAt([]byte("n"), int64(i)))(t) }
 	d := overwritten(t, 1, func(f fsguard.File) {

@@ -59,7 +59,7 @@ func list(d *Disk) string {
 	return strings.Join(out, " ")
 }
 
-// identity shows which inode stands where: two images may differ in that only.
+// identity maps names to inodes, to distinguish images with equal content.
 func identity(n *inode) string {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(n.names)) {
@@ -69,8 +69,7 @@ func identity(n *inode) string {
 	return b.String()
 }
 
-// outcomes lists what the images of d show, which are no two the same, and which
-// their descriptions make again.
+// outcomes lists d's images and checks that they are distinct and reproducible.
 func outcomes(t *testing.T, d *Disk) []string {
 	t.Helper()
 	seen, lists := map[string]string{}, map[string]bool{}
@@ -258,12 +257,11 @@ func TestImagesOfLinksAndMoves(t *testing.T) {
 	}
 }
 
-// With too many operations to try all there is a sample, of which each image is
-// another one too.
+// Sampled images are distinct too.
 func TestSamplesOfMoves(t *testing.T) {
 	y := newYard(t)
 	y.ok(y.s.Move("a", y.k, "e"), y.k.Move("e", y.u, "f"))
-	for i := range most {
+	for i := range maxExhaustiveOps {
 		y.ok(y.root.Mkdir(fmt.Sprint(i)))
 	}
 	if n, all := y.d.CountImages(200, 0); all || n != 200 {

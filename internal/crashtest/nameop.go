@@ -9,42 +9,35 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A nameOp is one change of a directory's names. A move to another directory is two
-// of them, an opArrive there and an opLeave here.
+// A nameOp is one change to a directory. A move between directories is an
+// opArrive in the target and an opLeave in the source.
 //
-// Most operations survive or not whatever becomes of the others. One that rests on
-// others is in effect only where they are. That is how a file that moves keeps a
-// name in every image:
+// An operation survives only if its dependencies do. Three rules ensure that a
+// moved file has a name in every image:
+//   - An opLeave depends on its opArrive and on the target directory's path.
+//   - Removing a directory depends on every opLeave in it.
+//   - Reusing a name depends on the opLeave or such removal that freed it.
 //
-//   - an opLeave rests on its opArrive, and on what gave the target directory its
-//     path;
-//   - the removal of a directory rests on every opLeave in it: if a file is not yet
-//     where it moved to, it is still in the directory, which comes back;
-//   - whatever is done later to the name that an opLeave or such a removal freed
-//     rests on that, or it would take the place of what may come back there.
-//
-// Choices stay one digit per operation: those that are not in effect are found when
-// the image is made, see [Disk.void], for no order of the directories lets each be
-// chosen knowing all it rests on.
-//
-// An operation rests on earlier ones only, so nothing rests on itself.
+// Dependencies point to earlier operations, so they are acyclic. They can cross
+// directories in any order, so [Disk.void] resolves them after all choices are
+// made.
 type nameOp struct {
-	kind fsguard.Op
-	name string
-	to   string   // the new name, of a rename
-	node *inode   // the inode that is named, moved or removed
-	keep []string // every name that node had in this directory just after
-	fate fate
+	kind      fsguard.Op
+	name      string
+	to        string   // the new name, of a rename
+	node      *inode   // the inode that is named, moved or removed
+	keep      []string // every name that node had in this directory just after
+	syncState syncState
 
-	// What it rests on. A sync that makes it durable does the same for rests, for it is
-	// the same journal, but not for under, which gave the target directory its path:
-	// that would hide that nobody synced the directory above.
-	rests, under []*nameOp
+	// Syncing this operation also syncs deps, which share its journal. It does
+	// not sync pathDeps, which created the target directory's path, because that
+	// would hide a missing sync of a parent.
+	deps, pathDeps []*nameOp
 
-	guard string // what is done later to this name rests on this operation
+	guard string // later operations on this name depend on this one
 }
 
-// The kinds that fsguard has no Op for. A symlink is made where links are imitated.
+// Operation kinds that fsguard lacks. Emulated links create symlinks.
 const (
 	opArrive  fsguard.Op = "move to"
 	opLeave   fsguard.Op = "move from"
@@ -58,7 +51,7 @@ func (o *nameOp) String() string {
 	return string(o.kind) + " " + o.name
 }
 
-// apply does o to names, which may lack what earlier operations did.
+// apply replays o on names. Earlier operations may have been lost.
 func (o *nameOp) apply(names map[string]*inode) {
 	switch o.kind {
 	case fsguard.OpRemove, fsguard.OpRemoveDir:
@@ -78,26 +71,24 @@ func (o *nameOp) apply(names map[string]*inode) {
 	}
 }
 
-// settle makes o durable, with what it rests on.
+// settle marks o and its deps as synced.
 func (o *nameOp) settle() {
-	if o.fate == settled {
+	if o.syncState == opSynced {
 		return
 	}
-	o.fate = settled
-	for _, r := range o.rests {
+	o.syncState = opSynced
+	for _, r := range o.deps {
 		r.settle()
 	}
 }
 
-// durable reports whether o is in effect in every image. One that was synced is not
-// as long as the path to its target is not.
+// durable reports whether o and all its dependencies are synced.
 func (o *nameOp) durable() bool {
 	unsure := func(r *nameOp) bool { return !r.durable() }
-	return o.fate == settled && !slices.ContainsFunc(o.rests, unsure) && !slices.ContainsFunc(o.under, unsure)
+	return o.syncState == opSynced && !slices.ContainsFunc(o.deps, unsure) && !slices.ContainsFunc(o.pathDeps, unsure)
 }
 
-// change makes a change of names visible, and durable at once if its fate is
-// settled. The caller keeps the link counts.
+// change applies and logs o. The caller updates the link counts.
 func (n *inode) change(o *nameOp) {
 	if o.kind == fsguard.OpRename || o.kind == opLeave {
 		if o.kind == fsguard.OpRename {
@@ -109,9 +100,9 @@ func (n *inode) change(o *nameOp) {
 			}
 		}
 	}
-	o.rests = append(o.rests, n.guards(o.name, o.to)...)
-	if o.fate == settled {
-		o.fate = free
+	o.deps = append(o.deps, n.guards(o.name, o.to)...)
+	if o.syncState == opSynced {
+		o.syncState = opUnsynced
 		o.settle()
 	}
 	o.apply(n.names)
@@ -119,8 +110,8 @@ func (n *inode) change(o *nameOp) {
 	n.fold()
 }
 
-// guards lists the operations in n that guard one of the names, all that guard any
-// if none is given, and may not be in effect.
+// guards lists the pending operations that guard one of names, or any name if
+// none is given.
 func (n *inode) guards(names ...string) (list []*nameOp) {
 	for _, o := range n.ops {
 		if o.guard != "" && (len(names) == 0 || slices.Contains(names, o.guard)) && !o.durable() {
@@ -130,17 +121,18 @@ func (n *inode) guards(names ...string) (list []*nameOp) {
 	return list
 }
 
-// emptied readies o, which removes or replaces what stands at name in its directory.
+// emptied makes o, which removes or replaces gone, depend on the moves out of
+// it.
 func (o *nameOp) emptied(gone *inode, name string) *nameOp {
 	if gone != nil {
-		if rests := gone.guards(); len(rests) > 0 {
-			o.rests, o.guard = append(o.rests, rests...), name
+		if deps := gone.guards(); len(deps) > 0 {
+			o.deps, o.guard = append(o.deps, deps...), name
 		}
 	}
 	return o
 }
 
-// pathTo lists the operations that gave dir its path and may not be in effect.
+// pathTo lists the pending operations that created the path of dir.
 func (d *Disk) pathTo(dir *inode) (list []*nameOp) {
 	trail := d.root.trail(dir)
 	for i, n := range trail[:max(len(trail)-1, 0)] {
@@ -169,12 +161,12 @@ func (n *inode) trail(dir *inode) []*inode {
 	return nil
 }
 
-// fates goes through the operations of n and tells of each whether it survives under
-// a choice, taken alone.
-func (n *inode) fates(choice string) iter.Seq2[*nameOp, bool] {
+// outcomes yields each operation and whether it survives choice, ignoring
+// dependencies.
+func (n *inode) outcomes(choice string) iter.Seq2[*nameOp, bool] {
 	return func(yield func(*nameOp, bool) bool) {
 		for _, o := range n.ops {
-			survives := o.fate == settled
+			survives := o.syncState == opSynced
 			if !survives && choice != "" {
 				survives, choice = choice[0] == '1', choice[1:]
 			}

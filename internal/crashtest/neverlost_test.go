@@ -12,9 +12,8 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// However a file is moved about, between directories that are made and removed and
-// under names that others use before and after it, no image lacks it, one image is
-// what processes see, and the only one once all is synced.
+// After any sequence of moves, every image contains the file. One image matches
+// the visible state, and it is the only one after syncing.
 func TestMovesNeverLoseAFile(t *testing.T) {
 	back, both := false, false
 	for seed := range uint64(100) {
@@ -51,7 +50,7 @@ func TestMovesNeverLoseAFile(t *testing.T) {
 	}
 }
 
-// A walker moves the file A about. Of what it tries much is refused.
+// walker moves the file A at random. Many of its operations fail.
 type walker struct {
 	yard
 	r     *rand.Rand

@@ -18,8 +18,8 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// The simulated disk answers like the operating system: long random runs of every
-// operation, on both side by side, give the same results and the same errors.
+// Random operations give the same results on the simulated and real
+// filesystems.
 func TestParityWithTheOS(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(150) {
@@ -38,7 +38,7 @@ func TestParityWithTheOS(t *testing.T) {
 		}
 		b.closeAll()
 	}
-	// The runs met what they are meant to compare.
+	// Check that the runs covered the interesting cases.
 	for _, want := range []string{
 		"open ErrSymlink", "open ErrNotPlain", "open ErrLinked", "open ErrNotExist", "open ok",
 		"opendir ErrSymlink", "opendir ErrNotPlain", "opendir ok", "create ErrExist", "mkdir ErrExist",
@@ -60,7 +60,7 @@ func result(line string) string {
 	return strings.Fields(after)[0]
 }
 
-// plantParity puts the same odd things on both.
+// plantParity creates the same special files on both filesystems.
 func plantParity(t *testing.T, sim *Disk, real string) {
 	t.Helper()
 	at := func(name string) string { return filepath.Join(real, name) }
@@ -204,8 +204,7 @@ func (p *parity) closeAll() {
 	}
 }
 
-// facts are what both sides agree on: not numbers and times, and no size or links
-// of directories.
+// facts formats the metadata that both filesystems must agree on.
 func facts(i fsguard.Info) string {
 	if i.Mode.IsDir() || i.Mode&fs.ModeSymlink != 0 {
 		return fmt.Sprint(i.Mode)

@@ -10,10 +10,10 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// ErrStopped is what every operation gets once the process has died by a plan.
+// ErrStopped is returned by every operation after a Plan stops the process.
 var ErrStopped = errors.New("the process has stopped")
 
-// A Mode is what a plan does.
+// A Mode is a kind of fault.
 type Mode int
 
 const (
@@ -26,23 +26,22 @@ const (
 	StoppingAfter              // the process dies after operation N
 )
 
-// A Plan says what a Wrapper does to the operations that pass through it. The zero
-// value only counts.
+// A Plan specifies the faults that a Wrapper injects. The zero value injects
+// none.
 //
-// A close that is to fail is performed all the same, as kernels do. A sync that is
-// to fail is, on a simulated disk, a failed sync there: what it covered is doomed.
+// A failed Close still closes, as in the kernel. On a simulated disk, changes
+// whose sync failed never become durable.
 type Plan struct {
 	Mode Mode
 	N    int // the number of an operation, from 1
 	Err  error
 
-	// Match is given the kind and the path below the root: "." for the root, the
-	// new name of a rename, move or link.
+	// Match selects operations by kind and root-relative path. For a rename,
+	// move or link, path is the destination.
 	Match func(op fsguard.Op, path string) bool
 	Times int // how many matching operations fail; 0 means all
 
-	// Die lets the process die before that operation, beside whatever else is planned. 0 is
-	// never.
+	// Die, if nonzero, also stops the process before that operation.
 	Die int
 
 	// Reads makes the operations that change nothing count too: openroot, stat,
@@ -50,9 +49,8 @@ type Plan struct {
 	// and close.
 	Reads bool
 
-	// Spell makes WriteFile several operations: itself, then the create, write,
-	// sync and rename that it consists of. For inner filesystems that have a
-	// WriteFile of their own it is done without that.
+	// Spell replaces the inner WriteFile with separate create, write, sync and
+	// rename operations, each of which can fail.
 	Spell bool
 
 	// OnStop runs once when the process dies, before the operation returns.
@@ -62,8 +60,7 @@ type Plan struct {
 // FailAt fails the n-th operation without performing it.
 func FailAt(n int, err error) Plan { return Plan{Mode: FailingAt, N: n, Err: err} }
 
-// FailAfter performs the n-th operation and lets it return err: the rename that
-// happened but could not say so.
+// FailAfter performs the nth operation and then returns err.
 func FailAfter(n int, err error) Plan { return Plan{Mode: FailingAfter, N: n, Err: err} }
 
 // FailAlwaysFrom fails the n-th operation and every one after it.
@@ -82,7 +79,7 @@ func StopAfter(n int) Plan  { return Plan{Mode: StoppingAfter, N: n} }
 // KillSelf is an OnStop for a real process: SIGKILL.
 func KillSelf() {
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-	select {} // the signal is on its way
+	select {} // wait for the signal
 }
 
 // An action is what a plan decides about one operation.
@@ -96,8 +93,8 @@ const (
 	stopAfter
 )
 
-// decide says what to do to operation number n (0: not numbered). matched is how
-// many have matched before.
+// decide returns the action for operation n, which is 0 if unnumbered. matched
+// counts the matches so far.
 func (p Plan) decide(n int, op fsguard.Op, path string, matched *int) action {
 	switch hit := n != 0 && n == p.N; {
 	case n != 0 && n == p.Die:

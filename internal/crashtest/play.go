@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// play lets a new process Run or Check on a copy of w.disk under a plan, kills it,
-// and returns what it left. An error is a finding.
+// play calls Run or Check in a new process on a copy of w under the plan named
+// by step, and returns the resulting world.
 func (e *explorer) play(w world, step string, run bool) (world, *Wrapper, error) {
 	plan, err := parsePlan(step)
 	if err != nil {

@@ -11,8 +11,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// ErrKilled is what every call of a killed process gets, and a Lock that waited in
-// it.
+// ErrKilled is returned by all calls of a killed process, even a blocked Lock.
 var ErrKilled = errors.New("the process was killed")
 
 // A Process is one process on a simulated disk: an fsguard.FS with descriptors
@@ -62,7 +61,7 @@ func (p *Process) Open() int {
 	return len(p.open)
 }
 
-// do runs body under the disk's lock, if the process lives, and names its error.
+// do runs body under the disk's lock unless p is dead, and wraps the error.
 func (p *Process) do(op fsguard.Op, name string, body func() error) error {
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
@@ -112,9 +111,8 @@ func (p *Process) Stat(path string) (info fsguard.Info, err error) {
 	return info, err
 }
 
-// SyncAll syncs the targets one after the other, in their order, so that a run is
-// the same every time. That one was synced before another proves nothing: until
-// its turn, each is free to survive.
+// SyncAll syncs sequentially to keep runs deterministic. That hides no ordering
+// bug, since unsynced targets may also survive a crash.
 func (p *Process) SyncAll(targets ...fsguard.Syncer) error {
 	var errs []error
 	for _, t := range targets {
@@ -123,8 +121,7 @@ func (p *Process) SyncAll(targets ...fsguard.Syncer) error {
 	return errors.Join(errs...)
 }
 
-// Watch answers that this disk sends no events. Whoever must not depend on them has
-// a poll.
+// Watch returns errors.ErrUnsupported, so callers must poll.
 func (p *Process) Watch(dir, name string) (fsguard.Watch, error) {
 	return nil, p.do(fsguard.OpWatch, dir, func() error { return errors.ErrUnsupported })
 }

@@ -42,8 +42,8 @@ func setUpRegister(t testing.TB, d *Disk) {
 	d.WriteRaw("/store/state", []byte(state(base, "o5.0")))
 }
 
-// openRegister takes the lock, reads the register and publishes what it read as
-// new, so that what it answers is durable.
+// openRegister locks and reads the register, then rewrites it to make it
+// durable.
 func openRegister(fs_ fsguard.FS, fault inject.FSFault) (*register, error) {
 	fs_ = fault.Wrap(fs_)
 	store, err := fs_.OpenRoot("/store")
@@ -161,7 +161,7 @@ func (r *register) writeObject(value int) (string, error) {
 	return name, r.fs.SyncAll(f, dir, objects)
 }
 
-// publish makes the state be text.
+// publish replaces the state with text.
 func (r *register) publish(text string) error {
 	f, err := r.store.Create("state.tmp")
 	if errors.Is(err, fs.ErrExist) { // left by a crash
@@ -186,8 +186,7 @@ func (r *register) publish(text string) error {
 	return r.store.Sync()
 }
 
-// readerScenario is registerScenario with a Check that changes nothing of its own
-// accord after it has answered.
+// readerScenario is registerScenario with a Check that only recovers and reads.
 func readerScenario(fault inject.FSFault) Scenario { return scenario(fault, false) }
 
 // registerScenario increments twice. The journal has the values that were

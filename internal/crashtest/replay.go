@@ -14,15 +14,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The path of a finding is the scenario's name and its steps in turn: what
-// happened to Run, what was lost, what happened to Check, what was lost, …, such as
+// A replay path is a scenario name followed by alternating plans and losses.
+// The first plan applies to Run and the rest to Check:
 //
 //	enqueue stop-after-12 image=4:011,7:h12 clean
 //
-// With it in the environment variable CRASHTEST_REPLAY, Explore and ExploreErrors
-// do exactly that and nothing else.
+// If CRASHTEST_REPLAY holds a path, the explorer runs only that path.
 
-// A findingError is what the explorer reports.
+// findingError is a failure report.
 type findingError struct {
 	text string
 	err  error
@@ -31,7 +30,7 @@ type findingError struct {
 func (f *findingError) Error() string { return f.text }
 func (f *findingError) Unwrap() error { return f.err }
 
-// finding describes err, which came up between the worlds before and after.
+// finding builds the report for an error in the step from before to after.
 func (e *explorer) finding(before, after world, err error) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "scenario %s: %s: %v\n", e.s.Name, strings.Join(after.path, ", "), err)
@@ -66,7 +65,7 @@ func (e *explorer) hint(path []string) string {
 		dir, e.s.Name, strings.Join(path, " "), strings.Join(names, "/"))
 }
 
-// replay does what a path says and fails the test if it ends in a finding again.
+// replay runs a replay path and fails the test if the failure recurs.
 func (e *explorer) replay(text string) {
 	e.t.Helper()
 	rest, mine := strings.CutPrefix(text, e.s.Name+" ")

@@ -34,7 +34,7 @@ func TestRightRegisterPasses(t *testing.T) {
 	}
 }
 
-// A sample has its part of the points, before operations and after them.
+// Options.Every samples points both before and after operations.
 func TestEvery(t *testing.T) {
 	ops := Explore(t, registerScenario(""), Options{MaxImages: 1, AfterCheck: -1}).Ops
 	got := Explore(t, registerScenario(""), Options{MaxImages: 1, AfterCheck: -1, Every: 5})
@@ -84,7 +84,7 @@ func TestExplorerDetectsFaults(t *testing.T) {
 	}
 }
 
-// What only a second crash, or only an error, brings to light is not found without.
+// These faults need a second crash or an injected error to show.
 func TestFaultsHideFromWeakerExplorations(t *testing.T) {
 	Explore(t, readerScenario(recoveryOnlySyncs), Options{})
 	Explore(t, registerScenario(recoveryNotDurable), Options{})
@@ -124,7 +124,7 @@ func TestReplayRepeatsTheFinding(t *testing.T) {
 	}
 }
 
-// What is wrong with a scenario itself is a finding too.
+// A broken scenario fails the test.
 func TestBadScenarios(t *testing.T) {
 	right := registerScenario("")
 	over := make(chan struct{})
@@ -195,8 +195,7 @@ func TestUnevenIsCounted(t *testing.T) {
 	}
 }
 
-// The process is killed while a goroutine of it waits for a lock that another of
-// it holds: Run must be able to return.
+// Stopping a process must unblock its lock waiters so that Run can return.
 func TestStopFreesWaitingGoroutines(t *testing.T) {
 	s := registerScenario("")
 	run := s.Run
@@ -255,8 +254,6 @@ func TestSetupIsSettled(t *testing.T) {
 	Explore(t, s, Options{})
 }
 
-// The outcome of a parallel exploration is that of the first operation that fails,
-// and what comes much later is not tried any more.
 func TestInParallelReturnsTheFirstError(t *testing.T) {
 	var calls atomic.Int64
 	err := inParallel(100_000, func(i int) error {
@@ -271,7 +268,6 @@ func TestInParallelReturnsTheFirstError(t *testing.T) {
 	}
 }
 
-// What a process says after its death is not recorded.
 func TestDeadProcessAcknowledgesNothing(t *testing.T) {
 	s := registerScenario("")
 	run := s.Run

@@ -28,13 +28,13 @@ func (d *Disk) MkdirAll(p string) {
 		next := at.names[part]
 		if next == nil {
 			next = d.newInode(fs.ModeDir|0o700, d.conf.uid)
-			d.attach(at, part, next, fsguard.OpMkdir, settled)
+			d.attach(at, part, next, fsguard.OpMkdir, opSynced)
 		}
 		at = next
 	}
 }
 
-// WriteRaw makes the file at p hold data, in place if there is one: corruption.
+// WriteRaw creates the file at p or overwrites it in place.
 func (d *Disk) WriteRaw(p string, data []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -42,7 +42,7 @@ func (d *Disk) WriteRaw(p string, data []byte) {
 	n := dir.names[name]
 	if n == nil {
 		n = d.newInode(0o600, d.conf.uid)
-		d.attach(dir, name, n, fsguard.OpCreate, settled)
+		d.attach(dir, name, n, fsguard.OpCreate, opSynced)
 	}
 	d.used += uint64(len(data)) - uint64(len(n.data))
 	n.data = slices.Clone(data)
@@ -50,7 +50,7 @@ func (d *Disk) WriteRaw(p string, data []byte) {
 	d.modify(n)
 }
 
-// Replace puts a new file with data at p, another inode than the one before.
+// Replace is like WriteRaw but always creates a new inode.
 func (d *Disk) Replace(p string, data []byte) {
 	if !d.Exists(p) {
 		d.WriteRaw(p, data)
@@ -60,7 +60,7 @@ func (d *Disk) Replace(p string, data []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	dir, name := d.parent(p)
-	d.move(dir, name+".replace", dir, name, settled)
+	d.move(dir, name+".replace", dir, name, opSynced)
 }
 
 // ReadRaw returns what processes see in the file at p.
@@ -70,7 +70,7 @@ func (d *Disk) ReadRaw(p string) []byte {
 	return slices.Clone(d.at(p).data)
 }
 
-// Exists reports whether anything stands at p. A symlink at its end is not followed.
+// Exists reports whether p exists, without following a final symlink.
 func (d *Disk) Exists(p string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -78,7 +78,7 @@ func (d *Disk) Exists(p string) bool {
 	return err == nil && dir.names[path.Base(p)] != nil
 }
 
-// Remove removes what stands at p, with all that is below it.
+// Remove removes p recursively.
 func (d *Disk) Remove(p string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -94,7 +94,7 @@ func (d *Disk) removeAll(dir *inode, name string) {
 	for child := range n.names {
 		d.removeAll(n, child)
 	}
-	d.detach(dir, name, fsguard.OpRemove, settled)
+	d.detach(dir, name, fsguard.OpRemove, opSynced)
 }
 
 // Symlink makes a symbolic link at p.
@@ -108,10 +108,10 @@ func (d *Disk) HardLink(oldPath, newPath string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	dir, name := d.parent(newPath)
-	d.attach(dir, name, d.at(oldPath), fsguard.OpCreate, settled)
+	d.attach(dir, name, d.at(oldPath), fsguard.OpCreate, opSynced)
 }
 
-// Chmod sets the permission bits of what stands at p; Chown its owner.
+// Chmod sets the permission bits of p.
 func (d *Disk) Chmod(p string, perm fs.FileMode) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -128,7 +128,7 @@ func (d *Disk) Chown(p string, uid uint32) {
 	d.touch(n)
 }
 
-// SetMtime gives what stands at p another mtime, as utimes(2) does.
+// SetMtime sets the modification time of p.
 func (d *Disk) SetMtime(p string, nanos int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -145,11 +145,11 @@ func (d *Disk) addInode(p string, mode fs.FileMode) *inode {
 		panic(fmt.Sprintf("crashtest: %s: %v", p, syscall.EEXIST))
 	}
 	n := d.newInode(mode, d.conf.uid)
-	d.attach(dir, name, n, fsguard.OpCreate, settled)
+	d.attach(dir, name, n, fsguard.OpCreate, opSynced)
 	return n
 }
 
-// parent finds the directory that p stands in.
+// parent returns the directory and base name of p.
 func (d *Disk) parent(p string) (*inode, string) {
 	dir := d.walk(path.Dir(p))
 	if !dir.mode.IsDir() {
@@ -158,7 +158,7 @@ func (d *Disk) parent(p string) (*inode, string) {
 	return dir, path.Base(p)
 }
 
-// at finds what stands at p.
+// at returns the inode at p.
 func (d *Disk) at(p string) *inode {
 	dir, name := d.parent(p)
 	n := dir.names[name]
@@ -168,7 +168,7 @@ func (d *Disk) at(p string) *inode {
 	return n
 }
 
-// walk finds the directory at p by plain names, past all permissions.
+// walk resolves p, ignoring permissions and symlinks.
 func (d *Disk) walk(p string) *inode {
 	at := d.root
 	for part := range strings.SplitSeq(strings.Trim(path.Clean("/"+p), "/"), "/") {

@@ -11,13 +11,13 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// A simDir is a pinned directory of a simulated process.
+// A simDir is an open directory of a simulated process.
 type simDir struct{ *desc }
 
 var _ fsguard.Dir = (*simDir)(nil)
 
-// look finds what stands at name; nil and no error if nothing does.
-func (s *simDir) look(name string) (*inode, error) {
+// lookup returns the inode at name, or nil if there is none.
+func (s *simDir) lookup(name string) (*inode, error) {
 	if err := fsguard.CheckName(name); err != nil {
 		return nil, err
 	}
@@ -30,16 +30,16 @@ func (s *simDir) look(name string) (*inode, error) {
 	return s.n.names[name], nil
 }
 
-// find is look for a name that must be there.
+// find is like lookup but returns ENOENT for a missing name.
 func (s *simDir) find(name string) (*inode, error) {
-	n, err := s.look(name)
+	n, err := s.lookup(name)
 	if err == nil && n == nil {
 		err = syscall.ENOENT
 	}
 	return n, err
 }
 
-// changeable says why no name in s can be changed, or nil.
+// changeable checks that s is writable.
 func (s *simDir) changeable() error {
 	switch {
 	case s.p.d.conf.readOnly:
@@ -101,7 +101,7 @@ func (s *simDir) OpenDir(name string) (fsguard.Dir, error) {
 
 // make adds an inode of the mode at name, which must be unused.
 func (s *simDir) make(op fsguard.Op, name string, mode fs.FileMode) (*inode, error) {
-	there, err := s.look(name)
+	there, err := s.lookup(name)
 	if err != nil {
 		return nil, err
 	}
@@ -118,7 +118,7 @@ func (s *simDir) make(op fsguard.Op, name string, mode fs.FileMode) (*inode, err
 		return nil, syscall.ENOSPC
 	}
 	n := s.p.d.newInode(mode, s.p.uid)
-	s.p.d.attach(s.n, name, n, op, free)
+	s.p.d.attach(s.n, name, n, op, opUnsynced)
 	return n, nil
 }
 
@@ -187,7 +187,7 @@ func (s *simDir) Rename(oldName, newName string) error {
 		if err != nil {
 			return err
 		}
-		target, err := s.look(newName)
+		target, err := s.lookup(newName)
 		if err != nil {
 			return err
 		}
@@ -215,7 +215,7 @@ func (s *simDir) remove(op fsguard.Op, name string) error {
 		case len(n.names) > 0:
 			return syscall.ENOTEMPTY
 		}
-		s.p.d.detach(s.n, name, op, free)
+		s.p.d.detach(s.n, name, op, opUnsynced)
 		return nil
 	})
 }

@@ -29,7 +29,7 @@ func (f *simFile) ReadAt(p []byte, off int64) (n int, err error) {
 		return nil
 	})
 	if err == nil && end {
-		err = io.EOF // bare, as io.ReaderAt wants it
+		err = io.EOF // unwrapped, as io.ReaderAt requires
 	}
 	return n, err
 }
@@ -39,7 +39,7 @@ func (f *simFile) WriteAt(p []byte, off int64) (n int, err error) {
 		if err := f.writable(off); err != nil {
 			return err
 		}
-		n, err = f.p.d.grow(f.n, int(off), p, free)
+		n, err = f.p.d.grow(f.n, int(off), p, opUnsynced)
 		return err
 	})
 	return n, err
@@ -57,7 +57,7 @@ func (f *simFile) Allocate(size int64) error {
 		if uint64(more) > f.p.d.freeBytes() {
 			return syscall.ENOSPC
 		}
-		_, err := f.p.d.grow(f.n, len(f.n.data), make([]byte, more), free)
+		_, err := f.p.d.grow(f.n, len(f.n.data), make([]byte, more), opUnsynced)
 		return err
 	})
 }
@@ -81,8 +81,7 @@ func (f *simFile) Sync() error {
 	})
 }
 
-// Dup answers errors.ErrUnsupported: no descriptor of the operating system stands
-// for a simulated description, and no child could inherit it.
+// Dup is unsupported because a simulated file has no OS descriptor.
 func (f *simFile) Dup() (*os.File, error) {
 	return nil, f.do(fsguard.OpDup, f.name, func() error { return errors.ErrUnsupported })
 }

@@ -11,31 +11,27 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// Move moves between directories of one disk, of whatever process. A directory can
-// only be renamed in its own directory: to another it is EXDEV, as on overlayfs.
+// Move returns EXDEV when moving a directory to another parent, like overlayfs.
 func (s *simDir) Move(oldName string, to fsguard.Dir, newName string) error {
 	return s.do(fsguard.OpMove, oldName+" to "+newName, func() error {
 		return s.move(oldName, to, newName, false)
 	})
 }
 
-// MoveNew is Move that replaces nothing.
 func (s *simDir) MoveNew(oldName string, to fsguard.Dir, newName string) error {
 	return s.do(fsguard.OpMoveNew, oldName+" to "+newName, func() error {
 		return s.move(oldName, to, newName, true)
 	})
 }
 
-// Link gives a file a second name. Where links are imitated (see
-// Disk.SetLinksAreSymlinks) it makes symlinks and answers nil.
+// Link creates a hard link, or emulates one; see Disk.SetLinksAreSymlinks.
 func (s *simDir) Link(oldName string, to fsguard.Dir, newName string) error {
 	return s.do(fsguard.OpLink, oldName+" to "+newName, func() error {
 		return s.link(oldName, to, newName)
 	})
 }
 
-// pair looks up both names of an operation from s to another directory. The second
-// inode is nil if nothing stands there.
+// pair looks up a source and destination. there is nil if newName is unused.
 func (s *simDir) pair(oldName string, to fsguard.Dir, newName string, refused error) (t *simDir, n, there *inode, err error) {
 	for _, name := range []string{oldName, newName} {
 		if err := fsguard.CheckName(name); err != nil {
@@ -54,7 +50,7 @@ func (s *simDir) pair(oldName string, to fsguard.Dir, newName string, refused er
 		return nil, nil, nil, errClosed
 	}
 	if n, err = s.find(oldName); err == nil {
-		there, err = t.look(newName)
+		there, err = t.lookup(newName)
 	}
 	return t, n, there, err
 }
@@ -71,14 +67,14 @@ func (s *simDir) move(oldName string, to fsguard.Dir, newName string, fresh bool
 	case fresh && there != nil:
 		return syscall.EEXIST
 	case there.trail(s.n) != nil:
-		return syscall.ENOTEMPTY // n itself is in there
+		return syscall.ENOTEMPTY // the destination contains the source
 	case n.mode.IsDir() && s.n != t.n:
 		return syscall.EXDEV
 	}
 	return s.replace(oldName, t, newName, n, there)
 }
 
-// replace moves n over there, which may be nil, if the kernel would.
+// replace applies the checks of rename(2) and moves n over there, if any.
 func (s *simDir) replace(oldName string, t *simDir, newName string, n, there *inode) error {
 	for _, dir := range []*simDir{s, t} {
 		if err := dir.changeable(); err != nil {
@@ -96,7 +92,7 @@ func (s *simDir) replace(oldName string, t *simDir, newName string, n, there *in
 	case len(there.names) > 0:
 		return syscall.ENOTEMPTY
 	}
-	s.p.d.move(s.n, oldName, t.n, newName, free)
+	s.p.d.move(s.n, oldName, t.n, newName, opUnsynced)
 	return nil
 }
 
@@ -119,15 +115,14 @@ func (s *simDir) link(oldName string, to fsguard.Dir, newName string) error {
 	case s.p.d.conf.linksAreSymlinks:
 		return s.imitate(oldName, n, t, newName)
 	}
-	s.p.d.attach(t.n, newName, n, fsguard.OpLink, free)
+	s.p.d.attach(t.n, newName, n, fsguard.OpLink, opUnsynced)
 	return nil
 }
 
-// imitate is link(2) as proot does it where the kernel refuses it: the file goes to
-// a hidden name, and both names become symlinks to that.
+// imitate emulates a hard link with symlinks, as proot does.
 func (s *simDir) imitate(oldName string, n *inode, t *simDir, newName string) error {
 	d := s.p.d
-	target := n.target // of a name that has become a symlink before
+	target := n.target // set if n is already an emulated link
 	if n.mode&fs.ModeSymlink == 0 {
 		hidden := ".l2s." + oldName
 		for i := 2; s.n.names[hidden] != nil; i++ {
@@ -137,16 +132,15 @@ func (s *simDir) imitate(oldName string, n *inode, t *simDir, newName string) er
 			return err
 		}
 		target = path.Join(d.paths()[s.n], hidden)
-		d.move(s.n, oldName, s.n, hidden, free)
+		d.move(s.n, oldName, s.n, hidden, opUnsynced)
 		d.symlink(target, s.n, oldName, s.p.uid)
 	}
 	d.symlink(target, t.n, newName, s.p.uid)
 	return nil
 }
 
-// symlink makes a symlink, as a process does.
 func (d *Disk) symlink(target string, dir *inode, name string, uid uint32) {
 	n := d.newInode(fs.ModeSymlink|0o777, uid)
 	n.target = target
-	d.attach(dir, name, n, opSymlink, free)
+	d.attach(dir, name, n, opSymlink, opUnsynced)
 }

@@ -125,7 +125,7 @@ func TestMovesAndLinksThatAreRefused(t *testing.T) {
 	}
 }
 
-// A setting holds on clones and images too.
+// Clones and images inherit the settings.
 func TestLinksAndMovesCanBeRefused(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -158,7 +158,7 @@ func TestLinksAndMovesCanBeRefused(t *testing.T) {
 	}
 }
 
-// As proot does it: nil, and two symlinks to the file under a name of its own.
+// An emulated link succeeds and leaves two symlinks to a hidden file.
 func TestImitatedLinks(t *testing.T) {
 	y := newYard(t)
 	y.d.SetLinksAreSymlinks(true)
@@ -213,7 +213,7 @@ func TestMtime(t *testing.T) {
 	must(f.WriteAt([]byte("B"), 0))(t)
 	y.ok(f.Sync())
 	check(y.d, map[string]int64{"s": 100, "s/b": 200})
-	y.d.SetTime(300) // a name is no content
+	y.d.SetTime(300) // name changes keep the file's mtime
 	y.ok(y.s.Rename("b", "c"), y.s.Link("c", y.k, "d"), y.s.Move("a", y.u, "a"), y.s.Sync(), y.k.Sync(), y.u.Sync())
 	want := map[string]int64{"s": 300, "t": 300, "u": 300, "s/c": 200, "t/d": 200, "u/a": 0}
 	check(y.d, want)

@@ -75,9 +75,8 @@ func (w *Wrapper) Count(ops ...fsguard.Op) (count int) {
 // Syncs returns how many syncs of files and directories there were.
 func (w *Wrapper) Syncs() int { return w.Count(fsguard.OpSync, fsguard.OpSyncDir) }
 
-// SyncGroups returns the paths of the syncs, those submitted by one SyncAll
-// together, in the order in which the groups began. A Sync of its own is a group
-// of one.
+// SyncGroups returns the synced paths in order, grouped by Sync or SyncAll
+// call.
 func (w *Wrapper) SyncGroups() [][]string {
 	var out [][]string
 	at := map[int]int{}
@@ -95,16 +94,15 @@ func (w *Wrapper) SyncGroups() [][]string {
 	return out
 }
 
-// Violations returns what no correct protocol does, whatever fails: a Sync on a
-// description on which a Sync has failed, any operation on a closed one. Arm does
-// not clear them.
+// Violations lists misuses of handles: a Sync after a failed Sync, or any call
+// after Close. Arm does not clear them.
 func (w *Wrapper) Violations() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Clone(w.violations)
 }
 
-// Fired reports whether the plan did what it says, once at least.
+// Fired reports whether the plan injected a fault.
 func (w *Wrapper) Fired() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

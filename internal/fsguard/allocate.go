@@ -12,11 +12,10 @@ import (
 // zeroChunk is how many zeros the fallback writes at once.
 const zeroChunk = 64 << 10
 
-// Allocate asks fallocate(2) to reserve blocks for the first size bytes. Where it
-// cannot, zeros are written from the file's end up to size, which reserves the
-// same blocks except on a filesystem that copies on write or compresses. Content
-// is never touched. On an error the file may be longer than it was. Nothing is
-// durable until Sync.
+// Allocate reserves the first size bytes with fallocate(2), or else by
+// appending zeros, which reserves nothing on copy-on-write or compressing
+// filesystems. Existing content is preserved. The file may grow even on error.
+// Nothing is durable until Sync.
 func (f *osFile) Allocate(size int64) error {
 	if size < 0 {
 		return wrap(OpAllocate, f.name, unix.EINVAL)
@@ -51,9 +50,8 @@ func (f *osFile) zeroFill(size int64) error {
 	return nil
 }
 
-// end finds where the file ends. Writing at a size that stat made up would
-// destroy content (Android's shared storage has been seen to say 0), so it is
-// only where the search begins.
+// end finds the file's length by reading. Android shared storage has been seen
+// to report size 0, and writing zeros from there would destroy content.
 func (f *osFile) end() (int64, error) {
 	info, err := f.Info()
 	if err != nil {
@@ -62,7 +60,7 @@ func (f *osFile) end() (int64, error) {
 	return endFrom(f.file, info.Size)
 }
 
-// endFrom reads on from at until there is nothing more.
+// endFrom reads from at and returns the offset of EOF.
 func endFrom(r io.ReaderAt, at int64) (int64, error) {
 	buf := make([]byte, 4<<10)
 	for {

@@ -4,5 +4,5 @@ package fsguard
 
 import "golang.org/x/sys/unix"
 
-// fallocate has no counterpart that every one of these systems offers.
+// fallocate has no portable equivalent on these systems.
 func fallocate(fd int, size int64) error { return unix.ENOSYS }

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ways are the two that Allocate has.
+// ways lists Allocate and its zero-filling fallback.
 var ways = []struct {
 	name     string
 	allocate func(File, int64) error
@@ -21,7 +21,7 @@ var ways = []struct {
 	{"zero fill", func(f File, size int64) error { return f.(*osFile).zeroFill(size) }},
 }
 
-// Both ways give the length and keep what is there.
+// Allocate extends the file and preserves its content.
 func TestAllocate(t *testing.T) { each(t, testAllocate) }
 
 func testAllocate(t *testing.T, fsys FS) {
@@ -60,7 +60,7 @@ func testAllocate(t *testing.T, fsys FS) {
 	}
 }
 
-// The room is blocks, not a hole.
+// Allocate must reserve blocks rather than create a hole.
 func TestAllocateReserves(t *testing.T) { each(t, testAllocateReserves) }
 
 func testAllocateReserves(t *testing.T, fsys FS) {
@@ -85,7 +85,7 @@ func zerosAreFree(s Space) bool {
 	return slices.Contains([]string{"zfs", "btrfs", "bcachefs", "fuse"}, s.Type)
 }
 
-// reserved is how many bytes of blocks f has, once they are written.
+// reserved syncs f and returns its allocated bytes.
 func reserved(f *osFile) (int64, error) {
 	if err := f.Sync(); err != nil {
 		return 0, err
@@ -109,7 +109,7 @@ func testAllocateErrors(t *testing.T, fsys FS) {
 	}
 }
 
-// The size that stat tells may be too small: the end is where reading ends.
+// endFrom finds EOF even if stat reports too small a size.
 func TestEndFrom(t *testing.T) {
 	file := strings.NewReader(strings.Repeat("x", 10_000))
 	for _, at := range []int64{0, 1, 9_999, 10_000} {

@@ -4,17 +4,15 @@ package fsguard
 
 import "golang.org/x/sys/unix"
 
-// The modes of everything that is made, whatever the umask. The kernel creates
-// with these bits less the umask's (umask(2)), so never with more, and what the
-// umask took is given back on the spot.
+// Modes of new files and directories. The umask can only clear bits (umask(2));
+// chmod restores them right after creation.
 const (
 	fileMode = 0o600
 	dirMode  = 0o700
 )
 
-// Mkdir makes the directory name. On an error other than fs.ErrExist an empty
-// directory may stand there.
-func (d *pinned) Mkdir(name string) error {
+// Mkdir may leave an empty directory on error.
+func (d *dirHandle) Mkdir(name string) error {
 	return wrap(OpMkdir, name, d.at(name, makeDirectory))
 }
 
@@ -24,9 +22,9 @@ func makeDirectory(dirfd int, name string) error {
 	}
 	info, err := lstatat(dirfd, name)
 	if err == nil && info.Mode.Perm() != dirMode {
-		// Flags 0 is the old system call. os.Root.Chmod asks for
-		// AT_SYMLINK_NOFOLLOW, which is fchmodat2 and death on Android. The
-		// directory cannot be opened for fchmod: it may lack every permission.
+		// Flags must be 0: AT_SYMLINK_NOFOLLOW, which os.Root.Chmod passes, uses
+		// fchmodat2, and Android kills the process for that. fchmod will not do,
+		// because the umask may have made the directory unopenable.
 		err = retry(func() error { return unix.Fchmodat(dirfd, name, dirMode, 0) })
 	}
 	if err != nil {
@@ -35,10 +33,9 @@ func makeDirectory(dirfd int, name string) error {
 	return err
 }
 
-// Create makes the file name with O_EXCL, which also refuses a symlink,
-// dangling or not (open(2)). On an error other than fs.ErrExist an empty file may
-// stand there.
-func (d *pinned) Create(name string) (File, error) {
+// Create uses O_EXCL, which also rejects symlinks, even dangling ones
+// (open(2)). It may leave an empty file on error.
+func (d *dirHandle) Create(name string) (File, error) {
 	fd, err := d.atFD(name, createFile)
 	if err != nil {
 		return nil, wrap(OpCreate, name, err)

@@ -50,8 +50,7 @@ func testMkdirInheritedSetgid(t *testing.T, fsys FS) {
 	}
 }
 
-// Modes are exact whatever the umask. The umask belongs to the process, so a
-// child sets it; root can do anything anyhow, so the child becomes nobody.
+// The umask is per process, so this runs in a child, which also drops root.
 func TestModesUnderUmask(t *testing.T) { each(t, testModesUnderUmask) }
 
 func testModesUnderUmask(t *testing.T, fsys FS) {
@@ -108,7 +107,7 @@ func umaskRole(args []string) error {
 	return makeAll(system(args[2]), args[3])
 }
 
-// makeAll makes something in every way that there is.
+// makeAll calls every method that creates a file or directory.
 func makeAll(fsys FS, dir string) error {
 	d, err := fsys.OpenRoot(dir)
 	if err != nil {

@@ -8,29 +8,25 @@ import (
 	"sync/atomic"
 )
 
-// A descriptor is what a pinned directory and an open file share: one open file
-// description and the name that it was opened by.
+// descriptor is an open file or directory and the name it was opened by.
 //
-// The description is in blocking mode and not in the runtime's poller, which
-// takes no directory and is given no file. So a call on it may wait in the kernel
-// and Close never waits for one: the number stays in use until the last call on
-// it has returned, then it is closed. No call can therefore reach another file
-// that reused the number.
+// It is in blocking mode and outside the runtime poller, so Close does not wait
+// for calls in progress. The number stays open until the last call returns, so
+// no call can reach another file that reused it.
 type descriptor struct {
 	file   *os.File
 	name   string
 	closed atomic.Bool
 }
 
-// newDescriptor takes over fd, which must be in blocking mode: os.NewFile would
-// hand another to the poller.
+// newDescriptor takes ownership of fd, which must be in blocking mode to keep
+// os.NewFile from adding it to the poller.
 func newDescriptor(fd int, name string) *descriptor {
 	return &descriptor{file: os.NewFile(uintptr(fd), name), name: name}
 }
 
 func (d *descriptor) Name() string { return d.name }
 
-// Info is fstat.
 func (d *descriptor) Info() (info Info, err error) {
 	err = d.control(func(fd int) error {
 		info, err = fstat(fd)
@@ -39,16 +35,14 @@ func (d *descriptor) Info() (info Info, err error) {
 	return info, wrap(OpInfo, d.name, err)
 }
 
-// Close gives up the descriptor and with it the lock. It does not interrupt a
-// Lock that waits: see there.
+// Close releases the descriptor and its lock. It does not interrupt Lock.
 func (d *descriptor) Close() error {
 	d.closed.Store(true)
 	return wrap(OpClose, d.name, d.file.Close())
 }
 
-// control calls f with the descriptor number, which stays open meanwhile. Other
-// calls on the descriptor may run at the same time. (os.File.Fd would give the
-// number without keeping it open.)
+// control calls f with the descriptor number. Unlike os.File.Fd, it keeps the
+// descriptor open until f returns. Calls may run concurrently.
 func (d *descriptor) control(f func(fd int) error) error {
 	conn, err := d.file.SyscallConn()
 	if err != nil {
@@ -61,14 +55,14 @@ func (d *descriptor) control(f func(fd int) error) error {
 	return ferr
 }
 
-// sync is fsync, and F_FULLFSYNC on darwin, where fsync leaves the data in the
-// drive's cache (fsync(2) there). It is not fdatasync: the length of an
-// overwritten file and its blocks are metadata. os retries EINTR.
+// sync calls fsync, or F_FULLFSYNC on darwin, where fsync does not flush the
+// drive's cache (fsync(2)). It avoids fdatasync because length and block
+// allocation are metadata. Package os retries EINTR.
 func (d *descriptor) sync(op Op) error {
 	err := d.file.Sync()
 	if err == nil && op == OpSyncDir {
-		// An XFS that has shut down has lost what was still to be logged of a directory, and
-		// answers nil to its sync. To a look at it, it answers EIO.
+		// After a shutdown, XFS reports success for a directory fsync although it
+		// lost the unlogged changes. fstat does return EIO.
 		_, err = d.file.Stat()
 	}
 	return wrap(op, d.name, err)

@@ -12,26 +12,24 @@ import (
 // two steps of opening it.
 var errReplaced = errors.New("was replaced while it was being opened")
 
-// An osDir pins one directory by two descriptors: an os.Root for what is done to
-// names through package os, and a descriptor on the directory itself for fsync,
-// flock and the *at calls.
+// osDir holds two handles on one directory: an os.Root for package os, and a
+// descriptor for fsync, flock and the *at calls.
 type osDir struct {
-	pinned
+	dirHandle
 	root *os.Root
 }
 
-// pin makes a Dir of root, or closes it.
-func pin(root *os.Root, name string) (Dir, error) {
+// newOSDir takes ownership of root, closing it on error.
+func newOSDir(root *os.Root, name string) (Dir, error) {
 	file, err := root.Open(".")
 	if err != nil {
 		root.Close()
 		return nil, err
 	}
-	return &osDir{pinned{descriptor: &descriptor{file: file, name: name}}, root}, nil
+	return &osDir{dirHandle{descriptor: &descriptor{file: file, name: name}}, root}, nil
 }
 
-// ReadDir lists through a description of its own, because the position in a
-// directory belongs to the description and calls may be concurrent.
+// ReadDir reopens the directory so that concurrent calls share no offset.
 func (d *osDir) ReadDir() ([]string, error) {
 	list, err := d.root.Open(".")
 	if err != nil {
@@ -46,16 +44,15 @@ func (d *osDir) ReadDir() ([]string, error) {
 	return names, nil
 }
 
-// OpenDir opens name with O_NOFOLLOW and O_DIRECTORY. An os.Root cannot be made
-// of that descriptor, so the name is resolved once more for it, and the two must
-// turn out to be the same directory.
+// OpenDir opens name with O_NOFOLLOW and O_DIRECTORY. An os.Root cannot be
+// built from a descriptor, so it opens name again and compares the two.
 func (d *osDir) OpenDir(name string) (Dir, error) {
 	if name == "." {
 		root, err := d.root.OpenRoot(".")
 		if err != nil {
 			return nil, wrap(OpOpenDir, name, err)
 		}
-		dir, err := pin(root, name)
+		dir, err := newOSDir(root, name)
 		return dir, wrap(OpOpenDir, name, err)
 	}
 	var sub *osDir
@@ -74,8 +71,8 @@ func (d *osDir) openDir(dirfd int, name string) (*osDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	sub := &osDir{pinned: pinned{descriptor: newDescriptor(fd, name)}}
-	// "/." makes the kernel refuse what is no directory without opening it.
+	sub := &osDir{dirHandle: dirHandle{descriptor: newDescriptor(fd, name)}}
+	// With "/." the kernel rejects a non-directory without opening it.
 	if sub.root, err = d.root.OpenRoot(name + "/."); err != nil {
 		sub.file.Close()
 		return nil, err

@@ -77,8 +77,7 @@ func TestOpenDirReplaced(t *testing.T) {
 	}
 }
 
-// While others swap what stands at the name, OpenDir returns one directory, or an
-// error that says what it met, but never a Dir whose descriptors are on two.
+// When racing with renames, OpenDir must not return handles on two directories.
 func TestOpenDirWhileSwapped(t *testing.T) { each(t, testOpenDirWhileSwapped) }
 
 func testOpenDirWhileSwapped(t *testing.T, fsys FS) {
@@ -127,7 +126,7 @@ func TestPinnedDirectoryOutlivesItsPath(t *testing.T) {
 	defer d.Close()
 	before := must(d.Info())(t).Identity
 	ok(t, os.Rename(base+"/a", base+"/b"))
-	ok(t, os.Mkdir(base+"/a", 0o700)) // an impostor
+	ok(t, os.Mkdir(base+"/a", 0o700)) // replacement directory
 
 	ok(t, d.WriteFile("written", []byte("x")))
 	creation(t, d, "created", "x")
@@ -183,7 +182,7 @@ func testClosedDir(t *testing.T, fsys FS) {
 	d, _ := tempDir(t, fsys)
 	creation(t, d, "a", "x")
 	ok(t, d.Mkdir("sub"))
-	raw := pinnedOf(d)
+	raw := handleOf(d)
 	var number int
 	ok(t, raw.control(func(fd int) error { number = fd; return nil }))
 	ok(t, d.Close())

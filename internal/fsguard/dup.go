@@ -8,11 +8,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Dup duplicates the descriptor. A flock belongs to the open file description, which
-// both share and a child that inherits one shares too: the kernel releases it when
-// the last of them is closed, or at an LOCK_UN on any (flock(2)). F_DUPFD_CLOEXEC
-// sets close-on-exec in the same call (fcntl(2)), so that no child that another
-// goroutine starts meanwhile inherits the duplicate by accident.
+// Dup duplicates the descriptor. Duplicates share the flock, which lasts until
+// all are closed or any is unlocked (flock(2)). F_DUPFD_CLOEXEC sets
+// close-on-exec atomically (fcntl(2)), so a child started concurrently cannot
+// inherit the lock by accident.
 func (f *osFile) Dup() (*os.File, error) {
 	var dup int
 	err := f.control(func(fd int) (err error) {

@@ -14,7 +14,7 @@ import (
 
 func init() { roles["inherit"] = inheritRole }
 
-// dupPair gives a locked file and another description to ask with.
+// dupPair returns a locked file and a second description of it.
 func dupPair(t *testing.T, fsys FS) (locked, other File) {
 	t.Helper()
 	d, _ := tempDir(t, fsys)
@@ -88,8 +88,7 @@ func testDupOfClosed(t *testing.T, fsys FS) {
 	}
 }
 
-// A child that is given the duplicate keeps the lock after everybody else has closed
-// it; one that is not given it keeps nothing.
+// A child keeps the lock alive only if it was passed the duplicate.
 func TestChildInheritsDup(t *testing.T) { each(t, testChildInheritsDup) }
 
 func testChildInheritsDup(t *testing.T, fsys FS) {
@@ -101,7 +100,7 @@ func testChildInheritsDup(t *testing.T, fsys FS) {
 		if given {
 			cmd.ExtraFiles = []*os.File{dup}
 		}
-		in := must(cmd.StdinPipe())(t) // it lives until this closes
+		in := must(cmd.StdinPipe())(t) // the child exits when this closes
 		out := must(cmd.StdoutPipe())(t)
 		ok(t, cmd.Start())
 		if line, err := bufio.NewReader(out).ReadString('\n'); line != "here\n" {

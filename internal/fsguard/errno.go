@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// wrap returns err as an *Error, or nil. Package os has put its own operation and
-// name around many errors; they are taken off so that the message says each once.
+// wrap converts a non-nil err to an *Error. It strips package os's wrappers,
+// which would repeat the operation and name.
 func wrap(op Op, name string, err error) error {
 	for {
 		switch e := err.(type) {

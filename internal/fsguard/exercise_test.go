@@ -16,13 +16,12 @@ func TestExercise(t *testing.T) { each(t, testExercise) }
 func testExercise(t *testing.T, fsys FS) {
 	dir := t.TempDir()
 	ok(t, exercise(fsys, dir))
-	ok(t, exercise(fsys, dir)) // it leaves nothing that another run would trip over
+	ok(t, exercise(fsys, dir)) // the first run must have cleaned up
 	ok(t, exerciseLink(fsys, dir))
 	ok(t, exerciseLink(fsys, dir))
 }
 
-// exercise calls every method in a directory but Link and checks the least that each
-// must do. Other processes run it under filters.
+// exercise smoke-tests every method except Link, for use under seccomp filters.
 func exercise(fsys FS, path string) (err error) {
 	d, err := fsys.OpenRoot(path)
 	if err != nil {
@@ -131,8 +130,7 @@ func exerciseLink(fsys FS, path string) error {
 	return errors.Join(err, equal(fmt.Sprint(info.Links), "2"), d.Remove("a"), d.Remove("b"))
 }
 
-// newOrNot is what MoveNew answered, or what another call does where a filesystem or
-// system has no such call.
+// newOrNot returns MoveNew's error, or calls other if MoveNew is unsupported.
 func newOrNot(err error, other func() error) error {
 	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL) {
 		return other()

@@ -34,7 +34,7 @@ func testReadAtWriteAt(t *testing.T, fsys FS) {
 	for _, tt := range tests {
 		p := make([]byte, tt.size)
 		n, err := f.ReadAt(p, tt.off)
-		if string(p[:n]) != tt.want || err != tt.err { // io.EOF must come bare
+		if string(p[:n]) != tt.want || err != tt.err { // io.EOF must be unwrapped
 			t.Errorf("ReadAt(%d, %d): got %q, %v, want %q, %v", tt.size, tt.off, p[:n], err, tt.want, tt.err)
 		}
 	}
@@ -74,5 +74,5 @@ func TestSyncErrorKeepsErrno(t *testing.T) {
 	defer f.Close()
 	file := &osFile{f}
 	wantErr(t, file.Sync(), OpSync, unix.EINVAL)
-	wantErr(t, (&pinned{descriptor: f}).Sync(), OpSyncDir, unix.EINVAL)
+	wantErr(t, (&dirHandle{descriptor: f}).Sync(), OpSyncDir, unix.EINVAL)
 }

@@ -10,23 +10,22 @@ import (
 )
 
 var (
-	// ErrSymlink is returned when a name that must not be a symlink is one.
+	// ErrSymlink is returned when a name is unexpectedly a symlink.
 	ErrSymlink = errors.New("is a symbolic link")
 
-	// ErrNotPlain is returned when a name that must be a plain file is a
-	// directory, a device, a FIFO or a socket, or a directory's name is no
-	// directory.
+	// ErrNotPlain is returned when a name is not the regular file or directory
+	// that the call requires.
 	ErrNotPlain = errors.New("is not of the expected type")
 
 	// ErrLinked is returned when a file has more than one link.
 	ErrLinked = errors.New("has more than one hard link")
 
-	// ErrTooLong is returned by ReadAll when a file goes on past the limit.
+	// ErrTooLong is returned by ReadAll when a file exceeds the limit.
 	ErrTooLong = errors.New("is longer than allowed")
 )
 
-// An Error says which operation failed on which name. Name is relative to the
-// pinned directory, or the directory's own name for an operation on itself.
+// An Error records a failed operation. Name is relative to the directory, or is
+// the directory's own name for an operation on it.
 type Error struct {
 	Op   Op
 	Name string
@@ -39,8 +38,7 @@ func (e *Error) Unwrap() error { return e.Err }
 // An Op is a kind of operation. A wrapper counts and fails operations by kind.
 type Op string
 
-// Every operation of the interfaces. AllOps lists them; an implementation's
-// test checks that none was forgotten.
+// The operations. Add new ones to AllOps, which tests use to check coverage.
 const (
 	OpOpenRoot  Op = "openroot"
 	OpStat      Op = "stat"
@@ -55,7 +53,7 @@ const (
 	OpWriteFile Op = "writefile"
 	OpRename    Op = "rename"
 	OpMove      Op = "move"    // to another directory
-	OpMoveNew   Op = "movenew" // that replaces nothing
+	OpMoveNew   Op = "movenew" // without replacing
 	OpLink      Op = "link"
 	OpRemove    Op = "remove"
 	OpRemoveDir Op = "removedir"
@@ -78,23 +76,22 @@ var AllOps = []Op{
 	OpWrite, OpAllocate, OpSync, OpLock, OpUnlock, OpDup, OpWatch, OpClose,
 }
 
-// An Identity is the exact identity of a file. While a descriptor on it is held
-// open, no other file can have it.
+// An Identity identifies a file. It cannot be reused while the file is open.
 type Identity struct{ Dev, Ino uint64 }
 
-// An Info is what fstat or lstat told.
+// Info is the result of fstat or lstat.
 type Info struct {
 	Identity
 	Mode       fs.FileMode // type and permission bits
 	Links      uint64
-	Size       int64 // a hint: some filesystems answer 0 for a full file
+	Size       int64 // a hint: some filesystems report 0 for a non-empty file
 	Allocated  int64 // bytes of disk blocks
 	UID        uint32
-	CtimeNanos int64 // changes with every change of the inode
-	MtimeNanos int64 // of the content, as the filesystem or anybody says
+	CtimeNanos int64 // last inode change
+	MtimeNanos int64 // last content change; programs can set it
 }
 
-// Plain reports whether the file is a plain file with one link.
+// Plain reports whether the file is regular and has one link.
 func (i Info) Plain() bool { return i.Mode.IsRegular() && i.Links == 1 }
 
 // A LockMode is how a lock is held.
@@ -105,15 +102,14 @@ const (
 	Exclusive
 )
 
-// A Locker takes and gives up the flock of one open file description. Two
-// descriptions on one file exclude each other, in one process too. Closing the
-// description, or the death of the process, releases the lock.
+// A Locker controls the flock of an open file description. Descriptions exclude
+// each other even within a process. Close or process exit releases the lock.
 type Locker interface {
-	// Lock waits in the kernel until the lock is held. An interrupted wait (EINTR)
-	// goes on. It returns an error only when flock does not work here.
+	// Lock blocks until the lock is held, retrying on EINTR. Contention is never
+	// an error.
 	Lock(mode LockMode) error
 
-	// TryLock takes the lock if that needs no waiting, and reports whether it did.
+	// TryLock is like Lock but returns false instead of blocking.
 	TryLock(mode LockMode) (bool, error)
 
 	Unlock() error
@@ -122,123 +118,113 @@ type Locker interface {
 // A Syncer can make its own content durable.
 type Syncer interface{ Sync() error }
 
-// FS opens directories by path and answers for the filesystem as a whole.
+// FS is a filesystem.
 type FS interface {
-	// OpenRoot pins the directory at path. Symlinks in path are followed.
+	// OpenRoot opens the directory at path, following symlinks.
 	OpenRoot(path string) (Dir, error)
 
-	// Stat follows path and tells what is there now: for comparing with a pinned
-	// directory.
+	// Stat returns the metadata of path, following symlinks.
 	Stat(path string) (Info, error)
 
-	// SyncAll calls Sync on every target, at the same time where the
-	// implementation can, and waits for all. It returns the errors joined, nil
-	// only if all succeeded.
+	// SyncAll syncs every target, concurrently if possible, waits for all of
+	// them and joins their errors.
 	SyncAll(targets ...Syncer) error
 
-	// Watch watches for another file at name in the directory at path dir, symlinks
-	// in dir followed. What happened before it returned is not told.
-	// errors.ErrUnsupported: nothing is told here.
+	// Watch reports later replacements of name in the directory dir, following
+	// symlinks in dir. It may return errors.ErrUnsupported.
 	Watch(dir, name string) (Watch, error)
 }
 
-// A Watch tells that a name in a directory may mean another file than before.
-// Methods may be called concurrently.
+// A Watch signals that a file may have been replaced. It is safe for concurrent
+// use.
 type Watch interface {
-	// C receives when another file was renamed over the name or made there, when
-	// the name was removed or renamed, and when the watch was lost; not when the file
-	// there, or any other name, changes. Signals that nobody has received yet are
-	// one. C is never closed.
+	// C receives when the name is created, replaced, removed or renamed, or the
+	// watch is lost. Writes to the file do not signal. Signals are coalesced,
+	// and C is never closed.
 	C() <-chan struct{}
 
-	// Lost reports that the watch may have missed something and tells no more:
-	// events came too fast, the directory was moved, removed or unmounted, or reading
-	// failed. Close it and make another.
+	// Lost reports whether the watch has stopped because of an overflow, a read
+	// error, or a moved, removed or unmounted directory. Close a lost watch and
+	// create another.
 	Lost() bool
 
-	// Sure reports whether a watch that is not lost has missed nothing of what was
-	// done through this mount of the filesystem.
+	// Sure reports whether the watch, until lost, sees every change made through
+	// this mount.
 	Sure() bool
 
-	// Close ends the watch and gives back its descriptors.
+	// Close stops the watch and releases its descriptors.
 	Close() error
 }
 
-// A Space tells what filesystem a directory is on.
+// Space describes a filesystem's type and free space.
 type Space struct {
 	Type    string // such as "ext4" or "nfs"; "0x…" when unknown
 	Network bool   // locks and syncs cannot be trusted there
 	Free    uint64 // bytes that the caller may still use
 }
 
-// A Dir is a pinned directory: it goes on meaning the same directory when its
-// path is renamed. Methods may be called concurrently.
+// A Dir is an open directory. It keeps its identity if its path is renamed. It
+// is safe for concurrent use.
 type Dir interface {
 	Locker // flock on the directory's own descriptor
 
 	// Name is the name or path that the directory was opened by.
 	Name() string
 
-	// Info is fstat of the pinned directory.
+	// Info returns the directory's metadata.
 	Info() (Info, error)
 
-	// Lstat tells what stands at name, never following it. A missing name is
-	// fs.ErrNotExist and nothing else is.
+	// Lstat returns the metadata of name without following symlinks. It returns
+	// fs.ErrNotExist only if name is missing.
 	Lstat(name string) (Info, error)
 
 	// ReadDir lists the names, sorted.
 	ReadDir() ([]string, error)
 
-	// OpenDir pins the directory at name; ErrSymlink or ErrNotPlain if it is none.
-	// "." opens another description of this same directory.
+	// OpenDir opens a subdirectory, or returns ErrSymlink or ErrNotPlain. The
+	// name "." opens a new description of this directory.
 	OpenDir(name string) (Dir, error)
 
-	// Mkdir makes the directory name, mode 0700 whatever the umask; fs.ErrExist if
-	// anything is there. Nothing is durable until Sync.
+	// Mkdir creates a directory with mode 0700 regardless of umask, or returns
+	// fs.ErrExist. It is durable after Sync.
 	Mkdir(name string) error
 
-	// Create makes the file name, mode 0600 whatever the umask, open for reading
-	// and writing; fs.ErrExist if anything is there. Nothing is durable until the
-	// file and the directory are synced.
+	// Create creates a read-write file with mode 0600 regardless of umask, or
+	// returns fs.ErrExist. It is durable once both file and directory are
+	// synced.
 	Create(name string) (File, error)
 
-	// Open opens the plain, singly linked file name for reading, without following
-	// a link or blocking on a FIFO; ErrSymlink, ErrNotPlain or ErrLinked if it is
-	// something else.
+	// Open opens a regular file with one link for reading. For anything else it
+	// returns ErrSymlink, ErrNotPlain or ErrLinked. It never blocks on a FIFO.
 	Open(name string) (File, error)
 
 	// OpenWrite is Open for reading and writing. It truncates nothing.
 	OpenWrite(name string) (File, error)
 
-	// WriteFile replaces name by a file of mode 0600 that holds data: temp file
-	// named "." + name + digits, sync of the temp, rename. On return the content is durable,
-	// the name only after Sync. A crash may leave the temp.
+	// WriteFile atomically replaces name with a file of mode 0600. The content
+	// is durable on return, the name only after Sync. A crash may leave a
+	// temporary file named "." + name + digits.
 	WriteFile(name string, data []byte) error
 
-	// Rename moves oldName over newName, atomically to every reader. Not durable
-	// until Sync; on an error it may have happened. If both are names of one file,
-	// nothing happens, with a nil error: oldName still stands.
+	// Rename atomically renames oldName over newName. It is durable after Sync
+	// and may take effect despite an error. If both names link to the same file,
+	// it succeeds and keeps both.
 	Rename(oldName, newName string) error
 
-	// Move moves oldName over newName in the directory to, of the same kind of FS and
-	// on the same filesystem, atomically to every reader: after a crash one of the two
-	// names means the file, or both do, until both directories were synced. On an error
-	// it may have happened. Of two names of one file it makes as little as Rename.
-	// ErrForeign if to is of another kind of FS, here and below.
+	// Move is like Rename into another directory on the same filesystem. Until
+	// both directories are synced, a crash may leave either name or both. Move,
+	// MoveNew and Link return ErrForeign if to is from another FS.
 	Move(oldName string, to Dir, newName string) error
 
-	// MoveNew is Move, to another directory or to this one, that replaces nothing:
-	// fs.ErrExist if anything is at newName, be it the same file. errors.ErrUnsupported
-	// where the system has no such call; what the kernel or filesystem refuses (ENOSYS,
-	// EINVAL, EXDEV) comes back as is. It never falls back on another way.
+	// MoveNew is like Move but returns fs.ErrExist if newName exists, even as
+	// the same file. There is no fallback: it returns errors.ErrUnsupported on
+	// systems without such a call, and ENOSYS, EINVAL or EXDEV from the kernel.
 	MoveNew(oldName string, to Dir, newName string) error
 
-	// Link makes newName in the directory to, or here, a second name of the file oldName;
-	// fs.ErrExist if anything is there. It never follows a symlink: where links to
-	// symlinks can be made, newName is one then. The name is durable after Sync of to; on
-	// an error it may have been made. Only the v1 store may call it: an app on Android is
-	// refused. Where links are imitated it may answer nil and have made something else:
-	// look.
+	// Link creates a hard link to oldName without following symlinks, or returns
+	// fs.ErrExist. It is durable after to.Sync and may take effect despite an
+	// error. Systems that emulate links may create something else, so check the
+	// result. Only v1 may call Link, because Android denies it.
 	Link(oldName string, to Dir, newName string) error
 
 	// Remove removes the file name; RemoveDir the empty directory name.
@@ -249,7 +235,7 @@ type Dir interface {
 	// it must not be called on this Dir again.
 	Sync() error
 
-	// Space asks what filesystem this is and what room it has.
+	// Space returns the filesystem's type and free space.
 	Space() (Space, error)
 
 	Close() error
@@ -271,21 +257,17 @@ type File interface {
 	// WriteAt is io.WriterAt. Not durable until Sync; a crash may leave any part.
 	WriteAt(p []byte, off int64) (int, error)
 
-	// Allocate gives the file room for size bytes, so that writing them later
-	// cannot fail for want of space where the filesystem can promise that. The
-	// file's length becomes size if it was less.
+	// Allocate reserves size bytes, extending the file if necessary. On
+	// filesystems that honor the reservation, writing them cannot hit ENOSPC.
 	Allocate(size int64) error
 
-	// Sync makes the file's content durable, not its name. After a failure it must
-	// not be called on this File again: the kernel may have dropped the data and
-	// would answer nil.
+	// Sync makes the content durable, but not the name. Never retry it on the
+	// same File: the kernel may have dropped the data and would report success.
 	Sync() error
 
-	// Dup gives a duplicate of the descriptor for a child process to inherit. It is
-	// of this same open file description and has its lock: the lock lives until the
-	// last of them is closed, wherever, or any of them unlocks it. It is
-	// close-on-exec here; exec.Cmd.ExtraFiles hands it on. A simulated file answers
-	// errors.ErrUnsupported.
+	// Dup returns a close-on-exec duplicate for exec.Cmd.ExtraFiles. It shares
+	// the lock, which lasts until all duplicates are closed or any is unlocked.
+	// Simulated files return errors.ErrUnsupported.
 	Dup() (*os.File, error)
 
 	Close() error

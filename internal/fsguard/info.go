@@ -8,9 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// infoOf takes an Info from what the kernel filled in. The fields have one name
-// on every system but many widths, hence the conversions. A device number may be
-// signed (darwin, openbsd): extending its sign keeps different numbers different.
+// infoOf converts a Stat_t, whose field widths vary by system. Dev is signed on
+// darwin and openbsd; sign extension keeps distinct values distinct.
 func infoOf(st *unix.Stat_t) Info {
 	return Info{
 		Identity:   Identity{Dev: uint64(st.Dev), Ino: uint64(st.Ino)},
@@ -56,7 +55,6 @@ func modeOf(mode uint32) fs.FileMode {
 	return m
 }
 
-// fstat asks about an open descriptor.
 func fstat(fd int) (Info, error) {
 	var st unix.Stat_t
 	if err := retry(func() error { return unix.Fstat(fd, &st) }); err != nil {
@@ -65,8 +63,6 @@ func fstat(fd int) (Info, error) {
 	return infoOf(&st), nil
 }
 
-// fstatat asks about name in the directory dirfd; flags is 0 to follow a symlink
-// or AT_SYMLINK_NOFOLLOW.
 func fstatat(dirfd int, name string, flags int) (Info, error) {
 	var st unix.Stat_t
 	if err := retry(func() error { return unix.Fstatat(dirfd, name, &st, flags) }); err != nil {
@@ -75,7 +71,6 @@ func fstatat(dirfd int, name string, flags int) (Info, error) {
 	return infoOf(&st), nil
 }
 
-// lstatat is fstatat that never follows.
 func lstatat(dirfd int, name string) (Info, error) {
 	return fstatat(dirfd, name, unix.AT_SYMLINK_NOFOLLOW)
 }

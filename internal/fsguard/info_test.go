@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Info must tell what package os tells of the same file.
 func TestInfoAgreesWithOS(t *testing.T) { each(t, testInfoAgreesWithOS) }
 
 func testInfoAgreesWithOS(t *testing.T, fsys FS) {
@@ -32,7 +31,7 @@ func testInfoAgreesWithOS(t *testing.T, fsys FS) {
 		if info.UID != uint32(os.Getuid()) {
 			t.Errorf("%s: got uid %d, want %d", s.name, info.UID, os.Getuid())
 		}
-		if s.mode != fs.ModeDir && info.Links != s.links { // btrfs says 1 of every directory
+		if s.mode != fs.ModeDir && info.Links != s.links { // btrfs reports 1 for directories
 			t.Errorf("%s: got %d links, want %d", s.name, info.Links, s.links)
 		}
 		if got, want := info.Plain(), s.asFile == nil; got != want {

@@ -8,23 +8,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Lock waits in the kernel, tying up one thread, until flock(2) gives the lock.
-// The lock belongs to the open file description: two descriptions on one file
-// exclude each other in one process too, and the kernel releases it with the
-// last descriptor, which the death of the process closes.
+// Lock blocks an OS thread in flock(2). Changing the mode of a held lock is not
+// atomic: another waiter may acquire it in between.
 //
-// Changing the mode of a held lock is not atomic: the kernel may drop the lock
-// first and give it to another (flock(2)).
-//
-// Calls on other files, and on this one, go on while Lock waits. Close does not
-// end the wait: it returns at once, and the Lock, when it is its turn, returns
-// fs.ErrClosed and the lock is given up. A filesystem without flock answers ENOSYS,
-// ENOTSUP, EINVAL or ENOLCK, which is returned as it is.
+// Other calls can proceed during the wait. Close does not interrupt it, but
+// makes Lock release the lock and return fs.ErrClosed when it wakes.
+// Filesystems without flock return ENOSYS, ENOTSUP, EINVAL or ENOLCK.
 func (d *descriptor) Lock(mode LockMode) error {
 	return wrap(OpLock, d.name, d.flock(how(mode)))
 }
 
-// TryLock is Lock that never waits.
 func (d *descriptor) TryLock(mode LockMode) (bool, error) {
 	err := d.flock(how(mode) | unix.LOCK_NB)
 	if err == unix.EWOULDBLOCK {
@@ -33,7 +26,7 @@ func (d *descriptor) TryLock(mode LockMode) (bool, error) {
 	return err == nil, wrap(OpLock, d.name, err)
 }
 
-// Unlock gives up the lock. It is no error if none is held.
+// Unlock releases the lock, if held.
 func (d *descriptor) Unlock() error {
 	return wrap(OpUnlock, d.name, d.flock(unix.LOCK_UN))
 }
@@ -42,8 +35,8 @@ func (d *descriptor) flock(how int) error {
 	return d.control(func(fd int) error {
 		err := retry(func() error { return unix.Flock(fd, how) })
 		if err == nil && d.closed.Load() {
-			// Closed while this waited: the lock goes with the descriptor as soon
-			// as control returns, so nobody may be told that it is held.
+			// Close was called during the wait, so the lock will be released as
+			// soon as control returns.
 			return fs.ErrClosed
 		}
 		return err

@@ -89,7 +89,7 @@ func testUnlockOfNothing(t *testing.T, fsys FS) {
 	ok(t, a.Unlock())
 }
 
-// Only "would block" is false, nil.
+// TryLock returns false, nil only for EWOULDBLOCK.
 func TestTryLockErrors(t *testing.T) { each(t, testTryLockErrors) }
 
 func testTryLockErrors(t *testing.T, fsys FS) {
@@ -99,7 +99,7 @@ func testTryLockErrors(t *testing.T, fsys FS) {
 	const oPath = 0x200000 // a descriptor that flock refuses with EBADF (open(2))
 	d, _ := tempDir(t, fsys)
 	creation(t, d, "a", "")
-	ok(t, pinnedOf(d).control(func(dirfd int) error {
+	ok(t, handleOf(d).control(func(dirfd int) error {
 		fd := must(unix.Openat(dirfd, "a", oPath|unix.O_CLOEXEC, 0))(t)
 		f := &osFile{newDescriptor(fd, "a")}
 		defer f.Close()
@@ -131,7 +131,7 @@ func testLockWaitsAndGetsIt(t *testing.T, fsys FS) {
 		}()
 		waitBlocked(t, b)
 
-		// Everything else goes on meanwhile, on the waiting description too.
+		// A blocked Lock must not block other calls, even on its own descriptor.
 		must(b.Info())(t)
 		other, _ := tempDir(t, fsys)
 		creation(t, other, "x", "y")
@@ -164,8 +164,8 @@ func testCloseWhileLockWaits(t *testing.T, fsys FS) {
 	}
 }
 
-// waitBlocked returns when somebody waits for the flock of l in the kernel, which
-// Linux shows in /proc/locks (proc_locks(5)). Elsewhere it returns at once.
+// waitBlocked waits until /proc/locks shows a waiter on l (proc_locks(5)). It
+// does nothing on systems other than Linux.
 func waitBlocked(t *testing.T, l locker) {
 	t.Helper()
 	if runtime.GOOS != "linux" {
@@ -192,7 +192,7 @@ func testKillReleasesLock(t *testing.T, fsys FS) {
 
 	cmd := child(t, "lock", path)
 	cmd.Stderr = os.Stderr
-	in := must(cmd.StdinPipe())(t) // it lives until this closes
+	in := must(cmd.StdinPipe())(t) // the child exits when this closes
 	defer in.Close()
 	out := must(cmd.StdoutPipe())(t)
 	ok(t, cmd.Start())

@@ -15,16 +15,15 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// roles are the parts that this binary plays in a process of its own.
+// roles holds the entry points for child processes.
 var roles = map[string]func(args []string) error{}
 
 func TestMain(m *testing.M) { reexec.Main(m, roles) }
 
-// child prepares this binary in a role.
 func child(t *testing.T, role string, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := reexec.Command(t, role, args...)
-	cmd.Stderr = nil // for who reads it
+	cmd.Stderr = nil // let the caller capture it
 	// The race detector would sleep for a second at each exit.
 	cmd.Env = append(cmd.Env, "GORACE=atexit_sleep_ms=0")
 	return cmd
@@ -42,13 +41,12 @@ func runChild(t *testing.T, role string, args ...string) string {
 
 var skip = testrun.Skip
 
-// systems are both implementations. What is said of one holds for the other.
 var systems = []struct {
 	name string
 	fsys FS
 }{{"os", OS()}, {"paths", Paths()}}
 
-// each runs a test on both.
+// each runs test against OS and Paths.
 func each(t *testing.T, test func(t *testing.T, fsys FS)) {
 	t.Helper()
 	for _, s := range systems {
@@ -56,7 +54,7 @@ func each(t *testing.T, test func(t *testing.T, fsys FS)) {
 	}
 }
 
-// system is the implementation of that name, for a process that was started with it.
+// system returns the named implementation.
 func system(name string) FS {
 	for _, s := range systems {
 		if s.name == name {
@@ -66,7 +64,7 @@ func system(name string) FS {
 	panic("no system " + name)
 }
 
-// nameOf is what system knows it by.
+// nameOf is the inverse of system.
 func nameOf(fsys FS) string {
 	for _, s := range systems {
 		if s.fsys == fsys {
@@ -76,10 +74,8 @@ func nameOf(fsys FS) string {
 	panic("an unknown system")
 }
 
-// pinnedOf is what a Dir of either has inside.
-func pinnedOf(d Dir) *pinned { return d.(interface{ base() *pinned }).base() }
+func handleOf(d Dir) *dirHandle { return d.(interface{ base() *dirHandle }).base() }
 
-// tempDir pins a fresh directory.
 func tempDir(t *testing.T, fsys FS) (Dir, string) {
 	t.Helper()
 	path := t.TempDir()
@@ -144,8 +140,8 @@ func content(t *testing.T, d Dir, name string) string {
 	return string(must(ReadAll(f, 1<<20))(t))
 }
 
-// strange puts everything that is not a plain file of one link into dir and
-// returns what opening each as a file, and as a directory, must say.
+// strange fills dir with special files and returns the errors expected from
+// opening each as a file and as a directory.
 func strange(t *testing.T, dir string) []strangeName {
 	t.Helper()
 	at := func(name string) string { return filepath.Join(dir, name) }
@@ -179,5 +175,4 @@ type strangeName struct {
 	links         uint64 // 0: nothing is there
 }
 
-// badNames are no single component.
 var badNames = []string{"", ".", "..", "/", "a/b", "/a", "a/", "../a", "./a", "a\x00b"}

@@ -22,7 +22,7 @@ var twoNames = []struct {
 	{OpLink, Dir.Link},
 }
 
-// needMoveNew leaves a test out where the system or this filesystem has no such call.
+// needMoveNew skips the test if MoveNew is unsupported.
 func needMoveNew(t *testing.T, d Dir) {
 	t.Helper()
 	creation(t, d, "probe", "")
@@ -34,8 +34,7 @@ func needMoveNew(t *testing.T, d Dir) {
 	ok(t, d.Remove("probed"))
 }
 
-// What each of the three does to every kind of source and target, inside a directory
-// and across two.
+// Move, MoveNew and Link, with every type of source and target.
 func TestTwoNames(t *testing.T) { each(t, testTwoNames) }
 
 func testTwoNames(t *testing.T, fsys FS) {
@@ -78,7 +77,8 @@ func testTwoNames(t *testing.T, fsys FS) {
 	}
 }
 
-// twoDirs gives two directories with everything in each, or one twice.
+// twoDirs returns populated directories, which are the same unless across is
+// set.
 func twoDirs(t *testing.T, fsys FS, across bool) (from, to Dir) {
 	t.Helper()
 	from, path := tempDir(t, fsys)
@@ -92,8 +92,7 @@ func twoDirs(t *testing.T, fsys FS, across bool) (from, to Dir) {
 	return from, to
 }
 
-// wantTwoNames runs do and checks its error and that it did the whole of it and nothing
-// else, or nothing at all.
+// wantTwoNames checks the error of do and that its effect was all or nothing.
 func wantTwoNames(t *testing.T, op Op, from Dir, oldName string, to Dir, newName string, want error, do func() error) {
 	t.Helper()
 	fromBefore, toBefore := everything(t, from), everything(t, to)
@@ -135,8 +134,8 @@ func wantTwoNames(t *testing.T, op Op, from Dir, oldName string, to Dir, newName
 	}
 }
 
-// everything tells what stands in d, without the time of the last change, which a move
-// may be, and the number of links of a directory, which counts those in it.
+// everything returns the metadata of d's entries, without ctimes and directory
+// link counts, which a move may change.
 func everything(t *testing.T, d Dir) map[string]Info {
 	t.Helper()
 	all := map[string]Info{}
@@ -151,7 +150,7 @@ func everything(t *testing.T, d Dir) map[string]Info {
 	return all
 }
 
-// Two names of one file, or one name twice: rename(2) does nothing and says so to nobody.
+// rename(2) silently does nothing if both names refer to the same file.
 func TestTwoNamesOfOneFile(t *testing.T) { each(t, testTwoNamesOfOneFile) }
 
 func testTwoNamesOfOneFile(t *testing.T, fsys FS) {
@@ -177,8 +176,6 @@ func testTwoNamesOfOneFile(t *testing.T, fsys FS) {
 	}
 }
 
-// What was opened before is the same file after, with the content and the times that
-// it had.
 func TestMoveKeepsTheFile(t *testing.T) { each(t, testMoveKeepsTheFile) }
 
 func testMoveKeepsTheFile(t *testing.T, fsys FS) {
@@ -200,7 +197,7 @@ func testMoveKeepsTheFile(t *testing.T, fsys FS) {
 	}
 }
 
-// A pinned directory is moved into and out of whatever its path means: OS only.
+// With OS, moves follow the open directories even after they are renamed.
 func TestMoveBetweenPinned(t *testing.T) {
 	base := t.TempDir()
 	ok(t, os.Mkdir(base+"/a", 0o700))
@@ -210,7 +207,7 @@ func TestMoveBetweenPinned(t *testing.T) {
 	defer b.Close()
 	creation(t, a, "file", "x")
 	ok(t, os.Rename(base+"/a", base+"/c"))
-	ok(t, os.Rename(base+"/b", base+"/a")) // an impostor of a, which b's path does not mean
+	ok(t, os.Rename(base+"/b", base+"/a")) // b takes over a's path
 	ok(t, a.Link("file", b, "one"))
 	ok(t, a.Move("file", b, "two"))
 	for _, name := range []string{"one", "two"} {
@@ -242,7 +239,7 @@ func testAcrossFilesystems(t *testing.T, fsys FS) {
 	}
 }
 
-// A directory of another kind is a mistake of the caller's and not a panic.
+// A Dir from another FS causes an error, not a panic.
 func TestForeignDirectory(t *testing.T) { each(t, testForeignDirectory) }
 
 func testForeignDirectory(t *testing.T, fsys FS) {

@@ -4,8 +4,8 @@ package fsguard
 
 import "golang.org/x/sys/unix"
 
-// renameNew is renameat2 with RENAME_NOREPLACE: since Linux 3.15, EINVAL where the
-// filesystem does not know the flag (rename(2)). It is not tried again after EINTR.
+// renameNew needs Linux 3.15 and returns EINVAL on filesystems without
+// RENAME_NOREPLACE (rename(2)).
 func renameNew(fromfd int, oldName string, tofd int, newName string) error {
 	return unix.Renameat2(fromfd, oldName, tofd, newName, unix.RENAME_NOREPLACE)
 }

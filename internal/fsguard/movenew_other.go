@@ -7,8 +7,7 @@ import (
 	"fmt"
 )
 
-// renameNew has no counterpart on these systems. A look and then a rename would
-// replace what came between the two.
+// renameNew is unsupported here. Emulating it with stat and rename would race.
 func renameNew(int, string, int, string) error {
 	return fmt.Errorf("%w: this system cannot move a file without replacing", errors.ErrUnsupported)
 }

@@ -21,8 +21,7 @@ func TestCheckName(t *testing.T) {
 	}
 }
 
-// Every method that takes a name refuses a bad one, and before any system call:
-// a closed directory would else be the first to complain.
+// The directory is closed, so ErrName proves that no system call came first.
 func TestBadNamesAreRefusedEverywhere(t *testing.T) { each(t, testBadNamesAreRefusedEverywhere) }
 
 func testBadNamesAreRefusedEverywhere(t *testing.T, fsys FS) {
@@ -35,7 +34,7 @@ func testBadNamesAreRefusedEverywhere(t *testing.T, fsys FS) {
 	}{
 		{OpLstat, func(n string) error { _, err := d.Lstat(n); return err }},
 		{OpOpenDir, func(n string) error {
-			if n == "." { // allowed there, so the closed directory answers
+			if n == "." { // valid for this method
 				return &Error{OpOpenDir, n, ErrName}
 			}
 			_, err := d.OpenDir(n)
@@ -64,13 +63,13 @@ func testBadNamesAreRefusedEverywhere(t *testing.T, fsys FS) {
 	}
 }
 
-// O_NOFOLLOW does not stop at what a trailing slash resolves, so CheckName must.
+// A trailing slash defeats O_NOFOLLOW, so CheckName must reject it.
 func TestSlashWouldFollow(t *testing.T) { each(t, testSlashWouldFollow) }
 
 func testSlashWouldFollow(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
 	strange(t, path)
-	ok(t, pinnedOf(d).control(func(fd int) error {
+	ok(t, handleOf(d).control(func(fd int) error {
 		leak, err := unix.Openat(fd, "symlink-dir/", unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 		if err != nil {
 			t.Skip("this system stops there too: ", err)

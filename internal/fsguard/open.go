@@ -8,18 +8,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// maxReopen bounds how often Open tries again when what it opened has just lost
-// its name. Each try needs another replacement in the instant between two calls;
-// the bound is for a filesystem that always says "no links".
+// maxReopen limits retries when a file is unlinked between open and fstat, in
+// case a filesystem always reports zero links.
 const maxReopen = 100
 
-// Open opens for reading.
-func (d *pinned) Open(name string) (File, error) { return d.open(name, unix.O_RDONLY) }
+func (d *dirHandle) Open(name string) (File, error) { return d.open(name, unix.O_RDONLY) }
 
-// OpenWrite opens for reading and writing.
-func (d *pinned) OpenWrite(name string) (File, error) { return d.open(name, unix.O_RDWR) }
+func (d *dirHandle) OpenWrite(name string) (File, error) { return d.open(name, unix.O_RDWR) }
 
-func (d *pinned) open(name string, access int) (File, error) {
+func (d *dirHandle) open(name string, access int) (File, error) {
 	fd, err := d.atFD(name, func(dirfd int, at string) (int, error) { return openPlain(dirfd, at, access) })
 	if err != nil {
 		return nil, wrap(OpOpen, name, err)
@@ -27,9 +24,8 @@ func (d *pinned) open(name string, access int) (File, error) {
 	return &osFile{newDescriptor(fd, name)}, nil
 }
 
-// openPlain opens the plain file with one link at name. O_NOFOLLOW stops at a
-// symlink, O_NONBLOCK at a FIFO without the other end, O_NOCTTY at a terminal;
-// fstat of the descriptor, not of the name, then decides.
+// openPlain opens a regular file with one link. The flags make it harmless to
+// try a symlink, FIFO or terminal; fstat then checks the type without a race.
 func openPlain(dirfd int, name string, access int) (int, error) {
 	const flags = unix.O_NOFOLLOW | unix.O_NONBLOCK | unix.O_NOCTTY | unix.O_CLOEXEC
 	for try := 0; ; try++ {
@@ -44,8 +40,9 @@ func openPlain(dirfd int, name string, access int) (int, error) {
 			err = checkPlain(info)
 		}
 		if err == nil {
-			// In the poller, kqueue reports regular files wrongly (go.dev/issue/19093).
-			// F_SETFL changes no access mode, and no other flag is set (fcntl(2)).
+			// Clear O_NONBLOCK to stay out of the poller, since kqueue mishandles
+			// regular files (go.dev/issue/19093). F_SETFL keeps the access mode
+			// (fcntl(2)).
 			_, err = unix.FcntlInt(uintptr(fd), unix.F_SETFL, 0)
 		}
 		if err == nil {
@@ -53,13 +50,13 @@ func openPlain(dirfd int, name string, access int) (int, error) {
 		}
 		unix.Close(fd)
 		if replaced(info) && try < maxReopen {
-			continue // the name now means the file that replaced this one, or nothing
+			continue
 		}
 		return -1, err
 	}
 }
 
-// checkPlain says why a file is not a plain one with one link.
+// checkPlain requires a regular file with one link.
 func checkPlain(info Info) error {
 	switch {
 	case info.Mode.Type() == fs.ModeSymlink:
@@ -74,14 +71,12 @@ func checkPlain(info Info) error {
 	return nil
 }
 
-// replaced reports whether a regular file lost its last name after it was
-// opened: somebody renamed another over it, as every commit does, or removed it.
+// replaced reports whether an open regular file was removed or renamed over.
 func replaced(info Info) bool { return info.Mode.IsRegular() && info.Links == 0 }
 
-// explain turns the errno of a refused open into what stands at name, if that is
-// not of the type want. The errno does not tell: a symlink is ELOOP on Linux,
-// EMLINK on FreeBSD, EFTYPE on NetBSD and ENOTDIR with O_DIRECTORY; a directory
-// is EISDIR, a socket ENXIO or EOPNOTSUPP (open(2) of each).
+// explain maps a failed open to ErrSymlink or ErrNotPlain if name is not of
+// type want. It uses lstat because errnos vary: a symlink is ELOOP on Linux,
+// EMLINK on FreeBSD, EFTYPE on NetBSD and ENOTDIR with O_DIRECTORY (open(2)).
 func explain(dirfd int, name string, want fs.FileMode, err error) error {
 	if err == unix.ENOENT {
 		return err

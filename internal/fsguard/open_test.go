@@ -51,7 +51,7 @@ func testOpenRefusesDevicesAndSockets(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
 	fd := must(unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM, 0))(t)
 	defer unix.Close(fd)
-	t.Chdir(path) // a socket's path is short
+	t.Chdir(path) // socket paths have a length limit
 	ok(t, unix.Bind(fd, &unix.SockaddrUnix{Name: "socket"}))
 	_, err = d.Open("socket")
 	wantErr(t, err, OpOpen, ErrNotPlain)
@@ -79,7 +79,7 @@ func testOpenAccess(t *testing.T, fsys FS) {
 	}
 }
 
-// What is opened is closed on exec, in blocking mode, and so not in the poller.
+// Descriptors must be close-on-exec and blocking.
 func TestDescriptorFlags(t *testing.T) { each(t, testDescriptorFlags) }
 
 func testDescriptorFlags(t *testing.T, fsys FS) {
@@ -94,7 +94,7 @@ func testDescriptorFlags(t *testing.T, fsys FS) {
 	defer written.Close()
 	defer sub.Close()
 	for name, desc := range map[string]*descriptor{
-		"root": pinnedOf(d).descriptor, "sub": pinnedOf(sub).descriptor, "created": created.descriptor,
+		"root": handleOf(d).descriptor, "sub": handleOf(sub).descriptor, "created": created.descriptor,
 		"opened": opened.descriptor, "written": written.descriptor,
 	} {
 		ok(t, desc.control(func(fd int) error {

@@ -16,22 +16,21 @@ func OS() FS { return osFS{} }
 
 type osFS struct{}
 
-// OpenRoot pins the directory at path. The path is given "/." at its end, so that
-// the kernel refuses anything but a directory before opening it: a FIFO there
-// does not block.
+// OpenRoot appends "/." so that the kernel rejects a non-directory without
+// opening it, which would block on a FIFO.
 func (osFS) OpenRoot(path string) (Dir, error) {
 	if path == "" {
-		return nil, wrap(OpOpenRoot, path, unix.ENOENT) // as open(2) would say
+		return nil, wrap(OpOpenRoot, path, unix.ENOENT) // matches open(2)
 	}
 	root, err := os.OpenRoot(path + "/.")
 	if err != nil {
 		return nil, wrap(OpOpenRoot, path, rootError(path, err))
 	}
-	dir, err := pin(root, path)
+	dir, err := newOSDir(root, path)
 	return dir, wrap(OpOpenRoot, path, err)
 }
 
-// rootError tells something that is no directory from a path that leads through it.
+// rootError maps ENOTDIR to ErrNotPlain if the last component caused it.
 func rootError(path string, err error) error {
 	if errors.Is(err, unix.ENOTDIR) {
 		if info, serr := fstatat(unix.AT_FDCWD, path, 0); serr == nil && !info.Mode.IsDir() {
@@ -41,24 +40,22 @@ func rootError(path string, err error) error {
 	return err
 }
 
-// Stat follows path.
 func (osFS) Stat(path string) (Info, error) {
 	info, err := fstatat(unix.AT_FDCWD, path, 0)
 	return info, wrap(OpStat, path, err)
 }
 
-// maxSyncs bounds how many syncs run at once: each that waits for the disk takes a
-// thread, and a process has only so many.
+// maxSyncs limits concurrent syncs, each of which blocks an OS thread.
 const maxSyncs = 32
 
-// SyncAll syncs the first target on the caller's goroutine and the others on that one
-// and up to maxSyncs - 1 more. Nothing orders the syncs among themselves.
+// SyncAll syncs in no particular order on up to maxSyncs goroutines, including
+// the caller's.
 func (osFS) SyncAll(targets ...Syncer) error {
 	if len(targets) == 0 {
 		return nil
 	}
 	errs := make([]error, len(targets))
-	var last atomic.Int64 // the target that was taken last
+	var last atomic.Int64 // index of the last target started
 	work := func() {
 		for i := last.Add(1); i < int64(len(targets)); i = last.Add(1) {
 			errs[i] = targets[i].Sync()

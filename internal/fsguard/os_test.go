@@ -125,7 +125,7 @@ func TestSyncAllErrors(t *testing.T) {
 	}
 }
 
-// Each target waits until all are being synced: one after the other would hang.
+// Each target waits for all the others, so sequential syncs would hang.
 func TestSyncAllAtTheSameTime(t *testing.T) {
 	const n = 5
 	var running sync.WaitGroup
@@ -179,7 +179,7 @@ func TestSyncAllOfRealFiles(t *testing.T) {
 	ok(t, f.Close())
 }
 
-// A syncCount notes how many of its kind sync at once.
+// syncCount records the peak number of concurrent syncs.
 type syncCount struct{ now, most *atomic.Int64 }
 
 func (s syncCount) Sync() error {
@@ -195,7 +195,6 @@ func (s syncCount) Sync() error {
 	return nil
 }
 
-// However many targets there are, only so many syncs run at once, and all run.
 func TestSyncAllIsBounded(t *testing.T) {
 	var now, most atomic.Int64
 	targets := make([]Syncer, 5000)

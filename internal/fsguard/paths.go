@@ -4,25 +4,20 @@ package fsguard
 
 import "golang.org/x/sys/unix"
 
-// Paths returns the operating system's filesystem by plain path names: what [OS] does,
-// with the same results and refusals, but no call takes a directory's descriptor to find
-// a name in it. It keeps no state.
+// Paths is like [OS] but resolves names by full path instead of relative to a
+// directory descriptor.
 //
-// A Dir is pinned by a descriptor here too, which is synced, locked and asked about. A
-// name in it is reached by the path that the directory was opened by, after a look
-// whether that path still means the pinned directory, and ErrMoved if it does not. So a
-// directory that is moved is not followed, and one that others replace in the instant
-// between a look and a call can be mistaken: only OS is safe from that. A relative path
-// is relative to what the process's directory is at each call.
+// A Dir still holds a descriptor for fsync, flock and fstat. Each call on a
+// name checks that the path refers to that directory and returns ErrMoved
+// otherwise. Unlike OS, this can race with a program that swaps directories.
+// Relative paths use the working directory at the time of each call.
 func Paths() FS { return pathFS{} }
 
-// A pathFS differs in its directories alone: the other calls take paths anyway.
 type pathFS struct{ osFS }
 
-// OpenRoot pins the directory at path, as the one of OS does.
 func (pathFS) OpenRoot(path string) (Dir, error) {
 	if path == "" {
-		return nil, wrap(OpOpenRoot, path, unix.ENOENT) // as open(2) would say
+		return nil, wrap(OpOpenRoot, path, unix.ENOENT) // matches open(2)
 	}
 	d, err := openRoot(path)
 	if err != nil {
@@ -38,5 +33,5 @@ func openRoot(path string) (*pathDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	return pinPath(fd, path, path, false)
+	return newPathDir(fd, path, path, false)
 }

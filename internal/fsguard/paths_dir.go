@@ -12,11 +12,11 @@ import (
 )
 
 // A pathDir is a directory of Paths.
-type pathDir struct{ pinned }
+type pathDir struct{ dirHandle }
 
-// pinPath makes a Dir of the directory that was opened as fd, or closes it.
-func pinPath(fd int, name, path string, nofollow bool) (*pathDir, error) {
-	d := &pathDir{pinned{descriptor: newDescriptor(fd, name), path: path, nofollow: nofollow}}
+// newPathDir takes ownership of fd, closing it on error.
+func newPathDir(fd int, name, path string, nofollow bool) (*pathDir, error) {
+	d := &pathDir{dirHandle{descriptor: newDescriptor(fd, name), path: path, nofollow: nofollow}}
 	info, err := d.Info()
 	if err != nil {
 		d.file.Close()
@@ -28,14 +28,14 @@ func pinPath(fd int, name, path string, nofollow bool) (*pathDir, error) {
 
 // OpenDir opens name with O_NOFOLLOW and O_DIRECTORY.
 func (d *pathDir) OpenDir(name string) (Dir, error) {
-	open := d.again
+	open := d.reopen
 	if name != "." {
 		open = func() (*pathDir, error) {
 			fd, err := d.atFD(name, openDirectory)
 			if err != nil {
 				return nil, err
 			}
-			return pinPath(fd, name, join(d.path, name), true)
+			return newPathDir(fd, name, join(d.path, name), true)
 		}
 	}
 	sub, err := open()
@@ -45,18 +45,17 @@ func (d *pathDir) OpenDir(name string) (Dir, error) {
 	return sub, nil
 }
 
-// again opens another description of the same directory. What was opened tells whether
-// the path still means it.
-func (d *pathDir) again() (*pathDir, error) {
+// reopen opens a new description of d, or returns ErrMoved.
+func (d *pathDir) reopen() (*pathDir, error) {
 	var same *pathDir
-	err := d.control(func(int) (err error) { // the identity stays taken meanwhile
+	err := d.control(func(int) (err error) { // keep d open so its inode is not reused
 		if same, err = openRoot(d.path); err != nil {
 			return cmp.Or(d.inPlace(), err)
 		}
 		if same.identity != d.identity {
 			err = ErrMoved
 		} else if d.nofollow {
-			err = d.inPlace() // what was opened may be where a symlink leads
+			err = d.inPlace() // openRoot may have followed a symlink
 		}
 		if err != nil {
 			same.file.Close()
@@ -70,10 +69,9 @@ func (d *pathDir) again() (*pathDir, error) {
 	return same, nil
 }
 
-// ReadDir lists through a description of its own, because the position in a
-// directory belongs to the description and calls may be concurrent.
+// ReadDir reopens the directory so that concurrent calls share no offset.
 func (d *pathDir) ReadDir() ([]string, error) {
-	list, err := d.again()
+	list, err := d.reopen()
 	if err != nil {
 		return nil, wrap(OpReadDir, d.name, err)
 	}
@@ -86,8 +84,8 @@ func (d *pathDir) ReadDir() ([]string, error) {
 	return names, nil
 }
 
-// WriteFile does what the one of OS does, with the same temp names. renameio without
-// a root would clean the path, and "link/.." is not ".".
+// WriteFile matches osDir.WriteFile. It cannot use renameio, which without a
+// root cleans the path and so misreads "symlink/..".
 func (d *pathDir) WriteFile(name string, data []byte) error {
 	return wrap(OpWriteFile, name, d.at(name, func(dirfd int, at string) error {
 		fd, temp, err := d.createTemp(name)
@@ -106,13 +104,12 @@ func (d *pathDir) WriteFile(name string, data []byte) error {
 			err = replaceFile(dirfd, temp, at)
 		}
 		if err != nil {
-			_ = unix.Unlinkat(dirfd, temp, 0) // not there if the rename did happen
+			_ = unix.Unlinkat(dirfd, temp, 0)
 		}
 		return err
 	}))
 }
 
-// createTemp makes a file of a name that nothing has.
 func (d *pathDir) createTemp(name string) (fd int, temp string, err error) {
 	prefix := join(d.path, "."+name)
 	for range 10_000 {
@@ -124,8 +121,8 @@ func (d *pathDir) createTemp(name string) (fd int, temp string, err error) {
 	return fd, temp, err
 }
 
-// replaceFile renames, and says fs.ErrExist of a directory in the way, for which
-// systems have different errnos.
+// replaceFile renames temp to name. If name is a directory it returns EEXIST on
+// every system.
 func replaceFile(dirfd int, temp, name string) error {
 	err := unix.Renameat(dirfd, temp, dirfd, name)
 	if err != nil {

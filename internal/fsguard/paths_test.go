@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// What may come in the place of a directory that was at "at" and is moved away.
+// displacements lists replacements for the moved directory "at".
 var displacements = []struct {
 	name string
 	put  func(base string) error
@@ -25,8 +25,8 @@ var displacements = []struct {
 	{"a loop in its place", func(base string) error { return os.Symlink("at", base+"/at") }},
 }
 
-// After the path has stopped meaning the directory, every operation on a name is refused,
-// and neither directory changes. Those on the descriptor go on.
+// After a directory moves, operations on names fail and change nothing.
+// Operations on its descriptor still work.
 func TestPathsRefuseAnother(t *testing.T) {
 	for _, root := range []bool{true, false} {
 		for _, c := range displacements {
@@ -80,8 +80,7 @@ func openAt(t *testing.T, top Dir, base, name string, root bool) Dir {
 	return d
 }
 
-// refuses checks that every operation of d on a name answers want, whichever of the
-// two directories of an operation on two d is.
+// refuses checks that every name operation involving d returns want.
 func refuses(t *testing.T, d Dir, want error) {
 	t.Helper()
 	fine, _ := tempDir(t, Paths())
@@ -117,7 +116,7 @@ func refuses(t *testing.T, d Dir, want error) {
 	}
 }
 
-// filesBelow tells the content of every file in a directory and every directory.
+// filesBelow snapshots the tree at path.
 func filesBelow(t *testing.T, path string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -133,8 +132,7 @@ func filesBelow(t *testing.T, path string) map[string]string {
 	return all
 }
 
-// A directory that comes back to its path, or that the path reaches another way, is the
-// pinned one.
+// A Dir works whenever its path resolves to the original directory.
 func TestPathsGoOnInTheSame(t *testing.T) {
 	base := t.TempDir()
 	ok(t, os.Mkdir(base+"/at", 0o700))
@@ -188,8 +186,7 @@ func TestPathsBelowAnother(t *testing.T) {
 	}
 }
 
-// What comes between a look and the call is noticed after it: neither a success nor
-// "not there" is told of the impostor.
+// A swap between the path check and the call is detected afterwards.
 func TestPathsLookAgain(t *testing.T) {
 	for _, result := range []error{nil, fs.ErrNotExist} {
 		base := t.TempDir()
@@ -197,7 +194,7 @@ func TestPathsLookAgain(t *testing.T) {
 		d := must(Paths().OpenRoot(base + "/at"))(t)
 		defer d.Close()
 		before := nextDescriptor(t)
-		_, err := pinnedOf(d).atFD("a", func(int, string) (int, error) {
+		_, err := handleOf(d).atFD("a", func(int, string) (int, error) {
 			ok(t, os.Rename(base+"/at", base+"/away"))
 			if result != nil {
 				return -1, result
@@ -213,8 +210,7 @@ func TestPathsLookAgain(t *testing.T) {
 	}
 }
 
-// The path is taken as it is: "link/.." leads where the kernel says, and a root of "/"
-// or with a slash at its end has names too.
+// Paths are not cleaned: "link/..", "/" and trailing slashes all work.
 func TestPathsCleanNothing(t *testing.T) { each(t, testPathsCleanNothing) }
 
 func testPathsCleanNothing(t *testing.T, fsys FS) {

@@ -7,8 +7,8 @@ import (
 	"io"
 )
 
-// ReadAll reads f from its start to EOF. The size that stat tells is not trusted:
-// it only shapes the first buffer. More than limit bytes is ErrTooLong.
+// ReadAll reads all of f, or returns ErrTooLong if it exceeds limit bytes. It
+// uses the size from stat only as a hint.
 func ReadAll(f File, limit int64) ([]byte, error) {
 	first := int64(512)
 	if info, err := f.Info(); err != nil {

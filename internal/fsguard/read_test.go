@@ -11,14 +11,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A liar is a file whose stat tells any size and whose reads may be short.
+// liar is a File with a wrong size and short reads.
 type liar struct {
 	File
 	data  []byte
 	size  int64
-	chunk int   // at most so many bytes a read; 0: no limit
-	fail  error // instead of the end
-	stall bool  // 0, nil instead of the end
+	chunk int   // maximum bytes per read; 0 means no limit
+	fail  error // returned instead of EOF
+	stall bool  // return 0, nil instead of EOF
 }
 
 func (l *liar) Name() string        { return "liar" }
@@ -108,7 +108,7 @@ func testReadAllOfRealFiles(t *testing.T, fsys FS) {
 	}
 }
 
-// What a file says after its size was read must not matter: /proc says 0 of all.
+// Files in /proc report size 0.
 func TestReadAllOfProc(t *testing.T) { each(t, testReadAllOfProc) }
 
 func testReadAllOfProc(t *testing.T, fsys FS) {

@@ -9,18 +9,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// CheckRelative returns nil if the system answers the calls that OS reaches names by,
-// which take a directory's descriptor. Otherwise the error wraps errors.ErrUnsupported
-// and the errno, and names the call: use Paths then. Old kernels, emulators and sandboxes
-// lack such calls or forbid them. Nothing is kept, so each call asks again.
+// CheckRelative checks that the descriptor-relative calls OS needs are
+// available; old kernels, emulators and sandboxes may lack them. If one is not,
+// the error names it and wraps errors.ErrUnsupported and the errno. Use Paths
+// in that case. The result is not cached.
 //
-// Each is asked about the empty name, at which the kernel stops with ENOENT before it
-// looks at any file (path_resolution(7)), so that nothing can change. What lies deeper
-// is not found out by this. Links are not asked about: where they are refused they are
-// so by path too, and whoever makes one is told. A sandbox that kills at such a call
-// kills here too.
+// Each probe passes an empty name, which fails with ENOENT before touching any
+// file (path_resolution(7)), so filesystem limitations go undetected. linkat is
+// not probed, because Paths would not help. A sandbox that kills the process on
+// a forbidden call does so here too.
 func CheckRelative() error {
-	// "/" always is there, and with the probe's flags it need not be readable.
 	fd, err := retryFD(func() (int, error) {
 		return unix.Openat(unix.AT_FDCWD, "/", openProbe|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	})

@@ -4,5 +4,5 @@ package fsguard
 
 import "golang.org/x/sys/unix"
 
-// openProbe opens without reading: Android lets no app read "/".
+// openProbe avoids read access, because Android apps cannot read "/".
 const openProbe = unix.O_PATH

@@ -26,7 +26,7 @@ var relative = []string{
 	"openat2", "fchmodat2", "faccessat2", "statx",
 }
 
-// Where such calls are refused, CheckRelative tells which, and Paths does everything.
+// Without descriptor-relative calls, CheckRelative fails and Paths still works.
 func TestWithoutRelativeCalls(t *testing.T) {
 	sandbox.Need(t)
 	for _, errno := range []syscall.Errno{unix.ENOSYS, unix.EPERM} {
@@ -36,7 +36,7 @@ func TestWithoutRelativeCalls(t *testing.T) {
 	}
 }
 
-// Each call that OS needs is asked about: one alone that is refused is reported.
+// CheckRelative probes each call that OS needs.
 func TestWithoutOneRelativeCall(t *testing.T) {
 	sandbox.Need(t)
 	for _, call := range []string{"newfstatat", "openat", "mkdirat", "unlinkat", "renameat"} {
@@ -49,8 +49,7 @@ func TestWithoutOneRelativeCall(t *testing.T) {
 	}
 }
 
-// noRelativeRole takes an errno, the calls that answer it when their first argument is
-// a descriptor, and a directory.
+// noRelativeRole takes an errno, the calls to fail with it, and a directory.
 func noRelativeRole(args []string) error {
 	errno, err := strconv.Atoi(args[0])
 	if err != nil {

@@ -4,5 +4,4 @@ package fsguard
 
 import "golang.org/x/sys/unix"
 
-// openProbe opens for reading.
 const openProbe = unix.O_RDONLY

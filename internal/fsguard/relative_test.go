@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// The calls are there where tests run, and asking changes nothing and leaves nothing open.
+// CheckRelative changes no files and leaks no descriptors.
 func TestCheckRelative(t *testing.T) {
 	ok(t, CheckRelative())
 	d, path := tempDir(t, OS())
@@ -20,7 +20,7 @@ func TestCheckRelative(t *testing.T) {
 	before := everything(t, d)
 	next := nextDescriptor(t)
 	ok(t, CheckRelative())
-	ok(t, pinnedOf(d).control(checkRelative))
+	ok(t, handleOf(d).control(checkRelative))
 	if after := everything(t, d); !maps.Equal(after, before) {
 		t.Errorf("got %v, want %v", after, before)
 	}
@@ -29,8 +29,7 @@ func TestCheckRelative(t *testing.T) {
 	}
 }
 
-// Any answer but ENOENT is reported with the name of the call; an interrupted one is
-// asked again.
+// EINTR is retried. Any other result except ENOENT names the failing call.
 func TestCheckRelativeProbes(t *testing.T) {
 	saved := probes
 	defer func() { probes = saved }()

@@ -45,7 +45,7 @@ func testWriteFile(t *testing.T, fsys FS) {
 	}
 }
 
-// WriteFile replaces a symlink or a link itself, and never what it leads to.
+// WriteFile replaces a link itself, never its target.
 func TestWriteFileOverStrangeNames(t *testing.T) { each(t, testWriteFileOverStrangeNames) }
 
 func testWriteFileOverStrangeNames(t *testing.T, fsys FS) {
@@ -102,8 +102,7 @@ func testRename(t *testing.T, fsys FS) {
 	wantErr(t, d.Rename("missing", "b"), OpRename, fs.ErrNotExist)
 }
 
-// A reader always finds the name, as one whole file or the other, also one that
-// opens in the instant in which the file loses its name to the next.
+// A concurrent reader always sees the complete old or new file.
 func TestRenameIsAtomic(t *testing.T) { each(t, testRenameIsAtomic) }
 
 func testRenameIsAtomic(t *testing.T, fsys FS) {
@@ -173,7 +172,7 @@ func testRemove(t *testing.T, fsys FS) {
 			t.Errorf("%s: %v", s.name, err)
 		}
 		if s.name == "symlink" || s.name == "symlink-dir" {
-			continue // look at what they lead to first
+			continue // check their targets first
 		}
 		ok(t, right(s.name))
 		_, err := d.Lstat(s.name)

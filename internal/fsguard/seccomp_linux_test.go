@@ -54,7 +54,7 @@ func TestForbiddenCallsKill(t *testing.T) {
 			t.Errorf("%s: got %v (%v), want SIGSYS", call, got, err)
 		}
 	}
-	// So is Link, which the exercise leaves out.
+	// Link is killed too.
 	err := child(t, "seccomp", "kill", strings.Join(sandbox.Known(forbidden), ","), "link", t.TempDir()).Run()
 	if got := reexec.KilledBy(err); got != syscall.SIGSYS {
 		t.Errorf("Link: got %v (%v), want SIGSYS", got, err)
@@ -66,8 +66,7 @@ func TestForbiddenCallsKill(t *testing.T) {
 	}
 }
 
-// With a umask that takes nothing away, the modes come out exact although every
-// later change is forbidden: nothing is wider for even an instant.
+// With chmod forbidden, correct modes prove that files are created with them.
 func TestModesAreRightFromTheFirstInstant(t *testing.T) {
 	sandbox.Need(t)
 	for _, act := range []string{"make", "make paths"} {
@@ -79,7 +78,7 @@ func TestModesAreRightFromTheFirstInstant(t *testing.T) {
 	}
 }
 
-// Errnos that this kernel does not give by itself, given by the filter.
+// Seccomp injects errnos that this kernel would not otherwise return.
 func TestErrnos(t *testing.T) {
 	sandbox.Need(t)
 	tests := []struct {
@@ -100,7 +99,7 @@ func TestErrnos(t *testing.T) {
 		{"fcntl", unix.EMFILE, "dup fails"},
 		{"fchmod", unix.EPERM, "create fails"},
 		{"fchmodat", unix.EPERM, "mkdir fails"},
-		{"linkat", unix.EACCES, "link fails"}, // what SELinux answers to an Android app
+		{"linkat", unix.EACCES, "link fails"}, // SELinux on Android
 		{"linkat", unix.EPERM, "link fails"},
 		{"linkat", unix.EXDEV, "link fails"},
 		{"linkat", unix.ENOTSUP, "link fails"},
@@ -121,7 +120,7 @@ func TestErrnos(t *testing.T) {
 	}
 }
 
-// acts are what a process does under a filter that answers errno.
+// acts are the checks that a child runs while a filter injects errno.
 var acts = map[string]func(dir string, errno syscall.Errno) error{
 	"exercise":       func(dir string, _ syscall.Errno) error { return exercise(OS(), dir) },
 	"exercise paths": func(dir string, _ syscall.Errno) error { return exercise(Paths(), dir) },
@@ -210,8 +209,8 @@ var acts = map[string]func(dir string, errno syscall.Errno) error{
 	},
 }
 
-// A WriteFile whose sync fails replaces nothing and leaves nothing: the proof that it
-// syncs, and before the rename.
+// syncFails checks that WriteFile changes nothing if its sync fails, which
+// proves that it syncs before the rename.
 func syncFails(fsys FS) func(dir string, errno syscall.Errno) error {
 	return func(dir string, errno syscall.Errno) error {
 		return withFileOf(fsys, dir, func(d Dir, f File) error {
@@ -224,8 +223,7 @@ func syncFails(fsys FS) func(dir string, errno syscall.Errno) error {
 	}
 }
 
-// twoNamesFail gives an act in which an operation on two names fails with errno and does
-// nothing in its stead, inside a directory and across two, on both implementations.
+// twoNamesFail returns a check that op fails with errno and has no fallback.
 func twoNamesFail(op Op, do func(d Dir, oldName string, to Dir, newName string) error) func(string, syscall.Errno) error {
 	return func(dir string, errno syscall.Errno) (err error) {
 		for _, s := range systems {

@@ -7,8 +7,7 @@ import (
 	"math/bits"
 )
 
-// Space is fstatfs of the pinned directory.
-func (d *pinned) Space() (space Space, err error) {
+func (d *dirHandle) Space() (space Space, err error) {
 	err = d.control(func(fd int) error {
 		space, err = fstatfs(fd)
 		return err
@@ -16,7 +15,7 @@ func (d *pinned) Space() (space Space, err error) {
 	return space, wrap(OpSpace, d.name, err)
 }
 
-// freeBytes multiplies without overflow: FUSE servers make numbers up.
+// freeBytes saturates on overflow, since FUSE servers can report any value.
 func freeBytes(blocks, size uint64) uint64 {
 	high, low := bits.Mul64(blocks, size)
 	if high != 0 {

@@ -14,11 +14,10 @@ type fsType struct {
 	network bool
 }
 
-// fsTypes are the types by magic number: linux/magic.h through x/sys where it
-// has them, else statfs(2) and the filesystem's own header. Network is true for
-// what another machine serves and for what several machines share: there a lock
-// or a sync may mean less than it says. FUSE does not tell what is behind it, so
-// sshfs cannot be told from Android's shared storage; the type "fuse" is local.
+// fsTypes maps magic numbers from linux/magic.h, statfs(2) and the filesystems'
+// own headers. Remote and cluster filesystems count as network, since their
+// locks and syncs may be weaker. FUSE counts as local, because sshfs is
+// indistinguishable from Android shared storage.
 var fsTypes = map[uint32]fsType{
 	unix.EXT4_SUPER_MAGIC:      {name: "ext4"}, // ext2 and ext3 too
 	unix.F2FS_SUPER_MAGIC:      {name: "f2fs"},
@@ -64,8 +63,8 @@ var fsTypes = map[uint32]fsType{
 	0xaad7aaea:             {"panfs", true},
 	0x20030528:             {"orangefs", true},
 	0x19830326:             {"beegfs", true},
-	0xbacbacbc:             {"vmhgfs", true}, // a host's folder in its guest
-	0x786f4256:             {"vboxsf", true}, // likewise
+	0xbacbacbc:             {"vmhgfs", true}, // VM shared folder
+	0x786f4256:             {"vboxsf", true}, // VM shared folder
 }
 
 func fstatfs(fd int) (Space, error) {
@@ -78,7 +77,6 @@ func fstatfs(fd int) (Space, error) {
 	return space, nil
 }
 
-// typeSpace is the type and whether it is a network's.
 func typeSpace(magic uint32) Space {
 	if t, ok := fsTypes[magic]; ok {
 		return Space{Type: t.name, Network: t.network}

@@ -10,28 +10,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// An osWatch is fsnotify on one directory: inotify on Linux and Android, kqueue on
-// darwin and the BSDs. The library is used because it is well kept and has met what
-// reading either interface by hand would have to learn again: records cut at the end
-// of a buffer, queues that overflow, reads that a close must end.
+// osWatch watches one directory with fsnotify.
 //
-// On inotify every rename over the name is an event (IN_MOVED_TO), and the kernel
-// says when it had to drop some (IN_Q_OVERFLOW): a watch that is not lost has missed
-// nothing.
-//
-// kqueue knows no names. There fsnotify opens each file of the directory, takes a
-// deletion of the old file for the replacement and then opens the new one; what
-// replaces that one before it is open shows only as a change of the directory, in
-// which the name is no new one, and is not told. So such a watch is a help and not
-// sure: see Sure.
+// inotify (Linux, Android) reports every replacement (IN_MOVED_TO) and any
+// dropped events (IN_Q_OVERFLOW). kqueue (darwin, BSD) watches open files
+// instead of names, so it misses a second replacement that happens before
+// fsnotify opens the first. Sure is false there.
 type osWatch struct {
 	watcher   *fsnotify.Watcher
-	dir, path string // as fsnotify tells them
+	dir, path string // cleaned, to match event names
 	changed   chan struct{}
-	ended     chan struct{} // follow has returned
+	ended     chan struct{} // closed when follow returns
 }
 
-// Watch begins to watch the directory at dir, symlinks in dir followed.
 func (osFS) Watch(dir, name string) (Watch, error) {
 	w, err := newWatch(dir, name)
 	if err != nil {
@@ -41,7 +32,7 @@ func (osFS) Watch(dir, name string) (Watch, error) {
 	return w, nil
 }
 
-// newWatch makes a watch that nobody follows yet.
+// newWatch creates a watch. The caller must start follow.
 func newWatch(dir, name string) (*osWatch, error) {
 	if err := CheckName(name); err != nil {
 		return nil, err
@@ -59,7 +50,7 @@ func newWatch(dir, name string) (*osWatch, error) {
 	}
 	dir = filepath.Clean(dir)
 	if err := watcher.Add(dir); err != nil {
-		_ = watcher.Close() // it watches nothing; err says more
+		_ = watcher.Close()
 		return nil, err
 	}
 	return &osWatch{
@@ -68,7 +59,7 @@ func newWatch(dir, name string) (*osWatch, error) {
 	}, nil
 }
 
-// follow takes every event of the directory, most of which are of other names.
+// follow filters the directory's events until the watch is lost or closed.
 func (w *osWatch) follow() {
 	defer close(w.ended)
 	for {
@@ -84,7 +75,7 @@ func (w *osWatch) follow() {
 				w.lose()
 				return
 			}
-		case <-w.watcher.Errors: // an overflow, a read that failed, or the end
+		case <-w.watcher.Errors: // overflow, read error or Close
 			w.lose()
 			return
 		}
@@ -94,26 +85,26 @@ func (w *osWatch) follow() {
 func (w *osWatch) signal() {
 	select {
 	case w.changed <- struct{}{}:
-	default: // the one that waits there stands for this one too
+	default: // a signal is already pending
 	}
 }
 
-// lose gives the watch up. The watcher is closed at once: one whose reads fail would
-// go on reading.
+// lose marks the watch lost by closing the watcher, which would otherwise keep
+// retrying failed reads.
 func (w *osWatch) lose() {
-	_ = w.watcher.Close() // there is nothing in it that could be lost
+	_ = w.watcher.Close()
 	w.signal()
 }
 
 func (w *osWatch) C() <-chan struct{} { return w.changed }
 
-// Lost asks fsnotify what it watches: nothing any more when it was closed, and when
-// the filesystem was unmounted (IN_UNMOUNT), which it does not tell.
+// Lost checks the watch list, which also detects an unmount (IN_UNMOUNT).
+// fsnotify sends no event for that.
 func (w *osWatch) Lost() bool { return len(w.watcher.WatchList()) == 0 }
 
 func (w *osWatch) Sure() bool { return runtime.GOOS == "linux" || runtime.GOOS == "android" }
 
-// Close ends the watch and waits until nothing of it runs. A second one does nothing.
+// Close stops the watch and waits for its goroutine. It is idempotent.
 func (w *osWatch) Close() error {
 	err := w.watcher.Close()
 	<-w.ended

@@ -20,8 +20,8 @@ func init() {
 	acts["watch fails"] = watchFails
 }
 
-// watchedDir gives a watch on the name "state" of a fresh directory below another, with
-// room for signals to be counted, and the directory.
+// watchedDir watches "state" in a new directory, buffering signals for
+// counting.
 func watchedDir(t *testing.T) (*osWatch, Dir, string) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "watched")
@@ -39,8 +39,8 @@ func watchedDir(t *testing.T) (*osWatch, Dir, string) {
 	return w, d, path
 }
 
-// signals counts what the watch has told once everything so far is behind it: the
-// directory is moved, which is the last thing that a watch tells.
+// signals ends the watch by moving its directory and counts the earlier
+// signals.
 func (w *osWatch) signals(t *testing.T) int {
 	t.Helper()
 	ok(t, os.Rename(w.dir, w.dir+"-moved"))
@@ -51,7 +51,7 @@ func (w *osWatch) signals(t *testing.T) int {
 	return len(w.changed) - 1
 }
 
-// Only another file at the name signals, once for each.
+// Each replacement signals once; other changes do not signal.
 func TestWatchSignals(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -122,7 +122,7 @@ func TestWatchSignals(t *testing.T) {
 	}
 }
 
-// Signals that nobody has received are one.
+// Pending signals are coalesced.
 func TestWatchSignalsBecomeOne(t *testing.T) {
 	d, path := tempDir(t, OS())
 	watch := must(OS().Watch(path, "state"))(t)
@@ -143,7 +143,6 @@ func TestWatchSignalsBecomeOne(t *testing.T) {
 	ok(t, os.Rename(path+"-moved", path))
 }
 
-// A watch that may have missed something says so.
 func TestWatchIsLost(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -189,8 +188,8 @@ func TestWatchOverflows(t *testing.T) {
 	}
 	d, path := tempDir(t, OS())
 	w := must(newWatch(path, "state"))(t)
-	// Nobody follows yet, so what fsnotify has read waits in it: a buffer of 64 KiB.
-	// Each rename is two events.
+	// Overflow both the kernel queue and fsnotify's 64 KiB buffer. Each rename
+	// produces two events.
 	ok(t, d.Mkdir("a"))
 	for range most/4 + 64<<10/(4*unix.SizeofInotifyEvent) {
 		ok(t, d.Rename("a", "b"))
@@ -230,8 +229,7 @@ func TestWatchPaths(t *testing.T) {
 	}
 }
 
-// What cannot be watched is refused and leaves nothing open, and a watch that was
-// closed leaves nothing: no descriptor and no goroutine.
+// Failed and closed watches leak no descriptors or goroutines.
 func TestWatchLeavesNothing(t *testing.T) {
 	dir := t.TempDir()
 	ok(t, os.WriteFile(filepath.Join(dir, "file"), nil, 0o600))
@@ -272,7 +270,7 @@ func descriptors(t *testing.T) (open []string) {
 	return open
 }
 
-// The kernel's refusals come as they are, and leave nothing open.
+// Kernel errors are passed through without leaking descriptors.
 func TestWatchErrnos(t *testing.T) {
 	sandbox.Need(t)
 	for _, c := range []struct {

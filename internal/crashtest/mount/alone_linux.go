@@ -17,13 +17,12 @@ import (
 // aloneEnv names the test that runs in a process of its own.
 const aloneEnv = "HOLDFAST_TEST_ALONE"
 
-// Alone runs the calling test, or the part of it that was asked for, once more in a
-// process with a mount namespace of its own, and fails if it fails there. It reports
-// whether the caller is that process; any other has nothing more to do. However that
-// process ends, the kernel unmounts what it had mounted and detaches its loop devices.
+// Alone reruns the test in a child process with a private mount namespace. It
+// returns true in the child; the parent should return. The kernel releases the
+// child's mounts and loop devices however it exits.
 //
-// Tests that mount run one after another in such a process: a child that another one was
-// just starting would have their files open for a moment more, and they be busy.
+// Do not run such tests in parallel: a concurrent fork briefly inherits their
+// descriptors and makes unmount fail.
 func Alone(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(aloneEnv) == t.Name() {
@@ -46,10 +45,10 @@ func Alone(t *testing.T) bool {
 		args = append(args, "-test.timeout="+time.Until(end).String())
 	}
 	cmd := exec.CommandContext(t.Context(), exe, args...)
-	// What it leaves of temporary files, if it is killed, goes with this test's own.
+	// Let the parent clean up temporary files if the child is killed.
 	cmd.Env = append(os.Environ(), aloneEnv+"="+t.Name(), "TMPDIR="+t.TempDir())
 	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
-	runtime.LockOSThread() // whose end would be the parent's death
+	runtime.LockOSThread() // Pdeathsig fires when this thread exits
 	defer runtime.UnlockOSThread()
 	out, err := cmd.CombinedOutput()
 	t.Logf("in a mount namespace of its own:\n%s", out)
@@ -59,8 +58,7 @@ func Alone(t *testing.T) bool {
 	return false
 }
 
-// ended says why a process that ran the named test is not to be believed: it failed, or it
-// ended before it had told what became of that test.
+// ended returns an error unless the child passed or skipped the named test.
 func ended(name, out string, err error) error {
 	if err != nil {
 		return err
@@ -75,8 +73,8 @@ func ended(name, out string, err error) error {
 	return fmt.Errorf("%s did not come to its end there", name)
 }
 
-// partOf gives the pattern that runs the named test, and of its subtests those that this
-// run was asked for, by whichever of several alternatives.
+// partOf returns a -test.run pattern for name that keeps this run's subtest
+// filter.
 func partOf(name string) string {
 	parts := strings.Split(name, "/")
 	pattern := slices.Clone(parts)
@@ -94,7 +92,7 @@ func partOf(name string) string {
 		switch {
 		case !leadTo(levels, parts):
 		case len(levels) <= len(parts):
-			return whole // all of it
+			return whole
 		default:
 			below = append(below, strings.Join(append(slices.Clone(pattern), levels[len(parts):]...), "/"))
 		}
@@ -105,7 +103,7 @@ func partOf(name string) string {
 	return strings.Join(below, "|")
 }
 
-// leadTo reports whether a pattern, level by level, lets a test run, or some test below it.
+// leadTo reports whether the pattern levels select a test or its subtests.
 func leadTo(levels, parts []string) bool {
 	for i, part := range parts[:min(len(levels), len(parts))] {
 		if matched, err := regexp.MatchString(levels[i], part); err != nil || !matched {
@@ -115,7 +113,7 @@ func leadTo(levels, parts []string) bool {
 	return true
 }
 
-// split takes a pattern apart where sep stands outside of brackets, as the go command does.
+// split splits pattern at each sep outside brackets, like package testing.
 func split(pattern string, sep byte) (parts []string) {
 	from, round, square := 0, 0, 0
 	for i := 0; i < len(pattern); i++ {

@@ -12,8 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Device is an image file with a filesystem in it. While it is mounted, a loop device
-// stands over it.
+// A Device is a filesystem image, mounted through a loop device.
 type Device struct {
 	Kind Kind
 
@@ -36,7 +35,7 @@ func (p *Place) Format(k Kind) *Device {
 		p.t.Fatal(err)
 	}
 	run(p.t, k.Make[0], append(k.Make[1:len(k.Make):len(k.Make)], d.image)...)
-	small := d.Copy() // without the zeros that were written to it
+	small := d.Copy() // make the image sparse
 	d.Remove()
 	d.image = small.image
 	if k.Folding {
@@ -47,7 +46,7 @@ func (p *Place) Format(k Kind) *Device {
 	return d
 }
 
-// Mount mounts the filesystem, with options besides those of its kind.
+// Mount mounts the filesystem, adding options to Kind.Options.
 func (d *Device) Mount(options ...string) *Mount { return d.mount(0, options...) }
 
 // Image returns the path of the image file. Write to it only while the device
@@ -60,7 +59,7 @@ func (d *Device) Through(path string) *Device {
 	return &Device{Kind: d.Kind, t: d.t, p: d.p, image: path, again: d.again}
 }
 
-// MountReadOnly mounts it so that nobody can write.
+// MountReadOnly mounts the filesystem read-only.
 func (d *Device) MountReadOnly() *Mount { return d.mount(unix.MS_RDONLY) }
 
 func (d *Device) mount(flags uintptr, options ...string) *Mount {
@@ -70,7 +69,7 @@ func (d *Device) mount(flags uintptr, options ...string) *Mount {
 	if err != nil {
 		d.t.Fatalf("a loop device: %v", err)
 	}
-	// The device goes with its last user: the mount, once this is closed.
+	// The loop device detaches once it is both closed and unmounted.
 	d.loop = loop
 	d.t.Cleanup(d.unmounted)
 	all := d.Kind.Options
@@ -88,7 +87,7 @@ func (d *Device) mount(flags uintptr, options ...string) *Mount {
 	return m
 }
 
-// unmounted lets the loop device go.
+// unmounted releases the loop device.
 func (d *Device) unmounted() {
 	if d == nil || d.loop == nil {
 		return
@@ -105,7 +104,7 @@ func (d *Device) unmounted() {
 	d.loop = nil
 }
 
-// Copy gives the device as it is at this instant: what a power cut leaves.
+// Copy snapshots the image, including all writes submitted so far.
 func (d *Device) Copy() *Device {
 	d.t.Helper()
 	c := &Device{Kind: d.Kind, t: d.t, p: d.p, image: d.p.name("image"), again: true}
@@ -115,7 +114,7 @@ func (d *Device) Copy() *Device {
 	return c
 }
 
-// Remove gives the image's memory back. It is not to be mounted.
+// Remove deletes the image, which must not be mounted.
 func (d *Device) Remove() {
 	d.t.Helper()
 	if err := os.Remove(d.image); err != nil {
@@ -123,7 +122,7 @@ func (d *Device) Remove() {
 	}
 }
 
-// copySparse copies what a file holds, and neither holes nor zeros.
+// copySparse copies a file, skipping holes and zeros.
 func copySparse(to, from string) error {
 	in, err := os.Open(from)
 	if err != nil {
@@ -164,11 +163,10 @@ func copyData(out, in *os.File) error {
 	}
 }
 
-// foldCase lets dir, which is empty but for lost+found, fold the case of names: it and
-// the directories that are made in it.
+// foldCase makes the root of a new filesystem case-insensitive.
 func foldCase(t testing.TB, dir string) {
 	t.Helper()
-	const casefold = 0x40000000 // FS_CASEFOLD_FL, which only an empty directory takes
+	const casefold = 0x40000000 // FS_CASEFOLD_FL; requires an empty directory
 	if err := os.Remove(filepath.Join(dir, "lost+found")); err != nil {
 		t.Fatal(err)
 	}
@@ -186,8 +184,8 @@ func foldCase(t testing.TB, dir string) {
 	}
 }
 
-// forget tells btrfs, which knows filesystems by their identity, that the device at path
-// is no part of one any more. The next may be a copy of it, older than it was.
+// forget unregisters a device from btrfs, so that an older copy with the same
+// UUID can be mounted.
 func forget(path string) error {
 	ctl, err := os.OpenFile("/dev/btrfs-control", os.O_RDWR, 0)
 	if err != nil {

@@ -9,11 +9,11 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Break lets the device end after so many bytes: reads and writes behind are EIO. What it
-// has written is there again once it is mended.
+// Break makes I/O beyond the byte offset after fail with EIO. It destroys no
+// data.
 func (d *Device) Break(after int64) error { return d.limit(uint64(after)) }
 
-// Mend ends what Break has begun.
+// Mend undoes Break.
 func (d *Device) Mend() error { return d.limit(0) }
 
 func (d *Device) limit(size uint64) error {
@@ -25,8 +25,7 @@ func (d *Device) limit(size uint64) error {
 	return unix.IoctlLoopSetStatus64(int(d.loop.Fd()), info)
 }
 
-// Shutdown stops the filesystem where it is: whatever is done with it from now on is EIO.
-// What it holds in memory never reaches the device.
+// Shutdown stops the filesystem without flushing. Later calls fail with EIO.
 func (m *Mount) Shutdown() error {
 	f, err := os.Open(m.Dir)
 	if err != nil {
@@ -34,28 +33,25 @@ func (m *Mount) Shutdown() error {
 	}
 	defer f.Close()
 	const (
-		shutdown   = 0x8004587d // FS_IOC_SHUTDOWN, which is that of xfs
+		shutdown   = 0x8004587d // FS_IOC_SHUTDOWN
 		noLogFlush = 2
 	)
 	return unix.IoctlSetPointerInt(int(f.Fd()), shutdown, noLogFlush)
 }
 
-// Abort makes an ext4 read-only under whoever has files open in it, as it does itself when
-// it finds its own structures damaged.
+// Abort forces ext4 read-only despite open files, as detected corruption does.
 func (m *Mount) Abort() error {
 	return unix.Mount("", m.Dir, "", unix.MS_REMOUNT, "abort")
 }
 
-// ReadOnly asks for the filesystem to become read-only. It is refused while a file in it is
-// open for writing.
+// ReadOnly remounts read-only. It fails while a file is open for writing.
 func (m *Mount) ReadOnly() error {
 	return unix.Mount("", m.Dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, m.options)
 }
 
-// Starve takes from the device what it has not allocated yet, as when a thinly provisioned
-// disk has no more to give: to write there is ENOSPC, which a sync meets. What an ext4 lives
-// on is allocated first, its structures and its journal: it lives on, and only files have
-// nowhere to go.
+// Starve simulates a full thin-provisioned disk: syncing newly allocated blocks
+// fails with ENOSPC. It preallocates the ext4 metadata and journal so that only
+// file data is affected.
 func (d *Device) Starve() error {
 	end, err := d.journalEnd()
 	if err != nil {
@@ -76,19 +72,18 @@ func (d *Device) Starve() error {
 	return d.p.resize(int64(is.Blocks-is.Bfree) * int64(is.Bsize))
 }
 
-// Feed ends what Starve has begun.
+// Feed undoes Starve.
 func (d *Device) Feed() error { return d.p.resize(placeBytes) }
 
 func (p *Place) resize(bytes int64) error {
 	return unix.Mount("", p.dir, "", unix.MS_REMOUNT, fmt.Sprintf("size=%d", bytes))
 }
 
-// journalEnd tells where the journal of an ext4 that this package has made ends, and with it
-// what the filesystem needs to live on.
+// journalEnd returns the end offset of the metadata and journal of an image
+// made with makeExt4.
 func (d *Device) journalEnd() (int64, error) {
-	// The superblock repeats where the journal lies: its inode's blocks, which are a header
-	// and extents of 12 bytes, all little-endian. (ext4(5); fs/ext4/ext4.h,
-	// ext4_extents.h.)
+	// The superblock holds a copy of the journal's extent tree: a header and
+	// 12-byte little-endian extents (ext4(5); fs/ext4/ext4.h, ext4_extents.h).
 	const (
 		superblock = 1024
 		blockSize  = 0x18 // 1024 << this

@@ -12,34 +12,34 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// A Kind is a kind of filesystem: how one is made, and how it is mounted so that it writes
-// as little as it can without being asked.
+// A Kind describes how to create a filesystem and mount it with minimal
+// background writeback.
 type Kind struct {
 	Name    string   // for a subtest
 	Type    string   // as mount(2) and /proc/filesystems call it
 	Size    int64    // of the image
-	Make    []string // the command that makes it, the image's name to be added; empty: it needs no device
+	Make    []string // mkfs command without the image path; empty if no device is needed
 	Options string
 
-	// Again are options more for a second one with the same identity: a copy.
+	// Again holds extra options for mounting a copy with the same UUID.
 	Again string
 
-	// Needs is a file that is there where the kernel has what this kind is about.
+	// Needs is a path that exists if the kernel has the required feature.
 	Needs string
 
-	// Optional says that a run that leaves nothing out may leave this out: few kernels have it.
+	// Optional allows a skip for lack of kernel support even in thorough runs.
 	Optional bool
 
-	// Folding makes directories directly in it that tell no case.
+	// Folding makes names case-insensitive.
 	Folding bool
 }
 
 const mib = 1 << 20
 
-// ext4 writes no inode tables of its own accord, and keeps no blocks back for root.
+// makeExt4 disables background inode table writes and root's reserved blocks.
 var makeExt4 = []string{"mkfs.ext4", "-q", "-F", "-m0", "-E", "lazy_itable_init=0,packed_meta_blocks=1"}
 
-// The kinds that there are. The intervals are so long that no test reaches their end.
+// The supported filesystems. Commit intervals are longer than any test.
 var (
 	Ext4      = Kind{Name: "ext4", Type: "ext4", Size: 64 * mib, Make: makeExt4, Options: "data=ordered,commit=300"}
 	Writeback = Kind{Name: "ext4-writeback", Type: "ext4", Size: 64 * mib, Make: makeExt4, Options: "data=writeback,commit=300"}
@@ -54,13 +54,13 @@ var (
 	Overlay = Kind{Name: "overlay", Type: "overlay"}
 )
 
-// Sized gives the same kind in another size.
+// Sized returns k with an image of size bytes.
 func (k Kind) Sized(size int64) Kind {
 	k.Size = size
 	return k
 }
 
-// Need leaves the test out where this process may not mount.
+// Need calls testrun.Skip unless the process can mount loop devices.
 func Need(t testing.TB) {
 	t.Helper()
 	sandbox.StartsProcess(t)
@@ -72,8 +72,8 @@ func Need(t testing.TB) {
 	}
 }
 
-// NeedKind leaves the test out where this kernel has no such filesystem, which is a failure
-// where nothing may be left out, unless the kind is optional.
+// NeedKind calls testrun.Skip if k or its mkfs tool is unavailable. See
+// Kind.Optional.
 func NeedKind(t testing.TB, k Kind) {
 	t.Helper()
 	if missing := lacks(t, k); missing != "" {
@@ -88,12 +88,12 @@ func NeedKind(t testing.TB, k Kind) {
 	}
 }
 
-// lacks says what this kernel lacks of a kind, once it was asked to load it.
+// lacks tries to load the module for k and describes any missing support.
 func lacks(t testing.TB, k Kind) string {
 	t.Helper()
 	if !known(t, k.Type) {
 		if modprobe, err := exec.LookPath("modprobe"); err == nil {
-			_ = exec.CommandContext(t.Context(), modprobe, k.Type).Run() // the kernel tells what came of it
+			_ = exec.CommandContext(t.Context(), modprobe, k.Type).Run() // checked below
 		}
 		if !known(t, k.Type) {
 			return "this kernel has no " + k.Type
@@ -107,7 +107,7 @@ func lacks(t testing.TB, k Kind) string {
 	return ""
 }
 
-// known reports whether the kernel has a type of filesystem now.
+// known reports whether kind is in /proc/filesystems.
 func known(t testing.TB, kind string) bool {
 	t.Helper()
 	text, err := os.ReadFile("/proc/filesystems")
@@ -117,7 +117,7 @@ func known(t testing.TB, kind string) bool {
 	return slices.Contains(lastWords(text), kind)
 }
 
-// NeedTool leaves the test out where a command is missing.
+// NeedTool calls testrun.Skip if the command is not installed.
 func NeedTool(t testing.TB, name string) {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {

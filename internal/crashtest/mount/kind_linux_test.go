@@ -9,7 +9,7 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// A kind that the kernel lacks is asked for, and may not be left out where nothing may be.
+// A missing filesystem triggers modprobe, and fails a thorough run.
 func TestNeedKind(t *testing.T) {
 	bin := t.TempDir()
 	asked := filepath.Join(bin, "asked")
@@ -26,7 +26,7 @@ func TestNeedKind(t *testing.T) {
 	}{
 		{"there", Kind{Type: "proc"}, "1", "", ""},
 		{"lacking", lacking, "", "skipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
-		// A real test ends at the first.
+		// A real test would stop at Fatalf.
 		{"lacking, nothing may be left out", lacking, "1", "failed: may not be skipped here: this kernel has no nosuchfs\nskipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
 		{"lacking and optional", optional(lacking), "1", "skipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
 		{"unable and optional", optional(unable), "1", "skipped: this kernel's proc cannot do it: stat /proc/no such file: no such file or directory\n", ""},
@@ -55,7 +55,7 @@ func TestNeedKind(t *testing.T) {
 	}
 }
 
-// Only a process that tells how its test ended is believed.
+// A child must report its test's result to count as successful.
 func TestEnded(t *testing.T) {
 	for _, tt := range []struct {
 		name, out string

@@ -10,8 +10,8 @@ import (
 
 const loopMajor = 7
 
-// attach puts a loop device over image, and makes a node for it: the system's own may be
-// missing where there is no udev. The device is detached when its last user has gone.
+// attach creates an auto-detaching loop device for image. It makes its own
+// device node, since udev may be absent.
 func attach(image, node string) (*os.File, error) {
 	f, err := os.OpenFile(image, os.O_RDWR, 0)
 	if err != nil {
@@ -39,7 +39,7 @@ func attach(image, node string) (*os.File, error) {
 			}
 			err = errors.Join(err, loop.Close())
 		}
-		// Somebody else was first, or has just removed it.
+		// Retry if another process took or removed the device.
 		if err := errors.Join(err, os.Remove(node)); !errors.Is(err, unix.EBUSY) && !errors.Is(err, unix.ENXIO) {
 			return nil, err
 		}

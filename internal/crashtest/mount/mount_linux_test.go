@@ -14,8 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// alone is what every test begins with. Without HOLDFAST_REQUIRE_ALL=1 they all are left
-// out: they need root, and commands that few machines have.
+// alone is Alone for tests that run only with HOLDFAST_REQUIRE_ALL=1.
 func alone(t *testing.T) bool {
 	t.Helper()
 	if !testrun.Thorough() {
@@ -107,8 +106,7 @@ func TestKinds(t *testing.T) {
 	}
 }
 
-// A copy has what was synced and not what was not; the original goes on. Only then does the
-// copy show a missing sync.
+// A copy must contain only synced data, or it could not reveal a missing sync.
 func TestCopyIsAPowerCut(t *testing.T) {
 	if !alone(t) {
 		return
@@ -152,7 +150,7 @@ func TestCopyIsAPowerCut(t *testing.T) {
 	}
 }
 
-// A device that ends too early is an error of the sync, and mended it is whole.
+// Break makes sync fail, and Mend restores the device.
 func TestBreak(t *testing.T) {
 	if !alone(t) {
 		return
@@ -181,8 +179,7 @@ func TestBreak(t *testing.T) {
 	}
 }
 
-// A device that has nothing more to give is an error of the sync, and the filesystem lives
-// on.
+// Starve makes sync fail but leaves the filesystem usable.
 func TestStarve(t *testing.T) {
 	if !alone(t) {
 		return
@@ -262,8 +259,8 @@ func TestReadOnly(t *testing.T) {
 // dieEnv tells TestNothingIsLeft how to end.
 const dieEnv = "HOLDFAST_TEST_DIE"
 
-// However a test ends, nothing stays mounted and no device attached; and Alone fails where
-// it did.
+// Mounts and loop devices are released however the child exits, and its failure
+// propagates.
 func TestNothingIsLeft(t *testing.T) {
 	if how := os.Getenv(dieEnv); how != "" {
 		if !Alone(t) {
@@ -336,8 +333,7 @@ func TestPartOf(t *testing.T) {
 	}
 }
 
-// failing runs this test again in another process, where it must fail, and gives what it
-// says.
+// failing reruns this test in a child that must fail, and returns its output.
 func failing(t *testing.T, env string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")

@@ -18,11 +18,10 @@ type Place struct {
 	n   int
 }
 
-// placeBytes bounds what the images in a place may hold together.
+// placeBytes limits the total size of a Place.
 const placeBytes = 1 << 30
 
-// NewPlace makes a place. Everything that was mounted in it is unmounted when the test
-// ends.
+// NewPlace creates a Place whose mounts are removed when the test ends.
 func NewPlace(t testing.TB) *Place {
 	t.Helper()
 	p := &Place{t: t, dir: t.TempDir()}
@@ -30,7 +29,7 @@ func NewPlace(t testing.TB) *Place {
 	return p
 }
 
-// name gives a path in the place that is new.
+// name returns an unused path in p.
 func (p *Place) name(what string) string {
 	p.n++
 	return filepath.Join(p.dir, fmt.Sprintf("%s%d", what, p.n))
@@ -58,7 +57,7 @@ func (p *Place) Mount(k Kind) *Mount {
 	return p.Format(k).Mount()
 }
 
-// overlay mounts an overlay over an empty directory, its upper one in m.
+// overlay mounts an empty overlay backed by m.
 func (p *Place) overlay(m *Mount) *Mount {
 	p.t.Helper()
 	var dirs [3]string
@@ -81,7 +80,7 @@ type Mount struct {
 	gone    bool
 }
 
-// mount mounts. A test that fails unmounts all the same.
+// mount mounts source until the test ends.
 func (p *Place) mount(source, dir, kind string, flags uintptr, options string) *Mount {
 	p.t.Helper()
 	m := &Mount{t: p.t, Dir: dir, options: options}
@@ -92,7 +91,7 @@ func (p *Place) mount(source, dir, kind string, flags uintptr, options string) *
 	return m
 }
 
-// Unmount ends the use of the filesystem. Twice is no error.
+// Unmount unmounts the filesystem. It is idempotent.
 func (m *Mount) Unmount() {
 	m.t.Helper()
 	if m.gone {
@@ -101,7 +100,7 @@ func (m *Mount) Unmount() {
 	m.gone = true
 	if err := unix.Unmount(m.Dir, 0); err != nil {
 		m.t.Errorf("unmount: %v; left open: %s", err, openIn(m.Dir))
-		// It goes when whoever uses it ends.
+		// Fall back to a lazy unmount.
 		if err := unix.Unmount(m.Dir, unix.MNT_DETACH); err != nil {
 			m.t.Error(err)
 		}
@@ -109,7 +108,7 @@ func (m *Mount) Unmount() {
 	m.of.unmounted()
 }
 
-// openIn names what this process has open below dir.
+// openIn lists this process's open files under dir.
 func openIn(dir string) string {
 	var found []string
 	fds, err := os.ReadDir("/proc/self/fd")
@@ -117,7 +116,6 @@ func openIn(dir string) string {
 		return err.Error()
 	}
 	for _, fd := range fds {
-		// One that was closed meanwhile is not open.
 		if to, err := os.Readlink("/proc/self/fd/" + fd.Name()); err == nil && strings.HasPrefix(to, dir+"/") {
 			found = append(found, to)
 		}
@@ -125,7 +123,6 @@ func openIn(dir string) string {
 	return strings.Join(found, ", ")
 }
 
-// run runs a command to its end.
 func run(t testing.TB, name string, args ...string) {
 	t.Helper()
 	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {

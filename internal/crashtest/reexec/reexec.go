@@ -1,7 +1,7 @@
 //go:build unix
 
-// Package reexec starts the running test binary again as a process of its own, in a
-// role, and kills it. Only tests import it.
+// Package reexec runs the test binary as a child process that calls a named
+// function, its role. Only tests import it.
 package reexec
 
 import (
@@ -20,11 +20,11 @@ import (
 	"example.com/holdfast/internal/crashtest/sandbox"
 )
 
-// Env names the role that a test binary plays. The arguments after it are handed on.
+// Env is the environment variable that selects the role.
 const Env = "HOLDFAST_TEST_ROLE"
 
-// Main is what a TestMain calls. It runs the tests, which must leave nothing behind, and what
-// is to be done after them all, or the role that the environment names, and exits.
+// Main runs the selected role, or else the tests through leak.Main, and exits.
+// Call it from TestMain.
 func Main(m *testing.M, roles map[string]func(args []string) error, after ...func()) {
 	name := os.Getenv(Env)
 	if name == "" {
@@ -42,8 +42,8 @@ func Main(m *testing.M, roles map[string]func(args []string) error, after ...fun
 	os.Exit(0)
 }
 
-// Command prepares this binary in a role. It is killed when the test ends. In a process
-// that was started under a filter it leaves the test out.
+// Command returns a command that runs role and is killed when the test ends. It
+// skips the test in a confined run.
 func Command(t testing.TB, role string, args ...string) *exec.Cmd {
 	t.Helper()
 	sandbox.StartsProcess(t)
@@ -57,8 +57,7 @@ func Command(t testing.TB, role string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// A Process is a child that was started: what it prints is read line by line, and it is
-// told to go on by lines, or by the end, of its input.
+// A Process is a running child with pipes to its stdin and stdout.
 type Process struct {
 	Cmd *exec.Cmd
 	In  io.WriteCloser
@@ -81,7 +80,7 @@ func Start(t testing.TB, role string, args ...string) *Process {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if cmd.ProcessState == nil { // nobody waited for its end; it was killed with the test's context
+		if cmd.ProcessState == nil { // reap the child that t.Context killed
 			_ = cmd.Wait()
 		}
 	})
@@ -90,7 +89,7 @@ func Start(t testing.TB, role string, args ...string) *Process {
 	return &Process{cmd, in, lines}
 }
 
-// Line gives the next line that the child prints, or ends the test.
+// Line returns the child's next output line, or fails the test.
 func (p *Process) Line(t testing.TB) string {
 	t.Helper()
 	if !p.Out.Scan() {
@@ -99,7 +98,7 @@ func (p *Process) Line(t testing.TB) string {
 	return p.Out.Text()
 }
 
-// Rest gives what the child still prints, and how it ended.
+// Rest waits for the child and returns its remaining output and exit error.
 func (p *Process) Rest() (lines []string, err error) {
 	for p.Out.Scan() {
 		lines = append(lines, p.Out.Text())
@@ -107,8 +106,7 @@ func (p *Process) Rest() (lines []string, err error) {
 	return lines, errors.Join(p.Out.Err(), p.Cmd.Wait())
 }
 
-// Kill kills the child, and returns when it is gone. One that had ended by itself ends
-// the test.
+// Kill kills the child and waits. It fails the test if the child had exited.
 func (p *Process) Kill(t testing.TB) {
 	t.Helper()
 	if err := p.Cmd.Process.Kill(); err != nil {
@@ -119,15 +117,14 @@ func (p *Process) Kill(t testing.TB) {
 	}
 }
 
-// KillAtRandom reads from one to most lines, kills the child at some moment after them,
-// fewer than yields turns of the scheduler on, and gives all that it printed. One that had
-// ended by itself ends the test.
+// KillAtRandom reads 1 to most lines, yields fewer than yields times, kills the
+// child and returns its output. It fails the test if the child had exited.
 func (p *Process) KillAtRandom(t testing.TB, rng *rand.Rand, most, yields int) (lines []string) {
 	t.Helper()
 	for range 1 + rng.IntN(most) {
 		lines = append(lines, p.Line(t))
 	}
-	for range rng.IntN(yields) { // on into whatever comes next
+	for range rng.IntN(yields) {
 		runtime.Gosched()
 	}
 	if err := p.Cmd.Process.Kill(); err != nil {

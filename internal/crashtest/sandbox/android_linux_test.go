@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// The lists are whole, sorted, without a name that no kernel of that architecture has, and
-// without a call that some devices trap.
+// The allowlists are sorted and contain only known calls that no device traps.
 func TestAdmittedCalls(t *testing.T) {
 	for _, arch := range []struct{ goarch, name string }{{"amd64", "x86_64"}, {"arm64", "aarch64"}} {
 		t.Run(arch.goarch, func(t *testing.T) {

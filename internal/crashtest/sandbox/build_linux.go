@@ -11,11 +11,11 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// A Launcher is the command confine, built, and a way to build what it runs.
+// A Launcher builds binaries and runs them under the confine command.
 type Launcher struct{ goTool, path string }
 
-// NewLauncher builds the command. It leaves the test out of runs that are not thorough,
-// and of those with the race detector, which change nothing about the binaries that run.
+// NewLauncher builds confine. It skips the test unless the run is thorough, and
+// under the race detector, which would not affect the built binaries.
 func NewLauncher(t *testing.T) *Launcher {
 	t.Helper()
 	if testrun.RaceDetector() || !testrun.Thorough() {
@@ -31,13 +31,12 @@ func NewLauncher(t *testing.T) *Launcher {
 	return l
 }
 
-// Build builds a command as for a phone, without cgo, and gives its path.
+// Build builds a command without cgo and returns its path.
 func (l *Launcher) Build(t *testing.T, pkg string) string {
 	t.Helper()
 	return l.build(t, pkg, "build")
 }
 
-// build gives the path of a command, or of the tests, of a package.
 func (l *Launcher) build(t *testing.T, pkg string, args ...string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "binary")
@@ -55,16 +54,15 @@ func (l *Launcher) BuildTests(t *testing.T) string {
 	return l.build(t, ".", "test", "-c", "-vet=off")
 }
 
-// Command prepares a built binary under a filter. What a thorough run demands is not
-// demanded of it: it is there to be confined. What it leaves of temporary files, if it is
-// killed, goes with the test.
+// Command returns a command that runs path under a filter. It unsets
+// HOLDFAST_REQUIRE_ALL and points TMPDIR at a directory that t cleans up.
 func (l *Launcher) Command(t *testing.T, how Confinement, path string, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), l.path, append([]string{string(how), path}, args...)...)
 	cmd.Env = slices.DeleteFunc(os.Environ(), func(kv string) bool { return strings.HasPrefix(kv, "HOLDFAST_REQUIRE_ALL=") })
 	cmd.Env = append(cmd.Env, "TMPDIR="+t.TempDir())
 	if how != WithoutLinks {
-		cmd.Env = append(cmd.Env, "ANDROID_ROOT=/system") // as every process there has it
+		cmd.Env = append(cmd.Env, "ANDROID_ROOT=/system") // always set on Android
 	}
 	return cmd
 }

@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// What is started is not told to leave nothing out, and has the test's own directory for
-// temporary files.
+// Command unsets HOLDFAST_REQUIRE_ALL and sets TMPDIR.
 func TestCommand(t *testing.T) {
 	t.Setenv("HOLDFAST_REQUIRE_ALL", "1")
 	mine := filepath.Dir(t.TempDir())

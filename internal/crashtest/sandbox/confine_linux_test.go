@@ -9,16 +9,14 @@ import (
 	"testing"
 )
 
-// notAdmitted are calls outside Android's list: those that are never to be attempted, later
-// ones of any kind, and the old ones that x86-64 has and a C library for it still makes.
+// notAdmitted lists forbidden, newer and legacy x86-64 calls outside the
+// allowlist.
 var notAdmitted = slices.Concat(Android, []string{
 	"renameat2", "memfd_create", "copy_file_range", "preadv2", "open", "readlink", "mount", "setuid", "chroot", "reboot", "mseal",
 	"stat", "lstat", "access", "rename", "unlink", "mkdir", "link", "symlink", "pipe", "dup2", "fork", "epoll_wait",
 })
 
-// The filters are real, and outlive the exec. A call outside Android's list ends the
-// process that makes it, and its name is told; one that makes a link is killed by the
-// other filter; other calls are made.
+// Filters survive exec, stop forbidden calls and allow the rest.
 func TestConfine(t *testing.T) {
 	l := NewLauncher(t)
 	made := func(t *testing.T, how Confinement, call string) (trapped, text string, err error) {

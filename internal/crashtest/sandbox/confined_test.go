@@ -4,7 +4,7 @@ package sandbox
 
 import "testing"
 
-// A test that starts a process leaves itself out of a confined run, and of no other.
+// StartsProcess skips only in a confined run.
 func TestStartsProcess(t *testing.T) {
 	for _, how := range []string{"", string(AsApp)} {
 		t.Run("confined "+how, func(t *testing.T) {

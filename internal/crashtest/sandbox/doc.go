@@ -1,9 +1,8 @@
 //go:build unix
 
-// Package sandbox puts processes under seccomp filters, to prove which system calls they
-// do not make. Only tests import it.
+// Package sandbox uses seccomp filters to prove that code avoids certain system
+// calls. Only tests import it.
 //
-// A test puts its own process under a filter by [Kill] or [Refuse]. A whole test binary or
-// command is started under one by the command confine below this directory, so that the
-// start of Go's runtime is under it too: [Suite], [Confined].
+// [Kill] and [Refuse] filter the current process. [Suite] starts a test binary
+// through the confine command, which also covers the Go runtime's startup.
 package sandbox

@@ -17,7 +17,7 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// Links are the calls that make a link. The store makes none, ever.
+// Links lists the calls that create links. The v2 store uses none of them.
 var Links = []string{"link", "linkat", "symlink", "symlinkat"}
 
 // Android are the calls that an Android app may not make, or not on every device
@@ -28,7 +28,7 @@ var Android = []string{
 	"pidfd_open", "pidfd_getfd", "pidfd_send_signal", "statx", "close_range",
 }
 
-// Confine puts this process under a filter, and whatever it executes.
+// Confine filters this process and any program it executes.
 func Confine(how Confinement) error {
 	switch how {
 	case AsApp, AsLaterApp, AsAppWithoutLinks:
@@ -49,17 +49,16 @@ func Confine(how Confinement) error {
 	return fmt.Errorf("no confinement %q", how)
 }
 
-// Kill ends this process by SIGSYS at the first of the calls, whichever thread makes
-// it.
+// Kill makes the calls kill this process with SIGSYS, on any thread.
 func Kill(calls []string) error { return load(calls, seccomp.ActionKillProcess) }
 
-// Refuse answers each of the calls with errno.
+// Refuse makes the calls fail with errno.
 func Refuse(calls []string, errno syscall.Errno) error {
 	return load(calls, seccomp.ActionErrno|seccomp.Action(errno))
 }
 
-// RefuseRelative answers errno to each of the calls that exist here unless its first
-// argument is AT_FDCWD, as the kernel reads it: an int.
+// RefuseRelative is like Refuse but allows calls whose first argument is
+// AT_FDCWD.
 func RefuseRelative(calls []string, errno syscall.Errno) error {
 	cwd := unix.AT_FDCWD
 	group := seccomp.SyscallGroup{Action: seccomp.ActionErrno | seccomp.Action(errno)}
@@ -72,7 +71,7 @@ func RefuseRelative(calls []string, errno syscall.Errno) error {
 	return set(seccomp.ActionAllow, group)
 }
 
-// load makes one exception: see Excepted.
+// load applies action to calls, unless they are Excepted.
 func load(calls []string, action seccomp.Action) error {
 	var groups []seccomp.SyscallGroup
 	for _, call := range calls {
@@ -85,8 +84,7 @@ func load(calls []string, action seccomp.Action) error {
 	return set(seccomp.ActionAllow, groups...)
 }
 
-// set puts every thread of this process under a filter, with what is done at all other
-// calls.
+// set installs a filter on all threads, with others as the default action.
 func set(others seccomp.Action, groups ...seccomp.SyscallGroup) error {
 	return seccomp.LoadFilter(seccomp.Filter{
 		NoNewPrivs: true,
@@ -95,10 +93,9 @@ func set(others seccomp.Action, groups ...seccomp.SyscallGroup) error {
 	})
 }
 
-// Excepted reports whether a filter answers ENOSYS to call whatever it was to do: a
-// binary built with cgo (the race detector needs it, and package net brings it in)
-// starts its threads through glibc, which tries clone3 and takes ENOSYS for an
-// answer. The Go runtime and Android's C library never try.
+// Excepted reports whether filters make call fail with ENOSYS instead of taking
+// their usual action. With cgo, glibc starts threads by trying clone3 and falls
+// back on ENOSYS. The Go runtime and bionic do not try it.
 func Excepted(call string) bool { return call == "clone3" && threadsByGlibc() }
 
 var threadsByGlibc = sync.OnceValue(func() bool {
@@ -109,7 +106,7 @@ var threadsByGlibc = sync.OnceValue(func() bool {
 // Known keeps the calls that exist on this architecture.
 func Known(calls []string) []string { return knownOn("", calls) }
 
-// knownOn keeps those that exist on an architecture, by the seccomp package's name of it.
+// knownOn is like Known for the named seccomp architecture.
 func knownOn(name string, calls []string) []string {
 	info, err := arch.GetInfo(name)
 	if err != nil {
@@ -121,8 +118,7 @@ func knownOn(name string, calls []string) []string {
 	})
 }
 
-// spelt is a call's name as the seccomp package spells it: on arm64 it has newfstatat by
-// its other name.
+// spelt returns the seccomp package's name for call, which can differ on arm64.
 func spelt(info *arch.Info, call string) string {
 	if _, found := info.SyscallNames[call]; !found && call == "newfstatat" {
 		return "fstatat"
@@ -130,7 +126,7 @@ func spelt(info *arch.Info, call string) string {
 	return call
 }
 
-// names are calls as the seccomp package spells them here.
+// names applies spelt to calls.
 func names(calls []string) []string {
 	info, err := arch.GetInfo("")
 	if err != nil {
@@ -143,7 +139,7 @@ func names(calls []string) []string {
 	return out
 }
 
-// Need leaves the test out where no filter can be set.
+// Need calls testrun.Skip if seccomp filters are unavailable.
 func Need(t testing.TB) {
 	t.Helper()
 	if reason := missing(); reason != "" {
@@ -151,7 +147,7 @@ func Need(t testing.TB) {
 	}
 }
 
-// missing says in a sentence why no filter can be set here, or is empty.
+// missing returns the reason filters are unavailable, or "".
 func missing() string {
 	switch {
 	case !seccomp.Supported():

@@ -13,17 +13,17 @@ import (
 
 // A Suite is all tests of a package, to be run under a filter.
 type Suite struct {
-	// Apart are tests, or subtests, that this run leaves out, as for -test.skip, and why.
+	// Apart maps -test.skip patterns to the reasons for them.
 	Apart map[string]string
-	// Skips are parts of the reasons for which tests, and subtests, may leave themselves out,
-	// besides that of StartsProcess.
+	// Skips lists substrings of acceptable skip messages, besides
+	// StartsProcess's.
 	Skips []string
-	// Only runs no other tests, as for -test.run. "": all.
+	// Only is the -test.run pattern. Empty runs all tests.
 	Only string
 }
 
-// Run runs built tests under a filter, small (-test.short), and says what is wrong with how
-// they ended: nothing, where every test has passed or was left out for a reason given.
+// Run runs a test binary with -test.short under a filter. It returns nil if
+// every test passed or was skipped for an accepted reason.
 func (s Suite) Run(t *testing.T, l *Launcher, how Confinement, path string) error {
 	t.Helper()
 	listed, err := exec.CommandContext(t.Context(), path, "-test.list=.").Output()
@@ -42,24 +42,23 @@ func (s Suite) Run(t *testing.T, l *Launcher, how Confinement, path string) erro
 	return r.judge(s, how, tests(string(listed)), err)
 }
 
-// tests keeps of a list what -test.run runs.
+// tests parses -test.list output, dropping benchmarks.
 func tests(list string) []string {
 	return slices.DeleteFunc(strings.Fields(list), func(name string) bool { return strings.HasPrefix(name, "Benchmark") })
 }
 
-// A result is what tests printed. Subtests have their parents' names before theirs.
+// result is parsed test output, keyed by full test name.
 type result struct {
 	ended map[string]string // PASS, SKIP, FAIL
 	said  map[string]string // the last line of each
 	text  string
 }
 
-// mark is before each line in which -test.v=test2json tells of a test.
+// mark prefixes the status lines of -test.v=test2json.
 const mark = "\x16"
 
 var told = regexp.MustCompile(`^(?:=== (?:RUN|CONT|NAME|PAUSE) +(\S+)|--- (PASS|SKIP|FAIL): (\S+) \(.*)$`)
 
-// parse reads it.
 func parse(text string) result {
 	r := result{map[string]string{}, map[string]string{}, strings.ReplaceAll(text, mark, "")}
 	current := ""
@@ -81,13 +80,13 @@ func parse(text string) result {
 	return r
 }
 
-// why is the reason that a test gave for leaving itself out.
+// why returns a test's skip message.
 func (r result) why(name string) string {
 	_, why, _ := strings.Cut(r.said[name], ": ")
 	return why
 }
 
-// judge compares it with what was to be run.
+// judge checks that the expected tests ran and passed.
 func (r result) judge(s Suite, how Confinement, listed []string, err error) error {
 	if err != nil {
 		return fmt.Errorf("under %s: %w%s%s", how, err, r.failed(), r.trapped())
@@ -136,7 +135,7 @@ func (r result) judge(s Suite, how Confinement, listed []string, err error) erro
 	return errors.Join(errs...)
 }
 
-// failed lists tests that failed, and the last that each said.
+// failed lists the failed tests with their last output lines.
 func (r result) failed() string {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(r.ended)) {
@@ -151,7 +150,7 @@ func (s Suite) mayBeSkipped(why string) bool {
 	return why == startsProcess || slices.ContainsFunc(s.Skips, func(part string) bool { return strings.Contains(why, part) })
 }
 
-// summary counts tests, without subtests, and lists those that were left out.
+// summary counts passed top-level tests and lists skipped ones.
 func (r result) summary(s Suite) string {
 	passed := 0
 	skipped := map[string][]string{}

@@ -17,7 +17,7 @@ const (
 		mark + "=== NAME  TestD\n" + mark + "--- PASS: TestD (0.00s)\n    " + mark + "--- SKIP: TestD/one (0.00s)\n"
 )
 
-// A run is taken for good only if every test passed, or was left out for a reason given.
+// Every test must pass or be skipped for an accepted reason.
 func TestJudge(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
@@ -59,7 +59,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// What was left out is counted and named, of subtests too.
+// The summary lists skipped tests and subtests.
 func TestSummary(t *testing.T) {
 	got := parse(passed + fmt.Sprintf(skips, startsProcess) + noise + subtest).summary(Suite{Apart: map[string]string{"^TestE$": "too long"}})
 	want := "3 tests passed\n1 left themselves out: no reason\n\tTestD/one\n1 left themselves out: " + startsProcess + "\n\tTestB\nleft out: ^TestE$: too long"

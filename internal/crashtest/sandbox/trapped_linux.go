@@ -13,7 +13,7 @@ import (
 	"github.com/elastic/go-seccomp-bpf/arch"
 )
 
-// badCall is how Go's runtime begins to tell that a filter trapped a call of its process.
+// badCall starts the Go runtime's report of a trapped system call.
 const badCall = "SIGSYS: bad system call"
 
 // register matches the number of the call among the registers that the runtime prints.
@@ -22,8 +22,8 @@ var register = map[string]*regexp.Regexp{
 	"arm64": regexp.MustCompile(`(?m)^r8 +0x([0-9a-f]+)$`),
 }
 
-// Trapped names the call that a filter trapped, by what the process wrote and how it
-// ended. "": none was.
+// Trapped returns the trapped system call, given a process's output and exit
+// error, or "" if there was none.
 func Trapped(text string, err error) (call string) {
 	_, after, found := strings.Cut(text, badCall)
 	if !found {
@@ -46,7 +46,7 @@ func Trapped(text string, err error) (call string) {
 	return "a call"
 }
 
-// trapped tells where a call was trapped, or what was printed last.
+// trapped returns the stack of a trapped call, or else the end of the output.
 func (r result) trapped() string {
 	_, after, found := strings.Cut(r.text, badCall)
 	if !found {

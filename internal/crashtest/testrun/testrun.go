@@ -1,5 +1,5 @@
-// Package testrun says what this run of the tests is: whether it may leave something
-// out, and how its binary was built. Only tests import it.
+// Package testrun reports the settings of the current test run. Only tests
+// import it.
 package testrun
 
 import (
@@ -9,12 +9,11 @@ import (
 	"testing"
 )
 
-// Thorough reports whether HOLDFAST_REQUIRE_ALL=1 is set: nothing may be left out, and
-// what is too long for every day runs.
+// Thorough reports whether HOLDFAST_REQUIRE_ALL=1 is set, which enables slow
+// tests and turns Skip into a failure.
 func Thorough() bool { return os.Getenv("HOLDFAST_REQUIRE_ALL") == "1" }
 
-// Skip leaves out a test for want of something in the environment, or fails it where
-// nothing may be left out.
+// Skip skips a test that lacks a prerequisite, or fails it in a thorough run.
 func Skip(t testing.TB, reason string) {
 	t.Helper()
 	if Thorough() {
@@ -23,7 +22,7 @@ func Skip(t testing.TB, reason string) {
 	t.Skip(reason)
 }
 
-// RaceDetector reports whether this binary was built with it.
+// RaceDetector reports whether the binary was built with -race.
 func RaceDetector() bool {
 	info, _ := debug.ReadBuildInfo()
 	return info != nil && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})

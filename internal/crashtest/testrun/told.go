@@ -5,8 +5,7 @@ import (
 	"testing"
 )
 
-// Told is a test that keeps what it is told, and goes on: for the tests of what leaves tests
-// out.
+// Told is a testing.TB that records Skip and Fatalf calls without stopping.
 type Told struct {
 	testing.TB
 	Said string
@@ -18,5 +17,5 @@ func (*Told) Helper() {}
 // Fatalf notes a failure.
 func (t *Told) Fatalf(f string, args ...any) { t.Said += "failed: " + fmt.Sprintf(f, args...) + "\n" }
 
-// Skip notes that the test is left out.
+// Skip records a skip.
 func (t *Told) Skip(args ...any) { t.Said += "skipped: " + fmt.Sprint(args...) + "\n" }

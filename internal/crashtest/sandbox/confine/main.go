@@ -1,13 +1,12 @@
 //go:build linux
 
-// Confine runs a command under a filter: from its first instruction on, for a filter
-// outlives the exec. It is built without cgo, and so is what it runs: a C library makes
-// calls of its own.
+// Confine installs a seccomp filter and executes a command under it. Build both
+// without cgo, since libc makes system calls of its own.
 //
 //	confine as-app|as-later-app|as-app-without-links|without-links COMMAND [ARG...]
 //	confine make CALL
 //
-// The second makes one system call, with zeros for arguments: the filters are tried on it.
+// The second form makes one system call with zero arguments, to test a filter.
 package main
 
 import (
@@ -27,7 +26,7 @@ func main() {
 	os.Exit(1)
 }
 
-// run returns only what there is to say about it.
+// run does not return if the exec succeeds.
 func run(how string, argv []string) error {
 	if how == "make" {
 		return sandbox.Make(argv[0])

@@ -10,23 +10,22 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrMoved is returned by a Dir of Paths, for what is done to a name, when the path
-// that it was opened by means another directory now, or none. If others were moving it
-// meanwhile, what was asked may have been done, here or in the other.
+// ErrMoved is returned by a Dir from Paths when its path no longer refers to
+// it. If the move raced with the call, the operation may have taken effect in
+// either directory.
 var ErrMoved = errors.New("is no longer the directory that was pinned")
 
-// A pinned is what the directories of both implementations share: a descriptor on the
-// directory, and how a name in it is reached.
-type pinned struct {
+// dirHandle implements the methods that osDir and pathDir share.
+type dirHandle struct {
 	*descriptor
 	path     string   // names are reached by this path; "": through the descriptor
 	nofollow bool     // the path's last component must not be a symlink
-	identity Identity // what the path must mean
+	identity Identity // expected identity of path
 }
 
 // at checks name and calls f with what the *at calls take: the directory's descriptor
 // number and the name, or AT_FDCWD and the whole path.
-func (d *pinned) at(name string, f func(dirfd int, name string) error) error {
+func (d *dirHandle) at(name string, f func(dirfd int, name string) error) error {
 	if err := CheckName(name); err != nil {
 		return err
 	}
@@ -37,15 +36,15 @@ func (d *pinned) at(name string, f func(dirfd int, name string) error) error {
 		if err := d.inPlace(); err != nil {
 			return err
 		}
-		// Asked again, so that neither a success nor "not there" is told of another
-		// directory that came in between.
+		// Check again afterwards, in case the result came from a directory that
+		// was swapped in.
 		err := f(unix.AT_FDCWD, join(d.path, name))
 		return cmp.Or(d.inPlace(), err)
 	})
 }
 
 // atFD is at for a call that opens a descriptor.
-func (d *pinned) atFD(name string, open func(dirfd int, name string) (int, error)) (int, error) {
+func (d *dirHandle) atFD(name string, open func(dirfd int, name string) (int, error)) (int, error) {
 	fd := -1
 	err := d.at(name, func(dirfd int, name string) (err error) {
 		fd, err = open(dirfd, name)
@@ -57,10 +56,9 @@ func (d *pinned) atFD(name string, open func(dirfd int, name string) (int, error
 	return fd, err
 }
 
-// inPlace checks that the path still means the pinned directory. What it cannot find
-// out comes back as it is, but a path that leads nowhere is never fs.ErrNotExist, which
-// would be taken for a name that is not there.
-func (d *pinned) inPlace() error {
+// inPlace checks that the path still refers to d. A missing path is ErrMoved,
+// because callers would take fs.ErrNotExist for a missing file.
+func (d *dirHandle) inPlace() error {
 	flags := 0
 	if d.nofollow {
 		flags = unix.AT_SYMLINK_NOFOLLOW
@@ -77,7 +75,7 @@ func (d *pinned) inPlace() error {
 	return nil
 }
 
-// join puts name below path. It cleans nothing: "link/.." is not ".".
+// join does not clean the path, since "symlink/.." differs from ".".
 func join(path, name string) string {
 	if path[len(path)-1] == '/' {
 		return path + name
@@ -85,11 +83,10 @@ func join(path, name string) string {
 	return path + "/" + name
 }
 
-// base gives a Dir of this package to another.
-func (d *pinned) base() *pinned { return d }
+func (d *dirHandle) base() *dirHandle { return d }
 
 // Lstat is fstatat with AT_SYMLINK_NOFOLLOW.
-func (d *pinned) Lstat(name string) (info Info, err error) {
+func (d *dirHandle) Lstat(name string) (info Info, err error) {
 	err = d.at(name, func(dirfd int, at string) (err error) {
 		info, err = lstatat(dirfd, at)
 		return err
@@ -100,10 +97,9 @@ func (d *pinned) Lstat(name string) (info Info, err error) {
 	return info, wrap(OpLstat, name, err)
 }
 
-// Sync is fsync of the directory: the names made, renamed and removed in it so
-// far are durable when it returns nil (fsync(2): syncing a file does not sync its
-// entry). Where a directory cannot be synced, EINVAL or ENOTSUP comes back as is.
-func (d *pinned) Sync() error { return d.sync(OpSyncDir) }
+// Sync makes the directory's entries durable, which syncing a file does not
+// (fsync(2)). It returns EINVAL or ENOTSUP where that is unsupported.
+func (d *dirHandle) Sync() error { return d.sync(OpSyncDir) }
 
 // openDirectory opens the directory at name, which must not be a symlink.
 func openDirectory(dirfd int, name string) (int, error) {
