@@ -46,17 +46,12 @@ type identity struct {
 type header struct {
 	Commit Token `json:"commit"`
 	identity
-	Revision   uint64          `json:"revision,string"`
-	Features   []string        `json:"features"`
-	Settings   Settings        `json:"settings"`
-	Recoveries uint64          `json:"recoveries"`
-	Resolved   []storedOutcome `json:"resolved"`
-	Levels     []index.Level   `json:"levels"`
-}
-
-type storedOutcome struct {
-	Commit   Token  `json:"commit"`
-	Revision uint64 `json:"revision,string"`
+	Revision   uint64        `json:"revision,string"`
+	Features   []string      `json:"features"`
+	Settings   Settings      `json:"settings"`
+	Recoveries uint64        `json:"recoveries"`
+	Resolved   []Outcome     `json:"resolved"`
+	Levels     []index.Level `json:"levels"`
 }
 
 // mustMarshal encodes a value of this package that is always valid.
@@ -101,10 +96,7 @@ func StateTrailer(body []byte, commit Token) string {
 func EncodeState(buf []byte, st *State) ([]byte, error) {
 	h := header{
 		Commit: st.Commit, identity: identity{protocol, version, st.Store}, Revision: st.Revision,
-		Features: []string{indexFeature}, Settings: st.Settings, Recoveries: st.Recoveries, Levels: st.Tree.Levels(),
-	}
-	for _, o := range st.Resolved {
-		h.Resolved = append(h.Resolved, storedOutcome{o.Commit, o.Revision})
+		Features: []string{indexFeature}, Settings: st.Settings, Recoveries: st.Recoveries, Resolved: st.Resolved, Levels: st.Tree.Levels(),
 	}
 	text := append(buf[:0], bytes.TrimSuffix(mustMarshal(h), []byte("}"))...)
 	text, err := st.Tree.AppendBuffer(append(text, recordsStart...))
@@ -134,10 +126,7 @@ func parseState(text []byte, r *index.Reader) (*State, error) {
 	if err := json.Unmarshal(slices.Concat(first, []byte("}")), &h, strictJSON); err != nil {
 		return nil, err
 	}
-	st := &State{Commit: h.Commit, Store: h.Store, Revision: h.Revision, Settings: h.Settings, Recoveries: h.Recoveries}
-	for _, o := range h.Resolved {
-		st.Resolved = append(st.Resolved, Outcome{o.Commit, o.Revision})
-	}
+	st := &State{Commit: h.Commit, Store: h.Store, Revision: h.Revision, Settings: h.Settings, Recoveries: h.Recoveries, Resolved: h.Resolved}
 	switch {
 	case string(text[end:]) != StateTrailer(text[:end], st.Commit):
 		return nil, errors.New("the checksum or the final commit token does not match")

@@ -28,8 +28,8 @@ type State struct {
 // Outcome records which commit a recovery found on disk, so that Resolve can
 // report later whether an uncertain commit happened.
 type Outcome struct {
-	Commit   Token
-	Revision uint64
+	Commit   Token  `json:"commit"`
+	Revision uint64 `json:"revision,string"`
 }
 
 // MaxResolved is the number of outcomes that a state keeps.
