@@ -29,6 +29,13 @@ type Tables interface {
 	Count(from, to string) (int, error)
 }
 
+// Undoer is implemented by Tables for which writing an old record back would
+// still add it to the commit. A rollback then calls Undo instead of Set.
+type Undoer interface {
+	// Undo reverts the last n calls of Set that are not reverted yet.
+	Undo(n int)
+}
+
 // Tx is one transaction. An engine fills in the exported fields, applies any
 // number of operations with Update and View, and commits if Changed is true.
 type Tx struct {
@@ -109,8 +116,12 @@ func (tx *Tx) View(f func(*Tx) error) error {
 }
 
 func (tx *Tx) rollback(mark int) {
-	for _, u := range slices.Backward(tx.undo[mark:]) {
-		tx.Tables.Set(u.key, u.old, u.exists)
+	if tables, ok := tx.Tables.(Undoer); ok {
+		tables.Undo(len(tx.undo) - mark)
+	} else {
+		for _, u := range slices.Backward(tx.undo[mark:]) {
+			tx.Tables.Set(u.key, u.old, u.exists)
+		}
 	}
 	tx.undo = tx.undo[:mark]
 }

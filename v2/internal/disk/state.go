@@ -25,6 +25,8 @@ type State struct {
 	Tree       *index.Tree // the records of package core
 }
 
+var _ core.Undoer = (*index.Tree)(nil)
+
 // Outcome records which commit a recovery found on disk, so that Resolve can
 // report later whether an uncertain commit happened.
 type Outcome struct {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"reflect"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
@@ -16,7 +17,15 @@ import (
 type Tree struct {
 	buffer  *btree.Map[string, *buffered]
 	version *version
-	commits int // calls of Maintain since Open
+	commits int         // calls of Maintain since Open
+	undo    []undoEntry // one per Set since the tree was last encoded
+	gaps    gaps
+}
+
+// undoEntry records what a Set replaced in the write buffer.
+type undoEntry struct {
+	key string
+	old *buffered // nil if the key was not buffered
 }
 
 // buffered is an entry of the write buffer. It is immutable once encoded.
@@ -28,7 +37,7 @@ type buffered struct {
 
 // New returns an empty tree.
 func New(r *Reader) *Tree {
-	return &Tree{btree.NewMap[string, *buffered](16), &version{r: r}, 0}
+	return &Tree{buffer: btree.NewMap[string, *buffered](16), version: &version{r: r}}
 }
 
 // Open returns the tree described by the results of [Tree.Levels] and
@@ -57,12 +66,14 @@ func (t *Tree) Inherit(earlier *Tree) {
 }
 
 // Clone returns a copy in constant time. Changes to one do not affect the other.
-func (t *Tree) Clone() *Tree { return &Tree{t.buffer.Copy(), t.version, t.commits} }
+func (t *Tree) Clone() *Tree {
+	return &Tree{buffer: t.buffer.Copy(), version: t.version, commits: t.commits}
+}
 
 // CloneWith returns a copy that reads through r, for use by another goroutine.
 // The tree must have no changes since it was opened or encoded.
 func (t *Tree) CloneWith(r *Reader) *Tree {
-	return &Tree{t.buffer.Copy(), &version{r: r, levels: t.version.levels}, t.commits}
+	return &Tree{buffer: t.buffer.Copy(), version: &version{r: r, levels: t.version.levels}, commits: t.commits}
 }
 
 // Get returns the value of key, or nil if there is none.
@@ -104,24 +115,43 @@ func (t *Tree) Set(key string, value any, exists bool) {
 	b := &buffered{entry{key: key}, value, t.commits + 1}
 	if value != nil {
 		b.delta++
+		t.gaps.insert(key)
 	}
 	if exists {
 		b.delta--
 	}
-	if old, ok := t.buffer.Set(key, b); ok {
+	old, ok := t.buffer.Set(key, b)
+	if ok {
 		b.delta += old.delta
 	}
 	if value == nil && b.delta == 0 {
 		t.buffer.Delete(key)
 	}
+	t.undo = append(t.undo, undoEntry{key, old})
+}
+
+// Undo reverts the last n calls of Set and leaves nothing of them in the write
+// buffer. The tree must not have been encoded since those calls.
+func (t *Tree) Undo(n int) {
+	keep := len(t.undo) - n
+	for _, u := range slices.Backward(t.undo[keep:]) {
+		if u.old == nil {
+			t.buffer.Delete(u.key)
+		} else {
+			t.buffer.Set(u.key, u.old)
+		}
+		t.gaps.insert(u.key)
+	}
+	t.undo = t.undo[:keep]
 }
 
 // Scan calls yield for each record in [from, to) in key order, until it returns
 // false. yield must not change the tree.
 func (t *Tree) Scan(from, to string, yield func(key string, value any) bool) error {
-	stored := cursor{v: t.version, from: from, to: to}
+	start := max(from, t.gaps[from])
+	stored := cursor{v: t.version, from: start, to: to}
 	next, err := stored.next()
-	more := true
+	more, found, tombstones := true, false, 0
 	// yieldStored yields the stored records before limit.
 	yieldStored := func(limit string) {
 		for more && err == nil && next.key != "" && next.key < limit {
@@ -129,18 +159,20 @@ func (t *Tree) Scan(from, to string, yield func(key string, value any) bool) err
 			if value, err = t.decode(next); err != nil {
 				return
 			}
-			if more = yield(next.key, value); more {
+			if more, found = yield(next.key, value), true; more {
 				next, err = stored.next()
 			}
 		}
 	}
-	t.buffer.Ascend(from, func(key string, b *buffered) bool {
+	t.buffer.Ascend(start, func(key string, b *buffered) bool {
 		if yieldStored(key); !more || err != nil || key >= to {
 			return false
 		}
 		var value any
 		if value, err = t.valueOf(b); value != nil {
-			more = yield(key, value)
+			more, found = yield(key, value), true
+		} else if tombstones++; !found && tombstones%maxTombstones == 0 {
+			t.gaps.add(from, key)
 		}
 		if more && err == nil && next.key == key {
 			next, err = stored.next()
@@ -182,6 +214,7 @@ func (t *Tree) Changed() iter.Seq2[string, any] {
 // the entries that have been unchanged for more than minAge commits.
 func (t *Tree) encode(minAge int) (size, old int, err error) {
 	var scratch [64]byte
+	t.undo = nil
 	t.buffer.Scan(func(_ string, b *buffered) bool {
 		if b.value == "" {
 			var text []byte
