@@ -28,22 +28,38 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 		horizon = q.nextDue()
 	}
 	var size int64
+	batch := o.Max // candidates to read at once
 	for candidates := []indexEntry(nil); len(out.Deliveries) < o.Max; {
 		if len(candidates) == 0 {
-			if candidates = q.candidates(o.Fair, o.Max-len(out.Deliveries)); len(candidates) == 0 {
+			if candidates = q.candidates(o.Fair, min(batch, o.Max-len(out.Deliveries))); len(candidates) == 0 {
 				break
 			}
+			batch = min(2*batch, o.Max)
 		}
 		id := candidates[0].id
 		s, m := q.resolve(candidates[0])
-		if more && m.dueAfter(horizon) || size > 0 && o.MaxBytes > 0 && size+m.Payload.Size > o.MaxBytes {
+		if more && m.dueAfter(horizon) {
+			if !o.Fair {
+				break
+			}
+			// A fair claim keeps only the order within a key.
+			promoted, ok := q.promoteBefore(m)
+			if !ok {
+				break
+			}
+			if promoted {
+				candidates, batch = nil, 1
+				continue
+			}
+		}
+		if size > 0 && o.MaxBytes > 0 && size+m.Payload.Size > o.MaxBytes {
 			break
 		}
 		if !q.deliver(id, s, queue.LoadOptions{Lease: o.Lease, Label: o.Label, WithoutHolder: o.WithoutHolder}, &out) {
 			if tx.damaged >= MaxDamaged && len(out.Deliveries)+len(out.Damaged) >= o.Max {
 				return out, true
 			}
-			candidates = nil // failing it may have unblocked an older message
+			candidates, batch = nil, 1 // failing it may have unblocked an older message
 			continue
 		}
 		if o.Fair {

@@ -1,6 +1,10 @@
 package core
 
-import "time"
+import (
+	"time"
+
+	"example.com/holdfast/queue"
+)
 
 // A scheduled message keeps that stored state after its time has come, until an
 // operation promotes it. Normally an operation promotes everything that is due,
@@ -34,6 +38,28 @@ func (q *queueTx) catchUp(need int) (behind int) {
 	}
 	q.tx.promoted += need
 	return due - need
+}
+
+// promoteBefore promotes the oldest due message of m's key that was enqueued
+// before m, if there is one. ok is false if it gave up after maxPromote messages
+// that are not due.
+func (q *queueTx) promoteBefore(m *Message) (promoted, ok bool) {
+	p, examined, id := keyPrefix(q.name, m.Key)+rankAbsent, 0, ""
+	for key, value := range q.tx.scan(p, p+number(m.Seq)) {
+		e := indexEntry{key, value.(string)}
+		if _, older := q.resolve(e); q.tx.stateOf(older) == queue.Ready {
+			id = e.id
+			break
+		}
+		if examined++; examined == maxPromote {
+			return false, false
+		}
+	}
+	if id != "" {
+		s := q.slot(id)
+		q.putSlot(id, s, s)
+	}
+	return id != "", true
 }
 
 // nextDue returns the scheduled message with the earliest time, or nil.

@@ -29,6 +29,9 @@ func (tx *Tx) queue(name string) *queueTx {
 }
 
 func (tx *Tx) track(name string, stored any) *queueTx {
+	if q := tx.queues[name]; q != nil {
+		return q
+	}
 	q := &queueTx{tx: tx, name: name, stored: stored}
 	q.Queue, _ = stored.(Queue)
 	if tx.queues == nil {
@@ -38,8 +41,7 @@ func (tx *Tx) track(name string, stored any) *queueTx {
 	return q
 }
 
-// selectQueues returns the named queues, or all of them if names is empty. It
-// must be the operation's first access to a queue.
+// selectQueues returns the named queues, or all of them if names is empty.
 func (tx *Tx) selectQueues(names []string) (queues []*queueTx) {
 	for _, name := range names {
 		queues = append(queues, tx.queue(name))

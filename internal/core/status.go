@@ -36,8 +36,10 @@ func (q *queueTx) status() queue.QueueStatus {
 	return out
 }
 
-// complete returns the status and reports whether Wait may return it.
-func (tx *Tx) complete(o queue.WaitOptions) (queue.Status, bool) {
+// complete returns the status if Wait may return it, and otherwise the name of a
+// queue that is not complete.
+func (tx *Tx) complete(o queue.WaitOptions) (_ queue.Status, busy string) {
+	tx.promoted = 0
 	status := tx.Status(o.Queues)
 	for name, s := range status.Queues {
 		done := s.Complete()
@@ -55,10 +57,10 @@ func (tx *Tx) complete(o queue.WaitOptions) (queue.Status, bool) {
 			done = s.Ready == 0 && s.Processing == 0
 		}
 		if !done || s.Importing {
-			return queue.Status{}, false
+			return queue.Status{}, name
 		}
 	}
-	return status, true
+	return status, ""
 }
 
 // due reports whether a claim has work to do in one of the queues. If not, next

@@ -109,9 +109,19 @@ func (s *Store) Wait(ctx context.Context, o queue.WaitOptions) (queue.Status, er
 		return queue.Status{}, err
 	}
 	var out queue.Status
+	var busy string
 	err := s.backend.Await(ctx, func(tx *Tx) (done bool, _ int64) {
-		out, done = tx.complete(o)
-		return done, 0 // time alone completes nothing
+		// This runs after every commit. Read the other queues only when the one
+		// that was busy is complete.
+		if busy != "" {
+			one := o
+			one.Queues = []string{busy}
+			_, busy = tx.complete(one)
+		}
+		if busy == "" {
+			out, busy = tx.complete(o)
+		}
+		return busy == "", 0 // time alone completes nothing
 	})
 	if err != nil {
 		return queue.Status{}, err

@@ -1,0 +1,90 @@
+package core
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+func TestFairClaimDoesNotPromoteTheBacklog(t *testing.T) {
+	f := newFixture(t)
+	for i := range 4 * maxPromote {
+		f.put(i, "z", time.Second)
+	}
+	f.put("not-due", "b", time.Hour)
+	f.put("due", "b", time.Second)
+	f.advance(time.Minute)
+	f.put("new-a", "a", 0)
+	f.put("new-b", "b", 0)
+	f.put("no-key", "", 0)
+	for _, want := range []string{"new-a", "due", "0", "no-key"} {
+		base := f.tx.Base
+		f.equal(must(f.Claim(ctx, "q", queue.ClaimOptions{Fair: true})).Deliveries[0].Receipt.ID, want)
+		f.equal(f.tx.Base, base+1)
+	}
+}
+
+func TestFairClaimKeepsKeyOrderBehindManyScheduled(t *testing.T) {
+	f := newFixture(t)
+	for i := range 2 * maxPromote {
+		f.put(i, "z", time.Second)
+		f.put(fmt.Sprint("not-due", i), "a", time.Hour)
+	}
+	f.put("due", "a", time.Second)
+	f.advance(time.Minute)
+	f.put("new", "a", 0)
+	f.equal(must(f.Claim(ctx, "q", queue.ClaimOptions{Fair: true})).Deliveries[0].Receipt.ID, "due")
+}
+
+func TestClaimOfDamagedMessagesIsLinear(t *testing.T) {
+	const n = 500
+	f := newFixture(t)
+	for i := range n {
+		f.put(i, "", 0)
+		f.front(i).Payload = &Payload{Object: "missing", Size: 1}
+	}
+	f.equal(len(must(f.Claim(ctx, "q", queue.ClaimOptions{Max: n})).Damaged), n)
+	if f.maxTouched > 20*n {
+		t.Errorf("touched %d records for %d messages", f.maxTouched, n)
+	}
+}
+
+// steppingBackend calls step where Await would block.
+type steppingBackend struct {
+	*fixture
+	step func()
+}
+
+func (b steppingBackend) Await(ctx context.Context, check func(*Tx) (bool, int64)) error {
+	for b.fixture.Await(ctx, check) != nil {
+		b.step()
+	}
+	return nil
+}
+
+func TestWaitRechecksOnlyABusyQueue(t *testing.T) {
+	const queues = 50
+	f := newFixture(t)
+	for i := range queues {
+		f.is(f.Pause(ctx, fmt.Sprint("idle", i)), nil)
+	}
+	f.put("a", "", 0)
+	steps := []func(){
+		func() {},
+		func() {
+			f.equal(f.tables.touched, 1)
+			must(f.Enqueue(ctx, "r", message("b", "", 0)))
+			f.is(f.Ack(ctx, f.load("a")), nil)
+		},
+		func() { must(f.Clear(ctx, "r", queue.ClearOptions{})) },
+	}
+	s := NewStore(steppingBackend{f, func() {
+		steps[0]()
+		steps = steps[1:]
+	}}, 0, 0)
+	f.equal(len(must(s.Wait(ctx, queue.WaitOptions{})).Queues), queues+2)
+	f.equal(len(steps), 0)
+}
