@@ -1,7 +1,7 @@
 //go:build unix
 
-// Command bench measures this library beside what people would otherwise take, all in one
-// interleaved run, and prints a page of tables.
+// Command bench compares Holdfast with other durable queues in interleaved
+// trials and prints the results as Markdown.
 //
 //	go -C bench run . -dir DIR                       on DIR's filesystem
 //	go -C bench run . -only one,64 -peers holdfast,goqite
@@ -24,7 +24,7 @@ import (
 )
 
 func main() {
-	load.Child() // when this is a process of a trial, it ends here
+	load.Child() // does not return in a child process
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := run(ctx, os.Args[1:], os.Stdout, os.Stderr); err != nil {

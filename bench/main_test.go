@@ -17,12 +17,11 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	load.Child() // when this is a process of a trial, it ends here
+	load.Child() // does not return in a child process
 	os.Exit(leak.Main(m))
 }
 
-// A whole run, as short as can be: every table has its peers, the file is what was
-// printed, and nothing is left.
+// TestRun checks the tables, output file and cleanup of a minimal run.
 func TestRun(t *testing.T) {
 	dir := t.TempDir()
 	out := filepath.Join(dir, "page.md")
@@ -59,7 +58,6 @@ func TestRun(t *testing.T) {
 	}
 }
 
-// A run that is interrupted says so, writes nothing and leaves nothing.
 func TestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -76,7 +74,7 @@ func TestInterrupted(t *testing.T) {
 func TestParse(t *testing.T) {
 	for name, c := range map[string]struct {
 		args             string
-		peers, workloads int // 0: an error
+		peers, workloads int // zero if an error is expected
 	}{
 		"picked":           {"-peers redis,holdfast -only one,64", 2, 2},
 		"deep":             {"-peers bolt -only 1m -deep", 1, 1},

@@ -16,7 +16,7 @@ import (
 	"example.com/holdfast/bench/peer"
 )
 
-// options are what the command line says.
+// options holds the parsed flags.
 type options struct {
 	dir       string
 	npm       string
@@ -61,7 +61,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	return o, err
 }
 
-// pick keeps those whose keys are in the list, all for an empty one.
+// pick filters all by a comma-separated list of keys. An empty list keeps all.
 func pick[T any](all []T, list string, key func(T) string) ([]T, error) {
 	if list == "" {
 		return all, nil
@@ -75,7 +75,7 @@ func pick[T any](all []T, list string, key func(T) string) ([]T, error) {
 	return slices.DeleteFunc(slices.Clone(all), func(t T) bool { return !slices.Contains(keys, key(t)) }), nil
 }
 
-// defaultNpm is where `make interop` puts the package.
+// defaultNpm returns the directory where `make interop` installs the package.
 func defaultNpm() string {
 	if dir := os.Getenv("HOLDFAST_FS_SAFE"); dir != "" {
 		return dir

@@ -18,16 +18,16 @@ import (
 	"example.com/holdfast/bench/peer"
 )
 
-// warmUp is the share of a trial that goes before the first round and does not count.
-const warmUp = 4
+// warmUpDivisor shortens the time limit of the warm-up round.
+const warmUpDivisor = 4
 
-// idleFor is how long the device is watched before a workload.
+// idleFor is how long idle traffic is sampled before a workload.
 const idleFor = 300 * time.Millisecond
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	o, err := parse(args, stderr)
 	if errors.Is(err, flag.ErrHelp) {
-		return nil // it was printed
+		return nil // parse printed the usage
 	}
 	if err != nil {
 		return err
@@ -53,13 +53,13 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	return os.WriteFile(o.out, text.Bytes(), 0o644)
 }
 
-// A bench is one run.
+// A bench holds the state of one run.
 type bench struct {
 	options
 	log    io.Writer
-	base   string          // on the filesystem that is measured
-	memory string          // on tmpfs; empty: there is none
-	device *measure.Device // nil: there is none
+	base   string          // directory on the measured filesystem
+	memory string          // directory on tmpfs, if any
+	device *measure.Device // nil if unavailable
 }
 
 func newBench(o options, log io.Writer) (*bench, error) {
@@ -113,11 +113,10 @@ func (b *bench) all(ctx context.Context) (page.Report, error) {
 	return r, err
 }
 
-// measure does one workload: all peers are set up, then take turns, and are checked in the
-// end.
+// measure sets up each peer, runs interleaved trials of w and checks the peers.
 func (b *bench) measure(ctx context.Context, w load.Workload) (page.Result, error) {
 	began := time.Now()
-	result := page.Result{Workload: w, Rows: make([]page.Row, 0, len(b.peers))} // never moved: rows points into it
+	result := page.Result{Workload: w, Rows: make([]page.Row, 0, len(b.peers))} // must not reallocate: rows points into it
 	base := b.base
 	if w.Memory {
 		base = b.memory
@@ -125,10 +124,10 @@ func (b *bench) measure(ctx context.Context, w load.Workload) (page.Result, erro
 	var scenes []*load.Scene
 	defer func() {
 		for _, s := range scenes {
-			s.Abandon() // those that are left
+			s.Abandon()
 		}
 	}()
-	var rows []*page.Row // beside scenes
+	var rows []*page.Row // parallel to scenes
 	for _, p := range b.peers {
 		if !w.Concerns(p) {
 			continue
@@ -151,7 +150,7 @@ func (b *bench) measure(ctx context.Context, w load.Workload) (page.Result, erro
 		}
 	}
 	filled := time.Since(began)
-	device, idle, err := b.watch(w)
+	device, idle, err := b.idleTraffic(w)
 	if err != nil {
 		return result, err
 	}
@@ -161,7 +160,7 @@ func (b *bench) measure(ctx context.Context, w load.Workload) (page.Result, erro
 		}
 		size := b.size
 		if round == 0 {
-			size.Limit /= warmUp
+			size.Limit /= warmUpDivisor
 		}
 		sample, err := scenes[i].Trial(ctx, size, device, idle)
 		if err != nil {
@@ -183,8 +182,8 @@ func (b *bench) measure(ctx context.Context, w load.Workload) (page.Result, erro
 	return result, err
 }
 
-// watch looks at what the device does before a workload begins.
-func (b *bench) watch(w load.Workload) (*measure.Device, measure.Traffic, error) {
+// idleTraffic returns the device that w uses, if any, and its idle traffic.
+func (b *bench) idleTraffic(w load.Workload) (*measure.Device, measure.Traffic, error) {
 	if b.device == nil || w.Memory {
 		return nil, measure.Traffic{}, nil
 	}
@@ -192,16 +191,15 @@ func (b *bench) watch(w load.Workload) (*measure.Device, measure.Traffic, error)
 	return b.device, idle, err
 }
 
-// syncsOf are the numbers of goroutines whose syncs are counted, by the workload that has
-// so many, and the messages of a count.
-var syncsOf = map[string]struct{ workers, messages int }{"one": {1, 20}, "64": {64, 256}}
+// syncTrials sizes the sync-counting trials, by workload key.
+var syncTrials = map[string]struct{ workers, messages int }{"one": {1, 20}, "64": {64, 256}}
 
-// syncs counts the syncs of each peer. They are counted, not timed, so that once is enough.
+// syncs counts each peer's syncs per message, once per entry in syncTrials.
 func (b *bench) syncs(ctx context.Context) ([]page.Syncs, error) {
 	began := time.Now()
 	var list []page.Syncs
 	for _, w := range b.workloads {
-		n, ok := syncsOf[w.Key]
+		n, ok := syncTrials[w.Key]
 		if !ok {
 			continue
 		}

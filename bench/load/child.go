@@ -17,11 +17,11 @@ import (
 	"example.com/holdfast/bench/peer"
 )
 
-// childVariable tells a program that it is a process of a trial, and which: an order.
-const childVariable = "HOLDFAST_BENCH_CHILD"
+// childEnv is the environment variable that holds a childConfig as JSON.
+const childEnv = "HOLDFAST_BENCH_CHILD"
 
-// An order is what one process of a trial does.
-type order struct {
+// A childConfig describes the work of one child process.
+type childConfig struct {
 	Peer     string
 	Npm      string
 	Dir      string
@@ -30,27 +30,27 @@ type order struct {
 	Size     Size
 }
 
-// orderRefused is how a process ends whose order cannot be read.
-const orderRefused = 3
+// exitBadConfig is the exit status of a child that cannot parse its config.
+const exitBadConfig = 3
 
-var errOrder = errors.New("not an order")
+var errBadConfig = errors.New("not an order")
 
-// An answer is what it has done.
-type answer struct {
+// A childResult lists the messages that a child enqueued and received.
+type childResult struct {
 	Sent span
 	Seen []uint64
 }
 
-// Child does what this program is told to do as a process of a trial, and ends it. It
-// returns when it is none. A program that measures, and its tests, begin with it.
+// Child runs a trial and exits if this is a child process, and otherwise
+// returns. Call it first in main and TestMain.
 func Child() {
-	text, ok := os.LookupEnv(childVariable)
+	text, ok := os.LookupEnv(childEnv)
 	if !ok {
 		return
 	}
-	switch err := obey(context.Background(), text, os.Stdin, os.Stdout); {
-	case errors.Is(err, errOrder):
-		os.Exit(orderRefused)
+	switch err := runChild(context.Background(), text, os.Stdin, os.Stdout); {
+	case errors.Is(err, errBadConfig):
+		os.Exit(exitBadConfig)
 	case err != nil:
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -58,11 +58,12 @@ func Child() {
 	os.Exit(0)
 }
 
-// obey opens the peer, says so, and waits for a line: all begin together.
-func obey(ctx context.Context, text string, in io.Reader, out io.Writer) error {
-	var o order
+// runChild opens the peer, prints "ready" and waits for a line of input before
+// it runs the workload, so that all children start together.
+func runChild(ctx context.Context, text string, in io.Reader, out io.Writer) error {
+	var o childConfig
 	if err := json.Unmarshal([]byte(text), &o); err != nil {
-		return errors.Join(errOrder, err)
+		return errors.Join(errBadConfig, err)
 	}
 	var p peer.Peer
 	for _, p = range peer.All(o.Npm) {
@@ -82,20 +83,20 @@ func obey(ctx context.Context, text string, in io.Reader, out io.Writer) error {
 	if _, err := run(ctx, o.Workload, p, q, l, o.Size); err != nil {
 		return errors.Join(err, q.Close())
 	}
-	err = json.NewEncoder(out).Encode(answer{Sent: l.sent[0], Seen: l.seenNumbers()})
+	err = json.NewEncoder(out).Encode(childResult{Sent: l.sent[0], Seen: l.seenNumbers()})
 	return errors.Join(err, q.Close())
 }
 
-// A process is one that obeys.
+// A process is a running child.
 type process struct {
 	cmd *exec.Cmd
 	in  io.WriteCloser
 	out *bufio.Reader
 }
 
-// startProcess starts this program again, below the command before when there is one, and
-// returns when it has opened the peer.
-func startProcess(o order, before ...string) (*process, error) {
+// startProcess re-executes this program, under the wrapper command if given,
+// and waits until the child has opened the peer.
+func startProcess(o childConfig, wrapper ...string) (*process, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -104,9 +105,9 @@ func startProcess(o order, before ...string) (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	args := append(before, self)
+	args := append(wrapper, self)
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Env = append(os.Environ(), childVariable+"="+string(text))
+	cmd.Env = append(os.Environ(), childEnv+"="+string(text))
 	cmd.Stderr = os.Stderr
 	p := &process{cmd: cmd}
 	if p.in, err = cmd.StdinPipe(); err != nil {
@@ -126,23 +127,22 @@ func startProcess(o order, before ...string) (*process, error) {
 	return p, nil
 }
 
-// begin lets it begin.
 func (p *process) begin() error {
 	_, err := io.WriteString(p.in, "go\n")
 	return err
 }
 
-func (p *process) answer() (a answer, err error) {
+func (p *process) readResult() (a childResult, err error) {
 	return a, json.NewDecoder(p.out).Decode(&a)
 }
 
 func (p *process) end() error {
-	p.in.Close() // it may have ended: Wait says how
+	p.in.Close() // Wait reports any failure
 	return p.cmd.Wait()
 }
 
-// processes carries the workload out in several processes at once, and counts from when
-// they are let go until the last has done its share.
+// processes runs the workload in concurrent child processes. It measures from
+// the start signal until the last child reports.
 func (s *Scene) processes(_ context.Context, size Size) (sample measure.Sample, err error) {
 	var list []*process
 	defer func() {
@@ -152,7 +152,7 @@ func (s *Scene) processes(_ context.Context, size Size) (sample measure.Sample, 
 	}()
 	for range s.w.Processes {
 		s.children++
-		p, err := startProcess(order{
+		p, err := startProcess(childConfig{
 			Peer: s.p.Key, Npm: s.npm, Dir: s.dir, First: s.children * childNumbers, Workload: s.w, Size: size,
 		})
 		if err != nil {
@@ -166,13 +166,13 @@ func (s *Scene) processes(_ context.Context, size Size) (sample measure.Sample, 
 			return sample, err
 		}
 	}
-	answers := make([]answer, len(list))
+	results := make([]childResult, len(list))
 	for i, p := range list {
-		if answers[i], err = p.answer(); err != nil {
+		if results[i], err = p.readResult(); err != nil {
 			return sample, err
 		}
-		sample.Messages += int(answers[i].Sent.End - answers[i].Sent.First)
+		sample.Messages += int(results[i].Sent.End - results[i].Sent.First)
 	}
 	sample.Elapsed = time.Since(began)
-	return sample, s.ledger.merge(answers)
+	return sample, s.ledger.merge(results)
 }

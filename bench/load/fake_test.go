@@ -21,7 +21,7 @@ type fake struct {
 }
 
 func fakePeer(bug string) peer.Peer {
-	q := &fake{bug: bug} // it outlives being closed
+	q := &fake{bug: bug} // shared across reopens
 	return peer.Peer{Key: "fake", Name: "fake", Open: func(context.Context, string) (peer.Queue, error) { return q, nil }}
 }
 

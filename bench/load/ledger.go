@@ -7,25 +7,25 @@ import (
 	"sync"
 )
 
-// A Ledger knows which messages were enqueued and which were delivered. It may be used by
-// many goroutines.
+// A Ledger records enqueued and delivered messages. It is safe for concurrent
+// use.
 type Ledger struct {
 	mu     sync.Mutex
-	sent   []span // the last one is this ledger's own, and grows
+	sent   []span // Next extends the last span
 	seen   map[uint64]bool
-	others bool // messages of other ledgers may be delivered here too
+	others bool // accept messages enqueued through other ledgers
 }
 
-// A span is the numbers from first to before end.
+// A span is the range of message numbers [First, End).
 type span struct{ First, End uint64 }
 
-// newLedger begins with the number first. With others, messages are taken for true that it
-// has not sent: the ledger of all decides.
+// newLedger returns a ledger that numbers messages from first. If others is
+// set, it accepts unknown messages, which the parent checks in merge.
 func newLedger(first uint64, others bool) *Ledger {
 	return &Ledger{sent: []span{{first, first}}, seen: map[uint64]bool{}, others: others}
 }
 
-// Next makes one more message.
+// Next records a new message and returns its payload.
 func (l *Ledger) Next() []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -34,8 +34,8 @@ func (l *Ledger) Next() []byte {
 	return payload(own.End - 1)
 }
 
-// See takes down a delivery. An error says that the peer has altered, invented or doubled
-// a message.
+// See records a delivery. It fails if the message is altered, unknown or a
+// duplicate.
 func (l *Ledger) See(p []byte) error {
 	n, err := numberOf(p)
 	if err != nil {
@@ -66,7 +66,6 @@ func (l *Ledger) wasSent(n uint64) bool {
 	return false
 }
 
-// seenNumbers lists what was delivered.
 func (l *Ledger) seenNumbers() []uint64 {
 	list := make([]uint64, 0, len(l.seen))
 	for n := range l.seen {
@@ -75,15 +74,15 @@ func (l *Ledger) seenNumbers() []uint64 {
 	return list
 }
 
-// merge takes over what other processes have enqueued and seen: all that was enqueued
-// first, for they get each other's.
-func (l *Ledger) merge(answers []answer) error {
+// merge adds the children's results. It records all enqueues first, because
+// children receive each other's messages.
+func (l *Ledger) merge(results []childResult) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, a := range answers {
+	for _, a := range results {
 		l.sent = append([]span{a.Sent}, l.sent...)
 	}
-	for _, a := range answers {
+	for _, a := range results {
 		for _, n := range a.Seen {
 			if err := l.see(n); err != nil {
 				return err
@@ -93,8 +92,8 @@ func (l *Ledger) merge(answers []answer) error {
 	return nil
 }
 
-// Check says whether the peer has lost or doubled a message, when it has so many left,
-// pending or claimed.
+// Check returns an error unless left, the peer's count of unacked messages,
+// equals the number enqueued but not delivered.
 func (l *Ledger) Check(left int) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

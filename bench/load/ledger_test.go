@@ -36,7 +36,7 @@ func TestLedger(t *testing.T) {
 		sent int
 		seen []uint64
 		left int
-		want string // empty: all is well
+		want string // empty means no error
 	}{
 		"nothing":         {0, nil, 0, ""},
 		"all seen":        {3, []uint64{2, 0, 1}, 0, ""},
@@ -68,21 +68,20 @@ func TestLedger(t *testing.T) {
 	}
 }
 
-// Processes get each other's messages; a message that two of them got is found.
 func TestMerge(t *testing.T) {
 	for name, c := range map[string]struct {
-		answers []answer
+		results []childResult
 		left    int
 		want    string
 	}{
-		"each other's":  {[]answer{{span{10, 12}, []uint64{20, 11}}, {span{20, 21}, []uint64{10}}}, 0, ""},
-		"both got one":  {[]answer{{span{10, 12}, []uint64{10, 11}}, {span{20, 21}, []uint64{10}}}, 0, "delivered twice"},
-		"one is lost":   {[]answer{{span{10, 12}, []uint64{10}}, {span{20, 21}, []uint64{20}}}, 0, "1 were lost"},
-		"one is nobody": {[]answer{{span{10, 12}, []uint64{10, 12}}}, 0, "never enqueued"},
+		"each other's":  {[]childResult{{span{10, 12}, []uint64{20, 11}}, {span{20, 21}, []uint64{10}}}, 0, ""},
+		"both got one":  {[]childResult{{span{10, 12}, []uint64{10, 11}}, {span{20, 21}, []uint64{10}}}, 0, "delivered twice"},
+		"one is lost":   {[]childResult{{span{10, 12}, []uint64{10}}, {span{20, 21}, []uint64{20}}}, 0, "1 were lost"},
+		"one is nobody": {[]childResult{{span{10, 12}, []uint64{10, 12}}}, 0, "never enqueued"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLedger(0, false)
-			err := l.merge(c.answers)
+			err := l.merge(c.results)
 			if err == nil {
 				err = l.Check(c.left)
 			}

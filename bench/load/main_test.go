@@ -10,6 +10,6 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	Child() // when this is a process of a trial, it ends here
+	Child() // does not return in a child process
 	os.Exit(leak.Main(m))
 }

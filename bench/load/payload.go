@@ -1,7 +1,7 @@
 //go:build unix
 
-// Package load has the workloads: what each asks of a peer, how it is carried out, and the
-// check that the peer has kept its word.
+// Package load defines the workloads, runs them and checks that peers do not
+// lose, alter or duplicate messages.
 package load
 
 import (
@@ -14,7 +14,7 @@ import (
 // PayloadBytes is the size of every message.
 const PayloadBytes = 512
 
-// A payload is {"n":"0000000000000042","text":"xxx…"}, of one size and of one number.
+// Payloads have the form {"n":"0000000000000042","text":"xxx…"}.
 const (
 	payloadHead = `{"n":"`
 	digits      = 16
@@ -25,14 +25,14 @@ const (
 var payloadTail = []byte(payloadMid +
 	strings.Repeat("x", PayloadBytes-len(payloadHead)-digits-len(payloadMid)-len(payloadEnd)) + payloadEnd)
 
-// payload is the message of number n.
+// payload returns the payload of message n.
 func payload(n uint64) []byte {
 	p := make([]byte, 0, PayloadBytes)
 	p = fmt.Appendf(p, "%s%0*d", payloadHead, digits, n)
 	return append(p, payloadTail...)
 }
 
-// numberOf reads what payload has made, every byte of it.
+// numberOf validates a payload and returns its message number.
 func numberOf(p []byte) (uint64, error) {
 	rest, ok := bytes.CutPrefix(p, []byte(payloadHead))
 	if !ok || len(rest) < digits || !bytes.Equal(rest[digits:], payloadTail) {

@@ -12,13 +12,13 @@ import (
 	"example.com/holdfast/bench/peer"
 )
 
-// A Size bounds a trial: no message is begun beyond either bound.
+// A Size bounds a trial. No message starts once either limit is reached.
 type Size struct {
 	Messages int
 	Limit    time.Duration
 }
 
-// A supply hands out the messages of one trial to its goroutines.
+// A supply distributes a trial's messages among its goroutines.
 type supply struct {
 	ledger *Ledger
 	end    time.Time
@@ -32,8 +32,8 @@ func newSupply(l *Ledger, s Size) *supply {
 	return &supply{ledger: l, end: time.Now().Add(s.Limit), left: s.Messages}
 }
 
-// take gives up to n messages; none when the trial is to end. The first is given however
-// late it is, so that every trial has one.
+// take returns up to n payloads, or none once the trial is over. The first call
+// ignores the deadline so that no trial is empty.
 func (s *supply) take(n int) [][]byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,7 +50,7 @@ func (s *supply) take(n int) [][]byte {
 	return payloads
 }
 
-// run does one trial and gives how many messages it had.
+// run runs one trial and returns the number of messages processed.
 func run(ctx context.Context, w Workload, p peer.Peer, q peer.Queue, l *Ledger, size Size) (int, error) {
 	s := newSupply(l, size)
 	workers, batch := w.workers(), w.batch()
@@ -65,7 +65,7 @@ func run(ctx context.Context, w Workload, p peer.Peer, q peer.Queue, l *Ledger, 
 		return s.made, err
 	}
 	if p.Floor {
-		// What all of them would do at best: one write for all.
+		// Model perfect batching: all workers share one write.
 		workers, batch = 1, workers*batch
 	}
 	chain := single
@@ -81,7 +81,7 @@ func run(ctx context.Context, w Workload, p peer.Peer, q peer.Queue, l *Ledger, 
 	return s.made, errors.Join(errs...)
 }
 
-// single enqueues, claims and acks, each by a call of its own.
+// single enqueues, claims and acks in separate calls.
 func single(ctx context.Context, q peer.Queue, s *supply, batch int) error {
 	for payloads := s.take(batch); len(payloads) > 0; payloads = s.take(batch) {
 		if err := q.Enqueue(ctx, payloads...); err != nil {
@@ -89,7 +89,7 @@ func single(ctx context.Context, q peer.Queue, s *supply, batch int) error {
 		}
 		claims, err := q.Claim(ctx, len(payloads))
 		if err == nil {
-			err = see(s.ledger, claims, len(payloads))
+			err = recordClaims(s.ledger, claims, len(payloads))
 		}
 		if err == nil {
 			err = q.Ack(ctx, claims)
@@ -101,7 +101,7 @@ func single(ctx context.Context, q peer.Queue, s *supply, batch int) error {
 	return nil
 }
 
-// joint acks each message by the call that claims the next.
+// joint combines each ack with the next claim.
 func joint(ctx context.Context, q peer.Queue, s *supply, batch int) error {
 	var held []peer.Claim
 	for payloads := s.take(batch); len(payloads) > 0; payloads = s.take(batch) {
@@ -110,7 +110,7 @@ func joint(ctx context.Context, q peer.Queue, s *supply, batch int) error {
 		}
 		claims, err := q.AckAndClaim(ctx, held, len(payloads))
 		if err == nil {
-			err = see(s.ledger, claims, len(payloads))
+			err = recordClaims(s.ledger, claims, len(payloads))
 		}
 		if err != nil {
 			return err
@@ -123,9 +123,9 @@ func joint(ctx context.Context, q peer.Queue, s *supply, batch int) error {
 	return q.Ack(ctx, held)
 }
 
-// see takes down the deliveries of a claim. Every goroutine has enqueued what it claims,
-// so that there is something for each.
-func see(l *Ledger, claims []peer.Claim, want int) error {
+// recordClaims records deliveries in l. A short claim is an error, because at
+// least want messages were pending.
+func recordClaims(l *Ledger, claims []peer.Claim, want int) error {
 	for _, c := range claims {
 		if err := l.See(c.Payload); err != nil {
 			return err

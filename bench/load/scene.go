@@ -12,26 +12,25 @@ import (
 	"example.com/holdfast/bench/peer"
 )
 
-// A Scene is one peer set up for one workload. It stays set up over all trials, so that
-// what is to be pending or claimed is put there once.
+// A Scene is a peer set up for one workload. All trials share it, so the
+// backlog is built only once.
 type Scene struct {
 	w        Workload
 	p        peer.Peer
-	npm      string // for the processes of its own kind
+	npm      string // npm package directory, passed to children
 	dir      string
 	q        peer.Queue
 	ledger   *Ledger
-	children uint64 // processes so far
+	children uint64 // child processes started so far
 }
 
-// childNumbers is how many messages one process can have without reaching the numbers of
-// the next.
+// childNumbers is the size of each process's range of message numbers.
 const childNumbers = 1 << 32
 
-// verifyDepth is the depth up to which the whole directory is looked through in the end.
+// verifyDepth is the largest backlog for which Finish runs Verify.
 const verifyDepth = 10_000
 
-// NewScene opens and fills a peer in a directory that it makes below base.
+// NewScene opens and fills a peer in a new directory under base.
 func NewScene(ctx context.Context, w Workload, p peer.Peer, npm, base string) (*Scene, error) {
 	dir, err := os.MkdirTemp(base, p.Key+"-")
 	if err != nil {
@@ -39,7 +38,7 @@ func NewScene(ctx context.Context, w Workload, p peer.Peer, npm, base string) (*
 	}
 	s := &Scene{w: w, p: p, npm: npm, dir: dir, ledger: newLedger(0, false)}
 	if p.Plant != nil && w.Depth > 0 {
-		if err := p.Plant(dir, s.more(w.Depth)); err != nil {
+		if err := p.Plant(dir, s.newPayloads(w.Depth)); err != nil {
 			return nil, err
 		}
 	}
@@ -57,8 +56,7 @@ func NewScene(ctx context.Context, w Workload, p peer.Peer, npm, base string) (*
 	return s, nil
 }
 
-// more makes n messages.
-func (s *Scene) more(n int) [][]byte {
+func (s *Scene) newPayloads(n int) [][]byte {
 	payloads := make([][]byte, n)
 	for i := range payloads {
 		payloads[i] = s.ledger.Next()
@@ -70,7 +68,7 @@ func (s *Scene) fill(ctx context.Context) error {
 	const chunk = 1000
 	for left := s.w.Claimed; left > 0; left -= chunk {
 		n := min(left, chunk)
-		if err := s.q.Enqueue(ctx, s.more(n)...); err != nil {
+		if err := s.q.Enqueue(ctx, s.newPayloads(n)...); err != nil {
 			return err
 		}
 		claims, err := s.q.Claim(ctx, n)
@@ -82,18 +80,18 @@ func (s *Scene) fill(ctx context.Context) error {
 		}
 	}
 	if s.p.Plant != nil {
-		return nil // done
+		return nil // NewScene already wrote the backlog
 	}
-	step := max(chunk, s.w.Depth/100) // a peer whose call costs the depth is asked 100 times
+	step := max(chunk, s.w.Depth/100) // about 100 calls at most: each may cost O(depth)
 	for left := s.w.Depth; left > 0; left -= step {
-		if err := s.q.Enqueue(ctx, s.more(min(left, step))...); err != nil {
+		if err := s.q.Enqueue(ctx, s.newPayloads(min(left, step))...); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Trial carries the workload out once.
+// Trial runs the workload once.
 func (s *Scene) Trial(ctx context.Context, size Size, device *measure.Device, idle measure.Traffic) (measure.Sample, error) {
 	size.Messages = s.w.count(size.Messages)
 	if s.w.Reopen {
@@ -116,7 +114,7 @@ func (s *Scene) Trial(ctx context.Context, size Size, device *measure.Device, id
 	return m.Stop(n)
 }
 
-// reopen measures an opening with its first claim, and settles what it took.
+// reopen times Open and the first claim, then acks the message.
 func (s *Scene) reopen(ctx context.Context) (sample measure.Sample, err error) {
 	if s.p.Warm != nil {
 		if err := s.p.Warm(ctx); err != nil {
@@ -139,18 +137,18 @@ func (s *Scene) reopen(ctx context.Context) (sample measure.Sample, err error) {
 	if sample, err = m.Stop(1); err != nil {
 		return sample, err
 	}
-	if err := see(s.ledger, claims, 1); err != nil {
+	if err := recordClaims(s.ledger, claims, 1); err != nil {
 		return sample, err
 	}
 	return sample, q.Ack(ctx, claims)
 }
 
-// State is what a peer's state takes. Size is negative where the peer has no such file.
+// State describes a peer's state file. Size is negative if there is none.
 type State struct {
 	Size int64
 }
 
-// State looks at the size of the peer's state.
+// State returns the size of the peer's state file.
 func (s *Scene) State() (State, error) {
 	stater, ok := s.q.(peer.Stater)
 	if !ok {
@@ -160,7 +158,7 @@ func (s *Scene) State() (State, error) {
 	return State{Size: int64(len(text))}, err
 }
 
-// Finish checks that no message was lost and none is doubled, closes the peer and removes
+// Finish checks for lost or duplicated messages, closes the peer and removes
 // its directory.
 func (s *Scene) Finish(ctx context.Context) error {
 	if s.q == nil {
@@ -184,9 +182,9 @@ func (s *Scene) check(ctx context.Context) error {
 	return err
 }
 
-// Abandon closes a scene of a run that has failed already.
+// Abandon closes the peer after a failed run.
 func (s *Scene) Abandon() {
 	if s.q != nil {
-		s.q.Close() // why the run failed tells more
+		s.q.Close() // the caller reports the original error
 	}
 }

@@ -14,11 +14,10 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// small is a size that a test has time for.
 var small = Size{Messages: 6, Limit: time.Hour}
 
-// play sets a workload up, tries it twice, and checks.
-func play(t *testing.T, w Workload, p peer.Peer) (samples []measure.Sample, err error) {
+// runScene sets up a workload, runs two trials and checks the peer.
+func runScene(t *testing.T, w Workload, p peer.Peer) (samples []measure.Sample, err error) {
 	t.Helper()
 	base := t.TempDir()
 	s, err := NewScene(t.Context(), w, p, "", base)
@@ -40,7 +39,6 @@ func play(t *testing.T, w Workload, p peer.Peer) (samples []measure.Sample, err 
 	return samples, err
 }
 
-// kinds has a workload of each kind.
 var kinds = map[string]Workload{
 	"one":         {},
 	"goroutines":  {Workers: 4},
@@ -62,7 +60,7 @@ func TestScenes(t *testing.T) {
 				continue
 			}
 			t.Run(p.Key+", "+name, func(t *testing.T) {
-				samples, err := play(t, w, p)
+				samples, err := runScene(t, w, p)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -80,7 +78,6 @@ func TestScenes(t *testing.T) {
 	}
 }
 
-// A peer that breaks its word is found out, whatever it is asked to do.
 func TestLedgerDetectsFaults(t *testing.T) {
 	for bug, words := range map[string][]string{
 		"loses":        {"a claim found", "were lost"},
@@ -91,13 +88,13 @@ func TestLedgerDetectsFaults(t *testing.T) {
 	} {
 		for name, w := range kinds {
 			if w.Processes > 1 {
-				continue // a fake is in one process; see TestMerge
+				continue // processes cannot share a fake; see TestMerge
 			}
 			if (w.Depth > 0 || w.Claimed > 0) && bug != "loses" && bug != "forgets acks" {
-				continue // it lies deeper than these trials go
+				continue // these short trials may not reach the faulty message
 			}
 			t.Run(bug+", "+name, func(t *testing.T) {
-				_, err := play(t, w, fakePeer(bug))
+				_, err := runScene(t, w, fakePeer(bug))
 				found := false
 				for _, word := range words {
 					found = found || err != nil && strings.Contains(err.Error(), word)
@@ -110,7 +107,6 @@ func TestLedgerDetectsFaults(t *testing.T) {
 	}
 }
 
-// A trial ends at its limit, and has one message however late it is.
 func TestLimit(t *testing.T) {
 	l := newLedger(0, false)
 	s := newSupply(l, Size{Messages: 100, Limit: -time.Second})
@@ -126,7 +122,6 @@ func TestLimit(t *testing.T) {
 	}
 }
 
-// The syncs of a message are those that its peer is known to make.
 func TestSyncs(t *testing.T) {
 	if why := Tracer(); why != "" {
 		testrun.Skip(t, why)
@@ -137,7 +132,6 @@ func TestSyncs(t *testing.T) {
 	}
 }
 
-// An strace that traces nothing, as where that is forbidden, is none.
 func TestTracer(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("PATH", dir)
@@ -163,9 +157,8 @@ func TestCountCalls(t *testing.T) {
 	}
 }
 
-// A process that cannot open its peer says so, and the trial fails.
 func TestProcessFails(t *testing.T) {
-	p, err := startProcess(order{Peer: "bolt", Dir: t.TempDir() + "/missing"})
+	p, err := startProcess(childConfig{Peer: "bolt", Dir: t.TempDir() + "/missing"})
 	if err == nil {
 		t.Fatal("it began", errors.Join(p.end()))
 	}

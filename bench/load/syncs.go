@@ -17,10 +17,10 @@ import (
 	"example.com/holdfast/bench/peer"
 )
 
-// syncCalls are the calls that wait until the disk has something.
+// syncCalls lists the system calls counted as syncs.
 const syncCalls = "fsync,fdatasync,msync,sync_file_range,syncfs,sync"
 
-// Tracer says why syncs cannot be counted here. Empty: they can.
+// Tracer returns the reason strace is unusable, or "" if it works.
 func Tracer() string {
 	if _, err := exec.LookPath("strace"); err != nil {
 		return "strace is not installed"
@@ -28,18 +28,17 @@ func Tracer() string {
 	self, err := os.Executable()
 	if err == nil {
 		cmd := exec.Command("strace", "-f", "-qq", "-o", os.DevNull, self)
-		cmd.Env = append(os.Environ(), childVariable+"=") // an order that cannot be read: it ends at once
+		cmd.Env = append(os.Environ(), childEnv+"=") // an invalid config makes the child exit
 		err = cmd.Run()
 	}
-	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) || exit.ExitCode() != orderRefused {
+	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) || exit.ExitCode() != exitBadConfig {
 		return "strace may not trace here"
 	}
 	return ""
 }
 
-// Syncs counts the syncs of one message: of a peer, all its processes included, that is
-// called by so many goroutines. Two runs of different length are compared, so that those of
-// opening and closing do not count.
+// Syncs returns the syncs per message across all of a peer's processes. It
+// subtracts a short run from a longer one to exclude opening and closing.
 func Syncs(p peer.Peer, npm, base string, workers, messages int) (float64, error) {
 	few, err := syncs(p, npm, base, workers, workers)
 	if err != nil {
@@ -60,10 +59,10 @@ func syncs(p peer.Peer, npm, base string, workers, messages int) (int, error) {
 	if err := os.Mkdir(queue, 0o700); err != nil {
 		return 0, err
 	}
-	o := order{
+	o := childConfig{
 		Peer: p.Key, Npm: npm, Dir: queue,
 		Workload: Workload{Workers: workers, Joint: p.NoSingles},
-		Size:     Size{Messages: messages, Limit: time.Hour}, // by number only
+		Size:     Size{Messages: messages, Limit: time.Hour}, // effectively no time limit
 	}
 	child, err := startProcess(o, "strace", "-f", "-qq", "-c", "-U", "name,calls", "-o", table, "-e", "trace="+syncCalls)
 	if err != nil {
@@ -71,7 +70,7 @@ func syncs(p peer.Peer, npm, base string, workers, messages int) (int, error) {
 	}
 	err = child.begin()
 	if err == nil {
-		_, err = child.answer()
+		_, err = child.readResult()
 	}
 	if err = errors.Join(err, child.end()); err != nil {
 		return 0, err
@@ -83,7 +82,7 @@ func syncs(p peer.Peer, npm, base string, workers, messages int) (int, error) {
 	return countCalls(string(text))
 }
 
-// countCalls adds up the calls in a table of strace with the columns name and calls.
+// countCalls sums the sync calls in the output of strace -c -U name,calls.
 func countCalls(table string) (total int, err error) {
 	lines := bufio.NewScanner(strings.NewReader(table))
 	names := strings.Split(syncCalls, ",")

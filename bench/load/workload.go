@@ -6,21 +6,21 @@ import (
 	"example.com/holdfast/bench/peer"
 )
 
-// A Workload is one thing that all peers are asked to do.
+// A Workload is a benchmark scenario.
 type Workload struct {
-	Key   string // names it on the command line
-	Title string // of its table
+	Key   string // command-line name
+	Title string // table heading
 
-	Workers   int  // goroutines, in each process. Zero: 1
-	Batch     int  // messages of one call. Zero: 1
-	Processes int  // that do it at a time. Zero: this one
-	Joint     bool // the ack of a message and the claim of the next are one call
-	Depth     int  // messages that are pending meanwhile
-	Claimed   int  // messages that others have claimed meanwhile
-	Reopen    bool // not messages, but opening and the first claim
-	Memory    bool // on tmpfs, for the CPU time
-	V1        bool // compares the v1 mechanisms instead of the peers
-	Deep      bool // only when asked for: it takes minutes to fill
+	Workers   int  // goroutines per process; default 1
+	Batch     int  // messages per call; default 1
+	Processes int  // concurrent processes; default 1
+	Joint     bool // combine each ack with the next claim
+	Depth     int  // backlog of pending messages
+	Claimed   int  // messages that stay processing throughout
+	Reopen    bool // measure only opening and the first claim
+	Memory    bool // run on tmpfs to measure CPU time
+	V1        bool // compare the v1 mechanisms instead of the peers
+	Deep      bool // requires -deep: setup takes minutes
 }
 
 // All lists the workloads in the order of the tables.
@@ -47,16 +47,15 @@ func All() []Workload {
 	}
 }
 
-// Concerns reports whether a peer has a place in the workload's table: one that is set up
-// for something else has not.
+// Concerns reports whether p belongs in the workload's table.
 func (w Workload) Concerns(p peer.Peer) bool {
 	if p.Floor && (w.Depth > 0 || w.Claimed > 0 || w.Memory || w.Processes > 1) {
-		return false // it is no queue
+		return false // a floor measures only the cost of syncing
 	}
 	return w.workers() >= p.MinWorkers && (w.Joint || !p.NoSingles)
 }
 
-// Without says in a few words why a peer that it concerns is left out. Empty: it is not.
+// Without returns the reason to skip p, or "" if it can run.
 func (w Workload) Without(p peer.Peer) string {
 	switch {
 	case p.Missing != "":
@@ -75,7 +74,7 @@ func (w Workload) workers() int { return max(w.Workers, 1) }
 
 func (w Workload) batch() int { return max(w.Batch, 1) }
 
-// count is how many messages a trial has at most, where one goroutine has so many.
+// count scales a per-goroutine limit by the workers and the batch size.
 func (w Workload) count(messages int) int {
 	return messages * w.workers() * w.batch()
 }

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// cpuTime is the user and system time of this process and of others.
+// cpuTime returns the total user and system time of this process and pids.
 func cpuTime(pids []int) (time.Duration, error) {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -36,8 +36,8 @@ func cpuTime(pids []int) (time.Duration, error) {
 // architecture that Go runs on (proc(5), sysconf(3)).
 const tick = time.Second / 100
 
-// parseStat reads utime and stime, the 14th and 15th field. The 2nd is the program's name
-// in parentheses and may hold anything.
+// parseStat sums utime and stime, fields 14 and 15. Field 2, the program name
+// in parentheses, may contain any character.
 func parseStat(text []byte) (time.Duration, error) {
 	fields := bytes.Fields(text[bytes.LastIndexByte(text, ')')+1:])
 	if len(fields) < 13 {

@@ -12,25 +12,24 @@ import (
 	"time"
 )
 
-// A Device is the block device below a directory. Its counters are those of the whole
-// machine: what others write meanwhile is in them.
+// A Device is a block device. Its counters include other programs' writes.
 type Device struct {
-	stat string // its file of counters
+	stat string // path of the sysfs stat file
 	Kind string // "rotating", "not rotating" or empty
 }
 
-// Traffic is what a device has done.
+// Traffic counts a device's written bytes and flushes.
 type Traffic struct{ Bytes, Flushes float64 }
 
-func (t Traffic) less(u Traffic) Traffic { return Traffic{t.Bytes - u.Bytes, t.Flushes - u.Flushes} }
+func (t Traffic) sub(u Traffic) Traffic { return Traffic{t.Bytes - u.Bytes, t.Flushes - u.Flushes} }
 
-func (t Traffic) times(x float64) Traffic { return Traffic{t.Bytes * x, t.Flushes * x} }
+func (t Traffic) scale(x float64) Traffic { return Traffic{t.Bytes * x, t.Flushes * x} }
 
-// sysBlock has every block device by its number.
+// sysBlock lists block devices by major:minor number.
 const sysBlock = "/sys/dev/block"
 
-// FindDevice finds the device below dir. Nil: there is none, or none that the system tells
-// of, as for a filesystem in memory.
+// FindDevice returns the device that holds dir, or nil if there is none with
+// usable counters, as on tmpfs.
 func FindDevice(dir string) (*Device, error) {
 	major, minor, err := deviceNumber(dir)
 	if errors.Is(err, errors.ErrUnsupported) {
@@ -58,7 +57,7 @@ func findDevice(entry string) (*Device, error) {
 		d.Kind = map[string]string{"0": "not rotating", "1": "rotating"}[strings.TrimSpace(string(text))]
 	}
 	if _, err := d.Traffic(); err != nil {
-		return nil, nil // an old kernel, which does not count flushes
+		return nil, nil // old kernels do not count flushes
 	}
 	return d, nil
 }
@@ -72,8 +71,8 @@ func (d *Device) Traffic() (Traffic, error) {
 	return parseTraffic(string(text))
 }
 
-// parseTraffic reads the sectors written, of 512 bytes on every device, and the flushes:
-// the 7th and the 16th counter (Documentation/block/stat.rst in the Linux source).
+// parseTraffic parses field 7 (512-byte sectors written) and field 16
+// (flushes). See Documentation/block/stat.rst in the Linux source.
 func parseTraffic(text string) (Traffic, error) {
 	fields := strings.Fields(text)
 	if len(fields) < 17 {
@@ -87,7 +86,7 @@ func parseTraffic(text string) (Traffic, error) {
 	return Traffic{Bytes: sectors * 512, Flushes: flushes}, err
 }
 
-// IdleTraffic is what the device does in a second while the bench does nothing for d.
+// IdleTraffic sleeps for d and returns the traffic per second in that time.
 func (dev *Device) IdleTraffic(d time.Duration) (Traffic, error) {
 	before, err := dev.Traffic()
 	if err != nil {
@@ -96,5 +95,5 @@ func (dev *Device) IdleTraffic(d time.Duration) (Traffic, error) {
 	began := time.Now()
 	time.Sleep(d)
 	after, err := dev.Traffic()
-	return after.less(before).times(1 / time.Since(began).Seconds()), err
+	return after.sub(before).scale(1 / time.Since(began).Seconds()), err
 }

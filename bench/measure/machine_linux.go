@@ -18,12 +18,12 @@ func deviceNumber(dir string) (major, minor uint32, err error) {
 	return unix.Major(uint64(st.Dev)), unix.Minor(uint64(st.Dev)), nil
 }
 
-// Machine tells the class of this machine, without its name and without a path.
+// Machine describes the hardware and software, omitting host names and paths.
 func Machine(dir string, d *Device) string {
 	parts := []string{fmt.Sprintf("%d cores (%s)", runtime.NumCPU(), runtime.GOARCH)}
 	var u unix.Utsname
 	if unix.Uname(&u) == nil {
-		// What stands behind the first dash is the builder's name for it.
+		// Drop the build-specific suffix.
 		release, _, _ := strings.Cut(unix.ByteSliceToString(u.Release[:]), "-")
 		parts = append(parts, "Linux "+release)
 	}
@@ -39,7 +39,7 @@ func Machine(dir string, d *Device) string {
 	return strings.Join(append(parts, runtime.Version()), ", ")
 }
 
-// Filesystem names the type of the filesystem that dir is on.
+// Filesystem returns the type of dir's filesystem.
 func Filesystem(dir string) string {
 	var st unix.Statfs_t
 	if unix.Statfs(dir, &st) != nil {
@@ -48,7 +48,7 @@ func Filesystem(dir string) string {
 	magic := int64(st.Type)
 	switch magic {
 	case unix.EXT4_SUPER_MAGIC:
-		// The three of the family share a number.
+		// ext2, ext3 and ext4 share a magic number.
 		return "ext4 (or ext3, ext2)"
 	case unix.TMPFS_MAGIC:
 		return "tmpfs"
@@ -64,7 +64,7 @@ func Filesystem(dir string) string {
 	return fmt.Sprintf("filesystem %#x", magic)
 }
 
-// Memory is a directory on tmpfs, where a sync costs nothing. Empty: there is none.
+// Memory returns a directory on tmpfs, or "" if there is none.
 func Memory() string {
 	const dir = "/dev/shm"
 	if info, err := os.Stat(dir); err == nil && info.IsDir() && Filesystem(dir) == "tmpfs" {

@@ -12,13 +12,13 @@ func deviceNumber(string) (major, minor uint32, err error) {
 	return 0, 0, errors.ErrUnsupported
 }
 
-// Machine tells the class of this machine, without its name and without a path.
+// Machine describes the hardware and software, omitting host names and paths.
 func Machine(string, *Device) string {
 	return fmt.Sprintf("%d cores (%s), %s, %s", runtime.NumCPU(), runtime.GOARCH, runtime.GOOS, runtime.Version())
 }
 
-// Filesystem is not told apart here.
+// Filesystem returns a placeholder: detection requires Linux.
 func Filesystem(string) string { return "unknown filesystem" }
 
-// Memory is a directory on tmpfs. Empty: there is none.
+// Memory returns "": tmpfs detection requires Linux.
 func Memory() string { return "" }

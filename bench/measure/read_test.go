@@ -12,7 +12,7 @@ import (
 )
 
 func TestParseStat(t *testing.T) {
-	// A program may be named like fields.
+	// The program name contains spaces and parentheses.
 	got, err := parseStat([]byte("42 (a) b 1 (c) S 1 42 42 0 -1 4194560 1 2 3 4 150 50 7 8 20 0 4 0 100\n"))
 	if want := 2 * time.Second; err != nil || got != want {
 		t.Errorf("got %v, %v, want %v", got, err, want)
@@ -34,7 +34,6 @@ func TestParseTraffic(t *testing.T) {
 	}
 }
 
-// The counters of a partition are those of its disk.
 func TestFindDevice(t *testing.T) {
 	root := t.TempDir()
 	disk := filepath.Join(root, "vda")
@@ -70,7 +69,7 @@ func TestFindDevice(t *testing.T) {
 	}
 }
 
-// What the device does anyhow is taken off, and never leaves less than nothing.
+// TestMeter checks that idle traffic is subtracted and clamped at zero.
 func TestMeter(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "stat")
 	write := func(text string) {
@@ -80,7 +79,7 @@ func TestMeter(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct {
-		idle float64 // bytes a second
+		idle float64 // bytes per second
 		want float64
 	}{
 		"nothing when idle":    {0, 40 * 512},
@@ -108,7 +107,6 @@ func TestMeter(t *testing.T) {
 	}
 }
 
-// The time of another process counts.
 func TestCPUTime(t *testing.T) {
 	if _, err := os.Stat("/proc/self/stat"); err != nil {
 		testrun.Skip(t, "no /proc")

@@ -1,31 +1,31 @@
 //go:build unix
 
-// Package measure has what is read from the clock, the processes, the disk and the
-// machine, and what is made of it: medians, ranges and ratios.
+// Package measure samples elapsed time, CPU time and disk traffic, and computes
+// medians, ranges and ratios.
 package measure
 
 import "time"
 
-// A Sample is what one trial took. What could not be read is negative.
+// A Sample holds one trial's measurements. Unavailable values are negative.
 type Sample struct {
 	Messages int
 	Elapsed  time.Duration
-	CPU      time.Duration // of all processes that worked on it, user and system
-	Written  float64       // bytes that the device wrote, less what it writes when idle
-	Flushes  float64       // flushes that the device was asked for, likewise
+	CPU      time.Duration // user and system time of all processes involved
+	Written  float64       // bytes written to the device, minus idle traffic
+	Flushes  float64       // device flushes, minus idle traffic
 }
 
-// PerMessage is the time of one message in seconds.
+// PerMessage returns seconds per message.
 func (s Sample) PerMessage() float64 { return s.Elapsed.Seconds() / float64(s.Messages) }
 
-// Rate is messages a second.
+// Rate returns messages per second.
 func (s Sample) Rate() float64 { return float64(s.Messages) / s.Elapsed.Seconds() }
 
-// A Meter reads before and after a trial.
+// A Meter measures one trial.
 type Meter struct {
-	Device *Device // nil: there is none
-	Idle   Traffic // what the device does in a second when nothing is measured
-	Pids   []int   // of the processes that work beside this one
+	Device *Device // optional
+	Idle   Traffic // background traffic per second
+	Pids   []int   // other processes whose CPU time counts
 
 	began  time.Time
 	cpu    time.Duration
@@ -47,7 +47,7 @@ func (m *Meter) Start() error {
 	return nil
 }
 
-// Stop ends it.
+// Stop ends the trial and returns its measurements.
 func (m *Meter) Stop(messages int) (Sample, error) {
 	s := Sample{Messages: messages, Elapsed: time.Since(m.began), Written: -1, Flushes: -1}
 	cpu, err := cpuTime(m.Pids)
@@ -62,8 +62,8 @@ func (m *Meter) Stop(messages int) (Sample, error) {
 	if err != nil {
 		return s, err
 	}
-	t := after.less(m.before).less(m.Idle.times(s.Elapsed.Seconds()))
-	// The idle part is an estimate: it may be more than there was.
+	t := after.sub(m.before).sub(m.Idle.scale(s.Elapsed.Seconds()))
+	// The idle estimate may exceed the actual traffic.
 	s.Written, s.Flushes = max(t.Bytes, 0), max(t.Flushes, 0)
 	return s, nil
 }

@@ -4,18 +4,17 @@ package measure
 
 import "slices"
 
-// A Summary is the middle and the ends of several values.
+// A Summary is the median and range of a set of values.
 type Summary struct{ Median, Min, Max float64 }
 
-// Summarize gives the summary of values, of which there is at least one.
+// Summarize returns the median and range of values, which must not be empty.
 func Summarize(values []float64) Summary {
 	sorted := slices.Sorted(slices.Values(values))
 	n := len(sorted)
 	return Summary{Median: (sorted[(n-1)/2] + sorted[n/2]) / 2, Min: sorted[0], Max: sorted[n-1]}
 }
 
-// Ratios divides values by others of the same rounds: what made one round slow was slow
-// for both.
+// Ratios returns values[i]/by[i]. Pairing by round cancels shared noise.
 func Ratios(values, by []float64) []float64 {
 	ratios := make([]float64, min(len(values), len(by)))
 	for i := range ratios {
@@ -24,7 +23,7 @@ func Ratios(values, by []float64) []float64 {
 	return ratios
 }
 
-// Values picks one value of each sample.
+// Values applies pick to each sample.
 func Values(samples []Sample, pick func(Sample) float64) []float64 {
 	values := make([]float64, len(samples))
 	for i, s := range samples {
@@ -33,8 +32,8 @@ func Values(samples []Sample, pick func(Sample) float64) []float64 {
 	return values
 }
 
-// Interleave calls do for each of n peers once a round. Each round begins with another
-// one, so that none always runs first or behind the same neighbour's leavings.
+// Interleave calls do for each of n peers in every round. It rotates the
+// starting peer to reduce ordering bias.
 func Interleave(n, rounds int, do func(round, i int) error) error {
 	for round := range rounds {
 		for k := range n {

@@ -35,7 +35,7 @@ func TestRatios(t *testing.T) {
 	if got, want := Ratios([]float64{10, 30}, []float64{5, 10}), []float64{2, 3}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	// A round that one has and the other has not is no ratio.
+	// Unpaired rounds are ignored.
 	if got := Ratios([]float64{10, 30}, []float64{5}); len(got) != 1 {
 		t.Errorf("got %v, want one", got)
 	}

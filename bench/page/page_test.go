@@ -53,8 +53,8 @@ var (
 	floor = peer.Peer{Key: "floor", Name: "floor", Floor: true}
 )
 
-// every makes samples of 100 messages that take so many milliseconds each.
-func every(ms ...float64) (samples []measure.Sample) {
+// samplesOf returns a 100-message sample for each per-message time in ms.
+func samplesOf(ms ...float64) (samples []measure.Sample) {
 	for _, x := range ms {
 		d := time.Duration(x * 100 * float64(time.Millisecond))
 		samples = append(samples, measure.Sample{Messages: 100, Elapsed: d, CPU: d / 10, Written: 51200, Flushes: 300})
@@ -62,18 +62,18 @@ func every(ms ...float64) (samples []measure.Sample) {
 	return samples
 }
 
-// report is one that was thought out: the own peer takes 1, 2 and 4 ms, the other twice
-// that in each round.
+// report returns a fixture in which Holdfast takes 1, 2 and 4 ms per message
+// and the other peer twice as long.
 func report() Report {
 	rows := func(own1, other1 []measure.Sample) []Row {
 		return []Row{
 			{Peer: own, Samples: own1, State: load.State{Size: 4096}},
 			{Peer: other, Samples: other1, State: load.State{Size: -1}},
 			{Peer: gone, Without: "not here", State: load.State{Size: -1}},
-			{Peer: floor, Samples: every(0.9), State: load.State{Size: -1}},
+			{Peer: floor, Samples: samplesOf(0.9), State: load.State{Size: -1}},
 		}
 	}
-	fast, slow := every(1, 2, 4), every(2, 4, 8)
+	fast, slow := samplesOf(1, 2, 4), samplesOf(2, 4, 8)
 	one := load.Workload{Key: "one", Title: "One"}
 	many := load.Workload{Key: "64", Title: "Many", Workers: 64}
 	return Report{
@@ -82,7 +82,7 @@ func report() Report {
 		Results: []Result{
 			{Workload: one, Rows: rows(fast, slow)},
 			{Workload: many, Rows: rows(fast, slow)},
-			{Workload: load.Workload{Key: "1k", Title: "Deep", Depth: 1000}, Rows: rows(every(3), every(4))},
+			{Workload: load.Workload{Key: "1k", Title: "Deep", Depth: 1000}, Rows: rows(samplesOf(3), samplesOf(4))},
 			{Workload: load.Workload{Key: "open", Title: "Open", Depth: 1000, Reopen: true}, Rows: rows(fast, slow)},
 			{Workload: load.Workload{Key: "cpu", Title: "CPU", Memory: true}, Rows: rows(fast, slow)},
 		},
@@ -94,14 +94,14 @@ func report() Report {
 	}
 }
 
-func written(r Report) string {
+func render(r Report) string {
 	var out strings.Builder
 	Write(&out, r)
 	return out.String()
 }
 
 func TestWrite(t *testing.T) {
-	page := written(report())
+	page := render(report())
 	for name, want := range map[string]string{
 		"the machine":       "0001-01-01: a machine.",
 		"medians":           "| own | 500 | 500 | 200 |",
@@ -125,24 +125,23 @@ func TestWrite(t *testing.T) {
 	}
 }
 
-// What could not be measured is left out with a word.
 func TestWriteWithout(t *testing.T) {
 	r := report()
 	r.Device = false
 	r.Syncs = []Syncs{{Without: "strace is not installed"}}
-	page := written(r)
+	page := render(r)
 	if !strings.Contains(page, r.Syncs[0].Without) || strings.Contains(page, "512 B") {
 		t.Errorf("without strace and device counters:\n%s", page)
 	}
-	// Without the first peer there is nothing to compare with.
+	// Ratios are omitted without the baseline.
 	r = report()
 	for i := range r.Results {
 		r.Results[i].Rows = r.Results[i].Rows[1:]
 	}
-	if page := written(r); !strings.Contains(page, "| other | 250 | 125–500 | – |") || strings.Contains(page, "NaN") {
+	if page := render(r); !strings.Contains(page, "| other | 250 | 125–500 | – |") || strings.Contains(page, "NaN") {
 		t.Errorf("without the first peer:\n%s", page)
 	}
-	if page := written(Report{}); strings.Contains(page, "|") || strings.Contains(page, "%!") {
+	if page := render(Report{}); strings.Contains(page, "|") || strings.Contains(page, "%!") {
 		t.Errorf("of nothing:\n%s", page)
 	}
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-// Package page writes what was measured as a page of Markdown tables.
+// Package page renders benchmark results as Markdown.
 package page
 
 import (
@@ -11,7 +11,7 @@ import (
 	"example.com/holdfast/bench/peer"
 )
 
-// A Report is one run.
+// A Report holds the results of one run.
 type Report struct {
 	Date    time.Time
 	Machine string
@@ -24,31 +24,31 @@ type Report struct {
 	Syncs   []Syncs
 }
 
-// A Result is one workload.
+// A Result holds the measurements of one workload.
 type Result struct {
 	Workload load.Workload
 	Rows     []Row // one for each peer
 }
 
-// A Row is one peer in one workload.
+// A Row holds one peer's measurements for a workload.
 type Row struct {
 	Peer    peer.Peer
-	Without string // why it was left out; empty: it was not
+	Without string // reason for skipping, if any
 	Samples []measure.Sample
-	State   load.State // as the workload began
+	State   load.State // before the first trial
 }
 
-// Syncs is how many syncs each peer makes for a message, by its key.
+// Syncs holds a workload's syncs per message, by peer key.
 type Syncs struct {
 	Workload   load.Workload
-	Without    string // why they were not counted; empty: they were
+	Without    string // reason for skipping, if any
 	PerMessage map[string]float64
 }
 
-// first is the key of the peer that the others are compared with.
-const first = "holdfast"
+// baseline is the key of the peer that the others are compared with.
+const baseline = "holdfast"
 
-// row finds what one peer did in one workload, or nil.
+// row returns a peer's row in a workload, or nil if it has no samples.
 func (r Report) row(workload, key string) *Row {
 	for _, result := range r.Results {
 		if result.Workload.Key != workload {
@@ -68,12 +68,11 @@ func (r Result) row(key string) *Row {
 	return nil
 }
 
-// median is the middle of one value of the samples of a row.
 func (r *Row) median(pick func(measure.Sample) float64) float64 {
 	return measure.Summarize(measure.Values(r.Samples, pick)).Median
 }
 
-// syncs tells how many syncs a peer makes for a message of a workload.
+// syncs returns a peer's syncs per message in a workload.
 func (r Report) syncs(workload, key string) (float64, bool) {
 	for _, s := range r.Syncs {
 		if s.Workload.Key == workload {

@@ -10,13 +10,13 @@ import (
 	"example.com/holdfast/bench/measure"
 )
 
-// summary prints the medians of all workloads beside each other.
+// summary prints the workloads' medians side by side.
 func (r Report) summary(w io.Writer) {
 	t := table{head: []string{""}}
 	var columns []Result
 	for _, result := range r.Results {
 		if result.Workload.Memory || result.Workload.Depth > 0 && !result.Workload.Reopen {
-			continue // they have tables of their own
+			continue // reported in separate tables
 		}
 		title := result.Workload.Title
 		if result.Workload.Reopen {
@@ -44,7 +44,7 @@ func (r Report) summary(w io.Writer) {
 	t.write(w)
 }
 
-// depth prints what a message costs by how many others are pending.
+// depth prints the time per message by backlog size.
 func (r Report) depth(w io.Writer) {
 	t := table{head: []string{""}}
 	var columns []string
@@ -83,7 +83,7 @@ func (r Report) depth(w io.Writer) {
 	t.write(w)
 }
 
-// device prints what reaches the disk.
+// device prints the bytes written and flushes per message.
 func (r Report) device(w io.Writer) {
 	var results []Result
 	t := table{head: []string{""}}
@@ -123,19 +123,20 @@ func (r Report) device(w io.Writer) {
 	t.write(w)
 }
 
-// state prints how large a rewritten state is by depth.
+// state prints the size of state.json by backlog size.
 func (r Report) state(w io.Writer) {
 	t := table{head: []string{"pending", "state.json"}}
 	for _, result := range r.Results {
 		l := result.Workload
-		row := result.row(first)
+		row := result.row(baseline)
 		if row == nil || row.State.Size < 0 || l.Reopen || l.Depth == 0 && l.Key != "one" {
 			continue
 		}
 		t.add(thousands(fmt.Sprint(l.Depth)), size(float64(row.State.Size)))
 	}
 	if len(t.rows) > 0 {
-		fmt.Fprint(w, "## Size of state.json\n\nHoldfast rewrites this file in every commit.\n\n")
+		fmt.Fprint(w, "## Size of state.json\n\nHoldfast rewrites this file in every commit. It holds the write buffer of a log-structured index.\n"+
+			"Older records are in immutable segments, which are not counted here.\n\n")
 		t.write(w)
 	}
 }

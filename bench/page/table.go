@@ -10,11 +10,10 @@ import (
 	"strings"
 )
 
-// none stands where there is nothing to tell.
+// none marks an empty cell.
 const none = "–"
 
-// A table has a head and rows of as many cells. The first column is words, the others are
-// figures.
+// A table is a Markdown table. All columns but the first are right-aligned.
 type table struct {
 	head []string
 	rows [][]string
@@ -36,7 +35,7 @@ func (t *table) write(w io.Writer) {
 	fmt.Fprintln(w)
 }
 
-// figure writes a number so that three digits of it count, thousands parted.
+// figure formats x with thousands separators and up to three decimals.
 func figure(x float64) string {
 	switch a := math.Abs(x); {
 	case a >= 99.95:
@@ -60,7 +59,7 @@ func thousands(digits string) string {
 	return sign + digits
 }
 
-// bytes writes a number of bytes.
+// size formats a byte count.
 func size(n float64) string {
 	switch {
 	case n >= 1<<20:

@@ -28,7 +28,7 @@ func (r Report) v1(w io.Writer) {
 				continue
 			}
 			t.add(row.Peer.Name, fmt.Sprint(len(row.Samples)), figure(row.median(measure.Sample.Rate)),
-				times(&result.Rows[i], &result.Rows[0], measure.Sample.Rate, false))
+				speedup(&result.Rows[i], &result.Rows[0], measure.Sample.Rate, false))
 		}
 		t.write(w)
 	}

@@ -9,8 +9,8 @@ import (
 	"example.com/holdfast/bench/measure"
 )
 
-// cost is what one workload is measured in, and how a sample tells it. Less is better
-// where it is a time.
+// cost returns the workload's unit, a function that extracts its metric, and
+// whether the metric is a time (lower is better).
 func (r Result) cost() (unit string, pick func(measure.Sample) float64, time bool) {
 	switch {
 	case r.Workload.Reopen:
@@ -21,12 +21,12 @@ func (r Result) cost() (unit string, pick func(measure.Sample) float64, time boo
 	return "messages/s", measure.Sample.Rate, false
 }
 
-// write prints one workload: median, ends, and how many times as good the first peer is.
+// write prints each peer's median and range, and the baseline's speedup.
 func (r Result) write(w io.Writer) {
 	unit, pick, time := r.cost()
 	fmt.Fprintf(w, "### %s\n\n", r.Workload.Title)
 	t := table{head: []string{"", unit, "min–max", "Holdfast speedup (min–max)"}}
-	base := r.row(first)
+	base := r.row(baseline)
 	for i := range r.Rows {
 		row := &r.Rows[i]
 		if row.Without != "" {
@@ -35,13 +35,13 @@ func (r Result) write(w io.Writer) {
 		}
 		values := measure.Values(row.Samples, pick)
 		s := measure.Summarize(values)
-		t.add(row.Peer.Name, figure(s.Median), figure(s.Min)+"–"+figure(s.Max), times(base, row, pick, time))
+		t.add(row.Peer.Name, figure(s.Median), figure(s.Min)+"–"+figure(s.Max), speedup(base, row, pick, time))
 	}
 	t.write(w)
 }
 
-// times says round by round how many times as good the first peer is as another.
-func times(base, row *Row, pick func(measure.Sample) float64, time bool) string {
+// speedup formats the median and range of base's per-round speedup over row.
+func speedup(base, row *Row, pick func(measure.Sample) float64, time bool) string {
 	if base == nil || base == row {
 		return none
 	}

@@ -13,7 +13,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-// Bolt is a hand-made queue in bbolt, a transaction for each call.
+// Bolt returns a minimal bbolt queue that uses one transaction per call.
 func Bolt() Peer {
 	return Peer{
 		Key: "bolt", Name: "bbolt",
@@ -25,8 +25,8 @@ func Bolt() Peer {
 	}
 }
 
-// BoltBatch is the same queue with bbolt's way of taking concurrent calls together. size
-// bounds a group; zero leaves bbolt's own bound and its wait of 10 ms for company.
+// BoltBatch is like [Bolt] but batches up to size concurrent calls. A size of
+// zero keeps bbolt's default size and 10 ms delay.
 func BoltBatch(key, how string, size, minWorkers int) Peer {
 	p := Bolt()
 	p.Key, p.Name, p.MinWorkers = key, "bbolt, `db.Batch` "+how, max(minWorkers, 2)
@@ -45,9 +45,8 @@ func BoltBatch(key, how string, size, minWorkers int) Peer {
 	return p
 }
 
-// boltDelay is how long a group that is not full waits for company. A full one goes at
-// once, and callers that were answered together come back together: shorter waits, which
-// cut such groups in two, were slower in every try.
+// boltDelay is the batching delay for a partial batch. Shorter delays split
+// batches and measured slower.
 const boltDelay = 5 * time.Millisecond
 
 var (
@@ -55,7 +54,7 @@ var (
 	boltClaimed = []byte("claimed")
 )
 
-// A boltRun runs a function in a writing transaction, and may run it more than once.
+// A boltRun runs a function in a write transaction, possibly more than once.
 type boltRun func(func(*bolt.Tx) error) error
 
 type boltQueue struct {
@@ -64,7 +63,7 @@ type boltQueue struct {
 }
 
 func openBolt(dir string, how func(*bolt.DB) boltRun) (Queue, error) {
-	// Another process would wait for the file for ever.
+	// Time out if another process holds the file lock.
 	db, err := bolt.Open(filepath.Join(dir, "queue.bolt"), 0o600, &bolt.Options{Timeout: time.Second})
 	if err != nil {
 		return nil, err
@@ -78,7 +77,7 @@ func openBolt(dir string, how func(*bolt.DB) boltRun) (Queue, error) {
 		return nil
 	})
 	if err != nil {
-		db.Close() // the first error tells more
+		db.Close()
 		return nil, err
 	}
 	return &boltQueue{db, how(db)}, nil
@@ -115,7 +114,7 @@ func (q *boltQueue) AckAndClaim(_ context.Context, claims []Claim, n int) (got [
 		return nil, err
 	}
 	err = q.run(func(tx *bolt.Tx) error {
-		got = nil // of a run that was rolled back
+		got = nil // discard the results of a rolled-back attempt
 		pending, claimed := tx.Bucket(boltPending), tx.Bucket(boltClaimed)
 		for _, key := range keys {
 			if err := claimed.Delete([]byte(key)); err != nil {
@@ -125,7 +124,7 @@ func (q *boltQueue) AckAndClaim(_ context.Context, claims []Claim, n int) (got [
 		if n == 0 {
 			return nil
 		}
-		// What a cursor stands on is not good any more once the bucket has changed.
+		// Collect first: changing the bucket invalidates the cursor.
 		c := pending.Cursor()
 		for k, v := c.First(); k != nil && len(got) < n; k, v = c.Next() {
 			got = append(got, Claim{Payload: bytes.Clone(v), token: string(k)})

@@ -7,11 +7,10 @@ import (
 	"sync"
 )
 
-// A floor does for every call what a queue at least has to: it makes the bytes of the call
-// durable, one way or another. What is pending it keeps in memory only, so it is no queue;
-// no queue that makes its calls durable in that way is faster.
+// A floor does one durable write per call and keeps its queue in memory. It is
+// a lower bound on the cost of any queue that commits the same way.
 type floor struct {
-	durable func(p []byte) error // one write that is durable when it returns
+	durable func(p []byte) error // writes and syncs p
 	close   func() error
 
 	mu      sync.Mutex
@@ -43,7 +42,7 @@ func (f *floor) Ack(ctx context.Context, claims []Claim) error {
 	return err
 }
 
-// AckAndClaim makes one write of both, so a joint message has two instead of three.
+// AckAndClaim does both operations in one write.
 func (f *floor) AckAndClaim(_ context.Context, claims []Claim, n int) ([]Claim, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 )
 
-// FloorAppend appends to one file and syncs its data.
+// FloorAppend returns a floor that appends to a file and syncs its data.
 func FloorAppend() Peer {
 	return Peer{
 		Key: "floor-append", Name: "reference: log append",

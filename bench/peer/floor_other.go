@@ -4,5 +4,5 @@ package peer
 
 import "os"
 
-// datasync is a whole sync where the system has no other.
+// datasync falls back to a full sync.
 func datasync(f *os.File) error { return f.Sync() }

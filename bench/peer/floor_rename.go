@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// FloorRename replaces one file by a new one.
+// FloorRename returns a floor that commits by atomic rename.
 func FloorRename() Peer {
 	return Peer{
 		Key: "floor-rename", Name: "floor: rename commit",

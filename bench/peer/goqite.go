@@ -15,7 +15,7 @@ import (
 	"maragu.dev/goqite"
 )
 
-// Goqite is goqite on SQLite.
+// Goqite returns a peer for goqite on SQLite.
 func Goqite() Peer {
 	return Peer{
 		Key: "goqite", Name: "goqite (SQLite)",
@@ -39,7 +39,7 @@ func openGoqite(ctx context.Context, dir string) (Queue, error) {
 	db.SetMaxOpenConns(1)
 	db.SetMaxIdleConns(1)
 	if err := goqiteTables(ctx, db); err != nil {
-		db.Close() // the first error tells more
+		db.Close()
 		return nil, err
 	}
 	return &goqiteQueue{db, goqite.New(goqite.NewOpts{DB: db, Name: queueName, Timeout: lease})}, nil
@@ -59,8 +59,8 @@ func goqiteTables(ctx context.Context, db *sql.DB) error {
 	return err
 }
 
-// goqiteSchema is the module's own. It is a file beside its source and not embedded, so it
-// is read from where that was when this program was built.
+// goqiteSchema reads the schema from goqite's build-time source directory,
+// because the module does not embed it.
 func goqiteSchema() (string, error) {
 	source, _ := runtime.FuncForPC(reflect.ValueOf(goqite.New).Pointer()).FileLine(0)
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(source), "schema_sqlite.sql"))
@@ -70,14 +70,13 @@ func goqiteSchema() (string, error) {
 	return string(text), nil
 }
 
-// inTx makes one transaction of what f does.
 func (q *goqiteQueue) inTx(ctx context.Context, f func(tx *sql.Tx) error) error {
 	tx, err := q.db.BeginTx(ctx, nil)
 	if err != nil {
 		return err
 	}
 	if err := f(tx); err != nil {
-		tx.Rollback() // the first error tells more
+		tx.Rollback()
 		return err
 	}
 	return tx.Commit()

@@ -2,7 +2,7 @@
 
 package peer
 
-// Goqite is left out of a program without cgo: its SQLite is written in C.
+// Goqite returns an unavailable peer: its SQLite driver needs cgo.
 func Goqite() Peer {
 	return Peer{Key: "goqite", Name: "goqite (SQLite)", Missing: withoutCgo}
 }

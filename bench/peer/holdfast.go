@@ -14,10 +14,10 @@ import (
 
 const (
 	queueName = "bench"
-	lease     = time.Hour // longer than any run: no claim lapses in one
+	lease     = time.Hour // long enough never to expire during a run
 )
 
-// Holdfast is the v2 store, called as a library.
+// Holdfast returns a peer that calls the v2 store directly.
 func Holdfast() Peer {
 	return Peer{
 		Key: "holdfast", Name: "holdfast v2",

@@ -14,8 +14,8 @@ import (
 	"sync/atomic"
 )
 
-// Npm is the hard-link npm package, in a Node of its own which is asked through a pipe.
-// pkg is the directory whose node_modules has the package and node; see .ci/npm.
+// Npm returns a peer that drives the hard-link npm package over a pipe to Node.
+// pkg/node_modules must hold the package and node; see .ci/npm.
 func Npm(pkg string) Peer {
 	n := &npm{pkg: pkg}
 	p := Peer{
@@ -33,7 +33,7 @@ func Npm(pkg string) Peer {
 
 func npmNode(pkg string) string { return filepath.Join(pkg, "node_modules", ".bin", "node") }
 
-// An npm starts processes, one ahead where it was told to.
+// An npm starts Node processes and holds the one that warm starts early.
 type npm struct {
 	pkg  string
 	idle atomic.Pointer[npmProcess]
@@ -56,7 +56,7 @@ func (n *npm) open(_ context.Context, dir string) (Queue, error) {
 		}
 	}
 	q := &npmQueue{p: p, dir: filepath.Join(dir, "queue"), prefix: fmt.Sprintf("m-%d-", os.Getpid())}
-	if err := p.ask(npmCall{Op: "open", Dir: q.dir}, nil); err != nil {
+	if err := p.roundTrip(npmCall{Op: "open", Dir: q.dir}, nil); err != nil {
 		return nil, errors.Join(err, q.Close())
 	}
 	return q, nil
@@ -65,17 +65,17 @@ func (n *npm) open(_ context.Context, dir string) (Queue, error) {
 type npmQueue struct {
 	p      *npmProcess
 	dir    string
-	prefix string // of its names, so that those of several processes differ
+	prefix string // makes names unique across processes
 	made   atomic.Uint64
 
 	mu    sync.Mutex
-	names []string // that it knows to be pending, oldest first
+	names []string // known pending messages, oldest first
 }
 
 func (q *npmQueue) Enqueue(_ context.Context, payloads ...[]byte) error {
 	for _, p := range payloads {
 		name := fmt.Sprint(q.prefix, q.made.Add(1))
-		if err := q.p.ask(npmCall{Op: "enqueue", Name: name, Entry: p}, nil); err != nil {
+		if err := q.p.roundTrip(npmCall{Op: "enqueue", Name: name, Entry: p}, nil); err != nil {
 			return err
 		}
 		q.mu.Lock()
@@ -85,13 +85,13 @@ func (q *npmQueue) Enqueue(_ context.Context, payloads ...[]byte) error {
 	return nil
 }
 
-// take gives the names of up to n messages, as the directory has them when it has been
-// told of none.
+// take removes and returns up to n pending names. It lists the directory if
+// none are known.
 func (q *npmQueue) take(n int) ([]string, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.names) == 0 {
-		if err := q.p.ask(npmCall{Op: "list"}, &q.names); err != nil {
+		if err := q.p.roundTrip(npmCall{Op: "list"}, &q.names); err != nil {
 			return nil, err
 		}
 	}
@@ -109,7 +109,7 @@ func (q *npmQueue) Claim(_ context.Context, n int) ([]Claim, error) {
 	var got []Claim
 	for _, name := range names {
 		var payload json.RawMessage
-		if err := q.p.ask(npmCall{Op: "claim", Name: name}, &payload); err != nil {
+		if err := q.p.roundTrip(npmCall{Op: "claim", Name: name}, &payload); err != nil {
 			return nil, err
 		}
 		got = append(got, Claim{Payload: payload, token: name})
@@ -120,7 +120,7 @@ func (q *npmQueue) Claim(_ context.Context, n int) ([]Claim, error) {
 func (q *npmQueue) Ack(_ context.Context, claims []Claim) error {
 	names, err := tokens[string](claims)
 	for _, name := range names {
-		err = errors.Join(err, q.p.ask(npmCall{Op: "ack", Name: name}, nil))
+		err = errors.Join(err, q.p.roundTrip(npmCall{Op: "ack", Name: name}, nil))
 	}
 	return err
 }
@@ -146,7 +146,7 @@ func (q *npmQueue) Processes() []int { return []int{q.p.cmd.Process.Pid} }
 
 func (q *npmQueue) Close() error { return q.p.stop() }
 
-// plantNpm writes the files that the package would have made, and syncs none.
+// plantNpm writes message files in the package's format without syncing.
 func plantNpm(dir string, payloads [][]byte) error {
 	dir = filepath.Join(dir, "queue")
 	if err := os.MkdirAll(dir, 0o700); err != nil {

@@ -18,7 +18,7 @@ import (
 //go:embed npm.mjs
 var npmScript string
 
-// An npmCall is what npm.mjs is asked.
+// An npmCall is a request to npm.mjs.
 type npmCall struct {
 	N     uint64          `json:"n"`
 	Op    string          `json:"op"`
@@ -27,32 +27,32 @@ type npmCall struct {
 	Entry json.RawMessage `json:"entry,omitempty"`
 }
 
-type npmAnswer struct {
+type npmResponse struct {
 	N      uint64          `json:"n"`
 	Result json.RawMessage `json:"result"`
 	Error  string          `json:"error"`
 }
 
-// An npmProcess is a Node that runs npm.mjs. Many may ask at a time.
+// An npmProcess is a Node process running npm.mjs. Calls may be concurrent.
 type npmProcess struct {
 	cmd   *exec.Cmd
 	stdin io.WriteCloser
-	ended chan struct{} // closed when it will answer no more
+	ended chan struct{} // closed when listen returns
 
 	mu      sync.Mutex
 	n       uint64
-	waiting map[uint64]chan npmAnswer // nil once it has ended
+	waiting map[uint64]chan npmResponse // nil after the output ends
 }
 
 var errNpmEnded = errors.New("the Node process has ended")
 
-// startNpm returns once the package is loaded. A module that is given as text finds its
-// packages from the working directory.
+// startNpm starts Node and waits for the package to load. It runs in pkg
+// because an inline module resolves imports from the working directory.
 func startNpm(pkg string) (*npmProcess, error) {
 	cmd := exec.Command(npmNode(pkg), "--input-type=module", "-e", npmScript)
 	cmd.Dir = pkg
 	cmd.Stderr = os.Stderr
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupt is for the bench
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shield Node from Ctrl-C
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func startNpm(pkg string) (*npmProcess, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	p := &npmProcess{cmd: cmd, stdin: stdin, ended: make(chan struct{}), waiting: map[uint64]chan npmAnswer{}}
+	p := &npmProcess{cmd: cmd, stdin: stdin, ended: make(chan struct{}), waiting: map[uint64]chan npmResponse{}}
 	lines := bufio.NewReader(stdout)
 	line, err := lines.ReadString('\n')
 	go p.listen(lines)
@@ -74,12 +74,12 @@ func startNpm(pkg string) (*npmProcess, error) {
 	return p, nil
 }
 
-// listen hands the answers to those who wait for them.
+// listen dispatches responses to their callers.
 func (p *npmProcess) listen(lines io.Reader) {
 	defer close(p.ended)
 	d := json.NewDecoder(lines)
 	for {
-		var a npmAnswer
+		var a npmResponse
 		err := d.Decode(&a)
 		p.mu.Lock()
 		if err != nil {
@@ -98,9 +98,9 @@ func (p *npmProcess) listen(lines io.Reader) {
 	}
 }
 
-// ask makes one call and decodes its result.
-func (p *npmProcess) ask(call npmCall, result any) error {
-	answer := make(chan npmAnswer, 1)
+// roundTrip sends a request and decodes its result.
+func (p *npmProcess) roundTrip(call npmCall, result any) error {
+	response := make(chan npmResponse, 1)
 	p.mu.Lock()
 	if p.waiting == nil {
 		p.mu.Unlock()
@@ -110,14 +110,14 @@ func (p *npmProcess) ask(call npmCall, result any) error {
 	call.N = p.n
 	line, err := json.Marshal(call)
 	if err == nil {
-		p.waiting[call.N] = answer
+		p.waiting[call.N] = response
 		_, err = p.stdin.Write(append(line, '\n'))
 	}
 	p.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	a, ok := <-answer
+	a, ok := <-response
 	switch {
 	case !ok:
 		return errNpmEnded
@@ -129,7 +129,7 @@ func (p *npmProcess) ask(call npmCall, result any) error {
 	return json.Unmarshal(a.Result, result)
 }
 
-// stop ends the process by ending its input.
+// stop closes the process's input and waits for it to exit.
 func (p *npmProcess) stop() error {
 	err := p.stdin.Close()
 	<-p.ended

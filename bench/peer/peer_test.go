@@ -18,18 +18,17 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
 
-// each runs f for every peer that can be had here. The others are left out of the tables
-// too, with a word.
-func each(t *testing.T, f func(t *testing.T, p Peer)) {
+// forEachPeer runs f as a subtest for every available peer.
+func forEachPeer(t *testing.T, f func(t *testing.T, p Peer)) {
 	at := os.Getenv("HOLDFAST_FS_SAFE")
 	if at == "" {
-		home, _ := os.UserHomeDir() // without one the npm package is left out
+		home, _ := os.UserHomeDir() // on error, the npm peer is skipped
 		at = filepath.Join(home, ".cache", "holdfast-interop")
 	}
 	for _, p := range All(at) {
 		t.Run(p.Key, func(t *testing.T) {
 			if p.Missing != "" {
-				if p.Missing == withoutCgo { // as it was asked for
+				if p.Missing == withoutCgo { // a build choice, not a missing tool
 					t.Skip(p.Missing)
 				}
 				testrun.Skip(t, p.Missing)
@@ -57,9 +56,9 @@ func payloads(claims []Claim) (list []string) {
 	return list
 }
 
-// Every peer is a queue: first in, first out, nothing twice, and what is acked is gone.
+// TestCalls checks FIFO delivery and message counts for every peer.
 func TestCalls(t *testing.T) {
-	each(t, func(t *testing.T, p Peer) {
+	forEachPeer(t, func(t *testing.T, p Peer) {
 		ctx := t.Context()
 		q := open(t, p, t.TempDir())
 		left := func(want int) {
@@ -110,9 +109,8 @@ func TestCalls(t *testing.T) {
 	})
 }
 
-// What was enqueued is there after the queue was closed and opened.
 func TestReopen(t *testing.T) {
-	each(t, func(t *testing.T, p Peer) {
+	forEachPeer(t, func(t *testing.T, p Peer) {
 		if p.Floor {
 			t.Skip("a floor keeps nothing")
 		}
@@ -137,9 +135,8 @@ func TestReopen(t *testing.T) {
 	})
 }
 
-// A planted message is one like any other.
 func TestPlant(t *testing.T) {
-	each(t, func(t *testing.T, p Peer) {
+	forEachPeer(t, func(t *testing.T, p Peer) {
 		if p.Plant == nil {
 			t.Skip("is filled by its own calls")
 		}
@@ -164,12 +161,12 @@ func TestPlant(t *testing.T) {
 	})
 }
 
-// supply gives n payloads and keeps what was delivered.
+// A supply generates payloads and records deliveries.
 type supply struct {
 	mu   sync.Mutex
 	left int
 	seen []string
-	err  error // what seen answers
+	err  error // returned by see
 }
 
 func (s *supply) next() []byte {
@@ -189,8 +186,8 @@ func (s *supply) see(p []byte) error {
 	return s.err
 }
 
-// The worker's chains end when every message was delivered once and acked, and at once
-// when a delivery is refused.
+// TestWorkerChains checks that chains stop when all messages are acked or a
+// delivery is rejected.
 func TestWorkerChains(t *testing.T) {
 	refused := errors.New("refused")
 	for name, c := range map[string]struct {
@@ -225,7 +222,6 @@ func TestWorkerChains(t *testing.T) {
 	}
 }
 
-// A claim is settled by the peer that gave it, and by no other.
 func TestForeignClaim(t *testing.T) {
 	q := open(t, Bolt(), t.TempDir())
 	defer q.Close()

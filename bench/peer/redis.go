@@ -11,7 +11,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// Redis is a reliable queue of two lists in a Redis of its own.
+// Redis returns a peer that keeps two lists in a private Redis server.
 func Redis() Peer {
 	p := Peer{
 		Key: "redis", Name: "Redis, always",
@@ -32,7 +32,7 @@ const (
 
 type redisQueue struct {
 	c      *redis.Client
-	server *redisProcess // nil: somebody else's
+	server *redisProcess // nil if the server was already running
 	socket string
 }
 
@@ -41,7 +41,7 @@ func openRedis(ctx context.Context, dir string) (Queue, error) {
 	if err != nil {
 		return nil, err
 	}
-	// No second try: a call that was repeated behind our back could double a message.
+	// Disable retries, which could duplicate a message.
 	c := redis.NewClient(&redis.Options{Network: "unix", Addr: socket, PoolSize: 256, MaxRetries: -1})
 	q := &redisQueue{c: c, server: server, socket: socket}
 	if err := c.Ping(ctx).Err(); err != nil {
@@ -81,7 +81,7 @@ func (q *redisQueue) AckAndClaim(ctx context.Context, claims []Claim, n int) ([]
 	if len(claims)+n == 1 {
 		add(q.c)
 	} else {
-		// The answers to the commands are looked at below, each for itself.
+		// Each command's result is checked below.
 		_, err := q.c.TxPipelined(ctx, func(p redis.Pipeliner) error { add(p); return nil })
 		if err != nil && !errors.Is(err, redis.Nil) {
 			return nil, err

@@ -19,20 +19,20 @@ const redisServer = "redis-server"
 // A redisProcess is a server that the bench has started.
 type redisProcess struct {
 	cmd    *exec.Cmd
-	logged chan struct{} // closed when it has said its last word
+	logged chan struct{} // closed when the server's output ends
 }
 
-// startRedis gives the socket of the server on dir. The first to ask starts it; for
-// whoever finds it running there is no process.
+// startRedis starts a server in dir and returns it with its socket path. The
+// process is nil if a server was already running.
 func startRedis(ctx context.Context, dir string) (*redisProcess, string, error) {
 	socket := filepath.Join(dir, "redis.sock")
 	if conn, err := net.Dial("unix", socket); err == nil {
 		return nil, socket, conn.Close()
 	}
-	// Not bound to ctx: it is stopped in order.
+	// Avoid CommandContext so that stop can shut the server down cleanly.
 	cmd := exec.Command(redisServer, "--port", "0", "--unixsocket", socket, "--dir", dir,
 		"--appendonly", "yes", "--appendfsync", "always", "--save", "", "--daemonize", "no", "--logfile", "")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // an interrupt is for the bench
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shield the server from Ctrl-C
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, "", err
@@ -41,21 +41,21 @@ func startRedis(ctx context.Context, dir string) (*redisProcess, string, error) 
 		return nil, "", err
 	}
 	p := &redisProcess{cmd: cmd, logged: make(chan struct{})}
-	ready := make(chan bool, 2) // nobody may be there to be told
+	ready := make(chan bool, 2) // neither send may block
 	var log strings.Builder
 	go func() {
 		defer close(p.logged)
 		lines := bufio.NewScanner(out)
 		for lines.Scan() {
 			fmt.Fprintln(&log, lines.Text())
-			// It says so once it has loaded what it kept and listens.
+			// Redis logs this after loading its data.
 			if strings.Contains(strings.ToLower(lines.Text()), "ready to accept connections") {
 				ready <- true
 				break
 			}
 		}
 		ready <- false
-		io.Copy(io.Discard, out) // so that it never waits for a reader; it ends with the server
+		io.Copy(io.Discard, out) // keep the server from blocking on a full pipe
 	}()
 	select {
 	case ok := <-ready:
@@ -69,11 +69,11 @@ func startRedis(ctx context.Context, dir string) (*redisProcess, string, error) 
 	}
 }
 
-// stop ends the server in order and waits for it.
+// stop shuts the server down and waits for it to exit.
 func (p *redisProcess) stop() error {
 	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
 		return err
 	}
-	<-p.logged // Wait closes the pipe under a reader
+	<-p.logged // finish reading before Wait closes the pipe
 	return p.cmd.Wait()
 }

@@ -13,8 +13,8 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// Worker is the v2 store behind package worker, which acks one message and claims the next
-// in one commit.
+// Worker returns a peer that runs package worker on a v2 store. Each ack shares
+// a commit with the next claim.
 func Worker() Peer {
 	p := Holdfast()
 	p.Key, p.Name = "worker", "holdfast v2, worker"
@@ -24,12 +24,12 @@ func Worker() Peer {
 	return p
 }
 
-// workerChains makes each handler enqueue the message that its slot works on next.
+// workerChains implements [Chains]. Each handler enqueues the next message.
 func workerChains(ctx context.Context, q Queue, workers int, next func() []byte, seen func([]byte) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
-	// One is for the start: nothing is over before all chains have begun.
+	// open counts unacked messages, plus one until all chains have started.
 	var open atomic.Int64
 	open.Store(1)
 	done := func() {
@@ -47,7 +47,7 @@ func workerChains(ctx context.Context, q Queue, workers int, next func() []byte,
 	}
 	handle := func(_ context.Context, m *queue.Received[json.RawMessage]) error {
 		if err := errors.Join(seen(m.Payload), enqueue()); err != nil {
-			cancel(err) // else a message that is in doubt would be tried again
+			cancel(err) // keep the worker from retrying
 			return err
 		}
 		return nil
