@@ -10,14 +10,13 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// inMemory are tests that play on a disk in memory, or on none, for longer than all others
-// take together. They make hardly a call, and run whole without a filter; of TestCrash one
-// scenario is left as a sample.
+// inMemory lists the slow tests that use a simulated disk. They make few system
+// calls, so only one scenario of TestCrash runs under the filters.
 func inMemory() map[string]string {
-	const why = "plays in memory"
+	const why = "uses a simulated disk"
 	apart := map[string]string{}
 	for _, test := range []string{
-		"TestCrashCreate", "TestCrashImportRunAgain", "TestCrashThenLook", "TestCrashTwice", "TestFault", "TestFaultLeft", "TestUncertain",
+		"TestCrashCreate", "TestCrashImportRunAgain", "TestCrashThenRead", "TestCrashTwice", "TestFault", "TestFaultThenExit", "TestUncertain",
 		"TestHolderCrash", "TestInterleave", "TestCrashDuringRemoval", "TestWriteCostIsFlat",
 	} {
 		apart["^"+test+"$"] = why
@@ -32,45 +31,36 @@ func inMemory() map[string]string {
 	return apart
 }
 
-// startProcesses are tests that start one where it would be too late to leave them out. The
-// others leave themselves out.
+// startProcesses lists the tests that start a process too late to skip
+// themselves.
 var startProcesses = map[string]string{
-	"^TestManyWaitAsOne$":          inTheMiddle,
-	"^TestTrial15UncertainCommit$": inTheMiddle,
-	"^TestTrial26TwoHandles$":      inTheMiddle,
+	"^TestLockWaitIsShared$":         inTheMiddle,
+	"^TestSyncErrorAfterRename$":     inTheMiddle,
+	"^TestLockExcludesOtherHandles$": inTheMiddle,
 }
 
 const inTheMiddle = "starts a process while it holds the lock or a commit up"
 
-// makeLinks are tests that put links in the store's way, to see them refused.
+// makeLinks lists the tests that create links for the store to refuse.
 var makeLinks = map[string]string{
 	"^TestCreateWhere$/symlink":                   linksItself,
-	"^TestTwoSpellings$":                          linksItself,
+	"^TestSymlinkedRoot$":                         linksItself,
 	"^TestReplacedWhileOpen$/symlink":             linksItself,
 	"^TestBadStores$/symlink":                     linksItself,
-	"^TestOddPlaces$/./symlink":                   linksItself,
-	"^TestOddPlacesHardLink$":                     linksItself,
+	"^TestWrongFileType$/./symlink":               linksItself,
+	"^TestWrongFileTypeHardLink$":                 linksItself,
 	"^TestBadStoresHardLink$":                     linksItself,
 	"^TestResumeRefusesWhatItDidNotMake$/symlink": linksItself,
-	"^TestAbsenceOfEvidence$":                     linksItself,
-	"^TestVerify$/symlink":                        linksItself,
-	"^TestVerifyHardLink$":                        linksItself,
-	"^TestBackupRefuses$/link":                    linksItself,
-	"^TestLinkedWhileOpen_HardLink$":              linksItself,
-	"^TestBackupByHardLinks_HardLink$":            linksItself,
-	"^TestRestoreRefusesADirectory$/symbolic":     linksItself,
+	"^TestIrregularHolderFiles$":                  linksItself,
 }
 
-const linksItself = "makes links itself, as bait"
+const linksItself = "creates links"
 
-// quickly are the reasons for which tests leave themselves out of a quick run, and where
-// renameat2 is not called.
-var quickly = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1"}
+// allowedSkips lists the skip messages that are accepted under the filters.
+var allowedSkips = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1"}
 
-// The store's whole suite passes where Android's filter traps every call that not all
-// devices admit, and where it traps every call that makes a link besides. One run shows both
-// of all tests but those that make links themselves. Built as for a phone, without
-// cgo, so that the start of Go's runtime is under the filters too.
+// The suite passes under Android's seccomp filter, also with link calls trapped.
+// It is built without cgo, as for a phone, and runtime start-up is filtered too.
 func TestSuiteUnderFilters(t *testing.T) {
 	t.Parallel()
 	if !testrun.Thorough() {
@@ -80,14 +70,14 @@ func TestSuiteUnderFilters(t *testing.T) {
 	path := l.BuildTests(t)
 	for how, s := range map[sandbox.Confinement]sandbox.Suite{
 		sandbox.AsAppWithoutLinks: {Apart: makeLinks},
-		sandbox.AsApp:             {Only: wholeTests(makeLinks)}, // whose links are no business of Android's filter
+		sandbox.AsApp:             {Only: parentTests(makeLinks)},
 	} {
 		t.Run(string(how), func(t *testing.T) {
 			t.Parallel()
 			apart := inMemory()
 			maps.Copy(apart, startProcesses)
 			maps.Copy(apart, s.Apart)
-			s.Apart, s.Skips = apart, quickly
+			s.Apart, s.Skips = apart, allowedSkips
 			if err := s.Run(t, l, how, path); err != nil {
 				t.Error(err)
 			}
@@ -95,8 +85,8 @@ func TestSuiteUnderFilters(t *testing.T) {
 	}
 }
 
-// wholeTests is the pattern of the tests that these are parts of.
-func wholeTests(parts map[string]string) string {
+// parentTests returns a pattern for the top-level tests of the given subtests.
+func parentTests(parts map[string]string) string {
 	var names []string
 	for part := range parts {
 		name, _, _ := strings.Cut(part, "/")

@@ -18,33 +18,24 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// What claims add is provided for too: the disk fills after them, and every claim can
-// still be settled, also while another handle sits idle on the store.
+// The reserve grows with the claims, so all of them can be acked after the disk
+// fills, even while another handle is open.
 func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
+	t.Parallel()
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
 	o := crashOptions(d.Process())
 	o.MinFreeBytes = -1
 	s, err := Create(t.Context(), crashDir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
-	if _, err := s.EnqueueBatch(t.Context(), "mail", smalls(420)); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", smalls(420))))
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 420, Label: strings.Repeat("w", queue.MaxNameBytes)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	idle, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer idle.Close()
-	if _, err := idle.Status(t.Context(), queue.StatusOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(idle.Status(t.Context(), queue.StatusOptions{})))
 	d.SetFree(0)
 	for i, x := range c.Deliveries {
 		if err := s.Ack(t.Context(), x.Receipt); err != nil {
@@ -53,19 +44,17 @@ func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
 	}
 }
 
-// A call that finds no descriptor or no room fails alone, not those beside it.
-func TestNeighboursOfACallWithoutRoom(t *testing.T) {
+// A call that runs out of descriptors or space does not fail its whole batch.
+func TestResourceErrorFailsOneCall(t *testing.T) {
 	for _, errno := range []syscall.Errno{syscall.EMFILE, syscall.ENOSPC} {
 		t.Run(errno.Error(), func(t *testing.T) {
-			d, s, w := onDisk(t)
-			if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
-				t.Fatal(err)
-			}
+			d, s, w := wrappedSimStore(t)
+			mustDo(t, second(s.Enqueue(t.Context(), "mail", small("a"))))
 			held := mustClaim(t, s, "mail", queue.ClaimOptions{})
 			w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpCreate && strings.HasSuffix(path, disk.PayloadFile)
 			}, errno, 0))
-			errs := together(t, d, s,
+			errs := inOneBatch(t, d, s,
 				func() error { return s.Ack(t.Context(), held[0].Receipt) },
 				func() error { _, err := s.Enqueue(t.Context(), "mail", small("b")); return err },
 			)
@@ -76,21 +65,17 @@ func TestNeighboursOfACallWithoutRoom(t *testing.T) {
 	}
 }
 
-// A size that only a planted state can name takes no memory and no panic.
+// A forged payload size causes neither a huge allocation nor a panic.
 func TestHugeSizeInTheState(t *testing.T) {
 	s, dir := newTestStore(t, nil)
-	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"1234567"`)}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"1234567"`)})))
 	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 	text := string(mustRead(t, path))
-	planted := withValidSum(strings.Replace(text, `"size":9,`, `"size":9007199254740990,`, 1))
-	if !strings.Contains(planted, "9007199254740990") {
+	forged := withValidSum(strings.Replace(text, `"size":9,`, `"size":9007199254740990,`, 1))
+	if !strings.Contains(forged, "9007199254740990") {
 		t.Fatal("the size was not found in the state")
 	}
-	if err := os.WriteFile(path, []byte(planted), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, os.WriteFile(path, []byte(forged), 0o600))
 	r, err := VerifyDir(t.Context(), dir, nil, VerifyOptions{})
 	if err != nil || r.OK || len(r.Faults) != 1 || !strings.Contains(r.Faults[0].Reason, "ends after 9 of 9007199254740990") {
 		t.Errorf("verify: %+v, %v", r, err)
@@ -104,46 +89,39 @@ func TestHugeSizeInTheState(t *testing.T) {
 	}
 }
 
-// A planted number at its end is refused before the commit: the store stays readable.
-func TestNumbersAtTheirEnd(t *testing.T) {
+// A commit that would overflow a counter is refused.
+func TestCounterOverflow(t *testing.T) {
 	for _, change := range [][2]string{
 		{`"revision":"3"`, `"revision":"18446744073709551615"`},
 		{`"next":1`, `"next":9007199254740991`},
 	} {
 		dir := filepath.Join(t.TempDir(), "store")
 		s, err := Create(t.Context(), dir, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("a"))
 		mustDo(t, s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
 		s.Close()
 		path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 		text := string(mustRead(t, path))
-		planted := withValidSum(strings.Replace(text, change[0], change[1], 1))
-		if !strings.Contains(planted, change[1]) {
+		forged := withValidSum(strings.Replace(text, change[0], change[1], 1))
+		if !strings.Contains(forged, change[1]) {
 			t.Fatalf("%s is not in the state", change[0])
 		}
-		if err := os.WriteFile(path, []byte(planted), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, os.WriteFile(path, []byte(forged), 0o600))
 		s, err = Open(t.Context(), dir, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, queue.ErrFull) {
 			t.Errorf("%s: %v", change[1], err)
 		}
-		if got := string(mustRead(t, path)); got != planted {
+		if got := string(mustRead(t, path)); got != forged {
 			t.Errorf("%s: the state changed", change[1])
 		}
 		s.Close()
 	}
 }
 
-// Each caller gets bytes of its own.
 func TestPayloadsAreNotShared(t *testing.T) {
-	d, s, _ := onDisk(t)
+	d, s, _ := wrappedSimStore(t)
 	var first, second queue.Delivery
 	load := func(to *queue.Delivery) func() error {
 		return func() (err error) {
@@ -151,7 +129,7 @@ func TestPayloadsAreNotShared(t *testing.T) {
 			return err
 		}
 	}
-	errs := together(t, d, s,
+	errs := inOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err }, load(&first), load(&second))
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
@@ -162,16 +140,13 @@ func TestPayloadsAreNotShared(t *testing.T) {
 	}
 }
 
-// A second link on an object is somebody's backup, not damage: nothing moves.
+// A hard link to an object may belong to a backup. The claim is refused, and the
+// message is not failed.
 func TestLinkedObjectIsNotDamage_HardLink(t *testing.T) {
-	d, s, _ := onDisk(t)
-	if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
-		t.Fatal(err)
-	}
+	d, s, _ := wrappedSimStore(t)
+	mustDo(t, second(s.Enqueue(t.Context(), "mail", small("a"))))
 	shown, err := s.Show(t.Context(), "mail", "a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	object := crashDir + "/" + disk.NamespaceDir + "/" + disk.ObjectsDir + "/" + shown[0].Object + "/" + disk.PayloadFile
 	d.HardLink(object, "/data/backup")
 	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); !errors.Is(err, ErrUnsafe) {
@@ -183,7 +158,6 @@ func TestLinkedObjectIsNotDamage_HardLink(t *testing.T) {
 	}
 }
 
-// Times beyond all bounds are refused, not wrapped.
 func TestNotBeforeBeyondBounds(t *testing.T) {
 	s, _ := newTestStore(t, nil)
 	for _, at := range []time.Time{time.Unix(1<<61, 0), time.Unix(18446744073709552, 0), time.Unix(math.MinInt64/2, 0), time.Unix(-1, 0)} {
@@ -195,9 +169,8 @@ func TestNotBeforeBeyondBounds(t *testing.T) {
 	}
 }
 
-// An old state.json that is put back under an open store is noticed: it would give
-// receipts out a second time.
-func TestStateThatGoesBack(t *testing.T) {
+// An open store refuses an older state.json, which would reissue receipts.
+func TestOlderStateIsRefused(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 	mustEnqueue(t, s, "mail", small("a"))
@@ -206,9 +179,7 @@ func TestStateThatGoesBack(t *testing.T) {
 	newer := mustRead(t, path)
 	replace := func(text []byte) {
 		t.Helper()
-		if err := errors.Join(os.WriteFile(path+".put", text, 0o600), os.Rename(path+".put", path)); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, errors.Join(os.WriteFile(path+".put", text, 0o600), os.Rename(path+".put", path)))
 	}
 	replace(old)
 	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); !errors.Is(err, ErrReplaced) {

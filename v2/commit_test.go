@@ -5,7 +5,6 @@ package holdfast
 import (
 	"bytes"
 	"errors"
-	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -16,7 +15,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// simSpace opens the namespace of onDisk's store as another process.
+// simSpace opens the store's namespace in a new simulated process.
 func simSpace(t *testing.T, d *crashtest.Disk) fsguard.Dir {
 	t.Helper()
 	space, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
@@ -24,8 +23,7 @@ func simSpace(t *testing.T, d *crashtest.Disk) fsguard.Dir {
 	return space
 }
 
-// hookAt gives a hook for a plan that fails nothing: do runs before each operation of that
-// kind on a name in the namespace.
+// hookAt returns a plan that calls do before each matching operation.
 func hookAt(kind fsguard.Op, name string, do func()) crashtest.Plan {
 	return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 		if op == kind && path == filepath.Join(disk.NamespaceDir, name) {
@@ -35,9 +33,9 @@ func hookAt(kind fsguard.Op, name string, do func()) crashtest.Plan {
 	}, nil, 0)
 }
 
-// Where identity, size and times say that nothing has changed, the first bytes still do.
+// A changed state.json is detected even if its inode, size and times match.
 func TestChangedStateThatLooksTheSame(t *testing.T) {
-	d, s, _ := onDisk(t)
+	d, s, _ := wrappedSimStore(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	waitIdle(s)
 	file, err := simSpace(t, d).OpenWrite(disk.StateFile)
@@ -50,7 +48,7 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 	}
 	changed = []byte(withValidSum(string(changed)))
 	d.WriteRaw(inCrash(disk.StateFile), changed) // the checksum may have another length
-	s.session.Cached.Info, err = file.Info()     // as where the clock has not ticked since
+	s.session.Cached.Info, err = file.Info()     // simulate coarse timestamps
 	mustDo(t, err)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	if err != nil || st.Revision != 8 {
@@ -58,18 +56,18 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 	}
 }
 
-// A state that somebody puts there while a commit is written is not replaced by it.
+// A commit does not overwrite a state.json that was replaced while it ran.
 func TestReplacedInsideACommit(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	space := simSpace(t, d)
 	_, info, err := createIn(space, "foreign")
 	mustDo(t, err)
 	w.Arm(hookAt(fsguard.OpSyncDir, disk.ObjectsDir, func() { mustDo(t, space.Rename("foreign", disk.StateFile)) }))
 	_, err = s.Enqueue(t.Context(), "mail", small("b"))
-	refusal(t, "enqueue", err, ErrReplaced, disk.StateFile)
+	wantError(t, "enqueue", err, ErrReplaced, disk.StateFile)
 	if is, err := space.Lstat(disk.StateFile); err != nil || is.Identity != info.Identity {
-		t.Errorf("what stands there is another file: %+v, %v", is, err)
+		t.Errorf("state.json was overwritten: %+v, %v", is, err)
 	}
 }
 
@@ -82,15 +80,14 @@ func createIn(in fsguard.Dir, name string) (fsguard.File, fsguard.Info, error) {
 	return f, info, err
 }
 
-// An error of the commit point that left the old state in its place is no uncertainty, and
-// leaves nothing behind.
+// A failure that leaves the old state in place is definite and leaves no files.
 func TestRenameThatDidNotHappen(t *testing.T) {
 	for name, match := range map[string]func(fsguard.Op, string) bool{
 		"commit point": isCommitPoint,
 		"sync":         isStateSync,
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, s, w := onDisk(t)
+			_, s, w := wrappedSimStore(t)
 			w.Arm(crashtest.FailMatching(match, syscall.EIO, 1))
 			_, err := s.Enqueue(t.Context(), "mail", small("a"))
 			if !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
@@ -108,31 +105,16 @@ func TestRenameThatDidNotHappen(t *testing.T) {
 	}
 }
 
-// What an uncertain commit has written stays: it may be the state that stands.
-func TestUncertainCommitKeepsItsObjects(t *testing.T) {
-	_, s, w := onDisk(t)
-	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
-	if _, err := s.Enqueue(t.Context(), "mail", small("a")); !errors.Is(err, queue.ErrUncertain) {
-		t.Fatal(err)
-	}
-	w.Arm(crashtest.Plan{})
-	mustEnqueue(t, s, "mail", small("b"))
-	report, err := s.Verify(t.Context(), VerifyOptions{})
-	if err != nil || !report.OK || report.Messages != 2 {
-		t.Errorf("verify %+v, %v; want two messages, whole", report, err)
-	}
-}
-
-// objects/ is opened anew when its sync failed and the commit is tried again without
-// the calls that took room. (The wrapper tells of a descriptor that is synced again.)
+// The retry must reopen objects/. The wrapper reports a second fsync on a
+// descriptor whose first one failed.
 func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{})
 	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpSyncDir && path == filepath.Join(disk.NamespaceDir, disk.ObjectsDir)
 	}, syscall.ENOSPC, 1))
-	errs := together(t, d, s,
+	errs := inOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("b")); return err },
 		func() error { return s.ReplacePayload(t.Context(), held[0].Receipt, []byte(`"other"`)) },
 	)
@@ -141,7 +123,7 @@ func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
 	}
 }
 
-// Between two calls no state is held open: a replaced one would keep its room.
+// An idle handle closes state.json, so that replacing the file frees its space.
 func TestNoStateIsHeldOpen(t *testing.T) {
 	const pinned = 5 // root, namespace, objects/, format.json, lock
 	d := crashtest.NewDisk()
@@ -153,9 +135,7 @@ func TestNoStateIsHeldOpen(t *testing.T) {
 	defer s.Close()
 	for _, id := range []string{"a", "b", "c", "d", "e", "f"} {
 		mustEnqueue(t, s, "mail", small(id))
-		if _, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 		waitIdle(s)
 		if n := p.Open(); n > pinned {
 			t.Errorf("after %s: %d descriptors are open, want %d", id, n, pinned)
@@ -169,26 +149,9 @@ func TestNoStateIsHeldOpen(t *testing.T) {
 // waitIdle returns when no goroutine is serving calls.
 func waitIdle(s *Store) { until(func() bool { return !s.batcher.State().Running }) }
 
-// A second name that a pinned file gets is noticed by the next call. (It makes hard
-// links, which some sandboxes kill for: kept apart by its name.)
-func TestLinkedWhileOpen_HardLink(t *testing.T) {
-	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile} {
-		t.Run(name, func(t *testing.T) {
-			s, dir := newTestStore(t, nil)
-			mustEnqueue(t, s, "mail", small("a"))
-			path := filepath.Join(dir, disk.NamespaceDir, name)
-			mustDo(t, os.Link(path, dir+"-link"))
-			_, err := s.Enqueue(t.Context(), "mail", small("b"))
-			refusal(t, "enqueue", err, ErrUnsafe, name)
-			mustDo(t, os.Remove(dir+"-link"))
-			mustEnqueue(t, s, "mail", small("b"))
-		})
-	}
-}
-
-// What a dead writer left is removed by Recover, and told.
+// Recover removes and counts a dead writer's temporary files.
 func TestRecoverRemovesTemps(t *testing.T) {
-	d, s, _ := onDisk(t)
+	d, s, _ := wrappedSimStore(t)
 	space := simSpace(t, d)
 	temp := disk.StateTemp(disk.Token{9})
 	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+temp, []byte("half"))
@@ -198,6 +161,6 @@ func TestRecoverRemovesTemps(t *testing.T) {
 		t.Errorf("recovery %+v, %v; want one temp removed", recovery, err)
 	}
 	if _, err := space.Lstat(temp); err == nil {
-		t.Errorf("%s still stands", temp)
+		t.Errorf("%s still exists", temp)
 	}
 }

@@ -25,15 +25,12 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// The crash tests compare what a new process finds with what the dead one had been
-// promised. A scenario is a list of steps. One undisturbed run tells what the store
-// looks like after each step; after a crash it must look as after the last step that
-// was acknowledged, or as after the one that was under way: wholly there or wholly
-// absent, nothing between, nothing else.
+// A crash scenario is a list of steps. A run without faults records the store's
+// contents after each step. After a crash the contents must match either the
+// last acknowledged step or the step that was in progress.
 
 const crashDir = "/data/store"
 
-// fixedClock stands still.
 type fixedClock struct{ at instant }
 
 func (c fixedClock) Now() instant { return c.at }
@@ -42,8 +39,8 @@ var crashClock = fixedClock{instant{Wall: time.UnixMilli(1_764_500_000_000), Boo
 
 var processes atomic.Uint64
 
-// crashOptions gives a new process: its tokens are its own. In an exploration they are
-// the same whenever it comes to the same point.
+// crashOptions returns options for a new simulated process. Its tokens are
+// unique, and reproducible within an exploration.
 func crashOptions(fs fsguard.FS) *Options {
 	var seed [32]byte
 	if moment, ok := crashtest.Moment(fs); ok {
@@ -55,10 +52,10 @@ func crashOptions(fs fsguard.FS) *Options {
 	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &liveness.Registry{}, batchDelay: -1, minReserve: 4 << 10}
 }
 
-// replaying reports whether explorations only do one thing again: see CRASHTEST_REPLAY.
+// replaying reports whether CRASHTEST_REPLAY selects a single crash point.
 func replaying() bool { return os.Getenv("CRASHTEST_REPLAY") != "" }
 
-// A crashStep is one call. It keeps receipts of its own in r.
+// crashStep makes one call and saves any new receipts in r.
 type crashStep func(ctx context.Context, s *Store, r receipts) error
 
 type receipts map[string]queue.Receipt
@@ -68,15 +65,15 @@ type crashScenario struct {
 	setup func(t testing.TB, d *crashtest.Disk, s *Store)
 	steps []crashStep
 	leave bool // an uncertain commit is left to the next process
-	quiet bool // the first process after the crash only looks
-	cold  bool // the steps need no receipts, and meet segments that the process has not read
+	quiet bool // the first process after the crash only reads
+	cold  bool // skip loading receipts, so that no segment is cached
 
-	collects bool // and so does the next process: then nothing is left over
+	collects bool // the check also collects, and expects no garbage after that
 
-	damaged bool // verify finds the payload that the set-up damaged
+	damaged bool // Verify is expected to find a damaged payload
 
-	// index, if set, makes the steps flush the index. The process that checks
-	// the result uses the default thresholds.
+	// index, if set, makes the steps flush the index. The process that checks the
+	// result uses the default thresholds.
 	index index.Config
 }
 
@@ -88,9 +85,8 @@ func (c crashScenario) configure(o *Options) *Options {
 	return o
 }
 
-// run takes the steps one by one. A step that failed without a doubt is tried once
-// more: nothing had happened, and the next try works. What it says that is not so goes
-// into the journal under wrongKey.
+// run executes the steps, and retries a definite failure once. It records
+// incorrect results under wrongKey.
 func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 	ctx := context.Background()
 	o := c.configure(crashOptions(fs))
@@ -142,8 +138,8 @@ func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 				if try > 0 {
 					wrong("%s: the next try: %w", key, err)
 				}
-				if !tellsWhy(err, fs) {
-					wrong("%s: the error does not tell what failed: %w", key, err)
+				if !wrapsCause(err, fs) {
+					wrong("%s: the error does not wrap its cause: %w", key, err)
 				}
 			}
 		}
@@ -153,13 +149,12 @@ func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 	}
 }
 
-// wrongKey is where a run tells of an answer that is wrong whatever is on the disk.
+// wrongKey is the journal key of results that are incorrect for any disk state.
 const wrongKey = "wrong"
 
-// tellsWhy reports whether the error of a refused step is one that a caller can act on: an
-// errno that an operation has ended in, or that there is a dead owner's record, which a
-// recovery could not blank.
-func tellsWhy(err error, fs fsguard.FS) bool {
+// wrapsCause reports whether err wraps ErrStaleLock or the errno of a failed
+// operation.
+func wrapsCause(err error, fs fsguard.FS) bool {
 	w, ok := fs.(*crashtest.Wrapper)
 	return !ok || errors.Is(err, ErrStaleLock) || slices.ContainsFunc(w.Events(), func(e crashtest.Event) bool {
 		var errno syscall.Errno
@@ -167,7 +162,8 @@ func tellsWhy(err error, fs fsguard.FS) bool {
 	})
 }
 
-// A stepError is what a step returned. To those who come later only its doubt counts.
+// stepError is the error of a step. The explorer treats all definite errors
+// alike.
 type stepError struct{ error }
 
 func (e stepError) Unwrap() error { return e.error }
@@ -182,7 +178,7 @@ func (e stepError) Alike() string {
 
 func stepKey(i int) string { return fmt.Sprintf("step %d", i) }
 
-// load collects the receipts of what is leased.
+// load adds the receipts of all processing messages.
 func (r receipts) load(s *Store) bool {
 	page, err := s.List(context.Background(), "mail", queue.ListOptions{})
 	for _, e := range page.Entries {
@@ -193,8 +189,7 @@ func (r receipts) load(s *Store) bool {
 	return err == nil
 }
 
-// allowed says what the journal lets a new process find: the looks after so many
-// steps.
+// allowed returns the numbers of completed steps that agree with the journal.
 func allowed(j *crashtest.Journal, steps int) []int {
 	for i := range steps {
 		e, ok := j.Last(stepKey(i))
@@ -204,33 +199,31 @@ func allowed(j *crashtest.Journal, steps int) []int {
 		case e.State == crashtest.Acked:
 			continue
 		case e.State == crashtest.Failed && !errors.Is(e.Value.(error), queue.ErrUncertain):
-			return []int{i} // an error without a doubt: nothing happened
+			return []int{i} // a definite failure has no effect
 		}
 		return []int{i, i + 1}
 	}
 	return []int{steps}
 }
 
-// looks runs the scenario undisturbed and gives what the store looks like after
-// each number of steps.
-func (c crashScenario) looks(t *testing.T) []string {
+// dumps runs the scenario without faults. Element i describes the store after i
+// steps.
+func (c crashScenario) dumps(t *testing.T) []string {
 	d := crashtest.NewDisk()
 	c.make(t, d)
 	s, err := Open(t.Context(), crashDir, c.configure(crashOptions(d.Process())))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	r := receipts{}
 	r.load(s)
-	out := []string{mustLook(t, s)}
+	out := []string{mustDump(t, s)}
 	for i, step := range c.steps {
 		before := d.ReadRaw(inCrash(disk.StateFile))
 		if err := step(t.Context(), s, r); err != nil {
 			t.Fatalf("step %d: %v", i, err)
 		}
 		c.wantIndexWork(t, before, d.ReadRaw(inCrash(disk.StateFile)))
-		out = append(out, mustLook(t, s))
+		out = append(out, mustDump(t, s))
 	}
 	for i := 1; i < len(out); i++ {
 		if out[i] == out[i-1] {
@@ -245,9 +238,7 @@ func (c crashScenario) make(t testing.TB, d *crashtest.Disk) {
 	d.MkdirAll("/data")
 	p := d.Process()
 	s, err := Create(context.Background(), crashDir, c.configure(crashOptions(p)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	if c.setup != nil {
 		c.setup(t, d, s)
 	}
@@ -255,21 +246,21 @@ func (c crashScenario) make(t testing.TB, d *crashtest.Disk) {
 	p.Kill()
 }
 
-// scenario is c for the explorer.
 func (c crashScenario) scenario(t *testing.T) crashtest.Scenario {
-	looks := c.looks(t)
+	dumps := c.dumps(t)
 	return crashtest.Scenario{
 		Name:  c.name,
 		Setup: c.make,
 		Run:   c.run,
 		Check: func(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
-			return c.check(fs, j, looks)
+			return c.check(fs, j, dumps)
 		},
 	}
 }
 
-// check is the new process: it opens, recovers, compares, and works on.
-func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string) error {
+// check recovers the store in a new process, compares it with the journal and
+// verifies that it is writable.
+func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, dumps []string) error {
 	if e, ok := j.Last(wrongKey); ok {
 		return e.Value.(error)
 	}
@@ -285,7 +276,7 @@ func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string
 	}
 	if !status.Confirmed {
 		if status.Complete() {
-			return errors.New("an unsettled status says complete")
+			return errors.New("an unconfirmed status says complete")
 		}
 		if _, err := s.Clear(ctx, "nothing", queue.ClearOptions{}); !errors.Is(err, ErrStaleLock) {
 			return fmt.Errorf("a call under a dead owner's record: %v, want ErrStaleLock", err)
@@ -298,16 +289,16 @@ func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string
 	if err != nil || !report.Confirmed || report.OK == c.damaged {
 		return fmt.Errorf("verify: %+v, %v", report, err)
 	}
-	got, err := look(s)
+	got, err := dumpStore(s)
 	if err != nil {
-		return fmt.Errorf("look: %w", err)
+		return fmt.Errorf("dump: %w", err)
 	}
-	want := allowed(j, len(looks)-1)
-	at := slices.IndexFunc(want, func(i int) bool { return looks[i] == got })
+	want := allowed(j, len(dumps)-1)
+	at := slices.IndexFunc(want, func(i int) bool { return dumps[i] == got })
 	if at < 0 {
 		var b strings.Builder
 		for _, i := range want {
-			fmt.Fprintf(&b, "after %d steps:\n%s", i, looks[i])
+			fmt.Fprintf(&b, "after %d steps:\n%s", i, dumps[i])
 		}
 		return fmt.Errorf("found\n%swant one of\n%s", got, b.String())
 	}
@@ -327,10 +318,10 @@ func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string
 			return err
 		}
 	}
-	return workOn(s, j)
+	return checkWritable(s, j)
 }
 
-// collectAll collects, and finds nothing left over and all else as it was.
+// collectAll checks that Collect removes all garbage and changes no message.
 func collectAll(s *Store, want string) error {
 	ctx := context.Background()
 	if r, err := s.Collect(ctx, CollectOptions{}); err != nil || !r.Done || len(r.Kept) > 0 {
@@ -340,14 +331,14 @@ func collectAll(s *Store, want string) error {
 	if err != nil || !r.OK || r.Orphans+r.Temps > 0 {
 		return fmt.Errorf("verify after collecting: %+v, %w", r, err)
 	}
-	if got, err := look(s); err != nil || got != want {
+	if got, err := dumpStore(s); err != nil || got != want {
 		return fmt.Errorf("after collecting: %w\n%swant\n%s", err, got, want)
 	}
 	return nil
 }
 
-// checkResolve asks about the uncertain commit, if there was one: the answer must
-// agree with what is there, or be that nobody can tell any more.
+// checkResolve checks that Resolve agrees with the store or returns
+// ErrUnresolved.
 func checkResolve(s *Store, j *crashtest.Journal, found int) error {
 	for _, key := range j.Keys() {
 		e, ok := j.Last(key)
@@ -372,9 +363,8 @@ func checkResolve(s *Store, j *crashtest.Journal, found int) error {
 	return nil
 }
 
-// workOn proves that the store goes on, and that this is durable too: what one
-// process enqueued, the next must find.
-func workOn(s *Store, j *crashtest.Journal) error {
+// checkWritable enqueues a probe message, which must survive any later crash.
+func checkWritable(s *Store, j *crashtest.Journal) error {
 	ctx := context.Background()
 	_, err := s.Show(ctx, "probe", "p")
 	if _, acked := j.Last("probe", crashtest.Acked); acked && err != nil {

@@ -12,10 +12,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// The scenarios of what brings messages back, and of what changes several things in
-// one commit.
-
-// withOverdue is withClaims, where the leases of b and c are past their deadline.
+// withOverdue extends withThree with expired leases on b and c.
 func withOverdue(t testing.TB, d *crashtest.Disk, s *Store) {
 	withThree(t, d, s)
 	p := d.Process()
@@ -24,24 +21,18 @@ func withOverdue(t testing.TB, d *crashtest.Disk, s *Store) {
 	early.Wall, early.Boot = early.Wall.Add(-time.Minute), early.Boot-time.Minute
 	o.clock = fixedClock{early}
 	old, err := Open(t.Context(), crashDir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer p.Kill()
 	defer old.Close()
 	for _, id := range []string{"b", "c"} {
-		if _, err := old.Load(t.Context(), "mail", id, queue.LoadOptions{Lease: time.Second, Label: "gone"}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(old.Load(t.Context(), "mail", id, queue.LoadOptions{Lease: time.Second, Label: "gone"})))
 	}
 }
 
 // withReaped is withOverdue after b was reaped.
 func withReaped(t testing.TB, d *crashtest.Disk, s *Store) {
 	withOverdue(t, d, s)
-	if _, err := s.Reap(t.Context(), queue.ReapOptions{Limit: 1}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Reap(t.Context(), queue.ReapOptions{Limit: 1})))
 }
 
 // withKeys is a store with messages of two keys and one without.
@@ -50,12 +41,10 @@ func withKeys(t testing.TB, _ *crashtest.Disk, s *Store) {
 	for _, m := range []struct{ id, key string }{{"a1", "a"}, {"a2", "a"}, {"free", ""}, {"b1", "b"}} {
 		ms = append(ms, queue.Message{ID: m.id, Key: m.key, Payload: []byte(`"` + m.id + `"`)})
 	}
-	if _, err := s.EnqueueBatch(t.Context(), "mail", ms); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", ms)))
 }
 
-// settle makes a step of a call that takes the receipt of a message.
+// settle returns a step that calls f with the receipt of message id.
 func settle(id string, f func(ctx context.Context, s *Store, r queue.Receipt) error) crashStep {
 	return func(ctx context.Context, s *Store, r receipts) error { return f(ctx, s, r[id]) }
 }
@@ -125,7 +114,7 @@ var returnScenarios = []crashScenario{
 	}},
 	{name: "failed-namespace", setup: withClaims, steps: []crashStep{
 		func(ctx context.Context, s *Store, r receipts) error {
-			return s.SetFailedNamespace(ctx, "mail", asideSpace)
+			return s.SetFailedNamespace(ctx, "mail", otherNamespace)
 		},
 		settle("b", func(ctx context.Context, s *Store, r queue.Receipt) error {
 			_, err := s.Fail(ctx, r, queue.FailOptions{Cause: "no"})

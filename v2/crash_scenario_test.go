@@ -14,8 +14,6 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// The scenarios of the crash tests: the stores that they begin with, and their steps.
-
 func put(m queue.Message) crashStep {
 	return func(ctx context.Context, s *Store, r receipts) error {
 		_, err := s.Enqueue(ctx, "mail", m)
@@ -26,7 +24,7 @@ func put(m queue.Message) crashStep {
 func take(o queue.ClaimOptions) crashStep {
 	return func(ctx context.Context, s *Store, r receipts) error {
 		c, err := s.Claim(ctx, "mail", o)
-		for err == nil && len(c.Deliveries) == 0 && len(c.Damaged) > 0 { // an unreadable one was behind these
+		for err == nil && len(c.Deliveries) == 0 && len(c.Damaged) > 0 { // the claim stopped at an unreadable payload
 			c, err = s.Claim(ctx, "mail", o)
 		}
 		for _, d := range c.Deliveries {
@@ -38,38 +36,28 @@ func take(o queue.ClaimOptions) crashStep {
 
 // withThree is a store with three pending messages in one object.
 func withThree(t testing.TB, _ *crashtest.Disk, s *Store) {
-	if _, err := s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), small("b"), small("c")}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), small("b"), small("c")})))
 }
 
-// withClaims is a store with three messages claimed and one behind a claim.
+// withClaims leaves three claimed messages and a pending replacement for one.
 func withClaims(t testing.TB, d *crashtest.Disk, s *Store) {
 	withThree(t, d, s)
-	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 3, Lease: queue.NoDeadline, Label: "w"}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"newer"`), IfExists: queue.Replace}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 3, Lease: queue.NoDeadline, Label: "w"})))
+	mustDo(t, second(s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"newer"`), IfExists: queue.Replace})))
 }
 
 // withFailed is a store with two failed messages and one pending.
 func withFailed(t testing.TB, d *crashtest.Disk, s *Store) {
 	withThree(t, d, s)
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 2})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	for _, d := range c.Deliveries {
-		if _, err := s.Fail(t.Context(), d.Receipt, queue.FailOptions{Cause: "broken"}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(s.Fail(t.Context(), d.Receipt, queue.FailOptions{Cause: "broken"})))
 	}
 }
 
-// withDeadOwner is withThree after its last writer died inside a transition, with
-// the leftovers that such a death may have.
+// withDeadOwner extends withThree with the files of a writer that died in a
+// commit.
 func withDeadOwner(t testing.TB, d *crashtest.Disk, s *Store) {
 	withThree(t, d, s)
 	space := crashDir + "/" + disk.NamespaceDir
@@ -78,24 +66,18 @@ func withDeadOwner(t testing.TB, d *crashtest.Disk, s *Store) {
 	d.MkdirAll(space + "/" + disk.ObjectsDir + "/" + disk.Token{8}.String())
 }
 
-// withConsent is withDeadOwner in a store that recovers by itself.
-func withConsent(t testing.TB, d *crashtest.Disk, s *Store) {
-	if err := s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}); err != nil {
-		t.Fatal(err)
-	}
+// withAutoRecover is withDeadOwner with AutoRecover set.
+func withAutoRecover(t testing.TB, d *crashtest.Disk, s *Store) {
+	mustDo(t, s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
 	withDeadOwner(t, d, s)
 }
 
 // withDamage is a store whose oldest message has lost its payload.
 func withDamage(t testing.TB, d *crashtest.Disk, s *Store) {
 	put := func(id string) queue.Entry {
-		if _, err := s.Enqueue(t.Context(), "mail", small(id)); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(s.Enqueue(t.Context(), "mail", small(id))))
 		shown, err := s.Show(t.Context(), "mail", id)
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		return shown[0]
 	}
 	lost := put("lost")
@@ -105,7 +87,6 @@ func withDamage(t testing.TB, d *crashtest.Disk, s *Store) {
 
 var bigPayload = []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)
 
-// crashScenarios are all of them.
 var crashScenarios = slices.Concat(storeScenarios, returnScenarios, importScenarios, indexScenarios)
 
 var storeScenarios = []crashScenario{
@@ -143,7 +124,7 @@ var storeScenarios = []crashScenario{
 	}},
 	{name: "fail", setup: withClaims, steps: []crashStep{
 		func(ctx context.Context, s *Store, r receipts) error {
-			_, err := s.Fail(ctx, r["a"], queue.FailOptions{Cause: "no", As: "evidence"})
+			_, err := s.Fail(ctx, r["a"], queue.FailOptions{Cause: "no", As: "renamed"})
 			return err
 		},
 	}},
@@ -194,7 +175,7 @@ var storeScenarios = []crashScenario{
 			return err
 		},
 	}},
-	{name: "recover-by-consent", setup: withConsent, steps: []crashStep{
+	{name: "recover-by-consent", setup: withAutoRecover, steps: []crashStep{
 		put(queue.Message{ID: "after", Payload: []byte(`1`)}),
 	}},
 }

@@ -15,19 +15,19 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// smaller samples the points and the disk images of an exploration, unless the
-// run is exhaustive.
-func smaller(o crashtest.Options) crashtest.Options {
+// sampleImages samples the points and the disk images of an exploration, unless
+// the run is exhaustive.
+func sampleImages(o crashtest.Options) crashtest.Options {
 	if !testrun.Exhaustive() {
 		o.MaxImages, o.AfterCheck, o.SecondCrash = min(o.MaxImages, 4), min(o.AfterCheck, 1), 0
 	}
-	return fewer(o)
+	return samplePoints(o)
 }
 
-// fewer samples the points of an exploration, unless the run is exhaustive. It
-// takes every o.Every-th point, by default every eleventh. Strides are prime so
-// that a sample includes each kind of fault.
-func fewer(o crashtest.Options) crashtest.Options {
+// samplePoints samples the points of an exploration, unless the run is
+// exhaustive. It takes every o.Every-th point, by default every eleventh.
+// Strides are prime so that a sample includes each kind of fault.
+func samplePoints(o crashtest.Options) crashtest.Options {
 	switch {
 	case testrun.Exhaustive():
 		o.Every = 1
@@ -52,72 +52,79 @@ func explored() []crashScenario {
 	})
 }
 
-// manyObjects reports whether c touches so many files that it needs lower bounds.
+// manyObjects reports whether c touches so many files that it needs lower
+// bounds.
 func (c crashScenario) manyObjects() bool { return c.flushes() || c.collects }
 
-// Every transition, cut off before and after each of its operations: by SIGKILL, and
-// by the loss of power in every way that the disk may come back.
+// TestCrash simulates SIGKILL and power loss around each operation of each
+// scenario.
 func TestCrash(t *testing.T) {
 	for _, c := range explored() {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			o := crashtest.Options{MaxImages: 200, AfterCheck: 3}
+			if brief() && !c.representative() {
+				o.AfterCheck = -1
+			}
 			if c.manyObjects() {
 				o.MaxImages = 48
 			}
 			if c.name == "enqueue" {
 				o.Every = 1
 			}
-			crashtest.Explore(t, c.scenario(t), smaller(o))
+			crashtest.Explore(t, c.scenario(t), sampleImages(o))
 		})
 	}
 }
 
-// The process after the crash only looks, and then the power goes: what it was shown
-// must stand. A commit whose last sync never came may be shown by no one as settled.
-func TestCrashThenLook(t *testing.T) {
+// A confirmed read after a crash must survive a later power loss, even if the
+// reader commits nothing.
+func TestCrashThenRead(t *testing.T) {
 	for _, c := range crashScenarios {
 		switch c.name {
 		case "enqueue", "ack":
 			c.quiet = true
 			t.Run(c.name, func(t *testing.T) {
 				t.Parallel()
-				crashtest.Explore(t, c.scenario(t), fewer(crashtest.Options{MaxImages: 4, AfterCheck: 16}))
+				crashtest.Explore(t, c.scenario(t), samplePoints(crashtest.Options{MaxImages: 4, AfterCheck: 16}))
 			})
 		}
 	}
 }
 
-// Every transition with an error of the disk at each operation, reads included, before and
-// after it took effect. The process lives on and tries again.
+// TestFault fails each operation, including reads, before and after it takes
+// effect. The process survives and retries.
 func TestFault(t *testing.T) {
 	for _, c := range explored() {
+		if brief() && !c.representative() {
+			continue
+		}
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			o := crashtest.Options{MaxImages: 2, AfterCheck: -1, Uneven: true, Every: 41}
 			switch {
 			case raceDetector():
-				o.Errnos = []syscall.Errno{syscall.EIO} // the others are explored without it
+				o.Errnos = []syscall.Errno{syscall.EIO}
 				o.MaxImages = 1
 			case c.manyObjects():
 				o.Errnos = []syscall.Errno{syscall.EIO}
 				o.Every = 7
 				o.MaxImages = 1
 			case testrun.Exhaustive() && (c.name == "enqueue" || c.name == "recover"):
-				o.Errnos = crashtest.EveryErrno // no code asks for these: a few scenarios stand for all
+				o.Errnos = crashtest.EveryErrno // no code depends on the rarer errnos
 			}
-			crashtest.ExploreErrors(t, c.scenario(t), fewer(o))
+			crashtest.ExploreErrors(t, c.scenario(t), samplePoints(o))
 		})
 	}
 }
 
-// The same, where the process ends with the uncertainty and leaves it to the next.
-func TestFaultLeft(t *testing.T) {
+// The process exits after an uncertain commit, and the next one resolves it.
+func TestFaultThenExit(t *testing.T) {
 	for _, c := range crashScenarios {
 		switch c.name {
 		case "enqueue", "claim", "ack", "recover", "index-compact":
-			if raceDetector() {
-				continue // explored without it
+			if raceDetector() || brief() && c.name != "ack" {
+				continue
 			}
 			c.leave = true
 			t.Run(c.name, func(t *testing.T) {
@@ -127,14 +134,14 @@ func TestFaultLeft(t *testing.T) {
 					o.Errnos = o.Errnos[:1]
 				}
 				c.quiet = true
-				crashtest.ExploreErrors(t, c.scenario(t), fewer(o))
+				crashtest.ExploreErrors(t, c.scenario(t), samplePoints(o))
 			})
 		}
 	}
 }
 
-// Creation, cut off anywhere: what is found is no store, a store in the making that
-// ResumeCreate finishes, or a whole one.
+// A crash in Create leaves no store, a complete store, or one that ResumeCreate
+// can finish.
 func TestCrashCreate(t *testing.T) {
 	create := func(fs fsguard.FS, j *crashtest.Journal) {
 		j.Begin("create", nil)
@@ -174,25 +181,23 @@ func TestCrashCreate(t *testing.T) {
 	} {
 		t.Run(sc.Name, func(t *testing.T) {
 			t.Parallel()
-			crashtest.Explore(t, sc, smaller(crashtest.Options{MaxImages: 48, AfterCheck: 6, SecondCrash: 2}))
+			crashtest.Explore(t, sc, sampleImages(crashtest.Options{MaxImages: 48, AfterCheck: 6, SecondCrash: 2}))
 		})
 		t.Run(sc.Name+"-faults", func(t *testing.T) {
 			t.Parallel()
 			if raceDetector() {
 				t.Skip("a creation is one goroutine's: explored without the race detector")
 			}
-			crashtest.ExploreErrors(t, sc, smaller(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
+			crashtest.ExploreErrors(t, sc, sampleImages(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true, Every: sized(41, 11)}))
 		})
 	}
 }
 
-// ResumeCreate of a whole store touches nothing, whatever it cannot read. The store
-// has no object, so nothing else would hold it back.
+// Read errors must not make ResumeCreate reinitialize a complete store. This
+// store has no objects, which would also prevent that.
 func TestFaultResumeOfAWholeStore(t *testing.T) {
 	c := crashScenario{name: "resume-whole", setup: func(t testing.TB, d *crashtest.Disk, s *Store) {
-		if err := s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
 	}}
 	sc := c.scenario(t)
 	sc.Run = func(fs fsguard.FS, j *crashtest.Journal) {
@@ -204,10 +209,10 @@ func TestFaultResumeOfAWholeStore(t *testing.T) {
 			j.Ack("refused", nil)
 		}
 	}
-	crashtest.ExploreErrors(t, sc, smaller(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
+	crashtest.ExploreErrors(t, sc, sampleImages(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
 }
 
-// checkCreated opens what is left of a creation, finishing it where that is due.
+// checkCreated opens the store, finishing an interrupted creation if necessary.
 func checkCreated(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
 	return checkCreatedIn(t, crashDir, fs, j)
 }
@@ -243,20 +248,5 @@ func checkCreatedIn(t testing.TB, dir string, fs fsguard.FS, j *crashtest.Journa
 	} else if !report.OK {
 		return fmt.Errorf("verify: %+v", report)
 	}
-	return workOn(s, j)
-}
-
-// What the tests above have explored, one line for each scenario: TestCrash and its
-// likes run before it. Left alone it has nothing to tell.
-func TestCrashesExplored(t *testing.T) {
-	explored := crashtest.Explored()
-	if len(explored) == 0 || replaying() {
-		t.Skip("run it with the explorations: go test -v -run '^Test(Crash|Fault)' ./v2")
-	}
-	t.Logf("explored by this run:\n%s", crashtest.Table(explored))
-	for _, e := range explored {
-		if e.Crashes.Points > 0 && e.Crashes.Images < e.Crashes.Points {
-			t.Errorf("%s: %d crash points and only %d images", e.Name, e.Crashes.Points, e.Crashes.Images)
-		}
-	}
+	return checkWritable(s, j)
 }

@@ -13,8 +13,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A creation that a failed sync of its root interrupted is finished anew, and survives:
-// a later sync alone would not make durable what the failed one had covered.
+// After a failed fsync of the root, ResumeCreate must redo the work. A second
+// fsync alone would not make it durable.
 func TestCrashResumeAfterAFailedSync(t *testing.T) {
 	run := func(fs fsguard.FS, j *crashtest.Journal) {
 		j.Begin("create", nil)
@@ -22,12 +22,12 @@ func TestCrashResumeAfterAFailedSync(t *testing.T) {
 		s, err := Create(context.Background(), crashDir, crashOptions(crashtest.Wrap(fs, crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 			if op == fsguard.OpSyncDir && path == "." {
 				syncs++
-				return syncs == 3 // of the parent, of the empty root, of the namespace's edge
+				return syncs == 3 // parent, empty root, root with the namespace
 			}
 			return false
 		}, syscall.EIO, 1))))
 		if err == nil {
-			s.Close() // never: then the exploration finds nothing created
+			s.Close()
 			return
 		}
 		if s, err = ResumeCreate(context.Background(), crashDir, crashOptions(fs)); err != nil {
@@ -39,12 +39,11 @@ func TestCrashResumeAfterAFailedSync(t *testing.T) {
 	}
 	crashtest.Explore(t, crashtest.Scenario{
 		Name: "resume", Setup: func(t testing.TB, d *crashtest.Disk) { d.MkdirAll("/data") }, Run: run, Check: checkCreated,
-	}, smaller(crashtest.Options{MaxImages: 16, AfterCheck: 4}))
+	}, sampleImages(crashtest.Options{MaxImages: 16, AfterCheck: 4}))
 }
 
-// A store that was created is whole after a loss of power, its lock included: nothing is
-// to be recovered.
-func TestCrashCreatedIsSettled(t *testing.T) {
+// A new store needs no recovery after a power loss.
+func TestCrashAfterCreateNeedsNoRecovery(t *testing.T) {
 	run := func(fs fsguard.FS, j *crashtest.Journal) {
 		j.Begin("create", nil)
 		s, err := Create(context.Background(), crashDir, crashOptions(fs))
@@ -65,11 +64,11 @@ func TestCrashCreatedIsSettled(t *testing.T) {
 		defer s.Close()
 		st, err := s.Status(context.Background(), queue.StatusOptions{})
 		if err == nil && !st.Confirmed {
-			err = fmt.Errorf("a created store is unsettled: %+v", st.Owner)
+			err = fmt.Errorf("a created store is unconfirmed: %+v", st.Owner)
 		}
 		return err
 	}
 	crashtest.Explore(t, crashtest.Scenario{
 		Name: "create", Setup: func(t testing.TB, d *crashtest.Disk) { d.MkdirAll("/data") }, Run: run, Check: check,
-	}, smaller(crashtest.Options{MaxImages: 16, AfterCheck: -1}))
+	}, sampleImages(crashtest.Options{MaxImages: 16, AfterCheck: -1}))
 }

@@ -18,12 +18,10 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// simStore gives a disk in memory with a store in /data/store, and the process that
-// made it.
+// simStore creates a store on a new simulated disk.
 func simStore(t testing.TB, o *Options) (*crashtest.Disk, *Store) {
 	t.Helper()
 	d := crashtest.NewDisk()
@@ -39,9 +37,7 @@ func simCreate(t testing.TB, d *crashtest.Disk, o *Options) *Store {
 	}
 	with.fs = d.Process()
 	s, err := Create(context.Background(), simDir, &with)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s
 }
@@ -52,23 +48,7 @@ func inSim(names ...string) string {
 	return filepath.Join(append([]string{simDir, disk.NamespaceDir}, names...)...)
 }
 
-func mustEnqueue(t testing.TB, s *Store, name string, ms ...queue.Message) {
-	t.Helper()
-	if _, err := s.EnqueueBatch(t.Context(), name, ms); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func mustClaim(t testing.TB, s *Store, name string, o queue.ClaimOptions) []queue.Delivery {
-	t.Helper()
-	c, err := s.Claim(t.Context(), name, o)
-	if err != nil || len(c.Damaged) > 0 {
-		t.Fatalf("claim: %+v, %v", c, err)
-	}
-	return c.Deliveries
-}
-
-// What Create finds in the place decides: it makes a store or touches nothing.
+// Create either makes a store or leaves the path untouched.
 func TestCreateWhere(t *testing.T) {
 	t.Parallel()
 	inside := func(names ...string) func(t *testing.T, dir string) {
@@ -95,7 +75,7 @@ func TestCreateWhere(t *testing.T) {
 		prepare func(t *testing.T, dir string)
 		o       Options
 		want    error
-		names   string // stands in the error
+		names   string // expected in the error
 	}{
 		{name: "nothing", prepare: func(*testing.T, string) {}},
 		{name: "an empty directory", prepare: inside("./")},
@@ -135,8 +115,8 @@ func TestCreateWhere(t *testing.T) {
 			o.AllowUnsafeRoot = c.o.AllowUnsafeRoot
 			s, err := Create(t.Context(), dir, o)
 			if c.want != nil {
-				refusal(t, "create", err, c.want, c.names)
-				if errors.Is(c.want, ErrInterruptedInit) { // what is missing is for ResumeCreate to make
+				wantError(t, "create", err, c.want, c.names)
+				if errors.Is(c.want, ErrInterruptedInit) { // ResumeCreate would succeed
 					return
 				}
 				unchanged(t, filepath.Dir(home), before)
@@ -146,7 +126,7 @@ func TestCreateWhere(t *testing.T) {
 				unchanged(t, filepath.Dir(home), before)
 				if !strings.HasPrefix(c.name, "a store") {
 					_, err := OpenOrCreate(t.Context(), dir, o)
-					refusal(t, "open or create", err, c.want, c.names)
+					wantError(t, "open or create", err, c.want, c.names)
 				}
 				unchanged(t, filepath.Dir(home), before)
 				if open := w.Open(); len(open) > 0 {
@@ -168,8 +148,8 @@ func TestCreateWhere(t *testing.T) {
 	}
 }
 
-// A path of symlinks leads to the store as the straight one does: both are one store.
-func TestTwoSpellings(t *testing.T) {
+// Paths with and without a symlink open the same store.
+func TestSymlinkedRoot(t *testing.T) {
 	dir := t.TempDir()
 	mustDo(t, os.Mkdir(filepath.Join(dir, "user"), 0o700), os.Symlink("user", filepath.Join(dir, "data")))
 	a, err := Create(t.Context(), filepath.Join(dir, "data", "store"), nil)
@@ -196,12 +176,12 @@ func TestRootOfAnotherUser(t *testing.T) {
 		before := d.Tree()
 		names := filepath.Base(filepath.Join(simDir, part))
 		_, err := Open(t.Context(), simDir, &Options{fs: d.Process()})
-		refusal(t, "open", err, ErrUnsafe, names)
+		wantError(t, "open", err, ErrUnsafe, names)
 		if part == "" {
 			_, err = Create(t.Context(), simDir, &Options{fs: d.Process()})
-			refusal(t, "create", err, ErrUnsafe, names)
+			wantError(t, "create", err, ErrUnsafe, names)
 			_, err = ResumeCreate(t.Context(), simDir, &Options{fs: d.Process()})
-			refusal(t, "resume", err, ErrUnsafe, names)
+			wantError(t, "resume", err, ErrUnsafe, names)
 		}
 		if d.Tree() != before {
 			t.Errorf("changed:\n%s", d.Tree())
@@ -209,8 +189,8 @@ func TestRootOfAnotherUser(t *testing.T) {
 	}
 }
 
-// Of racing Creates one wins, the others meet ErrExists; racing OpenOrCreates all get
-// the one store.
+// Exactly one concurrent Create wins. Concurrent OpenOrCreate calls share a
+// store.
 func TestRacingCreates(t *testing.T) {
 	t.Parallel()
 	for range 100 {
@@ -268,14 +248,13 @@ func raceToCreate(t *testing.T, fsys func() fsguard.FS, dir string) {
 	}
 }
 
-// Whatever instant a Create is cut off at, the next process is told so, or that there
-// is no store, or finds a whole one; and ResumeCreate, cut off at any instant too and
-// called again, makes it whole.
+// ResumeCreate finishes a Create that was killed at any operation, even if it is
+// killed itself and repeated.
 func TestResumeAfterEveryPrefix(t *testing.T) {
 	t.Parallel()
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
-	ops := cutOff(d, Create, crashtest.Plan{Mode: crashtest.StoppingBefore})
+	ops := interruptCreate(d, Create, crashtest.Plan{Mode: crashtest.StoppingBefore})
 	found := map[string]int{}
 	step := 1
 	if !testrun.Exhaustive() {
@@ -285,20 +264,20 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 		for _, mode := range []crashtest.Mode{crashtest.StoppingBefore, crashtest.StoppingAfter} {
 			d := crashtest.NewDisk()
 			d.MkdirAll("/data")
-			cutOff(d, Create, crashtest.Plan{Mode: mode, N: n})
+			interruptCreate(d, Create, crashtest.Plan{Mode: mode, N: n})
 			at := fmt.Sprintf("create cut off at %d of %d", n, ops)
-			state := whatIsThere(t, d, at)
+			state := classifyStore(t, d, at)
 			found[state]++
-			resumed(t, d.Clone(), at, state)
+			checkResume(t, d.Clone(), at, state)
 			if state != "interrupted" || mode == crashtest.StoppingBefore {
 				continue
 			}
-			resumeOps := cutOff(d.Clone(), ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingBefore})
+			resumeOps := interruptCreate(d.Clone(), ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingBefore})
 			for m := 1 + n%step; m <= resumeOps; m += step {
 				d := d.Clone()
-				cutOff(d, ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingAfter, N: m})
+				interruptCreate(d, ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingAfter, N: m})
 				at := fmt.Sprintf("%s, resume at %d of %d", at, m, resumeOps)
-				resumed(t, d, at, whatIsThere(t, d, at))
+				checkResume(t, d, at, classifyStore(t, d, at))
 			}
 		}
 	}
@@ -310,8 +289,9 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 	}
 }
 
-// cutOff lets a process die in a creation and counts what it did until then.
-func cutOff(d *crashtest.Disk, way func(context.Context, string, *Options) (*Store, error), plan crashtest.Plan) int {
+// interruptCreate runs a creation until plan kills it, and returns its operation
+// count.
+func interruptCreate(d *crashtest.Disk, way func(context.Context, string, *Options) (*Store, error), plan crashtest.Plan) int {
 	p := d.Process()
 	plan.Spell, plan.OnStop = true, p.Kill
 	w := crashtest.Wrap(p, plan)
@@ -322,8 +302,8 @@ func cutOff(d *crashtest.Disk, way func(context.Context, string, *Options) (*Sto
 	return w.Ops()
 }
 
-// whatIsThere asks the next process.
-func whatIsThere(t *testing.T, d *crashtest.Disk, at string) string {
+// classifyStore classifies the result of Open, which must not change the disk.
+func classifyStore(t *testing.T, d *crashtest.Disk, at string) string {
 	t.Helper()
 	before := d.Tree()
 	p := d.Process()
@@ -342,7 +322,7 @@ func whatIsThere(t *testing.T, d *crashtest.Disk, at string) string {
 	}
 	_, err = OpenReadOnly(t.Context(), simDir, &Options{fs: p})
 	if (err == nil) != (state == "whole") {
-		t.Errorf("%s: %s, but open for looking: %v", at, state, err)
+		t.Errorf("%s: %s, but open read-only: %v", at, state, err)
 	}
 	if d.Tree() != before {
 		t.Errorf("%s: opening changed\n%sinto\n%s", at, before, d.Tree())
@@ -350,8 +330,7 @@ func whatIsThere(t *testing.T, d *crashtest.Disk, at string) string {
 	return state
 }
 
-// resumed checks what ResumeCreate makes of it.
-func resumed(t *testing.T, d *crashtest.Disk, at, state string) {
+func checkResume(t *testing.T, d *crashtest.Disk, at, state string) {
 	t.Helper()
 	before := d.Tree()
 	o := &Options{fs: d.Process()}

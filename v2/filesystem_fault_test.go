@@ -19,30 +19,28 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// A filesystemFault ends a filesystem's work while a store is at work in it.
+// filesystemFault breaks a mounted filesystem.
 type filesystemFault struct {
-	name   string
-	strike func(d *mount.Device, m *mount.Mount) error
-	errnos []error // what calls say from then on
-	looks  bool    // reading goes on
+	name        string
+	injectFault func(d *mount.Device, m *mount.Mount) error
+	errnos      []error // errors expected afterwards
+	readable    bool    // reads still work
 }
 
-// An ext4 that may not even ask for a block behind the end of its device calls that a lack
-// of memory.
+// ext4 can return ENOMEM for a block beyond the end of its device.
 var (
-	becomesReadOnly = filesystemFault{name: "becomes read-only", looks: true, errnos: []error{unix.EROFS},
-		strike: func(_ *mount.Device, m *mount.Mount) error { return m.Abort() }}
+	becomesReadOnly = filesystemFault{name: "becomes read-only", readable: true, errnos: []error{unix.EROFS},
+		injectFault: func(_ *mount.Device, m *mount.Mount) error { return m.Abort() }}
 	shutsDown = filesystemFault{name: "shuts down", errnos: []error{unix.EIO},
-		strike: func(_ *mount.Device, m *mount.Mount) error { return m.Shutdown() }}
+		injectFault: func(_ *mount.Device, m *mount.Mount) error { return m.Shutdown() }}
 	losesItsDevice = filesystemFault{name: "loses its device", errnos: []error{unix.EIO, unix.EROFS, unix.ENOMEM},
-		strike: func(d *mount.Device, _ *mount.Mount) error { return d.Break(4096) }}
+		injectFault: func(d *mount.Device, _ *mount.Mount) error { return d.Break(4096) }}
 
-	// Files have nowhere to go; the filesystem lives on.
-	hasNoRoomBelow = filesystemFault{name: "has no room below", errnos: []error{unix.ENOSPC},
-		strike: func(d *mount.Device, _ *mount.Mount) error { return d.Starve() }}
+	// The backing device is full, but the filesystem stays usable.
+	backingDeviceFull = filesystemFault{name: "backing device is full", errnos: []error{unix.ENOSPC},
+		injectFault: func(d *mount.Device, _ *mount.Mount) error { return d.Starve() }}
 )
 
-// filesystemFaults are the faults that each filesystem can have.
 var filesystemFaults = map[string][]filesystemFault{
 	mount.Ext4.Name:      {becomesReadOnly, shutsDown, losesItsDevice},
 	mount.Writeback.Name: {losesItsDevice},
@@ -50,30 +48,28 @@ var filesystemFaults = map[string][]filesystemFault{
 	mount.Btrfs.Name:     {losesItsDevice},
 }
 
-// A real filesystem fails right before each operation of a commit: the kernel's own EROFS
-// and EIO come from it, from whatever call meets them first. The answer is typed and true:
-// a refusal says that nothing happened. When the filesystem is mounted anew, the store goes
-// on, with all that was done before.
+// A real filesystem fails before each operation of a commit. The call must
+// return the kernel's errno, and its result must match the remounted store.
 func TestFilesystemFaults(t *testing.T) {
-	thorough(t)
+	needThorough(t)
 	kinds := firstOf(mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs)
-	onEach(t, kinds, func(t *testing.T, k mount.Kind) {
+	onFilesystems(t, kinds, func(t *testing.T, k mount.Kind) {
 		for _, fault := range firstOf(filesystemFaults[k.Name]...) {
-			for _, f := range firstOf(fatalStepsNamed("ack", "enqueue")...) {
+			for _, f := range firstOf(killCasesNamed("ack", "enqueue")...) {
 				t.Run(fault.name+"/"+f.name, func(t *testing.T) {
 					template, base, next := prepared(t, f)
-					c := newCutter(t, k, template)
+					c := newBaseImage(t, k, template)
 					counts := map[string]int{}
-					for at, struck := 1, true; struck; at++ {
+					for at, injected := 1, true; injected; at++ {
 						var found string
-						found, struck = c.strike(t, fault, base, next, at)
+						found, injected = c.injectFault(t, fault, base, next, at)
 						counts[found]++
 						if t.Failed() {
 							t.Fatalf("before operation %d", at)
 						}
 					}
 					if n := sum(counts) - 1; n < 8 {
-						t.Errorf("%d faults: the test shows little", n)
+						t.Errorf("%d faults: too few to be a useful test", n)
 					}
 					t.Logf("%d faults: %v", sum(counts)-1, counts)
 				})
@@ -82,8 +78,8 @@ func TestFilesystemFaults(t *testing.T) {
 	})
 }
 
-// A struckStore is a store in a filesystem, at work until it is struck.
-type struckStore struct {
+// mountedStore is an open store on a filesystem that the test will break.
+type mountedStore struct {
 	*Store
 	d   *mount.Device
 	m   *mount.Mount
@@ -92,23 +88,23 @@ type struckStore struct {
 	dir string
 }
 
-func (c cutter) open(t *testing.T) *struckStore {
+func (c baseImage) open(t *testing.T) *mountedStore {
 	t.Helper()
-	x := &struckStore{d: c.before.Copy(), set: &liveness.Registry{}, w: crashtest.Wrap(fsguard.OS(), crashtest.Plan{})}
+	x := &mountedStore{d: c.before.Copy(), set: &liveness.Registry{}, w: crashtest.Wrap(fsguard.OS(), crashtest.Plan{})}
 	x.m = x.d.Mount()
 	x.dir = filepath.Join(x.m.Dir, "store")
 	var err error
 	x.Store, err = Open(t.Context(), x.dir, &Options{fs: x.w, holders: x.set})
 	mustDo(t, err)
-	t.Cleanup(func() { // of a test that failed
+	t.Cleanup(func() {
 		_ = x.Close()
 		x.set.CloseAll()
 	})
 	return x
 }
 
-// end lets go of the filesystem. No failed sync may have been tried again.
-func (x *struckStore) end(t *testing.T) {
+// end unmounts, and checks that no failed fsync was retried.
+func (x *mountedStore) end(t *testing.T) {
 	t.Helper()
 	mustDo(t, x.Close())
 	x.set.CloseAll()
@@ -118,95 +114,94 @@ func (x *struckStore) end(t *testing.T) {
 	}
 }
 
-// call makes a call and strikes right before its operation at. It tells what was said, and
-// whether there were so many.
-func (x *struckStore) call(t *testing.T, fault filesystemFault, next history.Step, at int) (e ending, struck bool) {
+// call runs next with the fault injected before operation at. It returns the
+// outcome and whether that operation was reached.
+func (x *mountedStore) call(t *testing.T, fault filesystemFault, next history.Step, at int) (e callOutcome, injected bool) {
 	t.Helper()
 	n := 0
 	var failed error
 	x.w.Arm(watch(func(op fsguard.Op, _ string) {
-		if numbered(op) {
+		if isFaultPoint(op) {
 			if n++; n == at {
-				failed = fault.strike(x.d, x.m)
+				failed = fault.injectFault(x.d, x.m)
 			}
 		}
 	}))
 	_, err := linPerform(t.Context(), x.Store, next)
 	x.w.Arm(crashtest.Plan{})
 	mustDo(t, failed)
-	struck = n >= at
+	injected = n >= at
 	if err == nil {
-		e.said = saidDone
-		return e, struck
+		e.result = resultDone
+		return e, injected
 	}
 	if !fault.explains(err) {
 		t.Errorf("%s before operation %d: %v", next.Op, at, err)
 	}
 	if errors.As(err, &e.uncertain) {
-		e.said = saidUncertain
+		e.result = resultUncertain
 	} else {
-		e.said = saidRefused
+		e.result = resultRefused
 	}
-	return e, struck
+	return e, injected
 }
 
-// numbered reports whether an operation changes the disk, what is durable, or a lock.
-func numbered(op fsguard.Op) bool {
+// isFaultPoint reports whether op writes, syncs, locks or unlocks.
+func isFaultPoint(op fsguard.Op) bool {
 	others := []fsguard.Op{fsguard.OpSync, fsguard.OpSyncDir, fsguard.OpLock, fsguard.OpUnlock}
-	return slices.Contains(changing, op) || slices.Contains(others, op)
+	return slices.Contains(writeOps, op) || slices.Contains(others, op)
 }
 
-// explains reports whether an error says what has happened.
 func (f filesystemFault) explains(err error) bool {
 	return slices.ContainsFunc(f.errnos, func(errno error) bool { return errors.Is(err, errno) })
 }
 
-// strike lets the fault come right before operation at of next, and mounts the filesystem
-// anew. It tells what was said and found, and whether the call had so many operations.
-func (c cutter) strike(t *testing.T, fault filesystemFault, base *history.Model, next history.Step, at int) (found string, struck bool) {
+// injectFault injects the fault before operation at, remounts and checks the
+// store. It returns a summary and whether that operation was reached.
+func (c baseImage) injectFault(t *testing.T, fault filesystemFault, base *history.Model, next history.Step, at int) (found string, injected bool) {
 	t.Helper()
 	ctx := t.Context()
 	x := c.open(t)
-	e, struck := x.call(t, fault, next, at)
+	e, injected := x.call(t, fault, next, at)
 	var later error
-	if struck {
+	if injected {
 		if _, err := x.Status(ctx, queue.StatusOptions{}); err != nil && !fault.explains(err) {
 			t.Errorf("status: %v", err)
 		}
 		if _, later = x.Enqueue(ctx, "later", small("a")); later == nil || !fault.explains(later) {
 			t.Errorf("the next call: %v", later)
 		}
-		if fault.looks {
-			mustSee(t, x.dir)
+		if fault.readable {
+			mustBeReadable(t, x.dir)
 		}
 		e.orphans++
-	} else if e.said != saidDone {
-		t.Errorf("%s without a fault", e.said)
+	} else if e.result != resultDone {
+		t.Errorf("%s without a fault", e.result)
 	}
 	x.end(t)
 
 	m := x.d.Mount()
 	dir := filepath.Join(m.Dir, "store")
-	found = foundAfter(t, base.Clone(), dir, next, e)
+	found = checkAfterFault(t, base.Clone(), dir, next, e)
 	if !errors.Is(later, queue.ErrUncertain) {
 		mustBeEmpty(t, dir, "later")
 	}
 	m.Unmount()
 	x.d.Remove()
-	return found, struck
+	return found, injected
 }
 
-// mustSee looks at a store that nobody can write.
-func mustSee(t *testing.T, dir string) {
+// mustBeReadable checks that the store can be read without write access.
+func mustBeReadable(t *testing.T, dir string) {
 	t.Helper()
 	s, err := OpenReadOnly(t.Context(), dir, nil)
 	if err != nil {
-		t.Errorf("open for looking: %v", err)
+		t.Errorf("open read-only: %v", err)
 		return
 	}
 	defer s.Close()
 	if st, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil || len(st.Queues) == 0 {
-		t.Errorf("a look: %+v, %v", st, err)
+		t.Errorf("a read: %+v, %v", st, err)
 	}
 	page, err := s.List(t.Context(), "mail", queue.ListOptions{})
 	if err != nil || len(page.Entries) < 3 {
@@ -225,27 +220,26 @@ func mustBeEmpty(t *testing.T, dir, name string) {
 	}
 }
 
-// The device has nowhere to put a file for a while: it is the sync of that file that fails,
-// for the filesystem itself has room, and lives on. The same process goes on too, once that
-// is over; what it then says is true after a power cut.
-func TestPassingError(t *testing.T) {
-	thorough(t)
-	onEach(t, []mount.Kind{mount.Ext4}, func(t *testing.T, k mount.Kind) {
-		for _, f := range firstOf(fatalStepsNamed("enqueue", "ack", "claim")...) {
+// The backing device is temporarily full, so file fsyncs fail. The same handle
+// continues afterwards, and its commits survive a power loss.
+func TestTransientDeviceError(t *testing.T) {
+	needThorough(t)
+	onFilesystems(t, []mount.Kind{mount.Ext4}, func(t *testing.T, k mount.Kind) {
+		for _, f := range firstOf(killCasesNamed("enqueue", "ack", "claim")...) {
 			t.Run(f.name, func(t *testing.T) {
 				template, base, next := prepared(t, f)
-				c := newCutter(t, k, template)
+				c := newBaseImage(t, k, template)
 				counts := map[string]int{}
-				for at, struck := 1, true; struck; at++ {
-					var said string
-					said, struck = c.pass(t, base, next, at)
-					counts[said]++
+				for at, injected := 1, true; injected; at++ {
+					var result string
+					result, injected = c.pass(t, base, next, at)
+					counts[result]++
 					if t.Failed() {
 						t.Fatalf("before operation %d", at)
 					}
 				}
-				if n := sum(counts) - 1; n < 8 || counts[saidRefused] == 0 {
-					t.Errorf("%d faults, %v: the test shows little", n, counts)
+				if n := sum(counts) - 1; n < 8 || counts[resultRefused] == 0 {
+					t.Errorf("%d faults, %v: too few to be a useful test", n, counts)
 				}
 				t.Logf("%d faults: %v", sum(counts)-1, counts)
 			})
@@ -253,19 +247,19 @@ func TestPassingError(t *testing.T) {
 	})
 }
 
-// pass lets the errors begin right before operation at of next, and end after the call. It
-// tells what was said, and whether the call had so many operations.
-func (c cutter) pass(t *testing.T, base *history.Model, next history.Step, at int) (said string, struck bool) {
+// pass fills the device from operation at until the call returns. It returns the
+// outcome and whether that operation was reached.
+func (c baseImage) pass(t *testing.T, base *history.Model, next history.Step, at int) (result string, injected bool) {
 	t.Helper()
 	ctx := t.Context()
 	x := c.open(t)
-	e, struck := x.call(t, hasNoRoomBelow, next, at)
+	e, injected := x.call(t, backingDeviceFull, next, at)
 	mustDo(t, x.d.Feed())
-	m, happened := settled(t, base.Clone(), x.Store, fatalQueues, &next)
-	if happened != (e.said == saidDone) {
-		t.Errorf("%s, and happened is %v", e.said, happened)
+	m, happened := matchModel(t, base.Clone(), x.Store, killQueues, &next)
+	if happened != (e.result == resultDone) {
+		t.Errorf("%s, and happened is %v", e.result, happened)
 	}
-	if e.said == saidRefused {
+	if e.result == resultRefused {
 		a, err := linPerform(ctx, x.Store, next)
 		mustDo(t, err)
 		if want, ok := m.Apply(next, &a); !ok {
@@ -277,19 +271,18 @@ func (c cutter) pass(t *testing.T, base *history.Model, next history.Step, at in
 	x.d.Remove()
 
 	found := cut.Mount()
-	foundAfter(t, base.Clone(), filepath.Join(found.Dir, "store"), next, ending{said: saidDone, orphans: 1})
+	checkAfterFault(t, base.Clone(), filepath.Join(found.Dir, "store"), next, callOutcome{result: resultDone, orphans: 1})
 	found.Unmount()
 	cut.Remove()
-	return e.said, struck
+	return e.result, injected
 }
 
-// Mounted so that nobody can write, a store is there to be looked at, and refuses typed to
-// be opened for more. It does not let a filesystem become read-only under itself: its lock
-// is open for writing.
+// A read-only mount allows only read-only handles. A writable handle blocks a
+// read-only remount, because its lock file is open for writing.
 func TestReadOnlyFilesystem(t *testing.T) {
-	onEach(t, firstOf(mount.Ext4, mount.XFS, mount.Btrfs), func(t *testing.T, k mount.Kind) {
-		template, _, _ := prepared(t, fatalStepsNamed("ack")[0])
-		c := newCutter(t, k, template)
+	onFilesystems(t, firstOf(mount.Ext4, mount.XFS, mount.Btrfs), func(t *testing.T, k mount.Kind) {
+		template, _, _ := prepared(t, killCasesNamed("ack")[0])
+		c := newBaseImage(t, k, template)
 		x := c.open(t)
 		if err := x.m.ReadOnly(); !errors.Is(err, syscall.EBUSY) {
 			t.Errorf("remount under an open store: %v, want EBUSY", err)
@@ -315,10 +308,10 @@ func TestReadOnlyFilesystem(t *testing.T) {
 	})
 }
 
-// refusedReadOnly checks that a store that nobody can write can be looked at, and verified.
+// refusedReadOnly checks that reads work and that Open and Create return EROFS.
 func refusedReadOnly(t *testing.T, dir string) {
 	t.Helper()
-	mustSee(t, dir)
+	mustBeReadable(t, dir)
 	mustVerify(t, dir)
 	for what, open := range map[string]func() (*Store, error){
 		"open":   func() (*Store, error) { return Open(t.Context(), dir, nil) },
@@ -330,18 +323,18 @@ func refusedReadOnly(t *testing.T, dir string) {
 	}
 }
 
-// A cutter holds a filesystem image that each injected fault starts from.
-type cutter struct{ before *mount.Device }
+// baseImage is the filesystem image that each injected fault starts from.
+type baseImage struct{ before *mount.Device }
 
-// newCutter makes the filesystem, with a copy of a store in it unless template is empty.
-func newCutter(t *testing.T, k mount.Kind, template string) cutter {
+// newBaseImage formats a device and copies the template store, if any, onto it.
+func newBaseImage(t *testing.T, k mount.Kind, template string) baseImage {
 	d := mount.NewPlace(t).Format(k)
 	if template != "" {
 		m := d.Mount()
 		placeStore(t, template, filepath.Join(m.Dir, "store"))
 		m.Unmount() // which syncs
 	}
-	return cutter{d}
+	return baseImage{d}
 }
 
 func sum(counts map[string]int) (n int) {
@@ -351,36 +344,33 @@ func sum(counts map[string]int) (n int) {
 	return n
 }
 
-// What a process had said about its call when its filesystem ended.
 const (
-	saidDone      = "done"
-	saidRefused   = "refused"
-	saidUncertain = "uncertain"
+	resultDone      = "done"
+	resultRefused   = "refused"
+	resultUncertain = "uncertain"
 )
 
-// An ending is how a process, or its filesystem, ended in a call.
-type ending struct {
-	said      string
+// callOutcome is the result of a call during a fault.
+type callOutcome struct {
+	result    string
 	uncertain *queue.UncertainError
-	orphans   int64 // that other calls may have left
+	orphans   int64 // number that other calls may have left
 }
 
-// foundAfter opens the store in dir, in which next was under way, recovers it, compares it
-// with what was said, and makes the same call again.
-func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e ending) string {
+// checkAfterFault recovers the store, compares it with the outcome of next and
+// repeats the call.
+func checkAfterFault(t *testing.T, m *history.Model, dir string, next history.Step, e callOutcome) string {
 	t.Helper()
 	var o *Options
 	set := ownHolders(&o)
 	defer set.CloseAll()
 	s, err := Open(t.Context(), dir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	r := recoverAfterCut(t, s)
-	m, happened := settled(t, m, s, fatalQueues, &next)
-	if e.said == saidDone && !happened || e.said == saidRefused && happened {
-		t.Errorf("%s, and happened is %v", e.said, happened)
+	m, happened := matchModel(t, m, s, killQueues, &next)
+	if e.result == resultDone && !happened || e.result == resultRefused && happened {
+		t.Errorf("%s, and happened is %v", e.result, happened)
 	}
 	if e.uncertain != nil {
 		committed, err := s.Resolve(t.Context(), e.uncertain)
@@ -389,26 +379,24 @@ func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e
 		}
 	}
 	if next.Op == history.Enqueue && !happened {
-		e.orphans++ // its own
+		e.orphans++
 	}
 	if r.Orphans > e.orphans {
 		t.Errorf("%d orphans after %s, want at most %d", r.Orphans, next.Op, e.orphans)
 	}
 	callAgain(t, m, s, next)
 	if happened {
-		return e.said + ", there"
+		return e.result + ", there"
 	}
-	return e.said + ", absent"
+	return e.result + ", absent"
 }
 
-// recoverAfterCut brings a store back into use after the power was cut. Nobody syncs the
-// lock's record, so a leftover may lie there under a blank one.
+// recoverAfterCut recovers and verifies s. The owner record is never synced, so
+// temporary files may exist although it is blank.
 func recoverAfterCut(t *testing.T, s *Store) Report {
 	t.Helper()
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	r, err := s.Verify(t.Context(), VerifyOptions{})
 	if err != nil || !r.OK || r.Confirmed != st.Confirmed {
 		t.Fatalf("verify: %+v %v, status settled %v", r, err, st.Confirmed)
@@ -416,9 +404,7 @@ func recoverAfterCut(t *testing.T, s *Store) Report {
 	if r.Confirmed && r.Temps == 0 {
 		return r
 	}
-	if _, err := s.Recover(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Recover(t.Context())))
 	if r, err = s.Verify(t.Context(), VerifyOptions{}); err != nil || !r.OK || !r.Confirmed || r.Temps != 0 {
 		t.Fatalf("verify after the recovery: %+v %v", r, err)
 	}

@@ -21,8 +21,8 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// A fullStore is a store on a simulated disk that is about to run full: six messages
-// are claimed, four wait, one has failed.
+// fullStore is a store on a simulated disk with six processing, four pending and
+// one failed message.
 type fullStore struct {
 	*Store
 	disk *crashtest.Disk
@@ -63,8 +63,8 @@ func newFullStore(t *testing.T, o Options) *fullStore {
 	return f
 }
 
-// check is what another process finds, on the disk as it is and after a power loss.
-// (After that the lock's record, which nobody syncs, may be any of those written.)
+// check verifies the store as it is and after a power loss, which may bring back
+// an unsynced owner record.
 func (f *fullStore) check(t *testing.T) {
 	t.Helper()
 	verify := func(d *crashtest.Disk) Report {
@@ -87,7 +87,7 @@ func (f *fullStore) check(t *testing.T) {
 
 func (f *fullStore) hasReserve() bool { return f.disk.Exists(inSim(disk.ReserveFile)) }
 
-// mustBeFull checks that an enqueue is refused and nothing is enqueued by it.
+// mustBeFull checks that enqueues fail and change nothing.
 func (f *fullStore) mustBeFull(t *testing.T, because ...error) {
 	t.Helper()
 	before := f.disk.ReadRaw(inSim(disk.StateFile))
@@ -106,8 +106,8 @@ func (f *fullStore) mustBeFull(t *testing.T, because ...error) {
 	}
 }
 
-// fullActs are what must work on a full disk.
-var fullActs = map[string]func(t *testing.T, f *fullStore) error{
+// fullDiskCalls lists the calls that must work on a full disk.
+var fullDiskCalls = map[string]func(t *testing.T, f *fullStore) error{
 	"ack": func(t *testing.T, f *fullStore) error { return f.Ack(t.Context(), f.held[0]) },
 	"fail": func(t *testing.T, f *fullStore) error {
 		_, err := f.Fail(t.Context(), f.held[0], queue.FailOptions{Cause: strings.Repeat("x", 2000)})
@@ -138,7 +138,7 @@ func mustEmpty(t *testing.T, f *fullStore) {
 // With no free space, enqueues are refused and the rest works from the reserve.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
-	for _, name := range slices.Sorted(maps.Keys(fullActs)) {
+	for _, name := range slices.Sorted(maps.Keys(fullDiskCalls)) {
 		t.Run(name, func(t *testing.T) { testFullDisk(t, name) })
 	}
 }
@@ -150,9 +150,9 @@ func testFullDisk(t *testing.T, name string) {
 	if !f.hasReserve() {
 		t.Error("an enqueue took the reserve")
 	}
-	mustDo(t, fullActs[name](t, f))
-	if name != "clear" { // which makes room enough
-		f.mustBeFull(t, syscall.ENOSPC) // what the reserve left is not for enqueues
+	mustDo(t, fullDiskCalls[name](t, f))
+	if name != "clear" {
+		f.mustBeFull(t, syscall.ENOSPC) // enqueues may not use freed reserve space
 		for range 20 {
 			d := mustClaim(t, f.Store, "mail", queue.ClaimOptions{})
 			if len(d) != 1 {
@@ -170,24 +170,24 @@ func testFullDisk(t *testing.T, name string) {
 	}
 }
 
-// Below the floor an enqueue is refused before anything is written; all else goes on
-// without the reserve.
+// Below MinFreeBytes an enqueue fails without writing. Other calls work without
+// the reserve.
 func TestFreeSpaceFloor(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: 1 << 20})
 	f.disk.SetFree(1<<20 - 1)
 	f.w.Arm(crashtest.Plan{})
 	f.mustBeFull(t)
-	if n := f.w.Count(changing...); n != 0 {
-		t.Errorf("a refused enqueue did %d operations that change something:\n%s", n, f.w.Trace())
+	if n := f.w.Count(writeOps...); n != 0 {
+		t.Errorf("a refused enqueue did %d write operations:\n%s", n, f.w.Trace())
 	}
 	mustDo(t, second(f.Update(t.Context(), queue.AckChange{Receipt: f.held[1]}, queue.EnqueueChange{Queue: "mail", Message: small("follow-up")})))
 	for _, name := range []string{"ack", "purge"} {
-		mustDo(t, fullActs[name](t, f))
+		mustDo(t, fullDiskCalls[name](t, f))
 	}
 	mustClaim(t, f.Store, "mail", queue.ClaimOptions{})
-	mustDo(t, fullActs["clear"](t, f))
+	mustDo(t, fullDiskCalls["clear"](t, f))
 	if !f.hasReserve() {
-		t.Error("the reserve was given up where there was room")
+		t.Error("the reserve was given up despite free space")
 	}
 	f.disk.SetFree(1 << 20)
 	mustEnqueue(t, f.Store, "mail", small("more"))
@@ -198,13 +198,13 @@ func TestFreeSpaceFloor(t *testing.T) {
 	f.mustBeFull(t)
 }
 
-// In one and the same commit an enqueue is refused and an acknowledgement made.
+// An ack succeeds although an enqueue in its batch runs out of space.
 func TestFullDiskInOneCommit(t *testing.T) {
 	for _, errno := range []error{syscall.ENOSPC, syscall.EDQUOT} {
 		for _, where := range []struct {
 			name  string
 			match func(op fsguard.Op, path string) bool
-			times int // how often it fails: once for the enqueue, once for the rest
+			times int // 2 also fails the retry without the enqueue
 		}{
 			{"the payload's file", func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpCreate && strings.HasSuffix(path, disk.PayloadFile)
@@ -263,7 +263,7 @@ func inOneCommit(t *testing.T, s *Store, a, b, before func()) {
 	held.Release()
 }
 
-// waitFor returns when n calls wait in s.
+// waitFor blocks until n calls are queued.
 func waitFor(s *Store, n int) {
 	for {
 		waiting := s.batcher.State().Waiting
@@ -274,7 +274,6 @@ func waitFor(s *Store, n int) {
 	}
 }
 
-// A recovery works on a full disk too.
 func TestRecoverOnAFullDisk(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
 	record := disk.EncodeOwner(queue.Owner{Token: namedToken("dead").String(), Since: time.UnixMilli(0)})
@@ -292,7 +291,7 @@ func TestRecoverOnAFullDisk(t *testing.T) {
 }
 
 // The reserve is recognized on a filesystem that reports every size as 0.
-func TestReserveWhereSizesLie(t *testing.T) {
+func TestReserveWithZeroFileSizes(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
 	f.disk.SetSizeLies(true)
 	before := f.disk.ReadRaw(inSim(disk.ReserveFile))
@@ -307,7 +306,7 @@ func TestReserveWhereSizesLie(t *testing.T) {
 // next process must be able to recover and drain the store.
 func TestCrashOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	alone(t)
+	skipUnderRace(t)
 	ctx := t.Context()
 	drain := func(fsys fsguard.FS) error {
 		o := crashOptions(fsys)
@@ -328,7 +327,7 @@ func TestCrashOnAFullDisk(t *testing.T) {
 		return err
 	}
 	for n, stopped := 1, true; stopped; n++ {
-		d, s, _ := collectScene(t, func(t testing.TB, _ *crashtest.Disk, s *Store) {
+		d, s, _ := simFixture(t, func(t testing.TB, _ *crashtest.Disk, s *Store) {
 			mustEnqueue(t, s, "mail", smalls(2)...)
 		})
 		d.SetFree(0)

@@ -24,13 +24,13 @@ var updateGolden = flag.Bool("update", false, "write the golden stores and what 
 
 const goldenDir = "testdata/golden"
 
-// goldenNow is when the golden stores are looked at; they were made in the hour before.
+// goldenNow is the time at which tests read the golden stores.
 var goldenNow = instant{Wall: time.UnixMilli(1_767_323_045_678), BootID: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11", Boot: 912_345 * time.Millisecond}
 
 func TestGolden(t *testing.T) {
-	for name, build := range map[string]func(*testing.T, *Store, *handClock){
+	for name, build := range map[string]func(*testing.T, *Store, *manualClock){
 		"busy":        makeBusy,
-		"import-open": func(t *testing.T, s *Store, now *handClock) { makeImport(t, s, now) },
+		"import-open": func(t *testing.T, s *Store, now *manualClock) { makeImport(t, s, now) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			from := filepath.Join(goldenDir, name)
@@ -39,10 +39,10 @@ func TestGolden(t *testing.T) {
 			}
 			dir := goldenCopy(t, from)
 			mustVerify(t, dir)
-			s, err := Open(t.Context(), dir, &Options{clock: fixedGolden{}, index: alwaysCompact})
+			s, err := Open(t.Context(), dir, &Options{clock: fixedClock{goldenNow}, index: alwaysCompact})
 			mustDo(t, err)
 			defer s.Close()
-			got, file := mustLook(t, s), filepath.Join(from, "want.txt")
+			got, file := mustDump(t, s), filepath.Join(from, "want.txt")
 			if *updateGolden {
 				mustDo(t, os.WriteFile(file, []byte(got), 0o644))
 			}
@@ -64,8 +64,8 @@ func TestEarlierLayoutsAreRefused(t *testing.T) {
 }
 
 // writeGolden builds a store and copies it without its reserve and garbage.
-func writeGolden(t *testing.T, to string, build func(*testing.T, *Store, *handClock)) {
-	now := &handClock{goldenNow}
+func writeGolden(t *testing.T, to string, build func(*testing.T, *Store, *manualClock)) {
+	now := &manualClock{goldenNow}
 	now.Wall, now.Boot = now.Wall.Add(-10*time.Minute), now.Boot-10*time.Minute
 	s, dir := newTestStore(t, &Options{clock: now, index: index.TinyConfig})
 	build(t, s, now)
@@ -75,7 +75,7 @@ func writeGolden(t *testing.T, to string, build func(*testing.T, *Store, *handCl
 	}
 }
 
-// goldenCopy copies a golden store and gives it what git does not keep.
+// goldenCopy copies a golden store and restores its modes and empty directories.
 func goldenCopy(t *testing.T, from string) string {
 	t.Helper()
 	dir, at := copyOf(t, from)
@@ -88,18 +88,14 @@ func goldenCopy(t *testing.T, from string) string {
 	return dir
 }
 
-type fixedGolden struct{}
-
-func (fixedGolden) Now() instant { return goldenNow }
-
-// An import that an older program left open is gone on with and closed.
-func TestGoldenImportGoesOn(t *testing.T) {
+// An import that an earlier build left open can be finished.
+func TestGoldenImportResumes(t *testing.T) {
 	dir := goldenCopy(t, filepath.Join(goldenDir, "import-open"))
-	s, err := Open(t.Context(), dir, &Options{clock: fixedGolden{}})
+	s, err := Open(t.Context(), dir, &Options{clock: fixedClock{goldenNow}})
 	mustDo(t, err)
 	i, err := s.OpenImport(t.Context(), "mail", ImportToken(namedToken("import")))
 	mustDo(t, err)
-	n, err := i.Add(t.Context(), foreign("twice", ImportedClaimed), foreign("new", ImportedPending), foreign("bad", ImportedFailed))
+	n, err := i.Add(t.Context(), importedMessage("twice", ImportedClaimed), importedMessage("new", ImportedPending), importedMessage("bad", ImportedFailed))
 	if err != nil || n != 1 {
 		t.Errorf("added %d, %v; want 1", n, err)
 	}
@@ -116,8 +112,8 @@ func TestGoldenImportGoesOn(t *testing.T) {
 	mustVerify(t, dir)
 }
 
-// makeBusy leaves something of everything that this version's calls can leave.
-func makeBusy(t *testing.T, s *Store, now *handClock) {
+// makeBusy creates messages and queues in every state.
+func makeBusy(t *testing.T, s *Store, now *manualClock) {
 	ctx := t.Context()
 	pass := func(d time.Duration) { now.Wall, now.Boot = now.Wall.Add(d), now.Boot+d }
 	claim := func(lease time.Duration, label string) queue.Receipt {
@@ -152,19 +148,17 @@ func makeBusy(t *testing.T, s *Store, now *handClock) {
 	mustEnqueue(t, s, "keyed", queue.Message{ID: "head", Key: "chat 1", Payload: []byte(`1`)}, queue.Message{ID: "next", Key: "chat 1", Payload: []byte(`2`)})
 	mustDo(t, s.Pause(ctx, "keyed"), second(s.Update(ctx, queue.CursorChange{Queue: "keyed", Cursor: "42"})))
 	mustEnqueue(t, s, "bin", small("x"), small("y"))
-	if _, err := s.Clear(ctx, "bin", queue.ClearOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Clear(ctx, "bin", queue.ClearOptions{})))
 	mustDo(t, s.Set(ctx, Settings{OnDeadOwner: AutoRecover}))
 }
 
-// makeImport leaves an import open that has brought one message of each kind into a queue
-// that was there.
-func makeImport(t *testing.T, s *Store, now *handClock) *Import {
+// makeImport leaves an open import with messages in each state in an existing
+// queue.
+func makeImport(t *testing.T, s *Store, now *manualClock) *Import {
 	mustEnqueue(t, s, "mail", small("old"), small("both"))
 	mustDo(t, s.SetFailedNamespace(t.Context(), "mail", "mail-failed"))
 	now.Wall, now.Boot = now.Wall.Add(time.Second), now.Boot+time.Second
 	return mustImport(t, s, "mail", namedToken("import"),
-		foreign("both", ImportedClaimed), foreign("twice", ImportedClaimed), foreign("twice", ImportedPending),
-		foreign("waits", ImportedPending), foreign("bad", ImportedFailed))
+		importedMessage("both", ImportedClaimed), importedMessage("twice", ImportedClaimed), importedMessage("twice", ImportedPending),
+		importedMessage("waits", ImportedPending), importedMessage("bad", ImportedFailed))
 }

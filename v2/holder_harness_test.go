@@ -14,21 +14,21 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// A holding is a process of a test: handles on one store that share a set of holders.
-type holding struct {
+// holderProcess simulates a process: its handles share one holder registry.
+type holderProcess struct {
 	*Store
 	set *liveness.Registry
 	sim *crashtest.Process // nil: on the real filesystem
 }
 
-// A holdingBench is a store on which a test plays several processes.
-type holdingBench struct {
+// holderFixture is a store shared by simulated processes.
+type holderFixture struct {
 	dir  string
 	disk *crashtest.Disk // nil: the real filesystem
 }
 
-// simHolding is a holdingBench on a simulated disk of its own.
-func simHolding(t testing.TB) holdingBench {
+// simHolderFixture creates the fixture on a simulated disk.
+func simHolderFixture(t testing.TB) holderFixture {
 	t.Helper()
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
@@ -36,19 +36,18 @@ func simHolding(t testing.TB) holdingBench {
 	s, err := Create(t.Context(), crashDir, crashOptions(p))
 	mustDo(t, err, s.Close())
 	p.Kill()
-	return holdingBench{crashDir, d}
+	return holderFixture{crashDir, d}
 }
 
-// osHolding is one on the real filesystem.
-func osHolding(t *testing.T) holdingBench {
+func osHolderFixture(t *testing.T) holderFixture {
 	t.Helper()
 	s, dir := newTestStore(t, nil)
 	mustDo(t, s.Close())
-	return holdingBench{dir: dir}
+	return holderFixture{dir: dir}
 }
 
-// deadHolder leaves the file of a process that is gone.
-func (b holdingBench) deadHolder(t testing.TB) disk.Token {
+// deadHolder leaves the holder file of a killed process.
+func (b holderFixture) deadHolder(t testing.TB) disk.Token {
 	t.Helper()
 	p := b.process(t)
 	name := mustHold(t, p.Store)
@@ -56,16 +55,16 @@ func (b holdingBench) deadHolder(t testing.TB) disk.Token {
 	return name
 }
 
-// holdingOnBoth runs a test on the simulated disk and on the real filesystem.
-func holdingOnBoth(t *testing.T, test func(t *testing.T, b holdingBench)) {
-	t.Run("sim", func(t *testing.T) { test(t, simHolding(t)) })
-	t.Run("os", func(t *testing.T) { test(t, osHolding(t)) })
+// onSimAndOS runs a test on the simulated disk and on the real filesystem.
+func onSimAndOS(t *testing.T, test func(t *testing.T, b holderFixture)) {
+	t.Run("sim", func(t *testing.T) { test(t, simHolderFixture(t)) })
+	t.Run("os", func(t *testing.T) { test(t, osHolderFixture(t)) })
 }
 
 // process starts another process and opens the store in it.
-func (b holdingBench) process(t testing.TB) *holding {
+func (b holderFixture) process(t testing.TB) *holderProcess {
 	t.Helper()
-	h := &holding{set: &liveness.Registry{}}
+	h := &holderProcess{set: &liveness.Registry{}}
 	if b.disk != nil {
 		h.sim = b.disk.Process()
 	}
@@ -73,8 +72,8 @@ func (b holdingBench) process(t testing.TB) *holding {
 	return h
 }
 
-// handle opens the store once more in a process, through w if that is given.
-func (b holdingBench) handle(t testing.TB, h *holding, w fsguard.FS) *Store {
+// handle opens another handle in h, through w unless w is nil.
+func (b holderFixture) handle(t testing.TB, h *holderProcess, w fsguard.FS) *Store {
 	t.Helper()
 	o := &Options{holders: h.set, fs: w}
 	if b.disk != nil {
@@ -90,8 +89,8 @@ func (b holdingBench) handle(t testing.TB, h *holding, w fsguard.FS) *Store {
 	return s
 }
 
-// inner is the filesystem of a process, to be wrapped.
-func (b holdingBench) inner(h *holding) fsguard.FS {
+// inner returns the unwrapped filesystem of h.
+func (b holderFixture) inner(h *holderProcess) fsguard.FS {
 	if b.disk != nil {
 		return h.sim
 	}
@@ -99,7 +98,7 @@ func (b holdingBench) inner(h *holding) fsguard.FS {
 }
 
 // kill ends a process: its descriptors are closed.
-func (h *holding) kill() {
+func (h *holderProcess) kill() {
 	if h.sim != nil {
 		h.sim.Kill()
 	}
@@ -150,7 +149,7 @@ func wantHolderDead(t testing.TB, s *Store, h disk.Token, want bool) {
 	}
 }
 
-// sweepHolders sweeps as after a commit whose leases name only these.
+// sweepHolders sweeps as if only the named holders had leases.
 func sweepHolders(t testing.TB, s *Store, named ...disk.Token) {
 	t.Helper()
 	mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
@@ -159,8 +158,7 @@ func sweepHolders(t testing.TB, s *Store, named ...disk.Token) {
 	}))
 }
 
-// files lists holders/.
-func (b holdingBench) files(t testing.TB) []string {
+func (b holderFixture) files(t testing.TB) []string {
 	t.Helper()
 	fsys := fsguard.OS()
 	if b.disk != nil {
@@ -176,12 +174,11 @@ func (b holdingBench) files(t testing.TB) []string {
 	return names
 }
 
-// at gives a path in holders/.
-func (b holdingBench) at(names ...string) string {
+func (b holderFixture) at(names ...string) string {
 	return filepath.Join(append([]string{b.dir, disk.NamespaceDir, disk.HoldersDir}, names...)...)
 }
 
-func (b holdingBench) wantFiles(t testing.TB, want ...disk.Token) {
+func (b holderFixture) wantFiles(t testing.TB, want ...disk.Token) {
 	t.Helper()
 	var names []string
 	for _, h := range want {

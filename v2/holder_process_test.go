@@ -9,25 +9,30 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
 )
 
 func init() {
+	roles["claim and die"] = claimAndDie
 	roles["hold"] = holdRole
 	roles["hold and run"] = holdAndRun
 	roles["stay"] = stayRole
 	roles["hold many"] = holdMany
 }
 
-// holdRole takes a directory: it holds there until its input ends.
+// holdRole creates a holder in store args[0] and waits for stdin to close.
 func holdRole(args []string) error {
 	s, err := Open(context.Background(), args[0], nil)
 	if err != nil {
@@ -41,15 +46,15 @@ func holdRole(args []string) error {
 	return stayRole(nil)
 }
 
-// stayRole says that it is there and lives until its input ends.
+// stayRole prints "here" and waits for stdin to close.
 func stayRole([]string) error {
 	fmt.Println("here")
 	_, err := io.Copy(io.Discard, os.Stdin)
 	return err
 }
 
-// holdAndRun takes a directory and whether the command that it runs inherits. The
-// command has its input and output.
+// holdAndRun creates a holder in store args[0] and runs a command, which gets
+// the holder's descriptor if args[1] is "inherits".
 func holdAndRun(args []string) error {
 	ctx := context.Background()
 	s, err := Open(ctx, args[0], nil)
@@ -84,7 +89,7 @@ func holdAndRun(args []string) error {
 	return cmd.Wait()
 }
 
-// startHolder starts a role that prints its holder and that it is there.
+// startHolder starts a child and returns its holder once it is ready.
 func startHolder(t *testing.T, role string, args ...string) (*process, disk.Token) {
 	t.Helper()
 	p := start(t, role, args...)
@@ -95,11 +100,10 @@ func startHolder(t *testing.T, role string, args ...string) (*process, disk.Toke
 	return p, name
 }
 
-// A process that was killed is proven dead as soon as it is gone; before that it is
-// not, whatever its handles do.
+// A holder is reported dead as soon as its process has been killed.
 func TestKilledHolderIsDeadAtOnce(t *testing.T) {
 	t.Parallel()
-	b := osHolding(t)
+	b := osHolderFixture(t)
 	asker := b.process(t)
 	p, name := startHolder(t, "hold", b.dir)
 	wantHolderDead(t, asker.Store, name, false)
@@ -109,25 +113,12 @@ func TestKilledHolderIsDeadAtOnce(t *testing.T) {
 	b.wantFiles(t, name)
 	sweepHolders(t, asker.Store)
 	b.wantFiles(t)
-	wantHolderDead(t, asker.Store, name, false) // nothing is left to prove it by
+	wantHolderDead(t, asker.Store, name, false)
 }
 
-// A process that ends by itself is as dead as one that was killed.
-func TestEndedHolderIsDead(t *testing.T) {
-	t.Parallel()
-	b := osHolding(t)
-	asker := b.process(t)
-	p, name := startHolder(t, "hold", b.dir)
-	mustDo(t, p.In.Close())
-	_, err := p.Rest()
-	mustDo(t, err)
-	wantHolderDead(t, asker.Store, name, true)
-}
-
-// A process that is stopped is not dead.
 func TestStoppedHolderLives(t *testing.T) {
 	t.Parallel()
-	b := osHolding(t)
+	b := osHolderFixture(t)
 	asker := b.process(t)
 	p, name := startHolder(t, "hold", b.dir)
 	pid := p.Cmd.Process.Pid
@@ -151,17 +142,16 @@ func TestStoppedHolderLives(t *testing.T) {
 	wantHolderDead(t, asker.Store, name, true)
 }
 
-// A command that inherited the descriptor keeps its parent's claims after that was
-// killed, until it ends itself; one that did not inherit it keeps nothing.
+// A command that inherits the descriptor keeps its killed parent's holder alive.
 func TestInheritedHolder(t *testing.T) {
 	for _, how := range []string{"inherits", "does not inherit"} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
-			b := osHolding(t)
+			b := osHolderFixture(t)
 			asker := b.process(t)
 			p, name := startHolder(t, "hold and run", b.dir, how)
 			wantHolderDead(t, asker.Store, name, false)
-			// Only the parent: the command has its pipes, so Wait would wait for both.
+			// Cmd.Wait would close the pipes that the command still uses.
 			mustDo(t, p.Cmd.Process.Kill())
 			_, err := p.Cmd.Process.Wait()
 			mustDo(t, err)
@@ -175,8 +165,8 @@ func TestInheritedHolder(t *testing.T) {
 	}
 }
 
-// awaitFree waits in the kernel until nobody holds.
-func (b holdingBench) awaitFree(t *testing.T, h disk.Token) {
+// awaitFree blocks until the holder file is unlocked.
+func (b holderFixture) awaitFree(t *testing.T, h disk.Token) {
 	t.Helper()
 	f, err := os.Open(b.at(h.String()))
 	mustDo(t, err)
@@ -184,12 +174,11 @@ func (b holdingBench) awaitFree(t *testing.T, h disk.Token) {
 	mustDo(t, unix.Flock(int(f.Fd()), unix.LOCK_EX))
 }
 
-// Processes come and go while another sweeps all the time: no living one loses its
-// file, and at the end nothing is left.
+// Concurrent sweeps remove every dead holder's file and no live one's.
 func TestHoldersWhileSweeping(t *testing.T) {
 	t.Parallel()
 	const processes, lives = 8, 12
-	b := osHolding(t)
+	b := osHolderFixture(t)
 	asker := b.process(t)
 	children := make([]*process, processes)
 	for i := range children {
@@ -222,7 +211,7 @@ func TestHoldersWhileSweeping(t *testing.T) {
 	t.Logf("%d holders came and went under %d sweeps", processes*lives, sweeps)
 }
 
-// holdMany takes a directory and how many processes it plays, one after the other.
+// holdMany creates and closes args[1] holders in store args[0], one at a time.
 func holdMany(args []string) error {
 	lives, err := strconv.Atoi(args[1])
 	if err != nil {
@@ -233,7 +222,7 @@ func holdMany(args []string) error {
 		return err
 	}
 	for range lives {
-		p := &holding{set: &liveness.Registry{}}
+		p := &holderProcess{set: &liveness.Registry{}}
 		if p.Store, err = Open(context.Background(), args[0], &Options{holders: p.set}); err != nil {
 			return err
 		}
@@ -252,9 +241,8 @@ func holdMany(args []string) error {
 	return other.Close()
 }
 
-// stillHolds checks that a living holder is not dead and that its path names the file
-// that it has locked.
-func stillHolds(s *Store, p *holding, name disk.Token) error {
+// stillHolds checks that the holder is alive and its path names the locked file.
+func stillHolds(s *Store, p *holderProcess, name disk.Token) error {
 	return proveUnderLock(s, func(v *liveness.Prover) error {
 		if dead, err := v.Dead(name); dead || err != nil {
 			return fmt.Errorf("dead: %v, %w", dead, err)
@@ -275,4 +263,66 @@ func stillHolds(s *Store, p *holding, name disk.Token) error {
 		}
 		return nil
 	})
+}
+
+// claimAndDie claims four messages, prints their receipts and kills itself.
+func claimAndDie(args []string) error {
+	s, err := Open(context.Background(), args[0], nil)
+	if err != nil {
+		return err
+	}
+	for _, lease := range []time.Duration{queue.NoDeadline, time.Minute} {
+		c, err := s.Claim(context.Background(), "mail", queue.ClaimOptions{Max: 2, Lease: lease})
+		if err != nil {
+			return err
+		}
+		for _, d := range c.Deliveries {
+			fmt.Println(d.Receipt)
+		}
+	}
+	crashtest.KillSelf()
+	return nil
+}
+
+// A killed process's leases are reaped at once, with or without a deadline.
+func TestReapAfterKill(t *testing.T) {
+	s, dir := newTestStore(t, &Options{clock: fixedClock{systemClock{}.Now()}})
+	ctx := t.Context()
+	mustDo(t, second(s.EnqueueBatch(ctx, "mail", smalls(100))))
+	lines, err := start(t, "claim and die", dir).Rest()
+	if killedBy(err) != unix.SIGKILL || len(lines) != 4 {
+		t.Fatalf("%v %q", err, lines)
+	}
+	st, err := s.Status(ctx, queue.StatusOptions{})
+	if q := st.Queues["mail"]; err != nil || !st.Confirmed || q.Processing != 4 || q.Pending != 96 || q.Overdue != 0 {
+		t.Fatalf("status: %+v %v", st, err)
+	}
+	back, err := s.Reap(ctx, queue.ReapOptions{})
+	if err != nil || len(back) != 4 {
+		t.Fatalf("reap: %+v %v", back, err)
+	}
+	for i, line := range lines {
+		old, err := queue.ParseReceipt(line)
+		mustDo(t, err)
+		if b := back[i]; b.Cause != queue.ByProof || b.ID != old.ID || b.Attempt != old.Attempt || b.Expiries != 1 || b.FailedName != "" {
+			t.Errorf("reaped: %+v, want attempt %d of %s by proof", b, old.Attempt, old.ID)
+		}
+	}
+	again := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 4})
+	for i, line := range lines {
+		old, _ := queue.ParseReceipt(line)
+		d := again[i]
+		if d.Receipt.ID != old.ID || d.Receipt.Generation != old.Generation || d.Receipt.Attempt != old.Attempt+1 || d.Expiries != 1 || d.Failures != 0 {
+			t.Errorf("delivered again: %+v", d)
+		}
+		if err := s.Ack(ctx, old); !errors.Is(err, queue.ErrStale) {
+			t.Errorf("the dead one's receipt: %v", err)
+		}
+		if err := s.Ack(ctx, d.Receipt); err != nil {
+			t.Error(err)
+		}
+	}
+	if left, err := os.ReadDir(filepath.Join(dir, disk.NamespaceDir, disk.HoldersDir)); err != nil || len(left) != 1 {
+		t.Errorf("holders/ has %v (%v), want our own only", left, err)
+	}
 }

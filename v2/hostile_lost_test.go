@@ -18,21 +18,20 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// lostParts are the ways in which a disk that lied about a sync brings a file back.
-var lostParts = map[string]func(whole []byte) []byte{
+// fileDamages lists the ways in which a disk that ignores fsync can damage a
+// file.
+var fileDamages = map[string]func(whole []byte) []byte{
 	"gone":  func([]byte) []byte { return nil },
 	"empty": func([]byte) []byte { return []byte{} },
 	"half":  func(whole []byte) []byte { return whole[:len(whole)/2] },
 	"zeros": func(whole []byte) []byte { return make([]byte, len(whole)) },
 }
 
-// No order of syncs helps where the disk says done and has not: then a file of the store
-// is found missing, empty, cut short or full of zeros, which no crash alone can bring
-// about. What that means, file by file, and that nothing else is lost by it: the file put
-// back, all is there.
+// TestLostFiles damages each file of a store and checks the effect. Restoring
+// the file must restore every message.
 func TestLostFiles(t *testing.T) {
 	t.Parallel()
-	good := newOddStore(t)
+	good := newFileTypeStore(t)
 	const stops, damages, harmless, stale = "stops", "damages", "harmless", "stale"
 	for _, c := range []struct {
 		name, path string
@@ -40,7 +39,7 @@ func TestLostFiles(t *testing.T) {
 	}{
 		{"state", disk.StateFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
 		{"format", disk.FormatFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
-		// A lock that says nothing readable says that its owner died: the operator recovers.
+		// An unreadable owner record counts as a dead owner.
 		{"lock", disk.LockFile, map[string]string{"gone": stops, "empty": stale, "half": stale, "zeros": stale}},
 		{"reserve", disk.ReserveFile, map[string]string{"gone": harmless, "empty": harmless, "half": harmless, "zeros": harmless}},
 		{"objects", disk.ObjectsDir, map[string]string{"gone": stops}},
@@ -59,21 +58,21 @@ func TestLostFiles(t *testing.T) {
 					if c.name == "holder" {
 						whole = []byte("it holds nothing")
 					}
-					mustDo(t, os.WriteFile(at(c.path), lostParts[how](whole), 0o600))
+					mustDo(t, os.WriteFile(at(c.path), fileDamages[how](whole), 0o600))
 				}
 				s, err := Open(t.Context(), dir, nil)
 				var claimed queue.Claimed
 				if err == nil {
 					defer s.Close()
 					if does == stale {
-						refusal(t, "enqueue", second(s.Enqueue(t.Context(), "post", small("x"))), ErrStaleLock, "cannot be read")
+						wantError(t, "enqueue", second(s.Enqueue(t.Context(), "post", small("x"))), ErrStaleLock, "cannot be read")
 						mustDo(t, second(s.Recover(t.Context())))
 					}
 					claimed, err = s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 9})
 				}
 				switch {
 				case does == stops:
-					refusal(t, "open and claim", err, ErrCorrupt, filepath.Base(c.path))
+					wantError(t, "open and claim", err, ErrCorrupt, filepath.Base(c.path))
 					mustDo(t, os.RemoveAll(at(c.path)), os.Rename(was, at(c.path)))
 					mustVerify(t, dir)
 					return
@@ -85,7 +84,7 @@ func TestLostFiles(t *testing.T) {
 					}
 					failed, err := s.ShowFailed(t.Context(), "a", queue.FailedFilter{})
 					if err != nil || !strings.Contains(failed.LastError, "damaged") {
-						t.Fatalf("the evidence: %+v, %v", failed, err)
+						t.Fatalf("failed message: %+v, %v", failed, err)
 					}
 					mustDo(t, os.RemoveAll(at(c.path)), os.Rename(was, at(c.path)))
 					mustDo(t, s.Reprocess(t.Context(), "a", queue.ReprocessOptions{}))
@@ -105,15 +104,12 @@ func TestLostFiles(t *testing.T) {
 	}
 }
 
-// Whole scenarios on a filesystem that says of every file that it has no bytes: the same
-// as on one that does not. So no size is believed where it says less than there is. A size
-// that lags, telling now more and now less, is not modelled: it would deceive only who
-// reads as many bytes as it says, or takes an end of file before it for damage.
-func TestSizesThatLie(t *testing.T) {
+// Every scenario works on a filesystem that reports all file sizes as zero.
+func TestZeroFileSizes(t *testing.T) {
 	t.Parallel()
 	for _, c := range crashScenarios {
 		t.Run(c.name, func(t *testing.T) {
-			looks := c.looks(t)
+			dumps := c.dumps(t)
 			d := crashtest.NewDisk()
 			d.SetSizeLies(true)
 			c.make(t, d)
@@ -123,15 +119,15 @@ func TestSizesThatLie(t *testing.T) {
 			r := receipts{}
 			r.load(s)
 			for i, step := range c.steps {
-				if got := mustLook(t, s); got != looks[i] {
-					t.Fatalf("before step %d: found\n%swant\n%s", i, got, looks[i])
+				if got := mustDump(t, s); got != dumps[i] {
+					t.Fatalf("before step %d: found\n%swant\n%s", i, got, dumps[i])
 				}
 				if err := step(t.Context(), s, r); err != nil {
 					t.Fatalf("step %d: %v", i, err)
 				}
 			}
-			if got := mustLook(t, s); got != looks[len(c.steps)] {
-				t.Fatalf("found\n%swant\n%s", got, looks[len(c.steps)])
+			if got := mustDump(t, s); got != dumps[len(c.steps)] {
+				t.Fatalf("found\n%swant\n%s", got, dumps[len(c.steps)])
 			}
 			if report, err := s.Verify(t.Context(), VerifyOptions{}); err != nil || report.OK == c.damaged {
 				t.Errorf("verify: %+v, %v", report, err)
@@ -140,9 +136,7 @@ func TestSizesThatLie(t *testing.T) {
 	}
 }
 
-// A file of the store that is removed and made anew can have the same inode number: the
-// lowest that is free. A state that is the same file by number, size and place and is not
-// the same state is noticed, and so is a payload.
+// A replaced state or payload is detected even if it reuses the inode number.
 func TestReusedInodes(t *testing.T) {
 	d, s := simStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"), small("b"))
@@ -167,12 +161,12 @@ func TestReusedInodes(t *testing.T) {
 		d.Remove(path)
 		d.WriteRaw(path, data)
 		if is := number(path); is != was {
-			t.Fatalf("%s was inode %d, is %d: the test shows nothing", path, was, is)
+			t.Fatalf("%s was inode %d, is %d: the fixture is ineffective", path, was, is)
 		}
 	}
 	state := d.ReadRaw(inSim(disk.StateFile))
 	again(inSim(disk.StateFile), old)
-	refusal(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), ErrReplaced, disk.StateFile)
+	wantError(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), ErrReplaced, disk.StateFile)
 	again(inSim(disk.StateFile), state)
 	shown, err := s.Show(t.Context(), "mail", "c")
 	mustDo(t, err)
@@ -183,15 +177,14 @@ func TestReusedInodes(t *testing.T) {
 	}
 }
 
-// The root is renamed away, and another store put in its place, before each operation of a
-// call. The call works on the one or is refused; the other is never touched; and what was
-// answered is true of the one that was.
+// Another store replaces the root before each operation of a call. The call must
+// commit to the original or fail, and never touch the replacement.
 func TestRootSwappedDuringACall(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"enqueue", "claim", "ack"} {
 		c, err := crashScenarioOf(name)
 		mustDo(t, err)
-		looks := c.looks(t)[:2]
+		dumps := c.dumps(t)[:2]
 		t.Run(name, func(t *testing.T) {
 			refused := 0
 			for k := 1; ; k++ {
@@ -231,10 +224,10 @@ func TestRootSwappedDuringACall(t *testing.T) {
 				}
 				moved, e := Open(t.Context(), filepath.Dir(crashDir)+"/moved", crashOptions(d.Process()))
 				mustDo(t, e)
-				got := mustLook(t, moved)
+				got := mustDump(t, moved)
 				mustDo(t, moved.Close())
 				switch {
-				case err == nil && got != looks[1], errors.Is(err, ErrReplaced) && got != looks[0]:
+				case err == nil && got != dumps[1], errors.Is(err, ErrReplaced) && got != dumps[0]:
 					t.Fatalf("swapped before operation %d: answered %v, found\n%s", k, err, got)
 				case err != nil && !errors.Is(err, ErrReplaced):
 					t.Fatalf("swapped before operation %d: %v, want %v", k, err, ErrReplaced)
@@ -243,13 +236,13 @@ func TestRootSwappedDuringACall(t *testing.T) {
 				}
 			}
 			if refused < 5 {
-				t.Errorf("refused %d times: the test shows little", refused)
+				t.Errorf("refused %d times: too few to be a useful test", refused)
 			}
 		})
 	}
 }
 
-// treeBelow is what stands below dir, by names relative to it.
+// treeBelow lists the files under dir by relative path.
 func treeBelow(d *crashtest.Disk, dir string) string {
 	var b strings.Builder
 	for line := range strings.Lines(d.Tree()) {
@@ -260,8 +253,7 @@ func treeBelow(d *crashtest.Disk, dir string) string {
 	return b.String()
 }
 
-// Thousands of foreign files in objects/ cost looks, claims and commits nothing: the
-// operations are the same as without them. Only who asks for orphans lists them.
+// Foreign files in objects/ add no operations to reads or commits.
 func TestObjectsFullOfForeignFiles(t *testing.T) {
 	t.Parallel()
 	count := func(foreign int) (ops []int) {
@@ -276,7 +268,7 @@ func TestObjectsFullOfForeignFiles(t *testing.T) {
 			mustDo(t, os.WriteFile(filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, fmt.Sprintf("IMG_%05d.JPG", i)), nil, 0o600))
 		}
 		mustEnqueue(t, s, "mail", smalls(3)...)
-		mustClaim(t, s, "mail", queue.ClaimOptions{}) // the process has its holder
+		mustClaim(t, s, "mail", queue.ClaimOptions{}) // creates the holder
 		for _, do := range []func() error{
 			func() error { return second(s.Enqueue(t.Context(), "mail", small("x"))) },
 			func() error { return second(s.Claim(t.Context(), "mail", queue.ClaimOptions{})) },
@@ -288,7 +280,7 @@ func TestObjectsFullOfForeignFiles(t *testing.T) {
 			ops = append(ops, w.Count())
 		}
 		if w.Count(fsguard.OpReadDir) > 0 {
-			t.Error("a look without orphans listed a directory")
+			t.Error("a read without orphans listed a directory")
 		}
 		if report, err := s.Verify(t.Context(), VerifyOptions{}); err != nil || !report.OK {
 			t.Errorf("verify beside %d foreign files: %+v, %v", foreign, report, err)

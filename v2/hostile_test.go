@@ -4,7 +4,6 @@ package holdfast
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,38 +16,15 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-func mustDo(t testing.TB, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
-// refusal checks that err is want and names the file.
-func refusal(t testing.TB, what string, err, want error, names string) {
-	t.Helper()
-	if !errors.Is(err, want) || !strings.Contains(err.Error(), names) {
-		t.Errorf("%s: %v; want %q, naming %q", what, err, want, names)
-	}
-}
-
-func mustRead(t testing.TB, path string) []byte {
-	t.Helper()
-	data, err := os.ReadFile(path)
-	mustDo(t, err)
-	return data
-}
-
-// A bad store is a good one with one thing wrong.
 type badStore struct {
-	name  string
-	spoil func(t *testing.T, at func(names ...string) string) // at gives a path in the namespace
-	want  error
-	names string // stands in the error, beside the file
+	name    string
+	corrupt func(t *testing.T, at func(names ...string) string) // at returns a path in the namespace
+	want    error
+	names   string // expected in the error
 }
 
-// text spoils a file by replacing the first old in it; old "" stands for all of it.
-func text(file, old, with string) func(t *testing.T, at func(...string) string) {
+// editFile replaces the first old in file, or all of the file if old is empty.
+func editFile(file, old, with string) func(t *testing.T, at func(...string) string) {
 	return func(t *testing.T, at func(...string) string) {
 		was := string(mustRead(t, at(file)))
 		is := with
@@ -56,15 +32,14 @@ func text(file, old, with string) func(t *testing.T, at func(...string) string) 
 			is = strings.Replace(was, old, with, 1)
 		}
 		if is == was {
-			t.Fatalf("%q does not stand in %s", old, was)
+			t.Fatalf("%q is not in %s", old, was)
 		}
 		mustDo(t, os.WriteFile(at(file), []byte(withValidSum(is)), 0o600))
 	}
 }
 
-// instead puts something else in the place of a file or directory, which stays beside
-// the root under another name.
-func instead(name string, put func(path, was string) error) func(t *testing.T, at func(...string) string) {
+// replaceFile moves name out of the store and calls put to create a replacement.
+func replaceFile(name string, put func(path, was string) error) func(t *testing.T, at func(...string) string) {
 	return func(t *testing.T, at func(...string) string) {
 		was := at("..", "..", "was")
 		mustDo(t, os.Rename(at(name), was), put(at(name), was))
@@ -84,7 +59,7 @@ func socketInstead(path, _ string) error {
 		return err
 	}
 	defer unix.Close(fd)
-	short, err := os.MkdirTemp("", "s") // the path of a socket is bounded
+	short, err := os.MkdirTemp("", "s") // socket paths have a length limit
 	if err != nil {
 		return err
 	}
@@ -95,55 +70,54 @@ func socketInstead(path, _ string) error {
 	return os.Rename(short+"/s", path)
 }
 
-// badStores lists what is wrong in each, and which error says so.
 func badStores() []badStore {
 	bad := []badStore{
-		{"empty state", text(disk.StateFile, "", ""), ErrCorrupt, disk.StateFile},
-		{"foreign state", text(disk.StateFile, "", `{"jobs":[{"id":1}]}`), ErrCorrupt, disk.StateFile},
-		{"state of zeros", text(disk.StateFile, "", strings.Repeat("\x00", 900)), ErrCorrupt, disk.StateFile},
-		{"no JSON", text(disk.StateFile, "", "hello"), ErrCorrupt, disk.StateFile},
-		{"future version", text(disk.StateFile, `"version":2`, `"version":3`), ErrVersion, "version 3"},
-		{"unknown feature", text(disk.StateFile, `["index"]`, `["index","wings"]`), ErrVersion, `feature "wings"`},
-		{"other protocol", text(disk.StateFile, "fs-safe-json-queue", "fs-safe-xml-queue"), ErrCorrupt, "fs-safe-xml-queue"},
-		{"duplicate key", text(disk.StateFile, `"recoveries":`, `"recoveries":0,"recoveries":`), ErrCorrupt, "duplicate"},
-		{"case variant of a key", text(disk.StateFile, `"recoveries":`, `"Recoveries":`), ErrCorrupt, "Recoveries"},
-		{"unknown key", text(disk.StateFile, `"recoveries":`, `"hedge":0,"recoveries":`), ErrCorrupt, `"hedge"`},
-		{"revision that is not canonical", text(disk.StateFile, `"revision":"`, `"revision":"0`), ErrCorrupt, disk.StateFile},
+		{"empty state", editFile(disk.StateFile, "", ""), ErrCorrupt, disk.StateFile},
+		{"foreign state", editFile(disk.StateFile, "", `{"jobs":[{"id":1}]}`), ErrCorrupt, disk.StateFile},
+		{"state of zeros", editFile(disk.StateFile, "", strings.Repeat("\x00", 900)), ErrCorrupt, disk.StateFile},
+		{"no JSON", editFile(disk.StateFile, "", "hello"), ErrCorrupt, disk.StateFile},
+		{"future version", editFile(disk.StateFile, `"version":2`, `"version":3`), ErrVersion, "version 3"},
+		{"unknown feature", editFile(disk.StateFile, `["index"]`, `["index","wings"]`), ErrVersion, `feature "wings"`},
+		{"other protocol", editFile(disk.StateFile, "fs-safe-json-queue", "fs-safe-xml-queue"), ErrCorrupt, "fs-safe-xml-queue"},
+		{"duplicate key", editFile(disk.StateFile, `"recoveries":`, `"recoveries":0,"recoveries":`), ErrCorrupt, "duplicate"},
+		{"case variant of a key", editFile(disk.StateFile, `"recoveries":`, `"Recoveries":`), ErrCorrupt, "Recoveries"},
+		{"unknown key", editFile(disk.StateFile, `"recoveries":`, `"hedge":0,"recoveries":`), ErrCorrupt, `"hedge"`},
+		{"revision that is not canonical", editFile(disk.StateFile, `"revision":"`, `"revision":"0`), ErrCorrupt, disk.StateFile},
 		{"other store's state", func(t *testing.T, at func(...string) string) {
-			text(disk.StateFile, `"store":"`+namedToken("ours").String(), `"store":"`+namedToken("theirs").String())(t, at)
+			editFile(disk.StateFile, `"store":"`+namedToken("ours").String(), `"store":"`+namedToken("theirs").String())(t, at)
 		}, ErrCorrupt, namedToken("theirs").String()},
-		{"trailing bytes in the state", text(disk.StateFile, "\"}\n", "\"}\n{}"), ErrCorrupt, "invalid JSON"},
+		{"trailing bytes in the state", editFile(disk.StateFile, "\"}\n", "\"}\n{}"), ErrCorrupt, "invalid JSON"},
 
-		{"empty format", text(disk.FormatFile, "", ""), ErrCorrupt, disk.FormatFile},
-		{"foreign format", text(disk.FormatFile, "", `{"name":"app","version":"1.0"}`), ErrCorrupt, disk.FormatFile},
-		{"format of a future version", text(disk.FormatFile, `"version":2`, `"version":3`), ErrVersion, disk.FormatFile},
-		{"other store's format", text(disk.FormatFile, namedToken("ours").String(), namedToken("theirs").String()), ErrCorrupt, disk.StateFile},
-		{"case variant in the format", text(disk.FormatFile, `"store"`, `"Store"`), ErrCorrupt, disk.FormatFile},
-		{"duplicate key in the format", text(disk.FormatFile, `"version":2`, `"version":2,"version":2`), ErrCorrupt, disk.FormatFile},
-		{"format cut off", text(disk.FormatFile, "\"}\n", ""), ErrCorrupt, disk.FormatFile},
-		{"format without end", text(disk.FormatFile, "}\n", strings.Repeat(" ", 5000)), ErrCorrupt, disk.FormatFile},
+		{"empty format", editFile(disk.FormatFile, "", ""), ErrCorrupt, disk.FormatFile},
+		{"foreign format", editFile(disk.FormatFile, "", `{"name":"app","version":"1.0"}`), ErrCorrupt, disk.FormatFile},
+		{"format of a future version", editFile(disk.FormatFile, `"version":2`, `"version":3`), ErrVersion, disk.FormatFile},
+		{"other store's format", editFile(disk.FormatFile, namedToken("ours").String(), namedToken("theirs").String()), ErrCorrupt, disk.StateFile},
+		{"case variant in the format", editFile(disk.FormatFile, `"store"`, `"Store"`), ErrCorrupt, disk.FormatFile},
+		{"duplicate key in the format", editFile(disk.FormatFile, `"version":2`, `"version":2,"version":2`), ErrCorrupt, disk.FormatFile},
+		{"format cut off", editFile(disk.FormatFile, "\"}\n", ""), ErrCorrupt, disk.FormatFile},
+		{"format without end", editFile(disk.FormatFile, "}\n", strings.Repeat(" ", 5000)), ErrCorrupt, disk.FormatFile},
 
 		{"root that others may write", chmod("..", 0o702), ErrUnsafe, "0702"},
 		{"root that the group may write", chmod("..", 0o720), ErrUnsafe, "0720"},
 		{"namespace that others may write", chmod("", 0o702), ErrUnsafe, disk.NamespaceDir + " has mode 0702"},
 		{"namespace that the group may write", chmod("", 0o770), ErrUnsafe, disk.NamespaceDir + " has mode 0770"},
-		{"symlink as the namespace", instead("", symlinkTo), ErrUnsafe, disk.NamespaceDir},
-		{"file as the namespace", instead("", fileInstead), ErrUnsafe, disk.NamespaceDir},
-		{"no namespace", instead("", nothing), ErrNoStore, "store"},
+		{"symlink as the namespace", replaceFile("", symlinkTo), ErrUnsafe, disk.NamespaceDir},
+		{"file as the namespace", replaceFile("", fileInstead), ErrUnsafe, disk.NamespaceDir},
+		{"no namespace", replaceFile("", nothing), ErrNoStore, "store"},
 		{"no root", func(t *testing.T, at func(...string) string) { mustDo(t, os.Rename(at(".."), at("..", "..", "was"))) }, ErrNoStore, "store"},
 	}
 	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile, disk.ObjectsDir} {
 		bad = append(bad,
-			badStore{"no " + name, instead(name, nothing), ErrCorrupt, name + ": missing"},
-			badStore{"symlink as " + name, instead(name, symlinkTo), ErrUnsafe, name},
-			badStore{"dangling symlink as " + name, instead(name, danglingLink), ErrUnsafe, name},
-			badStore{"FIFO as " + name, instead(name, fifoInstead), ErrUnsafe, name},
-			badStore{"socket as " + name, instead(name, socketInstead), ErrUnsafe, name},
+			badStore{"no " + name, replaceFile(name, nothing), ErrCorrupt, name + ": missing"},
+			badStore{"symlink as " + name, replaceFile(name, symlinkTo), ErrUnsafe, name},
+			badStore{"dangling symlink as " + name, replaceFile(name, danglingLink), ErrUnsafe, name},
+			badStore{"FIFO as " + name, replaceFile(name, fifoInstead), ErrUnsafe, name},
+			badStore{"socket as " + name, replaceFile(name, socketInstead), ErrUnsafe, name},
 		)
 		if name == disk.ObjectsDir {
-			bad = append(bad, badStore{"file as " + name, instead(name, fileInstead), ErrUnsafe, name})
+			bad = append(bad, badStore{"file as " + name, replaceFile(name, fileInstead), ErrUnsafe, name})
 		} else {
-			bad = append(bad, badStore{"directory as " + name, instead(name, dirInstead), ErrUnsafe, name})
+			bad = append(bad, badStore{"directory as " + name, replaceFile(name, dirInstead), ErrUnsafe, name})
 		}
 	}
 	return bad
@@ -153,7 +127,7 @@ func chmod(name string, mode fs.FileMode) func(t *testing.T, at func(...string) 
 	return func(t *testing.T, at func(...string) string) { mustDo(t, os.Chmod(at(name), mode)) }
 }
 
-// goodStore makes a store to copy and spoil. Its id is that of namedToken("ours").
+// goodStore creates a valid store with the ID namedToken("ours").
 func goodStore(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "good")
@@ -161,9 +135,7 @@ func goodStore(t *testing.T) string {
 	mustDo(t, err)
 	mustEnqueue(t, s, "mail", small("a"), small("b"), small("c"))
 	claimed := mustClaim(t, s, "mail", queue.ClaimOptions{})
-	if _, err := s.Fail(t.Context(), claimed[0].Receipt, queue.FailOptions{Cause: "no"}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Fail(t.Context(), claimed[0].Receipt, queue.FailOptions{Cause: "no"})))
 	id := s.ID()
 	mustDo(t, s.Close())
 	for _, file := range []string{disk.FormatFile, disk.StateFile} {
@@ -174,8 +146,8 @@ func goodStore(t *testing.T) string {
 	return dir
 }
 
-// copyOf copies a store into a fresh directory of the test, with the modes that a
-// store has: directories 0700, files 0600. at gives a path in its namespace.
+// copyOf copies a store with modes 0700 and 0600. at returns a path in the
+// copy's namespace.
 func copyOf(t *testing.T, store string) (dir string, at func(names ...string) string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "store")
@@ -198,22 +170,20 @@ func copyOf(t *testing.T, store string) (dir string, at func(names ...string) st
 	}
 }
 
-// Every way into a bad store ends in the error that says what is wrong and where, and
-// leaves every byte, name, mode and time as it was.
+// Every way to open an invalid store returns a typed error and changes nothing.
 func TestBadStores(t *testing.T) {
 	t.Parallel()
 	good := goodStore(t)
 	for _, c := range badStores() {
 		t.Run(c.name, func(t *testing.T) {
 			dir, at := copyOf(t, good)
-			c.spoil(t, at)
+			c.corrupt(t, at)
 			mustBeRefused(t, dir, c.want, c.names)
 		})
 	}
 }
 
-// The links of the store's files are one each. (These make hard links, which some
-// sandboxes kill for: kept apart by their name.)
+// This test is separate because some sandboxes kill a process that calls link.
 func TestBadStoresHardLink(t *testing.T) {
 	good := goodStore(t)
 	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile} {
@@ -222,21 +192,6 @@ func TestBadStoresHardLink(t *testing.T) {
 			mustDo(t, os.Link(at(name), dir+"-link"))
 			mustBeRefused(t, dir, ErrUnsafe, name)
 		})
-	}
-}
-
-// A state that was cut off anywhere is refused: whatever the cut leaves.
-func TestBadStoresCutOff(t *testing.T) {
-	t.Parallel()
-	dir, at := copyOf(t, goodStore(t))
-	path := at(disk.StateFile)
-	whole := mustRead(t, path)
-	for n := 0; n < len(whole); n += 50 {
-		mustDo(t, os.Truncate(path, int64(n)))
-		mustBeRefused(t, dir, ErrCorrupt, disk.StateFile)
-		mustDo(t, os.WriteFile(path, whole[:n], 0o600), os.Truncate(path, int64(len(whole)))) // zeros at its end
-		mustBeRefused(t, dir, ErrCorrupt, disk.StateFile)
-		mustDo(t, os.WriteFile(path, whole, 0o600))
 	}
 }
 
@@ -251,7 +206,7 @@ func mustBeRefused(t *testing.T, dir string, want error, names string) {
 		do   func(context.Context, string, *Options) (*Store, error)
 	}{{"Open", Open}, {"OpenReadOnly", OpenReadOnly}, {"OpenOrCreate", OpenOrCreate}, {"Create", Create}, {"ResumeCreate", ResumeCreate}} {
 		if want == ErrNoStore && strings.Contains(way.name, "Create") && way.name != "ResumeCreate" {
-			continue // nothing there is to be refused
+			continue // these would create a store
 		}
 		s, err := way.do(ctx, dir, o)
 		switch {
@@ -259,30 +214,29 @@ func mustBeRefused(t *testing.T, dir string, want error, names string) {
 			t.Errorf("%s: no error", way.name)
 			s.Close()
 		case way.name == "Create" || way.name == "ResumeCreate":
-			// Both have their own word for a place that is taken.
+			// These return their own errors for an occupied path.
 		default:
-			refusal(t, way.name, err, want, names)
+			wantError(t, way.name, err, want, names)
 		}
 	}
 	report, err := VerifyDir(ctx, dir, o, VerifyOptions{})
 	switch {
 	case want != ErrCorrupt:
-		refusal(t, "VerifyDir", err, want, names)
+		wantError(t, "VerifyDir", err, want, names)
 	case err != nil || report.OK || len(report.Faults) != 1:
 		t.Errorf("VerifyDir: %+v, %v", report, err)
 	case !strings.Contains(report.Faults[0].Reason, names) || report.Faults[0].File == "":
 		t.Errorf("VerifyDir: fault %+v, want one that names %q", report.Faults[0], names)
 	}
 	unchanged(t, home, before)
-	if n := w.Count(changing...); n > 0 {
-		t.Errorf("%d operations that change something:\n%s", n, w.Trace())
+	if n := w.Count(writeOps...); n > 0 {
+		t.Errorf("%d write operations:\n%s", n, w.Trace())
 	}
 	if open := w.Open(); len(open) > 0 {
 		t.Errorf("left open: %q", open)
 	}
 }
 
-// With the operator's word, a root that others may write is taken.
 func TestAllowUnsafeRoot(t *testing.T) {
 	dir, at := copyOf(t, goodStore(t))
 	mustDo(t, os.Chmod(dir, 0o777), os.Chmod(at(), 0o777))
@@ -292,8 +246,7 @@ func TestAllowUnsafeRoot(t *testing.T) {
 	mustDo(t, s.Close())
 }
 
-// An interrupted creation in which anything else stands is no longer only that: it is
-// refused as it is.
+// ResumeCreate refuses a directory with anything that Create does not write.
 func TestResumeRefusesWhatItDidNotMake(t *testing.T) {
 	t.Parallel()
 	good := goodStore(t)
@@ -311,10 +264,10 @@ func TestResumeRefusesWhatItDidNotMake(t *testing.T) {
 		{"a directory as the reserve", func(t *testing.T, at func(...string) string) {
 			mustDo(t, os.Remove(at(disk.ReserveFile)), os.MkdirAll(at(disk.ReserveFile, "photos"), 0o700))
 		}, ErrUnsafe, disk.ReserveFile},
-		{"a symlink as the format", instead(disk.FormatFile, symlinkTo), ErrUnsafe, disk.FormatFile},
-		{"a FIFO as the lock", instead(disk.LockFile, fifoInstead), ErrUnsafe, disk.LockFile},
-		{"a file as objects/", instead(disk.ObjectsDir, fileInstead), ErrUnsafe, disk.ObjectsDir},
-		{"a symlink as holders/", instead(disk.HoldersDir, symlinkTo), ErrUnsafe, disk.HoldersDir},
+		{"a symlink as the format", replaceFile(disk.FormatFile, symlinkTo), ErrUnsafe, disk.FormatFile},
+		{"a FIFO as the lock", replaceFile(disk.LockFile, fifoInstead), ErrUnsafe, disk.LockFile},
+		{"a file as objects/", replaceFile(disk.ObjectsDir, fileInstead), ErrUnsafe, disk.ObjectsDir},
+		{"a symlink as holders/", replaceFile(disk.HoldersDir, symlinkTo), ErrUnsafe, disk.HoldersDir},
 		{"a directory named as a temp", func(t *testing.T, at func(...string) string) {
 			mustDo(t, os.Mkdir(at(disk.StateTemp(namedToken("x"))), 0o700))
 		}, ErrUnsafe, disk.StateTemp(namedToken("x"))},
@@ -322,16 +275,16 @@ func TestResumeRefusesWhatItDidNotMake(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			dir, at := copyOf(t, good)
 			mustDo(t, os.Remove(at(disk.StateFile)), os.RemoveAll(at(disk.ObjectsDir)), os.Mkdir(at(disk.ObjectsDir), 0o700), os.RemoveAll(at(disk.HoldersDir)), os.Mkdir(at(disk.HoldersDir), 0o700))
-			c.spoil(t, at)
+			c.corrupt(t, at)
 			before := treeOf(t, filepath.Dir(dir))
 			o, w := watched(t)
 			_, err := ResumeCreate(t.Context(), dir, o)
-			refusal(t, "resume", err, c.want, c.names)
+			wantError(t, "resume", err, c.want, c.names)
 			_, err = Create(t.Context(), dir, o)
-			refusal(t, "create", err, c.want, c.names)
+			wantError(t, "create", err, c.want, c.names)
 			unchanged(t, filepath.Dir(dir), before)
-			if n := w.Count(changing...); n > 0 {
-				t.Errorf("%d operations that change something:\n%s", n, w.Trace())
+			if n := w.Count(writeOps...); n > 0 {
+				t.Errorf("%d write operations:\n%s", n, w.Trace())
 			}
 		})
 	}

@@ -33,9 +33,8 @@ func init() {
 	roles["die at"] = dieAt
 }
 
-// A track is one goroutine of a process that is to be killed: it works on two queues
-// of its own, so that it is known what each call must answer. It notes each step
-// before and its answer after.
+// track is a goroutine in a process that will be killed. It uses its own queues,
+// so that its results are predictable, and logs each call and result.
 type track struct {
 	s     *Store
 	name  string
@@ -44,7 +43,7 @@ type track struct {
 	known history.Known
 }
 
-// trackMix is what a track does: its queues, its IDs, its keys.
+// trackMix returns the queues, IDs and keys of a track.
 func trackMix(name, holder string) history.Mix {
 	x := history.Mix{Queues: []string{name, name + "/x"}, Keys: []string{"", "", "k", "l"}, Holder: holder}
 	for i := range 4 {
@@ -63,8 +62,7 @@ func (l *track) do(st history.Step) error {
 	return err
 }
 
-// run works for ever. First it takes over what its former lives left claimed, and
-// learns what they knew.
+// run reaps and lists what earlier processes left, then makes random calls.
 func (l *track) run() error {
 	if err := l.do(history.Step{Op: history.Reap, Queues: l.mix.Queues}); err != nil {
 		return err
@@ -81,7 +79,7 @@ func (l *track) run() error {
 	}
 }
 
-// workUntilKilled takes a directory, the tracks, its name as a holder and a seed.
+// workUntilKilled takes a directory, track names, a holder name and a seed.
 func workUntilKilled(args []string) error {
 	seed, _ := strconv.ParseUint(args[3], 10, 64)
 	s, err := Open(context.Background(), args[0], &Options{index: index.TinyConfig})
@@ -93,21 +91,20 @@ func workUntilKilled(args []string) error {
 		l := &track{s: s, name: name, mix: trackMix(name, args[2]), rng: rand.New(rand.NewPCG(seed, uint64(i)))}
 		go func() { failed <- l.run() }()
 	}
-	return <-failed // it does not end otherwise
+	return <-failed
 }
 
-var noting sync.Mutex
+var stdoutMu sync.Mutex
 
-// note prints one line of a journal, in one write: it is there whole or not at all.
+// note prints a journal line in a single write.
 func note(name, what string, v any) {
-	noting.Lock()
-	defer noting.Unlock()
+	stdoutMu.Lock()
+	defer stdoutMu.Unlock()
 	fmt.Fprintf(os.Stdout, "%s %s %s\n", name, what, jsonOf(v))
 }
 
-// Whenever a process is killed: what it was told is there, exactly once and in its
-// right place; what it was not told happened wholly or not at all. What it had
-// claimed comes back to the next process by proof of its death.
+// After a random kill, acknowledged calls have taken effect exactly once and
+// others atomically or not at all. The next process reaps the dead one's leases.
 func TestKillAtRandom(t *testing.T) {
 	t.Parallel()
 	seed := newSeed(t)
@@ -128,17 +125,17 @@ func TestKillAtRandom(t *testing.T) {
 		holder := fmt.Sprint("round", round)
 		p := start(t, "work until killed", dir, strings.Join(names, ","), holder, fmt.Sprint(rng.Uint64()))
 		lines := p.KillAtRandom(t, rng, 80, 1<<14)
-		if found, _ := afterDeath(t, s, p.Cmd.Process.Pid); found {
+		if found, _ := recoverAfterKill(t, s, p.Cmd.Process.Pid); found {
 			stale++
 		}
 		for _, name := range names {
 			m := models[name]
-			answered, last := follow(t, m, name, lines, ops)
+			answered, last := checkJournal(t, m, name, lines, ops)
 			steps += answered
 			if last != nil {
 				open++
 			}
-			m, happened := settled(t, m, s, trackMix(name, "").Queues, last)
+			m, happened := matchModel(t, m, s, trackMix(name, "").Queues, last)
 			if happened {
 				applied++
 			}
@@ -154,15 +151,13 @@ func TestKillAtRandom(t *testing.T) {
 	}
 }
 
-// afterDeath brings a store back into use after pid died (0: some other process did
-// before), and tells whether it took the operator, and what Verify then says.
-func afterDeath(t testing.TB, s *Store, pid int) (stale bool, r Report) {
+// recoverAfterKill recovers and verifies s after pid died (0: any process). It
+// reports whether recovery was needed.
+func recoverAfterKill(t testing.TB, s *Store, pid int) (stale bool, r Report) {
 	t.Helper()
 	ctx := t.Context()
 	st, err := s.Status(ctx, queue.StatusOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	if !st.Confirmed {
 		_, err := s.Enqueue(ctx, "refused", small("x"))
 		var lock *StaleLockError
@@ -179,11 +174,10 @@ func afterDeath(t testing.TB, s *Store, pid int) (stale bool, r Report) {
 	return !st.Confirmed, r
 }
 
-// The same at every point of each transition, exactly; of enqueue it is T21, the
-// store's part: nothing but an orphan is left. The process kills itself
-// before and after operation k, for k = 1, 2… until it has none left.
+// A process kills itself at each operation of a transition. The transition must
+// be atomic and leave at most one orphan.
 func TestKillAtEveryOperation(t *testing.T) {
-	for _, tt := range fatalSteps {
+	for _, tt := range killCases {
 		if tt.name != "enqueue" && (raceDetector() || !testrun.Exhaustive() && tt.name != "claim" && tt.name != "recover") {
 			continue
 		}
@@ -194,7 +188,7 @@ func TestKillAtEveryOperation(t *testing.T) {
 	}
 }
 
-func killAtEveryOperation(t *testing.T, tt fatalStep) {
+func killAtEveryOperation(t *testing.T, tt killCase) {
 	template, base, next := prepared(t, tt)
 	for _, when := range tt.deaths() {
 		happened := false
@@ -211,7 +205,7 @@ func killAtEveryOperation(t *testing.T, tt fatalStep) {
 			if killedBy(err) != syscall.SIGKILL || len(lines) > 0 {
 				t.Fatalf("%s operation %d: %v, %q", when, k, err, lines)
 			}
-			now := goesOn(t, base.Clone(), dir, p.Cmd.Process.Pid, next)
+			now := checkAfterKill(t, base.Clone(), dir, p.Cmd.Process.Pid, next)
 			if happened && !now {
 				t.Errorf("%s operation %d: gone, although a death earlier on left it there", when, k)
 			}
@@ -223,52 +217,51 @@ func killAtEveryOperation(t *testing.T, tt fatalStep) {
 	}
 }
 
-// A fatalStep is a step in which a process dies at every operation.
-type fatalStep struct {
+// killCase is a call that is killed at each of its operations.
+type killCase struct {
 	name   string
-	before []history.Step // made in a store with m1 claimed, and m2, m3, m4 pending
-	step   history.Step   // which has the receipt of m1
+	before []history.Step // run with m1 claimed and m2 to m4 pending
+	step   history.Step   // gets the receipt of m1
 
-	// briefly: it dies after each operation only. To die before the next one is the same
-	// but for operations that are done at one time.
-	briefly bool
+	// afterOnly omits the kills before operations. They differ from kills after the
+	// previous operation only if operations run concurrently.
+	afterOnly bool
 }
 
-func (f fatalStep) deaths() []string {
-	if f.briefly || !testrun.Exhaustive() {
+func (f killCase) deaths() []string {
+	if f.afterOnly || !testrun.Exhaustive() {
 		return []string{"after"}
 	}
 	return []string{"before", "after"}
 }
 
-var fatalSteps = []fatalStep{
+var killCases = []killCase{
 	{name: "enqueue", step: history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{"m5", "m6"}}},
 	{name: "claim", step: history.Step{Op: history.Claim, Queue: "mail", N: 2, Holder: "child"}},
 	{name: "ack", step: history.Step{Op: history.Ack}},
 	{name: "fail", step: history.Step{Op: history.Fail, Cause: "a bad day"}},
-	{name: "retry", step: history.Step{Op: history.Retry, Delay: time.Hour, Cause: "a bad day"}, briefly: true},
-	{name: "retry at the cap", step: history.Step{Op: history.Retry, Most: 1, Cause: "the last one"}, briefly: true},
-	{name: "extend", step: history.Step{Op: history.Extend, Lease: time.Hour}, briefly: true},
+	{name: "retry", step: history.Step{Op: history.Retry, Delay: time.Hour, Cause: "a bad day"}, afterOnly: true},
+	{name: "retry at the cap", step: history.Step{Op: history.Retry, Most: 1, Cause: "the last one"}, afterOnly: true},
+	{name: "extend", step: history.Step{Op: history.Extend, Lease: time.Hour}, afterOnly: true},
 	{name: "reap", before: []history.Step{
 		{Op: history.Load, Queue: "mail", IDs: []string{"m2"}, Holder: "gone"},
 		{Op: history.Load, Queue: "mail", IDs: []string{"m4"}, Holder: "gone", Lease: time.Hour},
 		{Op: history.Die, Holder: "gone"},
-	}, step: history.Step{Op: history.Reap}, briefly: true},
-	{name: "reprocess", before: []history.Step{{Op: history.Fail}}, step: history.Step{Op: history.Reprocess, IDs: []string{"m1"}}, briefly: true},
+	}, step: history.Step{Op: history.Reap}, afterOnly: true},
+	{name: "reprocess", before: []history.Step{{Op: history.Fail}}, step: history.Step{Op: history.Reprocess, IDs: []string{"m1"}}, afterOnly: true},
 	{name: "update", step: history.Step{Op: history.Update, Changes: []history.Step{
 		{Op: history.Ack},
 		{Op: history.Enqueue, Queue: "post", IDs: []string{"p1"}},
 		{Op: history.Claim, Queue: "mail", Holder: "child"},
 		{Op: history.Cursor, Queue: "post", Cursor: "offset 42"},
-	}}, briefly: true},
+	}}, afterOnly: true},
 	{name: "recover", step: history.Step{Op: "recover"}},
 }
 
-// fatalQueues are what is looked at after each death.
-var fatalQueues = []string{"mail", "post"}
+var killQueues = []string{"mail", "post"}
 
-// prepared makes a store in which the step can be done, and the model of it.
-func prepared(t *testing.T, f fatalStep) (dir string, m *history.Model, next history.Step) {
+// prepared returns a store that is ready for f, its model and the call to make.
+func prepared(t *testing.T, f killCase) (dir string, m *history.Model, next history.Step) {
 	s, dir := newTestStore(t, nil)
 	m = &history.Model{Timeless: true}
 	do := func(st history.Step) (a history.Answer) {
@@ -291,32 +284,28 @@ func prepared(t *testing.T, f fatalStep) (dir string, m *history.Model, next his
 		do(st.With(receipt))
 	}
 	if next.Op == "recover" {
-		template := copyStore(t, dir) // s goes on to verify clean
-		if err := leaveDeadOwner(template); err != nil {
-			t.Fatal(err)
-		}
+		template := copyStore(t, dir) // the original must still verify
+		mustDo(t, leaveDeadOwner(template))
 		return template, m, next
 	}
 	return dir, m, next
 }
 
-// goesOn opens a store in which next was cut off, and tells whether it happened. Then
-// it makes the same call again.
-func goesOn(t testing.TB, m *history.Model, dir string, pid int, next history.Step) (happened bool) {
+// checkAfterKill reports whether the killed call took effect, and then repeats
+// it.
+func checkAfterKill(t testing.TB, m *history.Model, dir string, pid int, next history.Step) (happened bool) {
 	t.Helper()
 	var o *Options
 	set := ownHolders(&o)
 	defer set.CloseAll()
 	s, err := Open(t.Context(), dir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	if next.Op == "recover" {
-		pid = 0 // the record is that of the one before
+		pid = 0 // the record names the earlier owner
 	}
-	_, r := afterDeath(t, s, pid)
-	m, happened = settled(t, m, s, fatalQueues, &next)
+	_, r := recoverAfterKill(t, s, pid)
+	m, happened = matchModel(t, m, s, killQueues, &next)
 	enqueues := next.Op == history.Enqueue || next.Op == history.Update
 	if r.Orphans > 1 || r.Orphans == 1 && (!enqueues || happened) {
 		t.Errorf("%d orphans after %s", r.Orphans, next.Op)
@@ -325,22 +314,18 @@ func goesOn(t testing.TB, m *history.Model, dir string, pid int, next history.St
 	return happened
 }
 
-// callAgain makes a call that was cut off once more: its answer, and what the store then
-// holds, must be what they are for whoever knows whether it had happened.
+// callAgain repeats an interrupted call and checks it against the model.
 func callAgain(t testing.TB, m *history.Model, s *Store, next history.Step) {
 	t.Helper()
 	a, err := linPerform(t.Context(), s, next)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	if want, ok := m.Apply(next, &a); !ok {
 		t.Errorf("the same call again: %s, want %s", jsonOf(a), jsonOf(want))
 	}
-	settled(t, m, s, fatalQueues, nil)
+	matchModel(t, m, s, killQueues, nil)
 }
 
-// dieAt takes a directory, before or after, the number of an operation, and the
-// step in which to die there.
+// dieAt takes a directory, "before" or "after", an operation number and a step.
 func dieAt(args []string) error {
 	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
 	s, err := Open(context.Background(), args[0], &Options{fs: inject.FSFault(os.Getenv(faultEnv)).Wrap(w)})

@@ -27,8 +27,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// roles are the parts that this binary plays in a process of its own. Each file adds its
-// own in an init.
+// roles maps names to the entry points of child processes. Files add to it in
+// init.
 var roles = map[string]func(args []string) error{"probe the lock": probeLock}
 
 func TestMain(m *testing.M) {
@@ -46,19 +46,17 @@ var (
 	raceDetector = testrun.RaceDetector
 )
 
-// alone leaves a test out under the race detector: one goroutine does all of it, slowly
-// there, and there is nothing to race.
-func alone(t testing.TB) {
+// skipUnderRace skips a slow single-goroutine test under the race detector.
+func skipUnderRace(t testing.TB) {
 	t.Helper()
 	if raceDetector() {
-		t.Skip("has no two goroutines: runs without the race detector")
+		t.Skip("single goroutine: runs without the race detector")
 	}
 }
 
-// seedFlag replays a random run.
 var seedFlag = flag.Uint64("store.seed", 0, "seed of the random runs on the real filesystem; 0: a new one")
 
-// newSeed gives the seed of a random run and prints it.
+// newSeed returns a seed and logs how to replay it.
 func newSeed(t *testing.T) uint64 {
 	seed := *seedFlag
 	if seed == 0 {
@@ -68,60 +66,51 @@ func newSeed(t *testing.T) uint64 {
 	return seed
 }
 
-// until waits for something inside this process that no channel tells. It ends
-// with the test's deadline.
+// until spins until cond is true.
 func until(cond func() bool) {
 	for !cond() {
 		runtime.Gosched()
 	}
 }
 
-// outside is the transfer lock of a store, taken by somebody who is not a Store.
-type outside struct{ file *os.File }
+// externalLock accesses the transfer lock without a Store.
+type externalLock struct{ file *os.File }
 
-func openLock(t testing.TB, dir string) outside {
+func openLock(t testing.TB, dir string) externalLock {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(dir, disk.NamespaceDir, disk.LockFile), os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	t.Cleanup(func() { f.Close() })
-	return outside{f}
+	return externalLock{f}
 }
 
-func (o outside) lock(t testing.TB) {
+func (o externalLock) lock(t testing.TB) {
 	t.Helper()
-	if err := unix.Flock(int(o.file.Fd()), unix.LOCK_EX); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, unix.Flock(int(o.file.Fd()), unix.LOCK_EX))
 }
 
-func (o outside) unlock(t testing.TB) {
+func (o externalLock) unlock(t testing.TB) {
 	t.Helper()
-	if err := unix.Flock(int(o.file.Fd()), unix.LOCK_UN); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, unix.Flock(int(o.file.Fd()), unix.LOCK_UN))
 }
 
-func (o outside) record(t testing.TB) string {
+func (o externalLock) record(t testing.TB) string {
 	t.Helper()
 	text, err := os.ReadFile(o.file.Name())
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	return string(text)
 }
 
-// watch gives a plan that changes nothing and tells each operation before it is
-// done. Nothing else passes the wrapper while told runs.
-func watch(told func(op fsguard.Op, path string)) crashtest.Plan {
+// watch returns a plan that calls a hook before each operation. Other operations
+// block while the hook runs.
+func watch(hook func(op fsguard.Op, path string)) crashtest.Plan {
 	return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
-		told(op, path)
+		hook(op, path)
 		return false
 	}, nil, 0)
 }
 
-// The paths of the store's files as a wrapper tells them.
+// Paths as a crashtest.Wrapper reports them.
 var (
 	statePath = filepath.Join(disk.NamespaceDir, disk.StateFile)
 	lockPath  = filepath.Join(disk.NamespaceDir, disk.LockFile)
@@ -133,12 +122,12 @@ func isCommitPoint(op fsguard.Op, path string) bool {
 	return op == fsguard.OpRename && strings.HasSuffix(path, statePath)
 }
 
-// isStateSync reports whether an operation makes a state durable before its commit point.
+// isStateSync matches the fsync of the temporary state file.
 func isStateSync(op fsguard.Op, path string) bool {
 	return op == fsguard.OpSync && strings.Contains(path, disk.StateTempPrefix)
 }
 
-// copyStore copies a store that nobody uses, modes included.
+// copyStore copies an idle store, including its modes.
 func copyStore(t testing.TB, from string) string {
 	t.Helper()
 	to := filepath.Join(t.TempDir(), "copy")
@@ -163,13 +152,11 @@ func copyStore(t testing.TB, from string) string {
 		}
 		return os.WriteFile(filepath.Join(to, rel), text, info.Mode().Perm())
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	return to
 }
 
-// probeLock waits for the transfer lock and takes it, or says that it is held.
+// probeLock locks file args[0] and prints "taken", or "held" if "try" fails.
 func probeLock(args []string) error {
 	f, err := os.OpenFile(args[0], os.O_RDWR, 0)
 	if err != nil {
@@ -190,9 +177,8 @@ func probeLock(args []string) error {
 	return nil
 }
 
-// probe asks another process about the lock: "try" says held or taken, "wait" waits
-// until it was taken.
-func (o outside) probe(t testing.TB, how string) string {
+// probe runs probeLock in a child. how is "try" or "wait".
+func (o externalLock) probe(t testing.TB, how string) string {
 	t.Helper()
 	p := start(t, "probe the lock", o.file.Name(), how)
 	lines, err := p.Rest()
@@ -202,7 +188,7 @@ func (o outside) probe(t testing.TB, how string) string {
 	return lines[0]
 }
 
-// leaveDeadOwner leaves what a writer leaves that died inside a transition.
+// leaveDeadOwner writes the files of a writer that died in a commit.
 func leaveDeadOwner(dir string) error {
 	tok, err := disk.NewToken(crand.Reader)
 	if err != nil {
@@ -222,10 +208,22 @@ func jsonOf(v any) string {
 	return string(b)
 }
 
-// namedToken gives a token that looks random and is the same in every run.
+// namedToken derives a token from name.
 func namedToken(name string) disk.Token {
 	sum := sha256.Sum256([]byte(name))
 	return disk.Token(sum[:16])
 }
 
-var rigStart = instant{Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}
+var testEpoch = instant{Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}
+
+// brief reports whether this is a default run, in which slow tests use smaller
+// inputs. HOLDFAST_REQUIRE_ALL=1 or HOLDFAST_EXHAUSTIVE=1 selects the full ones.
+func brief() bool { return !testrun.Thorough() && !testrun.Exhaustive() }
+
+// sized returns short in a default run, and otherwise full.
+func sized[T any](short, full T) T {
+	if brief() {
+		return short
+	}
+	return full
+}

@@ -20,8 +20,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// Open finds a store that a Create in progress is making either not at all or whole.
-// It never calls a Create that is still at work an interrupted one.
+// Open never mistakes a running Create for an interrupted one.
 func TestOpenDuringCreate(t *testing.T) {
 	t.Parallel()
 	for range 40 {
@@ -66,15 +65,12 @@ func TestOpenDuringCreate(t *testing.T) {
 	}
 }
 
-// A store that was moved, or of which a part was put in the place of another, is
-// noticed by the next call, which changes nothing.
+// The next call detects a moved or replaced file and changes nothing.
 func TestReplacedWhileOpen(t *testing.T) {
 	t.Parallel()
 	other := func(t *testing.T, dir string) string {
 		s, err := Create(t.Context(), dir+"-other", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("theirs"))
 		s.Close()
 		return dir + "-other"
@@ -124,43 +120,38 @@ func TestReplacedWhileOpen(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "store")
 			o, w := watched(t)
 			s, err := Create(t.Context(), dir, o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, err)
 			defer s.Close()
-			look, err := OpenReadOnly(t.Context(), dir, o)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer look.Close()
+			reader, err := OpenReadOnly(t.Context(), dir, o)
+			mustDo(t, err)
+			defer reader.Close()
 			mustEnqueue(t, s, "mail", small("a"))
 
 			c.do(t, dir)
 			before := treeOf(t, filepath.Dir(dir))
 			w.Arm(crashtest.Plan{})
-			for i := range 2 { // the second call knows no better
+			for i := range 2 {
 				_, err := s.Enqueue(t.Context(), "mail", small("b"))
-				refusal(t, "enqueue", err, c.want, c.names)
+				wantError(t, "enqueue", err, c.want, c.names)
 				_, err = s.Claim(t.Context(), "mail", queue.ClaimOptions{})
-				refusal(t, "claim", err, c.want, c.names)
-				_, err = look.Status(t.Context(), queue.StatusOptions{})
-				refusal(t, "status", err, c.want, c.names)
+				wantError(t, "claim", err, c.want, c.names)
+				_, err = reader.Status(t.Context(), queue.StatusOptions{})
+				wantError(t, "status", err, c.want, c.names)
 				if t.Failed() {
 					t.Fatalf("in round %d", i)
 				}
 			}
-			if n := w.Count(changing...); n > 0 {
-				t.Errorf("%d operations that change something:\n%s", n, w.Trace())
+			if n := w.Count(writeOps...); n > 0 {
+				t.Errorf("%d write operations:\n%s", n, w.Trace())
 			}
 			unchanged(t, filepath.Dir(dir), before)
 		})
 	}
 }
 
-// However state.json is changed between two calls of an open handle, the second one
-// does not go on from what it remembers.
+// Any change to state.json invalidates the cached state.
 func TestChangedStateIsNoticed(t *testing.T) {
-	// later gives the state as another program would have left it: message "b" more.
+	// later returns the state after one more enqueue.
 	later := func(t *testing.T, s *Store) []byte {
 		other, err := Open(t.Context(), copyStore(t, s.Dir()), nil)
 		mustDo(t, err)
@@ -196,7 +187,7 @@ func TestChangedStateIsNoticed(t *testing.T) {
 			mustDo(t, os.Truncate(path, 300))
 		}, func(t *testing.T, s *Store) {
 			_, err := s.Status(t.Context(), queue.StatusOptions{})
-			refusal(t, "status", err, ErrCorrupt, disk.StateFile)
+			wantError(t, "status", err, ErrCorrupt, disk.StateFile)
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -225,21 +216,21 @@ func pendingAre(n uint64) func(t *testing.T, s *Store) {
 	}
 }
 
-// Where flock does not work, nothing is made and nothing is opened.
-func TestT26NoFlock(t *testing.T) {
+// Without flock, a store can be neither created nor opened.
+func TestNoFlock(t *testing.T) {
 	for _, errno := range []error{syscall.ENOSYS, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.EINVAL, syscall.ENOLCK} {
 		t.Run(fmt.Sprint(errno), func(t *testing.T) {
 			unsupported(t, func(d *crashtest.Disk) { d.SetLockError(errno) }, errno, true)
 
-			// An open store stops, and goes on when flock works again.
+			// An open store fails until flock works again.
 			d, s := simStore(t, nil)
 			mustEnqueue(t, s, "mail", small("a"))
 			before := d.Tree()
 			d.SetLockError(errno)
-			for _, write := range writers[:4] {
-				refusal(t, write.name, write.do(t.Context(), s), ErrFilesystem, "flock")
+			for _, write := range writeCalls[:4] {
+				wantError(t, write.name, write.do(t.Context(), s), ErrFilesystem, "flock")
 			}
-			refusal(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), ErrFilesystem, "flock")
+			wantError(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), ErrFilesystem, "flock")
 			if after := d.Tree(); after != before {
 				t.Errorf("changed:\n%s", after)
 			}
@@ -249,9 +240,8 @@ func TestT26NoFlock(t *testing.T) {
 	}
 }
 
-// Where a directory cannot be synced, nothing is made and nothing is opened but for
-// looking.
-func TestT15NoDirectorySync(t *testing.T) {
+// Without directory fsync, a store cannot be created or opened for writing.
+func TestNoDirectorySync(t *testing.T) {
 	for _, errno := range []error{syscall.EINVAL, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.ENOSYS} {
 		t.Run(fmt.Sprint(errno), func(t *testing.T) {
 			unsupported(t, func(d *crashtest.Disk) { d.SetSyncDirError(errno) }, errno, false)
@@ -263,14 +253,14 @@ func TestNetworkFilesystem(t *testing.T) {
 	unsupported(t, func(d *crashtest.Disk) { d.SetSpace(fsguard.Space{Type: "nfs", Network: true}) }, nil, true)
 }
 
-// unsupported checks every way into a store on a filesystem that lacks something.
-func unsupported(t *testing.T, lack func(*crashtest.Disk), errno error, looksToo bool) {
+// unsupported checks that every way to open a store returns ErrFilesystem.
+func unsupported(t *testing.T, lack func(*crashtest.Disk), errno error, readOnlyToo bool) {
 	type way struct {
 		name string
 		do   func(context.Context, string, *Options) (*Store, error)
 	}
 	ways := []way{{"Create", Create}, {"ResumeCreate", ResumeCreate}, {"Open", Open}, {"OpenOrCreate", OpenOrCreate}}
-	if looksToo {
+	if readOnlyToo {
 		ways = append(ways, way{"OpenReadOnly", OpenReadOnly})
 	}
 	for _, there := range []string{"nothing", "an empty root", "a store"} {

@@ -24,15 +24,13 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// again starts this test binary as another process that runs only the test of t,
-// with the environment that is given besides. That test must tell its part by it.
-func again(t *testing.T, dir string, env ...string) string {
+// rerunInChild reruns the current test in a child with extra environment
+// variables.
+func rerunInChild(t *testing.T, dir string, env ...string) string {
 	t.Helper()
 	sandbox.StartsProcess(t)
 	exe, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	cmd := exec.CommandContext(t.Context(), exe, "-test.run=^"+t.Name()+"$", "-test.v")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), env...)
@@ -49,7 +47,7 @@ func TestOptions(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		o     *Options
-		names string // "": it works
+		names string // expected in the error; empty for success
 	}{
 		{"nil", nil, ""},
 		{"zero", &Options{}, ""},
@@ -66,12 +64,12 @@ func TestOptions(t *testing.T) {
 			dir := filepath.Join(home, strings.ReplaceAll(c.name, " ", "-"))
 			s, err := Create(t.Context(), dir, c.o)
 			if c.names != "" {
-				refusal(t, "create", err, queue.ErrInvalid, c.names)
+				wantError(t, "create", err, queue.ErrInvalid, c.names)
 				if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 					t.Errorf("a refused create left %s: %v", dir, err)
 				}
 				_, err = Open(t.Context(), dir, c.o)
-				refusal(t, "open", err, queue.ErrInvalid, c.names)
+				wantError(t, "open", err, queue.ErrInvalid, c.names)
 				return
 			}
 			mustDo(t, err)
@@ -93,7 +91,6 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// The options that the caller passed are not the store's to change.
 func TestOptionsAreCopied(t *testing.T) {
 	o := &Options{}
 	s, err := Create(t.Context(), filepath.Join(t.TempDir(), "store"), o)
@@ -106,9 +103,8 @@ func TestOptionsAreCopied(t *testing.T) {
 	mustEnqueue(t, s, "mail", small("a"))
 }
 
-// IDs that differ only in case are two messages, on every disk: no name of a file is
-// made of an ID. What is refused is refused by the name of the rule.
-func TestT24Names(t *testing.T) {
+// Names are case-sensitive. The error for an invalid name states the rule.
+func TestNameRules(t *testing.T) {
 	t.Parallel()
 	s, dir := newTestStore(t, nil)
 	ctx := t.Context()
@@ -132,9 +128,9 @@ func TestT24Names(t *testing.T) {
 		{"a b", "A-Z a-z 0-9"}, {"a~b", "A-Z a-z 0-9"}, {"a\x00", "A-Z a-z 0-9"}, {"*", "A-Z a-z 0-9"}, {strings.Repeat("x", queue.MaxNameBytes+1), "at most 128"},
 	} {
 		_, err := s.Enqueue(ctx, "mail", queue.Message{ID: c.id, Payload: []byte("1")})
-		refusal(t, fmt.Sprintf("enqueue %q", c.id), err, queue.ErrInvalidName, c.rule)
+		wantError(t, fmt.Sprintf("enqueue %q", c.id), err, queue.ErrInvalidName, c.rule)
 		_, err = s.Load(ctx, "mail", c.id, queue.LoadOptions{})
-		refusal(t, fmt.Sprintf("load %q", c.id), err, queue.ErrInvalidName, c.rule)
+		wantError(t, fmt.Sprintf("load %q", c.id), err, queue.ErrInvalidName, c.rule)
 	}
 	if _, err := s.Load(ctx, "mail", "", queue.LoadOptions{}); !errors.Is(err, queue.ErrInvalidName) {
 		t.Errorf("load without an ID: %v", err)
@@ -144,26 +140,26 @@ func TestT24Names(t *testing.T) {
 		{"../a", "begin with a dot"}, {"a/..", "begin with a dot"}, {"prn/x", "device name"}, {"a:b", "A-Z a-z 0-9"}, {strings.Repeat("x/", 600) + "x", "at most 1024"},
 	} {
 		_, err := s.Enqueue(ctx, c.name, small("a"))
-		refusal(t, fmt.Sprintf("enqueue into %q", c.name), err, queue.ErrInvalidName, c.rule)
+		wantError(t, fmt.Sprintf("enqueue into %q", c.name), err, queue.ErrInvalidName, c.rule)
 		_, err = s.Claim(ctx, c.name, queue.ClaimOptions{})
-		refusal(t, fmt.Sprintf("claim from %q", c.name), err, queue.ErrInvalidName, c.rule)
+		wantError(t, fmt.Sprintf("claim from %q", c.name), err, queue.ErrInvalidName, c.rule)
 		_, err = s.Status(ctx, queue.StatusOptions{Queues: []string{c.name}})
-		refusal(t, fmt.Sprintf("status of %q", c.name), err, queue.ErrInvalidName, c.rule)
+		wantError(t, fmt.Sprintf("status of %q", c.name), err, queue.ErrInvalidName, c.rule)
 	}
 	unchanged(t, dir, before)
 }
 
-// The store asks nothing of HOME or TMPDIR, and writes nowhere but below its root.
-func TestT28Environment(t *testing.T) {
+// The store needs neither HOME nor TMPDIR and writes only under its root.
+func TestNoHomeOrTempDir(t *testing.T) {
 	t.Parallel()
-	if dir := os.Getenv("HOLDFAST_T28"); dir != "" { // the child
+	if dir := os.Getenv("HOLDFAST_TEST_DIR"); dir != "" { // the child
 		w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
 		s, err := Create(t.Context(), dir, &Options{fs: w, OnDeadOwner: AutoRecover})
 		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("a"), small("b"))
 		d := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 2})
 		mustDo(t, s.Ack(t.Context(), d[0].Receipt))
-		plantRecord(t, dir, disk.EncodeOwner(queue.Owner{Token: namedToken("dead").String(), Host: "localhost"}))
+		writeOwnerRecord(t, dir, disk.EncodeOwner(queue.Owner{Token: namedToken("dead").String(), Host: "localhost"}))
 		mustDo(t, s.Release(t.Context(), d[1].Receipt, queue.ReleaseOptions{}), s.Close())
 		for _, e := range w.Events() {
 			if e.Op == fsguard.OpOpenRoot && e.Path != dir && e.Path != filepath.Dir(dir) {
@@ -186,17 +182,17 @@ func TestT28Environment(t *testing.T) {
 		mustDo(t, os.Mkdir(home+"/ro", 0o500))
 		before := treeOf(t, home)
 		dir := filepath.Join(parent, "store")
-		again(t, home, append(c.env(home), "HOLDFAST_T28="+dir)...)
+		rerunInChild(t, home, append(c.env(home), "HOLDFAST_TEST_DIR="+dir)...)
 		unchanged(t, home, before)
 		if names, err := os.ReadDir(parent); err != nil || len(names) != 1 {
-			t.Errorf("%s: %v stand beside the store, %v", c.name, names, err)
+			t.Errorf("%s: found %v next to the store, %v", c.name, names, err)
 		}
 		mustVerify(t, dir)
 	}
 }
 
-// plantRecord puts a record into a store's lock, as an owner that died leaves it.
-func plantRecord(t testing.TB, dir string, record []byte) {
+// writeOwnerRecord writes record to the lock file.
+func writeOwnerRecord(t testing.TB, dir string, record []byte) {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(dir, disk.NamespaceDir, disk.LockFile), os.O_WRONLY, 0)
 	mustDo(t, err)
@@ -204,48 +200,14 @@ func plantRecord(t testing.TB, dir string, record []byte) {
 	mustDo(t, err, f.Close())
 }
 
-// Where the boot id cannot be read, leases go by the wall clock: evidence that is
-// missing is not taken for death.
-func TestT28NoBootID(t *testing.T) {
-	now := &handClock{instant{Wall: time.UnixMilli(1_767_323_045_678)}}
-	s, dir := newTestStore(t, &Options{clock: now})
-	mustEnqueue(t, s, "mail", small("a"))
-	first := mustClaim(t, s, "mail", queue.ClaimOptions{Lease: time.Minute})[0]
-	now.Wall = first.Deadline.Add(-time.Millisecond)
-	if _, err := s.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
-		t.Errorf("load before the deadline: %v", err)
-	}
-	// A process that can read the boot id knows no more about a lease without one.
-	seeing := &handClock{instant{Wall: now.Wall, BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
-	other, err := Open(t.Context(), dir, &Options{clock: seeing})
-	mustDo(t, err)
-	defer other.Close()
-	if _, err := other.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
-		t.Errorf("load before the deadline, by another: %v", err)
-	}
-	seeing.Wall = first.Deadline
-	second, err := other.Load(t.Context(), "mail", "a", queue.LoadOptions{Lease: time.Minute})
-	mustDo(t, err)
-	if err := s.Ack(t.Context(), first.Receipt); !errors.Is(err, queue.ErrStale) {
-		t.Errorf("ack of the first: %v", err)
-	}
-	// And the other way round.
-	now.Wall = second.Deadline.Add(-time.Millisecond)
-	if _, err := s.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
-		t.Errorf("load before the second deadline: %v", err)
-	}
-}
+type manualClock struct{ instant }
 
-// A handClock is moved by hand.
-type handClock struct{ instant }
+func (c *manualClock) Now() instant { return c.instant }
 
-func (c *handClock) Now() instant { return c.instant }
-
-// Whatever the umask and the parent, every directory has 0700 and every file 0600, at
-// every instant: never more, and no less once the operation is over.
-func TestT32Modes(t *testing.T) {
+// Directories have mode 0700 and files 0600, for any umask and parent mode.
+func TestFileModes(t *testing.T) {
 	t.Parallel()
-	if dir := os.Getenv("HOLDFAST_T32"); dir != "" { // the child: the umask is the whole process's
+	if dir := os.Getenv("HOLDFAST_TEST_DIR"); dir != "" { // in a child, because umask is per process
 		for _, c := range []struct {
 			umask  int
 			parent fs.FileMode
@@ -258,11 +220,11 @@ func TestT32Modes(t *testing.T) {
 		}
 		return
 	}
-	again(t, "", "HOLDFAST_T32="+t.TempDir())
+	rerunInChild(t, "", "HOLDFAST_TEST_DIR="+t.TempDir())
 }
 
 func checkModes(t *testing.T, dir string) {
-	look := func(exactly bool) {
+	checkTree := func(exactly bool) {
 		err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 			if err != nil {
 				return err
@@ -284,11 +246,10 @@ func checkModes(t *testing.T, dir string) {
 			t.Error(err)
 		}
 	}
-	// Between any two operations, and before the first. (A plan's Match is asked
-	// about every operation; this one never matches.)
+	// Check the modes before each write and fsync.
 	watch := crashtest.FailMatching(func(op fsguard.Op, _ string) bool {
-		if slices.Contains(changing, op) || op == fsguard.OpSync {
-			look(true)
+		if slices.Contains(writeOps, op) || op == fsguard.OpSync {
+			checkTree(true)
 		}
 		return false
 	}, nil, 0)
@@ -298,14 +259,14 @@ func checkModes(t *testing.T, dir string) {
 	for i := range 5 {
 		mustEnqueue(t, s, "mail", small(fmt.Sprint(i)))
 	}
-	for i := range 50 { // two commits each
-		if i == 2 { // often enough; the rest is for the many commits
+	for i := range 50 {
+		if i == 2 { // check the rest only at the end
 			w.Arm(crashtest.Plan{})
 		}
 		d := mustClaim(t, s, "mail", queue.ClaimOptions{})
 		mustDo(t, s.Release(t.Context(), d[0].Receipt, queue.ReleaseOptions{}))
 	}
 	mustDo(t, s.Close())
-	look(true)
+	checkTree(true)
 	mustVerify(t, dir)
 }

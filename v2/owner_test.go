@@ -3,10 +3,15 @@
 package holdfast
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
@@ -14,9 +19,9 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// Whatever a transition changes, it changes under the transfer lock held alone and with
-// its owner's record in it; so does a look that resolves what was left open.
-func TestChangesAreMadeAlone(t *testing.T) {
+// Every write happens under the exclusive lock with the owner record set, also
+// when a read triggers recovery.
+func TestWritesHoldExclusiveLock(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		set  Settings
@@ -24,12 +29,12 @@ func TestChangesAreMadeAlone(t *testing.T) {
 		do   func(t *testing.T, s *Store) error
 	}{
 		{"enqueue", Settings{OnDeadOwner: Stop}, false, func(t *testing.T, s *Store) error { return second(s.Enqueue(t.Context(), "mail", small("a"))) }},
-		{"look by consent", Settings{OnDeadOwner: AutoRecover}, true, func(t *testing.T, s *Store) error {
+		{"read with AutoRecover", Settings{OnDeadOwner: AutoRecover}, true, func(t *testing.T, s *Store) error {
 			return second(s.Status(t.Context(), queue.StatusOptions{}))
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			d, s, w := onDisk(t)
+			d, s, w := wrappedSimStore(t)
 			mustDo(t, s.Set(t.Context(), tt.set))
 			if tt.dead {
 				d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
@@ -46,7 +51,7 @@ func TestChangesAreMadeAlone(t *testing.T) {
 				seen[op] = true
 				if free, err := lock.TryLock(fsguard.Shared); err != nil || free {
 					t.Errorf("%s of %s: another gets the lock: %v, %v", op, path, free, err)
-					_ = lock.Unlock() // or what is tested waits for ever
+					_ = lock.Unlock() // avoid a deadlock
 				}
 				var buf [disk.RecordSize]byte
 				_, err := lock.ReadAt(buf[:], 0)
@@ -63,9 +68,8 @@ func TestChangesAreMadeAlone(t *testing.T) {
 	}
 }
 
-// A failed unlock keeps nobody out.
 func TestFailedUnlock(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpUnlock && path == filepath.Join(disk.NamespaceDir, disk.LockFile)
 	}, syscall.EIO, 1))
@@ -78,7 +82,7 @@ func TestFailedUnlock(t *testing.T) {
 	}
 }
 
-// lockWrite matches writes of the record, the n-th of them.
+// lockWrite matches the nth write to the lock file.
 func lockWrite(n int) func(op fsguard.Op, path string) bool {
 	return func(op fsguard.Op, path string) bool {
 		if op == fsguard.OpWrite && path == filepath.Join(disk.NamespaceDir, disk.LockFile) {
@@ -89,11 +93,10 @@ func lockWrite(n int) func(op fsguard.Op, path string) bool {
 	}
 }
 
-// A record of ours that could not be blanked is made up for by the next call of the
-// same store; another's in its place is another's.
+// The next call clears this handle's leftover owner record, but no other.
 func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 	for _, others := range []bool{false, true} {
-		d, s, w := onDisk(t)
+		d, s, w := wrappedSimStore(t)
 		w.Arm(crashtest.FailMatching(lockWrite(2), syscall.EIO, 1))
 		mustEnqueue(t, s, "mail", small("a"))
 		w.Arm(crashtest.Plan{})
@@ -108,10 +111,10 @@ func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 	}
 }
 
-// An operation that took effect and failed, before the commit, leaves nothing in the next
-// call's way: a record whose writing failed may be there, and is blanked all the same.
-func TestRecordThatWasWrittenInSpiteOfTheError(t *testing.T) {
-	_, s, w := onDisk(t)
+// A write of the owner record may take effect and still fail. The record must
+// not block the next call.
+func TestFailedOwnerWriteIsCleared(t *testing.T) {
+	_, s, w := wrappedSimStore(t)
 	for n := 1; ; n++ {
 		w.Arm(crashtest.FailAfter(n, syscall.EIO))
 		_, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte("1")})
@@ -128,9 +131,9 @@ func TestRecordThatWasWrittenInSpiteOfTheError(t *testing.T) {
 	}
 }
 
-// What another owner left is not taken for our own uncertain commit, of before.
-func TestAnothersDeathAfterOurUncertainty(t *testing.T) {
-	d, s, w := onDisk(t)
+// A handle with an uncertain commit does not recover another owner's record.
+func TestDeadOwnerAfterUncertainCommit(t *testing.T) {
+	d, s, w := wrappedSimStore(t)
 	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); !errors.Is(err, queue.ErrUncertain) {
 		t.Fatal(err)
@@ -141,10 +144,10 @@ func TestAnothersDeathAfterOurUncertainty(t *testing.T) {
 	}
 }
 
-// A recovery that ends uncertain leaves the dead owner's record, marked, and the same
-// store's next call resolves it.
+// An uncertain recovery marks the dead owner's record. The handle's next call
+// resolves it.
 func TestUncertainRecovery(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
 	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(dead))
 	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
@@ -162,10 +165,9 @@ func TestUncertainRecovery(t *testing.T) {
 	mustEnqueue(t, s, "mail", small("a"))
 }
 
-// A recovery that failed before its commit leaves what it found: the record, and with it
-// the need to recover.
+// A failed recovery keeps the dead owner's record.
 func TestFailedRecovery(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
 	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(dead))
 	w.Arm(crashtest.FailMatching(isStateSync, syscall.EIO, 1))
@@ -178,5 +180,104 @@ func TestFailedRecovery(t *testing.T) {
 	}
 	if _, err := s.Recover(t.Context()); err != nil {
 		t.Errorf("the next try: %v", err)
+	}
+}
+
+// Any record in an unlocked lock file requires recovery, regardless of its PID.
+func TestOwnerRecordRequiresRecovery(t *testing.T) {
+	t.Parallel()
+	tok := disk.Token{1, 2, 3}
+	now := systemClock{}.Now()
+	owner := func(pid int, uncertain bool) string {
+		o := disk.NewOwner(tok, now)
+		o.PID, o.Uncertain = pid, uncertain
+		return string(disk.EncodeOwner(o))
+	}
+	for name, record := range map[string]string{
+		"our own pid, another token": owner(os.Getpid(), false),
+		"a living pid":               owner(os.Getppid(), false),
+		"no such pid":                owner(1<<31-1, false),
+		"uncertain":                  owner(os.Getpid(), true),
+		"empty":                      "",
+		"cut":                        owner(7, false)[:40],
+		"one byte short":             disk.BlankRecord[1:],
+		"unparseable":                strings.Repeat("x", disk.RecordSize),
+		"zeros":                      strings.Repeat("\x00", disk.RecordSize),
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, consent := range []OnDeadOwner{Stop, AutoRecover} {
+				s, dir := newTestStore(t, &Options{OnDeadOwner: consent})
+				ctx := t.Context()
+				mustDo(t, second(s.Enqueue(ctx, "mail", small("before"))))
+				lock := openLock(t, dir)
+				mustDo(t, os.WriteFile(lock.file.Name(), []byte(record), 0o600))
+				want, _ := disk.DecodeOwner([]byte(record))
+				if consent == Stop {
+					mustStop(t, s, lock, want)
+					if r, err := s.Recover(ctx); err != nil || r.Owner == nil || *r.Owner != want {
+						t.Fatalf("recover: %+v %v", r, err)
+					}
+				}
+				// With AutoRecover, this read performs the recovery.
+				if st, err := s.Status(ctx, queue.StatusOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
+					t.Fatalf("status: %+v %v", st, err)
+				}
+				mustDo(t, second(s.Enqueue(ctx, "mail", small("after"))))
+				if lock.record(t) != disk.BlankRecord {
+					t.Errorf("the record is %q", lock.record(t))
+				}
+				if s.session.Cached.State.Recoveries != 1 {
+					t.Errorf("%d recoveries were counted", s.session.Cached.State.Recoveries)
+				}
+			}
+		})
+	}
+}
+
+// mustStop checks that writes fail, that reads report owner want, and that the
+// record stays.
+func mustStop(t *testing.T, s *Store, lock externalLock, want queue.Owner) {
+	t.Helper()
+	ctx := t.Context()
+	record := lock.record(t)
+	for range 2 {
+		_, err := s.Enqueue(ctx, "mail", small("x"))
+		var stale *StaleLockError
+		if !errors.Is(err, ErrStaleLock) || !errors.As(err, &stale) || stale.Owner != want {
+			t.Fatalf("enqueue: %v, want the owner %+v", err, want)
+		}
+		if want.Token != "" && (!strings.Contains(err.Error(), fmt.Sprint(want.PID)) || !strings.Contains(err.Error(), want.Since.Format("15:04:05"))) {
+			t.Errorf("%q does not name the owner and since when", err)
+		}
+	}
+	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{"nothing"}})
+	if err != nil || st.Confirmed || st.Complete() || st.Owner == nil || *st.Owner != want {
+		t.Errorf("status: %+v %v", st, err)
+	}
+	if got := lock.record(t); got != record {
+		t.Errorf("the record %q has become %q", record, got)
+	}
+}
+
+// Even AutoRecover waits for an owner that still holds the lock.
+func TestOwnerRecordOfLiveProcess(t *testing.T) {
+	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
+	lock := openLock(t, dir)
+	lock.lock(t)
+	mustDo(t, second(lock.file.WriteAt(disk.EncodeOwner(disk.NewOwner(disk.Token{9}, systemClock{}.Now())), 0)))
+	before := lock.record(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	_, err := s.Enqueue(ctx, "mail", small("a"))
+	_, recovered := s.Recover(ctx)
+	if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(recovered, context.DeadlineExceeded) {
+		t.Errorf("enqueue: %v, recover: %v", err, recovered)
+	}
+	if got := lock.record(t); got != before {
+		t.Errorf("the record is now %q", got)
+	}
+	lock.unlock(t) // simulates the owner's death
+	if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
+		t.Error(err)
 	}
 }

@@ -32,20 +32,20 @@ type event struct {
 	Payload []byte `json:"payload,omitempty"`
 }
 
-// A hand works on one store beside others and prints what came of it.
-type hand struct {
+// journalWorker makes calls on a shared store and prints the results.
+type journalWorker struct {
 	s       *Store
 	rng     *rand.Rand
-	highest *atomic.Uint64 // fence that any hand of this process was given
+	highest *atomic.Uint64 // highest fence seen in this process
 }
 
-func (h *hand) print(what string, r queue.Receipt, fence uint64, payload []byte) {
-	noting.Lock()
-	defer noting.Unlock()
+func (h *journalWorker) print(what string, r queue.Receipt, fence uint64, payload []byte) {
+	stdoutMu.Lock()
+	defer stdoutMu.Unlock()
 	fmt.Println(jsonOf(event{what, r.Queue, r.ID, r.Generation, r.Attempt, fence, payload}))
 }
 
-func (h *hand) enqueue(ctx context.Context, name string, ids ...string) error {
+func (h *journalWorker) enqueue(ctx context.Context, name string, ids ...string) error {
 	var ms []queue.Message
 	for _, id := range ids {
 		ms = append(ms, queue.Message{ID: id, Payload: payloadOf(id)})
@@ -66,9 +66,8 @@ func (h *hand) enqueue(ctx context.Context, name string, ids ...string) error {
 	return nil
 }
 
-// claim claims, and checks that fences grow: those of a claim that began after
-// another of this process had ended are higher.
-func (h *hand) claim(ctx context.Context, name string, n int) ([]queue.Receipt, error) {
+// claim claims up to n messages and checks that fences increase.
+func (h *journalWorker) claim(ctx context.Context, name string, n int) ([]queue.Receipt, error) {
 	before := h.highest.Load()
 	c, err := h.s.Claim(ctx, name, queue.ClaimOptions{Max: n, Lease: queue.NoDeadline})
 	if err != nil || len(c.Damaged) > 0 {
@@ -88,8 +87,8 @@ func (h *hand) claim(ctx context.Context, name string, n int) ([]queue.Receipt, 
 	return rs, nil
 }
 
-// settle releases with the chance of release, fails with that of fail, else acks.
-func (h *hand) settle(ctx context.Context, r queue.Receipt, release, fail float64) (what string, err error) {
+// settle releases or fails with the given probabilities, and otherwise acks.
+func (h *journalWorker) settle(ctx context.Context, r queue.Receipt, release, fail float64) (what string, err error) {
 	switch x := h.rng.Float64(); {
 	case x < release:
 		what, err = "released", h.s.Release(ctx, r, queue.ReleaseOptions{})
@@ -105,8 +104,8 @@ func (h *hand) settle(ctx context.Context, r queue.Receipt, release, fail float6
 	return what, err
 }
 
-// hands runs several goroutines on one handle.
-func hands(dir, seed string, n int, work func(i int, h *hand) error) error {
+// runJournalWorkers runs several goroutines on one handle.
+func runJournalWorkers(dir, seed string, n int, work func(i int, h *journalWorker) error) error {
 	s, err := Open(context.Background(), dir, nil)
 	if err != nil {
 		return err
@@ -115,7 +114,7 @@ func hands(dir, seed string, n int, work func(i int, h *hand) error) error {
 	var highest atomic.Uint64
 	errs := make(chan error, n)
 	for i := range n {
-		h := &hand{s: s, rng: rand.New(rand.NewPCG(number, uint64(i))), highest: &highest}
+		h := &journalWorker{s: s, rng: rand.New(rand.NewPCG(number, uint64(i))), highest: &highest}
 		go func() { errs <- work(i, h) }()
 	}
 	for range n {
@@ -129,11 +128,11 @@ func hands(dir, seed string, n int, work func(i int, h *hand) error) error {
 	return s.Close()
 }
 
-// mixedWork takes a directory, a name of its own and a seed.
+// mixedWork takes a directory, a process name and a seed.
 func mixedWork(args []string) error {
 	const goroutines, rounds = 4, 15
 	ctx := context.Background()
-	return hands(args[0], args[2], goroutines, func(i int, h *hand) error {
+	return runJournalWorkers(args[0], args[2], goroutines, func(i int, h *journalWorker) error {
 		for round := range rounds {
 			ids := make([]string, 1+h.rng.IntN(3))
 			for k := range ids {
@@ -157,19 +156,18 @@ func mixedWork(args []string) error {
 	})
 }
 
-// A fate is what a message went through, by the journals of all processes.
-type fate struct {
+// messageHistory is the history of one message across all journals.
+type messageHistory struct {
 	payload        string
 	claimed, ended map[uint64]string // by attempt
 }
 
-// judge puts all journals together: no message lost, none delivered twice under one
-// attempt, none settled twice, every delivery after the first with a release before
-// it, every payload as it was handed in.
-func judge(t *testing.T, lines []string) (counts map[string]uint64) {
+// checkJournals checks that every message was delivered intact, redelivered only
+// after a release, and settled exactly once.
+func checkJournals(t *testing.T, lines []string) (counts map[string]uint64) {
 	t.Helper()
 	counts = map[string]uint64{}
-	fates := map[string]*fate{}
+	histories := map[string]*messageHistory{}
 	fences := map[uint64]bool{}
 	var events []event
 	for _, line := range lines {
@@ -180,14 +178,14 @@ func judge(t *testing.T, lines []string) (counts map[string]uint64) {
 		events = append(events, e)
 		counts[e.What]++
 		if e.What == "enqueued" {
-			if fates[e.Gen] != nil {
+			if histories[e.Gen] != nil {
 				t.Errorf("generation %s was given twice", e.Gen)
 			}
-			fates[e.Gen] = &fate{string(e.Payload), map[uint64]string{}, map[uint64]string{}}
+			histories[e.Gen] = &messageHistory{string(e.Payload), map[uint64]string{}, map[uint64]string{}}
 		}
 	}
 	for _, e := range events {
-		f := fates[e.Gen]
+		f := histories[e.Gen]
 		switch {
 		case f == nil:
 			t.Errorf("%+v: nobody enqueued it", e)
@@ -206,7 +204,7 @@ func judge(t *testing.T, lines []string) (counts map[string]uint64) {
 			f.ended[e.Attempt] = e.What
 		}
 	}
-	for gen, f := range fates {
+	for gen, f := range histories {
 		last := uint64(len(f.claimed))
 		for n := uint64(1); n <= last; n++ {
 			if f.claimed[n] == "" || f.ended[n] == "" || (f.ended[n] == "released") != (n < last) {
@@ -220,7 +218,7 @@ func judge(t *testing.T, lines []string) (counts map[string]uint64) {
 	return counts
 }
 
-// TestProcesses lets three processes work on one store, and then the journals.
+// Three processes share a store. Their journals must match its counters.
 func TestProcesses(t *testing.T) {
 	t.Parallel()
 	seed := newSeed(t)
@@ -238,7 +236,7 @@ func TestProcesses(t *testing.T) {
 		lines = append(lines, own...)
 	}
 	mustVerify(t, dir)
-	// What they released and did not claim again is still there.
+	// Drain the remaining messages.
 	for _, name := range []string{"x", "y/z"} {
 		c, err := s.Claim(t.Context(), name, queue.ClaimOptions{Max: queue.MaxClaim, Lease: queue.NoDeadline})
 		if err != nil || len(c.Damaged) > 0 {
@@ -246,14 +244,12 @@ func TestProcesses(t *testing.T) {
 		}
 		for _, d := range c.Deliveries {
 			r := d.Receipt
-			if err := s.Ack(t.Context(), r); err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, s.Ack(t.Context(), r))
 			lines = append(lines, jsonOf(event{"claimed", name, r.ID, r.Generation, r.Attempt, d.Fence, d.Payload}),
 				jsonOf(event{"acked", name, r.ID, r.Generation, r.Attempt, 0, nil}))
 		}
 	}
-	counts := judge(t, lines)
+	counts := checkJournals(t, lines)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	if err != nil || !st.Complete() {
 		t.Fatalf("at the end: %+v %v", st, err)
@@ -274,16 +270,13 @@ func TestProcesses(t *testing.T) {
 	t.Logf("%+v in %d revisions", want, st.Revision)
 }
 
-// TestHandOvers counts how the lock goes round among processes that all want it all
-// the time, readers between them.
+// Contending writers and readers all get the lock.
 func TestHandOvers(t *testing.T) {
 	t.Parallel()
 	const processes, commits = 3, 1500
 	s, dir := newTestStore(t, nil)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	last := st.Revision + commits
 	children := make([]*process, processes)
 	for i := range children {
@@ -291,13 +284,11 @@ func TestHandOvers(t *testing.T) {
 		children[i].Line(t) // it is ready
 	}
 	for _, p := range children {
-		if err := p.In.Close(); err != nil { // go
-			t.Fatal(err)
-		}
+		mustDo(t, p.In.Close())
 	}
 	owner := map[uint64]int{}
 	from, to := uint64(0), last // while all three contend
-	looks := 0
+	reads := 0
 	for i, p := range children {
 		lines, err := p.Rest()
 		if err != nil || len(lines) < 2 {
@@ -306,9 +297,7 @@ func TestHandOvers(t *testing.T) {
 		var own []uint64
 		for _, line := range lines[:len(lines)-1] {
 			rev, err := strconv.ParseUint(line, 10, 64)
-			if err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, err)
 			if first, twice := owner[rev]; twice {
 				t.Fatalf("revision %d was made by %d and by %d", rev, first, i)
 			}
@@ -316,11 +305,9 @@ func TestHandOvers(t *testing.T) {
 			own = append(own, rev)
 		}
 		from, to = max(from, own[0]), min(to, own[len(own)-1])
-		n, err := strconv.Atoi(strings.TrimPrefix(lines[len(lines)-1], "looks "))
-		if err != nil {
-			t.Fatal(err)
-		}
-		looks += n
+		n, err := strconv.Atoi(strings.TrimPrefix(lines[len(lines)-1], "reads "))
+		mustDo(t, err)
+		reads += n
 	}
 	handOvers, run, longest := 0, 0, 0
 	for rev := from; rev <= to; rev++ {
@@ -334,20 +321,19 @@ func TestHandOvers(t *testing.T) {
 		run++
 		longest = max(longest, run)
 	}
-	t.Logf("%d processes, %d commits, %d hand-overs, %d looks between; the longest run of one holder: %d commits",
-		processes, to-from+1, handOvers, looks, longest)
-	// Of those that the kernel wakes, the scheduler lets one be first: a busy machine
-	// makes longer runs.
+	t.Logf("%d processes, %d commits, %d hand-overs, %d reads between; the longest run of one holder: %d commits",
+		processes, to-from+1, handOvers, reads, longest)
+	// The bound is loose because the scheduler decides which waiter runs first.
 	if longest > 100 {
 		t.Errorf("one process held the lock for %d commits in a row", longest)
 	}
-	if handOvers == 0 || looks == 0 {
-		t.Errorf("%d hand-overs, %d looks", handOvers, looks)
+	if handOvers == 0 || reads == 0 {
+		t.Errorf("%d hand-overs, %d reads", handOvers, reads)
 	}
 }
 
-// handOver commits and prints the revision, again and again up to the one given,
-// while another handle looks.
+// handOver commits and prints revisions up to args[1] while another handle
+// reads.
 func handOver(args []string) error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
@@ -365,7 +351,7 @@ func handOver(args []string) error {
 	}
 	fmt.Println("ready")
 	_, _ = os.Stdin.Read(make([]byte, 1)) // until it is closed
-	looks, looked := 0, make(chan error, 1)
+	reads, readErr := 0, make(chan error, 1)
 	go func() {
 		for {
 			_, err := reader.Status(ctx, queue.StatusOptions{})
@@ -373,10 +359,10 @@ func handOver(args []string) error {
 				if ctx.Err() != nil {
 					err = nil
 				}
-				looked <- err
+				readErr <- err
 				return
 			}
-			looks++
+			reads++
 		}
 	}()
 	for made := uint64(0); made < last; {
@@ -391,7 +377,7 @@ func handOver(args []string) error {
 		fmt.Println(made)
 	}
 	stop()
-	err = <-looked
-	fmt.Println("looks", looks)
+	err = <-readErr
+	fmt.Println("reads", reads)
 	return err
 }

@@ -28,43 +28,30 @@ const (
 func setupBackup(t testing.TB, d *crashtest.Disk) {
 	setupBackupSource(t, d)
 	s, err := OpenReadOnly(t.Context(), crashDir, crashOptions(d.Process()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
-	if _, err := s.Backup(t.Context(), crashCopy, BackupOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Backup(t.Context(), crashCopy, BackupOptions{})))
 }
 
-// setupBackupSource creates a store with segments, a lease and a failed
-// message.
+// setupBackupSource creates a store with segments, a lease and a failed message.
 func setupBackupSource(t testing.TB, d *crashtest.Disk) {
 	d.MkdirAll("/data")
 	p := d.Process()
 	defer p.Kill()
 	s, err := Create(t.Context(), crashDir, crashOptions(p))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	var ms []queue.Message
 	for i := range 8 {
 		ms = append(ms, small(fmt.Sprint("m", i)))
 	}
-	if _, err := s.EnqueueBatch(t.Context(), "mail", ms); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Enqueue(t.Context(), "mail", small("alone")); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", ms)))
+	mustDo(t, second(s.Enqueue(t.Context(), "mail", small("alone"))))
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 2, Lease: queue.NoDeadline})
 	if err == nil {
 		_, err = s.Fail(t.Context(), c.Deliveries[0].Receipt, queue.FailOptions{Cause: "broken"})
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 }
 
 // describeRestored lists a store's messages without their random tokens.
@@ -94,13 +81,9 @@ func restoredAs(t testing.TB, setup func(testing.TB, *crashtest.Disk), restore f
 	t.Helper()
 	d := crashtest.NewDisk()
 	setup(t, d)
-	if err := restore(crashOptions(d.Process())); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, restore(crashOptions(d.Process())))
 	s, err := Open(t.Context(), crashRestored, crashOptions(d.Process()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	text, err := describeRestored(s)
 	if err != nil || !strings.Contains(text, "m1 ") || strings.Contains(text, "processing") || !strings.Contains(text, "failed m0 ") {
@@ -145,7 +128,7 @@ func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *crashtest.J
 		if got, err := describeRestored(s); err != nil || got != want {
 			return fmt.Errorf("found\n%swant\n%s%v", got, want, err)
 		}
-		return workOn(s, j)
+		return checkWritable(s, j)
 	}
 }
 
@@ -202,13 +185,12 @@ func TestFaultRestore(t *testing.T) {
 	crashtest.ExploreErrors(t, s, backupBounds(crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}))
 }
 
-// backupBounds reduces an exploration, because most of its operations are
-// alike.
+// backupBounds reduces an exploration, because most of its operations are alike.
 func backupBounds(o crashtest.Options) crashtest.Options {
 	if !testrun.Thorough() {
 		o.MaxImages, o.AfterCheck = min(o.MaxImages, 4), -1
 	}
-	o = smaller(o)
+	o = sampleImages(o)
 	if testing.Short() || raceDetector() {
 		o.Every = 11
 	}

@@ -14,7 +14,6 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// minus is what was counted since before.
 func (s Stats) minus(before Stats) Stats {
 	return Stats{
 		Calls: s.Calls - before.Calls, Rounds: s.Rounds - before.Rounds, LargestRound: s.LargestRound,
@@ -25,7 +24,7 @@ func (s Stats) minus(before Stats) Stats {
 	}
 }
 
-// What each call adds, counted; the syncs are those that the filesystem was asked for.
+// TestStats checks the counters of each call against the recorded operations.
 func TestStats(t *testing.T) {
 	s, w := counted(t)
 	ctx := t.Context()
@@ -36,7 +35,7 @@ func TestStats(t *testing.T) {
 		do       func() error
 		commits  uint64
 		made     uint64
-		payloads uint64 // the least that was written besides the state
+		payloads uint64 // minimum payload bytes written
 	}{
 		{"enqueue", func() error { _, err := s.Enqueue(ctx, "mail", small("a")); return err }, 1, 1, 10},
 		{"a batch of one object", func() error { _, err := s.EnqueueBatch(ctx, "mail", smalls(20)); return err }, 1, 1, 20 * 13},
@@ -58,9 +57,7 @@ func TestStats(t *testing.T) {
 		t.Run(step.name, func(t *testing.T) {
 			before := s.Stats()
 			w.Arm(crashtest.Plan{})
-			if err := step.do(); err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, step.do())
 			got := s.Stats().minus(before)
 			revision += step.commits
 			if (got.Syncs > 0) != (step.commits > 0) {
@@ -87,11 +84,11 @@ func TestStats(t *testing.T) {
 	}
 }
 
-// Calls that wait together are one round; the first of them found the lock taken.
+// Queued calls count as one round and one lock wait.
 func TestStatsOfAGroup(t *testing.T) {
 	t.Parallel()
 	w, first := newWaiter(t, t.Context())
-	before := w.Stats() // its first call waits
+	before := w.Stats()
 	const callers = 20
 	var wg sync.WaitGroup
 	for i := range callers {
@@ -104,9 +101,7 @@ func TestStatsOfAGroup(t *testing.T) {
 	until(func() bool { return w.queued() == callers+1 })
 	w.lock.unlock(t)
 	wg.Wait()
-	if err := <-first; err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, <-first)
 	got := w.Stats().minus(before)
 	if got.Calls != callers+1 || got.Rounds != 1 || got.LargestRound != callers+1 || got.Commits != 1 {
 		t.Errorf("%d calls in %d rounds of at most %d, %d commits", got.Calls, got.Rounds, got.LargestRound, got.Commits)
@@ -116,15 +111,12 @@ func TestStatsOfAGroup(t *testing.T) {
 	}
 }
 
-// A commit of another handle costs one parse. One that fails before its commit point counts
-// nothing, one whose last sync fails is uncertain, and then recovered by the next call.
-func TestStatsOfTrouble(t *testing.T) {
+// A failed commit is not counted. An uncertain one adds a recovery commit.
+func TestStatsOfFailedCommits(t *testing.T) {
 	s, w := counted(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	other, err := Open(t.Context(), s.Dir(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer other.Close()
 	mustEnqueue(t, other, "mail", small("b"))
 	for _, c := range []struct {
@@ -152,7 +144,7 @@ func TestStatsOfTrouble(t *testing.T) {
 	}
 }
 
-// What is full costs a retry: the enqueue is refused, and the settlement beside it goes on.
+// ENOSPC counts as one retry of the batch.
 func TestStatsOfRetries(t *testing.T) {
 	s, w := counted(t)
 	mustEnqueue(t, s, "mail", small("a"))

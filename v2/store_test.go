@@ -4,21 +4,26 @@ package holdfast
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
 	"testing"
 
+	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// newStore gives a store in a temporary directory; when the test ends it must still
-// verify.
+// newTestStore creates a store in a temporary directory and verifies it at
+// cleanup.
 func newTestStore(t *testing.T, o *Options) (*Store, string) {
 	t.Helper()
 	dir := t.TempDir() + "/store"
 	set := ownHolders(&o)
 	s, err := Create(t.Context(), dir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			t.Error(err)
@@ -29,7 +34,8 @@ func newTestStore(t *testing.T, o *Options) (*Store, string) {
 	return s, dir
 }
 
-// ownHolders gives the options a set of holders that can die before this process does.
+// ownHolders gives *o a private holder registry. Closing it simulates a process
+// exit.
 func ownHolders(o **Options) *liveness.Registry {
 	var own Options
 	if *o != nil {
@@ -42,14 +48,92 @@ func ownHolders(o **Options) *liveness.Registry {
 	return own.holders
 }
 
-// mustVerify fails the test if the store at dir has a fault or was left unsettled.
+// mustVerify fails the test if the store has a fault or needs recovery.
 func mustVerify(t testing.TB, dir string) {
 	t.Helper()
 	r, err := VerifyDir(context.Background(), dir, nil, VerifyOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	if !r.OK || !r.Confirmed {
 		t.Fatalf("verify: %+v", r)
 	}
+}
+
+func mustDo(t testing.TB, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantError(t testing.TB, what string, err, want error, names string) {
+	t.Helper()
+	if !errors.Is(err, want) || !strings.Contains(err.Error(), names) {
+		t.Errorf("%s: %v; want %q, naming %q", what, err, want, names)
+	}
+}
+
+func mustRead(t testing.TB, path string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	mustDo(t, err)
+	return data
+}
+
+func mustEnqueue(t testing.TB, s *Store, name string, ms ...queue.Message) {
+	t.Helper()
+	mustDo(t, second(s.EnqueueBatch(t.Context(), name, ms)))
+}
+
+func mustClaim(t testing.TB, s *Store, name string, o queue.ClaimOptions) []queue.Delivery {
+	t.Helper()
+	c, err := s.Claim(t.Context(), name, o)
+	if err != nil || len(c.Damaged) > 0 {
+		t.Fatalf("claim: %+v, %v", c, err)
+	}
+	return c.Deliveries
+}
+
+func small(id string) queue.Message {
+	return queue.Message{ID: id, Payload: []byte(`{"id":"` + id + `"}`)}
+}
+
+func smalls(n int) []queue.Message {
+	ms := make([]queue.Message, n)
+	for i := range ms {
+		ms[i] = small(fmt.Sprintf("m%03d", i))
+	}
+	return ms
+}
+
+// counted returns a store on the real filesystem and a record of its operations.
+func counted(t *testing.T) (*Store, *crashtest.Wrapper) {
+	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	s, _ := newTestStore(t, &Options{fs: w})
+	t.Cleanup(func() {
+		for _, v := range w.Violations() {
+			t.Error(v)
+		}
+	})
+	return s, w
+}
+
+// wrappedSimStore creates a store on a simulated disk and opens it through a
+// wrapper.
+func wrappedSimStore(t *testing.T) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
+	t.Helper()
+	d := crashtest.NewDisk()
+	d.MkdirAll("/data")
+	s, err := Create(t.Context(), crashDir, crashOptions(d.Process()))
+	mustDo(t, err)
+	s.Close()
+	w := crashtest.Wrap(d.Process(), crashtest.Plan{})
+	s, err = Open(t.Context(), crashDir, crashOptions(w))
+	mustDo(t, err)
+	t.Cleanup(func() {
+		s.Close()
+		for _, v := range w.Violations() {
+			t.Error(v)
+		}
+	})
+	return d, s, w
 }

@@ -44,7 +44,7 @@ func TestUpdateSettlesOnAFullDisk(t *testing.T) {
 	}
 }
 
-// fullChanges are the changes that write payloads; a holds a claim.
+// fullChanges lists the changes that write payloads.
 var fullChanges = map[string]func(a queue.Receipt) queue.Change{
 	"enqueue": func(queue.Receipt) queue.Change { return queue.EnqueueChange{Queue: "mail", Message: small("more")} },
 	"replace payload": func(a queue.Receipt) queue.Change {
@@ -52,9 +52,8 @@ var fullChanges = map[string]func(a queue.Receipt) queue.Change{
 	},
 }
 
-// One change that needs room, and the whole update is refused, the settlement beside it
-// too; by itself that is made.
-func TestUpdateNeedsRoomOnAFullDisk(t *testing.T) {
+// One change that needs space fails the whole update.
+func TestUpdateWithPayloadOnAFullDisk(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(fullChanges)) {
 		t.Run(name, func(t *testing.T) {
 			f := newFullStore(t, Options{MinFreeBytes: -1})
@@ -78,10 +77,9 @@ func TestUpdateNeedsRoomOnAFullDisk(t *testing.T) {
 	}
 }
 
-// An uncertain update carries the outcome of every change, and all of them are there
-// once it is known to have happened.
+// An UncertainError from Update carries the outcome of every change.
 func TestUpdateUncertain(t *testing.T) {
-	_, s, w := onDisk(t)
+	_, s, w := wrappedSimStore(t)
 	mustEnqueue(t, s, "mail", smalls(6)...)
 	d := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 5})
 	for i, id := range []string{"p", "q"} {
@@ -118,7 +116,7 @@ func TestUpdateUncertain(t *testing.T) {
 	}
 }
 
-// However many messages it is for, an update costs the syncs of one of its calls.
+// An update of 100 messages needs no more fsyncs than a single call.
 func TestUpdateSyncBudget(t *testing.T) {
 	s, w := counted(t)
 	s.session.Index.BufferBytes, s.session.Index.MaxBufferBytes = 1<<20, 1<<20 // no flushes
@@ -181,9 +179,9 @@ func TestUpdateLoadsBadPayload(t *testing.T) {
 		w.Arm(crashtest.FailMatching(func(_ fsguard.Op, path string) bool { return strings.HasSuffix(path, disk.PayloadFile) }, errno, 1))
 	}
 	failPayload(syscall.EIO)
-	refusal(t, "unreadable", second(s.Update(ctx, ack, load)), syscall.EIO, disk.PayloadFile)
+	wantError(t, "unreadable", second(s.Update(ctx, ack, load)), syscall.EIO, disk.PayloadFile)
 	failPayload(syscall.ENOENT)
-	refusal(t, "second ack", second(s.Update(ctx, load, ack, ack)), queue.ErrGone, "mail")
+	wantError(t, "second ack", second(s.Update(ctx, load, ack, ack)), queue.ErrGone, "mail")
 	failPayload(syscall.ENOENT)
 	out, err := s.Update(ctx, load, ack) // neither refused update changed anything
 	if err != nil || len(out[0].Claimed.Damaged) != 1 {

@@ -10,6 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -17,61 +19,60 @@ import (
 	"example.com/holdfast/v2/internal/notify"
 )
 
-// waitKeyed gives a message with a key.
 func waitKeyed(id, key string) queue.Message {
 	m := small(id)
 	m.Key = key
 	return m
 }
 
-// waitStates puts a queue of its own into each state that a Wait may meet. The message
-// that is waited for is m.
+// waitStates lists queue states and whether Wait returns for the queue or
+// message m.
 var waitStates = []struct {
 	name string
-	make func(t *testing.T, sc *wakeScene, q string)
+	make func(t *testing.T, sc *wakeFixture, q string)
 
-	queue, queueAside     bool // the queue is complete; with IgnoreScheduled
-	message, messageAside bool // m is gone; with IgnoreScheduled
+	queue, queueAside     bool // without and with IgnoreScheduled
+	message, messageAside bool // without and with IgnoreScheduled
 }{
-	{"unknown", func(*testing.T, *wakeScene, string) {}, true, true, true, true},
-	{"emptied", func(t *testing.T, sc *wakeScene, q string) {
+	{"unknown", func(*testing.T, *wakeFixture, string) {}, true, true, true, true},
+	{"emptied", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustDo(t, sc.Ack(t.Context(), mustClaim(t, sc.Store, q, queue.ClaimOptions{})[0].Receipt))
 	}, true, true, true, true},
-	{"failed", func(t *testing.T, sc *wakeScene, q string) {
+	{"failed", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustDo(t, second(sc.Fail(t.Context(), mustClaim(t, sc.Store, q, queue.ClaimOptions{})[0].Receipt, queue.FailOptions{As: q})))
 	}, true, true, true, true},
-	{"ready", func(t *testing.T, sc *wakeScene, q string) {
+	{"ready", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 	}, false, false, false, false},
-	{"paused", func(t *testing.T, sc *wakeScene, q string) {
+	{"paused", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustDo(t, sc.Pause(t.Context(), q))
 	}, false, false, false, false},
-	{"another one ready", func(t *testing.T, sc *wakeScene, q string) {
+	{"another one ready", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("n"))
 	}, false, false, true, true},
-	{"leased", func(t *testing.T, sc *wakeScene, q string) {
+	{"leased", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustClaim(t, sc.Store, q, queue.ClaimOptions{})
 	}, false, false, false, false},
-	{"returned", func(t *testing.T, sc *wakeScene, q string) {
+	{"returned", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustDo(t, sc.Release(t.Context(), mustClaim(t, sc.Store, q, queue.ClaimOptions{})[0].Receipt, queue.ReleaseOptions{}))
 	}, false, false, false, false},
-	{"scheduled", func(t *testing.T, sc *wakeScene, q string) {
+	{"scheduled", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, wakeLater(sc, "m", time.Hour))
 	}, false, true, false, true},
-	{"scheduled beside another one leased", func(t *testing.T, sc *wakeScene, q string) {
+	{"scheduled beside another one leased", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("n"), wakeLater(sc, "m", time.Hour))
 		mustClaim(t, sc.Store, q, queue.ClaimOptions{})
 	}, false, false, false, true},
-	{"snoozed", func(t *testing.T, sc *wakeScene, q string) {
+	{"snoozed", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustDo(t, sc.Release(t.Context(), mustClaim(t, sc.Store, q, queue.ClaimOptions{})[0].Receipt, queue.ReleaseOptions{Delay: time.Hour}))
 	}, false, true, false, true},
-	{"snoozed, a newer one behind it", func(t *testing.T, sc *wakeScene, q string) {
+	{"snoozed, a newer one behind it", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		r := mustClaim(t, sc.Store, q, queue.ClaimOptions{})[0].Receipt
 		m := small("m")
@@ -79,25 +80,23 @@ var waitStates = []struct {
 		mustEnqueue(t, sc.Store, q, m)
 		mustDo(t, sc.Release(t.Context(), r, queue.ReleaseOptions{Delay: time.Hour}))
 	}, false, true, false, true},
-	{"leased, a newer one scheduled behind it", func(t *testing.T, sc *wakeScene, q string) {
+	{"leased, a newer one scheduled behind it", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustClaim(t, sc.Store, q, queue.ClaimOptions{})
 		m := wakeLater(sc, "m", time.Hour)
 		m.IfExists = queue.Replace
 		mustEnqueue(t, sc.Store, q, m)
 	}, false, false, false, false},
-	{"an import open", func(t *testing.T, sc *wakeScene, q string) {
+	{"an import open", func(t *testing.T, sc *wakeFixture, q string) {
 		mustImport(t, sc.Store, q, namedToken("import"))
 	}, false, false, false, false},
-	{"blocked behind its key", func(t *testing.T, sc *wakeScene, q string) {
+	{"blocked behind its key", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, waitKeyed("n", "k"), waitKeyed("m", "k"))
 		mustClaim(t, sc.Store, q, queue.ClaimOptions{})
 	}, false, false, false, false},
 }
 
-// Wait returns at once when its one snapshot shows complete what was asked for, and
-// parks when it does not: for the queue, for the message, and leaving aside what is
-// scheduled.
+// Wait decides from one read whether to return or block.
 func TestWaitDecides(t *testing.T) {
 	for _, c := range waitStates {
 		for _, o := range []struct {
@@ -110,9 +109,9 @@ func TestWaitDecides(t *testing.T) {
 			{queue.WaitOptions{Message: "m", IgnoreScheduled: true}, c.messageAside},
 		} {
 			t.Run(fmt.Sprintf("%s/%s,%v", c.name, o.Message, o.IgnoreScheduled), func(t *testing.T) {
-				bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+				withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 					c.make(t, sc, "mail")
-					mustEnqueue(t, sc.Store, "other", small("m")) // is no matter
+					mustEnqueue(t, sc.Store, "other", small("m"))
 					o.Queues = []string{"mail"}
 					ctx, cancel := context.WithCancel(t.Context())
 					wait := wakeGo(func() error { return second(sc.Wait(ctx, o.WaitOptions)) })
@@ -121,7 +120,7 @@ func TestWaitDecides(t *testing.T) {
 					} else {
 						sc.parked(t, wait)
 					}
-					sc.counted(t, "looks", &sc.wake.Checks, 1)
+					sc.counted(t, "reads", &sc.wake.Checks, 1)
 					cancel()
 					if !o.want {
 						if err := <-wait; !errors.Is(err, context.Canceled) {
@@ -134,10 +133,9 @@ func TestWaitDecides(t *testing.T) {
 	}
 }
 
-// Several queues, and all, are complete only together, and the status that Wait
-// returns is the one that says so.
+// Wait returns the first status in which all of its queues are complete.
 func TestWaitGivesTheFinalStatus(t *testing.T) {
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "a", small("1"))
 		mustEnqueue(t, sc.Store, "b", small("2"))
 		mustEnqueue(t, sc.Store, "c", small("3"))
@@ -170,9 +168,8 @@ func TestWaitGivesTheFinalStatus(t *testing.T) {
 	})
 }
 
-// What cannot be waited for is refused before anything is done for it.
 func TestWaitRefusals(t *testing.T) {
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		over, cancel := context.WithCancel(t.Context())
 		cancel()
 		for _, c := range []struct {
@@ -188,30 +185,29 @@ func TestWaitRefusals(t *testing.T) {
 			{"a context that is over", over, queue.WaitOptions{}, context.Canceled},
 		} {
 			st, err := sc.Wait(c.ctx, c.o)
-			refusal(t, c.name, err, c.want, "")
+			wantError(t, c.name, err, c.want, "")
 			if st.Queues != nil {
 				t.Errorf("%s: %+v", c.name, st)
 			}
 		}
-		refusal(t, "due in a bad queue", sc.WaitDue(t.Context(), "mail", ".."), queue.ErrInvalid, "")
-		refusal(t, "due, with a context that is over", sc.WaitDue(over), context.Canceled, "")
+		wantError(t, "due in a bad queue", sc.WaitDue(t.Context(), "mail", ".."), queue.ErrInvalid, "")
+		wantError(t, "due, with a context that is over", sc.WaitDue(over), context.Canceled, "")
 		mustDo(t, sc.Close())
-		refusal(t, "a closed store", second(sc.Wait(t.Context(), queue.WaitOptions{})), queue.ErrClosed, "")
+		wantError(t, "a closed store", second(sc.Wait(t.Context(), queue.WaitOptions{})), queue.ErrClosed, "")
 		if _, n := sc.fs.last(); n != 0 {
 			t.Errorf("%d watches", n)
 		}
 	})
 }
 
-// Under a dead owner's record both waits stop, naming the owner; with the consent given
-// beforehand they recover by themselves, except on a handle that was opened for
-// looking.
-func TestWaitOnAnUnsettledStore(t *testing.T) {
+// With a dead owner, waits return ErrStaleLock unless the handle is writable and
+// AutoRecover is set.
+func TestWaitWithDeadOwner(t *testing.T) {
 	for _, on := range []OnDeadOwner{Stop, AutoRecover} {
 		for _, readOnly := range []bool{false, true} {
 			for _, parkedBefore := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s, read only %v, parked %v", on, readOnly, parkedBefore), func(t *testing.T) {
-					bubble(t, Options{OnDeadOwner: on}, func(t *testing.T, sc *wakeScene) {
+					withWakeFixture(t, Options{OnDeadOwner: on}, func(t *testing.T, sc *wakeFixture) {
 						mustEnqueue(t, sc.Store, "busy", small("a"))
 						if readOnly {
 							o := sc.opts
@@ -263,29 +259,28 @@ func TestWaitOnAnUnsettledStore(t *testing.T) {
 	}
 }
 
-// A wait never decides on a look without the lock: with LookAfter it waits for a writer
-// all the same, and a handle that was opened for looking changes nothing.
-func TestWaitForLookingOnly(t *testing.T) {
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+// Wait never uses an unlocked read, and writes nothing on a read-only handle.
+func TestWaitOnReadOnlyHandle(t *testing.T) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "busy", small("a"))
 		r := mustClaim(t, sc.Store, "busy", queue.ClaimOptions{})[0].Receipt
 		writer := sc.other(t)
 		ops := crashtest.Wrap(sc.disk.Process(), crashtest.Plan{})
-		look, err := OpenReadOnly(t.Context(), simDir, &Options{fs: ops, clock: sc.clock, LookAfter: time.Millisecond})
+		reader, err := OpenReadOnly(t.Context(), simDir, &Options{fs: ops, clock: sc.clock, LookAfter: time.Millisecond})
 		mustDo(t, err)
-		defer look.Close()
+		defer reader.Close()
 		ops.Arm(crashtest.Plan{})
 		held, err := disk.Acquire(writer.session.Handles, fsguard.Exclusive)
 		mustDo(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
-		empty := wakeGo(func() error { return second(look.Wait(ctx, queue.WaitOptions{Queues: []string{"mail"}})) })
+		empty := wakeGo(func() error { return second(reader.Wait(ctx, queue.WaitOptions{Queues: []string{"mail"}})) })
 		sc.pass(t, time.Minute, empty)
 		cancel()
 		if err := <-empty; !errors.Is(err, context.Canceled) {
 			t.Errorf("wait: %v", err)
 		}
 		busy := wakeGo(func() error {
-			return second(look.Wait(t.Context(), queue.WaitOptions{Queues: []string{"busy"}, Message: "a"}))
+			return second(reader.Wait(t.Context(), queue.WaitOptions{Queues: []string{"busy"}, Message: "a"}))
 		})
 		synctest.Wait()
 		held.Release()
@@ -293,8 +288,44 @@ func TestWaitForLookingOnly(t *testing.T) {
 		mustDo(t, sc.Ack(t.Context(), r))
 		sc.pass(t, notify.PollWithoutEvents)
 		sc.over(t, busy)
-		if n := ops.Count(append(changing, fsguard.OpSync, fsguard.OpSyncDir)...); n != 0 {
-			t.Errorf("%d operations that change something:\n%s", n, ops.Trace())
+		if n := ops.Count(append(writeOps, fsguard.OpSync, fsguard.OpSyncDir)...); n != 0 {
+			t.Errorf("%d write operations:\n%s", n, ops.Trace())
 		}
 	})
+}
+
+// A failed commit does not fail the waits in its batch.
+func TestWaitBesideAFailedCommit(t *testing.T) {
+	for name, plan := range map[string]crashtest.Plan{
+		"before the rename": crashtest.FailMatching(isStateSync, unix.EIO, 1),
+		"uncertain":         crashtest.FailMatching(lastSync(), unix.EIO, 1),
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, s, w := wrappedSimStore(t)
+			mustEnqueue(t, s, "other", small("x"))
+			w.Arm(plan)
+			errs := inOneBatch(t, d, s,
+				func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
+				func() error { _, err := s.Wait(t.Context(), queue.WaitOptions{Queues: []string{"third"}}); return err },
+				func() error { return s.WaitDue(t.Context(), "other") },
+				func() error { _, err := s.Status(t.Context(), queue.StatusOptions{}); return err },
+			)
+			if !errors.Is(errs[0], unix.EIO) || errs[1] != nil || errs[2] != nil || !errors.Is(errs[3], unix.EIO) {
+				t.Errorf("enqueue %v; wait %v; due %v; status %v", errs[0], errs[1], errs[2], errs[3])
+			}
+		})
+	}
+}
+
+// IgnoreScheduled also ignores a message that only a scheduled one blocks.
+func TestWaitForAMessageBehindASnoozedOne(t *testing.T) {
+	s, _ := newTestStore(t, nil)
+	mustEnqueue(t, s, "mail", queue.Message{ID: "a", Key: "k", Payload: []byte("1")})
+	d := mustClaim(t, s, "mail", queue.ClaimOptions{})
+	mustDo(t, s.Release(t.Context(), d[0].Receipt, queue.ReleaseOptions{Delay: time.Hour}))
+	mustEnqueue(t, s, "mail", queue.Message{ID: "b", Key: "k", Payload: []byte("1")})
+	for _, id := range []string{"a", "b"} {
+		_, err := s.Wait(t.Context(), queue.WaitOptions{Queues: []string{"mail"}, Message: id, IgnoreScheduled: true})
+		mustDo(t, err)
+	}
 }

@@ -26,7 +26,7 @@ func init() {
 	roles["enqueue when told"] = enqueueRole
 }
 
-// needEvents leaves the test out where events are not sure.
+// needEvents skips the test on systems without reliable filesystem events.
 func needEvents(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS != "linux" && runtime.GOOS != "android" {
@@ -34,7 +34,7 @@ func needEvents(t *testing.T) {
 	}
 }
 
-// byEvent opens a store on the real filesystem that is woken by events alone.
+// byEvent opens a store with polling disabled.
 func byEvent(t *testing.T, dir string, open func(context.Context, string, *Options) (*Store, error)) *Store {
 	t.Helper()
 	needEvents(t)
@@ -49,11 +49,10 @@ func byEvent(t *testing.T, dir string, open func(context.Context, string, *Optio
 	return s
 }
 
-// looked waits until s has looked n times for those who wait.
-func looked(s *Store, n int64) { until(func() bool { return s.wake.Checks.Load() >= n }) }
+// awaitReads blocks until the waiters of s have made n reads.
+func awaitReads(s *Store, n int64) { until(func() bool { return s.wake.Checks.Load() >= n }) }
 
-// Two handles of one process wake each other by event, one that was opened for looking
-// too: no poll helps.
+// A filesystem event wakes another handle, including a read-only one.
 func TestHandlesWakeByEvent(t *testing.T) {
 	for name, open := range map[string]func(context.Context, string, *Options) (*Store, error){"Open": Open, "OpenReadOnly": OpenReadOnly} {
 		t.Run(name, func(t *testing.T) {
@@ -64,7 +63,7 @@ func TestHandlesWakeByEvent(t *testing.T) {
 			idle := wakeGo(func() error {
 				return second(two.Wait(t.Context(), queue.WaitOptions{Queues: []string{"busy"}}))
 			})
-			looked(two, 2)
+			awaitReads(two, 2)
 			mustEnqueue(t, one, "mail", small("a"))
 			mustDo(t, <-due)
 			mustDo(t, one.Ack(t.Context(), mustClaim(t, one, "busy", queue.ClaimOptions{})[0].Receipt), <-idle)
@@ -72,9 +71,7 @@ func TestHandlesWakeByEvent(t *testing.T) {
 	}
 }
 
-// A claimer that is parked in another process gets a new message by event: it says
-// that it found nothing before the message is enqueued, and nothing but the event can
-// wake it.
+// A filesystem event wakes a waiter in another process.
 func TestProcessesWakeByEvent(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	byEvent(t, dir, Open)
@@ -93,11 +90,11 @@ func TestProcessesWakeByEvent(t *testing.T) {
 		t.Fatal(err, lines)
 	}
 
-	// And the other way round: the child enqueues when it is told.
+	// Now the child enqueues and the parent waits.
 	two := byEvent(t, dir, Open)
 	p = start(t, "enqueue when told", dir)
 	wait := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
-	looked(two, 1)
+	awaitReads(two, 1)
 	mustDo(t, second(p.In.Write([]byte("d\n"))), p.In.Close(), <-wait)
 	if got := mustClaim(t, two, "mail", queue.ClaimOptions{})[0].Receipt.ID; got != "d" {
 		t.Errorf("claimed %s", got)
@@ -107,7 +104,7 @@ func TestProcessesWakeByEvent(t *testing.T) {
 	}
 }
 
-// parkRole waits for messages by event, claims and acks each, three of them.
+// parkRole waits for, claims and acks three messages without polling.
 func parkRole(args []string) error {
 	ctx := context.Background()
 	s, err := Open(ctx, args[0], &Options{pollOff: true})
@@ -117,7 +114,7 @@ func parkRole(args []string) error {
 	for range 3 {
 		before := s.wake.Checks.Load()
 		wait := wakeGo(func() error { return s.WaitDue(ctx, "mail") })
-		looked(s, before+1)
+		awaitReads(s, before+1)
 		fmt.Println("parked")
 		if err := <-wait; err != nil {
 			return err
@@ -134,7 +131,6 @@ func parkRole(args []string) error {
 	return s.Close()
 }
 
-// enqueueRole enqueues the message that it is told.
 func enqueueRole(args []string) error {
 	var id string
 	if _, err := fmt.Scanln(&id); err != nil {
@@ -148,8 +144,7 @@ func enqueueRole(args []string) error {
 	return errors.Join(err, s.Close())
 }
 
-// Looks of others, their locks and the temps of their commits that fail wake nobody: in
-// the end there was one look for the one commit.
+// Reads and failed commits of other handles wake no waiter.
 func TestNoiseDoesNotWake(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	two := byEvent(t, dir, Open)
@@ -159,26 +154,23 @@ func TestNoiseDoesNotWake(t *testing.T) {
 	mustDo(t, err)
 	defer noisy.Close()
 	wait := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
-	looked(two, 1)
+	awaitReads(two, 1)
 	for range 20 {
 		_, err := noisy.Enqueue(t.Context(), "mail", small("a"))
-		refusal(t, "a commit that fails", err, syscall.EIO, "")
-		if _, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		wantError(t, "a commit that fails", err, syscall.EIO, "")
+		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 	}
 	mustEnqueue(t, s, "mail", small("b"))
 	mustDo(t, <-wait)
 	if got := two.wake.Checks.Load(); got != 2 {
-		t.Errorf("%d looks, want 2", got)
+		t.Errorf("%d reads, want 2", got)
 	}
 	if got := two.session.Stats.Commits.Load() + noisy.session.Stats.Commits.Load(); got != 0 {
 		t.Errorf("%d commits", got)
 	}
 }
 
-// Nothing is missed, however arming, looking, parking and the commits of others fall
-// together: were one missed, its waiter would wait for ever.
+// Waits race with commits. Polling is off, so a missed event hangs the test.
 func TestNoWakeIsMissed(t *testing.T) {
 	const producers, each = 3, 40
 	s, dir := newTestStore(t, nil)
@@ -225,7 +217,7 @@ func TestNoWakeIsMissed(t *testing.T) {
 	consumers.Wait()
 }
 
-// When nobody waits any more no descriptor and no goroutine is left of it.
+// Finished waits leak no descriptors or goroutines.
 func TestWaitsLeaveNothing(t *testing.T) {
 	needEvents(t)
 	s, dir := newTestStore(t, nil)
@@ -243,7 +235,7 @@ func TestWaitsLeaveNothing(t *testing.T) {
 		for range 3 {
 			waits = append(waits, wakeGo(func() error { return two.WaitDue(ctx) }))
 		}
-		looked(two, 3)
+		awaitReads(two, 3)
 		if slices.Equal(wakeDescriptors(t), before) {
 			t.Error("no descriptor while somebody waits: this test sees nothing")
 		}
@@ -260,16 +252,16 @@ func TestWaitsLeaveNothing(t *testing.T) {
 		}
 		if name == "closed" {
 			for _, w := range waits {
-				refusal(t, "a wait under Close", <-w, queue.ErrClosed, "")
+				wantError(t, "a wait under Close", <-w, queue.ErrClosed, "")
 			}
 		}
 		cancel()
 	}
-	until(func() bool { return runtime.NumGoroutine() <= goroutines }) // those that end are counted a little longer
+	until(func() bool { return runtime.NumGoroutine() <= goroutines }) // exiting goroutines are counted briefly
 	mustDo(t, s.Close())
 }
 
-// wakeDescriptors lists what this process has open for watching.
+// wakeDescriptors lists this process's inotify descriptors.
 func wakeDescriptors(t *testing.T) (open []string) {
 	t.Helper()
 	fds, err := os.ReadDir("/proc/self/fd")
@@ -282,14 +274,14 @@ func wakeDescriptors(t *testing.T) (open []string) {
 	return open
 }
 
-// A store that is moved away under somebody who waits is answered as to every call.
-func TestWaitMeetsAMovedStore(t *testing.T) {
+// Moving the store wakes its waiters with ErrReplaced.
+func TestWaitOnMovedStore(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	two := byEvent(t, dir, Open)
 	wait := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
-	looked(two, 1)
+	awaitReads(two, 1)
 	space := filepath.Join(dir, disk.NamespaceDir)
 	mustDo(t, os.Rename(space, space+"-moved")) // the directory that is watched
-	refusal(t, "a wait", <-wait, ErrReplaced, "")
+	wantError(t, "a wait", <-wait, ErrReplaced, "")
 	mustDo(t, os.Rename(space+"-moved", space), s.Close())
 }

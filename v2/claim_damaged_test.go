@@ -18,8 +18,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// manyDamaged gives a store with so many damaged messages, m0000 and on, and "whole" behind
-// them.
+// manyDamaged returns a store with n damaged messages followed by an intact one.
 func manyDamaged(t *testing.T, n int, o *Options) *Store {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "store")
@@ -44,9 +43,8 @@ func manyDamaged(t *testing.T, n int, o *Options) *Store {
 	return s
 }
 
-// Where very many messages are damaged they are set aside in several holds of the lock, the
-// oldest first, others have their turn in between, and the claim comes to the first whole
-// one all the same.
+// Claim fails damaged messages in bounded commits, oldest first, until it
+// reaches an intact one.
 func TestClaimOverManyDamaged(t *testing.T) {
 	t.Parallel()
 	const n = 2*core.MaxDamaged + 100
@@ -55,11 +53,11 @@ func TestClaimOverManyDamaged(t *testing.T) {
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 5})
 	mustDo(t, err)
 	if len(c.Deliveries) != 1 || c.Deliveries[0].Receipt.ID != "whole" || len(c.Damaged) != n {
-		t.Fatalf("%d delivered, %d set aside", len(c.Deliveries), len(c.Damaged))
+		t.Fatalf("%d delivered, %d failed", len(c.Deliveries), len(c.Damaged))
 	}
 	for i, d := range c.Damaged {
 		if want := fmt.Sprintf("m%04d", i); d.ID != want {
-			t.Fatalf("set aside as the %d. is %s, want %s", i, d.ID, want)
+			t.Fatalf("failed as the %d. is %s, want %s", i, d.ID, want)
 		}
 	}
 	if got := s.Stats().Commits - before.Commits; got != 3 {
@@ -67,8 +65,8 @@ func TestClaimOverManyDamaged(t *testing.T) {
 	}
 }
 
-// However many are damaged, one commit sets aside about so many: the claim that comes to the
-// bound gives as many as it was asked for, and so does each behind it.
+// Once a commit has failed core.MaxDamaged messages, each further claim in it
+// examines at most Max messages.
 func TestClaimsOverManyDamagedInOneCommit(t *testing.T) {
 	t.Parallel()
 	s := manyDamaged(t, core.MaxDamaged+50, nil)
@@ -83,19 +81,18 @@ func TestClaimsOverManyDamagedInOneCommit(t *testing.T) {
 	for i, c := range claims {
 		got := out[i].Claimed
 		if len(got.Damaged) != c.aside || len(got.Deliveries) != c.whole {
-			t.Fatalf("a claim of %d: %d set aside, %d delivered, want %d and %d", c.max, len(got.Damaged), len(got.Deliveries), c.aside, c.whole)
+			t.Fatalf("a claim of %d: %d failed, %d delivered, want %d and %d", c.max, len(got.Damaged), len(got.Deliveries), c.aside, c.whole)
 		}
 		for _, d := range got.Damaged {
 			if want := fmt.Sprintf("m%04d", next); d.ID != want {
-				t.Fatalf("set aside %s, want %s", d.ID, want)
+				t.Fatalf("failed %s, want %s", d.ID, want)
 			}
 			next++
 		}
 	}
 }
 
-// What an error ends between two holds stands and is told; the next claim meets the error.
-func TestClaimOverManyDamagedIsEnded(t *testing.T) {
+func TestClaimReturnsPartialDamageOnError(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
@@ -121,7 +118,7 @@ func TestClaimOverManyDamagedIsEnded(t *testing.T) {
 			w.Arm(c.plan())
 			got, err := s.Claim(c.ctx, "mail", queue.ClaimOptions{Max: 5})
 			if err != nil || len(got.Damaged) != core.MaxDamaged || len(got.Deliveries) != 0 {
-				t.Errorf("%d set aside, %d delivered, %v", len(got.Damaged), len(got.Deliveries), err)
+				t.Errorf("%d failed, %d delivered, %v", len(got.Damaged), len(got.Deliveries), err)
 			}
 			if _, err := s.Claim(c.ctx, "mail", queue.ClaimOptions{}); !errors.Is(err, c.next) {
 				t.Errorf("the next claim: %v, want %v", err, c.next)
@@ -134,7 +131,7 @@ func TestClaimOverManyDamagedIsEnded(t *testing.T) {
 	}
 }
 
-// An endsAfter is over when it was asked so many times.
+// endsAfter is a context that is cancelled after a number of calls to Err.
 type endsAfter struct {
 	context.Context
 	asks int

@@ -15,31 +15,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// counted gives a store on the real filesystem whose operations are counted.
-func counted(t *testing.T) (*Store, *crashtest.Wrapper) {
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
-	s, _ := newTestStore(t, &Options{fs: w})
-	t.Cleanup(func() {
-		for _, v := range w.Violations() {
-			t.Error(v)
-		}
-	})
-	return s, w
-}
-
-func small(id string) queue.Message {
-	return queue.Message{ID: id, Payload: []byte(`{"id":"` + id + `"}`)}
-}
-
-func smalls(n int) []queue.Message {
-	ms := make([]queue.Message, n)
-	for i := range ms {
-		ms[i] = small(fmt.Sprintf("m%03d", i))
-	}
-	return ms
-}
-
-// The sync budget of each call: how many syncs, and how they were grouped.
+// TestSyncBudget checks the number and grouping of each call's fsyncs.
 func TestSyncBudget(t *testing.T) {
 	s, w := counted(t)
 	s.session.Index.BufferBytes = 1 << 20 // TestSyncBudgetOfCompaction covers flushes
@@ -47,7 +23,7 @@ func TestSyncBudget(t *testing.T) {
 	var d []queue.Delivery
 	imports, many := &Import{s: s, token: namedToken("import")}, make([]Imported, 30)
 	for i := range many {
-		many[i] = foreign(fmt.Sprint("v1-", i), ImportedState(i%3))
+		many[i] = importedMessage(fmt.Sprint("v1-", i), ImportedState(i%3))
 	}
 	claim := func(n int) func() error {
 		return func() error {
@@ -119,7 +95,9 @@ func TestSyncBudget(t *testing.T) {
 		{"open it again", func() error { return second(s.OpenImport(ctx, "old", imports.Token())) }, nil},
 		{"import a batch", func() error { return second(imports.Add(ctx, many...)) }, made},
 		{"import it again", func() error { return second(imports.Add(ctx, many...)) }, nil},
-		{"import some more", func() error { return second(imports.Add(ctx, append(many[:9:9], foreign("last", ImportedPending))...)) }, made},
+		{"import some more", func() error {
+			return second(imports.Add(ctx, append(many[:9:9], importedMessage("last", ImportedPending))...))
+		}, made},
 		{"refused by the import", func() error { s.Claim(ctx, "old", queue.ClaimOptions{}); return nil }, nil},
 		{"close the import", func() error { return imports.Close(ctx) }, one},
 		{"close it again", func() error { return imports.Close(ctx) }, nil},
@@ -152,71 +130,37 @@ func syncGroups(w *crashtest.Wrapper) []int {
 	return groups
 }
 
-// A further object costs two syncs more: its file and its directory.
+// Each extra object costs two fsyncs: its file and its directory.
 func TestSyncBudgetOfSeveralObjects(t *testing.T) {
 	s, w := counted(t)
 	big := queue.Message{ID: "big", Payload: []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)}
 	w.Arm(crashtest.Plan{})
-	if _, err := s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), big, small("b")}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), big, small("b")})))
 	if got := w.Syncs(); got != 7 {
 		t.Errorf("%d syncs, want 7:\n%s", got, w.Trace())
 	}
 }
 
-// An unchanged state is not parsed again: not after the handle's own commits, nor
-// by looks; one foreign commit costs one parse.
+// A handle parses state.json only after another handle has committed.
 func TestUnchangedStateIsNotParsedAgain(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	other, err := Open(t.Context(), dir, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer other.Close()
 	before := s.session.Stats.Parses.Load()
 	for i := range 20 {
-		if _, err := s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i))); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i)))))
+		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 	}
 	if got := s.session.Stats.Parses.Load() - before; got != 0 {
 		t.Errorf("%d parses over own commits, want 0", got)
 	}
-	if _, err := other.Enqueue(t.Context(), "mail", small("other")); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(other.Enqueue(t.Context(), "mail", small("other"))))
 	for range 3 {
-		if _, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 	}
 	if got := s.session.Stats.Parses.Load() - before; got != 1 {
 		t.Errorf("%d parses after one foreign commit, want 1", got)
-	}
-}
-
-// Enqueues that wait for the lock together share one commit.
-func TestGroupCommit(t *testing.T) {
-	const callers = 64
-	s, dir := newTestStore(t, nil)
-	before := s.session.Stats.Commits.Load()
-	lock := openLock(t, dir)
-	lock.lock(t)
-	errs := make(chan error, callers)
-	for i := range callers {
-		go func() { errs <- second(s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i)))) }()
-	}
-	until(func() bool { return (waiter{Store: s}).queued() == callers })
-	lock.unlock(t)
-	for range callers {
-		mustDo(t, <-errs)
-	}
-	if got := s.session.Stats.Commits.Load() - before; got != 1 {
-		t.Errorf("got %d commits, want 1", got)
 	}
 }
 

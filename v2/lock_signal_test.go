@@ -16,11 +16,11 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-func init() { roles["trial 26 waiter"] = trial26Waiter }
+func init() { roles["signalled waiter"] = signalledWaiter }
 
-// trial26Waiter takes a directory and enqueues. It says when it is about to wait for the
-// lock, each signal that reaches it, and when it is done.
-func trial26Waiter(args []string) error {
+// signalledWaiter enqueues into store args[0]. It prints a line before it blocks
+// on the lock, for each SIGUSR1, and at the end.
+func signalledWaiter(args []string) error {
 	var mu sync.Mutex
 	say := func(what string) {
 		mu.Lock()
@@ -41,7 +41,7 @@ func trial26Waiter(args []string) error {
 	}
 	var asked atomic.Int32
 	w.Arm(watch(func(op fsguard.Op, path string) {
-		// The first time it is asked for without waiting.
+		// The first attempt does not block.
 		if op == fsguard.OpLock && path == lockPath && asked.Add(1) == 2 {
 			say("waiting")
 		}
@@ -53,14 +53,14 @@ func trial26Waiter(args []string) error {
 	return nil
 }
 
-// T26: a signal ends no wait for the lock. (That EINTR itself is tried again is the
-// business of fsguard's TestRetry: the runtime's handlers rarely let it through.)
-func TestTrial26SignalsWhileWaiting(t *testing.T) {
+// Signals do not interrupt a wait for the lock. Package fsguard tests EINTR
+// itself.
+func TestLockWaitSurvivesSignals(t *testing.T) {
 	t.Parallel()
 	s, dir := newTestStore(t, nil)
 	lock := openLock(t, dir)
 	lock.lock(t)
-	p := start(t, "trial 26 waiter", dir)
+	p := start(t, "signalled waiter", dir)
 	if got := p.Line(t); got != "waiting" {
 		t.Fatalf("%q, want that it waits", got)
 	}
@@ -68,7 +68,7 @@ func TestTrial26SignalsWhileWaiting(t *testing.T) {
 		for _, sig := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGCONT, syscall.SIGUSR1} {
 			mustDo(t, p.Cmd.Process.Signal(sig))
 		}
-		if got := p.Line(t); got != "signal" { // it has come, and the wait goes on
+		if got := p.Line(t); got != "signal" {
 			t.Fatalf("%q while the lock is held", got)
 		}
 	}

@@ -20,7 +20,7 @@ import (
 
 func init() { roles["read by path"] = readByPath }
 
-// A halt stops one process at its next commit point until it is let go.
+// halt pauses a handle before its next commit point.
 type halt struct {
 	reached, on chan struct{}
 	once        sync.Once
@@ -40,7 +40,7 @@ func (h *halt) plan() crashtest.Plan {
 
 // Collect loops while eight handles enqueue, ack and replace. One of them pauses
 // between writing its payload and committing.
-func TestTrial21CollectBesideEnqueuers(t *testing.T) {
+func TestCollectDuringEnqueues(t *testing.T) {
 	t.Parallel()
 	const enqueuers = 8
 	each := 12
@@ -96,7 +96,7 @@ func TestTrial21CollectBesideEnqueuers(t *testing.T) {
 	}()
 	cancel()
 	if err := <-called; !errors.Is(err, context.Canceled) || strings.Contains(err.Error(), "{") {
-		t.Errorf("collect beside one that stands still: %v", err)
+		t.Errorf("collect during a paused commit: %v", err)
 	}
 	var freed int64
 	collecting.Go(func() {
@@ -138,8 +138,7 @@ func TestTrial21CollectBesideEnqueuers(t *testing.T) {
 	}
 }
 
-// readByPath takes a directory. It tells when it shares the lock of objects/, and holds it
-// until its input ends.
+// readByPath pins the objects of store args[0] until stdin closes.
 func readByPath(args []string) error {
 	s, err := Open(context.Background(), args[0], nil)
 	if err != nil {

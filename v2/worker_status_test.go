@@ -18,13 +18,13 @@ import (
 	"example.com/holdfast/worker"
 )
 
-var trial13Messages = flag.Int("trial13.messages", 400, "messages of trial 13, which asks for 10000")
+var statusMessages = flag.Int("status.messages", 400, "number of messages in TestStatusIsConsistentUnderLoad")
 
-func init() { roles["trial 13 worker"] = trial13Worker }
+func init() { roles["flaky worker"] = flakyWorker }
 
-// trial13Worker works with four slots until SIGTERM. Of the messages 5 % fail once and
-// 1 % panic once.
-func trial13Worker(args []string) error {
+// flakyWorker runs until SIGTERM. On the first attempt 5% of messages fail and
+// 1% panic.
+func flakyWorker(args []string) error {
 	s, err := Open(context.Background(), args[0], nil)
 	if err != nil {
 		return err
@@ -48,13 +48,12 @@ func trial13Worker(args []string) error {
 	})
 }
 
-// T13: eight slots in two processes, while a third asks for the status again and
-// again: in every snapshot the gauges add up, and complete comes after the last
-// settlement and not before.
-func TestTrial13EverySnapshotAddsUp(t *testing.T) {
+// While two worker processes run, every Status is consistent, and is complete
+// only after the last ack.
+func TestStatusIsConsistentUnderLoad(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	ctx := t.Context()
-	n := uint64(*trial13Messages)
+	n := uint64(*statusMessages)
 	var ms []queue.Message
 	for i := range n {
 		ms = append(ms, queue.Message{ID: fmt.Sprintf("m%05d", i), Payload: []byte(`"x"`)})
@@ -62,16 +61,14 @@ func TestTrial13EverySnapshotAddsUp(t *testing.T) {
 	mustEnqueue(t, s, "mail", ms...)
 	var workers []*process
 	for range 2 {
-		w := start(t, "trial 13 worker", dir)
-		w.Line(t) // it listens to SIGTERM
+		w := start(t, "flaky worker", dir)
+		w.Line(t) // its signal handler is installed
 		workers = append(workers, w)
 	}
 	snapshots := 0
 	for {
 		st, err := s.Status(ctx, queue.StatusOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		snapshots++
 		q := st.Queues["mail"]
 		c := q.Counters

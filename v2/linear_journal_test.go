@@ -12,9 +12,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// follow takes a journal's lines of one track and checks each answer. It gives the
-// step that has none, and adds to done how often each step was made.
-func follow(t testing.TB, m *history.Model, name string, lines []string, done map[string]int) (answered int, open *history.Step) {
+// checkJournal checks one track's journal against m and counts its calls in
+// done. It returns the number of finished calls and the unfinished one, if any.
+func checkJournal(t testing.TB, m *history.Model, name string, lines []string, done map[string]int) (answered int, open *history.Step) {
 	t.Helper()
 	for _, line := range lines {
 		word := strings.SplitN(line, " ", 3)
@@ -42,20 +42,20 @@ func follow(t testing.TB, m *history.Model, name string, lines []string, done ma
 	return answered, open
 }
 
-// settled compares queues with the model, to which the step without an answer has
-// happened or not. It gives the model that is right, and tells which.
-func settled(t testing.TB, m *history.Model, s *Store, queues []string, open *history.Step) (is *history.Model, happened bool) {
+// matchModel requires the queues to match m with or without the unfinished call.
+// It returns the matching model and whether the call took effect.
+func matchModel(t testing.TB, m *history.Model, s *Store, queues []string, open *history.Step) (is *history.Model, happened bool) {
 	t.Helper()
-	looks := looksAt(t, s, queues)
-	answers := make([]history.Answer, len(looks))
-	for i, st := range looks {
+	reads := readSteps(t, s, queues)
+	answers := make([]history.Answer, len(reads))
+	for i, st := range reads {
 		var err error
 		if answers[i], err = history.Perform(t.Context(), s, st); err != nil {
 			t.Fatal(err)
 		}
 	}
 	explained := func(m *history.Model) bool {
-		for i, st := range looks {
+		for i, st := range reads {
 			if _, ok := m.Apply(st, &answers[i]); !ok {
 				return false
 			}
@@ -76,15 +76,13 @@ func settled(t testing.TB, m *history.Model, s *Store, queues []string, open *hi
 	return nil, false
 }
 
-// looksAt gives the steps that show everything of queues.
-func looksAt(t testing.TB, s *Store, queues []string) []history.Step {
+// readSteps returns the reads that cover the full contents of queues.
+func readSteps(t testing.TB, s *Store, queues []string) []history.Step {
 	t.Helper()
 	mix := history.Mix{Queues: queues}
 	for _, name := range queues {
 		page, err := s.List(t.Context(), name, queue.ListOptions{Limit: queue.MaxClaim})
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		for _, e := range page.Entries {
 			mix.IDs = append(mix.IDs, e.ID)
 		}

@@ -13,20 +13,17 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-func mustLook(t testing.TB, s *Store) string {
-	got, err := look(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+func mustDump(t testing.TB, s *Store) string {
+	got, err := dumpStore(s)
+	mustDo(t, err)
 	return got
 }
 
-// asideSpace is the one failed namespace beside the default one that look sees.
-const asideSpace = "aside"
+// otherNamespace is the only non-default failed namespace that dumpStore lists.
+const otherNamespace = "aside"
 
-// look tells everything about a store but what is random: tokens and revisions.
-// Queue "probe" is the harness's own.
-func look(s *Store) (string, error) {
+// dumpStore describes a store without its tokens, revisions and probe queue.
+func dumpStore(s *Store) (string, error) {
 	ctx := context.Background()
 	var b strings.Builder
 	status, err := s.Status(ctx, queue.StatusOptions{})
@@ -69,7 +66,7 @@ func look(s *Store) (string, error) {
 			}
 		}
 	}
-	for _, space := range []string{"", asideSpace} {
+	for _, space := range []string{"", otherNamespace} {
 		failed, err := s.ListFailed(ctx, queue.FailedFilter{Namespace: space}, queue.ListOptions{})
 		if err != nil {
 			return "", err

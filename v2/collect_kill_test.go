@@ -13,14 +13,15 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// trial21Operations are more than an enqueue has, so that some are not killed.
-const trial21Operations = 18
+// enqueueKillPoints exceeds the operations of an enqueue, so that some enqueues
+// finish.
+const enqueueKillPoints = 18
 
 // Each enqueue is killed at a different operation. Collect deletes what they
 // leave and no accepted message.
-func TestTrial21KilledEnqueues(t *testing.T) {
+func TestCollectAfterKilledEnqueues(t *testing.T) {
 	t.Parallel()
-	kills := 8 // fewer would meet no commit
+	kills := 8 // enough to reach a commit
 	if testrun.Thorough() && !testing.Short() && !raceDetector() {
 		kills = 200
 	}
@@ -31,7 +32,7 @@ func TestTrial21KilledEnqueues(t *testing.T) {
 		id := fmt.Sprint("k", i)
 		step := history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{id}}
 		when := []string{"before", "after"}[i%2]
-		p := start(t, "die at", dir, when, fmt.Sprint(1+(i*7/2)%trial21Operations), jsonOf(step))
+		p := start(t, "die at", dir, when, fmt.Sprint(1+(i*7/2)%enqueueKillPoints), jsonOf(step))
 		lines, err := p.Rest()
 		switch {
 		case err == nil && len(lines) == 1:
@@ -41,7 +42,7 @@ func TestTrial21KilledEnqueues(t *testing.T) {
 			t.Fatalf("enqueue %d: %v %q", i, err, lines)
 		}
 		if killedBy(err) == syscall.SIGKILL {
-			afterDeath(t, s, p.Cmd.Process.Pid)
+			recoverAfterKill(t, s, p.Cmd.Process.Pid)
 		}
 		_, shown := s.Show(t.Context(), "mail", id)
 		switch {
@@ -65,7 +66,7 @@ func TestTrial21KilledEnqueues(t *testing.T) {
 		t.Errorf("collect: %+v, %v; want the orphans of %+v", c, err, r)
 	}
 	mustBeClean(t, s, 0, 0)
-	for _, id := range cut { // the same call again
+	for _, id := range cut {
 		if _, err := history.Perform(t.Context(), s, history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{id}}); err != nil {
 			t.Error(err)
 		}

@@ -8,19 +8,21 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// What is no evidence stays none, and is left alone.
-func TestAbsenceOfEvidence(t *testing.T) {
-	b := osHolding(t)
+// A missing or irregular holder file proves no death and is not swept.
+func TestIrregularHolderFiles(t *testing.T) {
+	b := osHolderFixture(t)
 	name := func(i byte) disk.Token { return disk.Token{0: i, 15: 1} }
 	mustDo(t,
 		os.Mkdir(b.at(name(2).String()), 0o700),
@@ -69,9 +71,8 @@ func TestAbsenceOfEvidence(t *testing.T) {
 	mustDo(t, os.RemoveAll(b.at()), os.Mkdir(b.at(), 0o700))
 }
 
-// A healthy holders/ has no fault, whoever lives, and a look at it takes no lock.
 func TestVerifyHolders(t *testing.T) {
-	b := simHolding(t)
+	b := simHolderFixture(t)
 	dead, p := b.deadHolder(t), b.process(t)
 	living := mustHold(t, p.Store)
 	w := crashtest.Wrap(p.sim, crashtest.Plan{})
@@ -85,10 +86,9 @@ func TestVerifyHolders(t *testing.T) {
 	b.wantFiles(t, dead, living)
 }
 
-// One answer holds for a prover's life, and the lock that proves it is kept till its
-// end: it costs one question however many leases name the holder.
+// A prover checks each holder once, and keeps a dead holder's lock until Close.
 func TestProverAsksOnce(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		gone, living := b.deadHolder(t), b.process(t)
 		theirs := mustHold(t, living.Store)
 		p, other := b.process(t), b.process(t)
@@ -130,15 +130,15 @@ func TestProverAsksOnce(t *testing.T) {
 	})
 }
 
-// However many are dead, a prover keeps so many descriptors at most.
+// A prover keeps at most liveness.MaxProof holder files open.
 func TestProverKeepsFewDescriptors(t *testing.T) {
-	b := simHolding(t)
+	b := simHolderFixture(t)
 	var gone []disk.Token
 	for range liveness.MaxProof + 20 {
 		gone = append(gone, b.deadHolder(t))
 	}
 	p := b.process(t)
-	holdingStatus(t, p.Store)
+	mustStatus(t, p.Store)
 	idle := p.sim.Open()
 	mustDo(t, proveUnderLock(p.Store, func(v *liveness.Prover) error {
 		before := p.sim.Open()
@@ -159,16 +159,16 @@ func TestProverKeepsFewDescriptors(t *testing.T) {
 	}
 }
 
-// A sweep removes what is dead and unnamed, and nothing else.
+// A sweep removes only dead holders without leases.
 func TestSweep(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		named, garbage := b.deadHolder(t), b.deadHolder(t)
 		living, p := b.process(t), b.process(t)
 		theirs, ours := mustHold(t, living.Store), mustHold(t, p.Store)
 		b.wantFiles(t, named, garbage, theirs, ours)
 		sweepHolders(t, p.Store, named)
 		b.wantFiles(t, named, theirs, ours)
-		sweepHolders(t, p.Store, named) // again, by a handle that stopped behind the last
+		sweepHolders(t, p.Store, named)
 		b.wantFiles(t, named, theirs, ours)
 		mustDo(t, proveUnderLock(p.Store, func(v *liveness.Prover) error {
 			if dead, err := v.Dead(named); !dead || err != nil {
@@ -185,7 +185,7 @@ func TestSweep(t *testing.T) {
 	})
 }
 
-// A sweep is bounded, and many living holders hide no dead one from the next.
+// Each sweep is bounded and continues where the previous one stopped.
 func TestSweepIsBounded(t *testing.T) {
 	for _, c := range []struct{ living, dead, sweeps int }{
 		{0, 3 * liveness.MaxSweep, 3},
@@ -193,7 +193,7 @@ func TestSweepIsBounded(t *testing.T) {
 		{liveness.MaxSweep - 1, 1, 1},
 	} {
 		t.Run(fmt.Sprintf("%d living, %d dead", c.living, c.dead), func(t *testing.T) {
-			b := simHolding(t)
+			b := simHolderFixture(t)
 			var living []disk.Token
 			for range c.living {
 				living = append(living, mustHold(t, b.process(t).Store))
@@ -219,9 +219,8 @@ func TestSweepIsBounded(t *testing.T) {
 	}
 }
 
-// A sweep that met nothing to ask about was one all the same.
 func TestSweepIsRemembered(t *testing.T) {
-	b := simHolding(t)
+	b := simHolderFixture(t)
 	p := b.process(t)
 	mustHold(t, p.Store)
 	sweepHolders(t, p.Store)
@@ -230,10 +229,9 @@ func TestSweepIsRemembered(t *testing.T) {
 	}
 }
 
-// Each operation of asking fails, with each error: it is an error, never a verdict,
-// and nothing is removed. A close that fails changes no verdict.
+// An I/O error is returned and never proves a death. Close errors are ignored.
 func TestProverFaults(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		gone, living := b.deadHolder(t), b.process(t)
 		theirs := mustHold(t, living.Store)
 		p := b.process(t)
@@ -251,12 +249,12 @@ func TestProverFaults(t *testing.T) {
 							dead, err := v.Dead(h)
 							fired = w.Fired()
 							hit := slices.IndexFunc(w.Events(), func(e crashtest.Event) bool { return e.Err != nil })
-							spoilt := fired && w.Events()[hit].Op != fsguard.OpClose
+							failed := fired && w.Events()[hit].Op != fsguard.OpClose
 							w.Arm(crashtest.Plan{})
-							if spoilt && (dead || !errors.Is(err, errno)) || !spoilt && (dead != (h == gone) || err != nil) {
+							if failed && (dead || !errors.Is(err, errno)) || !failed && (dead != (h == gone) || err != nil) {
 								t.Errorf("%s: %v, %v", what, dead, err)
 							}
-							// The same prover asks again, for an error is not kept.
+							// Errors are not cached.
 							if dead, err := v.Dead(h); dead != (h == gone) || err != nil {
 								t.Errorf("%s, and then: %v, %v", what, dead, err)
 							}
@@ -274,10 +272,10 @@ func TestProverFaults(t *testing.T) {
 	})
 }
 
-// Each operation of a sweep fails: what is named or living stays, and the next sweep
-// does what was left.
+// A failing sweep keeps live and leased holders. The next sweep finishes the
+// work.
 func TestSweepFaults(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		named, living := b.deadHolder(t), b.process(t)
 		theirs := mustHold(t, living.Store)
 		p := b.process(t)
@@ -311,4 +309,26 @@ func TestSweepFaults(t *testing.T) {
 		}
 		living.kill()
 	})
+}
+
+// A dead holder's file is the only proof of its death, so it must stay until the
+// commit that reaps its leases is durable.
+func TestSweepWaitsForTheCommit(t *testing.T) {
+	d, s, w := wrappedSimStore(t)
+	p := d.Process()
+	other, err := Open(t.Context(), crashDir, crashOptions(p))
+	mustDo(t, err)
+	mustEnqueue(t, other, "mail", small("a"))
+	mustClaim(t, other, "mail", queue.ClaimOptions{Lease: queue.NoDeadline})
+	p.Kill()
+	_ = other.Close()
+
+	w.Arm(crashtest.FailMatching(isStateSync, syscall.EIO, 1))
+	if _, err := s.Reap(t.Context(), queue.ReapOptions{}); !errors.Is(err, syscall.EIO) {
+		t.Fatal(err)
+	}
+	back, err := s.Reap(t.Context(), queue.ReapOptions{})
+	if err != nil || len(back) != 1 || back[0].Cause != queue.ByProof {
+		t.Errorf("the next reaping: %+v, %v; want one by proof of death", back, err)
+	}
 }

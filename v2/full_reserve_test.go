@@ -14,7 +14,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// onFullableDisk is a store on a simulated disk, without a floor.
+// onFullableDisk returns a simulated store with n messages and MinFreeBytes
+// disabled.
 func onFullableDisk(t *testing.T, n int) (*crashtest.Disk, *Store) {
 	t.Helper()
 	d := crashtest.NewDisk()
@@ -22,9 +23,7 @@ func onFullableDisk(t *testing.T, n int) (*crashtest.Disk, *Store) {
 	o := crashOptions(d.Process())
 	o.MinFreeBytes = -1
 	s, err := Create(t.Context(), crashDir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	t.Cleanup(func() { s.Close() })
 	mustEnqueue(t, s, "mail", smalls(n)...)
 	return d, s
@@ -32,7 +31,8 @@ func onFullableDisk(t *testing.T, n int) (*crashtest.Disk, *Store) {
 
 // A full disk grants only claims that can be recovered and settled.
 func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
-	alone(t)
+	t.Parallel()
+	skipUnderRace(t)
 	for _, label := range []string{strings.Repeat("w", queue.MaxNameBytes), strings.Repeat(`"`, queue.MaxNameBytes), ""} {
 		for _, most := range []int{20, 900} {
 			d, s := onFullableDisk(t, 1000)
@@ -68,10 +68,11 @@ func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
 	}
 }
 
-// Failures with long causes do not outgrow the reserve, neither before the disk fills
-// nor after.
+// Failures with long causes do not outgrow the reserve, neither before the disk
+// fills nor after.
 func TestFailuresAndTheReserve(t *testing.T) {
-	alone(t)
+	t.Parallel()
+	skipUnderRace(t)
 	for _, cause := range []string{strings.Repeat("c", 1024), strings.Repeat("\x1b", 1024)} {
 		for _, before := range []int{0, 150} {
 			t.Run(fmt.Sprintf("%.1q after %d", cause, before), func(t *testing.T) {
@@ -97,12 +98,12 @@ func TestFailuresAndTheReserve(t *testing.T) {
 }
 
 // An enqueue that does not fit does not fail the claims of its batch.
-func TestClaimBesideAnEnqueueWithoutRoom(t *testing.T) {
+func TestClaimBatchedWithOversizedEnqueue(t *testing.T) {
 	d, s := onFullableDisk(t, 3)
 	d.SetFree(30 << 10)
 	var claimed queue.Claimed
 	var loaded error
-	errs := together(t, d, s,
+	errs := inOneBatch(t, d, s,
 		func() error {
 			_, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`"` + strings.Repeat("x", 50<<10) + `"`)})
 			return err

@@ -1,0 +1,124 @@
+//go:build unix
+
+package holdfast
+
+import (
+	"errors"
+	"runtime"
+	"syscall"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
+)
+
+// inOneBatch runs calls in one batch, in order, by holding the lock until all
+// are queued.
+func inOneBatch(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) []error {
+	t.Helper()
+	root, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
+	mustDo(t, err)
+	lock, err := root.OpenWrite(disk.LockFile)
+	mustDo(t, err)
+	mustDo(t, lock.Lock(fsguard.Exclusive))
+	errs := make([]error, len(calls))
+	done := make(chan int)
+	for i, call := range calls {
+		go func() {
+			errs[i] = call()
+			done <- i
+		}()
+		for waiting := 0; waiting < i+1; runtime.Gosched() {
+			waiting = s.batcher.State().Waiting
+		}
+	}
+	mustDo(t, lock.Unlock())
+	for range calls {
+		<-done
+	}
+	return errs
+}
+
+// Queued calls share a commit, and each sees the changes of the earlier ones.
+func TestOneCommitForAllThatWait(t *testing.T) {
+	d, s, _ := wrappedSimStore(t)
+	before := s.session.Stats.Commits.Load()
+	var claimed queue.Claimed
+	errs := inOneBatch(t, d, s,
+		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
+		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
+		func() (err error) {
+			claimed, err = s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 5})
+			return err
+		},
+	)
+	if errs[0] != nil || !errors.Is(errs[1], queue.ErrDuplicate) || errs[2] != nil {
+		t.Fatal(errs)
+	}
+	if len(claimed.Deliveries) != 1 || string(claimed.Deliveries[0].Payload) != `{"id":"a"}` {
+		t.Errorf("claimed %+v", claimed)
+	}
+	if got := s.session.Stats.Commits.Load() - before; got != 1 {
+		t.Errorf("%d commits, want 1", got)
+	}
+}
+
+// Refusals and reads may depend on other calls of their batch, so they share the
+// result of its last fsync.
+func TestBatchSharesUncertainty(t *testing.T) {
+	d, s, w := wrappedSimStore(t)
+	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
+	errs := inOneBatch(t, d, s,
+		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
+		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
+		func() error { _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); return err },
+		func() error { _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); return err },
+		func() error { _, err := s.Status(t.Context(), queue.StatusOptions{}); return err },
+	)
+	var us []*queue.UncertainError
+	for i, err := range errs {
+		var u *queue.UncertainError
+		if !errors.As(err, &u) || !errors.Is(err, syscall.EIO) {
+			t.Fatalf("call %d: %v, want uncertain with EIO", i, err)
+		}
+		us = append(us, u)
+	}
+	if len(us[0].Enqueued) != 1 || us[0].Enqueued[0].ID != "a" {
+		t.Errorf("the enqueue's would-be result: %+v", us[0].Enqueued)
+	}
+	if !errors.Is(us[1].Refused, queue.ErrDuplicate) {
+		t.Errorf("the refusal: %v", us[1].Refused)
+	}
+	if len(us[2].Deliveries) != 1 || us[2].Deliveries[0].Receipt.ID != "a" {
+		t.Errorf("the claim's would-be result: %+v", us[2].Deliveries)
+	}
+	// The rename took effect, so the commit resolves as done.
+	committed, err := s.Resolve(t.Context(), us[0])
+	if err != nil || !committed {
+		t.Fatalf("resolve: %v, %v", committed, err)
+	}
+	if err := s.Ack(t.Context(), us[2].Deliveries[0].Receipt); err != nil {
+		t.Errorf("the would-be receipt of a commit that happened: %v", err)
+	}
+}
+
+// An error before the rename fails the whole batch and changes nothing.
+func TestErrorBeforeTheRename(t *testing.T) {
+	d, s, w := wrappedSimStore(t)
+	temp := isStateSync
+	w.Arm(crashtest.FailMatching(temp, syscall.EIO, 1))
+	errs := inOneBatch(t, d, s,
+		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
+		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
+	)
+	for i, err := range errs {
+		if !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) || errors.Is(err, queue.ErrDuplicate) {
+			t.Errorf("call %d: %v", i, err)
+		}
+	}
+	if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
+		t.Errorf("the next try: %v", err)
+	}
+}

@@ -1,0 +1,232 @@
+//go:build unix
+
+package holdfast
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
+)
+
+// clockJumps lists changes to the wall and boot clocks.
+var clockJumps = []struct {
+	name       string
+	wall, boot time.Duration
+}{
+	{"nothing", 0, 0},
+	{"back one hour", -time.Hour, 0},
+	{"forward one hour", time.Hour, 0},
+	{"a suspend of 120 s", 120 * time.Second, 120 * time.Second},
+	{"back one hour, and a suspend of 120 s", 120*time.Second - time.Hour, 120 * time.Second},
+	{"one lease, exactly", jumpLease, jumpLease},
+	{"one lease, but for a millisecond", jumpLease - time.Millisecond, jumpLease - time.Millisecond},
+}
+
+const jumpLease = 90 * time.Second
+
+// jumpingClock returns a clock and a function that offsets it.
+func jumpingClock() (*setClock, func(wall, boot time.Duration)) {
+	c := &setClock{}
+	wall, boot := time.UnixMilli(1_700_000_000_000), 10*time.Hour
+	c.set(wall, "b", boot)
+	return c, func(w, b time.Duration) { c.set(wall.Add(w), "b", boot+b) }
+}
+
+// After any clock jump exactly one receipt is valid. A lease can be taken over
+// only once the boot clock reaches its deadline.
+func TestClockJumpLeavesOneValidReceipt(t *testing.T) {
+	for _, j := range clockJumps {
+		for _, how := range []string{"load", "reap and claim"} {
+			t.Run(j.name+"/"+how, func(t *testing.T) {
+				ctx := t.Context()
+				clock, jump := jumpingClock()
+				s, dir := newTestStore(t, &Options{clock: clock})
+				mustEnqueue(t, s, "mail", small("a"))
+				first := mustClaim(t, s, "mail", queue.ClaimOptions{Lease: jumpLease})[0]
+				var o *Options
+				set := ownHolders(&o)
+				o.clock = clock
+				other, err := Open(ctx, dir, o)
+				mustDo(t, err)
+				defer set.CloseAll()
+				defer other.Close()
+				jump(j.wall, j.boot)
+				var good []queue.Receipt
+				if how == "load" {
+					d, err := other.Load(ctx, "mail", "a", queue.LoadOptions{Lease: jumpLease})
+					if err == nil {
+						good = append(good, d.Receipt)
+					} else if !errors.Is(err, queue.ErrLeased) {
+						t.Fatal(err)
+					}
+				} else {
+					mustDo(t, second(other.Reap(ctx, queue.ReapOptions{})))
+					c, err := other.Claim(ctx, "mail", queue.ClaimOptions{Lease: jumpLease})
+					mustDo(t, err)
+					for _, d := range c.Deliveries {
+						good = append(good, d.Receipt)
+					}
+				}
+				over := j.boot >= jumpLease
+				if (len(good) == 1) != over {
+					t.Fatalf("taken over: %v, want %v", good, over)
+				}
+				valid := 0
+				for _, r := range append(good, first.Receipt) {
+					switch _, err := s.Extend(ctx, r, jumpLease); {
+					case err == nil:
+						valid++
+					case !errors.Is(err, queue.ErrStale):
+						t.Errorf("extend: %v", err)
+					}
+				}
+				if valid != 1 {
+					t.Errorf("%d receipts are good", valid)
+				}
+			})
+		}
+	}
+}
+
+// The age of an owner record does not affect who holds the lock.
+func TestClockJumpDoesNotAffectLock(t *testing.T) {
+	for _, j := range clockJumps {
+		t.Run(j.name, func(t *testing.T) {
+			clock, jump := jumpingClock()
+			s, dir := newTestStore(t, &Options{clock: clock})
+			lock := openLock(t, dir)
+			lock.lock(t)
+			writeOwnerRecord(t, dir, disk.EncodeOwner(disk.NewOwner(disk.Token{9}, clock.Now())))
+			answer := make(chan error, 1)
+			go func() { answer <- second(s.Enqueue(t.Context(), "mail", small("a"))) }()
+			until(func() bool { return (waiter{Store: s}).queued() == 1 })
+			jump(j.wall, j.boot)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+			defer cancel()
+			if err := second(s.Recover(ctx)); !errors.Is(err, context.DeadlineExceeded) || len(answer) != 0 {
+				t.Errorf("while its owner lives: %v, %d answers", err, len(answer))
+			}
+			lock.unlock(t)
+			if err := <-answer; !errors.Is(err, ErrStaleLock) {
+				t.Errorf("after its owner's death: %v", err)
+			}
+			mustDo(t, second(s.Recover(t.Context())))
+			mustEnqueue(t, s, "mail", small("a"))
+		})
+	}
+}
+
+// Leases use the boot clock if possible, and otherwise the wall clock. They
+// expire exactly at the deadline.
+func TestLeaseClocks(t *testing.T) {
+	t.Parallel()
+	const lease = 10 * time.Minute
+	wall := time.UnixMilli(1_700_000_000_000)
+	for _, tt := range []struct {
+		name        string
+		boot, later string // boot IDs at the claim and at the read
+		wall, since time.Duration
+		over        bool
+	}{
+		{"nothing moved", "b", "b", 0, 0, false},
+		{"wall back one hour, boot before the deadline", "b", "b", -time.Hour, lease - time.Millisecond, false},
+		{"wall back one hour, boot at the deadline", "b", "b", -time.Hour, lease, true},
+		{"wall forward one hour, boot before the deadline", "b", "b", time.Hour, lease - time.Millisecond, false},
+		{"wall forward one hour, boot at the deadline", "b", "b", time.Hour, lease, true},
+		{"rebooted, wall back", "b", "c", -time.Hour, 0, true},
+		{"no boot clock, before", "", "", lease - time.Millisecond, 0, false},
+		{"no boot clock, at the deadline", "", "", lease, 0, true},
+		{"no boot clock, wall back one hour", "", "", -time.Hour, lease, false},
+		{"boot clock lost, before", "b", "", lease - time.Millisecond, 0, false},
+		{"boot clock lost, at the deadline", "b", "", lease, 0, true},
+		{"boot clock found, before", "", "b", lease - time.Millisecond, lease, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			clock := &setClock{}
+			clock.set(wall, tt.boot, time.Hour)
+			s, _ := newTestStore(t, &Options{clock: clock})
+			ctx := t.Context()
+			later := small("later")
+			later.NotBefore = wall.Add(time.Minute)
+			mustDo(t, second(s.EnqueueBatch(ctx, "mail", []queue.Message{small("a"), later})))
+			c, err := s.Claim(ctx, "mail", queue.ClaimOptions{Max: 2, Lease: lease})
+			if err != nil || len(c.Deliveries) != 1 || !c.Deliveries[0].Deadline.Equal(wall.Add(lease)) {
+				t.Fatalf("claim: %+v %v", c, err)
+			}
+			clock.set(wall.Add(tt.wall), tt.later, time.Hour+tt.since)
+			st, err := s.Status(ctx, queue.StatusOptions{})
+			q := st.Queues["mail"]
+			if err != nil || q.Processing != 1 || (q.Overdue == 1) != tt.over {
+				t.Errorf("status: %+v %v", q, err)
+			}
+			// Schedules always use the wall clock.
+			if due := tt.wall >= time.Minute; (q.Ready == 1) != due || (q.Scheduled == 1) == due {
+				t.Errorf("scheduled: %+v", q)
+			}
+			d, err := s.Load(ctx, "mail", "a", queue.LoadOptions{})
+			old := s.Release(ctx, c.Deliveries[0].Receipt, queue.ReleaseOptions{})
+			if !tt.over {
+				if !errors.Is(err, queue.ErrLeased) || old != nil {
+					t.Errorf("not over: load %v, the receipt %v", err, old)
+				}
+				return
+			}
+			if err != nil || d.Receipt.Attempt != 2 || !errors.Is(old, queue.ErrStale) {
+				t.Errorf("over: load %+v %v, the old receipt %v", d.Receipt, err, old)
+			}
+		})
+	}
+}
+
+// A missing boot ID is not treated as a reboot. Leases use the wall clock.
+func TestNoBootID(t *testing.T) {
+	now := &manualClock{instant{Wall: time.UnixMilli(1_767_323_045_678)}}
+	s, dir := newTestStore(t, &Options{clock: now})
+	mustEnqueue(t, s, "mail", small("a"))
+	first := mustClaim(t, s, "mail", queue.ClaimOptions{Lease: time.Minute})[0]
+	now.Wall = first.Deadline.Add(-time.Millisecond)
+	if _, err := s.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
+		t.Errorf("load before the deadline: %v", err)
+	}
+	// The reader has a boot ID, but the lease does not.
+	seeing := &manualClock{instant{Wall: now.Wall, BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
+	other, err := Open(t.Context(), dir, &Options{clock: seeing})
+	mustDo(t, err)
+	defer other.Close()
+	if _, err := other.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
+		t.Errorf("load before the deadline, by another: %v", err)
+	}
+	seeing.Wall = first.Deadline
+	second, err := other.Load(t.Context(), "mail", "a", queue.LoadOptions{Lease: time.Minute})
+	mustDo(t, err)
+	if err := s.Ack(t.Context(), first.Receipt); !errors.Is(err, queue.ErrStale) {
+		t.Errorf("ack of the first: %v", err)
+	}
+	// The lease has a boot ID, but the reader does not.
+	now.Wall = second.Deadline.Add(-time.Millisecond)
+	if _, err := s.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
+		t.Errorf("load before the second deadline: %v", err)
+	}
+}
+
+type setClock struct {
+	mu sync.Mutex
+	at instant
+}
+
+func (c *setClock) Now() instant {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.at
+}
+
+func (c *setClock) set(wall time.Time, boot string, since time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.at = instant{Wall: wall, BootID: boot, Boot: since}
+}
