@@ -174,13 +174,11 @@ func (e *BatchError) Unwrap() []error {
 // and the cause.
 //
 // It carries the result that the call would have returned. Use that result only
-// after the store's Resolve method confirms the commit. If the commit was lost,
-// another worker may be given the same receipts.
+// after a [Resolver] confirms the commit. If the commit was lost, another
+// worker may be given the same receipts.
 type UncertainError struct {
-	Store    string // store id
 	Revision uint64 // the revision that the commit would have
-	Commit   string // its commit token
-	Base     string // the commit token of the revision before it
+	Commit   string // opaque token that identifies the commit to its store
 
 	Enqueued   []Enqueued      // from Enqueue or EnqueueBatch
 	Deliveries []Delivery      // from Claim or Load

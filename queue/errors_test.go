@@ -112,7 +112,7 @@ func TestBatchError(t *testing.T) {
 
 func TestUncertainError(t *testing.T) {
 	err := &UncertainError{
-		Store: "s", Revision: 7, Commit: "c", Base: "b",
+		Revision: 7, Commit: "c",
 		Enqueued: []Enqueued{{Queue: "inbox", ID: "a"}},
 		Err:      fmt.Errorf("sync: %w", io.ErrShortWrite),
 	}

@@ -26,7 +26,7 @@ type Entry struct {
 	Expiries              uint64
 	LastError             string
 	PayloadBytes          int64
-	Object                string // storage location of the payload, for debugging
+	Location              string // where the engine keeps the payload, for debugging; may be empty
 
 	// Set while processing.
 	Receipt  Receipt

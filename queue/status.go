@@ -1,7 +1,5 @@
 package queue
 
-import "time"
-
 // A Status is a snapshot of a store at one revision. The output of `holdfast
 // status --json` uses different field names.
 type Status struct {
@@ -11,16 +9,8 @@ type Status struct {
 	// while the store needs recovery.
 	Confirmed bool
 
-	// Owner is the writer whose unfinished commit makes Confirmed false, or nil.
-	Owner *Owner
-
 	// Queues holds the requested queues, or all of them. An unknown queue is empty.
 	Queues map[string]QueueStatus
-
-	// Orphans and OrphanBytes count unreferenced objects. They are -1 if
-	// StatusOptions.Orphans is not set or damage prevents counting.
-	Orphans     int64
-	OrphanBytes int64
 }
 
 // Complete reports whether the snapshot is confirmed and all its queues are
@@ -87,20 +77,9 @@ type Counters struct {
 	Damaged     uint64 `json:"damaged"` // failed because of a damaged payload
 }
 
-// An Owner identifies the writer that holds the store's lock.
-type Owner struct {
-	Token     string    `json:"token"` // empty: the record could not be read
-	PID       int       `json:"pid"`   // informational; never used to decide liveness
-	Host      string    `json:"host"`
-	Boot      string    `json:"boot"` // boot id; empty: unknown
-	Since     time.Time `json:"since"`
-	Uncertain bool      `json:"uncertain"` // the writer recorded an uncertain commit
-}
-
 // StatusOptions configures Status.
 type StatusOptions struct {
-	Queues  []string // none: every queue
-	Orphans bool     // count orphaned objects too, which lists a directory
+	Queues []string // none: every queue
 }
 
 // WaitOptions configures Wait.

@@ -192,3 +192,11 @@ type Collector interface {
 	// calls, and may be interrupted and repeated at any time.
 	CollectGarbage(ctx context.Context) (freed int64, err error)
 }
+
+// A Resolver is a [Store] that can determine the outcome of an uncertain commit.
+type Resolver interface {
+	// Resolve reports whether the commit that returned u took effect. If so, the
+	// commit is now durable and the results in u are valid. On error the outcome
+	// is still unknown. It returns ErrInvalid if u came from another store.
+	Resolve(ctx context.Context, u *UncertainError) (committed bool, err error)
+}

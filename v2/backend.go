@@ -3,13 +3,11 @@
 package holdfast
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"sync"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/notify"
 )
@@ -89,43 +87,6 @@ func (s *Store) begin(v *view, commit disk.Token, now instant, reader *disk.Payl
 			return &ImportingError{Queue: name, Token: ImportToken(t)}
 		},
 	}
-}
-
-// Status implements queue.Store. If the lock's last owner did not finish, the
-// status names it and is never complete. With o.Orphans it also reads the whole
-// index, after releasing the lock.
-func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
-	if err := core.CheckQueues(o.Queues); err != nil {
-		return queue.Status{}, err
-	}
-	var out queue.Status
-	var snapshot *disk.Snapshot
-	var names []string
-	defer func() { snapshot.Release() }()
-	err := s.read(ctx, func(v *view) (err error) {
-		if o.Orphans {
-			snapshot.Release() // from an earlier attempt
-			if snapshot, err = v.snapshot(); errors.Is(err, ErrBusy) || errors.Is(err, errMoved) {
-				err = nil // an unlocked read raced with a writer: the count is unknown
-			} else if err == nil {
-				names, err = v.handles.Objects.ReadDir()
-			}
-		}
-		return cmp.Or(err, v.tx.View(func(tx *core.Tx) error {
-			out = tx.Status(o.Queues)
-			out.Owner = v.owner
-			return nil
-		}))
-	})
-	if err == nil && snapshot != nil {
-		if out.Orphans, out.OrphanBytes, err = orphans(snapshot, names); isDamage(err) {
-			out.Orphans, out.OrphanBytes, err = -1, -1, nil
-		}
-	}
-	if err != nil {
-		return queue.Status{}, err
-	}
-	return out, nil
 }
 
 // Settings returns the settings kept in the store.

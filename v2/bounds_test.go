@@ -172,7 +172,7 @@ func TestLinkedObjectIsNotDamage_HardLink(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	object := crashDir + "/" + disk.NamespaceDir + "/" + disk.ObjectsDir + "/" + shown[0].Object + "/" + disk.PayloadFile
+	object := crashDir + "/" + disk.NamespaceDir + "/" + disk.ObjectsDir + "/" + shown[0].Location + "/" + disk.PayloadFile
 	d.HardLink(object, "/data/backup")
 	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); !errors.Is(err, ErrUnsafe) {
 		t.Errorf("claim: %v, want ErrUnsafe", err)

@@ -41,10 +41,10 @@ type view struct {
 	next    *disk.State // being built
 	tx      *core.Tx    // on next.Tree
 
-	confirmed bool         // base is durable, and the lock is not stale
-	unlocked  bool         // base was read without the lock
-	owner     *queue.Owner // the record in the lock, if not confirmed
-	recovery  *Recovery    // set if this batch began with a recovery
+	confirmed bool      // base is durable, and the lock is not stale
+	unlocked  bool      // base was read without the lock
+	owner     *Owner    // the record in the lock, if not confirmed
+	recovery  *Recovery // set if this batch began with a recovery
 
 	reaps   bool             // set by a call that reaps: sweep the holder files afterwards
 	collect disk.CollectStep // set by Collect
@@ -98,8 +98,8 @@ func failCommit(batch []*call, err error) {
 		own := err
 		if uncertain {
 			u := &queue.UncertainError{
-				Store: commit.Store.String(), Revision: commit.Revision,
-				Commit: commit.Commit.String(), Base: commit.Base.String(), Err: commit.Err, Refused: c.err,
+				Revision: commit.Revision, Commit: commit.Store.String() + ":" + commit.Commit.String(),
+				Err: commit.Err, Refused: c.err,
 			}
 			if c.err == nil && c.uncertain != nil {
 				c.uncertain(u)

@@ -96,7 +96,7 @@ func TestRenameThatDidNotHappen(t *testing.T) {
 			if !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
 				t.Errorf("enqueue: %v, want EIO and no uncertainty", err)
 			}
-			st, err := s.Status(t.Context(), queue.StatusOptions{Orphans: true})
+			st, err := s.Inspect(t.Context(), InspectOptions{Orphans: true})
 			if err != nil || !st.Confirmed || st.Orphans != 0 {
 				t.Errorf("status %+v, %v; want it settled, without orphans", st, err)
 			}

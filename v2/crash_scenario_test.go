@@ -100,7 +100,7 @@ func withDamage(t testing.TB, d *crashtest.Disk, s *Store) {
 	}
 	lost := put("lost")
 	put("whole")
-	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.ObjectsDir+"/"+lost.Object+"/"+disk.PayloadFile, []byte("{}"))
+	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.ObjectsDir+"/"+lost.Location+"/"+disk.PayloadFile, []byte("{}"))
 }
 
 var bigPayload = []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)

@@ -10,7 +10,6 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/queue"
 )
 
 // A creation that a failed sync of its root interrupted is finished anew, and survives:
@@ -63,7 +62,7 @@ func TestCrashCreatedIsSettled(t *testing.T) {
 			return err
 		}
 		defer s.Close()
-		st, err := s.Status(context.Background(), queue.StatusOptions{})
+		st, err := s.Inspect(context.Background(), InspectOptions{})
 		if err == nil && !st.Confirmed {
 			err = fmt.Errorf("a created store is unsettled: %+v", st.Owner)
 		}

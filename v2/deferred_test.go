@@ -177,7 +177,7 @@ func TestUncertaintyIsSeenByEveryProcess(t *testing.T) {
 	if _, err := other.Resolve(t.Context(), u); !errors.Is(err, ErrStaleLock) {
 		t.Errorf("resolve by another process: %v, want ErrStaleLock", err)
 	}
-	status, err := other.Status(t.Context(), queue.StatusOptions{})
+	status, err := other.Inspect(t.Context(), InspectOptions{})
 	if err != nil || status.Confirmed || status.Complete() || status.Owner == nil || !status.Owner.Uncertain {
 		t.Fatalf("status: %+v, %v", status, err)
 	}

@@ -93,7 +93,7 @@ var scarceActs = []scarceAct{
 		return second(s.Fail(ctx, held, queue.FailOptions{Cause: "no"}))
 	}},
 	{"status", 1, func(ctx context.Context, _ string, s *Store, _ queue.Receipt) error {
-		return second(s.Status(ctx, queue.StatusOptions{Orphans: true}))
+		return second(s.Inspect(ctx, InspectOptions{Orphans: true}))
 	}},
 	{"show", 2, func(ctx context.Context, _ string, s *Store, _ queue.Receipt) error {
 		return second(s.Show(ctx, "mail", "b"))

@@ -235,7 +235,7 @@ func TestFullDiskInOneCommit(t *testing.T) {
 				if err := <-acked; err != nil {
 					t.Errorf("ack: %v", err)
 				}
-				st, err := f.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}, Orphans: true})
+				st, err := f.Inspect(t.Context(), InspectOptions{Queues: []string{"mail"}, Orphans: true})
 				if q := st.Queues["mail"]; err != nil || q.Pending != 4 || q.Processing != 5 || q.Counters.Completed != 1 {
 					t.Errorf("status: %+v, %v", st, err)
 				}
@@ -277,7 +277,7 @@ func waitFor(s *Store, n int) {
 // A recovery works on a full disk too.
 func TestRecoverOnAFullDisk(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
-	record := disk.EncodeOwner(queue.Owner{Token: namedToken("dead").String(), Since: time.UnixMilli(0)})
+	record := disk.EncodeOwner(Owner{Token: namedToken("dead").String(), Since: time.UnixMilli(0)})
 	f.disk.WriteRaw(inSim(disk.LockFile), record)
 	f.disk.SetFree(0)
 	if err := f.Ack(t.Context(), f.held[0]); !errors.Is(err, ErrStaleLock) {

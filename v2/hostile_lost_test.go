@@ -176,7 +176,7 @@ func TestReusedInodes(t *testing.T) {
 	again(inSim(disk.StateFile), state)
 	shown, err := s.Show(t.Context(), "mail", "c")
 	mustDo(t, err)
-	again(inSim(disk.ObjectsDir, shown[0].Object, disk.PayloadFile), bytes.ToUpper(small("c").Payload))
+	again(inSim(disk.ObjectsDir, shown[0].Location, disk.PayloadFile), bytes.ToUpper(small("c").Payload))
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 9})
 	if err != nil || len(c.Deliveries) != 2 || len(c.Damaged) != 1 || c.Damaged[0].ID != "c" {
 		t.Errorf("claimed %+v, %v; want a and b, and c damaged", c, err)

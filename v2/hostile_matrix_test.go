@@ -48,7 +48,7 @@ func newOddStore(t *testing.T) oddStore {
 	if err != nil || len(holders) != 1 {
 		t.Fatal(holders, err)
 	}
-	return oddStore{dir, shown[0].Object, holders[0].Name()}
+	return oddStore{dir, shown[0].Location, holders[0].Name()}
 }
 
 // oddPlaces are where something else stands than should: which thing it is makes no
@@ -117,7 +117,7 @@ var oddWays = []struct {
 	do   func(ctx context.Context, dir string, s, look *Store) error
 }{
 	{"status", func(ctx context.Context, _ string, _, look *Store) error {
-		return second(look.Status(ctx, queue.StatusOptions{Orphans: true}))
+		return second(look.Inspect(ctx, InspectOptions{Orphans: true}))
 	}},
 	{"show", func(ctx context.Context, _ string, _, look *Store) error {
 		shown, err := look.Show(ctx, "mail", "a")

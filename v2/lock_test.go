@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -221,7 +220,7 @@ func TestTrial15UncertainCommit(t *testing.T) {
 		want func(u *queue.UncertainError) bool
 	}{
 		{history.Step{Op: "enqueue", IDs: []string{"m4"}}, func(u *queue.UncertainError) bool {
-			return len(u.Enqueued) == 1 && u.Enqueued[0].ID == "m4" && strings.HasPrefix(u.Enqueued[0].Generation, u.Commit) && u.Enqueued[0].Revision == u.Revision
+			return len(u.Enqueued) == 1 && u.Enqueued[0].ID == "m4" && u.Enqueued[0].Generation != "" && u.Enqueued[0].Revision == u.Revision
 		}},
 		{history.Step{Op: "enqueue", IDs: []string{"m4", "m5"}}, func(u *queue.UncertainError) bool {
 			return len(u.Enqueued) == 2 && u.Enqueued[1].ID == "m5"
@@ -366,7 +365,7 @@ func TestTrial15UncertainAndDead(t *testing.T) {
 			t.Errorf("%s: it is not there: %v", consent, err)
 		}
 		never := *u
-		never.Commit = u.Base
+		never.Commit = s.ID() + ":" + namedToken("never").String()
 		if yes, err := s.Resolve(ctx, &never); yes || err != nil {
 			t.Errorf("%s: resolve a commit that never was: %t %v", consent, yes, err)
 		}

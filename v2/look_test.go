@@ -99,7 +99,7 @@ var looksAtAll = []struct {
 	do   func(ctx context.Context, s *Store) error
 }{
 	{"status", func(ctx context.Context, s *Store) error {
-		return second(s.Status(ctx, queue.StatusOptions{Orphans: true}))
+		return second(s.Inspect(ctx, InspectOptions{Orphans: true}))
 	}},
 	{"list", func(ctx context.Context, s *Store) error { return second(s.List(ctx, "mail", queue.ListOptions{})) }},
 	{"show", func(ctx context.Context, s *Store) error { return second(s.Show(ctx, "mail", "b")) }},
@@ -145,7 +145,7 @@ var writers = []struct {
 	{"abandon an import", func(ctx context.Context, s *Store) error { return (&Import{s: s, token: disk.Token{1}}).Abandon(ctx) }},
 	{"recover", func(ctx context.Context, s *Store) error { return second(s.Recover(ctx)) }},
 	{"resolve", func(ctx context.Context, s *Store) error {
-		return second(s.Resolve(ctx, &queue.UncertainError{Store: s.ID(), Commit: namedToken("x").String()}))
+		return second(s.Resolve(ctx, &queue.UncertainError{Commit: s.ID() + ":" + namedToken("x").String()}))
 	}},
 }
 
@@ -255,7 +255,7 @@ func TestLookAfter(t *testing.T) {
 		if signed {
 			mustDo(t, held.Sign(owner))
 		}
-		st, err := look.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}})
+		st, err := look.Inspect(t.Context(), InspectOptions{Queues: []string{"mail"}})
 		if err != nil || st.Confirmed || st.Complete() || st.Queues["mail"].Counters.Completed != 1 {
 			t.Errorf("status beside a writer: %+v, %v", st, err)
 		}
@@ -297,15 +297,15 @@ func TestLookAfter(t *testing.T) {
 // complete; every call that would change something stops. With the consent given
 // beforehand, the look still changes nothing where it was opened for looking only.
 func TestLookUnderADeadOwner(t *testing.T) {
-	dead := queue.Owner{Token: namedToken("dead").String(), PID: 4711, Host: "localhost", Since: time.UnixMilli(1_767_323_045_678).UTC(), Uncertain: true}
+	dead := Owner{Token: namedToken("dead").String(), PID: 4711, Host: "localhost", Since: time.UnixMilli(1_767_323_045_678).UTC(), Uncertain: true}
 	for _, c := range []struct {
 		name   string
 		record string
-		want   queue.Owner
+		want   Owner
 	}{
 		{"a record", string(disk.EncodeOwner(dead)), dead},
-		{"a record that nobody can read", strings.Repeat("x", disk.RecordSize), queue.Owner{}},
-		{"half a record", string(disk.EncodeOwner(dead)[:100]) + strings.Repeat(" ", disk.RecordSize-101) + "\n", queue.Owner{}},
+		{"a record that nobody can read", strings.Repeat("x", disk.RecordSize), Owner{}},
+		{"half a record", string(disk.EncodeOwner(dead)[:100]) + strings.Repeat(" ", disk.RecordSize-101) + "\n", Owner{}},
 	} {
 		for _, on := range []OnDeadOwner{Stop, AutoRecover} {
 			t.Run(c.name+", "+string(on), func(t *testing.T) {
@@ -322,7 +322,7 @@ func TestLookUnderADeadOwner(t *testing.T) {
 					stores = append(stores, s)
 				}
 				for _, s := range stores {
-					st, err := s.Status(t.Context(), queue.StatusOptions{})
+					st, err := s.Inspect(t.Context(), InspectOptions{})
 					if err != nil || st.Confirmed || st.Complete() || st.Owner == nil || *st.Owner != c.want || st.Queues["mail"].Counters.Completed != 1 {
 						t.Errorf("status: %+v, %v", st, err)
 					}
@@ -347,7 +347,7 @@ func TestLookUnderADeadOwner(t *testing.T) {
 					t.Errorf("changed:\n%s\nwas\n%s", d.Tree(), before)
 				}
 				if on == AutoRecover {
-					st, err := s.Status(t.Context(), queue.StatusOptions{})
+					st, err := s.Inspect(t.Context(), InspectOptions{})
 					if err != nil || !st.Complete() || st.Owner != nil {
 						t.Errorf("status with consent: %+v, %v", st, err)
 					}

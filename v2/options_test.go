@@ -163,7 +163,7 @@ func TestT28Environment(t *testing.T) {
 		mustEnqueue(t, s, "mail", small("a"), small("b"))
 		d := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 2})
 		mustDo(t, s.Ack(t.Context(), d[0].Receipt))
-		plantRecord(t, dir, disk.EncodeOwner(queue.Owner{Token: namedToken("dead").String(), Host: "localhost"}))
+		plantRecord(t, dir, disk.EncodeOwner(Owner{Token: namedToken("dead").String(), Host: "localhost"}))
 		mustDo(t, s.Release(t.Context(), d[1].Receipt, queue.ReleaseOptions{}), s.Close())
 		for _, e := range w.Events() {
 			if e.Op == fsguard.OpOpenRoot && e.Path != dir && e.Path != filepath.Dir(dir) {

@@ -155,7 +155,7 @@ func TestUncertainRecovery(t *testing.T) {
 	other, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
 	mustDo(t, err)
 	defer other.Close()
-	st, err := other.Status(t.Context(), queue.StatusOptions{})
+	st, err := other.Inspect(t.Context(), InspectOptions{})
 	if err != nil || st.Owner == nil || st.Owner.Token != dead.Token || !st.Owner.Uncertain {
 		t.Errorf("another process sees %+v, %v; want the dead owner's record, uncertain", st.Owner, err)
 	}

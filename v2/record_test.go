@@ -10,12 +10,11 @@ import (
 
 	"pgregory.net/rapid"
 
-	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
-func sampleOwner() queue.Owner {
-	return queue.Owner{
+func sampleOwner() Owner {
+	return Owner{
 		Token: namedToken("owner").String(), PID: 4711, Host: "phone", Boot: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11",
 		Since: time.Date(2026, 1, 2, 3, 4, 5, 678e6, time.UTC),
 	}
@@ -23,7 +22,7 @@ func sampleOwner() queue.Owner {
 
 func TestRecordRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		o := queue.Owner{
+		o := Owner{
 			Token: namedToken(rapid.String().Draw(t, "token")).String(), PID: rapid.IntRange(0, 1<<31-1).Draw(t, "pid"),
 			Host: rapid.StringN(0, 20, -1).Draw(t, "host"), Boot: rapid.StringN(0, 20, -1).Draw(t, "boot"),
 			Since:     time.UnixMilli(rapid.Int64Range(0, 253402300799999).Draw(t, "since")).UTC(),
@@ -63,7 +62,7 @@ func TestRecordIsCutToFit(t *testing.T) {
 
 func TestRecordRefusals(t *testing.T) {
 	good := string(disk.EncodeOwner(sampleOwner()))
-	if o, blank := disk.DecodeOwner([]byte(disk.BlankRecord)); o != (queue.Owner{}) || !blank || len(disk.BlankRecord) != disk.RecordSize {
+	if o, blank := disk.DecodeOwner([]byte(disk.BlankRecord)); o != (Owner{}) || !blank || len(disk.BlankRecord) != disk.RecordSize {
 		t.Errorf("the blank record: got %+v, %v", o, blank)
 	}
 	late := sampleOwner()
@@ -102,7 +101,7 @@ func TestRecordRefusals(t *testing.T) {
 		if text == good {
 			t.Errorf("%s: the case changes nothing", name)
 		}
-		if o, blank := disk.DecodeOwner([]byte(text)); o != (queue.Owner{}) || blank {
+		if o, blank := disk.DecodeOwner([]byte(text)); o != (Owner{}) || blank {
 			t.Errorf("%s: got %+v, blank %v; want an owner that cannot be read", name, o, blank)
 		}
 	}

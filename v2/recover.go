@@ -5,6 +5,7 @@ package holdfast
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -12,9 +13,9 @@ import (
 
 // Recovery reports what Recover found and did.
 type Recovery struct {
-	Owner        *queue.Owner // whose unfinished work was found; nil: there was none
-	Revision     uint64       // the store's revision afterwards
-	TempsRemoved int          // leftover temporary files that were removed
+	Owner        *Owner // whose unfinished work was found; nil: there was none
+	Revision     uint64 // the store's revision afterwards
+	TempsRemoved int    // leftover temporary files that were removed
 }
 
 // Recover clears a stale lock. It commits the state on disk again as a new
@@ -41,9 +42,10 @@ func (s *Store) Recover(ctx context.Context) (Recovery, error) {
 // first if necessary. It returns ErrStaleLock if another owner's record is in
 // the lock, and ErrUnresolved after more than 64 later recoveries.
 func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
-	commit, ok := disk.ParseToken(u.Commit)
-	if u.Store != s.ID() || !ok {
-		return false, fmt.Errorf("the commit is of store %q, this is %s: %w", u.Store, s.id, queue.ErrInvalid)
+	token, ours := strings.CutPrefix(u.Commit, s.ID()+":")
+	commit, ok := disk.ParseToken(token)
+	if !ours || !ok {
+		return false, fmt.Errorf("commit %q does not belong to store %s: %w", u.Commit, s.id, queue.ErrInvalid)
 	}
 	err = s.submit(ctx, &call{writes: true, apply: func(v *view) error {
 		committed, ok = v.base.Happened(commit, u.Revision)

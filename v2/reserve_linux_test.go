@@ -116,7 +116,7 @@ func drainExhausted(t *testing.T, dir string, keyed bool, exhaust func()) {
 	}
 	exhaust()
 	mustDo(t, second(s.Collect(ctx, CollectOptions{})))
-	status, err := s.Status(ctx, queue.StatusOptions{Orphans: true})
+	status, err := s.Inspect(ctx, InspectOptions{Orphans: true})
 	if err != nil || status.Orphans != 0 || status.Queues["mail"].Counters.Completed != uint64(len(messages)) {
 		t.Errorf("Status = %+v, %v; want every message completed and collected", status, err)
 	}

@@ -133,7 +133,7 @@ func wholeLife(ctx context.Context, dir string) error {
 			return err
 		}},
 		{"stale", func() error { return mustBe(s.Ack(ctx, held[4].Receipt), queue.ErrStale) }},
-		{"status", func() error { _, err := s.Status(ctx, queue.StatusOptions{Orphans: true}); return err }},
+		{"status", func() error { _, err := s.Inspect(ctx, InspectOptions{Orphans: true}); return err }},
 		{"peek", func() error { _, err := s.Peek(ctx, "mail", 5); return err }},
 		{"list", func() error { _, err := s.List(ctx, "mail", queue.ListOptions{}); return err }},
 		{"show", func() error { _, err := s.Show(ctx, "mail", held[4].Receipt.ID); return err }},

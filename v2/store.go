@@ -45,7 +45,10 @@ type Store struct {
 	counted counters
 }
 
-var _ queue.Store = (*Store)(nil)
+var (
+	_ queue.Store    = (*Store)(nil)
+	_ queue.Resolver = (*Store)(nil)
+)
 
 // newStore returns a handle that is not attached to its files yet.
 func newStore(dir string, o *Options, readOnly bool) (*Store, error) {

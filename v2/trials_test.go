@@ -70,7 +70,7 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 					}
 				}
 				// Recovered, or free to do so: a look does it as well as a call.
-				if st, err := s.Status(ctx, queue.StatusOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
+				if st, err := s.Inspect(ctx, InspectOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
 					t.Fatalf("status: %+v %v", st, err)
 				}
 				if _, err := s.Enqueue(ctx, "mail", small("after")); err != nil {
@@ -88,7 +88,7 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 }
 
 // mustStop checks that nothing moves under the record of want, and that all say so.
-func mustStop(t *testing.T, s *Store, lock outside, want queue.Owner) {
+func mustStop(t *testing.T, s *Store, lock outside, want Owner) {
 	t.Helper()
 	ctx := t.Context()
 	record := lock.record(t)
@@ -102,7 +102,7 @@ func mustStop(t *testing.T, s *Store, lock outside, want queue.Owner) {
 			t.Errorf("%q does not name the owner and since when", err)
 		}
 	}
-	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{"nothing"}})
+	st, err := s.Inspect(ctx, InspectOptions{Queues: []string{"nothing"}})
 	if err != nil || st.Confirmed || st.Complete() || st.Owner == nil || *st.Owner != want {
 		t.Errorf("status: %+v %v", st, err)
 	}
@@ -224,7 +224,7 @@ func TestTrial15FailedSync(t *testing.T) {
 		if _, err := s.Enqueue(t.Context(), "mail", small(id)); !errors.Is(err, unix.EIO) || errors.Is(err, queue.ErrUncertain) {
 			t.Fatalf("%d: %v", i, err)
 		}
-		if st, err := s.Status(t.Context(), queue.StatusOptions{Orphans: true}); err != nil || st.Queues["mail"].Pending != uint64(i) || st.Orphans != 0 {
+		if st, err := s.Inspect(t.Context(), InspectOptions{Orphans: true}); err != nil || st.Queues["mail"].Pending != uint64(i) || st.Orphans != 0 {
 			t.Errorf("%d: %+v %v", i, st, err)
 		}
 		if _, err := s.Enqueue(t.Context(), "mail", small(id)); err != nil {

@@ -26,7 +26,7 @@ type VerifyOptions struct {
 // form. Its fields are:
 //
 //   - OK, which is set if Faults is empty;
-//   - Store, Revision, Confirmed and Owner, as in [queue.Status];
+//   - Store, Revision, Confirmed and Owner, as in [Inspection];
 //   - Messages (pending and processing), Processing, Overdue (lease expired),
 //     Failed, OldestFailed (a time, or nil) and OpenImports;
 //   - Objects (all that are referenced), IndexObjects and PayloadBytes;

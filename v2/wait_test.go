@@ -158,7 +158,7 @@ func TestWaitGivesTheFinalStatus(t *testing.T) {
 			now, err := sc.Status(t.Context(), queue.StatusOptions{})
 			mustDo(t, err)
 			st := statuses[i]
-			if !st.Complete() || !st.Confirmed || st.Owner != nil || st.Revision != now.Revision || st.Orphans != -1 || st.Queues[name].Counters.Completed != 1 {
+			if !st.Complete() || !st.Confirmed || st.Revision != now.Revision || st.Queues[name].Counters.Completed != 1 {
 				t.Errorf("wait %d: %+v", i, st)
 			}
 		}

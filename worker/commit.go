@@ -8,11 +8,6 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A resolver is a store that can determine the outcome of an uncertain commit.
-type resolver interface {
-	Resolve(context.Context, *queue.UncertainError) (committed bool, err error)
-}
-
 // commit runs an Update in the background and calls apply from the loop. apply
 // gets queue.ErrUncertain only if the outcome could not be resolved.
 func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, apply func([]queue.Outcome, error)) {
@@ -40,7 +35,7 @@ func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, 
 // resolve asks the store whether the commit that returned err succeeded. It
 // returns an error if the commit was lost or is still uncertain.
 func (w *worker) resolve(u *queue.UncertainError, err error) (committed bool, open error) {
-	r, ok := w.store.(resolver)
+	r, ok := w.store.(queue.Resolver)
 	if !ok {
 		return false, err
 	}

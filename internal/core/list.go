@@ -23,7 +23,7 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 		Queue: name, ID: id, Generation: m.Generation, State: tx.stateOf(m), Seq: m.Seq,
 		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), NotBefore: optionalTime(m.NotBefore), Key: m.Key,
 		Attempts: m.Attempts, Uncounted: m.Uncounted, Expiries: m.Expiries, LastError: m.LastError,
-		PayloadBytes: m.Payload.Size, Object: m.Payload.Object, Returned: m.Returned,
+		PayloadBytes: m.Payload.Size, Location: m.Payload.Object, Returned: m.Returned,
 	}
 	if m.leased() {
 		e.Receipt, e.Label, e.Fence = tx.receipt(name, id, m), m.Lease.Label, m.Lease.Fence

@@ -6,7 +6,7 @@ import "example.com/holdfast/queue"
 func (tx *Tx) Status(names []string) queue.Status {
 	out := queue.Status{
 		Revision: tx.Revision(), Confirmed: !tx.Unconfirmed,
-		Queues: map[string]queue.QueueStatus{}, Orphans: -1, OrphanBytes: -1,
+		Queues: map[string]queue.QueueStatus{},
 	}
 	for _, q := range tx.selectQueues(names) {
 		if len(names) > 0 || q.Removal != deleteQueue {

@@ -95,11 +95,7 @@ func (s *Store) ShowFailed(ctx context.Context, name string, f queue.FailedFilte
 // Status implements queue.Store.
 func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
 	return read(ctx, s, CheckQueues(o.Queues), func(tx *Tx) (queue.Status, error) {
-		out := tx.Status(o.Queues)
-		if o.Orphans {
-			out.Orphans, out.OrphanBytes = 0, 0
-		}
-		return out, nil
+		return tx.Status(o.Queues), nil
 	})
 }
 

@@ -41,7 +41,7 @@ func EntryOf(e queue.Entry) Entry {
 		Queue: e.Queue, ID: e.ID, Generation: e.Generation, State: string(e.State), Seq: e.Seq,
 		EnqueuedAt: OrNull(e.EnqueuedAt), NotBefore: OrNull(e.NotBefore), Key: e.Key,
 		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: e.LastError,
-		PayloadBytes: e.PayloadBytes, Object: e.Object,
+		PayloadBytes: e.PayloadBytes, Object: e.Location,
 		Deadline: OrNull(e.Deadline), Overdue: e.Overdue, Label: e.Label, Fence: e.Fence, Returned: e.Returned,
 		FailedName: e.FailedName, Namespace: e.Namespace, FailedAt: OrNull(e.FailedAt),
 	}

@@ -91,6 +91,11 @@ func (s *hookStore) Status(ctx context.Context, o queue.StatusOptions) (queue.St
 	return s.Store.Status(ctx, o)
 }
 
+func (s *hookStore) Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error) {
+	st, err := s.Status(ctx, queue.StatusOptions{Queues: o.Queues})
+	return holdfast.Inspection{Status: st}, err
+}
+
 // A fixture is a server and its store.
 type fixture struct {
 	t     *testing.T

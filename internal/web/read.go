@@ -29,7 +29,7 @@ func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err er
 			return out, err
 		}
 	}
-	st, err := s.Store.Status(ctx, queue.StatusOptions{Queues: in.Queues})
+	st, err := s.Store.Inspect(ctx, holdfast.InspectOptions{Queues: in.Queues})
 	if err != nil {
 		return out, err
 	}

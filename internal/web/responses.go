@@ -8,6 +8,7 @@ import (
 
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // Response types that extend those of package forms or are not shared.
@@ -80,7 +81,7 @@ type statusLine struct {
 	Now       time.Time            `json:"now" doc:"by the server's clock"`
 	Revision  uint64               `json:"revision"`
 	Confirmed bool                 `json:"settled" doc:"false: a dead owner's work is open, or the look was not under the lock; the store may need the operator"`
-	Owner     *queue.Owner         `json:"owner" doc:"whose work is open"`
+	Owner     *holdfast.Owner      `json:"owner" doc:"whose work is open"`
 	Queues    map[string]queueLine `json:"queues"`
 }
 

@@ -21,8 +21,9 @@ import (
 // A Store is what the server needs of an open store.
 type Store interface {
 	queue.Store
+	queue.Resolver
 	ID() string
-	Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error)
+	Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error)
 	Stats() holdfast.Stats
 }
 

@@ -14,9 +14,6 @@ func (s *fixture) audit() {
 		return
 	}
 	v := s.snapshot()
-	if v.status.Orphans != -1 || v.status.OrphanBytes != -1 {
-		s.Errorf("orphans %d of %d bytes: want -1 unless requested", v.status.Orphans, v.status.OrphanBytes)
-	}
 	seen := map[string]bool{} // generations
 	fences := map[uint64]bool{}
 	for name, es := range v.live {

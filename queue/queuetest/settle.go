@@ -156,7 +156,7 @@ func settlePayload(s *fixture) {
 	s.replacePayload(d.Receipt, " {\"v\" : 2} ")
 	after := s.entry(mail, "a")
 	equal(s, "payload", string(after.Payload), " {\"v\" : 2} ")
-	after.Payload, after.PayloadBytes, after.Object = before.Payload, before.PayloadBytes, before.Object
+	after.Payload, after.PayloadBytes, after.Location = before.Payload, before.PayloadBytes, before.Location
 	equal(s, "the rest of the entry", entryLine(after), entryLine(before))
 	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 1})
 

@@ -7,7 +7,6 @@ var statusCases = []testCase{
 	{"the queues that were asked for", statusQueues},
 	{"complete exactly when nothing is unacked", statusComplete},
 	{"the revision grows with each change", statusRevision},
-	{"orphans when asked", statusOrphans},
 	{"refused names", statusRefused},
 }
 
@@ -20,7 +19,7 @@ func (s *fixture) statusOf(names ...string) queue.Status {
 
 func statusUnknown(s *fixture) {
 	st := s.statusOf("unknown")
-	if q, ok := st.Queues["unknown"]; !ok || q != (queue.QueueStatus{}) || len(st.Queues) != 1 || !st.Complete() || !st.Confirmed || st.Owner != nil {
+	if q, ok := st.Queues["unknown"]; !ok || q != (queue.QueueStatus{}) || len(st.Queues) != 1 || !st.Complete() || !st.Confirmed {
 		s.Fatalf("got %+v", st)
 	}
 	if st = s.statusOf(); len(st.Queues) != 0 || !st.Complete() {
@@ -93,15 +92,6 @@ func statusRevision(s *fixture) {
 	grows()
 	s.clear(mail, false, 1)
 	grows()
-}
-
-func statusOrphans(s *fixture) {
-	s.put(mail, "a")
-	st, err := s.Store.Status(s.ctx, queue.StatusOptions{Orphans: true})
-	s.must(err)
-	if st.Orphans < 0 || st.OrphanBytes < 0 {
-		s.Fatalf("orphans %d of %d bytes, which were asked for", st.Orphans, st.OrphanBytes)
-	}
 }
 
 func statusRefused(s *fixture) {

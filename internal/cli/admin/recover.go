@@ -7,7 +7,6 @@ import (
 
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
-	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -43,10 +42,10 @@ func printRecovery(sess *session.Session, r holdfast.Recovery) {
 	switch {
 	case sess.JSON:
 		sess.PrintJSON(struct {
-			Recovered    bool         `json:"recovered"`
-			Owner        *queue.Owner `json:"owner"`
-			Revision     uint64       `json:"revision"`
-			TempsRemoved int          `json:"temps_removed"`
+			Recovered    bool            `json:"recovered"`
+			Owner        *holdfast.Owner `json:"owner"`
+			Revision     uint64          `json:"revision"`
+			TempsRemoved int             `json:"temps_removed"`
 		}{r.Owner != nil, r.Owner, r.Revision, r.TempsRemoved})
 	case r.Owner == nil:
 		sess.Printf("nothing to recover\n")

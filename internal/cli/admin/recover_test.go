@@ -12,7 +12,7 @@ import (
 	"example.com/holdfast/internal/cli/clitest"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/cli/status"
-	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // A dead owner's record, even an unreadable one, blocks writes until recovery.
@@ -48,10 +48,10 @@ func TestRecover(t *testing.T) {
 	}
 
 	type recovered struct {
-		Recovered    bool         `json:"recovered"`
-		Owner        *queue.Owner `json:"owner"`
-		Revision     uint64       `json:"revision"`
-		TempsRemoved int          `json:"temps_removed"`
+		Recovered    bool            `json:"recovered"`
+		Owner        *holdfast.Owner `json:"owner"`
+		Revision     uint64          `json:"revision"`
+		TempsRemoved int             `json:"temps_removed"`
 	}
 	r := clitest.Decode[recovered](t, s.Must("recover", "--json"))
 	if !r.Recovered || r.Owner == nil || r.Revision <= st.Revision {

@@ -89,14 +89,19 @@ func (*OverdueStore) List(context.Context, string, queue.ListOptions) (queue.Pag
 // A UnconfirmedStore reports an empty queue with an unconfirmed status.
 type UnconfirmedStore struct {
 	session.Store
-	Owner  *queue.Owner
+	Owner  *holdfast.Owner
 	Config holdfast.Settings
 }
 
 func (l *UnconfirmedStore) Settings(context.Context) (holdfast.Settings, error) { return l.Config, nil }
 
 func (l *UnconfirmedStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
-	return queue.Status{Revision: 7, Owner: l.Owner, Queues: map[string]queue.QueueStatus{"chat": {}}}, nil
+	return queue.Status{Revision: 7, Queues: map[string]queue.QueueStatus{"chat": {}}}, nil
+}
+
+func (l *UnconfirmedStore) Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error) {
+	st, err := l.Status(ctx, queue.StatusOptions{Queues: o.Queues})
+	return holdfast.Inspection{Status: st, Owner: l.Owner}, err
 }
 
 func (l *UnconfirmedStore) List(context.Context, string, queue.ListOptions) (queue.Page, error) {

@@ -186,7 +186,7 @@ func (d *demo) finish(ctx context.Context) error {
 
 // verify checks the store and compares it with the ledger.
 func (d *demo) verify(ctx context.Context) error {
-	st, err := d.s.Status(ctx, queue.StatusOptions{Orphans: true})
+	st, err := d.s.Inspect(ctx, holdfast.InspectOptions{Orphans: true})
 	if err != nil {
 		return err
 	}

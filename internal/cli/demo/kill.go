@@ -135,7 +135,7 @@ func (d *demo) recover(ctx context.Context) error {
 	o.LookAfter = session.DefaultReadLockTimeout
 	d.narrate("3. What is stuck, and why:")
 	err := session.Use(ctx, d.sess.Engine.OpenReadOnly, d.sess.Dir, o, func(s session.Store) error {
-		st, err := s.Status(ctx, queue.StatusOptions{})
+		st, err := s.Inspect(ctx, holdfast.InspectOptions{})
 		if err != nil {
 			return err
 		}

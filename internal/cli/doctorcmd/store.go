@@ -81,7 +81,7 @@ func existingStore(ctx context.Context, sess *session.Session) *storeLine {
 	o := sess.ReadOptions()
 	o.AllowUnsafeRoot = true
 	err := session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.Store) error {
-		st, err := s.Status(ctx, queue.StatusOptions{})
+		st, err := s.Inspect(ctx, holdfast.InspectOptions{})
 		if err != nil {
 			return err
 		}

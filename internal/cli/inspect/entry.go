@@ -79,7 +79,7 @@ func printEntry(sess *session.Session, e queue.Entry, confirmed bool) {
 	}
 	if sess.Verbose {
 		sess.PrintField("generation", "%s, place %d", e.Generation, e.Seq)
-		sess.PrintField("object", "%s", e.Object)
+		sess.PrintField("object", "%s", e.Location)
 		sess.PrintField("fence", "%d", e.Fence)
 	}
 	sess.PrintField("payload", "%d bytes", e.PayloadBytes)

@@ -18,7 +18,6 @@ import (
 	"example.com/holdfast/internal/cli/clitest"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/cli/status"
-	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -116,8 +115,8 @@ func copyFile(t *testing.T, from, to string) {
 }
 
 func TestUnconfirmedIsMarkedAndNeverComplete(t *testing.T) {
-	owner := &queue.Owner{Token: "abc", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
-	for _, o := range []*queue.Owner{nil, owner} {
+	owner := &holdfast.Owner{Token: "abc", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
+	for _, o := range []*holdfast.Owner{nil, owner} {
 		s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(&clitest.UnconfirmedStore{Owner: o})}
 		st := clitest.Decode[status.Line](t, s.Must("status", "--json"))
 		if st.Confirmed || st.Queues["chat"].Complete || (st.Owner == nil) != (o == nil) {

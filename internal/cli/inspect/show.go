@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // ShowCommand returns the show command.
@@ -85,7 +86,7 @@ func PrintPayload(sess *session.Session, entries []queue.Entry) error {
 // PrintEntries prints entries with their payloads. Show and Peek do not report
 // whether their read was confirmed, so it calls Status for that.
 func PrintEntries(ctx context.Context, sess *session.Session, s session.Store, q string, entries []queue.Entry) error {
-	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{q}})
+	st, err := s.Inspect(ctx, holdfast.InspectOptions{Queues: []string{q}})
 	if err != nil {
 		return err
 	}

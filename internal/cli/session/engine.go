@@ -16,11 +16,12 @@ import (
 type Store interface {
 	queue.Store
 	queue.Collector
+	queue.Resolver
 	ID() string
 	Holder(ctx context.Context) (*os.File, error)
 	Recover(ctx context.Context) (holdfast.Recovery, error)
 	Collect(ctx context.Context, o holdfast.CollectOptions) (holdfast.CollectReport, error)
-	Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error)
+	Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error)
 	Settings(ctx context.Context) (holdfast.Settings, error)
 	Set(ctx context.Context, s holdfast.Settings) error
 	Stats() holdfast.Stats

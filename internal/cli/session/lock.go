@@ -11,7 +11,6 @@ import (
 
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
-	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -68,9 +67,9 @@ func (sess *Session) WatchLock(ctx context.Context) (stop func()) {
 // LockHolder reports whether another process holds the lock. who is empty if
 // there is no owner record, as for a reader.
 func (sess *Session) LockHolder(ctx context.Context) (held bool, who string) {
-	var st queue.Status
+	var st holdfast.Inspection
 	err := sess.quickRead(ctx, func(s Store) (err error) {
-		st, err = s.Status(ctx, queue.StatusOptions{})
+		st, err = s.Inspect(ctx, holdfast.InspectOptions{})
 		return err
 	})
 	switch {
@@ -85,9 +84,9 @@ func (sess *Session) LockHolder(ctx context.Context) (held bool, who string) {
 }
 
 // LockOwner returns the lock's owner record, or nil if it is unknown.
-func (sess *Session) LockOwner(ctx context.Context) (o *queue.Owner) {
+func (sess *Session) LockOwner(ctx context.Context) (o *holdfast.Owner) {
 	sess.quickRead(ctx, func(s Store) error {
-		st, err := s.Status(ctx, queue.StatusOptions{})
+		st, err := s.Inspect(ctx, holdfast.InspectOptions{})
 		o = st.Owner
 		return err
 	})
@@ -108,7 +107,7 @@ func (sess *Session) ReadWithin(ctx context.Context, wait time.Duration, do func
 }
 
 // WarnUnconfirmed prints a warning if a read was not confirmed.
-func (sess *Session) WarnUnconfirmed(ctx context.Context, confirmed bool, owner *queue.Owner) {
+func (sess *Session) WarnUnconfirmed(ctx context.Context, confirmed bool, owner *holdfast.Owner) {
 	switch {
 	case confirmed || sess.JSON: // JSON lines have a field for this
 	case owner != nil:
@@ -123,7 +122,7 @@ const NotUnderLock = "the last committed state; another process holds the lock; 
 
 // DescribeOwner explains an owner record. An unlocked read cannot distinguish a
 // dead owner from a busy one, so the text covers both.
-func (sess *Session) DescribeOwner(ctx context.Context, o queue.Owner) string {
+func (sess *Session) DescribeOwner(ctx context.Context, o holdfast.Owner) string {
 	way := "holdfast recover --dir " + display.ShellQuote(sess.Dir)
 	var set holdfast.Settings
 	err := sess.quickRead(ctx, func(s Store) (err error) {

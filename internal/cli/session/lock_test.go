@@ -56,11 +56,11 @@ func (s *signalled) Write(p []byte) (int, error) {
 }
 
 func TestALongWaitForTheLockIsReported(t *testing.T) {
-	owner := &queue.Owner{Token: "abc", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
+	owner := &holdfast.Owner{Token: "abc", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
 	for _, try := range []struct {
 		name      string
 		args      []string
-		owner     *queue.Owner
+		owner     *holdfast.Owner
 		interrupt bool
 		want      string
 	}{

@@ -10,7 +10,8 @@ import (
 )
 
 func snapshotOf(second int, settled bool, c *queue.Counters) *Snapshot {
-	v := &Snapshot{At: time.Unix(int64(second), 0), Status: queue.Status{Confirmed: settled, Queues: map[string]queue.QueueStatus{}}}
+	v := &Snapshot{At: time.Unix(int64(second), 0)}
+	v.Status.Confirmed, v.Status.Queues = settled, map[string]queue.QueueStatus{}
 	if c != nil {
 		v.Status.Queues["q"] = queue.QueueStatus{Counters: *c}
 	}

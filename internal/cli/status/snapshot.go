@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // lockTimeout is how long a snapshot waits for the lock before it reads without
@@ -33,7 +34,7 @@ const MaxListed = 500
 // from several reads, which may see different revisions.
 type Snapshot struct {
 	At        time.Time
-	Status    queue.Status
+	Status    holdfast.Inspection
 	Oldest    map[string]time.Time // when the oldest live message of a queue was enqueued
 	Claims    []queue.Entry        // processing messages
 	Failed    []queue.Entry        // the latest first
@@ -47,7 +48,7 @@ func TakeSnapshot(ctx context.Context, sess *session.Session, queues []string, w
 	defer cancel()
 	v := &Snapshot{Oldest: map[string]time.Time{}}
 	err := sess.ReadWithin(ctx, lockTimeout, func(s session.Store) (err error) {
-		if v.Status, err = s.Status(ctx, queue.StatusOptions{Queues: queues}); err != nil || !v.Status.Confirmed {
+		if v.Status, err = s.Inspect(ctx, holdfast.InspectOptions{Queues: queues}); err != nil || !v.Status.Confirmed {
 			return err
 		}
 		return v.list(ctx, s, whole)

@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // Command returns the status command.
@@ -60,7 +61,7 @@ orphans is their number and orphan_bytes their size; -1 means not counted.`,
 				return watchStatus(cmd.Context(), sess, args, interval)
 			}
 			return sess.WithReadOnly(cmd.Context(), func(s session.Store) error {
-				st, err := s.Status(cmd.Context(), queue.StatusOptions{Queues: args, Orphans: orphans})
+				st, err := s.Inspect(cmd.Context(), holdfast.InspectOptions{Queues: args, Orphans: orphans})
 				if err != nil {
 					return err
 				}
@@ -82,11 +83,11 @@ type Line struct {
 	Queues    map[string]forms.Queue `json:"queues"`
 	Orphans   int64                  `json:"orphans"` // -1: not counted
 	Bytes     int64                  `json:"orphan_bytes"`
-	Owner     *queue.Owner           `json:"owner"`
+	Owner     *holdfast.Owner        `json:"owner"`
 	Message   *messageLine           `json:"message,omitempty"` // set by wait --message
 }
 
-func lineOf(st queue.Status) Line {
+func lineOf(st holdfast.Inspection) Line {
 	l := Line{Revision: st.Revision, Confirmed: st.Confirmed, Queues: map[string]forms.Queue{}, Orphans: st.Orphans, Bytes: st.OrphanBytes, Owner: st.Owner}
 	for name, q := range st.Queues {
 		l.Queues[name] = forms.QueueOf(q, st.Confirmed)
@@ -95,7 +96,7 @@ func lineOf(st queue.Status) Line {
 }
 
 // Print writes st as a table or as JSON.
-func Print(ctx context.Context, sess *session.Session, st queue.Status) {
+func Print(ctx context.Context, sess *session.Session, st holdfast.Inspection) {
 	if sess.JSON {
 		sess.PrintJSON(lineOf(st))
 		return

@@ -69,7 +69,7 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 	if within == 0 {
 		return checkOnce(ctx, sess, o, 0)
 	}
-	var st queue.Status
+	st := holdfast.Inspection{Orphans: -1, OrphanBytes: -1}
 	var m *messageLine
 	waiting, cancel := ctx, context.CancelFunc(func() {})
 	if within != flagval.NoTimeout {
@@ -80,7 +80,7 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 		return openToWait(ctx, sess, dir, o)
 	}
 	err := session.Use(waiting, open, sess.Dir, sess.ReadOptions(), func(s session.Store) (err error) {
-		if st, err = s.Wait(waiting, o); err == nil {
+		if st.Status, err = s.Wait(waiting, o); err == nil {
 			m, err = messageOf(ctx, s, o)
 		}
 		return err
@@ -110,7 +110,7 @@ func openToWait(ctx context.Context, sess *session.Session, dir string, o *holdf
 }
 
 // notComplete prints the status and returns the timeout error.
-func notComplete(ctx context.Context, sess *session.Session, o queue.WaitOptions, st queue.Status, within time.Duration) error {
+func notComplete(ctx context.Context, sess *session.Session, o queue.WaitOptions, st holdfast.Inspection, within time.Duration) error {
 	Print(ctx, sess, st)
 	f := clierr.Details{Run: clierr.FallbackCommand}
 	what := "the store is"

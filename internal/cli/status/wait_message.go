@@ -10,6 +10,7 @@ import (
 	"example.com/holdfast/internal/cli/inspect"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // A messageLine is the result of wait --message. The store keeps no record of
@@ -51,7 +52,7 @@ func messageOf(ctx context.Context, s session.Store, o queue.WaitOptions) (*mess
 }
 
 // printWaited prints the final status and the result for m, if any.
-func printWaited(ctx context.Context, sess *session.Session, st queue.Status, m *messageLine) {
+func printWaited(ctx context.Context, sess *session.Session, st holdfast.Inspection, m *messageLine) {
 	if sess.JSON {
 		l := lineOf(st)
 		l.Message = m
@@ -74,7 +75,7 @@ func printWaited(ctx context.Context, sess *session.Session, st queue.Status, m 
 func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, within time.Duration) error {
 	var late error
 	err := sess.WithReadOnly(ctx, func(s session.Store) error {
-		st, err := s.Status(ctx, queue.StatusOptions{Queues: o.Queues})
+		st, err := s.Inspect(ctx, holdfast.InspectOptions{Queues: o.Queues})
 		if err != nil {
 			return err
 		}
@@ -97,7 +98,7 @@ func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, 
 
 // isComplete evaluates the condition of Wait against st. o.Message is looked up
 // in a separate read.
-func isComplete(ctx context.Context, s session.Store, st queue.Status, o queue.WaitOptions) (bool, *messageLine, error) {
+func isComplete(ctx context.Context, s session.Store, st holdfast.Inspection, o queue.WaitOptions) (bool, *messageLine, error) {
 	if !st.Confirmed {
 		return false, nil, nil
 	}

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/cli/clitest"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 func TestWait(t *testing.T) {
@@ -59,8 +60,8 @@ func (*lateStore) Wait(ctx context.Context, _ queue.WaitOptions) (queue.Status, 
 	return queue.Status{}, ctx.Err()
 }
 
-func (*lateStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
-	return queue.Status{Confirmed: true}, nil
+func (*lateStore) Inspect(context.Context, holdfast.InspectOptions) (holdfast.Inspection, error) {
+	return holdfast.Inspection{Status: queue.Status{Confirmed: true}}, nil
 }
 
 // The exit code must agree with the final status that is printed.

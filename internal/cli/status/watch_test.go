@@ -19,15 +19,16 @@ import (
 	"example.com/holdfast/internal/cli/enqueue"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // A replayStore returns a series of statuses and then cancels the command.
 type replayStore struct {
 	session.Store
-	statuses []queue.Status
+	statuses []holdfast.Inspection
 	end      error // returned at the end; nil cancels instead
 	stop     context.CancelFunc
-	asked    []queue.StatusOptions
+	asked    []holdfast.InspectOptions
 }
 
 func (r *replayStore) Close() error { return nil }
@@ -36,24 +37,24 @@ func (r *replayStore) List(context.Context, string, queue.ListOptions) (queue.Pa
 	return queue.Page{Entries: []queue.Entry{{EnqueuedAt: time.Unix(100, 0)}}, Next: "more"}, nil
 }
 
-func (r *replayStore) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+func (r *replayStore) Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error) {
 	r.asked = append(r.asked, o)
 	if len(r.statuses) == 0 {
 		if r.end == nil {
 			r.stop()
-			return queue.Status{}, ctx.Err()
+			return holdfast.Inspection{}, ctx.Err()
 		}
-		return queue.Status{}, r.end
+		return holdfast.Inspection{}, r.end
 	}
 	st := r.statuses[0]
 	r.statuses = r.statuses[1:]
 	return st, nil
 }
 
-func statusAt(revision, ready, scheduled uint64) queue.Status {
-	return queue.Status{Revision: revision, Confirmed: true, Orphans: -1, Queues: map[string]queue.QueueStatus{
+func statusAt(revision, ready, scheduled uint64) holdfast.Inspection {
+	return holdfast.Inspection{Orphans: -1, Status: queue.Status{Revision: revision, Confirmed: true, Queues: map[string]queue.QueueStatus{
 		"chat": {Pending: ready + scheduled, Ready: ready, Scheduled: scheduled, Counters: queue.Counters{Enqueued: 1, Completed: 1 - ready - scheduled}},
-	}}
+	}}}
 }
 
 // A watchRun records one run of status --watch. Its clock advances one second
@@ -64,7 +65,7 @@ type watchRun struct {
 	out, errs bytes.Buffer
 }
 
-func watchOver(t *testing.T, frames []queue.Status, end error, tty bool, env map[string]string, width, height int, args ...string) *watchRun {
+func watchOver(t *testing.T, frames []holdfast.Inspection, end error, tty bool, env map[string]string, width, height int, args ...string) *watchRun {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	run := &watchRun{r: &replayStore{statuses: frames, stop: stop, end: end}}
@@ -87,7 +88,7 @@ func watchOver(t *testing.T, frames []queue.Status, end error, tty bool, env map
 	return run
 }
 
-var watchFrames = []queue.Status{statusAt(7, 0, 1), statusAt(7, 0, 1), statusAt(7, 1, 0), statusAt(7, 1, 0), statusAt(8, 0, 0), statusAt(8, 0, 0), statusAt(8, 0, 0)}
+var watchFrames = []holdfast.Inspection{statusAt(7, 0, 1), statusAt(7, 0, 1), statusAt(7, 1, 0), statusAt(7, 1, 0), statusAt(8, 0, 0), statusAt(8, 0, 0), statusAt(8, 0, 0)}
 
 func TestStatusWatch(t *testing.T) {
 	for _, try := range []struct {
@@ -154,8 +155,8 @@ func TestStatusWatchOnATerminal(t *testing.T) {
 		q.Paused = true
 		long.Queues[name] = q
 	}
-	long.Confirmed, long.Owner = false, &queue.Owner{Token: "x", PID: 42, Host: "phone\x1b]0;evil\a", Since: time.Unix(1, 0)}
-	run = watchOver(t, []queue.Status{long}, nil, true, map[string]string{"NO_COLOR": "1"}, 40, 7)
+	long.Confirmed, long.Owner = false, &holdfast.Owner{Token: "x", PID: 42, Host: "phone\x1b]0;evil\a", Since: time.Unix(1, 0)}
+	run = watchOver(t, []holdfast.Inspection{long}, nil, true, map[string]string{"NO_COLOR": "1"}, 40, 7)
 	text := ansi.Strip(run.out.String())
 	if got := clitest.Lines(text); len(got) > 6 || !strings.HasPrefix(got[1], "store busy") || got[len(got)-1] != "… 4 more queues" {
 		t.Errorf("in 40x7: %q", got)

@@ -115,7 +115,7 @@ type refusingStore struct {
 
 func (*refusingStore) Close() error { return nil }
 
-func (*refusingStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
+func (*refusingStore) Inspect(context.Context, holdfast.InspectOptions) (holdfast.Inspection, error) {
 	return topSurvey().Status, nil
 }
 
@@ -182,9 +182,9 @@ func TestTopSaysThatTheStoreIsBusy(t *testing.T) {
 
 type busyStore struct{ *refusingStore }
 
-func (*busyStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
+func (*busyStore) Inspect(context.Context, holdfast.InspectOptions) (holdfast.Inspection, error) {
 	st := topSurvey().Status
-	st.Confirmed, st.Owner = false, &queue.Owner{Token: "t", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
+	st.Confirmed, st.Owner = false, &holdfast.Owner{Token: "t", PID: 42, Host: "phone", Since: time.Unix(1, 0)}
 	return st, nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/status"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // A topFake returns a fixed snapshot and records actions.
@@ -162,11 +163,11 @@ func topSurvey() *status.Snapshot {
 	}
 	return &status.Snapshot{
 		At: at,
-		Status: queue.Status{Revision: 41, Confirmed: true, Queues: map[string]queue.QueueStatus{
+		Status: holdfast.Inspection{Status: queue.Status{Revision: 41, Confirmed: true, Queues: map[string]queue.QueueStatus{
 			"chat":                             {Pending: 7, Ready: 5, Scheduled: 1, Blocked: 1, Processing: 2, Overdue: 1, Failed: 1},
 			"mail":                             {Paused: true, Failed: 1, Counters: queue.Counters{Enqueued: 1, Failed: 1}},
 			"uploads/thumbnails-of-everything": {Pending: 1234567, Ready: 1234567},
-		}},
+		}}},
 		Oldest: map[string]time.Time{"chat": at.Add(-time.Hour), "uploads/thumbnails-of-everything": at.Add(-3 * 24 * time.Hour)},
 		Claims: []queue.Entry{
 			{Queue: "chat", ID: "a", State: queue.Processing, Label: "worker-1", Receipt: receipt("chat", "a"), Attempts: 1, Deadline: at.Add(5 * time.Minute)},

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/status"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // Only y confirms an action, and it applies to the target in the prompt.
@@ -117,7 +118,7 @@ func TestTopShowsErrorsInPlace(t *testing.T) {
 	store.view.Status.Confirmed = false
 	b.send(tickMsg{})
 	b.has("store busy: another process holds the lock; shown is the last committed state")
-	store.view.Status.Owner = &queue.Owner{Token: "t", PID: 42, Host: "pho\x1bne", Since: time.Unix(1, 0)}
+	store.view.Status.Owner = &holdfast.Owner{Token: "t", PID: 42, Host: "pho\x1bne", Since: time.Unix(1, 0)}
 	b.send(tea.WindowSizeMsg{Width: 200, Height: 24})
 	b.send(tickMsg{})
 	b.has("store busy: pid 42 on pho\\u001bne is inside a change since " + display.Time(time.Unix(1, 0)) + "; shown is the last committed state; if it does not run any more: holdfast recover --dir /srv/store")

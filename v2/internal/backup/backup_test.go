@@ -107,7 +107,7 @@ func TestBackupRefusesDamagedStore(t *testing.T) {
 		disktest.Rewrite(t, filepath.Join(f.namespace, file), flip)
 		must(t, os.RemoveAll(f.dir))
 	}
-	owner := disk.EncodeOwner(queue.Owner{Token: disk.Token{1}.String()})
+	owner := disk.EncodeOwner(disk.Owner{Token: disk.Token{1}.String()})
 	must(t, os.WriteFile(filepath.Join(f.namespace, disk.LockFile), owner, 0o600))
 	wantError(t, f.backup(f.dir), holdfast.ErrStaleLock, "")
 }

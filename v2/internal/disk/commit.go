@@ -14,9 +14,9 @@ import (
 // UncertainCommit is the error of a commit whose rename or directory fsync
 // failed. The commit may or may not survive a power loss.
 type UncertainCommit struct {
-	Store, Commit, Base Token
-	Revision            uint64
-	Err                 error
+	Store, Commit Token
+	Revision      uint64
+	Err           error
 }
 
 func (u *UncertainCommit) Error() string { return "uncertain commit: " + u.Err.Error() }
@@ -132,7 +132,7 @@ func (s *Session) markUncertain(l *Lock, next *State, cause error) error {
 	if !l.Written { // a recovery: the record remains the dead owner's
 		l.Owner = l.Found
 	}
-	u := &UncertainCommit{next.Store, next.Commit, s.Cached.State.Commit, next.Revision, SyncError(cause)}
+	u := &UncertainCommit{next.Store, next.Commit, next.Revision, SyncError(cause)}
 	if err := l.MarkUncertain(); err != nil {
 		u.Err = errors.Join(u.Err, err) // the unmarked record stops others too
 	}

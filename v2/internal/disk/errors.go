@@ -55,7 +55,7 @@ func (e *CorruptError) Unwrap() error {
 }
 
 // StaleLockError reports that the lock's last owner did not finish.
-type StaleLockError struct{ Owner queue.Owner }
+type StaleLockError struct{ Owner Owner }
 
 func (e *StaleLockError) Error() string {
 	return e.Reason() + `; run "holdfast recover", call Store.Recover, or set Options.OnDeadOwner to AutoRecover`

@@ -11,19 +11,18 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/queue"
 )
 
 // Lock is the held transfer lock.
 type Lock struct {
 	Handles *Handles
 	Mode    fsguard.LockMode
-	Found   queue.Owner // the previous owner's record
-	Stale   bool        // that record was not blank
+	Found   Owner // the previous owner's record
+	Stale   bool  // that record was not blank
 
-	Owner   queue.Owner // ours
-	Written bool        // the lock holds a record that we must blank
-	Keep    bool        // do not blank it: the commit is uncertain
+	Owner   Owner // ours
+	Written bool  // the lock holds a record that we must blank
+	Keep    bool  // do not blank it: the commit is uncertain
 
 	ReserveUsed bool // restore the reserve before unlocking
 }
@@ -94,7 +93,7 @@ func (t *Lock) readOwner() error {
 
 // Sign writes our owner record. It must precede every write of a commit, so
 // that the next owner notices if we die.
-func (t *Lock) Sign(owner queue.Owner) error {
+func (t *Lock) Sign(owner Owner) error {
 	t.Owner = owner
 	t.Written = true // even when the write fails: some of it may be there
 	_, err := t.Handles.Lock.WriteAt(EncodeOwner(owner), 0)
@@ -132,8 +131,8 @@ func (t *Lock) Release() {
 }
 
 // NewOwner describes this process.
-func NewOwner(tok Token, now core.Instant) queue.Owner {
-	return queue.Owner{Token: tok.String(), PID: os.Getpid(), Host: hostname(), Boot: now.BootID, Since: now.Wall.UTC()}
+func NewOwner(tok Token, now core.Instant) Owner {
+	return Owner{Token: tok.String(), PID: os.Getpid(), Host: hostname(), Boot: now.BootID, Since: now.Wall.UTC()}
 }
 
 // hostname caches the host name for owner records.

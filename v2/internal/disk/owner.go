@@ -8,9 +8,17 @@ import (
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json"
-
-	"example.com/holdfast/queue"
 )
+
+// An Owner identifies the writer that holds the store's lock.
+type Owner struct {
+	Token     string    `json:"token"` // empty: the record could not be read
+	PID       int       `json:"pid"`   // informational; never used to decide liveness
+	Host      string    `json:"host"`
+	Boot      string    `json:"boot"` // boot id; empty: unknown
+	Since     time.Time `json:"since"`
+	Uncertain bool      `json:"uncertain"` // the writer recorded an uncertain commit
+}
 
 // The lock file holds one owner record of recordSize bytes, always: an object,
 // padded with spaces, and a newline. A writer writes it before its transition and
@@ -38,7 +46,7 @@ type ownerRecord struct {
 const maxWord = 128
 
 // EncodeOwner returns the lock file's content for o.
-func EncodeOwner(o queue.Owner) []byte {
+func EncodeOwner(o Owner) []byte {
 	b := mustMarshal(ownerRecord{
 		cutText(o.Token, TokenChars), int32(o.PID), cutText(o.Host, maxWord), cutText(o.Boot, maxWord),
 		o.Since.UTC().Format(sinceLayout), o.Uncertain,
@@ -68,23 +76,23 @@ func cutText(s string, limit int) string {
 // DecodeOwner parses the lock file. Content that is neither blank nor valid
 // returns an owner without a token: somebody did not finish, but it is unknown
 // who.
-func DecodeOwner(b []byte) (o queue.Owner, blank bool) {
+func DecodeOwner(b []byte) (o Owner, blank bool) {
 	switch {
 	case len(b) != RecordSize:
-		return queue.Owner{}, false
+		return Owner{}, false
 	case string(b) == BlankRecord:
-		return queue.Owner{}, true
+		return Owner{}, true
 	}
 	var r ownerRecord
 	err := json.Unmarshal(b, &r)
 	since, timeErr := time.Parse(sinceLayout, r.Since)
 	if _, ok := ParseToken(r.Owner); !ok || r.PID < 0 || err != nil || timeErr != nil {
-		return queue.Owner{}, false
+		return Owner{}, false
 	}
-	o = queue.Owner{Token: r.Owner, PID: int(r.PID), Host: r.Host, Boot: r.Boot, Since: since, Uncertain: r.Uncertain}
+	o = Owner{Token: r.Owner, PID: int(r.PID), Host: r.Host, Boot: r.Boot, Since: since, Uncertain: r.Uncertain}
 	// Accept only the canonical form, including its padding.
 	if string(EncodeOwner(o)) != string(b) {
-		return queue.Owner{}, false
+		return Owner{}, false
 	}
 	return o, false
 }

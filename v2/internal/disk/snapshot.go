@@ -8,7 +8,6 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/queue"
 )
 
 // Snapshot is one revision and its objects, for reading after the transfer lock
@@ -19,7 +18,7 @@ type Snapshot struct {
 	Objects   fsguard.Dir
 	Now       core.Instant
 	Confirmed bool
-	Owner     *queue.Owner
+	Owner     *Owner
 }
 
 // WithOwnReader returns a copy of st that reads its index through the

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
@@ -34,8 +33,8 @@ type Report struct {
 	Temps       int64    `json:"temps"`        // leftover temporary files
 	TempBytes   int64    `json:"temp_bytes"`
 
-	OldestFailed *time.Time   `json:"oldest_failed"` // nil without failed messages
-	Owner        *queue.Owner `json:"owner"`         // as in queue.Status
+	OldestFailed *time.Time  `json:"oldest_failed"` // nil without failed messages
+	Owner        *disk.Owner `json:"owner"`         // whose commit is unfinished, or nil
 }
 
 // Fault describes one damaged or unexpected file, or one damaged payload.

@@ -180,7 +180,7 @@ func TestFaults(t *testing.T) {
 			}
 		},
 		"dead owner": func(f *fixture) {
-			f.write(disk.LockFile, string(disk.EncodeOwner(queue.Owner{Token: disk.Token{1}.String()})))
+			f.write(disk.LockFile, string(disk.EncodeOwner(disk.Owner{Token: disk.Token{1}.String()})))
 			if r := f.wantFaults(); r.Confirmed || r.Owner == nil {
 				f.Errorf("got %+v, want an unconfirmed revision and its owner", r)
 			}
