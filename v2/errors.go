@@ -106,3 +106,9 @@ func (e *ImportingError) Error() string {
 }
 
 func (e *ImportingError) Unwrap() error { return ErrImporting }
+
+// RecoverySpaceError reports that recovery failed because the disk is full and
+// the reserve is used up. Collect cannot help, because it needs a recovered
+// store. The field Bytes is the least space to free outside the store. The error
+// unwraps to its field Err, which matches queue.ErrFull.
+type RecoverySpaceError = disk.RecoverySpaceError

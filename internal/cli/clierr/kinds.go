@@ -99,7 +99,7 @@ var Kinds = []Kind{
 	{queue.ErrTooLarge, "too_large", ExitUsage, "{command} --help"},
 	{queue.ErrInvalid, "invalid", ExitUsage, "{command} --help"},
 	{queue.ErrDuplicate, "duplicate", ExitRefused, "holdfast show {queue} {id} --dir {dir}"},
-	{queue.ErrFull, "full", ExitRefused, "holdfast status --orphans --dir {dir}"},
+	{queue.ErrFull, "full", ExitRefused, "holdfast collect --dir {dir}"},
 
 	{queue.ErrNotFound, "not_found", ExitNothing, "holdfast ls {queue} --dir {dir}"},
 	{queue.ErrLeased, "leased", ExitRefused, "holdfast show {queue} {id} --dir {dir}"},
@@ -160,6 +160,9 @@ const NoRepair = "no command repairs this; restore a copy, into another director
 
 // AdviceFor returns advice to print instead of a command, or "".
 func AdviceFor(k Kind, err error) string {
+	if _, ok := errors.AsType[*holdfast.RecoverySpaceError](err); ok {
+		return "then try again" // collect would need the same recovery
+	}
 	if k.Err != holdfast.ErrCorrupt {
 		return ""
 	}

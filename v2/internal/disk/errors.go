@@ -104,3 +104,15 @@ var lockUnsupported = []error{unix.ENOSYS, unix.ENOTSUP, unix.EOPNOTSUPP, unix.E
 // syncUnsupported lists the errors of a filesystem that cannot sync a
 // directory.
 var syncUnsupported = []error{unix.ENOSYS, unix.ENOTSUP, unix.EOPNOTSUPP, unix.EINVAL}
+
+// RecoverySpaceError reports a recovery that did not fit on the disk.
+type RecoverySpaceError struct {
+	Bytes int64 // the least space to free
+	Err   error
+}
+
+func (e *RecoverySpaceError) Error() string {
+	return fmt.Sprintf("recovering: %v; the reserve is used up, so free one inode and at least %d bytes on this filesystem", e.Err, e.Bytes)
+}
+
+func (e *RecoverySpaceError) Unwrap() error { return e.Err }

@@ -46,7 +46,7 @@ func (s *Session) Recover(l *Lock) (temps int, err error) {
 			return 0, fmt.Errorf("recovering: %w", err)
 		}
 		if l.ReserveUsed = true; !ReleaseReserve(h, 0) && !ReleaseInodes(h) {
-			return 0, fmt.Errorf("recovering: %w; the reserve is used up, so free one inode and at least %d bytes on this filesystem", AsFull(err), len(s.text))
+			return 0, &RecoverySpaceError{Bytes: int64(len(s.text)), Err: AsFull(err)}
 		}
 	}
 	l.Stale, l.Written = false, true // Unlock now blanks the dead owner's record
