@@ -1,0 +1,23 @@
+//go:build unix
+
+package explore
+
+import (
+	"os"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest/leak"
+)
+
+func TestMain(m *testing.M) { os.Exit(leak.Main(m, func() { PrintExplored(os.Stdout) })) }
+
+// must is for results with an error: must(dir.Create("a"))(t).
+func must[T any](v T, err error) func(*testing.T) T {
+	return func(t *testing.T) T {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return v
+	}
+}

@@ -1,0 +1,40 @@
+//go:build unix
+
+package faultfs
+
+import (
+	"testing"
+
+	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/fsguard"
+)
+
+// Moments of one point are the same, and those of two processes are not.
+func TestMoment(t *testing.T) {
+	d := simfs.NewDisk()
+	d.MkdirAll("/store")
+	moment := func(d *simfs.Disk) (list [2][2]uint64) {
+		w := Wrap(d.Process(), Plan{})
+		for i := range list {
+			var ok bool
+			if list[i], ok = Moment(w); !ok {
+				t.Fatal("none")
+			}
+		}
+		return list
+	}
+	a := moment(d.Clone())
+	if b := moment(d.Clone()); a != b || a[0] == a[1] {
+		t.Errorf("%v and %v", a, b)
+	}
+	d.WriteRaw("/store/x", nil)
+	if b := moment(d); a == b {
+		t.Errorf("%v before and after a change", a)
+	}
+	if _, ok := Moment(d.Process()); ok {
+		t.Error("a bare process has one")
+	}
+	if _, ok := Moment(Wrap(fsguard.OS(), Plan{})); ok {
+		t.Error("the real filesystem has one")
+	}
+}

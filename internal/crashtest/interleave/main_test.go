@@ -1,0 +1,12 @@
+//go:build unix
+
+package interleave
+
+import (
+	"os"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest/leak"
+)
+
+func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }

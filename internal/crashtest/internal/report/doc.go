@@ -1,0 +1,4 @@
+//go:build unix
+
+// Package report captures and formats failed checks for explore and interleave.
+package report

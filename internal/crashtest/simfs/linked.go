@@ -1,0 +1,111 @@
+//go:build unix
+
+package simfs
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// When operations have dependencies (see nameOp), directories cannot be
+// enumerated independently, even unreachable ones. This file tries all
+// combinations of directory choices, deduplicates the resulting trees and then
+// enumerates file contents.
+
+// void returns the operations that l loses directly or through a dependency. It
+// returns nil if the disk has no dependencies.
+func (d *Disk) void(l loss) map[*nameOp]bool {
+	if d.linked == nil {
+		return nil
+	}
+	void, known := map[*nameOp]bool{}, map[*nameOp]bool{}
+	for _, n := range d.linked {
+		for o, survives := range n.outcomes(l[n.birth]) {
+			void[o] = !survives
+		}
+	}
+	var lost func(o *nameOp) bool
+	lost = func(o *nameOp) bool {
+		if !known[o] {
+			known[o] = true
+			void[o] = void[o] || slices.ContainsFunc(o.deps, lost) || slices.ContainsFunc(o.pathDeps, lost)
+		}
+		return void[o]
+	}
+	for _, n := range d.linked {
+		for _, o := range n.ops {
+			lost(o)
+		}
+	}
+	return void
+}
+
+// expandLinked is expand for a disk with dependencies.
+func (x *expander) expandLinked(d *Disk) {
+	total := 0
+	for _, n := range d.linked {
+		total += n.uncertain()
+	}
+	if total > maxExhaustiveOps {
+		x.yield(nil)
+		return
+	}
+	// Ascending order finds each tree first with no void operation marked as
+	// surviving.
+	seen := map[string]bool{}
+	for bits := range 1 << total {
+		text := fmt.Sprintf("%0*b", total, bits)
+		for _, n := range d.linked {
+			if count := n.uncertain(); count > 0 {
+				x.l[n.birth], text = text[:count], text[count:]
+			}
+		}
+		key, files := d.shown(x.l)
+		if seen[key] {
+			continue
+		}
+		seen[key] = true
+		if !x.expand(files, 0) {
+			return
+		}
+	}
+}
+
+// shown returns a key for the tree under l and lists its unsynced files.
+func (d *Disk) shown(l loss) (key string, files []*inode) {
+	void := d.void(l)
+	var b strings.Builder
+	for queue, at := []*inode{d.root}, 0; at < len(queue); at++ {
+		n := queue[at]
+		names := n.namesUnder(l[n.birth], void)
+		fmt.Fprintf(&b, "%d:%s\n", n.birth, signature(names))
+		for _, name := range slices.Sorted(maps.Keys(names)) {
+			switch child := names[name]; {
+			case child.mode.IsDir():
+				queue = append(queue, child) // directories have no hard links
+			case child.uncertain() > 0 && !slices.Contains(files, child):
+				files = append(files, child)
+			}
+		}
+	}
+	return b.String(), files
+}
+
+// reduceLinked is reduce for a disk with dependencies. It keeps all
+// directories.
+func (d *Disk) reduceLinked(l loss) (out loss, key string) {
+	out = loss{}
+	for _, n := range d.linked {
+		if n.uncertain() > 0 {
+			out[n.birth] = l[n.birth]
+		}
+	}
+	key, files := d.shown(out)
+	for _, n := range files {
+		out[n.birth] = l[n.birth]
+		key += fmt.Sprintf("%d=%s\n", n.birth, l[n.birth])
+	}
+	return out, key
+}
