@@ -10,7 +10,6 @@ import (
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/queue"
 )
 
 // After a failed fsync of the root, ResumeCreate must redo the work. A second
@@ -62,7 +61,7 @@ func TestCrashAfterCreateNeedsNoRecovery(t *testing.T) {
 			return err
 		}
 		defer s.Close()
-		st, err := s.Status(context.Background(), queue.StatusOptions{})
+		st, err := s.Inspect(context.Background(), InspectOptions{})
 		if err == nil && !st.Confirmed {
 			err = fmt.Errorf("a created store is unconfirmed: %+v", st.Owner)
 		}

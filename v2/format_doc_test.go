@@ -59,8 +59,8 @@ func TestDocumentedExample(t *testing.T) {
 	}
 }
 
-func sampleOwner() queue.Owner {
-	return queue.Owner{
+func sampleOwner() Owner {
+	return Owner{
 		Token: namedToken("owner").String(), PID: 4711, Host: "phone", Boot: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11",
 		Since: time.Date(2026, 1, 2, 3, 4, 5, 678e6, time.UTC),
 	}

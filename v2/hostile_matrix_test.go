@@ -48,7 +48,7 @@ func newFileTypeStore(t *testing.T) fileTypeStore {
 	if err != nil || len(holders) != 1 {
 		t.Fatal(holders, err)
 	}
-	return fileTypeStore{dir, shown[0].Object, holders[0].Name()}
+	return fileTypeStore{dir, shown[0].Location, holders[0].Name()}
 }
 
 // replacedPaths lists the results of replacing each path with another file type.
@@ -113,7 +113,7 @@ var fileTypeCalls = []struct {
 	do   func(ctx context.Context, dir string, s, reader *Store) error
 }{
 	{"status", func(ctx context.Context, _ string, _, reader *Store) error {
-		return second(reader.Status(ctx, queue.StatusOptions{Orphans: true}))
+		return second(reader.Inspect(ctx, InspectOptions{Orphans: true}))
 	}},
 	{"show", func(ctx context.Context, _ string, _, reader *Store) error {
 		shown, err := reader.Show(ctx, "mail", "a")

@@ -159,7 +159,7 @@ func TestNoHomeOrTempDir(t *testing.T) {
 		mustEnqueue(t, s, "mail", small("a"), small("b"))
 		d := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 2})
 		mustDo(t, s.Ack(t.Context(), d[0].Receipt))
-		writeOwnerRecord(t, dir, disk.EncodeOwner(queue.Owner{Token: namedToken("dead").String(), Host: "localhost"}))
+		writeOwnerRecord(t, dir, disk.EncodeOwner(Owner{Token: namedToken("dead").String(), Host: "localhost"}))
 		mustDo(t, s.Release(t.Context(), d[1].Receipt, queue.ReleaseOptions{}), s.Close())
 		for _, e := range w.Events() {
 			if e.Op == fsguard.OpOpenRoot && e.Path != dir && e.Path != filepath.Dir(dir) {

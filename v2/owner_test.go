@@ -158,7 +158,7 @@ func TestUncertainRecovery(t *testing.T) {
 	other, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
 	mustDo(t, err)
 	defer other.Close()
-	st, err := other.Status(t.Context(), queue.StatusOptions{})
+	st, err := other.Inspect(t.Context(), InspectOptions{})
 	if err != nil || st.Owner == nil || st.Owner.Token != dead.Token || !st.Owner.Uncertain {
 		t.Errorf("another process sees %+v, %v; want the dead owner's record, uncertain", st.Owner, err)
 	}
@@ -236,7 +236,7 @@ func TestOwnerRecordRequiresRecovery(t *testing.T) {
 
 // mustStop checks that writes fail, that reads report owner want, and that the
 // record stays.
-func mustStop(t *testing.T, s *Store, lock externalLock, want queue.Owner) {
+func mustStop(t *testing.T, s *Store, lock externalLock, want Owner) {
 	t.Helper()
 	ctx := t.Context()
 	record := lock.record(t)

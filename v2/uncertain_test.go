@@ -80,7 +80,7 @@ func TestSyncErrorBeforeRename(t *testing.T) {
 		if _, err := s.Enqueue(t.Context(), "mail", small(id)); !errors.Is(err, unix.EIO) || errors.Is(err, queue.ErrUncertain) {
 			t.Fatalf("%d: %v", i, err)
 		}
-		if st, err := s.Status(t.Context(), queue.StatusOptions{Orphans: true}); err != nil || st.Queues["mail"].Pending != uint64(i) || st.Orphans != 0 {
+		if st, err := s.Inspect(t.Context(), InspectOptions{Orphans: true}); err != nil || st.Queues["mail"].Pending != uint64(i) || st.Orphans != 0 {
 			t.Errorf("%d: %+v %v", i, st, err)
 		}
 		if _, err := s.Enqueue(t.Context(), "mail", small(id)); err != nil {
