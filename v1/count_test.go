@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -75,7 +75,7 @@ func TestSyncBudget(t *testing.T) {
 			}, claim[route], 7},
 			{"status", func() error { _, err := s.Status(ctx); return err }, nil, 0},
 		} {
-			w.Arm(crashtest.Plan{})
+			w.Arm(faultfs.Plan{})
 			if err := step.do(); err != nil {
 				t.Fatalf("%v: %s: %v", route, step.name, err)
 			}
@@ -97,7 +97,7 @@ func TestSyncBudgetOfFailingAPendingEntry(t *testing.T) {
 	for route, want := range map[Route]int{HardLink: 9, RenameNoReplace: 3} {
 		s, w := countedStore(t, route)
 		mustPut(t, s, genA)
-		w.Arm(crashtest.Plan{})
+		w.Arm(faultfs.Plan{})
 		if err := s.FailID(t.Context(), crashID); err != nil {
 			t.Fatal(err)
 		}
@@ -125,10 +125,10 @@ func TestNoReplaceRouteMakesNoLink(t *testing.T) {
 }
 
 // countedStore returns a traced store on the real filesystem.
-func countedStore(t *testing.T, route Route) (*Store, *crashtest.Wrapper) {
+func countedStore(t *testing.T, route Route) (*Store, *faultfs.Wrapper) {
 	t.Helper()
 	base := t.TempDir()
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	s, err := OpenOrCreate(filepath.Join(base, "q"), &Options{FailedDir: filepath.Join(base, "f"), ClaimBy: route, fs: w})
 	if err != nil {
 		t.Fatal(err)
@@ -145,7 +145,7 @@ func countedStore(t *testing.T, route Route) (*Store, *crashtest.Wrapper) {
 }
 
 // syncsOf returns the paths synced since the last Arm.
-func syncsOf(w *crashtest.Wrapper) (out []string) {
+func syncsOf(w *faultfs.Wrapper) (out []string) {
 	for _, group := range w.SyncGroups() {
 		for _, name := range group {
 			if strings.HasSuffix(name, tempSuffix) {

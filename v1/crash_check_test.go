@@ -11,13 +11,14 @@ import (
 	"syscall"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
 // noLinks wraps fsys so that Link fails.
-func noLinks(fsys fsguard.FS) *crashtest.Wrapper {
-	return crashtest.Wrap(fsys, crashtest.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpLink }, syscall.EACCES, 0))
+func noLinks(fsys fsguard.FS) *faultfs.Wrapper {
+	return faultfs.Wrap(fsys, faultfs.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpLink }, syscall.EACCES, 0))
 }
 
 // crashCheck recovers and verifies a store after a crash.
@@ -32,7 +33,7 @@ type crashCheck struct {
 
 // check recovers the store, compares it with the journal and keeps using it.
 // With RenameNoReplace it also checks that no link is attempted.
-func (c crashCheck) check(fsys fsguard.FS, j *crashtest.Journal) (err error) {
+func (c crashCheck) check(fsys fsguard.FS, j *explore.Journal) (err error) {
 	if e, ok := j.Last(againKey); ok {
 		return fmt.Errorf("the same call again: %w", e.Value.(error))
 	}

@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -44,7 +46,7 @@ type crashRun struct {
 	place crashPlace
 	fs    fsguard.FS
 	route Route
-	j     *crashtest.Journal
+	j     *explore.Journal
 	s     *Store // nil: could not be opened
 	since time.Time
 	calls *int
@@ -52,7 +54,7 @@ type crashRun struct {
 }
 
 // startRun opens the store as a new process, at the second try if need be.
-func startRun(place crashPlace, fsys fsguard.FS, route Route, j *crashtest.Journal, since time.Time) *crashRun {
+func startRun(place crashPlace, fsys fsguard.FS, route Route, j *explore.Journal, since time.Time) *crashRun {
 	r := &crashRun{place: place, fs: fsys, route: route, j: j, since: since, calls: new(int)}
 	for range 2 {
 		s, err := Open(place.queue, place.options(fsys, route, since))
@@ -94,7 +96,7 @@ func (r *crashRun) do(move crashMove, call func() (told func(crashState) bool, e
 			return true
 		}
 		r.j.Fail(key, err)
-		if r.leave || errors.Is(err, crashtest.ErrStopped) {
+		if r.leave || errors.Is(err, faultfs.ErrStopped) {
 			return false
 		}
 		if errors.Is(err, ErrLockStale) && removeLocks(r.s.queue.dir) != nil {
@@ -213,7 +215,7 @@ func (r *crashRun) during(match func(op fsguard.Op, path string) bool, do func()
 		return
 	}
 	done := false
-	outer := crashtest.Wrap(r.fs, watchOps(func(op fsguard.Op, path string) {
+	outer := faultfs.Wrap(r.fs, watchOps(func(op fsguard.Op, path string) {
 		if !done && match(op, path) {
 			done = true
 			do()
@@ -239,14 +241,14 @@ func (r *crashRun) beside() *crashRun {
 
 // watchOps returns a plan that calls told before each operation, with the
 // Wrapper locked.
-func watchOps(told func(op fsguard.Op, path string)) crashtest.Plan {
-	return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+func watchOps(told func(op fsguard.Op, path string)) faultfs.Plan {
+	return faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		told(op, path)
 		return false
 	}, nil, 0)
 }
 
-func createDirs(d *crashtest.Disk) {
+func createDirs(d *simfs.Disk) {
 	d.MkdirAll(simPlace.queue)
 	d.MkdirAll(simPlace.failed)
 }
@@ -259,7 +261,7 @@ func mustOpen(t testing.TB, fsys fsguard.FS, r Route) *Store {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := s.Close(); err != nil && !errors.Is(err, fs.ErrClosed) && !errors.Is(err, crashtest.ErrKilled) {
+		if err := s.Close(); err != nil && !errors.Is(err, fs.ErrClosed) && !errors.Is(err, simfs.ErrKilled) {
 			t.Error(err)
 		}
 	})

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
 )
 
 // crashState holds the payload in each state of one ID, or "". Payloads in a
@@ -142,15 +142,15 @@ func (o *crashOracle) String() string {
 const foundKey = "found"
 
 // oracleOf reads a journal.
-func oracleOf(from crashState, j *crashtest.Journal) *crashOracle {
+func oracleOf(from crashState, j *explore.Journal) *crashOracle {
 	o := newOracle(from)
 	for _, e := range j.Entries() {
 		switch {
 		case e.Key == foundKey:
 			o = newOracle(e.Value.(crashState))
-		case e.State == crashtest.Begun:
+		case e.State == explore.Begun:
 			o.begin(e.Key, e.Value.(crashMove))
-		case e.State == crashtest.Acked:
+		case e.State == explore.Acked:
 			holds, _ := e.Value.(func(crashState) bool)
 			o.answered(e.Key, holds)
 		}

@@ -11,7 +11,9 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -27,7 +29,7 @@ const (
 // crashScenario is an initial state and the calls to interrupt.
 type crashScenario struct {
 	name   string
-	plant  func(d *crashtest.Disk) // nil: create the files of from
+	plant  func(d *simfs.Disk) // nil: create the files of from
 	from   crashState
 	run    func(r *crashRun)
 	routes []Route // of the process that dies; nil: both
@@ -50,7 +52,7 @@ func inRecord(name string) string {
 }
 
 // createState creates the files of st.
-func createState(d *crashtest.Disk, id string, st crashState) {
+func createState(d *simfs.Disk, id string, st crashState) {
 	n := namesOf(id)
 	for at, text := range map[string]string{inQueue(n.pending): st.pending, inQueue(n.processing): st.claimed, inFailed(n.failed()): st.failed} {
 		if text != "" {
@@ -60,8 +62,8 @@ func createState(d *crashtest.Disk, id string, st crashState) {
 }
 
 // createRecord creates a claim of genA and a retirement record.
-func createRecord(more func(d *crashtest.Disk)) func(d *crashtest.Disk) {
-	return func(d *crashtest.Disk) {
+func createRecord(more func(d *simfs.Disk)) func(d *simfs.Disk) {
+	return func(d *simfs.Disk) {
 		createState(d, crashID, crashState{claimed: genA})
 		d.MkdirAll(inRecord(""))
 		more(d)
@@ -115,7 +117,7 @@ var crashScenarios = []crashScenario{
 			return claims(""), r.s.AckID(context.Background(), crashID)
 		})
 	}},
-	{name: "ack-marked", alike: true, plant: func(d *crashtest.Disk) {
+	{name: "ack-marked", alike: true, plant: func(d *simfs.Disk) {
 		createState(d, crashID, crashState{claimed: genB})
 		d.WriteRaw(inQueue("a.delivered"), []byte(genA))
 	}, from: crashState{claimed: genB}, run: func(r *crashRun) { r.ack() }},
@@ -139,7 +141,7 @@ var crashScenarios = []crashScenario{
 			return nil, err
 		})
 	}},
-	{name: "fail-interrupted", twice: true, plant: func(d *crashtest.Disk) {
+	{name: "fail-interrupted", twice: true, plant: func(d *simfs.Disk) {
 		createState(d, crashID, crashState{claimed: genA})
 		d.HardLink(inQueue("a.processing"), inFailed("a.json"))
 	}, from: crashState{failed: genA}, run: func(r *crashRun) {
@@ -147,29 +149,29 @@ var crashScenarios = []crashScenario{
 	}},
 
 	{name: "migrate", from: crashState{pending: genA}, run: func(r *crashRun) { r.migrate(genM).drop() }},
-	{name: "delivered", alike: true, crowd: true, plant: func(d *crashtest.Disk) {
+	{name: "delivered", alike: true, crowd: true, plant: func(d *simfs.Disk) {
 		createState(d, crashID, crashState{pending: genB})
 		d.WriteRaw(inQueue("a.delivered"), []byte(genA))
 		d.WriteRaw(inQueue("old.1.tmp"), nil)
 	}, from: crashState{pending: genB}, run: func(r *crashRun) { r.batch().drop() }},
 
-	{name: "two-names", twice: true, plant: func(d *crashtest.Disk) {
+	{name: "two-names", twice: true, plant: func(d *simfs.Disk) {
 		createState(d, crashID, crashState{claimed: genA})
 		d.HardLink(inQueue("a.processing"), inQueue("a.json"))
 	}, from: crashState{claimed: genA}, run: func(r *crashRun) { r.load().drop() }},
-	{name: "record-empty", alike: true, plant: createRecord(func(*crashtest.Disk) {}), from: crashState{claimed: genA},
+	{name: "record-empty", alike: true, plant: createRecord(func(*simfs.Disk) {}), from: crashState{claimed: genA},
 		run: func(r *crashRun) { r.load().drop() }},
-	{name: "record-claim", alike: true, plant: createRecord(func(d *crashtest.Disk) {
+	{name: "record-claim", alike: true, plant: createRecord(func(d *simfs.Disk) {
 		d.HardLink(inQueue("a.processing"), inRecord(retiredEntry))
 	}), from: crashState{claimed: genA}, run: func(r *crashRun) { r.load().drop() }},
-	{name: "record-newer", twice: true, plant: createRecord(func(d *crashtest.Disk) {
+	{name: "record-newer", twice: true, plant: createRecord(func(d *simfs.Disk) {
 		d.WriteRaw(inRecord(retiredEntry), []byte(genB))
 	}), from: crashState{claimed: genA, pending: genB}, run: func(r *crashRun) { r.ack() }},
-	{name: "record-restored", twice: true, plant: createRecord(func(d *crashtest.Disk) {
+	{name: "record-restored", twice: true, plant: createRecord(func(d *simfs.Disk) {
 		d.WriteRaw(inRecord(retiredEntry), []byte(genB))
 		d.HardLink(inRecord(retiredEntry), inQueue("a.json"))
 	}), from: crashState{claimed: genA, pending: genB}, run: func(r *crashRun) { r.ack() }},
-	{name: "record-superseded", alike: true, twice: true, plant: createRecord(func(d *crashtest.Disk) {
+	{name: "record-superseded", alike: true, twice: true, plant: createRecord(func(d *simfs.Disk) {
 		d.WriteRaw(inRecord(retiredEntry), []byte(genB))
 		d.WriteRaw(inQueue("a.json"), []byte(genC))
 	}), from: crashState{claimed: genA, pending: genC}, run: func(r *crashRun) { r.fail() }},
@@ -260,14 +262,14 @@ func eachRoute(t *testing.T, f func(t *testing.T, c crashScenario, route, next R
 
 var bothRoutes = []Route{HardLink, RenameNoReplace}
 
-func (c crashScenario) scenario(route, next Route, brief bool) crashtest.Scenario {
+func (c crashScenario) scenario(route, next Route, brief bool) explore.Scenario {
 	var others map[string]crashState
 	if c.crowd {
 		others = bystands
 	}
-	return crashtest.Scenario{
+	return explore.Scenario{
 		Name: fmt.Sprintf("%s-%v-then-%v", c.name, route, next),
-		Setup: func(_ testing.TB, d *crashtest.Disk) {
+		Setup: func(_ testing.TB, d *simfs.Disk) {
 			createDirs(d)
 			for id, st := range others {
 				createState(d, id, st)
@@ -278,19 +280,19 @@ func (c crashScenario) scenario(route, next Route, brief bool) crashtest.Scenari
 				c.plant(d)
 			}
 		},
-		Run: func(fsys fsguard.FS, j *crashtest.Journal) {
+		Run: func(fsys fsguard.FS, j *explore.Journal) {
 			r := startRun(simPlace, fsys, route, j, crashTime)
 			defer r.close()
 			c.run(r)
 		},
-		Check: func(_ testing.TB, fsys fsguard.FS, j *crashtest.Journal) error {
+		Check: func(_ testing.TB, fsys fsguard.FS, j *explore.Journal) error {
 			return crashCheck{place: simPlace, from: c.from, route: next, since: crashTime, others: others, brief: brief}.check(fsys, j)
 		},
 	}
 }
 
 // sized scales an exploration to the kind of test run.
-func sized(o crashtest.Options) crashtest.Options {
+func sized(o explore.Options) explore.Options {
 	switch {
 	case raceDetector() || testing.Short():
 		o.MaxImages, o.AfterCheck, o.SecondCrash = min(o.MaxImages, 4), -1, min(o.SecondCrash, 1)
@@ -308,11 +310,11 @@ func sized(o crashtest.Options) crashtest.Options {
 func TestCrash(t *testing.T) {
 	eachRoute(t, func(t *testing.T, c crashScenario, route, next Route) {
 		// With the same route, check recovery only.
-		o := crashtest.Options{MaxImages: 10, AfterCheck: -1}
+		o := explore.Options{MaxImages: 10, AfterCheck: -1}
 		if c.twice || thorough() {
 			o.AfterCheck = 1
 		}
-		crashtest.Explore(t, c.scenario(route, next, next == route), sized(o))
+		explore.Explore(t, c.scenario(route, next, next == route), sized(o))
 	})
 }
 
@@ -325,7 +327,7 @@ func TestCrashTwice(t *testing.T) {
 		if raceDetector() && !c.two {
 			return
 		}
-		crashtest.Explore(t, c.scenario(route, next, true), sized(crashtest.Options{MaxImages: 1, AfterCheck: -1, SecondCrash: 1}))
+		explore.Explore(t, c.scenario(route, next, true), sized(explore.Options{MaxImages: 1, AfterCheck: -1, SecondCrash: 1}))
 	})
 }
 
@@ -334,15 +336,15 @@ func TestCrashOpenOrCreate(t *testing.T) {
 	create := func(fsys fsguard.FS) (*Store, error) {
 		return OpenOrCreate(simPlace.queue, simPlace.options(fsys, HardLink, crashTime))
 	}
-	for _, sc := range []crashtest.Scenario{
-		{Name: "open-or-create", Setup: func(testing.TB, *crashtest.Disk) {}},
-		{Name: "open-or-create-cut", Setup: func(t testing.TB, d *crashtest.Disk) {
-			if _, err := create(crashtest.Wrap(d.Process(), crashtest.StopAfter(2))); err == nil {
+	for _, sc := range []explore.Scenario{
+		{Name: "open-or-create", Setup: func(testing.TB, *simfs.Disk) {}},
+		{Name: "open-or-create-cut", Setup: func(t testing.TB, d *simfs.Disk) {
+			if _, err := create(faultfs.Wrap(d.Process(), faultfs.StopAfter(2))); err == nil {
 				t.Fatal("it was not cut off")
 			}
 		}},
 	} {
-		sc.Run = func(fsys fsguard.FS, j *crashtest.Journal) {
+		sc.Run = func(fsys fsguard.FS, j *explore.Journal) {
 			j.Begin("create", nil)
 			s, err := create(fsys)
 			if err != nil {
@@ -352,9 +354,9 @@ func TestCrashOpenOrCreate(t *testing.T) {
 			j.Ack("create", nil)
 			_ = s.Close()
 		}
-		sc.Check = func(_ testing.TB, fsys fsguard.FS, j *crashtest.Journal) error {
+		sc.Check = func(_ testing.TB, fsys fsguard.FS, j *explore.Journal) error {
 			s, err := Open(simPlace.queue, simPlace.options(fsys, HardLink, crashTime))
-			if _, acked := j.Last("create", crashtest.Acked); acked && err != nil {
+			if _, acked := j.Last("create", explore.Acked); acked && err != nil {
 				return fmt.Errorf("directories that were made: %w", err)
 			}
 			if err != nil && !errors.Is(err, ErrNoDirectory) {
@@ -379,11 +381,11 @@ func TestCrashOpenOrCreate(t *testing.T) {
 		}
 		t.Run(sc.Name, func(t *testing.T) {
 			t.Parallel()
-			crashtest.Explore(t, sc, sized(crashtest.Options{MaxImages: 32, AfterCheck: 4, SecondCrash: 3}))
+			explore.Explore(t, sc, sized(explore.Options{MaxImages: 32, AfterCheck: 4, SecondCrash: 3}))
 		})
 		t.Run(sc.Name+"/faults", func(t *testing.T) {
 			t.Parallel()
-			crashtest.ExploreErrors(t, sc, crashtest.Options{MaxImages: 4, AfterCheck: -1, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}})
+			explore.ExploreErrors(t, sc, explore.Options{MaxImages: 4, AfterCheck: -1, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}})
 		})
 	}
 }

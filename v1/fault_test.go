@@ -10,7 +10,9 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -27,11 +29,11 @@ func TestFault(t *testing.T) {
 		}
 		sc := c.scenario(route, next, true)
 		setup := sc.Setup
-		sc.Setup = func(t testing.TB, d *crashtest.Disk) {
+		sc.Setup = func(t testing.TB, d *simfs.Disk) {
 			setup(t, d)
 			d.SetForgiving(true)
 		}
-		crashtest.ExploreErrors(t, sc, sized(crashtest.Options{MaxImages: 1, AfterCheck: -1, Errnos: []syscall.Errno{syscall.EIO}}))
+		explore.ExploreErrors(t, sc, sized(explore.Options{MaxImages: 1, AfterCheck: -1, Errnos: []syscall.Errno{syscall.EIO}}))
 	})
 }
 
@@ -43,18 +45,18 @@ func TestFaultLeft(t *testing.T) {
 			return
 		}
 		sc := c.scenario(route, next, true)
-		sc.Run = func(fsys fsguard.FS, j *crashtest.Journal) {
+		sc.Run = func(fsys fsguard.FS, j *explore.Journal) {
 			r := startRun(simPlace, fsys, route, j, crashTime)
 			defer r.close()
 			r.leave = true
 			c.run(r)
 		}
-		sc.Check = func(_ testing.TB, fsys fsguard.FS, j *crashtest.Journal) error {
+		sc.Check = func(_ testing.TB, fsys fsguard.FS, j *explore.Journal) error {
 			r := startRun(simPlace, fsys, next, j, crashTime)
 			defer r.close()
 			return present(r.s, oracleOf(c.from, j).states())
 		}
-		crashtest.ExploreErrors(t, sc, sized(crashtest.Options{MaxImages: 1, AfterCheck: -1, Errnos: []syscall.Errno{syscall.EIO}}))
+		explore.ExploreErrors(t, sc, sized(explore.Options{MaxImages: 1, AfterCheck: -1, Errnos: []syscall.Errno{syscall.EIO}}))
 	})
 }
 
@@ -120,16 +122,16 @@ func TestFaultsAreTyped(t *testing.T) {
 
 // at fails the k-th operation, and reports whether there is one.
 func (c faultCall) at(t *testing.T, route Route, k int, errno syscall.Errno) bool {
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	createDirs(d)
 	createState(d, crashID, c.from)
-	w := crashtest.Wrap(d.Process(), crashtest.Plan{})
+	w := faultfs.Wrap(d.Process(), faultfs.Plan{})
 	s, err := Open(simPlace.queue, simPlace.options(w, route, crashTime))
 	if err != nil {
 		t.Fatal(err)
 	}
 	open := w.Open()
-	plan := crashtest.FailAt(k, errno)
+	plan := faultfs.FailAt(k, errno)
 	plan.Reads = true
 	w.Arm(plan)
 	err = c.do(t.Context(), s)
@@ -140,7 +142,7 @@ func (c faultCall) at(t *testing.T, route Route, k int, errno syscall.Errno) boo
 		return false
 	}
 	events := w.Events()
-	hit := events[slices.IndexFunc(events, func(e crashtest.Event) bool { return e.N == k })]
+	hit := events[slices.IndexFunc(events, func(e faultfs.Event) bool { return e.N == k })]
 	c.typed(t, route, hit, errno, err)
 	if now := w.Open(); !slices.Equal(now, open) {
 		t.Errorf("%v: open afterwards: %q", hit, now)
@@ -149,7 +151,7 @@ func (c faultCall) at(t *testing.T, route Route, k int, errno syscall.Errno) boo
 		t.Errorf("%v: %v", hit, err)
 	}
 
-	w.Arm(crashtest.Plan{})
+	w.Arm(faultfs.Plan{})
 	s.opts.now = simPlace.options(nil, 0, crashTime).now
 	if err != nil {
 		err = c.do(t.Context(), s)
@@ -176,7 +178,7 @@ func (c faultCall) at(t *testing.T, route Route, k int, errno syscall.Errno) boo
 }
 
 // typed checks the error of a call in which one operation failed.
-func (c faultCall) typed(t *testing.T, route Route, hit crashtest.Event, errno syscall.Errno, err error) {
+func (c faultCall) typed(t *testing.T, route Route, hit faultfs.Event, errno syscall.Errno, err error) {
 	if err == nil {
 		if hit.Op != fsguard.OpClose {
 			t.Errorf("%v: no error", hit)
@@ -201,18 +203,18 @@ func (c faultCall) typed(t *testing.T, route Route, hit crashtest.Event, errno s
 func TestFaultEnqueueAfterItsRename(t *testing.T) {
 	for _, tt := range []struct {
 		name      string
-		plan      func(k int) crashtest.Plan
+		plan      func(k int) faultfs.Plan
 		uncertain bool
 		want      crashState
 	}{
-		{"not done", func(k int) crashtest.Plan { return crashtest.FailAt(k, syscall.EIO) }, false, crashState{pending: genA}},
-		{"done", func(k int) crashtest.Plan { return crashtest.FailAfter(k, syscall.EIO) }, true, crashState{pending: genB}},
+		{"not done", func(k int) faultfs.Plan { return faultfs.FailAt(k, syscall.EIO) }, false, crashState{pending: genA}},
+		{"done", func(k int) faultfs.Plan { return faultfs.FailAfter(k, syscall.EIO) }, true, crashState{pending: genB}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			d := crashtest.NewDisk()
+			d := simfs.NewDisk()
 			createDirs(d)
 			createState(d, crashID, crashState{pending: genA})
-			w := crashtest.Wrap(d.Process(), crashtest.Plan{})
+			w := faultfs.Wrap(d.Process(), faultfs.Plan{})
 			s := mustOpen(t, w, HardLink)
 			w.Arm(tt.plan(4)) // create, write, sync, rename
 			_, err := s.Enqueue(t.Context(), crashID, []byte(genB))

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -73,7 +73,7 @@ func TestLockIsReleasedWithoutDescriptors(t *testing.T) {
 		s := identityStore(t, route, crashState{claimed: genA})
 		c := mustLoad(t, s.Store, genA)
 		held := false
-		w := crashtest.Wrap(s.w, crashtest.FailMatching(func(op fsguard.Op, at string) bool {
+		w := faultfs.Wrap(s.w, faultfs.FailMatching(func(op fsguard.Op, at string) bool {
 			if op == fsguard.OpCreate && isLock(path.Base(at)) {
 				held = true
 				return false
@@ -99,7 +99,7 @@ func TestLockIsReleasedWithoutDescriptors(t *testing.T) {
 func TestEnqueueOfACleanedTemp(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		s := identityStore(t, route, crashState{})
-		w := crashtest.Wrap(s.w, crashtest.FailMatching(func(op fsguard.Op, at string) bool {
+		w := faultfs.Wrap(s.w, faultfs.FailMatching(func(op fsguard.Op, at string) bool {
 			if op == fsguard.OpRename {
 				names, err := s.queue.dir.ReadDir()
 				if err != nil {
@@ -128,7 +128,7 @@ func TestLoadBesideAQuarantine(t *testing.T) {
 	s := identityStore(t, HardLink, crashState{claimed: genA})
 	o := s.other(t, HardLink)
 	first := true
-	w := crashtest.Wrap(s.w, crashtest.FailMatching(func(op fsguard.Op, at string) bool {
+	w := faultfs.Wrap(s.w, faultfs.FailMatching(func(op fsguard.Op, at string) bool {
 		// The claim is about to be read, without the lock.
 		if op == fsguard.OpOpen && path.Base(at) == "a.processing" && first {
 			first = false

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -37,7 +37,7 @@ func TestNewerEntryDuringASettling(t *testing.T) {
 				if err := end.call(s.Store, t.Context(), c); err != nil {
 					t.Fatalf("%s, before operation %d: %v", end.name, k, err)
 				}
-				s.w.Arm(crashtest.Plan{})
+				s.w.Arm(faultfs.Plan{})
 				if n < k {
 					break
 				}
@@ -65,7 +65,7 @@ func (end settling) again(t *testing.T, route Route, k int, claimNewer bool) (mo
 	t.Helper()
 	s := identityStore(t, route, crashState{claimed: genA})
 	c := mustLoad(t, s.Store, genA)
-	s.w.Arm(crashtest.FailAfter(k, syscall.EIO))
+	s.w.Arm(faultfs.FailAfter(k, syscall.EIO))
 	err := end.call(s.Store, t.Context(), c)
 	if !s.w.Fired() {
 		return false
@@ -73,7 +73,7 @@ func (end settling) again(t *testing.T, route Route, k int, claimNewer bool) (mo
 	if err == nil {
 		t.Fatalf("%s: no error at operation %d", end.name, k)
 	}
-	s.w.Arm(crashtest.Plan{})
+	s.w.Arm(faultfs.Plan{})
 	if err := removeLocks(s.queue.dir); err != nil {
 		t.Fatal(err)
 	}

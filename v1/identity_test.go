@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -20,16 +21,16 @@ import (
 // numbers.
 type identityFixture struct {
 	*Store
-	disk *crashtest.Disk
-	w    *crashtest.Wrapper
+	disk *simfs.Disk
+	w    *faultfs.Wrapper
 }
 
 func identityStore(t *testing.T, route Route, st crashState) identityFixture {
 	t.Helper()
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	createDirs(d)
 	createState(d, crashID, st)
-	w := crashtest.Wrap(d.Process(), crashtest.Plan{})
+	w := faultfs.Wrap(d.Process(), faultfs.Plan{})
 	s := mustOpen(t, w, route)
 	s.link.proven = true
 	return identityFixture{s, d, w}
@@ -92,7 +93,7 @@ func TestNewerEntryDuringALoad(t *testing.T) {
 				t.Fatalf("before operation %d: %v", k, err)
 			}
 			defer c.drop()
-			s.w.Arm(crashtest.Plan{})
+			s.w.Arm(faultfs.Plan{})
 			if n < k {
 				break
 			}
@@ -129,7 +130,7 @@ func TestNewestEntryDuringARestore(t *testing.T) {
 		if err != nil {
 			t.Fatalf("before operation %d of the retirement: %v", k, err)
 		}
-		s.w.Arm(crashtest.Plan{})
+		s.w.Arm(faultfs.Plan{})
 		c.drop()
 		if n < k+1 {
 			s.is(t, crashState{claimed: genA, pending: genB})

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/simfs"
 )
 
 // imitate does what proot does for a link, on the real disk.
@@ -116,7 +116,7 @@ func TestImitatedLater(t *testing.T) {
 func TestImitatedOnSimulatedDisk(t *testing.T) {
 	for _, route := range []Route{HardLink, RenameNoReplace} {
 		t.Run(route.String(), func(t *testing.T) {
-			disk := crashtest.NewDisk()
+			disk := simfs.NewDisk()
 			disk.MkdirAll("/queue")
 			disk.MkdirAll("/failed")
 			s, err := Open("/queue", &Options{FailedDir: "/failed", ClaimBy: route, fs: disk.Process()})

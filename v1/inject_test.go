@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/fsguard"
@@ -17,11 +17,11 @@ import (
 
 // faultyScenario returns the named crash scenario with fault injected into
 // the process that crashes. Recovery runs on the correct filesystem.
-func faultyScenario(name string, fault inject.FSFault) crashtest.Scenario {
+func faultyScenario(name string, fault inject.FSFault) explore.Scenario {
 	i := slices.IndexFunc(crashScenarios, func(c crashScenario) bool { return c.name == name })
 	sc := crashScenarios[i].scenario(HardLink, HardLink, false)
 	run := sc.Run
-	sc.Run = func(fs fsguard.FS, j *crashtest.Journal) { run(fault.Wrap(fs), j) }
+	sc.Run = func(fs fsguard.FS, j *explore.Journal) { run(fault.Wrap(fs), j) }
 	return sc
 }
 
@@ -32,7 +32,7 @@ func TestCrashExplorerDetectsFaults(t *testing.T) {
 	} {
 		t.Run(string(fault), func(t *testing.T) {
 			reexec.MustFail(t, `image=.*Check: `, func() {
-				crashtest.Explore(t, faultyScenario(scenario, fault), crashtest.Options{})
+				explore.Explore(t, faultyScenario(scenario, fault), explore.Options{})
 			})
 		})
 	}
@@ -40,7 +40,7 @@ func TestCrashExplorerDetectsFaults(t *testing.T) {
 
 func TestErrorInjectionDetectsFaults(t *testing.T) {
 	reexec.MustFail(t, `fail-at-\d+-EIO.*Check: `, func() {
-		crashtest.ExploreErrors(t, faultyScenario("enqueue", inject.IgnoreSyncError),
-			crashtest.Options{Errnos: []syscall.Errno{syscall.EIO}})
+		explore.ExploreErrors(t, faultyScenario("enqueue", inject.IgnoreSyncError),
+			explore.Options{Errnos: []syscall.Errno{syscall.EIO}})
 	})
 }

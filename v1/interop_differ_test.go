@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -128,10 +128,10 @@ func TestInteropTakenAtOnce(t *testing.T) {
 		t.Error(code)
 	}
 
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	s := interopStore(t, d, Options{fs: w})
 	took := ""
-	w.Arm(crashtest.FailMatching(func(op fsguard.Op, _ string) bool {
+	w.Arm(faultfs.FailMatching(func(op fsguard.Op, _ string) bool {
 		if op == fsguard.OpSyncDir && took == "" {
 			took, _ = consumer.load(t)
 		}

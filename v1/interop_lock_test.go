@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -151,13 +151,13 @@ func TestInteropGoHoldsLock(t *testing.T) {
 		t.Run(r.String(), func(t *testing.T) {
 			d := newInteropDirs(t)
 			ctx := context.Background()
-			w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+			w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 			s := interopStore(t, d, Options{ClaimBy: r, fs: w})
 			_, err := s.Enqueue(ctx, interopID, interopGen("G1"))
 			interopOK(t, err)
 			held, free := make(chan struct{}), make(chan struct{})
 			once := false
-			w.Arm(crashtest.FailMatching(func(_ fsguard.Op, path string) bool {
+			w.Arm(faultfs.FailMatching(func(_ fsguard.Op, path string) bool {
 				if strings.HasSuffix(path, processingSuffix) && !once && d.lock(t) != "" {
 					once = true
 					close(held)
@@ -293,9 +293,9 @@ func TestInteropLockOfAnother(t *testing.T) {
 	p.must(t, "load", args, nil)
 	still("javascript")
 
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	s := interopStore(t, d, Options{fs: w})
-	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		if op == fsguard.OpRename && strings.HasSuffix(path, deliveredSuffix) {
 			swap()
 		}

@@ -9,7 +9,7 @@ import (
 	"path"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -68,8 +68,8 @@ func interopDieAt(args []string) error {
 	if err := json.Unmarshal([]byte(args[0]), &d); err != nil {
 		return err
 	}
-	inner := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
-	w := crashtest.Wrap(inner, crashtest.Plan{})
+	inner := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
+	w := faultfs.Wrap(inner, faultfs.Plan{})
 	s, err := Open(d.Dirs.Queue, &Options{FailedDir: d.Dirs.Failed, ClaimBy: d.Route, fs: w})
 	if err != nil {
 		return err
@@ -79,10 +79,10 @@ func interopDieAt(args []string) error {
 		if err != nil {
 			return err
 		}
-		inner.Arm(crashtest.FailMatching(d.meanwhile(other), nil, 0))
+		inner.Arm(faultfs.FailMatching(d.meanwhile(other), nil, 0))
 	}
-	plan := crashtest.StopBefore(d.At)
-	plan.OnStop = crashtest.KillSelf
+	plan := faultfs.StopBefore(d.At)
+	plan.OnStop = faultfs.KillSelf
 	w.Arm(plan)
 	err = interopSteps[d.Step](s)
 	fmt.Println("done", codeOf(err))

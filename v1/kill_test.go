@@ -14,7 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -89,7 +90,7 @@ func TestKillAtEveryOperation(t *testing.T) {
 						}
 						return
 					}
-					j := &crashtest.Journal{}
+					j := &explore.Journal{}
 					for i, m := range moves {
 						j.Begin(fmt.Sprint("call ", i), m)
 					}
@@ -133,16 +134,16 @@ func dieAt(args []string) error {
 		return err
 	}
 	at := slices.IndexFunc(faultCalls, func(c faultCall) bool { return c.name == args[2] })
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	s, err := Open(args[0], &Options{FailedDir: args[1], ClaimBy: Route(route), fs: w})
 	if err != nil {
 		return err
 	}
-	plan := crashtest.StopAfter(k)
+	plan := faultfs.StopAfter(k)
 	if k == 0 {
-		plan = crashtest.StopBefore(1)
+		plan = faultfs.StopBefore(1)
 	}
-	plan.OnStop = crashtest.KillSelf
+	plan.OnStop = faultfs.KillSelf
 	w.Arm(plan)
 	if err := faultCalls[at].do(context.Background(), s); err != nil {
 		return err

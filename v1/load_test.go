@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -130,7 +130,7 @@ func TestLoadSwapped(t *testing.T) {
 						}
 						return f, err
 					}
-					watch := crashtest.Wrap(hooked, crashtest.Plan{})
+					watch := faultfs.Wrap(hooked, faultfs.Plan{})
 					s := d.open(t, w, Options{fs: watch})
 					open := len(watch.Open())
 					if batch {
@@ -168,13 +168,13 @@ func TestLoadFails(t *testing.T) {
 		t.Run(string(c.op)+" "+c.path, func(t *testing.T) {
 			d := newUnitDirs(t)
 			unitPut(t, d.at("a.json"), `1`)
-			w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+			w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 			s := d.open(t, unitWay{Auto, RenameNoReplace}, Options{fs: w})
 			open := len(w.Open())
-			w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool { return op == c.op && path == c.path }, syscall.EIO, 1))
+			w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == c.op && path == c.path }, syscall.EIO, 1))
 			for _, batch := range []bool{false, true} {
 				if batch && w.Fired() {
-					w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool { return op == c.op && path == c.path }, syscall.EIO, 1))
+					w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == c.op && path == c.path }, syscall.EIO, 1))
 				}
 				var err error
 				if batch {

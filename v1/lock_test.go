@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -308,11 +308,11 @@ func TestLockFails(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := newUnitDirs(t)
-			w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+			w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 			s := d.open(t, unitWay{Auto, RenameNoReplace}, Options{fs: w})
 			unitPut(t, d.at("a.json"), `1`)
 			before := d.tree(t)
-			w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool { return op == c.op && path == c.path }, syscall.ENOSPC, 1))
+			w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == c.op && path == c.path }, syscall.ENOSPC, 1))
 			_, err := s.Load(t.Context(), "a", nil)
 			unitIs(t, "load", err, syscall.ENOSPC)
 			if !w.Fired() {
@@ -324,7 +324,7 @@ func TestLockFails(t *testing.T) {
 	}
 	// A read error is returned as is, not as a stale lock.
 	x := newLockFixture(t, lockForever)
-	w := crashtest.Wrap(fsguard.OS(), crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+	w := faultfs.Wrap(fsguard.OS(), faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpRead && path == lock
 	}, syscall.EIO, 0))
 	s := x.d.open(t, unitWay{Auto, HardLink}, x.on(Options{fs: w}))

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -82,7 +82,7 @@ func TestMigrateNothing(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			eachUnitWay(t, func(t *testing.T, w unitWay) {
 				d := newUnitDirs(t)
-				watch := crashtest.Wrap(w.refuseFS(t, nil, nil), crashtest.Plan{})
+				watch := faultfs.Wrap(w.refuseFS(t, nil, nil), faultfs.Plan{})
 				s := d.open(t, w, Options{MaxEntryBytes: 100, fs: watch})
 				refuseClaimed(t, d, "a", `1`)
 				before, open := d.tree(t), len(watch.Open())
@@ -163,10 +163,10 @@ func TestMigrateChangedClaim(t *testing.T) {
 func TestMigrateFails(t *testing.T) {
 	for n := 1; ; n++ {
 		d := newUnitDirs(t)
-		w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+		w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 		s := d.open(t, unitWay{Auto, RenameNoReplace}, Options{fs: w})
 		refuseClaimed(t, d, "a", `1`)
-		w.Arm(crashtest.FailAt(n, syscall.EIO))
+		w.Arm(faultfs.FailAt(n, syscall.EIO))
 		claim, err := s.Load(t.Context(), "a", migrateTo([]byte(`2`), nil))
 		if !w.Fired() {
 			if err != nil || n < 8 {

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -36,16 +37,16 @@ func sourceMarkerCrash(t *testing.T, dir, old, next string) {
 	if dir == "/data/f" {
 		set, remove, read = (*Source).SetFailedMarker, (*Source).RemoveFailedMarker, (*Source).FailedMarker
 	}
-	sc := crashtest.Scenario{
+	sc := explore.Scenario{
 		Name: t.Name(),
-		Setup: func(t testing.TB, d *crashtest.Disk) {
+		Setup: func(t testing.TB, d *simfs.Disk) {
 			d.MkdirAll("/data/q")
 			d.MkdirAll("/data/f")
 			if old != "" {
 				d.WriteRaw(dir+"/"+markerFile, []byte(old))
 			}
 		},
-		Run: func(fs fsguard.FS, j *crashtest.Journal) {
+		Run: func(fs fsguard.FS, j *explore.Journal) {
 			x, err := open(fs)
 			if err != nil {
 				return
@@ -60,7 +61,7 @@ func sourceMarkerCrash(t *testing.T, dir, old, next string) {
 				j.Ack("marker", next)
 			}
 		},
-		Check: func(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
+		Check: func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
 			x, err := open(fs)
 			if err != nil {
 				return err
@@ -70,33 +71,33 @@ func sourceMarkerCrash(t *testing.T, dir, old, next string) {
 			if err != nil {
 				return err
 			}
-			_, acked := j.Last("marker", crashtest.Acked)
+			_, acked := j.Last("marker", explore.Acked)
 			if string(got) != next && (acked || string(got) != old) || there != (len(got) > 0) {
 				return fmt.Errorf("the marker is %q (%v), acknowledged %v", got, there, acked)
 			}
 			return nil
 		},
 	}
-	crashtest.Explore(t, sc, crashtest.Options{})
-	crashtest.ExploreErrors(t, sc, crashtest.Options{})
+	explore.Explore(t, sc, explore.Options{})
+	explore.ExploreErrors(t, sc, explore.Options{})
 }
 
 // An interrupted Recover can be repeated.
 func TestSourceRecoverCrash(t *testing.T) {
 	for name, c := range map[string]struct {
-		set  func(d *crashtest.Disk)
+		set  func(d *simfs.Disk)
 		want string
 	}{
-		"a newer entry in a record": {func(d *crashtest.Disk) {
+		"a newer entry in a record": {func(d *simfs.Disk) {
 			d.MkdirAll("/data/q/" + retirementsDir + "/a.json")
 			d.WriteRaw("/data/q/a.processing", []byte("1"))
 			d.WriteRaw("/data/q/"+retirementsDir+"/a.json/entry", []byte("2"))
 		}, "claimed=1 pending=2"},
-		"a claim with two names": {func(d *crashtest.Disk) {
+		"a claim with two names": {func(d *simfs.Disk) {
 			d.WriteRaw("/data/q/a.processing", []byte("1"))
 			d.HardLink("/data/q/a.processing", "/data/q/a.json")
 		}, "claimed=1"},
-		"a quarantine with two names": {func(d *crashtest.Disk) {
+		"a quarantine with two names": {func(d *simfs.Disk) {
 			d.WriteRaw("/data/q/a.processing", []byte("1"))
 			d.HardLink("/data/q/a.processing", "/data/f/a.json")
 		}, "failed=1"},
@@ -131,15 +132,15 @@ func TestSourceRecoverCrash(t *testing.T) {
 					}
 					return strings.Join(found, " "), nil
 				}
-				sc := crashtest.Scenario{
+				sc := explore.Scenario{
 					Name:  t.Name(),
-					Setup: func(t testing.TB, d *crashtest.Disk) { d.MkdirAll("/data/q"); d.MkdirAll("/data/f"); c.set(d) },
-					Run: func(fs fsguard.FS, j *crashtest.Journal) {
+					Setup: func(t testing.TB, d *simfs.Disk) { d.MkdirAll("/data/q"); d.MkdirAll("/data/f"); c.set(d) },
+					Run: func(fs fsguard.FS, j *explore.Journal) {
 						if _, err := recover(fs); err == nil {
 							j.Ack("recovered", nil)
 						}
 					},
-					Check: func(t testing.TB, fs fsguard.FS, _ *crashtest.Journal) error {
+					Check: func(t testing.TB, fs fsguard.FS, _ *explore.Journal) error {
 						got, err := recover(fs)
 						if err == nil && got != c.want {
 							err = fmt.Errorf("recovered to %q, want %q", got, c.want)
@@ -147,7 +148,7 @@ func TestSourceRecoverCrash(t *testing.T) {
 						return err
 					},
 				}
-				crashtest.Explore(t, sc, crashtest.Options{MaxImages: 32, AfterCheck: 4})
+				explore.Explore(t, sc, explore.Options{MaxImages: 32, AfterCheck: 4})
 			})
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -145,8 +145,8 @@ func TestSourceRecover(t *testing.T) {
 			t.Run(name+" by "+route.String(), func(t *testing.T) {
 				d := newUnitDirs(t)
 				c.set(d)
-				noLink := crashtest.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpLink && route == RenameNoReplace }, syscall.EACCES, 0)
-				x := d.openSource(t, Options{ClaimBy: route, fs: crashtest.Wrap(fsguard.OS(), noLink)})
+				noLink := faultfs.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpLink && route == RenameNoReplace }, syscall.EACCES, 0)
+				x := d.openSource(t, Options{ClaimBy: route, fs: faultfs.Wrap(fsguard.OS(), noLink)})
 				for range 2 {
 					unitOK(t, x.Recover(context.Background(), "a"), x.Sync())
 					if got := strings.TrimSuffix(sourceFiles(t, d.queue), " "); got != c.queue {

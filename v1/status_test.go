@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -56,12 +56,12 @@ func TestStatusFails(t *testing.T) {
 		{fsguard.OpReadDir, ".", 1}, {fsguard.OpReadDir, ".", 2}, {fsguard.OpLstat, "a.json", 1}, {fsguard.OpLstat, "f.json", 1}, {fsguard.OpOpenDir, ".", 1}, {fsguard.OpStat, "", 1}, {fsguard.OpStat, "", 2},
 	} {
 		d := newUnitDirs(t)
-		w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+		w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 		s := d.open(t, unitWay{Auto, HardLink}, Options{fs: w})
 		unitPut(t, d.at("a.json"), `1`)
 		unitPut(t, d.failed+"/f.json", `1`)
 		seen := 0
-		w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+		w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 			if op != c.op || c.path != "" && path != c.path {
 				return false
 			}
@@ -73,7 +73,7 @@ func TestStatusFails(t *testing.T) {
 		if st.Failed > 0 || !w.Fired() {
 			t.Errorf("%s %s: %+v, fired %t", c.op, c.path, st, w.Fired())
 		}
-		w.Arm(crashtest.Plan{})
+		w.Arm(faultfs.Plan{})
 		if st, err := s.Status(t.Context()); err != nil || st != (Status{Pending: 1, Failed: 1}) {
 			t.Errorf("afterwards %+v, %v", st, err)
 		}
@@ -86,11 +86,11 @@ func TestStatusFails(t *testing.T) {
 // An entry removed after the listing still counts.
 func TestStatusOfWhatGoes(t *testing.T) {
 	d := newUnitDirs(t)
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	s := d.open(t, unitWay{Auto, HardLink}, Options{fs: w})
 	unitPut(t, d.at("a.json"), `1`)
 	unitPut(t, d.at("b.json"), `1`)
-	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		if op == fsguard.OpLstat && path == "a.json" {
 			unitOK(t, os.Remove(d.at("b.json")))
 		}

@@ -8,7 +8,8 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -16,7 +17,7 @@ import (
 
 // inOneBatch runs calls in one batch, in order, by holding the lock until all
 // are queued.
-func inOneBatch(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) []error {
+func inOneBatch(t *testing.T, d *simfs.Disk, s *Store, calls ...func() error) []error {
 	t.Helper()
 	root, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
 	mustDo(t, err)
@@ -69,7 +70,7 @@ func TestOneCommitForAllThatWait(t *testing.T) {
 // result of its last fsync.
 func TestBatchSharesUncertainty(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
-	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
+	w.Arm(faultfs.FailMatching(lastSync(), syscall.EIO, 1))
 	errs := inOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
@@ -108,7 +109,7 @@ func TestBatchSharesUncertainty(t *testing.T) {
 func TestErrorBeforeTheRename(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
 	temp := isStateSync
-	w.Arm(crashtest.FailMatching(temp, syscall.EIO, 1))
+	w.Arm(faultfs.FailMatching(temp, syscall.EIO, 1))
 	errs := inOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },

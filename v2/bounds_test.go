@@ -12,7 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -22,7 +23,7 @@ import (
 // fills, even while another handle is open.
 func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
 	t.Parallel()
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	d.MkdirAll("/data")
 	o := crashOptions(d.Process())
 	o.MinFreeBytes = -1
@@ -51,7 +52,7 @@ func TestResourceErrorFailsOneCall(t *testing.T) {
 			d, s, w := wrappedSimStore(t)
 			mustDo(t, second(s.Enqueue(t.Context(), "mail", small("a"))))
 			held := mustClaim(t, s, "mail", queue.ClaimOptions{})
-			w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+			w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpCreate && strings.HasSuffix(path, disk.PayloadFile)
 			}, errno, 0))
 			errs := inOneBatch(t, d, s,

@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -97,13 +97,13 @@ func TestClaimReturnsPartialDamageOnError(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		ctx  context.Context
-		plan func() crashtest.Plan
+		plan func() faultfs.Plan
 		next error
 	}{
-		{"by its context", &endsAfter{t.Context(), 1}, func() crashtest.Plan { return crashtest.Plan{} }, context.Canceled},
-		{"by the disk", t.Context(), func() crashtest.Plan {
+		{"by its context", &endsAfter{t.Context(), 1}, func() faultfs.Plan { return faultfs.Plan{} }, context.Canceled},
+		{"by the disk", t.Context(), func() faultfs.Plan {
 			publications := 0
-			return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+			return faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 				published := op == fsguard.OpRename
 				if published {
 					publications++
@@ -113,7 +113,7 @@ func TestClaimReturnsPartialDamageOnError(t *testing.T) {
 		}, syscall.EROFS},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+			w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 			s := manyDamaged(t, core.MaxDamaged+10, &Options{fs: w})
 			w.Arm(c.plan())
 			got, err := s.Claim(c.ctx, "mail", queue.ClaimOptions{Max: 5})
@@ -123,7 +123,7 @@ func TestClaimReturnsPartialDamageOnError(t *testing.T) {
 			if _, err := s.Claim(c.ctx, "mail", queue.ClaimOptions{}); !errors.Is(err, c.next) {
 				t.Errorf("the next claim: %v, want %v", err, c.next)
 			}
-			w.Arm(crashtest.Plan{})
+			w.Arm(faultfs.Plan{})
 			if _, err := s.Recover(t.Context()); err != nil {
 				t.Error(err)
 			}

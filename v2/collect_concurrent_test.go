@@ -12,7 +12,7 @@ import (
 	"sync"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/liveness"
@@ -26,8 +26,8 @@ type halt struct {
 	once        sync.Once
 }
 
-func (h *halt) plan() crashtest.Plan {
-	return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+func (h *halt) plan() faultfs.Plan {
+	return faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		if isCommitPoint(op, path) {
 			h.once.Do(func() {
 				close(h.reached)
@@ -48,7 +48,7 @@ func TestCollectDuringEnqueues(t *testing.T) {
 		each = 4
 	}
 	s, dir := newTestStore(t, nil)
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	stopped := &halt{reached: make(chan struct{}), on: make(chan struct{})}
 
 	done := make(chan struct{})

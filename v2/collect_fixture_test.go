@@ -11,7 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -19,7 +20,7 @@ import (
 )
 
 // withGarbage leaves messages in every state, one per object, and some orphans.
-func withGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
+func withGarbage(t testing.TB, d *simfs.Disk, s *Store) {
 	ctx := t.Context()
 	for _, m := range smalls(12) {
 		_, err := s.Enqueue(ctx, "mail", m)
@@ -43,7 +44,7 @@ func withGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
 }
 
 // withLittleGarbage is a smaller withGarbage for crash explorations.
-func withLittleGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
+func withLittleGarbage(t testing.TB, d *simfs.Disk, s *Store) {
 	for _, m := range smalls(7) {
 		_, err := s.Enqueue(t.Context(), "mail", m)
 		mustDo(t, err)
@@ -53,7 +54,7 @@ func withLittleGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
 }
 
 // withLeftovers adds the files of a killed writer, unless d is nil.
-func withLeftovers(d *crashtest.Disk) {
+func withLeftovers(d *simfs.Disk) {
 	if d != nil {
 		space := crashDir + "/" + disk.NamespaceDir + "/"
 		d.WriteRaw(space+disk.StateTemp(disk.Token{9}), []byte("half"))
@@ -77,23 +78,23 @@ func objectNames(t testing.TB, fs fsguard.FS, dir string) []string {
 
 // simFixture returns a store on a simulated disk, and a record of its
 // operations.
-func simFixture(t testing.TB, setup func(testing.TB, *crashtest.Disk, *Store), cfg ...index.Config) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
+func simFixture(t testing.TB, setup func(testing.TB, *simfs.Disk, *Store), cfg ...index.Config) (*simfs.Disk, *Store, *faultfs.Wrapper) {
 	t.Helper()
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	d.MkdirAll("/data")
-	w := crashtest.Wrap(d.Process(), crashtest.Plan{})
+	w := faultfs.Wrap(d.Process(), faultfs.Plan{})
 	o := crashOptions(w)
 	o.index = cmp.Or(cfg...)
 	s, err := Create(context.Background(), crashDir, o)
 	mustDo(t, err)
 	t.Cleanup(func() { mustDo(t, s.Close()) })
 	setup(t, d, s)
-	w.Arm(crashtest.Plan{})
+	w.Arm(faultfs.Plan{})
 	return d, s, w
 }
 
 // openSecond opens the store in a new simulated process.
-func openSecond(t testing.TB, d *crashtest.Disk) *Store {
+func openSecond(t testing.TB, d *simfs.Disk) *Store {
 	t.Helper()
 	s, err := Open(context.Background(), crashDir, crashOptions(d.Process()))
 	mustDo(t, err)
@@ -120,7 +121,7 @@ func (r CollectReport) kept(reason string) int64 {
 }
 
 // removals returns the deletions of w, grouped by hold of the lock.
-func removals(w *crashtest.Wrapper) (holds [][]crashtest.Event) {
+func removals(w *faultfs.Wrapper) (holds [][]faultfs.Event) {
 	for _, e := range w.Events() {
 		switch e.Op {
 		case fsguard.OpLock:
@@ -131,7 +132,7 @@ func removals(w *crashtest.Wrapper) (holds [][]crashtest.Event) {
 			holds[len(holds)-1] = append(holds[len(holds)-1], e)
 		}
 	}
-	return slices.DeleteFunc(holds, func(h []crashtest.Event) bool { return h == nil })
+	return slices.DeleteFunc(holds, func(h []faultfs.Event) bool { return h == nil })
 }
 
 // collects runs Collect to completion, one entry per step.

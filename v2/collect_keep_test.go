@@ -9,7 +9,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -19,45 +20,45 @@ func TestCollectKeeps(t *testing.T) {
 	tok := disk.Token{7}.String()
 	for _, c := range []struct {
 		name   string
-		create func(d *crashtest.Disk, objects string)
+		create func(d *simfs.Disk, objects string)
 		reason string
 		entry  string
 		fails  error
 	}{
-		{"name", func(d *crashtest.Disk, in string) { d.WriteRaw(in+"/notes.txt", nil) }, KeptName, "notes.txt", nil},
-		{"upper-case name", func(d *crashtest.Disk, in string) { d.MkdirAll(in + "/" + strings.ToUpper(tok)) }, KeptName, strings.ToUpper(tok), nil},
-		{"a file", func(d *crashtest.Disk, in string) { d.WriteRaw(in+"/"+tok, nil) }, KeptKind, tok, nil},
-		{"a symlink", func(d *crashtest.Disk, in string) {
+		{"name", func(d *simfs.Disk, in string) { d.WriteRaw(in+"/notes.txt", nil) }, KeptName, "notes.txt", nil},
+		{"upper-case name", func(d *simfs.Disk, in string) { d.MkdirAll(in + "/" + strings.ToUpper(tok)) }, KeptName, strings.ToUpper(tok), nil},
+		{"a file", func(d *simfs.Disk, in string) { d.WriteRaw(in+"/"+tok, nil) }, KeptKind, tok, nil},
+		{"a symlink", func(d *simfs.Disk, in string) {
 			d.MkdirAll("/data/other")
 			d.WriteRaw("/data/other/"+disk.PayloadFile, []byte("precious"))
 			d.Symlink("/data/other", in+"/"+tok)
 		}, KeptKind, tok, nil},
-		{"a payload that is a symlink", func(d *crashtest.Disk, in string) {
+		{"a payload that is a symlink", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.Symlink("/data/other", in+"/"+tok+"/"+disk.PayloadFile)
 		}, KeptKind, tok + "/" + disk.PayloadFile, nil},
-		{"a payload that is a directory", func(d *crashtest.Disk, in string) { d.MkdirAll(in + "/" + tok + "/" + disk.PayloadFile) }, KeptKind, tok + "/" + disk.PayloadFile, nil},
-		{"a payload with a second link", func(d *crashtest.Disk, in string) {
+		{"a payload that is a directory", func(d *simfs.Disk, in string) { d.MkdirAll(in + "/" + tok + "/" + disk.PayloadFile) }, KeptKind, tok + "/" + disk.PayloadFile, nil},
+		{"a payload with a second link", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.HardLink(in+"/"+tok+"/"+disk.PayloadFile, "/data/backup")
 		}, KeptKind, tok + "/" + disk.PayloadFile, nil},
-		{"more than an object", func(d *crashtest.Disk, in string) {
+		{"more than an object", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.WriteRaw(in+"/"+tok+"/payload.json~", []byte("1"))
 		}, KeptKind, tok + "/payload.json~", nil},
-		{"unreadable", func(d *crashtest.Disk, in string) {
+		{"unreadable", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.Chmod(in+"/"+tok, 0)
 		}, KeptUnreadable, tok, unix.EACCES},
-		{"unremovable", func(d *crashtest.Disk, in string) {
+		{"unremovable", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.Chmod(in+"/"+tok, 0o500)
 		}, KeptRefused, tok, unix.EACCES},
-		{"a temp that is a symlink", func(d *crashtest.Disk, in string) { d.Symlink(in, in+"/../"+disk.StateTemp(disk.Token{5})) }, KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
-		{"a temp that is a directory", func(d *crashtest.Disk, in string) { d.MkdirAll(inCrash(disk.StateTemp(disk.Token{5}))) }, KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
+		{"a temp that is a symlink", func(d *simfs.Disk, in string) { d.Symlink(in, in+"/../"+disk.StateTemp(disk.Token{5})) }, KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
+		{"a temp that is a directory", func(d *simfs.Disk, in string) { d.MkdirAll(inCrash(disk.StateTemp(disk.Token{5}))) }, KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d, s, _ := simFixture(t, withGarbage)
@@ -87,12 +88,12 @@ func TestCollectGivesUp(t *testing.T) {
 		meets int
 	}{{unix.EROFS, 1}, {unix.EMFILE, 1}, {unix.EIO, garbage}} {
 		_, s, w := simFixture(t, withGarbage)
-		w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRemoveDir }, c.errno, 0))
+		w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRemoveDir }, c.errno, 0))
 		r, err := s.Collect(t.Context(), CollectOptions{})
 		if n := r.kept(KeptRefused); !errors.Is(err, c.errno) || n != int64(c.meets) || r.Done != (c.meets > 1) {
 			t.Errorf("%v: %+v, %v; want it met %d times", c.errno, r, err, c.meets)
 		}
-		w.Arm(crashtest.Plan{})
+		w.Arm(faultfs.Plan{})
 		if r, err := s.Collect(t.Context(), CollectOptions{}); err != nil || r.Objects != garbage {
 			t.Errorf("after %v: %+v, %v", c.errno, r, err)
 		}

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -74,12 +74,12 @@ func TestCollectSyncsTheParentFirst(t *testing.T) {
 	parent := func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpSyncDir && strings.Contains(path, disk.NamespaceDir)
 	}
-	w.Arm(crashtest.FailMatching(parent, unix.EIO, 0))
+	w.Arm(faultfs.FailMatching(parent, unix.EIO, 0))
 	r, err := s.Collect(t.Context(), CollectOptions{})
 	if !errors.Is(err, unix.EIO) || r.Objects+r.Temps > 0 || len(removals(w)) > 0 {
 		t.Errorf("the parent's sync failed: %+v, %v", r, err)
 	}
-	w.Arm(crashtest.Plan{})
+	w.Arm(faultfs.Plan{})
 	_, err = s.Collect(t.Context(), CollectOptions{StepEntries: 2})
 	mustDo(t, err)
 	synced := false
@@ -180,7 +180,7 @@ func TestCollectIsDeferred(t *testing.T) {
 func TestCollectIgnoresUncommittedChanges(t *testing.T) {
 	d, s, w := simFixture(t, withThree)
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 3})
-	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRename }, unix.EIO, 1))
+	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRename }, unix.EIO, 1))
 	errs := inOneBatch(t, d, s,
 		func() error {
 			_, err := s.Clear(t.Context(), "mail", queue.ClearOptions{Leased: true})

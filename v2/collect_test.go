@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -52,7 +52,7 @@ func TestCollectDryRun(t *testing.T) {
 	mustDo(t, err)
 	defer reader.Close()
 	before := objectNames(t, w, crashDir)
-	w.Arm(crashtest.Plan{})
+	w.Arm(faultfs.Plan{})
 	dry, err := reader.Collect(t.Context(), CollectOptions{DryRun: true})
 	mustDo(t, err)
 	if after := objectNames(t, w, crashDir); !slices.Equal(after, before) || w.Count(fsguard.OpRemove, fsguard.OpRemoveDir, fsguard.OpWrite, fsguard.OpSyncDir) > 0 {
@@ -103,11 +103,11 @@ func TestCollectWaitsForTheOperator(t *testing.T) {
 	d.WriteRaw(inCrash(disk.LockFile), lock)
 	other := openSecond(t, d)
 
-	w.Arm(crashtest.FailMatching(lastSync(), unix.EIO, 1))
+	w.Arm(faultfs.FailMatching(lastSync(), unix.EIO, 1))
 	if err := ackOf(s, "m010"); !errors.Is(err, queue.ErrUncertain) {
 		t.Fatalf("the commit: %v", err)
 	}
-	w.Arm(crashtest.Plan{})
+	w.Arm(faultfs.Plan{})
 	if _, err := other.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrStaleLock) {
 		t.Errorf("beside an uncertain commit: %v", err)
 	}
@@ -132,7 +132,7 @@ func TestCollectOnAFullDisk(t *testing.T) {
 	d, s, w := simFixture(t, withGarbage)
 	s.opts.index.BufferBytes = 100 // make compacting worthwhile
 	d.SetFree(0)
-	w.Arm(crashtest.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpCreate }, unix.ENOSPC, 0))
+	w.Arm(faultfs.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpCreate }, unix.ENOSPC, 0))
 	r, err := s.Collect(t.Context(), CollectOptions{})
 	if err != nil || r.Objects != garbage || !r.OutOfSpace {
 		t.Errorf("collect: %+v, %v", r, err)

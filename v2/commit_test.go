@@ -9,14 +9,15 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
 // simSpace opens the store's namespace in a new simulated process.
-func simSpace(t *testing.T, d *crashtest.Disk) fsguard.Dir {
+func simSpace(t *testing.T, d *simfs.Disk) fsguard.Dir {
 	t.Helper()
 	space, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
 	mustDo(t, err)
@@ -24,8 +25,8 @@ func simSpace(t *testing.T, d *crashtest.Disk) fsguard.Dir {
 }
 
 // hookAt returns a plan that calls do before each matching operation.
-func hookAt(kind fsguard.Op, name string, do func()) crashtest.Plan {
-	return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+func hookAt(kind fsguard.Op, name string, do func()) faultfs.Plan {
+	return faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		if op == kind && path == filepath.Join(disk.NamespaceDir, name) {
 			do()
 		}
@@ -88,7 +89,7 @@ func TestRenameThatDidNotHappen(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, s, w := wrappedSimStore(t)
-			w.Arm(crashtest.FailMatching(match, syscall.EIO, 1))
+			w.Arm(faultfs.FailMatching(match, syscall.EIO, 1))
 			_, err := s.Enqueue(t.Context(), "mail", small("a"))
 			if !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
 				t.Errorf("enqueue: %v, want EIO and no uncertainty", err)
@@ -111,7 +112,7 @@ func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{})
-	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpSyncDir && path == filepath.Join(disk.NamespaceDir, disk.ObjectsDir)
 	}, syscall.ENOSPC, 1))
 	errs := inOneBatch(t, d, s,
@@ -126,7 +127,7 @@ func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
 // An idle handle closes state.json, so that replacing the file frees its space.
 func TestNoStateIsHeldOpen(t *testing.T) {
 	const pinned = 5 // root, namespace, objects/, format.json, lock
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	p := d.Process()
 	d.MkdirAll("/data")
 	o := crashOptions(p)

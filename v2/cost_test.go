@@ -8,7 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/queue"
 )
 
@@ -36,7 +37,7 @@ func TestWriteCostIsFlat(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, d := t.Context(), crashtest.NewDisk()
+			ctx, d := t.Context(), simfs.NewDisk()
 			d.MkdirAll("/data")
 			s, err := Create(ctx, crashDir, crashOptions(d.Process()))
 			mustDo(t, err)
@@ -98,7 +99,7 @@ func TestOperationsOfACommit(t *testing.T) {
 		{"empty claim", func() error { return second(s.Claim(ctx, "other", queue.ClaimOptions{WithoutHolder: true})) }, 15},
 		{"status", func() error { return second(s.Status(ctx, queue.StatusOptions{})) }, 15},
 	} {
-		w.Arm(crashtest.Plan{})
+		w.Arm(faultfs.Plan{})
 		mustDo(t, step.do())
 		if got := w.Count(); got != step.want {
 			t.Errorf("%s: %d operations, want %d\n%s", step.name, got, step.want, w.Trace())

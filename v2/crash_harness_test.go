@@ -17,7 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -43,7 +45,7 @@ var processes atomic.Uint64
 // unique, and reproducible within an exploration.
 func crashOptions(fs fsguard.FS) *Options {
 	var seed [32]byte
-	if moment, ok := crashtest.Moment(fs); ok {
+	if moment, ok := faultfs.Moment(fs); ok {
 		binary.LittleEndian.PutUint64(seed[8:], moment[0])
 		binary.LittleEndian.PutUint64(seed[16:], moment[1])
 	} else {
@@ -62,7 +64,7 @@ type receipts map[string]queue.Receipt
 
 type crashScenario struct {
 	name  string
-	setup func(t testing.TB, d *crashtest.Disk, s *Store)
+	setup func(t testing.TB, d *simfs.Disk, s *Store)
 	steps []crashStep
 	leave bool // an uncertain commit is left to the next process
 	quiet bool // the first process after the crash only reads
@@ -87,7 +89,7 @@ func (c crashScenario) configure(o *Options) *Options {
 
 // run executes the steps, and retries a definite failure once. It records
 // incorrect results under wrongKey.
-func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
+func (c crashScenario) run(fs fsguard.FS, j *explore.Journal) {
 	ctx := context.Background()
 	o := c.configure(crashOptions(fs))
 	s, err := Open(ctx, crashDir, o)
@@ -118,7 +120,7 @@ func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 				}
 				committed, err := s.Resolve(ctx, u)
 				if err != nil {
-					if !errors.Is(err, crashtest.ErrStopped) {
+					if !errors.Is(err, faultfs.ErrStopped) {
 						wrong("%s: resolve: %w", key, err)
 					}
 					return
@@ -130,7 +132,7 @@ func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 					}
 					done = true
 				}
-			case errors.Is(err, crashtest.ErrStopped):
+			case errors.Is(err, faultfs.ErrStopped):
 				j.Fail(key, stepError{err})
 				return
 			default:
@@ -155,8 +157,8 @@ const wrongKey = "wrong"
 // wrapsCause reports whether err wraps ErrStaleLock or the errno of a failed
 // operation.
 func wrapsCause(err error, fs fsguard.FS) bool {
-	w, ok := fs.(*crashtest.Wrapper)
-	return !ok || errors.Is(err, ErrStaleLock) || slices.ContainsFunc(w.Events(), func(e crashtest.Event) bool {
+	w, ok := fs.(*faultfs.Wrapper)
+	return !ok || errors.Is(err, ErrStaleLock) || slices.ContainsFunc(w.Events(), func(e faultfs.Event) bool {
 		var errno syscall.Errno
 		return errors.As(e.Err, &errno) && errors.Is(err, errno)
 	})
@@ -190,15 +192,15 @@ func (r receipts) load(s *Store) bool {
 }
 
 // allowed returns the numbers of completed steps that agree with the journal.
-func allowed(j *crashtest.Journal, steps int) []int {
+func allowed(j *explore.Journal, steps int) []int {
 	for i := range steps {
 		e, ok := j.Last(stepKey(i))
 		switch {
 		case !ok:
 			return []int{i}
-		case e.State == crashtest.Acked:
+		case e.State == explore.Acked:
 			continue
-		case e.State == crashtest.Failed && !errors.Is(e.Value.(error), queue.ErrUncertain):
+		case e.State == explore.Failed && !errors.Is(e.Value.(error), queue.ErrUncertain):
 			return []int{i} // a definite failure has no effect
 		}
 		return []int{i, i + 1}
@@ -209,7 +211,7 @@ func allowed(j *crashtest.Journal, steps int) []int {
 // dumps runs the scenario without faults. Element i describes the store after i
 // steps.
 func (c crashScenario) dumps(t *testing.T) []string {
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	c.make(t, d)
 	s, err := Open(t.Context(), crashDir, c.configure(crashOptions(d.Process())))
 	mustDo(t, err)
@@ -234,7 +236,7 @@ func (c crashScenario) dumps(t *testing.T) []string {
 }
 
 // make creates the store of the scenario.
-func (c crashScenario) make(t testing.TB, d *crashtest.Disk) {
+func (c crashScenario) make(t testing.TB, d *simfs.Disk) {
 	d.MkdirAll("/data")
 	p := d.Process()
 	s, err := Create(context.Background(), crashDir, c.configure(crashOptions(p)))
@@ -246,13 +248,13 @@ func (c crashScenario) make(t testing.TB, d *crashtest.Disk) {
 	p.Kill()
 }
 
-func (c crashScenario) scenario(t *testing.T) crashtest.Scenario {
+func (c crashScenario) scenario(t *testing.T) explore.Scenario {
 	dumps := c.dumps(t)
-	return crashtest.Scenario{
+	return explore.Scenario{
 		Name:  c.name,
 		Setup: c.make,
 		Run:   c.run,
-		Check: func(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
+		Check: func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
 			return c.check(fs, j, dumps)
 		},
 	}
@@ -260,7 +262,7 @@ func (c crashScenario) scenario(t *testing.T) crashtest.Scenario {
 
 // check recovers the store in a new process, compares it with the journal and
 // verifies that it is writable.
-func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, dumps []string) error {
+func (c crashScenario) check(fs fsguard.FS, j *explore.Journal, dumps []string) error {
 	if e, ok := j.Last(wrongKey); ok {
 		return e.Value.(error)
 	}
@@ -302,7 +304,7 @@ func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, dumps []string
 		}
 		return fmt.Errorf("found\n%swant one of\n%s", got, b.String())
 	}
-	e, again := j.Last("found", crashtest.Acked)
+	e, again := j.Last("found", explore.Acked)
 	if again && e.Value != got {
 		return fmt.Errorf("found\n%sbut the process before, which had recovered, had found\n%s", got, e.Value)
 	}
@@ -339,10 +341,10 @@ func collectAll(s *Store, want string) error {
 
 // checkResolve checks that Resolve agrees with the store or returns
 // ErrUnresolved.
-func checkResolve(s *Store, j *crashtest.Journal, found int) error {
+func checkResolve(s *Store, j *explore.Journal, found int) error {
 	for _, key := range j.Keys() {
 		e, ok := j.Last(key)
-		if !ok || e.State != crashtest.Failed {
+		if !ok || e.State != explore.Failed {
 			continue
 		}
 		var u *queue.UncertainError
@@ -364,10 +366,10 @@ func checkResolve(s *Store, j *crashtest.Journal, found int) error {
 }
 
 // checkWritable enqueues a probe message, which must survive any later crash.
-func checkWritable(s *Store, j *crashtest.Journal) error {
+func checkWritable(s *Store, j *explore.Journal) error {
 	ctx := context.Background()
 	_, err := s.Show(ctx, "probe", "p")
-	if _, acked := j.Last("probe", crashtest.Acked); acked && err != nil {
+	if _, acked := j.Last("probe", explore.Acked); acked && err != nil {
 		return fmt.Errorf("what was enqueued after the recovery: %w", err)
 	}
 	_, err = s.Enqueue(ctx, "probe", queue.Message{ID: "p", Payload: []byte(`"probe"`), IfExists: queue.Keep})

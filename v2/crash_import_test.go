@@ -9,7 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
@@ -45,7 +46,7 @@ var (
 )
 
 // withImport extends withClaims with an open import that holds importFirst.
-func withImport(t testing.TB, d *crashtest.Disk, s *Store) {
+func withImport(t testing.TB, d *simfs.Disk, s *Store) {
 	withClaims(t, d, s)
 	mustImport(t, s, "mail", namedToken("import"), importFirst...)
 }
@@ -84,7 +85,7 @@ func importAll(ctx context.Context, s *Store) (closed bool, err error) {
 // does not bring back those that were cleared after it closed.
 func TestCrashImportRunAgain(t *testing.T) {
 	c := crashScenario{}
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	c.make(t, d)
 	s, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
 	mustDo(t, err)
@@ -98,7 +99,7 @@ func TestCrashImportRunAgain(t *testing.T) {
 		t.Fatal("Clear had no visible effect")
 	}
 
-	run := func(fs fsguard.FS, j *crashtest.Journal) {
+	run := func(fs fsguard.FS, j *explore.Journal) {
 		ctx := context.Background()
 		s, err := Open(ctx, crashDir, crashOptions(fs))
 		if err != nil {
@@ -119,7 +120,7 @@ func TestCrashImportRunAgain(t *testing.T) {
 			j.Ack("clear", nil)
 		}
 	}
-	check := func(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
+	check := func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
 		ctx := context.Background()
 		s, err := Open(ctx, crashDir, crashOptions(fs))
 		if err != nil {
@@ -132,7 +133,7 @@ func TestCrashImportRunAgain(t *testing.T) {
 		if report, err := s.Verify(ctx, VerifyOptions{}); err != nil || !report.OK {
 			return fmt.Errorf("verify: %+v, %v", report, err)
 		}
-		_, whole := j.Last("imported", crashtest.Acked)
+		_, whole := j.Last("imported", explore.Acked)
 		closed, err := importAll(ctx, s)
 		if err != nil {
 			return fmt.Errorf("the import run again: %w", err)
@@ -146,22 +147,22 @@ func TestCrashImportRunAgain(t *testing.T) {
 			return err
 		}
 		_, begun := j.Last("clear")
-		_, done := j.Last("clear", crashtest.Acked)
+		_, done := j.Last("clear", explore.Acked)
 		if !(got == imported && !done || got == cleared && begun) {
 			return fmt.Errorf("found\n%sand the clear was begun %v, done %v", got, begun, done)
 		}
 		return checkWritable(s, j)
 	}
-	sc := crashtest.Scenario{Name: "import-again", Setup: c.make, Run: run, Check: check}
+	sc := explore.Scenario{Name: "import-again", Setup: c.make, Run: run, Check: check}
 	t.Run("crash", func(t *testing.T) {
 		t.Parallel()
-		crashtest.Explore(t, sc, sampleImages(crashtest.Options{MaxImages: 8, AfterCheck: 1}))
+		explore.Explore(t, sc, sampleImages(explore.Options{MaxImages: 8, AfterCheck: 1}))
 	})
 	t.Run("faults", func(t *testing.T) {
 		t.Parallel()
 		if raceDetector() {
 			return
 		}
-		crashtest.ExploreErrors(t, sc, samplePoints(crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}))
+		explore.ExploreErrors(t, sc, samplePoints(explore.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}))
 	})
 }

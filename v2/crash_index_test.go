@@ -15,7 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -57,14 +58,14 @@ func (c crashScenario) wantIndexWork(t testing.TB, before, after []byte) {
 	}
 }
 
-func withSix(t testing.TB, _ *crashtest.Disk, s *Store) {
+func withSix(t testing.TB, _ *simfs.Disk, s *Store) {
 	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", smalls(6))))
 }
 
 var indexScenarios = []crashScenario{
 	{name: "index-flush", index: alwaysFlush, cold: true, setup: withThree, steps: []crashStep{take(queue.ClaimOptions{})}},
 	{name: "index-compact", index: alwaysCompact, cold: true, setup: withSix, steps: []crashStep{put(small("new"))}},
-	{name: "index-delete", index: alwaysCompact, setup: func(t testing.TB, d *crashtest.Disk, s *Store) {
+	{name: "index-delete", index: alwaysCompact, setup: func(t testing.TB, d *simfs.Disk, s *Store) {
 		withSix(t, d, s)
 		mustDo(t, second(s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 2})))
 	}, steps: []crashStep{
@@ -72,7 +73,7 @@ var indexScenarios = []crashScenario{
 			return second(s.Update(ctx, queue.AckChange{Receipt: r["m000"]}, queue.FailChange{Receipt: r["m001"]}))
 		},
 	}},
-	{name: "index-recover", index: alwaysFlush, cold: true, setup: func(t testing.TB, d *crashtest.Disk, s *Store) {
+	{name: "index-recover", index: alwaysFlush, cold: true, setup: func(t testing.TB, d *simfs.Disk, s *Store) {
 		s.session.Index = index.DefaultConfig // leave the flush to the recovery
 		withAutoRecover(t, d, s)
 		if len(storedIndexOf(t, d.ReadRaw(inCrash(disk.StateFile))).Records) == 0 {
@@ -89,14 +90,14 @@ func TestCrashDuringRemoval(t *testing.T) {
 	const n = 510 // one step removes 500
 	ctx := t.Context()
 	var resumed atomic.Int64
-	c := crashScenario{setup: func(t testing.TB, _ *crashtest.Disk, s *Store) {
+	c := crashScenario{setup: func(t testing.TB, _ *simfs.Disk, s *Store) {
 		mustDo(t, s.Set(ctx, Settings{OnDeadOwner: AutoRecover}), second(s.EnqueueBatch(ctx, "mail", smalls(n))))
 	}, cold: true, steps: []crashStep{
 		func(ctx context.Context, s *Store, _ receipts) error {
 			return second(s.Clear(ctx, "mail", queue.ClearOptions{}))
 		},
 	}}
-	check := func(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
+	check := func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
 		s, err := Open(ctx, crashDir, crashOptions(fs))
 		mustDo(t, err)
 		defer s.Close()
@@ -121,8 +122,8 @@ func TestCrashDuringRemoval(t *testing.T) {
 		}
 		return nil
 	}
-	crashtest.Explore(t, crashtest.Scenario{Name: "clear-in-steps", Setup: c.make, Run: c.run, Check: check},
-		samplePoints(crashtest.Options{MaxImages: 2, AfterCheck: -1}))
+	explore.Explore(t, explore.Scenario{Name: "clear-in-steps", Setup: c.make, Run: c.run, Check: check},
+		samplePoints(explore.Options{MaxImages: 2, AfterCheck: -1}))
 	if resumed.Load() == 0 && !replaying() {
 		t.Error("no crash left the removal unfinished")
 	}

@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/queue"
 )
 
 // withOverdue extends withThree with expired leases on b and c.
-func withOverdue(t testing.TB, d *crashtest.Disk, s *Store) {
+func withOverdue(t testing.TB, d *simfs.Disk, s *Store) {
 	withThree(t, d, s)
 	p := d.Process()
 	o := crashOptions(p)
@@ -30,13 +30,13 @@ func withOverdue(t testing.TB, d *crashtest.Disk, s *Store) {
 }
 
 // withReaped is withOverdue after b was reaped.
-func withReaped(t testing.TB, d *crashtest.Disk, s *Store) {
+func withReaped(t testing.TB, d *simfs.Disk, s *Store) {
 	withOverdue(t, d, s)
 	mustDo(t, second(s.Reap(t.Context(), queue.ReapOptions{Limit: 1})))
 }
 
 // withKeys is a store with messages of two keys and one without.
-func withKeys(t testing.TB, _ *crashtest.Disk, s *Store) {
+func withKeys(t testing.TB, _ *simfs.Disk, s *Store) {
 	var ms []queue.Message
 	for _, m := range []struct{ id, key string }{{"a1", "a"}, {"a2", "a"}, {"free", ""}, {"b1", "b"}} {
 		ms = append(ms, queue.Message{ID: m.id, Key: m.key, Payload: []byte(`"` + m.id + `"`)})

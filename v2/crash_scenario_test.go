@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -35,19 +35,19 @@ func take(o queue.ClaimOptions) crashStep {
 }
 
 // withThree is a store with three pending messages in one object.
-func withThree(t testing.TB, _ *crashtest.Disk, s *Store) {
+func withThree(t testing.TB, _ *simfs.Disk, s *Store) {
 	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), small("b"), small("c")})))
 }
 
 // withClaims leaves three claimed messages and a pending replacement for one.
-func withClaims(t testing.TB, d *crashtest.Disk, s *Store) {
+func withClaims(t testing.TB, d *simfs.Disk, s *Store) {
 	withThree(t, d, s)
 	mustDo(t, second(s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 3, Lease: queue.NoDeadline, Label: "w"})))
 	mustDo(t, second(s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"newer"`), IfExists: queue.Replace})))
 }
 
 // withFailed is a store with two failed messages and one pending.
-func withFailed(t testing.TB, d *crashtest.Disk, s *Store) {
+func withFailed(t testing.TB, d *simfs.Disk, s *Store) {
 	withThree(t, d, s)
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 2})
 	mustDo(t, err)
@@ -58,7 +58,7 @@ func withFailed(t testing.TB, d *crashtest.Disk, s *Store) {
 
 // withDeadOwner extends withThree with the files of a writer that died in a
 // commit.
-func withDeadOwner(t testing.TB, d *crashtest.Disk, s *Store) {
+func withDeadOwner(t testing.TB, d *simfs.Disk, s *Store) {
 	withThree(t, d, s)
 	space := crashDir + "/" + disk.NamespaceDir
 	d.WriteRaw(space+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
@@ -67,13 +67,13 @@ func withDeadOwner(t testing.TB, d *crashtest.Disk, s *Store) {
 }
 
 // withAutoRecover is withDeadOwner with AutoRecover set.
-func withAutoRecover(t testing.TB, d *crashtest.Disk, s *Store) {
+func withAutoRecover(t testing.TB, d *simfs.Disk, s *Store) {
 	mustDo(t, s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
 	withDeadOwner(t, d, s)
 }
 
 // withDamage is a store whose oldest message has lost its payload.
-func withDamage(t testing.TB, d *crashtest.Disk, s *Store) {
+func withDamage(t testing.TB, d *simfs.Disk, s *Store) {
 	put := func(id string) queue.Entry {
 		mustDo(t, second(s.Enqueue(t.Context(), "mail", small(id))))
 		shown, err := s.Show(t.Context(), "mail", id)

@@ -10,14 +10,16 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 )
 
 // sampleImages samples the points and the disk images of an exploration, unless
 // the run is exhaustive.
-func sampleImages(o crashtest.Options) crashtest.Options {
+func sampleImages(o explore.Options) explore.Options {
 	if !testrun.Exhaustive() {
 		o.MaxImages, o.AfterCheck, o.SecondCrash = min(o.MaxImages, 4), min(o.AfterCheck, 1), 0
 	}
@@ -27,7 +29,7 @@ func sampleImages(o crashtest.Options) crashtest.Options {
 // samplePoints samples the points of an exploration, unless the run is
 // exhaustive. It takes every o.Every-th point, by default every eleventh.
 // Strides are prime so that a sample includes each kind of fault.
-func samplePoints(o crashtest.Options) crashtest.Options {
+func samplePoints(o explore.Options) explore.Options {
 	switch {
 	case testrun.Exhaustive():
 		o.Every = 1
@@ -62,7 +64,7 @@ func TestCrash(t *testing.T) {
 	for _, c := range explored() {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			o := crashtest.Options{MaxImages: 200, AfterCheck: 3}
+			o := explore.Options{MaxImages: 200, AfterCheck: 3}
 			if brief() && !c.representative() {
 				o.AfterCheck = -1
 			}
@@ -72,7 +74,7 @@ func TestCrash(t *testing.T) {
 			if c.name == "enqueue" {
 				o.Every = 1
 			}
-			crashtest.Explore(t, c.scenario(t), sampleImages(o))
+			explore.Explore(t, c.scenario(t), sampleImages(o))
 		})
 	}
 }
@@ -86,7 +88,7 @@ func TestCrashThenRead(t *testing.T) {
 			c.quiet = true
 			t.Run(c.name, func(t *testing.T) {
 				t.Parallel()
-				crashtest.Explore(t, c.scenario(t), samplePoints(crashtest.Options{MaxImages: 4, AfterCheck: 16}))
+				explore.Explore(t, c.scenario(t), samplePoints(explore.Options{MaxImages: 4, AfterCheck: 16}))
 			})
 		}
 	}
@@ -101,7 +103,7 @@ func TestFault(t *testing.T) {
 		}
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			o := crashtest.Options{MaxImages: 2, AfterCheck: -1, Uneven: true, Every: 41}
+			o := explore.Options{MaxImages: 2, AfterCheck: -1, Uneven: true, Every: 41}
 			switch {
 			case raceDetector():
 				o.Errnos = []syscall.Errno{syscall.EIO}
@@ -111,9 +113,9 @@ func TestFault(t *testing.T) {
 				o.Every = 7
 				o.MaxImages = 1
 			case testrun.Exhaustive() && (c.name == "enqueue" || c.name == "recover"):
-				o.Errnos = crashtest.EveryErrno // no code depends on the rarer errnos
+				o.Errnos = explore.EveryErrno // no code depends on the rarer errnos
 			}
-			crashtest.ExploreErrors(t, c.scenario(t), samplePoints(o))
+			explore.ExploreErrors(t, c.scenario(t), samplePoints(o))
 		})
 	}
 }
@@ -129,12 +131,12 @@ func TestFaultThenExit(t *testing.T) {
 			c.leave = true
 			t.Run(c.name, func(t *testing.T) {
 				t.Parallel()
-				o := crashtest.Options{MaxImages: 2, AfterCheck: 2, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}
+				o := explore.Options{MaxImages: 2, AfterCheck: 2, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}
 				if c.manyObjects() {
 					o.Errnos = o.Errnos[:1]
 				}
 				c.quiet = true
-				crashtest.ExploreErrors(t, c.scenario(t), samplePoints(o))
+				explore.ExploreErrors(t, c.scenario(t), samplePoints(o))
 			})
 		}
 	}
@@ -143,7 +145,7 @@ func TestFaultThenExit(t *testing.T) {
 // A crash in Create leaves no store, a complete store, or one that ResumeCreate
 // can finish.
 func TestCrashCreate(t *testing.T) {
-	create := func(fs fsguard.FS, j *crashtest.Journal) {
+	create := func(fs fsguard.FS, j *explore.Journal) {
 		j.Begin("create", nil)
 		s, err := Create(context.Background(), crashDir, crashOptions(fs))
 		if err != nil {
@@ -153,19 +155,19 @@ func TestCrashCreate(t *testing.T) {
 		defer s.Close()
 		j.Ack("create", nil)
 	}
-	setup := func(t testing.TB, d *crashtest.Disk) { d.MkdirAll("/data") }
-	interrupted := func(stop int) func(t testing.TB, d *crashtest.Disk) {
-		return func(t testing.TB, d *crashtest.Disk) {
+	setup := func(t testing.TB, d *simfs.Disk) { d.MkdirAll("/data") }
+	interrupted := func(stop int) func(t testing.TB, d *simfs.Disk) {
+		return func(t testing.TB, d *simfs.Disk) {
 			setup(t, d)
 			p := d.Process()
-			_, err := Create(context.Background(), crashDir, crashOptions(crashtest.Wrap(p, crashtest.StopAfter(stop))))
+			_, err := Create(context.Background(), crashDir, crashOptions(faultfs.Wrap(p, faultfs.StopAfter(stop))))
 			if err == nil {
 				t.Fatal("the creation was not interrupted")
 			}
 			p.Kill()
 		}
 	}
-	resume := func(fs fsguard.FS, j *crashtest.Journal) {
+	resume := func(fs fsguard.FS, j *explore.Journal) {
 		j.Begin("create", nil)
 		s, err := ResumeCreate(context.Background(), crashDir, crashOptions(fs))
 		if err != nil {
@@ -175,20 +177,20 @@ func TestCrashCreate(t *testing.T) {
 		defer s.Close()
 		j.Ack("create", nil)
 	}
-	for _, sc := range []crashtest.Scenario{
+	for _, sc := range []explore.Scenario{
 		{Name: "create", Setup: setup, Run: create, Check: checkCreated},
 		{Name: "resume", Setup: interrupted(12), Run: resume, Check: checkCreated},
 	} {
 		t.Run(sc.Name, func(t *testing.T) {
 			t.Parallel()
-			crashtest.Explore(t, sc, sampleImages(crashtest.Options{MaxImages: 48, AfterCheck: 6, SecondCrash: 2}))
+			explore.Explore(t, sc, sampleImages(explore.Options{MaxImages: 48, AfterCheck: 6, SecondCrash: 2}))
 		})
 		t.Run(sc.Name+"-faults", func(t *testing.T) {
 			t.Parallel()
 			if raceDetector() {
 				t.Skip("a creation is one goroutine's: explored without the race detector")
 			}
-			crashtest.ExploreErrors(t, sc, sampleImages(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true, Every: sized(41, 11)}))
+			explore.ExploreErrors(t, sc, sampleImages(explore.Options{MaxImages: 4, AfterCheck: -1, Uneven: true, Every: sized(41, 11)}))
 		})
 	}
 }
@@ -196,11 +198,11 @@ func TestCrashCreate(t *testing.T) {
 // Read errors must not make ResumeCreate reinitialize a complete store. This
 // store has no objects, which would also prevent that.
 func TestFaultResumeOfAWholeStore(t *testing.T) {
-	c := crashScenario{name: "resume-whole", setup: func(t testing.TB, d *crashtest.Disk, s *Store) {
+	c := crashScenario{name: "resume-whole", setup: func(t testing.TB, d *simfs.Disk, s *Store) {
 		mustDo(t, s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
 	}}
 	sc := c.scenario(t)
-	sc.Run = func(fs fsguard.FS, j *crashtest.Journal) {
+	sc.Run = func(fs fsguard.FS, j *explore.Journal) {
 		s, err := ResumeCreate(context.Background(), crashDir, crashOptions(fs))
 		switch {
 		case err == nil:
@@ -209,18 +211,18 @@ func TestFaultResumeOfAWholeStore(t *testing.T) {
 			j.Ack("refused", nil)
 		}
 	}
-	crashtest.ExploreErrors(t, sc, sampleImages(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
+	explore.ExploreErrors(t, sc, sampleImages(explore.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
 }
 
 // checkCreated opens the store, finishing an interrupted creation if necessary.
-func checkCreated(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
+func checkCreated(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
 	return checkCreatedIn(t, crashDir, fs, j)
 }
 
-func checkCreatedIn(t testing.TB, dir string, fs fsguard.FS, j *crashtest.Journal) error {
+func checkCreatedIn(t testing.TB, dir string, fs fsguard.FS, j *explore.Journal) error {
 	ctx := context.Background()
 	s, err := Open(ctx, dir, crashOptions(fs))
-	if _, acked := j.Last("create", crashtest.Acked); acked && err != nil {
+	if _, acked := j.Last("create", explore.Acked); acked && err != nil {
 		return fmt.Errorf("a created store: %w", err)
 	}
 	switch {

@@ -12,7 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
@@ -27,8 +29,8 @@ type crashPoint struct {
 
 // crashPoints returns the two crash points around the commit point. With all, it
 // returns every point at which the owner record is set.
-func crashPoints(events []crashtest.Event, all bool) (list []crashPoint) {
-	rename := slices.IndexFunc(events, func(e crashtest.Event) bool {
+func crashPoints(events []faultfs.Event, all bool) (list []crashPoint) {
+	rename := slices.IndexFunc(events, func(e faultfs.Event) bool {
 		return isCommitPoint(e.Op, e.Path)
 	})
 	if rename < 0 {
@@ -67,13 +69,13 @@ func sameOptions(fs fsguard.FS, process byte) *Options {
 
 // crashInStep runs steps 0 to n on a copy of start, and crashes after operation
 // at of step n (0: never). It returns the disk and that step's operations.
-func (c crashScenario) crashInStep(t *testing.T, start *crashtest.Disk, n, at int, j *crashtest.Journal) (*crashtest.Disk, []crashtest.Event) {
+func (c crashScenario) crashInStep(t *testing.T, start *simfs.Disk, n, at int, j *explore.Journal) (*simfs.Disk, []faultfs.Event) {
 	t.Helper()
 	ctx := context.Background()
 	d := start.Clone()
 	p := d.Process()
 	defer p.Kill()
-	w := crashtest.Wrap(p, crashtest.Plan{})
+	w := faultfs.Wrap(p, faultfs.Plan{})
 	s, err := Open(ctx, crashDir, c.configure(sameOptions(w, 1)))
 	mustDo(t, err)
 	defer s.Close()
@@ -83,16 +85,16 @@ func (c crashScenario) crashInStep(t *testing.T, start *crashtest.Disk, n, at in
 		j.Begin(stepKey(i), nil)
 		if i == n {
 			waitIdle(s)
-			plan := crashtest.Plan{}
+			plan := faultfs.Plan{}
 			if at > 0 {
-				plan = crashtest.StopAfter(at)
+				plan = faultfs.StopAfter(at)
 			}
 			w.Arm(plan)
 		}
 		if err := step(ctx, s, r); i < n || at == 0 {
 			mustDo(t, err)
 			j.Ack(stepKey(i), nil)
-		} else if !errors.Is(err, crashtest.ErrStopped) {
+		} else if !errors.Is(err, faultfs.ErrStopped) {
 			t.Fatalf("the process that died: %v", err)
 		}
 	}
@@ -102,24 +104,24 @@ func (c crashScenario) crashInStep(t *testing.T, start *crashtest.Disk, n, at in
 
 // crashInRecovery runs Recover on a copy of start and crashes after operation
 // at. It reports whether Recover found a dead owner and whether it crashed.
-func crashInRecovery(t *testing.T, start *crashtest.Disk, at int) (d *crashtest.Disk, found, died bool) {
+func crashInRecovery(t *testing.T, start *simfs.Disk, at int) (d *simfs.Disk, found, died bool) {
 	t.Helper()
 	ctx := context.Background()
 	d = start.Clone()
 	p := d.Process()
 	defer p.Kill()
-	w := crashtest.Wrap(p, crashtest.Plan{})
+	w := faultfs.Wrap(p, faultfs.Plan{})
 	s, err := Open(ctx, crashDir, sameOptions(w, 2))
 	mustDo(t, err)
 	defer s.Close()
-	w.Arm(crashtest.StopAfter(at))
+	w.Arm(faultfs.StopAfter(at))
 	got, err := s.Recover(ctx)
 	waitIdle(s)
 	died = w.Fired()
 	switch {
 	case err == nil:
 		found = got.Owner != nil
-	case !died || !errors.Is(err, crashtest.ErrStopped):
+	case !died || !errors.Is(err, faultfs.ErrStopped):
 		t.Fatalf("recover: %v", err)
 	}
 	return d, found, died
@@ -138,15 +140,15 @@ func TestCrashTwice(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			dumps := c.dumps(t)
-			start := crashtest.NewDisk()
+			start := simfs.NewDisk()
 			c.make(t, start)
 			start.Settle()
 			every := testrun.Exhaustive() && !raceDetector() && (c.name == "ack" || c.name == "recover")
 			points, cuts, checks := 0, 0, 0
 			for n := range c.steps {
-				_, events := c.crashInStep(t, start, n, 0, &crashtest.Journal{})
+				_, events := c.crashInStep(t, start, n, 0, &explore.Journal{})
 				for _, at := range crashPoints(events, every && c.name == "ack") {
-					j := &crashtest.Journal{}
+					j := &explore.Journal{}
 					dead, _ := c.crashInStep(t, start, n, at.at, j)
 					k, m := c.exploreRecovery(t, fmt.Sprintf("step %d, %s", n, at.name), dead, j, dumps, every && at.beside)
 					points, cuts, checks = points+1, cuts+k, checks+m
@@ -163,7 +165,7 @@ func TestCrashTwice(t *testing.T) {
 // exploreRecovery crashes the recovery after each operation and checks two
 // power-loss images. With every, it also checks each single lost write and
 // SIGKILL.
-func (c crashScenario) exploreRecovery(t *testing.T, at string, dead *crashtest.Disk, j *crashtest.Journal, dumps []string, every bool) (cuts, checks int) {
+func (c crashScenario) exploreRecovery(t *testing.T, at string, dead *simfs.Disk, j *explore.Journal, dumps []string, every bool) (cuts, checks int) {
 	t.Helper()
 	met := map[string]bool{} // images that were checked
 	for {
@@ -203,10 +205,10 @@ func (c crashScenario) exploreRecovery(t *testing.T, at string, dead *crashtest.
 }
 
 // copyJournal copies a journal of begun and acknowledged steps.
-func copyJournal(j *crashtest.Journal) *crashtest.Journal {
-	out := &crashtest.Journal{}
+func copyJournal(j *explore.Journal) *explore.Journal {
+	out := &explore.Journal{}
 	for _, e := range j.Entries() {
-		if e.State == crashtest.Begun {
+		if e.State == explore.Begun {
 			out.Begin(e.Key, e.Value)
 		} else {
 			out.Ack(e.Key, e.Value)
@@ -216,7 +218,7 @@ func copyJournal(j *crashtest.Journal) *crashtest.Journal {
 }
 
 // contentOf returns the names and contents of all files.
-func contentOf(d *crashtest.Disk) string {
+func contentOf(d *simfs.Disk) string {
 	var b strings.Builder
 	for line := range strings.Lines(d.Tree()) {
 		name, _, file := strings.Cut(line, " ")
@@ -228,7 +230,7 @@ func contentOf(d *crashtest.Disk) string {
 	return b.String()
 }
 
-func (c crashScenario) mustPassCheck(t *testing.T, at string, d *crashtest.Disk, j *crashtest.Journal, dumps []string) {
+func (c crashScenario) mustPassCheck(t *testing.T, at string, d *simfs.Disk, j *explore.Journal, dumps []string) {
 	t.Helper()
 	p := d.Process()
 	defer p.Kill()

@@ -8,17 +8,19 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
 // After a failed fsync of the root, ResumeCreate must redo the work. A second
 // fsync alone would not make it durable.
 func TestCrashResumeAfterAFailedSync(t *testing.T) {
-	run := func(fs fsguard.FS, j *crashtest.Journal) {
+	run := func(fs fsguard.FS, j *explore.Journal) {
 		j.Begin("create", nil)
 		syncs := 0
-		s, err := Create(context.Background(), crashDir, crashOptions(crashtest.Wrap(fs, crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+		s, err := Create(context.Background(), crashDir, crashOptions(faultfs.Wrap(fs, faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 			if op == fsguard.OpSyncDir && path == "." {
 				syncs++
 				return syncs == 3 // parent, empty root, root with the namespace
@@ -36,14 +38,14 @@ func TestCrashResumeAfterAFailedSync(t *testing.T) {
 		defer s.Close()
 		j.Ack("create", nil)
 	}
-	crashtest.Explore(t, crashtest.Scenario{
-		Name: "resume", Setup: func(t testing.TB, d *crashtest.Disk) { d.MkdirAll("/data") }, Run: run, Check: checkCreated,
-	}, sampleImages(crashtest.Options{MaxImages: 16, AfterCheck: 4}))
+	explore.Explore(t, explore.Scenario{
+		Name: "resume", Setup: func(t testing.TB, d *simfs.Disk) { d.MkdirAll("/data") }, Run: run, Check: checkCreated,
+	}, sampleImages(explore.Options{MaxImages: 16, AfterCheck: 4}))
 }
 
 // A new store needs no recovery after a power loss.
 func TestCrashAfterCreateNeedsNoRecovery(t *testing.T) {
-	run := func(fs fsguard.FS, j *crashtest.Journal) {
+	run := func(fs fsguard.FS, j *explore.Journal) {
 		j.Begin("create", nil)
 		s, err := Create(context.Background(), crashDir, crashOptions(fs))
 		if err != nil {
@@ -52,8 +54,8 @@ func TestCrashAfterCreateNeedsNoRecovery(t *testing.T) {
 		defer s.Close()
 		j.Ack("create", nil)
 	}
-	check := func(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
-		if _, acked := j.Last("create", crashtest.Acked); !acked {
+	check := func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
+		if _, acked := j.Last("create", explore.Acked); !acked {
 			return nil
 		}
 		s, err := Open(context.Background(), crashDir, crashOptions(fs))
@@ -67,7 +69,7 @@ func TestCrashAfterCreateNeedsNoRecovery(t *testing.T) {
 		}
 		return err
 	}
-	crashtest.Explore(t, crashtest.Scenario{
-		Name: "create", Setup: func(t testing.TB, d *crashtest.Disk) { d.MkdirAll("/data") }, Run: run, Check: check,
-	}, sampleImages(crashtest.Options{MaxImages: 16, AfterCheck: -1}))
+	explore.Explore(t, explore.Scenario{
+		Name: "create", Setup: func(t testing.TB, d *simfs.Disk) { d.MkdirAll("/data") }, Run: run, Check: check,
+	}, sampleImages(explore.Options{MaxImages: 16, AfterCheck: -1}))
 }

@@ -15,21 +15,22 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
 )
 
 // simStore creates a store on a new simulated disk.
-func simStore(t testing.TB, o *Options) (*crashtest.Disk, *Store) {
+func simStore(t testing.TB, o *Options) (*simfs.Disk, *Store) {
 	t.Helper()
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	d.MkdirAll("/data")
 	return d, simCreate(t, d, o)
 }
 
-func simCreate(t testing.TB, d *crashtest.Disk, o *Options) *Store {
+func simCreate(t testing.TB, d *simfs.Disk, o *Options) *Store {
 	t.Helper()
 	with := Options{}
 	if o != nil {
@@ -194,7 +195,7 @@ func TestRootOfAnotherUser(t *testing.T) {
 func TestRacingCreates(t *testing.T) {
 	t.Parallel()
 	for range 100 {
-		d := crashtest.NewDisk()
+		d := simfs.NewDisk()
 		d.MkdirAll("/data")
 		raceToCreate(t, func() fsguard.FS { return d.Process() }, simDir)
 	}
@@ -252,30 +253,30 @@ func raceToCreate(t *testing.T, fsys func() fsguard.FS, dir string) {
 // killed itself and repeated.
 func TestResumeAfterEveryPrefix(t *testing.T) {
 	t.Parallel()
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	d.MkdirAll("/data")
-	ops := interruptCreate(d, Create, crashtest.Plan{Mode: crashtest.StoppingBefore})
+	ops := interruptCreate(d, Create, faultfs.Plan{Mode: faultfs.StoppingBefore})
 	found := map[string]int{}
 	step := 1
 	if !testrun.Exhaustive() {
 		step = 11
 	}
 	for n := 1; n <= ops; n++ {
-		for _, mode := range []crashtest.Mode{crashtest.StoppingBefore, crashtest.StoppingAfter} {
-			d := crashtest.NewDisk()
+		for _, mode := range []faultfs.Mode{faultfs.StoppingBefore, faultfs.StoppingAfter} {
+			d := simfs.NewDisk()
 			d.MkdirAll("/data")
-			interruptCreate(d, Create, crashtest.Plan{Mode: mode, N: n})
+			interruptCreate(d, Create, faultfs.Plan{Mode: mode, N: n})
 			at := fmt.Sprintf("create cut off at %d of %d", n, ops)
 			state := classifyStore(t, d, at)
 			found[state]++
 			checkResume(t, d.Clone(), at, state)
-			if state != "interrupted" || mode == crashtest.StoppingBefore {
+			if state != "interrupted" || mode == faultfs.StoppingBefore {
 				continue
 			}
-			resumeOps := interruptCreate(d.Clone(), ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingBefore})
+			resumeOps := interruptCreate(d.Clone(), ResumeCreate, faultfs.Plan{Mode: faultfs.StoppingBefore})
 			for m := 1 + n%step; m <= resumeOps; m += step {
 				d := d.Clone()
-				interruptCreate(d, ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingAfter, N: m})
+				interruptCreate(d, ResumeCreate, faultfs.Plan{Mode: faultfs.StoppingAfter, N: m})
 				at := fmt.Sprintf("%s, resume at %d of %d", at, m, resumeOps)
 				checkResume(t, d, at, classifyStore(t, d, at))
 			}
@@ -291,10 +292,10 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 
 // interruptCreate runs a creation until plan kills it, and returns its operation
 // count.
-func interruptCreate(d *crashtest.Disk, way func(context.Context, string, *Options) (*Store, error), plan crashtest.Plan) int {
+func interruptCreate(d *simfs.Disk, way func(context.Context, string, *Options) (*Store, error), plan faultfs.Plan) int {
 	p := d.Process()
 	plan.Spell, plan.OnStop = true, p.Kill
-	w := crashtest.Wrap(p, plan)
+	w := faultfs.Wrap(p, plan)
 	if s, err := way(context.Background(), simDir, &Options{fs: w}); err == nil {
 		s.Close()
 	}
@@ -303,7 +304,7 @@ func interruptCreate(d *crashtest.Disk, way func(context.Context, string, *Optio
 }
 
 // classifyStore classifies the result of Open, which must not change the disk.
-func classifyStore(t *testing.T, d *crashtest.Disk, at string) string {
+func classifyStore(t *testing.T, d *simfs.Disk, at string) string {
 	t.Helper()
 	before := d.Tree()
 	p := d.Process()
@@ -330,7 +331,7 @@ func classifyStore(t *testing.T, d *crashtest.Disk, at string) string {
 	return state
 }
 
-func checkResume(t *testing.T, d *crashtest.Disk, at, state string) {
+func checkResume(t *testing.T, d *simfs.Disk, at, state string) {
 	t.Helper()
 	before := d.Tree()
 	o := &Options{fs: d.Process()}

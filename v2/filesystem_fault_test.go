@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/mount"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/history"
@@ -83,14 +83,14 @@ type mountedStore struct {
 	*Store
 	d   *mount.Device
 	m   *mount.Mount
-	w   *crashtest.Wrapper
+	w   *faultfs.Wrapper
 	set *liveness.Registry
 	dir string
 }
 
 func (c baseImage) open(t *testing.T) *mountedStore {
 	t.Helper()
-	x := &mountedStore{d: c.before.Copy(), set: &liveness.Registry{}, w: crashtest.Wrap(fsguard.OS(), crashtest.Plan{})}
+	x := &mountedStore{d: c.before.Copy(), set: &liveness.Registry{}, w: faultfs.Wrap(fsguard.OS(), faultfs.Plan{})}
 	x.m = x.d.Mount()
 	x.dir = filepath.Join(x.m.Dir, "store")
 	var err error
@@ -128,7 +128,7 @@ func (x *mountedStore) call(t *testing.T, fault filesystemFault, next history.St
 		}
 	}))
 	_, err := linPerform(t.Context(), x.Store, next)
-	x.w.Arm(crashtest.Plan{})
+	x.w.Arm(faultfs.Plan{})
 	mustDo(t, failed)
 	injected = n >= at
 	if err == nil {

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
@@ -40,7 +40,7 @@ func unlessNamed(err error) error {
 // checkStateDecoder is the fuzz oracle. A decoder must return a typed error, or
 // a state that has a valid checksum, survives a round trip and is safe to read.
 func checkStateDecoder(decode func([]byte, *index.Reader) (*disk.State, error), text []byte) error {
-	empty, err := crashtest.NewDisk().Process().OpenRoot("/")
+	empty, err := simfs.NewDisk().Process().OpenRoot("/")
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func checkStateDecoder(decode func([]byte, *index.Reader) (*disk.State, error), 
 }
 
 func FuzzStoreFiles(f *testing.F) {
-	files, d := exampleFiles(f), crashtest.NewDisk()
+	files, d := exampleFiles(f), simfs.NewDisk()
 	crashScenario{setup: withClaims}.make(f, d)
 	f.Add(d.ReadRaw(inCrash(disk.StateFile)))
 	f.Add(files[disk.StateFile])

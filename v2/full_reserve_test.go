@@ -9,16 +9,16 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
 // onFullableDisk returns a simulated store with n messages and MinFreeBytes
 // disabled.
-func onFullableDisk(t *testing.T, n int) (*crashtest.Disk, *Store) {
+func onFullableDisk(t *testing.T, n int) (*simfs.Disk, *Store) {
 	t.Helper()
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	d.MkdirAll("/data")
 	o := crashOptions(d.Process())
 	o.MinFreeBytes = -1

@@ -14,7 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -25,17 +26,17 @@ import (
 // one failed message.
 type fullStore struct {
 	*Store
-	disk *crashtest.Disk
-	w    *crashtest.Wrapper
+	disk *simfs.Disk
+	w    *faultfs.Wrapper
 	held []queue.Receipt
 }
 
 func newFullStore(t *testing.T, o Options) *fullStore {
 	t.Helper()
-	f := &fullStore{disk: crashtest.NewDisk()}
+	f := &fullStore{disk: simfs.NewDisk()}
 	f.disk.MkdirAll("/data")
 	p := f.disk.Process()
-	f.w = crashtest.Wrap(p, crashtest.Plan{})
+	f.w = faultfs.Wrap(p, faultfs.Plan{})
 	o.fs, o.holders = f.w, &liveness.Registry{}
 	s, err := Create(t.Context(), simDir, &o)
 	mustDo(t, err)
@@ -67,7 +68,7 @@ func newFullStore(t *testing.T, o Options) *fullStore {
 // an unsynced owner record.
 func (f *fullStore) check(t *testing.T) {
 	t.Helper()
-	verify := func(d *crashtest.Disk) Report {
+	verify := func(d *simfs.Disk) Report {
 		r, err := VerifyDir(context.Background(), simDir, &Options{fs: d.Process()}, VerifyOptions{})
 		if err != nil || !r.OK {
 			t.Errorf("verify: %+v, %v\n%s", r, err, d.Story())
@@ -175,7 +176,7 @@ func testFullDisk(t *testing.T, name string) {
 func TestFreeSpaceFloor(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: 1 << 20})
 	f.disk.SetFree(1<<20 - 1)
-	f.w.Arm(crashtest.Plan{})
+	f.w.Arm(faultfs.Plan{})
 	f.mustBeFull(t)
 	if n := f.w.Count(writeOps...); n != 0 {
 		t.Errorf("a refused enqueue did %d write operations:\n%s", n, f.w.Trace())
@@ -228,7 +229,7 @@ func TestFullDiskInOneCommit(t *testing.T) {
 				full, acked := make(chan error, 1), make(chan error, 1)
 				inOneCommit(t, f.Store, func() { full <- second(f.Enqueue(t.Context(), "mail", small("more"))) },
 					func() { acked <- f.Ack(t.Context(), f.held[0]) },
-					func() { f.w.Arm(crashtest.FailMatching(where.match, errno, where.times)) })
+					func() { f.w.Arm(faultfs.FailMatching(where.match, errno, where.times)) })
 				if err := <-full; !errors.Is(err, queue.ErrFull) || !errors.Is(err, errno) {
 					t.Errorf("enqueue: %v", err)
 				}
@@ -327,15 +328,15 @@ func TestCrashOnAFullDisk(t *testing.T) {
 		return err
 	}
 	for n, stopped := 1, true; stopped; n++ {
-		d, s, _ := simFixture(t, func(t testing.TB, _ *crashtest.Disk, s *Store) {
+		d, s, _ := simFixture(t, func(t testing.TB, _ *simfs.Disk, s *Store) {
 			mustEnqueue(t, s, "mail", smalls(2)...)
 		})
 		d.SetFree(0)
 		p := d.Process()
-		w := crashtest.Wrap(p, crashtest.StopBefore(n))
+		w := faultfs.Wrap(p, faultfs.StopBefore(n))
 		_ = drain(w) // fails once stopped
 		_, err := w.Stat(crashDir)
-		stopped = errors.Is(err, crashtest.ErrStopped)
+		stopped = errors.Is(err, faultfs.ErrStopped)
 		p.Kill()
 		if err := drain(d.Process()); err != nil {
 			t.Fatalf("after a kill before operation %d: %v", n, err)

@@ -8,7 +8,8 @@ import (
 	"slices"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
@@ -16,7 +17,7 @@ import (
 
 // holderScenario creates a holder and sweeps two dead ones, of which one has a
 // lease.
-func holderScenario() crashtest.Scenario {
+func holderScenario() explore.Scenario {
 	named, garbage := disk.Token{1}, disk.Token{2}
 	open := func(fs fsguard.FS) (*Store, error) {
 		o := crashOptions(fs)
@@ -24,10 +25,10 @@ func holderScenario() crashtest.Scenario {
 		return Open(context.Background(), crashDir, o)
 	}
 	keepNamed := func(h disk.Token) bool { return h == named }
-	return crashtest.Scenario{
+	return explore.Scenario{
 		Name: "holder",
-		Setup: func(t testing.TB, d *crashtest.Disk) {
-			crashScenario{setup: func(t testing.TB, d *crashtest.Disk, s *Store) {
+		Setup: func(t testing.TB, d *simfs.Disk) {
+			crashScenario{setup: func(t testing.TB, d *simfs.Disk, s *Store) {
 				withClaims(t, d, s)
 				var err error
 				named, err = holdNow(s)
@@ -35,7 +36,7 @@ func holderScenario() crashtest.Scenario {
 			}}.make(t, d)
 			d.WriteRaw(inCrash(disk.HoldersDir+"/"+garbage.String()), nil)
 		},
-		Run: func(fs fsguard.FS, j *crashtest.Journal) {
+		Run: func(fs fsguard.FS, j *explore.Journal) {
 			s, err := open(fs)
 			if err != nil {
 				return
@@ -51,7 +52,7 @@ func holderScenario() crashtest.Scenario {
 				return nil
 			})
 		},
-		Check: func(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
+		Check: func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
 			s, err := open(fs)
 			if err != nil {
 				return err
@@ -83,7 +84,7 @@ func holderScenario() crashtest.Scenario {
 						return fmt.Errorf("%s is dead: %v, %v", name, dead, err)
 					}
 				}
-				if e, acked := j.Last("holder", crashtest.Acked); acked && !slices.Contains(there, e.Value.(disk.Token).String()) {
+				if e, acked := j.Last("holder", explore.Acked); acked && !slices.Contains(there, e.Value.(disk.Token).String()) {
 					// The power loss removed the file, which leaves no proof of death.
 					if dead, err := v.Dead(e.Value.(disk.Token)); dead || err != nil {
 						return fmt.Errorf("the holder that is gone is dead: %v, %v", dead, err)
@@ -106,6 +107,6 @@ func holderScenario() crashtest.Scenario {
 // and unused files are swept.
 func TestHolderCrash(t *testing.T) {
 	t.Parallel()
-	crashtest.Explore(t, holderScenario(), sampleImages(crashtest.Options{Reads: true, MaxImages: 64, AfterCheck: 16}))
-	crashtest.ExploreErrors(t, holderScenario(), samplePoints(crashtest.Options{MaxImages: 8, AfterCheck: -1, Persistent: true}))
+	explore.Explore(t, holderScenario(), sampleImages(explore.Options{Reads: true, MaxImages: 64, AfterCheck: 16}))
+	explore.ExploreErrors(t, holderScenario(), samplePoints(explore.Options{MaxImages: 8, AfterCheck: -1, Persistent: true}))
 }

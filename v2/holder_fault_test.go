@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -34,7 +34,7 @@ func TestHolderThatCannotBeLocked(t *testing.T) {
 			{"a broken disk", unix.EIO, unix.EIO},
 		} {
 			p := b.process(t)
-			w := crashtest.Wrap(b.inner(p), crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+			w := faultfs.Wrap(b.inner(p), faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpLock && filepath.Dir(path) == filepath.Join(disk.NamespaceDir, disk.HoldersDir)
 			}, c.err, 1))
 			s := b.handle(t, p, w)
@@ -59,7 +59,7 @@ func TestHolderLockedFirstByAnother(t *testing.T) {
 	d := b.disk
 	p := b.process(t)
 	var once sync.Once
-	w := crashtest.Wrap(p.sim, watch(func(op fsguard.Op, path string) {
+	w := faultfs.Wrap(p.sim, watch(func(op fsguard.Op, path string) {
 		if op != fsguard.OpLock || filepath.Dir(path) != filepath.Join(disk.NamespaceDir, disk.HoldersDir) {
 			return
 		}
@@ -123,7 +123,7 @@ var holderFaults = []unix.Errno{unix.EMFILE, unix.EIO, unix.EACCES, unix.ENFILE,
 func TestHolderFaults(t *testing.T) {
 	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		for _, errno := range holderFaults {
-			for _, plan := range []func(int, error) crashtest.Plan{crashtest.FailAt, crashtest.FailAfter, crashtest.FailAlwaysFrom} {
+			for _, plan := range []func(int, error) faultfs.Plan{faultfs.FailAt, faultfs.FailAfter, faultfs.FailAlwaysFrom} {
 				for k, fired := 1, true; fired; k++ {
 					fired = holderFault(t, b, plan(k, errno))
 				}
@@ -132,9 +132,9 @@ func TestHolderFaults(t *testing.T) {
 	})
 }
 
-func holderFault(t *testing.T, b holderFixture, plan crashtest.Plan) (fired bool) {
+func holderFault(t *testing.T, b holderFixture, plan faultfs.Plan) (fired bool) {
 	p := b.process(t)
-	w := crashtest.Wrap(b.inner(p), crashtest.Plan{})
+	w := faultfs.Wrap(b.inner(p), faultfs.Plan{})
 	s := b.handle(t, p, w)
 	plan.Reads = true
 	what := fmt.Sprintf("%v at %d", plan.Err, plan.N)
@@ -145,7 +145,7 @@ func holderFault(t *testing.T, b holderFixture, plan crashtest.Plan) (fired bool
 		w.Arm(plan)
 		name, failed = s.holder(v.handles)
 		fired = w.Fired()
-		w.Arm(crashtest.Plan{})
+		w.Arm(faultfs.Plan{})
 		if after := w.Open(); failed != nil && !slices.Equal(after, before) {
 			t.Errorf("%s: %q are open, were %q", what, after, before)
 		}
@@ -155,7 +155,7 @@ func holderFault(t *testing.T, b holderFixture, plan crashtest.Plan) (fired bool
 		if !errors.Is(failed, plan.Err) || !name.IsZero() || p.set.Get(p.holderKey(p.session.Handles)) != nil {
 			t.Errorf("%s: %v, holder %s", what, failed, name)
 		}
-		if left := b.files(t); len(left) > 1 || len(left) == 1 && plan.Mode == crashtest.FailingAt {
+		if left := b.files(t); len(left) > 1 || len(left) == 1 && plan.Mode == faultfs.FailingAt {
 			t.Errorf("%s: left %q", what, left)
 		}
 		name = mustHold(t, s)

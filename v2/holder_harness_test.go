@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
@@ -18,19 +18,19 @@ import (
 type holderProcess struct {
 	*Store
 	set *liveness.Registry
-	sim *crashtest.Process // nil: on the real filesystem
+	sim *simfs.Process // nil: on the real filesystem
 }
 
 // holderFixture is a store shared by simulated processes.
 type holderFixture struct {
 	dir  string
-	disk *crashtest.Disk // nil: the real filesystem
+	disk *simfs.Disk // nil: the real filesystem
 }
 
 // simHolderFixture creates the fixture on a simulated disk.
 func simHolderFixture(t testing.TB) holderFixture {
 	t.Helper()
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	d.MkdirAll("/data")
 	p := d.Process()
 	s, err := Create(t.Context(), crashDir, crashOptions(p))

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -280,7 +280,7 @@ func claimAndDie(args []string) error {
 			fmt.Println(d.Receipt)
 		}
 	}
-	crashtest.KillSelf()
+	faultfs.KillSelf()
 	return nil
 }
 

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -75,9 +75,9 @@ func TestVerifyHolders(t *testing.T) {
 	b := simHolderFixture(t)
 	dead, p := b.deadHolder(t), b.process(t)
 	living := mustHold(t, p.Store)
-	w := crashtest.Wrap(p.sim, crashtest.Plan{})
+	w := faultfs.Wrap(p.sim, faultfs.Plan{})
 	s := b.handle(t, p, w)
-	w.Arm(crashtest.Plan{})
+	w.Arm(faultfs.Plan{})
 	var report Report
 	mustDo(t, verifyHolders(s.session.Handles, &report))
 	if len(report.Faults) > 0 || w.Ops() > 0 || w.Count(fsguard.OpLstat) != 2 {
@@ -92,7 +92,7 @@ func TestProverAsksOnce(t *testing.T) {
 		gone, living := b.deadHolder(t), b.process(t)
 		theirs := mustHold(t, living.Store)
 		p, other := b.process(t), b.process(t)
-		w := crashtest.Wrap(b.inner(p), crashtest.Plan{})
+		w := faultfs.Wrap(b.inner(p), faultfs.Plan{})
 		s := b.handle(t, p, w)
 		holders, err := b.inner(other).OpenRoot(b.at())
 		mustDo(t, err)
@@ -101,7 +101,7 @@ func TestProverAsksOnce(t *testing.T) {
 		mustDo(t, err)
 		defer file.Close()
 		mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
-			w.Arm(crashtest.Plan{})
+			w.Arm(faultfs.Plan{})
 			for range 5 {
 				for h, want := range map[disk.Token]bool{gone: true, theirs: false, {1}: false} {
 					if dead, err := v.Dead(h); dead != want || err != nil {
@@ -202,11 +202,11 @@ func TestSweepIsBounded(t *testing.T) {
 				b.deadHolder(t)
 			}
 			p := b.process(t)
-			w := crashtest.Wrap(p.sim, crashtest.Plan{})
+			w := faultfs.Wrap(p.sim, faultfs.Plan{})
 			s := b.handle(t, p, w)
 			for range c.sweeps {
 				mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
-					w.Arm(crashtest.Plan{})
+					w.Arm(faultfs.Plan{})
 					v.Sweep(func(disk.Token) bool { return false })
 					if n := w.Count(fsguard.OpOpen); n > liveness.MaxSweep {
 						t.Errorf("one sweep asked about %d files", n)
@@ -235,11 +235,11 @@ func TestProverFaults(t *testing.T) {
 		gone, living := b.deadHolder(t), b.process(t)
 		theirs := mustHold(t, living.Store)
 		p := b.process(t)
-		w := crashtest.Wrap(b.inner(p), crashtest.Plan{})
+		w := faultfs.Wrap(b.inner(p), faultfs.Plan{})
 		s := b.handle(t, p, w)
 		for _, h := range []disk.Token{gone, theirs} {
 			for _, errno := range holderFaults {
-				for _, plan := range []func(int, error) crashtest.Plan{crashtest.FailAt, crashtest.FailAfter, crashtest.FailAlwaysFrom} {
+				for _, plan := range []func(int, error) faultfs.Plan{faultfs.FailAt, faultfs.FailAfter, faultfs.FailAlwaysFrom} {
 					for k, fired := 1, true; fired; k++ {
 						plan := plan(k, errno)
 						plan.Reads = true
@@ -248,9 +248,9 @@ func TestProverFaults(t *testing.T) {
 							w.Arm(plan)
 							dead, err := v.Dead(h)
 							fired = w.Fired()
-							hit := slices.IndexFunc(w.Events(), func(e crashtest.Event) bool { return e.Err != nil })
+							hit := slices.IndexFunc(w.Events(), func(e faultfs.Event) bool { return e.Err != nil })
 							failed := fired && w.Events()[hit].Op != fsguard.OpClose
-							w.Arm(crashtest.Plan{})
+							w.Arm(faultfs.Plan{})
 							if failed && (dead || !errors.Is(err, errno)) || !failed && (dead != (h == gone) || err != nil) {
 								t.Errorf("%s: %v, %v", what, dead, err)
 							}
@@ -279,11 +279,11 @@ func TestSweepFaults(t *testing.T) {
 		named, living := b.deadHolder(t), b.process(t)
 		theirs := mustHold(t, living.Store)
 		p := b.process(t)
-		w := crashtest.Wrap(b.inner(p), crashtest.Plan{})
+		w := faultfs.Wrap(b.inner(p), faultfs.Plan{})
 		s := b.handle(t, p, w)
 		live := func(h disk.Token) bool { return h == named }
 		for _, errno := range holderFaults {
-			for _, plan := range []func(int, error) crashtest.Plan{crashtest.FailAt, crashtest.FailAfter, crashtest.FailAlwaysFrom} {
+			for _, plan := range []func(int, error) faultfs.Plan{faultfs.FailAt, faultfs.FailAfter, faultfs.FailAlwaysFrom} {
 				for k, fired := 1, true; fired; k++ {
 					b.deadHolder(t)
 					plan := plan(k, errno)
@@ -293,7 +293,7 @@ func TestSweepFaults(t *testing.T) {
 						v.Sweep(live)
 						v.Close()
 						fired = w.Fired()
-						w.Arm(crashtest.Plan{})
+						w.Arm(faultfs.Plan{})
 						return nil
 					}))
 					left := b.files(t)
@@ -323,7 +323,7 @@ func TestSweepWaitsForTheCommit(t *testing.T) {
 	p.Kill()
 	_ = other.Close()
 
-	w.Arm(crashtest.FailMatching(isStateSync, syscall.EIO, 1))
+	w.Arm(faultfs.FailMatching(isStateSync, syscall.EIO, 1))
 	if _, err := s.Reap(t.Context(), queue.ReapOptions{}); !errors.Is(err, syscall.EIO) {
 		t.Fatal(err)
 	}

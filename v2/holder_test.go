@@ -13,7 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -64,11 +65,11 @@ func TestHolderFile(t *testing.T) {
 func TestHolderCost(t *testing.T) {
 	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		p := b.process(t)
-		w := crashtest.Wrap(b.inner(p), crashtest.Plan{})
+		w := faultfs.Wrap(b.inner(p), faultfs.Plan{})
 		s := b.handle(t, p, w)
 		count := func(f func(v *view) error) (ops, changes int) {
 			mustDo(t, s.submit(t.Context(), &call{writes: true, apply: func(v *view) error {
-				w.Arm(crashtest.Plan{})
+				w.Arm(faultfs.Plan{})
 				err := f(v)
 				ops, changes = w.Count(), w.Ops()
 				return err
@@ -231,15 +232,15 @@ func TestHolderRefusals(t *testing.T) {
 func TestHoldersDirectory(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		corrupt func(d *crashtest.Disk, at string)
+		corrupt func(d *simfs.Disk, at string)
 		want    error
 		names   string
 		fault   string // expected from Verify
 	}{
-		{"missing", func(d *crashtest.Disk, at string) {}, ErrCorrupt, "holders: missing", "holders is missing"},
-		{"a symlink", func(d *crashtest.Disk, at string) { d.Symlink(disk.ObjectsDir, at) }, ErrUnsafe, "holders", ""},
-		{"a file", func(d *crashtest.Disk, at string) { d.WriteRaw(at, nil) }, ErrUnsafe, "holders", ""},
-		{"not readable", func(d *crashtest.Disk, at string) { d.MkdirAll(at); d.Chmod(at, 0) }, fs.ErrPermission, "holders", ""},
+		{"missing", func(d *simfs.Disk, at string) {}, ErrCorrupt, "holders: missing", "holders is missing"},
+		{"a symlink", func(d *simfs.Disk, at string) { d.Symlink(disk.ObjectsDir, at) }, ErrUnsafe, "holders", ""},
+		{"a file", func(d *simfs.Disk, at string) { d.WriteRaw(at, nil) }, ErrUnsafe, "holders", ""},
+		{"not readable", func(d *simfs.Disk, at string) { d.MkdirAll(at); d.Chmod(at, 0) }, fs.ErrPermission, "holders", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			b := simHolderFixture(t)

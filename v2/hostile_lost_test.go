@@ -11,7 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -110,7 +111,7 @@ func TestZeroFileSizes(t *testing.T) {
 	for _, c := range crashScenarios {
 		t.Run(c.name, func(t *testing.T) {
 			dumps := c.dumps(t)
-			d := crashtest.NewDisk()
+			d := simfs.NewDisk()
 			d.SetSizeLies(true)
 			c.make(t, d)
 			s, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
@@ -188,13 +189,13 @@ func TestRootSwappedDuringACall(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			refused := 0
 			for k := 1; ; k++ {
-				d := crashtest.NewDisk()
+				d := simfs.NewDisk()
 				c.make(t, d)
 				other := crashDir + "-other"
 				theirs, err := Create(t.Context(), other, crashOptions(d.Process()))
 				mustDo(t, err, theirs.Close())
 				p, hand := d.Process(), d.Process()
-				w := crashtest.Wrap(p, crashtest.Plan{})
+				w := faultfs.Wrap(p, faultfs.Plan{})
 				s, err := Open(t.Context(), crashDir, crashOptions(w))
 				mustDo(t, err)
 				r := receipts{}
@@ -243,7 +244,7 @@ func TestRootSwappedDuringACall(t *testing.T) {
 }
 
 // treeBelow lists the files under dir by relative path.
-func treeBelow(d *crashtest.Disk, dir string) string {
+func treeBelow(d *simfs.Disk, dir string) string {
 	var b strings.Builder
 	for line := range strings.Lines(d.Tree()) {
 		if rest, ok := strings.CutPrefix(line, dir+"/"); ok {
@@ -275,7 +276,7 @@ func TestObjectsFullOfForeignFiles(t *testing.T) {
 			func() error { return second(s.Status(t.Context(), queue.StatusOptions{})) },
 			func() error { return second(s.Peek(t.Context(), "mail", 1)) },
 		} {
-			w.Arm(crashtest.Plan{})
+			w.Arm(faultfs.Plan{})
 			mustDo(t, do())
 			ops = append(ops, w.Count())
 		}

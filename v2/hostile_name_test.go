@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -72,8 +72,8 @@ func TestLongRoots(t *testing.T) {
 // Permissive modes inside the private root are accepted. A missing permission
 // causes an error that names the file.
 func TestModesAndOwnersInside(t *testing.T) {
-	mode := func(perm fs.FileMode, names ...string) func(d *crashtest.Disk) {
-		return func(d *crashtest.Disk) {
+	mode := func(perm fs.FileMode, names ...string) func(d *simfs.Disk) {
+		return func(d *simfs.Disk) {
 			for _, name := range names {
 				d.Chmod(inSim(name), perm)
 			}
@@ -81,7 +81,7 @@ func TestModesAndOwnersInside(t *testing.T) {
 	}
 	for _, c := range []struct {
 		name    string
-		corrupt func(d *crashtest.Disk)
+		corrupt func(d *simfs.Disk)
 		names   string // expected in the error; empty for success
 	}{
 		{"files that others may read", mode(0o644, disk.StateFile, disk.FormatFile, disk.LockFile, disk.ReserveFile), ""},
@@ -90,9 +90,9 @@ func TestModesAndOwnersInside(t *testing.T) {
 		{"a lock that nobody may write", mode(0o400, disk.LockFile), disk.LockFile},
 		{"a format that nobody may read", mode(0, disk.FormatFile), disk.FormatFile},
 		{"objects/ that nobody may write", mode(0o500, disk.ObjectsDir), "permission denied"},
-		{"a namespace of another user", func(d *crashtest.Disk) { d.Chown(inSim(), 4711) }, disk.NamespaceDir},
-		{"a state of another user", func(d *crashtest.Disk) { d.Chown(inSim(disk.StateFile), 4711) }, disk.StateFile},
-		{"a lock of another user", func(d *crashtest.Disk) { d.Chown(inSim(disk.LockFile), 4711) }, disk.LockFile},
+		{"a namespace of another user", func(d *simfs.Disk) { d.Chown(inSim(), 4711) }, disk.NamespaceDir},
+		{"a state of another user", func(d *simfs.Disk) { d.Chown(inSim(disk.StateFile), 4711) }, disk.StateFile},
+		{"a lock of another user", func(d *simfs.Disk) { d.Chown(inSim(disk.LockFile), 4711) }, disk.LockFile},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d, s := simStore(t, nil)

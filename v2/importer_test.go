@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/disk/disktest"
@@ -281,7 +281,7 @@ func TestImportBelowTheFloor(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: 1 << 20})
 	i := mustImport(t, f.Store, "in", namedToken("import"))
 	f.disk.SetFree(1<<20 - 1)
-	f.w.Arm(crashtest.Plan{})
+	f.w.Arm(faultfs.Plan{})
 	if n, err := i.Add(t.Context(), importedMessage("c", ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) {
 		t.Errorf("added %d, %v", n, err)
 	}

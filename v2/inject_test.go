@@ -9,8 +9,9 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/inject"
+	"example.com/holdfast/internal/crashtest/interleave"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
@@ -24,11 +25,11 @@ const faultEnv = "HOLDFAST_TEST_FAULT"
 
 // faultyScenario returns the named crash scenario with fault injected into the
 // process that crashes. Recovery runs on the correct filesystem.
-func faultyScenario(t *testing.T, name string, fault inject.FSFault) crashtest.Scenario {
+func faultyScenario(t *testing.T, name string, fault inject.FSFault) explore.Scenario {
 	i := slices.IndexFunc(crashScenarios, func(c crashScenario) bool { return c.name == name })
 	sc := crashScenarios[i].scenario(t)
 	run := sc.Run
-	sc.Run = func(fs fsguard.FS, j *crashtest.Journal) { run(fault.Wrap(fs), j) }
+	sc.Run = func(fs fsguard.FS, j *explore.Journal) { run(fault.Wrap(fs), j) }
 	return sc
 }
 
@@ -43,7 +44,7 @@ func TestCrashExplorerDetectsFaults(t *testing.T) {
 	} {
 		t.Run(string(c.fault), func(t *testing.T) {
 			reexec.MustFail(t, c.want, func() {
-				crashtest.Explore(t, faultyScenario(t, c.scenario, c.fault), crashtest.Options{})
+				explore.Explore(t, faultyScenario(t, c.scenario, c.fault), explore.Options{})
 			})
 		})
 	}
@@ -56,7 +57,7 @@ func TestErrorInjectionDetectsFaults(t *testing.T) {
 	} {
 		t.Run(string(fault), func(t *testing.T) {
 			reexec.MustFail(t, want, func() {
-				crashtest.ExploreErrors(t, faultyScenario(t, "fail", fault), crashtest.Options{
+				explore.ExploreErrors(t, faultyScenario(t, "fail", fault), explore.Options{
 					MaxImages: 2, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO},
 				})
 			})
@@ -67,7 +68,7 @@ func TestErrorInjectionDetectsFaults(t *testing.T) {
 func TestInterleavingDetectsFaults(t *testing.T) {
 	reexec.MustFail(t, `interleaving no-lock: \d+:[ab]`, func() {
 		c := interScenario{name: "no-lock", fault: inject.NoLock, setup: withA, programs: []func(*interClient){claimOnly, claimOnly}}
-		crashtest.Interleave(t, c.interleaving(), crashtest.InterleaveOptions{})
+		interleave.Interleave(t, c.interleaving(), interleave.Options{})
 	})
 }
 

@@ -13,8 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/inject"
+	"example.com/holdfast/internal/crashtest/interleave"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
@@ -153,16 +154,16 @@ func interOptions(fs fsguard.FS, who byte, now time.Time) *Options {
 	return o
 }
 
-func (c *interScenario) interleaving() crashtest.Interleaving {
+func (c *interScenario) interleaving() interleave.Interleaving {
 	base := &interCalls{clock: history.NewClock()}
-	return crashtest.Interleaving{
+	return interleave.Interleaving{
 		Name: c.name, Clients: len(c.programs),
-		Setup: func(t testing.TB, d *crashtest.Disk) { c.make(t, d, base) },
-		Begin: func() crashtest.Play { return &interRun{scenario: c, base: base, clients: map[int]*interClient{}} },
+		Setup: func(t testing.TB, d *simfs.Disk) { c.make(t, d, base) },
+		Begin: func() interleave.Play { return &interRun{scenario: c, base: base, clients: map[int]*interClient{}} },
 	}
 }
 
-func (c *interScenario) make(t testing.TB, d *crashtest.Disk, base *interCalls) {
+func (c *interScenario) make(t testing.TB, d *simfs.Disk, base *interCalls) {
 	d.MkdirAll("/data")
 	if c.absent {
 		return
@@ -198,7 +199,7 @@ type interRun struct {
 
 // interClient is one process of a run.
 type interClient struct {
-	*crashtest.Client
+	*interleave.Client
 	play  *interRun
 	store *Store
 	given []string // receipts of the set-up
@@ -213,7 +214,7 @@ func (c *interClient) options() *Options {
 	return o
 }
 
-func (p *interRun) Open(c *crashtest.Client) (err error) {
+func (p *interRun) Open(c *interleave.Client) (err error) {
 	own := &interClient{Client: c, play: p, given: p.base.receipts}
 	p.clients[c.Index] = own
 	if !p.scenario.absent {
@@ -222,14 +223,14 @@ func (p *interRun) Open(c *crashtest.Client) (err error) {
 	return err
 }
 
-func (p *interRun) Run(c *crashtest.Client) error {
+func (p *interRun) Run(c *interleave.Client) error {
 	own := p.clients[c.Index]
 	p.scenario.programs[c.Index](own)
 	return own.err
 }
 
 // Kill logs the death as a call, so that the model can order it against reaps.
-func (p *interRun) Kill(c *crashtest.Client, kill func()) {
+func (p *interRun) Kill(c *interleave.Client, kill func()) {
 	call := p.begin(c.Index, history.Step{Op: history.Die, Holder: c.Name()})
 	kill()
 	p.end(call, history.Answer{}, false)

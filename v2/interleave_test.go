@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/interleave"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
@@ -179,14 +179,14 @@ var interScenarios = []*interScenario{
 
 // interBounds limits the exploration. A quick run kills clients in only one
 // scenario.
-func interBounds(scenario string) crashtest.InterleaveOptions {
-	o := crashtest.InterleaveOptions{Preemptions: 1, MaxSchedules: sized(2, 4), Random: sized(1, 2), Kills: 1, Losses: 1, MaxImages: 1}
+func interBounds(scenario string) interleave.Options {
+	o := interleave.Options{Preemptions: 1, MaxSchedules: sized(2, 4), Random: sized(1, 2), Kills: 1, Losses: 1, MaxImages: 1}
 	thorough := testrun.Exhaustive()
 	switch {
 	case thorough && !raceDetector() && !testing.Short() && strings.HasPrefix(scenario, "collect-"):
-		return crashtest.InterleaveOptions{Losses: 1, Preemptions: 1, MaxSchedules: 150, Random: 50} // Collect has many operations
+		return interleave.Options{Losses: 1, Preemptions: 1, MaxSchedules: 150, Random: 50} // Collect has many operations
 	case thorough && !raceDetector() && !testing.Short():
-		return crashtest.InterleaveOptions{MaxSchedules: 100, Random: 20, Kills: 1, Losses: 1}
+		return interleave.Options{MaxSchedules: 100, Random: 20, Kills: 1, Losses: 1}
 	}
 	if scenario != "claim-claim-consent" || testing.Short() && !thorough || raceDetector() {
 		o.Kills = -1
@@ -199,7 +199,7 @@ func TestInterleave(t *testing.T) {
 	for _, scenario := range interScenarios {
 		t.Run(scenario.name, func(t *testing.T) {
 			t.Parallel()
-			crashtest.Interleave(t, scenario.interleaving(), interBounds(scenario.name))
+			interleave.Interleave(t, scenario.interleaving(), interBounds(scenario.name))
 		})
 	}
 }

@@ -13,7 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/liveness"
@@ -120,7 +121,7 @@ func TestKillInEveryTransition(t *testing.T) {
 					}
 				}
 				dies := diesIn(t, name, dir, k, 0)
-				j := &crashtest.Journal{}
+				j := &explore.Journal{}
 				if !dies {
 					j.Ack("create", nil)
 				}
@@ -224,9 +225,9 @@ func dieIn(args []string) error {
 	if err != nil {
 		return err
 	}
-	plan := crashtest.StopAfter(k)
-	plan.OnStop = crashtest.KillSelf
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	plan := faultfs.StopAfter(k)
+	plan.OnStop = faultfs.KillSelf
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	o := realOptions()
 	o.fs = w
 	switch args[0] {

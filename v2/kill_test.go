@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
@@ -327,7 +327,7 @@ func callAgain(t testing.TB, m *history.Model, s *Store, next history.Step) {
 
 // dieAt takes a directory, "before" or "after", an operation number and a step.
 func dieAt(args []string) error {
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	s, err := Open(context.Background(), args[0], &Options{fs: inject.FSFault(os.Getenv(faultEnv)).Wrap(w)})
 	if err != nil {
 		return err
@@ -340,11 +340,11 @@ func dieAt(args []string) error {
 	if err != nil {
 		return err
 	}
-	plan := crashtest.StopBefore(n)
+	plan := faultfs.StopBefore(n)
 	if args[1] == "after" {
-		plan = crashtest.StopAfter(n)
+		plan = faultfs.StopAfter(n)
 	}
-	plan.OnStop = crashtest.KillSelf
+	plan.OnStop = faultfs.KillSelf
 	w.Arm(plan)
 	if _, err := linPerform(context.Background(), s, st); err != nil {
 		return err

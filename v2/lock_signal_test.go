@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -34,7 +34,7 @@ func signalledWaiter(args []string) error {
 			say("signal")
 		}
 	}()
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	s, err := Open(context.Background(), args[0], &Options{fs: w})
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -21,7 +21,7 @@ import (
 // waiter is a store whose lock the test holds.
 type waiter struct {
 	*Store
-	w    *crashtest.Wrapper
+	w    *faultfs.Wrapper
 	lock externalLock
 }
 
@@ -189,16 +189,16 @@ func TestHandOverDoesNotPoll(t *testing.T) {
 	out := openLock(t, dir)
 	out.lock(t)
 	var handles []*Store
-	var ops []*crashtest.Wrapper
+	var ops []*faultfs.Wrapper
 	var waiting sync.WaitGroup
 	for i := range 4 {
-		w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+		w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 		o := &Options{fs: w}
 		ownHolders(&o)
 		s, err := Open(t.Context(), dir, o)
 		mustDo(t, err)
 		defer s.Close()
-		w.Arm(crashtest.Plan{})
+		w.Arm(faultfs.Plan{})
 		waiting.Go(func() {
 			if _, err := s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i))); err != nil {
 				t.Error(err)

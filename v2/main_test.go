@@ -20,7 +20,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
@@ -33,7 +34,7 @@ var roles = map[string]func(args []string) error{"probe the lock": probeLock}
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400) // explorations allocate much and keep little
-	reexec.Main(m, roles, func() { crashtest.PrintExplored(os.Stdout) })
+	reexec.Main(m, roles, func() { explore.PrintExplored(os.Stdout) })
 }
 
 type process = reexec.Process
@@ -103,14 +104,14 @@ func (o externalLock) record(t testing.TB) string {
 
 // watch returns a plan that calls a hook before each operation. Other operations
 // block while the hook runs.
-func watch(hook func(op fsguard.Op, path string)) crashtest.Plan {
-	return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+func watch(hook func(op fsguard.Op, path string)) faultfs.Plan {
+	return faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		hook(op, path)
 		return false
 	}, nil, 0)
 }
 
-// Paths as a crashtest.Wrapper reports them.
+// Paths as a faultfs.Wrapper reports them.
 var (
 	statePath = filepath.Join(disk.NamespaceDir, disk.StateFile)
 	lockPath  = filepath.Join(disk.NamespaceDir, disk.LockFile)

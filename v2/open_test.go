@@ -14,7 +14,8 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -24,7 +25,7 @@ import (
 func TestOpenDuringCreate(t *testing.T) {
 	t.Parallel()
 	for range 40 {
-		d := crashtest.NewDisk()
+		d := simfs.NewDisk()
 		d.MkdirAll("/data")
 		var wg sync.WaitGroup
 		made := make(chan struct{})
@@ -129,7 +130,7 @@ func TestReplacedWhileOpen(t *testing.T) {
 
 			c.do(t, dir)
 			before := treeOf(t, filepath.Dir(dir))
-			w.Arm(crashtest.Plan{})
+			w.Arm(faultfs.Plan{})
 			for i := range 2 {
 				_, err := s.Enqueue(t.Context(), "mail", small("b"))
 				wantError(t, "enqueue", err, c.want, c.names)
@@ -220,7 +221,7 @@ func pendingAre(n uint64) func(t *testing.T, s *Store) {
 func TestNoFlock(t *testing.T) {
 	for _, errno := range []error{syscall.ENOSYS, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.EINVAL, syscall.ENOLCK} {
 		t.Run(fmt.Sprint(errno), func(t *testing.T) {
-			unsupported(t, func(d *crashtest.Disk) { d.SetLockError(errno) }, errno, true)
+			unsupported(t, func(d *simfs.Disk) { d.SetLockError(errno) }, errno, true)
 
 			// An open store fails until flock works again.
 			d, s := simStore(t, nil)
@@ -244,17 +245,17 @@ func TestNoFlock(t *testing.T) {
 func TestNoDirectorySync(t *testing.T) {
 	for _, errno := range []error{syscall.EINVAL, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.ENOSYS} {
 		t.Run(fmt.Sprint(errno), func(t *testing.T) {
-			unsupported(t, func(d *crashtest.Disk) { d.SetSyncDirError(errno) }, errno, false)
+			unsupported(t, func(d *simfs.Disk) { d.SetSyncDirError(errno) }, errno, false)
 		})
 	}
 }
 
 func TestNetworkFilesystem(t *testing.T) {
-	unsupported(t, func(d *crashtest.Disk) { d.SetSpace(fsguard.Space{Type: "nfs", Network: true}) }, nil, true)
+	unsupported(t, func(d *simfs.Disk) { d.SetSpace(fsguard.Space{Type: "nfs", Network: true}) }, nil, true)
 }
 
 // unsupported checks that every way to open a store returns ErrFilesystem.
-func unsupported(t *testing.T, lack func(*crashtest.Disk), errno error, readOnlyToo bool) {
+func unsupported(t *testing.T, lack func(*simfs.Disk), errno error, readOnlyToo bool) {
 	type way struct {
 		name string
 		do   func(context.Context, string, *Options) (*Store, error)
@@ -265,7 +266,7 @@ func unsupported(t *testing.T, lack func(*crashtest.Disk), errno error, readOnly
 	}
 	for _, there := range []string{"nothing", "an empty root", "a store"} {
 		for _, w := range ways {
-			d := crashtest.NewDisk()
+			d := simfs.NewDisk()
 			d.MkdirAll("/data")
 			switch there {
 			case "an empty root":

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/sandbox"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -153,7 +153,7 @@ func TestNameRules(t *testing.T) {
 func TestNoHomeOrTempDir(t *testing.T) {
 	t.Parallel()
 	if dir := os.Getenv("HOLDFAST_TEST_DIR"); dir != "" { // the child
-		w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+		w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 		s, err := Create(t.Context(), dir, &Options{fs: w, OnDeadOwner: AutoRecover})
 		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("a"), small("b"))
@@ -247,13 +247,13 @@ func checkModes(t *testing.T, dir string) {
 		}
 	}
 	// Check the modes before each write and fsync.
-	watch := crashtest.FailMatching(func(op fsguard.Op, _ string) bool {
+	watch := faultfs.FailMatching(func(op fsguard.Op, _ string) bool {
 		if slices.Contains(writeOps, op) || op == fsguard.OpSync {
 			checkTree(true)
 		}
 		return false
 	}, nil, 0)
-	w := crashtest.Wrap(fsguard.OS(), watch)
+	w := faultfs.Wrap(fsguard.OS(), watch)
 	s, err := Create(t.Context(), dir, &Options{fs: w})
 	mustDo(t, err)
 	for i := range 5 {
@@ -261,7 +261,7 @@ func checkModes(t *testing.T, dir string) {
 	}
 	for i := range 50 {
 		if i == 2 { // check the rest only at the end
-			w.Arm(crashtest.Plan{})
+			w.Arm(faultfs.Plan{})
 		}
 		d := mustClaim(t, s, "mail", queue.ClaimOptions{})
 		mustDo(t, s.Release(t.Context(), d[0].Receipt, queue.ReleaseOptions{}))

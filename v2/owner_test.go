@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -42,7 +42,7 @@ func TestWritesHoldExclusiveLock(t *testing.T) {
 			lock, err := simSpace(t, d).Open(disk.LockFile)
 			mustDo(t, err)
 			seen := map[fsguard.Op]bool{}
-			w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+			w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 				switch op {
 				case fsguard.OpCreate, fsguard.OpMkdir, fsguard.OpWrite, fsguard.OpSync, fsguard.OpSyncDir, fsguard.OpRename, fsguard.OpRemove:
 				default:
@@ -70,7 +70,7 @@ func TestWritesHoldExclusiveLock(t *testing.T) {
 
 func TestFailedUnlock(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
-	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpUnlock && path == filepath.Join(disk.NamespaceDir, disk.LockFile)
 	}, syscall.EIO, 1))
 	mustEnqueue(t, s, "mail", small("a"))
@@ -97,9 +97,9 @@ func lockWrite(n int) func(op fsguard.Op, path string) bool {
 func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 	for _, others := range []bool{false, true} {
 		d, s, w := wrappedSimStore(t)
-		w.Arm(crashtest.FailMatching(lockWrite(2), syscall.EIO, 1))
+		w.Arm(faultfs.FailMatching(lockWrite(2), syscall.EIO, 1))
 		mustEnqueue(t, s, "mail", small("a"))
-		w.Arm(crashtest.Plan{})
+		w.Arm(faultfs.Plan{})
 		waitIdle(s)
 		if others {
 			d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
@@ -116,9 +116,9 @@ func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 func TestFailedOwnerWriteIsCleared(t *testing.T) {
 	_, s, w := wrappedSimStore(t)
 	for n := 1; ; n++ {
-		w.Arm(crashtest.FailAfter(n, syscall.EIO))
+		w.Arm(faultfs.FailAfter(n, syscall.EIO))
 		_, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte("1")})
-		w.Arm(crashtest.Plan{})
+		w.Arm(faultfs.Plan{})
 		if err == nil || errors.Is(err, queue.ErrUncertain) {
 			if n == 1 {
 				t.Fatalf("no operation failed: %v", err)
@@ -134,7 +134,7 @@ func TestFailedOwnerWriteIsCleared(t *testing.T) {
 // A handle with an uncertain commit does not recover another owner's record.
 func TestDeadOwnerAfterUncertainCommit(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
-	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
+	w.Arm(faultfs.FailMatching(lastSync(), syscall.EIO, 1))
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); !errors.Is(err, queue.ErrUncertain) {
 		t.Fatal(err)
 	}
@@ -150,11 +150,11 @@ func TestUncertainRecovery(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
 	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
 	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(dead))
-	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
+	w.Arm(faultfs.FailMatching(lastSync(), syscall.EIO, 1))
 	if _, err := s.Recover(t.Context()); !errors.Is(err, queue.ErrUncertain) && !errors.Is(err, syscall.EIO) {
 		t.Fatal(err)
 	}
-	w.Arm(crashtest.Plan{})
+	w.Arm(faultfs.Plan{})
 	other, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
 	mustDo(t, err)
 	defer other.Close()
@@ -170,7 +170,7 @@ func TestFailedRecovery(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
 	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
 	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(dead))
-	w.Arm(crashtest.FailMatching(isStateSync, syscall.EIO, 1))
+	w.Arm(faultfs.FailMatching(isStateSync, syscall.EIO, 1))
 	if _, err := s.Recover(t.Context()); !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
 		t.Fatal(err)
 	}
@@ -219,7 +219,7 @@ func TestOwnerRecordRequiresRecovery(t *testing.T) {
 					}
 				}
 				// With AutoRecover, this read performs the recovery.
-				if st, err := s.Status(ctx, queue.StatusOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
+				if st, err := s.Inspect(ctx, InspectOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
 					t.Fatalf("status: %+v %v", st, err)
 				}
 				mustDo(t, second(s.Enqueue(ctx, "mail", small("after"))))
@@ -250,7 +250,7 @@ func mustStop(t *testing.T, s *Store, lock externalLock, want Owner) {
 			t.Errorf("%q does not name the owner and since when", err)
 		}
 	}
-	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{"nothing"}})
+	st, err := s.Inspect(ctx, InspectOptions{Queues: []string{"nothing"}})
 	if err != nil || st.Confirmed || st.Complete() || st.Owner == nil || *st.Owner != want {
 		t.Errorf("status: %+v %v", st, err)
 	}

@@ -12,15 +12,16 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
 // claimedPayloads returns a store with one large and two small claimed messages.
-func claimedPayloads(t *testing.T) (d *crashtest.Disk, s *Store, w *crashtest.Wrapper, held map[string]queue.Delivery) {
-	d, s, w = simFixture(t, func(t testing.TB, _ *crashtest.Disk, s *Store) {
+func claimedPayloads(t *testing.T) (d *simfs.Disk, s *Store, w *faultfs.Wrapper, held map[string]queue.Delivery) {
+	d, s, w = simFixture(t, func(t testing.TB, _ *simfs.Disk, s *Store) {
 		mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: bigPayload}, small("a"), small("b"))
 	})
 	held = map[string]queue.Delivery{}
@@ -128,11 +129,11 @@ func TestOpenPayloadReadError(t *testing.T) {
 	on := func(want fsguard.Op) func(op fsguard.Op, path string) bool {
 		return func(op fsguard.Op, path string) bool { return op == want && strings.HasSuffix(path, disk.PayloadFile) }
 	}
-	w.Arm(crashtest.FailMatching(on(fsguard.OpRead), unix.EIO, 1))
+	w.Arm(faultfs.FailMatching(on(fsguard.OpRead), unix.EIO, 1))
 	if _, err := p.Read(make([]byte, 10)); !errors.Is(err, unix.EIO) || errors.Is(err, queue.ErrDamaged) {
 		t.Errorf("read: %v", err)
 	}
-	w.Arm(crashtest.FailMatching(on(fsguard.OpOpen), unix.EMFILE, 1))
+	w.Arm(faultfs.FailMatching(on(fsguard.OpOpen), unix.EMFILE, 1))
 	if _, err := s.OpenPayload(t.Context(), held["a"].Receipt); !errors.Is(err, unix.EMFILE) || errors.Is(err, queue.ErrDamaged) {
 		t.Errorf("open: %v", err)
 	}

@@ -16,7 +16,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -80,8 +81,8 @@ func unchanged(t testing.TB, dir string, before map[string]string) {
 
 // watched returns options that record operations on the real filesystem. The
 // wrapper's violations fail the test.
-func watched(t testing.TB) (*Options, *crashtest.Wrapper) {
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+func watched(t testing.TB) (*Options, *faultfs.Wrapper) {
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	t.Cleanup(func() {
 		for _, v := range w.Violations() {
 			t.Error(v)
@@ -176,9 +177,9 @@ func TestReadsChangeNothing(t *testing.T) {
 
 // A read-only handle needs neither write access nor free space.
 func TestReadWithoutWriteAccess(t *testing.T) {
-	for name, lack := range map[string]func(d *crashtest.Disk){
-		"a read-only mount": func(d *crashtest.Disk) { d.SetReadOnly(true) },
-		"a tree of no write permission": func(d *crashtest.Disk) {
+	for name, lack := range map[string]func(d *simfs.Disk){
+		"a read-only mount": func(d *simfs.Disk) { d.SetReadOnly(true) },
+		"a tree of no write permission": func(d *simfs.Disk) {
 			for _, dir := range []string{"/data", simDir, inSim(), inSim(disk.ObjectsDir), inSim(disk.HoldersDir)} {
 				d.Chmod(dir, 0o500)
 			}
@@ -186,8 +187,8 @@ func TestReadWithoutWriteAccess(t *testing.T) {
 				d.Chmod(inSim(file), 0o400)
 			}
 		},
-		"a full disk": func(d *crashtest.Disk) { d.SetFree(0) },
-		"another user's": func(d *crashtest.Disk) {
+		"a full disk": func(d *simfs.Disk) { d.SetFree(0) },
+		"another user's": func(d *simfs.Disk) {
 			d.Chown(simDir, 4711)
 			d.Chmod(simDir, 0o755)
 		},
@@ -199,7 +200,7 @@ func TestReadWithoutWriteAccess(t *testing.T) {
 			mustDo(t, err, s.Close())
 			lack(d)
 			before := d.Tree()
-			w := crashtest.Wrap(d.Process(), crashtest.Plan{})
+			w := faultfs.Wrap(d.Process(), faultfs.Plan{})
 			s, err = OpenReadOnly(t.Context(), simDir, &Options{fs: w})
 			mustDo(t, err)
 			for _, reader := range readCalls {
@@ -247,7 +248,7 @@ func TestUnlockedReadAfterTimeout(t *testing.T) {
 		if signed {
 			mustDo(t, held.Sign(owner))
 		}
-		st, err := reader.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}})
+		st, err := reader.Inspect(t.Context(), InspectOptions{Queues: []string{"mail"}})
 		if err != nil || st.Confirmed || st.Complete() || st.Queues["mail"].Counters.Completed != 1 {
 			t.Errorf("status beside a writer: %+v, %v", st, err)
 		}

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/mount"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -20,9 +20,9 @@ import (
 
 func init() {
 	roles["die at the rename of a recovery"] = func(args []string) error {
-		fsys := crashtest.Wrap(fsguard.OS(), watch(func(op fsguard.Op, path string) {
+		fsys := faultfs.Wrap(fsguard.OS(), watch(func(op fsguard.Op, path string) {
 			if isCommitPoint(op, path) {
-				crashtest.KillSelf()
+				faultfs.KillSelf()
 			}
 		}))
 		s, err := Open(context.Background(), args[0], &Options{fs: fsys})

@@ -11,12 +11,15 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/backup"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/index"
 )
 
 const (
@@ -25,20 +28,20 @@ const (
 )
 
 // setupBackup calls setupBackupSource and backs the store up.
-func setupBackup(t testing.TB, d *crashtest.Disk) {
+func setupBackup(t testing.TB, d *simfs.Disk) {
 	setupBackupSource(t, d)
-	s, err := OpenReadOnly(t.Context(), crashDir, crashOptions(d.Process()))
+	s, err := OpenReadOnly(t.Context(), crashDir, tinyCrashOptions(d.Process()))
 	mustDo(t, err)
 	defer s.Close()
 	mustDo(t, second(s.Backup(t.Context(), crashCopy, BackupOptions{})))
 }
 
 // setupBackupSource creates a store with segments, a lease and a failed message.
-func setupBackupSource(t testing.TB, d *crashtest.Disk) {
+func setupBackupSource(t testing.TB, d *simfs.Disk) {
 	d.MkdirAll("/data")
 	p := d.Process()
 	defer p.Kill()
-	s, err := Create(t.Context(), crashDir, crashOptions(p))
+	s, err := Create(t.Context(), crashDir, tinyCrashOptions(p))
 	mustDo(t, err)
 	defer s.Close()
 	var ms []queue.Message
@@ -77,12 +80,12 @@ func describeRestored(s *Store) (string, error) {
 }
 
 // restoredAs describes the result of a restore without faults.
-func restoredAs(t testing.TB, setup func(testing.TB, *crashtest.Disk), restore func(o *Options) error) string {
+func restoredAs(t testing.TB, setup func(testing.TB, *simfs.Disk), restore func(o *Options) error) string {
 	t.Helper()
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	setup(t, d)
-	mustDo(t, restore(crashOptions(d.Process())))
-	s, err := Open(t.Context(), crashRestored, crashOptions(d.Process()))
+	mustDo(t, restore(tinyCrashOptions(d.Process())))
+	s, err := Open(t.Context(), crashRestored, tinyCrashOptions(d.Process()))
 	mustDo(t, err)
 	defer s.Close()
 	text, err := describeRestored(s)
@@ -103,10 +106,10 @@ func noStoreYet(err error) bool {
 
 // checkRestored requires a complete store. If an unacknowledged restore left
 // none, it restores again first.
-func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
-	return func(t testing.TB, fsys fsguard.FS, j *crashtest.Journal) error {
-		_, acked := j.Last("restore", crashtest.Acked)
-		s, err := Open(context.Background(), crashRestored, crashOptions(fsys))
+func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
+	return func(t testing.TB, fsys fsguard.FS, j *explore.Journal) error {
+		_, acked := j.Last("restore", explore.Acked)
+		s, err := Open(context.Background(), crashRestored, tinyCrashOptions(fsys))
 		switch {
 		case noStoreYet(err) && !acked:
 			if s, err = restoreAgain(fsys, err); err != nil {
@@ -134,7 +137,7 @@ func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *crashtest.J
 
 // restoreAgain removes any interrupted restore and repeats it.
 func restoreAgain(fsys fsguard.FS, is error) (*Store, error) {
-	o := crashOptions(fsys)
+	o := tinyCrashOptions(fsys)
 	if errors.Is(is, ErrInterruptedRestore) {
 		if err := restoreOnDisk(o); !errors.Is(err, ErrInterruptedRestore) {
 			return nil, fmt.Errorf("over an interrupted one: %v", err)
@@ -154,15 +157,15 @@ func restoreAgain(fsys fsguard.FS, is error) (*Store, error) {
 	if err := restoreOnDisk(o); err != nil {
 		return nil, err
 	}
-	return Open(context.Background(), crashRestored, crashOptions(fsys))
+	return Open(context.Background(), crashRestored, tinyCrashOptions(fsys))
 }
 
-func restoreScenario(want string) crashtest.Scenario {
-	return crashtest.Scenario{
+func restoreScenario(want string) explore.Scenario {
+	return explore.Scenario{
 		Name: "restore", Setup: setupBackup,
-		Run: func(fs fsguard.FS, j *crashtest.Journal) {
+		Run: func(fs fsguard.FS, j *explore.Journal) {
 			j.Begin("restore", nil)
-			if err := restoreOnDisk(crashOptions(fs)); err != nil {
+			if err := restoreOnDisk(tinyCrashOptions(fs)); err != nil {
 				j.Fail("restore", err)
 				return
 			}
@@ -175,18 +178,18 @@ func restoreScenario(want string) crashtest.Scenario {
 // A crash leaves a complete store or none. A successful restore is durable.
 func TestCrashRestore(t *testing.T) {
 	t.Parallel()
-	crashtest.Explore(t, restoreScenario(restoredAs(t, setupBackup, restoreOnDisk)), backupBounds(crashtest.Options{MaxImages: 8, AfterCheck: 1}))
+	explore.Explore(t, restoreScenario(restoredAs(t, setupBackup, restoreOnDisk)), backupBounds(explore.Options{MaxImages: 8, AfterCheck: 1}))
 }
 
 // TestFaultRestore injects an I/O error at each operation, including reads.
 func TestFaultRestore(t *testing.T) {
 	t.Parallel()
 	s := restoreScenario(restoredAs(t, setupBackup, restoreOnDisk))
-	crashtest.ExploreErrors(t, s, backupBounds(crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}))
+	explore.ExploreErrors(t, s, backupBounds(explore.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}))
 }
 
 // backupBounds reduces an exploration, because most of its operations are alike.
-func backupBounds(o crashtest.Options) crashtest.Options {
+func backupBounds(o explore.Options) explore.Options {
 	if !testrun.Thorough() {
 		o.MaxImages, o.AfterCheck = min(o.MaxImages, 4), -1
 	}
@@ -197,11 +200,11 @@ func backupBounds(o crashtest.Options) crashtest.Options {
 	return o
 }
 
-func backupScenario(want string) crashtest.Scenario {
-	return crashtest.Scenario{
+func backupScenario(want string) explore.Scenario {
+	return explore.Scenario{
 		Name: "backup", Setup: setupBackupSource,
-		Run: func(fs fsguard.FS, j *crashtest.Journal) {
-			s, err := OpenReadOnly(context.Background(), crashDir, crashOptions(fs))
+		Run: func(fs fsguard.FS, j *explore.Journal) {
+			s, err := OpenReadOnly(context.Background(), crashDir, tinyCrashOptions(fs))
 			if err != nil {
 				return
 			}
@@ -213,8 +216,8 @@ func backupScenario(want string) crashtest.Scenario {
 			}
 			j.Ack("backup", nil)
 		},
-		Check: func(t testing.TB, fsys fsguard.FS, j *crashtest.Journal) error {
-			s, err := Open(context.Background(), crashDir, crashOptions(fsys))
+		Check: func(t testing.TB, fsys fsguard.FS, j *explore.Journal) error {
+			s, err := Open(context.Background(), crashDir, tinyCrashOptions(fsys))
 			if err != nil {
 				return fmt.Errorf("the copied store: %w", err)
 			}
@@ -222,11 +225,11 @@ func backupScenario(want string) crashtest.Scenario {
 			if report, err := s.Verify(context.Background(), VerifyOptions{}); err != nil || !report.OK || !report.Confirmed {
 				return fmt.Errorf("the copied store: %+v, %v", report, err)
 			}
-			if _, again := j.Last("restored", crashtest.Acked); again {
+			if _, again := j.Last("restored", explore.Acked); again {
 				return nil
 			}
-			_, acked := j.Last("backup", crashtest.Acked)
-			err = restoreOnDisk(crashOptions(fsys))
+			_, acked := j.Last("backup", explore.Acked)
+			err = restoreOnDisk(tinyCrashOptions(fsys))
 			var bad *BackupError
 			switch {
 			case err == nil:
@@ -237,7 +240,7 @@ func backupScenario(want string) crashtest.Scenario {
 			default:
 				return fmt.Errorf("restoring a part of a copy: %w", err)
 			}
-			r, err := OpenReadOnly(context.Background(), crashRestored, crashOptions(fsys))
+			r, err := OpenReadOnly(context.Background(), crashRestored, tinyCrashOptions(fsys))
 			if err != nil {
 				return err
 			}
@@ -255,25 +258,25 @@ func backupScenario(want string) crashtest.Scenario {
 // manifest. A successful backup is durable.
 func TestCrashBackup(t *testing.T) {
 	t.Parallel()
-	crashtest.Explore(t, backupScenario(restoredAs(t, setupBackup, restoreOnDisk)), backupBounds(crashtest.Options{MaxImages: 8, AfterCheck: -1}))
+	explore.Explore(t, backupScenario(restoredAs(t, setupBackup, restoreOnDisk)), backupBounds(explore.Options{MaxImages: 8, AfterCheck: -1}))
 }
 
 // TestFaultBackup injects an I/O error at each operation.
 func TestFaultBackup(t *testing.T) {
 	t.Parallel()
 	s := backupScenario(restoredAs(t, setupBackup, restoreOnDisk))
-	crashtest.ExploreErrors(t, s, backupBounds(crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}))
+	explore.ExploreErrors(t, s, backupBounds(explore.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}))
 }
 
 // An I/O error is not reported as a bad backup.
 func TestRestoreReadError(t *testing.T) {
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	setupBackup(t, d)
 	for _, op := range []fsguard.Op{fsguard.OpRead, fsguard.OpOpen, fsguard.OpOpenDir} {
-		w := crashtest.Wrap(d.Process(), crashtest.FailMatching(func(o fsguard.Op, path string) bool {
+		w := faultfs.Wrap(d.Process(), faultfs.FailMatching(func(o fsguard.Op, path string) bool {
 			return o == op && strings.Contains(path, disk.ObjectsDir)
 		}, syscall.EIO, 1))
-		err := restoreOnDisk(crashOptions(w))
+		err := restoreOnDisk(tinyCrashOptions(w))
 		if !errors.Is(err, syscall.EIO) || errors.Is(err, ErrBackup) {
 			t.Errorf("EIO at %s: %v", op, err)
 		}
@@ -290,14 +293,14 @@ func TestRestoreReadError(t *testing.T) {
 // later error leaves a complete store.
 func TestRestoreThatFailsLeavesNothing(t *testing.T) {
 	t.Parallel()
-	copied := crashtest.NewDisk()
+	copied := simfs.NewDisk()
 	setupBackup(t, copied)
-	for name, plan := range map[string]func(n int, err error) crashtest.Plan{"before": crashtest.FailAt, "after": crashtest.FailAfter} {
+	for name, plan := range map[string]func(n int, err error) faultfs.Plan{"before": faultfs.FailAt, "after": faultfs.FailAfter} {
 		failed, whole := 0, 0
 		for n := 1; ; n++ {
 			d := copied.Clone()
-			w := crashtest.Wrap(d.Process(), plan(n, syscall.EIO))
-			err := restoreOnDisk(crashOptions(w))
+			w := faultfs.Wrap(d.Process(), plan(n, syscall.EIO))
+			err := restoreOnDisk(tinyCrashOptions(w))
 			if !w.Fired() {
 				mustDo(t, err)
 				break
@@ -308,7 +311,7 @@ func TestRestoreThatFailsLeavesNothing(t *testing.T) {
 			if failed++; !d.Exists(crashRestored) || strings.HasPrefix(err.Error(), "mkdir restored:") && name == "after" { // Restore cannot know that it created it
 				continue
 			}
-			s, no := Open(t.Context(), crashRestored, crashOptions(d.Process()))
+			s, no := Open(t.Context(), crashRestored, tinyCrashOptions(d.Process()))
 			if no != nil {
 				t.Errorf("EIO %s operation %d, %v, leaves %v\n%s", name, n, err, no, w.Trace())
 				continue
@@ -320,4 +323,11 @@ func TestRestoreThatFailsLeavesNothing(t *testing.T) {
 			t.Errorf("EIO %s an operation: %d failures, %d left a store", name, failed, whole)
 		}
 	}
+}
+
+// tinyCrashOptions is crashOptions with thresholds that put records in segments.
+func tinyCrashOptions(fsys fsguard.FS) *Options {
+	o := crashOptions(fsys)
+	o.index = index.TinyConfig
+	return o
 }

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/backup"
@@ -28,9 +28,9 @@ func restoreAndDie(args []string) error {
 	if err != nil {
 		return err
 	}
-	plan := crashtest.StopAfter(n)
-	plan.OnStop = crashtest.KillSelf
-	_, err = Restore(context.Background(), args[0], args[1], &Options{fs: crashtest.Wrap(fsguard.OS(), plan)}, RestoreOptions{})
+	plan := faultfs.StopAfter(n)
+	plan.OnStop = faultfs.KillSelf
+	_, err = Restore(context.Background(), args[0], args[1], &Options{fs: faultfs.Wrap(fsguard.OS(), plan)}, RestoreOptions{})
 	if err == nil {
 		fmt.Println("restored")
 	}

@@ -15,7 +15,9 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -104,7 +106,7 @@ func TestCollectBoundsDiskUse(t *testing.T) {
 
 // withSparseObject leaves an object that is worth repacking and an index that is
 // worth compacting. m000 is processing, m001 failed and m002 pending.
-func withSparseObject(t testing.TB, _ *crashtest.Disk, s *Store) {
+func withSparseObject(t testing.TB, _ *simfs.Disk, s *Store) {
 	ctx := t.Context()
 	mustEnqueue(t, s, "mail", padded(7, 600)...)
 	claimed := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 7, Lease: queue.NoDeadline})
@@ -137,7 +139,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 		return Open(ctx, crashDir, o)
 	}
 	c := crashScenario{setup: withSparseObject, index: index.TinyConfig}
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	c.make(t, d)
 	s, err := open(d.Process())
 	mustDo(t, err)
@@ -151,13 +153,13 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 	if after, err := sparseEntries(s); err != nil || after != before {
 		t.Fatalf("messages after Collect: %s, %v; want %s", after, err, before)
 	}
-	o := crashtest.Options{MaxImages: 4, AfterCheck: -1}
+	o := explore.Options{MaxImages: 4, AfterCheck: -1}
 	if !testrun.Exhaustive() {
 		o.Every = 7
 	}
-	crashtest.Explore(t, crashtest.Scenario{
+	explore.Explore(t, explore.Scenario{
 		Name: "repack", Setup: c.make,
-		Run: func(fsys fsguard.FS, j *crashtest.Journal) {
+		Run: func(fsys fsguard.FS, j *explore.Journal) {
 			if s, err := open(fsys); err == nil {
 				defer s.Close()
 				if _, err := s.Collect(ctx, CollectOptions{}); err == nil {
@@ -165,7 +167,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 				}
 			}
 		},
-		Check: func(_ testing.TB, fsys fsguard.FS, _ *crashtest.Journal) error {
+		Check: func(_ testing.TB, fsys fsguard.FS, _ *explore.Journal) error {
 			s, err := open(fsys)
 			if err != nil {
 				return err
@@ -260,7 +262,7 @@ func (w *stalledWriter) Write(p []byte) (int, error) {
 }
 
 // objectFilePaths returns the paths of all object files with the given name.
-func objectFilePaths(t *testing.T, d *crashtest.Disk, file string) (paths []string) {
+func objectFilePaths(t *testing.T, d *simfs.Disk, file string) (paths []string) {
 	for _, name := range objectNames(t, d.Process(), crashDir) {
 		if path := inCrash(filepath.Join(disk.ObjectsDir, name, file)); d.Exists(path) {
 			paths = append(paths, path)
@@ -285,7 +287,7 @@ func TestCollectStopsAtDamagedSegment(t *testing.T) {
 	for _, path := range objectFilePaths(t, d, disk.IndexFile) {
 		d.WriteRaw(path, []byte("damaged"))
 	}
-	w.Arm(crashtest.Plan{})
+	w.Arm(faultfs.Plan{})
 	if r, err := s.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrCorrupt) || len(removals(w)) > 0 {
 		t.Errorf("Collect = %+v, %v; want ErrCorrupt and nothing deleted", r, err)
 	}
@@ -295,14 +297,14 @@ func TestCollectFinishesRemoval(t *testing.T) {
 	f := newFullStore(t, Options{})
 	mustEnqueue(t, f.Store, "bulk", smalls(1200)...)
 	commits := 0
-	f.w.Arm(crashtest.FailMatching(func(op fsguard.Op, _ string) bool {
+	f.w.Arm(faultfs.FailMatching(func(op fsguard.Op, _ string) bool {
 		if op == fsguard.OpRename {
 			commits++
 		}
 		return op == fsguard.OpRename && commits > 1
 	}, syscall.EIO, 0))
 	_, _ = f.DeleteQueue(t.Context(), "bulk") // commits only its first step
-	f.w.Arm(crashtest.Plan{})
+	f.w.Arm(faultfs.Plan{})
 	f.disk.SetFree(0)
 	if r, err := f.Collect(t.Context(), CollectOptions{}); err != nil || commits < 2 || r.LiveBytes > 16<<10 {
 		t.Errorf("Collect = %+v, %v after %d commits; want the queue's space freed", r, err, commits)
@@ -312,7 +314,7 @@ func TestCollectFinishesRemoval(t *testing.T) {
 func TestDrainAndCollectOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	skipUnderRace(t)
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	d.MkdirAll("/data")
 	s, err := Create(t.Context(), crashDir, &Options{fs: d.Process(), holders: &liveness.Registry{}})
 	mustDo(t, err)

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
@@ -56,7 +56,7 @@ func TestStats(t *testing.T) {
 	} {
 		t.Run(step.name, func(t *testing.T) {
 			before := s.Stats()
-			w.Arm(crashtest.Plan{})
+			w.Arm(faultfs.Plan{})
 			mustDo(t, step.do())
 			got := s.Stats().minus(before)
 			revision += step.commits
@@ -129,11 +129,11 @@ func TestStatsOfFailedCommits(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			before := s.Stats()
-			w.Arm(crashtest.FailMatching(c.match, syscall.EIO, 1))
+			w.Arm(faultfs.FailMatching(c.match, syscall.EIO, 1))
 			if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte("1")}); !errors.Is(err, syscall.EIO) {
 				t.Fatalf("got %v, want EIO", err)
 			}
-			w.Arm(crashtest.Plan{})
+			w.Arm(faultfs.Plan{})
 			mustEnqueue(t, s, "mail", queue.Message{Payload: []byte("2")})
 			got := s.Stats().minus(before)
 			got = Stats{Calls: got.Calls, Rounds: got.Rounds, Commits: got.Commits, Uncertain: got.Uncertain, Parses: got.Parses}
@@ -149,7 +149,7 @@ func TestStatsOfRetries(t *testing.T) {
 	s, w := counted(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	before := s.Stats()
-	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpMkdir }, syscall.ENOSPC, 1))
+	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpMkdir }, syscall.ENOSPC, 1))
 	if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, queue.ErrFull) {
 		t.Fatalf("got %v, want ErrFull", err)
 	}

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/liveness"
@@ -106,8 +107,8 @@ func smalls(n int) []queue.Message {
 }
 
 // counted returns a store on the real filesystem and a record of its operations.
-func counted(t *testing.T) (*Store, *crashtest.Wrapper) {
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+func counted(t *testing.T) (*Store, *faultfs.Wrapper) {
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	s, _ := newTestStore(t, &Options{fs: w})
 	t.Cleanup(func() {
 		for _, v := range w.Violations() {
@@ -119,14 +120,14 @@ func counted(t *testing.T) (*Store, *crashtest.Wrapper) {
 
 // wrappedSimStore creates a store on a simulated disk and opens it through a
 // wrapper.
-func wrappedSimStore(t *testing.T) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
+func wrappedSimStore(t *testing.T) (*simfs.Disk, *Store, *faultfs.Wrapper) {
 	t.Helper()
-	d := crashtest.NewDisk()
+	d := simfs.NewDisk()
 	d.MkdirAll("/data")
 	s, err := Create(t.Context(), crashDir, crashOptions(d.Process()))
 	mustDo(t, err)
 	s.Close()
-	w := crashtest.Wrap(d.Process(), crashtest.Plan{})
+	w := faultfs.Wrap(d.Process(), faultfs.Plan{})
 	s, err = Open(t.Context(), crashDir, crashOptions(w))
 	mustDo(t, err)
 	t.Cleanup(func() {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -110,7 +110,7 @@ func TestSyncBudget(t *testing.T) {
 		{"abandon it again", func() error { return imports.Abandon(ctx) }, nil},
 		{"recover nothing", func() error { _, err := s.Recover(ctx); return err }, nil},
 	} {
-		w.Arm(crashtest.Plan{})
+		w.Arm(faultfs.Plan{})
 		if err := step.do(); err != nil {
 			t.Fatalf("%s: %v", step.name, err)
 		}
@@ -122,7 +122,7 @@ func TestSyncBudget(t *testing.T) {
 }
 
 // syncGroups returns the size of each group of concurrent syncs, in order.
-func syncGroups(w *crashtest.Wrapper) []int {
+func syncGroups(w *faultfs.Wrapper) []int {
 	groups := []int{}
 	for _, g := range w.SyncGroups() {
 		groups = append(groups, len(g))
@@ -134,7 +134,7 @@ func syncGroups(w *crashtest.Wrapper) []int {
 func TestSyncBudgetOfSeveralObjects(t *testing.T) {
 	s, w := counted(t)
 	big := queue.Message{ID: "big", Payload: []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)}
-	w.Arm(crashtest.Plan{})
+	w.Arm(faultfs.Plan{})
 	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), big, small("b")})))
 	if got := w.Syncs(); got != 7 {
 		t.Errorf("%d syncs, want 7:\n%s", got, w.Trace())
@@ -166,9 +166,9 @@ func TestUnchangedStateIsNotParsedAgain(t *testing.T) {
 
 // Index objects are synced together with the other new files of their commit.
 func TestSyncBudgetOfCompaction(t *testing.T) {
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	s, _ := newTestStore(t, &Options{fs: w, index: alwaysCompact})
-	w.Arm(crashtest.Plan{})
+	w.Arm(faultfs.Plan{})
 	withSix(t, nil, s)
 	n := int(s.Stats().IndexObjects)
 	if got, want := syncGroups(w), []int{4 + 2*n, 1}; n == 0 || !slices.Equal(got, want) {

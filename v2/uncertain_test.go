@@ -15,7 +15,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/explore"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/internal/history"
@@ -49,11 +50,11 @@ func TestUncertain(t *testing.T) {
 				c.leave, c.quiet = ends.leave, ends.quiet
 				t.Run(c.name, func(t *testing.T) {
 					t.Parallel()
-					o := crashtest.Options{MaxImages: 16, AfterCheck: 4, Every: 1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}
+					o := explore.Options{MaxImages: 16, AfterCheck: 4, Every: 1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}
 					if c.flushes() {
 						o.Every = 5
 					}
-					stats := crashtest.ExploreUncertain(t, c.scenario(t), sampleImages(o), isCommit)
+					stats := explore.ExploreUncertain(t, c.scenario(t), sampleImages(o), isCommit)
 					if least := 1 + 2*len(c.steps); stats.Points < least && !replaying() && !raceDetector() {
 						t.Errorf("%d points in %d steps, want %d at least: a commit was not met", stats.Points, len(c.steps), least)
 					}
@@ -75,7 +76,7 @@ func TestSyncErrorBeforeRename(t *testing.T) {
 			return op == fsguard.OpSyncDir && strings.HasSuffix(path, disk.ObjectsDir)
 		},
 	} {
-		w.Arm(crashtest.FailMatching(match, unix.EIO, 1))
+		w.Arm(faultfs.FailMatching(match, unix.EIO, 1))
 		id := fmt.Sprint("m", i)
 		if _, err := s.Enqueue(t.Context(), "mail", small(id)); !errors.Is(err, unix.EIO) || errors.Is(err, queue.ErrUncertain) {
 			t.Fatalf("%d: %v", i, err)
@@ -107,7 +108,7 @@ func TestSyncErrorAfterRename(t *testing.T) {
 		want func(u *queue.UncertainError) bool
 	}{
 		{history.Step{Op: "enqueue", IDs: []string{"m4"}}, func(u *queue.UncertainError) bool {
-			return len(u.Enqueued) == 1 && u.Enqueued[0].ID == "m4" && strings.HasPrefix(u.Enqueued[0].Generation, u.Commit) && u.Enqueued[0].Revision == u.Revision
+			return len(u.Enqueued) == 1 && u.Enqueued[0].ID == "m4" && u.Enqueued[0].Generation != "" && u.Enqueued[0].Revision == u.Revision
 		}},
 		{history.Step{Op: "enqueue", IDs: []string{"m4", "m5"}}, func(u *queue.UncertainError) bool {
 			return len(u.Enqueued) == 2 && u.Enqueued[1].ID == "m5"
@@ -139,7 +140,7 @@ func TestSyncErrorAfterRename(t *testing.T) {
 			do(history.Step{Op: "enqueue", IDs: []string{"m1", "m2", "m3"}})
 			tt.op.Queue, tt.op.Receipt = "mail", do(history.Step{Op: "claim", N: 1}).Receipts()[0]
 
-			w.Arm(crashtest.FailMatching(lastSync(), unix.EIO, 1))
+			w.Arm(faultfs.FailMatching(lastSync(), unix.EIO, 1))
 			_, err := history.Perform(ctx, s, tt.op)
 			var u *queue.UncertainError
 			if !errors.As(err, &u) || !errors.Is(err, queue.ErrUncertain) || !errors.Is(err, unix.EIO) || !tt.want(u) {
@@ -227,7 +228,7 @@ func TestSyncErrorThenKill(t *testing.T) {
 			t.Errorf("%s: it is not there: %v", consent, err)
 		}
 		never := *u
-		never.Commit = u.Base
+		never.Commit = s.ID() + ":" + namedToken("never").String()
 		if yes, err := s.Resolve(ctx, &never); yes || err != nil {
 			t.Errorf("%s: resolve a commit that never was: %t %v", consent, yes, err)
 		}
@@ -236,7 +237,7 @@ func TestSyncErrorThenKill(t *testing.T) {
 
 // dieUncertain prints the error of an uncertain commit and kills itself.
 func dieUncertain(args []string) error {
-	w := crashtest.Wrap(fsguard.OS(), crashtest.FailMatching(lastSync(), unix.EIO, 1))
+	w := faultfs.Wrap(fsguard.OS(), faultfs.FailMatching(lastSync(), unix.EIO, 1))
 	s, err := Open(context.Background(), args[0], &Options{fs: w})
 	if err != nil {
 		return err
@@ -248,6 +249,6 @@ func dieUncertain(args []string) error {
 	}
 	u.Err = nil
 	fmt.Println(jsonOf(u))
-	crashtest.KillSelf()
+	faultfs.KillSelf()
 	return nil
 }

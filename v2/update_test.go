@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -85,7 +85,7 @@ func TestUpdateUncertain(t *testing.T) {
 	for i, id := range []string{"p", "q"} {
 		mustDo(t, second(s.Fail(t.Context(), d[i].Receipt, queue.FailOptions{As: id})))
 	}
-	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
+	w.Arm(faultfs.FailMatching(lastSync(), syscall.EIO, 1))
 	_, err := s.Update(t.Context(),
 		queue.LoadChange{Queue: "mail", ID: "m005"},
 		queue.ReplacePayloadChange{Receipt: d[2].Receipt, Payload: []byte("2")},
@@ -94,7 +94,7 @@ func TestUpdateUncertain(t *testing.T) {
 		queue.PurgeChange{FailedName: "q"},
 		queue.RetryChange{Receipt: d[4].Receipt, Options: queue.RetryOptions{MaxFailures: 1}},
 	)
-	w.Arm(crashtest.Plan{})
+	w.Arm(faultfs.Plan{})
 	var u *queue.UncertainError
 	if !errors.As(err, &u) || len(u.Outcomes) != 6 {
 		t.Fatalf("got %v with %+v, want an uncertain commit", err, u)
@@ -148,7 +148,7 @@ func TestUpdateSyncBudget(t *testing.T) {
 		{"ack", func(i int) queue.Change { return queue.AckChange{Receipt: held[i].Receipt} }, 2},
 	} {
 		changes := each(step.change)
-		w.Arm(crashtest.Plan{})
+		w.Arm(faultfs.Plan{})
 		out, err := s.Update(t.Context(), changes...)
 		if err != nil {
 			t.Fatalf("%s: %v", step.name, err)
@@ -176,7 +176,7 @@ func TestUpdateLoadsBadPayload(t *testing.T) {
 	ack := queue.AckChange{Receipt: mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt}
 	load := queue.LoadChange{Queue: "mail", ID: "b"}
 	failPayload := func(errno syscall.Errno) {
-		w.Arm(crashtest.FailMatching(func(_ fsguard.Op, path string) bool { return strings.HasSuffix(path, disk.PayloadFile) }, errno, 1))
+		w.Arm(faultfs.FailMatching(func(_ fsguard.Op, path string) bool { return strings.HasSuffix(path, disk.PayloadFile) }, errno, 1))
 	}
 	failPayload(syscall.EIO)
 	wantError(t, "unreadable", second(s.Update(ctx, ack, load)), syscall.EIO, disk.PayloadFile)

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -28,7 +28,7 @@ func TestVerifyReadError(t *testing.T) {
 		for _, op := range []fsguard.Op{fsguard.OpRead, fsguard.OpOpen, fsguard.OpOpenDir} {
 			d, s := simStore(t, &Options{index: index.TinyConfig})
 			mustEnqueue(t, s, "mail", smalls(count)...)
-			w := crashtest.Wrap(d.Process(), crashtest.FailMatching(func(o fsguard.Op, path string) bool {
+			w := faultfs.Wrap(d.Process(), faultfs.FailMatching(func(o fsguard.Op, path string) bool {
 				return o == op && strings.Contains(path, disk.ObjectsDir+"/")
 			}, errno, 0))
 			r, err := VerifyDir(t.Context(), simDir, &Options{fs: w}, VerifyOptions{})

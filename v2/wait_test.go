@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -265,11 +265,11 @@ func TestWaitOnReadOnlyHandle(t *testing.T) {
 		mustEnqueue(t, sc.Store, "busy", small("a"))
 		r := mustClaim(t, sc.Store, "busy", queue.ClaimOptions{})[0].Receipt
 		writer := sc.other(t)
-		ops := crashtest.Wrap(sc.disk.Process(), crashtest.Plan{})
+		ops := faultfs.Wrap(sc.disk.Process(), faultfs.Plan{})
 		reader, err := OpenReadOnly(t.Context(), simDir, &Options{fs: ops, clock: sc.clock, LookAfter: time.Millisecond})
 		mustDo(t, err)
 		defer reader.Close()
-		ops.Arm(crashtest.Plan{})
+		ops.Arm(faultfs.Plan{})
 		held, err := disk.Acquire(writer.session.Handles, fsguard.Exclusive)
 		mustDo(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -296,9 +296,9 @@ func TestWaitOnReadOnlyHandle(t *testing.T) {
 
 // A failed commit does not fail the waits in its batch.
 func TestWaitBesideAFailedCommit(t *testing.T) {
-	for name, plan := range map[string]crashtest.Plan{
-		"before the rename": crashtest.FailMatching(isStateSync, unix.EIO, 1),
-		"uncertain":         crashtest.FailMatching(lastSync(), unix.EIO, 1),
+	for name, plan := range map[string]faultfs.Plan{
+		"before the rename": faultfs.FailMatching(isStateSync, unix.EIO, 1),
+		"uncertain":         faultfs.FailMatching(lastSync(), unix.EIO, 1),
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, s, w := wrappedSimStore(t)

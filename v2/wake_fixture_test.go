@@ -11,7 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
@@ -85,19 +86,19 @@ func (c *wakeClock) Now() instant {
 // wakeFixture is a store on a simulated disk in a synctest bubble.
 type wakeFixture struct {
 	*Store
-	disk  *crashtest.Disk
+	disk  *simfs.Disk
 	fs    *wakeFS
-	ops   *crashtest.Wrapper
+	ops   *faultfs.Wrapper
 	clock *wakeClock
 }
 
 func withWakeFixture(t *testing.T, o Options, play func(t *testing.T, sc *wakeFixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		d := crashtest.NewDisk()
+		d := simfs.NewDisk()
 		d.MkdirAll("/data")
 		sc := &wakeFixture{disk: d, clock: &wakeClock{}}
-		sc.ops = crashtest.Wrap(d.Process(), crashtest.Plan{})
+		sc.ops = faultfs.Wrap(d.Process(), faultfs.Plan{})
 		sc.fs = &wakeFS{FS: sc.ops}
 		o.fs, o.clock, o.holders, o.batchDelay = sc.fs, sc.clock, &liveness.Registry{}, -1
 		var err error

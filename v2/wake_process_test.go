@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -148,7 +148,7 @@ func enqueueRole(args []string) error {
 func TestNoiseDoesNotWake(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	two := byEvent(t, dir, Open)
-	noisy, err := Open(t.Context(), dir, &Options{fs: crashtest.Wrap(fsguard.OS(), crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+	noisy, err := Open(t.Context(), dir, &Options{fs: faultfs.Wrap(fsguard.OS(), faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		return isCommitPoint(op, path)
 	}, syscall.EIO, 0))})
 	mustDo(t, err)

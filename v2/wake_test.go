@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -88,7 +88,7 @@ func TestUncertainCommitWakes(t *testing.T) {
 		wait := sc.due(t.Context(), "mail")
 		sc.parked(t, wait)
 		renamed := false
-		sc.ops.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
+		sc.ops.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 			renamed = renamed || isCommitPoint(op, path)
 			return renamed && op == fsguard.OpSyncDir
 		}, syscall.EIO, 1))

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -115,7 +115,7 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				waits := []<-chan error{sc.due(ctx, "mail"), sc.due(ctx), sc.due(ctx, "other")}
 				sc.parked(t, waits...)
-				sc.ops.Arm(crashtest.Plan{Reads: true})
+				sc.ops.Arm(faultfs.Plan{Reads: true})
 				const idle = time.Hour
 				sc.pass(t, idle, waits...)
 				polls := int(idle / c.every)

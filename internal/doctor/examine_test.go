@@ -15,7 +15,8 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 )
@@ -45,7 +46,7 @@ func TestHealthyDisk(t *testing.T) {
 // Each fault yields the expected verdict and errno, and leaves no scratch
 // directory.
 func TestFaultsTurnTheVerdict(t *testing.T) {
-	disk := func(set func(*crashtest.Disk)) func(*testing.T) Machine {
+	disk := func(set func(*simfs.Disk)) func(*testing.T) Machine {
 		return func(t *testing.T) Machine {
 			d, p := simulated(t)
 			set(d)
@@ -55,7 +56,7 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 	failing := func(op fsguard.Op, err error) func(*testing.T) Machine {
 		return func(t *testing.T) Machine {
 			_, p := simulated(t)
-			return on(crashtest.Wrap(p, crashtest.FailMatching(func(o fsguard.Op, path string) bool {
+			return on(faultfs.Wrap(p, faultfs.FailMatching(func(o fsguard.Op, path string) bool {
 				return o == op && strings.Contains(path, scratchPrefix)
 			}, err, 0)))
 		}
@@ -84,7 +85,7 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 		})
 	}
 	on := func(kind string, network bool) func(*testing.T) Machine {
-		return disk(func(d *crashtest.Disk) { d.SetSpace(fsguard.Space{Type: kind, Network: network}) })
+		return disk(func(d *simfs.Disk) { d.SetSpace(fsguard.Space{Type: kind, Network: network}) })
 	}
 	for name, c := range map[string]struct {
 		machine   func(*testing.T) Machine
@@ -96,15 +97,15 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 		seen      string // substring of Seen
 		mechanism string // substring of the mechanisms
 	}{
-		"no locks":               {disk(func(d *crashtest.Disk) { d.SetLockError(syscall.ENOSYS) }), No, "file_lock directory_lock", "file_lock", Refused, "ENOSYS", "", "Lock: "},
-		"no directory syncs":     {disk(func(d *crashtest.Disk) { d.SetSyncDirError(syscall.EINVAL) }), No, "directory_sync", "directory_sync", Refused, "EINVAL", "", "Publish: "},
-		"read-only":              {disk(func(d *crashtest.Disk) { d.SetReadOnly(true) }), No, scratchDirectory, "rename_over", NotTried, "", WithoutScratch, ""},
-		"read-only, the cause":   {disk(func(d *crashtest.Disk) { d.SetReadOnly(true) }), No, scratchDirectory, scratchDirectory, Refused, "EROFS", "", ""},
-		"links refused":          {disk(func(d *crashtest.Disk) { d.SetLinkError(syscall.EACCES) }), Yes, "", "hard_link", Refused, "EACCES", "", "V1:rename that replaces nothing"},
-		"links are symlinks":     {disk(func(d *crashtest.Disk) { d.SetLinksAreSymlinks(true) }), Yes, "", "hard_link", Broken, "", "link2symlink", "V1:rename that replaces nothing"},
-		"nothing for v1":         {disk(func(d *crashtest.Disk) { d.SetLinkError(syscall.EPERM); d.SetMoveNewError(syscall.EINVAL) }), Yes, "", "rename_no_replace", Refused, "EINVAL", "", "V1: "},
-		"sizes lie":              {disk(func(d *crashtest.Disk) { d.SetSizeLies(true) }), Warnings, "size_after_write", "size_after_write", Broken, "", "told as 0", ""},
-		"no space":               {disk(func(d *crashtest.Disk) { d.SetFree(1 << 20) }), No, "free_space", "free_space", Informational, "", "1 MiB are free, and the floor is 8 MiB", ""},
+		"no locks":               {disk(func(d *simfs.Disk) { d.SetLockError(syscall.ENOSYS) }), No, "file_lock directory_lock", "file_lock", Refused, "ENOSYS", "", "Lock: "},
+		"no directory syncs":     {disk(func(d *simfs.Disk) { d.SetSyncDirError(syscall.EINVAL) }), No, "directory_sync", "directory_sync", Refused, "EINVAL", "", "Publish: "},
+		"read-only":              {disk(func(d *simfs.Disk) { d.SetReadOnly(true) }), No, scratchDirectory, "rename_over", NotTried, "", WithoutScratch, ""},
+		"read-only, the cause":   {disk(func(d *simfs.Disk) { d.SetReadOnly(true) }), No, scratchDirectory, scratchDirectory, Refused, "EROFS", "", ""},
+		"links refused":          {disk(func(d *simfs.Disk) { d.SetLinkError(syscall.EACCES) }), Yes, "", "hard_link", Refused, "EACCES", "", "V1:rename that replaces nothing"},
+		"links are symlinks":     {disk(func(d *simfs.Disk) { d.SetLinksAreSymlinks(true) }), Yes, "", "hard_link", Broken, "", "link2symlink", "V1:rename that replaces nothing"},
+		"nothing for v1":         {disk(func(d *simfs.Disk) { d.SetLinkError(syscall.EPERM); d.SetMoveNewError(syscall.EINVAL) }), Yes, "", "rename_no_replace", Refused, "EINVAL", "", "V1: "},
+		"sizes lie":              {disk(func(d *simfs.Disk) { d.SetSizeLies(true) }), Warnings, "size_after_write", "size_after_write", Broken, "", "told as 0", ""},
+		"no space":               {disk(func(d *simfs.Disk) { d.SetFree(1 << 20) }), No, "free_space", "free_space", Informational, "", "1 MiB are free, and the floor is 8 MiB", ""},
 		"network":                {on("nfs", true), No, "filesystem", "filesystem", Informational, "", "network filesystem", ""},
 		"tmpfs":                  {on("tmpfs", false), Warnings, "filesystem", "filesystem", Informational, "", "survives a reboot", ""},
 		"fuse":                   {on("fuse", false), Warnings, "filesystem", "filesystem", Informational, "", "stands behind it", ""},
@@ -166,7 +167,7 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 // Fails each operation in turn. Examine must return and clean up if it can.
 func TestEveryOperationMayFail(t *testing.T) {
 	_, p := simulated(t)
-	count := crashtest.Wrap(p, crashtest.Plan{Reads: true})
+	count := faultfs.Wrap(p, faultfs.Plan{Reads: true})
 	examine(t, on(count), "/home")
 	total := len(count.Trace())
 	if total < 100 {
@@ -180,9 +181,9 @@ func TestEveryOperationMayFail(t *testing.T) {
 	for n := 1; n <= total; n += step {
 		tried++
 		_, p := simulated(t)
-		plan := crashtest.FailAt(n, syscall.EIO)
+		plan := faultfs.FailAt(n, syscall.EIO)
 		plan.Reads = true
-		w := crashtest.Wrap(p, plan)
+		w := faultfs.Wrap(p, plan)
 		_, err := on(w).Examine(t.Context(), "/home")
 		if open := w.Open(); len(open) != 0 {
 			t.Errorf("operation %d: left open: %v", n, open)

@@ -13,8 +13,8 @@ import (
 
 	"github.com/moby/sys/mountinfo"
 
-	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -42,9 +42,9 @@ func on(fs fsguard.FS) Machine {
 }
 
 // simulated is a disk with an empty directory /home on it.
-func simulated(t *testing.T) (*crashtest.Disk, *crashtest.Process) {
+func simulated(t *testing.T) (*simfs.Disk, *simfs.Process) {
 	t.Helper()
-	disk := crashtest.NewDisk()
+	disk := simfs.NewDisk()
 	p := disk.Process()
 	root, err := p.OpenRoot("/")
 	if err != nil {

@@ -17,7 +17,8 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/clitest"
 	"example.com/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/doctor"
 	"example.com/holdfast/internal/fsguard"
 	holdfast "example.com/holdfast/v2"
@@ -25,9 +26,9 @@ import (
 
 // simulatedMachine returns a machine whose simulated disk contains /home, and a
 // session for that directory.
-func simulatedMachine(t *testing.T, set func(*crashtest.Disk)) (m doctor.Machine, sess *session.Session, out, errs *bytes.Buffer) {
+func simulatedMachine(t *testing.T, set func(*simfs.Disk)) (m doctor.Machine, sess *session.Session, out, errs *bytes.Buffer) {
 	t.Helper()
-	disk := crashtest.NewDisk()
+	disk := simfs.NewDisk()
 	p := disk.Process()
 	root, err := p.OpenRoot("/")
 	if err != nil {
@@ -75,31 +76,31 @@ func ask(t *testing.T, m doctor.Machine, sess *session.Session) int {
 // The exit code and the next command follow the verdict.
 func TestDoctorExit(t *testing.T) {
 	for name, c := range map[string]struct {
-		set   func(*crashtest.Disk)
+		set   func(*simfs.Disk)
 		alter func(*doctor.Machine)
 		exit  int
 		last  string // line of the report
 		run   string
 	}{
 		"fit":           {nil, nil, clierr.ExitDone, "fit for v2: yes", ""},
-		"with warnings": {func(d *crashtest.Disk) { d.SetSizeLies(true) }, nil, clierr.ExitDone, "fit for v2: with warnings", ""},
-		"read-only":     {func(d *crashtest.Disk) { d.SetReadOnly(true) }, nil, clierr.ExitOperator, "fit for v2: no", "grep -F ' / ' /proc/self/mounts"},
-		"full":          {func(d *crashtest.Disk) { d.SetFree(1) }, nil, clierr.ExitOperator, "fit for v2: no", "df /home"},
-		"full and read-only": {func(d *crashtest.Disk) { d.SetFree(1) }, func(m *doctor.Machine) {
+		"with warnings": {func(d *simfs.Disk) { d.SetSizeLies(true) }, nil, clierr.ExitDone, "fit for v2: with warnings", ""},
+		"read-only":     {func(d *simfs.Disk) { d.SetReadOnly(true) }, nil, clierr.ExitOperator, "fit for v2: no", "grep -F ' / ' /proc/self/mounts"},
+		"full":          {func(d *simfs.Disk) { d.SetFree(1) }, nil, clierr.ExitOperator, "fit for v2: no", "df /home"},
+		"full and read-only": {func(d *simfs.Disk) { d.SetFree(1) }, func(m *doctor.Machine) {
 			m.Mounts = func() ([]*mountinfo.Info, error) {
 				return []*mountinfo.Info{{Mountpoint: "/home", FSType: "ext4", Source: "/dev/sda1", Options: "ro"}}, nil
 			}
 		}, clierr.ExitOperator, "fit for v2: no", "grep -F ' /home ' /proc/self/mounts"},
-		"network": {func(d *crashtest.Disk) { d.SetSpace(fsguard.Space{Type: "nfs", Network: true}) }, nil, clierr.ExitOperator, "fit for v2: no", "df /home"},
+		"network": {func(d *simfs.Disk) { d.SetSpace(fsguard.Space{Type: "nfs", Network: true}) }, nil, clierr.ExitOperator, "fit for v2: no", "df /home"},
 		"not permitted": {nil, func(m *doctor.Machine) {
-			m.FS = crashtest.Wrap(m.FS, crashtest.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpMkdir }, syscall.EACCES, 0))
+			m.FS = faultfs.Wrap(m.FS, faultfs.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpMkdir }, syscall.EACCES, 0))
 		}, clierr.ExitOperator, "fit for v2: no", "ls -ld /home"},
 		"somebody else's": {nil, func(m *doctor.Machine) { m.UID++ }, clierr.ExitOperator, "fit for v2: no", "ls -ld /home"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := c.set
 			if set == nil {
-				set = func(*crashtest.Disk) {}
+				set = func(*simfs.Disk) {}
 			}
 			m, sess, out, errs := simulatedMachine(t, set)
 			if c.alter != nil {
@@ -116,7 +117,7 @@ func TestDoctorExit(t *testing.T) {
 
 // An interrupt is reported and leaves no files.
 func TestDoctorInterrupted(t *testing.T) {
-	m, sess, out, errs := simulatedMachine(t, func(*crashtest.Disk) {})
+	m, sess, out, errs := simulatedMachine(t, func(*simfs.Disk) {})
 	ctx, cancel := context.WithCancel(t.Context())
 	m.Boot = func() doctor.Boot { cancel(); return doctor.Boot{} }
 	sess.Report(examineBy(ctx, sess, m))

@@ -17,7 +17,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/clitest"
 	"example.com/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/doctor"
 	"example.com/holdfast/internal/fsguard"
@@ -98,7 +98,7 @@ func TestPowerTestStillRuns(t *testing.T) {
 // fails, the test is removed.
 func TestPowerTestIsDurableFirst(t *testing.T) {
 	place := t.TempDir()
-	w := crashtest.Wrap(onDisk, crashtest.Plan{})
+	w := faultfs.Wrap(onDisk, faultfs.Plan{})
 	synced := 0
 	e := session.V2Engine()
 	create := e.Create
@@ -115,7 +115,7 @@ func TestPowerTestIsDurableFirst(t *testing.T) {
 	}
 	for n := range 3 {
 		left := n
-		failing := crashtest.Wrap(onDisk, crashtest.FailMatching(func(op fsguard.Op, _ string) bool {
+		failing := faultfs.Wrap(onDisk, faultfs.FailMatching(func(op fsguard.Op, _ string) bool {
 			if op != fsguard.OpSyncDir {
 				return false
 			}
@@ -160,7 +160,7 @@ func TestPowerTestWithoutAStore(t *testing.T) {
 	}
 	e.Create = session.V2Engine().Create
 	syncs := 0
-	unsynced := crashtest.Wrap(apart, crashtest.FailMatching(func(op fsguard.Op, _ string) bool {
+	unsynced := faultfs.Wrap(apart, faultfs.FailMatching(func(op fsguard.Op, _ string) bool {
 		if op == fsguard.OpSyncDir {
 			syncs++
 		}

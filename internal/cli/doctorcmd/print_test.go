@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/clitest"
 	"example.com/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/doctor"
 )
 
@@ -101,7 +101,7 @@ fit for v2: no
 
 // By default, a passed check takes one line and the report fits in 60 columns.
 func TestDoctorBriefReport(t *testing.T) {
-	m, sess, out, _ := simulatedMachine(t, func(d *crashtest.Disk) {
+	m, sess, out, _ := simulatedMachine(t, func(d *simfs.Disk) {
 		d.SetLockError(syscall.ENOSYS)
 		d.SetLinkError(syscall.EACCES)
 		d.SetSizeLies(true)
@@ -117,7 +117,7 @@ func TestDoctorBriefReport(t *testing.T) {
 // Checks that lack a scratch directory share one line. The verdict names
 // skipped required checks.
 func TestDoctorBriefReportOfMany(t *testing.T) {
-	m, sess, out, _ := simulatedMachine(t, func(d *crashtest.Disk) { d.SetReadOnly(true) })
+	m, sess, out, _ := simulatedMachine(t, func(d *simfs.Disk) { d.SetReadOnly(true) })
 	m.Skip = map[string]string{"allocate": "left out, as was asked"}
 	ask(t, m, sess)
 	text := out.String()
@@ -133,7 +133,7 @@ func TestDoctorBriefReportOfMany(t *testing.T) {
 
 // The table lists every check, fits in 80 columns and ends with the verdict.
 func TestDoctorTable(t *testing.T) {
-	m, sess, out, errs := simulatedMachine(t, func(d *crashtest.Disk) {
+	m, sess, out, errs := simulatedMachine(t, func(d *simfs.Disk) {
 		d.SetLockError(syscall.ENOSYS)
 		d.SetLinkError(syscall.EACCES)
 	})
@@ -165,7 +165,7 @@ func TestDoctorTable(t *testing.T) {
 
 // The JSON output has exactly these fields.
 func TestDoctorJSON(t *testing.T) {
-	m, sess, out, errs := simulatedMachine(t, func(d *crashtest.Disk) { d.SetSyncDirError(syscall.EINVAL) })
+	m, sess, out, errs := simulatedMachine(t, func(d *simfs.Disk) { d.SetSyncDirError(syscall.EINVAL) })
 	sess.JSON = true
 	if got := ask(t, m, sess); got != clierr.ExitOperator {
 		t.Errorf("exit %d", got)

@@ -9,8 +9,6 @@ import (
 	"unicode/utf8"
 
 	"pgregory.net/rapid"
-
-	"example.com/holdfast/queue"
 )
 
 func sampleOwner() Owner {
