@@ -10,9 +10,8 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// inMemory are tests that play on a disk in memory, or on none, for longer than all others
-// take together. They make hardly a call, and run whole without a filter; of TestCrash one
-// scenario is left as a sample.
+// inMemory lists the slow tests that use a simulated disk. They make few system
+// calls, so only one scenario of TestCrash runs under the filters.
 func inMemory() map[string]string {
 	const why = "plays in memory"
 	apart := map[string]string{}
@@ -32,8 +31,8 @@ func inMemory() map[string]string {
 	return apart
 }
 
-// startProcesses are tests that start one where it would be too late to leave them out. The
-// others leave themselves out.
+// startProcesses lists the tests that start a process too late to skip
+// themselves.
 var startProcesses = map[string]string{
 	"^TestManyWaitAsOne$":          inTheMiddle,
 	"^TestTrial15UncertainCommit$": inTheMiddle,
@@ -42,7 +41,7 @@ var startProcesses = map[string]string{
 
 const inTheMiddle = "starts a process while it holds the lock or a commit up"
 
-// makeLinks are tests that put links in the store's way, to see them refused.
+// makeLinks lists the tests that create links for the store to refuse.
 var makeLinks = map[string]string{
 	"^TestCreateWhere$/symlink":                   linksItself,
 	"^TestTwoSpellings$":                          linksItself,
@@ -63,14 +62,11 @@ var makeLinks = map[string]string{
 
 const linksItself = "makes links itself, as bait"
 
-// quickly are the reasons for which tests leave themselves out of a quick run, and where
-// renameat2 is not called.
+// quickly lists the skip messages that are accepted under the filters.
 var quickly = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1"}
 
-// The store's whole suite passes where Android's filter traps every call that not all
-// devices admit, and where it traps every call that makes a link besides. One run shows both
-// of all tests but those that make links themselves. Built as for a phone, without
-// cgo, so that the start of Go's runtime is under the filters too.
+// The suite passes under Android's seccomp filter, also with link calls trapped.
+// It is built without cgo, as for a phone, and runtime start-up is filtered too.
 func TestSuiteUnderFilters(t *testing.T) {
 	t.Parallel()
 	if !testrun.Thorough() {
@@ -80,7 +76,7 @@ func TestSuiteUnderFilters(t *testing.T) {
 	path := l.BuildTests(t)
 	for how, s := range map[sandbox.Confinement]sandbox.Suite{
 		sandbox.AsAppWithoutLinks: {Apart: makeLinks},
-		sandbox.AsApp:             {Only: wholeTests(makeLinks)}, // whose links are no business of Android's filter
+		sandbox.AsApp:             {Only: wholeTests(makeLinks)},
 	} {
 		t.Run(string(how), func(t *testing.T) {
 			t.Parallel()
@@ -95,7 +91,7 @@ func TestSuiteUnderFilters(t *testing.T) {
 	}
 }
 
-// wholeTests is the pattern of the tests that these are parts of.
+// wholeTests returns a pattern for the top-level tests of the given subtests.
 func wholeTests(parts map[string]string) string {
 	var names []string
 	for part := range parts {

@@ -16,8 +16,8 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// What a message costs, from the enqueue to the ack. TMPDIR chooses the filesystem; the
-// peers stand beside it in bench/.
+// BenchmarkMessage measures one enqueue, claim and ack. TMPDIR selects the
+// filesystem. See bench/ for comparisons with other queues.
 func BenchmarkMessage(b *testing.B) {
 	for _, callers := range []int{1, 8, 64, 256} {
 		b.Run(fmt.Sprintf("goroutines=%d", callers), func(b *testing.B) { benchMessages(b, callers, 0) })
@@ -76,7 +76,7 @@ func benchMessages(b *testing.B, callers, pending int) {
 	b.ReportMetric(float64(s.session.Stats.Commits.Load()-commits)/float64(b.N), "commits/message")
 }
 
-// usage gives the processor time that this process has used, in microseconds.
+// usage returns the CPU time of this process in microseconds.
 func usage(b *testing.B) float64 {
 	var u unix.Rusage
 	if err := unix.Getrusage(unix.RUSAGE_SELF, &u); err != nil {

@@ -18,8 +18,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// What claims add is provided for too: the disk fills after them, and every claim can
-// still be settled, also while another handle sits idle on the store.
+// The reserve grows with the claims, so all of them can be acked after the disk
+// fills, even while another handle is open.
 func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
@@ -53,7 +53,7 @@ func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
 	}
 }
 
-// A call that finds no descriptor or no room fails alone, not those beside it.
+// A call that runs out of descriptors or space does not fail its whole batch.
 func TestNeighboursOfACallWithoutRoom(t *testing.T) {
 	for _, errno := range []syscall.Errno{syscall.EMFILE, syscall.ENOSPC} {
 		t.Run(errno.Error(), func(t *testing.T) {
@@ -76,7 +76,7 @@ func TestNeighboursOfACallWithoutRoom(t *testing.T) {
 	}
 }
 
-// A size that only a planted state can name takes no memory and no panic.
+// A forged payload size causes neither a huge allocation nor a panic.
 func TestHugeSizeInTheState(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"1234567"`)}); err != nil {
@@ -104,7 +104,7 @@ func TestHugeSizeInTheState(t *testing.T) {
 	}
 }
 
-// A planted number at its end is refused before the commit: the store stays readable.
+// A commit that would overflow a counter is refused.
 func TestNumbersAtTheirEnd(t *testing.T) {
 	for _, change := range [][2]string{
 		{`"revision":"3"`, `"revision":"18446744073709551615"`},
@@ -141,7 +141,6 @@ func TestNumbersAtTheirEnd(t *testing.T) {
 	}
 }
 
-// Each caller gets bytes of its own.
 func TestPayloadsAreNotShared(t *testing.T) {
 	d, s, _ := onDisk(t)
 	var first, second queue.Delivery
@@ -162,7 +161,8 @@ func TestPayloadsAreNotShared(t *testing.T) {
 	}
 }
 
-// A second link on an object is somebody's backup, not damage: nothing moves.
+// A hard link to an object may belong to a backup. The claim is refused, and the
+// message is not failed.
 func TestLinkedObjectIsNotDamage_HardLink(t *testing.T) {
 	d, s, _ := onDisk(t)
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
@@ -183,7 +183,6 @@ func TestLinkedObjectIsNotDamage_HardLink(t *testing.T) {
 	}
 }
 
-// Times beyond all bounds are refused, not wrapped.
 func TestNotBeforeBeyondBounds(t *testing.T) {
 	s, _ := newTestStore(t, nil)
 	for _, at := range []time.Time{time.Unix(1<<61, 0), time.Unix(18446744073709552, 0), time.Unix(math.MinInt64/2, 0), time.Unix(-1, 0)} {
@@ -195,8 +194,7 @@ func TestNotBeforeBeyondBounds(t *testing.T) {
 	}
 }
 
-// An old state.json that is put back under an open store is noticed: it would give
-// receipts out a second time.
+// An open store refuses an older state.json, which would reissue receipts.
 func TestStateThatGoesBack(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)

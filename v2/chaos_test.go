@@ -28,9 +28,8 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// The chaos run: worker processes on one store, killed at random, stopped for longer
-// than their leases, while the clock goes back and forth by hours and the machine
-// seems to sleep. In the end every message is acked or failed, once, and none is stuck.
+// TestChaos kills and suspends worker processes at random while the clocks jump.
+// Every message must be acked or failed exactly once.
 
 var chaosRounds = flag.Int("chaos.rounds", 60, "rounds of the chaos run")
 
@@ -43,9 +42,8 @@ const (
 	chaosLease    = 30 * time.Second
 )
 
-// A steppedClock is the system's clock with steps that a file tells: of the wall clock
-// in either direction, and of the boot clock, which only goes on. Every process of a
-// run reads the same file.
+// steppedClock is the system clock plus wall and boot offsets, which all
+// processes read from one file.
 type steppedClock struct {
 	file   string
 	noBoot bool // this process cannot read the boot id
@@ -64,7 +62,7 @@ func (c steppedClock) Now() instant {
 	return at
 }
 
-// step sets the steps. The file is replaced, so that nobody reads half of it.
+// step replaces the offsets atomically.
 func (c steppedClock) step(t testing.TB, wall, boot time.Duration) {
 	var b [16]byte
 	binary.LittleEndian.PutUint64(b[:], uint64(wall))
@@ -73,8 +71,8 @@ func (c steppedClock) step(t testing.TB, wall, boot time.Duration) {
 	mustDo(t, os.Rename(c.file+".new", c.file))
 }
 
-// chaosWorker takes a directory, a clock's file, "boot" or "no boot", and a seed. It
-// prints what it settled, and ends well when it is told to by SIGTERM.
+// chaosWorker prints each settlement until SIGTERM. Arguments: directory, clock
+// file, "boot" or "no boot", seed.
 func chaosWorker(args []string) error {
 	seed, err := strconv.ParseUint(args[3], 10, 64)
 	if err != nil {
@@ -96,7 +94,7 @@ func chaosWorker(args []string) error {
 		return rng.IntN(n)
 	}
 	handler := func(ctx context.Context, m *queue.Received[string]) error {
-		for range draw(10) { // as long as some looks take
+		for range draw(10) { // simulate work
 			if _, err := s.Status(ctx, queue.StatusOptions{}); err != nil {
 				return err
 			}
@@ -126,7 +124,6 @@ func chaosWorker(args []string) error {
 	})
 }
 
-// A chaos is one run.
 type chaos struct {
 	t          *testing.T
 	s          *Store
@@ -136,14 +133,14 @@ type chaos struct {
 	wall, boot time.Duration
 	alive      []*chaosChild
 	mu         sync.Mutex
-	said       []string // "acked ID" and the like
+	said       []string // lines such as "acked ID"
 	counts     map[string]int
 }
 
 type chaosChild struct {
 	*process
 	stopped bool
-	ready   chan struct{} // closed when it listens to SIGTERM
+	ready   chan struct{} // closed once it handles SIGTERM
 	ended   chan error
 }
 
@@ -170,7 +167,7 @@ func (c *chaos) start() {
 
 func (p *chaosChild) signal(sig syscall.Signal) { _ = p.Cmd.Process.Signal(sig) }
 
-// kill ends a child by SIGKILL, stopped or not.
+// kill sends SIGKILL to a random child.
 func (c *chaos) kill() {
 	if len(c.alive) == 0 {
 		return
@@ -185,8 +182,8 @@ func (c *chaos) kill() {
 	c.counts["killed"]++
 }
 
-// stop stops a child that is neither inside the store's locks nor waits for them: one
-// that is holds up everybody, as it must.
+// stop suspends a random child while the store's locks are free. Suspending a
+// lock holder would block every process.
 func (c *chaos) stop() {
 	for range 20 {
 		for _, p := range c.alive {
@@ -217,8 +214,7 @@ func (c *chaos) stop() {
 	}
 }
 
-// stands returns when a process stands still: when all its threads do, as the kernel
-// tells in /proc, or at once where there is none.
+// stands blocks until the kernel reports that the process has stopped.
 func stands(t testing.TB, pid int) {
 	var status unix.WaitStatus
 	for {
@@ -251,7 +247,7 @@ func (c *chaos) locksAreFree() bool {
 	return true
 }
 
-// resume lets the stopped ones go on: late workers, by their leases.
+// resume continues the suspended children, whose leases may have expired.
 func (c *chaos) resume() {
 	for _, p := range c.alive {
 		if p.stopped {
@@ -316,7 +312,7 @@ func TestChaos(t *testing.T) {
 		default:
 			c.stepClock()
 		}
-		for range 5 { // each takes its turn at the lock: the workers get theirs between
+		for range 5 { // the workers get the lock between these reads
 			st, err := c.s.Status(ctx, queue.StatusOptions{})
 			if err != nil {
 				t.Fatal(err)
@@ -330,11 +326,10 @@ func TestChaos(t *testing.T) {
 	c.end(ctx, ids)
 }
 
-// end lets the run come to rest and looks at what became of each message.
 func (c *chaos) end(ctx context.Context, ids []string) {
 	t := c.t
 	c.resume()
-	c.wall, c.boot = c.wall+100*time.Hour, c.boot+100*time.Hour // whatever was put off is due, every lease over
+	c.wall, c.boot = c.wall+100*time.Hour, c.boot+100*time.Hour // past every delay and lease
 	c.clock.step(t, c.wall, c.boot)
 	for len(c.alive) < chaosWorkers {
 		c.start()
@@ -379,8 +374,7 @@ func (c *chaos) end(ctx context.Context, ids []string) {
 			t.Errorf("%s was settled %d times", id, settled[id])
 		}
 	}
-	// Only a worker that was killed between a commit and saying so, or a reaping at the
-	// cap, leaves one unsaid.
+	// A worker may be killed between a commit and printing it.
 	if unsaid := chaosMessages - len(settled); unsaid > 3*c.counts["killed"] {
 		t.Errorf("%d settlements were said by nobody", unsaid)
 	}

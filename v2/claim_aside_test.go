@@ -18,8 +18,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// manyDamaged gives a store with so many damaged messages, m0000 and on, and "whole" behind
-// them.
+// manyDamaged returns a store with n damaged messages followed by an intact one.
 func manyDamaged(t *testing.T, n int, o *Options) *Store {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "store")
@@ -44,9 +43,8 @@ func manyDamaged(t *testing.T, n int, o *Options) *Store {
 	return s
 }
 
-// Where very many messages are damaged they are set aside in several holds of the lock, the
-// oldest first, others have their turn in between, and the claim comes to the first whole
-// one all the same.
+// Claim fails damaged messages in bounded commits, oldest first, until it
+// reaches an intact one.
 func TestClaimOverManyDamaged(t *testing.T) {
 	t.Parallel()
 	const n = 2*core.MaxDamaged + 100
@@ -67,8 +65,8 @@ func TestClaimOverManyDamaged(t *testing.T) {
 	}
 }
 
-// However many are damaged, one commit sets aside about so many: the claim that comes to the
-// bound gives as many as it was asked for, and so does each behind it.
+// Once a commit has failed core.MaxDamaged messages, each further claim in it
+// examines at most Max messages.
 func TestClaimsOverManyDamagedInOneCommit(t *testing.T) {
 	t.Parallel()
 	s := manyDamaged(t, core.MaxDamaged+50, nil)
@@ -94,7 +92,6 @@ func TestClaimsOverManyDamagedInOneCommit(t *testing.T) {
 	}
 }
 
-// What an error ends between two holds stands and is told; the next claim meets the error.
 func TestClaimOverManyDamagedIsEnded(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -134,7 +131,7 @@ func TestClaimOverManyDamagedIsEnded(t *testing.T) {
 	}
 }
 
-// An endsAfter is over when it was asked so many times.
+// endsAfter is a context that is cancelled after a number of calls to Err.
 type endsAfter struct {
 	context.Context
 	asks int

@@ -21,7 +21,7 @@ func TestCollectKeeps(t *testing.T) {
 		name   string
 		plant  func(d *crashtest.Disk, objects string)
 		reason string
-		entry  string // relative to objects/; what is planted, untouched
+		entry  string
 		fails  error
 	}{
 		{"name", func(d *crashtest.Disk, in string) { d.WriteRaw(in+"/notes.txt", nil) }, KeptName, "notes.txt", nil},

@@ -18,8 +18,7 @@ import (
 	"example.com/holdfast/v2/internal/index"
 )
 
-// withGarbage is a store that has messages in every place that refers to an object, and
-// objects that nothing refers to any more. Each message has an object of its own.
+// withGarbage leaves messages in every state, one per object, and some orphans.
 func withGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
 	ctx := t.Context()
 	for _, m := range smalls(12) {
@@ -38,12 +37,12 @@ func withGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
 	do("m003", keep)
 	do("m005", func(r queue.Receipt) error { return s.Release(ctx, r, queue.ReleaseOptions{}) })
 	do("m008", fail)
-	_, err := s.Enqueue(ctx, "mail", queue.Message{ID: "m009", Payload: []byte(`"newer"`), IfExists: queue.Replace}) // one more
+	_, err := s.Enqueue(ctx, "mail", queue.Message{ID: "m009", Payload: []byte(`"newer"`), IfExists: queue.Replace})
 	mustDo(t, err)
 	withLeftovers(d)
 }
 
-// withLittleGarbage is of the same kinds, for explorations.
+// withLittleGarbage is a smaller withGarbage for crash explorations.
 func withLittleGarbage(t testing.TB, d *crashtest.Disk, s *Store) {
 	for _, m := range smalls(7) {
 		_, err := s.Enqueue(t.Context(), "mail", m)
@@ -58,14 +57,14 @@ func withLeftovers(d *crashtest.Disk) {
 	if d != nil {
 		space := crashDir + "/" + disk.NamespaceDir + "/"
 		d.WriteRaw(space+disk.StateTemp(disk.Token{9}), []byte("half"))
-		d.MkdirAll(space + disk.ObjectsDir + "/" + disk.Token{0, 0, 8}.String()) // of an object that was being made: the first by its name
+		d.MkdirAll(space + disk.ObjectsDir + "/" + disk.Token{0, 0, 8}.String()) // an unfinished object that sorts first
 	}
 }
 
-// garbage is what Collect frees of it on a simulated disk.
+// garbage is the number of orphans that withGarbage leaves on a simulated disk.
 const garbage = 4
 
-// objectNames lists what stands in objects/, for a comparison.
+// objectNames lists objects/.
 func objectNames(t testing.TB, fs fsguard.FS, dir string) []string {
 	t.Helper()
 	d, err := fs.OpenRoot(dir + "/" + disk.NamespaceDir + "/" + disk.ObjectsDir)
@@ -93,7 +92,7 @@ func collectScene(t testing.TB, setup func(testing.TB, *crashtest.Disk, *Store),
 	return d, s, w
 }
 
-// beside opens the store once more, as another process does.
+// beside opens the store in a new simulated process.
 func beside(t testing.TB, d *crashtest.Disk) *Store {
 	t.Helper()
 	s, err := Open(context.Background(), crashDir, crashOptions(d.Process()))
@@ -111,7 +110,6 @@ func mustBeClean(t testing.TB, s *Store, orphans, temps int64) {
 	}
 }
 
-// kept gives how many entries stay for a reason.
 func (r CollectReport) kept(reason string) int64 {
 	for _, k := range r.Kept {
 		if k.Reason == reason {
@@ -136,7 +134,7 @@ func removals(w *crashtest.Wrapper) (holds [][]crashtest.Event) {
 	return slices.DeleteFunc(holds, func(h []crashtest.Event) bool { return h == nil })
 }
 
-// collects is a process that collects, an entry at a time, until it has come to an end.
+// collects runs Collect to completion, one entry per step.
 func collects(c *interClient) {
 	for {
 		c.step("collect")

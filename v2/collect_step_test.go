@@ -32,7 +32,7 @@ func TestCollectInSteps(t *testing.T) {
 			t.Errorf("told %+v after %d holds", r, told)
 		}
 		mustEnqueue(t, other, "mail", small(fmt.Sprint("between-", told)))
-		if told == 2 { // what becomes an orphan meanwhile is of the next collection
+		if told == 2 { // this orphan is left to the next collection
 			mustDo(t, ackOf(other, "between-1"))
 		}
 	}})

@@ -119,7 +119,6 @@ func TestCollectWaitsForTheOperator(t *testing.T) {
 	mustBeClean(t, s, 0, 0)
 }
 
-// ackOf claims a message of mail and acks it.
 func ackOf(s *Store, id string) error {
 	d, err := s.Load(context.Background(), "mail", id, queue.LoadOptions{})
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// simSpace opens the namespace of onDisk's store as another process.
+// simSpace opens the store's namespace in a new simulated process.
 func simSpace(t *testing.T, d *crashtest.Disk) fsguard.Dir {
 	t.Helper()
 	space, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
@@ -24,8 +24,7 @@ func simSpace(t *testing.T, d *crashtest.Disk) fsguard.Dir {
 	return space
 }
 
-// hookAt gives a hook for a plan that fails nothing: do runs before each operation of that
-// kind on a name in the namespace.
+// hookAt returns a plan that calls do before each matching operation.
 func hookAt(kind fsguard.Op, name string, do func()) crashtest.Plan {
 	return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 		if op == kind && path == filepath.Join(disk.NamespaceDir, name) {
@@ -35,7 +34,7 @@ func hookAt(kind fsguard.Op, name string, do func()) crashtest.Plan {
 	}, nil, 0)
 }
 
-// Where identity, size and times say that nothing has changed, the first bytes still do.
+// A changed state.json is detected even if its inode, size and times match.
 func TestChangedStateThatLooksTheSame(t *testing.T) {
 	d, s, _ := onDisk(t)
 	mustEnqueue(t, s, "mail", small("a"))
@@ -50,7 +49,7 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 	}
 	changed = []byte(withValidSum(string(changed)))
 	d.WriteRaw(inCrash(disk.StateFile), changed) // the checksum may have another length
-	s.session.Cached.Info, err = file.Info()     // as where the clock has not ticked since
+	s.session.Cached.Info, err = file.Info()     // simulate coarse timestamps
 	mustDo(t, err)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	if err != nil || st.Revision != 8 {
@@ -58,7 +57,7 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 	}
 }
 
-// A state that somebody puts there while a commit is written is not replaced by it.
+// A commit does not overwrite a state.json that was replaced while it ran.
 func TestReplacedInsideACommit(t *testing.T) {
 	d, s, w := onDisk(t)
 	mustEnqueue(t, s, "mail", small("a"))
@@ -82,8 +81,7 @@ func createIn(in fsguard.Dir, name string) (fsguard.File, fsguard.Info, error) {
 	return f, info, err
 }
 
-// An error of the commit point that left the old state in its place is no uncertainty, and
-// leaves nothing behind.
+// A failure that leaves the old state in place is definite and leaves no files.
 func TestRenameThatDidNotHappen(t *testing.T) {
 	for name, match := range map[string]func(fsguard.Op, string) bool{
 		"commit point": isCommitPoint,
@@ -123,8 +121,8 @@ func TestUncertainCommitKeepsItsObjects(t *testing.T) {
 	}
 }
 
-// objects/ is opened anew when its sync failed and the commit is tried again without
-// the calls that took room. (The wrapper tells of a descriptor that is synced again.)
+// The retry must reopen objects/. The wrapper reports a second fsync on a
+// descriptor whose first one failed.
 func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
 	d, s, w := onDisk(t)
 	mustEnqueue(t, s, "mail", small("a"))
@@ -141,7 +139,7 @@ func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
 	}
 }
 
-// Between two calls no state is held open: a replaced one would keep its room.
+// An idle handle closes state.json, so that replacing the file frees its space.
 func TestNoStateIsHeldOpen(t *testing.T) {
 	const pinned = 5 // root, namespace, objects/, format.json, lock
 	d := crashtest.NewDisk()
@@ -186,7 +184,7 @@ func TestLinkedWhileOpen_HardLink(t *testing.T) {
 	}
 }
 
-// What a dead writer left is removed by Recover, and told.
+// Recover removes and counts a dead writer's temporary files.
 func TestRecoverRemovesTemps(t *testing.T) {
 	d, s, _ := onDisk(t)
 	space := simSpace(t, d)

@@ -32,14 +32,13 @@ func runConformance(t *testing.T, config index.Config) {
 			Now:   func() time.Time { return clock.Now().Wall },
 			Advance: func(d time.Duration) {
 				clock.advance(d)
-				s.wake.WakeAll() // its timers go by the machine's clock
+				s.wake.WakeAll() // its timers use the real clock
 			},
 			Parked: func() int { return confJoined(s.wake) },
 		}
 	})
 }
 
-// A confClock stands where it was moved: both clocks together, as within one boot.
 type confClock struct {
 	mu sync.Mutex
 	at instant
@@ -58,8 +57,8 @@ func (c *confClock) advance(d time.Duration) {
 	c.at.Boot += d
 }
 
-// confJoined counts the calls that wait and have seen the store once: whatever
-// happens from then on they are told.
+// confJoined counts the waiters that have read the store and cannot miss a
+// change.
 func confJoined(w *notify.Notifier) int {
 	n := 0
 	for _, seen := range w.Observations() {

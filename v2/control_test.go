@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A wait is not answered by the failed commit of others, though it waited for that.
+// A failed commit does not fail the waits in its batch.
 func TestWaitBesideAFailedCommit(t *testing.T) {
 	for name, plan := range map[string]crashtest.Plan{
 		"before the rename": crashtest.FailMatching(isStateSync, unix.EIO, 1),
@@ -38,8 +38,7 @@ func TestWaitBesideAFailedCommit(t *testing.T) {
 	}
 }
 
-// A message that is held back by nothing but one that is not due is left aside as that
-// one is.
+// IgnoreScheduled also ignores a message that only a scheduled one blocks.
 func TestWaitForAMessageBehindASnoozedOne(t *testing.T) {
 	s, _ := newTestStore(t, nil)
 	mustEnqueue(t, s, "mail", queue.Message{ID: "a", Key: "k", Payload: []byte("1")})

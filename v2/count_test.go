@@ -15,7 +15,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// counted gives a store on the real filesystem whose operations are counted.
+// counted returns a store on the real filesystem and a record of its operations.
 func counted(t *testing.T) (*Store, *crashtest.Wrapper) {
 	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
 	s, _ := newTestStore(t, &Options{fs: w})
@@ -39,7 +39,7 @@ func smalls(n int) []queue.Message {
 	return ms
 }
 
-// The sync budget of each call: how many syncs, and how they were grouped.
+// TestSyncBudget checks the number and grouping of each call's fsyncs.
 func TestSyncBudget(t *testing.T) {
 	s, w := counted(t)
 	s.session.Index.BufferBytes = 1 << 20 // TestSyncBudgetOfCompaction covers flushes
@@ -152,7 +152,7 @@ func syncGroups(w *crashtest.Wrapper) []int {
 	return groups
 }
 
-// A further object costs two syncs more: its file and its directory.
+// Each extra object costs two fsyncs: its file and its directory.
 func TestSyncBudgetOfSeveralObjects(t *testing.T) {
 	s, w := counted(t)
 	big := queue.Message{ID: "big", Payload: []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)}
@@ -165,8 +165,7 @@ func TestSyncBudgetOfSeveralObjects(t *testing.T) {
 	}
 }
 
-// An unchanged state is not parsed again: not after the handle's own commits, nor
-// by looks; one foreign commit costs one parse.
+// A handle parses state.json only after another handle has committed.
 func TestUnchangedStateIsNotParsedAgain(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	other, err := Open(t.Context(), dir, nil)

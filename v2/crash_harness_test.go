@@ -25,15 +25,12 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// The crash tests compare what a new process finds with what the dead one had been
-// promised. A scenario is a list of steps. One undisturbed run tells what the store
-// looks like after each step; after a crash it must look as after the last step that
-// was acknowledged, or as after the one that was under way: wholly there or wholly
-// absent, nothing between, nothing else.
+// A crash scenario is a list of steps. A run without faults records the store's
+// contents after each step. After a crash the contents must match either the
+// last acknowledged step or the step that was in progress.
 
 const crashDir = "/data/store"
 
-// fixedClock stands still.
 type fixedClock struct{ at instant }
 
 func (c fixedClock) Now() instant { return c.at }
@@ -42,8 +39,8 @@ var crashClock = fixedClock{instant{Wall: time.UnixMilli(1_764_500_000_000), Boo
 
 var processes atomic.Uint64
 
-// crashOptions gives a new process: its tokens are its own. In an exploration they are
-// the same whenever it comes to the same point.
+// crashOptions returns options for a new simulated process. Its tokens are
+// unique, and reproducible within an exploration.
 func crashOptions(fs fsguard.FS) *Options {
 	var seed [32]byte
 	if moment, ok := crashtest.Moment(fs); ok {
@@ -55,10 +52,10 @@ func crashOptions(fs fsguard.FS) *Options {
 	return &Options{fs: fs, clock: crashClock, rand: rand.NewChaCha8(seed), holders: &liveness.Registry{}, batchDelay: -1, minReserve: 4 << 10}
 }
 
-// replaying reports whether explorations only do one thing again: see CRASHTEST_REPLAY.
+// replaying reports whether CRASHTEST_REPLAY selects a single crash point.
 func replaying() bool { return os.Getenv("CRASHTEST_REPLAY") != "" }
 
-// A crashStep is one call. It keeps receipts of its own in r.
+// crashStep makes one call and saves any new receipts in r.
 type crashStep func(ctx context.Context, s *Store, r receipts) error
 
 type receipts map[string]queue.Receipt
@@ -68,12 +65,12 @@ type crashScenario struct {
 	setup func(t testing.TB, d *crashtest.Disk, s *Store)
 	steps []crashStep
 	leave bool // an uncertain commit is left to the next process
-	quiet bool // the first process after the crash only looks
-	cold  bool // the steps need no receipts, and meet segments that the process has not read
+	quiet bool // the first process after the crash only reads
+	cold  bool // skip loading receipts, so that no segment is cached
 
-	collects bool // and so does the next process: then nothing is left over
+	collects bool // the check also collects, and expects no garbage after that
 
-	damaged bool // verify finds the payload that the set-up damaged
+	damaged bool // Verify is expected to find a damaged payload
 
 	// index, if set, makes the steps flush the index. The process that checks
 	// the result uses the default thresholds.
@@ -88,9 +85,8 @@ func (c crashScenario) configure(o *Options) *Options {
 	return o
 }
 
-// run takes the steps one by one. A step that failed without a doubt is tried once
-// more: nothing had happened, and the next try works. What it says that is not so goes
-// into the journal under wrongKey.
+// run executes the steps, and retries a definite failure once. It records
+// incorrect results under wrongKey.
 func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 	ctx := context.Background()
 	o := c.configure(crashOptions(fs))
@@ -153,12 +149,11 @@ func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 	}
 }
 
-// wrongKey is where a run tells of an answer that is wrong whatever is on the disk.
+// wrongKey is the journal key of results that are incorrect for any disk state.
 const wrongKey = "wrong"
 
-// tellsWhy reports whether the error of a refused step is one that a caller can act on: an
-// errno that an operation has ended in, or that there is a dead owner's record, which a
-// recovery could not blank.
+// tellsWhy reports whether err wraps ErrStaleLock or the errno of a failed
+// operation.
 func tellsWhy(err error, fs fsguard.FS) bool {
 	w, ok := fs.(*crashtest.Wrapper)
 	return !ok || errors.Is(err, ErrStaleLock) || slices.ContainsFunc(w.Events(), func(e crashtest.Event) bool {
@@ -167,7 +162,8 @@ func tellsWhy(err error, fs fsguard.FS) bool {
 	})
 }
 
-// A stepError is what a step returned. To those who come later only its doubt counts.
+// stepError is the error of a step. The explorer treats all definite errors
+// alike.
 type stepError struct{ error }
 
 func (e stepError) Unwrap() error { return e.error }
@@ -182,7 +178,7 @@ func (e stepError) Alike() string {
 
 func stepKey(i int) string { return fmt.Sprintf("step %d", i) }
 
-// load collects the receipts of what is leased.
+// load adds the receipts of all processing messages.
 func (r receipts) load(s *Store) bool {
 	page, err := s.List(context.Background(), "mail", queue.ListOptions{})
 	for _, e := range page.Entries {
@@ -193,8 +189,7 @@ func (r receipts) load(s *Store) bool {
 	return err == nil
 }
 
-// allowed says what the journal lets a new process find: the looks after so many
-// steps.
+// allowed returns the numbers of completed steps that agree with the journal.
 func allowed(j *crashtest.Journal, steps int) []int {
 	for i := range steps {
 		e, ok := j.Last(stepKey(i))
@@ -204,15 +199,15 @@ func allowed(j *crashtest.Journal, steps int) []int {
 		case e.State == crashtest.Acked:
 			continue
 		case e.State == crashtest.Failed && !errors.Is(e.Value.(error), queue.ErrUncertain):
-			return []int{i} // an error without a doubt: nothing happened
+			return []int{i} // a definite failure has no effect
 		}
 		return []int{i, i + 1}
 	}
 	return []int{steps}
 }
 
-// looks runs the scenario undisturbed and gives what the store looks like after
-// each number of steps.
+// looks runs the scenario without faults. Element i describes the store after i
+// steps.
 func (c crashScenario) looks(t *testing.T) []string {
 	d := crashtest.NewDisk()
 	c.make(t, d)
@@ -255,7 +250,6 @@ func (c crashScenario) make(t testing.TB, d *crashtest.Disk) {
 	p.Kill()
 }
 
-// scenario is c for the explorer.
 func (c crashScenario) scenario(t *testing.T) crashtest.Scenario {
 	looks := c.looks(t)
 	return crashtest.Scenario{
@@ -268,7 +262,8 @@ func (c crashScenario) scenario(t *testing.T) crashtest.Scenario {
 	}
 }
 
-// check is the new process: it opens, recovers, compares, and works on.
+// check recovers the store in a new process, compares it with the journal and
+// verifies that it is writable.
 func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string) error {
 	if e, ok := j.Last(wrongKey); ok {
 		return e.Value.(error)
@@ -330,7 +325,7 @@ func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string
 	return workOn(s, j)
 }
 
-// collectAll collects, and finds nothing left over and all else as it was.
+// collectAll checks that Collect removes all garbage and changes no message.
 func collectAll(s *Store, want string) error {
 	ctx := context.Background()
 	if r, err := s.Collect(ctx, CollectOptions{}); err != nil || !r.Done || len(r.Kept) > 0 {
@@ -346,8 +341,8 @@ func collectAll(s *Store, want string) error {
 	return nil
 }
 
-// checkResolve asks about the uncertain commit, if there was one: the answer must
-// agree with what is there, or be that nobody can tell any more.
+// checkResolve checks that Resolve agrees with the store or returns
+// ErrUnresolved.
 func checkResolve(s *Store, j *crashtest.Journal, found int) error {
 	for _, key := range j.Keys() {
 		e, ok := j.Last(key)
@@ -372,8 +367,7 @@ func checkResolve(s *Store, j *crashtest.Journal, found int) error {
 	return nil
 }
 
-// workOn proves that the store goes on, and that this is durable too: what one
-// process enqueued, the next must find.
+// workOn enqueues a probe message, which must survive any later crash.
 func workOn(s *Store, j *crashtest.Journal) error {
 	ctx := context.Background()
 	_, err := s.Show(ctx, "probe", "p")

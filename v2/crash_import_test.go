@@ -160,7 +160,7 @@ func TestCrashImportRunAgain(t *testing.T) {
 	t.Run("faults", func(t *testing.T) {
 		t.Parallel()
 		if raceDetector() {
-			return // explored without it
+			return
 		}
 		crashtest.ExploreErrors(t, sc, fewer(crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}))
 	})

@@ -21,11 +21,10 @@ func mustLook(t testing.TB, s *Store) string {
 	return got
 }
 
-// asideSpace is the one failed namespace beside the default one that look sees.
+// asideSpace is the only non-default failed namespace that dumpStore lists.
 const asideSpace = "aside"
 
-// look tells everything about a store but what is random: tokens and revisions.
-// Queue "probe" is the harness's own.
+// look describes a store without its tokens, revisions and probe queue.
 func look(s *Store) (string, error) {
 	ctx := context.Background()
 	var b strings.Builder

@@ -12,10 +12,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// The scenarios of what brings messages back, and of what changes several things in
-// one commit.
-
-// withOverdue is withClaims, where the leases of b and c are past their deadline.
+// withOverdue extends withThree with expired leases on b and c.
 func withOverdue(t testing.TB, d *crashtest.Disk, s *Store) {
 	withThree(t, d, s)
 	p := d.Process()
@@ -55,7 +52,7 @@ func withKeys(t testing.TB, _ *crashtest.Disk, s *Store) {
 	}
 }
 
-// settle makes a step of a call that takes the receipt of a message.
+// settle returns a step that calls f with the receipt of message id.
 func settle(id string, f func(ctx context.Context, s *Store, r queue.Receipt) error) crashStep {
 	return func(ctx context.Context, s *Store, r receipts) error { return f(ctx, s, r[id]) }
 }

@@ -14,8 +14,6 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// The scenarios of the crash tests: the stores that they begin with, and their steps.
-
 func put(m queue.Message) crashStep {
 	return func(ctx context.Context, s *Store, r receipts) error {
 		_, err := s.Enqueue(ctx, "mail", m)
@@ -26,7 +24,7 @@ func put(m queue.Message) crashStep {
 func take(o queue.ClaimOptions) crashStep {
 	return func(ctx context.Context, s *Store, r receipts) error {
 		c, err := s.Claim(ctx, "mail", o)
-		for err == nil && len(c.Deliveries) == 0 && len(c.Damaged) > 0 { // an unreadable one was behind these
+		for err == nil && len(c.Deliveries) == 0 && len(c.Damaged) > 0 { // the claim stopped at an unreadable payload
 			c, err = s.Claim(ctx, "mail", o)
 		}
 		for _, d := range c.Deliveries {
@@ -43,7 +41,7 @@ func withThree(t testing.TB, _ *crashtest.Disk, s *Store) {
 	}
 }
 
-// withClaims is a store with three messages claimed and one behind a claim.
+// withClaims leaves three claimed messages and a pending replacement for one.
 func withClaims(t testing.TB, d *crashtest.Disk, s *Store) {
 	withThree(t, d, s)
 	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 3, Lease: queue.NoDeadline, Label: "w"}); err != nil {
@@ -68,8 +66,8 @@ func withFailed(t testing.TB, d *crashtest.Disk, s *Store) {
 	}
 }
 
-// withDeadOwner is withThree after its last writer died inside a transition, with
-// the leftovers that such a death may have.
+// withDeadOwner extends withThree with the files of a writer that died in a
+// commit.
 func withDeadOwner(t testing.TB, d *crashtest.Disk, s *Store) {
 	withThree(t, d, s)
 	space := crashDir + "/" + disk.NamespaceDir
@@ -78,7 +76,7 @@ func withDeadOwner(t testing.TB, d *crashtest.Disk, s *Store) {
 	d.MkdirAll(space + "/" + disk.ObjectsDir + "/" + disk.Token{8}.String())
 }
 
-// withConsent is withDeadOwner in a store that recovers by itself.
+// withConsent is withDeadOwner with AutoRecover set.
 func withConsent(t testing.TB, d *crashtest.Disk, s *Store) {
 	if err := s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}); err != nil {
 		t.Fatal(err)
@@ -105,7 +103,6 @@ func withDamage(t testing.TB, d *crashtest.Disk, s *Store) {
 
 var bigPayload = []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)
 
-// crashScenarios are all of them.
 var crashScenarios = slices.Concat(storeScenarios, returnScenarios, importScenarios, indexScenarios)
 
 var storeScenarios = []crashScenario{

@@ -55,8 +55,8 @@ func explored() []crashScenario {
 // manyObjects reports whether c touches so many files that it needs lower bounds.
 func (c crashScenario) manyObjects() bool { return c.flushes() || c.collects }
 
-// Every transition, cut off before and after each of its operations: by SIGKILL, and
-// by the loss of power in every way that the disk may come back.
+// TestCrash simulates SIGKILL and power loss around each operation of each
+// scenario.
 func TestCrash(t *testing.T) {
 	for _, c := range explored() {
 		t.Run(c.name, func(t *testing.T) {
@@ -73,8 +73,8 @@ func TestCrash(t *testing.T) {
 	}
 }
 
-// The process after the crash only looks, and then the power goes: what it was shown
-// must stand. A commit whose last sync never came may be shown by no one as settled.
+// A confirmed read after a crash must survive a later power loss, even if the
+// reader commits nothing.
 func TestCrashThenLook(t *testing.T) {
 	for _, c := range crashScenarios {
 		switch c.name {
@@ -88,8 +88,8 @@ func TestCrashThenLook(t *testing.T) {
 	}
 }
 
-// Every transition with an error of the disk at each operation, reads included, before and
-// after it took effect. The process lives on and tries again.
+// TestFault fails each operation, including reads, before and after it takes
+// effect. The process survives and retries.
 func TestFault(t *testing.T) {
 	for _, c := range explored() {
 		t.Run(c.name, func(t *testing.T) {
@@ -97,27 +97,27 @@ func TestFault(t *testing.T) {
 			o := crashtest.Options{MaxImages: 2, AfterCheck: -1, Uneven: true, Every: 41}
 			switch {
 			case raceDetector():
-				o.Errnos = []syscall.Errno{syscall.EIO} // the others are explored without it
+				o.Errnos = []syscall.Errno{syscall.EIO}
 				o.MaxImages = 1
 			case c.manyObjects():
 				o.Errnos = []syscall.Errno{syscall.EIO}
 				o.Every = 7
 				o.MaxImages = 1
 			case testrun.Exhaustive() && (c.name == "enqueue" || c.name == "recover"):
-				o.Errnos = crashtest.EveryErrno // no code asks for these: a few scenarios stand for all
+				o.Errnos = crashtest.EveryErrno // no code depends on the rarer errnos
 			}
 			crashtest.ExploreErrors(t, c.scenario(t), fewer(o))
 		})
 	}
 }
 
-// The same, where the process ends with the uncertainty and leaves it to the next.
+// The process exits after an uncertain commit, and the next one resolves it.
 func TestFaultLeft(t *testing.T) {
 	for _, c := range crashScenarios {
 		switch c.name {
 		case "enqueue", "claim", "ack", "recover", "index-compact":
 			if raceDetector() {
-				continue // explored without it
+				continue
 			}
 			c.leave = true
 			t.Run(c.name, func(t *testing.T) {
@@ -133,8 +133,8 @@ func TestFaultLeft(t *testing.T) {
 	}
 }
 
-// Creation, cut off anywhere: what is found is no store, a store in the making that
-// ResumeCreate finishes, or a whole one.
+// A crash in Create leaves no store, a complete store, or one that ResumeCreate
+// can finish.
 func TestCrashCreate(t *testing.T) {
 	create := func(fs fsguard.FS, j *crashtest.Journal) {
 		j.Begin("create", nil)
@@ -186,8 +186,8 @@ func TestCrashCreate(t *testing.T) {
 	}
 }
 
-// ResumeCreate of a whole store touches nothing, whatever it cannot read. The store
-// has no object, so nothing else would hold it back.
+// Read errors must not make ResumeCreate reinitialize a complete store. This
+// store has no objects, which would also prevent that.
 func TestFaultResumeOfAWholeStore(t *testing.T) {
 	c := crashScenario{name: "resume-whole", setup: func(t testing.TB, d *crashtest.Disk, s *Store) {
 		if err := s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}); err != nil {
@@ -207,7 +207,7 @@ func TestFaultResumeOfAWholeStore(t *testing.T) {
 	crashtest.ExploreErrors(t, sc, smaller(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
 }
 
-// checkCreated opens what is left of a creation, finishing it where that is due.
+// checkCreated opens the store, finishing an interrupted creation if necessary.
 func checkCreated(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
 	return checkCreatedIn(t, crashDir, fs, j)
 }

@@ -18,15 +18,15 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// A death is a moment at which a process dies in a step and leaves something to recover.
+// death is a crash point after which the store needs recovery.
 type death struct {
 	name   string
-	at     int  // the last operation of the step that happens
-	beside bool // the commit point
+	at     int  // the last completed operation
+	beside bool // adjacent to the commit point
 }
 
-// deathsIn are the moments between the owner record and its blanking, of those operations:
-// the two beside the commit point, or all.
+// deathsIn returns the two crash points around the commit point. With all, it
+// returns every point at which the owner record is set.
 func deathsIn(events []crashtest.Event, all bool) (list []death) {
 	rename := slices.IndexFunc(events, func(e crashtest.Event) bool {
 		return isCommitPoint(e.Op, e.Path)
@@ -41,7 +41,7 @@ func deathsIn(events []crashtest.Event, all bool) (list []death) {
 		case e.N == 0:
 			continue
 		case record && owned:
-			return list // it is blanked: there is nothing to recover any more
+			return list // the record is cleared
 		case record:
 			owned = true
 		}
@@ -57,16 +57,16 @@ func deathsIn(events []crashtest.Event, all bool) (list []death) {
 	return list
 }
 
-// sameOptions gives a process that draws the same tokens each time, so that what is left at
-// two moments can be the same.
+// sameOptions returns options with reproducible tokens, so that images can be
+// compared.
 func sameOptions(fs fsguard.FS, process byte) *Options {
 	o := crashOptions(fs)
 	o.rand = rand.NewChaCha8([32]byte{process})
 	return o
 }
 
-// dying runs the scenario on a copy of the disk, up to and with step number n, in which the
-// process dies after operation at; 0 is never. It gives what that did, and the disk.
+// dying runs steps 0 to n on a copy of start, and crashes after operation at of
+// step n (0: never). It returns the disk and that step's operations.
 func (c crashScenario) dying(t *testing.T, start *crashtest.Disk, n, at int, j *crashtest.Journal) (*crashtest.Disk, []crashtest.Event) {
 	t.Helper()
 	ctx := context.Background()
@@ -100,8 +100,8 @@ func (c crashScenario) dying(t *testing.T, start *crashtest.Disk, n, at int, j *
 	return d, w.Events()
 }
 
-// recovering lets a process recover what is on a copy of the disk, and die after so many
-// operations of that. It reports whether there was something, and whether it died.
+// recovering runs Recover on a copy of start and crashes after operation at. It
+// reports whether Recover found a dead owner and whether it crashed.
 func recovering(t *testing.T, start *crashtest.Disk, at int) (d *crashtest.Disk, found, died bool) {
 	t.Helper()
 	ctx := context.Background()
@@ -125,12 +125,12 @@ func recovering(t *testing.T, start *crashtest.Disk, at int) (d *crashtest.Disk,
 	return d, found, died
 }
 
-// A second crash, at each operation of the recovery from the first, which came where there
-// is something to recover: right before the commit point of each step, and right after it.
+// TestCrashTwice crashes around each commit point, and again at each operation
+// of the recovery.
 func TestCrashTwice(t *testing.T) {
 	for _, c := range explored() {
 		if raceDetector() && c.name != "enqueue" {
-			continue // each recovers by the same code: explored without it
+			continue
 		}
 		if !testrun.Exhaustive() && !c.representative() {
 			continue
@@ -160,9 +160,9 @@ func TestCrashTwice(t *testing.T) {
 	}
 }
 
-// cutRecovery lets the recovery of the disk die after each of its operations, and checks
-// what is left when the power then goes: two images, or every loss alone, and the disk as
-// SIGKILL leaves it. It tells how many operations there were, and how many checks.
+// cutRecovery crashes the recovery after each operation and checks two
+// power-loss images. With every, it also checks each single lost write and
+// SIGKILL.
 func (c crashScenario) cutRecovery(t *testing.T, at string, dead *crashtest.Disk, j *crashtest.Journal, looks []string, every bool) (cuts, checks int) {
 	t.Helper()
 	met := map[string]bool{} // images that were checked
@@ -177,7 +177,7 @@ func (c crashScenario) cutRecovery(t *testing.T, at string, dead *crashtest.Disk
 		cuts++
 		cut := fmt.Sprintf("%s, operation %d of the recovery", at, cuts)
 		images := 0
-		for lost := range d.Images(1, 0) { // the first two have lost all, and nothing
+		for lost := range d.Images(1, 0) { // the first two lose everything and nothing
 			if images++; images > 2 && !every {
 				break
 			}
@@ -190,10 +190,10 @@ func (c crashScenario) cutRecovery(t *testing.T, at string, dead *crashtest.Disk
 		if every {
 			then := journalOf(j)
 			only := c
-			only.quiet = true // to work on would sync
+			only.quiet = true // the probe enqueue would sync
 			only.mustBeWhole(t, cut+", live", d, then, looks)
 			checks++
-			for lost := range d.Images(1, 0) { // the power goes after what that one has said
+			for lost := range d.Images(1, 0) { // power loss after that check
 				c.mustBeWhole(t, cut+", live, image "+lost.Desc(), lost, then, looks)
 				checks++
 				break
@@ -202,7 +202,7 @@ func (c crashScenario) cutRecovery(t *testing.T, at string, dead *crashtest.Disk
 	}
 }
 
-// journalOf gives another journal of the same: what was begun and what was acknowledged.
+// journalOf copies a journal of begun and acknowledged steps.
 func journalOf(j *crashtest.Journal) *crashtest.Journal {
 	out := &crashtest.Journal{}
 	for _, e := range j.Entries() {
@@ -215,7 +215,7 @@ func journalOf(j *crashtest.Journal) *crashtest.Journal {
 	return out
 }
 
-// contentOf tells an image from others.
+// contentOf returns the names and contents of all files.
 func contentOf(d *crashtest.Disk) string {
 	var b strings.Builder
 	for line := range strings.Lines(d.Tree()) {
@@ -228,7 +228,6 @@ func contentOf(d *crashtest.Disk) string {
 	return b.String()
 }
 
-// mustBeWhole checks a disk.
 func (c crashScenario) mustBeWhole(t *testing.T, at string, d *crashtest.Disk, j *crashtest.Journal, looks []string) {
 	t.Helper()
 	p := d.Process()

@@ -13,8 +13,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A creation that a failed sync of its root interrupted is finished anew, and survives:
-// a later sync alone would not make durable what the failed one had covered.
+// After a failed fsync of the root, ResumeCreate must redo the work. A second
+// fsync alone would not make it durable.
 func TestCrashResumeAfterAFailedSync(t *testing.T) {
 	run := func(fs fsguard.FS, j *crashtest.Journal) {
 		j.Begin("create", nil)
@@ -22,12 +22,12 @@ func TestCrashResumeAfterAFailedSync(t *testing.T) {
 		s, err := Create(context.Background(), crashDir, crashOptions(crashtest.Wrap(fs, crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 			if op == fsguard.OpSyncDir && path == "." {
 				syncs++
-				return syncs == 3 // of the parent, of the empty root, of the namespace's edge
+				return syncs == 3 // parent, empty root, root with the namespace
 			}
 			return false
 		}, syscall.EIO, 1))))
 		if err == nil {
-			s.Close() // never: then the exploration finds nothing created
+			s.Close()
 			return
 		}
 		if s, err = ResumeCreate(context.Background(), crashDir, crashOptions(fs)); err != nil {
@@ -42,8 +42,7 @@ func TestCrashResumeAfterAFailedSync(t *testing.T) {
 	}, smaller(crashtest.Options{MaxImages: 16, AfterCheck: 4}))
 }
 
-// A store that was created is whole after a loss of power, its lock included: nothing is
-// to be recovered.
+// A new store needs no recovery after a power loss.
 func TestCrashCreatedIsSettled(t *testing.T) {
 	run := func(fs fsguard.FS, j *crashtest.Journal) {
 		j.Begin("create", nil)

@@ -22,8 +22,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// simStore gives a disk in memory with a store in /data/store, and the process that
-// made it.
+// simStore creates a store on a new simulated disk.
 func simStore(t testing.TB, o *Options) (*crashtest.Disk, *Store) {
 	t.Helper()
 	d := crashtest.NewDisk()
@@ -68,7 +67,7 @@ func mustClaim(t testing.TB, s *Store, name string, o queue.ClaimOptions) []queu
 	return c.Deliveries
 }
 
-// What Create finds in the place decides: it makes a store or touches nothing.
+// Create either makes a store or leaves the path untouched.
 func TestCreateWhere(t *testing.T) {
 	t.Parallel()
 	inside := func(names ...string) func(t *testing.T, dir string) {
@@ -95,7 +94,7 @@ func TestCreateWhere(t *testing.T) {
 		prepare func(t *testing.T, dir string)
 		o       Options
 		want    error
-		names   string // stands in the error
+		names   string // expected in the error
 	}{
 		{name: "nothing", prepare: func(*testing.T, string) {}},
 		{name: "an empty directory", prepare: inside("./")},
@@ -136,7 +135,7 @@ func TestCreateWhere(t *testing.T) {
 			s, err := Create(t.Context(), dir, o)
 			if c.want != nil {
 				refusal(t, "create", err, c.want, c.names)
-				if errors.Is(c.want, ErrInterruptedInit) { // what is missing is for ResumeCreate to make
+				if errors.Is(c.want, ErrInterruptedInit) { // ResumeCreate would succeed
 					return
 				}
 				unchanged(t, filepath.Dir(home), before)
@@ -168,7 +167,7 @@ func TestCreateWhere(t *testing.T) {
 	}
 }
 
-// A path of symlinks leads to the store as the straight one does: both are one store.
+// Paths with and without a symlink open the same store.
 func TestTwoSpellings(t *testing.T) {
 	dir := t.TempDir()
 	mustDo(t, os.Mkdir(filepath.Join(dir, "user"), 0o700), os.Symlink("user", filepath.Join(dir, "data")))
@@ -209,8 +208,8 @@ func TestRootOfAnotherUser(t *testing.T) {
 	}
 }
 
-// Of racing Creates one wins, the others meet ErrExists; racing OpenOrCreates all get
-// the one store.
+// Exactly one concurrent Create wins. Concurrent OpenOrCreate calls share a
+// store.
 func TestRacingCreates(t *testing.T) {
 	t.Parallel()
 	for range 100 {
@@ -268,9 +267,8 @@ func raceToCreate(t *testing.T, fsys func() fsguard.FS, dir string) {
 	}
 }
 
-// Whatever instant a Create is cut off at, the next process is told so, or that there
-// is no store, or finds a whole one; and ResumeCreate, cut off at any instant too and
-// called again, makes it whole.
+// ResumeCreate finishes a Create that was killed at any operation, even if it is
+// killed itself and repeated.
 func TestResumeAfterEveryPrefix(t *testing.T) {
 	t.Parallel()
 	d := crashtest.NewDisk()
@@ -310,7 +308,7 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 	}
 }
 
-// cutOff lets a process die in a creation and counts what it did until then.
+// cutOff runs a creation until plan kills it, and returns its operation count.
 func cutOff(d *crashtest.Disk, way func(context.Context, string, *Options) (*Store, error), plan crashtest.Plan) int {
 	p := d.Process()
 	plan.Spell, plan.OnStop = true, p.Kill
@@ -322,7 +320,7 @@ func cutOff(d *crashtest.Disk, way func(context.Context, string, *Options) (*Sto
 	return w.Ops()
 }
 
-// whatIsThere asks the next process.
+// whatIsThere classifies the result of Open, which must not change the disk.
 func whatIsThere(t *testing.T, d *crashtest.Disk, at string) string {
 	t.Helper()
 	before := d.Tree()
@@ -350,7 +348,6 @@ func whatIsThere(t *testing.T, d *crashtest.Disk, at string) string {
 	return state
 }
 
-// resumed checks what ResumeCreate makes of it.
 func resumed(t *testing.T, d *crashtest.Disk, at, state string) {
 	t.Helper()
 	before := d.Tree()

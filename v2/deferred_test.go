@@ -38,7 +38,8 @@ func onDisk(t *testing.T) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
 	return d, s, w
 }
 
-// together makes calls enter one commit: the lock is held elsewhere until all wait.
+// together runs calls in one batch, in order, by holding the lock until all are
+// queued.
 func together(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) []error {
 	t.Helper()
 	root, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
@@ -72,8 +73,7 @@ func together(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) 
 	return errs
 }
 
-// Calls that wait together go into one commit, in order, and each sees the ones
-// before it.
+// Queued calls share a commit, and each sees the changes of the earlier ones.
 func TestOneCommitForAllThatWait(t *testing.T) {
 	d, s, _ := onDisk(t)
 	before := s.session.Stats.Commits.Load()
@@ -97,8 +97,8 @@ func TestOneCommitForAllThatWait(t *testing.T) {
 	}
 }
 
-// A refusal, an empty claim and a status rest on what others in the same commit did:
-// they are answered after its last sync, and fail with it.
+// Refusals and reads may depend on other calls of their batch, so they share the
+// result of its last fsync.
 func TestAnswersWaitForTheSyncTheyRestOn(t *testing.T) {
 	d, s, w := onDisk(t)
 	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
@@ -126,7 +126,7 @@ func TestAnswersWaitForTheSyncTheyRestOn(t *testing.T) {
 	if len(us[2].Deliveries) != 1 || us[2].Deliveries[0].Receipt.ID != "a" {
 		t.Errorf("the claim's would-be result: %+v", us[2].Deliveries)
 	}
-	// The next call of this process resolves it; what the rename had published stands.
+	// The rename took effect, so the commit resolves as done.
 	committed, err := s.Resolve(t.Context(), us[0])
 	if err != nil || !committed {
 		t.Fatalf("resolve: %v, %v", committed, err)
@@ -136,7 +136,7 @@ func TestAnswersWaitForTheSyncTheyRestOn(t *testing.T) {
 	}
 }
 
-// An error before the rename fails everybody in the commit, and nothing happened.
+// An error before the rename fails the whole batch and changes nothing.
 func TestErrorBeforeTheRename(t *testing.T) {
 	d, s, w := onDisk(t)
 	temp := isStateSync

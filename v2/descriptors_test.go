@@ -20,10 +20,9 @@ import (
 
 func init() { roles["short of descriptors"] = shortOfDescriptors }
 
-// A process whose descriptors run out in the middle of a call, at the first that it would
-// open, at the second, and so on until there are enough: each time the call says EMFILE and
-// for which file, nothing is changed or left open, and the same call with descriptors works.
-// The limit is a process's, so each call has one of its own.
+// Each call runs with 0, 1, 2... free descriptors. It must return EMFILE with a
+// file name, change and leak nothing, and succeed once the limit is lifted. The
+// limit is per process, so each call runs in a child.
 func TestDescriptorsRunOut(t *testing.T) {
 	t.Parallel()
 	for _, act := range scarceActs {
@@ -51,17 +50,16 @@ func TestDescriptorsRunOut(t *testing.T) {
 	}
 }
 
-// A scarceAct is a call that opens files.
 type scarceAct struct {
 	name  string
-	least int // descriptors that it opens, one while another is; settling needs none
+	least int // minimum number of EMFILE failures
 	do    func(ctx context.Context, dir string, s *Store, held queue.Receipt) error
 }
 
 var scarceActs = []scarceAct{
 	{"create", 4, func(ctx context.Context, dir string, _ *Store, _ queue.Receipt) error {
 		s, err := Create(ctx, dir+"-new", nil)
-		switch { // the try before had begun, or come to its end
+		switch { // the previous attempt may have made progress
 		case errors.Is(err, ErrInterruptedInit):
 			s, err = ResumeCreate(ctx, dir+"-new", nil)
 		case errors.Is(err, ErrExists):
@@ -103,10 +101,10 @@ var scarceActs = []scarceAct{
 	}},
 }
 
-// shortOfDescriptors takes the name of an act and a directory. It prints each refusal.
+// shortOfDescriptors prints each EMFILE error. Arguments: call name, directory.
 func shortOfDescriptors(args []string) error {
 	ctx := context.Background()
-	if r, w, err := os.Pipe(); err != nil { // the runtime's own descriptors are open from here on
+	if r, w, err := os.Pipe(); err != nil { // make the runtime open its poller first
 		return err
 	} else if err := errors.Join(r.Close(), w.Close()); err != nil {
 		return err
@@ -129,7 +127,7 @@ func shortOfDescriptors(args []string) error {
 	return fmt.Errorf("no act %q", args[0])
 }
 
-// short does the act with so many descriptors to open, and reports whether they were enough.
+// short makes the call with n free descriptors and reports whether it succeeded.
 func (act scarceAct) short(ctx context.Context, dir string, n int) (enough bool, err error) {
 	o := &Options{holders: &liveness.Registry{}}
 	s, err := Create(ctx, dir, o)
@@ -181,7 +179,7 @@ func (act scarceAct) short(ctx context.Context, dir string, n int) (enough bool,
 	return false, nil
 }
 
-// maxDescriptor is above every descriptor that these processes have.
+// maxDescriptor exceeds every descriptor number in the child.
 const maxDescriptor = 256
 
 func isOpen(fd int) bool {
@@ -198,8 +196,7 @@ func countOpen() (count int) {
 	return count
 }
 
-// allow sets the limit so that n more descriptors can be opened: a new one is the lowest
-// that is free, and below the limit.
+// allow sets RLIMIT_NOFILE so that exactly n more descriptors can be opened.
 func allow(n int) (restore func() error, err error) {
 	var was unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &was); err != nil {

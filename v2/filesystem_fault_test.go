@@ -19,16 +19,15 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// A filesystemFault ends a filesystem's work while a store is at work in it.
+// filesystemFault breaks a mounted filesystem.
 type filesystemFault struct {
 	name   string
 	strike func(d *mount.Device, m *mount.Mount) error
-	errnos []error // what calls say from then on
-	looks  bool    // reading goes on
+	errnos []error // errors expected afterwards
+	looks  bool    // reads still work
 }
 
-// An ext4 that may not even ask for a block behind the end of its device calls that a lack
-// of memory.
+// ext4 can return ENOMEM for a block beyond the end of its device.
 var (
 	becomesReadOnly = filesystemFault{name: "becomes read-only", looks: true, errnos: []error{unix.EROFS},
 		strike: func(_ *mount.Device, m *mount.Mount) error { return m.Abort() }}
@@ -37,12 +36,11 @@ var (
 	losesItsDevice = filesystemFault{name: "loses its device", errnos: []error{unix.EIO, unix.EROFS, unix.ENOMEM},
 		strike: func(d *mount.Device, _ *mount.Mount) error { return d.Break(4096) }}
 
-	// Files have nowhere to go; the filesystem lives on.
+	// The backing device is full, but the filesystem stays usable.
 	hasNoRoomBelow = filesystemFault{name: "has no room below", errnos: []error{unix.ENOSPC},
 		strike: func(d *mount.Device, _ *mount.Mount) error { return d.Starve() }}
 )
 
-// filesystemFaults are the faults that each filesystem can have.
 var filesystemFaults = map[string][]filesystemFault{
 	mount.Ext4.Name:      {becomesReadOnly, shutsDown, losesItsDevice},
 	mount.Writeback.Name: {losesItsDevice},
@@ -50,10 +48,8 @@ var filesystemFaults = map[string][]filesystemFault{
 	mount.Btrfs.Name:     {losesItsDevice},
 }
 
-// A real filesystem fails right before each operation of a commit: the kernel's own EROFS
-// and EIO come from it, from whatever call meets them first. The answer is typed and true:
-// a refusal says that nothing happened. When the filesystem is mounted anew, the store goes
-// on, with all that was done before.
+// A real filesystem fails before each operation of a commit. The call must
+// return the kernel's errno, and its result must match the remounted store.
 func TestFilesystemFaults(t *testing.T) {
 	thorough(t)
 	kinds := firstOf(mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs)
@@ -82,7 +78,7 @@ func TestFilesystemFaults(t *testing.T) {
 	})
 }
 
-// A struckStore is a store in a filesystem, at work until it is struck.
+// struckStore is an open store on a filesystem that the test will break.
 type struckStore struct {
 	*Store
 	d   *mount.Device
@@ -100,14 +96,14 @@ func (c cutter) open(t *testing.T) *struckStore {
 	var err error
 	x.Store, err = Open(t.Context(), x.dir, &Options{fs: x.w, holders: x.set})
 	mustDo(t, err)
-	t.Cleanup(func() { // of a test that failed
+	t.Cleanup(func() {
 		_ = x.Close()
 		x.set.CloseAll()
 	})
 	return x
 }
 
-// end lets go of the filesystem. No failed sync may have been tried again.
+// end unmounts, and checks that no failed fsync was retried.
 func (x *struckStore) end(t *testing.T) {
 	t.Helper()
 	mustDo(t, x.Close())
@@ -118,8 +114,8 @@ func (x *struckStore) end(t *testing.T) {
 	}
 }
 
-// call makes a call and strikes right before its operation at. It tells what was said, and
-// whether there were so many.
+// call runs next with the fault injected before operation at. It returns the
+// outcome and whether that operation was reached.
 func (x *struckStore) call(t *testing.T, fault filesystemFault, next history.Step, at int) (e ending, struck bool) {
 	t.Helper()
 	n := 0
@@ -150,19 +146,18 @@ func (x *struckStore) call(t *testing.T, fault filesystemFault, next history.Ste
 	return e, struck
 }
 
-// numbered reports whether an operation changes the disk, what is durable, or a lock.
+// numbered reports whether op writes, syncs, locks or unlocks.
 func numbered(op fsguard.Op) bool {
 	others := []fsguard.Op{fsguard.OpSync, fsguard.OpSyncDir, fsguard.OpLock, fsguard.OpUnlock}
 	return slices.Contains(changing, op) || slices.Contains(others, op)
 }
 
-// explains reports whether an error says what has happened.
 func (f filesystemFault) explains(err error) bool {
 	return slices.ContainsFunc(f.errnos, func(errno error) bool { return errors.Is(err, errno) })
 }
 
-// strike lets the fault come right before operation at of next, and mounts the filesystem
-// anew. It tells what was said and found, and whether the call had so many operations.
+// strike injects the fault before operation at, remounts and checks the store.
+// It returns a summary and whether that operation was reached.
 func (c cutter) strike(t *testing.T, fault filesystemFault, base *history.Model, next history.Step, at int) (found string, struck bool) {
 	t.Helper()
 	ctx := t.Context()
@@ -196,7 +191,7 @@ func (c cutter) strike(t *testing.T, fault filesystemFault, base *history.Model,
 	return found, struck
 }
 
-// mustSee looks at a store that nobody can write.
+// mustSee checks that the store can be read without write access.
 func mustSee(t *testing.T, dir string) {
 	t.Helper()
 	s, err := OpenReadOnly(t.Context(), dir, nil)
@@ -225,9 +220,8 @@ func mustBeEmpty(t *testing.T, dir, name string) {
 	}
 }
 
-// The device has nowhere to put a file for a while: it is the sync of that file that fails,
-// for the filesystem itself has room, and lives on. The same process goes on too, once that
-// is over; what it then says is true after a power cut.
+// The backing device is temporarily full, so file fsyncs fail. The same handle
+// continues afterwards, and its commits survive a power loss.
 func TestPassingError(t *testing.T) {
 	thorough(t)
 	onEach(t, []mount.Kind{mount.Ext4}, func(t *testing.T, k mount.Kind) {
@@ -253,8 +247,8 @@ func TestPassingError(t *testing.T) {
 	})
 }
 
-// pass lets the errors begin right before operation at of next, and end after the call. It
-// tells what was said, and whether the call had so many operations.
+// pass fills the device from operation at until the call returns. It returns the
+// outcome and whether that operation was reached.
 func (c cutter) pass(t *testing.T, base *history.Model, next history.Step, at int) (said string, struck bool) {
 	t.Helper()
 	ctx := t.Context()
@@ -283,9 +277,8 @@ func (c cutter) pass(t *testing.T, base *history.Model, next history.Step, at in
 	return e.said, struck
 }
 
-// Mounted so that nobody can write, a store is there to be looked at, and refuses typed to
-// be opened for more. It does not let a filesystem become read-only under itself: its lock
-// is open for writing.
+// A read-only mount allows only read-only handles. A writable handle blocks a
+// read-only remount, because its lock file is open for writing.
 func TestReadOnlyFilesystem(t *testing.T) {
 	onEach(t, firstOf(mount.Ext4, mount.XFS, mount.Btrfs), func(t *testing.T, k mount.Kind) {
 		template, _, _ := prepared(t, fatalStepsNamed("ack")[0])
@@ -315,7 +308,7 @@ func TestReadOnlyFilesystem(t *testing.T) {
 	})
 }
 
-// refusedReadOnly checks that a store that nobody can write can be looked at, and verified.
+// refusedReadOnly checks that reads work and that Open and Create return EROFS.
 func refusedReadOnly(t *testing.T, dir string) {
 	t.Helper()
 	mustSee(t, dir)
@@ -330,10 +323,10 @@ func refusedReadOnly(t *testing.T, dir string) {
 	}
 }
 
-// A cutter holds a filesystem image that each injected fault starts from.
+// cutter is the filesystem image that each injected fault starts from.
 type cutter struct{ before *mount.Device }
 
-// newCutter makes the filesystem, with a copy of a store in it unless template is empty.
+// newCutter formats a device and copies the template store, if any, onto it.
 func newCutter(t *testing.T, k mount.Kind, template string) cutter {
 	d := mount.NewPlace(t).Format(k)
 	if template != "" {
@@ -351,22 +344,21 @@ func sum(counts map[string]int) (n int) {
 	return n
 }
 
-// What a process had said about its call when its filesystem ended.
 const (
 	saidDone      = "done"
 	saidRefused   = "refused"
 	saidUncertain = "uncertain"
 )
 
-// An ending is how a process, or its filesystem, ended in a call.
+// ending is the result of a call during a fault.
 type ending struct {
 	said      string
 	uncertain *queue.UncertainError
-	orphans   int64 // that other calls may have left
+	orphans   int64 // number that other calls may have left
 }
 
-// foundAfter opens the store in dir, in which next was under way, recovers it, compares it
-// with what was said, and makes the same call again.
+// foundAfter recovers the store, compares it with the outcome of next and
+// repeats the call.
 func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e ending) string {
 	t.Helper()
 	var o *Options
@@ -389,7 +381,7 @@ func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e
 		}
 	}
 	if next.Op == history.Enqueue && !happened {
-		e.orphans++ // its own
+		e.orphans++
 	}
 	if r.Orphans > e.orphans {
 		t.Errorf("%d orphans after %s, want at most %d", r.Orphans, next.Op, e.orphans)
@@ -401,8 +393,8 @@ func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e
 	return e.said + ", absent"
 }
 
-// recoverAfterCut brings a store back into use after the power was cut. Nobody syncs the
-// lock's record, so a leftover may lie there under a blank one.
+// recoverAfterCut recovers and verifies s. The owner record is never synced, so
+// temporary files may exist although it is blank.
 func recoverAfterCut(t *testing.T, s *Store) Report {
 	t.Helper()
 	st, err := s.Status(t.Context(), queue.StatusOptions{})

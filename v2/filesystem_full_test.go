@@ -18,16 +18,16 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// A fullFilesystem is one that can be filled.
+// fullFilesystem is a filesystem that a test can fill.
 type fullFilesystem struct {
 	mount.Kind
 	errno unix.Errno
 
-	// inside bounds what a directory in it may hold, and gives that directory.
+	// inside, if set, creates a subdirectory with a quota.
 	inside func(t *testing.T, dir string) string
 
-	// mayRefuse: settling may take more room here than the reserve gives, for a copy-on-write
-	// filesystem promises nothing about a full disk.
+	// mayRefuse marks copy-on-write filesystems, where the reserve may not suffice
+	// to settle a message.
 	mayRefuse bool
 }
 
@@ -51,7 +51,7 @@ func quotaBtrfs() mount.Kind {
 	return k
 }
 
-// limitedTree makes a tree of a btrfs that may hold so much and no more.
+// limitedTree creates a btrfs subvolume with a quota.
 func limitedTree(t *testing.T, dir string) string {
 	t.Helper()
 	in := filepath.Join(dir, "limited")
@@ -94,8 +94,7 @@ func TestFullFilesystem(t *testing.T) {
 	})
 }
 
-// fullBut fills the filesystem but for margin bytes, with a store in it that has messages
-// claimed.
+// fullBut claims messages, leaves margin bytes free and settles them.
 func (f fullFilesystem) fullBut(t *testing.T, dir string, margin int64) {
 	ctx := t.Context()
 	o := &Options{MinFreeBytes: -1}
@@ -135,7 +134,7 @@ func (f fullFilesystem) fullBut(t *testing.T, dir string, margin int64) {
 	t.Logf("%d enqueues accepted, %d of %d settlements refused", accepted, refused, len(held))
 	f.mustHold(t, s, accepted)
 
-	// The floor refuses before the disk does.
+	// MinFreeBytes refuses the enqueue before the filesystem does.
 	if refused == 0 && f.inside == nil {
 		floor, err := Open(ctx, at, nil)
 		mustDo(t, err)
@@ -155,7 +154,6 @@ func (f fullFilesystem) fullBut(t *testing.T, dir string, margin int64) {
 	mustDo(t, os.RemoveAll(at))
 }
 
-// settleNth ends a claim in one of the ways there are.
 func settleNth(t *testing.T, s *Store, n int, r queue.Receipt) (err error) {
 	switch n % 3 {
 	case 0:
@@ -168,7 +166,6 @@ func settleNth(t *testing.T, s *Store, n int, r queue.Receipt) (err error) {
 	return err
 }
 
-// settleLater does so after the filler has gone.
 func settleLater(t *testing.T, s *Store, filler string, n int, r queue.Receipt) error {
 	if err := os.Remove(filler); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
@@ -176,8 +173,7 @@ func settleLater(t *testing.T, s *Store, filler string, n int, r queue.Receipt) 
 	return settleNth(t, s, n, r)
 }
 
-// mustHold checks that the store holds what it must after its twelve claims were settled:
-// the two that waited, the four released, and what was accepted since.
+// mustHold checks the counts after the twelve claims were settled.
 func (f fullFilesystem) mustHold(t *testing.T, s *Store, accepted int) {
 	t.Helper()
 	st, err := s.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}})
@@ -191,7 +187,7 @@ func (f fullFilesystem) mustHold(t *testing.T, s *Store, accepted int) {
 	}
 }
 
-// fill takes all the room there is but for margin bytes.
+// fill allocates all free space except margin bytes.
 func fill(t *testing.T, path string, margin int64) {
 	t.Helper()
 	f, err := os.Create(path)

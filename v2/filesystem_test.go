@@ -15,15 +15,14 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// The tests on real filesystems mount them, as root. All of them run under
-// HOLDFAST_REQUIRE_ALL=1; without it, or under the race detector, those that run do so on
-// the first of their filesystems, and there briefly.
+// These tests mount real filesystems and need root. Without
+// HOLDFAST_REQUIRE_ALL=1 they are skipped or use only their first filesystem.
 
 func init() {
 	roles["live on a filesystem"] = func(args []string) error { return wholeLife(context.Background(), args[0]) }
 }
 
-// onEach runs a test on each of some filesystems, in a process with mounts of its own.
+// onEach runs a test once per filesystem, in a private mount namespace.
 func onEach(t *testing.T, kinds []mount.Kind, run func(t *testing.T, k mount.Kind)) {
 	if raceDetector() {
 		t.Skip("what a filesystem does is the same with it: runs without the race detector")
@@ -40,10 +39,9 @@ func onEach(t *testing.T, kinds []mount.Kind, run func(t *testing.T, k mount.Kin
 	}
 }
 
-// brief reports whether this run is to take little time.
 func brief() bool { return !testrun.Thorough() }
 
-// thorough leaves out what takes seconds, unless nothing may be left out.
+// thorough skips the test unless HOLDFAST_REQUIRE_ALL=1.
 func thorough(t *testing.T) {
 	t.Helper()
 	if !testrun.Thorough() {
@@ -51,7 +49,7 @@ func thorough(t *testing.T) {
 	}
 }
 
-// firstOf gives all of them, or the first in a brief run.
+// firstOf returns all cases in a thorough run, and otherwise the first.
 func firstOf[T any](all ...T) []T {
 	if brief() {
 		return all[:1]
@@ -59,7 +57,7 @@ func firstOf[T any](all ...T) []T {
 	return all
 }
 
-// fatalStepsNamed gives some of fatalSteps, in this order.
+// fatalStepsNamed selects from fatalSteps by name.
 func fatalStepsNamed(names ...string) (steps []fatalStep) {
 	for _, name := range names {
 		at := slices.IndexFunc(fatalSteps, func(f fatalStep) bool { return f.name == name })
@@ -68,7 +66,7 @@ func fatalStepsNamed(names ...string) (steps []fatalStep) {
 	return steps
 }
 
-// placeStore copies a store that nobody uses to where it was not.
+// placeStore copies an idle store to a new path.
 func placeStore(t testing.TB, from, to string) {
 	t.Helper()
 	if out, err := exec.CommandContext(t.Context(), "cp", "-a", from, to).CombinedOutput(); err != nil {
@@ -76,9 +74,8 @@ func placeStore(t testing.TB, from, to string) {
 	}
 }
 
-// On every filesystem that there is: the whole life of a store, and a process killed after
-// each operation of a commit. The one that folds the case of names is there because tokens
-// are lower case and IDs no file names.
+// TestFilesystems runs the API and the kill test on each filesystem, including a
+// case-insensitive one.
 func TestFilesystems(t *testing.T) {
 	kinds := firstOf(mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs, mount.F2FS, mount.Overlay, mount.Tmpfs, mount.Folding)
 	onEach(t, kinds, func(t *testing.T, k mount.Kind) {
@@ -96,7 +93,7 @@ func TestFilesystems(t *testing.T) {
 	})
 }
 
-// killedOn lets a process die after each operation of a step, with the store in dir.
+// killedOn kills a process after each operation of f, using stores under dir.
 func killedOn(t *testing.T, dir string, f fatalStep) {
 	template, base, next := prepared(t, f)
 	for k := 1; ; k++ {

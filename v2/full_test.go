@@ -21,8 +21,8 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// A fullStore is a store on a simulated disk that is about to run full: six messages
-// are claimed, four wait, one has failed.
+// fullStore is a store on a simulated disk with six processing, four pending and
+// one failed message.
 type fullStore struct {
 	*Store
 	disk *crashtest.Disk
@@ -63,8 +63,8 @@ func newFullStore(t *testing.T, o Options) *fullStore {
 	return f
 }
 
-// check is what another process finds, on the disk as it is and after a power loss.
-// (After that the lock's record, which nobody syncs, may be any of those written.)
+// check verifies the store as it is and after a power loss, which may bring back
+// an unsynced owner record.
 func (f *fullStore) check(t *testing.T) {
 	t.Helper()
 	verify := func(d *crashtest.Disk) Report {
@@ -87,7 +87,7 @@ func (f *fullStore) check(t *testing.T) {
 
 func (f *fullStore) hasReserve() bool { return f.disk.Exists(inSim(disk.ReserveFile)) }
 
-// mustBeFull checks that an enqueue is refused and nothing is enqueued by it.
+// mustBeFull checks that enqueues fail and change nothing.
 func (f *fullStore) mustBeFull(t *testing.T, because ...error) {
 	t.Helper()
 	before := f.disk.ReadRaw(inSim(disk.StateFile))
@@ -106,7 +106,7 @@ func (f *fullStore) mustBeFull(t *testing.T, because ...error) {
 	}
 }
 
-// fullActs are what must work on a full disk.
+// fullActs lists the calls that must work on a full disk.
 var fullActs = map[string]func(t *testing.T, f *fullStore) error{
 	"ack": func(t *testing.T, f *fullStore) error { return f.Ack(t.Context(), f.held[0]) },
 	"fail": func(t *testing.T, f *fullStore) error {
@@ -151,8 +151,8 @@ func testFullDisk(t *testing.T, name string) {
 		t.Error("an enqueue took the reserve")
 	}
 	mustDo(t, fullActs[name](t, f))
-	if name != "clear" { // which makes room enough
-		f.mustBeFull(t, syscall.ENOSPC) // what the reserve left is not for enqueues
+	if name != "clear" {
+		f.mustBeFull(t, syscall.ENOSPC) // enqueues may not use freed reserve space
 		for range 20 {
 			d := mustClaim(t, f.Store, "mail", queue.ClaimOptions{})
 			if len(d) != 1 {
@@ -170,8 +170,8 @@ func testFullDisk(t *testing.T, name string) {
 	}
 }
 
-// Below the floor an enqueue is refused before anything is written; all else goes on
-// without the reserve.
+// Below MinFreeBytes an enqueue fails without writing. Other calls work without
+// the reserve.
 func TestFreeSpaceFloor(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: 1 << 20})
 	f.disk.SetFree(1<<20 - 1)
@@ -198,13 +198,13 @@ func TestFreeSpaceFloor(t *testing.T) {
 	f.mustBeFull(t)
 }
 
-// In one and the same commit an enqueue is refused and an acknowledgement made.
+// An ack succeeds although an enqueue in its batch runs out of space.
 func TestFullDiskInOneCommit(t *testing.T) {
 	for _, errno := range []error{syscall.ENOSPC, syscall.EDQUOT} {
 		for _, where := range []struct {
 			name  string
 			match func(op fsguard.Op, path string) bool
-			times int // how often it fails: once for the enqueue, once for the rest
+			times int // 2 also fails the retry without the enqueue
 		}{
 			{"the payload's file", func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpCreate && strings.HasSuffix(path, disk.PayloadFile)
@@ -263,7 +263,7 @@ func inOneCommit(t *testing.T, s *Store, a, b, before func()) {
 	held.Release()
 }
 
-// waitFor returns when n calls wait in s.
+// waitFor blocks until n calls are queued.
 func waitFor(s *Store, n int) {
 	for {
 		waiting := s.batcher.State().Waiting
@@ -274,7 +274,6 @@ func waitFor(s *Store, n int) {
 	}
 }
 
-// A recovery works on a full disk too.
 func TestRecoverOnAFullDisk(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
 	record := disk.EncodeOwner(queue.Owner{Token: namedToken("dead").String(), Since: time.UnixMilli(0)})

@@ -24,7 +24,7 @@ var updateGolden = flag.Bool("update", false, "write the golden stores and what 
 
 const goldenDir = "testdata/golden"
 
-// goldenNow is when the golden stores are looked at; they were made in the hour before.
+// goldenNow is the time at which tests read the golden stores.
 var goldenNow = instant{Wall: time.UnixMilli(1_767_323_045_678), BootID: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11", Boot: 912_345 * time.Millisecond}
 
 func TestGolden(t *testing.T) {
@@ -75,7 +75,7 @@ func writeGolden(t *testing.T, to string, build func(*testing.T, *Store, *handCl
 	}
 }
 
-// goldenCopy copies a golden store and gives it what git does not keep.
+// goldenCopy copies a golden store and restores its modes and empty directories.
 func goldenCopy(t *testing.T, from string) string {
 	t.Helper()
 	dir, at := copyOf(t, from)
@@ -92,7 +92,7 @@ type fixedGolden struct{}
 
 func (fixedGolden) Now() instant { return goldenNow }
 
-// An import that an older program left open is gone on with and closed.
+// An import that an earlier build left open can be finished.
 func TestGoldenImportGoesOn(t *testing.T) {
 	dir := goldenCopy(t, filepath.Join(goldenDir, "import-open"))
 	s, err := Open(t.Context(), dir, &Options{clock: fixedGolden{}})
@@ -116,7 +116,7 @@ func TestGoldenImportGoesOn(t *testing.T) {
 	mustVerify(t, dir)
 }
 
-// makeBusy leaves something of everything that this version's calls can leave.
+// makeBusy creates messages and queues in every state.
 func makeBusy(t *testing.T, s *Store, now *handClock) {
 	ctx := t.Context()
 	pass := func(d time.Duration) { now.Wall, now.Boot = now.Wall.Add(d), now.Boot+d }
@@ -158,8 +158,8 @@ func makeBusy(t *testing.T, s *Store, now *handClock) {
 	mustDo(t, s.Set(ctx, Settings{OnDeadOwner: AutoRecover}))
 }
 
-// makeImport leaves an import open that has brought one message of each kind into a queue
-// that was there.
+// makeImport leaves an open import with messages in each state in an existing
+// queue.
 func makeImport(t *testing.T, s *Store, now *handClock) *Import {
 	mustEnqueue(t, s, "mail", small("old"), small("both"))
 	mustDo(t, s.SetFailedNamespace(t.Context(), "mail", "mail-failed"))

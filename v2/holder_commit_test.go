@@ -11,8 +11,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A dead holder's file stays until the commit that ends its leases is durable: if that
-// fails, the leases stand, and only the file proves that nobody holds them.
+// A dead holder's file is the only proof of its death, so it must stay until the
+// commit that reaps its leases is durable.
 func TestSweepWaitsForTheCommit(t *testing.T) {
 	d, s, w := onDisk(t)
 	p := d.Process()
@@ -21,7 +21,7 @@ func TestSweepWaitsForTheCommit(t *testing.T) {
 	mustEnqueue(t, other, "mail", small("a"))
 	mustClaim(t, other, "mail", queue.ClaimOptions{Lease: queue.NoDeadline})
 	p.Kill()
-	_ = other.Close() // what it had open is gone
+	_ = other.Close()
 
 	w.Arm(crashtest.FailMatching(isStateSync, syscall.EIO, 1))
 	if _, err := s.Reap(t.Context(), queue.ReapOptions{}); !errors.Is(err, syscall.EIO) {

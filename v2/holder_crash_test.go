@@ -14,8 +14,8 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// holderScenario makes a holder, asks about two dead ones, and sweeps while a lease
-// names the first of these.
+// holderScenario creates a holder and sweeps two dead ones, of which one has a
+// lease.
 func holderScenario() crashtest.Scenario {
 	named, garbage := disk.Token{1}, disk.Token{2}
 	open := func(fs fsguard.FS) (*Store, error) {
@@ -84,7 +84,7 @@ func holderScenario() crashtest.Scenario {
 					}
 				}
 				if e, acked := j.Last("holder", crashtest.Acked); acked && !slices.Contains(there, e.Value.(disk.Token).String()) {
-					// The power took its name, and the process with it: nobody can tell any more.
+					// The power loss removed the file, which leaves no proof of death.
 					if dead, err := v.Dead(e.Value.(disk.Token)); dead || err != nil {
 						return fmt.Errorf("the holder that is gone is dead: %v, %v", dead, err)
 					}
@@ -102,8 +102,8 @@ func holderScenario() crashtest.Scenario {
 	}
 }
 
-// Wherever a process dies or the power goes: no lease loses the file that it names, no
-// dead process seems to live, and what it left is swept.
+// After any crash, holder files with leases remain, dead holders are detected
+// and unused files are swept.
 func TestHolderCrash(t *testing.T) {
 	t.Parallel()
 	crashtest.Explore(t, holderScenario(), smaller(crashtest.Options{Reads: true, MaxImages: 64, AfterCheck: 16}))

@@ -21,7 +21,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// The file of a process that cannot lock it is removed again, and the next try works.
+// A holder file that cannot be locked is removed, and a retry succeeds.
 func TestHolderThatCannotBeLocked(t *testing.T) {
 	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
 		other := b.process(t)
@@ -53,7 +53,7 @@ func TestHolderThatCannotBeLocked(t *testing.T) {
 	})
 }
 
-// A lock that somebody else takes first makes no holder.
+// Creating a holder fails if another process locks the file first.
 func TestHolderLockedFirstByAnother(t *testing.T) {
 	b := simHolding(t)
 	d := b.disk
@@ -80,7 +80,6 @@ func TestHolderLockedFirstByAnother(t *testing.T) {
 	mustHold(t, other)
 }
 
-// A name that is taken is left to whoever has it.
 func TestHolderNameTaken(t *testing.T) {
 	b := simHolding(t)
 	name := disk.Token{3}
@@ -117,11 +116,9 @@ func TestHolderOnAFullDisk(t *testing.T) {
 	refusal(t, "hold", err, unix.ENOSPC, "holders/")
 }
 
-// holderFaults are what may go wrong with any operation.
 var holderFaults = []unix.Errno{unix.EMFILE, unix.EIO, unix.EACCES, unix.ENFILE, unix.EROFS}
 
-// Each operation of making a holder fails, with each error, before or after it was
-// done: the error comes out, nobody is named, and the next try works.
+// A failure at any operation is returned and registers no holder. A retry works.
 func TestHolderFaults(t *testing.T) {
 	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
 		for _, errno := range holderFaults {
@@ -165,7 +162,7 @@ func holderFault(t *testing.T, b holdingBench, plan crashtest.Plan) (fired bool)
 	other := b.process(t)
 	wantHolderDead(t, other.Store, name, false)
 	sweepHolders(t, other.Store)
-	b.wantFiles(t, name) // garbage goes, the living stay
+	b.wantFiles(t, name)
 	p.kill()
 	sweepHolders(t, other.Store)
 	b.wantFiles(t)

@@ -14,20 +14,20 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// A holding is a process of a test: handles on one store that share a set of holders.
+// holding simulates a process: its handles share one holder registry.
 type holding struct {
 	*Store
 	set *liveness.Registry
 	sim *crashtest.Process // nil: on the real filesystem
 }
 
-// A holdingBench is a store on which a test plays several processes.
+// holdingBench is a store shared by simulated processes.
 type holdingBench struct {
 	dir  string
 	disk *crashtest.Disk // nil: the real filesystem
 }
 
-// simHolding is a holdingBench on a simulated disk of its own.
+// simHolding creates the fixture on a simulated disk.
 func simHolding(t testing.TB) holdingBench {
 	t.Helper()
 	d := crashtest.NewDisk()
@@ -39,7 +39,6 @@ func simHolding(t testing.TB) holdingBench {
 	return holdingBench{crashDir, d}
 }
 
-// osHolding is one on the real filesystem.
 func osHolding(t *testing.T) holdingBench {
 	t.Helper()
 	s, dir := newTestStore(t, nil)
@@ -47,7 +46,7 @@ func osHolding(t *testing.T) holdingBench {
 	return holdingBench{dir: dir}
 }
 
-// deadHolder leaves the file of a process that is gone.
+// deadHolder leaves the holder file of a killed process.
 func (b holdingBench) deadHolder(t testing.TB) disk.Token {
 	t.Helper()
 	p := b.process(t)
@@ -73,7 +72,7 @@ func (b holdingBench) process(t testing.TB) *holding {
 	return h
 }
 
-// handle opens the store once more in a process, through w if that is given.
+// handle opens another handle in h, through w unless w is nil.
 func (b holdingBench) handle(t testing.TB, h *holding, w fsguard.FS) *Store {
 	t.Helper()
 	o := &Options{holders: h.set, fs: w}
@@ -90,7 +89,7 @@ func (b holdingBench) handle(t testing.TB, h *holding, w fsguard.FS) *Store {
 	return s
 }
 
-// inner is the filesystem of a process, to be wrapped.
+// inner returns the unwrapped filesystem of h.
 func (b holdingBench) inner(h *holding) fsguard.FS {
 	if b.disk != nil {
 		return h.sim
@@ -150,7 +149,7 @@ func wantHolderDead(t testing.TB, s *Store, h disk.Token, want bool) {
 	}
 }
 
-// sweepHolders sweeps as after a commit whose leases name only these.
+// sweepHolders sweeps as if only the named holders had leases.
 func sweepHolders(t testing.TB, s *Store, named ...disk.Token) {
 	t.Helper()
 	mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
@@ -159,7 +158,6 @@ func sweepHolders(t testing.TB, s *Store, named ...disk.Token) {
 	}))
 }
 
-// files lists holders/.
 func (b holdingBench) files(t testing.TB) []string {
 	t.Helper()
 	fsys := fsguard.OS()
@@ -176,7 +174,6 @@ func (b holdingBench) files(t testing.TB) []string {
 	return names
 }
 
-// at gives a path in holders/.
 func (b holdingBench) at(names ...string) string {
 	return filepath.Join(append([]string{b.dir, disk.NamespaceDir, disk.HoldersDir}, names...)...)
 }

@@ -27,7 +27,7 @@ func init() {
 	roles["hold many"] = holdMany
 }
 
-// holdRole takes a directory: it holds there until its input ends.
+// holdRole creates a holder in store args[0] and waits for stdin to close.
 func holdRole(args []string) error {
 	s, err := Open(context.Background(), args[0], nil)
 	if err != nil {
@@ -41,15 +41,15 @@ func holdRole(args []string) error {
 	return stayRole(nil)
 }
 
-// stayRole says that it is there and lives until its input ends.
+// stayRole prints "here" and waits for stdin to close.
 func stayRole([]string) error {
 	fmt.Println("here")
 	_, err := io.Copy(io.Discard, os.Stdin)
 	return err
 }
 
-// holdAndRun takes a directory and whether the command that it runs inherits. The
-// command has its input and output.
+// holdAndRun creates a holder in store args[0] and runs a command, which gets
+// the holder's descriptor if args[1] is "inherits".
 func holdAndRun(args []string) error {
 	ctx := context.Background()
 	s, err := Open(ctx, args[0], nil)
@@ -84,7 +84,7 @@ func holdAndRun(args []string) error {
 	return cmd.Wait()
 }
 
-// startHolder starts a role that prints its holder and that it is there.
+// startHolder starts a child and returns its holder once it is ready.
 func startHolder(t *testing.T, role string, args ...string) (*process, disk.Token) {
 	t.Helper()
 	p := start(t, role, args...)
@@ -95,8 +95,7 @@ func startHolder(t *testing.T, role string, args ...string) (*process, disk.Toke
 	return p, name
 }
 
-// A process that was killed is proven dead as soon as it is gone; before that it is
-// not, whatever its handles do.
+// A holder is reported dead as soon as its process has been killed.
 func TestKilledHolderIsDeadAtOnce(t *testing.T) {
 	t.Parallel()
 	b := osHolding(t)
@@ -109,7 +108,7 @@ func TestKilledHolderIsDeadAtOnce(t *testing.T) {
 	b.wantFiles(t, name)
 	sweepHolders(t, asker.Store)
 	b.wantFiles(t)
-	wantHolderDead(t, asker.Store, name, false) // nothing is left to prove it by
+	wantHolderDead(t, asker.Store, name, false)
 }
 
 // A process that ends by itself is as dead as one that was killed.
@@ -124,7 +123,6 @@ func TestEndedHolderIsDead(t *testing.T) {
 	wantHolderDead(t, asker.Store, name, true)
 }
 
-// A process that is stopped is not dead.
 func TestStoppedHolderLives(t *testing.T) {
 	t.Parallel()
 	b := osHolding(t)
@@ -151,8 +149,7 @@ func TestStoppedHolderLives(t *testing.T) {
 	wantHolderDead(t, asker.Store, name, true)
 }
 
-// A command that inherited the descriptor keeps its parent's claims after that was
-// killed, until it ends itself; one that did not inherit it keeps nothing.
+// A command that inherits the descriptor keeps its killed parent's holder alive.
 func TestInheritedHolder(t *testing.T) {
 	for _, how := range []string{"inherits", "does not inherit"} {
 		t.Run(how, func(t *testing.T) {
@@ -161,7 +158,7 @@ func TestInheritedHolder(t *testing.T) {
 			asker := b.process(t)
 			p, name := startHolder(t, "hold and run", b.dir, how)
 			wantHolderDead(t, asker.Store, name, false)
-			// Only the parent: the command has its pipes, so Wait would wait for both.
+			// Cmd.Wait would close the pipes that the command still uses.
 			mustDo(t, p.Cmd.Process.Kill())
 			_, err := p.Cmd.Process.Wait()
 			mustDo(t, err)
@@ -175,7 +172,7 @@ func TestInheritedHolder(t *testing.T) {
 	}
 }
 
-// awaitFree waits in the kernel until nobody holds.
+// awaitFree blocks until the holder file is unlocked.
 func (b holdingBench) awaitFree(t *testing.T, h disk.Token) {
 	t.Helper()
 	f, err := os.Open(b.at(h.String()))
@@ -184,8 +181,7 @@ func (b holdingBench) awaitFree(t *testing.T, h disk.Token) {
 	mustDo(t, unix.Flock(int(f.Fd()), unix.LOCK_EX))
 }
 
-// Processes come and go while another sweeps all the time: no living one loses its
-// file, and at the end nothing is left.
+// Concurrent sweeps remove every dead holder's file and no live one's.
 func TestHoldersWhileSweeping(t *testing.T) {
 	t.Parallel()
 	const processes, lives = 8, 12
@@ -222,7 +218,7 @@ func TestHoldersWhileSweeping(t *testing.T) {
 	t.Logf("%d holders came and went under %d sweeps", processes*lives, sweeps)
 }
 
-// holdMany takes a directory and how many processes it plays, one after the other.
+// holdMany creates and closes args[1] holders in store args[0], one at a time.
 func holdMany(args []string) error {
 	lives, err := strconv.Atoi(args[1])
 	if err != nil {
@@ -252,8 +248,7 @@ func holdMany(args []string) error {
 	return other.Close()
 }
 
-// stillHolds checks that a living holder is not dead and that its path names the file
-// that it has locked.
+// stillHolds checks that the holder is alive and its path names the locked file.
 func stillHolds(s *Store, p *holding, name disk.Token) error {
 	return proveUnderLock(s, func(v *liveness.Prover) error {
 		if dead, err := v.Dead(name); dead || err != nil {

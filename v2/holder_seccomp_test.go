@@ -16,8 +16,7 @@ import (
 
 func init() { roles["prove under a filter"] = proveUnderFilter }
 
-// A process under a filter that kills it at the first call of a kind holds, hands out
-// its descriptor, proves deaths and sweeps.
+// Holders work without link calls, signals or calls that Android traps.
 func TestHolderMakesNoForbiddenCalls(t *testing.T) {
 	t.Parallel()
 	sandbox.Need(t)
@@ -34,12 +33,13 @@ func TestHolderMakesNoForbiddenCalls(t *testing.T) {
 	if !ok {
 		t.Fatal(lines[0])
 	}
-	b.wantFiles(t, living, ours) // of the dead, its own is left
+	b.wantFiles(t, living, ours)
 	sweepHolders(t, b.process(t).Store)
 	b.wantFiles(t, living)
 }
 
-// proveUnderFilter takes a directory, the calls that kill, a dead and a living holder.
+// proveUnderFilter takes a directory, the forbidden calls, a dead holder and a
+// live one.
 func proveUnderFilter(args []string) error {
 	if err := sandbox.Kill(strings.Split(args[1], ",")); err != nil {
 		return err

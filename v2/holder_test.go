@@ -18,11 +18,11 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// The handles of one process share a holder; it outlives them, and is found again.
+// All handles of a process share one holder, which outlives them.
 func TestHolderIsOfTheProcess(t *testing.T) {
 	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
 		one, other := b.process(t), b.process(t)
-		b.wantFiles(t) // a process that never claimed has none
+		b.wantFiles(t)
 		second := b.handle(t, one, nil)
 		name := mustHold(t, one.Store)
 		if got := mustHold(t, second); got != name {
@@ -47,7 +47,6 @@ func TestHolderIsOfTheProcess(t *testing.T) {
 	})
 }
 
-// A holder is an empty file of mode 0600.
 func TestHolderFile(t *testing.T) {
 	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
 		p := b.process(t)
@@ -61,8 +60,7 @@ func TestHolderFile(t *testing.T) {
 	})
 }
 
-// What a claim costs: nothing once there is a holder. What a question about our own
-// process costs: nothing, ever.
+// Reusing or checking the process's own holder needs no filesystem operation.
 func TestHolderCost(t *testing.T) {
 	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
 		p := b.process(t)
@@ -105,8 +103,8 @@ func TestHolderCost(t *testing.T) {
 	})
 }
 
-// A directory that took the place of the namespace is another one, though its inode
-// number be the same again: a holder there would name a file that nobody locked.
+// A replaced namespace needs a new holder, because the copied file is unlocked.
+// The old directory's inode number must therefore not be reused.
 func TestHolderOfARestoredStore(t *testing.T) {
 	b := simHolding(t)
 	d := b.disk
@@ -137,7 +135,7 @@ func TestHolderOfARestoredStore(t *testing.T) {
 	}
 }
 
-// Holder gives a descriptor that keeps this process alive for as long as it is open.
+// The descriptor from Holder keeps the holder alive until it is closed.
 func TestHolderDescriptor(t *testing.T) {
 	b := holdingBench{}
 	s, dir := newTestStore(t, nil)
@@ -174,7 +172,7 @@ func holdingStatus(t testing.TB, s *Store) queue.Status {
 	return st
 }
 
-// However many goroutines and handles are first at once, a process is one holder.
+// Concurrent first calls create one holder.
 func TestHolderAtOnce(t *testing.T) {
 	b := osHolding(t)
 	p := b.process(t)
@@ -230,14 +228,13 @@ func TestHolderRefusals(t *testing.T) {
 	}
 }
 
-// What stands where holders/ must be.
 func TestHoldersDirectory(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		spoil func(d *crashtest.Disk, at string)
 		want  error
 		names string
-		fault string // of verify
+		fault string // expected from Verify
 	}{
 		{"missing", func(d *crashtest.Disk, at string) {}, ErrCorrupt, "holders: missing", "holders is missing"},
 		{"a symlink", func(d *crashtest.Disk, at string) { d.Symlink(disk.ObjectsDir, at) }, ErrUnsafe, "holders", ""},

@@ -18,7 +18,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// lostParts are the ways in which a disk that lied about a sync brings a file back.
+// lostParts lists the ways in which a disk that ignores fsync can damage a file.
 var lostParts = map[string]func(whole []byte) []byte{
 	"gone":  func([]byte) []byte { return nil },
 	"empty": func([]byte) []byte { return []byte{} },
@@ -26,10 +26,8 @@ var lostParts = map[string]func(whole []byte) []byte{
 	"zeros": func(whole []byte) []byte { return make([]byte, len(whole)) },
 }
 
-// No order of syncs helps where the disk says done and has not: then a file of the store
-// is found missing, empty, cut short or full of zeros, which no crash alone can bring
-// about. What that means, file by file, and that nothing else is lost by it: the file put
-// back, all is there.
+// TestLostFiles damages each file of a store and checks the effect. Restoring
+// the file must restore every message.
 func TestLostFiles(t *testing.T) {
 	t.Parallel()
 	good := newOddStore(t)
@@ -40,7 +38,7 @@ func TestLostFiles(t *testing.T) {
 	}{
 		{"state", disk.StateFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
 		{"format", disk.FormatFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
-		// A lock that says nothing readable says that its owner died: the operator recovers.
+		// An unreadable owner record counts as a dead owner.
 		{"lock", disk.LockFile, map[string]string{"gone": stops, "empty": stale, "half": stale, "zeros": stale}},
 		{"reserve", disk.ReserveFile, map[string]string{"gone": harmless, "empty": harmless, "half": harmless, "zeros": harmless}},
 		{"objects", disk.ObjectsDir, map[string]string{"gone": stops}},
@@ -105,10 +103,7 @@ func TestLostFiles(t *testing.T) {
 	}
 }
 
-// Whole scenarios on a filesystem that says of every file that it has no bytes: the same
-// as on one that does not. So no size is believed where it says less than there is. A size
-// that lags, telling now more and now less, is not modelled: it would deceive only who
-// reads as many bytes as it says, or takes an end of file before it for damage.
+// Every scenario works on a filesystem that reports all file sizes as zero.
 func TestSizesThatLie(t *testing.T) {
 	t.Parallel()
 	for _, c := range crashScenarios {
@@ -140,9 +135,7 @@ func TestSizesThatLie(t *testing.T) {
 	}
 }
 
-// A file of the store that is removed and made anew can have the same inode number: the
-// lowest that is free. A state that is the same file by number, size and place and is not
-// the same state is noticed, and so is a payload.
+// A replaced state or payload is detected even if it reuses the inode number.
 func TestReusedInodes(t *testing.T) {
 	d, s := simStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"), small("b"))
@@ -183,9 +176,8 @@ func TestReusedInodes(t *testing.T) {
 	}
 }
 
-// The root is renamed away, and another store put in its place, before each operation of a
-// call. The call works on the one or is refused; the other is never touched; and what was
-// answered is true of the one that was.
+// Another store replaces the root before each operation of a call. The call must
+// commit to the original or fail, and never touch the replacement.
 func TestRootSwappedDuringACall(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"enqueue", "claim", "ack"} {
@@ -249,7 +241,7 @@ func TestRootSwappedDuringACall(t *testing.T) {
 	}
 }
 
-// treeBelow is what stands below dir, by names relative to it.
+// treeBelow lists the files under dir by relative path.
 func treeBelow(d *crashtest.Disk, dir string) string {
 	var b strings.Builder
 	for line := range strings.Lines(d.Tree()) {
@@ -260,8 +252,7 @@ func treeBelow(d *crashtest.Disk, dir string) string {
 	return b.String()
 }
 
-// Thousands of foreign files in objects/ cost looks, claims and commits nothing: the
-// operations are the same as without them. Only who asks for orphans lists them.
+// Foreign files in objects/ add no operations to reads or commits.
 func TestObjectsFullOfForeignFiles(t *testing.T) {
 	t.Parallel()
 	count := func(foreign int) (ops []int) {
@@ -276,7 +267,7 @@ func TestObjectsFullOfForeignFiles(t *testing.T) {
 			mustDo(t, os.WriteFile(filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, fmt.Sprintf("IMG_%05d.JPG", i)), nil, 0o600))
 		}
 		mustEnqueue(t, s, "mail", smalls(3)...)
-		mustClaim(t, s, "mail", queue.ClaimOptions{}) // the process has its holder
+		mustClaim(t, s, "mail", queue.ClaimOptions{}) // creates the holder
 		for _, do := range []func() error{
 			func() error { return second(s.Enqueue(t.Context(), "mail", small("x"))) },
 			func() error { return second(s.Claim(t.Context(), "mail", queue.ClaimOptions{})) },

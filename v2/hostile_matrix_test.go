@@ -23,11 +23,11 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// An oddStore is a store with three messages, each in an object of its own: "held" is
-// claimed by a process that is dead, "a" and "b" wait.
+// oddStore has one object per message. A dead process has claimed "held", and
+// "a" and "b" are pending. object is the object of "a".
 type oddStore struct {
 	dir            string
-	object, holder string // of "a", of the dead
+	object, holder string
 }
 
 func newOddStore(t *testing.T) oddStore {
@@ -51,35 +51,34 @@ func newOddStore(t *testing.T) oddStore {
 	return oddStore{dir, shown[0].Object, holders[0].Name()}
 }
 
-// oddPlaces are where something else stands than should: which thing it is makes no
-// difference, but for a second link to a file.
+// oddPlaces lists the results of replacing each path with another file type.
 var oddPlaces = []struct {
 	name string
 	dir  bool
 	path func(o oddStore) string // in the namespace
-	does string                  // what became of each call, in the order of oddWays
-	link string                  // the same for a second link
+	does string                  // one result per element of oddWays
+	link string                  // the results for a hard link
 }{
-	// A root is reached by any path: through a symlink to it all goes on, see oddRoot.
+	// A symlink to the root is allowed; see oddRoot.
 	{"root", true, under(".."), "replaced replaced unsafe unsafe unsafe unsafe unsafe replaced replaced replaced", ""},
 	{"namespace", true, under(""), "replaced replaced unsafe unsafe unsafe unsafe unsafe replaced replaced replaced", ""},
 	{"format", false, under(disk.FormatFile), "replaced replaced unsafe unsafe unsafe exists exists replaced replaced replaced",
 		"unsafe unsafe unsafe unsafe unsafe exists exists unsafe unsafe unsafe"},
 	{"state", false, under(disk.StateFile), "unsafe unsafe unsafe unsafe unsafe exists exists unsafe unsafe unsafe",
 		"unsafe unsafe unsafe unsafe unsafe exists exists unsafe unsafe unsafe"},
-	// The second call of an open store has opened all anew.
+	// After ErrReplaced the handle reopens its files.
 	{"lock", false, under(disk.LockFile), "replaced unsafe unsafe unsafe unsafe exists exists replaced unsafe unsafe",
 		"unsafe unsafe unsafe unsafe unsafe exists exists unsafe unsafe unsafe"},
-	// What settles and what only looks does not need it.
+	// Reads and settlements do not need the reserve.
 	{"reserve", false, under(disk.ReserveFile), "done done fault done done exists exists done unsafe unsafe",
 		"done done fault done done exists exists done unsafe unsafe"},
 	{"objects", true, under(disk.ObjectsDir), "replaced replaced unsafe unsafe unsafe exists exists replaced replaced replaced", ""},
-	// One message is damaged, the others go on. A second link is no damage: it can go again.
+	// Only one message is damaged. A hard link is reversible, so it is not damage.
 	{"object", true, func(o oddStore) string { return disk.ObjectsDir + "/" + o.object },
 		"done damage fault done done exists exists done done damage", ""},
 	{"payload", false, func(o oddStore) string { return disk.ObjectsDir + "/" + o.object + "/" + disk.PayloadFile },
 		"done damage fault done done exists exists done done damage", "done unsafe fault done done exists exists done done unsafe"},
-	// Nobody is proven dead by it, and no claim can name a holder in it.
+	// No holder can be created or proven dead.
 	{"holders", true, under(disk.HoldersDir), "done done fault done done exists exists no-proof done unsafe", ""},
 	{"holder", false, func(o oddStore) string { return disk.HoldersDir + "/" + o.holder },
 		"done done fault done done exists exists no-proof done done", "done done fault done done exists exists no-proof done done"},
@@ -87,10 +86,9 @@ var oddPlaces = []struct {
 
 func under(name string) func(oddStore) string { return func(oddStore) string { return name } }
 
-// oddRoot is what became of each call where the root is a symlink to the root.
 const oddRoot = "done done done done done exists exists done done done"
 
-// oddThings are what stands there. The thing that should is beside the root.
+// oddThings create a replacement at path. The original has been moved to was.
 var oddThings = map[string]func(path, was string) error{
 	"symlink":   symlinkTo,
 	"FIFO":      fifoInstead,
@@ -100,18 +98,16 @@ var oddThings = map[string]func(path, was string) error{
 	"file":      fileInstead, // for a directory
 }
 
-// deviceInstead makes /dev/null's like: to open it would succeed, and to write to it too.
+// deviceInstead creates a null device, which would accept opens and writes.
 func deviceInstead(path, _ string) error {
 	return makeNode(unix.Mknod, path)
 }
 
-// makeNode knows both types that systems number devices by.
 func makeNode[D int | uint64](mknod func(string, uint32, D) error, path string) error {
 	return mknod(path, unix.S_IFCHR|0o600, D(unix.Mkdev(1, 3)))
 }
 
-// oddWays are the calls that meet it: by a store that was open before, for work and for
-// looking, and by all ways in.
+// oddWays lists calls on open handles and every way to open a store.
 var oddWays = []struct {
 	name string
 	do   func(ctx context.Context, dir string, s, look *Store) error
@@ -169,7 +165,7 @@ func closing(s *Store, err error) error {
 	return err
 }
 
-// oddWord says in a word what came of a call.
+// oddWord returns a one-word name for err.
 func oddWord(err error) string {
 	for word, is := range map[string]error{
 		"unsafe": ErrUnsafe, "corrupt": ErrCorrupt, "replaced": ErrReplaced, "no-store": ErrNoStore, "exists": ErrExists,
@@ -204,8 +200,7 @@ func TestOddPlaces(t *testing.T) {
 	}
 }
 
-// TestOddPlacesHardLink is the same with a second link to each file. (It makes hard links,
-// which some sandboxes kill for: kept apart by its name.)
+// This test is separate because some sandboxes kill a process that calls link.
 func TestOddPlacesHardLink(t *testing.T) {
 	t.Parallel()
 	good := newOddStore(t)
@@ -252,7 +247,7 @@ func checkOdd(t *testing.T, good oddStore, path string, thing func(path, was str
 		case "fault":
 			unchanged(t, home, before)
 		default:
-			if strings.Contains("enqueue claim", way.name) { // they may have been on their way
+			if strings.Contains("enqueue claim", way.name) { // these may write before they fail
 				sameContent(t, before, treeOf(t, home))
 			} else {
 				unchanged(t, home, before)
@@ -273,8 +268,8 @@ func checkOdd(t *testing.T, good oddStore, path string, thing func(path, was str
 	}
 }
 
-// sameContent is unchanged for a call that had begun to write when it was refused: it takes
-// back what it wrote, which shows in times. The file that stands for this process may stay.
+// sameContent compares trees, ignoring the times and holder files that a
+// rolled-back call may change.
 func sameContent(t *testing.T, before, after map[string]string) {
 	t.Helper()
 	for path, was := range before {
@@ -290,7 +285,7 @@ func sameContent(t *testing.T, before, after map[string]string) {
 	}
 }
 
-// treeOfOne tells of one thing what a change would change; of a directory not its times.
+// treeOfOne describes the mode, inode and contents of one file.
 func treeOfOne(t *testing.T, path string) string {
 	t.Helper()
 	info, err := os.Lstat(path)

@@ -14,8 +14,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// IDs and queue names are no file names: those that a filesystem would fold into one, or
-// would not take for their length, are messages like any other.
+// IDs and queue names are not file names, so case folding and file name limits
+// do not affect them.
 func TestNamesThatFilesystemsFold(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	long := strings.Repeat("n", queue.MaxNameBytes)
@@ -38,7 +38,7 @@ func TestNamesThatFilesystemsFold(t *testing.T) {
 			}
 		}
 	}
-	// No name of the store's own differs from another, or from its lower case, by case only.
+	// All file names are lower case.
 	mustDo(t, filepath.WalkDir(filepath.Join(dir, disk.NamespaceDir), func(path string, e fs.DirEntry, err error) error {
 		if err == nil && e.Name() != strings.ToLower(e.Name()) {
 			t.Errorf("%s has upper case", e.Name())
@@ -47,12 +47,12 @@ func TestNamesThatFilesystemsFold(t *testing.T) {
 	}))
 }
 
-// A root whose name is as long as a name may be, and one whose path is.
+// The root may have a name of NAME_MAX bytes and a path near PATH_MAX.
 func TestLongRoots(t *testing.T) {
 	t.Parallel()
 	longest := strings.Repeat("r", 255)
 	deep := t.TempDir()
-	for len(deep)+2*256 < 3900 { // 4096 with what is below
+	for len(deep)+2*256 < 3900 { // leave space for the store's own paths
 		deep = filepath.Join(deep, longest)
 	}
 	mustDo(t, os.MkdirAll(deep, 0o700))
@@ -69,8 +69,8 @@ func TestLongRoots(t *testing.T) {
 	}
 }
 
-// Modes and owners of what is inside: the root keeps others out, so a file that others
-// might read does no harm; one that this process may not write is an error that names it.
+// Permissive modes inside the private root are accepted. A missing permission
+// causes an error that names the file.
 func TestModesAndOwnersInside(t *testing.T) {
 	mode := func(perm fs.FileMode, names ...string) func(d *crashtest.Disk) {
 		return func(d *crashtest.Disk) {
@@ -82,7 +82,7 @@ func TestModesAndOwnersInside(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		spoil func(d *crashtest.Disk)
-		names string // in the error of an enqueue; empty: it works
+		names string // expected in the error; empty for success
 	}{
 		{"files that others may read", mode(0o644, disk.StateFile, disk.FormatFile, disk.LockFile, disk.ReserveFile), ""},
 		{"a state that nobody may write", mode(0o400, disk.StateFile), ""},

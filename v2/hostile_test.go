@@ -24,7 +24,6 @@ func mustDo(t testing.TB, errs ...error) {
 	}
 }
 
-// refusal checks that err is want and names the file.
 func refusal(t testing.TB, what string, err, want error, names string) {
 	t.Helper()
 	if !errors.Is(err, want) || !strings.Contains(err.Error(), names) {
@@ -39,15 +38,14 @@ func mustRead(t testing.TB, path string) []byte {
 	return data
 }
 
-// A bad store is a good one with one thing wrong.
 type badStore struct {
 	name  string
-	spoil func(t *testing.T, at func(names ...string) string) // at gives a path in the namespace
+	spoil func(t *testing.T, at func(names ...string) string) // at returns a path in the namespace
 	want  error
-	names string // stands in the error, beside the file
+	names string // expected in the error
 }
 
-// text spoils a file by replacing the first old in it; old "" stands for all of it.
+// text replaces the first old in file, or all of the file if old is empty.
 func text(file, old, with string) func(t *testing.T, at func(...string) string) {
 	return func(t *testing.T, at func(...string) string) {
 		was := string(mustRead(t, at(file)))
@@ -62,8 +60,7 @@ func text(file, old, with string) func(t *testing.T, at func(...string) string) 
 	}
 }
 
-// instead puts something else in the place of a file or directory, which stays beside
-// the root under another name.
+// instead moves name out of the store and calls put to create a replacement.
 func instead(name string, put func(path, was string) error) func(t *testing.T, at func(...string) string) {
 	return func(t *testing.T, at func(...string) string) {
 		was := at("..", "..", "was")
@@ -84,7 +81,7 @@ func socketInstead(path, _ string) error {
 		return err
 	}
 	defer unix.Close(fd)
-	short, err := os.MkdirTemp("", "s") // the path of a socket is bounded
+	short, err := os.MkdirTemp("", "s") // socket paths have a length limit
 	if err != nil {
 		return err
 	}
@@ -95,7 +92,6 @@ func socketInstead(path, _ string) error {
 	return os.Rename(short+"/s", path)
 }
 
-// badStores lists what is wrong in each, and which error says so.
 func badStores() []badStore {
 	bad := []badStore{
 		{"empty state", text(disk.StateFile, "", ""), ErrCorrupt, disk.StateFile},
@@ -153,7 +149,7 @@ func chmod(name string, mode fs.FileMode) func(t *testing.T, at func(...string) 
 	return func(t *testing.T, at func(...string) string) { mustDo(t, os.Chmod(at(name), mode)) }
 }
 
-// goodStore makes a store to copy and spoil. Its id is that of namedToken("ours").
+// goodStore creates a valid store with the ID namedToken("ours").
 func goodStore(t *testing.T) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "good")
@@ -174,8 +170,8 @@ func goodStore(t *testing.T) string {
 	return dir
 }
 
-// copyOf copies a store into a fresh directory of the test, with the modes that a
-// store has: directories 0700, files 0600. at gives a path in its namespace.
+// copyOf copies a store with modes 0700 and 0600. at returns a path in the
+// copy's namespace.
 func copyOf(t *testing.T, store string) (dir string, at func(names ...string) string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "store")
@@ -198,8 +194,7 @@ func copyOf(t *testing.T, store string) (dir string, at func(names ...string) st
 	}
 }
 
-// Every way into a bad store ends in the error that says what is wrong and where, and
-// leaves every byte, name, mode and time as it was.
+// Every way to open an invalid store returns a typed error and changes nothing.
 func TestBadStores(t *testing.T) {
 	t.Parallel()
 	good := goodStore(t)
@@ -212,8 +207,7 @@ func TestBadStores(t *testing.T) {
 	}
 }
 
-// The links of the store's files are one each. (These make hard links, which some
-// sandboxes kill for: kept apart by their name.)
+// This test is separate because some sandboxes kill a process that calls link.
 func TestBadStoresHardLink(t *testing.T) {
 	good := goodStore(t)
 	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile} {
@@ -251,7 +245,7 @@ func mustBeRefused(t *testing.T, dir string, want error, names string) {
 		do   func(context.Context, string, *Options) (*Store, error)
 	}{{"Open", Open}, {"OpenReadOnly", OpenReadOnly}, {"OpenOrCreate", OpenOrCreate}, {"Create", Create}, {"ResumeCreate", ResumeCreate}} {
 		if want == ErrNoStore && strings.Contains(way.name, "Create") && way.name != "ResumeCreate" {
-			continue // nothing there is to be refused
+			continue // these would create a store
 		}
 		s, err := way.do(ctx, dir, o)
 		switch {
@@ -259,7 +253,7 @@ func mustBeRefused(t *testing.T, dir string, want error, names string) {
 			t.Errorf("%s: no error", way.name)
 			s.Close()
 		case way.name == "Create" || way.name == "ResumeCreate":
-			// Both have their own word for a place that is taken.
+			// These return their own errors for an occupied path.
 		default:
 			refusal(t, way.name, err, want, names)
 		}
@@ -282,7 +276,6 @@ func mustBeRefused(t *testing.T, dir string, want error, names string) {
 	}
 }
 
-// With the operator's word, a root that others may write is taken.
 func TestAllowUnsafeRoot(t *testing.T) {
 	dir, at := copyOf(t, goodStore(t))
 	mustDo(t, os.Chmod(dir, 0o777), os.Chmod(at(), 0o777))
@@ -292,8 +285,7 @@ func TestAllowUnsafeRoot(t *testing.T) {
 	mustDo(t, s.Close())
 }
 
-// An interrupted creation in which anything else stands is no longer only that: it is
-// refused as it is.
+// ResumeCreate refuses a directory with anything that Create does not write.
 func TestResumeRefusesWhatItDidNotMake(t *testing.T) {
 	t.Parallel()
 	good := goodStore(t)

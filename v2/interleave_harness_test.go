@@ -22,24 +22,22 @@ import (
 	"example.com/holdfast/v2/internal/index"
 )
 
-// The interleaving tests let several processes use one store, one operation of one of
-// them at a time. What they saw, and what a new process finds in the end, must be
-// explained by one call after another: of those that were cut off by a death, each
-// happened before it or not at all; all the others happened.
+// The interleaving tests schedule several processes one filesystem operation at
+// a time. Their results and the final store must be linearizable. A call whose
+// process was killed takes effect before the kill or not at all.
 
-// An interScene is a store and what its processes do.
+// interScene is an initial store and one program per process.
 type interScene struct {
 	name     string
-	consent  bool                // the store recovers by itself
-	dead     bool                // a dead owner's record stands in the lock
+	consent  bool                // set AutoRecover
+	dead     bool                // start with a dead owner's record
 	absent   bool                // there is no store yet
-	setup    func(c *interCalls) // calls that were made before
+	setup    func(c *interCalls) // runs before the programs
 	programs []func(c *interClient)
 	fault    inject.FSFault // injected into every client
 	index    index.Config   // thresholds of every client
 }
 
-// An interEvent is the beginning or the end of a call.
 type interEvent struct {
 	call   int
 	begins bool
@@ -49,7 +47,7 @@ type interEvent struct {
 	died   bool
 }
 
-// interCalls are calls that were made, in the order of their beginnings and ends.
+// interCalls logs the start and end of each call.
 type interCalls struct {
 	store *Store
 	clock *history.Clock
@@ -57,7 +55,7 @@ type interCalls struct {
 	mu       sync.Mutex
 	calls    int
 	events   []interEvent
-	receipts []string // that the set-up was given
+	receipts []string // from the setup
 }
 
 func (l *interCalls) begin(caller int, st history.Step) (call int) {
@@ -74,25 +72,25 @@ func (l *interCalls) end(call int, a history.Answer, died bool) {
 	l.events = append(l.events, interEvent{call: call, answer: a, died: died})
 }
 
-// forget takes a call back that did nothing, and is no call of the contract.
+// forget removes a call that had no effect and that the model does not describe.
 func (l *interCalls) forget(call int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.events = slices.DeleteFunc(l.events, func(e interEvent) bool { return e.call == call })
 }
 
-// made makes a call of the set-up.
+// made runs and logs a setup call.
 func (l *interCalls) made(st history.Step) {
 	call := l.begin(0, st)
 	a, err := history.On(l.store, l.clock)(context.Background(), st)
 	if err != nil {
-		panic(err) // the harness's watch reports it
+		panic(err)
 	}
 	l.end(call, a, false)
 	l.receipts = append(l.receipts, a.Receipts()...)
 }
 
-// cut gives the events up to now. What is under way never ends.
+// cut returns the events so far, with unfinished calls marked as killed.
 func (l *interCalls) cut() []interEvent {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -109,7 +107,7 @@ func (l *interCalls) cut() []interEvent {
 	return out
 }
 
-// retell records calls as they were made.
+// retell adds events to r in their original order.
 func retell(r *history.Record, events []interEvent) error {
 	type under struct {
 		end  chan interEvent
@@ -142,7 +140,7 @@ func retell(r *history.Record, events []interEvent) error {
 	return nil
 }
 
-// interOptions gives a process of a scene. What it draws is the same in every run.
+// interOptions returns reproducible options for one process.
 func interOptions(fs fsguard.FS, who byte, now time.Time) *Options {
 	o := crashOptions(fs)
 	var seed [32]byte
@@ -155,7 +153,6 @@ func interOptions(fs fsguard.FS, who byte, now time.Time) *Options {
 	return o
 }
 
-// interleaving is the scene for the explorer.
 func (c *interScene) interleaving() crashtest.Interleaving {
 	base := &interCalls{clock: history.NewClock()}
 	return crashtest.Interleaving{
@@ -191,17 +188,17 @@ func (c *interScene) make(t testing.TB, d *crashtest.Disk, base *interCalls) {
 	}
 }
 
-// An interPlay is one run of a scene.
+// interPlay is one run of a scenario.
 type interPlay struct {
 	interCalls
 	scene   *interScene
 	base    *interCalls
 	clients map[int]*interClient
 	deaths  int
-	made    int // stores, as their makers were told
+	made    int // successful creations
 }
 
-// An interClient is one process of it.
+// interClient is one process of a run.
 type interClient struct {
 	*crashtest.Client
 	play  *interPlay
@@ -209,7 +206,7 @@ type interClient struct {
 	given []string // receipts of the set-up
 
 	mu  sync.Mutex
-	err error // the first that nothing explains
+	err error // first unexpected error
 }
 
 func (c *interClient) options() *Options {
@@ -233,8 +230,7 @@ func (p *interPlay) Run(c *crashtest.Client) error {
 	return own.err
 }
 
-// Kill records the death as a call: before it is over no reaping may return the leases
-// of the process, after it the next one does.
+// Kill logs the death as a call, so that the model can order it against reaps.
 func (p *interPlay) Kill(c *crashtest.Client, kill func()) {
 	call := p.begin(c.Index, history.Step{Op: history.Die, Holder: c.Name()})
 	kill()
@@ -242,7 +238,7 @@ func (p *interPlay) Kill(c *crashtest.Client, kill func()) {
 	p.deaths++
 }
 
-// do makes a call. An owner that died is recovered from, and the call made again.
+// do makes a call. After ErrStaleLock it recovers and retries.
 func (c *interClient) do(st history.Step) history.Answer {
 	for {
 		c.step(st.Op)
@@ -270,7 +266,6 @@ func (c *interClient) do(st history.Step) history.Answer {
 	}
 }
 
-// recover is the operator's act.
 func (c *interClient) recover() {
 	c.step("recover")
 	if _, err := c.store.Recover(context.Background()); err != nil && !c.Dead() {
@@ -278,8 +273,7 @@ func (c *interClient) recover() {
 	}
 }
 
-// step lets the scheduler say when the next call begins. A dead client's call ends as
-// soon as it begins.
+// step yields to the scheduler before a call.
 func (c *interClient) step(what string) { _ = c.Pause(what) }
 
 func (c *interClient) fail(err error) {
@@ -290,7 +284,6 @@ func (c *interClient) fail(err error) {
 	}
 }
 
-// Cut implements crashtest.Play.
 func (p *interPlay) Cut() func(t testing.TB, fs fsguard.FS, lost bool) error {
 	events, made := p.cut(), p.made
 	return func(t testing.TB, fs fsguard.FS, lost bool) error {
@@ -318,7 +311,7 @@ func (c *interScene) find(o *Options, made int) (*Store, error) {
 	ctx := context.Background()
 	s, err := Open(ctx, crashDir, o)
 	if c.absent && made == 0 {
-		switch { // nobody was told that there is one
+		switch { // no creation was acknowledged
 		case errors.Is(err, ErrNoStore):
 			s, err = Create(ctx, crashDir, o)
 		case errors.Is(err, ErrInterruptedInit):
@@ -347,9 +340,8 @@ func (c *interScene) find(o *Options, made int) (*Store, error) {
 	return s, nil
 }
 
-// look records what is there, and that the store goes on: whoever is left is dead by
-// now, and the leases come back. After a power loss that is not proven by the files of
-// the holders, which may be lost.
+// look records the final contents, then reaps, claims and enqueues. It skips the
+// reap after a power loss, which may have removed holder files.
 func (p *interPlay) look(r *history.Record, s *Store, lost bool) error {
 	const us = 99
 	on := history.On(s, nil)

@@ -20,7 +20,7 @@ func interEnqueue(id string, exists queue.IfExists) history.Step {
 	return history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{id}, IfExists: exists}
 }
 
-// makes gives a program of calls that need nothing of one another.
+// makes returns a program that runs steps in order.
 func makes(steps ...history.Step) func(c *interClient) {
 	return func(c *interClient) {
 		for _, st := range steps {
@@ -29,7 +29,7 @@ func makes(steps ...history.Step) func(c *interClient) {
 	}
 }
 
-// claims claims one message in the name of its process, and acks it.
+// claims claims and acks one message.
 func claims(c *interClient) {
 	claim := history.Step{Op: history.Claim, Queue: "mail", N: 1, Holder: c.Name()}
 	for _, receipt := range c.do(claim).Receipts() {
@@ -45,13 +45,13 @@ func takes(c *interClient) {
 // settles acks what the set-up had claimed.
 func settles(c *interClient) { c.do(history.Step{Op: history.Ack, Receipt: c.given[0]}) }
 
-// recovers is an operator, and then enqueues.
+// recovers calls Recover and then enqueues.
 func recovers(c *interClient) {
 	c.recover()
 	c.do(interEnqueue("a", queue.Refuse))
 }
 
-// creates makes the store, or finds that somebody else has, and uses it.
+// creates creates or opens the store and then enqueues.
 func creates(c *interClient) {
 	ctx := context.Background()
 	c.step("create")
@@ -98,27 +98,26 @@ func withAB(c *interCalls) {
 	c.made(interEnqueue("b", queue.Refuse))
 }
 
-// withGone is withABC after the first message was acked: its object is an orphan, and so is
-// what the next commits drop.
+// withGone is withABC with a acked, which leaves an orphan.
 func withGone(c *interCalls) {
 	withABC(c)
 	c.made(history.Step{Op: history.Claim, Queue: "mail", N: 1, Holder: "setup"})
 	c.made(history.Step{Op: history.Ack, Receipt: c.receipts[0]})
 }
 
-// withABC is as many as stand inline: the next one seals b and c in a run.
+// withABC enqueues a, b and c.
 func withABC(c *interCalls) {
 	withAB(c)
 	c.made(interEnqueue("c", queue.Refuse))
 }
 
-// withLease is a, claimed by nobody in particular for a minute.
+// withLease claims a for one minute without a holder.
 func withLease(c *interCalls) {
 	withA(c)
 	c.made(history.Step{Op: history.Claim, Queue: "mail", N: 1, Lease: time.Minute})
 }
 
-// withLateLease is withLease after that minute.
+// withLateLease is withLease after the lease has expired.
 func withLateLease(c *interCalls) {
 	withLease(c)
 	c.made(history.Step{Op: history.Advance, Delay: 2 * time.Minute})
@@ -185,7 +184,7 @@ func interBounds(scene string) crashtest.InterleaveOptions {
 	thorough := testrun.Exhaustive()
 	switch {
 	case thorough && !raceDetector() && !testing.Short() && strings.HasPrefix(scene, "collect-"):
-		return crashtest.InterleaveOptions{Losses: 1, Preemptions: 1, MaxSchedules: 150, Random: 50} // its operations are many
+		return crashtest.InterleaveOptions{Losses: 1, Preemptions: 1, MaxSchedules: 150, Random: 50} // Collect has many operations
 	case thorough && !raceDetector() && !testing.Short():
 		return crashtest.InterleaveOptions{MaxSchedules: 100, Random: 20, Kills: 1, Losses: 1}
 	}
@@ -195,9 +194,7 @@ func interBounds(scene string) crashtest.InterleaveOptions {
 	return o
 }
 
-// Whatever the order of their operations, and whoever of them dies at whatever step,
-// what the processes of a store were told and what is there in the end is what one call
-// after another would have given.
+// Results are linearizable for each explored schedule and kill point.
 func TestInterleave(t *testing.T) {
 	for _, scene := range interScenes {
 		t.Run(scene.name, func(t *testing.T) {

@@ -21,15 +21,13 @@ import (
 
 func init() { roles["die in"] = dieIn }
 
-// killedIn are the scenarios of the crash tests in whose steps a real process dies: what
-// TestKillAtEveryOperation has no step for. Their set-ups need no simulated disk.
+// killedIn lists the crash scenarios that TestKillInEveryTransition runs.
 var killedIn = []string{
 	"load", "release", "release-delay", "replace", "clear", "purge", "set", "pause",
 	"failed-namespace", "reap-named", "claim-fair", "import", "import-close", "import-abandon",
 	"index-flush", "index-compact", "index-delete", "collect",
 }
 
-// notKilledIn are the scenarios in which no real process dies, and why.
 var notKilledIn = map[string]string{
 	"enqueue-batch":      "the enqueue of TestKillAtEveryOperation is one of several",
 	"claim-damaged":      "a claim whose payload was damaged on a simulated disk",
@@ -38,8 +36,7 @@ var notKilledIn = map[string]string{
 	"index-recover":      "a recover whose dead owner was put on a simulated disk",
 }
 
-// In the steps of every scenario real processes die: here, or in the step of that name of
-// TestKillAtEveryOperation.
+// Every crash scenario has a test with real kills or a stated reason for none.
 func TestKilledScenarios(t *testing.T) {
 	for _, c := range crashScenarios {
 		n := 0
@@ -72,7 +69,7 @@ func crashScenarioOf(name string) (crashScenario, error) {
 	return crashScenario{}, fmt.Errorf("no scenario %q", name)
 }
 
-// killStride is how many operations on the next death is. Each takes a process.
+// killStride returns the number of operations between kill points.
 func killStride() int {
 	switch {
 	case raceDetector() || testing.Short():
@@ -87,8 +84,8 @@ func realOptions() *Options {
 	return &Options{clock: crashClock, holders: &liveness.Registry{}}
 }
 
-// A real process is killed inside the remaining transitions and inside
-// creation. To die before an operation is to die after the one before it.
+// TestKillInEveryTransition kills real processes in creation and in the
+// transitions that fatalSteps omits.
 func TestKillInEveryTransition(t *testing.T) {
 	for i, name := range killedIn {
 		if !testrun.Exhaustive() && i > 0 && name != "collect" && !strings.HasPrefix(name, "index-") {
@@ -138,7 +135,7 @@ func TestKillInEveryTransition(t *testing.T) {
 	}
 }
 
-// stepIn makes a step with the receipts of what is leased.
+// stepIn returns a function that loads the receipts and runs step i.
 func (c crashScenario) stepIn(t *testing.T, i int) func(*Store) {
 	return func(s *Store) {
 		r := receipts{}
@@ -149,9 +146,9 @@ func (c crashScenario) stepIn(t *testing.T, i int) func(*Store) {
 	}
 }
 
-// killedInStep lets a process die after operations of a step, each time in another copy
-// of the store. It looks as before the step or as after it, and no later death takes back
-// what an earlier one left there. Where it looks as before, the step works.
+// killedInStep kills step i at increasing operations, each time in a new copy.
+// The contents must switch from before to after at most once, and a retry must
+// work.
 func (c crashScenario) killedInStep(t *testing.T, i int, template, before, after string) {
 	t.Helper()
 	if before == after {
@@ -180,8 +177,8 @@ func (c crashScenario) killedInStep(t *testing.T, i int, template, before, after
 	}
 }
 
-// inReal opens the store, or creates it, brings it back into use where somebody died in it,
-// works on it, and tells what it looks like then.
+// inReal opens or creates a real store, recovers it, calls work and returns a
+// dump.
 func (c crashScenario) inReal(t *testing.T, dir string, fresh bool, work func(*Store)) string {
 	t.Helper()
 	open := Open
@@ -201,8 +198,8 @@ func (c crashScenario) inReal(t *testing.T, dir string, fresh bool, work func(*S
 	return got
 }
 
-// diesIn starts a process that does it and dies after operation k. It is false if there
-// are not so many.
+// diesIn runs a child that dies after operation k. It returns false if the child
+// finished first.
 func diesIn(t *testing.T, what, dir string, k, step int) bool {
 	t.Helper()
 	lines, err := start(t, "die in", what, dir, strconv.Itoa(k), strconv.Itoa(step)).Rest()
@@ -215,8 +212,8 @@ func diesIn(t *testing.T, what, dir string, k, step int) bool {
 	return true
 }
 
-// dieIn takes a scenario, create or resume, a directory, the operation after which to die,
-// and which step of the scenario it is one of.
+// dieIn takes a scenario name (or create or resume), a directory, the operation
+// after which to die, and a step index.
 func dieIn(args []string) error {
 	ctx := context.Background()
 	k, err := strconv.Atoi(args[2])

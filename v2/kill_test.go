@@ -33,9 +33,8 @@ func init() {
 	roles["die at"] = dieAt
 }
 
-// A track is one goroutine of a process that is to be killed: it works on two queues
-// of its own, so that it is known what each call must answer. It notes each step
-// before and its answer after.
+// track is a goroutine in a process that will be killed. It uses its own queues,
+// so that its results are predictable, and logs each call and result.
 type track struct {
 	s     *Store
 	name  string
@@ -44,7 +43,7 @@ type track struct {
 	known history.Known
 }
 
-// trackMix is what a track does: its queues, its IDs, its keys.
+// trackMix returns the queues, IDs and keys of a track.
 func trackMix(name, holder string) history.Mix {
 	x := history.Mix{Queues: []string{name, name + "/x"}, Keys: []string{"", "", "k", "l"}, Holder: holder}
 	for i := range 4 {
@@ -63,8 +62,7 @@ func (l *track) do(st history.Step) error {
 	return err
 }
 
-// run works for ever. First it takes over what its former lives left claimed, and
-// learns what they knew.
+// run reaps and lists what earlier processes left, then makes random calls.
 func (l *track) run() error {
 	if err := l.do(history.Step{Op: history.Reap, Queues: l.mix.Queues}); err != nil {
 		return err
@@ -81,7 +79,7 @@ func (l *track) run() error {
 	}
 }
 
-// workUntilKilled takes a directory, the tracks, its name as a holder and a seed.
+// workUntilKilled takes a directory, track names, a holder name and a seed.
 func workUntilKilled(args []string) error {
 	seed, _ := strconv.ParseUint(args[3], 10, 64)
 	s, err := Open(context.Background(), args[0], &Options{index: index.TinyConfig})
@@ -93,21 +91,20 @@ func workUntilKilled(args []string) error {
 		l := &track{s: s, name: name, mix: trackMix(name, args[2]), rng: rand.New(rand.NewPCG(seed, uint64(i)))}
 		go func() { failed <- l.run() }()
 	}
-	return <-failed // it does not end otherwise
+	return <-failed
 }
 
 var noting sync.Mutex
 
-// note prints one line of a journal, in one write: it is there whole or not at all.
+// note prints a journal line in a single write.
 func note(name, what string, v any) {
 	noting.Lock()
 	defer noting.Unlock()
 	fmt.Fprintf(os.Stdout, "%s %s %s\n", name, what, jsonOf(v))
 }
 
-// Whenever a process is killed: what it was told is there, exactly once and in its
-// right place; what it was not told happened wholly or not at all. What it had
-// claimed comes back to the next process by proof of its death.
+// After a random kill, acknowledged calls have taken effect exactly once and
+// others atomically or not at all. The next process reaps the dead one's leases.
 func TestKillAtRandom(t *testing.T) {
 	t.Parallel()
 	seed := newSeed(t)
@@ -154,8 +151,8 @@ func TestKillAtRandom(t *testing.T) {
 	}
 }
 
-// afterDeath brings a store back into use after pid died (0: some other process did
-// before), and tells whether it took the operator, and what Verify then says.
+// afterDeath recovers and verifies s after pid died (0: any process). It reports
+// whether recovery was needed.
 func afterDeath(t testing.TB, s *Store, pid int) (stale bool, r Report) {
 	t.Helper()
 	ctx := t.Context()
@@ -179,9 +176,8 @@ func afterDeath(t testing.TB, s *Store, pid int) (stale bool, r Report) {
 	return !st.Confirmed, r
 }
 
-// The same at every point of each transition, exactly; of enqueue it is T21, the
-// store's part: nothing but an orphan is left. The process kills itself
-// before and after operation k, for k = 1, 2… until it has none left.
+// A process kills itself at each operation of a transition. The transition must
+// be atomic and leave at most one orphan.
 func TestKillAtEveryOperation(t *testing.T) {
 	for _, tt := range fatalSteps {
 		if tt.name != "enqueue" && (raceDetector() || !testrun.Exhaustive() && tt.name != "claim" && tt.name != "recover") {
@@ -223,14 +219,14 @@ func killAtEveryOperation(t *testing.T, tt fatalStep) {
 	}
 }
 
-// A fatalStep is a step in which a process dies at every operation.
+// fatalStep is a call that is killed at each of its operations.
 type fatalStep struct {
 	name   string
-	before []history.Step // made in a store with m1 claimed, and m2, m3, m4 pending
-	step   history.Step   // which has the receipt of m1
+	before []history.Step // run with m1 claimed and m2 to m4 pending
+	step   history.Step   // gets the receipt of m1
 
-	// briefly: it dies after each operation only. To die before the next one is the same
-	// but for operations that are done at one time.
+	// briefly omits the kills before operations. They differ from kills after the
+	// previous operation only if operations run concurrently.
 	briefly bool
 }
 
@@ -264,10 +260,9 @@ var fatalSteps = []fatalStep{
 	{name: "recover", step: history.Step{Op: "recover"}},
 }
 
-// fatalQueues are what is looked at after each death.
 var fatalQueues = []string{"mail", "post"}
 
-// prepared makes a store in which the step can be done, and the model of it.
+// prepared returns a store that is ready for f, its model and the call to make.
 func prepared(t *testing.T, f fatalStep) (dir string, m *history.Model, next history.Step) {
 	s, dir := newTestStore(t, nil)
 	m = &history.Model{Timeless: true}
@@ -291,7 +286,7 @@ func prepared(t *testing.T, f fatalStep) (dir string, m *history.Model, next his
 		do(st.With(receipt))
 	}
 	if next.Op == "recover" {
-		template := copyStore(t, dir) // s goes on to verify clean
+		template := copyStore(t, dir) // the original must still verify
 		if err := leaveDeadOwner(template); err != nil {
 			t.Fatal(err)
 		}
@@ -300,8 +295,7 @@ func prepared(t *testing.T, f fatalStep) (dir string, m *history.Model, next his
 	return dir, m, next
 }
 
-// goesOn opens a store in which next was cut off, and tells whether it happened. Then
-// it makes the same call again.
+// goesOn reports whether the killed call took effect, and then repeats it.
 func goesOn(t testing.TB, m *history.Model, dir string, pid int, next history.Step) (happened bool) {
 	t.Helper()
 	var o *Options
@@ -313,7 +307,7 @@ func goesOn(t testing.TB, m *history.Model, dir string, pid int, next history.St
 	}
 	defer s.Close()
 	if next.Op == "recover" {
-		pid = 0 // the record is that of the one before
+		pid = 0 // the record names the earlier owner
 	}
 	_, r := afterDeath(t, s, pid)
 	m, happened = settled(t, m, s, fatalQueues, &next)
@@ -325,8 +319,7 @@ func goesOn(t testing.TB, m *history.Model, dir string, pid int, next history.St
 	return happened
 }
 
-// callAgain makes a call that was cut off once more: its answer, and what the store then
-// holds, must be what they are for whoever knows whether it had happened.
+// callAgain repeats an interrupted call and checks it against the model.
 func callAgain(t testing.TB, m *history.Model, s *Store, next history.Step) {
 	t.Helper()
 	a, err := linPerform(t.Context(), s, next)
@@ -339,8 +332,7 @@ func callAgain(t testing.TB, m *history.Model, s *Store, next history.Step) {
 	settled(t, m, s, fatalQueues, nil)
 }
 
-// dieAt takes a directory, before or after, the number of an operation, and the
-// step in which to die there.
+// dieAt takes a directory, "before" or "after", an operation number and a step.
 func dieAt(args []string) error {
 	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
 	s, err := Open(context.Background(), args[0], &Options{fs: inject.FSFault(os.Getenv(faultEnv)).Wrap(w)})

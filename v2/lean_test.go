@@ -10,8 +10,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// How many operations of the filesystem each commit takes, exactly: whoever adds one says
-// here what for. The claim reads a payload.
+// TestOperationsOfACommit pins the number of filesystem operations per call.
 func TestOperationsOfACommit(t *testing.T) {
 	s, w := counted(t)
 	ctx := t.Context()
@@ -41,8 +40,8 @@ func TestOperationsOfACommit(t *testing.T) {
 	}
 }
 
-// What a commit allocates, on the operating system's filesystem and with a little room: an
-// enqueue, a claim and an ack, by one caller, with nothing else in the queue and with much.
+// TestAllocationsOfAMessage bounds the allocations of one enqueue, claim and
+// ack.
 func TestAllocationsOfAMessage(t *testing.T) {
 	if raceDetector() {
 		t.Skip("the race detector allocates too")

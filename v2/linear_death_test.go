@@ -14,7 +14,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// linStop stops a process, and returns when the kernel reports that it stands still.
+// linStop sends SIGSTOP and waits for the process to stop.
 func linStop(t testing.TB, p *linProcess) {
 	t.Helper()
 	pid := p.Cmd.Process.Pid
@@ -32,8 +32,7 @@ func linStop(t testing.TB, p *linProcess) {
 	}
 }
 
-// Nothing is taken from a holder that stands still, before its deadline; when it is
-// dead, everything is. The order of events decides, nothing else.
+// A suspended holder keeps its leases until their deadlines or its death.
 func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	t.Parallel()
 	s, dir := newTestStore(t, nil)
@@ -61,7 +60,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	ours(history.Step{Op: history.Enqueue, Queue: "post", IDs: []string{"e"}})
 	claimed := its(history.Step{Op: history.Claim, Queue: "mail", N: 2, Holder: p.name, Lease: time.Hour})
 	its(history.Step{Op: history.Claim, Queue: "mail", Holder: p.name})
-	its(history.Step{Op: history.Claim, Queue: "mail"}) // for whoever comes after it
+	its(history.Step{Op: history.Claim, Queue: "mail"}) // without a holder
 	its(history.Step{Op: history.Claim, Queue: "post", Holder: p.name})
 	receipts := claimed.Receipts()
 
@@ -82,8 +81,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	if a := ours(reap); a.Reaped != nil {
 		t.Fatalf("a stopped holder lost %+v", a.Reaped)
 	}
-	// A deadline ends a lease whatever its holder does: by the clock of this handle the
-	// hour is over.
+	// Deadlines apply even if the holder is alive.
 	late, err := Open(t.Context(), dir, &Options{clock: linLater{systemClock{}, 2 * time.Hour}})
 	if err != nil {
 		t.Fatal(err)
@@ -92,7 +90,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	if got, err := late.Reap(t.Context(), queue.ReapOptions{}); err != nil || len(got) != 1 || got[0].ID != "a" || got[0].Cause != queue.ByDeadline {
 		t.Fatalf("two hours later: %+v %v", got, err)
 	}
-	// For the model, which knows no time, that was done by name.
+	// The model has no clock, so record this as a reap by receipt.
 	if _, ok := m.Apply(history.Step{Op: history.Reap, Receipt: receipts[0]}, &history.Answer{
 		Reaped: []history.Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByOperator, Expiries: 1}},
 	}); !ok {
@@ -106,14 +104,14 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	if a := ours(reap); len(a.Reaped) != 2 {
 		t.Fatalf("of a dead holder came back %+v, want c and e", a.Reaped)
 	}
-	ours(reap) // once
-	// The receipt of what lapsed is good until the next claim, for whoever has it.
+	ours(reap)
+	// An expired receipt stays valid until the next claim.
 	ours(history.Step{Op: history.Ack, Receipt: receipts[0]})
 	ours(history.Step{Op: history.Claim, Queue: "mail", N: 9})
 	settled(t, m, s, []string{"mail", "post"}, nil)
 }
 
-// A linLater is a clock that is ahead.
+// linLater runs ahead of another clock.
 type linLater struct {
 	clock
 	by time.Duration

@@ -12,8 +12,8 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// follow takes a journal's lines of one track and checks each answer. It gives the
-// step that has none, and adds to done how often each step was made.
+// follow checks one track's journal against m and counts its calls in done. It
+// returns the number of finished calls and the unfinished one, if any.
 func follow(t testing.TB, m *history.Model, name string, lines []string, done map[string]int) (answered int, open *history.Step) {
 	t.Helper()
 	for _, line := range lines {
@@ -42,8 +42,8 @@ func follow(t testing.TB, m *history.Model, name string, lines []string, done ma
 	return answered, open
 }
 
-// settled compares queues with the model, to which the step without an answer has
-// happened or not. It gives the model that is right, and tells which.
+// settled requires the queues to match m with or without the unfinished call. It
+// returns the matching model and whether the call took effect.
 func settled(t testing.TB, m *history.Model, s *Store, queues []string, open *history.Step) (is *history.Model, happened bool) {
 	t.Helper()
 	looks := looksAt(t, s, queues)
@@ -76,7 +76,7 @@ func settled(t testing.TB, m *history.Model, s *Store, queues []string, open *hi
 	return nil, false
 }
 
-// looksAt gives the steps that show everything of queues.
+// looksAt returns the reads that cover the full contents of queues.
 func looksAt(t testing.TB, s *Store, queues []string) []history.Step {
 	t.Helper()
 	mix := history.Mix{Queues: queues}

@@ -20,9 +20,8 @@ import (
 
 func init() { roles["make calls"] = makeCalls }
 
-// A linCall is one that a caller in this process lets another process make, or what
-// came of it. The order in which a caller sends and receives is real: no clock is
-// needed to tell which call ended before which began.
+// linCall is a request to a child, or its reply. The parent orders calls by when
+// it sends and receives them, so no shared clock is needed.
 type linCall struct {
 	Caller int
 	Step   history.Step
@@ -30,7 +29,7 @@ type linCall struct {
 	Err    string
 }
 
-// makeCalls takes a directory. It makes the calls of its callers at the same time.
+// makeCalls runs the requests on stdin concurrently against store args[0].
 func makeCalls(args []string) error {
 	s, err := Open(context.Background(), args[0], nil)
 	if err != nil {
@@ -56,11 +55,10 @@ func makeCalls(args []string) error {
 	return in.Err()
 }
 
-// A linProcess is a process that makes calls.
 type linProcess struct {
 	*process
-	name string        // as a holder
-	gone chan struct{} // closed when it can answer no more
+	name string        // holder name
+	gone chan struct{} // closed when its output ends
 
 	mu      sync.Mutex
 	waiting map[int]chan linCall // by caller
@@ -73,7 +71,7 @@ func startCalls(t testing.TB, dir, name string) *linProcess {
 		for p.Out.Scan() {
 			var c linCall
 			if json.Unmarshal(p.Out.Bytes(), &c) != nil {
-				return // it was cut off in the middle of a line
+				return // killed in the middle of a line
 			}
 			p.mu.Lock()
 			to := p.waiting[c.Caller]
@@ -84,7 +82,6 @@ func startCalls(t testing.TB, dir, name string) *linProcess {
 	return p
 }
 
-// caller gives one whose calls the process makes.
 func (p *linProcess) caller(n int, mix history.Mix) history.Caller {
 	answers := make(chan linCall, 1)
 	p.mu.Lock()
@@ -101,12 +98,12 @@ func (p *linProcess) caller(n int, mix history.Mix) history.Caller {
 			case <-p.gone:
 			}
 			select {
-			case c := <-answers: // it came just before
+			case c := <-answers:
 				return c.result()
 			default:
 			}
 		}
-		<-p.gone // only now no thread of it can do anything more
+		<-p.gone // the call can take effect until then
 		return history.Answer{}, history.ErrDied
 	}}
 }
@@ -118,7 +115,7 @@ func (c linCall) result() (history.Answer, error) {
 	return c.Answer, nil
 }
 
-// die kills the process, and returns when the kernel has reported its end.
+// die kills the process and waits for it.
 func (p *linProcess) die() (history.Answer, error) {
 	if err := p.Cmd.Process.Kill(); err != nil {
 		return history.Answer{}, err
@@ -130,7 +127,6 @@ func (p *linProcess) die() (history.Answer, error) {
 	return history.Answer{}, nil
 }
 
-// end lets the process end by itself.
 func (p *linProcess) end(t testing.TB) {
 	t.Helper()
 	if err := p.In.Close(); err != nil {
@@ -142,10 +138,8 @@ func (p *linProcess) end(t testing.TB) {
 	}
 }
 
-// What several processes saw, of which some were killed at a random moment, could have
-// been seen by one after another. A call that was cut off happened wholly, before the
-// death, or not at all. Until a process is dead no reaping returns its leases, however
-// long it stands still; from then on the next one does.
+// Calls from several processes are linearizable despite random kills. Leases are
+// reaped after their holder dies, and not while it is merely suspended.
 func TestLinearizableProcesses(t *testing.T) {
 	t.Parallel()
 	seed := newSeed(t)
@@ -165,8 +159,8 @@ func TestLinearizableProcesses(t *testing.T) {
 	t.Logf("%d histories, %d calls, %d of them without an answer", rounds, calls, unknown)
 }
 
-// linProcesses records three processes of two callers each, the first of which is
-// killed, and with luck the second.
+// linProcesses records three processes with two callers each, and kills one or
+// two.
 func linProcesses(t *testing.T, rng *rand.Rand) *history.Record {
 	t.Helper()
 	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
@@ -196,10 +190,10 @@ func linProcesses(t *testing.T, rng *rand.Rand) *history.Record {
 			default:
 			}
 		}
-		for range killRNG.IntN(1 << 12) { // on into whatever comes next
+		for range killRNG.IntN(1 << 12) {
 			runtime.Gosched()
 		}
-		if killRNG.IntN(2) == 0 { // the others go on beside one that stands still
+		if killRNG.IntN(2) == 0 { // sometimes suspend it first
 			linStop(t, p)
 		}
 		if _, err := r.Do(len(callers)+i, history.Step{Op: history.Die, Holder: p.name}, p.die); err != nil {

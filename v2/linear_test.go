@@ -16,10 +16,9 @@ import (
 
 var linRounds = flag.Int("linear.rounds", 12, "how many histories TestLinearizable records; TestLinearizableProcesses half as many")
 
-// payloadOf is the payload of every message of these tests.
 func payloadOf(id string) []byte { return history.Payload(id, 0) }
 
-// A linClock stands where a history moved it: both clocks together, as within one boot.
+// linClock derives the wall and boot clocks from a history.Clock.
 type linClock struct{ *history.Clock }
 
 func (c linClock) Now() instant {
@@ -27,9 +26,7 @@ func (c linClock) Now() instant {
 	return instant{Wall: now, BootID: "11111111-2222-3333-4444-555555555555", Boot: now.Sub(time.UnixMilli(history.Begin)) + time.Hour}
 }
 
-// What several goroutines on two handles saw could have been seen by one after
-// another, each call at one instant between its beginning and its end. Over all
-// transitions.
+// Random calls from several goroutines on two handles are linearizable.
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
 	seed := newSeed(t)
@@ -45,7 +42,7 @@ func TestLinearizable(t *testing.T) {
 	t.Logf("%d histories, %d calls", *linRounds, calls)
 }
 
-// linRecord lets four goroutines work on a store, and checks what they saw.
+// linRecord records and checks a history of four goroutines.
 func linRecord(t *testing.T, rng *rand.Rand, fault inject.StoreFault) (*history.Record, error) {
 	t.Helper()
 	clock := history.NewClock()
@@ -70,7 +67,7 @@ func linRecord(t *testing.T, rng *rand.Rand, fault inject.StoreFault) (*history.
 	return r, r.Check(&history.Model{Now: history.Begin})
 }
 
-// linPerform makes the call of a step; "recover" is one that only this engine knows.
+// linPerform extends history.Perform with the step "recover".
 func linPerform(ctx context.Context, s *Store, st history.Step) (history.Answer, error) {
 	if st.Op == "recover" {
 		_, err := s.Recover(ctx)

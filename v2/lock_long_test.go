@@ -12,8 +12,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// A lock file that is longer than its record could never be blanked again: it is
-// corruption, for every call, and Recover does not answer nil without having helped.
+// An oversized lock file is corrupt, because a blank record cannot clear it.
 func TestLockFileTooLong(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "store")
 	s, err := Create(t.Context(), dir, nil)

@@ -27,15 +27,15 @@ func init() {
 	roles["die uncertain"] = dieUncertain
 }
 
-// A waiter is a store that waits for the lock, which others hold.
+// waiter is a store whose lock the test holds.
 type waiter struct {
 	*Store
 	w    *crashtest.Wrapper
 	lock outside
 }
 
-// newWaiter gives a store of which one enqueue waits in the kernel, and that call's
-// answer to come.
+// newWaiter returns a store with one enqueue blocked in flock, and a channel for
+// its result.
 func newWaiter(t *testing.T, ctx context.Context) (waiter, <-chan error) {
 	s, w := counted(t)
 	lock := openLock(t, s.dir)
@@ -43,7 +43,7 @@ func newWaiter(t *testing.T, ctx context.Context) (waiter, <-chan error) {
 	waits := make(chan struct{})
 	var asked atomic.Int32
 	w.Arm(watch(func(op fsguard.Op, path string) {
-		// The first time it is asked for without waiting.
+		// The first attempt does not block.
 		if op == fsguard.OpLock && path == lockPath && asked.Add(1) == 2 {
 			close(waits)
 		}
@@ -71,13 +71,11 @@ func (w waiter) locks() string {
 	return fmt.Sprintf("%d turnstile, %d lock", turn, lock)
 }
 
-// queued counts the calls that wait.
 func (w waiter) queued() int {
 	return w.batcher.State().Waiting
 }
 
-// A cancelled waiter returns before the lock is free, and the wait that it leaves
-// serves the next caller.
+// A cancelled call returns at once, and the next call reuses its pending flock.
 func TestAbandonedWaitServesTheNext(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -99,7 +97,7 @@ func TestAbandonedWaitServesTheNext(t *testing.T) {
 	if err := <-next; err != nil {
 		t.Fatal(err)
 	}
-	if got := w.locks(); got != "2 turnstile, 2 lock" { // asked for without waiting, and then waited for
+	if got := w.locks(); got != "2 turnstile, 2 lock" { // one non-blocking and one blocking attempt
 		t.Errorf("two waits took %s", got)
 	}
 	page, err := w.List(t.Context(), "mail", queue.ListOptions{})
@@ -108,7 +106,7 @@ func TestAbandonedWaitServesTheNext(t *testing.T) {
 	}
 }
 
-// An abandoned wait that serves nobody lets the lock go as soon as it obtains it.
+// A pending flock without callers is released as soon as it is granted.
 func TestAbandonedWaitLetsGo(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -127,7 +125,7 @@ func TestAbandonedWaitLetsGo(t *testing.T) {
 	}
 }
 
-// Many callers wait in one place of the kernel's queue, and do not poll.
+// Queued callers share one blocking flock and one commit.
 func TestManyWaitAsOne(t *testing.T) {
 	t.Parallel()
 	w, first := newWaiter(t, t.Context())
@@ -141,10 +139,10 @@ func TestManyWaitAsOne(t *testing.T) {
 		})
 	}
 	until(func() bool { return w.queued() == callers+1 })
-	if got := w.lock.probe(t, "try"); got != "held" { // a process's life later
+	if got := w.lock.probe(t, "try"); got != "held" {
 		t.Fatalf("the lock is %s", got)
 	}
-	if got := w.locks(); got != "2 turnstile, 2 lock" { // asked for without waiting, and then waited for
+	if got := w.locks(); got != "2 turnstile, 2 lock" { // one non-blocking and one blocking attempt
 		t.Errorf("while %d callers wait: %s", callers+1, got)
 	}
 	before := w.session.Stats.Commits.Load()
@@ -158,8 +156,7 @@ func TestManyWaitAsOne(t *testing.T) {
 	}
 }
 
-// Close returns although the lock is not free; who waits learns it, and the lock is
-// let go when its turn comes.
+// Close fails queued calls without waiting for the lock.
 func TestCloseWhileWaiting(t *testing.T) {
 	t.Parallel()
 	w, first := newWaiter(t, t.Context())
@@ -182,12 +179,11 @@ func TestCloseWhileWaiting(t *testing.T) {
 	}
 }
 
-// A context that is cancelled once the call has entered a commit no longer counts.
 func TestCancelledInsideACommit(t *testing.T) {
 	s, w := counted(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	w.Arm(watch(func(op fsguard.Op, path string) {
-		if op == fsguard.OpCreate { // of the object: the lock is held, the commit under way
+		if op == fsguard.OpCreate { // the commit has started
 			cancel()
 		}
 	}))
@@ -211,9 +207,8 @@ func lastSync() func(op fsguard.Op, path string) bool {
 	}
 }
 
-// T15: EIO at the sync after the rename. The callers get what they would have got,
-// marked uncertain; every other process stops; this process resolves it with its
-// next call, by a fresh revision, and nothing happens twice.
+// EIO after the rename returns an UncertainError with the call's results. Other
+// handles stop until this one resolves it by committing a new revision.
 func TestTrial15UncertainCommit(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -287,7 +282,7 @@ func TestTrial15UncertainCommit(t *testing.T) {
 					t.Errorf("resolve: %t %v", yes, err)
 				}
 			}
-			do(tt.op) // the same call again answers as after a success
+			do(tt.op) // a retry behaves as after a success
 			settled(t, m, other, []string{"mail"}, nil)
 		})
 	}
@@ -316,7 +311,7 @@ func TestTrial15UncertainRefusal(t *testing.T) {
 	}
 }
 
-// try enqueues and says what comes of it.
+// try enqueues into store args[0] and prints the result.
 func try(args []string) error {
 	s, err := Open(context.Background(), args[0], nil)
 	if err != nil {
@@ -332,8 +327,8 @@ func try(args []string) error {
 	return err
 }
 
-// T15: the process that was told dies. Others stop until the operator recovers; then
-// the store still knows whether it happened.
+// Resolve works after the process with the uncertain commit has died and the
+// store has been recovered.
 func TestTrial15UncertainAndDead(t *testing.T) {
 	t.Parallel()
 	for _, consent := range []OnDeadOwner{Stop, AutoRecover} {
@@ -373,7 +368,7 @@ func TestTrial15UncertainAndDead(t *testing.T) {
 	}
 }
 
-// dieUncertain meets EIO at the parent's sync, prints what it was told, and dies.
+// dieUncertain prints the error of an uncertain commit and kills itself.
 func dieUncertain(args []string) error {
 	w := crashtest.Wrap(fsguard.OS(), crashtest.FailMatching(lastSync(), unix.EIO, 1))
 	s, err := Open(context.Background(), args[0], &Options{fs: w})
@@ -391,8 +386,7 @@ func dieUncertain(args []string) error {
 	return nil
 }
 
-// Handles that wait for the lock sleep in the kernel: each asks for the turnstile and for
-// the lock once, however long it waits, and nobody tries again.
+// Handles block in flock instead of polling.
 func TestHandOverDoesNotPoll(t *testing.T) {
 	_, dir := newTestStore(t, nil)
 	out := openLock(t, dir)
@@ -423,8 +417,7 @@ func TestHandOverDoesNotPoll(t *testing.T) {
 	out.unlock(t)
 	waiting.Wait()
 	for i, w := range ops {
-		// Each is asked for once without waiting, the second only if the first was free, and
-		// then waited for once.
+		// One or two non-blocking attempts precede the two blocking calls.
 		locks, unlocks := w.Count(fsguard.OpLock), w.Count(fsguard.OpUnlock)
 		if (locks != 3 && locks != 4) || unlocks != locks-1 {
 			t.Errorf("handle %d: %d locks and %d unlocks, want 3 or 4 and one less\n%s", i, locks, unlocks, w.Trace())

@@ -22,14 +22,13 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// changing are the operations that change a disk, or what is durable on it.
+// changing lists the operations that modify the filesystem.
 var changing = []fsguard.Op{
 	fsguard.OpMkdir, fsguard.OpCreate, fsguard.OpWriteFile, fsguard.OpRename, fsguard.OpRemove,
 	fsguard.OpRemoveDir, fsguard.OpWrite, fsguard.OpAllocate,
 }
 
-// treeOf tells everything about a tree that a change would change: names, types,
-// modes, inodes, times, contents.
+// treeOf describes the metadata and contents of every file under dir.
 func treeOf(t testing.TB, dir string) map[string]string {
 	t.Helper()
 	tree := map[string]string{}
@@ -81,8 +80,8 @@ func unchanged(t testing.TB, dir string, before map[string]string) {
 	}
 }
 
-// watched gives options whose operations on the real filesystem are noted. No call
-// may keep a descriptor after it failed, or sync one twice after a failure.
+// watched returns options that record operations on the real filesystem. The
+// wrapper's violations fail the test.
 func watched(t testing.TB) (*Options, *crashtest.Wrapper) {
 	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
 	t.Cleanup(func() {
@@ -93,7 +92,6 @@ func watched(t testing.TB) (*Options, *crashtest.Wrapper) {
 	return &Options{fs: w}, w
 }
 
-// looks are all the calls that change nothing.
 var looksAtAll = []struct {
 	name string
 	do   func(ctx context.Context, s *Store) error
@@ -115,7 +113,6 @@ var looksAtAll = []struct {
 	{"verify", func(ctx context.Context, s *Store) error { return second(s.Verify(ctx, VerifyOptions{})) }},
 }
 
-// writers are calls that would change something.
 var writers = []struct {
 	name string
 	do   func(ctx context.Context, s *Store) error
@@ -149,9 +146,7 @@ var writers = []struct {
 	}},
 }
 
-// Looking changes nothing: not a byte, a time or a mode on a real disk, whether the
-// store was opened for looking or not. What was opened for looking only refuses to
-// change anything, before it touches a file.
+// Reads change no file, and a read-only handle refuses every write.
 func TestLooksChangeNothing(t *testing.T) {
 	dir, at := copyOf(t, goodStore(t))
 	mustDo(t, os.WriteFile(at(disk.StateTemp(namedToken("x"))), []byte("cut o"), 0o600), os.Mkdir(at(disk.ObjectsDir, namedToken("orphan").String()), 0o700))
@@ -181,8 +176,7 @@ func TestLooksChangeNothing(t *testing.T) {
 	unchanged(t, dir, before)
 }
 
-// A look needs no permission to write: neither on a disk that was mounted read-only,
-// nor in a tree where nothing may be written, nor in one of another user.
+// A read-only handle needs neither write access nor free space.
 func TestLookWithoutPermission(t *testing.T) {
 	for name, lack := range map[string]func(d *crashtest.Disk){
 		"a read-only mount": func(d *crashtest.Disk) { d.SetReadOnly(true) },
@@ -230,8 +224,8 @@ func TestLookWithoutPermission(t *testing.T) {
 	}
 }
 
-// With LookAfter a look does not wait for a writer for long: it shows the last
-// committed state, unsettled and so never complete, and who is at work.
+// After LookAfter, a read stops waiting for the lock and returns the last
+// committed state, unconfirmed, with the lock's owner.
 func TestLookAfter(t *testing.T) {
 	d, s := simStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"))
@@ -239,7 +233,7 @@ func TestLookAfter(t *testing.T) {
 	look, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), LookAfter: time.Millisecond})
 	mustDo(t, err)
 	defer look.Close()
-	// One that has the time waits for the lock, and gets it when it is free.
+	// A long timeout still gets the lock.
 	patient, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), LookAfter: time.Hour})
 	mustDo(t, err)
 	defer patient.Close()
@@ -271,7 +265,7 @@ func TestLookAfter(t *testing.T) {
 			t.Errorf("verify beside a writer: %+v, %v", r, err)
 		}
 	}
-	// The caller's own patience is the shorter one.
+	// The context takes precedence.
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := look.Status(ctx, queue.StatusOptions{}); !errors.Is(err, context.Canceled) {
@@ -293,9 +287,8 @@ func TestLookAfter(t *testing.T) {
 	}
 }
 
-// Under a dead owner's record every look is unsettled, names the owner and is never
-// complete; every call that would change something stops. With the consent given
-// beforehand, the look still changes nothing where it was opened for looking only.
+// With a dead owner, reads are unconfirmed and writes fail. A read-only handle
+// never recovers, even with AutoRecover.
 func TestLookUnderADeadOwner(t *testing.T) {
 	dead := queue.Owner{Token: namedToken("dead").String(), PID: 4711, Host: "localhost", Since: time.UnixMilli(1_767_323_045_678).UTC(), Uncertain: true}
 	for _, c := range []struct {

@@ -27,8 +27,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// roles are the parts that this binary plays in a process of its own. Each file adds its
-// own in an init.
+// roles maps names to the entry points of child processes. Files add to it in
+// init.
 var roles = map[string]func(args []string) error{"probe the lock": probeLock}
 
 func TestMain(m *testing.M) {
@@ -46,8 +46,7 @@ var (
 	raceDetector = testrun.RaceDetector
 )
 
-// alone leaves a test out under the race detector: one goroutine does all of it, slowly
-// there, and there is nothing to race.
+// alone skips a slow single-goroutine test under the race detector.
 func alone(t testing.TB) {
 	t.Helper()
 	if raceDetector() {
@@ -55,10 +54,9 @@ func alone(t testing.TB) {
 	}
 }
 
-// seedFlag replays a random run.
 var seedFlag = flag.Uint64("store.seed", 0, "seed of the random runs on the real filesystem; 0: a new one")
 
-// newSeed gives the seed of a random run and prints it.
+// newSeed returns a seed and logs how to replay it.
 func newSeed(t *testing.T) uint64 {
 	seed := *seedFlag
 	if seed == 0 {
@@ -68,15 +66,14 @@ func newSeed(t *testing.T) uint64 {
 	return seed
 }
 
-// until waits for something inside this process that no channel tells. It ends
-// with the test's deadline.
+// until spins until cond is true.
 func until(cond func() bool) {
 	for !cond() {
 		runtime.Gosched()
 	}
 }
 
-// outside is the transfer lock of a store, taken by somebody who is not a Store.
+// outside accesses the transfer lock without a Store.
 type outside struct{ file *os.File }
 
 func openLock(t testing.TB, dir string) outside {
@@ -112,8 +109,8 @@ func (o outside) record(t testing.TB) string {
 	return string(text)
 }
 
-// watch gives a plan that changes nothing and tells each operation before it is
-// done. Nothing else passes the wrapper while told runs.
+// watch returns a plan that calls a hook before each operation. Other operations
+// block while the hook runs.
 func watch(told func(op fsguard.Op, path string)) crashtest.Plan {
 	return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 		told(op, path)
@@ -121,7 +118,7 @@ func watch(told func(op fsguard.Op, path string)) crashtest.Plan {
 	}, nil, 0)
 }
 
-// The paths of the store's files as a wrapper tells them.
+// Paths as a crashtest.Wrapper reports them.
 var (
 	statePath = filepath.Join(disk.NamespaceDir, disk.StateFile)
 	lockPath  = filepath.Join(disk.NamespaceDir, disk.LockFile)
@@ -133,12 +130,12 @@ func isCommitPoint(op fsguard.Op, path string) bool {
 	return op == fsguard.OpRename && strings.HasSuffix(path, statePath)
 }
 
-// isStateSync reports whether an operation makes a state durable before its commit point.
+// isStateSync matches the fsync of the temporary state file.
 func isStateSync(op fsguard.Op, path string) bool {
 	return op == fsguard.OpSync && strings.Contains(path, disk.StateTempPrefix)
 }
 
-// copyStore copies a store that nobody uses, modes included.
+// copyStore copies an idle store, including its modes.
 func copyStore(t testing.TB, from string) string {
 	t.Helper()
 	to := filepath.Join(t.TempDir(), "copy")
@@ -169,7 +166,7 @@ func copyStore(t testing.TB, from string) string {
 	return to
 }
 
-// probeLock waits for the transfer lock and takes it, or says that it is held.
+// probeLock locks file args[0] and prints "taken", or "held" if "try" fails.
 func probeLock(args []string) error {
 	f, err := os.OpenFile(args[0], os.O_RDWR, 0)
 	if err != nil {
@@ -190,8 +187,7 @@ func probeLock(args []string) error {
 	return nil
 }
 
-// probe asks another process about the lock: "try" says held or taken, "wait" waits
-// until it was taken.
+// probe runs probeLock in a child. how is "try" or "wait".
 func (o outside) probe(t testing.TB, how string) string {
 	t.Helper()
 	p := start(t, "probe the lock", o.file.Name(), how)
@@ -202,7 +198,7 @@ func (o outside) probe(t testing.TB, how string) string {
 	return lines[0]
 }
 
-// leaveDeadOwner leaves what a writer leaves that died inside a transition.
+// leaveDeadOwner writes the files of a writer that died in a commit.
 func leaveDeadOwner(dir string) error {
 	tok, err := disk.NewToken(crand.Reader)
 	if err != nil {
@@ -222,7 +218,7 @@ func jsonOf(v any) string {
 	return string(b)
 }
 
-// namedToken gives a token that looks random and is the same in every run.
+// namedToken derives a token from name.
 func namedToken(name string) disk.Token {
 	sum := sha256.Sum256([]byte(name))
 	return disk.Token(sum[:16])

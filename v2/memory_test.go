@@ -69,14 +69,14 @@ func TestTrial01PayloadBytes(t *testing.T) {
 	}
 }
 
-// T30: within one boot the boot clock decides about a lease, whatever is done to the
-// wall clock; without it the wall clock does. The deadline itself is over.
+// Leases use the boot clock if possible, and otherwise the wall clock. They
+// expire exactly at the deadline.
 func TestTrial30Clocks(t *testing.T) {
 	const lease = 10 * time.Minute
 	wall := time.UnixMilli(1_700_000_000_000)
 	for _, tt := range []struct {
 		name        string
-		boot, later string // boot ids at the claim and at the look
+		boot, later string // boot IDs at the claim and at the read
 		wall, since time.Duration
 		over        bool
 	}{
@@ -113,7 +113,7 @@ func TestTrial30Clocks(t *testing.T) {
 			if err != nil || q.Processing != 1 || (q.Overdue == 1) != tt.over {
 				t.Errorf("status: %+v %v", q, err)
 			}
-			// What is scheduled goes by the wall clock, and shows in the status.
+			// Schedules always use the wall clock.
 			if due := tt.wall >= time.Minute; (q.Ready == 1) != due || (q.Scheduled == 1) == due {
 				t.Errorf("scheduled: %+v", q)
 			}

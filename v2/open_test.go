@@ -20,8 +20,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// Open finds a store that a Create in progress is making either not at all or whole.
-// It never calls a Create that is still at work an interrupted one.
+// Open never mistakes a running Create for an interrupted one.
 func TestOpenDuringCreate(t *testing.T) {
 	t.Parallel()
 	for range 40 {
@@ -66,8 +65,7 @@ func TestOpenDuringCreate(t *testing.T) {
 	}
 }
 
-// A store that was moved, or of which a part was put in the place of another, is
-// noticed by the next call, which changes nothing.
+// The next call detects a moved or replaced file and changes nothing.
 func TestReplacedWhileOpen(t *testing.T) {
 	t.Parallel()
 	other := func(t *testing.T, dir string) string {
@@ -138,7 +136,7 @@ func TestReplacedWhileOpen(t *testing.T) {
 			c.do(t, dir)
 			before := treeOf(t, filepath.Dir(dir))
 			w.Arm(crashtest.Plan{})
-			for i := range 2 { // the second call knows no better
+			for i := range 2 {
 				_, err := s.Enqueue(t.Context(), "mail", small("b"))
 				refusal(t, "enqueue", err, c.want, c.names)
 				_, err = s.Claim(t.Context(), "mail", queue.ClaimOptions{})
@@ -157,10 +155,9 @@ func TestReplacedWhileOpen(t *testing.T) {
 	}
 }
 
-// However state.json is changed between two calls of an open handle, the second one
-// does not go on from what it remembers.
+// Any change to state.json invalidates the cached state.
 func TestChangedStateIsNoticed(t *testing.T) {
-	// later gives the state as another program would have left it: message "b" more.
+	// later returns the state after one more enqueue.
 	later := func(t *testing.T, s *Store) []byte {
 		other, err := Open(t.Context(), copyStore(t, s.Dir()), nil)
 		mustDo(t, err)
@@ -225,13 +222,13 @@ func pendingAre(n uint64) func(t *testing.T, s *Store) {
 	}
 }
 
-// Where flock does not work, nothing is made and nothing is opened.
+// Without flock, a store can be neither created nor opened.
 func TestT26NoFlock(t *testing.T) {
 	for _, errno := range []error{syscall.ENOSYS, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.EINVAL, syscall.ENOLCK} {
 		t.Run(fmt.Sprint(errno), func(t *testing.T) {
 			unsupported(t, func(d *crashtest.Disk) { d.SetLockError(errno) }, errno, true)
 
-			// An open store stops, and goes on when flock works again.
+			// An open store fails until flock works again.
 			d, s := simStore(t, nil)
 			mustEnqueue(t, s, "mail", small("a"))
 			before := d.Tree()
@@ -249,8 +246,7 @@ func TestT26NoFlock(t *testing.T) {
 	}
 }
 
-// Where a directory cannot be synced, nothing is made and nothing is opened but for
-// looking.
+// Without directory fsync, a store cannot be created or opened for writing.
 func TestT15NoDirectorySync(t *testing.T) {
 	for _, errno := range []error{syscall.EINVAL, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.ENOSYS} {
 		t.Run(fmt.Sprint(errno), func(t *testing.T) {
@@ -263,7 +259,7 @@ func TestNetworkFilesystem(t *testing.T) {
 	unsupported(t, func(d *crashtest.Disk) { d.SetSpace(fsguard.Space{Type: "nfs", Network: true}) }, nil, true)
 }
 
-// unsupported checks every way into a store on a filesystem that lacks something.
+// unsupported checks that every way to open a store returns ErrFilesystem.
 func unsupported(t *testing.T, lack func(*crashtest.Disk), errno error, looksToo bool) {
 	type way struct {
 		name string

@@ -24,8 +24,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// again starts this test binary as another process that runs only the test of t,
-// with the environment that is given besides. That test must tell its part by it.
+// again reruns the current test in a child with extra environment variables.
 func again(t *testing.T, dir string, env ...string) string {
 	t.Helper()
 	sandbox.StartsProcess(t)
@@ -49,7 +48,7 @@ func TestOptions(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		o     *Options
-		names string // "": it works
+		names string // expected in the error; empty for success
 	}{
 		{"nil", nil, ""},
 		{"zero", &Options{}, ""},
@@ -93,7 +92,6 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// The options that the caller passed are not the store's to change.
 func TestOptionsAreCopied(t *testing.T) {
 	o := &Options{}
 	s, err := Create(t.Context(), filepath.Join(t.TempDir(), "store"), o)
@@ -106,8 +104,7 @@ func TestOptionsAreCopied(t *testing.T) {
 	mustEnqueue(t, s, "mail", small("a"))
 }
 
-// IDs that differ only in case are two messages, on every disk: no name of a file is
-// made of an ID. What is refused is refused by the name of the rule.
+// Names are case-sensitive. The error for an invalid name states the rule.
 func TestT24Names(t *testing.T) {
 	t.Parallel()
 	s, dir := newTestStore(t, nil)
@@ -153,7 +150,7 @@ func TestT24Names(t *testing.T) {
 	unchanged(t, dir, before)
 }
 
-// The store asks nothing of HOME or TMPDIR, and writes nowhere but below its root.
+// The store needs neither HOME nor TMPDIR and writes only under its root.
 func TestT28Environment(t *testing.T) {
 	t.Parallel()
 	if dir := os.Getenv("HOLDFAST_T28"); dir != "" { // the child
@@ -195,7 +192,7 @@ func TestT28Environment(t *testing.T) {
 	}
 }
 
-// plantRecord puts a record into a store's lock, as an owner that died leaves it.
+// plantRecord writes record to the lock file.
 func plantRecord(t testing.TB, dir string, record []byte) {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(dir, disk.NamespaceDir, disk.LockFile), os.O_WRONLY, 0)
@@ -204,8 +201,7 @@ func plantRecord(t testing.TB, dir string, record []byte) {
 	mustDo(t, err, f.Close())
 }
 
-// Where the boot id cannot be read, leases go by the wall clock: evidence that is
-// missing is not taken for death.
+// A missing boot ID is not treated as a reboot. Leases use the wall clock.
 func TestT28NoBootID(t *testing.T) {
 	now := &handClock{instant{Wall: time.UnixMilli(1_767_323_045_678)}}
 	s, dir := newTestStore(t, &Options{clock: now})
@@ -215,7 +211,7 @@ func TestT28NoBootID(t *testing.T) {
 	if _, err := s.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
 		t.Errorf("load before the deadline: %v", err)
 	}
-	// A process that can read the boot id knows no more about a lease without one.
+	// The reader has a boot ID, but the lease does not.
 	seeing := &handClock{instant{Wall: now.Wall, BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
 	other, err := Open(t.Context(), dir, &Options{clock: seeing})
 	mustDo(t, err)
@@ -229,23 +225,21 @@ func TestT28NoBootID(t *testing.T) {
 	if err := s.Ack(t.Context(), first.Receipt); !errors.Is(err, queue.ErrStale) {
 		t.Errorf("ack of the first: %v", err)
 	}
-	// And the other way round.
+	// The lease has a boot ID, but the reader does not.
 	now.Wall = second.Deadline.Add(-time.Millisecond)
 	if _, err := s.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
 		t.Errorf("load before the second deadline: %v", err)
 	}
 }
 
-// A handClock is moved by hand.
 type handClock struct{ instant }
 
 func (c *handClock) Now() instant { return c.instant }
 
-// Whatever the umask and the parent, every directory has 0700 and every file 0600, at
-// every instant: never more, and no less once the operation is over.
+// Directories have mode 0700 and files 0600, for any umask and parent mode.
 func TestT32Modes(t *testing.T) {
 	t.Parallel()
-	if dir := os.Getenv("HOLDFAST_T32"); dir != "" { // the child: the umask is the whole process's
+	if dir := os.Getenv("HOLDFAST_T32"); dir != "" { // in a child, because umask is per process
 		for _, c := range []struct {
 			umask  int
 			parent fs.FileMode
@@ -284,8 +278,7 @@ func checkModes(t *testing.T, dir string) {
 			t.Error(err)
 		}
 	}
-	// Between any two operations, and before the first. (A plan's Match is asked
-	// about every operation; this one never matches.)
+	// Check the modes before each write and fsync.
 	watch := crashtest.FailMatching(func(op fsguard.Op, _ string) bool {
 		if slices.Contains(changing, op) || op == fsguard.OpSync {
 			look(true)
@@ -298,8 +291,8 @@ func checkModes(t *testing.T, dir string) {
 	for i := range 5 {
 		mustEnqueue(t, s, "mail", small(fmt.Sprint(i)))
 	}
-	for i := range 50 { // two commits each
-		if i == 2 { // often enough; the rest is for the many commits
+	for i := range 50 {
+		if i == 2 { // check the rest only at the end
 			w.Arm(crashtest.Plan{})
 		}
 		d := mustClaim(t, s, "mail", queue.ClaimOptions{})

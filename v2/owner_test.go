@@ -14,8 +14,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// Whatever a transition changes, it changes under the transfer lock held alone and with
-// its owner's record in it; so does a look that resolves what was left open.
+// Every write happens under the exclusive lock with the owner record set, also
+// when a read triggers recovery.
 func TestChangesAreMadeAlone(t *testing.T) {
 	for _, tt := range []struct {
 		name string
@@ -46,7 +46,7 @@ func TestChangesAreMadeAlone(t *testing.T) {
 				seen[op] = true
 				if free, err := lock.TryLock(fsguard.Shared); err != nil || free {
 					t.Errorf("%s of %s: another gets the lock: %v, %v", op, path, free, err)
-					_ = lock.Unlock() // or what is tested waits for ever
+					_ = lock.Unlock() // avoid a deadlock
 				}
 				var buf [disk.RecordSize]byte
 				_, err := lock.ReadAt(buf[:], 0)
@@ -63,7 +63,6 @@ func TestChangesAreMadeAlone(t *testing.T) {
 	}
 }
 
-// A failed unlock keeps nobody out.
 func TestFailedUnlock(t *testing.T) {
 	d, s, w := onDisk(t)
 	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
@@ -78,7 +77,7 @@ func TestFailedUnlock(t *testing.T) {
 	}
 }
 
-// lockWrite matches writes of the record, the n-th of them.
+// lockWrite matches the nth write to the lock file.
 func lockWrite(n int) func(op fsguard.Op, path string) bool {
 	return func(op fsguard.Op, path string) bool {
 		if op == fsguard.OpWrite && path == filepath.Join(disk.NamespaceDir, disk.LockFile) {
@@ -89,8 +88,7 @@ func lockWrite(n int) func(op fsguard.Op, path string) bool {
 	}
 }
 
-// A record of ours that could not be blanked is made up for by the next call of the
-// same store; another's in its place is another's.
+// The next call clears this handle's leftover owner record, but no other.
 func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 	for _, others := range []bool{false, true} {
 		d, s, w := onDisk(t)
@@ -108,8 +106,8 @@ func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 	}
 }
 
-// An operation that took effect and failed, before the commit, leaves nothing in the next
-// call's way: a record whose writing failed may be there, and is blanked all the same.
+// A write of the owner record may take effect and still fail. The record must
+// not block the next call.
 func TestRecordThatWasWrittenInSpiteOfTheError(t *testing.T) {
 	_, s, w := onDisk(t)
 	for n := 1; ; n++ {
@@ -128,7 +126,7 @@ func TestRecordThatWasWrittenInSpiteOfTheError(t *testing.T) {
 	}
 }
 
-// What another owner left is not taken for our own uncertain commit, of before.
+// A handle with an uncertain commit does not recover another owner's record.
 func TestAnothersDeathAfterOurUncertainty(t *testing.T) {
 	d, s, w := onDisk(t)
 	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
@@ -141,8 +139,8 @@ func TestAnothersDeathAfterOurUncertainty(t *testing.T) {
 	}
 }
 
-// A recovery that ends uncertain leaves the dead owner's record, marked, and the same
-// store's next call resolves it.
+// An uncertain recovery marks the dead owner's record. The handle's next call
+// resolves it.
 func TestUncertainRecovery(t *testing.T) {
 	d, s, w := onDisk(t)
 	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
@@ -162,8 +160,7 @@ func TestUncertainRecovery(t *testing.T) {
 	mustEnqueue(t, s, "mail", small("a"))
 }
 
-// A recovery that failed before its commit leaves what it found: the record, and with it
-// the need to recover.
+// A failed recovery keeps the dead owner's record.
 func TestFailedRecovery(t *testing.T) {
 	d, s, w := onDisk(t)
 	dead := disk.NewOwner(disk.Token{7}, crashClock.at)

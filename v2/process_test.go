@@ -32,11 +32,11 @@ type event struct {
 	Payload []byte `json:"payload,omitempty"`
 }
 
-// A hand works on one store beside others and prints what came of it.
+// hand makes calls on a shared store and prints the results.
 type hand struct {
 	s       *Store
 	rng     *rand.Rand
-	highest *atomic.Uint64 // fence that any hand of this process was given
+	highest *atomic.Uint64 // highest fence seen in this process
 }
 
 func (h *hand) print(what string, r queue.Receipt, fence uint64, payload []byte) {
@@ -66,8 +66,7 @@ func (h *hand) enqueue(ctx context.Context, name string, ids ...string) error {
 	return nil
 }
 
-// claim claims, and checks that fences grow: those of a claim that began after
-// another of this process had ended are higher.
+// claim claims up to n messages and checks that fences increase.
 func (h *hand) claim(ctx context.Context, name string, n int) ([]queue.Receipt, error) {
 	before := h.highest.Load()
 	c, err := h.s.Claim(ctx, name, queue.ClaimOptions{Max: n, Lease: queue.NoDeadline})
@@ -88,7 +87,7 @@ func (h *hand) claim(ctx context.Context, name string, n int) ([]queue.Receipt, 
 	return rs, nil
 }
 
-// settle releases with the chance of release, fails with that of fail, else acks.
+// settle releases or fails with the given probabilities, and otherwise acks.
 func (h *hand) settle(ctx context.Context, r queue.Receipt, release, fail float64) (what string, err error) {
 	switch x := h.rng.Float64(); {
 	case x < release:
@@ -129,7 +128,7 @@ func hands(dir, seed string, n int, work func(i int, h *hand) error) error {
 	return s.Close()
 }
 
-// mixedWork takes a directory, a name of its own and a seed.
+// mixedWork takes a directory, a process name and a seed.
 func mixedWork(args []string) error {
 	const goroutines, rounds = 4, 15
 	ctx := context.Background()
@@ -157,15 +156,14 @@ func mixedWork(args []string) error {
 	})
 }
 
-// A fate is what a message went through, by the journals of all processes.
+// fate is the history of one message across all journals.
 type fate struct {
 	payload        string
 	claimed, ended map[uint64]string // by attempt
 }
 
-// judge puts all journals together: no message lost, none delivered twice under one
-// attempt, none settled twice, every delivery after the first with a release before
-// it, every payload as it was handed in.
+// judge checks that every message was delivered intact, redelivered only after a
+// release, and settled exactly once.
 func judge(t *testing.T, lines []string) (counts map[string]uint64) {
 	t.Helper()
 	counts = map[string]uint64{}
@@ -220,7 +218,7 @@ func judge(t *testing.T, lines []string) (counts map[string]uint64) {
 	return counts
 }
 
-// TestProcesses lets three processes work on one store, and then the journals.
+// Three processes share a store. Their journals must match its counters.
 func TestProcesses(t *testing.T) {
 	t.Parallel()
 	seed := newSeed(t)
@@ -238,7 +236,7 @@ func TestProcesses(t *testing.T) {
 		lines = append(lines, own...)
 	}
 	mustVerify(t, dir)
-	// What they released and did not claim again is still there.
+	// Drain the remaining messages.
 	for _, name := range []string{"x", "y/z"} {
 		c, err := s.Claim(t.Context(), name, queue.ClaimOptions{Max: queue.MaxClaim, Lease: queue.NoDeadline})
 		if err != nil || len(c.Damaged) > 0 {
@@ -274,8 +272,7 @@ func TestProcesses(t *testing.T) {
 	t.Logf("%+v in %d revisions", want, st.Revision)
 }
 
-// TestHandOvers counts how the lock goes round among processes that all want it all
-// the time, readers between them.
+// Contending writers and readers all get the lock.
 func TestHandOvers(t *testing.T) {
 	t.Parallel()
 	const processes, commits = 3, 1500
@@ -291,7 +288,7 @@ func TestHandOvers(t *testing.T) {
 		children[i].Line(t) // it is ready
 	}
 	for _, p := range children {
-		if err := p.In.Close(); err != nil { // go
+		if err := p.In.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -336,8 +333,7 @@ func TestHandOvers(t *testing.T) {
 	}
 	t.Logf("%d processes, %d commits, %d hand-overs, %d looks between; the longest run of one holder: %d commits",
 		processes, to-from+1, handOvers, looks, longest)
-	// Of those that the kernel wakes, the scheduler lets one be first: a busy machine
-	// makes longer runs.
+	// The bound is loose because the scheduler decides which waiter runs first.
 	if longest > 100 {
 		t.Errorf("one process held the lock for %d commits in a row", longest)
 	}
@@ -346,8 +342,8 @@ func TestHandOvers(t *testing.T) {
 	}
 }
 
-// handOver commits and prints the revision, again and again up to the one given,
-// while another handle looks.
+// handOver commits and prints revisions up to args[1] while another handle
+// reads.
 func handOver(args []string) error {
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

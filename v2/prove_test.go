@@ -18,7 +18,7 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// What is no evidence stays none, and is left alone.
+// A missing or irregular holder file proves no death and is not swept.
 func TestAbsenceOfEvidence(t *testing.T) {
 	b := osHolding(t)
 	name := func(i byte) disk.Token { return disk.Token{0: i, 15: 1} }
@@ -69,7 +69,6 @@ func TestAbsenceOfEvidence(t *testing.T) {
 	mustDo(t, os.RemoveAll(b.at()), os.Mkdir(b.at(), 0o700))
 }
 
-// A healthy holders/ has no fault, whoever lives, and a look at it takes no lock.
 func TestVerifyHolders(t *testing.T) {
 	b := simHolding(t)
 	dead, p := b.deadHolder(t), b.process(t)
@@ -85,8 +84,7 @@ func TestVerifyHolders(t *testing.T) {
 	b.wantFiles(t, dead, living)
 }
 
-// One answer holds for a prover's life, and the lock that proves it is kept till its
-// end: it costs one question however many leases name the holder.
+// A prover checks each holder once, and keeps a dead holder's lock until Close.
 func TestProverAsksOnce(t *testing.T) {
 	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
 		gone, living := b.deadHolder(t), b.process(t)
@@ -130,7 +128,7 @@ func TestProverAsksOnce(t *testing.T) {
 	})
 }
 
-// However many are dead, a prover keeps so many descriptors at most.
+// A prover keeps at most liveness.MaxProof holder files open.
 func TestProverKeepsFewDescriptors(t *testing.T) {
 	b := simHolding(t)
 	var gone []disk.Token
@@ -159,7 +157,7 @@ func TestProverKeepsFewDescriptors(t *testing.T) {
 	}
 }
 
-// A sweep removes what is dead and unnamed, and nothing else.
+// A sweep removes only dead holders without leases.
 func TestSweep(t *testing.T) {
 	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
 		named, garbage := b.deadHolder(t), b.deadHolder(t)
@@ -168,7 +166,7 @@ func TestSweep(t *testing.T) {
 		b.wantFiles(t, named, garbage, theirs, ours)
 		sweepHolders(t, p.Store, named)
 		b.wantFiles(t, named, theirs, ours)
-		sweepHolders(t, p.Store, named) // again, by a handle that stopped behind the last
+		sweepHolders(t, p.Store, named)
 		b.wantFiles(t, named, theirs, ours)
 		mustDo(t, proveUnderLock(p.Store, func(v *liveness.Prover) error {
 			if dead, err := v.Dead(named); !dead || err != nil {
@@ -185,7 +183,7 @@ func TestSweep(t *testing.T) {
 	})
 }
 
-// A sweep is bounded, and many living holders hide no dead one from the next.
+// Each sweep is bounded and continues where the previous one stopped.
 func TestSweepIsBounded(t *testing.T) {
 	for _, c := range []struct{ living, dead, sweeps int }{
 		{0, 3 * liveness.MaxSweep, 3},
@@ -219,7 +217,6 @@ func TestSweepIsBounded(t *testing.T) {
 	}
 }
 
-// A sweep that met nothing to ask about was one all the same.
 func TestSweepIsRemembered(t *testing.T) {
 	b := simHolding(t)
 	p := b.process(t)
@@ -230,8 +227,7 @@ func TestSweepIsRemembered(t *testing.T) {
 	}
 }
 
-// Each operation of asking fails, with each error: it is an error, never a verdict,
-// and nothing is removed. A close that fails changes no verdict.
+// An I/O error is returned and never proves a death. Close errors are ignored.
 func TestProverFaults(t *testing.T) {
 	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
 		gone, living := b.deadHolder(t), b.process(t)
@@ -256,7 +252,7 @@ func TestProverFaults(t *testing.T) {
 							if spoilt && (dead || !errors.Is(err, errno)) || !spoilt && (dead != (h == gone) || err != nil) {
 								t.Errorf("%s: %v, %v", what, dead, err)
 							}
-							// The same prover asks again, for an error is not kept.
+							// Errors are not cached.
 							if dead, err := v.Dead(h); dead != (h == gone) || err != nil {
 								t.Errorf("%s, and then: %v, %v", what, dead, err)
 							}
@@ -274,8 +270,8 @@ func TestProverFaults(t *testing.T) {
 	})
 }
 
-// Each operation of a sweep fails: what is named or living stays, and the next sweep
-// does what was left.
+// A failing sweep keeps live and leased holders. The next sweep finishes the
+// work.
 func TestSweepFaults(t *testing.T) {
 	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
 		named, living := b.deadHolder(t), b.process(t)

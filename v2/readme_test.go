@@ -9,8 +9,7 @@ import (
 	"testing"
 )
 
-// The Go code that the README shows is code of example_test.go, which compiles and
-// runs.
+// The README's Go code is the compiled example in example_test.go.
 func TestReadmeShowsTheExample(t *testing.T) {
 	readme, err := os.ReadFile("../README.md")
 	if err != nil {

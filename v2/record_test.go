@@ -39,7 +39,7 @@ func TestRecordRoundTrip(t *testing.T) {
 	})
 }
 
-// A record has its size whatever is in it, and can be read again.
+// Long fields are truncated to keep the record's size fixed.
 func TestRecordIsCutToFit(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := sampleOwner()

@@ -14,7 +14,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// onFullableDisk is a store on a simulated disk, without a floor.
+// onFullableDisk returns a simulated store with n messages and MinFreeBytes
+// disabled.
 func onFullableDisk(t *testing.T, n int) (*crashtest.Disk, *Store) {
 	t.Helper()
 	d := crashtest.NewDisk()

@@ -26,8 +26,7 @@ func init() {
 	roles["forbidden call"] = forbiddenCall
 }
 
-// The store lives its whole life under a filter that kills the process at the first
-// call of a kind.
+// The API works under seccomp filters that kill on any forbidden call.
 func TestForbiddenCallsAreNotMade(t *testing.T) {
 	t.Parallel()
 	for name, calls := range map[string][]string{"links": sandbox.Links, "android": sandbox.Android} {
@@ -53,7 +52,7 @@ func TestSeccompDetectsFaults(t *testing.T) {
 	}
 }
 
-// The filters are real: each of the calls kills the process that makes it.
+// The filters do kill a process that makes a forbidden call.
 func TestForbiddenCallsKill(t *testing.T) {
 	t.Parallel()
 	sandbox.Need(t)
@@ -75,7 +74,7 @@ func TestForbiddenCallsKill(t *testing.T) {
 	}
 }
 
-// wholeLifeUnderFilter takes a directory for a store and the calls that kill.
+// wholeLifeUnderFilter takes a store directory and the forbidden calls.
 func wholeLifeUnderFilter(args []string) error {
 	if err := sandbox.Kill(strings.Split(args[1], ",")); err != nil {
 		return err
@@ -87,7 +86,7 @@ func wholeLifeUnderFilter(args []string) error {
 	return nil
 }
 
-// wholeLife does everything with a store that can be done with one.
+// wholeLife creates a store and exercises its API.
 func wholeLife(ctx context.Context, dir string) error {
 	s, err := Create(ctx, dir, &Options{fs: inject.FSFault(os.Getenv(faultEnv)).Wrap(fsguard.OS())})
 	if err != nil {
@@ -184,14 +183,12 @@ func wholeLife(ctx context.Context, dir string) error {
 	return nil
 }
 
-// A lifeStep is a part of a whole life.
 type lifeStep struct {
 	name string
 	do   func() error
 }
 
-// lifeOfLeases is everything that brings messages back, moves several at once, or
-// waits, in queues of its own.
+// lifeOfLeases returns the steps that cover leases, updates and waits.
 func lifeOfLeases(ctx context.Context, s *Store, dir string) []lifeStep {
 	var held []queue.Delivery
 	var next queue.Receipt
@@ -322,8 +319,8 @@ func leaveDeadHolder(ctx context.Context, dir, name string) error {
 	return errors.Join(err, other.Close())
 }
 
-// whileParked makes a change once another handle has looked and found nothing to end
-// its waiting. It does not poll: only the event of the change lets it look again.
+// whileParked calls change once wait has blocked on another handle. Polling is
+// off, so only a filesystem event can wake it.
 func whileParked(ctx context.Context, dir string, wait func(waiter *Store) error, change func() error) error {
 	waiter, err := Open(ctx, dir, &Options{pollOff: true})
 	if err != nil {
@@ -343,7 +340,6 @@ func mustBe(err, want error) error {
 	return fmt.Errorf("got %v, want %v", err, want)
 }
 
-// forbiddenCall takes the calls that kill and the one to make.
 func forbiddenCall(args []string) error {
 	if err := sandbox.Kill(strings.Split(args[0], ",")); err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 	"example.com/holdfast/v2/internal/notify"
 )
 
-// A watch that was lost is closed and another made before anybody looks; while none
-// can be made, the poll goes by the second and tries again every 30.
+// A lost watch is replaced before the next read. If that fails, the notifier
+// polls every second and retries every 30 seconds.
 func TestLostWatch(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
 		wait := sc.due(t.Context(), "mail")
@@ -27,7 +27,7 @@ func TestLostWatch(t *testing.T) {
 		}
 		sc.counted(t, "looks", &sc.wake.Checks, 2)
 
-		// What nobody told of is found by the poll.
+		// The poll detects a watch that was lost silently.
 		second.lost.Store(true)
 		sc.fs.refuseWith(syscall.EMFILE)
 		sc.pass(t, notify.PollWithEvents, wait)
@@ -43,7 +43,7 @@ func TestLostWatch(t *testing.T) {
 		sc.fs.refuseWith(nil)
 		sc.pass(t, 1, wait)
 		sc.counted(t, "watches tried", &sc.wake.Watches, 4)
-		sc.counted(t, "looks", &sc.wake.Checks, 4) // armed anew, so looked anew
+		sc.counted(t, "looks", &sc.wake.Checks, 4) // a new watch causes a read
 		sc.pass(t, notify.PollWithEvents, wait)
 		sc.counted(t, "polls", &sc.wake.Polls, 1+30+1)
 
@@ -55,9 +55,8 @@ func TestLostWatch(t *testing.T) {
 	})
 }
 
-// Without a watch another process's commit is found by the poll, within a second,
-// and where there can never be one nobody tries again. A watch that is not sure is
-// polled behind as often.
+// Polling finds another process's commit if the watch is missing or silent. An
+// unsupported watch is not retried.
 func TestPollFindsACommit(t *testing.T) {
 	for _, c := range []struct {
 		name   string

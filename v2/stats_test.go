@@ -14,7 +14,6 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// minus is what was counted since before.
 func (s Stats) minus(before Stats) Stats {
 	return Stats{
 		Calls: s.Calls - before.Calls, Rounds: s.Rounds - before.Rounds, LargestRound: s.LargestRound,
@@ -25,7 +24,7 @@ func (s Stats) minus(before Stats) Stats {
 	}
 }
 
-// What each call adds, counted; the syncs are those that the filesystem was asked for.
+// TestStats checks the counters of each call against the recorded operations.
 func TestStats(t *testing.T) {
 	s, w := counted(t)
 	ctx := t.Context()
@@ -36,7 +35,7 @@ func TestStats(t *testing.T) {
 		do       func() error
 		commits  uint64
 		made     uint64
-		payloads uint64 // the least that was written besides the state
+		payloads uint64 // minimum payload bytes written
 	}{
 		{"enqueue", func() error { _, err := s.Enqueue(ctx, "mail", small("a")); return err }, 1, 1, 10},
 		{"a batch of one object", func() error { _, err := s.EnqueueBatch(ctx, "mail", smalls(20)); return err }, 1, 1, 20 * 13},
@@ -87,11 +86,11 @@ func TestStats(t *testing.T) {
 	}
 }
 
-// Calls that wait together are one round; the first of them found the lock taken.
+// Queued calls count as one round and one lock wait.
 func TestStatsOfAGroup(t *testing.T) {
 	t.Parallel()
 	w, first := newWaiter(t, t.Context())
-	before := w.Stats() // its first call waits
+	before := w.Stats()
 	const callers = 20
 	var wg sync.WaitGroup
 	for i := range callers {
@@ -116,8 +115,7 @@ func TestStatsOfAGroup(t *testing.T) {
 	}
 }
 
-// A commit of another handle costs one parse. One that fails before its commit point counts
-// nothing, one whose last sync fails is uncertain, and then recovered by the next call.
+// A failed commit is not counted. An uncertain one adds a recovery commit.
 func TestStatsOfTrouble(t *testing.T) {
 	s, w := counted(t)
 	mustEnqueue(t, s, "mail", small("a"))
@@ -152,7 +150,7 @@ func TestStatsOfTrouble(t *testing.T) {
 	}
 }
 
-// What is full costs a retry: the enqueue is refused, and the settlement beside it goes on.
+// ENOSPC counts as one retry of the batch.
 func TestStatsOfRetries(t *testing.T) {
 	s, w := counted(t)
 	mustEnqueue(t, s, "mail", small("a"))

@@ -9,8 +9,8 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// newStore gives a store in a temporary directory; when the test ends it must still
-// verify.
+// newTestStore creates a store in a temporary directory and verifies it at
+// cleanup.
 func newTestStore(t *testing.T, o *Options) (*Store, string) {
 	t.Helper()
 	dir := t.TempDir() + "/store"
@@ -29,7 +29,8 @@ func newTestStore(t *testing.T, o *Options) (*Store, string) {
 	return s, dir
 }
 
-// ownHolders gives the options a set of holders that can die before this process does.
+// ownHolders gives *o a private holder registry. Closing it simulates a process
+// exit.
 func ownHolders(o **Options) *liveness.Registry {
 	var own Options
 	if *o != nil {
@@ -42,7 +43,7 @@ func ownHolders(o **Options) *liveness.Registry {
 	return own.holders
 }
 
-// mustVerify fails the test if the store at dir has a fault or was left unsettled.
+// mustVerify fails the test if the store has a fault or needs recovery.
 func mustVerify(t testing.TB, dir string) {
 	t.Helper()
 	r, err := VerifyDir(context.Background(), dir, nil, VerifyOptions{})

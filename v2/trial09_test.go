@@ -28,11 +28,12 @@ func init() {
 	roles["trial 09 claims"] = trial09Claims
 }
 
-// trial09Lease is longer than the test: what comes back before came back by proof.
+// trial09Lease outlasts the test, so that only proof of death ends a lease
+// early.
 const trial09Lease = time.Hour
 
-// trial09Worker takes a directory, a clock's file and "hold" or "work". With four slots it
-// claims and prints what it holds for ever, or prints what it acked, until SIGTERM.
+// trial09Worker runs four handlers until SIGTERM. Arguments: directory, clock
+// file, and "hold" to block in each handler or "work" to ack.
 func trial09Worker(args []string) error {
 	s, err := Open(context.Background(), args[0], &Options{clock: steppedClock{file: args[1]}})
 	if err != nil {
@@ -57,8 +58,7 @@ func trial09Worker(args []string) error {
 	})
 }
 
-// trial09Claims takes the same. It claims four messages of which no death is a proof, and
-// waits for its own.
+// trial09Claims claims four messages without a holder and waits to be killed.
 func trial09Claims(args []string) error {
 	s, err := Open(context.Background(), args[0], &Options{clock: steppedClock{file: args[1]}})
 	if err != nil {
@@ -74,9 +74,8 @@ func trial09Claims(args []string) error {
 	select {}
 }
 
-// T09: four slots, a hundred messages, SIGKILL with four claimed, one restart with consent
-// to recover. All four come back while the new process runs: at once, by proof of the
-// death; or, where a claim rests on its deadline alone, when that has passed.
+// A restarted worker gets the killed worker's four messages: at once if they had
+// a holder, and otherwise at their deadline.
 func TestTrial09WorkerKilledAndRestarted(t *testing.T) {
 	for _, role := range []string{"trial 09 worker", "trial 09 claims"} {
 		t.Run(strings.TrimPrefix(role, "trial 09 "), func(t *testing.T) {
@@ -127,8 +126,8 @@ func TestTrial09WorkerKilledAndRestarted(t *testing.T) {
 	}
 }
 
-// Then SIGKILL at random moments, again and again: the counts always add up, the store
-// verifies clean, and in the end each message was acked once.
+// Workers are killed at random. The store stays consistent, and each message is
+// acked once.
 func TestTrial09RandomKills(t *testing.T) {
 	t.Parallel()
 	seed := newSeed(t)
@@ -147,7 +146,7 @@ func TestTrial09RandomKills(t *testing.T) {
 		rounds = 6
 	}
 	const each = 20
-	told := map[string]int{} // what the processes could say before they died
+	told := map[string]int{} // reported acks by ID
 	note := func(lines []string) {
 		for _, line := range lines {
 			told[strings.TrimPrefix(line, "acked ")]++
@@ -162,7 +161,7 @@ func TestTrial09RandomKills(t *testing.T) {
 		total = add(round)
 		p := start(t, "trial 09 worker", dir, clock.file, "work")
 		note(p.KillAtRandom(t, rng, each, 1<<12))
-		q := gaugesOf(t, s) // and with it the recovery
+		q := gaugesOf(t, s) // also recovers
 		if c := q.Counters; c.Enqueued != total || c.Enqueued != c.Completed+q.Pending+q.Processing || q.Processing > 4 || c.Failed != 0 {
 			t.Fatalf("round %d: %+v", round, q)
 		}
@@ -170,7 +169,7 @@ func TestTrial09RandomKills(t *testing.T) {
 			t.Fatalf("round %d: %+v %v", round, r, err)
 		}
 	}
-	total = add(rounds)              // what it says of these tells that it listens to SIGTERM
+	total = add(rounds)              // acking these shows that the signal handler is installed
 	left := gaugesOf(t, s).Unacked() // before the worker can ack any
 	p := start(t, "trial 09 worker", dir, clock.file, "work")
 	for range left {
@@ -191,7 +190,6 @@ func TestTrial09RandomKills(t *testing.T) {
 	t.Logf("%d kills, %d messages, %d reaped", rounds, total, gaugesOf(t, s).Counters.Reaped)
 }
 
-// smallStrings are messages whose payloads are strings.
 func smallStrings(from, to int) (ms []queue.Message) {
 	for i := from; i < to; i++ {
 		ms = append(ms, queue.Message{ID: fmt.Sprintf("m%05d", i), Payload: []byte(`"x"`)})

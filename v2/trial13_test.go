@@ -22,8 +22,8 @@ var trial13Messages = flag.Int("trial13.messages", 400, "messages of trial 13, w
 
 func init() { roles["trial 13 worker"] = trial13Worker }
 
-// trial13Worker works with four slots until SIGTERM. Of the messages 5 % fail once and
-// 1 % panic once.
+// trial13Worker runs until SIGTERM. On the first attempt 5% of messages fail and
+// 1% panic.
 func trial13Worker(args []string) error {
 	s, err := Open(context.Background(), args[0], nil)
 	if err != nil {
@@ -48,9 +48,8 @@ func trial13Worker(args []string) error {
 	})
 }
 
-// T13: eight slots in two processes, while a third asks for the status again and
-// again: in every snapshot the gauges add up, and complete comes after the last
-// settlement and not before.
+// While two worker processes run, every Status is consistent, and is complete
+// only after the last ack.
 func TestTrial13EverySnapshotAddsUp(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	ctx := t.Context()
@@ -63,7 +62,7 @@ func TestTrial13EverySnapshotAddsUp(t *testing.T) {
 	var workers []*process
 	for range 2 {
 		w := start(t, "trial 13 worker", dir)
-		w.Line(t) // it listens to SIGTERM
+		w.Line(t) // its signal handler is installed
 		workers = append(workers, w)
 	}
 	snapshots := 0

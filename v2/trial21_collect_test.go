@@ -20,7 +20,7 @@ import (
 
 func init() { roles["read by path"] = readByPath }
 
-// A halt stops one process at its next commit point until it is let go.
+// halt pauses a handle before its next commit point.
 type halt struct {
 	reached, on chan struct{}
 	once        sync.Once
@@ -138,8 +138,7 @@ func TestTrial21CollectBesideEnqueuers(t *testing.T) {
 	}
 }
 
-// readByPath takes a directory. It tells when it shares the lock of objects/, and holds it
-// until its input ends.
+// readByPath pins the objects of store args[0] until stdin closes.
 func readByPath(args []string) error {
 	s, err := Open(context.Background(), args[0], nil)
 	if err != nil {

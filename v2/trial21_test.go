@@ -13,14 +13,15 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// trial21Operations are more than an enqueue has, so that some are not killed.
+// trial21Operations exceeds the operations of an enqueue, so that some enqueues
+// finish.
 const trial21Operations = 18
 
 // Each enqueue is killed at a different operation. Collect deletes what they
 // leave and no accepted message.
 func TestTrial21KilledEnqueues(t *testing.T) {
 	t.Parallel()
-	kills := 8 // fewer would meet no commit
+	kills := 8 // enough to reach a commit
 	if testrun.Thorough() && !testing.Short() && !raceDetector() {
 		kills = 200
 	}
@@ -65,7 +66,7 @@ func TestTrial21KilledEnqueues(t *testing.T) {
 		t.Errorf("collect: %+v, %v; want the orphans of %+v", c, err, r)
 	}
 	mustBeClean(t, s, 0, 0)
-	for _, id := range cut { // the same call again
+	for _, id := range cut {
 		if _, err := history.Perform(t.Context(), s, history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{id}}); err != nil {
 			t.Error(err)
 		}

@@ -18,8 +18,8 @@ import (
 
 func init() { roles["trial 26 waiter"] = trial26Waiter }
 
-// trial26Waiter takes a directory and enqueues. It says when it is about to wait for the
-// lock, each signal that reaches it, and when it is done.
+// trial26Waiter enqueues into store args[0]. It prints a line before it blocks
+// on the lock, for each SIGUSR1, and at the end.
 func trial26Waiter(args []string) error {
 	var mu sync.Mutex
 	say := func(what string) {
@@ -41,7 +41,7 @@ func trial26Waiter(args []string) error {
 	}
 	var asked atomic.Int32
 	w.Arm(watch(func(op fsguard.Op, path string) {
-		// The first time it is asked for without waiting.
+		// The first attempt does not block.
 		if op == fsguard.OpLock && path == lockPath && asked.Add(1) == 2 {
 			say("waiting")
 		}
@@ -53,8 +53,8 @@ func trial26Waiter(args []string) error {
 	return nil
 }
 
-// T26: a signal ends no wait for the lock. (That EINTR itself is tried again is the
-// business of fsguard's TestRetry: the runtime's handlers rarely let it through.)
+// Signals do not interrupt a wait for the lock. Package fsguard tests EINTR
+// itself.
 func TestTrial26SignalsWhileWaiting(t *testing.T) {
 	t.Parallel()
 	s, dir := newTestStore(t, nil)
@@ -68,7 +68,7 @@ func TestTrial26SignalsWhileWaiting(t *testing.T) {
 		for _, sig := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGCONT, syscall.SIGUSR1} {
 			mustDo(t, p.Cmd.Process.Signal(sig))
 		}
-		if got := p.Line(t); got != "signal" { // it has come, and the wait goes on
+		if got := p.Line(t); got != "signal" {
 			t.Fatalf("%q while the lock is held", got)
 		}
 	}

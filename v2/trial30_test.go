@@ -12,8 +12,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// trial30Jumps are what happens to the clocks of a machine: of the wall clock, and of the
-// boot clock, which only goes on.
+// trial30Jumps lists changes to the wall and boot clocks.
 var trial30Jumps = []struct {
 	name       string
 	wall, boot time.Duration
@@ -29,7 +28,7 @@ var trial30Jumps = []struct {
 
 const trial30Lease = 90 * time.Second
 
-// trial30Clock is a clock before the jump, and what makes the jump.
+// trial30Clock returns a clock and a function that offsets it.
 func trial30Clock() (*setClock, func(wall, boot time.Duration)) {
 	c := &setClock{}
 	wall, boot := time.UnixMilli(1_700_000_000_000), 10*time.Hour
@@ -37,9 +36,8 @@ func trial30Clock() (*setClock, func(wall, boot time.Duration)) {
 	return c, func(w, b time.Duration) { c.set(wall.Add(w), "b", boot+b) }
 }
 
-// T30, a lease: whatever the clocks do, two valid receipts never exist. The next process
-// takes the message over where the boot clock has passed the deadline, the very instant
-// included, and nowhere else.
+// After any clock jump exactly one receipt is valid. A lease can be taken over
+// only once the boot clock reaches its deadline.
 func TestTrial30TwoReceiptsAreNeverGood(t *testing.T) {
 	for _, j := range trial30Jumps {
 		for _, how := range []string{"load", "reap and claim"} {
@@ -121,8 +119,7 @@ func TestTrial30DelayShowsInStatus(t *testing.T) {
 	}
 }
 
-// T30, a lock: no clock says whose it is. Who waits for it goes on waiting, and whoever died
-// holding it did so, however old or young its record looks.
+// The age of an owner record does not affect who holds the lock.
 func TestTrial30LockIsNoMatterOfTime(t *testing.T) {
 	for _, j := range trial30Jumps {
 		t.Run(j.name, func(t *testing.T) {

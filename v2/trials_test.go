@@ -30,8 +30,7 @@ func init() {
 	roles["poll"] = poll
 }
 
-// T07: whatever record stands in a free lock, its owner did not finish. It is never
-// stolen, and never judged by a pid.
+// Any record in an unlocked lock file requires recovery, regardless of its PID.
 func TestTrial07RecordInTheLock(t *testing.T) {
 	tok := disk.Token{1, 2, 3}
 	now := systemClock{}.Now()
@@ -69,7 +68,7 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 						t.Fatalf("recover: %+v %v", r, err)
 					}
 				}
-				// Recovered, or free to do so: a look does it as well as a call.
+				// With AutoRecover, this read performs the recovery.
 				if st, err := s.Status(ctx, queue.StatusOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
 					t.Fatalf("status: %+v %v", st, err)
 				}
@@ -87,7 +86,8 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 	}
 }
 
-// mustStop checks that nothing moves under the record of want, and that all say so.
+// mustStop checks that writes fail, that reads report owner want, and that the
+// record stays.
 func mustStop(t *testing.T, s *Store, lock outside, want queue.Owner) {
 	t.Helper()
 	ctx := t.Context()
@@ -111,8 +111,7 @@ func mustStop(t *testing.T, s *Store, lock outside, want queue.Owner) {
 	}
 }
 
-// T07: the record of an owner that lives is never taken, consent or not: who wants
-// the lock waits, as long as its context lets it. When it dies, its record says who.
+// Even AutoRecover waits for an owner that still holds the lock.
 func TestTrial07LiveOwner(t *testing.T) {
 	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
 	lock := openLock(t, dir)
@@ -131,14 +130,13 @@ func TestTrial07LiveOwner(t *testing.T) {
 	if got := lock.record(t); got != before {
 		t.Errorf("the record is now %q", got)
 	}
-	lock.unlock(t) // dead, to all others
+	lock.unlock(t) // simulates the owner's death
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
 		t.Error(err)
 	}
 }
 
-// claimAndDie takes a directory, claims four messages, prints their receipts and
-// waits for its death.
+// claimAndDie claims four messages, prints their receipts and kills itself.
 func claimAndDie(args []string) error {
 	s, err := Open(context.Background(), args[0], nil)
 	if err != nil {
@@ -157,9 +155,7 @@ func claimAndDie(args []string) error {
 	return nil
 }
 
-// T09, the store's part: the four messages that a killed process had claimed come back
-// at once and while another process runs, by proof of its death and not by a deadline,
-// two of them having none.
+// A killed process's leases are reaped at once, with or without a deadline.
 func TestTrial09KilledWithClaims(t *testing.T) {
 	s, dir := newTestStore(t, &Options{clock: fixedClock{systemClock{}.Now()}})
 	ctx := t.Context()
@@ -206,8 +202,7 @@ func TestTrial09KilledWithClaims(t *testing.T) {
 	}
 }
 
-// T15: EIO at a sync before the rename is an error like any other: the old state
-// stands, and the same call again writes everything anew.
+// A failed fsync before the rename keeps the old state, and a retry succeeds.
 func TestTrial15FailedSync(t *testing.T) {
 	s, w := counted(t)
 	for i, match := range []func(op fsguard.Op, path string) bool{
@@ -325,8 +320,8 @@ func poll(args []string) error {
 	}
 }
 
-// T26: two handles of one process exclude each other as two processes do, and closing
-// one does not give up the other's lock.
+// Two handles in one process exclude each other. Closing a third does not
+// release the lock.
 func TestTrial26TwoHandles(t *testing.T) {
 	s, w := counted(t)
 	other, err := Open(t.Context(), s.dir, nil)
@@ -384,7 +379,6 @@ func TestTrial26TwoHandles(t *testing.T) {
 	}
 }
 
-// A setClock stands where it was set.
 type setClock struct {
 	mu sync.Mutex
 	at instant

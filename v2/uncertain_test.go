@@ -14,11 +14,9 @@ import (
 
 func isCommit(path string) bool { return filepath.Base(path) == disk.StateFile }
 
-// Every kind of commit whose last sync fails, whether it had made the rename durable or
-// not. The process is told and goes on: it asks Resolve, and calls again what did not
-// happen. Or it is told and ends, with the doubt left to the next; or it dies before it
-// was told, before and after it has left word. In each case what the next process finds,
-// what every one after it finds, and what Resolve says are the same.
+// The last fsync of each commit fails, with the rename durable or not. The
+// process then resolves the commit, exits or is killed. Resolve and all later
+// processes must agree on the outcome.
 func TestUncertain(t *testing.T) {
 	for _, ends := range []struct {
 		name         string

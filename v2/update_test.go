@@ -44,7 +44,7 @@ func TestUpdateSettlesOnAFullDisk(t *testing.T) {
 	}
 }
 
-// fullChanges are the changes that write payloads; a holds a claim.
+// fullChanges lists the changes that write payloads.
 var fullChanges = map[string]func(a queue.Receipt) queue.Change{
 	"enqueue": func(queue.Receipt) queue.Change { return queue.EnqueueChange{Queue: "mail", Message: small("more")} },
 	"replace payload": func(a queue.Receipt) queue.Change {
@@ -52,8 +52,7 @@ var fullChanges = map[string]func(a queue.Receipt) queue.Change{
 	},
 }
 
-// One change that needs room, and the whole update is refused, the settlement beside it
-// too; by itself that is made.
+// One change that needs space fails the whole update.
 func TestUpdateNeedsRoomOnAFullDisk(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(fullChanges)) {
 		t.Run(name, func(t *testing.T) {
@@ -78,8 +77,7 @@ func TestUpdateNeedsRoomOnAFullDisk(t *testing.T) {
 	}
 }
 
-// An uncertain update carries the outcome of every change, and all of them are there
-// once it is known to have happened.
+// An UncertainError from Update carries the outcome of every change.
 func TestUpdateUncertain(t *testing.T) {
 	_, s, w := onDisk(t)
 	mustEnqueue(t, s, "mail", smalls(6)...)
@@ -118,7 +116,7 @@ func TestUpdateUncertain(t *testing.T) {
 	}
 }
 
-// However many messages it is for, an update costs the syncs of one of its calls.
+// An update of 100 messages needs no more fsyncs than a single call.
 func TestUpdateSyncBudget(t *testing.T) {
 	s, w := counted(t)
 	s.session.Index.BufferBytes, s.session.Index.MaxBufferBytes = 1<<20, 1<<20 // no flushes

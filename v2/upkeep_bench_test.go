@@ -16,10 +16,7 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// A collection of a hundred thousand orphans of 1 KiB beside a thousand messages: how many
-// a second, and the longest hold of the lock.
-//
-//	go test -run - -bench Collect -benchtime 1x ./v2
+// BenchmarkCollect deletes 100,000 orphans of 1 KiB. Run it with -benchtime 1x.
 func BenchmarkCollect(b *testing.B) {
 	const orphans = 100_000
 	var longest time.Duration
@@ -54,10 +51,7 @@ func BenchmarkCollect(b *testing.B) {
 	b.ReportMetric(float64(holds), "holds")
 }
 
-// A verification of 256 MiB of payloads, in objects of 1 MiB that the page cache has, by so
-// many goroutines.
-//
-//	go test -run - -bench Verify ./v2
+// BenchmarkVerify verifies 256 cached objects of 1 MiB each.
 func BenchmarkVerify(b *testing.B) {
 	const messages = 256
 	s, err := Create(b.Context(), filepath.Join(b.TempDir(), "store"), &Options{holders: &liveness.Registry{}})

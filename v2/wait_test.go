@@ -17,21 +17,20 @@ import (
 	"example.com/holdfast/v2/internal/notify"
 )
 
-// waitKeyed gives a message with a key.
 func waitKeyed(id, key string) queue.Message {
 	m := small(id)
 	m.Key = key
 	return m
 }
 
-// waitStates puts a queue of its own into each state that a Wait may meet. The message
-// that is waited for is m.
+// waitStates lists queue states and whether Wait returns for the queue or
+// message m.
 var waitStates = []struct {
 	name string
 	make func(t *testing.T, sc *wakeScene, q string)
 
-	queue, queueAside     bool // the queue is complete; with IgnoreScheduled
-	message, messageAside bool // m is gone; with IgnoreScheduled
+	queue, queueAside     bool // without and with IgnoreScheduled
+	message, messageAside bool // without and with IgnoreScheduled
 }{
 	{"unknown", func(*testing.T, *wakeScene, string) {}, true, true, true, true},
 	{"emptied", func(t *testing.T, sc *wakeScene, q string) {
@@ -95,9 +94,7 @@ var waitStates = []struct {
 	}, false, false, false, false},
 }
 
-// Wait returns at once when its one snapshot shows complete what was asked for, and
-// parks when it does not: for the queue, for the message, and leaving aside what is
-// scheduled.
+// Wait decides from one read whether to return or block.
 func TestWaitDecides(t *testing.T) {
 	for _, c := range waitStates {
 		for _, o := range []struct {
@@ -112,7 +109,7 @@ func TestWaitDecides(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/%s,%v", c.name, o.Message, o.IgnoreScheduled), func(t *testing.T) {
 				bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
 					c.make(t, sc, "mail")
-					mustEnqueue(t, sc.Store, "other", small("m")) // is no matter
+					mustEnqueue(t, sc.Store, "other", small("m"))
 					o.Queues = []string{"mail"}
 					ctx, cancel := context.WithCancel(t.Context())
 					wait := wakeGo(func() error { return second(sc.Wait(ctx, o.WaitOptions)) })
@@ -134,8 +131,7 @@ func TestWaitDecides(t *testing.T) {
 	}
 }
 
-// Several queues, and all, are complete only together, and the status that Wait
-// returns is the one that says so.
+// Wait returns the first status in which all of its queues are complete.
 func TestWaitGivesTheFinalStatus(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
 		mustEnqueue(t, sc.Store, "a", small("1"))
@@ -170,7 +166,6 @@ func TestWaitGivesTheFinalStatus(t *testing.T) {
 	})
 }
 
-// What cannot be waited for is refused before anything is done for it.
 func TestWaitRefusals(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
 		over, cancel := context.WithCancel(t.Context())
@@ -203,9 +198,8 @@ func TestWaitRefusals(t *testing.T) {
 	})
 }
 
-// Under a dead owner's record both waits stop, naming the owner; with the consent given
-// beforehand they recover by themselves, except on a handle that was opened for
-// looking.
+// With a dead owner, waits return ErrStaleLock unless the handle is writable and
+// AutoRecover is set.
 func TestWaitOnAnUnsettledStore(t *testing.T) {
 	for _, on := range []OnDeadOwner{Stop, AutoRecover} {
 		for _, readOnly := range []bool{false, true} {
@@ -263,8 +257,7 @@ func TestWaitOnAnUnsettledStore(t *testing.T) {
 	}
 }
 
-// A wait never decides on a look without the lock: with LookAfter it waits for a writer
-// all the same, and a handle that was opened for looking changes nothing.
+// Wait never uses an unlocked read, and writes nothing on a read-only handle.
 func TestWaitForLookingOnly(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
 		mustEnqueue(t, sc.Store, "busy", small("a"))

@@ -26,7 +26,7 @@ func init() {
 	roles["enqueue when told"] = enqueueRole
 }
 
-// needEvents leaves the test out where events are not sure.
+// needEvents skips the test on systems without reliable filesystem events.
 func needEvents(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS != "linux" && runtime.GOOS != "android" {
@@ -34,7 +34,7 @@ func needEvents(t *testing.T) {
 	}
 }
 
-// byEvent opens a store on the real filesystem that is woken by events alone.
+// byEvent opens a store with polling disabled.
 func byEvent(t *testing.T, dir string, open func(context.Context, string, *Options) (*Store, error)) *Store {
 	t.Helper()
 	needEvents(t)
@@ -49,11 +49,10 @@ func byEvent(t *testing.T, dir string, open func(context.Context, string, *Optio
 	return s
 }
 
-// looked waits until s has looked n times for those who wait.
+// looked blocks until the waiters of s have made n reads.
 func looked(s *Store, n int64) { until(func() bool { return s.wake.Checks.Load() >= n }) }
 
-// Two handles of one process wake each other by event, one that was opened for looking
-// too: no poll helps.
+// A filesystem event wakes another handle, including a read-only one.
 func TestHandlesWakeByEvent(t *testing.T) {
 	for name, open := range map[string]func(context.Context, string, *Options) (*Store, error){"Open": Open, "OpenReadOnly": OpenReadOnly} {
 		t.Run(name, func(t *testing.T) {
@@ -72,9 +71,7 @@ func TestHandlesWakeByEvent(t *testing.T) {
 	}
 }
 
-// A claimer that is parked in another process gets a new message by event: it says
-// that it found nothing before the message is enqueued, and nothing but the event can
-// wake it.
+// A filesystem event wakes a waiter in another process.
 func TestProcessesWakeByEvent(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	byEvent(t, dir, Open)
@@ -93,7 +90,7 @@ func TestProcessesWakeByEvent(t *testing.T) {
 		t.Fatal(err, lines)
 	}
 
-	// And the other way round: the child enqueues when it is told.
+	// Now the child enqueues and the parent waits.
 	two := byEvent(t, dir, Open)
 	p = start(t, "enqueue when told", dir)
 	wait := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
@@ -107,7 +104,7 @@ func TestProcessesWakeByEvent(t *testing.T) {
 	}
 }
 
-// parkRole waits for messages by event, claims and acks each, three of them.
+// parkRole waits for, claims and acks three messages without polling.
 func parkRole(args []string) error {
 	ctx := context.Background()
 	s, err := Open(ctx, args[0], &Options{pollOff: true})
@@ -134,7 +131,6 @@ func parkRole(args []string) error {
 	return s.Close()
 }
 
-// enqueueRole enqueues the message that it is told.
 func enqueueRole(args []string) error {
 	var id string
 	if _, err := fmt.Scanln(&id); err != nil {
@@ -148,8 +144,7 @@ func enqueueRole(args []string) error {
 	return errors.Join(err, s.Close())
 }
 
-// Looks of others, their locks and the temps of their commits that fail wake nobody: in
-// the end there was one look for the one commit.
+// Reads and failed commits of other handles wake no waiter.
 func TestNoiseDoesNotWake(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	two := byEvent(t, dir, Open)
@@ -177,8 +172,7 @@ func TestNoiseDoesNotWake(t *testing.T) {
 	}
 }
 
-// Nothing is missed, however arming, looking, parking and the commits of others fall
-// together: were one missed, its waiter would wait for ever.
+// Waits race with commits. Polling is off, so a missed event hangs the test.
 func TestNoWakeIsMissed(t *testing.T) {
 	const producers, each = 3, 40
 	s, dir := newTestStore(t, nil)
@@ -225,7 +219,7 @@ func TestNoWakeIsMissed(t *testing.T) {
 	consumers.Wait()
 }
 
-// When nobody waits any more no descriptor and no goroutine is left of it.
+// Finished waits leak no descriptors or goroutines.
 func TestWaitsLeaveNothing(t *testing.T) {
 	needEvents(t)
 	s, dir := newTestStore(t, nil)
@@ -265,11 +259,11 @@ func TestWaitsLeaveNothing(t *testing.T) {
 		}
 		cancel()
 	}
-	until(func() bool { return runtime.NumGoroutine() <= goroutines }) // those that end are counted a little longer
+	until(func() bool { return runtime.NumGoroutine() <= goroutines }) // exiting goroutines are counted briefly
 	mustDo(t, s.Close())
 }
 
-// wakeDescriptors lists what this process has open for watching.
+// wakeDescriptors lists this process's inotify descriptors.
 func wakeDescriptors(t *testing.T) (open []string) {
 	t.Helper()
 	fds, err := os.ReadDir("/proc/self/fd")
@@ -282,7 +276,7 @@ func wakeDescriptors(t *testing.T) (open []string) {
 	return open
 }
 
-// A store that is moved away under somebody who waits is answered as to every call.
+// Moving the store wakes its waiters with ErrReplaced.
 func TestWaitMeetsAMovedStore(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	two := byEvent(t, dir, Open)

@@ -17,13 +17,13 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// A wakeFS is a filesystem whose watches are in the test's hand.
+// wakeFS is a filesystem whose watches the test controls.
 type wakeFS struct {
 	fsguard.FS
 	onWatch func() // runs before a watch is made
 
 	mu     sync.Mutex
-	refuse error // what Watch answers
+	refuse error // returned by Watch
 	unsure bool
 	tried  int
 	made   []*wakeWatch
@@ -46,7 +46,7 @@ func (f *wakeFS) Watch(dir, name string) (fsguard.Watch, error) {
 	return w, nil
 }
 
-// last gives the watch that was made last, and how many there were.
+// last returns the newest watch and the number created.
 func (f *wakeFS) last() (*wakeWatch, int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -75,15 +75,14 @@ func (w *wakeWatch) Sure() bool         { return !w.unsure }
 func (w *wakeWatch) Close() error       { w.closes.Add(1); return nil }
 func (w *wakeWatch) signal()            { w.c <- struct{}{} }
 
-// A wakeClock is the bubble's clock and what it was set forward by.
+// wakeClock is the synctest clock plus an offset.
 type wakeClock struct{ set atomic.Int64 }
 
 func (c *wakeClock) Now() instant {
 	return instant{Wall: time.Now().Add(time.Duration(c.set.Load()))}
 }
 
-// A wakeScene is a store on a simulated disk, in a bubble: time passes only while
-// everybody waits.
+// wakeScene is a store on a simulated disk in a synctest bubble.
 type wakeScene struct {
 	*Store
 	disk  *crashtest.Disk
@@ -92,7 +91,6 @@ type wakeScene struct {
 	clock *wakeClock
 }
 
-// bubble plays a scene.
 func bubble(t *testing.T, o Options, play func(t *testing.T, sc *wakeScene)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -110,7 +108,7 @@ func bubble(t *testing.T, o Options, play func(t *testing.T, sc *wakeScene)) {
 	})
 }
 
-// other opens the store of a scene as another process does.
+// other opens the store in a new simulated process.
 func (sc *wakeScene) other(t *testing.T) *Store {
 	t.Helper()
 	s, err := Open(t.Context(), simDir, &Options{fs: sc.disk.Process(), clock: sc.clock, holders: &liveness.Registry{}})
@@ -119,7 +117,6 @@ func (sc *wakeScene) other(t *testing.T) *Store {
 	return s
 }
 
-// due waits in another goroutine.
 func (sc *wakeScene) due(ctx context.Context, queues ...string) <-chan error {
 	return wakeGo(func() error { return sc.WaitDue(ctx, queues...) })
 }
@@ -130,14 +127,14 @@ func wakeGo(wait func() error) <-chan error {
 	return c
 }
 
-// pass lets time pass, and fails the test if a wait is over then.
+// pass advances the clock and checks that the waits are still blocked.
 func (sc *wakeScene) pass(t *testing.T, d time.Duration, waits ...<-chan error) {
 	t.Helper()
-	time.Sleep(d) // in a bubble: no time at all
+	time.Sleep(d) // synctest time
 	sc.parked(t, waits...)
 }
 
-// parked lets everything run that can, and fails the test if a wait is over.
+// parked checks that the waits are blocked once all goroutines are idle.
 func (sc *wakeScene) parked(t *testing.T, waits ...<-chan error) {
 	t.Helper()
 	synctest.Wait()
@@ -150,7 +147,7 @@ func (sc *wakeScene) parked(t *testing.T, waits ...<-chan error) {
 	}
 }
 
-// over fails the test if a wait is not over with nil although everything ran.
+// over checks that the waits have returned nil once all goroutines are idle.
 func (sc *wakeScene) over(t *testing.T, waits ...<-chan error) {
 	t.Helper()
 	synctest.Wait()
@@ -164,7 +161,6 @@ func (sc *wakeScene) over(t *testing.T, waits ...<-chan error) {
 	}
 }
 
-// counted checks what the waker has done since the scene began.
 func (sc *wakeScene) counted(t *testing.T, what string, of *atomic.Int64, want int64) {
 	t.Helper()
 	if got := of.Load(); got != want {

@@ -17,8 +17,7 @@ import (
 	"example.com/holdfast/v2/internal/notify"
 )
 
-// Every commit of a handle wakes who waits on it, with no watch and no poll, and each
-// looks once.
+// A commit wakes its own handle's waiters once, without a watch or polling.
 func TestCommitsWake(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -83,7 +82,7 @@ func wakeClaimed(t *testing.T, sc *wakeScene) queue.Receipt {
 	return mustClaim(t, sc.Store, "mail", queue.ClaimOptions{})[0].Receipt
 }
 
-// A commit that may have happened wakes too: the look that follows resolves it.
+// An uncertain commit wakes waiters, whose next read resolves it.
 func TestUncertainCommitWakes(t *testing.T) {
 	bubble(t, Options{pollOff: true}, func(t *testing.T, sc *wakeScene) {
 		wait := sc.due(t.Context(), "mail")
@@ -100,7 +99,7 @@ func TestUncertainCommitWakes(t *testing.T) {
 	})
 }
 
-// A commit that this handle and the watch both tell of costs one look.
+// A commit that both the handle and the watch report causes one read.
 func TestOneLookForOneCommit(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
 		wait := sc.due(t.Context(), "mail")
@@ -127,8 +126,7 @@ func TestOneLookForOneCommit(t *testing.T) {
 	})
 }
 
-// Who waits is told of a commit when that is durable, not before: until then a look
-// would only wait for the lock.
+// Waiters are woken only when the commit is durable.
 func TestNobodyIsWokenBeforeTheLastSync(t *testing.T) {
 	bubble(t, Options{pollOff: true}, func(t *testing.T, sc *wakeScene) {
 		sc.fs.refuse = errors.ErrUnsupported
@@ -142,7 +140,7 @@ func TestNobodyIsWokenBeforeTheLastSync(t *testing.T) {
 			case op == fsguard.OpSyncDir && renamed:
 				renamed = false
 				synced++
-				synctest.Wait() // whoever was told has come to rest
+				synctest.Wait()
 				sc.counted(t, "wake-ups", &sc.wake.Wakes, 0)
 			}
 		}))
@@ -155,7 +153,7 @@ func TestNobodyIsWokenBeforeTheLastSync(t *testing.T) {
 	})
 }
 
-// wakePlan changes nothing and calls told at each operation of a kind on a path.
+// wakePlan returns a plan that calls a hook before each op on path.
 func wakePlan(op fsguard.Op, path string, told func()) crashtest.Plan {
 	return watch(func(o fsguard.Op, p string) {
 		if o == op && p == path {
@@ -164,9 +162,8 @@ func wakePlan(op fsguard.Op, path string, told func()) crashtest.Plan {
 	})
 }
 
-// What happens between the arming and the look is seen by the look, and what happens
-// between the look and the parking wakes: nobody looks before the watch stands, the
-// second who waits neither.
+// Waiters install the watch, read and then block. No commit between those steps
+// is missed.
 func TestArmThenLookThenPark(t *testing.T) {
 	t.Run("a look waits for the watch", func(t *testing.T) {
 		bubble(t, Options{pollOff: true}, func(t *testing.T, sc *wakeScene) {
@@ -190,7 +187,7 @@ func TestArmThenLookThenPark(t *testing.T) {
 				}
 				first = false
 				watch, _ := sc.fs.last()
-				go func() { // it waits for the lock, which the look still holds
+				go func() { // blocks until the read releases the lock
 					mustEnqueue(t, other, "mail", small("a"))
 					watch.signal()
 					close(committed)
@@ -203,15 +200,15 @@ func TestArmThenLookThenPark(t *testing.T) {
 	})
 }
 
-// What a waiter was told between its look and its parking lets it look again, unless it
-// was of the very commit that the look saw.
+// A notification between the read and blocking causes another read, unless it is
+// for the commit that was just read.
 func TestToldBeforeParking(t *testing.T) {
 	one, two := namedToken("one"), namedToken("two")
 	for _, c := range []struct {
 		name string
 		told []disk.Token
 		saw  disk.Token
-		want bool // it looks again
+		want bool // reads again
 	}{
 		{"nothing", nil, one, false},
 		{"the commit that it saw", []disk.Token{one}, one, false},

@@ -16,15 +16,14 @@ import (
 	"example.com/holdfast/v2/internal/notify"
 )
 
-// wakeLater gives a message that is due after so long by the scene's clock.
+// wakeLater returns a message that is due after the given delay.
 func wakeLater(sc *wakeScene, id string, after time.Duration) queue.Message {
 	m := small(id)
 	m.NotBefore = sc.clock.Now().Wall.Add(after)
 	return m
 }
 
-// A message that becomes due wakes at that time, not at a poll, and until then nobody
-// looks.
+// A waiter wakes exactly when a message is due, and does not read before then.
 func TestDueTimeWakes(t *testing.T) {
 	for _, o := range []Options{{}, {pollOff: true}} {
 		bubble(t, o, func(t *testing.T, sc *wakeScene) {
@@ -43,7 +42,6 @@ func TestDueTimeWakes(t *testing.T) {
 			if got := mustClaim(t, sc.Store, "mail", queue.ClaimOptions{})[0].Receipt.ID; got != "early" {
 				t.Errorf("claimed %s", got)
 			}
-			// A release with a delay, too.
 			begin = time.Now()
 			d := mustClaim(t, sc.Store, "other", queue.ClaimOptions{})[0]
 			mustDo(t, sc.Release(t.Context(), d.Receipt, queue.ReleaseOptions{Delay: time.Minute}))
@@ -55,7 +53,7 @@ func TestDueTimeWakes(t *testing.T) {
 	}
 }
 
-// An earlier message that comes meanwhile moves the time, and so does one that goes.
+// Adding or removing the earliest message resets the timer.
 func TestDueTimeMoves(t *testing.T) {
 	bubble(t, Options{pollOff: true}, func(t *testing.T, sc *wakeScene) {
 		mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", time.Hour))
@@ -76,8 +74,8 @@ func TestDueTimeMoves(t *testing.T) {
 	})
 }
 
-// A clock that is set forward is noticed by the next poll; one that is set back lets
-// the timer run again, and nobody looks in vain.
+// The next poll detects a forward clock step. A backward step restarts the timer
+// without a read.
 func TestClockIsSet(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
 		mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", time.Hour))
@@ -119,8 +117,7 @@ func TestClockMovedByATest(t *testing.T) {
 	})
 }
 
-// While nothing happens, the timers fire and nothing else is done: no look, no lock,
-// one system call for each poll.
+// An idle wait costs one stat per poll.
 func TestIdleWaitDoesNothing(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -151,7 +148,6 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 					}
 				}
 
-				// Nobody waits: no timer at all.
 				synctest.Wait()
 				sc.pass(t, idle)
 				sc.counted(t, "polls", &sc.wake.Polls, int64(polls))
@@ -160,8 +156,7 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 	}
 }
 
-// The watch stands while somebody waits: it is closed when the last one has gone, by
-// whatever way, and made anew for the next.
+// The watch is open only while there are waiters.
 func TestWatchGoesWithTheLastWaiter(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
 		for round := range 3 {
@@ -191,8 +186,7 @@ func TestWatchGoesWithTheLastWaiter(t *testing.T) {
 	})
 }
 
-// Close releases everybody, wherever in a wait they are, and leaves no goroutine (the
-// bubble would not end) and no watch.
+// Close ends every wait and leaks no watch or goroutine.
 func TestCloseReleasesWaits(t *testing.T) {
 	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
 		mustEnqueue(t, sc.Store, "busy", small("a"))
@@ -203,7 +197,7 @@ func TestCloseReleasesWaits(t *testing.T) {
 			}))
 		}
 		sc.parked(t, waits...)
-		held, err := disk.Acquire(sc.other(t).session.Handles, fsguard.Exclusive) // the next look waits for the lock
+		held, err := disk.Acquire(sc.other(t).session.Handles, fsguard.Exclusive) // blocks the next read
 		mustDo(t, err)
 		synctest.Wait()
 		sc.wake.WakeAll()
