@@ -52,12 +52,6 @@ var makeLinks = map[string]string{
 	"^TestBadStoresHardLink$":                     linksItself,
 	"^TestResumeRefusesWhatItDidNotMake$/symlink": linksItself,
 	"^TestAbsenceOfEvidence$":                     linksItself,
-	"^TestVerify$/symlink":                        linksItself,
-	"^TestVerifyHardLink$":                        linksItself,
-	"^TestBackupRefuses$/link":                    linksItself,
-	"^TestLinkedWhileOpen_HardLink$":              linksItself,
-	"^TestBackupByHardLinks_HardLink$":            linksItself,
-	"^TestRestoreRefusesADirectory$/symbolic":     linksItself,
 }
 
 const linksItself = "makes links itself, as bait"

@@ -28,14 +28,10 @@ func BenchmarkMessage(b *testing.B) {
 func benchMessages(b *testing.B, callers, pending int) {
 	ctx := b.Context()
 	dir, err := os.MkdirTemp("", "holdfast-bench-")
-	if err != nil {
-		b.Fatal(err)
-	}
+	mustDo(b, err)
 	defer os.RemoveAll(dir)
 	s, err := Create(ctx, dir+"/store", &Options{holders: &liveness.Registry{}})
-	if err != nil {
-		b.Fatal(err)
-	}
+	mustDo(b, err)
 	defer s.Close()
 	payload := []byte(`"` + strings.Repeat("x", 510) + `"`)
 	for i := range pending {

@@ -26,25 +26,15 @@ func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
 	o := crashOptions(d.Process())
 	o.MinFreeBytes = -1
 	s, err := Create(t.Context(), crashDir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
-	if _, err := s.EnqueueBatch(t.Context(), "mail", smalls(420)); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", smalls(420))))
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 420, Label: strings.Repeat("w", queue.MaxNameBytes)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	idle, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer idle.Close()
-	if _, err := idle.Status(t.Context(), queue.StatusOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(idle.Status(t.Context(), queue.StatusOptions{})))
 	d.SetFree(0)
 	for i, x := range c.Deliveries {
 		if err := s.Ack(t.Context(), x.Receipt); err != nil {
@@ -58,9 +48,7 @@ func TestNeighboursOfACallWithoutRoom(t *testing.T) {
 	for _, errno := range []syscall.Errno{syscall.EMFILE, syscall.ENOSPC} {
 		t.Run(errno.Error(), func(t *testing.T) {
 			d, s, w := onDisk(t)
-			if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, second(s.Enqueue(t.Context(), "mail", small("a"))))
 			held := mustClaim(t, s, "mail", queue.ClaimOptions{})
 			w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpCreate && strings.HasSuffix(path, disk.PayloadFile)
@@ -79,18 +67,14 @@ func TestNeighboursOfACallWithoutRoom(t *testing.T) {
 // A forged payload size causes neither a huge allocation nor a panic.
 func TestHugeSizeInTheState(t *testing.T) {
 	s, dir := newTestStore(t, nil)
-	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"1234567"`)}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"1234567"`)})))
 	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 	text := string(mustRead(t, path))
 	planted := withValidSum(strings.Replace(text, `"size":9,`, `"size":9007199254740990,`, 1))
 	if !strings.Contains(planted, "9007199254740990") {
 		t.Fatal("the size was not found in the state")
 	}
-	if err := os.WriteFile(path, []byte(planted), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, os.WriteFile(path, []byte(planted), 0o600))
 	r, err := VerifyDir(t.Context(), dir, nil, VerifyOptions{})
 	if err != nil || r.OK || len(r.Faults) != 1 || !strings.Contains(r.Faults[0].Reason, "ends after 9 of 9007199254740990") {
 		t.Errorf("verify: %+v, %v", r, err)
@@ -112,9 +96,7 @@ func TestNumbersAtTheirEnd(t *testing.T) {
 	} {
 		dir := filepath.Join(t.TempDir(), "store")
 		s, err := Create(t.Context(), dir, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("a"))
 		mustDo(t, s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
 		s.Close()
@@ -124,13 +106,9 @@ func TestNumbersAtTheirEnd(t *testing.T) {
 		if !strings.Contains(planted, change[1]) {
 			t.Fatalf("%s is not in the state", change[0])
 		}
-		if err := os.WriteFile(path, []byte(planted), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, os.WriteFile(path, []byte(planted), 0o600))
 		s, err = Open(t.Context(), dir, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, queue.ErrFull) {
 			t.Errorf("%s: %v", change[1], err)
 		}
@@ -165,13 +143,9 @@ func TestPayloadsAreNotShared(t *testing.T) {
 // message is not failed.
 func TestLinkedObjectIsNotDamage_HardLink(t *testing.T) {
 	d, s, _ := onDisk(t)
-	if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Enqueue(t.Context(), "mail", small("a"))))
 	shown, err := s.Show(t.Context(), "mail", "a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	object := crashDir + "/" + disk.NamespaceDir + "/" + disk.ObjectsDir + "/" + shown[0].Object + "/" + disk.PayloadFile
 	d.HardLink(object, "/data/backup")
 	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); !errors.Is(err, ErrUnsafe) {
@@ -204,9 +178,7 @@ func TestStateThatGoesBack(t *testing.T) {
 	newer := mustRead(t, path)
 	replace := func(text []byte) {
 		t.Helper()
-		if err := errors.Join(os.WriteFile(path+".put", text, 0o600), os.Rename(path+".put", path)); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, errors.Join(os.WriteFile(path+".put", text, 0o600), os.Rename(path+".put", path)))
 	}
 	replace(old)
 	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); !errors.Is(err, ErrReplaced) {

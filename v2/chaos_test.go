@@ -314,9 +314,7 @@ func TestChaos(t *testing.T) {
 		}
 		for range 5 { // the workers get the lock between these reads
 			st, err := c.s.Status(ctx, queue.StatusOptions{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, err)
 			q := st.Queues[chaosQueue]
 			if n := q.Counters; n.Enqueued+n.Reprocessed-n.Completed-n.Failed != q.Pending+q.Processing || q.Pending != q.Ready+q.Scheduled+q.Blocked {
 				t.Fatalf("a snapshot does not add up: %+v", q)

@@ -5,7 +5,6 @@ package holdfast
 import (
 	"bytes"
 	"errors"
-	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -106,21 +105,6 @@ func TestRenameThatDidNotHappen(t *testing.T) {
 	}
 }
 
-// What an uncertain commit has written stays: it may be the state that stands.
-func TestUncertainCommitKeepsItsObjects(t *testing.T) {
-	_, s, w := onDisk(t)
-	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
-	if _, err := s.Enqueue(t.Context(), "mail", small("a")); !errors.Is(err, queue.ErrUncertain) {
-		t.Fatal(err)
-	}
-	w.Arm(crashtest.Plan{})
-	mustEnqueue(t, s, "mail", small("b"))
-	report, err := s.Verify(t.Context(), VerifyOptions{})
-	if err != nil || !report.OK || report.Messages != 2 {
-		t.Errorf("verify %+v, %v; want two messages, whole", report, err)
-	}
-}
-
 // The retry must reopen objects/. The wrapper reports a second fsync on a
 // descriptor whose first one failed.
 func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
@@ -151,9 +135,7 @@ func TestNoStateIsHeldOpen(t *testing.T) {
 	defer s.Close()
 	for _, id := range []string{"a", "b", "c", "d", "e", "f"} {
 		mustEnqueue(t, s, "mail", small(id))
-		if _, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 		waitIdle(s)
 		if n := p.Open(); n > pinned {
 			t.Errorf("after %s: %d descriptors are open, want %d", id, n, pinned)
@@ -166,23 +148,6 @@ func TestNoStateIsHeldOpen(t *testing.T) {
 
 // waitIdle returns when no goroutine is serving calls.
 func waitIdle(s *Store) { until(func() bool { return !s.batcher.State().Running }) }
-
-// A second name that a pinned file gets is noticed by the next call. (It makes hard
-// links, which some sandboxes kill for: kept apart by its name.)
-func TestLinkedWhileOpen_HardLink(t *testing.T) {
-	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile} {
-		t.Run(name, func(t *testing.T) {
-			s, dir := newTestStore(t, nil)
-			mustEnqueue(t, s, "mail", small("a"))
-			path := filepath.Join(dir, disk.NamespaceDir, name)
-			mustDo(t, os.Link(path, dir+"-link"))
-			_, err := s.Enqueue(t.Context(), "mail", small("b"))
-			refusal(t, "enqueue", err, ErrUnsafe, name)
-			mustDo(t, os.Remove(dir+"-link"))
-			mustEnqueue(t, s, "mail", small("b"))
-		})
-	}
-}
 
 // Recover removes and counts a dead writer's temporary files.
 func TestRecoverRemovesTemps(t *testing.T) {

@@ -22,8 +22,6 @@ func TestWaitBesideAFailedCommit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d, s, w := onDisk(t)
 			mustEnqueue(t, s, "other", small("x"))
-			if name == "uncertain" {
-			}
 			w.Arm(plan)
 			errs := together(t, d, s,
 				func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },

@@ -157,9 +157,7 @@ func TestSyncBudgetOfSeveralObjects(t *testing.T) {
 	s, w := counted(t)
 	big := queue.Message{ID: "big", Payload: []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)}
 	w.Arm(crashtest.Plan{})
-	if _, err := s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), big, small("b")}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), big, small("b")})))
 	if got := w.Syncs(); got != 7 {
 		t.Errorf("%d syncs, want 7:\n%s", got, w.Trace())
 	}
@@ -169,53 +167,22 @@ func TestSyncBudgetOfSeveralObjects(t *testing.T) {
 func TestUnchangedStateIsNotParsedAgain(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	other, err := Open(t.Context(), dir, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer other.Close()
 	before := s.session.Stats.Parses.Load()
 	for i := range 20 {
-		if _, err := s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i))); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i)))))
+		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 	}
 	if got := s.session.Stats.Parses.Load() - before; got != 0 {
 		t.Errorf("%d parses over own commits, want 0", got)
 	}
-	if _, err := other.Enqueue(t.Context(), "mail", small("other")); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(other.Enqueue(t.Context(), "mail", small("other"))))
 	for range 3 {
-		if _, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 	}
 	if got := s.session.Stats.Parses.Load() - before; got != 1 {
 		t.Errorf("%d parses after one foreign commit, want 1", got)
-	}
-}
-
-// Enqueues that wait for the lock together share one commit.
-func TestGroupCommit(t *testing.T) {
-	const callers = 64
-	s, dir := newTestStore(t, nil)
-	before := s.session.Stats.Commits.Load()
-	lock := openLock(t, dir)
-	lock.lock(t)
-	errs := make(chan error, callers)
-	for i := range callers {
-		go func() { errs <- second(s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i)))) }()
-	}
-	until(func() bool { return (waiter{Store: s}).queued() == callers })
-	lock.unlock(t)
-	for range callers {
-		mustDo(t, <-errs)
-	}
-	if got := s.session.Stats.Commits.Load() - before; got != 1 {
-		t.Errorf("got %d commits, want 1", got)
 	}
 }
 

@@ -212,9 +212,7 @@ func (c crashScenario) looks(t *testing.T) []string {
 	d := crashtest.NewDisk()
 	c.make(t, d)
 	s, err := Open(t.Context(), crashDir, c.configure(crashOptions(d.Process())))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	r := receipts{}
 	r.load(s)
@@ -240,9 +238,7 @@ func (c crashScenario) make(t testing.TB, d *crashtest.Disk) {
 	d.MkdirAll("/data")
 	p := d.Process()
 	s, err := Create(context.Background(), crashDir, c.configure(crashOptions(p)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	if c.setup != nil {
 		c.setup(t, d, s)
 	}

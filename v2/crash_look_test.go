@@ -15,9 +15,7 @@ import (
 
 func mustLook(t testing.TB, s *Store) string {
 	got, err := look(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	return got
 }
 

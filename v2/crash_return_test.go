@@ -21,24 +21,18 @@ func withOverdue(t testing.TB, d *crashtest.Disk, s *Store) {
 	early.Wall, early.Boot = early.Wall.Add(-time.Minute), early.Boot-time.Minute
 	o.clock = fixedClock{early}
 	old, err := Open(t.Context(), crashDir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer p.Kill()
 	defer old.Close()
 	for _, id := range []string{"b", "c"} {
-		if _, err := old.Load(t.Context(), "mail", id, queue.LoadOptions{Lease: time.Second, Label: "gone"}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(old.Load(t.Context(), "mail", id, queue.LoadOptions{Lease: time.Second, Label: "gone"})))
 	}
 }
 
 // withReaped is withOverdue after b was reaped.
 func withReaped(t testing.TB, d *crashtest.Disk, s *Store) {
 	withOverdue(t, d, s)
-	if _, err := s.Reap(t.Context(), queue.ReapOptions{Limit: 1}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Reap(t.Context(), queue.ReapOptions{Limit: 1})))
 }
 
 // withKeys is a store with messages of two keys and one without.
@@ -47,9 +41,7 @@ func withKeys(t testing.TB, _ *crashtest.Disk, s *Store) {
 	for _, m := range []struct{ id, key string }{{"a1", "a"}, {"a2", "a"}, {"free", ""}, {"b1", "b"}} {
 		ms = append(ms, queue.Message{ID: m.id, Key: m.key, Payload: []byte(`"` + m.id + `"`)})
 	}
-	if _, err := s.EnqueueBatch(t.Context(), "mail", ms); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", ms)))
 }
 
 // settle returns a step that calls f with the receipt of message id.

@@ -36,33 +36,23 @@ func take(o queue.ClaimOptions) crashStep {
 
 // withThree is a store with three pending messages in one object.
 func withThree(t testing.TB, _ *crashtest.Disk, s *Store) {
-	if _, err := s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), small("b"), small("c")}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), small("b"), small("c")})))
 }
 
 // withClaims leaves three claimed messages and a pending replacement for one.
 func withClaims(t testing.TB, d *crashtest.Disk, s *Store) {
 	withThree(t, d, s)
-	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 3, Lease: queue.NoDeadline, Label: "w"}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"newer"`), IfExists: queue.Replace}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 3, Lease: queue.NoDeadline, Label: "w"})))
+	mustDo(t, second(s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"newer"`), IfExists: queue.Replace})))
 }
 
 // withFailed is a store with two failed messages and one pending.
 func withFailed(t testing.TB, d *crashtest.Disk, s *Store) {
 	withThree(t, d, s)
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 2})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	for _, d := range c.Deliveries {
-		if _, err := s.Fail(t.Context(), d.Receipt, queue.FailOptions{Cause: "broken"}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(s.Fail(t.Context(), d.Receipt, queue.FailOptions{Cause: "broken"})))
 	}
 }
 
@@ -78,22 +68,16 @@ func withDeadOwner(t testing.TB, d *crashtest.Disk, s *Store) {
 
 // withConsent is withDeadOwner with AutoRecover set.
 func withConsent(t testing.TB, d *crashtest.Disk, s *Store) {
-	if err := s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
 	withDeadOwner(t, d, s)
 }
 
 // withDamage is a store whose oldest message has lost its payload.
 func withDamage(t testing.TB, d *crashtest.Disk, s *Store) {
 	put := func(id string) queue.Entry {
-		if _, err := s.Enqueue(t.Context(), "mail", small(id)); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(s.Enqueue(t.Context(), "mail", small(id))))
 		shown, err := s.Show(t.Context(), "mail", id)
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		return shown[0]
 	}
 	lost := put("lost")

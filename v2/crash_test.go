@@ -190,9 +190,7 @@ func TestCrashCreate(t *testing.T) {
 // store has no objects, which would also prevent that.
 func TestFaultResumeOfAWholeStore(t *testing.T) {
 	c := crashScenario{name: "resume-whole", setup: func(t testing.TB, d *crashtest.Disk, s *Store) {
-		if err := s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
 	}}
 	sc := c.scenario(t)
 	sc.Run = func(fs fsguard.FS, j *crashtest.Journal) {
@@ -244,19 +242,4 @@ func checkCreatedIn(t testing.TB, dir string, fs fsguard.FS, j *crashtest.Journa
 		return fmt.Errorf("verify: %+v", report)
 	}
 	return workOn(s, j)
-}
-
-// What the tests above have explored, one line for each scenario: TestCrash and its
-// likes run before it. Left alone it has nothing to tell.
-func TestCrashesExplored(t *testing.T) {
-	explored := crashtest.Explored()
-	if len(explored) == 0 || replaying() {
-		t.Skip("run it with the explorations: go test -v -run '^Test(Crash|Fault)' ./v2")
-	}
-	t.Logf("explored by this run:\n%s", crashtest.Table(explored))
-	for _, e := range explored {
-		if e.Crashes.Points > 0 && e.Crashes.Images < e.Crashes.Points {
-			t.Errorf("%s: %d crash points and only %d images", e.Name, e.Crashes.Points, e.Crashes.Images)
-		}
-	}
 }

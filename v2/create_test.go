@@ -38,9 +38,7 @@ func simCreate(t testing.TB, d *crashtest.Disk, o *Options) *Store {
 	}
 	with.fs = d.Process()
 	s, err := Create(context.Background(), simDir, &with)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s
 }
@@ -53,9 +51,7 @@ func inSim(names ...string) string {
 
 func mustEnqueue(t testing.TB, s *Store, name string, ms ...queue.Message) {
 	t.Helper()
-	if _, err := s.EnqueueBatch(t.Context(), name, ms); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(t.Context(), name, ms)))
 }
 
 func mustClaim(t testing.TB, s *Store, name string, o queue.ClaimOptions) []queue.Delivery {

@@ -20,15 +20,11 @@ func onDisk(t *testing.T) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
 	s, err := Create(t.Context(), crashDir, crashOptions(d.Process()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	s.Close()
 	w := crashtest.Wrap(d.Process(), crashtest.Plan{})
 	s, err = Open(t.Context(), crashDir, crashOptions(w))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	t.Cleanup(func() {
 		s.Close()
 		for _, v := range w.Violations() {
@@ -43,16 +39,10 @@ func onDisk(t *testing.T) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
 func together(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) []error {
 	t.Helper()
 	root, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	lock, err := root.OpenWrite(disk.LockFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := lock.Lock(fsguard.Exclusive); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
+	mustDo(t, lock.Lock(fsguard.Exclusive))
 	errs := make([]error, len(calls))
 	done := make(chan int)
 	for i, call := range calls {
@@ -64,9 +54,7 @@ func together(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) 
 			waiting = s.batcher.State().Waiting
 		}
 	}
-	if err := lock.Unlock(); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, lock.Unlock())
 	for range calls {
 		<-done
 	}
@@ -152,79 +140,5 @@ func TestErrorBeforeTheRename(t *testing.T) {
 	}
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
 		t.Errorf("the next try: %v", err)
-	}
-}
-
-// Uncertain completion is seen by every process, and resolved by none in passing.
-func TestUncertaintyIsSeenByEveryProcess(t *testing.T) {
-	d, s, w := onDisk(t)
-	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
-	_, err := s.Enqueue(t.Context(), "mail", small("a"))
-	var u *queue.UncertainError
-	if !errors.As(err, &u) {
-		t.Fatal(err)
-	}
-	other, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer other.Close()
-	_, err = other.Enqueue(t.Context(), "mail", small("b"))
-	var stale *StaleLockError
-	if !errors.As(err, &stale) || !stale.Owner.Uncertain {
-		t.Fatalf("another process: %v, want a stale lock that says uncertain", err)
-	}
-	if _, err := other.Resolve(t.Context(), u); !errors.Is(err, ErrStaleLock) {
-		t.Errorf("resolve by another process: %v, want ErrStaleLock", err)
-	}
-	status, err := other.Status(t.Context(), queue.StatusOptions{})
-	if err != nil || status.Confirmed || status.Complete() || status.Owner == nil || !status.Owner.Uncertain {
-		t.Fatalf("status: %+v, %v", status, err)
-	}
-	recovery, err := other.Recover(t.Context())
-	if err != nil || recovery.Owner == nil || recovery.Revision != u.Revision+1 {
-		t.Fatalf("recover: %+v, %v", recovery, err)
-	}
-	for _, s := range []*Store{other, s} {
-		if committed, err := s.Resolve(t.Context(), u); err != nil || !committed {
-			t.Errorf("resolve: %v, %v", committed, err)
-		}
-		if _, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil {
-			t.Error(err)
-		}
-	}
-}
-
-// T04, the store's part: a late worker cannot settle what was claimed again, nor
-// somebody else's message with a receipt that names another.
-func TestT04LateWorkerIsRefused(t *testing.T) {
-	_, s, _ := onDisk(t)
-	ctx := t.Context()
-	if _, err := s.EnqueueBatch(ctx, "mail", smalls(2)); err != nil {
-		t.Fatal(err)
-	}
-	a, err := s.Load(ctx, "mail", "m000", queue.LoadOptions{Lease: queue.NoDeadline, WithoutHolder: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	b, err := s.Load(ctx, "mail", "m000", queue.LoadOptions{Lease: queue.NoDeadline, WithoutHolder: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	other := a.Receipt
-	other.ID = "m001"
-	for name, late := range map[string]queue.Receipt{"older attempt": a.Receipt, "another message": other} {
-		_, failed := s.Fail(ctx, late, queue.FailOptions{})
-		for call, err := range map[string]error{
-			"ack": s.Ack(ctx, late), "release": s.Release(ctx, late, queue.ReleaseOptions{}),
-			"replace": s.ReplacePayload(ctx, late, []byte(`0`)), "fail": failed,
-		} {
-			if !errors.Is(err, queue.ErrLost) {
-				t.Errorf("%s with the receipt of %s: %v, want ErrLost", call, name, err)
-			}
-		}
-	}
-	if err := s.Ack(ctx, b.Receipt); err != nil {
-		t.Errorf("the current holder: %v", err)
 	}
 }

@@ -365,9 +365,7 @@ func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e
 	set := ownHolders(&o)
 	defer set.CloseAll()
 	s, err := Open(t.Context(), dir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	r := recoverAfterCut(t, s)
 	m, happened := settled(t, m, s, fatalQueues, &next)
@@ -398,9 +396,7 @@ func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e
 func recoverAfterCut(t *testing.T, s *Store) Report {
 	t.Helper()
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	r, err := s.Verify(t.Context(), VerifyOptions{})
 	if err != nil || !r.OK || r.Confirmed != st.Confirmed {
 		t.Fatalf("verify: %+v %v, status settled %v", r, err, st.Confirmed)
@@ -408,9 +404,7 @@ func recoverAfterCut(t *testing.T, s *Store) Report {
 	if r.Confirmed && r.Temps == 0 {
 		return r
 	}
-	if _, err := s.Recover(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Recover(t.Context())))
 	if r, err = s.Verify(t.Context(), VerifyOptions{}); err != nil || !r.OK || !r.Confirmed || r.Temps != 0 {
 		t.Fatalf("verify after the recovery: %+v %v", r, err)
 	}

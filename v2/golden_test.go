@@ -39,7 +39,7 @@ func TestGolden(t *testing.T) {
 			}
 			dir := goldenCopy(t, from)
 			mustVerify(t, dir)
-			s, err := Open(t.Context(), dir, &Options{clock: fixedGolden{}, index: alwaysCompact})
+			s, err := Open(t.Context(), dir, &Options{clock: fixedClock{goldenNow}, index: alwaysCompact})
 			mustDo(t, err)
 			defer s.Close()
 			got, file := mustLook(t, s), filepath.Join(from, "want.txt")
@@ -88,14 +88,10 @@ func goldenCopy(t *testing.T, from string) string {
 	return dir
 }
 
-type fixedGolden struct{}
-
-func (fixedGolden) Now() instant { return goldenNow }
-
 // An import that an earlier build left open can be finished.
 func TestGoldenImportGoesOn(t *testing.T) {
 	dir := goldenCopy(t, filepath.Join(goldenDir, "import-open"))
-	s, err := Open(t.Context(), dir, &Options{clock: fixedGolden{}})
+	s, err := Open(t.Context(), dir, &Options{clock: fixedClock{goldenNow}})
 	mustDo(t, err)
 	i, err := s.OpenImport(t.Context(), "mail", ImportToken(namedToken("import")))
 	mustDo(t, err)
@@ -152,9 +148,7 @@ func makeBusy(t *testing.T, s *Store, now *handClock) {
 	mustEnqueue(t, s, "keyed", queue.Message{ID: "head", Key: "chat 1", Payload: []byte(`1`)}, queue.Message{ID: "next", Key: "chat 1", Payload: []byte(`2`)})
 	mustDo(t, s.Pause(ctx, "keyed"), second(s.Update(ctx, queue.CursorChange{Queue: "keyed", Cursor: "42"})))
 	mustEnqueue(t, s, "bin", small("x"), small("y"))
-	if _, err := s.Clear(ctx, "bin", queue.ClearOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Clear(ctx, "bin", queue.ClearOptions{})))
 	mustDo(t, s.Set(ctx, Settings{OnDeadOwner: AutoRecover}))
 }
 

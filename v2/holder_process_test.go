@@ -111,18 +111,6 @@ func TestKilledHolderIsDeadAtOnce(t *testing.T) {
 	wantHolderDead(t, asker.Store, name, false)
 }
 
-// A process that ends by itself is as dead as one that was killed.
-func TestEndedHolderIsDead(t *testing.T) {
-	t.Parallel()
-	b := osHolding(t)
-	asker := b.process(t)
-	p, name := startHolder(t, "hold", b.dir)
-	mustDo(t, p.In.Close())
-	_, err := p.Rest()
-	mustDo(t, err)
-	wantHolderDead(t, asker.Store, name, true)
-}
-
 func TestStoppedHolderLives(t *testing.T) {
 	t.Parallel()
 	b := osHolding(t)

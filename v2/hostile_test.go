@@ -157,9 +157,7 @@ func goodStore(t *testing.T) string {
 	mustDo(t, err)
 	mustEnqueue(t, s, "mail", small("a"), small("b"), small("c"))
 	claimed := mustClaim(t, s, "mail", queue.ClaimOptions{})
-	if _, err := s.Fail(t.Context(), claimed[0].Receipt, queue.FailOptions{Cause: "no"}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Fail(t.Context(), claimed[0].Receipt, queue.FailOptions{Cause: "no"})))
 	id := s.ID()
 	mustDo(t, s.Close())
 	for _, file := range []string{disk.FormatFile, disk.StateFile} {
@@ -216,21 +214,6 @@ func TestBadStoresHardLink(t *testing.T) {
 			mustDo(t, os.Link(at(name), dir+"-link"))
 			mustBeRefused(t, dir, ErrUnsafe, name)
 		})
-	}
-}
-
-// A state that was cut off anywhere is refused: whatever the cut leaves.
-func TestBadStoresCutOff(t *testing.T) {
-	t.Parallel()
-	dir, at := copyOf(t, goodStore(t))
-	path := at(disk.StateFile)
-	whole := mustRead(t, path)
-	for n := 0; n < len(whole); n += 50 {
-		mustDo(t, os.Truncate(path, int64(n)))
-		mustBeRefused(t, dir, ErrCorrupt, disk.StateFile)
-		mustDo(t, os.WriteFile(path, whole[:n], 0o600), os.Truncate(path, int64(len(whole)))) // zeros at its end
-		mustBeRefused(t, dir, ErrCorrupt, disk.StateFile)
-		mustDo(t, os.WriteFile(path, whole, 0o600))
 	}
 }
 

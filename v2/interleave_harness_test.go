@@ -173,9 +173,7 @@ func (c *interScene) make(t testing.TB, d *crashtest.Disk, base *interCalls) {
 		o.OnDeadOwner = AutoRecover
 	}
 	s, err := Create(t.Context(), crashDir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	base.store = s
 	if c.setup != nil {
 		c.setup(base)

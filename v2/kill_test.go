@@ -157,9 +157,7 @@ func afterDeath(t testing.TB, s *Store, pid int) (stale bool, r Report) {
 	t.Helper()
 	ctx := t.Context()
 	st, err := s.Status(ctx, queue.StatusOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	if !st.Confirmed {
 		_, err := s.Enqueue(ctx, "refused", small("x"))
 		var lock *StaleLockError
@@ -287,9 +285,7 @@ func prepared(t *testing.T, f fatalStep) (dir string, m *history.Model, next his
 	}
 	if next.Op == "recover" {
 		template := copyStore(t, dir) // the original must still verify
-		if err := leaveDeadOwner(template); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, leaveDeadOwner(template))
 		return template, m, next
 	}
 	return dir, m, next
@@ -302,9 +298,7 @@ func goesOn(t testing.TB, m *history.Model, dir string, pid int, next history.St
 	set := ownHolders(&o)
 	defer set.CloseAll()
 	s, err := Open(t.Context(), dir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	if next.Op == "recover" {
 		pid = 0 // the record names the earlier owner
@@ -323,9 +317,7 @@ func goesOn(t testing.TB, m *history.Model, dir string, pid int, next history.St
 func callAgain(t testing.TB, m *history.Model, s *Store, next history.Step) {
 	t.Helper()
 	a, err := linPerform(t.Context(), s, next)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	if want, ok := m.Apply(next, &a); !ok {
 		t.Errorf("the same call again: %s, want %s", jsonOf(a), jsonOf(want))
 	}

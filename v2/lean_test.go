@@ -56,9 +56,7 @@ func TestAllocationsOfAMessage(t *testing.T) {
 			}
 			payload := []byte(`{"to":"ann","n":1}`)
 			got := testing.AllocsPerRun(100, func() {
-				if _, err := s.Enqueue(ctx, "mail", queue.Message{Payload: payload}); err != nil {
-					t.Fatal(err)
-				}
+				mustDo(t, second(s.Enqueue(ctx, "mail", queue.Message{Payload: payload})))
 				c, err := s.Claim(ctx, "mail", queue.ClaimOptions{})
 				if err != nil || len(c.Deliveries) != 1 {
 					t.Fatal(c, err)

@@ -83,9 +83,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	}
 	// Deadlines apply even if the holder is alive.
 	late, err := Open(t.Context(), dir, &Options{clock: linLater{systemClock{}, 2 * time.Hour}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer late.Close()
 	if got, err := late.Reap(t.Context(), queue.ReapOptions{}); err != nil || len(got) != 1 || got[0].ID != "a" || got[0].Cause != queue.ByDeadline {
 		t.Fatalf("two hours later: %+v %v", got, err)
@@ -97,9 +95,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 		t.Fatal("the model had not leased it")
 	}
 
-	if _, err := p.die(); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(p.die()))
 	m.Apply(history.Step{Op: history.Die, Holder: p.name}, nil)
 	if a := ours(reap); len(a.Reaped) != 2 {
 		t.Fatalf("of a dead holder came back %+v, want c and e", a.Reaped)

@@ -82,9 +82,7 @@ func looksAt(t testing.TB, s *Store, queues []string) []history.Step {
 	mix := history.Mix{Queues: queues}
 	for _, name := range queues {
 		page, err := s.List(t.Context(), name, queue.ListOptions{Limit: queue.MaxClaim})
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		for _, e := range page.Entries {
 			mix.IDs = append(mix.IDs, e.ID)
 		}

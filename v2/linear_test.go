@@ -49,21 +49,15 @@ func linRecord(t *testing.T, rng *rand.Rand, fault inject.StoreFault) (*history.
 	config := []index.Config{index.DefaultConfig, index.TinyConfig, alwaysCompact}[rng.IntN(3)]
 	s, dir := newTestStore(t, &Options{clock: linClock{clock}, index: config})
 	other, err := Open(t.Context(), dir, &s.opts)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer other.Close()
 	mix := history.Standard.With(time.Minute)
 	mix.Holder = "this process"
 	one := history.Caller{Mix: mix, Make: history.On(fault.Wrap(s), clock)}
 	two := history.Caller{Mix: mix, Make: history.On(other, clock)}
 	r := &history.Record{}
-	if err := r.Run(t.Context(), rng, 10, one, two, one, two); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.Look(t.Context(), 1, two); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, r.Run(t.Context(), rng, 10, one, two, one, two))
+	mustDo(t, r.Look(t.Context(), 1, two))
 	return r, r.Check(&history.Model{Now: history.Begin})
 }
 

@@ -16,14 +16,10 @@ import (
 func TestLockFileTooLong(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "store")
 	s, err := Create(t.Context(), dir, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	lock := filepath.Join(dir, disk.NamespaceDir, disk.LockFile)
-	if err := os.WriteFile(lock, []byte(disk.BlankRecord+" "), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, os.WriteFile(lock, []byte(disk.BlankRecord+" "), 0o600))
 	var corrupt *CorruptError
 	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`1`)}); !errors.As(err, &corrupt) || corrupt.File != disk.LockFile {
 		t.Errorf("enqueue: %v", err)
@@ -35,9 +31,7 @@ func TestLockFileTooLong(t *testing.T) {
 	if err != nil || r.OK || len(r.Faults) != 1 || r.Faults[0].Code != "lock" {
 		t.Errorf("verify: %+v, %v", r, err)
 	}
-	if err := os.WriteFile(lock, []byte(disk.BlankRecord), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, os.WriteFile(lock, []byte(disk.BlankRecord), 0o600))
 	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`1`)}); err != nil {
 		t.Errorf("after the operator cut it: %v", err)
 	}

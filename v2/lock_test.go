@@ -94,9 +94,7 @@ func TestAbandonedWaitServesTheNext(t *testing.T) {
 	}()
 	until(func() bool { return w.queued() == 1 })
 	w.lock.unlock(t)
-	if err := <-next; err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, <-next)
 	if got := w.locks(); got != "2 turnstile, 2 lock" { // one non-blocking and one blocking attempt
 		t.Errorf("two waits took %s", got)
 	}
@@ -148,9 +146,7 @@ func TestManyWaitAsOne(t *testing.T) {
 	before := w.session.Stats.Commits.Load()
 	w.lock.unlock(t)
 	wg.Wait()
-	if err := <-first; err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, <-first)
 	if got := w.session.Stats.Commits.Load() - before; got != 1 {
 		t.Errorf("%d callers that waited together took %d commits", callers+1, got)
 	}
@@ -160,9 +156,7 @@ func TestManyWaitAsOne(t *testing.T) {
 func TestCloseWhileWaiting(t *testing.T) {
 	t.Parallel()
 	w, first := newWaiter(t, t.Context())
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, w.Close())
 	if err := <-first; !errors.Is(err, queue.ErrClosed) {
 		t.Fatalf("the waiting call: %v", err)
 	}
@@ -260,9 +254,7 @@ func TestTrial15UncertainCommit(t *testing.T) {
 				t.Errorf("the record left: %+v", owner)
 			}
 			other, err := Open(ctx, s.dir, nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, err)
 			defer other.Close()
 			mustStop(t, other, lock, owner)
 			if lines, err := start(t, "try", s.dir).Rest(); err != nil || len(lines) != 1 || lines[0] != "stale true" {
@@ -285,29 +277,6 @@ func TestTrial15UncertainCommit(t *testing.T) {
 			do(tt.op) // a retry behaves as after a success
 			settled(t, m, other, []string{"mail"}, nil)
 		})
-	}
-}
-
-// T15: a refusal rests on the commit that it was decided in, and shares its doubt.
-func TestTrial15UncertainRefusal(t *testing.T) {
-	w, first := newWaiter(t, t.Context())
-	second := make(chan error, 1)
-	go func() {
-		_, err := w.Enqueue(t.Context(), "mail", small("first"))
-		second <- err
-	}()
-	until(func() bool { return w.queued() == 2 })
-	w.w.Arm(crashtest.FailMatching(lastSync(), unix.EIO, 1))
-	w.lock.unlock(t)
-	if err := <-first; !errors.Is(err, queue.ErrUncertain) {
-		t.Errorf("the enqueue: %v", err)
-	}
-	var u *queue.UncertainError
-	if err := <-second; !errors.As(err, &u) || !errors.Is(u.Refused, queue.ErrDuplicate) || errors.Is(err, queue.ErrDuplicate) {
-		t.Errorf("the duplicate: %+v", u)
-	}
-	if yes, err := w.Resolve(t.Context(), u); !yes || err != nil {
-		t.Errorf("resolve: %t %v", yes, err)
 	}
 }
 

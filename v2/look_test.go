@@ -58,9 +58,7 @@ func treeOf(t testing.TB, dir string) map[string]string {
 		tree[path] = what
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	return tree
 }
 

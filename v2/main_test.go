@@ -79,33 +79,25 @@ type outside struct{ file *os.File }
 func openLock(t testing.TB, dir string) outside {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(dir, disk.NamespaceDir, disk.LockFile), os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	t.Cleanup(func() { f.Close() })
 	return outside{f}
 }
 
 func (o outside) lock(t testing.TB) {
 	t.Helper()
-	if err := unix.Flock(int(o.file.Fd()), unix.LOCK_EX); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, unix.Flock(int(o.file.Fd()), unix.LOCK_EX))
 }
 
 func (o outside) unlock(t testing.TB) {
 	t.Helper()
-	if err := unix.Flock(int(o.file.Fd()), unix.LOCK_UN); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, unix.Flock(int(o.file.Fd()), unix.LOCK_UN))
 }
 
 func (o outside) record(t testing.TB) string {
 	t.Helper()
 	text, err := os.ReadFile(o.file.Name())
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	return string(text)
 }
 
@@ -160,9 +152,7 @@ func copyStore(t testing.TB, from string) string {
 		}
 		return os.WriteFile(filepath.Join(to, rel), text, info.Mode().Perm())
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	return to
 }
 

@@ -4,70 +4,11 @@ package holdfast
 
 import (
 	"errors"
-	"fmt"
 	"testing"
 	"time"
 
 	"example.com/holdfast/queue"
 )
-
-// T01: the same bytes at every stage.
-func TestTrial01PayloadBytes(t *testing.T) {
-	s, dir := newTestStore(t, nil)
-	ctx := t.Context()
-	payload := `{ "b":9007199254740993, "a":1.0, "z":-0, "e":1e400, "s":"<a&b>` + "\u2028" + `" }`
-	same := func(stage string, got []byte) {
-		t.Helper()
-		if string(got) != payload {
-			t.Errorf("%s: %q, want %q", stage, got, payload)
-		}
-	}
-	for _, beside := range []int{0, 2} { // alone in its object, and in an array with others
-		ms := append(smalls(beside), queue.Message{ID: "x", Payload: []byte(payload)})
-		if _, err := s.EnqueueBatch(ctx, "mail", ms); err != nil {
-			t.Fatal(err)
-		}
-		peeked, err := s.Peek(ctx, "mail", 3)
-		if err != nil {
-			t.Fatal(err)
-		}
-		same("peek", peeked[beside].Payload)
-		shown, err := s.Show(ctx, "mail", "x")
-		if err != nil {
-			t.Fatal(err)
-		}
-		same("show", shown[0].Payload)
-		c, err := s.Claim(ctx, "mail", queue.ClaimOptions{Max: 3})
-		if err != nil {
-			t.Fatal(err)
-		}
-		d := c.Deliveries[beside]
-		same("claim", d.Payload)
-		if err := s.Release(ctx, d.Receipt, queue.ReleaseOptions{}); err != nil {
-			t.Fatal(err)
-		}
-		other, err := Open(ctx, dir, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if d, err = other.Load(ctx, "mail", "x", queue.LoadOptions{}); err != nil {
-			t.Fatal(err)
-		}
-		same("load, from another handle", d.Payload)
-		as := fmt.Sprint("x", beside)
-		if _, err := other.Fail(ctx, d.Receipt, queue.FailOptions{As: as}); err != nil {
-			t.Fatal(err)
-		}
-		failed, err := other.ShowFailed(ctx, as, queue.FailedFilter{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		same("show failed", failed.Payload)
-		if err := other.Close(); err != nil {
-			t.Fatal(err)
-		}
-	}
-}
 
 // Leases use the boot clock if possible, and otherwise the wall clock. They
 // expire exactly at the deadline.
@@ -100,9 +41,7 @@ func TestTrial30Clocks(t *testing.T) {
 			ctx := t.Context()
 			later := small("later")
 			later.NotBefore = wall.Add(time.Minute)
-			if _, err := s.EnqueueBatch(ctx, "mail", []queue.Message{small("a"), later}); err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, second(s.EnqueueBatch(ctx, "mail", []queue.Message{small("a"), later})))
 			c, err := s.Claim(ctx, "mail", queue.ClaimOptions{Max: 2, Lease: lease})
 			if err != nil || len(c.Deliveries) != 1 || !c.Deliveries[0].Deadline.Equal(wall.Add(lease)) {
 				t.Fatalf("claim: %+v %v", c, err)

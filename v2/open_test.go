@@ -70,9 +70,7 @@ func TestReplacedWhileOpen(t *testing.T) {
 	t.Parallel()
 	other := func(t *testing.T, dir string) string {
 		s, err := Create(t.Context(), dir+"-other", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("theirs"))
 		s.Close()
 		return dir + "-other"
@@ -122,14 +120,10 @@ func TestReplacedWhileOpen(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "store")
 			o, w := watched(t)
 			s, err := Create(t.Context(), dir, o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, err)
 			defer s.Close()
 			look, err := OpenReadOnly(t.Context(), dir, o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, err)
 			defer look.Close()
 			mustEnqueue(t, s, "mail", small("a"))
 

@@ -29,9 +29,7 @@ func again(t *testing.T, dir string, env ...string) string {
 	t.Helper()
 	sandbox.StartsProcess(t)
 	exe, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	cmd := exec.CommandContext(t.Context(), exe, "-test.run=^"+t.Name()+"$", "-test.v")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), env...)

@@ -244,9 +244,7 @@ func TestProcesses(t *testing.T) {
 		}
 		for _, d := range c.Deliveries {
 			r := d.Receipt
-			if err := s.Ack(t.Context(), r); err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, s.Ack(t.Context(), r))
 			lines = append(lines, jsonOf(event{"claimed", name, r.ID, r.Generation, r.Attempt, d.Fence, d.Payload}),
 				jsonOf(event{"acked", name, r.ID, r.Generation, r.Attempt, 0, nil}))
 		}
@@ -278,9 +276,7 @@ func TestHandOvers(t *testing.T) {
 	const processes, commits = 3, 1500
 	s, dir := newTestStore(t, nil)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	last := st.Revision + commits
 	children := make([]*process, processes)
 	for i := range children {
@@ -288,9 +284,7 @@ func TestHandOvers(t *testing.T) {
 		children[i].Line(t) // it is ready
 	}
 	for _, p := range children {
-		if err := p.In.Close(); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, p.In.Close())
 	}
 	owner := map[uint64]int{}
 	from, to := uint64(0), last // while all three contend
@@ -303,9 +297,7 @@ func TestHandOvers(t *testing.T) {
 		var own []uint64
 		for _, line := range lines[:len(lines)-1] {
 			rev, err := strconv.ParseUint(line, 10, 64)
-			if err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, err)
 			if first, twice := owner[rev]; twice {
 				t.Fatalf("revision %d was made by %d and by %d", rev, first, i)
 			}
@@ -314,9 +306,7 @@ func TestHandOvers(t *testing.T) {
 		}
 		from, to = max(from, own[0]), min(to, own[len(own)-1])
 		n, err := strconv.Atoi(strings.TrimPrefix(lines[len(lines)-1], "looks "))
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		looks += n
 	}
 	handOvers, run, longest := 0, 0, 0

@@ -22,7 +22,5 @@ func TestStoreMatchesModel(t *testing.T) {
 	s, _ := newTestStore(t, &Options{clock: modelClock{clock}, index: index.TinyConfig})
 	c := history.Caller{Mix: history.Standard.With(time.Minute), Make: history.On(s, clock)}
 	c.Mix.Holder = "self"
-	if err := history.CheckSequence(t.Context(), c, newSeed(t), 600, nil); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, history.CheckSequence(t.Context(), c, newSeed(t), 600, nil))
 }

@@ -28,13 +28,9 @@ const (
 func setupBackup(t testing.TB, d *crashtest.Disk) {
 	setupBackupSource(t, d)
 	s, err := OpenReadOnly(t.Context(), crashDir, crashOptions(d.Process()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
-	if _, err := s.Backup(t.Context(), crashCopy, BackupOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.Backup(t.Context(), crashCopy, BackupOptions{})))
 }
 
 // setupBackupSource creates a store with segments, a lease and a failed
@@ -44,27 +40,19 @@ func setupBackupSource(t testing.TB, d *crashtest.Disk) {
 	p := d.Process()
 	defer p.Kill()
 	s, err := Create(t.Context(), crashDir, crashOptions(p))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	var ms []queue.Message
 	for i := range 8 {
 		ms = append(ms, small(fmt.Sprint("m", i)))
 	}
-	if _, err := s.EnqueueBatch(t.Context(), "mail", ms); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Enqueue(t.Context(), "mail", small("alone")); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", ms)))
+	mustDo(t, second(s.Enqueue(t.Context(), "mail", small("alone"))))
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 2, Lease: queue.NoDeadline})
 	if err == nil {
 		_, err = s.Fail(t.Context(), c.Deliveries[0].Receipt, queue.FailOptions{Cause: "broken"})
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 }
 
 // describeRestored lists a store's messages without their random tokens.
@@ -94,13 +82,9 @@ func restoredAs(t testing.TB, setup func(testing.TB, *crashtest.Disk), restore f
 	t.Helper()
 	d := crashtest.NewDisk()
 	setup(t, d)
-	if err := restore(crashOptions(d.Process())); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, restore(crashOptions(d.Process())))
 	s, err := Open(t.Context(), crashRestored, crashOptions(d.Process()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	text, err := describeRestored(s)
 	if err != nil || !strings.Contains(text, "m1 ") || strings.Contains(text, "processing") || !strings.Contains(text, "failed m0 ") {

@@ -23,9 +23,7 @@ func onFullableDisk(t *testing.T, n int) (*crashtest.Disk, *Store) {
 	o := crashOptions(d.Process())
 	o.MinFreeBytes = -1
 	s, err := Create(t.Context(), crashDir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	t.Cleanup(func() { s.Close() })
 	mustEnqueue(t, s, "mail", smalls(n)...)
 	return d, s

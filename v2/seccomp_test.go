@@ -29,7 +29,7 @@ func init() {
 // The API works under seccomp filters that kill on any forbidden call.
 func TestForbiddenCallsAreNotMade(t *testing.T) {
 	t.Parallel()
-	for name, calls := range map[string][]string{"links": sandbox.Links, "android": sandbox.Android} {
+	for name, calls := range map[string][]string{"links": slices.Concat(sandbox.Links, sandbox.SinceAndroid9), "android": sandbox.Android} {
 		t.Run(name, func(t *testing.T) {
 			sandbox.Need(t)
 			dir := filepath.Join(t.TempDir(), "store")

@@ -57,9 +57,7 @@ func TestStats(t *testing.T) {
 		t.Run(step.name, func(t *testing.T) {
 			before := s.Stats()
 			w.Arm(crashtest.Plan{})
-			if err := step.do(); err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, step.do())
 			got := s.Stats().minus(before)
 			revision += step.commits
 			if (got.Syncs > 0) != (step.commits > 0) {
@@ -103,9 +101,7 @@ func TestStatsOfAGroup(t *testing.T) {
 	until(func() bool { return w.queued() == callers+1 })
 	w.lock.unlock(t)
 	wg.Wait()
-	if err := <-first; err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, <-first)
 	got := w.Stats().minus(before)
 	if got.Calls != callers+1 || got.Rounds != 1 || got.LargestRound != callers+1 || got.Commits != 1 {
 		t.Errorf("%d calls in %d rounds of at most %d, %d commits", got.Calls, got.Rounds, got.LargestRound, got.Commits)
@@ -120,9 +116,7 @@ func TestStatsOfTrouble(t *testing.T) {
 	s, w := counted(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	other, err := Open(t.Context(), s.Dir(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer other.Close()
 	mustEnqueue(t, other, "mail", small("b"))
 	for _, c := range []struct {

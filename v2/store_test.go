@@ -16,9 +16,7 @@ func newTestStore(t *testing.T, o *Options) (*Store, string) {
 	dir := t.TempDir() + "/store"
 	set := ownHolders(&o)
 	s, err := Create(t.Context(), dir, o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			t.Error(err)
@@ -47,9 +45,7 @@ func ownHolders(o **Options) *liveness.Registry {
 func mustVerify(t testing.TB, dir string) {
 	t.Helper()
 	r, err := VerifyDir(context.Background(), dir, nil, VerifyOptions{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	if !r.OK || !r.Confirmed {
 		t.Fatalf("verify: %+v", r)
 	}

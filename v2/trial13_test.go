@@ -68,9 +68,7 @@ func TestTrial13EverySnapshotAddsUp(t *testing.T) {
 	snapshots := 0
 	for {
 		st, err := s.Status(ctx, queue.StatusOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		snapshots++
 		q := st.Queues["mail"]
 		c := q.Counters

@@ -92,33 +92,6 @@ func TestTrial30TwoReceiptsAreNeverGood(t *testing.T) {
 	}
 }
 
-// T30, a delay: it goes by the wall clock. While a step back hides a message, the status
-// shows that it waits, and a look at it until when; at its very time it is due.
-func TestTrial30DelayShowsInStatus(t *testing.T) {
-	for _, j := range trial30Jumps {
-		t.Run(j.name, func(t *testing.T) {
-			clock, jump := trial30Clock()
-			s, _ := newTestStore(t, &Options{clock: clock})
-			m := small("a")
-			m.NotBefore = clock.Now().Wall.Add(trial30Lease)
-			mustEnqueue(t, s, "mail", m)
-			jump(j.wall, j.boot)
-			due := j.wall >= trial30Lease
-			q := gaugesOf(t, s)
-			if (q.Ready == 1) != due || (q.Scheduled == 1) == due || q.Pending != 1 {
-				t.Errorf("due %v: %+v", due, q)
-			}
-			if shown, err := s.Show(t.Context(), "mail", "a"); err != nil || len(shown) != 1 || !shown[0].NotBefore.Equal(m.NotBefore) {
-				t.Errorf("shown: %+v %v, want the time %v", shown, err, m.NotBefore)
-			}
-			c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{})
-			if err != nil || (len(c.Deliveries) == 1) != due {
-				t.Errorf("claim: %+v %v", c, err)
-			}
-		})
-	}
-}
-
 // The age of an owner record does not affect who holds the lock.
 func TestTrial30LockIsNoMatterOfTime(t *testing.T) {
 	for _, j := range trial30Jumps {

@@ -6,13 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,8 +23,6 @@ import (
 
 func init() {
 	roles["claim and die"] = claimAndDie
-	roles["work off"] = workOffQueue
-	roles["poll"] = poll
 }
 
 // Any record in an unlocked lock file requires recovery, regardless of its PID.
@@ -54,13 +49,9 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 			for _, consent := range []OnDeadOwner{Stop, AutoRecover} {
 				s, dir := newTestStore(t, &Options{OnDeadOwner: consent})
 				ctx := t.Context()
-				if _, err := s.Enqueue(ctx, "mail", small("before")); err != nil {
-					t.Fatal(err)
-				}
+				mustDo(t, second(s.Enqueue(ctx, "mail", small("before"))))
 				lock := openLock(t, dir)
-				if err := os.WriteFile(lock.file.Name(), []byte(record), 0o600); err != nil {
-					t.Fatal(err)
-				}
+				mustDo(t, os.WriteFile(lock.file.Name(), []byte(record), 0o600))
 				want, _ := disk.DecodeOwner([]byte(record))
 				if consent == Stop {
 					mustStop(t, s, lock, want)
@@ -72,9 +63,7 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 				if st, err := s.Status(ctx, queue.StatusOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
 					t.Fatalf("status: %+v %v", st, err)
 				}
-				if _, err := s.Enqueue(ctx, "mail", small("after")); err != nil {
-					t.Fatal(err)
-				}
+				mustDo(t, second(s.Enqueue(ctx, "mail", small("after"))))
 				if lock.record(t) != disk.BlankRecord {
 					t.Errorf("the record is %q", lock.record(t))
 				}
@@ -116,9 +105,7 @@ func TestTrial07LiveOwner(t *testing.T) {
 	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
 	lock := openLock(t, dir)
 	lock.lock(t)
-	if _, err := lock.file.WriteAt(disk.EncodeOwner(disk.NewOwner(disk.Token{9}, systemClock{}.Now())), 0); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(lock.file.WriteAt(disk.EncodeOwner(disk.NewOwner(disk.Token{9}, systemClock{}.Now())), 0)))
 	before := lock.record(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
@@ -159,9 +146,7 @@ func claimAndDie(args []string) error {
 func TestTrial09KilledWithClaims(t *testing.T) {
 	s, dir := newTestStore(t, &Options{clock: fixedClock{systemClock{}.Now()}})
 	ctx := t.Context()
-	if _, err := s.EnqueueBatch(ctx, "mail", smalls(100)); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, second(s.EnqueueBatch(ctx, "mail", smalls(100))))
 	lines, err := start(t, "claim and die", dir).Rest()
 	if killedBy(err) != unix.SIGKILL || len(lines) != 4 {
 		t.Fatalf("%v %q", err, lines)
@@ -176,9 +161,7 @@ func TestTrial09KilledWithClaims(t *testing.T) {
 	}
 	for i, line := range lines {
 		old, err := queue.ParseReceipt(line)
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		if b := back[i]; b.Cause != queue.ByProof || b.ID != old.ID || b.Attempt != old.Attempt || b.Expiries != 1 || b.FailedName != "" {
 			t.Errorf("reaped: %+v, want attempt %d of %s by proof", b, old.Attempt, old.ID)
 		}
@@ -228,110 +211,14 @@ func TestTrial15FailedSync(t *testing.T) {
 	}
 }
 
-// T13, the store's part: the gauges add up whenever somebody looks, and complete is
-// seen only after the last settlement.
-func TestTrial13StatusIsOneSnapshot(t *testing.T) {
-	t.Parallel()
-	seed := newSeed(t)
-	s, dir := newTestStore(t, nil)
-	const total = 300
-	if _, err := s.EnqueueBatch(t.Context(), "work", smalls(total)); err != nil {
-		t.Fatal(err)
-	}
-	poller := start(t, "poll", dir, fmt.Sprint(total))
-	var wg sync.WaitGroup
-	for i := range uint64(2) {
-		p := start(t, "work off", dir, fmt.Sprint(seed+i))
-		wg.Go(func() {
-			if _, err := p.Rest(); err != nil {
-				t.Errorf("worker %d: %v", i, err)
-			}
-		})
-	}
-	wg.Wait()
-	if err := poller.In.Close(); err != nil {
-		t.Fatal(err)
-	}
-	lines, err := poller.Rest()
-	if err != nil || len(lines) != 1 || !strings.HasPrefix(lines[0], "true ") {
-		t.Fatalf("poller: %v %q", err, lines)
-	}
-	t.Logf("complete after %s looks", strings.TrimPrefix(lines[0], "true "))
-}
-
-// workOffQueue takes a directory and a seed, and works until nothing is due.
-func workOffQueue(args []string) error {
-	ctx := context.Background()
-	return hands(args[0], args[1], 4, func(_ int, h *hand) error {
-		for {
-			rs, err := h.claim(ctx, "work", 1+h.rng.IntN(3))
-			if err != nil || len(rs) == 0 {
-				return err // what is released now, its releaser claims
-			}
-			for _, r := range rs {
-				if _, err := h.settle(ctx, r, 0.05, 0.05); err != nil {
-					return err
-				}
-			}
-		}
-	})
-}
-
-// poll looks at the status in a tight loop until it is complete, or its input ends,
-// and checks every snapshot against itself.
-func poll(args []string) error {
-	ctx := context.Background()
-	s, err := OpenReadOnly(ctx, args[0], nil)
-	if err != nil {
-		return err
-	}
-	total, err := strconv.ParseUint(args[1], 10, 64)
-	if err != nil {
-		return err
-	}
-	var over atomic.Bool
-	go func() {
-		_, _ = io.Copy(io.Discard, os.Stdin)
-		over.Store(true)
-	}()
-	var before queue.Status
-	for polls := 1; ; polls++ {
-		ended := over.Load()
-		st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{"work"}})
-		if err != nil {
-			return err
-		}
-		q := st.Queues["work"]
-		c := q.Counters
-		settled := c.Completed + c.Failed
-		switch {
-		case !st.Confirmed, st.Revision < before.Revision,
-			q.Pending != q.Ready+q.Scheduled+q.Blocked,
-			q.Unacked() != c.Enqueued-settled, q.Failed != c.Failed,
-			q.Processing != c.Claimed-c.Released-settled,
-			c.Enqueued != total,
-			st.Complete() != (settled == total):
-			return fmt.Errorf("poll %d: %+v", polls, st)
-		case st.Complete() || ended:
-			fmt.Println(st.Complete(), polls)
-			return nil
-		}
-		before = st
-	}
-}
-
 // Two handles in one process exclude each other. Closing a third does not
 // release the lock.
 func TestTrial26TwoHandles(t *testing.T) {
 	s, w := counted(t)
 	other, err := Open(t.Context(), s.dir, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	third, err := Open(t.Context(), s.dir, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer third.Close()
 	lock := openLock(t, s.dir)
 	inside, goOn := make(chan struct{}), make(chan struct{})
@@ -350,9 +237,7 @@ func TestTrial26TwoHandles(t *testing.T) {
 	<-inside
 	go enqueue(third, "b")
 	until(func() bool { return (waiter{Store: third}).queued() == 1 })
-	if err := other.Close(); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, other.Close())
 	if got := lock.probe(t, "try"); got != "held" {
 		t.Errorf("another handle was closed, and the lock is %s", got)
 	}

@@ -158,9 +158,7 @@ func TestNoiseDoesNotWake(t *testing.T) {
 	for range 20 {
 		_, err := noisy.Enqueue(t.Context(), "mail", small("a"))
 		refusal(t, "a commit that fails", err, syscall.EIO, "")
-		if _, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 	}
 	mustEnqueue(t, s, "mail", small("b"))
 	mustDo(t, <-wait)

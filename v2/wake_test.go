@@ -153,15 +153,6 @@ func TestNobodyIsWokenBeforeTheLastSync(t *testing.T) {
 	})
 }
 
-// wakePlan returns a plan that calls a hook before each op on path.
-func wakePlan(op fsguard.Op, path string, told func()) crashtest.Plan {
-	return watch(func(o fsguard.Op, p string) {
-		if o == op && p == path {
-			told()
-		}
-	})
-}
-
 // Waiters install the watch, read and then block. No commit between those steps
 // is missed.
 func TestArmThenLookThenPark(t *testing.T) {
@@ -181,7 +172,7 @@ func TestArmThenLookThenPark(t *testing.T) {
 		bubble(t, Options{pollOff: true}, func(t *testing.T, sc *wakeScene) {
 			other, first := sc.other(t), true
 			committed := make(chan struct{})
-			sc.ops.Arm(wakePlan(fsguard.OpUnlock, lockPath, func() {
+			sc.ops.Arm(hookAt(fsguard.OpUnlock, disk.LockFile, func() {
 				if !first {
 					return
 				}

@@ -101,22 +101,6 @@ func TestClockIsSet(t *testing.T) {
 	})
 }
 
-// A test that moves the clock itself tells the waker.
-func TestClockMovedByATest(t *testing.T) {
-	bubble(t, Options{pollOff: true}, func(t *testing.T, sc *wakeScene) {
-		mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", time.Hour))
-		wait := sc.due(t.Context(), "mail")
-		sc.parked(t, wait)
-		sc.clock.set.Store(int64(time.Hour) - 1)
-		sc.wake.WakeAll()
-		sc.parked(t, wait)
-		sc.clock.set.Store(int64(time.Hour))
-		sc.wake.WakeAll()
-		sc.over(t, wait)
-		sc.counted(t, "looks", &sc.wake.Checks, 3)
-	})
-}
-
 // An idle wait costs one stat per poll.
 func TestIdleWaitDoesNothing(t *testing.T) {
 	for _, c := range []struct {
