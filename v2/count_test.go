@@ -15,30 +15,6 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// counted returns a store on the real filesystem and a record of its operations.
-func counted(t *testing.T) (*Store, *crashtest.Wrapper) {
-	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
-	s, _ := newTestStore(t, &Options{fs: w})
-	t.Cleanup(func() {
-		for _, v := range w.Violations() {
-			t.Error(v)
-		}
-	})
-	return s, w
-}
-
-func small(id string) queue.Message {
-	return queue.Message{ID: id, Payload: []byte(`{"id":"` + id + `"}`)}
-}
-
-func smalls(n int) []queue.Message {
-	ms := make([]queue.Message, n)
-	for i := range ms {
-		ms[i] = small(fmt.Sprintf("m%03d", i))
-	}
-	return ms
-}
-
 // TestSyncBudget checks the number and grouping of each call's fsyncs.
 func TestSyncBudget(t *testing.T) {
 	s, w := counted(t)

@@ -18,7 +18,6 @@ import (
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
@@ -47,20 +46,6 @@ const simDir = "/data/store"
 
 func inSim(names ...string) string {
 	return filepath.Join(append([]string{simDir, disk.NamespaceDir}, names...)...)
-}
-
-func mustEnqueue(t testing.TB, s *Store, name string, ms ...queue.Message) {
-	t.Helper()
-	mustDo(t, second(s.EnqueueBatch(t.Context(), name, ms)))
-}
-
-func mustClaim(t testing.TB, s *Store, name string, o queue.ClaimOptions) []queue.Delivery {
-	t.Helper()
-	c, err := s.Claim(t.Context(), name, o)
-	if err != nil || len(c.Damaged) > 0 {
-		t.Fatalf("claim: %+v, %v", c, err)
-	}
-	return c.Deliveries
 }
 
 // Create either makes a store or leaves the path untouched.

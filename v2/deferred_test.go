@@ -14,26 +14,6 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// onDisk creates a store on a simulated disk and opens it through a wrapper.
-func onDisk(t *testing.T) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
-	t.Helper()
-	d := crashtest.NewDisk()
-	d.MkdirAll("/data")
-	s, err := Create(t.Context(), crashDir, crashOptions(d.Process()))
-	mustDo(t, err)
-	s.Close()
-	w := crashtest.Wrap(d.Process(), crashtest.Plan{})
-	s, err = Open(t.Context(), crashDir, crashOptions(w))
-	mustDo(t, err)
-	t.Cleanup(func() {
-		s.Close()
-		for _, v := range w.Violations() {
-			t.Error(v)
-		}
-	})
-	return d, s, w
-}
-
 // together runs calls in one batch, in order, by holding the lock until all are
 // queued.
 func together(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) []error {

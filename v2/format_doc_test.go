@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+	"time"
 
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -55,5 +56,12 @@ func TestDocumentedExample(t *testing.T) {
 	}
 	if got := disk.EncodeOwner(sampleOwner()); !bytes.Equal(bytes.TrimSpace(got), bytes.TrimSpace(files[disk.LockFile])) {
 		t.Errorf("the owner record encodes as %s", got)
+	}
+}
+
+func sampleOwner() queue.Owner {
+	return queue.Owner{
+		Token: namedToken("owner").String(), PID: 4711, Host: "phone", Boot: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11",
+		Since: time.Date(2026, 1, 2, 3, 4, 5, 678e6, time.UTC),
 	}
 }

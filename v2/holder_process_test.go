@@ -9,18 +9,23 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
 )
 
 func init() {
+	roles["claim and die"] = claimAndDie
 	roles["hold"] = holdRole
 	roles["hold and run"] = holdAndRun
 	roles["stay"] = stayRole
@@ -258,4 +263,66 @@ func stillHolds(s *Store, p *holding, name disk.Token) error {
 		}
 		return nil
 	})
+}
+
+// claimAndDie claims four messages, prints their receipts and kills itself.
+func claimAndDie(args []string) error {
+	s, err := Open(context.Background(), args[0], nil)
+	if err != nil {
+		return err
+	}
+	for _, lease := range []time.Duration{queue.NoDeadline, time.Minute} {
+		c, err := s.Claim(context.Background(), "mail", queue.ClaimOptions{Max: 2, Lease: lease})
+		if err != nil {
+			return err
+		}
+		for _, d := range c.Deliveries {
+			fmt.Println(d.Receipt)
+		}
+	}
+	crashtest.KillSelf()
+	return nil
+}
+
+// A killed process's leases are reaped at once, with or without a deadline.
+func TestTrial09KilledWithClaims(t *testing.T) {
+	s, dir := newTestStore(t, &Options{clock: fixedClock{systemClock{}.Now()}})
+	ctx := t.Context()
+	mustDo(t, second(s.EnqueueBatch(ctx, "mail", smalls(100))))
+	lines, err := start(t, "claim and die", dir).Rest()
+	if killedBy(err) != unix.SIGKILL || len(lines) != 4 {
+		t.Fatalf("%v %q", err, lines)
+	}
+	st, err := s.Status(ctx, queue.StatusOptions{})
+	if q := st.Queues["mail"]; err != nil || !st.Confirmed || q.Processing != 4 || q.Pending != 96 || q.Overdue != 0 {
+		t.Fatalf("status: %+v %v", st, err)
+	}
+	back, err := s.Reap(ctx, queue.ReapOptions{})
+	if err != nil || len(back) != 4 {
+		t.Fatalf("reap: %+v %v", back, err)
+	}
+	for i, line := range lines {
+		old, err := queue.ParseReceipt(line)
+		mustDo(t, err)
+		if b := back[i]; b.Cause != queue.ByProof || b.ID != old.ID || b.Attempt != old.Attempt || b.Expiries != 1 || b.FailedName != "" {
+			t.Errorf("reaped: %+v, want attempt %d of %s by proof", b, old.Attempt, old.ID)
+		}
+	}
+	again := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 4})
+	for i, line := range lines {
+		old, _ := queue.ParseReceipt(line)
+		d := again[i]
+		if d.Receipt.ID != old.ID || d.Receipt.Generation != old.Generation || d.Receipt.Attempt != old.Attempt+1 || d.Expiries != 1 || d.Failures != 0 {
+			t.Errorf("delivered again: %+v", d)
+		}
+		if err := s.Ack(ctx, old); !errors.Is(err, queue.ErrStale) {
+			t.Errorf("the dead one's receipt: %v", err)
+		}
+		if err := s.Ack(ctx, d.Receipt); err != nil {
+			t.Error(err)
+		}
+	}
+	if left, err := os.ReadDir(filepath.Join(dir, disk.NamespaceDir, disk.HoldersDir)); err != nil || len(left) != 1 {
+		t.Errorf("holders/ has %v (%v), want our own only", left, err)
+	}
 }

@@ -4,7 +4,6 @@ package holdfast
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,27 +15,6 @@ import (
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
-
-func mustDo(t testing.TB, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func refusal(t testing.TB, what string, err, want error, names string) {
-	t.Helper()
-	if !errors.Is(err, want) || !strings.Contains(err.Error(), names) {
-		t.Errorf("%s: %v; want %q, naming %q", what, err, want, names)
-	}
-}
-
-func mustRead(t testing.TB, path string) []byte {
-	t.Helper()
-	data, err := os.ReadFile(path)
-	mustDo(t, err)
-	return data
-}
 
 type badStore struct {
 	name  string

@@ -4,28 +4,19 @@ package holdfast
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
-	"strings"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
-
-func init() {
-	roles["try"] = try
-	roles["die uncertain"] = dieUncertain
-}
 
 // waiter is a store whose lock the test holds.
 type waiter struct {
@@ -192,169 +183,6 @@ func TestCancelledInsideACommit(t *testing.T) {
 	}
 }
 
-// lastSync matches the directory fsync that follows the rename of a commit.
-func lastSync() func(op fsguard.Op, path string) bool {
-	committed := false
-	return func(op fsguard.Op, path string) bool {
-		committed = committed || isCommitPoint(op, path)
-		return committed && op == fsguard.OpSyncDir && path == disk.NamespaceDir
-	}
-}
-
-// EIO after the rename returns an UncertainError with the call's results. Other
-// handles stop until this one resolves it by committing a new revision.
-func TestTrial15UncertainCommit(t *testing.T) {
-	t.Parallel()
-	for _, tt := range []struct {
-		op   history.Step
-		want func(u *queue.UncertainError) bool
-	}{
-		{history.Step{Op: "enqueue", IDs: []string{"m4"}}, func(u *queue.UncertainError) bool {
-			return len(u.Enqueued) == 1 && u.Enqueued[0].ID == "m4" && strings.HasPrefix(u.Enqueued[0].Generation, u.Commit) && u.Enqueued[0].Revision == u.Revision
-		}},
-		{history.Step{Op: "enqueue", IDs: []string{"m4", "m5"}}, func(u *queue.UncertainError) bool {
-			return len(u.Enqueued) == 2 && u.Enqueued[1].ID == "m5"
-		}},
-		{history.Step{Op: "claim", N: 2}, func(u *queue.UncertainError) bool {
-			return len(u.Deliveries) == 2 && u.Deliveries[0].Receipt.ID == "m2" && string(u.Deliveries[1].Payload) == string(payloadOf("m3"))
-		}},
-		{history.Step{Op: "load", IDs: []string{"m1"}}, func(u *queue.UncertainError) bool {
-			return len(u.Deliveries) == 1 && u.Deliveries[0].Receipt.Attempt == 2
-		}},
-		{history.Step{Op: "ack"}, func(u *queue.UncertainError) bool {
-			return u.Enqueued == nil && u.Deliveries == nil && u.Refused == nil
-		}},
-		{history.Step{Op: "fail"}, func(*queue.UncertainError) bool { return true }},
-		{history.Step{Op: "release"}, func(*queue.UncertainError) bool { return true }},
-	} {
-		t.Run(tt.op.Op, func(t *testing.T) {
-			ctx := t.Context()
-			s, w := counted(t)
-			m := &history.Model{Timeless: true}
-			do := func(st history.Step) history.Answer {
-				st.Queue = "mail"
-				a, err := history.Perform(ctx, s, st)
-				if want, ok := m.Apply(st, &a); err != nil || !ok {
-					t.Fatalf("%+v: %+v %v, want %+v", st, a, err, want)
-				}
-				return a
-			}
-			do(history.Step{Op: "enqueue", IDs: []string{"m1", "m2", "m3"}})
-			tt.op.Queue, tt.op.Receipt = "mail", do(history.Step{Op: "claim", N: 1}).Receipts()[0]
-
-			w.Arm(crashtest.FailMatching(lastSync(), unix.EIO, 1))
-			_, err := history.Perform(ctx, s, tt.op)
-			var u *queue.UncertainError
-			if !errors.As(err, &u) || !errors.Is(err, queue.ErrUncertain) || !errors.Is(err, unix.EIO) || !tt.want(u) {
-				t.Fatalf("%v: %+v", err, u)
-			}
-			lock := openLock(t, s.dir)
-			owner, _ := disk.DecodeOwner([]byte(lock.record(t)))
-			if !owner.Uncertain || owner.PID != os.Getpid() {
-				t.Errorf("the record left: %+v", owner)
-			}
-			other, err := Open(ctx, s.dir, nil)
-			mustDo(t, err)
-			defer other.Close()
-			mustStop(t, other, lock, owner)
-			if lines, err := start(t, "try", s.dir).Rest(); err != nil || len(lines) != 1 || lines[0] != "stale true" {
-				t.Errorf("another process: %q %v", lines, err)
-			}
-
-			st, err := s.Status(ctx, queue.StatusOptions{})
-			if err != nil || !st.Confirmed || st.Revision != u.Revision+1 || lock.record(t) != disk.BlankRecord {
-				t.Fatalf("this process's next call: %+v %v, record %q", st, err, lock.record(t))
-			}
-			m, happened := settled(t, m, s, []string{"mail"}, &tt.op)
-			if !happened {
-				t.Error("the rename had been done, and it did not happen")
-			}
-			for _, s := range []*Store{s, other} {
-				if yes, err := s.Resolve(ctx, u); !yes || err != nil {
-					t.Errorf("resolve: %t %v", yes, err)
-				}
-			}
-			do(tt.op) // a retry behaves as after a success
-			settled(t, m, other, []string{"mail"}, nil)
-		})
-	}
-}
-
-// try enqueues into store args[0] and prints the result.
-func try(args []string) error {
-	s, err := Open(context.Background(), args[0], nil)
-	if err != nil {
-		return err
-	}
-	_, err = s.Enqueue(context.Background(), "other", small("x"))
-	var stale *StaleLockError
-	if errors.As(err, &stale) {
-		fmt.Println("stale", stale.Owner.Uncertain)
-		return nil
-	}
-	fmt.Println("enqueued")
-	return err
-}
-
-// Resolve works after the process with the uncertain commit has died and the
-// store has been recovered.
-func TestTrial15UncertainAndDead(t *testing.T) {
-	t.Parallel()
-	for _, consent := range []OnDeadOwner{Stop, AutoRecover} {
-		s, dir := newTestStore(t, &Options{OnDeadOwner: consent})
-		ctx := t.Context()
-		p := start(t, "die uncertain", dir)
-		lines, err := p.Rest()
-		u := &queue.UncertainError{}
-		if killedBy(err) != unix.SIGKILL || len(lines) != 1 || json.Unmarshal([]byte(lines[0]), u) != nil {
-			t.Fatalf("%v %q", err, lines)
-		}
-		if consent == Stop {
-			lock := openLock(t, dir)
-			owner, _ := disk.DecodeOwner([]byte(lock.record(t)))
-			if !owner.Uncertain || owner.PID != p.Cmd.Process.Pid {
-				t.Errorf("the record left: %+v", owner)
-			}
-			mustStop(t, s, lock, owner)
-			if _, err := s.Resolve(ctx, u); !errors.Is(err, ErrStaleLock) {
-				t.Errorf("resolve before recover: %v", err)
-			}
-			if r, err := s.Recover(ctx); err != nil || r.Revision != u.Revision+1 {
-				t.Fatalf("recover: %+v %v", r, err)
-			}
-		}
-		if yes, err := s.Resolve(ctx, u); !yes || err != nil {
-			t.Errorf("%s: resolve: %t %v", consent, yes, err)
-		}
-		if _, err := s.Show(ctx, "mail", "a"); err != nil {
-			t.Errorf("%s: it is not there: %v", consent, err)
-		}
-		never := *u
-		never.Commit = u.Base
-		if yes, err := s.Resolve(ctx, &never); yes || err != nil {
-			t.Errorf("%s: resolve a commit that never was: %t %v", consent, yes, err)
-		}
-	}
-}
-
-// dieUncertain prints the error of an uncertain commit and kills itself.
-func dieUncertain(args []string) error {
-	w := crashtest.Wrap(fsguard.OS(), crashtest.FailMatching(lastSync(), unix.EIO, 1))
-	s, err := Open(context.Background(), args[0], &Options{fs: w})
-	if err != nil {
-		return err
-	}
-	_, err = s.Enqueue(context.Background(), "mail", small("a"))
-	var u *queue.UncertainError
-	if !errors.As(err, &u) {
-		return fmt.Errorf("enqueue: %v", err)
-	}
-	u.Err = nil
-	fmt.Println(jsonOf(u))
-	crashtest.KillSelf()
-	return nil
-}
-
 // Handles block in flock instead of polling.
 func TestHandOverDoesNotPoll(t *testing.T) {
 	_, dir := newTestStore(t, nil)
@@ -391,5 +219,83 @@ func TestHandOverDoesNotPoll(t *testing.T) {
 		if (locks != 3 && locks != 4) || unlocks != locks-1 {
 			t.Errorf("handle %d: %d locks and %d unlocks, want 3 or 4 and one less\n%s", i, locks, unlocks, w.Trace())
 		}
+	}
+}
+
+// Two handles in one process exclude each other. Closing a third does not
+// release the lock.
+func TestTrial26TwoHandles(t *testing.T) {
+	s, w := counted(t)
+	other, err := Open(t.Context(), s.dir, nil)
+	mustDo(t, err)
+	third, err := Open(t.Context(), s.dir, nil)
+	mustDo(t, err)
+	defer third.Close()
+	lock := openLock(t, s.dir)
+	inside, goOn := make(chan struct{}), make(chan struct{})
+	var once sync.Once
+	w.Arm(watch(func(op fsguard.Op, path string) {
+		if isCommitPoint(op, path) {
+			once.Do(func() { close(inside); <-goOn })
+		}
+	}))
+	answers := make(chan error, 2)
+	enqueue := func(s *Store, id string) {
+		_, err := s.Enqueue(t.Context(), "mail", small(id))
+		answers <- err
+	}
+	go enqueue(s, "a")
+	<-inside
+	go enqueue(third, "b")
+	until(func() bool { return (waiter{Store: third}).queued() == 1 })
+	mustDo(t, other.Close())
+	if got := lock.probe(t, "try"); got != "held" {
+		t.Errorf("another handle was closed, and the lock is %s", got)
+	}
+	if n := len(answers); n != 0 {
+		t.Errorf("%d calls were answered while one was inside its commit", n)
+	}
+	close(goOn)
+	for range 2 {
+		if err := <-answers; err != nil {
+			t.Error(err)
+		}
+	}
+	var wg sync.WaitGroup
+	for i := range 40 {
+		wg.Go(func() {
+			if _, err := []*Store{s, third}[i%2].Enqueue(t.Context(), "mail", small(fmt.Sprint(i))); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	wg.Wait()
+	if st, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil || st.Queues["mail"].Ready != 42 {
+		t.Errorf("%+v %v", st, err)
+	}
+}
+
+// An oversized lock file is corrupt, because a blank record cannot clear it.
+func TestLockFileTooLong(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "store")
+	s, err := Create(t.Context(), dir, nil)
+	mustDo(t, err)
+	defer s.Close()
+	lock := filepath.Join(dir, disk.NamespaceDir, disk.LockFile)
+	mustDo(t, os.WriteFile(lock, []byte(disk.BlankRecord+" "), 0o600))
+	var corrupt *CorruptError
+	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`1`)}); !errors.As(err, &corrupt) || corrupt.File != disk.LockFile {
+		t.Errorf("enqueue: %v", err)
+	}
+	if _, err := s.Recover(t.Context()); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("recover: %v", err)
+	}
+	r, err := VerifyDir(t.Context(), dir, nil, VerifyOptions{})
+	if err != nil || r.OK || len(r.Faults) != 1 || r.Faults[0].Code != "lock" {
+		t.Errorf("verify: %+v, %v", r, err)
+	}
+	mustDo(t, os.WriteFile(lock, []byte(disk.BlankRecord), 0o600))
+	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`1`)}); err != nil {
+		t.Errorf("after the operator cut it: %v", err)
 	}
 }

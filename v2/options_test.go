@@ -199,37 +199,6 @@ func plantRecord(t testing.TB, dir string, record []byte) {
 	mustDo(t, err, f.Close())
 }
 
-// A missing boot ID is not treated as a reboot. Leases use the wall clock.
-func TestT28NoBootID(t *testing.T) {
-	now := &handClock{instant{Wall: time.UnixMilli(1_767_323_045_678)}}
-	s, dir := newTestStore(t, &Options{clock: now})
-	mustEnqueue(t, s, "mail", small("a"))
-	first := mustClaim(t, s, "mail", queue.ClaimOptions{Lease: time.Minute})[0]
-	now.Wall = first.Deadline.Add(-time.Millisecond)
-	if _, err := s.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
-		t.Errorf("load before the deadline: %v", err)
-	}
-	// The reader has a boot ID, but the lease does not.
-	seeing := &handClock{instant{Wall: now.Wall, BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
-	other, err := Open(t.Context(), dir, &Options{clock: seeing})
-	mustDo(t, err)
-	defer other.Close()
-	if _, err := other.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
-		t.Errorf("load before the deadline, by another: %v", err)
-	}
-	seeing.Wall = first.Deadline
-	second, err := other.Load(t.Context(), "mail", "a", queue.LoadOptions{Lease: time.Minute})
-	mustDo(t, err)
-	if err := s.Ack(t.Context(), first.Receipt); !errors.Is(err, queue.ErrStale) {
-		t.Errorf("ack of the first: %v", err)
-	}
-	// The lease has a boot ID, but the reader does not.
-	now.Wall = second.Deadline.Add(-time.Millisecond)
-	if _, err := s.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
-		t.Errorf("load before the second deadline: %v", err)
-	}
-}
-
 type handClock struct{ instant }
 
 func (c *handClock) Now() instant { return c.instant }

@@ -3,10 +3,15 @@
 package holdfast
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/fsguard"
@@ -175,5 +180,103 @@ func TestFailedRecovery(t *testing.T) {
 	}
 	if _, err := s.Recover(t.Context()); err != nil {
 		t.Errorf("the next try: %v", err)
+	}
+}
+
+// Any record in an unlocked lock file requires recovery, regardless of its PID.
+func TestTrial07RecordInTheLock(t *testing.T) {
+	tok := disk.Token{1, 2, 3}
+	now := systemClock{}.Now()
+	owner := func(pid int, uncertain bool) string {
+		o := disk.NewOwner(tok, now)
+		o.PID, o.Uncertain = pid, uncertain
+		return string(disk.EncodeOwner(o))
+	}
+	for name, record := range map[string]string{
+		"our own pid, another token": owner(os.Getpid(), false),
+		"a living pid":               owner(os.Getppid(), false),
+		"no such pid":                owner(1<<31-1, false),
+		"uncertain":                  owner(os.Getpid(), true),
+		"empty":                      "",
+		"cut":                        owner(7, false)[:40],
+		"one byte short":             disk.BlankRecord[1:],
+		"unparseable":                strings.Repeat("x", disk.RecordSize),
+		"zeros":                      strings.Repeat("\x00", disk.RecordSize),
+	} {
+		t.Run(name, func(t *testing.T) {
+			for _, consent := range []OnDeadOwner{Stop, AutoRecover} {
+				s, dir := newTestStore(t, &Options{OnDeadOwner: consent})
+				ctx := t.Context()
+				mustDo(t, second(s.Enqueue(ctx, "mail", small("before"))))
+				lock := openLock(t, dir)
+				mustDo(t, os.WriteFile(lock.file.Name(), []byte(record), 0o600))
+				want, _ := disk.DecodeOwner([]byte(record))
+				if consent == Stop {
+					mustStop(t, s, lock, want)
+					if r, err := s.Recover(ctx); err != nil || r.Owner == nil || *r.Owner != want {
+						t.Fatalf("recover: %+v %v", r, err)
+					}
+				}
+				// With AutoRecover, this read performs the recovery.
+				if st, err := s.Status(ctx, queue.StatusOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
+					t.Fatalf("status: %+v %v", st, err)
+				}
+				mustDo(t, second(s.Enqueue(ctx, "mail", small("after"))))
+				if lock.record(t) != disk.BlankRecord {
+					t.Errorf("the record is %q", lock.record(t))
+				}
+				if s.session.Cached.State.Recoveries != 1 {
+					t.Errorf("%d recoveries were counted", s.session.Cached.State.Recoveries)
+				}
+			}
+		})
+	}
+}
+
+// mustStop checks that writes fail, that reads report owner want, and that the
+// record stays.
+func mustStop(t *testing.T, s *Store, lock outside, want queue.Owner) {
+	t.Helper()
+	ctx := t.Context()
+	record := lock.record(t)
+	for range 2 {
+		_, err := s.Enqueue(ctx, "mail", small("x"))
+		var stale *StaleLockError
+		if !errors.Is(err, ErrStaleLock) || !errors.As(err, &stale) || stale.Owner != want {
+			t.Fatalf("enqueue: %v, want the owner %+v", err, want)
+		}
+		if want.Token != "" && (!strings.Contains(err.Error(), fmt.Sprint(want.PID)) || !strings.Contains(err.Error(), want.Since.Format("15:04:05"))) {
+			t.Errorf("%q does not name the owner and since when", err)
+		}
+	}
+	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{"nothing"}})
+	if err != nil || st.Confirmed || st.Complete() || st.Owner == nil || *st.Owner != want {
+		t.Errorf("status: %+v %v", st, err)
+	}
+	if got := lock.record(t); got != record {
+		t.Errorf("the record %q has become %q", record, got)
+	}
+}
+
+// Even AutoRecover waits for an owner that still holds the lock.
+func TestTrial07LiveOwner(t *testing.T) {
+	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
+	lock := openLock(t, dir)
+	lock.lock(t)
+	mustDo(t, second(lock.file.WriteAt(disk.EncodeOwner(disk.NewOwner(disk.Token{9}, systemClock{}.Now())), 0)))
+	before := lock.record(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	_, err := s.Enqueue(ctx, "mail", small("a"))
+	_, recovered := s.Recover(ctx)
+	if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(recovered, context.DeadlineExceeded) {
+		t.Errorf("enqueue: %v, recover: %v", err, recovered)
+	}
+	if got := lock.record(t); got != before {
+		t.Errorf("the record is now %q", got)
+	}
+	lock.unlock(t) // simulates the owner's death
+	if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
+		t.Error(err)
 	}
 }

@@ -4,8 +4,15 @@ package holdfast
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
 	"testing"
 
+	"example.com/holdfast/internal/crashtest"
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/liveness"
 )
 
@@ -49,4 +56,83 @@ func mustVerify(t testing.TB, dir string) {
 	if !r.OK || !r.Confirmed {
 		t.Fatalf("verify: %+v", r)
 	}
+}
+
+func mustDo(t testing.TB, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func refusal(t testing.TB, what string, err, want error, names string) {
+	t.Helper()
+	if !errors.Is(err, want) || !strings.Contains(err.Error(), names) {
+		t.Errorf("%s: %v; want %q, naming %q", what, err, want, names)
+	}
+}
+
+func mustRead(t testing.TB, path string) []byte {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	mustDo(t, err)
+	return data
+}
+
+func mustEnqueue(t testing.TB, s *Store, name string, ms ...queue.Message) {
+	t.Helper()
+	mustDo(t, second(s.EnqueueBatch(t.Context(), name, ms)))
+}
+
+func mustClaim(t testing.TB, s *Store, name string, o queue.ClaimOptions) []queue.Delivery {
+	t.Helper()
+	c, err := s.Claim(t.Context(), name, o)
+	if err != nil || len(c.Damaged) > 0 {
+		t.Fatalf("claim: %+v, %v", c, err)
+	}
+	return c.Deliveries
+}
+
+func small(id string) queue.Message {
+	return queue.Message{ID: id, Payload: []byte(`{"id":"` + id + `"}`)}
+}
+
+func smalls(n int) []queue.Message {
+	ms := make([]queue.Message, n)
+	for i := range ms {
+		ms[i] = small(fmt.Sprintf("m%03d", i))
+	}
+	return ms
+}
+
+// counted returns a store on the real filesystem and a record of its operations.
+func counted(t *testing.T) (*Store, *crashtest.Wrapper) {
+	w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
+	s, _ := newTestStore(t, &Options{fs: w})
+	t.Cleanup(func() {
+		for _, v := range w.Violations() {
+			t.Error(v)
+		}
+	})
+	return s, w
+}
+
+// onDisk creates a store on a simulated disk and opens it through a wrapper.
+func onDisk(t *testing.T) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
+	t.Helper()
+	d := crashtest.NewDisk()
+	d.MkdirAll("/data")
+	s, err := Create(t.Context(), crashDir, crashOptions(d.Process()))
+	mustDo(t, err)
+	s.Close()
+	w := crashtest.Wrap(d.Process(), crashtest.Plan{})
+	s, err = Open(t.Context(), crashDir, crashOptions(w))
+	mustDo(t, err)
+	t.Cleanup(func() {
+		s.Close()
+		for _, v := range w.Violations() {
+			t.Error(v)
+		}
+	})
+	return d, s, w
 }

@@ -5,6 +5,7 @@ package holdfast
 import (
 	"context"
 	"errors"
+	"sync"
 	"testing"
 	"time"
 
@@ -118,4 +119,113 @@ func TestTrial30LockIsNoMatterOfTime(t *testing.T) {
 			mustEnqueue(t, s, "mail", small("a"))
 		})
 	}
+}
+
+// Leases use the boot clock if possible, and otherwise the wall clock. They
+// expire exactly at the deadline.
+func TestTrial30Clocks(t *testing.T) {
+	const lease = 10 * time.Minute
+	wall := time.UnixMilli(1_700_000_000_000)
+	for _, tt := range []struct {
+		name        string
+		boot, later string // boot IDs at the claim and at the read
+		wall, since time.Duration
+		over        bool
+	}{
+		{"nothing moved", "b", "b", 0, 0, false},
+		{"wall back one hour, boot before the deadline", "b", "b", -time.Hour, lease - time.Millisecond, false},
+		{"wall back one hour, boot at the deadline", "b", "b", -time.Hour, lease, true},
+		{"wall forward one hour, boot before the deadline", "b", "b", time.Hour, lease - time.Millisecond, false},
+		{"wall forward one hour, boot at the deadline", "b", "b", time.Hour, lease, true},
+		{"rebooted, wall back", "b", "c", -time.Hour, 0, true},
+		{"no boot clock, before", "", "", lease - time.Millisecond, 0, false},
+		{"no boot clock, at the deadline", "", "", lease, 0, true},
+		{"no boot clock, wall back one hour", "", "", -time.Hour, lease, false},
+		{"boot clock lost, before", "b", "", lease - time.Millisecond, 0, false},
+		{"boot clock lost, at the deadline", "b", "", lease, 0, true},
+		{"boot clock found, before", "", "b", lease - time.Millisecond, lease, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			clock := &setClock{}
+			clock.set(wall, tt.boot, time.Hour)
+			s, _ := newTestStore(t, &Options{clock: clock})
+			ctx := t.Context()
+			later := small("later")
+			later.NotBefore = wall.Add(time.Minute)
+			mustDo(t, second(s.EnqueueBatch(ctx, "mail", []queue.Message{small("a"), later})))
+			c, err := s.Claim(ctx, "mail", queue.ClaimOptions{Max: 2, Lease: lease})
+			if err != nil || len(c.Deliveries) != 1 || !c.Deliveries[0].Deadline.Equal(wall.Add(lease)) {
+				t.Fatalf("claim: %+v %v", c, err)
+			}
+			clock.set(wall.Add(tt.wall), tt.later, time.Hour+tt.since)
+			st, err := s.Status(ctx, queue.StatusOptions{})
+			q := st.Queues["mail"]
+			if err != nil || q.Processing != 1 || (q.Overdue == 1) != tt.over {
+				t.Errorf("status: %+v %v", q, err)
+			}
+			// Schedules always use the wall clock.
+			if due := tt.wall >= time.Minute; (q.Ready == 1) != due || (q.Scheduled == 1) == due {
+				t.Errorf("scheduled: %+v", q)
+			}
+			d, err := s.Load(ctx, "mail", "a", queue.LoadOptions{})
+			old := s.Release(ctx, c.Deliveries[0].Receipt, queue.ReleaseOptions{})
+			if !tt.over {
+				if !errors.Is(err, queue.ErrLeased) || old != nil {
+					t.Errorf("not over: load %v, the receipt %v", err, old)
+				}
+				return
+			}
+			if err != nil || d.Receipt.Attempt != 2 || !errors.Is(old, queue.ErrStale) {
+				t.Errorf("over: load %+v %v, the old receipt %v", d.Receipt, err, old)
+			}
+		})
+	}
+}
+
+// A missing boot ID is not treated as a reboot. Leases use the wall clock.
+func TestT28NoBootID(t *testing.T) {
+	now := &handClock{instant{Wall: time.UnixMilli(1_767_323_045_678)}}
+	s, dir := newTestStore(t, &Options{clock: now})
+	mustEnqueue(t, s, "mail", small("a"))
+	first := mustClaim(t, s, "mail", queue.ClaimOptions{Lease: time.Minute})[0]
+	now.Wall = first.Deadline.Add(-time.Millisecond)
+	if _, err := s.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
+		t.Errorf("load before the deadline: %v", err)
+	}
+	// The reader has a boot ID, but the lease does not.
+	seeing := &handClock{instant{Wall: now.Wall, BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
+	other, err := Open(t.Context(), dir, &Options{clock: seeing})
+	mustDo(t, err)
+	defer other.Close()
+	if _, err := other.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
+		t.Errorf("load before the deadline, by another: %v", err)
+	}
+	seeing.Wall = first.Deadline
+	second, err := other.Load(t.Context(), "mail", "a", queue.LoadOptions{Lease: time.Minute})
+	mustDo(t, err)
+	if err := s.Ack(t.Context(), first.Receipt); !errors.Is(err, queue.ErrStale) {
+		t.Errorf("ack of the first: %v", err)
+	}
+	// The lease has a boot ID, but the reader does not.
+	now.Wall = second.Deadline.Add(-time.Millisecond)
+	if _, err := s.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
+		t.Errorf("load before the second deadline: %v", err)
+	}
+}
+
+type setClock struct {
+	mu sync.Mutex
+	at instant
+}
+
+func (c *setClock) Now() instant {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.at
+}
+
+func (c *setClock) set(wall time.Time, boot string, since time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.at = instant{Wall: wall, BootID: boot, Boot: since}
 }

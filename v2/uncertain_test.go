@@ -3,14 +3,30 @@
 package holdfast
 
 import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"example.com/holdfast/internal/crashtest"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/internal/history"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
+
+func init() {
+	roles["try"] = try
+	roles["die uncertain"] = dieUncertain
+}
 
 func isCommit(path string) bool { return filepath.Base(path) == disk.StateFile }
 
@@ -45,4 +61,193 @@ func TestUncertain(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A failed fsync before the rename keeps the old state, and a retry succeeds.
+func TestTrial15FailedSync(t *testing.T) {
+	s, w := counted(t)
+	for i, match := range []func(op fsguard.Op, path string) bool{
+		func(op fsguard.Op, path string) bool {
+			return op == fsguard.OpSync && strings.HasSuffix(path, disk.PayloadFile)
+		},
+		isStateSync,
+		func(op fsguard.Op, path string) bool {
+			return op == fsguard.OpSyncDir && strings.HasSuffix(path, disk.ObjectsDir)
+		},
+	} {
+		w.Arm(crashtest.FailMatching(match, unix.EIO, 1))
+		id := fmt.Sprint("m", i)
+		if _, err := s.Enqueue(t.Context(), "mail", small(id)); !errors.Is(err, unix.EIO) || errors.Is(err, queue.ErrUncertain) {
+			t.Fatalf("%d: %v", i, err)
+		}
+		if st, err := s.Status(t.Context(), queue.StatusOptions{Orphans: true}); err != nil || st.Queues["mail"].Pending != uint64(i) || st.Orphans != 0 {
+			t.Errorf("%d: %+v %v", i, st, err)
+		}
+		if _, err := s.Enqueue(t.Context(), "mail", small(id)); err != nil {
+			t.Errorf("%d, again: %v", i, err)
+		}
+	}
+}
+
+// lastSync matches the directory fsync that follows the rename of a commit.
+func lastSync() func(op fsguard.Op, path string) bool {
+	committed := false
+	return func(op fsguard.Op, path string) bool {
+		committed = committed || isCommitPoint(op, path)
+		return committed && op == fsguard.OpSyncDir && path == disk.NamespaceDir
+	}
+}
+
+// EIO after the rename returns an UncertainError with the call's results. Other
+// handles stop until this one resolves it by committing a new revision.
+func TestTrial15UncertainCommit(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		op   history.Step
+		want func(u *queue.UncertainError) bool
+	}{
+		{history.Step{Op: "enqueue", IDs: []string{"m4"}}, func(u *queue.UncertainError) bool {
+			return len(u.Enqueued) == 1 && u.Enqueued[0].ID == "m4" && strings.HasPrefix(u.Enqueued[0].Generation, u.Commit) && u.Enqueued[0].Revision == u.Revision
+		}},
+		{history.Step{Op: "enqueue", IDs: []string{"m4", "m5"}}, func(u *queue.UncertainError) bool {
+			return len(u.Enqueued) == 2 && u.Enqueued[1].ID == "m5"
+		}},
+		{history.Step{Op: "claim", N: 2}, func(u *queue.UncertainError) bool {
+			return len(u.Deliveries) == 2 && u.Deliveries[0].Receipt.ID == "m2" && string(u.Deliveries[1].Payload) == string(payloadOf("m3"))
+		}},
+		{history.Step{Op: "load", IDs: []string{"m1"}}, func(u *queue.UncertainError) bool {
+			return len(u.Deliveries) == 1 && u.Deliveries[0].Receipt.Attempt == 2
+		}},
+		{history.Step{Op: "ack"}, func(u *queue.UncertainError) bool {
+			return u.Enqueued == nil && u.Deliveries == nil && u.Refused == nil
+		}},
+		{history.Step{Op: "fail"}, func(*queue.UncertainError) bool { return true }},
+		{history.Step{Op: "release"}, func(*queue.UncertainError) bool { return true }},
+	} {
+		t.Run(tt.op.Op, func(t *testing.T) {
+			ctx := t.Context()
+			s, w := counted(t)
+			m := &history.Model{Timeless: true}
+			do := func(st history.Step) history.Answer {
+				st.Queue = "mail"
+				a, err := history.Perform(ctx, s, st)
+				if want, ok := m.Apply(st, &a); err != nil || !ok {
+					t.Fatalf("%+v: %+v %v, want %+v", st, a, err, want)
+				}
+				return a
+			}
+			do(history.Step{Op: "enqueue", IDs: []string{"m1", "m2", "m3"}})
+			tt.op.Queue, tt.op.Receipt = "mail", do(history.Step{Op: "claim", N: 1}).Receipts()[0]
+
+			w.Arm(crashtest.FailMatching(lastSync(), unix.EIO, 1))
+			_, err := history.Perform(ctx, s, tt.op)
+			var u *queue.UncertainError
+			if !errors.As(err, &u) || !errors.Is(err, queue.ErrUncertain) || !errors.Is(err, unix.EIO) || !tt.want(u) {
+				t.Fatalf("%v: %+v", err, u)
+			}
+			lock := openLock(t, s.dir)
+			owner, _ := disk.DecodeOwner([]byte(lock.record(t)))
+			if !owner.Uncertain || owner.PID != os.Getpid() {
+				t.Errorf("the record left: %+v", owner)
+			}
+			other, err := Open(ctx, s.dir, nil)
+			mustDo(t, err)
+			defer other.Close()
+			mustStop(t, other, lock, owner)
+			if lines, err := start(t, "try", s.dir).Rest(); err != nil || len(lines) != 1 || lines[0] != "stale true" {
+				t.Errorf("another process: %q %v", lines, err)
+			}
+
+			st, err := s.Status(ctx, queue.StatusOptions{})
+			if err != nil || !st.Confirmed || st.Revision != u.Revision+1 || lock.record(t) != disk.BlankRecord {
+				t.Fatalf("this process's next call: %+v %v, record %q", st, err, lock.record(t))
+			}
+			m, happened := settled(t, m, s, []string{"mail"}, &tt.op)
+			if !happened {
+				t.Error("the rename had been done, and it did not happen")
+			}
+			for _, s := range []*Store{s, other} {
+				if yes, err := s.Resolve(ctx, u); !yes || err != nil {
+					t.Errorf("resolve: %t %v", yes, err)
+				}
+			}
+			do(tt.op) // a retry behaves as after a success
+			settled(t, m, other, []string{"mail"}, nil)
+		})
+	}
+}
+
+// try enqueues into store args[0] and prints the result.
+func try(args []string) error {
+	s, err := Open(context.Background(), args[0], nil)
+	if err != nil {
+		return err
+	}
+	_, err = s.Enqueue(context.Background(), "other", small("x"))
+	var stale *StaleLockError
+	if errors.As(err, &stale) {
+		fmt.Println("stale", stale.Owner.Uncertain)
+		return nil
+	}
+	fmt.Println("enqueued")
+	return err
+}
+
+// Resolve works after the process with the uncertain commit has died and the
+// store has been recovered.
+func TestTrial15UncertainAndDead(t *testing.T) {
+	t.Parallel()
+	for _, consent := range []OnDeadOwner{Stop, AutoRecover} {
+		s, dir := newTestStore(t, &Options{OnDeadOwner: consent})
+		ctx := t.Context()
+		p := start(t, "die uncertain", dir)
+		lines, err := p.Rest()
+		u := &queue.UncertainError{}
+		if killedBy(err) != unix.SIGKILL || len(lines) != 1 || json.Unmarshal([]byte(lines[0]), u) != nil {
+			t.Fatalf("%v %q", err, lines)
+		}
+		if consent == Stop {
+			lock := openLock(t, dir)
+			owner, _ := disk.DecodeOwner([]byte(lock.record(t)))
+			if !owner.Uncertain || owner.PID != p.Cmd.Process.Pid {
+				t.Errorf("the record left: %+v", owner)
+			}
+			mustStop(t, s, lock, owner)
+			if _, err := s.Resolve(ctx, u); !errors.Is(err, ErrStaleLock) {
+				t.Errorf("resolve before recover: %v", err)
+			}
+			if r, err := s.Recover(ctx); err != nil || r.Revision != u.Revision+1 {
+				t.Fatalf("recover: %+v %v", r, err)
+			}
+		}
+		if yes, err := s.Resolve(ctx, u); !yes || err != nil {
+			t.Errorf("%s: resolve: %t %v", consent, yes, err)
+		}
+		if _, err := s.Show(ctx, "mail", "a"); err != nil {
+			t.Errorf("%s: it is not there: %v", consent, err)
+		}
+		never := *u
+		never.Commit = u.Base
+		if yes, err := s.Resolve(ctx, &never); yes || err != nil {
+			t.Errorf("%s: resolve a commit that never was: %t %v", consent, yes, err)
+		}
+	}
+}
+
+// dieUncertain prints the error of an uncertain commit and kills itself.
+func dieUncertain(args []string) error {
+	w := crashtest.Wrap(fsguard.OS(), crashtest.FailMatching(lastSync(), unix.EIO, 1))
+	s, err := Open(context.Background(), args[0], &Options{fs: w})
+	if err != nil {
+		return err
+	}
+	_, err = s.Enqueue(context.Background(), "mail", small("a"))
+	var u *queue.UncertainError
+	if !errors.As(err, &u) {
+		return fmt.Errorf("enqueue: %v", err)
+	}
+	u.Err = nil
+	fmt.Println(jsonOf(u))
+	crashtest.KillSelf()
+	return nil
 }

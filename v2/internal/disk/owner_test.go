@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package disk
 
 import (
 	"strings"
@@ -11,7 +11,6 @@ import (
 	"pgregory.net/rapid"
 
 	"example.com/holdfast/queue"
-	"example.com/holdfast/v2/internal/disk"
 )
 
 func sampleOwner() queue.Owner {
@@ -21,7 +20,7 @@ func sampleOwner() queue.Owner {
 	}
 }
 
-func TestRecordRoundTrip(t *testing.T) {
+func TestOwnerRecordRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := queue.Owner{
 			Token: namedToken(rapid.String().Draw(t, "token")).String(), PID: rapid.IntRange(0, 1<<31-1).Draw(t, "pid"),
@@ -29,27 +28,27 @@ func TestRecordRoundTrip(t *testing.T) {
 			Since:     time.UnixMilli(rapid.Int64Range(0, 253402300799999).Draw(t, "since")).UTC(),
 			Uncertain: rapid.Bool().Draw(t, "uncertain"),
 		}
-		b := disk.EncodeOwner(o)
-		if len(b) != disk.RecordSize {
+		b := EncodeOwner(o)
+		if len(b) != RecordSize {
 			t.Fatalf("a record of %d bytes", len(b))
 		}
-		if got, blank := disk.DecodeOwner(b); got != o || blank {
+		if got, blank := DecodeOwner(b); got != o || blank {
 			t.Fatalf("got %+v, blank %v; want %+v", got, blank, o)
 		}
 	})
 }
 
 // Long fields are truncated to keep the record's size fixed.
-func TestRecordIsCutToFit(t *testing.T) {
+func TestOwnerRecordIsCutToFit(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := sampleOwner()
 		o.PID = 1<<31 - 1
 		o.Host = rapid.String().Draw(t, "host") + strings.Repeat(rapid.SampledFrom([]string{"h", "é", "\x00", "\"", "\xff", "😀"}).Draw(t, "piece"), rapid.IntRange(0, 600).Draw(t, "n"))
 		o.Boot = strings.Repeat(rapid.SampledFrom([]string{"b", "é", "\x00", "\xff"}).Draw(t, "piece"), rapid.IntRange(0, 600).Draw(t, "n"))
-		b := disk.EncodeOwner(o)
-		got, blank := disk.DecodeOwner(b)
+		b := EncodeOwner(o)
+		got, blank := DecodeOwner(b)
 		switch {
-		case len(b) != disk.RecordSize:
+		case len(b) != RecordSize:
 			t.Fatalf("a record of %d bytes: %q", len(b), b)
 		case got.Token != o.Token || blank || !got.Since.Equal(o.Since):
 			t.Fatalf("got %+v, blank %v", got, blank)
@@ -61,9 +60,9 @@ func TestRecordIsCutToFit(t *testing.T) {
 	})
 }
 
-func TestRecordRefusals(t *testing.T) {
-	good := string(disk.EncodeOwner(sampleOwner()))
-	if o, blank := disk.DecodeOwner([]byte(disk.BlankRecord)); o != (queue.Owner{}) || !blank || len(disk.BlankRecord) != disk.RecordSize {
+func TestOwnerRecordRefusals(t *testing.T) {
+	good := string(EncodeOwner(sampleOwner()))
+	if o, blank := DecodeOwner([]byte(BlankRecord)); o != (queue.Owner{}) || !blank || len(BlankRecord) != RecordSize {
 		t.Errorf("the blank record: got %+v, %v", o, blank)
 	}
 	late := sampleOwner()
@@ -71,38 +70,38 @@ func TestRecordRefusals(t *testing.T) {
 	swap := func(old, new string) string { return strings.Replace(good, old, new, 1) }
 	for name, text := range map[string]string{
 		"empty":                       "",
-		"cut":                         good[:disk.RecordSize-1],
+		"cut":                         good[:RecordSize-1],
 		"cut in the object":           good[:100],
 		"too long":                    good + " ",
-		"blank without its newline":   strings.Repeat(" ", disk.RecordSize),
-		"blank and short":             disk.BlankRecord[1:],
-		"blank and long":              " " + disk.BlankRecord,
-		"blank but for one byte":      "x" + disk.BlankRecord[1:],
-		"zeros":                       string(make([]byte, disk.RecordSize)),
-		"half blanked":                disk.BlankRecord[:40] + good[40:],
-		"half written":                good[:40] + disk.BlankRecord[40:],
-		"no newline":                  good[:disk.RecordSize-1] + " ",
-		"something in the padding":    good[:disk.RecordSize-2] + "x\n",
-		"a tab in the padding":        good[:disk.RecordSize-2] + "\t\n",
-		"space inside":                swap(`"pid":4711`, `"pid": 4711`)[:disk.RecordSize-1] + "\n",
+		"blank without its newline":   strings.Repeat(" ", RecordSize),
+		"blank and short":             BlankRecord[1:],
+		"blank and long":              " " + BlankRecord,
+		"blank but for one byte":      "x" + BlankRecord[1:],
+		"zeros":                       string(make([]byte, RecordSize)),
+		"half blanked":                BlankRecord[:40] + good[40:],
+		"half written":                good[:40] + BlankRecord[40:],
+		"no newline":                  good[:RecordSize-1] + " ",
+		"something in the padding":    good[:RecordSize-2] + "x\n",
+		"a tab in the padding":        good[:RecordSize-2] + "\t\n",
+		"space inside":                swap(`"pid":4711`, `"pid": 4711`)[:RecordSize-1] + "\n",
 		"leading zero":                swap(`"pid":4711`, `"pid":0471`),
-		"pid of another size":         swap(`"pid":4711,"host":"phone"`, `"pid":99999999999,"host":""`)[:disk.RecordSize-1] + "\n",
+		"pid of another size":         swap(`"pid":4711,"host":"phone"`, `"pid":99999999999,"host":""`)[:RecordSize-1] + "\n",
 		"case":                        swap(`"owner"`, `"Owner"`),
 		"unknown field":               swap(`"host"`, `"hose"`),
 		"token":                       swap(sampleOwner().Token[:1], "1"),
 		"time in another zone":        swap(`678Z`, `678z`),
 		"a day that is none":          swap(`2026-01-02`, `2026-02-30`),
 		"comma for the point":         swap(`05.678Z`, `05,678Z`),
-		"a year of five digits":       string(disk.EncodeOwner(late)),
+		"a year of five digits":       string(EncodeOwner(late)),
 		"neither true nor false":      swap(`false`, `maybe`),
-		"escape that needs not be":    swap(`phone"`, `\u0070"`)[:disk.RecordSize-1] + "\n",
-		"array":                       "[]" + disk.BlankRecord[2:],
-		"json of the wrong beginning": " " + good[:disk.RecordSize-2] + "\n",
+		"escape that needs not be":    swap(`phone"`, `\u0070"`)[:RecordSize-1] + "\n",
+		"array":                       "[]" + BlankRecord[2:],
+		"json of the wrong beginning": " " + good[:RecordSize-2] + "\n",
 	} {
 		if text == good {
 			t.Errorf("%s: the case changes nothing", name)
 		}
-		if o, blank := disk.DecodeOwner([]byte(text)); o != (queue.Owner{}) || blank {
+		if o, blank := DecodeOwner([]byte(text)); o != (queue.Owner{}) || blank {
 			t.Errorf("%s: got %+v, blank %v; want an owner that cannot be read", name, o, blank)
 		}
 	}
