@@ -13,10 +13,10 @@ import (
 // inMemory lists the slow tests that use a simulated disk. They make few system
 // calls, so only one scenario of TestCrash runs under the filters.
 func inMemory() map[string]string {
-	const why = "plays in memory"
+	const why = "uses a simulated disk"
 	apart := map[string]string{}
 	for _, test := range []string{
-		"TestCrashCreate", "TestCrashImportRunAgain", "TestCrashThenLook", "TestCrashTwice", "TestFault", "TestFaultLeft", "TestUncertain",
+		"TestCrashCreate", "TestCrashImportRunAgain", "TestCrashThenRead", "TestCrashTwice", "TestFault", "TestFaultThenExit", "TestUncertain",
 		"TestHolderCrash", "TestInterleave", "TestCrashDuringRemoval", "TestWriteCostIsFlat",
 	} {
 		apart["^"+test+"$"] = why
@@ -34,9 +34,9 @@ func inMemory() map[string]string {
 // startProcesses lists the tests that start a process too late to skip
 // themselves.
 var startProcesses = map[string]string{
-	"^TestManyWaitAsOne$":          inTheMiddle,
-	"^TestTrial15UncertainCommit$": inTheMiddle,
-	"^TestTrial26TwoHandles$":      inTheMiddle,
+	"^TestLockWaitIsShared$":         inTheMiddle,
+	"^TestSyncErrorAfterRename$":     inTheMiddle,
+	"^TestLockExcludesOtherHandles$": inTheMiddle,
 }
 
 const inTheMiddle = "starts a process while it holds the lock or a commit up"
@@ -44,20 +44,20 @@ const inTheMiddle = "starts a process while it holds the lock or a commit up"
 // makeLinks lists the tests that create links for the store to refuse.
 var makeLinks = map[string]string{
 	"^TestCreateWhere$/symlink":                   linksItself,
-	"^TestTwoSpellings$":                          linksItself,
+	"^TestSymlinkedRoot$":                         linksItself,
 	"^TestReplacedWhileOpen$/symlink":             linksItself,
 	"^TestBadStores$/symlink":                     linksItself,
-	"^TestOddPlaces$/./symlink":                   linksItself,
-	"^TestOddPlacesHardLink$":                     linksItself,
+	"^TestWrongFileType$/./symlink":               linksItself,
+	"^TestWrongFileTypeHardLink$":                 linksItself,
 	"^TestBadStoresHardLink$":                     linksItself,
 	"^TestResumeRefusesWhatItDidNotMake$/symlink": linksItself,
-	"^TestAbsenceOfEvidence$":                     linksItself,
+	"^TestIrregularHolderFiles$":                  linksItself,
 }
 
-const linksItself = "makes links itself, as bait"
+const linksItself = "creates links"
 
-// quickly lists the skip messages that are accepted under the filters.
-var quickly = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1"}
+// allowedSkips lists the skip messages that are accepted under the filters.
+var allowedSkips = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1"}
 
 // The suite passes under Android's seccomp filter, also with link calls trapped.
 // It is built without cgo, as for a phone, and runtime start-up is filtered too.
@@ -70,14 +70,14 @@ func TestSuiteUnderFilters(t *testing.T) {
 	path := l.BuildTests(t)
 	for how, s := range map[sandbox.Confinement]sandbox.Suite{
 		sandbox.AsAppWithoutLinks: {Apart: makeLinks},
-		sandbox.AsApp:             {Only: wholeTests(makeLinks)},
+		sandbox.AsApp:             {Only: parentTests(makeLinks)},
 	} {
 		t.Run(string(how), func(t *testing.T) {
 			t.Parallel()
 			apart := inMemory()
 			maps.Copy(apart, startProcesses)
 			maps.Copy(apart, s.Apart)
-			s.Apart, s.Skips = apart, quickly
+			s.Apart, s.Skips = apart, allowedSkips
 			if err := s.Run(t, l, how, path); err != nil {
 				t.Error(err)
 			}
@@ -85,8 +85,8 @@ func TestSuiteUnderFilters(t *testing.T) {
 	}
 }
 
-// wholeTests returns a pattern for the top-level tests of the given subtests.
-func wholeTests(parts map[string]string) string {
+// parentTests returns a pattern for the top-level tests of the given subtests.
+func parentTests(parts map[string]string) string {
 	var names []string
 	for part := range parts {
 		name, _, _ := strings.Cut(part, "/")

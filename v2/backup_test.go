@@ -21,16 +21,16 @@ import (
 	"example.com/holdfast/v2/internal/index"
 )
 
-// backupFixture returns a store with segments, messages in every state, a
-// paused queue, a cursor and two imports. It also returns the receipts of its
-// active and reaped leases.
+// backupFixture returns a store with segments, messages in every state, a paused
+// queue, a cursor and two imports. It also returns the receipts of its active
+// and reaped leases.
 func backupFixture(t *testing.T, o *Options) (s *Store, dir string, out []queue.Receipt) {
 	t.Helper()
 	if o == nil {
 		o = &Options{}
 	}
 	o.index = index.TinyConfig
-	clock := &handClock{rigStart}
+	clock := &manualClock{testEpoch}
 	o.clock = clock
 	s, dir = newTestStore(t, o)
 	ctx := t.Context()
@@ -57,8 +57,8 @@ func backupFixture(t *testing.T, o *Options) (s *Store, dir string, out []queue.
 	}
 	mustEnqueue(t, s, "mail", small("x"))
 	mustDo(t, s.Pause(ctx, "later"), second(s.Update(ctx, queue.CursorChange{Queue: "feed", Cursor: "offset 42"})))
-	mustImport(t, s, "old", namedToken("open"), foreign("a", ImportedPending), foreign("b", ImportedFailed))
-	closed := mustImport(t, s, "older", namedToken("closed"), foreign("a", ImportedClaimed))
+	mustImport(t, s, "old", namedToken("open"), importedMessage("a", ImportedPending), importedMessage("b", ImportedFailed))
+	closed := mustImport(t, s, "older", namedToken("closed"), importedMessage("a", ImportedClaimed))
 	mustDo(t, closed.Close(ctx))
 	return s, dir, out
 }
@@ -249,7 +249,7 @@ func TestBackupReadOnly(t *testing.T) {
 		t.Errorf("%+v", b)
 	}
 	_, err = Open(t.Context(), copied, nil)
-	refusal(t, "open", err, ErrNoStore, "copy")
+	wantError(t, "open", err, ErrNoStore, "copy")
 	mustDo(t, reader.Close())
 	if open := w.Open(); len(open) > 0 {
 		t.Errorf("left open: %q", open)

@@ -44,16 +44,16 @@ func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
 }
 
 // A call that runs out of descriptors or space does not fail its whole batch.
-func TestNeighboursOfACallWithoutRoom(t *testing.T) {
+func TestResourceErrorFailsOneCall(t *testing.T) {
 	for _, errno := range []syscall.Errno{syscall.EMFILE, syscall.ENOSPC} {
 		t.Run(errno.Error(), func(t *testing.T) {
-			d, s, w := onDisk(t)
+			d, s, w := wrappedSimStore(t)
 			mustDo(t, second(s.Enqueue(t.Context(), "mail", small("a"))))
 			held := mustClaim(t, s, "mail", queue.ClaimOptions{})
 			w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpCreate && strings.HasSuffix(path, disk.PayloadFile)
 			}, errno, 0))
-			errs := together(t, d, s,
+			errs := inOneBatch(t, d, s,
 				func() error { return s.Ack(t.Context(), held[0].Receipt) },
 				func() error { _, err := s.Enqueue(t.Context(), "mail", small("b")); return err },
 			)
@@ -70,11 +70,11 @@ func TestHugeSizeInTheState(t *testing.T) {
 	mustDo(t, second(s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"1234567"`)})))
 	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 	text := string(mustRead(t, path))
-	planted := withValidSum(strings.Replace(text, `"size":9,`, `"size":9007199254740990,`, 1))
-	if !strings.Contains(planted, "9007199254740990") {
+	forged := withValidSum(strings.Replace(text, `"size":9,`, `"size":9007199254740990,`, 1))
+	if !strings.Contains(forged, "9007199254740990") {
 		t.Fatal("the size was not found in the state")
 	}
-	mustDo(t, os.WriteFile(path, []byte(planted), 0o600))
+	mustDo(t, os.WriteFile(path, []byte(forged), 0o600))
 	r, err := VerifyDir(t.Context(), dir, nil, VerifyOptions{})
 	if err != nil || r.OK || len(r.Faults) != 1 || !strings.Contains(r.Faults[0].Reason, "ends after 9 of 9007199254740990") {
 		t.Errorf("verify: %+v, %v", r, err)
@@ -89,7 +89,7 @@ func TestHugeSizeInTheState(t *testing.T) {
 }
 
 // A commit that would overflow a counter is refused.
-func TestNumbersAtTheirEnd(t *testing.T) {
+func TestCounterOverflow(t *testing.T) {
 	for _, change := range [][2]string{
 		{`"revision":"3"`, `"revision":"18446744073709551615"`},
 		{`"next":1`, `"next":9007199254740991`},
@@ -102,17 +102,17 @@ func TestNumbersAtTheirEnd(t *testing.T) {
 		s.Close()
 		path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 		text := string(mustRead(t, path))
-		planted := withValidSum(strings.Replace(text, change[0], change[1], 1))
-		if !strings.Contains(planted, change[1]) {
+		forged := withValidSum(strings.Replace(text, change[0], change[1], 1))
+		if !strings.Contains(forged, change[1]) {
 			t.Fatalf("%s is not in the state", change[0])
 		}
-		mustDo(t, os.WriteFile(path, []byte(planted), 0o600))
+		mustDo(t, os.WriteFile(path, []byte(forged), 0o600))
 		s, err = Open(t.Context(), dir, nil)
 		mustDo(t, err)
 		if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, queue.ErrFull) {
 			t.Errorf("%s: %v", change[1], err)
 		}
-		if got := string(mustRead(t, path)); got != planted {
+		if got := string(mustRead(t, path)); got != forged {
 			t.Errorf("%s: the state changed", change[1])
 		}
 		s.Close()
@@ -120,7 +120,7 @@ func TestNumbersAtTheirEnd(t *testing.T) {
 }
 
 func TestPayloadsAreNotShared(t *testing.T) {
-	d, s, _ := onDisk(t)
+	d, s, _ := wrappedSimStore(t)
 	var first, second queue.Delivery
 	load := func(to *queue.Delivery) func() error {
 		return func() (err error) {
@@ -128,7 +128,7 @@ func TestPayloadsAreNotShared(t *testing.T) {
 			return err
 		}
 	}
-	errs := together(t, d, s,
+	errs := inOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err }, load(&first), load(&second))
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
@@ -142,7 +142,7 @@ func TestPayloadsAreNotShared(t *testing.T) {
 // A hard link to an object may belong to a backup. The claim is refused, and the
 // message is not failed.
 func TestLinkedObjectIsNotDamage_HardLink(t *testing.T) {
-	d, s, _ := onDisk(t)
+	d, s, _ := wrappedSimStore(t)
 	mustDo(t, second(s.Enqueue(t.Context(), "mail", small("a"))))
 	shown, err := s.Show(t.Context(), "mail", "a")
 	mustDo(t, err)
@@ -169,7 +169,7 @@ func TestNotBeforeBeyondBounds(t *testing.T) {
 }
 
 // An open store refuses an older state.json, which would reissue receipts.
-func TestStateThatGoesBack(t *testing.T) {
+func TestOlderStateIsRefused(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 	mustEnqueue(t, s, "mail", small("a"))

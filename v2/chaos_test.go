@@ -133,7 +133,7 @@ type chaos struct {
 	wall, boot time.Duration
 	alive      []*chaosChild
 	mu         sync.Mutex
-	said       []string // lines such as "acked ID"
+	output     []string // lines such as "acked ID"
 	counts     map[string]int
 }
 
@@ -157,7 +157,7 @@ func (c *chaos) start() {
 		}
 		for p.Out.Scan() {
 			c.mu.Lock()
-			c.said = append(c.said, p.Out.Text())
+			c.output = append(c.output, p.Out.Text())
 			c.mu.Unlock()
 		}
 		p.ended <- p.Cmd.Wait()
@@ -190,7 +190,7 @@ func (c *chaos) stop() {
 			p.signal(unix.SIGSTOP)
 		}
 		for _, p := range c.alive {
-			stands(c.t, p.Cmd.Process.Pid)
+			awaitStopped(c.t, p.Cmd.Process.Pid)
 		}
 		free := c.locksAreFree()
 		victim := -1
@@ -214,8 +214,8 @@ func (c *chaos) stop() {
 	}
 }
 
-// stands blocks until the kernel reports that the process has stopped.
-func stands(t testing.TB, pid int) {
+// awaitStopped blocks until the kernel reports that the process has stopped.
+func awaitStopped(t testing.TB, pid int) {
 	var status unix.WaitStatus
 	for {
 		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
@@ -356,7 +356,7 @@ func (c *chaos) end(ctx context.Context, ids []string) {
 	}
 	settled := map[string]int{}
 	lost := 0
-	for _, line := range c.said {
+	for _, line := range c.output {
 		what, id, _ := strings.Cut(line, " ")
 		switch {
 		case what == string(worker.EventLost):
@@ -373,8 +373,8 @@ func (c *chaos) end(ctx context.Context, ids []string) {
 		}
 	}
 	// A worker may be killed between a commit and printing it.
-	if unsaid := chaosMessages - len(settled); unsaid > 3*c.counts["killed"] {
-		t.Errorf("%d settlements were said by nobody", unsaid)
+	if unreported := chaosMessages - len(settled); unreported > 3*c.counts["killed"] {
+		t.Errorf("%d settlements were said by nobody", unreported)
 	}
 	t.Logf("%d claims were lost to others", lost)
 }

@@ -19,7 +19,7 @@ func TestCollectKeeps(t *testing.T) {
 	tok := disk.Token{7}.String()
 	for _, c := range []struct {
 		name   string
-		plant  func(d *crashtest.Disk, objects string)
+		create func(d *crashtest.Disk, objects string)
 		reason string
 		entry  string
 		fails  error
@@ -60,8 +60,8 @@ func TestCollectKeeps(t *testing.T) {
 		{"a temp that is a directory", func(d *crashtest.Disk, in string) { d.MkdirAll(inCrash(disk.StateTemp(disk.Token{5}))) }, KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			d, s, _ := collectScene(t, withGarbage)
-			c.plant(d, inCrash(disk.ObjectsDir))
+			d, s, _ := simFixture(t, withGarbage)
+			c.create(d, inCrash(disk.ObjectsDir))
 			r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 3})
 			if !errors.Is(err, c.fails) || !r.Done || r.Objects != garbage || r.Temps != 1 {
 				t.Errorf("collect: %+v, %v; want the others gone, and %v", r, err, c.fails)
@@ -86,7 +86,7 @@ func TestCollectGivesUp(t *testing.T) {
 		errno unix.Errno
 		meets int
 	}{{unix.EROFS, 1}, {unix.EMFILE, 1}, {unix.EIO, garbage}} {
-		_, s, w := collectScene(t, withGarbage)
+		_, s, w := simFixture(t, withGarbage)
 		w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRemoveDir }, c.errno, 0))
 		r, err := s.Collect(t.Context(), CollectOptions{})
 		if n := r.kept(KeptRefused); !errors.Is(err, c.errno) || n != int64(c.meets) || r.Done != (c.meets > 1) {

@@ -23,21 +23,21 @@ import (
 // Each hold of the lock deletes a bounded number of entries, and other calls run
 // in between.
 func TestCollectInSteps(t *testing.T) {
-	d, s, w := collectScene(t, withGarbage)
-	other := beside(t, d)
-	told := 0
+	d, s, w := simFixture(t, withGarbage)
+	other := openSecond(t, d)
+	steps := 0
 	r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 2, Progress: func(r CollectReport) {
-		told++
+		steps++
 		if r.Looked > r.Total {
-			t.Errorf("told %+v after %d holds", r, told)
+			t.Errorf("told %+v after %d holds", r, steps)
 		}
-		mustEnqueue(t, other, "mail", small(fmt.Sprint("between-", told)))
-		if told == 2 { // this orphan is left to the next collection
+		mustEnqueue(t, other, "mail", small(fmt.Sprint("between-", steps)))
+		if steps == 2 { // this orphan is left to the next collection
 			mustDo(t, ackOf(other, "between-1"))
 		}
 	}})
-	if err != nil || r.Objects != garbage || r.Temps != 1 || told != 3 {
-		t.Errorf("collect: %+v, %v; told %d times", r, err, told)
+	if err != nil || r.Objects != garbage || r.Temps != 1 || steps != 3 {
+		t.Errorf("collect: %+v, %v; told %d times", r, err, steps)
 	}
 	holds := removals(w)
 	if len(holds) != 3 {
@@ -70,7 +70,7 @@ func TestCollectHoldsAreBounded(t *testing.T) {
 
 // Each hold syncs the directory of state.json before it deletes.
 func TestCollectSyncsTheParentFirst(t *testing.T) {
-	_, s, w := collectScene(t, withGarbage)
+	_, s, w := simFixture(t, withGarbage)
 	parent := func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpSyncDir && strings.Contains(path, disk.NamespaceDir)
 	}
@@ -98,7 +98,7 @@ func TestCollectSyncsTheParentFirst(t *testing.T) {
 // Collect makes an unsynced state durable before it deletes what the previous
 // state needs.
 func TestCollectAfterALostSync(t *testing.T) {
-	d, s, _ := collectScene(t, withThree)
+	d, s, _ := simFixture(t, withThree)
 	s.Close()
 	d.Settle()
 	p := d.Process()
@@ -107,7 +107,7 @@ func TestCollectAfterALostSync(t *testing.T) {
 	_, err = liar.Clear(t.Context(), "mail", queue.ClearOptions{})
 	mustDo(t, err, liar.Close())
 
-	other := beside(t, d)
+	other := openSecond(t, d)
 	r, err := other.Collect(t.Context(), CollectOptions{})
 	if err != nil || r.Objects != 1 {
 		t.Fatalf("collect: %+v, %v", r, err)
@@ -141,8 +141,8 @@ func (d lyingDir) Sync() error { return nil }
 
 // Collect deletes nothing while a reader has pinned the objects.
 func TestCollectIsDeferred(t *testing.T) {
-	d, s, w := collectScene(t, withGarbage)
-	other := beside(t, d)
+	d, s, w := simFixture(t, withGarbage)
+	other := openSecond(t, d)
 	var reader fsguard.Dir
 	mustDo(t, other.read(t.Context(), func(v *view) (err error) {
 		reader, err = v.handles.ShareObjects()
@@ -177,11 +177,11 @@ func TestCollectIsDeferred(t *testing.T) {
 }
 
 // Collect must not act on another call's uncommitted changes.
-func TestCollectGoesAlone(t *testing.T) {
-	d, s, w := collectScene(t, withThree)
+func TestCollectIgnoresUncommittedChanges(t *testing.T) {
+	d, s, w := simFixture(t, withThree)
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 3})
 	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRename }, unix.EIO, 1))
-	errs := together(t, d, s,
+	errs := inOneBatch(t, d, s,
 		func() error {
 			_, err := s.Clear(t.Context(), "mail", queue.ClearOptions{Leased: true})
 			return err

@@ -19,8 +19,8 @@ import (
 
 // Collect deletes exactly the unreferenced objects and temporary files.
 func TestCollect(t *testing.T) {
-	_, s, w := collectScene(t, withGarbage)
-	before := mustLook(t, s)
+	_, s, w := simFixture(t, withGarbage)
+	before := mustDump(t, s)
 	names := objectNames(t, w, crashDir)
 	mustBeClean(t, s, garbage, 1)
 
@@ -34,7 +34,7 @@ func TestCollect(t *testing.T) {
 		t.Errorf("collect: %+v, %v\nwant %+v", got, err, want)
 	}
 	mustBeClean(t, s, 0, 0)
-	if after := mustLook(t, s); after != before {
+	if after := mustDump(t, s); after != before {
 		t.Errorf("found\n%swant\n%s", after, before)
 	}
 	want.Objects, want.Bytes, want.Temps, want.TempBytes, want.FreedBytes = 0, 0, 0, 0, 0
@@ -47,29 +47,29 @@ func TestCollect(t *testing.T) {
 
 // A dry run works on a read-only handle and predicts the real report.
 func TestCollectDryRun(t *testing.T) {
-	d, s, w := collectScene(t, withGarbage)
-	look, err := OpenReadOnly(t.Context(), crashDir, crashOptions(d.Process()))
+	d, s, w := simFixture(t, withGarbage)
+	reader, err := OpenReadOnly(t.Context(), crashDir, crashOptions(d.Process()))
 	mustDo(t, err)
-	defer look.Close()
+	defer reader.Close()
 	before := objectNames(t, w, crashDir)
 	w.Arm(crashtest.Plan{})
-	told, err := look.Collect(t.Context(), CollectOptions{DryRun: true})
+	dry, err := reader.Collect(t.Context(), CollectOptions{DryRun: true})
 	mustDo(t, err)
 	if after := objectNames(t, w, crashDir); !slices.Equal(after, before) || w.Count(fsguard.OpRemove, fsguard.OpRemoveDir, fsguard.OpWrite, fsguard.OpSyncDir) > 0 {
 		t.Errorf("a dry run left %q of %q\n%s", after, before, w.Trace())
 	}
-	if _, err := look.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrReadOnly) {
-		t.Errorf("collect of a store opened for looking: %v", err)
+	if _, err := reader.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrReadOnly) {
+		t.Errorf("collect of a store opened read-only: %v", err)
 	}
 	done, err := s.Collect(t.Context(), CollectOptions{})
-	told.FreedBytes, told.ReclaimableBytes = told.ReclaimableBytes, told.FreedBytes
-	if told.DryRun = false; err != nil || fmt.Sprint(told) != fmt.Sprint(done) {
-		t.Errorf("told %+v\ndone %+v, %v", told, done, err)
+	dry.FreedBytes, dry.ReclaimableBytes = dry.ReclaimableBytes, dry.FreedBytes
+	if dry.DryRun = false; err != nil || fmt.Sprint(dry) != fmt.Sprint(done) {
+		t.Errorf("told %+v\ndone %+v, %v", dry, done, err)
 	}
 }
 
 func TestCollectRefuses(t *testing.T) {
-	_, s, w := collectScene(t, withGarbage)
+	_, s, w := simFixture(t, withGarbage)
 	for _, n := range []int{-1, maxStepEntries + 1} {
 		if _, err := s.Collect(t.Context(), CollectOptions{StepEntries: n}); !errors.Is(err, queue.ErrInvalid) {
 			t.Errorf("steps of %d: %v", n, err)
@@ -92,7 +92,7 @@ func TestCollectRefuses(t *testing.T) {
 // Collect refuses a store that needs recovery, but resolves an uncertain commit
 // of its own handle.
 func TestCollectWaitsForTheOperator(t *testing.T) {
-	d, s, w := collectScene(t, withGarbage)
+	d, s, w := simFixture(t, withGarbage)
 	lock := d.ReadRaw(inCrash(disk.LockFile))
 	d.WriteRaw(inCrash(disk.LockFile), disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
 	for _, dry := range []bool{false, true} {
@@ -101,7 +101,7 @@ func TestCollectWaitsForTheOperator(t *testing.T) {
 		}
 	}
 	d.WriteRaw(inCrash(disk.LockFile), lock)
-	other := beside(t, d)
+	other := openSecond(t, d)
 
 	w.Arm(crashtest.FailMatching(lastSync(), unix.EIO, 1))
 	if err := ackOf(s, "m010"); !errors.Is(err, queue.ErrUncertain) {
@@ -129,7 +129,7 @@ func ackOf(s *Store, id string) error {
 
 // Deleting needs no space, even if nothing can be written at all.
 func TestCollectOnAFullDisk(t *testing.T) {
-	d, s, w := collectScene(t, withGarbage)
+	d, s, w := simFixture(t, withGarbage)
 	s.opts.index.BufferBytes = 100 // make compacting worthwhile
 	d.SetFree(0)
 	w.Arm(crashtest.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpCreate }, unix.ENOSPC, 0))

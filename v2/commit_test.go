@@ -35,7 +35,7 @@ func hookAt(kind fsguard.Op, name string, do func()) crashtest.Plan {
 
 // A changed state.json is detected even if its inode, size and times match.
 func TestChangedStateThatLooksTheSame(t *testing.T) {
-	d, s, _ := onDisk(t)
+	d, s, _ := wrappedSimStore(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	waitIdle(s)
 	file, err := simSpace(t, d).OpenWrite(disk.StateFile)
@@ -58,16 +58,16 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 
 // A commit does not overwrite a state.json that was replaced while it ran.
 func TestReplacedInsideACommit(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	space := simSpace(t, d)
 	_, info, err := createIn(space, "foreign")
 	mustDo(t, err)
 	w.Arm(hookAt(fsguard.OpSyncDir, disk.ObjectsDir, func() { mustDo(t, space.Rename("foreign", disk.StateFile)) }))
 	_, err = s.Enqueue(t.Context(), "mail", small("b"))
-	refusal(t, "enqueue", err, ErrReplaced, disk.StateFile)
+	wantError(t, "enqueue", err, ErrReplaced, disk.StateFile)
 	if is, err := space.Lstat(disk.StateFile); err != nil || is.Identity != info.Identity {
-		t.Errorf("what stands there is another file: %+v, %v", is, err)
+		t.Errorf("state.json was overwritten: %+v, %v", is, err)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestRenameThatDidNotHappen(t *testing.T) {
 		"sync":         isStateSync,
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, s, w := onDisk(t)
+			_, s, w := wrappedSimStore(t)
 			w.Arm(crashtest.FailMatching(match, syscall.EIO, 1))
 			_, err := s.Enqueue(t.Context(), "mail", small("a"))
 			if !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
@@ -108,13 +108,13 @@ func TestRenameThatDidNotHappen(t *testing.T) {
 // The retry must reopen objects/. The wrapper reports a second fsync on a
 // descriptor whose first one failed.
 func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{})
 	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpSyncDir && path == filepath.Join(disk.NamespaceDir, disk.ObjectsDir)
 	}, syscall.ENOSPC, 1))
-	errs := together(t, d, s,
+	errs := inOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("b")); return err },
 		func() error { return s.ReplacePayload(t.Context(), held[0].Receipt, []byte(`"other"`)) },
 	)
@@ -151,7 +151,7 @@ func waitIdle(s *Store) { until(func() bool { return !s.batcher.State().Running 
 
 // Recover removes and counts a dead writer's temporary files.
 func TestRecoverRemovesTemps(t *testing.T) {
-	d, s, _ := onDisk(t)
+	d, s, _ := wrappedSimStore(t)
 	space := simSpace(t, d)
 	temp := disk.StateTemp(disk.Token{9})
 	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+temp, []byte("half"))
@@ -161,6 +161,6 @@ func TestRecoverRemovesTemps(t *testing.T) {
 		t.Errorf("recovery %+v, %v; want one temp removed", recovery, err)
 	}
 	if _, err := space.Lstat(temp); err == nil {
-		t.Errorf("%s still stands", temp)
+		t.Errorf("%s still exists", temp)
 	}
 }

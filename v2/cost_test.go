@@ -15,7 +15,7 @@ import (
 // The bytes written to enqueue, claim and ack one message stay far below the
 // size of the backlog's records (over 500 KiB here), whatever its shape.
 func TestWriteCostIsFlat(t *testing.T) {
-	alone(t)
+	skipUnderRace(t)
 	const backlog, messages, limit = 2000, 100, 64 << 10
 	type enqueue = queue.EnqueueChange
 	for name, shape := range map[string]struct {

@@ -72,8 +72,8 @@ type crashScenario struct {
 
 	damaged bool // Verify is expected to find a damaged payload
 
-	// index, if set, makes the steps flush the index. The process that checks
-	// the result uses the default thresholds.
+	// index, if set, makes the steps flush the index. The process that checks the
+	// result uses the default thresholds.
 	index index.Config
 }
 
@@ -138,8 +138,8 @@ func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 				if try > 0 {
 					wrong("%s: the next try: %w", key, err)
 				}
-				if !tellsWhy(err, fs) {
-					wrong("%s: the error does not tell what failed: %w", key, err)
+				if !wrapsCause(err, fs) {
+					wrong("%s: the error does not wrap its cause: %w", key, err)
 				}
 			}
 		}
@@ -152,9 +152,9 @@ func (c crashScenario) run(fs fsguard.FS, j *crashtest.Journal) {
 // wrongKey is the journal key of results that are incorrect for any disk state.
 const wrongKey = "wrong"
 
-// tellsWhy reports whether err wraps ErrStaleLock or the errno of a failed
+// wrapsCause reports whether err wraps ErrStaleLock or the errno of a failed
 // operation.
-func tellsWhy(err error, fs fsguard.FS) bool {
+func wrapsCause(err error, fs fsguard.FS) bool {
 	w, ok := fs.(*crashtest.Wrapper)
 	return !ok || errors.Is(err, ErrStaleLock) || slices.ContainsFunc(w.Events(), func(e crashtest.Event) bool {
 		var errno syscall.Errno
@@ -206,9 +206,9 @@ func allowed(j *crashtest.Journal, steps int) []int {
 	return []int{steps}
 }
 
-// looks runs the scenario without faults. Element i describes the store after i
+// dumps runs the scenario without faults. Element i describes the store after i
 // steps.
-func (c crashScenario) looks(t *testing.T) []string {
+func (c crashScenario) dumps(t *testing.T) []string {
 	d := crashtest.NewDisk()
 	c.make(t, d)
 	s, err := Open(t.Context(), crashDir, c.configure(crashOptions(d.Process())))
@@ -216,14 +216,14 @@ func (c crashScenario) looks(t *testing.T) []string {
 	defer s.Close()
 	r := receipts{}
 	r.load(s)
-	out := []string{mustLook(t, s)}
+	out := []string{mustDump(t, s)}
 	for i, step := range c.steps {
 		before := d.ReadRaw(inCrash(disk.StateFile))
 		if err := step(t.Context(), s, r); err != nil {
 			t.Fatalf("step %d: %v", i, err)
 		}
 		c.wantIndexWork(t, before, d.ReadRaw(inCrash(disk.StateFile)))
-		out = append(out, mustLook(t, s))
+		out = append(out, mustDump(t, s))
 	}
 	for i := 1; i < len(out); i++ {
 		if out[i] == out[i-1] {
@@ -247,20 +247,20 @@ func (c crashScenario) make(t testing.TB, d *crashtest.Disk) {
 }
 
 func (c crashScenario) scenario(t *testing.T) crashtest.Scenario {
-	looks := c.looks(t)
+	dumps := c.dumps(t)
 	return crashtest.Scenario{
 		Name:  c.name,
 		Setup: c.make,
 		Run:   c.run,
 		Check: func(t testing.TB, fs fsguard.FS, j *crashtest.Journal) error {
-			return c.check(fs, j, looks)
+			return c.check(fs, j, dumps)
 		},
 	}
 }
 
 // check recovers the store in a new process, compares it with the journal and
 // verifies that it is writable.
-func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string) error {
+func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, dumps []string) error {
 	if e, ok := j.Last(wrongKey); ok {
 		return e.Value.(error)
 	}
@@ -276,7 +276,7 @@ func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string
 	}
 	if !status.Confirmed {
 		if status.Complete() {
-			return errors.New("an unsettled status says complete")
+			return errors.New("an unconfirmed status says complete")
 		}
 		if _, err := s.Clear(ctx, "nothing", queue.ClearOptions{}); !errors.Is(err, ErrStaleLock) {
 			return fmt.Errorf("a call under a dead owner's record: %v, want ErrStaleLock", err)
@@ -289,16 +289,16 @@ func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string
 	if err != nil || !report.Confirmed || report.OK == c.damaged {
 		return fmt.Errorf("verify: %+v, %v", report, err)
 	}
-	got, err := look(s)
+	got, err := dumpStore(s)
 	if err != nil {
-		return fmt.Errorf("look: %w", err)
+		return fmt.Errorf("dump: %w", err)
 	}
-	want := allowed(j, len(looks)-1)
-	at := slices.IndexFunc(want, func(i int) bool { return looks[i] == got })
+	want := allowed(j, len(dumps)-1)
+	at := slices.IndexFunc(want, func(i int) bool { return dumps[i] == got })
 	if at < 0 {
 		var b strings.Builder
 		for _, i := range want {
-			fmt.Fprintf(&b, "after %d steps:\n%s", i, looks[i])
+			fmt.Fprintf(&b, "after %d steps:\n%s", i, dumps[i])
 		}
 		return fmt.Errorf("found\n%swant one of\n%s", got, b.String())
 	}
@@ -318,7 +318,7 @@ func (c crashScenario) check(fs fsguard.FS, j *crashtest.Journal, looks []string
 			return err
 		}
 	}
-	return workOn(s, j)
+	return checkWritable(s, j)
 }
 
 // collectAll checks that Collect removes all garbage and changes no message.
@@ -331,7 +331,7 @@ func collectAll(s *Store, want string) error {
 	if err != nil || !r.OK || r.Orphans+r.Temps > 0 {
 		return fmt.Errorf("verify after collecting: %+v, %w", r, err)
 	}
-	if got, err := look(s); err != nil || got != want {
+	if got, err := dumpStore(s); err != nil || got != want {
 		return fmt.Errorf("after collecting: %w\n%swant\n%s", err, got, want)
 	}
 	return nil
@@ -363,8 +363,8 @@ func checkResolve(s *Store, j *crashtest.Journal, found int) error {
 	return nil
 }
 
-// workOn enqueues a probe message, which must survive any later crash.
-func workOn(s *Store, j *crashtest.Journal) error {
+// checkWritable enqueues a probe message, which must survive any later crash.
+func checkWritable(s *Store, j *crashtest.Journal) error {
 	ctx := context.Background()
 	_, err := s.Show(ctx, "probe", "p")
 	if _, acked := j.Last("probe", crashtest.Acked); acked && err != nil {

@@ -40,8 +40,8 @@ func adding(n int, ms ...Imported) crashStep {
 
 // These messages cover every state, and an ID that is both claimed and pending.
 var (
-	importFirst  = []Imported{foreign("x", ImportedClaimed), foreign("y", ImportedClaimed), foreign("x", ImportedPending)}
-	importSecond = []Imported{foreign("f", ImportedFailed), foreign("z", ImportedPending)}
+	importFirst  = []Imported{importedMessage("x", ImportedClaimed), importedMessage("y", ImportedClaimed), importedMessage("x", ImportedPending)}
+	importSecond = []Imported{importedMessage("f", ImportedFailed), importedMessage("z", ImportedPending)}
 )
 
 // withImport extends withClaims with an open import that holds importFirst.
@@ -89,10 +89,10 @@ func TestCrashImportRunAgain(t *testing.T) {
 	s, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
 	mustDo(t, err)
 	mustDo(t, second(importAll(t.Context(), s)))
-	imported := mustLook(t, s)
+	imported := mustDump(t, s)
 	gone := func(ctx context.Context, s *Store) error { return second(s.Clear(ctx, "mail", queue.ClearOptions{})) }
 	mustDo(t, gone(t.Context(), s))
-	cleared := mustLook(t, s)
+	cleared := mustDump(t, s)
 	mustDo(t, s.Close())
 	if imported == cleared {
 		t.Fatal("Clear had no visible effect")
@@ -141,7 +141,7 @@ func TestCrashImportRunAgain(t *testing.T) {
 			return errors.New("a closed import was not remembered")
 		}
 		j.Ack("imported", nil)
-		got, err := look(s)
+		got, err := dumpStore(s)
 		if err != nil {
 			return err
 		}
@@ -150,18 +150,18 @@ func TestCrashImportRunAgain(t *testing.T) {
 		if !(got == imported && !done || got == cleared && begun) {
 			return fmt.Errorf("found\n%sand the clear was begun %v, done %v", got, begun, done)
 		}
-		return workOn(s, j)
+		return checkWritable(s, j)
 	}
 	sc := crashtest.Scenario{Name: "import-again", Setup: c.make, Run: run, Check: check}
 	t.Run("crash", func(t *testing.T) {
 		t.Parallel()
-		crashtest.Explore(t, sc, smaller(crashtest.Options{MaxImages: 8, AfterCheck: 1}))
+		crashtest.Explore(t, sc, sampleImages(crashtest.Options{MaxImages: 8, AfterCheck: 1}))
 	})
 	t.Run("faults", func(t *testing.T) {
 		t.Parallel()
 		if raceDetector() {
 			return
 		}
-		crashtest.ExploreErrors(t, sc, fewer(crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}))
+		crashtest.ExploreErrors(t, sc, samplePoints(crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}))
 	})
 }

@@ -74,7 +74,7 @@ var indexScenarios = []crashScenario{
 	}},
 	{name: "index-recover", index: alwaysFlush, cold: true, setup: func(t testing.TB, d *crashtest.Disk, s *Store) {
 		s.session.Index = index.DefaultConfig // leave the flush to the recovery
-		withConsent(t, d, s)
+		withAutoRecover(t, d, s)
 		if len(storedIndexOf(t, d.ReadRaw(inCrash(disk.StateFile))).Records) == 0 {
 			t.Fatal("the recovery has nothing to flush")
 		}
@@ -84,7 +84,7 @@ var indexScenarios = []crashScenario{
 // Removing a large queue takes several commits. After a crash, readers see all
 // of its messages or none, and the next change to it finishes the removal.
 func TestCrashDuringRemoval(t *testing.T) {
-	alone(t)
+	skipUnderRace(t)
 	const n = 510 // one step removes 500
 	ctx := t.Context()
 	var resumed atomic.Int64
@@ -121,7 +121,7 @@ func TestCrashDuringRemoval(t *testing.T) {
 		return nil
 	}
 	crashtest.Explore(t, crashtest.Scenario{Name: "clear-in-steps", Setup: c.make, Run: c.run, Check: check},
-		fewer(crashtest.Options{MaxImages: 2, AfterCheck: -1}))
+		samplePoints(crashtest.Options{MaxImages: 2, AfterCheck: -1}))
 	if resumed.Load() == 0 && !replaying() {
 		t.Error("no crash left the removal unfinished")
 	}
@@ -135,7 +135,7 @@ func TestDamagedIndexFailsClosed(t *testing.T) {
 	if err != nil || len(files) < 4 {
 		t.Fatalf("got %d index objects, %v; want three segments and a manifest", len(files), err)
 	}
-	damages := maps.Clone(lostParts)
+	damages := maps.Clone(fileDamages)
 	damages["flipped bit"] = func(b []byte) []byte { return slices.Concat(b[:20], []byte{b[20] ^ 1}, b[21:]) }
 	for how, damage := range damages {
 		t.Run(how, func(t *testing.T) {
@@ -150,7 +150,7 @@ func TestDamagedIndexFailsClosed(t *testing.T) {
 				mustDo(t, err)
 				defer s.Close()
 				all := queue.ClaimOptions{Max: 9, WithoutHolder: true}
-				refusal(t, "claim", second(s.Claim(t.Context(), "mail", all)), ErrCorrupt, name)
+				wantError(t, "claim", second(s.Claim(t.Context(), "mail", all)), ErrCorrupt, name)
 				if !bytes.Equal(stateTextOf(t, dir), stateTextOf(t, good)) {
 					t.Error("the refused claim changed the state")
 				}

@@ -114,7 +114,7 @@ var returnScenarios = []crashScenario{
 	}},
 	{name: "failed-namespace", setup: withClaims, steps: []crashStep{
 		func(ctx context.Context, s *Store, r receipts) error {
-			return s.SetFailedNamespace(ctx, "mail", asideSpace)
+			return s.SetFailedNamespace(ctx, "mail", otherNamespace)
 		},
 		settle("b", func(ctx context.Context, s *Store, r queue.Receipt) error {
 			_, err := s.Fail(ctx, r, queue.FailOptions{Cause: "no"})

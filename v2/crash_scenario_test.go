@@ -66,8 +66,8 @@ func withDeadOwner(t testing.TB, d *crashtest.Disk, s *Store) {
 	d.MkdirAll(space + "/" + disk.ObjectsDir + "/" + disk.Token{8}.String())
 }
 
-// withConsent is withDeadOwner with AutoRecover set.
-func withConsent(t testing.TB, d *crashtest.Disk, s *Store) {
+// withAutoRecover is withDeadOwner with AutoRecover set.
+func withAutoRecover(t testing.TB, d *crashtest.Disk, s *Store) {
 	mustDo(t, s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
 	withDeadOwner(t, d, s)
 }
@@ -124,7 +124,7 @@ var storeScenarios = []crashScenario{
 	}},
 	{name: "fail", setup: withClaims, steps: []crashStep{
 		func(ctx context.Context, s *Store, r receipts) error {
-			_, err := s.Fail(ctx, r["a"], queue.FailOptions{Cause: "no", As: "evidence"})
+			_, err := s.Fail(ctx, r["a"], queue.FailOptions{Cause: "no", As: "renamed"})
 			return err
 		},
 	}},
@@ -175,7 +175,7 @@ var storeScenarios = []crashScenario{
 			return err
 		},
 	}},
-	{name: "recover-by-consent", setup: withConsent, steps: []crashStep{
+	{name: "recover-by-consent", setup: withAutoRecover, steps: []crashStep{
 		put(queue.Message{ID: "after", Payload: []byte(`1`)}),
 	}},
 }

@@ -15,19 +15,19 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// smaller samples the points and the disk images of an exploration, unless the
-// run is exhaustive.
-func smaller(o crashtest.Options) crashtest.Options {
+// sampleImages samples the points and the disk images of an exploration, unless
+// the run is exhaustive.
+func sampleImages(o crashtest.Options) crashtest.Options {
 	if !testrun.Exhaustive() {
 		o.MaxImages, o.AfterCheck, o.SecondCrash = min(o.MaxImages, 4), min(o.AfterCheck, 1), 0
 	}
-	return fewer(o)
+	return samplePoints(o)
 }
 
-// fewer samples the points of an exploration, unless the run is exhaustive. It
-// takes every o.Every-th point, by default every eleventh. Strides are prime so
-// that a sample includes each kind of fault.
-func fewer(o crashtest.Options) crashtest.Options {
+// samplePoints samples the points of an exploration, unless the run is
+// exhaustive. It takes every o.Every-th point, by default every eleventh.
+// Strides are prime so that a sample includes each kind of fault.
+func samplePoints(o crashtest.Options) crashtest.Options {
 	switch {
 	case testrun.Exhaustive():
 		o.Every = 1
@@ -52,7 +52,8 @@ func explored() []crashScenario {
 	})
 }
 
-// manyObjects reports whether c touches so many files that it needs lower bounds.
+// manyObjects reports whether c touches so many files that it needs lower
+// bounds.
 func (c crashScenario) manyObjects() bool { return c.flushes() || c.collects }
 
 // TestCrash simulates SIGKILL and power loss around each operation of each
@@ -68,21 +69,21 @@ func TestCrash(t *testing.T) {
 			if c.name == "enqueue" {
 				o.Every = 1
 			}
-			crashtest.Explore(t, c.scenario(t), smaller(o))
+			crashtest.Explore(t, c.scenario(t), sampleImages(o))
 		})
 	}
 }
 
 // A confirmed read after a crash must survive a later power loss, even if the
 // reader commits nothing.
-func TestCrashThenLook(t *testing.T) {
+func TestCrashThenRead(t *testing.T) {
 	for _, c := range crashScenarios {
 		switch c.name {
 		case "enqueue", "ack":
 			c.quiet = true
 			t.Run(c.name, func(t *testing.T) {
 				t.Parallel()
-				crashtest.Explore(t, c.scenario(t), fewer(crashtest.Options{MaxImages: 4, AfterCheck: 16}))
+				crashtest.Explore(t, c.scenario(t), samplePoints(crashtest.Options{MaxImages: 4, AfterCheck: 16}))
 			})
 		}
 	}
@@ -106,13 +107,13 @@ func TestFault(t *testing.T) {
 			case testrun.Exhaustive() && (c.name == "enqueue" || c.name == "recover"):
 				o.Errnos = crashtest.EveryErrno // no code depends on the rarer errnos
 			}
-			crashtest.ExploreErrors(t, c.scenario(t), fewer(o))
+			crashtest.ExploreErrors(t, c.scenario(t), samplePoints(o))
 		})
 	}
 }
 
 // The process exits after an uncertain commit, and the next one resolves it.
-func TestFaultLeft(t *testing.T) {
+func TestFaultThenExit(t *testing.T) {
 	for _, c := range crashScenarios {
 		switch c.name {
 		case "enqueue", "claim", "ack", "recover", "index-compact":
@@ -127,7 +128,7 @@ func TestFaultLeft(t *testing.T) {
 					o.Errnos = o.Errnos[:1]
 				}
 				c.quiet = true
-				crashtest.ExploreErrors(t, c.scenario(t), fewer(o))
+				crashtest.ExploreErrors(t, c.scenario(t), samplePoints(o))
 			})
 		}
 	}
@@ -174,14 +175,14 @@ func TestCrashCreate(t *testing.T) {
 	} {
 		t.Run(sc.Name, func(t *testing.T) {
 			t.Parallel()
-			crashtest.Explore(t, sc, smaller(crashtest.Options{MaxImages: 48, AfterCheck: 6, SecondCrash: 2}))
+			crashtest.Explore(t, sc, sampleImages(crashtest.Options{MaxImages: 48, AfterCheck: 6, SecondCrash: 2}))
 		})
 		t.Run(sc.Name+"-faults", func(t *testing.T) {
 			t.Parallel()
 			if raceDetector() {
 				t.Skip("a creation is one goroutine's: explored without the race detector")
 			}
-			crashtest.ExploreErrors(t, sc, smaller(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
+			crashtest.ExploreErrors(t, sc, sampleImages(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
 		})
 	}
 }
@@ -202,7 +203,7 @@ func TestFaultResumeOfAWholeStore(t *testing.T) {
 			j.Ack("refused", nil)
 		}
 	}
-	crashtest.ExploreErrors(t, sc, smaller(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
+	crashtest.ExploreErrors(t, sc, sampleImages(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
 }
 
 // checkCreated opens the store, finishing an interrupted creation if necessary.
@@ -241,5 +242,5 @@ func checkCreatedIn(t testing.TB, dir string, fs fsguard.FS, j *crashtest.Journa
 	} else if !report.OK {
 		return fmt.Errorf("verify: %+v", report)
 	}
-	return workOn(s, j)
+	return checkWritable(s, j)
 }

@@ -18,16 +18,16 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// death is a crash point after which the store needs recovery.
-type death struct {
+// crashPoint is a crash point after which the store needs recovery.
+type crashPoint struct {
 	name   string
 	at     int  // the last completed operation
 	beside bool // adjacent to the commit point
 }
 
-// deathsIn returns the two crash points around the commit point. With all, it
+// crashPoints returns the two crash points around the commit point. With all, it
 // returns every point at which the owner record is set.
-func deathsIn(events []crashtest.Event, all bool) (list []death) {
+func crashPoints(events []crashtest.Event, all bool) (list []crashPoint) {
 	rename := slices.IndexFunc(events, func(e crashtest.Event) bool {
 		return isCommitPoint(e.Op, e.Path)
 	})
@@ -45,11 +45,11 @@ func deathsIn(events []crashtest.Event, all bool) (list []death) {
 		case record:
 			owned = true
 		}
-		switch d := (death{name: fmt.Sprintf("after operation %d", e.N), at: e.N}); {
+		switch d := (crashPoint{name: fmt.Sprintf("after operation %d", e.N), at: e.N}); {
 		case e.N == events[rename].N-1:
-			list = append(list, death{"before the commit point", e.N, true})
+			list = append(list, crashPoint{"before the commit point", e.N, true})
 		case e.N == events[rename].N:
-			list = append(list, death{"committed, not synced", e.N, true})
+			list = append(list, crashPoint{"committed, not synced", e.N, true})
 		case all && owned:
 			list = append(list, d)
 		}
@@ -65,9 +65,9 @@ func sameOptions(fs fsguard.FS, process byte) *Options {
 	return o
 }
 
-// dying runs steps 0 to n on a copy of start, and crashes after operation at of
-// step n (0: never). It returns the disk and that step's operations.
-func (c crashScenario) dying(t *testing.T, start *crashtest.Disk, n, at int, j *crashtest.Journal) (*crashtest.Disk, []crashtest.Event) {
+// crashInStep runs steps 0 to n on a copy of start, and crashes after operation
+// at of step n (0: never). It returns the disk and that step's operations.
+func (c crashScenario) crashInStep(t *testing.T, start *crashtest.Disk, n, at int, j *crashtest.Journal) (*crashtest.Disk, []crashtest.Event) {
 	t.Helper()
 	ctx := context.Background()
 	d := start.Clone()
@@ -100,9 +100,9 @@ func (c crashScenario) dying(t *testing.T, start *crashtest.Disk, n, at int, j *
 	return d, w.Events()
 }
 
-// recovering runs Recover on a copy of start and crashes after operation at. It
-// reports whether Recover found a dead owner and whether it crashed.
-func recovering(t *testing.T, start *crashtest.Disk, at int) (d *crashtest.Disk, found, died bool) {
+// crashInRecovery runs Recover on a copy of start and crashes after operation
+// at. It reports whether Recover found a dead owner and whether it crashed.
+func crashInRecovery(t *testing.T, start *crashtest.Disk, at int) (d *crashtest.Disk, found, died bool) {
 	t.Helper()
 	ctx := context.Background()
 	d = start.Clone()
@@ -137,40 +137,40 @@ func TestCrashTwice(t *testing.T) {
 		}
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			looks := c.looks(t)
+			dumps := c.dumps(t)
 			start := crashtest.NewDisk()
 			c.make(t, start)
 			start.Settle()
 			every := testrun.Exhaustive() && !raceDetector() && (c.name == "ack" || c.name == "recover")
 			points, cuts, checks := 0, 0, 0
 			for n := range c.steps {
-				_, events := c.dying(t, start, n, 0, &crashtest.Journal{})
-				for _, at := range deathsIn(events, every && c.name == "ack") {
+				_, events := c.crashInStep(t, start, n, 0, &crashtest.Journal{})
+				for _, at := range crashPoints(events, every && c.name == "ack") {
 					j := &crashtest.Journal{}
-					dead, _ := c.dying(t, start, n, at.at, j)
-					k, m := c.cutRecovery(t, fmt.Sprintf("step %d, %s", n, at.name), dead, j, looks, every && at.beside)
+					dead, _ := c.crashInStep(t, start, n, at.at, j)
+					k, m := c.exploreRecovery(t, fmt.Sprintf("step %d, %s", n, at.name), dead, j, dumps, every && at.beside)
 					points, cuts, checks = points+1, cuts+k, checks+m
 				}
 			}
 			if points < 2*len(c.steps) {
-				t.Errorf("%d deaths in %d steps: the test shows little", points, len(c.steps))
+				t.Errorf("%d deaths in %d steps: too few to be a useful test", points, len(c.steps))
 			}
 			t.Logf("%d deaths, %d second crashes, %d checks", points, cuts, checks)
 		})
 	}
 }
 
-// cutRecovery crashes the recovery after each operation and checks two
+// exploreRecovery crashes the recovery after each operation and checks two
 // power-loss images. With every, it also checks each single lost write and
 // SIGKILL.
-func (c crashScenario) cutRecovery(t *testing.T, at string, dead *crashtest.Disk, j *crashtest.Journal, looks []string, every bool) (cuts, checks int) {
+func (c crashScenario) exploreRecovery(t *testing.T, at string, dead *crashtest.Disk, j *crashtest.Journal, dumps []string, every bool) (cuts, checks int) {
 	t.Helper()
 	met := map[string]bool{} // images that were checked
 	for {
-		d, found, died := recovering(t, dead, cuts+1)
+		d, found, died := crashInRecovery(t, dead, cuts+1)
 		if !died {
 			if !found || cuts < 6 {
-				t.Fatalf("%s: a recovery of %d operations that found %v: the test shows nothing", at, cuts, found)
+				t.Fatalf("%s: a recovery of %d operations that found %v: the fixture is ineffective", at, cuts, found)
 			}
 			return cuts, checks
 		}
@@ -183,18 +183,18 @@ func (c crashScenario) cutRecovery(t *testing.T, at string, dead *crashtest.Disk
 			}
 			if key := contentOf(lost); !met[key] {
 				met[key] = true
-				c.mustBeWhole(t, cut+", image "+lost.Desc(), lost, journalOf(j), looks)
+				c.mustPassCheck(t, cut+", image "+lost.Desc(), lost, copyJournal(j), dumps)
 				checks++
 			}
 		}
 		if every {
-			then := journalOf(j)
+			then := copyJournal(j)
 			only := c
 			only.quiet = true // the probe enqueue would sync
-			only.mustBeWhole(t, cut+", live", d, then, looks)
+			only.mustPassCheck(t, cut+", live", d, then, dumps)
 			checks++
 			for lost := range d.Images(1, 0) { // power loss after that check
-				c.mustBeWhole(t, cut+", live, image "+lost.Desc(), lost, then, looks)
+				c.mustPassCheck(t, cut+", live, image "+lost.Desc(), lost, then, dumps)
 				checks++
 				break
 			}
@@ -202,8 +202,8 @@ func (c crashScenario) cutRecovery(t *testing.T, at string, dead *crashtest.Disk
 	}
 }
 
-// journalOf copies a journal of begun and acknowledged steps.
-func journalOf(j *crashtest.Journal) *crashtest.Journal {
+// copyJournal copies a journal of begun and acknowledged steps.
+func copyJournal(j *crashtest.Journal) *crashtest.Journal {
 	out := &crashtest.Journal{}
 	for _, e := range j.Entries() {
 		if e.State == crashtest.Begun {
@@ -228,11 +228,11 @@ func contentOf(d *crashtest.Disk) string {
 	return b.String()
 }
 
-func (c crashScenario) mustBeWhole(t *testing.T, at string, d *crashtest.Disk, j *crashtest.Journal, looks []string) {
+func (c crashScenario) mustPassCheck(t *testing.T, at string, d *crashtest.Disk, j *crashtest.Journal, dumps []string) {
 	t.Helper()
 	p := d.Process()
 	defer p.Kill()
-	if err := c.check(p, j, looks); err != nil {
+	if err := c.check(p, j, dumps); err != nil {
 		t.Fatalf("%s: %v\nthe disk:\n%s", at, err, d.Tree())
 	}
 }

@@ -39,11 +39,11 @@ func TestCrashResumeAfterAFailedSync(t *testing.T) {
 	}
 	crashtest.Explore(t, crashtest.Scenario{
 		Name: "resume", Setup: func(t testing.TB, d *crashtest.Disk) { d.MkdirAll("/data") }, Run: run, Check: checkCreated,
-	}, smaller(crashtest.Options{MaxImages: 16, AfterCheck: 4}))
+	}, sampleImages(crashtest.Options{MaxImages: 16, AfterCheck: 4}))
 }
 
 // A new store needs no recovery after a power loss.
-func TestCrashCreatedIsSettled(t *testing.T) {
+func TestCrashAfterCreateNeedsNoRecovery(t *testing.T) {
 	run := func(fs fsguard.FS, j *crashtest.Journal) {
 		j.Begin("create", nil)
 		s, err := Create(context.Background(), crashDir, crashOptions(fs))
@@ -64,11 +64,11 @@ func TestCrashCreatedIsSettled(t *testing.T) {
 		defer s.Close()
 		st, err := s.Status(context.Background(), queue.StatusOptions{})
 		if err == nil && !st.Confirmed {
-			err = fmt.Errorf("a created store is unsettled: %+v", st.Owner)
+			err = fmt.Errorf("a created store is unconfirmed: %+v", st.Owner)
 		}
 		return err
 	}
 	crashtest.Explore(t, crashtest.Scenario{
 		Name: "create", Setup: func(t testing.TB, d *crashtest.Disk) { d.MkdirAll("/data") }, Run: run, Check: check,
-	}, smaller(crashtest.Options{MaxImages: 16, AfterCheck: -1}))
+	}, sampleImages(crashtest.Options{MaxImages: 16, AfterCheck: -1}))
 }

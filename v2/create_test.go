@@ -115,7 +115,7 @@ func TestCreateWhere(t *testing.T) {
 			o.AllowUnsafeRoot = c.o.AllowUnsafeRoot
 			s, err := Create(t.Context(), dir, o)
 			if c.want != nil {
-				refusal(t, "create", err, c.want, c.names)
+				wantError(t, "create", err, c.want, c.names)
 				if errors.Is(c.want, ErrInterruptedInit) { // ResumeCreate would succeed
 					return
 				}
@@ -126,7 +126,7 @@ func TestCreateWhere(t *testing.T) {
 				unchanged(t, filepath.Dir(home), before)
 				if !strings.HasPrefix(c.name, "a store") {
 					_, err := OpenOrCreate(t.Context(), dir, o)
-					refusal(t, "open or create", err, c.want, c.names)
+					wantError(t, "open or create", err, c.want, c.names)
 				}
 				unchanged(t, filepath.Dir(home), before)
 				if open := w.Open(); len(open) > 0 {
@@ -149,7 +149,7 @@ func TestCreateWhere(t *testing.T) {
 }
 
 // Paths with and without a symlink open the same store.
-func TestTwoSpellings(t *testing.T) {
+func TestSymlinkedRoot(t *testing.T) {
 	dir := t.TempDir()
 	mustDo(t, os.Mkdir(filepath.Join(dir, "user"), 0o700), os.Symlink("user", filepath.Join(dir, "data")))
 	a, err := Create(t.Context(), filepath.Join(dir, "data", "store"), nil)
@@ -176,12 +176,12 @@ func TestRootOfAnotherUser(t *testing.T) {
 		before := d.Tree()
 		names := filepath.Base(filepath.Join(simDir, part))
 		_, err := Open(t.Context(), simDir, &Options{fs: d.Process()})
-		refusal(t, "open", err, ErrUnsafe, names)
+		wantError(t, "open", err, ErrUnsafe, names)
 		if part == "" {
 			_, err = Create(t.Context(), simDir, &Options{fs: d.Process()})
-			refusal(t, "create", err, ErrUnsafe, names)
+			wantError(t, "create", err, ErrUnsafe, names)
 			_, err = ResumeCreate(t.Context(), simDir, &Options{fs: d.Process()})
-			refusal(t, "resume", err, ErrUnsafe, names)
+			wantError(t, "resume", err, ErrUnsafe, names)
 		}
 		if d.Tree() != before {
 			t.Errorf("changed:\n%s", d.Tree())
@@ -254,7 +254,7 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 	t.Parallel()
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
-	ops := cutOff(d, Create, crashtest.Plan{Mode: crashtest.StoppingBefore})
+	ops := interruptCreate(d, Create, crashtest.Plan{Mode: crashtest.StoppingBefore})
 	found := map[string]int{}
 	step := 1
 	if !testrun.Exhaustive() {
@@ -264,20 +264,20 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 		for _, mode := range []crashtest.Mode{crashtest.StoppingBefore, crashtest.StoppingAfter} {
 			d := crashtest.NewDisk()
 			d.MkdirAll("/data")
-			cutOff(d, Create, crashtest.Plan{Mode: mode, N: n})
+			interruptCreate(d, Create, crashtest.Plan{Mode: mode, N: n})
 			at := fmt.Sprintf("create cut off at %d of %d", n, ops)
-			state := whatIsThere(t, d, at)
+			state := classifyStore(t, d, at)
 			found[state]++
-			resumed(t, d.Clone(), at, state)
+			checkResume(t, d.Clone(), at, state)
 			if state != "interrupted" || mode == crashtest.StoppingBefore {
 				continue
 			}
-			resumeOps := cutOff(d.Clone(), ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingBefore})
+			resumeOps := interruptCreate(d.Clone(), ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingBefore})
 			for m := 1 + n%step; m <= resumeOps; m += step {
 				d := d.Clone()
-				cutOff(d, ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingAfter, N: m})
+				interruptCreate(d, ResumeCreate, crashtest.Plan{Mode: crashtest.StoppingAfter, N: m})
 				at := fmt.Sprintf("%s, resume at %d of %d", at, m, resumeOps)
-				resumed(t, d, at, whatIsThere(t, d, at))
+				checkResume(t, d, at, classifyStore(t, d, at))
 			}
 		}
 	}
@@ -289,8 +289,9 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 	}
 }
 
-// cutOff runs a creation until plan kills it, and returns its operation count.
-func cutOff(d *crashtest.Disk, way func(context.Context, string, *Options) (*Store, error), plan crashtest.Plan) int {
+// interruptCreate runs a creation until plan kills it, and returns its operation
+// count.
+func interruptCreate(d *crashtest.Disk, way func(context.Context, string, *Options) (*Store, error), plan crashtest.Plan) int {
 	p := d.Process()
 	plan.Spell, plan.OnStop = true, p.Kill
 	w := crashtest.Wrap(p, plan)
@@ -301,8 +302,8 @@ func cutOff(d *crashtest.Disk, way func(context.Context, string, *Options) (*Sto
 	return w.Ops()
 }
 
-// whatIsThere classifies the result of Open, which must not change the disk.
-func whatIsThere(t *testing.T, d *crashtest.Disk, at string) string {
+// classifyStore classifies the result of Open, which must not change the disk.
+func classifyStore(t *testing.T, d *crashtest.Disk, at string) string {
 	t.Helper()
 	before := d.Tree()
 	p := d.Process()
@@ -321,7 +322,7 @@ func whatIsThere(t *testing.T, d *crashtest.Disk, at string) string {
 	}
 	_, err = OpenReadOnly(t.Context(), simDir, &Options{fs: p})
 	if (err == nil) != (state == "whole") {
-		t.Errorf("%s: %s, but open for looking: %v", at, state, err)
+		t.Errorf("%s: %s, but open read-only: %v", at, state, err)
 	}
 	if d.Tree() != before {
 		t.Errorf("%s: opening changed\n%sinto\n%s", at, before, d.Tree())
@@ -329,7 +330,7 @@ func whatIsThere(t *testing.T, d *crashtest.Disk, at string) string {
 	return state
 }
 
-func resumed(t *testing.T, d *crashtest.Disk, at, state string) {
+func checkResume(t *testing.T, d *crashtest.Disk, at, state string) {
 	t.Helper()
 	before := d.Tree()
 	o := &Options{fs: d.Process()}

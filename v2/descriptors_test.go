@@ -25,7 +25,7 @@ func init() { roles["short of descriptors"] = shortOfDescriptors }
 // limit is per process, so each call runs in a child.
 func TestDescriptorsRunOut(t *testing.T) {
 	t.Parallel()
-	for _, act := range scarceActs {
+	for _, act := range descriptorCalls {
 		t.Run(act.name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
@@ -50,13 +50,13 @@ func TestDescriptorsRunOut(t *testing.T) {
 	}
 }
 
-type scarceAct struct {
+type descriptorCall struct {
 	name  string
 	least int // minimum number of EMFILE failures
 	do    func(ctx context.Context, dir string, s *Store, held queue.Receipt) error
 }
 
-var scarceActs = []scarceAct{
+var descriptorCalls = []descriptorCall{
 	{"create", 4, func(ctx context.Context, dir string, _ *Store, _ queue.Receipt) error {
 		s, err := Create(ctx, dir+"-new", nil)
 		switch { // the previous attempt may have made progress
@@ -70,7 +70,7 @@ var scarceActs = []scarceAct{
 	{"open", 5, func(ctx context.Context, dir string, _ *Store, _ queue.Receipt) error {
 		return closing(Open(ctx, dir, nil))
 	}},
-	{"open to look", 5, func(ctx context.Context, dir string, _ *Store, _ queue.Receipt) error {
+	{"open read-only", 5, func(ctx context.Context, dir string, _ *Store, _ queue.Receipt) error {
 		return closing(OpenReadOnly(ctx, dir, nil))
 	}},
 	{"verify", 6, func(ctx context.Context, dir string, _ *Store, _ queue.Receipt) error {
@@ -109,7 +109,7 @@ func shortOfDescriptors(args []string) error {
 	} else if err := errors.Join(r.Close(), w.Close()); err != nil {
 		return err
 	}
-	for _, act := range scarceActs {
+	for _, act := range descriptorCalls {
 		if act.name != args[0] {
 			continue
 		}
@@ -128,7 +128,7 @@ func shortOfDescriptors(args []string) error {
 }
 
 // short makes the call with n free descriptors and reports whether it succeeded.
-func (act scarceAct) short(ctx context.Context, dir string, n int) (enough bool, err error) {
+func (act descriptorCall) short(ctx context.Context, dir string, n int) (enough bool, err error) {
 	o := &Options{holders: &liveness.Registry{}}
 	s, err := Create(ctx, dir, o)
 	if err != nil {
@@ -143,7 +143,7 @@ func (act scarceAct) short(ctx context.Context, dir string, n int) (enough bool,
 	if err != nil {
 		return false, err
 	}
-	before, err := look(s)
+	before, err := dumpStore(s)
 	if err != nil {
 		return false, err
 	}
@@ -152,7 +152,7 @@ func (act scarceAct) short(ctx context.Context, dir string, n int) (enough bool,
 			return false, err
 		}
 	}
-	restore, err := allow(n)
+	restore, err := limitDescriptors(n)
 	if err != nil {
 		return false, err
 	}
@@ -169,7 +169,7 @@ func (act scarceAct) short(ctx context.Context, dir string, n int) (enough bool,
 	}
 	fmt.Println(err)
 	if act.name != "recover" {
-		if after, err := look(s); err != nil || after != before {
+		if after, err := dumpStore(s); err != nil || after != before {
 			return false, fmt.Errorf("with %d descriptors: %v, found\n%swas\n%s", n, err, after, before)
 		}
 	}
@@ -196,8 +196,9 @@ func countOpen() (count int) {
 	return count
 }
 
-// allow sets RLIMIT_NOFILE so that exactly n more descriptors can be opened.
-func allow(n int) (restore func() error, err error) {
+// limitDescriptors sets RLIMIT_NOFILE so that exactly n more descriptors can be
+// opened.
+func limitDescriptors(n int) (restore func() error, err error) {
 	var was unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &was); err != nil {
 		return nil, err

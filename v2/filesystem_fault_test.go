@@ -21,24 +21,24 @@ import (
 
 // filesystemFault breaks a mounted filesystem.
 type filesystemFault struct {
-	name   string
-	strike func(d *mount.Device, m *mount.Mount) error
-	errnos []error // errors expected afterwards
-	looks  bool    // reads still work
+	name        string
+	injectFault func(d *mount.Device, m *mount.Mount) error
+	errnos      []error // errors expected afterwards
+	readable    bool    // reads still work
 }
 
 // ext4 can return ENOMEM for a block beyond the end of its device.
 var (
-	becomesReadOnly = filesystemFault{name: "becomes read-only", looks: true, errnos: []error{unix.EROFS},
-		strike: func(_ *mount.Device, m *mount.Mount) error { return m.Abort() }}
+	becomesReadOnly = filesystemFault{name: "becomes read-only", readable: true, errnos: []error{unix.EROFS},
+		injectFault: func(_ *mount.Device, m *mount.Mount) error { return m.Abort() }}
 	shutsDown = filesystemFault{name: "shuts down", errnos: []error{unix.EIO},
-		strike: func(_ *mount.Device, m *mount.Mount) error { return m.Shutdown() }}
+		injectFault: func(_ *mount.Device, m *mount.Mount) error { return m.Shutdown() }}
 	losesItsDevice = filesystemFault{name: "loses its device", errnos: []error{unix.EIO, unix.EROFS, unix.ENOMEM},
-		strike: func(d *mount.Device, _ *mount.Mount) error { return d.Break(4096) }}
+		injectFault: func(d *mount.Device, _ *mount.Mount) error { return d.Break(4096) }}
 
 	// The backing device is full, but the filesystem stays usable.
-	hasNoRoomBelow = filesystemFault{name: "has no room below", errnos: []error{unix.ENOSPC},
-		strike: func(d *mount.Device, _ *mount.Mount) error { return d.Starve() }}
+	backingDeviceFull = filesystemFault{name: "backing device is full", errnos: []error{unix.ENOSPC},
+		injectFault: func(d *mount.Device, _ *mount.Mount) error { return d.Starve() }}
 )
 
 var filesystemFaults = map[string][]filesystemFault{
@@ -51,25 +51,25 @@ var filesystemFaults = map[string][]filesystemFault{
 // A real filesystem fails before each operation of a commit. The call must
 // return the kernel's errno, and its result must match the remounted store.
 func TestFilesystemFaults(t *testing.T) {
-	thorough(t)
+	needThorough(t)
 	kinds := firstOf(mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs)
-	onEach(t, kinds, func(t *testing.T, k mount.Kind) {
+	onFilesystems(t, kinds, func(t *testing.T, k mount.Kind) {
 		for _, fault := range firstOf(filesystemFaults[k.Name]...) {
-			for _, f := range firstOf(fatalStepsNamed("ack", "enqueue")...) {
+			for _, f := range firstOf(killCasesNamed("ack", "enqueue")...) {
 				t.Run(fault.name+"/"+f.name, func(t *testing.T) {
 					template, base, next := prepared(t, f)
-					c := newCutter(t, k, template)
+					c := newBaseImage(t, k, template)
 					counts := map[string]int{}
-					for at, struck := 1, true; struck; at++ {
+					for at, injected := 1, true; injected; at++ {
 						var found string
-						found, struck = c.strike(t, fault, base, next, at)
+						found, injected = c.injectFault(t, fault, base, next, at)
 						counts[found]++
 						if t.Failed() {
 							t.Fatalf("before operation %d", at)
 						}
 					}
 					if n := sum(counts) - 1; n < 8 {
-						t.Errorf("%d faults: the test shows little", n)
+						t.Errorf("%d faults: too few to be a useful test", n)
 					}
 					t.Logf("%d faults: %v", sum(counts)-1, counts)
 				})
@@ -78,8 +78,8 @@ func TestFilesystemFaults(t *testing.T) {
 	})
 }
 
-// struckStore is an open store on a filesystem that the test will break.
-type struckStore struct {
+// mountedStore is an open store on a filesystem that the test will break.
+type mountedStore struct {
 	*Store
 	d   *mount.Device
 	m   *mount.Mount
@@ -88,9 +88,9 @@ type struckStore struct {
 	dir string
 }
 
-func (c cutter) open(t *testing.T) *struckStore {
+func (c baseImage) open(t *testing.T) *mountedStore {
 	t.Helper()
-	x := &struckStore{d: c.before.Copy(), set: &liveness.Registry{}, w: crashtest.Wrap(fsguard.OS(), crashtest.Plan{})}
+	x := &mountedStore{d: c.before.Copy(), set: &liveness.Registry{}, w: crashtest.Wrap(fsguard.OS(), crashtest.Plan{})}
 	x.m = x.d.Mount()
 	x.dir = filepath.Join(x.m.Dir, "store")
 	var err error
@@ -104,7 +104,7 @@ func (c cutter) open(t *testing.T) *struckStore {
 }
 
 // end unmounts, and checks that no failed fsync was retried.
-func (x *struckStore) end(t *testing.T) {
+func (x *mountedStore) end(t *testing.T) {
 	t.Helper()
 	mustDo(t, x.Close())
 	x.set.CloseAll()
@@ -116,92 +116,92 @@ func (x *struckStore) end(t *testing.T) {
 
 // call runs next with the fault injected before operation at. It returns the
 // outcome and whether that operation was reached.
-func (x *struckStore) call(t *testing.T, fault filesystemFault, next history.Step, at int) (e ending, struck bool) {
+func (x *mountedStore) call(t *testing.T, fault filesystemFault, next history.Step, at int) (e callOutcome, injected bool) {
 	t.Helper()
 	n := 0
 	var failed error
 	x.w.Arm(watch(func(op fsguard.Op, _ string) {
-		if numbered(op) {
+		if isFaultPoint(op) {
 			if n++; n == at {
-				failed = fault.strike(x.d, x.m)
+				failed = fault.injectFault(x.d, x.m)
 			}
 		}
 	}))
 	_, err := linPerform(t.Context(), x.Store, next)
 	x.w.Arm(crashtest.Plan{})
 	mustDo(t, failed)
-	struck = n >= at
+	injected = n >= at
 	if err == nil {
-		e.said = saidDone
-		return e, struck
+		e.result = resultDone
+		return e, injected
 	}
 	if !fault.explains(err) {
 		t.Errorf("%s before operation %d: %v", next.Op, at, err)
 	}
 	if errors.As(err, &e.uncertain) {
-		e.said = saidUncertain
+		e.result = resultUncertain
 	} else {
-		e.said = saidRefused
+		e.result = resultRefused
 	}
-	return e, struck
+	return e, injected
 }
 
-// numbered reports whether op writes, syncs, locks or unlocks.
-func numbered(op fsguard.Op) bool {
+// isFaultPoint reports whether op writes, syncs, locks or unlocks.
+func isFaultPoint(op fsguard.Op) bool {
 	others := []fsguard.Op{fsguard.OpSync, fsguard.OpSyncDir, fsguard.OpLock, fsguard.OpUnlock}
-	return slices.Contains(changing, op) || slices.Contains(others, op)
+	return slices.Contains(writeOps, op) || slices.Contains(others, op)
 }
 
 func (f filesystemFault) explains(err error) bool {
 	return slices.ContainsFunc(f.errnos, func(errno error) bool { return errors.Is(err, errno) })
 }
 
-// strike injects the fault before operation at, remounts and checks the store.
-// It returns a summary and whether that operation was reached.
-func (c cutter) strike(t *testing.T, fault filesystemFault, base *history.Model, next history.Step, at int) (found string, struck bool) {
+// injectFault injects the fault before operation at, remounts and checks the
+// store. It returns a summary and whether that operation was reached.
+func (c baseImage) injectFault(t *testing.T, fault filesystemFault, base *history.Model, next history.Step, at int) (found string, injected bool) {
 	t.Helper()
 	ctx := t.Context()
 	x := c.open(t)
-	e, struck := x.call(t, fault, next, at)
+	e, injected := x.call(t, fault, next, at)
 	var later error
-	if struck {
+	if injected {
 		if _, err := x.Status(ctx, queue.StatusOptions{}); err != nil && !fault.explains(err) {
 			t.Errorf("status: %v", err)
 		}
 		if _, later = x.Enqueue(ctx, "later", small("a")); later == nil || !fault.explains(later) {
 			t.Errorf("the next call: %v", later)
 		}
-		if fault.looks {
-			mustSee(t, x.dir)
+		if fault.readable {
+			mustBeReadable(t, x.dir)
 		}
 		e.orphans++
-	} else if e.said != saidDone {
-		t.Errorf("%s without a fault", e.said)
+	} else if e.result != resultDone {
+		t.Errorf("%s without a fault", e.result)
 	}
 	x.end(t)
 
 	m := x.d.Mount()
 	dir := filepath.Join(m.Dir, "store")
-	found = foundAfter(t, base.Clone(), dir, next, e)
+	found = checkAfterFault(t, base.Clone(), dir, next, e)
 	if !errors.Is(later, queue.ErrUncertain) {
 		mustBeEmpty(t, dir, "later")
 	}
 	m.Unmount()
 	x.d.Remove()
-	return found, struck
+	return found, injected
 }
 
-// mustSee checks that the store can be read without write access.
-func mustSee(t *testing.T, dir string) {
+// mustBeReadable checks that the store can be read without write access.
+func mustBeReadable(t *testing.T, dir string) {
 	t.Helper()
 	s, err := OpenReadOnly(t.Context(), dir, nil)
 	if err != nil {
-		t.Errorf("open for looking: %v", err)
+		t.Errorf("open read-only: %v", err)
 		return
 	}
 	defer s.Close()
 	if st, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil || len(st.Queues) == 0 {
-		t.Errorf("a look: %+v, %v", st, err)
+		t.Errorf("a read: %+v, %v", st, err)
 	}
 	page, err := s.List(t.Context(), "mail", queue.ListOptions{})
 	if err != nil || len(page.Entries) < 3 {
@@ -222,24 +222,24 @@ func mustBeEmpty(t *testing.T, dir, name string) {
 
 // The backing device is temporarily full, so file fsyncs fail. The same handle
 // continues afterwards, and its commits survive a power loss.
-func TestPassingError(t *testing.T) {
-	thorough(t)
-	onEach(t, []mount.Kind{mount.Ext4}, func(t *testing.T, k mount.Kind) {
-		for _, f := range firstOf(fatalStepsNamed("enqueue", "ack", "claim")...) {
+func TestTransientDeviceError(t *testing.T) {
+	needThorough(t)
+	onFilesystems(t, []mount.Kind{mount.Ext4}, func(t *testing.T, k mount.Kind) {
+		for _, f := range firstOf(killCasesNamed("enqueue", "ack", "claim")...) {
 			t.Run(f.name, func(t *testing.T) {
 				template, base, next := prepared(t, f)
-				c := newCutter(t, k, template)
+				c := newBaseImage(t, k, template)
 				counts := map[string]int{}
-				for at, struck := 1, true; struck; at++ {
-					var said string
-					said, struck = c.pass(t, base, next, at)
-					counts[said]++
+				for at, injected := 1, true; injected; at++ {
+					var result string
+					result, injected = c.pass(t, base, next, at)
+					counts[result]++
 					if t.Failed() {
 						t.Fatalf("before operation %d", at)
 					}
 				}
-				if n := sum(counts) - 1; n < 8 || counts[saidRefused] == 0 {
-					t.Errorf("%d faults, %v: the test shows little", n, counts)
+				if n := sum(counts) - 1; n < 8 || counts[resultRefused] == 0 {
+					t.Errorf("%d faults, %v: too few to be a useful test", n, counts)
 				}
 				t.Logf("%d faults: %v", sum(counts)-1, counts)
 			})
@@ -249,17 +249,17 @@ func TestPassingError(t *testing.T) {
 
 // pass fills the device from operation at until the call returns. It returns the
 // outcome and whether that operation was reached.
-func (c cutter) pass(t *testing.T, base *history.Model, next history.Step, at int) (said string, struck bool) {
+func (c baseImage) pass(t *testing.T, base *history.Model, next history.Step, at int) (result string, injected bool) {
 	t.Helper()
 	ctx := t.Context()
 	x := c.open(t)
-	e, struck := x.call(t, hasNoRoomBelow, next, at)
+	e, injected := x.call(t, backingDeviceFull, next, at)
 	mustDo(t, x.d.Feed())
-	m, happened := settled(t, base.Clone(), x.Store, fatalQueues, &next)
-	if happened != (e.said == saidDone) {
-		t.Errorf("%s, and happened is %v", e.said, happened)
+	m, happened := matchModel(t, base.Clone(), x.Store, killQueues, &next)
+	if happened != (e.result == resultDone) {
+		t.Errorf("%s, and happened is %v", e.result, happened)
 	}
-	if e.said == saidRefused {
+	if e.result == resultRefused {
 		a, err := linPerform(ctx, x.Store, next)
 		mustDo(t, err)
 		if want, ok := m.Apply(next, &a); !ok {
@@ -271,18 +271,18 @@ func (c cutter) pass(t *testing.T, base *history.Model, next history.Step, at in
 	x.d.Remove()
 
 	found := cut.Mount()
-	foundAfter(t, base.Clone(), filepath.Join(found.Dir, "store"), next, ending{said: saidDone, orphans: 1})
+	checkAfterFault(t, base.Clone(), filepath.Join(found.Dir, "store"), next, callOutcome{result: resultDone, orphans: 1})
 	found.Unmount()
 	cut.Remove()
-	return e.said, struck
+	return e.result, injected
 }
 
 // A read-only mount allows only read-only handles. A writable handle blocks a
 // read-only remount, because its lock file is open for writing.
 func TestReadOnlyFilesystem(t *testing.T) {
-	onEach(t, firstOf(mount.Ext4, mount.XFS, mount.Btrfs), func(t *testing.T, k mount.Kind) {
-		template, _, _ := prepared(t, fatalStepsNamed("ack")[0])
-		c := newCutter(t, k, template)
+	onFilesystems(t, firstOf(mount.Ext4, mount.XFS, mount.Btrfs), func(t *testing.T, k mount.Kind) {
+		template, _, _ := prepared(t, killCasesNamed("ack")[0])
+		c := newBaseImage(t, k, template)
 		x := c.open(t)
 		if err := x.m.ReadOnly(); !errors.Is(err, syscall.EBUSY) {
 			t.Errorf("remount under an open store: %v, want EBUSY", err)
@@ -311,7 +311,7 @@ func TestReadOnlyFilesystem(t *testing.T) {
 // refusedReadOnly checks that reads work and that Open and Create return EROFS.
 func refusedReadOnly(t *testing.T, dir string) {
 	t.Helper()
-	mustSee(t, dir)
+	mustBeReadable(t, dir)
 	mustVerify(t, dir)
 	for what, open := range map[string]func() (*Store, error){
 		"open":   func() (*Store, error) { return Open(t.Context(), dir, nil) },
@@ -323,18 +323,18 @@ func refusedReadOnly(t *testing.T, dir string) {
 	}
 }
 
-// cutter is the filesystem image that each injected fault starts from.
-type cutter struct{ before *mount.Device }
+// baseImage is the filesystem image that each injected fault starts from.
+type baseImage struct{ before *mount.Device }
 
-// newCutter formats a device and copies the template store, if any, onto it.
-func newCutter(t *testing.T, k mount.Kind, template string) cutter {
+// newBaseImage formats a device and copies the template store, if any, onto it.
+func newBaseImage(t *testing.T, k mount.Kind, template string) baseImage {
 	d := mount.NewPlace(t).Format(k)
 	if template != "" {
 		m := d.Mount()
 		placeStore(t, template, filepath.Join(m.Dir, "store"))
 		m.Unmount() // which syncs
 	}
-	return cutter{d}
+	return baseImage{d}
 }
 
 func sum(counts map[string]int) (n int) {
@@ -345,21 +345,21 @@ func sum(counts map[string]int) (n int) {
 }
 
 const (
-	saidDone      = "done"
-	saidRefused   = "refused"
-	saidUncertain = "uncertain"
+	resultDone      = "done"
+	resultRefused   = "refused"
+	resultUncertain = "uncertain"
 )
 
-// ending is the result of a call during a fault.
-type ending struct {
-	said      string
+// callOutcome is the result of a call during a fault.
+type callOutcome struct {
+	result    string
 	uncertain *queue.UncertainError
 	orphans   int64 // number that other calls may have left
 }
 
-// foundAfter recovers the store, compares it with the outcome of next and
+// checkAfterFault recovers the store, compares it with the outcome of next and
 // repeats the call.
-func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e ending) string {
+func checkAfterFault(t *testing.T, m *history.Model, dir string, next history.Step, e callOutcome) string {
 	t.Helper()
 	var o *Options
 	set := ownHolders(&o)
@@ -368,9 +368,9 @@ func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e
 	mustDo(t, err)
 	defer s.Close()
 	r := recoverAfterCut(t, s)
-	m, happened := settled(t, m, s, fatalQueues, &next)
-	if e.said == saidDone && !happened || e.said == saidRefused && happened {
-		t.Errorf("%s, and happened is %v", e.said, happened)
+	m, happened := matchModel(t, m, s, killQueues, &next)
+	if e.result == resultDone && !happened || e.result == resultRefused && happened {
+		t.Errorf("%s, and happened is %v", e.result, happened)
 	}
 	if e.uncertain != nil {
 		committed, err := s.Resolve(t.Context(), e.uncertain)
@@ -386,9 +386,9 @@ func foundAfter(t *testing.T, m *history.Model, dir string, next history.Step, e
 	}
 	callAgain(t, m, s, next)
 	if happened {
-		return e.said + ", there"
+		return e.result + ", there"
 	}
-	return e.said + ", absent"
+	return e.result + ", absent"
 }
 
 // recoverAfterCut recovers and verifies s. The owner record is never synced, so

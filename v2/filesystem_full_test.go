@@ -73,7 +73,7 @@ var fullMargins = []int64{0, 4 << 10, 20 << 10, 64 << 10, 160 << 10, 512 << 10}
 // On a real full disk every claim can be settled, and enqueues work again once
 // there is space.
 func TestFullFilesystem(t *testing.T) {
-	thorough(t)
+	needThorough(t)
 	full := firstOf(fullFilesystems...)
 	var kinds []mount.Kind
 	of := map[string]fullFilesystem{}
@@ -81,7 +81,7 @@ func TestFullFilesystem(t *testing.T) {
 		kinds = append(kinds, f.Kind)
 		of[f.Name] = f
 	}
-	onEach(t, kinds, func(t *testing.T, k mount.Kind) {
+	onFilesystems(t, kinds, func(t *testing.T, k mount.Kind) {
 		f := of[k.Name]
 		dir := mount.NewPlace(t).Mount(k).Dir
 		if f.inside != nil {
@@ -89,13 +89,13 @@ func TestFullFilesystem(t *testing.T) {
 			dir = f.inside(t, dir)
 		}
 		for _, margin := range fullMargins {
-			t.Run(fmt.Sprint(margin), func(t *testing.T) { f.fullBut(t, dir, margin) })
+			t.Run(fmt.Sprint(margin), func(t *testing.T) { f.checkWithMargin(t, dir, margin) })
 		}
 	})
 }
 
-// fullBut claims messages, leaves margin bytes free and settles them.
-func (f fullFilesystem) fullBut(t *testing.T, dir string, margin int64) {
+// checkWithMargin claims messages, leaves margin bytes free and settles them.
+func (f fullFilesystem) checkWithMargin(t *testing.T, dir string, margin int64) {
 	ctx := t.Context()
 	o := &Options{MinFreeBytes: -1}
 	set := ownHolders(&o)

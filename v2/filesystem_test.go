@@ -19,13 +19,13 @@ import (
 // HOLDFAST_REQUIRE_ALL=1 they are skipped or use only their first filesystem.
 
 func init() {
-	roles["live on a filesystem"] = func(args []string) error { return wholeLife(context.Background(), args[0]) }
+	roles["live on a filesystem"] = func(args []string) error { return exerciseAPI(context.Background(), args[0]) }
 }
 
-// onEach runs a test once per filesystem, in a private mount namespace.
-func onEach(t *testing.T, kinds []mount.Kind, run func(t *testing.T, k mount.Kind)) {
+// onFilesystems runs a test once per filesystem, in a private mount namespace.
+func onFilesystems(t *testing.T, kinds []mount.Kind, run func(t *testing.T, k mount.Kind)) {
 	if raceDetector() {
-		t.Skip("what a filesystem does is the same with it: runs without the race detector")
+		t.Skip("filesystem test: runs without the race detector")
 	}
 	mount.Need(t)
 	for _, k := range kinds {
@@ -41,8 +41,8 @@ func onEach(t *testing.T, kinds []mount.Kind, run func(t *testing.T, k mount.Kin
 
 func brief() bool { return !testrun.Thorough() }
 
-// thorough skips the test unless HOLDFAST_REQUIRE_ALL=1.
-func thorough(t *testing.T) {
+// needThorough skips the test unless HOLDFAST_REQUIRE_ALL=1.
+func needThorough(t *testing.T) {
 	t.Helper()
 	if !testrun.Thorough() {
 		skip(t, "takes seconds, and root to mount: runs under HOLDFAST_REQUIRE_ALL=1")
@@ -57,11 +57,11 @@ func firstOf[T any](all ...T) []T {
 	return all
 }
 
-// fatalStepsNamed selects from fatalSteps by name.
-func fatalStepsNamed(names ...string) (steps []fatalStep) {
+// killCasesNamed selects from killCases by name.
+func killCasesNamed(names ...string) (steps []killCase) {
 	for _, name := range names {
-		at := slices.IndexFunc(fatalSteps, func(f fatalStep) bool { return f.name == name })
-		steps = append(steps, fatalSteps[at])
+		at := slices.IndexFunc(killCases, func(f killCase) bool { return f.name == name })
+		steps = append(steps, killCases[at])
 	}
 	return steps
 }
@@ -78,23 +78,23 @@ func placeStore(t testing.TB, from, to string) {
 // case-insensitive one.
 func TestFilesystems(t *testing.T) {
 	kinds := firstOf(mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs, mount.F2FS, mount.Overlay, mount.Tmpfs, mount.Folding)
-	onEach(t, kinds, func(t *testing.T, k mount.Kind) {
+	onFilesystems(t, kinds, func(t *testing.T, k mount.Kind) {
 		m := mount.NewPlace(t).Mount(k)
-		t.Run("whole life", func(t *testing.T) {
+		t.Run("exercise API", func(t *testing.T) {
 			dir := filepath.Join(m.Dir, "life")
 			if lines, err := start(t, "live on a filesystem", dir).Rest(); err != nil {
 				t.Fatalf("%v %q", err, lines)
 			}
 			mustVerify(t, dir)
 		})
-		for _, f := range firstOf(fatalStepsNamed("ack", "enqueue", "claim")...) {
+		for _, f := range firstOf(killCasesNamed("ack", "enqueue", "claim")...) {
 			t.Run(f.name, func(t *testing.T) { killedOn(t, m.Dir, f) })
 		}
 	})
 }
 
 // killedOn kills a process after each operation of f, using stores under dir.
-func killedOn(t *testing.T, dir string, f fatalStep) {
+func killedOn(t *testing.T, dir string, f killCase) {
 	template, base, next := prepared(t, f)
 	for k := 1; ; k++ {
 		at := filepath.Join(dir, fmt.Sprintf("%s-%d", f.name, k))
@@ -105,7 +105,7 @@ func killedOn(t *testing.T, dir string, f fatalStep) {
 		if !died && (err != nil || k < 8 || !slices.Equal(lines, []string{"answered"})) {
 			t.Fatalf("operation %d: %v, %q", k, err, lines)
 		}
-		if happened := goesOn(t, base.Clone(), at, p.Cmd.Process.Pid, next); !died && !happened {
+		if happened := checkAfterKill(t, base.Clone(), at, p.Cmd.Process.Pid, next); !died && !happened {
 			t.Error("answered, and it had not happened")
 		}
 		if !died {

@@ -109,13 +109,13 @@ func TestInvalidRecordsAreRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, at := exampleStore(t)
-			text(disk.StateFile, edit[0], edit[1])(t, at)
+			editFile(disk.StateFile, edit[0], edit[1])(t, at)
 			s, err := Open(t.Context(), dir, nil)
 			if err == nil {
 				defer s.Close()
 				err = errors.Join(second(s.Show(t.Context(), "mail", "ann")), second(s.Show(t.Context(), "mail", "bob")))
 			}
-			refusal(t, "show", err, ErrCorrupt, disk.StateFile)
+			wantError(t, "show", err, ErrCorrupt, disk.StateFile)
 		})
 	}
 }

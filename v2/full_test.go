@@ -106,8 +106,8 @@ func (f *fullStore) mustBeFull(t *testing.T, because ...error) {
 	}
 }
 
-// fullActs lists the calls that must work on a full disk.
-var fullActs = map[string]func(t *testing.T, f *fullStore) error{
+// fullDiskCalls lists the calls that must work on a full disk.
+var fullDiskCalls = map[string]func(t *testing.T, f *fullStore) error{
 	"ack": func(t *testing.T, f *fullStore) error { return f.Ack(t.Context(), f.held[0]) },
 	"fail": func(t *testing.T, f *fullStore) error {
 		_, err := f.Fail(t.Context(), f.held[0], queue.FailOptions{Cause: strings.Repeat("x", 2000)})
@@ -138,7 +138,7 @@ func mustEmpty(t *testing.T, f *fullStore) {
 // With no free space, enqueues are refused and the rest works from the reserve.
 func TestFullDisk(t *testing.T) {
 	t.Parallel()
-	for _, name := range slices.Sorted(maps.Keys(fullActs)) {
+	for _, name := range slices.Sorted(maps.Keys(fullDiskCalls)) {
 		t.Run(name, func(t *testing.T) { testFullDisk(t, name) })
 	}
 }
@@ -150,7 +150,7 @@ func testFullDisk(t *testing.T, name string) {
 	if !f.hasReserve() {
 		t.Error("an enqueue took the reserve")
 	}
-	mustDo(t, fullActs[name](t, f))
+	mustDo(t, fullDiskCalls[name](t, f))
 	if name != "clear" {
 		f.mustBeFull(t, syscall.ENOSPC) // enqueues may not use freed reserve space
 		for range 20 {
@@ -177,17 +177,17 @@ func TestFreeSpaceFloor(t *testing.T) {
 	f.disk.SetFree(1<<20 - 1)
 	f.w.Arm(crashtest.Plan{})
 	f.mustBeFull(t)
-	if n := f.w.Count(changing...); n != 0 {
-		t.Errorf("a refused enqueue did %d operations that change something:\n%s", n, f.w.Trace())
+	if n := f.w.Count(writeOps...); n != 0 {
+		t.Errorf("a refused enqueue did %d write operations:\n%s", n, f.w.Trace())
 	}
 	mustDo(t, second(f.Update(t.Context(), queue.AckChange{Receipt: f.held[1]}, queue.EnqueueChange{Queue: "mail", Message: small("follow-up")})))
 	for _, name := range []string{"ack", "purge"} {
-		mustDo(t, fullActs[name](t, f))
+		mustDo(t, fullDiskCalls[name](t, f))
 	}
 	mustClaim(t, f.Store, "mail", queue.ClaimOptions{})
-	mustDo(t, fullActs["clear"](t, f))
+	mustDo(t, fullDiskCalls["clear"](t, f))
 	if !f.hasReserve() {
-		t.Error("the reserve was given up where there was room")
+		t.Error("the reserve was given up despite free space")
 	}
 	f.disk.SetFree(1 << 20)
 	mustEnqueue(t, f.Store, "mail", small("more"))
@@ -291,7 +291,7 @@ func TestRecoverOnAFullDisk(t *testing.T) {
 }
 
 // The reserve is recognized on a filesystem that reports every size as 0.
-func TestReserveWhereSizesLie(t *testing.T) {
+func TestReserveWithZeroFileSizes(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
 	f.disk.SetSizeLies(true)
 	before := f.disk.ReadRaw(inSim(disk.ReserveFile))
@@ -306,7 +306,7 @@ func TestReserveWhereSizesLie(t *testing.T) {
 // next process must be able to recover and drain the store.
 func TestCrashOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	alone(t)
+	skipUnderRace(t)
 	ctx := t.Context()
 	drain := func(fsys fsguard.FS) error {
 		o := crashOptions(fsys)
@@ -327,7 +327,7 @@ func TestCrashOnAFullDisk(t *testing.T) {
 		return err
 	}
 	for n, stopped := 1, true; stopped; n++ {
-		d, s, _ := collectScene(t, func(t testing.TB, _ *crashtest.Disk, s *Store) {
+		d, s, _ := simFixture(t, func(t testing.TB, _ *crashtest.Disk, s *Store) {
 			mustEnqueue(t, s, "mail", smalls(2)...)
 		})
 		d.SetFree(0)

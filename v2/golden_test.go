@@ -28,9 +28,9 @@ const goldenDir = "testdata/golden"
 var goldenNow = instant{Wall: time.UnixMilli(1_767_323_045_678), BootID: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11", Boot: 912_345 * time.Millisecond}
 
 func TestGolden(t *testing.T) {
-	for name, build := range map[string]func(*testing.T, *Store, *handClock){
+	for name, build := range map[string]func(*testing.T, *Store, *manualClock){
 		"busy":        makeBusy,
-		"import-open": func(t *testing.T, s *Store, now *handClock) { makeImport(t, s, now) },
+		"import-open": func(t *testing.T, s *Store, now *manualClock) { makeImport(t, s, now) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			from := filepath.Join(goldenDir, name)
@@ -42,7 +42,7 @@ func TestGolden(t *testing.T) {
 			s, err := Open(t.Context(), dir, &Options{clock: fixedClock{goldenNow}, index: alwaysCompact})
 			mustDo(t, err)
 			defer s.Close()
-			got, file := mustLook(t, s), filepath.Join(from, "want.txt")
+			got, file := mustDump(t, s), filepath.Join(from, "want.txt")
 			if *updateGolden {
 				mustDo(t, os.WriteFile(file, []byte(got), 0o644))
 			}
@@ -64,8 +64,8 @@ func TestEarlierLayoutsAreRefused(t *testing.T) {
 }
 
 // writeGolden builds a store and copies it without its reserve and garbage.
-func writeGolden(t *testing.T, to string, build func(*testing.T, *Store, *handClock)) {
-	now := &handClock{goldenNow}
+func writeGolden(t *testing.T, to string, build func(*testing.T, *Store, *manualClock)) {
+	now := &manualClock{goldenNow}
 	now.Wall, now.Boot = now.Wall.Add(-10*time.Minute), now.Boot-10*time.Minute
 	s, dir := newTestStore(t, &Options{clock: now, index: index.TinyConfig})
 	build(t, s, now)
@@ -89,13 +89,13 @@ func goldenCopy(t *testing.T, from string) string {
 }
 
 // An import that an earlier build left open can be finished.
-func TestGoldenImportGoesOn(t *testing.T) {
+func TestGoldenImportResumes(t *testing.T) {
 	dir := goldenCopy(t, filepath.Join(goldenDir, "import-open"))
 	s, err := Open(t.Context(), dir, &Options{clock: fixedClock{goldenNow}})
 	mustDo(t, err)
 	i, err := s.OpenImport(t.Context(), "mail", ImportToken(namedToken("import")))
 	mustDo(t, err)
-	n, err := i.Add(t.Context(), foreign("twice", ImportedClaimed), foreign("new", ImportedPending), foreign("bad", ImportedFailed))
+	n, err := i.Add(t.Context(), importedMessage("twice", ImportedClaimed), importedMessage("new", ImportedPending), importedMessage("bad", ImportedFailed))
 	if err != nil || n != 1 {
 		t.Errorf("added %d, %v; want 1", n, err)
 	}
@@ -113,7 +113,7 @@ func TestGoldenImportGoesOn(t *testing.T) {
 }
 
 // makeBusy creates messages and queues in every state.
-func makeBusy(t *testing.T, s *Store, now *handClock) {
+func makeBusy(t *testing.T, s *Store, now *manualClock) {
 	ctx := t.Context()
 	pass := func(d time.Duration) { now.Wall, now.Boot = now.Wall.Add(d), now.Boot+d }
 	claim := func(lease time.Duration, label string) queue.Receipt {
@@ -154,11 +154,11 @@ func makeBusy(t *testing.T, s *Store, now *handClock) {
 
 // makeImport leaves an open import with messages in each state in an existing
 // queue.
-func makeImport(t *testing.T, s *Store, now *handClock) *Import {
+func makeImport(t *testing.T, s *Store, now *manualClock) *Import {
 	mustEnqueue(t, s, "mail", small("old"), small("both"))
 	mustDo(t, s.SetFailedNamespace(t.Context(), "mail", "mail-failed"))
 	now.Wall, now.Boot = now.Wall.Add(time.Second), now.Boot+time.Second
 	return mustImport(t, s, "mail", namedToken("import"),
-		foreign("both", ImportedClaimed), foreign("twice", ImportedClaimed), foreign("twice", ImportedPending),
-		foreign("waits", ImportedPending), foreign("bad", ImportedFailed))
+		importedMessage("both", ImportedClaimed), importedMessage("twice", ImportedClaimed), importedMessage("twice", ImportedPending),
+		importedMessage("waits", ImportedPending), importedMessage("bad", ImportedFailed))
 }

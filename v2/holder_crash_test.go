@@ -106,6 +106,6 @@ func holderScenario() crashtest.Scenario {
 // and unused files are swept.
 func TestHolderCrash(t *testing.T) {
 	t.Parallel()
-	crashtest.Explore(t, holderScenario(), smaller(crashtest.Options{Reads: true, MaxImages: 64, AfterCheck: 16}))
-	crashtest.ExploreErrors(t, holderScenario(), fewer(crashtest.Options{MaxImages: 8, AfterCheck: -1, Persistent: true}))
+	crashtest.Explore(t, holderScenario(), sampleImages(crashtest.Options{Reads: true, MaxImages: 64, AfterCheck: 16}))
+	crashtest.ExploreErrors(t, holderScenario(), samplePoints(crashtest.Options{MaxImages: 8, AfterCheck: -1, Persistent: true}))
 }

@@ -23,7 +23,7 @@ import (
 
 // A holder file that cannot be locked is removed, and a retry succeeds.
 func TestHolderThatCannotBeLocked(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		other := b.process(t)
 		for _, c := range []struct {
 			name string
@@ -39,7 +39,7 @@ func TestHolderThatCannotBeLocked(t *testing.T) {
 			}, c.err, 1))
 			s := b.handle(t, p, w)
 			name, err := holdNow(s)
-			refusal(t, c.name, err, c.want, "holders/")
+			wantError(t, c.name, err, c.want, "holders/")
 			if !name.IsZero() {
 				t.Errorf("%s: a name beside an error", c.name)
 			}
@@ -55,7 +55,7 @@ func TestHolderThatCannotBeLocked(t *testing.T) {
 
 // Creating a holder fails if another process locks the file first.
 func TestHolderLockedFirstByAnother(t *testing.T) {
-	b := simHolding(t)
+	b := simHolderFixture(t)
 	d := b.disk
 	p := b.process(t)
 	var once sync.Once
@@ -75,17 +75,17 @@ func TestHolderLockedFirstByAnother(t *testing.T) {
 	}))
 	other := b.handle(t, p, w)
 	_, err := holdNow(other)
-	refusal(t, "hold", err, ErrUnsafe, "locked by somebody else")
+	wantError(t, "hold", err, ErrUnsafe, "locked by somebody else")
 	b.wantFiles(t)
 	mustHold(t, other)
 }
 
 func TestHolderNameTaken(t *testing.T) {
-	b := simHolding(t)
+	b := simHolderFixture(t)
 	name := disk.Token{3}
 	b.disk.WriteRaw(b.at(name.String()), []byte("theirs"))
 	p := b.process(t)
-	holdingStatus(t, p.Store)
+	mustStatus(t, p.Store)
 	before, open := b.disk.Tree(), p.sim.Open()
 	mustDo(t, p.submit(t.Context(), &call{writes: true, apply: func(v *view) error {
 		held, err := p.set.Create(p.holderKey(v.handles), v.handles, bytes.NewReader(name[:]))
@@ -103,24 +103,25 @@ func TestHolderNameTaken(t *testing.T) {
 	}
 }
 
-// Holder files may use the reserve, except for the last file, which commits need.
+// Holder files may use the reserve, except for the last file, which commits
+// need.
 func TestHolderOnAFullDisk(t *testing.T) {
-	b := simHolding(t)
+	b := simHolderFixture(t)
 	for range disk.ReserveFiles - 1 {
 		b.disk.SetFree(0)
 		mustHold(t, b.process(t).Store)
 	}
 	b.disk.SetFree(0)
 	_, err := holdNow(b.process(t).Store)
-	refusal(t, "hold", err, queue.ErrFull, "holders/")
-	refusal(t, "hold", err, unix.ENOSPC, "holders/")
+	wantError(t, "hold", err, queue.ErrFull, "holders/")
+	wantError(t, "hold", err, unix.ENOSPC, "holders/")
 }
 
 var holderFaults = []unix.Errno{unix.EMFILE, unix.EIO, unix.EACCES, unix.ENFILE, unix.EROFS}
 
 // A failure at any operation is returned and registers no holder. A retry works.
 func TestHolderFaults(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		for _, errno := range holderFaults {
 			for _, plan := range []func(int, error) crashtest.Plan{crashtest.FailAt, crashtest.FailAfter, crashtest.FailAlwaysFrom} {
 				for k, fired := 1, true; fired; k++ {
@@ -131,7 +132,7 @@ func TestHolderFaults(t *testing.T) {
 	})
 }
 
-func holderFault(t *testing.T, b holdingBench, plan crashtest.Plan) (fired bool) {
+func holderFault(t *testing.T, b holderFixture, plan crashtest.Plan) (fired bool) {
 	p := b.process(t)
 	w := crashtest.Wrap(b.inner(p), crashtest.Plan{})
 	s := b.handle(t, p, w)

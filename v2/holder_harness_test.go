@@ -14,21 +14,21 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-// holding simulates a process: its handles share one holder registry.
-type holding struct {
+// holderProcess simulates a process: its handles share one holder registry.
+type holderProcess struct {
 	*Store
 	set *liveness.Registry
 	sim *crashtest.Process // nil: on the real filesystem
 }
 
-// holdingBench is a store shared by simulated processes.
-type holdingBench struct {
+// holderFixture is a store shared by simulated processes.
+type holderFixture struct {
 	dir  string
 	disk *crashtest.Disk // nil: the real filesystem
 }
 
-// simHolding creates the fixture on a simulated disk.
-func simHolding(t testing.TB) holdingBench {
+// simHolderFixture creates the fixture on a simulated disk.
+func simHolderFixture(t testing.TB) holderFixture {
 	t.Helper()
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
@@ -36,18 +36,18 @@ func simHolding(t testing.TB) holdingBench {
 	s, err := Create(t.Context(), crashDir, crashOptions(p))
 	mustDo(t, err, s.Close())
 	p.Kill()
-	return holdingBench{crashDir, d}
+	return holderFixture{crashDir, d}
 }
 
-func osHolding(t *testing.T) holdingBench {
+func osHolderFixture(t *testing.T) holderFixture {
 	t.Helper()
 	s, dir := newTestStore(t, nil)
 	mustDo(t, s.Close())
-	return holdingBench{dir: dir}
+	return holderFixture{dir: dir}
 }
 
 // deadHolder leaves the holder file of a killed process.
-func (b holdingBench) deadHolder(t testing.TB) disk.Token {
+func (b holderFixture) deadHolder(t testing.TB) disk.Token {
 	t.Helper()
 	p := b.process(t)
 	name := mustHold(t, p.Store)
@@ -55,16 +55,16 @@ func (b holdingBench) deadHolder(t testing.TB) disk.Token {
 	return name
 }
 
-// holdingOnBoth runs a test on the simulated disk and on the real filesystem.
-func holdingOnBoth(t *testing.T, test func(t *testing.T, b holdingBench)) {
-	t.Run("sim", func(t *testing.T) { test(t, simHolding(t)) })
-	t.Run("os", func(t *testing.T) { test(t, osHolding(t)) })
+// onSimAndOS runs a test on the simulated disk and on the real filesystem.
+func onSimAndOS(t *testing.T, test func(t *testing.T, b holderFixture)) {
+	t.Run("sim", func(t *testing.T) { test(t, simHolderFixture(t)) })
+	t.Run("os", func(t *testing.T) { test(t, osHolderFixture(t)) })
 }
 
 // process starts another process and opens the store in it.
-func (b holdingBench) process(t testing.TB) *holding {
+func (b holderFixture) process(t testing.TB) *holderProcess {
 	t.Helper()
-	h := &holding{set: &liveness.Registry{}}
+	h := &holderProcess{set: &liveness.Registry{}}
 	if b.disk != nil {
 		h.sim = b.disk.Process()
 	}
@@ -73,7 +73,7 @@ func (b holdingBench) process(t testing.TB) *holding {
 }
 
 // handle opens another handle in h, through w unless w is nil.
-func (b holdingBench) handle(t testing.TB, h *holding, w fsguard.FS) *Store {
+func (b holderFixture) handle(t testing.TB, h *holderProcess, w fsguard.FS) *Store {
 	t.Helper()
 	o := &Options{holders: h.set, fs: w}
 	if b.disk != nil {
@@ -90,7 +90,7 @@ func (b holdingBench) handle(t testing.TB, h *holding, w fsguard.FS) *Store {
 }
 
 // inner returns the unwrapped filesystem of h.
-func (b holdingBench) inner(h *holding) fsguard.FS {
+func (b holderFixture) inner(h *holderProcess) fsguard.FS {
 	if b.disk != nil {
 		return h.sim
 	}
@@ -98,7 +98,7 @@ func (b holdingBench) inner(h *holding) fsguard.FS {
 }
 
 // kill ends a process: its descriptors are closed.
-func (h *holding) kill() {
+func (h *holderProcess) kill() {
 	if h.sim != nil {
 		h.sim.Kill()
 	}
@@ -158,7 +158,7 @@ func sweepHolders(t testing.TB, s *Store, named ...disk.Token) {
 	}))
 }
 
-func (b holdingBench) files(t testing.TB) []string {
+func (b holderFixture) files(t testing.TB) []string {
 	t.Helper()
 	fsys := fsguard.OS()
 	if b.disk != nil {
@@ -174,11 +174,11 @@ func (b holdingBench) files(t testing.TB) []string {
 	return names
 }
 
-func (b holdingBench) at(names ...string) string {
+func (b holderFixture) at(names ...string) string {
 	return filepath.Join(append([]string{b.dir, disk.NamespaceDir, disk.HoldersDir}, names...)...)
 }
 
-func (b holdingBench) wantFiles(t testing.TB, want ...disk.Token) {
+func (b holderFixture) wantFiles(t testing.TB, want ...disk.Token) {
 	t.Helper()
 	var names []string
 	for _, h := range want {

@@ -103,7 +103,7 @@ func startHolder(t *testing.T, role string, args ...string) (*process, disk.Toke
 // A holder is reported dead as soon as its process has been killed.
 func TestKilledHolderIsDeadAtOnce(t *testing.T) {
 	t.Parallel()
-	b := osHolding(t)
+	b := osHolderFixture(t)
 	asker := b.process(t)
 	p, name := startHolder(t, "hold", b.dir)
 	wantHolderDead(t, asker.Store, name, false)
@@ -118,7 +118,7 @@ func TestKilledHolderIsDeadAtOnce(t *testing.T) {
 
 func TestStoppedHolderLives(t *testing.T) {
 	t.Parallel()
-	b := osHolding(t)
+	b := osHolderFixture(t)
 	asker := b.process(t)
 	p, name := startHolder(t, "hold", b.dir)
 	pid := p.Cmd.Process.Pid
@@ -147,7 +147,7 @@ func TestInheritedHolder(t *testing.T) {
 	for _, how := range []string{"inherits", "does not inherit"} {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
-			b := osHolding(t)
+			b := osHolderFixture(t)
 			asker := b.process(t)
 			p, name := startHolder(t, "hold and run", b.dir, how)
 			wantHolderDead(t, asker.Store, name, false)
@@ -166,7 +166,7 @@ func TestInheritedHolder(t *testing.T) {
 }
 
 // awaitFree blocks until the holder file is unlocked.
-func (b holdingBench) awaitFree(t *testing.T, h disk.Token) {
+func (b holderFixture) awaitFree(t *testing.T, h disk.Token) {
 	t.Helper()
 	f, err := os.Open(b.at(h.String()))
 	mustDo(t, err)
@@ -178,7 +178,7 @@ func (b holdingBench) awaitFree(t *testing.T, h disk.Token) {
 func TestHoldersWhileSweeping(t *testing.T) {
 	t.Parallel()
 	const processes, lives = 8, 12
-	b := osHolding(t)
+	b := osHolderFixture(t)
 	asker := b.process(t)
 	children := make([]*process, processes)
 	for i := range children {
@@ -222,7 +222,7 @@ func holdMany(args []string) error {
 		return err
 	}
 	for range lives {
-		p := &holding{set: &liveness.Registry{}}
+		p := &holderProcess{set: &liveness.Registry{}}
 		if p.Store, err = Open(context.Background(), args[0], &Options{holders: p.set}); err != nil {
 			return err
 		}
@@ -242,7 +242,7 @@ func holdMany(args []string) error {
 }
 
 // stillHolds checks that the holder is alive and its path names the locked file.
-func stillHolds(s *Store, p *holding, name disk.Token) error {
+func stillHolds(s *Store, p *holderProcess, name disk.Token) error {
 	return proveUnderLock(s, func(v *liveness.Prover) error {
 		if dead, err := v.Dead(name); dead || err != nil {
 			return fmt.Errorf("dead: %v, %w", dead, err)
@@ -285,7 +285,7 @@ func claimAndDie(args []string) error {
 }
 
 // A killed process's leases are reaped at once, with or without a deadline.
-func TestTrial09KilledWithClaims(t *testing.T) {
+func TestReapAfterKill(t *testing.T) {
 	s, dir := newTestStore(t, &Options{clock: fixedClock{systemClock{}.Now()}})
 	ctx := t.Context()
 	mustDo(t, second(s.EnqueueBatch(ctx, "mail", smalls(100))))

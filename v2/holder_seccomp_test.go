@@ -21,7 +21,7 @@ func TestHolderMakesNoForbiddenCalls(t *testing.T) {
 	t.Parallel()
 	sandbox.Need(t)
 	calls := slices.Concat(sandbox.Links, sandbox.Android, []string{"kill", "tkill", "ptrace", "process_vm_readv"})
-	b := osHolding(t)
+	b := osHolderFixture(t)
 	gone, dead := startHolder(t, "hold", b.dir)
 	gone.Kill(t)
 	_, living := startHolder(t, "hold", b.dir)

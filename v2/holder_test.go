@@ -19,8 +19,8 @@ import (
 )
 
 // All handles of a process share one holder, which outlives them.
-func TestHolderIsOfTheProcess(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+func TestHolderIsPerProcess(t *testing.T) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		one, other := b.process(t), b.process(t)
 		b.wantFiles(t)
 		second := b.handle(t, one, nil)
@@ -48,7 +48,7 @@ func TestHolderIsOfTheProcess(t *testing.T) {
 }
 
 func TestHolderFile(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		p := b.process(t)
 		name := mustHold(t, p.Store)
 		info, err := p.set.Get(p.holderKey(p.session.Handles)).File.Info()
@@ -62,7 +62,7 @@ func TestHolderFile(t *testing.T) {
 
 // Reusing or checking the process's own holder needs no filesystem operation.
 func TestHolderCost(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		p := b.process(t)
 		w := crashtest.Wrap(b.inner(p), crashtest.Plan{})
 		s := b.handle(t, p, w)
@@ -106,7 +106,7 @@ func TestHolderCost(t *testing.T) {
 // A replaced namespace needs a new holder, because the copied file is unlocked.
 // The old directory's inode number must therefore not be reused.
 func TestHolderOfARestoredStore(t *testing.T) {
-	b := simHolding(t)
+	b := simHolderFixture(t)
 	d := b.disk
 	p := b.process(t)
 	name := mustHold(t, p.Store)
@@ -137,12 +137,12 @@ func TestHolderOfARestoredStore(t *testing.T) {
 
 // The descriptor from Holder keeps the holder alive until it is closed.
 func TestHolderDescriptor(t *testing.T) {
-	b := holdingBench{}
+	b := holderFixture{}
 	s, dir := newTestStore(t, nil)
 	b.dir = dir
 	mustDo(t, s.Close())
 	one, other := b.process(t), b.process(t)
-	before := holdingStatus(t, one.Store).Revision
+	before := mustStatus(t, one.Store).Revision
 	var dups []*os.File
 	for range 2 {
 		dup, err := one.Holder(t.Context())
@@ -160,12 +160,12 @@ func TestHolderDescriptor(t *testing.T) {
 	wantHolderDead(t, other.Store, name, false)
 	mustDo(t, dups[1].Close())
 	wantHolderDead(t, other.Store, name, true)
-	if after := holdingStatus(t, other.Store).Revision; after != before {
+	if after := mustStatus(t, other.Store).Revision; after != before {
 		t.Errorf("revision %d became %d", before, after)
 	}
 }
 
-func holdingStatus(t testing.TB, s *Store) queue.Status {
+func mustStatus(t testing.TB, s *Store) queue.Status {
 	t.Helper()
 	st, err := s.Status(context.Background(), queue.StatusOptions{})
 	mustDo(t, err)
@@ -173,8 +173,8 @@ func holdingStatus(t testing.TB, s *Store) queue.Status {
 }
 
 // Concurrent first calls create one holder.
-func TestHolderAtOnce(t *testing.T) {
-	b := osHolding(t)
+func TestHolderCreatedConcurrently(t *testing.T) {
+	b := osHolderFixture(t)
 	p := b.process(t)
 	second := b.handle(t, p, nil)
 	var wg sync.WaitGroup
@@ -197,16 +197,16 @@ func TestHolderAtOnce(t *testing.T) {
 }
 
 func TestHolderRefusals(t *testing.T) {
-	b := simHolding(t)
+	b := simHolderFixture(t)
 	d := b.disk
 	p := b.process(t)
 	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
 	closed := b.process(t).Store
 	mustDo(t, closed.Close())
-	look, err := OpenReadOnly(t.Context(), b.dir, crashOptions(d.Process()))
+	reader, err := OpenReadOnly(t.Context(), b.dir, crashOptions(d.Process()))
 	mustDo(t, err)
-	defer look.Close()
+	defer reader.Close()
 	for _, c := range []struct {
 		name string
 		ctx  context.Context
@@ -216,7 +216,7 @@ func TestHolderRefusals(t *testing.T) {
 		{"simulated", t.Context(), p.Store, errors.ErrUnsupported},
 		{"cancelled", cancelled, p.Store, context.Canceled},
 		{"closed", t.Context(), closed, queue.ErrClosed},
-		{"looking only", t.Context(), look, ErrReadOnly},
+		{"read-only", t.Context(), reader, ErrReadOnly},
 	} {
 		if f, err := c.s.Holder(c.ctx); f != nil || !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, %v; want %v", c.name, f, err, c.want)
@@ -230,11 +230,11 @@ func TestHolderRefusals(t *testing.T) {
 
 func TestHoldersDirectory(t *testing.T) {
 	for _, c := range []struct {
-		name  string
-		spoil func(d *crashtest.Disk, at string)
-		want  error
-		names string
-		fault string // expected from Verify
+		name    string
+		corrupt func(d *crashtest.Disk, at string)
+		want    error
+		names   string
+		fault   string // expected from Verify
 	}{
 		{"missing", func(d *crashtest.Disk, at string) {}, ErrCorrupt, "holders: missing", "holders is missing"},
 		{"a symlink", func(d *crashtest.Disk, at string) { d.Symlink(disk.ObjectsDir, at) }, ErrUnsafe, "holders", ""},
@@ -242,18 +242,18 @@ func TestHoldersDirectory(t *testing.T) {
 		{"not readable", func(d *crashtest.Disk, at string) { d.MkdirAll(at); d.Chmod(at, 0) }, fs.ErrPermission, "holders", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b := simHolding(t)
+			b := simHolderFixture(t)
 			d := b.disk
 			gone := b.process(t)
 			name := mustHold(t, gone.Store)
 			gone.kill()
 			d.Remove(b.at())
-			c.spoil(d, b.at())
+			c.corrupt(d, b.at())
 			before := d.Tree()
 
 			p := b.process(t)
 			_, err := holdNow(p.Store)
-			refusal(t, "hold", err, c.want, c.names)
+			wantError(t, "hold", err, c.want, c.names)
 			if dead, err := holderDead(p.Store, name); dead || (err != nil) != (c.want == fs.ErrPermission) {
 				t.Errorf("dead: %v, %v", dead, err)
 			}

@@ -18,8 +18,9 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// lostParts lists the ways in which a disk that ignores fsync can damage a file.
-var lostParts = map[string]func(whole []byte) []byte{
+// fileDamages lists the ways in which a disk that ignores fsync can damage a
+// file.
+var fileDamages = map[string]func(whole []byte) []byte{
 	"gone":  func([]byte) []byte { return nil },
 	"empty": func([]byte) []byte { return []byte{} },
 	"half":  func(whole []byte) []byte { return whole[:len(whole)/2] },
@@ -30,7 +31,7 @@ var lostParts = map[string]func(whole []byte) []byte{
 // the file must restore every message.
 func TestLostFiles(t *testing.T) {
 	t.Parallel()
-	good := newOddStore(t)
+	good := newFileTypeStore(t)
 	const stops, damages, harmless, stale = "stops", "damages", "harmless", "stale"
 	for _, c := range []struct {
 		name, path string
@@ -57,21 +58,21 @@ func TestLostFiles(t *testing.T) {
 					if c.name == "holder" {
 						whole = []byte("it holds nothing")
 					}
-					mustDo(t, os.WriteFile(at(c.path), lostParts[how](whole), 0o600))
+					mustDo(t, os.WriteFile(at(c.path), fileDamages[how](whole), 0o600))
 				}
 				s, err := Open(t.Context(), dir, nil)
 				var claimed queue.Claimed
 				if err == nil {
 					defer s.Close()
 					if does == stale {
-						refusal(t, "enqueue", second(s.Enqueue(t.Context(), "post", small("x"))), ErrStaleLock, "cannot be read")
+						wantError(t, "enqueue", second(s.Enqueue(t.Context(), "post", small("x"))), ErrStaleLock, "cannot be read")
 						mustDo(t, second(s.Recover(t.Context())))
 					}
 					claimed, err = s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 9})
 				}
 				switch {
 				case does == stops:
-					refusal(t, "open and claim", err, ErrCorrupt, filepath.Base(c.path))
+					wantError(t, "open and claim", err, ErrCorrupt, filepath.Base(c.path))
 					mustDo(t, os.RemoveAll(at(c.path)), os.Rename(was, at(c.path)))
 					mustVerify(t, dir)
 					return
@@ -83,7 +84,7 @@ func TestLostFiles(t *testing.T) {
 					}
 					failed, err := s.ShowFailed(t.Context(), "a", queue.FailedFilter{})
 					if err != nil || !strings.Contains(failed.LastError, "damaged") {
-						t.Fatalf("the evidence: %+v, %v", failed, err)
+						t.Fatalf("failed message: %+v, %v", failed, err)
 					}
 					mustDo(t, os.RemoveAll(at(c.path)), os.Rename(was, at(c.path)))
 					mustDo(t, s.Reprocess(t.Context(), "a", queue.ReprocessOptions{}))
@@ -104,11 +105,11 @@ func TestLostFiles(t *testing.T) {
 }
 
 // Every scenario works on a filesystem that reports all file sizes as zero.
-func TestSizesThatLie(t *testing.T) {
+func TestZeroFileSizes(t *testing.T) {
 	t.Parallel()
 	for _, c := range crashScenarios {
 		t.Run(c.name, func(t *testing.T) {
-			looks := c.looks(t)
+			dumps := c.dumps(t)
 			d := crashtest.NewDisk()
 			d.SetSizeLies(true)
 			c.make(t, d)
@@ -118,15 +119,15 @@ func TestSizesThatLie(t *testing.T) {
 			r := receipts{}
 			r.load(s)
 			for i, step := range c.steps {
-				if got := mustLook(t, s); got != looks[i] {
-					t.Fatalf("before step %d: found\n%swant\n%s", i, got, looks[i])
+				if got := mustDump(t, s); got != dumps[i] {
+					t.Fatalf("before step %d: found\n%swant\n%s", i, got, dumps[i])
 				}
 				if err := step(t.Context(), s, r); err != nil {
 					t.Fatalf("step %d: %v", i, err)
 				}
 			}
-			if got := mustLook(t, s); got != looks[len(c.steps)] {
-				t.Fatalf("found\n%swant\n%s", got, looks[len(c.steps)])
+			if got := mustDump(t, s); got != dumps[len(c.steps)] {
+				t.Fatalf("found\n%swant\n%s", got, dumps[len(c.steps)])
 			}
 			if report, err := s.Verify(t.Context(), VerifyOptions{}); err != nil || report.OK == c.damaged {
 				t.Errorf("verify: %+v, %v", report, err)
@@ -160,12 +161,12 @@ func TestReusedInodes(t *testing.T) {
 		d.Remove(path)
 		d.WriteRaw(path, data)
 		if is := number(path); is != was {
-			t.Fatalf("%s was inode %d, is %d: the test shows nothing", path, was, is)
+			t.Fatalf("%s was inode %d, is %d: the fixture is ineffective", path, was, is)
 		}
 	}
 	state := d.ReadRaw(inSim(disk.StateFile))
 	again(inSim(disk.StateFile), old)
-	refusal(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), ErrReplaced, disk.StateFile)
+	wantError(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), ErrReplaced, disk.StateFile)
 	again(inSim(disk.StateFile), state)
 	shown, err := s.Show(t.Context(), "mail", "c")
 	mustDo(t, err)
@@ -183,7 +184,7 @@ func TestRootSwappedDuringACall(t *testing.T) {
 	for _, name := range []string{"enqueue", "claim", "ack"} {
 		c, err := crashScenarioOf(name)
 		mustDo(t, err)
-		looks := c.looks(t)[:2]
+		dumps := c.dumps(t)[:2]
 		t.Run(name, func(t *testing.T) {
 			refused := 0
 			for k := 1; ; k++ {
@@ -223,10 +224,10 @@ func TestRootSwappedDuringACall(t *testing.T) {
 				}
 				moved, e := Open(t.Context(), filepath.Dir(crashDir)+"/moved", crashOptions(d.Process()))
 				mustDo(t, e)
-				got := mustLook(t, moved)
+				got := mustDump(t, moved)
 				mustDo(t, moved.Close())
 				switch {
-				case err == nil && got != looks[1], errors.Is(err, ErrReplaced) && got != looks[0]:
+				case err == nil && got != dumps[1], errors.Is(err, ErrReplaced) && got != dumps[0]:
 					t.Fatalf("swapped before operation %d: answered %v, found\n%s", k, err, got)
 				case err != nil && !errors.Is(err, ErrReplaced):
 					t.Fatalf("swapped before operation %d: %v, want %v", k, err, ErrReplaced)
@@ -235,7 +236,7 @@ func TestRootSwappedDuringACall(t *testing.T) {
 				}
 			}
 			if refused < 5 {
-				t.Errorf("refused %d times: the test shows little", refused)
+				t.Errorf("refused %d times: too few to be a useful test", refused)
 			}
 		})
 	}
@@ -279,7 +280,7 @@ func TestObjectsFullOfForeignFiles(t *testing.T) {
 			ops = append(ops, w.Count())
 		}
 		if w.Count(fsguard.OpReadDir) > 0 {
-			t.Error("a look without orphans listed a directory")
+			t.Error("a read without orphans listed a directory")
 		}
 		if report, err := s.Verify(t.Context(), VerifyOptions{}); err != nil || !report.OK {
 			t.Errorf("verify beside %d foreign files: %+v, %v", foreign, report, err)

@@ -23,14 +23,14 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// oddStore has one object per message. A dead process has claimed "held", and
-// "a" and "b" are pending. object is the object of "a".
-type oddStore struct {
+// fileTypeStore has one object per message. A dead process has claimed "held",
+// and "a" and "b" are pending. object is the object of "a".
+type fileTypeStore struct {
 	dir            string
 	object, holder string
 }
 
-func newOddStore(t *testing.T) oddStore {
+func newFileTypeStore(t *testing.T) fileTypeStore {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "good")
 	var o *Options
@@ -48,18 +48,18 @@ func newOddStore(t *testing.T) oddStore {
 	if err != nil || len(holders) != 1 {
 		t.Fatal(holders, err)
 	}
-	return oddStore{dir, shown[0].Object, holders[0].Name()}
+	return fileTypeStore{dir, shown[0].Object, holders[0].Name()}
 }
 
-// oddPlaces lists the results of replacing each path with another file type.
-var oddPlaces = []struct {
+// replacedPaths lists the results of replacing each path with another file type.
+var replacedPaths = []struct {
 	name string
 	dir  bool
-	path func(o oddStore) string // in the namespace
-	does string                  // one result per element of oddWays
-	link string                  // the results for a hard link
+	path func(o fileTypeStore) string // in the namespace
+	does string                       // one result per element of fileTypeCalls
+	link string                       // the results for a hard link
 }{
-	// A symlink to the root is allowed; see oddRoot.
+	// A symlink to the root is allowed; see symlinkedRootResults.
 	{"root", true, under(".."), "replaced replaced unsafe unsafe unsafe unsafe unsafe replaced replaced replaced", ""},
 	{"namespace", true, under(""), "replaced replaced unsafe unsafe unsafe unsafe unsafe replaced replaced replaced", ""},
 	{"format", false, under(disk.FormatFile), "replaced replaced unsafe unsafe unsafe exists exists replaced replaced replaced",
@@ -74,22 +74,22 @@ var oddPlaces = []struct {
 		"done done fault done done exists exists done unsafe unsafe"},
 	{"objects", true, under(disk.ObjectsDir), "replaced replaced unsafe unsafe unsafe exists exists replaced replaced replaced", ""},
 	// Only one message is damaged. A hard link is reversible, so it is not damage.
-	{"object", true, func(o oddStore) string { return disk.ObjectsDir + "/" + o.object },
+	{"object", true, func(o fileTypeStore) string { return disk.ObjectsDir + "/" + o.object },
 		"done damage fault done done exists exists done done damage", ""},
-	{"payload", false, func(o oddStore) string { return disk.ObjectsDir + "/" + o.object + "/" + disk.PayloadFile },
+	{"payload", false, func(o fileTypeStore) string { return disk.ObjectsDir + "/" + o.object + "/" + disk.PayloadFile },
 		"done damage fault done done exists exists done done damage", "done unsafe fault done done exists exists done done unsafe"},
 	// No holder can be created or proven dead.
 	{"holders", true, under(disk.HoldersDir), "done done fault done done exists exists no-proof done unsafe", ""},
-	{"holder", false, func(o oddStore) string { return disk.HoldersDir + "/" + o.holder },
+	{"holder", false, func(o fileTypeStore) string { return disk.HoldersDir + "/" + o.holder },
 		"done done fault done done exists exists no-proof done done", "done done fault done done exists exists no-proof done done"},
 }
 
-func under(name string) func(oddStore) string { return func(oddStore) string { return name } }
+func under(name string) func(fileTypeStore) string { return func(fileTypeStore) string { return name } }
 
-const oddRoot = "done done done done done exists exists done done done"
+const symlinkedRootResults = "done done done done done exists exists done done done"
 
-// oddThings create a replacement at path. The original has been moved to was.
-var oddThings = map[string]func(path, was string) error{
+// replacements create a replacement at path. The original has been moved to was.
+var replacements = map[string]func(path, was string) error{
 	"symlink":   symlinkTo,
 	"FIFO":      fifoInstead,
 	"device":    deviceInstead,
@@ -107,16 +107,16 @@ func makeNode[D int | uint64](mknod func(string, uint32, D) error, path string) 
 	return mknod(path, unix.S_IFCHR|0o600, D(unix.Mkdev(1, 3)))
 }
 
-// oddWays lists calls on open handles and every way to open a store.
-var oddWays = []struct {
+// fileTypeCalls lists calls on open handles and every way to open a store.
+var fileTypeCalls = []struct {
 	name string
-	do   func(ctx context.Context, dir string, s, look *Store) error
+	do   func(ctx context.Context, dir string, s, reader *Store) error
 }{
-	{"status", func(ctx context.Context, _ string, _, look *Store) error {
-		return second(look.Status(ctx, queue.StatusOptions{Orphans: true}))
+	{"status", func(ctx context.Context, _ string, _, reader *Store) error {
+		return second(reader.Status(ctx, queue.StatusOptions{Orphans: true}))
 	}},
-	{"show", func(ctx context.Context, _ string, _, look *Store) error {
-		shown, err := look.Show(ctx, "mail", "a")
+	{"show", func(ctx context.Context, _ string, _, reader *Store) error {
+		shown, err := reader.Show(ctx, "mail", "a")
 		if err == nil && strings.Contains(shown[0].LastError, "damaged") {
 			err = errDamaged
 		}
@@ -165,8 +165,8 @@ func closing(s *Store, err error) error {
 	return err
 }
 
-// oddWord returns a one-word name for err.
-func oddWord(err error) string {
+// errorName returns a one-word name for err.
+func errorName(err error) string {
 	for word, is := range map[string]error{
 		"unsafe": ErrUnsafe, "corrupt": ErrCorrupt, "replaced": ErrReplaced, "no-store": ErrNoStore, "exists": ErrExists,
 		"not-empty": ErrNotEmpty, "interrupted": ErrInterruptedInit, "damage": errDamaged, "fault": errFault, "no-proof": errNoProof,
@@ -181,40 +181,40 @@ func oddWord(err error) string {
 	return "done"
 }
 
-func TestOddPlaces(t *testing.T) {
+func TestWrongFileType(t *testing.T) {
 	t.Parallel()
-	good := newOddStore(t)
-	for _, place := range oddPlaces {
-		for _, thing := range slices.Sorted(maps.Keys(oddThings)) {
+	good := newFileTypeStore(t)
+	for _, place := range replacedPaths {
+		for _, thing := range slices.Sorted(maps.Keys(replacements)) {
 			if thing == "directory" && place.dir || thing == "file" && !place.dir {
 				continue
 			}
 			t.Run(place.name+"/"+thing, func(t *testing.T) {
 				want := place.does
 				if place.name == "root" && thing == "symlink" {
-					want = oddRoot
+					want = symlinkedRootResults
 				}
-				checkOdd(t, good, place.path(good), oddThings[thing], want)
+				checkReplaced(t, good, place.path(good), replacements[thing], want)
 			})
 		}
 	}
 }
 
 // This test is separate because some sandboxes kill a process that calls link.
-func TestOddPlacesHardLink(t *testing.T) {
+func TestWrongFileTypeHardLink(t *testing.T) {
 	t.Parallel()
-	good := newOddStore(t)
+	good := newFileTypeStore(t)
 	link := func(path, was string) error { return os.Link(was, path) }
-	for _, place := range oddPlaces {
+	for _, place := range replacedPaths {
 		if !place.dir {
 			t.Run(place.name, func(t *testing.T) {
-				checkOdd(t, good, place.path(good), link, place.link)
+				checkReplaced(t, good, place.path(good), link, place.link)
 			})
 		}
 	}
 }
 
-func checkOdd(t *testing.T, good oddStore, path string, thing func(path, was string) error, want string) {
+func checkReplaced(t *testing.T, good fileTypeStore, path string, thing func(path, was string) error, want string) {
 	t.Helper()
 	dir, at := copyOf(t, good.dir)
 	home := filepath.Dir(dir)
@@ -224,9 +224,9 @@ func checkOdd(t *testing.T, good oddStore, path string, thing func(path, was str
 	s, err := Open(t.Context(), dir, o)
 	mustDo(t, err)
 	defer s.Close()
-	look, err := OpenReadOnly(t.Context(), dir, nil)
+	reader, err := OpenReadOnly(t.Context(), dir, nil)
 	mustDo(t, err)
-	defer look.Close()
+	defer reader.Close()
 
 	was, odd := filepath.Join(home, "was"), at(path)
 	mustDo(t, os.Rename(odd, was))
@@ -235,12 +235,12 @@ func checkOdd(t *testing.T, good oddStore, path string, thing func(path, was str
 	} else if err != nil {
 		t.Fatal(err)
 	}
-	victim, planted := treeOf(t, was), treeOfOne(t, odd)
+	victim, forged := treeOf(t, was), treeOfOne(t, odd)
 	var got []string
-	for _, way := range oddWays {
+	for _, way := range fileTypeCalls {
 		before := treeOf(t, home)
-		err := way.do(t.Context(), dir, s, look)
-		word := oddWord(err)
+		err := way.do(t.Context(), dir, s, reader)
+		word := errorName(err)
 		got = append(got, word)
 		switch word {
 		case "done", "damage", "no-proof":
@@ -256,12 +256,12 @@ func checkOdd(t *testing.T, good oddStore, path string, thing func(path, was str
 				t.Errorf("%s: %v; want %s named", way.name, err, name)
 			}
 		}
-		if want != oddRoot {
+		if want != symlinkedRootResults {
 			unchanged(t, was, victim)
 		}
 	}
-	if after := treeOfOne(t, odd); after != planted {
-		t.Errorf("what stood there was %s, is %s", planted, after)
+	if after := treeOfOne(t, odd); after != forged {
+		t.Errorf("what stood there was %s, is %s", forged, after)
 	}
 	if got := strings.Join(got, " "); got != want {
 		t.Errorf("the calls did\n%s, want\n%s", got, want)

@@ -80,9 +80,9 @@ func TestModesAndOwnersInside(t *testing.T) {
 		}
 	}
 	for _, c := range []struct {
-		name  string
-		spoil func(d *crashtest.Disk)
-		names string // expected in the error; empty for success
+		name    string
+		corrupt func(d *crashtest.Disk)
+		names   string // expected in the error; empty for success
 	}{
 		{"files that others may read", mode(0o644, disk.StateFile, disk.FormatFile, disk.LockFile, disk.ReserveFile), ""},
 		{"a state that nobody may write", mode(0o400, disk.StateFile), ""},
@@ -98,7 +98,7 @@ func TestModesAndOwnersInside(t *testing.T) {
 			d, s := simStore(t, nil)
 			mustEnqueue(t, s, "mail", small("a"))
 			mustDo(t, s.Close())
-			c.spoil(d)
+			c.corrupt(d)
 			before := d.Tree()
 			err := func() error {
 				s, err := Open(t.Context(), simDir, &Options{fs: d.Process()})

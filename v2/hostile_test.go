@@ -17,14 +17,14 @@ import (
 )
 
 type badStore struct {
-	name  string
-	spoil func(t *testing.T, at func(names ...string) string) // at returns a path in the namespace
-	want  error
-	names string // expected in the error
+	name    string
+	corrupt func(t *testing.T, at func(names ...string) string) // at returns a path in the namespace
+	want    error
+	names   string // expected in the error
 }
 
-// text replaces the first old in file, or all of the file if old is empty.
-func text(file, old, with string) func(t *testing.T, at func(...string) string) {
+// editFile replaces the first old in file, or all of the file if old is empty.
+func editFile(file, old, with string) func(t *testing.T, at func(...string) string) {
 	return func(t *testing.T, at func(...string) string) {
 		was := string(mustRead(t, at(file)))
 		is := with
@@ -32,14 +32,14 @@ func text(file, old, with string) func(t *testing.T, at func(...string) string) 
 			is = strings.Replace(was, old, with, 1)
 		}
 		if is == was {
-			t.Fatalf("%q does not stand in %s", old, was)
+			t.Fatalf("%q is not in %s", old, was)
 		}
 		mustDo(t, os.WriteFile(at(file), []byte(withValidSum(is)), 0o600))
 	}
 }
 
-// instead moves name out of the store and calls put to create a replacement.
-func instead(name string, put func(path, was string) error) func(t *testing.T, at func(...string) string) {
+// replaceFile moves name out of the store and calls put to create a replacement.
+func replaceFile(name string, put func(path, was string) error) func(t *testing.T, at func(...string) string) {
 	return func(t *testing.T, at func(...string) string) {
 		was := at("..", "..", "was")
 		mustDo(t, os.Rename(at(name), was), put(at(name), was))
@@ -72,52 +72,52 @@ func socketInstead(path, _ string) error {
 
 func badStores() []badStore {
 	bad := []badStore{
-		{"empty state", text(disk.StateFile, "", ""), ErrCorrupt, disk.StateFile},
-		{"foreign state", text(disk.StateFile, "", `{"jobs":[{"id":1}]}`), ErrCorrupt, disk.StateFile},
-		{"state of zeros", text(disk.StateFile, "", strings.Repeat("\x00", 900)), ErrCorrupt, disk.StateFile},
-		{"no JSON", text(disk.StateFile, "", "hello"), ErrCorrupt, disk.StateFile},
-		{"future version", text(disk.StateFile, `"version":2`, `"version":3`), ErrVersion, "version 3"},
-		{"unknown feature", text(disk.StateFile, `["index"]`, `["index","wings"]`), ErrVersion, `feature "wings"`},
-		{"other protocol", text(disk.StateFile, "fs-safe-json-queue", "fs-safe-xml-queue"), ErrCorrupt, "fs-safe-xml-queue"},
-		{"duplicate key", text(disk.StateFile, `"recoveries":`, `"recoveries":0,"recoveries":`), ErrCorrupt, "duplicate"},
-		{"case variant of a key", text(disk.StateFile, `"recoveries":`, `"Recoveries":`), ErrCorrupt, "Recoveries"},
-		{"unknown key", text(disk.StateFile, `"recoveries":`, `"hedge":0,"recoveries":`), ErrCorrupt, `"hedge"`},
-		{"revision that is not canonical", text(disk.StateFile, `"revision":"`, `"revision":"0`), ErrCorrupt, disk.StateFile},
+		{"empty state", editFile(disk.StateFile, "", ""), ErrCorrupt, disk.StateFile},
+		{"foreign state", editFile(disk.StateFile, "", `{"jobs":[{"id":1}]}`), ErrCorrupt, disk.StateFile},
+		{"state of zeros", editFile(disk.StateFile, "", strings.Repeat("\x00", 900)), ErrCorrupt, disk.StateFile},
+		{"no JSON", editFile(disk.StateFile, "", "hello"), ErrCorrupt, disk.StateFile},
+		{"future version", editFile(disk.StateFile, `"version":2`, `"version":3`), ErrVersion, "version 3"},
+		{"unknown feature", editFile(disk.StateFile, `["index"]`, `["index","wings"]`), ErrVersion, `feature "wings"`},
+		{"other protocol", editFile(disk.StateFile, "fs-safe-json-queue", "fs-safe-xml-queue"), ErrCorrupt, "fs-safe-xml-queue"},
+		{"duplicate key", editFile(disk.StateFile, `"recoveries":`, `"recoveries":0,"recoveries":`), ErrCorrupt, "duplicate"},
+		{"case variant of a key", editFile(disk.StateFile, `"recoveries":`, `"Recoveries":`), ErrCorrupt, "Recoveries"},
+		{"unknown key", editFile(disk.StateFile, `"recoveries":`, `"hedge":0,"recoveries":`), ErrCorrupt, `"hedge"`},
+		{"revision that is not canonical", editFile(disk.StateFile, `"revision":"`, `"revision":"0`), ErrCorrupt, disk.StateFile},
 		{"other store's state", func(t *testing.T, at func(...string) string) {
-			text(disk.StateFile, `"store":"`+namedToken("ours").String(), `"store":"`+namedToken("theirs").String())(t, at)
+			editFile(disk.StateFile, `"store":"`+namedToken("ours").String(), `"store":"`+namedToken("theirs").String())(t, at)
 		}, ErrCorrupt, namedToken("theirs").String()},
-		{"trailing bytes in the state", text(disk.StateFile, "\"}\n", "\"}\n{}"), ErrCorrupt, "invalid JSON"},
+		{"trailing bytes in the state", editFile(disk.StateFile, "\"}\n", "\"}\n{}"), ErrCorrupt, "invalid JSON"},
 
-		{"empty format", text(disk.FormatFile, "", ""), ErrCorrupt, disk.FormatFile},
-		{"foreign format", text(disk.FormatFile, "", `{"name":"app","version":"1.0"}`), ErrCorrupt, disk.FormatFile},
-		{"format of a future version", text(disk.FormatFile, `"version":2`, `"version":3`), ErrVersion, disk.FormatFile},
-		{"other store's format", text(disk.FormatFile, namedToken("ours").String(), namedToken("theirs").String()), ErrCorrupt, disk.StateFile},
-		{"case variant in the format", text(disk.FormatFile, `"store"`, `"Store"`), ErrCorrupt, disk.FormatFile},
-		{"duplicate key in the format", text(disk.FormatFile, `"version":2`, `"version":2,"version":2`), ErrCorrupt, disk.FormatFile},
-		{"format cut off", text(disk.FormatFile, "\"}\n", ""), ErrCorrupt, disk.FormatFile},
-		{"format without end", text(disk.FormatFile, "}\n", strings.Repeat(" ", 5000)), ErrCorrupt, disk.FormatFile},
+		{"empty format", editFile(disk.FormatFile, "", ""), ErrCorrupt, disk.FormatFile},
+		{"foreign format", editFile(disk.FormatFile, "", `{"name":"app","version":"1.0"}`), ErrCorrupt, disk.FormatFile},
+		{"format of a future version", editFile(disk.FormatFile, `"version":2`, `"version":3`), ErrVersion, disk.FormatFile},
+		{"other store's format", editFile(disk.FormatFile, namedToken("ours").String(), namedToken("theirs").String()), ErrCorrupt, disk.StateFile},
+		{"case variant in the format", editFile(disk.FormatFile, `"store"`, `"Store"`), ErrCorrupt, disk.FormatFile},
+		{"duplicate key in the format", editFile(disk.FormatFile, `"version":2`, `"version":2,"version":2`), ErrCorrupt, disk.FormatFile},
+		{"format cut off", editFile(disk.FormatFile, "\"}\n", ""), ErrCorrupt, disk.FormatFile},
+		{"format without end", editFile(disk.FormatFile, "}\n", strings.Repeat(" ", 5000)), ErrCorrupt, disk.FormatFile},
 
 		{"root that others may write", chmod("..", 0o702), ErrUnsafe, "0702"},
 		{"root that the group may write", chmod("..", 0o720), ErrUnsafe, "0720"},
 		{"namespace that others may write", chmod("", 0o702), ErrUnsafe, disk.NamespaceDir + " has mode 0702"},
 		{"namespace that the group may write", chmod("", 0o770), ErrUnsafe, disk.NamespaceDir + " has mode 0770"},
-		{"symlink as the namespace", instead("", symlinkTo), ErrUnsafe, disk.NamespaceDir},
-		{"file as the namespace", instead("", fileInstead), ErrUnsafe, disk.NamespaceDir},
-		{"no namespace", instead("", nothing), ErrNoStore, "store"},
+		{"symlink as the namespace", replaceFile("", symlinkTo), ErrUnsafe, disk.NamespaceDir},
+		{"file as the namespace", replaceFile("", fileInstead), ErrUnsafe, disk.NamespaceDir},
+		{"no namespace", replaceFile("", nothing), ErrNoStore, "store"},
 		{"no root", func(t *testing.T, at func(...string) string) { mustDo(t, os.Rename(at(".."), at("..", "..", "was"))) }, ErrNoStore, "store"},
 	}
 	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile, disk.ObjectsDir} {
 		bad = append(bad,
-			badStore{"no " + name, instead(name, nothing), ErrCorrupt, name + ": missing"},
-			badStore{"symlink as " + name, instead(name, symlinkTo), ErrUnsafe, name},
-			badStore{"dangling symlink as " + name, instead(name, danglingLink), ErrUnsafe, name},
-			badStore{"FIFO as " + name, instead(name, fifoInstead), ErrUnsafe, name},
-			badStore{"socket as " + name, instead(name, socketInstead), ErrUnsafe, name},
+			badStore{"no " + name, replaceFile(name, nothing), ErrCorrupt, name + ": missing"},
+			badStore{"symlink as " + name, replaceFile(name, symlinkTo), ErrUnsafe, name},
+			badStore{"dangling symlink as " + name, replaceFile(name, danglingLink), ErrUnsafe, name},
+			badStore{"FIFO as " + name, replaceFile(name, fifoInstead), ErrUnsafe, name},
+			badStore{"socket as " + name, replaceFile(name, socketInstead), ErrUnsafe, name},
 		)
 		if name == disk.ObjectsDir {
-			bad = append(bad, badStore{"file as " + name, instead(name, fileInstead), ErrUnsafe, name})
+			bad = append(bad, badStore{"file as " + name, replaceFile(name, fileInstead), ErrUnsafe, name})
 		} else {
-			bad = append(bad, badStore{"directory as " + name, instead(name, dirInstead), ErrUnsafe, name})
+			bad = append(bad, badStore{"directory as " + name, replaceFile(name, dirInstead), ErrUnsafe, name})
 		}
 	}
 	return bad
@@ -177,7 +177,7 @@ func TestBadStores(t *testing.T) {
 	for _, c := range badStores() {
 		t.Run(c.name, func(t *testing.T) {
 			dir, at := copyOf(t, good)
-			c.spoil(t, at)
+			c.corrupt(t, at)
 			mustBeRefused(t, dir, c.want, c.names)
 		})
 	}
@@ -216,21 +216,21 @@ func mustBeRefused(t *testing.T, dir string, want error, names string) {
 		case way.name == "Create" || way.name == "ResumeCreate":
 			// These return their own errors for an occupied path.
 		default:
-			refusal(t, way.name, err, want, names)
+			wantError(t, way.name, err, want, names)
 		}
 	}
 	report, err := VerifyDir(ctx, dir, o, VerifyOptions{})
 	switch {
 	case want != ErrCorrupt:
-		refusal(t, "VerifyDir", err, want, names)
+		wantError(t, "VerifyDir", err, want, names)
 	case err != nil || report.OK || len(report.Faults) != 1:
 		t.Errorf("VerifyDir: %+v, %v", report, err)
 	case !strings.Contains(report.Faults[0].Reason, names) || report.Faults[0].File == "":
 		t.Errorf("VerifyDir: fault %+v, want one that names %q", report.Faults[0], names)
 	}
 	unchanged(t, home, before)
-	if n := w.Count(changing...); n > 0 {
-		t.Errorf("%d operations that change something:\n%s", n, w.Trace())
+	if n := w.Count(writeOps...); n > 0 {
+		t.Errorf("%d write operations:\n%s", n, w.Trace())
 	}
 	if open := w.Open(); len(open) > 0 {
 		t.Errorf("left open: %q", open)
@@ -264,10 +264,10 @@ func TestResumeRefusesWhatItDidNotMake(t *testing.T) {
 		{"a directory as the reserve", func(t *testing.T, at func(...string) string) {
 			mustDo(t, os.Remove(at(disk.ReserveFile)), os.MkdirAll(at(disk.ReserveFile, "photos"), 0o700))
 		}, ErrUnsafe, disk.ReserveFile},
-		{"a symlink as the format", instead(disk.FormatFile, symlinkTo), ErrUnsafe, disk.FormatFile},
-		{"a FIFO as the lock", instead(disk.LockFile, fifoInstead), ErrUnsafe, disk.LockFile},
-		{"a file as objects/", instead(disk.ObjectsDir, fileInstead), ErrUnsafe, disk.ObjectsDir},
-		{"a symlink as holders/", instead(disk.HoldersDir, symlinkTo), ErrUnsafe, disk.HoldersDir},
+		{"a symlink as the format", replaceFile(disk.FormatFile, symlinkTo), ErrUnsafe, disk.FormatFile},
+		{"a FIFO as the lock", replaceFile(disk.LockFile, fifoInstead), ErrUnsafe, disk.LockFile},
+		{"a file as objects/", replaceFile(disk.ObjectsDir, fileInstead), ErrUnsafe, disk.ObjectsDir},
+		{"a symlink as holders/", replaceFile(disk.HoldersDir, symlinkTo), ErrUnsafe, disk.HoldersDir},
 		{"a directory named as a temp", func(t *testing.T, at func(...string) string) {
 			mustDo(t, os.Mkdir(at(disk.StateTemp(namedToken("x"))), 0o700))
 		}, ErrUnsafe, disk.StateTemp(namedToken("x"))},
@@ -275,16 +275,16 @@ func TestResumeRefusesWhatItDidNotMake(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			dir, at := copyOf(t, good)
 			mustDo(t, os.Remove(at(disk.StateFile)), os.RemoveAll(at(disk.ObjectsDir)), os.Mkdir(at(disk.ObjectsDir), 0o700), os.RemoveAll(at(disk.HoldersDir)), os.Mkdir(at(disk.HoldersDir), 0o700))
-			c.spoil(t, at)
+			c.corrupt(t, at)
 			before := treeOf(t, filepath.Dir(dir))
 			o, w := watched(t)
 			_, err := ResumeCreate(t.Context(), dir, o)
-			refusal(t, "resume", err, c.want, c.names)
+			wantError(t, "resume", err, c.want, c.names)
 			_, err = Create(t.Context(), dir, o)
-			refusal(t, "create", err, c.want, c.names)
+			wantError(t, "create", err, c.want, c.names)
 			unchanged(t, filepath.Dir(dir), before)
-			if n := w.Count(changing...); n > 0 {
-				t.Errorf("%d operations that change something:\n%s", n, w.Trace())
+			if n := w.Count(writeOps...); n > 0 {
+				t.Errorf("%d write operations:\n%s", n, w.Trace())
 			}
 		})
 	}

@@ -21,7 +21,7 @@ import (
 // importTime is the enqueue time of imported test messages.
 var importTime = time.UnixMilli(1_700_000_000_123)
 
-func foreign(id string, state ImportedState) Imported {
+func importedMessage(id string, state ImportedState) Imported {
 	return Imported{ID: id, Payload: []byte(`{"v1":"` + id + `","was":"` + state.String() + `"}`), State: state, Time: importTime}
 }
 
@@ -40,7 +40,7 @@ func TestImport(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	ctx := t.Context()
 	x := namedToken("import")
-	i := mustImport(t, s, "mail", x, foreign("both", ImportedClaimed), foreign("both", ImportedPending), foreign("f", ImportedFailed))
+	i := mustImport(t, s, "mail", x, importedMessage("both", ImportedClaimed), importedMessage("both", ImportedPending), importedMessage("f", ImportedFailed))
 	if i.Token() != ImportToken(x) || i.Queue() != "mail" || i.Closed() {
 		t.Errorf("import %s into %s, closed %v", i.Token(), i.Queue(), i.Closed())
 	}
@@ -76,7 +76,7 @@ func TestImport(t *testing.T) {
 	defer other.Close()
 	again, err := other.OpenImport(ctx, "mail", ImportToken(x))
 	mustDo(t, err)
-	n, err := again.Add(ctx, foreign("both", ImportedClaimed), foreign("both", ImportedPending), foreign("f", ImportedFailed), foreign("new", ImportedPending))
+	n, err := again.Add(ctx, importedMessage("both", ImportedClaimed), importedMessage("both", ImportedPending), importedMessage("f", ImportedFailed), importedMessage("new", ImportedPending))
 	if err != nil || n != 1 {
 		t.Errorf("added %d, %v; want 1", n, err)
 	}
@@ -88,7 +88,7 @@ func TestImport(t *testing.T) {
 	if got, err := s.Imports(ctx); err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("remembered %+v, %v", got, err)
 	}
-	if n, err := i.Add(ctx, foreign("late", ImportedPending)); n != 0 || !errors.Is(err, ErrNotImporting) {
+	if n, err := i.Add(ctx, importedMessage("late", ImportedPending)); n != 0 || !errors.Is(err, ErrNotImporting) {
 		t.Errorf("added %d, %v", n, err)
 	}
 	if err := i.Abandon(ctx); !errors.Is(err, ErrNotImporting) {
@@ -136,7 +136,7 @@ func TestImportValidation(t *testing.T) {
 	i, err := s.OpenImport(t.Context(), "mail", NewImportToken())
 	mustDo(t, err)
 	change := func(f func(m *Imported)) Imported {
-		m := foreign("m", ImportedPending)
+		m := importedMessage("m", ImportedPending)
 		f(&m)
 		return m
 	}
@@ -153,9 +153,9 @@ func TestImportValidation(t *testing.T) {
 		"a negative state":  {change(func(m *Imported) { m.State = -1 }), queue.ErrInvalid},
 		"before 1970":       {change(func(m *Imported) { m.Time = time.UnixMilli(-1) }), queue.ErrInvalid},
 		"after 9999":        {change(func(m *Imported) { m.Time = time.UnixMilli(core.MaxMillis + 1) }), queue.ErrInvalid},
-		"twice in one call": {foreign("first", ImportedPending), queue.ErrInvalid},
+		"twice in one call": {importedMessage("first", ImportedPending), queue.ErrInvalid},
 	} {
-		n, err := i.Add(t.Context(), foreign("first", ImportedPending), foreign("first", ImportedClaimed), c.m)
+		n, err := i.Add(t.Context(), importedMessage("first", ImportedPending), importedMessage("first", ImportedClaimed), c.m)
 		var batch *queue.BatchError
 		if n != 0 || !errors.Is(err, c.err) || !errors.As(err, &batch) || len(batch.Refused) != 1 || batch.Refused[0].Index != 2 {
 			t.Errorf("%s: added %d, %v", name, n, err)
@@ -189,21 +189,23 @@ func TestImportValidation(t *testing.T) {
 
 // Within one commit, only changes to the importing queue are refused.
 func TestImportInAGroup(t *testing.T) {
-	d, s, _ := onDisk(t)
+	d, s, _ := wrappedSimStore(t)
 	x := namedToken("import")
-	mustImport(t, s, "mail", x, foreign("a", ImportedPending))
+	mustImport(t, s, "mail", x, importedMessage("a", ImportedPending))
 	commits := s.session.Stats.Commits.Load()
 	var added int
-	errs := together(t, d, s,
+	errs := inOneBatch(t, d, s,
 		func() error { return second(s.Enqueue(t.Context(), "mail", small("z"))) },
 		func() error { return second(s.Enqueue(t.Context(), "news", small("z"))) },
 		func() (err error) {
-			added, err = (&Import{s: s, token: x}).Add(t.Context(), foreign("a", ImportedPending), foreign("b", ImportedFailed))
+			added, err = (&Import{s: s, token: x}).Add(t.Context(), importedMessage("a", ImportedPending), importedMessage("b", ImportedFailed))
 			return err
 		},
 		func() error { return (&Import{s: s, token: x}).Close(t.Context()) },
 		func() error { return second(s.Enqueue(t.Context(), "mail", small("late"))) },
-		func() error { return second((&Import{s: s, token: x}).Add(t.Context(), foreign("c", ImportedFailed))) },
+		func() error {
+			return second((&Import{s: s, token: x}).Add(t.Context(), importedMessage("c", ImportedFailed)))
+		},
 	)
 	for i, want := range []error{ErrImporting, nil, nil, nil, nil, ErrNotImporting} {
 		if !errors.Is(errs[i], want) || want == nil && errs[i] != nil {
@@ -221,7 +223,7 @@ func TestImportInAGroup(t *testing.T) {
 
 // Waiters stay blocked while an import into their queue is open.
 func TestWaitForAnImport(t *testing.T) {
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		ctx := t.Context()
 		x := namedToken("import")
 		i := mustImport(t, sc.Store, "mail", x)
@@ -235,7 +237,7 @@ func TestWaitForAnImport(t *testing.T) {
 		due := sc.due(ctx)
 		all := []<-chan error{waits["all"], waits["queue"], waits["aside"], waits["message"], due}
 		sc.parked(t, all...)
-		mustDo(t, second(i.Add(ctx, foreign("a", ImportedPending))))
+		mustDo(t, second(i.Add(ctx, importedMessage("a", ImportedPending))))
 		sc.parked(t, all...)
 		mustDo(t, i.Close(ctx))
 		sc.over(t, due, waits["message"])
@@ -253,9 +255,9 @@ func TestImportOnAFullDisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newFullStore(t, Options{MinFreeBytes: -1})
-			i := mustImport(t, f.Store, "in", namedToken("import"), foreign("a", ImportedPending), foreign("b", ImportedFailed))
+			i := mustImport(t, f.Store, "in", namedToken("import"), importedMessage("a", ImportedPending), importedMessage("b", ImportedFailed))
 			f.disk.SetFree(0)
-			if n, err := i.Add(t.Context(), foreign("c", ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) || !errors.Is(err, syscall.ENOSPC) {
+			if n, err := i.Add(t.Context(), importedMessage("c", ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) || !errors.Is(err, syscall.ENOSPC) {
 				t.Errorf("added %d, %v", n, err)
 			}
 			if !f.hasReserve() {
@@ -280,11 +282,11 @@ func TestImportBelowTheFloor(t *testing.T) {
 	i := mustImport(t, f.Store, "in", namedToken("import"))
 	f.disk.SetFree(1<<20 - 1)
 	f.w.Arm(crashtest.Plan{})
-	if n, err := i.Add(t.Context(), foreign("c", ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) {
+	if n, err := i.Add(t.Context(), importedMessage("c", ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) {
 		t.Errorf("added %d, %v", n, err)
 	}
-	if n := f.w.Count(changing...); n != 0 {
-		t.Errorf("a refused import did %d operations that change something:\n%s", n, f.w.Trace())
+	if n := f.w.Count(writeOps...); n != 0 {
+		t.Errorf("a refused import did %d write operations:\n%s", n, f.w.Trace())
 	}
 	mustDo(t, i.Close(t.Context()))
 }
@@ -296,9 +298,9 @@ func TestAbandonLargeImport(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	mustEnqueue(t, s, "mail", small("failed"), small("0"), small("1"))
 	mustDo(t, second(s.Fail(t.Context(), mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt, queue.FailOptions{})))
-	messages := []Imported{foreign("0", ImportedClaimed)} // blocks the older message
+	messages := []Imported{importedMessage("0", ImportedClaimed)} // blocks the older message
 	for n := range 1200 {
-		messages = append(messages, foreign(fmt.Sprint("e", n/3), ImportedState(n%3)))
+		messages = append(messages, importedMessage(fmt.Sprint("e", n/3), ImportedState(n%3)))
 	}
 	i := mustImport(t, s, "mail", namedToken("import"), messages...)
 	intact, _, _ := restoredCopy(t, s)

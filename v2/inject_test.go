@@ -22,8 +22,8 @@ import (
 // faultEnv passes an inject.FSFault to a child process.
 const faultEnv = "HOLDFAST_TEST_FAULT"
 
-// faultyScenario returns the named crash scenario with fault injected into
-// the process that crashes. Recovery runs on the correct filesystem.
+// faultyScenario returns the named crash scenario with fault injected into the
+// process that crashes. Recovery runs on the correct filesystem.
 func faultyScenario(t *testing.T, name string, fault inject.FSFault) crashtest.Scenario {
 	i := slices.IndexFunc(crashScenarios, func(c crashScenario) bool { return c.name == name })
 	sc := crashScenarios[i].scenario(t)
@@ -66,7 +66,7 @@ func TestErrorInjectionDetectsFaults(t *testing.T) {
 
 func TestInterleavingDetectsFaults(t *testing.T) {
 	reexec.MustFail(t, `interleaving no-lock: \d+:[ab]`, func() {
-		c := interScene{name: "no-lock", fault: inject.NoLock, setup: withA, programs: []func(*interClient){takes, takes}}
+		c := interScenario{name: "no-lock", fault: inject.NoLock, setup: withA, programs: []func(*interClient){claimOnly, claimOnly}}
 		crashtest.Interleave(t, c.interleaving(), crashtest.InterleaveOptions{})
 	})
 }
@@ -74,7 +74,7 @@ func TestInterleavingDetectsFaults(t *testing.T) {
 func TestKillDetectsFaults(t *testing.T) {
 	reexec.MustFail(t, disk.StateFile, func() {
 		t.Setenv(faultEnv, string(inject.NonAtomicRename))
-		killAtEveryOperation(t, fatalSteps[0])
+		killAtEveryOperation(t, killCases[0])
 	})
 }
 

@@ -26,8 +26,8 @@ import (
 // a time. Their results and the final store must be linearizable. A call whose
 // process was killed takes effect before the kill or not at all.
 
-// interScene is an initial store and one program per process.
-type interScene struct {
+// interScenario is an initial store and one program per process.
+type interScenario struct {
 	name     string
 	consent  bool                // set AutoRecover
 	dead     bool                // start with a dead owner's record
@@ -107,17 +107,17 @@ func (l *interCalls) cut() []interEvent {
 	return out
 }
 
-// retell adds events to r in their original order.
-func retell(r *history.Record, events []interEvent) error {
+// replayEvents adds events to r in their original order.
+func replayEvents(r *history.Record, events []interEvent) error {
 	type under struct {
-		end  chan interEvent
-		told chan error
+		end      chan interEvent
+		reported chan error
 	}
 	calls := map[int]under{}
 	for _, e := range events {
 		if !e.begins {
 			calls[e.call].end <- e
-			if err := <-calls[e.call].told; err != nil && !errors.Is(err, history.ErrDied) {
+			if err := <-calls[e.call].reported; err != nil && !errors.Is(err, history.ErrDied) {
 				return err
 			}
 			continue
@@ -133,7 +133,7 @@ func retell(r *history.Record, events []interEvent) error {
 				}
 				return end.answer, nil
 			})
-			c.told <- err
+			c.reported <- err
 		}()
 		<-began
 	}
@@ -153,16 +153,16 @@ func interOptions(fs fsguard.FS, who byte, now time.Time) *Options {
 	return o
 }
 
-func (c *interScene) interleaving() crashtest.Interleaving {
+func (c *interScenario) interleaving() crashtest.Interleaving {
 	base := &interCalls{clock: history.NewClock()}
 	return crashtest.Interleaving{
 		Name: c.name, Clients: len(c.programs),
 		Setup: func(t testing.TB, d *crashtest.Disk) { c.make(t, d, base) },
-		Begin: func() crashtest.Play { return &interPlay{scene: c, base: base, clients: map[int]*interClient{}} },
+		Begin: func() crashtest.Play { return &interRun{scenario: c, base: base, clients: map[int]*interClient{}} },
 	}
 }
 
-func (c *interScene) make(t testing.TB, d *crashtest.Disk, base *interCalls) {
+func (c *interScenario) make(t testing.TB, d *crashtest.Disk, base *interCalls) {
 	d.MkdirAll("/data")
 	if c.absent {
 		return
@@ -186,20 +186,20 @@ func (c *interScene) make(t testing.TB, d *crashtest.Disk, base *interCalls) {
 	}
 }
 
-// interPlay is one run of a scenario.
-type interPlay struct {
+// interRun is one run of a scenario.
+type interRun struct {
 	interCalls
-	scene   *interScene
-	base    *interCalls
-	clients map[int]*interClient
-	deaths  int
-	made    int // successful creations
+	scenario *interScenario
+	base     *interCalls
+	clients  map[int]*interClient
+	deaths   int
+	made     int // successful creations
 }
 
 // interClient is one process of a run.
 type interClient struct {
 	*crashtest.Client
-	play  *interPlay
+	play  *interRun
 	store *Store
 	given []string // receipts of the set-up
 
@@ -208,28 +208,28 @@ type interClient struct {
 }
 
 func (c *interClient) options() *Options {
-	o := interOptions(c.play.scene.fault.Wrap(c.FS), byte(c.Index), c.play.base.clock.Now())
-	o.index = c.play.scene.index
+	o := interOptions(c.play.scenario.fault.Wrap(c.FS), byte(c.Index), c.play.base.clock.Now())
+	o.index = c.play.scenario.index
 	return o
 }
 
-func (p *interPlay) Open(c *crashtest.Client) (err error) {
+func (p *interRun) Open(c *crashtest.Client) (err error) {
 	own := &interClient{Client: c, play: p, given: p.base.receipts}
 	p.clients[c.Index] = own
-	if !p.scene.absent {
+	if !p.scenario.absent {
 		own.store, err = Open(context.Background(), crashDir, own.options())
 	}
 	return err
 }
 
-func (p *interPlay) Run(c *crashtest.Client) error {
+func (p *interRun) Run(c *crashtest.Client) error {
 	own := p.clients[c.Index]
-	p.scene.programs[c.Index](own)
+	p.scenario.programs[c.Index](own)
 	return own.err
 }
 
 // Kill logs the death as a call, so that the model can order it against reaps.
-func (p *interPlay) Kill(c *crashtest.Client, kill func()) {
+func (p *interRun) Kill(c *crashtest.Client, kill func()) {
 	call := p.begin(c.Index, history.Step{Op: history.Die, Holder: c.Name()})
 	kill()
 	p.end(call, history.Answer{}, false)
@@ -248,7 +248,7 @@ func (c *interClient) do(st history.Step) history.Answer {
 			return history.Answer{}
 		case errors.Is(err, ErrStaleLock):
 			c.play.forget(call)
-			if c.play.scene.consent {
+			if c.play.scenario.consent {
 				c.fail(fmt.Errorf("although the store recovers by itself: %w", err))
 				return a
 			}
@@ -282,22 +282,22 @@ func (c *interClient) fail(err error) {
 	}
 }
 
-func (p *interPlay) Cut() func(t testing.TB, fs fsguard.FS, lost bool) error {
+func (p *interRun) Cut() func(t testing.TB, fs fsguard.FS, lost bool) error {
 	events, made := p.cut(), p.made
 	return func(t testing.TB, fs fsguard.FS, lost bool) error {
 		r := &history.Record{}
-		if err := retell(r, p.base.cut()); err != nil {
+		if err := replayEvents(r, p.base.cut()); err != nil {
 			return err
 		}
-		if err := retell(r, events); err != nil {
+		if err := replayEvents(r, events); err != nil {
 			return err
 		}
-		s, err := p.scene.find(interOptions(fs, 'z', p.base.clock.Now()), made)
+		s, err := p.scenario.find(interOptions(fs, 'z', p.base.clock.Now()), made)
 		if err != nil {
 			return err
 		}
 		defer s.Close()
-		if err := p.look(r, s, lost); err != nil {
+		if err := p.recordFinal(r, s, lost); err != nil {
 			return err
 		}
 		return r.Check(&history.Model{Now: history.Begin})
@@ -305,7 +305,7 @@ func (p *interPlay) Cut() func(t testing.TB, fs fsguard.FS, lost bool) error {
 }
 
 // find opens the store as a new process, and recovers it.
-func (c *interScene) find(o *Options, made int) (*Store, error) {
+func (c *interScenario) find(o *Options, made int) (*Store, error) {
 	ctx := context.Background()
 	s, err := Open(ctx, crashDir, o)
 	if c.absent && made == 0 {
@@ -338,9 +338,9 @@ func (c *interScene) find(o *Options, made int) (*Store, error) {
 	return s, nil
 }
 
-// look records the final contents, then reaps, claims and enqueues. It skips the
-// reap after a power loss, which may have removed holder files.
-func (p *interPlay) look(r *history.Record, s *Store, lost bool) error {
+// recordFinal records the final contents, then reaps, claims and enqueues. It
+// skips the reap after a power loss, which may have removed holder files.
+func (p *interRun) recordFinal(r *history.Record, s *Store, lost bool) error {
 	const us = 99
 	on := history.On(s, nil)
 	do := func(steps ...history.Step) error {

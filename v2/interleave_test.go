@@ -20,8 +20,8 @@ func interEnqueue(id string, exists queue.IfExists) history.Step {
 	return history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{id}, IfExists: exists}
 }
 
-// makes returns a program that runs steps in order.
-func makes(steps ...history.Step) func(c *interClient) {
+// runSteps returns a program that runs steps in order.
+func runSteps(steps ...history.Step) func(c *interClient) {
 	return func(c *interClient) {
 		for _, st := range steps {
 			c.do(st)
@@ -29,21 +29,21 @@ func makes(steps ...history.Step) func(c *interClient) {
 	}
 }
 
-// claims claims and acks one message.
-func claims(c *interClient) {
+// claimAndAck claims and acks one message.
+func claimAndAck(c *interClient) {
 	claim := history.Step{Op: history.Claim, Queue: "mail", N: 1, Holder: c.Name()}
 	for _, receipt := range c.do(claim).Receipts() {
 		c.do(history.Step{Op: history.Ack, Receipt: receipt})
 	}
 }
 
-// takes claims one message and keeps it.
-func takes(c *interClient) {
+// claimOnly claims one message and keeps it.
+func claimOnly(c *interClient) {
 	c.do(history.Step{Op: history.Claim, Queue: "mail", N: 1, Holder: c.Name()})
 }
 
-// settles acks what the set-up had claimed.
-func settles(c *interClient) { c.do(history.Step{Op: history.Ack, Receipt: c.given[0]}) }
+// ackSetupClaim acks what the set-up had claimed.
+func ackSetupClaim(c *interClient) { c.do(history.Step{Op: history.Ack, Receipt: c.given[0]}) }
 
 // recovers calls Recover and then enqueues.
 func recovers(c *interClient) {
@@ -83,8 +83,8 @@ func creates(c *interClient) {
 	c.do(interEnqueue("a", queue.Refuse))
 }
 
-// twice makes two calls on one open store at the same time.
-func twice(c *interClient) {
+// enqueueConcurrently makes two calls on one open store at the same time.
+func enqueueConcurrently(c *interClient) {
 	var both sync.WaitGroup
 	both.Go(func() { c.do(interEnqueue("b", queue.Refuse)) })
 	c.do(interEnqueue("a", queue.Refuse))
@@ -98,8 +98,8 @@ func withAB(c *interCalls) {
 	c.made(interEnqueue("b", queue.Refuse))
 }
 
-// withGone is withABC with a acked, which leaves an orphan.
-func withGone(c *interCalls) {
+// withOrphan is withABC with a acked, which leaves an orphan.
+func withOrphan(c *interCalls) {
 	withABC(c)
 	c.made(history.Step{Op: history.Claim, Queue: "mail", N: 1, Holder: "setup"})
 	c.made(history.Step{Op: history.Ack, Receipt: c.receipts[0]})
@@ -125,23 +125,23 @@ func withLateLease(c *interCalls) {
 
 var reapMail = history.Step{Op: history.Reap, Queues: []string{"mail"}}
 
-var interScenes = []*interScene{
+var interScenarios = []*interScenario{
 	{name: "enqueue-enqueue", programs: []func(*interClient){
-		makes(interEnqueue("a", queue.Refuse)),
-		makes(interEnqueue("a", queue.Refuse), interEnqueue("a", queue.Keep)),
+		runSteps(interEnqueue("a", queue.Refuse)),
+		runSteps(interEnqueue("a", queue.Refuse), interEnqueue("a", queue.Keep)),
 	}},
-	{name: "claim-claim", setup: withAB, programs: []func(*interClient){claims, claims}},
-	{name: "claim-claim-consent", consent: true, setup: withA, programs: []func(*interClient){claims, takes}},
-	{name: "claim-reap", setup: withA, programs: []func(*interClient){takes, makes(reapMail, reapMail)}},
+	{name: "claim-claim", setup: withAB, programs: []func(*interClient){claimAndAck, claimAndAck}},
+	{name: "claim-claim-consent", consent: true, setup: withA, programs: []func(*interClient){claimAndAck, claimOnly}},
+	{name: "claim-reap", setup: withA, programs: []func(*interClient){claimOnly, runSteps(reapMail, reapMail)}},
 	{name: "late-worker", setup: withLateLease, programs: []func(*interClient){
-		settles,
-		func(c *interClient) { c.do(reapMail); takes(c) },
+		ackSetupClaim,
+		func(c *interClient) { c.do(reapMail); claimOnly(c) },
 	}},
-	{name: "collect-replace", setup: withGone, programs: []func(*interClient){collects, makes(interEnqueue("b", queue.Replace), interEnqueue("d", queue.Refuse))}},
-	{name: "collect-claim", setup: withGone, programs: []func(*interClient){collects, claims}},
+	{name: "collect-replace", setup: withOrphan, programs: []func(*interClient){collects, runSteps(interEnqueue("b", queue.Replace), interEnqueue("d", queue.Refuse))}},
+	{name: "collect-claim", setup: withOrphan, programs: []func(*interClient){collects, claimAndAck}},
 	{name: "replace-claim", setup: withA, programs: []func(*interClient){
-		makes(interEnqueue("a", queue.Replace)),
-		claims,
+		runSteps(interEnqueue("a", queue.Replace)),
+		claimAndAck,
 	}},
 	{name: "update-clear", setup: withLease, programs: []func(*interClient){
 		func(c *interClient) {
@@ -149,46 +149,46 @@ var interScenes = []*interScene{
 				{Op: history.Ack, Receipt: c.given[0]}, interEnqueue("b", queue.Refuse),
 			}})
 		},
-		makes(interEnqueue("b", queue.Refuse), history.Step{Op: history.Clear, Queue: "mail", Leased: true}),
+		runSteps(interEnqueue("b", queue.Refuse), history.Step{Op: history.Clear, Queue: "mail", Leased: true}),
 	}},
 	{name: "recover-enqueue", dead: true, programs: []func(*interClient){
 		recovers,
-		makes(interEnqueue("a", queue.Refuse)),
+		runSteps(interEnqueue("a", queue.Refuse)),
 	}},
 	{name: "consent-enqueue", dead: true, consent: true, setup: withA, programs: []func(*interClient){
-		makes(interEnqueue("b", queue.Refuse)),
-		claims,
+		runSteps(interEnqueue("b", queue.Refuse)),
+		claimAndAck,
 	}},
 	{name: "create-create", absent: true, programs: []func(*interClient){creates, creates}},
 	{name: "two-calls", setup: withA, programs: []func(*interClient){
-		twice,
-		makes(history.Step{Op: history.Claim, Queue: "mail", N: 3}),
+		enqueueConcurrently,
+		runSteps(history.Step{Op: history.Claim, Queue: "mail", N: 3}),
 	}},
 	{name: "three-enqueue", programs: []func(*interClient){
-		makes(interEnqueue("a", queue.Refuse)),
-		makes(interEnqueue("a", queue.Replace)),
-		takes,
+		runSteps(interEnqueue("a", queue.Refuse)),
+		runSteps(interEnqueue("a", queue.Replace)),
+		claimOnly,
 	}},
-	{name: "three-claim", consent: true, setup: withA, programs: []func(*interClient){takes, takes, claims}},
+	{name: "three-claim", consent: true, setup: withA, programs: []func(*interClient){claimOnly, claimOnly, claimAndAck}},
 	{name: "flush-claim", index: alwaysFlush, setup: withABC, programs: []func(*interClient){
-		makes(interEnqueue("d", queue.Refuse), interEnqueue("b", queue.Replace)),
-		makes(history.Step{Op: history.Claim, Queue: "mail", N: 3}),
+		runSteps(interEnqueue("d", queue.Refuse), interEnqueue("b", queue.Replace)),
+		runSteps(history.Step{Op: history.Claim, Queue: "mail", N: 3}),
 	}},
-	{name: "three-late", setup: withLateLease, programs: []func(*interClient){settles, makes(reapMail), takes}},
+	{name: "three-late", setup: withLateLease, programs: []func(*interClient){ackSetupClaim, runSteps(reapMail), claimOnly}},
 }
 
 // interBounds limits the exploration. A quick run kills clients in only one
 // scenario.
-func interBounds(scene string) crashtest.InterleaveOptions {
+func interBounds(scenario string) crashtest.InterleaveOptions {
 	o := crashtest.InterleaveOptions{Preemptions: 1, MaxSchedules: 4, Random: 2, Kills: 1, Losses: 1, MaxImages: 1}
 	thorough := testrun.Exhaustive()
 	switch {
-	case thorough && !raceDetector() && !testing.Short() && strings.HasPrefix(scene, "collect-"):
+	case thorough && !raceDetector() && !testing.Short() && strings.HasPrefix(scenario, "collect-"):
 		return crashtest.InterleaveOptions{Losses: 1, Preemptions: 1, MaxSchedules: 150, Random: 50} // Collect has many operations
 	case thorough && !raceDetector() && !testing.Short():
 		return crashtest.InterleaveOptions{MaxSchedules: 100, Random: 20, Kills: 1, Losses: 1}
 	}
-	if scene != "claim-claim-consent" || testing.Short() && !thorough || raceDetector() {
+	if scenario != "claim-claim-consent" || testing.Short() && !thorough || raceDetector() {
 		o.Kills = -1
 	}
 	return o
@@ -196,10 +196,10 @@ func interBounds(scene string) crashtest.InterleaveOptions {
 
 // Results are linearizable for each explored schedule and kill point.
 func TestInterleave(t *testing.T) {
-	for _, scene := range interScenes {
-		t.Run(scene.name, func(t *testing.T) {
+	for _, scenario := range interScenarios {
+		t.Run(scenario.name, func(t *testing.T) {
 			t.Parallel()
-			crashtest.Interleave(t, scene.interleaving(), interBounds(scene.name))
+			crashtest.Interleave(t, scenario.interleaving(), interBounds(scenario.name))
 		})
 	}
 }

@@ -43,14 +43,14 @@ func TestKilledScenarios(t *testing.T) {
 		if slices.Contains(killedIn, c.name) {
 			n++
 		}
-		if slices.ContainsFunc(fatalSteps, func(f fatalStep) bool { return f.name == c.name }) {
+		if slices.ContainsFunc(killCases, func(f killCase) bool { return f.name == c.name }) {
 			n++
 		}
 		if notKilledIn[c.name] != "" {
 			n++
 		}
 		if n != 1 {
-			t.Errorf("scenario %s: in %d of killedIn, fatalSteps and notKilledIn, want one", c.name, n)
+			t.Errorf("scenario %s: in %d of killedIn, killCases and notKilledIn, want one", c.name, n)
 		}
 	}
 	for _, name := range slices.Concat(killedIn, slices.Collect(maps.Keys(notKilledIn))) {
@@ -85,7 +85,7 @@ func realOptions() *Options {
 }
 
 // TestKillInEveryTransition kills real processes in creation and in the
-// transitions that fatalSteps omits.
+// transitions that killCases omits.
 func TestKillInEveryTransition(t *testing.T) {
 	for i, name := range killedIn {
 		if !testrun.Exhaustive() && i > 0 && name != "collect" && !strings.HasPrefix(name, "index-") {
@@ -99,12 +99,12 @@ func TestKillInEveryTransition(t *testing.T) {
 			c, err := crashScenarioOf(name)
 			mustDo(t, err)
 			template := filepath.Join(t.TempDir(), "store")
-			looks := []string{c.inReal(t, template, true, func(s *Store) { c.setup(t, nil, s) })}
+			dumps := []string{c.inReal(t, template, true, func(s *Store) { c.setup(t, nil, s) })}
 			for i := range c.steps {
 				next := copyStore(t, template)
-				looks = append(looks, c.inReal(t, next, false, c.stepIn(t, i)))
+				dumps = append(dumps, c.inReal(t, next, false, c.stepIn(t, i)))
 				c.wantIndexWork(t, stateTextOf(t, template), stateTextOf(t, next))
-				c.killedInStep(t, i, template, looks[i], looks[i+1])
+				c.killedInStep(t, i, template, dumps[i], dumps[i+1])
 				template = next
 			}
 		})
@@ -190,9 +190,9 @@ func (c crashScenario) inReal(t *testing.T, dir string, fresh bool, work func(*S
 	mustDo(t, err)
 	defer o.holders.CloseAll()
 	defer s.Close()
-	afterDeath(t, s, 0)
+	recoverAfterKill(t, s, 0)
 	work(s)
-	got := mustLook(t, s)
+	got := mustDump(t, s)
 	mustDo(t, s.Close())
 	mustVerify(t, dir)
 	return got

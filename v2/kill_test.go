@@ -94,12 +94,12 @@ func workUntilKilled(args []string) error {
 	return <-failed
 }
 
-var noting sync.Mutex
+var stdoutMu sync.Mutex
 
 // note prints a journal line in a single write.
 func note(name, what string, v any) {
-	noting.Lock()
-	defer noting.Unlock()
+	stdoutMu.Lock()
+	defer stdoutMu.Unlock()
 	fmt.Fprintf(os.Stdout, "%s %s %s\n", name, what, jsonOf(v))
 }
 
@@ -125,17 +125,17 @@ func TestKillAtRandom(t *testing.T) {
 		holder := fmt.Sprint("round", round)
 		p := start(t, "work until killed", dir, strings.Join(names, ","), holder, fmt.Sprint(rng.Uint64()))
 		lines := p.KillAtRandom(t, rng, 80, 1<<14)
-		if found, _ := afterDeath(t, s, p.Cmd.Process.Pid); found {
+		if found, _ := recoverAfterKill(t, s, p.Cmd.Process.Pid); found {
 			stale++
 		}
 		for _, name := range names {
 			m := models[name]
-			answered, last := follow(t, m, name, lines, ops)
+			answered, last := checkJournal(t, m, name, lines, ops)
 			steps += answered
 			if last != nil {
 				open++
 			}
-			m, happened := settled(t, m, s, trackMix(name, "").Queues, last)
+			m, happened := matchModel(t, m, s, trackMix(name, "").Queues, last)
 			if happened {
 				applied++
 			}
@@ -151,9 +151,9 @@ func TestKillAtRandom(t *testing.T) {
 	}
 }
 
-// afterDeath recovers and verifies s after pid died (0: any process). It reports
-// whether recovery was needed.
-func afterDeath(t testing.TB, s *Store, pid int) (stale bool, r Report) {
+// recoverAfterKill recovers and verifies s after pid died (0: any process). It
+// reports whether recovery was needed.
+func recoverAfterKill(t testing.TB, s *Store, pid int) (stale bool, r Report) {
 	t.Helper()
 	ctx := t.Context()
 	st, err := s.Status(ctx, queue.StatusOptions{})
@@ -177,7 +177,7 @@ func afterDeath(t testing.TB, s *Store, pid int) (stale bool, r Report) {
 // A process kills itself at each operation of a transition. The transition must
 // be atomic and leave at most one orphan.
 func TestKillAtEveryOperation(t *testing.T) {
-	for _, tt := range fatalSteps {
+	for _, tt := range killCases {
 		if tt.name != "enqueue" && (raceDetector() || !testrun.Exhaustive() && tt.name != "claim" && tt.name != "recover") {
 			continue
 		}
@@ -188,7 +188,7 @@ func TestKillAtEveryOperation(t *testing.T) {
 	}
 }
 
-func killAtEveryOperation(t *testing.T, tt fatalStep) {
+func killAtEveryOperation(t *testing.T, tt killCase) {
 	template, base, next := prepared(t, tt)
 	for _, when := range tt.deaths() {
 		happened := false
@@ -205,7 +205,7 @@ func killAtEveryOperation(t *testing.T, tt fatalStep) {
 			if killedBy(err) != syscall.SIGKILL || len(lines) > 0 {
 				t.Fatalf("%s operation %d: %v, %q", when, k, err, lines)
 			}
-			now := goesOn(t, base.Clone(), dir, p.Cmd.Process.Pid, next)
+			now := checkAfterKill(t, base.Clone(), dir, p.Cmd.Process.Pid, next)
 			if happened && !now {
 				t.Errorf("%s operation %d: gone, although a death earlier on left it there", when, k)
 			}
@@ -217,51 +217,51 @@ func killAtEveryOperation(t *testing.T, tt fatalStep) {
 	}
 }
 
-// fatalStep is a call that is killed at each of its operations.
-type fatalStep struct {
+// killCase is a call that is killed at each of its operations.
+type killCase struct {
 	name   string
 	before []history.Step // run with m1 claimed and m2 to m4 pending
 	step   history.Step   // gets the receipt of m1
 
-	// briefly omits the kills before operations. They differ from kills after the
+	// afterOnly omits the kills before operations. They differ from kills after the
 	// previous operation only if operations run concurrently.
-	briefly bool
+	afterOnly bool
 }
 
-func (f fatalStep) deaths() []string {
-	if f.briefly || !testrun.Exhaustive() {
+func (f killCase) deaths() []string {
+	if f.afterOnly || !testrun.Exhaustive() {
 		return []string{"after"}
 	}
 	return []string{"before", "after"}
 }
 
-var fatalSteps = []fatalStep{
+var killCases = []killCase{
 	{name: "enqueue", step: history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{"m5", "m6"}}},
 	{name: "claim", step: history.Step{Op: history.Claim, Queue: "mail", N: 2, Holder: "child"}},
 	{name: "ack", step: history.Step{Op: history.Ack}},
 	{name: "fail", step: history.Step{Op: history.Fail, Cause: "a bad day"}},
-	{name: "retry", step: history.Step{Op: history.Retry, Delay: time.Hour, Cause: "a bad day"}, briefly: true},
-	{name: "retry at the cap", step: history.Step{Op: history.Retry, Most: 1, Cause: "the last one"}, briefly: true},
-	{name: "extend", step: history.Step{Op: history.Extend, Lease: time.Hour}, briefly: true},
+	{name: "retry", step: history.Step{Op: history.Retry, Delay: time.Hour, Cause: "a bad day"}, afterOnly: true},
+	{name: "retry at the cap", step: history.Step{Op: history.Retry, Most: 1, Cause: "the last one"}, afterOnly: true},
+	{name: "extend", step: history.Step{Op: history.Extend, Lease: time.Hour}, afterOnly: true},
 	{name: "reap", before: []history.Step{
 		{Op: history.Load, Queue: "mail", IDs: []string{"m2"}, Holder: "gone"},
 		{Op: history.Load, Queue: "mail", IDs: []string{"m4"}, Holder: "gone", Lease: time.Hour},
 		{Op: history.Die, Holder: "gone"},
-	}, step: history.Step{Op: history.Reap}, briefly: true},
-	{name: "reprocess", before: []history.Step{{Op: history.Fail}}, step: history.Step{Op: history.Reprocess, IDs: []string{"m1"}}, briefly: true},
+	}, step: history.Step{Op: history.Reap}, afterOnly: true},
+	{name: "reprocess", before: []history.Step{{Op: history.Fail}}, step: history.Step{Op: history.Reprocess, IDs: []string{"m1"}}, afterOnly: true},
 	{name: "update", step: history.Step{Op: history.Update, Changes: []history.Step{
 		{Op: history.Ack},
 		{Op: history.Enqueue, Queue: "post", IDs: []string{"p1"}},
 		{Op: history.Claim, Queue: "mail", Holder: "child"},
 		{Op: history.Cursor, Queue: "post", Cursor: "offset 42"},
-	}}, briefly: true},
+	}}, afterOnly: true},
 	{name: "recover", step: history.Step{Op: "recover"}},
 }
 
-var fatalQueues = []string{"mail", "post"}
+var killQueues = []string{"mail", "post"}
 
 // prepared returns a store that is ready for f, its model and the call to make.
-func prepared(t *testing.T, f fatalStep) (dir string, m *history.Model, next history.Step) {
+func prepared(t *testing.T, f killCase) (dir string, m *history.Model, next history.Step) {
 	s, dir := newTestStore(t, nil)
 	m = &history.Model{Timeless: true}
 	do := func(st history.Step) (a history.Answer) {
@@ -291,8 +291,9 @@ func prepared(t *testing.T, f fatalStep) (dir string, m *history.Model, next his
 	return dir, m, next
 }
 
-// goesOn reports whether the killed call took effect, and then repeats it.
-func goesOn(t testing.TB, m *history.Model, dir string, pid int, next history.Step) (happened bool) {
+// checkAfterKill reports whether the killed call took effect, and then repeats
+// it.
+func checkAfterKill(t testing.TB, m *history.Model, dir string, pid int, next history.Step) (happened bool) {
 	t.Helper()
 	var o *Options
 	set := ownHolders(&o)
@@ -303,8 +304,8 @@ func goesOn(t testing.TB, m *history.Model, dir string, pid int, next history.St
 	if next.Op == "recover" {
 		pid = 0 // the record names the earlier owner
 	}
-	_, r := afterDeath(t, s, pid)
-	m, happened = settled(t, m, s, fatalQueues, &next)
+	_, r := recoverAfterKill(t, s, pid)
+	m, happened = matchModel(t, m, s, killQueues, &next)
 	enqueues := next.Op == history.Enqueue || next.Op == history.Update
 	if r.Orphans > 1 || r.Orphans == 1 && (!enqueues || happened) {
 		t.Errorf("%d orphans after %s", r.Orphans, next.Op)
@@ -321,7 +322,7 @@ func callAgain(t testing.TB, m *history.Model, s *Store, next history.Step) {
 	if want, ok := m.Apply(next, &a); !ok {
 		t.Errorf("the same call again: %s, want %s", jsonOf(a), jsonOf(want))
 	}
-	settled(t, m, s, fatalQueues, nil)
+	matchModel(t, m, s, killQueues, nil)
 }
 
 // dieAt takes a directory, "before" or "after", an operation number and a step.

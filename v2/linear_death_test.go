@@ -104,7 +104,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	// An expired receipt stays valid until the next claim.
 	ours(history.Step{Op: history.Ack, Receipt: receipts[0]})
 	ours(history.Step{Op: history.Claim, Queue: "mail", N: 9})
-	settled(t, m, s, []string{"mail", "post"}, nil)
+	matchModel(t, m, s, []string{"mail", "post"}, nil)
 }
 
 // linLater runs ahead of another clock.

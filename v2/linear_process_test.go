@@ -47,8 +47,8 @@ func makeCalls(args []string) error {
 			if c.Answer, err = history.Perform(context.Background(), s, c.Step); err != nil {
 				c.Err = err.Error()
 			}
-			noting.Lock()
-			defer noting.Unlock()
+			stdoutMu.Lock()
+			defer stdoutMu.Unlock()
 			fmt.Println(jsonOf(c))
 		}()
 	}

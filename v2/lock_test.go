@@ -22,7 +22,7 @@ import (
 type waiter struct {
 	*Store
 	w    *crashtest.Wrapper
-	lock outside
+	lock externalLock
 }
 
 // newWaiter returns a store with one enqueue blocked in flock, and a channel for
@@ -96,7 +96,7 @@ func TestAbandonedWaitServesTheNext(t *testing.T) {
 }
 
 // A pending flock without callers is released as soon as it is granted.
-func TestAbandonedWaitLetsGo(t *testing.T) {
+func TestAbandonedWaitUnlocks(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	w, first := newWaiter(t, ctx)
@@ -115,7 +115,7 @@ func TestAbandonedWaitLetsGo(t *testing.T) {
 }
 
 // Queued callers share one blocking flock and one commit.
-func TestManyWaitAsOne(t *testing.T) {
+func TestLockWaitIsShared(t *testing.T) {
 	t.Parallel()
 	w, first := newWaiter(t, t.Context())
 	const callers = 50
@@ -224,7 +224,7 @@ func TestHandOverDoesNotPoll(t *testing.T) {
 
 // Two handles in one process exclude each other. Closing a third does not
 // release the lock.
-func TestTrial26TwoHandles(t *testing.T) {
+func TestLockExcludesOtherHandles(t *testing.T) {
 	s, w := counted(t)
 	other, err := Open(t.Context(), s.dir, nil)
 	mustDo(t, err)

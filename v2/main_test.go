@@ -46,11 +46,11 @@ var (
 	raceDetector = testrun.RaceDetector
 )
 
-// alone skips a slow single-goroutine test under the race detector.
-func alone(t testing.TB) {
+// skipUnderRace skips a slow single-goroutine test under the race detector.
+func skipUnderRace(t testing.TB) {
 	t.Helper()
 	if raceDetector() {
-		t.Skip("has no two goroutines: runs without the race detector")
+		t.Skip("single goroutine: runs without the race detector")
 	}
 }
 
@@ -73,28 +73,28 @@ func until(cond func() bool) {
 	}
 }
 
-// outside accesses the transfer lock without a Store.
-type outside struct{ file *os.File }
+// externalLock accesses the transfer lock without a Store.
+type externalLock struct{ file *os.File }
 
-func openLock(t testing.TB, dir string) outside {
+func openLock(t testing.TB, dir string) externalLock {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(dir, disk.NamespaceDir, disk.LockFile), os.O_RDWR, 0)
 	mustDo(t, err)
 	t.Cleanup(func() { f.Close() })
-	return outside{f}
+	return externalLock{f}
 }
 
-func (o outside) lock(t testing.TB) {
+func (o externalLock) lock(t testing.TB) {
 	t.Helper()
 	mustDo(t, unix.Flock(int(o.file.Fd()), unix.LOCK_EX))
 }
 
-func (o outside) unlock(t testing.TB) {
+func (o externalLock) unlock(t testing.TB) {
 	t.Helper()
 	mustDo(t, unix.Flock(int(o.file.Fd()), unix.LOCK_UN))
 }
 
-func (o outside) record(t testing.TB) string {
+func (o externalLock) record(t testing.TB) string {
 	t.Helper()
 	text, err := os.ReadFile(o.file.Name())
 	mustDo(t, err)
@@ -103,9 +103,9 @@ func (o outside) record(t testing.TB) string {
 
 // watch returns a plan that calls a hook before each operation. Other operations
 // block while the hook runs.
-func watch(told func(op fsguard.Op, path string)) crashtest.Plan {
+func watch(hook func(op fsguard.Op, path string)) crashtest.Plan {
 	return crashtest.FailMatching(func(op fsguard.Op, path string) bool {
-		told(op, path)
+		hook(op, path)
 		return false
 	}, nil, 0)
 }
@@ -178,7 +178,7 @@ func probeLock(args []string) error {
 }
 
 // probe runs probeLock in a child. how is "try" or "wait".
-func (o outside) probe(t testing.TB, how string) string {
+func (o externalLock) probe(t testing.TB, how string) string {
 	t.Helper()
 	p := start(t, "probe the lock", o.file.Name(), how)
 	lines, err := p.Rest()
@@ -214,4 +214,4 @@ func namedToken(name string) disk.Token {
 	return disk.Token(sum[:16])
 }
 
-var rigStart = instant{Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}
+var testEpoch = instant{Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}

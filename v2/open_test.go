@@ -122,9 +122,9 @@ func TestReplacedWhileOpen(t *testing.T) {
 			s, err := Create(t.Context(), dir, o)
 			mustDo(t, err)
 			defer s.Close()
-			look, err := OpenReadOnly(t.Context(), dir, o)
+			reader, err := OpenReadOnly(t.Context(), dir, o)
 			mustDo(t, err)
-			defer look.Close()
+			defer reader.Close()
 			mustEnqueue(t, s, "mail", small("a"))
 
 			c.do(t, dir)
@@ -132,17 +132,17 @@ func TestReplacedWhileOpen(t *testing.T) {
 			w.Arm(crashtest.Plan{})
 			for i := range 2 {
 				_, err := s.Enqueue(t.Context(), "mail", small("b"))
-				refusal(t, "enqueue", err, c.want, c.names)
+				wantError(t, "enqueue", err, c.want, c.names)
 				_, err = s.Claim(t.Context(), "mail", queue.ClaimOptions{})
-				refusal(t, "claim", err, c.want, c.names)
-				_, err = look.Status(t.Context(), queue.StatusOptions{})
-				refusal(t, "status", err, c.want, c.names)
+				wantError(t, "claim", err, c.want, c.names)
+				_, err = reader.Status(t.Context(), queue.StatusOptions{})
+				wantError(t, "status", err, c.want, c.names)
 				if t.Failed() {
 					t.Fatalf("in round %d", i)
 				}
 			}
-			if n := w.Count(changing...); n > 0 {
-				t.Errorf("%d operations that change something:\n%s", n, w.Trace())
+			if n := w.Count(writeOps...); n > 0 {
+				t.Errorf("%d write operations:\n%s", n, w.Trace())
 			}
 			unchanged(t, filepath.Dir(dir), before)
 		})
@@ -187,7 +187,7 @@ func TestChangedStateIsNoticed(t *testing.T) {
 			mustDo(t, os.Truncate(path, 300))
 		}, func(t *testing.T, s *Store) {
 			_, err := s.Status(t.Context(), queue.StatusOptions{})
-			refusal(t, "status", err, ErrCorrupt, disk.StateFile)
+			wantError(t, "status", err, ErrCorrupt, disk.StateFile)
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -217,7 +217,7 @@ func pendingAre(n uint64) func(t *testing.T, s *Store) {
 }
 
 // Without flock, a store can be neither created nor opened.
-func TestT26NoFlock(t *testing.T) {
+func TestNoFlock(t *testing.T) {
 	for _, errno := range []error{syscall.ENOSYS, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.EINVAL, syscall.ENOLCK} {
 		t.Run(fmt.Sprint(errno), func(t *testing.T) {
 			unsupported(t, func(d *crashtest.Disk) { d.SetLockError(errno) }, errno, true)
@@ -227,10 +227,10 @@ func TestT26NoFlock(t *testing.T) {
 			mustEnqueue(t, s, "mail", small("a"))
 			before := d.Tree()
 			d.SetLockError(errno)
-			for _, write := range writers[:4] {
-				refusal(t, write.name, write.do(t.Context(), s), ErrFilesystem, "flock")
+			for _, write := range writeCalls[:4] {
+				wantError(t, write.name, write.do(t.Context(), s), ErrFilesystem, "flock")
 			}
-			refusal(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), ErrFilesystem, "flock")
+			wantError(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), ErrFilesystem, "flock")
 			if after := d.Tree(); after != before {
 				t.Errorf("changed:\n%s", after)
 			}
@@ -241,7 +241,7 @@ func TestT26NoFlock(t *testing.T) {
 }
 
 // Without directory fsync, a store cannot be created or opened for writing.
-func TestT15NoDirectorySync(t *testing.T) {
+func TestNoDirectorySync(t *testing.T) {
 	for _, errno := range []error{syscall.EINVAL, syscall.ENOTSUP, syscall.EOPNOTSUPP, syscall.ENOSYS} {
 		t.Run(fmt.Sprint(errno), func(t *testing.T) {
 			unsupported(t, func(d *crashtest.Disk) { d.SetSyncDirError(errno) }, errno, false)
@@ -254,13 +254,13 @@ func TestNetworkFilesystem(t *testing.T) {
 }
 
 // unsupported checks that every way to open a store returns ErrFilesystem.
-func unsupported(t *testing.T, lack func(*crashtest.Disk), errno error, looksToo bool) {
+func unsupported(t *testing.T, lack func(*crashtest.Disk), errno error, readOnlyToo bool) {
 	type way struct {
 		name string
 		do   func(context.Context, string, *Options) (*Store, error)
 	}
 	ways := []way{{"Create", Create}, {"ResumeCreate", ResumeCreate}, {"Open", Open}, {"OpenOrCreate", OpenOrCreate}}
-	if looksToo {
+	if readOnlyToo {
 		ways = append(ways, way{"OpenReadOnly", OpenReadOnly})
 	}
 	for _, there := range []string{"nothing", "an empty root", "a store"} {

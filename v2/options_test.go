@@ -24,8 +24,9 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// again reruns the current test in a child with extra environment variables.
-func again(t *testing.T, dir string, env ...string) string {
+// rerunInChild reruns the current test in a child with extra environment
+// variables.
+func rerunInChild(t *testing.T, dir string, env ...string) string {
 	t.Helper()
 	sandbox.StartsProcess(t)
 	exe, err := os.Executable()
@@ -63,12 +64,12 @@ func TestOptions(t *testing.T) {
 			dir := filepath.Join(home, strings.ReplaceAll(c.name, " ", "-"))
 			s, err := Create(t.Context(), dir, c.o)
 			if c.names != "" {
-				refusal(t, "create", err, queue.ErrInvalid, c.names)
+				wantError(t, "create", err, queue.ErrInvalid, c.names)
 				if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 					t.Errorf("a refused create left %s: %v", dir, err)
 				}
 				_, err = Open(t.Context(), dir, c.o)
-				refusal(t, "open", err, queue.ErrInvalid, c.names)
+				wantError(t, "open", err, queue.ErrInvalid, c.names)
 				return
 			}
 			mustDo(t, err)
@@ -103,7 +104,7 @@ func TestOptionsAreCopied(t *testing.T) {
 }
 
 // Names are case-sensitive. The error for an invalid name states the rule.
-func TestT24Names(t *testing.T) {
+func TestNameRules(t *testing.T) {
 	t.Parallel()
 	s, dir := newTestStore(t, nil)
 	ctx := t.Context()
@@ -127,9 +128,9 @@ func TestT24Names(t *testing.T) {
 		{"a b", "A-Z a-z 0-9"}, {"a~b", "A-Z a-z 0-9"}, {"a\x00", "A-Z a-z 0-9"}, {"*", "A-Z a-z 0-9"}, {strings.Repeat("x", queue.MaxNameBytes+1), "at most 128"},
 	} {
 		_, err := s.Enqueue(ctx, "mail", queue.Message{ID: c.id, Payload: []byte("1")})
-		refusal(t, fmt.Sprintf("enqueue %q", c.id), err, queue.ErrInvalidName, c.rule)
+		wantError(t, fmt.Sprintf("enqueue %q", c.id), err, queue.ErrInvalidName, c.rule)
 		_, err = s.Load(ctx, "mail", c.id, queue.LoadOptions{})
-		refusal(t, fmt.Sprintf("load %q", c.id), err, queue.ErrInvalidName, c.rule)
+		wantError(t, fmt.Sprintf("load %q", c.id), err, queue.ErrInvalidName, c.rule)
 	}
 	if _, err := s.Load(ctx, "mail", "", queue.LoadOptions{}); !errors.Is(err, queue.ErrInvalidName) {
 		t.Errorf("load without an ID: %v", err)
@@ -139,26 +140,26 @@ func TestT24Names(t *testing.T) {
 		{"../a", "begin with a dot"}, {"a/..", "begin with a dot"}, {"prn/x", "device name"}, {"a:b", "A-Z a-z 0-9"}, {strings.Repeat("x/", 600) + "x", "at most 1024"},
 	} {
 		_, err := s.Enqueue(ctx, c.name, small("a"))
-		refusal(t, fmt.Sprintf("enqueue into %q", c.name), err, queue.ErrInvalidName, c.rule)
+		wantError(t, fmt.Sprintf("enqueue into %q", c.name), err, queue.ErrInvalidName, c.rule)
 		_, err = s.Claim(ctx, c.name, queue.ClaimOptions{})
-		refusal(t, fmt.Sprintf("claim from %q", c.name), err, queue.ErrInvalidName, c.rule)
+		wantError(t, fmt.Sprintf("claim from %q", c.name), err, queue.ErrInvalidName, c.rule)
 		_, err = s.Status(ctx, queue.StatusOptions{Queues: []string{c.name}})
-		refusal(t, fmt.Sprintf("status of %q", c.name), err, queue.ErrInvalidName, c.rule)
+		wantError(t, fmt.Sprintf("status of %q", c.name), err, queue.ErrInvalidName, c.rule)
 	}
 	unchanged(t, dir, before)
 }
 
 // The store needs neither HOME nor TMPDIR and writes only under its root.
-func TestT28Environment(t *testing.T) {
+func TestNoHomeOrTempDir(t *testing.T) {
 	t.Parallel()
-	if dir := os.Getenv("HOLDFAST_T28"); dir != "" { // the child
+	if dir := os.Getenv("HOLDFAST_TEST_DIR"); dir != "" { // the child
 		w := crashtest.Wrap(fsguard.OS(), crashtest.Plan{})
 		s, err := Create(t.Context(), dir, &Options{fs: w, OnDeadOwner: AutoRecover})
 		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("a"), small("b"))
 		d := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 2})
 		mustDo(t, s.Ack(t.Context(), d[0].Receipt))
-		plantRecord(t, dir, disk.EncodeOwner(queue.Owner{Token: namedToken("dead").String(), Host: "localhost"}))
+		writeOwnerRecord(t, dir, disk.EncodeOwner(queue.Owner{Token: namedToken("dead").String(), Host: "localhost"}))
 		mustDo(t, s.Release(t.Context(), d[1].Receipt, queue.ReleaseOptions{}), s.Close())
 		for _, e := range w.Events() {
 			if e.Op == fsguard.OpOpenRoot && e.Path != dir && e.Path != filepath.Dir(dir) {
@@ -181,17 +182,17 @@ func TestT28Environment(t *testing.T) {
 		mustDo(t, os.Mkdir(home+"/ro", 0o500))
 		before := treeOf(t, home)
 		dir := filepath.Join(parent, "store")
-		again(t, home, append(c.env(home), "HOLDFAST_T28="+dir)...)
+		rerunInChild(t, home, append(c.env(home), "HOLDFAST_TEST_DIR="+dir)...)
 		unchanged(t, home, before)
 		if names, err := os.ReadDir(parent); err != nil || len(names) != 1 {
-			t.Errorf("%s: %v stand beside the store, %v", c.name, names, err)
+			t.Errorf("%s: found %v next to the store, %v", c.name, names, err)
 		}
 		mustVerify(t, dir)
 	}
 }
 
-// plantRecord writes record to the lock file.
-func plantRecord(t testing.TB, dir string, record []byte) {
+// writeOwnerRecord writes record to the lock file.
+func writeOwnerRecord(t testing.TB, dir string, record []byte) {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(dir, disk.NamespaceDir, disk.LockFile), os.O_WRONLY, 0)
 	mustDo(t, err)
@@ -199,14 +200,14 @@ func plantRecord(t testing.TB, dir string, record []byte) {
 	mustDo(t, err, f.Close())
 }
 
-type handClock struct{ instant }
+type manualClock struct{ instant }
 
-func (c *handClock) Now() instant { return c.instant }
+func (c *manualClock) Now() instant { return c.instant }
 
 // Directories have mode 0700 and files 0600, for any umask and parent mode.
-func TestT32Modes(t *testing.T) {
+func TestFileModes(t *testing.T) {
 	t.Parallel()
-	if dir := os.Getenv("HOLDFAST_T32"); dir != "" { // in a child, because umask is per process
+	if dir := os.Getenv("HOLDFAST_TEST_DIR"); dir != "" { // in a child, because umask is per process
 		for _, c := range []struct {
 			umask  int
 			parent fs.FileMode
@@ -219,11 +220,11 @@ func TestT32Modes(t *testing.T) {
 		}
 		return
 	}
-	again(t, "", "HOLDFAST_T32="+t.TempDir())
+	rerunInChild(t, "", "HOLDFAST_TEST_DIR="+t.TempDir())
 }
 
 func checkModes(t *testing.T, dir string) {
-	look := func(exactly bool) {
+	checkTree := func(exactly bool) {
 		err := filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 			if err != nil {
 				return err
@@ -247,8 +248,8 @@ func checkModes(t *testing.T, dir string) {
 	}
 	// Check the modes before each write and fsync.
 	watch := crashtest.FailMatching(func(op fsguard.Op, _ string) bool {
-		if slices.Contains(changing, op) || op == fsguard.OpSync {
-			look(true)
+		if slices.Contains(writeOps, op) || op == fsguard.OpSync {
+			checkTree(true)
 		}
 		return false
 	}, nil, 0)
@@ -266,6 +267,6 @@ func checkModes(t *testing.T, dir string) {
 		mustDo(t, s.Release(t.Context(), d[0].Receipt, queue.ReleaseOptions{}))
 	}
 	mustDo(t, s.Close())
-	look(true)
+	checkTree(true)
 	mustVerify(t, dir)
 }

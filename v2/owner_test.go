@@ -21,7 +21,7 @@ import (
 
 // Every write happens under the exclusive lock with the owner record set, also
 // when a read triggers recovery.
-func TestChangesAreMadeAlone(t *testing.T) {
+func TestWritesHoldExclusiveLock(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		set  Settings
@@ -29,12 +29,12 @@ func TestChangesAreMadeAlone(t *testing.T) {
 		do   func(t *testing.T, s *Store) error
 	}{
 		{"enqueue", Settings{OnDeadOwner: Stop}, false, func(t *testing.T, s *Store) error { return second(s.Enqueue(t.Context(), "mail", small("a"))) }},
-		{"look by consent", Settings{OnDeadOwner: AutoRecover}, true, func(t *testing.T, s *Store) error {
+		{"read with AutoRecover", Settings{OnDeadOwner: AutoRecover}, true, func(t *testing.T, s *Store) error {
 			return second(s.Status(t.Context(), queue.StatusOptions{}))
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			d, s, w := onDisk(t)
+			d, s, w := wrappedSimStore(t)
 			mustDo(t, s.Set(t.Context(), tt.set))
 			if tt.dead {
 				d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
@@ -69,7 +69,7 @@ func TestChangesAreMadeAlone(t *testing.T) {
 }
 
 func TestFailedUnlock(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	w.Arm(crashtest.FailMatching(func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpUnlock && path == filepath.Join(disk.NamespaceDir, disk.LockFile)
 	}, syscall.EIO, 1))
@@ -96,7 +96,7 @@ func lockWrite(n int) func(op fsguard.Op, path string) bool {
 // The next call clears this handle's leftover owner record, but no other.
 func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 	for _, others := range []bool{false, true} {
-		d, s, w := onDisk(t)
+		d, s, w := wrappedSimStore(t)
 		w.Arm(crashtest.FailMatching(lockWrite(2), syscall.EIO, 1))
 		mustEnqueue(t, s, "mail", small("a"))
 		w.Arm(crashtest.Plan{})
@@ -113,8 +113,8 @@ func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 
 // A write of the owner record may take effect and still fail. The record must
 // not block the next call.
-func TestRecordThatWasWrittenInSpiteOfTheError(t *testing.T) {
-	_, s, w := onDisk(t)
+func TestFailedOwnerWriteIsCleared(t *testing.T) {
+	_, s, w := wrappedSimStore(t)
 	for n := 1; ; n++ {
 		w.Arm(crashtest.FailAfter(n, syscall.EIO))
 		_, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte("1")})
@@ -132,8 +132,8 @@ func TestRecordThatWasWrittenInSpiteOfTheError(t *testing.T) {
 }
 
 // A handle with an uncertain commit does not recover another owner's record.
-func TestAnothersDeathAfterOurUncertainty(t *testing.T) {
-	d, s, w := onDisk(t)
+func TestDeadOwnerAfterUncertainCommit(t *testing.T) {
+	d, s, w := wrappedSimStore(t)
 	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); !errors.Is(err, queue.ErrUncertain) {
 		t.Fatal(err)
@@ -147,7 +147,7 @@ func TestAnothersDeathAfterOurUncertainty(t *testing.T) {
 // An uncertain recovery marks the dead owner's record. The handle's next call
 // resolves it.
 func TestUncertainRecovery(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
 	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(dead))
 	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
@@ -167,7 +167,7 @@ func TestUncertainRecovery(t *testing.T) {
 
 // A failed recovery keeps the dead owner's record.
 func TestFailedRecovery(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
 	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(dead))
 	w.Arm(crashtest.FailMatching(isStateSync, syscall.EIO, 1))
@@ -184,7 +184,7 @@ func TestFailedRecovery(t *testing.T) {
 }
 
 // Any record in an unlocked lock file requires recovery, regardless of its PID.
-func TestTrial07RecordInTheLock(t *testing.T) {
+func TestOwnerRecordRequiresRecovery(t *testing.T) {
 	tok := disk.Token{1, 2, 3}
 	now := systemClock{}.Now()
 	owner := func(pid int, uncertain bool) string {
@@ -235,7 +235,7 @@ func TestTrial07RecordInTheLock(t *testing.T) {
 
 // mustStop checks that writes fail, that reads report owner want, and that the
 // record stays.
-func mustStop(t *testing.T, s *Store, lock outside, want queue.Owner) {
+func mustStop(t *testing.T, s *Store, lock externalLock, want queue.Owner) {
 	t.Helper()
 	ctx := t.Context()
 	record := lock.record(t)
@@ -259,7 +259,7 @@ func mustStop(t *testing.T, s *Store, lock outside, want queue.Owner) {
 }
 
 // Even AutoRecover waits for an owner that still holds the lock.
-func TestTrial07LiveOwner(t *testing.T) {
+func TestOwnerRecordOfLiveProcess(t *testing.T) {
 	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
 	lock := openLock(t, dir)
 	lock.lock(t)

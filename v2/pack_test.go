@@ -13,7 +13,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// storedPayloadFiles returns the content of every payload object, shortest first.
+// storedPayloadFiles returns the content of every payload object, shortest
+// first.
 func storedPayloadFiles(t *testing.T, dir string) (contents []string) {
 	files, err := filepath.Glob(filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, "*", disk.PayloadFile))
 	mustDo(t, err)

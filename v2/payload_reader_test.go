@@ -20,7 +20,7 @@ import (
 
 // claimedPayloads returns a store with one large and two small claimed messages.
 func claimedPayloads(t *testing.T) (d *crashtest.Disk, s *Store, w *crashtest.Wrapper, held map[string]queue.Delivery) {
-	d, s, w = collectScene(t, func(t testing.TB, _ *crashtest.Disk, s *Store) {
+	d, s, w = simFixture(t, func(t testing.TB, _ *crashtest.Disk, s *Store) {
 		mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: bigPayload}, small("a"), small("b"))
 	})
 	held = map[string]queue.Delivery{}
@@ -142,7 +142,7 @@ func TestOpenPayloadReadError(t *testing.T) {
 func TestOpenPayloadInSameCommit(t *testing.T) {
 	d, s, _, held := claimedPayloads(t)
 	var p *PayloadReader
-	mustDo(t, together(t, d, s,
+	mustDo(t, inOneBatch(t, d, s,
 		func() error { return s.ReplacePayload(t.Context(), held["a"].Receipt, []byte(`"newer"`)) },
 		func() (err error) {
 			p, err = s.OpenPayload(t.Context(), held["a"].Receipt)

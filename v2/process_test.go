@@ -32,20 +32,20 @@ type event struct {
 	Payload []byte `json:"payload,omitempty"`
 }
 
-// hand makes calls on a shared store and prints the results.
-type hand struct {
+// journalWorker makes calls on a shared store and prints the results.
+type journalWorker struct {
 	s       *Store
 	rng     *rand.Rand
 	highest *atomic.Uint64 // highest fence seen in this process
 }
 
-func (h *hand) print(what string, r queue.Receipt, fence uint64, payload []byte) {
-	noting.Lock()
-	defer noting.Unlock()
+func (h *journalWorker) print(what string, r queue.Receipt, fence uint64, payload []byte) {
+	stdoutMu.Lock()
+	defer stdoutMu.Unlock()
 	fmt.Println(jsonOf(event{what, r.Queue, r.ID, r.Generation, r.Attempt, fence, payload}))
 }
 
-func (h *hand) enqueue(ctx context.Context, name string, ids ...string) error {
+func (h *journalWorker) enqueue(ctx context.Context, name string, ids ...string) error {
 	var ms []queue.Message
 	for _, id := range ids {
 		ms = append(ms, queue.Message{ID: id, Payload: payloadOf(id)})
@@ -67,7 +67,7 @@ func (h *hand) enqueue(ctx context.Context, name string, ids ...string) error {
 }
 
 // claim claims up to n messages and checks that fences increase.
-func (h *hand) claim(ctx context.Context, name string, n int) ([]queue.Receipt, error) {
+func (h *journalWorker) claim(ctx context.Context, name string, n int) ([]queue.Receipt, error) {
 	before := h.highest.Load()
 	c, err := h.s.Claim(ctx, name, queue.ClaimOptions{Max: n, Lease: queue.NoDeadline})
 	if err != nil || len(c.Damaged) > 0 {
@@ -88,7 +88,7 @@ func (h *hand) claim(ctx context.Context, name string, n int) ([]queue.Receipt, 
 }
 
 // settle releases or fails with the given probabilities, and otherwise acks.
-func (h *hand) settle(ctx context.Context, r queue.Receipt, release, fail float64) (what string, err error) {
+func (h *journalWorker) settle(ctx context.Context, r queue.Receipt, release, fail float64) (what string, err error) {
 	switch x := h.rng.Float64(); {
 	case x < release:
 		what, err = "released", h.s.Release(ctx, r, queue.ReleaseOptions{})
@@ -104,8 +104,8 @@ func (h *hand) settle(ctx context.Context, r queue.Receipt, release, fail float6
 	return what, err
 }
 
-// hands runs several goroutines on one handle.
-func hands(dir, seed string, n int, work func(i int, h *hand) error) error {
+// runJournalWorkers runs several goroutines on one handle.
+func runJournalWorkers(dir, seed string, n int, work func(i int, h *journalWorker) error) error {
 	s, err := Open(context.Background(), dir, nil)
 	if err != nil {
 		return err
@@ -114,7 +114,7 @@ func hands(dir, seed string, n int, work func(i int, h *hand) error) error {
 	var highest atomic.Uint64
 	errs := make(chan error, n)
 	for i := range n {
-		h := &hand{s: s, rng: rand.New(rand.NewPCG(number, uint64(i))), highest: &highest}
+		h := &journalWorker{s: s, rng: rand.New(rand.NewPCG(number, uint64(i))), highest: &highest}
 		go func() { errs <- work(i, h) }()
 	}
 	for range n {
@@ -132,7 +132,7 @@ func hands(dir, seed string, n int, work func(i int, h *hand) error) error {
 func mixedWork(args []string) error {
 	const goroutines, rounds = 4, 15
 	ctx := context.Background()
-	return hands(args[0], args[2], goroutines, func(i int, h *hand) error {
+	return runJournalWorkers(args[0], args[2], goroutines, func(i int, h *journalWorker) error {
 		for round := range rounds {
 			ids := make([]string, 1+h.rng.IntN(3))
 			for k := range ids {
@@ -156,18 +156,18 @@ func mixedWork(args []string) error {
 	})
 }
 
-// fate is the history of one message across all journals.
-type fate struct {
+// messageHistory is the history of one message across all journals.
+type messageHistory struct {
 	payload        string
 	claimed, ended map[uint64]string // by attempt
 }
 
-// judge checks that every message was delivered intact, redelivered only after a
-// release, and settled exactly once.
-func judge(t *testing.T, lines []string) (counts map[string]uint64) {
+// checkJournals checks that every message was delivered intact, redelivered only
+// after a release, and settled exactly once.
+func checkJournals(t *testing.T, lines []string) (counts map[string]uint64) {
 	t.Helper()
 	counts = map[string]uint64{}
-	fates := map[string]*fate{}
+	histories := map[string]*messageHistory{}
 	fences := map[uint64]bool{}
 	var events []event
 	for _, line := range lines {
@@ -178,14 +178,14 @@ func judge(t *testing.T, lines []string) (counts map[string]uint64) {
 		events = append(events, e)
 		counts[e.What]++
 		if e.What == "enqueued" {
-			if fates[e.Gen] != nil {
+			if histories[e.Gen] != nil {
 				t.Errorf("generation %s was given twice", e.Gen)
 			}
-			fates[e.Gen] = &fate{string(e.Payload), map[uint64]string{}, map[uint64]string{}}
+			histories[e.Gen] = &messageHistory{string(e.Payload), map[uint64]string{}, map[uint64]string{}}
 		}
 	}
 	for _, e := range events {
-		f := fates[e.Gen]
+		f := histories[e.Gen]
 		switch {
 		case f == nil:
 			t.Errorf("%+v: nobody enqueued it", e)
@@ -204,7 +204,7 @@ func judge(t *testing.T, lines []string) (counts map[string]uint64) {
 			f.ended[e.Attempt] = e.What
 		}
 	}
-	for gen, f := range fates {
+	for gen, f := range histories {
 		last := uint64(len(f.claimed))
 		for n := uint64(1); n <= last; n++ {
 			if f.claimed[n] == "" || f.ended[n] == "" || (f.ended[n] == "released") != (n < last) {
@@ -249,7 +249,7 @@ func TestProcesses(t *testing.T) {
 				jsonOf(event{"acked", name, r.ID, r.Generation, r.Attempt, 0, nil}))
 		}
 	}
-	counts := judge(t, lines)
+	counts := checkJournals(t, lines)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	if err != nil || !st.Complete() {
 		t.Fatalf("at the end: %+v %v", st, err)
@@ -288,7 +288,7 @@ func TestHandOvers(t *testing.T) {
 	}
 	owner := map[uint64]int{}
 	from, to := uint64(0), last // while all three contend
-	looks := 0
+	reads := 0
 	for i, p := range children {
 		lines, err := p.Rest()
 		if err != nil || len(lines) < 2 {
@@ -305,9 +305,9 @@ func TestHandOvers(t *testing.T) {
 			own = append(own, rev)
 		}
 		from, to = max(from, own[0]), min(to, own[len(own)-1])
-		n, err := strconv.Atoi(strings.TrimPrefix(lines[len(lines)-1], "looks "))
+		n, err := strconv.Atoi(strings.TrimPrefix(lines[len(lines)-1], "reads "))
 		mustDo(t, err)
-		looks += n
+		reads += n
 	}
 	handOvers, run, longest := 0, 0, 0
 	for rev := from; rev <= to; rev++ {
@@ -321,14 +321,14 @@ func TestHandOvers(t *testing.T) {
 		run++
 		longest = max(longest, run)
 	}
-	t.Logf("%d processes, %d commits, %d hand-overs, %d looks between; the longest run of one holder: %d commits",
-		processes, to-from+1, handOvers, looks, longest)
+	t.Logf("%d processes, %d commits, %d hand-overs, %d reads between; the longest run of one holder: %d commits",
+		processes, to-from+1, handOvers, reads, longest)
 	// The bound is loose because the scheduler decides which waiter runs first.
 	if longest > 100 {
 		t.Errorf("one process held the lock for %d commits in a row", longest)
 	}
-	if handOvers == 0 || looks == 0 {
-		t.Errorf("%d hand-overs, %d looks", handOvers, looks)
+	if handOvers == 0 || reads == 0 {
+		t.Errorf("%d hand-overs, %d reads", handOvers, reads)
 	}
 }
 
@@ -351,7 +351,7 @@ func handOver(args []string) error {
 	}
 	fmt.Println("ready")
 	_, _ = os.Stdin.Read(make([]byte, 1)) // until it is closed
-	looks, looked := 0, make(chan error, 1)
+	reads, readErr := 0, make(chan error, 1)
 	go func() {
 		for {
 			_, err := reader.Status(ctx, queue.StatusOptions{})
@@ -359,10 +359,10 @@ func handOver(args []string) error {
 				if ctx.Err() != nil {
 					err = nil
 				}
-				looked <- err
+				readErr <- err
 				return
 			}
-			looks++
+			reads++
 		}
 	}()
 	for made := uint64(0); made < last; {
@@ -377,7 +377,7 @@ func handOver(args []string) error {
 		fmt.Println(made)
 	}
 	stop()
-	err = <-looked
-	fmt.Println("looks", looks)
+	err = <-readErr
+	fmt.Println("reads", reads)
 	return err
 }

@@ -36,11 +36,11 @@ func init() {
 // A store recovers, drains and collects on a filesystem without free blocks or
 // inodes, although another program takes whatever is free between two calls.
 func TestExhaustedFilesystem(t *testing.T) {
-	thorough(t)
+	needThorough(t)
 	tmpfs, ext4 := mount.Tmpfs, mount.Ext4.Sized(32<<20)
 	tmpfs.Options = "size=16m,nr_inodes=512,mode=755"
 	ext4.Make = slices.Concat(ext4.Make, []string{"-N", "512"})
-	onEach(t, []mount.Kind{tmpfs, ext4, mount.XFS}, func(t *testing.T, k mount.Kind) {
+	onFilesystems(t, []mount.Kind{tmpfs, ext4, mount.XFS}, func(t *testing.T, k mount.Kind) {
 		root := mount.NewPlace(t).Mount(k).Dir
 		for _, resource := range []string{"blocks", "inodes", "both"} {
 			if resource == "inodes" && k.Type == "xfs" {
@@ -132,7 +132,7 @@ func TestDrainAndCollectExhaustedFilesystem(t *testing.T) {
 	}
 	ext4 := mount.Ext4.Sized(int64(n) * 20 << 10)
 	ext4.Make = slices.Concat(ext4.Make, []string{"-N", "20000"})
-	onEach(t, []mount.Kind{ext4}, func(t *testing.T, k mount.Kind) {
+	onFilesystems(t, []mount.Kind{ext4}, func(t *testing.T, k mount.Kind) {
 		root := mount.NewPlace(t).Mount(k).Dir
 		o := &Options{holders: &liveness.Registry{}}
 		defer o.holders.CloseAll()

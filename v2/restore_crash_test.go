@@ -33,8 +33,7 @@ func setupBackup(t testing.TB, d *crashtest.Disk) {
 	mustDo(t, second(s.Backup(t.Context(), crashCopy, BackupOptions{})))
 }
 
-// setupBackupSource creates a store with segments, a lease and a failed
-// message.
+// setupBackupSource creates a store with segments, a lease and a failed message.
 func setupBackupSource(t testing.TB, d *crashtest.Disk) {
 	d.MkdirAll("/data")
 	p := d.Process()
@@ -129,7 +128,7 @@ func checkRestored(want string) func(t testing.TB, fs fsguard.FS, j *crashtest.J
 		if got, err := describeRestored(s); err != nil || got != want {
 			return fmt.Errorf("found\n%swant\n%s%v", got, want, err)
 		}
-		return workOn(s, j)
+		return checkWritable(s, j)
 	}
 }
 
@@ -186,13 +185,12 @@ func TestFaultRestore(t *testing.T) {
 	crashtest.ExploreErrors(t, s, backupBounds(crashtest.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}))
 }
 
-// backupBounds reduces an exploration, because most of its operations are
-// alike.
+// backupBounds reduces an exploration, because most of its operations are alike.
 func backupBounds(o crashtest.Options) crashtest.Options {
 	if !testrun.Thorough() {
 		o.MaxImages, o.AfterCheck = min(o.MaxImages, 4), -1
 	}
-	o = smaller(o)
+	o = sampleImages(o)
 	if testing.Short() || raceDetector() {
 		o.Every = 11
 	}

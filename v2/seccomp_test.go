@@ -22,7 +22,7 @@ import (
 )
 
 func init() {
-	roles["whole life"] = wholeLifeUnderFilter
+	roles["exercise API"] = exerciseUnderFilter
 	roles["forbidden call"] = forbiddenCall
 }
 
@@ -33,7 +33,7 @@ func TestForbiddenCallsAreNotMade(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			sandbox.Need(t)
 			dir := filepath.Join(t.TempDir(), "store")
-			lines, err := start(t, "whole life", dir, strings.Join(sandbox.Known(calls), ",")).Rest()
+			lines, err := start(t, "exercise API", dir, strings.Join(sandbox.Known(calls), ",")).Rest()
 			if err != nil || !slices.Equal(lines, []string{"done"}) {
 				t.Fatalf("under the filter: %v (signal %v) %q", err, killedBy(err), lines)
 			}
@@ -46,7 +46,7 @@ func TestSeccompDetectsFaults(t *testing.T) {
 	sandbox.Need(t)
 	t.Setenv(faultEnv, string(inject.RenameByLink))
 	dir := filepath.Join(t.TempDir(), "store")
-	_, err := start(t, "whole life", dir, strings.Join(sandbox.Known(sandbox.Links), ",")).Rest()
+	_, err := start(t, "exercise API", dir, strings.Join(sandbox.Known(sandbox.Links), ",")).Rest()
 	if killedBy(err) != syscall.SIGSYS {
 		t.Errorf("got %v, want SIGSYS", err)
 	}
@@ -74,20 +74,20 @@ func TestForbiddenCallsKill(t *testing.T) {
 	}
 }
 
-// wholeLifeUnderFilter takes a store directory and the forbidden calls.
-func wholeLifeUnderFilter(args []string) error {
+// exerciseUnderFilter takes a store directory and the forbidden calls.
+func exerciseUnderFilter(args []string) error {
 	if err := sandbox.Kill(strings.Split(args[1], ",")); err != nil {
 		return err
 	}
-	if err := wholeLife(context.Background(), args[0]); err != nil {
+	if err := exerciseAPI(context.Background(), args[0]); err != nil {
 		return err
 	}
 	fmt.Println("done")
 	return nil
 }
 
-// wholeLife creates a store and exercises its API.
-func wholeLife(ctx context.Context, dir string) error {
+// exerciseAPI creates a store and exercises its API.
+func exerciseAPI(ctx context.Context, dir string) error {
 	s, err := Create(ctx, dir, &Options{fs: inject.FSFault(os.Getenv(faultEnv)).Wrap(fsguard.OS())})
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func wholeLife(ctx context.Context, dir string) error {
 			return err
 		}
 	}
-	first := []lifeStep{
+	first := []apiStep{
 		{"create again", func() error { _, err := Create(ctx, dir, nil); return mustBe(err, ErrExists) }},
 		{"resume", func() error { _, err := ResumeCreate(ctx, dir, nil); return mustBe(err, ErrExists) }},
 		{"enqueue", func() error { _, err := s.Enqueue(ctx, "mail", small("a")); return err }},
@@ -143,7 +143,7 @@ func wholeLife(ctx context.Context, dir string) error {
 		}},
 		{"purge", func() error { return s.Purge(ctx, held[3].Receipt.ID, queue.PurgeOptions{}) }},
 	}
-	last := []lifeStep{
+	last := []apiStep{
 		{"clear", func() error { _, err := s.Clear(ctx, "mail", queue.ClearOptions{Leased: true}); return err }},
 		{"set", func() error { return s.Set(ctx, Settings{OnDeadOwner: AutoRecover}) }},
 		{"settings", func() error { _, err := s.Settings(ctx); return err }},
@@ -164,18 +164,18 @@ func wholeLife(ctx context.Context, dir string) error {
 		{"close", func() error { return s.Close() }},
 		{"reopen", func() error { s, err = OpenOrCreate(ctx, dir, nil); return err }},
 		{"go on", func() error { _, err := s.Enqueue(ctx, "mail", small("c")); return err }},
-		{"look", func() error {
-			look, err := OpenReadOnly(ctx, dir, nil)
+		{"read", func() error {
+			reader, err := OpenReadOnly(ctx, dir, nil)
 			if err != nil {
 				return err
 			}
-			_, err = look.Status(ctx, queue.StatusOptions{})
-			return errors.Join(err, look.Close())
+			_, err = reader.Status(ctx, queue.StatusOptions{})
+			return errors.Join(err, reader.Close())
 		}},
 		{"verify from outside", func() error { _, err := VerifyDir(ctx, dir, nil, VerifyOptions{}); return err }},
 		{"close again", func() error { return s.Close() }},
 	}
-	for _, step := range slices.Concat(first, lifeOfLeases(ctx, s, dir), last) {
+	for _, step := range slices.Concat(first, leaseSteps(ctx, s, dir), last) {
 		if err := step.do(); err != nil {
 			return fmt.Errorf("%s: %w", step.name, err)
 		}
@@ -183,13 +183,13 @@ func wholeLife(ctx context.Context, dir string) error {
 	return nil
 }
 
-type lifeStep struct {
+type apiStep struct {
 	name string
 	do   func() error
 }
 
-// lifeOfLeases returns the steps that cover leases, updates and waits.
-func lifeOfLeases(ctx context.Context, s *Store, dir string) []lifeStep {
+// leaseSteps returns the steps that cover leases, updates and waits.
+func leaseSteps(ctx context.Context, s *Store, dir string) []apiStep {
 	var held []queue.Delivery
 	var next queue.Receipt
 	take := func(n int, o queue.ClaimOptions) func() error {
@@ -209,7 +209,7 @@ func lifeOfLeases(ctx context.Context, s *Store, dir string) []lifeStep {
 		}
 		return errors.Join(err, mustCount(len(rs), n))
 	}
-	return []lifeStep{
+	return []apiStep{
 		{"keys", func() error {
 			ms := smalls(6)
 			for i := range ms {

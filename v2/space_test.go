@@ -45,7 +45,8 @@ func du(t *testing.T, dir string) (bytes int64) {
 	return bytes
 }
 
-// After Collect a store takes at most twice its live data, the reserve and 4 MiB.
+// After Collect a store takes at most twice its live data, the reserve and 4
+// MiB.
 func TestCollectBoundsDiskUse(t *testing.T) {
 	const recordBytes = 180 // at least, per message
 	for _, c := range []struct {
@@ -56,7 +57,7 @@ func TestCollectBoundsDiskUse(t *testing.T) {
 		{"enqueued one at a time", 1400, 100, 1, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			alone(t)
+			skipUnderRace(t)
 			ctx := t.Context()
 			s, dir := newTestStore(t, nil)
 			for batch := range slices.Chunk(padded(c.n, c.size), c.batch) {
@@ -126,7 +127,7 @@ func sparseEntries(s *Store) (string, error) {
 
 func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 	t.Parallel()
-	alone(t)
+	skipUnderRace(t)
 	ctx := context.Background()
 	open := func(fsys fsguard.FS) (*Store, error) {
 		o := crashOptions(fsys)
@@ -140,7 +141,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 	s, err := open(d.Process())
 	mustDo(t, err)
 	defer s.Close()
-	want := mustLook(t, s)
+	want := mustDump(t, s)
 	before, err := sparseEntries(s)
 	mustDo(t, err)
 	if r, err := s.Collect(ctx, CollectOptions{}); err != nil || r.Repacked != 3 || r.Compactions == 0 {
@@ -172,7 +173,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 			if r, err := s.Verify(ctx, VerifyOptions{}); err != nil || !r.OK {
 				return fmt.Errorf("Verify = %+v, %w", r, err)
 			}
-			if got, err := look(s); err != nil || got != want {
+			if got, err := dumpStore(s); err != nil || got != want {
 				return fmt.Errorf("found %s, %w; want %s", got, err, want)
 			}
 			return nil
@@ -200,8 +201,8 @@ func TestRepackRaces(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			for at, step := 1, 1; at <= step; at++ {
-				d, s, _ := collectScene(t, withSparseObject, index.TinyConfig)
-				other := beside(t, d)
+				d, s, _ := simFixture(t, withSparseObject, index.TinyConfig)
+				other := openSecond(t, d)
 				shown, err := s.Show(ctx, "mail", "m000")
 				mustDo(t, err)
 				var want string
@@ -209,7 +210,7 @@ func TestRepackRaces(t *testing.T) {
 				mustDo(t, second(s.Collect(ctx, CollectOptions{Progress: func(CollectReport) {
 					if step++; step == at {
 						mustDo(t, act(other, shown[0].Receipt))
-						want = mustLook(t, other)
+						want = mustDump(t, other)
 					}
 				}})))
 				if at == 1 && step < 3 {
@@ -226,8 +227,8 @@ func TestRepackRaces(t *testing.T) {
 // A backup that starts just before a repack can still read the old object.
 func TestRepackDuringBackup(t *testing.T) {
 	ctx := t.Context()
-	d, s, _ := collectScene(t, withSparseObject, index.TinyConfig)
-	other := beside(t, d)
+	d, s, _ := simFixture(t, withSparseObject, index.TinyConfig)
+	other := openSecond(t, d)
 	w := &stalledWriter{started: make(chan struct{}), resume: make(chan struct{})}
 	done := make(chan error)
 	r, err := s.Collect(ctx, CollectOptions{Progress: func(CollectReport) {
@@ -240,7 +241,7 @@ func TestRepackDuringBackup(t *testing.T) {
 	close(w.resume)
 	mustDo(t, <-done)
 	mustDo(t, second(RestoreTar(ctx, strings.NewReader(w.text.String()), "/data/restored", crashOptions(d.Process()), RestoreOptions{})))
-	mustDo(t, collectAll(s, mustLook(t, s)))
+	mustDo(t, collectAll(s, mustDump(t, s)))
 }
 
 type stalledWriter struct {
@@ -267,7 +268,7 @@ func objectFilePaths(t *testing.T, d *crashtest.Disk, file string) (paths []stri
 }
 
 func TestRepackKeepsDamagedObject(t *testing.T) {
-	d, s, _ := collectScene(t, withSparseObject, index.TinyConfig)
+	d, s, _ := simFixture(t, withSparseObject, index.TinyConfig)
 	path := objectFilePaths(t, d, disk.PayloadFile)[0]
 	d.WriteRaw(path, []byte(strings.Replace(string(d.ReadRaw(path)), "m002", "oops", 1)))
 	r, err := s.Collect(t.Context(), CollectOptions{})
@@ -277,7 +278,7 @@ func TestRepackKeepsDamagedObject(t *testing.T) {
 }
 
 func TestCollectStopsAtDamagedSegment(t *testing.T) {
-	d, s, w := collectScene(t, withGarbage, index.TinyConfig)
+	d, s, w := simFixture(t, withGarbage, index.TinyConfig)
 	mustEnqueue(t, s, "other", smalls(20)...)
 	for _, path := range objectFilePaths(t, d, disk.IndexFile) {
 		d.WriteRaw(path, []byte("damaged"))
@@ -307,7 +308,7 @@ func TestCollectFinishesRemoval(t *testing.T) {
 }
 
 func TestDrainAndCollectOnAFullDisk(t *testing.T) {
-	alone(t)
+	skipUnderRace(t)
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
 	s, err := Create(t.Context(), crashDir, &Options{fs: d.Process(), holders: &liveness.Registry{}})
@@ -327,8 +328,8 @@ func TestDrainAndCollectOnAFullDisk(t *testing.T) {
 }
 
 // drainInRandomOrder enqueues n keyed messages and acks them in random order,
-// collecting whenever a call returns ErrFull. Before each call, exhaust takes all
-// free space, including what Collect has freed.
+// collecting whenever a call returns ErrFull. Before each call, exhaust takes
+// all free space, including what Collect has freed.
 func drainInRandomOrder(t *testing.T, s *Store, n, batch int, exhaust func()) {
 	ctx, random := t.Context(), rand.New(rand.NewPCG(1, 2))
 	messages := padded(n, 200)

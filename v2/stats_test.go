@@ -112,7 +112,7 @@ func TestStatsOfAGroup(t *testing.T) {
 }
 
 // A failed commit is not counted. An uncertain one adds a recovery commit.
-func TestStatsOfTrouble(t *testing.T) {
+func TestStatsOfFailedCommits(t *testing.T) {
 	s, w := counted(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	other, err := Open(t.Context(), s.Dir(), nil)

@@ -65,7 +65,7 @@ func mustDo(t testing.TB, errs ...error) {
 	}
 }
 
-func refusal(t testing.TB, what string, err, want error, names string) {
+func wantError(t testing.TB, what string, err, want error, names string) {
 	t.Helper()
 	if !errors.Is(err, want) || !strings.Contains(err.Error(), names) {
 		t.Errorf("%s: %v; want %q, naming %q", what, err, want, names)
@@ -117,8 +117,9 @@ func counted(t *testing.T) (*Store, *crashtest.Wrapper) {
 	return s, w
 }
 
-// onDisk creates a store on a simulated disk and opens it through a wrapper.
-func onDisk(t *testing.T) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
+// wrappedSimStore creates a store on a simulated disk and opens it through a
+// wrapper.
+func wrappedSimStore(t *testing.T) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
 	t.Helper()
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")

@@ -24,7 +24,7 @@ import (
 )
 
 func init() {
-	roles["try"] = try
+	roles["try"] = tryEnqueue
 	roles["die uncertain"] = dieUncertain
 }
 
@@ -37,7 +37,7 @@ func TestUncertain(t *testing.T) {
 	for _, ends := range []struct {
 		name         string
 		leave, quiet bool
-	}{{"told, and goes on", false, false}, {"told, and ends", true, false}, {"told, and the next only looks", true, true}} {
+	}{{"resolves", false, false}, {"exits", true, false}, {"exits and the next only reads", true, true}} {
 		t.Run(ends.name, func(t *testing.T) {
 			for _, c := range crashScenarios {
 				if ends.quiet && !testrun.Exhaustive() || raceDetector() && c.name != "enqueue" && c.name != "update" {
@@ -53,7 +53,7 @@ func TestUncertain(t *testing.T) {
 					if c.flushes() {
 						o.Every = 5
 					}
-					stats := crashtest.ExploreUncertain(t, c.scenario(t), smaller(o), isCommit)
+					stats := crashtest.ExploreUncertain(t, c.scenario(t), sampleImages(o), isCommit)
 					if least := 1 + 2*len(c.steps); stats.Points < least && !replaying() && !raceDetector() {
 						t.Errorf("%d points in %d steps, want %d at least: a commit was not met", stats.Points, len(c.steps), least)
 					}
@@ -64,7 +64,7 @@ func TestUncertain(t *testing.T) {
 }
 
 // A failed fsync before the rename keeps the old state, and a retry succeeds.
-func TestTrial15FailedSync(t *testing.T) {
+func TestSyncErrorBeforeRename(t *testing.T) {
 	s, w := counted(t)
 	for i, match := range []func(op fsguard.Op, path string) bool{
 		func(op fsguard.Op, path string) bool {
@@ -100,7 +100,7 @@ func lastSync() func(op fsguard.Op, path string) bool {
 
 // EIO after the rename returns an UncertainError with the call's results. Other
 // handles stop until this one resolves it by committing a new revision.
-func TestTrial15UncertainCommit(t *testing.T) {
+func TestSyncErrorAfterRename(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		op   history.Step
@@ -162,7 +162,7 @@ func TestTrial15UncertainCommit(t *testing.T) {
 			if err != nil || !st.Confirmed || st.Revision != u.Revision+1 || lock.record(t) != disk.BlankRecord {
 				t.Fatalf("this process's next call: %+v %v, record %q", st, err, lock.record(t))
 			}
-			m, happened := settled(t, m, s, []string{"mail"}, &tt.op)
+			m, happened := matchModel(t, m, s, []string{"mail"}, &tt.op)
 			if !happened {
 				t.Error("the rename had been done, and it did not happen")
 			}
@@ -172,13 +172,13 @@ func TestTrial15UncertainCommit(t *testing.T) {
 				}
 			}
 			do(tt.op) // a retry behaves as after a success
-			settled(t, m, other, []string{"mail"}, nil)
+			matchModel(t, m, other, []string{"mail"}, nil)
 		})
 	}
 }
 
-// try enqueues into store args[0] and prints the result.
-func try(args []string) error {
+// tryEnqueue enqueues into store args[0] and prints the result.
+func tryEnqueue(args []string) error {
 	s, err := Open(context.Background(), args[0], nil)
 	if err != nil {
 		return err
@@ -195,7 +195,7 @@ func try(args []string) error {
 
 // Resolve works after the process with the uncertain commit has died and the
 // store has been recovered.
-func TestTrial15UncertainAndDead(t *testing.T) {
+func TestSyncErrorThenKill(t *testing.T) {
 	t.Parallel()
 	for _, consent := range []OnDeadOwner{Stop, AutoRecover} {
 		s, dir := newTestStore(t, &Options{OnDeadOwner: consent})

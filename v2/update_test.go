@@ -53,7 +53,7 @@ var fullChanges = map[string]func(a queue.Receipt) queue.Change{
 }
 
 // One change that needs space fails the whole update.
-func TestUpdateNeedsRoomOnAFullDisk(t *testing.T) {
+func TestUpdateWithPayloadOnAFullDisk(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(fullChanges)) {
 		t.Run(name, func(t *testing.T) {
 			f := newFullStore(t, Options{MinFreeBytes: -1})
@@ -79,7 +79,7 @@ func TestUpdateNeedsRoomOnAFullDisk(t *testing.T) {
 
 // An UncertainError from Update carries the outcome of every change.
 func TestUpdateUncertain(t *testing.T) {
-	_, s, w := onDisk(t)
+	_, s, w := wrappedSimStore(t)
 	mustEnqueue(t, s, "mail", smalls(6)...)
 	d := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 5})
 	for i, id := range []string{"p", "q"} {
@@ -179,9 +179,9 @@ func TestUpdateLoadsBadPayload(t *testing.T) {
 		w.Arm(crashtest.FailMatching(func(_ fsguard.Op, path string) bool { return strings.HasSuffix(path, disk.PayloadFile) }, errno, 1))
 	}
 	failPayload(syscall.EIO)
-	refusal(t, "unreadable", second(s.Update(ctx, ack, load)), syscall.EIO, disk.PayloadFile)
+	wantError(t, "unreadable", second(s.Update(ctx, ack, load)), syscall.EIO, disk.PayloadFile)
 	failPayload(syscall.ENOENT)
-	refusal(t, "second ack", second(s.Update(ctx, load, ack, ack)), queue.ErrGone, "mail")
+	wantError(t, "second ack", second(s.Update(ctx, load, ack, ack)), queue.ErrGone, "mail")
 	failPayload(syscall.ENOENT)
 	out, err := s.Update(ctx, load, ack) // neither refused update changed anything
 	if err != nil || len(out[0].Claimed.Damaged) != 1 {

@@ -29,50 +29,50 @@ func waitKeyed(id, key string) queue.Message {
 // message m.
 var waitStates = []struct {
 	name string
-	make func(t *testing.T, sc *wakeScene, q string)
+	make func(t *testing.T, sc *wakeFixture, q string)
 
 	queue, queueAside     bool // without and with IgnoreScheduled
 	message, messageAside bool // without and with IgnoreScheduled
 }{
-	{"unknown", func(*testing.T, *wakeScene, string) {}, true, true, true, true},
-	{"emptied", func(t *testing.T, sc *wakeScene, q string) {
+	{"unknown", func(*testing.T, *wakeFixture, string) {}, true, true, true, true},
+	{"emptied", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustDo(t, sc.Ack(t.Context(), mustClaim(t, sc.Store, q, queue.ClaimOptions{})[0].Receipt))
 	}, true, true, true, true},
-	{"failed", func(t *testing.T, sc *wakeScene, q string) {
+	{"failed", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustDo(t, second(sc.Fail(t.Context(), mustClaim(t, sc.Store, q, queue.ClaimOptions{})[0].Receipt, queue.FailOptions{As: q})))
 	}, true, true, true, true},
-	{"ready", func(t *testing.T, sc *wakeScene, q string) {
+	{"ready", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 	}, false, false, false, false},
-	{"paused", func(t *testing.T, sc *wakeScene, q string) {
+	{"paused", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustDo(t, sc.Pause(t.Context(), q))
 	}, false, false, false, false},
-	{"another one ready", func(t *testing.T, sc *wakeScene, q string) {
+	{"another one ready", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("n"))
 	}, false, false, true, true},
-	{"leased", func(t *testing.T, sc *wakeScene, q string) {
+	{"leased", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustClaim(t, sc.Store, q, queue.ClaimOptions{})
 	}, false, false, false, false},
-	{"returned", func(t *testing.T, sc *wakeScene, q string) {
+	{"returned", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustDo(t, sc.Release(t.Context(), mustClaim(t, sc.Store, q, queue.ClaimOptions{})[0].Receipt, queue.ReleaseOptions{}))
 	}, false, false, false, false},
-	{"scheduled", func(t *testing.T, sc *wakeScene, q string) {
+	{"scheduled", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, wakeLater(sc, "m", time.Hour))
 	}, false, true, false, true},
-	{"scheduled beside another one leased", func(t *testing.T, sc *wakeScene, q string) {
+	{"scheduled beside another one leased", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("n"), wakeLater(sc, "m", time.Hour))
 		mustClaim(t, sc.Store, q, queue.ClaimOptions{})
 	}, false, false, false, true},
-	{"snoozed", func(t *testing.T, sc *wakeScene, q string) {
+	{"snoozed", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustDo(t, sc.Release(t.Context(), mustClaim(t, sc.Store, q, queue.ClaimOptions{})[0].Receipt, queue.ReleaseOptions{Delay: time.Hour}))
 	}, false, true, false, true},
-	{"snoozed, a newer one behind it", func(t *testing.T, sc *wakeScene, q string) {
+	{"snoozed, a newer one behind it", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		r := mustClaim(t, sc.Store, q, queue.ClaimOptions{})[0].Receipt
 		m := small("m")
@@ -80,17 +80,17 @@ var waitStates = []struct {
 		mustEnqueue(t, sc.Store, q, m)
 		mustDo(t, sc.Release(t.Context(), r, queue.ReleaseOptions{Delay: time.Hour}))
 	}, false, true, false, true},
-	{"leased, a newer one scheduled behind it", func(t *testing.T, sc *wakeScene, q string) {
+	{"leased, a newer one scheduled behind it", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, small("m"))
 		mustClaim(t, sc.Store, q, queue.ClaimOptions{})
 		m := wakeLater(sc, "m", time.Hour)
 		m.IfExists = queue.Replace
 		mustEnqueue(t, sc.Store, q, m)
 	}, false, false, false, false},
-	{"an import open", func(t *testing.T, sc *wakeScene, q string) {
+	{"an import open", func(t *testing.T, sc *wakeFixture, q string) {
 		mustImport(t, sc.Store, q, namedToken("import"))
 	}, false, false, false, false},
-	{"blocked behind its key", func(t *testing.T, sc *wakeScene, q string) {
+	{"blocked behind its key", func(t *testing.T, sc *wakeFixture, q string) {
 		mustEnqueue(t, sc.Store, q, waitKeyed("n", "k"), waitKeyed("m", "k"))
 		mustClaim(t, sc.Store, q, queue.ClaimOptions{})
 	}, false, false, false, false},
@@ -109,7 +109,7 @@ func TestWaitDecides(t *testing.T) {
 			{queue.WaitOptions{Message: "m", IgnoreScheduled: true}, c.messageAside},
 		} {
 			t.Run(fmt.Sprintf("%s/%s,%v", c.name, o.Message, o.IgnoreScheduled), func(t *testing.T) {
-				bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+				withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 					c.make(t, sc, "mail")
 					mustEnqueue(t, sc.Store, "other", small("m"))
 					o.Queues = []string{"mail"}
@@ -120,7 +120,7 @@ func TestWaitDecides(t *testing.T) {
 					} else {
 						sc.parked(t, wait)
 					}
-					sc.counted(t, "looks", &sc.wake.Checks, 1)
+					sc.counted(t, "reads", &sc.wake.Checks, 1)
 					cancel()
 					if !o.want {
 						if err := <-wait; !errors.Is(err, context.Canceled) {
@@ -135,7 +135,7 @@ func TestWaitDecides(t *testing.T) {
 
 // Wait returns the first status in which all of its queues are complete.
 func TestWaitGivesTheFinalStatus(t *testing.T) {
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "a", small("1"))
 		mustEnqueue(t, sc.Store, "b", small("2"))
 		mustEnqueue(t, sc.Store, "c", small("3"))
@@ -169,7 +169,7 @@ func TestWaitGivesTheFinalStatus(t *testing.T) {
 }
 
 func TestWaitRefusals(t *testing.T) {
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		over, cancel := context.WithCancel(t.Context())
 		cancel()
 		for _, c := range []struct {
@@ -185,15 +185,15 @@ func TestWaitRefusals(t *testing.T) {
 			{"a context that is over", over, queue.WaitOptions{}, context.Canceled},
 		} {
 			st, err := sc.Wait(c.ctx, c.o)
-			refusal(t, c.name, err, c.want, "")
+			wantError(t, c.name, err, c.want, "")
 			if st.Queues != nil {
 				t.Errorf("%s: %+v", c.name, st)
 			}
 		}
-		refusal(t, "due in a bad queue", sc.WaitDue(t.Context(), "mail", ".."), queue.ErrInvalid, "")
-		refusal(t, "due, with a context that is over", sc.WaitDue(over), context.Canceled, "")
+		wantError(t, "due in a bad queue", sc.WaitDue(t.Context(), "mail", ".."), queue.ErrInvalid, "")
+		wantError(t, "due, with a context that is over", sc.WaitDue(over), context.Canceled, "")
 		mustDo(t, sc.Close())
-		refusal(t, "a closed store", second(sc.Wait(t.Context(), queue.WaitOptions{})), queue.ErrClosed, "")
+		wantError(t, "a closed store", second(sc.Wait(t.Context(), queue.WaitOptions{})), queue.ErrClosed, "")
 		if _, n := sc.fs.last(); n != 0 {
 			t.Errorf("%d watches", n)
 		}
@@ -202,12 +202,12 @@ func TestWaitRefusals(t *testing.T) {
 
 // With a dead owner, waits return ErrStaleLock unless the handle is writable and
 // AutoRecover is set.
-func TestWaitOnAnUnsettledStore(t *testing.T) {
+func TestWaitWithDeadOwner(t *testing.T) {
 	for _, on := range []OnDeadOwner{Stop, AutoRecover} {
 		for _, readOnly := range []bool{false, true} {
 			for _, parkedBefore := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s, read only %v, parked %v", on, readOnly, parkedBefore), func(t *testing.T) {
-					bubble(t, Options{OnDeadOwner: on}, func(t *testing.T, sc *wakeScene) {
+					withWakeFixture(t, Options{OnDeadOwner: on}, func(t *testing.T, sc *wakeFixture) {
 						mustEnqueue(t, sc.Store, "busy", small("a"))
 						if readOnly {
 							o := sc.opts
@@ -260,27 +260,27 @@ func TestWaitOnAnUnsettledStore(t *testing.T) {
 }
 
 // Wait never uses an unlocked read, and writes nothing on a read-only handle.
-func TestWaitForLookingOnly(t *testing.T) {
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+func TestWaitOnReadOnlyHandle(t *testing.T) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "busy", small("a"))
 		r := mustClaim(t, sc.Store, "busy", queue.ClaimOptions{})[0].Receipt
 		writer := sc.other(t)
 		ops := crashtest.Wrap(sc.disk.Process(), crashtest.Plan{})
-		look, err := OpenReadOnly(t.Context(), simDir, &Options{fs: ops, clock: sc.clock, LookAfter: time.Millisecond})
+		reader, err := OpenReadOnly(t.Context(), simDir, &Options{fs: ops, clock: sc.clock, LookAfter: time.Millisecond})
 		mustDo(t, err)
-		defer look.Close()
+		defer reader.Close()
 		ops.Arm(crashtest.Plan{})
 		held, err := disk.Acquire(writer.session.Handles, fsguard.Exclusive)
 		mustDo(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
-		empty := wakeGo(func() error { return second(look.Wait(ctx, queue.WaitOptions{Queues: []string{"mail"}})) })
+		empty := wakeGo(func() error { return second(reader.Wait(ctx, queue.WaitOptions{Queues: []string{"mail"}})) })
 		sc.pass(t, time.Minute, empty)
 		cancel()
 		if err := <-empty; !errors.Is(err, context.Canceled) {
 			t.Errorf("wait: %v", err)
 		}
 		busy := wakeGo(func() error {
-			return second(look.Wait(t.Context(), queue.WaitOptions{Queues: []string{"busy"}, Message: "a"}))
+			return second(reader.Wait(t.Context(), queue.WaitOptions{Queues: []string{"busy"}, Message: "a"}))
 		})
 		synctest.Wait()
 		held.Release()
@@ -288,8 +288,8 @@ func TestWaitForLookingOnly(t *testing.T) {
 		mustDo(t, sc.Ack(t.Context(), r))
 		sc.pass(t, notify.PollWithoutEvents)
 		sc.over(t, busy)
-		if n := ops.Count(append(changing, fsguard.OpSync, fsguard.OpSyncDir)...); n != 0 {
-			t.Errorf("%d operations that change something:\n%s", n, ops.Trace())
+		if n := ops.Count(append(writeOps, fsguard.OpSync, fsguard.OpSyncDir)...); n != 0 {
+			t.Errorf("%d write operations:\n%s", n, ops.Trace())
 		}
 	})
 }
@@ -301,10 +301,10 @@ func TestWaitBesideAFailedCommit(t *testing.T) {
 		"uncertain":         crashtest.FailMatching(lastSync(), unix.EIO, 1),
 	} {
 		t.Run(name, func(t *testing.T) {
-			d, s, w := onDisk(t)
+			d, s, w := wrappedSimStore(t)
 			mustEnqueue(t, s, "other", small("x"))
 			w.Arm(plan)
-			errs := together(t, d, s,
+			errs := inOneBatch(t, d, s,
 				func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 				func() error { _, err := s.Wait(t.Context(), queue.WaitOptions{Queues: []string{"third"}}); return err },
 				func() error { return s.WaitDue(t.Context(), "other") },

@@ -49,8 +49,8 @@ func byEvent(t *testing.T, dir string, open func(context.Context, string, *Optio
 	return s
 }
 
-// looked blocks until the waiters of s have made n reads.
-func looked(s *Store, n int64) { until(func() bool { return s.wake.Checks.Load() >= n }) }
+// awaitReads blocks until the waiters of s have made n reads.
+func awaitReads(s *Store, n int64) { until(func() bool { return s.wake.Checks.Load() >= n }) }
 
 // A filesystem event wakes another handle, including a read-only one.
 func TestHandlesWakeByEvent(t *testing.T) {
@@ -63,7 +63,7 @@ func TestHandlesWakeByEvent(t *testing.T) {
 			idle := wakeGo(func() error {
 				return second(two.Wait(t.Context(), queue.WaitOptions{Queues: []string{"busy"}}))
 			})
-			looked(two, 2)
+			awaitReads(two, 2)
 			mustEnqueue(t, one, "mail", small("a"))
 			mustDo(t, <-due)
 			mustDo(t, one.Ack(t.Context(), mustClaim(t, one, "busy", queue.ClaimOptions{})[0].Receipt), <-idle)
@@ -94,7 +94,7 @@ func TestProcessesWakeByEvent(t *testing.T) {
 	two := byEvent(t, dir, Open)
 	p = start(t, "enqueue when told", dir)
 	wait := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
-	looked(two, 1)
+	awaitReads(two, 1)
 	mustDo(t, second(p.In.Write([]byte("d\n"))), p.In.Close(), <-wait)
 	if got := mustClaim(t, two, "mail", queue.ClaimOptions{})[0].Receipt.ID; got != "d" {
 		t.Errorf("claimed %s", got)
@@ -114,7 +114,7 @@ func parkRole(args []string) error {
 	for range 3 {
 		before := s.wake.Checks.Load()
 		wait := wakeGo(func() error { return s.WaitDue(ctx, "mail") })
-		looked(s, before+1)
+		awaitReads(s, before+1)
 		fmt.Println("parked")
 		if err := <-wait; err != nil {
 			return err
@@ -154,16 +154,16 @@ func TestNoiseDoesNotWake(t *testing.T) {
 	mustDo(t, err)
 	defer noisy.Close()
 	wait := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
-	looked(two, 1)
+	awaitReads(two, 1)
 	for range 20 {
 		_, err := noisy.Enqueue(t.Context(), "mail", small("a"))
-		refusal(t, "a commit that fails", err, syscall.EIO, "")
+		wantError(t, "a commit that fails", err, syscall.EIO, "")
 		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 	}
 	mustEnqueue(t, s, "mail", small("b"))
 	mustDo(t, <-wait)
 	if got := two.wake.Checks.Load(); got != 2 {
-		t.Errorf("%d looks, want 2", got)
+		t.Errorf("%d reads, want 2", got)
 	}
 	if got := two.session.Stats.Commits.Load() + noisy.session.Stats.Commits.Load(); got != 0 {
 		t.Errorf("%d commits", got)
@@ -235,7 +235,7 @@ func TestWaitsLeaveNothing(t *testing.T) {
 		for range 3 {
 			waits = append(waits, wakeGo(func() error { return two.WaitDue(ctx) }))
 		}
-		looked(two, 3)
+		awaitReads(two, 3)
 		if slices.Equal(wakeDescriptors(t), before) {
 			t.Error("no descriptor while somebody waits: this test sees nothing")
 		}
@@ -252,7 +252,7 @@ func TestWaitsLeaveNothing(t *testing.T) {
 		}
 		if name == "closed" {
 			for _, w := range waits {
-				refusal(t, "a wait under Close", <-w, queue.ErrClosed, "")
+				wantError(t, "a wait under Close", <-w, queue.ErrClosed, "")
 			}
 		}
 		cancel()
@@ -275,13 +275,13 @@ func wakeDescriptors(t *testing.T) (open []string) {
 }
 
 // Moving the store wakes its waiters with ErrReplaced.
-func TestWaitMeetsAMovedStore(t *testing.T) {
+func TestWaitOnMovedStore(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	two := byEvent(t, dir, Open)
 	wait := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
-	looked(two, 1)
+	awaitReads(two, 1)
 	space := filepath.Join(dir, disk.NamespaceDir)
 	mustDo(t, os.Rename(space, space+"-moved")) // the directory that is watched
-	refusal(t, "a wait", <-wait, ErrReplaced, "")
+	wantError(t, "a wait", <-wait, ErrReplaced, "")
 	mustDo(t, os.Rename(space+"-moved", space), s.Close())
 }

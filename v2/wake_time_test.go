@@ -17,7 +17,7 @@ import (
 )
 
 // wakeLater returns a message that is due after the given delay.
-func wakeLater(sc *wakeScene, id string, after time.Duration) queue.Message {
+func wakeLater(sc *wakeFixture, id string, after time.Duration) queue.Message {
 	m := small(id)
 	m.NotBefore = sc.clock.Now().Wall.Add(after)
 	return m
@@ -26,7 +26,7 @@ func wakeLater(sc *wakeScene, id string, after time.Duration) queue.Message {
 // A waiter wakes exactly when a message is due, and does not read before then.
 func TestDueTimeWakes(t *testing.T) {
 	for _, o := range []Options{{}, {pollOff: true}} {
-		bubble(t, o, func(t *testing.T, sc *wakeScene) {
+		withWakeFixture(t, o, func(t *testing.T, sc *wakeFixture) {
 			const after = time.Hour + 123*time.Millisecond
 			mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "late", 3*time.Hour), wakeLater(sc, "early", after))
 			mustEnqueue(t, sc.Store, "other", wakeLater(sc, "a", time.Minute))
@@ -35,7 +35,7 @@ func TestDueTimeWakes(t *testing.T) {
 			if got := time.Since(begin); got != after {
 				t.Errorf("woken after %v, want %v", got, after)
 			}
-			sc.counted(t, "looks", &sc.wake.Checks, 2)
+			sc.counted(t, "reads", &sc.wake.Checks, 2)
 			if !o.pollOff {
 				sc.counted(t, "polls", &sc.wake.Polls, int64(after/notify.PollWithEvents))
 			}
@@ -55,7 +55,7 @@ func TestDueTimeWakes(t *testing.T) {
 
 // Adding or removing the earliest message resets the timer.
 func TestDueTimeMoves(t *testing.T) {
-	bubble(t, Options{pollOff: true}, func(t *testing.T, sc *wakeScene) {
+	withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", time.Hour))
 		begin := time.Now()
 		wait := sc.due(t.Context())
@@ -70,14 +70,14 @@ func TestDueTimeMoves(t *testing.T) {
 		if got := time.Since(begin); got != 2*time.Hour {
 			t.Errorf("woken after %v, want two hours", got)
 		}
-		sc.counted(t, "looks", &sc.wake.Checks, 1+3+1)
+		sc.counted(t, "reads", &sc.wake.Checks, 1+3+1)
 	})
 }
 
 // The next poll detects a forward clock step. A backward step restarts the timer
 // without a read.
 func TestClockIsSet(t *testing.T) {
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", time.Hour))
 		wait := sc.due(t.Context(), "mail")
 		sc.pass(t, 10*time.Minute, wait)
@@ -85,9 +85,9 @@ func TestClockIsSet(t *testing.T) {
 		sc.pass(t, notify.PollWithEvents-1, wait)
 		sc.pass(t, 1)
 		sc.over(t, wait)
-		sc.counted(t, "looks", &sc.wake.Checks, 2)
+		sc.counted(t, "reads", &sc.wake.Checks, 2)
 	})
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", time.Hour))
 		begin := time.Now()
 		wait := sc.due(t.Context(), "mail")
@@ -97,7 +97,7 @@ func TestClockIsSet(t *testing.T) {
 		if got := time.Since(begin); got != 2*time.Hour {
 			t.Errorf("woken after %v, want two hours", got)
 		}
-		sc.counted(t, "looks", &sc.wake.Checks, 2)
+		sc.counted(t, "reads", &sc.wake.Checks, 2)
 	})
 }
 
@@ -109,7 +109,7 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 		every  time.Duration
 	}{{"with a watch", nil, notify.PollWithEvents}, {"without", errors.ErrUnsupported, notify.PollWithoutEvents}} {
 		t.Run(c.name, func(t *testing.T) {
-			bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+			withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 				sc.fs.refuse = c.refuse
 				mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", 100*time.Hour))
 				ctx, cancel := context.WithCancel(t.Context())
@@ -119,7 +119,7 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 				const idle = time.Hour
 				sc.pass(t, idle, waits...)
 				polls := int(idle / c.every)
-				sc.counted(t, "looks", &sc.wake.Checks, int64(len(waits)))
+				sc.counted(t, "reads", &sc.wake.Checks, int64(len(waits)))
 				sc.counted(t, "wake-ups", &sc.wake.Wakes, 0)
 				sc.counted(t, "polls", &sc.wake.Polls, int64(polls))
 				if all, stats := sc.ops.Count(), sc.ops.Count(fsguard.OpStat); all != polls || stats != polls {
@@ -141,28 +141,28 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 }
 
 // The watch is open only while there are waiters.
-func TestWatchGoesWithTheLastWaiter(t *testing.T) {
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+func TestLastWaiterClosesWatch(t *testing.T) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		for round := range 3 {
 			ctx, cancel := context.WithCancel(t.Context())
 			waits := []<-chan error{sc.due(ctx, "mail"), sc.due(t.Context(), "mail")}
 			sc.parked(t, waits...)
-			told, n := sc.fs.last()
-			if n != round+1 || told.closes.Load() != 0 {
-				t.Fatalf("round %d: %d watches, the last closed %d times", round, n, told.closes.Load())
+			watcher, n := sc.fs.last()
+			if n != round+1 || watcher.closes.Load() != 0 {
+				t.Fatalf("round %d: %d watches, the last closed %d times", round, n, watcher.closes.Load())
 			}
 			cancel()
 			if err := <-waits[0]; !errors.Is(err, context.Canceled) {
 				t.Errorf("wait: %v", err)
 			}
 			sc.parked(t, waits[1])
-			if told.closes.Load() != 0 {
+			if watcher.closes.Load() != 0 {
 				t.Error("the watch is closed under somebody who waits")
 			}
 			mustEnqueue(t, sc.Store, "mail", small("a"))
 			sc.over(t, waits[1])
-			if told.closes.Load() != 1 {
-				t.Errorf("the watch was closed %d times", told.closes.Load())
+			if watcher.closes.Load() != 1 {
+				t.Errorf("the watch was closed %d times", watcher.closes.Load())
 			}
 			_, err := sc.Clear(t.Context(), "mail", queue.ClearOptions{})
 			mustDo(t, err)
@@ -172,7 +172,7 @@ func TestWatchGoesWithTheLastWaiter(t *testing.T) {
 
 // Close ends every wait and leaks no watch or goroutine.
 func TestCloseReleasesWaits(t *testing.T) {
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "busy", small("a"))
 		var waits []<-chan error
 		for range 5 {
@@ -193,11 +193,11 @@ func TestCloseReleasesWaits(t *testing.T) {
 				t.Errorf("wait %d: %v", i, err)
 			}
 		}
-		told, n := sc.fs.last()
-		if n != 1 || told.closes.Load() != 1 {
-			t.Errorf("%d watches, the last closed %d times", n, told.closes.Load())
+		watcher, n := sc.fs.last()
+		if n != 1 || watcher.closes.Load() != 1 {
+			t.Errorf("%d watches, the last closed %d times", n, watcher.closes.Load())
 		}
-		refusal(t, "a wait on a closed store", sc.WaitDue(t.Context()), queue.ErrClosed, "")
+		wantError(t, "a wait on a closed store", sc.WaitDue(t.Context()), queue.ErrClosed, "")
 		if _, n := sc.fs.last(); n != 1 {
 			t.Error("a closed store makes a watch")
 		}

@@ -53,11 +53,11 @@ func TestClaimOverManyDamaged(t *testing.T) {
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 5})
 	mustDo(t, err)
 	if len(c.Deliveries) != 1 || c.Deliveries[0].Receipt.ID != "whole" || len(c.Damaged) != n {
-		t.Fatalf("%d delivered, %d set aside", len(c.Deliveries), len(c.Damaged))
+		t.Fatalf("%d delivered, %d failed", len(c.Deliveries), len(c.Damaged))
 	}
 	for i, d := range c.Damaged {
 		if want := fmt.Sprintf("m%04d", i); d.ID != want {
-			t.Fatalf("set aside as the %d. is %s, want %s", i, d.ID, want)
+			t.Fatalf("failed as the %d. is %s, want %s", i, d.ID, want)
 		}
 	}
 	if got := s.Stats().Commits - before.Commits; got != 3 {
@@ -81,18 +81,18 @@ func TestClaimsOverManyDamagedInOneCommit(t *testing.T) {
 	for i, c := range claims {
 		got := out[i].Claimed
 		if len(got.Damaged) != c.aside || len(got.Deliveries) != c.whole {
-			t.Fatalf("a claim of %d: %d set aside, %d delivered, want %d and %d", c.max, len(got.Damaged), len(got.Deliveries), c.aside, c.whole)
+			t.Fatalf("a claim of %d: %d failed, %d delivered, want %d and %d", c.max, len(got.Damaged), len(got.Deliveries), c.aside, c.whole)
 		}
 		for _, d := range got.Damaged {
 			if want := fmt.Sprintf("m%04d", next); d.ID != want {
-				t.Fatalf("set aside %s, want %s", d.ID, want)
+				t.Fatalf("failed %s, want %s", d.ID, want)
 			}
 			next++
 		}
 	}
 }
 
-func TestClaimOverManyDamagedIsEnded(t *testing.T) {
+func TestClaimReturnsPartialDamageOnError(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		name string
@@ -118,7 +118,7 @@ func TestClaimOverManyDamagedIsEnded(t *testing.T) {
 			w.Arm(c.plan())
 			got, err := s.Claim(c.ctx, "mail", queue.ClaimOptions{Max: 5})
 			if err != nil || len(got.Damaged) != core.MaxDamaged || len(got.Deliveries) != 0 {
-				t.Errorf("%d set aside, %d delivered, %v", len(got.Damaged), len(got.Deliveries), err)
+				t.Errorf("%d failed, %d delivered, %v", len(got.Damaged), len(got.Deliveries), err)
 			}
 			if _, err := s.Claim(c.ctx, "mail", queue.ClaimOptions{}); !errors.Is(err, c.next) {
 				t.Errorf("the next claim: %v, want %v", err, c.next)

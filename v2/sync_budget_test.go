@@ -23,7 +23,7 @@ func TestSyncBudget(t *testing.T) {
 	var d []queue.Delivery
 	imports, many := &Import{s: s, token: namedToken("import")}, make([]Imported, 30)
 	for i := range many {
-		many[i] = foreign(fmt.Sprint("v1-", i), ImportedState(i%3))
+		many[i] = importedMessage(fmt.Sprint("v1-", i), ImportedState(i%3))
 	}
 	claim := func(n int) func() error {
 		return func() error {
@@ -95,7 +95,9 @@ func TestSyncBudget(t *testing.T) {
 		{"open it again", func() error { return second(s.OpenImport(ctx, "old", imports.Token())) }, nil},
 		{"import a batch", func() error { return second(imports.Add(ctx, many...)) }, made},
 		{"import it again", func() error { return second(imports.Add(ctx, many...)) }, nil},
-		{"import some more", func() error { return second(imports.Add(ctx, append(many[:9:9], foreign("last", ImportedPending))...)) }, made},
+		{"import some more", func() error {
+			return second(imports.Add(ctx, append(many[:9:9], importedMessage("last", ImportedPending))...))
+		}, made},
 		{"refused by the import", func() error { s.Claim(ctx, "old", queue.ClaimOptions{}); return nil }, nil},
 		{"close the import", func() error { return imports.Close(ctx) }, one},
 		{"close it again", func() error { return imports.Close(ctx) }, nil},

@@ -16,11 +16,11 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-func init() { roles["trial 26 waiter"] = trial26Waiter }
+func init() { roles["signalled waiter"] = signalledWaiter }
 
-// trial26Waiter enqueues into store args[0]. It prints a line before it blocks
+// signalledWaiter enqueues into store args[0]. It prints a line before it blocks
 // on the lock, for each SIGUSR1, and at the end.
-func trial26Waiter(args []string) error {
+func signalledWaiter(args []string) error {
 	var mu sync.Mutex
 	say := func(what string) {
 		mu.Lock()
@@ -55,12 +55,12 @@ func trial26Waiter(args []string) error {
 
 // Signals do not interrupt a wait for the lock. Package fsguard tests EINTR
 // itself.
-func TestTrial26SignalsWhileWaiting(t *testing.T) {
+func TestLockWaitSurvivesSignals(t *testing.T) {
 	t.Parallel()
 	s, dir := newTestStore(t, nil)
 	lock := openLock(t, dir)
 	lock.lock(t)
-	p := start(t, "trial 26 waiter", dir)
+	p := start(t, "signalled waiter", dir)
 	if got := p.Line(t); got != "waiting" {
 		t.Fatalf("%q, want that it waits", got)
 	}

@@ -82,8 +82,8 @@ func (c *wakeClock) Now() instant {
 	return instant{Wall: time.Now().Add(time.Duration(c.set.Load()))}
 }
 
-// wakeScene is a store on a simulated disk in a synctest bubble.
-type wakeScene struct {
+// wakeFixture is a store on a simulated disk in a synctest bubble.
+type wakeFixture struct {
 	*Store
 	disk  *crashtest.Disk
 	fs    *wakeFS
@@ -91,12 +91,12 @@ type wakeScene struct {
 	clock *wakeClock
 }
 
-func bubble(t *testing.T, o Options, play func(t *testing.T, sc *wakeScene)) {
+func withWakeFixture(t *testing.T, o Options, play func(t *testing.T, sc *wakeFixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		d := crashtest.NewDisk()
 		d.MkdirAll("/data")
-		sc := &wakeScene{disk: d, clock: &wakeClock{}}
+		sc := &wakeFixture{disk: d, clock: &wakeClock{}}
 		sc.ops = crashtest.Wrap(d.Process(), crashtest.Plan{})
 		sc.fs = &wakeFS{FS: sc.ops}
 		o.fs, o.clock, o.holders, o.batchDelay = sc.fs, sc.clock, &liveness.Registry{}, -1
@@ -109,7 +109,7 @@ func bubble(t *testing.T, o Options, play func(t *testing.T, sc *wakeScene)) {
 }
 
 // other opens the store in a new simulated process.
-func (sc *wakeScene) other(t *testing.T) *Store {
+func (sc *wakeFixture) other(t *testing.T) *Store {
 	t.Helper()
 	s, err := Open(t.Context(), simDir, &Options{fs: sc.disk.Process(), clock: sc.clock, holders: &liveness.Registry{}})
 	mustDo(t, err)
@@ -117,7 +117,7 @@ func (sc *wakeScene) other(t *testing.T) *Store {
 	return s
 }
 
-func (sc *wakeScene) due(ctx context.Context, queues ...string) <-chan error {
+func (sc *wakeFixture) due(ctx context.Context, queues ...string) <-chan error {
 	return wakeGo(func() error { return sc.WaitDue(ctx, queues...) })
 }
 
@@ -128,14 +128,14 @@ func wakeGo(wait func() error) <-chan error {
 }
 
 // pass advances the clock and checks that the waits are still blocked.
-func (sc *wakeScene) pass(t *testing.T, d time.Duration, waits ...<-chan error) {
+func (sc *wakeFixture) pass(t *testing.T, d time.Duration, waits ...<-chan error) {
 	t.Helper()
 	time.Sleep(d) // synctest time
 	sc.parked(t, waits...)
 }
 
 // parked checks that the waits are blocked once all goroutines are idle.
-func (sc *wakeScene) parked(t *testing.T, waits ...<-chan error) {
+func (sc *wakeFixture) parked(t *testing.T, waits ...<-chan error) {
 	t.Helper()
 	synctest.Wait()
 	for i, c := range waits {
@@ -148,7 +148,7 @@ func (sc *wakeScene) parked(t *testing.T, waits ...<-chan error) {
 }
 
 // over checks that the waits have returned nil once all goroutines are idle.
-func (sc *wakeScene) over(t *testing.T, waits ...<-chan error) {
+func (sc *wakeFixture) over(t *testing.T, waits ...<-chan error) {
 	t.Helper()
 	synctest.Wait()
 	for i, c := range waits {
@@ -161,7 +161,7 @@ func (sc *wakeScene) over(t *testing.T, waits ...<-chan error) {
 	}
 }
 
-func (sc *wakeScene) counted(t *testing.T, what string, of *atomic.Int64, want int64) {
+func (sc *wakeFixture) counted(t *testing.T, what string, of *atomic.Int64, want int64) {
 	t.Helper()
 	if got := of.Load(); got != want {
 		t.Errorf("%d %s, want %d", got, what, want)

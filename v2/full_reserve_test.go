@@ -31,7 +31,7 @@ func onFullableDisk(t *testing.T, n int) (*crashtest.Disk, *Store) {
 
 // A full disk grants only claims that can be recovered and settled.
 func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
-	alone(t)
+	skipUnderRace(t)
 	for _, label := range []string{strings.Repeat("w", queue.MaxNameBytes), strings.Repeat(`"`, queue.MaxNameBytes), ""} {
 		for _, most := range []int{20, 900} {
 			d, s := onFullableDisk(t, 1000)
@@ -67,10 +67,10 @@ func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
 	}
 }
 
-// Failures with long causes do not outgrow the reserve, neither before the disk fills
-// nor after.
+// Failures with long causes do not outgrow the reserve, neither before the disk
+// fills nor after.
 func TestFailuresAndTheReserve(t *testing.T) {
-	alone(t)
+	skipUnderRace(t)
 	for _, cause := range []string{strings.Repeat("c", 1024), strings.Repeat("\x1b", 1024)} {
 		for _, before := range []int{0, 150} {
 			t.Run(fmt.Sprintf("%.1q after %d", cause, before), func(t *testing.T) {
@@ -96,12 +96,12 @@ func TestFailuresAndTheReserve(t *testing.T) {
 }
 
 // An enqueue that does not fit does not fail the claims of its batch.
-func TestClaimBesideAnEnqueueWithoutRoom(t *testing.T) {
+func TestClaimBatchedWithOversizedEnqueue(t *testing.T) {
 	d, s := onFullableDisk(t, 3)
 	d.SetFree(30 << 10)
 	var claimed queue.Claimed
 	var loaded error
-	errs := together(t, d, s,
+	errs := inOneBatch(t, d, s,
 		func() error {
 			_, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`"` + strings.Repeat("x", 50<<10) + `"`)})
 			return err

@@ -40,7 +40,7 @@ func (h *halt) plan() crashtest.Plan {
 
 // Collect loops while eight handles enqueue, ack and replace. One of them pauses
 // between writing its payload and committing.
-func TestTrial21CollectBesideEnqueuers(t *testing.T) {
+func TestCollectDuringEnqueues(t *testing.T) {
 	t.Parallel()
 	const enqueuers = 8
 	each := 12
@@ -96,7 +96,7 @@ func TestTrial21CollectBesideEnqueuers(t *testing.T) {
 	}()
 	cancel()
 	if err := <-called; !errors.Is(err, context.Canceled) || strings.Contains(err.Error(), "{") {
-		t.Errorf("collect beside one that stands still: %v", err)
+		t.Errorf("collect during a paused commit: %v", err)
 	}
 	var freed int64
 	collecting.Go(func() {

@@ -21,20 +21,19 @@ import (
 	"example.com/holdfast/worker"
 )
 
-var trial09Rounds = flag.Int("trial09.rounds", 0, "how often trial 9 kills a worker; 0: as often as there is time for")
+var workerKillRounds = flag.Int("worker.kills", 0, "number of kills in TestWorkerKilledAtRandom; 0 selects a default")
 
 func init() {
-	roles["trial 09 worker"] = trial09Worker
-	roles["trial 09 claims"] = trial09Claims
+	roles["killable worker"] = killableWorker
+	roles["killable claims"] = claimWithoutHolder
 }
 
-// trial09Lease outlasts the test, so that only proof of death ends a lease
-// early.
-const trial09Lease = time.Hour
+// longLease outlasts the test, so that only proof of death ends a lease early.
+const longLease = time.Hour
 
-// trial09Worker runs four handlers until SIGTERM. Arguments: directory, clock
+// killableWorker runs four handlers until SIGTERM. Arguments: directory, clock
 // file, and "hold" to block in each handler or "work" to ack.
-func trial09Worker(args []string) error {
+func killableWorker(args []string) error {
 	s, err := Open(context.Background(), args[0], &Options{clock: steppedClock{file: args[1]}})
 	if err != nil {
 		return err
@@ -49,7 +48,7 @@ func trial09Worker(args []string) error {
 		}
 		return nil
 	}, worker.Options{
-		Concurrency: 4, Lease: trial09Lease, ReapEvery: 10 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
+		Concurrency: 4, Lease: longLease, ReapEvery: 10 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
 		Observe: func(e worker.Event) {
 			if e.Kind == worker.EventAcked {
 				fmt.Println("acked", e.ID)
@@ -58,13 +57,14 @@ func trial09Worker(args []string) error {
 	})
 }
 
-// trial09Claims claims four messages without a holder and waits to be killed.
-func trial09Claims(args []string) error {
+// claimWithoutHolder claims four messages without a holder and waits to be
+// killed.
+func claimWithoutHolder(args []string) error {
 	s, err := Open(context.Background(), args[0], &Options{clock: steppedClock{file: args[1]}})
 	if err != nil {
 		return err
 	}
-	c, err := s.Claim(context.Background(), "mail", queue.ClaimOptions{Max: 4, Lease: trial09Lease, WithoutHolder: true})
+	c, err := s.Claim(context.Background(), "mail", queue.ClaimOptions{Max: 4, Lease: longLease, WithoutHolder: true})
 	if err != nil {
 		return err
 	}
@@ -76,9 +76,9 @@ func trial09Claims(args []string) error {
 
 // A restarted worker gets the killed worker's four messages: at once if they had
 // a holder, and otherwise at their deadline.
-func TestTrial09WorkerKilledAndRestarted(t *testing.T) {
-	for _, role := range []string{"trial 09 worker", "trial 09 claims"} {
-		t.Run(strings.TrimPrefix(role, "trial 09 "), func(t *testing.T) {
+func TestWorkerKilledAndRestarted(t *testing.T) {
+	for _, role := range []string{"killable worker", "killable claims"} {
+		t.Run(strings.TrimPrefix(role, "killable "), func(t *testing.T) {
 			t.Parallel()
 			clock := steppedClock{file: filepath.Join(t.TempDir(), "clock")}
 			clock.step(t, 0, 0)
@@ -95,19 +95,19 @@ func TestTrial09WorkerKilledAndRestarted(t *testing.T) {
 				t.Fatalf("after the death: %+v", q)
 			}
 
-			second := start(t, "trial 09 worker", dir, clock.file, "work")
+			second := start(t, "killable worker", dir, clock.file, "work")
 			acked := map[string]int{}
 			read := func(n int) {
 				for range n {
 					acked[strings.TrimPrefix(second.Line(t), "acked ")]++
 				}
 			}
-			if role == "trial 09 claims" {
+			if role == "killable claims" {
 				read(96)
 				if slices.ContainsFunc(held, func(id string) bool { return acked[id] > 0 }) {
 					t.Error("a lease that is not over was ended without a proof")
 				}
-				clock.step(t, trial09Lease, trial09Lease)
+				clock.step(t, longLease, longLease)
 				read(4)
 			} else {
 				read(100)
@@ -128,14 +128,14 @@ func TestTrial09WorkerKilledAndRestarted(t *testing.T) {
 
 // Workers are killed at random. The store stays consistent, and each message is
 // acked once.
-func TestTrial09RandomKills(t *testing.T) {
+func TestWorkerKilledAtRandom(t *testing.T) {
 	t.Parallel()
 	seed := newSeed(t)
 	rng := rand.New(rand.NewPCG(seed, 9))
 	clock := steppedClock{file: filepath.Join(t.TempDir(), "clock")}
 	clock.step(t, 0, 0)
 	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
-	rounds := *trial09Rounds
+	rounds := *workerKillRounds
 	switch {
 	case rounds > 0:
 	case testing.Short() || raceDetector():
@@ -146,10 +146,10 @@ func TestTrial09RandomKills(t *testing.T) {
 		rounds = 6
 	}
 	const each = 20
-	told := map[string]int{} // reported acks by ID
+	reported := map[string]int{} // reported acks by ID
 	note := func(lines []string) {
 		for _, line := range lines {
-			told[strings.TrimPrefix(line, "acked ")]++
+			reported[strings.TrimPrefix(line, "acked ")]++
 		}
 	}
 	add := func(round int) uint64 {
@@ -159,7 +159,7 @@ func TestTrial09RandomKills(t *testing.T) {
 	var total uint64
 	for round := range rounds {
 		total = add(round)
-		p := start(t, "trial 09 worker", dir, clock.file, "work")
+		p := start(t, "killable worker", dir, clock.file, "work")
 		note(p.KillAtRandom(t, rng, each, 1<<12))
 		q := gaugesOf(t, s) // also recovers
 		if c := q.Counters; c.Enqueued != total || c.Enqueued != c.Completed+q.Pending+q.Processing || q.Processing > 4 || c.Failed != 0 {
@@ -171,7 +171,7 @@ func TestTrial09RandomKills(t *testing.T) {
 	}
 	total = add(rounds)              // acking these shows that the signal handler is installed
 	left := gaugesOf(t, s).Unacked() // before the worker can ack any
-	p := start(t, "trial 09 worker", dir, clock.file, "work")
+	p := start(t, "killable worker", dir, clock.file, "work")
 	for range left {
 		note([]string{p.Line(t)})
 	}
@@ -179,13 +179,13 @@ func TestTrial09RandomKills(t *testing.T) {
 	lines, err := p.Rest()
 	mustDo(t, err)
 	note(lines)
-	for id, n := range told {
+	for id, n := range reported {
 		if n > 1 {
 			t.Errorf("%s was acked %d times", id, n)
 		}
 	}
-	if q := gaugesOf(t, s); q.Counters.Completed != total || q.Unacked() != 0 || uint64(len(told)) > total || uint64(len(told)+4*rounds) < total {
-		t.Errorf("%d told, %d enqueued: %+v", len(told), total, q)
+	if q := gaugesOf(t, s); q.Counters.Completed != total || q.Unacked() != 0 || uint64(len(reported)) > total || uint64(len(reported)+4*rounds) < total {
+		t.Errorf("%d told, %d enqueued: %+v", len(reported), total, q)
 	}
 	t.Logf("%d kills, %d messages, %d reaped", rounds, total, gaugesOf(t, s).Counters.Reaped)
 }

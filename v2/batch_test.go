@@ -14,9 +14,9 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// together runs calls in one batch, in order, by holding the lock until all are
-// queued.
-func together(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) []error {
+// inOneBatch runs calls in one batch, in order, by holding the lock until all
+// are queued.
+func inOneBatch(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) []error {
 	t.Helper()
 	root, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
 	mustDo(t, err)
@@ -43,10 +43,10 @@ func together(t *testing.T, d *crashtest.Disk, s *Store, calls ...func() error) 
 
 // Queued calls share a commit, and each sees the changes of the earlier ones.
 func TestOneCommitForAllThatWait(t *testing.T) {
-	d, s, _ := onDisk(t)
+	d, s, _ := wrappedSimStore(t)
 	before := s.session.Stats.Commits.Load()
 	var claimed queue.Claimed
-	errs := together(t, d, s,
+	errs := inOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 		func() (err error) {
@@ -67,10 +67,10 @@ func TestOneCommitForAllThatWait(t *testing.T) {
 
 // Refusals and reads may depend on other calls of their batch, so they share the
 // result of its last fsync.
-func TestAnswersWaitForTheSyncTheyRestOn(t *testing.T) {
-	d, s, w := onDisk(t)
+func TestBatchSharesUncertainty(t *testing.T) {
+	d, s, w := wrappedSimStore(t)
 	w.Arm(crashtest.FailMatching(lastSync(), syscall.EIO, 1))
-	errs := together(t, d, s,
+	errs := inOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 		func() error { _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); return err },
@@ -106,10 +106,10 @@ func TestAnswersWaitForTheSyncTheyRestOn(t *testing.T) {
 
 // An error before the rename fails the whole batch and changes nothing.
 func TestErrorBeforeTheRename(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	temp := isStateSync
 	w.Arm(crashtest.FailMatching(temp, syscall.EIO, 1))
-	errs := together(t, d, s,
+	errs := inOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 	)

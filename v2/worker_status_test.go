@@ -18,13 +18,13 @@ import (
 	"example.com/holdfast/worker"
 )
 
-var trial13Messages = flag.Int("trial13.messages", 400, "messages of trial 13, which asks for 10000")
+var statusMessages = flag.Int("status.messages", 400, "number of messages in TestStatusIsConsistentUnderLoad")
 
-func init() { roles["trial 13 worker"] = trial13Worker }
+func init() { roles["flaky worker"] = flakyWorker }
 
-// trial13Worker runs until SIGTERM. On the first attempt 5% of messages fail and
+// flakyWorker runs until SIGTERM. On the first attempt 5% of messages fail and
 // 1% panic.
-func trial13Worker(args []string) error {
+func flakyWorker(args []string) error {
 	s, err := Open(context.Background(), args[0], nil)
 	if err != nil {
 		return err
@@ -50,10 +50,10 @@ func trial13Worker(args []string) error {
 
 // While two worker processes run, every Status is consistent, and is complete
 // only after the last ack.
-func TestTrial13EverySnapshotAddsUp(t *testing.T) {
+func TestStatusIsConsistentUnderLoad(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	ctx := t.Context()
-	n := uint64(*trial13Messages)
+	n := uint64(*statusMessages)
 	var ms []queue.Message
 	for i := range n {
 		ms = append(ms, queue.Message{ID: fmt.Sprintf("m%05d", i), Payload: []byte(`"x"`)})
@@ -61,7 +61,7 @@ func TestTrial13EverySnapshotAddsUp(t *testing.T) {
 	mustEnqueue(t, s, "mail", ms...)
 	var workers []*process
 	for range 2 {
-		w := start(t, "trial 13 worker", dir)
+		w := start(t, "flaky worker", dir)
 		w.Line(t) // its signal handler is installed
 		workers = append(workers, w)
 	}

@@ -14,7 +14,7 @@ import (
 // A lost watch is replaced before the next read. If that fails, the notifier
 // polls every second and retries every 30 seconds.
 func TestLostWatch(t *testing.T) {
-	bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		wait := sc.due(t.Context(), "mail")
 		sc.parked(t, wait)
 		first, _ := sc.fs.last()
@@ -25,25 +25,25 @@ func TestLostWatch(t *testing.T) {
 		if n != 2 || first.closes.Load() != 1 || second.closes.Load() != 0 {
 			t.Fatalf("%d watches; the first closed %d times, the second %d", n, first.closes.Load(), second.closes.Load())
 		}
-		sc.counted(t, "looks", &sc.wake.Checks, 2)
+		sc.counted(t, "reads", &sc.wake.Checks, 2)
 
 		// The poll detects a watch that was lost silently.
 		second.lost.Store(true)
 		sc.fs.refuseWith(syscall.EMFILE)
 		sc.pass(t, notify.PollWithEvents, wait)
 		sc.counted(t, "polls", &sc.wake.Polls, 1)
-		sc.counted(t, "looks", &sc.wake.Checks, 3)
+		sc.counted(t, "reads", &sc.wake.Checks, 3)
 		if second.closes.Load() != 1 {
 			t.Error("the second watch is not closed")
 		}
 		sc.pass(t, notify.PollWithEvents-1, wait)
 		sc.counted(t, "polls", &sc.wake.Polls, 1+29)
 		sc.counted(t, "watches tried", &sc.wake.Watches, 3)
-		sc.counted(t, "looks", &sc.wake.Checks, 3)
+		sc.counted(t, "reads", &sc.wake.Checks, 3)
 		sc.fs.refuseWith(nil)
 		sc.pass(t, 1, wait)
 		sc.counted(t, "watches tried", &sc.wake.Watches, 4)
-		sc.counted(t, "looks", &sc.wake.Checks, 4) // a new watch causes a read
+		sc.counted(t, "reads", &sc.wake.Checks, 4) // a new watch causes a read
 		sc.pass(t, notify.PollWithEvents, wait)
 		sc.counted(t, "polls", &sc.wake.Polls, 1+30+1)
 
@@ -67,22 +67,22 @@ func TestPollFindsACommit(t *testing.T) {
 	}{
 		{"no events here", errors.ErrUnsupported, false, notify.PollWithoutEvents, 1},
 		{"refused", syscall.ENOSPC, false, notify.PollWithoutEvents, 3},
-		{"a watch that is not sure", nil, true, notify.PollWithoutEvents, 1},
-		{"a watch that is sure and tells nothing", nil, false, notify.PollWithEvents, 1},
+		{"unreliable watch", nil, true, notify.PollWithoutEvents, 1},
+		{"silent watch", nil, false, notify.PollWithEvents, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			bubble(t, Options{}, func(t *testing.T, sc *wakeScene) {
+			withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 				sc.fs.refuse, sc.fs.unsure = c.refuse, c.unsure
 				wait := sc.due(t.Context(), "mail")
 				sc.parked(t, wait)
 				sc.pass(t, time.Minute, wait)
-				sc.counted(t, "looks", &sc.wake.Checks, 1)
+				sc.counted(t, "reads", &sc.wake.Checks, 1)
 				sc.counted(t, "polls", &sc.wake.Polls, int64(time.Minute/c.every))
 				mustEnqueue(t, sc.other(t), "mail", small("a"))
 				sc.pass(t, c.every-1, wait)
 				sc.pass(t, 1)
 				sc.over(t, wait)
-				sc.counted(t, "looks", &sc.wake.Checks, 2)
+				sc.counted(t, "reads", &sc.wake.Checks, 2)
 				sc.counted(t, "watches tried", &sc.wake.Watches, int64(c.tried))
 			})
 		})

@@ -12,9 +12,9 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// follow checks one track's journal against m and counts its calls in done. It
-// returns the number of finished calls and the unfinished one, if any.
-func follow(t testing.TB, m *history.Model, name string, lines []string, done map[string]int) (answered int, open *history.Step) {
+// checkJournal checks one track's journal against m and counts its calls in
+// done. It returns the number of finished calls and the unfinished one, if any.
+func checkJournal(t testing.TB, m *history.Model, name string, lines []string, done map[string]int) (answered int, open *history.Step) {
 	t.Helper()
 	for _, line := range lines {
 		word := strings.SplitN(line, " ", 3)
@@ -42,20 +42,20 @@ func follow(t testing.TB, m *history.Model, name string, lines []string, done ma
 	return answered, open
 }
 
-// settled requires the queues to match m with or without the unfinished call. It
-// returns the matching model and whether the call took effect.
-func settled(t testing.TB, m *history.Model, s *Store, queues []string, open *history.Step) (is *history.Model, happened bool) {
+// matchModel requires the queues to match m with or without the unfinished call.
+// It returns the matching model and whether the call took effect.
+func matchModel(t testing.TB, m *history.Model, s *Store, queues []string, open *history.Step) (is *history.Model, happened bool) {
 	t.Helper()
-	looks := looksAt(t, s, queues)
-	answers := make([]history.Answer, len(looks))
-	for i, st := range looks {
+	reads := readSteps(t, s, queues)
+	answers := make([]history.Answer, len(reads))
+	for i, st := range reads {
 		var err error
 		if answers[i], err = history.Perform(t.Context(), s, st); err != nil {
 			t.Fatal(err)
 		}
 	}
 	explained := func(m *history.Model) bool {
-		for i, st := range looks {
+		for i, st := range reads {
 			if _, ok := m.Apply(st, &answers[i]); !ok {
 				return false
 			}
@@ -76,8 +76,8 @@ func settled(t testing.TB, m *history.Model, s *Store, queues []string, open *hi
 	return nil, false
 }
 
-// looksAt returns the reads that cover the full contents of queues.
-func looksAt(t testing.TB, s *Store, queues []string) []history.Step {
+// readSteps returns the reads that cover the full contents of queues.
+func readSteps(t testing.TB, s *Store, queues []string) []history.Step {
 	t.Helper()
 	mix := history.Mix{Queues: queues}
 	for _, name := range queues {

@@ -13,17 +13,17 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-func mustLook(t testing.TB, s *Store) string {
-	got, err := look(s)
+func mustDump(t testing.TB, s *Store) string {
+	got, err := dumpStore(s)
 	mustDo(t, err)
 	return got
 }
 
-// asideSpace is the only non-default failed namespace that dumpStore lists.
-const asideSpace = "aside"
+// otherNamespace is the only non-default failed namespace that dumpStore lists.
+const otherNamespace = "aside"
 
-// look describes a store without its tokens, revisions and probe queue.
-func look(s *Store) (string, error) {
+// dumpStore describes a store without its tokens, revisions and probe queue.
+func dumpStore(s *Store) (string, error) {
 	ctx := context.Background()
 	var b strings.Builder
 	status, err := s.Status(ctx, queue.StatusOptions{})
@@ -66,7 +66,7 @@ func look(s *Store) (string, error) {
 			}
 		}
 	}
-	for _, space := range []string{"", asideSpace} {
+	for _, space := range []string{"", otherNamespace} {
 		failed, err := s.ListFailed(ctx, queue.FailedFilter{Namespace: space}, queue.ListOptions{})
 		if err != nil {
 			return "", err

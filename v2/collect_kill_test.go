@@ -13,13 +13,13 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// trial21Operations exceeds the operations of an enqueue, so that some enqueues
+// enqueueKillPoints exceeds the operations of an enqueue, so that some enqueues
 // finish.
-const trial21Operations = 18
+const enqueueKillPoints = 18
 
 // Each enqueue is killed at a different operation. Collect deletes what they
 // leave and no accepted message.
-func TestTrial21KilledEnqueues(t *testing.T) {
+func TestCollectAfterKilledEnqueues(t *testing.T) {
 	t.Parallel()
 	kills := 8 // enough to reach a commit
 	if testrun.Thorough() && !testing.Short() && !raceDetector() {
@@ -32,7 +32,7 @@ func TestTrial21KilledEnqueues(t *testing.T) {
 		id := fmt.Sprint("k", i)
 		step := history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{id}}
 		when := []string{"before", "after"}[i%2]
-		p := start(t, "die at", dir, when, fmt.Sprint(1+(i*7/2)%trial21Operations), jsonOf(step))
+		p := start(t, "die at", dir, when, fmt.Sprint(1+(i*7/2)%enqueueKillPoints), jsonOf(step))
 		lines, err := p.Rest()
 		switch {
 		case err == nil && len(lines) == 1:
@@ -42,7 +42,7 @@ func TestTrial21KilledEnqueues(t *testing.T) {
 			t.Fatalf("enqueue %d: %v %q", i, err, lines)
 		}
 		if killedBy(err) == syscall.SIGKILL {
-			afterDeath(t, s, p.Cmd.Process.Pid)
+			recoverAfterKill(t, s, p.Cmd.Process.Pid)
 		}
 		_, shown := s.Show(t.Context(), "mail", id)
 		switch {

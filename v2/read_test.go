@@ -22,8 +22,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// changing lists the operations that modify the filesystem.
-var changing = []fsguard.Op{
+// writeOps lists the operations that modify the filesystem.
+var writeOps = []fsguard.Op{
 	fsguard.OpMkdir, fsguard.OpCreate, fsguard.OpWriteFile, fsguard.OpRename, fsguard.OpRemove,
 	fsguard.OpRemoveDir, fsguard.OpWrite, fsguard.OpAllocate,
 }
@@ -90,7 +90,7 @@ func watched(t testing.TB) (*Options, *crashtest.Wrapper) {
 	return &Options{fs: w}, w
 }
 
-var looksAtAll = []struct {
+var readCalls = []struct {
 	name string
 	do   func(ctx context.Context, s *Store) error
 }{
@@ -111,7 +111,7 @@ var looksAtAll = []struct {
 	{"verify", func(ctx context.Context, s *Store) error { return second(s.Verify(ctx, VerifyOptions{})) }},
 }
 
-var writers = []struct {
+var writeCalls = []struct {
 	name string
 	do   func(ctx context.Context, s *Store) error
 }{
@@ -134,7 +134,7 @@ var writers = []struct {
 	{"set", func(ctx context.Context, s *Store) error { return s.Set(ctx, Settings{OnDeadOwner: AutoRecover}) }},
 	{"open an import", func(ctx context.Context, s *Store) error { return second(s.OpenImport(ctx, "mail", NewImportToken())) }},
 	{"import", func(ctx context.Context, s *Store) error {
-		return second((&Import{s: s, token: disk.Token{1}}).Add(ctx, foreign("z", ImportedPending)))
+		return second((&Import{s: s, token: disk.Token{1}}).Add(ctx, importedMessage("z", ImportedPending)))
 	}},
 	{"close an import", func(ctx context.Context, s *Store) error { return (&Import{s: s, token: disk.Token{1}}).Close(ctx) }},
 	{"abandon an import", func(ctx context.Context, s *Store) error { return (&Import{s: s, token: disk.Token{1}}).Abandon(ctx) }},
@@ -145,7 +145,7 @@ var writers = []struct {
 }
 
 // Reads change no file, and a read-only handle refuses every write.
-func TestLooksChangeNothing(t *testing.T) {
+func TestReadsChangeNothing(t *testing.T) {
 	dir, at := copyOf(t, goodStore(t))
 	mustDo(t, os.WriteFile(at(disk.StateTemp(namedToken("x"))), []byte("cut o"), 0o600), os.Mkdir(at(disk.ObjectsDir, namedToken("orphan").String()), 0o700))
 	before := treeOf(t, dir)
@@ -153,29 +153,29 @@ func TestLooksChangeNothing(t *testing.T) {
 		o, w := watched(t)
 		s, err := open(t.Context(), dir, o)
 		mustDo(t, err)
-		for _, look := range looksAtAll {
-			if err := look.do(t.Context(), s); err != nil {
-				t.Errorf("%s: %s: %v", name, look.name, err)
+		for _, reader := range readCalls {
+			if err := reader.do(t.Context(), s); err != nil {
+				t.Errorf("%s: %s: %v", name, reader.name, err)
 			}
 		}
 		if name == "OpenReadOnly" {
-			for _, write := range writers {
-				refusal(t, write.name, write.do(t.Context(), s), ErrReadOnly, "")
+			for _, write := range writeCalls {
+				wantError(t, write.name, write.do(t.Context(), s), ErrReadOnly, "")
 			}
 		}
 		mustDo(t, s.Close())
-		if n := w.Count(changing...); n != 0 {
-			t.Errorf("%s: %d operations that change something:\n%s", name, n, w.Trace())
+		if n := w.Count(writeOps...); n != 0 {
+			t.Errorf("%s: %d write operations:\n%s", name, n, w.Trace())
 		}
 		if n := w.Syncs(); name == "OpenReadOnly" && n != 0 {
-			t.Errorf("%d syncs for looking:\n%s", n, w.Trace())
+			t.Errorf("%d syncs on a read-only handle:\n%s", n, w.Trace())
 		}
 	}
 	unchanged(t, dir, before)
 }
 
 // A read-only handle needs neither write access nor free space.
-func TestLookWithoutPermission(t *testing.T) {
+func TestReadWithoutWriteAccess(t *testing.T) {
 	for name, lack := range map[string]func(d *crashtest.Disk){
 		"a read-only mount": func(d *crashtest.Disk) { d.SetReadOnly(true) },
 		"a tree of no write permission": func(d *crashtest.Disk) {
@@ -202,9 +202,9 @@ func TestLookWithoutPermission(t *testing.T) {
 			w := crashtest.Wrap(d.Process(), crashtest.Plan{})
 			s, err = OpenReadOnly(t.Context(), simDir, &Options{fs: w})
 			mustDo(t, err)
-			for _, look := range looksAtAll {
-				if err := look.do(t.Context(), s); err != nil {
-					t.Errorf("%s: %v", look.name, err)
+			for _, reader := range readCalls {
+				if err := reader.do(t.Context(), s); err != nil {
+					t.Errorf("%s: %v", reader.name, err)
 				}
 			}
 			st, err := s.Status(t.Context(), queue.StatusOptions{})
@@ -212,8 +212,8 @@ func TestLookWithoutPermission(t *testing.T) {
 				t.Errorf("status: %+v, %v", st, err)
 			}
 			mustDo(t, s.Close())
-			if n := w.Count(append(changing, fsguard.OpSync, fsguard.OpSyncDir)...); n != 0 {
-				t.Errorf("%d operations that change something:\n%s", n, w.Trace())
+			if n := w.Count(append(writeOps, fsguard.OpSync, fsguard.OpSyncDir)...); n != 0 {
+				t.Errorf("%d write operations:\n%s", n, w.Trace())
 			}
 			if d.Tree() != before {
 				t.Errorf("changed:\n%s", d.Tree())
@@ -224,13 +224,13 @@ func TestLookWithoutPermission(t *testing.T) {
 
 // After LookAfter, a read stops waiting for the lock and returns the last
 // committed state, unconfirmed, with the lock's owner.
-func TestLookAfter(t *testing.T) {
+func TestUnlockedReadAfterTimeout(t *testing.T) {
 	d, s := simStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"))
 	mustDo(t, s.Ack(t.Context(), mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt))
-	look, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), LookAfter: time.Millisecond})
+	reader, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), LookAfter: time.Millisecond})
 	mustDo(t, err)
-	defer look.Close()
+	defer reader.Close()
 	// A long timeout still gets the lock.
 	patient, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), LookAfter: time.Hour})
 	mustDo(t, err)
@@ -247,18 +247,18 @@ func TestLookAfter(t *testing.T) {
 		if signed {
 			mustDo(t, held.Sign(owner))
 		}
-		st, err := look.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}})
+		st, err := reader.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}})
 		if err != nil || st.Confirmed || st.Complete() || st.Queues["mail"].Counters.Completed != 1 {
 			t.Errorf("status beside a writer: %+v, %v", st, err)
 		}
 		if got := st.Owner != nil; got != signed || got && st.Owner.Token != owner.Token {
 			t.Errorf("owner %+v, want %+v: %v", st.Owner, owner, signed)
 		}
-		page, err := look.List(t.Context(), "mail", queue.ListOptions{})
+		page, err := reader.List(t.Context(), "mail", queue.ListOptions{})
 		if err != nil || page.Confirmed {
 			t.Errorf("list beside a writer: %+v, %v", page, err)
 		}
-		r, err := look.Verify(t.Context(), VerifyOptions{})
+		r, err := reader.Verify(t.Context(), VerifyOptions{})
 		if err != nil || r.Confirmed || !r.OK {
 			t.Errorf("verify beside a writer: %+v, %v", r, err)
 		}
@@ -266,7 +266,7 @@ func TestLookAfter(t *testing.T) {
 	// The context takes precedence.
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := look.Status(ctx, queue.StatusOptions{}); !errors.Is(err, context.Canceled) {
+	if _, err := reader.Status(ctx, queue.StatusOptions{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("status with a context that is over: %v", err)
 	}
 	waits := make(chan queue.Status)
@@ -287,7 +287,7 @@ func TestLookAfter(t *testing.T) {
 
 // With a dead owner, reads are unconfirmed and writes fail. A read-only handle
 // never recovers, even with AutoRecover.
-func TestLookUnderADeadOwner(t *testing.T) {
+func TestReadWithDeadOwner(t *testing.T) {
 	dead := queue.Owner{Token: namedToken("dead").String(), PID: 4711, Host: "localhost", Since: time.UnixMilli(1_767_323_045_678).UTC(), Uncertain: true}
 	for _, c := range []struct {
 		name   string
@@ -305,10 +305,10 @@ func TestLookUnderADeadOwner(t *testing.T) {
 				mustDo(t, s.Ack(t.Context(), mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt))
 				d.WriteRaw(inSim(disk.LockFile), []byte(c.record))
 				before := d.Tree()
-				look, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process()})
+				reader, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process()})
 				mustDo(t, err)
-				defer look.Close()
-				stores := []*Store{look}
+				defer reader.Close()
+				stores := []*Store{reader}
 				if on == Stop {
 					stores = append(stores, s)
 				}
@@ -323,7 +323,7 @@ func TestLookUnderADeadOwner(t *testing.T) {
 					}
 				}
 				if on == Stop {
-					for _, write := range writers {
+					for _, write := range writeCalls {
 						if strings.Contains("resolve recover", write.name) {
 							continue
 						}
@@ -345,7 +345,7 @@ func TestLookUnderADeadOwner(t *testing.T) {
 				} else if _, err := s.Recover(t.Context()); err != nil {
 					t.Error(err)
 				}
-				if st, err := look.Status(t.Context(), queue.StatusOptions{}); err != nil || !st.Complete() {
+				if st, err := reader.Status(t.Context(), queue.StatusOptions{}); err != nil || !st.Complete() {
 					t.Errorf("status after the recovery: %+v, %v", st, err)
 				}
 			})

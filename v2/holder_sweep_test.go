@@ -21,8 +21,8 @@ import (
 )
 
 // A missing or irregular holder file proves no death and is not swept.
-func TestAbsenceOfEvidence(t *testing.T) {
-	b := osHolding(t)
+func TestIrregularHolderFiles(t *testing.T) {
+	b := osHolderFixture(t)
 	name := func(i byte) disk.Token { return disk.Token{0: i, 15: 1} }
 	mustDo(t,
 		os.Mkdir(b.at(name(2).String()), 0o700),
@@ -72,7 +72,7 @@ func TestAbsenceOfEvidence(t *testing.T) {
 }
 
 func TestVerifyHolders(t *testing.T) {
-	b := simHolding(t)
+	b := simHolderFixture(t)
 	dead, p := b.deadHolder(t), b.process(t)
 	living := mustHold(t, p.Store)
 	w := crashtest.Wrap(p.sim, crashtest.Plan{})
@@ -88,7 +88,7 @@ func TestVerifyHolders(t *testing.T) {
 
 // A prover checks each holder once, and keeps a dead holder's lock until Close.
 func TestProverAsksOnce(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		gone, living := b.deadHolder(t), b.process(t)
 		theirs := mustHold(t, living.Store)
 		p, other := b.process(t), b.process(t)
@@ -132,13 +132,13 @@ func TestProverAsksOnce(t *testing.T) {
 
 // A prover keeps at most liveness.MaxProof holder files open.
 func TestProverKeepsFewDescriptors(t *testing.T) {
-	b := simHolding(t)
+	b := simHolderFixture(t)
 	var gone []disk.Token
 	for range liveness.MaxProof + 20 {
 		gone = append(gone, b.deadHolder(t))
 	}
 	p := b.process(t)
-	holdingStatus(t, p.Store)
+	mustStatus(t, p.Store)
 	idle := p.sim.Open()
 	mustDo(t, proveUnderLock(p.Store, func(v *liveness.Prover) error {
 		before := p.sim.Open()
@@ -161,7 +161,7 @@ func TestProverKeepsFewDescriptors(t *testing.T) {
 
 // A sweep removes only dead holders without leases.
 func TestSweep(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		named, garbage := b.deadHolder(t), b.deadHolder(t)
 		living, p := b.process(t), b.process(t)
 		theirs, ours := mustHold(t, living.Store), mustHold(t, p.Store)
@@ -193,7 +193,7 @@ func TestSweepIsBounded(t *testing.T) {
 		{liveness.MaxSweep - 1, 1, 1},
 	} {
 		t.Run(fmt.Sprintf("%d living, %d dead", c.living, c.dead), func(t *testing.T) {
-			b := simHolding(t)
+			b := simHolderFixture(t)
 			var living []disk.Token
 			for range c.living {
 				living = append(living, mustHold(t, b.process(t).Store))
@@ -220,7 +220,7 @@ func TestSweepIsBounded(t *testing.T) {
 }
 
 func TestSweepIsRemembered(t *testing.T) {
-	b := simHolding(t)
+	b := simHolderFixture(t)
 	p := b.process(t)
 	mustHold(t, p.Store)
 	sweepHolders(t, p.Store)
@@ -231,7 +231,7 @@ func TestSweepIsRemembered(t *testing.T) {
 
 // An I/O error is returned and never proves a death. Close errors are ignored.
 func TestProverFaults(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		gone, living := b.deadHolder(t), b.process(t)
 		theirs := mustHold(t, living.Store)
 		p := b.process(t)
@@ -249,9 +249,9 @@ func TestProverFaults(t *testing.T) {
 							dead, err := v.Dead(h)
 							fired = w.Fired()
 							hit := slices.IndexFunc(w.Events(), func(e crashtest.Event) bool { return e.Err != nil })
-							spoilt := fired && w.Events()[hit].Op != fsguard.OpClose
+							failed := fired && w.Events()[hit].Op != fsguard.OpClose
 							w.Arm(crashtest.Plan{})
-							if spoilt && (dead || !errors.Is(err, errno)) || !spoilt && (dead != (h == gone) || err != nil) {
+							if failed && (dead || !errors.Is(err, errno)) || !failed && (dead != (h == gone) || err != nil) {
 								t.Errorf("%s: %v, %v", what, dead, err)
 							}
 							// Errors are not cached.
@@ -275,7 +275,7 @@ func TestProverFaults(t *testing.T) {
 // A failing sweep keeps live and leased holders. The next sweep finishes the
 // work.
 func TestSweepFaults(t *testing.T) {
-	holdingOnBoth(t, func(t *testing.T, b holdingBench) {
+	onSimAndOS(t, func(t *testing.T, b holderFixture) {
 		named, living := b.deadHolder(t), b.process(t)
 		theirs := mustHold(t, living.Store)
 		p := b.process(t)
@@ -314,7 +314,7 @@ func TestSweepFaults(t *testing.T) {
 // A dead holder's file is the only proof of its death, so it must stay until the
 // commit that reaps its leases is durable.
 func TestSweepWaitsForTheCommit(t *testing.T) {
-	d, s, w := onDisk(t)
+	d, s, w := wrappedSimStore(t)
 	p := d.Process()
 	other, err := Open(t.Context(), crashDir, crashOptions(p))
 	mustDo(t, err)

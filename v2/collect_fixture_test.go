@@ -75,9 +75,9 @@ func objectNames(t testing.TB, fs fsguard.FS, dir string) []string {
 	return names
 }
 
-// collectScene returns a store on a simulated disk, and a record of its
+// simFixture returns a store on a simulated disk, and a record of its
 // operations.
-func collectScene(t testing.TB, setup func(testing.TB, *crashtest.Disk, *Store), cfg ...index.Config) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
+func simFixture(t testing.TB, setup func(testing.TB, *crashtest.Disk, *Store), cfg ...index.Config) (*crashtest.Disk, *Store, *crashtest.Wrapper) {
 	t.Helper()
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
@@ -92,8 +92,8 @@ func collectScene(t testing.TB, setup func(testing.TB, *crashtest.Disk, *Store),
 	return d, s, w
 }
 
-// beside opens the store in a new simulated process.
-func beside(t testing.TB, d *crashtest.Disk) *Store {
+// openSecond opens the store in a new simulated process.
+func openSecond(t testing.TB, d *crashtest.Disk) *Store {
 	t.Helper()
 	s, err := Open(context.Background(), crashDir, crashOptions(d.Process()))
 	mustDo(t, err)
@@ -147,7 +147,7 @@ func collects(c *interClient) {
 		case err == nil:
 			c.fail(fmt.Errorf("collect: %+v", r))
 			return
-		case errors.Is(err, ErrStaleLock) && !c.play.scene.consent:
+		case errors.Is(err, ErrStaleLock) && !c.play.scenario.consent:
 			c.recover()
 		default:
 			c.fail(fmt.Errorf("collect: %w", err))

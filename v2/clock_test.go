@@ -13,8 +13,8 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// trial30Jumps lists changes to the wall and boot clocks.
-var trial30Jumps = []struct {
+// clockJumps lists changes to the wall and boot clocks.
+var clockJumps = []struct {
 	name       string
 	wall, boot time.Duration
 }{
@@ -23,14 +23,14 @@ var trial30Jumps = []struct {
 	{"forward one hour", time.Hour, 0},
 	{"a suspend of 120 s", 120 * time.Second, 120 * time.Second},
 	{"back one hour, and a suspend of 120 s", 120*time.Second - time.Hour, 120 * time.Second},
-	{"one lease, exactly", trial30Lease, trial30Lease},
-	{"one lease, but for a millisecond", trial30Lease - time.Millisecond, trial30Lease - time.Millisecond},
+	{"one lease, exactly", jumpLease, jumpLease},
+	{"one lease, but for a millisecond", jumpLease - time.Millisecond, jumpLease - time.Millisecond},
 }
 
-const trial30Lease = 90 * time.Second
+const jumpLease = 90 * time.Second
 
-// trial30Clock returns a clock and a function that offsets it.
-func trial30Clock() (*setClock, func(wall, boot time.Duration)) {
+// jumpingClock returns a clock and a function that offsets it.
+func jumpingClock() (*setClock, func(wall, boot time.Duration)) {
 	c := &setClock{}
 	wall, boot := time.UnixMilli(1_700_000_000_000), 10*time.Hour
 	c.set(wall, "b", boot)
@@ -39,15 +39,15 @@ func trial30Clock() (*setClock, func(wall, boot time.Duration)) {
 
 // After any clock jump exactly one receipt is valid. A lease can be taken over
 // only once the boot clock reaches its deadline.
-func TestTrial30TwoReceiptsAreNeverGood(t *testing.T) {
-	for _, j := range trial30Jumps {
+func TestClockJumpLeavesOneValidReceipt(t *testing.T) {
+	for _, j := range clockJumps {
 		for _, how := range []string{"load", "reap and claim"} {
 			t.Run(j.name+"/"+how, func(t *testing.T) {
 				ctx := t.Context()
-				clock, jump := trial30Clock()
+				clock, jump := jumpingClock()
 				s, dir := newTestStore(t, &Options{clock: clock})
 				mustEnqueue(t, s, "mail", small("a"))
-				first := mustClaim(t, s, "mail", queue.ClaimOptions{Lease: trial30Lease})[0]
+				first := mustClaim(t, s, "mail", queue.ClaimOptions{Lease: jumpLease})[0]
 				var o *Options
 				set := ownHolders(&o)
 				o.clock = clock
@@ -58,7 +58,7 @@ func TestTrial30TwoReceiptsAreNeverGood(t *testing.T) {
 				jump(j.wall, j.boot)
 				var good []queue.Receipt
 				if how == "load" {
-					d, err := other.Load(ctx, "mail", "a", queue.LoadOptions{Lease: trial30Lease})
+					d, err := other.Load(ctx, "mail", "a", queue.LoadOptions{Lease: jumpLease})
 					if err == nil {
 						good = append(good, d.Receipt)
 					} else if !errors.Is(err, queue.ErrLeased) {
@@ -66,19 +66,19 @@ func TestTrial30TwoReceiptsAreNeverGood(t *testing.T) {
 					}
 				} else {
 					mustDo(t, second(other.Reap(ctx, queue.ReapOptions{})))
-					c, err := other.Claim(ctx, "mail", queue.ClaimOptions{Lease: trial30Lease})
+					c, err := other.Claim(ctx, "mail", queue.ClaimOptions{Lease: jumpLease})
 					mustDo(t, err)
 					for _, d := range c.Deliveries {
 						good = append(good, d.Receipt)
 					}
 				}
-				over := j.boot >= trial30Lease
+				over := j.boot >= jumpLease
 				if (len(good) == 1) != over {
 					t.Fatalf("taken over: %v, want %v", good, over)
 				}
 				valid := 0
 				for _, r := range append(good, first.Receipt) {
-					switch _, err := s.Extend(ctx, r, trial30Lease); {
+					switch _, err := s.Extend(ctx, r, jumpLease); {
 					case err == nil:
 						valid++
 					case !errors.Is(err, queue.ErrStale):
@@ -94,14 +94,14 @@ func TestTrial30TwoReceiptsAreNeverGood(t *testing.T) {
 }
 
 // The age of an owner record does not affect who holds the lock.
-func TestTrial30LockIsNoMatterOfTime(t *testing.T) {
-	for _, j := range trial30Jumps {
+func TestClockJumpDoesNotAffectLock(t *testing.T) {
+	for _, j := range clockJumps {
 		t.Run(j.name, func(t *testing.T) {
-			clock, jump := trial30Clock()
+			clock, jump := jumpingClock()
 			s, dir := newTestStore(t, &Options{clock: clock})
 			lock := openLock(t, dir)
 			lock.lock(t)
-			plantRecord(t, dir, disk.EncodeOwner(disk.NewOwner(disk.Token{9}, clock.Now())))
+			writeOwnerRecord(t, dir, disk.EncodeOwner(disk.NewOwner(disk.Token{9}, clock.Now())))
 			answer := make(chan error, 1)
 			go func() { answer <- second(s.Enqueue(t.Context(), "mail", small("a"))) }()
 			until(func() bool { return (waiter{Store: s}).queued() == 1 })
@@ -123,7 +123,7 @@ func TestTrial30LockIsNoMatterOfTime(t *testing.T) {
 
 // Leases use the boot clock if possible, and otherwise the wall clock. They
 // expire exactly at the deadline.
-func TestTrial30Clocks(t *testing.T) {
+func TestLeaseClocks(t *testing.T) {
 	const lease = 10 * time.Minute
 	wall := time.UnixMilli(1_700_000_000_000)
 	for _, tt := range []struct {
@@ -183,8 +183,8 @@ func TestTrial30Clocks(t *testing.T) {
 }
 
 // A missing boot ID is not treated as a reboot. Leases use the wall clock.
-func TestT28NoBootID(t *testing.T) {
-	now := &handClock{instant{Wall: time.UnixMilli(1_767_323_045_678)}}
+func TestNoBootID(t *testing.T) {
+	now := &manualClock{instant{Wall: time.UnixMilli(1_767_323_045_678)}}
 	s, dir := newTestStore(t, &Options{clock: now})
 	mustEnqueue(t, s, "mail", small("a"))
 	first := mustClaim(t, s, "mail", queue.ClaimOptions{Lease: time.Minute})[0]
@@ -193,7 +193,7 @@ func TestT28NoBootID(t *testing.T) {
 		t.Errorf("load before the deadline: %v", err)
 	}
 	// The reader has a boot ID, but the lease does not.
-	seeing := &handClock{instant{Wall: now.Wall, BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
+	seeing := &manualClock{instant{Wall: now.Wall, BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
 	other, err := Open(t.Context(), dir, &Options{clock: seeing})
 	mustDo(t, err)
 	defer other.Close()
