@@ -21,6 +21,7 @@ import (
 // The reserve grows with the claims, so all of them can be acked after the disk
 // fills, even while another handle is open.
 func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
+	t.Parallel()
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
 	o := crashOptions(d.Process())

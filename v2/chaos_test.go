@@ -274,6 +274,7 @@ func (c *chaos) stepClock() {
 }
 
 func TestChaos(t *testing.T) {
+	t.Parallel()
 	seed := newSeed(t)
 	dir := t.TempDir()
 	c := &chaos{

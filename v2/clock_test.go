@@ -124,6 +124,7 @@ func TestClockJumpDoesNotAffectLock(t *testing.T) {
 // Leases use the boot clock if possible, and otherwise the wall clock. They
 // expire exactly at the deadline.
 func TestLeaseClocks(t *testing.T) {
+	t.Parallel()
 	const lease = 10 * time.Minute
 	wall := time.UnixMilli(1_700_000_000_000)
 	for _, tt := range []struct {

@@ -3,6 +3,7 @@
 package holdfast
 
 import (
+	"context"
 	"sync"
 	"testing"
 	"time"
@@ -26,7 +27,7 @@ func runConformance(t *testing.T, config index.Config) {
 		clock := &confClock{at: instant{
 			Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour,
 		}}
-		s, _ := newTestStore(t, &Options{clock: clock, index: config, minReserve: 4 << 10})
+		s := conformanceStore(t, &Options{clock: clock, index: config, minReserve: 4 << 10})
 		return queuetest.Engine{
 			Store: s,
 			Now:   func() time.Time { return clock.Now().Wall },
@@ -67,4 +68,23 @@ func confJoined(w *notify.Notifier) int {
 		}
 	}
 	return n
+}
+
+// conformanceStore returns a store that is verified at cleanup. The suite needs
+// hundreds of them, so a default run uses the simulated disk.
+func conformanceStore(t *testing.T, o *Options) *Store {
+	if !brief() {
+		s, _ := newTestStore(t, o)
+		return s
+	}
+	ownHolders(&o)
+	d, s := simStore(t, o)
+	t.Cleanup(func() {
+		mustDo(t, s.Close())
+		r, err := VerifyDir(context.Background(), simDir, &Options{fs: d.Process()}, VerifyOptions{})
+		if err != nil || !r.OK || !r.Confirmed {
+			t.Errorf("verify: %+v, %v", r, err)
+		}
+	})
+	return s
 }

@@ -84,6 +84,7 @@ var indexScenarios = []crashScenario{
 // Removing a large queue takes several commits. After a crash, readers see all
 // of its messages or none, and the next change to it finishes the removal.
 func TestCrashDuringRemoval(t *testing.T) {
+	t.Parallel()
 	skipUnderRace(t)
 	const n = 510 // one step removes 500
 	ctx := t.Context()

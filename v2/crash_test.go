@@ -63,6 +63,9 @@ func TestCrash(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			o := crashtest.Options{MaxImages: 200, AfterCheck: 3}
+			if brief() && !c.representative() {
+				o.AfterCheck = -1
+			}
 			if c.manyObjects() {
 				o.MaxImages = 48
 			}
@@ -93,6 +96,9 @@ func TestCrashThenRead(t *testing.T) {
 // effect. The process survives and retries.
 func TestFault(t *testing.T) {
 	for _, c := range explored() {
+		if brief() && !c.representative() {
+			continue
+		}
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			o := crashtest.Options{MaxImages: 2, AfterCheck: -1, Uneven: true, Every: 41}
@@ -117,7 +123,7 @@ func TestFaultThenExit(t *testing.T) {
 	for _, c := range crashScenarios {
 		switch c.name {
 		case "enqueue", "claim", "ack", "recover", "index-compact":
-			if raceDetector() {
+			if raceDetector() || brief() && c.name != "ack" {
 				continue
 			}
 			c.leave = true
@@ -182,7 +188,7 @@ func TestCrashCreate(t *testing.T) {
 			if raceDetector() {
 				t.Skip("a creation is one goroutine's: explored without the race detector")
 			}
-			crashtest.ExploreErrors(t, sc, sampleImages(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
+			crashtest.ExploreErrors(t, sc, sampleImages(crashtest.Options{MaxImages: 4, AfterCheck: -1, Uneven: true, Every: sized(41, 11)}))
 		})
 	}
 }

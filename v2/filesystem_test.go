@@ -39,8 +39,6 @@ func onFilesystems(t *testing.T, kinds []mount.Kind, run func(t *testing.T, k mo
 	}
 }
 
-func brief() bool { return !testrun.Thorough() }
-
 // needThorough skips the test unless HOLDFAST_REQUIRE_ALL=1.
 func needThorough(t *testing.T) {
 	t.Helper()
@@ -51,7 +49,7 @@ func needThorough(t *testing.T) {
 
 // firstOf returns all cases in a thorough run, and otherwise the first.
 func firstOf[T any](all ...T) []T {
-	if brief() {
+	if !testrun.Thorough() {
 		return all[:1]
 	}
 	return all

@@ -31,6 +31,7 @@ func onFullableDisk(t *testing.T, n int) (*crashtest.Disk, *Store) {
 
 // A full disk grants only claims that can be recovered and settled.
 func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
+	t.Parallel()
 	skipUnderRace(t)
 	for _, label := range []string{strings.Repeat("w", queue.MaxNameBytes), strings.Repeat(`"`, queue.MaxNameBytes), ""} {
 		for _, most := range []int{20, 900} {
@@ -70,6 +71,7 @@ func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
 // Failures with long causes do not outgrow the reserve, neither before the disk
 // fills nor after.
 func TestFailuresAndTheReserve(t *testing.T) {
+	t.Parallel()
 	skipUnderRace(t)
 	for _, cause := range []string{strings.Repeat("c", 1024), strings.Repeat("\x1b", 1024)} {
 		for _, before := range []int{0, 150} {

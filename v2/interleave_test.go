@@ -180,7 +180,7 @@ var interScenarios = []*interScenario{
 // interBounds limits the exploration. A quick run kills clients in only one
 // scenario.
 func interBounds(scenario string) crashtest.InterleaveOptions {
-	o := crashtest.InterleaveOptions{Preemptions: 1, MaxSchedules: 4, Random: 2, Kills: 1, Losses: 1, MaxImages: 1}
+	o := crashtest.InterleaveOptions{Preemptions: 1, MaxSchedules: sized(2, 4), Random: sized(1, 2), Kills: 1, Losses: 1, MaxImages: 1}
 	thorough := testrun.Exhaustive()
 	switch {
 	case thorough && !raceDetector() && !testing.Short() && strings.HasPrefix(scenario, "collect-"):

@@ -185,6 +185,7 @@ func TestFailedRecovery(t *testing.T) {
 
 // Any record in an unlocked lock file requires recovery, regardless of its PID.
 func TestOwnerRecordRequiresRecovery(t *testing.T) {
+	t.Parallel()
 	tok := disk.Token{1, 2, 3}
 	now := systemClock{}.Now()
 	owner := func(pid int, uncertain bool) string {

@@ -26,6 +26,7 @@ func storedPayloadFiles(t *testing.T, dir string) (contents []string) {
 }
 
 func TestPacking(t *testing.T) {
+	t.Parallel()
 	digits := func(n int) string { return strings.Repeat("1", n) }
 	array := func(payloads []string) string { return "[" + strings.Join(payloads, ",") + "]" }
 	large, fifteen := digits(disk.SmallPayload+1), slices.Repeat([]string{digits(disk.SmallPayload)}, 15)

@@ -48,12 +48,13 @@ func du(t *testing.T, dir string) (bytes int64) {
 // After Collect a store takes at most twice its live data, the reserve and 4
 // MiB.
 func TestCollectBoundsDiskUse(t *testing.T) {
+	t.Parallel()
 	const recordBytes = 180 // at least, per message
 	for _, c := range []struct {
 		name                      string
 		n, size, batch, failEvery int
 	}{
-		{"one percent failed", 20_000, 4000, 1000, 100},
+		{"one percent failed", sized(3000, 20_000), 4000, 1000, 100},
 		{"enqueued one at a time", 1400, 100, 1, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -183,6 +184,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 
 // Another process changes a message after each step of a collection in turn.
 func TestRepackRaces(t *testing.T) {
+	t.Parallel()
 	ctx := t.Context()
 	for name, act := range map[string]func(*Store, queue.Receipt) error{
 		"ack":       func(s *Store, r queue.Receipt) error { return s.Ack(ctx, r) },
@@ -308,6 +310,7 @@ func TestCollectFinishesRemoval(t *testing.T) {
 }
 
 func TestDrainAndCollectOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	skipUnderRace(t)
 	d := crashtest.NewDisk()
 	d.MkdirAll("/data")
