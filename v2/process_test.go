@@ -273,7 +273,7 @@ func TestProcesses(t *testing.T) {
 // Contending writers and readers all get the lock.
 func TestHandOvers(t *testing.T) {
 	t.Parallel()
-	const processes, commits = 3, 1500
+	processes, commits := 3, sized[uint64](500, 1500)
 	s, dir := newTestStore(t, nil)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	mustDo(t, err)

@@ -125,7 +125,7 @@ func sparseEntries(s *Store) (string, error) {
 	failed, err2 := s.ShowFailed(ctx, "m001", queue.FailedFilter{})
 	pending, err3 := s.Show(ctx, "mail", "m002")
 	text := jsonOf([]any{processing, failed, pending})
-	return regexp.MustCompile(`"Object":"\w*"`).ReplaceAllString(text, ""), errors.Join(err1, err2, err3)
+	return regexp.MustCompile(`"Location":"\w*"`).ReplaceAllString(text, ""), errors.Join(err1, err2, err3)
 }
 
 func TestCrashWhileRepackingAndCompacting(t *testing.T) {
