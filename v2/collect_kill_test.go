@@ -61,10 +61,11 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 	if len(there) == 0 || len(cut) == 0 || r.Orphans == 0 {
 		t.Errorf("%d there, %d cut off, %d orphans: too few", len(there), len(cut), r.Orphans)
 	}
-	c, err := s.Collect(t.Context(), CollectOptions{})
+	c, err := s.Collect(t.Context(), CollectOptions{DryRun: true}) // a real run also repacks
 	if err != nil || c.Objects != r.Orphans || c.Bytes != r.OrphanBytes || c.Named != r.Objects || len(c.Kept) > 0 {
 		t.Errorf("collect: %+v, %v; want the orphans of %+v", c, err, r)
 	}
+	mustDo(t, second(s.Collect(t.Context(), CollectOptions{})))
 	mustBeClean(t, s, 0, 0)
 	for _, id := range cut {
 		if _, err := history.Perform(t.Context(), s, history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{id}}); err != nil {

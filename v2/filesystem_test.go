@@ -110,5 +110,6 @@ func killedOn(t *testing.T, dir string, f killCase) {
 			t.Logf("%d deaths", k-1)
 			return
 		}
+		mustDo(t, os.RemoveAll(at)) // the reserves would fill a small filesystem
 	}
 }
