@@ -5,6 +5,7 @@ package holdfast
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
