@@ -3,7 +3,7 @@ GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 
-.PHONY: help check test race fuzz evidence arm64 interop bench demo release man api
+.PHONY: help check test race fuzz evidence arm64 interop bench backlogs demo release man api
 
 help: ## print this help
 	@awk 'BEGIN { FS = ":.*## " } /^[a-z]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -35,6 +35,10 @@ interop: ## run v1 beside the npm package that it shares its directories with (n
 
 bench: ## measure the store beside its peers, and write docs/benchmarks.md (ten minutes)
 	$(GO) -C bench run . -package "$(INTEROP)" -out ../docs/benchmarks.md
+
+backlogs: ## print the tables of docs/backlogs.md
+	$(GO) -C bench run ./backlog -depth 100000
+	$(GO) -C bench run ./backlog -depth 1000000 -collect=false
 
 release: ## build the command for all systems into dist/, with SHA256SUMS; a commit gives the same bytes anywhere
 	.ci/release

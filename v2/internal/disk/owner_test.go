@@ -36,6 +36,24 @@ func TestOwnerRecordRoundTrip(t *testing.T) {
 	})
 }
 
+// A torn record must not decode as blank or as another owner.
+func FuzzDecodeOwner(f *testing.F) {
+	good := EncodeOwner(sampleOwner())
+	f.Add(good)
+	f.Add([]byte(BlankRecord))
+	f.Add(append([]byte(BlankRecord[:30]), good[30:]...))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		switch o, blank := DecodeOwner(b); {
+		case blank && string(b) != BlankRecord:
+			t.Fatalf("%q decoded as the blank record", b)
+		case o.Token == "" && o != (Owner{}):
+			t.Fatalf("%q decoded as a partial owner: %+v", b, o)
+		case o.Token != "" && string(EncodeOwner(o)) != string(b):
+			t.Fatalf("%q encodes again as %q", b, EncodeOwner(o))
+		}
+	})
+}
+
 // Long fields are truncated to keep the record's size fixed.
 func TestOwnerRecordIsCutToFit(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
