@@ -214,19 +214,22 @@ func (c *chaos) stop() {
 	}
 }
 
-// awaitStopped blocks until the kernel reports that the process has stopped.
+// awaitStopped blocks until every thread of the process has stopped. Checking
+// only the main thread is not enough: another one could still take a lock.
 func awaitStopped(t testing.TB, pid int) {
-	var status unix.WaitStatus
+	running := func(stat string) bool {
+		text, _ := os.ReadFile(stat) // if the thread has exited, the next listing omits it
+		_, state, _ := strings.Cut(string(text), ") ")
+		return !strings.HasPrefix(state, "T") && !strings.HasPrefix(state, "Z")
+	}
 	for {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		if err != nil {
-			if _, err := unix.Wait4(pid, &status, unix.WUNTRACED, nil); err != nil {
-				t.Fatalf("waiting for a stop: %v", err)
-			}
-			return
+		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", pid))
+		mustDo(t, err)
+		if len(threads) == 0 { // no /proc
+			_, err := unix.Wait4(pid, nil, unix.WUNTRACED, nil)
+			mustDo(t, err)
 		}
-		_, rest, _ := strings.Cut(string(text), ") ")
-		if strings.HasPrefix(rest, "T") || strings.HasPrefix(rest, "Z") {
+		if !slices.ContainsFunc(threads, running) {
 			return
 		}
 	}
