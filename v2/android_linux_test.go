@@ -57,7 +57,7 @@ var makeLinks = map[string]string{
 const linksItself = "creates links"
 
 // allowedSkips lists the skip messages that are accepted under the filters.
-var allowedSkips = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1"}
+var allowedSkips = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1", "run by make evidence"}
 
 // The suite passes under Android's seccomp filter, also with link calls trapped.
 // It is built without cgo, as for a phone, and runtime start-up is filtered too.
