@@ -15,13 +15,22 @@ type Receipt struct {
 	ID         string
 	Generation string
 	Attempt    uint64 // 1 for the first claim of a generation
+
+	// Nonce tells two claims with the same attempt number apart on an engine
+	// where a failover can undo a claim (Redis). It is empty on the others.
+	Nonce string
 }
 
 // String formats the receipt as one word that needs no shell quoting:
 //
 //	STORE:QUEUE:ID:GENERATION:ATTEMPT
+//	STORE:QUEUE:ID:GENERATION@NONCE:ATTEMPT
 func (r Receipt) String() string {
-	return r.Store + ":" + r.Queue + ":" + r.ID + ":" + r.Generation + ":" + strconv.FormatUint(r.Attempt, 10)
+	claim := r.Generation
+	if r.Nonce != "" {
+		claim += "@" + r.Nonce
+	}
+	return r.Store + ":" + r.Queue + ":" + r.ID + ":" + claim + ":" + strconv.FormatUint(r.Attempt, 10)
 }
 
 // MarshalText implements encoding.TextMarshaler.
@@ -42,7 +51,7 @@ func (r *Receipt) UnmarshalText(text []byte) error {
 func ParseReceipt(text string) (Receipt, error) {
 	// Do not quote arbitrary text in the error: it might be a payload.
 	for i := range len(text) {
-		if c := text[i]; !nameByte(c) && c != '/' && c != ':' {
+		if c := text[i]; !nameByte(c) && c != '/' && c != ':' && c != '@' {
 			return Receipt{}, fmt.Errorf("text of %d bytes: byte %d is not allowed in a receipt: %w", len(text), i, ErrInvalidReceipt)
 		}
 	}
@@ -50,8 +59,9 @@ func ParseReceipt(text string) (Receipt, error) {
 	if len(parts) != 5 {
 		return Receipt{}, fmt.Errorf("%q: want STORE:QUEUE:ID:GENERATION:ATTEMPT: %w", clip(text), ErrInvalidReceipt)
 	}
-	r := Receipt{Store: parts[0], Queue: parts[1], ID: parts[2], Generation: parts[3]}
-	for _, part := range []string{r.Store, r.Generation} {
+	r := Receipt{Store: parts[0], Queue: parts[1], ID: parts[2]}
+	r.Generation, r.Nonce, _ = strings.Cut(parts[3], "@")
+	for _, part := range append(strings.SplitN(parts[3], "@", 2), r.Store) {
 		if err := checkComponent("token", part); err != nil {
 			return Receipt{}, fmt.Errorf("%q: %v: %w", clip(text), err, ErrInvalidReceipt)
 		}

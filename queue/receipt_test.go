@@ -18,6 +18,11 @@ func TestReceiptText(t *testing.T) {
 		t.Errorf("ParseReceipt: %+v, %v; want %+v", got, err, r)
 	}
 
+	withNonce := Receipt{Store: "s", Queue: "q", ID: "i", Generation: "g", Attempt: 1, Nonce: "n"}
+	if got, err := ParseReceipt("s:q:i:g@n:1"); err != nil || got != withNonce || got.String() != "s:q:i:g@n:1" {
+		t.Errorf("ParseReceipt: %#v, %v; want %#v", got, err, withNonce)
+	}
+
 	encoded, err := json.Marshal(r)
 	if err != nil || string(encoded) != `"`+text+`"` {
 		t.Errorf("Marshal: %s, %v; want the text", encoded, err)
@@ -34,7 +39,7 @@ func TestReceiptText(t *testing.T) {
 
 func TestParseReceiptRefuses(t *testing.T) {
 	for _, text := range []string{
-		"", ":", "::::", "s:q:i:g", "s:q:i:g:1:2", "s:q:i:g:",
+		"", ":", "::::", "s:q:i:g", "s:q:i:g:1:2", "s:q:i:g@:1", "s:q:i:@n:1", "s:q:i:g@n@n:1", "s:q:i@n:g:1", "s:q:i:g:",
 		"s:q:i:g:0", "s:q:i:g:01", "s:q:i:g:+1", "s:q:i:g:-1", "s:q:i:g:1.0", "s:q:i:g:0x1", "s:q:i:g:1_0", "s:q:i:g:18446744073709551616",
 		":q:i:g:1", "s::i:g:1", "s:q::g:1", "s:q:i::1",
 		"../s:q:i:g:1", "s:q/../r:i:g:1", "s:q:a/b:g:1", "s:q:i:../g:1", "s:q/status:i:g:1", "s:q:con:g:1",

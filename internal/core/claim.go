@@ -2,7 +2,6 @@ package core
 
 import (
 	"bytes"
-	"fmt"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -102,17 +101,17 @@ func (tx *Tx) load(name, id string, o queue.LoadOptions) (out queue.Claimed, err
 	s := q.slot(id)
 	switch m := s.front(); {
 	case m == nil:
-		return out, fmt.Errorf("%s/%s: %w", name, id, queue.ErrNotFound)
+		return out, notFound(name, id)
 	case m.leased():
 		cause, err := tx.leaseEnded(m.Lease)
 		if err != nil {
 			return out, err
 		}
 		if cause == "" && (m.Lease.Deadline != 0 || m.Lease.Holder != "") {
-			return out, fmt.Errorf("%s/%s %s, attempt %d, label %q: %w", name, id, m.Lease.until(), m.Attempts, m.Lease.Label, queue.ErrLeased)
+			return out, messageLeased(name, id, m.Attempts, m.Lease)
 		}
 	case q.keyLeased(m.Key):
-		return out, fmt.Errorf("%s/%s: another message of its key %q: %w", name, id, m.Key, queue.ErrLeased)
+		return out, keyBusy(name, id, m.Key)
 	}
 	q.deliver(id, s, o, &out)
 	return out, nil

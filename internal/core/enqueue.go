@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"fmt"
 	"strconv"
 
 	"example.com/holdfast/queue"
@@ -23,7 +22,7 @@ func (tx *Tx) enqueue(name string, in queue.Message) (queue.Enqueued, error) {
 		if s.front().leased() {
 			state = "processing"
 		}
-		return queue.Enqueued{}, fmt.Errorf("%s/%s is %s: %w", name, in.ID, state, queue.ErrDuplicate)
+		return queue.Enqueued{}, duplicate(name, in.ID, state)
 	case s.Pending != nil:
 		q.Counters.Superseded++
 	}
@@ -62,7 +61,7 @@ func eachOfBatch(n int, f func(i int) error) error {
 		}
 	}
 	if refused != nil {
-		return &queue.BatchError{Refused: refused}
+		return batchRefused(refused)
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -29,7 +28,7 @@ func (tx *Tx) fail(r queue.Receipt, o queue.FailOptions) (string, error) {
 func (q *queueTx) checkFailedName(name string) error {
 	if f, taken := get[Failed](q.tx, failedKey(q.Namespace, name)); taken {
 		q.tx.queue(f.Queue).awaitRemoval() // it may free the name
-		return fmt.Errorf("failed %q, from %s/%s: %w", name, f.Queue, f.ID, queue.ErrFailedExists)
+		return failedExists(name, f.Queue, f.ID)
 	}
 	return nil
 }
@@ -66,7 +65,7 @@ func (q *queueTx) removeFailed(namespace, name string, f Failed, counter *uint64
 func (tx *Tx) failed(namespace, name string) (Failed, error) {
 	f, ok := get[Failed](tx, failedKey(namespace, name))
 	if !ok {
-		return f, fmt.Errorf("%q: %w", name, queue.ErrNotFailed)
+		return f, notFailed(name)
 	}
 	return f, nil
 }
@@ -90,7 +89,7 @@ func (tx *Tx) reprocess(namespace, name string) error {
 	q := tx.writable(f.Queue)
 	s := q.slot(f.ID)
 	if s.Claimed != nil {
-		return fmt.Errorf("%s/%s: %w", f.Queue, f.ID, queue.ErrInFlight)
+		return inFlight(f.Queue, f.ID)
 	}
 	m := *f.Message
 	m.Returned, m.Uncounted, m.Expiries = reprocessed, m.Attempts, 0

@@ -1,7 +1,6 @@
 package core
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,7 +66,7 @@ func (tx *Tx) show(name, id string) (out []queue.Entry, err error) {
 		out = append(out, tx.withPayload(tx.entry(name, id, m), m))
 	}
 	if out == nil {
-		return nil, fmt.Errorf("%s/%s: %w", name, id, queue.ErrNotFound)
+		return nil, notFound(name, id)
 	}
 	return out, nil
 }
@@ -145,7 +144,7 @@ func (tx *Tx) listFailed(filter queue.FailedFilter, o queue.ListOptions) queue.P
 func (tx *Tx) showFailed(namespace, name string) (queue.Entry, error) {
 	f, err := tx.failed(namespace, name)
 	if err == nil && tx.queue(f.Queue).hides(queue.Failed) {
-		err = fmt.Errorf("%q: %w", name, queue.ErrNotFailed)
+		err = notFailed(name)
 	}
 	if err != nil {
 		return queue.Entry{}, err

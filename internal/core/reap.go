@@ -73,7 +73,7 @@ func (tx *Tx) reapOne(r queue.Receipt, maxExpiries uint64) (queue.Returned, erro
 		return queue.Returned{}, err
 	}
 	if !s.Claimed.leased() {
-		return queue.Returned{}, lost(r, r.Attempt, reaped, queue.ErrStale)
+		return queue.Returned{}, stale(r, r.Attempt, reaped)
 	}
 	return q.expire(r.ID, s, queue.ByOperator, maxExpiries), nil
 }

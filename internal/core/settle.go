@@ -2,7 +2,6 @@ package core
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"time"
 
@@ -26,23 +25,21 @@ func (tx *Tx) Claimed(r queue.Receipt) (*Message, error) {
 func (tx *Tx) checkReceipt(r queue.Receipt, s Slot) error {
 	switch m := s.Claimed; {
 	case r.Store != tx.StoreID:
-		return fmt.Errorf("%s names store %s, this is %s: %w", r, r.Store, tx.StoreID, queue.ErrInvalidReceipt)
+		return otherStore(r, tx.StoreID)
 	case s.front() == nil:
-		return lost(r, 0, "settled, cleared or failed", queue.ErrGone)
+		return gone(r, "settled, cleared or failed")
 	case s.Pending != nil && s.Pending.Generation == r.Generation:
-		return lost(r, s.Pending.Attempts, "not claimed", queue.ErrStale)
+		return stale(r, s.Pending.Attempts, "not claimed")
 	case m == nil || m.Generation != r.Generation:
-		return lost(r, 0, "settled, cleared or failed; another generation of the ID is live", queue.ErrGone)
+		return gone(r, "settled, cleared or failed; another generation of the ID is live")
 	case m.Attempts != r.Attempt:
-		return lost(r, m.Attempts, "claimed again", queue.ErrStale)
+		return stale(r, m.Attempts, "claimed again")
 	case m.Lease == nil:
-		return lost(r, m.Attempts, m.Returned, queue.ErrStale)
+		return stale(r, m.Attempts, m.Returned)
+	case r.Nonce != "": // this state machine issues none
+		return stale(r, m.Attempts, "claimed again")
 	}
 	return nil
-}
-
-func lost(r queue.Receipt, current uint64, reason string, err error) error {
-	return &queue.LostError{Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Current: current, Reason: reason, Err: err}
 }
 
 // finish removes the generation m from its slot and increments counter.
@@ -110,7 +107,7 @@ func (tx *Tx) extend(r queue.Receipt, length time.Duration) (time.Time, error) {
 		return time.Time{}, err
 	}
 	if !s.Claimed.leased() && q.keyLeased(s.Claimed.Key) {
-		return time.Time{}, lost(r, r.Attempt, "reaped, and another message of its key is claimed", queue.ErrStale)
+		return time.Time{}, stale(r, r.Attempt, "reaped, and another message of its key is claimed")
 	}
 	m := unreaped(*s.Claimed)
 	m.Lease = m.Lease.renewed(tx.Now, length)

@@ -7,11 +7,16 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Backend runs operations for a Store. Its methods are called concurrently.
-type Backend interface {
+// Runner runs operations for a Client. It is called concurrently.
+type Runner interface {
 	// Run passes op.Apply to Tx.Update, or to Tx.View for a Read, and returns
 	// once the result is durable. It may apply op again in a new transaction.
 	Run(ctx context.Context, op *Op) error
+}
+
+// Backend runs operations and waits for a Store.
+type Backend interface {
+	Runner
 
 	// Await calls check inside Tx.View until it reports done. It checks again
 	// after each commit, and at the time next unless that is 0.
@@ -21,6 +26,7 @@ type Backend interface {
 // Op is one atomic operation.
 type Op struct {
 	Apply    func(*Tx) error
+	Call     Call // set by Client
 	Kind     Kind
 	Payloads []int // sizes of the payloads that it stores
 	Acks     bool  // it acks a message
@@ -30,6 +36,16 @@ type Op struct {
 	// commit. It may be nil.
 	Uncertain func(*queue.UncertainError)
 }
+
+// Call describes Op.Apply as data, for an engine whose state machine runs on a
+// server. Such an engine fills in Result instead of calling Apply.
+type Call struct {
+	Name   string
+	Args   []any // validated, with the defaults filled in
+	Result any   // a pointer, or nil if there is no result
+}
+
+func call(name string, args ...any) Call { return Call{Name: name, Args: args} }
 
 // Kind ranks operations for an engine that runs out of space: it refuses the
 // higher kinds first.
@@ -45,18 +61,30 @@ const (
 // Store implements queue.Store, except for Close, on a Backend. The methods are
 // documented in package queue.
 type Store struct {
-	backend            Backend
+	*Client
+	backend Backend
+}
+
+// Client is the part of a Store that every engine shares: the methods that
+// validate their arguments and run operations with a Call.
+type Client struct {
+	runner             Runner
 	maxBytes, maxDepth int
+}
+
+// NewClient returns a Client that limits the size and nesting depth of payloads.
+func NewClient(runner Runner, maxBytes, maxDepth int) *Client {
+	return &Client{runner, maxBytes, maxDepth}
 }
 
 // NewStore returns a Store that limits the size and nesting depth of payloads.
 func NewStore(backend Backend, maxBytes, maxDepth int) *Store {
-	return &Store{backend, maxBytes, maxDepth}
+	return &Store{NewClient(backend, maxBytes, maxDepth), backend}
 }
 
 // Run runs op on a backend. If op needs a queue with an unfinished removal, Run
 // finishes the removal and tries again.
-func Run(ctx context.Context, b Backend, op *Op) error {
+func Run(ctx context.Context, b Runner, op *Op) error {
 	for {
 		err := b.Run(ctx, op)
 		pending, ok := errors.AsType[removalPending](err)
@@ -73,9 +101,9 @@ func Run(ctx context.Context, b Backend, op *Op) error {
 }
 
 // FinishRemoval runs the remaining steps of a queue's removal, if it has one.
-func FinishRemoval(ctx context.Context, b Backend, name string) (err error) {
+func FinishRemoval(ctx context.Context, b Runner, name string) (err error) {
 	for done := false; !done && err == nil; {
-		err = b.Run(ctx, &Op{Kind: Settle, Apply: func(tx *Tx) error {
+		err = b.Run(ctx, &Op{Kind: Settle, Call: Call{"continueRemoval", []any{name}, &done}, Apply: func(tx *Tx) error {
 			done = tx.queue(name).continueRemoval()
 			return nil
 		}})
@@ -85,8 +113,9 @@ func FinishRemoval(ctx context.Context, b Backend, name string) (err error) {
 
 // run runs apply as op and returns its result, or the zero value on an error.
 // uncertain, if not nil, copies the result into an uncertain commit's error.
-func run[T any](ctx context.Context, s *Store, op *Op, apply func(*Tx) (T, error), uncertain func(*queue.UncertainError, T)) (T, error) {
+func run[T any](ctx context.Context, s *Client, op *Op, apply func(*Tx) (T, error), uncertain func(*queue.UncertainError, T)) (T, error) {
 	var out, zero T
+	op.Call.Result = &out
 	op.Apply = func(tx *Tx) (err error) {
 		out, err = apply(tx)
 		return err
@@ -94,7 +123,7 @@ func run[T any](ctx context.Context, s *Store, op *Op, apply func(*Tx) (T, error
 	if uncertain != nil {
 		op.Uncertain = func(u *queue.UncertainError) { uncertain(u, out) }
 	}
-	if err := Run(ctx, s.backend, op); err != nil {
+	if err := Run(ctx, s.runner, op); err != nil {
 		return zero, err
 	}
 	return out, nil

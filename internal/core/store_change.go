@@ -13,7 +13,7 @@ import (
 
 // prepare validates a change, fills in its defaults, copies its payload and
 // records its needs in op. It runs before the store is locked.
-func (s *Store) prepare(op *Op, change queue.Change) (_ queue.Change, err error) {
+func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error) {
 	kind := Settle
 	switch c := change.(type) {
 	case queue.EnqueueChange:
@@ -57,7 +57,7 @@ func (s *Store) prepare(op *Op, change queue.Change) (_ queue.Change, err error)
 	return change, err
 }
 
-func (s *Store) prepareMessage(op *Op, m queue.Message) (_ queue.Message, err error) {
+func (s *Client) prepareMessage(op *Op, m queue.Message) (_ queue.Message, err error) {
 	if err := m.Check(); err != nil {
 		return m, err
 	}
@@ -72,7 +72,7 @@ func (s *Store) prepareMessage(op *Op, m queue.Message) (_ queue.Message, err er
 	return m, err
 }
 
-func (s *Store) preparePayload(op *Op, payload []byte) ([]byte, error) {
+func (s *Client) preparePayload(op *Op, payload []byte) ([]byte, error) {
 	if err := queue.CheckPayload(payload, s.maxBytes, s.maxDepth); err != nil {
 		return nil, err
 	}
@@ -120,16 +120,17 @@ func (tx *Tx) apply(change queue.Change) (out queue.Outcome, err error) {
 }
 
 // Update implements queue.Store.
-func (s *Store) Update(ctx context.Context, changes ...queue.Change) (_ []queue.Outcome, err error) {
+func (s *Client) Update(ctx context.Context, changes ...queue.Change) (_ []queue.Outcome, err error) {
 	if len(changes) > queue.MaxUpdate {
 		return nil, fmt.Errorf("an update has %d changes, the limit is %d: %w", len(changes), queue.MaxUpdate, queue.ErrTooLarge)
 	}
 	op, prepared := &Op{}, make([]queue.Change, len(changes))
 	for i, c := range changes {
 		if prepared[i], err = s.prepare(op, c); err != nil {
-			return nil, &queue.UpdateError{Index: i, Err: err}
+			return nil, updateRefused(i, err)
 		}
 	}
+	op.Call = call("update", prepared)
 	return run(ctx, s, op, func(tx *Tx) ([]queue.Outcome, error) {
 		out := make([]queue.Outcome, len(prepared))
 		for i, c := range prepared {
@@ -138,7 +139,7 @@ func (s *Store) Update(ctx context.Context, changes ...queue.Change) (_ []queue.
 				return err
 			})
 			if err != nil {
-				return nil, &queue.UpdateError{Index: i, Err: err}
+				return nil, updateRefused(i, err)
 			}
 		}
 		return out, nil
@@ -146,12 +147,13 @@ func (s *Store) Update(ctx context.Context, changes ...queue.Change) (_ []queue.
 }
 
 // change runs a single change as an operation.
-func (s *Store) change(ctx context.Context, c queue.Change) (queue.Outcome, error) {
+func (s *Client) change(ctx context.Context, c queue.Change) (queue.Outcome, error) {
 	op := &Op{}
 	c, err := s.prepare(op, c)
 	if err != nil {
 		return queue.Outcome{}, err
 	}
+	op.Call = call("apply", &c)
 	return run(ctx, s, op, func(tx *Tx) (queue.Outcome, error) { return tx.apply(c) }, addOutcome)
 }
 

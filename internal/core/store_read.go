@@ -10,11 +10,11 @@ import (
 )
 
 // read runs apply as a read, unless the arguments were invalid.
-func read[T any](ctx context.Context, s *Store, invalid error, apply func(*Tx) (T, error)) (zero T, _ error) {
+func read[T any](ctx context.Context, s *Client, invalid error, c Call, apply func(*Tx) (T, error)) (zero T, _ error) {
 	if invalid != nil {
 		return zero, invalid
 	}
-	return run(ctx, s, &Op{Kind: Read}, apply, nil)
+	return run(ctx, s, &Op{Kind: Read, Call: c}, apply, nil)
 }
 
 // CheckQueues returns the error for the first invalid queue name.
@@ -37,27 +37,31 @@ func checkLimit(limit int) error {
 const defaultPage = 100
 
 // Cursor implements queue.Store.
-func (s *Store) Cursor(ctx context.Context, name string) (string, error) {
-	return read(ctx, s, queue.CheckQueue(name), func(tx *Tx) (string, error) {
+func (s *Client) Cursor(ctx context.Context, name string) (string, error) {
+	return read(ctx, s, queue.CheckQueue(name), call("cursor", name), func(tx *Tx) (string, error) {
 		q, _ := tx.queue(name).visible()
 		return q.Cursor, nil
 	})
 }
 
 // Peek implements queue.Store.
-func (s *Store) Peek(ctx context.Context, name string, n int) ([]queue.Entry, error) {
+func (s *Client) Peek(ctx context.Context, name string, n int) ([]queue.Entry, error) {
 	err := cmp.Or(queue.CheckQueue(name), checkLimit(n))
-	return read(ctx, s, err, func(tx *Tx) ([]queue.Entry, error) { return tx.peek(name, n), nil })
+	return read(ctx, s, err, call("peek", name, n), func(tx *Tx) ([]queue.Entry, error) {
+		return tx.peek(name, n), nil
+	})
 }
 
 // Show implements queue.Store.
-func (s *Store) Show(ctx context.Context, name, id string) ([]queue.Entry, error) {
+func (s *Client) Show(ctx context.Context, name, id string) ([]queue.Entry, error) {
 	err := cmp.Or(queue.CheckQueue(name), queue.CheckID(id))
-	return read(ctx, s, err, func(tx *Tx) ([]queue.Entry, error) { return tx.show(name, id) })
+	return read(ctx, s, err, call("show", name, id), func(tx *Tx) ([]queue.Entry, error) {
+		return tx.show(name, id)
+	})
 }
 
 // List implements queue.Store.
-func (s *Store) List(ctx context.Context, name string, o queue.ListOptions) (queue.Page, error) {
+func (s *Client) List(ctx context.Context, name string, o queue.ListOptions) (queue.Page, error) {
 	if o.State != "" && stateIndexes[o.State] == nil {
 		return queue.Page{}, fmt.Errorf("state %q is not ready, scheduled, blocked or processing (the first three are pending; failed messages have their own list): %w", o.State, queue.ErrInvalid)
 	}
@@ -71,11 +75,13 @@ func (s *Store) List(ctx context.Context, name string, o queue.ListOptions) (que
 	}
 	o.Limit = cmp.Or(o.Limit, defaultPage)
 	err := cmp.Or(queue.CheckQueue(name), checkLimit(o.Limit), queue.CheckText("key", o.Key))
-	return read(ctx, s, err, func(tx *Tx) (queue.Page, error) { return tx.list(name, from, o), nil })
+	return read(ctx, s, err, call("list", name, from, o), func(tx *Tx) (queue.Page, error) {
+		return tx.list(name, from, o), nil
+	})
 }
 
 // ListFailed implements queue.Store.
-func (s *Store) ListFailed(ctx context.Context, f queue.FailedFilter, o queue.ListOptions) (queue.Page, error) {
+func (s *Client) ListFailed(ctx context.Context, f queue.FailedFilter, o queue.ListOptions) (queue.Page, error) {
 	if o.State != "" && o.State != queue.Failed {
 		return queue.Page{}, fmt.Errorf("state %q does not apply to failed messages: %w", o.State, queue.ErrInvalid)
 	}
@@ -84,17 +90,21 @@ func (s *Store) ListFailed(ctx context.Context, f queue.FailedFilter, o queue.Li
 	if f.Queue != "" {
 		err = cmp.Or(err, queue.CheckQueue(f.Queue))
 	}
-	return read(ctx, s, err, func(tx *Tx) (queue.Page, error) { return tx.listFailed(f, o), nil })
+	return read(ctx, s, err, call("listFailed", f, o), func(tx *Tx) (queue.Page, error) {
+		return tx.listFailed(f, o), nil
+	})
 }
 
 // ShowFailed implements queue.Store.
-func (s *Store) ShowFailed(ctx context.Context, name string, f queue.FailedFilter) (queue.Entry, error) {
-	return read(ctx, s, checkFailed(f.Namespace, name), func(tx *Tx) (queue.Entry, error) { return tx.showFailed(f.Namespace, name) })
+func (s *Client) ShowFailed(ctx context.Context, name string, f queue.FailedFilter) (queue.Entry, error) {
+	return read(ctx, s, checkFailed(f.Namespace, name), call("showFailed", f.Namespace, name), func(tx *Tx) (queue.Entry, error) {
+		return tx.showFailed(f.Namespace, name)
+	})
 }
 
 // Status implements queue.Store.
-func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
-	return read(ctx, s, CheckQueues(o.Queues), func(tx *Tx) (queue.Status, error) {
+func (s *Client) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+	return read(ctx, s, CheckQueues(o.Queues), call("status", o.Queues), func(tx *Tx) (queue.Status, error) {
 		return tx.Status(o.Queues), nil
 	})
 }

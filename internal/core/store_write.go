@@ -11,61 +11,61 @@ import (
 )
 
 // Enqueue implements queue.Store.
-func (s *Store) Enqueue(ctx context.Context, name string, m queue.Message) (queue.Enqueued, error) {
+func (s *Client) Enqueue(ctx context.Context, name string, m queue.Message) (queue.Enqueued, error) {
 	out, err := s.change(ctx, queue.EnqueueChange{Queue: name, Message: m})
 	return out.Enqueued, err
 }
 
 // Ack implements queue.Store.
-func (s *Store) Ack(ctx context.Context, r queue.Receipt) error {
+func (s *Client) Ack(ctx context.Context, r queue.Receipt) error {
 	_, err := s.change(ctx, queue.AckChange{Receipt: r})
 	return err
 }
 
 // Release implements queue.Store.
-func (s *Store) Release(ctx context.Context, r queue.Receipt, o queue.ReleaseOptions) error {
+func (s *Client) Release(ctx context.Context, r queue.Receipt, o queue.ReleaseOptions) error {
 	_, err := s.change(ctx, queue.ReleaseChange{Receipt: r, Options: o})
 	return err
 }
 
 // Retry implements queue.Store.
-func (s *Store) Retry(ctx context.Context, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
+func (s *Client) Retry(ctx context.Context, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
 	out, err := s.change(ctx, queue.RetryChange{Receipt: r, Options: o})
 	return out.Returned, err
 }
 
 // Extend implements queue.Store.
-func (s *Store) Extend(ctx context.Context, r queue.Receipt, lease time.Duration) (time.Time, error) {
+func (s *Client) Extend(ctx context.Context, r queue.Receipt, lease time.Duration) (time.Time, error) {
 	out, err := s.change(ctx, queue.ExtendChange{Receipt: r, Lease: lease})
 	return out.Deadline, err
 }
 
 // Fail implements queue.Store.
-func (s *Store) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
+func (s *Client) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
 	out, err := s.change(ctx, queue.FailChange{Receipt: r, Options: o})
 	return out.Failed, err
 }
 
 // ReplacePayload implements queue.Store.
-func (s *Store) ReplacePayload(ctx context.Context, r queue.Receipt, payload []byte) error {
+func (s *Client) ReplacePayload(ctx context.Context, r queue.Receipt, payload []byte) error {
 	_, err := s.change(ctx, queue.ReplacePayloadChange{Receipt: r, Payload: payload})
 	return err
 }
 
 // Reprocess implements queue.Store.
-func (s *Store) Reprocess(ctx context.Context, name string, o queue.ReprocessOptions) error {
+func (s *Client) Reprocess(ctx context.Context, name string, o queue.ReprocessOptions) error {
 	_, err := s.change(ctx, queue.ReprocessChange{FailedName: name, Options: o})
 	return err
 }
 
 // Purge implements queue.Store.
-func (s *Store) Purge(ctx context.Context, name string, o queue.PurgeOptions) error {
+func (s *Client) Purge(ctx context.Context, name string, o queue.PurgeOptions) error {
 	_, err := s.change(ctx, queue.PurgeChange{FailedName: name, Options: o})
 	return err
 }
 
 // EnqueueBatch implements queue.Store.
-func (s *Store) EnqueueBatch(ctx context.Context, name string, messages []queue.Message) ([]queue.Enqueued, error) {
+func (s *Client) EnqueueBatch(ctx context.Context, name string, messages []queue.Message) ([]queue.Enqueued, error) {
 	if err := queue.CheckQueue(name); err != nil || len(messages) == 0 {
 		return nil, err
 	}
@@ -77,6 +77,7 @@ func (s *Store) EnqueueBatch(ctx context.Context, name string, messages []queue.
 	if err != nil {
 		return nil, err
 	}
+	op.Call = call("enqueueBatch", name, prepared)
 	return run(ctx, s, op, func(tx *Tx) ([]queue.Enqueued, error) {
 		out := make([]queue.Enqueued, len(prepared))
 		return out, eachOfBatch(len(prepared), func(i int) (err error) {
@@ -87,25 +88,28 @@ func (s *Store) EnqueueBatch(ctx context.Context, name string, messages []queue.
 }
 
 // Claim implements queue.Store.
-func (s *Store) Claim(ctx context.Context, name string, o queue.ClaimOptions) (queue.Claimed, error) {
+func (s *Client) Claim(ctx context.Context, name string, o queue.ClaimOptions) (queue.Claimed, error) {
 	o, err := o.Checked()
 	if err := cmp.Or(queue.CheckQueue(name), err); err != nil {
 		return queue.Claimed{}, err
 	}
 	// Keep going if a transaction reached its work limit before a deliverable
 	// message: an empty result must mean that nothing is due.
+	type step struct {
+		Claimed queue.Claimed
+		More    bool
+	}
 	var all queue.Claimed
 	for more := true; more && len(all.Deliveries) == 0; {
-		out, err := run(ctx, s, &Op{Kind: Grow}, func(tx *Tx) (out queue.Claimed, _ error) {
-			out, more = tx.claim(name, o)
-			out.Damaged = slices.Concat(all.Damaged, out.Damaged)
+		out, err := run(ctx, s, &Op{Kind: Grow, Call: call("claim", name, o)}, func(tx *Tx) (out step, _ error) {
+			out.Claimed, out.More = tx.claim(name, o)
 			return out, nil
-		}, func(u *queue.UncertainError, out queue.Claimed) {
-			u.Deliveries, u.Damaged = out.Deliveries, out.Damaged
+		}, func(u *queue.UncertainError, out step) {
+			u.Deliveries, u.Damaged = out.Claimed.Deliveries, slices.Concat(all.Damaged, out.Claimed.Damaged)
 		})
 		switch {
 		case err == nil:
-			all = out
+			all.Deliveries, all.Damaged, more = out.Claimed.Deliveries, append(all.Damaged, out.Claimed.Damaged...), out.More
 		case len(all.Damaged) > 0 && !errors.Is(err, queue.ErrUncertain):
 			return all, nil // those are committed; the next claim returns the error
 		default:
@@ -116,7 +120,7 @@ func (s *Store) Claim(ctx context.Context, name string, o queue.ClaimOptions) (q
 }
 
 // Load implements queue.Store.
-func (s *Store) Load(ctx context.Context, name, id string, o queue.LoadOptions) (queue.Delivery, error) {
+func (s *Client) Load(ctx context.Context, name, id string, o queue.LoadOptions) (queue.Delivery, error) {
 	out, err := s.change(ctx, queue.LoadChange{Queue: name, ID: id, Options: o})
 	switch {
 	case err != nil:
@@ -128,12 +132,12 @@ func (s *Store) Load(ctx context.Context, name, id string, o queue.LoadOptions) 
 }
 
 // Reap implements queue.Store.
-func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+func (s *Client) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
 	o, err := o.Checked()
 	if err != nil {
 		return nil, err
 	}
-	return run(ctx, s, &Op{Kind: Settle, Reaps: true}, func(tx *Tx) ([]queue.Returned, error) {
+	return run(ctx, s, &Op{Kind: Settle, Reaps: true, Call: call("reap", o)}, func(tx *Tx) ([]queue.Returned, error) {
 		if o.Receipt == nil {
 			return tx.reap(o)
 		}
@@ -143,7 +147,7 @@ func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned
 }
 
 // Clear implements queue.Store.
-func (s *Store) Clear(ctx context.Context, name string, o queue.ClearOptions) (uint64, error) {
+func (s *Client) Clear(ctx context.Context, name string, o queue.ClearOptions) (uint64, error) {
 	if o.Leased {
 		return s.remove(ctx, name, clearAll)
 	}
@@ -151,53 +155,55 @@ func (s *Store) Clear(ctx context.Context, name string, o queue.ClearOptions) (u
 }
 
 // DeleteQueue implements queue.Store.
-func (s *Store) DeleteQueue(ctx context.Context, name string) (uint64, error) {
+func (s *Client) DeleteQueue(ctx context.Context, name string) (uint64, error) {
 	return s.remove(ctx, name, deleteQueue)
 }
 
-func (s *Store) remove(ctx context.Context, name string, removal Removal) (uint64, error) {
+func (s *Client) remove(ctx context.Context, name string, removal Removal) (uint64, error) {
 	if err := queue.CheckQueue(name); err != nil {
 		return 0, err
 	}
-	var done bool
-	removed, err := run(ctx, s, &Op{Kind: Settle}, func(tx *Tx) (uint64, error) {
+	type step struct {
+		Removed uint64
+		Done    bool
+	}
+	out, err := run(ctx, s, &Op{Kind: Settle, Call: call("remove", name, removal)}, func(tx *Tx) (step, error) {
 		q := tx.writable(name)
 		q.Removal = removal
 		_, removed := q.visible()
-		done = q.continueRemoval()
-		return removed, nil
-	}, func(u *queue.UncertainError, removed uint64) { u.Cleared = removed })
-	if err == nil && !done {
+		return step{removed, q.continueRemoval()}, nil
+	}, func(u *queue.UncertainError, out step) { u.Cleared = out.Removed })
+	if err == nil && !out.Done {
 		// The marker is durable, so the call has succeeded. If a step fails, the
 		// next change to the queue repeats it and returns its error.
-		_ = FinishRemoval(ctx, s.backend, name)
+		_ = FinishRemoval(ctx, s.runner, name)
 	}
-	return removed, err
+	return out.Removed, err
 }
 
 // Pause implements queue.Store.
-func (s *Store) Pause(ctx context.Context, name string) error {
-	return s.configure(ctx, name, func(q *Queue) { q.Paused = true })
+func (s *Client) Pause(ctx context.Context, name string) error {
+	return s.configure(ctx, name, call("setPaused", name, true), func(q *Queue) { q.Paused = true })
 }
 
 // Resume implements queue.Store.
-func (s *Store) Resume(ctx context.Context, name string) error {
-	return s.configure(ctx, name, func(q *Queue) { q.Paused = false })
+func (s *Client) Resume(ctx context.Context, name string) error {
+	return s.configure(ctx, name, call("setPaused", name, false), func(q *Queue) { q.Paused = false })
 }
 
 // SetFailedNamespace implements queue.Store.
-func (s *Store) SetFailedNamespace(ctx context.Context, name, namespace string) error {
+func (s *Client) SetFailedNamespace(ctx context.Context, name, namespace string) error {
 	if err := queue.CheckNamespace(namespace); err != nil {
 		return err
 	}
-	return s.configure(ctx, name, func(q *Queue) { q.Namespace = namespace })
+	return s.configure(ctx, name, call("setNamespace", name, namespace), func(q *Queue) { q.Namespace = namespace })
 }
 
-func (s *Store) configure(ctx context.Context, name string, change func(*Queue)) error {
+func (s *Client) configure(ctx context.Context, name string, c Call, change func(*Queue)) error {
 	if err := queue.CheckQueue(name); err != nil {
 		return err
 	}
-	return Run(ctx, s.backend, &Op{Kind: Grow, Apply: func(tx *Tx) error {
+	return Run(ctx, s.runner, &Op{Kind: Grow, Call: c, Apply: func(tx *Tx) error {
 		change(&tx.writable(name).Queue)
 		return nil
 	}})

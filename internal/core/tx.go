@@ -6,8 +6,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"example.com/holdfast/queue"
 )
 
 // Tables is an engine's ordered record storage inside one transaction. Reads see
@@ -239,7 +237,7 @@ func (tx *Tx) cause(text string) string {
 // increment returns n+1, and aborts if that would exceed MaxNumber.
 func increment(n uint64, what string) uint64 {
 	if n >= MaxNumber {
-		abortIf(fmt.Errorf("%s has reached %d: %w", what, n, queue.ErrFull))
+		abortIf(exhausted(what, n))
 	}
 	return n + 1
 }

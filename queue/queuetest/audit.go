@@ -97,7 +97,7 @@ func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 func (s *fixture) auditEntry(name string, e queue.Entry) {
 	s.Helper()
 	leased := e.State == queue.Processing
-	receipt := queue.Receipt{Store: e.Receipt.Store, Queue: e.Queue, ID: e.ID, Generation: e.Generation, Attempt: e.Attempts}
+	receipt := queue.Receipt{Store: e.Receipt.Store, Queue: e.Queue, ID: e.ID, Generation: e.Generation, Attempt: e.Attempts, Nonce: e.Receipt.Nonce}
 	over := leased && !e.Deadline.IsZero() && !s.Now().Before(e.Deadline)
 	ended := e.Attempts
 	if leased && ended > 0 {

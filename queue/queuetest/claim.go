@@ -44,7 +44,7 @@ func claimDelivery(s *fixture) {
 	ds := s.claim(mail, queue.ClaimOptions{Lease: 90 * time.Second})
 	equal(s, "claimed", ids(ds), "a")
 	d := ds[0]
-	want := queue.Receipt{Store: d.Receipt.Store, Queue: mail, ID: "a", Generation: e.Generation, Attempt: 1}
+	want := queue.Receipt{Store: d.Receipt.Store, Queue: mail, ID: "a", Generation: e.Generation, Attempt: 1, Nonce: d.Receipt.Nonce}
 	if d.Receipt != want || d.Receipt.Store == "" {
 		s.Fatalf("got receipt %s, want %s", d.Receipt, want)
 	}

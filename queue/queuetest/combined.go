@@ -197,11 +197,10 @@ func combinedFollowUp(s *fixture) {
 }
 
 func combinedLife(s *fixture) {
-	s.puts(spool, "x")
-	r := s.take(spool, "x").Receipt // used to predict a later receipt
-	r.Queue, r.ID, r.Generation = mail, "a", s.put(mail, "a").Generation
+	s.puts(mail, "a")
+	r := s.take(mail, "a").Receipt
 	out := s.update(
-		queue.LoadChange{Queue: mail, ID: "a"},
+		queue.ExtendChange{Receipt: r},
 		queue.ReapChange{Receipt: r},
 		queue.ExtendChange{Receipt: r, Lease: minute}, // the worker is still alive
 		queue.FailChange{Receipt: r},
@@ -212,7 +211,7 @@ func combinedLife(s *fixture) {
 	)
 	equal(s, "claimed", ids(out[5].Claimed.Deliveries)+ids(out[7].Claimed.Deliveries), "a")
 	equal(s, "attempt", out[5].Claimed.Deliveries[0].Attempt(), 2)
-	r.Attempt = 2
+	r = out[5].Claimed.Deliveries[0].Receipt
 	s.update(queue.AckChange{Receipt: r}, queue.ClaimChange{Queue: mail})
 	s.wantGauges(mail, gauges{processing: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 3, Reaped: 1, Failed: 1, Reprocessed: 1, Completed: 1})

@@ -3,6 +3,7 @@
 package display
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -64,9 +65,10 @@ const MinAbbreviation = 8
 
 // ShortReceipt returns the shortest suffix of r that commands accept.
 func ShortReceipt(r queue.Receipt) string {
-	dot := strings.LastIndexByte(r.Generation, '.')
+	token := cmp.Or(r.Nonce, r.Generation)
+	dot := strings.LastIndexByte(token, '.')
 	if dot < MinAbbreviation {
 		return r.String()
 	}
-	return r.Generation[dot-MinAbbreviation:] + ":" + strconv.FormatUint(r.Attempt, 10)
+	return token[dot-MinAbbreviation:] + ":" + strconv.FormatUint(r.Attempt, 10)
 }

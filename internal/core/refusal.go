@@ -1,0 +1,77 @@
+package core
+
+import (
+	"fmt"
+
+	"example.com/holdfast/queue"
+)
+
+// Refusals returns the constructors of the errors that transitions return. A
+// state machine on a server reports a name and arguments, so that its errors
+// are the same.
+func Refusals() map[string]any {
+	return map[string]any{
+		"duplicate":      duplicate,
+		"notFound":       notFound,
+		"messageLeased":  messageLeased,
+		"keyBusy":        keyBusy,
+		"otherStore":     otherStore,
+		"failedExists":   failedExists,
+		"notFailed":      notFailed,
+		"inFlight":       inFlight,
+		"exhausted":      exhausted,
+		"stale":          stale,
+		"gone":           gone,
+		"updateRefused":  updateRefused,
+		"batchRefused":   batchRefused,
+		"removalPending": func(name string) error { return removalPending{name} },
+	}
+}
+
+func duplicate(name, id, state string) error {
+	return fmt.Errorf("%s/%s is %s: %w", name, id, state, queue.ErrDuplicate)
+}
+
+func notFound(name, id string) error {
+	return fmt.Errorf("%s/%s: %w", name, id, queue.ErrNotFound)
+}
+
+func messageLeased(name, id string, attempt uint64, l *Lease) error {
+	return fmt.Errorf("%s/%s %s, attempt %d, label %q: %w", name, id, l.until(), attempt, l.Label, queue.ErrLeased)
+}
+
+func keyBusy(name, id, key string) error {
+	return fmt.Errorf("%s/%s: another message of its key %q: %w", name, id, key, queue.ErrLeased)
+}
+
+func otherStore(r queue.Receipt, store string) error {
+	return fmt.Errorf("%s names store %s, this is %s: %w", r, r.Store, store, queue.ErrInvalidReceipt)
+}
+
+func failedExists(failedName, name, id string) error {
+	return fmt.Errorf("failed %q, from %s/%s: %w", failedName, name, id, queue.ErrFailedExists)
+}
+
+func notFailed(failedName string) error {
+	return fmt.Errorf("%q: %w", failedName, queue.ErrNotFailed)
+}
+
+func inFlight(name, id string) error {
+	return fmt.Errorf("%s/%s: %w", name, id, queue.ErrInFlight)
+}
+
+func exhausted(what string, n uint64) error {
+	return fmt.Errorf("%s has reached %d: %w", what, n, queue.ErrFull)
+}
+
+func stale(r queue.Receipt, current uint64, reason string) error {
+	return &queue.LostError{Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Current: current, Reason: reason, Err: queue.ErrStale}
+}
+
+func gone(r queue.Receipt, reason string) error {
+	return &queue.LostError{Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Reason: reason, Err: queue.ErrGone}
+}
+
+func updateRefused(index int, err error) error { return &queue.UpdateError{Index: index, Err: err} }
+
+func batchRefused(refused []queue.Refusal) error { return &queue.BatchError{Refused: refused} }
