@@ -17,6 +17,30 @@ func (c *class) Unwrap() error { return c.of }
 
 func kind(text string, of error) error { return &class{text, of} }
 
+// Errors from opening or creating a store. Nothing was changed.
+var (
+	// ErrNoStore is returned when the location holds no store.
+	ErrNoStore = kind("no store here", ErrNeedsOperator)
+
+	// ErrExists is returned by Create when the location holds a store already.
+	ErrExists = errors.New("a store is here already")
+
+	// ErrNotEmpty is returned by Create when the location holds other data.
+	ErrNotEmpty = errors.New("the location is not empty")
+
+	// ErrVersion is returned when the location holds another program's data, or
+	// a store in a format that this version does not read.
+	ErrVersion = kind("not a store format that this version reads", ErrNeedsOperator)
+
+	// ErrUnsafe is returned when file permissions or server settings would put
+	// messages at risk. The error names what to change.
+	ErrUnsafe = kind("not safe to use", ErrNeedsOperator)
+
+	// ErrDenied is returned when a server refuses the credentials or a command,
+	// or its certificate cannot be verified.
+	ErrDenied = kind("access denied", ErrNeedsOperator)
+)
+
 // Errors for refused input.
 var (
 	// ErrInvalid is wrapped by every error for a bad argument. Nothing was
@@ -98,6 +122,25 @@ var (
 	// cannot cure: the store has to be recovered, restored or reopened. If the
 	// error also matches ErrUncertain, resolve that first.
 	ErrNeedsOperator = errors.New("the store needs an operator")
+
+	// ErrUnresolved is returned by a [Resolver] when the store no longer
+	// records whether the commit happened.
+	ErrUnresolved = errors.New("the outcome is no longer recorded")
+
+	// ErrUnavailable is returned when the store's server cannot be reached.
+	// Nothing was changed, and the call may be repeated.
+	ErrUnavailable = errors.New("the store is unavailable")
+
+	// ErrCorrupt is returned when stored data violates the format. Nothing is
+	// repaired automatically.
+	ErrCorrupt = kind("the store is corrupt", ErrNeedsOperator)
+
+	// ErrReplaced is returned when the store was moved, deleted or replaced
+	// while it was open. Close it and open it again.
+	ErrReplaced = kind("the store was moved or replaced while open", ErrNeedsOperator)
+
+	// ErrReadOnly is returned for a change to a store that was opened read-only.
+	ErrReadOnly = kind("the store is read-only", ErrNeedsOperator)
 
 	// ErrClosed is returned when the store was closed.
 	ErrClosed = errors.New("the store is closed")

@@ -7,20 +7,21 @@ import (
 	"fmt"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
 // Errors from opening or creating a store.
 var (
 	// ErrNoStore is returned when the directory holds no store.
-	ErrNoStore = disk.ErrNoStore
+	ErrNoStore = queue.ErrNoStore
 
 	// ErrExists is returned by Create when the directory holds a store already.
-	ErrExists = disk.ErrExists
+	ErrExists = queue.ErrExists
 
 	// ErrNotEmpty is returned by Create when the directory holds other files.
 	// The error names one.
-	ErrNotEmpty = disk.ErrNotEmpty
+	ErrNotEmpty = queue.ErrNotEmpty
 
 	// ErrInterruptedInit is returned when Create was interrupted. Such a store
 	// has no messages, and ResumeCreate finishes it.
@@ -33,7 +34,7 @@ var (
 	// ErrUnsafe is returned when the directory belongs to somebody else, can be
 	// written by others, or holds a symbolic or hard link or another type of file
 	// where the store has its own.
-	ErrUnsafe = disk.ErrUnsafe
+	ErrUnsafe = queue.ErrUnsafe
 
 	// ErrFilesystem is returned for a network filesystem, and for one without
 	// flock or directory fsync.
@@ -41,7 +42,7 @@ var (
 
 	// ErrVersion is returned when the store has a format that this program does
 	// not read. The error names the remedy.
-	ErrVersion = disk.ErrVersion
+	ErrVersion = queue.ErrVersion
 
 	// ErrBusy is returned when an unlocked read (Options.LookAfter) repeatedly
 	// races with commits and Collect. The store is healthy; call again.
@@ -49,7 +50,7 @@ var (
 
 	// ErrCorrupt is returned when a file violates the format. Nothing is
 	// repaired automatically.
-	ErrCorrupt = disk.ErrCorrupt
+	ErrCorrupt = queue.ErrCorrupt
 )
 
 // ErrBackup is returned by Restore for an incomplete or damaged backup. A
@@ -64,14 +65,14 @@ var (
 
 	// ErrReplaced is returned when the directory was moved, or a part of the store
 	// was replaced under the open store. Close it and open it again.
-	ErrReplaced = disk.ErrReplaced
+	ErrReplaced = queue.ErrReplaced
 
 	// ErrDeferred is returned by Collect while a backup, a verification or
 	// another collection is running. Call it again later.
 	ErrDeferred = disk.ErrDeferred
 
 	// ErrReadOnly is returned for a change to a store opened with OpenReadOnly.
-	ErrReadOnly = disk.ErrReadOnly
+	ErrReadOnly = queue.ErrReadOnly
 
 	// ErrImporting is returned for a change to a queue with an open import.
 	// Reads still work. Finish or abandon the import.
@@ -82,7 +83,7 @@ var (
 
 	// ErrUnresolved is returned by Resolve when the store no longer remembers
 	// enough to say whether a commit happened. It never guesses.
-	ErrUnresolved = errors.New("the outcome is no longer recorded")
+	ErrUnresolved = queue.ErrUnresolved
 )
 
 // CorruptError reports a file that violates the format. Its fields are File

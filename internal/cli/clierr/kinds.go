@@ -73,23 +73,25 @@ var Kinds = []Kind{
 	{migrate.ErrNotClosed, "not_closed", ExitRefused, FallbackCommand},
 
 	{queue.ErrUncertain, "uncertain", ExitOperator, "holdfast recover --dir {dir}"},
-	{holdfast.ErrUnresolved, "unresolved", ExitOperator, FallbackCommand},
+	{queue.ErrUnresolved, "unresolved", ExitOperator, FallbackCommand},
 	{holdfast.ErrStaleLock, "stale_lock", ExitOperator, "holdfast recover --dir {dir}"},
-	{holdfast.ErrNoStore, "no_store", ExitOperator, "holdfast init --dir {dir}"}, // refined by Session.Report
+	{queue.ErrNoStore, "no_store", ExitOperator, "holdfast init --dir {dir}"}, // refined by Session.Report
 	{holdfast.ErrInterruptedInit, "interrupted_init", ExitOperator, "holdfast init --resume --dir {dir}"},
 	{holdfast.ErrInterruptedRestore, "interrupted_restore", ExitOperator, "rm -r {dir}/.fs-safe-queue-v2.restoring"},
 	{holdfast.ErrBackup, "bad_copy", ExitRefused, ""}, // only another backup helps
-	{holdfast.ErrUnsafe, "unsafe", ExitOperator, "ls -la {dir}"},
-	{holdfast.ErrVersion, "version", ExitOperator, "holdfast version"},
-	{holdfast.ErrCorrupt, "corrupt", ExitOperator, ""}, // see AdviceFor
-	{holdfast.ErrReplaced, "replaced", ExitOperator, FallbackCommand},
+	{queue.ErrUnsafe, "unsafe", ExitOperator, "ls -la {dir}"},
+	{queue.ErrVersion, "version", ExitOperator, "holdfast version"},
+	{queue.ErrCorrupt, "corrupt", ExitOperator, ""}, // see AdviceFor
+	{queue.ErrReplaced, "replaced", ExitOperator, FallbackCommand},
 
+	{queue.ErrDenied, "denied", ExitOperator, ""},
+	{queue.ErrUnavailable, "unavailable", ExitIO, ""},
 	{holdfast.ErrBusy, "busy", ExitIO, FallbackCommand},
-	{holdfast.ErrExists, "exists", ExitRefused, FallbackCommand},
-	{holdfast.ErrNotEmpty, "not_empty", ExitRefused, "holdfast init --dir {dir}/holdfast"},
+	{queue.ErrExists, "exists", ExitRefused, FallbackCommand},
+	{queue.ErrNotEmpty, "not_empty", ExitRefused, "holdfast init --dir {dir}/holdfast"},
 	{holdfast.ErrFilesystem, "unsupported_filesystem", ExitRefused, "df {dir}"},
 	{holdfast.ErrDeferred, "deferred", ExitRefused, "holdfast collect --dir {dir}"},
-	{holdfast.ErrReadOnly, "read_only", ExitRefused, FallbackCommand},
+	{queue.ErrReadOnly, "read_only", ExitRefused, FallbackCommand},
 	{holdfast.ErrImporting, "importing", ExitRefused, "holdfast status {queue} --dir {dir}"},
 	{holdfast.ErrNotImporting, "not_importing", ExitRefused, "holdfast status {queue} --dir {dir}"},
 
@@ -163,7 +165,7 @@ func AdviceFor(k Kind, err error) string {
 	if _, ok := errors.AsType[*holdfast.RecoverySpaceError](err); ok {
 		return "then try again" // collect would need the same recovery
 	}
-	if k.Err != holdfast.ErrCorrupt {
+	if k.Err != queue.ErrCorrupt {
 		return ""
 	}
 	return NoRepair

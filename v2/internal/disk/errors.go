@@ -15,21 +15,21 @@ import (
 
 // Package holdfast exports and documents these errors.
 var (
-	ErrNoStore            = needsOperator("no store here")
-	ErrExists             = errors.New("a store is here already")
-	ErrNotEmpty           = errors.New("the directory is not empty")
+	ErrNoStore            = queue.ErrNoStore
+	ErrExists             = queue.ErrExists
+	ErrNotEmpty           = queue.ErrNotEmpty
 	ErrInterruptedInit    = needsOperator("the creation of this store was interrupted")
 	ErrInterruptedRestore = needsOperator("a restore was interrupted here")
-	ErrUnsafe             = needsOperator("not safe to use")
+	ErrUnsafe             = queue.ErrUnsafe
 	ErrFilesystem         = needsOperator("the filesystem is not supported")
-	ErrVersion            = needsOperator("the store needs another version of this program")
+	ErrVersion            = queue.ErrVersion
 	ErrBusy               = errors.New("the store changes too fast to be read without its lock")
-	ErrCorrupt            = needsOperator("the store is corrupt")
+	ErrCorrupt            = queue.ErrCorrupt
 	ErrBackup             = errors.New("not a whole copy of a store")
 	ErrStaleLock          = needsOperator("the lock's last owner did not finish")
-	ErrReplaced           = needsOperator("the store was moved or replaced while open")
+	ErrReplaced           = queue.ErrReplaced
 	ErrDeferred           = errors.New("objects are being read: nothing can be removed now")
-	ErrReadOnly           = needsOperator("the store was opened for looking only")
+	ErrReadOnly           = queue.ErrReadOnly
 )
 
 // CorruptError reports a file that violates the format.
