@@ -47,7 +47,7 @@ func (r *migration) checkClosedInStore(ctx context.Context, m *marker) error {
 	failed, err := r.failedOf(m)
 	return errors.Join(&MarkerError{
 		What: ErrNotClosed, Dir: r.src.Dir(), Store: m.Store, Queue: m.Queue, Token: m.Token, Why: why,
-		Forgotten: true, Open: known, FailedDir: failed,
+		NotInStore: true, Open: known, FailedDir: failed,
 	}, err)
 }
 

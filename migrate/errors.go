@@ -58,9 +58,9 @@ var (
 	// inside a v2 store or contains one.
 	ErrInStore = errors.New("a v1 directory and a v2 store must not contain each other")
 
-	// ErrNothing is returned, in a *DirectoryError, when the queue directory
+	// ErrEmptySource is returned, in a *DirectoryError, when the queue directory
 	// holds no v1 files.
-	ErrNothing = errors.New("no v1 queue: the directory has no entry or other v1 file")
+	ErrEmptySource = errors.New("no v1 queue: the directory has no entry or other v1 file")
 
 	// ErrMarker is returned when a marker file is invalid.
 	ErrMarker = errors.New("the import marker cannot be read")
@@ -76,7 +76,7 @@ var (
 	ErrNoImport = errors.New("no import was started")
 
 	// ErrNotClosed is returned when RemoveSource finds the import open. Import
-	// and Abandon also return it, with MarkerError.Forgotten set, when the
+	// and Abandon also return it, with MarkerError.NotInStore set, when the
 	// marker is closed but the store has no record of that.
 	ErrNotClosed = errors.New("the import is not closed")
 )
@@ -90,14 +90,14 @@ func (e *LocksError) Error() string {
 		texts[i] = LockText(l)
 	}
 	next := "remove it only if you know that its owner is dead"
-	if e.AtWork() {
+	if e.Active() {
 		next = "its owner may still be running: stop it and try again"
 	}
 	return fmt.Sprintf("%v: %s; %s", ErrLocked, summarize(texts), next)
 }
 
-// AtWork reports whether a lock is recent enough to suggest a running owner.
-func (e *LocksError) AtWork() bool {
+// Active reports whether a lock is recent enough to suggest a running owner.
+func (e *LocksError) Active() bool {
 	return slices.ContainsFunc(e.Locks, func(l v1.HeldLock) bool { return !l.Stale() })
 }
 
@@ -175,17 +175,17 @@ type MarkerError struct {
 	What                error
 	Dir                 string
 	Store, Queue, Token string
-	Elsewhere           bool // Store differs from the store passed to the call
+	OtherStore          bool // Store differs from the store passed to the call
 
-	Forgotten bool   // the marker is closed, but the store disagrees
-	Open      bool   // if forgotten: the import is open in the store
-	FailedDir string // if forgotten: a failed directory with a marker of the same import
-	Why       string // may be empty
+	NotInStore bool   // the marker is closed, but the store disagrees
+	Open       bool   // if forgotten: the import is open in the store
+	FailedDir  string // if forgotten: a failed directory with a marker of the same import
+	Why        string // may be empty
 }
 
 func (e *MarkerError) Error() string {
 	which := "store"
-	if e.Elsewhere {
+	if e.OtherStore {
 		which = "another store,"
 	}
 	s := fmt.Sprintf("%s: %v: %s %s, queue %s, import %s", e.Dir, e.What, which, e.Store, e.Queue, e.Token)
@@ -198,7 +198,7 @@ func (e *MarkerError) Error() string {
 func (e *MarkerError) Unwrap() error { return e.What }
 
 // DirectoryError reports an unsuitable directory. It unwraps to ErrSwapped,
-// ErrInStore or ErrNothing.
+// ErrInStore or ErrEmptySource.
 type DirectoryError struct {
 	Dir  string
 	What error

@@ -161,7 +161,7 @@ func (m *marker) token() (v2.ImportToken, error) { return v2.ParseImportToken(m.
 
 // conflict returns a *MarkerError that describes m.
 func (m *marker) conflict(what error, store, dir, why string) error {
-	return &MarkerError{What: what, Dir: dir, Store: m.Store, Queue: m.Queue, Token: m.Token, Elsewhere: m.Store != store, Why: why}
+	return &MarkerError{What: what, Dir: dir, Store: m.Store, Queue: m.Queue, Token: m.Token, OtherStore: m.Store != store, Why: why}
 }
 
 // differences lists the files in which v differs from the manifest.

@@ -63,7 +63,7 @@ func (r *migration) checkRoles(v v1.Survey) error {
 	}
 	ofQueue := func(e v1.Entry) bool { return e.State != v1.EntryFailed }
 	if !v.Queue && !slices.ContainsFunc(v.Entries, ofQueue) {
-		return &DirectoryError{Dir: r.src.Dir(), What: ErrNothing}
+		return &DirectoryError{Dir: r.src.Dir(), What: ErrEmptySource}
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func TestRestoredStore(t *testing.T) {
 				} {
 					var m *MarkerError
 					if !errors.As(err, &m) || !errors.Is(err, ErrNotClosed) || errors.Is(err, ErrClosedSource) || !strings.Contains(err.Error(), "older copy") ||
-						!m.Forgotten || m.Open != open || m.Elsewhere || m.Queue != "mail" || m.Dir != s.from || m.FailedDir != s.fails {
+						!m.NotInStore || m.Open != open || m.OtherStore || m.Queue != "mail" || m.Dir != s.from || m.FailedDir != s.fails {
 						t.Errorf("%s of %+v: %v, %+v", call, o, err, m)
 					}
 				}
@@ -69,23 +69,23 @@ func TestRestoredStore(t *testing.T) {
 			// another import.
 			var m *MarkerError
 			must(t, os.Rename(s.fails, away))
-			if _, err := Import(ctx, older, missing); !errors.As(err, &m) || !m.Forgotten || m.FailedDir != "" {
+			if _, err := Import(ctx, older, missing); !errors.As(err, &m) || !m.NotInStore || m.FailedDir != "" {
 				t.Errorf("without the failed directory: %v, %+v", err, m)
 			}
 			must(t, os.Mkdir(s.fails, 0o700))
-			if _, err := Import(ctx, older, missing); !errors.As(err, &m) || !m.Forgotten || m.FailedDir != "" {
+			if _, err := Import(ctx, older, missing); !errors.As(err, &m) || !m.NotInStore || m.FailedDir != "" {
 				t.Errorf("with an empty one: %v, %+v", err, m)
 			}
 			others := filepath.Join(s.fails, ".holdfast-import")
 			text, err := os.ReadFile(filepath.Join(away, ".holdfast-import"))
 			must(t, err, os.WriteFile(others, []byte(strings.ReplaceAll(string(text), m.Token, v2.NewImportToken().String())), 0o600))
-			if _, err := Import(ctx, older, missing); !errors.As(err, &m) || !m.Forgotten || m.FailedDir != "" {
+			if _, err := Import(ctx, older, missing); !errors.As(err, &m) || !m.NotInStore || m.FailedDir != "" {
 				t.Errorf("with another import's: %v, %+v", err, m)
 			}
 			must(t, os.Remove(others))
 			moved := s.options()
 			moved.Failed = away
-			if _, err := Import(ctx, older, moved); !errors.As(err, &m) || !m.Forgotten || m.FailedDir != away {
+			if _, err := Import(ctx, older, moved); !errors.As(err, &m) || !m.NotInStore || m.FailedDir != away {
 				t.Errorf("with the failed directory elsewhere: %v, %+v", err, m)
 			}
 			must(t, os.Remove(s.fails), os.Rename(away, s.fails))
@@ -93,7 +93,7 @@ func TestRestoredStore(t *testing.T) {
 			if open {
 				_, err := Abandon(ctx, older, Options{Queue: "mail"})
 				must(t, err)
-				if _, err := Import(ctx, older, s.options()); !errors.As(err, &m) || !m.Forgotten || m.Open {
+				if _, err := Import(ctx, older, s.options()); !errors.As(err, &m) || !m.NotInStore || m.Open {
 					t.Errorf("taken back: %v", err)
 				}
 			}

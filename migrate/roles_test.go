@@ -209,11 +209,11 @@ func TestWrongDirectories(t *testing.T) {
 			o.From = filepath.Join(s.t.TempDir(), "link")
 			must(s.t, os.Symlink(s.store, o.From))
 		}, ErrInStore, "is a store"},
-		"empty": {func(s *fixture, o *Options) { must(s.t, os.Remove(s.path(v1.EntryPending, "a"))) }, ErrNothing, "no entry"},
+		"empty": {func(s *fixture, o *Options) { must(s.t, os.Remove(s.path(v1.EntryPending, "a"))) }, ErrEmptySource, "no entry"},
 		"something else": {func(s *fixture, o *Options) {
 			must(s.t, os.Remove(s.path(v1.EntryPending, "a")))
 			roleFile(s, "README")
-		}, ErrNothing, "no entry"},
+		}, ErrEmptySource, "no entry"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := roleFixture(t)
@@ -292,12 +292,12 @@ func TestMarkerOfAnotherStore(t *testing.T) {
 	must(t, err)
 	for call, do := range operations {
 		var where *MarkerError
-		if err := do(ctx, there, s.options()); !errors.As(err, &where) || !where.Elsewhere || where.Store != st.ID() || !strings.Contains(err.Error(), "another store, "+st.ID()) {
+		if err := do(ctx, there, s.options()); !errors.As(err, &where) || !where.OtherStore || where.Store != st.ID() || !strings.Contains(err.Error(), "another store, "+st.ID()) {
 			t.Errorf("%s elsewhere: %v", call, err)
 		}
 		o := s.options()
 		o.Queue = "news"
-		if err := do(ctx, st, o); !errors.As(err, &where) || where.Elsewhere || where.Queue != "mail" {
+		if err := do(ctx, st, o); !errors.As(err, &where) || where.OtherStore || where.Queue != "mail" {
 			t.Errorf("%s into another queue: %v", call, err)
 		}
 	}

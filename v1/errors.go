@@ -131,7 +131,7 @@ type LinkError struct {
 	Route    Route
 	From, To string
 	Errno    syscall.Errno // 0 if the call reported success
-	Imitated bool          // the call created a symlink instead
+	Emulated bool          // the call created a symlink instead
 }
 
 func (e *LinkError) Error() string {
@@ -140,7 +140,7 @@ func (e *LinkError) Error() string {
 		what, next = "rename without replacing", "this filesystem needs hard links or a v2 store"
 	}
 	why := "made something else (links are imitated here)"
-	if !e.Imitated {
+	if !e.Emulated {
 		why = "was refused: " + e.Errno.Error()
 	}
 	return fmt.Sprintf("%v: the %s from %s to %s %s; %s", ErrHelperUnavailable, what, e.From, e.To, why, next)

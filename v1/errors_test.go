@@ -48,7 +48,7 @@ func TestErrorTexts(t *testing.T) {
 		{busy, "l: file_lock_timeout: held by an owner that its record does not tell for 2s", []error{ErrLockTimeout}, []error{ErrLockStale}},
 		{refused, "helper-unavailable: the hard link from a to b was refused: " + syscall.EACCES.Error() + "; ClaimBy: RenameNoReplace needs none",
 			[]error{ErrHelperUnavailable, syscall.EACCES, fs.ErrPermission}, []error{syscall.EPERM}},
-		{&LinkError{Route: HardLink, From: "a", To: "b", Imitated: true},
+		{&LinkError{Route: HardLink, From: "a", To: "b", Emulated: true},
 			"helper-unavailable: the hard link from a to b made something else (links are imitated here); ClaimBy: RenameNoReplace needs none",
 			[]error{ErrHelperUnavailable}, []error{syscall.EACCES}},
 		{&LinkError{Route: RenameNoReplace, From: "a", To: "b", Errno: syscall.EINVAL},

@@ -31,7 +31,7 @@ func TestFault(t *testing.T) {
 		setup := sc.Setup
 		sc.Setup = func(t testing.TB, d *simfs.Disk) {
 			setup(t, d)
-			d.SetForgiving(true)
+			d.SetSyncRetryable(true)
 		}
 		explore.ExploreErrors(t, sc, sized(explore.Options{MaxImages: 1, AfterCheck: -1, Errnos: []syscall.Errno{syscall.EIO}}))
 	})

@@ -36,7 +36,7 @@ func wantImitated(t testing.TB, what string, err error) {
 	t.Helper()
 	var link *LinkError
 	unitIs(t, what, err, ErrHelperUnavailable, "imitated", "RenameNoReplace")
-	if !errors.As(err, &link) || !link.Imitated || link.Errno != 0 || link.Route != HardLink {
+	if !errors.As(err, &link) || !link.Emulated || link.Errno != 0 || link.Route != HardLink {
 		t.Errorf("%s: got %+v, want an imitated link", what, link)
 	}
 }

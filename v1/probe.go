@@ -60,5 +60,5 @@ func checkRealLink(dir fsguard.Dir, old, name string) error {
 	if err != nil || !there || info.Mode.IsRegular() {
 		return err
 	}
-	return &LinkError{Route: HardLink, From: old, To: name, Imitated: true}
+	return &LinkError{Route: HardLink, From: old, To: name, Emulated: true}
 }

@@ -252,7 +252,7 @@ func wantRefusal(err error, route Route, errno syscall.Errno) error {
 		return fmt.Errorf("got %v, want %v", err, ErrHelperUnavailable)
 	case !errors.As(err, &refused):
 		return fmt.Errorf("got %T %v, want a *LinkError", err, err)
-	case refused.Errno != errno || !errors.Is(err, errno) || refused.Route != route || refused.Imitated:
+	case refused.Errno != errno || !errors.Is(err, errno) || refused.Route != route || refused.Emulated:
 		return fmt.Errorf("got %+v, want %v by %v", refused, errno, route)
 	case refused.From == "" || refused.To == "" || !strings.Contains(err.Error(), errno.Error()):
 		return fmt.Errorf("%q does not tell enough", err)

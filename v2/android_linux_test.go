@@ -69,15 +69,15 @@ func TestSuiteUnderFilters(t *testing.T) {
 	l := sandbox.NewLauncher(t)
 	path := l.BuildTests(t)
 	for how, s := range map[sandbox.Confinement]sandbox.Suite{
-		sandbox.AsAppWithoutLinks: {Apart: makeLinks},
+		sandbox.AsAppWithoutLinks: {Exclude: makeLinks},
 		sandbox.AsApp:             {Only: parentTests(makeLinks)},
 	} {
 		t.Run(string(how), func(t *testing.T) {
 			t.Parallel()
 			apart := inMemory()
 			maps.Copy(apart, startProcesses)
-			maps.Copy(apart, s.Apart)
-			s.Apart, s.Skips = apart, allowedSkips
+			maps.Copy(apart, s.Exclude)
+			s.Exclude, s.Skips = apart, allowedSkips
 			if err := s.Run(t, l, how, path); err != nil {
 				t.Error(err)
 			}

@@ -57,15 +57,15 @@ type CollectReport struct {
 	Temps     int64 `json:"temps"`
 	TempBytes int64 `json:"temp_bytes"`
 
-	Named       int64 `json:"named"`       // objects in use
-	Repacked    int64 `json:"repacked"`    // payloads moved to new objects
-	Compactions int64 `json:"compactions"` // commits that compacted the index
+	LiveObjects int64 `json:"live_objects"` // objects in use
+	Repacked    int64 `json:"repacked"`     // payloads moved to new objects
+	Compactions int64 `json:"compactions"`  // commits that compacted the index
 
 	// Kept lists what Collect could not safely delete or repack, by reason.
 	Kept []CollectKept `json:"kept"`
 
-	Looked int64 `json:"looked"` // entries examined in the current pass
-	Total  int64 `json:"total"`  // entries of the current pass
+	Examined int64 `json:"examined"` // entries examined in the current pass
+	Total    int64 `json:"total"`    // entries of the current pass
 
 	Holds       int64         `json:"holds"`           // times that it took the lock
 	LongestHold time.Duration `json:"longest_hold_ns"` // not counting reading the state

@@ -62,7 +62,7 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 		t.Errorf("%d there, %d cut off, %d orphans: too few", len(there), len(cut), r.Orphans)
 	}
 	c, err := s.Collect(t.Context(), CollectOptions{DryRun: true}) // a real run also repacks
-	if err != nil || c.Objects != r.Orphans || c.Bytes != r.OrphanBytes || c.Named != r.Objects || len(c.Kept) > 0 {
+	if err != nil || c.Objects != r.Orphans || c.Bytes != r.OrphanBytes || c.LiveObjects != r.Objects || len(c.Kept) > 0 {
 		t.Errorf("collect: %+v, %v; want the orphans of %+v", c, err, r)
 	}
 	mustDo(t, second(s.Collect(t.Context(), CollectOptions{})))

@@ -28,7 +28,7 @@ func TestCollectInSteps(t *testing.T) {
 	steps := 0
 	r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 2, Progress: func(r CollectReport) {
 		steps++
-		if r.Looked > r.Total {
+		if r.Examined > r.Total {
 			t.Errorf("told %+v after %d holds", r, steps)
 		}
 		mustEnqueue(t, other, "mail", small(fmt.Sprint("between-", steps)))
@@ -116,7 +116,7 @@ func TestCollectAfterALostSync(t *testing.T) {
 		after, err := Open(context.Background(), crashDir, crashOptions(image.Process()))
 		mustDo(t, err)
 		if v, err := after.Verify(t.Context(), VerifyOptions{}); err != nil || !v.OK {
-			t.Errorf("%s: %+v, %v", image.Story(), v, err)
+			t.Errorf("%s: %+v, %v", image.Describe(), v, err)
 		}
 		after.Close()
 	}

@@ -26,7 +26,7 @@ func TestCollect(t *testing.T) {
 
 	want := CollectReport{
 		Done: true, Revision: s.session.Cached.State.Revision, Objects: garbage, Bytes: 3 * int64(len(small("m000").Payload)), Temps: 1, TempBytes: int64(len("half")),
-		Named: int64(len(names)) - garbage, Looked: int64(len(names)) + 1, Total: int64(len(names)) + 1, Holds: 2, Kept: []CollectKept{},
+		LiveObjects: int64(len(names)) - garbage, Examined: int64(len(names)) + 1, Total: int64(len(names)) + 1, Holds: 2, Kept: []CollectKept{},
 	}
 	got, err := s.Collect(t.Context(), CollectOptions{})
 	want.LiveBytes, want.ReserveBytes, want.FreedBytes = got.LiveBytes, 32<<10, want.Bytes+want.TempBytes
@@ -38,7 +38,7 @@ func TestCollect(t *testing.T) {
 		t.Errorf("found\n%swant\n%s", after, before)
 	}
 	want.Objects, want.Bytes, want.Temps, want.TempBytes, want.FreedBytes = 0, 0, 0, 0, 0
-	want.Looked, want.Total = want.Named, want.Named
+	want.Examined, want.Total = want.LiveObjects, want.LiveObjects
 	got, err = s.Collect(t.Context(), CollectOptions{})
 	if fmt.Sprint(got) != fmt.Sprint(want) || err != nil {
 		t.Errorf("collect again: %+v, %v\nwant %+v", got, err, want)

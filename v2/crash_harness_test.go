@@ -45,7 +45,7 @@ var processes atomic.Uint64
 // unique, and reproducible within an exploration.
 func crashOptions(fs fsguard.FS) *Options {
 	var seed [32]byte
-	if moment, ok := faultfs.Moment(fs); ok {
+	if moment, ok := faultfs.Seed(fs); ok {
 		binary.LittleEndian.PutUint64(seed[8:], moment[0])
 		binary.LittleEndian.PutUint64(seed[16:], moment[1])
 	} else {
@@ -170,7 +170,7 @@ type stepError struct{ error }
 
 func (e stepError) Unwrap() error { return e.error }
 
-func (e stepError) Alike() string {
+func (e stepError) DedupKey() string {
 	var u *queue.UncertainError
 	if errors.As(e.error, &u) {
 		return "uncertain " + u.Commit

@@ -163,6 +163,6 @@ func TestCrashImportRunAgain(t *testing.T) {
 		if raceDetector() {
 			return
 		}
-		explore.ExploreErrors(t, sc, samplePoints(explore.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}))
+		explore.ExploreErrors(t, sc, samplePoints(explore.Options{MaxImages: 1, AfterCheck: -1, Nondeterministic: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}))
 	})
 }

@@ -103,7 +103,7 @@ func TestFault(t *testing.T) {
 		}
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			o := explore.Options{MaxImages: 2, AfterCheck: -1, Uneven: true, Every: 41}
+			o := explore.Options{MaxImages: 2, AfterCheck: -1, Nondeterministic: true, Every: 41}
 			switch {
 			case raceDetector():
 				o.Errnos = []syscall.Errno{syscall.EIO}
@@ -131,7 +131,7 @@ func TestFaultThenExit(t *testing.T) {
 			c.leave = true
 			t.Run(c.name, func(t *testing.T) {
 				t.Parallel()
-				o := explore.Options{MaxImages: 2, AfterCheck: 2, Uneven: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}
+				o := explore.Options{MaxImages: 2, AfterCheck: 2, Nondeterministic: true, Errnos: []syscall.Errno{syscall.EIO, syscall.ENOSPC}}
 				if c.manyObjects() {
 					o.Errnos = o.Errnos[:1]
 				}
@@ -190,7 +190,7 @@ func TestCrashCreate(t *testing.T) {
 			if raceDetector() {
 				t.Skip("a creation is one goroutine's: explored without the race detector")
 			}
-			explore.ExploreErrors(t, sc, sampleImages(explore.Options{MaxImages: 4, AfterCheck: -1, Uneven: true, Every: sized(41, 11)}))
+			explore.ExploreErrors(t, sc, sampleImages(explore.Options{MaxImages: 4, AfterCheck: -1, Nondeterministic: true, Every: sized(41, 11)}))
 		})
 	}
 }
@@ -211,7 +211,7 @@ func TestFaultResumeOfAWholeStore(t *testing.T) {
 			j.Ack("refused", nil)
 		}
 	}
-	explore.ExploreErrors(t, sc, sampleImages(explore.Options{MaxImages: 4, AfterCheck: -1, Uneven: true}))
+	explore.ExploreErrors(t, sc, sampleImages(explore.Options{MaxImages: 4, AfterCheck: -1, Nondeterministic: true}))
 }
 
 // checkCreated opens the store, finishing an interrupted creation if necessary.

@@ -294,7 +294,7 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 // count.
 func interruptCreate(d *simfs.Disk, way func(context.Context, string, *Options) (*Store, error), plan faultfs.Plan) int {
 	p := d.Process()
-	plan.Spell, plan.OnStop = true, p.Kill
+	plan.SplitWrites, plan.OnStop = true, p.Kill
 	w := faultfs.Wrap(p, plan)
 	if s, err := way(context.Background(), simDir, &Options{fs: w}); err == nil {
 		s.Close()

@@ -44,7 +44,7 @@ var (
 	// not read. The error names the remedy.
 	ErrVersion = queue.ErrVersion
 
-	// ErrBusy is returned when an unlocked read (Options.LookAfter) repeatedly
+	// ErrBusy is returned when an unlocked read (Options.ReadLockTimeout) repeatedly
 	// races with commits and Collect. The store is healthy; call again.
 	ErrBusy = disk.ErrBusy
 

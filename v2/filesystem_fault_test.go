@@ -38,7 +38,7 @@ var (
 
 	// The backing device is full, but the filesystem stays usable.
 	backingDeviceFull = filesystemFault{name: "backing device is full", errnos: []error{unix.ENOSPC},
-		injectFault: func(d *mount.Device, _ *mount.Mount) error { return d.Starve() }}
+		injectFault: func(d *mount.Device, _ *mount.Mount) error { return d.ExhaustBacking() }}
 )
 
 var filesystemFaults = map[string][]filesystemFault{
@@ -254,7 +254,7 @@ func (c baseImage) pass(t *testing.T, base *history.Model, next history.Step, at
 	ctx := t.Context()
 	x := c.open(t)
 	e, injected := x.call(t, backingDeviceFull, next, at)
-	mustDo(t, x.d.Feed())
+	mustDo(t, x.d.RestoreBacking())
 	m, happened := matchModel(t, base.Clone(), x.Store, killQueues, &next)
 	if happened != (e.result == resultDone) {
 		t.Errorf("%s, and happened is %v", e.result, happened)
@@ -328,7 +328,7 @@ type baseImage struct{ before *mount.Device }
 
 // newBaseImage formats a device and copies the template store, if any, onto it.
 func newBaseImage(t *testing.T, k mount.Kind, template string) baseImage {
-	d := mount.NewPlace(t).Format(k)
+	d := mount.NewWorkspace(t).Format(k)
 	if template != "" {
 		m := d.Mount()
 		placeStore(t, template, filepath.Join(m.Dir, "store"))

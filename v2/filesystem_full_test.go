@@ -83,7 +83,7 @@ func TestFullFilesystem(t *testing.T) {
 	}
 	onFilesystems(t, kinds, func(t *testing.T, k mount.Kind) {
 		f := of[k.Name]
-		dir := mount.NewPlace(t).Mount(k).Dir
+		dir := mount.NewWorkspace(t).Mount(k).Dir
 		if f.inside != nil {
 			mount.NeedTool(t, "btrfs")
 			dir = f.inside(t, dir)

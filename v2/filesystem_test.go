@@ -33,7 +33,7 @@ func onFilesystems(t *testing.T, kinds []mount.Kind, run func(t *testing.T, k mo
 		t.Run(k.Name, func(t *testing.T) {
 			t.Parallel()
 			mount.NeedKind(t, k)
-			if mount.Alone(t) {
+			if mount.Isolate(t) {
 				run(t, k)
 			}
 		})
@@ -76,9 +76,9 @@ func placeStore(t testing.TB, from, to string) {
 // TestFilesystems runs the API and the kill test on each filesystem, including a
 // case-insensitive one.
 func TestFilesystems(t *testing.T) {
-	kinds := firstOf(mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs, mount.F2FS, mount.Overlay, mount.Tmpfs, mount.Folding)
+	kinds := firstOf(mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs, mount.F2FS, mount.Overlay, mount.Tmpfs, mount.CaseFold)
 	onFilesystems(t, kinds, func(t *testing.T, k mount.Kind) {
-		m := mount.NewPlace(t).Mount(k)
+		m := mount.NewWorkspace(t).Mount(k)
 		t.Run("exercise API", func(t *testing.T) {
 			dir := filepath.Join(m.Dir, "life")
 			if lines, err := start(t, "live on a filesystem", dir).Rest(); err != nil {

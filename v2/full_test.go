@@ -71,7 +71,7 @@ func (f *fullStore) check(t *testing.T) {
 	verify := func(d *simfs.Disk) Report {
 		r, err := VerifyDir(context.Background(), simDir, &Options{fs: d.Process()}, VerifyOptions{})
 		if err != nil || !r.OK {
-			t.Errorf("verify: %+v, %v\n%s", r, err, d.Story())
+			t.Errorf("verify: %+v, %v\n%s", r, err, d.Describe())
 		}
 		return r
 	}
@@ -81,7 +81,7 @@ func (f *fullStore) check(t *testing.T) {
 	}
 	for img := range f.disk.Images(20, 1) {
 		if r := verify(img); r.Revision != now.Revision {
-			t.Errorf("revision %d, after a power loss %d\n%s", now.Revision, r.Revision, img.Story())
+			t.Errorf("revision %d, after a power loss %d\n%s", now.Revision, r.Revision, img.Describe())
 		}
 	}
 }
@@ -294,7 +294,7 @@ func TestRecoverOnAFullDisk(t *testing.T) {
 // The reserve is recognized on a filesystem that reports every size as 0.
 func TestReserveWithZeroFileSizes(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
-	f.disk.SetSizeLies(true)
+	f.disk.SetZeroSizes(true)
 	before := f.disk.ReadRaw(inSim(disk.ReserveFile))
 	f.disk.SetFree(disk.MinReserveFile / 2) // another one would not fit
 	mustEnqueue(t, f.Store, "mail", small("later"))

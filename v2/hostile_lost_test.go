@@ -112,7 +112,7 @@ func TestZeroFileSizes(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			dumps := c.dumps(t)
 			d := simfs.NewDisk()
-			d.SetSizeLies(true)
+			d.SetZeroSizes(true)
 			c.make(t, d)
 			s, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
 			mustDo(t, err)

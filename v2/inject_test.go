@@ -58,7 +58,7 @@ func TestErrorInjectionDetectsFaults(t *testing.T) {
 		t.Run(string(fault), func(t *testing.T) {
 			reexec.MustFail(t, want, func() {
 				explore.ExploreErrors(t, faultyScenario(t, "fail", fault), explore.Options{
-					MaxImages: 2, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO},
+					MaxImages: 2, AfterCheck: -1, Nondeterministic: true, Errnos: []syscall.Errno{syscall.EIO},
 				})
 			})
 		})

@@ -44,7 +44,7 @@ type interEvent struct {
 	begins bool
 	caller int
 	step   history.Step
-	answer history.Answer
+	answer history.Result
 	died   bool
 }
 
@@ -67,7 +67,7 @@ func (l *interCalls) begin(caller int, st history.Step) (call int) {
 	return l.calls
 }
 
-func (l *interCalls) end(call int, a history.Answer, died bool) {
+func (l *interCalls) end(call int, a history.Result, died bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.events = append(l.events, interEvent{call: call, answer: a, died: died})
@@ -126,11 +126,11 @@ func replayEvents(r *history.Record, events []interEvent) error {
 		c, began := under{make(chan interEvent), make(chan error)}, make(chan struct{})
 		calls[e.call] = c
 		go func() {
-			_, err := r.Do(e.caller, e.step, func() (history.Answer, error) {
+			_, err := r.Do(e.caller, e.step, func() (history.Result, error) {
 				close(began)
 				end := <-c.end
 				if end.died {
-					return history.Answer{}, history.ErrDied
+					return history.Result{}, history.ErrDied
 				}
 				return end.answer, nil
 			})
@@ -233,12 +233,12 @@ func (p *interRun) Run(c *interleave.Client) error {
 func (p *interRun) Kill(c *interleave.Client, kill func()) {
 	call := p.begin(c.Index, history.Step{Op: history.Die, Holder: c.Name()})
 	kill()
-	p.end(call, history.Answer{}, false)
+	p.end(call, history.Result{}, false)
 	p.deaths++
 }
 
 // do makes a call. After ErrStaleLock it recovers and retries.
-func (c *interClient) do(st history.Step) history.Answer {
+func (c *interClient) do(st history.Step) history.Result {
 	for {
 		c.step(st.Op)
 		call := c.play.begin(c.Index, st)
@@ -246,7 +246,7 @@ func (c *interClient) do(st history.Step) history.Answer {
 		switch {
 		case c.Dead():
 			c.play.end(call, a, true)
-			return history.Answer{}
+			return history.Result{}
 		case errors.Is(err, ErrStaleLock):
 			c.play.forget(call)
 			if c.play.scenario.consent {
@@ -346,7 +346,7 @@ func (p *interRun) recordFinal(r *history.Record, s *Store, lost bool) error {
 	on := history.On(s, nil)
 	do := func(steps ...history.Step) error {
 		for _, st := range steps {
-			if _, err := r.Do(us, st, func() (history.Answer, error) { return on(context.Background(), st) }); err != nil {
+			if _, err := r.Do(us, st, func() (history.Result, error) { return on(context.Background(), st) }); err != nil {
 				return err
 			}
 		}
@@ -360,7 +360,7 @@ func (p *interRun) recordFinal(r *history.Record, s *Store, lost bool) error {
 	if !lost {
 		for _, c := range p.clients {
 			die := history.Step{Op: history.Die, Holder: c.Name()}
-			if _, err := r.Do(us, die, func() (history.Answer, error) { return history.Answer{}, nil }); err != nil {
+			if _, err := r.Do(us, die, func() (history.Result, error) { return history.Result{}, nil }); err != nil {
 				return err
 			}
 		}

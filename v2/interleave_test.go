@@ -180,13 +180,13 @@ var interScenarios = []*interScenario{
 // interBounds limits the exploration. A quick run kills clients in only one
 // scenario.
 func interBounds(scenario string) interleave.Options {
-	o := interleave.Options{Preemptions: 1, MaxSchedules: sized(2, 4), Random: sized(1, 2), Kills: 1, Losses: 1, MaxImages: 1}
+	o := interleave.Options{Preemptions: 1, MaxSchedules: sized(2, 4), Random: sized(1, 2), Kills: 1, PowerCuts: 1, MaxImages: 1}
 	thorough := testrun.Exhaustive()
 	switch {
 	case thorough && !raceDetector() && !testing.Short() && strings.HasPrefix(scenario, "collect-"):
-		return interleave.Options{Losses: 1, Preemptions: 1, MaxSchedules: 150, Random: 50} // Collect has many operations
+		return interleave.Options{PowerCuts: 1, Preemptions: 1, MaxSchedules: 150, Random: 50} // Collect has many operations
 	case thorough && !raceDetector() && !testing.Short():
-		return interleave.Options{MaxSchedules: 100, Random: 20, Kills: 1, Losses: 1}
+		return interleave.Options{MaxSchedules: 100, Random: 20, Kills: 1, PowerCuts: 1}
 	}
 	if scenario != "claim-claim-consent" || testing.Short() && !thorough || raceDetector() {
 		o.Kills = -1

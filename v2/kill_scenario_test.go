@@ -232,7 +232,7 @@ func dieIn(args []string) error {
 	o.fs = w
 	switch args[0] {
 	case "create", "resume":
-		plan.Spell = true
+		plan.SplitWrites = true
 		w.Arm(plan)
 		make := Create
 		if args[0] == "resume" {

@@ -113,7 +113,7 @@ func TestKillAtRandom(t *testing.T) {
 	names := []string{"a", "b"}
 	models := map[string]*history.Model{}
 	for _, name := range names {
-		models[name] = &history.Model{Timeless: true, Shared: true}
+		models[name] = &history.Model{RealClock: true, Shared: true}
 	}
 	ops := map[string]int{}
 	var steps, stale, open, applied int
@@ -263,8 +263,8 @@ var killQueues = []string{"mail", "post"}
 // prepared returns a store that is ready for f, its model and the call to make.
 func prepared(t *testing.T, f killCase) (dir string, m *history.Model, next history.Step) {
 	s, dir := newTestStore(t, nil)
-	m = &history.Model{Timeless: true}
-	do := func(st history.Step) (a history.Answer) {
+	m = &history.Model{RealClock: true}
+	do := func(st history.Step) (a history.Result) {
 		var err error
 		if st.Op == history.Die {
 			s.opts.holders.CloseAll()

@@ -36,11 +36,11 @@ func linStop(t testing.TB, p *linProcess) {
 func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	t.Parallel()
 	s, dir := newTestStore(t, nil)
-	m := &history.Model{Timeless: true}
+	m := &history.Model{RealClock: true}
 	p := startCalls(t, dir, "stopped")
 	worker := p.caller(0, history.Mix{})
-	made := func(make func(st history.Step) (history.Answer, error)) func(st history.Step) history.Answer {
-		return func(st history.Step) history.Answer {
+	made := func(make func(st history.Step) (history.Result, error)) func(st history.Step) history.Result {
+		return func(st history.Step) history.Result {
 			t.Helper()
 			a, err := make(st)
 			if err != nil {
@@ -52,8 +52,8 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 			return a
 		}
 	}
-	ours := made(func(st history.Step) (history.Answer, error) { return history.Perform(t.Context(), s, st) })
-	its := made(func(st history.Step) (history.Answer, error) { return worker.Make(t.Context(), st) })
+	ours := made(func(st history.Step) (history.Result, error) { return history.Perform(t.Context(), s, st) })
+	its := made(func(st history.Step) (history.Result, error) { return worker.Make(t.Context(), st) })
 	reap := history.Step{Op: history.Reap}
 
 	ours(history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{"a", "b", "c", "d"}})
@@ -89,7 +89,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 		t.Fatalf("two hours later: %+v %v", got, err)
 	}
 	// The model has no clock, so record this as a reap by receipt.
-	if _, ok := m.Apply(history.Step{Op: history.Reap, Receipt: receipts[0]}, &history.Answer{
+	if _, ok := m.Apply(history.Step{Op: history.Reap, Receipt: receipts[0]}, &history.Result{
 		Reaped: []history.Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByOperator, Expiries: 1}},
 	}); !ok {
 		t.Fatal("the model had not leased it")

@@ -26,7 +26,7 @@ func checkJournal(t testing.TB, m *history.Model, name string, lines []string, d
 				t.Fatalf("%s: %v", line, err)
 			}
 		default:
-			var a history.Answer
+			var a history.Result
 			if err := json.Unmarshal([]byte(word[2]), &a); err != nil {
 				t.Fatalf("%s: %v", line, err)
 			}
@@ -47,7 +47,7 @@ func checkJournal(t testing.TB, m *history.Model, name string, lines []string, d
 func matchModel(t testing.TB, m *history.Model, s *Store, queues []string, open *history.Step) (is *history.Model, happened bool) {
 	t.Helper()
 	reads := readSteps(t, s, queues)
-	answers := make([]history.Answer, len(reads))
+	answers := make([]history.Result, len(reads))
 	for i, st := range reads {
 		var err error
 		if answers[i], err = history.Perform(t.Context(), s, st); err != nil {
@@ -89,5 +89,5 @@ func readSteps(t testing.TB, s *Store, queues []string) []history.Step {
 	}
 	slices.Sort(mix.IDs)
 	mix.IDs = slices.Compact(mix.IDs)
-	return mix.Looks()
+	return mix.ReadSteps()
 }

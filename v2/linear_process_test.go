@@ -25,7 +25,7 @@ func init() { roles["make calls"] = makeCalls }
 type linCall struct {
 	Caller int
 	Step   history.Step
-	Answer history.Answer
+	Result history.Result
 	Err    string
 }
 
@@ -44,7 +44,7 @@ func makeCalls(args []string) error {
 		}
 		go func() {
 			var err error
-			if c.Answer, err = history.Perform(context.Background(), s, c.Step); err != nil {
+			if c.Result, err = history.Perform(context.Background(), s, c.Step); err != nil {
 				c.Err = err.Error()
 			}
 			stdoutMu.Lock()
@@ -87,7 +87,7 @@ func (p *linProcess) caller(n int, mix history.Mix) history.Caller {
 	p.mu.Lock()
 	p.waiting[n] = answers
 	p.mu.Unlock()
-	return history.Caller{Mix: mix, Make: func(_ context.Context, st history.Step) (history.Answer, error) {
+	return history.Caller{Mix: mix, Make: func(_ context.Context, st history.Step) (history.Result, error) {
 		p.mu.Lock()
 		_, err := fmt.Fprintln(p.In, jsonOf(linCall{Caller: n, Step: st}))
 		p.mu.Unlock()
@@ -104,27 +104,27 @@ func (p *linProcess) caller(n int, mix history.Mix) history.Caller {
 			}
 		}
 		<-p.gone // the call can take effect until then
-		return history.Answer{}, history.ErrDied
+		return history.Result{}, history.ErrDied
 	}}
 }
 
-func (c linCall) result() (history.Answer, error) {
+func (c linCall) result() (history.Result, error) {
 	if c.Err != "" {
-		return c.Answer, errors.New(c.Err)
+		return c.Result, errors.New(c.Err)
 	}
-	return c.Answer, nil
+	return c.Result, nil
 }
 
 // die kills the process and waits for it.
-func (p *linProcess) die() (history.Answer, error) {
+func (p *linProcess) die() (history.Result, error) {
 	if err := p.Cmd.Process.Kill(); err != nil {
-		return history.Answer{}, err
+		return history.Result{}, err
 	}
 	<-p.gone
 	if err := p.Cmd.Wait(); killedBy(err) != syscall.SIGKILL {
-		return history.Answer{}, fmt.Errorf("it ended by itself: %v", err)
+		return history.Result{}, fmt.Errorf("it ended by itself: %v", err)
 	}
-	return history.Answer{}, nil
+	return history.Result{}, nil
 }
 
 func (p *linProcess) end(t testing.TB) {
@@ -150,7 +150,7 @@ func TestLinearizableProcesses(t *testing.T) {
 		if t.Failed() {
 			t.FailNow()
 		}
-		if err := r.Check(&history.Model{Timeless: true}); err != nil {
+		if err := r.Check(&history.Model{RealClock: true}); err != nil {
 			t.Fatalf("round %d: %v", round, err)
 		}
 		all, open := r.Calls()
@@ -204,11 +204,11 @@ func linProcesses(t *testing.T, rng *rand.Rand) *history.Record {
 		t.Error(err)
 	}
 	for _, st := range []history.Step{{Op: history.Reap}, {Op: history.Reap}} {
-		if _, err := r.Do(0, st, func() (history.Answer, error) { return history.Perform(t.Context(), s, st) }); err != nil {
+		if _, err := r.Do(0, st, func() (history.Result, error) { return history.Perform(t.Context(), s, st) }); err != nil {
 			t.Error(err)
 		}
 	}
-	if err := r.Look(t.Context(), 0, history.Caller{Mix: history.Standard, Make: history.On(s, nil)}); err != nil {
+	if err := r.ReadAll(t.Context(), 0, history.Caller{Mix: history.Standard, Make: history.On(s, nil)}); err != nil {
 		t.Error(err)
 	}
 	for _, p := range ps {

@@ -57,15 +57,15 @@ func linRecord(t *testing.T, rng *rand.Rand, fault inject.StoreFault) (*history.
 	two := history.Caller{Mix: mix, Make: history.On(other, clock)}
 	r := &history.Record{}
 	mustDo(t, r.Run(t.Context(), rng, 10, one, two, one, two))
-	mustDo(t, r.Look(t.Context(), 1, two))
+	mustDo(t, r.ReadAll(t.Context(), 1, two))
 	return r, r.Check(&history.Model{Now: history.Begin})
 }
 
 // linPerform extends history.Perform with the step "recover".
-func linPerform(ctx context.Context, s *Store, st history.Step) (history.Answer, error) {
+func linPerform(ctx context.Context, s *Store, st history.Step) (history.Result, error) {
 	if st.Op == "recover" {
 		_, err := s.Recover(ctx)
-		return history.Answer{}, err
+		return history.Result{}, err
 	}
 	return history.Perform(ctx, s, st)
 }

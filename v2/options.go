@@ -48,10 +48,10 @@ type Options struct {
 	// Zero or Stop: recover only if Settings consent. OpenReadOnly never recovers.
 	OnDeadOwner OnDeadOwner
 
-	// LookAfter applies to OpenReadOnly. A read that has waited this long for
+	// ReadLockTimeout applies to OpenReadOnly. A read that has waited this long for
 	// the lock returns the last committed state, marked as unconfirmed. Zero:
 	// wait until the context ends.
-	LookAfter time.Duration
+	ReadLockTimeout time.Duration
 
 	// The rest is set only by tests.
 	fs    fsguard.FS // nil: the operating system

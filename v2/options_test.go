@@ -51,12 +51,12 @@ func TestOptions(t *testing.T) {
 	}{
 		{"nil", nil, ""},
 		{"zero", &Options{}, ""},
-		{"all set", &Options{MaxPayloadBytes: 1, MaxPayloadDepth: 1, MinFreeBytes: 1, AllowUnsafeRoot: true, OnDeadOwner: AutoRecover, LookAfter: time.Second}, ""},
+		{"all set", &Options{MaxPayloadBytes: 1, MaxPayloadDepth: 1, MinFreeBytes: 1, AllowUnsafeRoot: true, OnDeadOwner: AutoRecover, ReadLockTimeout: time.Second}, ""},
 		{"no floor", &Options{MinFreeBytes: -1}, ""},
-		{"the greatest", &Options{MaxPayloadBytes: math.MaxInt, MaxPayloadDepth: math.MaxInt, LookAfter: math.MaxInt64}, ""},
+		{"the greatest", &Options{MaxPayloadBytes: math.MaxInt, MaxPayloadDepth: math.MaxInt, ReadLockTimeout: math.MaxInt64}, ""},
 		{"payload bytes", &Options{MaxPayloadBytes: -1}, "MaxPayloadBytes"},
 		{"payload depth", &Options{MaxPayloadDepth: -1}, "MaxPayloadDepth"},
-		{"look after", &Options{LookAfter: -1}, "LookAfter"},
+		{"read lock timeout", &Options{ReadLockTimeout: -1}, "ReadLockTimeout"},
 		{"on dead owner", &Options{OnDeadOwner: "guess"}, `"guess"`},
 		{"on dead owner in upper case", &Options{OnDeadOwner: "Stop"}, `"Stop"`},
 	} {

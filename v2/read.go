@@ -17,14 +17,14 @@ const maxReadings = 100
 // errMoved reports that a commit replaced the state of an unlocked read.
 var errMoved = errors.New("the state changed during an unlocked read")
 
-// read runs a call that changes nothing. If Options.LookAfter passes before it
+// read runs a call that changes nothing. If Options.ReadLockTimeout passes before it
 // gets the lock, it reads without the lock and the result is unconfirmed.
 func (s *Store) read(ctx context.Context, apply func(*view) error) error {
 	c := &call{apply: apply}
-	if s.opts.LookAfter <= 0 || !s.readOnly {
+	if s.opts.ReadLockTimeout <= 0 || !s.readOnly {
 		return s.submit(ctx, c)
 	}
-	short, cancel := context.WithTimeout(ctx, s.opts.LookAfter)
+	short, cancel := context.WithTimeout(ctx, s.opts.ReadLockTimeout)
 	defer cancel()
 	if err := s.submit(short, c); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
 		return err

@@ -223,17 +223,17 @@ func TestReadWithoutWriteAccess(t *testing.T) {
 	}
 }
 
-// After LookAfter, a read stops waiting for the lock and returns the last
+// After ReadLockTimeout, a read stops waiting for the lock and returns the last
 // committed state, unconfirmed, with the lock's owner.
 func TestUnlockedReadAfterTimeout(t *testing.T) {
 	d, s := simStore(t, nil)
 	mustEnqueue(t, s, "mail", small("a"))
 	mustDo(t, s.Ack(t.Context(), mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt))
-	reader, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), LookAfter: time.Millisecond})
+	reader, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), ReadLockTimeout: time.Millisecond})
 	mustDo(t, err)
 	defer reader.Close()
 	// A long timeout still gets the lock.
-	patient, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), LookAfter: time.Hour})
+	patient, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), ReadLockTimeout: time.Hour})
 	mustDo(t, err)
 	defer patient.Close()
 	if st, err := patient.Status(t.Context(), queue.StatusOptions{}); err != nil || !st.Confirmed || !st.Complete() {

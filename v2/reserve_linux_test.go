@@ -41,7 +41,7 @@ func TestExhaustedFilesystem(t *testing.T) {
 	tmpfs.Options = "size=16m,nr_inodes=512,mode=755"
 	ext4.Make = slices.Concat(ext4.Make, []string{"-N", "512"})
 	onFilesystems(t, []mount.Kind{tmpfs, ext4, mount.XFS}, func(t *testing.T, k mount.Kind) {
-		root := mount.NewPlace(t).Mount(k).Dir
+		root := mount.NewWorkspace(t).Mount(k).Dir
 		for _, resource := range []string{"blocks", "inodes", "both"} {
 			if resource == "inodes" && k.Type == "xfs" {
 				continue // XFS allocates inodes from free blocks
@@ -133,7 +133,7 @@ func TestDrainAndCollectExhaustedFilesystem(t *testing.T) {
 	ext4 := mount.Ext4.Sized(int64(n) * 20 << 10)
 	ext4.Make = slices.Concat(ext4.Make, []string{"-N", "20000"})
 	onFilesystems(t, []mount.Kind{ext4}, func(t *testing.T, k mount.Kind) {
-		root := mount.NewPlace(t).Mount(k).Dir
+		root := mount.NewWorkspace(t).Mount(k).Dir
 		o := &Options{holders: &liveness.Registry{}}
 		defer o.holders.CloseAll()
 		s, err := Create(t.Context(), filepath.Join(root, "store"), o)

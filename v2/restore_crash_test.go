@@ -185,7 +185,7 @@ func TestCrashRestore(t *testing.T) {
 func TestFaultRestore(t *testing.T) {
 	t.Parallel()
 	s := restoreScenario(restoredAs(t, setupBackup, restoreOnDisk))
-	explore.ExploreErrors(t, s, backupBounds(explore.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}))
+	explore.ExploreErrors(t, s, backupBounds(explore.Options{MaxImages: 1, AfterCheck: -1, Nondeterministic: true, Errnos: []syscall.Errno{syscall.EIO}}))
 }
 
 // backupBounds reduces an exploration, because most of its operations are alike.
@@ -265,7 +265,7 @@ func TestCrashBackup(t *testing.T) {
 func TestFaultBackup(t *testing.T) {
 	t.Parallel()
 	s := backupScenario(restoredAs(t, setupBackup, restoreOnDisk))
-	explore.ExploreErrors(t, s, backupBounds(explore.Options{MaxImages: 1, AfterCheck: -1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}))
+	explore.ExploreErrors(t, s, backupBounds(explore.Options{MaxImages: 1, AfterCheck: -1, Nondeterministic: true, Errnos: []syscall.Errno{syscall.EIO}}))
 }
 
 // An I/O error is not reported as a bad backup.

@@ -76,8 +76,8 @@ func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
 }
 
 func (o *Options) fill() error {
-	if o.LookAfter < 0 {
-		return fmt.Errorf("LookAfter is negative: %w", queue.ErrInvalid)
+	if o.ReadLockTimeout < 0 {
+		return fmt.Errorf("ReadLockTimeout is negative: %w", queue.ErrInvalid)
 	}
 	o.index = cmp.Or(o.index, index.DefaultConfig)
 	if o.MaxPayloadBytes < 0 || o.MaxPayloadDepth < 0 {

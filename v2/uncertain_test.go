@@ -50,7 +50,7 @@ func TestUncertain(t *testing.T) {
 				c.leave, c.quiet = ends.leave, ends.quiet
 				t.Run(c.name, func(t *testing.T) {
 					t.Parallel()
-					o := explore.Options{MaxImages: 16, AfterCheck: 4, Every: 1, Uneven: true, Errnos: []syscall.Errno{syscall.EIO}}
+					o := explore.Options{MaxImages: 16, AfterCheck: 4, Every: 1, Nondeterministic: true, Errnos: []syscall.Errno{syscall.EIO}}
 					if c.flushes() {
 						o.Every = 5
 					}
@@ -128,8 +128,8 @@ func TestSyncErrorAfterRename(t *testing.T) {
 		t.Run(tt.op.Op, func(t *testing.T) {
 			ctx := t.Context()
 			s, w := counted(t)
-			m := &history.Model{Timeless: true}
-			do := func(st history.Step) history.Answer {
+			m := &history.Model{RealClock: true}
+			do := func(st history.Step) history.Result {
 				st.Queue = "mail"
 				a, err := history.Perform(ctx, s, st)
 				if want, ok := m.Apply(st, &a); err != nil || !ok {

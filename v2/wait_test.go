@@ -266,7 +266,7 @@ func TestWaitOnReadOnlyHandle(t *testing.T) {
 		r := mustClaim(t, sc.Store, "busy", queue.ClaimOptions{})[0].Receipt
 		writer := sc.other(t)
 		ops := faultfs.Wrap(sc.disk.Process(), faultfs.Plan{})
-		reader, err := OpenReadOnly(t.Context(), simDir, &Options{fs: ops, clock: sc.clock, LookAfter: time.Millisecond})
+		reader, err := OpenReadOnly(t.Context(), simDir, &Options{fs: ops, clock: sc.clock, ReadLockTimeout: time.Millisecond})
 		mustDo(t, err)
 		defer reader.Close()
 		ops.Arm(faultfs.Plan{})

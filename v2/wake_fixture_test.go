@@ -72,7 +72,7 @@ type wakeWatch struct {
 
 func (w *wakeWatch) C() <-chan struct{} { return w.c }
 func (w *wakeWatch) Lost() bool         { return w.lost.Load() }
-func (w *wakeWatch) Sure() bool         { return !w.unsure }
+func (w *wakeWatch) Reliable() bool     { return !w.unsure }
 func (w *wakeWatch) Close() error       { w.closes.Add(1); return nil }
 func (w *wakeWatch) signal()            { w.c <- struct{}{} }
 

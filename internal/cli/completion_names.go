@@ -110,7 +110,7 @@ func complete(sess *session.Session, o operandSpec) cobra.CompletionFunc {
 		ctx, cancel := context.WithTimeout(cmd.Context(), sess.CompletionTimeout)
 		defer cancel()
 		look := sess.ReadOptions()
-		look.LookAfter = completionLockTimeout
+		look.ReadLockTimeout = completionLockTimeout
 		var names []string
 		err := session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, look, func(s session.Store) (err error) {
 			names, err = o.sources[at](ctx, s, t)

@@ -46,7 +46,7 @@ type deafWatch struct{ told chan struct{} }
 
 func (w deafWatch) C() <-chan struct{} { return w.told }
 func (deafWatch) Lost() bool           { return false }
-func (deafWatch) Sure() bool           { return true }
+func (deafWatch) Reliable() bool       { return true }
 func (deafWatch) Close() error         { return nil }
 
 type (

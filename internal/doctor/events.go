@@ -41,7 +41,7 @@ func (e *exam) watch() finding {
 		return refused(err)
 	}
 	defer w.Close()
-	e.reliableWatch = w.Sure()
+	e.reliableWatch = w.Reliable()
 	if err := e.scratch.Rename("next", "watched"); err != nil {
 		return refused(err)
 	}

@@ -104,7 +104,7 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 		"links refused":          {disk(func(d *simfs.Disk) { d.SetLinkError(syscall.EACCES) }), Yes, "", "hard_link", Refused, "EACCES", "", "V1:rename that replaces nothing"},
 		"links are symlinks":     {disk(func(d *simfs.Disk) { d.SetLinksAreSymlinks(true) }), Yes, "", "hard_link", Broken, "", "link2symlink", "V1:rename that replaces nothing"},
 		"nothing for v1":         {disk(func(d *simfs.Disk) { d.SetLinkError(syscall.EPERM); d.SetMoveNewError(syscall.EINVAL) }), Yes, "", "rename_no_replace", Refused, "EINVAL", "", "V1: "},
-		"sizes lie":              {disk(func(d *simfs.Disk) { d.SetSizeLies(true) }), Warnings, "size_after_write", "size_after_write", Broken, "", "told as 0", ""},
+		"sizes lie":              {disk(func(d *simfs.Disk) { d.SetZeroSizes(true) }), Warnings, "size_after_write", "size_after_write", Broken, "", "told as 0", ""},
 		"no space":               {disk(func(d *simfs.Disk) { d.SetFree(1 << 20) }), No, "free_space", "free_space", Informational, "", "1 MiB are free, and the floor is 8 MiB", ""},
 		"network":                {on("nfs", true), No, "filesystem", "filesystem", Informational, "", "network filesystem", ""},
 		"tmpfs":                  {on("tmpfs", false), Warnings, "filesystem", "filesystem", Informational, "", "survives a reboot", ""},

@@ -148,9 +148,9 @@ type Watch interface {
 	// create another.
 	Lost() bool
 
-	// Sure reports whether the watch, until lost, sees every change made through
+	// Reliable reports whether the watch, until lost, sees every change made through
 	// this mount.
-	Sure() bool
+	Reliable() bool
 
 	// Close stops the watch and releases its descriptors.
 	Close() error

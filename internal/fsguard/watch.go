@@ -15,7 +15,7 @@ import (
 // inotify (Linux, Android) reports every replacement (IN_MOVED_TO) and any
 // dropped events (IN_Q_OVERFLOW). kqueue (darwin, BSD) watches open files
 // instead of names, so it misses a second replacement that happens before
-// fsnotify opens the first. Sure is false there.
+// fsnotify opens the first. Reliable is false there.
 type osWatch struct {
 	watcher   *fsnotify.Watcher
 	dir, path string // cleaned, to match event names
@@ -102,7 +102,7 @@ func (w *osWatch) C() <-chan struct{} { return w.changed }
 // fsnotify sends no event for that.
 func (w *osWatch) Lost() bool { return len(w.watcher.WatchList()) == 0 }
 
-func (w *osWatch) Sure() bool { return runtime.GOOS == "linux" || runtime.GOOS == "android" }
+func (w *osWatch) Reliable() bool { return runtime.GOOS == "linux" || runtime.GOOS == "android" }
 
 // Close stops the watch and waits for its goroutine. It is idempotent.
 func (w *osWatch) Close() error {

@@ -157,7 +157,7 @@ func TestWatchIsLost(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "watched")
 			ok(t, os.Mkdir(path, 0o700))
 			watch := must(OS().Watch(path, "state"))(t)
-			if watch.Lost() || !watch.Sure() {
+			if watch.Lost() || !watch.Reliable() {
 				t.Error("lost, or not sure, from the beginning")
 			}
 			c.do(t, watch.(*osWatch))

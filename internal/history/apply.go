@@ -11,15 +11,15 @@ import (
 // whether got matches it. Generations and revisions are taken from got, which
 // is nil if the result is unknown. After a mismatch the model must be
 // discarded.
-func (m *Model) Apply(st Step, got *Answer) (want Answer, ok bool) {
+func (m *Model) Apply(st Step, got *Result) (want Result, ok bool) {
 	if got == nil {
-		return m.apply(st, &Answer{}), true
+		return m.apply(st, &Result{}), true
 	}
 	want = m.apply(st, got)
 	return want, reflect.DeepEqual(m.normalize(want), m.normalize(*got))
 }
 
-func (m *Model) apply(st Step, got *Answer) Answer {
+func (m *Model) apply(st Step, got *Result) Result {
 	switch st.Op {
 	case Enqueue:
 		return m.enqueue(st, got)
@@ -52,22 +52,22 @@ func (m *Model) apply(st Step, got *Answer) Answer {
 	default:
 		return m.read(st, got)
 	}
-	return Answer{}
+	return Result{}
 }
 
-func refused(err error) Answer { return Answer{Refused: err.Error()} }
+func refused(err error) Result { return Result{Refused: err.Error()} }
 
 // normalize clears the fields that the model cannot predict.
-func (m *Model) normalize(a Answer) Answer {
+func (m *Model) normalize(a Result) Result {
 	at := func(times ...*int64) { // keep only whether the time is set
 		for _, t := range times {
-			if m.Timeless {
+			if m.RealClock {
 				*t = min(*t, 1)
 			}
 		}
 	}
 	stamp := func(t *int64) {
-		if m.Timeless {
+		if m.RealClock {
 			*t = 0
 		}
 	}
@@ -108,9 +108,9 @@ func (m *Model) observeRevision(revision uint64) uint64 {
 }
 
 // enqueue adds all the messages, or none and lists the duplicates.
-func (m *Model) enqueue(st Step, got *Answer) Answer {
+func (m *Model) enqueue(st Step, got *Result) Result {
 	before := m.Clone()
-	var want Answer
+	var want Result
 	var at []int
 	for i, id := range st.IDs {
 		x := message{id: id, notBefore: max(st.NotBefore, m.later(st.Delay)), enqueuedAt: m.Now, phase: pending}
@@ -169,15 +169,15 @@ func (m *Model) enqueueOne(name string, x message, exists queue.IfExists, gen st
 }
 
 // update applies all the changes in order, or none.
-func (m *Model) update(st Step, got *Answer) Answer {
+func (m *Model) update(st Step, got *Result) Result {
 	before := m.Clone()
-	var want Answer
+	var want Result
 	for i, c := range st.Changes {
-		var result Answer
+		var result Result
 		if i < len(got.Outcomes) {
 			result = got.Outcomes[i]
 		}
-		var out Answer
+		var out Result
 		if c.Op == Cursor {
 			m.queue(c.Queue).cursor = c.Cursor
 		} else {

@@ -32,7 +32,7 @@ func retryOptions(st Step) queue.RetryOptions {
 	return queue.RetryOptions{Delay: st.Delay, MaxFailures: st.Most, Cause: st.Cause}
 }
 
-func update(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
+func update(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 	changes := make([]queue.Change, len(st.Changes))
 	for i, c := range st.Changes {
 		if changes[i], err = change(c); err != nil {
@@ -86,7 +86,7 @@ func change(st Step) (queue.Change, error) {
 }
 
 // outcome converts the result of one change.
-func outcome(st Step, out queue.Outcome) (a Answer, err error) {
+func outcome(st Step, out queue.Outcome) (a Result, err error) {
 	if len(out.Claimed.Damaged) > 0 {
 		return a, out.Claimed.Damaged[0]
 	}

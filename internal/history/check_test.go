@@ -11,20 +11,20 @@ import (
 )
 
 // at returns a call with its start and end times.
-func at(begin, end int64, st Step, a Answer) porcupine.Operation {
+func at(begin, end int64, st Step, a Result) porcupine.Operation {
 	return porcupine.Operation{Input: st, Output: a, Call: begin, Return: end}
 }
 
 // The calls of these tests: one queue, one message, one process that dies.
 var (
 	enqueueA = Step{Op: Enqueue, Queue: "mail", IDs: []string{"a"}}
-	accepted = Answer{Gens: []string{"g.0"}, Kept: []bool{false}, Revision: 2}
+	accepted = Result{Gens: []string{"g.0"}, Kept: []bool{false}, Revision: 2}
 	claimA   = Step{Op: Claim, Queue: "mail", N: 1, Holder: "p"}
-	nothing  = Answer{}
-	unknown  = Answer{Unknown: true}
+	nothing  = Result{}
+	unknown  = Result{Unknown: true}
 	dieP     = Step{Op: Die, Holder: "p"}
 	reapAll  = Step{Op: Reap}
-	byProof  = Answer{Reaped: []Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByProof, Expiries: 1}}}
+	byProof  = Result{Reaped: []Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByProof, Expiries: 1}}}
 	listMail = Step{Op: List, Queue: "mail"}
 )
 
@@ -34,20 +34,20 @@ func appended(calls []porcupine.Operation, rest ...porcupine.Operation) []porcup
 }
 
 // delivered is the result of claiming attempt n of a generation.
-func delivered(gen string, n uint64) Answer {
-	return Answer{Deliveries: []Delivered{{Receipt: fmt.Sprintf("s:mail:a:%s:%d", gen, n), Fence: n}}}
+func delivered(gen string, n uint64) Result {
+	return Result{Deliveries: []Delivered{{Receipt: fmt.Sprintf("s:mail:a:%s:%d", gen, n), Fence: n}}}
 }
 
 // listed is the result of List while message a is ready.
-func listed(gen string) Answer {
-	return Answer{Entries: []Entry{{Queue: "mail", ID: "a", Gen: gen, State: queue.Ready}}}
+func listed(gen string) Result {
+	return Result{Entries: []Entry{{Queue: "mail", ID: "a", Gen: gen, State: queue.Ready}}}
 }
 
 func TestCheck(t *testing.T) {
 	ack := Step{Op: Ack, Receipt: "s:mail:a:g.0:1"}
-	stale := Answer{Refused: queue.ErrStale.Error(), Current: 2}
+	stale := Result{Refused: queue.ErrStale.Error(), Current: 2}
 	loadA := Step{Op: Load, Queue: "mail", IDs: []string{"a"}}
-	second := Answer{Deliveries: []Delivered{{Receipt: "s:mail:a:g.0:2", Fence: 2, Expiries: 1}}}
+	second := Result{Deliveries: []Delivered{{Receipt: "s:mail:a:g.0:2", Fence: 2, Expiries: 1}}}
 	type ops = []porcupine.Operation
 	there := ops{at(1, 2, enqueueA, accepted)}
 	taken := append(there, at(3, 4, claimA, delivered("g.0", 1)))
@@ -64,7 +64,7 @@ func TestCheck(t *testing.T) {
 		{"one claim issued twice", appended(there, at(3, 6, claimA, delivered("g.0", 1)), at(4, 5, claimA, delivered("g.0", 1))), false},
 		{"acked twice", appended(taken, at(5, 8, ack, nothing), at(6, 7, ack, nothing)), false},
 		{"a generation issued twice", appended(taken, at(5, 6, ack, nothing), at(7, 8, enqueueA, accepted)), false},
-		{"a revision that is older", appended(there, at(3, 4, Step{Op: ListFailed}, Answer{Revision: 1})), false},
+		{"a revision that is older", appended(there, at(3, 4, Step{Op: ListFailed}, Result{Revision: 1})), false},
 
 		{"interrupted, and it happened", appended(cutOff, at(3, 4, claimA, delivered("g.7", 1))), true},
 		{"interrupted, and it did not happen", appended(cutOff, at(3, 4, claimA, nothing)), true},
@@ -84,7 +84,7 @@ func TestCheck(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := Record{ops: tt.ops}
-			if err := r.Check(&Model{Timeless: true}); (err == nil) != tt.want {
+			if err := r.Check(&Model{RealClock: true}); (err == nil) != tt.want {
 				t.Errorf("linearizable: %t, want %t: %v", err == nil, tt.want, err)
 			}
 		})

@@ -83,7 +83,7 @@ func (m *Model) ready(q *queueState, fair bool) []int {
 	return order
 }
 
-func (m *Model) claim(st Step, got *Answer) (want Answer) {
+func (m *Model) claim(st Step, got *Result) (want Result) {
 	q := m.queue(st.Queue)
 	for i, seq := range m.ready(q, st.Fair) {
 		if i == max(1, st.N) {
@@ -98,7 +98,7 @@ func (m *Model) claim(st Step, got *Answer) (want Answer) {
 	return want
 }
 
-func (m *Model) load(st Step, got *Answer) (want Answer) {
+func (m *Model) load(st Step, got *Result) (want Result) {
 	q := m.queue(st.Queue)
 	x := q.find(st.IDs[0], false)
 	if x == nil {
@@ -125,7 +125,7 @@ func (q *queueState) keyLeased(x *message) bool {
 }
 
 // take leases x as delivery i of the result.
-func (m *Model) take(q *queueState, x *message, st Step, got *Answer, i int) Delivered {
+func (m *Model) take(q *queueState, x *message, st Step, got *Result, i int) Delivered {
 	if x.phase == leased { // taken over
 		x.expiries++
 		q.counters.Reaped++

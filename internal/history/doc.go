@@ -1,7 +1,7 @@
 // Package history is the reference model of the queue contract, and the checks
 // built on it. It shares no code with any engine. Only tests import it.
 //
-// A [Step] describes a call and an [Answer] its result. Both are plain data, so
+// A [Step] describes a call and a [Result] its outcome. Both are plain data, so
 // they can pass between processes. A [Mix] generates random steps, [Perform]
 // runs one on a store, and a [Model] computes the expected result.
 // [CheckSequence] compares the two for one caller. [Record.Check] checks that

@@ -37,7 +37,7 @@ func record(t *testing.T, rng *rand.Rand, callers int, fault inject.StoreFault) 
 	if err := r.Run(t.Context(), rng, 40/callers, slices.Repeat([]history.Caller{c}, callers)...); err != nil {
 		t.Fatal(err)
 	}
-	if err := r.Look(t.Context(), 0, c); err != nil {
+	if err := r.ReadAll(t.Context(), 0, c); err != nil {
 		t.Fatal(err)
 	}
 	return r.Check(&history.Model{Now: history.Begin})

@@ -42,7 +42,7 @@ type Known struct {
 const otherNamespace = "aside"
 
 // Learn remembers the receipts and failed names in a result.
-func (k *Known) Learn(a Answer) {
+func (k *Known) Learn(a Result) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.receipts = append(k.receipts, a.Receipts()...)

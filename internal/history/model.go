@@ -14,9 +14,9 @@ import (
 // A Model is a sequential implementation of the contract. The zero value is an
 // empty store.
 type Model struct {
-	// Timeless is for a store on the real clock. Nothing becomes due, and times
+	// RealClock is for a store on the real clock. Nothing becomes due, and times
 	// are compared only as set or unset.
-	Timeless bool
+	RealClock bool
 
 	// Shared is for a store whose other queues are in use. Fences and revisions
 	// are not compared.
@@ -170,4 +170,4 @@ func (m *Model) later(d time.Duration) int64 {
 }
 
 // past reports whether the non-zero time at has been reached.
-func (m *Model) past(at int64) bool { return !m.Timeless && at <= m.Now }
+func (m *Model) past(at int64) bool { return !m.RealClock && at <= m.Now }

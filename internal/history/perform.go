@@ -16,8 +16,8 @@ var refusals = []error{
 }
 
 // Perform runs a step on a store. Errors that the model predicts become part of
-// the Answer. Any other error, or a corrupt payload, is returned as an error.
-func Perform(ctx context.Context, s queue.Store, st Step) (Answer, error) {
+// the Result. Any other error, or a corrupt payload, is returned as an error.
+func Perform(ctx context.Context, s queue.Store, st Step) (Result, error) {
 	a, err := perform(ctx, s, st)
 	for _, refusal := range refusals {
 		if errors.Is(err, refusal) {
@@ -27,8 +27,8 @@ func Perform(ctx context.Context, s queue.Store, st Step) (Answer, error) {
 	return a, err
 }
 
-func refusedWith(err, refusal error) Answer {
-	a := Answer{Refused: refusal.Error()}
+func refusedWith(err, refusal error) Result {
+	a := Result{Refused: refusal.Error()}
 	var batch *queue.BatchError
 	var update *queue.UpdateError
 	var lost *queue.LostError
@@ -46,7 +46,7 @@ func refusedWith(err, refusal error) Answer {
 	return a
 }
 
-func perform(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
+func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 	var r queue.Receipt
 	if st.Receipt != "" {
 		if r, err = queue.ParseReceipt(st.Receipt); err != nil {
@@ -95,7 +95,7 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Answer, err error) 
 	return a, err
 }
 
-func enqueue(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
+func enqueue(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 	ms := messages(st)
 	es := make([]queue.Enqueued, 1)
 	if len(ms) == 1 {
@@ -129,14 +129,14 @@ func messages(st Step) []queue.Message {
 
 // accept adds an enqueue result. A kept message may report any revision in
 // which it was live, so that revision is ignored.
-func (a *Answer) accept(e queue.Enqueued) {
+func (a *Result) accept(e queue.Enqueued) {
 	a.Gens, a.Kept = append(a.Gens, e.Generation), append(a.Kept, e.Kept)
 	if !e.Kept {
 		a.Revision = e.Revision
 	}
 }
 
-func (a *Answer) deliver(ds ...queue.Delivery) error {
+func (a *Result) deliver(ds ...queue.Delivery) error {
 	for _, d := range ds {
 		version, err := versionOf(d.Receipt.ID, d.Payload)
 		if err != nil {
@@ -151,7 +151,7 @@ func (a *Answer) deliver(ds ...queue.Delivery) error {
 	return nil
 }
 
-func reap(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (a Answer, err error) {
+func reap(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (a Result, err error) {
 	o := queue.ReapOptions{Queues: st.Queues, Limit: st.N, MaxExpiries: st.Most}
 	if st.Receipt != "" {
 		o.Receipt = &r

@@ -8,7 +8,7 @@ import (
 )
 
 // read performs a read-only step.
-func read(ctx context.Context, s queue.Store, st Step) (a Answer, err error) {
+func read(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 	var entries []queue.Entry
 	switch st.Op {
 	case Status:

@@ -34,7 +34,7 @@ func CheckSequence(ctx context.Context, c Caller, seed uint64, n int, check func
 	for range n {
 		st := c.Mix.Step(rng, &known)
 		fmt.Fprintln(&calls, text(st))
-		if err := compare(append([]Step{st}, c.Mix.Looks()...)); err != nil {
+		if err := compare(append([]Step{st}, c.Mix.ReadSteps()...)); err != nil {
 			return fmt.Errorf("seed %d:\n%s\n%w", seed, &calls, err)
 		}
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // read applies a read-only step.
-func (m *Model) read(st Step, got *Answer) (want Answer) {
+func (m *Model) read(st Step, got *Result) (want Result) {
 	q := m.queue(st.Queue)
 	switch st.Op {
 	case Status:
@@ -65,7 +65,7 @@ func (m *Model) gauges(name string) queue.QueueStatus {
 }
 
 // entries returns the live messages that match asked and the step's filters.
-func (m *Model) entries(st Step, got *Answer, asked func(x message) bool) (out []Entry) {
+func (m *Model) entries(st Step, got *Result, asked func(x message) bool) (out []Entry) {
 	q := m.queue(st.Queue)
 	for i, state := range m.states(q) {
 		x := &q.live[i]
@@ -107,7 +107,7 @@ func (m *Model) entry(st Step, name string, x *message) Entry {
 }
 
 // failedEntries returns the failed messages that match the step's filters.
-func (m *Model) failedEntries(st Step, got *Answer) (out []Entry) {
+func (m *Model) failedEntries(st Step, got *Result) (out []Entry) {
 	for i := range m.failed {
 		g := &m.failed[i]
 		if g.namespace != st.Space || st.Queue != "" && g.queue != st.Queue {

@@ -24,15 +24,15 @@ var ErrDied = errors.New("the process died inside the call")
 // A Caller makes calls one after another.
 type Caller struct {
 	Mix  Mix
-	Make func(ctx context.Context, st Step) (Answer, error)
+	Make func(ctx context.Context, st Step) (Result, error)
 }
 
 // On returns a Caller.Make function for a store and its clock.
-func On(s queue.Store, clock *Clock) func(context.Context, Step) (Answer, error) {
-	return func(ctx context.Context, st Step) (Answer, error) {
+func On(s queue.Store, clock *Clock) func(context.Context, Step) (Result, error) {
+	return func(ctx context.Context, st Step) (Result, error) {
 		if st.Op == Advance {
 			clock.Advance(st.Delay)
-			return Answer{}, nil
+			return Result{}, nil
 		}
 		return Perform(ctx, s, st)
 	}
@@ -48,13 +48,13 @@ type Record struct {
 }
 
 // Do makes a call and records it, unless it fails with an error other than ErrDied.
-func (r *Record) Do(caller int, st Step, do func() (Answer, error)) (Answer, error) {
+func (r *Record) Do(caller int, st Step, do func() (Result, error)) (Result, error) {
 	begin := r.instant.Add(1)
 	a, err := do()
 	end := r.instant.Add(1)
 	switch {
 	case errors.Is(err, ErrDied):
-		a = Answer{Unknown: true}
+		a = Result{Unknown: true}
 	case err != nil:
 		return a, fmt.Errorf("%s: %w", text(st), err)
 	}
@@ -99,13 +99,13 @@ func (r *Record) Run(ctx context.Context, rng *rand.Rand, calls int, callers ...
 }
 
 func (r *Record) one(ctx context.Context, caller int, c Caller, st Step) error {
-	_, err := r.Do(caller, st, func() (Answer, error) { return c.Make(ctx, st) })
+	_, err := r.Do(caller, st, func() (Result, error) { return c.Make(ctx, st) })
 	return err
 }
 
-// Look records reads of the whole store, to end a history.
-func (r *Record) Look(ctx context.Context, caller int, c Caller) error {
-	for _, st := range c.Mix.Looks() {
+// ReadAll records reads of the whole store, to end a history.
+func (r *Record) ReadAll(ctx context.Context, caller int, c Caller) error {
+	for _, st := range c.Mix.ReadSteps() {
 		if err := r.one(ctx, caller, c, st); err != nil {
 			return err
 		}
@@ -113,8 +113,8 @@ func (r *Record) Look(ctx context.Context, caller int, c Caller) error {
 	return nil
 }
 
-// Looks returns the steps that read everything in the mix's queues.
-func (x Mix) Looks() []Step {
+// ReadSteps returns the steps that read everything in the mix's queues.
+func (x Mix) ReadSteps() []Step {
 	out := []Step{{Op: Status, Queues: x.Queues}}
 	for _, name := range x.Queues {
 		out = append(out, Step{Op: List, Queue: name}, Step{Op: Cursor, Queue: name})
@@ -133,7 +133,7 @@ func (r *Record) Calls() (all, unknown int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, op := range r.ops {
-		if op.Output.(Answer).Unknown {
+		if op.Output.(Result).Unknown {
 			unknown++
 		}
 	}
@@ -176,7 +176,7 @@ func sequential(begin *Model) porcupine.Model {
 	m := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{snapshotOf(begin.Clone())} },
 		Step: func(state, input, output any) []any {
-			st, got, before := input.(Step), output.(Answer), state.(snapshot)
+			st, got, before := input.(Step), output.(Result), state.(snapshot)
 			next := before.model.Clone()
 			if got.Unknown {
 				next.Apply(st, nil)

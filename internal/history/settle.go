@@ -10,7 +10,7 @@ import (
 )
 
 // byReceipt returns the message that a valid receipt refers to, or a refusal.
-func (m *Model) byReceipt(text string) (q *queueState, x *message, refusal Answer) {
+func (m *Model) byReceipt(text string) (q *queueState, x *message, refusal Result) {
 	r, _ := queue.ParseReceipt(text) // Perform has validated it
 	q = m.queue(r.Queue)
 	for i := range q.live {
@@ -19,7 +19,7 @@ func (m *Model) byReceipt(text string) (q *queueState, x *message, refusal Answe
 		case x.gen != r.Generation || x.id != r.ID:
 			continue
 		case x.attempts == r.Attempt && (x.phase == leased || x.phase == reaped):
-			return q, x, Answer{}
+			return q, x, Result{}
 		}
 		refusal = refused(queue.ErrStale)
 		refusal.Current = x.attempts
@@ -29,7 +29,7 @@ func (m *Model) byReceipt(text string) (q *queueState, x *message, refusal Answe
 }
 
 // settle applies any step with a receipt except Reap.
-func (m *Model) settle(st Step, got *Answer) (want Answer) {
+func (m *Model) settle(st Step, got *Result) (want Result) {
 	q, x, refusal := m.byReceipt(st.Receipt)
 	if x == nil {
 		return refusal
@@ -105,7 +105,7 @@ func (m *Model) leaseEnded(x *message) (queue.ReapCause, bool) {
 	return queue.ByProof, x.holder != "" && slices.Contains(m.dead, x.holder)
 }
 
-func (m *Model) reap(st Step, got *Answer) (want Answer) {
+func (m *Model) reap(st Step, got *Result) (want Result) {
 	if st.Receipt != "" {
 		_, x, refusal := m.byReceipt(st.Receipt)
 		switch {
@@ -117,7 +117,7 @@ func (m *Model) reap(st Step, got *Answer) (want Answer) {
 			return refusal
 		}
 		r, _ := queue.ParseReceipt(st.Receipt)
-		return Answer{Reaped: []Reaped{m.expire(r.Queue, x.seq, queue.ByOperator, st, got, 0)}}
+		return Result{Reaped: []Reaped{m.expire(r.Queue, x.seq, queue.ByOperator, st, got, 0)}}
 	}
 	names := st.Queues
 	if len(names) == 0 {
@@ -135,7 +135,7 @@ func (m *Model) reap(st Step, got *Answer) (want Answer) {
 }
 
 // expire reaps one lease as entry i of the result.
-func (m *Model) expire(name string, seq int, why queue.ReapCause, st Step, got *Answer, i int) Reaped {
+func (m *Model) expire(name string, seq int, why queue.ReapCause, st Step, got *Result, i int) Reaped {
 	q := m.queue(name)
 	x := &q.live[slices.IndexFunc(q.live, func(y message) bool { return y.seq == seq })]
 	x.expiries++
@@ -181,7 +181,7 @@ func (m *Model) failAs(q *queueState, x *message, name, as string) {
 }
 
 // removeFailed applies a Reprocess or Purge.
-func (m *Model) removeFailed(st Step) Answer {
+func (m *Model) removeFailed(st Step) Result {
 	i, found := m.failedAt(st.Space, st.IDs[0])
 	if !found {
 		return refused(queue.ErrNotFailed)
@@ -200,21 +200,21 @@ func (m *Model) removeFailed(st Step) Answer {
 		q.counters.Reprocessed++
 	}
 	m.failed = slices.Delete(m.failed, i, i+1)
-	return Answer{}
+	return Result{}
 }
 
-func (m *Model) clear(st Step) Answer {
+func (m *Model) clear(st Step) Result {
 	q := m.queue(st.Queue)
 	n := len(q.live)
 	q.live = slices.DeleteFunc(q.live, func(x message) bool { return st.Leased || x.phase != leased })
 	cleared := uint64(n - len(q.live))
 	q.counters.Cleared += cleared
-	return Answer{Count: cleared}
+	return Result{Count: cleared}
 }
 
-func (m *Model) deleteQueue(name string) Answer {
+func (m *Model) deleteQueue(name string) Result {
 	n := len(m.queue(name).live) + len(m.failed)
 	delete(m.queues, name)
 	m.failed = slices.DeleteFunc(m.failed, func(f failed) bool { return f.queue == name })
-	return Answer{Count: uint64(n - len(m.failed))}
+	return Result{Count: uint64(n - len(m.failed))}
 }

@@ -88,8 +88,8 @@ func (st Step) With(receipt string) Step {
 	return st
 }
 
-// An Answer is the result of a step. Fields that do not apply are zero.
-type Answer struct {
+// A Result holds what a step returned. Fields that do not apply are zero.
+type Result struct {
 	// Unknown is set if the caller died before the call returned.
 	Unknown bool `json:"unknown,omitempty"`
 
@@ -112,11 +112,11 @@ type Answer struct {
 	Gauges   map[string]queue.QueueStatus `json:"gauges,omitempty"` // status
 	Complete bool                         `json:"complete,omitempty"`
 
-	Outcomes []Answer `json:"outcomes,omitempty"` // update
+	Outcomes []Result `json:"outcomes,omitempty"` // update
 }
 
 // Receipts returns the receipts of all deliveries, including those of an update.
-func (a Answer) Receipts() []string {
+func (a Result) Receipts() []string {
 	var out []string
 	for _, d := range a.Deliveries {
 		out = append(out, d.Receipt)

@@ -42,7 +42,7 @@ store; until the copy is done, nothing is collected.`,
 				return clierr.Usagef("a tar stream is not for a terminal: give a directory, or redirect standard output")
 			}
 			o := sess.ReadOptions()
-			o.LookAfter = 0 // wait for the lock: copy only confirmed state
+			o.ReadLockTimeout = 0 // wait for the lock: copy only confirmed state
 			return session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.Store) error {
 				var b holdfast.BackupOptions
 				var finish func()

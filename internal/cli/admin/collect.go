@@ -47,7 +47,7 @@ With --dry-run it only tells what it would free.`,
 func collect(ctx context.Context, sess *session.Session, s session.Store, o holdfast.CollectOptions) error {
 	if !sess.JSON && sess.IsTerminal(sess.Stderr) {
 		o.Progress = func(r holdfast.CollectReport) {
-			fmt.Fprintf(sess.Stderr, "\r%d of %d looked at, %d bytes to free so far\x1b[K", r.Looked, r.Total, r.Bytes+r.TempBytes)
+			fmt.Fprintf(sess.Stderr, "\r%d of %d examined, %d bytes to free so far\x1b[K", r.Examined, r.Total, r.Bytes+r.TempBytes)
 		}
 	}
 	r, err := s.Collect(ctx, o)
@@ -57,7 +57,7 @@ func collect(ctx context.Context, sess *session.Session, s session.Store, o hold
 	if r.Objects+r.Temps > 0 && !r.DryRun {
 		sess.RecordChange("freed", display.Plural(r.Objects, "object"))
 	}
-	if err == nil || r.Looked > 0 || r.Deferred {
+	if err == nil || r.Examined > 0 || r.Deferred {
 		printCollected(sess, r)
 	}
 	return err
@@ -74,9 +74,9 @@ func printCollected(sess *session.Session, r holdfast.CollectReport) {
 	}
 	sess.Printf("%s %s of %d bytes and %s of %d bytes", verb, display.Plural(r.Objects, "object"), r.Bytes, display.Plural(r.Temps, "leftover temp"), r.TempBytes)
 	if r.Done {
-		sess.Printf("; %s in use\n", display.Plural(r.Named, "object"))
+		sess.Printf("; %s in use\n", display.Plural(r.LiveObjects, "object"))
 	} else {
-		sess.Printf("; %d of %d were not looked at\n", r.Total-r.Looked, r.Total)
+		sess.Printf("; %d of %d were not examined\n", r.Total-r.Examined, r.Total)
 	}
 	sess.Printf("on disk: %d bytes live, %d reclaimable, %d reserved; %d freed\n", r.LiveBytes, r.ReclaimableBytes, r.ReserveBytes, r.FreedBytes)
 	if r.OutOfSpace {

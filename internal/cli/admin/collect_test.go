@@ -56,7 +56,7 @@ func TestCollect(t *testing.T) {
 		t.Error("a dry run changed the store")
 	}
 	r := clitest.Decode[holdfast.CollectReport](t, s.Must("collect", "--json"))
-	if !r.Done || r.Objects != 2 || r.Bytes != 24 || r.Named != 1 || r.Kept == nil {
+	if !r.Done || r.Objects != 2 || r.Bytes != 24 || r.LiveObjects != 1 || r.Kept == nil {
 		t.Errorf("collect: %+v", r)
 	}
 	if got, want := s.Must("collect"), "freed 0 objects of 0 bytes and 0 leftover temps of 0 bytes; 1 object in use\non disk: "; !strings.HasPrefix(got, want) {
@@ -66,7 +66,7 @@ func TestCollect(t *testing.T) {
 		t.Errorf("what is referred to: %q", got)
 	}
 	s.TTY = true
-	if got := s.Run("collect"); got.Code != 0 || !strings.Contains(got.Err, "1 of 1 looked at") || !strings.HasSuffix(got.Err, "\r\x1b[K") {
+	if got := s.Run("collect"); got.Code != 0 || !strings.Contains(got.Err, "1 of 1 examined") || !strings.HasSuffix(got.Err, "\r\x1b[K") {
 		t.Errorf("on a terminal: %+v", got)
 	}
 	s.TTY = false

@@ -66,7 +66,7 @@ var Kinds = []Kind{
 	{migrate.ErrFailedTaken, "failed_taken", ExitRefused, "{command} --help"},
 	{migrate.ErrSwapped, "swapped", ExitUsage, "{command} --help"},
 	{migrate.ErrInStore, "in_store", ExitRefused, "{command} --help"},
-	{migrate.ErrNothing, "v1_nothing", ExitNothing, "{command} --help"},
+	{migrate.ErrEmptySource, "v1_nothing", ExitNothing, "{command} --help"},
 	{migrate.ErrMarker, "marker", ExitOperator, FallbackCommand},
 	{migrate.ErrFence, "fence", ExitOperator, "{command} --help"},
 	{migrate.ErrNoImport, "no_import", ExitNothing, FallbackCommand},

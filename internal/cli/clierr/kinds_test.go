@@ -71,7 +71,7 @@ func TestErrorCodesArePinned(t *testing.T) {
 		{&migrate.MarkerError{What: migrate.ErrFailedTaken}, "failed_taken", 5},
 		{&migrate.DirectoryError{What: migrate.ErrSwapped}, "swapped", 2},
 		{&migrate.DirectoryError{What: migrate.ErrInStore}, "in_store", 5},
-		{&migrate.DirectoryError{What: migrate.ErrNothing}, "v1_nothing", 1},
+		{&migrate.DirectoryError{What: migrate.ErrEmptySource}, "v1_nothing", 1},
 		{migrate.ErrMarker, "marker", 3},
 		{&migrate.ProblemsError{What: migrate.ErrFence, Problems: []migrate.Problem{{Err: v1.ErrNotFound}}}, "fence", 3},
 		{migrate.ErrNoImport, "no_import", 1},

@@ -132,7 +132,7 @@ func (d *demo) ownedBy(pid int) (bool, error) {
 // recover shows what is stuck and why, and then recovers.
 func (d *demo) recover(ctx context.Context) error {
 	o := d.sess.Options()
-	o.LookAfter = session.DefaultReadLockTimeout
+	o.ReadLockTimeout = session.DefaultReadLockTimeout
 	d.narrate("3. What is stuck, and why:")
 	err := session.Use(ctx, d.sess.Engine.OpenReadOnly, d.sess.Dir, o, func(s session.Store) error {
 		st, err := s.Inspect(ctx, holdfast.InspectOptions{})

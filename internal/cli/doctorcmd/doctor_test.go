@@ -83,7 +83,7 @@ func TestDoctorExit(t *testing.T) {
 		run   string
 	}{
 		"fit":           {nil, nil, clierr.ExitDone, "fit for v2: yes", ""},
-		"with warnings": {func(d *simfs.Disk) { d.SetSizeLies(true) }, nil, clierr.ExitDone, "fit for v2: with warnings", ""},
+		"with warnings": {func(d *simfs.Disk) { d.SetZeroSizes(true) }, nil, clierr.ExitDone, "fit for v2: with warnings", ""},
 		"read-only":     {func(d *simfs.Disk) { d.SetReadOnly(true) }, nil, clierr.ExitOperator, "fit for v2: no", "grep -F ' / ' /proc/self/mounts"},
 		"full":          {func(d *simfs.Disk) { d.SetFree(1) }, nil, clierr.ExitOperator, "fit for v2: no", "df /home"},
 		"full and read-only": {func(d *simfs.Disk) { d.SetFree(1) }, func(m *doctor.Machine) {

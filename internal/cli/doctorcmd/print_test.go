@@ -104,7 +104,7 @@ func TestDoctorBriefReport(t *testing.T) {
 	m, sess, out, _ := simulatedMachine(t, func(d *simfs.Disk) {
 		d.SetLockError(syscall.ENOSYS)
 		d.SetLinkError(syscall.EACCES)
-		d.SetSizeLies(true)
+		d.SetZeroSizes(true)
 	})
 	m.Skip = map[string]string{"watch": "left out, as was asked"}
 	ask(t, m, sess)

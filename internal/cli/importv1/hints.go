@@ -57,7 +57,7 @@ func (c *options) repeatFlags(more ...string) []string {
 var sourceErrors = []error{
 	migrate.ErrLocked, migrate.ErrAmbiguous, migrate.ErrUnimportable, migrate.ErrOtherImport, migrate.ErrClosedSource, migrate.ErrMarker,
 	migrate.ErrFence, migrate.ErrNoImport, migrate.ErrNotClosed, migrate.ErrOtherRole, migrate.ErrFailedTaken, migrate.ErrSwapped,
-	migrate.ErrInStore, migrate.ErrNothing,
+	migrate.ErrInStore, migrate.ErrEmptySource,
 }
 
 // A hintedError replaces the message of the error it wraps.
@@ -104,7 +104,7 @@ func explainError(sess *session.Session, c *options, err error) error {
 	var locks *migrate.LocksError
 	var records *migrate.RecordsError
 	switch {
-	case errors.As(err, &locks) && locks.AtWork():
+	case errors.As(err, &locks) && locks.Active():
 		look := *c
 		look.dryRun = true
 		f.Run = commandLine(sess, &look, look.repeatFlags()...)
@@ -134,7 +134,7 @@ func explainError(sess *session.Session, c *options, err error) error {
 		other := *c
 		other.from, other.failed, other.dryRun = c.failed, c.from, true
 		f.Run = commandLine(sess, &other, other.repeatFlags()...)
-	case errors.Is(err, migrate.ErrNothing):
+	case errors.Is(err, migrate.ErrEmptySource):
 		f.Run = "ls -la " + display.ShellQuote(c.from)
 	case errors.Is(err, v1.ErrNoDirectory) && file != nil && c.abandon && file.File == c.from:
 		f.Path = file.File

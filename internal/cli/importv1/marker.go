@@ -19,7 +19,7 @@ func explainMarker(sess *session.Session, c *options, err error, where *migrate.
 	there := *c
 	there.queue = where.Queue
 	switch {
-	case where.Forgotten:
+	case where.NotInStore:
 		return explainForgotten(sess, err, where, f)
 	case errors.Is(err, migrate.ErrFailedTaken) && (c.abandon || c.remove):
 		f.Advice = "leave --failed out"
@@ -29,11 +29,11 @@ func explainMarker(sess *session.Session, c *options, err error, where *migrate.
 		f.Run = commandLine(sess, &look, look.repeatFlags()...)
 	case errors.Is(err, migrate.ErrOtherRole):
 		f.Advice = "name the directory of the queue with --from, and its failed directory with --failed"
-	case where.Elsewhere && errors.Is(err, migrate.ErrClosedSource):
+	case where.OtherStore && errors.Is(err, migrate.ErrClosedSource):
 		f.Advice = "that store has it; nothing of it goes into this one"
-	case where.Elsewhere && c.remove:
+	case where.OtherStore && c.remove:
 		f.Advice = "name that store (--dir): only it can tell that everything came over"
-	case where.Elsewhere:
+	case where.OtherStore:
 		f.Advice = "go on with it there (--dir), or take it back there; if that store is lost for good, docs/migrating.md says what to do"
 	case errors.Is(err, migrate.ErrClosedSource):
 		f.Run = "holdfast status {queue} --dir {dir}"

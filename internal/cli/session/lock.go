@@ -102,7 +102,7 @@ func (sess *Session) quickRead(ctx context.Context, do func(s Store) error) erro
 // lock.
 func (sess *Session) ReadWithin(ctx context.Context, wait time.Duration, do func(s Store) error) error {
 	o := sess.ReadOptions()
-	o.LookAfter = wait
+	o.ReadLockTimeout = wait
 	return Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, do)
 }
 

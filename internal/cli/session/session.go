@@ -82,7 +82,7 @@ func (sess *Session) Options() *holdfast.Options {
 // ReadOptions returns the store options for read-only commands.
 func (sess *Session) ReadOptions() *holdfast.Options {
 	o := sess.Options()
-	o.LookAfter = sess.ReadLockTimeout
+	o.ReadLockTimeout = sess.ReadLockTimeout
 	return o
 }
 

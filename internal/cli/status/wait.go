@@ -101,7 +101,7 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 // or read-only if writing is denied. Reads wait for the lock, because only a
 // confirmed state can be complete.
 func openToWait(ctx context.Context, sess *session.Session, dir string, o *holdfast.Options) (session.Store, error) {
-	o.LookAfter = 0
+	o.ReadLockTimeout = 0
 	s, err := sess.Engine.Open(ctx, dir, o)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
 		return sess.Engine.OpenReadOnly(ctx, dir, o)

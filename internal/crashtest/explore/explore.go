@@ -64,9 +64,9 @@ type Options struct {
 	// Persistent makes ExploreErrors also inject errors that never clear.
 	Persistent bool
 
-	// Uneven allows a nondeterministic Run. Unreached points count toward
+	// Nondeterministic allows Run to vary. Unreached points count toward
 	// Stats.Missed instead of failing the test.
-	Uneven bool
+	Nondeterministic bool
 
 	// Timeout is how long one Run or Check may take before it counts as hung.
 	// Default one minute.
@@ -103,8 +103,8 @@ type Stats struct {
 	Exhaustive bool // no point needed sampling
 	Second     int  // second crashes, during Check
 	Checks     int  // completed calls of Check
-	Alike      int  // outcomes skipped as duplicates
-	Missed     int  // points not reached; only with Options.Uneven
+	Duplicates int  // outcomes skipped as duplicates
+	Missed     int  // points not reached; only with Options.Nondeterministic
 }
 
 func (s Stats) String() string {
@@ -113,7 +113,7 @@ func (s Stats) String() string {
 		kind = "exhaustive"
 	}
 	text := fmt.Sprintf("%d operations, %d points, %d images (%s), %d second crashes, %d checks, %d alike",
-		s.Ops, s.Points, s.Images, kind, s.Second, s.Checks, s.Alike)
+		s.Ops, s.Points, s.Images, kind, s.Second, s.Checks, s.Duplicates)
 	if s.Missed > 0 {
 		text += fmt.Sprintf(", %d points missed", s.Missed)
 	}

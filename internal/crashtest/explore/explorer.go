@@ -188,11 +188,11 @@ func lastAck(j *Journal) (Entry, bool) {
 	return Entry{}, false
 }
 
-var errUneven = errors.New("the run is not the same every time (Options.Uneven admits that)")
+var errUneven = errors.New("the run is not the same every time (Options.Nondeterministic allows that)")
 
 // reached checks that the fault fired at the intended operation.
 func (e *explorer) reached(start, w world, step string, wr *faultfs.Wrapper) error {
-	if e.o.Uneven {
+	if e.o.Nondeterministic {
 		if !wr.Fired() {
 			e.count(func(s *Stats) { s.Missed++ })
 		}
@@ -237,7 +237,7 @@ func (e *explorer) check(w world) (world, error) {
 // checkFirst checks w unless an equivalent world was already checked.
 func (e *explorer) checkFirst(w world) error {
 	if !e.first("image", w) {
-		e.count(func(s *Stats) { s.Alike++ })
+		e.count(func(s *Stats) { s.Duplicates++ })
 		return nil
 	}
 	_, err := e.check(w)
@@ -247,7 +247,7 @@ func (e *explorer) checkFirst(w world) error {
 // checkLive checks w after SIGKILL, then the images of the recovered disk.
 func (e *explorer) checkLive(w world) error {
 	if !e.first("live", w) {
-		e.count(func(s *Stats) { s.Alike++ })
+		e.count(func(s *Stats) { s.Duplicates++ })
 		return nil
 	}
 	w, err := e.check(e.live(w))
@@ -277,7 +277,7 @@ func (e *explorer) crashAgain(w world) error {
 			}
 			e.count(func(s *Stats) { s.Second++ })
 			if !e.first("again", again) {
-				e.count(func(s *Stats) { s.Alike++ })
+				e.count(func(s *Stats) { s.Duplicates++ })
 				continue
 			}
 			for lost := range e.losses(again, max(e.o.AfterCheck, 1)) {

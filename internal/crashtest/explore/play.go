@@ -22,7 +22,7 @@ func (e *explorer) play(w world, step string, run bool) (world, *faultfs.Wrapper
 	}
 	disk, j := w.disk.Clone(), w.journal.copy()
 	p := disk.Process()
-	plan.Spell, plan.Reads = true, e.o.Reads
+	plan.SplitWrites, plan.Reads = true, e.o.Reads
 	plan.OnStop = func() { j.close(); p.Kill() }
 	wr := faultfs.Wrap(p, plan)
 	err = report.Guard(e.t, e.o.Timeout, func(t testing.TB) error {

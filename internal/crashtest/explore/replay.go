@@ -28,7 +28,7 @@ func (e *explorer) finding(before, after world, err error) error {
 	fmt.Fprintf(&b, "scenario %s: %s: %v\n", e.s.Name, strings.Join(after.path, ", "), err)
 	fmt.Fprintf(&b, "replay:\n  %s\n", report.ReplayCommand(e.t, e.s.Name, after.path...))
 	fmt.Fprintf(&b, "seed: %d\n", e.o.Seed)
-	report.Section(&b, "the power loss", before.disk.Story())
+	report.Section(&b, "the power loss", before.disk.Describe())
 	report.Section(&b, "the journal", after.journal.String())
 	for _, p := range after.played {
 		report.Section(&b, "operations of "+p.what, report.Tail(p.ops.Trace(), 80))

@@ -99,7 +99,7 @@ func TestForgivingDisk(t *testing.T) {
 	s := readerScenario(recoveryOnlySyncs)
 	s.Setup = func(t testing.TB, d *simfs.Disk) {
 		setUpRegister(t, d)
-		d.SetForgiving(true)
+		d.SetSyncRetryable(true)
 	}
 	ExploreErrors(t, s, Options{MaxImages: 16})
 }
@@ -183,7 +183,7 @@ func TestBadScenarios(t *testing.T) {
 	}
 }
 
-// Uneven admits a Run that is sometimes shorter.
+// Nondeterministic allows a Run that is sometimes shorter.
 func TestUnevenIsCounted(t *testing.T) {
 	s := registerScenario("")
 	run := s.Run
@@ -193,7 +193,7 @@ func TestUnevenIsCounted(t *testing.T) {
 			run(fs, j)
 		}
 	}
-	if stats := Explore(t, s, Options{Uneven: true}); stats.Missed == 0 || stats.Missed >= stats.Points {
+	if stats := Explore(t, s, Options{Nondeterministic: true}); stats.Missed == 0 || stats.Missed >= stats.Points {
 		t.Errorf("missed points: %v", stats)
 	}
 }

@@ -51,7 +51,7 @@ func (s Stats) plus(o Stats) Stats {
 	return Stats{
 		Ops:    max(s.Ops, o.Ops),
 		Points: s.Points + o.Points, Images: s.Images + o.Images, Second: s.Second + o.Second,
-		Checks: s.Checks + o.Checks, Alike: s.Alike + o.Alike, Missed: s.Missed + o.Missed,
+		Checks: s.Checks + o.Checks, Duplicates: s.Duplicates + o.Duplicates, Missed: s.Missed + o.Missed,
 		Exhaustive: (s.Points == 0 || s.Exhaustive) && (o.Points == 0 || o.Exhaustive),
 	}
 }
@@ -106,5 +106,5 @@ func Table(list []Total) string {
 func row(w *tabwriter.Writer, t Total, ops, kind string) {
 	both := t.Crashes.plus(t.Errors)
 	fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%d\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t\n", t.Test, t.Name, ops, t.Crashes.Points, t.Crashes.Images, kind,
-		both.Second, t.Errors.Points, t.Errors.Images, both.Checks, both.Alike, both.Missed)
+		both.Second, t.Errors.Points, t.Errors.Images, both.Checks, both.Duplicates, both.Missed)
 }

@@ -54,9 +54,9 @@ func TestTotals(t *testing.T) {
 
 func TestTable(t *testing.T) {
 	got := rows(Table([]Total{
-		{Test: "TestA", Name: "a", Crashes: Stats{Ops: 3, Points: 7, Images: 20, Exhaustive: true, Checks: 9, Alike: 4}},
+		{Test: "TestA", Name: "a", Crashes: Stats{Ops: 3, Points: 7, Images: 20, Exhaustive: true, Checks: 9, Duplicates: 4}},
 		{Test: "TestB", Name: "a", Crashes: Stats{Ops: 4, Points: 9, Images: 30, Checks: 8, Second: 2},
-			Errors: Stats{Ops: 6, Points: 11, Images: 40, Checks: 1, Alike: 5, Missed: 3}},
+			Errors: Stats{Ops: 6, Points: 11, Images: 40, Checks: 1, Duplicates: 5, Missed: 3}},
 		{Test: "TestB", Name: "b", Errors: Stats{Ops: 2, Points: 1, Images: 1}},
 	}))
 	want := []string{

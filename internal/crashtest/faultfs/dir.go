@@ -97,7 +97,7 @@ func (d *faultDir) WriteFile(name string, data []byte) error {
 func (w *Wrapper) spells() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.plan.Spell
+	return w.plan.SplitWrites
 }
 
 func (d *faultDir) Rename(oldName, newName string) error {

@@ -23,7 +23,7 @@ type Wrapper struct {
 	n          int
 	matched    int
 	groups     int
-	moments    uint64 // calls to Moment
+	moments    uint64 // calls to Seed
 	fired      bool
 	stopped    bool
 	events     []*Event

@@ -286,7 +286,7 @@ func TestSpelledWriteFile(t *testing.T) {
 		w := Wrap(p, Plan{})
 		dir := openRoot(t, w)
 		plan := FailAt(n, syscall.EIO)
-		plan.Spell, plan.Reads = true, true
+		plan.SplitWrites, plan.Reads = true, true
 		w.Arm(plan)
 		err := dir.WriteFile("new", []byte("x"))
 		var got []string

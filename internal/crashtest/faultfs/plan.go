@@ -49,9 +49,9 @@ type Plan struct {
 	// and close.
 	Reads bool
 
-	// Spell replaces the inner WriteFile with separate create, write, sync and
+	// SplitWrites replaces the inner WriteFile with separate create, write, sync and
 	// rename operations, each of which can fail.
-	Spell bool
+	SplitWrites bool
 
 	// OnStop runs once when the process dies, before the operation returns.
 	OnStop func()

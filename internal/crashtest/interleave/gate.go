@@ -53,7 +53,7 @@ const (
 
 func newClient(d *simfs.Disk, i int) *Client {
 	c := &Client{Index: i, name: string(rune('a' + i)), proc: d.Process()}
-	c.FS = faultfs.Wrap(&gateFS{c, c.proc}, faultfs.Plan{Spell: true})
+	c.FS = faultfs.Wrap(&gateFS{c, c.proc}, faultfs.Plan{SplitWrites: true})
 	return c
 }
 

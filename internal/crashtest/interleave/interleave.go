@@ -69,9 +69,9 @@ type Options struct {
 	// Default 1; negative means none.
 	AfterKill int
 
-	// Losses is how many schedules, spread evenly, lose power before every step.
+	// PowerCuts is how many schedules, spread evenly, lose power before every step.
 	// Default 2; negative is none.
-	Losses int
+	PowerCuts int
 
 	// MaxImages limits the images per power loss. The first of several loses all
 	// unsynced changes; the rest are random. Default 3.
@@ -89,7 +89,7 @@ func (o Options) withDefaults() Options {
 	for _, x := range []struct {
 		v   *int
 		def int
-	}{{&o.Preemptions, 2}, {&o.MaxSchedules, 200}, {&o.Random, 30}, {&o.Kills, 2}, {&o.AfterKill, 1}, {&o.Losses, 2}, {&o.MaxImages, 3}} {
+	}{{&o.Preemptions, 2}, {&o.MaxSchedules, 200}, {&o.Random, 30}, {&o.Kills, 2}, {&o.AfterKill, 1}, {&o.PowerCuts, 2}, {&o.MaxImages, 3}} {
 		if *x.v == 0 {
 			*x.v = x.def
 		}
@@ -108,7 +108,7 @@ type Stats struct {
 	Random    int   // random schedules
 	Steps     int   // of all runs
 	Kills     int   // runs in which a client was killed
-	Losses    int   // steps at which the power was lost
+	PowerCuts int   // steps at which the power was lost
 	Images    int   // of the disk after a power loss
 	Checks    int   // histories that were checked
 }
@@ -123,7 +123,7 @@ func (s Stats) String() string {
 		fmt.Fprintf(&b, " schedules of %d preemptions, ", i)
 	}
 	fmt.Fprintf(&b, "%d random ones, %d steps, %d kills, %d power losses, %d images, %d histories checked",
-		s.Random, s.Steps, s.Kills, s.Losses, s.Images, s.Checks)
+		s.Random, s.Steps, s.Kills, s.PowerCuts, s.Images, s.Checks)
 	return b.String()
 }
 

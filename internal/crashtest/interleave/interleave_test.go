@@ -15,14 +15,14 @@ import (
 
 // The correct protocol passes every schedule, kill and power loss.
 func TestInterleaveRightToyPasses(t *testing.T) {
-	two := Interleave(t, toyInterleaving("", 2, 1), Options{MaxSchedules: 40, Random: 10, Kills: 1, Losses: 1})
+	two := Interleave(t, toyInterleaving("", 2, 1), Options{MaxSchedules: 40, Random: 10, Kills: 1, PowerCuts: 1})
 	if len(two.Schedules) != 2 || two.Schedules[0] != 2 || two.Schedules[1] != 40 || two.Possible[1] <= 40 || two.Random != 10 {
 		t.Errorf("schedules: %v", two)
 	}
-	if two.Kills < 150 || two.Losses < two.Kills+70 || two.Images < two.Losses || two.Checks != 52+two.Kills+two.Images {
+	if two.Kills < 150 || two.PowerCuts < two.Kills+70 || two.Images < two.PowerCuts || two.Checks != 52+two.Kills+two.Images {
 		t.Errorf("too little was explored: %v", two)
 	}
-	three := Interleave(t, toyInterleaving("", 3, 1), Options{Preemptions: -1, Random: -1, Kills: -1, Losses: -1})
+	three := Interleave(t, toyInterleaving("", 3, 1), Options{Preemptions: -1, Random: -1, Kills: -1, PowerCuts: -1})
 	if len(three.Schedules) != 1 || three.Schedules[0] < 6 || three.Possible[0] != three.Schedules[0] {
 		t.Errorf("three clients that wait for one another go on in every order: %v", three)
 	}
@@ -30,11 +30,11 @@ func TestInterleaveRightToyPasses(t *testing.T) {
 
 // Each fault is detected, and the printed replay line reproduces it.
 func TestInterleaveDetectsFaults(t *testing.T) {
-	none := Options{Random: -1, Kills: -1, Losses: -1}
+	none := Options{Random: -1, Kills: -1, PowerCuts: -1}
 	random, kills, losses := none, none, none
 	random.Preemptions, random.Random = -1, 50
 	kills.Preemptions, kills.Kills, kills.AfterKill = -1, 1, -1
-	losses.Preemptions, losses.Losses = -1, 1
+	losses.Preemptions, losses.PowerCuts = -1, 1
 	after := kills
 	after.AfterKill = 4
 	for _, c := range []struct {
@@ -82,7 +82,7 @@ func TestInterleaveDetectsFaults(t *testing.T) {
 
 // Each fault goes undetected without the exploration that targets it.
 func TestInterleaveFaultsHide(t *testing.T) {
-	usual := Options{Preemptions: -1, Random: -1, Kills: -1, Losses: -1}
+	usual := Options{Preemptions: -1, Random: -1, Kills: -1, PowerCuts: -1}
 	for _, fault := range []inject.FSFault{inject.NoLock, noRecovery, inject.DropDirSync} {
 		if _, err := interleave(t, toyInterleaving(fault, 2, 1), usual); err != nil {
 			t.Errorf("%s: %v", fault, err)

@@ -16,7 +16,7 @@ func (x *interleaver) finding(r *run, s schedule, d *simfs.Disk, err error) erro
 	fmt.Fprintf(&b, "interleaving %s: %v: %v\n", x.s.Name, s, err)
 	fmt.Fprintf(&b, "replay:\n  %s\n", report.ReplayCommand(x.t, x.s.Name, s.String()))
 	fmt.Fprintf(&b, "seed: %d\n", x.o.Seed)
-	report.Section(&b, "the power loss", d.Story())
+	report.Section(&b, "the power loss", d.Describe())
 	report.Section(&b, "the steps", r.story())
 	for _, c := range r.clients {
 		report.Section(&b, "operations of "+c.name, report.Tail(c.FS.Trace(), 80))

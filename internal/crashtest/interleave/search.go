@@ -153,7 +153,7 @@ func (x *interleaver) kills() error {
 
 // losses injects power loss at every step of some schedules.
 func (x *interleaver) losses() error {
-	for _, s := range x.spread(x.o.Losses) {
+	for _, s := range x.spread(x.o.PowerCuts) {
 		r := x.run(s, s.choose, true)
 		if r.err != nil {
 			return x.finding(r, s, r.disk, r.err)
@@ -180,7 +180,7 @@ func (x *interleaver) live(r *run, s schedule) error {
 
 // off checks images of the disk after a power loss.
 func (x *interleaver) off(r *run, s schedule, c cut, at, images int) error {
-	x.stats.Losses++
+	x.stats.PowerCuts++
 	s.off = at
 	for _, disk := range c.disk.RandomImages(images, x.draw) {
 		img := c
@@ -198,7 +198,7 @@ func (x *interleaver) off(r *run, s schedule, c cut, at, images int) error {
 func (x *interleaver) check(r *run, s schedule, c cut, lost bool) error {
 	p := c.disk.Process()
 	defer p.Kill()
-	wr := faultfs.Wrap(p, faultfs.Plan{Spell: true})
+	wr := faultfs.Wrap(p, faultfs.Plan{SplitWrites: true})
 	err := report.Guard(x.t, x.o.Timeout, func(t testing.TB) error { return c.check(t, wr, lost) })
 	x.stats.Checks++
 	if err != nil {

@@ -17,14 +17,14 @@ type Device struct {
 	Kind Kind
 
 	t     testing.TB
-	p     *Place
+	p     *Workspace
 	image string
 	again bool     // a copy
 	loop  *os.File // while it is mounted
 }
 
 // Format makes an image with an empty filesystem.
-func (p *Place) Format(k Kind) *Device {
+func (p *Workspace) Format(k Kind) *Device {
 	p.t.Helper()
 	d := &Device{Kind: k, t: p.t, p: p, image: p.name("image")}
 	f, err := os.Create(d.image)
@@ -38,7 +38,7 @@ func (p *Place) Format(k Kind) *Device {
 	small := d.Copy() // make the image sparse
 	d.Remove()
 	d.image = small.image
-	if k.Folding {
+	if k.CaseFold {
 		m := d.Mount()
 		foldCase(p.t, m.Dir)
 		m.Unmount()
@@ -73,8 +73,8 @@ func (d *Device) mount(flags uintptr, options ...string) *Mount {
 	d.loop = loop
 	d.t.Cleanup(d.unmounted)
 	all := d.Kind.Options
-	if d.again && d.Kind.Again != "" {
-		options = append(options, d.Kind.Again)
+	if d.again && d.Kind.CopyOptions != "" {
+		options = append(options, d.Kind.CopyOptions)
 	}
 	for _, o := range options {
 		if all != "" {

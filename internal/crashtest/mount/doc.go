@@ -3,10 +3,10 @@
 // Package mount creates real filesystems in image files and mounts them on loop
 // devices. It needs Linux and root. Only tests import it.
 //
-//   - [Need] skips a test that cannot mount. [Alone] reruns a test in its own
+//   - [Need] skips a test that cannot mount. [Isolate] reruns a test in its own
 //     mount namespace, so that the kernel cleans up after it.
-//   - [NewPlace] returns a directory for images and mount points.
-//     [Place.Format] creates a [Device] of a [Kind]; [Device.Mount] mounts it.
+//   - [NewWorkspace] returns a directory for images and mount points.
+//     [Workspace.Format] creates a [Device] of a [Kind]; [Device.Mount] mounts it.
 //   - [Device.Copy] snapshots an image. The copy holds every write that the
 //     filesystem has submitted, flushed or not. Package powercut adds a
 //     volatile write cache.

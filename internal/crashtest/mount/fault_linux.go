@@ -13,8 +13,8 @@ import (
 // data.
 func (d *Device) Break(after int64) error { return d.limit(uint64(after)) }
 
-// Mend undoes Break.
-func (d *Device) Mend() error { return d.limit(0) }
+// Repair undoes Break.
+func (d *Device) Repair() error { return d.limit(0) }
 
 func (d *Device) limit(size uint64) error {
 	info, err := unix.IoctlLoopGetStatus64(int(d.loop.Fd()))
@@ -49,10 +49,10 @@ func (m *Mount) ReadOnly() error {
 	return unix.Mount("", m.Dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, m.options)
 }
 
-// Starve simulates a full thin-provisioned disk: syncing newly allocated blocks
+// ExhaustBacking simulates a full thin-provisioned disk: syncing newly allocated blocks
 // fails with ENOSPC. It preallocates the ext4 metadata and journal so that only
 // file data is affected.
-func (d *Device) Starve() error {
+func (d *Device) ExhaustBacking() error {
 	end, err := d.journalEnd()
 	if err != nil {
 		return err
@@ -72,10 +72,10 @@ func (d *Device) Starve() error {
 	return d.p.resize(int64(is.Blocks-is.Bfree) * int64(is.Bsize))
 }
 
-// Feed undoes Starve.
-func (d *Device) Feed() error { return d.p.resize(placeBytes) }
+// RestoreBacking undoes ExhaustBacking.
+func (d *Device) RestoreBacking() error { return d.p.resize(placeBytes) }
 
-func (p *Place) resize(bytes int64) error {
+func (p *Workspace) resize(bytes int64) error {
 	return unix.Mount("", p.dir, "", unix.MS_REMOUNT, fmt.Sprintf("size=%d", bytes))
 }
 

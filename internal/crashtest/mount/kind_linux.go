@@ -21,8 +21,8 @@ type Kind struct {
 	Make    []string // mkfs command without the image path; empty if no device is needed
 	Options string
 
-	// Again holds extra options for mounting a copy with the same UUID.
-	Again string
+	// CopyOptions holds extra options for mounting a copy with the same UUID.
+	CopyOptions string
 
 	// Needs is a path that exists if the kernel has the required feature.
 	Needs string
@@ -30,8 +30,8 @@ type Kind struct {
 	// Optional allows a skip for lack of kernel support even in thorough runs.
 	Optional bool
 
-	// Folding makes names case-insensitive.
-	Folding bool
+	// CaseFold makes names case-insensitive.
+	CaseFold bool
 }
 
 const mib = 1 << 20
@@ -43,12 +43,12 @@ var makeExt4 = []string{"mkfs.ext4", "-q", "-F", "-m0", "-E", "lazy_itable_init=
 var (
 	Ext4      = Kind{Name: "ext4", Type: "ext4", Size: 64 * mib, Make: makeExt4, Options: "data=ordered,commit=300"}
 	Writeback = Kind{Name: "ext4-writeback", Type: "ext4", Size: 64 * mib, Make: makeExt4, Options: "data=writeback,commit=300"}
-	XFS       = Kind{Name: "xfs", Type: "xfs", Size: 300 * mib, Make: []string{"mkfs.xfs", "-q", "-f"}, Again: "nouuid"}
+	XFS       = Kind{Name: "xfs", Type: "xfs", Size: 300 * mib, Make: []string{"mkfs.xfs", "-q", "-f"}, CopyOptions: "nouuid"}
 	Btrfs     = Kind{Name: "btrfs", Type: "btrfs", Size: 128 * mib, Make: []string{"mkfs.btrfs", "-q", "-f"}, Options: "commit=300"}
 	F2FS      = Kind{Name: "f2fs", Type: "f2fs", Size: 64 * mib, Make: []string{"mkfs.f2fs", "-q", "-f"}, Optional: true}
 	Tmpfs     = Kind{Name: "tmpfs", Type: "tmpfs", Options: "size=64m,mode=755"}
-	Folding   = Kind{Name: "ext4-casefold", Type: "ext4", Size: 64 * mib, Make: slices.Concat(makeExt4, []string{"-O", "casefold"}),
-		Needs: "/sys/fs/ext4/features/casefold", Optional: true, Folding: true}
+	CaseFold  = Kind{Name: "ext4-casefold", Type: "ext4", Size: 64 * mib, Make: slices.Concat(makeExt4, []string{"-O", "casefold"}),
+		Needs: "/sys/fs/ext4/features/casefold", Optional: true, CaseFold: true}
 
 	// Overlay has its upper directory on an ext4.
 	Overlay = Kind{Name: "overlay", Type: "overlay"}

@@ -35,17 +35,17 @@ func TestNeedKind(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Setenv("HOLDFAST_REQUIRE_ALL", tt.all)
 			must(t, os.WriteFile(asked, nil, 0o600))
-			got := testrun.Told{TB: t}
+			got := testrun.Recorder{TB: t}
 			NeedKind(&got, tt.kind)
 			asks, err := os.ReadFile(asked)
 			must(t, err)
-			if got.Said != tt.want || string(asks) != tt.asks {
-				t.Errorf("got %q and modprobe %q, want %q and %q", got.Said, asks, tt.want, tt.asks)
+			if got.Calls != tt.want || string(asks) != tt.asks {
+				t.Errorf("got %q and modprobe %q, want %q and %q", got.Calls, asks, tt.want, tt.asks)
 			}
 		})
 	}
 	var may []string
-	for _, k := range []Kind{Ext4, Writeback, XFS, Btrfs, F2FS, Overlay, Tmpfs, Folding} {
+	for _, k := range []Kind{Ext4, Writeback, XFS, Btrfs, F2FS, Overlay, Tmpfs, CaseFold} {
 		if k.Optional {
 			may = append(may, k.Name)
 		}

@@ -14,14 +14,14 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// alone is Alone for tests that run only with HOLDFAST_REQUIRE_ALL=1.
+// alone is Isolate for tests that run only with HOLDFAST_REQUIRE_ALL=1.
 func alone(t *testing.T) bool {
 	t.Helper()
 	if !testrun.Thorough() {
 		t.Skip("mounts filesystems: runs under HOLDFAST_REQUIRE_ALL=1, as root")
 	}
 	Need(t)
-	return Alone(t)
+	return Isolate(t)
 }
 
 func must(t *testing.T, errs ...error) {
@@ -86,12 +86,12 @@ func TestKinds(t *testing.T) {
 	if !alone(t) {
 		return
 	}
-	for _, k := range []Kind{Ext4, Writeback, XFS, Btrfs, F2FS, Overlay, Tmpfs, Folding} {
+	for _, k := range []Kind{Ext4, Writeback, XFS, Btrfs, F2FS, Overlay, Tmpfs, CaseFold} {
 		t.Run(k.Name, func(t *testing.T) {
 			NeedKind(t, k)
-			m := NewPlace(t).Mount(k)
+			m := NewWorkspace(t).Mount(k)
 			write(t, m.Dir+"/a", true)
-			if k.Folding != holds(m.Dir+"/A") && k.Folding {
+			if k.CaseFold != holds(m.Dir+"/A") && k.CaseFold {
 				t.Error("it does not fold the case of names")
 			}
 			mounts, err := os.ReadFile("/proc/self/mounts")
@@ -114,7 +114,7 @@ func TestCopyIsAPowerCut(t *testing.T) {
 	for _, k := range []Kind{Ext4, Writeback, XFS, Btrfs} {
 		t.Run(k.Name, func(t *testing.T) {
 			NeedKind(t, k)
-			d := NewPlace(t).Format(k)
+			d := NewWorkspace(t).Format(k)
 			m := d.Mount()
 			write(t, m.Dir+"/synced", true)
 			must(t, os.Mkdir(m.Dir+"/dir", 0o700))
@@ -150,7 +150,7 @@ func TestCopyIsAPowerCut(t *testing.T) {
 	}
 }
 
-// Break makes sync fail, and Mend restores the device.
+// Break makes sync fail, and Repair restores the device.
 func TestBreak(t *testing.T) {
 	if !alone(t) {
 		return
@@ -158,7 +158,7 @@ func TestBreak(t *testing.T) {
 	for _, k := range []Kind{Ext4, Writeback, XFS, Btrfs} {
 		t.Run(k.Name, func(t *testing.T) {
 			NeedKind(t, k)
-			d := NewPlace(t).Format(k)
+			d := NewWorkspace(t).Format(k)
 			m := d.Mount()
 			write(t, m.Dir+"/synced", true)
 			f, err := os.Create(m.Dir + "/lost")
@@ -168,7 +168,7 @@ func TestBreak(t *testing.T) {
 			if err := f.Sync(); !errors.Is(err, unix.EIO) {
 				t.Errorf("sync: %v, want EIO", err)
 			}
-			must(t, d.Mend(), f.Close())
+			must(t, d.Repair(), f.Close())
 			cut := d.Copy()
 			m.Unmount()
 			m = cut.Mount()
@@ -179,15 +179,15 @@ func TestBreak(t *testing.T) {
 	}
 }
 
-// Starve makes sync fail but leaves the filesystem usable.
+// ExhaustBacking makes sync fail but leaves the filesystem usable.
 func TestStarve(t *testing.T) {
 	if !alone(t) {
 		return
 	}
-	d := NewPlace(t).Format(Ext4)
+	d := NewWorkspace(t).Format(Ext4)
 	m := d.Mount()
 	write(t, m.Dir+"/synced", true)
-	must(t, d.Starve())
+	must(t, d.ExhaustBacking())
 	f, err := os.Create(m.Dir + "/refused")
 	must(t, err)
 	_, err = f.Write(make([]byte, mib))
@@ -195,7 +195,7 @@ func TestStarve(t *testing.T) {
 	if err := f.Sync(); !errors.Is(err, unix.ENOSPC) {
 		t.Errorf("sync: %v, want ENOSPC", err)
 	}
-	must(t, f.Close(), d.Feed())
+	must(t, f.Close(), d.RestoreBacking())
 	write(t, m.Dir+"/later", true)
 	m.Unmount()
 	m = d.Mount()
@@ -222,7 +222,7 @@ func TestShutdownAndAbort(t *testing.T) {
 	} {
 		t.Run(tt.kind.Name+"/"+tt.name, func(t *testing.T) {
 			NeedKind(t, tt.kind)
-			d := NewPlace(t).Format(tt.kind)
+			d := NewWorkspace(t).Format(tt.kind)
 			m := d.Mount()
 			write(t, m.Dir+"/synced", true)
 			write(t, m.Dir+"/lost", false)
@@ -244,7 +244,7 @@ func TestReadOnly(t *testing.T) {
 	if !alone(t) {
 		return
 	}
-	m := NewPlace(t).Mount(Ext4)
+	m := NewWorkspace(t).Mount(Ext4)
 	f, err := os.Create(m.Dir + "/open")
 	must(t, err)
 	if err := m.ReadOnly(); !errors.Is(err, unix.EBUSY) {
@@ -263,10 +263,10 @@ const dieEnv = "HOLDFAST_TEST_DIE"
 // propagates.
 func TestNothingIsLeft(t *testing.T) {
 	if how := os.Getenv(dieEnv); how != "" {
-		if !Alone(t) {
+		if !Isolate(t) {
 			return
 		}
-		m := NewPlace(t).Mount(Ext4)
+		m := NewWorkspace(t).Mount(Ext4)
 		write(t, m.Dir+"/a", false)
 		if len(inUse(t)) < 3 { // the place, the mount, the device
 			t.Fatal("nothing in use")

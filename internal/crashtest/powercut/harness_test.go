@@ -88,7 +88,7 @@ func (h *harness) run(k mount.Kind, ops []op) {
 		h.results[phase] = &result{}
 	}
 	var steps []step
-	r := record(h.t, mount.NewPlace(h.t).Format(k), func(dir string, position func() int) {
+	r := record(h.t, mount.NewWorkspace(h.t).Format(k), func(dir string, position func() int) {
 		e := h.open(h.t, dir)
 		defer e.close()
 		var m model

@@ -142,7 +142,7 @@ func onEach(t *testing.T, kinds []mount.Kind, test func(*testing.T, mount.Kind))
 	if _, err := os.Stat("/dev/fuse"); err != nil {
 		testrun.Skip(t, "needs FUSE: "+err.Error())
 	}
-	if !mount.Alone(t) {
+	if !mount.Isolate(t) {
 		return
 	}
 	for _, k := range kinds {

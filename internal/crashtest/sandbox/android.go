@@ -29,8 +29,8 @@ var (
 	androidARM64 string
 )
 
-// Admitted returns the calls that Android allows on goarch, or none if unknown.
-func Admitted(goarch string) []string {
+// Allowed returns the calls that Android allows on goarch, or none if unknown.
+func Allowed(goarch string) []string {
 	return strings.Fields(map[string]string{"amd64": androidAMD64, "arm64": androidARM64}[goarch])
 }
 

@@ -9,7 +9,7 @@ import (
 func TestAdmittedCalls(t *testing.T) {
 	for _, arch := range []struct{ goarch, name string }{{"amd64", "x86_64"}, {"arm64", "aarch64"}} {
 		t.Run(arch.goarch, func(t *testing.T) {
-			calls := Admitted(arch.goarch)
+			calls := Allowed(arch.goarch)
 			if !slices.IsSorted(calls) || len(slices.Compact(slices.Clone(calls))) != len(calls) {
 				t.Error("it is not sorted, or has a name twice")
 			}
@@ -34,18 +34,18 @@ func TestAdmittedCalls(t *testing.T) {
 		})
 	}
 	var besides []string // of the old calls that arm64 never had
-	for _, call := range Admitted("amd64") {
-		if !slices.Contains(Admitted("arm64"), call) {
+	for _, call := range Allowed("amd64") {
+		if !slices.Contains(Allowed("arm64"), call) {
 			besides = append(besides, call)
 		}
 	}
 	if want := []string{"arch_prctl", "vfork"}; !slices.Equal(besides, want) {
 		t.Errorf("amd64 alone has %q, want %q", besides, want)
 	}
-	if got := len(Admitted("amd64")) - len(besides); got != len(Admitted("arm64")) {
-		t.Errorf("of arm64's %d calls amd64 has %d", len(Admitted("arm64")), got)
+	if got := len(Allowed("amd64")) - len(besides); got != len(Allowed("arm64")) {
+		t.Errorf("of arm64's %d calls amd64 has %d", len(Allowed("arm64")), got)
 	}
-	if got := Admitted("riscv64"); len(got) != 0 {
+	if got := Allowed("riscv64"); len(got) != 0 {
 		t.Errorf("of riscv64 nothing is known: %q", got)
 	}
 }

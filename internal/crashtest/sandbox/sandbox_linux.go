@@ -32,7 +32,7 @@ var Android = []string{
 func Confine(how Confinement) error {
 	switch how {
 	case AsApp, AsLaterApp, AsAppWithoutLinks:
-		admitted := Admitted(runtime.GOARCH)
+		admitted := Allowed(runtime.GOARCH)
 		switch how {
 		case AsLaterApp:
 			admitted = append(admitted, SinceAndroid9...)

@@ -13,8 +13,8 @@ import (
 
 // A Suite is all tests of a package, to be run under a filter.
 type Suite struct {
-	// Apart maps -test.skip patterns to the reasons for them.
-	Apart map[string]string
+	// Exclude maps -test.skip patterns to the reasons for them.
+	Exclude map[string]string
 	// Skips lists substrings of acceptable skip messages, besides
 	// StartsProcess's.
 	Skips []string
@@ -34,7 +34,7 @@ func (s Suite) Run(t *testing.T, l *Launcher, how Confinement, path string) erro
 	if only == "" {
 		only = "."
 	}
-	apart := slices.Sorted(maps.Keys(s.Apart))
+	apart := slices.Sorted(maps.Keys(s.Exclude))
 	out, err := l.Command(t, how, path, "-test.v=test2json", "-test.short", "-test.timeout=10m",
 		"-test.run="+only, "-test.skip="+strings.Join(apart, "|")).CombinedOutput()
 	r := parse(string(out))
@@ -94,7 +94,7 @@ func (r result) judge(s Suite, how Confinement, listed []string, err error) erro
 	var errs []error
 	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
 	apart := map[string]bool{}
-	for _, pattern := range slices.Sorted(maps.Keys(s.Apart)) {
+	for _, pattern := range slices.Sorted(maps.Keys(s.Exclude)) {
 		name, sub, below := strings.Cut(pattern, "/")
 		if name = strings.Trim(name, "^$"); !slices.Contains(listed, name) {
 			wrong("%s is not a test: it cannot be left out", name)
@@ -168,8 +168,8 @@ func (r result) summary(s Suite) string {
 		slices.Sort(skipped[why])
 		fmt.Fprintf(&b, "\n%d left themselves out: %s\n\t%s", len(skipped[why]), why, strings.Join(skipped[why], "\n\t"))
 	}
-	for _, pattern := range slices.Sorted(maps.Keys(s.Apart)) {
-		fmt.Fprintf(&b, "\nleft out: %s: %s", pattern, s.Apart[pattern])
+	for _, pattern := range slices.Sorted(maps.Keys(s.Exclude)) {
+		fmt.Fprintf(&b, "\nleft out: %s: %s", pattern, s.Exclude[pattern])
 	}
 	return b.String()
 }

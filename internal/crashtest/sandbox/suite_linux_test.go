@@ -36,10 +36,10 @@ func TestJudge(t *testing.T) {
 		{name: "starts a process", listed: "TestA TestB", text: passed + fmt.Sprintf(skips, startsProcess)},
 		{name: "another reason, given", listed: "TestA TestB", text: passed + fmt.Sprintf(skips, "not with -short"), suite: Suite{Skips: []string{"-short"}}},
 		{name: "another reason", listed: "TestA TestB", text: passed + fmt.Sprintf(skips, "no room"), want: `TestB was left out: "no room" is no reason here`},
-		{name: "apart", listed: "TestA TestB", text: passed, suite: Suite{Apart: map[string]string{"^TestB$": "why"}}},
-		{name: "apart, and run", listed: "TestA", text: passed, suite: Suite{Apart: map[string]string{"^TestA$": "why"}}, want: "TestA was run"},
-		{name: "a part apart", listed: "TestA", text: passed, suite: Suite{Apart: map[string]string{"^TestA$/^x$": "why"}}},
-		{name: "apart, but not there", listed: "TestA", text: passed, suite: Suite{Apart: map[string]string{"^TestZ$": "why"}}, want: "TestZ is not a test"},
+		{name: "apart", listed: "TestA TestB", text: passed, suite: Suite{Exclude: map[string]string{"^TestB$": "why"}}},
+		{name: "apart, and run", listed: "TestA", text: passed, suite: Suite{Exclude: map[string]string{"^TestA$": "why"}}, want: "TestA was run"},
+		{name: "a part apart", listed: "TestA", text: passed, suite: Suite{Exclude: map[string]string{"^TestA$/^x$": "why"}}},
+		{name: "apart, but not there", listed: "TestA", text: passed, suite: Suite{Exclude: map[string]string{"^TestZ$": "why"}}, want: "TestZ is not a test"},
 		{name: "only one", listed: "TestA TestB", text: passed, suite: Suite{Only: "^TestA$"}},
 		{name: "not run", listed: "TestA TestB", text: passed, want: "TestB did not come to an end"},
 		{name: "cut short", listed: "TestA TestB", text: passed + mark + "=== RUN   TestB\n", want: "TestB did not come to an end"},
@@ -61,7 +61,7 @@ func TestJudge(t *testing.T) {
 
 // The summary lists skipped tests and subtests.
 func TestSummary(t *testing.T) {
-	got := parse(passed + fmt.Sprintf(skips, startsProcess) + noise + subtest).summary(Suite{Apart: map[string]string{"^TestE$": "too long"}})
+	got := parse(passed + fmt.Sprintf(skips, startsProcess) + noise + subtest).summary(Suite{Exclude: map[string]string{"^TestE$": "too long"}})
 	want := "3 tests passed\n1 left themselves out: no reason\n\tTestD/one\n1 left themselves out: " + startsProcess + "\n\tTestB\nleft out: ^TestE$: too long"
 	if got != want {
 		t.Errorf("got %q\nwant %q", got, want)

@@ -40,12 +40,12 @@ func (d *Disk) SetLockError(err error) { d.set(func(c *conf) { c.lockErr = err }
 // SetSyncDirError makes directory syncs fail with err and have no effect.
 func (d *Disk) SetSyncDirError(err error) { d.set(func(c *conf) { c.dirErr = err }) }
 
-// SetSizeLies makes Info.Size of every file 0, as some filesystems do.
-func (d *Disk) SetSizeLies(on bool) { d.set(func(c *conf) { c.sizeLies = on }) }
+// SetZeroSizes makes Info.Size of every file 0, as some filesystems do.
+func (d *Disk) SetZeroSizes(on bool) { d.set(func(c *conf) { c.sizeLies = on }) }
 
-// SetForgiving lets a later sync persist changes whose first sync failed. By
+// SetSyncRetryable lets a later sync persist changes whose first sync failed. By
 // default they never become durable.
-func (d *Disk) SetForgiving(on bool) { d.set(func(c *conf) { c.forgiving = on }) }
+func (d *Disk) SetSyncRetryable(on bool) { d.set(func(c *conf) { c.forgiving = on }) }
 
 // SetLinkError makes Link fail with err.
 func (d *Disk) SetLinkError(err error) { d.set(func(c *conf) { c.linkErr = err }) }

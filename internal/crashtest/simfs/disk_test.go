@@ -247,7 +247,7 @@ func TestSettings(t *testing.T) {
 	f := must(dir.Create("a"))(t)
 	must(f.WriteAt([]byte("abc"), 0))(t)
 
-	d.SetSizeLies(true)
+	d.SetZeroSizes(true)
 	if must(f.Info())(t).Size != 0 || must(dir.Lstat("a"))(t).Size != 0 {
 		t.Error("the size does not lie")
 	}

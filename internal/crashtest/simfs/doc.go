@@ -40,7 +40,7 @@
 //     one may come back with its surviving entries.
 //   - Failed syncs. The affected changes never become durable, although later
 //     syncs on any descriptor succeed, because the kernel has marked the pages
-//     clean. [Disk.SetForgiving] disables this rule.
+//     clean. [Disk.SetSyncRetryable] disables this rule.
 //
 // An image replays the surviving name operations in order, as assignments to
 // the durable entries. A rename therefore takes effect even if the create

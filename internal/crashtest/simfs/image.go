@@ -50,8 +50,8 @@ func parseLoss(desc string) (loss, error) {
 // d is not an image.
 func (d *Disk) Desc() string { return d.desc }
 
-// Story lists the changes that the image lost and kept.
-func (d *Disk) Story() string {
+// Describe lists the changes that the image lost and kept.
+func (d *Disk) Describe() string {
 	if d.story == nil {
 		return ""
 	}
@@ -199,7 +199,7 @@ func (d *Disk) reachable() []*inode {
 	return list
 }
 
-// describeLoss formats l for Story.
+// describeLoss formats l for Describe.
 func (d *Disk) describeLoss(l loss) string {
 	var b strings.Builder
 	paths, void := d.paths(), d.void(l)

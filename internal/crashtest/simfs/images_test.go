@@ -144,7 +144,7 @@ func TestFailedSyncDooms(t *testing.T) {
 	for _, forgiving := range []bool{false, true} {
 		t.Run(fmt.Sprint("forgiving ", forgiving), func(t *testing.T) {
 			d, _, dir := store(t)
-			d.SetForgiving(forgiving)
+			d.SetSyncRetryable(forgiving)
 			f := must(dir.Create("a"))(t)
 			must(f.WriteAt([]byte("1"), 0))(t)
 			ok(t, dir.Rename("a", "b"))
@@ -326,7 +326,7 @@ func TestImagesTellWhatTheyLost(t *testing.T) {
 	ok(t, err)
 	want := "lost:     create a in /store\nsurvived: rename a to state in /store\n" +
 		"content of /store/state: torn, only the first 1 of 3 new bytes\n"
-	if got := img.Clone().Story(); got != want || d.Story() != "" {
+	if got := img.Clone().Describe(); got != want || d.Describe() != "" {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 	if got := string(img.ReadRaw("/store/state")); got != "n" {
@@ -337,7 +337,7 @@ func TestImagesTellWhatTheyLost(t *testing.T) {
 	img, err = y.d.Image("4:0")
 	ok(t, err)
 	want = "undone:   move from a in /store/s\nlost:     mkdir d in /store/t\n"
-	if got := img.Story(); got != want || list(img) != "s/a=A" {
+	if got := img.Describe(); got != want || list(img) != "s/a=A" {
 		t.Errorf("of %s got\n%swant\n%s", list(img), got, want)
 	}
 	for _, bad := range []string{"", "x", "2", "2:", "x:1"} {

@@ -44,7 +44,7 @@ func TestOverwritesAreMixed(t *testing.T) {
 			seen := map[string]bool{}
 			for img := range d.Images(90, 1) {
 				seen[sectors(img.ReadRaw("/store/state"))] = true
-				if again := must(d.Image(img.Desc()))(t); again.Tree() != img.Tree() || img.Story() == "" {
+				if again := must(d.Image(img.Desc()))(t); again.Tree() != img.Tree() || img.Describe() == "" {
 					t.Errorf("image %s comes back as another", img.Desc())
 				}
 			}

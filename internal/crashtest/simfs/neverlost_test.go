@@ -27,7 +27,7 @@ func TestMovesNeverLoseAFile(t *testing.T) {
 			images++
 			found := strings.Count(list(img), "=A")
 			if found == 0 {
-				t.Fatalf("seed %d: image %s lost the file: %s\n%s\nafter\n%s", seed, img.Desc(), list(img), img.Story(), w.log.String())
+				t.Fatalf("seed %d: image %s lost the file: %s\n%s\nafter\n%s", seed, img.Desc(), list(img), img.Describe(), w.log.String())
 			}
 			back, both = back || !img.Exists(w.path), both || found > 1
 			visible = visible || identity(img.root) == identity(y.d.root)

@@ -10,10 +10,10 @@ func TestSkip(t *testing.T) {
 	} {
 		t.Run("HOLDFAST_REQUIRE_ALL="+all, func(t *testing.T) {
 			t.Setenv("HOLDFAST_REQUIRE_ALL", all)
-			var got Told
+			var got Recorder
 			Skip(&got, "no disk")
-			if got.Said != want {
-				t.Errorf("got %q, want %q", got.Said, want)
+			if got.Calls != want {
+				t.Errorf("got %q, want %q", got.Calls, want)
 			}
 		})
 	}

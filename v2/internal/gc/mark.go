@@ -65,7 +65,7 @@ func (c *collector) mark(s Snapshot) (err error) {
 // cannot be measured counts as empty; sweep or Verify reports it.
 func (c *collector) classify(s Snapshot, payloads map[string]*payloadObject) {
 	r := c.report
-	r.LiveBytes, r.ReclaimableBytes, r.ReserveBytes, r.Named, r.Looked = 0, 0, 0, 0, 0
+	r.LiveBytes, r.ReclaimableBytes, r.ReserveBytes, r.LiveObjects, r.Examined = 0, 0, 0, 0, 0
 	addGarbage := func(g garbage) {
 		c.plan.garbage = append(c.plan.garbage, g)
 		r.ReclaimableBytes += g.allocated
@@ -83,7 +83,7 @@ func (c *collector) classify(s Snapshot, payloads map[string]*payloadObject) {
 	for _, name := range s.ObjectNames {
 		if !c.IsObject(name) {
 			_ = c.keep(KeptName, c.objectPath(name), nil) // fails only if given an error
-			r.Looked++
+			r.Examined++
 			continue
 		}
 		dir, _, u, err := c.openObject(s.Objects, name)
@@ -97,10 +97,10 @@ func (c *collector) classify(s Snapshot, payloads map[string]*payloadObject) {
 			continue
 		}
 		r.LiveBytes += u.allocated
-		r.Named++
-		r.Looked++
+		r.LiveObjects++
+		r.Examined++
 	}
-	r.Total = r.Looked + int64(len(c.plan.garbage))
+	r.Total = r.Examined + int64(len(c.plan.garbage))
 }
 
 // minGain returns the fewest bytes that justify a commit.

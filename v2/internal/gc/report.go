@@ -15,9 +15,9 @@ type Report struct {
 	Revision                                              uint64
 	LiveBytes, ReclaimableBytes, ReserveBytes, FreedBytes int64
 	Objects, Bytes, Temps, TempBytes                      int64
-	Named, Repacked, Compactions                          int64
+	LiveObjects, Repacked, Compactions                    int64
 	Kept                                                  []Kept
-	Looked, Total, Holds                                  int64
+	Examined, Total, Holds                                int64
 	LongestHold                                           time.Duration
 }
 

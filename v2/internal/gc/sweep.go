@@ -46,7 +46,7 @@ func (c *collector) sweep(ctx context.Context, list []garbage) error {
 				if list[0].temp {
 					remove = c.removeTemp
 				}
-				r.Looked++
+				r.Examined++
 				if err := remove(s, list[0]); err != nil {
 					return err
 				}

@@ -49,7 +49,7 @@ func (s *watcher) disarm() {
 }
 
 func (s *watcher) interval() time.Duration {
-	if s.watch != nil && s.watch.Sure() {
+	if s.watch != nil && s.watch.Reliable() {
 		return PollWithEvents
 	}
 	return PollWithoutEvents
@@ -116,7 +116,7 @@ func (s *watcher) poll() {
 		seen := p.last
 		// Two replacements within one timestamp tick can reuse the inode number,
 		// so without a watch a young file cannot be trusted to be unchanged.
-		blind := seen.young && (s.watch == nil || !s.watch.Sure())
+		blind := seen.young && (s.watch == nil || !s.watch.Reliable())
 		if renewed || err != nil || blind || !sameFile(file, seen.File) || seen.Next != 0 && now >= seen.Next {
 			p.wake(disk.Token{})
 		}

@@ -83,5 +83,5 @@ type fakeWatch struct {
 	unsure bool
 }
 
-func (w *fakeWatch) Lost() bool { return false }
-func (w *fakeWatch) Sure() bool { return !w.unsure }
+func (w *fakeWatch) Lost() bool     { return false }
+func (w *fakeWatch) Reliable() bool { return !w.unsure }

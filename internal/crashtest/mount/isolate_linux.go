@@ -17,13 +17,13 @@ import (
 // aloneEnv names the test that runs in a process of its own.
 const aloneEnv = "HOLDFAST_TEST_ALONE"
 
-// Alone reruns the test in a child process with a private mount namespace. It
+// Isolate reruns the test in a child process with a private mount namespace. It
 // returns true in the child; the parent should return. The kernel releases the
 // child's mounts and loop devices however it exits.
 //
 // Do not run such tests in parallel: a concurrent fork briefly inherits their
 // descriptors and makes unmount fail.
-func Alone(t *testing.T) bool {
+func Isolate(t *testing.T) bool {
 	t.Helper()
 	if os.Getenv(aloneEnv) == t.Name() {
 		return true

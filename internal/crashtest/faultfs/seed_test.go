@@ -17,7 +17,7 @@ func TestMoment(t *testing.T) {
 		w := Wrap(d.Process(), Plan{})
 		for i := range list {
 			var ok bool
-			if list[i], ok = Moment(w); !ok {
+			if list[i], ok = Seed(w); !ok {
 				t.Fatal("none")
 			}
 		}
@@ -31,10 +31,10 @@ func TestMoment(t *testing.T) {
 	if b := moment(d); a == b {
 		t.Errorf("%v before and after a change", a)
 	}
-	if _, ok := Moment(d.Process()); ok {
+	if _, ok := Seed(d.Process()); ok {
 		t.Error("a bare process has one")
 	}
-	if _, ok := Moment(Wrap(fsguard.OS(), Plan{})); ok {
+	if _, ok := Seed(Wrap(fsguard.OS(), Plan{})); ok {
 		t.Error("the real filesystem has one")
 	}
 }

@@ -7,10 +7,10 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// Moment returns a reproducible random seed for a process on fs. It differs
+// Seed returns a reproducible random seed for a process on fs. It differs
 // between calls and from the seeds of earlier processes that changed the disk.
 // ok is false unless fs is a Wrapper around a simulated process.
-func Moment(fs fsguard.FS) (moment [2]uint64, ok bool) {
+func Seed(fs fsguard.FS) (moment [2]uint64, ok bool) {
 	w, ok := fs.(*Wrapper)
 	if !ok {
 		return moment, false

@@ -101,7 +101,7 @@ func TestAlike(t *testing.T) {
 // twin supplies its own deduplication key.
 type twin struct{ text string }
 
-func (twin) Alike() string { return "a twin" }
+func (twin) DedupKey() string { return "a twin" }
 
 func TestAliker(t *testing.T) {
 	of := func(v any) fingerprint {
@@ -150,7 +150,7 @@ func TestAliker(t *testing.T) {
 // Deduplication must not change which failure is reported.
 func TestAlikeIsCheckedOnce(t *testing.T) {
 	stats := Explore(t, registerScenario(""), Options{})
-	if stats.Alike < stats.Images/4 || stats.Checks+stats.Alike < stats.Images+stats.Points {
+	if stats.Duplicates < stats.Images/4 || stats.Checks+stats.Duplicates < stats.Images+stats.Points {
 		t.Errorf("%v: checks and what is alike are all that there is, and much is alike", stats)
 	}
 	for _, fault := range []inject.FSFault{inject.EarlyRename, inject.DropDirSync} {
@@ -167,7 +167,7 @@ func TestAlikeIsCheckedOnce(t *testing.T) {
 // next operations.
 func TestExploreUncertain(t *testing.T) {
 	commit := func(path string) bool { return path == "state" }
-	o := Options{MaxImages: 8, Errnos: []syscall.Errno{syscall.EIO}, Uneven: true}
+	o := Options{MaxImages: 8, Errnos: []syscall.Errno{syscall.EIO}, Nondeterministic: true}
 	stats := ExploreUncertain(t, registerScenario(""), o, commit)
 	if stats.Points < 1+2*2+2 { // the failures, and deaths after them
 		t.Errorf("too little was explored: %v", stats)

@@ -11,32 +11,32 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Place is a directory in memory for images and mount points.
-type Place struct {
+// A Workspace is a directory in memory for images and mount points.
+type Workspace struct {
 	t   testing.TB
 	dir string
 	n   int
 }
 
-// placeBytes limits the total size of a Place.
+// placeBytes limits the total size of a Workspace.
 const placeBytes = 1 << 30
 
-// NewPlace creates a Place whose mounts are removed when the test ends.
-func NewPlace(t testing.TB) *Place {
+// NewWorkspace creates a Workspace whose mounts are removed when the test ends.
+func NewWorkspace(t testing.TB) *Workspace {
 	t.Helper()
-	p := &Place{t: t, dir: t.TempDir()}
+	p := &Workspace{t: t, dir: t.TempDir()}
 	p.mount("images", p.dir, "tmpfs", 0, fmt.Sprintf("mode=700,size=%d", placeBytes))
 	return p
 }
 
 // name returns an unused path in p.
-func (p *Place) name(what string) string {
+func (p *Workspace) name(what string) string {
 	p.n++
 	return filepath.Join(p.dir, fmt.Sprintf("%s%d", what, p.n))
 }
 
 // point makes a directory to mount on.
-func (p *Place) point() string {
+func (p *Workspace) point() string {
 	p.t.Helper()
 	dir := p.name("at")
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -46,7 +46,7 @@ func (p *Place) point() string {
 }
 
 // Mount makes a filesystem of a kind and mounts it.
-func (p *Place) Mount(k Kind) *Mount {
+func (p *Workspace) Mount(k Kind) *Mount {
 	p.t.Helper()
 	switch {
 	case k.Type == Overlay.Type:
@@ -58,7 +58,7 @@ func (p *Place) Mount(k Kind) *Mount {
 }
 
 // overlay mounts an empty overlay backed by m.
-func (p *Place) overlay(m *Mount) *Mount {
+func (p *Workspace) overlay(m *Mount) *Mount {
 	p.t.Helper()
 	var dirs [3]string
 	for i, name := range []string{"lower", "upper", "work"} {
@@ -81,7 +81,7 @@ type Mount struct {
 }
 
 // mount mounts source until the test ends.
-func (p *Place) mount(source, dir, kind string, flags uintptr, options string) *Mount {
+func (p *Workspace) mount(source, dir, kind string, flags uintptr, options string) *Mount {
 	p.t.Helper()
 	m := &Mount{t: p.t, Dir: dir, options: options}
 	if err := unix.Mount(source, dir, kind, flags, options); err != nil {

@@ -14,7 +14,7 @@ import (
 // Many crash points produce the same disk and journal. Check depends on nothing
 // else, so duplicates are counted but checked only once. The comparison
 // includes unsynced changes and ignores inode numbers and ctimes. Seeding
-// randomness from [faultfs.Moment] yields more duplicates.
+// randomness from [faultfs.Seed] yields more duplicates.
 
 // A fingerprint is equal for equivalent worlds.
 type fingerprint [sha256.Size]byte
@@ -49,17 +49,17 @@ func (w world) fingerprint(kind string) fingerprint {
 // texts pools the fingerprint buffers.
 var texts = sync.Pool{New: func() any { return new([]byte) }}
 
-// An Aliker is a [Journal] value that supplies its own deduplication key. Other
+// A Keyer is a [Journal] value that supplies its own deduplication key. Other
 // values are compared by their fmt output. Values that fmt prints as addresses,
 // such as closures, are never considered equal.
-type Aliker interface{ Alike() string }
+type Keyer interface{ DedupKey() string }
 
 // unlike generates unique keys for incomparable values.
 var unlike atomic.Int64
 
 func (e Entry) alike() string {
-	if a, ok := e.Value.(Aliker); ok {
-		return a.Alike()
+	if a, ok := e.Value.(Keyer); ok {
+		return a.DedupKey()
 	}
 	if !printed(reflect.ValueOf(e.Value), 0) {
 		return fmt.Sprint("unlike any other: ", unlike.Add(1))
