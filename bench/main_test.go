@@ -28,14 +28,14 @@ func TestRun(t *testing.T) {
 	var stdout, log bytes.Buffer
 	err := run(t.Context(), []string{
 		"-dir", dir, "-out", out, "-reps", "1", "-messages", "2", "-limit", "1ms",
-		"-only", "one,joint,two,1k,cpu,v1", "-peers", "holdfast,control,worker,bolt,floor-rename",
+		"-only", "one,combined,worker,two,1k,cpu,v1", "-peers", "holdfast,control,single,bolt,floor-rename",
 	}, &stdout, &log)
 	if err != nil {
 		t.Fatal(err, log.String())
 	}
 	page := stdout.String()
 	for _, want := range []string{
-		"| `off` (A/A control) | 4 | ", "| `require` | ", "| bbolt | one process only |", "| holdfast v2, worker | ",
+		"| `off` (A/A control) | 4 | ", "| `require` | ", "| bbolt | one process only |", "| Holdfast file | 1 | 2 | ", "| Holdfast file, one process | ",
 		"| 1,000 | ", "- **bbolt**: ",
 	} {
 		if !strings.Contains(page, want) {
@@ -76,14 +76,14 @@ func TestParse(t *testing.T) {
 		args             string
 		peers, workloads int // zero if an error is expected
 	}{
-		"picked":           {"-peers redis,holdfast -only one,64", 2, 2},
-		"deep":             {"-peers bolt -only 1m -deep", 1, 1},
-		"not deep":         {"-peers bolt -only 1m", 0, 0},
-		"an unknown peer":  {"-peers kafka", 0, 0},
-		"no repetition":    {"-reps 0", 0, 0},
-		"no message":       {"-messages 0", 0, 0},
-		"no time":          {"-limit 0s", 0, 0},
-		"something behind": {"-peers bolt one", 0, 0},
+		"picked":          {"-peers redis,holdfast -only one,64", 2, 2},
+		"deep":            {"-peers bolt -only 1m -deep", 1, 1},
+		"not deep":        {"-peers bolt -only 1m", 0, 0},
+		"an unknown peer": {"-peers kafka", 0, 0},
+		"no repetition":   {"-reps 0", 0, 0},
+		"no message":      {"-messages 0", 0, 0},
+		"no time":         {"-limit 0s", 0, 0},
+		"extra argument":  {"-peers bolt one", 0, 0},
 	} {
 		o, err := parse(strings.Fields(c.args), io.Discard)
 		if (err != nil) != (c.peers == 0) || err == nil && (len(o.peers) != c.peers || len(o.workloads) != c.workloads) {
@@ -104,7 +104,7 @@ func TestList(t *testing.T) {
 	if err := run(t.Context(), []string{"-list", "-package", t.TempDir()}, &out, io.Discard); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"  one ", "  holdfast ", "(left out: not installed; see -package)"} {
+	for _, want := range []string{"  one ", "  holdfast ", "(skipped: not installed; see -package)"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is missing in\n%s", want, out.String())
 		}

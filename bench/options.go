@@ -32,21 +32,21 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	var o options
 	fs := flag.NewFlagSet("bench", flag.ContinueOnError)
 	fs.SetOutput(stderr)
-	fs.StringVar(&o.dir, "dir", ".", "measure on the filesystem of this directory, in a new one below it")
-	fs.StringVar(&o.npm, "package", defaultNpm(), "directory with node_modules of the npm package; see .ci/npm")
+	fs.StringVar(&o.dir, "dir", ".", "parent of the temporary directory; selects the filesystem to measure")
+	fs.StringVar(&o.npm, "package", defaultNpm(), "directory into which .ci/npm installed the npm packages")
 	fs.StringVar(&o.out, "out", "", "write the page to this file too")
 	fs.IntVar(&o.reps, "reps", 5, "trials of each peer in each workload")
-	fs.IntVar(&o.size.Messages, "messages", 1000, "the most messages that one goroutine has in one trial")
-	fs.DurationVar(&o.size.Limit, "limit", 250*time.Millisecond, "no message is begun later than this in a trial")
-	fs.BoolVar(&o.list, "list", false, "list the workloads and the peers, and why one is left out here")
+	fs.IntVar(&o.size.Messages, "messages", 1000, "maximum messages per goroutine in a trial")
+	fs.DurationVar(&o.size.Limit, "limit", 250*time.Millisecond, "time limit of a trial, except end to end")
+	fs.BoolVar(&o.list, "list", false, "list the workloads and peers")
 	only := fs.String("only", "", "workloads, separated by commas; empty: all")
 	peers := fs.String("peers", "", "peers, separated by commas; empty: all")
-	deep := fs.Bool("deep", false, "a million pending too, which takes minutes to fill")
+	deep := fs.Bool("deep", false, "add a workload with a million pending messages (takes minutes)")
 	if err := fs.Parse(args); err != nil {
 		return o, err
 	}
 	if fs.NArg() > 0 || o.reps < 1 || o.size.Messages < 1 || o.size.Limit <= 0 {
-		return o, fmt.Errorf("usage: bench [flags], all of them positive; see -help")
+		return o, fmt.Errorf("bench takes only flags, and -reps, -messages and -limit must be positive")
 	}
 	dir, err := filepath.Abs(o.dir)
 	if err != nil {
@@ -69,7 +69,7 @@ func pick[T any](all []T, list string, key func(T) string) ([]T, error) {
 	keys := strings.Split(list, ",")
 	for _, k := range keys {
 		if !slices.ContainsFunc(all, func(t T) bool { return key(t) == k }) {
-			return nil, fmt.Errorf("there is no %q; see -list", k)
+			return nil, fmt.Errorf("unknown name %q; see -list", k)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(t T) bool { return !slices.Contains(keys, key(t)) }), nil
@@ -96,7 +96,7 @@ func printList(w io.Writer, o options) {
 	for _, p := range o.peers {
 		fmt.Fprintf(w, "  %-16s %s", p.Key, p.Name)
 		if p.Missing != "" {
-			fmt.Fprintf(w, " (left out: %s)", p.Missing)
+			fmt.Fprintf(w, " (skipped: %s)", p.Missing)
 		}
 		fmt.Fprintln(w)
 	}

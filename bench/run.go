@@ -10,6 +10,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
 	"time"
 
 	"example.com/holdfast/bench/load"
@@ -81,6 +84,9 @@ func newBench(o options, log io.Writer) (*bench, error) {
 	return b, nil
 }
 
+// clean removes the trial directories. Removing them earlier would slow later
+// trials: ext4 without a journal scans past recently deleted inodes to create a
+// file (recently_deleted in fs/ext4/ialloc.c).
 func (b *bench) clean() {
 	for _, dir := range []string{b.base, b.memory} {
 		if dir == "" {
@@ -95,7 +101,7 @@ func (b *bench) clean() {
 func (b *bench) all(ctx context.Context) (page.Report, error) {
 	r := page.Report{
 		Date: time.Now(), Machine: measure.Machine(b.base, b.device), Reps: b.reps, Size: b.size,
-		Peers: b.peers, Device: b.device != nil,
+		Server: peer.RedisVersion(), Peers: b.peers, Device: b.device != nil,
 	}
 	for _, w := range b.workloads {
 		run, results := b.measure, &r.Results
@@ -114,47 +120,60 @@ func (b *bench) all(ctx context.Context) (page.Report, error) {
 }
 
 // measure sets up each peer, runs interleaved trials of w and checks the peers.
-func (b *bench) measure(ctx context.Context, w load.Workload) (page.Result, error) {
+func (b *bench) measure(ctx context.Context, w load.Workload) (result page.Result, err error) {
 	began := time.Now()
-	result := page.Result{Workload: w, Rows: make([]page.Row, 0, len(b.peers))} // must not reallocate: rows points into it
+	result = page.Result{Workload: w, Rows: make([]page.Row, 0, len(b.peers))} // must not reallocate: rows points into it
 	base := b.base
-	if w.Memory {
+	if w.Tmpfs {
 		base = b.memory
 	}
-	var scenes []*load.Scene
+	if base != "" {
+		// Each workload has its own directory, and so its own Redis server.
+		base = filepath.Join(base, w.Key)
+		if err := os.Mkdir(base, 0o700); err != nil {
+			return result, err
+		}
+	}
+	if w.Tmpfs {
+		defer os.RemoveAll(base) // frees memory; clean reports a failure
+	}
+	var fixtures []*load.Fixture
 	defer func() {
-		for _, s := range scenes {
-			s.Abandon()
+		for _, f := range slices.Backward(fixtures) {
+			err = errors.Join(err, f.Close())
 		}
 	}()
-	var rows []*page.Row // parallel to scenes
+	var rows []*page.Row // parallel to fixtures
 	for _, p := range b.peers {
-		if !w.Concerns(p) {
+		if !w.Includes(p) {
 			continue
 		}
-		result.Rows = append(result.Rows, page.Row{Peer: p, State: load.State{Size: -1}})
+		result.Rows = append(result.Rows, page.Row{Peer: p})
 		row := &result.Rows[len(result.Rows)-1]
-		if row.Without = w.Without(p); row.Without == "" && base == "" {
-			row.Without = "no tmpfs"
+		if row.Skip = w.Skip(p); row.Skip == "" && base == "" {
+			row.Skip = "no tmpfs"
 		}
-		if row.Without != "" {
+		if row.Skip != "" {
 			continue
 		}
-		s, err := load.NewScene(ctx, w, p, b.npm, base)
+		f, err := load.NewFixture(ctx, w, p, b.npm, base)
 		if err != nil {
 			return result, fmt.Errorf("%s: %w", p.Key, err)
 		}
-		scenes, rows = append(scenes, s), append(rows, row)
-		if row.State, err = s.State(); err != nil {
+		fixtures, rows = append(fixtures, f), append(rows, row)
+		if row.StateSize, err = f.StateSize(); err != nil {
 			return result, fmt.Errorf("%s: %w", p.Key, err)
 		}
+	}
+	if w.Depth > 1000 {
+		syscall.Sync() // keep the writeback of a preloaded backlog out of the trials
 	}
 	filled := time.Since(began)
 	device, idle, err := b.idleTraffic(w)
 	if err != nil {
 		return result, err
 	}
-	err = measure.Interleave(len(scenes), b.reps+1, func(round, i int) error {
+	err = measure.Interleave(len(fixtures), b.reps+1, func(round, i int) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
@@ -162,7 +181,7 @@ func (b *bench) measure(ctx context.Context, w load.Workload) (page.Result, erro
 		if round == 0 {
 			size.Limit /= warmUpDivisor
 		}
-		sample, err := scenes[i].Trial(ctx, size, device, idle)
+		sample, err := fixtures[i].Trial(ctx, size, device, idle)
 		if err != nil {
 			return fmt.Errorf("%s: %w", rows[i].Peer.Key, err)
 		}
@@ -171,11 +190,15 @@ func (b *bench) measure(ctx context.Context, w load.Workload) (page.Result, erro
 		}
 		return nil
 	})
-	for i := 0; err == nil && len(scenes) > 0; i++ {
-		s := scenes[0]
-		scenes = scenes[1:]
-		if err = s.Finish(ctx); err != nil {
-			err = fmt.Errorf("%s: %w", rows[i].Peer.Key, err)
+	if err != nil {
+		return result, err
+	}
+	for i, f := range fixtures {
+		if w.EndToEnd && w.Workers > 1 {
+			rows[i].ServerMemory, err = f.ServerMemory(ctx, rows[i].Samples[0].Messages)
+		}
+		if err = errors.Join(err, f.Check(ctx)); err != nil {
+			return result, fmt.Errorf("%s: %w", rows[i].Peer.Key, err)
 		}
 	}
 	fmt.Fprintf(b.log, "%-10s %6.1f s, of which %.1f s to set up\n", w.Key, time.Since(began).Seconds(), filled.Seconds())
@@ -184,7 +207,7 @@ func (b *bench) measure(ctx context.Context, w load.Workload) (page.Result, erro
 
 // idleTraffic returns the device that w uses, if any, and its idle traffic.
 func (b *bench) idleTraffic(w load.Workload) (*measure.Device, measure.Traffic, error) {
-	if b.device == nil || w.Memory {
+	if b.device == nil || w.Tmpfs {
 		return nil, measure.Traffic{}, nil
 	}
 	idle, err := b.device.IdleTraffic(idleFor)
@@ -203,9 +226,9 @@ func (b *bench) syncs(ctx context.Context) ([]page.Syncs, error) {
 		if !ok {
 			continue
 		}
-		s := page.Syncs{Workload: w, PerMessage: map[string]float64{}, Without: load.Tracer()}
+		s := page.Syncs{Workload: w, PerMessage: map[string]float64{}, Skip: load.StraceMissing()}
 		for _, p := range b.peers {
-			if s.Without != "" || !w.Concerns(p) || w.Without(p) != "" || p.Key == peer.Control {
+			if s.Skip != "" || !w.Includes(p) || w.Skip(p) != "" || p.Key == peer.Control {
 				continue
 			}
 			if err := ctx.Err(); err != nil {

@@ -31,13 +31,13 @@ var v1Variants = []struct {
 func (b *bench) compareV1(ctx context.Context, w load.Workload) (page.Result, error) {
 	result := page.Result{Workload: w}
 	base, skip := b.base, ""
-	if w.Memory {
+	if w.Tmpfs {
 		if base = b.memory; base == "" {
 			skip = "no tmpfs"
 		}
 	}
 	for _, v := range v1Variants {
-		result.Rows = append(result.Rows, page.Row{Peer: peer.Peer{Name: v.name}, Without: skip})
+		result.Rows = append(result.Rows, page.Row{Peer: peer.Peer{Name: v.name}, Skip: skip})
 	}
 	// The differences are small, so use more and shorter rounds. Each variant
 	// runs in each position equally often.
@@ -45,12 +45,12 @@ func (b *bench) compareV1(ctx context.Context, w load.Workload) (page.Result, er
 	size.Limit /= 2
 	err := measure.Interleave(n, 1+n*b.reps, func(round, i int) error {
 		row := &result.Rows[i]
-		if row.Without != "" {
+		if row.Skip != "" {
 			return nil
 		}
 		sample, err := v1Trial(ctx, base, v1Variants[i].options, size)
 		if errors.Is(err, v1.ErrHelperUnavailable) {
-			row.Without = "not supported here"
+			row.Skip = "not supported here"
 			return nil
 		}
 		if round > 0 { // the first round warms up

@@ -33,12 +33,12 @@ type childConfig struct {
 // exitBadConfig is the exit status of a child that cannot parse its config.
 const exitBadConfig = 3
 
-var errBadConfig = errors.New("not an order")
+var errBadConfig = errors.New("invalid child configuration")
 
 // A childResult lists the messages that a child enqueued and received.
 type childResult struct {
-	Sent span
-	Seen []uint64
+	Sent      span
+	Delivered []uint64
 }
 
 // Child runs a trial and exits if this is a child process, and otherwise
@@ -80,10 +80,10 @@ func runChild(ctx context.Context, text string, in io.Reader, out io.Writer) err
 		return errors.Join(err, q.Close())
 	}
 	l := newLedger(o.First, true)
-	if _, err := run(ctx, o.Workload, p, q, l, o.Size); err != nil {
+	if _, err := run(ctx, o.Workload, p, q.(peer.Claimer), l, o.Size); err != nil {
 		return errors.Join(err, q.Close())
 	}
-	err = json.NewEncoder(out).Encode(childResult{Sent: l.sent[0], Seen: l.seenNumbers()})
+	err = json.NewEncoder(out).Encode(childResult{Sent: l.sent[0], Delivered: l.deliveredNumbers()})
 	return errors.Join(err, q.Close())
 }
 
@@ -122,7 +122,7 @@ func startProcess(o childConfig, wrapper ...string) (*process, error) {
 		return nil, err
 	}
 	if line, err := p.out.ReadString('\n'); line != "ready\n" {
-		return nil, fmt.Errorf("a process of %s said %q: %w", o.Peer, line, errors.Join(err, p.end()))
+		return nil, fmt.Errorf("a process of %s printed %q: %w", o.Peer, line, errors.Join(err, p.end()))
 	}
 	return p, nil
 }
@@ -143,17 +143,17 @@ func (p *process) end() error {
 
 // processes runs the workload in concurrent child processes. It measures from
 // the start signal until the last child reports.
-func (s *Scene) processes(_ context.Context, size Size) (sample measure.Sample, err error) {
+func (f *Fixture) processes(size Size) (sample measure.Sample, err error) {
 	var list []*process
 	defer func() {
 		for _, p := range list {
 			err = errors.Join(err, p.end())
 		}
 	}()
-	for range s.w.Processes {
-		s.children++
+	for range f.w.Processes {
+		f.children++
 		p, err := startProcess(childConfig{
-			Peer: s.p.Key, Npm: s.npm, Dir: s.dir, First: s.children * childNumbers, Workload: s.w, Size: size,
+			Peer: f.p.Key, Npm: f.npm, Dir: f.dir, First: f.children * childNumbers, Workload: f.w, Size: size,
 		})
 		if err != nil {
 			return sample, err
@@ -174,5 +174,5 @@ func (s *Scene) processes(_ context.Context, size Size) (sample measure.Sample, 
 		sample.Messages += int(results[i].Sent.End - results[i].Sent.First)
 	}
 	sample.Elapsed = time.Since(began)
-	return sample, s.ledger.merge(results)
+	return sample, f.ledger.merge(results)
 }

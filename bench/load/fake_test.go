@@ -12,7 +12,7 @@ import (
 
 // A fake is a queue in memory, with an optional injected fault.
 type fake struct {
-	bug string
+	fault string
 
 	mu       sync.Mutex
 	enqueued int
@@ -20,9 +20,9 @@ type fake struct {
 	claimed  int
 }
 
-func fakePeer(bug string) peer.Peer {
-	q := &fake{bug: bug} // shared across reopens
-	return peer.Peer{Key: "fake", Name: "fake", Open: func(context.Context, string) (peer.Queue, error) { return q, nil }}
+func fakePeer(fault string) peer.Peer {
+	q := &fake{fault: fault} // shared across reopens
+	return peer.Peer{Key: "fake", Name: "fake", HasWorker: true, Open: func(context.Context, string) (peer.Queue, error) { return q, nil }}
 }
 
 func (f *fake) Enqueue(_ context.Context, payloads ...[]byte) error {
@@ -32,14 +32,14 @@ func (f *fake) Enqueue(_ context.Context, payloads ...[]byte) error {
 		f.enqueued++
 		third := f.enqueued%3 == 0
 		switch {
-		case f.bug == "loses" && third:
+		case f.fault == "loses" && third:
 			continue
-		case f.bug == "doubles" && third:
+		case f.fault == "duplicates" && third:
 			f.pending = append(f.pending, p)
-		case f.bug == "alters" && third:
+		case f.fault == "alters" && third:
 			p = slices.Clone(p)
 			p[len(p)-5] ^= 1
-		case f.bug == "invents" && third:
+		case f.fault == "invents" && third:
 			p = payload(1 << 40)
 		}
 		f.pending = append(f.pending, p)
@@ -63,7 +63,7 @@ func (f *fake) Claim(_ context.Context, n int) ([]peer.Claim, error) {
 func (f *fake) Ack(_ context.Context, claims []peer.Claim) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.bug != "forgets acks" {
+	if f.fault != "forgets acks" {
 		f.claimed -= len(claims)
 	}
 	return nil
@@ -76,10 +76,22 @@ func (f *fake) AckAndClaim(ctx context.Context, claims []peer.Claim, n int) ([]p
 	return f.Claim(ctx, n)
 }
 
-func (f *fake) Left(context.Context) (int, error) {
+func (f *fake) Unacked(context.Context) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.pending) + f.claimed, nil
 }
 
 func (f *fake) Close() error { return nil }
+
+func (f *fake) Work(ctx context.Context, t peer.Trial) (delivered [][]byte, err error) {
+	err = t.Measure(func() error {
+		f.Enqueue(ctx, t.Payloads...)
+		claims, _ := f.Claim(ctx, len(f.pending))
+		for _, c := range claims {
+			delivered = append(delivered, c.Payload)
+		}
+		return f.Ack(ctx, claims)
+	})
+	return delivered, err
+}

@@ -10,10 +10,10 @@ import (
 // A Ledger records enqueued and delivered messages. It is safe for concurrent
 // use.
 type Ledger struct {
-	mu     sync.Mutex
-	sent   []span // Next extends the last span
-	seen   map[uint64]bool
-	others bool // accept messages enqueued through other ledgers
+	mu        sync.Mutex
+	sent      []span // Next extends the last span
+	delivered map[uint64]bool
+	others    bool // accept messages enqueued through other ledgers
 }
 
 // A span is the range of message numbers [First, End).
@@ -22,7 +22,7 @@ type span struct{ First, End uint64 }
 // newLedger returns a ledger that numbers messages from first. If others is
 // set, it accepts unknown messages, which the parent checks in merge.
 func newLedger(first uint64, others bool) *Ledger {
-	return &Ledger{sent: []span{{first, first}}, seen: map[uint64]bool{}, others: others}
+	return &Ledger{sent: []span{{first, first}}, delivered: map[uint64]bool{}, others: others}
 }
 
 // Next records a new message and returns its payload.
@@ -34,26 +34,26 @@ func (l *Ledger) Next() []byte {
 	return payload(own.End - 1)
 }
 
-// See records a delivery. It fails if the message is altered, unknown or a
+// Deliver records a delivery. It fails if the message is altered, unknown or a
 // duplicate.
-func (l *Ledger) See(p []byte) error {
+func (l *Ledger) Deliver(p []byte) error {
 	n, err := numberOf(p)
 	if err != nil {
 		return err
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.see(n)
+	return l.deliver(n)
 }
 
-func (l *Ledger) see(n uint64) error {
+func (l *Ledger) deliver(n uint64) error {
 	if !l.others && !l.wasSent(n) {
 		return fmt.Errorf("message %d was delivered and never enqueued", n)
 	}
-	if l.seen[n] {
+	if l.delivered[n] {
 		return fmt.Errorf("message %d was delivered twice", n)
 	}
-	l.seen[n] = true
+	l.delivered[n] = true
 	return nil
 }
 
@@ -66,9 +66,9 @@ func (l *Ledger) wasSent(n uint64) bool {
 	return false
 }
 
-func (l *Ledger) seenNumbers() []uint64 {
-	list := make([]uint64, 0, len(l.seen))
-	for n := range l.seen {
+func (l *Ledger) deliveredNumbers() []uint64 {
+	list := make([]uint64, 0, len(l.delivered))
+	for n := range l.delivered {
 		list = append(list, n)
 	}
 	return list
@@ -83,8 +83,8 @@ func (l *Ledger) merge(results []childResult) error {
 		l.sent = append([]span{a.Sent}, l.sent...)
 	}
 	for _, a := range results {
-		for _, n := range a.Seen {
-			if err := l.see(n); err != nil {
+		for _, n := range a.Delivered {
+			if err := l.deliver(n); err != nil {
 				return err
 			}
 		}
@@ -101,11 +101,11 @@ func (l *Ledger) Check(left int) error {
 	for _, s := range l.sent {
 		sent += s.End - s.First
 	}
-	switch missing := int(sent) - len(l.seen); {
+	switch missing := int(sent) - len(l.delivered); {
 	case left < missing:
-		return fmt.Errorf("%d messages were enqueued, %d delivered, %d are left: %d were lost", sent, len(l.seen), left, missing-left)
+		return fmt.Errorf("%d messages were enqueued, %d delivered, %d are left: %d were lost", sent, len(l.delivered), left, missing-left)
 	case left > missing:
-		return fmt.Errorf("%d messages were enqueued, %d delivered, %d are left: %d too many", sent, len(l.seen), left, left-missing)
+		return fmt.Errorf("%d messages were enqueued, %d delivered, %d are left: %d too many", sent, len(l.delivered), left, left-missing)
 	}
 	return nil
 }

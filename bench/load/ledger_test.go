@@ -45,7 +45,7 @@ func TestLedger(t *testing.T) {
 		"all lost":        {2, nil, 0, "2 were lost"},
 		"one doubled":     {3, []uint64{0, 1, 2}, 1, "1 too many"},
 		"one seen twice":  {3, []uint64{0, 1, 0}, 1, "delivered twice"},
-		"one never there": {3, []uint64{3}, 3, "never enqueued"},
+		"unknown message": {3, []uint64{3}, 3, "never enqueued"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLedger(0, false)
@@ -55,7 +55,7 @@ func TestLedger(t *testing.T) {
 			var err error
 			for _, n := range c.seen {
 				if err == nil {
-					err = l.See(payload(n))
+					err = l.Deliver(payload(n))
 				}
 			}
 			if err == nil {
@@ -74,10 +74,10 @@ func TestMerge(t *testing.T) {
 		left    int
 		want    string
 	}{
-		"each other's":  {[]childResult{{span{10, 12}, []uint64{20, 11}}, {span{20, 21}, []uint64{10}}}, 0, ""},
-		"both got one":  {[]childResult{{span{10, 12}, []uint64{10, 11}}, {span{20, 21}, []uint64{10}}}, 0, "delivered twice"},
-		"one is lost":   {[]childResult{{span{10, 12}, []uint64{10}}, {span{20, 21}, []uint64{20}}}, 0, "1 were lost"},
-		"one is nobody": {[]childResult{{span{10, 12}, []uint64{10, 12}}}, 0, "never enqueued"},
+		"each other's":    {[]childResult{{span{10, 12}, []uint64{20, 11}}, {span{20, 21}, []uint64{10}}}, 0, ""},
+		"both got one":    {[]childResult{{span{10, 12}, []uint64{10, 11}}, {span{20, 21}, []uint64{10}}}, 0, "delivered twice"},
+		"one is lost":     {[]childResult{{span{10, 12}, []uint64{10}}, {span{20, 21}, []uint64{20}}}, 0, "1 were lost"},
+		"unknown message": {[]childResult{{span{10, 12}, []uint64{10, 12}}}, 0, "never enqueued"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLedger(0, false)

@@ -36,11 +36,11 @@ func payload(n uint64) []byte {
 func numberOf(p []byte) (uint64, error) {
 	rest, ok := bytes.CutPrefix(p, []byte(payloadHead))
 	if !ok || len(rest) < digits || !bytes.Equal(rest[digits:], payloadTail) {
-		return 0, fmt.Errorf("a payload came back altered: %q", p)
+		return 0, fmt.Errorf("a payload was altered: %q", p)
 	}
 	n, err := strconv.ParseUint(string(rest[:digits]), 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("a payload came back altered: %w", err)
+		return 0, fmt.Errorf("a payload was altered: %w", err)
 	}
 	return n, nil
 }

@@ -18,31 +18,31 @@ type Size struct {
 	Limit    time.Duration
 }
 
-// A supply distributes a trial's messages among its goroutines.
-type supply struct {
+// A source distributes a trial's messages among its goroutines.
+type source struct {
 	ledger *Ledger
 	end    time.Time
 
-	mu   sync.Mutex
-	left int
-	made int
+	mu     sync.Mutex
+	left   int
+	issued int
 }
 
-func newSupply(l *Ledger, s Size) *supply {
-	return &supply{ledger: l, end: time.Now().Add(s.Limit), left: s.Messages}
+func newSource(l *Ledger, s Size) *source {
+	return &source{ledger: l, end: time.Now().Add(s.Limit), left: s.Messages}
 }
 
 // take returns up to n payloads, or none once the trial is over. The first call
 // ignores the deadline so that no trial is empty.
-func (s *supply) take(n int) [][]byte {
+func (s *source) take(n int) [][]byte {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.made > 0 && !time.Now().Before(s.end) {
+	if s.issued > 0 && !time.Now().Before(s.end) {
 		return nil
 	}
 	n = min(n, s.left)
 	s.left -= n
-	s.made += n
+	s.issued += n
 	payloads := make([][]byte, n)
 	for i := range payloads {
 		payloads[i] = s.ledger.Next()
@@ -51,38 +51,28 @@ func (s *supply) take(n int) [][]byte {
 }
 
 // run runs one trial and returns the number of messages processed.
-func run(ctx context.Context, w Workload, p peer.Peer, q peer.Queue, l *Ledger, size Size) (int, error) {
-	s := newSupply(l, size)
+func run(ctx context.Context, w Workload, p peer.Peer, q peer.Claimer, l *Ledger, size Size) (int, error) {
+	s := newSource(l, size)
 	workers, batch := w.workers(), w.batch()
-	if w.Joint && p.Chains != nil {
-		next := func() []byte {
-			for _, p := range s.take(1) {
-				return p
-			}
-			return nil
-		}
-		err := p.Chains(ctx, q, workers, next, l.See)
-		return s.made, err
-	}
 	if p.Floor {
 		// Model perfect batching: all workers share one write.
 		workers, batch = 1, workers*batch
 	}
-	chain := single
-	if w.Joint {
-		chain = joint
+	loop := separate
+	if w.Combined {
+		loop = combined
 	}
 	errs := make([]error, workers)
 	var wg sync.WaitGroup
 	for i := range workers {
-		wg.Go(func() { errs[i] = chain(ctx, q, s, batch) })
+		wg.Go(func() { errs[i] = loop(ctx, q, s, batch) })
 	}
 	wg.Wait()
-	return s.made, errors.Join(errs...)
+	return s.issued, errors.Join(errs...)
 }
 
-// single enqueues, claims and acks in separate calls.
-func single(ctx context.Context, q peer.Queue, s *supply, batch int) error {
+// separate enqueues, claims and acks in separate calls.
+func separate(ctx context.Context, q peer.Claimer, s *source, batch int) error {
 	for payloads := s.take(batch); len(payloads) > 0; payloads = s.take(batch) {
 		if err := q.Enqueue(ctx, payloads...); err != nil {
 			return err
@@ -101,8 +91,8 @@ func single(ctx context.Context, q peer.Queue, s *supply, batch int) error {
 	return nil
 }
 
-// joint combines each ack with the next claim.
-func joint(ctx context.Context, q peer.Queue, s *supply, batch int) error {
+// combined combines each ack with the next claim.
+func combined(ctx context.Context, q peer.Claimer, s *source, batch int) error {
 	var held []peer.Claim
 	for payloads := s.take(batch); len(payloads) > 0; payloads = s.take(batch) {
 		if err := q.Enqueue(ctx, payloads...); err != nil {
@@ -127,7 +117,7 @@ func joint(ctx context.Context, q peer.Queue, s *supply, batch int) error {
 // least want messages were pending.
 func recordClaims(l *Ledger, claims []peer.Claim, want int) error {
 	for _, c := range claims {
-		if err := l.See(c.Payload); err != nil {
+		if err := l.Deliver(c.Payload); err != nil {
 			return err
 		}
 	}

@@ -20,8 +20,8 @@ import (
 // syncCalls lists the system calls counted as syncs.
 const syncCalls = "fsync,fdatasync,msync,sync_file_range,syncfs,sync"
 
-// Tracer returns the reason strace is unusable, or "" if it works.
-func Tracer() string {
+// StraceMissing returns the reason strace is unusable, or "" if it works.
+func StraceMissing() string {
 	if _, err := exec.LookPath("strace"); err != nil {
 		return "strace is not installed"
 	}
@@ -32,7 +32,7 @@ func Tracer() string {
 		err = cmd.Run()
 	}
 	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) || exit.ExitCode() != exitBadConfig {
-		return "strace may not trace here"
+		return "strace is not permitted"
 	}
 	return ""
 }
@@ -53,7 +53,6 @@ func syncs(p peer.Peer, npm, base string, workers, messages int) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	defer os.RemoveAll(dir)
 	table := filepath.Join(dir, "strace")
 	queue := filepath.Join(dir, "queue")
 	if err := os.Mkdir(queue, 0o700); err != nil {
@@ -61,7 +60,7 @@ func syncs(p peer.Peer, npm, base string, workers, messages int) (int, error) {
 	}
 	o := childConfig{
 		Peer: p.Key, Npm: npm, Dir: queue,
-		Workload: Workload{Workers: workers, Joint: p.NoSingles},
+		Workload: Workload{Workers: workers},
 		Size:     Size{Messages: messages, Limit: time.Hour}, // effectively no time limit
 	}
 	child, err := startProcess(o, "strace", "-f", "-qq", "-c", "-U", "name,calls", "-o", table, "-e", "trace="+syncCalls)

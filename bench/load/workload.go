@@ -3,6 +3,8 @@
 package load
 
 import (
+	"slices"
+
 	"example.com/holdfast/bench/peer"
 )
 
@@ -13,12 +15,13 @@ type Workload struct {
 
 	Workers   int  // goroutines per process; default 1
 	Batch     int  // messages per call; default 1
-	Processes int  // concurrent processes; default 1
-	Joint     bool // combine each ack with the next claim
+	Processes int  // child processes; zero runs in this process
+	Combined  bool // combine each ack with the next claim
 	Depth     int  // backlog of pending messages
 	Claimed   int  // messages that stay processing throughout
 	Reopen    bool // measure only opening and the first claim
-	Memory    bool // run on tmpfs to measure CPU time
+	EndToEnd  bool // consume through the library's own worker
+	Tmpfs     bool // run on tmpfs to measure CPU time
 	V1        bool // compare the v1 mechanisms instead of the peers
 	Deep      bool // requires -deep: setup takes minutes
 }
@@ -30,8 +33,10 @@ func All() []Workload {
 		{Key: "64", Title: "64 goroutines", Workers: 64},
 		{Key: "256", Title: "256 goroutines", Workers: 256},
 		{Key: "batch", Title: "Batches of 100", Batch: 100},
-		{Key: "joint", Title: "Ack and next claim in one call, one goroutine", Joint: true},
-		{Key: "joint-64", Title: "Ack and next claim in one call, 64 goroutines", Joint: true, Workers: 64},
+		{Key: "combined", Title: "Ack and next claim in one call, one goroutine", Combined: true},
+		{Key: "combined-64", Title: "Ack and next claim in one call, 64 goroutines", Combined: true, Workers: 64},
+		{Key: "worker", Title: "End to end, concurrency 1", EndToEnd: true},
+		{Key: "worker-64", Title: "End to end, concurrency 64", EndToEnd: true, Workers: 64},
 		{Key: "two", Title: "Two processes", Processes: 2},
 		{Key: "four", Title: "Four processes", Processes: 4},
 		{Key: "claimed", Title: "1,000 messages processing", Claimed: 1000},
@@ -40,23 +45,23 @@ func All() []Workload {
 		{Key: "100k", Title: "100,000 messages pending", Depth: 100_000},
 		{Key: "1m", Title: "1,000,000 messages pending", Depth: 1_000_000, Deep: true},
 		{Key: "open", Title: "Opening and first claim, 100,000 pending", Depth: 100_000, Reopen: true},
-		{Key: "cpu", Title: "CPU time on tmpfs, one goroutine", Memory: true},
-		{Key: "cpu-64", Title: "CPU time on tmpfs, 64 goroutines", Workers: 64, Memory: true},
+		{Key: "cpu", Title: "CPU time on tmpfs, one goroutine", Tmpfs: true},
+		{Key: "cpu-64", Title: "CPU time on tmpfs, 64 goroutines", Workers: 64, Tmpfs: true},
 		{Key: "v1", Title: "v1 on disk", V1: true},
-		{Key: "v1-tmpfs", Title: "v1 on tmpfs", V1: true, Memory: true},
+		{Key: "v1-tmpfs", Title: "v1 on tmpfs", V1: true, Tmpfs: true},
 	}
 }
 
-// Concerns reports whether p belongs in the workload's table.
-func (w Workload) Concerns(p peer.Peer) bool {
-	if p.Floor && (w.Depth > 0 || w.Claimed > 0 || w.Memory || w.Processes > 1) {
+// Includes reports whether p belongs in the workload's table.
+func (w Workload) Includes(p peer.Peer) bool {
+	if p.Floor && (w.Depth > 0 || w.Claimed > 0 || w.Tmpfs || w.Processes > 1) {
 		return false // a floor measures only the cost of syncing
 	}
-	return w.workers() >= p.MinWorkers && (w.Joint || !p.NoSingles)
+	return w.workers() >= p.MinWorkers && (p.HasWorker || !w.EndToEnd) && (p.Only == nil || slices.Contains(p.Only, w.Key))
 }
 
-// Without returns the reason to skip p, or "" if it can run.
-func (w Workload) Without(p peer.Peer) string {
+// Skip returns the reason to skip p, or "" if it can run.
+func (w Workload) Skip(p peer.Peer) string {
 	switch {
 	case p.Missing != "":
 		return p.Missing
@@ -65,7 +70,7 @@ func (w Workload) Without(p peer.Peer) string {
 	case p.OneProcess && w.Processes > 1:
 		return "one process only"
 	case p.MaxDepth > 0 && w.Depth > p.MaxDepth:
-		return "too long to fill"
+		return "too slow to fill"
 	}
 	return ""
 }
@@ -76,5 +81,8 @@ func (w Workload) batch() int { return max(w.Batch, 1) }
 
 // count scales a per-goroutine limit by the workers and the batch size.
 func (w Workload) count(messages int) int {
+	if w.EndToEnd {
+		return messages * min(w.workers(), 8) // these trials have no time limit
+	}
 	return messages * w.workers() * w.batch()
 }

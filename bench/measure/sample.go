@@ -8,11 +8,12 @@ import "time"
 
 // A Sample holds one trial's measurements. Unavailable values are negative.
 type Sample struct {
-	Messages int
-	Elapsed  time.Duration
-	CPU      time.Duration // user and system time of all processes involved
-	Written  float64       // bytes written to the device, minus idle traffic
-	Flushes  float64       // device flushes, minus idle traffic
+	Messages  int
+	Elapsed   time.Duration
+	CPU       time.Duration // user and system time of all processes involved
+	ServerCPU time.Duration // the Redis server's part of CPU; zero without one
+	Written   float64       // bytes written to the device, minus idle traffic
+	Flushes   float64       // device flushes, minus idle traffic
 }
 
 // PerMessage returns seconds per message.
@@ -27,6 +28,10 @@ type Meter struct {
 	Idle   Traffic // background traffic per second
 	Pids   []int   // other processes whose CPU time counts
 
+	// ServerCPU, if set, reads the CPU time of the Redis server.
+	ServerCPU func() (time.Duration, error)
+
+	server time.Duration
 	began  time.Time
 	cpu    time.Duration
 	before Traffic
@@ -43,6 +48,11 @@ func (m *Meter) Start() error {
 			return err
 		}
 	}
+	if m.ServerCPU != nil {
+		if m.server, err = m.ServerCPU(); err != nil {
+			return err
+		}
+	}
 	m.began = time.Now()
 	return nil
 }
@@ -55,6 +65,12 @@ func (m *Meter) Stop(messages int) (Sample, error) {
 		return s, err
 	}
 	s.CPU = cpu - m.cpu
+	if m.ServerCPU != nil {
+		if cpu, err = m.ServerCPU(); err != nil {
+			return s, err
+		}
+		s.ServerCPU = cpu - m.server
+	}
 	if m.Device == nil {
 		return s, nil
 	}

@@ -47,17 +47,17 @@ func TestTable(t *testing.T) {
 }
 
 var (
-	own   = peer.Peer{Key: "holdfast", Name: "own"}
-	other = peer.Peer{Key: "other", Name: "other"}
+	own   = peer.Peer{Key: "holdfast", Name: "own", Engine: "file"}
+	other = peer.Peer{Key: "goqite", Name: "other"}
 	gone  = peer.Peer{Key: "gone", Name: "gone", Missing: "not here"}
-	floor = peer.Peer{Key: "floor", Name: "floor", Floor: true}
+	floor = peer.Peer{Key: "floor-rename", Name: "floor", Floor: true}
 )
 
 // samplesOf returns a 100-message sample for each per-message time in ms.
 func samplesOf(ms ...float64) (samples []measure.Sample) {
 	for _, x := range ms {
 		d := time.Duration(x * 100 * float64(time.Millisecond))
-		samples = append(samples, measure.Sample{Messages: 100, Elapsed: d, CPU: d / 10, Written: 51200, Flushes: 300})
+		samples = append(samples, measure.Sample{Messages: 100, Elapsed: d, CPU: d / 10, ServerCPU: d / 20, Written: 51200, Flushes: 300})
 	}
 	return samples
 }
@@ -67,10 +67,10 @@ func samplesOf(ms ...float64) (samples []measure.Sample) {
 func report() Report {
 	rows := func(own1, other1 []measure.Sample) []Row {
 		return []Row{
-			{Peer: own, Samples: own1, State: load.State{Size: 4096}},
-			{Peer: other, Samples: other1, State: load.State{Size: -1}},
-			{Peer: gone, Without: "not here", State: load.State{Size: -1}},
-			{Peer: floor, Samples: samplesOf(0.9), State: load.State{Size: -1}},
+			{Peer: own, Samples: own1, StateSize: 4096, ServerMemory: 1024},
+			{Peer: other, Samples: other1},
+			{Peer: gone, Skip: "not here"},
+			{Peer: floor, Samples: samplesOf(0.9)},
 		}
 	}
 	fast, slow := samplesOf(1, 2, 4), samplesOf(2, 4, 8)
@@ -81,15 +81,16 @@ func report() Report {
 		Peers: []peer.Peer{own, other, gone, floor},
 		Results: []Result{
 			{Workload: one, Rows: rows(fast, slow)},
+			{Workload: load.Workload{Key: "worker", EndToEnd: true}, Rows: rows(fast, slow)},
 			{Workload: many, Rows: rows(fast, slow)},
 			{Workload: load.Workload{Key: "1k", Title: "Deep", Depth: 1000}, Rows: rows(samplesOf(3), samplesOf(4))},
 			{Workload: load.Workload{Key: "open", Title: "Open", Depth: 1000, Reopen: true}, Rows: rows(fast, slow)},
-			{Workload: load.Workload{Key: "cpu", Title: "CPU", Memory: true}, Rows: rows(fast, slow)},
+			{Workload: load.Workload{Key: "cpu", Title: "CPU", Tmpfs: true}, Rows: rows(fast, slow)},
 		},
 		V1: []Result{{Rows: rows(fast, slow)}},
 		Syncs: []Syncs{
-			{Workload: one, PerMessage: map[string]float64{"holdfast": 9, "other": 1, "floor": 3}},
-			{Workload: many, PerMessage: map[string]float64{"holdfast": 0.5, "other": 1}},
+			{Workload: one, PerMessage: map[string]float64{"holdfast": 9, "goqite": 1, "floor-rename": 3}},
+			{Workload: many, PerMessage: map[string]float64{"holdfast": 0.5, "goqite": 1}},
 		},
 	}
 }
@@ -104,8 +105,11 @@ func TestWrite(t *testing.T) {
 	page := render(report())
 	for name, want := range map[string]string{
 		"the machine":       "0001-01-01: a machine.",
-		"medians":           "| own | 500 | 500 | 200 |",
-		"left out":          "| gone | not here | – | – |",
+		"target met":        "| floor | 0.90 (0.90–0.90) | 0.7 | met |",
+		"target missed":     "| other | 2.00 (2.00–2.00) | 10 | **missed** |",
+		"end to end":        "| own | 1 | 100 | 500 | 200 | 3.00 |",
+		"shard capacity":    "| own | 1 | 100 | 10,000 | 1,024 | 1,048,576 |",
+		"skipped":           "| gone | not here | – | – |",
 		"rates, and ratios": "| other | 250 | 125–500 | 2.00 (2.00–2.00) |",
 		"times, and ratios": "| other | 400 | 200–800 | 2.00 (2.00–2.00) |",
 		"depth":             "| other | 4.00 | 4.00 (1.00) |",
@@ -128,9 +132,9 @@ func TestWrite(t *testing.T) {
 func TestWriteWithout(t *testing.T) {
 	r := report()
 	r.Device = false
-	r.Syncs = []Syncs{{Without: "strace is not installed"}}
+	r.Syncs = []Syncs{{Skip: "strace is not installed"}}
 	page := render(r)
-	if !strings.Contains(page, r.Syncs[0].Without) || strings.Contains(page, "512 B") {
+	if !strings.Contains(page, r.Syncs[0].Skip) || strings.Contains(page, "512 B") {
 		t.Errorf("without strace and device counters:\n%s", page)
 	}
 	// Ratios are omitted without the baseline.
@@ -138,10 +142,10 @@ func TestWriteWithout(t *testing.T) {
 	for i := range r.Results {
 		r.Results[i].Rows = r.Results[i].Rows[1:]
 	}
-	if page := render(r); !strings.Contains(page, "| other | 250 | 125–500 | – |") || strings.Contains(page, "NaN") {
+	if page := render(r); !strings.Contains(page, "| other | 250 | 125–500 |\n") || strings.Contains(page, "NaN") {
 		t.Errorf("without the first peer:\n%s", page)
 	}
 	if page := render(Report{}); strings.Contains(page, "|") || strings.Contains(page, "%!") {
-		t.Errorf("of nothing:\n%s", page)
+		t.Errorf("empty report:\n%s", page)
 	}
 }

@@ -15,6 +15,7 @@ import (
 type Report struct {
 	Date    time.Time
 	Machine string
+	Server  string // name and version of the Redis server
 	Reps    int
 	Size    load.Size
 	Device  bool // the device's counters could be read
@@ -33,30 +34,31 @@ type Result struct {
 // A Row holds one peer's measurements for a workload.
 type Row struct {
 	Peer    peer.Peer
-	Without string // reason for skipping, if any
+	Skip    string // reason for skipping, if any
 	Samples []measure.Sample
-	State   load.State // before the first trial
+
+	StateSize    int     // bytes of state.json before the first trial, or zero
+	ServerMemory float64 // bytes per pending message, or zero
 }
 
 // Syncs holds a workload's syncs per message, by peer key.
 type Syncs struct {
 	Workload   load.Workload
-	Without    string // reason for skipping, if any
+	Skip       string // reason for skipping, if any
 	PerMessage map[string]float64
 }
 
-// baseline is the key of the peer that the others are compared with.
-const baseline = "holdfast"
-
 // row returns a peer's row in a workload, or nil if it has no samples.
-func (r Report) row(workload, key string) *Row {
+func (r Report) row(workload, key string) *Row { return r.result(workload).row(key) }
+
+// result returns a workload's result, which is empty if it did not run.
+func (r Report) result(workload string) Result {
 	for _, result := range r.Results {
-		if result.Workload.Key != workload {
-			continue
+		if result.Workload.Key == workload {
+			return result
 		}
-		return result.row(key)
 	}
-	return nil
+	return Result{}
 }
 
 func (r Result) row(key string) *Row {

@@ -23,8 +23,8 @@ func (r Report) v1(w io.Writer) {
 		fmt.Fprintf(w, "### %s\n\n", result.Workload.Title)
 		t := table{head: []string{"", "rounds", "messages/s", "ratio to `off` (min–max)"}}
 		for i, row := range result.Rows {
-			if row.Without != "" {
-				t.add(row.Peer.Name, none, row.Without, none)
+			if row.Skip != "" {
+				t.add(row.Peer.Name, none, row.Skip, none)
 				continue
 			}
 			t.add(row.Peer.Name, fmt.Sprint(len(row.Samples)), figure(row.median(measure.Sample.Rate)),

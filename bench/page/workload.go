@@ -15,40 +15,54 @@ func (r Result) cost() (unit string, pick func(measure.Sample) float64, time boo
 	switch {
 	case r.Workload.Reopen:
 		return "ms", func(s measure.Sample) float64 { return s.Elapsed.Seconds() * 1e3 }, true
-	case r.Workload.Memory:
-		return "µs of CPU per message", func(s measure.Sample) float64 { return s.CPU.Seconds() * 1e6 / float64(s.Messages) }, true
+	case r.Workload.Tmpfs:
+		return "µs of CPU per message", cpuPerMessage, true
 	}
 	return "messages/s", measure.Sample.Rate, false
 }
 
-// write prints each peer's median and range, and the baseline's speedup.
+// write prints each peer's median and range, and each engine's speedup.
 func (r Result) write(w io.Writer) {
 	unit, pick, time := r.cost()
 	fmt.Fprintf(w, "### %s\n\n", r.Workload.Title)
-	t := table{head: []string{"", unit, "min–max", "Holdfast speedup (min–max)"}}
-	base := r.row(baseline)
+	t := table{head: []string{"", unit, "min–max"}}
+	var engines []*Row
+	for i, row := range r.Rows {
+		if row.Peer.Engine != "" && row.Skip == "" {
+			engines = append(engines, &r.Rows[i])
+			t.head = append(t.head, row.Peer.Engine+" engine speedup")
+		}
+	}
 	for i := range r.Rows {
 		row := &r.Rows[i]
-		if row.Without != "" {
-			t.add(row.Peer.Name, row.Without, none, none)
+		if row.Skip != "" {
+			t.add(row.Peer.Name, row.Skip)
 			continue
 		}
 		values := measure.Values(row.Samples, pick)
 		s := measure.Summarize(values)
-		t.add(row.Peer.Name, figure(s.Median), figure(s.Min)+"–"+figure(s.Max), speedup(base, row, pick, time))
+		cells := []string{row.Peer.Name, figure(s.Median), figure(s.Min) + "–" + figure(s.Max)}
+		for _, engine := range engines {
+			cells = append(cells, speedup(engine, row, pick, time))
+		}
+		t.add(cells...)
 	}
 	t.write(w)
 }
 
 // speedup formats the median and range of base's per-round speedup over row.
 func speedup(base, row *Row, pick func(measure.Sample) float64, time bool) string {
-	if base == nil || base == row {
+	if base == row {
 		return none
 	}
-	own, other := measure.Values(base.Samples, pick), measure.Values(row.Samples, pick)
 	if time {
-		own, other = other, own
+		base, row = row, base
 	}
-	s := measure.Summarize(measure.Ratios(own, other))
+	s := ratio(base, row, pick)
 	return fmt.Sprintf("%s (%s–%s)", figure(s.Median), figure(s.Min), figure(s.Max))
+}
+
+// ratio summarizes a's metric divided by b's, round by round.
+func ratio(a, b *Row, pick func(measure.Sample) float64) measure.Summary {
+	return measure.Summarize(measure.Ratios(measure.Values(a.Samples, pick), measure.Values(b.Samples, pick)))
 }

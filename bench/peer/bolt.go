@@ -17,7 +17,7 @@ import (
 func Bolt() Peer {
 	return Peer{
 		Key: "bolt", Name: "bbolt",
-		How: "A minimal queue with a pending and a claimed bucket, keyed by sequence number. Each call is one transaction.",
+		Config: "A minimal queue with a pending and a claimed bucket, keyed by sequence number. Each call is one transaction.",
 		Open: func(_ context.Context, dir string) (Queue, error) {
 			return openBolt(dir, func(db *bolt.DB) boltRun { return db.Update })
 		},
@@ -30,9 +30,9 @@ func Bolt() Peer {
 func BoltBatch(key, how string, size, minWorkers int) Peer {
 	p := Bolt()
 	p.Key, p.Name, p.MinWorkers = key, "bbolt, `db.Batch` "+how, max(minWorkers, 2)
-	p.How = "The same queue using `db.Batch` with its defaults: up to 1,000 calls per batch and a 10 ms delay."
+	p.Config = "The same queue using `db.Batch` with its defaults: up to 1,000 calls per batch and a 10 ms delay."
 	if size > 0 {
-		p.How = fmt.Sprintf("Up to %d calls per batch and a %v delay.", size, boltDelay)
+		p.Config = fmt.Sprintf("Up to %d calls per batch and a %v delay.", size, boltDelay)
 	}
 	p.Open = func(_ context.Context, dir string) (Queue, error) {
 		return openBolt(dir, func(db *bolt.DB) boltRun {
@@ -143,7 +143,7 @@ func (q *boltQueue) AckAndClaim(_ context.Context, claims []Claim, n int) (got [
 	return got, err
 }
 
-func (q *boltQueue) Left(context.Context) (n int, err error) {
+func (q *boltQueue) Unacked(context.Context) (n int, err error) {
 	err = q.db.View(func(tx *bolt.Tx) error {
 		n = tx.Bucket(boltPending).Stats().KeyN + tx.Bucket(boltClaimed).Stats().KeyN
 		return nil

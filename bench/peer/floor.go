@@ -64,7 +64,7 @@ func payloadsOf(claims []Claim) (payloads [][]byte) {
 	return payloads
 }
 
-func (f *floor) Left(context.Context) (int, error) {
+func (f *floor) Unacked(context.Context) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.pending) + f.claimed, nil

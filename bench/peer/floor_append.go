@@ -12,8 +12,8 @@ import (
 func FloorAppend() Peer {
 	return Peer{
 		Key: "floor-append", Name: "reference: log append",
-		How:   "Each call appends to one file and calls `fdatasync`. This shows what a log-based commit costs on the same disk.",
-		Floor: true,
+		Config: "Each call appends to one file and calls `fdatasync`. This shows what a log-based commit costs on the same disk.",
+		Floor:  true,
 		Open: func(_ context.Context, dir string) (Queue, error) {
 			f, err := os.OpenFile(filepath.Join(dir, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 			if err != nil {

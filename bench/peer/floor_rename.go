@@ -13,8 +13,8 @@ import (
 func FloorRename() Peer {
 	return Peer{
 		Key: "floor-rename", Name: "floor: rename commit",
-		How:   "Each call writes a temporary file, fsyncs it, renames it and fsyncs the directory. This is the minimum cost of Holdfast's commit protocol.",
-		Floor: true,
+		Config: "Each call writes a temporary file, fsyncs it, renames it and fsyncs the directory. This is the minimum cost of Holdfast's commit protocol.",
+		Floor:  true,
 		Open: func(_ context.Context, dir string) (Queue, error) {
 			d, err := os.Open(dir)
 			if err != nil {

@@ -19,7 +19,7 @@ import (
 func Goqite() Peer {
 	return Peer{
 		Key: "goqite", Name: "goqite (SQLite)",
-		How: "goqite on mattn/go-sqlite3 with one connection, WAL, `synchronous=FULL`, " +
+		Config: version("maragu.dev/goqite") + " on mattn/go-sqlite3 (cgo) with one connection, WAL, `synchronous=FULL`, " +
 			"immediate transactions and a 5 s busy timeout.",
 		Open: openGoqite,
 	}
@@ -30,14 +30,31 @@ type goqiteQueue struct {
 	q  *goqite.Queue
 }
 
-func openGoqite(ctx context.Context, dir string) (Queue, error) {
+// openDB opens the database of goqite or River and reads its settings back.
+func openDB(ctx context.Context, dir string) (*sql.DB, error) {
 	db, err := sql.Open("sqlite3", "file:"+filepath.Join(dir, "queue.db")+
 		"?_journal=WAL&_synchronous=FULL&_timeout=5000&_fk=true&_txlock=immediate")
 	if err != nil {
 		return nil, err
 	}
 	db.SetMaxOpenConns(1)
-	db.SetMaxIdleConns(1)
+	var journal, synchronous string
+	err = db.QueryRowContext(ctx, `select * from pragma_journal_mode, pragma_synchronous`).Scan(&journal, &synchronous)
+	if err == nil && (journal != "wal" || synchronous != "2") {
+		err = fmt.Errorf("journal_mode is %s and synchronous is %s, want wal and 2 (FULL)", journal, synchronous)
+	}
+	if err != nil {
+		db.Close()
+		return nil, err
+	}
+	return db, nil
+}
+
+func openGoqite(ctx context.Context, dir string) (Queue, error) {
+	db, err := openDB(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
 	if err := goqiteTables(ctx, db); err != nil {
 		db.Close()
 		return nil, err
@@ -65,7 +82,7 @@ func goqiteSchema() (string, error) {
 	source, _ := runtime.FuncForPC(reflect.ValueOf(goqite.New).Pointer()).FileLine(0)
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(source), "schema_sqlite.sql"))
 	if err != nil {
-		return "", fmt.Errorf("goqite's schema, in the module cache of the build: %w", err)
+		return "", fmt.Errorf("reading goqite's schema from the module cache: %w", err)
 	}
 	return string(text), nil
 }
@@ -128,7 +145,7 @@ func (q *goqiteQueue) AckAndClaim(ctx context.Context, claims []Claim, n int) (g
 	return got, err
 }
 
-func (q *goqiteQueue) Left(ctx context.Context) (n int, err error) {
+func (q *goqiteQueue) Unacked(ctx context.Context) (n int, err error) {
 	return n, q.db.QueryRowContext(ctx, `select count(*) from goqite`).Scan(&n)
 }
 

@@ -4,12 +4,15 @@ package peer
 
 import (
 	"context"
-	"fmt"
-	"path/filepath"
+	"encoding/json"
+	"errors"
+	"log/slog"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/worker"
 )
 
 const (
@@ -17,24 +20,8 @@ const (
 	lease     = time.Hour // long enough never to expire during a run
 )
 
-// Holdfast returns a peer that calls the v2 store directly.
-func Holdfast() Peer {
-	return Peer{
-		Key: "holdfast", Name: "holdfast v2",
-		How:  "The library with default options.",
-		Open: openHoldfast,
-	}
-}
-
-type holdfastQueue struct{ store *holdfast.Store }
-
-func openHoldfast(ctx context.Context, dir string) (Queue, error) {
-	s, err := holdfast.OpenOrCreate(ctx, filepath.Join(dir, "queue"), nil)
-	if err != nil {
-		return nil, err
-	}
-	return &holdfastQueue{s}, nil
-}
+// A holdfastQueue adapts any engine.
+type holdfastQueue struct{ store queue.Store }
 
 func (q *holdfastQueue) Enqueue(ctx context.Context, payloads ...[]byte) error {
 	if len(payloads) == 1 {
@@ -101,7 +88,7 @@ func (q *holdfastQueue) AckAndClaim(ctx context.Context, claims []Claim, n int) 
 	return holdfastClaims(outcomes[len(receipts)].Claimed)
 }
 
-func (q *holdfastQueue) Left(ctx context.Context) (int, error) {
+func (q *holdfastQueue) Unacked(ctx context.Context) (int, error) {
 	st, err := q.store.Status(ctx, queue.StatusOptions{Queues: []string{queueName}})
 	if err != nil {
 		return 0, err
@@ -109,16 +96,22 @@ func (q *holdfastQueue) Left(ctx context.Context) (int, error) {
 	return int(st.Queues[queueName].Unacked()), nil
 }
 
-func (q *holdfastQueue) Verify(ctx context.Context) error {
-	r, err := q.store.Verify(ctx, holdfast.VerifyOptions{})
-	if err == nil && !r.OK {
-		err = fmt.Errorf("verify: %+v", r.Faults)
+func (q *holdfastQueue) Work(ctx context.Context, t Trial) ([][]byte, error) {
+	in := newInbox(t)
+	handle := func(_ context.Context, m *queue.Received[json.RawMessage]) error {
+		in.add(m.Payload)
+		return nil
 	}
-	return err
-}
-
-func (q *holdfastQueue) StateFile() string {
-	return filepath.Join(q.store.Dir(), ".fs-safe-queue-v2", "state.json")
+	g, ctx := errgroup.WithContext(ctx)
+	ctx, stop := context.WithCancel(ctx)
+	g.Go(func() error {
+		return worker.Run(ctx, queue.New[json.RawMessage](q.store, queueName), handle,
+			worker.Options{Concurrency: t.Concurrency, Logger: slog.New(slog.DiscardHandler)})
+	})
+	err := in.run(ctx, q, nil)
+	stop()
+	err = errors.Join(err, g.Wait())
+	return in.payloads, err
 }
 
 func (q *holdfastQueue) Close() error { return q.store.Close() }

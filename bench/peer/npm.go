@@ -4,6 +4,7 @@ package peer
 
 import (
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,15 +15,18 @@ import (
 	"sync/atomic"
 )
 
+//go:embed npm.mjs
+var npmScript string
+
 // Npm returns a peer that drives the hard-link npm package over a pipe to Node.
 // pkg/node_modules must hold the package and node; see .ci/npm.
 func Npm(pkg string) Peer {
 	n := &npm{pkg: pkg}
 	p := Peer{
 		Key: "npm", Name: "hard-link npm package",
-		How: "@openclaw/fs-safe in a Node process, driven over a pipe, which adds about 0.1 ms per call. " +
+		Config: "@openclaw/fs-safe in a Node process, driven over a pipe, which adds about 0.1 ms per call. " +
 			"It claims only by ID, so the benchmark passes the ID it enqueued or lists the directory. Backlogs are written directly as files.",
-		Open: n.open, Warm: n.warm, Plant: plantNpm,
+		Open: n.open, Warm: n.warm, Preload: preloadNpm,
 		NoBatch: true, MaxDepth: 100_000,
 	}
 	if _, err := os.Stat(npmNode(pkg)); pkg == "" || err != nil {
@@ -36,11 +40,11 @@ func npmNode(pkg string) string { return filepath.Join(pkg, "node_modules", ".bi
 // An npm starts Node processes and holds the one that warm starts early.
 type npm struct {
 	pkg  string
-	idle atomic.Pointer[npmProcess]
+	idle atomic.Pointer[node]
 }
 
 func (n *npm) warm(context.Context) error {
-	p, err := startNpm(n.pkg)
+	p, err := startNode(n.pkg, ".", npmScript)
 	if err == nil {
 		n.idle.Store(p)
 	}
@@ -51,19 +55,19 @@ func (n *npm) open(_ context.Context, dir string) (Queue, error) {
 	p := n.idle.Swap(nil)
 	if p == nil {
 		var err error
-		if p, err = startNpm(n.pkg); err != nil {
+		if p, err = startNode(n.pkg, ".", npmScript); err != nil {
 			return nil, err
 		}
 	}
 	q := &npmQueue{p: p, dir: filepath.Join(dir, "queue"), prefix: fmt.Sprintf("m-%d-", os.Getpid())}
-	if err := p.roundTrip(npmCall{Op: "open", Dir: q.dir}, nil); err != nil {
+	if err := p.roundTrip(nodeCall{Op: "open", Dir: q.dir}, nil); err != nil {
 		return nil, errors.Join(err, q.Close())
 	}
 	return q, nil
 }
 
 type npmQueue struct {
-	p      *npmProcess
+	p      *node
 	dir    string
 	prefix string // makes names unique across processes
 	made   atomic.Uint64
@@ -75,7 +79,7 @@ type npmQueue struct {
 func (q *npmQueue) Enqueue(_ context.Context, payloads ...[]byte) error {
 	for _, p := range payloads {
 		name := fmt.Sprint(q.prefix, q.made.Add(1))
-		if err := q.p.roundTrip(npmCall{Op: "enqueue", Name: name, Entry: p}, nil); err != nil {
+		if err := q.p.roundTrip(nodeCall{Op: "enqueue", Name: name, Entry: p}, nil); err != nil {
 			return err
 		}
 		q.mu.Lock()
@@ -91,7 +95,7 @@ func (q *npmQueue) take(n int) ([]string, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if len(q.names) == 0 {
-		if err := q.p.roundTrip(npmCall{Op: "list"}, &q.names); err != nil {
+		if err := q.p.roundTrip(nodeCall{Op: "list"}, &q.names); err != nil {
 			return nil, err
 		}
 	}
@@ -109,7 +113,7 @@ func (q *npmQueue) Claim(_ context.Context, n int) ([]Claim, error) {
 	var got []Claim
 	for _, name := range names {
 		var payload json.RawMessage
-		if err := q.p.roundTrip(npmCall{Op: "claim", Name: name}, &payload); err != nil {
+		if err := q.p.roundTrip(nodeCall{Op: "claim", Name: name}, &payload); err != nil {
 			return nil, err
 		}
 		got = append(got, Claim{Payload: payload, token: name})
@@ -120,7 +124,7 @@ func (q *npmQueue) Claim(_ context.Context, n int) ([]Claim, error) {
 func (q *npmQueue) Ack(_ context.Context, claims []Claim) error {
 	names, err := tokens[string](claims)
 	for _, name := range names {
-		err = errors.Join(err, q.p.roundTrip(npmCall{Op: "ack", Name: name}, nil))
+		err = errors.Join(err, q.p.roundTrip(nodeCall{Op: "ack", Name: name}, nil))
 	}
 	return err
 }
@@ -132,7 +136,7 @@ func (q *npmQueue) AckAndClaim(ctx context.Context, claims []Claim, n int) ([]Cl
 	return q.Claim(ctx, n)
 }
 
-func (q *npmQueue) Left(context.Context) (n int, err error) {
+func (q *npmQueue) Unacked(context.Context) (n int, err error) {
 	entries, err := os.ReadDir(q.dir)
 	for _, e := range entries {
 		if !strings.HasPrefix(e.Name(), ".") {
@@ -146,14 +150,14 @@ func (q *npmQueue) Processes() []int { return []int{q.p.cmd.Process.Pid} }
 
 func (q *npmQueue) Close() error { return q.p.stop() }
 
-// plantNpm writes message files in the package's format without syncing.
-func plantNpm(dir string, payloads [][]byte) error {
+// preloadNpm writes message files in the package's format without syncing.
+func preloadNpm(dir string, payloads [][]byte) error {
 	dir = filepath.Join(dir, "queue")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
 	for i, p := range payloads {
-		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("planted-%d.json", i)), p, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("backlog-%d.json", i)), p, 0o600); err != nil {
 			return err
 		}
 	}

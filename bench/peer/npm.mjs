@@ -1,7 +1,5 @@
-// The npm package behind lines of JSON: {"n", "op", …} is asked on the standard input,
-// {"n", "result" or "error"} answered on the standard output, many at a time.
+// The calls of the hard-link npm package; see node.mjs.
 import { readdir } from "node:fs/promises";
-import { createInterface } from "node:readline";
 import {
   ackJsonDurableQueueEntry as ack,
   ensureJsonDurableQueueDirs as ensure,
@@ -30,14 +28,3 @@ const calls = {
     await ack(resolve(queueDir, name));
   },
 };
-createInterface({ input: process.stdin }).on("line", async (line) => {
-  const { n, op, ...rest } = JSON.parse(line);
-  let answer;
-  try {
-    answer = { n, result: (await calls[op](rest)) ?? null };
-  } catch (error) {
-    answer = { n, error: String(error) };
-  }
-  process.stdout.write(JSON.stringify(answer) + "\n");
-});
-process.stdout.write("ready\n");

@@ -8,6 +8,8 @@ package peer
 import (
 	"context"
 	"errors"
+	"runtime/debug"
+	"time"
 )
 
 // withoutCgo is the skip reason for peers that need cgo.
@@ -15,31 +17,37 @@ const withoutCgo = "built without cgo"
 
 // A Peer describes a queue implementation to benchmark.
 type Peer struct {
-	Key  string // command-line name
-	Name string // name in tables
-	How  string // description of the configuration
+	Key    string // command-line name
+	Name   string // name in tables
+	Config string // description of the configuration
 
 	// Missing is the reason the peer is unavailable, if any.
 	Missing string
 
-	// Open opens or creates the queue in the existing directory dir.
+	// Open opens or creates the queue in the existing directory dir. Redis
+	// peers whose directories have the same parent share one server, which
+	// stops when the first queue opened on it is closed.
 	Open func(ctx context.Context, dir string) (Queue, error)
 
 	// Warm, if set, does untimed setup for the next Open, such as starting an
 	// interpreter.
 	Warm func(ctx context.Context) error
 
-	// Plant, if set, writes a backlog directly into dir before Open. It is for
+	// Preload, if set, writes a backlog directly into dir before Open. It is for
 	// peers that are too slow to fill with Enqueue.
-	Plant func(dir string, payloads [][]byte) error
+	Preload func(dir string, payloads [][]byte) error
 
-	// Chains, if set, replaces the AckAndClaim loop in joint workloads.
-	Chains Chains
+	// Engine names the Holdfast engine, if the others are compared with this
+	// peer.
+	Engine string
 
+	// Only, if set, lists the keys of the workloads to run.
+	Only []string
+
+	HasWorker  bool // the queue is a Worker
 	Floor      bool // only writes and syncs; concurrent callers form one batch
 	OneProcess bool // cannot be shared between processes
 	NoBatch    bool // has no batch calls
-	NoSingles  bool // runs only in joint workloads
 	MinWorkers int  // skip workloads with fewer goroutines
 	MaxDepth   int  // largest practical backlog; zero means no limit
 }
@@ -47,8 +55,19 @@ type Peer struct {
 // A Queue is an open peer. It is safe for concurrent use. Each mutation is one
 // transaction if the peer supports transactions.
 type Queue interface {
-	// Enqueue adds the payloads in order.
+	// Enqueue adds the payloads. A Claimer keeps their order.
 	Enqueue(ctx context.Context, payloads ...[]byte) error
+
+	// Unacked returns the number of pending and processing messages.
+	Unacked(ctx context.Context) (int, error)
+
+	Close() error
+}
+
+// A Claimer is a Queue with calls to claim and ack. All but the end-to-end
+// workloads need one.
+type Claimer interface {
+	Queue
 
 	// Claim claims up to n messages.
 	Claim(ctx context.Context, n int) ([]Claim, error)
@@ -58,11 +77,6 @@ type Queue interface {
 
 	// AckAndClaim combines Ack and Claim.
 	AckAndClaim(ctx context.Context, claims []Claim, n int) ([]Claim, error)
-
-	// Left returns the number of pending and processing messages.
-	Left(ctx context.Context) (int, error)
-
-	Close() error
 }
 
 // A Claim is a delivered message that awaits its ack.
@@ -71,25 +85,28 @@ type Claim struct {
 	token   any // peer-specific receipt
 }
 
-// Chains runs one loop per worker that enqueues a message, claims it and acks
-// it with the following claim. It calls next for each payload, until next
-// returns nil, and seen for each delivery. Both must be safe for concurrent
-// use.
-type Chains func(ctx context.Context, q Queue, workers int, next func() []byte, seen func([]byte) error) error
+// A Parent is a Queue with helper processes whose CPU time counts.
+type Parent interface{ Processes() []int }
 
-// A Server is a Queue with helper processes whose CPU time counts.
-type Server interface{ Processes() []int }
+// A Remote is a Queue on a Redis server.
+type Remote interface {
+	// ServerCPU returns the server's user and system time so far.
+	ServerCPU(ctx context.Context) (time.Duration, error)
+
+	// ServerMemory returns the bytes that all keys on the server occupy.
+	ServerMemory(ctx context.Context) (int64, error)
+}
 
 // A Verifier is a Queue that can check its files for corruption.
 type Verifier interface {
 	Verify(ctx context.Context) error
 }
 
-// A Stater is a Queue with a state file.
-type Stater interface{ StateFile() string }
+// A FileStore is a Queue with a state file.
+type FileStore interface{ StateFile() string }
 
 // errForeign is returned when a peer is asked to ack another peer's claim.
-var errForeign = errors.New("the claim is another peer's")
+var errForeign = errors.New("the claim belongs to another peer")
 
 func tokens[T any](claims []Claim) ([]T, error) {
 	list := make([]T, len(claims))
@@ -103,18 +120,37 @@ func tokens[T any](claims []Claim) ([]T, error) {
 	return list, nil
 }
 
-// Control is the key of the A/A control, which repeats the baseline.
-const Control = "control"
+// Keys of the peers that repeat the file engine.
+const (
+	Control = "control" // the A/A control
+	Single  = "single"  // uses one process where the workload has several
+)
 
-// All returns the peers in table order, starting with the baseline and its
-// control. npm is the directory whose node_modules holds the npm package.
+// All returns the peers in table order. npm is the directory into which .ci/npm
+// installed the npm packages.
 func All(npm string) []Peer {
-	again := Holdfast()
-	again.Key, again.Name, again.How = Control, again.Name+" (A/A control)", "The same configuration, measured a second time."
 	return []Peer{
-		Holdfast(), again, Worker(), Goqite(),
+		Holdfast(),
+		{
+			Key: Control, Name: "Holdfast file (A/A control)", Open: openFile, HasWorker: true,
+			Config: "The same configuration, measured a second time.",
+		},
+		{Key: Single, Name: "Holdfast file, one process", Open: openFile, Only: []string{"two", "four"}},
+		Goqite(), River(), Asynq(), BullMQ(npm), Redis(),
 		Bolt(), BoltBatch("bolt-batch", "with defaults", 0, 0), BoltBatch("bolt-64", "of 64", 64, 0),
-		BoltBatch("bolt-256", "of 256", 256, 256), Redis(), Npm(npm),
+		BoltBatch("bolt-256", "of 256", 256, 256), Npm(npm),
 		FloorRename(), FloorAppend(),
 	}
+}
+
+// version returns a linked module's path and version.
+func version(module string) string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, m := range info.Deps {
+			if m.Path == module {
+				return module + " " + m.Version
+			}
+		}
+	}
+	return module
 }

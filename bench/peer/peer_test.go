@@ -3,13 +3,13 @@
 package peer
 
 import (
-	"context"
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
+	"strings"
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/leak"
@@ -18,14 +18,17 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
 
-// forEachPeer runs f as a subtest for every available peer.
-func forEachPeer(t *testing.T, f func(t *testing.T, p Peer)) {
+// forEachPeer runs f as a subtest for every available peer that matches.
+func forEachPeer(t *testing.T, match func(Peer) bool, f func(t *testing.T, p Peer)) {
 	at := os.Getenv("HOLDFAST_FS_SAFE")
 	if at == "" {
 		home, _ := os.UserHomeDir() // on error, the npm peer is skipped
 		at = filepath.Join(home, ".cache", "holdfast-interop")
 	}
 	for _, p := range All(at) {
+		if !match(p) || p.Key == Control || p.Key == Single {
+			continue
+		}
 		t.Run(p.Key, func(t *testing.T) {
 			if p.Missing != "" {
 				if p.Missing == withoutCgo { // a build choice, not a missing tool
@@ -37,6 +40,8 @@ func forEachPeer(t *testing.T, f func(t *testing.T, p Peer)) {
 		})
 	}
 }
+
+func isClaimer(p Peer) bool { return !slices.Equal(p.Only, endToEnd) }
 
 func open(t *testing.T, p Peer, dir string) Queue {
 	t.Helper()
@@ -58,12 +63,12 @@ func payloads(claims []Claim) (list []string) {
 
 // TestCalls checks FIFO delivery and message counts for every peer.
 func TestCalls(t *testing.T) {
-	forEachPeer(t, func(t *testing.T, p Peer) {
+	forEachPeer(t, isClaimer, func(t *testing.T, p Peer) {
 		ctx := t.Context()
-		q := open(t, p, t.TempDir())
+		q := open(t, p, t.TempDir()).(Claimer)
 		left := func(want int) {
 			t.Helper()
-			if got, err := q.Left(ctx); err != nil || got != want {
+			if got, err := q.Unacked(ctx); err != nil || got != want {
 				t.Errorf("left: got %d, %v, want %d", got, err, want)
 			}
 		}
@@ -110,12 +115,12 @@ func TestCalls(t *testing.T) {
 }
 
 func TestReopen(t *testing.T) {
-	forEachPeer(t, func(t *testing.T, p Peer) {
+	forEachPeer(t, isClaimer, func(t *testing.T, p Peer) {
 		if p.Floor {
 			t.Skip("a floor keeps nothing")
 		}
 		ctx, dir := t.Context(), t.TempDir()
-		q := open(t, p, dir)
+		q := open(t, p, dir).(Claimer)
 		if err := errors.Join(q.Enqueue(ctx, text(7)), q.Close()); err != nil {
 			t.Fatal(err)
 		}
@@ -124,7 +129,7 @@ func TestReopen(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		q = open(t, p, dir)
+		q = open(t, p, dir).(Claimer)
 		claims, err := q.Claim(ctx, 1)
 		if list := payloads(claims); err != nil || !slices.Equal(list, []string{string(text(7))}) {
 			t.Errorf("got %q, %v", list, err)
@@ -135,16 +140,16 @@ func TestReopen(t *testing.T) {
 	})
 }
 
-func TestPlant(t *testing.T) {
-	forEachPeer(t, func(t *testing.T, p Peer) {
-		if p.Plant == nil {
-			t.Skip("is filled by its own calls")
+func TestPreload(t *testing.T) {
+	forEachPeer(t, isClaimer, func(t *testing.T, p Peer) {
+		if p.Preload == nil {
+			t.Skip("no Preload")
 		}
 		ctx, dir := t.Context(), t.TempDir()
-		if err := p.Plant(dir, [][]byte{text(1)}); err != nil {
+		if err := p.Preload(dir, [][]byte{text(1)}); err != nil {
 			t.Fatal(err)
 		}
-		q := open(t, p, dir)
+		q := open(t, p, dir).(Claimer)
 		claims, err := q.Claim(ctx, 1)
 		if err != nil || len(claims) != 1 || string(claims[0].Payload) != string(text(1)) {
 			t.Fatalf("got %q, %v", payloads(claims), err)
@@ -152,7 +157,7 @@ func TestPlant(t *testing.T) {
 		if err := q.Ack(ctx, claims); err != nil {
 			t.Error(err)
 		}
-		if n, err := q.Left(ctx); err != nil || n != 0 {
+		if n, err := q.Unacked(ctx); err != nil || n != 0 {
 			t.Errorf("left: %d, %v", n, err)
 		}
 		if err := q.Close(); err != nil {
@@ -161,69 +166,61 @@ func TestPlant(t *testing.T) {
 	})
 }
 
-// A supply generates payloads and records deliveries.
-type supply struct {
-	mu   sync.Mutex
-	left int
-	seen []string
-	err  error // returned by see
+// TestWork checks that the timed interval covers every delivery and ack, and
+// that a worker can be restarted.
+func TestWork(t *testing.T) {
+	forEachPeer(t, func(p Peer) bool { return p.HasWorker }, func(t *testing.T, p Peer) {
+		ctx, q := t.Context(), open(t, p, t.TempDir())
+		defer q.Close()
+		want := [][]byte{text(1), text(2), text(3), text(4), text(5)}
+		unacked := func(want int) {
+			if got, err := q.Unacked(ctx); err != nil || got != want {
+				t.Errorf("unacked: got %d, %v, want %d", got, err, want)
+			}
+		}
+		for _, concurrency := range []int{1, 8} {
+			got, err := q.(Worker).Work(ctx, Trial{want, concurrency, func(f func() error) error {
+				defer unacked(0)
+				return f()
+			}})
+			slices.SortFunc(got, bytes.Compare)
+			if err != nil || !slices.EqualFunc(got, want, bytes.Equal) {
+				t.Fatalf("got %q, %v, want %q", got, err, want)
+			}
+		}
+		if err := q.Enqueue(ctx, want...); err != nil {
+			t.Fatal(err)
+		}
+		unacked(len(want))
+	})
 }
 
-func (s *supply) next() []byte {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.left == 0 {
-		return nil
+func TestRedisServer(t *testing.T) {
+	if why := redisMissing(); why != "" {
+		testrun.Skip(t, why)
 	}
-	s.left--
-	return text(s.left)
-}
-
-func (s *supply) see(p []byte) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.seen = append(s.seen, string(p))
-	return s.err
-}
-
-// TestWorkerChains checks that chains stop when all messages are acked or a
-// delivery is rejected.
-func TestWorkerChains(t *testing.T) {
-	refused := errors.New("refused")
-	for name, c := range map[string]struct {
-		messages, workers int
-		err               error
-	}{
-		"one chain":              {5, 1, nil},
-		"several":                {20, 4, nil},
-		"more chains than there": {2, 4, nil},
-		"nothing":                {0, 2, nil},
-		"a refused delivery":     {5, 2, refused},
-	} {
-		t.Run(name, func(t *testing.T) {
-			q := open(t, Worker(), t.TempDir())
-			s := &supply{left: c.messages, err: c.err}
-			err := Worker().Chains(t.Context(), q, c.workers, s.next, s.see)
-			if !errors.Is(err, c.err) || c.err == nil && err != nil {
-				t.Errorf("got %v, want %v", err, c.err)
-			}
-			left, err := q.Left(context.WithoutCancel(t.Context()))
-			if err != nil {
-				t.Error(err)
-			}
-			slices.Sort(s.seen)
-			if n := len(slices.Compact(s.seen)); c.err == nil && (left != 0 || n != c.messages) {
-				t.Errorf("%d are left, %d were seen, of %d", left, n, c.messages)
-			}
-			if err := q.Close(); err != nil {
-				t.Error(err)
-			}
-		})
+	ctx, q := t.Context(), open(t, Redis(), t.TempDir()).(*redisQueue)
+	defer q.Close()
+	if err := q.Enqueue(ctx, make([]byte, 100_000)); err != nil {
+		t.Fatal(err)
+	}
+	if n, err := q.ServerMemory(ctx); err != nil || n < 100_000 || n > 150_000 {
+		t.Errorf("memory: got %d, %v, want a little over 100,000", n, err)
+	}
+	if d, err := q.ServerCPU(ctx); err != nil || d <= 0 {
+		t.Errorf("CPU time: got %v, %v", d, err)
+	}
+	// The next peer joins the same server and must notice the weaker setting.
+	if err := q.c.ConfigSet(ctx, "appendfsync", "everysec").Err(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Asynq().Open(ctx, t.TempDir()); err == nil || !strings.Contains(err.Error(), "appendfsync") {
+		t.Errorf("got %v, want an error about appendfsync", err)
 	}
 }
 
 func TestForeignClaim(t *testing.T) {
-	q := open(t, Bolt(), t.TempDir())
+	q := open(t, Bolt(), t.TempDir()).(Claimer)
 	defer q.Close()
 	if err := q.Ack(t.Context(), []Claim{{token: 7}}); !errors.Is(err, errForeign) {
 		t.Errorf("got %v, want %v", err, errForeign)

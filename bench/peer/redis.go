@@ -6,23 +6,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 
 	"github.com/redis/go-redis/v9"
 )
 
-// Redis returns a peer that keeps two lists in a private Redis server.
+// Redis returns a peer that keeps two lists in a Redis server.
 func Redis() Peer {
-	p := Peer{
-		Key: "redis", Name: "Redis, always",
-		How: "A private server on a Unix socket with `appendonly yes`, `appendfsync always` and no snapshots. " +
-			"It keeps a pending and a claimed list (`RPUSH`, `LMOVE`, `LREM`). Batches use `MULTI`. Each goroutine has its own connection.",
-		Open: openRedis,
+	return Peer{
+		Key: "redis", Name: "Redis lists",
+		Config: "A pending and a claimed list (`RPUSH`, `LMOVE`, `LREM`), without leases or retries. " +
+			"Batches use `MULTI`. Each goroutine has its own connection over a Unix socket.",
+		Open: openRedis, Missing: redisMissing(),
 	}
-	if _, err := exec.LookPath(redisServer); err != nil {
-		p.Missing = redisServer + " is not installed"
-	}
-	return p
 }
 
 const (
@@ -30,24 +25,14 @@ const (
 	redisClaimed = queueName + ":claimed"
 )
 
-type redisQueue struct {
-	c      *redis.Client
-	server *redisProcess // nil if the server was already running
-	socket string
-}
+type redisQueue struct{ *redisServer }
 
 func openRedis(ctx context.Context, dir string) (Queue, error) {
-	server, socket, err := startRedis(ctx, dir)
+	s, err := connectRedis(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
-	// Disable retries, which could duplicate a message.
-	c := redis.NewClient(&redis.Options{Network: "unix", Addr: socket, PoolSize: 256, MaxRetries: -1})
-	q := &redisQueue{c: c, server: server, socket: socket}
-	if err := c.Ping(ctx).Err(); err != nil {
-		return nil, errors.Join(err, q.Close())
-	}
-	return q, nil
+	return &redisQueue{s}, nil
 }
 
 func (q *redisQueue) Enqueue(ctx context.Context, payloads ...[]byte) error {
@@ -106,26 +91,11 @@ func (q *redisQueue) AckAndClaim(ctx context.Context, claims []Claim, n int) ([]
 	return got, nil
 }
 
-func (q *redisQueue) Left(ctx context.Context) (int, error) {
+func (q *redisQueue) Unacked(ctx context.Context) (int, error) {
 	pending, err := q.c.LLen(ctx, redisPending).Result()
 	if err != nil {
 		return 0, err
 	}
 	claimed, err := q.c.LLen(ctx, redisClaimed).Result()
 	return int(pending + claimed), err
-}
-
-func (q *redisQueue) Processes() []int {
-	if q.server == nil {
-		return nil
-	}
-	return []int{q.server.cmd.Process.Pid}
-}
-
-func (q *redisQueue) Close() error {
-	err := q.c.Close()
-	if q.server != nil {
-		err = errors.Join(err, q.server.stop())
-	}
-	return err
 }

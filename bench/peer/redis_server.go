@@ -3,77 +3,159 @@
 package peer
 
 import (
-	"bufio"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"io"
 	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
+	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
-const redisServer = "redis-server"
-
-// A redisProcess is a server that the bench has started.
-type redisProcess struct {
-	cmd    *exec.Cmd
-	logged chan struct{} // closed when the server's output ends
+// redisSettings are passed to the server and read back by every peer. An AOF
+// rewrite would charge one peer for the writes of another.
+var redisSettings = map[string]string{
+	"appendonly": "yes", "appendfsync": "always", "save": "", "auto-aof-rewrite-percentage": "0",
 }
 
-// startRedis starts a server in dir and returns it with its socket path. The
-// process is nil if a server was already running.
-func startRedis(ctx context.Context, dir string) (*redisProcess, string, error) {
-	socket := filepath.Join(dir, "redis.sock")
-	if conn, err := net.Dial("unix", socket); err == nil {
-		return nil, socket, conn.Close()
+// poolSize allows a connection for every goroutine.
+const poolSize = 256
+
+func redisBinary() string { return cmp.Or(os.Getenv("HOLDFAST_REDIS_SERVER"), "redis-server") }
+
+func redisMissing() string {
+	if _, err := exec.LookPath(redisBinary()); err != nil {
+		return "no server; install redis-server or set HOLDFAST_REDIS_SERVER"
 	}
-	// Avoid CommandContext so that stop can shut the server down cleanly.
-	cmd := exec.Command(redisServer, "--port", "0", "--unixsocket", socket, "--dir", dir,
-		"--appendonly", "yes", "--appendfsync", "always", "--save", "", "--daemonize", "no", "--logfile", "")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shield the server from Ctrl-C
-	out, err := cmd.StdoutPipe()
+	return ""
+}
+
+// RedisVersion returns the server's name and version.
+func RedisVersion() string {
+	out, err := exec.Command(redisBinary(), "--version").Output()
 	if err != nil {
-		return nil, "", err
+		return "not installed"
 	}
-	if err := cmd.Start(); err != nil {
-		return nil, "", err
-	}
-	p := &redisProcess{cmd: cmd, logged: make(chan struct{})}
-	ready := make(chan bool, 2) // neither send may block
-	var log strings.Builder
-	go func() {
-		defer close(p.logged)
-		lines := bufio.NewScanner(out)
-		for lines.Scan() {
-			fmt.Fprintln(&log, lines.Text())
-			// Redis logs this after loading its data.
-			if strings.Contains(strings.ToLower(lines.Text()), "ready to accept connections") {
-				ready <- true
-				break
-			}
-		}
-		ready <- false
-		io.Copy(io.Discard, out) // keep the server from blocking on a full pipe
-	}()
-	select {
-	case ok := <-ready:
-		if ok {
-			return p, socket, nil
-		}
-		<-p.logged
-		return nil, "", fmt.Errorf("%s: %w\n%s", redisServer, p.stop(), log.String())
-	case <-ctx.Done():
-		return nil, "", fmt.Errorf("%w; stopped it: %v", context.Cause(ctx), p.stop())
-	}
+	name, _, _ := strings.Cut(string(out), " sha=")
+	return strings.Replace(name, "server v=", "", 1)
 }
 
-// stop shuts the server down and waits for it to exit.
-func (p *redisProcess) stop() error {
-	if err := p.cmd.Process.Signal(syscall.SIGTERM); err != nil {
+// A redisServer is a connection to the server of one workload. It implements
+// [Parent] and [Remote].
+type redisServer struct {
+	c    *redis.Client
+	pid  int
+	port string
+	cmd  *exec.Cmd // nil if the server was already running
+}
+
+// connectRedis connects to the server in dir's parent, starting it if needed.
+func connectRedis(ctx context.Context, dir string) (*redisServer, error) {
+	socket := filepath.Join(filepath.Dir(dir), "redis.sock")
+	// Disable retries, which could duplicate a message.
+	s := &redisServer{c: redis.NewClient(&redis.Options{
+		Network: "unix", Addr: socket, PoolSize: poolSize, MaxRetries: -1, ReadTimeout: time.Minute,
+	})}
+	var err error
+	if !listening(socket) {
+		err = s.start(ctx, socket)
+	}
+	if err == nil {
+		err = s.readSettings(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func listening(socket string) bool {
+	conn, err := net.Dial("unix", socket)
+	return err == nil && conn.Close() == nil
+}
+
+// start starts a server and waits until it has loaded its data.
+func (s *redisServer) start(ctx context.Context, socket string) error {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
 		return err
 	}
-	<-p.logged // finish reading before Wait closes the pipe
-	return p.cmd.Wait()
+	l.Close() // only the free port is needed
+	log := socket + ".log"
+	args := []string{
+		"--bind", "127.0.0.1", "--port", strconv.Itoa(l.Addr().(*net.TCPAddr).Port),
+		"--unixsocket", socket, "--dir", filepath.Dir(socket), "--logfile", log,
+	}
+	for name, value := range redisSettings {
+		args = append(args, "--"+name, value)
+	}
+	cmd := exec.Command(redisBinary(), args...)
+	cmd.Stderr = os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shield the server from Ctrl-C
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	s.cmd = cmd
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for !listening(socket) || s.c.DBSize(ctx).Err() != nil {
+		if ctx.Err() != nil {
+			text, err := os.ReadFile(log)
+			return fmt.Errorf("starting the Redis server: %w\n%s", errors.Join(ctx.Err(), err), text)
+		}
+		time.Sleep(pollInterval)
+	}
+	return nil
+}
+
+func (s *redisServer) readSettings(ctx context.Context) error {
+	got, err := s.c.ConfigGet(ctx, "*").Result()
+	if err != nil {
+		return err
+	}
+	for name, want := range redisSettings {
+		if got[name] != want {
+			return fmt.Errorf("the server has %s %q, want %q", name, got[name], want)
+		}
+	}
+	s.port = got["port"]
+	info := s.c.InfoMap(ctx, "server")
+	s.pid, err = strconv.Atoi(info.Item("Server", "process_id"))
+	return cmp.Or(info.Err(), err)
+}
+
+func (s *redisServer) addr() string { return "127.0.0.1:" + s.port }
+
+func (s *redisServer) Processes() []int { return []int{s.pid} }
+
+func (s *redisServer) ServerCPU(ctx context.Context) (time.Duration, error) {
+	info := s.c.InfoMap(ctx, "cpu")
+	// ParseDuration adds the two terms.
+	d, err := time.ParseDuration(info.Item("CPU", "used_cpu_user") + "s" + info.Item("CPU", "used_cpu_sys") + "s")
+	return d, cmp.Or(info.Err(), err)
+}
+
+// ServerMemory avoids used_memory, which includes connection buffers.
+func (s *redisServer) ServerMemory(ctx context.Context) (int64, error) {
+	return s.c.Eval(ctx, `
+		local bytes = 0
+		for _, key in ipairs(redis.call('KEYS', '*')) do
+			bytes = bytes + redis.call('MEMORY', 'USAGE', key, 'SAMPLES', 0)
+		end
+		return bytes`, nil).Int64()
+}
+
+// Close disconnects, and stops the server if this connection started it.
+func (s *redisServer) Close() error {
+	if s.cmd == nil {
+		return s.c.Close()
+	}
+	return errors.Join(s.c.Close(), s.cmd.Process.Signal(syscall.SIGTERM), s.cmd.Wait())
 }

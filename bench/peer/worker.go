@@ -4,84 +4,94 @@ package peer
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"log/slog"
-	"sync/atomic"
+	"fmt"
+	"sync"
+	"time"
 
-	"example.com/holdfast/queue"
-	"example.com/holdfast/worker"
+	"golang.org/x/sync/errgroup"
 )
 
-// Worker returns a peer that runs package worker on a v2 store. Each ack shares
-// a commit with the next claim.
-func Worker() Peer {
-	p := Holdfast()
-	p.Key, p.Name = "worker", "holdfast v2, worker"
-	p.How = "Package worker on a v2 store. The handler enqueues the next message, and the worker combines each ack with its next claim."
-	p.Chains = workerChains
-	p.NoSingles = true
-	return p
+// A Worker is a Queue whose library has its own consumer loop.
+type Worker interface {
+	// Work runs t on an empty queue and returns the payloads that the handlers
+	// received. The worker runs only during the call, so that its polling
+	// cannot disturb another peer's trial.
+	Work(ctx context.Context, t Trial) ([][]byte, error)
 }
 
-// workerChains implements [Chains]. Each handler enqueues the next message.
-func workerChains(ctx context.Context, q Queue, workers int, next func() []byte, seen func([]byte) error) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
+// A Trial sends messages from producers to a running worker.
+type Trial struct {
+	Payloads    [][]byte // enqueued one per call
+	Concurrency int      // number of producers, and of handlers
 
-	// open counts unacked messages, plus one until all chains have started.
-	var open atomic.Int64
-	open.Store(1)
-	done := func() {
-		if open.Add(-1) == 0 {
-			cancel(nil)
-		}
+	// Measure times f, which spans the first enqueue to the last durable ack.
+	Measure func(f func() error) error
+}
+
+// endToEnd lists the workloads that need only a Worker.
+var endToEnd = []string{"worker", "worker-64"}
+
+// pollInterval is used by the peers that poll. It is the least River accepts.
+const pollInterval = time.Millisecond
+
+// An inbox collects the deliveries of a Trial.
+type inbox struct {
+	trial Trial
+	full  chan struct{} // closed when there are as many deliveries as payloads
+
+	mu       sync.Mutex
+	payloads [][]byte
+}
+
+func newInbox(t Trial) *inbox { return &inbox{trial: t, full: make(chan struct{})} }
+
+func (in *inbox) add(p []byte) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.payloads = append(in.payloads, p); len(in.payloads) == len(in.trial.Payloads) {
+		close(in.full)
 	}
-	enqueue := func() error {
-		p := next()
-		if p == nil {
-			return nil
-		}
-		open.Add(1)
-		return q.Enqueue(ctx, p)
-	}
-	handle := func(_ context.Context, m *queue.Received[json.RawMessage]) error {
-		if err := errors.Join(seen(m.Payload), enqueue()); err != nil {
-			cancel(err) // keep the worker from retrying
+}
+
+// run measures enqueueing the payloads and waiting until q is empty. It calls
+// flush, if set, after the last delivery.
+func (in *inbox) run(ctx context.Context, q Queue, flush func(context.Context) error) error {
+	return in.trial.Measure(func() error {
+		err := parallel(in.trial.Concurrency, in.trial.Payloads, func(p []byte) error { return q.Enqueue(ctx, p) })
+		if err != nil {
 			return err
 		}
-		return nil
-	}
-
-	started := make(chan error, 1)
-	go func() {
-		errs := make(chan error, workers)
-		for range workers {
-			go func() { errs <- enqueue() }()
+		select {
+		case <-in.full:
+		case <-ctx.Done():
+			return fmt.Errorf("not all messages were delivered: %w", context.Cause(ctx))
 		}
-		var err error
-		for range workers {
-			err = errors.Join(err, <-errs)
-		}
-		if err != nil {
-			cancel(err)
-		}
-		done()
-		started <- err
-	}()
-	err := worker.Run(ctx, queue.New[json.RawMessage](q.(*holdfastQueue).store, queueName), handle, worker.Options{
-		Concurrency: workers,
-		Lease:       lease,
-		Logger:      slog.New(slog.DiscardHandler),
-		Observe: func(e worker.Event) {
-			if e.Kind == worker.EventAcked {
-				done()
+		if flush != nil {
+			if err := flush(ctx); err != nil {
+				return err
 			}
-		},
+		}
+		for {
+			if n, err := q.Unacked(ctx); n == 0 || err != nil {
+				return err
+			}
+			time.Sleep(pollInterval)
+		}
 	})
-	err = errors.Join(err, <-started)
-	if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
-		err = errors.Join(err, cause)
+}
+
+// parallel divides the payloads among n goroutines, which call f for each.
+func parallel(n int, payloads [][]byte, f func([]byte) error) error {
+	var g errgroup.Group
+	for first := range n {
+		g.Go(func() error {
+			for i := first; i < len(payloads); i += n {
+				if err := f(payloads[i]); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
 	}
-	return err
+	return g.Wait()
 }

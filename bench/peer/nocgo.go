@@ -6,3 +6,8 @@ package peer
 func Goqite() Peer {
 	return Peer{Key: "goqite", Name: "goqite (SQLite)", Missing: withoutCgo}
 }
+
+// River returns an unavailable peer: its SQLite driver needs cgo.
+func River() Peer {
+	return Peer{Key: "river", Name: "River (SQLite)", Missing: withoutCgo, HasWorker: true, Only: endToEnd}
+}

@@ -16,51 +16,48 @@ import (
 
 var small = Size{Messages: 6, Limit: time.Hour}
 
-// runScene sets up a workload, runs two trials and checks the peer.
-func runScene(t *testing.T, w Workload, p peer.Peer) (samples []measure.Sample, err error) {
+// runFixture sets up a workload, runs two trials and checks the peer.
+func runFixture(t *testing.T, w Workload, p peer.Peer) (samples []measure.Sample, err error) {
 	t.Helper()
 	base := t.TempDir()
-	s, err := NewScene(t.Context(), w, p, "", base)
+	s, err := NewFixture(t.Context(), w, p, "", base)
 	if err != nil {
 		return nil, err
 	}
+	defer func() { err = errors.Join(err, s.Close()) }()
 	for range 2 {
 		sample, err := s.Trial(t.Context(), small, nil, measure.Traffic{})
 		if err != nil {
-			s.Abandon()
 			return samples, err
 		}
 		samples = append(samples, sample)
 	}
-	err = s.Finish(t.Context())
-	if left, _ := os.ReadDir(base); err == nil && len(left) > 0 {
-		t.Errorf("%d entries were left", len(left))
-	}
-	return samples, err
+	return samples, s.Check(t.Context())
 }
 
 var kinds = map[string]Workload{
-	"one":         {},
-	"goroutines":  {Workers: 4},
-	"batches":     {Batch: 3},
-	"joint":       {Joint: true},
-	"joint of 4":  {Joint: true, Workers: 4},
-	"pending":     {Depth: 20},
-	"claimed":     {Claimed: 1500},
-	"opening":     {Depth: 20, Reopen: true},
-	"two at once": {Processes: 2, Workers: 2},
+	"one":           {},
+	"goroutines":    {Workers: 4},
+	"batches":       {Batch: 3},
+	"combined":      {Combined: true},
+	"combined of 4": {Combined: true, Workers: 4},
+	"end to end":    {EndToEnd: true, Workers: 4},
+	"pending":       {Depth: 20},
+	"claimed":       {Claimed: 1500},
+	"opening":       {Depth: 20, Reopen: true},
+	"two at once":   {Processes: 2, Workers: 2},
 }
 
-func TestScenes(t *testing.T) {
+func TestFixtures(t *testing.T) {
 	fake := func() peer.Peer { return fakePeer("") }
-	for _, get := range []func() peer.Peer{peer.Holdfast, peer.Worker, peer.Bolt, peer.Goqite, peer.FloorAppend, fake} {
+	for _, get := range []func() peer.Peer{peer.Holdfast, peer.Bolt, peer.Goqite, peer.FloorAppend, fake} {
 		for name, w := range kinds {
 			p := get()
-			if !w.Concerns(p) || w.Without(p) != "" || p.Key == "fake" && w.Processes > 1 {
+			if !w.Includes(p) || w.Skip(p) != "" || p.Key == "fake" && w.Processes > 1 {
 				continue
 			}
 			t.Run(p.Key+", "+name, func(t *testing.T) {
-				samples, err := runScene(t, w, p)
+				samples, err := runFixture(t, w, p)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -79,10 +76,10 @@ func TestScenes(t *testing.T) {
 }
 
 func TestLedgerDetectsFaults(t *testing.T) {
-	for bug, words := range map[string][]string{
+	for fault, words := range map[string][]string{
 		"loses":        {"a claim found", "were lost"},
-		"doubles":      {"delivered twice", "too many"},
-		"alters":       {"came back altered"},
+		"duplicates":   {"delivered twice", "too many"},
+		"alters":       {"was altered"},
 		"invents":      {"never enqueued"},
 		"forgets acks": {"too many"},
 	} {
@@ -90,11 +87,11 @@ func TestLedgerDetectsFaults(t *testing.T) {
 			if w.Processes > 1 {
 				continue // processes cannot share a fake; see TestMerge
 			}
-			if (w.Depth > 0 || w.Claimed > 0) && bug != "loses" && bug != "forgets acks" {
+			if (w.Depth > 0 || w.Claimed > 0) && fault != "loses" && fault != "forgets acks" {
 				continue // these short trials may not reach the faulty message
 			}
-			t.Run(bug+", "+name, func(t *testing.T) {
-				_, err := runScene(t, w, fakePeer(bug))
+			t.Run(fault+", "+name, func(t *testing.T) {
+				_, err := runFixture(t, w, fakePeer(fault))
 				found := false
 				for _, word := range words {
 					found = found || err != nil && strings.Contains(err.Error(), word)
@@ -109,21 +106,21 @@ func TestLedgerDetectsFaults(t *testing.T) {
 
 func TestLimit(t *testing.T) {
 	l := newLedger(0, false)
-	s := newSupply(l, Size{Messages: 100, Limit: -time.Second})
+	s := newSource(l, Size{Messages: 100, Limit: -time.Second})
 	if got := len(s.take(3)); got != 3 {
 		t.Errorf("the first: got %d messages, want 3", got)
 	}
 	if got := len(s.take(3)); got != 0 {
-		t.Errorf("behind the limit: got %d messages, want none", got)
+		t.Errorf("after the limit: got %d messages, want none", got)
 	}
-	s = newSupply(l, Size{Messages: 4, Limit: time.Hour})
+	s = newSource(l, Size{Messages: 4, Limit: time.Hour})
 	if got := len(s.take(3)) + len(s.take(3)) + len(s.take(3)); got != 4 {
 		t.Errorf("got %d messages, want 4", got)
 	}
 }
 
 func TestSyncs(t *testing.T) {
-	if why := Tracer(); why != "" {
+	if why := StraceMissing(); why != "" {
 		testrun.Skip(t, why)
 	}
 	got, err := Syncs(peer.FloorAppend(), "", t.TempDir(), 1, 4)
@@ -135,13 +132,13 @@ func TestSyncs(t *testing.T) {
 func TestTracer(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("PATH", dir)
-	if got, want := Tracer(), "strace is not installed"; got != want {
+	if got, want := StraceMissing(), "strace is not installed"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if err := os.WriteFile(dir+"/strace", []byte("#!/bin/sh\nexit 1\n"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if got, want := Tracer(), "strace may not trace here"; got != want {
+	if got, want := StraceMissing(), "strace is not permitted"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -153,13 +150,13 @@ func TestCountCalls(t *testing.T) {
 		t.Errorf("got %d, %v, want 15", got, err)
 	}
 	if got, err := countCalls("fsync many\n"); err == nil {
-		t.Errorf("got %d of no number", got)
+		t.Errorf("got %d for an invalid count", got)
 	}
 }
 
 func TestProcessFails(t *testing.T) {
 	p, err := startProcess(childConfig{Peer: "bolt", Dir: t.TempDir() + "/missing"})
 	if err == nil {
-		t.Fatal("it began", errors.Join(p.end()))
+		t.Fatal("the child started", errors.Join(p.end()))
 	}
 }

@@ -9,13 +9,13 @@ import (
 	"example.com/holdfast/bench/measure"
 )
 
-// limits prints each peer's syncs per message and CPU utilization.
-func (r Report) limits(w io.Writer) {
+// syncTable prints each peer's syncs per message and CPU utilization.
+func (r Report) syncTable(w io.Writer) {
 	if len(r.Syncs) == 0 {
 		return
 	}
 	fmt.Fprint(w, "## Syncs and CPU\n\n")
-	if why := r.Syncs[0].Without; why != "" {
+	if why := r.Syncs[0].Skip; why != "" {
 		fmt.Fprintf(w, "Not measured: %s.\n\n", why)
 		return
 	}

@@ -10,40 +10,6 @@ import (
 	"example.com/holdfast/bench/measure"
 )
 
-// summary prints the workloads' medians side by side.
-func (r Report) summary(w io.Writer) {
-	t := table{head: []string{""}}
-	var columns []Result
-	for _, result := range r.Results {
-		if result.Workload.Memory || result.Workload.Depth > 0 && !result.Workload.Reopen {
-			continue // reported in separate tables
-		}
-		title := result.Workload.Title
-		if result.Workload.Reopen {
-			title += ", ms"
-		}
-		t.head = append(t.head, title)
-		columns = append(columns, result)
-	}
-	if len(columns) == 0 {
-		return
-	}
-	fmt.Fprint(w, "## Summary\n\nMessages per second, unless a column says otherwise.\n\n")
-	for _, p := range r.Peers {
-		cells := []string{p.Name}
-		for _, result := range columns {
-			cell := none
-			if row := result.row(p.Key); row != nil {
-				_, pick, _ := result.cost()
-				cell = figure(row.median(pick))
-			}
-			cells = append(cells, cell)
-		}
-		t.add(cells...)
-	}
-	t.write(w)
-}
-
 // depth prints the time per message by backlog size.
 func (r Report) depth(w io.Writer) {
 	t := table{head: []string{""}}
@@ -60,7 +26,7 @@ func (r Report) depth(w io.Writer) {
 	fmt.Fprint(w, "## Cost by backlog\n\nMilliseconds per message with one goroutine. The ratio to an empty queue is in parentheses.\n\n")
 	for _, p := range r.Peers {
 		cells := []string{p.Name}
-		var flat float64
+		var empty float64
 		for _, key := range columns {
 			row := r.row(key, p.Key)
 			if row == nil {
@@ -70,9 +36,9 @@ func (r Report) depth(w io.Writer) {
 			ms := row.median(measure.Sample.PerMessage) * 1e3
 			cell := figure(ms)
 			if key == "one" {
-				flat = ms
-			} else if flat > 0 {
-				cell += " (" + figure(ms/flat) + ")"
+				empty = ms
+			} else if empty > 0 {
+				cell += " (" + figure(ms/empty) + ")"
 			}
 			cells = append(cells, cell)
 		}
@@ -114,7 +80,7 @@ func (r Report) device(w io.Writer) {
 			some = true
 			cells = append(cells,
 				size(row.median(func(s measure.Sample) float64 { return s.Written / float64(s.Messages) })),
-				figure(row.median(func(s measure.Sample) float64 { return s.Flushes / float64(s.Messages) })))
+				figure(row.median(flushesPerMessage)))
 		}
 		if some {
 			t.add(cells...)
@@ -128,14 +94,14 @@ func (r Report) state(w io.Writer) {
 	t := table{head: []string{"pending", "state.json"}}
 	for _, result := range r.Results {
 		l := result.Workload
-		row := result.row(baseline)
-		if row == nil || row.State.Size < 0 || l.Reopen || l.Depth == 0 && l.Key != "one" {
+		row := result.row("holdfast")
+		if row == nil || l.Reopen || l.Depth == 0 && l.Key != "one" {
 			continue
 		}
-		t.add(thousands(fmt.Sprint(l.Depth)), size(float64(row.State.Size)))
+		t.add(thousands(fmt.Sprint(l.Depth)), size(float64(row.StateSize)))
 	}
 	if len(t.rows) > 0 {
-		fmt.Fprint(w, "## Size of state.json\n\nHoldfast rewrites this file in every commit. It holds the write buffer of a log-structured index.\n"+
+		fmt.Fprint(w, "## Size of state.json\n\nThe file engine rewrites this file in every commit. It holds the write buffer of a log-structured index.\n"+
 			"Older records are in immutable segments, which are not counted here.\n\n")
 		t.write(w)
 	}

@@ -11,46 +11,51 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"sync"
 	"syscall"
 )
 
-//go:embed npm.mjs
-var npmScript string
+//go:embed node.mjs
+var nodeScript string
 
-// An npmCall is a request to npm.mjs.
-type npmCall struct {
+// A nodeCall is a request to node.mjs.
+type nodeCall struct {
 	N     uint64          `json:"n"`
 	Op    string          `json:"op"`
 	Dir   string          `json:"dir,omitempty"`
 	Name  string          `json:"name,omitempty"`
 	Entry json.RawMessage `json:"entry,omitempty"`
+
+	Port        string   `json:"port,omitempty"`
+	Concurrency int      `json:"concurrency,omitempty"`
+	Payloads    [][]byte `json:"payloads,omitempty"`
 }
 
-type npmResponse struct {
+type nodeResponse struct {
 	N      uint64          `json:"n"`
 	Result json.RawMessage `json:"result"`
 	Error  string          `json:"error"`
 }
 
-// An npmProcess is a Node process running npm.mjs. Calls may be concurrent.
-type npmProcess struct {
+// A node is a Node process running node.mjs. Calls may be concurrent.
+type node struct {
 	cmd   *exec.Cmd
 	stdin io.WriteCloser
 	ended chan struct{} // closed when listen returns
 
 	mu      sync.Mutex
 	n       uint64
-	waiting map[uint64]chan npmResponse // nil after the output ends
+	waiting map[uint64]chan nodeResponse // nil after the output ends
 }
 
-var errNpmEnded = errors.New("the Node process has ended")
+var errNodeExited = errors.New("the Node process has exited")
 
-// startNpm starts Node and waits for the package to load. It runs in pkg
-// because an inline module resolves imports from the working directory.
-func startNpm(pkg string) (*npmProcess, error) {
-	cmd := exec.Command(npmNode(pkg), "--input-type=module", "-e", npmScript)
-	cmd.Dir = pkg
+// startNode runs script, which defines the calls, and waits for it to load. Its
+// imports are resolved from the subdirectory dir of pkg.
+func startNode(pkg, dir, script string) (*node, error) {
+	cmd := exec.Command(npmNode(pkg), "--input-type=module", "-e", script+nodeScript)
+	cmd.Dir = filepath.Join(pkg, dir)
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shield Node from Ctrl-C
 	stdin, err := cmd.StdinPipe()
@@ -64,22 +69,22 @@ func startNpm(pkg string) (*npmProcess, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	p := &npmProcess{cmd: cmd, stdin: stdin, ended: make(chan struct{}), waiting: map[uint64]chan npmResponse{}}
+	p := &node{cmd: cmd, stdin: stdin, ended: make(chan struct{}), waiting: map[uint64]chan nodeResponse{}}
 	lines := bufio.NewReader(stdout)
 	line, err := lines.ReadString('\n')
 	go p.listen(lines)
 	if err != nil || line != "ready\n" {
-		return nil, fmt.Errorf("the Node process said %q: %w", line, errors.Join(err, p.stop()))
+		return nil, fmt.Errorf("the Node process printed %q: %w", line, errors.Join(err, p.stop()))
 	}
 	return p, nil
 }
 
 // listen dispatches responses to their callers.
-func (p *npmProcess) listen(lines io.Reader) {
+func (p *node) listen(lines io.Reader) {
 	defer close(p.ended)
 	d := json.NewDecoder(lines)
 	for {
-		var a npmResponse
+		var a nodeResponse
 		err := d.Decode(&a)
 		p.mu.Lock()
 		if err != nil {
@@ -99,12 +104,12 @@ func (p *npmProcess) listen(lines io.Reader) {
 }
 
 // roundTrip sends a request and decodes its result.
-func (p *npmProcess) roundTrip(call npmCall, result any) error {
-	response := make(chan npmResponse, 1)
+func (p *node) roundTrip(call nodeCall, result any) error {
+	response := make(chan nodeResponse, 1)
 	p.mu.Lock()
 	if p.waiting == nil {
 		p.mu.Unlock()
-		return errNpmEnded
+		return errNodeExited
 	}
 	p.n++
 	call.N = p.n
@@ -120,9 +125,9 @@ func (p *npmProcess) roundTrip(call npmCall, result any) error {
 	a, ok := <-response
 	switch {
 	case !ok:
-		return errNpmEnded
+		return errNodeExited
 	case a.Error != "":
-		return fmt.Errorf("the npm package: %s", a.Error)
+		return fmt.Errorf("node: %s", a.Error)
 	case result == nil:
 		return nil
 	}
@@ -130,7 +135,7 @@ func (p *npmProcess) roundTrip(call npmCall, result any) error {
 }
 
 // stop closes the process's input and waits for it to exit.
-func (p *npmProcess) stop() error {
+func (p *node) stop() error {
 	err := p.stdin.Close()
 	<-p.ended
 	return errors.Join(err, p.cmd.Wait())

@@ -1,0 +1,76 @@
+//go:build unix
+
+package peer
+
+import (
+	"context"
+	_ "embed"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+)
+
+//go:embed bullmq/calls.mjs
+var bullScript string
+
+// BullMQ returns a peer for BullMQ, which .ci/npm installs under pkg.
+func BullMQ(pkg string) Peer {
+	p := Peer{
+		Key: "bullmq", Name: "BullMQ (Redis)", HasWorker: true, Only: endToEnd, Missing: redisMissing(),
+		Open: func(ctx context.Context, dir string) (Queue, error) { return openBull(ctx, pkg, dir) },
+	}
+	var installed struct{ Version string }
+	text, err := os.ReadFile(filepath.Join(pkg, "bullmq/node_modules/bullmq/package.json"))
+	if err != nil || json.Unmarshal(text, &installed) != nil {
+		p.Missing = "not installed; see -package"
+	}
+	p.Config = "bullmq " + installed.Version + " on ioredis over loopback TCP, retaining neither completed jobs nor events. " +
+		"The producers and the worker share one Node process. Payloads pass to and from it outside the timed interval."
+	return p
+}
+
+type bullQueue struct {
+	*redisServer
+	node *node
+}
+
+func openBull(ctx context.Context, pkg, dir string) (Queue, error) {
+	s, err := connectRedis(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	n, err := startNode(pkg, "bullmq", bullScript)
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	q := &bullQueue{s, n}
+	if err := n.roundTrip(nodeCall{Op: "open", Name: queueName, Port: s.port}, nil); err != nil {
+		return nil, errors.Join(err, q.Close())
+	}
+	return q, nil
+}
+
+func (q *bullQueue) Enqueue(_ context.Context, payloads ...[]byte) error {
+	return q.node.roundTrip(nodeCall{Op: "enqueue", Payloads: payloads}, nil)
+}
+
+func (q *bullQueue) Work(ctx context.Context, t Trial) (delivered [][]byte, err error) {
+	defer context.AfterFunc(ctx, func() { q.node.cmd.Process.Kill() })()
+	err = q.node.roundTrip(nodeCall{Op: "start", Payloads: t.Payloads, Concurrency: t.Concurrency}, nil)
+	if err == nil {
+		err = t.Measure(func() error { return q.node.roundTrip(nodeCall{Op: "run"}, nil) })
+	}
+	if err == nil {
+		err = q.node.roundTrip(nodeCall{Op: "stop"}, &delivered)
+	}
+	return delivered, errors.Join(err, ctx.Err())
+}
+
+func (q *bullQueue) Unacked(context.Context) (n int, err error) {
+	return n, q.node.roundTrip(nodeCall{Op: "unacked"}, &n)
+}
+
+func (q *bullQueue) Processes() []int { return []int{q.pid, q.node.cmd.Process.Pid} }
+
+func (q *bullQueue) Close() error { return errors.Join(q.node.stop(), q.redisServer.Close()) }

@@ -1,0 +1,97 @@
+//go:build unix && cgo
+
+package peer
+
+import (
+	"context"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"log/slog"
+
+	"github.com/riverqueue/river"
+	"github.com/riverqueue/river/riverdriver/riversqlite"
+	"github.com/riverqueue/river/rivermigrate"
+)
+
+// River returns a peer for River's SQLite driver.
+func River() Peer {
+	return Peer{
+		Key: "river", Name: "River (SQLite)",
+		Config: version("github.com/riverqueue/river") + " with goqite's database settings. " +
+			"`FetchCooldown` and `FetchPollInterval` are 1 ms, the minimum, which limits one handler to 1,000 messages/s. " +
+			"River records completions in background batches; the benchmark stops the client to flush the last one. " +
+			"Completed jobs are deleted between trials, untimed.",
+		Open: openRiver, HasWorker: true, Only: endToEnd,
+	}
+}
+
+type riverArgs struct{ json.RawMessage }
+
+func (riverArgs) Kind() string { return queueName }
+
+type riverQueue struct {
+	db     *sql.DB
+	client *river.Client[*sql.Tx]
+}
+
+func openRiver(ctx context.Context, dir string) (Queue, error) {
+	db, err := openDB(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	q := &riverQueue{db: db}
+	m, err := rivermigrate.New(riversqlite.New(db), nil)
+	if err == nil {
+		_, err = m.Migrate(ctx, rivermigrate.DirectionUp, nil)
+	}
+	if err == nil {
+		q.client, err = river.NewClient(riversqlite.New(db), &river.Config{})
+	}
+	if err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return q, nil
+}
+
+func (q *riverQueue) Enqueue(ctx context.Context, payloads ...[]byte) error {
+	jobs := make([]river.InsertManyParams, len(payloads))
+	for i, p := range payloads {
+		jobs[i].Args = riverArgs{p}
+	}
+	_, err := q.client.InsertManyFast(ctx, jobs)
+	return err
+}
+
+func (q *riverQueue) Work(ctx context.Context, t Trial) ([][]byte, error) {
+	in := newInbox(t)
+	workers := river.NewWorkers()
+	river.AddWorker(workers, river.WorkFunc(func(_ context.Context, job *river.Job[riverArgs]) error {
+		in.add(job.Args.RawMessage)
+		return nil
+	}))
+	client, err := river.NewClient(riversqlite.New(q.db), &river.Config{
+		Workers:           workers,
+		Queues:            map[string]river.QueueConfig{river.QueueDefault: {MaxWorkers: t.Concurrency}},
+		FetchCooldown:     pollInterval,
+		FetchPollInterval: pollInterval,
+		Logger:            slog.New(slog.DiscardHandler),
+	})
+	if err == nil {
+		err = client.Start(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := in.run(ctx, q, client.Stop); err != nil {
+		return nil, errors.Join(err, client.StopAndCancel(context.WithoutCancel(ctx)))
+	}
+	_, err = q.db.ExecContext(ctx, `delete from river_job where state = 'completed'`)
+	return in.payloads, err
+}
+
+func (q *riverQueue) Unacked(ctx context.Context) (n int, err error) {
+	return n, q.db.QueryRowContext(ctx, `select count(*) from river_job where state != 'completed'`).Scan(&n)
+}
+
+func (q *riverQueue) Close() error { return q.db.Close() }
