@@ -33,8 +33,9 @@ interop: ## run v1 beside the npm package that it shares its directories with (n
 	.ci/npm "$(INTEROP)"
 	HOLDFAST_FS_SAFE="$(INTEROP)" $(GO) test -run 'TestInterop' -v ./v1
 
-bench: ## measure the store beside its peers, and write docs/benchmarks.md (ten minutes)
-	$(GO) -C bench run . -package "$(INTEROP)" -out ../docs/benchmarks.md
+bench: ## compare the engines with other queues and write docs/benchmarks.md (needs npm, a C compiler and Redis)
+	.ci/npm "$(INTEROP)"
+	$(GO) -C bench run . -package "$(INTEROP)" -reps 3 -out ../docs/benchmarks.md
 
 backlogs: ## print the tables of docs/backlogs.md
 	$(GO) -C bench run ./backlog -depth 100000

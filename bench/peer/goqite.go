@@ -20,7 +20,7 @@ func Goqite() Peer {
 	return Peer{
 		Key: "goqite", Name: "goqite (SQLite)",
 		Config: version("maragu.dev/goqite") + " on mattn/go-sqlite3 (cgo) with one connection, WAL, `synchronous=FULL`, " +
-			"immediate transactions and a 5 s busy timeout.",
+			"immediate transactions, cached prepared statements and a 5 s busy timeout.",
 		Open: openGoqite,
 	}
 }
@@ -33,7 +33,7 @@ type goqiteQueue struct {
 // openDB opens the database of goqite or River and reads its settings back.
 func openDB(ctx context.Context, dir string) (*sql.DB, error) {
 	db, err := sql.Open("sqlite3", "file:"+filepath.Join(dir, "queue.db")+
-		"?_journal=WAL&_synchronous=FULL&_timeout=5000&_fk=true&_txlock=immediate")
+		"?_journal=WAL&_synchronous=FULL&_timeout=5000&_fk=true&_txlock=immediate&_stmt_cache_size=64")
 	if err != nil {
 		return nil, err
 	}
