@@ -1,0 +1,139 @@
+package redistest
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest/testrun"
+)
+
+// A Group is a primary and two replicas with automatic failover.
+type Group struct {
+	Nodes []*Server // the first starts as the primary
+
+	// Voters decide on a failover: three Sentinels, or two further cluster
+	// primaries that serve one slot each.
+	Voters []*Server
+}
+
+// startNodes starts n servers with further configuration lines.
+func startNodes(t testing.TB, n int, o Options, config ...string) (nodes []*Server) {
+	t.Helper()
+	o.Config = append(config, o.Config...)
+	for range n {
+		nodes = append(nodes, Start(t, o))
+	}
+	return nodes
+}
+
+func (s *Server) requireWaitAOF(t testing.TB) {
+	t.Helper()
+	if strings.HasPrefix(s.Info("redis_version"), "7.0.") {
+		testrun.Skip(t, "replication tests need Valkey or Redis 7.2; set "+Env)
+	}
+}
+
+// StartReplicas starts n replicas of s and waits until they are in sync.
+func (s *Server) StartReplicas(t testing.TB, n int) []*Server {
+	t.Helper()
+	s.requireWaitAOF(t)
+	replicas := startNodes(t, n, s.options, "replicaof 127.0.0.1 "+s.port)
+	awaitSync(t, replicas)
+	return replicas
+}
+
+func awaitSync(t testing.TB, replicas []*Server) {
+	t.Helper()
+	for _, r := range replicas {
+		Await(t, "replication", func() bool {
+			return r.Info("master_link_status") == "up" && r.Info("aof_rewrite_in_progress") == "0"
+		})
+	}
+}
+
+func (s *Server) awaitReply(t testing.TB, text string, count int, command ...string) {
+	t.Helper()
+	Await(t, fmt.Sprintf("%d of %q in %q", count, text, command), func() bool {
+		return strings.Count(fmt.Sprint(s.Must(t, command...)), text) == count
+	})
+}
+
+// StartSentinel starts a group that Sentinel monitors under the name "main".
+func StartSentinel(t testing.TB, o Options) *Group {
+	t.Helper()
+	primary := Start(t, o)
+	g := &Group{Nodes: append([]*Server{primary}, primary.StartReplicas(t, 2)...)}
+	o.sentinel, o.Config = true, nil
+	if o.Password != "" {
+		o.Config = []string{fmt.Sprintf("sentinel auth-pass main %q", o.Password)}
+	}
+	g.Voters = startNodes(t, 3, o, "sentinel monitor main 127.0.0.1 "+primary.port+" 2",
+		"sentinel down-after-milliseconds main 1000", "sentinel failover-timeout main 3000", "sentinel parallel-syncs main 2")
+	for _, s := range g.Voters {
+		s.Must(t, "SENTINEL", "DEBUG", "INFO-PERIOD", "300", "PUBLISH-PERIOD", "200", "ASK-PERIOD", "200", "TILT-PERIOD", "1000")
+	}
+	for _, s := range g.Voters {
+		s.awaitReply(t, "slaves=2,sentinels=3", 1, "INFO")
+	}
+	return g
+}
+
+// StartCluster starts a cluster in which the group serves all slots but 0 and 1.
+func StartCluster(t testing.TB, o Options) *Group {
+	t.Helper()
+	o.cluster = true
+	all := startNodes(t, 5, o, "cluster-node-timeout 1500", "cluster-replica-validity-factor 0",
+		"cluster-allow-replica-migration no", "repl-ping-replica-period 1")
+	g, primary := &Group{Nodes: all[:3:3], Voters: all[3:]}, all[0]
+	primary.requireWaitAOF(t)
+	primary.Must(t, "CLUSTER", "ADDSLOTSRANGE", "2", "16383")
+	for slot, s := range g.Voters {
+		s.Must(t, "CLUSTER", "ADDSLOTS", fmt.Sprint(slot))
+	}
+	for i, s := range all {
+		s.Must(t, "CLUSTER", "SET-CONFIG-EPOCH", fmt.Sprint(i+1))
+		for _, other := range all[:i] {
+			s.Must(t, "CLUSTER", "MEET", "127.0.0.1", other.port, other.busPort)
+		}
+	}
+	id := primary.Must(t, "CLUSTER", "MYID").(string)
+	for _, s := range g.Nodes[1:] {
+		Await(t, "the replica to meet its primary", func() bool {
+			_, err := s.Do("CLUSTER", "REPLICATE", id)
+			return err == nil
+		})
+	}
+	awaitSync(t, g.Nodes[1:])
+	for _, s := range all {
+		s.awaitReply(t, "slave "+id, 2, "CLUSTER", "NODES")
+		s.awaitReply(t, "cluster_state:ok", 1, "CLUSTER", "INFO")
+	}
+	return g
+}
+
+// URL returns the URL of a store, with replicas=2.
+func (g *Group) URL(store string) string {
+	var addrs []string
+	for _, s := range g.Voters {
+		addrs = append(addrs, s.Addr)
+	}
+	s, hosts := g.Nodes[0], strings.Join(addrs, ",")
+	if s.options.cluster {
+		return s.url("+cluster", hosts, store) + "&replicas=2"
+	}
+	return s.url("+sentinel", hosts, store) + "&replicas=2&primary=main&sentinel_password=" + url.QueryEscape(s.options.Password)
+}
+
+// Primary waits until one of the nodes is a primary with a replica and returns it.
+func (g *Group) Primary(t testing.TB) *Server {
+	t.Helper()
+	i := -1
+	Await(t, "a primary", func() bool {
+		i = slices.IndexFunc(g.Nodes, func(s *Server) bool { return s.Info("role") == "master" && s.Info("slave0") != "" })
+		return i >= 0
+	})
+	return g.Nodes[i]
+}

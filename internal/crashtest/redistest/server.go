@@ -1,0 +1,252 @@
+// Package redistest runs real Valkey or Redis servers on loopback for tests and
+// benchmarks. A server dies with the process that started it.
+package redistest
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/valkey-io/valkey-go"
+
+	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/crashtest/testrun"
+)
+
+// Env is the environment variable that names the server program.
+const Env = "HOLDFAST_REDIS_SERVER"
+
+// patience limits every wait. Only a failing test waits this long.
+const patience = 90 * time.Second
+
+// Binary returns the program named by [Env], or else valkey-server or
+// redis-server on PATH.
+func Binary() (string, error) {
+	if name := os.Getenv(Env); name != "" {
+		return exec.LookPath(name)
+	}
+	for _, name := range []string{"valkey-server", "redis-server"} {
+		if path, err := exec.LookPath(name); err == nil {
+			return path, nil
+		}
+	}
+	return "", errors.New("install valkey-server or redis-server, or set " + Env)
+}
+
+// Options configures a server. The zero value fsyncs every write.
+type Options struct {
+	Binary   string   // default: the result of Binary
+	Config   []string // further lines of the configuration file
+	TLS      bool     // accept only TLS, with a client certificate
+	Password string   // of the default user
+
+	sentinel, cluster bool
+}
+
+// A Server is one server process and its data directory.
+type Server struct {
+	Addr string
+
+	options            Options
+	dir, port, busPort string
+	tls                *tls.Config
+	cmd                *exec.Cmd
+	exited             chan struct{}
+}
+
+// Start starts a server that is killed when the test ends. It skips the test,
+// as testrun.Skip does, if none is installed.
+func Start(t testing.TB, o Options) *Server {
+	t.Helper()
+	sandbox.StartsProcess(t)
+	if _, err := Binary(); err != nil && o.Binary == "" && os.Getenv(Env) == "" {
+		testrun.Skip(t, err.Error())
+	}
+	s, err := Launch(t.TempDir(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(s.Kill)
+	return s
+}
+
+// Launch starts a server in the existing directory dir. The caller must Kill it.
+func Launch(dir string, o Options) (s *Server, err error) {
+	if o.Binary == "" {
+		if o.Binary, err = Binary(); err != nil {
+			return nil, err
+		}
+	}
+	if dir, err = filepath.Abs(dir); err != nil {
+		return nil, err
+	}
+	for range 5 { // the port may be taken
+		// Below the ephemeral range, so that no client takes it during a restart.
+		port := 10000 + 2*rand.IntN(11000)
+		s = &Server{options: o, dir: dir, port: strconv.Itoa(port), busPort: strconv.Itoa(port + 1)}
+		s.Addr = "127.0.0.1:" + s.port
+		if err = s.configure(); err != nil {
+			return nil, err
+		}
+		if err = s.Restart(); err == nil {
+			return s, nil
+		}
+	}
+	return nil, err
+}
+
+func (s *Server) path(name string) string { return filepath.Join(s.dir, name) }
+
+func (s *Server) configure() (err error) {
+	o := s.options
+	lines := []string{"bind 127.0.0.1", "port " + s.port}
+	if !o.sentinel {
+		lines = append(lines, `save ""`, "appendonly yes", "appendfsync always", "repl-diskless-sync-delay 0", fmt.Sprintf("masterauth %q", o.Password))
+	}
+	if o.cluster {
+		lines = append(lines, "cluster-enabled yes", "cluster-port "+s.busPort)
+	}
+	if o.Password != "" {
+		lines = append(lines, fmt.Sprintf("requirepass %q", o.Password))
+	}
+	if o.TLS {
+		if s.tls, err = writeCertificate(s.path("tls.pem")); err != nil {
+			return err
+		}
+		lines = append(lines, "port 0", "tls-port "+s.port, "tls-replication yes", "tls-cluster yes",
+			"tls-cert-file tls.pem", "tls-key-file tls.pem", "tls-ca-cert-file tls.pem")
+	}
+	return os.WriteFile(s.path("server.conf"), []byte(strings.Join(append(lines, o.Config...), "\n")+"\n"), 0o600)
+}
+
+// Restart kills the server if it is running, starts it with the same port and
+// data, and waits until it has loaded them.
+func (s *Server) Restart() error {
+	s.Kill()
+	// The subshell kills the server when this process closes the pipe or dies.
+	const watchdog = `exec 3<&0 >>server.log 2>&1; (read line <&3 || kill -9 $$) & exec "$@"`
+	cmd := exec.Command("sh", "-c", watchdog, "sh", s.options.Binary, s.path("server.conf"))
+	if s.options.sentinel {
+		cmd.Args = append(cmd.Args, "--sentinel")
+	}
+	r, w, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	cmd.Dir, cmd.Stdin = s.dir, r
+	if err := cmd.Start(); err != nil {
+		w.Close()
+		return err
+	}
+	exited := make(chan struct{})
+	s.cmd, s.exited = cmd, exited
+	go func() {
+		_ = cmd.Wait()
+		_, _ = io.WriteString(w, "\n") // dismiss the watchdog
+		w.Close()
+		close(exited)
+	}()
+	defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
+	for s.Info("process_id") != strconv.Itoa(s.PID()) || s.Info("loading") == "1" {
+		select {
+		case <-exited:
+			log, _ := os.ReadFile(s.path("server.log"))
+			return fmt.Errorf("%s did not start:\n%s", s.options.Binary, log)
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+	return nil
+}
+
+// Kill sends SIGKILL and waits for the server to exit.
+func (s *Server) Kill() {
+	if s.cmd != nil {
+		_ = s.cmd.Process.Kill() // it may have exited
+		<-s.exited
+	}
+}
+
+// PID returns the server's process ID.
+func (s *Server) PID() int { return s.cmd.Process.Pid }
+
+// URL returns the URL of a store. It always has a query.
+func (s *Server) URL(store string) string { return s.url("", s.Addr, store) }
+
+func (s *Server) url(topology, hosts, store string) string {
+	u := url.URL{Scheme: "redis" + topology, Host: hosts}
+	q := url.Values{"store": {store}}
+	if s.options.TLS {
+		u.Scheme = "rediss" + topology
+		for _, name := range []string{"tls_ca", "tls_cert", "tls_key"} {
+			q.Set(name, s.path("tls.pem"))
+		}
+	}
+	if s.options.Password != "" {
+		u.User = url.UserPassword("", s.options.Password)
+	}
+	u.RawQuery = q.Encode()
+	return u.String()
+}
+
+// Do runs a command on a new connection. The reply is nil, a string, an int64,
+// a []any or a map[string]any.
+func (s *Server) Do(command ...string) (any, error) {
+	client, err := valkey.NewClient(valkey.ClientOption{
+		InitAddress: []string{s.Addr}, Password: s.options.Password, TLSConfig: s.tls,
+		ForceSingleClient: true, DisableCache: true, DisableRetry: true, PipelineMultiplex: -1,
+		Dialer: net.Dialer{KeepAlive: -1}, ConnWriteTimeout: patience,
+		RingScaleEachConn: 1, ReadBufferEachConn: 4096, WriteBufferEachConn: 4096,
+	})
+	if client != nil {
+		defer client.Close()
+	}
+	if err != nil {
+		return nil, err
+	}
+	reply, err := client.Do(context.Background(), client.B().Arbitrary(command...).Build()).ToAny()
+	if valkey.IsValkeyNil(err) {
+		return nil, nil
+	}
+	return reply, err
+}
+
+// Must is like Do but fails the test on error.
+func (s *Server) Must(t testing.TB, command ...string) any {
+	t.Helper()
+	reply, err := s.Do(command...)
+	if err != nil {
+		t.Fatalf("%q: %v", command, err)
+	}
+	return reply
+}
+
+// Info returns a field of INFO, or "" if it is missing or the server is down.
+func (s *Server) Info(field string) string {
+	reply, _ := s.Do("INFO", "ALL")
+	_, rest, _ := strings.Cut(fmt.Sprint(reply), "\n"+field+":")
+	value, _, _ := strings.Cut(rest, "\r")
+	return value
+}
+
+// Await polls until done returns true. It fails the test after 90 seconds.
+func Await(t testing.TB, what string, done func() bool) {
+	t.Helper()
+	for start := time.Now(); !done(); time.Sleep(20 * time.Millisecond) {
+		if time.Since(start) > patience {
+			t.Fatalf("timed out waiting for %s", what)
+		}
+	}
+}

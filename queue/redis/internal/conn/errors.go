@@ -1,0 +1,70 @@
+package conn
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/valkey-io/valkey-go"
+
+	"example.com/holdfast/queue"
+)
+
+// code returns the first word of an error reply, or "" for any other error.
+func code(err error) string {
+	reply, ok := errors.AsType[*valkey.ValkeyError](err)
+	if !ok {
+		return ""
+	}
+	word, _, _ := strings.Cut(reply.Error(), " ")
+	return word
+}
+
+// transient reports whether a new connection or waiting may cure err.
+func transient(err error) bool {
+	if errors.Is(err, queue.ErrUnresolved) || errors.Is(err, queue.ErrInvalid) || errors.Is(err, queue.ErrNeedsOperator) {
+		return false
+	}
+	switch code(err) {
+	case "", // the network
+		"LOADING", "BUSY", "MISCONF", "NOREPLICAS",
+		"READONLY", "MASTERDOWN", "MOVED", "CLUSTERDOWN",
+		"ASK", "TRYAGAIN", // not followed: the store is on two nodes until the migration ends
+		"EXPIRED": // a clock has jumped; a new session measures it again
+		return true
+	}
+	return false
+}
+
+// classify adds the sentinel of package queue to the last error of a call.
+func classify(err error) error {
+	switch {
+	case transient(err):
+		return fmt.Errorf("%w: %v", queue.ErrUnavailable, err)
+	case code(err) == "OOM":
+		return fmt.Errorf("%w: the server has reached maxmemory", queue.ErrFull)
+	case code(err) == "NOPERM":
+		return fmt.Errorf("%w; grant the ACL rule in docs/redis.md: %w", err, queue.ErrDenied)
+	}
+	return err
+}
+
+// handshakeError explains a failed handshake. It omits the server's text, which
+// can quote the arguments of AUTH.
+func handshakeError(addr string, err error) error {
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return fmt.Errorf("%s: %w; check tls_ca and tls_server_name: %w", addr, err, queue.ErrDenied)
+	}
+	switch code(err) {
+	case "":
+		return fmt.Errorf("handshake with %s (do both sides agree on TLS?): %w", addr, err)
+	case "WRONGPASS", "NOAUTH":
+		return fmt.Errorf("authentication at %s failed; check the user name and password: %w", addr, queue.ErrDenied)
+	case "DB", "SELECT", "NOPERM":
+		return badURL("%s does not allow that database number", addr)
+	case "max":
+		return fmt.Errorf("%s has reached maxclients", addr)
+	}
+	return fmt.Errorf("%s refused the handshake (%s)", addr, code(err))
+}

@@ -1,0 +1,61 @@
+-- Precedes every script. It removes its own keys and arguments from the end of
+-- KEYS and ARGV and defines now, notify and once.
+local now, notify, once
+do
+  local pop = table.remove
+
+  -- The channel is declared as a key, and that key never exists. A cluster
+  -- refuses a script with a missing key while the slot migrates, so no script
+  -- can fail halfway because it touched a key on the other node.
+  local channel = pop(KEYS)
+
+  -- An operation ID is a lane and a sequence number. A lane carries one
+  -- operation at a time, and its key holds the last number and reply.
+  local lane = pop(KEYS)
+  local expires = pop(ARGV)
+  local sequence = tonumber(pop(ARGV))
+  local mode = pop(ARGV)
+
+  local time = redis.call('TIME')
+  now = time[1] * 1000 + math.floor(time[2] / 1000)
+
+  notify = function(message)
+    redis.call('SPUBLISH', channel, message)
+  end
+
+  -- once calls run, which returns a reply and whether it wrote, at most once
+  -- per operation ID. attach(reply, replayed) adds what is too large to store.
+  once = function(run, attach)
+    local reply, wrote
+    if mode == 'read' then
+      reply = run()
+    else
+      -- An operation expires no later than the record that would stop it.
+      if now >= tonumber(expires) then
+        return redis.error_reply('EXPIRED the operation is too old')
+      end
+      local record = redis.call('GET', lane)
+      local last, stored = 0, nil
+      if record then
+        last, stored = cmsgpack.unpack(record)
+      end
+      if last > sequence or last == sequence and mode ~= 'resolve' then
+        return redis.error_reply('SUPERSEDED the operation was already resolved')
+      end
+      if mode ~= 'resolve' then
+        reply, wrote = run()
+      elseif last == sequence then
+        reply = stored
+      end
+      -- A record without a reply stops a delayed original. Writing in the other
+      -- cases makes fsync and WAITAOF cover all that the reply depends on.
+      if wrote or mode ~= 'run' then
+        redis.call('SET', lane, cmsgpack.pack(sequence, reply), 'PXAT', expires)
+      end
+    end
+    if reply and attach then
+      return attach(reply, mode == 'resolve')
+    end
+    return reply
+  end
+end

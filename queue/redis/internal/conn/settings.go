@@ -1,0 +1,107 @@
+package conn
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// durableSettings make the server fsync every write before it replies.
+var durableSettings = []struct{ name, value string }{
+	{"appendonly", "yes"},
+	{"appendfsync", "always"},
+	{"no-appendfsync-on-rewrite", "no"},
+}
+
+func unsafe(s *session, format string, args ...any) error {
+	return fmt.Errorf("%w: %s %s", queue.ErrUnsafe, s.addr, fmt.Sprintf(format, args...))
+}
+
+// check runs on every new session, because a restarted server or a promoted
+// replica can have other settings. It also measures the server's clock.
+func (c *Conn) check(ctx context.Context, s *session) error {
+	info, err := c.serverInfo(ctx, s)
+	if err != nil {
+		return err
+	}
+	version := make([]int, 2)
+	_, _ = fmt.Sscanf(info["redis_version"], "%d.%d", &version[0], &version[1]) // else refused as 0.0
+	switch {
+	case version[0] < 7:
+		return unsafe(s, "is version %q; use Redis 7.0 or later, or Valkey", info["redis_version"])
+	case c.config.Replicas > 0 && slices.Compare(version, []int{7, 2}) < 0:
+		return unsafe(s, "has no WAITAOF; replicas=%d requires Redis 7.2 or later, or Valkey", c.config.Replicas)
+	case info["role"] != "master":
+		return fmt.Errorf("%s is a replica, not the primary", s.addr)
+	case info["maxmemory_policy"] != "noeviction":
+		// No opt-out: eviction would remove part of a store.
+		return unsafe(s, "has maxmemory-policy %s; set maxmemory-policy noeviction", info["maxmemory_policy"])
+	}
+	if !c.config.AcceptDataLoss {
+		if err := checkPersistence(ctx, s); err != nil {
+			return err
+		}
+		failsOver := c.config.topology == sentinel || c.config.topology == cluster && info["connected_slaves"] != "0"
+		if failsOver && c.config.Replicas < 0 {
+			return unsafe(s, "can fail over to a replica that lacks recent writes; add replicas=N to the URL to wait for all N replicas (%s connected), or replicas=0 to accept that loss", info["connected_slaves"])
+		}
+	}
+	now, err := s.do(ctx, "TIME").AsIntSlice()
+	if len(now) != 2 {
+		return cmp.Or(err, fmt.Errorf("%s sent a malformed TIME", s.addr))
+	}
+	s.clockOffset = now[0]*1000 + now[1]/1000 - time.Now().UnixMilli()
+	return nil
+}
+
+// serverInfo returns the fields of INFO if the server suits the URL's scheme.
+func (c *Conn) serverInfo(ctx context.Context, s *session) (map[string]string, error) {
+	text, err := s.do(ctx, "INFO").ToString()
+	if err != nil {
+		return nil, err
+	}
+	info := map[string]string{}
+	for line := range strings.SplitSeq(text, "\r\n") {
+		name, value, _ := strings.Cut(line, ":")
+		info[name] = value
+	}
+	switch clustered := info["cluster_enabled"] == "1"; {
+	case info["sentinel_masters"] != "":
+		return nil, badURL("%s is a Sentinel; use redis+sentinel://", s.addr)
+	case clustered && c.config.topology != cluster:
+		return nil, badURL("%s is a cluster node; use redis+cluster://", s.addr)
+	case !clustered && c.config.topology == cluster:
+		return nil, badURL("%s is not a cluster node; use redis://", s.addr)
+	}
+	return info, nil
+}
+
+func checkPersistence(ctx context.Context, s *session) error {
+	const optOut = "add accept_data_loss=true to the URL"
+	command := []string{"CONFIG", "GET"}
+	for _, want := range durableSettings {
+		command = append(command, want.name)
+	}
+	got, err := s.do(ctx, command...).AsStrMap()
+	if err != nil && transient(err) {
+		return err
+	}
+	if err != nil {
+		return unsafe(s, "denies CONFIG GET, so appendfsync cannot be checked; allow config|get, or %s", optOut)
+	}
+	var changes []string
+	for _, want := range durableSettings {
+		if got[want.name] != want.value {
+			changes = append(changes, want.name+" "+want.value)
+		}
+	}
+	if changes != nil {
+		return unsafe(s, "can lose confirmed writes in a crash; set %s, or %s", strings.Join(changes, " and "), optOut)
+	}
+	return nil
+}
