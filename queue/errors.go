@@ -139,6 +139,10 @@ var (
 	// while it was open. Close it and open it again.
 	ErrReplaced = kind("the store was moved or replaced while open", ErrNeedsOperator)
 
+	// ErrCopying is returned by the destination of "holdfast copy" until the copy
+	// is verified. If that command was interrupted, run it again.
+	ErrCopying = kind("the store holds an unfinished copy; wait for holdfast copy, or run it again", ErrNeedsOperator)
+
 	// ErrReadOnly is returned for a change to a store that was opened read-only.
 	ErrReadOnly = kind("the store is read-only", ErrNeedsOperator)
 

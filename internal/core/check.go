@@ -29,6 +29,8 @@ func (tx *Tx) Hidden(m Ref) bool { return tx.queue(m.Queue).hides(m.State) }
 // Check reads every record and returns ErrInconsistent if the indexes, counts
 // or counters do not match the messages.
 func (tx *Tx) Check() error {
+	tx.refuseIfCopying()
+
 	// Add the hash of each expected index entry and subtract that of each
 	// stored one. This needs one pass and no memory per message.
 	seed, balance, counts, fence := maphash.MakeSeed(), map[string]uint64{}, map[string]*Counts{}, tx.Fence()

@@ -75,7 +75,7 @@ func TestWaitRechecksOnlyABusyQueue(t *testing.T) {
 	steps := []func(){
 		func() {},
 		func() {
-			f.equal(f.tables.touched, 1)
+			f.equal(f.tables.touched, 2) // the copy marker and the queue
 			must(f.Enqueue(ctx, "r", message("b", "", 0)))
 			f.is(f.Ack(ctx, f.load("a")), nil)
 		},

@@ -49,8 +49,12 @@ func (q *queueTx) giveUp(id string, s Slot, m Message) string {
 
 func (q *queueTx) addFailed(name, id string, m Message, at int64) {
 	m.State, m.Lease, m.Returned, m.NotBefore = queue.Failed, nil, "", 0
-	q.tx.write(failedKey(q.Namespace, name), nil, Failed{q.name, id, at, &m})
-	q.tx.write(originKey(q.name, q.Namespace, name), nil, id)
+	q.putFailed(q.Namespace, name, Failed{q.name, id, at, &m})
+}
+
+func (q *queueTx) putFailed(namespace, name string, f Failed) {
+	q.tx.write(failedKey(namespace, name), nil, f)
+	q.tx.write(originKey(q.name, namespace, name), nil, f.ID)
 	q.Counts.Failed++
 }
 

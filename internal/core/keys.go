@@ -18,6 +18,7 @@ const (
 	failedTable = "failed" // NAMESPACE NAME → Failed
 	importTable = "import" // TOKEN → queue name
 	fenceKey    = "fence"  // → number of claims so far
+	copyKey     = "copy"   // → marker of an unfinished copy into this store
 )
 
 // Indexes. The value is the message's ID. Every live message is in exactly one

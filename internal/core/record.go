@@ -148,7 +148,7 @@ func Decode(key string, unmarshal func(any) error) (any, error) {
 		return decode(unmarshal, func(q Queue) bool { return q.Next <= MaxNumber && (q.Removal == "" || removals[q.Removal] != nil) })
 	case fenceKey:
 		return decode(unmarshal, func(n uint64) bool { return n <= MaxNumber })
-	case importTable, readyIndex, headIndex, scheduledIndex, blockedIndex, processingIndex, dueIndex, keyIndex, turnIndex, leaseIndex, originIndex:
+	case copyKey, importTable, readyIndex, headIndex, scheduledIndex, blockedIndex, processingIndex, dueIndex, keyIndex, turnIndex, leaseIndex, originIndex:
 		return decode(unmarshal, func(name string) bool { return name != "" })
 	}
 	return nil, errors.New("unknown table")

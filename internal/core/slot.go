@@ -58,6 +58,7 @@ func (tx *Tx) selectQueues(names []string) (queues []*queueTx) {
 // writable returns a queue that the operation is about to change. It aborts if
 // a removal or an import has locked the queue.
 func (tx *Tx) writable(name string) *queueTx {
+	tx.refuseIfCopying()
 	q := tx.queue(name)
 	q.awaitRemoval()
 	if q.importing() {

@@ -4,6 +4,7 @@ import "example.com/holdfast/queue"
 
 // Status returns the status of the named queues, or of all.
 func (tx *Tx) Status(names []string) queue.Status {
+	tx.refuseIfCopying()
 	out := queue.Status{
 		Revision: tx.Revision(), Confirmed: !tx.Unconfirmed,
 		Queues: map[string]queue.QueueStatus{},
@@ -66,6 +67,7 @@ func (tx *Tx) complete(o queue.WaitOptions) (_ queue.Status, busy string) {
 // due reports whether a claim has work to do in one of the queues. If not, next
 // is the earliest time at which that may change without a commit, or 0.
 func (tx *Tx) due(names []string) (yes bool, next int64) {
+	tx.refuseIfCopying()
 	for _, q := range tx.selectQueues(names) {
 		if q.Paused || q.importing() || q.Removal != "" {
 			continue

@@ -117,6 +117,7 @@ func run[T any](ctx context.Context, s *Client, op *Op, apply func(*Tx) (T, erro
 	var out, zero T
 	op.Call.Result = &out
 	op.Apply = func(tx *Tx) (err error) {
+		tx.refuseIfCopying()
 		out, err = apply(tx)
 		return err
 	}

@@ -64,8 +64,9 @@ type Tx struct {
 	Importing func(queue, token string) error
 
 	undo        []undoEntry
-	generations int // created so far
-	damaged     int // messages failed for a damaged payload so far
+	generations int  // created so far
+	damaged     int  // messages failed for a damaged payload so far
+	notCopying  bool // the store is known to have no copy marker
 
 	// Reset for each operation.
 	queues   map[string]*queueTx

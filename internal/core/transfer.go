@@ -1,0 +1,240 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"example.com/holdfast/queue"
+)
+
+// Record is an entry of a primary table.
+type Record struct {
+	Key   string
+	Value any
+}
+
+// Exported is one page of a store's records, from one snapshot.
+type Exported struct {
+	Records     []Record // may be empty although more follow
+	Next        string   // cursor of the next page; empty after the last
+	Revision    uint64
+	Unconfirmed bool
+	Marker      string // of an unfinished copy into this store
+}
+
+// ExportBytes is the total payload size at which a page ends.
+const ExportBytes = 4 << 20
+
+// ErrMarker is returned by Import if its precondition does not hold.
+var ErrMarker = errors.New("another process has changed the destination")
+
+// Transfer moves primary records between stores of any engine.
+type Transfer interface {
+	// Export examines about limit records from the cursor after, which is empty
+	// at first and stays valid while the records are unchanged. The engine
+	// chooses the order, but a queue's record follows all its messages.
+	//
+	// An unfinished removal appears finished. A payload has only Size and Data,
+	// and no Data if it is damaged.
+	Export(ctx context.Context, after string, limit int) (Exported, error)
+
+	// Import stores the records and replaces the marker old, in one commit. An
+	// empty old requires an empty store. While a store has a marker, all calls
+	// except these two return queue.ErrCopying.
+	//
+	// Import derives states, counts and indexes. Messages must have no lease. A
+	// nil Value deletes a record.
+	Import(ctx context.Context, old, marker string, records []Record) error
+}
+
+// TransferOf returns the Transfer of a store, which must embed a Client. Being
+// a function, it stays out of the engines' public APIs.
+func TransferOf(s queue.Store) Transfer {
+	return s.(interface{ transfer() Transfer }).transfer()
+}
+
+func (s *Client) transfer() Transfer { return transfer{s.runner} }
+
+type transfer struct{ runner Runner }
+
+func (t transfer) Export(ctx context.Context, after string, limit int) (out Exported, err error) {
+	err = t.runner.Run(ctx, &Op{Call: Call{"exportRecords", []any{after, limit}, &out}, Apply: func(tx *Tx) error {
+		out = tx.exportRecords(after, limit)
+		return nil
+	}})
+	return out, err
+}
+
+func (t transfer) Import(ctx context.Context, old, marker string, records []Record) error {
+	op := &Op{Kind: Settle, Call: call("importRecords", old, marker, records), Apply: func(tx *Tx) error {
+		return tx.importRecords(old, marker, records)
+	}}
+	for _, r := range records {
+		for m := range Refs(r.Key, r.Value) {
+			op.Kind, op.Payloads = Enqueue, append(op.Payloads, len(m.Payload.Data))
+		}
+	}
+	return t.runner.Run(ctx, op)
+}
+
+// refuseIfCopying aborts if the store holds an unverified copy.
+func (tx *Tx) refuseIfCopying() {
+	if tx.notCopying {
+		return
+	}
+	if _, copying := get[string](tx, copyKey); copying {
+		abortIf(queue.ErrCopying)
+	}
+	tx.notCopying = true
+}
+
+// exportedTables lists the tables that a copy carries, in export order. Imports
+// are left out because each is tied to the ID of its store.
+var exportedTables = []string{failedTable, slotTable, queueTable}
+
+func (tx *Tx) exportRecords(cursor string, limit int) Exported {
+	out := Exported{Revision: tx.Revision(), Unconfirmed: tx.Unconfirmed}
+	out.Marker, _ = get[string](tx, copyKey)
+	var size int64
+	withData := func(m *Message) {
+		data, damage := tx.payload(m.Payload)
+		if damage != "" {
+			data = nil
+		}
+		m.Payload = &Payload{Size: m.Payload.Size, Data: data}
+		size += m.Payload.Size
+	}
+	for _, table := range exportedTables {
+		from := table + " "
+		if strings.HasPrefix(cursor, from) {
+			from, cursor = after(cursor), ""
+		} else if cursor != "" {
+			continue
+		}
+		for key, record := range tx.scan(from, end(table+" ")) {
+			if record = tx.visibleRecord(key, record); record != nil {
+				out.Records = append(out.Records, Record{key, EditMessages(record, withData)})
+			}
+			if limit--; limit <= 0 || size >= ExportBytes {
+				out.Next = key
+				return out
+			}
+		}
+	}
+	if fence := tx.Fence(); fence != 0 {
+		out.Records = append(out.Records, Record{fenceKey, fence})
+	}
+	return out
+}
+
+// visibleRecord returns what is left of a record after its queue's removal.
+func (tx *Tx) visibleRecord(key string, record any) any {
+	name, id := splitKey(key)
+	switch r := record.(type) {
+	case Slot:
+		if q := tx.queue(name); q.Removal != "" {
+			return orNil(q.visibleSlot(id))
+		}
+	case Failed:
+		if tx.queue(r.Queue).hides(queue.Failed) {
+			return nil
+		}
+	case Queue:
+		if r.Removal == deleteQueue {
+			return nil
+		}
+		r, _ = tx.track(name, r).visible()
+		r.Removal = ""
+		return r
+	}
+	return record
+}
+
+func (tx *Tx) importRecords(old, marker string, records []Record) error {
+	if stored, _ := get[string](tx, copyKey); stored != old {
+		return ErrMarker
+	}
+	if old == "" {
+		if first := tx.exportRecords("", 1); first.Records != nil || first.Next != "" {
+			return ErrMarker
+		}
+	}
+	set(tx, copyKey, old, marker)
+	tx.notCopying = false
+	for _, r := range records {
+		// The engine changes a Payload when it commits, and may apply this again.
+		tx.importRecord(r.Key, EditMessages(r.Value, func(m *Message) { m.Payload = newPayload(m.Payload.Data) }))
+	}
+	return nil
+}
+
+func (tx *Tx) importRecord(key string, record any) {
+	table, _, _ := strings.Cut(key, " ")
+	name, rest := splitKey(key)
+	switch table {
+	case slotTable:
+		q := tx.queue(name)
+		s, _ := record.(Slot)
+		q.putSlot(rest, q.slot(rest), s)
+	case failedTable:
+		if f, ok := get[Failed](tx, key); ok {
+			tx.queue(f.Queue).removeFailed(name, rest, f, new(uint64))
+		}
+		if f, ok := record.(Failed); ok {
+			tx.queue(f.Queue).putFailed(name, rest, f)
+		}
+	case queueTable:
+		q := tx.queue(name)
+		r, ok := record.(Queue)
+		r.Counts = q.Counts
+		q.Queue, q.deleted = r, !ok
+		if ok && q.stored == nil { // save would skip a record that is all zero
+			tx.write(key, nil, r)
+			q.stored = r
+		}
+	default: // a table without indexes
+		old, _ := get[any](tx, key)
+		tx.write(key, old, record)
+	}
+}
+
+// EditMessages returns record with each message replaced by an edited copy.
+func EditMessages(record any, edit func(*Message)) any {
+	edited := func(m *Message) *Message {
+		if m == nil {
+			return nil
+		}
+		changed := *m
+		edit(&changed)
+		return &changed
+	}
+	switch r := record.(type) {
+	case Slot:
+		return Slot{edited(r.Pending), edited(r.Claimed)}
+	case Failed:
+		r.Message = edited(r.Message)
+		return r
+	}
+	return record
+}
+
+// Portable returns an exported record as another store must receive it. Leases
+// are released. All live messages count as ready, because their states depend
+// on the clock.
+func Portable(record any) any {
+	if q, ok := record.(Queue); ok {
+		q.Counters.Released += uint64(q.Counts.Processing)
+		q.Counts = Counts{Ready: q.Counts.pending() + q.Counts.Processing, Failed: q.Counts.Failed}
+		return q
+	}
+	return EditMessages(record, func(m *Message) {
+		if m.State == queue.Processing {
+			m.Returned = released
+			m.Uncounted++
+		}
+		if m.Lease = nil; m.State != queue.Failed {
+			m.State = queue.Ready
+		}
+	})
+}

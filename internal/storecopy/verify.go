@@ -1,0 +1,129 @@
+package storecopy
+
+import (
+	"context"
+	"crypto/sha256"
+	"crypto/subtle"
+	"encoding/json"
+	"fmt"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+)
+
+// Totals counts what a copy carries.
+type Totals struct {
+	Queues       int64 `json:"queues"`
+	Pending      int64 `json:"pending"`  // including Released
+	Released     int64 `json:"released"` // processing in the source
+	Failed       int64 `json:"failed"`
+	PayloadBytes int64 `json:"payload_bytes"`
+}
+
+func (t Totals) messages() int64 { return t.Pending + t.Failed }
+
+// summary describes a set of records, whatever their order.
+type summary struct {
+	Totals
+	digest  [sha256.Size]byte // XOR of the records' hashes
+	counted int64             // messages according to the queue records
+}
+
+func (s *summary) add(r core.Record) {
+	portable, hash := core.Portable(r.Value), sha256.New()
+	_ = json.NewEncoder(hash).Encode([]any{r.Key, portable}) // plain data
+	if q, ok := portable.(core.Queue); ok {
+		s.Queues++
+		s.counted += q.Counts.Ready + q.Counts.Failed
+	}
+	for m := range core.Refs(r.Key, r.Value) {
+		hash.Write(m.Payload.Data)
+		s.PayloadBytes += m.Payload.Size
+		switch m.State {
+		case queue.Failed:
+			s.Failed++
+		case queue.Processing:
+			s.Released++
+			fallthrough
+		default:
+			s.Pending++
+		}
+	}
+	subtle.XORBytes(s.digest[:], s.digest[:], hash.Sum(nil))
+}
+
+type exportFunc func(ctx context.Context, after string, limit int) (core.Exported, error)
+
+func (c *copier) scan(ctx context.Context, export exportFunc, phase Phase, total int64) (s summary, err error) {
+	for page := (core.Exported{}); ; {
+		if page, err = export(ctx, page.Next, c.PageSize); err != nil {
+			return s, err
+		}
+		for _, r := range page.Records {
+			s.add(r)
+		}
+		c.Progress(phase, s.messages(), total)
+		if page.Next == "" {
+			return s, nil
+		}
+	}
+}
+
+func (c *copier) scanSource(ctx context.Context) (summary, error) {
+	s, err := c.scan(ctx, c.readSource, Checking, 0)
+	if err == nil && s.counted != s.messages() {
+		err = fmt.Errorf("the source has %d messages, but its queues count %d: %w", s.messages(), s.counted, queue.ErrCorrupt)
+	}
+	return s, err
+}
+
+// verify reads the destination back, then checks that the source is unchanged.
+func (c *copier) verify(ctx context.Context, want summary) error {
+	got, err := c.scan(ctx, func(ctx context.Context, after string, limit int) (core.Exported, error) {
+		page, err := c.to.Export(ctx, after, limit)
+		if err == nil && page.Marker != c.stored {
+			err = core.ErrMarker
+		}
+		return page, err
+	}, Verifying, want.messages())
+	if err != nil {
+		return err
+	}
+	if want.Released = 0; got != want {
+		return fmt.Errorf("%w: it has %d messages and digest %.8x, the source %d and %.8x",
+			ErrMismatch, got.messages(), got.digest, want.messages(), want.digest)
+	}
+	_, err = c.readSource(ctx, "", 1)
+	return err
+}
+
+func (c *copier) readSource(ctx context.Context, after string, limit int) (core.Exported, error) {
+	page, err := c.from.Export(ctx, after, limit)
+	if err != nil {
+		return page, err
+	}
+	return page, c.checkSource(page)
+}
+
+// checkSource returns an error if a page of the source must not be copied.
+func (c *copier) checkSource(page core.Exported) error {
+	switch {
+	case page.Marker != "":
+		return fmt.Errorf("source: %w", queue.ErrCopying)
+	case page.Unconfirmed:
+		return ErrUnconfirmed
+	case page.Revision != c.revision:
+		return fmt.Errorf("%w during the copy, from revision %d to %d", ErrSourceChanged, c.revision, page.Revision)
+	}
+	for _, r := range page.Records {
+		if q, ok := r.Value.(core.Queue); ok && q.Import.Token != "" {
+			return fmt.Errorf("source %s: %w", r.Key, ErrOpenImport)
+		}
+		for m := range core.Refs(r.Key, r.Value) {
+			if len(m.Payload.Data) == 0 {
+				return fmt.Errorf("source message %s/%s (%s): %w", m.Queue, m.ID, m.State, queue.ErrDamaged)
+			}
+		}
+	}
+	return nil
+}
