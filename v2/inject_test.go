@@ -4,7 +4,6 @@ package holdfast
 
 import (
 	"bytes"
-	"math/rand/v2"
 	"slices"
 	"syscall"
 	"testing"
@@ -77,15 +76,6 @@ func TestKillDetectsFaults(t *testing.T) {
 		t.Setenv(faultEnv, string(inject.NonAtomicRename))
 		killAtEveryOperation(t, killCases[0])
 	})
-}
-
-func TestLinearizabilityDetectsFaults(t *testing.T) {
-	for round := range uint64(100) {
-		if _, err := linRecord(t, rand.New(rand.NewPCG(1, round)), inject.DeliverTwice); err != nil {
-			return
-		}
-	}
-	t.Error("the injected fault was not detected")
 }
 
 func TestFuzzOracleDetectsFaults(t *testing.T) {

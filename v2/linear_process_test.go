@@ -143,7 +143,7 @@ func (p *linProcess) end(t testing.TB) {
 func TestLinearizableProcesses(t *testing.T) {
 	t.Parallel()
 	seed := newSeed(t)
-	rounds := max(1, *linRounds/2)
+	rounds := *linRounds
 	var calls, unknown int
 	for round := range uint64(rounds) {
 		r := linProcesses(t, rand.New(rand.NewPCG(seed, round)))

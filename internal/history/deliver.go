@@ -1,7 +1,6 @@
 package history
 
 import (
-	"fmt"
 	"slices"
 
 	"example.com/holdfast/queue"
@@ -151,11 +150,12 @@ func (m *Model) take(q *queueState, x *message, st Step, got *Result, i int) Del
 
 // receipt returns the expected receipt of x. It learns unknown parts from got.
 func (m *Model) receipt(name string, x *message, got string) string {
-	if r, err := queue.ParseReceipt(got); err == nil {
+	r, err := queue.ParseReceipt(got)
+	if err == nil {
 		m.learn(x, r.ID, r.Generation)
 		if m.store == "" {
 			m.store = r.Store
 		}
 	}
-	return fmt.Sprintf("%s:%s:%s:%s:%d", m.store, name, x.id, x.gen, x.attempts)
+	return queue.Receipt{Store: m.store, Queue: name, ID: x.id, Generation: x.gen, Nonce: r.Nonce, Attempt: x.attempts}.String()
 }

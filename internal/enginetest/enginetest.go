@@ -1,0 +1,98 @@
+// Package enginetest holds the random tests that every durable engine runs.
+// Only tests import it.
+//
+// [Linearizable] checks short concurrent histories against the independent model
+// in package history. [Differential] compares long sequences with the memory
+// engine, and so covers what the model leaves out: large backlogs, paging,
+// waits, and every field of every result and error.
+package enginetest
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/history"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/memory"
+)
+
+var (
+	seedFlag = flag.Uint64("engine.seed", 0, "first seed of the random engine tests; 0: random")
+	runsFlag = flag.Uint64("engine.runs", 0, "number of seeds for each random engine test; 0: a sample")
+)
+
+// Open returns two handles on a new, empty store that reads clock. It verifies
+// and closes the store in t's cleanup. It may choose its options by seed.
+type Open func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Store)
+
+// Linearizable checks random calls from four goroutines on two handles. A seed
+// repeats the random choices, but not the interleaving.
+func Linearizable(t *testing.T, open Open) { forSeeds(t, 12, open, linearizable) }
+
+// Differential makes the same random calls on an engine and on the memory
+// engine, and requires equal results. Odd seeds add large backlogs.
+func Differential(t *testing.T, open Open) { forSeeds(t, 2, open, differential) }
+
+func forSeeds(t *testing.T, runs uint64, open Open, check func(*testing.T, Open, uint64) error) {
+	first := cmp.Or(*seedFlag, rand.Uint64())
+	switch {
+	case testrun.Exhaustive():
+		runs *= 50
+	case testing.Short() || testrun.RaceDetector():
+		runs, first = runs/2, cmp.Or(*seedFlag, first&^1)
+	}
+	for i := uint64(0); i < cmp.Or(*runsFlag, runs) && !t.Failed(); i++ {
+		t.Run(fmt.Sprint(i), func(t *testing.T) {
+			t.Logf("replay with -engine.seed=%d -engine.runs=1", first+i)
+			if err := check(t, open, first+i); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func linearizable(t *testing.T, open Open, seed uint64) error {
+	clock, mix := history.NewClock(), history.Standard.With(time.Minute)
+	mix.Holder = "self"
+	a, b := open(t, clock, seed)
+	one := history.Caller{Mix: mix, Make: history.On(a, clock)}
+	two := history.Caller{Mix: mix, Make: history.On(b, clock)}
+	var r history.Record
+	if err := r.Run(t.Context(), rand.New(rand.NewPCG(seed, 0)), 10, one, two, one, two); err != nil {
+		return err
+	}
+	if err := r.ReadAll(t.Context(), 1, two); err != nil {
+		return err
+	}
+	return r.Check(&history.Model{Now: history.Begin})
+}
+
+func differential(t *testing.T, open Open, seed uint64) error {
+	want, got := newProgram(t.Context(), seed), newProgram(t.Context(), seed)
+	want.store, got.reference = memory.New(&memory.Options{Now: want.clock.Now}), want
+	a, b := open(t, got.clock, seed)
+	var calls []string
+	for step := range steps {
+		got.store = []queue.Store{a, b}[step/3%2]
+		w, g := want.step(step), got.step(step)
+		for i := range w {
+			if g[i] != w[i] {
+				at := 0
+				for at < min(len(g[i]), len(w[i])) && g[i][at] == w[i][at] {
+					at++
+				}
+				at = max(0, at-200)
+				return fmt.Errorf("after\n%s\nstep %d differs: %.300s\n got …%.400s\nwant …%.400s",
+					strings.Join(calls[max(0, len(calls)-20):], "\n"), step, w[i], g[i][at:], w[i][at:])
+			}
+		}
+		calls = append(calls, fmt.Sprintf("%.300s", w[0]))
+	}
+	return nil
+}

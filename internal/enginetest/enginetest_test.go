@@ -1,0 +1,84 @@
+package enginetest
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"strings"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest/inject"
+	"example.com/holdfast/internal/history"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/memory"
+)
+
+func inMemory(wrap func(queue.Store) queue.Store) Open {
+	return func(_ *testing.T, clock *history.Clock, _ uint64) (a, b queue.Store) {
+		s := wrap(memory.New(&memory.Options{Now: clock.Now}))
+		return s, s
+	}
+}
+
+func TestCorrectStorePasses(t *testing.T) {
+	open := inMemory(func(s queue.Store) queue.Store { return s })
+	Differential(t, open)
+	Linearizable(t, open)
+}
+
+// oneStepClear counts only the messages of a removal's first step.
+type oneStepClear struct{ queue.Store }
+
+func (s oneStepClear) Clear(ctx context.Context, name string, o queue.ClearOptions) (uint64, error) {
+	n, err := s.Store.Clear(ctx, name, o)
+	return min(n, 500), err
+}
+
+// untypedError keeps only the text of an error.
+type untypedError struct{ queue.Store }
+
+func (s untypedError) Ack(ctx context.Context, r queue.Receipt) error {
+	if err := s.Store.Ack(ctx, r); err != nil {
+		return errors.New(err.Error())
+	}
+	return nil
+}
+
+type alwaysDue struct{ queue.Store }
+
+func (alwaysDue) WaitDue(context.Context, ...string) error { return nil }
+
+func TestFaultsAreDetected(t *testing.T) {
+	detects := func(name string, check func(*testing.T, Open, uint64) error, seeds uint64, wrap func(queue.Store) queue.Store) {
+		for seed := range seeds {
+			if check(t, inMemory(wrap), seed) != nil {
+				return
+			}
+		}
+		t.Errorf("not detected: %s", name)
+	}
+	for _, fault := range []inject.StoreFault{inject.AcceptStaleReceipt, inject.LoseMessage, inject.DeliverTwice, inject.SplitUpdate} {
+		detects("differential: "+string(fault), differential, 6, fault.Wrap)
+		detects("linearizable: "+string(fault), linearizable, 1000, fault.Wrap)
+	}
+	detects("one-step clear", differential, 6, func(s queue.Store) queue.Store { return oneStepClear{s} })
+	detects("untyped error", differential, 6, func(s queue.Store) queue.Store { return untypedError{s} })
+	detects("always due", differential, 6, func(s queue.Store) queue.Store { return alwaysDue{s} })
+}
+
+func TestProgramCoversEveryMethod(t *testing.T) {
+	p, succeeded := newProgram(t.Context(), 2), map[string]bool{"Close": true}
+	p.store = memory.New(&memory.Options{Now: p.clock.Now})
+	for step := range 3 * steps {
+		for _, line := range p.step(step) {
+			if method, rest, _ := strings.Cut(line, "["); !strings.Contains(rest, " error ") {
+				succeeded[method] = true
+			}
+		}
+	}
+	for method := range reflect.TypeFor[queue.Store]().Methods() {
+		if !succeeded[method.Name] {
+			t.Errorf("no call of %s succeeded", method.Name)
+		}
+	}
+}

@@ -1,0 +1,205 @@
+package enginetest
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/holdfast/internal/history"
+	"example.com/holdfast/queue"
+)
+
+// steps is the length of a program.
+const steps = 600
+
+var (
+	queues     = []string{"mail", "mail/Out"}
+	namespaces = []string{"", "aside"}
+)
+
+// program makes random calls on one store. Two programs with the same seed make
+// the same calls for as long as they get the same results.
+type program struct {
+	*rand.Rand
+	transcript
+	ctx   context.Context
+	store queue.Store
+	clock *history.Clock
+	large bool
+
+	reference *program // runs each step first; nil for the reference itself
+	blocked   bool     // the last wait did not finish
+}
+
+func newProgram(ctx context.Context, seed uint64) *program {
+	return &program{
+		Rand: rand.New(rand.NewPCG(seed, 0)), transcript: transcript{generations: map[string]int{}},
+		ctx: ctx, clock: history.NewClock(), large: seed%2 == 1,
+	}
+}
+
+// step makes a random call and some reads, and returns a line for each.
+func (p *program) step(n int) []string {
+	p.lines = nil
+	switch kind := p.IntN(20); {
+	case p.large && n%200 == 0:
+		p.backlog()
+	case p.large && n%200 == 150:
+		p.remove(queues[0])
+	case kind < 12:
+		_, method, args := p.change()
+		p.call(method, args...)
+	case kind < 15:
+		changes := make([]any, p.IntN(4))
+		for i := range changes {
+			changes[i], _, _ = p.change()
+		}
+		p.call("Update", changes...)
+	case kind < 16:
+		p.advance(pick(p, time.Millisecond, time.Minute-time.Millisecond, time.Minute, time.Minute))
+	default:
+		p.administer()
+	}
+	p.call("Status", queue.StatusOptions{})
+	p.read()
+	if n%100 == 99 {
+		for _, name := range queues {
+			p.list(name, queue.ListOptions{})
+		}
+		for _, namespace := range namespaces {
+			p.listFailed(queue.FailedFilter{Namespace: namespace}, queue.ListOptions{})
+		}
+	}
+	return p.lines
+}
+
+func (p *program) call(method string, args ...any) (result any, err error) {
+	return p.record(p.ctx, p.store, method, args...)
+}
+
+func (p *program) advance(d time.Duration) {
+	p.clock.Advance(d)
+	p.lines = append(p.lines, "advance "+d.String())
+}
+
+// backlog makes more messages due at once than a call promotes (256), and adds
+// more than one step of a removal deletes (500).
+func (p *program) backlog() {
+	batch, keys := make([]queue.Message, 700), pick(p, 1, 5, 400)
+	for i := range batch {
+		batch[i] = queue.Message{
+			ID: fmt.Sprint("m", i), Payload: p.payload(), IfExists: queue.Replace,
+			Key: fmt.Sprint("k", p.IntN(keys)), Delay: time.Duration(p.IntN(80)) * time.Second,
+		}
+		if p.IntN(keys+1) > 0 && p.IntN(3) == 0 {
+			batch[i].Key = p.key()
+		}
+	}
+	p.call("EnqueueBatch", queues[0], batch)
+	p.advance(time.Minute)
+}
+
+func (p *program) remove(name string) {
+	if p.IntN(3) == 0 {
+		p.call("DeleteQueue", name)
+	} else {
+		p.call("Clear", name, queue.ClearOptions{Leased: p.flip()})
+	}
+}
+
+func (p *program) administer() {
+	switch name, kind := p.queue(), p.IntN(20); {
+	case kind < 1 && !p.large:
+		p.remove(name)
+	case kind < 2:
+		p.call("Pause", name)
+	case kind < 8:
+		p.call("Resume", name)
+	case kind < 10:
+		p.call("SetFailedNamespace", name, p.namespace())
+	case kind < 14:
+		p.call("EnqueueBatch", name, []queue.Message{p.message(), p.message(), p.message()})
+	default:
+		p.call("Reap", queue.ReapOptions{Queues: p.queues(), Limit: p.IntN(3), MaxExpiries: p.Uint64N(3)})
+	}
+}
+
+func (p *program) read() {
+	page := queue.ListOptions{Limit: 1 + p.IntN(4), Key: pick(p, "", p.key())}
+	if p.large {
+		page.Limit *= 70
+	}
+	switch name := p.queue(); p.IntN(9) {
+	case 0:
+		p.call("Peek", name, p.count())
+	case 1:
+		p.call("Show", name, p.id())
+	case 2:
+		p.call("ShowFailed", p.failedName(), queue.FailedFilter{Namespace: p.namespace()})
+	case 3:
+		p.call("Cursor", name)
+	case 4:
+		p.call("Status", queue.StatusOptions{Queues: p.queues()})
+	case 5:
+		page.State = pick(p, "", queue.Ready, queue.Scheduled, queue.Blocked, queue.Processing)
+		p.list(name, page)
+	case 6:
+		p.listFailed(queue.FailedFilter{Namespace: p.namespace(), Queue: pick(p, "", name)}, page)
+	case 7:
+		p.wait("WaitDue", pick(p, nil, []any{name})...)
+	case 8:
+		p.wait("Wait", queue.WaitOptions{Queues: p.queues(), Message: pick(p, "", p.id()), IgnoreScheduled: p.flip()})
+	}
+}
+
+func (p *program) list(name string, o queue.ListOptions) {
+	for more := true; more; more = o.After != "" {
+		page, _ := p.call("List", name, o)
+		o.After = page.(queue.Page).Next
+	}
+}
+
+// listFailed records all pages as one set. Names that contain a generation sort
+// differently in each store.
+func (p *program) listFailed(f queue.FailedFilter, o queue.ListOptions) {
+	line := "ListFailed" + p.format([]any{f, o})
+	var names, entries []string
+	for more := true; more; more = o.After != "" {
+		page, err := p.store.ListFailed(p.ctx, f, o)
+		for _, e := range page.Entries {
+			names, entries = append(names, e.FailedName), append(entries, p.format(e))
+		}
+		line += fmt.Sprintf(" page of %d %s", len(page.Entries), p.formatError(err))
+		o.After = page.Next
+	}
+	slices.Sort(entries)
+	p.lines = append(p.lines, fmt.Sprintf("%s sorted:%v %s", line, slices.IsSorted(names), strings.Join(entries, " ")))
+}
+
+// wait makes a call that may block. If it blocked on the reference, it is
+// canceled soon, so a slow machine can miss a fault but cannot report one.
+func (p *program) wait(method string, args ...any) {
+	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
+	defer cancel()
+	if p.reference == nil {
+		ctx = cancelOnBlock{ctx, cancel}
+	} else if p.reference.blocked {
+		defer time.AfterFunc(3*time.Millisecond, cancel).Stop()
+	}
+	_, err := p.record(ctx, p.store, method, args...)
+	p.blocked = err == context.Canceled
+}
+
+// cancelOnBlock is canceled as soon as the memory engine waits for it.
+type cancelOnBlock struct {
+	context.Context
+	cancel func()
+}
+
+func (c cancelOnBlock) Done() <-chan struct{} {
+	c.cancel()
+	return c.Context.Done()
+}
