@@ -3,8 +3,6 @@
 package holdfast
 
 import (
-	"time"
-
 	"example.com/holdfast/internal/bootclock"
 	"example.com/holdfast/internal/core"
 )
@@ -16,12 +14,4 @@ type clock interface{ Now() instant }
 
 type systemClock struct{}
 
-func (systemClock) Now() instant {
-	now := instant{Wall: time.Now()}
-	if id := bootclock.ID(); id != "" {
-		if boot, ok := bootclock.Now(); ok {
-			now.BootID, now.Boot = id, boot
-		}
-	}
-	return now
-}
+func (systemClock) Now() instant { return instant(bootclock.Read()) }

@@ -23,7 +23,7 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 	// While the queue is behind, a message that came due after another must
 	// wait until that one is promoted. Otherwise it could overtake its own key.
 	var horizon *Message
-	if more = q.catchUp(o.Max) > 0; more {
+	if more = q.catchUp(o.Max); more {
 		horizon = q.nextDue()
 	}
 	var size int64

@@ -76,7 +76,7 @@ func (tx *Tx) show(name, id string) (out []queue.Entry, err error) {
 func (tx *Tx) list(name string, from uint64, o queue.ListOptions) queue.Page {
 	page := queue.Page{Revision: tx.Revision(), Confirmed: !tx.Unconfirmed}
 	q := tx.queue(name)
-	prefixes := q.listRanges(o, q.catchUp(0) > 0)
+	prefixes := q.listRanges(o, q.catchUp(0))
 	for skipped := 0; ; {
 		batch := tx.oldest(prefixes, from, o.Limit+1)
 		for _, e := range batch {

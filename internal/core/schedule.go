@@ -22,13 +22,13 @@ func (q *queueTx) dueRange() (from, to string) {
 }
 
 // catchUp promotes every due message if there are few, and otherwise the first
-// need of them. It returns the number of due messages that are left.
-func (q *queueTx) catchUp(need int) (behind int) {
+// need of them. It reports whether due messages are left.
+func (q *queueTx) catchUp(need int) (behind bool) {
 	if q.Counts.Scheduled == 0 {
-		return 0
+		return false
 	}
 	from, to := q.dueRange()
-	due := q.tx.count(from, to)
+	due := q.tx.countUpTo(from, to, max(need, maxPromote)+1)
 	if q.tx.promoted+due <= maxPromote || due < need {
 		need = due
 	}
@@ -37,7 +37,7 @@ func (q *queueTx) catchUp(need int) (behind int) {
 		q.putSlot(e.id, s, s)
 	}
 	q.tx.promoted += need
-	return due - need
+	return due > need
 }
 
 // promoteBefore promotes the oldest due message of m's key that was enqueued

@@ -20,7 +20,10 @@ func (tx *Tx) Status(names []string) queue.Status {
 func (q *queueTx) status() queue.QueueStatus {
 	// Due messages that are not promoted count as ready. Finding out which of
 	// them are blocked by their key would mean reading them all.
-	behind := int64(q.catchUp(0))
+	var behind int64
+	if q.catchUp(0) {
+		behind = int64(q.tx.count(q.dueRange()))
+	}
 	r, _ := q.visible()
 	behind = min(behind, r.Counts.Scheduled)
 	out := queue.QueueStatus{
@@ -73,7 +76,7 @@ func (tx *Tx) due(names []string) (yes bool, next int64) {
 			continue
 		}
 		// Give each queue the same limit as a claim, so that both agree.
-		if tx.promoted = 0; q.Counts.Ready > 0 || q.catchUp(0) > 0 || q.Counts.Ready > 0 {
+		if tx.promoted = 0; q.Counts.Ready > 0 || q.catchUp(0) || q.Counts.Ready > 0 {
 			return true, 0
 		}
 		if m := q.nextDue(); m != nil && (next == 0 || m.NotBefore < next) {

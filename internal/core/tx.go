@@ -34,6 +34,12 @@ type Undoer interface {
 	Undo(n int)
 }
 
+// LimitCounter is implemented by Tables whose Count has to walk an index.
+type LimitCounter interface {
+	// CountUpTo is like Count, but stops at limit.
+	CountUpTo(from, to string, limit int) (int, error)
+}
+
 // Tx is one transaction. An engine fills in the exported fields, applies any
 // number of operations with Update and View, and commits if Changed is true.
 type Tx struct {
@@ -192,6 +198,16 @@ func (tx *Tx) scan(from, to string) iter.Seq2[string, any] {
 
 func (tx *Tx) count(from, to string) int {
 	n, err := tx.Tables.Count(from, to)
+	abortIf(err)
+	return n
+}
+
+func (tx *Tx) countUpTo(from, to string, limit int) int {
+	tables, ok := tx.Tables.(LimitCounter)
+	if !ok {
+		return min(tx.count(from, to), limit)
+	}
+	n, err := tables.CountUpTo(from, to, limit)
 	abortIf(err)
 	return n
 }

@@ -1,0 +1,183 @@
+package tables
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// A keyRange is one of core's tables or indexes: the keys in [start, end), and
+// the SQL that reads them in key order. core/keys.go defines the keys.
+type keyRange struct {
+	start, end  string
+	fields      []field
+	table       *table // nil for an index
+	load, count string
+}
+
+// These records are columns of the header.
+const (
+	copyKey  = "copy"
+	fenceKey = "fence"
+)
+
+// ranges is sorted by key. INDEXED BY keeps the plans independent of statistics.
+var ranges = []keyRange{
+	byState("blocked", "blocked", 0),
+	{start: copyKey, end: copyKey + "\x00"},
+	index("due", "holdfast_messages INDEXED BY holdfast_by_time WHERE state = 'scheduled' AND", word("queue"), number("not_before"), number("seq")),
+	primary("failed", failed, word("namespace"), word("name")),
+	{start: fenceKey, end: fenceKey + "\x00"},
+	byState("head", "ready", 1),
+	index("key", "holdfast_messages INDEXED BY holdfast_by_key WHERE key <> '' AND", word("queue"), text("key"), digit("key_rank"), number("seq")),
+	index("lease", "holdfast_messages INDEXED BY holdfast_by_lease WHERE state = 'processing' AND", word("queue"), text("holder"), text("boot_id"), number("lease_end"), number("seq")),
+	index("origin", "holdfast_failed INDEXED BY holdfast_failed_by_queue WHERE", word("queue"), word("namespace"), word("name")),
+	byState("processing", "processing", 0),
+	primary("queue", queues, word("name")),
+	byState("ready", "ready", 0),
+	byState("scheduled", "scheduled", 0),
+	primary("slot", messages, word("queue"), word("id")),
+	index("turn", "holdfast_messages INDEXED BY holdfast_by_ready_key WHERE key_head = 1 AND", word("queue"), text("key")),
+}
+
+// lastRange is an empty range after every key.
+var lastRange = keyRange{start: "\xff"}
+
+// rangeFrom returns the range that contains key, or else the next one.
+func rangeFrom(key string) *keyRange {
+	for i := range ranges {
+		if key < ranges[i].end {
+			return &ranges[i]
+		}
+	}
+	return &lastRange
+}
+
+func byState(name, state string, head int) keyRange {
+	source := fmt.Sprintf("holdfast_messages INDEXED BY holdfast_by_state WHERE state = '%s' AND key_head = %d AND", state, head)
+	return index(name, source, word("queue"), number("seq"))
+}
+
+func index(name, source string, fields ...field) keyRange { return newRange(name, source, nil, fields) }
+
+func primary(name string, t *table, fields ...field) keyRange {
+	return newRange(name, t.name+" WHERE", t, fields)
+}
+
+func newRange(name, source string, t *table, fields []field) keyRange {
+	r := keyRange{start: name + " ", end: name + "!", fields: fields, table: t}
+	key, marks := join(newIndexRow(&r).columns(nil)[:len(fields)], "", ", "), placeholders(len(fields))
+	r.load = fmt.Sprintf("SELECT %s FROM %s (%s) >= (%s) ORDER BY %[3]s", join(r.newRow().columns(nil), "", ", "), source, key, marks)
+	r.count = fmt.Sprintf("SELECT count(*) FROM %s (%s) >= (%s) AND (%[2]s) < (%[3]s)", source, key, marks)
+	return r
+}
+
+func (r *keyRange) newRow() row {
+	if r.table != nil {
+		return r.table.newRow()
+	}
+	return newIndexRow(r)
+}
+
+// A field is a part of a key.
+type field struct {
+	column    string
+	separator byte // follows the field unless it is the last
+	integer   bool
+	sized     bool // a letter for the number of digits precedes the integer
+}
+
+func word(column string) field   { return field{column, ' ', false, false} }
+func text(column string) field   { return field{column, '\t', false, false} }
+func digit(column string) field  { return field{column, ' ', true, false} }
+func number(column string) field { return field{column, ' ', true, true} }
+
+// bound returns the column values that divide the rows where key divides the
+// range. key may be incomplete, or lie between two possible keys.
+func (r *keyRange) bound(key string) []any {
+	rest := "\xff"
+	if key < r.end {
+		rest = max(key, r.start)[len(r.start):]
+	}
+	values := make([]any, len(r.fields))
+	for i, f := range r.fields {
+		part := rest
+		rest = "" // missing fields get their smallest value
+		if n := strings.IndexFunc(part, func(c rune) bool { return c <= rune(f.separator) }); n >= 0 && i < len(r.fields)-1 {
+			if part[n] == f.separator {
+				rest = part[n+1:]
+			}
+			part = part[:n]
+		}
+		if values[i] = &part; f.integer {
+			values[i] = new(f.parse(part))
+		}
+	}
+	return values
+}
+
+// parse decodes an integer field, and adds one if other characters follow it.
+func (f field) parse(s string) (n int64) {
+	if f.sized && s != "" {
+		if s[0] == 'z' {
+			n = never
+		}
+		s = s[1:]
+	}
+	for _, c := range []byte(s) {
+		if c < '0' || c > '9' {
+			return n + 1
+		}
+		n = 10*n + int64(c-'0')
+	}
+	return n
+}
+
+// indexRow is an entry of an index: the fields of its key, then a message ID.
+type indexRow struct {
+	*keyRange
+	texts    []string
+	integers []int64
+	id       string
+}
+
+func newIndexRow(r *keyRange) *indexRow {
+	return &indexRow{keyRange: r, texts: make([]string, len(r.fields)), integers: make([]int64, len(r.fields))}
+}
+
+func (r *indexRow) columns(list []column) []column {
+	for i, f := range r.fields {
+		c := column{f.column, &r.texts[i]}
+		if f.integer {
+			c.value = &r.integers[i]
+		}
+		list = append(list, c)
+	}
+	return append(list, column{"id", &r.id})
+}
+
+func (r *indexRow) key() string {
+	key := append(make([]byte, 0, 128), r.start...)
+	for i, f := range r.fields {
+		switch n, at := r.integers[i], len(key); {
+		case !f.integer:
+			key = append(key, r.texts[i]...)
+		case !f.sized:
+			key = strconv.AppendInt(key, n, 10)
+		case n == never:
+			key = append(key, 'z')
+		default:
+			key = strconv.AppendInt(append(key, 0), n, 10)
+			key[at] = 'a' + byte(len(key)-at-2)
+		}
+		key = append(key, f.separator)
+	}
+	return string(key[:len(key)-1])
+}
+
+func (r *indexRow) record(earlier any) any {
+	if earlier != nil {
+		return nil
+	}
+	return r.id
+}

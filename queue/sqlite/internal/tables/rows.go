@@ -1,0 +1,189 @@
+package tables
+
+import (
+	"cmp"
+	"math"
+	"strings"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+)
+
+// A row is the Go form of one table row.
+type row interface {
+	// columns appends the row's columns, starting with the primary key.
+	columns([]column) []column
+
+	// key returns the key of the record that the row belongs to.
+	key() string
+
+	// record returns that record, given what its earlier rows have built. It
+	// returns nil if they conflict. The result shares no memory with the row.
+	record(earlier any) any
+}
+
+// column is a column's name and a pointer to its value.
+type column struct {
+	name  string
+	value any
+}
+
+// table describes a table of primary records.
+type table struct {
+	name     string
+	keys     int // columns in the primary key
+	newRow   func() row
+	defaults []column
+}
+
+func newTable(name string, keys int, newRow func() row) *table {
+	return &table{name, keys, newRow, newRow().columns(nil)}
+}
+
+var (
+	queues   = newTable("holdfast_queues", 1, func() row { return new(queueRow) })
+	messages = newTable("holdfast_messages", 3, func() row { return new(liveRow) })
+	failed   = newTable("holdfast_failed", 2, func() row { return new(failedRow) })
+)
+
+// rowsOf appends the rows that store a record.
+func rowsOf(rows []row, key string, record any) []row {
+	_, key, _ = strings.Cut(key, " ")
+	first, second, _ := strings.Cut(key, " ")
+	switch r := record.(type) {
+	case core.Queue:
+		return append(rows, &queueRow{key, r})
+	case core.Failed:
+		return append(rows, &failedRow{first, second, r.FailedAt, newMessageRow(r.Queue, r.ID, r.Message)})
+	case core.Slot:
+		for _, m := range []*core.Message{r.Claimed, r.Pending} {
+			if m != nil {
+				rows = append(rows, newLiveRow(first, second, r, m))
+			}
+		}
+	}
+	return rows
+}
+
+type queueRow struct {
+	name string
+	core.Queue
+}
+
+func (r *queueRow) columns(list []column) []column {
+	n, c := &r.Counts, &r.Counters
+	return append(list, []column{
+		{"name", &r.name}, {"ready", &n.Ready}, {"scheduled", &n.Scheduled}, {"blocked", &n.Blocked},
+		{"processing", &n.Processing}, {"failed", &n.Failed}, {"paused", &r.Paused}, {"cursor", &r.Cursor},
+		{"failed_namespace", &r.Namespace}, {"next_seq", &r.Next}, {"last_fair_key", &r.Turn},
+		{"removal", (*string)(&r.Removal)},
+		{"total_enqueued", &c.Enqueued}, {"total_superseded", &c.Superseded}, {"total_claimed", &c.Claimed},
+		{"total_completed", &c.Completed}, {"total_retried", &c.Retried}, {"total_released", &c.Released},
+		{"total_reaped", &c.Reaped}, {"total_failed", &c.Failed}, {"total_reprocessed", &c.Reprocessed},
+		{"total_cleared", &c.Cleared}, {"total_purged", &c.Purged}, {"total_damaged", &c.Damaged},
+	}...)
+}
+
+func (r *queueRow) key() string    { return "queue " + r.name }
+func (r *queueRow) record(any) any { return r.Queue }
+
+// messageRow has the columns that live and failed messages share.
+type messageRow struct {
+	queue, id string
+	core.Message
+	payloadID, payloadBytes int64
+}
+
+func newMessageRow(name, id string, m *core.Message) messageRow {
+	return messageRow{name, id, *m, m.Payload.Offset, m.Payload.Size}
+}
+
+func (r *messageRow) columns(list []column) []column {
+	return append(list, []column{
+		{"queue", &r.queue}, {"id", &r.id}, {"seq", &r.Seq}, {"key", &r.Key}, {"generation", &r.Generation},
+		{"enqueued_at", &r.EnqueuedAt}, {"attempts", &r.Attempts}, {"uncounted", &r.Uncounted},
+		{"expiries", &r.Expiries}, {"payload_id", &r.payloadID}, {"payload_bytes", &r.payloadBytes},
+		{"last_error", &r.LastError},
+	}...)
+}
+
+func (r *messageRow) message() *core.Message {
+	m := r.Message
+	m.Payload = &core.Payload{Offset: r.payloadID, Size: r.payloadBytes}
+	return &m
+}
+
+type liveRow struct {
+	messageRow
+	lease core.Lease
+
+	// These make the SQL indexes sort like core's.
+	keyHead           bool
+	keyRank, leaseEnd int64
+}
+
+// never is the lease_end of a lease without a deadline.
+const never = math.MaxInt64 - 1
+
+func newLiveRow(name, id string, s core.Slot, m *core.Message) *liveRow {
+	r := &liveRow{messageRow: newMessageRow(name, id, m)}
+	if m.Lease != nil {
+		r.lease, r.leaseEnd = *m.Lease, cmp.Or(m.Lease.BootDeadline, m.Lease.Deadline, never)
+	}
+	switch {
+	case m.Key == "" || m.State == queue.Processing:
+	case m == s.Pending && (s.Claimed != nil || m.State == queue.Scheduled):
+		r.keyRank = 2
+	default:
+		r.keyRank, r.keyHead = 1, m.State == queue.Ready
+	}
+	return r
+}
+
+func (r *liveRow) columns(list []column) []column {
+	l := &r.lease
+	return append(r.messageRow.columns(list), []column{
+		{"state", (*string)(&r.State)}, {"key_head", &r.keyHead}, {"key_rank", &r.keyRank},
+		{"not_before", &r.NotBefore}, {"returned", &r.Returned}, {"fence", &l.Fence}, {"deadline", &l.Deadline},
+		{"label", &l.Label}, {"holder", &l.Holder}, {"boot_id", &l.BootID}, {"lease_end", &r.leaseEnd},
+	}...)
+}
+
+func (r *liveRow) key() string { return "slot " + r.queue + " " + r.id }
+
+func (r *liveRow) record(earlier any) any {
+	m := r.message()
+	if r.lease.Fence != 0 {
+		if m.Lease = new(r.lease); r.lease.BootID != "" && r.lease.Deadline != 0 {
+			m.Lease.BootDeadline = r.leaseEnd
+		}
+	}
+	s, _ := earlier.(core.Slot)
+	place := &s.Pending
+	if m.Lease != nil || m.Returned != "" {
+		place = &s.Claimed
+	}
+	if *place != nil {
+		return nil
+	}
+	*place = m
+	return s
+}
+
+type failedRow struct {
+	namespace, name string
+	failedAt        int64
+	messageRow
+}
+
+func (r *failedRow) columns(list []column) []column {
+	return r.messageRow.columns(append(list, []column{{"namespace", &r.namespace}, {"name", &r.name}, {"failed_at", &r.failedAt}}...))
+}
+
+func (r *failedRow) key() string { return "failed " + r.namespace + " " + r.name }
+
+func (r *failedRow) record(any) any {
+	m := r.message()
+	m.State = queue.Failed
+	return core.Failed{Queue: r.queue, ID: r.id, FailedAt: r.failedAt, Message: m}
+}
