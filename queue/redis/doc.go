@@ -1,0 +1,69 @@
+// Package redis is a [queue.Store] on Redis 7.0 or later, or on Valkey.
+//
+// A change is in the server's append-only file, and fsynced, when its call
+// returns nil. [Open] refuses a server whose settings do not ensure that.
+// docs/redis.md describes the settings, replicas and all URL parameters.
+//
+//	redis://[USER:PASSWORD@]HOST[:PORT][/DB]?store=NAME
+//	redis+sentinel://HOST:PORT,HOST:PORT?primary=NAME&replicas=N
+//	redis+cluster://HOST:PORT,HOST:PORT?replicas=N
+//
+// Write rediss for TLS. The default store name is "default".
+//
+// # Differences from the other engines
+//
+// Leases and schedules use the server's clock. A lease never ends because its
+// process died, so one without a deadline lasts until it is reaped by receipt.
+//
+// Delivery.Fence and revisions are counters in the store. A failover that loses
+// commits sets them back, and values are then issued again. Generations and
+// Receipt.Nonce are random, so the receipt of a lost claim settles nothing.
+//
+// At maxmemory a call that stores a payload returns queue.ErrFull, unless it is
+// an Update that also acks. All other calls work. See [MaxBatch] for the limits
+// of one call.
+//
+// # Scripts
+//
+// The directory lua holds the state machine, a port of internal/core. A call runs
+// atomically in one script, and concurrent changes through one Store share a
+// script. Clearing and deleting a queue, Verify, and reads of all queues take
+// several scripts of bounded size. Status and Wait still report one revision.
+//
+// # Keys
+//
+// A store has three keys that always exist. They share a hash tag, so a store
+// lives on one Cluster shard. Every script first checks that all three are there
+// and that no record or index entry is missing; otherwise the call returns
+// queue.ErrReplaced or queue.ErrCorrupt.
+//
+// holdfast:{NAME}:records is a hash. lua/record.lua defines its MessagePack values.
+//
+//	format                 the text "holdfast 1"
+//	header                 store ID, revision, fence, sizes of the keys
+//	queue QUEUE            settings, counts and counters
+//	slot QUEUE ID          the pending and the claimed generation
+//	failed NAMESPACE NAME  a failed message
+//	deleted N              one of the last 1,000 deleted queues
+//
+// holdfast:{NAME}:index is a sorted set with all scores 0. ⇥ is a tab. A number
+// starts with a letter for its length, so that it sorts as text: a7, b42.
+//
+//	ready QUEUE SEQ⇥ID              ready, without a key
+//	head QUEUE SEQ⇥ID               ready, and first of its key
+//	STATE QUEUE SEQ⇥ID              scheduled, blocked or processing
+//	due QUEUE TIME SEQ⇥ID           scheduled
+//	lease QUEUE DEADLINE SEQ⇥ID     processing
+//	key QUEUE KEY⇥RANK SEQ⇥ID       every live message with a key
+//	turn QUEUE KEY⇥ID               the ready message of a key
+//	failed NAMESPACE NAME⇥ID        failed
+//	origin QUEUE NAMESPACE NAME⇥ID  failed
+//	queue REVISION⇥QUEUE            every queue, by its last change
+//
+// holdfast:{NAME}:payloads is a hash of payloads. The field is the generation, or
+// a new random name after ReplacePayload or a copy.
+//
+// The keys holdfast:{NAME}:op:* hold each client's last reply for a short time.
+// holdfast:{NAME}:barrier is written to wait for replicas. Notifications use the
+// shard channel holdfast:{NAME}:events.
+package redis

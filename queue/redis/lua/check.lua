@@ -1,0 +1,104 @@
+-- Each check compares a few records and index entries within one script, so the
+-- store may be in use between the steps.
+
+local CHECK_STEP = 200
+
+local function check(ok, problem, key)
+  if not ok then refuse('inconsistent', problem, key) end
+end
+
+local function checkIndexed(x, member)
+  check(redis.call('ZSCORE', INDEX, x.prefix .. member), 'missing index entry', x.prefix .. member)
+end
+
+function Queue:checkMessage(key, m)
+  check(m.Seq < self.Next and (not m.Lease or m.Lease.Fence <= tx.header.Fence), 'number that was never issued in', key)
+  check(redis.call('HSTRLEN', PAYLOADS, m.Payload) == m.Size, 'missing or damaged payload of', key)
+end
+
+-- checkHead checks the rule that updateHead maintains.
+function Queue:checkHead(key)
+  local head, ready, x = self:head(key), self:turn(key), self:keyIndex(key)
+  local ok = (head and head.id) == (ready and ready.id) or not ready and select(2, self:resolve(head)).State == 'scheduled'
+  check(ok and x:count(RANK_QUEUED) <= 1, 'messages out of order in', x.prefix)
+end
+
+local checkRecord = {}
+
+function checkRecord.queue(key, name)
+  local q = tx.queue(name)
+  local n, c = q.Counts, q.Counters
+  local function size(of) return q:index(of):count(LAST) end
+  checkIndexed(index('queue '), number(q.Revision) .. '\t' .. name)
+  check(n.ready == size('ready') + size('head') and n.scheduled == size('scheduled') and n.blocked == size('blocked')
+    and n.processing == size('processing') and n.failed == size('origin'), 'wrong counts in', key)
+  check(n.failed == c.Failed - c.Reprocessed - c.Purged and n.ready + n.scheduled + n.blocked + n.processing
+    == c.Enqueued + c.Reprocessed - c.Superseded - c.Completed - c.Failed - c.Cleared, 'wrong counters in', key)
+end
+
+function checkRecord.slot(key, name, id)
+  local q = tx.queue(name)
+  local s = q:slot(id)
+  local keys = q:indexKeys(id, s)
+  for i = 1, #keys, 2 do checkIndexed(keys[i], keys[i + 1]) end
+  for _, m in ipairs(messages(s)) do
+    q:checkMessage(key, m)
+    if m == s.front and m.Key ~= '' then
+      q:checkHead(m.Key)
+    else
+      check((m.State == 'blocked') == (m ~= s.front), 'wrong state in', key)
+    end
+  end
+end
+
+function checkRecord.failed(key, namespace, name)
+  local f = tx.failed(namespace, name)
+  local q, member = tx.queue(f.Queue), namespace .. ' ' .. name .. '\t' .. f.ID
+  checkIndexed(index('failed '), member)
+  checkIndexed(q:index('origin'), member)
+  q:checkMessage(key, f.Message)
+end
+
+-- checkRecords and checkIndex take and return a cursor, which is empty at the
+-- start and at the end.
+function calls.checkRecords(cursor)
+  local server, position = string.match(cursor, '(.*) (.*)')
+  local page = redis.call('HSCAN', RECORDS, server == tx.server() and position or '0', 'COUNT', CHECK_STEP)
+  for i = 1, #page[2], 2 do
+    local key = page[2][i]
+    local kind, first, rest = splitKey(key)
+    if checkRecord[kind] then
+      checkRecord[kind](key, first, rest)
+    else
+      check(kind == 'deleted' or key == 'format' or key == 'header', 'unknown record', key)
+    end
+  end
+  if page[1] ~= '0' then return tx.server() .. ' ' .. page[1] end
+  check(redis.call('HLEN', PAYLOADS) == tx.header.Payloads, 'wrong number of payloads in', PAYLOADS)
+  return ''
+end
+
+local function checkEntry(key)
+  local kind, name, rest = splitKey(key)
+  local prefix = kind .. ' '
+  if kind ~= 'queue' and kind ~= 'failed' then prefix = prefix .. name .. ' ' end
+  if kind == 'key' then prefix = prefix .. string.match(rest, '^[^\t]*\t?') end
+  local e = index(prefix):entry(sub(key, #prefix + 1))
+  if kind == 'queue' then
+    if not tx.queue(e.id).stored or number(tx.queue(e.id).Revision) ~= e.key then mismatch(e) end
+  elseif kind == 'failed' or kind == 'origin' then
+    local _, _, f = tx.resolveFailed(e)
+    if kind == 'origin' and f.Queue ~= name then mismatch(e) end
+  else
+    tx.queue(name):resolve(e)
+  end
+end
+
+function calls.checkIndex(cursor)
+  check(redis.call('ZCOUNT', INDEX, '0', '0') == tx.header.Entries, 'score other than 0 in', INDEX)
+  local keys = redis.call('ZRANGEBYLEX', INDEX, '(' .. cursor, '+', 'LIMIT', '0', CHECK_STEP)
+  for _, key in ipairs(keys) do
+    if key ~= marker(tx.header.ID) then checkEntry(key) end
+  end
+  return keys[CHECK_STEP] or ''
+end

@@ -1,0 +1,131 @@
+local MAX_DAMAGED = 1000
+
+-- claim returns a queue.Claimed, and whether it stopped at a work limit.
+function tx.claim(name, o)
+  local q, out = tx.writable(name), {Deliveries = {}, Damaged = {}}
+  local want = min(o.Max, MAX_CLAIM - tx.delivered)
+  if q.Paused or want <= 0 then return out, false end
+  local n = q.Counts
+  local mark, touched, ready, scheduled, blocked = undoTop, q.touched, n.ready, n.scheduled, n.blocked
+
+  local more = q:catchUp(want) > 0
+  local horizon = more and q:nextDue()
+  local size, batch, candidates, i = 0, want, {}, 1
+  while #out.Deliveries < want do
+    if not candidates[i] then
+      candidates, i = q:candidates(o.Fair, min(batch, want - #out.Deliveries)), 1
+      if not candidates[1] then break end
+      batch = min(2 * batch, want)
+    end
+    local s, m = q:resolve(candidates[i])
+    local promoted, ok = false, true
+    if more and dueAfter(m, horizon) then
+      if not o.Fair then break end
+      promoted, ok = q:promoteBefore(m) -- a fair claim keeps only the order within a key
+    end
+    if promoted then
+      candidates, batch = {}, 1
+    elseif not ok or not tx.fits(m) or size > 0 and o.MaxBytes > 0 and size + m.Size > o.MaxBytes then
+      break
+    elseif q:deliver(candidates[i].id, s, o, out) then
+      if o.Fair then q.Turn = m.Key end
+      i, size = i + 1, size + m.Size
+    elseif #out.Damaged >= MAX_DAMAGED and #out.Deliveries + #out.Damaged >= want then
+      return out, true
+    else
+      candidates, batch = {}, 1 -- failing it may have unblocked an older message
+    end
+  end
+
+  if #out.Deliveries + #out.Damaged > 0 then return out, more end
+  if more then
+    q:catchUp(MAX_PROMOTE) -- those promoted so far were all blocked
+  else
+    tx.rollback(mark) -- an empty claim commits nothing
+    q.touched, n.ready, n.scheduled, n.blocked = touched, ready, scheduled, blocked
+  end
+  return out, more
+end
+
+function calls.claim(name, o)
+  local out, more = tx.claim(name, o)
+  return {Claimed = out, More = more}
+end
+
+-- load claims one message whatever its schedule and position.
+function tx.load(name, id, o)
+  local q, out = tx.writable(name), {Deliveries = {}, Damaged = {}}
+  local s = q:slot(id)
+  local m = s.front or refuse('notFound', name, id)
+  if leased(m) then
+    local l = m.Lease
+    if not expired(l) and (l.Deadline ~= 0 or l.Held) then
+      refuse('messageLeased', name, id, m.Attempts, {Deadline = l.Deadline, Label = l.Label})
+    end
+  elseif q:keyLeased(m.Key) then
+    refuse('keyBusy', name, id, m.Key)
+  end
+  if not tx.fits(m) then refuse('tooMuchWork') end
+  q:deliver(id, s, o, out)
+  return out
+end
+
+-- deliver leases the front message of s and adds it to out. If the payload is
+-- damaged, it fails the message instead and returns false.
+function Queue:deliver(id, s, o, out)
+  local m = copyMessage(s.front)
+  local payload, damage = tx.payload(m)
+  if damage then
+    m.LastError = 'damaged payload: ' .. damage
+    self:count('Damaged')
+    out.Damaged[#out.Damaged + 1] = {Queue = self.name, ID = id, FailedName = self:giveUp(id, s, m), Reason = damage}
+    return false
+  end
+  if leased(m) then -- a takeover is a reap and a claim in one
+    m.Expiries = m.Expiries + 1
+    self:count('Reaped')
+  end
+  local failed = failures(m)
+  m.Attempts = increment(m.Attempts, 'the attempt number')
+  m.State, m.NotBefore, m.Returned, m.Lease = 'processing', 0, '', tx.newLease(o)
+  self:count('Claimed')
+  self:putSlot(id, s, newSlot(s.Claimed and s.Pending, m))
+
+  local d = {
+    Receipt = tx.receipt(self.name, id, m), Payload = payload,
+    Fence = m.Lease.Fence, Deadline = m.Lease.Deadline, EnqueuedAt = m.EnqueuedAt,
+  }
+  -- The reply is stored too, so leave out what is usually empty.
+  if m.Key ~= '' then d.Key = m.Key end
+  if m.Attempts > 1 or m.LastError ~= '' then d.LastError, d.Failures, d.Expiries = m.LastError, failed, m.Expiries end
+  out.Deliveries[#out.Deliveries + 1], tx.delivered = d, tx.delivered + 1
+  return true
+end
+
+-- candidates returns up to limit ready entries in claim order.
+function Queue:candidates(fair, limit)
+  if not fair then return tx.oldest(self:inStates({'ready'}), 0, limit) end
+  local keys = self:index('turn')
+  local list = keys:entries(after(self.Turn), LAST, limit)
+  if list[1] then return list end
+  local nextRound = keys:entries('', LAST, limit)
+  list = self:index('ready'):entries('', LAST, nextRound[1] and 1 or limit)
+  for _, e in ipairs(nextRound) do list[#list + 1] = e end
+  return list
+end
+
+-- fits reports whether the operation may return the payload of m too.
+function tx.fits(m)
+  return tx.bytes == 0 or tx.bytes + m.Size <= MAX_BYTES
+end
+
+-- payload attaches the payload of m to the reply and returns its position there,
+-- or nil and the reason why it is damaged.
+function tx.payload(m)
+  local data = readPayload(m.Payload)
+  if not data then return nil, 'it is missing' end
+  if #data ~= m.Size then return nil, 'it has ' .. #data .. ' bytes instead of ' .. m.Size end
+  local n = #tx.payloads + 1
+  tx.payloadNames[n], tx.payloads[n], tx.bytes = m.Payload, data, tx.bytes + m.Size
+  return n
+end

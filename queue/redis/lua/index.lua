@@ -1,0 +1,154 @@
+-- All indexes share one sorted set that is ordered by bytes. An Index is the
+-- part of it with one prefix, seen together with the buffered writes. A member
+-- is the rest of the key, a tab and an ID.
+
+local INDEX = KEYS[2]
+local LAST = '\255' -- sorts after every member
+
+-- less compares bytes. Lua's < follows the server's locale.
+local function less(a, b)
+  for i = 1, min(#a, #b) do
+    local x, y = byte(a, i), byte(b, i)
+    if x ~= y then return x < y end
+  end
+  return #a < #b
+end
+
+-- search returns the position of the first item that is not less than member.
+local function search(sorted, member)
+  local low, high = 1, #sorted + 1
+  while low < high do
+    local middle = math.floor((low + high) / 2)
+    if less(sorted[middle], member) then low = middle + 1 else high = middle end
+  end
+  return low
+end
+
+local Index = {}
+Index.__index = Index
+local indexes = {}
+
+-- A stored member never leaves removed. If it comes back it is in added too, so
+-- a scan needs to skip it only once.
+local function index(prefix)
+  local x = indexes[prefix]
+  if not x then
+    x = setmetatable({prefix = prefix, added = {}, removed = {}}, Index)
+    indexes[prefix] = x
+  end
+  return x
+end
+
+local function buffer(x, member, present)
+  if present then
+    x.added[member] = true
+    if x.sorted then table.insert(x.sorted, search(x.sorted, member), member) end
+  elseif x.added[member] then
+    x.added[member] = nil
+    if x.sorted then table.remove(x.sorted, search(x.sorted, member)) end
+  else
+    x.removed[member] = true
+  end
+  if x.countedTo and less(member, x.countedTo) then x.counted = x.counted + (present and 1 or -1) end
+end
+
+-- set adds a member that is absent, or removes one that is present.
+function Index:set(member, present)
+  work = work + 1
+  buffer(self, member, present)
+  onRollback(buffer, self, member, not present)
+end
+
+-- count returns the number of members before to.
+function Index:count(to)
+  if self.countedTo ~= to then
+    local n = redis.call('ZLEXCOUNT', INDEX, '[' .. self.prefix, '(' .. self.prefix .. to)
+    for member in pairs(self.added) do
+      if less(member, to) then n = n + 1 end
+    end
+    for member in pairs(self.removed) do
+      if less(member, to) then n = n - 1 end
+    end
+    self.countedTo, self.counted = to, n
+  end
+  return self.counted
+end
+
+-- stored returns the first limit stored members in [from, to) that are not
+-- removed. It remembers what it has read for the next scan of the same range.
+function Index:stored(from, to, limit)
+  local prefix, name = self.prefix, from .. '\0' .. to
+  local range = self.ranges[name] or {first = 1, resume = '[' .. prefix .. from}
+  self.ranges[name] = range
+  local list, i = {}, range.first
+  while #list < limit do
+    if not range[i] and range.resume then
+      local want = max(limit - #list, #range)
+      local keys = redis.call('ZRANGEBYLEX', INDEX, range.resume, '(' .. prefix .. to, 'LIMIT', '0', decimal(want))
+      for j = 1, #keys do range[i + j - 1] = sub(keys[j], #prefix + 1) end
+      range.resume = #keys == want and '(' .. keys[want]
+    end
+    if not range[i] then break end
+    spend(1)
+    if not self.removed[range[i]] then
+      list[#list + 1] = range[i]
+    elseif i == range.first then
+      range.first = i + 1
+    end
+    i = i + 1
+  end
+  return list
+end
+
+function Index:entry(member)
+  local tab = find(member, '\t', 1, true) or refuse('inconsistent', 'malformed index entry', self.prefix .. member)
+  return {index = self, member = member, key = sub(member, 1, tab - 1), id = sub(member, tab + 1)}
+end
+
+-- entries returns the first limit entries in [from, to).
+function Index:entries(from, to, limit)
+  if not self.sorted then
+    self.sorted, self.ranges = {}, {}
+    for member in pairs(self.added) do self.sorted[#self.sorted + 1] = member end
+    table.sort(self.sorted, less)
+  end
+  local list, stored, added = {}, self:stored(from, to, limit), self.sorted
+  local i, j = 1, search(added, from)
+  for n = 1, limit do
+    if added[j] and less(added[j], stored[i] or to) then
+      spend(1)
+      list[n], j = self:entry(added[j]), j + 1
+    elseif stored[i] then
+      list[n], i = self:entry(stored[i]), i + 1
+    else
+      break
+    end
+  end
+  return list
+end
+
+function Index:first(from, to)
+  return self:entries(from, to, 1)[1]
+end
+
+-- after returns the start of the range that follows the entry with this key.
+local function after(key)
+  return key .. '\n'
+end
+
+-- indexChanges returns the arguments of ZADD and of ZREM.
+local function indexChanges()
+  local add, remove = {}, {}
+  for prefix, x in pairs(indexes) do
+    for member in pairs(x.added) do
+      if not x.removed[member] then
+        local n = #add
+        add[n + 1], add[n + 2] = '0', prefix .. member
+      end
+    end
+    for member in pairs(x.removed) do
+      if not x.added[member] then remove[#remove + 1] = prefix .. member end
+    end
+  end
+  return add, remove
+end

@@ -1,0 +1,26 @@
+-- A lease ends only by its deadline. Held records that the claim was made with a
+-- holder, which keeps load from taking over a lease without a deadline.
+function tx.newLease(o)
+  local fence = increment(tx.header.Fence, 'the fence')
+  assign(tx.header, 'Fence', fence)
+  return {Deadline = tx.after(o.Lease), Held = not o.WithoutHolder, Label = o.Label, Fence = fence, Nonce = tx.newToken()}
+end
+
+local function renewed(l, length)
+  return {Deadline = tx.after(length), Held = l.Held, Label = l.Label, Fence = l.Fence, Nonce = l.Nonce}
+end
+
+local function expired(l)
+  return l.Deadline ~= 0 and tx.now >= l.Deadline
+end
+
+function tx.receipt(name, id, m)
+  return {
+    Store = tx.header.ID, Queue = name, ID = id,
+    Generation = m.Generation, Attempt = m.Attempts, Nonce = m.Lease.Nonce,
+  }
+end
+
+function Queue:overdue()
+  return self.Counts.processing > 0 and self:index('lease'):count(number(tx.now + 1)) or 0
+end

@@ -1,0 +1,112 @@
+function tx.entry(name, id, m)
+  local e = {
+    Queue = name, ID = id, Generation = m.Generation, State = tx.stateOf(m), Seq = m.Seq,
+    EnqueuedAt = m.EnqueuedAt, NotBefore = m.NotBefore, Key = m.Key,
+    Attempts = m.Attempts, Uncounted = m.Uncounted, Expiries = m.Expiries, LastError = m.LastError,
+    PayloadBytes = m.Size, Returned = m.Returned,
+  }
+  if leased(m) then
+    e.Receipt, e.Label, e.Fence = tx.receipt(name, id, m), m.Lease.Label, m.Lease.Fence
+    e.Deadline, e.Overdue = m.Lease.Deadline, expired(m.Lease)
+  end
+  return e
+end
+
+function tx.failedEntry(namespace, name, f)
+  local e = tx.entry(f.Queue, f.ID, f.Message)
+  e.Namespace, e.FailedName, e.FailedAt = namespace, name, f.FailedAt
+  return e
+end
+
+function tx.withPayload(e, m)
+  local payload, damage = tx.payload(m)
+  if damage then e.LastError = 'damaged payload: ' .. damage end
+  e.Payload = payload
+  return e
+end
+
+function calls.cursor(name)
+  return tx.queue(name):visible().Cursor
+end
+
+function calls.peek(name, n)
+  local q, out = tx.queue(name), {}
+  if q.Paused or q:hides('ready') then return out end
+  q:catchUp(n)
+  for i, e in ipairs(q:candidates(false, n)) do
+    local _, m = q:resolve(e)
+    if not tx.fits(m) then break end
+    out[i] = tx.withPayload(tx.entry(name, e.id, m), m)
+  end
+  return out
+end
+
+function calls.show(name, id)
+  local q, out = tx.queue(name), {}
+  q:catchUp(0)
+  for i, m in ipairs(messages(q:visibleSlot(id))) do out[i] = tx.withPayload(tx.entry(name, id, m), m) end
+  return out[1] and out or refuse('notFound', name, id)
+end
+
+-- list examines at most MAX_CLAIM messages that do not match the filter.
+function calls.list(name, from, o)
+  local q, entries, skipped = tx.queue(name), {}, 0
+  local page = {Revision = tx.revision(), Confirmed = true, Entries = entries}
+  local ranges = q:listRanges(o, q:catchUp(0) > 0)
+  repeat
+    local batch = tx.oldest(ranges, from, o.Limit + 1)
+    for _, e in ipairs(batch) do
+      local _, m = q:resolve(e)
+      local match = not q:hides(m.State) and (o.State == '' or tx.stateOf(m) == o.State)
+      if match and #entries == o.Limit or skipped == MAX_CLAIM then
+        page.Next = decimal(from - 1)
+        return page
+      end
+      if match then entries[#entries + 1] = tx.entry(name, e.id, m) else skipped = skipped + 1 end
+      from = m.Seq + 1
+    end
+  until #batch <= o.Limit
+  return page
+end
+
+function Queue:listRanges(o, behind)
+  local states = {o.State}
+  if o.Key ~= '' then
+    local x = self:keyIndex(o.Key)
+    return {{x, RANK_LEASED}, {x, RANK_QUEUED}, {x, RANK_ABSENT}}
+  elseif o.State == '' then
+    states = {'ready', 'scheduled', 'blocked', 'processing'}
+  elseif o.State == 'ready' and behind then
+    states = {'ready', 'scheduled'}
+  end
+  for i = #states, 1, -1 do
+    if self:hides(states[i]) then table.remove(states, i) end
+  end
+  return self:inStates(states)
+end
+
+function calls.listFailed(filter, o)
+  local entries, last, skipped = {}, o.After, 0
+  local page = {Revision = tx.revision(), Confirmed = true, Entries = entries}
+  local x = filter.Queue == '' and index('failed ') or tx.queue(filter.Queue):index('origin')
+  repeat
+    local batch = x:entries(after(filter.Namespace .. ' ' .. last), filter.Namespace .. '!', o.Limit + 1)
+    for _, e in ipairs(batch) do
+      local namespace, name, f = tx.resolveFailed(e)
+      local match = not tx.queue(f.Queue):hides('failed') and (o.Key == '' or f.Message.Key == o.Key)
+      if match and #entries == o.Limit or skipped == MAX_CLAIM then
+        page.Next = last
+        return page
+      end
+      if match then entries[#entries + 1] = tx.failedEntry(namespace, name, f) else skipped = skipped + 1 end
+      last = name
+    end
+  until #batch <= o.Limit
+  return page
+end
+
+function calls.showFailed(namespace, name)
+  local f = tx.failed(namespace, name)
+  if tx.queue(f.Queue):hides('failed') then refuse('notFailed', name) end
+  return tx.withPayload(tx.failedEntry(namespace, name, f), f.Message)
+end

@@ -1,0 +1,65 @@
+local REAP_WINDOW = 1000
+local MAX_ERROR_BYTES = 1024
+
+-- reap needs the queues by name and in order. Store.Reap finds them.
+function calls.reap(o)
+  if o.Receipt then return {tx.reapOne(o.Receipt, o.MaxExpiries)} end
+  local out = {}
+  for _, name in ipairs(o.Queues) do
+    local q = tx.writable(name)
+    for _, e in ipairs(q:endedLeases(o.Limit - #out)) do
+      out[#out + 1] = q:expire(e.id, (q:resolve(e)), 'deadline', o.MaxExpiries)
+    end
+    if #out == o.Limit then break end
+  end
+  return out
+end
+
+-- overdueQueues examines up to limit queues with leases, from the name after
+-- last on. It returns those that have an expired one, and where to continue.
+function calls.overdueQueues(last, limit)
+  local names = {}
+  for _ = 1, limit do
+    local e = index('lease '):first(last .. '!', LAST)
+    if not e then return {Queues = names} end
+    local name, deadline = string.match(e.key, '^([^ ]+) ([^ ]+)')
+    if less(deadline, number(tx.now + 1)) then names[#names + 1] = name end
+    last = name
+  end
+  return {Queues = names, Last = last}
+end
+
+function Queue:endedLeases(limit)
+  if self.Counts.processing == 0 then return {} end
+  return firstBySeq(self:index('lease'):entries('', number(tx.now + 1), max(limit, REAP_WINDOW)), limit)
+end
+
+function tx.reapOne(r, maxExpiries)
+  local q, s = tx.claimed(r)
+  if not leased(s.Claimed) then refuse('stale', r, r.Attempt, 'reaped') end
+  return q:expire(r.ID, s, 'operator', maxExpiries)
+end
+
+-- cutError shortens text without splitting a character.
+local function cutError(text)
+  local n = MAX_ERROR_BYTES
+  while n < #text and bit.band(byte(text, n + 1), 0xc0) == 0x80 do n = n - 1 end
+  return sub(text, 1, n)
+end
+
+-- expire returns a leased message to the queue, or fails it after maxExpiries.
+function Queue:expire(id, s, cause, maxExpiries)
+  local m = copyMessage(s.Claimed)
+  m.Returned, m.Expiries = 'reaped', m.Expiries + 1
+  self:count('Reaped')
+  local out = {Queue = self.name, ID = id, Attempt = m.Attempts, Cause = cause, Expiries = m.Expiries}
+  if m.Expiries < maxExpiries then
+    self:putSlot(id, s, newSlot(s.Pending, m))
+    return out
+  end
+  local reason = 'lease expired ' .. decimal(m.Expiries) .. ' times'
+  if m.LastError ~= '' then reason = reason .. '; last error: ' .. m.LastError end
+  m.LastError = cutError(reason)
+  out.FailedName = self:giveUp(id, s, m)
+  return out
+end

@@ -1,0 +1,109 @@
+-- Records are MessagePack arrays. Slots, messages and leases are immutable: a
+-- transition stores a changed copy. Times are Unix milliseconds, 0 means none.
+
+local STATES = {ready = true, scheduled = true, blocked = true, processing = true, failed = true}
+
+local function copyMessage(m)
+  return {
+    Generation = m.Generation, Seq = m.Seq, State = m.State, Payload = m.Payload, Size = m.Size,
+    EnqueuedAt = m.EnqueuedAt, NotBefore = m.NotBefore, Key = m.Key, Attempts = m.Attempts,
+    Uncounted = m.Uncounted, Expiries = m.Expiries, LastError = m.LastError, Returned = m.Returned,
+    Lease = m.Lease,
+  }
+end
+
+local function leased(m)
+  return m.Lease ~= nil and m.Returned == ''
+end
+
+local function failures(m)
+  return m.Attempts - m.Uncounted - m.Expiries
+end
+
+local function encodeMessage(m)
+  if not m then return false end
+  local l = m.Lease
+  return {
+    m.Generation, m.Seq, m.State, m.Payload ~= m.Generation and m.Payload, m.Size,
+    m.EnqueuedAt, m.NotBefore, m.Key, m.Attempts, m.Uncounted, m.Expiries, m.LastError, m.Returned,
+    l and {l.Deadline, l.Held, l.Label, l.Fence, l.Nonce},
+  }
+end
+
+local function decodeMessage(a)
+  if not a then return nil end
+  local l = a[14]
+  local m = {
+    Generation = a[1], Seq = a[2], State = a[3], Payload = a[4] or a[1], Size = a[5],
+    EnqueuedAt = a[6], NotBefore = a[7], Key = a[8], Attempts = a[9],
+    Uncounted = a[10], Expiries = a[11], LastError = a[12], Returned = a[13],
+    Lease = l and {Deadline = l[1], Held = l[2], Label = l[3], Fence = l[4], Nonce = l[5]},
+  }
+  assert(STATES[m.State] and m.Returned and failures(m) >= 0 and leased(m) == (m.State == 'processing'))
+  return m
+end
+
+local function newSlot(pending, claimed)
+  return {Pending = pending, Claimed = claimed, front = claimed or pending, indexKeys = false}
+end
+
+local function replace(s, old, m)
+  if s.Claimed == old then return newSlot(s.Pending, m) end
+  return newSlot(m, s.Claimed)
+end
+
+-- messages returns the generations of a slot in delivery order.
+local function messages(s)
+  return {s.front, s.Claimed and s.Pending}
+end
+
+-- Each kind of record converts to and from an array. decode raises an error
+-- for an array that the transitions could not use.
+
+local slotRecord = {
+  encode = function(s) return {encodeMessage(s.Pending), encodeMessage(s.Claimed)} end,
+  decode = function(a)
+    assert(a[1] or a[2])
+    return newSlot(decodeMessage(a[1]), decodeMessage(a[2]))
+  end,
+}
+
+local failedRecord = {
+  encode = function(f) return {f.Queue, f.ID, f.FailedAt, encodeMessage(f.Message)} end,
+  decode = function(a)
+    return {Queue = a[1], ID = a[2], FailedAt = a[3], Message = assert(decodeMessage(a[4]))}
+  end,
+}
+
+-- plainRecord is for tables that are stored as they are.
+local function checkTable(a) return assert(type(a) == 'table') and a end
+local plainRecord = {encode = checkTable, decode = checkTable}
+
+-- A queue is buffered as its array. Each operation decodes a working copy.
+local EMPTY_QUEUE = {0, 0, false, '', '', '', '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
+
+local queueRecord = {
+  encode = checkTable,
+  decode = function(a) return assert(#checkTable(a) == #EMPTY_QUEUE) and a end,
+}
+
+local function encodeQueue(q)
+  local n, c = q.Counts, q.Counters
+  return {
+    q.Revision, q.Next, q.Paused, q.Cursor, q.Turn, q.Namespace, q.Removal,
+    n.ready, n.scheduled, n.blocked, n.processing, n.failed,
+    c.Enqueued, c.Superseded, c.Claimed, c.Completed, c.Retried, c.Released,
+    c.Reaped, c.Failed, c.Reprocessed, c.Cleared, c.Purged, c.Damaged,
+  }
+end
+
+local function decodeQueue(a)
+  return {
+    Revision = a[1], Next = a[2], Paused = a[3], Cursor = a[4], Turn = a[5], Namespace = a[6], Removal = a[7],
+    Counts = {ready = a[8], scheduled = a[9], blocked = a[10], processing = a[11], failed = a[12]},
+    Counters = {
+      Enqueued = a[13], Superseded = a[14], Claimed = a[15], Completed = a[16], Retried = a[17], Released = a[18],
+      Reaped = a[19], Failed = a[20], Reprocessed = a[21], Cleared = a[22], Purged = a[23], Damaged = a[24],
+    },
+  }
+end

@@ -1,0 +1,88 @@
+local REMOVE_STEP = 500
+local DELETIONS_KEPT = 1000 -- names of deleted queues, for selectQueues
+
+-- The states that each removal empties, in order.
+local REMOVALS = {
+  [''] = {},
+  pending = {'blocked', 'scheduled', 'ready'},
+  live = {'blocked', 'scheduled', 'ready', 'processing'},
+  queue = {'blocked', 'scheduled', 'ready', 'processing', 'failed'},
+}
+
+function Queue:awaitRemoval()
+  if self.Removal ~= '' then refuse('removalPending', self.name) end
+end
+
+function Queue:hides(state)
+  for _, hidden in ipairs(REMOVALS[self.Removal]) do
+    if hidden == state then return true end
+  end
+  return false
+end
+
+function Queue:visibleSlot(id)
+  local s = self:slot(id)
+  for _, m in ipairs(messages(s)) do
+    if self:hides(m.State) then s = replace(s, m, nil) end
+  end
+  return s
+end
+
+-- visible returns the queue record as it will be after the removal, and the
+-- number of messages that are still to be removed.
+function Queue:visible()
+  if self.Removal == '' then return self, 0 end
+  local record, hidden = decodeQueue(encodeQueue(self)), 0
+  for _, state in ipairs(REMOVALS[self.Removal]) do
+    hidden, record.Counts[state] = hidden + record.Counts[state], 0
+  end
+  record.Counters.Cleared = record.Counters.Cleared + hidden
+  return self.Removal == 'queue' and decodeQueue(EMPTY_QUEUE) or record, hidden
+end
+
+function calls.remove(name, removal)
+  local q, h = tx.writable(name), tx.header
+  if removal == 'queue' and q.stored then
+    assign(h, 'Deletions', h.Deletions + 1)
+    set(plainRecord, 'deleted ' .. h.Deletions % DELETIONS_KEPT, {name})
+  end
+  q.Removal = removal
+  local _, removed = q:visible()
+  return {Removed = removed, Done = calls.continueRemoval(name)}
+end
+
+-- continueRemoval does one step and reports whether the removal is finished.
+function calls.continueRemoval(name)
+  local q, budget = tx.queue(name), REMOVE_STEP
+  repeat
+    local n = q:removeSomeLive(budget)
+    budget = budget - n
+  until n == 0 or budget == 0
+  if q:hides('failed') then budget = budget - q:removeSomeFailed(budget) end
+  if budget == 0 then return false end
+  q.deleted, q.Removal = q.Removal == 'queue', ''
+  return true
+end
+
+function Queue:removeSomeLive(limit)
+  for _, state in ipairs(REMOVALS[self.Removal]) do
+    local list = tx.oldest(self:inStates({state}), 0, limit)
+    for _, e in ipairs(list) do
+      local s = self:slot(e.id)
+      local m = s.Claimed and s.Claimed.Seq == seqOf(e) and s.Claimed or s.Pending
+      if not m or m.Seq ~= seqOf(e) or leased(m) ~= (state == 'processing') then mismatch(e) end
+      self:finish(e.id, s, m, 'Cleared')
+    end
+    if list[1] then return #list end
+  end
+  return 0
+end
+
+function Queue:removeSomeFailed(limit)
+  local list = self:index('origin'):entries('', LAST, limit)
+  for _, e in ipairs(list) do
+    local namespace, name, f = tx.resolveFailed(e)
+    self:removeFailed(namespace, name, f, 'Purged')
+  end
+  return #list
+end

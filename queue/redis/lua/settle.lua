@@ -1,0 +1,89 @@
+function tx.checkReceipt(r, s)
+  local m = s.Claimed
+  if r.Store ~= tx.header.ID then
+    refuse('otherStore', r, tx.header.ID)
+  elseif not s.front then
+    refuse('gone', r, 'settled, cleared or failed')
+  elseif s.Pending and s.Pending.Generation == r.Generation then
+    refuse('stale', r, s.Pending.Attempts, 'not claimed')
+  elseif not m or m.Generation ~= r.Generation then
+    refuse('gone', r, 'settled, cleared or failed; another generation of the ID is live')
+  elseif m.Attempts ~= r.Attempt then
+    refuse('stale', r, m.Attempts, 'claimed again')
+  elseif not m.Lease then
+    refuse('stale', r, m.Attempts, m.Returned)
+  elseif m.Lease.Nonce ~= r.Nonce then -- a failover undid the claim of r
+    refuse('stale', r, m.Attempts, 'claimed again')
+  end
+end
+
+-- claimed returns the queue and the slot whose current claim r proves. Every
+-- transition that takes a receipt starts here.
+function tx.claimed(r)
+  local q = tx.writable(r.Queue)
+  local s = q:slot(r.ID)
+  tx.checkReceipt(r, s)
+  return q, s
+end
+
+-- finish removes the generation m from its slot and increments counter.
+function Queue:finish(id, s, m, counter)
+  self:count(counter)
+  if counter ~= 'Failed' then removePayload(m.Payload) end
+  self:putSlot(id, s, replace(s, m, nil))
+end
+
+function tx.ack(r)
+  local q, s = tx.claimed(r)
+  q:finish(r.ID, s, s.Claimed, 'Completed')
+end
+
+-- unreaped returns a copy of m as it was before a reap.
+local function unreaped(m)
+  m = copyMessage(m)
+  if m.Returned == 'reaped' then m.Expiries, m.Returned = m.Expiries - 1, '' end
+  return m
+end
+
+function tx.release(r, o)
+  local q, s = tx.claimed(r)
+  local m = unreaped(s.Claimed)
+  m.Returned, m.Lease, m.NotBefore, m.Uncounted = 'released', nil, tx.after(o.Delay), m.Uncounted + 1
+  q:count('Released')
+  q:putSlot(r.ID, s, newSlot(s.Pending, m))
+end
+
+function tx.retry(r, o)
+  local q, s = tx.claimed(r)
+  local m, out = unreaped(s.Claimed), {Queue = r.Queue, ID = r.ID, Attempt = r.Attempt}
+  if o.Cause ~= '' then m.LastError = o.Cause end
+  if failures(m) >= o.MaxFailures then
+    out.FailedName = q:giveUp(r.ID, s, m)
+    return out
+  end
+  m.Returned, m.Lease, m.NotBefore = 'retried', nil, tx.after(o.Delay)
+  q:count('Retried')
+  q:putSlot(r.ID, s, newSlot(s.Pending, m))
+  out.NotBefore = m.NotBefore
+  return out
+end
+
+function tx.extend(r, length)
+  local q, s = tx.claimed(r)
+  if not leased(s.Claimed) and q:keyLeased(s.Claimed.Key) then
+    refuse('stale', r, r.Attempt, 'reaped, and another message of its key is claimed')
+  end
+  local m = unreaped(s.Claimed)
+  m.Lease = renewed(m.Lease, length)
+  q:putSlot(r.ID, s, newSlot(s.Pending, m))
+  return m.Lease.Deadline
+end
+
+function tx.replacePayload(r, payload)
+  local q, s = tx.claimed(r)
+  local m = copyMessage(s.Claimed)
+  removePayload(m.Payload)
+  m.Payload, m.Size = tx.newToken(), #payload
+  addPayload(m.Payload, payload)
+  q:putSlot(r.ID, s, newSlot(s.Pending, m))
+end

@@ -1,0 +1,96 @@
+-- selectQueues returns the named queues or, if there are none, the next step of
+-- a scan of all queues. Its second result is the start of the reply (scanStep in
+-- status.go).
+--
+-- The scan follows the revision of each queue's last change. A queue that changes
+-- after it was read therefore comes up again, and when the scan reaches the end,
+-- the caller has every queue as it is at that moment.
+function tx.selectQueues(names, at)
+  local h = tx.header
+  local step = {Status = {Revision = h.Revision, Confirmed = true, Queues = {}}, Now = tx.now}
+  local queues, all = {}, not names[1]
+  if all then
+    step.Deleted = {}
+    if at.After == '' or h.Deletions - at.Deletions > DELETIONS_KEPT or at.Server ~= tx.server() then
+      step.First, at.After, at.Deletions = true, '', h.Deletions
+    end
+    for n = at.Deletions + 1, h.Deletions do
+      step.Deleted[n - at.Deletions] = get(plainRecord, 'deleted ' .. n % DELETIONS_KEPT)[1]
+    end
+    for i, e in ipairs(index('queue '):entries(at.After .. '\0', LAST, at.Limit)) do
+      names[i], at.After = e.id, e.member
+    end
+    table.sort(names, less) -- the order in which they use up MAX_PROMOTE
+    at.Deletions, step.Position, step.More = h.Deletions, at, #names == at.Limit
+    if step.More then at.Server = tx.server() end
+  end
+  for _, name in ipairs(names) do
+    local q = tx.queue(name)
+    if not all or q.Removal ~= 'queue' then queues[#queues + 1] = q end
+  end
+  return queues, step
+end
+
+-- server returns a value that changes with every failover and restart. After
+-- one, the same revision may name a different commit.
+function tx.server()
+  return string.match(redis.call('INFO', 'replication'), 'master_replid:(%x+)') or ''
+end
+
+function Queue:status()
+  local behind = self:catchUp(0)
+  local r = self:visible()
+  local n = r.Counts
+  behind = min(behind, n.scheduled)
+  return {
+    Pending = n.ready + n.scheduled + n.blocked, Processing = n.processing,
+    Ready = n.ready + behind, Scheduled = n.scheduled - behind, Blocked = n.blocked,
+    Failed = n.failed, Overdue = n.processing > 0 and self:overdue() or 0,
+    Paused = r.Paused, FailedNamespace = r.Namespace, Counters = r.Counters,
+  }
+end
+
+function calls.status(names, at)
+  local queues, step = tx.selectQueues(names, at)
+  for _, q in ipairs(queues) do step.Status.Queues[q.name] = q:status() end
+  return step
+end
+
+-- noteNextDue lowers step.Next to the time at which q changes without a commit.
+local function noteNextDue(step, q)
+  local m = q.Removal == '' and q:nextDue()
+  if m then step.Next = min(step.Next or m.NotBefore, m.NotBefore) end
+end
+
+-- complete returns the status, or finds a queue that is not complete.
+function calls.complete(o, at)
+  local queues, step = tx.selectQueues(o.Queues, at)
+  for _, q in ipairs(queues) do
+    tx.promoted = 0
+    local s = q:status()
+    local done = s.Pending + s.Processing == 0
+    if o.Message ~= '' then
+      local m = q:visibleSlot(o.Message).front
+      done = not m or o.IgnoreScheduled and q:waitsForTime(m)
+    elseif o.IgnoreScheduled then
+      done = s.Ready + s.Processing == 0
+      noteNextDue(step, q)
+    end
+    if not done then return {Found = q.name} end
+    step.Status.Queues[q.name] = s
+  end
+  return step
+end
+
+-- due finds a queue in which a claim has work to do.
+function calls.due(names, at)
+  local queues, step = tx.selectQueues(names, at)
+  for _, q in ipairs(queues) do
+    if not q.Paused and q.Removal == '' then
+      tx.promoted = 0
+      if q.Counts.ready > 0 or q:catchUp(0) > 0 or q.Counts.ready > 0 then return {Found = q.name} end
+      noteNextDue(step, q)
+    end
+  end
+  return step
+end

@@ -1,0 +1,65 @@
+-- The entry point. ARGV holds the expected store ID (empty when opening), random
+-- text (empty for a read), a test's clock (normally empty), and
+-- then the operations.
+--
+-- The reply has two arrays: the refusal and result of each operation that ran,
+-- and the payloads that they refer to. now, once and notify come from package
+-- conn.
+
+local FIRST_OPERATION = 4
+
+tx.storeID, tx.random = ARGV[1], ARGV[2]
+tx.now, tx.micros = now, 999 -- now is rounded down, and no delay may end early
+if ARGV[3] ~= '' then tx.now, tx.micros = cmsgpack.unpack(ARGV[3]) end
+tx.events, tx.payloads, tx.payloadNames = {}, {}, {}
+
+local writing = tx.random ~= ''
+
+local function dispatch(name, ...)
+  if name == 'create' then return calls.create(...) end
+  if not tx.header then tx.begin() end
+  if tx.header.Marker and name ~= 'open' and name ~= 'exportRecords' and name ~= 'importRecords' then refuse('copying') end
+  return calls[name](...)
+end
+
+-- update runs one operation, and rolls back its changes if it is refused.
+function tx.update(request)
+  local mark, payloads = undoTop, #tx.payloads
+  tx.queues, tx.promoted, tx.delivered, tx.bytes = {}, 0, 0, 0
+  local err, result = catchAbort(dispatch, cmsgpack.unpack(request))
+  if err then
+    tx.rollback(mark)
+    for i = #tx.payloads, payloads + 1, -1 do tx.payloads[i], tx.payloadNames[i] = nil, nil end
+  elseif writing then
+    for _, q in pairs(tx.queues) do q:save() end
+  end
+  work = work + (#request + tx.bytes) / 1024
+  return cmsgpack.pack(err, result or false)
+end
+
+local function run()
+  local results = {}
+  for i = FIRST_OPERATION, #ARGV do
+    results[#results + 1] = tx.update(ARGV[i])
+    if work > STEP_WORK then break end -- the client sends the rest again
+  end
+  local changed = writing and undoTop > 0
+  if changed then
+    local events = {}
+    for name, event in pairs(tx.events) do events[#events + 1] = event .. name end
+    notify(table.concat(events, ' ')) -- it can fail, and is delivered after the script
+    tx.commit()
+  end
+  return {results, tx.payloadNames}, changed
+end
+
+-- attach replaces the names of the payloads with their bytes. When a lost reply
+-- is sent again, a payload that has been removed since is empty.
+local function attach(reply, replayed)
+  if replayed then
+    for i, name in ipairs(reply[2]) do tx.payloads[i] = readPayload(name) or '' end
+  end
+  return {reply[1], tx.payloads}
+end
+
+return once(run, attach)

@@ -1,0 +1,141 @@
+-- Records and payloads, and the commit. doc.go describes the three keys.
+
+local RECORDS, PAYLOADS = KEYS[1], KEYS[3]
+local FORMAT = 'holdfast 1'
+
+-- In these tables, false means that there is no value.
+local stored, written, kinds = {}, {}, {} -- records by key
+local newPayloads = {} -- by name
+
+local function decodeWith(kind, data)
+  return kind.decode(cmsgpack.unpack(data))
+end
+
+local function decode(kind, key, data)
+  local ok, record = pcall(decodeWith, kind, data)
+  return ok and record or refuse('inconsistent', 'unreadable record', key)
+end
+
+-- get returns the record under key, or false.
+local function get(kind, key)
+  spend(1)
+  local record = written[key]
+  if record == nil then record = stored[key] end
+  if record == nil then
+    local data = redis.call('HGET', RECORDS, key)
+    record = data and decode(kind, key, data)
+    stored[key] = record
+  end
+  return record
+end
+
+-- set stores a record, or deletes it if record is false.
+local function set(kind, key, record)
+  if stored[key] == nil then get(kind, key) end
+  kinds[key] = kind
+  assign(written, key, record)
+end
+
+-- A payload's name is never reused, so it always means the same bytes.
+local function addPayload(name, data)
+  assign(newPayloads, name, data)
+end
+
+local function removePayload(name)
+  if newPayloads[name] then assign(newPayloads, name, nil) else assign(newPayloads, name, false) end
+end
+
+local function readPayload(name)
+  return newPayloads[name] or redis.call('HGET', PAYLOADS, name)
+end
+
+-- marker keeps the index and the payloads from becoming empty, which would
+-- delete their keys. It is longer than 64 bytes so that the server does not use
+-- its compact encoding for small keys, which is searched linearly.
+local function marker(id)
+  return '# Do not change this key. It is part of the Holdfast store ' .. id
+end
+
+local function keysPresent()
+  return redis.call('EXISTS', RECORDS, INDEX, PAYLOADS) > 0
+end
+
+-- begin reads the header and checks that the keys are as the last commit left
+-- them. A store that has lost a key or an entry must not look empty.
+function tx.begin()
+  local fields = redis.pcall('HMGET', RECORDS, 'format', 'header')
+  if fields.err and not find(fields.err, 'WRONGTYPE') then error(fields) end
+  if not fields[1] then
+    if tx.storeID ~= '' then refuse('vanished') end
+    refuse(keysPresent() and 'foreign' or 'noStore')
+  end
+  if fields[1] ~= FORMAT then refuse('unknownFormat', sub(fields[1], 1, 40), FORMAT) end
+  local h = decode(plainRecord, 'header', fields[2])
+  if tx.storeID ~= '' and tx.storeID ~= h.ID then refuse('vanished') end
+
+  local function expect(want, command, key, ...)
+    local got = redis.pcall(command, key, ...)
+    if type(got) == 'table' and not find(got.err, 'WRONGTYPE') then error(got) end
+    if got ~= want then refuse('inconsistent', 'something else has changed or deleted the key', key) end
+  end
+  expect(h.Records, 'HLEN', RECORDS)
+  expect(h.Entries, 'ZCARD', INDEX)
+  expect(1, 'HEXISTS', PAYLOADS, marker(h.ID)) -- one lost payload fails only its message
+  tx.header = h
+end
+
+-- create takes the place of begin for a new store.
+function calls.create(id)
+  if keysPresent() then
+    tx.begin()
+    refuse('exists')
+  end
+  tx.header = {ID = id, Revision = -1, Fence = 0, Deletions = 0, Records = 2, Entries = 0, Payloads = 0}
+  index(''):set(marker(id), true)
+  addPayload(marker(id), '')
+end
+
+function calls.open()
+  return tx.header.ID
+end
+
+-- commit writes the buffered changes. The server does not roll a script back, so
+-- everything that can fail comes before the first write.
+function tx.commit()
+  local h, put, delete, putPayloads, deletePayloads = tx.header, {}, {}, {}, {}
+  local function pair(list, key, value)
+    local n = #list
+    list[n + 1], list[n + 2] = key, value
+  end
+  for key, record in pairs(written) do
+    if record then
+      pair(put, key, cmsgpack.pack(kinds[key].encode(record)))
+      if not stored[key] then h.Records = h.Records + 1 end
+    elseif stored[key] then
+      delete[#delete + 1] = key
+    end
+  end
+  for name, data in pairs(newPayloads) do
+    if data then pair(putPayloads, name, data) else deletePayloads[#deletePayloads + 1] = name end
+  end
+  local add, remove = indexChanges()
+  h.Revision, h.Records = h.Revision + 1, h.Records - #delete
+  h.Entries, h.Payloads = h.Entries + #add / 2 - #remove, h.Payloads + #putPayloads / 2 - #deletePayloads
+  pair(put, 'header', cmsgpack.pack(h))
+  if h.Revision == 0 then pair(put, 'format', FORMAT) end
+
+  local writes = {
+    {'HSET', PAYLOADS, putPayloads}, {'HSET', RECORDS, put}, {'ZADD', INDEX, add},
+    {'ZREM', INDEX, remove}, {'HDEL', RECORDS, delete}, {'HDEL', PAYLOADS, deletePayloads},
+  }
+  for _, w in ipairs(writes) do
+    if w[3][1] and not redis.acl_check_cmd(w[1], w[2], '0', '0') then
+      error(redis.error_reply('NOPERM this user may not run ' .. w[1] .. ' on ' .. w[2]))
+    end
+  end
+  for _, w in ipairs(writes) do
+    for i = 1, #w[3], 2000 do -- unpack fails near 8,000 values
+      redis.call(w[1], w[2], unpack(w[3], i, min(i + 1999, #w[3])))
+    end
+  end
+end

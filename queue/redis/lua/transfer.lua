@@ -1,0 +1,98 @@
+local EXPORT_BYTES = 4 * 2 ^ 20 -- core.ExportBytes
+
+-- An export follows these indexes, because the order of a hash does not survive
+-- a restart.
+local EXPORTED = {'failed', 'blocked', 'head', 'ready', 'scheduled', 'processing', 'queue'}
+
+local function exportMessage(m)
+  if not m then return nil end
+  local out = copyMessage(m)
+  out.Payload, out.Size, out.Lease = {Size = m.Size, Data = tx.payload(m)}, nil, nil
+  return out
+end
+
+-- visibleRecord returns the core.Record for an index entry, or nil.
+function tx.visibleRecord(kind, e)
+  if kind == 'failed' then
+    local _, _, f = tx.resolveFailed(e)
+    if tx.queue(f.Queue):hides('failed') then return nil end
+    local value = {Queue = f.Queue, ID = f.ID, FailedAt = f.FailedAt, Message = exportMessage(f.Message)}
+    return {Key = 'failed ' .. e.key, Value = {'Failed', value}}
+  elseif kind == 'queue' then
+    if tx.queue(e.id).Removal == 'queue' then return nil end
+    local r = decodeQueue(encodeQueue((tx.queue(e.id):visible())))
+    local n = r.Counts
+    r.Counts = {Ready = n.ready, Scheduled = n.scheduled, Blocked = n.blocked, Processing = n.processing, Failed = n.failed}
+    r.Revision, r.Removal = nil, nil
+    return {Key = 'queue ' .. e.id, Value = {'Queue', r}}
+  end
+  local name, member = string.match(e.member, '^([^ ]*) (.*)')
+  local q = tx.queue(name)
+  local _, m = q:resolve(q:index(kind):entry(member))
+  local s = q:visibleSlot(e.id)
+  if m ~= s.front then return nil end
+  local value = {Pending = exportMessage(s.Pending), Claimed = exportMessage(s.Claimed)}
+  return {Key = 'slot ' .. name .. ' ' .. e.id, Value = {'Slot', value}}
+end
+
+function calls.exportRecords(cursor, limit)
+  local records, h = {}, tx.header
+  local out = {Records = records, Revision = h.Revision, Marker = h.Marker}
+  local first, last = string.match(cursor, '^(%d) (.*)')
+  limit = max(1, min(limit, MAX_CLAIM))
+  for i = tonumber(first or 1), #EXPORTED do
+    for _, e in ipairs(index(EXPORTED[i] .. ' '):entries(last and last .. '\0' or '', LAST, limit)) do
+      records[#records + 1], limit = tx.visibleRecord(EXPORTED[i], e), limit - 1
+      if limit == 0 or tx.bytes >= EXPORT_BYTES then
+        out.Next = i .. ' ' .. e.member
+        return out
+      end
+    end
+    last = nil
+  end
+  if h.Fence > 0 then records[#records + 1] = {Key = 'fence', Value = {'uint64', h.Fence}} end
+  return out
+end
+
+local function importMessage(m)
+  if not m then return nil end
+  local data = m.Payload.Data
+  m.Payload, m.Size, m.Lease = tx.newToken(), #data, nil
+  addPayload(m.Payload, data)
+  return m
+end
+
+-- importRecord stores r, or deletes the record if r is false.
+function tx.importRecord(key, r)
+  local kind, name, rest = splitKey(key)
+  if kind == 'slot' then
+    local q = tx.queue(name)
+    local old = q:slot(rest)
+    for _, m in ipairs(messages(old)) do removePayload(m.Payload) end
+    q:putSlot(rest, old, r and newSlot(importMessage(r.Pending), importMessage(r.Claimed)) or EMPTY_SLOT)
+  elseif kind == 'failed' then
+    local old = get(failedRecord, key)
+    if old then
+      tx.queue(old.Queue):writeFailed(name, rest, old, false)
+      removePayload(old.Message.Payload)
+    end
+    if r then tx.queue(r.Queue):addFailed(name, rest, r.ID, importMessage(r.Message), r.FailedAt) end
+  elseif kind == 'queue' then
+    local q = tx.queue(name)
+    for field, value in pairs(r or {}) do
+      if field ~= 'Counts' then q[field] = value end
+    end
+    q.touched, q.deleted = true, not r
+  elseif kind == 'fence' then
+    assign(tx.header, 'Fence', r or 0)
+  else
+    error('cannot import ' .. key)
+  end
+end
+
+function calls.importRecords(old, new, records)
+  local h = tx.header
+  if (h.Marker or '') ~= old or old == '' and (h.Fence > 0 or index('queue '):first('', LAST)) then refuse('marker') end
+  assign(h, 'Marker', new ~= '' and new or nil)
+  for _, r in ipairs(records) do tx.importRecord(r.Key, r.Value and r.Value[2]) end
+end

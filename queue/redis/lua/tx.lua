@@ -1,0 +1,89 @@
+-- The files of this directory are joined into one script (see script.go). They
+-- follow the files and function names of internal/core, which explains the
+-- rules. Capitalized fields are those of the Go types (see codec.go).
+--
+-- One run of the script is one transaction of one or more operations. It buffers
+-- every write until tx.commit, so an error of any kind changes nothing.
+
+local type, pairs, ipairs, min, max = type, pairs, ipairs, math.min, math.max
+local byte, find, sub = string.byte, string.find, string.sub
+
+local MAX_NUMBER = 2 ^ 53 - 1
+local MAX_CLAIM = 10000 -- queue.MaxClaim
+local MAX_BYTES = 64 * 2 ^ 20 -- MaxCallBytes
+
+-- Work is counted in records and index entries touched.
+local STEP_WORK = 20000 -- a script starts nothing new after this much
+local MAX_WORK = 1000000 -- an operation is refused after this much
+
+local tx = {}
+local Queue = {} -- the methods of core's queueTx
+Queue.__index = Queue
+local calls = {} -- the operations, by core.Call.Name
+
+-- refuse ends the operation with the error that Go builds from a name in
+-- core.Refusals or errors.go, and its arguments.
+local function refuse(...)
+  error({...})
+end
+
+-- catchAbort returns the refusal that f raised, or false and the result of f.
+local function catchAbort(f, ...)
+  local ok, result = pcall(f, ...)
+  if ok then return false, result end
+  if type(result) ~= 'table' or not result[1] then error(result, 0) end
+  return result
+end
+
+local work = 0
+
+local function spend(n)
+  work = work + n
+  if work > MAX_WORK then refuse('tooMuchWork') end
+end
+
+-- The undo log holds a function and its three arguments for each change.
+local undo, undoTop = {}, 0
+
+local function onRollback(f, a, b, c)
+  undo[undoTop + 1], undo[undoTop + 2], undo[undoTop + 3], undo[undoTop + 4] = f, a, b, c
+  undoTop = undoTop + 4
+end
+
+-- assign sets t[key] as a change of the transaction.
+local function assign(t, key, value)
+  onRollback(rawset, t, key, t[key])
+  t[key] = value
+end
+
+function tx.rollback(mark)
+  for i = undoTop, mark + 4, -4 do
+    undo[i - 3](undo[i - 2], undo[i - 1], undo[i])
+  end
+  undoTop = mark
+end
+
+function tx.revision()
+  return tx.header.Revision + (undoTop > 0 and 1 or 0)
+end
+
+-- Lua's own conversion of a number keeps only 14 digits.
+local function decimal(n)
+  return string.format('%.0f', n)
+end
+
+local function increment(n, what)
+  if n >= MAX_NUMBER then refuse('exhausted', what, n) end
+  return n + 1
+end
+
+-- newToken returns a new generation, nonce or payload name. It uses no stored
+-- counter, because a failover can set one back. The time tells two runs of one
+-- request apart, on the old primary and on the new.
+function tx.newToken()
+  if not tx.tokens then
+    tx.tokens, tx.tokenPrefix = 0, sub(redis.sha1hex(tx.random .. decimal(now)), 1, 24)
+  end
+  tx.tokens = tx.tokens + 1
+  return string.format('%s.%d', tx.tokenPrefix, tx.tokens - 1)
+end

@@ -1,0 +1,114 @@
+package redis
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+)
+
+// queuesPerStep is how many queues one script reads for a call that names none.
+const queuesPerStep = 500
+
+// scanPosition is the place in a scan of all queues. See lua/status.lua.
+type scanPosition struct {
+	After, Server    string
+	Deletions, Limit int
+}
+
+// scanStep is the result of one step of a scan, or of all steps together.
+type scanStep struct {
+	Found     string // the queue that the scan was looking for; nothing else is set
+	Status    queue.Status
+	Now, Next int64 // the server's time, and the next due time or 0
+
+	Position    scanPosition
+	Deleted     []string // since the previous step
+	First, More bool     // First also if the scan had to start again
+}
+
+// scan runs a read over many queues in steps. The result describes every queue
+// at the revision of the last step.
+func (r *runner) scan(ctx context.Context, name string, selection any, confirm bool) (scanStep, error) {
+	var step scanStep
+	var next int64
+	queues, repeated := map[string]queue.QueueStatus{}, 0
+	for {
+		// Take longer steps if queues change as fast as they are read.
+		step.Position.Limit = min(max(queuesPerStep, repeated), MaxBatch)
+		err := r.read(ctx, core.Call{Name: name, Args: []any{selection, step.Position}, Result: &step}, confirm)
+		if err != nil || step.Found != "" {
+			return scanStep{Found: step.Found}, err
+		}
+		if step.First {
+			clear(queues)
+		}
+		for _, name := range step.Deleted {
+			delete(queues, name)
+		}
+		for name, status := range step.Status.Queues {
+			if _, seen := queues[name]; seen {
+				repeated++
+			}
+			queues[name] = status
+		}
+		if step.Next != 0 && (next == 0 || step.Next < next) {
+			next = step.Next
+		}
+		if !step.More {
+			step.Status.Queues, step.Next = queues, next
+			return step, nil
+		}
+	}
+}
+
+func checkQueues(names []string) error {
+	if len(names) > MaxBatch {
+		return fmt.Errorf("%d queues are named, the limit is %d; name none to select all: %w", len(names), MaxBatch, queue.ErrTooLarge)
+	}
+	return core.CheckQueues(names)
+}
+
+// Status implements queue.Store. It reads the primary, and does not wait for
+// replicas as Wait does.
+func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+	if err := checkQueues(o.Queues); err != nil {
+		return queue.Status{}, err
+	}
+	all, err := s.r.scan(ctx, "status", o.Queues, false)
+	return all.Status, err
+}
+
+// Reap implements queue.Store. Leases end only by their deadline or by receipt.
+func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+	o, err := o.Checked()
+	if err = cmp.Or(err, checkQueues(o.Queues)); err != nil {
+		return nil, err
+	}
+	if o.Receipt == nil && len(o.Queues) == 0 {
+		if o.Queues, err = s.r.overdueQueues(ctx, o.Limit); len(o.Queues) == 0 {
+			return nil, err
+		}
+	}
+	o.Queues = slices.Compact(slices.Sorted(slices.Values(o.Queues)))
+	return s.operations.Reap(ctx, o)
+}
+
+// overdueQueues returns the queues with an expired lease, or at least the first
+// enough of them.
+func (r *runner) overdueQueues(ctx context.Context, enough int) (names []string, err error) {
+	type page struct {
+		Queues []string
+		Last   string
+	}
+	for p, more := (page{}), true; more && len(names) < enough; more = p.Last != "" {
+		if p, err = query[page](ctx, r, "overdueQueues", p.Last, queuesPerStep); err != nil {
+			return nil, err
+		}
+		names = append(names, p.Queues...)
+	}
+	return names, nil
+}
