@@ -11,7 +11,7 @@
 // One message is an enqueue, a claim and an ack of 512 bytes of JSON. The run
 // fails if a peer loses, alters or duplicates a message. The workloads v1 and
 // v1-tmpfs compare the mechanisms of the v1 store with each other.
-// HOLDFAST_REDIS_SERVER names the Redis or Valkey binary (default redis-server).
+// HOLDFAST_REDIS_SERVER overrides the valkey-server or redis-server in PATH.
 package main
 
 import (

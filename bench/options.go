@@ -21,6 +21,7 @@ type options struct {
 	dir       string
 	npm       string
 	out       string
+	profile   string
 	reps      int
 	size      load.Size
 	list      bool
@@ -35,6 +36,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	fs.StringVar(&o.dir, "dir", ".", "parent of the temporary directory; selects the filesystem to measure")
 	fs.StringVar(&o.npm, "package", defaultNpm(), "directory into which .ci/npm installed the npm packages")
 	fs.StringVar(&o.out, "out", "", "write the page to this file too")
+	fs.StringVar(&o.profile, "cpuprofile", "", "write a CPU profile to this file")
 	fs.IntVar(&o.reps, "reps", 5, "trials of each peer in each workload")
 	fs.IntVar(&o.size.Messages, "messages", 1000, "maximum messages per goroutine in a trial")
 	fs.DurationVar(&o.size.Limit, "limit", 250*time.Millisecond, "time limit of a trial, except end to end")

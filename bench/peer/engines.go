@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"example.com/holdfast/queue/sqlite"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -42,4 +43,26 @@ func (q *fileEngine) Verify(ctx context.Context) error {
 
 func (q *fileEngine) StateFile() string {
 	return filepath.Join(q.files.Dir(), ".fs-safe-queue-v2", "state.json")
+}
+
+// HoldfastSQLite returns a peer for the SQLite engine.
+func HoldfastSQLite() Peer {
+	return Peer{
+		Key: "holdfast-sqlite", Name: "Holdfast SQLite", Engine: "SQLite",
+		Config: "Package queue/sqlite (pure Go) with default options. Producers and worker share one Store, as on the file engine.",
+		Open:   openSQLiteEngine, HasWorker: true,
+	}
+}
+
+type sqliteEngine struct {
+	holdfastQueue
+	Verifier
+}
+
+func openSQLiteEngine(ctx context.Context, dir string) (Queue, error) {
+	s, err := sqlite.OpenOrCreate(ctx, filepath.Join(dir, "queue.db"), nil)
+	if err != nil {
+		return nil, err
+	}
+	return &sqliteEngine{holdfastQueue{s}, s}, nil
 }

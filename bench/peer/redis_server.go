@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"example.com/holdfast/internal/crashtest/redistest"
 )
 
 // redisSettings are passed to the server and read back by every peer. An AOF
@@ -28,18 +30,18 @@ var redisSettings = map[string]string{
 // poolSize allows a connection for every goroutine.
 const poolSize = 256
 
-func redisBinary() string { return cmp.Or(os.Getenv("HOLDFAST_REDIS_SERVER"), "redis-server") }
+var redisBinary, errNoRedis = redistest.Binary()
 
 func redisMissing() string {
-	if _, err := exec.LookPath(redisBinary()); err != nil {
-		return "no server; install redis-server or set HOLDFAST_REDIS_SERVER"
+	if errNoRedis != nil {
+		return errNoRedis.Error()
 	}
 	return ""
 }
 
 // RedisVersion returns the server's name and version.
 func RedisVersion() string {
-	out, err := exec.Command(redisBinary(), "--version").Output()
+	out, err := exec.Command(redisBinary, "--version").Output()
 	if err != nil {
 		return "not installed"
 	}
@@ -96,7 +98,7 @@ func (s *redisServer) start(ctx context.Context, socket string) error {
 	for name, value := range redisSettings {
 		args = append(args, "--"+name, value)
 	}
-	cmd := exec.Command(redisBinary(), args...)
+	cmd := exec.Command(redisBinary, args...)
 	cmd.Stderr = os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // shield the server from Ctrl-C
 	if err := cmd.Start(); err != nil {
