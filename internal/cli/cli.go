@@ -39,6 +39,7 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 // Run executes a command line in sess and returns the exit code. Unlike Main,
 // it installs no signal handlers.
 func Run(ctx context.Context, sess *session.Session, args []string) int {
+	sess.Args = args
 	root := newRoot(sess)
 	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
@@ -68,12 +69,24 @@ func Run(ctx context.Context, sess *session.Session, args []string) int {
 func newRoot(sess *session.Session) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "holdfast",
-		Short: "A durable JSON queue on the local filesystem",
-		Long: `A durable JSON queue on the local filesystem.
+		Short: "A durable JSON queue on plain files, SQLite, or Redis and Valkey",
+		Long: `A durable JSON queue on plain files, SQLite, or Redis and Valkey.
+
+The store is the one of --store or --dir, else of HOLDFAST_STORE, else of HOLDFAST_DIR,
+else the current directory. A store URL is one of these; write rediss for TLS:
+
+  PATH
+  sqlite:PATH
+  redis://[USER:PASSWORD@]HOST[:PORT][/DB][?store=NAME]
+  redis+sentinel://HOST:PORT,HOST:PORT?primary=NAME&replicas=N
+  redis+cluster://HOST:PORT,HOST:PORT?replicas=N
+
+Put a URL with a password in HOLDFAST_STORE: other users can see a command line.
 
 Exit codes: 0 done; 1 nothing there; 2 usage, bad ID or payload; 3 the store
-needs the operator; 4 I/O; 5 refused. A call with several operands does all it
-can and exits with the worst, in this order: 3, 4, 2, 5, 1, 0.
+needs the operator; 4 I/O or an unreachable server; 5 refused. A call with
+several operands does all it can and exits with the worst, in this order:
+3, 4, 2, 5, 1, 0.
 
 Commands that look take any part of an ID or failed name that begins or ends only
 one, and say which it is. Load, reprocess and failed purge take the whole name, or at
@@ -83,7 +96,7 @@ characters of the generation's token and the whole attempt, as in u4uxfcv2.0:1.`
 		SilenceUsage:  true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
 			sess.Command, sess.Started = cmd.CommandPath(), true
-			return sess.ResolveDir()
+			return selectStore(sess, cmd)
 		},
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 	}
@@ -91,7 +104,8 @@ characters of the generation's token and the whole attempt, as in u4uxfcv2.0:1.`
 	root.SetOut(sess.Out)
 	root.SetErr(sess.Stderr)
 	flags := root.PersistentFlags()
-	flags.StringVar(&sess.DirFlag, "dir", "", "the store's directory (default: HOLDFAST_DIR, else the current directory)")
+	flags.StringVar(&sess.StoreFlag, "store", "", "the store's `URL`: a directory, sqlite:PATH or redis://HOST (default: HOLDFAST_STORE, HOLDFAST_DIR or the current directory)")
+	flags.StringVar(&sess.DirFlag, "dir", "", "the directory of a file store, in place of --store")
 	flags.BoolVar(&sess.JSON, "json", false, "write one JSON line per result, and errors as JSON lines to stderr")
 	flags.BoolVar(&sess.AllowUnsafeRoot, "allow-unsafe-root", false, "accept a directory that others own or can write to; files that another user makes in it may lock the owner out")
 	root.AddCommand(
@@ -136,6 +150,7 @@ characters of the generation's token and the whole attempt, as in u4uxfcv2.0:1.`
 		versionCommand(sess),
 	)
 	usageOnBadArgs(root)
+	markFileOnly(root)
 	completeNames(sess, root)
 	return root
 }

@@ -20,8 +20,8 @@ func completionCommand(sess *session.Session) *cobra.Command {
   fish        holdfast completion fish > ~/.config/fish/completions/holdfast.fish
   powershell  holdfast completion powershell | Out-String | Invoke-Expression
 
-Commands, flags and their fixed values are completed, and from the store that --dir or
-HOLDFAST_DIR names: queues, IDs for show and load, and names of failed messages. The
+Commands, flags and their fixed values are completed, and from the selected
+store: queues, IDs for show and load, and names of failed messages. The
 store is only looked at, without waiting; where that fails nothing is offered.`,
 		ValidArgs: shells,
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),

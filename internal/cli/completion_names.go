@@ -100,7 +100,7 @@ func complete(sess *session.Session, o operandSpec) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, word string) ([]string, cobra.ShellCompDirective) {
 		const done = cobra.ShellCompDirectiveNoFileComp
 		at := min(len(args), len(o.sources)-1)
-		if len(args) >= len(o.sources) && !o.variadic || sess.ResolveDir() != nil {
+		if len(args) >= len(o.sources) && !o.variadic || sess.Locate() != nil {
 			return nil, done
 		}
 		t := completionInput{args: args, word: word}
@@ -109,10 +109,8 @@ func complete(sess *session.Session, o operandSpec) cobra.CompletionFunc {
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), sess.CompletionTimeout)
 		defer cancel()
-		look := sess.ReadOptions()
-		look.ReadLockTimeout = completionLockTimeout
 		var names []string
-		err := session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, look, func(s session.Store) (err error) {
+		err := sess.ReadWithin(ctx, completionLockTimeout, func(s session.Store) (err error) {
 			names, err = o.sources[at](ctx, s, t)
 			return err
 		})

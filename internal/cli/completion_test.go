@@ -86,7 +86,7 @@ func TestCompletionIsSilent(t *testing.T) {
 		"no directory": {T: t, Dir: filepath.Join(empty, "none")},
 		"no store":     {T: t, Dir: empty},
 		"corrupt":      {T: t, Dir: broken},
-		"refused": {T: t, Dir: empty, Engine: &session.Engine{OpenReadOnly: func(context.Context, string, *holdfast.Options) (session.Store, error) {
+		"refused": {T: t, Dir: empty, Engine: &session.Engine{OpenReadOnly: func(context.Context, string, *holdfast.Options) (session.FileStore, error) {
 			return nil, errors.New("refused")
 		}}},
 	} {

@@ -77,7 +77,7 @@ func TestHints(t *testing.T) {
 		{s, []string{"pause"}, clierr.ExitUsage, "holdfast: usage: holdfast pause QUEUE...; run: holdfast pause --help\n"},
 		{s, []string{"enqueue", "mail", "1", "--delay", "1m", "--at", "2026-01-31T08:00:00Z"}, clierr.ExitUsage, "holdfast: give --delay or --at, not both; run: holdfast enqueue --help\n"},
 		{s, []string{"enqueue", "mail", "1", "--key", ""}, clierr.ExitUsage, "--key is empty: leave it out for none; run: holdfast enqueue --help\n"},
-		{s, []string{"stat"}, clierr.ExitUsage, "holdfast: unknown command \"stat\"; did you mean status?; run: holdfast --help\n"},
+		{s, []string{"stat"}, clierr.ExitUsage, "holdfast: unknown command \"stat\"; did you mean status? Run: holdfast --help\n"},
 		{s, []string{"xyzzy"}, clierr.ExitUsage, "holdfast: unknown command \"xyzzy\"; run: holdfast --help\n"},
 		{s, []string{"enqueue", "mail", "--ndjson", "--id", "m"}, clierr.ExitUsage, "; run: holdfast enqueue --help\n"},
 		{s, []string{"enqueue", "mail", "--ndjson", "--if-exists", "keep"}, clierr.ExitUsage, "; run: holdfast enqueue --help\n"},

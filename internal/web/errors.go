@@ -43,7 +43,9 @@ func statusOf(code string, exit int) int {
 		return http.StatusRequestEntityTooLarge
 	case "full":
 		return http.StatusInsufficientStorage
-	case "cancelled", "timed_out", "closed":
+	case "unsupported":
+		return http.StatusNotImplemented
+	case "cancelled", "timed_out", "closed", "unavailable":
 		return http.StatusServiceUnavailable
 	}
 	if status, ok := statuses[exit]; ok {

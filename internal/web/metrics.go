@@ -145,9 +145,11 @@ func (c collector) collect(out chan<- prometheus.Metric) {
 			out <- m.of(l.status.Queues[name], name)
 		}
 	}
-	stats := c.s.Store.Stats()
-	for _, m := range handleMetrics {
-		out <- m.of(stats)
+	if file, ok := c.s.Store.(fileStore); ok {
+		stats := file.Stats()
+		for _, m := range handleMetrics {
+			out <- m.of(stats)
+		}
 	}
 }
 

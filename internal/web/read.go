@@ -4,6 +4,8 @@ package web
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -29,7 +31,12 @@ func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err er
 			return out, err
 		}
 	}
-	st, err := s.Store.Inspect(ctx, holdfast.InspectOptions{Queues: in.Queues})
+	var st holdfast.Inspection
+	if file, ok := s.Store.(fileStore); ok {
+		st, err = file.Inspect(ctx, holdfast.InspectOptions{Queues: in.Queues})
+	} else {
+		st.Status, err = s.Store.Status(ctx, queue.StatusOptions{Queues: in.Queues})
+	}
 	if err != nil {
 		return out, err
 	}
@@ -147,5 +154,9 @@ func statsOf(s holdfast.Stats) statsLine {
 }
 
 func stats(_ context.Context, s *Server, _ nothing) (statsLine, error) {
-	return statsOf(s.Store.Stats()), nil
+	file, ok := s.Store.(fileStore)
+	if !ok {
+		return statsLine{}, fmt.Errorf("handle statistics are for the file engine only: %w", errors.ErrUnsupported)
+	}
+	return statsOf(file.Stats()), nil
 }

@@ -25,5 +25,5 @@ var routes = []route{
 	get("/v1/message", "The live generations of one ID, the older first, with payloads.", message),
 	get("/v1/failed", "Failed messages of a namespace in order of their names, without payloads.", failed),
 	get("/v1/failed-message", "One failed message, with its payload.", failedMessage),
-	get("/v1/stats", "What the server's handle did since it was opened.", stats),
+	get("/v1/stats", "What the server's handle did since it was opened. File engine only.", stats),
 }

@@ -23,6 +23,10 @@ type Store interface {
 	queue.Store
 	queue.Resolver
 	ID() string
+}
+
+// A fileStore is a Store that also reports the details of the file engine.
+type fileStore interface {
 	Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error)
 	Stats() holdfast.Stats
 }

@@ -43,7 +43,7 @@ store; until the copy is done, nothing is collected.`,
 			}
 			o := sess.ReadOptions()
 			o.ReadLockTimeout = 0 // wait for the lock: copy only confirmed state
-			return session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.Store) error {
+			return session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.FileStore) error {
 				var b holdfast.BackupOptions
 				var finish func()
 				b.Progress, finish = sess.Progress()
@@ -66,7 +66,7 @@ store; until the copy is done, nothing is collected.`,
 
 // backupStream writes a tar backup to stdout. A write error is reported as an
 // incomplete backup, not as a problem with the store.
-func backupStream(ctx context.Context, sess *session.Session, s session.Store, o holdfast.BackupOptions) (holdfast.BackupReport, error) {
+func backupStream(ctx context.Context, sess *session.Session, s session.FileStore, o holdfast.BackupOptions) (holdfast.BackupReport, error) {
 	out := &errorWriter{w: sess.Stdout}
 	w := bufio.NewWriterSize(out, 64<<10)
 	r, err := s.BackupTar(ctx, w, o)
@@ -101,7 +101,7 @@ func (f *errorWriter) Write(b []byte) (int, error) {
 func explainBackupError(err error, to string) error {
 	switch {
 	case errors.Is(err, queue.ErrDamaged):
-		return clierr.With(err, clierr.Details{Run: "holdfast verify --dir {dir}"})
+		return clierr.With(err, clierr.Details{Run: "holdfast verify {store}"})
 	case errors.Is(err, fs.ErrNotExist) && to != "-":
 		return clierr.With(err, clierr.Details{Advice: "make the directory that it is to lie in first", Path: to})
 	case to != "-" && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)):

@@ -50,7 +50,7 @@ func collect(ctx context.Context, sess *session.Session, s session.Store, o hold
 			fmt.Fprintf(sess.Stderr, "\r%d of %d examined, %d bytes to free so far\x1b[K", r.Examined, r.Total, r.Bytes+r.TempBytes)
 		}
 	}
-	r, err := s.Collect(ctx, o)
+	r, err := s.(session.FileStore).Collect(ctx, o)
 	if o.Progress != nil {
 		fmt.Fprint(sess.Stderr, "\r\x1b[K")
 	}

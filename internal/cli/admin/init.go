@@ -3,11 +3,13 @@
 package admin
 
 import (
+	"context"
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue/storeurl"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -17,9 +19,11 @@ func InitCommand(sess *session.Session) *cobra.Command {
 	var onDeadOwner string
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Create a store in an empty directory",
-		Long: `Create a store in the directory, which is made if it is missing and else must be
-empty and yours alone (mode 0700).
+		Short: "Create a store",
+		Long: `Create a store. The directory of a file store is made if it is missing, and else
+must be empty and yours alone (mode 0700). A SQLite database is created if it is
+missing. A Redis or Valkey server must be running, with appendonly yes, appendfsync
+always and maxmemory-policy noeviction.
 
 --on-dead-owner is what a program does when it finds that another was killed
 inside a commit: stop, until "holdfast recover" is run; or recover, which is that
@@ -27,6 +31,9 @@ consent given in advance. Without the flag it is stop, and recover under Termux,
 where Android kills programs at will. "holdfast set" changes it later.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !sess.IsFile() {
+				return sess.ExplainMissingParent(initDatabase(cmd.Context(), sess))
+			}
 			o := sess.Options()
 			why := ""
 			switch onDeadOwner {
@@ -44,7 +51,7 @@ where Android kills programs at will. "holdfast set" changes it later.`,
 			if resume {
 				create, verb = sess.Engine.Resume, "finished creating"
 			}
-			return sess.ExplainMissingParent(session.Use(cmd.Context(), create, sess.Dir, o, func(s session.Store) error {
+			return sess.ExplainMissingParent(session.Use(cmd.Context(), create, sess.Dir, o, func(s session.FileStore) error {
 				sess.RecordChange(verb, "a store in "+sess.Dir)
 				if sess.JSON {
 					sess.PrintJSON(struct {
@@ -64,4 +71,17 @@ where Android kills programs at will. "holdfast set" changes it later.`,
 	cmd.Flags().BoolVar(&resume, "resume", false, "finish a creation that was interrupted")
 	cmd.Flags().StringVar(&onDeadOwner, "on-dead-owner", "", "stop or recover")
 	return cmd
+}
+
+// initDatabase creates a SQLite or Redis store.
+func initDatabase(ctx context.Context, sess *session.Session) error {
+	return session.Use(ctx, storeurl.Create, sess.URL.Raw(), nil, func(s session.Store) error {
+		sess.RecordChange("created", "a store in "+sess.Location())
+		if sess.JSON {
+			sess.PrintJSON(map[string]string{"url": sess.Location(), "store": s.ID()})
+		} else {
+			sess.Printf("created a store in %s\n", display.Printable(sess.Location()))
+		}
+		return nil
+	})
 }

@@ -24,7 +24,7 @@ recover, nothing is changed.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
 			return sess.WithChange(ctx, func(s session.Store) error {
-				r, err := s.Recover(ctx)
+				r, err := s.(session.FileStore).Recover(ctx)
 				if err != nil {
 					return err
 				}

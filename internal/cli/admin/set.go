@@ -23,7 +23,7 @@ func SetCommand(sess *session.Session) *cobra.Command {
 		Long: `Show the settings that are kept in the store, or change them.
 
 on_dead_owner=stop|recover  what a program does when it finds that another was
-                            killed inside a commit
+                            killed inside a commit (file engine only)
 
 With --queue those of one queue:
 
@@ -35,9 +35,12 @@ failed_namespace=NAME       where messages of the queue that fail from now on ar
 			if cmd.Flags().Changed("queue") {
 				return setQueue(ctx, sess, name, args)
 			}
+			if err := sess.RequireFile("set without --queue"); err != nil {
+				return err
+			}
 			if len(args) == 0 {
 				return sess.WithReadOnly(ctx, func(s session.Store) error {
-					set, err := s.Settings(ctx)
+					set, err := s.(session.FileStore).Settings(ctx)
 					if err == nil {
 						printSettings(sess, set)
 					}
@@ -50,7 +53,7 @@ failed_namespace=NAME       where messages of the queue that fail from now on ar
 				}
 			}
 			return sess.WithChange(ctx, func(s session.Store) error {
-				set, err := s.Settings(ctx)
+				set, err := s.(session.FileStore).Settings(ctx)
 				if err != nil {
 					return err
 				}
@@ -59,7 +62,7 @@ failed_namespace=NAME       where messages of the queue that fail from now on ar
 						return err
 					}
 				}
-				if _, err := session.Resolve(ctx, s, s.Set(ctx, set)); err != nil {
+				if _, err := session.Resolve(ctx, s, s.(session.FileStore).Set(ctx, set)); err != nil {
 					return err
 				}
 				sess.RecordChange("set", "on_dead_owner="+string(set.OnDeadOwner))

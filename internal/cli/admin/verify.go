@@ -4,6 +4,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/cli/status"
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -31,10 +33,15 @@ state, index, payload, counters, file or lock.
 
 Work goes on meanwhile: what is told is true of one revision, the one that is named.
 
+On SQLite and Redis it stops at the first fault, and reads the counts after the check.
+
 Exit codes: 0, no fault; 3, faults, or no store to look at; 4, the looking failed, which
 says nothing about the store; 2, usage.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !sess.IsFile() {
+				return verifyDatabase(cmd.Context(), sess)
+			}
 			o := sess.ReadOptions()
 			var finish func()
 			v.Progress, finish = sess.Progress()
@@ -112,3 +119,59 @@ func printReport(ctx context.Context, sess *session.Session, r holdfast.Report) 
 
 // wasReadable reports whether verify could read the store's state.
 func wasReadable(r holdfast.Report) bool { return r.OK || r.Store != "" }
+
+// A verifier is a store that returns its first fault as an error.
+type verifier interface{ Verify(context.Context) error }
+
+// verifyDatabase checks a SQLite or Redis store. Its JSON output has the fields
+// of holdfast.Report that do not describe files.
+func verifyDatabase(ctx context.Context, sess *session.Session) error {
+	var r struct {
+		OK         bool             `json:"ok"`
+		Faults     []holdfast.Fault `json:"faults"`
+		Store      string           `json:"store"`
+		Revision   uint64           `json:"revision"`
+		Confirmed  bool             `json:"settled"`
+		Messages   uint64           `json:"messages"`
+		Processing uint64           `json:"processing"`
+		Overdue    uint64           `json:"overdue"`
+		Failed     uint64           `json:"failed"`
+	}
+	err := sess.WithReadOnly(ctx, func(s session.Store) error {
+		r.Store = s.ID()
+		if err := s.(verifier).Verify(ctx); err != nil {
+			return err
+		}
+		st, err := s.Status(ctx, queue.StatusOptions{})
+		r.Revision, r.Confirmed = st.Revision, st.Confirmed
+		for _, q := range st.Queues {
+			r.Messages += q.Unacked()
+			r.Processing += q.Processing
+			r.Overdue += q.Overdue
+			r.Failed += q.Failed
+		}
+		return err
+	})
+	switch {
+	case err == nil:
+		r.OK, r.Faults = true, []holdfast.Fault{}
+	case errors.Is(err, queue.ErrDamaged):
+		r.Faults = []holdfast.Fault{{Code: "payload", Reason: err.Error()}}
+	case errors.Is(err, queue.ErrCorrupt):
+		r.Faults = []holdfast.Fault{{Code: "state", Reason: err.Error()}}
+	default:
+		return err
+	}
+	switch {
+	case sess.JSON:
+		sess.PrintJSON(r)
+	case r.OK:
+		sess.Printf("ok: %s, %d failed; revision %d\n", display.Plural(int64(r.Messages), "message"), r.Failed, r.Revision)
+	default:
+		sess.Printf("fault %s: %s\n", r.Faults[0].Code, display.Printable(r.Faults[0].Reason))
+	}
+	if !r.OK {
+		return clierr.ErrFaults
+	}
+	return nil
+}

@@ -17,9 +17,11 @@ import (
 )
 
 // A Kind maps a sentinel error to its stable JSON code, its exit code and a
-// suggested command, if any. Next may contain the placeholders {dir}, {queue},
-// {id}, {receipt}, {name} and {command}; if one has no value, FallbackCommand
-// is used instead. {space} expands to a --namespace flag or to nothing.
+// suggested command, if any. Next may contain the placeholders {queue}, {id},
+// {receipt}, {name} and {command}; if one has no value, FallbackCommand is used
+// instead. {store} expands to a --dir or --store flag, and {space} to a
+// --namespace flag or to nothing. A command with {dir}, the store's directory,
+// is suggested for the file engine only.
 type Kind struct {
 	Err  error
 	Code string
@@ -28,14 +30,14 @@ type Kind struct {
 }
 
 // FallbackCommand is suggested when no more specific command applies.
-const FallbackCommand = "holdfast status --dir {dir}"
+const FallbackCommand = "holdfast status {store}"
 
 // Kinds lists every sentinel, most specific first. The first match wins, and
 // IOKind is the default.
 var Kinds = []Kind{
 	{ErrUsage, "usage", ExitUsage, "{command} --help"},
 	{web.ErrAddress, "address", ExitUsage, "{command} --help"},
-	{ErrAmbiguous, "ambiguous", ExitUsage, "holdfast ls {queue} --dir {dir}"},
+	{ErrAmbiguous, "ambiguous", ExitUsage, "holdfast ls {queue} {store}"},
 	{ErrDemo, "demo", ExitOperator, "holdfast demo --keep"},
 	{ErrFaults, "faults", ExitOperator, ""},
 	{ErrUnfit, "unfit", ExitOperator, "df {dir}"},
@@ -49,9 +51,9 @@ var Kinds = []Kind{
 	{ErrJournal, "journal", ExitRefused, "{command} --help"},
 	{ErrNoDirectory, "no_directory", ExitRefused, "mkdir -m 700 -p {dir}"},
 	{ErrDeclined, "declined", ExitRefused, ""},
-	{ErrEmpty, "empty", ExitNothing, "holdfast status {queue} --dir {dir}"},
+	{ErrEmpty, "empty", ExitNothing, "holdfast status {queue} {store}"},
 	{errNothing, "nothing", ExitNothing, FallbackCommand},
-	{ErrTimedOut, "timed_out", ExitNothing, "holdfast status {queue} --dir {dir}"},
+	{ErrTimedOut, "timed_out", ExitNothing, "holdfast status {queue} {store}"},
 
 	// Import errors precede the errors they wrap. Package importv1 overrides most
 	// of these commands.
@@ -59,9 +61,9 @@ var Kinds = []Kind{
 	{migrate.ErrLocked, "v1_locked", ExitOperator, "{command} --help"},
 	{migrate.ErrAmbiguous, "v1_ambiguous", ExitOperator, "{command} --help"},
 	{migrate.ErrUnimportable, "unimportable", ExitUsage, "{command} --help"},
-	{migrate.ErrTaken, "ids_taken", ExitRefused, "holdfast ls {queue} --dir {dir}"},
+	{migrate.ErrTaken, "ids_taken", ExitRefused, "holdfast ls {queue} {store}"},
 	{migrate.ErrOtherImport, "other_import", ExitRefused, FallbackCommand},
-	{migrate.ErrClosedSource, "closed_source", ExitRefused, "holdfast status {queue} --dir {dir}"},
+	{migrate.ErrClosedSource, "closed_source", ExitRefused, "holdfast status {queue} {store}"},
 	{migrate.ErrOtherRole, "other_role", ExitRefused, "{command} --help"},
 	{migrate.ErrFailedTaken, "failed_taken", ExitRefused, "{command} --help"},
 	{migrate.ErrSwapped, "swapped", ExitUsage, "{command} --help"},
@@ -75,7 +77,7 @@ var Kinds = []Kind{
 	{queue.ErrUncertain, "uncertain", ExitOperator, "holdfast recover --dir {dir}"},
 	{queue.ErrUnresolved, "unresolved", ExitOperator, FallbackCommand},
 	{holdfast.ErrStaleLock, "stale_lock", ExitOperator, "holdfast recover --dir {dir}"},
-	{queue.ErrNoStore, "no_store", ExitOperator, "holdfast init --dir {dir}"}, // refined by Session.Report
+	{queue.ErrNoStore, "no_store", ExitOperator, "holdfast init {store}"}, // refined by Session.Report
 	{holdfast.ErrInterruptedInit, "interrupted_init", ExitOperator, "holdfast init --resume --dir {dir}"},
 	{holdfast.ErrInterruptedRestore, "interrupted_restore", ExitOperator, "rm -r {dir}/.fs-safe-queue-v2.restoring"},
 	{holdfast.ErrBackup, "bad_copy", ExitRefused, ""}, // only another backup helps
@@ -93,28 +95,28 @@ var Kinds = []Kind{
 	{holdfast.ErrFilesystem, "unsupported_filesystem", ExitRefused, "df {dir}"},
 	{holdfast.ErrDeferred, "deferred", ExitRefused, "holdfast collect --dir {dir}"},
 	{queue.ErrReadOnly, "read_only", ExitRefused, FallbackCommand},
-	{holdfast.ErrImporting, "importing", ExitRefused, "holdfast status {queue} --dir {dir}"},
-	{holdfast.ErrNotImporting, "not_importing", ExitRefused, "holdfast status {queue} --dir {dir}"},
+	{holdfast.ErrImporting, "importing", ExitRefused, "holdfast status {queue} {store}"},
+	{holdfast.ErrNotImporting, "not_importing", ExitRefused, "holdfast status {queue} {store}"},
 
 	{queue.ErrInvalidName, "invalid_name", ExitUsage, "{command} --help"},
 	{queue.ErrInvalidPayload, "invalid_payload", ExitUsage, "{command} --help"},
-	{queue.ErrInvalidReceipt, "invalid_receipt", ExitUsage, "holdfast ls {queue} --dir {dir}"},
+	{queue.ErrInvalidReceipt, "invalid_receipt", ExitUsage, "holdfast ls {queue} {store}"},
 	{queue.ErrTooLarge, "too_large", ExitUsage, "{command} --help"},
 	{queue.ErrInvalid, "invalid", ExitUsage, "{command} --help"},
-	{queue.ErrDuplicate, "duplicate", ExitRefused, "holdfast show {queue} {id} --dir {dir}"},
+	{queue.ErrDuplicate, "duplicate", ExitRefused, "holdfast show {queue} {id} {store}"},
 	{queue.ErrFull, "full", ExitRefused, "holdfast collect --dir {dir}"},
 
-	{queue.ErrNotFound, "not_found", ExitNothing, "holdfast ls {queue} --dir {dir}"},
-	{queue.ErrLeased, "leased", ExitRefused, "holdfast show {queue} {id} --dir {dir}"},
-	{queue.ErrDamaged, "damaged", ExitRefused, "holdfast failed show {name}{space} --dir {dir}"},
+	{queue.ErrNotFound, "not_found", ExitNothing, "holdfast ls {queue} {store}"},
+	{queue.ErrLeased, "leased", ExitRefused, "holdfast show {queue} {id} {store}"},
+	{queue.ErrDamaged, "damaged", ExitRefused, "holdfast failed show {name}{space} {store}"},
 
-	{queue.ErrStale, "stale", ExitRefused, "holdfast show {queue} {id} --dir {dir}"},
-	{queue.ErrGone, "gone", ExitRefused, "holdfast status {queue} --dir {dir}"},
-	{queue.ErrLost, "lost", ExitRefused, "holdfast status {queue} --dir {dir}"},
+	{queue.ErrStale, "stale", ExitRefused, "holdfast show {queue} {id} {store}"},
+	{queue.ErrGone, "gone", ExitRefused, "holdfast status {queue} {store}"},
+	{queue.ErrLost, "lost", ExitRefused, "holdfast status {queue} {store}"},
 
-	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast failed show {name}{space} --dir {dir}"},
-	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast failed ls{space} --dir {dir}"},
-	{queue.ErrInFlight, "in_flight", ExitRefused, "holdfast show {queue} {id} --dir {dir}"},
+	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast failed show {name}{space} {store}"},
+	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast failed ls{space} {store}"},
+	{queue.ErrInFlight, "in_flight", ExitRefused, "holdfast show {queue} {id} {store}"},
 
 	// Errors from v1. The codes follow the npm package where it has one.
 	{v1.ErrSourceBusy, "v1_busy", ExitRefused, FallbackCommand},
@@ -139,14 +141,14 @@ var Kinds = []Kind{
 
 	{queue.ErrNeedsOperator, "needs_operator", ExitOperator, FallbackCommand},
 	{queue.ErrClosed, "closed", ExitIO, FallbackCommand},
-	{errors.ErrUnsupported, "unsupported", ExitRefused, "holdfast --help"},
+	{errors.ErrUnsupported, "unsupported", ExitRefused, "{command} --help"},
 	{context.Canceled, "cancelled", ExitIO, ""},
 	{context.DeadlineExceeded, "timed_out", ExitNothing, FallbackCommand},
 	{fs.ErrPermission, "io", ExitIO, "ls -ld {dir}"},
 }
 
 // IOKind is the kind of an error that wraps no known sentinel.
-var IOKind = Kind{nil, "io", ExitIO, "holdfast verify --dir {dir}"}
+var IOKind = Kind{nil, "io", ExitIO, "holdfast verify {store}"}
 
 // KindOf classifies err.
 func KindOf(err error) Kind {

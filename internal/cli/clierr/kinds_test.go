@@ -111,6 +111,8 @@ func TestErrorCodesArePinned(t *testing.T) {
 		{queue.ErrFailedExists, "failed_exists", 5},
 		{queue.ErrNotFailed, "not_failed", 1},
 		{queue.ErrInFlight, "in_flight", 5},
+		{queue.ErrDenied, "denied", 3},
+		{queue.ErrUnavailable, "unavailable", 4},
 		{queue.ErrClosed, "closed", 4},
 		{errors.ErrUnsupported, "unsupported", 5},
 		{context.Canceled, "cancelled", 4},
@@ -141,7 +143,7 @@ func TestEverySentinelHasACode(t *testing.T) {
 			}
 			for _, name := range sentinels(t, file) {
 				found++
-				if !regexp.MustCompile(`\b` + pkg + `\.` + name + `\b`).Match(table) {
+				if !regexp.MustCompile(`\b(` + strings.Replace(pkg, "holdfast", "holdfast|queue", 1) + `)\.` + name + `\b`).Match(table) {
 					t.Errorf("%s.%s has no line in kinds", pkg, name)
 				}
 			}

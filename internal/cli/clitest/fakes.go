@@ -16,7 +16,7 @@ import (
 // A FakeStore accepts batches and records their sizes. Methods that it does not
 // implement panic.
 type FakeStore struct {
-	session.Store
+	session.FileStore
 	Batches  []int // messages per accepted batch
 	MaxBytes int
 
@@ -64,13 +64,13 @@ func (f *FakeStore) Accepted() (n int) {
 }
 
 // EngineFor returns an engine that always opens s.
-func EngineFor(s session.Store) *session.Engine {
-	open := func(context.Context, string, *holdfast.Options) (session.Store, error) { return s, nil }
+func EngineFor(s session.FileStore) *session.Engine {
+	open := func(context.Context, string, *holdfast.Options) (session.FileStore, error) { return s, nil }
 	return &session.Engine{Create: open, Resume: open, Open: open, OpenReadOnly: open}
 }
 
 // An OverdueStore has nothing due, and two leases past their deadline.
-type OverdueStore struct{ session.Store }
+type OverdueStore struct{ session.FileStore }
 
 func (*OverdueStore) Close() error { return nil }
 
@@ -88,7 +88,7 @@ func (*OverdueStore) List(context.Context, string, queue.ListOptions) (queue.Pag
 
 // A UnconfirmedStore reports an empty queue with an unconfirmed status.
 type UnconfirmedStore struct {
-	session.Store
+	session.FileStore
 	Owner  *holdfast.Owner
 	Config holdfast.Settings
 }
@@ -116,7 +116,7 @@ func (l *UnconfirmedStore) Close() error { return nil }
 
 // An AckStore blocks acks on Gate until Together of them are in flight.
 type AckStore struct {
-	session.Store
+	session.FileStore
 	mu              sync.Mutex
 	flying, Peak    int
 	Together, total int

@@ -81,7 +81,7 @@ func reapExpired(ctx context.Context, sess *session.Session, o queue.ReapOptions
 			}
 			return clierr.Nothingf("no lease is over%s", where)
 		case o.Limit:
-			sess.Note("more", "there may be more; run: holdfast %s --dir %s", strings.Join(append([]string{"reap"}, o.Queues...), " "), display.ShellQuote(sess.Dir))
+			sess.Note("more", "there may be more; run: holdfast %s %s", strings.Join(append([]string{"reap"}, o.Queues...), " "), sess.StoreArgs())
 		}
 		return nil
 	})

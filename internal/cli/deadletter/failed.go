@@ -178,7 +178,7 @@ func resolveNamespace(ctx context.Context, sess *session.Session, s session.Stor
 	}
 	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
 		if space := st.Queues[name].FailedNamespace; space != "" {
-			sess.Note("namespace", "those of %s are in the namespace %s; run: holdfast failed ls %s --dir %s", name, space, name, display.ShellQuote(sess.Dir))
+			sess.Note("namespace", "those of %s are in the namespace %s; run: holdfast failed ls %s %s", name, space, name, sess.StoreArgs())
 		}
 	}
 	return nil

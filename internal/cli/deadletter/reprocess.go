@@ -116,7 +116,7 @@ func reprocessMatching(ctx context.Context, sess *session.Session, s session.Sto
 	default:
 		err = clierr.Nothingf("no failed message has %q in its name, its ID or its last error", f.match)
 	}
-	return clierr.With(err, clierr.Details{Namespace: f.from.Namespace, Run: "holdfast failed ls{space} --dir {dir}"})
+	return clierr.With(err, clierr.Details{Namespace: f.from.Namespace, Run: "holdfast failed ls{space} {store}"})
 }
 
 // reprocess returns the failed message e to its queue.

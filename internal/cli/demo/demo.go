@@ -74,8 +74,8 @@ in the current directory, and removed at the end.`,
 // demoRoot creates the temporary directory. It tries several parents: the
 // system default is unusable on Android, and TMPDIR may be unset or read-only.
 func demoRoot(sess *session.Session) (string, error) {
-	places := []string{sess.DirFlag}
-	if sess.DirFlag == "" {
+	places := []string{sess.Dir}
+	if sess.Dir == "" {
 		places = []string{sess.Env("TMPDIR"), os.TempDir(), "."}
 		if runtime.GOOS == "android" {
 			places[1] = ""
@@ -98,7 +98,7 @@ func demoRoot(sess *session.Session) (string, error) {
 // A demo holds the state of one run.
 type demo struct {
 	sess   *session.Session
-	s      session.Store
+	s      session.FileStore
 	ledger *ledger
 	result demoResult
 }
@@ -135,7 +135,7 @@ func (d *demo) run(ctx context.Context) error {
 	begun := time.Now()
 	o := d.sess.Options()
 	o.OnDeadOwner = holdfast.Stop // so that the demo can show what the operator sees
-	return session.Use(ctx, d.sess.Engine.Create, d.sess.Dir, o, func(s session.Store) error {
+	return session.Use(ctx, d.sess.Engine.Create, d.sess.Dir, o, func(s session.FileStore) error {
 		d.s = s
 		for _, act := range []func(context.Context) error{d.fill, d.kill, d.recover, d.takeOver, d.finish, d.verify} {
 			if err := act(ctx); err != nil {

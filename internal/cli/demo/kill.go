@@ -134,7 +134,7 @@ func (d *demo) recover(ctx context.Context) error {
 	o := d.sess.Options()
 	o.ReadLockTimeout = session.DefaultReadLockTimeout
 	d.narrate("3. What is stuck, and why:")
-	err := session.Use(ctx, d.sess.Engine.OpenReadOnly, d.sess.Dir, o, func(s session.Store) error {
+	err := session.Use(ctx, d.sess.Engine.OpenReadOnly, d.sess.Dir, o, func(s session.FileStore) error {
 		st, err := s.Inspect(ctx, holdfast.InspectOptions{})
 		if err != nil {
 			return err

@@ -116,7 +116,7 @@ func (c *powerChecker) readStore(ctx context.Context) error {
 	var cursor string
 	var seen steps.Snapshot
 	dir := filepath.Join(c.result.Dir, powerStore)
-	err := session.Use(ctx, c.sess.Engine.Open, dir, c.sess.Options(), func(s session.Store) error {
+	err := session.Use(ctx, c.sess.Engine.Open, dir, c.sess.Options(), func(s session.FileStore) error {
 		r, err := s.Recover(ctx)
 		if err != nil {
 			return err

@@ -204,7 +204,7 @@ func TestPowerTestEnvironmentErrors(t *testing.T) {
 		{holdfast.ErrInterruptedInit, "power_test", clierr.ExitOperator},
 	} {
 		e := session.V2Engine()
-		e.Open = func(context.Context, string, *holdfast.Options) (session.Store, error) {
+		e.Open = func(context.Context, string, *holdfast.Options) (session.FileStore, error) {
 			return nil, fmt.Errorf("open: %w", c.err)
 		}
 		s.Engine = &e

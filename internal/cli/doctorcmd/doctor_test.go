@@ -45,7 +45,7 @@ func simulatedMachine(t *testing.T, set func(*simfs.Disk)) (m doctor.Machine, se
 	out, errs = &bytes.Buffer{}, &bytes.Buffer{}
 	sess = session.New(strings.NewReader(""), out, errs)
 	sess.Dir, sess.Command, sess.Started = "/home", "holdfast doctor", true
-	sess.Engine.OpenReadOnly = func(context.Context, string, *holdfast.Options) (session.Store, error) {
+	sess.Engine.OpenReadOnly = func(context.Context, string, *holdfast.Options) (session.FileStore, error) {
 		return nil, holdfast.ErrNoStore
 	}
 	m = doctor.Machine{

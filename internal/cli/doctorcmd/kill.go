@@ -90,7 +90,7 @@ func newKillTest(sess *session.Session, dir string, seed uint64) *killTest {
 func (k *killTest) run(ctx context.Context, rounds int) error {
 	o := k.sess.Options()
 	o.OnDeadOwner = holdfast.Stop // so that a death inside a commit is seen
-	if err := session.Use(ctx, k.sess.Engine.Create, k.result.Dir, o, func(session.Store) error { return nil }); err != nil {
+	if err := session.Use(ctx, k.sess.Engine.Create, k.result.Dir, o, func(session.FileStore) error { return nil }); err != nil {
 		return err
 	}
 	for range rounds {
@@ -213,7 +213,7 @@ func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error 
 		k.result.CutOff++
 	}
 	var seen steps.Snapshot
-	err := session.Use(ctx, k.sess.Engine.Open, k.result.Dir, k.sess.Options(), func(s session.Store) error {
+	err := session.Use(ctx, k.sess.Engine.Open, k.result.Dir, k.sess.Options(), func(s session.FileStore) error {
 		r, err := s.Recover(ctx)
 		if err != nil {
 			return err

@@ -49,10 +49,10 @@ func TestKillTest(t *testing.T) {
 }
 
 // A lossyStore hides the first message of a queue.
-type lossyStore struct{ session.Store }
+type lossyStore struct{ session.FileStore }
 
 func (l lossyStore) List(ctx context.Context, q string, o queue.ListOptions) (queue.Page, error) {
-	page, err := l.Store.List(ctx, q, o)
+	page, err := l.FileStore.List(ctx, q, o)
 	if len(page.Entries) > 0 && o.After == "" {
 		page.Entries = page.Entries[1:]
 	}
@@ -64,7 +64,7 @@ func TestKillTestNoticesALoss(t *testing.T) {
 	t.Setenv(clitest.AsCommand, "1")
 	e := session.V2Engine()
 	open := e.Open
-	e.Open = func(ctx context.Context, dir string, o *holdfast.Options) (session.Store, error) {
+	e.Open = func(ctx context.Context, dir string, o *holdfast.Options) (session.FileStore, error) {
 		s, err := open(ctx, dir, o)
 		return lossyStore{s}, err
 	}
@@ -98,7 +98,7 @@ func workedStore(t *testing.T, seed uint64, n int) (dir string) {
 	t.Helper()
 	dir = filepath.Join(t.TempDir(), "store")
 	e := session.V2Engine()
-	err := session.Use(t.Context(), e.Create, dir, &holdfast.Options{}, func(s session.Store) error {
+	err := session.Use(t.Context(), e.Create, dir, &holdfast.Options{}, func(s session.FileStore) error {
 		state := steps.New(seed)
 		for range n {
 			if err := state.Do(t.Context(), s); err != nil {
@@ -171,7 +171,9 @@ func spoilFile(t *testing.T, path, text string) {
 // Permission and resource errors do not count as test failures.
 func TestKillTestEnvironmentErrors(t *testing.T) {
 	sess := session.New(strings.NewReader(""), &strings.Builder{}, &strings.Builder{})
-	sess.Engine.Open = func(context.Context, string, *holdfast.Options) (session.Store, error) { return nil, syscall.ENOSPC }
+	sess.Engine.Open = func(context.Context, string, *holdfast.Options) (session.FileStore, error) {
+		return nil, syscall.ENOSPC
+	}
 	k := newKillTest(sess, t.TempDir(), 1)
 	if err := k.check(t.Context(), 0, 0); !errors.Is(err, syscall.ENOSPC) || len(k.result.Failures) != 0 {
 		t.Errorf("%v, %q", err, k.result.Failures)
@@ -251,7 +253,7 @@ func TestKillTestInterrupted(t *testing.T) {
 // If the store cannot be created, no files are left.
 func TestKillTestWithoutAStore(t *testing.T) {
 	e := session.V2Engine()
-	e.Create = func(context.Context, string, *holdfast.Options) (session.Store, error) {
+	e.Create = func(context.Context, string, *holdfast.Options) (session.FileStore, error) {
 		return nil, holdfast.ErrFilesystem
 	}
 	s := &clitest.Runner{T: t, Dir: t.TempDir(), Engine: &e}

@@ -66,7 +66,7 @@ func powerPrepare(ctx context.Context, sess *session.Session, fsys fsguard.FS, f
 	defer func() { err = errors.Join(err, p.journal.close()) }()
 	o := sess.Options()
 	o.OnDeadOwner = holdfast.Stop
-	err = session.Use(ctx, sess.Engine.Create, filepath.Join(p.dir, powerStore), o, func(s session.Store) error {
+	err = session.Use(ctx, sess.Engine.Create, filepath.Join(p.dir, powerStore), o, func(s session.FileStore) error {
 		if err := p.begin(ctx, fsys, root, lock, s); err != nil {
 			return err
 		}
@@ -151,7 +151,7 @@ func (p *powerTest) remove() error { return os.RemoveAll(p.dir) }
 // begin records the origin and syncs the enclosing directories, so that a
 // missing test later proves data loss. It then creates the journal and
 // announces the test.
-func (p *powerTest) begin(ctx context.Context, fsys fsguard.FS, root, dir fsguard.Dir, s session.Store) (err error) {
+func (p *powerTest) begin(ctx context.Context, fsys fsguard.FS, root, dir fsguard.Dir, s session.FileStore) (err error) {
 	if _, err := s.Update(ctx, queue.CursorChange{Queue: steps.Queue, Cursor: p.origin.String()}); err != nil {
 		return err
 	}
@@ -190,7 +190,7 @@ func (p *powerTest) checkCommand() string {
 	return "holdfast doctor --power-test check --dir " + display.ShellQuote(p.sess.Dir) + end
 }
 
-func (p *powerTest) work(ctx context.Context, s session.Store) error {
+func (p *powerTest) work(ctx context.Context, s session.FileStore) error {
 	p.state = *steps.New(p.origin.seed)
 	for {
 		if err := p.acknowledge(); err != nil || p.state.Steps == p.maxSteps || ctx.Err() != nil {

@@ -83,10 +83,10 @@ func TestPowerTestStillRuns(t *testing.T) {
 			t.Errorf("%+v", got)
 		}
 	}
-	e.Create = func(c context.Context, dir string, o *holdfast.Options) (session.Store, error) {
+	e.Create = func(c context.Context, dir string, o *holdfast.Options) (session.FileStore, error) {
 		during() // before there is a store
 		s, err := create(c, dir, o)
-		return &interruptedStore{Store: s, cancel: during}, err
+		return &interruptedStore{FileStore: s, cancel: during}, err
 	}
 	if got := prepareOn(t.Context(), s, onDisk, doctorFlags{steps: 20}, false); got.Code != clierr.ExitDone {
 		t.Fatalf("%+v", got)
@@ -102,9 +102,9 @@ func TestPowerTestIsDurableFirst(t *testing.T) {
 	synced := 0
 	e := session.V2Engine()
 	create := e.Create
-	e.Create = func(c context.Context, dir string, o *holdfast.Options) (session.Store, error) {
+	e.Create = func(c context.Context, dir string, o *holdfast.Options) (session.FileStore, error) {
 		s, err := create(c, dir, o)
-		return &interruptedStore{Store: s, claims: 2, cancel: func() { synced = w.Count(fsguard.OpSyncDir) }}, err
+		return &interruptedStore{FileStore: s, claims: 2, cancel: func() { synced = w.Count(fsguard.OpSyncDir) }}, err
 	}
 	s := &clitest.Runner{T: t, Dir: place, Engine: &e}
 	if got := prepareOn(t.Context(), s, w, doctorFlags{steps: 20}, false); got.Code != clierr.ExitDone {
@@ -147,14 +147,16 @@ func TestPowerTestWithoutAStore(t *testing.T) {
 		{syscall.ENOSPC, clierr.ExitIO, "io", "df " + s.Dir},
 		{syscall.EIO, clierr.ExitIO, "io", "holdfast doctor --dir " + s.Dir},
 	} {
-		e.Create = func(_ context.Context, dir string, _ *holdfast.Options) (session.Store, error) {
+		e.Create = func(_ context.Context, dir string, _ *holdfast.Options) (session.FileStore, error) {
 			return nil, errors.Join(os.MkdirAll(filepath.Join(dir, "half"), 0o700), c.err)
 		}
 		if l := refusedOn(s, apart, f, c.exit, c.code); l.Run != c.run {
 			t.Errorf("%v: %+v", c.err, l)
 		}
 	}
-	e.Create = func(context.Context, string, *holdfast.Options) (session.Store, error) { return nil, context.Canceled }
+	e.Create = func(context.Context, string, *holdfast.Options) (session.FileStore, error) {
+		return nil, context.Canceled
+	}
 	if got := prepareOn(t.Context(), s, apart, f, false); got.Code != clierr.ExitDone || got.Out != "" || got.Err != "holdfast: stopped before the first step\n" {
 		t.Errorf("%+v", got)
 	}
@@ -190,9 +192,9 @@ func TestPowerTestInterrupted(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	e := session.V2Engine()
 	create := e.Create
-	e.Create = func(c context.Context, dir string, o *holdfast.Options) (session.Store, error) {
+	e.Create = func(c context.Context, dir string, o *holdfast.Options) (session.FileStore, error) {
 		s, err := create(c, dir, o)
-		return &interruptedStore{Store: s, cancel: cancel}, err
+		return &interruptedStore{FileStore: s, cancel: cancel}, err
 	}
 	s := &clitest.Runner{T: t, Dir: t.TempDir(), Engine: &e}
 	got := prepareOn(ctx, s, onDisk, doctorFlags{seed: 9}, true)
@@ -209,7 +211,7 @@ func TestPowerTestInterrupted(t *testing.T) {
 
 // An interruptedStore calls a hook at its third claim.
 type interruptedStore struct {
-	session.Store
+	session.FileStore
 	cancel func()
 	claims int
 }
@@ -218,5 +220,5 @@ func (i *interruptedStore) Claim(ctx context.Context, q string, o queue.ClaimOpt
 	if i.claims++; i.claims == 3 {
 		i.cancel()
 	}
-	return i.Store.Claim(ctx, q, o)
+	return i.FileStore.Claim(ctx, q, o)
 }

@@ -23,7 +23,7 @@ const storeFloor = holdfast.DefaultMinFreeBytes
 // the result.
 func trial(ctx context.Context, sess *session.Session, dir string) error {
 	const q = "trial"
-	err := session.Use(ctx, sess.Engine.Create, dir, sess.Options(), func(s session.Store) error {
+	err := session.Use(ctx, sess.Engine.Create, dir, sess.Options(), func(s session.FileStore) error {
 		for _, id := range []string{"acked", "failed", "kept"} {
 			if _, err := s.Enqueue(ctx, q, queue.Message{ID: id, Payload: []byte(`{"trial":true}`)}); err != nil {
 				return err
@@ -80,7 +80,7 @@ func existingStore(ctx context.Context, sess *session.Session) *storeLine {
 	l := storeLine{Severity: doctor.Fit}
 	o := sess.ReadOptions()
 	o.AllowUnsafeRoot = true
-	err := session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.Store) error {
+	err := session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.FileStore) error {
 		st, err := s.Inspect(ctx, holdfast.InspectOptions{})
 		if err != nil {
 			return err

@@ -189,7 +189,7 @@ func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, again
 			return nil
 		}
 		if f.limit > 0 && left <= 0 {
-			sess.Note("more", "there are more; run: %s --limit %d --after %s --dir %s", again, f.limit, display.ShellQuote(p.Next), display.ShellQuote(sess.Dir))
+			sess.Note("more", "there are more; run: %s --limit %d --after %s %s", again, f.limit, display.ShellQuote(p.Next), sess.StoreArgs())
 			return nil
 		}
 	}

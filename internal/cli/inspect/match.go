@@ -103,7 +103,7 @@ func WithFailed(ctx context.Context, sess *session.Session, s session.Store, how
 	}
 	fit, matchErr := expandName(sess, &m, how, err, "failed name")
 	if matchErr != nil {
-		return clierr.With(matchErr, clierr.Details{Namespace: space, Run: "holdfast failed ls{space} --dir {dir}"})
+		return clierr.With(matchErr, clierr.Details{Namespace: space, Run: "holdfast failed ls{space} {store}"})
 	}
 	return clierr.With(do(fit), clierr.Details{FailedName: fit, Namespace: space})
 }
@@ -160,7 +160,7 @@ func suggestNamespace(ctx context.Context, sess *session.Session, s session.Stor
 		if run == "holdfast failed purge" {
 			run = "holdfast failed show"
 		}
-		return clierr.With(fmt.Errorf("%w; there is one in %s", err, where), clierr.Details{FailedName: name, Run: run + " {name}" + flag + " --dir {dir}"})
+		return clierr.With(fmt.Errorf("%w; there is one in %s", err, where), clierr.Details{FailedName: name, Run: run + " {name}" + flag + " {store}"})
 	}
 	return err
 }

@@ -34,10 +34,10 @@ func NothingDue(ctx context.Context, s session.Store, name string) error {
 	}
 	switch {
 	case q.Paused:
-		f.Run = "holdfast resume {queue} --dir {dir}"
+		f.Run = "holdfast resume {queue} {store}"
 	case q.Processing > 0:
 		nothing = fmt.Errorf("%w; %s", nothing, ReapHint)
-		f.Run = "holdfast reap {queue} --dir {dir}"
+		f.Run = "holdfast reap {queue} {store}"
 	}
 	return clierr.With(nothing, f)
 }

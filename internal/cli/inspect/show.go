@@ -86,7 +86,7 @@ func PrintPayload(sess *session.Session, entries []queue.Entry) error {
 // PrintEntries prints entries with their payloads. Show and Peek do not report
 // whether their read was confirmed, so it calls Status for that.
 func PrintEntries(ctx context.Context, sess *session.Session, s session.Store, q string, entries []queue.Entry) error {
-	st, err := s.Inspect(ctx, holdfast.InspectOptions{Queues: []string{q}})
+	st, err := session.Inspect(ctx, s, holdfast.InspectOptions{Queues: []string{q}})
 	if err != nil {
 		return err
 	}

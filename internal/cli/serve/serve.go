@@ -95,7 +95,7 @@ func serve(ctx context.Context, sess *session.Session, s session.Store, f serveF
 			Token   string `json:"token_file"`
 		}{where, f.tokenFile})
 	} else {
-		sess.Printf("serving %s at %s; the token is in %s\n", sess.Dir, where, f.tokenFile)
+		sess.Printf("serving %s at %s; the token is in %s\n", sess.Location(), where, f.tokenFile)
 	}
 	sess.Flush() // cli.Run reports write errors
 	server := web.New(web.Config{

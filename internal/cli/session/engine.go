@@ -11,13 +11,10 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// A Store is the queue contract plus the maintenance methods of the file
-// engine.
-type Store interface {
-	queue.Store
+// A FileStore is a Store with the maintenance methods of the file engine.
+type FileStore interface {
+	Store
 	queue.Collector
-	queue.Resolver
-	ID() string
 	Holder(ctx context.Context) (*os.File, error)
 	Recover(ctx context.Context) (holdfast.Recovery, error)
 	Collect(ctx context.Context, o holdfast.CollectOptions) (holdfast.CollectReport, error)
@@ -29,9 +26,9 @@ type Store interface {
 	BackupTar(ctx context.Context, w io.Writer, o holdfast.BackupOptions) (holdfast.BackupReport, error)
 }
 
-type openFunc func(ctx context.Context, dir string, o *holdfast.Options) (Store, error)
+type openFunc func(ctx context.Context, dir string, o *holdfast.Options) (FileStore, error)
 
-// An Engine opens stores. Tests substitute fakes.
+// An Engine opens stores of the file engine. Tests substitute fakes.
 type Engine struct {
 	Create, Resume, Open, OpenReadOnly openFunc
 	Verify                             func(ctx context.Context, dir string, o *holdfast.Options, v holdfast.VerifyOptions) (holdfast.Report, error)
@@ -50,7 +47,7 @@ func V2Engine() Engine {
 
 // opener adapts open, taking care not to wrap a nil pointer in an interface.
 func opener(open func(context.Context, string, *holdfast.Options) (*holdfast.Store, error)) openFunc {
-	return func(ctx context.Context, dir string, o *holdfast.Options) (Store, error) {
+	return func(ctx context.Context, dir string, o *holdfast.Options) (FileStore, error) {
 		s, err := open(ctx, dir, o)
 		if err != nil {
 			return nil, err

@@ -30,6 +30,9 @@ func (sess *Session) WithChange(ctx context.Context, do func(s Store) error) err
 	stop()
 	var stopped *clierr.StoppedError
 	if clierr.Interrupted(err) && !errors.As(err, &stopped) {
+		if !sess.IsFile() {
+			return &clierr.StoppedError{Text: "stopped while waiting for the store; nothing was changed"}
+		}
 		return &clierr.StoppedError{Text: "stopped while waiting for the store's lock; nothing was changed"}
 	}
 	return err
@@ -68,7 +71,7 @@ func (sess *Session) WatchLock(ctx context.Context) (stop func()) {
 // there is no owner record, as for a reader.
 func (sess *Session) LockHolder(ctx context.Context) (held bool, who string) {
 	var st holdfast.Inspection
-	err := sess.quickRead(ctx, func(s Store) (err error) {
+	err := sess.quickRead(ctx, func(s FileStore) (err error) {
 		st, err = s.Inspect(ctx, holdfast.InspectOptions{})
 		return err
 	})
@@ -85,7 +88,7 @@ func (sess *Session) LockHolder(ctx context.Context) (held bool, who string) {
 
 // LockOwner returns the lock's owner record, or nil if it is unknown.
 func (sess *Session) LockOwner(ctx context.Context) (o *holdfast.Owner) {
-	sess.quickRead(ctx, func(s Store) error {
+	sess.quickRead(ctx, func(s FileStore) error {
 		st, err := s.Inspect(ctx, holdfast.InspectOptions{})
 		o = st.Owner
 		return err
@@ -94,8 +97,11 @@ func (sess *Session) LockOwner(ctx context.Context) (o *holdfast.Owner) {
 }
 
 // quickRead is ReadWithin with a short timeout.
-func (sess *Session) quickRead(ctx context.Context, do func(s Store) error) error {
-	return sess.ReadWithin(ctx, quickReadTimeout, do)
+func (sess *Session) quickRead(ctx context.Context, do func(s FileStore) error) error {
+	if err := sess.RequireFile("the lock"); err != nil {
+		return err
+	}
+	return sess.ReadWithin(ctx, quickReadTimeout, func(s Store) error { return do(s.(FileStore)) })
 }
 
 // ReadWithin is like WithReadOnly, but each read waits at most wait for the
@@ -103,7 +109,7 @@ func (sess *Session) quickRead(ctx context.Context, do func(s Store) error) erro
 func (sess *Session) ReadWithin(ctx context.Context, wait time.Duration, do func(s Store) error) error {
 	o := sess.ReadOptions()
 	o.ReadLockTimeout = wait
-	return Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, do)
+	return sess.With(ctx, sess.Engine.OpenReadOnly, o, do)
 }
 
 // WarnUnconfirmed prints a warning if a read was not confirmed.
@@ -125,7 +131,7 @@ const NotUnderLock = "the last committed state; another process holds the lock; 
 func (sess *Session) DescribeOwner(ctx context.Context, o holdfast.Owner) string {
 	way := "holdfast recover --dir " + display.ShellQuote(sess.Dir)
 	var set holdfast.Settings
-	err := sess.quickRead(ctx, func(s Store) (err error) {
+	err := sess.quickRead(ctx, func(s FileStore) (err error) {
 		set, err = s.Settings(ctx)
 		return err
 	})

@@ -19,7 +19,7 @@ import (
 
 // A stuckStore blocks until it is released or the call is canceled.
 type stuckStore struct {
-	session.Store
+	session.FileStore
 	waiting chan struct{} // closed when the call waits
 	letIn   chan struct{}
 }

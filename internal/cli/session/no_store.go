@@ -43,7 +43,7 @@ func explainNoStore(dir string) (text, run string) {
 	const mount = "; if a disk belongs there, mount it first"
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && len(listed) == 0:
-		return mount, "holdfast init --dir {dir}"
+		return mount, "holdfast init {store}"
 	case err != nil:
 		return mount, "ls -ld {dir}"
 	case has("manifest.json") && has("state.json"):
@@ -58,10 +58,26 @@ func (sess *Session) ExplainMissingParent(err error) error {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	parent := filepath.Dir(sess.Dir)
+	parent := filepath.Dir(sess.URL.Path())
 	if _, statErr := os.Stat(parent); !errors.Is(statErr, fs.ErrNotExist) {
 		return err
 	}
 	return clierr.With(fmt.Errorf("the parent directory %s does not exist; make it first", parent),
 		clierr.Details{Run: "mkdir -p " + display.ShellQuote(parent)})
+}
+
+// isDatabase reports whether path is a file with SQLite's header.
+func isDatabase(path string) bool {
+	const magic = "SQLite format 3\x00"
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	header := make([]byte, len(magic))
+	_, err = f.ReadAt(header, 0)
+	return err == nil && string(header) == magic
 }

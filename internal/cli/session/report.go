@@ -51,7 +51,7 @@ func (sess *Session) Report(err error) {
 	sess.ExitCode = clierr.Worse(sess.ExitCode, k.Exit)
 	sess.Flush() // cli.Run reports write errors
 	run := sess.NextCommand(k, f)
-	text := strings.ReplaceAll(err.Error(), "\n", " ")
+	text := strings.ReplaceAll(sess.redact(err.Error()), "\n", " ")
 	if stale, ok := errors.AsType[*holdfast.StaleLockError](err); ok {
 		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) // the exact command follows
 	}
@@ -61,13 +61,22 @@ func (sess *Session) Report(err error) {
 	case sess.isV1Directory(k):
 		text += "; this is a v1 queue directory: make a store elsewhere, and import this into it"
 		run = "holdfast import-v1 --help"
-	case k.Err == holdfast.ErrNoStore && !f.External && f.Path == "" && f.Run == "":
+	case k.Exit != clierr.ExitUsage && !f.External && isDatabase(sess.Dir):
+		text += "; this is a SQLite database: put sqlite: before its path"
+		run = "holdfast status --store " + display.ShellQuote("sqlite:"+sess.Dir)
+	case k.Err == holdfast.ErrNoStore && sess.IsFile() && !f.External && f.Path == "" && f.Run == "":
 		var more string
 		more, k.Next = explainNoStore(cmp.Or(sess.Dir, "."))
 		text, run = text+more, sess.NextCommand(k, f)
 	}
 	if advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err)); advice != "" {
+		if advice == clierr.NoRepair && !sess.IsFile() {
+			advice = "no command repairs this; restore a backup of the database"
+		}
 		text, run = text+"; "+advice, ""
+	}
+	for _, field := range []*string{&run, &f.Queue, &f.ID, &f.Receipt, &f.FailedName, &f.Namespace, &f.Path} {
+		*field = sess.redact(*field)
 	}
 	if sess.JSON {
 		l := ErrorLine{
@@ -83,13 +92,17 @@ func (sess *Session) Report(err error) {
 		return
 	}
 	where := ""
-	if place := cmp.Or(f.Path, sess.Dir); k.Exit != clierr.ExitUsage && place != "" && !f.External && !strings.Contains(text, place) {
+	if place := cmp.Or(f.Path, sess.Location()); k.Exit != clierr.ExitUsage && place != "" && !f.External && !strings.Contains(text, place) {
 		where = place + ": "
 	}
 	if f.Line != 0 {
 		where += fmt.Sprintf("line %d: ", f.Line)
 	}
-	if run != "" {
+	switch {
+	case run == "":
+	case strings.HasSuffix(text, "?"):
+		run = " Run: " + run
+	default:
 		run = "; run: " + run
 	}
 	output := fmt.Sprintf("holdfast: %s%s%s\n", where, display.Printable(text), run)
@@ -124,21 +137,20 @@ func (sess *Session) NextCommand(k clierr.Kind, f clierr.Details) string {
 	if f.External {
 		return ""
 	}
-	dir := sess.Dir
-	if dir == "" {
-		dir = "."
-	}
 	space := ""
 	if f.Namespace != "" {
 		space = " --namespace " + display.ShellQuote(f.Namespace)
 	}
 	known := []struct{ mark, value string }{
-		{"{dir}", display.ShellQuote(dir)},
+		{"{store}", sess.StoreArgs()}, {"{dir}", display.ShellQuote(cmp.Or(sess.Dir, "."))},
 		{"{queue}", display.ShellQuote(f.Queue)}, {"{id}", display.ShellQuote(f.ID)}, {"{receipt}", display.ShellQuote(f.Receipt)},
 		{"{name}", display.ShellQuote(f.FailedName)}, {"{command}", cmp.Or(sess.Command, "holdfast")},
 	}
 	run := cmp.Or(f.Run, k.Next)
 	if sess.Command == "holdfast verify" && strings.HasPrefix(run, "holdfast verify") {
+		return ""
+	}
+	if !sess.IsFile() && strings.Contains(run, "{dir}") {
 		return ""
 	}
 	if k.Err == holdfast.ErrUnsafe && clierr.WritableByOthers(sess.Dir) {

@@ -4,14 +4,13 @@ package session
 
 import (
 	"bufio"
-	"context"
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
 	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/queue/storeurl"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -32,16 +31,19 @@ type Session struct {
 	Now          func() time.Time                     // replaced in tests
 	TerminalSize func(stream any) (width, height int) // replaced in tests
 
-	Dir             string // absolute path of the store
+	URL             storeurl.URL // of the store; see Locate
+	Dir             string       // absolute path of a file store; empty for other engines
+	StoreFlag       string
 	DirFlag         string
 	JSON            bool
 	AllowUnsafeRoot bool
 	Verbose         bool
 
-	Command    string  // the command's path, for errors
-	Started    bool    // cobra accepted the arguments
-	ExitCode   int     // the worst so far
-	Unreported Changes // changes whose lines were not yet written to stdout
+	Args       []string // the command line, for redacting errors
+	Command    string   // the command's path, for errors
+	Started    bool     // cobra accepted the arguments
+	ExitCode   int      // the worst so far
+	Unreported Changes  // changes whose lines were not yet written to stdout
 
 	// Tests lengthen these timeouts.
 	ReadLockTimeout, CompletionTimeout time.Duration
@@ -56,24 +58,6 @@ func New(stdin io.Reader, stdout, stderr io.Writer) *Session {
 	}
 }
 
-// ResolveDir sets Dir from --dir, HOLDFAST_DIR or the working directory. The
-// path is absolute so that suggested commands work from anywhere.
-func (sess *Session) ResolveDir() error {
-	dir := sess.DirFlag
-	if dir == "" {
-		dir = sess.Env("HOLDFAST_DIR")
-	}
-	if dir == "" {
-		dir = "."
-	}
-	abs, err := filepath.Abs(dir)
-	if err != nil {
-		return err
-	}
-	sess.Dir = abs
-	return nil
-}
-
 // Options returns the store options set by the global flags.
 func (sess *Session) Options() *holdfast.Options {
 	return &holdfast.Options{AllowUnsafeRoot: sess.AllowUnsafeRoot}
@@ -84,30 +68,6 @@ func (sess *Session) ReadOptions() *holdfast.Options {
 	o := sess.Options()
 	o.ReadLockTimeout = sess.ReadLockTimeout
 	return o
-}
-
-// WithStore opens the store for writing and calls do. See also WithChange.
-func (sess *Session) WithStore(ctx context.Context, do func(s Store) error) error {
-	return Use(ctx, sess.Engine.Open, sess.Dir, sess.Options(), do)
-}
-
-// WithReadOnly opens the store read-only and calls do. It creates no files and
-// needs no write permission.
-func (sess *Session) WithReadOnly(ctx context.Context, do func(s Store) error) error {
-	return Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, sess.ReadOptions(), do)
-}
-
-// Use opens a store, calls do and closes the store.
-func Use(ctx context.Context, open openFunc, dir string, o *holdfast.Options, do func(s Store) error) error {
-	s, err := open(ctx, dir, o)
-	if err != nil {
-		return err
-	}
-	if err := do(s); err != nil {
-		s.Close() // keep the first error
-		return err
-	}
-	return s.Close()
 }
 
 // completionTimeout limits how long completion may block the shell.

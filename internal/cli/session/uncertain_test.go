@@ -18,7 +18,7 @@ import (
 
 // A uncertainStore reports every commit as uncertain, with a chosen outcome.
 type uncertainStore struct {
-	session.Store
+	session.FileStore
 	happened bool
 	refused  error
 }
@@ -130,7 +130,7 @@ func TestARefusedCursorIsReportedPlainly(t *testing.T) {
 }
 
 // A refusingStore refuses every Update.
-type refusingStore struct{ session.Store }
+type refusingStore struct{ session.FileStore }
 
 func (f *refusingStore) Close() error { return nil }
 

@@ -5,6 +5,7 @@ package status
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -48,13 +49,16 @@ func TakeSnapshot(ctx context.Context, sess *session.Session, queues []string, w
 	defer cancel()
 	v := &Snapshot{Oldest: map[string]time.Time{}}
 	err := sess.ReadWithin(ctx, lockTimeout, func(s session.Store) (err error) {
-		if v.Status, err = s.Inspect(ctx, holdfast.InspectOptions{Queues: queues}); err != nil || !v.Status.Confirmed {
+		if v.Status, err = session.Inspect(ctx, s, holdfast.InspectOptions{Queues: queues}); err != nil || !v.Status.Confirmed {
 			return err
 		}
 		return v.list(ctx, s, whole)
 	})
 	if err == nil && !v.Status.Confirmed {
 		err = sess.ReadWithin(ctx, busyLockTimeout, func(s session.Store) error { return v.list(ctx, s, whole) })
+	}
+	if !sess.IsFile() && clierr.TimedOut(err) {
+		err = fmt.Errorf("no answer in %s: %w", SnapshotTimeout, queue.ErrUnavailable)
 	}
 	if err != nil {
 		return nil, err

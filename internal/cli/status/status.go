@@ -61,7 +61,7 @@ orphans is their number and orphan_bytes their size; -1 means not counted.`,
 				return watchStatus(cmd.Context(), sess, args, interval)
 			}
 			return sess.WithReadOnly(cmd.Context(), func(s session.Store) error {
-				st, err := s.Inspect(cmd.Context(), holdfast.InspectOptions{Queues: args, Orphans: orphans})
+				st, err := session.Inspect(cmd.Context(), s, holdfast.InspectOptions{Queues: args, Orphans: orphans})
 				if err != nil {
 					return err
 				}

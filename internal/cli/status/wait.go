@@ -76,11 +76,11 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 		waiting, cancel = context.WithTimeoutCause(ctx, within, clierr.ErrTimedOut)
 	}
 	defer cancel()
-	open := func(ctx context.Context, dir string, o *holdfast.Options) (session.Store, error) {
+	open := func(ctx context.Context, dir string, o *holdfast.Options) (session.FileStore, error) {
 		return openToWait(ctx, sess, dir, o)
 	}
-	err := session.Use(waiting, open, sess.Dir, sess.ReadOptions(), func(s session.Store) (err error) {
-		if st.Status, err = s.Wait(waiting, o); err == nil {
+	err := sess.With(waiting, open, sess.ReadOptions(), func(s session.Store) (err error) {
+		if st.Status, err = session.Wait(waiting, s, o, sess.NoteUnavailable); err == nil {
 			m, err = messageOf(ctx, s, o)
 		}
 		return err
@@ -100,7 +100,7 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 // openToWait opens the store for writing, so that automatic recovery can run,
 // or read-only if writing is denied. Reads wait for the lock, because only a
 // confirmed state can be complete.
-func openToWait(ctx context.Context, sess *session.Session, dir string, o *holdfast.Options) (session.Store, error) {
+func openToWait(ctx context.Context, sess *session.Session, dir string, o *holdfast.Options) (session.FileStore, error) {
 	o.ReadLockTimeout = 0
 	s, err := sess.Engine.Open(ctx, dir, o)
 	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
@@ -130,7 +130,7 @@ func notComplete(ctx context.Context, sess *session.Session, o queue.WaitOptions
 	}
 	if processing > 0 {
 		err = fmt.Errorf("%w; %d processing; %s", err, processing, inspect.ReapHint)
-		f.Run = strings.Join(append([]string{"holdfast reap"}, o.Queues...), " ") + " --dir {dir}"
+		f.Run = strings.Join(append([]string{"holdfast reap"}, o.Queues...), " ") + " {store}"
 	}
 	return clierr.With(err, f)
 }

@@ -75,7 +75,7 @@ func printWaited(ctx context.Context, sess *session.Session, st holdfast.Inspect
 func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, within time.Duration) error {
 	var late error
 	err := sess.WithReadOnly(ctx, func(s session.Store) error {
-		st, err := s.Inspect(ctx, holdfast.InspectOptions{Queues: o.Queues})
+		st, err := session.Inspect(ctx, s, holdfast.InspectOptions{Queues: o.Queues})
 		if err != nil {
 			return err
 		}

@@ -51,7 +51,7 @@ func TestWait(t *testing.T) {
 }
 
 // A lateStore becomes complete just as the wait times out.
-type lateStore struct{ session.Store }
+type lateStore struct{ session.FileStore }
 
 func (*lateStore) Close() error { return nil }
 

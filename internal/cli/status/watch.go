@@ -4,6 +4,7 @@ package status
 
 import (
 	"context"
+	"errors"
 	"reflect"
 	"strings"
 	"time"
@@ -27,6 +28,7 @@ type watch struct {
 	shown  *Snapshot        // the snapshot shown last
 	rates  map[string]Rates // the rates shown last
 	screen string           // current terminal contents
+	down   bool             // the last read found the server unavailable
 }
 
 // watchStatus polls the store until ctx is canceled, which is not an error. On
@@ -39,23 +41,14 @@ func watchStatus(ctx context.Context, sess *session.Session, queues []string, in
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil:
+		case err == nil:
+			w.show(sess, v)
+		case w.before == nil || !errors.Is(err, queue.ErrUnavailable):
 			return err
+		case !w.down:
+			sess.NoteUnavailable(err)
 		}
-		rates := map[string]Rates{}
-		for name := range v.Status.Queues {
-			rates[name] = RatesOf(w.before, v, name)
-		}
-		w.before = v
-		switch isNew := w.isNew(v, rates); {
-		case sess.JSON && isNew:
-			sess.PrintJSON(watchLineOf(v, rates))
-		case !sess.JSON && sess.IsTerminal(sess.Stdout) && sess.Env("TERM") != "dumb":
-			redraw(sess, &w, v, rates)
-		case !sess.JSON && isNew:
-			appendLines(sess, w.shown == nil, v, rates)
-		}
-		w.shown, w.rates = v, rates
+		w.down = err != nil
 		if err := sess.Out.Flush(); err != nil {
 			return nil // cli.Run reports the write error
 		}
@@ -67,9 +60,27 @@ func watchStatus(ctx context.Context, sess *session.Session, queues []string, in
 	}
 }
 
+// show prints v if it differs from the last output.
+func (w *watch) show(sess *session.Session, v *Snapshot) {
+	rates := map[string]Rates{}
+	for name := range v.Status.Queues {
+		rates[name] = RatesOf(w.before, v, name)
+	}
+	w.before = v
+	switch isNew := w.isNew(v, rates); {
+	case sess.JSON && isNew:
+		sess.PrintJSON(watchLineOf(v, rates))
+	case !sess.JSON && sess.IsTerminal(sess.Stdout) && sess.Env("TERM") != "dumb":
+		redraw(sess, w, v, rates)
+	case !sess.JSON && isNew:
+		appendLines(sess, w.shown == nil, v, rates)
+	}
+	w.shown, w.rates = v, rates
+}
+
 // isNew reports whether the status or rates have changed. It ignores ages.
 func (w *watch) isNew(v *Snapshot, rates map[string]Rates) bool {
-	if w.shown == nil || !reflect.DeepEqual(w.shown.Status, v.Status) {
+	if w.shown == nil || w.down || !reflect.DeepEqual(w.shown.Status, v.Status) {
 		return true
 	}
 	for name, f := range rates {

@@ -24,7 +24,7 @@ import (
 
 // A replayStore returns a series of statuses and then cancels the command.
 type replayStore struct {
-	session.Store
+	session.FileStore
 	statuses []holdfast.Inspection
 	end      error // returned at the end; nil cancels instead
 	stop     context.CancelFunc

@@ -109,7 +109,7 @@ func TestTopActionsOnWhatHasChanged(t *testing.T) {
 
 // A refusingStore shows one of everything, and refuses every change.
 type refusingStore struct {
-	session.Store
+	session.FileStore
 	err error
 }
 
@@ -167,7 +167,7 @@ func TestTopActionsThatFail(t *testing.T) {
 func TestTopSaysThatTheStoreIsBusy(t *testing.T) {
 	fake := &refusingStore{err: context.DeadlineExceeded}
 	sess := topApp("/fake", clitest.EngineFor(fake))
-	sess.Engine.OpenReadOnly = func(context.Context, string, *holdfast.Options) (session.Store, error) {
+	sess.Engine.OpenReadOnly = func(context.Context, string, *holdfast.Options) (session.FileStore, error) {
 		return &busyStore{refusingStore: fake}, nil
 	}
 	b := topOn(t, sess)

@@ -26,7 +26,7 @@ const (
 // A command is the handler of `work`: it runs one process tree per message.
 type command struct {
 	template supervise.Command
-	dir      string // of the store
+	storeEnv []string // selects the store in the command's environment
 	log      *slog.Logger
 
 	claiming context.Context         // ends when the drain begins
@@ -88,10 +88,10 @@ func (c *command) lock(id string) (unlock func()) {
 func (c *command) run(ctx context.Context, d queue.Delivery, log *slog.Logger) (supervise.Result, error) {
 	cmd, r := c.template, d.Receipt
 	cmd.Stdin = d.Payload
-	cmd.Env = []string{
-		"HOLDFAST_DIR=" + c.dir, "HOLDFAST_QUEUE=" + r.Queue, "HOLDFAST_ID=" + r.ID, "HOLDFAST_KEY=" + d.Key,
+	cmd.Env = append([]string{
+		"HOLDFAST_QUEUE=" + r.Queue, "HOLDFAST_ID=" + r.ID, "HOLDFAST_KEY=" + d.Key,
 		fmt.Sprint("HOLDFAST_ATTEMPT=", r.Attempt), fmt.Sprint("HOLDFAST_FENCE=", d.Fence), "HOLDFAST_RECEIPT=" + r.String(),
-	}
+	}, c.storeEnv...)
 	cmd.OnLinger = func() { log.Warn("the command exited; waiting for its background processes") }
 	p, err := supervise.Start(cmd)
 	if err != nil {

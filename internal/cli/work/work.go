@@ -8,6 +8,7 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -18,6 +19,7 @@ import (
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/supervise"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/storeurl"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/worker"
 )
@@ -46,7 +48,10 @@ func Command(sess *session.Session) *cobra.Command {
 
 The payload is the command's standard input. In its environment: HOLDFAST_QUEUE,
 HOLDFAST_ID, HOLDFAST_KEY, HOLDFAST_ATTEMPT, HOLDFAST_FENCE, HOLDFAST_RECEIPT, and
-HOLDFAST_DIR. Its exit status settles the message:
+HOLDFAST_STORE (with its password, if any), so that it can run holdfast on the same
+store. HOLDFAST_DIR is empty except on the file engine.
+
+The command's exit status settles the message:
 
   0                done: ack
   65               bad data: to failed at once, under a free name
@@ -69,7 +74,8 @@ them and exits at once.
 If the worker is killed, a running command goes on, with its whole payload and working
 output, for up to a third of --lease. Then it is stopped, so that it ends before its
 lease does. Its message is not acked, and is delivered again once the command has ended.
-A running worker reaps expired leases and those of dead workers.
+A running worker reaps expired leases and, on the file engine, those of dead workers.
+On other engines the message waits for its lease to expire.
 
 With --until-complete it ends when nothing is pending and nothing processing, and says
 how many of the queue's messages are in failed. Complete is not success: the exit code
@@ -163,19 +169,22 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 	c := &command{
 		template: supervise.Command{
 			Path: path, Args: w.argv, Limits: w.limits,
-			Stdout: stdout, Stderr: stderr, TempDirs: []string{os.TempDir(), sess.Dir},
+			Stdout: stdout, Stderr: stderr, TempDirs: tempDirs(sess.URL),
 		},
-		dir: sess.Dir, log: log, drain: w.drain,
+		storeEnv: []string{"HOLDFAST_STORE=" + sess.URL.Raw(), "HOLDFAST_DIR=" + sess.Dir},
+		log:      log, drain: w.drain,
 	}
 	options := sess.Options()
 	if w.recover {
 		options.OnDeadOwner = holdfast.AutoRecover
 	}
-	return session.Use(ctx, sess.Engine.Open, sess.Dir, options, func(s session.Store) error {
-		if c.template.Hold, err = openHolder(ctx, s, w, log); err != nil {
-			return err
+	return sess.With(ctx, sess.Engine.Open, options, func(s session.Store) error {
+		if file, ok := s.(session.FileStore); ok {
+			if c.template.Hold, err = openHolder(ctx, file, w, log); err != nil {
+				return err
+			}
+			defer c.template.Hold.Close()
 		}
-		defer c.template.Hold.Close()
 		only := queue.StatusOptions{Queues: []string{w.queue}}
 		if st, err := s.Status(ctx, only); err == nil && st.Queues[w.queue].Importing {
 			sess.Note("importing", "an import into %s is open: nothing can be claimed until it ends; run the import of your v1 directory again, or take it back: holdfast import-v1 --abandon --queue %s --dir %s",
@@ -198,10 +207,21 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 	})
 }
 
+// tempDirs lists the directories that may hold a large payload for a command.
+func tempDirs(u storeurl.URL) []string {
+	switch u.Engine() {
+	case storeurl.File:
+		return []string{os.TempDir(), u.Path()}
+	case storeurl.SQLite:
+		return []string{os.TempDir(), filepath.Dir(u.Path())}
+	}
+	return []string{os.TempDir()}
+}
+
 // openHolder returns the file that marks the worker's claims as alive. On a
 // full disk, the files of dead workers may occupy the last inodes until their
 // leases are reaped.
-func openHolder(ctx context.Context, s session.Store, w config, log *slog.Logger) (*os.File, error) {
+func openHolder(ctx context.Context, s session.FileStore, w config, log *slog.Logger) (*os.File, error) {
 	for {
 		f, err := s.Holder(ctx)
 		if !errors.Is(err, queue.ErrFull) {
@@ -224,7 +244,7 @@ func (c *command) consume(ctx context.Context, s session.Store, w config) (compl
 	c.claiming, c.shutdown = context.WithCancelCause(ctx)
 	if w.untilComplete {
 		c.running.Go(func() {
-			_, err := s.Wait(c.claiming, queue.WaitOptions{Queues: []string{w.queue}})
+			_, err := session.Wait(c.claiming, s, queue.WaitOptions{Queues: []string{w.queue}}, func(error) {}) // the worker logs outages
 			complete = err == nil
 			c.shutdown(err)
 		})

@@ -358,7 +358,7 @@ func TestWorkEndsWhenTheStoreNeedsTheOperator(t *testing.T) {
 
 // A noInodeStore cannot create a holder file until a lease has been reaped.
 type noInodeStore struct {
-	session.Store
+	session.FileStore
 	expired []queue.Returned
 	freed   bool
 }
@@ -367,12 +367,12 @@ func (s *noInodeStore) Holder(ctx context.Context) (*os.File, error) {
 	if !s.freed {
 		return nil, queue.ErrFull
 	}
-	return s.Store.Holder(ctx)
+	return s.FileStore.Holder(ctx)
 }
 
 func (s *noInodeStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
 	if s.freed {
-		return s.Store.Reap(ctx, o)
+		return s.FileStore.Reap(ctx, o)
 	}
 	s.freed = len(s.expired) > 0
 	return s.expired, nil
@@ -382,9 +382,9 @@ func TestWorkReapsToStartOnAFullDisk(t *testing.T) {
 	for expired, want := range []int{clierr.ExitRefused, 0} {
 		s, e := clitest.NewStore(t), session.V2Engine()
 		s.Must("enqueue", "chat", "1")
-		e.Open = func(ctx context.Context, dir string, o *holdfast.Options) (session.Store, error) {
+		e.Open = func(ctx context.Context, dir string, o *holdfast.Options) (session.FileStore, error) {
 			inner, err := session.V2Engine().Open(ctx, dir, o)
-			return &noInodeStore{Store: inner, expired: make([]queue.Returned, expired)}, err
+			return &noInodeStore{FileStore: inner, expired: make([]queue.Returned, expired)}, err
 		}
 		s.Engine = &e
 		if got := s.RunWork("chat", "--", "/bin/sh", "-c", ":"); got.Code != want {

@@ -1,0 +1,45 @@
+//go:build unix
+
+package session
+
+import (
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"example.com/holdfast/queue/storeurl"
+)
+
+var urlInArgument = regexp.MustCompile(`(?s)\w:/.*`)
+
+// redact removes from an error text the credentials of every URL on the command
+// line. A misplaced URL is echoed by whatever rejects it, possibly quoted,
+// cleaned as a path or truncated.
+func (sess *Session) redact(text string) string {
+	var echo, replacement string // the longest match
+	for _, arg := range sess.Args {
+		url := urlInArgument.FindString(arg)
+		quoted := strconv.Quote(url)
+		for _, form := range []string{url, quoted[1 : len(quoted)-1], path.Clean(url), strings.ReplaceAll(url, "'", `'\''`)} {
+			found, safe := longestPrefixIn(text, form), storeurl.Redact(form)
+			if len(found) > len(echo) && !strings.HasPrefix(safe, found) {
+				echo, replacement = found, safe
+			}
+		}
+	}
+	if echo == "" {
+		return text
+	}
+	before, after, _ := strings.Cut(text, echo)
+	return sess.redact(before) + replacement + sess.redact(after)
+}
+
+// longestPrefixIn returns the longest prefix of s that text contains.
+func longestPrefixIn(text, s string) string {
+	n := 0
+	for n < len(s) && strings.Contains(text, s[:n+1]) {
+		n++
+	}
+	return s[:n]
+}

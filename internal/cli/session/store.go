@@ -1,0 +1,85 @@
+//go:build unix
+
+package session
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/storeurl"
+	holdfast "example.com/holdfast/v2"
+)
+
+// A Store is an open store of any engine.
+type Store = storeurl.Store
+
+// WithStore opens the store for writing and calls do. See also WithChange.
+func (sess *Session) WithStore(ctx context.Context, do func(s Store) error) error {
+	return sess.With(ctx, sess.Engine.Open, sess.Options(), do)
+}
+
+// WithReadOnly opens the store for reading and calls do. On the file engine it
+// creates no files and needs no write permission.
+func (sess *Session) WithReadOnly(ctx context.Context, do func(s Store) error) error {
+	return sess.ReadWithin(ctx, sess.ReadLockTimeout, do)
+}
+
+// With opens the existing store, calls do and closes the store. openFile and o
+// apply to the file engine.
+func (sess *Session) With(ctx context.Context, openFile openFunc, o *holdfast.Options, do func(s Store) error) error {
+	if sess.IsFile() {
+		return Use(ctx, openFile, sess.Dir, o, func(s FileStore) error { return do(s) })
+	}
+	return Use(ctx, storeurl.Open, sess.URL.Raw(), nil, do)
+}
+
+// Use opens a store, calls do and closes the store.
+func Use[S Store, O any](ctx context.Context, open func(context.Context, string, *O) (S, error), location string, o *O, do func(s S) error) error {
+	s, err := open(ctx, location, o)
+	if err != nil {
+		return err
+	}
+	if err := do(s); err != nil {
+		s.Close() // keep the first error
+		return err
+	}
+	return s.Close()
+}
+
+// Inspect returns the status of s, with the file engine's details if it has them.
+func Inspect(ctx context.Context, s Store, o holdfast.InspectOptions) (holdfast.Inspection, error) {
+	if file, ok := s.(FileStore); ok {
+		return file.Inspect(ctx, o)
+	}
+	st, err := s.Status(ctx, queue.StatusOptions{Queues: o.Queues})
+	return holdfast.Inspection{Status: st, Orphans: -1, OrphanBytes: -1}, err
+}
+
+// reconnectDelay is the pause before Wait asks an unavailable server again.
+const reconnectDelay = 250 * time.Millisecond
+
+// Wait is like s.Wait, but keeps waiting while the server is unavailable. It
+// passes the first such error to warn.
+func Wait(ctx context.Context, s Store, o queue.WaitOptions, warn func(error)) (queue.Status, error) {
+	for first := true; ; first = false {
+		st, err := s.Wait(ctx, o)
+		if !errors.Is(err, queue.ErrUnavailable) {
+			return st, err
+		}
+		if first {
+			warn(err)
+		}
+		select {
+		case <-ctx.Done():
+			return st, ctx.Err()
+		case <-time.After(reconnectDelay):
+		}
+	}
+}
+
+// NoteUnavailable reports an outage that the command will wait out.
+func (sess *Session) NoteUnavailable(err error) {
+	sess.Note("unavailable", "%v; still trying", err)
+}
