@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"time"
 )
 
 // confirm waits until the configured replicas have fsynced everything up to the
@@ -13,8 +14,15 @@ func (c *Conn) confirm(ctx context.Context, s *session) error {
 	if want <= 0 {
 		return nil
 	}
-	timeout := strconv.FormatInt(max(s.timeout.Milliseconds()/2, 1), 10)
-	counts, err := s.do(ctx, "WAITAOF", "0", strconv.Itoa(want), timeout).AsIntSlice()
+	// A replica answers the request for its offsets before it fsyncs, and next
+	// reports a second later. WAIT absorbs that early answer, so that WAITAOF
+	// asks after the fsync. BenchmarkMutate shows the difference.
+	n, timeout := strconv.Itoa(want), strconv.FormatInt(max(s.timeout.Milliseconds()/3, 1), 10)
+	defer time.AfterFunc(s.timeout, s.close).Stop()
+	replies := s.client.DoMulti(ctx,
+		s.client.B().Arbitrary("WAIT", n, timeout).Build(),
+		s.client.B().Arbitrary("WAITAOF", "0", n, timeout).Build())
+	counts, err := replies[1].AsIntSlice()
 	switch {
 	case code(err) == "NOPERM":
 		return err
