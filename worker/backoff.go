@@ -66,12 +66,14 @@ func doubled(base, most time.Duration, n uint64) time.Duration {
 const (
 	firstPause   = 100 * time.Millisecond
 	longestPause = 30 * time.Second
+	outagePause  = 2 * time.Second // instead, while the store is unavailable
 )
 
 // callBackoff tracks consecutive failures of one kind of store call and the
 // earliest time for the next try.
 type callBackoff struct {
 	failures int
+	outages  int // the failures that were queue.ErrUnavailable
 	after    time.Time
 }
 

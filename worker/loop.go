@@ -183,12 +183,18 @@ func (w *worker) begin(call func() (apply func())) {
 func (w *worker) failed(op string, p *callBackoff, err error) {
 	w.collectIfFull(err)
 	pause := p.fail(w.now, w.o.seams)
+	if errors.Is(err, queue.ErrUnavailable) {
+		p.outages++
+		pause = min(pause, outagePause-w.o.seams.draw(outagePause/2))
+		p.after = w.now.Add(pause)
+		w.reapAt = w.now.Add(w.lease) // other workers cannot renew either
+	}
 	e := Event{Kind: EventStoreFailed, Op: op, Err: err, Delay: pause, Count: p.failures}
 	giveUp := &StoreError{Op: op, Err: err}
 	switch {
 	case w.fatal(err):
 		giveUp.Failures = 1
-	case op != "reap" && w.o.StoreFailures > 0 && p.failures >= w.o.StoreFailures:
+	case op != "reap" && w.o.StoreFailures > 0 && p.failures-p.outages >= w.o.StoreFailures:
 		giveUp.Failures = p.failures
 	default:
 		w.emit(e, "")

@@ -72,6 +72,9 @@ type Options struct {
 	// from 100 ms to 30 s. Failed reaps are logged and retried without limit.
 	// Zero: 20, which takes about five minutes. Negative: no limit.
 	//
+	// queue.ErrUnavailable does not count: the worker retries within 2 s for as
+	// long as the server is down.
+	//
 	// Errors that repeating cannot cure end Run at once: queue.ErrNeedsOperator,
 	// queue.ErrInvalid, queue.ErrClosed and errors.ErrUnsupported.
 	StoreFailures int

@@ -45,7 +45,10 @@ func (w *worker) settled(m *job, r queue.Returned) {
 
 // refuse handles a refused settlement or renewal.
 func (w *worker) refuse(m *job, err error) {
+	acks := m.verdict.action == ActionAck || m.verdict.action == ActionDiscard
 	switch {
+	case acks && errors.Is(err, queue.ErrStale):
+		w.lose(m, err) // the message is still live, so no earlier ack was committed
 	case errors.Is(err, queue.ErrLost) && m.uncertain:
 		// Most likely the uncertain settlement was committed. The claim may
 		// also have been lost before it, but nothing is left to do in either

@@ -184,6 +184,20 @@ func TestAtMostOnce(t *testing.T) {
 			wantResolved(t, c, uncertain, 3)
 			f.Must(t, "CONFIG", "SET", "maxmemory", "0")
 		},
+		"script fails after writing": func(t *testing.T, c *Conn, f fixture) {
+			call := add(c, 1)
+			call.Script = NewScript(`return once(function() return redis.call('INCR', KEYS[1]), true end, function() error('bug') end)`)
+			_, err := c.Mutate(t.Context(), call)
+			wantResolved(t, c, err, 2)
+		},
+		"commands are denied": func(t *testing.T, c *Conn, f fixture) {
+			for _, rule := range []string{"-set", "-get", "-evalsha"} {
+				f.Must(t, "ACL", "SETUSER", "default", "+@all", rule)
+				wantError(t, failToAdd(t, c, 10), queue.ErrDenied, "ACL")
+			}
+			f.Must(t, "ACL", "SETUSER", "default", "+@all", "resetchannels")
+			mustAdd(t, c, 1, 2)
+		},
 		"expired operation": func(t *testing.T, c *Conn, f fixture) {
 			c.idle, c.current.Load().clockOffset = nil, -2*retention.Milliseconds()
 			wantError(t, failToAdd(t, c, 10), queue.ErrUnavailable, "EXPIRED")

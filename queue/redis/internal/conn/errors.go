@@ -44,7 +44,7 @@ func classify(err error) error {
 		return fmt.Errorf("%w: %v", queue.ErrUnavailable, err)
 	case code(err) == "OOM":
 		return fmt.Errorf("%w: the server has reached maxmemory", queue.ErrFull)
-	case code(err) == "NOPERM":
+	case code(err) == "NOPERM", code(err) == "ACL", strings.Contains(err.Error(), "user executing the script"):
 		return fmt.Errorf("%w; grant the ACL rule in docs/redis.md: %w", err, queue.ErrDenied)
 	}
 	return err

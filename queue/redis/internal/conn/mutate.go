@@ -72,7 +72,7 @@ func (c *Conn) Mutate(ctx context.Context, call Call) (reply valkey.ValkeyMessag
 		op.sequence++
 		op.expires = max(op.expires, time.Now().Add(retention).UnixMilli()+s.clockOffset)
 		reply, err = c.eval(context.Background(), s, call, m, op)
-		inDoubt = code(err) == ""
+		inDoubt = code(err) == "" || code(err) == "WRITTEN" // other error replies precede any write
 		if err != nil {
 			return err
 		}

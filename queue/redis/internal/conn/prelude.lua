@@ -20,7 +20,7 @@ do
   now = time[1] * 1000 + math.floor(time[2] / 1000)
 
   notify = function(message)
-    redis.call('SPUBLISH', channel, message)
+    redis.pcall('SPUBLISH', channel, message) -- must not fail a commit; waiters also poll
   end
 
   -- once calls run, which returns a reply and whether it wrote, at most once
@@ -33,6 +33,9 @@ do
       -- An operation expires no later than the record that would stop it.
       if now >= tonumber(expires) then
         return redis.error_reply('EXPIRED the operation is too old')
+      end
+      if not redis.acl_check_cmd('SET', lane, '') then
+        return redis.error_reply('NOPERM this user may not run SET')
       end
       local record = redis.call('GET', lane)
       local last, stored = 0, nil
@@ -54,7 +57,10 @@ do
       end
     end
     if reply and attach then
-      return attach(reply, mode == 'resolve')
+      local ok, result = pcall(attach, reply, mode == 'resolve')
+      if ok then return result end
+      if not wrote then error(result, 0) end
+      return redis.error_reply('WRITTEN but the reply failed: ' .. tostring(result.err or result))
     end
     return reply
   end

@@ -1,0 +1,55 @@
+package worker
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// The worker resumes promptly, and leaves another worker time to renew its lease.
+func TestOutage(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.enqueue("other", "a", "b")
+		if _, err := s.store.Claim(context.Background(), "mail", queue.ClaimOptions{Max: 1}); err != nil {
+			s.t.Fatal(err)
+		}
+		s.tap.before = func(string) error {
+			if s.at() > 0 && s.at() < time.Hour {
+				return queue.ErrUnavailable
+			}
+			return nil
+		}
+		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, time.Second) })
+		s.pass(time.Hour + 4*time.Second)
+		s.wantCounters("claimed 3, completed 2")
+		s.pass(DefaultLease / 2)
+		s.wantCounters("claimed 3, completed 2")
+		s.pass(DefaultLease)
+		s.wantCounters("claimed 4, completed 3, reaped 1")
+		w.wantStop()
+	})
+}
+
+func TestUncertainAckOfMessageThatWasTakenOver(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.enqueue("a")
+		s.tap.before = func(call string) error {
+			if !strings.HasPrefix(call, "ack") {
+				return nil
+			}
+			s.tap.heal()
+			time.Sleep(2 * DefaultLease)
+			if _, err := s.store.Load(context.Background(), "mail", "a", queue.LoadOptions{}); err != nil {
+				s.t.Error(err)
+			}
+			return &queue.UncertainError{Err: errDisk}
+		}
+		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
+		s.pass(3 * DefaultLease)
+		w.wantStop()
+		want(s.t, "events", s.seen(EventAcked, EventLost), []string{"lost a"})
+	})
+}
