@@ -260,7 +260,7 @@ func TestStoredRepliesAreBounded(t *testing.T) {
 }
 
 // Another client's write is unconfirmed when these calls see it.
-func TestAnswersWaitForReplicas(t *testing.T) {
+func TestReplicatedAnswers(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t, redistest.Options{})
 	replica := s.StartReplicas(t, 1)[0]
