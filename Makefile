@@ -3,7 +3,7 @@ GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 
-.PHONY: help check test race fuzz evidence arm64 interop bench backlogs demo release man api
+.PHONY: help check test race fuzz evidence redis arm64 interop bench backlogs demo release man api
 
 help: ## print this help
 	@awk 'BEGIN { FS = ":.*## " } /^[a-z]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -25,6 +25,14 @@ evidence: ## explore v2's crashes and cut the power, f2fs included (30 minutes; 
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -run '^Test(Crash|Fault|Uncertain|Interleave|Kill|HolderCrash|ResumeAfter)' ./v2
 	$(GO) test -v -timeout 1h ./internal/crashtest/powercut -full
 	$(GO) test -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs
+	$(MAKE) redis
+
+redis: ## repeat the server faults on Valkey 9, Redis 8 and the system's Redis (needs micromamba)
+	set -e; for name in valkey9 redis8 system; do \
+		server=$$(.ci/redis $$name); skip=; [ $$name != system ] || skip=Replicated; \
+		HOLDFAST_REDIS_SERVER=$$server HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 \
+			$(GO) test -v -timeout 30m -skip "$$skip" ./queue/redis/...; \
+	done
 
 arm64: ## run the tests of the store on linux/arm64 under qemu (needs qemu-user-static and root)
 	.ci/arm64

@@ -102,16 +102,6 @@ func TestUnsafeSettings(t *testing.T) {
 	}
 }
 
-func TestSettingsAreCheckedAfterReconnecting(t *testing.T) {
-	t.Parallel()
-	s := redistest.Start(t, redistest.Options{})
-	c := open(t, s.URL("s"))
-	s.Must(t, "CONFIG", "SET", "appendfsync", "no")
-	s.Must(t, "CLIENT", "KILL", "TYPE", "normal")
-	_, err := c.Read(t.Context(), add(c, 0))
-	wantError(t, err, queue.ErrUnsafe, "appendfsync always")
-}
-
 func TestOpenErrors(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t, redistest.Options{TLS: true, Password: "SECRET"})
@@ -227,6 +217,39 @@ func TestAtMostOnce(t *testing.T) {
 			mustAdd(t, c, 0, 2)
 		})
 	}
+}
+
+func TestLoading(t *testing.T) {
+	t.Parallel()
+	s := redistest.Start(t, redistest.Options{Config: []string{
+		"enable-debug-command yes", "rdbcompression no", "key-load-delay 50000", "loading-process-events-interval-bytes 1024",
+	}})
+	c := open(t, s.URL("s"))
+	s.Must(t, "DEBUG", "POPULATE", "2000", "key", "1024")
+	go func() { _, _ = s.Do("DEBUG", "RELOAD") }()
+	redistest.Await(t, "loading", func() bool { return s.Info("loading") == "1" })
+	wantError(t, failToAdd(t, c, 10), queue.ErrUnavailable, "LOADING")
+	s.Must(t, "CONFIG", "SET", "key-load-delay", "0")
+	mustAdd(t, c, 1, 2)
+}
+
+// The old primary keeps serving, and the new one has other settings.
+func TestReplicatedClientFollowsSentinel(t *testing.T) {
+	t.Parallel()
+	g := redistest.StartSentinel(t, redistest.Options{})
+	g.Voters[0].Kill()
+	g.Voters[1].Kill()
+	last := g.Voters[2]
+	last.Must(t, "ACL", "SETUSER", "u", "on", ">p", "+sentinel|get-master-addr-by-name")
+	c := open(t, strings.Replace(g.URL("s"), "sentinel_password=", "sentinel_username=u&sentinel_password=p", 1))
+
+	host, port, _ := net.SplitHostPort(redistest.Start(t, redistest.Options{Config: []string{"appendfsync no"}}).Addr)
+	last.Must(t, "SENTINEL", "REMOVE", "main")
+	last.Must(t, "SENTINEL", "MONITOR", "main", host, port, "2")
+	redistest.Await(t, "the client to refuse the new primary", func() bool {
+		_, err := c.Read(t.Context(), add(c, 0))
+		return errors.Is(err, queue.ErrUnsafe)
+	})
 }
 
 func addConcurrently(t testing.TB, c *Conn, callers, each int) {

@@ -46,7 +46,7 @@ func (l *load) freeze(g *redistest.Group) {
 }
 
 func startGroup(t *testing.T, topology string) *redistest.Group {
-	if testing.Short() {
+	if testing.Short() || testrun.RaceDetector() && !testrun.Exhaustive() {
 		t.Skip("starts five or six servers")
 	}
 	t.Parallel()
@@ -107,6 +107,13 @@ func TestReplicatedSlotMigration(t *testing.T) {
 		}
 		to.Must(t, "CLUSTER", "SETSLOT", slot, "NODE", id(to))
 		from.Must(t, "CLUSTER", "SETSLOT", slot, "NODE", id(to))
-		from, to = to, from
+		if to.Info("valkey_version") < "9" {
+			from, to = to, from
+			return
+		}
+		// Move it back by Valkey's atomic migration, which serves clients meanwhile.
+		l.awaitProgress()
+		to.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", id(from))
+		redistest.Await(t, "the migration", func() bool { return to.Must(t, "CLUSTER", "COUNTKEYSINSLOT", slot) == int64(0) })
 	})
 }
