@@ -107,7 +107,7 @@ func (c config) measure(ctx context.Context, sh shape) (r result, err error) {
 	n := max(c.messages/rounds, 2)
 	for round := range rounds {
 		one, err := sh.cycle(ctx, full, device, c.depth+round*n, n)
-		base, baseErr := sh.cycle(ctx, empty, nil, 0, n/2)
+		base, baseErr := sh.cycle(ctx, empty, nil, 0, min(n/2, 100))
 		if err := errors.Join(err, baseErr); err != nil {
 			return r, err
 		}

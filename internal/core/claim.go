@@ -18,7 +18,7 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 	if q.Paused {
 		return out, false
 	}
-	mark, before := len(tx.undo), q.Queue
+	mark, before := tx.writes, q.Queue
 
 	// While the queue is behind, a message that came due after another must
 	// wait until that one is promoted. Otherwise it could overtake its own key.

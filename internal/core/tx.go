@@ -69,10 +69,11 @@ type Tx struct {
 	// Only an engine that opens imports needs it.
 	Importing func(queue, token string) error
 
-	undo        []undoEntry
-	generations int  // created so far
-	damaged     int  // messages failed for a damaged payload so far
-	notCopying  bool // the store is known to have no copy marker
+	writes      int         // calls of Tables.Set that were not rolled back
+	undo        []undoEntry // one per write, unless Tables is an Undoer
+	generations int         // created so far
+	damaged     int         // messages failed for a damaged payload so far
+	notCopying  bool        // the store is known to have no copy marker
 
 	// Reset for each operation.
 	queues   map[string]*queueTx
@@ -87,7 +88,7 @@ type undoEntry struct {
 }
 
 // Changed reports whether the transaction has anything to commit.
-func (tx *Tx) Changed() bool { return len(tx.undo) > 0 }
+func (tx *Tx) Changed() bool { return tx.writes > 0 }
 
 // Revision returns the revision that the operations so far have produced.
 func (tx *Tx) Revision() uint64 {
@@ -100,7 +101,7 @@ func (tx *Tx) Revision() uint64 {
 // Update calls f, and rolls back its changes if it fails. The methods of Tx that
 // use the tables may be called only inside Update or View.
 func (tx *Tx) Update(f func(*Tx) error) error {
-	mark := len(tx.undo)
+	mark := tx.writes
 	clear(tx.queues)
 	tx.promoted = 0
 	if err := catchAbort(func() error { return f(tx) }); err != nil {
@@ -116,19 +117,20 @@ func (tx *Tx) Update(f func(*Tx) error) error {
 // View calls f and always rolls back. A read may promote scheduled messages to
 // see their current state.
 func (tx *Tx) View(f func(*Tx) error) error {
-	defer tx.rollback(len(tx.undo))
+	defer tx.rollback(tx.writes)
 	return tx.Update(f)
 }
 
 func (tx *Tx) rollback(mark int) {
 	if tables, ok := tx.Tables.(Undoer); ok {
-		tables.Undo(len(tx.undo) - mark)
+		tables.Undo(tx.writes - mark)
 	} else {
 		for _, u := range slices.Backward(tx.undo[mark:]) {
 			tx.Tables.Set(u.key, u.old, u.exists)
 		}
+		tx.undo = tx.undo[:mark]
 	}
-	tx.undo = tx.undo[:mark]
+	tx.writes = mark
 }
 
 // aborted carries an error up to Update, the way encoding/json unwinds. No
@@ -188,7 +190,10 @@ func orNil[T comparable](record T) any {
 
 func (tx *Tx) write(key string, old, record any) {
 	tx.Tables.Set(key, record, old != nil)
-	tx.undo = append(tx.undo, undoEntry{key, old, record != nil})
+	tx.writes++
+	if _, ok := tx.Tables.(Undoer); !ok {
+		tx.undo = append(tx.undo, undoEntry{key, old, record != nil})
+	}
 }
 
 // scan yields the records in [from, to). The loop body must not write.

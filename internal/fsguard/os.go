@@ -70,3 +70,14 @@ func (osFS) SyncAll(targets ...Syncer) error {
 	wg.Wait()
 	return errors.Join(errs...)
 }
+
+// CloseLater closes f, which must have no unsynced data, on a goroutine of wg.
+// A file of another FS is closed at once, which keeps simulations deterministic.
+func CloseLater(f File, wg *sync.WaitGroup) {
+	closeFile := func() { _ = f.Close() } // an error cannot lose data
+	if _, ok := f.(*osFile); ok {
+		wg.Go(closeFile)
+	} else {
+		closeFile()
+	}
+}

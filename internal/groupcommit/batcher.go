@@ -139,11 +139,12 @@ func (b *Batcher[C]) serve(wait bool) (more bool) {
 	if err == nil {
 		b.engine.Serve(calls)
 	}
-	b.delay.record(len(batch), b.State().Waiting)
+	waiting := b.State().Waiting
 	for _, r := range batch {
 		r.err = err
 		close(r.done)
 	}
+	b.delay.record(len(batch), waiting)
 
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -27,7 +27,8 @@ const (
 	maxBackoff  = 64
 )
 
-// record notes the end of a batch, before its callers are woken.
+// record notes the end of a batch, after its callers have been woken. waiting is
+// the number of calls that were queued before that.
 func (d *delay) record(served, waiting int) {
 	d.served, d.expected, d.at = served, min(served+waiting, MaxCalls), time.Now()
 	if d.expected < 2 {

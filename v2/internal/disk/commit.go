@@ -32,7 +32,10 @@ func (s *Session) Commit(l *Lock, next *State, now core.Instant, space SpaceLimi
 	if err == nil {
 		err = s.publish(l, next, space, l.Handles.Namespace)
 	}
-	l.ReserveUsed = l.ReserveUsed || IsFull(err)
+	if IsFull(err) {
+		l.ReserveUsed = true
+		s.freeing.Wait() // before the caller measures the free space
+	}
 	return err
 }
 
@@ -74,6 +77,9 @@ func (s *Session) publish(l *Lock, next *State, space SpaceLimit, syncDir fsguar
 	// must not be retried: the kernel may drop the dirty pages and then succeed.
 	if err := syncDir.Sync(); err != nil {
 		return s.markUncertain(l, next, err)
+	}
+	if !space.Full && !l.ReserveUsed { // otherwise the reserve needs the blocks now
+		s.freeReplacedState()
 	}
 	s.committed(next, w)
 	return nil
@@ -141,6 +147,14 @@ func (s *Session) markUncertain(l *Lock, next *State, cause error) error {
 	s.Stats.Uncertain.Add(1)
 	s.OnCommit(Token{})
 	return u
+}
+
+// freeReplacedState closes the old state.json in the background. Closing it frees
+// its blocks, which took as long as an fsync on ext4 mounted with discard.
+func (s *Session) freeReplacedState() {
+	s.freeing.Wait() // at most one file at a time
+	fsguard.CloseLater(s.Cached.File, &s.freeing)
+	s.Cached.File = nil
 }
 
 // committed updates the cache and the statistics after a durable commit.

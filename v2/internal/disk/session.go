@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"example.com/holdfast/internal/fsguard"
@@ -43,6 +44,8 @@ type Session struct {
 	text      []byte     // buffer for the encoded state
 	uncertain string     // owner token of our unresolved uncertain commit
 	unblanked []string   // owner tokens of our finished commits that may remain in the lock
+
+	freeing sync.WaitGroup // see freeReplacedState
 }
 
 // Stats counts what a Session has done. Package holdfast documents the fields.
@@ -106,6 +109,7 @@ func (s *Session) Reopen(readOnly bool) (*Handles, error) {
 
 // Close closes all descriptors and drops the cached state.
 func (s *Session) Close() {
+	s.freeing.Wait()
 	s.dropCache()
 	if s.Handles != nil {
 		s.Handles.Close()

@@ -1,6 +1,7 @@
 package index
 
 import (
+	"bytes"
 	"fmt"
 	"iter"
 	"reflect"
@@ -67,7 +68,11 @@ func (t *Tree) Inherit(earlier *Tree) {
 
 // Clone returns a copy in constant time. Changes to one do not affect the other.
 func (t *Tree) Clone() *Tree {
-	return &Tree{buffer: t.buffer.Copy(), version: t.version, commits: t.commits}
+	clone := &Tree{buffer: t.buffer.Copy(), version: t.version, commits: t.commits}
+	if len(t.undo) == 0 {
+		clone.undo, t.undo = t.undo, nil // reuse its memory
+	}
+	return clone
 }
 
 // CloneWith returns a copy that reads through r, for use by another goroutine.
@@ -213,17 +218,12 @@ func (t *Tree) Changed() iter.Seq2[string, any] {
 // encode encodes the changed values. It returns the size of the buffer, and of
 // the entries that have been unchanged for more than minAge commits.
 func (t *Tree) encode(minAge int) (size, old int, err error) {
-	var scratch [64]byte
-	t.undo = nil
+	var text bytes.Buffer
+	clear(t.undo)
+	t.undo = t.undo[:0]
 	t.buffer.Scan(func(_ string, b *buffered) bool {
 		if b.value == "" {
-			var text []byte
-			if s, ok := b.decoded.(string); ok { // most records; avoids reflection
-				text, err = jsontext.AppendQuote(scratch[:0], s)
-			} else {
-				text, err = json.Marshal(b.decoded)
-			}
-			b.value = string(text)
+			b.value, err = encodeValue(&text, b.decoded)
 		} else if b.setIn == 0 || t.commits-b.setIn >= minAge {
 			old += b.size()
 		}
@@ -231,6 +231,21 @@ func (t *Tree) encode(minAge int) (size, old int, err error) {
 		return err == nil
 	})
 	return size, old, err
+}
+
+// encodeValue returns value as JSON, using buf as scratch space.
+func encodeValue(buf *bytes.Buffer, value any) (string, error) {
+	buf.Reset()
+	buf.Grow(512)
+	switch value := value.(type) { // most records need no reflection
+	case nil:
+		return tombstone, nil
+	case string:
+		text, err := jsontext.AppendQuote(buf.AvailableBuffer(), value)
+		return string(text), err
+	}
+	err := json.MarshalWrite(buf, value)
+	return buf.String(), err
 }
 
 // AppendBuffer appends the write buffer as the elements of a JSON array, one
