@@ -42,12 +42,12 @@ func main() {
 	var c config
 	flag.StringVar(&c.dir, "dir", ".", "measure in a new directory below this one")
 	flag.IntVar(&c.depth, "depth", 100000, "messages in the backlog")
-	flag.IntVar(&c.messages, "messages", 2000, "messages to measure per shape")
+	flag.IntVar(&c.messages, "messages", 2000, "most messages to measure per shape")
 	flag.BoolVar(&c.collect, "collect", true, "measure the disk use after Collect")
 	flag.Parse() // the arguments select shapes
 
-	fmt.Println("| backlog | written KiB | device KiB | garbage KiB | time | empty ms | longest call ms | open + claim | resident MiB | MiB after collect |")
-	fmt.Println("| --- |" + strings.Repeat(" ---: |", 9))
+	fmt.Println("| backlog | messages | written KiB | device KiB | garbage KiB | time | empty ms | longest call ms | open + claim | resident MiB | collected MiB | limit MiB | collect hold ms |")
+	fmt.Println("| --- |" + strings.Repeat(" ---: |", 12))
 	for _, sh := range shapes {
 		if flag.NArg() > 0 && !slices.Contains(flag.Args(), sh.name) {
 			continue
@@ -56,9 +56,10 @@ func main() {
 		if err != nil {
 			log.Fatalf("%s: %v", sh.name, err)
 		}
-		row := fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %.2fx | %.1f | %.0f | %.1fx | %.0f | %.0f |", sh.name,
-			r.written/1024, r.device/1024, r.garbage/1024, r.seconds/r.emptySeconds, r.emptySeconds*1000,
-			r.longest*1000, r.openSeconds/r.emptySeconds, r.residentKiB/1024, r.collected/(1<<20))
+		empty := r.empty.mean()
+		row := fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %.0f | %.2fx | %.1f | %.0f | %.1fx | %.0f | %.0f | %.0f | %.0f |", sh.name, r.messages,
+			r.written/r.messages/1024, r.device/r.messages/1024, r.garbage/r.messages/1024, r.mean()/empty, empty*1000,
+			r.longest*1000, r.openSeconds/empty, r.residentKiB/1024, r.collected/(1<<20), r.limit/(1<<20), r.collectHold*1000)
 		fmt.Println(strings.ReplaceAll(row, "NaN", "–"))
 	}
 }
@@ -69,17 +70,26 @@ type config struct {
 	collect         bool
 }
 
-// cost is what a message takes. NaN means not measured.
-type cost struct{ written, device, seconds, longest float64 }
+// cost holds the totals for a number of messages. NaN means not measured.
+type cost struct{ messages, written, device, seconds, longest float64 }
+
+func (c cost) mean() float64 { return c.seconds / c.messages }
 
 type result struct {
 	cost
-	garbage, emptySeconds, openSeconds, residentKiB, collected float64
+	empty                             cost
+	garbage, openSeconds, residentKiB float64
+	collected, limit, collectHold     float64
 }
 
-// rounds is how often the measurement alternates with an empty store, so that
-// both see the same machine.
-const rounds = 20
+// The measurement alternates between the two stores, so that both see the same
+// machine. It stops early if the index has not changed for steadyMessages,
+// because then there is no compaction to average over.
+const (
+	roundMessages      = 40
+	emptyRoundMessages = 8
+	steadyMessages     = 2000
+)
 
 func (c config) measure(ctx context.Context, sh shape) (r result, err error) {
 	dir, err := os.MkdirTemp(c.dir, "backlog-")
@@ -104,64 +114,79 @@ func (c config) measure(ctx context.Context, sh shape) (r result, err error) {
 		return r, err
 	}
 	syscall.Sync()
-	n := max(c.messages/rounds, 2)
-	for round := range rounds {
-		one, err := sh.cycle(ctx, full, device, c.depth+round*n, n)
-		base, baseErr := sh.cycle(ctx, empty, nil, 0, min(n/2, 100))
-		if err := errors.Join(err, baseErr); err != nil {
+	for done, steady := 0, 0; done < c.messages && steady < steadyMessages; done += roundMessages {
+		objects := full.Stats().IndexObjects
+		if err := errors.Join(
+			sh.cycle(ctx, full, device, c.depth+done, roundMessages, &r.cost),
+			sh.cycle(ctx, empty, nil, 0, emptyRoundMessages, &r.empty),
+		); err != nil {
 			return r, err
 		}
-		r.written += one.written / rounds
-		r.device += one.device / rounds
-		r.seconds += one.seconds / rounds
-		r.emptySeconds += base.seconds / rounds
-		r.longest = max(r.longest, one.longest)
+		if steady += roundMessages; full.Stats().IndexObjects != objects {
+			steady = 0
+		}
 	}
 	after, err := diskUse(full.Dir())
-	if err != nil {
-		return r, err
+	if r.garbage = after - before; err == nil {
+		err = r.measureOpen(ctx, full)
 	}
-	r.garbage = (after - before) / float64(n*rounds)
+	if r.collected, r.limit, r.collectHold = math.NaN(), math.NaN(), math.NaN(); err == nil && c.collect {
+		err = r.measureCollect(ctx, full)
+	}
+	return r, err
+}
 
-	if _, err := full.Enqueue(ctx, mainQueue, queue.Message{Payload: payload}); err != nil {
-		return r, err
+// measureOpen opens the store and claims a message in a new process.
+func (r *result) measureOpen(ctx context.Context, s *holdfast.Store) error {
+	if _, err := s.Enqueue(ctx, mainQueue, queue.Message{Payload: payload}); err != nil {
+		return err
 	}
 	child := exec.CommandContext(ctx, "/proc/self/exe")
-	child.Env, child.Stderr = append(os.Environ(), childEnv+"="+full.Dir()), os.Stderr
+	child.Env, child.Stderr = append(os.Environ(), childEnv+"="+s.Dir()), os.Stderr
 	out, err := child.Output()
 	if err == nil {
 		_, err = fmt.Sscan(string(out), &r.openSeconds, &r.residentKiB)
 	}
-	if r.collected = math.NaN(); err != nil || !c.collect {
-		return r, err
-	}
-	if _, err := full.Collect(ctx, holdfast.CollectOptions{}); err != nil {
-		return r, err
-	}
-	if report, err := full.Verify(ctx, holdfast.VerifyOptions{}); err != nil || !report.OK {
-		return r, fmt.Errorf("verify: %v %v", report.Faults, err)
-	}
-	r.collected, err = diskUse(full.Dir())
-	return r, err
+	return err
 }
 
-// cycle enqueues, claims and acks n messages one by one.
-func (sh shape) cycle(ctx context.Context, s queue.Store, device *measure.Device, first, n int) (c cost, err error) {
+// recordBytes is a lower bound for the records of one message or queue.
+const recordBytes = 200
+
+// measureCollect finds the disk use after Collect and its limit: twice the live
+// data, plus the reserve and 4 MiB.
+func (r *result) measureCollect(ctx context.Context, s *holdfast.Store) error {
+	report, err := s.Collect(ctx, holdfast.CollectOptions{})
+	status, statusErr := s.Status(ctx, queue.StatusOptions{})
+	if err := errors.Join(err, statusErr); err != nil {
+		return err
+	}
+	live := 0
+	for _, q := range status.Queues {
+		live += recordBytes + int(q.Unacked()+q.Failed)*(recordBytes+len(payload))
+	}
+	r.limit, r.collectHold = float64(2*live+int(report.ReserveBytes)+4<<20), report.LongestHold.Seconds()
+	r.collected, err = diskUse(s.Dir())
+	return err
+}
+
+// cycle enqueues, claims and acks n messages one by one, and adds their cost to c.
+func (sh shape) cycle(ctx context.Context, s queue.Store, device *measure.Device, first, n int, c *cost) (err error) {
 	count := func(sign float64) {
 		written, e := procNumber("io", "wchar:")
 		traffic := measure.Traffic{Bytes: math.NaN()}
 		if device != nil && e == nil {
 			traffic, e = device.Traffic()
 		}
-		c.written += sign * written / float64(n)
-		c.device += sign * traffic.Bytes / float64(n)
+		c.written += sign * written
+		c.device += sign * traffic.Bytes
 		err = errors.Join(err, e)
 	}
 	timed := func(call func()) {
 		if start := time.Now(); err == nil {
 			call()
 			took := time.Since(start).Seconds()
-			c.seconds, c.longest = c.seconds+took/float64(n), max(c.longest, took)
+			c.seconds, c.longest = c.seconds+took, max(c.longest, took)
 		}
 	}
 	count(-1)
@@ -172,7 +197,8 @@ func (sh shape) cycle(ctx context.Context, s queue.Store, device *measure.Device
 		timed(func() { err = s.Ack(ctx, receipt) })
 	}
 	count(1)
-	return c, err
+	c.messages += float64(n)
+	return err
 }
 
 func claimOne(ctx context.Context, s queue.Store) (queue.Receipt, error) {

@@ -41,7 +41,7 @@ func TestShapesBuildTheirBacklog(t *testing.T) {
 
 func TestMeasureCountsWrites(t *testing.T) {
 	r, err := config{t.TempDir(), 200, 40, true}.measure(t.Context(), shapes[0])
-	if size := float64(len(payload)); err != nil || r.written < size || r.garbage < size || r.collected < 200*size || r.residentKiB == 0 {
+	if size := float64(len(payload)); err != nil || r.written < 40*size || r.garbage < 40*size || r.collected < 200*size || r.collected > r.limit || r.residentKiB == 0 {
 		t.Errorf("measure = %+v, %v", r, err)
 	}
 }
@@ -54,7 +54,7 @@ func (lossyStore) Enqueue(context.Context, string, queue.Message) (queue.Enqueue
 }
 
 func TestCycleDetectsFaults(t *testing.T) {
-	if _, err := shapes[0].cycle(t.Context(), lossyStore{memory.New(nil)}, nil, 0, 1); err == nil {
+	if err := shapes[0].cycle(t.Context(), lossyStore{memory.New(nil)}, nil, 0, 1, &cost{}); err == nil {
 		t.Error("a lost message was not noticed")
 	}
 }
