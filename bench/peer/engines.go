@@ -4,9 +4,11 @@ package peer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 
+	"example.com/holdfast/queue/redis"
 	"example.com/holdfast/queue/sqlite"
 	holdfast "example.com/holdfast/v2"
 )
@@ -66,3 +68,43 @@ func openSQLiteEngine(ctx context.Context, dir string) (Queue, error) {
 	}
 	return &sqliteEngine{holdfastQueue{s}, s}, nil
 }
+
+// HoldfastRedis returns a peer for the Redis engine.
+func HoldfastRedis() Peer {
+	return Peer{
+		Key: "holdfast-redis", Name: "Holdfast Redis", Engine: "Redis",
+		Config: "Package queue/redis over loopback TCP with default options. " +
+			"The worker opens its own Store, so enqueues never share a script with claims and acks.",
+		Open: openRedisEngine, HasWorker: true, Missing: redisMissing(),
+		Only: append([]string{"one", "64", "256", "batch", "four", "1k", "10k", "100k", "cpu", "cpu-64"}, endToEnd...),
+	}
+}
+
+type redisEngine struct {
+	holdfastQueue
+	Verifier
+	*redisServer
+}
+
+func openRedisEngine(ctx context.Context, dir string) (Queue, error) {
+	server, err := connectRedis(ctx, dir)
+	if err != nil {
+		return nil, err
+	}
+	s, err := redis.OpenOrCreate(ctx, "redis://"+server.addr(), nil)
+	if err != nil {
+		return nil, errors.Join(err, server.Close())
+	}
+	return &redisEngine{holdfastQueue{s}, s, server}, nil
+}
+
+func (q *redisEngine) Work(ctx context.Context, t Trial) ([][]byte, error) {
+	s, err := redis.Open(ctx, "redis://"+q.addr(), nil)
+	if err != nil {
+		return nil, err
+	}
+	delivered, err := q.work(ctx, t, s)
+	return delivered, errors.Join(err, s.Close())
+}
+
+func (q *redisEngine) Close() error { return errors.Join(q.store.Close(), q.redisServer.Close()) }

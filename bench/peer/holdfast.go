@@ -97,6 +97,11 @@ func (q *holdfastQueue) Unacked(ctx context.Context) (int, error) {
 }
 
 func (q *holdfastQueue) Work(ctx context.Context, t Trial) ([][]byte, error) {
+	return q.work(ctx, t, q.store)
+}
+
+// work enqueues through q and runs package worker on consumer.
+func (q *holdfastQueue) work(ctx context.Context, t Trial, consumer queue.Store) ([][]byte, error) {
 	in := newInbox(t)
 	handle := func(_ context.Context, m *queue.Received[json.RawMessage]) error {
 		in.add(m.Payload)
@@ -105,7 +110,7 @@ func (q *holdfastQueue) Work(ctx context.Context, t Trial) ([][]byte, error) {
 	g, ctx := errgroup.WithContext(ctx)
 	ctx, stop := context.WithCancel(ctx)
 	g.Go(func() error {
-		return worker.Run(ctx, queue.New[json.RawMessage](q.store, queueName), handle,
+		return worker.Run(ctx, queue.New[json.RawMessage](consumer, queueName), handle,
 			worker.Options{Concurrency: t.Concurrency, Logger: slog.New(slog.DiscardHandler)})
 	})
 	err := in.run(ctx, q, nil)

@@ -137,7 +137,7 @@ func All(npm string) []Peer {
 		},
 		{Key: Single, Name: "Holdfast file, one process", Open: openFile, Only: []string{"two", "four"}},
 		HoldfastSQLite(), Goqite(), River(),
-		Asynq(), BullMQ(npm), Redis(),
+		HoldfastRedis(), Asynq(), BullMQ(npm), Redis(),
 		Bolt(), BoltBatch("bolt-batch", "with defaults", 0, 0), BoltBatch("bolt-64", "of 64", 64, 0),
 		BoltBatch("bolt-256", "of 256", 256, 256), Npm(npm),
 		FloorRename(), FloorAppend(),
