@@ -39,7 +39,7 @@ const (
 	// compactionRatio limits the bytes that a commit compacts, relative to the
 	// bytes it flushes. It exceeds the write amplification of five levels, so
 	// compaction keeps up.
-	compactionRatio = 32
+	compactionRatio = 48
 )
 
 // Object is a new segment or manifest. The caller must store it before it
@@ -165,8 +165,8 @@ func (c *compaction) flush() error {
 	return err
 }
 
-// step moves one segment, or its first part, down a level. It takes the
-// segments of a level in rotation.
+// step moves one segment, or a part of it, down a level. Successive steps sweep
+// the level's keys in order and then start again.
 func (c *compaction) step(depth int) error {
 	upper, err := c.level(depth)
 	if err != nil {
@@ -179,7 +179,11 @@ func (c *compaction) step(depth int) error {
 	if len(upper) == 0 {
 		return &CorruptError{Offset: -1, Reason: "a level has totals but no segments"}
 	}
-	i := findSegment(upper, after(c.levels[depth].Cursor)) % len(upper)
+	from := after(c.levels[depth].Cursor)
+	i := findSegment(upper, from)
+	if i == len(upper) {
+		from, i = "", 0
+	}
 	s := upper[i]
 	c.levels[depth].Cursor = strings.Clone(s.Last)
 
@@ -191,11 +195,14 @@ func (c *compaction) step(depth int) error {
 		if err != nil {
 			return err
 		}
+		// Leave the entries behind the cursor for the next sweep. They are few and
+		// far apart, so moving them would use up the step without advancing.
+		behind, _ := slices.BinarySearchFunc(entries, from, compareKey)
 		var rest []entry
-		if lower, rest, err = c.mergeInto(lower, entries, c.StepSegments); err != nil {
+		if lower, rest, err = c.mergeInto(lower, entries[behind:], c.StepSegments); err != nil {
 			return err
 		}
-		if remainder, err = c.write(rest); err != nil {
+		if remainder, err = c.write(slices.Concat(entries[:behind], rest)); err != nil {
 			return err
 		}
 		c.levels[depth].Cursor = strings.Clone(entries[len(entries)-len(rest)-1].key)

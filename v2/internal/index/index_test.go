@@ -294,3 +294,25 @@ func FuzzParseLines(f *testing.F) {
 		}
 	})
 }
+
+// A step that went back behind its cursor could stay there for ever, because new
+// entries keep arriving. The level would then grow without limit.
+func TestCompactionStepAdvances(t *testing.T) {
+	f := newFixture(TinyConfig)
+	c := f.newCompaction(f.cfg, f.name)
+	c.levels = make([]Level, 2)
+	for depth, stride := range []int{50, 1} {
+		var entries []entry
+		for i := 0; i < 1000; i += stride {
+			entries = append(entries, entry{key: fmt.Sprintf("%04d", i), value: "1", delta: depth})
+		}
+		segments, err := c.write(entries)
+		check(t, err)
+		c.setLevel(depth, segments)
+	}
+	c.levels[0].Cursor = "0500"
+	check(t, c.step(0))
+	if upper := c.levels[0]; upper.Cursor <= "0500" || upper.Entries >= 20 || upper.Segments[0].First != "0000" {
+		t.Errorf("upper level = %+v; want only entries after 0500 moved", upper)
+	}
+}
