@@ -32,7 +32,10 @@ func (l *load) crash(g *redistest.Group) {
 	old.Kill()
 	g.Primary(l.t)
 	must(l.t, old.Restart())
-	old.Must(l.t, "ACL", "SETUSER", "default", "+@all")
+	redistest.Await(l.t, "the ACL change", func() bool { // Sentinel disconnects clients
+		_, err := old.Do("ACL", "SETUSER", "default", "+@all")
+		return err == nil
+	})
 }
 
 // freeze stops the primary until it has been replaced. It then runs the requests

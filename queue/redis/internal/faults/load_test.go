@@ -57,18 +57,25 @@ func startLoad(t *testing.T, url string) *load {
 }
 
 // await waits for n more events of a kind.
-func (l *load) await(n int, kind string, processes ...int) {
-	l.t.Helper()
+func (l *load) await(n int, kind string) { l.expect(n, kind)() }
+
+// expect returns a function that waits for n more events than there are now.
+func (l *load) expect(n int, kind string, processes ...int) func() {
 	n += l.count(kind, processes...)
-	redistest.Await(l.t, fmt.Sprint(kind, " events ", processes), func() bool { return l.count(kind, processes...) >= n })
+	return func() {
+		redistest.Await(l.t, fmt.Sprint(kind, " events ", processes), func() bool { return l.count(kind, processes...) >= n })
+	}
 }
 
 // awaitProgress waits until the producer and the worker of every client are active.
 func (l *load) awaitProgress() {
 	l.t.Helper()
+	var waits []func()
 	for i := range l.clients {
-		l.await(3, stale, i)
-		l.await(3, handled, i)
+		waits = append(waits, l.expect(3, stale, i), l.expect(5, handled, i))
+	}
+	for _, wait := range waits {
+		wait()
 	}
 }
 
@@ -120,7 +127,8 @@ func (l *load) survive(fault func()) {
 	if testrun.Exhaustive() {
 		rounds = 10
 	}
-	for range rounds {
+	for i := range rounds {
+		l.t.Logf("round %d", i+1)
 		fault()
 		l.awaitProgress()
 	}
