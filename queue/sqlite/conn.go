@@ -32,7 +32,7 @@ const (
 // connect opens an existing file without reading it.
 func (db *database) connect() (*conn, error) {
 	// modeof gives the write-ahead log the permissions of the database.
-	query := url.Values{"mode": {"rw"}, "modeof": {db.path}, "vfs": {cmp.Or(db.options.vfs, "os")}}
+	query := url.Values{"mode": {"rw"}, "modeof": {db.path}, "vfs": {vfsName}}
 	uri := url.URL{Scheme: "file", Path: db.path, RawQuery: strings.ReplaceAll(query.Encode(), "+", "%20")}
 	raw, err := sqlite3.OpenContext(sqlite3.WithMaxMemory(context.Background(), maxMemory), uri.String())
 	if err != nil {

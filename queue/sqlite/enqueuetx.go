@@ -26,10 +26,10 @@ var ErrBusy = errors.New("another connection is writing to the database")
 // _pragma=synchronous(full), because the driver's default can lose commits in a
 // power cut.
 //
-// EnqueueTx waits for the write lock for the connection's busy timeout, whatever
-// happens to ctx, and then returns [ErrBusy]. It does so at once if tx has read
-// before; _txlock=immediate avoids that. Until tx ends, the store's other
-// changes wait, so do not call them while holding tx.
+// By default tx already holds the write lock. In a deferred transaction
+// EnqueueTx waits for it until the connection's busy timeout, whatever happens to
+// ctx, or not at all if tx has read before; then it returns [ErrBusy]. Until tx
+// ends, the store's other changes wait, so do not call them while holding tx.
 //
 // After a refusal, such as queue.ErrDuplicate, tx is unchanged and usable. If a
 // write fails, EnqueueTx rolls tx back, so that no part of it can be committed.

@@ -2,13 +2,21 @@ package sqlite
 
 import (
 	"context"
+	"database/sql"
+	"errors"
+	"net/url"
 	"path/filepath"
+	"slices"
 	"testing"
 
+	"github.com/ncruces/go-sqlite3/driver"
+
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/queue"
 )
 
-func TestMain(m *testing.M) { reexec.Main(m, nil) }
+func TestMain(m *testing.M) { reexec.Main(m, map[string]func([]string) error{"work": work}) }
 
 func must(t testing.TB, err error) {
 	t.Helper()
@@ -42,3 +50,61 @@ func newStore(t testing.TB, o *Options) *Store {
 }
 
 func (s *Store) parked() int { return int(s.db.watcher.parked.Load()) }
+
+func depth(sample, exhaustive int) int {
+	if testrun.Exhaustive() {
+		return exhaustive
+	}
+	return sample
+}
+
+func wantError(t testing.TB, got, want error) {
+	t.Helper()
+	if !errors.Is(got, want) {
+		t.Fatalf("got error %v, want %v", got, want)
+	}
+}
+
+// errOf drops the result of a call.
+func errOf[T any](_ T, err error) error { return err }
+
+func message(id string) queue.Message { return queue.Message{ID: id, Payload: []byte(`"` + id + `"`)} }
+
+func (s *Store) add(id string) error { return errOf(s.Enqueue(context.Background(), "q", message(id))) }
+
+func wantIDs(t *testing.T, s *Store, want ...string) {
+	t.Helper()
+	page, err := s.List(t.Context(), "q", queue.ListOptions{})
+	must(t, err)
+	if !slices.EqualFunc(page.Entries, want, func(e queue.Entry, id string) bool { return e.ID == id }) {
+		t.Fatalf("got messages %+v, want %q", page.Entries, want)
+	}
+}
+
+// openSQL opens a database as an application would.
+func openSQL(t *testing.T, path string) *sql.DB {
+	db, err := driver.Open((&url.URL{Scheme: "file", Path: path, RawQuery: "_txlock=deferred"}).String())
+	must(t, err)
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+func execSQL(t *testing.T, path, script string) {
+	t.Helper()
+	db := openSQL(t, path)
+	must(t, errOf(db.Exec(script)))
+	must(t, db.Close())
+}
+
+func begin(t *testing.T, path string) *sql.Tx {
+	tx, err := openSQL(t, path).Begin()
+	must(t, err)
+	t.Cleanup(func() { tx.Rollback() })
+	return tx
+}
+
+func background(f func() error) <-chan error {
+	done := make(chan error, 1)
+	go func() { done <- f() }()
+	return done
+}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
-	"github.com/ncruces/go-sqlite3/util/vfsutil"
 	"github.com/ncruces/go-sqlite3/vfs"
 
 	"example.com/holdfast/internal/fsguard"
@@ -38,12 +37,11 @@ const (
 )
 
 func newSpace(c *conn, path string) (*space, error) {
-	s := &space{conn: c}
-	file, err := c.raw.FileControl("", sqlite3.FCNTL_FILE_POINTER)
+	file, err := fileOf[vfs.FileSizeHint](c, sqlite3.FCNTL_FILE_POINTER)
+	s := &space{conn: c, file: file}
 	if err := cmp.Or(err, c.run("PRAGMA page_size", &s.pageSize)); err != nil {
 		return nil, err
 	}
-	s.file, _ = vfsutil.UnwrapFile[vfs.FileSizeHint](file.(vfs.File))
 	c.raw.WALHook(func(_ *sqlite3.Conn, _ string, pages int) error {
 		s.logBytes = int64(pages) * s.pageSize
 		return nil

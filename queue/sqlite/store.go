@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/ncruces/go-sqlite3/vfs"
+
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/queue/sqlite/internal/tables"
@@ -35,7 +37,7 @@ type Options struct {
 	// PollInterval. Nil: the wall clock, and the boot clock for leases.
 	Now func() time.Time
 
-	vfs string // tests inject faults through it
+	wrapLog func(vfs.File) vfs.File // tests inject faults through it
 }
 
 func (o Options) checked() (Options, error) {

@@ -29,6 +29,7 @@ const writerSettings = `
 type writer struct {
 	db       *database
 	conn     *conn
+	log      *logFile
 	space    *space
 	batcher  *groupcommit.Batcher[*call]
 	release  sync.Once
@@ -49,6 +50,12 @@ type call struct {
 func newWriter(db *database, c *conn) (_ *writer, err error) {
 	w := &writer{db: db, conn: c, name: newWriterName(), released: make(chan struct{})}
 	w.batcher = groupcommit.New(w, 0)
+	if w.log, err = fileOf[*logFile](c, sqlite3.FCNTL_JOURNAL_POINTER); err != nil {
+		return nil, err
+	}
+	if wrap := db.options.wrapLog; wrap != nil {
+		w.log.File = wrap(w.log.File)
+	}
 	w.space, err = newSpace(c, db.path)
 	return w, err
 }
@@ -152,14 +159,14 @@ func (w *writer) refresh() error {
 }
 
 func (w *writer) commit() error {
-	switch err := w.conn.run("COMMIT"); { // the commit point
+	switch err := w.log.commit(w.conn); { // the commit point
 	case errors.Is(err, sqlite3.FULL): // a write failed, so the log has no commit record
 		return err
 	case err != nil:
 		// The commit record may be in the log, where recovery would find it.
 		u := &queue.UncertainError{Revision: w.tables.Revision, Commit: w.db.id + ":" + w.name, Err: err}
 		w.name = newWriterName()
-		if errors.Is(classify(err), queue.ErrFull) {
+		if errors.Is(err, sqlite3.IOERR_SHMSIZE) { // no space to index a longer log
 			w.conn.rollback()
 			w.space.checkpoint()
 		}

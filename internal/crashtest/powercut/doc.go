@@ -1,5 +1,5 @@
-// Package powercut tests the v2 store against block-level power cuts on real
-// filesystems. It contains only tests, which use the store's public API.
+// Package powercut tests the file and SQLite engines against block-level power
+// cuts on real filesystems. It contains only tests, which use the public API.
 //
 // A workload runs once on a loop device that logs every write and cache flush.
 // A cut is a position in that log. The disk image for a cut holds the writes

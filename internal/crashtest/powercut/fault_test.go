@@ -32,7 +32,7 @@ func tinyIndex() *holdfast.Options {
 
 // option makes an unexported field of o settable. The public API deliberately
 // has no way to replace the filesystem or the index thresholds.
-func option(o *holdfast.Options, name string) reflect.Value {
+func option(o any, name string) reflect.Value {
 	field := reflect.ValueOf(o).Elem().FieldByName(name)
 	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Elem()
 }

@@ -23,7 +23,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	reexec.Main(m, map[string]func([]string) error{"device": serveDevice, "crash": enqueueAndDie})
+	reexec.Main(m, map[string]func([]string) error{"device": serveDevice, "crash": enqueueAndDie, "crash-sqlite": commitAndDie})
 }
 
 func TestHoldfast(t *testing.T) {

@@ -1,0 +1,60 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"testing"
+
+	"example.com/holdfast/queue"
+)
+
+func TestEnqueueTxSharesTheApplicationsCommit(t *testing.T) {
+	ctx, path := t.Context(), newPath(t)
+	execSQL(t, path, "CREATE TABLE orders (id); PRAGMA user_version = 7")
+	s := openStore(t, path, nil)
+	must(t, s.add("a"))
+	cancelled, cancel := context.WithCancel(ctx)
+	cancel()
+	for _, end := range []func(*sql.Tx) error{(*sql.Tx).Rollback, (*sql.Tx).Commit} {
+		tx := begin(t, path)
+		must(t, errOf(tx.Exec("INSERT INTO orders VALUES (1)")))
+		keyed := message("b")
+		keyed.Key = "k"
+		must(t, errOf(s.EnqueueTx(ctx, tx, "q", keyed)))
+		wantError(t, errOf(s.EnqueueTx(ctx, tx, "q", keyed)), queue.ErrDuplicate)
+		wantError(t, errOf(s.EnqueueTx(ctx, tx, "q", queue.Message{})), queue.ErrInvalidPayload)
+		keyed.ID = "c"
+		wantError(t, errOf(s.EnqueueTx(cancelled, tx, "q", keyed)), context.Canceled)
+		must(t, errOf(s.EnqueueTx(ctx, tx, "q", keyed)))
+		wantIDs(t, s, "a")
+		must(t, end(tx))
+	}
+	wantIDs(t, s, "a", "b", "c")
+	must(t, s.Verify(ctx))
+	var orders, version int
+	must(t, openSQL(t, path).QueryRow("SELECT count(*), user_version FROM orders, pragma_user_version").Scan(&orders, &version))
+	if orders != 1 || version != 7 {
+		t.Errorf("got %d orders and user_version %d, want 1 and 7", orders, version)
+	}
+}
+
+func TestEnqueueTxErrors(t *testing.T) {
+	s := newStore(t, nil)
+	enqueue := func(tx *sql.Tx) error { return errOf(s.EnqueueTx(t.Context(), tx, "q", message("x"))) }
+	wantError(t, enqueue(nil), queue.ErrInvalid)
+	wantError(t, enqueue(begin(t, newPath(t))), queue.ErrInvalid)
+	wantError(t, enqueue(begin(t, crashCopy(t, s.db.path))), queue.ErrInvalid) // the same store ID
+
+	outdated := begin(t, s.db.path)
+	must(t, errOf(outdated.Exec("SELECT * FROM holdfast_queues")))
+	must(t, s.add("a"))
+	wantError(t, enqueue(outdated), ErrBusy)
+
+	// Fail the last of the statements that store the message.
+	tx := begin(t, s.db.path)
+	must(t, errOf(tx.Exec("CREATE TRIGGER fail BEFORE UPDATE ON holdfast_store BEGIN SELECT raise(ABORT, 'no'); END")))
+	if enqueue(tx) == nil || tx.Commit() == nil {
+		t.Error("half an enqueue can be committed")
+	}
+	wantIDs(t, s, "a")
+}

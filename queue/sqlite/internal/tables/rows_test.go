@@ -1,0 +1,69 @@
+package tables
+
+import (
+	"fmt"
+	"hash/crc32"
+	"reflect"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+)
+
+// fill gives every field of v a different value.
+func fill(v reflect.Value, n *int64) {
+	switch *n++; v.Kind() {
+	case reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+		fill(v.Elem(), n)
+	case reflect.Struct:
+		for i := range v.NumField() {
+			fill(v.Field(i), n)
+		}
+	case reflect.Bool:
+		v.SetBool(true)
+	case reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+	default:
+		v.Set(reflect.ValueOf(*n).Convert(v.Type()))
+	}
+}
+
+// A field that is added to a record fails this test until it has a column.
+func TestEveryFieldHasAColumn(t *testing.T) {
+	var r struct {
+		Queue  core.Queue
+		Slot   core.Slot
+		Failed core.Failed
+	}
+	fill(reflect.ValueOf(&r).Elem(), new(int64))
+	r.Queue.Import = core.OpenImport{} // only the file engine opens imports
+	pending, failed := r.Slot.Pending, r.Failed.Message
+	pending.Lease, pending.Returned = nil, ""
+	failed.Lease, failed.Returned, failed.NotBefore, failed.State = nil, "", 0, queue.Failed
+
+	for key, want := range map[string]any{"queue q": r.Queue, "slot q a": r.Slot, "failed n a": r.Failed} {
+		for m := range core.Refs(key, want) {
+			m.Payload.Object, m.Payload.Sum, m.Payload.Data = "", 0, nil
+		}
+		var got any
+		for _, written := range rowsOf(nil, key, want) {
+			read := rangeFrom(key).newRow()
+			for i, c := range read.columns(nil) {
+				reflect.ValueOf(c.value).Elem().Set(reflect.ValueOf(written.columns(nil)[i].value).Elem())
+			}
+			got = read.record(got)
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", key, diff)
+		}
+	}
+}
+
+func TestSchemaChangesWithItsVersion(t *testing.T) {
+	if got := fmt.Sprintf("%d %08x", version, crc32.ChecksumIEEE([]byte(schema))); got != "1 f2f6eb35" {
+		t.Errorf("version and checksum are %q: existing stores will be refused, so raise the version", got)
+	}
+}

@@ -1,0 +1,142 @@
+package sqlite
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"example.com/holdfast/queue"
+)
+
+// filesBeside returns the content of the files in path's directory, except for
+// the shared memory, which readers write to.
+func filesBeside(t *testing.T, path string) map[string]string {
+	entries, err := os.ReadDir(filepath.Dir(path))
+	must(t, err)
+	files := map[string]string{}
+	for _, e := range entries {
+		if !strings.HasSuffix(e.Name(), "-shm") {
+			data, err := os.ReadFile(filepath.Join(filepath.Dir(path), e.Name()))
+			must(t, err)
+			files[e.Name()] = string(data)
+		}
+	}
+	return files
+}
+
+// crashCopy copies a database as the death of all its processes would leave it.
+func crashCopy(t *testing.T, path string) string {
+	to := newPath(t)
+	must(t, os.CopyFS(filepath.Dir(to), os.DirFS(filepath.Dir(path))))
+	return to
+}
+
+func TestRefusedFilesAreUnchanged(t *testing.T) {
+	for name, c := range map[string]struct {
+		text, script string
+		store, crash bool
+		mode         openMode
+		want         error
+	}{
+		"missing":       {mode: mustExist, want: queue.ErrNoStore},
+		"no store":      {script: "CREATE TABLE users (id)", mode: mustExist, want: queue.ErrNoStore},
+		"exists":        {store: true, mode: mustCreate, want: queue.ErrExists},
+		"one byte":      {text: "x", mode: mayCreate, want: queue.ErrVersion},
+		"text":          {text: strings.Repeat("notes\n", 1000), mode: mayCreate, want: queue.ErrVersion},
+		"foreign table": {script: "CREATE TABLE Holdfast_Messages (id)", mode: mayCreate, want: queue.ErrVersion},
+		"UTF-16":        {script: "PRAGMA encoding = 'UTF-16'; CREATE TABLE users (id)", mode: mayCreate, want: queue.ErrVersion},
+		"missing index": {store: true, script: "DROP INDEX holdfast_by_key", mode: mayCreate, want: queue.ErrVersion},
+		"newer":         {store: true, script: "UPDATE holdfast_store SET version = 99", mode: mayCreate, want: queue.ErrVersion},
+		"newer in log":  {store: true, crash: true, script: "UPDATE holdfast_store SET version = 99", mode: mayCreate, want: queue.ErrVersion},
+	} {
+		t.Run(name, func(t *testing.T) {
+			path := newPath(t)
+			if c.store {
+				if s := openStore(t, path, nil); !c.crash {
+					must(t, s.Close())
+				}
+			}
+			if c.text != "" {
+				must(t, os.WriteFile(path, []byte(c.text), 0o600))
+			}
+			if c.script != "" {
+				execSQL(t, path, c.script)
+			}
+			path = crashCopy(t, path)
+			before := filesBeside(t, path)
+			wantError(t, errOf(open(t.Context(), path, nil, c.mode)), c.want)
+			if !maps.Equal(before, filesBeside(t, path)) {
+				t.Error("the files have changed")
+			}
+		})
+	}
+}
+
+func TestInvalidArguments(t *testing.T) {
+	for _, o := range []Options{{MaxPayloadBytes: 65 << 20}, {MaxPayloadDepth: -1}, {PollInterval: -1}} {
+		wantError(t, errOf(Create(t.Context(), newPath(t), &o)), queue.ErrInvalid)
+	}
+	wantError(t, errOf(Create(t.Context(), ":memory:", nil)), queue.ErrInvalid)
+}
+
+func TestFilesArePrivateAndNamedAsGiven(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "a b+c?mode=ro&x#%41;.db")
+	s := openStore(t, path, nil)
+	must(t, s.add("a"))
+	wantIDs(t, s, "a")
+	for _, suffix := range []string{"", "-wal", "-shm"} {
+		info, err := os.Stat(path + suffix)
+		if must(t, err); info.Mode() != 0o600 {
+			t.Errorf("%s has mode %v", info.Name(), info.Mode())
+		}
+	}
+}
+
+func TestConcurrentFirstOpens(t *testing.T) {
+	for mode, want := range map[openMode]uint64{mustCreate: 1, mayCreate: 8} {
+		path := newPath(t)
+		var results []<-chan error
+		for range 8 {
+			results = append(results, background(func() error {
+				s, err := open(t.Context(), path, nil, mode)
+				if err != nil {
+					return err
+				}
+				return errors.Join(s.add(""), s.Close())
+			}))
+		}
+		for _, done := range results {
+			if err := <-done; !errors.Is(err, queue.ErrExists) {
+				must(t, err)
+			}
+		}
+		status, err := openStore(t, path, nil).Status(t.Context(), queue.StatusOptions{})
+		if must(t, err); status.Queues["q"].Pending != want {
+			t.Errorf("got %+v, want %d pending", status, want)
+		}
+	}
+}
+
+func TestChangedWhileOpen(t *testing.T) {
+	s := openStore(t, newPath(t), nil)
+	must(t, s.add("a"))
+	execSQL(t, s.db.path, "UPDATE holdfast_store SET id = 'other'")
+	wantError(t, s.add("b"), queue.ErrReplaced)
+	execSQL(t, s.db.path, "UPDATE holdfast_store SET version = 99")
+	wantError(t, s.add("b"), queue.ErrVersion)
+	must(t, os.Remove(s.db.path))
+	wantError(t, s.add("b"), queue.ErrReplaced)
+}
+
+func TestBackupOpens(t *testing.T) {
+	s, backup := newStore(t, nil), newPath(t)
+	must(t, s.add("a"))
+	must(t, errOf(openSQL(t, s.db.path).Exec("VACUUM INTO ?", backup)))
+	restored := openStore(t, backup, nil)
+	must(t, restored.add("b"))
+	wantIDs(t, restored, "a", "b")
+	must(t, restored.Verify(t.Context()))
+}

@@ -1,0 +1,123 @@
+package sqlite
+
+import (
+	"context"
+	"maps"
+	"os"
+	"regexp"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+func TestWhileAnotherConnectionHoldsTheLock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, s := t.Context(), newStore(t, nil)
+		due := message("a")
+		due.Delay = time.Second
+		must(t, errOf(s.Enqueue(ctx, "q", due)))
+		tx := begin(t, s.db.path)
+		must(t, errOf(s.EnqueueTx(ctx, tx, "q", message("b"))))
+
+		other := openStore(t, s.db.path, nil)
+		patient, closed := background(func() error { return s.add("c") }), background(func() error { return other.add("closed") })
+		short, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		wantError(t, errOf(s.Enqueue(short, "q", message("cancelled"))), context.DeadlineExceeded)
+		must(t, other.Close())
+		wantError(t, <-closed, queue.ErrClosed)
+
+		// These reads promote the due message, and roll that back.
+		wantIDs(t, s, "a")
+		must(t, s.WaitDue(ctx, "q"))
+
+		must(t, tx.Commit())
+		must(t, <-patient)
+		wantIDs(t, s, "a", "b", "c")
+	})
+}
+
+func TestWaitersWake(t *testing.T) {
+	for name, c := range map[string]struct {
+		enqueue func(*testing.T, *Store)
+		within  time.Duration
+	}{
+		"same handle":  {func(t *testing.T, s *Store) { must(t, s.add("a")) }, 0},
+		"other handle": {func(t *testing.T, s *Store) { must(t, openStore(t, s.db.path, nil).add("a")) }, time.Second},
+		"EnqueueTx": {func(t *testing.T, s *Store) {
+			tx := begin(t, s.db.path)
+			must(t, errOf(s.EnqueueTx(t.Context(), tx, "q", message("a"))))
+			must(t, tx.Commit())
+		}, time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, s := t.Context(), newStore(t, &Options{PollInterval: time.Second})
+				before := filesBeside(t, s.db.path)
+				wait := func() error { return s.WaitDue(ctx, "q") }
+				first, second := background(wait), background(wait)
+				must(t, errOf(s.Claim(ctx, "q", queue.ClaimOptions{})))
+				must(t, errOf(s.Reap(ctx, queue.ReapOptions{})))
+				time.Sleep(3500 * time.Millisecond)
+				if s.parked() != 2 || !maps.Equal(before, filesBeside(t, s.db.path)) {
+					t.Fatal("an idle worker must block and write nothing")
+				}
+				c.enqueue(t, s)
+				time.Sleep(c.within)
+				if synctest.Wait(); s.parked() != 0 {
+					t.Fatalf("still waiting after %v", c.within)
+				}
+				must(t, <-first)
+				must(t, <-second)
+			})
+		})
+	}
+}
+
+// A receipt's fields are not validated before they become part of a key.
+func TestOddReceiptHidesNothing(t *testing.T) {
+	s := newStore(t, nil)
+	for _, name := range []string{"q\x01", "q ", "", "\xff"} {
+		must(t, openStore(t, s.db.path, nil).add("a"))
+		wantError(t, s.Ack(t.Context(), queue.Receipt{Store: s.ID(), Queue: name, ID: "z"}), queue.ErrGone)
+		must(t, claimAndAck(t.Context(), s))
+	}
+}
+
+func TestVerifyFindsDamage(t *testing.T) {
+	for _, damage := range []string{
+		"UPDATE holdfast_queues SET ready = 2",
+		"UPDATE holdfast_messages SET state = 'done'",
+		"UPDATE holdfast_messages SET key_head = 1",
+		`UPDATE holdfast_payloads SET payload = '"b"'`,
+		"INSERT INTO holdfast_payloads VALUES (9, 0, '1')",
+		"DELETE FROM holdfast_store",
+		"CREATE TABLE leaked (page); PRAGMA writable_schema = ON; DELETE FROM sqlite_schema WHERE name = 'leaked'",
+	} {
+		t.Log(damage)
+		s := openStore(t, newPath(t), nil)
+		must(t, s.add("a"))
+		execSQL(t, s.db.path, damage)
+		wantError(t, s.Verify(t.Context()), queue.ErrCorrupt)
+	}
+}
+
+func TestMissingPayloadFailsItsMessage(t *testing.T) {
+	s := newStore(t, nil)
+	must(t, s.add("a"))
+	execSQL(t, s.db.path, "DELETE FROM holdfast_payloads")
+	must(t, s.add("b"))
+	got, err := s.Claim(t.Context(), "q", queue.ClaimOptions{Max: 2})
+	if must(t, err); len(got.Damaged) != 1 || len(got.Deliveries) != 1 || got.Deliveries[0].Receipt.ID != "b" {
+		t.Fatalf("got %+v, want a damaged and b delivered", got)
+	}
+	must(t, s.Purge(t.Context(), "a", queue.PurgeOptions{}))
+}
+
+func TestDocumentedQueriesRun(t *testing.T) {
+	page, err := os.ReadFile("../../docs/sqlite.md")
+	must(t, err)
+	execSQL(t, newStore(t, nil).db.path, string(regexp.MustCompile("(?s)```sql(.*?)```").FindSubmatch(page)[1]))
+}

@@ -1,0 +1,72 @@
+package sqlite
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest/mount"
+	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/queue"
+)
+
+func TestFullDisk(t *testing.T) {
+	mount.Need(t)
+	if !mount.Isolate(t) {
+		return
+	}
+	tmpfs := mount.Tmpfs
+	tmpfs.Options = "size=16m"
+	for _, k := range []mount.Kind{tmpfs, mount.Ext4.Sized(24 << 20)} {
+		for _, by := range []string{"messages", "another file"} {
+			t.Run(k.Name+" filled by "+by, func(t *testing.T) {
+				mount.NeedKind(t, k)
+				ctx, dir := t.Context(), mount.NewWorkspace(t).Mount(k).Dir
+				s := openStore(t, filepath.Join(dir, "queue.db"), nil)
+				accepted := 100
+				must(t, errOf(s.EnqueueBatch(ctx, "q", slices.Repeat([]queue.Message{sized(512)}, accepted))))
+				if by == "another file" {
+					wantError(t, os.WriteFile(filepath.Join(dir, "filler"), make([]byte, 24<<20), 0o600), syscall.ENOSPC)
+				}
+				for size := 1 << 20; size >= 16; {
+					if _, err := s.Enqueue(ctx, "q", sized(size)); err == nil {
+						accepted++
+					} else {
+						wantError(t, err, queue.ErrFull)
+						size /= 4
+					}
+				}
+				if by == "messages" {
+					must(t, s.Close())
+					s = openStore(t, s.db.path, nil)
+				}
+				for range accepted {
+					must(t, claimAndAck(ctx, s))
+				}
+				wantError(t, claimAndAck(ctx, s), errEmpty)
+				must(t, s.add("fits-again"))
+				must(t, s.Verify(ctx))
+			})
+		}
+	}
+}
+
+// The tests pass under Android's seccomp filter with link calls trapped. They are
+// built without cgo, as for a phone.
+func TestUnderAndroidFilter(t *testing.T) {
+	if !testrun.Thorough() {
+		t.Skip("rebuilds and repeats the tests: set HOLDFAST_REQUIRE_ALL=1")
+	}
+	l := sandbox.NewLauncher(t)
+	suite := sandbox.Suite{Exclude: map[string]string{
+		"^TestFullDisk$":           "mounts a filesystem",
+		"^TestUnderAndroidFilter$": "is this test",
+	}}
+	if !testrun.Exhaustive() {
+		suite.Exclude["^TestConformance$"] = "is slow and makes no other system calls"
+	}
+	must(t, suite.Run(t, l, sandbox.AsAppWithoutLinks, l.BuildTests(t)))
+}
