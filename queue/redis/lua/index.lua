@@ -7,7 +7,7 @@ local LAST = '\255' -- sorts after every member
 
 -- less compares bytes. Lua's < follows the server's locale.
 local function less(a, b)
-  for i = 1, min(#a, #b) do
+  for i = 1, #a < #b and #a or #b do
     local x, y = byte(a, i), byte(b, i)
     if x ~= y then return x < y end
   end
@@ -18,7 +18,7 @@ end
 local function search(sorted, member)
   local low, high = 1, #sorted + 1
   while low < high do
-    local middle = math.floor((low + high) / 2)
+    local middle = (low + high - (low + high) % 2) / 2
     if less(sorted[middle], member) then low = middle + 1 else high = middle end
   end
   return low
@@ -29,11 +29,11 @@ Index.__index = Index
 local indexes = {}
 
 -- A stored member never leaves removed. If it comes back it is in added too, so
--- a scan needs to skip it only once.
+-- a scan needs to skip it only once. The list part holds the additions in order.
 local function index(prefix)
   local x = indexes[prefix]
   if not x then
-    x = setmetatable({prefix = prefix, added = {}, removed = {}}, Index)
+    x = setmetatable({nil, prefix = prefix, added = {}, removed = {}, sorted = false, ranges = false}, Index)
     indexes[prefix] = x
   end
   return x
@@ -41,7 +41,7 @@ end
 
 local function buffer(x, member, present)
   if present then
-    x.added[member] = true
+    x.added[member], x[#x + 1] = true, member
     if x.sorted then table.insert(x.sorted, search(x.sorted, member), member) end
   elseif x.added[member] then
     x.added[member] = nil
@@ -109,8 +109,16 @@ end
 function Index:entries(from, to, limit)
   if not self.sorted then
     self.sorted, self.ranges = {}, {}
-    for member in pairs(self.added) do self.sorted[#self.sorted + 1] = member end
-    table.sort(self.sorted, less)
+    -- Members are mostly added in order, which needs one comparison each.
+    local seen, ordered = {}, true
+    for _, member in ipairs(self) do
+      if self.added[member] and not seen[member] then
+        local n = #self.sorted
+        ordered = ordered and (n == 0 or less(self.sorted[n], member))
+        self.sorted[n + 1], seen[member] = member, true
+      end
+    end
+    if not ordered then table.sort(self.sorted, less) end
   end
   local list, stored, added = {}, self:stored(from, to, limit), self.sorted
   local i, j = 1, search(added, from)
@@ -138,7 +146,7 @@ end
 
 -- indexChanges returns the arguments of ZADD and of ZREM.
 local function indexChanges()
-  local add, remove = {}, {}
+  local add, remove = newList(8), newList(4)
   for prefix, x in pairs(indexes) do
     for member in pairs(x.added) do
       if not x.removed[member] then

@@ -73,7 +73,7 @@ end
 -- indexKeys returns a slot's entries: an Index, a member, an Index, and so on.
 function Queue:indexKeys(id, s)
   if not s.indexKeys then
-    s.indexKeys = {nil, nil, nil, nil} -- allocates the usual size at once
+    s.indexKeys = newList(6)
     if s.Claimed then addIndexKeys(s.indexKeys, self, id, s, s.Claimed) end
     if s.Pending then addIndexKeys(s.indexKeys, self, id, s, s.Pending) end
   end

@@ -79,7 +79,7 @@ local failedRecord = {
 local function checkTable(a) return assert(type(a) == 'table') and a end
 local plainRecord = {encode = checkTable, decode = checkTable}
 
--- A queue is buffered as its array. Each operation decodes a working copy.
+-- A queue is buffered as its array. Operations change a decoded working copy.
 local EMPTY_QUEUE = {0, 0, false, '', '', '', '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
 
 local queueRecord = {

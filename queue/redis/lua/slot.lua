@@ -1,13 +1,14 @@
 local EMPTY_SLOT = newSlot()
 
--- queue returns the operation's working copy of a queue.
+-- queue returns the working copy of a queue. tx.update stores or discards it.
 function tx.queue(name)
-  local q = tx.queues[name]
+  local q = tx.queues[name] or tx.previous[name]
   if not q then
     local record = get(queueRecord, 'queue ' .. name)
     q = setmetatable(decodeQueue(record or EMPTY_QUEUE), Queue)
-    q.name, q.stored, tx.queues[name] = name, record, q
+    q.name, q.stored = name, record
   end
+  tx.queues[name] = q
   return q
 end
 
@@ -30,6 +31,7 @@ end
 -- save stores the queue if it changed, moves it to the end of the queue index
 -- (see selectQueues) and prepares its notification (see wait.go).
 function Queue:save()
+  if self.deleted then tx.queues[self.name] = nil end
   if not self:changed() then return end
   local revision = tx.header.Revision + 1
   if self.deleted or self.Revision ~= revision then
@@ -37,7 +39,8 @@ function Queue:save()
     if not self.deleted then index('queue '):set(number(revision) .. '\t' .. self.name, true) end
   end
   self.Revision = revision
-  set(queueRecord, 'queue ' .. self.name, not self.deleted and encodeQueue(self))
+  self.stored, self.touched = not self.deleted and encodeQueue(self), false
+  set(queueRecord, 'queue ' .. self.name, self.stored)
   tx.events[self.name] = self.Removal == '' and self.Counts.ready + self.Counts.scheduled > 0 and '+' or '='
 end
 
@@ -96,6 +99,8 @@ function Queue:putSlot(id, old, s)
   if s.Claimed then s = withState(s, s.Claimed, deriveState(s, s.Claimed)) end
   if s.Pending then s = withState(s, s.Pending, deriveState(s, s.Pending)) end
   self:writeSlot(id, old, s)
+  -- Claiming the head of a key leaves the others blocked.
+  if old.front and old.front.State == 'ready' and s.front and s.front.State == 'processing' then return end
 
   local before, key = old.front and old.front.Key or '', s.front and s.front.Key or ''
   if before ~= '' then self:updateHead(before) end

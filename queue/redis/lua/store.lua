@@ -25,10 +25,12 @@ end
 -- update runs one operation, and rolls back its changes if it is refused.
 function tx.update(request)
   local mark, payloads = undoTop, #tx.payloads
+  tx.previous = tx.queues or {} -- merged calls mostly use the same queue
   tx.queues, tx.promoted, tx.delivered, tx.bytes = {}, 0, 0, 0
   local err, result = catchAbort(dispatch, cmsgpack.unpack(request))
   if err then
     tx.rollback(mark)
+    tx.queues = nil
     for i = #tx.payloads, payloads + 1, -1 do tx.payloads[i], tx.payloadNames[i] = nil, nil end
   elseif writing then
     for _, q in pairs(tx.queues) do q:save() end

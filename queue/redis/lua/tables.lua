@@ -102,7 +102,7 @@ end
 -- commit writes the buffered changes. The server does not roll a script back, so
 -- everything that can fail comes before the first write.
 function tx.commit()
-  local h, put, delete, putPayloads, deletePayloads = tx.header, {}, {}, {}, {}
+  local h, put, delete, putPayloads, deletePayloads = tx.header, newList(8), {}, newList(2), {}
   local function pair(list, key, value)
     local n = #list
     list[n + 1], list[n + 2] = key, value

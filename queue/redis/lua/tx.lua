@@ -35,6 +35,12 @@ local function catchAbort(f, ...)
   return result
 end
 
+-- newList returns an empty list with capacity n. Growing a small table step by
+-- step costs more than most transitions.
+local function newList(n)
+  return {unpack(calls, 1, n)} -- n nils
+end
+
 local work = 0
 
 local function spend(n)
@@ -43,7 +49,7 @@ local function spend(n)
 end
 
 -- The undo log holds a function and its three arguments for each change.
-local undo, undoTop = {}, 0
+local undo, undoTop = newList(128), 0
 
 local function onRollback(f, a, b, c)
   undo[undoTop + 1], undo[undoTop + 2], undo[undoTop + 3], undo[undoTop + 4] = f, a, b, c
@@ -67,9 +73,9 @@ function tx.revision()
   return tx.header.Revision + (undoTop > 0 and 1 or 0)
 end
 
--- Lua's own conversion of a number keeps only 14 digits.
+-- Lua's own conversion of a number keeps only 14 digits, and %d may have 32 bits.
 local function decimal(n)
-  return string.format('%.0f', n)
+  return string.format(n < 2 ^ 31 and '%d' or '%.0f', n)
 end
 
 local function increment(n, what)
