@@ -31,7 +31,7 @@ func startServer(t *testing.T) *redistest.Server {
 }
 
 func newFixture(t *testing.T, server *redistest.Server) *fixture {
-	f := &fixture{t: t, server: server, clock: history.NewClock(), url: server.URL(rand.Text()) + "&accept_data_loss=true"}
+	f := &fixture{t: t, server: server, clock: history.NewClock(), url: server.URL(rand.Text()) + "&accept_data_loss=true&timeout=2m"}
 	var err error
 	f.Store, err = Create(testclock.With(t.Context(), f.clock.Now), f.url, nil)
 	f.is(err, nil)

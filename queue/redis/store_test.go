@@ -318,7 +318,7 @@ func TestResolveFillsInResults(t *testing.T) {
 	f, ctx := newFixture(t, startServer(t)), t.Context()
 	f.update(put("q", "a"), put("q", "b"))
 	proxy := redistest.NewProxy(t, f.server.Addr)
-	s, err := Open(ctx, strings.Replace(f.url, f.server.Addr, proxy.Addr, 1)+"&timeout=2s", nil)
+	s, err := Open(ctx, strings.NewReplacer(f.server.Addr, proxy.Addr, "timeout=2m", "timeout=2s").Replace(f.url), nil)
 	f.is(err, nil)
 	defer s.Close()
 	proxy.CutReply()
@@ -336,4 +336,67 @@ func TestResolveFillsInResults(t *testing.T) {
 		t.Fatalf("got %v, %v, %+v; want the delivery of b", committed, err, u.Deliveries)
 	}
 	f.is(f.Ack(ctx, u.Deliveries[0].Receipt), nil)
+}
+
+func TestInterruptedRemovalResumes(t *testing.T) {
+	f, ctx := newFixture(t, startServer(t)), t.Context()
+	r := f.lease("a")
+	f.update(slices.Repeat([]queue.Change{put("q", "")}, 600)...)
+	f.is(f.r.Run(ctx, &core.Op{Kind: core.Settle, Call: core.Call{Name: "remove", Args: []any{"q", "live"}}}), nil)
+	if left := f.do("HLEN", f.payloads); left != int64(102) {
+		t.Fatalf("%v payloads are left after one step, want 101 and the marker", left)
+	}
+	st, err := f.Status(ctx, queue.StatusOptions{})
+	if err != nil || !st.Complete() || st.Queues["q"].Counters.Cleared != 601 {
+		t.Fatalf("got %+v, %v; want all messages cleared", st, err)
+	}
+	f.is(errOf(f.Show(ctx, "q", "a")), queue.ErrNotFound)
+	f.is(errOf(f.Update(ctx, queue.AckChange{Receipt: r})), queue.ErrGone)
+	if left := f.do("HLEN", f.payloads); left != int64(1) {
+		t.Fatalf("%v payloads are left, want only the marker", left)
+	}
+}
+
+func TestScriptStopsAtWorkLimit(t *testing.T) {
+	f := newFixture(t, startServer(t))
+	var batch []*request
+	out := make([][]queue.Enqueued, 2)
+	for i, n := range []int{MaxBatch, 1} {
+		var messages []queue.Message
+		for j := range n {
+			messages = append(messages, put("q", fmt.Sprint(i, "-", j)).Message)
+		}
+		op := &core.Op{Call: core.Call{Name: "enqueueBatch", Args: []any{"q", messages}, Result: &out[i]}}
+		batch = append(batch, &request{ctx: t.Context(), op: op, encoded: encodeCall(op.Call)})
+	}
+	f.r.Serve(batch)
+	f.is(errors.Join(batch[0].err, batch[1].err), nil)
+	if first, second := out[0][0].Revision, out[1][0].Revision; second != first+1 {
+		t.Errorf("got revisions %d and %d, want a script for each call", first, second)
+	}
+}
+
+// Waiters also poll, so the conformance suite would pass without notifications.
+func TestNotifications(t *testing.T) {
+	f := newFixture(t, startServer(t))
+	messages := make(chan string, 1<<16)
+	go f.r.conn.Wait(t.Context(), func(m string) bool { messages <- m; return false },
+		func() (bool, time.Duration, error) { return false, 0, nil })
+	for len(messages) == 0 { // until the subscription works
+		f.do("SPUBLISH", f.r.conn.Key("events"), "")
+		time.Sleep(time.Millisecond)
+	}
+	for _, c := range []struct {
+		change queue.Change
+		mark   string
+	}{{put("q", "a"), hasWork}, {queue.ClaimChange{Queue: "q"}, noWork}} {
+		f.update(c.change)
+		m := ""
+		for m == "" {
+			m = <-messages
+		}
+		if !concerns([]string{"z", "q"}, c.mark)(m) || !concerns(nil, c.mark)(m) || concerns([]string{"z"}, c.mark)(m) {
+			t.Errorf("%T published %q, want %q for q only", c.change, m, c.mark)
+		}
+	}
 }
