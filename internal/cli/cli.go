@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/cli/admin"
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/consume"
+	"example.com/holdfast/internal/cli/copycmd"
 	"example.com/holdfast/internal/cli/deadletter"
 	"example.com/holdfast/internal/cli/demo"
 	"example.com/holdfast/internal/cli/doctorcmd"
@@ -124,6 +125,7 @@ characters of the generation's token and the whole attempt, as in u4uxfcv2.0:1.`
 		consume.ReapCommand(sess),
 		consume.ReleaseCommand(sess),
 		consume.RetryCommand(sess),
+		copycmd.Command(sess),
 		deadletter.FailedCommand(sess),
 		deadletter.ReprocessCommand(sess),
 		demo.Command(sess),

@@ -36,6 +36,11 @@ var (
 	ErrUnconfirmed = errors.New("the source needs recovery")
 )
 
+// SourceError wraps an error that concerns the source, not the destination.
+type SourceError struct{ error }
+
+func (e SourceError) Unwrap() error { return e.error }
+
 // Store is one side of a copy.
 type Store struct {
 	core.Transfer
@@ -106,12 +111,9 @@ func Copy(ctx context.Context, from, to Store, o Options) (Report, error) {
 		o.Progress = func(Phase, int64, int64) {}
 	}
 	first, err := from.Export(ctx, "", 1)
-	if err != nil {
-		return Report{}, err
-	}
 	c := &copier{Options: o, from: from, to: to, revision: first.Revision}
-	if err := c.checkSource(first); err != nil {
-		return Report{}, err
+	if err := cmp.Or(err, c.checkSource(first)); err != nil {
+		return Report{}, SourceError{err}
 	}
 	found, err := c.nextRecords(ctx)
 	if err != nil {

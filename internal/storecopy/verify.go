@@ -1,6 +1,7 @@
 package storecopy
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
@@ -72,7 +73,7 @@ func (c *copier) scan(ctx context.Context, export exportFunc, phase Phase, total
 func (c *copier) scanSource(ctx context.Context) (summary, error) {
 	s, err := c.scan(ctx, c.readSource, Checking, 0)
 	if err == nil && s.counted != s.messages() {
-		err = fmt.Errorf("the source has %d messages, but its queues count %d: %w", s.messages(), s.counted, queue.ErrCorrupt)
+		err = SourceError{fmt.Errorf("the source has %d messages, but its queues count %d: %w", s.messages(), s.counted, queue.ErrCorrupt)}
 	}
 	return s, err
 }
@@ -99,17 +100,17 @@ func (c *copier) verify(ctx context.Context, want summary) error {
 
 func (c *copier) readSource(ctx context.Context, after string, limit int) (core.Exported, error) {
 	page, err := c.from.Export(ctx, after, limit)
-	if err != nil {
-		return page, err
+	if err := cmp.Or(err, c.checkSource(page)); err != nil {
+		return page, SourceError{err}
 	}
-	return page, c.checkSource(page)
+	return page, nil
 }
 
 // checkSource returns an error if a page of the source must not be copied.
 func (c *copier) checkSource(page core.Exported) error {
 	switch {
 	case page.Marker != "":
-		return fmt.Errorf("source: %w", queue.ErrCopying)
+		return queue.ErrCopying
 	case page.Unconfirmed:
 		return ErrUnconfirmed
 	case page.Revision != c.revision:
@@ -117,11 +118,11 @@ func (c *copier) checkSource(page core.Exported) error {
 	}
 	for _, r := range page.Records {
 		if q, ok := r.Value.(core.Queue); ok && q.Import.Token != "" {
-			return fmt.Errorf("source %s: %w", r.Key, ErrOpenImport)
+			return fmt.Errorf("%s: %w", r.Key, ErrOpenImport)
 		}
 		for m := range core.Refs(r.Key, r.Value) {
 			if len(m.Payload.Data) == 0 {
-				return fmt.Errorf("source message %s/%s (%s): %w", m.Queue, m.ID, m.State, queue.ErrDamaged)
+				return fmt.Errorf("message %s/%s (%s): %w", m.Queue, m.ID, m.State, queue.ErrDamaged)
 			}
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"os"
 	"syscall"
 
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/storecopy"
 	"example.com/holdfast/internal/web"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
@@ -73,6 +75,12 @@ var Kinds = []Kind{
 	{migrate.ErrFence, "fence", ExitOperator, "{command} --help"},
 	{migrate.ErrNoImport, "no_import", ExitNothing, FallbackCommand},
 	{migrate.ErrNotClosed, "not_closed", ExitRefused, FallbackCommand},
+
+	{storecopy.ErrSourceChanged, "source_changed", ExitRefused, ""},
+	{storecopy.ErrMismatch, "copy_mismatch", ExitOperator, ""},
+	{storecopy.ErrOpenImport, "importing", ExitRefused, ""},
+	{storecopy.ErrUnconfirmed, "stale_lock", ExitOperator, "holdfast recover --dir {dir}"},
+	{core.ErrMarker, "copy_conflict", ExitRefused, ""},
 
 	{queue.ErrUncertain, "uncertain", ExitOperator, "holdfast recover --dir {dir}"},
 	{queue.ErrUnresolved, "unresolved", ExitOperator, FallbackCommand},

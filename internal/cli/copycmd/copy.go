@@ -1,0 +1,184 @@
+//go:build unix
+
+// Package copycmd implements the copy command on top of package storecopy.
+package copycmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/storecopy"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/storeurl"
+	holdfast "example.com/holdfast/v2"
+)
+
+type command struct {
+	*session.Session
+	from, to     storeurl.URL
+	yes, restart bool
+
+	phase   storecopy.Phase // of the last progress line
+	printed time.Time
+}
+
+// Command returns the copy command.
+func Command(sess *session.Session) *cobra.Command {
+	c := &command{Session: sess}
+	var from, to string
+	cmd := &cobra.Command{
+		Use:   "copy --from URL --to URL",
+		Short: "Copy a stopped store to another store of any engine",
+		Long: `Copy all queues and messages into a new store. Stop every producer and worker of
+the source first. The source is only read. Messages that were being processed are
+pending in the copy, and their receipts do not work there.
+
+The destination is created if it is missing, and must otherwise be unused. It
+refuses other use until the copy has been read back and verified. After an
+interruption, run the same command again to resume.
+
+One of --from and --to may be left out if HOLDFAST_STORE holds that URL. This keeps
+a password off the command line.`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if sess.StoreFlag != "" || sess.DirFlag != "" || from == "" && to == "" {
+				return clierr.Usagef("name the stores with --from and --to")
+			}
+			if c.from, err = c.parse("--from", from); err != nil {
+				return err
+			}
+			if c.to, err = c.parse("--to", to); err != nil {
+				return err
+			}
+			// Options has no read timeout: an unlocked read is not confirmed.
+			sess.Select(c.from)
+			return sess.With(cmd.Context(), sess.Engine.OpenReadOnly, sess.Options(), func(source session.Store) error {
+				return c.run(cmd.Context(), source)
+			})
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&from, "from", "", "the `URL` of the source")
+	flags.StringVar(&to, "to", "", "the `URL` of the destination")
+	flags.BoolVar(&c.yes, "yes", false, "confirm that all clients of the source are stopped; required without a terminal")
+	flags.BoolVar(&c.restart, "restart", false, "discard an unfinished copy in the destination instead of resuming it")
+	return cmd
+}
+
+func (c *command) parse(flag, text string) (u storeurl.URL, err error) {
+	if text = cmp.Or(text, c.Env("HOLDFAST_STORE")); text == "" {
+		return u, clierr.Usagef("%s is required", flag)
+	}
+	if u, err = storeurl.Parse(text); err != nil {
+		return u, fmt.Errorf("%s: %w", flag, err)
+	}
+	return u, nil
+}
+
+func (c *command) run(ctx context.Context, source session.Store) error {
+	switch {
+	case c.yes:
+	case !c.IsTerminal(c.In):
+		return clierr.Usagef("stop all producers and workers of the source, then confirm that with --yes")
+	case !c.Confirm(fmt.Sprintf("are all producers and workers of %s stopped?", display.Printable(c.from.String()))):
+		return fmt.Errorf("nothing was copied: %w", clierr.ErrDeclined)
+	}
+	c.Select(c.to)
+	target, err := storeurl.OpenOrCreate(ctx, c.to.Raw(), &storeurl.Options{File: c.Options()})
+	if errors.Is(err, holdfast.ErrInterruptedInit) {
+		target, err = c.Engine.Resume(ctx, c.Dir, c.Options())
+	}
+	if err != nil {
+		return c.explain(err)
+	}
+	defer target.Close() // every commit is durable already
+
+	report, err := storecopy.Copy(ctx, side(source), side(target), storecopy.Options{
+		Restart: c.restart, Progress: c.progress,
+		Recover: func(ctx context.Context) (err error) {
+			if file, ok := target.(session.FileStore); ok {
+				_, err = file.Recover(ctx)
+			}
+			return err
+		},
+	})
+	if err != nil {
+		return c.explain(err)
+	}
+	c.print(report)
+	return nil
+}
+
+func side(s session.Store) storecopy.Store {
+	return storecopy.Store{Transfer: core.TransferOf(s), ID: s.ID()}
+}
+
+// progress prints a line when a phase begins, and then every two seconds.
+func (c *command) progress(phase storecopy.Phase, done, total int64) {
+	if phase == c.phase && c.Now().Sub(c.printed) < 2*time.Second {
+		return
+	}
+	c.phase, c.printed = phase, c.Now()
+	if total == 0 {
+		c.Note("progress", "%s: %s so far", phase, display.Plural(done, "message"))
+	} else {
+		c.Note("progress", "%s: %d of %s", phase, done, display.Plural(total, "message"))
+	}
+}
+
+func (c *command) print(r storecopy.Report) {
+	if c.JSON {
+		c.PrintJSON(r)
+		return
+	}
+	verb := "copied"
+	if r.AlreadyCopied {
+		verb = "already copied"
+	} else if r.Resumed {
+		verb = "resumed, copied"
+	}
+	c.Printf("%s and verified %s: %d pending (%d of them were processing), %d failed\n",
+		verb, display.Plural(r.Queues, "queue"), r.Pending, r.Released, r.Failed)
+	c.Printf("point your clients at %s; the source still holds the same messages, so do not use both\n", display.Printable(c.to.String()))
+}
+
+const resume = "run the same command again to resume"
+
+// remedies lists advice by error. The first match wins.
+var remedies = []struct {
+	err    error
+	advice string
+}{
+	{storecopy.ErrSourceChanged, "stop all clients of the source, then run the command again with --restart"},
+	{storecopy.ErrMismatch, "the destination stays closed; run the command again with --restart"},
+	{storecopy.ErrOpenImport, "finish or abandon it with holdfast import-v1, then copy again"},
+	{core.ErrMarker, "if that is another copy, let it finish"},
+	{queue.ErrDamaged, "in the source, fail the message with holdfast load unless it is failed, remove it with holdfast failed purge, then copy again"},
+	{queue.ErrNotEmpty, "give --to a new location"},
+	{queue.ErrFull, "make space, then " + resume},
+	{queue.ErrUncertain, resume},
+	{queue.ErrUnavailable, resume},
+	{context.Canceled, resume},
+}
+
+// explain attributes err to one of the stores and adds a remedy.
+func (c *command) explain(err error) error {
+	if _, ok := errors.AsType[storecopy.SourceError](err); ok {
+		c.Select(c.from)
+	}
+	for _, r := range remedies {
+		if errors.Is(err, r.err) {
+			return clierr.With(err, clierr.Details{Advice: r.advice})
+		}
+	}
+	return err
+}
