@@ -1,0 +1,37 @@
+package redis_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest/redistest"
+	"example.com/holdfast/internal/enginetest"
+	"example.com/holdfast/internal/history"
+	"example.com/holdfast/internal/testclock"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/redis"
+)
+
+func TestLinearizable(t *testing.T) { enginetest.Linearizable(t, twoHandles(t)) }
+func TestDifferential(t *testing.T) { enginetest.Differential(t, twoHandles(t)) }
+
+func twoHandles(t *testing.T) enginetest.Open {
+	server := redistest.Start(t, redistest.Options{})
+	return func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Store) {
+		open := func() queue.Store {
+			s, err := redis.OpenOrCreate(testclock.With(t.Context(), clock.Now), server.URL(fmt.Sprint(seed)), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() {
+				if err := s.Verify(context.Background()); err != nil {
+					t.Error(err)
+				}
+				s.Close()
+			})
+			return s
+		}
+		return open(), open()
+	}
+}
