@@ -19,17 +19,19 @@ import (
 
 type fixture struct {
 	*clitest.Runner // on the source
-	to              string
+	from, to        string
 }
 
 func newFixture(t *testing.T, messages int) *fixture {
-	f := &fixture{clitest.NewStore(t), filepath.Join(t.TempDir(), "to")}
+	from := clitest.NewStore(t).Dir
+	runner := &clitest.Runner{T: t, Env: map[string]string{"HOLDFAST_STORE": from}}
+	f := &fixture{runner, from, filepath.Join(t.TempDir(), "to")}
 	f.MustFeed(strings.Repeat("{}\n", messages), "enqueue", "mail", "--ndjson")
 	return f
 }
 
 func (f *fixture) args(more ...string) []string {
-	return append([]string{"copy", "--from", f.Dir, "--to", f.to}, more...)
+	return append([]string{"copy", "--from", f.from, "--to", f.to}, more...)
 }
 
 // copy runs the command, and checks its exit code and a part of its output.
@@ -67,15 +69,15 @@ func TestConfirmation(t *testing.T) {
 	if _, err := os.Stat(f.to); err == nil {
 		t.Error("the destination was created without confirmation")
 	}
-	if r := f.Feed("y\n", f.args()...); r.Code != 0 || !strings.Contains(r.Err, "verifying: 2 of 2") {
+	if r := f.Feed("y\n", "copy", "--to", f.to); r.Code != 0 || !strings.Contains(r.Err, "verifying: 2 of 2") {
 		t.Errorf("got %+v", r)
 	}
 }
 
 func TestSameStoreUnderTwoURLs(t *testing.T) {
 	f := newFixture(t, 1)
-	f.check(os.Symlink(filepath.Dir(f.Dir), f.to))
-	f.to = filepath.Join(f.to, filepath.Base(f.Dir))
+	f.check(os.Symlink(filepath.Dir(f.from), f.to))
+	f.to = filepath.Join(f.to, filepath.Base(f.from))
 	f.copy(clierr.ExitUsage, "the same store", "--yes")
 }
 
@@ -83,8 +85,8 @@ func TestRemedies(t *testing.T) {
 	t.Run("damaged payload", func(t *testing.T) {
 		f := newFixture(t, 1)
 		id := f.Entry("mail").ID
-		f.overwrite(f.Dir, "objects/*/payload.json")
-		f.copy(clierr.ExitRefused, f.Dir+": message mail/"+id, "--yes")
+		f.overwrite(f.from, "objects/*/payload.json")
+		f.copy(clierr.ExitRefused, f.from+": message mail/"+id, "--yes")
 		f.Must("status", "--store", f.to) // not left closed
 		f.Run("load", "mail", id)
 		f.Must("failed", "purge", id)
@@ -92,7 +94,7 @@ func TestRemedies(t *testing.T) {
 	})
 	t.Run("open import", func(t *testing.T) {
 		f := newFixture(t, 1)
-		s, err := holdfast.Open(t.Context(), f.Dir, nil)
+		s, err := holdfast.Open(t.Context(), f.from, nil)
 		f.check(err)
 		defer s.Close()
 		_, err = s.OpenImport(t.Context(), "old", holdfast.NewImportToken())
@@ -103,8 +105,8 @@ func TestRemedies(t *testing.T) {
 	})
 	t.Run("stale locks", func(t *testing.T) {
 		f := newFixture(t, 1)
-		f.overwrite(f.Dir, "*lock")
-		f.copy(clierr.ExitOperator, "holdfast recover --dir "+f.Dir, "--yes")
+		f.overwrite(f.from, "*lock")
+		f.copy(clierr.ExitOperator, "holdfast recover --dir "+f.from, "--yes")
 		f.Must("recover")
 		for _, want := range []string{"1 pending", "already copied"} {
 			f.overwrite(f.to, "*lock")
@@ -126,7 +128,7 @@ func TestRemedies(t *testing.T) {
 
 // kill runs the command in a process, and kills that once it reports phase.
 func (f *fixture) kill(phase string) {
-	cmd := clitest.Command(f.Dir, f.args("--yes")...)
+	cmd := clitest.Command("", f.args("--yes")...)
 	stderr, err := cmd.StderrPipe()
 	f.check(err)
 	f.check(cmd.Start())
@@ -152,7 +154,7 @@ func TestKillAndResume(t *testing.T) {
 			case "redis":
 				f.to = redistest.Start(t, redistest.Options{Password: password}).URL("to")
 			}
-			before := clitest.TreeOf(t, f.Dir)
+			before := clitest.TreeOf(t, f.from)
 			finished := false // the process may outrun the signal
 			for _, phase := range []string{"checking", "copying", "verifying"} {
 				f.kill(phase)
@@ -171,7 +173,7 @@ func TestKillAndResume(t *testing.T) {
 			if r := f.copy(0, "already copied", "--yes"); strings.Contains(r.Out+r.Err, password) {
 				t.Errorf("the password is in %+v", r)
 			}
-			if !maps.Equal(before, clitest.TreeOf(t, f.Dir)) {
+			if !maps.Equal(before, clitest.TreeOf(t, f.from)) {
 				t.Error("the source changed")
 			}
 		})
