@@ -21,6 +21,7 @@ fuzz: ## run each fuzz target for FUZZTIME (30s)
 	.ci/fuzz $(FUZZTIME)
 
 evidence: ## explore v2's crashes and cut the power, f2fs included (30 minutes; see docs/power-cuts.md)
+	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Differential|Linearizable)$$' ./v2 ./queue/sqlite ./queue/redis
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 30m -run '^TestDrainAndCollect' ./v2
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -run '^Test(Crash|Fault|Uncertain|Interleave|Kill|HolderCrash|ResumeAfter)' ./v2
 	$(GO) test -v -timeout 1h ./internal/crashtest/powercut -full
