@@ -3,9 +3,12 @@
 package display
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/charmbracelet/x/ansi"
+	"github.com/jedib0t/go-pretty/v6/table"
+	"github.com/jedib0t/go-pretty/v6/text"
 )
 
 // A Column describes one column of a table.
@@ -19,40 +22,48 @@ type Column struct {
 // columnGap separates columns.
 const columnGap = "  "
 
+// Count ambiguous characters such as "…" as one cell in every locale, as package
+// ansi does.
+func init() { text.OverrideRuneWidthEastAsianWidth(false) }
+
 // Table returns a header line and one line per row, each at most width cells
 // wide. A width of 0 means no limit. Cells are escaped with Printable. Empty
 // columns that may be dropped are omitted.
 func Table(columns []Column, rows [][]string, width int) []string {
-	shown := make([]int, 0, len(columns))
+	cells := make([]table.Row, len(rows)+1) // the header comes first
 	need := make([]int, len(columns))
-	safe := make([][]string, len(rows))
-	for r, row := range rows {
-		safe[r] = make([]string, len(columns))
-		for i := range columns {
-			safe[r][i] = Printable(row[i])
-			if safe[r][i] != "" {
-				need[i] = max(need[i], ansi.StringWidth(safe[r][i]))
-			}
-		}
-	}
+	var shown []int
 	for i, c := range columns {
+		cells[0] = append(cells[0], c.Title)
+		for r, row := range rows {
+			cell := Printable(row[i])
+			cells[r+1] = append(cells[r+1], cell)
+			need[i] = max(need[i], ansi.StringWidth(cell))
+		}
 		if need[i] > 0 || c.DropOrder == 0 || len(rows) == 0 {
 			need[i] = max(need[i], ansi.StringWidth(c.Title))
 			shown = append(shown, i)
 		}
 	}
 	shown, widths := fitColumns(columns, shown, need, width)
-	lines := make([]string, 0, len(rows)+1)
-	line := func(cell func(i int) string) {
-		parts := make([]string, len(shown))
-		for n, i := range shown {
-			parts[n] = Pad(cell(i), widths[i], columns[i].AlignRight)
+
+	configs := make([]table.ColumnConfig, len(columns))
+	for i, c := range columns {
+		configs[i] = table.ColumnConfig{
+			Number: i + 1, Hidden: !slices.Contains(shown, i),
+			WidthMin: widths[i], WidthMax: widths[i], WidthMaxEnforcer: Truncate,
 		}
-		lines = append(lines, Truncate(strings.TrimRight(strings.Join(parts, columnGap), " "), width))
+		if c.AlignRight {
+			configs[i].Align = text.AlignRight
+		}
 	}
-	line(func(i int) string { return columns[i].Title })
-	for _, row := range safe {
-		line(func(i int) string { return row[i] })
+	w := table.NewWriter()
+	w.SetStyle(table.Style{Box: table.BoxStyle{PaddingRight: columnGap}})
+	w.SetColumnConfigs(configs)
+	w.AppendRows(cells)
+	lines := strings.Split(w.Render(), "\n")
+	for i, line := range lines {
+		lines[i] = Truncate(strings.TrimRight(line, " "), width)
 	}
 	return lines
 }
