@@ -40,9 +40,9 @@ func (r *migration) checkClosedInStore(ctx context.Context, m *marker) error {
 	if err != nil || closed {
 		return err
 	}
-	why := "the marker is closed, but the store does not remember it: was the store put back from an older copy?"
+	why := "the marker is closed, but the store has no record of the import: was the store restored from an older copy?"
 	if known {
-		why = "the marker is closed, but the store has it open: was the store put back from an older copy?"
+		why = "the marker is closed, but the import is open in the store: was the store restored from an older copy?"
 	}
 	failed, err := r.failedOf(m)
 	return errors.Join(&MarkerError{

@@ -29,7 +29,7 @@ func TestBrokenFence(t *testing.T) {
 		}
 		return os.Rename(temp, path)
 	}
-	for name, breach := range map[string]struct {
+	for name, violation := range map[string]struct {
 		do   func(s *fixture) error
 		file string
 	}{
@@ -43,7 +43,7 @@ func TestBrokenFence(t *testing.T) {
 		"a retirement": {func(s *fixture) error {
 			return os.MkdirAll(filepath.Join(s.from, ".fs-safe-retirements/a.json"), 0o700)
 		}, "a.json"},
-		"bytes written within": {func(s *fixture) error { return os.WriteFile(s.path(v1.EntryPending, "a"), []byte(`"PENDING"`), 0o600) }, "a.json"},
+		"bytes overwritten in place": {func(s *fixture) error { return os.WriteFile(s.path(v1.EntryPending, "a"), []byte(`"PENDING"`), 0o600) }, "a.json"},
 	} {
 		for _, moment := range []string{"checked", "import open", "added"} {
 			t.Run(name+" when "+moment, func(t *testing.T) {
@@ -54,11 +54,11 @@ func TestBrokenFence(t *testing.T) {
 				o := s.options()
 				o.step = func(step string) {
 					if step == moment {
-						must(t, breach.do(s))
+						must(t, violation.do(s))
 					}
 				}
 				rep, err := Import(ctx, st, o)
-				if !errors.Is(err, ErrFence) || !strings.Contains(err.Error(), breach.file) || rep.Closed {
+				if !errors.Is(err, ErrFence) || !strings.Contains(err.Error(), violation.file) || rep.Closed {
 					t.Fatalf("got %v, %+v", err, rep)
 				}
 				o.step = nil
@@ -78,7 +78,7 @@ func TestBrokenFence(t *testing.T) {
 				}
 				o.RemoveLocks = []string{staleLock}
 				if _, err := Import(ctx, st, o); err != nil {
-					t.Errorf("once more from the beginning: %v", err)
+					t.Errorf("restarted import: %v", err)
 				}
 			})
 		}
@@ -112,7 +112,7 @@ func TestOtherImports(t *testing.T) {
 			t.Errorf("got %v", err)
 		}
 	})
-	t.Run("a failed directory that it did not begin with", func(t *testing.T) {
+	t.Run("a failed directory added later", func(t *testing.T) {
 		other := newFixture(t, t.TempDir())
 		other.put(v1.EntryPending, "x", "1", 1)
 		st := other.open()
@@ -154,7 +154,7 @@ func TestOtherImports(t *testing.T) {
 			t.Errorf("changed to\n%s", after)
 		}
 	})
-	t.Run("two at work on one directory", func(t *testing.T) {
+	t.Run("two concurrent imports of one directory", func(t *testing.T) {
 		src, err := v1.OpenSource(s.from, nil)
 		must(t, err)
 		defer src.Close()

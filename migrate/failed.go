@@ -70,11 +70,11 @@ func (r *migration) checkSameFailed(m *marker) error {
 	case now == m.Failed:
 		return nil
 	case m.Failed == "":
-		return m.conflict(ErrOtherImport, r.store.ID(), r.src.Dir(), "it was begun without a failed directory: leave --failed out, or abandon it")
+		return m.conflict(ErrOtherImport, r.store.ID(), r.src.Dir(), "it was started without a failed directory: leave --failed out, or abandon it")
 	}
 	f, err := r.failedMarker()
 	if err != nil || f != nil && f.Token == m.Token {
 		return err
 	}
-	return m.conflict(ErrOtherImport, r.store.ID(), r.src.Dir(), fmt.Sprintf("it was begun with the failed directory %s, and not with %s: name that one, or leave --failed out", m.Failed, now))
+	return m.conflict(ErrOtherImport, r.store.ID(), r.src.Dir(), fmt.Sprintf("it was started with the failed directory %s, and not with %s: pass the former, or leave --failed out", m.Failed, now))
 }

@@ -38,7 +38,7 @@ func Import(ctx context.Context, store *v2.Store, o Options) (Report, error) {
 	case m.State == markerOpen && o.Failed == "": // optional when resuming
 		o.Failed = m.Failed
 	}
-	if err := checkApart(store.Dir(), o.From, o.Failed); err != nil {
+	if err := checkDisjoint(store.Dir(), o.From, o.Failed); err != nil {
 		return rep, err
 	}
 	src, err := v1.OpenSource(o.From, o.v1())

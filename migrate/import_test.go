@@ -99,7 +99,7 @@ func TestRefusals(t *testing.T) {
 			func(s *fixture, o *Options) { o.RemoveLocks = []string{"no such", lock} }},
 		{"a reclaim", func(s *fixture, o *Options) { must(s.t, os.Mkdir(filepath.Join(s.from, lock+".reclaim"), 0o700)) }, ErrLocked,
 			[]string{lock + ".reclaim"}, func(s *fixture, o *Options) { o.RemoveLocks = []string{lock + ".reclaim"} }},
-		{"a record with two things in it", func(s *fixture, o *Options) {
+		{"a record with two files", func(s *fixture, o *Options) {
 			write(s, ".fs-safe-retirements/d.json/entry", "1")
 			write(s, ".fs-safe-retirements/d.json/other", "1")
 		}, ErrAmbiguous, []string{"d.json", "docs/format-v1.md"},
@@ -107,11 +107,11 @@ func TestRefusals(t *testing.T) {
 				must(s.t, os.Remove(filepath.Join(s.from, ".fs-safe-retirements/d.json/other")))
 				s.want["pending/d"] = "1"
 			}},
-		{"a record beside no claim", func(s *fixture, o *Options) { write(s, ".fs-safe-retirements/lone.json/entry", "1") }, ErrAmbiguous,
-			[]string{"lone.json", "no claim"}, nil},
+		{"a record without a claim", func(s *fixture, o *Options) { write(s, ".fs-safe-retirements/lone.json/entry", "1") }, ErrAmbiguous,
+			[]string{"lone.json", "no matching claim"}, nil},
 		{"a record that is a file", func(s *fixture, o *Options) { write(s, ".fs-safe-retirements/a.json", "1") }, ErrAmbiguous,
-			[]string{"no directory"}, nil},
-		{"entries that v2 cannot take, all at once", func(s *fixture, o *Options) {
+			[]string{"not a directory"}, nil},
+		{"several entries that v2 rejects", func(s *fixture, o *Options) {
 			write(s, "dot..json", "1")
 			write(s, strings.Repeat("l", 129)+".json", "1")
 			write(s, "bad.processing", `{"a":`)
@@ -155,14 +155,14 @@ func TestRefusals(t *testing.T) {
 			}
 			for _, word := range try.words {
 				if !strings.Contains(err.Error(), word) {
-					t.Errorf("%q does not say %q", err, word)
+					t.Errorf("%q does not contain %q", err, word)
 				}
 			}
 			if after := s.tree(); after != before {
 				t.Errorf("changed\n%s\nto\n%s", before, after)
 			}
 			if got := s.holds(st); len(got) > 0 || rep.Token != "" || rep.Closed {
-				t.Errorf("something came: %v, %+v", got, rep)
+				t.Errorf("messages were imported: %v, %+v", got, rep)
 			}
 			if try.fix == nil {
 				return
@@ -314,15 +314,15 @@ func TestManyEntries(t *testing.T) {
 			commits++
 		}
 	}
-	var told []Progress
-	o.Progress = func(p Progress) { told = append(told, p) }
+	var reports []Progress
+	o.Progress = func(p Progress) { reports = append(reports, p) }
 	rep, err := Import(context.Background(), st, o)
 	must(t, err)
 	if rep.Added != 2000 || commits != 4 {
 		t.Errorf("added %d in %d commits", rep.Added, commits)
 	}
-	if last := told[len(told)-1]; last != (Progress{Importing, 2000, 2000}) || told[0].Phase != Checking {
-		t.Errorf("told first %+v, last %+v", told[0], last)
+	if last := reports[len(reports)-1]; last != (Progress{Importing, 2000, 2000}) || reports[0].Phase != Checking {
+		t.Errorf("first progress report %+v, last %+v", reports[0], last)
 	}
 	page, err := st.List(context.Background(), "mail", queue.ListOptions{Limit: 10_000})
 	must(t, err)

@@ -93,8 +93,8 @@ func (s *fixture) diesAt(call string, n int) (last string, ended bool) {
 	return last, false
 }
 
-// crowded extends mixed with several batches of entries and a stale lock.
-func (s *fixture) crowded() {
+// populate extends mixed with several batches of entries and a stale lock.
+func (s *fixture) populate() {
 	s.t.Helper()
 	s.mixed()
 	for i := range 10 {
@@ -110,7 +110,7 @@ func TestKilledAtEachStep(t *testing.T) {
 	seen := map[string]bool{}
 	for n := 1; ; n++ {
 		s := newFixture(t, t.TempDir())
-		s.crowded()
+		s.populate()
 		step, ended := s.diesAt("import", n)
 		seen[step] = true
 		if ended {
@@ -150,12 +150,12 @@ func TestKilledAtEachStep(t *testing.T) {
 	}
 	for _, step := range []string{"surveyed", "unlocked", "recovered", "synced", "checked", "marked", "failed-marked", "import-open", "added", "compared", "closed", "noted"} {
 		if !seen[step] {
-			t.Errorf("nobody died after %s", step)
+			t.Errorf("the child was not killed after %s", step)
 		}
 	}
 }
 
-var seedFlag = flag.Int64("import.seed", 0, "replays the moments of TestKilledAtRandomMoments, as far as they can be")
+var seedFlag = flag.Int64("import.seed", 0, "seed for the kill times of TestKilledAtRandomMoments")
 
 // An import finishes although it is repeatedly killed at random moments.
 func TestKilledAtRandomMoments(t *testing.T) {
@@ -168,7 +168,7 @@ func TestKilledAtRandomMoments(t *testing.T) {
 	ctx := context.Background()
 	for range 6 {
 		s := newFixture(t, t.TempDir())
-		s.crowded()
+		s.populate()
 		for try := 0; ; try++ {
 			cmd := s.child("import", 0)
 			out, err := cmd.StdoutPipe()

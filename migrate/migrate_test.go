@@ -129,7 +129,7 @@ func (s *fixture) holds(st *v2.Store) map[string]string {
 	for _, listed := range page.Entries {
 		key := stateOf(listed) + "/" + listed.ID
 		if _, twice := got[key]; twice {
-			s.t.Errorf("%s is there twice", key)
+			s.t.Errorf("%s appears twice", key)
 		}
 		both, err := st.Show(ctx, "mail", listed.ID)
 		must(s.t, err)

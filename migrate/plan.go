@@ -87,9 +87,9 @@ func (r *migration) recoverSource(ctx context.Context, v v1.Survey) (v1.Survey, 
 	if unnamed != nil {
 		return v, &LocksError{unnamed}
 	}
-	doubtful := slices.DeleteFunc(slices.Clone(v.Records), func(r v1.Record) bool { return r.Why == "" })
-	if len(doubtful) > 0 {
-		return v, &RecordsError{doubtful}
+	ambiguous := slices.DeleteFunc(slices.Clone(v.Records), func(r v1.Record) bool { return r.Why == "" })
+	if len(ambiguous) > 0 {
+		return v, &RecordsError{ambiguous}
 	}
 	cut := interrupted(v)
 	if r.o.DryRun {
@@ -157,14 +157,14 @@ func recovered(v v1.Survey) v1.Survey {
 	all := byKey(v.Entries)
 	var out []v1.Entry
 	for _, e := range v.Entries {
-		twin := func(state v1.EntryState) bool {
+		hasLinkIn := func(state v1.EntryState) bool {
 			o, there := all[entryKey{e.ID, state}]
 			return there && o.Dev == e.Dev && o.Ino == e.Ino
 		}
 		switch {
-		case e.State == v1.EntryPending && twin(v1.EntryClaimed), e.State == v1.EntryClaimed && twin(v1.EntryFailed):
+		case e.State == v1.EntryPending && hasLinkIn(v1.EntryClaimed), e.State == v1.EntryClaimed && hasLinkIn(v1.EntryFailed):
 			continue
-		case e.State == v1.EntryClaimed && twin(v1.EntryPending), e.State == v1.EntryFailed && twin(v1.EntryClaimed):
+		case e.State == v1.EntryClaimed && hasLinkIn(v1.EntryPending), e.State == v1.EntryFailed && hasLinkIn(v1.EntryClaimed):
 			e.Links--
 		}
 		out = append(out, e)

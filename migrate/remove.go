@@ -94,7 +94,7 @@ func removeFrom(ctx context.Context, store *v2.Store, o *Options, src *v1.Source
 	case m.Store != store.ID() || o.Queue != "" && m.Queue != o.Queue:
 		return m.conflict(ErrOtherImport, store.ID(), src.Dir(), "")
 	case m.State != markerClosed:
-		return m.conflict(ErrNotClosed, store.ID(), src.Dir(), "run the import again until it ends")
+		return m.conflict(ErrNotClosed, store.ID(), src.Dir(), "run the import again until it completes")
 	}
 	r := &migration{o: o, store: store, src: src}
 	if err := r.checkClosedInStore(ctx, m); err != nil {

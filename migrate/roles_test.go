@@ -34,7 +34,7 @@ func roleRefused(t *testing.T, s *fixture, st *v2.Store, o Options, what error, 
 		}
 		for _, word := range words {
 			if !strings.Contains(err.Error(), word) {
-				t.Errorf("%q does not say %q", err, word)
+				t.Errorf("%q does not contain %q", err, word)
 			}
 		}
 		if after := s.tree(); after != before || queueStatus(t, st) != status {
@@ -194,16 +194,16 @@ func TestWrongDirectories(t *testing.T) {
 		want error
 		word string
 	}{
-		"swapped, a claim":      {func(s *fixture, o *Options) { s.put(v1.EntryClaimed, "c", "1", 1); roleSwap(o) }, ErrSwapped, "c.processing"},
-		"swapped, a delivered":  {func(s *fixture, o *Options) { roleFile(s, "d.delivered"); roleSwap(o) }, ErrSwapped, "d.delivered"},
-		"swapped, a lock":       {func(s *fixture, o *Options) { roleFile(s, lock); roleSwap(o) }, ErrSwapped, lock},
-		"swapped, a retirement": {func(s *fixture, o *Options) { roleDir(s, ".fs-safe-retirements"); roleSwap(o) }, ErrSwapped, ".fs-safe-retirements"},
-		"a store":               {func(s *fixture, o *Options) { o.From = s.store }, ErrInStore, "is a store"},
-		"inside a store":        {func(s *fixture, o *Options) { o.From = filepath.Join(s.store, storeDir) }, ErrInStore, "inside the store " + "/"},
-		"above a store":         {func(s *fixture, o *Options) { o.From = s.dir }, ErrInStore, "the store store is in it"},
-		"far above the store":   {func(s *fixture, o *Options) { o.From = filepath.Dir(s.dir) }, ErrInStore, "store is in it"},
-		"what failed, a store":  {func(s *fixture, o *Options) { o.Failed = s.store }, ErrInStore, "is a store"},
-		"what failed, above":    {func(s *fixture, o *Options) { o.Failed = s.dir }, ErrInStore, "is in it"},
+		"swapped, a claim":                      {func(s *fixture, o *Options) { s.put(v1.EntryClaimed, "c", "1", 1); roleSwap(o) }, ErrSwapped, "c.processing"},
+		"swapped, a delivered":                  {func(s *fixture, o *Options) { roleFile(s, "d.delivered"); roleSwap(o) }, ErrSwapped, "d.delivered"},
+		"swapped, a lock":                       {func(s *fixture, o *Options) { roleFile(s, lock); roleSwap(o) }, ErrSwapped, lock},
+		"swapped, a retirement":                 {func(s *fixture, o *Options) { roleDir(s, ".fs-safe-retirements"); roleSwap(o) }, ErrSwapped, ".fs-safe-retirements"},
+		"a store":                               {func(s *fixture, o *Options) { o.From = s.store }, ErrInStore, "is a store"},
+		"inside a store":                        {func(s *fixture, o *Options) { o.From = filepath.Join(s.store, storeDir) }, ErrInStore, "inside the store " + "/"},
+		"above a store":                         {func(s *fixture, o *Options) { o.From = s.dir }, ErrInStore, "the store store is in it"},
+		"far above the store":                   {func(s *fixture, o *Options) { o.From = filepath.Dir(s.dir) }, ErrInStore, "store is in it"},
+		"the failed directory is a store":       {func(s *fixture, o *Options) { o.Failed = s.store }, ErrInStore, "is a store"},
+		"the failed directory contains a store": {func(s *fixture, o *Options) { o.Failed = s.dir }, ErrInStore, "is in it"},
 		"by a symlink": {func(s *fixture, o *Options) {
 			o.From = filepath.Join(s.from, "..", "..", "link")
 			o.From = filepath.Join(s.t.TempDir(), "link")
@@ -230,7 +230,7 @@ func TestWrongDirectories(t *testing.T) {
 	roleDir(s, ".fs-safe-retirements")
 	rep, err := Import(context.Background(), s.open(), s.options())
 	if must(t, err); rep.Failed != 1 || !rep.Closed {
-		t.Errorf("worked empty: %+v", rep)
+		t.Errorf("drained queue: %+v", rep)
 	}
 }
 
@@ -244,11 +244,11 @@ func roleDir(s *fixture, name string) { must(s.t, os.Mkdir(filepath.Join(s.from,
 
 // A validation error leaves locks and interrupted transitions untouched. After
 // a later error, the report lists exactly the completed steps.
-func TestWhatWasDoneBeforeAnError(t *testing.T) {
+func TestReportAfterAnError(t *testing.T) {
 	ctx := context.Background()
 	set := func(t *testing.T) (*fixture, Options) {
 		s := newFixture(t, t.TempDir())
-		s.crowded()
+		s.populate()
 		o := s.options()
 		o.RemoveLocks = []string{staleLock, ".fs-safe-transfer-00000000000000000000000000000000.lock"}
 		return s, o
@@ -314,24 +314,24 @@ func TestForgottenFailedDirectory(t *testing.T) {
 	_, err := Import(ctx, st, o)
 	must(t, err)
 	roleRefused(t, s, st, s.options(), ErrClosedSource, "without a failed directory", "docs/migrating.md")
-	evidence := s.options()
-	evidence.From = filepath.Join(s.dir, "evidence")
-	must(t, os.MkdirAll(filepath.Join(evidence.From, ".fs-safe-retirements"), 0o700))
+	withFailed := s.options()
+	withFailed.From = filepath.Join(s.dir, "evidence")
+	must(t, os.MkdirAll(filepath.Join(withFailed.From, ".fs-safe-retirements"), 0o700))
 	part, cut := context.WithCancel(ctx)
-	evidence.step = func(step string) {
+	withFailed.step = func(step string) {
 		if step == "import open" {
 			cut()
 		}
 	}
-	if _, err = Import(part, st, evidence); !errors.Is(err, context.Canceled) {
+	if _, err = Import(part, st, withFailed); !errors.Is(err, context.Canceled) {
 		t.Fatal(err)
 	}
 	away := s.fails + ".away"
 	must(t, os.Rename(s.fails, away))
-	evidence.step = nil
-	_, err = Abandon(ctx, st, evidence)
+	withFailed.step = nil
+	_, err = Abandon(ctx, st, withFailed)
 	must(t, err, os.Rename(away, s.fails), os.Remove(filepath.Join(s.fails, ".holdfast-import")))
-	_, err = Import(ctx, st, evidence)
+	_, err = Import(ctx, st, withFailed)
 	must(t, err)
 	if diff := diffMessages(s.holds(st), s.want); diff != "" {
 		t.Error(diff)

@@ -13,7 +13,7 @@ import (
 
 // Queues written with either claim method can be imported, and v1 can use them
 // again after Abandon.
-func TestImportOfWhatV1Made(t *testing.T) {
+func TestImportOfRealV1Store(t *testing.T) {
 	ctx := context.Background()
 	for _, route := range []v1.Route{v1.HardLink, v1.RenameNoReplace} {
 		t.Run(route.String(), func(t *testing.T) {
@@ -60,12 +60,12 @@ func TestImportOfWhatV1Made(t *testing.T) {
 				t.Fatal("it was not cut off")
 			}
 			if _, err := v1.Open(s.from, nil); err == nil {
-				t.Error("v1 opened a directory that is being handed over")
+				t.Error("v1 opened a directory during its import")
 			}
 			_, err = Abandon(ctx, st, o)
 			must(t, err)
 			if after := s.tree(); after != before {
-				t.Errorf("taken back, and not as it was:\n%s\nbut\n%s", before, after)
+				t.Errorf("Abandon did not restore the directory; before:\n%s\nafter:\n%s", before, after)
 			}
 			again, err := v1.Open(s.from, nil)
 			must(t, err, again.Close())

@@ -67,7 +67,7 @@ func (t *transfer) ack(c *Claim) error {
 	}
 	if _, there, err := regular(t.q, t.pending, ErrNotFile); err != nil || there {
 		if err == nil {
-			err = &Error{File: t.pending, What: ErrPathMismatch, Why: "no claim to acknowledge, and a newer entry waits; load it first"}
+			err = &Error{File: t.pending, What: ErrPathMismatch, Why: "the ID is pending but not claimed; load it before acknowledging it"}
 		}
 		return err
 	}
@@ -81,7 +81,7 @@ func (t *transfer) checkClaim(c *Claim) error {
 	}
 	same, err := t.same(c.identity())
 	if err == nil && !same {
-		err = &Error{File: t.processing, What: ErrPathMismatch, Why: "is a newer claim of this ID, not the one that was loaded; it was left alone"}
+		err = &Error{File: t.processing, What: ErrPathMismatch, Why: "is a newer claim than the one that was loaded; nothing was changed"}
 	}
 	return err
 }

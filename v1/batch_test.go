@@ -114,9 +114,9 @@ func TestLoadPendingFailures(t *testing.T) {
 		for _, id := range []string{"a", "b", "c", "d"} {
 			unitPut(t, d.at(id+".json"), `1`)
 		}
-		unitPut(t, d.at(namesOf("a").lock), trialRecord(t, clock.now().Add(-time.Hour), nil))
+		unitPut(t, d.at(namesOf("a").lock), lockRecordAt(t, clock.now().Add(-time.Hour), nil))
 		unitPut(t, d.at("e.delivered"), "")
-		unitPut(t, d.at(namesOf("e").lock), trialRecord(t, clock.now().Add(-time.Hour), nil))
+		unitPut(t, d.at(namesOf("e").lock), lockRecordAt(t, clock.now().Add(-time.Hour), nil))
 		failed := errors.New("too old")
 		b, err := s.LoadPending(t.Context(), &BatchOptions{Migrate: func(_ context.Context, id string, _ []byte) ([]byte, error) {
 			if id == "c" {

@@ -49,20 +49,20 @@ func TestSyncBudget(t *testing.T) {
 			{"enqueue", put, []string{syncTemp, syncDot}, 2},
 			{"enqueue over a pending one", put, []string{syncTemp, syncDot}, 2},
 			{"load", load(nil), claim[route], 7},
-			{"load a standing claim", load(nil), []string{syncDot}, 1},
+			{"load an existing claim", load(nil), []string{syncDot}, 1},
 			{"enqueue beside a claim", put, []string{syncTemp, syncDot}, 2},
 			{"ack", func() error { return s.Ack(ctx, c) }, []string{syncDot, syncDot}, 2},
 			{"load and migrate", load(migrate), slices.Concat(claim[route], []string{syncTemp, syncDot}), 9},
-			{"migrate a standing claim", load(migrate), []string{syncDot, syncTemp, syncDot}, 3},
+			{"migrate an existing claim", load(migrate), []string{syncDot, syncTemp, syncDot}, 3},
 			{"ack by ID", func() error { return s.AckID(ctx, crashID) }, []string{syncDot, syncDot}, 2},
-			{"ack of nothing", func() error { return s.AckID(ctx, crashID) }, []string{syncDot}, 1},
+			{"ack of a missing ID", func() error { return s.AckID(ctx, crashID) }, []string{syncDot}, 1},
 			{"enqueue", put, []string{syncTemp, syncDot}, 2},
 			{"load", load(nil), claim[route], 7},
 			{"fail", func() error { return s.Fail(ctx, c) }, []string{syncDot, syncDot}, 2},
 			{"enqueue", put, []string{syncTemp, syncDot}, 2},
-			{"fail a pending one over evidence", func() error {
+			{"fail a pending entry whose failed name is taken", func() error {
 				if err := s.FailID(ctx, crashID); err == nil {
-					return fmt.Errorf("failed over other evidence")
+					return fmt.Errorf("overwrote another failed entry")
 				}
 				return nil
 			}, []string{syncDot, syncDot}, 2},

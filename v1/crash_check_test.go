@@ -35,14 +35,14 @@ type crashCheck struct {
 // With RenameNoReplace it also checks that no link is attempted.
 func (c crashCheck) check(fsys fsguard.FS, j *explore.Journal) (err error) {
 	if e, ok := j.Last(againKey); ok {
-		return fmt.Errorf("the same call again: %w", e.Value.(error))
+		return fmt.Errorf("retry: %w", e.Value.(error))
 	}
 	may := oracleOf(c.from, j)
 	if c.route == RenameNoReplace {
 		w := noLinks(fsys)
 		defer func() {
 			if n := w.Count(fsguard.OpLink); n > 0 {
-				err = errors.Join(err, fmt.Errorf("%d links by the route that makes none:\n%s", n, w.Trace()))
+				err = errors.Join(err, fmt.Errorf("the link-free route made %d links:\n%s", n, w.Trace()))
 			}
 		}()
 		fsys = w

@@ -82,7 +82,7 @@ func (r *crashRun) key() string {
 
 // do journals call as move. After an error it removes any leftover lock and
 // retries; the retry must succeed.
-func (r *crashRun) do(move crashMove, call func() (told func(crashState) bool, err error)) bool {
+func (r *crashRun) do(move crashMove, call func() (postcondition func(crashState) bool, err error)) bool {
 	if r.s == nil {
 		return false
 	}
@@ -90,9 +90,9 @@ func (r *crashRun) do(move crashMove, call func() (told func(crashState) bool, e
 	for range 3 {
 		key := r.key()
 		r.j.Begin(key, move)
-		told, err := call()
+		postcondition, err := call()
 		if err == nil {
-			r.j.Ack(key, told)
+			r.j.Ack(key, postcondition)
 			return true
 		}
 		r.j.Fail(key, err)
@@ -162,7 +162,7 @@ func (r *crashRun) fail() bool { return r.s != nil && r.settle(moveFail, r.s.Fai
 
 // migrate loads with a callback. By the time that it is called the claim is durable.
 func (r *crashRun) migrate(payload string) (c *Claim) {
-	r.do(moveLoad, func() (told func(crashState) bool, err error) {
+	r.do(moveLoad, func() (postcondition func(crashState) bool, err error) {
 		again := ""
 		c, err = r.s.Load(context.Background(), crashID, &LoadOptions{Migrate: func(_ context.Context, _ string, old []byte) ([]byte, error) {
 			if string(old) != payload {
@@ -183,10 +183,10 @@ func (r *crashRun) migrate(payload string) (c *Claim) {
 func (r *crashRun) batch() (mine *Claim) {
 	r.do(moveAny(moveLoad), func() (func(crashState) bool, error) {
 		b, err := r.s.LoadPending(context.Background(), &BatchOptions{TempMaxAge: time.Minute})
-		told := claims("")
+		postcondition := claims("")
 		for _, c := range b.Claims {
 			if c.ID == crashID && err == nil {
-				mine, told = c, claims(string(c.Payload))
+				mine, postcondition = c, claims(string(c.Payload))
 			} else {
 				err = errors.Join(err, c.Close())
 			}
@@ -194,7 +194,7 @@ func (r *crashRun) batch() (mine *Claim) {
 		if err == nil && len(b.Skipped) > 0 {
 			err = fmt.Errorf("skipped: %v", b.Skipped)
 		}
-		return told, err
+		return postcondition, err
 	})
 	return mine
 }
@@ -241,9 +241,9 @@ func (r *crashRun) beside() *crashRun {
 
 // watchOps returns a plan that calls told before each operation, with the
 // Wrapper locked.
-func watchOps(told func(op fsguard.Op, path string)) faultfs.Plan {
+func watchOps(postcondition func(op fsguard.Op, path string)) faultfs.Plan {
 	return faultfs.FailMatching(func(op fsguard.Op, path string) bool {
-		told(op, path)
+		postcondition(op, path)
 		return false
 	}, nil, 0)
 }

@@ -105,8 +105,8 @@ func (o *crashOracle) begin(key string, m crashMove) {
 	}
 }
 
-// answered keeps the states in which the call took effect and holds is true.
-func (o *crashOracle) answered(key string, holds func(crashState) bool) {
+// acknowledged keeps the states in which the call took effect and holds is true.
+func (o *crashOracle) acknowledged(key string, holds func(crashState) bool) {
 	at := o.keys[key]
 	bit, may := uint64(1)<<at, o.may
 	o.may, o.open[at] = map[crashConfig]bool{}, nil
@@ -152,7 +152,7 @@ func oracleOf(from crashState, j *explore.Journal) *crashOracle {
 			o.begin(e.Key, e.Value.(crashMove))
 		case e.State == explore.Acked:
 			holds, _ := e.Value.(func(crashState) bool)
-			o.answered(e.Key, holds)
+			o.acknowledged(e.Key, holds)
 		}
 	}
 	return o

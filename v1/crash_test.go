@@ -28,22 +28,22 @@ const (
 
 // crashScenario is an initial state and the calls to interrupt.
 type crashScenario struct {
-	name   string
-	plant  func(d *simfs.Disk) // nil: create the files of from
-	from   crashState
-	run    func(r *crashRun)
-	routes []Route // of the process that dies; nil: both
-	same   bool    // also recover with the same route
-	alike  bool    // route-independent; one route suffices by default
-	crowd  bool    // add an unrelated entry
-	two    bool    // another process enqueues meanwhile
-	twice  bool    // crash during recovery even in default runs
+	name          string
+	setUp         func(d *simfs.Disk) // nil: create the files of from
+	from          crashState
+	run           func(r *crashRun)
+	routes        []Route // of the process that dies; nil: both
+	same          bool    // also recover with the same route
+	anyRoute      bool    // route-independent; one route suffices by default
+	withBystander bool    // add an unrelated entry
+	two           bool    // another process enqueues meanwhile
+	twice         bool    // crash during recovery even in default runs
 }
 
 // bystander is an entry that nobody settles.
 const bystander = "b"
 
-var bystands = map[string]crashState{bystander: {pending: `"b waits"`, claimed: `"b is out"`}}
+var bystanderState = map[string]crashState{bystander: {pending: `"b waits"`, claimed: `"b is out"`}}
 
 func inQueue(name string) string  { return path.Join(simPlace.queue, name) }
 func inFailed(name string) string { return path.Join(simPlace.failed, name) }
@@ -86,7 +86,7 @@ var crashScenarios = []crashScenario{
 		}
 		r.load().drop()
 	}},
-	{name: "load-standing", alike: true, from: crashState{claimed: genA, pending: genB}, run: func(r *crashRun) { r.load().drop() }},
+	{name: "load-standing", anyRoute: true, from: crashState{claimed: genA, pending: genB}, run: func(r *crashRun) { r.load().drop() }},
 	// A newer entry comes between the claim and the next step.
 	{name: "load-newer", twice: true, same: true, two: true, from: crashState{pending: genA}, run: func(r *crashRun) {
 		b := r.beside()
@@ -111,13 +111,13 @@ var crashScenarios = []crashScenario{
 	}},
 
 	{name: "ack", from: crashState{claimed: genA}, run: func(r *crashRun) { r.ack() }},
-	{name: "ack-newer", alike: true, from: crashState{claimed: genA, pending: genB}, run: func(r *crashRun) { r.ack() }},
-	{name: "ack-id", alike: true, from: crashState{claimed: genA}, run: func(r *crashRun) {
+	{name: "ack-newer", anyRoute: true, from: crashState{claimed: genA, pending: genB}, run: func(r *crashRun) { r.ack() }},
+	{name: "ack-id", anyRoute: true, from: crashState{claimed: genA}, run: func(r *crashRun) {
 		r.do(moveAny(moveEnd(genA)), func() (func(crashState) bool, error) {
 			return claims(""), r.s.AckID(context.Background(), crashID)
 		})
 	}},
-	{name: "ack-marked", alike: true, plant: func(d *simfs.Disk) {
+	{name: "ack-marked", anyRoute: true, setUp: func(d *simfs.Disk) {
 		createState(d, crashID, crashState{claimed: genB})
 		d.WriteRaw(inQueue("a.delivered"), []byte(genA))
 	}, from: crashState{claimed: genB}, run: func(r *crashRun) { r.ack() }},
@@ -136,12 +136,12 @@ var crashScenarios = []crashScenario{
 			if errors.Is(err, ErrAlreadyExists) {
 				err = nil
 			} else if err == nil {
-				err = errors.New("failed over other evidence")
+				err = errors.New("overwrote another failed entry")
 			}
 			return nil, err
 		})
 	}},
-	{name: "fail-interrupted", twice: true, plant: func(d *simfs.Disk) {
+	{name: "fail-interrupted", twice: true, setUp: func(d *simfs.Disk) {
 		createState(d, crashID, crashState{claimed: genA})
 		d.HardLink(inQueue("a.processing"), inFailed("a.json"))
 	}, from: crashState{failed: genA}, run: func(r *crashRun) {
@@ -149,29 +149,29 @@ var crashScenarios = []crashScenario{
 	}},
 
 	{name: "migrate", from: crashState{pending: genA}, run: func(r *crashRun) { r.migrate(genM).drop() }},
-	{name: "delivered", alike: true, crowd: true, plant: func(d *simfs.Disk) {
+	{name: "delivered", anyRoute: true, withBystander: true, setUp: func(d *simfs.Disk) {
 		createState(d, crashID, crashState{pending: genB})
 		d.WriteRaw(inQueue("a.delivered"), []byte(genA))
 		d.WriteRaw(inQueue("old.1.tmp"), nil)
 	}, from: crashState{pending: genB}, run: func(r *crashRun) { r.batch().drop() }},
 
-	{name: "two-names", twice: true, plant: func(d *simfs.Disk) {
+	{name: "two-names", twice: true, setUp: func(d *simfs.Disk) {
 		createState(d, crashID, crashState{claimed: genA})
 		d.HardLink(inQueue("a.processing"), inQueue("a.json"))
 	}, from: crashState{claimed: genA}, run: func(r *crashRun) { r.load().drop() }},
-	{name: "record-empty", alike: true, plant: createRecord(func(*simfs.Disk) {}), from: crashState{claimed: genA},
+	{name: "record-empty", anyRoute: true, setUp: createRecord(func(*simfs.Disk) {}), from: crashState{claimed: genA},
 		run: func(r *crashRun) { r.load().drop() }},
-	{name: "record-claim", alike: true, plant: createRecord(func(d *simfs.Disk) {
+	{name: "record-claim", anyRoute: true, setUp: createRecord(func(d *simfs.Disk) {
 		d.HardLink(inQueue("a.processing"), inRecord(retiredEntry))
 	}), from: crashState{claimed: genA}, run: func(r *crashRun) { r.load().drop() }},
-	{name: "record-newer", twice: true, plant: createRecord(func(d *simfs.Disk) {
+	{name: "record-newer", twice: true, setUp: createRecord(func(d *simfs.Disk) {
 		d.WriteRaw(inRecord(retiredEntry), []byte(genB))
 	}), from: crashState{claimed: genA, pending: genB}, run: func(r *crashRun) { r.ack() }},
-	{name: "record-restored", twice: true, plant: createRecord(func(d *simfs.Disk) {
+	{name: "record-restored", twice: true, setUp: createRecord(func(d *simfs.Disk) {
 		d.WriteRaw(inRecord(retiredEntry), []byte(genB))
 		d.HardLink(inRecord(retiredEntry), inQueue("a.json"))
 	}), from: crashState{claimed: genA, pending: genB}, run: func(r *crashRun) { r.ack() }},
-	{name: "record-superseded", alike: true, twice: true, plant: createRecord(func(d *simfs.Disk) {
+	{name: "record-superseded", anyRoute: true, twice: true, setUp: createRecord(func(d *simfs.Disk) {
 		d.WriteRaw(inRecord(retiredEntry), []byte(genB))
 		d.WriteRaw(inQueue("a.json"), []byte(genC))
 	}), from: crashState{claimed: genA, pending: genC}, run: func(r *crashRun) { r.fail() }},
@@ -244,7 +244,7 @@ func eachRoute(t *testing.T, f func(t *testing.T, c crashScenario, route, next R
 		if routes == nil {
 			routes = bothRoutes
 		}
-		if c.alike && !thorough() || race && !c.two {
+		if c.anyRoute && !thorough() || race && !c.two {
 			routes = hardLinkOnly
 		}
 		for _, route := range routes {
@@ -264,8 +264,8 @@ var bothRoutes = []Route{HardLink, RenameNoReplace}
 
 func (c crashScenario) scenario(route, next Route, brief bool) explore.Scenario {
 	var others map[string]crashState
-	if c.crowd {
-		others = bystands
+	if c.withBystander {
+		others = bystanderState
 	}
 	return explore.Scenario{
 		Name: fmt.Sprintf("%s-%v-then-%v", c.name, route, next),
@@ -274,10 +274,10 @@ func (c crashScenario) scenario(route, next Route, brief bool) explore.Scenario 
 			for id, st := range others {
 				createState(d, id, st)
 			}
-			if c.plant == nil {
+			if c.setUp == nil {
 				createState(d, crashID, c.from)
 			} else {
-				c.plant(d)
+				c.setUp(d)
 			}
 		},
 		Run: func(fsys fsguard.FS, j *explore.Journal) {
@@ -340,7 +340,7 @@ func TestCrashOpenOrCreate(t *testing.T) {
 		{Name: "open-or-create", Setup: func(testing.TB, *simfs.Disk) {}},
 		{Name: "open-or-create-cut", Setup: func(t testing.TB, d *simfs.Disk) {
 			if _, err := create(faultfs.Wrap(d.Process(), faultfs.StopAfter(2))); err == nil {
-				t.Fatal("it was not cut off")
+				t.Fatal("the call was not interrupted")
 			}
 		}},
 	} {

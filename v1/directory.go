@@ -32,7 +32,7 @@ func openDirectory(fsys fsguard.FS, path string) (*directory, error) {
 	}
 	dir, err := fsys.OpenRoot(path)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fsguard.ErrNotPlain) || errors.Is(err, syscall.ENOTDIR) {
-		return nil, &Error{File: path, What: ErrNoDirectory, Why: "OpenOrCreate makes it", Err: err}
+		return nil, &Error{File: path, What: ErrNoDirectory, Why: "use OpenOrCreate to create it", Err: err}
 	}
 	if err != nil {
 		return nil, err

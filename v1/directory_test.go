@@ -15,8 +15,8 @@ import (
 	"testing"
 )
 
-// T32: every file is 0600 and every directory 0700, whatever the umask, at each step.
-func TestTrial32(t *testing.T) {
+// Every file is 0600 and every directory 0700, whatever the umask, at each step.
+func TestModesIgnoreUmask(t *testing.T) {
 	t.Parallel()
 	for _, w := range unitWays {
 		if w.mechanism == Require {
@@ -97,7 +97,7 @@ func modesUnderUmask(args []string) error {
 	}
 	for _, suffix := range []string{pendingSuffix, processingSuffix, lockSuffix} {
 		if seen[suffix] == 0 {
-			return fmt.Errorf("no %s file was looked at", suffix)
+			return fmt.Errorf("no %s file was checked", suffix)
 		}
 	}
 	fmt.Println("done")
@@ -115,7 +115,7 @@ func TestOpenRefuses(t *testing.T) {
 	for _, c := range []struct {
 		name, queue, failed string
 		want                error
-		says                string
+		wantText            string
 	}{
 		{"missing", filepath.Join(base, "missing"), "", ErrNoDirectory, "OpenOrCreate"},
 		{"missing above", filepath.Join(base, "missing", "below"), "", ErrNoDirectory, "missing/below"},
@@ -131,9 +131,9 @@ func TestOpenRefuses(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, m := range []Mechanism{Off, Auto, Require} {
 				s, err := Open(c.queue, &Options{FailedDir: c.failed, Mechanism: m})
-				unitIs(t, string(m), err, c.want, c.says)
+				unitIs(t, string(m), err, c.want, c.wantText)
 				if s != nil {
-					t.Error("a store beside an error")
+					t.Error("got both a store and an error")
 				}
 			}
 		})
@@ -256,7 +256,7 @@ func TestOpenImported(t *testing.T) {
 				s, err := open(d.queue, &Options{FailedDir: d.failed})
 				unitIs(t, "open", err, ErrImported, markerFile, "v2")
 				if s != nil {
-					t.Error("a store beside an error")
+					t.Error("got both a store and an error")
 				}
 			}
 			unitUnchanged(t, before, d.tree(t))

@@ -60,7 +60,7 @@ func (s *Store) Enqueue(ctx context.Context, id string, payload []byte) (string,
 		case there:
 			return "", errors.Join(err, removeIf(q, temp.Name(), temp))
 		case lerr == nil && errors.Is(err, fs.ErrNotExist):
-			return "", &Error{File: temp.Name(), What: ErrChanged, Why: "the temporary file was removed before it got its name; nothing was enqueued", Err: err}
+			return "", &Error{File: temp.Name(), What: ErrChanged, Why: "the temporary file was removed before the rename; nothing was enqueued", Err: err}
 		}
 		// The rename happened despite the error, or its outcome is unknown.
 		return id, &Error{File: name, What: ErrUncertain, Err: errors.Join(err, lerr)}

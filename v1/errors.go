@@ -66,7 +66,7 @@ var (
 
 	// ErrMigration is returned when Migrate returns an invalid payload. The
 	// stored entry is intact and should not be failed.
-	ErrMigration = errors.New("the migration gave no entry")
+	ErrMigration = errors.New("the migration returned an invalid entry")
 
 	// ErrSettled is returned by Ack and Fail when the Claim was already
 	// acknowledged, failed or closed. The call has no effect.
@@ -74,12 +74,12 @@ var (
 
 	// ErrChanged is returned when another program replaced a file during a read
 	// or removed a temporary file before its rename.
-	ErrChanged = errors.New("the file was changed by somebody else")
+	ErrChanged = errors.New("another process changed the file")
 
 	// ErrUncertain is returned when a directory fsync failed or the outcome of a
 	// step is unknown. The change may be visible but not durable. Repeat the
 	// call to complete it.
-	ErrUncertain = errors.New("perhaps done, and not known to be durable; call again")
+	ErrUncertain = errors.New("the change may have happened but may not be durable; repeat the call")
 
 	// ErrNoFailedDir is returned by Fail on a store that was opened without a failed
 	// directory.
@@ -135,11 +135,11 @@ type LinkError struct {
 }
 
 func (e *LinkError) Error() string {
-	what, next := "hard link", "ClaimBy: RenameNoReplace needs none"
+	what, next := "hard link", "set ClaimBy to RenameNoReplace to avoid hard links"
 	if e.Route == RenameNoReplace {
 		what, next = "rename without replacing", "this filesystem needs hard links or a v2 store"
 	}
-	why := "made something else (links are imitated here)"
+	why := "created a different file (this system emulates hard links)"
 	if !e.Emulated {
 		why = "was refused: " + e.Errno.Error()
 	}
@@ -164,16 +164,16 @@ type LockError struct {
 }
 
 func (e *LockError) Error() string {
-	who := "held by an owner that its record does not tell"
+	who := "held by an unknown owner"
 	if e.Lock.Owner != "" {
 		who = "held by owner " + e.Lock.Owner
 	}
 	if strings.HasSuffix(e.Lock.File, reclaimSuffix) {
-		who = "somebody was taking the lock away, " + who
+		who = "another process was reclaiming the lock, " + who
 	}
 	s := fmt.Sprintf("%s: %v: %s for %v", filepath.Join(e.Dir, e.Lock.File), e.What, who, e.Lock.Age.Round(time.Second))
 	if e.Lock.Stale() {
-		s += "; it is never taken over: prove that its holder is gone, then remove that file"
+		s += "; locks are not removed automatically: make sure that its owner is dead, then remove the file"
 	}
 	if e.Err != nil {
 		s += fmt.Sprintf("; stopped waiting: %v", e.Err)

@@ -24,7 +24,7 @@ func TestCodes(t *testing.T) {
 		}
 		for other := range map[Code]bool{ErrHelperUnavailable: true, ErrPathMismatch: true} {
 			if other != code && errors.Is(wrapped, other) {
-				t.Errorf("%s is taken for %s", code, other)
+				t.Errorf("%s wrongly matches %s", code, other)
 			}
 		}
 	}
@@ -43,13 +43,13 @@ func TestErrorTexts(t *testing.T) {
 		{&Error{File: "a.json", What: ErrNotFound}, "a.json: no such entry", []error{ErrNotFound}, []error{fs.ErrNotExist}},
 		{&Error{File: "a.json", What: ErrTooLarge, Why: "reason"}, "a.json: too-large: reason", []error{ErrTooLarge}, nil},
 		{&Error{File: "a.json", What: ErrNotFile, Why: "reason", Err: syscall.ELOOP}, "a.json: not-file: reason: " + syscall.ELOOP.Error(), []error{ErrNotFile, syscall.ELOOP}, nil},
-		{stale, "l: file_lock_stale: held by owner o for 31s; it is never taken over: prove that its holder is gone, then remove that file",
+		{stale, "l: file_lock_stale: held by owner o for 31s; locks are not removed automatically: make sure that its owner is dead, then remove the file",
 			[]error{ErrLockStale}, []error{ErrLockTimeout}},
-		{busy, "l: file_lock_timeout: held by an owner that its record does not tell for 2s", []error{ErrLockTimeout}, []error{ErrLockStale}},
-		{refused, "helper-unavailable: the hard link from a to b was refused: " + syscall.EACCES.Error() + "; ClaimBy: RenameNoReplace needs none",
+		{busy, "l: file_lock_timeout: held by an unknown owner for 2s", []error{ErrLockTimeout}, []error{ErrLockStale}},
+		{refused, "helper-unavailable: the hard link from a to b was refused: " + syscall.EACCES.Error() + "; set ClaimBy to RenameNoReplace to avoid hard links",
 			[]error{ErrHelperUnavailable, syscall.EACCES, fs.ErrPermission}, []error{syscall.EPERM}},
 		{&LinkError{Route: HardLink, From: "a", To: "b", Emulated: true},
-			"helper-unavailable: the hard link from a to b made something else (links are imitated here); ClaimBy: RenameNoReplace needs none",
+			"helper-unavailable: the hard link from a to b created a different file (this system emulates hard links); set ClaimBy to RenameNoReplace to avoid hard links",
 			[]error{ErrHelperUnavailable}, []error{syscall.EACCES}},
 		{&LinkError{Route: RenameNoReplace, From: "a", To: "b", Errno: syscall.EINVAL},
 			"helper-unavailable: the rename without replacing from a to b was refused: " + syscall.EINVAL.Error() + "; this filesystem needs hard links or a v2 store",
@@ -90,7 +90,7 @@ func TestRefusal(t *testing.T) {
 			t.Error(err)
 		}
 		if got := routeError(nil, route, "a", "b"); got != nil {
-			t.Errorf("of no error: %v", got)
+			t.Errorf("for a nil error: %v", got)
 		}
 	}
 	// These mean "unsupported" only for the other route.

@@ -128,7 +128,7 @@ func (t *transfer) resumeFail(failed fsguard.Dir, failedInfo fsguard.Info) error
 
 func (t *transfer) collision() error {
 	return &Error{File: t.s.opts.FailedDir + "/" + t.failed(), What: ErrAlreadyExists,
-		Why: "other evidence of this ID; it and the claim were left as they are"}
+		Why: "another failed entry has this ID; nothing was changed"}
 }
 
 // finishFail syncs the failed directory and then, if named is set, removes the
@@ -159,7 +159,7 @@ func (t *transfer) confirmFailed(failed fsguard.Dir, failedInfo fsguard.Info) er
 		return err
 	}
 	if !there || now.Identity != failedInfo.Identity {
-		return &Error{File: t.s.opts.FailedDir + "/" + t.failed(), What: ErrPathMismatch, Why: "changed while it was looked at"}
+		return &Error{File: t.s.opts.FailedDir + "/" + t.failed(), What: ErrPathMismatch, Why: "changed while it was being checked"}
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ import (
 //
 // Here a later sync persists what a failed one did not. The protocol must
 // assume this, because other processes cannot know that a sync failed.
-// TestFaultLeft covers disks without that property.
+// TestFaultWithoutRetry covers disks without that property.
 func TestFault(t *testing.T) {
 	eachRoute(t, func(t *testing.T, c crashScenario, route, next Route) {
 		if route == next && c.routes == nil {
@@ -39,7 +39,7 @@ func TestFault(t *testing.T) {
 
 // Even if a failed sync drops changes for good, a process that stops at its
 // first error leaves every durable entry recoverable.
-func TestFaultLeft(t *testing.T) {
+func TestFaultWithoutRetry(t *testing.T) {
 	eachRoute(t, func(t *testing.T, c crashScenario, route, next Route) {
 		if route == next && c.routes == nil || c.two { // a second process would go on
 			return
@@ -163,7 +163,7 @@ func (c faultCall) at(t *testing.T, route Route, k int, errno syscall.Errno) boo
 		err = c.do(t.Context(), s)
 	}
 	if err != nil && !errors.Is(err, ErrNotFound) { // it had happened before the error
-		t.Errorf("%v: the same call again: %v", hit, err)
+		t.Errorf("%v: retry: %v", hit, err)
 	}
 	if got, err := readState(s, crashID); err != nil || got != c.want {
 		t.Errorf("%v: then %v, %v; want %v", hit, got, err, c.want)
@@ -186,7 +186,7 @@ func (c faultCall) typed(t *testing.T, route Route, hit faultfs.Event, errno sys
 		return
 	}
 	if !errors.Is(err, errno) {
-		t.Errorf("%v: %v does not tell %v", hit, err, errno)
+		t.Errorf("%v: %v does not wrap %v", hit, err, errno)
 	}
 	if got, want := errors.Is(err, ErrUncertain), hit.Op == fsguard.OpSyncDir; got != want {
 		t.Errorf("%v: %v: uncertain %v, want %v", hit, err, got, want)

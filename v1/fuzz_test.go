@@ -20,7 +20,7 @@ func FuzzLayout(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
 		if len(in) > 1<<12 {
-			t.Skip("the layout of depth grows with its square")
+			t.Skip("indentation grows quadratically with depth")
 		}
 		was := bytes.Clone(in)
 		out, err := layout("x.json", in, 1<<30)
@@ -28,7 +28,7 @@ func FuzzLayout(f *testing.F) {
 			t.Fatalf("the payload became %q", in)
 		}
 		if (err == nil) != (checkJSON("x.json", in) == nil) {
-			t.Fatalf("layout says %v, the check %v", err, checkJSON("x.json", in))
+			t.Fatalf("layout returned %v, validation returned %v", err, checkJSON("x.json", in))
 		}
 		if err != nil {
 			return
@@ -67,7 +67,7 @@ func FuzzLockRecord(f *testing.F) {
 		var r map[string]any
 		if json.Unmarshal(text, &r) != nil {
 			if owner != "" || !created.IsZero() {
-				t.Fatalf("read %q, %v of what is no object", owner, created)
+				t.Fatalf("parsed %q, %v from a non-object", owner, created)
 			}
 			return
 		}
@@ -90,17 +90,17 @@ func FuzzID(f *testing.F) {
 		n := namesOf(id)
 		got, ok := cutID(n.pending, pendingSuffix)
 		if taken := checkID(id) == nil; ok != taken || taken && got != id {
-			t.Errorf("%q: cut to %q, %t; taken %t", id, got, ok, taken)
+			t.Errorf("%q: trimmed to %q, %t; accepted %t", id, got, ok, taken)
 		}
 		if !ok {
 			return
 		}
 		for _, name := range []string{n.pending, n.processing, n.delivered, n.lock} {
 			if len(name) > 255 || bytes.ContainsAny([]byte(name), "/\x00") {
-				t.Errorf("%q is no file name", name)
+				t.Errorf("%q is not a valid file name", name)
 			}
 			if isTemp(name) || name == markerFile || name == retirementsDir || isLock(name) != (name == n.lock) {
-				t.Errorf("%q is taken for something else", name)
+				t.Errorf("%q is misclassified", name)
 			}
 		}
 	})

@@ -97,7 +97,7 @@ func unitIs(t testing.TB, what string, err, want error, words ...string) {
 	}
 	for _, word := range words {
 		if !strings.Contains(err.Error(), word) {
-			t.Errorf("%s: %q does not say %q", what, err, word)
+			t.Errorf("%s: %q does not contain %q", what, err, word)
 		}
 	}
 }

@@ -177,7 +177,7 @@ func TestEqualBytesAreTwoGenerations(t *testing.T) {
 // A newer claim is left alone even if its content is identical.
 func TestSwappedClaimIsRefused(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
-		for _, end := range settlings {
+		for _, end := range settleCalls {
 			s := identityStore(t, route, crashState{pending: genA})
 			c := mustLoad(t, s.Store, genA)
 			swap(t, s.other(t, route), genA)
@@ -239,7 +239,7 @@ func TestHeldClaimKeepsItsInodeNumber(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got := info.Identity == c.identity(); got == held {
-				t.Fatalf("held %v, and the number is used again: %v", held, got)
+				t.Fatalf("held %v, inode number reused: %v", held, got)
 			}
 			want := ErrPathMismatch
 			if err := s.Ack(t.Context(), c); held && !errors.Is(err, want) || !held && !errors.Is(err, ErrSettled) {

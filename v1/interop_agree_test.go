@@ -45,7 +45,7 @@ func TestInteropAgree(t *testing.T) {
 		{"load one that has another name", func(d interopDirs) error {
 			return errors.Join(interopPut(d.pendingFile(), "G1"), os.Link(d.pendingFile(), d.Failed+"/x"))
 		}, "load", "path-mismatch"},
-		{"load a claim cut off after its link", func(d interopDirs) error {
+		{"load a claim interrupted after its link", func(d interopDirs) error {
 			return errors.Join(interopPut(d.pendingFile(), "G1"), os.Link(d.pendingFile(), d.claimFile()))
 		}, "load", "G1"},
 		{"load with an empty record", func(d interopDirs) error {
@@ -65,7 +65,7 @@ func TestInteropAgree(t *testing.T) {
 			return errors.Join(os.MkdirAll(d.recordDir(), 0o700), interopPut(d.claimFile(), "G1"), interopPut(d.recordDir()+"/entry", "G2"),
 				interopPut(d.pendingFile(), "G3"), os.Link(d.pendingFile(), d.Failed+"/x"))
 		}, "load", "path-mismatch"},
-		{"load with a record beside no claim", func(d interopDirs) error {
+		{"load with a record but no claim", func(d interopDirs) error {
 			return errors.Join(os.MkdirAll(d.recordDir(), 0o700), interopPut(d.recordDir()+"/entry", "G1"))
 		}, "load", "path-mismatch"},
 		{"load with a record of something else", func(d interopDirs) error {
@@ -96,13 +96,13 @@ func TestInteropAgree(t *testing.T) {
 		{"fail a pending one", func(d interopDirs) error { return interopPut(d.pendingFile(), "G1") }, "fail", ""},
 		{"fail nothing", func(interopDirs) error { return nil }, "fail", "ENOENT"},
 		{"fail what has failed", func(d interopDirs) error { return interopPut(d.failedFile(), "G1") }, "fail", ""},
-		{"fail a claim cut off between its names", func(d interopDirs) error {
+		{"fail a claim that already has both names", func(d interopDirs) error {
 			return errors.Join(interopPut(d.claimFile(), "G1"), os.Link(d.claimFile(), d.failedFile()))
 		}, "fail", ""},
-		{"fail beside other evidence", func(d interopDirs) error {
+		{"fail when the failed name is taken", func(d interopDirs) error {
 			return errors.Join(interopPut(d.claimFile(), "G1"), interopPut(d.failedFile(), "G1"))
 		}, "fail", "already-exists"},
-		{"fail a pending one beside other evidence", func(d interopDirs) error {
+		{"fail a pending entry when the failed name is taken", func(d interopDirs) error {
 			return errors.Join(interopPut(d.pendingFile(), "G1"), interopPut(d.failedFile(), "G1"))
 		}, "fail", "already-exists"},
 
@@ -162,11 +162,11 @@ func (c agreeCase) check(t *testing.T, p *interopPeer, fault inject.FSFault) {
 			t.Errorf("%s: %q, want %q", who, got+code, c.want)
 		}
 		// Ignore JSON layout and an empty retirements directory.
-		picture := strings.NewReplacer("\\n", "", "  ", "", ": ", ":").Replace(d.withoutRecords(t).picture(t))
+		listing := strings.NewReplacer("\\n", "", "  ", "", ": ", ":").Replace(d.withoutRecords(t).listing(t))
 		if i == 0 {
-			want = picture
-		} else if picture != want {
-			t.Errorf("%s left\n%sjavascript left\n%s", who, picture, want)
+			want = listing
+		} else if listing != want {
+			t.Errorf("%s left\n%sjavascript left\n%s", who, listing, want)
 		}
 	}
 }

@@ -100,7 +100,7 @@ func TestInteropHalfQuarantine(t *testing.T) {
 	if code := js.fail(t); code != "" {
 		t.Errorf("javascript: %s", code)
 	}
-	if a, b := js.d.withoutRecords(t).picture(t), g.s.dirs().withoutRecords(t).picture(t); a != b {
+	if a, b := js.d.withoutRecords(t).listing(t), g.s.dirs().withoutRecords(t).listing(t); a != b {
 		t.Errorf("javascript left\n%sgo left\n%s", a, b)
 	}
 }
@@ -244,15 +244,15 @@ func TestInteropFailingCallback(t *testing.T) {
 	p := newInteropPeer(t)
 	d := newInteropDirs(t)
 	interopOK(t, interopPut(d.pendingFile(), "G1"))
-	args := interopArgs{"queue": d.Queue, "id": interopID, "fails": "no such form"}
+	args := interopArgs{"queue": d.Queue, "id": interopID, "fails": "unknown schema"}
 	if a := p.call(t, "pending", args); !a.OK || string(a.Value) != "[]" {
 		t.Errorf("javascript's batch: %v", a)
 	}
-	if a := p.call(t, "load", args); a.Message != "no such form" {
+	if a := p.call(t, "load", args); a.Message != "unknown schema" {
 		t.Errorf("javascript's load: %v", a)
 	}
 	s := interopStore(t, d, Options{})
-	failure := errors.New("no such form")
+	failure := errors.New("unknown schema")
 	migrate := func(context.Context, string, []byte) ([]byte, error) { return nil, failure }
 	if b, err := s.LoadPending(context.Background(), &BatchOptions{Migrate: migrate}); !errors.Is(err, failure) || len(b.Claims) > 0 {
 		t.Errorf("go's batch: %+v %v", b, err)
@@ -279,7 +279,7 @@ func TestInteropContents(t *testing.T) {
 		{"cut", "{\"gen\":", "Unexpected end", ErrInvalidJSON},
 		{"two values", "1 2", "Unexpected", ErrInvalidJSON},
 		{"empty", "", "Unexpected end", ErrInvalidJSON},
-		{"as large as may be", `"` + strings.Repeat("x", 98) + `"`, `"` + strings.Repeat("x", 98) + `"`, nil},
+		{"maximum size", `"` + strings.Repeat("x", 98) + `"`, `"` + strings.Repeat("x", 98) + `"`, nil},
 		{"too large", `"` + strings.Repeat("x", 99) + `"`, "exceeds 100 bytes", ErrTooLarge},
 	} {
 		t.Run(c.name, func(t *testing.T) {

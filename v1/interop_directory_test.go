@@ -49,7 +49,7 @@ func TestInteropOtherDevice(t *testing.T) {
 	d := newInteropDirs(t)
 	elsewhere, err := os.MkdirTemp("/dev/shm", "interop")
 	if err != nil {
-		skip(t, "no second filesystem to be had: "+err.Error())
+		skip(t, "needs a second filesystem: "+err.Error())
 	}
 	t.Cleanup(func() { interopOK(t, os.RemoveAll(elsewhere)) })
 	var here, there syscall.Stat_t

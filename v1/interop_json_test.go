@@ -28,13 +28,13 @@ var interopTexts = []interopText{
 	{name: "white space", text: " {\t\"a\" :\r\n[ 1 , 2 ] } "},
 	{name: "nesting", text: strings.Repeat(`{"a":[`, 40) + strings.Repeat(`]}`, 40)},
 	{name: "a slash", text: `"\/ / <\/script>"`},
-	{name: "escapes for no reason", text: `"\u0041\u00e9\u003c\u2028\u2029\u007f\ud83d\ude00"`},
-	{name: "as they are", text: "\"\u2028\u2029\u007f\u0080<&>é\U0001f600\ufeff\ufffd\""},
+	{name: "unnecessary escapes", text: `"\u0041\u00e9\u003c\u2028\u2029\u007f\ud83d\ude00"`},
+	{name: "unescaped characters", text: "\"\u2028\u2029\u007f\u0080<&>é\U0001f600\ufeff\ufffd\""},
 	{name: "control characters", text: `"\u0000\u0001\b\t\n\u000b\f\r\u001f\"\\"`},
-	{name: "the short ones by number", text: `"\u0008\u0009\u000A\u000c\u000D\u0022\u005C\u002f"`},
+	{name: "numeric forms of short escapes", text: `"\u0008\u0009\u000A\u000c\u000D\u0022\u005C\u002f"`},
 	{name: "surrogates alone", text: `"\ud800x\uDFFF\ud83d\ud83d\ude00\ude00"`},
 	{name: "keys with escapes", text: `{"\u0061\/\ud800":1,"\n":2}`},
-	{name: "a key of the language", text: `{"__proto__":{"a":1},"constructor":2,"toString":null}`},
+	{name: "a key that is special in JavaScript", text: `{"__proto__":{"a":1},"constructor":2,"toString":null}`},
 	{name: "numbers", text: `[0,-1,1.5,1e+21,1e-7,123456789012345680000,5e-324,1.7976931348623157e+308,9007199254740991]`},
 	{name: "a number in another form", text: `[1.0,1e21,1E5,0.10,100e-2,1e-1]`, otherwise: true},
 	{name: "minus zero", text: `-0`, otherwise: true},
@@ -200,13 +200,13 @@ func TestInteropIDs(t *testing.T) {
 	taken := 0
 	for i, id := range ids {
 		if err := checkID(id); (err == nil) != takes[i] {
-			t.Errorf("ID %q: the package takes it: %v; Go: %v", id, takes[i], err)
+			t.Errorf("ID %q: accepted by npm: %v, by Go: %v", id, takes[i], err)
 		}
 		if takes[i] {
 			taken++
 		}
 	}
 	if taken < 50 || taken > len(ids)-50 {
-		t.Errorf("%d of %d taken: the IDs prove little", taken, len(ids))
+		t.Errorf("%d of %d IDs accepted: the sample is too one-sided", taken, len(ids))
 	}
 }

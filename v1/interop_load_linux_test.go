@@ -18,8 +18,8 @@ import (
 )
 
 var (
-	interopMessages = flag.Int("interop.messages", 80, "how many messages each of the four producers of TestInteropLoad writes in a round")
-	interopKills    = flag.Int("interop.kills", 2, "in how many rounds of TestInteropLoad the processes of one side are killed, of each in turn")
+	interopMessages = flag.Int("interop.messages", 80, "messages per producer and round in TestInteropLoad")
+	interopKills    = flag.Int("interop.kills", 2, "rounds of TestInteropLoad that kill one side, alternating between Go and JavaScript")
 )
 
 // An interopRun is the directories, the processes that work them, and their journal.
@@ -253,5 +253,5 @@ func TestInteropLoad(t *testing.T) {
 		killed += r.round([]string{"javascript", "go"}[i%2])
 	}
 	r.drain()
-	r.judge(killed)
+	r.verify(killed)
 }

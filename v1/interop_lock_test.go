@@ -221,14 +221,14 @@ func TestInteropOddLocks(t *testing.T) {
 		want Code
 	}{
 		{name: "old", text: at(now.Add(-time.Minute)), want: ErrLockStale},
-		{name: "old by its record, young by its file", text: `{"createdAt":"2020-01-02T03:04:05.678Z"}`, want: ErrLockStale},
-		{name: "young by its record, old by its file", text: at(now), age: time.Hour, want: ErrLockTimeout},
+		{name: "old record, recent mtime", text: `{"createdAt":"2020-01-02T03:04:05.678Z"}`, want: ErrLockStale},
+		{name: "recent record, old mtime", text: at(now), age: time.Hour, want: ErrLockTimeout},
 		{name: "from the future", text: at(now.Add(time.Hour)), want: ErrLockTimeout},
 		{name: "empty and old", age: time.Hour, want: ErrLockStale},
-		{name: "empty and young", want: ErrLockTimeout},
-		{name: "cut and old", text: at(now)[:20], age: time.Hour, want: ErrLockStale},
+		{name: "empty and recent", want: ErrLockTimeout},
+		{name: "truncated and old", text: at(now)[:20], age: time.Hour, want: ErrLockStale},
 		{name: "no object", text: `["2020-01-02T03:04:05.678Z"]`, want: ErrLockTimeout},
-		{name: "a time that is none", text: `{"createdAt":"yesterday"}`, age: time.Hour, want: ErrLockStale},
+		{name: "an invalid time", text: `{"createdAt":"yesterday"}`, age: time.Hour, want: ErrLockStale},
 		{name: "a directory", make: func(lock string) error { return os.Mkdir(lock, 0o700) }, want: ErrNotFile},
 		{name: "a symlink", make: func(lock string) error { return os.Symlink("elsewhere", lock) }, want: ErrNotFile},
 		{name: "being reclaimed", make: func(lock string) error { return os.Mkdir(lock+reclaimSuffix, 0o700) }, want: ErrLockTimeout},
@@ -282,7 +282,7 @@ func TestInteropLockOfAnother(t *testing.T) {
 		t.Helper()
 		text, err := os.ReadFile(d.lock(t))
 		if err != nil || string(text) != string(other) {
-			t.Fatalf("%s removed the lock of another: %v", who, err)
+			t.Fatalf("%s removed another owner's lock: %v", who, err)
 		}
 		interopOK(t, os.Remove(d.lock(t)))
 	}

@@ -47,8 +47,8 @@ type interopPeer struct {
 	gated  chan struct{}     // closed when the peer's end of the gate is
 }
 
-// An interopAnswer is what the package returned or threw.
-type interopAnswer struct {
+// An interopReply is what the package returned or threw.
+type interopReply struct {
 	OK      bool            `json:"ok"`
 	Value   json.RawMessage `json:"value"`
 	Code    string          `json:"code"`
@@ -57,7 +57,7 @@ type interopAnswer struct {
 	died bool
 }
 
-func (a interopAnswer) String() string {
+func (a interopReply) String() string {
 	switch {
 	case a.died:
 		return "died"
@@ -86,7 +86,7 @@ func interopCommand(t testing.TB) *exec.Cmd {
 func interopNode(t testing.TB) (dir, node string) {
 	t.Helper()
 	if raceDetector() {
-		t.Skip("most of it is other processes: runs without the race detector")
+		t.Skip("runs mostly in Node, so the race detector adds nothing")
 	}
 	const install = "run .ci/npm DIR (or make interop) and set " + interopEnv + "=DIR"
 	dir = os.Getenv(interopEnv)
@@ -131,16 +131,16 @@ func startInteropPeer(t testing.TB, cmd *exec.Cmd) *interopPeer {
 	interopOK(t, err)
 	goRead, goWrite, err := os.Pipe()
 	interopOK(t, err)
-	tellRead, tellWrite, err := os.Pipe()
+	pauseRead, pauseWrite, err := os.Pipe()
 	interopOK(t, err)
-	cmd.ExtraFiles = []*os.File{goRead, tellWrite} // descriptors 3 and 4
+	cmd.ExtraFiles = []*os.File{goRead, pauseWrite} // descriptors 3 and 4
 	interopOK(t, cmd.Start())
 	interopOK(t, goRead.Close())
-	interopOK(t, tellWrite.Close())
+	interopOK(t, pauseWrite.Close())
 	p.in, p.gate = in, goWrite
 	p.out = bufio.NewScanner(out)
 	p.out.Buffer(nil, 64<<20)
-	go p.watch(tellRead)
+	go p.watch(pauseRead)
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill() // it may have ended
 		_ = cmd.Wait()
@@ -158,10 +158,10 @@ func interopOK(t testing.TB, errs ...error) {
 }
 
 // watch runs the callback at each pause.
-func (p *interopPeer) watch(tell *os.File) {
+func (p *interopPeer) watch(notices *os.File) {
 	defer close(p.gated)
-	defer tell.Close()
-	for lines := bufio.NewScanner(tell); lines.Scan(); {
+	defer notices.Close()
+	for lines := bufio.NewScanner(notices); lines.Scan(); {
 		p.mu.Lock()
 		do := p.paused
 		p.mu.Unlock()
@@ -195,22 +195,22 @@ func (p *interopPeer) send(t testing.TB, method string, args interopArgs) {
 	}
 }
 
-// answer waits for the call's result.
-func (p *interopPeer) answer(t testing.TB) (a interopAnswer) {
+// reply waits for the call's result.
+func (p *interopPeer) reply(t testing.TB) (a interopReply) {
 	t.Helper()
 	if !p.out.Scan() {
 		interopOK(t, p.out.Err())
 		_ = p.cmd.Wait()
-		return interopAnswer{died: true}
+		return interopReply{died: true}
 	}
 	interopOK(t, json.Unmarshal(p.out.Bytes(), &a))
 	return a
 }
 
-func (p *interopPeer) call(t testing.TB, method string, args interopArgs) interopAnswer {
+func (p *interopPeer) call(t testing.TB, method string, args interopArgs) interopReply {
 	t.Helper()
 	p.send(t, method, args)
-	return p.answer(t)
+	return p.reply(t)
 }
 
 // must is a call that succeeds. Its value goes into v, unless that is nil.
@@ -231,7 +231,7 @@ func TestInteropVersions(t *testing.T) {
 	var v struct{ Node, Package string }
 	p.must(t, "version", nil, &v)
 	if v.Package != "0.26.7" {
-		t.Errorf("the package is %s, want 0.26.7: docs/format-v1.md is about that", v.Package)
+		t.Errorf("the package is %s, want 0.26.7, which docs/format-v1.md describes", v.Package)
 	}
 	t.Logf("@openclaw/fs-safe %s on Node %s", v.Package, v.Node)
 }

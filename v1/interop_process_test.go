@@ -91,14 +91,14 @@ func interopDieAt(args []string) error {
 
 // meanwhile watches for the moment at which a newer entry matters, and enqueues it.
 func (d interopDeath) meanwhile(other *Store) func(fsguard.Op, string) bool {
-	came := false
+	arrived := false
 	return func(op fsguard.Op, name string) bool {
 		now := op == fsguard.OpMove && path.Base(name) == retiredEntry
 		if d.Route == RenameNoReplace {
 			now = op == fsguard.OpSyncDir
 		}
-		if now && !came {
-			came = true
+		if now && !arrived {
+			arrived = true
 			if _, err := other.Enqueue(context.Background(), interopID, interopGen("G2")); err != nil {
 				panic(err)
 			}

@@ -17,7 +17,7 @@ func BenchmarkInterop(b *testing.B) {
 	args := interopArgs{"queue": d.Queue, "id": interopID, "entry": json.RawMessage(interopGen("G1")), "n": turn}
 	js := func() time.Duration {
 		var ms float64
-		p.must(b, "lives", args, &ms)
+		p.must(b, "cycles", args, &ms)
 		return time.Duration(ms * float64(time.Millisecond))
 	}
 	golang := func(r Route) func() time.Duration {

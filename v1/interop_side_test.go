@@ -85,8 +85,8 @@ func (d interopDirs) names(t testing.TB) (names []string) {
 	return names
 }
 
-// picture snapshots both directories, normalizing random names and inodes.
-func (d interopDirs) picture(t testing.TB) string {
+// listing snapshots both directories, normalizing random names and inodes.
+func (d interopDirs) listing(t testing.TB) string {
 	t.Helper()
 	var b strings.Builder
 	var inodes []os.FileInfo
@@ -248,7 +248,7 @@ func (g interopGoSide) staleOwner(t testing.TB, d interopDirs) string {
 	_, err := g.s.Load(context.Background(), interopID, nil)
 	var lock *LockError
 	if !errors.Is(err, ErrLockStale) || !errors.As(err, &lock) || lock.Lock.File != filepath.Base(d.lock(t)) {
-		t.Errorf("%s: load past a lock that was left: %v", g.name(), err)
+		t.Errorf("%s: load ignored a leftover lock: %v", g.name(), err)
 		return ""
 	}
 	return lock.Lock.Owner
@@ -294,7 +294,7 @@ func (j interopJSSide) load(t testing.TB) (gen, code string) {
 }
 
 // codeOrText is empty if the call succeeded.
-func (a interopAnswer) codeOrText() string {
+func (a interopReply) codeOrText() string {
 	switch {
 	case a.OK:
 		return ""
@@ -338,7 +338,7 @@ func (j interopJSSide) sweep(t testing.TB) {
 func (j interopJSSide) staleOwner(t testing.TB, d interopDirs) string {
 	t.Helper()
 	if a := j.p.call(t, "load", j.args()); a.Code != string(ErrLockStale) {
-		t.Errorf("javascript: load past a lock that was left: %v", a)
+		t.Errorf("javascript: load ignored a leftover lock: %v", a)
 	}
 	var r struct{ Payload struct{ OwnerToken string } }
 	j.p.must(t, "record", interopArgs{"file": d.lock(t)}, &r)

@@ -17,7 +17,7 @@ import (
 	"testing"
 )
 
-var interopDie = flag.String("interop.die", "quarantine of a claim", "the scene in which TestInteropJavaScriptDies kills JavaScript")
+var interopDie = flag.String("interop.die", "quarantine of a claim", "the scenario in which TestInteropJavaScriptDies kills JavaScript")
 
 // interopFixture is a call to interrupt and its allowed outcomes, written as
 // delivered generations, "|" and the failed generation. Later crash points must
@@ -84,23 +84,23 @@ var interopFixtures = []interopFixture{
 // interopLeft collects the outcomes of a fixture's crash points.
 type interopLeft struct {
 	t        *testing.T
-	scene    interopFixture
+	fx       interopFixture
 	js       *interopPeer // the recovering peer
 	stage    map[string]int
 	stale    int    // locks that were left
-	picture  string // of the last death
-	pictures int
+	listing  string // of the last death
+	listings int
 	twoNames int // interrupted Fail calls that left both names
 }
 
 // goOn recovers a copy of d with JavaScript and with each route.
 func (l *interopLeft) goOn(d interopDirs, how string, routes ...Route) {
-	picture := d.picture(l.t)
-	if picture == l.picture {
+	listing := d.listing(l.t)
+	if listing == l.listing {
 		return // same files as at the previous crash point
 	}
-	l.picture = picture
-	l.pictures++
+	l.listing = listing
+	l.listings++
 	type continuation struct {
 		side  interopSide
 		d     interopDirs
@@ -108,7 +108,7 @@ func (l *interopLeft) goOn(d interopDirs, how string, routes ...Route) {
 	}
 	var all []continuation
 	for _, again := range []bool{false, true} {
-		if again && l.scene.again == nil {
+		if again && l.fx.again == nil {
 			break
 		}
 		for _, r := range routes {
@@ -123,9 +123,9 @@ func (l *interopLeft) goOn(d interopDirs, how string, routes ...Route) {
 	}
 	for _, c := range all {
 		found := l.from(c.side, c.d, c.again)
-		stages := l.scene.stages
+		stages := l.fx.stages
 		if c.again {
-			stages = l.scene.again
+			stages = l.fx.again
 		}
 		key := c.side.name()
 		if c.again {
@@ -136,7 +136,7 @@ func (l *interopLeft) goOn(d interopDirs, how string, routes ...Route) {
 		case at < 0:
 			l.t.Errorf("%s: %s found %q, want one of %q", how, key, found, stages)
 		case at < l.stage[key] && !strings.Contains(how, "in the middle"):
-			l.t.Errorf("%s: %s found %q, although a death earlier on led to %q", how, key, found, stages[l.stage[key]])
+			l.t.Errorf("%s: %s found %q, but an earlier kill left %q", how, key, found, stages[l.stage[key]])
 		default:
 			l.stage[key] = at
 		}
@@ -184,9 +184,9 @@ func (l *interopLeft) from(side interopSide, d interopDirs, again bool) string {
 		}
 	}
 	found = append(found, "|")
-	evidence, err := os.ReadFile(filepath.Join(d.Failed, interopID+pendingSuffix))
+	failedEntries, err := os.ReadFile(filepath.Join(d.Failed, interopID+pendingSuffix))
 	if err == nil {
-		found = append(found, genOf(t, evidence))
+		found = append(found, genOf(t, failedEntries))
 	} else if !errors.Is(err, os.ErrNotExist) {
 		t.Error(err)
 	}
@@ -202,12 +202,12 @@ func (l *interopLeft) from(side interopSide, d interopDirs, again bool) string {
 func (l *interopLeft) end(operations int) {
 	l.t.Helper()
 	if operations < 4 {
-		l.t.Errorf("only %d operations: is anything counted?", operations)
+		l.t.Errorf("only %d operations were counted", operations)
 	}
-	if l.stage["javascript"] != len(l.scene.stages)-1 {
-		l.t.Errorf("the last stage was not seen: %v of %q", l.stage, l.scene.stages)
+	if l.stage["javascript"] != len(l.fx.stages)-1 {
+		l.t.Errorf("the last stage was not seen: %v of %q", l.stage, l.fx.stages)
 	}
-	l.t.Logf("%d operations, %d different leftovers, %d of them with a lock, %d between two names", operations, l.pictures, l.stale, l.twoNames)
+	l.t.Logf("%d operations, %d different leftovers, %d of them with a lock, %d between two names", operations, l.listings, l.stale, l.twoNames)
 }
 
 // interopPeers are two peers that the scenes of a test share.
@@ -218,10 +218,10 @@ func interopPeers(t *testing.T) chan *interopPeer {
 	return peers
 }
 
-func newInteropLeft(t *testing.T, scene interopFixture, peers chan *interopPeer) *interopLeft {
+func newInteropLeft(t *testing.T, fx interopFixture, peers chan *interopPeer) *interopLeft {
 	js := <-peers
 	t.Cleanup(func() { peers <- js })
-	return &interopLeft{t: t, scene: scene, js: js, stage: map[string]int{}}
+	return &interopLeft{t: t, fx: fx, js: js, stage: map[string]int{}}
 }
 
 // prepared creates the fixture's directories.
@@ -246,12 +246,12 @@ type interopStop struct {
 func TestInteropJavaScriptStops(t *testing.T) {
 	t.Parallel()
 	peers := interopPeers(t)
-	for _, scene := range interopFixtures {
-		t.Run(scene.name, func(t *testing.T) {
+	for _, fx := range interopFixtures {
+		t.Run(fx.name, func(t *testing.T) {
 			t.Parallel()
-			l := newInteropLeft(t, scene, peers)
+			l := newInteropLeft(t, fx, peers)
 			l.js.must(t, "shift", interopArgs{"wall": 0}, nil)
-			stops := scene.stopInJavaScript(t, l.js)
+			stops := fx.stopInJavaScript(t, l.js)
 			for i, stop := range stops {
 				l.goOn(stop.d, "stopped before "+stop.what, HardLink, RenameNoReplace)
 				if i > 0 && strings.HasPrefix(stops[i-1].what, "writeFile ") {
@@ -275,11 +275,11 @@ func (f interopFixture) stopInJavaScript(t *testing.T, p *interopPeer) (stops []
 	s, err := Open(d.Queue, nil)
 	interopOK(t, err)
 	defer s.Close()
-	came := false
+	arrived := false
 	p.whilePaused(func(what string) {
 		what = strings.Trim(what, `"`)
-		if f.newer && !came && interopRetires.MatchString(what) {
-			came = true
+		if f.newer && !arrived && interopRetires.MatchString(what) {
+			arrived = true
 			if _, err := s.Enqueue(context.Background(), interopID, interopGen("G2")); err != nil {
 				t.Error(err)
 			}
@@ -317,23 +317,23 @@ func TestInteropJavaScriptDies(t *testing.T) {
 	peers := interopPeers(t)
 	at := slices.IndexFunc(interopFixtures, func(f interopFixture) bool { return f.name == *interopDie && !f.newer })
 	if at < 0 {
-		t.Fatalf("no scene %q in which JavaScript is alone", *interopDie)
+		t.Fatalf("no JavaScript-only scenario is named %q", *interopDie)
 	}
-	scene := interopFixtures[at]
-	l := newInteropLeft(t, scene, peers)
+	fx := interopFixtures[at]
+	l := newInteropLeft(t, fx, peers)
 	l.js.must(t, "shift", interopArgs{"wall": 0}, nil)
-	stops := scene.stopInJavaScript(t, l.js)
+	stops := fx.stopInJavaScript(t, l.js)
 	next := newInteropPeer(t)
 	for i, stop := range stops[:len(stops)-1] {
 		p := next
 		next = newInteropPeer(t) // it starts while this one dies
-		d := scene.prepared(t)
+		d := fx.prepared(t)
 		p.must(t, "arm", interopArgs{"how": "kill", "at": i + 1}, nil)
-		method, args := scene.call(d)
+		method, args := fx.call(d)
 		if a := p.call(t, method, args); !a.died {
 			t.Fatalf("operation %d: %v", i+1, a)
 		}
-		if got, want := d.picture(t), stop.d.picture(t); got != want {
+		if got, want := d.listing(t), stop.d.listing(t); got != want {
 			t.Errorf("killed before %s:\n%s\nstopped before it:\n%s", stop.what, got, want)
 		}
 		l.goOn(d, "killed before "+stop.what, HardLink, RenameNoReplace)
@@ -347,13 +347,13 @@ func TestInteropGoDies(t *testing.T) {
 	t.Parallel()
 	peers := interopPeers(t)
 	for _, r := range []Route{HardLink, RenameNoReplace} {
-		for _, scene := range interopFixtures {
-			t.Run(r.String()+"/"+scene.name, func(t *testing.T) {
+		for _, fx := range interopFixtures {
+			t.Run(r.String()+"/"+fx.name, func(t *testing.T) {
 				t.Parallel()
-				l := newInteropLeft(t, scene, peers)
+				l := newInteropLeft(t, fx, peers)
 				for at := 1; ; at++ {
-					d := scene.prepared(t)
-					out, err := interopStart(t, "interop die", interopDeath{d, r, scene.step, at, scene.newer}).Rest()
+					d := fx.prepared(t)
+					out, err := interopStart(t, "interop die", interopDeath{d, r, fx.step, at, fx.newer}).Rest()
 					if err == nil {
 						if len(out) != 1 {
 							t.Errorf("it printed %q", out)

@@ -24,8 +24,8 @@ func init() { roles["interop count"] = interopCount }
 // syncs.
 var interopCounted = []string{"enqueue", "claim", "claim again", "ack", "enqueue 2", "claim 2", "quarantine", "enqueue 3", "quarantine of a pending entry", "end"}
 
-// interopLifeCall is what is called for a counted step.
-func interopLifeCall(step string) string {
+// interopLifecycleCall is what is called for a counted step.
+func interopLifecycleCall(step string) string {
 	switch {
 	case strings.HasPrefix(step, "enqueue"):
 		return "enqueue"
@@ -49,14 +49,14 @@ func interopCount(args []string) error {
 	}
 	for _, step := range interopCounted {
 		_ = unix.Access("/holdfast-mark/"+strings.ReplaceAll(step, " ", "-"), unix.F_OK) // there is no such file
-		call := interopSteps[interopLifeCall(step)]
+		call := interopSteps[interopLifecycleCall(step)]
 		if call == nil {
 			continue
 		}
 		if err := call(s); err != nil {
 			return err
 		}
-		if interopLifeCall(step) == "fail" {
+		if interopLifecycleCall(step) == "fail" {
 			// Free the failed name for the next pass.
 			if err := os.Remove(filepath.Join(p.Dirs.Failed, interopID+pendingSuffix)); err != nil {
 				return err
@@ -99,7 +99,7 @@ func TestInteropSyncs(t *testing.T) {
 	interopNode(t)
 	strace, err := exec.LookPath("strace")
 	if err != nil {
-		skip(t, "no strace to count syncs with")
+		skip(t, "needs strace to count syncs")
 	}
 	traced := func(cmd *exec.Cmd, out string) *exec.Cmd {
 		cmd.Args = append([]string{strace, "-f", "-qq", "-e", "trace=fsync,fdatasync,syncfs,sync_file_range,access,faccessat,faccessat2", "-o", out}, cmd.Args...)
@@ -116,7 +116,7 @@ func TestInteropSyncs(t *testing.T) {
 	}
 	for _, step := range interopCounted {
 		p.must(t, "mark", interopArgs{"name": strings.ReplaceAll(step, " ", "-")}, nil)
-		if call := interopLifeCall(step); step != "end" {
+		if call := interopLifecycleCall(step); step != "end" {
 			p.must(t, call, args, nil)
 			if call == "fail" {
 				interopOK(t, os.Remove(d.failedFile()))
@@ -124,8 +124,8 @@ func TestInteropSyncs(t *testing.T) {
 		}
 	}
 	interopOK(t, p.in.Close())
-	if a := p.answer(t); !a.died {
-		t.Errorf("it goes on: %v", a)
+	if a := p.reply(t); !a.died {
+		t.Errorf("the process is still running: %v", a)
 	}
 	all = append(all, interopTrace(t, out))
 	for _, r := range []Route{HardLink, RenameNoReplace} {
@@ -157,7 +157,7 @@ func TestInteropSyncs(t *testing.T) {
 			t.Errorf("%s: nothing was counted", step)
 		}
 		if links > js || renames > links {
-			t.Errorf("%s: more syncs than the package's, or by renames than by links", step)
+			t.Errorf("%s: Go syncs more than npm, or the rename route more than the link route", step)
 		}
 	}
 	t.Log("\n" + table.String())

@@ -30,7 +30,7 @@ func layout(file string, value []byte, limit int64) ([]byte, error) {
 	w := writer{in: value, out: make([]byte, 0, len(value)+len(value)/4), limit: limit}
 	w.value(0)
 	if int64(len(w.out)) > limit {
-		return nil, &Error{File: file, What: ErrTooLarge, Why: "more than " + strconv.FormatInt(limit, 10) + " bytes in its layout on disk"}
+		return nil, &Error{File: file, What: ErrTooLarge, Why: "more than " + strconv.FormatInt(limit, 10) + " bytes once indented on disk"}
 	}
 	return w.out, nil
 }

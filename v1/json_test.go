@@ -31,12 +31,12 @@ func TestLayout(t *testing.T) {
 		{"numbers", `[9007199254740993,1.0,-0,1e400,1E+2,0.10,-1.5e-3]`,
 			"[\n  9007199254740993,\n  1.0,\n  -0,\n  1e400,\n  1E+2,\n  0.10,\n  -1.5e-3\n]"},
 		{"a number at the end", `-12.5e1`, `-12.5e1`},
-		{"what stands for itself", `"<a&b>` + "\u2028\u2029\u007f\u00e9\U0001f600" + `"`, `"<a&b>` + "\u2028\u2029\u007f\u00e9\U0001f600" + `"`},
-		{"what was escaped for no reason", `"\/\u0041\u003c\u00e9\u2028\u007f\ud83d\ude00"`, `"/A<` + "\u00e9\u2028\u007f\U0001f600" + `"`},
-		{"what must be escaped", `"\"\\\b\f\n\r\t"`, `"\"\\\b\f\n\r\t"`},
-		{"the same by number", `"\u0022\u005c\u0008\u000C\u000a\u000D\u0009"`, `"\"\\\b\f\n\r\t"`},
+		{"unescaped characters", `"<a&b>` + "\u2028\u2029\u007f\u00e9\U0001f600" + `"`, `"<a&b>` + "\u2028\u2029\u007f\u00e9\U0001f600" + `"`},
+		{"unnecessary escapes", `"\/\u0041\u003c\u00e9\u2028\u007f\ud83d\ude00"`, `"/A<` + "\u00e9\u2028\u007f\U0001f600" + `"`},
+		{"required escapes", `"\"\\\b\f\n\r\t"`, `"\"\\\b\f\n\r\t"`},
+		{"numeric escapes", `"\u0022\u005c\u0008\u000C\u000a\u000D\u0009"`, `"\"\\\b\f\n\r\t"`},
 		{"other control characters", `"\u0000\u001F\u000b"`, `"\u0000\u001f\u000b"`},
-		{"a surrogate alone", `"\uD800 \udc00x\uD83D"`, `"\ud800 \udc00x\ud83d"`},
+		{"a lone surrogate", `"\uD800 \udc00x\uD83D"`, `"\ud800 \udc00x\ud83d"`},
 		{"surrogates in the wrong order", `"\ude00\ud83d"`, `"\ude00\ud83d"`},
 		{"a surrogate before a pair", `"\ud83d\ud83d\ude00"`, `"\ud83d` + "\U0001f600" + `"`},
 		{"a surrogate before another escape", `"\ud83d\n\ud83d\u0041"`, `"\ud83d\n\ud83dA"`},
@@ -65,12 +65,12 @@ func TestLayout(t *testing.T) {
 }
 
 func TestLayoutRefuses(t *testing.T) {
-	for _, c := range []struct{ name, in, says string }{
+	for _, c := range []struct{ name, in, wantText string }{
 		{"nothing", "", ""},
 		{"white space", " \n", ""},
 		{"cut", `{"a":1`, ""},
 		{"two values", "1 2", ""},
-		{"a comma too many", `[1,]`, ""},
+		{"a trailing comma", `[1,]`, ""},
 		{"a comment", `[1] // x`, ""},
 		{"a word", `undefined`, ""},
 		{"NaN", `NaN`, ""},
@@ -82,7 +82,7 @@ func TestLayoutRefuses(t *testing.T) {
 		{"half an escape", `"\u12"`, ""},
 		{"a byte order mark", "\xef\xbb\xbf1", ""},
 		{"a surrogate in UTF-8", "\"\xed\xa0\x80\"", "UTF-8"},
-		{"a byte that is no UTF-8", "\"\xff\"", "UTF-8"},
+		{"invalid UTF-8", "\"\xff\"", "UTF-8"},
 		{"an overlong form", "\"\xc0\xaf\"", "UTF-8"},
 		{"a form feed", "\f1", ""},
 		{"a no-break space", "\u00a01", ""},
@@ -90,12 +90,12 @@ func TestLayoutRefuses(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, limit := range []int64{1 << 20, 0} {
 				got, err := layout("x.json", []byte(c.in), limit)
-				unitIs(t, "layout", err, ErrInvalidJSON, "x.json", c.says)
+				unitIs(t, "layout", err, ErrInvalidJSON, "x.json", c.wantText)
 				if got != nil {
-					t.Errorf("%q beside an error", got)
+					t.Errorf("got both %q and an error", got)
 				}
 			}
-			unitIs(t, "check", checkJSON("x.json", []byte(c.in)), ErrInvalidJSON, "x.json", c.says)
+			unitIs(t, "check", checkJSON("x.json", []byte(c.in)), ErrInvalidJSON, "x.json", c.wantText)
 		})
 	}
 }
@@ -110,7 +110,7 @@ func TestLayoutOfDepth(t *testing.T) {
 	w := writer{in: deep, limit: 1 << 16}
 	w.value(0)
 	if most := 1<<16 + 4*len(deep); len(w.out) > most {
-		t.Errorf("%d bytes were made, at most %d were due", len(w.out), most)
+		t.Errorf("produced %d bytes, want at most %d", len(w.out), most)
 	}
 	got, err := layout("x.json", []byte(`[[[]]]`), 1<<16)
 	if err != nil || string(got) != "[\n  [\n    []\n  ]\n]" {
@@ -158,10 +158,10 @@ func TestEnqueueRefuses(t *testing.T) {
 		id, err := s.Enqueue(t.Context(), "a", []byte(payload))
 		unitIs(t, payload, err, want, "a.json")
 		if id != "" {
-			t.Errorf("%s: the ID %q beside an error", payload, id)
+			t.Errorf("%s: got both the ID %q and an error", payload, id)
 		}
 		if payload != "" && strings.Contains(err.Error(), payload) {
-			t.Errorf("%q tells of the payload", err)
+			t.Errorf("%q reveals the payload", err)
 		}
 	}
 	unitUnchanged(t, before, d.tree(t))

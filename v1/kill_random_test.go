@@ -175,7 +175,7 @@ func TestKillAtRandom(t *testing.T) {
 	for _, id := range killIDs {
 		may[id] = newOracle(crashState{})
 	}
-	answered, stale := 0, 0
+	acknowledged, stale := 0, 0
 	for round := range 2 * *killRounds {
 		c := start(t, "work until killed", p.queue, p.failed, fmt.Sprint(round%2), fmt.Sprint("round ", round), fmt.Sprint(rng.Uint64()))
 		lines := c.KillAtRandom(t, rng, 60, 1<<13)
@@ -191,17 +191,17 @@ func TestKillAtRandom(t *testing.T) {
 			case !open:
 				t.Fatalf("%q answers nothing", line)
 			default:
-				answered++
-				may[n.ID].answered(key, n.told(lines))
+				acknowledged++
+				may[n.ID].acknowledged(key, n.postcondition(lines))
 			}
 		}
 		stale += afterKill(t, p, bothRoutes[(round+1)%2], may, lines)
 	}
-	t.Logf("%d rounds, %d calls answered, %d stale locks", 2**killRounds, answered, stale)
+	t.Logf("%d rounds, %d calls returned, %d stale locks", 2**killRounds, acknowledged, stale)
 }
 
-// told returns the constraint that a call's result puts on the state.
-func (n killNote) told(lines []string) func(crashState) bool {
+// postcondition returns the constraint that a call's result puts on the state.
+func (n killNote) postcondition(lines []string) func(crashState) bool {
 	for _, line := range lines {
 		var begun killNote
 		if json.Unmarshal([]byte(line), &begun) == nil && begun.N == n.N && begun.Call == "load" {
@@ -253,7 +253,7 @@ func afterKill(t *testing.T, p crashPlace, route Route, may map[string]*crashOra
 	for _, c := range b.Claims {
 		o := may[c.ID]
 		o.begin("batch", moveLoad)
-		o.answered("batch", claims(string(c.Payload)))
+		o.acknowledged("batch", claims(string(c.Payload)))
 		if len(o.may) != 1 {
 			t.Fatalf("%s: loaded %s: %v", c.ID, c.Payload, o)
 		}

@@ -36,8 +36,8 @@ func realPlace(t testing.TB) crashPlace {
 	return p
 }
 
-// plant writes the files of a state.
-func (p crashPlace) plant(t testing.TB, id string, st crashState) {
+// setUp writes the files of a state.
+func (p crashPlace) setUp(t testing.TB, id string, st crashState) {
 	t.Helper()
 	n := namesOf(id)
 	for at, text := range map[string]string{
@@ -79,14 +79,14 @@ func TestKillAtEveryOperation(t *testing.T) {
 				happened := false
 				for k := 0; ; k++ {
 					p := realPlace(t)
-					p.plant(t, crashID, call.from)
+					p.setUp(t, crashID, call.from)
 					killed := dies(t, p, call.name, route, k)
 					if !killed {
 						if k < 3 {
 							t.Fatalf("it has %d operations", k)
 						}
 						if !happened {
-							t.Error("killed after the last operation, and it had not happened")
+							t.Error("the change is missing after a kill that followed the last operation")
 						}
 						return
 					}
@@ -102,7 +102,7 @@ func TestKillAtEveryOperation(t *testing.T) {
 					found, _ := j.Last(foundKey)
 					now := found.Value.(crashState) == call.want
 					if happened && !now {
-						t.Errorf("after operation %d: gone, although a death earlier on left it there", k)
+						t.Errorf("after operation %d: the change is missing, but it survived an earlier kill", k)
 					}
 					happened = now
 				}

@@ -123,7 +123,7 @@ func badID(id string) string {
 	case id[0] == '.':
 		return "may not begin with a dot"
 	case !plainName(id):
-		return "only A-Z a-z 0-9 . _ - may stand in it"
+		return "may contain only A-Z a-z 0-9 . _ -"
 	case isDevice(id):
 		return "a device name on Windows"
 	}

@@ -213,7 +213,7 @@ func unreadable(name string, err error) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return &Error{File: name, What: ErrNotFound}
 	case errors.Is(err, fsguard.ErrTooLong):
-		return &Error{File: name, What: ErrTooLarge, Why: "raise MaxEntryBytes, or set the entry aside with FailID", Err: err}
+		return &Error{File: name, What: ErrTooLarge, Why: "raise MaxEntryBytes, or move the entry to the failed directory with FailID", Err: err}
 	case errors.Is(err, fsguard.ErrLinked):
 		return &Error{File: name, What: ErrPathMismatch, Why: "open the store with its failed directory to finish an interrupted Fail, or remove the other link", Err: err}
 	case notPlain(err):

@@ -19,7 +19,7 @@ func TestLoadUnreadable(t *testing.T) {
 	for _, c := range []struct {
 		name, text string
 		want       error
-		says       string
+		wantText   string
 	}{
 		{"no JSON", `{"a":`, ErrInvalidJSON, "a.processing"},
 		{"no UTF-8", "\"\xff\"", ErrInvalidJSON, "UTF-8"},
@@ -34,9 +34,9 @@ func TestLoadUnreadable(t *testing.T) {
 				unitPut(t, d.at("a.json"), c.text)
 				for range 2 {
 					got, err := s.Load(t.Context(), "a", nil)
-					unitIs(t, "load", err, c.want, c.says)
+					unitIs(t, "load", err, c.want, c.wantText)
 					if got != nil {
-						t.Error("a claim beside an error")
+						t.Error("got both a claim and an error")
 					}
 					d.wantNames(t, strings.TrimSpace("a.processing "+c.text), "")
 				}

@@ -192,7 +192,7 @@ func readLock(dir fsguard.Dir, name string) ([]byte, fsguard.Info, error) {
 	file, err := dir.Open(name)
 	if err != nil {
 		if notPlain(err) {
-			err = &Error{File: name, What: ErrNotFile, Why: "a transfer lock is a plain file", Err: err}
+			err = &Error{File: name, What: ErrNotFile, Why: "a transfer lock must be a regular file", Err: err}
 		}
 		return nil, fsguard.Info{}, err
 	}
@@ -223,7 +223,7 @@ func (l *transferLock) release() (err error) {
 		}
 	}
 	if !bytes.Equal(text, l.text) {
-		return &Error{File: l.name, What: ErrPathMismatch, Why: "the transfer lock was taken away while it was held"}
+		return &Error{File: l.name, What: ErrPathMismatch, Why: "the transfer lock was removed while it was held"}
 	}
 	return l.dir.Remove(l.name)
 }

@@ -48,16 +48,16 @@ func TestParseRecord(t *testing.T) {
 		{"more", `{"pid":1,"ownerToken":"x","createdAt":"2026-01-02T03:04:05Z","host":"h"}`, "x", at},
 		{"another zone", `{"ownerToken":"x","createdAt":"2026-01-02T04:04:05.000+01:00"}`, "x", at},
 		{"no owner", `{"createdAt":"2026-01-02T03:04:05Z"}`, "", at},
-		{"an owner that is no text", `{"ownerToken":7,"createdAt":"2026-01-02T03:04:05Z"}`, "", at},
-		{"a time that is no text", `{"ownerToken":"x","createdAt":1767322800000}`, "x", time.Time{}},
+		{"a non-string owner", `{"ownerToken":7,"createdAt":"2026-01-02T03:04:05Z"}`, "", at},
+		{"a non-string time", `{"ownerToken":"x","createdAt":1767322800000}`, "x", time.Time{}},
 		{"no time", `{"ownerToken":"x","createdAt":"soon"}`, "x", time.Time{}},
 		{"other names", `{"OWNERTOKEN":"x","createdat":"2026-01-02T03:04:05Z"}`, "", time.Time{}},
 		{"empty", ``, "", time.Time{}},
 		{"cut", `{"ownerToken":"x`, "", time.Time{}},
 		{"null", `null`, "", time.Time{}},
 		{"an array", `[]`, "", time.Time{}},
-		{"behind the object", `{"ownerToken":"x"}y`, "", time.Time{}},
-		{"white space behind it", "{\"ownerToken\":\"x\"}\n\t \t\n", "x", time.Time{}},
+		{"trailing data", `{"ownerToken":"x"}y`, "", time.Time{}},
+		{"trailing white space", "{\"ownerToken\":\"x\"}\n\t \t\n", "x", time.Time{}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			owner, created := parseRecord([]byte(c.text))

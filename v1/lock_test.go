@@ -33,7 +33,7 @@ func newLockFixture(t *testing.T, created func(now time.Time) time.Time) *lockFi
 	x.s = x.d.open(t, unitWay{Auto, HardLink}, x.on(Options{}))
 	unitPut(t, x.d.at("a.json"), `1`)
 	x.lock = x.d.at(namesOf("a").lock)
-	unitPut(t, x.lock, trialRecord(t, created(x.now()), nil))
+	unitPut(t, x.lock, lockRecordAt(t, created(x.now()), nil))
 	return x
 }
 
@@ -79,7 +79,7 @@ func TestBackOff(t *testing.T) {
 }
 
 // The wait ends after 45 s even if sleeps overrun.
-func TestPatience(t *testing.T) {
+func TestLockTimeout(t *testing.T) {
 	x := newLockFixture(t, lockForever)
 	x.slow = 2 * time.Second
 	began := x.now()
@@ -128,7 +128,7 @@ func TestStaleBoundary(t *testing.T) {
 					continue
 				}
 				var held *LockError
-				unitIs(t, "load", err, ErrLockStale, "never taken over")
+				unitIs(t, "load", err, ErrLockStale, "not removed automatically")
 				if !errors.As(err, &held) || held.Lock.Age != c.age || !held.Lock.Stale() || len(x.slept) > 0 {
 					t.Errorf("the lock is %+v after %d pauses", held, len(x.slept))
 				}
@@ -165,7 +165,7 @@ func TestWaiting(t *testing.T) {
 		x := newLockFixture(t, own)
 		x.while = func(n int, _ time.Duration) {
 			if n%100 == 0 { // every 20 s or so
-				unitPut(t, x.lock, strings.Replace(trialRecord(t, x.now(), nil), "another", "a third", 1))
+				unitPut(t, x.lock, strings.Replace(lockRecordAt(t, x.now(), nil), "another", "a third", 1))
 			}
 		}
 		unitIs(t, "load", x.load(t.Context()), ErrLockTimeout, "owner token-of-a third")
@@ -247,17 +247,17 @@ func TestSleep(t *testing.T) {
 func TestRelease(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		meddle func(t *testing.T, path string)
+		tamper func(t *testing.T, path string)
 		left   bool
 	}{
 		{"nothing happens", nil, false},
 		{"gone", func(t *testing.T, path string) { unitOK(t, os.Remove(path)) }, false},
 		{"another's", func(t *testing.T, path string) {
 			unitOK(t, os.Remove(path))
-			unitPut(t, path, trialRecord(t, time.Now(), nil))
+			unitPut(t, path, lockRecordAt(t, time.Now(), nil))
 		}, true},
 		{"written over", func(t *testing.T, path string) { unitPut(t, path, "mine") }, true},
-		{"a copy cut short", func(t *testing.T, path string) { unitOK(t, os.Truncate(path, 100)) }, true},
+		{"a truncated copy", func(t *testing.T, path string) { unitOK(t, os.Truncate(path, 100)) }, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			eachUnitWay(t, func(t *testing.T, w unitWay) {
@@ -270,18 +270,18 @@ func TestRelease(t *testing.T) {
 					if err != nil || serr != nil || owner == "" || time.Since(created).Abs() > time.Hour || info.Mode() != 0o600 {
 						t.Errorf("the lock holds %q, %v %v", text, err, serr)
 					}
-					if c.meddle != nil {
-						c.meddle(t, path)
+					if c.tamper != nil {
+						c.tamper(t, path)
 					}
 					return call()
 				})
 				s := d.open(t, w, Options{fs: w.hooked(t, hook)})
 				unitPut(t, d.at("a.json"), `1`)
 				_, err := s.Load(t.Context(), "a", nil)
-				if c.meddle == nil {
+				if c.tamper == nil {
 					unitOK(t, err)
 				} else {
-					unitIs(t, "load", err, ErrPathMismatch, namesOf("a").lock, "taken away")
+					unitIs(t, "load", err, ErrPathMismatch, namesOf("a").lock, "was removed")
 				}
 				if _, err := os.Lstat(path); (err == nil) != c.left {
 					t.Errorf("afterwards the lock: %v", err)
@@ -303,8 +303,8 @@ func TestLockFails(t *testing.T) {
 	}{
 		{"not created", fsguard.OpCreate, lock},
 		{"not written", fsguard.OpWrite, lock},
-		{"not looked at", fsguard.OpInfo, lock},
-		{"reclaim not looked at", fsguard.OpLstat, lock + reclaimSuffix},
+		{"stat fails", fsguard.OpInfo, lock},
+		{"stat of the reclaim file fails", fsguard.OpLstat, lock + reclaimSuffix},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := newUnitDirs(t)
@@ -334,6 +334,6 @@ func TestLockFails(t *testing.T) {
 		t.Errorf("the lock: %v, after %d pauses", err, len(x.slept))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		t.Error("taken for a lock that is not there")
+		t.Error("the error was treated as a missing lock")
 	}
 }

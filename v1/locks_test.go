@@ -27,7 +27,7 @@ func TestLocksOfAStore(t *testing.T) {
 		unitIs(t, name, err, ErrInvalidPath)
 	}
 	_, err = x.s.RemoveLock(namesOf("b").lock)
-	unitIs(t, "a lock that does not stand", err, ErrNotFound)
+	unitIs(t, "an absent lock", err, ErrNotFound)
 	unitUnchanged(t, before, x.d.tree(t))
 	removed, err := x.s.RemoveLock(locks[0].File)
 	if err != nil || removed.Owner != "token-of-another" {
@@ -40,9 +40,9 @@ func TestLocksOfAStore(t *testing.T) {
 }
 
 // A canceled wait reports the lock and its owner.
-func TestEndedWaitTellsTheLock(t *testing.T) {
+func TestCancelledWaitReportsTheLock(t *testing.T) {
 	x := newLockFixture(t, lockForever)
-	ended := errors.New("that will do")
+	ended := errors.New("stop waiting")
 	ctx, cancel := context.WithCancelCause(t.Context())
 	x.s.opts.sleep = func(context.Context, time.Duration) error {
 		cancel(ended)
@@ -62,7 +62,7 @@ func TestBatchWaitsForLocksLast(t *testing.T) {
 		for _, id := range []string{"b", "c"} {
 			unitPut(t, x.d.at(id+".json"), `1`)
 		}
-		unitPut(t, x.d.at(namesOf("b").lock), trialRecord(t, lockForever(x.now()), nil))
+		unitPut(t, x.d.at(namesOf("b").lock), lockRecordAt(t, lockForever(x.now()), nil))
 		began, atFirst := x.now(), ""
 		pause := x.s.opts.sleep
 		x.s.opts.sleep = func(ctx context.Context, d time.Duration) error {

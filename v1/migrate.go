@@ -45,7 +45,7 @@ func (t *transfer) replaceClaim(pin fsguard.Identity, text []byte) (fsguard.File
 	current := func() error {
 		claim, there, err := regular(t.q, t.processing, ErrPathMismatch)
 		if err == nil && (!there || claim.Identity != pin || claim.Links != 1) {
-			err = &Error{File: t.processing, What: ErrPathMismatch, Why: "is no longer the claim that was read; it was left alone"}
+			err = &Error{File: t.processing, What: ErrPathMismatch, Why: "is no longer the claim that was read; nothing was changed"}
 		}
 		return err
 	}

@@ -54,7 +54,7 @@ func TestMigrate(t *testing.T) {
 			d.wantNames(t, `a.json "newer", a.processing `+want, "")
 			again := unitLoad(t, s, "a", want)
 			if again.identity() != c.identity() {
-				t.Error("the claim is another file than its Claim's")
+				t.Error("the Claim does not refer to the file on disk")
 			}
 			unitOK(t, s.Fail(ctx, c))
 			d.wantNames(t, `a.json "newer"`, "a.json "+want)
@@ -74,7 +74,7 @@ func TestMigrateNothing(t *testing.T) {
 		{"no callback", &LoadOptions{}, nil},
 		{"nil", migrateTo(nil, nil), nil},
 		{"an error", migrateTo(nil, failed), failed},
-		{"an error beside a payload", migrateTo([]byte(`2`), failed), failed},
+		{"both an error and a payload", migrateTo([]byte(`2`), failed), failed},
 		{"no JSON", migrateTo([]byte(`{"v":`), nil), ErrMigration},
 		{"empty", migrateTo([]byte{}, nil), ErrMigration},
 		{"too large", migrateTo([]byte(`"`+strings.Repeat("x", 99)+`"`), nil), ErrMigration},
@@ -117,7 +117,7 @@ func TestMigrateNothing(t *testing.T) {
 func TestMigrateChangedClaim(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		meddle func(t *testing.T, s *Store, d unitDirs)
+		tamper func(t *testing.T, s *Store, d unitDirs)
 	}{
 		{"acked", func(t *testing.T, s *Store, d unitDirs) { unitOK(t, s.AckID(t.Context(), "a")) }},
 		{"set aside", func(t *testing.T, s *Store, d unitDirs) { unitOK(t, s.FailID(t.Context(), "a")) }},
@@ -145,13 +145,13 @@ func TestMigrateChangedClaim(t *testing.T) {
 				refuseClaimed(t, d, "a", `1`)
 				var before string
 				claim, err := s.Load(t.Context(), "a", &LoadOptions{Migrate: func(context.Context, string, []byte) ([]byte, error) {
-					c.meddle(t, s, d)
+					c.tamper(t, s, d)
 					before = d.tree(t)
 					return []byte(`2`), nil
 				}})
 				unitIs(t, "load", err, ErrPathMismatch, "a.processing")
 				if claim != nil {
-					t.Error("a claim beside an error")
+					t.Error("got both a claim and an error")
 				}
 				unitUnchanged(t, before, d.tree(t))
 			})
@@ -177,7 +177,7 @@ func TestMigrateFails(t *testing.T) {
 		}
 		unitIs(t, "load", err, syscall.EIO)
 		if claim != nil {
-			t.Error("a claim beside an error")
+			t.Error("got both a claim and an error")
 		}
 		names := unitNames(t, d.queue)
 		lock := namesOf("a").lock

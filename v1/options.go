@@ -83,18 +83,18 @@ func (o *Options) checked() (Options, error) {
 		out = *o
 	}
 	if out.ClaimBy != HardLink && out.ClaimBy != RenameNoReplace {
-		return out, fmt.Errorf("ClaimBy %d: HardLink or RenameNoReplace: %w", int(out.ClaimBy), ErrOptions)
+		return out, fmt.Errorf("ClaimBy is %d, must be HardLink or RenameNoReplace: %w", int(out.ClaimBy), ErrOptions)
 	}
 	switch out.Mechanism {
 	case "":
 		out.Mechanism = Auto
 	case Auto, Off, Require:
 	default:
-		return out, fmt.Errorf("Mechanism %q: off, auto or require: %w", string(out.Mechanism), ErrOptions)
+		return out, fmt.Errorf("Mechanism is %q, must be off, auto or require: %w", string(out.Mechanism), ErrOptions)
 	}
 	switch {
 	case out.MaxEntryBytes < 0:
-		return out, fmt.Errorf("MaxEntryBytes %d: at least 1, or 0 for the default: %w", out.MaxEntryBytes, ErrOptions)
+		return out, fmt.Errorf("MaxEntryBytes is %d, must not be negative: %w", out.MaxEntryBytes, ErrOptions)
 	case out.MaxEntryBytes == 0:
 		out.MaxEntryBytes = DefaultMaxEntryBytes
 	}
@@ -102,7 +102,7 @@ func (o *Options) checked() (Options, error) {
 		out.TempPrefix = "holdfast"
 	}
 	if len(out.TempPrefix) > maxTempPrefix || !plainName(out.TempPrefix) {
-		return out, fmt.Errorf("TempPrefix %q: letters, digits, . _ - only, at most %d: %w", out.TempPrefix, maxTempPrefix, ErrOptions)
+		return out, fmt.Errorf("TempPrefix is %q, must be at most %d letters, digits, dots, underscores or hyphens: %w", out.TempPrefix, maxTempPrefix, ErrOptions)
 	}
 	if out.now == nil {
 		out.now = time.Now

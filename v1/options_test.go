@@ -22,7 +22,7 @@ func TestOptionDefaults(t *testing.T) {
 			t.Errorf("%s: got %+v, %v", name, got, err)
 		}
 		if got.fs == nil || got.now == nil || got.sleep == nil {
-			t.Errorf("%s: nothing to work with: %+v", name, got)
+			t.Errorf("%s: defaults are missing: %+v", name, got)
 		}
 	}
 	zero := &Options{}
@@ -34,9 +34,9 @@ func TestOptionDefaults(t *testing.T) {
 func TestOptionsRefused(t *testing.T) {
 	base := t.TempDir()
 	for _, c := range []struct {
-		name string
-		o    Options
-		says string
+		name     string
+		o        Options
+		wantText string
 	}{
 		{"route", Options{ClaimBy: 2}, "ClaimBy 2"},
 		{"negative route", Options{ClaimBy: -1}, "ClaimBy -1"},
@@ -51,9 +51,9 @@ func TestOptionsRefused(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, open := range []func(string, *Options) (*Store, error){Open, OpenOrCreate} {
 				s, err := open(base+"/queue", &c.o)
-				unitIs(t, "open", err, ErrOptions, c.says)
+				unitIs(t, "open", err, ErrOptions, c.wantText)
 				if s != nil {
-					t.Error("a store beside an error")
+					t.Error("got both a store and an error")
 				}
 			}
 		})
@@ -98,7 +98,7 @@ func TestTempPrefix(t *testing.T) {
 func TestMechanisms(t *testing.T) {
 	relative, paths := reflect.TypeOf(fsguard.OS()), reflect.TypeOf(fsguard.Paths())
 	if relative == paths {
-		t.Fatal("the two filesystems cannot be told")
+		t.Fatal("the two filesystems are indistinguishable")
 	}
 	for m, want := range map[Mechanism]reflect.Type{Off: paths, Auto: relative, Require: relative} {
 		got, err := m.open()

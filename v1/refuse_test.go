@@ -11,30 +11,30 @@ import (
 	"testing"
 )
 
-// T06: an unsupported route returns a LinkError, changes nothing and can be
+// An unsupported route returns a LinkError, changes nothing and can be
 // retried, whether or not the probe passed.
-func TestTrial06Refused(t *testing.T) {
+func TestUnsupportedRoute(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		for _, scene := range refuseFixtures {
+		for _, fx := range refuseFixtures {
 			for _, errno := range w.refusals() {
 				for name, hook := range map[string]refuseHook{"": always(errno), " of entries alone": onEntries(always(errno))} {
 					if name != "" && (w.route == RenameNoReplace || errno != syscall.EACCES) {
 						continue
 					}
-					t.Run(fmt.Sprintf("%s, %v%s", scene.name, errno, name), func(t *testing.T) {
+					t.Run(fmt.Sprintf("%s, %v%s", fx.name, errno, name), func(t *testing.T) {
 						d := newUnitDirs(t)
-						scene.build(t, d)
+						fx.build(t, d)
 						before := d.tree(t)
 						refusing := d.open(t, w, Options{fs: w.hooked(t, hook)})
 						for range 2 {
-							if err := wantRefusal(scene.do(t.Context(), refusing), w.route, errno); err != nil {
+							if err := wantRefusal(fx.do(t.Context(), refusing), w.route, errno); err != nil {
 								t.Error(err)
 							}
 							unitUnchanged(t, before, d.tree(t))
 						}
 						if errno == w.refusals()[0] {
-							unitOK(t, scene.do(t.Context(), d.open(t, w, Options{})))
-							d.wantNames(t, scene.queue, scene.failed)
+							unitOK(t, fx.do(t.Context(), d.open(t, w, Options{})))
+							d.wantNames(t, fx.queue, fx.failed)
 						}
 					})
 				}
@@ -43,25 +43,25 @@ func TestTrial06Refused(t *testing.T) {
 	})
 }
 
-// T06: other errors are returned as is and change nothing.
-func TestTrial06Failed(t *testing.T) {
+// Other errors are returned as is and change nothing.
+func TestRouteErrorChangesNothing(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		for _, scene := range refuseFixtures {
+		for _, fx := range refuseFixtures {
 			for _, errno := range []syscall.Errno{syscall.EIO, syscall.EMFILE, syscall.ENOSPC} {
-				t.Run(fmt.Sprintf("%s, %v", scene.name, errno), func(t *testing.T) {
+				t.Run(fmt.Sprintf("%s, %v", fx.name, errno), func(t *testing.T) {
 					d := newUnitDirs(t)
-					scene.build(t, d)
+					fx.build(t, d)
 					before := d.tree(t)
 					for _, hook := range []refuseHook{always(errno), onEntries(always(errno))} {
-						err := scene.do(t.Context(), d.open(t, w, Options{fs: w.hooked(t, hook)}))
+						err := fx.do(t.Context(), d.open(t, w, Options{fs: w.hooked(t, hook)}))
 						if !errors.Is(err, errno) || errors.Is(err, ErrHelperUnavailable) {
 							t.Errorf("got %v, want %v itself", err, errno)
 						}
 						unitUnchanged(t, before, d.tree(t))
 					}
 					if errno == syscall.EIO {
-						unitOK(t, scene.do(t.Context(), d.open(t, w, Options{})))
-						d.wantNames(t, scene.queue, scene.failed)
+						unitOK(t, fx.do(t.Context(), d.open(t, w, Options{})))
+						d.wantNames(t, fx.queue, fx.failed)
 					}
 				})
 			}
@@ -69,9 +69,9 @@ func TestTrial06Failed(t *testing.T) {
 	})
 }
 
-// T06: when a consumer bypasses the lock, Load shares its claim or finds no
+// When a consumer bypasses the lock, Load shares its claim or finds no
 // entry.
-func TestTrial06Rival(t *testing.T) {
+func TestConsumerThatBypassesTheLock(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		for _, batch := range []bool{false, true} {
 			load := func(s *Store) (*Claim, error) {
@@ -133,7 +133,7 @@ func TestTrial06Rival(t *testing.T) {
 				d.wantNames(t, "a.json 1, a.processing", "")
 			})
 		}
-		t.Run("sets other evidence aside", func(t *testing.T) {
+		t.Run("takes the failed name", func(t *testing.T) {
 			d := newUnitDirs(t)
 			rival := onEntries(func(old, new string, call func() error) error {
 				unitPut(t, new, `"other"`)
@@ -156,17 +156,17 @@ func TestTrial06Rival(t *testing.T) {
 // otherwise.
 func TestRefusedRecovery(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		for _, scene := range halfMade {
-			t.Run(scene.name, func(t *testing.T) {
+		for _, fx := range halfMade {
+			t.Run(fx.name, func(t *testing.T) {
 				d := newUnitDirs(t)
-				scene.build(t, d)
+				fx.build(t, d)
 				none := func(old, new string, call func() error) error {
 					t.Errorf("a call was made from %s to %s", old, new)
 					return call()
 				}
 				s := d.open(t, w, Options{fs: w.refuseFS(t, none, none)})
-				unitOK(t, scene.do(t.Context(), s))
-				d.wantNames(t, scene.queue, scene.failed)
+				unitOK(t, fx.do(t.Context(), s))
+				d.wantNames(t, fx.queue, fx.failed)
 			})
 		}
 	})
@@ -182,7 +182,7 @@ func TestFailedDirElsewhere(t *testing.T) {
 	var here, there syscall.Stat_t
 	unitOK(t, syscall.Stat(t.TempDir(), &here), syscall.Stat(other, &there))
 	if here.Dev == there.Dev {
-		skip(t, "/dev/shm is no other filesystem here")
+		skip(t, "/dev/shm is on the same filesystem")
 	}
 	for _, w := range unitWays {
 		t.Run(w.String(), func(t *testing.T) {

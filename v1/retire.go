@@ -43,7 +43,7 @@ func openIn(dir fsguard.Dir, name string) (fsguard.Dir, error) {
 		return nil, nil
 	}
 	if notPlain(err) {
-		return nil, &Error{File: path.Join(dir.Name(), name), What: ErrPathMismatch, Why: "a retirement record is a directory", Err: err}
+		return nil, &Error{File: path.Join(dir.Name(), name), What: ErrPathMismatch, Why: "a retirement record must be a directory", Err: err}
 	}
 	if err != nil {
 		return nil, err
@@ -60,21 +60,21 @@ func (t *transfer) finish(root, record fsguard.Dir) error {
 	case len(inside) == 0:
 		return t.removeRecord(root)
 	case len(inside) != 1 || inside[0] != retiredEntry:
-		return t.ambiguous("holds something else than one entry")
+		return t.ambiguous("must contain exactly one entry")
 	}
 	taken, there, err := lstat(record, retiredEntry)
 	if err != nil {
 		return err
 	}
 	if there && !taken.Mode.IsRegular() {
-		return t.ambiguous("holds what is no plain file")
+		return t.ambiguous("contains a file that is not regular")
 	}
 	claim, claimed, err := regular(t.q, t.processing, ErrPathMismatch)
 	if err != nil {
 		return err
 	}
 	if !there || !claimed {
-		return t.ambiguous("stands beside no claim")
+		return t.ambiguous("has no matching claim")
 	}
 	if taken.Identity != claim.Identity {
 		gone, err := t.restore(record, taken, claim)
@@ -98,7 +98,7 @@ func (t *transfer) finish(root, record fsguard.Dir) error {
 
 func (t *transfer) ambiguous(why string) error {
 	return &Error{File: path.Join(retirementsDir, t.pending), What: ErrPathMismatch,
-		Why: "the retirement record " + why + "; docs/format-v1.md tells what may be in it"}
+		Why: "the retirement record " + why + "; docs/format-v1.md describes valid records"}
 }
 
 // restore returns a newer generation from record to the pending name, unless it
@@ -120,7 +120,7 @@ func (t *transfer) restore(record fsguard.Dir, taken, claim fsguard.Info) (gone 
 			}
 			return true, t.sync()
 		case is && there.Links > 1:
-			return false, &Error{File: t.pending, What: ErrPathMismatch, Why: "the newer entry has several links: which one it is cannot be told"}
+			return false, &Error{File: t.pending, What: ErrPathMismatch, Why: "the newer entry has several links, so its identity is ambiguous"}
 		case is:
 			// Superseded. Sync the producer's rename before dropping the older
 			// entry, or power loss could lose both.
@@ -135,7 +135,7 @@ func (t *transfer) restore(record fsguard.Dir, taken, claim fsguard.Info) (gone 
 		}
 		return t.s.opts.ClaimBy == RenameNoReplace, t.sync()
 	}
-	return false, &Error{File: t.pending, What: ErrPathMismatch, Why: "appears and vanishes; is there a consumer that takes no lock?"}
+	return false, &Error{File: t.pending, What: ErrPathMismatch, Why: "keeps appearing and disappearing; check for a consumer that bypasses the lock"}
 }
 
 func (t *transfer) removeRecord(root fsguard.Dir) error {

@@ -20,8 +20,8 @@ import (
 )
 
 func init() {
-	roles["scenes under a filter"] = scenesUnderFilter
-	roles["life under a filter"] = lifeUnderFilter
+	roles["fixtures under a filter"] = fixturesUnderFilter
+	roles["lifecycle under a filter"] = lifecycleUnderFilter
 	roles["refusal under a filter"] = refusalUnderFilter
 	roles["call under a filter"] = callUnderFilter
 }
@@ -85,9 +85,9 @@ func seccompWay(args []string) (unitWay, []string, error) {
 	return unitWay{Mechanism(args[1]), Route(route)}, args[3:], seccompFilters(args[0])
 }
 
-// scenesUnderFilter takes filters, a way, the expected errno (0 for success)
+// fixturesUnderFilter takes filters, a way, the expected errno (0 for success)
 // and one directory per fixture to run.
-func scenesUnderFilter(args []string) error {
+func fixturesUnderFilter(args []string) error {
 	w, args, err := seccompWay(args)
 	if err != nil {
 		return err
@@ -99,10 +99,10 @@ func scenesUnderFilter(args []string) error {
 	var all sync.WaitGroup // overlap the syncs
 	bases := args[1:]
 	errs := make([]error, len(bases))
-	for i, scene := range slices.Concat(refuseFixtures, halfMade)[:len(bases)] {
+	for i, fx := range slices.Concat(refuseFixtures, halfMade)[:len(bases)] {
 		all.Go(func() {
-			if err := sceneUnderFilter(w, scene, bases[i], i < len(refuseFixtures), syscall.Errno(errno)); err != nil {
-				errs[i] = fmt.Errorf("%s: %w", scene.name, err)
+			if err := fixtureUnderFilter(w, fx, bases[i], i < len(refuseFixtures), syscall.Errno(errno)); err != nil {
+				errs[i] = fmt.Errorf("%s: %w", fx.name, err)
 			}
 		})
 	}
@@ -114,29 +114,29 @@ func scenesUnderFilter(args []string) error {
 	return nil
 }
 
-func sceneUnderFilter(w unitWay, scene refuseFixture, base string, refused bool, errno syscall.Errno) error {
+func fixtureUnderFilter(w unitWay, fx refuseFixture, base string, refused bool, errno syscall.Errno) error {
 	s, err := Open(filepath.Join(base, "queue"), &Options{FailedDir: filepath.Join(base, "failed"), ClaimBy: w.route, Mechanism: w.mechanism})
 	if err != nil {
 		return err
 	}
 	defer s.Close()
 	if !refused || errno == 0 {
-		return scene.do(context.Background(), s)
+		return fx.do(context.Background(), s)
 	}
 	for range 2 {
-		if err := wantRefusal(scene.do(context.Background(), s), w.route, errno); err != nil {
+		if err := wantRefusal(fx.do(context.Background(), s), w.route, errno); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// seccompScenes creates and snapshots each fixture's directories.
-func seccompScenes(t *testing.T, scenes []refuseFixture) (dirs []unitDirs, bases []string, trees []string) {
+// seccompFixtures creates and snapshots each fixture's directories.
+func seccompFixtures(t *testing.T, fixtures []refuseFixture) (dirs []unitDirs, bases []string, trees []string) {
 	t.Helper()
-	for _, scene := range scenes {
+	for _, fx := range fixtures {
 		d := newUnitDirs(t)
-		scene.build(t, d)
+		fx.build(t, d)
 		dirs, bases, trees = append(dirs, d), append(bases, filepath.Dir(d.queue)), append(trees, d.tree(t))
 	}
 	return dirs, bases, trees
@@ -153,21 +153,21 @@ func TestRefusedByKernel(t *testing.T) {
 		}
 		for _, errno := range w.refusals() {
 			t.Run(errno.Error(), func(t *testing.T) {
-				scenes := refuseFixtures
+				fixtures := refuseFixtures
 				if errno == w.refusals()[0] {
-					scenes = slices.Concat(refuseFixtures, halfMade)
+					fixtures = slices.Concat(refuseFixtures, halfMade)
 				}
-				dirs, bases, trees := seccompScenes(t, scenes)
-				w.under(t, "scenes under a filter", refusing(calls, errno)+";kill:"+other, append([]string{strconv.Itoa(int(errno))}, bases...)...)
-				for i, scene := range scenes {
+				dirs, bases, trees := seccompFixtures(t, fixtures)
+				w.under(t, "fixtures under a filter", refusing(calls, errno)+";kill:"+other, append([]string{strconv.Itoa(int(errno))}, bases...)...)
+				for i, fx := range fixtures {
 					if i < len(refuseFixtures) {
 						unitUnchanged(t, trees[i], dirs[i].tree(t))
 						if errno != w.refusals()[0] {
 							continue
 						}
-						unitOK(t, scene.do(t.Context(), dirs[i].open(t, w, Options{})))
+						unitOK(t, fx.do(t.Context(), dirs[i].open(t, w, Options{})))
 					}
-					dirs[i].wantNames(t, scene.queue, scene.failed)
+					dirs[i].wantNames(t, fx.queue, fx.failed)
 				}
 			})
 		}
@@ -184,23 +184,23 @@ func TestNoReplaceWithoutLinks(t *testing.T) {
 			filters = append(filters, refusing(linkCalls, errno))
 		}
 		t.Run(w.String(), func(t *testing.T) {
-			var lives sync.WaitGroup // overlap the syncs
+			var histories sync.WaitGroup // overlap the syncs
 			for _, filter := range filters {
 				base := t.TempDir()
-				lives.Go(func() { w.under(t, "life under a filter", filter, base) })
+				histories.Go(func() { w.under(t, "lifecycle under a filter", filter, base) })
 			}
 			for i, filter := range filters {
 				if i > 0 && w.mechanism != Auto {
 					break
 				}
-				scenes := slices.Concat(refuseFixtures, halfMade)
-				dirs, bases, _ := seccompScenes(t, scenes)
-				w.under(t, "scenes under a filter", filter, append([]string{"0"}, bases...)...)
-				for i, scene := range scenes {
-					dirs[i].wantNames(t, scene.queue, scene.failed)
+				fixtures := slices.Concat(refuseFixtures, halfMade)
+				dirs, bases, _ := seccompFixtures(t, fixtures)
+				w.under(t, "fixtures under a filter", filter, append([]string{"0"}, bases...)...)
+				for i, fx := range fixtures {
+					dirs[i].wantNames(t, fx.queue, fx.failed)
 				}
 			}
-			lives.Wait()
+			histories.Wait()
 		})
 	}
 }
@@ -216,7 +216,7 @@ func TestForbiddenCallsAreNotMade(t *testing.T) {
 		} else {
 			filters += "," + linkCalls
 		}
-		w.under(t, "life under a filter", filters, t.TempDir())
+		w.under(t, "lifecycle under a filter", filters, t.TempDir())
 	})
 }
 
@@ -224,7 +224,7 @@ func TestForbiddenCallsAreNotMade(t *testing.T) {
 func TestWithoutRelativeCalls(t *testing.T) {
 	sandbox.Need(t)
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		role := "life under a filter"
+		role := "lifecycle under a filter"
 		if w.mechanism == Require {
 			role = "refusal under a filter"
 		}
@@ -281,21 +281,21 @@ func callUnderFilter(args []string) error {
 	return nil
 }
 
-// lifeUnderFilter takes filters, a way, and an empty directory.
-func lifeUnderFilter(args []string) error {
+// lifecycleUnderFilter takes filters, a way, and an empty directory.
+func lifecycleUnderFilter(args []string) error {
 	w, args, err := seccompWay(args)
 	if err != nil {
 		return err
 	}
-	if err := wholeLife(context.Background(), w, args[0]); err != nil {
+	if err := runLifecycle(context.Background(), w, args[0]); err != nil {
 		return err
 	}
 	fmt.Println("done")
 	return nil
 }
 
-// wholeLife exercises every store operation under base.
-func wholeLife(ctx context.Context, w unitWay, base string) error {
+// runLifecycle exercises every store operation under base.
+func runLifecycle(ctx context.Context, w unitWay, base string) error {
 	queue, failed := filepath.Join(base, "new", "queue"), filepath.Join(base, "new", "failed")
 	var s *Store
 	var c *Claim
@@ -331,7 +331,7 @@ func wholeLife(ctx context.Context, w unitWay, base string) error {
 		{"load the next", step("a", "4")},
 		{"fail", func() error { return s.Fail(ctx, c) }},
 		{"fail by ID", func() error { return errors.Join(enqueue("b", `5`)(), s.FailID(ctx, "b")) }},
-		{"fail beside evidence", func() error {
+		{"fail when the failed name is taken", func() error {
 			if err := errors.Join(enqueue("b", `6`)(), step("b", "6")()); err != nil {
 				return err
 			}

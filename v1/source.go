@@ -11,7 +11,7 @@ import (
 )
 
 // ErrSourceBusy is returned by Source.Hold when another import is running.
-var ErrSourceBusy = errors.New("another import of this directory is at work")
+var ErrSourceBusy = errors.New("another import of this directory is running")
 
 // A Source is a v1 directory opened for import by package migrate. It does not
 // exclude producers or consumers; the caller must stop them and keep them from

@@ -17,10 +17,10 @@ import (
 // Marker changes are atomic, and durable once acknowledged.
 func TestSourceMarkerCrash(t *testing.T) {
 	for name, c := range map[string]struct{ old, next string }{
-		"the first":    {"", "open"},
-		"another":      {"open", "closed"},
-		"taken away":   {"open", ""},
-		"none to take": {"", ""},
+		"the first":           {"", "open"},
+		"another":             {"open", "closed"},
+		"taken away":          {"open", ""},
+		"no marker to remove": {"", ""},
 	} {
 		for _, dir := range []string{"/data/q", "/data/f"} {
 			t.Run(name+" in "+dir, func(t *testing.T) { sourceMarkerCrash(t, dir, c.old, c.next) })

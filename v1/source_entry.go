@@ -76,7 +76,7 @@ func (x *Source) readSame(dir fsguard.Dir, name string, e Entry) (fsguard.File, 
 	if err == nil {
 		var now Entry
 		if now.setInfo(info); !now.Same(e) {
-			err = &Error{File: e.File, What: ErrChanged, Why: "it is another file than the one that was found first"}
+			err = &Error{File: e.File, What: ErrChanged, Why: "the file was replaced after it was listed"}
 		}
 	}
 	if err != nil {
@@ -99,7 +99,7 @@ func (x *Source) Remove(e Entry, sum [sha256.Size]byte) (removed bool, err error
 		}
 		defer file.Close()
 		if sha256.Sum256(payload) != sum {
-			return &Error{File: e.File, What: ErrChanged, Why: "its content is another"}
+			return &Error{File: e.File, What: ErrChanged, Why: "its content changed"}
 		}
 		// The file is still open, so its inode cannot have been reused.
 		err = removeIf(dir, name, file)

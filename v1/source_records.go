@@ -20,7 +20,7 @@ func records(q fsguard.Dir) ([]Record, error) {
 		r := Record{File: retirementsDir + "/" + name}
 		id, ok := cutID(name, pendingSuffix)
 		if !ok {
-			r.Why = "its name is no entry's"
+			r.Why = "its name is not an entry name"
 		} else {
 			r.ID = id
 			if r.Why, err = recordProblem(q, root, namesOf(id)); err != nil {
@@ -39,7 +39,7 @@ func recordProblem(q, root fsguard.Dir, n names) (string, error) {
 	case err != nil || !there:
 		return "", err
 	case !info.Mode.IsDir():
-		return "it is no directory", nil
+		return "it is not a directory", nil
 	}
 	record, err := openIn(root, n.pending)
 	if record == nil || err != nil {
@@ -51,12 +51,12 @@ func recordProblem(q, root fsguard.Dir, n names) (string, error) {
 	case err != nil || len(inside) == 0:
 		return "", err
 	case len(inside) != 1 || inside[0] != retiredEntry:
-		return "it holds something else than one entry", nil
+		return "it must contain exactly one entry", nil
 	}
 	for _, file := range []struct {
 		dir       fsguard.Dir
 		name, why string
-	}{{record, retiredEntry, "its entry is not a plain file"}, {q, n.processing, "it stands beside no claim"}} {
+	}{{record, retiredEntry, "its entry is not a plain file"}, {q, n.processing, "it has no matching claim"}} {
 		info, there, err := lstat(file.dir, file.name)
 		if err != nil {
 			return "", err

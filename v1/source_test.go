@@ -319,7 +319,7 @@ func TestSourceFailedMarker(t *testing.T) {
 	unitOK(t, err, s.Close())
 	v, err := x.Survey()
 	if unitOK(t, err); len(v.Strays)+len(v.Misplaced) > 0 {
-		t.Errorf("the marker is told as %v, %v", v.Strays, v.Misplaced)
+		t.Errorf("the marker was reported as %v, %v", v.Strays, v.Misplaced)
 	}
 	other := unitDirs{t.TempDir(), d.failed}.openSource(t, Options{})
 	unitOK(t, x.Hold())
@@ -330,13 +330,13 @@ func TestSourceFailedMarker(t *testing.T) {
 	d.wantNames(t, "", "")
 }
 
-func TestSourceTellsDirectoriesApart(t *testing.T) {
+func TestSourceDistinguishesDirectories(t *testing.T) {
 	lock := namesOf("a").lock
 	for _, try := range []struct {
-		names  []string
-		queue  bool // only a queue directory has one of them
-		looks  bool
-		inFail int // names that are in the way in a failed directory
+		names   []string
+		queue   bool // only a queue directory has one of them
+		isQueue bool
+		inFail  int // names that are in the way in a failed directory
 	}{
 		{nil, false, false, 0},
 		{[]string{"a.json"}, false, true, 0},
@@ -366,8 +366,8 @@ func TestSourceTellsDirectoriesApart(t *testing.T) {
 			if unitOK(t, err); v.Queue != try.queue || len(v.Misplaced) != try.inFail {
 				t.Errorf("queue %v, misplaced %v; want %v, %d", v.Queue, v.Misplaced, try.queue, try.inFail)
 			}
-			if got := LooksLikeQueue(try.names); got != try.looks {
-				t.Errorf("looks %v, want %v", got, try.looks)
+			if got := LooksLikeQueue(try.names); got != try.isQueue {
+				t.Errorf("looks %v, want %v", got, try.isQueue)
 			}
 		})
 	}

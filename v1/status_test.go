@@ -84,7 +84,7 @@ func TestStatusFails(t *testing.T) {
 }
 
 // An entry removed after the listing still counts.
-func TestStatusOfWhatGoes(t *testing.T) {
+func TestStatusIgnoresVanishedFiles(t *testing.T) {
 	d := newUnitDirs(t)
 	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	s := d.open(t, unitWay{Auto, HardLink}, Options{fs: w})

@@ -13,7 +13,7 @@ import (
 )
 
 // Every mechanism and route produces the same files.
-func TestLife(t *testing.T) {
+func TestLifecycle(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		s, d := newUnitStore(t, w)
 		ctx := t.Context()
@@ -23,8 +23,8 @@ func TestLife(t *testing.T) {
 		c := unitLoad(t, s, "a", "{\n  \"n\": 1\n}")
 		unitEnqueue(t, s, "a", `"newer"`)
 		d.wantNames(t, `a.json "newer", a.processing {`+"\n  \"n\": 1\n}, b.json 2", "")
-		unitIs(t, "ack of nothing", s.AckID(ctx, "nothing"), nil)
-		unitIs(t, "ack of what is only pending", s.AckID(ctx, "b"), ErrPathMismatch, "b.json")
+		unitIs(t, "ack of a missing ID", s.AckID(ctx, "nothing"), nil)
+		unitIs(t, "ack of a pending entry", s.AckID(ctx, "b"), ErrPathMismatch, "b.json")
 		unitOK(t, s.Ack(ctx, c))
 		d.wantNames(t, `a.json "newer", b.json 2`, "")
 		unitOK(t, s.FailID(ctx, "b"))
@@ -171,7 +171,7 @@ func TestStaleClaim(t *testing.T) {
 		unitEnqueue(t, s, "a", `1`)
 		stale := unitLoad(t, s, "a", "1")
 		unitOK(t, s.AckID(ctx, "a"))
-		unitIs(t, "fail of what is settled", s.Fail(ctx, stale), ErrNotFound, "a.processing")
+		unitIs(t, "fail of a settled claim", s.Fail(ctx, stale), ErrNotFound, "a.processing")
 		unitEnqueue(t, s, "a", `1`) // the same bytes
 		before := d.tree(t)
 		unitIs(t, "ack before a newer entry", s.Ack(ctx, stale), ErrPathMismatch, "a.json")
@@ -196,12 +196,12 @@ func TestInterruptedQuarantine(t *testing.T) {
 			refuseClaimed(t, d, "a", `1`)
 			unitPut(t, d.at("a.json"), `"newer"`)
 			c := unitLoad(t, s, "a", "1")
-			evidence := filepath.Join(d.failed, "a.json")
-			unitPut(t, evidence, `1`) // the same bytes
+			failedEntries := filepath.Join(d.failed, "a.json")
+			unitPut(t, failedEntries, `1`) // the same bytes
 			before := d.tree(t)
 			unitIs(t, by, s.Fail(t.Context(), c), ErrAlreadyExists, "a.json")
 			unitUnchanged(t, before, d.tree(t))
-			unitOK(t, os.Remove(evidence), os.Link(d.at("a.processing"), evidence))
+			unitOK(t, os.Remove(failedEntries), os.Link(d.at("a.processing"), failedEntries))
 			if by == "claim" {
 				unitOK(t, s.Fail(t.Context(), c))
 			} else {
@@ -209,7 +209,7 @@ func TestInterruptedQuarantine(t *testing.T) {
 				unitOK(t, s.Fail(t.Context(), c)) // already linked into the failed directory
 			}
 			d.wantNames(t, `a.json "newer"`, "a.json 1")
-			unitOK(t, os.Remove(evidence), os.Remove(d.at("a.json")))
+			unitOK(t, os.Remove(failedEntries), os.Remove(d.at("a.json")))
 		}
 	})
 }

@@ -29,7 +29,7 @@ func TestTurns(t *testing.T) {
 					return
 				}
 				if *inside[id]++; *inside[id] != 1 { // the race detector would tell too
-					t.Errorf("%d have the turn of %s", *inside[id], id)
+					t.Errorf("%d callers hold the turn of %s", *inside[id], id)
 				}
 				*counts[id]++
 				*inside[id]--
@@ -68,11 +68,11 @@ func TestTurnCancelled(t *testing.T) {
 		k := turnKey("a")
 		unitOK(t, m.take(t.Context(), k))
 		ctx, cancel := context.WithCancel(t.Context())
-		lockTimeoutError, went := make(chan error, 3), make(chan error, 1)
+		lockTimeoutError, acquired := make(chan error, 3), make(chan error, 1)
 		for range 3 {
 			go func() { lockTimeoutError <- m.take(ctx, k) }()
 		}
-		go func() { went <- m.take(t.Context(), k) }()
+		go func() { acquired <- m.take(t.Context(), k) }()
 		synctest.Wait()
 		if users := m.held[k].users; users != 5 {
 			t.Errorf("%d use the turn, want 5", users)
@@ -88,12 +88,12 @@ func TestTurnCancelled(t *testing.T) {
 			t.Errorf("%d use the turn, want 2", users)
 		}
 		select {
-		case err := <-went:
-			t.Errorf("took a turn that is taken: %v", err)
+		case err := <-acquired:
+			t.Errorf("acquired a turn that is already held: %v", err)
 		default:
 		}
 		m.give(k)
-		unitOK(t, <-went)
+		unitOK(t, <-acquired)
 		m.give(k)
 		if len(m.held) != 0 {
 			t.Errorf("%d keys are kept", len(m.held))
@@ -124,7 +124,7 @@ func TestTurnOfTransition(t *testing.T) {
 	go func() { second <- refuseLoad(ctx, s, "a", "1") }()
 	go func() { third <- refuseLoad(t.Context(), s, "a", "1") }()
 	cancel()
-	unitIs(t, "the one that gave up", <-second, context.Canceled)
+	unitIs(t, "the cancelled caller", <-second, context.Canceled)
 	close(goOn)
 	unitOK(t, <-first, <-third)
 }

@@ -14,12 +14,12 @@ import (
 // calls, so only one scenario of TestCrash runs under the filters.
 func inMemory() map[string]string {
 	const why = "uses a simulated disk"
-	apart := map[string]string{}
+	excluded := map[string]string{}
 	for _, test := range []string{
 		"TestCrashCreate", "TestCrashImportRunAgain", "TestCrashThenRead", "TestCrashTwice", "TestFault", "TestFaultThenExit", "TestUncertain",
 		"TestHolderCrash", "TestInterleave", "TestCrashDuringRemoval", "TestWriteCostIsFlat",
 	} {
-		apart["^"+test+"$"] = why
+		excluded["^"+test+"$"] = why
 	}
 	var names []string
 	for _, c := range crashScenarios {
@@ -27,8 +27,8 @@ func inMemory() map[string]string {
 			names = append(names, regexp.QuoteMeta(c.name))
 		}
 	}
-	apart["^TestCrash$/^("+strings.Join(names, "|")+")$"] = why
-	return apart
+	excluded["^TestCrash$/^("+strings.Join(names, "|")+")$"] = why
+	return excluded
 }
 
 // startProcesses lists the tests that start a process too late to skip
@@ -39,7 +39,7 @@ var startProcesses = map[string]string{
 	"^TestLockExcludesOtherHandles$": inTheMiddle,
 }
 
-const inTheMiddle = "starts a process while it holds the lock or a commit up"
+const inTheMiddle = "starts a process while it holds the lock or blocks a commit"
 
 // makeLinks lists the tests that create links for the store to refuse.
 var makeLinks = map[string]string{
@@ -74,10 +74,10 @@ func TestSuiteUnderFilters(t *testing.T) {
 	} {
 		t.Run(string(how), func(t *testing.T) {
 			t.Parallel()
-			apart := inMemory()
-			maps.Copy(apart, startProcesses)
-			maps.Copy(apart, s.Exclude)
-			s.Exclude, s.Skips = apart, allowedSkips
+			excluded := inMemory()
+			maps.Copy(excluded, startProcesses)
+			maps.Copy(excluded, s.Exclude)
+			s.Exclude, s.Skips = excluded, allowedSkips
 			if err := s.Run(t, l, how, path); err != nil {
 				t.Error(err)
 			}

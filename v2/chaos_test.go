@@ -344,7 +344,7 @@ func (c *chaos) end(ctx context.Context, ids []string) {
 	}
 	for _, p := range c.alive {
 		if err := <-p.ended; err != nil {
-			t.Errorf("a worker that was told to end: %v", err)
+			t.Errorf("stopping a worker: %v", err)
 		}
 	}
 	n := final.Queues[chaosQueue].Counters
@@ -367,7 +367,7 @@ func (c *chaos) end(ctx context.Context, ids []string) {
 			lost++
 			continue
 		case (what == string(worker.EventFailed)) != failed[id]:
-			t.Errorf("%s was said to be %s; in failed: %v", id, what, failed[id])
+			t.Errorf("%s was reported as %s; listed as failed: %v", id, what, failed[id])
 		}
 		settled[id]++
 	}
@@ -378,7 +378,7 @@ func (c *chaos) end(ctx context.Context, ids []string) {
 	}
 	// A worker may be killed between a commit and printing it.
 	if unreported := chaosMessages - len(settled); unreported > 3*c.counts["killed"] {
-		t.Errorf("%d settlements were said by nobody", unreported)
+		t.Errorf("%d settlements were not reported", unreported)
 	}
 	t.Logf("%d claims were lost to others", lost)
 }

@@ -70,7 +70,7 @@ func TestClaimOverManyDamaged(t *testing.T) {
 func TestClaimsOverManyDamagedInOneCommit(t *testing.T) {
 	t.Parallel()
 	s := manyDamaged(t, core.MaxDamaged+50, nil)
-	claims := []struct{ max, aside, whole int }{{20, core.MaxDamaged, 0}, {20, 20, 0}, {1, 1, 0}, {40, 29, 1}}
+	claims := []struct{ max, damaged, whole int }{{20, core.MaxDamaged, 0}, {20, 20, 0}, {1, 1, 0}, {40, 29, 1}}
 	var changes []queue.Change
 	for _, c := range claims {
 		changes = append(changes, queue.ClaimChange{Queue: "mail", Options: queue.ClaimOptions{Max: c.max}})
@@ -80,8 +80,8 @@ func TestClaimsOverManyDamagedInOneCommit(t *testing.T) {
 	next := 0
 	for i, c := range claims {
 		got := out[i].Claimed
-		if len(got.Damaged) != c.aside || len(got.Deliveries) != c.whole {
-			t.Fatalf("a claim of %d: %d failed, %d delivered, want %d and %d", c.max, len(got.Damaged), len(got.Deliveries), c.aside, c.whole)
+		if len(got.Damaged) != c.damaged || len(got.Deliveries) != c.whole {
+			t.Fatalf("a claim of %d: %d failed, %d delivered, want %d and %d", c.max, len(got.Damaged), len(got.Deliveries), c.damaged, c.whole)
 		}
 		for _, d := range got.Damaged {
 			if want := fmt.Sprintf("m%04d", next); d.ID != want {

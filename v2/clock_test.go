@@ -86,7 +86,7 @@ func TestClockJumpLeavesOneValidReceipt(t *testing.T) {
 					}
 				}
 				if valid != 1 {
-					t.Errorf("%d receipts are good", valid)
+					t.Errorf("%d receipts are valid", valid)
 				}
 			})
 		}
@@ -102,17 +102,17 @@ func TestClockJumpDoesNotAffectLock(t *testing.T) {
 			lock := openLock(t, dir)
 			lock.lock(t)
 			writeOwnerRecord(t, dir, disk.EncodeOwner(disk.NewOwner(disk.Token{9}, clock.Now())))
-			answer := make(chan error, 1)
-			go func() { answer <- second(s.Enqueue(t.Context(), "mail", small("a"))) }()
+			result := make(chan error, 1)
+			go func() { result <- second(s.Enqueue(t.Context(), "mail", small("a"))) }()
 			until(func() bool { return (waiter{Store: s}).queued() == 1 })
 			jump(j.wall, j.boot)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 			defer cancel()
-			if err := second(s.Recover(ctx)); !errors.Is(err, context.DeadlineExceeded) || len(answer) != 0 {
-				t.Errorf("while its owner lives: %v, %d answers", err, len(answer))
+			if err := second(s.Recover(ctx)); !errors.Is(err, context.DeadlineExceeded) || len(result) != 0 {
+				t.Errorf("while its owner is alive: %v, %d results", err, len(result))
 			}
 			lock.unlock(t)
-			if err := <-answer; !errors.Is(err, ErrStaleLock) {
+			if err := <-result; !errors.Is(err, ErrStaleLock) {
 				t.Errorf("after its owner's death: %v", err)
 			}
 			mustDo(t, second(s.Recover(t.Context())))
@@ -172,12 +172,12 @@ func TestLeaseClocks(t *testing.T) {
 			old := s.Release(ctx, c.Deliveries[0].Receipt, queue.ReleaseOptions{})
 			if !tt.over {
 				if !errors.Is(err, queue.ErrLeased) || old != nil {
-					t.Errorf("not over: load %v, the receipt %v", err, old)
+					t.Errorf("unexpired: load %v, the receipt %v", err, old)
 				}
 				return
 			}
 			if err != nil || d.Receipt.Attempt != 2 || !errors.Is(old, queue.ErrStale) {
-				t.Errorf("over: load %+v %v, the old receipt %v", d.Receipt, err, old)
+				t.Errorf("expired: load %+v %v, the old receipt %v", d.Receipt, err, old)
 			}
 		})
 	}

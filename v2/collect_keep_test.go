@@ -84,14 +84,14 @@ func TestCollectKeeps(t *testing.T) {
 // Collect stops at an error that would affect every entry.
 func TestCollectGivesUp(t *testing.T) {
 	for _, c := range []struct {
-		errno unix.Errno
-		meets int
+		errno       unix.Errno
+		occurrences int
 	}{{unix.EROFS, 1}, {unix.EMFILE, 1}, {unix.EIO, garbage}} {
 		_, s, w := simFixture(t, withGarbage)
 		w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRemoveDir }, c.errno, 0))
 		r, err := s.Collect(t.Context(), CollectOptions{})
-		if n := r.kept(KeptRefused); !errors.Is(err, c.errno) || n != int64(c.meets) || r.Done != (c.meets > 1) {
-			t.Errorf("%v: %+v, %v; want it met %d times", c.errno, r, err, c.meets)
+		if n := r.kept(KeptRefused); !errors.Is(err, c.errno) || n != int64(c.occurrences) || r.Done != (c.occurrences > 1) {
+			t.Errorf("%v: %+v, %v; want it met %d times", c.errno, r, err, c.occurrences)
 		}
 		w.Arm(faultfs.Plan{})
 		if r, err := s.Collect(t.Context(), CollectOptions{}); err != nil || r.Objects != garbage {

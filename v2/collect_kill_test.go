@@ -51,15 +51,15 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 		case errors.Is(shown, queue.ErrNotFound) && err != nil:
 			cut = append(cut, id)
 		default:
-			t.Fatalf("enqueue %d: answered %v, show %v", i, err == nil, shown)
+			t.Fatalf("enqueue %d: acknowledged %v, show %v", i, err == nil, shown)
 		}
 	}
 	r, err := s.Verify(t.Context(), VerifyOptions{})
 	if err != nil || !r.OK || r.Orphans > int64(len(cut)) {
-		t.Errorf("verify after %d that were cut off: %+v %v", len(cut), r, err)
+		t.Errorf("verify after %d interrupted enqueues: %+v %v", len(cut), r, err)
 	}
 	if len(there) == 0 || len(cut) == 0 || r.Orphans == 0 {
-		t.Errorf("%d there, %d cut off, %d orphans: too few", len(there), len(cut), r.Orphans)
+		t.Errorf("%d stored, %d interrupted, %d orphans: too few", len(there), len(cut), r.Orphans)
 	}
 	c, err := s.Collect(t.Context(), CollectOptions{DryRun: true}) // a real run also repacks
 	if err != nil || c.Objects != r.Orphans || c.Bytes != r.OrphanBytes || c.LiveObjects != r.Objects || len(c.Kept) > 0 {
@@ -83,5 +83,5 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 			t.Errorf("%s is gone", id)
 		}
 	}
-	t.Logf("%d killed: %d had happened or were answered, %d not, %d orphans", died, len(there), len(cut), r.Orphans)
+	t.Logf("%d killed: %d committed, %d not, %d orphans", died, len(there), len(cut), r.Orphans)
 }

@@ -29,7 +29,7 @@ func TestCollectInSteps(t *testing.T) {
 	r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 2, Progress: func(r CollectReport) {
 		steps++
 		if r.Examined > r.Total {
-			t.Errorf("told %+v after %d holds", r, steps)
+			t.Errorf("progress %+v after %d lock holds", r, steps)
 		}
 		mustEnqueue(t, other, "mail", small(fmt.Sprint("between-", steps)))
 		if steps == 2 { // this orphan is left to the next collection
@@ -37,7 +37,7 @@ func TestCollectInSteps(t *testing.T) {
 		}
 	}})
 	if err != nil || r.Objects != garbage || r.Temps != 1 || steps != 3 {
-		t.Errorf("collect: %+v, %v; told %d times", r, err, steps)
+		t.Errorf("collect: %+v, %v; %d progress reports", r, err, steps)
 	}
 	holds := removals(w)
 	if len(holds) != 3 {
@@ -102,10 +102,10 @@ func TestCollectAfterALostSync(t *testing.T) {
 	s.Close()
 	d.Settle()
 	p := d.Process()
-	liar, err := Open(context.Background(), crashDir, crashOptions(unsyncedDirs{p}))
+	unsynced, err := Open(context.Background(), crashDir, crashOptions(unsyncedDirs{p}))
 	mustDo(t, err)
-	_, err = liar.Clear(t.Context(), "mail", queue.ClearOptions{})
-	mustDo(t, err, liar.Close())
+	_, err = unsynced.Clear(t.Context(), "mail", queue.ClearOptions{})
+	mustDo(t, err, unsynced.Close())
 
 	other := openSecond(t, d)
 	r, err := other.Collect(t.Context(), CollectOptions{})
@@ -127,17 +127,17 @@ type unsyncedDirs struct{ fsguard.FS }
 
 func (f unsyncedDirs) OpenRoot(path string) (fsguard.Dir, error) {
 	d, err := f.FS.OpenRoot(path)
-	return lyingDir{d}, err
+	return unsyncedDir{d}, err
 }
 
-type lyingDir struct{ fsguard.Dir }
+type unsyncedDir struct{ fsguard.Dir }
 
-func (d lyingDir) OpenDir(name string) (fsguard.Dir, error) {
+func (d unsyncedDir) OpenDir(name string) (fsguard.Dir, error) {
 	in, err := d.Dir.OpenDir(name)
-	return lyingDir{in}, err
+	return unsyncedDir{in}, err
 }
 
-func (d lyingDir) Sync() error { return nil }
+func (d unsyncedDir) Sync() error { return nil }
 
 // Collect deletes nothing while a reader has pinned the objects.
 func TestCollectIsDeferred(t *testing.T) {

@@ -96,7 +96,7 @@ func TestRenameThatDidNotHappen(t *testing.T) {
 			}
 			st, err := s.Inspect(t.Context(), InspectOptions{Orphans: true})
 			if err != nil || !st.Confirmed || st.Orphans != 0 {
-				t.Errorf("status %+v, %v; want it settled, without orphans", st, err)
+				t.Errorf("status %+v, %v; want it confirmed, without orphans", st, err)
 			}
 			report, err := s.Verify(t.Context(), VerifyOptions{})
 			if err != nil || !report.OK || report.Temps != 0 {

@@ -229,7 +229,7 @@ func (c crashScenario) dumps(t *testing.T) []string {
 	}
 	for i := 1; i < len(out); i++ {
 		if out[i] == out[i-1] {
-			t.Fatalf("step %d cannot be told from the one before:\n%s", i-1, out[i])
+			t.Fatalf("step %d has no visible effect:\n%s", i-1, out[i])
 		}
 	}
 	return out

@@ -166,7 +166,7 @@ var storeScenarios = []crashScenario{
 		func(ctx context.Context, s *Store, _ receipts) error {
 			r, err := s.Collect(ctx, CollectOptions{StepEntries: 2})
 			if err == nil && !r.Done {
-				err = fmt.Errorf("collect came to no end: %+v", r)
+				err = fmt.Errorf("collect did not finish: %+v", r)
 			}
 			if err != nil {
 				return err

@@ -188,7 +188,7 @@ func TestCrashCreate(t *testing.T) {
 		t.Run(sc.Name+"-faults", func(t *testing.T) {
 			t.Parallel()
 			if raceDetector() {
-				t.Skip("a creation is one goroutine's: explored without the race detector")
+				t.Skip("single goroutine: runs without the race detector")
 			}
 			explore.ExploreErrors(t, sc, sampleImages(explore.Options{MaxImages: 4, AfterCheck: -1, Nondeterministic: true, Every: sized(41, 11)}))
 		})

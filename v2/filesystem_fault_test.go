@@ -399,7 +399,7 @@ func recoverAfterCut(t *testing.T, s *Store) Report {
 	mustDo(t, err)
 	r, err := s.Verify(t.Context(), VerifyOptions{})
 	if err != nil || !r.OK || r.Confirmed != st.Confirmed {
-		t.Fatalf("verify: %+v %v, status settled %v", r, err, st.Confirmed)
+		t.Fatalf("verify: %+v %v, status confirmed %v", r, err, st.Confirmed)
 	}
 	if r.Confirmed && r.Temps == 0 {
 		return r

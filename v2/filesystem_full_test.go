@@ -112,7 +112,7 @@ func (f fullFilesystem) checkWithMargin(t *testing.T, dir string, margin int64) 
 	accepted := 0
 	for err = nil; err == nil; accepted++ {
 		if accepted > 4096 {
-			t.Fatal("it does not run full")
+			t.Fatal("the disk never filled up")
 		}
 		_, err = s.Enqueue(ctx, "mail", small(fmt.Sprint("more", accepted)))
 	}

@@ -105,7 +105,7 @@ func killedOn(t *testing.T, dir string, f killCase) {
 			t.Fatalf("operation %d: %v, %q", k, err, lines)
 		}
 		if happened := checkAfterKill(t, base.Clone(), at, p.Cmd.Process.Pid, next); !died && !happened {
-			t.Error("answered, and it had not happened")
+			t.Error("an acknowledged call was lost")
 		}
 		if !died {
 			t.Logf("%d deaths", k-1)

@@ -14,9 +14,9 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// onFullableDisk returns a simulated store with n messages and MinFreeBytes
+// onSmallDisk returns a simulated store with n messages and MinFreeBytes
 // disabled.
-func onFullableDisk(t *testing.T, n int) (*simfs.Disk, *Store) {
+func onSmallDisk(t *testing.T, n int) (*simfs.Disk, *Store) {
 	t.Helper()
 	d := simfs.NewDisk()
 	d.MkdirAll("/data")
@@ -35,7 +35,7 @@ func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
 	skipUnderRace(t)
 	for _, label := range []string{strings.Repeat("w", queue.MaxNameBytes), strings.Repeat(`"`, queue.MaxNameBytes), ""} {
 		for _, most := range []int{20, 900} {
-			d, s := onFullableDisk(t, 1000)
+			d, s := onSmallDisk(t, 1000)
 			held := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 2})
 			d.SetFree(0)
 			mustDo(t, s.Ack(t.Context(), held[0].Receipt))
@@ -76,7 +76,7 @@ func TestFailuresAndTheReserve(t *testing.T) {
 	for _, cause := range []string{strings.Repeat("c", 1024), strings.Repeat("\x1b", 1024)} {
 		for _, before := range []int{0, 150} {
 			t.Run(fmt.Sprintf("%.1q after %d", cause, before), func(t *testing.T) {
-				d, s := onFullableDisk(t, 250)
+				d, s := onSmallDisk(t, 250)
 				held := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 250})
 				for i, x := range held {
 					if i == before {
@@ -99,7 +99,7 @@ func TestFailuresAndTheReserve(t *testing.T) {
 
 // An enqueue that does not fit does not fail the claims of its batch.
 func TestClaimBatchedWithOversizedEnqueue(t *testing.T) {
-	d, s := onFullableDisk(t, 3)
+	d, s := onSmallDisk(t, 3)
 	d.SetFree(30 << 10)
 	var claimed queue.Claimed
 	var loaded error

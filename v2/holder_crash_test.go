@@ -78,7 +78,7 @@ func holderScenario() explore.Scenario {
 				for _, name := range there {
 					h, ok := disk.ParseToken(name)
 					if !ok {
-						return fmt.Errorf("%q is no holder", name)
+						return fmt.Errorf("%q is not a holder name", name)
 					}
 					if dead, err := v.Dead(h); dead != (h != ours) || err != nil {
 						return fmt.Errorf("%s is dead: %v, %v", name, dead, err)

@@ -41,7 +41,7 @@ func TestHolderThatCannotBeLocked(t *testing.T) {
 			name, err := holdNow(s)
 			wantError(t, c.name, err, c.want, "holders/")
 			if !name.IsZero() {
-				t.Errorf("%s: a name beside an error", c.name)
+				t.Errorf("%s: got both a name and an error", c.name)
 			}
 			b.wantFiles(t)
 			name = mustHold(t, s)

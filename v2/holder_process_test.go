@@ -104,22 +104,22 @@ func startHolder(t *testing.T, role string, args ...string) (*process, disk.Toke
 func TestKilledHolderIsDeadAtOnce(t *testing.T) {
 	t.Parallel()
 	b := osHolderFixture(t)
-	asker := b.process(t)
+	checker := b.process(t)
 	p, name := startHolder(t, "hold", b.dir)
-	wantHolderDead(t, asker.Store, name, false)
+	wantHolderDead(t, checker.Store, name, false)
 	p.Kill(t)
-	wantHolderDead(t, asker.Store, name, true)
-	sweepHolders(t, asker.Store, name)
+	wantHolderDead(t, checker.Store, name, true)
+	sweepHolders(t, checker.Store, name)
 	b.wantFiles(t, name)
-	sweepHolders(t, asker.Store)
+	sweepHolders(t, checker.Store)
 	b.wantFiles(t)
-	wantHolderDead(t, asker.Store, name, false)
+	wantHolderDead(t, checker.Store, name, false)
 }
 
 func TestStoppedHolderLives(t *testing.T) {
 	t.Parallel()
 	b := osHolderFixture(t)
-	asker := b.process(t)
+	checker := b.process(t)
 	p, name := startHolder(t, "hold", b.dir)
 	pid := p.Cmd.Process.Pid
 	mustDo(t, syscall.Kill(pid, syscall.SIGSTOP))
@@ -134,12 +134,12 @@ func TestStoppedHolderLives(t *testing.T) {
 	if !status.Stopped() {
 		t.Fatalf("the child is %#x", status)
 	}
-	wantHolderDead(t, asker.Store, name, false)
-	sweepHolders(t, asker.Store)
+	wantHolderDead(t, checker.Store, name, false)
+	sweepHolders(t, checker.Store)
 	b.wantFiles(t, name)
 	mustDo(t, syscall.Kill(pid, syscall.SIGCONT))
 	p.Kill(t)
-	wantHolderDead(t, asker.Store, name, true)
+	wantHolderDead(t, checker.Store, name, true)
 }
 
 // A command that inherits the descriptor keeps its killed parent's holder alive.
@@ -148,19 +148,19 @@ func TestInheritedHolder(t *testing.T) {
 		t.Run(how, func(t *testing.T) {
 			t.Parallel()
 			b := osHolderFixture(t)
-			asker := b.process(t)
+			checker := b.process(t)
 			p, name := startHolder(t, "hold and run", b.dir, how)
-			wantHolderDead(t, asker.Store, name, false)
+			wantHolderDead(t, checker.Store, name, false)
 			// Cmd.Wait would close the pipes that the command still uses.
 			mustDo(t, p.Cmd.Process.Kill())
 			_, err := p.Cmd.Process.Wait()
 			mustDo(t, err)
-			wantHolderDead(t, asker.Store, name, how != "inherits")
-			sweepHolders(t, asker.Store, name)
+			wantHolderDead(t, checker.Store, name, how != "inherits")
+			sweepHolders(t, checker.Store, name)
 			b.wantFiles(t, name)
 			mustDo(t, p.In.Close()) // the command ends
 			b.awaitFree(t, name)
-			wantHolderDead(t, asker.Store, name, true)
+			wantHolderDead(t, checker.Store, name, true)
 		})
 	}
 }
@@ -177,12 +177,12 @@ func (b holderFixture) awaitFree(t *testing.T, h disk.Token) {
 // Concurrent sweeps remove every dead holder's file and no live one's.
 func TestHoldersWhileSweeping(t *testing.T) {
 	t.Parallel()
-	const processes, lives = 8, 12
+	const processes, restarts = 8, 12
 	b := osHolderFixture(t)
-	asker := b.process(t)
+	checker := b.process(t)
 	children := make([]*process, processes)
 	for i := range children {
-		children[i] = start(t, "hold many", b.dir, fmt.Sprint(lives))
+		children[i] = start(t, "hold many", b.dir, fmt.Sprint(restarts))
 	}
 	ended := make(chan error, processes)
 	for _, p := range children {
@@ -203,17 +203,17 @@ func TestHoldersWhileSweeping(t *testing.T) {
 			}
 			left--
 		default:
-			sweepHolders(t, asker.Store)
+			sweepHolders(t, checker.Store)
 		}
 	}
-	sweepHolders(t, asker.Store)
+	sweepHolders(t, checker.Store)
 	b.wantFiles(t)
-	t.Logf("%d holders came and went under %d sweeps", processes*lives, sweeps)
+	t.Logf("%d holders came and went under %d sweeps", processes*restarts, sweeps)
 }
 
 // holdMany creates and closes args[1] holders in store args[0], one at a time.
 func holdMany(args []string) error {
-	lives, err := strconv.Atoi(args[1])
+	restarts, err := strconv.Atoi(args[1])
 	if err != nil {
 		return err
 	}
@@ -221,7 +221,7 @@ func holdMany(args []string) error {
 	if err != nil {
 		return err
 	}
-	for range lives {
+	for range restarts {
 		p := &holderProcess{set: &liveness.Registry{}}
 		if p.Store, err = Open(context.Background(), args[0], &Options{holders: p.set}); err != nil {
 			return err

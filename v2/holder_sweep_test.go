@@ -113,7 +113,7 @@ func TestProverAsksOnce(t *testing.T) {
 				t.Errorf("asked more than once:\n%s", w.Trace())
 			}
 			if free, err := file.TryLock(fsguard.Shared); free || err != nil {
-				t.Errorf("the proof is let go: %v, %v", free, err)
+				t.Errorf("the dead holder's lock was released: %v, %v", free, err)
 			}
 			open := len(w.Open())
 			v.Close()

@@ -154,7 +154,7 @@ func TestHolderDescriptor(t *testing.T) {
 	b.wantFiles(t, name)
 	flags, err := unix.FcntlInt(dups[0].Fd(), unix.F_GETFD, 0)
 	if err != nil || flags&unix.FD_CLOEXEC == 0 {
-		t.Errorf("descriptor flags %#x, %v: a child would inherit it unasked", flags, err)
+		t.Errorf("descriptor flags %#x, %v; want close-on-exec", flags, err)
 	}
 	mustDo(t, dups[0].Close())
 	one.kill()

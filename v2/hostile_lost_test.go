@@ -229,7 +229,7 @@ func TestRootSwappedDuringACall(t *testing.T) {
 				mustDo(t, moved.Close())
 				switch {
 				case err == nil && got != dumps[1], errors.Is(err, ErrReplaced) && got != dumps[0]:
-					t.Fatalf("swapped before operation %d: answered %v, found\n%s", k, err, got)
+					t.Fatalf("swapped before operation %d: returned %v, found\n%s", k, err, got)
 				case err != nil && !errors.Is(err, ErrReplaced):
 					t.Fatalf("swapped before operation %d: %v, want %v", k, err, ErrReplaced)
 				case err != nil:

@@ -261,7 +261,7 @@ func checkReplaced(t *testing.T, good fileTypeStore, path string, thing func(pat
 		}
 	}
 	if after := treeOfOne(t, odd); after != forged {
-		t.Errorf("what stood there was %s, is %s", forged, after)
+		t.Errorf("the file was %s, is now %s", forged, after)
 	}
 	if got := strings.Join(got, " "); got != want {
 		t.Errorf("the calls did\n%s, want\n%s", got, want)
@@ -273,8 +273,8 @@ func checkReplaced(t *testing.T, good fileTypeStore, path string, thing func(pat
 func sameContent(t *testing.T, before, after map[string]string) {
 	t.Helper()
 	for path, was := range before {
-		timeless := regexp.MustCompile(`, size \d+, mtime \d+`)
-		if was, is := timeless.ReplaceAllString(was, ""), timeless.ReplaceAllString(after[path], ""); was != is {
+		sizeAndMtime := regexp.MustCompile(`, size \d+, mtime \d+`)
+		if was, is := sizeAndMtime.ReplaceAllString(was, ""), sizeAndMtime.ReplaceAllString(after[path], ""); was != is {
 			t.Errorf("%s changed:\n was %s\n  is %q", path, was, is)
 		}
 	}

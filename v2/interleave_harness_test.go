@@ -44,7 +44,7 @@ type interEvent struct {
 	begins bool
 	caller int
 	step   history.Step
-	answer history.Result
+	result history.Result
 	died   bool
 }
 
@@ -70,7 +70,7 @@ func (l *interCalls) begin(caller int, st history.Step) (call int) {
 func (l *interCalls) end(call int, a history.Result, died bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.events = append(l.events, interEvent{call: call, answer: a, died: died})
+	l.events = append(l.events, interEvent{call: call, result: a, died: died})
 }
 
 // forget removes a call that had no effect and that the model does not describe.
@@ -132,7 +132,7 @@ func replayEvents(r *history.Record, events []interEvent) error {
 				if end.died {
 					return history.Result{}, history.ErrDied
 				}
-				return end.answer, nil
+				return end.result, nil
 			})
 			c.reported <- err
 		}()

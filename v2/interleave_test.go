@@ -75,7 +75,7 @@ func creates(c *interClient) {
 		return
 	case made:
 		if c.play.made++; c.play.made > 1 {
-			c.fail(errors.New("two were told that they have made the store"))
+			c.fail(errors.New("two clients both created the store"))
 			return
 		}
 	}

@@ -166,7 +166,7 @@ func (c crashScenario) killedInStep(t *testing.T, i int, template, before, after
 		case got != before && got != after:
 			t.Fatalf("killed in step %d after operation %d: found\n%swant\n%sor\n%s", i, k, got, before, after)
 		case happened && got == before:
-			t.Errorf("killed in step %d after operation %d: gone, although a death earlier on left it there", i, k)
+			t.Errorf("killed in step %d after operation %d: the change is missing, but it survived an earlier kill", i, k)
 		}
 		happened = got == after
 		if happened {

@@ -130,8 +130,8 @@ func TestKillAtRandom(t *testing.T) {
 		}
 		for _, name := range names {
 			m := models[name]
-			answered, last := checkJournal(t, m, name, lines, ops)
-			steps += answered
+			returned, last := checkJournal(t, m, name, lines, ops)
+			steps += returned
 			if last != nil {
 				open++
 			}
@@ -143,7 +143,7 @@ func TestKillAtRandom(t *testing.T) {
 			models[name] = m
 		}
 	}
-	t.Logf("%d rounds, %d calls answered; found: %d stale locks, %d calls without an answer, %d of which had happened",
+	t.Logf("%d rounds, %d calls returned; found %d stale locks and %d interrupted calls, of which %d had committed",
 		rounds, steps, stale, open, applied)
 	t.Logf("%v", ops)
 	if len(storedIndexOf(t, stateTextOf(t, dir)).Levels) < 2 {
@@ -207,7 +207,7 @@ func killAtEveryOperation(t *testing.T, tt killCase) {
 			}
 			now := checkAfterKill(t, base.Clone(), dir, p.Cmd.Process.Pid, next)
 			if happened && !now {
-				t.Errorf("%s operation %d: gone, although a death earlier on left it there", when, k)
+				t.Errorf("%s operation %d: the change is missing, but it survived an earlier kill", when, k)
 			}
 			happened = now
 		}

@@ -98,7 +98,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	mustDo(t, second(p.die()))
 	m.Apply(history.Step{Op: history.Die, Holder: p.name}, nil)
 	if a := ours(reap); len(a.Reaped) != 2 {
-		t.Fatalf("of a dead holder came back %+v, want c and e", a.Reaped)
+		t.Fatalf("reaped %+v from a dead holder, want c and e", a.Reaped)
 	}
 	ours(reap)
 	// An expired receipt stays valid until the next claim.

@@ -14,7 +14,7 @@ import (
 
 // checkJournal checks one track's journal against m and counts its calls in
 // done. It returns the number of finished calls and the unfinished one, if any.
-func checkJournal(t testing.TB, m *history.Model, name string, lines []string, done map[string]int) (answered int, open *history.Step) {
+func checkJournal(t testing.TB, m *history.Model, name string, lines []string, done map[string]int) (returned int, open *history.Step) {
 	t.Helper()
 	for _, line := range lines {
 		word := strings.SplitN(line, " ", 3)
@@ -35,11 +35,11 @@ func checkJournal(t testing.TB, m *history.Model, name string, lines []string, d
 				t.Fatalf("%s\nanswered %s\nwant %s\nof\n%s", jsonOf(open), word[2], jsonOf(want), before)
 			}
 			done[open.Op]++
-			answered++
+			returned++
 			open = nil
 		}
 	}
-	return answered, open
+	return returned, open
 }
 
 // matchModel requires the queues to match m with or without the unfinished call.
@@ -47,16 +47,16 @@ func checkJournal(t testing.TB, m *history.Model, name string, lines []string, d
 func matchModel(t testing.TB, m *history.Model, s *Store, queues []string, open *history.Step) (is *history.Model, happened bool) {
 	t.Helper()
 	reads := readSteps(t, s, queues)
-	answers := make([]history.Result, len(reads))
+	results := make([]history.Result, len(reads))
 	for i, st := range reads {
 		var err error
-		if answers[i], err = history.Perform(t.Context(), s, st); err != nil {
+		if results[i], err = history.Perform(t.Context(), s, st); err != nil {
 			t.Fatal(err)
 		}
 	}
 	explained := func(m *history.Model) bool {
 		for i, st := range reads {
-			if _, ok := m.Apply(st, &answers[i]); !ok {
+			if _, ok := m.Apply(st, &results[i]); !ok {
 				return false
 			}
 		}
@@ -72,7 +72,7 @@ func matchModel(t testing.TB, m *history.Model, s *Store, queues []string, open 
 			return after, true
 		}
 	}
-	t.Fatalf("queues %v show\n%s\nand were\n%s\nwith, perhaps, %s", queues, jsonOf(answers), m, jsonOf(open))
+	t.Fatalf("queues %v show\n%s\nand were\n%s\nwith, perhaps, %s", queues, jsonOf(results), m, jsonOf(open))
 	return nil, false
 }
 

@@ -83,9 +83,9 @@ func startCalls(t testing.TB, dir, name string) *linProcess {
 }
 
 func (p *linProcess) caller(n int, mix history.Mix) history.Caller {
-	answers := make(chan linCall, 1)
+	results := make(chan linCall, 1)
 	p.mu.Lock()
-	p.waiting[n] = answers
+	p.waiting[n] = results
 	p.mu.Unlock()
 	return history.Caller{Mix: mix, Make: func(_ context.Context, st history.Step) (history.Result, error) {
 		p.mu.Lock()
@@ -93,12 +93,12 @@ func (p *linProcess) caller(n int, mix history.Mix) history.Caller {
 		p.mu.Unlock()
 		if err == nil {
 			select {
-			case c := <-answers:
+			case c := <-results:
 				return c.result()
 			case <-p.gone:
 			}
 			select {
-			case c := <-answers:
+			case c := <-results:
 				return c.result()
 			default:
 			}
@@ -156,7 +156,7 @@ func TestLinearizableProcesses(t *testing.T) {
 		all, open := r.Calls()
 		calls, unknown = calls+all, unknown+open
 	}
-	t.Logf("%d histories, %d calls, %d of them without an answer", rounds, calls, unknown)
+	t.Logf("%d histories, %d calls, %d of them interrupted", rounds, calls, unknown)
 }
 
 // linProcesses records three processes with two callers each, and kills one or

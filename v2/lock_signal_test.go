@@ -22,7 +22,7 @@ func init() { roles["signalled waiter"] = signalledWaiter }
 // on the lock, for each SIGUSR1, and at the end.
 func signalledWaiter(args []string) error {
 	var mu sync.Mutex
-	say := func(what string) {
+	report := func(what string) {
 		mu.Lock()
 		defer mu.Unlock()
 		fmt.Println(what)
@@ -31,7 +31,7 @@ func signalledWaiter(args []string) error {
 	signal.Notify(signals, syscall.SIGUSR1)
 	go func() {
 		for range signals {
-			say("signal")
+			report("signal")
 		}
 	}()
 	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
@@ -43,13 +43,13 @@ func signalledWaiter(args []string) error {
 	w.Arm(watch(func(op fsguard.Op, path string) {
 		// The first attempt does not block.
 		if op == fsguard.OpLock && path == lockPath && asked.Add(1) == 2 {
-			say("waiting")
+			report("waiting")
 		}
 	}))
 	if _, err := s.Enqueue(context.Background(), "mail", small("late")); err != nil {
 		return err
 	}
-	say("done")
+	report("done")
 	return nil
 }
 
@@ -62,7 +62,7 @@ func TestLockWaitSurvivesSignals(t *testing.T) {
 	lock.lock(t)
 	p := start(t, "signalled waiter", dir)
 	if got := p.Line(t); got != "waiting" {
-		t.Fatalf("%q, want that it waits", got)
+		t.Fatalf("got %q, want the child to wait", got)
 	}
 	for range 50 {
 		for _, sig := range []syscall.Signal{syscall.SIGSTOP, syscall.SIGCONT, syscall.SIGUSR1} {

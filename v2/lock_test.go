@@ -39,13 +39,13 @@ func newWaiter(t *testing.T, ctx context.Context) (waiter, <-chan error) {
 			close(waits)
 		}
 	}))
-	answer := make(chan error, 1)
+	result := make(chan error, 1)
 	go func() {
 		_, err := s.Enqueue(ctx, "mail", small("first"))
-		answer <- err
+		result <- err
 	}()
 	<-waits
-	return waiter{s, w, lock}, answer
+	return waiter{s, w, lock}, result
 }
 
 // locks counts how often the store took the turnstile and the lock.
@@ -176,7 +176,7 @@ func TestCancelledInsideACommit(t *testing.T) {
 		t.Fatalf("the commit happened, the call says %v", err)
 	}
 	if _, err := s.Enqueue(ctx, "mail", small("b")); !errors.Is(err, context.Canceled) {
-		t.Errorf("with a context that is over: %v", err)
+		t.Errorf("with a cancelled context: %v", err)
 	}
 	if _, err := s.Show(t.Context(), "mail", "a"); err != nil {
 		t.Error(err)
@@ -239,10 +239,10 @@ func TestLockExcludesOtherHandles(t *testing.T) {
 			once.Do(func() { close(inside); <-goOn })
 		}
 	}))
-	answers := make(chan error, 2)
+	results := make(chan error, 2)
 	enqueue := func(s *Store, id string) {
 		_, err := s.Enqueue(t.Context(), "mail", small(id))
-		answers <- err
+		results <- err
 	}
 	go enqueue(s, "a")
 	<-inside
@@ -252,12 +252,12 @@ func TestLockExcludesOtherHandles(t *testing.T) {
 	if got := lock.probe(t, "try"); got != "held" {
 		t.Errorf("another handle was closed, and the lock is %s", got)
 	}
-	if n := len(answers); n != 0 {
-		t.Errorf("%d calls were answered while one was inside its commit", n)
+	if n := len(results); n != 0 {
+		t.Errorf("%d calls returned during another's commit", n)
 	}
 	close(goOn)
 	for range 2 {
-		if err := <-answers; err != nil {
+		if err := <-results; err != nil {
 			t.Error(err)
 		}
 	}

@@ -53,7 +53,7 @@ func (s *Store) readUnlocked(apply func(*view) error) (retry bool, err error) {
 		return false, err
 	}
 	if c.State.Store != s.id {
-		return false, fmt.Errorf("%s holds another store than the one that was opened: %w", s.dir, ErrReplaced)
+		return false, fmt.Errorf("%s now holds a different store from the one that was opened: %w", s.dir, ErrReplaced)
 	}
 	v := &view{base: c.State, handles: h, unlocked: true}
 	var record [disk.RecordSize + 1]byte

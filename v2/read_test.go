@@ -233,10 +233,10 @@ func TestUnlockedReadAfterTimeout(t *testing.T) {
 	mustDo(t, err)
 	defer reader.Close()
 	// A long timeout still gets the lock.
-	patient, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), ReadLockTimeout: time.Hour})
+	waiting, err := OpenReadOnly(t.Context(), simDir, &Options{fs: d.Process(), ReadLockTimeout: time.Hour})
 	mustDo(t, err)
-	defer patient.Close()
-	if st, err := patient.Status(t.Context(), queue.StatusOptions{}); err != nil || !st.Confirmed || !st.Complete() {
+	defer waiting.Close()
+	if st, err := waiting.Status(t.Context(), queue.StatusOptions{}); err != nil || !st.Confirmed || !st.Complete() {
 		t.Errorf("status with the lock free: %+v, %v", st, err)
 	}
 
@@ -268,17 +268,17 @@ func TestUnlockedReadAfterTimeout(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := reader.Status(ctx, queue.StatusOptions{}); !errors.Is(err, context.Canceled) {
-		t.Errorf("status with a context that is over: %v", err)
+		t.Errorf("status with a cancelled context: %v", err)
 	}
 	waits := make(chan queue.Status)
 	go func() {
-		st, err := patient.Status(t.Context(), queue.StatusOptions{})
+		st, err := waiting.Status(t.Context(), queue.StatusOptions{})
 		if err != nil {
 			t.Error(err)
 		}
 		waits <- st
 	}()
-	waitFor(patient, 1)
+	waitFor(waiting, 1)
 	held.Blank()
 	held.Release()
 	if st := <-waits; !st.Complete() {

@@ -50,7 +50,7 @@ func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed
 	err = s.submit(ctx, &call{writes: true, apply: func(v *view) error {
 		committed, ok = v.base.Happened(commit, u.Revision)
 		if !ok {
-			return fmt.Errorf("revision %d is too long ago: %w", u.Revision, ErrUnresolved)
+			return fmt.Errorf("revision %d is too old to resolve: %w", u.Revision, ErrUnresolved)
 		}
 		return nil
 	}})

@@ -75,7 +75,7 @@ func TestKilledRestore(t *testing.T) {
 		case errors.Is(err, ErrNoStore):
 			found["nothing"]++
 			if found["interrupted"] > 0 {
-				t.Errorf("operation %d: nothing, although a death earlier on left something", n)
+				t.Errorf("operation %d: nothing is left, but an earlier kill left files", n)
 			}
 			mustDo(t, second(Restore(t.Context(), copied, dir, nil, RestoreOptions{})))
 		case err != nil:

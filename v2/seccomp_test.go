@@ -155,7 +155,7 @@ func exerciseAPI(ctx context.Context, dir string) error {
 			return mustBe(err, ErrExists)
 		}},
 		{"die inside a commit", func() error { return leaveDeadOwner(dir) }},
-		{"go on by the consent given", func() error { _, err := s.Enqueue(ctx, "mail", small("b")); return err }},
+		{"recover with prior consent", func() error { _, err := s.Enqueue(ctx, "mail", small("b")); return err }},
 		{"stop at the next", func() error {
 			return errors.Join(s.Set(ctx, Settings{OnDeadOwner: Stop}), leaveDeadOwner(dir))
 		}},
@@ -235,7 +235,7 @@ func leaseSteps(ctx context.Context, s *Store, dir string) []apiStep {
 		{"snooze", func() error { return s.Release(ctx, held[2].Receipt, queue.ReleaseOptions{Delay: time.Hour}) }},
 		{"reap one", func() error { return reap(1, queue.ByOperator, queue.ReapOptions{Receipt: &held[3].Receipt}) }},
 		{"extend what was reaped", func() error { _, err := s.Extend(ctx, held[3].Receipt, time.Hour); return err }},
-		{"reap nothing of the living", func() error { return reap(0, "", queue.ReapOptions{}) }},
+		{"reap skips live holders", func() error { return reap(0, "", queue.ReapOptions{}) }},
 		{"reprocess", func() error { return s.Reprocess(ctx, held[1].Receipt.ID, queue.ReprocessOptions{}) }},
 		{"holder", func() error {
 			file, err := s.Holder(ctx)

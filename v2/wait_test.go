@@ -31,8 +31,8 @@ var waitStates = []struct {
 	name string
 	make func(t *testing.T, sc *wakeFixture, q string)
 
-	queue, queueAside     bool // without and with IgnoreScheduled
-	message, messageAside bool // without and with IgnoreScheduled
+	queue, queueIgnoring     bool // without and with IgnoreScheduled
+	message, messageIgnoring bool // without and with IgnoreScheduled
 }{
 	{"unknown", func(*testing.T, *wakeFixture, string) {}, true, true, true, true},
 	{"emptied", func(t *testing.T, sc *wakeFixture, q string) {
@@ -104,9 +104,9 @@ func TestWaitDecides(t *testing.T) {
 			want bool
 		}{
 			{queue.WaitOptions{}, c.queue},
-			{queue.WaitOptions{IgnoreScheduled: true}, c.queueAside},
+			{queue.WaitOptions{IgnoreScheduled: true}, c.queueIgnoring},
 			{queue.WaitOptions{Message: "m"}, c.message},
-			{queue.WaitOptions{Message: "m", IgnoreScheduled: true}, c.messageAside},
+			{queue.WaitOptions{Message: "m", IgnoreScheduled: true}, c.messageIgnoring},
 		} {
 			t.Run(fmt.Sprintf("%s/%s,%v", c.name, o.Message, o.IgnoreScheduled), func(t *testing.T) {
 				withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
@@ -134,7 +134,7 @@ func TestWaitDecides(t *testing.T) {
 }
 
 // Wait returns the first status in which all of its queues are complete.
-func TestWaitGivesTheFinalStatus(t *testing.T) {
+func TestWaitReturnsFinalStatus(t *testing.T) {
 	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "a", small("1"))
 		mustEnqueue(t, sc.Store, "b", small("2"))
@@ -182,7 +182,7 @@ func TestWaitRefusals(t *testing.T) {
 			{"a message in no queue", t.Context(), queue.WaitOptions{Message: "m"}, queue.ErrInvalid},
 			{"a message in two queues", t.Context(), queue.WaitOptions{Message: "m", Queues: []string{"a", "b"}}, queue.ErrInvalid},
 			{"a bad ID", t.Context(), queue.WaitOptions{Message: "..", Queues: []string{"a"}}, queue.ErrInvalid},
-			{"a context that is over", over, queue.WaitOptions{}, context.Canceled},
+			{"a cancelled context", over, queue.WaitOptions{}, context.Canceled},
 		} {
 			st, err := sc.Wait(c.ctx, c.o)
 			wantError(t, c.name, err, c.want, "")
@@ -191,7 +191,7 @@ func TestWaitRefusals(t *testing.T) {
 			}
 		}
 		wantError(t, "due in a bad queue", sc.WaitDue(t.Context(), "mail", ".."), queue.ErrInvalid, "")
-		wantError(t, "due, with a context that is over", sc.WaitDue(over), context.Canceled, "")
+		wantError(t, "due, with a cancelled context", sc.WaitDue(over), context.Canceled, "")
 		mustDo(t, sc.Close())
 		wantError(t, "a closed store", second(sc.Wait(t.Context(), queue.WaitOptions{})), queue.ErrClosed, "")
 		if _, n := sc.fs.last(); n != 0 {

@@ -37,7 +37,7 @@ func (f *wakeFS) Watch(dir, name string) (fsguard.Watch, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if dir != inSim() || name != disk.StateFile {
-		return nil, errors.New("a watch of something else than state.json")
+		return nil, errors.New("watched a file other than state.json")
 	}
 	if f.tried++; f.refuse != nil {
 		return nil, f.refuse
@@ -142,7 +142,7 @@ func (sc *wakeFixture) parked(t *testing.T, waits ...<-chan error) {
 	for i, c := range waits {
 		select {
 		case err := <-c:
-			t.Fatalf("wait %d is over: %v", i, err)
+			t.Fatalf("wait %d returned: %v", i, err)
 		default:
 		}
 	}
@@ -157,7 +157,7 @@ func (sc *wakeFixture) over(t *testing.T, waits ...<-chan error) {
 		case err := <-c:
 			mustDo(t, err)
 		default:
-			t.Fatalf("wait %d goes on", i)
+			t.Fatalf("wait %d is still blocked", i)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func init() {
 func needEvents(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS != "linux" && runtime.GOOS != "android" {
-		skip(t, "events are not sure on this system")
+		skip(t, "file events are unreliable on this system")
 	}
 }
 
@@ -237,7 +237,7 @@ func TestWaitsLeaveNothing(t *testing.T) {
 		}
 		awaitReads(two, 3)
 		if slices.Equal(wakeDescriptors(t), before) {
-			t.Error("no descriptor while somebody waits: this test sees nothing")
+			t.Error("no descriptor is open during a wait: the test is ineffective")
 		}
 		end(two, func() {
 			cancel()

@@ -157,7 +157,7 @@ func TestLastWaiterClosesWatch(t *testing.T) {
 			}
 			sc.parked(t, waits[1])
 			if watcher.closes.Load() != 0 {
-				t.Error("the watch is closed under somebody who waits")
+				t.Error("the watch was closed during a wait")
 			}
 			mustEnqueue(t, sc.Store, "mail", small("a"))
 			sc.over(t, waits[1])

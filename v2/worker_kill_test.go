@@ -105,7 +105,7 @@ func TestWorkerKilledAndRestarted(t *testing.T) {
 			if role == "killable claims" {
 				read(96)
 				if slices.ContainsFunc(held, func(id string) bool { return acked[id] > 0 }) {
-					t.Error("a lease that is not over was ended without a proof")
+					t.Error("an unexpired lease was reaped without proof of death")
 				}
 				clock.step(t, longLease, longLease)
 				read(4)
@@ -185,7 +185,7 @@ func TestWorkerKilledAtRandom(t *testing.T) {
 		}
 	}
 	if q := gaugesOf(t, s); q.Counters.Completed != total || q.Unacked() != 0 || uint64(len(reported)) > total || uint64(len(reported)+4*rounds) < total {
-		t.Errorf("%d told, %d enqueued: %+v", len(reported), total, q)
+		t.Errorf("%d acknowledged, %d enqueued: %+v", len(reported), total, q)
 	}
 	t.Logf("%d kills, %d messages, %d reaped", rounds, total, gaugesOf(t, s).Counters.Reaped)
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // Run this package's tests under Android's seccomp filter.
-func TestSuiteAsApp(t *testing.T) {
+func TestSuiteUnderAndroidFilter(t *testing.T) {
 	l := sandbox.NewLauncher(t)
 	s := sandbox.Suite{Skips: []string{"HOLDFAST_REQUIRE_ALL=1"}}
 	if err := s.Run(t, l, sandbox.AsApp, l.BuildTests(t)); err != nil {

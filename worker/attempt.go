@@ -18,10 +18,10 @@ func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolic
 	d.OnAck() // from here on, copies of d share one list of follow-ups
 	go func() {
 		var v verdict
-		judged := false
+		decided := false
 		defer func() {
 			if v.action == "" { // formatting the panic value called Goexit
-				v = failed(&PanicError{Goexit: true}, "the handler panicked with a value that cannot be read", p, failures).capped(failures)
+				v = failed(&PanicError{Goexit: true}, "the handler panicked with a value that cannot be formatted", p, failures).capped(failures)
 				v.panicked = true
 			}
 			done(v)
@@ -29,13 +29,13 @@ func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolic
 		defer func() {
 			// recover returns nil only for Goexit, because panic(nil) becomes a
 			// *runtime.PanicNilError.
-			if value := recover(); !judged {
-				v = judgePanic(&PanicError{Value: value, Goexit: value == nil, Stack: callStack()}, p, failures)
+			if value := recover(); !decided {
+				v = verdictForPanic(&PanicError{Value: value, Goexit: value == nil, Stack: callStack()}, p, failures)
 			}
 		}()
 		err := run(ctx, d)
-		v = judge(ctx, err, d.TakeFollowUps(), p, failures)
-		judged = true
+		v = verdictFor(ctx, err, d.TakeFollowUps(), p, failures)
+		decided = true
 	}()
 }
 

@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// T18: a panic or Goexit counts as one failure and frees the slot.
+// A panic or Goexit counts as one failure and frees the slot.
 func TestHandlersThatDoNotReturn(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -39,7 +39,7 @@ func TestHandlersThatDoNotReturn(t *testing.T) {
 					return nil
 				})
 				synctest.Wait()
-				want(t, "events at first", s.seen(), []string{"panicked bad", "retried bad", "acked good"})
+				want(t, "initial events", s.seen(), []string{"panicked bad", "retried bad", "acked good"})
 				s.pass(time.Minute)
 				w.wantStop()
 				want(t, "calls", calls, 3)
@@ -73,7 +73,7 @@ type goexitError struct{}
 
 func (goexitError) Error() string { runtime.Goexit(); return "" }
 
-// T18: a panic while the lease is being extended.
+// A panic while the lease is being extended.
 func TestPanicDuringRenewal(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
@@ -100,7 +100,7 @@ func TestPanicDuringRenewal(t *testing.T) {
 		want(t, "events", s.seen(), []string{"panicked a", "retried a"})
 		s.tap.heal()
 		s.pass(2 * time.Hour)
-		want(t, "events in the end", s.seen(EventAcked, EventLost), []string{"acked a"})
+		want(t, "final events", s.seen(EventAcked, EventLost), []string{"acked a"})
 		w.wantStop()
 		s.wantCounters("claimed 2, completed 1, retried 1")
 	})

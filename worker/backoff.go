@@ -79,7 +79,7 @@ type callBackoff struct {
 
 // fail records a failure and returns the pause before the next try. Jitter
 // keeps workers that failed together from retrying together.
-func (p *callBackoff) fail(now time.Time, s seams) time.Duration {
+func (p *callBackoff) fail(now time.Time, s hooks) time.Duration {
 	pause := doubled(firstPause, longestPause, uint64(p.failures))
 	pause -= s.draw(pause / 2)
 	p.failures++

@@ -35,9 +35,9 @@ func (w *worker) batch(ready []*job, shares []share) *batch {
 
 // fitting returns the longest prefix of ready that leaves space for the claims.
 func fitting(ready []*job) []*job {
-	room := queue.MaxUpdate - MaxConcurrency
+	capacity := queue.MaxUpdate - MaxConcurrency
 	for i, m := range ready {
-		if room -= 1 + len(m.verdict.followUps); room < 0 {
+		if capacity -= 1 + len(m.verdict.followUps); capacity < 0 {
 			return ready[:i]
 		}
 	}

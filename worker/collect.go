@@ -47,7 +47,7 @@ func (w *worker) collect() {
 		select {
 		case <-w.claimCtx.Done():
 		case <-w.collectNow:
-		case <-time.After(w.o.CollectEvery - spread + w.o.seams.draw(2*spread)):
+		case <-time.After(w.o.CollectEvery - spread + w.o.hooks.draw(2*spread)):
 		}
 	}
 }

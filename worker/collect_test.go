@@ -19,7 +19,7 @@ func TestCollects(t *testing.T) {
 			select {
 			case <-collected:
 				s.note("end")
-				return errors.New("tried again when its time comes")
+				return errors.New("retried after the interval")
 			case <-ctx.Done():
 				s.note("cut off")
 				return ctx.Err()
@@ -39,11 +39,11 @@ func TestCollects(t *testing.T) {
 		s.pass(time.Second)
 		want(t, "at the start", s.noted(), []string{"begin"})
 		s.pass(3 * time.Hour)
-		want(t, "while one is under way", s.noted(), []string{"begin"})
+		want(t, "during a collection", s.noted(), []string{"begin"})
 		want(t, "leases lost", s.seen(EventLost), []string(nil))
 		close(handled)
 		s.pass(time.Second)
-		want(t, "acked beside it", s.seen(EventAcked), []string{"acked long"})
+		want(t, "acked during a collection", s.seen(EventAcked), []string{"acked long"})
 		collected <- struct{}{}
 		s.pass(53 * time.Minute)
 		want(t, "within the interval", s.noted(), []string{"begin", "end"})

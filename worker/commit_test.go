@@ -37,7 +37,7 @@ func TestUncertainCommit(t *testing.T) {
 		{"it did not happen, according to Resolve", false, func(is bool) (bool, error) { return is, nil },
 			[]string{"ack a", "claim mail 1", "ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"acked a", "acked b"}},
 		// b stays leased without a handler until its lease expires.
-		{"it happened, and the store forgot", true, func(bool) (bool, error) { return false, errForgot },
+		{"it happened, but is too old to resolve", true, func(bool) (bool, error) { return false, errForgot },
 			[]string{"ack a", "claim mail 1", "wait mail", "claim mail 1", "ack b, claim mail 1", "wait mail"},
 			"claimed 3, completed 2, reaped 1", []string{"acked a", "acked b"}},
 		{"it happened, and the store does not resolve", true, nil,

@@ -100,7 +100,7 @@ func (w *worker) abandon(m *job) {
 
 // release queues an immediate release, which does not count as a failure.
 func (w *worker) release(m *job) {
-	m.settleAs(verdict{action: ActionRelease, err: ErrDraining, cause: ErrDraining.Error()}, w.o.seams)
+	m.settleAs(verdict{action: ActionRelease, err: ErrDraining, cause: ErrDraining.Error()}, w.o.hooks)
 }
 
 // finished reports whether Run can return.

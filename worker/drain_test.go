@@ -33,43 +33,43 @@ func TestDrainLetsHandlersFinish(t *testing.T) {
 
 // Unfinished messages are released when the drain ends.
 func TestDrainEnds(t *testing.T) {
-	deaf := make(chan struct{})
+	unblock := make(chan struct{})
 	for _, c := range []struct {
 		name   string
 		h      Handler[string]
 		took   time.Duration
 		events []string
 	}{
-		{"a handler that obeys", func(ctx context.Context, _ *queue.Received[string]) error {
+		{"a handler that honours cancellation", func(ctx context.Context, _ *queue.Received[string]) error {
 			<-ctx.Done()
 			if context.Cause(ctx) != ErrDraining {
 				t.Errorf("cause %v, want ErrDraining", context.Cause(ctx))
 			}
 			return ctx.Err()
 		}, 20 * time.Second, []string{"draining", "released a"}},
-		{"a handler that fails for that reason", func(ctx context.Context, _ *queue.Received[string]) error {
+		{"a handler that fails on cancellation", func(ctx context.Context, _ *queue.Received[string]) error {
 			return Fail(sleep(ctx, time.Hour))
 		}, 20 * time.Second, []string{"draining", "released a"}},
-		{"a handler that ends its work", func(ctx context.Context, _ *queue.Received[string]) error {
+		{"a handler that finishes its work", func(ctx context.Context, _ *queue.Received[string]) error {
 			<-ctx.Done()
 			time.Sleep(900 * time.Millisecond)
 			return nil
 		}, 20900 * time.Millisecond, []string{"draining", "acked a"}},
-		{"a handler that does not listen", func(ctx context.Context, _ *queue.Received[string]) error {
-			<-deaf
+		{"a handler that ignores cancellation", func(ctx context.Context, _ *queue.Received[string]) error {
+			<-unblock
 			return nil
 		}, 21 * time.Second, []string{"draining", "released a"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
-				deaf = make(chan struct{})
+				unblock = make(chan struct{})
 				s.enqueue("a")
 				w := s.start(Options{}, c.h)
 				synctest.Wait()
 				w.wantStop()
 				want(t, "took", s.at(), c.took)
 				want(t, "events", s.seen(), c.events)
-				close(deaf)
+				close(unblock)
 				if st := s.status("mail"); c.events[1] == "released a" && (st.Ready != 1 || st.Counters.Released != 1) {
 					t.Errorf("status %+v, want it ready again", st)
 				}

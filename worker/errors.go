@@ -12,12 +12,12 @@ import (
 var (
 	// ErrTimeout means that Options.Timeout has passed. The handler's result is
 	// still used.
-	ErrTimeout = errors.New("the handler's time limit is over")
+	ErrTimeout = errors.New("the handler timed out")
 
 	// ErrDraining means that the worker is shutting down. If the handler
 	// returns the context's error, its message is released without counting a
 	// failure.
-	ErrDraining = errors.New("the worker is ending")
+	ErrDraining = errors.New("the worker is shutting down")
 )
 
 // A StoreError is returned when Run stops because store calls fail.
@@ -29,7 +29,7 @@ type StoreError struct {
 
 func (e *StoreError) Error() string {
 	if e.Failures <= 1 {
-		return fmt.Sprintf("the worker cannot go on, %s: %v", e.Op, e.Err)
+		return fmt.Sprintf("the worker cannot continue, %s: %v", e.Op, e.Err)
 	}
 	return fmt.Sprintf("the worker gave up, %s failed %d times in a row: %v", e.Op, e.Failures, e.Err)
 }

@@ -148,11 +148,11 @@ func TestEachClaimHasOneEnd(t *testing.T) {
 		}
 		for claim, n := range open {
 			if n != 0 {
-				t.Errorf("claim %s: %+d ends are missing", claim, n)
+				t.Errorf("claim %s: %+d final events are missing", claim, n)
 			}
 		}
 		if len(s.seen(EventStuck)) == 0 || len(s.seen(EventLost)) == 0 {
-			t.Error("nothing was stuck and lost: the test is too tame")
+			t.Error("no job was both stuck and lost: the test is ineffective")
 		}
 		want(t, "left", s.status("mail").Unacked(), 0)
 	})
@@ -182,7 +182,7 @@ func TestLogOfAPanicAndADrain(t *testing.T) {
 			`msg="worker: draining" count=1 delay=30s` + "\n",
 		} {
 			if !strings.Contains(log.String(), line) {
-				t.Errorf("log:\n%s\nwant in it %s", log.String(), line)
+				t.Errorf("log:\n%s\nwant it to contain %s", log.String(), line)
 			}
 		}
 	})

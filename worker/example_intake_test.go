@@ -69,17 +69,17 @@ func Example_chatBotIntake() {
 	fmt.Println("taken in:", status.Queues[inbox.Name()].Counters.Enqueued)
 
 	go stopWhenComplete(ctx, store, stop)
-	answers := make(chan string, 3)
+	replies := make(chan string, 3)
 	o := quick
 	o.Concurrency = 4
 	err = worker.Run(ctx, inbox, func(_ context.Context, m *queue.Received[update]) error {
 		if m.Value.Chat == 42 {
-			answers <- m.Value.Text
+			replies <- m.Value.Text
 		}
 		return nil
 	}, o)
-	close(answers)
-	for text := range answers {
+	close(replies)
+	for text := range replies {
 		fmt.Println("chat 42:", text)
 	}
 	fmt.Println("ended:", err)

@@ -51,19 +51,19 @@ func Example_webhookSpool() {
 			return worker.Fail(err) // retrying would not help
 		}
 		req.Header.Set("Idempotency-Key", m.Receipt.ID)
-		answer, err := http.DefaultClient.Do(req)
+		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
 			return err
 		}
-		answer.Body.Close()
+		resp.Body.Close()
 		switch {
-		case answer.StatusCode < 300:
+		case resp.StatusCode < 300:
 			return nil
-		case answer.StatusCode < 500:
-			return worker.Fail(errors.New(answer.Status))
+		case resp.StatusCode < 500:
+			return worker.Fail(errors.New(resp.Status))
 		}
-		fmt.Println("not yet:", answer.Status)
-		return errors.New(answer.Status)
+		fmt.Println("not yet:", resp.Status)
+		return errors.New(resp.Status)
 	}, quick)
 	fmt.Println("ended:", err)
 	// Output:

@@ -43,13 +43,13 @@ func withFixture(t *testing.T, f func(s *fixture)) {
 	})
 }
 
-// options installs the test seams.
+// options installs the test hooks.
 func (s *fixture) options(o Options) Options {
 	o.Logger = slog.New(slog.DiscardHandler)
 	if o.Observe == nil {
 		o.Observe = s.observe
 	}
-	o.seams = seams{
+	o.hooks = hooks{
 		wall: func(now time.Time) time.Time { s.turns.Add(1); return now.Add(time.Duration(s.skew.Load())) },
 		draw: func(most time.Duration) time.Duration {
 			if most == o.ReapEvery/5 || most == DefaultReapEvery/5 {

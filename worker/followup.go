@@ -38,7 +38,7 @@ func (w *worker) full(m *job, err error) {
 	if w.phase != running {
 		v.action, v.least, v.most = ActionRelease, 0, 0
 	}
-	m.settleAs(v, w.o.seams)
+	m.settleAs(v, w.o.hooks)
 }
 
 // refuseFollowUp handles the refusal of m's follow-up at index.
@@ -52,6 +52,6 @@ func (w *worker) refuseFollowUp(m *job, index int, err error) {
 	default:
 		err = fmt.Errorf("OnAck: %w", &queue.UpdateError{Index: index, Err: err})
 		m.uncertain = false // the ack was still valid, so no earlier try was committed
-		m.settleAs(failed(err, err.Error(), m.source.o.Retry, m.d.Failures).capped(m.d.Failures), w.o.seams)
+		m.settleAs(failed(err, err.Error(), m.source.o.Retry, m.d.Failures).capped(m.d.Failures), w.o.hooks)
 	}
 }

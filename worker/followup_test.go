@@ -96,9 +96,9 @@ func ackTogether(s *fixture, o Options, ids []string, followUps func(*queue.Rece
 		}
 		return nil
 	}
-	hands := map[string]chan struct{}{}
+	gates := map[string]chan struct{}{}
 	for _, id := range ids {
-		hands[id] = make(chan struct{})
+		gates[id] = make(chan struct{})
 	}
 	s.enqueue(append([]string{"first"}, ids...)...)
 	o.Concurrency = len(ids) + 1
@@ -106,14 +106,14 @@ func ackTogether(s *fixture, o Options, ids []string, followUps func(*queue.Rece
 		if m.Value == "first" {
 			return nil
 		}
-		if hand := hands[m.Value]; hand != nil {
+		if hand := gates[m.Value]; hand != nil {
 			<-hand
 		}
 		return followUps(m)
 	})
 	for _, id := range ids {
 		synctest.Wait()
-		close(hands[id])
+		close(gates[id])
 	}
 	synctest.Wait()
 	s.tap.takeCalls()
@@ -129,8 +129,8 @@ func TestOnAckRefused(t *testing.T) {
 		is    error
 	}{
 		{"duplicate", followUp("taken"), queue.ErrDuplicate},
-		{"an ID that is none", long, queue.ErrInvalidName},
-		{"a payload that is none", queue.EnqueueChange{Queue: "next", Message: queue.Message{Payload: []byte("{")}}, queue.ErrInvalidPayload},
+		{"an invalid ID", long, queue.ErrInvalidName},
+		{"an invalid payload", queue.EnqueueChange{Queue: "next", Message: queue.Message{Payload: []byte("{")}}, queue.ErrInvalidPayload},
 		{"a cursor that is too long", queue.CursorChange{Queue: "mail", Cursor: strings.Repeat("x", 2000)}, queue.ErrTooLarge},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -249,7 +249,7 @@ func (s *fixture) refuseFollowUpsAsFull(index int) {
 // The wait for space is limited and does not delay shutdown.
 func TestOnAckFullForLong(t *testing.T) {
 	follow := func(_ context.Context, m *queue.Received[string]) error { return onAck(m, followUp("a1")) }
-	t.Run("given back after so many tries", func(t *testing.T) {
+	t.Run("released after repeated failures", func(t *testing.T) {
 		withFixture(t, func(s *fixture) {
 			s.enqueue("a")
 			s.refuseFollowUpsAsFull(1)
@@ -264,7 +264,7 @@ func TestOnAckFullForLong(t *testing.T) {
 			s.wantCounters("claimed 2, completed 1, released 1")
 		})
 	})
-	t.Run("given back at the end", func(t *testing.T) {
+	t.Run("released at shutdown", func(t *testing.T) {
 		withFixture(t, func(s *fixture) {
 			s.enqueue("a")
 			s.refuseFollowUpsAsFull(1)

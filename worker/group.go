@@ -69,7 +69,7 @@ func (g *Group) add(s source, store Store) error {
 	case store == nil || g.store == nil:
 		return fmt.Errorf("no store: %w", queue.ErrInvalid)
 	case !same(store, g.store):
-		return fmt.Errorf("it belongs to another store than the group: %w", queue.ErrInvalid)
+		return fmt.Errorf("it belongs to a different store from the group: %w", queue.ErrInvalid)
 	case s.run == nil:
 		return fmt.Errorf("no handler: %w", queue.ErrInvalid)
 	}

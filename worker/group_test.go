@@ -16,8 +16,8 @@ import (
 func (s *fixture) group(o GroupOptions, names []string, weights ...int) *runningWorker {
 	p := s.options(Options{Concurrency: o.Concurrency})
 	o.Observe, o.Logger = p.Observe, p.Logger
-	if o.seams.draw == nil {
-		o.seams = p.seams
+	if o.hooks.draw == nil {
+		o.hooks = p.hooks
 	}
 	g := NewGroup(s.tap, o)
 	for i, name := range names {
@@ -84,8 +84,8 @@ func TestWeightedGroup(t *testing.T) {
 		o := GroupOptions{Concurrency: 4, Weighted: true}
 		turn := 0
 		p := s.options(Options{})
-		o.seams.wall = p.seams.wall
-		o.seams.draw = func(most time.Duration) time.Duration {
+		o.hooks.wall = p.hooks.wall
+		o.hooks.draw = func(most time.Duration) time.Duration {
 			if most != 3 { // weights 3 and 1
 				return most / 2
 			}
@@ -138,7 +138,7 @@ func TestGroupWithQueueThatCannotBeClaimed(t *testing.T) {
 				s.tap.heal()
 				s.pass(30 * time.Second)
 				done := s.status("bad").Counters.Completed
-				want(t, "the bad queue in the end", done, 1)
+				want(t, "final state of the failing queue", done, 1)
 				w.wantStop()
 			})
 		})
@@ -191,7 +191,7 @@ func TestGroupRefusals(t *testing.T) {
 				g := NewGroup(s.store, GroupOptions{})
 				Add(g, mail, h, QueueOptions{})
 				return g
-			}, "another store"},
+			}, "different store"},
 			{"the same queue twice", func() *Group {
 				g := NewGroup(s.tap, GroupOptions{})
 				Add(g, mail, h, QueueOptions{})

@@ -70,11 +70,11 @@ func (w *worker) finish(m *job, v verdict) {
 		return
 	}
 	m.running = false
-	m.settleAs(v, w.o.seams)
+	m.settleAs(v, w.o.hooks)
 }
 
 // settleAs sets the verdict for the next commit.
-func (m *job) settleAs(v verdict, s seams) {
+func (m *job) settleAs(v verdict, s hooks) {
 	m.verdict, m.delay = v, v.delay(s)
 }
 

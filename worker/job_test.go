@@ -35,7 +35,7 @@ func TestTimeLimit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want(t, "last error", e[0].LastError, "the handler's time limit is over: context deadline exceeded")
+		want(t, "last error", e[0].LastError, "the handler timed out: context deadline exceeded")
 		want(t, "elapsed", s.event(EventRetried).Elapsed, time.Second)
 	})
 }
@@ -57,14 +57,14 @@ func TestStuckHandler(t *testing.T) {
 			return nil
 		})
 		s.pass(40*time.Second - 1)
-		want(t, "events within the grace", s.seen(), []string(nil))
+		want(t, "events during the grace period", s.seen(), []string(nil))
 		s.pass(1)
-		want(t, "events after it", s.seen(), []string{"stuck wedge"})
-		want(t, "what it is blamed for", s.event(EventStuck).Err, ErrTimeout)
+		want(t, "events after the grace period", s.seen(), []string{"stuck wedge"})
+		want(t, "recorded cause", s.event(EventStuck).Err, ErrTimeout)
 		want(t, "renewals before it", len(s.seen(EventRenewed)), 1)
 		s.tap.takeCalls()
 		s.pass(2 * time.Minute)
-		want(t, "events when the lease is over", s.seen(), []string{"stuck wedge", "reaped wedge", "acked wedge"})
+		want(t, "events after lease expiry", s.seen(), []string{"stuck wedge", "reaped wedge", "acked wedge"})
 		for _, call := range s.tap.takeCalls() {
 			if strings.Contains(call, "extend") || strings.HasSuffix(call, "claim mail 2") && !strings.HasPrefix(call, "ack") {
 				t.Errorf("call %q after the handler was found stuck", call)
@@ -72,7 +72,7 @@ func TestStuckHandler(t *testing.T) {
 		}
 		close(free)
 		synctest.Wait()
-		want(t, "events in the end", s.seen(), []string{"stuck wedge", "reaped wedge", "acked wedge", "lost wedge"})
+		want(t, "final events", s.seen(), []string{"stuck wedge", "reaped wedge", "acked wedge", "lost wedge"})
 		want(t, "action of the late result", s.event(EventLost).Action, ActionRetry)
 		s.enqueue("next-1", "next-2")
 		synctest.Wait()
@@ -96,7 +96,7 @@ func TestStuckHandlerThatReturns(t *testing.T) {
 	})
 }
 
-// T04: a renewal or a settlement finds that another worker has the message.
+// A renewal or a settlement finds that another worker has the message.
 func TestLostLease(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -166,7 +166,7 @@ func TestStuckInDrain(t *testing.T) {
 		synctest.Wait()
 		w.wantStop()
 		want(t, "events", s.seen(), []string{"draining", "stuck a", "released a"})
-		want(t, "what it is blamed for", s.event(EventStuck).Err, ErrDraining)
+		want(t, "recorded cause", s.event(EventStuck).Err, ErrDraining)
 		close(free)
 	})
 }

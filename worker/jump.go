@@ -2,9 +2,9 @@ package worker
 
 import "time"
 
-// maxSlip is the drift between the wall and monotonic clocks, within one loop
+// maxDrift is the drift between the wall and monotonic clocks, within one loop
 // iteration, that counts as a jump. NTP slewing stays far below it.
-const maxSlip = time.Second
+const maxDrift = time.Second
 
 // maxDelays limits consecutive postponements of reaping. Without it, a phone
 // that suspends more than once per lease would never reap.
@@ -15,22 +15,22 @@ const maxDelays = 3
 // the timer fired very late, the process was stopped.
 func (w *worker) tick() {
 	now := time.Now()
-	seen := w.o.seams.wall(now).Round(0) // without the monotonic clock
-	slip := seen.Sub(w.seen) - now.Sub(w.now)
+	seen := w.o.hooks.wall(now).Round(0) // without the monotonic clock
+	drift := seen.Sub(w.seen) - now.Sub(w.now)
 	var late time.Duration
 	if !w.wake.IsZero() {
 		late = now.Sub(w.wake)
 	}
 	w.now, w.seen = now, seen
 	switch {
-	case slip >= w.maxSlip() || -slip >= w.maxSlip():
-		w.jump(slip)
+	case drift >= w.maxDrift() || -drift >= w.maxDrift():
+		w.jump(drift)
 	case late >= w.lease/3:
 		w.postponeReap(late)
 	}
 }
 
-func (w *worker) maxSlip() time.Duration { return min(maxSlip, w.lease/3) }
+func (w *worker) maxDrift() time.Duration { return min(maxDrift, w.lease/3) }
 
 // jump handles a clock jump, which may have expired the leases of live workers.
 // The worker first renews its own, including those being claimed, and reaps

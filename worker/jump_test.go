@@ -12,7 +12,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// T30: the clock steps, or the machine sleeps, while messages are held.
+// The clock steps, or the machine sleeps, while messages are held.
 func TestJumps(t *testing.T) {
 	for _, c := range []struct {
 		name string
@@ -97,7 +97,7 @@ func TestJumpBeforeReaping(t *testing.T) {
 			}
 		}
 		s.pass(DefaultReapEvery)
-		want(t, "reaped in the end", s.seen(EventReaped), []string{"reaped theirs"})
+		want(t, "finally reaped", s.seen(EventReaped), []string{"reaped theirs"})
 		w.wantStop()
 	})
 }

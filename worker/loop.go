@@ -79,7 +79,7 @@ func (w *worker) run(ctx context.Context) error {
 	defer w.kill()
 	defer w.collecting()()
 	w.now = time.Now()
-	w.seen = w.o.seams.wall(w.now).Round(0)
+	w.seen = w.o.hooks.wall(w.now).Round(0)
 	w.reapAt = w.now
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -182,10 +182,10 @@ func (w *worker) begin(call func() (apply func())) {
 // shutdown.
 func (w *worker) failed(op string, p *callBackoff, err error) {
 	w.collectIfFull(err)
-	pause := p.fail(w.now, w.o.seams)
+	pause := p.fail(w.now, w.o.hooks)
 	if errors.Is(err, queue.ErrUnavailable) {
 		p.outages++
-		pause = min(pause, outagePause-w.o.seams.draw(outagePause/2))
+		pause = min(pause, outagePause-w.o.hooks.draw(outagePause/2))
 		p.after = w.now.Add(pause)
 		w.reapAt = w.now.Add(w.lease) // other workers cannot renew either
 	}

@@ -46,11 +46,11 @@ func TestIdleWorkerDoesNothing(t *testing.T) {
 			}
 		}
 		if len(calls) != 240 {
-			t.Errorf("%d reapings in an hour, want one every 15 s", len(calls))
+			t.Errorf("%d reap calls in an hour, want one every 15 s", len(calls))
 		}
 		// Each reap takes two iterations: the timer and the call's return.
 		if turns := s.turns.Load() - before; turns != 2*240 {
-			t.Errorf("%d turns of the loop, want 480", turns)
+			t.Errorf("%d loop iterations, want 480", turns)
 		}
 		w.wantStop()
 	})
@@ -66,22 +66,22 @@ func TestResultsShareACommit(t *testing.T) {
 			}
 			return nil
 		}
-		hands := map[string]chan struct{}{}
+		gates := map[string]chan struct{}{}
 		for _, id := range []string{"a", "b", "c", "d", "e"} {
-			hands[id] = make(chan struct{})
+			gates[id] = make(chan struct{})
 		}
 		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *queue.Received[string]) error {
-			<-hands[m.Value]
+			<-gates[m.Value]
 			return nil
 		})
 		for _, id := range []string{"a", "b", "c", "d"} { // b, c and d while a is being acked
 			synctest.Wait()
-			close(hands[id])
+			close(gates[id])
 		}
 		synctest.Wait()
 		close(disk)
 		synctest.Wait()
-		close(hands["e"])
+		close(gates["e"])
 		synctest.Wait()
 		want(t, "store calls", s.tap.takeCalls(), []string{
 			"reap mail", "claim mail 4",
@@ -93,7 +93,7 @@ func TestResultsShareACommit(t *testing.T) {
 	})
 }
 
-// T16: a failing message does not block the messages behind it.
+// A failing message does not block the messages behind it.
 func TestFailingMessageIsSpacedAndHoldsNobodyUp(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("bad")

@@ -87,7 +87,7 @@ type Options struct {
 	// recovered and logged. It may be nil.
 	Observe func(Event)
 
-	seams seams
+	hooks hooks
 }
 
 // GroupOptions configures a [Group]. The fields shared with [Options] apply to
@@ -108,7 +108,7 @@ type GroupOptions struct {
 	// due.
 	Weighted bool
 
-	seams seams
+	hooks hooks
 }
 
 // QueueOptions configures one queue of a [Group]. See [Options] for the fields
@@ -124,13 +124,13 @@ type QueueOptions struct {
 	Weight int
 }
 
-// seams lets tests replace the wall clock and the random source.
-type seams struct {
+// hooks lets tests replace the wall clock and the random source.
+type hooks struct {
 	wall func(now time.Time) time.Time          // nil: returns now
 	draw func(most time.Duration) time.Duration // uniform in [0, most]; nil: math/rand/v2
 }
 
-func (s seams) checked() seams {
+func (s hooks) checked() hooks {
 	if s.wall == nil {
 		s.wall = func(now time.Time) time.Time { return now }
 	}
@@ -144,7 +144,7 @@ func (o Options) group() GroupOptions {
 	return GroupOptions{
 		Concurrency: o.Concurrency, Grace: o.Grace, Drain: o.Drain, ReapEvery: o.ReapEvery, Label: o.Label,
 		CollectEvery:  o.CollectEvery,
-		StoreFailures: o.StoreFailures, Logger: o.Logger, Observe: o.Observe, seams: o.seams,
+		StoreFailures: o.StoreFailures, Logger: o.Logger, Observe: o.Observe, hooks: o.hooks,
 	}
 }
 
@@ -181,7 +181,7 @@ func (o GroupOptions) checked() (GroupOptions, error) {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	o.seams = o.seams.checked()
+	o.hooks = o.hooks.checked()
 	return o, nil
 }
 

@@ -76,7 +76,7 @@ func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err erro
 	}
 	w.reapSet = 0
 	spread := w.o.ReapEvery / 10
-	w.reapAt = w.now.Add(w.o.ReapEvery - spread + w.o.seams.draw(2*spread))
+	w.reapAt = w.now.Add(w.o.ReapEvery - spread + w.o.hooks.draw(2*spread))
 }
 
 // renewIfOwn forces a renewal if the worker has reaped its own lease, before a

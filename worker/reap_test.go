@@ -10,7 +10,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// T09: a running worker reaps a dead one's messages, in several calls if needed.
+// A running worker reaps a dead one's messages, in several calls if needed.
 func TestReapsWhileRunning(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		for i := range 250 {
@@ -103,7 +103,7 @@ func TestReapingIsSpread(t *testing.T) {
 	}{{0, 13500 * time.Millisecond}, {1 << 62, 16500 * time.Millisecond}} {
 		withFixture(t, func(s *fixture) {
 			o := s.options(Options{})
-			o.seams.draw = func(most time.Duration) time.Duration { return min(most, c.draw) }
+			o.hooks.draw = func(most time.Duration) time.Duration { return min(most, c.draw) }
 			var at []time.Duration
 			s.tap.before = func(call string) error {
 				if call == "reap mail" {

@@ -43,7 +43,7 @@ func TestRenewalRefusedByOne(t *testing.T) {
 		s.pass(30 * time.Second)
 		want(t, "store calls", s.tap.takeCalls(), []string{"extend a, extend b, extend c", "extend a, extend c", "claim mail 1", "wait mail"})
 		s.pass(30 * time.Second)
-		want(t, "events of the lost one", s.seen(EventLost, EventDropped), []string{"lost b", "dropped b"})
+		want(t, "events of the lost job", s.seen(EventLost, EventDropped), []string{"lost b", "dropped b"})
 		want(t, "the others", len(s.seen(EventAcked)), 2)
 		w.wantStop()
 	})
@@ -59,7 +59,7 @@ func TestLostAndStuck(t *testing.T) {
 		taken := s.take("a")
 		s.pass(time.Minute)
 		want(t, "events", s.seen(), []string{"lost a", "stuck a"})
-		want(t, "what it is blamed for", errors.Is(s.event(EventStuck).Err, queue.ErrLost), true)
+		want(t, "recorded cause", errors.Is(s.event(EventStuck).Err, queue.ErrLost), true)
 		if err := s.store.Ack(t.Context(), taken); err != nil {
 			t.Error(err)
 		}
@@ -90,7 +90,7 @@ func TestRenewalFailsForAWhile(t *testing.T) {
 		for _, kind := range []EventKind{EventReaped, EventLost} { // it did not reap its own
 			want(t, string(kind), s.seen(kind), []string(nil))
 		}
-		want(t, "in the end", s.seen(EventAcked), []string{"acked a"})
+		want(t, "final state", s.seen(EventAcked), []string{"acked a"})
 		if n := len(s.seen(EventStoreFailed)); n < 8 || n > 14 {
 			t.Errorf("%d failures reported in 100 s, want about 10 because of the backoff", n)
 		}
@@ -112,7 +112,7 @@ func TestRenewalsDoNotStarveSettlements(t *testing.T) {
 		s.pass(3 * time.Minute)
 		want(t, "settled", s.seen(EventAcked), []string{"acked short"})
 		s.pass(10 * time.Minute)
-		want(t, "settled in the end", s.seen(EventAcked, EventLost), []string{"acked short", "acked long"})
+		want(t, "finally settled", s.seen(EventAcked, EventLost), []string{"acked short", "acked long"})
 		s.tap.heal()
 		w.wantStop()
 	})

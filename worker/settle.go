@@ -73,7 +73,7 @@ func (w *worker) retrySettling(m *job, err error) {
 	m.tries++
 	m.err = err
 	e := eventFor(EventStoreFailed, m)
-	e.Op, e.Action, e.Err, e.Delay = "settle", m.verdict.action, err, p.fail(w.now, w.o.seams)
+	e.Op, e.Action, e.Err, e.Delay = "settle", m.verdict.action, err, p.fail(w.now, w.o.hooks)
 	m.after = p.after
 	w.emit(e, "")
 }

@@ -24,17 +24,17 @@ func TestUpdateRefusedByOneStaleClaim(t *testing.T) {
 			}
 			return nil
 		}
-		hands := map[string]chan struct{}{}
+		gates := map[string]chan struct{}{}
 		for _, id := range []string{"a", "b", "c", "d"} {
-			hands[id] = make(chan struct{})
+			gates[id] = make(chan struct{})
 		}
 		w := s.start(Options{Concurrency: 4}, func(_ context.Context, m *queue.Received[string]) error {
-			<-hands[m.Value]
+			<-gates[m.Value]
 			return nil
 		})
 		for _, id := range []string{"a", "b", "c", "d"} {
 			synctest.Wait()
-			close(hands[id])
+			close(gates[id])
 		}
 		synctest.Wait()
 		s.tap.takeCalls()
@@ -53,7 +53,7 @@ func TestUpdateRefusedByOneStaleClaim(t *testing.T) {
 	})
 }
 
-// T15: every message is settled once despite transient errors in each kind of call.
+// Every message is settled once despite transient errors in each kind of call.
 func TestTransientErrors(t *testing.T) {
 	for _, op := range []string{"claim", "ack", "retry", "release", "extend", "reap", "wait"} {
 		t.Run(op, func(t *testing.T) {
@@ -120,12 +120,12 @@ func TestWorkerGivesUp(t *testing.T) {
 					return nil
 				})
 				err := <-w.done
-				var gave *StoreError
-				if !errors.As(err, &gave) || !errors.Is(err, errDisk) || gave.Failures != 5 {
+				var storeErr *StoreError
+				if !errors.As(err, &storeErr) || !errors.Is(err, errDisk) || storeErr.Failures != 5 {
 					t.Fatalf("Run: %v, want a StoreError after 5 failures", err)
 				}
 				op := strings.NewReplacer("ack", "settle", "extend", "renew").Replace(op)
-				want(t, "call", gave.Op, op)
+				want(t, "call", storeErr.Op, op)
 				var left *UnsettledError
 				if got := errors.As(err, &left); got != (op == "settle") {
 					t.Errorf("unsettled: %v, want it only where settling fails", err)
@@ -169,7 +169,7 @@ func TestFatalErrors(t *testing.T) {
 					}
 				default:
 					if c.at {
-						t.Error("the worker goes on")
+						t.Error("the worker is still running")
 					}
 					w.wantStop()
 				}
@@ -187,7 +187,7 @@ func TestClosedStore(t *testing.T) {
 		err := <-w.done
 		var left *UnsettledError
 		if !errors.Is(err, queue.ErrClosed) || !errors.As(err, &left) {
-			t.Errorf("Run: %v, want ErrClosed and what is left", err)
+			t.Errorf("Run: %v, want ErrClosed and the unsettled messages", err)
 		}
 		if s.at() > 21*time.Second { // noticed by the reap at 15 s or the renewal at 20 s
 			t.Errorf("it took %s", s.at())
@@ -250,7 +250,7 @@ func TestReapingNeverGivesUp(t *testing.T) {
 		last := s.events[len(s.events)-1]
 		want(t, "the last of them", fmt.Sprint(last.Kind, " ", last.Op, " ", last.Delay), "store failed reap 15s")
 		if n := last.Count; n < 10 || n > 40 {
-			t.Errorf("%d reapings failed in 5 minutes, want them spaced by 15 s in the end", n)
+			t.Errorf("%d reap calls failed in 5 minutes, want the interval to reach 15 s", n)
 		}
 		w.wantStop()
 	})
@@ -262,8 +262,8 @@ func TestReapingNeverGivesUp(t *testing.T) {
 			return nil
 		}
 		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
-		var gave *StoreError
-		if err := <-w.done; !errors.As(err, &gave) || gave.Op != "reap" || gave.Failures != 1 {
+		var storeErr *StoreError
+		if err := <-w.done; !errors.As(err, &storeErr) || storeErr.Op != "reap" || storeErr.Failures != 1 {
 			t.Errorf("Run: %v, want a StoreError of the first reaping", err)
 		}
 	})

@@ -11,7 +11,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// T13: two workers with eight slots, errors, panics and constant status polling.
+// Two workers with eight slots, errors, panics and constant status polling.
 func TestManyMessages(t *testing.T) {
 	const messages = 2000
 	withFixture(t, func(s *fixture) {
@@ -28,15 +28,15 @@ func TestManyMessages(t *testing.T) {
 		draw := rand.New(rand.NewPCG(seed, 0))
 		done := map[int]int{}
 		h := func(ctx context.Context, m *queue.Received[int]) error {
-			var luck int
-			s.locked(func() { luck = draw.IntN(100) })
-			if err := sleep(ctx, time.Duration(luck)*time.Millisecond); err != nil {
+			var roll int
+			s.locked(func() { roll = draw.IntN(100) })
+			if err := sleep(ctx, time.Duration(roll)*time.Millisecond); err != nil {
 				return err
 			}
 			switch {
-			case luck < 5:
+			case roll < 5:
 				return errFlaky
-			case luck == 5:
+			case roll == 5:
 				panic("out of luck")
 			}
 			s.locked(func() { done[m.Value]++ })

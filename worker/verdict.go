@@ -33,9 +33,9 @@ type verdict struct {
 	followUps   []queue.Change // committed with the ack
 }
 
-// judge converts a handler's result to a verdict. failures excludes this
+// verdictFor converts a handler's result to a verdict. failures excludes this
 // attempt. judge calls methods of err, which may panic.
-func judge(ctx context.Context, err error, followUps []queue.Change, p RetryPolicy, failures uint64) verdict {
+func verdictFor(ctx context.Context, err error, followUps []queue.Change, p RetryPolicy, failures uint64) verdict {
 	if err == nil {
 		err = checkFollowUps(followUps)
 	}
@@ -58,8 +58,8 @@ func judge(ctx context.Context, err error, followUps []queue.Change, p RetryPoli
 	return v.capped(failures)
 }
 
-// judgePanic counts a panic as one failure, even if its value is a directive.
-func judgePanic(err *PanicError, p RetryPolicy, failures uint64) verdict {
+// verdictForPanic counts a panic as one failure, even if its value is a directive.
+func verdictForPanic(err *PanicError, p RetryPolicy, failures uint64) verdict {
 	v := failed(err, err.Error(), p, failures).capped(failures)
 	v.panicked = true
 	return v
@@ -68,7 +68,7 @@ func judgePanic(err *PanicError, p RetryPolicy, failures uint64) verdict {
 // failed returns the verdict for an ordinary error.
 func failed(err error, text string, p RetryPolicy, failures uint64) verdict {
 	if text == "" { // an empty cause would keep the previous last error
-		text = fmt.Sprintf("an error of type %T without a text", err)
+		text = fmt.Sprintf("an error of type %T with an empty message", err)
 	}
 	return verdict{
 		action: ActionRetry, most: p.longest(failures), maxFailures: p.MaxFailures,
@@ -109,7 +109,7 @@ func (v verdict) line() string {
 }
 
 // delay picks a random delay in the verdict's range.
-func (v verdict) delay(s seams) time.Duration {
+func (v verdict) delay(s hooks) time.Duration {
 	if v.least == v.most {
 		return v.least
 	}

@@ -48,7 +48,7 @@ var handlerResults = []struct {
 	{name: "the last failure", h: func() error { return errFlaky }, before: 19,
 		want: Result{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
 	{name: "an error without a text", h: func() error { return emptyError{} },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "an error of type worker.emptyError without a text"}, event: EventRetried},
+		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "an error of type worker.emptyError with an empty message"}, event: EventRetried},
 	{name: "a long error", h: func() error { return errors.New(strings.Repeat("ä", 600)) },
 		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: strings.Repeat("ä", 512)}, event: EventRetried},
 	{name: "RetryAfter", h: func() error { return RetryAfter(90*time.Second, errFlaky) },
@@ -61,7 +61,7 @@ var handlerResults = []struct {
 		want: Result{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Cause: "snoozed for 1h0m0s"}, event: EventSnoozed},
 	{name: "Snooze at the cap of failures", h: func() error { return Snooze(time.Hour) }, before: 19,
 		want: Result{Action: ActionSnooze, DelayMin: time.Hour, DelayMax: time.Hour, Cause: "snoozed for 1h0m0s"}, event: EventSnoozed},
-	{name: "Snooze for longer than any store keeps", h: func() error { return Snooze(1<<63 - 1) },
+	{name: "Snooze beyond the maximum delay", h: func() error { return Snooze(1<<63 - 1) },
 		want: Result{Action: ActionSnooze, DelayMin: queue.MaxLease, DelayMax: queue.MaxLease, Cause: "snoozed for 876000h0m0s"}, event: EventSnoozed},
 	{name: "Fail", h: func() error { return Fail(errFlaky) },
 		want: Result{Action: ActionFail, Cause: "no answer from the server"}, event: EventFailed},
@@ -216,7 +216,7 @@ func TestTryDeliveryDefaults(t *testing.T) {
 	}{
 		{"nothing given", queue.Delivery{}, "try:try:try:try:1", 1, 1},
 		{"after failures and expiries", queue.Delivery{Failures: 2, Expiries: 1}, "try:try:try:try:4", 4, 4},
-		{"a part given", queue.Delivery{Fence: 9, Receipt: queue.Receipt{Queue: "mail", ID: "a", Attempt: 3}}, "try:mail:a:try:3", 3, 9},
+		{"partly specified", queue.Delivery{Fence: 9, Receipt: queue.Receipt{Queue: "mail", ID: "a", Attempt: 3}}, "try:mail:a:try:3", 3, 9},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			Try(t.Context(), func(_ context.Context, m *queue.Received[string]) error {
@@ -241,7 +241,7 @@ func TestTryRefusals(t *testing.T) {
 		got  Result
 	}{
 		{"no handler", Try(t.Context(), nil, 1, TryOptions{})},
-		{"a time limit below 0", Try(t.Context(), never, nil, TryOptions{Timeout: -1})},
+		{"a negative timeout", Try(t.Context(), never, nil, TryOptions{Timeout: -1})},
 		{"a policy that contradicts itself", Try(t.Context(), never, nil, TryOptions{Retry: RetryPolicy{Base: time.Minute, Max: time.Second}})},
 		{"a value that does not encode", Try(t.Context(), func(context.Context, *queue.Received[any]) error { panic("called") }, any(func() {}), TryOptions{})},
 	} {
@@ -272,13 +272,13 @@ func tryContexts(t *testing.T) {
 		{"drained, inside of a Fail", drained, func(ctx context.Context, m *queue.Received[string]) error { return Fail(wait(ctx, m)) },
 			Result{Action: ActionRelease, Cause: "send: context canceled"}},
 		{"drained, the cause returned", drained, func(ctx context.Context, m *queue.Received[string]) error { return context.Cause(ctx) },
-			Result{Action: ActionRelease, Cause: "the worker is ending"}},
+			Result{Action: ActionRelease, Cause: "the worker is shutting down"}},
 		{"drained, another error", drained, func(context.Context, *queue.Received[string]) error { return errFlaky },
 			Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "no answer from the server"}},
-		{"drained, done all the same", drained, func(context.Context, *queue.Received[string]) error { return nil }, Result{Action: ActionAck}},
+		{"drained, but finished", drained, func(context.Context, *queue.Received[string]) error { return nil }, Result{Action: ActionAck}},
 		{"cancelled by somebody else", gone, wait, Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "send: context canceled"}},
 		{"time limit", t.Context(), wait,
-			Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "the handler's time limit is over: send: context deadline exceeded"}},
+			Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "the handler timed out: send: context deadline exceeded"}},
 	} {
 		got := Try(c.ctx, c.h, "a", TryOptions{Timeout: time.Millisecond})
 		got.Err = nil

@@ -14,8 +14,8 @@ import (
 // A brokenDir is a filesystem whose calls succeed with the wrong effect.
 type brokenDir struct {
 	fsguard.FS
-	dir  func(fsguard.Dir) fsguard.Dir
-	told chan struct{}
+	dir     func(fsguard.Dir) fsguard.Dir
+	signals chan struct{}
 }
 
 func (l brokenDir) OpenRoot(path string) (fsguard.Dir, error) {
@@ -26,7 +26,7 @@ func (l brokenDir) OpenRoot(path string) (fsguard.Dir, error) {
 	return brokenRoot{d, l.dir}, nil
 }
 
-func (l brokenDir) Watch(string, string) (fsguard.Watch, error) { return deafWatch{l.told}, nil }
+func (l brokenDir) Watch(string, string) (fsguard.Watch, error) { return silentWatch{l.signals}, nil }
 
 // A brokenRoot wraps the directories opened through it.
 type brokenRoot struct {
@@ -42,12 +42,12 @@ func (r brokenRoot) OpenDir(name string) (fsguard.Dir, error) {
 	return r.dir(d), nil
 }
 
-type deafWatch struct{ told chan struct{} }
+type silentWatch struct{ signals chan struct{} }
 
-func (w deafWatch) C() <-chan struct{} { return w.told }
-func (deafWatch) Lost() bool           { return false }
-func (deafWatch) Reliable() bool       { return true }
-func (deafWatch) Close() error         { return nil }
+func (w silentWatch) C() <-chan struct{} { return w.signals }
+func (silentWatch) Lost() bool           { return false }
+func (silentWatch) Reliable() bool       { return true }
+func (silentWatch) Close() error         { return nil }
 
 type (
 	renamesNothing struct{ fsguard.Dir }
@@ -134,9 +134,9 @@ func TestWrongEffectsAreDetected(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, p := simulated(t)
-			told := make(chan struct{}, 1)
-			told <- struct{}{}
-			m := on(brokenDir{p, c.dir, told})
+			signals := make(chan struct{}, 1)
+			signals <- struct{}{}
+			m := on(brokenDir{p, c.dir, signals})
 			m.After = func(time.Duration) <-chan time.Time { return nil } // events are already queued
 			r := examine(t, m, "/home")
 			got, _ := r.Check(c.check)

@@ -96,23 +96,23 @@ func (e *exam) directorySync() finding {
 }
 
 func (e *exam) allocate() finding {
-	const room = 8 << 10
+	const freeBytes = 8 << 10
 	f, err := e.scratch.Create("roomy")
 	if err != nil {
 		return refused(err)
 	}
 	defer f.Close()
-	if err := f.Allocate(room); err != nil {
+	if err := f.Allocate(freeBytes); err != nil {
 		return refused(err)
 	}
-	got, err := fsguard.ReadAll(f, room)
+	got, err := fsguard.ReadAll(f, freeBytes)
 	switch {
 	case errors.Is(err, fsguard.ErrTooLong):
-		return broken(fmt.Sprintf("the file is longer than the %d bytes that were asked for", room))
+		return broken(fmt.Sprintf("the file is longer than the %d bytes that were asked for", freeBytes))
 	case err != nil:
 		return refused(err)
-	case len(got) != room:
-		return broken(fmt.Sprintf("the file has %d bytes in place of %d", len(got), room))
+	case len(got) != freeBytes:
+		return broken(fmt.Sprintf("the file has %d bytes in place of %d", len(got), freeBytes))
 	}
 	return works("")
 }

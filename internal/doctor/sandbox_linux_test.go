@@ -26,8 +26,8 @@ func init() {
 		if err != nil {
 			return err
 		}
-		told, err := json.Marshal(r)
-		fmt.Println(string(told))
+		signals, err := json.Marshal(r)
+		fmt.Println(string(signals))
 		return err
 	}
 }

@@ -68,7 +68,7 @@ func testAllocateReserves(t *testing.T, fsys FS) {
 		t.Run(way.name, func(t *testing.T) {
 			d, _ := tempDir(t, fsys)
 			if zerosAreFree(must(d.Space())(t)) {
-				t.Skip("zeros may take no room here")
+				t.Skip("this filesystem may compress zeros")
 			}
 			f := must(d.Create("a"))(t).(*osFile)
 			defer f.Close()

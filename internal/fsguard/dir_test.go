@@ -139,7 +139,7 @@ func TestPinnedDirectoryOutlivesItsPath(t *testing.T) {
 		t.Errorf("pinned: got %q, want %q", got, want)
 	}
 	if got := len(must(os.ReadDir(base + "/a"))(t)); got != 0 {
-		t.Errorf("the impostor has %d entries", got)
+		t.Errorf("the replacement directory has %d entries", got)
 	}
 	if got := len(must(os.ReadDir(base + "/b"))(t)); got != len(want) {
 		t.Errorf("the renamed directory has %d entries, want %d", got, len(want))

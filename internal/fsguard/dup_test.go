@@ -72,7 +72,7 @@ func testDupIsCloseOnExec(t *testing.T, fsys FS) {
 	defer dup.Close()
 	flags := must(unix.FcntlInt(dup.Fd(), unix.F_GETFD, 0))(t)
 	if flags&unix.FD_CLOEXEC == 0 {
-		t.Errorf("descriptor flags %#x: a child would inherit it unasked", flags)
+		t.Errorf("descriptor flags %#x, want close-on-exec", flags)
 	}
 }
 
@@ -84,7 +84,7 @@ func testDupOfClosed(t *testing.T, fsys FS) {
 	dup, err := f.Dup()
 	wantErr(t, err, OpDup, fs.ErrClosed)
 	if dup != nil {
-		t.Error("a duplicate beside an error")
+		t.Error("got both a duplicate and an error")
 	}
 }
 

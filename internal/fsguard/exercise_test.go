@@ -92,7 +92,7 @@ func exercise(fsys FS, path string) (err error) {
 		{"opendir .", func() error { return closed(d.OpenDir(".")) }},
 		{"opendir of a file", func() error { _, err := d.OpenDir("a"); return is(err, ErrNotPlain) }},
 		{"open of a directory", func() error { _, err := d.OpenWrite("sub"); return is(err, ErrNotPlain) }},
-		{"open of nothing", func() error { _, err := d.Open("c"); return is(err, fs.ErrNotExist) }},
+		{"open of a missing file", func() error { _, err := d.Open("c"); return is(err, fs.ErrNotExist) }},
 		{"readdir", func() error {
 			names, err := d.ReadDir()
 			return errors.Join(err, equal(fmt.Sprint(names), "[a sub]"))
@@ -147,7 +147,7 @@ func equal(got, want string) error {
 
 func held(got bool, err error) error {
 	if err == nil && !got {
-		return errors.New("the lock was not given")
+		return errors.New("the lock was not acquired")
 	}
 	return err
 }

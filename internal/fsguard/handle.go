@@ -13,7 +13,7 @@ import (
 // ErrMoved is returned by a Dir from Paths when its path no longer refers to
 // it. If the move raced with the call, the operation may have taken effect in
 // either directory.
-var ErrMoved = errors.New("is no longer the directory that was pinned")
+var ErrMoved = errors.New("is no longer the directory that was opened")
 
 // dirHandle implements the methods that osDir and pathDir share.
 type dirHandle struct {

@@ -82,9 +82,9 @@ func testCloseReleases(t *testing.T, fsys FS) {
 	}
 }
 
-func TestUnlockOfNothing(t *testing.T) { each(t, testUnlockOfNothing) }
+func TestUnlockWithoutLock(t *testing.T) { each(t, testUnlockWithoutLock) }
 
-func testUnlockOfNothing(t *testing.T, fsys FS) {
+func testUnlockWithoutLock(t *testing.T, fsys FS) {
 	a, _ := pair(t, fsys, false)
 	ok(t, a.Unlock())
 }
@@ -142,7 +142,7 @@ func testLockWaitsAndGetsIt(t *testing.T, fsys FS) {
 		ok(t, a.Unlock())
 		ok(t, <-got)
 		if again := must(a.TryLock(Shared))(t); again {
-			t.Error("the waiter does not hold what it got")
+			t.Error("the waiter does not hold the lock")
 		}
 	}
 }

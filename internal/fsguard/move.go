@@ -11,7 +11,7 @@ import (
 
 // ErrForeign is returned by Move, MoveNew and Link when the directories come
 // from different FS implementations.
-var ErrForeign = errors.New("the two directories are not of one kind of FS")
+var ErrForeign = errors.New("the directories belong to different FS implementations")
 
 // Rename calls renameat, which is atomic (rename(2)). It does not retry EINTR,
 // because the rename may have happened. os.Root.Rename is avoided because it

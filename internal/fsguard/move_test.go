@@ -28,7 +28,7 @@ func needMoveNew(t *testing.T, d Dir) {
 	creation(t, d, "probe", "")
 	err := d.MoveNew("probe", d, "probed")
 	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL) {
-		skip(t, "nothing is moved without replacing here: "+err.Error())
+		skip(t, "no-replace rename is unsupported: "+err.Error())
 	}
 	ok(t, err)
 	ok(t, d.Remove("probed"))
@@ -112,7 +112,7 @@ func wantTwoNames(t *testing.T, op Op, from Dir, oldName string, to Dir, newName
 		if got := fromAfter[oldName]; got != source {
 			t.Errorf("%s: got %+v, want %+v", oldName, got, source)
 		}
-	} else if _, stands := fromAfter[oldName]; stands {
+	} else if _, exists := fromAfter[oldName]; exists {
 		t.Errorf("%s still stands", oldName)
 	}
 	if got := toAfter[newName]; got != source {

@@ -72,7 +72,7 @@ func testSlashWouldFollow(t *testing.T, fsys FS) {
 	ok(t, handleOf(d).control(func(fd int) error {
 		leak, err := unix.Openat(fd, "symlink-dir/", unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 		if err != nil {
-			t.Skip("this system stops there too: ", err)
+			t.Skip("this system does not follow the symlink either: ", err)
 		}
 		return unix.Close(leak)
 	}))

@@ -27,7 +27,7 @@ var displacements = []struct {
 
 // After a directory moves, operations on names fail and change nothing.
 // Operations on its descriptor still work.
-func TestPathsRefuseAnother(t *testing.T) {
+func TestPathsRefuseReplacedDirectory(t *testing.T) {
 	for _, root := range []bool{true, false} {
 		for _, c := range displacements {
 			t.Run(fmt.Sprintf("%s/root=%v", c.name, root), func(t *testing.T) {
@@ -133,7 +133,7 @@ func filesBelow(t *testing.T, path string) map[string]string {
 }
 
 // A Dir works whenever its path resolves to the original directory.
-func TestPathsGoOnInTheSame(t *testing.T) {
+func TestPathsAcceptSameDirectory(t *testing.T) {
 	base := t.TempDir()
 	ok(t, os.Mkdir(base+"/at", 0o700))
 	ok(t, os.Symlink("at", base+"/link"))
@@ -171,7 +171,7 @@ func TestPathsGoOnInTheSame(t *testing.T) {
 }
 
 // A directory below another has moved with it.
-func TestPathsBelowAnother(t *testing.T) {
+func TestPathsBelowReplacedDirectory(t *testing.T) {
 	for _, c := range displacements {
 		t.Run(c.name, func(t *testing.T) {
 			base := t.TempDir()
@@ -187,7 +187,7 @@ func TestPathsBelowAnother(t *testing.T) {
 }
 
 // A swap between the path check and the call is detected afterwards.
-func TestPathsLookAgain(t *testing.T) {
+func TestPathsRecheckIdentity(t *testing.T) {
 	for _, result := range []error{nil, fs.ErrNotExist} {
 		base := t.TempDir()
 		ok(t, os.Mkdir(base+"/at", 0o700))
@@ -211,7 +211,7 @@ func TestPathsLookAgain(t *testing.T) {
 }
 
 // Paths are not cleaned: "link/..", "/" and trailing slashes all work.
-func TestPathsCleanNothing(t *testing.T) { each(t, testPathsCleanNothing) }
+func TestPathsAreNotNormalized(t *testing.T) { each(t, testPathsCleanNothing) }
 
 func testPathsCleanNothing(t *testing.T, fsys FS) {
 	base := t.TempDir()

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// liar is a File with a wrong size and short reads.
-type liar struct {
+// wrongSizeFile is a File with a wrong size and short reads.
+type wrongSizeFile struct {
 	File
 	data  []byte
 	size  int64
@@ -21,9 +21,9 @@ type liar struct {
 	stall bool  // return 0, nil instead of EOF
 }
 
-func (l *liar) Name() string        { return "liar" }
-func (l *liar) Info() (Info, error) { return Info{Size: l.size}, nil }
-func (l *liar) ReadAt(p []byte, off int64) (int, error) {
+func (l *wrongSizeFile) Name() string        { return "liar" }
+func (l *wrongSizeFile) Info() (Info, error) { return Info{Size: l.size}, nil }
+func (l *wrongSizeFile) ReadAt(p []byte, off int64) (int, error) {
 	rest := l.data[min(off, int64(len(l.data))):]
 	if len(rest) == 0 {
 		switch {
@@ -49,22 +49,22 @@ func TestReadAll(t *testing.T) {
 	const size = 10_000
 	tests := []struct {
 		name  string
-		file  liar
+		file  wrongSizeFile
 		limit int64
 		want  error
 	}{
-		{"honest", liar{size: size}, size, nil},
-		{"size 0 of a full file", liar{size: 0}, size, nil},
-		{"size too small", liar{size: 5_000}, size, nil},
-		{"size too big", liar{size: 1 << 40}, size, nil},
-		{"negative size", liar{size: -1}, size, nil},
-		{"short reads", liar{size: 0, chunk: 7}, size, nil},
-		{"one over the limit", liar{size: size}, size - 1, ErrTooLong},
-		{"over the limit and size 0", liar{size: 0}, size - 1, ErrTooLong},
-		{"far over the limit", liar{size: 0, chunk: 7}, 10, ErrTooLong},
-		{"no limit left", liar{size: size}, 0, ErrTooLong},
-		{"io error is no end", liar{size: size, chunk: 100, fail: unix.EIO}, size, unix.EIO},
-		{"no progress", liar{size: size, chunk: 100, stall: true}, size, io.ErrNoProgress},
+		{"honest", wrongSizeFile{size: size}, size, nil},
+		{"size 0 of a full file", wrongSizeFile{size: 0}, size, nil},
+		{"size too small", wrongSizeFile{size: 5_000}, size, nil},
+		{"size too big", wrongSizeFile{size: 1 << 40}, size, nil},
+		{"negative size", wrongSizeFile{size: -1}, size, nil},
+		{"short reads", wrongSizeFile{size: 0, chunk: 7}, size, nil},
+		{"one over the limit", wrongSizeFile{size: size}, size - 1, ErrTooLong},
+		{"over the limit and size 0", wrongSizeFile{size: 0}, size - 1, ErrTooLong},
+		{"far over the limit", wrongSizeFile{size: 0, chunk: 7}, 10, ErrTooLong},
+		{"no limit left", wrongSizeFile{size: size}, 0, ErrTooLong},
+		{"an I/O error is not EOF", wrongSizeFile{size: size, chunk: 100, fail: unix.EIO}, size, unix.EIO},
+		{"no progress", wrongSizeFile{size: size, chunk: 100, stall: true}, size, io.ErrNoProgress},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

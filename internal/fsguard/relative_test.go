@@ -36,13 +36,13 @@ func TestCheckRelativeProbes(t *testing.T) {
 	root := must(os.Open("."))(t)
 	defer root.Close()
 	dirfd := int(root.Fd())
-	for _, answer := range []error{unix.ENOSYS, unix.EPERM, unix.EACCES, unix.EINVAL, nil} {
+	for _, probeErr := range []error{unix.ENOSYS, unix.EPERM, unix.EACCES, unix.EINVAL, nil} {
 		for i, p := range saved {
 			probes = append(probes[:0:0], saved...)
-			probes[i].ask = func(int) error { return answer }
+			probes[i].ask = func(int) error { return probeErr }
 			err := checkRelative(dirfd)
-			if !errors.Is(err, errors.ErrUnsupported) || answer != nil && !errors.Is(err, answer) {
-				t.Errorf("%s answers %v: got %v", p.call, answer, err)
+			if !errors.Is(err, errors.ErrUnsupported) || probeErr != nil && !errors.Is(err, probeErr) {
+				t.Errorf("%s answers %v: got %v", p.call, probeErr, err)
 			} else if !strings.Contains(err.Error(), p.call+" ") {
 				t.Errorf("%q does not name %s", err, p.call)
 			}

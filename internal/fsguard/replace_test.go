@@ -28,7 +28,7 @@ func testWriteFile(t *testing.T, fsys FS) {
 		t.Error("overwritten in place")
 	}
 	if second.Mode != fileMode {
-		t.Errorf("mode: got %v, want 0600: the old file's must not be taken over", second.Mode)
+		t.Errorf("mode: got %v, want 0600 regardless of the old file's mode", second.Mode)
 	}
 	if got := content(t, d, "a"); got != "two" {
 		t.Errorf("got %q, want two", got)

@@ -158,12 +158,12 @@ var acts = map[string]func(dir string, errno syscall.Errno) error{
 			if err != nil {
 				return err
 			}
-			room, err := reserved(f.(*osFile))
+			allocated, err := reserved(f.(*osFile))
 			if err != nil {
 				return err
 			}
-			if room < 200_000 && !zerosAreFree(space) {
-				return fmt.Errorf("got %d bytes of blocks: the file is sparse", room)
+			if allocated < 200_000 && !zerosAreFree(space) {
+				return fmt.Errorf("got %d bytes of blocks: the file is sparse", allocated)
 			}
 			data, err := ReadAll(f, 1<<20)
 			if err != nil {
@@ -186,7 +186,7 @@ var acts = map[string]func(dir string, errno syscall.Errno) error{
 		return withFile(dir, func(_ Dir, f File) error {
 			dup, err := f.Dup()
 			if dup != nil {
-				return errors.New("a duplicate beside an error")
+				return errors.New("got both a duplicate and an error")
 			}
 			return errors.Join(failure(err, OpDup, errno), held(f.TryLock(Exclusive)))
 		})

@@ -83,7 +83,7 @@ func TestWatchSignals(t *testing.T) {
 			ok(t, f.Close())
 			ok(t, os.Chmod(filepath.Join(d.Name(), "state"), 0o640))
 		}, 0},
-		{"other names come, are replaced and go", func(t *testing.T, d Dir) {
+		{"other names are created, replaced and removed", func(t *testing.T, d Dir) {
 			ok(t, d.Mkdir("objects"))
 			ok(t, d.WriteFile("states", nil))
 			ok(t, d.WriteFile("states", nil))
@@ -123,7 +123,7 @@ func TestWatchSignals(t *testing.T) {
 }
 
 // Pending signals are coalesced.
-func TestWatchSignalsBecomeOne(t *testing.T) {
+func TestWatchSignalsCoalesce(t *testing.T) {
 	d, path := tempDir(t, OS())
 	watch := must(OS().Watch(path, "state"))(t)
 	for range 10 {
@@ -158,7 +158,7 @@ func TestWatchIsLost(t *testing.T) {
 			ok(t, os.Mkdir(path, 0o700))
 			watch := must(OS().Watch(path, "state"))(t)
 			if watch.Lost() || !watch.Reliable() {
-				t.Error("lost, or not sure, from the beginning")
+				t.Error("a new watch is lost or unreliable")
 			}
 			c.do(t, watch.(*osWatch))
 			<-watch.C()
@@ -184,7 +184,7 @@ func TestWatchOverflows(t *testing.T) {
 	text := must(os.ReadFile("/proc/sys/fs/inotify/max_queued_events"))(t)
 	most := must(strconv.Atoi(string(text[:len(text)-1])))(t)
 	if most > 1<<20 {
-		skip(t, "this kernel queues more events than a test should make")
+		skip(t, "the kernel's event queue is too long to overflow")
 	}
 	d, path := tempDir(t, OS())
 	w := must(newWatch(path, "state"))(t)
@@ -248,7 +248,7 @@ func TestWatchLeavesNothing(t *testing.T) {
 	for range 3 {
 		w := must(OS().Watch(dir, "state"))(t)
 		if slices.Equal(descriptors(t), before) {
-			t.Error("a watch holds no descriptor: this test sees nothing")
+			t.Error("the watch holds no descriptor: the test is ineffective")
 		}
 		ok(t, w.Close())
 		ok(t, w.Close())
@@ -289,7 +289,7 @@ func TestWatchErrnos(t *testing.T) {
 func watchFails(dir string, errno syscall.Errno) error {
 	w, err := OS().Watch(dir, "state")
 	if w != nil {
-		return errors.New("a watch beside an error")
+		return errors.New("got both a watch and an error")
 	}
 	fds, derr := os.ReadDir("/proc/self/fd")
 	for _, fd := range fds {

@@ -89,11 +89,11 @@ func TestExampleUnitTakesAnyQueue(t *testing.T) {
 		t.Error("the escaped name is used, which is no queue's")
 	}
 	for _, queue := range []string{"mail", "mail/out-going", "a-b/c.d/e_f"} {
-		name := said(t, "systemd-escape", "--template=holdfast-work@.service", queue)
+		name := commandOutput(t, "systemd-escape", "--template=holdfast-work@.service", queue)
 		if strings.Contains(name, "/") {
 			t.Errorf("%s: the unit %s cannot be named", queue, name)
 		}
-		if back := said(t, "systemd-escape", "--unescape", "--instance", name); back != queue {
+		if back := commandOutput(t, "systemd-escape", "--unescape", "--instance", name); back != queue {
 			t.Errorf("%s comes out of %s as %s", queue, name, back)
 		}
 		if out := analyzeAs(t, name, func(text string) string { return text }); out != "" {
@@ -102,7 +102,7 @@ func TestExampleUnitTakesAnyQueue(t *testing.T) {
 	}
 }
 
-func said(t *testing.T, program string, args ...string) string {
+func commandOutput(t *testing.T, program string, args ...string) string {
 	t.Helper()
 	out, err := exec.Command(program, args...).Output()
 	if err != nil {

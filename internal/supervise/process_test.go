@@ -212,7 +212,7 @@ func TestInputSurvivesTheSupervisor(t *testing.T) {
 	for name, dirs := range map[string][]string{"file": {"/missing", t.TempDir()}, "memory": {"/missing"}} {
 		t.Run(name, func(t *testing.T) {
 			if name == "memory" && runtime.GOOS != "linux" {
-				t.Skip("needs memfd_create")
+				testrun.Skip(t, "needs memfd_create")
 			}
 			f := start(t, Command{Stdin: make([]byte, 3e6), TempDirs: dirs}, `kill -9 $PPID; wc -c >$GATE`)
 			f.out.Reset(f.gate)

@@ -14,7 +14,7 @@ var combinedCases = []testCase{
 	{"outcomes", combinedOutcomes},
 	{"LoadChange behaves like Load", combinedLoads},
 	{"settle, follow up, claim the next", combinedFollowUp},
-	{"a whole life cycle", combinedLife},
+	{"a whole life cycle", combinedLifecycle},
 	{"changes after ReplacePayload", combinedPayload},
 	{"changes after Fail", combinedFailed},
 	{"changes after Reap", combinedReap},
@@ -196,7 +196,7 @@ func combinedFollowUp(s *fixture) {
 	s.wantCounters(spool, queue.Counters{Enqueued: 2, Claimed: 3, Completed: 1, Released: 1})
 }
 
-func combinedLife(s *fixture) {
+func combinedLifecycle(s *fixture) {
 	s.puts(mail, "a")
 	r := s.take(mail, "a").Receipt
 	out := s.update(

@@ -13,8 +13,8 @@ import (
 )
 
 var concurrentCases = []testCase{
-	{"T13 every snapshot adds up", concurrentSnapshots},
-	{"T13 never complete while a message is unacked", concurrentComplete},
+	{"every snapshot adds up", concurrentSnapshots},
+	{"never complete while a message is unacked", concurrentComplete},
 	{"each message is settled once", concurrentOnce},
 }
 

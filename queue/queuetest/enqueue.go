@@ -14,10 +14,10 @@ var enqueueCases = []testCase{
 	{"generated IDs", enqueueMadeIDs},
 	{"equal bytes are two generations", enqueueEqualBytes},
 	{"not before is rounded up to the millisecond", enqueueRoundedUp},
-	{"queues are independent", enqueueQueuesApart},
-	{"T22 refused while live", enqueueRefusedWhileLive},
-	{"T22 an ID is free once its message has left", enqueueFreeAgain},
-	{"T22 sixteen at once", enqueueSixteen},
+	{"queues are independent", enqueueIndependentQueues},
+	{"refused while live", enqueueRefusedWhileLive},
+	{"an ID is free once its message has left", enqueueFreeAgain},
+	{"sixteen at once", enqueueSixteen},
 	{"refused arguments", enqueueRefusedArguments},
 	{"the payload is copied", enqueueOwnSlice},
 }
@@ -87,7 +87,7 @@ func enqueueRoundedUp(s *fixture) {
 	s.takes(mail, 2, "a")
 }
 
-func enqueueQueuesApart(s *fixture) {
+func enqueueIndependentQueues(s *fixture) {
 	s.put(mail, "a", withPayload("1"))
 	s.put(spool, "a", withPayload("2"))
 	s.put("Mail", "a", withPayload("3"))
@@ -170,15 +170,15 @@ func enqueueRefusedArguments(s *fixture) {
 	}{
 		{"no queue", "", message("a"), queue.ErrInvalidName},
 		{"a reserved queue", "a/Ack", message("a"), queue.ErrInvalidName},
-		{"a queue above itself", "a/../b", message("a"), queue.ErrInvalidName},
+		{"a queue name with a parent reference", "a/../b", message("a"), queue.ErrInvalidName},
 		{"a device as ID", mail, message("CON.json"), queue.ErrInvalidName},
 		{"a slash in an ID", mail, message("a/b"), queue.ErrInvalidName},
-		{"an ID of letters beyond ASCII", mail, message("é"), queue.ErrInvalidName},
+		{"a non-ASCII ID", mail, message("é"), queue.ErrInvalidName},
 		{"a long ID", mail, message(strings.Repeat("a", queue.MaxNameBytes+1)), queue.ErrInvalidName},
 		{"a long key", mail, message("a", key(strings.Repeat("k", queue.MaxNameBytes+1))), queue.ErrInvalidName},
 		{"a key with a control character", mail, message("a", key("a\nb")), queue.ErrInvalidName},
 		{"a key of invalid UTF-8", mail, message("a", key("\xff")), queue.ErrInvalidName},
-		{"no such IfExists", mail, message("a", ifExists(3)), queue.ErrInvalid},
+		{"an unknown IfExists", mail, message("a", ifExists(3)), queue.ErrInvalid},
 		{"before 1970", mail, message("a", at(time.UnixMilli(-1))), queue.ErrInvalid},
 		{"after 9999", mail, message("a", at(time.UnixMilli(253402300800000))), queue.ErrInvalid},
 		{"no payload", mail, queue.Message{ID: "a"}, queue.ErrInvalidPayload},

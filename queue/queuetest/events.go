@@ -24,8 +24,8 @@ var (
 	gone         = matrixEvent{refused: queue.ErrGone}
 )
 
-func (e matrixEvent) named(name string, stands MessageState, happens func(s *fixture, d queue.Delivery)) matrixEvent {
-	e.name, e.after, e.happens = name, stands, happens
+func (e matrixEvent) named(name string, state MessageState, happens func(s *fixture, d queue.Delivery)) matrixEvent {
+	e.name, e.after, e.happens = name, state, happens
 	return e
 }
 

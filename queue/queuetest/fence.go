@@ -7,7 +7,7 @@ import (
 )
 
 var fenceCases = []testCase{
-	{"T04 a late worker", fenceLateWorker},
+	{"a late worker", fenceLateWorker},
 	{"attempts are counted per generation", fenceAttempts},
 	{"sixteen settle one claim at once", fenceSixteen},
 	{"fences grow in the whole store and never repeat", fenceGrows},
@@ -83,7 +83,7 @@ func fenceSixteen(s *fixture) {
 		}
 		n := s.status(mail).Counters
 		settled := n.Completed + n.Failed + n.Released + n.Retried - before.Completed - before.Failed - before.Released - before.Retried
-		equal(s, "who settled it, and how often it counted", [2]uint64{uint64(won), settled}, [2]uint64{1, 1})
+		equal(s, "successful settlements and counted settlements", [2]uint64{uint64(won), settled}, [2]uint64{1, 1})
 		s.clear(mail, false, s.status(mail).Unacked())
 	}
 }

@@ -13,7 +13,7 @@ var loadCases = []testCase{
 	{"a leased message is refused until its deadline", loadLeased},
 	{"a takeover counts as an expiry", loadTakeover},
 	{"a lease without deadline that names no holder", loadNoDeadline},
-	{"a lease without deadline of a living holder", loadHeld},
+	{"a lease without deadline whose holder is alive", loadHeld},
 	{"out of the order of its key", loadKeyOrder},
 	{"not while its key is leased", loadKeyLeased},
 	{"the older generation first", loadOlder},

@@ -3,7 +3,7 @@ package queuetest
 import "example.com/holdfast/queue"
 
 var namespaceCases = []testCase{
-	{"namespaces are independent", namespacesApart},
+	{"namespaces are independent", namespacesIndependent},
 	{"queues of one namespace share its names", namespacesShared},
 	{"failed messages keep their namespace", namespacesStay},
 	{"generated names are per namespace", namespacesCap},
@@ -32,7 +32,7 @@ func (s *fixture) failedIn(space, want string) {
 	equal(s, "failed in "+space, got, want)
 }
 
-func namespacesApart(s *fixture) {
+func namespacesIndependent(s *fixture) {
 	equal(s, "namespace", s.status(mail).FailedNamespace, "")
 	s.keepFailedIn(spool, "spooled/bad")
 	equal(s, "namespace", s.status(spool).FailedNamespace, "spooled/bad")

@@ -13,7 +13,7 @@ var pauseCases = []testCase{
 	{"other queues are unaffected", pauseOneQueue},
 	{"a queue without messages", pauseUnknown},
 	{"it outlives the messages", pauseOutlives},
-	{"settings are independent", pauseApart},
+	{"settings are independent", pauseIndependent},
 }
 
 func pauseClaims(s *fixture) {
@@ -96,7 +96,7 @@ func pauseOutlives(s *fixture) {
 	s.takes(mail, 5, "")
 }
 
-func pauseApart(s *fixture) {
+func pauseIndependent(s *fixture) {
 	check := func(paused bool, cursor, space string) {
 		s.Helper()
 		q := s.status(mail)

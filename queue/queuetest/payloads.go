@@ -8,7 +8,7 @@ import (
 )
 
 var payloadCases = []testCase{
-	{"T01 the same bytes at every stage", payloadsEveryStage},
+	{"the same bytes at every stage", payloadsEveryStage},
 	{"unusual JSON", payloadsOdd},
 	{"big messages", payloadsBig},
 	{"the largest", payloadsLargest},
@@ -109,14 +109,14 @@ func payloadsBig(s *fixture) {
 	s.put(spool, "small")
 	for i, d := range s.claim(mail, queue.ClaimOptions{Max: len(ms)}) {
 		if string(d.Payload) != string(ms[i].Payload) {
-			s.Fatalf("%s: %d bytes came back as other %d bytes", ms[i].ID, len(ms[i].Payload), len(d.Payload))
+			s.Fatalf("%s: stored %d bytes, got %d different bytes", ms[i].ID, len(ms[i].Payload), len(d.Payload))
 		}
 		s.retry(d.Receipt, queue.RetryOptions{MaxFailures: 1})
 	}
 	for _, m := range ms {
 		s.reprocess(m.ID)
 		if got := s.entry(mail, m.ID).Payload; string(got) != string(m.Payload) {
-			s.Fatalf("%s: %d bytes show as other %d bytes", m.ID, len(m.Payload), len(got))
+			s.Fatalf("%s: stored %d bytes, Show returned %d different bytes", m.ID, len(m.Payload), len(got))
 		}
 	}
 	equal(s, "beside big ones", string(s.take(spool, "small").Payload), string(payloadOf("small")))

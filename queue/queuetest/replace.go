@@ -8,7 +8,7 @@ var replaceCases = []testCase{
 	{"uses the new key and schedule", replaceKeyAndSchedule},
 	{"a leased message is not touched", replaceLeased},
 	{"a returned message is not touched", replaceReturned},
-	{"only the message that waits is superseded", replaceWaiting},
+	{"only the pending message is superseded", replaceWaiting},
 	{"an ID that is not live", replaceNothing},
 	{"Keep returns the live message", keepLive},
 	{"Keep returns the newer generation", keepNewest},

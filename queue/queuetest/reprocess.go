@@ -15,7 +15,7 @@ var reprocessCases = []testCase{
 	{"by a generated name", reprocessMadeName},
 	{"by a chosen name", reprocessAs},
 	{"a key's older message", reprocessKey},
-	{"again and again", reprocessAgain},
+	{"repeatedly", reprocessAgain},
 }
 
 func reprocessBack(s *fixture) {

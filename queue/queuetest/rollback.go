@@ -56,8 +56,8 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 }
 
 // altered returns an invalid copy of a receipt.
-func altered(r queue.Receipt, spoil func(r *queue.Receipt)) queue.Receipt {
-	spoil(&r)
+func altered(r queue.Receipt, modify func(r *queue.Receipt)) queue.Receipt {
+	modify(&r)
 	return r
 }
 
@@ -77,7 +77,7 @@ var refusedChanges = []struct {
 	{"ack of another store's receipt", queue.ErrInvalidReceipt, func(r queue.Receipt) queue.Change {
 		return queue.AckChange{Receipt: altered(r, elsewhere)}
 	}},
-	{"release of a message gone", queue.ErrGone, func(r queue.Receipt) queue.Change {
+	{"release of a removed message", queue.ErrGone, func(r queue.Receipt) queue.Change {
 		return queue.ReleaseChange{Receipt: altered(r, unknown)}
 	}},
 	{"release with a bad delay", queue.ErrInvalid, func(r queue.Receipt) queue.Change {
@@ -86,7 +86,7 @@ var refusedChanges = []struct {
 	{"retry of a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
 		return queue.RetryChange{Receipt: altered(r, future)}
 	}},
-	{"extend of a message gone", queue.ErrGone, func(r queue.Receipt) queue.Change {
+	{"extend of a removed message", queue.ErrGone, func(r queue.Receipt) queue.Change {
 		return queue.ExtendChange{Receipt: altered(r, unknown)}
 	}},
 	{"extend with a bad lease", queue.ErrInvalid, func(r queue.Receipt) queue.Change {
@@ -128,13 +128,13 @@ var refusedChanges = []struct {
 	{"load with a bad lease", queue.ErrInvalid, func(queue.Receipt) queue.Change {
 		return queue.LoadChange{Queue: desk, ID: "l", Options: queue.LoadOptions{Lease: -7}}
 	}},
-	{"another payload for a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
+	{"replace the payload with a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
 		return queue.ReplacePayloadChange{Receipt: altered(r, future), Payload: []byte("1")}
 	}},
-	{"another payload for a message gone", queue.ErrGone, func(r queue.Receipt) queue.Change {
+	{"replace the payload of a removed message", queue.ErrGone, func(r queue.Receipt) queue.Change {
 		return queue.ReplacePayloadChange{Receipt: altered(r, unknown), Payload: []byte("1")}
 	}},
-	{"another payload that is bad", queue.ErrInvalidPayload, func(r queue.Receipt) queue.Change {
+	{"replace with an invalid payload", queue.ErrInvalidPayload, func(r queue.Receipt) queue.Change {
 		return queue.ReplacePayloadChange{Receipt: r, Payload: []byte("{")}
 	}},
 	{"reaping of a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {

@@ -101,7 +101,7 @@ func (s *fixture) pages(revision uint64, page func(queue.ListOptions) (queue.Pag
 		p, err := page(queue.ListOptions{After: after, Limit: queue.MaxClaim})
 		s.must(err)
 		if p.Revision != revision || !p.Confirmed {
-			s.Fatalf("a page of revision %d, settled %v; the store stood at %d", p.Revision, p.Confirmed, revision)
+			s.Fatalf("a page of revision %d, confirmed %v; want revision %d", p.Revision, p.Confirmed, revision)
 		}
 		es = append(es, p.Entries...)
 		if after = p.Next; after == "" {
@@ -157,5 +157,5 @@ func (s *fixture) unchanged(before snapshot) {
 			fmt.Fprintf(&diff, "\n+ %s", line)
 		}
 	}
-	s.Fatalf("the call left a trace:%s", &diff)
+	s.Fatalf("the call changed the store:%s", &diff)
 }

@@ -55,7 +55,7 @@ func (s *fixture) atOnce(what string, call func(ctx context.Context) (queue.Stat
 	s.Helper()
 	p := s.begin(what, call)
 	if s.Parked != nil && len(p.done) == 0 {
-		s.Fatalf("%s parked, with nothing to wait for", what)
+		s.Fatalf("%s blocked, want it to return", what)
 	}
 	a := <-p.done
 	s.must(a.err)
@@ -96,7 +96,7 @@ func (p *waiter) stillBlocked() {
 	yield()
 	select {
 	case a := <-p.done:
-		p.s.Fatalf("%s returned %v before there was a reason", p.what, a.err)
+		p.s.Fatalf("%s returned %v, want it to block", p.what, a.err)
 	default:
 	}
 }
@@ -116,7 +116,7 @@ func (p *waiter) await() queue.Status {
 	p.s.Helper()
 	a := <-p.done
 	if !a.allowed || a.err != nil {
-		p.s.Fatalf("%s returned %v; it had a reason: %v", p.what, a.err, a.allowed)
+		p.s.Fatalf("%s returned %v; its condition was met: %v", p.what, a.err, a.allowed)
 	}
 	return a.status
 }

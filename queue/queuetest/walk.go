@@ -11,9 +11,9 @@ import (
 )
 
 var walkCases = []testCase{
-	{"of many steps 1", func(s *fixture) { walk(s, 1) }},
-	{"of many steps 2", func(s *fixture) { walk(s, 2) }},
-	{"of many steps 3", func(s *fixture) { walk(s, 3) }},
+	{"random steps, seed 1", func(s *fixture) { walk(s, 1) }},
+	{"random steps, seed 2", func(s *fixture) { walk(s, 2) }},
+	{"random steps, seed 3", func(s *fixture) { walk(s, 3) }},
 }
 
 // A walker makes seeded random calls over a few IDs, keys and queues. After
@@ -36,7 +36,7 @@ func walk(s *fixture, seed uint64) {
 	}
 }
 
-func (w *walker) says(format string, args ...any) {
+func (w *walker) logStep(format string, args ...any) {
 	w.log = append(w.log, fmt.Sprintf(format, args...))
 }
 
@@ -52,11 +52,11 @@ func (w *walker) step() {
 	case n < 16 && len(w.receipts) > 0:
 		w.settle(w.receipts[max(0, len(w.receipts)-1-w.IntN(6))])
 	case n == 16:
-		w.says("advance")
+		w.logStep("advance")
 		w.Advance(time.Duration(1+w.IntN(4)) * minute / 2)
 	case n == 17:
 		rs := w.reap(queue.ReapOptions{MaxExpiries: 3})
-		w.says("reap: %s", reapedIDs(rs))
+		w.logStep("reap: %s", reapedIDs(rs))
 	case n == 18:
 		w.reprocess()
 	default:
@@ -72,7 +72,7 @@ func (w *walker) enqueue(name string) {
 	}
 	live, _ := w.Store.Show(w.ctx, name, id)
 	e, err := w.Store.Enqueue(w.ctx, name, m)
-	w.says("enqueue %s/%s %s: kept %v, %v", name, id, m.IfExists, e.Kept, err)
+	w.logStep("enqueue %s/%s %s: kept %v, %v", name, id, m.IfExists, e.Kept, err)
 	switch exists := len(live) > 0; {
 	case exists && m.IfExists == queue.Refuse:
 		w.is(err, queue.ErrDuplicate)
@@ -90,7 +90,7 @@ func (w *walker) enqueue(name string) {
 func (w *walker) claim(name string, o queue.ClaimOptions) {
 	next := w.peek(name, queue.MaxClaim)
 	ds := w.fixture.claim(name, o)
-	w.says("claim %s of %d, fair %v: %s", name, o.Max, o.Fair, ids(ds))
+	w.logStep("claim %s of %d, fair %v: %s", name, o.Max, o.Fair, ids(ds))
 	want := idsOf(next[:min(o.Max, len(next))])
 	got := ids(ds)
 	if o.Fair {
@@ -139,7 +139,7 @@ func (w *walker) show1(r queue.Receipt) queue.Entry {
 func (w *walker) load(name string) {
 	id := string(rune('a' + w.IntN(6)))
 	d, err := w.Store.Load(w.ctx, name, id, queue.LoadOptions{Lease: minute})
-	w.says("load %s/%s: %v", name, id, err)
+	w.logStep("load %s/%s: %v", name, id, err)
 	switch {
 	case err == nil:
 		w.holds(d)
@@ -156,7 +156,7 @@ func (w *walker) settle(r queue.Receipt) {
 	good := e.Attempts == r.Attempt && (e.State == queue.Processing || e.Returned == "reaped" && name != "reap")
 	before := w.snapshot()
 	err := w.fixture.settle(name, r)
-	w.says("%s %s: %v", name, r, err)
+	w.logStep("%s %s: %v", name, r, err)
 	switch {
 	case !good && e.Generation != "":
 		w.lost(err, r, queue.ErrStale, e.Attempts)
@@ -181,7 +181,7 @@ func (w *walker) reprocess() {
 	e := page.Entries[w.IntN(len(page.Entries))]
 	live, _ := w.Store.Show(w.ctx, e.Queue, e.ID)
 	err = w.Store.Reprocess(w.ctx, e.FailedName, queue.ReprocessOptions{})
-	w.says("reprocess %s: %v", e.FailedName, err)
+	w.logStep("reprocess %s: %v", e.FailedName, err)
 	if len(live) > 0 && live[0].Attempts > 0 {
 		w.is(err, queue.ErrInFlight)
 		return
@@ -198,13 +198,13 @@ func (w *walker) rare(name string) {
 	switch n := w.IntN(6); n {
 	case 0:
 		cleared, err := w.Store.Clear(w.ctx, name, queue.ClearOptions{Leased: w.IntN(2) == 0})
-		w.says("clear %s: %d", name, cleared)
+		w.logStep("clear %s: %d", name, cleared)
 		w.must(err)
 	case 1:
-		w.says("pause %s", name)
+		w.logStep("pause %s", name)
 		w.pause(name)
 	default:
-		w.says("resume %s", name)
+		w.logStep("resume %s", name)
 		w.resume(name)
 	}
 }

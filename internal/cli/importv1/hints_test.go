@@ -138,7 +138,7 @@ func TestImportMarkerNext(t *testing.T) {
 			there := "; go on with it there (--dir), or take it back there; if that store is lost for good, docs/migrating.md says what to do"
 			importNext(other, there, clierr.ExitRefused, into...)
 			importNext(other, there, clierr.ExitRefused, abandon...)
-			importNext(s, "it was begun with the failed directory "+failed+", and not with "+wrong+": name that one, or leave --failed out; run: "+base+stopped+" --dir "+s.Dir,
+			importNext(s, "it was started with the failed directory "+failed+", and not with "+wrong+": pass the former, or leave --failed out; run: "+base+stopped+" --dir "+s.Dir,
 				clierr.ExitRefused, "import-v1", "--from", from, "--failed", wrong, "--queue", "mail", stopped)
 			if got := s.Must("import-v1", "--from", from, "--queue", "mail", "--dry-run"); !strings.Contains(got, "would import 1 message") ||
 				!strings.Contains(got, "would go on with an import that was begun\n") {

@@ -152,7 +152,7 @@ func TestImportRefusals(t *testing.T) {
 		"a lock": {map[string]string{"q/" + clitest.ImportLock: clitest.ImportOldLock}, []string{stopped}, clierr.ExitOperator, "v1_locked",
 			"{cmd} " + stopped + " --remove-lock " + clitest.ImportLock + " --dir {dir}", clitest.ImportLock + ", owner me, "},
 		"a record": {map[string]string{"q/.fs-safe-retirements/x.json/entry": "1"}, []string{stopped}, clierr.ExitOperator, "v1_ambiguous",
-			"ls -laR {from}/.fs-safe-retirements", ".fs-safe-retirements/x.json: it stands beside no claim\n"},
+			"ls -laR {from}/.fs-safe-retirements", ".fs-safe-retirements/x.json: it has no matching claim\n"},
 		"a bad entry": {map[string]string{"q/x.json": "{", "q/y.json": ""}, []string{stopped}, clierr.ExitUsage, "unimportable",
 			"{cmd} " + stopped + " --skip-invalid --dir {dir}", "x.json: payload at byte 1: ends inside the value: invalid payload\n"},
 		"a bad entry in a dry run": {map[string]string{"q/x.json": "{"}, []string{"--dry-run"}, clierr.ExitUsage, "unimportable",
@@ -299,7 +299,7 @@ func TestImportNext(t *testing.T) {
 		run, text string
 	}{
 		{stoppedImport(migrate.Report{Token: "t"}, queue.ErrFull), same + " --remove-lock l --dir /s", "the store is full; the import is open: make room, and the same command goes on"},
-		{&v1.Error{File: "/q", What: v1.ErrUncertain}, same + " --remove-lock l --dir /s", "call again"},
+		{&v1.Error{File: "/q", What: v1.ErrUncertain}, same + " --remove-lock l --dir /s", "repeat the call"},
 		{&v1.LinkError{Route: v1.RenameNoReplace, Errno: syscall.EINVAL}, same + " --claim-by link --remove-lock l --dir /s", "helper-unavailable"},
 		{&migrate.MarkerError{What: migrate.ErrNotClosed, Queue: "other"}, "holdfast import-v1 --from /q --queue other " + stopped + " --dir /s", "not closed"},
 		{&v1.Error{File: "x", What: v1.ErrPathMismatch}, "ls -la /q", "x: path-mismatch"},

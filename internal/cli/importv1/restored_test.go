@@ -53,14 +53,14 @@ func TestImportIntoARestoredStore(t *testing.T) {
 			remove := "rm " + from + "/.holdfast-import " + failed + "/.holdfast-import"
 			if open {
 				for _, call := range calls {
-					importNext(s, "was the store put back from an older copy?; if it was: take back what is open there, then run this again; run: "+abandon, clierr.ExitRefused, call...)
+					importNext(s, "was the store restored from an older copy?; if it was: take back what is open there, then run this again; run: "+abandon, clierr.ExitRefused, call...)
 				}
 				if got := (&clitest.Runner{T: t}).Must(strings.Fields(abandon)[1:]...); strings.Contains(got, "a later import of it goes on") || !strings.Contains(got, "closed ones are refused") {
 					t.Errorf("taken back: %q", got)
 				}
 			}
 			for _, call := range calls {
-				importNext(s, "was the store put back from an older copy?; if it was: nothing of it is in the store; remove the markers, then import again: what had been done already comes again; run: "+remove,
+				importNext(s, "was the store restored from an older copy?; if it was: nothing of it is in the store; remove the markers, then import again: what had been done already comes again; run: "+remove,
 					clierr.ExitRefused, call...)
 			}
 			s.Refused(clierr.ExitRefused, "not_closed", args...)

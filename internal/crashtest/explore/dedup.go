@@ -40,7 +40,7 @@ func (w world) fingerprint(kind string) fingerprint {
 	for _, entry := range w.journal.Entries() {
 		b = appendText(b, string(entry.State))
 		b = appendText(b, entry.Key)
-		b = appendText(b, entry.alike())
+		b = appendText(b, entry.dedupKey())
 	}
 	*buf = w.disk.AppendState(b)
 	return sha256.Sum256(*buf)
@@ -54,15 +54,15 @@ var texts = sync.Pool{New: func() any { return new([]byte) }}
 // such as closures, are never considered equal.
 type Keyer interface{ DedupKey() string }
 
-// unlike generates unique keys for incomparable values.
-var unlike atomic.Int64
+// uniqueKeys generates unique keys for incomparable values.
+var uniqueKeys atomic.Int64
 
-func (e Entry) alike() string {
+func (e Entry) dedupKey() string {
 	if a, ok := e.Value.(Keyer); ok {
 		return a.DedupKey()
 	}
 	if !printed(reflect.ValueOf(e.Value), 0) {
-		return fmt.Sprint("unlike any other: ", unlike.Add(1))
+		return fmt.Sprint("unique: ", uniqueKeys.Add(1))
 	}
 	return fmt.Sprint(e.Value)
 }

@@ -25,7 +25,7 @@ func is(value string) func(string) bool { return func(other string) bool { retur
 
 // Fingerprints match exactly when journals and disks do, including unsynced
 // changes.
-func TestAlike(t *testing.T) {
+func TestDedupKeys(t *testing.T) {
 	make := func(change func(t *testing.T, d *simfs.Disk, p *simfs.Process, j *Journal)) fingerprint {
 		d, j := simfs.NewDisk(), &Journal{}
 		d.MkdirAll("/store/objects")
@@ -72,10 +72,10 @@ func TestAlike(t *testing.T) {
 		"a link": func(_ *testing.T, d *simfs.Disk, _ *simfs.Process, _ *Journal) {
 			d.HardLink("/store/state", "/store/link")
 		},
-		"the journal":       func(_ *testing.T, _ *simfs.Disk, _ *simfs.Process, j *Journal) { j.Begin("a", nil) },
-		"the journal's key": func(_ *testing.T, _ *simfs.Disk, _ *simfs.Process, j *Journal) { j.Begin("b", nil) },
-		"what was answered": func(_ *testing.T, _ *simfs.Disk, _ *simfs.Process, j *Journal) { j.Ack("a", nil) },
-		"how the disk is":   func(_ *testing.T, d *simfs.Disk, _ *simfs.Process, _ *Journal) { d.SetReadOnly(true) },
+		"the journal":            func(_ *testing.T, _ *simfs.Disk, _ *simfs.Process, j *Journal) { j.Begin("a", nil) },
+		"the journal's key":      func(_ *testing.T, _ *simfs.Disk, _ *simfs.Process, j *Journal) { j.Begin("b", nil) },
+		"the acknowledged value": func(_ *testing.T, _ *simfs.Disk, _ *simfs.Process, j *Journal) { j.Ack("a", nil) },
+		"the disk's settings":    func(_ *testing.T, d *simfs.Disk, _ *simfs.Process, _ *Journal) { d.SetReadOnly(true) },
 		"a name that is not durable": in(func(t *testing.T, root fsguard.Dir) {
 			must(root.Create("other"))(t)
 		}),
@@ -85,32 +85,32 @@ func TestAlike(t *testing.T) {
 		"the same content, written anew": in(func(t *testing.T, root fsguard.Dir) {
 			must(must(root.OpenWrite("state"))(t).WriteAt([]byte("one"), 0))(t)
 		}),
-		"a name that no sync makes durable any more": in(func(t *testing.T, root fsguard.Dir) {
+		"a name whose sync failed": in(func(t *testing.T, root fsguard.Dir) {
 			must(root.Create("other"))(t)
 			simfs.FailSync(root)
 		}),
 	} {
 		key := make(other)
 		if before, twice := seen[key]; twice {
-			t.Errorf("%s is alike to %s", name, before)
+			t.Errorf("%s has the same key as %s", name, before)
 		}
 		seen[key] = name
 	}
 }
 
-// twin supplies its own deduplication key.
-type twin struct{ text string }
+// keyedValue supplies its own deduplication key.
+type keyedValue struct{ text string }
 
-func (twin) DedupKey() string { return "a twin" }
+func (keyedValue) DedupKey() string { return "a twin" }
 
-func TestAliker(t *testing.T) {
+func TestKeyer(t *testing.T) {
 	of := func(v any) fingerprint {
 		j := &Journal{}
 		j.Ack("a", v)
 		return world{disk: simfs.NewDisk(), journal: j}.fingerprint("image")
 	}
-	if of(twin{"one"}) != of(twin{"two"}) || of("one") == of("two") || of(errors.New("x")) == of(errors.New("y")) {
-		t.Error("a twin differs from a twin, or others do not")
+	if of(keyedValue{"one"}) != of(keyedValue{"two"}) || of("one") == of("two") || of(errors.New("x")) == of(errors.New("y")) {
+		t.Error("DedupKey does not determine the key")
 	}
 	one := 1
 	type holder struct {
@@ -128,7 +128,7 @@ func TestAliker(t *testing.T) {
 		"an error that is hidden": holder{in: errors.New("x")}, // fmt prints its address
 	} {
 		if first, again := of(v), of(v); first == again {
-			t.Errorf("%s is alike to another", name)
+			t.Errorf("%s shares its key with another value", name)
 		}
 	}
 	for name, v := range map[string]any{
@@ -142,16 +142,16 @@ func TestAliker(t *testing.T) {
 		"a map":             map[string]int{"x": 1},
 	} {
 		if first, again := of(v), of(v); first != again {
-			t.Errorf("%s is not alike to itself", name)
+			t.Errorf("%s has an unstable key", name)
 		}
 	}
 }
 
 // Deduplication must not change which failure is reported.
-func TestAlikeIsCheckedOnce(t *testing.T) {
+func TestDuplicatesAreCheckedOnce(t *testing.T) {
 	stats := Explore(t, registerScenario(""), Options{})
 	if stats.Duplicates < stats.Images/4 || stats.Checks+stats.Duplicates < stats.Images+stats.Points {
-		t.Errorf("%v: checks and what is alike are all that there is, and much is alike", stats)
+		t.Errorf("%v: want many duplicates, and every outcome checked or counted as one", stats)
 	}
 	for _, fault := range []inject.FSFault{inject.EarlyRename, inject.DropDirSync} {
 		first := finding(t, func(t testing.TB) { Explore(t, registerScenario(fault), Options{}) })
@@ -181,7 +181,7 @@ func TestExploreUncertain(t *testing.T) {
 		t.Errorf("the plan reads back as %+v, %v", plan, err)
 	}
 	if _, err := parsePlan("fail-after-12-EIO-die-x"); err == nil {
-		t.Error("a bad plan is read")
+		t.Error("an invalid plan was accepted")
 	}
 	found := finding(t, func(t testing.TB) {
 		ExploreUncertain(t, readerScenario(recoveryOnlySyncs), o, commit)

@@ -112,7 +112,7 @@ func (s Stats) String() string {
 	if s.Exhaustive {
 		kind = "exhaustive"
 	}
-	text := fmt.Sprintf("%d operations, %d points, %d images (%s), %d second crashes, %d checks, %d alike",
+	text := fmt.Sprintf("%d operations, %d points, %d images (%s), %d second crashes, %d checks, %d duplicates",
 		s.Ops, s.Points, s.Images, kind, s.Second, s.Checks, s.Duplicates)
 	if s.Missed > 0 {
 		text += fmt.Sprintf(", %d points missed", s.Missed)

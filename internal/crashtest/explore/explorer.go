@@ -150,7 +150,7 @@ func (e *explorer) point(rank int, plan string, draw *rand.Rand) error {
 		e.clean = wr.Events()
 		e.stats.Ops = wr.Ops()
 		if _, ok := lastAck(w.journal); !ok {
-			return e.finding(start, w, errors.New("an undisturbed Run acknowledged nothing"))
+			return e.finding(start, w, errors.New("a fault-free Run acknowledged nothing"))
 		}
 	} else if err := e.reached(start, w, plan, wr); err != nil || !wr.Fired() || wr.Survived() {
 		return err
@@ -188,7 +188,7 @@ func lastAck(j *Journal) (Entry, bool) {
 	return Entry{}, false
 }
 
-var errUneven = errors.New("the run is not the same every time (Options.Nondeterministic allows that)")
+var errNondeterministic = errors.New("the run is not deterministic (Options.Nondeterministic allows that)")
 
 // reached checks that the fault fired at the intended operation.
 func (e *explorer) reached(start, w world, step string, wr *faultfs.Wrapper) error {
@@ -199,12 +199,12 @@ func (e *explorer) reached(start, w world, step string, wr *faultfs.Wrapper) err
 		return nil
 	}
 	if !wr.Fired() {
-		return e.finding(start, w, errUneven)
+		return e.finding(start, w, errNondeterministic)
 	}
 	plan, _ := parsePlan(step) // already validated by play
 	for i, event := range wr.Events() {
 		if i < len(e.clean) && event.Op != e.clean[i].Op {
-			return e.finding(start, w, fmt.Errorf("%w: undisturbed it went on with%v", errUneven, e.clean[i]))
+			return e.finding(start, w, fmt.Errorf("%w: the fault-free run continued with%v", errNondeterministic, e.clean[i]))
 		}
 		if event.N == plan.N {
 			break

@@ -241,7 +241,7 @@ func scenario(fault inject.FSFault, goOn bool) Scenario {
 			}
 			v, err := increment(r, j)
 			if err == nil && v != r.value {
-				t.Fatalf("increment answers %d, register holds %d", v, r.value)
+				t.Fatalf("increment returned %d, register holds %d", v, r.value)
 			}
 			return err
 		},

@@ -42,7 +42,7 @@ func (e *explorer) replay(text string) {
 	e.t.Helper()
 	rest, mine := strings.CutPrefix(text, e.s.Name+" ")
 	if !mine {
-		e.t.Logf("scenario %s: left out, CRASHTEST_REPLAY is of another", e.s.Name)
+		e.t.Logf("scenario %s: skipped, CRASHTEST_REPLAY names another", e.s.Name)
 		return
 	}
 	w := world{disk: e.start, journal: &Journal{}}

@@ -22,7 +22,7 @@ import (
 )
 
 // The right register passes every kind of exploration.
-func TestRightRegisterPasses(t *testing.T) {
+func TestCorrectRegisterPasses(t *testing.T) {
 	o := Options{SecondCrash: 8}
 	crash := Explore(t, registerScenario(""), o)
 	if crash.Ops < 25 || crash.Points != 2*crash.Ops+1 || crash.Images < crash.Points || crash.Second == 0 {
@@ -80,7 +80,7 @@ func TestExplorerDetectsFaults(t *testing.T) {
 			}
 			for _, part := range []string{"\nreplay:\n", "CRASHTEST_REPLAY='register ", "\nseed: ", "\noperations of Run, ", "\nthe disk before"} {
 				if !strings.Contains(found, part) {
-					t.Errorf("the finding does not say %q:\n%s", part, found)
+					t.Errorf("the finding does not contain %q:\n%s", part, found)
 				}
 			}
 		})
@@ -95,7 +95,7 @@ func TestFaultsHideFromWeakerExplorations(t *testing.T) {
 }
 
 // On a forgiving disk a repeated sync is as good as the first.
-func TestForgivingDisk(t *testing.T) {
+func TestRetryableSync(t *testing.T) {
 	s := readerScenario(recoveryOnlySyncs)
 	s.Setup = func(t testing.TB, d *simfs.Disk) {
 		setUpRegister(t, d)
@@ -134,9 +134,9 @@ func TestBadScenarios(t *testing.T) {
 	t.Cleanup(func() { close(over) })
 	var calls atomic.Int64
 	for _, c := range []struct {
-		name  string
-		spoil func(*Scenario)
-		want  string
+		name    string
+		corrupt func(*Scenario)
+		want    string
 	}{
 		{"nothing acknowledged", func(s *Scenario) { s.Run = func(fsguard.FS, *Journal) {} }, "acknowledged nothing"},
 		{"hangs", func(s *Scenario) { s.Run = func(fsguard.FS, *Journal) { <-over } }, "did not return within"},
@@ -148,7 +148,7 @@ func TestBadScenarios(t *testing.T) {
 				}
 				right.Run(fs, j)
 			}
-		}, "not the same every time"},
+		}, "not deterministic"},
 		{"diverging", func(s *Scenario) {
 			s.Run = func(fs fsguard.FS, j *Journal) {
 				if calls.Add(1) > 1 {
@@ -156,7 +156,7 @@ func TestBadScenarios(t *testing.T) {
 				}
 				right.Run(fs, j)
 			}
-		}, "undisturbed it went on with"},
+		}, "the fault-free run continued with"},
 		{"check fails", func(s *Scenario) {
 			s.Check = func(t testing.TB, _ fsguard.FS, _ *Journal) error { t.Errorf("no good"); return nil }
 		}, "no good"},
@@ -170,7 +170,7 @@ func TestBadScenarios(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := right
 			calls.Store(0)
-			c.spoil(&s)
+			c.corrupt(&s)
 			var o Options
 			if c.name == "hangs" {
 				o.Timeout = 200 * time.Millisecond
@@ -184,7 +184,7 @@ func TestBadScenarios(t *testing.T) {
 }
 
 // Nondeterministic allows a Run that is sometimes shorter.
-func TestUnevenIsCounted(t *testing.T) {
+func TestMissedPointsAreCounted(t *testing.T) {
 	s := registerScenario("")
 	run := s.Run
 	var calls atomic.Int64
@@ -235,7 +235,7 @@ func TestStopFreesWaitingGoroutines(t *testing.T) {
 }
 
 // The set-up is durable, and its processes are gone, whatever it did.
-func TestSetupIsSettled(t *testing.T) {
+func TestSetupIsDurable(t *testing.T) {
 	s := registerScenario("")
 	s.Setup = func(t testing.TB, d *simfs.Disk) {
 		setUpRegister(t, d)
@@ -284,7 +284,7 @@ func TestDeadProcessAcknowledgesNothing(t *testing.T) {
 }
 
 // A crash falls between the steps of WriteFile too.
-func TestWriteFileIsSpelledOut(t *testing.T) {
+func TestWriteFileIsSplit(t *testing.T) {
 	s := registerScenario("")
 	s.Run = func(fs fsguard.FS, j *Journal) {
 		dir, err := fs.OpenRoot("/store")

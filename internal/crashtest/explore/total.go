@@ -81,7 +81,7 @@ func printExplored(w io.Writer, list []Total, verbose bool) {
 func Table(list []Total) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "test\tscenario\toperations\tcrash points\timages\t\tsecond crashes\terror points\timages\tchecks\talike\tmissed\t")
+	fmt.Fprintln(w, "test\tscenario\toperations\tcrash points\timages\t\tsecond crashes\terror points\timages\tchecks\tduplicates\tmissed\t")
 	var sum Total
 	names := map[string]bool{}
 	for _, t := range list {

@@ -60,7 +60,7 @@ func TestTable(t *testing.T) {
 		{Test: "TestB", Name: "b", Errors: Stats{Ops: 2, Points: 1, Images: 1}},
 	}))
 	want := []string{
-		"test scenario operations crash points images second crashes error points images checks alike missed",
+		"test scenario operations crash points images second crashes error points images checks duplicates missed",
 		"TestA a 3 7 20 all 0 0 0 9 4 0",
 		"TestB a 6 9 30 sampled 2 11 40 9 5 3",
 		"TestB b 2 0 0 - 0 1 1 0 0 0",
@@ -114,7 +114,7 @@ func TestUncertainPoints(t *testing.T) {
 		}
 	}
 	if stats := ExploreUncertain(t, s, o, commit); stats.Points != met || met < 5 || met > len(plans) {
-		t.Errorf("%v; %d of %d plans and the undisturbed run came to their points", stats, met, len(plans))
+		t.Errorf("%v; %d of %d plans and the fault-free run reached their points", stats, met, len(plans))
 	}
 }
 

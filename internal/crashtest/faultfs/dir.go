@@ -87,14 +87,14 @@ func (d *faultDir) OpenWrite(name string) (fsguard.File, error) {
 
 func (d *faultDir) WriteFile(name string, data []byte) error {
 	return d.at(fsguard.OpWriteFile, name, func() error {
-		if d.w.spells() {
+		if d.w.splitsWrites() {
 			return simfs.WriteFile(d, name, data)
 		}
 		return d.dir.WriteFile(name, data)
 	})
 }
 
-func (w *Wrapper) spells() bool {
+func (w *Wrapper) splitsWrites() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.plan.SplitWrites

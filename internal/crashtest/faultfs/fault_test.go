@@ -77,7 +77,7 @@ func dupOnce(b bench) error {
 	case err == nil:
 		return dup.Close()
 	case dup != nil:
-		return fmt.Errorf("a duplicate beside %v", err)
+		return fmt.Errorf("got both a duplicate and %v", err)
 	}
 	return err
 }
@@ -156,8 +156,8 @@ func TestEveryOpCanFail(t *testing.T) {
 	}
 }
 
-// look prints everything that operations can change.
-func look(t *testing.T, d *simfs.Disk, p *simfs.Process) string {
+// visibleState prints everything that operations can change.
+func visibleState(t *testing.T, d *simfs.Disk, p *simfs.Process) string {
 	t.Helper()
 	images, _ := d.CountImages(1<<20, 0)
 	text := fmt.Sprintf("%s%d images, %d open", d.Tree(), images, p.Open())
@@ -180,12 +180,12 @@ func TestBeforeAndAfter(t *testing.T) {
 				p := d.Process()
 				b := newBench(t, p, "/store")
 				if op == "" {
-					return look(t, d, p)
+					return visibleState(t, d, p)
 				}
 				plan.Reads = true
 				b.w.Arm(plan)
 				_ = drivers[op](b)
-				return look(t, d, p)
+				return visibleState(t, d, p)
 			}
 			saved := op
 			op = ""
@@ -193,7 +193,7 @@ func TestBeforeAndAfter(t *testing.T) {
 			op = saved
 			done := result(Plan{})
 			if Mutates(op) && done == untouched {
-				t.Fatalf("%s changes nothing that look sees:\n%s", op, done)
+				t.Fatalf("%s has no visible effect:\n%s", op, done)
 			}
 			at, after := result(FailAt(1, syscall.EIO)), result(FailAfter(1, syscall.EIO))
 			stopBefore, stopAfter := result(StopBefore(1)), result(StopAfter(1))
@@ -279,7 +279,7 @@ func TestFailAlwaysFrom(t *testing.T) {
 	must(b.dir.Lstat("one"))(t) // reads are not numbered here
 }
 
-func TestSpelledWriteFile(t *testing.T) {
+func TestSplitWrites(t *testing.T) {
 	want := []string{"writefile new", "create .new1", "write .new1", "sync .new1", "close .new1", "rename new from .new1"}
 	for n := 0; n <= len(want); n++ {
 		d, p, _ := store(t)
@@ -314,7 +314,7 @@ func TestViolations(t *testing.T) {
 		do   func(b bench)
 		want []string
 	}{
-		{"all is well", Plan{}, func(b bench) { b.file.Sync(); b.file.Sync(); b.dir.Sync(); b.file.Close() }, nil},
+		{"no violation", Plan{}, func(b bench) { b.file.Sync(); b.file.Sync(); b.dir.Sync(); b.file.Close() }, nil},
 		{"sync again", FailAt(1, syscall.EIO), func(b bench) { b.file.Sync(); b.file.Sync() },
 			[]string{"sync f (operation 2) on a description whose sync had failed"}},
 		{"sync again in a group", FailAfter(1, syscall.EIO), func(b bench) { b.dir.Sync(); b.w.SyncAll(b.file, b.dir) },

@@ -10,7 +10,7 @@ import (
 )
 
 // Moments of one point are the same, and those of two processes are not.
-func TestMoment(t *testing.T) {
+func TestSeed(t *testing.T) {
 	d := simfs.NewDisk()
 	d.MkdirAll("/store")
 	moment := func(d *simfs.Disk) (list [2][2]uint64) {
@@ -32,9 +32,9 @@ func TestMoment(t *testing.T) {
 		t.Errorf("%v before and after a change", a)
 	}
 	if _, ok := Seed(d.Process()); ok {
-		t.Error("a bare process has one")
+		t.Error("an unwrapped process has a seed")
 	}
 	if _, ok := Seed(Wrap(fsguard.OS(), Plan{})); ok {
-		t.Error("the real filesystem has one")
+		t.Error("the real filesystem has a seed")
 	}
 }

@@ -33,11 +33,11 @@ const opPause fsguard.Op = "pause"
 
 // A turn is an operation waiting for the scheduler.
 type turn struct {
-	op    fsguard.Op
-	path  string
-	n     int         // arrival order
-	ready func() bool // nil: always
-	told  chan verdict
+	op     fsguard.Op
+	path   string
+	n      int         // arrival order
+	ready  func() bool // nil: always
+	resume chan verdict
 }
 
 func (t *turn) String() string { return fmt.Sprintf("%s %s", t.op, t.path) }
@@ -85,10 +85,10 @@ func (c *Client) pass(op fsguard.Op, path string, ready func() bool, do func() e
 		return do()
 	}
 	c.arrived++
-	t := &turn{op: op, path: path, n: c.arrived, ready: ready, told: make(chan verdict)}
+	t := &turn{op: op, path: path, n: c.arrived, ready: ready, resume: make(chan verdict)}
 	c.turns = append(c.turns, t)
 	c.mu.Unlock()
-	switch <-t.told {
+	switch <-t.resume {
 	case dies:
 		return killed
 	case passLast:
@@ -117,7 +117,7 @@ func (c *Client) let(t *turn, v verdict) {
 	c.mu.Lock()
 	c.turns = slices.DeleteFunc(c.turns, func(x *turn) bool { return x == t })
 	c.mu.Unlock()
-	t.told <- v
+	t.resume <- v
 }
 
 // die kills the client and fails its waiting operations.
@@ -129,6 +129,6 @@ func (c *Client) die() {
 	c.turns = nil
 	c.mu.Unlock()
 	for _, t := range turns {
-		t.told <- dies
+		t.resume <- dies
 	}
 }

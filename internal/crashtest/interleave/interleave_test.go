@@ -14,7 +14,7 @@ import (
 )
 
 // The correct protocol passes every schedule, kill and power loss.
-func TestInterleaveRightToyPasses(t *testing.T) {
+func TestCorrectProgramPasses(t *testing.T) {
 	two := Interleave(t, toyInterleaving("", 2, 1), Options{MaxSchedules: 40, Random: 10, Kills: 1, PowerCuts: 1})
 	if len(two.Schedules) != 2 || two.Schedules[0] != 2 || two.Schedules[1] != 40 || two.Possible[1] <= 40 || two.Random != 10 {
 		t.Errorf("schedules: %v", two)
@@ -24,7 +24,7 @@ func TestInterleaveRightToyPasses(t *testing.T) {
 	}
 	three := Interleave(t, toyInterleaving("", 3, 1), Options{Preemptions: -1, Random: -1, Kills: -1, PowerCuts: -1})
 	if len(three.Schedules) != 1 || three.Schedules[0] < 6 || three.Possible[0] != three.Schedules[0] {
-		t.Errorf("three clients that wait for one another go on in every order: %v", three)
+		t.Errorf("want every order of three contending clients: %v", three)
 	}
 }
 
@@ -42,9 +42,9 @@ func TestInterleaveDetectsFaults(t *testing.T) {
 		o     Options
 		want  string // a pattern of the finding
 	}{
-		{inject.NoLock, none, `toy: \d+:[ab].*(answered twice|want both|no such file)`},
-		{inject.NoLock, random, `toy: \d+:[ab].*(answered twice|want both|no such file)`},
-		{inject.NoUnlock, none, `toy: usual: nobody can go on: b waits in lock turn`},
+		{inject.NoLock, none, `toy: \d+:[ab].*(returned twice|want both|no such file)`},
+		{inject.NoLock, random, `toy: \d+:[ab].*(returned twice|want both|no such file)`},
+		{inject.NoUnlock, none, `toy: usual: deadlock: b waits in lock turn`},
 		{noRecovery, kills, `kill-[ab]-(before|after)-\d+: left \d, right \d, want both`},
 		{inject.DropDirSync, losses, `off-at-(\d+|end) image=.*want both from`},
 		{inject.DropDirSync, after, `kill-[ab]-(before|after)-\d+ off-at-end image=.*want both from`},
@@ -60,7 +60,7 @@ func TestInterleaveDetectsFaults(t *testing.T) {
 			if !regexp.MustCompile(c.want).MatchString(first) {
 				t.Fatalf("found %q, want %s", first, c.want)
 			}
-			for _, part := range []string{"\nreplay:\n", "\nseed: ", "\nthe steps:\n", "\noperations of b:\n", "\nthe disk in the end"} {
+			for _, part := range []string{"\nreplay:\n", "\nseed: ", "\nthe steps:\n", "\noperations of b:\n", "\nthe final disk"} {
 				if !strings.Contains(found, part) {
 					t.Errorf("the finding does not say %q:\n%s", part, found)
 				}
@@ -73,8 +73,8 @@ func TestInterleaveDetectsFaults(t *testing.T) {
 			if _, again := interleave(t, s, c.o); again == nil || again.Error() != found {
 				t.Errorf("the replay says\n%v\nthe exploration said\n%s", again, found)
 			}
-			if _, err := interleave(t, toyInterleaving("", 2, 1), c.o); err != nil && !errors.Is(err, errMisfit) {
-				t.Errorf("the right one, replayed: %v", err)
+			if _, err := interleave(t, toyInterleaving("", 2, 1), c.o); err != nil && !errors.Is(err, errScheduleMismatch) {
+				t.Errorf("replay of the correct program: %v", err)
 			}
 		})
 	}
@@ -130,7 +130,7 @@ func TestInterleaveBadPrograms(t *testing.T) {
 					return nil
 				}
 			}
-		}, "no end after"},
+		}, "still running after"},
 		{"differs", func(c *Client, times int) error {
 			for range max(1, 4-times) {
 				if err := c.Pause("again"); err != nil {
@@ -138,7 +138,7 @@ func TestInterleaveBadPrograms(t *testing.T) {
 				}
 			}
 			return nil
-		}, errMisfit.Error()},
+		}, errScheduleMismatch.Error()},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			times := 0

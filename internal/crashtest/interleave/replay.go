@@ -17,11 +17,11 @@ func (x *interleaver) finding(r *run, s schedule, d *simfs.Disk, err error) erro
 	fmt.Fprintf(&b, "replay:\n  %s\n", report.ReplayCommand(x.t, x.s.Name, s.String()))
 	fmt.Fprintf(&b, "seed: %d\n", x.o.Seed)
 	report.Section(&b, "the power loss", d.Describe())
-	report.Section(&b, "the steps", r.story())
+	report.Section(&b, "the steps", r.describeSteps())
 	for _, c := range r.clients {
 		report.Section(&b, "operations of "+c.name, report.Tail(c.FS.Trace(), 80))
 	}
-	report.Section(&b, "the disk in the end", d.Tree())
+	report.Section(&b, "the final disk", d.Tree())
 	return &report.Error{Text: b.String(), Err: err}
 }
 
@@ -29,7 +29,7 @@ func (x *interleaver) finding(r *run, s schedule, d *simfs.Disk, err error) erro
 func (x *interleaver) replay(text string) error {
 	rest, mine := strings.CutPrefix(text, x.s.Name+" ")
 	if !mine {
-		x.t.Logf("interleaving %s: left out, CRASHTEST_REPLAY is of another", x.s.Name)
+		x.t.Logf("interleaving %s: skipped, CRASHTEST_REPLAY names another", x.s.Name)
 		return nil
 	}
 	s, err := parseSchedule(rest)
@@ -52,7 +52,7 @@ func (x *interleaver) replay(text string) error {
 		}
 	}
 	if err == nil {
-		x.t.Logf("interleaving %s: replayed without a finding: %s\n%s", x.s.Name, s, r.story())
+		x.t.Logf("interleaving %s: replayed without a finding: %s\n%s", x.s.Name, s, r.describeSteps())
 	}
 	return err
 }

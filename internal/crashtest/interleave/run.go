@@ -52,8 +52,8 @@ type run struct {
 	err   error // the failure, if any
 }
 
-// errMisfit means that a run diverged from its schedule.
-var errMisfit = errors.New("the schedule does not fit: the run is not the same every time")
+// errScheduleMismatch means that a run diverged from its schedule.
+var errScheduleMismatch = errors.New("the schedule does not fit: the run is not deterministic")
 
 // stage runs a Play on a copy of start, with choose picking each step.
 func stage(t *testing.T, s Interleaving, start *simfs.Disk, plan schedule, choose chooser, cuts bool) *run {
@@ -123,9 +123,9 @@ func (r *run) schedule(plan schedule, choose chooser, cuts bool) error {
 		case len(active) == 0:
 			return nil
 		case len(options) == 0:
-			return fmt.Errorf("nobody can go on: %s", r.waits())
+			return fmt.Errorf("deadlock: %s", r.waits())
 		case n == maxSteps:
-			return fmt.Errorf("no end after %d steps: %s", n, r.waits())
+			return fmt.Errorf("still running after %d steps: %s", n, r.waits())
 		}
 		if cuts {
 			r.cuts = append(r.cuts, cut{n, r.disk.Clone(), r.play.Cut()})
@@ -134,7 +134,7 @@ func (r *run) schedule(plan schedule, choose chooser, cuts bool) error {
 		next, ok := choose(n, options, usual, free)
 		if !ok {
 			if plan.kill == nil || kill != nil {
-				return fmt.Errorf("step %d: %w", n, errMisfit)
+				return fmt.Errorf("step %d: %w", n, errScheduleMismatch)
 			}
 			next = usual // runs may diverge after a kill
 		}
@@ -210,8 +210,8 @@ func (r *run) waits() string {
 	return b.String()
 }
 
-// story lists the steps.
-func (r *run) story() string {
+// describeSteps lists the steps.
+func (r *run) describeSteps() string {
 	var b strings.Builder
 	for n, s := range r.steps {
 		fmt.Fprintf(&b, "%4d %s %s\n", n, r.clients[s.client].name, s.what)

@@ -105,7 +105,7 @@ func (x *interleaver) run(s schedule, choose chooser, cuts bool) *run {
 	x.stats.Steps += len(r.steps)
 	for n, was := range s.like {
 		if r.err == nil && (n >= len(r.steps) || r.steps[n].choice != was.choice || r.steps[n].what != was.what) {
-			r.err = fmt.Errorf("step %d: %w", n, errMisfit)
+			r.err = fmt.Errorf("step %d: %w", n, errScheduleMismatch)
 		}
 	}
 	return r

@@ -136,13 +136,13 @@ type toyPlay struct {
 	mu          sync.Mutex
 	toys        []*toy
 	acked, open int
-	answers     map[int]bool // sums
+	returned    map[int]bool // sums
 }
 
 func toyInterleaving(fault inject.FSFault, clients, times int) Interleaving {
 	return Interleaving{
 		Name: "toy", Clients: clients, Setup: setUpToy,
-		Begin: func() Play { return &toyPlay{fault: fault, times: times, answers: map[int]bool{}} },
+		Begin: func() Play { return &toyPlay{fault: fault, times: times, returned: map[int]bool{}} },
 	}
 }
 
@@ -168,9 +168,9 @@ func (p *toyPlay) Run(c *Client) error {
 			return err
 		}
 		again := false
-		p.count(func() { p.acked, p.open, again = p.acked+1, p.open-1, p.answers[sum]; p.answers[sum] = true })
+		p.count(func() { p.acked, p.open, again = p.acked+1, p.open-1, p.returned[sum]; p.returned[sum] = true })
 		if again {
-			return fmt.Errorf("the sum %d was answered twice", sum)
+			return fmt.Errorf("the sum %d was returned twice", sum)
 		}
 	}
 	return nil

@@ -35,10 +35,10 @@ func TestHoldersStay(t *testing.T) {
 		{"a namespace without one", map[string]string{"8": space}, 1},
 		{"more than it needs", map[string]string{"6": space, "7": space + "/holders/x", "8": space, "9": space}, 1},
 		{"another file", map[string]string{"7": space + "/holders/x", "8": space + "/state.json"}, 1},
-		{"what the runtime waits with", map[string]string{"4": "anon_inode:[eventpoll]", "5": "anon_inode:[eventfd]"}, 0},
+		{"the runtime's poller", map[string]string{"4": "anon_inode:[eventpoll]", "5": "anon_inode:[eventfd]"}, 0},
 		{"a watch", map[string]string{"4": "anon_inode:inotify"}, 1},
-		{"what was open", map[string]string{"1": "/dev/null"}, 0},
-		{"a number used again", map[string]string{"1": "/data/x"}, 1},
+		{"already open", map[string]string{"1": "/dev/null"}, 0},
+		{"a reused descriptor number", map[string]string{"1": "/data/x"}, 1},
 	} {
 		if got := since(map[string]string{"1": "/dev/null"}, c.after); len(got) != c.want {
 			t.Errorf("%s: left %q, want %d", c.name, got, c.want)

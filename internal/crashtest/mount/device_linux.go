@@ -95,7 +95,7 @@ func (d *Device) unmounted() {
 	d.t.Helper()
 	if d.Kind.Type == Btrfs.Type {
 		if err := forget(d.loop.Name()); err != nil {
-			d.t.Errorf("btrfs does not forget the device: %v", err)
+			d.t.Errorf("unregistering the btrfs device: %v", err)
 		}
 	}
 	if err := d.loop.Close(); err != nil {

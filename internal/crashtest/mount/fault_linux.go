@@ -73,7 +73,7 @@ func (d *Device) ExhaustBacking() error {
 }
 
 // RestoreBacking undoes ExhaustBacking.
-func (d *Device) RestoreBacking() error { return d.p.resize(placeBytes) }
+func (d *Device) RestoreBacking() error { return d.p.resize(workspaceBytes) }
 
 func (p *Workspace) resize(bytes int64) error {
 	return unix.Mount("", p.dir, "", unix.MS_REMOUNT, fmt.Sprintf("size=%d", bytes))
@@ -104,7 +104,7 @@ func (d *Device) journalEnd() (int64, error) {
 	blocks := sb[journal:]
 	n, depth := le.Uint16(blocks[2:]), le.Uint16(blocks[6:])
 	if le.Uint16(blocks) != magic || n == 0 || n > most || depth != 0 {
-		return 0, fmt.Errorf("the journal's place is not told as it should be: %x", blocks[:68])
+		return 0, fmt.Errorf("unexpected journal extent header: %x", blocks[:68])
 	}
 	end := int64(0)
 	for i := range int(n) {

@@ -70,7 +70,7 @@ func ended(name, out string, err error) error {
 			}
 		}
 	}
-	return fmt.Errorf("%s did not come to its end there", name)
+	return fmt.Errorf("%s did not finish in the child process", name)
 }
 
 // partOf returns a -test.run pattern for name that keeps this run's subtest

@@ -27,9 +27,9 @@ func TestNeedKind(t *testing.T) {
 		{"there", Kind{Type: "proc"}, "1", "", ""},
 		{"lacking", lacking, "", "skipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
 		// A real test would stop at Fatalf.
-		{"lacking, nothing may be left out", lacking, "1", "failed: may not be skipped here: this kernel has no nosuchfs\nskipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
-		{"lacking and optional", optional(lacking), "1", "skipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
-		{"unable and optional", optional(unable), "1", "skipped: this kernel's proc cannot do it: stat /proc/no such file: no such file or directory\n", ""},
+		{"missing and required", lacking, "1", "failed: may not be skipped here: this kernel has no nosuchfs\nskipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
+		{"missing and optional", optional(lacking), "1", "skipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
+		{"unsupported and optional", optional(unable), "1", "skipped: this kernel's proc cannot do it: stat /proc/no such file: no such file or directory\n", ""},
 		{"unable", unable, "", "skipped: this kernel's proc cannot do it: stat /proc/no such file: no such file or directory\n", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -26,7 +26,7 @@ func attach(image, node string) (*os.File, error) {
 	for {
 		n, err := unix.IoctlRetInt(int(ctl.Fd()), unix.LOOP_CTL_GET_FREE)
 		if err != nil {
-			return nil, fmt.Errorf("no free one: %w", err)
+			return nil, fmt.Errorf("no free loop device: %w", err)
 		}
 		if err := unix.Mknod(node, unix.S_IFBLK|0o600, int(unix.Mkdev(loopMajor, uint32(n)))); err != nil {
 			return nil, err

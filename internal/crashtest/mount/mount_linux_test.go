@@ -14,8 +14,8 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-// alone is Isolate for tests that run only with HOLDFAST_REQUIRE_ALL=1.
-func alone(t *testing.T) bool {
+// isolate is Isolate for tests that run only with HOLDFAST_REQUIRE_ALL=1.
+func isolate(t *testing.T) bool {
 	t.Helper()
 	if !testrun.Thorough() {
 		t.Skip("mounts filesystems: runs under HOLDFAST_REQUIRE_ALL=1, as root")
@@ -83,7 +83,7 @@ func inUse(t *testing.T) (found []string) {
 
 // Each kind is what it says, holds files, and leaves nothing behind.
 func TestKinds(t *testing.T) {
-	if !alone(t) {
+	if !isolate(t) {
 		return
 	}
 	for _, k := range []Kind{Ext4, Writeback, XFS, Btrfs, F2FS, Overlay, Tmpfs, CaseFold} {
@@ -108,7 +108,7 @@ func TestKinds(t *testing.T) {
 
 // A copy must contain only synced data, or it could not reveal a missing sync.
 func TestCopyIsAPowerCut(t *testing.T) {
-	if !alone(t) {
+	if !isolate(t) {
 		return
 	}
 	for _, k := range []Kind{Ext4, Writeback, XFS, Btrfs} {
@@ -152,7 +152,7 @@ func TestCopyIsAPowerCut(t *testing.T) {
 
 // Break makes sync fail, and Repair restores the device.
 func TestBreak(t *testing.T) {
-	if !alone(t) {
+	if !isolate(t) {
 		return
 	}
 	for _, k := range []Kind{Ext4, Writeback, XFS, Btrfs} {
@@ -173,15 +173,15 @@ func TestBreak(t *testing.T) {
 			m.Unmount()
 			m = cut.Mount()
 			if !holds(m.Dir + "/synced") {
-				t.Error("what was synced is lost")
+				t.Error("synced data was lost")
 			}
 		})
 	}
 }
 
 // ExhaustBacking makes sync fail but leaves the filesystem usable.
-func TestStarve(t *testing.T) {
-	if !alone(t) {
+func TestExhaustBacking(t *testing.T) {
+	if !isolate(t) {
 		return
 	}
 	d := NewWorkspace(t).Format(Ext4)
@@ -200,14 +200,14 @@ func TestStarve(t *testing.T) {
 	m.Unmount()
 	m = d.Mount()
 	if !holds(m.Dir+"/synced") || !holds(m.Dir+"/later") {
-		t.Error("what was synced is lost")
+		t.Error("synced data was lost")
 	}
 }
 
 // A filesystem that was shut down or aborted refuses writes, and what it had not written
 // by then is lost.
 func TestShutdownAndAbort(t *testing.T) {
-	if !alone(t) {
+	if !isolate(t) {
 		return
 	}
 	for _, tt := range []struct {
@@ -241,7 +241,7 @@ func TestShutdownAndAbort(t *testing.T) {
 
 // While a file is open for writing, a filesystem does not become read-only.
 func TestReadOnly(t *testing.T) {
-	if !alone(t) {
+	if !isolate(t) {
 		return
 	}
 	m := NewWorkspace(t).Mount(Ext4)
@@ -273,7 +273,7 @@ func TestNothingIsLeft(t *testing.T) {
 		}
 		switch how {
 		case "fail":
-			t.Fatal("failed as it was told")
+			t.Fatal("failed on purpose")
 		case "busy":
 			// Open until the process ends.
 			if _, err := os.Open(m.Dir + "/a"); err != nil {
@@ -291,15 +291,15 @@ func TestNothingIsLeft(t *testing.T) {
 		t.Skip("mounts filesystems: runs under HOLDFAST_REQUIRE_ALL=1, as root")
 	}
 	Need(t)
-	for how, says := range map[string]string{
-		"fail":  "failed as it was told",
+	for how, wantText := range map[string]string{
+		"fail":  "failed on purpose",
 		"busy":  "left open: ",
 		"die":   "signal: killed",
-		"leave": "TestNothingIsLeft did not come to its end there",
+		"leave": "TestNothingIsLeft did not finish in the child process",
 	} {
 		out := failing(t, dieEnv+"="+how)
-		if !strings.Contains(out, says) || !strings.Contains(out, "--- FAIL: TestNothingIsLeft (") {
-			t.Errorf("%s: got\n%s\nwant %q", how, out, says)
+		if !strings.Contains(out, wantText) || !strings.Contains(out, "--- FAIL: TestNothingIsLeft (") {
+			t.Errorf("%s: got\n%s\nwant %q", how, out, wantText)
 		}
 		if left := inUse(t); len(left) > 0 {
 			t.Errorf("%s leaves %q", how, left)

@@ -18,14 +18,14 @@ type Workspace struct {
 	n   int
 }
 
-// placeBytes limits the total size of a Workspace.
-const placeBytes = 1 << 30
+// workspaceBytes limits the total size of a Workspace.
+const workspaceBytes = 1 << 30
 
 // NewWorkspace creates a Workspace whose mounts are removed when the test ends.
 func NewWorkspace(t testing.TB) *Workspace {
 	t.Helper()
 	p := &Workspace{t: t, dir: t.TempDir()}
-	p.mount("images", p.dir, "tmpfs", 0, fmt.Sprintf("mode=700,size=%d", placeBytes))
+	p.mount("images", p.dir, "tmpfs", 0, fmt.Sprintf("mode=700,size=%d", workspaceBytes))
 	return p
 }
 

@@ -54,8 +54,8 @@ func TestProcess(t *testing.T) {
 
 func TestExitCode(t *testing.T) {
 	for role, want := range map[string]struct {
-		code int
-		says string
+		code     int
+		wantText string
 	}{
 		"fail": {1, "role fail: a bad day\n"},
 		"none": {2, "no role \"none\"\n"},
@@ -65,8 +65,8 @@ func TestExitCode(t *testing.T) {
 			cmd.Stderr = nil
 			out, err := cmd.CombinedOutput()
 			var exit *exec.ExitError
-			if !errors.As(err, &exit) || exit.ExitCode() != want.code || string(out) != want.says {
-				t.Errorf("got %v, %q, want exit %d, %q", err, out, want.code, want.says)
+			if !errors.As(err, &exit) || exit.ExitCode() != want.code || string(out) != want.wantText {
+				t.Errorf("got %v, %q, want exit %d, %q", err, out, want.code, want.wantText)
 			}
 			if got := KilledBy(err); got != 0 {
 				t.Errorf("killed by %v, want no signal", got)

@@ -6,7 +6,7 @@ import (
 )
 
 // The allowlists are sorted and contain only known calls that no device traps.
-func TestAdmittedCalls(t *testing.T) {
+func TestAllowedCalls(t *testing.T) {
 	for _, arch := range []struct{ goarch, name string }{{"amd64", "x86_64"}, {"arm64", "aarch64"}} {
 		t.Run(arch.goarch, func(t *testing.T) {
 			calls := Allowed(arch.goarch)
@@ -28,7 +28,7 @@ func TestAdmittedCalls(t *testing.T) {
 			}
 			for _, call := range append(Android, "renameat2", "memfd_create", "copy_file_range", "userfaultfd", "mount", "setuid", "chroot", "reboot") {
 				if slices.Contains(calls, call) {
-					t.Errorf("%s is admitted, which not every device does", call)
+					t.Errorf("%s is allowed, but some devices forbid it", call)
 				}
 			}
 		})
@@ -46,6 +46,6 @@ func TestAdmittedCalls(t *testing.T) {
 		t.Errorf("of arm64's %d calls amd64 has %d", len(Allowed("arm64")), got)
 	}
 	if got := Allowed("riscv64"); len(got) != 0 {
-		t.Errorf("of riscv64 nothing is known: %q", got)
+		t.Errorf("got calls for the unknown riscv64: %q", got)
 	}
 }

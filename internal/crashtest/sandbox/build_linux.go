@@ -19,12 +19,12 @@ type Launcher struct{ goTool, path string }
 func NewLauncher(t *testing.T) *Launcher {
 	t.Helper()
 	if testrun.RaceDetector() || !testrun.Thorough() {
-		t.Skip("builds this package anew: runs under HOLDFAST_REQUIRE_ALL=1, without the race detector")
+		t.Skip("rebuilds this package: runs under HOLDFAST_REQUIRE_ALL=1, without the race detector")
 	}
 	Need(t)
 	goTool, err := exec.LookPath("go")
 	if err != nil {
-		testrun.Skip(t, "no go command here to build without cgo with")
+		testrun.Skip(t, "needs the go command to build without cgo")
 	}
 	l := &Launcher{goTool: goTool}
 	l.path = l.Build(t, "example.com/holdfast/internal/crashtest/sandbox/confine")

@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// notAdmitted lists forbidden, newer and legacy x86-64 calls outside the
+// forbiddenCalls lists forbidden, newer and legacy x86-64 calls outside the
 // allowlist.
-var notAdmitted = slices.Concat(Android, []string{
+var forbiddenCalls = slices.Concat(Android, []string{
 	"renameat2", "memfd_create", "copy_file_range", "preadv2", "open", "readlink", "mount", "setuid", "chroot", "reboot", "mseal",
 	"stat", "lstat", "access", "rename", "unlink", "mkdir", "link", "symlink", "pipe", "dup2", "fork", "epoll_wait",
 })
@@ -24,14 +24,14 @@ func TestConfine(t *testing.T) {
 		out, err := l.Command(t, how, l.path, "make", call).CombinedOutput()
 		return Trapped(string(out), err), string(out), err
 	}
-	for how, calls := range map[Confinement][]string{AsApp: notAdmitted, AsAppWithoutLinks: append(slices.Clone(notAdmitted), Links...)} {
+	for how, calls := range map[Confinement][]string{AsApp: forbiddenCalls, AsAppWithoutLinks: append(slices.Clone(forbiddenCalls), Links...)} {
 		for _, call := range Known(calls) {
 			if trapped, text, err := made(t, how, call); trapped != call {
 				t.Errorf("%s under %s: trapped %q, %v\n%s", call, how, trapped, err, text)
 			}
 		}
 	}
-	if got := len(Known(notAdmitted)); got < 20 {
+	if got := len(Known(forbiddenCalls)); got < 20 {
 		t.Errorf("%d calls were tried", got)
 	}
 	for _, call := range Known(Links) {

@@ -27,7 +27,7 @@ const Env = "HOLDFAST_TEST_CONFINED"
 // Confined is the filter that this process was started under, or "".
 func Confined() Confinement { return Confinement(os.Getenv(Env)) }
 
-const startsProcess = "starts a process, which is not what this confined run is about"
+const startsProcess = "starts a process, which the seccomp filter does not support"
 
 // StartsProcess skips the test in a confined run. Package os/exec makes calls
 // that Android forbids, and the library itself starts no processes.

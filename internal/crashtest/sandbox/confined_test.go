@@ -15,7 +15,7 @@ func TestStartsProcess(t *testing.T) {
 				StartsProcess(t)
 			})
 			if skipped != (how != "") {
-				t.Errorf("it was left out: %v", skipped)
+				t.Errorf("skipped: %v", skipped)
 			}
 		})
 	}

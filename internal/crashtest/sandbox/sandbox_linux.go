@@ -32,17 +32,17 @@ var Android = []string{
 func Confine(how Confinement) error {
 	switch how {
 	case AsApp, AsLaterApp, AsAppWithoutLinks:
-		admitted := Allowed(runtime.GOARCH)
+		allowed := Allowed(runtime.GOARCH)
 		switch how {
 		case AsLaterApp:
-			admitted = append(admitted, SinceAndroid9...)
+			allowed = append(allowed, SinceAndroid9...)
 		case AsAppWithoutLinks:
-			admitted = slices.DeleteFunc(admitted, func(call string) bool { return slices.Contains(Links, call) })
+			allowed = slices.DeleteFunc(allowed, func(call string) bool { return slices.Contains(Links, call) })
 		}
-		if known := Known(admitted); len(known) == 0 || len(known) != len(admitted) {
-			return fmt.Errorf("of the %d calls that Android admits on %s %d are known here", len(admitted), runtime.GOARCH, len(known))
+		if known := Known(allowed); len(known) == 0 || len(known) != len(allowed) {
+			return fmt.Errorf("Android allows %d calls on %s, but the seccomp package knows only %d", len(allowed), runtime.GOARCH, len(known))
 		}
-		return set(seccomp.ActionTrap, seccomp.SyscallGroup{Action: seccomp.ActionAllow, Names: names(admitted)})
+		return set(seccomp.ActionTrap, seccomp.SyscallGroup{Action: seccomp.ActionAllow, Names: names(allowed)})
 	case WithoutLinks:
 		return Kill(Known(Links))
 	}
@@ -113,13 +113,13 @@ func knownOn(name string, calls []string) []string {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(calls), func(call string) bool {
-		_, found := info.SyscallNames[spelt(info, call)]
+		_, found := info.SyscallNames[syscallName(info, call)]
 		return !found
 	})
 }
 
-// spelt returns the seccomp package's name for call, which can differ on arm64.
-func spelt(info *arch.Info, call string) string {
+// syscallName returns the seccomp package's name for call, which can differ on arm64.
+func syscallName(info *arch.Info, call string) string {
 	if _, found := info.SyscallNames[call]; !found && call == "newfstatat" {
 		return "fstatat"
 	}
@@ -134,7 +134,7 @@ func names(calls []string) []string {
 	}
 	var out []string
 	for _, call := range calls {
-		out = append(out, spelt(info, call))
+		out = append(out, syscallName(info, call))
 	}
 	return out
 }

@@ -34,12 +34,12 @@ func (s Suite) Run(t *testing.T, l *Launcher, how Confinement, path string) erro
 	if only == "" {
 		only = "."
 	}
-	apart := slices.Sorted(maps.Keys(s.Exclude))
+	excluded := slices.Sorted(maps.Keys(s.Exclude))
 	out, err := l.Command(t, how, path, "-test.v=test2json", "-test.short", "-test.timeout=10m",
-		"-test.run="+only, "-test.skip="+strings.Join(apart, "|")).CombinedOutput()
+		"-test.run="+only, "-test.skip="+strings.Join(excluded, "|")).CombinedOutput()
 	r := parse(string(out))
 	t.Logf("%s: %s", how, r.summary(s))
-	return r.judge(s, how, tests(string(listed)), err)
+	return r.check(s, how, tests(string(listed)), err)
 }
 
 // tests parses -test.list output, dropping benchmarks.
@@ -49,29 +49,29 @@ func tests(list string) []string {
 
 // result is parsed test output, keyed by full test name.
 type result struct {
-	ended map[string]string // PASS, SKIP, FAIL
-	said  map[string]string // the last line of each
-	text  string
+	ended    map[string]string // PASS, SKIP, FAIL
+	lastLine map[string]string // the last line of each
+	text     string
 }
 
 // mark prefixes the status lines of -test.v=test2json.
 const mark = "\x16"
 
-var told = regexp.MustCompile(`^(?:=== (?:RUN|CONT|NAME|PAUSE) +(\S+)|--- (PASS|SKIP|FAIL): (\S+) \(.*)$`)
+var statusLine = regexp.MustCompile(`^(?:=== (?:RUN|CONT|NAME|PAUSE) +(\S+)|--- (PASS|SKIP|FAIL): (\S+) \(.*)$`)
 
 func parse(text string) result {
 	r := result{map[string]string{}, map[string]string{}, strings.ReplaceAll(text, mark, "")}
 	current := ""
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
-		said, event, marked := strings.Cut(line, mark)
-		if said = strings.TrimSpace(said); said != "" {
-			r.said[current] = said
+		lastLine, event, marked := strings.Cut(line, mark)
+		if lastLine = strings.TrimSpace(lastLine); lastLine != "" {
+			r.lastLine[current] = lastLine
 		}
 		if !marked {
 			continue
 		}
-		if m := told.FindStringSubmatch(strings.TrimSpace(event)); m != nil {
+		if m := statusLine.FindStringSubmatch(strings.TrimSpace(event)); m != nil {
 			if current = m[1]; m[2] != "" {
 				r.ended[m[3]] = m[2]
 			}
@@ -82,25 +82,25 @@ func parse(text string) result {
 
 // why returns a test's skip message.
 func (r result) why(name string) string {
-	_, why, _ := strings.Cut(r.said[name], ": ")
+	_, why, _ := strings.Cut(r.lastLine[name], ": ")
 	return why
 }
 
-// judge checks that the expected tests ran and passed.
-func (r result) judge(s Suite, how Confinement, listed []string, err error) error {
+// check checks that the expected tests ran and passed.
+func (r result) check(s Suite, how Confinement, listed []string, err error) error {
 	if err != nil {
 		return fmt.Errorf("under %s: %w%s%s", how, err, r.failed(), r.trapped())
 	}
 	var errs []error
 	wrong := func(format string, args ...any) { errs = append(errs, fmt.Errorf(format, args...)) }
-	apart := map[string]bool{}
+	excluded := map[string]bool{}
 	for _, pattern := range slices.Sorted(maps.Keys(s.Exclude)) {
 		name, sub, below := strings.Cut(pattern, "/")
 		if name = strings.Trim(name, "^$"); !slices.Contains(listed, name) {
-			wrong("%s is not a test: it cannot be left out", name)
+			wrong("%s is not a test: it cannot be excluded", name)
 		}
 		if !below || sub == "" {
-			apart[name] = true
+			excluded[name] = true
 		}
 	}
 	only, err := regexp.Compile(s.Only)
@@ -110,7 +110,7 @@ func (r result) judge(s Suite, how Confinement, listed []string, err error) erro
 	passed := 0
 	for _, name := range listed {
 		switch ended := r.ended[name]; {
-		case apart[name] || !only.MatchString(name):
+		case excluded[name] || !only.MatchString(name):
 			if ended != "" {
 				wrong("%s was run", name)
 			}
@@ -118,15 +118,15 @@ func (r result) judge(s Suite, how Confinement, listed []string, err error) erro
 			passed++
 		case ended == "SKIP":
 			if !s.mayBeSkipped(r.why(name)) {
-				wrong("%s was left out: %q is no reason here", name, r.why(name))
+				wrong("%s was skipped for an unexpected reason: %q", name, r.why(name))
 			}
 		default:
-			wrong("%s did not come to an end: %q", name, ended)
+			wrong("%s did not finish: %q", name, ended)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.ended)) {
 		if strings.Contains(name, "/") && r.ended[name] == "SKIP" && !s.mayBeSkipped(r.why(name)) {
-			wrong("%s was left out: %q is no reason here", name, r.why(name))
+			wrong("%s was skipped for an unexpected reason: %q", name, r.why(name))
 		}
 	}
 	if passed == 0 {
@@ -140,7 +140,7 @@ func (r result) failed() string {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(r.ended)) {
 		if r.ended[name] == "FAIL" {
-			fmt.Fprintf(&b, "\n%s: %s", name, r.said[name])
+			fmt.Fprintf(&b, "\n%s: %s", name, r.lastLine[name])
 		}
 	}
 	return b.String()
@@ -166,10 +166,10 @@ func (r result) summary(s Suite) string {
 	fmt.Fprintf(&b, "%d tests passed", passed)
 	for _, why := range slices.Sorted(maps.Keys(skipped)) {
 		slices.Sort(skipped[why])
-		fmt.Fprintf(&b, "\n%d left themselves out: %s\n\t%s", len(skipped[why]), why, strings.Join(skipped[why], "\n\t"))
+		fmt.Fprintf(&b, "\n%d skipped: %s\n\t%s", len(skipped[why]), why, strings.Join(skipped[why], "\n\t"))
 	}
 	for _, pattern := range slices.Sorted(maps.Keys(s.Exclude)) {
-		fmt.Fprintf(&b, "\nleft out: %s: %s", pattern, s.Exclude[pattern])
+		fmt.Fprintf(&b, "\nexcluded: %s: %s", pattern, s.Exclude[pattern])
 	}
 	return b.String()
 }

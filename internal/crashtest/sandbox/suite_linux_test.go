@@ -18,7 +18,7 @@ const (
 )
 
 // Every test must pass or be skipped for an accepted reason.
-func TestJudge(t *testing.T) {
+func TestSuiteResultIsChecked(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		listed string
@@ -29,29 +29,29 @@ func TestJudge(t *testing.T) {
 	}{
 		{name: "all pass", listed: "TestA TestC", text: passed + noise},
 		{name: "benchmarks are not run", listed: "TestA BenchmarkA", text: passed},
-		{name: "a subtest", listed: "TestD", text: subtest, want: `TestD/one was left out: "no reason" is no reason here`},
+		{name: "a subtest", listed: "TestD", text: subtest, want: `TestD/one was skipped for an unexpected reason: "no reason"`},
 		{name: "a subtest, for a reason given", listed: "TestD", text: subtest, suite: Suite{Skips: []string{"no reason"}}},
-		{name: "a subtest, without a word", listed: "TestA TestD", text: passed + strings.Replace(subtest, "    d_test.go:1: no reason\n", "", 1),
-			want: `TestD/one was left out: "" is no reason here`},
+		{name: "a subtest without a reason", listed: "TestA TestD", text: passed + strings.Replace(subtest, "    d_test.go:1: no reason\n", "", 1),
+			want: `TestD/one was skipped for an unexpected reason: ""`},
 		{name: "starts a process", listed: "TestA TestB", text: passed + fmt.Sprintf(skips, startsProcess)},
 		{name: "another reason, given", listed: "TestA TestB", text: passed + fmt.Sprintf(skips, "not with -short"), suite: Suite{Skips: []string{"-short"}}},
-		{name: "another reason", listed: "TestA TestB", text: passed + fmt.Sprintf(skips, "no room"), want: `TestB was left out: "no room" is no reason here`},
+		{name: "another reason", listed: "TestA TestB", text: passed + fmt.Sprintf(skips, "no room"), want: `TestB was skipped for an unexpected reason: "no room"`},
 		{name: "apart", listed: "TestA TestB", text: passed, suite: Suite{Exclude: map[string]string{"^TestB$": "why"}}},
-		{name: "apart, and run", listed: "TestA", text: passed, suite: Suite{Exclude: map[string]string{"^TestA$": "why"}}, want: "TestA was run"},
-		{name: "a part apart", listed: "TestA", text: passed, suite: Suite{Exclude: map[string]string{"^TestA$/^x$": "why"}}},
-		{name: "apart, but not there", listed: "TestA", text: passed, suite: Suite{Exclude: map[string]string{"^TestZ$": "why"}}, want: "TestZ is not a test"},
+		{name: "excluded but run", listed: "TestA", text: passed, suite: Suite{Exclude: map[string]string{"^TestA$": "why"}}, want: "TestA was run"},
+		{name: "an excluded subtest", listed: "TestA", text: passed, suite: Suite{Exclude: map[string]string{"^TestA$/^x$": "why"}}},
+		{name: "excluded but nonexistent", listed: "TestA", text: passed, suite: Suite{Exclude: map[string]string{"^TestZ$": "why"}}, want: "TestZ is not a test"},
 		{name: "only one", listed: "TestA TestB", text: passed, suite: Suite{Only: "^TestA$"}},
-		{name: "not run", listed: "TestA TestB", text: passed, want: "TestB did not come to an end"},
-		{name: "cut short", listed: "TestA TestB", text: passed + mark + "=== RUN   TestB\n", want: "TestB did not come to an end"},
+		{name: "not run", listed: "TestA TestB", text: passed, want: "TestB did not finish"},
+		{name: "cut short", listed: "TestA TestB", text: passed + mark + "=== RUN   TestB\n", want: "TestB did not finish"},
 		{name: "nothing passed", listed: "TestB", text: fmt.Sprintf(skips, startsProcess), want: "no test passed"},
-		{name: "it ended badly", listed: "TestA", text: passed + "why\n", err: errors.New("exit status 1"), want: "exit status 1\n=== RUN   TestA\n--- PASS: TestA (0.00s)\nwhy\n"},
+		{name: "nonzero exit status", listed: "TestA", text: passed + "why\n", err: errors.New("exit status 1"), want: "exit status 1\n=== RUN   TestA\n--- PASS: TestA (0.00s)\nwhy\n"},
 		{name: "one failed", listed: "TestA TestB", text: passed + strings.ReplaceAll(fmt.Sprintf(skips, "got 1, want 2"), "SKIP", "FAIL"), err: errors.New("exit status 1"),
 			want: "exit status 1\nTestB: b_test.go:12: got 1, want 2\n"},
 		{name: "a call was trapped", listed: "TestA", text: passed + badCall + "\nPC=0x1\n", err: errors.New("exit status 2"),
-			want: "exit status 2: a call is not admitted ("},
+			want: "exit status 2: a call is not allowed ("},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			err := parse(tt.text).judge(tt.suite, AsApp, tests(tt.listed), tt.err)
+			err := parse(tt.text).check(tt.suite, AsApp, tests(tt.listed), tt.err)
 			if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
 				t.Errorf("got %v, want %q", err, tt.want)
 			}
@@ -62,7 +62,7 @@ func TestJudge(t *testing.T) {
 // The summary lists skipped tests and subtests.
 func TestSummary(t *testing.T) {
 	got := parse(passed + fmt.Sprintf(skips, startsProcess) + noise + subtest).summary(Suite{Exclude: map[string]string{"^TestE$": "too long"}})
-	want := "3 tests passed\n1 left themselves out: no reason\n\tTestD/one\n1 left themselves out: " + startsProcess + "\n\tTestB\nleft out: ^TestE$: too long"
+	want := "3 tests passed\n1 skipped: no reason\n\tTestD/one\n1 skipped: " + startsProcess + "\n\tTestB\nexcluded: ^TestE$: too long"
 	if got != want {
 		t.Errorf("got %q\nwant %q", got, want)
 	}
@@ -72,7 +72,7 @@ func TestSummary(t *testing.T) {
 func TestTrapped(t *testing.T) {
 	registers := map[string]string{"amd64": "rax    0x1b5\n", "arm64": "r8      0x1b5\n"}[runtime.GOARCH]
 	if registers == "" {
-		t.Skip("nothing is known of this architecture's registers")
+		t.Skip("register names are unknown for this architecture")
 	}
 	for text, want := range map[string]string{
 		badCall + "\nPC=0x1\n\n" + registers:                               "openat2",

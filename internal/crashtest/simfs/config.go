@@ -41,11 +41,11 @@ func (d *Disk) SetLockError(err error) { d.set(func(c *conf) { c.lockErr = err }
 func (d *Disk) SetSyncDirError(err error) { d.set(func(c *conf) { c.dirErr = err }) }
 
 // SetZeroSizes makes Info.Size of every file 0, as some filesystems do.
-func (d *Disk) SetZeroSizes(on bool) { d.set(func(c *conf) { c.sizeLies = on }) }
+func (d *Disk) SetZeroSizes(on bool) { d.set(func(c *conf) { c.zeroSizes = on }) }
 
 // SetSyncRetryable lets a later sync persist changes whose first sync failed. By
 // default they never become durable.
-func (d *Disk) SetSyncRetryable(on bool) { d.set(func(c *conf) { c.forgiving = on }) }
+func (d *Disk) SetSyncRetryable(on bool) { d.set(func(c *conf) { c.syncRetryable = on }) }
 
 // SetLinkError makes Link fail with err.
 func (d *Disk) SetLinkError(err error) { d.set(func(c *conf) { c.linkErr = err }) }

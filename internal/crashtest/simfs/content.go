@@ -39,13 +39,13 @@ func (n *inode) uncertain() (count int) {
 
 // namesUnder returns the entries of n under choice, skipping operations in
 // void.
-func (n *inode) namesUnder(choice string, void map[*nameOp]bool) map[string]*inode {
+func (n *inode) namesUnder(choice string, voided map[*nameOp]bool) map[string]*inode {
 	names := make(map[string]*inode, len(n.baseNames)+len(n.ops))
 	for name, node := range n.baseNames {
 		names[name] = node
 	}
 	for o, survives := range n.outcomes(choice) {
-		if survives && !void[o] {
+		if survives && !voided[o] {
 			o.apply(names)
 		}
 	}
@@ -122,9 +122,9 @@ func (n *inode) changed() (first, last int) {
 	return first, last
 }
 
-// tears lists torn-write choices, including cuts after the first changed byte,
+// tornWrites lists torn-write choices, including cuts after the first changed byte,
 // in the middle, before the last one and between writes.
-func (n *inode) tears() []string {
+func (n *inode) tornWrites() []string {
 	first, last := n.changed()
 	cuts := []int{first + 1, (first + last) / 2, last - 1}
 	at := 0
@@ -166,7 +166,7 @@ func (n *inode) choices() (list []string, ok bool) {
 			}
 		}
 		var seen [][]byte
-		for _, c := range slices.Concat([]string{"l", "f"}, n.tears(), mixtures) {
+		for _, c := range slices.Concat([]string{"l", "f"}, n.tornWrites(), mixtures) {
 			content := n.contentUnder(c)
 			if !slices.ContainsFunc(seen, func(s []byte) bool { return bytes.Equal(s, content) }) {
 				seen, list = append(seen, content), append(list, c)
@@ -190,7 +190,7 @@ func (n *inode) choices() (list []string, ok bool) {
 func signature(names map[string]*inode) string {
 	var lines []string
 	for name, node := range names {
-		lines = append(lines, name+"/"+strconv.FormatUint(node.birth, 10))
+		lines = append(lines, name+"/"+strconv.FormatUint(node.serial, 10))
 	}
 	slices.Sort(lines)
 	return strings.Join(lines, "//")

@@ -54,7 +54,7 @@ func (s *simDir) Lstat(name string) (info fsguard.Info, err error) {
 	err = s.do(fsguard.OpLstat, name, func() error {
 		n, err := s.find(name)
 		if err == nil {
-			info = n.info(s.p.d.conf.sizeLies)
+			info = n.info(s.p.d.conf.zeroSizes)
 		}
 		return err
 	})

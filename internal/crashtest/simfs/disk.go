@@ -24,32 +24,32 @@ type Disk struct {
 	mu   sync.Mutex
 	wake *sync.Cond // a lock was released or a process killed
 
-	root    *inode
-	births  uint64
-	numbers map[uint64]bool // inode numbers in use
-	clock   int64           // ctime: one step per change
-	used    uint64          // bytes of all files
-	procs   map[*Process]bool
-	waiting int // blocked Lock calls
-	conf    conf
+	root       *inode
+	lastSerial uint64
+	numbers    map[uint64]bool // inode numbers in use
+	clock      int64           // ctime: one step per change
+	used       uint64          // bytes of all files
+	procs      map[*Process]bool
+	waiting    int // blocked Lock calls
+	conf       conf
 
 	linked []*inode // clones with dependencies only: directories with pending operations
 
-	desc  string
-	story func() string // desc and story are set only on images
+	desc    string
+	explain func() string // desc and story are set only on images
 }
 
 // conf holds the settings, which images and clones inherit.
 type conf struct {
-	space     fsguard.Space // Free is not used
-	capacity  uint64
-	readOnly  bool
-	lockErr   error
-	dirErr    error // of every directory sync
-	sizeLies  bool
-	forgiving bool
-	uid       uint32
-	now       int64 // the wall clock
+	space         fsguard.Space // Free is not used
+	capacity      uint64
+	readOnly      bool
+	lockErr       error
+	dirErr        error // of every directory sync
+	zeroSizes     bool
+	syncRetryable bool
+	uid           uint32
+	now           int64 // the wall clock
 
 	linkErr, moveNewErr error
 	linksAreSymlinks    bool
@@ -73,8 +73,8 @@ func blank(c conf) *Disk {
 
 // newInode allocates an unlinked inode. The caller holds d.mu.
 func (d *Disk) newInode(mode fs.FileMode, uid uint32) *inode {
-	d.births++
-	n := &inode{birth: d.births, num: d.freeNumber(), mode: mode, uid: uid, locks: map[*desc]fsguard.LockMode{}}
+	d.lastSerial++
+	n := &inode{serial: d.lastSerial, num: d.freeNumber(), mode: mode, uid: uid, locks: map[*desc]fsguard.LockMode{}}
 	d.numbers[n.num] = true
 	if mode.IsDir() {
 		n.names, n.baseNames = map[string]*inode{}, map[string]*inode{}

@@ -249,7 +249,7 @@ func TestSettings(t *testing.T) {
 
 	d.SetZeroSizes(true)
 	if must(f.Info())(t).Size != 0 || must(dir.Lstat("a"))(t).Size != 0 {
-		t.Error("the size does not lie")
+		t.Error("got a nonzero size")
 	}
 	if data := must(fsguard.ReadAll(f, 10))(t); string(data) != "abc" {
 		t.Errorf("read %q", data)

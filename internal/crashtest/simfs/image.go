@@ -21,8 +21,8 @@ type loss map[uint64]string
 // uncertain.
 func (l loss) String() string {
 	var parts []string
-	for _, birth := range slices.Sorted(maps.Keys(l)) {
-		parts = append(parts, fmt.Sprintf("%d:%s", birth, l[birth]))
+	for _, serial := range slices.Sorted(maps.Keys(l)) {
+		parts = append(parts, fmt.Sprintf("%d:%s", serial, l[serial]))
 	}
 	if len(parts) == 0 {
 		return "-"
@@ -37,11 +37,11 @@ func parseLoss(desc string) (loss, error) {
 	}
 	for part := range strings.SplitSeq(desc, ",") {
 		left, choice, ok := strings.Cut(part, ":")
-		birth, err := strconv.ParseUint(left, 10, 64)
+		serial, err := strconv.ParseUint(left, 10, 64)
 		if err != nil || !ok || choice == "" {
 			return nil, fmt.Errorf("simfs: bad image description %q", desc)
 		}
-		l[birth] = choice
+		l[serial] = choice
 	}
 	return l, nil
 }
@@ -52,10 +52,10 @@ func (d *Disk) Desc() string { return d.desc }
 
 // Describe lists the changes that the image lost and kept.
 func (d *Disk) Describe() string {
-	if d.story == nil {
+	if d.explain == nil {
 		return ""
 	}
-	return d.story()
+	return d.explain()
 }
 
 // Image returns the power-loss image of d that desc describes.
@@ -76,11 +76,11 @@ func (d *Disk) Clone() *Disk {
 
 // after returns the image for l. d must be a private clone.
 func (d *Disk) after(l loss) *Disk {
-	void := d.void(l)
+	voided := d.voided(l)
 	img := d.copy(func(n *inode) (map[string]*inode, []byte) {
-		return n.namesUnder(l[n.birth], void), n.contentUnder(l[n.birth])
+		return n.namesUnder(l[n.serial], voided), n.contentUnder(l[n.serial])
 	}, false)
-	img.desc, img.story = l.String(), func() string { return d.describeLoss(l) }
+	img.desc, img.explain = l.String(), func() string { return d.describeLoss(l) }
 	return img
 }
 
@@ -88,25 +88,25 @@ func (d *Disk) after(l loss) *Disk {
 // is set, it preserves pending changes; otherwise the copy is fully durable.
 func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), unsettled bool) *Disk {
 	out := blank(d.conf)
-	out.births, out.clock, out.desc, out.story = d.births, d.clock, d.desc, d.story
+	out.lastSerial, out.clock, out.desc, out.explain = d.lastSerial, d.clock, d.desc, d.explain
 	made, ops := map[*inode]*inode{}, map[*nameOp]*nameOp{}
-	var twin func(n *inode) *inode
+	var cloneInode func(n *inode) *inode
 	twins := func(names map[string]*inode) map[string]*inode {
 		if names == nil {
 			return nil
 		}
 		m := make(map[string]*inode, len(names))
 		for name, n := range names {
-			m[name] = twin(n)
+			m[name] = cloneInode(n)
 		}
 		return m
 	}
-	twin = func(n *inode) *inode {
+	cloneInode = func(n *inode) *inode {
 		if t := made[n]; t != nil {
 			return t
 		}
 		t := &inode{
-			birth: n.birth, num: n.num, mode: n.mode, uid: n.uid, ctime: n.ctime, mtime: n.mtime, target: n.target,
+			serial: n.serial, num: n.num, mode: n.mode, uid: n.uid, ctime: n.ctime, mtime: n.mtime, target: n.target,
 		}
 		made[n] = t
 		names, data := see(n)
@@ -116,7 +116,7 @@ func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), unsettled bool
 			t.baseNames = twins(n.baseNames)
 			for _, o := range n.ops {
 				c := *o
-				c.node, ops[o] = twin(o.node), &c
+				c.node, ops[o] = cloneInode(o.node), &c
 				t.ops = append(t.ops, &c)
 			}
 		} else {
@@ -124,7 +124,7 @@ func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), unsettled bool
 		}
 		return t
 	}
-	out.root = twin(d.root)
+	out.root = cloneInode(d.root)
 	for _, o := range ops {
 		o.deps, o.pathDeps = copied(o.deps, ops), copied(o.pathDeps, ops)
 		if len(o.deps)+len(o.pathDeps) > 0 {
@@ -158,7 +158,7 @@ func (d *Disk) adopt(made map[*inode]*inode) {
 			child.links++
 		}
 	}
-	nodes := slices.SortedFunc(maps.Values(made), func(a, b *inode) int { return int(b.birth) - int(a.birth) })
+	nodes := slices.SortedFunc(maps.Values(made), func(a, b *inode) int { return int(b.serial) - int(a.serial) })
 	var late []*inode
 	for _, n := range nodes {
 		n.locks = map[*desc]fsguard.LockMode{}
@@ -202,9 +202,9 @@ func (d *Disk) reachable() []*inode {
 // describeLoss formats l for Describe.
 func (d *Disk) describeLoss(l loss) string {
 	var b strings.Builder
-	paths, void := d.paths(), d.void(l)
+	paths, voided := d.paths(), d.voided(l)
 	for _, n := range d.reachable() {
-		choice, ok := l[n.birth]
+		choice, ok := l[n.serial]
 		if !n.mode.IsDir() {
 			if ok {
 				fmt.Fprintf(&b, "content of %s: %s\n", paths[n], describeContent(choice, n))
@@ -214,11 +214,11 @@ func (d *Disk) describeLoss(l loss) string {
 		for o, survives := range n.outcomes(choice) {
 			word := "lost:    "
 			switch {
-			case o.syncState == opSynced && !void[o], o.syncState != opSynced && !ok:
+			case o.syncState == opSynced && !voided[o], o.syncState != opSynced && !ok:
 				continue
 			case o.syncState == opSynced:
 				word = "undone:  " // synced, but a dependency was lost
-			case survives && !void[o]:
+			case survives && !voided[o]:
 				word = "survived:"
 			}
 			fmt.Fprintf(&b, "%s %s in %s\n", word, o, paths[n])

@@ -91,13 +91,13 @@ func (x *expander) expand(queue []*inode, at int) bool {
 	}
 	for _, c := range choices {
 		if c != "" {
-			x.l[n.birth] = c
+			x.l[n.serial] = c
 		}
 		if !x.expand(withChildren(queue, n, c), at+1) {
 			return false
 		}
 	}
-	delete(x.l, n.birth)
+	delete(x.l, n.serial)
 	return true
 }
 
@@ -127,9 +127,9 @@ func (d *Disk) reduce(l loss) (out loss, key string) {
 	for at := 0; at < len(queue); at++ {
 		n := queue[at]
 		if n.uncertain() > 0 {
-			out[n.birth] = l[n.birth]
+			out[n.serial] = l[n.serial]
 		}
-		queue = withChildren(queue, n, l[n.birth])
+		queue = withChildren(queue, n, l[n.serial])
 	}
 	return out, out.String()
 }
@@ -162,7 +162,7 @@ func (d *Disk) sample(limit int, seed uint64) iter.Seq[loss] {
 		for try, last := 0, 0; len(given) < limit && try < last+100; try++ {
 			l, p := loss{}, []float64{0.2, 0.5, 0.8, 0.95}[try%4]
 			for _, n := range unsure {
-				l[n.birth] = n.anyChoice(r, p)
+				l[n.serial] = n.anyChoice(r, p)
 			}
 			before := len(given)
 			if !give(l) {
@@ -180,7 +180,7 @@ func special(unsure []*inode) iter.Seq[loss] {
 	all := func(survive bool) loss {
 		l := loss{}
 		for _, n := range unsure {
-			l[n.birth] = n.whole(survive)
+			l[n.serial] = n.whole(survive)
 		}
 		return l
 	}
@@ -192,7 +192,7 @@ func special(unsure []*inode) iter.Seq[loss] {
 			for _, survive := range []bool{true, false} { // outcome of all other changes
 				for _, c := range n.alone(!survive) {
 					l := all(survive)
-					l[n.birth] = c
+					l[n.serial] = c
 					if !yield(l) {
 						return
 					}
@@ -223,7 +223,7 @@ func (n *inode) alone(survive bool) []string {
 	if !n.mode.IsDir() {
 		list := []string{n.whole(survive)}
 		if !survive {
-			list = append(list, n.tears()...)
+			list = append(list, n.tornWrites()...)
 		}
 		return list
 	}

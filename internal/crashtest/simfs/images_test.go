@@ -140,11 +140,11 @@ func TestImagesAreExactlyThePossibleOnes(t *testing.T) {
 }
 
 // Changes whose sync failed never become durable, but later changes do.
-func TestFailedSyncDooms(t *testing.T) {
-	for _, forgiving := range []bool{false, true} {
-		t.Run(fmt.Sprint("forgiving ", forgiving), func(t *testing.T) {
+func TestFailedSyncLosesChanges(t *testing.T) {
+	for _, syncRetryable := range []bool{false, true} {
+		t.Run(fmt.Sprint("forgiving ", syncRetryable), func(t *testing.T) {
 			d, _, dir := store(t)
-			d.SetSyncRetryable(forgiving)
+			d.SetSyncRetryable(syncRetryable)
 			f := must(dir.Create("a"))(t)
 			must(f.WriteAt([]byte("1"), 0))(t)
 			ok(t, dir.Rename("a", "b"))
@@ -155,7 +155,7 @@ func TestFailedSyncDooms(t *testing.T) {
 			ok(t, f.Sync())
 			ok(t, dir.Sync())
 			want := []string{`b "12"; c ""`}
-			if !forgiving {
+			if !syncRetryable {
 				want = []string{`a "12"; c ""`, `a "\x002"; c ""`, `b "12"; c ""`, `b "\x002"; c ""`, `c ""`}
 			}
 			if got := trees(t, d); !slices.Equal(got, want) {
@@ -208,7 +208,7 @@ func TestImagesAreWholeDisks(t *testing.T) {
 		ok(t, root.WriteFile("z", []byte("2"))) // and it can be worked on
 	}
 	if d.Exists("/store/z") || p.Open() != 1 {
-		t.Error("work on an image changed the disk that it is of")
+		t.Error("changing an image changed its source disk")
 	}
 }
 
@@ -231,7 +231,7 @@ func TestSamples(t *testing.T) {
 		}
 		return descs, trees
 	}
-	descs, looks := list(300, 1)
+	descs, trees := list(300, 1)
 	if n, all := d.CountImages(300, 1); all || n != len(descs) || n != 300 {
 		t.Errorf("CountImages says %d, %v; there are %d", n, all, len(descs))
 	}
@@ -250,12 +250,12 @@ func TestSamples(t *testing.T) {
 		}
 		img, err := d.Image(desc)
 		ok(t, err)
-		if img.Tree() != looks[i] || img.Desc() != desc {
-			t.Errorf("%s comes back as %s:\n%s\nwas\n%s", desc, img.Desc(), img.Tree(), looks[i])
+		if img.Tree() != trees[i] || img.Desc() != desc {
+			t.Errorf("%s comes back as %s:\n%s\nwas\n%s", desc, img.Desc(), img.Tree(), trees[i])
 		}
 	}
 	// Even the smallest sample includes these images.
-	_, looks = list(1, 1)
+	_, trees = list(1, 1)
 	full := d.Tree()
 	want := map[string]string{"everything lost": "/store/\n", "everything survived": full}
 	for i := range 6 {
@@ -269,7 +269,7 @@ func TestSamples(t *testing.T) {
 		}
 	}
 	for what, tree := range want {
-		if !slices.Contains(looks, tree) {
+		if !slices.Contains(trees, tree) {
 			t.Errorf("missing: %s\n%s", what, tree)
 		}
 	}
@@ -289,7 +289,7 @@ func TestSmallSample(t *testing.T) {
 	}
 }
 
-func TestImagesAreOfTheMomentOfTheCall(t *testing.T) {
+func TestImagesIgnoreLaterChanges(t *testing.T) {
 	d, _, dir := store(t)
 	ok(t, dir.Mkdir("a"))
 	images := d.Images(10, 0)
@@ -316,7 +316,7 @@ func TestTooManyNamesAreSampled(t *testing.T) {
 	}
 }
 
-func TestImagesTellWhatTheyLost(t *testing.T) {
+func TestImagesDescribeLosses(t *testing.T) {
 	d, _, dir := store(t)
 	d.WriteRaw("/store/state", []byte("old"))
 	f := must(dir.Create("a"))(t)
@@ -332,7 +332,7 @@ func TestImagesTellWhatTheyLost(t *testing.T) {
 	if got := string(img.ReadRaw("/store/state")); got != "n" {
 		t.Errorf("state is %q", got)
 	}
-	y := newYard(t)
+	y := newMoveFixture(t)
 	y.ok(y.k.Mkdir("d"), y.s.Move("a", y.dir(y.k, "d"), "e"), y.s.Sync())
 	img, err = y.d.Image("4:0")
 	ok(t, err)
@@ -342,7 +342,7 @@ func TestImagesTellWhatTheyLost(t *testing.T) {
 	}
 	for _, bad := range []string{"", "x", "2", "2:", "x:1"} {
 		if _, err := d.Image(bad); err == nil {
-			t.Errorf("description %q was taken", bad)
+			t.Errorf("invalid description %q was accepted", bad)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 // An inode holds both the visible and the durable state of a file or directory.
 type inode struct {
-	birth  uint64 // never reused, unlike num
+	serial uint64 // never reused, unlike num
 	num    uint64
 	mode   fs.FileMode
 	uid    uint32
@@ -110,7 +110,7 @@ func (n *inode) settle() {
 	n.baseNames, n.ops = maps.Clone(n.names), nil
 }
 
-func (n *inode) info(sizeLies bool) fsguard.Info {
+func (n *inode) info(zeroSizes bool) fsguard.Info {
 	i := fsguard.Info{
 		Identity:   fsguard.Identity{Dev: device, Ino: n.num},
 		Mode:       n.mode,
@@ -129,7 +129,7 @@ func (n *inode) info(sizeLies bool) fsguard.Info {
 		if n.links > 0 {
 			i.Links++ // its own "."
 		}
-	} else if !sizeLies {
+	} else if !zeroSizes {
 		i.Size = int64(len(n.data))
 	}
 	return i

@@ -16,30 +16,30 @@ import (
 
 // void returns the operations that l loses directly or through a dependency. It
 // returns nil if the disk has no dependencies.
-func (d *Disk) void(l loss) map[*nameOp]bool {
+func (d *Disk) voided(l loss) map[*nameOp]bool {
 	if d.linked == nil {
 		return nil
 	}
-	void, known := map[*nameOp]bool{}, map[*nameOp]bool{}
+	voided, known := map[*nameOp]bool{}, map[*nameOp]bool{}
 	for _, n := range d.linked {
-		for o, survives := range n.outcomes(l[n.birth]) {
-			void[o] = !survives
+		for o, survives := range n.outcomes(l[n.serial]) {
+			voided[o] = !survives
 		}
 	}
 	var lost func(o *nameOp) bool
 	lost = func(o *nameOp) bool {
 		if !known[o] {
 			known[o] = true
-			void[o] = void[o] || slices.ContainsFunc(o.deps, lost) || slices.ContainsFunc(o.pathDeps, lost)
+			voided[o] = voided[o] || slices.ContainsFunc(o.deps, lost) || slices.ContainsFunc(o.pathDeps, lost)
 		}
-		return void[o]
+		return voided[o]
 	}
 	for _, n := range d.linked {
 		for _, o := range n.ops {
 			lost(o)
 		}
 	}
-	return void
+	return voided
 }
 
 // expandLinked is expand for a disk with dependencies.
@@ -59,7 +59,7 @@ func (x *expander) expandLinked(d *Disk) {
 		text := fmt.Sprintf("%0*b", total, bits)
 		for _, n := range d.linked {
 			if count := n.uncertain(); count > 0 {
-				x.l[n.birth], text = text[:count], text[count:]
+				x.l[n.serial], text = text[:count], text[count:]
 			}
 		}
 		key, files := d.shown(x.l)
@@ -75,12 +75,12 @@ func (x *expander) expandLinked(d *Disk) {
 
 // shown returns a key for the tree under l and lists its unsynced files.
 func (d *Disk) shown(l loss) (key string, files []*inode) {
-	void := d.void(l)
+	voided := d.voided(l)
 	var b strings.Builder
 	for queue, at := []*inode{d.root}, 0; at < len(queue); at++ {
 		n := queue[at]
-		names := n.namesUnder(l[n.birth], void)
-		fmt.Fprintf(&b, "%d:%s\n", n.birth, signature(names))
+		names := n.namesUnder(l[n.serial], voided)
+		fmt.Fprintf(&b, "%d:%s\n", n.serial, signature(names))
 		for _, name := range slices.Sorted(maps.Keys(names)) {
 			switch child := names[name]; {
 			case child.mode.IsDir():
@@ -99,13 +99,13 @@ func (d *Disk) reduceLinked(l loss) (out loss, key string) {
 	out = loss{}
 	for _, n := range d.linked {
 		if n.uncertain() > 0 {
-			out[n.birth] = l[n.birth]
+			out[n.serial] = l[n.serial]
 		}
 	}
 	key, files := d.shown(out)
 	for _, n := range files {
-		out[n.birth] = l[n.birth]
-		key += fmt.Sprintf("%d=%s\n", n.birth, l[n.birth])
+		out[n.serial] = l[n.serial]
+		key += fmt.Sprintf("%d=%s\n", n.serial, l[n.serial])
 	}
 	return out, key
 }

@@ -58,7 +58,7 @@ func (s *desc) Name() string { return s.name }
 
 func (s *desc) Info() (info fsguard.Info, err error) {
 	err = s.do(fsguard.OpInfo, s.name, func() error {
-		info = s.n.info(s.p.d.conf.sizeLies)
+		info = s.n.info(s.p.d.conf.zeroSizes)
 		return nil
 	})
 	return info, err
@@ -138,7 +138,7 @@ func (s *desc) try(mode fsguard.LockMode) (bool, error) {
 func (s *desc) failSync() {
 	s.p.d.mu.Lock()
 	defer s.p.d.mu.Unlock()
-	if !s.p.dead && !s.closed && !s.p.d.conf.forgiving {
+	if !s.p.dead && !s.closed && !s.p.d.conf.syncRetryable {
 		s.n.failSync()
 	}
 }

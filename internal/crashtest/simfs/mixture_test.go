@@ -45,7 +45,7 @@ func TestOverwritesAreMixed(t *testing.T) {
 			for img := range d.Images(90, 1) {
 				seen[sectors(img.ReadRaw("/store/state"))] = true
 				if again := must(d.Image(img.Desc()))(t); again.Tree() != img.Tree() || img.Describe() == "" {
-					t.Errorf("image %s comes back as another", img.Desc())
+					t.Errorf("image %s does not round-trip", img.Desc())
 				}
 			}
 			want := []string{strings.Repeat("o", count), strings.Repeat("n", count)}

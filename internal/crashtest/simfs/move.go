@@ -113,14 +113,14 @@ func (s *simDir) link(oldName string, to fsguard.Dir, newName string) error {
 	case n.mode.IsDir():
 		return syscall.EPERM
 	case s.p.d.conf.linksAreSymlinks:
-		return s.imitate(oldName, n, t, newName)
+		return s.emulateLink(oldName, n, t, newName)
 	}
 	s.p.d.attach(t.n, newName, n, fsguard.OpLink, opUnsynced)
 	return nil
 }
 
-// imitate emulates a hard link with symlinks, as proot does.
-func (s *simDir) imitate(oldName string, n *inode, t *simDir, newName string) error {
+// emulateLink emulates a hard link with symlinks, as proot does.
+func (s *simDir) emulateLink(oldName string, n *inode, t *simDir, newName string) error {
 	d := s.p.d
 	target := n.target // set if n is already an emulated link
 	if n.mode&fs.ModeSymlink == 0 {

@@ -12,7 +12,7 @@ import (
 )
 
 func TestLinksAreCounted(t *testing.T) {
-	y := newYard(t)
+	y := newMoveFixture(t)
 	f := must(y.s.Open("a"))(t)
 	y.ok(y.s.Link("a", y.k, "b"), y.s.Link("a", y.s, "c"))
 	info := must(y.k.Lstat("b"))(t)
@@ -39,7 +39,7 @@ func TestLinksAreCounted(t *testing.T) {
 
 // An image with both names of a move shows a file with two links.
 func TestImagesCountLinks(t *testing.T) {
-	y := newYard(t)
+	y := newMoveFixture(t)
 	y.ok(y.s.Move("a", y.k, "e"))
 	for img := range y.d.Images(10, 0) {
 		want := uint64(strings.Count(list(img), "=A"))
@@ -55,7 +55,7 @@ func TestImagesCountLinks(t *testing.T) {
 
 // The replaced file is gone, and its bytes are free, when nobody has it open.
 func TestMoveReleasesWhatItReplaces(t *testing.T) {
-	y := newYard(t)
+	y := newMoveFixture(t)
 	y.d.WriteRaw("/store/t/e", []byte("0123456789"))
 	e := must(y.k.Open("e"))(t)
 	y.d.SetFree(5)
@@ -70,7 +70,7 @@ func TestMoveReleasesWhatItReplaces(t *testing.T) {
 }
 
 func TestMovesAndLinksThatAreRefused(t *testing.T) {
-	y := newYard(t)
+	y := newMoveFixture(t)
 	y.d.MkdirAll("/store/s/d")
 	y.d.WriteRaw("/store/t/e", []byte("E"))
 	gone := func() fsguard.Dir {
@@ -81,7 +81,7 @@ func TestMovesAndLinksThatAreRefused(t *testing.T) {
 	}()
 	closed := y.dir(y.k, ".")
 	y.ok(closed.Close())
-	other := newYard(t)
+	other := newMoveFixture(t)
 	locked := func() fsguard.Dir {
 		y.d.MkdirAll("/store/u/locked")
 		d := y.dir(y.u, "locked")
@@ -138,7 +138,7 @@ func TestLinksAndMovesCanBeRefused(t *testing.T) {
 		{"new move in place", (*Disk).SetMoveNewError, fsguard.OpMoveNew, func(s, _ fsguard.Dir) error { return s.MoveNew("a", s, "b") }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			y := newYard(t)
+			y := newMoveFixture(t)
 			try := func(d *Disk) error {
 				root := openRoot(t, d.Process())
 				return c.do(must(root.OpenDir("s"))(t), must(root.OpenDir("t"))(t))
@@ -148,7 +148,7 @@ func TestLinksAndMovesCanBeRefused(t *testing.T) {
 			for where, d := range map[string]*Disk{"disk": y.d, "clone": y.d.Clone(), "image": image} {
 				wantErr(t, try(d), c.op, syscall.EACCES)
 				if got := list(d); got != "s/a=A" {
-					t.Errorf("%s: refused, and yet there is %s", where, got)
+					t.Errorf("%s: the refused call left %s", where, got)
 				}
 			}
 			y.ok(y.s.Move("a", y.k, "a"), y.k.Move("a", y.s, "a"))
@@ -159,8 +159,8 @@ func TestLinksAndMovesCanBeRefused(t *testing.T) {
 }
 
 // An emulated link succeeds and leaves two symlinks to a hidden file.
-func TestImitatedLinks(t *testing.T) {
-	y := newYard(t)
+func TestEmulatedLinks(t *testing.T) {
+	y := newMoveFixture(t)
 	y.d.SetLinksAreSymlinks(true)
 	y.d = y.d.Clone()
 	root := openRoot(t, y.d.Process())
@@ -187,12 +187,12 @@ func TestImitatedLinks(t *testing.T) {
 	}
 	y.ok(y.s.Sync(), y.k.Sync())
 	if n, all := y.d.CountImages(10, 0); n != 1 || !all {
-		t.Errorf("synced, and yet there are %d images", n)
+		t.Errorf("got %d images after sync", n)
 	}
 }
 
 func TestMtime(t *testing.T) {
-	y := newYard(t)
+	y := newMoveFixture(t)
 	mtime := func(d *Disk, p string) int64 {
 		t.Helper()
 		return must(d.Process().Stat("/store/" + p))(t).MtimeNanos

@@ -17,8 +17,8 @@ import (
 func TestMovesNeverLoseAFile(t *testing.T) {
 	back, both := false, false
 	for seed := range uint64(100) {
-		y := newYard(t)
-		w := walker{yard: y, r: rand.New(rand.NewPCG(seed, 0)), at: y.s, name: "a", fails: seed%5 == 0}
+		y := newMoveFixture(t)
+		w := walker{moveFixture: y, r: rand.New(rand.NewPCG(seed, 0)), at: y.s, name: "a", fails: seed%5 == 0}
 		for range 4 + seed%12 {
 			w.step()
 		}
@@ -32,27 +32,27 @@ func TestMovesNeverLoseAFile(t *testing.T) {
 			back, both = back || !img.Exists(w.path), both || found > 1
 			visible = visible || identity(img.root) == identity(y.d.root)
 			if again, err := y.d.Image(img.Desc()); err != nil || identity(again.root) != identity(img.root) {
-				t.Fatalf("seed %d: image %s comes back as another, %v", seed, img.Desc(), err)
+				t.Fatalf("seed %d: image %s does not round-trip, %v", seed, img.Desc(), err)
 			}
 		}
 		if !visible {
-			t.Fatalf("seed %d: none of %d images is what processes see: %s\nafter\n%s", seed, images, list(y.d), w.log.String())
+			t.Fatalf("seed %d: none of %d images matches the live tree: %s\nafter\n%s", seed, images, list(y.d), w.log.String())
 		}
 		if w.syncAll(); w.fails {
 			continue
 		}
 		if got := outcomes(t, y.d); len(got) != 1 || got[0] != list(y.d) {
-			t.Fatalf("seed %d: synced, and yet there are %q\nafter\n%s", seed, got, w.log.String())
+			t.Fatalf("seed %d: got images %q despite sync\nafter\n%s", seed, got, w.log.String())
 		}
 	}
 	if !back || !both {
-		t.Errorf("the runs met too little: a move undone %v, both names %v", back, both)
+		t.Errorf("insufficient coverage: a move undone %v, both names %v", back, both)
 	}
 }
 
 // walker moves the file A at random. Many of its operations fail.
 type walker struct {
-	yard
+	moveFixture
 	r     *rand.Rand
 	dirs  []made
 	at    fsguard.Dir // where A is

@@ -24,7 +24,7 @@ func TestParityWithTheOS(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(150) {
 		sim, real := NewDisk(), filepath.Join(t.TempDir(), "store")
-		plantParity(t, sim, real)
+		setUpParity(t, sim, real)
 		a := &parity{root: must(sim.Process().OpenRoot("/store"))(t), r: rand.New(rand.NewPCG(seed, 0))}
 		b := &parity{root: must(fsguard.OS().OpenRoot(real))(t), r: rand.New(rand.NewPCG(seed, 0))}
 		var log strings.Builder
@@ -32,7 +32,7 @@ func TestParityWithTheOS(t *testing.T) {
 			got, want := a.step(), b.step()
 			fmt.Fprintln(&log, want)
 			if got != want {
-				t.Fatalf("seed %d: the simulated disk answers\n%s\nafter\n%s", seed, got, log.String())
+				t.Fatalf("seed %d: the simulated disk returned\n%s\nafter\n%s", seed, got, log.String())
 			}
 			seen[strings.Fields(want)[0]+" "+result(want)] = true
 		}
@@ -50,7 +50,7 @@ func TestParityWithTheOS(t *testing.T) {
 		"movenew ErrExist", "movenew ErrNotExist", "movenew ErrName", "movenew ok",
 	} {
 		if !seen[want] {
-			t.Errorf("no run met %q", want)
+			t.Errorf("no run produced %q", want)
 		}
 	}
 }
@@ -60,8 +60,8 @@ func result(line string) string {
 	return strings.Fields(after)[0]
 }
 
-// plantParity creates the same special files on both filesystems.
-func plantParity(t *testing.T, sim *Disk, real string) {
+// setUpParity creates the same special files on both filesystems.
+func setUpParity(t *testing.T, sim *Disk, real string) {
 	t.Helper()
 	at := func(name string) string { return filepath.Join(real, name) }
 	sim.MkdirAll("/store/d/x")
@@ -73,7 +73,7 @@ func plantParity(t *testing.T, sim *Disk, real string) {
 	sim.WriteRaw("/store/h", []byte("linked"))
 	ok(t, os.WriteFile(at("h"), []byte("linked"), 0o600))
 	if err := os.Link(at("h"), at("l")); err != nil {
-		testrun.Skip(t, fmt.Sprintf("this filesystem has no hard links, with which ErrLinked is compared: %v", err))
+		testrun.Skip(t, fmt.Sprintf("needs hard links to compare ErrLinked: %v", err))
 	}
 	sim.HardLink("/store/h", "/store/l")
 }
@@ -106,19 +106,19 @@ func (p *parity) step() string {
 	}
 	switch p.r.IntN(26) {
 	case 0:
-		return say("mkdir", name, d.Mkdir(name))
+		return logLine("mkdir", name, d.Mkdir(name))
 	case 1, 2:
 		f, err := d.Create(name)
 		p.keep(f, err)
-		return say("create", name, err)
+		return logLine("create", name, err)
 	case 3:
 		f, err := d.Open(name)
 		p.keep(f, err)
-		return say("open", name, err)
+		return logLine("open", name, err)
 	case 4:
 		f, err := d.OpenWrite(name)
 		p.keep(f, err)
-		return say("open", name+" for writing", err)
+		return logLine("open", name+" for writing", err)
 	case 5:
 		if p.r.IntN(4) == 0 {
 			name = "."
@@ -127,29 +127,29 @@ func (p *parity) step() string {
 		if err == nil {
 			p.dirs = append(p.dirs, sub)
 		}
-		return say("opendir", name, err)
+		return logLine("opendir", name, err)
 	case 6, 7:
-		return say("rename", name+" to "+other, d.Rename(name, other))
+		return logLine("rename", name+" to "+other, d.Rename(name, other))
 	case 8:
-		return say("remove", name, d.Remove(name))
+		return logLine("remove", name, d.Remove(name))
 	case 9:
-		return say("removedir", name, d.RemoveDir(name))
+		return logLine("removedir", name, d.RemoveDir(name))
 	case 10:
 		err := d.WriteFile(name, []byte(other))
 		if errors.Is(err, fs.ErrExist) { // package os says so before the kernel says EISDIR
 			err = &fsguard.Error{Op: fsguard.OpWriteFile, Name: name, Err: syscall.EISDIR}
 		}
-		return say("writefile", name, err)
+		return logLine("writefile", name, err)
 	case 11:
 		info, err := d.Lstat(name)
-		return say("lstat", name+" "+facts(info), err)
+		return logLine("lstat", name+" "+facts(info), err)
 	case 12:
 		names, err := d.ReadDir()
-		return say("readdir", fmt.Sprint(names), err)
+		return logLine("readdir", fmt.Sprint(names), err)
 	case 13:
-		return say("syncdir", filepath.Base(d.Name()), d.Sync())
+		return logLine("syncdir", filepath.Base(d.Name()), d.Sync())
 	case 14, 15:
-		return say("link", name+" to "+other, d.Link(name, to, other))
+		return logLine("link", name+" to "+other, d.Link(name, to, other))
 	case 16, 17, 18, 19:
 		op, move := "move", d.Move
 		if p.r.IntN(2) == 0 {
@@ -158,35 +158,35 @@ func (p *parity) step() string {
 		if info, err := d.Lstat(name); err == nil && info.Mode.IsDir() {
 			to = d // a simulated directory moves nowhere else
 		}
-		return say(op, name+" to "+other, move(name, to, other))
+		return logLine(op, name+" to "+other, move(name, to, other))
 	}
 	if len(p.files) == 0 {
-		return say("nothing", "", nil)
+		return logLine("nothing", "", nil)
 	}
 	f, off := p.files[p.r.IntN(len(p.files))], int64(p.r.IntN(9))
 	switch p.r.IntN(8) {
 	case 0:
 		n, err := f.WriteAt([]byte(other+name), off)
-		return say("write", fmt.Sprint(f.Name(), off, n), err)
+		return logLine("write", fmt.Sprint(f.Name(), off, n), err)
 	case 1:
 		buf := make([]byte, 6)
 		n, err := f.ReadAt(buf, off)
-		return say("read", fmt.Sprintf("%s %d %q", f.Name(), off, buf[:n]), err)
+		return logLine("read", fmt.Sprintf("%s %d %q", f.Name(), off, buf[:n]), err)
 	case 2:
-		return say("allocate", fmt.Sprint(f.Name(), off+1), f.Allocate(off+1))
+		return logLine("allocate", fmt.Sprint(f.Name(), off+1), f.Allocate(off+1))
 	case 3:
 		info, err := f.Info()
-		return say("info", f.Name()+" "+facts(info), err)
+		return logLine("info", f.Name()+" "+facts(info), err)
 	case 4, 5:
 		held, err := f.TryLock(fsguard.LockMode(p.r.IntN(2)))
 		if err == nil {
 			return fmt.Sprintf("trylock %s = %v", f.Name(), held)
 		}
-		return say("trylock", f.Name(), err)
+		return logLine("trylock", f.Name(), err)
 	case 6:
-		return say("unlock", f.Name(), f.Unlock())
+		return logLine("unlock", f.Name(), f.Unlock())
 	}
-	return say("close", f.Name(), f.Close())
+	return logLine("close", f.Name(), f.Close())
 }
 
 func (p *parity) keep(f fsguard.File, err error) {
@@ -212,8 +212,8 @@ func facts(i fsguard.Info) string {
 	return fmt.Sprint(i.Mode, i.Links, i.Size, i.UID)
 }
 
-// say names an error by the sentinel that callers compare with.
-func say(op, what string, err error) string {
+// logLine names an error by the sentinel that callers compare with.
+func logLine(op, what string, err error) string {
 	how := "ok"
 	for _, known := range []struct {
 		name string

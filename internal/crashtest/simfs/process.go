@@ -105,7 +105,7 @@ func (p *Process) Stat(path string) (info fsguard.Info, err error) {
 		if err != nil {
 			return err
 		}
-		info = n.info(p.d.conf.sizeLies)
+		info = n.info(p.d.conf.zeroSizes)
 		return nil
 	})
 	return info, err

@@ -116,7 +116,7 @@ func ackOne(s *State, r *rand.Rand) step {
 // retryOne retries a message, or acks it if it is close to the failure limit.
 func retryOne(s *State, r *rand.Rand) step {
 	id := s.pickLeased(r)
-	if m := s.live[s.find(id)]; m.attempts-m.excused >= 10 {
+	if m := s.live[s.find(id)]; m.attempts-m.uncounted >= 10 {
 		return ackOne(s, r)
 	}
 	cause := fmt.Sprintf("retried by step %d", s.Steps+1)

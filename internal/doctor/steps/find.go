@@ -80,13 +80,13 @@ func payloadOf(ctx context.Context, q queue.Store, e queue.Entry) ([]byte, error
 }
 
 // line formats a message and its payload for comparison.
-func line(id, state string, returned bool, attempts, excused uint64, cause string, payload []byte) string {
+func line(id, state string, returned bool, attempts, uncounted uint64, cause string, payload []byte) string {
 	sum := sha256.Sum256(payload)
 	if returned {
 		state = "returned"
 	}
 	return fmt.Sprintf("%s: %s, attempts %d, excused %d, last error %q, payload %s",
-		id, state, attempts, excused, cause, hex.EncodeToString(sum[:8]))
+		id, state, attempts, uncounted, cause, hex.EncodeToString(sum[:8]))
 }
 
 // snapshot returns the expected contents of the store.
@@ -97,10 +97,10 @@ func (s *State) snapshot() Snapshot {
 		if m.leased {
 			state = queue.Processing
 		}
-		seen.live = append(seen.live, line(m.id, string(state), m.returned, m.attempts, m.excused, m.cause, payload(s.Seed, m.body)))
+		seen.live = append(seen.live, line(m.id, string(state), m.returned, m.attempts, m.uncounted, m.cause, payload(s.Seed, m.body)))
 	}
 	for _, m := range s.failed {
-		seen.failed = append(seen.failed, line(m.id, "failed", false, m.attempts, m.excused, m.cause, payload(s.Seed, m.body)))
+		seen.failed = append(seen.failed, line(m.id, "failed", false, m.attempts, m.uncounted, m.cause, payload(s.Seed, m.body)))
 	}
 	return seen
 }

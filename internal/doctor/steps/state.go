@@ -15,14 +15,14 @@ const MaxSteps = 1_000_000
 
 // A message is the expected state of one message.
 type message struct {
-	id       string
-	body     uint64 // payload number
-	seq      uint64 // relative order
-	leased   bool
-	returned bool
-	attempts uint64
-	excused  uint64
-	cause    string // the last error
+	id        string
+	body      uint64 // payload number
+	seq       uint64 // relative order
+	leased    bool
+	returned  bool
+	attempts  uint64
+	uncounted uint64
+	cause     string // the last error
 }
 
 // A State models a store after some number of steps.
@@ -96,10 +96,10 @@ func (s *State) ack(id string) {
 	s.counters.Completed++
 }
 
-func (s *State) requeue(id string, excused uint64, cause string) {
+func (s *State) requeue(id string, uncounted uint64, cause string) {
 	m := &s.live[s.find(id)]
 	m.leased, m.returned = false, true
-	m.excused += excused
+	m.uncounted += uncounted
 	m.cause = cmp.Or(cause, m.cause)
 }
 
@@ -115,7 +115,7 @@ func (s *State) fail(id, cause string) {
 // uncounted.
 func (s *State) reprocess(id string) {
 	m := s.purge(id)
-	m.returned, m.excused = true, m.attempts
+	m.returned, m.uncounted = true, m.attempts
 	s.counters.Reprocessed++
 	at, _ := slices.BinarySearchFunc(s.live, m.seq, func(m message, seq uint64) int { return cmp.Compare(m.seq, seq) })
 	s.live = slices.Insert(s.live, at, m)

@@ -26,7 +26,7 @@ func script(t *testing.T, seed uint64, n int) (queue.Store, *State) {
 	return q, s
 }
 
-func sightOf(t *testing.T, q queue.Store) Snapshot {
+func snapshotOf(t *testing.T, q queue.Store) Snapshot {
 	t.Helper()
 	seen, err := Read(context.Background(), q)
 	if err != nil {
@@ -49,7 +49,7 @@ func TestTheScriptPredictsAnEngine(t *testing.T) {
 		if err := s.Do(context.Background(), q); err != nil {
 			t.Fatal(err)
 		}
-		seen := sightOf(t, q)
+		seen := snapshotOf(t, q)
 		if why := s.Differs(seen); why != "" {
 			t.Fatalf("step %d: %s", s.Steps, why)
 		}
@@ -87,7 +87,7 @@ func TestTheSameSeedIsTheSameScript(t *testing.T) {
 // Any change made outside the workload is detected.
 func TestTamperingIsDetected(t *testing.T) {
 	ctx := context.Background()
-	for name, spoil := range map[string]func(t *testing.T, q queue.Store, s *State){
+	for name, corrupt := range map[string]func(t *testing.T, q queue.Store, s *State){
 		"a message too many": func(t *testing.T, q queue.Store, s *State) {
 			if _, err := q.Enqueue(ctx, Queue, queue.Message{ID: "x", Payload: []byte("1")}); err != nil {
 				t.Fatal(err)
@@ -115,8 +115,8 @@ func TestTamperingIsDetected(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			spoil(t, q, s)
-			if found, why := Find(1, sightOf(t, q)); found != nil || why == "" {
+			corrupt(t, q, s)
+			if found, why := Find(1, snapshotOf(t, q)); found != nil || why == "" {
 				t.Errorf("found after %d steps, %q", found.Steps, why)
 			}
 		})
@@ -126,7 +126,7 @@ func TestTamperingIsDetected(t *testing.T) {
 // A snapshot with extra or missing messages matches no state.
 func TestImpossibleSnapshots(t *testing.T) {
 	q, s := script(t, 5, 30)
-	whole := sightOf(t, q)
+	whole := snapshotOf(t, q)
 	if len(whole.live) < 2 {
 		t.Fatal("too little to spoil")
 	}

@@ -1,5 +1,5 @@
-// The parts that JavaScript plays when both sides work one directory. Each step is noted
-// on stdout with the time before and after it, by the clock that all processes share.
+// The JavaScript producer and consumer of TestInteropLoad. They log each call
+// to stdout with its start and end on the system-wide monotonic clock.
 import fs from "node:fs";
 import path from "node:path";
 import { shift } from "./stop.mjs";
@@ -8,13 +8,14 @@ const tempPrefix = "fs-safe";
 const clock = () => Number(process.hrtime.bigint());
 let finishing = false;
 
-// finish lets the loops end after what they are at. ahead: the locks of the dead are old.
+// finish stops the loops after their current call. It advances the clock by
+// ahead ms so that the locks of killed processes count as stale.
 export function finish({ ahead }) {
   finishing = true;
   shift({ wall: ahead });
 }
 
-// note performs f and tells what came of it; result gives what more there is to tell.
+// note calls f and logs the outcome. result maps f's value to extra log fields.
 async function note(event, f, result, wantCode) {
   const begin = clock();
   let code = "";
@@ -32,8 +33,8 @@ async function note(event, f, result, wantCode) {
   return code === "" ? value : undefined;
 }
 
-// produce enqueues every entry of the list in its order, one that says so only when
-// nothing is left of its ID: not claimed, not pending, and still not claimed.
+// produce enqueues the entries in order. An entry marked alone first waits
+// until its ID is neither pending nor claimed.
 export async function produce(q, { queue, entries }) {
   for (const { id, gen, alone } of entries) {
     const { jsonPath, processingPath } = q.resolveJsonDurableQueueEntryPaths(queue, id);
@@ -45,15 +46,15 @@ export async function produce(q, { queue, entries }) {
   }
 }
 
-// migrate gives every fifth generation a second form, once.
+// migrate rewrites the payload of every fifth generation, once.
 async function migrate(entry) {
   if (entry.gen % 5 !== 3 || entry.form === 2) return { entry };
   return { entry: { ...entry, form: 2 }, migrated: true };
 }
 
-// consume loads whatever there is, and settles what it may: IDs that begin with one of
-// its prefixes. Every tenth goes to the failed directory, as the last digit of the
-// generation says, unless other evidence is there.
+// consume loads any entry but settles only IDs with one of its prefixes. It
+// fails every tenth generation, unless the failed name is taken, and acks the
+// rest.
 export async function consume(q, { queue, failed, prefixes }) {
   const settle = async ({ id, gen }) => {
     if (!prefixes.some((p) => id.startsWith(p))) return;
@@ -75,7 +76,7 @@ export async function consume(q, { queue, failed, prefixes }) {
       entries.push(...batch);
     } else {
       const names = (await fs.promises.readdir(queue)).filter((n) => n.endsWith(".json") || n.endsWith(".processing"));
-      const ids = [...new Set(names.map((n) => path.parse(n).name))]; // once each: what it would settle twice may be a newer one
+      const ids = [...new Set(names.map((n) => path.parse(n).name))]; // a second ack could hit a newer generation
       for (let i = 0; i < 4 && ids.length > 0; i++) {
         const [id] = ids.splice(Math.floor(Math.random() * ids.length), 1);
         const paths = q.resolveJsonDurableQueueEntryPaths(queue, id);

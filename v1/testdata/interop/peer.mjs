@@ -1,5 +1,5 @@
-// The JavaScript side of the interop tests: the npm package, driven by lines of JSON on
-// stdin, one answer a line on stdout.
+// The JavaScript side of the interop tests. It reads one JSON request per line
+// from stdin, calls the npm package, and writes one reply per line to stdout.
 import fs from "node:fs";
 import path from "node:path";
 import readline from "node:readline";
@@ -17,8 +17,8 @@ const locks = await import(pathToFileURL(path.join(path.dirname(store), "sidecar
 const tempPrefix = "fs-safe";
 const pathsOf = ({ queue, id }) => q.resolveJsonDurableQueueEntryPaths(queue, id);
 
-// migration makes a read callback of what a call asks for: a new payload, a pause
-// while it runs, a failure, or none.
+// migration returns a read callback that replaces the payload, pauses or
+// throws, as the request specifies.
 function migration({ migrate, gate, fails }) {
   if (migrate === undefined && gate === undefined && fails === undefined) return undefined;
   return async (entry) => {
@@ -43,7 +43,7 @@ const methods = {
   fail: async ({ queue, failed, id }) => q.moveJsonDurableQueueEntryToFailed({ queueDir: queue, failedDir: failed, id }),
   read: async ({ file }) => q.readJsonDurableQueueEntry(file),
 
-  // verdicts tells which IDs the package takes.
+  // verdicts reports whether the package accepts each ID.
   verdicts: async ({ ids }) =>
     ids.map((id) => {
       try {
@@ -53,7 +53,7 @@ const methods = {
       }
     }),
 
-  // compare holds a file beside the JSON text that it was made of.
+  // compare checks a file against the JSON text that was enqueued.
   compare: async ({ file, text }) => {
     const value = JSON.parse(text);
     const bytes = fs.readFileSync(file, "utf8");
@@ -64,7 +64,7 @@ const methods = {
     };
   },
 
-  // record tells what the package reads in the file of a lock, and writes it anew.
+  // record parses a lock file and checks that it encodes to the same bytes.
   record: async ({ file }) => {
     const raw = fs.readFileSync(file, "utf8");
     const payload = locks.parseSidecarLockPayload(raw);
@@ -72,7 +72,7 @@ const methods = {
     return { payload, token, again: `${JSON.stringify(payload, null, 2)}\n${token}\n` === raw };
   },
 
-  // mark leaves a call that a trace of system calls shows.
+  // mark makes a system call that serves as a marker in strace output.
   mark: async ({ name }) => {
     try {
       fs.accessSync("/holdfast-mark/" + name);
@@ -81,9 +81,9 @@ const methods = {
     }
   },
 
-  // lives takes n entries from their enqueue to their acknowledgement, and tells the
-  // milliseconds that it took.
-  lives: async (a) => {
+  // cycles enqueues, loads and acks n entries and returns the elapsed
+  // milliseconds.
+  cycles: async (a) => {
     const begin = process.hrtime.bigint();
     for (let i = 0; i < a.n; i++) {
       await methods.enqueue(a);
@@ -98,15 +98,15 @@ const methods = {
   finish: async (a) => finish(a),
 };
 
-function say(answer) {
-  process.stdout.write(JSON.stringify(answer) + "\n");
+function send(reply) {
+  process.stdout.write(JSON.stringify(reply) + "\n");
 }
 
 for await (const line of readline.createInterface({ input: process.stdin })) {
   const { method, ...args } = JSON.parse(line);
   const call = methods[method](args).then(
-    (value) => say({ ok: true, value: value ?? null }),
-    (error) => say({ ok: false, code: String(error?.code ?? ""), message: String(error?.message ?? error) }),
+    (value) => send({ ok: true, value: value ?? null }),
+    (error) => send({ ok: false, code: String(error?.code ?? ""), message: String(error?.message ?? error) }),
   );
   if (method !== "produce" && method !== "consume") await call;
 }

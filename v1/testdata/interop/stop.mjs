@@ -1,7 +1,6 @@
-// Loaded before everything else (node --import): stops this process between two of
-// its system calls. The functions that change a directory or a file, or sync one, are
-// counted from the moment a plan is armed; at the one that the plan means, before it is
-// performed, the process kills itself, or lets its test do something and say go.
+// Fault injection for Node, preloaded with --import. After arm, it counts the
+// calls that change or sync a file or directory. Before the selected call, the
+// process kills itself or pauses until the test resumes it.
 import fs from "node:fs";
 
 const promises = fs.promises;
@@ -27,23 +26,23 @@ function die() {
   for (;;);
 }
 
-// pause tells the test on descriptor 4 and waits for a byte on descriptor 3.
+// pause notifies the test on descriptor 4 and waits for a byte on descriptor 3.
 export function pause(what) {
   raw.writeSync(4, JSON.stringify(what) + "\n");
   raw.readSync(3, Buffer.alloc(1));
 }
 
-function meant(what) {
+function selected(what) {
   if (plan.match === undefined) return plan.seen === plan.at;
   return plan.match.test(what) && (++plan.matched === plan.nth || plan.nth === 0);
 }
 
-// step stands before every counted operation.
+// step runs before every counted operation.
 function step(name, names) {
   const what = [name, ...names.map(base)].join(" ");
   plan.seen++;
   plan.trace.push(what);
-  if (plan.how === "" || !meant(what)) return;
+  if (plan.how === "" || !selected(what)) return;
   if (plan.how === "pause") return pause(what);
   die();
 }
@@ -96,9 +95,9 @@ for (const name of ["sync", "datasync", "write", "writev", "writeFile", "truncat
   };
 }
 
-// The clock by which the package takes the age of a lock is ahead by wall ms, and the one
-// by which it loses its patience runs rate times as fast. If at is set, the first clock
-// stands still at that Unix time in ms.
+// Date.now, which determines the age of a lock, is ahead by wall ms, or frozen
+// if at (Unix ms) is set. performance.now, which determines the lock timeout,
+// runs rate times as fast.
 let at;
 let wall = 0;
 let rate = 1;

@@ -128,7 +128,7 @@ var refuseFixtures = []refuseFixture{
 			err = errors.Join(err, c.Close())
 		}
 		if want := 1; err != nil && len(b.Claims) != want || err == nil && len(b.Claims) != 3 || len(b.Skipped) != 0 {
-			return fmt.Errorf("%d claims, %d skipped beside %v", len(b.Claims), len(b.Skipped), err)
+			return fmt.Errorf("got %d claims and %d skipped with error %v", len(b.Claims), len(b.Skipped), err)
 		}
 		return err
 	}, "a.processing 1, b.processing 2, c.processing 3", ""},
@@ -200,7 +200,7 @@ var halfMade = []refuseFixture{
 		return s.AckID(ctx, "a")
 	}, "", ""},
 
-	{"quarantine cut off between its names", func(t testing.TB, d unitDirs) {
+	{"quarantine interrupted with both names", func(t testing.TB, d unitDirs) {
 		refuseClaimed(t, d, "a", `1`)
 		unitOK(t, os.Link(d.at("a.processing"), filepath.Join(d.failed, "a.json")))
 	}, func(ctx context.Context, s *Store) error {
@@ -255,7 +255,7 @@ func wantRefusal(err error, route Route, errno syscall.Errno) error {
 	case refused.Errno != errno || !errors.Is(err, errno) || refused.Route != route || refused.Emulated:
 		return fmt.Errorf("got %+v, want %v by %v", refused, errno, route)
 	case refused.From == "" || refused.To == "" || !strings.Contains(err.Error(), errno.Error()):
-		return fmt.Errorf("%q does not tell enough", err)
+		return fmt.Errorf("%q lacks details", err)
 	}
 	return nil
 }

@@ -36,18 +36,18 @@ func (e interopEvent) expected(kills bool) bool {
 	return false
 }
 
-// interopLife is the history of one generation.
-type interopLife struct {
+// interopHistory is the history of one generation.
+type interopHistory struct {
 	enqueues, loads, settled []interopEvent
 }
 
-// judge checks the merged journals. Each killed consumer accounts for at most
+// verify checks the merged journals. Each killed consumer accounts for at most
 // one unfinished call.
-func (r *interopRun) judge(killed int) {
+func (r *interopRun) verify(killed int) {
 	t := r.t
-	lives := map[int]*interopLife{}
+	histories := map[int]*interopHistory{}
 	for gen := range r.written {
-		lives[gen] = &interopLife{}
+		histories[gen] = &interopHistory{}
 	}
 	counts := map[string]int{}
 	for _, e := range r.events {
@@ -59,61 +59,61 @@ func (r *interopRun) judge(killed int) {
 			}
 		}
 		counts[what]++
-		life := lives[e.Gen]
+		history := histories[e.Gen]
 		switch {
 		case e.What == "pending", e.Gen == 0, e.Code != "" && e.What != "enqueue":
 			continue
-		case life == nil || r.written[e.Gen] != e.ID:
+		case history == nil || r.written[e.Gen] != e.ID:
 			t.Errorf("%s of %s: generation %d, which nobody wrote there", what, e.ID, e.Gen)
 			continue
 		}
 		switch e.What {
 		case "enqueue":
-			life.enqueues = append(life.enqueues, e)
+			history.enqueues = append(history.enqueues, e)
 		case "load":
-			life.loads = append(life.loads, e)
+			history.loads = append(history.loads, e)
 		default:
-			life.settled = append(life.settled, e)
+			history.settled = append(history.settled, e)
 		}
 	}
 	for _, what := range slices.Sorted(maps.Keys(counts)) {
 		t.Logf("%5d  %s", counts[what], what)
 	}
-	failed := r.evidence()
+	failed := r.failedEntries()
 	outcomes, unknown := map[string]int{}, 0
-	for gen, life := range lives {
+	for gen, history := range histories {
 		id := r.written[gen]
-		what := life.outcome(failed[gen])
-		if what == "" && len(life.loads) == 0 && r.first[gen] {
+		what := history.outcome(failed[gen])
+		if what == "" && len(history.loads) == 0 && r.first[gen] {
 			what = "superseded" // by the second of its pair
 		}
-		if what == "" && len(life.loads) > 0 && unknown < killed {
+		if what == "" && len(history.loads) > 0 && unknown < killed {
 			unknown++ // settled by the call in which its consumer died
 			what = "settled by a process that was killed"
 		}
 		if what == "" {
-			t.Errorf("generation %d of %s is lost: %+v", gen, id, life)
+			t.Errorf("generation %d of %s is lost: %+v", gen, id, history)
 		}
 		outcomes[what]++
-		for _, s := range life.settled {
-			for _, l := range life.loads {
+		for _, s := range history.settled {
+			for _, l := range history.loads {
 				if l.Begin > s.End {
 					t.Errorf("generation %d of %s: loaded by %s after it was settled by %s", gen, id, l.by, s.by)
 				}
 			}
 		}
 	}
-	r.exclusive(lives, killed > 0)
-	t.Logf("of %d written: %v", len(lives), outcomes)
+	r.exclusive(histories, killed > 0)
+	t.Logf("of %d written: %v", len(histories), outcomes)
 	for _, side := range []string{"javascript 0", "javascript 1", "go by links", "go by renames"} {
 		if counts[side+": load"] == 0 {
-			t.Errorf("%s loaded nothing: the test proves little", side)
+			t.Errorf("%s loaded nothing: the test is ineffective", side)
 		}
 	}
 }
 
 // outcome is how a generation ended, if that is known.
-func (l *interopLife) outcome(failed bool) string {
+func (l *interopHistory) outcome(failed bool) string {
 	switch {
 	case failed:
 		return "failed"
@@ -122,13 +122,13 @@ func (l *interopLife) outcome(failed bool) string {
 	case len(l.enqueues) == 0 && len(l.loads) == 0:
 		return "not written" // its producer was killed
 	case len(l.loads) == 0 && l.enqueues[0].Code != "":
-		return "not known to be written"
+		return "unconfirmed enqueue"
 	}
 	return ""
 }
 
-// evidence lists the generations in the failed directory.
-func (r *interopRun) evidence() map[int]bool {
+// failedEntries lists the generations in the failed directory.
+func (r *interopRun) failedEntries() map[int]bool {
 	list, err := os.ReadDir(r.d.Failed)
 	interopOK(r.t, err)
 	failed := map[int]bool{}
@@ -145,9 +145,9 @@ func (r *interopRun) evidence() map[int]bool {
 }
 
 // exclusive checks that two generations of an ID were never claimed at once.
-func (r *interopRun) exclusive(lives map[int]*interopLife, kills bool) {
+func (r *interopRun) exclusive(histories map[int]*interopHistory, kills bool) {
 	loads := map[string][]interopEvent{}
-	for _, l := range lives {
+	for _, l := range histories {
 		for _, e := range l.loads {
 			loads[e.ID] = append(loads[e.ID], e)
 		}
@@ -160,7 +160,7 @@ func (r *interopRun) exclusive(lives map[int]*interopLife, kills bool) {
 					continue
 				}
 				changes++
-				settled := lives[a.Gen].settled
+				settled := histories[a.Gen].settled
 				if !slices.ContainsFunc(settled, func(s interopEvent) bool { return s.Begin < b.End }) && !(kills && len(settled) == 0) {
 					r.t.Errorf("%s: %s loaded %d, then %s loaded %d, and nobody had settled the first: %s", id, a.by, a.Gen, b.by, b.Gen, fmt.Sprint(settled))
 				}
@@ -168,6 +168,6 @@ func (r *interopRun) exclusive(lives map[int]*interopLife, kills bool) {
 		}
 	}
 	if changes == 0 {
-		r.t.Error("no ID was ever loaded as two generations: the test proves little")
+		r.t.Error("no ID was loaded in two generations: the test is ineffective")
 	}
 }

@@ -15,17 +15,17 @@ import (
 	"time"
 )
 
-// trialLock is a valid or malformed lock file and the expected error.
-type trialLock struct {
-	name string
-	make func(t *testing.T, path string, now time.Time)
-	want error
-	says []string // in the error, beside the file
-	slow bool     // the error is given at the end of a wait
+// foreignLock is a valid or malformed lock file and the expected error.
+type foreignLock struct {
+	name     string
+	make     func(t *testing.T, path string, now time.Time)
+	want     error
+	wantText []string // in the error, beside the file
+	slow     bool     // the error is given at the end of a wait
 }
 
-// trialRecord gives a lock's text with more fields than the protocol's.
-func trialRecord(t *testing.T, created time.Time, more map[string]any) string {
+// lockRecordAt gives a lock's text with more fields than the protocol's.
+func lockRecordAt(t *testing.T, created time.Time, more map[string]any) string {
 	t.Helper()
 	r := map[string]any{"ownerToken": "token-of-another", "createdAt": created.Format(createdLayout)}
 	for k, v := range more {
@@ -36,68 +36,68 @@ func trialRecord(t *testing.T, created time.Time, more map[string]any) string {
 	return string(text) + "\n" + strings.Repeat("\t", 136) + "\n"
 }
 
-func trialText(text string) func(t *testing.T, path string, now time.Time) {
+func lockWithText(text string) func(t *testing.T, path string, now time.Time) {
 	return func(t *testing.T, path string, now time.Time) {
 		unitPut(t, path, text)
 		unitOK(t, os.Chtimes(path, now, now))
 	}
 }
 
-func trialOwner(age time.Duration, more map[string]any) func(t *testing.T, path string, now time.Time) {
+func lockWithOwner(age time.Duration, more map[string]any) func(t *testing.T, path string, now time.Time) {
 	return func(t *testing.T, path string, now time.Time) {
-		unitPut(t, path, trialRecord(t, now.Add(-age), more))
+		unitPut(t, path, lockRecordAt(t, now.Add(-age), more))
 	}
 }
 
-func trialPlain(f func(path string) error) func(t *testing.T, path string, now time.Time) {
+func lockMadeBy(f func(path string) error) func(t *testing.T, path string, now time.Time) {
 	return func(t *testing.T, path string, _ time.Time) { unitOK(t, f(path)) }
 }
 
-func trialLocks() []trialLock {
+func foreignLocks() []foreignLock {
 	owner := []string{"owner token-of-another"}
 	stale := func(age string) []string {
-		return []string{"held by owner token-of-another", "for " + age, "never taken over"}
+		return []string{"held by owner token-of-another", "for " + age, "not removed automatically"}
 	}
-	unread := []string{"an owner that its record does not tell", "for 30s", "never taken over"}
-	return []trialLock{
-		{"our own pid, another token", trialOwner(0, map[string]any{"pid": os.Getpid()}), ErrLockStale, stale("30s"), true},
-		{"a reused pid", trialOwner(0, map[string]any{"pid": os.Getppid()}), ErrLockStale, stale("30s"), true},
-		{"a pid that is not there", trialOwner(0, map[string]any{"pid": 1<<31 - 1}), ErrLockStale, stale("30s"), true},
-		{"a pid that is not there, of a month ago", trialOwner(720*time.Hour, map[string]any{"pid": 1<<31 - 1}), ErrLockStale, stale("720h0m0s"), false},
-		{"a time to come", trialOwner(-time.Hour, nil), ErrLockTimeout, owner, true},
-		{"empty", trialText(""), ErrLockStale, unread, true},
-		{"zeros", trialText(strings.Repeat("\x00", 200)), ErrLockStale, unread, true},
-		{"cut", trialText("{\n  \"ownerToken\": \"token-of-an"), ErrLockStale, unread, true},
-		{"no JSON", trialText("held by me"), ErrLockStale, unread, true},
-		{"another JSON", trialText("[1]"), ErrLockStale, unread, true},
-		{"no time", trialText(`{"ownerToken":"token-of-another"}`), ErrLockStale, stale("30s"), true},
-		{"no time that is one", trialText(`{"ownerToken":"token-of-another","createdAt":"yesterday"}`), ErrLockStale, stale("30s"), true},
-		{"no owner", trialText(`{"createdAt":7}`), ErrLockStale, unread, true},
+	unread := []string{"an unknown owner", "for 30s", "not removed automatically"}
+	return []foreignLock{
+		{"our own pid, another token", lockWithOwner(0, map[string]any{"pid": os.Getpid()}), ErrLockStale, stale("30s"), true},
+		{"a reused pid", lockWithOwner(0, map[string]any{"pid": os.Getppid()}), ErrLockStale, stale("30s"), true},
+		{"a nonexistent pid", lockWithOwner(0, map[string]any{"pid": 1<<31 - 1}), ErrLockStale, stale("30s"), true},
+		{"a nonexistent pid, a month old", lockWithOwner(720*time.Hour, map[string]any{"pid": 1<<31 - 1}), ErrLockStale, stale("720h0m0s"), false},
+		{"a future time", lockWithOwner(-time.Hour, nil), ErrLockTimeout, owner, true},
+		{"empty", lockWithText(""), ErrLockStale, unread, true},
+		{"zeros", lockWithText(strings.Repeat("\x00", 200)), ErrLockStale, unread, true},
+		{"cut", lockWithText("{\n  \"ownerToken\": \"token-of-an"), ErrLockStale, unread, true},
+		{"no JSON", lockWithText("held by me"), ErrLockStale, unread, true},
+		{"another JSON", lockWithText("[1]"), ErrLockStale, unread, true},
+		{"no time", lockWithText(`{"ownerToken":"token-of-another"}`), ErrLockStale, stale("30s"), true},
+		{"an invalid time", lockWithText(`{"ownerToken":"token-of-another","createdAt":"yesterday"}`), ErrLockStale, stale("30s"), true},
+		{"no owner", lockWithText(`{"createdAt":7}`), ErrLockStale, unread, true},
 		{"huge", func(t *testing.T, path string, now time.Time) {
-			trialText(strings.Repeat(" ", 3<<20))(t, path, now.Add(-time.Hour))
-		}, ErrLockStale, []string{"an owner that its record does not tell", "for 1h0m0s"}, false},
-		{"directory", trialPlain(func(path string) error { return os.Mkdir(path, 0o700) }), ErrNotFile, nil, false},
-		{"symlink", trialPlain(func(path string) error { return os.Symlink("elsewhere", path) }), ErrNotFile, nil, false},
-		{"FIFO", trialPlain(func(path string) error { return syscall.Mkfifo(path, 0o600) }), ErrNotFile, nil, false},
-		{"reclaim beside no lock", trialReclaim(func(path string) error { return os.WriteFile(path, nil, 0o600) }), ErrLockTimeout, nil, true},
-		{"reclaim, a directory", trialReclaim(func(path string) error { return os.Mkdir(path, 0o700) }), ErrLockTimeout, nil, true},
-		{"reclaim, a dangling symlink", trialReclaim(func(path string) error { return os.Symlink("nowhere", path) }), ErrLockTimeout, nil, true},
+			lockWithText(strings.Repeat(" ", 3<<20))(t, path, now.Add(-time.Hour))
+		}, ErrLockStale, []string{"an unknown owner", "for 1h0m0s"}, false},
+		{"directory", lockMadeBy(func(path string) error { return os.Mkdir(path, 0o700) }), ErrNotFile, nil, false},
+		{"symlink", lockMadeBy(func(path string) error { return os.Symlink("elsewhere", path) }), ErrNotFile, nil, false},
+		{"FIFO", lockMadeBy(func(path string) error { return syscall.Mkfifo(path, 0o600) }), ErrNotFile, nil, false},
+		{"reclaim without a lock", reclaimMadeBy(func(path string) error { return os.WriteFile(path, nil, 0o600) }), ErrLockTimeout, nil, true},
+		{"reclaim, a directory", reclaimMadeBy(func(path string) error { return os.Mkdir(path, 0o700) }), ErrLockTimeout, nil, true},
+		{"reclaim, a dangling symlink", reclaimMadeBy(func(path string) error { return os.Symlink("nowhere", path) }), ErrLockTimeout, nil, true},
 		{"reclaim beside a stale lock", func(t *testing.T, path string, now time.Time) {
-			trialOwner(time.Hour, nil)(t, path, now)
+			lockWithOwner(time.Hour, nil)(t, path, now)
 			unitPut(t, path+reclaimSuffix, "")
 		}, ErrLockTimeout, owner, true},
 	}
 }
 
-func trialReclaim(f func(path string) error) func(t *testing.T, path string, now time.Time) {
-	return trialPlain(func(path string) error { return f(path + reclaimSuffix) })
+func reclaimMadeBy(f func(path string) error) func(t *testing.T, path string, now time.Time) {
+	return lockMadeBy(func(path string) error { return f(path + reclaimSuffix) })
 }
 
-// T07: a lock is never removed based on a PID. Waiters return by the deadline
+// A lock is never removed based on a PID. Waiters return by the deadline
 // with its owner and age.
-func TestTrial07(t *testing.T) {
+func TestForeignLocksAreNeverRemoved(t *testing.T) {
 	t.Parallel()
-	for _, lock := range trialLocks() {
+	for _, lock := range foreignLocks() {
 		t.Run(lock.name, func(t *testing.T) {
 			for i, w := range unitWays {
 				clock := newUnitClock()
@@ -118,7 +118,7 @@ func TestTrial07(t *testing.T) {
 					{"batch", func(ctx context.Context) error {
 						b, err := s.LoadPending(ctx, &BatchOptions{Limit: 1})
 						if len(b.Claims)+len(b.Skipped) > 0 {
-							err = fmt.Errorf("%d claims and %d skipped beside %w", len(b.Claims), len(b.Skipped), err)
+							err = fmt.Errorf("got %d claims and %d skipped with error %w", len(b.Claims), len(b.Skipped), err)
 						}
 						return err
 					}},
@@ -130,7 +130,7 @@ func TestTrial07(t *testing.T) {
 				call := calls[i] // one call per way keeps the test small
 				began := clock.now()
 				err := call.do(t.Context())
-				unitIs(t, call.name, err, lock.want, append([]string{lockPrefix}, lock.says...)...)
+				unitIs(t, call.name, err, lock.want, append([]string{lockPrefix}, lock.wantText...)...)
 				var held *LockError
 				if lock.want != ErrNotFile && (!errors.As(err, &held) || held.Lock.Stale() != (lock.want == ErrLockStale || strings.Contains(lock.name, "stale"))) {
 					t.Errorf("%s: the lock is %+v", call.name, held)
@@ -156,8 +156,8 @@ func TestTrial07(t *testing.T) {
 	}
 }
 
-// T24: IDs follow the npm package's rules for portable file names.
-func TestTrial24IDs(t *testing.T) {
+// IDs follow the npm package's rules for portable file names.
+func TestIDRules(t *testing.T) {
 	t.Parallel()
 	s, d := newUnitStore(t, unitWay{Auto, HardLink})
 	for id, why := range map[string]string{
@@ -216,7 +216,7 @@ func TestTrial24IDs(t *testing.T) {
 		n := namesOf(id)
 		for _, name := range []string{n.pending, n.processing, n.delivered, n.lock, n.failed()} {
 			if other, taken := names[name]; taken && other != id {
-				t.Errorf("%q and %q meet at %s", id, other, name)
+				t.Errorf("%q and %q collide at %s", id, other, name)
 			}
 			names[name] = id
 			if len(name) > 255 {
@@ -241,8 +241,8 @@ func TestTrial24IDs(t *testing.T) {
 	}
 }
 
-// T24: files that are not entries are ignored and preserved.
-func TestTrial24Strays(t *testing.T) {
+// Files that are not entries are ignored and preserved.
+func TestStrayFilesArePreserved(t *testing.T) {
 	kinds := map[string]func(path string) error{
 		"directory": func(path string) error { return os.Mkdir(path, 0o700) },
 		"symlink":   func(path string) error { return os.Symlink("../target", path) },

@@ -27,7 +27,7 @@ func pinFixture(t *testing.T, route Route, meanwhile func(c *Claim)) (identityFi
 	waited := false
 	s.opts.sleep = func(context.Context, time.Duration) error {
 		if waited {
-			t.Fatal("the lock is free, and is waited for")
+			t.Fatal("waited for a free lock")
 		}
 		waited = true
 		meanwhile(c)
@@ -42,7 +42,7 @@ func pinFixture(t *testing.T, route Route, meanwhile func(c *Claim)) (identityFi
 
 // A Claim closed while Ack or Fail waits for the lock must keep its descriptor,
 // or a newer claim could reuse the inode number and be settled by mistake.
-func TestPinOutlastsTheWait(t *testing.T) {
+func TestHandleStaysOpenDuringLockWait(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
 		for name, end := range map[string]func(c *Claim){
 			"closed":  func(c *Claim) { _ = c.Close() },

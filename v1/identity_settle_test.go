@@ -18,12 +18,12 @@ type settling struct {
 	failed string // expected failed payload
 }
 
-var settlings = []settling{{"ack", (*Store).Ack, ""}, {"fail", (*Store).Fail, genA}}
+var settleCalls = []settling{{"ack", (*Store).Ack, ""}, {"fail", (*Store).Fail, genA}}
 
 // A newer entry that comes before any operation of an ack or a fail stays pending.
-func TestNewerEntryDuringASettling(t *testing.T) {
+func TestNewerEntryDuringSettlement(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
-		for _, end := range settlings {
+		for _, end := range settleCalls {
 			for k := 1; ; k++ {
 				s := identityStore(t, route, crashState{claimed: genA})
 				c := mustLoad(t, s.Store, genA)
@@ -49,9 +49,9 @@ func TestNewerEntryDuringASettling(t *testing.T) {
 
 // Retrying an Ack or Fail that took effect succeeds and leaves newer entries
 // alone.
-func TestSettlingIsFinishedBesideANewerEntry(t *testing.T) {
+func TestSettlementResumesWithNewerEntry(t *testing.T) {
 	byRoute(t, func(t *testing.T, route Route) {
-		for _, end := range settlings {
+		for _, end := range settleCalls {
 			for _, claimNewer := range []bool{false, true} {
 				for k := 1; end.again(t, route, k, claimNewer); k++ {
 				}

@@ -13,8 +13,8 @@ import (
 // storeDir is the namespace directory of a v2 store; see docs/format-v2.md.
 const storeDir = ".fs-safe-queue-v2"
 
-// checkApart returns ErrInStore if store is anywhere below one of dirs.
-func checkApart(store string, dirs ...string) error {
+// checkDisjoint returns ErrInStore if store is anywhere below one of dirs.
+func checkDisjoint(store string, dirs ...string) error {
 	for _, dir := range dirs {
 		if inside(store, dir) {
 			return &DirectoryError{Dir: dir, What: ErrInStore, Why: "the store " + store + " is in it"}

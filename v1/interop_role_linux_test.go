@@ -70,11 +70,11 @@ func interopNote(e interopEvent, f func(e *interopEvent) error) error {
 			e.Code = "ENOENT"
 		}
 	}
-	interopTell(e)
+	interopReport(e)
 	return err
 }
 
-func interopTell(e interopEvent) {
+func interopReport(e interopEvent) {
 	text, _ := json.Marshal(map[string]interopEvent{"event": e}) // strings and numbers
 	os.Stdout.Write(append(text, '\n'))
 }
@@ -155,7 +155,7 @@ func interopConsume(args []string) error {
 			})
 			end := interopNow()
 			for _, c := range claims {
-				interopTell(interopEvent{What: "load", ID: c.ID, Gen: interopGenOf(c), Begin: begin, End: end})
+				interopReport(interopEvent{What: "load", ID: c.ID, Gen: interopGenOf(c), Begin: begin, End: end})
 			}
 		} else {
 			list, err := os.ReadDir(p.Dirs.Queue)

@@ -13,8 +13,8 @@ import (
 	"example.com/holdfast/internal/crashtest/simfs"
 )
 
-// imitate does what proot does for a link, on the real disk.
-func imitate(t testing.TB) refuseHook {
+// emulateLink does what proot does for a link, on the real disk.
+func emulateLink(t testing.TB) refuseHook {
 	return func(old, new string, _ func() error) error {
 		if _, err := os.Lstat(new); err == nil {
 			return syscall.EEXIST
@@ -32,27 +32,27 @@ func imitate(t testing.TB) refuseHook {
 	}
 }
 
-func wantImitated(t testing.TB, what string, err error) {
+func wantEmulated(t testing.TB, what string, err error) {
 	t.Helper()
 	var link *LinkError
 	unitIs(t, what, err, ErrHelperUnavailable, "imitated", "RenameNoReplace")
 	if !errors.As(err, &link) || !link.Emulated || link.Errno != 0 || link.Route != HardLink {
-		t.Errorf("%s: got %+v, want an imitated link", what, link)
+		t.Errorf("%s: got %+v, want an emulated link", what, link)
 	}
 }
 
 // The probe detects emulated links without touching any entry.
-func TestImitatedLink(t *testing.T) {
+func TestEmulatedLink(t *testing.T) {
 	t.Parallel()
 	for _, w := range unitWays[:3] {
-		for _, scene := range refuseFixtures {
-			t.Run(w.String()+"/"+scene.name, func(t *testing.T) {
+		for _, fx := range refuseFixtures {
+			t.Run(w.String()+"/"+fx.name, func(t *testing.T) {
 				d := newUnitDirs(t)
-				scene.build(t, d)
+				fx.build(t, d)
 				before := d.tree(t)
-				imitating := d.open(t, w, Options{fs: w.refuseFS(t, imitate(t), nil)})
+				emulating := d.open(t, w, Options{fs: w.refuseFS(t, emulateLink(t), nil)})
 				for range 2 {
-					wantImitated(t, scene.name, scene.do(t.Context(), imitating))
+					wantEmulated(t, fx.name, fx.do(t.Context(), emulating))
 				}
 				left, err := filepath.Glob(d.at(".l2s.*" + tempSuffix))
 				if err != nil || len(left) == 0 {
@@ -62,8 +62,8 @@ func TestImitatedLink(t *testing.T) {
 					unitOK(t, os.Remove(path))
 				}
 				unitUnchanged(t, before, d.tree(t))
-				unitOK(t, scene.do(t.Context(), d.open(t, unitWay{w.mechanism, RenameNoReplace}, Options{})))
-				d.wantNames(t, scene.queue, scene.failed)
+				unitOK(t, fx.do(t.Context(), d.open(t, unitWay{w.mechanism, RenameNoReplace}, Options{})))
+				d.wantNames(t, fx.queue, fx.failed)
 			})
 		}
 	}
@@ -71,25 +71,25 @@ func TestImitatedLink(t *testing.T) {
 
 // Emulation that starts after the probe is detected too. The payload stays
 // readable, but is no longer treated as an entry.
-func TestImitatedLater(t *testing.T) {
+func TestLinkEmulatedAfterProbe(t *testing.T) {
 	t.Parallel()
 	for _, w := range unitWays[:3] {
-		for _, scene := range refuseFixtures {
-			t.Run(w.String()+"/"+scene.name, func(t *testing.T) {
+		for _, fx := range refuseFixtures {
+			t.Run(w.String()+"/"+fx.name, func(t *testing.T) {
 				d := newUnitDirs(t)
-				scene.build(t, d)
+				fx.build(t, d)
 				var made []string
 				hook := func(old, new string, call func() error) error {
 					made = append(made, old, new)
-					return imitate(t)(old, new, call)
+					return emulateLink(t)(old, new, call)
 				}
 				s := d.open(t, w, Options{fs: w.refuseFS(t, onEntries(hook), nil)})
-				wantImitated(t, scene.name, scene.do(t.Context(), s))
+				wantEmulated(t, fx.name, fx.do(t.Context(), s))
 				if len(made) == 0 {
-					t.Fatal("no link was imitated")
+					t.Fatal("no link was emulated")
 				}
 				want := "1"
-				if strings.HasPrefix(scene.name, "restoration") {
+				if strings.HasPrefix(fx.name, "restoration") {
 					want = "2"
 				}
 				for i, path := range made {
@@ -113,7 +113,7 @@ func TestImitatedLater(t *testing.T) {
 }
 
 // The simulated disk emulates links independently of imitate.
-func TestImitatedOnSimulatedDisk(t *testing.T) {
+func TestEmulatedLinkOnSimulatedDisk(t *testing.T) {
 	for _, route := range []Route{HardLink, RenameNoReplace} {
 		t.Run(route.String(), func(t *testing.T) {
 			disk := simfs.NewDisk()
@@ -128,8 +128,8 @@ func TestImitatedOnSimulatedDisk(t *testing.T) {
 			_, err = s.Load(ctx, "a", nil)
 			failed := s.FailID(ctx, "a")
 			if route == HardLink {
-				wantImitated(t, "load", err)
-				wantImitated(t, "fail", failed)
+				wantEmulated(t, "load", err)
+				wantEmulated(t, "fail", failed)
 				disk.SetLinksAreSymlinks(false)
 				unitOK(t, refuseLoad(ctx, s, "a", "1"), s.FailID(ctx, "a"))
 			} else {
