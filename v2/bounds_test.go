@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/disk/disktest"
 )
 
 // The reserve grows with the claims, so all of them can be acked after the disk
@@ -72,7 +73,7 @@ func TestHugeSizeInTheState(t *testing.T) {
 	mustDo(t, second(s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"1234567"`)})))
 	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 	text := string(mustRead(t, path))
-	forged := withValidSum(strings.Replace(text, `"size":9,`, `"size":9007199254740990,`, 1))
+	forged := disktest.WithValidSum(strings.Replace(text, `"size":9,`, `"size":9007199254740990,`, 1))
 	if !strings.Contains(forged, "9007199254740990") {
 		t.Fatal("the size was not found in the state")
 	}
@@ -104,7 +105,7 @@ func TestCounterOverflow(t *testing.T) {
 		s.Close()
 		path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 		text := string(mustRead(t, path))
-		forged := withValidSum(strings.Replace(text, change[0], change[1], 1))
+		forged := disktest.WithValidSum(strings.Replace(text, change[0], change[1], 1))
 		if !strings.Contains(forged, change[1]) {
 			t.Fatalf("%s is not in the state", change[0])
 		}

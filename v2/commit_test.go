@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/disk/disktest"
 )
 
 // simSpace opens the store's namespace in a new simulated process.
@@ -47,7 +48,7 @@ func TestChangedStateThatLooksTheSame(t *testing.T) {
 	if bytes.Equal(changed, text) {
 		t.Fatalf("%s", text)
 	}
-	changed = []byte(withValidSum(string(changed)))
+	changed = []byte(disktest.WithValidSum(string(changed)))
 	d.WriteRaw(inCrash(disk.StateFile), changed) // the checksum may have another length
 	s.session.Cached.Info, err = file.Info()     // simulate coarse timestamps
 	mustDo(t, err)

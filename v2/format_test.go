@@ -5,92 +5,53 @@ package holdfast
 import (
 	"bytes"
 	"errors"
-	"fmt"
-	"hash/crc32"
-	"strings"
+	"os"
+	"path/filepath"
 	"testing"
+	"time"
 
-	"example.com/holdfast/internal/core"
-	"example.com/holdfast/internal/crashtest/simfs"
-	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
-	"example.com/holdfast/v2/internal/index"
+	"example.com/holdfast/v2/internal/disk/disktest"
 )
 
-// withValidSum returns an edited state.json with its checksum corrected. It
-// returns any other text unchanged.
-func withValidSum(text string) string {
-	end := strings.LastIndex(text, "\n"+`],"sum":`) + 1
-	_, rest, ok := strings.Cut(text[end:], `,"end":`)
-	if end == 0 || !ok {
-		return text
+// exampleStore writes the documented example to a new directory.
+func exampleStore(t *testing.T) (dir string, at func(...string) string) {
+	dir, at = copyOf(t, t.TempDir())
+	for name, data := range disktest.ExampleFiles(t, "..") {
+		mustDo(t, os.MkdirAll(filepath.Dir(at(name)), 0o700), os.WriteFile(at(name), data, 0o600))
 	}
-	sum := crc32.Checksum([]byte(text[:end]), crc32.MakeTable(crc32.Castagnoli))
-	return fmt.Sprintf(`%s],"sum":%d,"end":%s`, text[:end], sum, rest)
+	mustDo(t, os.Mkdir(at(disk.HoldersDir), 0o700), os.WriteFile(at(disk.LockFile), []byte(disk.BlankRecord), 0o600))
+	return dir, at
 }
 
-// unlessNamed returns err unless it is a *CorruptError that names a file.
-func unlessNamed(err error) error {
-	if e, ok := errors.AsType[*CorruptError](err); ok && e.File != "" {
-		return nil
-	}
-	return err
-}
-
-// checkStateDecoder is the fuzz oracle. A decoder must return a typed error, or
-// a state that has a valid checksum, survives a round trip and is safe to read.
-func checkStateDecoder(decode func([]byte, *index.Reader) (*disk.State, error), text []byte) error {
-	empty, err := simfs.NewDisk().Process().OpenRoot("/")
-	if err != nil {
-		return err
-	}
-	defer empty.Close()
-	r := disk.NewIndexReader(func() fsguard.Dir { return empty })
-	st, err := decode(text, r)
-	if err != nil {
-		return unlessNamed(err)
-	}
-	if withValidSum(string(text)) != string(text) {
-		return errors.New("accepted a wrong checksum")
-	}
-	first, err := disk.EncodeState(nil, st)
-	if err == nil {
-		st, err = decode(first, r)
-	}
-	if err != nil {
-		return fmt.Errorf("round trip: %w", err)
-	}
-	if again, err := disk.EncodeState(nil, st); err != nil || !bytes.Equal(again, first) {
-		return fmt.Errorf("a round trip changed %s into %s, %v", first, again, err)
-	}
-	return unlessNamed(st.View((*core.Tx).Check))
-}
-
-func FuzzStoreFiles(f *testing.F) {
-	files, d := exampleFiles(f), simfs.NewDisk()
-	crashScenario{setup: withClaims}.make(f, d)
-	f.Add(d.ReadRaw(inCrash(disk.StateFile)))
-	f.Add(files[disk.StateFile])
-	f.Add(files[disk.FormatFile])
-	f.Fuzz(func(t *testing.T, text []byte) {
-		mustDo(t, checkStateDecoder(disk.DecodeState, text), checkStateDecoder(disk.DecodeState, []byte(withValidSum(string(text)))))
-		store, err := disk.DecodeFormat(text)
-		if unlessNamed(err) != nil || err == nil && !bytes.Equal(disk.EncodeFormat(store), text) {
-			t.Errorf("decodeFormat: %v, %v", store, err)
+func TestDocumentedExample(t *testing.T) {
+	dir, _ := exampleStore(t)
+	mustVerify(t, dir)
+	s, err := Open(t.Context(), dir, nil)
+	mustDo(t, err)
+	defer s.Close()
+	for id, want := range map[string]queue.State{"ann": queue.Processing, "bob": queue.Ready} {
+		got, err := s.Show(t.Context(), "mail", id)
+		if err != nil || got[0].State != want || !bytes.Equal(got[0].Payload, small(id).Payload) {
+			t.Errorf("%s: got %+v, %v; want it %s", id, got, err, want)
 		}
-	})
+	}
+	files := disktest.ExampleFiles(t, "..")
+	st, err := disk.DecodeState(files[disk.StateFile], nil)
+	mustDo(t, err)
+	if got, err := disk.EncodeState(nil, st); err != nil || !bytes.Equal(got, files[disk.StateFile]) {
+		t.Errorf("the state encodes as %s, %v", got, err)
+	}
+	if got := disk.EncodeOwner(sampleOwner()); !bytes.Equal(bytes.TrimSpace(got), bytes.TrimSpace(files[disk.LockFile])) {
+		t.Errorf("the owner record encodes as %s", got)
+	}
 }
 
-func TestEveryByteOfTheStateIsChecked(t *testing.T) {
-	good := exampleFiles(t)[disk.StateFile]
-	for i := range good {
-		flipped := bytes.Clone(good)
-		flipped[i] ^= 1
-		for _, bad := range [][]byte{flipped, good[:i]} {
-			if _, err := disk.DecodeState(bad, nil); err == nil || unlessNamed(err) != nil {
-				t.Fatalf("damage at byte %d: got %v, want a *CorruptError", i, err)
-			}
-		}
+func sampleOwner() Owner {
+	return Owner{
+		Token: namedToken("owner").String(), PID: 4711, Host: "phone", Boot: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11",
+		Since: time.Date(2026, 1, 2, 3, 4, 5, 678e6, time.UTC),
 	}
 }
 

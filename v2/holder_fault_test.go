@@ -3,11 +3,8 @@
 package holdfast
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -78,29 +75,6 @@ func TestHolderLockedFirstByAnother(t *testing.T) {
 	wantError(t, "hold", err, ErrUnsafe, "locked by somebody else")
 	b.wantFiles(t)
 	mustHold(t, other)
-}
-
-func TestHolderNameTaken(t *testing.T) {
-	b := simHolderFixture(t)
-	name := disk.Token{3}
-	b.disk.WriteRaw(b.at(name.String()), []byte("theirs"))
-	p := b.process(t)
-	mustStatus(t, p.Store)
-	before, open := b.disk.Tree(), p.sim.Open()
-	mustDo(t, p.submit(t.Context(), &call{writes: true, apply: func(v *view) error {
-		held, err := p.set.Create(p.holderKey(v.handles), v.handles, bytes.NewReader(name[:]))
-		if held != nil || !errors.Is(err, fs.ErrExist) {
-			t.Errorf("%v, %v", held, err)
-		}
-		held, err = p.set.Create(p.holderKey(v.handles), v.handles, bytes.NewReader(nil))
-		if held != nil || !errors.Is(err, io.EOF) {
-			t.Errorf("without randomness: %v, %v", held, err)
-		}
-		return nil
-	}}))
-	if after := b.disk.Tree(); after != before || p.sim.Open() != open {
-		t.Errorf("%d descriptors, were %d; changed:\n%s\nwas:\n%s", p.sim.Open(), open, after, before)
-	}
 }
 
 // Holder files may use the reserve, except for the last file, which commits

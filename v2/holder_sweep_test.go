@@ -86,79 +86,6 @@ func TestVerifyHolders(t *testing.T) {
 	b.wantFiles(t, dead, living)
 }
 
-// A prover checks each holder once, and keeps a dead holder's lock until Close.
-func TestProverAsksOnce(t *testing.T) {
-	onSimAndOS(t, func(t *testing.T, b holderFixture) {
-		gone, living := b.deadHolder(t), b.process(t)
-		theirs := mustHold(t, living.Store)
-		p, other := b.process(t), b.process(t)
-		w := faultfs.Wrap(b.inner(p), faultfs.Plan{})
-		s := b.handle(t, p, w)
-		holders, err := b.inner(other).OpenRoot(b.at())
-		mustDo(t, err)
-		defer holders.Close()
-		file, err := holders.Open(gone.String())
-		mustDo(t, err)
-		defer file.Close()
-		mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
-			w.Arm(faultfs.Plan{})
-			for range 5 {
-				for h, want := range map[disk.Token]bool{gone: true, theirs: false, {1}: false} {
-					if dead, err := v.Dead(h); dead != want || err != nil {
-						t.Errorf("dead: %v, %v; want %v", dead, err, want)
-					}
-				}
-			}
-			if w.Count(fsguard.OpOpenDir) != 1 || w.Count(fsguard.OpOpen) != 3 || w.Count(fsguard.OpLock) != 2 {
-				t.Errorf("asked more than once:\n%s", w.Trace())
-			}
-			if free, err := file.TryLock(fsguard.Shared); free || err != nil {
-				t.Errorf("the dead holder's lock was released: %v, %v", free, err)
-			}
-			open := len(w.Open())
-			v.Close()
-			v.Close()
-			if closed := open - len(w.Open()); closed != 2 {
-				t.Errorf("close closed %d, want holders/ and the dead one's file", closed)
-			}
-			return nil
-		}))
-		if free, err := file.TryLock(fsguard.Shared); !free || err != nil {
-			t.Errorf("the prover has left its lock: %v, %v", free, err)
-		}
-		living.kill()
-	})
-}
-
-// A prover keeps at most liveness.MaxProof holder files open.
-func TestProverKeepsFewDescriptors(t *testing.T) {
-	b := simHolderFixture(t)
-	var gone []disk.Token
-	for range liveness.MaxProof + 20 {
-		gone = append(gone, b.deadHolder(t))
-	}
-	p := b.process(t)
-	mustStatus(t, p.Store)
-	idle := p.sim.Open()
-	mustDo(t, proveUnderLock(p.Store, func(v *liveness.Prover) error {
-		before := p.sim.Open()
-		for _, h := range slices.Concat(gone, gone) {
-			if dead, err := v.Dead(h); !dead || err != nil {
-				t.Fatal(dead, err)
-			}
-		}
-		if more := p.sim.Open() - before; more != liveness.MaxProof+1 {
-			t.Errorf("%d descriptors, want one for each of %d locks and one for holders/", more, liveness.MaxProof)
-		}
-		v.Sweep(func(h disk.Token) bool { return h == gone[0] || h == gone[len(gone)-1] })
-		return nil
-	}))
-	b.wantFiles(t, gone[0], gone[len(gone)-1])
-	if now := p.sim.Open(); now != idle {
-		t.Errorf("%d descriptors open, were %d", now, idle)
-	}
-}
-
 // A sweep removes only dead holders without leases.
 func TestSweep(t *testing.T) {
 	onSimAndOS(t, func(t *testing.T, b holderFixture) {
@@ -185,40 +112,6 @@ func TestSweep(t *testing.T) {
 	})
 }
 
-// Each sweep is bounded and continues where the previous one stopped.
-func TestSweepIsBounded(t *testing.T) {
-	for _, c := range []struct{ living, dead, sweeps int }{
-		{0, 3 * liveness.MaxSweep, 3},
-		{2 * liveness.MaxSweep, 5, 3},
-		{liveness.MaxSweep - 1, 1, 1},
-	} {
-		t.Run(fmt.Sprintf("%d living, %d dead", c.living, c.dead), func(t *testing.T) {
-			b := simHolderFixture(t)
-			var living []disk.Token
-			for range c.living {
-				living = append(living, mustHold(t, b.process(t).Store))
-			}
-			for range c.dead {
-				b.deadHolder(t)
-			}
-			p := b.process(t)
-			w := faultfs.Wrap(p.sim, faultfs.Plan{})
-			s := b.handle(t, p, w)
-			for range c.sweeps {
-				mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
-					w.Arm(faultfs.Plan{})
-					v.Sweep(func(disk.Token) bool { return false })
-					if n := w.Count(fsguard.OpOpen); n > liveness.MaxSweep {
-						t.Errorf("one sweep asked about %d files", n)
-					}
-					return nil
-				}))
-			}
-			b.wantFiles(t, living...)
-		})
-	}
-}
-
 func TestSweepIsRemembered(t *testing.T) {
 	b := simHolderFixture(t)
 	p := b.process(t)
@@ -227,88 +120,6 @@ func TestSweepIsRemembered(t *testing.T) {
 	if p.swept == "" {
 		t.Error("the handle does not know that it has swept")
 	}
-}
-
-// An I/O error is returned and never proves a death. Close errors are ignored.
-func TestProverFaults(t *testing.T) {
-	onSimAndOS(t, func(t *testing.T, b holderFixture) {
-		gone, living := b.deadHolder(t), b.process(t)
-		theirs := mustHold(t, living.Store)
-		p := b.process(t)
-		w := faultfs.Wrap(b.inner(p), faultfs.Plan{})
-		s := b.handle(t, p, w)
-		for _, h := range []disk.Token{gone, theirs} {
-			for _, errno := range holderFaults {
-				for _, plan := range []func(int, error) faultfs.Plan{faultfs.FailAt, faultfs.FailAfter, faultfs.FailAlwaysFrom} {
-					for k, fired := 1, true; fired; k++ {
-						plan := plan(k, errno)
-						plan.Reads = true
-						what := fmt.Sprintf("%v at %d", errno, k)
-						mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
-							w.Arm(plan)
-							dead, err := v.Dead(h)
-							fired = w.Fired()
-							hit := slices.IndexFunc(w.Events(), func(e faultfs.Event) bool { return e.Err != nil })
-							failed := fired && w.Events()[hit].Op != fsguard.OpClose
-							w.Arm(faultfs.Plan{})
-							if failed && (dead || !errors.Is(err, errno)) || !failed && (dead != (h == gone) || err != nil) {
-								t.Errorf("%s: %v, %v", what, dead, err)
-							}
-							// Errors are not cached.
-							if dead, err := v.Dead(h); dead != (h == gone) || err != nil {
-								t.Errorf("%s, and then: %v, %v", what, dead, err)
-							}
-							return nil
-						}))
-						b.wantFiles(t, gone, theirs)
-					}
-				}
-			}
-		}
-		if v := w.Violations(); len(v) > 0 && b.disk == nil {
-			t.Errorf("%q", v)
-		}
-		living.kill()
-	})
-}
-
-// A failing sweep keeps live and leased holders. The next sweep finishes the
-// work.
-func TestSweepFaults(t *testing.T) {
-	onSimAndOS(t, func(t *testing.T, b holderFixture) {
-		named, living := b.deadHolder(t), b.process(t)
-		theirs := mustHold(t, living.Store)
-		p := b.process(t)
-		w := faultfs.Wrap(b.inner(p), faultfs.Plan{})
-		s := b.handle(t, p, w)
-		live := func(h disk.Token) bool { return h == named }
-		for _, errno := range holderFaults {
-			for _, plan := range []func(int, error) faultfs.Plan{faultfs.FailAt, faultfs.FailAfter, faultfs.FailAlwaysFrom} {
-				for k, fired := 1, true; fired; k++ {
-					b.deadHolder(t)
-					plan := plan(k, errno)
-					plan.Reads = true
-					mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
-						w.Arm(plan)
-						v.Sweep(live)
-						v.Close()
-						fired = w.Fired()
-						w.Arm(faultfs.Plan{})
-						return nil
-					}))
-					left := b.files(t)
-					for _, h := range []disk.Token{named, theirs} {
-						if !slices.Contains(left, h.String()) {
-							t.Fatalf("%v at %d removed %s", errno, k, h)
-						}
-					}
-					sweepHolders(t, s, named)
-					b.wantFiles(t, named, theirs)
-				}
-			}
-		}
-		living.kill()
-	})
 }
 
 // A dead holder's file is the only proof of its death, so it must stay until the

@@ -14,6 +14,7 @@ import (
 
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/disk/disktest"
 )
 
 type badStore struct {
@@ -34,7 +35,7 @@ func editFile(file, old, with string) func(t *testing.T, at func(...string) stri
 		if is == was {
 			t.Fatalf("%q is not in %s", old, was)
 		}
-		mustDo(t, os.WriteFile(at(file), []byte(withValidSum(is)), 0o600))
+		mustDo(t, os.WriteFile(at(file), []byte(disktest.WithValidSum(is)), 0o600))
 	}
 }
 
@@ -140,7 +141,7 @@ func goodStore(t *testing.T) string {
 	mustDo(t, s.Close())
 	for _, file := range []string{disk.FormatFile, disk.StateFile} {
 		path := filepath.Join(dir, disk.NamespaceDir, file)
-		mustDo(t, os.WriteFile(path, []byte(withValidSum(strings.Replace(string(mustRead(t, path)), id, namedToken("ours").String(), 1))), 0o600))
+		mustDo(t, os.WriteFile(path, []byte(disktest.WithValidSum(strings.Replace(string(mustRead(t, path)), id, namedToken("ours").String(), 1))), 0o600))
 	}
 	mustVerify(t, dir)
 	return dir

@@ -3,7 +3,6 @@
 package holdfast
 
 import (
-	"bytes"
 	"slices"
 	"syscall"
 	"testing"
@@ -14,7 +13,6 @@ import (
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
-	"example.com/holdfast/v2/internal/index"
 )
 
 // Each test in this file proves that one harness can fail.
@@ -76,15 +74,4 @@ func TestKillDetectsFaults(t *testing.T) {
 		t.Setenv(faultEnv, string(inject.NonAtomicRename))
 		killAtEveryOperation(t, killCases[0])
 	})
-}
-
-func TestFuzzOracleDetectsFaults(t *testing.T) {
-	ignoreSum := func(text []byte, r *index.Reader) (*disk.State, error) {
-		return disk.DecodeState([]byte(withValidSum(string(text))), r)
-	}
-	damaged := bytes.Replace(exampleFiles(t)[disk.StateFile], []byte(`"recoveries":0`), []byte(`"recoveries":1`), 1)
-	mustDo(t, checkStateDecoder(disk.DecodeState, damaged))
-	if checkStateDecoder(ignoreSum, damaged) == nil {
-		t.Error("the injected fault was not detected")
-	}
 }

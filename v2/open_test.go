@@ -19,6 +19,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/disk/disktest"
 )
 
 // Open never mistakes a running Create for an interrupted one.
@@ -173,7 +174,7 @@ func TestChangedStateIsNoticed(t *testing.T) {
 		}, pendingAre(2)},
 		{"in place, other revision", func(t *testing.T, path string, s *Store) {
 			text := bytes.Replace(mustRead(t, path), []byte(`"revision":"2"`), []byte(`"revision":"8"`), 1)
-			text = []byte(withValidSum(string(text)))
+			text = []byte(disktest.WithValidSum(string(text)))
 			mustDo(t, os.WriteFile(path, text, 0o600))
 		}, func(t *testing.T, s *Store) {
 			st, err := s.Status(t.Context(), queue.StatusOptions{})

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	MaxSweep = 64 // files that one sweep probes
-	MaxProof = 64 // locks of dead holders that a prover keeps
+	maxSweep = 64 // files that one sweep probes
+	maxProof = 64 // locks of dead holders that a prover keeps
 )
 
 // Prover finds dead holders during one hold of the exclusive transfer lock.
@@ -80,7 +80,7 @@ func (v *Prover) probe(h disk.Token) (dead bool, err error) {
 		v.locks = map[disk.Token]fsguard.File{}
 	}
 	v.locks[h] = file
-	if len(v.locks) > MaxProof {
+	if len(v.locks) > maxProof {
 		v.unlock(h) // the proof holds: holder names are never reused
 	}
 	return true, nil
@@ -112,7 +112,7 @@ func (v *Prover) holders() (fsguard.Dir, error) {
 // describe a durable state; otherwise a crash could bring back leases whose
 // holder can no longer be proven dead.
 //
-// It probes at most MaxSweep files after cursor, and advances cursor. It
+// It probes at most maxSweep files after cursor, and advances cursor. It
 // ignores errors, because a leftover file is harmless.
 func (v *Prover) Sweep(live func(disk.Token) bool) {
 	dir, err := v.holders()
@@ -135,7 +135,7 @@ func (v *Prover) Sweep(live func(disk.Token) bool) {
 		if !ok || v.own(h) || live(h) {
 			continue // an unknown name is left alone
 		}
-		if probed == MaxSweep {
+		if probed == maxSweep {
 			return
 		}
 		probed++

@@ -7,9 +7,13 @@ import (
 	"bytes"
 	"crypto/rand"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"example.com/holdfast/internal/fsguard"
@@ -115,4 +119,31 @@ func Flush(t testing.TB, dir string) (manifest, segment string) {
 		t.Fatal("the store has too few records for a manifest")
 	}
 	return manifest, segment
+}
+
+// WithValidSum returns an edited state.json with its checksum corrected. It
+// returns any other text unchanged.
+func WithValidSum(text string) string {
+	end := strings.LastIndex(text, "\n"+`],"sum":`) + 1
+	_, rest, ok := strings.Cut(text[end:], `,"end":`)
+	if end == 0 || !ok {
+		return text
+	}
+	sum := crc32.Checksum([]byte(text[:end]), crc32.MakeTable(crc32.Castagnoli))
+	return fmt.Sprintf(`%s],"sum":%d,"end":%s`, text[:end], sum, rest)
+}
+
+// ExampleFiles returns the files of the example in docs/format-v2.md by path.
+// root is the repository root.
+func ExampleFiles(t testing.TB, root string) map[string][]byte {
+	text, err := os.ReadFile(filepath.Join(root, "docs", "format-v2.md"))
+	Must(t, err)
+	files := map[string][]byte{}
+	for _, m := range regexp.MustCompile("(?s)```json (\\S+)\n(.*?)```").FindAllSubmatch(text, -1) {
+		if m[2][0] == '[' { // arrays are stored without a final newline
+			m[2] = bytes.TrimSpace(m[2])
+		}
+		files[string(m[1])] = m[2]
+	}
+	return files
 }
