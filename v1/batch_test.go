@@ -26,7 +26,7 @@ func batchIDs(b Batch) string {
 func batchClose(t testing.TB, b Batch) {
 	t.Helper()
 	for _, c := range b.Claims {
-		unitOK(t, c.Close())
+		mustDo(t, c.Close())
 	}
 }
 
@@ -45,7 +45,7 @@ func TestLoadPending(t *testing.T) {
 		unitPut(t, d.at("x-json.json"), `{`)
 		refuseClaimed(t, d, "x-large", `"`+strings.Repeat("x", 99)+`"`)
 		unitPut(t, d.at("x-linked.json"), `1`)
-		unitOK(t, os.Link(d.at("x-linked.json"), d.at("linked")))
+		mustDo(t, os.Link(d.at("x-linked.json"), d.at("linked")))
 		b, err := s.LoadPending(t.Context(), nil)
 		if got, want := batchIDs(b), "A Z a a-1 b c d !x-json !x-large !x-linked"; err != nil || got != want {
 			t.Fatalf("got %s, %v; want %s", got, err, want)
@@ -59,7 +59,7 @@ func TestLoadPending(t *testing.T) {
 			}
 		}
 		for _, c := range b.Claims {
-			unitOK(t, s.Ack(t.Context(), c))
+			mustDo(t, s.Ack(t.Context(), c))
 		}
 		d.wantNames(t, `d.json "newer", linked 1, x-json.processing {, x-large.processing "`+strings.Repeat("x", 99)+`", x-linked.json 1`, "")
 	})
@@ -135,7 +135,7 @@ func TestLoadPendingFailures(t *testing.T) {
 			}
 		}
 		batchClose(t, b)
-		unitOK(t, os.Remove(d.at(namesOf("a").lock)), os.Remove(d.at(namesOf("e").lock)))
+		mustDo(t, os.Remove(d.at(namesOf("a").lock)), os.Remove(d.at(namesOf("e").lock)))
 		b, err = s.LoadPending(t.Context(), nil)
 		if got := batchIDs(b); got != "a b c d" || err != nil {
 			t.Errorf("got %s, %v", got, err)
@@ -179,7 +179,7 @@ func TestLoadPendingTemporary(t *testing.T) {
 		} {
 			unitPut(t, d.at(name), "")
 			at := clock.now().Add(-old)
-			unitOK(t, os.Chtimes(d.at(name), at, at))
+			mustDo(t, os.Chtimes(d.at(name), at, at))
 		}
 		unitPut(t, d.at("a.tmp.json"), `1`) // an entry, whatever its name
 		before := d.tree(t)
@@ -218,7 +218,7 @@ func TestLoadPendingMarkers(t *testing.T) {
 		// Ack with a leftover marker, with and without a claim.
 		unitPut(t, d.at("c.delivered"), `"done"`)
 		unitPut(t, d.at("d.delivered"), `"done"`)
-		unitOK(t, s.AckID(t.Context(), "c"), s.AckID(t.Context(), "d"))
+		mustDo(t, s.AckID(t.Context(), "c"), s.AckID(t.Context(), "d"))
 		d.wantNames(t, `b.processing "newer", not an ID.delivered`, "")
 	})
 }

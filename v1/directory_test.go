@@ -109,7 +109,7 @@ func TestOpenRefuses(t *testing.T) {
 	base := t.TempDir()
 	plain := filepath.Join(base, "plain")
 	unitPut(t, plain, "")
-	unitOK(t, os.Symlink("nowhere", filepath.Join(base, "dangling")), os.Mkdir(filepath.Join(base, "dir"), 0o700))
+	mustDo(t, os.Symlink("nowhere", filepath.Join(base, "dangling")), os.Mkdir(filepath.Join(base, "dir"), 0o700))
 	dir := filepath.Join(base, "dir")
 	before := unitTree(t, base)
 	for _, c := range []struct {
@@ -154,20 +154,20 @@ func TestOpenOrCreate(t *testing.T) {
 	queue, failed := filepath.Join(base, "a", "b", "queue"), filepath.Join(base, "a", "failed")
 	for range 2 {
 		s, err := OpenOrCreate(queue, &Options{FailedDir: failed})
-		unitOK(t, err)
+		mustDo(t, err)
 		if _, err := s.Enqueue(t.Context(), "a", []byte(`1`)); err != nil {
 			t.Error(err)
 		}
-		unitOK(t, s.FailID(t.Context(), "a"), os.Remove(filepath.Join(failed, "a.json")), s.Close())
+		mustDo(t, s.FailID(t.Context(), "a"), os.Remove(filepath.Join(failed, "a.json")), s.Close())
 	}
 	// Relative paths are resolved at Open.
 	t.Chdir(filepath.Join(base, "a"))
 	s, err := OpenOrCreate("relative", &Options{FailedDir: "failed", Mechanism: Off})
-	unitOK(t, err)
+	mustDo(t, err)
 	defer s.Close()
 	t.Chdir(base)
 	unitEnqueue(t, s, "a", `1`)
-	unitOK(t, s.FailID(t.Context(), "a"))
+	mustDo(t, s.FailID(t.Context(), "a"))
 	if got := unitNames(t, failed); got != "a.json 1" {
 		t.Errorf("the failed directory holds %q", got)
 	}
@@ -179,16 +179,16 @@ func TestSymlinkToDirectory(t *testing.T) {
 		d := newUnitDirs(t)
 		base := filepath.Dir(d.queue)
 		through := unitDirs{filepath.Join(base, "link"), filepath.Join(base, "above", "failed")}
-		unitOK(t, os.Symlink("queue", through.queue), os.Symlink(".", filepath.Join(base, "above")), os.Mkdir(filepath.Join(base, "other"), 0o700))
+		mustDo(t, os.Symlink("queue", through.queue), os.Symlink(".", filepath.Join(base, "above")), os.Mkdir(filepath.Join(base, "other"), 0o700))
 		s := through.open(t, w, Options{})
 		unitEnqueue(t, s, "a", `1`)
 		unitEnqueue(t, s, "b", `2`)
-		unitOK(t, s.FailID(t.Context(), "a"))
+		mustDo(t, s.FailID(t.Context(), "a"))
 		d.wantNames(t, "b.json 2", "a.json 1")
 		if _, err := Open(d.queue, &Options{FailedDir: through.queue}); !errors.Is(err, ErrOptions) {
 			t.Errorf("the queue as its own failed directory: %v", err)
 		}
-		unitOK(t, os.Remove(through.queue), os.Symlink("other", through.queue))
+		mustDo(t, os.Remove(through.queue), os.Symlink("other", through.queue))
 		before := unitTree(t, base)
 		unitIs(t, "load", func() error { _, err := s.Load(t.Context(), "b", nil); return err }(), ErrPathMismatch, through.queue)
 		unitUnchanged(t, before, unitTree(t, base))
@@ -224,7 +224,7 @@ func TestSwappedDirectory(t *testing.T) {
 		}
 		for what, swap := range swaps {
 			for _, dir := range []string{d.queue, d.failed} {
-				unitOK(t, os.Rename(dir, dir+"-away"), swap(dir))
+				mustDo(t, os.Rename(dir, dir+"-away"), swap(dir))
 				before := unitTree(t, base)
 				for name, call := range calls {
 					if dir == d.failed && !slices.Contains([]string{"fail", "fail by ID", "status"}, name) {
@@ -233,10 +233,10 @@ func TestSwappedDirectory(t *testing.T) {
 					unitIs(t, name+", "+what, call(), ErrPathMismatch, dir, "not the directory that was opened")
 				}
 				unitUnchanged(t, before, unitTree(t, base))
-				unitOK(t, os.RemoveAll(dir), os.Rename(dir+"-away", dir))
+				mustDo(t, os.RemoveAll(dir), os.Rename(dir+"-away", dir))
 			}
 		}
-		unitOK(t, s.Ack(ctx, c), s.FailID(ctx, "a"))
+		mustDo(t, s.Ack(ctx, c), s.FailID(ctx, "a"))
 		d.wantNames(t, "", "a.json 1")
 	})
 }
@@ -250,7 +250,7 @@ func TestOpenImported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newUnitDirs(t)
-			unitOK(t, mark(d.at(markerFile)))
+			mustDo(t, mark(d.at(markerFile)))
 			before := d.tree(t)
 			for _, open := range []func(string, *Options) (*Store, error){Open, OpenOrCreate} {
 				s, err := open(d.queue, &Options{FailedDir: d.failed})
@@ -296,7 +296,7 @@ func TestSymlinkInside(t *testing.T) {
 				elsewhere := t.TempDir()
 				unitPut(t, d.at("a.json"), `1`)
 				refuseClaimed(t, d, "b", `2`)
-				unitOK(t, c.make(d, elsewhere))
+				mustDo(t, c.make(d, elsewhere))
 				before := unitTree(t, d.queue, elsewhere)
 				for what, err := range map[string]error{
 					"load": func() error { _, err := s.Load(t.Context(), "a", nil); return err }(),

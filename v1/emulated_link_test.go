@@ -25,9 +25,9 @@ func emulateLink(t testing.TB) refuseHook {
 		}
 		to := filepath.Join(filepath.Dir(old), ".l2s."+filepath.Base(old))
 		if info.Mode().IsRegular() {
-			unitOK(t, os.Rename(old, to), os.Symlink(to, old))
+			mustDo(t, os.Rename(old, to), os.Symlink(to, old))
 		}
-		unitOK(t, os.Symlink(to, new))
+		mustDo(t, os.Symlink(to, new))
 		return nil
 	}
 }
@@ -59,10 +59,10 @@ func TestEmulatedLink(t *testing.T) {
 					t.Fatalf("no probe was made: %q, %v", left, err)
 				}
 				for _, path := range left { // temporary files, which age removes
-					unitOK(t, os.Remove(path))
+					mustDo(t, os.Remove(path))
 				}
 				unitUnchanged(t, before, d.tree(t))
-				unitOK(t, fx.do(t.Context(), d.open(t, unitWay{w.mechanism, RenameNoReplace}, Options{})))
+				mustDo(t, fx.do(t.Context(), d.open(t, unitWay{w.mechanism, RenameNoReplace}, Options{})))
 				d.wantNames(t, fx.queue, fx.failed)
 			})
 		}
@@ -120,7 +120,7 @@ func TestEmulatedLinkOnSimulatedDisk(t *testing.T) {
 			disk.MkdirAll("/queue")
 			disk.MkdirAll("/failed")
 			s, err := Open("/queue", &Options{FailedDir: "/failed", ClaimBy: route, fs: disk.Process()})
-			unitOK(t, err)
+			mustDo(t, err)
 			defer s.Close()
 			ctx := t.Context()
 			unitEnqueue(t, s, "a", `1`)
@@ -131,9 +131,9 @@ func TestEmulatedLinkOnSimulatedDisk(t *testing.T) {
 				wantEmulated(t, "load", err)
 				wantEmulated(t, "fail", failed)
 				disk.SetLinksAreSymlinks(false)
-				unitOK(t, refuseLoad(ctx, s, "a", "1"), s.FailID(ctx, "a"))
+				mustDo(t, refuseLoad(ctx, s, "a", "1"), s.FailID(ctx, "a"))
 			} else {
-				unitOK(t, err, failed)
+				mustDo(t, err, failed)
 			}
 			if st, err := s.Status(ctx); err != nil || st.Pending+st.Processing != 0 || st.Failed != 1 {
 				t.Errorf("status %+v, %v", st, err)
@@ -154,7 +154,7 @@ func TestProbeOnce(t *testing.T) {
 	}, nil)})
 	for _, id := range []string{"a", "b", "c"} {
 		unitEnqueue(t, s, id, `1`)
-		unitOK(t, s.FailID(t.Context(), id))
+		mustDo(t, s.FailID(t.Context(), id))
 	}
 	if probes != 1 {
 		t.Errorf("%d probes, want 1", probes)

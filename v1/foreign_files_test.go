@@ -32,14 +32,14 @@ func lockRecordAt(t *testing.T, created time.Time, more map[string]any) string {
 		r[k] = v
 	}
 	text, err := json.MarshalIndent(r, "", "  ")
-	unitOK(t, err)
+	mustDo(t, err)
 	return string(text) + "\n" + strings.Repeat("\t", 136) + "\n"
 }
 
 func lockWithText(text string) func(t *testing.T, path string, now time.Time) {
 	return func(t *testing.T, path string, now time.Time) {
 		unitPut(t, path, text)
-		unitOK(t, os.Chtimes(path, now, now))
+		mustDo(t, os.Chtimes(path, now, now))
 	}
 }
 
@@ -50,7 +50,7 @@ func lockWithOwner(age time.Duration, more map[string]any) func(t *testing.T, pa
 }
 
 func lockMadeBy(f func(path string) error) func(t *testing.T, path string, now time.Time) {
-	return func(t *testing.T, path string, _ time.Time) { unitOK(t, f(path)) }
+	return func(t *testing.T, path string, _ time.Time) { mustDo(t, f(path)) }
 }
 
 func foreignLocks() []foreignLock {
@@ -145,11 +145,11 @@ func TestForeignLocksAreNeverRemoved(t *testing.T) {
 				}
 				unitEnqueue(t, s, "a", `4`) // a producer is not held up, nor are other IDs
 				unitEnqueue(t, s, "b", `3`)
-				unitOK(t, s.Ack(t.Context(), unitLoad(t, s, "b", "3")))
+				mustDo(t, s.Ack(t.Context(), unitLoad(t, s, "b", "3")))
 				for _, id := range []string{"a", "c"} { // remove the locks as an operator would
-					unitOK(t, os.RemoveAll(d.at(namesOf(id).lock)), os.RemoveAll(d.at(namesOf(id).lock+reclaimSuffix)))
+					mustDo(t, os.RemoveAll(d.at(namesOf(id).lock)), os.RemoveAll(d.at(namesOf(id).lock+reclaimSuffix)))
 				}
-				unitOK(t, s.AckID(t.Context(), "c"), s.Ack(t.Context(), unitLoad(t, s, "a", "4")))
+				mustDo(t, s.AckID(t.Context(), "c"), s.Ack(t.Context(), unitLoad(t, s, "a", "4")))
 				d.wantNames(t, "", "")
 			}
 		})
@@ -230,9 +230,9 @@ func TestIDRules(t *testing.T) {
 	for i, id := range accepted {
 		c := unitLoad(t, s, id, fmt.Sprint(i))
 		if i%2 == 0 {
-			unitOK(t, s.Ack(t.Context(), c))
+			mustDo(t, s.Ack(t.Context(), c))
 		} else {
-			unitOK(t, s.Fail(t.Context(), c))
+			mustDo(t, s.Fail(t.Context(), c))
 		}
 	}
 	d.wantNames(t, "", unitNames(t, d.failed))
@@ -260,7 +260,7 @@ func TestStrayFilesArePreserved(t *testing.T) {
 				unitPut(t, d.at("..", "target"), `7`)
 				strays := []string{d.at("p.json"), d.at("c.processing"), d.at("d.delivered"), d.at("old.tmp"), filepath.Join(d.failed, "f.json")}
 				for _, path := range strays {
-					unitOK(t, mk(path))
+					mustDo(t, mk(path))
 				}
 				for _, name := range foreign {
 					unitPut(t, d.at(name), `8`)
@@ -292,7 +292,7 @@ func TestStrayFilesArePreserved(t *testing.T) {
 				} else {
 					unitIs(t, "skipped", b.Skipped[0].Err, ErrNotFile, "c.processing")
 				}
-				unitOK(t, s.Ack(ctx, b.Claims[0]), os.RemoveAll(d.at(retirementsDir)))
+				mustDo(t, s.Ack(ctx, b.Claims[0]), os.RemoveAll(d.at(retirementsDir)))
 				// All as before, but for the entry.
 				var kept []string
 				for line := range strings.Lines(before) {

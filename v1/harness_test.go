@@ -46,7 +46,7 @@ func newUnitDirs(t testing.TB) unitDirs {
 	t.Helper()
 	base := t.TempDir()
 	d := unitDirs{filepath.Join(base, "queue"), filepath.Join(base, "failed")}
-	unitOK(t, os.Mkdir(d.queue, 0o700), os.Mkdir(d.failed, 0o700))
+	mustDo(t, os.Mkdir(d.queue, 0o700), os.Mkdir(d.failed, 0o700))
 	return d
 }
 
@@ -64,8 +64,8 @@ func (d unitDirs) open(t testing.TB, w unitWay, o Options) *Store {
 		}
 	}
 	s, err := Open(d.queue, &o)
-	unitOK(t, err)
-	t.Cleanup(func() { unitOK(t, s.Close()) })
+	mustDo(t, err)
+	t.Cleanup(func() { mustDo(t, s.Close()) })
 	return s
 }
 
@@ -81,7 +81,7 @@ func (d unitDirs) at(names ...string) string {
 	return filepath.Join(append([]string{d.queue}, names...)...)
 }
 
-func unitOK(t testing.TB, errs ...error) {
+func mustDo(t testing.TB, errs ...error) {
 	t.Helper()
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
@@ -134,7 +134,7 @@ func unitTree(t testing.TB, dirs ...string) string {
 			b.WriteByte('\n')
 			return nil
 		})
-		unitOK(t, err)
+		mustDo(t, err)
 	}
 	return b.String()
 }
@@ -148,12 +148,12 @@ func (d unitDirs) tree(t testing.TB) string {
 func unitNames(t testing.TB, dir string) string {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
-	unitOK(t, err)
+	mustDo(t, err)
 	var out []string
 	for _, e := range entries {
 		if e.Name() == retirementsDir {
 			inside, err := os.ReadDir(filepath.Join(dir, e.Name()))
-			unitOK(t, err)
+			mustDo(t, err)
 			if len(inside) == 0 {
 				continue // may stay for ever
 			}
@@ -161,7 +161,7 @@ func unitNames(t testing.TB, dir string) string {
 		var text []byte
 		if e.Type().IsRegular() {
 			text, err = os.ReadFile(filepath.Join(dir, e.Name()))
-			unitOK(t, err)
+			mustDo(t, err)
 		}
 		out = append(out, strings.TrimSpace(e.Name()+" "+string(text)))
 	}
@@ -188,7 +188,7 @@ func unitUnchanged(t testing.TB, before, after string) {
 
 func unitPut(t testing.TB, path, text string) {
 	t.Helper()
-	unitOK(t, os.WriteFile(path, []byte(text), 0o600))
+	mustDo(t, os.WriteFile(path, []byte(text), 0o600))
 }
 
 func unitEnqueue(t testing.TB, s *Store, id, payload string) {
@@ -203,7 +203,7 @@ func unitEnqueue(t testing.TB, s *Store, id, payload string) {
 func unitLoad(t testing.TB, s *Store, id, payload string) *Claim {
 	t.Helper()
 	c, err := s.Load(t.Context(), id, nil)
-	unitOK(t, err)
+	mustDo(t, err)
 	t.Cleanup(func() { c.Close() })
 	if string(c.Payload) != payload || c.ID != id {
 		t.Fatalf("loaded %s %q, want %s %q", c.ID, c.Payload, id, payload)

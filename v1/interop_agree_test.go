@@ -139,7 +139,7 @@ func (c agreeCase) check(t *testing.T, p *interopPeer, fault inject.FSFault) {
 	var want string
 	for i, who := range []string{"javascript", HardLink.String(), RenameNoReplace.String()} {
 		d := newInteropDirs(t)
-		interopOK(t, c.before(d))
+		mustDo(t, c.before(d))
 		var side interopSide
 		switch i {
 		case 0:
@@ -196,7 +196,7 @@ func TestInteropStaleMigration(t *testing.T) {
 	for _, r := range []Route{HardLink, RenameNoReplace} {
 		t.Run("javascript migrates, "+r.String(), func(t *testing.T) {
 			d := newInteropDirs(t)
-			interopOK(t, interopPut(d.pendingFile(), "G1"))
+			mustDo(t, interopPut(d.pendingFile(), "G1"))
 			p.whilePaused(func(string) { again(t, newInteropGoSide(t, d, r)) })
 			a := p.call(t, "load", interopArgs{"queue": d.Queue, "id": interopID, "gate": true, "migrate": map[string]string{"gen": "M1"}})
 			if a.Code != string(ErrPathMismatch) {
@@ -206,7 +206,7 @@ func TestInteropStaleMigration(t *testing.T) {
 		})
 		t.Run("go migrates, "+r.String(), func(t *testing.T) {
 			d := newInteropDirs(t)
-			interopOK(t, interopPut(d.pendingFile(), "G1"))
+			mustDo(t, interopPut(d.pendingFile(), "G1"))
 			s := interopStore(t, d, Options{ClaimBy: r})
 			_, err := s.Load(context.Background(), interopID, &LoadOptions{Migrate: func(context.Context, string, []byte) ([]byte, error) {
 				again(t, newInteropJSSide(t, helper, d))
@@ -226,9 +226,9 @@ func (d interopDirs) withoutRecords(t testing.TB) interopDirs {
 	records := filepath.Join(d.Queue, retirementsDir)
 	if list, err := os.ReadDir(records); err == nil && len(list) == 0 {
 		info, err := os.Lstat(records)
-		interopOK(t, err)
+		mustDo(t, err)
 		if info.IsDir() {
-			interopOK(t, os.Remove(records))
+			mustDo(t, os.Remove(records))
 		}
 	}
 	return d
@@ -244,7 +244,7 @@ func TestInteropModes(t *testing.T) {
 			t.Fatal(code)
 		}
 		info, err := os.Stat(d.pendingFile())
-		interopOK(t, err)
+		mustDo(t, err)
 		if info.Mode() != 0o600 {
 			t.Errorf("%s: mode %v, want 0600", side.name(), info.Mode())
 		}

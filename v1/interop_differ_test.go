@@ -21,7 +21,7 @@ import (
 func interopPair(t *testing.T, p *interopPeer, before func(d interopDirs) error) (js interopJSSide, g interopGoSide) {
 	t.Helper()
 	a, b := newInteropDirs(t), newInteropDirs(t)
-	interopOK(t, before(a), before(b))
+	mustDo(t, before(a), before(b))
 	return newInteropJSSide(t, p, a), newInteropGoSide(t, b, HardLink)
 }
 
@@ -89,7 +89,7 @@ func TestInteropHalfQuarantine(t *testing.T) {
 		t.Errorf("javascript: %v", a)
 	}
 	without, err := Open(js.d.Queue, nil)
-	interopOK(t, err)
+	mustDo(t, err)
 	defer without.Close()
 	if _, err := without.Load(context.Background(), interopID, nil); !errors.Is(err, ErrPathMismatch) {
 		t.Errorf("go without the failed directory: %v, want a path mismatch", err)
@@ -152,7 +152,7 @@ func TestInteropStaleClaim(t *testing.T) {
 		s := interopStore(t, d, Options{})
 		interopPending("G1")(t, s, d)
 		old, err := s.Load(ctx, interopID, nil)
-		interopOK(t, err)
+		mustDo(t, err)
 		args := interopArgs{"queue": d.Queue, "id": interopID, "entry": json.RawMessage(interopGen("G2"))}
 		p.must(t, "ack", args, nil)
 		p.must(t, "enqueue", args, nil)
@@ -186,7 +186,7 @@ func TestInteropMigratedMeanwhile(t *testing.T) {
 	s := interopStore(t, d, Options{})
 	interopPending("G1")(t, s, d)
 	old, err := s.Load(ctx, interopID, nil)
-	interopOK(t, err)
+	mustDo(t, err)
 	defer old.Close()
 	p.must(t, "load", interopArgs{"queue": d.Queue, "id": interopID, "migrate": json.RawMessage(interopGen("M1"))}, nil)
 	if err := s.Ack(ctx, old); !errors.Is(err, ErrPathMismatch) {
@@ -196,7 +196,7 @@ func TestInteropMigratedMeanwhile(t *testing.T) {
 	if err != nil || genOf(t, now.Payload) != "M1" {
 		t.Fatalf("loaded again: %v", err)
 	}
-	interopOK(t, s.Ack(ctx, now))
+	mustDo(t, s.Ack(ctx, now))
 }
 
 // One failed transition fails the npm package's whole batch; Go returns the
@@ -209,12 +209,12 @@ func TestInteropBatch(t *testing.T) {
 		s := interopStore(t, d, Options{})
 		b, err := s.LoadPending(ctx, nil)
 		for _, c := range b.Claims {
-			interopOK(t, c.Close())
+			mustDo(t, c.Close())
 		}
 		return b, err
 	}
 	d := newInteropDirs(t)
-	interopOK(t, os.MkdirAll(d.recordDir(), 0o700), interopPut(d.recordDir()+"/other", "G0"), interopPut(d.pendingFile(), "G1"),
+	mustDo(t, os.MkdirAll(d.recordDir(), 0o700), interopPut(d.recordDir()+"/other", "G0"), interopPut(d.pendingFile(), "G1"),
 		interopPut(d.Queue+"/a.json", "G2"), interopPut(d.Queue+"/z.json", "G3"))
 	js := p.call(t, "pending", interopArgs{"queue": d.Queue})
 	if js.Code != string(ErrPathMismatch) {
@@ -226,7 +226,7 @@ func TestInteropBatch(t *testing.T) {
 	}
 
 	d = newInteropDirs(t)
-	interopOK(t, interopPut(d.Queue+"/z.json", "G1"), interopPut(d.Queue+"/a.json", "G2"), os.WriteFile(d.Queue+"/bad.json", []byte("{"), 0o600),
+	mustDo(t, interopPut(d.Queue+"/z.json", "G1"), interopPut(d.Queue+"/a.json", "G2"), os.WriteFile(d.Queue+"/bad.json", []byte("{"), 0o600),
 		interopPut(d.Queue+"/two.json", "G3"), os.Link(d.Queue+"/two.json", d.Failed+"/x"))
 	var got []struct{ Gen string }
 	p.must(t, "pending", interopArgs{"queue": d.Queue}, &got)
@@ -243,7 +243,7 @@ func TestInteropFailingCallback(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
 	d := newInteropDirs(t)
-	interopOK(t, interopPut(d.pendingFile(), "G1"))
+	mustDo(t, interopPut(d.pendingFile(), "G1"))
 	args := interopArgs{"queue": d.Queue, "id": interopID, "fails": "unknown schema"}
 	if a := p.call(t, "pending", args); !a.OK || string(a.Value) != "[]" {
 		t.Errorf("javascript's batch: %v", a)
@@ -283,7 +283,7 @@ func TestInteropContents(t *testing.T) {
 		{"too large", `"` + strings.Repeat("x", 99) + `"`, "exceeds 100 bytes", ErrTooLarge},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			interopOK(t, os.WriteFile(d.claimFile(), []byte(c.text), 0o600))
+			mustDo(t, os.WriteFile(d.claimFile(), []byte(c.text), 0o600))
 			a := p.call(t, "load", args)
 			if a.OK && string(a.Value) != c.js || !a.OK && !strings.Contains(a.Message, c.js) {
 				t.Errorf("javascript: %v, want %s", a, c.js)
@@ -293,12 +293,12 @@ func TestInteropContents(t *testing.T) {
 				t.Errorf("go: %v, want %v", err, c.want)
 			}
 			if err == nil {
-				interopOK(t, claim.Close())
+				mustDo(t, claim.Close())
 			}
 		})
 	}
 	// The npm package enqueues IDs too long to claim. Go rejects them.
-	interopOK(t, os.Remove(d.claimFile()))
+	mustDo(t, os.Remove(d.claimFile()))
 	long := strings.Repeat("x", maxIDBytes+1)
 	p.must(t, "enqueue", interopArgs{"queue": d.Queue, "id": long, "entry": 1}, nil)
 	if a := p.call(t, "load", interopArgs{"queue": d.Queue, "id": long}); a.Code != "ENAMETOOLONG" {

@@ -24,7 +24,7 @@ func TestInteropSymlinkAbove(t *testing.T) {
 	p := newInteropPeer(t)
 	real := newInteropDirs(t)
 	above := filepath.Join(t.TempDir(), "above")
-	interopOK(t, os.Symlink(filepath.Dir(real.Queue), above))
+	mustDo(t, os.Symlink(filepath.Dir(real.Queue), above))
 	d := interopDirs{filepath.Join(above, "q"), filepath.Join(above, "f")}
 	args := interopArgs{"queue": d.Queue, "failed": d.Failed, "id": interopID, "entry": json.RawMessage(interopGen("G1"))}
 	for _, method := range []string{"ensure", "fail"} {
@@ -34,9 +34,9 @@ func TestInteropSymlinkAbove(t *testing.T) {
 	}
 	p.must(t, "enqueue", args, nil)
 	s, err := OpenOrCreate(d.Queue, &Options{FailedDir: d.Failed})
-	interopOK(t, err)
+	mustDo(t, err)
 	defer s.Close()
-	interopOK(t, s.FailID(context.Background(), interopID))
+	mustDo(t, s.FailID(context.Background(), interopID))
 	if text, err := os.ReadFile(real.failedFile()); err != nil || genOf(t, text) != "G1" {
 		t.Errorf("set aside: %s %v", text, err)
 	}
@@ -51,14 +51,14 @@ func TestInteropOtherDevice(t *testing.T) {
 	if err != nil {
 		skip(t, "needs a second filesystem: "+err.Error())
 	}
-	t.Cleanup(func() { interopOK(t, os.RemoveAll(elsewhere)) })
+	t.Cleanup(func() { mustDo(t, os.RemoveAll(elsewhere)) })
 	var here, there syscall.Stat_t
-	interopOK(t, syscall.Stat(d.Queue, &here), syscall.Stat(elsewhere, &there))
+	mustDo(t, syscall.Stat(d.Queue, &here), syscall.Stat(elsewhere, &there))
 	if here.Dev == there.Dev {
 		skip(t, "the only other directory is on the same filesystem")
 	}
 	d.Failed = elsewhere
-	interopOK(t, interopPut(d.claimFile(), "G1"))
+	mustDo(t, interopPut(d.claimFile(), "G1"))
 	before := d.names(t)
 	if a := p.call(t, "fail", interopArgs{"queue": d.Queue, "failed": d.Failed, "id": interopID}); a.Code != string(ErrHelperUnavailable) {
 		t.Errorf("javascript: %v", a)
@@ -91,11 +91,11 @@ func TestInteropDirectories(t *testing.T) {
 		t.Errorf("go: %v", err)
 	}
 	p.must(t, "enqueue", args, nil)
-	interopOK(t, os.Chmod(dir, 0o750))
+	mustDo(t, os.Chmod(dir, 0o750))
 	s, err := OpenOrCreate(dir, nil)
-	interopOK(t, err)
+	mustDo(t, err)
 	_, err = s.Enqueue(context.Background(), interopID, []byte("1"))
-	interopOK(t, err, s.Close())
+	mustDo(t, err, s.Close())
 	mode := func(want os.FileMode) {
 		t.Helper()
 		if info, err := os.Stat(dir); err != nil || info.Mode().Perm() != want {

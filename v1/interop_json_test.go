@@ -50,12 +50,12 @@ func TestInteropLayout(t *testing.T) {
 	p := newInteropPeer(t)
 	d := newInteropDirs(t)
 	s, err := Open(d.Queue, nil)
-	interopOK(t, err)
-	t.Cleanup(func() { interopOK(t, s.Close()) })
+	mustDo(t, err)
+	t.Cleanup(func() { mustDo(t, s.Close()) })
 	compare := func(t *testing.T, text string, otherwise bool) {
 		t.Helper()
 		_, err := s.Enqueue(context.Background(), interopID, []byte(text))
-		interopOK(t, err)
+		mustDo(t, err)
 		file := filepath.Join(d.Queue, interopID+pendingSuffix)
 		var r struct {
 			Value, Bytes bool
@@ -63,7 +63,7 @@ func TestInteropLayout(t *testing.T) {
 		}
 		p.must(t, "compare", interopArgs{"file": file, "text": text}, &r)
 		got, err := os.ReadFile(file)
-		interopOK(t, err)
+		mustDo(t, err)
 		if !r.Value {
 			t.Errorf("%s\nwas written as %s\nwhich JavaScript reads as another value", text, got)
 		}
@@ -157,7 +157,7 @@ func TestInteropReadsJavaScript(t *testing.T) {
 	d := newInteropDirs(t)
 	for _, r := range []Route{HardLink, RenameNoReplace} {
 		s, err := Open(d.Queue, &Options{ClaimBy: r})
-		interopOK(t, err)
+		mustDo(t, err)
 		for _, c := range interopTexts {
 			var parsed any
 			if json.Unmarshal([]byte(c.text), &parsed) != nil || c.otherwise {
@@ -165,7 +165,7 @@ func TestInteropReadsJavaScript(t *testing.T) {
 			}
 			p.must(t, "enqueue", interopArgs{"queue": d.Queue, "id": interopID, "entry": json.RawMessage(c.text)}, nil)
 			want, err := os.ReadFile(filepath.Join(d.Queue, interopID+pendingSuffix))
-			interopOK(t, err)
+			mustDo(t, err)
 			claim, err := s.Load(context.Background(), interopID, nil)
 			if err != nil || string(claim.Payload) != string(want) {
 				t.Fatalf("%s: %v, want %s", c.name, err, want)
@@ -174,9 +174,9 @@ func TestInteropReadsJavaScript(t *testing.T) {
 			if again, err := layout("again", claim.Payload, 1<<20); err != nil || string(again) != string(want) {
 				t.Errorf("%s: laid out again as %s, want %s: %v", c.name, again, want, err)
 			}
-			interopOK(t, s.Ack(context.Background(), claim))
+			mustDo(t, s.Ack(context.Background(), claim))
 		}
-		interopOK(t, s.Close())
+		mustDo(t, s.Close())
 	}
 }
 

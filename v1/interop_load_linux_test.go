@@ -204,7 +204,7 @@ func (r *interopRun) round(side string) (consumersKilled int) {
 			if !kill {
 				r.t.Errorf("the lock %s was left", name)
 			}
-			interopOK(r.t, os.Remove(filepath.Join(r.d.Queue, name)))
+			mustDo(r.t, os.Remove(filepath.Join(r.d.Queue, name)))
 		}
 	}
 	return consumersKilled
@@ -213,7 +213,7 @@ func (r *interopRun) round(side string) (consumersKilled int) {
 // empty reports whether no entry is left.
 func (r *interopRun) empty() bool {
 	list, err := os.ReadDir(r.d.Queue)
-	interopOK(r.t, err)
+	mustDo(r.t, err)
 	var names []string
 	for _, e := range list {
 		names = append(names, e.Name())
@@ -231,7 +231,7 @@ func (r *interopRun) drain() {
 		}
 		for _, c := range b.Claims {
 			now := interopNow()
-			interopOK(r.t, s.Ack(context.Background(), c))
+			mustDo(r.t, s.Ack(context.Background(), c))
 			r.events = append(r.events, interopEvent{What: "load", ID: c.ID, Gen: interopGenOf(c), Begin: now, End: now, by: "the end"},
 				interopEvent{What: "ack", ID: c.ID, Gen: interopGenOf(c), Begin: now, End: interopNow(), by: "the end"})
 		}

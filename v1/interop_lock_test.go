@@ -27,8 +27,8 @@ func interopStore(t testing.TB, d interopDirs, o Options) *Store {
 		o.sleep = func(context.Context, time.Duration) error { return errHadToWait }
 	}
 	s, err := Open(d.Queue, &o)
-	interopOK(t, err)
-	t.Cleanup(func() { interopOK(t, s.Close()) })
+	mustDo(t, err)
+	t.Cleanup(func() { mustDo(t, s.Close()) })
 	return s
 }
 
@@ -43,7 +43,7 @@ func TestInteropLockRecord(t *testing.T) {
 	now := time.Now()
 	ours, owner := newRecord(now)
 	file := filepath.Join(d.Queue, "lock")
-	interopOK(t, os.WriteFile(file, ours, 0o600))
+	mustDo(t, os.WriteFile(file, ours, 0o600))
 	var r struct {
 		Payload struct{ OwnerToken, CreatedAt string }
 		Token   string
@@ -95,7 +95,7 @@ func TestInteropJavaScriptHoldsLock(t *testing.T) {
 			before := interopStore(t, d, Options{ClaimBy: r, now: aged(29 * time.Second)})
 			stale := interopStore(t, d, Options{ClaimBy: r, now: aged(31 * time.Second)})
 			_, err := stale.Enqueue(ctx, interopID, interopGen("G1"))
-			interopOK(t, err)
+			mustDo(t, err)
 			waits, freed := make(chan struct{}, 1000), make(chan struct{})
 			s := interopStore(t, d, Options{ClaimBy: r, now: aged(0), sleep: func(context.Context, time.Duration) error {
 				waits <- struct{}{}
@@ -154,7 +154,7 @@ func TestInteropGoHoldsLock(t *testing.T) {
 			w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 			s := interopStore(t, d, Options{ClaimBy: r, fs: w})
 			_, err := s.Enqueue(ctx, interopID, interopGen("G1"))
-			interopOK(t, err)
+			mustDo(t, err)
 			held, free := make(chan struct{}), make(chan struct{})
 			once := false
 			w.Arm(faultfs.FailMatching(func(_ fsguard.Op, path string) bool {
@@ -176,7 +176,7 @@ func TestInteropGoHoldsLock(t *testing.T) {
 			<-held
 			args := interopArgs{"queue": d.Queue, "id": interopID, "entry": map[string]string{"gen": "G2"}}
 			text, err := os.ReadFile(d.lock(t))
-			interopOK(t, err)
+			mustDo(t, err)
 			p.must(t, "shift", interopArgs{"wall": 31000}, nil)
 			if a := p.call(t, "load", args); a.Code != string(ErrLockStale) {
 				t.Errorf("31 s later: %v", a)
@@ -238,10 +238,10 @@ func TestInteropOddLocks(t *testing.T) {
 			interopPending("G1")(t, interopStore(t, d, Options{}), d)
 			lock := filepath.Join(d.Queue, namesOf(interopID).lock)
 			if c.make != nil {
-				interopOK(t, c.make(lock))
+				mustDo(t, c.make(lock))
 			} else {
-				interopOK(t, os.WriteFile(lock, []byte(c.text), 0o600))
-				interopOK(t, os.Chtimes(lock, time.Time{}, now.Add(-c.age)))
+				mustDo(t, os.WriteFile(lock, []byte(c.text), 0o600))
+				mustDo(t, os.Chtimes(lock, time.Time{}, now.Add(-c.age)))
 			}
 			// Time out immediately without aging the lock.
 			p.must(t, "shift", interopArgs{"rate": 1e6, "at": now.UnixMilli()}, nil)
@@ -284,7 +284,7 @@ func TestInteropLockOfAnother(t *testing.T) {
 		if err != nil || string(text) != string(other) {
 			t.Fatalf("%s removed another owner's lock: %v", who, err)
 		}
-		interopOK(t, os.Remove(d.lock(t)))
+		mustDo(t, os.Remove(d.lock(t)))
 	}
 	args := interopArgs{"queue": d.Queue, "id": interopID, "entry": 1}
 	p.must(t, "enqueue", args, nil)

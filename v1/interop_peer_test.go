@@ -5,7 +5,6 @@ package holdfast
 import (
 	"bufio"
 	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -91,10 +90,10 @@ func interopNode(t testing.TB) (dir, node string) {
 	const install = "run .ci/npm DIR (or make interop) and set " + interopEnv + "=DIR"
 	dir = os.Getenv(interopEnv)
 	if dir == "" {
-		interopMissing(t, "the npm package is not installed: "+install)
+		skip(t, "the npm package is not installed: "+install)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "node_modules", "@openclaw", "fs-safe", "package.json")); err != nil {
-		interopMissing(t, fmt.Sprintf("no npm package in %s: %v: %s", dir, err, install))
+		skip(t, fmt.Sprintf("no npm package in %s: %v: %s", dir, err, install))
 	}
 	node = filepath.Join(dir, "node_modules", "node", "bin", "node")
 	if _, err := os.Stat(node); err != nil {
@@ -102,21 +101,13 @@ func interopNode(t testing.TB) (dir, node string) {
 	}
 	version, err := exec.Command(node, "--version").Output()
 	if err != nil {
-		interopMissing(t, "no Node: "+err.Error()+": "+install)
+		skip(t, "no Node: "+err.Error()+": "+install)
 	}
 	major, _, _ := strings.Cut(strings.TrimPrefix(string(version), "v"), ".")
 	if n, err := strconv.Atoi(major); err != nil || n < 22 {
-		interopMissing(t, fmt.Sprintf("%s is Node %s; the package needs 22 or newer: %s", node, strings.TrimSpace(string(version)), install))
+		skip(t, fmt.Sprintf("%s is Node %s; the package needs 22 or newer: %s", node, strings.TrimSpace(string(version)), install))
 	}
 	return dir, node
-}
-
-func interopMissing(t testing.TB, reason string) {
-	t.Helper()
-	if t, isTest := t.(*testing.T); isTest {
-		skip(t, reason)
-	}
-	t.Skip(reason)
 }
 
 // newInteropPeer starts a peer. It ends with the test.
@@ -126,17 +117,17 @@ func startInteropPeer(t testing.TB, cmd *exec.Cmd) *interopPeer {
 	t.Helper()
 	p := &interopPeer{cmd: cmd, gated: make(chan struct{})}
 	in, err := cmd.StdinPipe()
-	interopOK(t, err)
+	mustDo(t, err)
 	out, err := cmd.StdoutPipe()
-	interopOK(t, err)
+	mustDo(t, err)
 	goRead, goWrite, err := os.Pipe()
-	interopOK(t, err)
+	mustDo(t, err)
 	pauseRead, pauseWrite, err := os.Pipe()
-	interopOK(t, err)
+	mustDo(t, err)
 	cmd.ExtraFiles = []*os.File{goRead, pauseWrite} // descriptors 3 and 4
-	interopOK(t, cmd.Start())
-	interopOK(t, goRead.Close())
-	interopOK(t, pauseWrite.Close())
+	mustDo(t, cmd.Start())
+	mustDo(t, goRead.Close())
+	mustDo(t, pauseWrite.Close())
 	p.in, p.gate = in, goWrite
 	p.out = bufio.NewScanner(out)
 	p.out.Buffer(nil, 64<<20)
@@ -148,13 +139,6 @@ func startInteropPeer(t testing.TB, cmd *exec.Cmd) *interopPeer {
 		goWrite.Close()
 	})
 	return p
-}
-
-func interopOK(t testing.TB, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
 }
 
 // watch runs the callback at each pause.
@@ -189,7 +173,7 @@ func (p *interopPeer) send(t testing.TB, method string, args interopArgs) {
 		line[k] = v
 	}
 	text, err := json.Marshal(line)
-	interopOK(t, err)
+	mustDo(t, err)
 	if _, err := p.in.Write(append(text, '\n')); err != nil {
 		t.Fatalf("%s: %v", method, err)
 	}
@@ -199,11 +183,11 @@ func (p *interopPeer) send(t testing.TB, method string, args interopArgs) {
 func (p *interopPeer) reply(t testing.TB) (a interopReply) {
 	t.Helper()
 	if !p.out.Scan() {
-		interopOK(t, p.out.Err())
+		mustDo(t, p.out.Err())
 		_ = p.cmd.Wait()
 		return interopReply{died: true}
 	}
-	interopOK(t, json.Unmarshal(p.out.Bytes(), &a))
+	mustDo(t, json.Unmarshal(p.out.Bytes(), &a))
 	return a
 }
 
@@ -221,7 +205,7 @@ func (p *interopPeer) must(t testing.TB, method string, args interopArgs, v any)
 		t.Fatalf("%s %v: %v", method, args, a)
 	}
 	if v != nil {
-		interopOK(t, json.Unmarshal(a.Value, v))
+		mustDo(t, json.Unmarshal(a.Value, v))
 	}
 }
 

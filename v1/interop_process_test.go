@@ -21,7 +21,7 @@ func init() {
 func interopStart(t testing.TB, role string, arg any) *process {
 	t.Helper()
 	text, err := json.Marshal(arg)
-	interopOK(t, err)
+	mustDo(t, err)
 	return start(t, role, string(text))
 }
 

@@ -23,7 +23,7 @@ func newInteropDirs(t testing.TB) interopDirs {
 	t.Helper()
 	base := t.TempDir()
 	d := interopDirs{filepath.Join(base, "q"), filepath.Join(base, "f")}
-	interopOK(t, errors.Join(os.Mkdir(d.Queue, 0o700), os.Mkdir(d.Failed, 0o700)))
+	mustDo(t, errors.Join(os.Mkdir(d.Queue, 0o700), os.Mkdir(d.Failed, 0o700)))
 	return d
 }
 
@@ -66,7 +66,7 @@ func (d interopDirs) clone(t testing.TB) interopDirs {
 		}
 		return os.WriteFile(target, text, 0o600)
 	})
-	interopOK(t, err)
+	mustDo(t, err)
 	return interopDirs{filepath.Join(to, "q"), filepath.Join(to, "f")}
 }
 
@@ -81,7 +81,7 @@ func (d interopDirs) names(t testing.TB) (names []string) {
 		names = append(names, rel)
 		return err
 	})
-	interopOK(t, err)
+	mustDo(t, err)
 	return names
 }
 
@@ -123,7 +123,7 @@ func (d interopDirs) listing(t testing.TB) string {
 		fmt.Fprintf(&b, "%s, file %d: %q\n", rel, number, content)
 		return err
 	})
-	interopOK(t, err)
+	mustDo(t, err)
 	return b.String()
 }
 
@@ -199,8 +199,8 @@ type interopGoSide struct{ s *Store }
 func newInteropGoSide(t testing.TB, d interopDirs, r Route) interopGoSide {
 	t.Helper()
 	s, err := Open(d.Queue, &Options{FailedDir: d.Failed, ClaimBy: r, now: func() time.Time { return time.Now().Add(interopAhead) }})
-	interopOK(t, err)
-	t.Cleanup(func() { interopOK(t, s.Close()) })
+	mustDo(t, err)
+	t.Cleanup(func() { mustDo(t, s.Close()) })
 	return interopGoSide{s}
 }
 
@@ -214,7 +214,7 @@ func (g interopGoSide) load(t testing.TB) (gen, code string) {
 	if err != nil {
 		return "", codeOf(err)
 	}
-	interopOK(t, c.Close())
+	mustDo(t, c.Close())
 	return genOf(t, c.Payload), ""
 }
 

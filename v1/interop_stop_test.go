@@ -37,7 +37,7 @@ func interopPending(gens ...string) func(*testing.T, *Store, interopDirs) {
 	return func(t *testing.T, s *Store, _ interopDirs) {
 		for _, gen := range gens {
 			_, err := s.Enqueue(context.Background(), interopID, interopGen(gen))
-			interopOK(t, err)
+			mustDo(t, err)
 		}
 	}
 }
@@ -47,8 +47,8 @@ func interopClaimed(newer ...string) func(*testing.T, *Store, interopDirs) {
 	return func(t *testing.T, s *Store, d interopDirs) {
 		interopPending("G1")(t, s, d)
 		c, err := s.Load(context.Background(), interopID, nil)
-		interopOK(t, err)
-		interopOK(t, c.Close())
+		mustDo(t, err)
+		mustDo(t, c.Close())
 		interopPending(newer...)(t, s, d)
 	}
 }
@@ -59,14 +59,14 @@ var interopFixtures = []interopFixture{
 	{name: "enqueue behind a claim", step: "enqueue", before: func(t *testing.T, s *Store, d interopDirs) {
 		interopPending("G0")(t, s, d)
 		c, err := s.Load(context.Background(), interopID, nil)
-		interopOK(t, err)
-		interopOK(t, c.Close())
+		mustDo(t, err)
+		mustDo(t, c.Close())
 	}, stages: []string{"G0 |", "G0 G1 |"}},
 	{name: "claim", step: "load", before: interopPending("G1"), stages: []string{"G1 |"}},
 	{name: "claim, and a newer one comes", step: "load", before: interopPending("G1"), newer: true, stages: []string{"G1 |", "G1 G2 |"}},
 	{name: "claim in a batch with a delivered marker", step: "pending", before: func(t *testing.T, s *Store, d interopDirs) {
 		interopPending("G1")(t, s, d)
-		interopOK(t, os.WriteFile(filepath.Join(d.Queue, interopID+deliveredSuffix), interopGen("G0"), 0o600))
+		mustDo(t, os.WriteFile(filepath.Join(d.Queue, interopID+deliveredSuffix), interopGen("G0"), 0o600))
 	}, stages: []string{"G1 |"}},
 	{name: "ack", step: "ack", before: interopClaimed(), stages: []string{"G1 |", "|"}},
 	{name: "ack before a newer one", step: "ack", before: interopClaimed("G2"), stages: []string{"G1 G2 |", "G2 |"}},
@@ -76,7 +76,7 @@ var interopFixtures = []interopFixture{
 	{name: "quarantine of a pending one", step: "fail", before: interopPending("G1"), stages: []string{"G1 |", "| G1"}, again: []string{"| G1"}},
 	{name: "quarantine that collides", step: "fail", before: func(t *testing.T, s *Store, d interopDirs) {
 		interopPending("G1")(t, s, d)
-		interopOK(t, os.WriteFile(filepath.Join(d.Failed, interopID+pendingSuffix), interopGen("G0"), 0o600))
+		mustDo(t, os.WriteFile(filepath.Join(d.Failed, interopID+pendingSuffix), interopGen("G0"), 0o600))
 	}, stages: []string{"G1 | G0"}, again: []string{"G1 | G0"}},
 	{name: "migration", step: "migrate", before: interopPending("G1"), stages: []string{"G1 |", "M1 |"}},
 }
@@ -153,7 +153,7 @@ func (l *interopLeft) from(side interopSide, d interopDirs, again bool) string {
 		// Remove the stale lock as an operator would.
 		var record struct{ OwnerToken string }
 		text, err := os.ReadFile(lock)
-		interopOK(t, err)
+		mustDo(t, err)
 		_ = json.NewDecoder(strings.NewReader(string(text))).Decode(&record) // it may be cut
 		if owner := side.staleOwner(t, d); owner != record.OwnerToken {
 			t.Errorf("%s: the stale lock is of %q, want %q", side.name(), owner, record.OwnerToken)
@@ -162,7 +162,7 @@ func (l *interopLeft) from(side interopSide, d interopDirs, again bool) string {
 		if err != nil || string(now) != string(text) {
 			t.Errorf("%s: changed a stale lock: %v", side.name(), err)
 		}
-		interopOK(t, os.Remove(lock))
+		mustDo(t, os.Remove(lock))
 	}
 	if again {
 		if code := side.fail(t); code != "" && code != string(ErrAlreadyExists) {
@@ -229,9 +229,9 @@ func (f interopFixture) prepared(t *testing.T) interopDirs {
 	t.Helper()
 	d := newInteropDirs(t)
 	s, err := Open(d.Queue, &Options{FailedDir: d.Failed})
-	interopOK(t, err)
+	mustDo(t, err)
 	f.before(t, s, d)
-	interopOK(t, s.Close())
+	mustDo(t, s.Close())
 	return d
 }
 
@@ -258,8 +258,8 @@ func TestInteropJavaScriptStops(t *testing.T) {
 					half := stop.d.clone(t)
 					file := filepath.Join(half.Queue, strings.TrimPrefix(stops[i-1].what, "writeFile "))
 					info, err := os.Stat(file)
-					interopOK(t, err)
-					interopOK(t, os.Truncate(file, info.Size()/2))
+					mustDo(t, err)
+					mustDo(t, os.Truncate(file, info.Size()/2))
 					l.goOn(half, "stopped in the middle of "+stops[i-1].what, HardLink, RenameNoReplace)
 				}
 			}
@@ -273,7 +273,7 @@ func (f interopFixture) stopInJavaScript(t *testing.T, p *interopPeer) (stops []
 	t.Helper()
 	d := f.prepared(t)
 	s, err := Open(d.Queue, nil)
-	interopOK(t, err)
+	mustDo(t, err)
 	defer s.Close()
 	arrived := false
 	p.whilePaused(func(what string) {

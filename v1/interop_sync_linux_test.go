@@ -75,7 +75,7 @@ var (
 func interopTrace(t *testing.T, file string) map[string]int {
 	t.Helper()
 	f, err := os.Open(file)
-	interopOK(t, err)
+	mustDo(t, err)
 	defer f.Close()
 	counts := map[string]int{}
 	at := ""
@@ -88,7 +88,7 @@ func interopTrace(t *testing.T, file string) map[string]int {
 			counts[at]++
 		}
 	}
-	interopOK(t, lines.Err())
+	mustDo(t, lines.Err())
 	return counts
 }
 
@@ -119,11 +119,11 @@ func TestInteropSyncs(t *testing.T) {
 		if call := interopLifecycleCall(step); step != "end" {
 			p.must(t, call, args, nil)
 			if call == "fail" {
-				interopOK(t, os.Remove(d.failedFile()))
+				mustDo(t, os.Remove(d.failedFile()))
 			}
 		}
 	}
-	interopOK(t, p.in.Close())
+	mustDo(t, p.in.Close())
 	if a := p.reply(t); !a.died {
 		t.Errorf("the process is still running: %v", a)
 	}
@@ -133,9 +133,9 @@ func TestInteropSyncs(t *testing.T) {
 		s := interopStore(t, d, Options{ClaimBy: r})
 		interopPending("G1")(t, s, d)
 		_, err := s.Load(context.Background(), interopID, nil)
-		interopOK(t, err, s.AckID(context.Background(), interopID))
+		mustDo(t, err, s.AckID(context.Background(), interopID))
 		text, err := json.Marshal(interopPart{Dirs: d, Route: r})
-		interopOK(t, err)
+		mustDo(t, err)
 		if err := traced(child(t, "interop count", string(text)), out).Run(); err != nil {
 			var exit *exec.ExitError
 			if errors.As(err, &exit) {

@@ -130,11 +130,11 @@ func (l *interopHistory) outcome(failed bool) string {
 // failedEntries lists the generations in the failed directory.
 func (r *interopRun) failedEntries() map[int]bool {
 	list, err := os.ReadDir(r.d.Failed)
-	interopOK(r.t, err)
+	mustDo(r.t, err)
 	failed := map[int]bool{}
 	for _, e := range list {
 		text, err := os.ReadFile(filepath.Join(r.d.Failed, e.Name()))
-		interopOK(r.t, err)
+		mustDo(r.t, err)
 		var entry interopEntry
 		if err := json.Unmarshal(text, &entry); err != nil || entry.ID+pendingSuffix != e.Name() || r.written[entry.Gen] != entry.ID {
 			r.t.Errorf("failed: %s holds %q: %v", e.Name(), text, err)

@@ -144,7 +144,7 @@ func TestEnqueueLayout(t *testing.T) {
 	if got := unitNames(t, d.queue); got != "a.json "+want {
 		t.Errorf("the file is %q, want %q", got, want)
 	}
-	unitOK(t, s.Ack(t.Context(), unitLoad(t, s, "a", want)))
+	mustDo(t, s.Ack(t.Context(), unitLoad(t, s, "a", want)))
 	unitPut(t, d.at("a.json"), payload) // another program's layout stays its own
 	unitLoad(t, s, "a", payload)
 }
@@ -191,7 +191,7 @@ func TestEnqueueOverStrays(t *testing.T) {
 		s, d := newUnitStore(t, w)
 		target := filepath.Join(t.TempDir(), "target")
 		unitPut(t, target, `"not ours"`)
-		unitOK(t, os.Symlink(target, d.at("a.json")), os.Mkdir(d.at("b.json"), 0o700))
+		mustDo(t, os.Symlink(target, d.at("a.json")), os.Mkdir(d.at("b.json"), 0o700))
 		unitEnqueue(t, s, "a", `1`)
 		if text, err := os.ReadFile(target); err != nil || string(text) != `"not ours"` {
 			t.Errorf("the symlink's target holds %s, %v", text, err)

@@ -40,7 +40,7 @@ func TestLoadUnreadable(t *testing.T) {
 					}
 					d.wantNames(t, strings.TrimSpace("a.processing "+c.text), "")
 				}
-				unitOK(t, s.FailID(t.Context(), "a"))
+				mustDo(t, s.FailID(t.Context(), "a"))
 				d.wantNames(t, "", strings.TrimSpace("a.json "+c.text))
 			})
 		})
@@ -61,7 +61,7 @@ func TestLoadLinked(t *testing.T) {
 		refuseClaimed(t, d, "b", `2`)
 		unitPut(t, d.at("c.json"), `3`)
 		elsewhere := filepath.Join(t.TempDir(), "elsewhere")
-		unitOK(t, os.Link(d.at("a.json"), elsewhere), os.Link(d.at("b.processing"), elsewhere+"-b"), os.Link(d.at("c.json"), d.at("d.json")))
+		mustDo(t, os.Link(d.at("a.json"), elsewhere), os.Link(d.at("b.processing"), elsewhere+"-b"), os.Link(d.at("c.json"), d.at("d.json")))
 		before := d.tree(t)
 		for id, name := range map[string]string{"a": "a.json", "b": "b.processing", "c": "c.json", "d": "d.json"} {
 			_, err := s.Load(t.Context(), id, nil)
@@ -79,7 +79,7 @@ func TestLoadLinked(t *testing.T) {
 			unitIs(t, skipped.ID, skipped.Err, ErrPathMismatch)
 		}
 		unitUnchanged(t, before, d.tree(t))
-		unitOK(t, os.Remove(elsewhere), os.Remove(elsewhere+"-b"), os.Remove(d.at("d.json")))
+		mustDo(t, os.Remove(elsewhere), os.Remove(elsewhere+"-b"), os.Remove(d.at("d.json")))
 		b, err = s.LoadPending(t.Context(), nil)
 		if err != nil || len(b.Claims) != 3 {
 			t.Errorf("batch %+v, %v", b, err)
@@ -91,7 +91,7 @@ func TestLoadLinked(t *testing.T) {
 func TestLoadSwapped(t *testing.T) {
 	swap := func(t *testing.T, path string) {
 		unitPut(t, path+".new", `"another"`)
-		unitOK(t, os.Rename(path+".new", path))
+		mustDo(t, os.Rename(path+".new", path))
 	}
 	for _, c := range []struct {
 		name          string
@@ -100,16 +100,16 @@ func TestLoadSwapped(t *testing.T) {
 	}{
 		{"before it is opened", swap, nil, ErrChanged},
 		{"after it was opened", nil, swap, ErrChanged},
-		{"gone before it is opened", func(t *testing.T, path string) { unitOK(t, os.Remove(path)) }, nil, ErrNotFound},
-		{"gone after it was opened", nil, func(t *testing.T, path string) { unitOK(t, os.Remove(path)) }, ErrNotFound},
+		{"gone before it is opened", func(t *testing.T, path string) { mustDo(t, os.Remove(path)) }, nil, ErrNotFound},
+		{"gone after it was opened", nil, func(t *testing.T, path string) { mustDo(t, os.Remove(path)) }, ErrNotFound},
 		{"a symlink before it is opened", func(t *testing.T, path string) {
-			unitOK(t, os.Remove(path), os.Symlink("elsewhere", path))
+			mustDo(t, os.Remove(path), os.Symlink("elsewhere", path))
 		}, nil, ErrNotFile},
 		{"a FIFO before it is opened", func(t *testing.T, path string) {
-			unitOK(t, os.Remove(path), syscall.Mkfifo(path, 0o600))
+			mustDo(t, os.Remove(path), syscall.Mkfifo(path, 0o600))
 		}, nil, ErrNotFile},
-		{"a second link before it is opened", func(t *testing.T, path string) { unitOK(t, os.Link(path, path+".too")) }, nil, ErrPathMismatch},
-		{"a second link after it was opened", nil, func(t *testing.T, path string) { unitOK(t, os.Link(path, path+".too")) }, ErrPathMismatch},
+		{"a second link before it is opened", func(t *testing.T, path string) { mustDo(t, os.Link(path, path+".too")) }, nil, ErrPathMismatch},
+		{"a second link after it was opened", nil, func(t *testing.T, path string) { mustDo(t, os.Link(path, path+".too")) }, ErrPathMismatch},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			eachUnitWay(t, func(t *testing.T, w unitWay) {

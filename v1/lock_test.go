@@ -117,7 +117,7 @@ func TestStaleBoundary(t *testing.T) {
 				if !recorded {
 					unitPut(t, x.lock, "")
 					at := x.now().Add(-c.age)
-					unitOK(t, os.Chtimes(x.lock, at, at))
+					mustDo(t, os.Chtimes(x.lock, at, at))
 				}
 				ctx, cancel := context.WithCancel(t.Context())
 				x.while = func(int, time.Duration) { cancel() } // a pause means: not stale
@@ -152,10 +152,10 @@ func TestWaiting(t *testing.T) {
 		x := newLockFixture(t, own)
 		x.while = func(n int, _ time.Duration) {
 			if n == 3 {
-				unitOK(t, os.Remove(x.lock))
+				mustDo(t, os.Remove(x.lock))
 			}
 		}
-		unitOK(t, x.load(t.Context()))
+		mustDo(t, x.load(t.Context()))
 		if len(x.slept) != 3 {
 			t.Errorf("%d pauses, want 3", len(x.slept))
 		}
@@ -175,13 +175,13 @@ func TestWaiting(t *testing.T) {
 	})
 	t.Run("reclaim goes", func(t *testing.T) {
 		x := newLockFixture(t, own)
-		unitOK(t, os.Rename(x.lock, x.lock+reclaimSuffix))
+		mustDo(t, os.Rename(x.lock, x.lock+reclaimSuffix))
 		x.while = func(n int, _ time.Duration) {
 			if n == 5 {
-				unitOK(t, os.Remove(x.lock+reclaimSuffix))
+				mustDo(t, os.Remove(x.lock+reclaimSuffix))
 			}
 		}
-		unitOK(t, x.load(t.Context()))
+		mustDo(t, x.load(t.Context()))
 		if len(x.slept) != 5 {
 			t.Errorf("%d pauses, want 5", len(x.slept))
 		}
@@ -230,7 +230,7 @@ func TestCancelledContext(t *testing.T) {
 func TestSleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		unitOK(t, sleep(t.Context(), 250*time.Millisecond))
+		mustDo(t, sleep(t.Context(), 250*time.Millisecond))
 		if took := time.Since(began); took != 250*time.Millisecond {
 			t.Errorf("it took %v", took)
 		}
@@ -251,13 +251,13 @@ func TestRelease(t *testing.T) {
 		left   bool
 	}{
 		{"nothing happens", nil, false},
-		{"gone", func(t *testing.T, path string) { unitOK(t, os.Remove(path)) }, false},
+		{"gone", func(t *testing.T, path string) { mustDo(t, os.Remove(path)) }, false},
 		{"another's", func(t *testing.T, path string) {
-			unitOK(t, os.Remove(path))
+			mustDo(t, os.Remove(path))
 			unitPut(t, path, lockRecordAt(t, time.Now(), nil))
 		}, true},
 		{"written over", func(t *testing.T, path string) { unitPut(t, path, "mine") }, true},
-		{"a truncated copy", func(t *testing.T, path string) { unitOK(t, os.Truncate(path, 100)) }, true},
+		{"a truncated copy", func(t *testing.T, path string) { mustDo(t, os.Truncate(path, 100)) }, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			eachUnitWay(t, func(t *testing.T, w unitWay) {
@@ -279,14 +279,14 @@ func TestRelease(t *testing.T) {
 				unitPut(t, d.at("a.json"), `1`)
 				_, err := s.Load(t.Context(), "a", nil)
 				if c.tamper == nil {
-					unitOK(t, err)
+					mustDo(t, err)
 				} else {
 					unitIs(t, "load", err, ErrPathMismatch, namesOf("a").lock, "was removed")
 				}
 				if _, err := os.Lstat(path); (err == nil) != c.left {
 					t.Errorf("afterwards the lock: %v", err)
 				}
-				unitOK(t, os.RemoveAll(path))
+				mustDo(t, os.RemoveAll(path))
 				unitLoad(t, s, "a", "1") // the claim succeeded anyway
 			})
 		})

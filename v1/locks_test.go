@@ -17,7 +17,7 @@ func TestLocksOfAStore(t *testing.T) {
 	x := newLockFixture(t, func(now time.Time) time.Time { return now.Add(-time.Hour) })
 	unitIs(t, "load", x.load(t.Context()), ErrLockStale, x.d.queue, "1h0m0s")
 	locks, err := x.s.Locks()
-	unitOK(t, err)
+	mustDo(t, err)
 	if len(locks) != 1 || locks[0].ID != "a" || locks[0].File != namesOf("a").lock || !locks[0].Stale() || locks[0].Owner != "token-of-another" {
 		t.Fatalf("locks: %+v", locks)
 	}
@@ -33,7 +33,7 @@ func TestLocksOfAStore(t *testing.T) {
 	if err != nil || removed.Owner != "token-of-another" {
 		t.Fatalf("removed %+v, %v", removed, err)
 	}
-	unitOK(t, x.load(t.Context()))
+	mustDo(t, x.load(t.Context()))
 	if locks, err := x.s.Locks(); err != nil || len(locks) > 0 {
 		t.Errorf("locks: %+v, %v", locks, err)
 	}
@@ -69,7 +69,7 @@ func TestBatchWaitsForLocksLast(t *testing.T) {
 			if atFirst == "" {
 				atFirst = unitNames(t, x.d.queue)
 				if free {
-					unitOK(t, os.Remove(x.lock))
+					mustDo(t, os.Remove(x.lock))
 				}
 			}
 			return pause(ctx, d)
@@ -78,7 +78,7 @@ func TestBatchWaitsForLocksLast(t *testing.T) {
 		var ids []string
 		for _, c := range b.Claims {
 			ids = append(ids, c.ID)
-			unitOK(t, c.Close())
+			mustDo(t, c.Close())
 		}
 		want := []string{"c"}
 		if free {
@@ -105,7 +105,7 @@ func TestBatchPageNamesHeldLocks(t *testing.T) {
 	if len(b.Claims) != 1 || b.Claims[0].ID != "b" {
 		t.Fatalf("batch %+v", b)
 	}
-	unitOK(t, b.Claims[0].Close())
+	mustDo(t, b.Claims[0].Close())
 	unitIs(t, "batch", err, ErrLockTimeout, "a.json")
 	if len(x.slept) > 0 {
 		t.Errorf("%d pauses, want none", len(x.slept))
@@ -130,7 +130,7 @@ func TestOpenStoreSeesTheMarker(t *testing.T) {
 		unitIs(t, "ack", s.Ack(ctx, c), ErrImported)
 		unitIs(t, "fail", s.FailID(ctx, "b"), ErrImported)
 		unitUnchanged(t, before, d.tree(t))
-		unitOK(t, os.Remove(d.at(markerFile)), s.Ack(ctx, c))
+		mustDo(t, os.Remove(d.at(markerFile)), s.Ack(ctx, c))
 	})
 }
 

@@ -56,7 +56,7 @@ func TestMigrate(t *testing.T) {
 			if again.identity() != c.identity() {
 				t.Error("the Claim does not refer to the file on disk")
 			}
-			unitOK(t, s.Fail(ctx, c))
+			mustDo(t, s.Fail(ctx, c))
 			d.wantNames(t, `a.json "newer"`, "a.json "+want)
 		}
 	})
@@ -107,7 +107,7 @@ func TestMigrateNothing(t *testing.T) {
 						t.Errorf("left open: %q", left)
 					}
 				}
-				unitOK(t, s.Ack(t.Context(), unitLoad(t, s, "a", "1")))
+				mustDo(t, s.Ack(t.Context(), unitLoad(t, s, "a", "1")))
 			})
 		})
 	}
@@ -119,24 +119,24 @@ func TestMigrateChangedClaim(t *testing.T) {
 		name   string
 		tamper func(t *testing.T, s *Store, d unitDirs)
 	}{
-		{"acked", func(t *testing.T, s *Store, d unitDirs) { unitOK(t, s.AckID(t.Context(), "a")) }},
-		{"set aside", func(t *testing.T, s *Store, d unitDirs) { unitOK(t, s.FailID(t.Context(), "a")) }},
+		{"acked", func(t *testing.T, s *Store, d unitDirs) { mustDo(t, s.AckID(t.Context(), "a")) }},
+		{"set aside", func(t *testing.T, s *Store, d unitDirs) { mustDo(t, s.FailID(t.Context(), "a")) }},
 		{"acked, and a newer one claimed", func(t *testing.T, s *Store, d unitDirs) {
 			unitEnqueue(t, s, "a", `1`)
-			unitOK(t, s.AckID(t.Context(), "a"))
+			mustDo(t, s.AckID(t.Context(), "a"))
 			unitLoad(t, s, "a", "1")
 		}},
 		{"migrated by another", func(t *testing.T, s *Store, d unitDirs) {
 			c, err := s.Load(t.Context(), "a", migrateTo([]byte(`1`), nil))
-			unitOK(t, err)
-			unitOK(t, c.Close())
+			mustDo(t, err)
+			mustDo(t, c.Close())
 		}},
-		{"linked", func(t *testing.T, s *Store, d unitDirs) { unitOK(t, os.Link(d.at("a.processing"), d.at("other"))) }},
+		{"linked", func(t *testing.T, s *Store, d unitDirs) { mustDo(t, os.Link(d.at("a.processing"), d.at("other"))) }},
 		{"a directory", func(t *testing.T, s *Store, d unitDirs) {
-			unitOK(t, os.Remove(d.at("a.processing")), os.Mkdir(d.at("a.processing"), 0o700))
+			mustDo(t, os.Remove(d.at("a.processing")), os.Mkdir(d.at("a.processing"), 0o700))
 		}},
 		{"a symlink to what it was", func(t *testing.T, s *Store, d unitDirs) {
-			unitOK(t, os.Rename(d.at("a.processing"), d.at("was")), os.Symlink("was", d.at("a.processing")))
+			mustDo(t, os.Rename(d.at("a.processing"), d.at("was")), os.Symlink("was", d.at("a.processing")))
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -172,7 +172,7 @@ func TestMigrateFails(t *testing.T) {
 			if err != nil || n < 8 {
 				t.Errorf("after %d operations: %v", n, err)
 			}
-			unitOK(t, claim.Close())
+			mustDo(t, claim.Close())
 			return
 		}
 		unitIs(t, "load", err, syscall.EIO)
@@ -182,7 +182,7 @@ func TestMigrateFails(t *testing.T) {
 		names := unitNames(t, d.queue)
 		lock := namesOf("a").lock
 		if strings.Contains(names, lock) { // its removal is what failed
-			unitOK(t, os.Remove(d.at(lock)))
+			mustDo(t, os.Remove(d.at(lock)))
 			names = unitNames(t, d.queue)
 		}
 		if names != "a.processing 1" && names != "a.processing 2" {
@@ -191,6 +191,6 @@ func TestMigrateFails(t *testing.T) {
 		if v := w.Violations(); len(v) > 0 {
 			t.Error(v)
 		}
-		unitOK(t, s.Ack(t.Context(), unitLoad(t, s, "a", strings.TrimPrefix(names, "a.processing "))))
+		mustDo(t, s.Ack(t.Context(), unitLoad(t, s, "a", strings.TrimPrefix(names, "a.processing "))))
 	}
 }

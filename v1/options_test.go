@@ -72,7 +72,7 @@ func TestTempPrefix(t *testing.T) {
 		hook := func(old, new string, call func() error) error {
 			if isTemp(old) {
 				entries, err := os.ReadDir(d.queue)
-				unitOK(t, err)
+				mustDo(t, err)
 				for _, e := range entries {
 					if isTemp(e.Name()) {
 						seen = append(seen, e.Name())
@@ -112,7 +112,7 @@ func TestWithoutFailedDir(t *testing.T) {
 	eachUnitWay(t, func(t *testing.T, w unitWay) {
 		d := newUnitDirs(t)
 		s, err := Open(d.queue, &Options{ClaimBy: w.route, Mechanism: w.mechanism})
-		unitOK(t, err)
+		mustDo(t, err)
 		defer s.Close()
 		unitEnqueue(t, s, "a", `1`)
 		unitEnqueue(t, s, "b", `2`)
@@ -124,10 +124,10 @@ func TestWithoutFailedDir(t *testing.T) {
 		if st, err := s.Status(t.Context()); err != nil || st.Pending != 1 || st.Processing != 1 || st.Failed != 0 {
 			t.Errorf("status %+v, %v", st, err)
 		}
-		unitOK(t, s.Ack(t.Context(), c))
+		mustDo(t, s.Ack(t.Context(), c))
 		// A store without FailedDir cannot complete an interrupted Fail.
 		unitPut(t, d.at("c.processing"), `3`)
-		unitOK(t, os.Link(d.at("c.processing"), d.failed+"/c.json"))
+		mustDo(t, os.Link(d.at("c.processing"), d.failed+"/c.json"))
 		before = d.tree(t)
 		_, err = s.Load(t.Context(), "c", nil)
 		unitIs(t, "load", err, ErrPathMismatch, "c.processing", "failed directory")
@@ -144,7 +144,7 @@ func TestRouteText(t *testing.T) {
 func TestNilOptions(t *testing.T) {
 	dir := t.TempDir()
 	s, err := Open(dir, nil)
-	unitOK(t, err)
+	mustDo(t, err)
 	defer s.Close()
 	if _, err := s.Enqueue(context.Background(), "a", []byte(`1`)); err != nil {
 		t.Fatal(err)
@@ -153,7 +153,7 @@ func TestNilOptions(t *testing.T) {
 	if err != nil || len(b.Claims) != 1 {
 		t.Fatalf("batch %+v, %v", b, err)
 	}
-	unitOK(t, s.Ack(context.Background(), b.Claims[0]))
+	mustDo(t, s.Ack(context.Background(), b.Claims[0]))
 	if _, err := s.Load(context.Background(), "a", nil); !errors.Is(err, ErrNotFound) {
 		t.Errorf("got %v, want %v", err, ErrNotFound)
 	}

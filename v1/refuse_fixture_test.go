@@ -30,7 +30,7 @@ type refuseHook func(old, new string, call func() error) error
 func (w unitWay) refuseFS(t testing.TB, link, moveNew refuseHook) fsguard.FS {
 	t.Helper()
 	inner, err := w.mechanism.open()
-	unitOK(t, err)
+	mustDo(t, err)
 	return &refuseFS{FS: inner, link: link, moveNew: moveNew}
 }
 
@@ -173,14 +173,14 @@ var refuseFixtures = []refuseFixture{
 var halfMade = []refuseFixture{
 	{"claim of two links", func(t testing.TB, d unitDirs) {
 		refuseClaimed(t, d, "a", `1`)
-		unitOK(t, os.Link(d.at("a.processing"), d.at("a.json")))
+		mustDo(t, os.Link(d.at("a.processing"), d.at("a.json")))
 	}, func(ctx context.Context, s *Store) error {
 		return refuseLoad(ctx, s, "a", "1")
 	}, "a.processing 1", ""},
 
 	{"record of the claim itself", func(t testing.TB, d unitDirs) {
 		refuseClaimed(t, d, "a", `1`)
-		unitOK(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700),
+		mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700),
 			os.Link(d.at("a.processing"), d.at(retirementsDir, "a.json", retiredEntry)))
 	}, func(ctx context.Context, s *Store) error {
 		return refuseLoad(ctx, s, "a", "1")
@@ -195,14 +195,14 @@ var halfMade = []refuseFixture{
 
 	{"empty record", func(t testing.TB, d unitDirs) {
 		refuseClaimed(t, d, "a", `1`)
-		unitOK(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
+		mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
 	}, func(ctx context.Context, s *Store) error {
 		return s.AckID(ctx, "a")
 	}, "", ""},
 
 	{"quarantine interrupted with both names", func(t testing.TB, d unitDirs) {
 		refuseClaimed(t, d, "a", `1`)
-		unitOK(t, os.Link(d.at("a.processing"), filepath.Join(d.failed, "a.json")))
+		mustDo(t, os.Link(d.at("a.processing"), filepath.Join(d.failed, "a.json")))
 	}, func(ctx context.Context, s *Store) error {
 		if err := refuseLoad(ctx, s, "a", "1"); !errors.Is(err, ErrNotFound) {
 			return fmt.Errorf("load: got %v, want %v", err, ErrNotFound)
@@ -239,7 +239,7 @@ func refuseClaimed(t testing.TB, d unitDirs, id, payload string) {
 func refuseRecord(t testing.TB, d unitDirs) {
 	t.Helper()
 	refuseClaimed(t, d, "a", `1`)
-	unitOK(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
+	mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
 	unitPut(t, d.at(retirementsDir, "a.json", retiredEntry), `2`)
 }
 

@@ -33,7 +33,7 @@ func TestUnsupportedRoute(t *testing.T) {
 							unitUnchanged(t, before, d.tree(t))
 						}
 						if errno == w.refusals()[0] {
-							unitOK(t, fx.do(t.Context(), d.open(t, w, Options{})))
+							mustDo(t, fx.do(t.Context(), d.open(t, w, Options{})))
 							d.wantNames(t, fx.queue, fx.failed)
 						}
 					})
@@ -60,7 +60,7 @@ func TestRouteErrorChangesNothing(t *testing.T) {
 						unitUnchanged(t, before, d.tree(t))
 					}
 					if errno == syscall.EIO {
-						unitOK(t, fx.do(t.Context(), d.open(t, w, Options{})))
+						mustDo(t, fx.do(t.Context(), d.open(t, w, Options{})))
 						d.wantNames(t, fx.queue, fx.failed)
 					}
 				})
@@ -98,13 +98,13 @@ func TestConsumerThatBypassesTheLock(t *testing.T) {
 					t.Fatalf("loaded %+v, %v", c, err)
 				}
 				unitUnchanged(t, before, unitTree(t, d.at("a.json")))
-				unitOK(t, s.Ack(t.Context(), c))
+				mustDo(t, s.Ack(t.Context(), c))
 				d.wantNames(t, "a.json 1", "")
 			})
 			t.Run(fmt.Sprintf("takes it, batch %t", batch), func(t *testing.T) {
 				d := newUnitDirs(t)
 				rival := onEntries(func(old, new string, call func() error) error {
-					unitOK(t, os.Remove(old))
+					mustDo(t, os.Remove(old))
 					return call()
 				})
 				s := d.open(t, w, Options{fs: w.hooked(t, rival)})
@@ -116,7 +116,7 @@ func TestConsumerThatBypassesTheLock(t *testing.T) {
 			t.Run(fmt.Sprintf("puts a directory there, batch %t", batch), func(t *testing.T) {
 				d := newUnitDirs(t)
 				rival := onEntries(func(old, new string, call func() error) error {
-					unitOK(t, os.Mkdir(new, 0o700))
+					mustDo(t, os.Mkdir(new, 0o700))
 					return call()
 				})
 				s := d.open(t, w, Options{fs: w.hooked(t, rival)})
@@ -144,9 +144,9 @@ func TestConsumerThatBypassesTheLock(t *testing.T) {
 			before := d.tree(t)
 			c := unitLoad(t, s, "a", "1")
 			unitIs(t, "fail", s.Fail(t.Context(), c), ErrAlreadyExists, "failed/a.json")
-			unitOK(t, c.Close())
+			mustDo(t, c.Close())
 			d.wantNames(t, "a.processing 1", `a.json "other"`)
-			unitOK(t, os.Remove(filepath.Join(d.failed, "a.json")))
+			mustDo(t, os.Remove(filepath.Join(d.failed, "a.json")))
 			unitUnchanged(t, before, d.tree(t))
 		})
 	})
@@ -165,7 +165,7 @@ func TestRefusedRecovery(t *testing.T) {
 					return call()
 				}
 				s := d.open(t, w, Options{fs: w.refuseFS(t, none, none)})
-				unitOK(t, fx.do(t.Context(), s))
+				mustDo(t, fx.do(t.Context(), s))
 				d.wantNames(t, fx.queue, fx.failed)
 			})
 		}
@@ -180,7 +180,7 @@ func TestFailedDirElsewhere(t *testing.T) {
 	}
 	t.Cleanup(func() { os.RemoveAll(other) })
 	var here, there syscall.Stat_t
-	unitOK(t, syscall.Stat(t.TempDir(), &here), syscall.Stat(other, &there))
+	mustDo(t, syscall.Stat(t.TempDir(), &here), syscall.Stat(other, &there))
 	if here.Dev == there.Dev {
 		skip(t, "/dev/shm is on the same filesystem")
 	}
@@ -201,7 +201,7 @@ func TestFailedDirElsewhere(t *testing.T) {
 				}
 				unitUnchanged(t, before, d.tree(t))
 			}
-			unitOK(t, s.Ack(t.Context(), c))
+			mustDo(t, s.Ack(t.Context(), c))
 			d.wantNames(t, "", "")
 		})
 	}

@@ -165,7 +165,7 @@ func TestRefusedByKernel(t *testing.T) {
 						if errno != w.refusals()[0] {
 							continue
 						}
-						unitOK(t, fx.do(t.Context(), dirs[i].open(t, w, Options{})))
+						mustDo(t, fx.do(t.Context(), dirs[i].open(t, w, Options{})))
 					}
 					dirs[i].wantNames(t, fx.queue, fx.failed)
 				}

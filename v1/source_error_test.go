@@ -15,7 +15,7 @@ import (
 func TestSourceErrorsNameTheDirectory(t *testing.T) {
 	d := newUnitDirs(t)
 	loop := filepath.Join(filepath.Dir(d.queue), "loop")
-	unitOK(t, os.Symlink("loop", loop), os.Mkdir(d.at(markerFile), 0o700), os.Mkdir(filepath.Join(d.failed, markerFile), 0o700))
+	mustDo(t, os.Symlink("loop", loop), os.Mkdir(d.at(markerFile), 0o700), os.Mkdir(filepath.Join(d.failed, markerFile), 0o700))
 	x := d.openSource(t, Options{})
 	open := func(dir, failed string) error {
 		x, err := OpenSource(dir, &Options{FailedDir: failed})
@@ -62,7 +62,7 @@ func TestSourceSurveyOfLongIDs(t *testing.T) {
 		}
 		x := d.openSource(t, Options{})
 		v, err := x.Survey()
-		unitOK(t, err)
+		mustDo(t, err)
 		if got, left := len(v.Entries), len(v.Strays); entry != (got == 2 && left == 0) || !entry != (got == 0 && left == 2) {
 			t.Errorf("%s: %d entries, %d strays", id[max(0, len(id)-8):], got, left)
 		}
@@ -78,7 +78,7 @@ func TestSourceSurveyOfLongIDs(t *testing.T) {
 			t.Errorf("looks like a queue: %v", got)
 		}
 		for _, dir := range []string{d.queue, d.failed} {
-			unitOK(t, os.Remove(filepath.Join(dir, id+pendingSuffix)))
+			mustDo(t, os.Remove(filepath.Join(dir, id+pendingSuffix)))
 		}
 	}
 }

@@ -24,8 +24,8 @@ func (d unitDirs) openSource(t testing.TB, o Options) *Source {
 		o.FailedDir = d.failed
 	}
 	x, err := OpenSource(d.queue, &o)
-	unitOK(t, err)
-	t.Cleanup(func() { unitOK(t, x.Close()) })
+	mustDo(t, err)
+	t.Cleanup(func() { mustDo(t, x.Close()) })
 	return x
 }
 
@@ -56,11 +56,11 @@ func TestSourceSurvey(t *testing.T) {
 	for i, name := range []string{"late.json", "early.json", "c.processing", "s.processing"} {
 		unitPut(t, d.at(name), "1")
 		at := began.Add(-time.Duration(i) * time.Minute)
-		unitOK(t, os.Chtimes(d.at(name), at, at))
+		mustDo(t, os.Chtimes(d.at(name), at, at))
 	}
 	record := func(id string) string { return d.at(retirementsDir, id+".json") }
 	for _, id := range []string{"c", "none", "more", "link", "s"} {
-		unitOK(t, os.MkdirAll(record(id), 0o700))
+		mustDo(t, os.MkdirAll(record(id), 0o700))
 	}
 	unitPut(t, d.at(retirementsDir, "plain.json"), "1")
 	unitPut(t, d.at(retirementsDir, "x"), "1")
@@ -68,20 +68,20 @@ func TestSourceSurvey(t *testing.T) {
 	unitPut(t, filepath.Join(record("none"), "entry"), "1")
 	unitPut(t, filepath.Join(record("more"), "entry"), "1")
 	unitPut(t, filepath.Join(record("more"), "other"), "1")
-	unitOK(t, os.Symlink("x", filepath.Join(record("link"), "entry")))
+	mustDo(t, os.Symlink("x", filepath.Join(record("link"), "entry")))
 	old := namesOf("c").lock
 	unitPut(t, d.at(old), "{\"ownerToken\":\"me\",\"createdAt\":\"2020-01-01T00:00:00.000Z\"}")
 	fresh := lockPrefix + strings.Repeat("ab", 16) + lockSuffix
 	unitPut(t, d.at(fresh), "{")
-	unitOK(t, os.Mkdir(d.at(fresh+reclaimSuffix), 0o700), os.Mkdir(d.at("dir.json"), 0o700), os.Symlink("late.json", d.at("sym.json")))
-	unitOK(t, os.Link(d.at("late.json"), filepath.Join(d.failed, "late.json")))
+	mustDo(t, os.Mkdir(d.at(fresh+reclaimSuffix), 0o700), os.Mkdir(d.at("dir.json"), 0o700), os.Symlink("late.json", d.at("sym.json")))
+	mustDo(t, os.Link(d.at("late.json"), filepath.Join(d.failed, "late.json")))
 	for _, name := range []string{"gone.delivered", "a.1.x.tmp", "notes", "ä.json", markerFile} {
 		unitPut(t, d.at(name), "1")
 	}
 	unitPut(t, filepath.Join(d.failed, "junk"), "1")
 
 	v, err := d.openSource(t, Options{}).Survey()
-	unitOK(t, err)
+	mustDo(t, err)
 	want := fmt.Sprintf(`claimed s s.processing size 1 links 1 plain true
 claimed c c.processing size 1 links 1 plain true
 pending early early.json size 1 links 1 plain true
@@ -120,24 +120,24 @@ func TestSourceRecover(t *testing.T) {
 	}{
 		"a claim with two names": {func(d unitDirs) {
 			unitPut(t, d.at("a.processing"), "1")
-			unitOK(t, os.Link(d.at("a.processing"), d.at("a.json")))
+			mustDo(t, os.Link(d.at("a.processing"), d.at("a.json")))
 		}, "a.processing=1", ""},
 		"a record that holds the claim": {func(d unitDirs) {
 			unitPut(t, d.at("a.processing"), "1")
-			unitOK(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700), os.Link(d.at("a.processing"), d.at(retirementsDir, "a.json", "entry")))
+			mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700), os.Link(d.at("a.processing"), d.at(retirementsDir, "a.json", "entry")))
 		}, "a.processing=1", ""},
 		"a record that holds a newer entry": {func(d unitDirs) {
 			unitPut(t, d.at("a.processing"), "1")
-			unitOK(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
+			mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
 			unitPut(t, d.at(retirementsDir, "a.json", "entry"), "2")
 		}, "a.json=2 a.processing=1", ""},
 		"an empty record": {func(d unitDirs) {
 			unitPut(t, d.at("a.json"), "1")
-			unitOK(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
+			mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
 		}, "a.json=1", ""},
 		"a quarantine with two names": {func(d unitDirs) {
 			unitPut(t, d.at("a.processing"), "1")
-			unitOK(t, os.Link(d.at("a.processing"), filepath.Join(d.failed, "a.json")))
+			mustDo(t, os.Link(d.at("a.processing"), filepath.Join(d.failed, "a.json")))
 		}, "", "a.json=1"},
 		"nothing": {func(d unitDirs) { unitPut(t, d.at("a.json"), "1") }, "a.json=1", ""},
 	} {
@@ -148,7 +148,7 @@ func TestSourceRecover(t *testing.T) {
 				noLink := faultfs.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpLink && route == RenameNoReplace }, syscall.EACCES, 0)
 				x := d.openSource(t, Options{ClaimBy: route, fs: faultfs.Wrap(fsguard.OS(), noLink)})
 				for range 2 {
-					unitOK(t, x.Recover(context.Background(), "a"), x.Sync())
+					mustDo(t, x.Recover(context.Background(), "a"), x.Sync())
 					if got := strings.TrimSuffix(sourceFiles(t, d.queue), " "); got != c.queue {
 						t.Errorf("queue: %q, want %q", got, c.queue)
 					}
@@ -165,12 +165,12 @@ func TestSourceRecover(t *testing.T) {
 func sourceFiles(t testing.TB, dir string) string {
 	t.Helper()
 	listed, err := os.ReadDir(dir)
-	unitOK(t, err)
+	mustDo(t, err)
 	var out []string
 	for _, e := range listed {
 		if e.Type().IsRegular() {
 			text, err := os.ReadFile(filepath.Join(dir, e.Name()))
-			unitOK(t, err)
+			mustDo(t, err)
 			out = append(out, e.Name()+"="+string(text))
 		}
 	}
@@ -197,19 +197,19 @@ func TestSourceReadAndRemove(t *testing.T) {
 				}
 				unitPut(t, path, "1")
 				v, err := x.Survey()
-				unitOK(t, err)
+				mustDo(t, err)
 				e := v.Entries[0]
 				if e.File != x.File("a", state) || e.State != state {
 					t.Fatalf("found %+v", e)
 				}
 				got, err := x.Read(e)
-				if unitOK(t, err); string(got) != "1" {
+				if mustDo(t, err); string(got) != "1" {
 					t.Errorf("read %q", got)
 				}
 				if removed, err := x.Remove(e, sha256.Sum256([]byte("2"))); removed || !errors.Is(err, ErrChanged) {
 					t.Errorf("removed %v with another sum: %v", removed, err)
 				}
-				unitOK(t, swap(path))
+				mustDo(t, swap(path))
 				before := d.tree(t)
 				if got, err := x.Read(e); err == nil {
 					t.Errorf("read %q", got)
@@ -227,7 +227,7 @@ func TestSourceReadAndRemove(t *testing.T) {
 	x := d.openSource(t, Options{})
 	unitPut(t, d.at("a.json"), "1")
 	v, err := x.Survey()
-	unitOK(t, err)
+	mustDo(t, err)
 	for i, want := range []bool{true, false} {
 		if removed, err := x.Remove(v.Entries[0], sha256.Sum256([]byte("1"))); removed != want || err != nil {
 			t.Errorf("try %d: removed %v, %v", i, removed, err)
@@ -241,7 +241,7 @@ func TestSourceRemoveLock(t *testing.T) {
 	x := d.openSource(t, Options{})
 	name := namesOf("a").lock
 	unitPut(t, d.at(name), "{\"ownerToken\":\"me\",\"createdAt\":\"2020-01-01T00:00:00.000Z\"}")
-	unitOK(t, os.Mkdir(d.at(name+reclaimSuffix), 0o700))
+	mustDo(t, os.Mkdir(d.at(name+reclaimSuffix), 0o700))
 	unitPut(t, d.at("a.json"), "1")
 	for _, bad := range []string{"a.json", "", ".fs-safe-transfer-x.lock", "../" + name, name + ".x"} {
 		if _, err := x.RemoveLock(bad); !errors.Is(err, ErrInvalidPath) {
@@ -249,13 +249,13 @@ func TestSourceRemoveLock(t *testing.T) {
 		}
 	}
 	v, err := x.Survey()
-	unitOK(t, err)
+	mustDo(t, err)
 	l, err := x.RemoveLock(name)
-	if unitOK(t, err); l.Owner != "me" || !l.Stale() || l.ID != "a" || v.Locks[0].ID != "a" {
+	if mustDo(t, err); l.Owner != "me" || !l.Stale() || l.ID != "a" || v.Locks[0].ID != "a" {
 		t.Errorf("removed %+v of %+v", l, v.Locks)
 	}
 	l, err = x.RemoveLock(name + reclaimSuffix)
-	if unitOK(t, err); !l.Reclaim || l.Stale() || l.ID != "a" {
+	if mustDo(t, err); !l.Reclaim || l.Stale() || l.ID != "a" {
 		t.Errorf("removed %+v", l)
 	}
 	if _, err := x.RemoveLock(name); !errors.Is(err, ErrNotFound) {
@@ -272,7 +272,7 @@ func TestSourceMarker(t *testing.T) {
 		t.Errorf("none: %v, %v", there, err)
 	}
 	for _, text := range []string{"one", "another"} {
-		unitOK(t, x.SetMarker([]byte(text)))
+		mustDo(t, x.SetMarker([]byte(text)))
 		if got, there, err := x.Marker(); string(got) != text || !there || err != nil {
 			t.Errorf("got %q, %v, %v", got, there, err)
 		}
@@ -281,13 +281,13 @@ func TestSourceMarker(t *testing.T) {
 		t.Errorf("opened: %v", err)
 	}
 	other := d.openSource(t, Options{})
-	unitOK(t, x.Hold())
+	mustDo(t, x.Hold())
 	if err := other.Hold(); !errors.Is(err, ErrSourceBusy) {
 		t.Errorf("held twice: %v", err)
 	}
-	unitOK(t, x.RemoveMarker(), x.RemoveMarker())
+	mustDo(t, x.RemoveMarker(), x.RemoveMarker())
 	s, err := Open(d.queue, nil)
-	unitOK(t, err, s.Close())
+	mustDo(t, err, s.Close())
 	d.wantNames(t, "", "")
 }
 
@@ -295,38 +295,38 @@ func TestSourceMarker(t *testing.T) {
 func TestSourceFailedMarker(t *testing.T) {
 	d := newUnitDirs(t)
 	none, err := OpenSource(d.queue, nil)
-	unitOK(t, err)
+	mustDo(t, err)
 	if err := none.SetFailedMarker([]byte("x")); !errors.Is(err, ErrNoFailedDir) {
 		t.Errorf("without a failed directory: %v", err)
 	}
 	_, there, err := none.FailedMarker()
-	if unitOK(t, err, none.RemoveFailedMarker(), none.Close()); there {
+	if mustDo(t, err, none.RemoveFailedMarker(), none.Close()); there {
 		t.Error("a marker without a failed directory")
 	}
 	x := d.openSource(t, Options{FailedDir: d.failed})
 	if _, there, err := x.FailedMarker(); there || err != nil {
 		t.Errorf("none: %v, %v", there, err)
 	}
-	unitOK(t, x.SetFailedMarker([]byte("one")))
+	mustDo(t, x.SetFailedMarker([]byte("one")))
 	got, there, err := x.FailedMarker()
-	if unitOK(t, err); string(got) != "one" || !there {
+	if mustDo(t, err); string(got) != "one" || !there {
 		t.Errorf("got %q, %v", got, there)
 	}
 	if _, there, err := x.Marker(); there || err != nil {
 		t.Errorf("of the queue directory: %v, %v", there, err)
 	}
 	s, err := Open(d.queue, &Options{FailedDir: d.failed})
-	unitOK(t, err, s.Close())
+	mustDo(t, err, s.Close())
 	v, err := x.Survey()
-	if unitOK(t, err); len(v.Strays)+len(v.Misplaced) > 0 {
+	if mustDo(t, err); len(v.Strays)+len(v.Misplaced) > 0 {
 		t.Errorf("the marker was reported as %v, %v", v.Strays, v.Misplaced)
 	}
 	other := unitDirs{t.TempDir(), d.failed}.openSource(t, Options{})
-	unitOK(t, x.Hold())
+	mustDo(t, x.Hold())
 	if err := other.Hold(); !errors.Is(err, ErrSourceBusy) {
 		t.Errorf("the failed directory was held twice: %v", err)
 	}
-	unitOK(t, x.RemoveFailedMarker(), x.RemoveFailedMarker())
+	mustDo(t, x.RemoveFailedMarker(), x.RemoveFailedMarker())
 	d.wantNames(t, "", "")
 }
 
@@ -356,14 +356,14 @@ func TestSourceDistinguishesDirectories(t *testing.T) {
 			for _, name := range try.names {
 				for _, path := range []string{d.at(name), filepath.Join(d.failed, name)} {
 					if name == retirementsDir {
-						unitOK(t, os.Mkdir(path, 0o700))
+						mustDo(t, os.Mkdir(path, 0o700))
 					} else {
 						unitPut(t, path, "1")
 					}
 				}
 			}
 			v, err := d.openSource(t, Options{FailedDir: d.failed}).Survey()
-			if unitOK(t, err); v.Queue != try.queue || len(v.Misplaced) != try.inFail {
+			if mustDo(t, err); v.Queue != try.queue || len(v.Misplaced) != try.inFail {
 				t.Errorf("queue %v, misplaced %v; want %v, %d", v.Queue, v.Misplaced, try.queue, try.inFail)
 			}
 			if got := LooksLikeQueue(try.names); got != try.isQueue {

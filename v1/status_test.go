@@ -30,13 +30,13 @@ func TestStatus(t *testing.T) {
 		unitPut(t, d.at("c.processing"), `1`)
 		unitPut(t, d.at("c.json"), `2`)
 		want(Status{Pending: 3, Processing: 1})
-		unitOK(t, os.Link(d.at("c.processing"), d.at("d.processing")), os.Link(d.at("c.processing"), d.at("d.json")))
+		mustDo(t, os.Link(d.at("c.processing"), d.at("d.processing")), os.Link(d.at("c.processing"), d.at("d.json")))
 		want(Status{Pending: 4, Processing: 2})
 		unitPut(t, d.at("e.delivered"), ``)
 		unitPut(t, d.at(namesOf("a").lock), ``)
 		unitPut(t, d.at(namesOf("a").lock+reclaimSuffix), ``)
 		unitPut(t, d.at("x.1.y.tmp"), ``)
-		unitOK(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
+		mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
 		unitPut(t, d.at(retirementsDir, "a.json", retiredEntry), ``)
 		unitPut(t, d.failed+"/f.json", ``)
 		unitPut(t, d.failed+"/g.processing", ``)
@@ -92,7 +92,7 @@ func TestStatusIgnoresVanishedFiles(t *testing.T) {
 	unitPut(t, d.at("b.json"), `1`)
 	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		if op == fsguard.OpLstat && path == "a.json" {
-			unitOK(t, os.Remove(d.at("b.json")))
+			mustDo(t, os.Remove(d.at("b.json")))
 		}
 		return false
 	}, nil, 0))

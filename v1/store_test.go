@@ -25,11 +25,11 @@ func TestLifecycle(t *testing.T) {
 		d.wantNames(t, `a.json "newer", a.processing {`+"\n  \"n\": 1\n}, b.json 2", "")
 		unitIs(t, "ack of a missing ID", s.AckID(ctx, "nothing"), nil)
 		unitIs(t, "ack of a pending entry", s.AckID(ctx, "b"), ErrPathMismatch, "b.json")
-		unitOK(t, s.Ack(ctx, c))
+		mustDo(t, s.Ack(ctx, c))
 		d.wantNames(t, `a.json "newer", b.json 2`, "")
-		unitOK(t, s.FailID(ctx, "b"))
+		mustDo(t, s.FailID(ctx, "b"))
 		d.wantNames(t, `a.json "newer"`, "b.json 2")
-		unitOK(t, s.Fail(ctx, unitLoad(t, s, "a", `"newer"`)))
+		mustDo(t, s.Fail(ctx, unitLoad(t, s, "a", `"newer"`)))
 		d.wantNames(t, "", `a.json "newer", b.json 2`)
 		for what, err := range map[string]error{
 			"load":   func() error { _, err := s.Load(ctx, "a", nil); return err }(),
@@ -142,24 +142,24 @@ func TestClosedClaim(t *testing.T) {
 		ctx := t.Context()
 		unitEnqueue(t, s, "a", `1`)
 		c := unitLoad(t, s, "a", "1")
-		unitOK(t, c.Close(), c.Close())
+		mustDo(t, c.Close(), c.Close())
 		before := d.tree(t)
 		unitIs(t, "ack", s.Ack(ctx, c), ErrSettled, "a.processing")
 		unitIs(t, "fail", s.Fail(ctx, c), ErrSettled, "a.processing")
 		unitUnchanged(t, before, d.tree(t))
 		again := unitLoad(t, s, "a", "1")
-		unitOK(t, s.Ack(ctx, again))
+		mustDo(t, s.Ack(ctx, again))
 		unitIs(t, "ack after the ack", s.Ack(ctx, again), ErrSettled)
 
 		other, err := Open(d.queue, &Options{FailedDir: d.failed, ClaimBy: w.route, Mechanism: w.mechanism})
-		unitOK(t, err)
+		mustDo(t, err)
 		unitEnqueue(t, s, "b", `2`)
 		kept := unitLoad(t, other, "b", "2")
-		unitOK(t, other.Close())
+		mustDo(t, other.Close())
 		if _, err := other.Load(ctx, "b", nil); err == nil {
 			t.Error("a closed store loads")
 		}
-		unitOK(t, s.Ack(ctx, kept)) // any store of the directory settles it
+		mustDo(t, s.Ack(ctx, kept)) // any store of the directory settles it
 	})
 }
 
@@ -170,7 +170,7 @@ func TestStaleClaim(t *testing.T) {
 		ctx := t.Context()
 		unitEnqueue(t, s, "a", `1`)
 		stale := unitLoad(t, s, "a", "1")
-		unitOK(t, s.AckID(ctx, "a"))
+		mustDo(t, s.AckID(ctx, "a"))
 		unitIs(t, "fail of a settled claim", s.Fail(ctx, stale), ErrNotFound, "a.processing")
 		unitEnqueue(t, s, "a", `1`) // the same bytes
 		before := d.tree(t)
@@ -181,8 +181,8 @@ func TestStaleClaim(t *testing.T) {
 		unitIs(t, "ack beside a newer claim", s.Ack(ctx, stale), ErrPathMismatch, "a.processing")
 		unitIs(t, "fail beside a newer claim", s.Fail(ctx, stale), ErrPathMismatch, "a.processing")
 		unitUnchanged(t, before, d.tree(t))
-		unitOK(t, s.Ack(ctx, newer))
-		unitOK(t, s.Ack(ctx, stale)) // succeeds once the ID has no entry
+		mustDo(t, s.Ack(ctx, newer))
+		mustDo(t, s.Ack(ctx, stale)) // succeeds once the ID has no entry
 		d.wantNames(t, "", "")
 	})
 }
@@ -201,15 +201,15 @@ func TestInterruptedQuarantine(t *testing.T) {
 			before := d.tree(t)
 			unitIs(t, by, s.Fail(t.Context(), c), ErrAlreadyExists, "a.json")
 			unitUnchanged(t, before, d.tree(t))
-			unitOK(t, os.Remove(failedEntries), os.Link(d.at("a.processing"), failedEntries))
+			mustDo(t, os.Remove(failedEntries), os.Link(d.at("a.processing"), failedEntries))
 			if by == "claim" {
-				unitOK(t, s.Fail(t.Context(), c))
+				mustDo(t, s.Fail(t.Context(), c))
 			} else {
-				unitOK(t, s.FailID(t.Context(), "a"))
-				unitOK(t, s.Fail(t.Context(), c)) // already linked into the failed directory
+				mustDo(t, s.FailID(t.Context(), "a"))
+				mustDo(t, s.Fail(t.Context(), c)) // already linked into the failed directory
 			}
 			d.wantNames(t, `a.json "newer"`, "a.json 1")
-			unitOK(t, os.Remove(failedEntries), os.Remove(d.at("a.json")))
+			mustDo(t, os.Remove(failedEntries), os.Remove(d.at("a.json")))
 		}
 	})
 }

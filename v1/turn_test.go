@@ -48,7 +48,7 @@ func TestTurnKeys(t *testing.T) {
 	var m keyedMutex
 	keys := []key{turnKey("a"), turnKey("b"), {fsguard.Identity{Dev: 1, Ino: 3}, "a"}, {fsguard.Identity{Dev: 2, Ino: 2}, "a"}}
 	for _, k := range keys {
-		unitOK(t, m.take(t.Context(), k))
+		mustDo(t, m.take(t.Context(), k))
 	}
 	if len(m.held) != len(keys) {
 		t.Errorf("%d keys are held, want %d", len(m.held), len(keys))
@@ -66,7 +66,7 @@ func TestTurnCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var m keyedMutex
 		k := turnKey("a")
-		unitOK(t, m.take(t.Context(), k))
+		mustDo(t, m.take(t.Context(), k))
 		ctx, cancel := context.WithCancel(t.Context())
 		lockTimeoutError, acquired := make(chan error, 3), make(chan error, 1)
 		for range 3 {
@@ -93,7 +93,7 @@ func TestTurnCancelled(t *testing.T) {
 		default:
 		}
 		m.give(k)
-		unitOK(t, <-acquired)
+		mustDo(t, <-acquired)
 		m.give(k)
 		if len(m.held) != 0 {
 			t.Errorf("%d keys are kept", len(m.held))
@@ -126,5 +126,5 @@ func TestTurnOfTransition(t *testing.T) {
 	cancel()
 	unitIs(t, "the cancelled caller", <-second, context.Canceled)
 	close(goOn)
-	unitOK(t, <-first, <-third)
+	mustDo(t, <-first, <-third)
 }

@@ -4,7 +4,6 @@ package holdfast
 
 import (
 	"context"
-	"sync"
 	"testing"
 	"time"
 
@@ -24,9 +23,7 @@ func TestConformanceWithTinyIndex(t *testing.T) {
 func runConformance(t *testing.T, config index.Config) {
 	t.Parallel()
 	queuetest.Run(t, func(t *testing.T) queuetest.Engine {
-		clock := &confClock{at: instant{
-			Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour,
-		}}
+		clock := &setClock{at: testEpoch}
 		s := conformanceStore(t, &Options{clock: clock, index: config, minReserve: 4 << 10})
 		return queuetest.Engine{
 			Store: s,
@@ -38,24 +35,6 @@ func runConformance(t *testing.T, config index.Config) {
 			Parked: func() int { return confJoined(s.wake) },
 		}
 	})
-}
-
-type confClock struct {
-	mu sync.Mutex
-	at instant
-}
-
-func (c *confClock) Now() instant {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.at
-}
-
-func (c *confClock) advance(d time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.at.Wall = c.at.Wall.Add(d)
-	c.at.Boot += d
 }
 
 // confJoined counts the waiters that have read the store and cannot miss a

@@ -290,3 +290,8 @@ func TestResumeRefusesWhatItDidNotMake(t *testing.T) {
 		})
 	}
 }
+
+func copyStore(t *testing.T, store string) string {
+	dir, _ := copyOf(t, store)
+	return dir
+}

@@ -20,7 +20,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
@@ -34,7 +33,7 @@ var roles = map[string]func(args []string) error{"probe the lock": probeLock}
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400) // explorations allocate much and keep little
-	reexec.Main(m, roles, func() { explore.PrintExplored(os.Stdout) })
+	reexec.Main(m, roles)
 }
 
 type process = reexec.Process
@@ -126,35 +125,6 @@ func isCommitPoint(op fsguard.Op, path string) bool {
 // isStateSync matches the fsync of the temporary state file.
 func isStateSync(op fsguard.Op, path string) bool {
 	return op == fsguard.OpSync && strings.Contains(path, disk.StateTempPrefix)
-}
-
-// copyStore copies an idle store, including its modes.
-func copyStore(t testing.TB, from string) string {
-	t.Helper()
-	to := filepath.Join(t.TempDir(), "copy")
-	err := filepath.WalkDir(from, func(path string, e os.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		info, err := e.Info()
-		if err != nil {
-			return err
-		}
-		rel, err := filepath.Rel(from, path)
-		if err != nil {
-			return err
-		}
-		if e.IsDir() {
-			return os.Mkdir(filepath.Join(to, rel), info.Mode().Perm())
-		}
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		return os.WriteFile(filepath.Join(to, rel), text, info.Mode().Perm())
-	})
-	mustDo(t, err)
-	return to
 }
 
 // probeLock locks file args[0] and prints "taken", or "held" if "try" fails.

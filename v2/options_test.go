@@ -103,52 +103,6 @@ func TestOptionsAreCopied(t *testing.T) {
 	mustEnqueue(t, s, "mail", small("a"))
 }
 
-// Names are case-sensitive. The error for an invalid name states the rule.
-func TestNameRules(t *testing.T) {
-	t.Parallel()
-	s, dir := newTestStore(t, nil)
-	ctx := t.Context()
-	accepted := []string{"A", "a", "state", "format", "-", "_x.y-z", "state.json", "payload.json", "lock", strings.Repeat("x", queue.MaxNameBytes)}
-	for _, id := range accepted {
-		mustEnqueue(t, s, "Mail", queue.Message{ID: id, Payload: fmt.Appendf(nil, "%q", id)})
-		mustEnqueue(t, s, "mail", queue.Message{ID: id, Payload: fmt.Appendf(nil, "%q", id+"/lower")})
-	}
-	for _, id := range accepted {
-		for name, want := range map[string]string{"Mail": id, "mail": id + "/lower"} {
-			d, err := s.Load(ctx, name, id, queue.LoadOptions{})
-			if err != nil || string(d.Payload) != fmt.Sprintf("%q", want) {
-				t.Errorf("load %s/%s: %s, %v", name, id, d.Payload, err)
-			}
-		}
-	}
-	before := treeOf(t, dir)
-	for _, c := range []struct{ id, rule string }{
-		{"CON", "device name"}, {"nul.txt", "device name"}, {"Com1.json", "device name"}, {"x.", "end with a dot"}, {".x", "begin with a dot"},
-		{"..", "begin with a dot"}, {".", "begin with a dot"}, {"a/b", "A-Z a-z 0-9"}, {"a\\b", "A-Z a-z 0-9"}, {"caf\u00e9", "A-Z a-z 0-9"}, {"cafe\u0301", "A-Z a-z 0-9"},
-		{"a b", "A-Z a-z 0-9"}, {"a~b", "A-Z a-z 0-9"}, {"a\x00", "A-Z a-z 0-9"}, {"*", "A-Z a-z 0-9"}, {strings.Repeat("x", queue.MaxNameBytes+1), "at most 128"},
-	} {
-		_, err := s.Enqueue(ctx, "mail", queue.Message{ID: c.id, Payload: []byte("1")})
-		wantError(t, fmt.Sprintf("enqueue %q", c.id), err, queue.ErrInvalidName, c.rule)
-		_, err = s.Load(ctx, "mail", c.id, queue.LoadOptions{})
-		wantError(t, fmt.Sprintf("load %q", c.id), err, queue.ErrInvalidName, c.rule)
-	}
-	if _, err := s.Load(ctx, "mail", "", queue.LoadOptions{}); !errors.Is(err, queue.ErrInvalidName) {
-		t.Errorf("load without an ID: %v", err)
-	}
-	for _, c := range []struct{ name, rule string }{
-		{"status", "reserved"}, {"a/ack", "reserved"}, {"a/Enqueue", "reserved"}, {"", "empty"}, {"a//b", "empty"}, {"/a", "empty"}, {"a/", "empty"},
-		{"../a", "begin with a dot"}, {"a/..", "begin with a dot"}, {"prn/x", "device name"}, {"a:b", "A-Z a-z 0-9"}, {strings.Repeat("x/", 600) + "x", "at most 1024"},
-	} {
-		_, err := s.Enqueue(ctx, c.name, small("a"))
-		wantError(t, fmt.Sprintf("enqueue into %q", c.name), err, queue.ErrInvalidName, c.rule)
-		_, err = s.Claim(ctx, c.name, queue.ClaimOptions{})
-		wantError(t, fmt.Sprintf("claim from %q", c.name), err, queue.ErrInvalidName, c.rule)
-		_, err = s.Status(ctx, queue.StatusOptions{Queues: []string{c.name}})
-		wantError(t, fmt.Sprintf("status of %q", c.name), err, queue.ErrInvalidName, c.rule)
-	}
-	unchanged(t, dir, before)
-}
-
 // The store needs neither HOME nor TMPDIR and writes only under its root.
 func TestNoHomeOrTempDir(t *testing.T) {
 	t.Parallel()

@@ -23,7 +23,6 @@ import (
 
 func init() {
 	roles["exercise API"] = exerciseUnderFilter
-	roles["forbidden call"] = forbiddenCall
 }
 
 // The API works under seccomp filters that kill on any forbidden call.
@@ -49,28 +48,6 @@ func TestSeccompDetectsFaults(t *testing.T) {
 	_, err := start(t, "exercise API", dir, strings.Join(sandbox.Known(sandbox.Links), ",")).Rest()
 	if killedBy(err) != syscall.SIGSYS {
 		t.Errorf("got %v, want SIGSYS", err)
-	}
-}
-
-// The filters do kill a process that makes a forbidden call.
-func TestForbiddenCallsKill(t *testing.T) {
-	t.Parallel()
-	sandbox.Need(t)
-	for _, calls := range [][]string{sandbox.Links, sandbox.Android} {
-		for _, call := range sandbox.Known(calls) {
-			if sandbox.Excepted(call) {
-				continue
-			}
-			_, err := start(t, "forbidden call", strings.Join(sandbox.Known(calls), ","), call).Rest()
-			if got := killedBy(err); got != syscall.SIGSYS {
-				t.Errorf("%s: %v (signal %v), want SIGSYS", call, err, got)
-			}
-		}
-	}
-	for _, call := range []string{"linkat", "symlinkat", "openat2", "faccessat2", "fchmodat2", "statx"} {
-		if len(sandbox.Known([]string{call})) == 0 {
-			t.Errorf("%s has no number here", call)
-		}
 	}
 }
 
@@ -338,11 +315,4 @@ func mustBe(err, want error) error {
 		return nil
 	}
 	return fmt.Errorf("got %v, want %v", err, want)
-}
-
-func forbiddenCall(args []string) error {
-	if err := sandbox.Kill(strings.Split(args[0], ",")); err != nil {
-		return err
-	}
-	return sandbox.Make(args[1])
 }

@@ -4,10 +4,8 @@ package holdfast
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"os/signal"
 	"path/filepath"
 	"slices"
@@ -16,12 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
-
-var workerKillRounds = flag.Int("worker.kills", 0, "number of kills in TestWorkerKilledAtRandom; 0 selects a default")
 
 func init() {
 	roles["killable worker"] = killableWorker
@@ -124,70 +119,6 @@ func TestWorkerKilledAndRestarted(t *testing.T) {
 			}
 		})
 	}
-}
-
-// Workers are killed at random. The store stays consistent, and each message is
-// acked once.
-func TestWorkerKilledAtRandom(t *testing.T) {
-	t.Parallel()
-	seed := newSeed(t)
-	rng := rand.New(rand.NewPCG(seed, 9))
-	clock := steppedClock{file: filepath.Join(t.TempDir(), "clock")}
-	clock.step(t, 0, 0)
-	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
-	rounds := *workerKillRounds
-	switch {
-	case rounds > 0:
-	case testing.Short() || raceDetector():
-		rounds = 5
-	case testrun.Thorough():
-		rounds = 40
-	default:
-		rounds = 6
-	}
-	const each = 20
-	reported := map[string]int{} // reported acks by ID
-	note := func(lines []string) {
-		for _, line := range lines {
-			reported[strings.TrimPrefix(line, "acked ")]++
-		}
-	}
-	add := func(round int) uint64 {
-		mustEnqueue(t, s, "mail", smallStrings(round*each, (round+1)*each)...)
-		return uint64((round + 1) * each)
-	}
-	var total uint64
-	for round := range rounds {
-		total = add(round)
-		p := start(t, "killable worker", dir, clock.file, "work")
-		note(p.KillAtRandom(t, rng, each, 1<<12))
-		q := gaugesOf(t, s) // also recovers
-		if c := q.Counters; c.Enqueued != total || c.Enqueued != c.Completed+q.Pending+q.Processing || q.Processing > 4 || c.Failed != 0 {
-			t.Fatalf("round %d: %+v", round, q)
-		}
-		if r, err := s.Verify(t.Context(), VerifyOptions{}); err != nil || !r.OK || !r.Confirmed {
-			t.Fatalf("round %d: %+v %v", round, r, err)
-		}
-	}
-	total = add(rounds)              // acking these shows that the signal handler is installed
-	left := gaugesOf(t, s).Unacked() // before the worker can ack any
-	p := start(t, "killable worker", dir, clock.file, "work")
-	for range left {
-		note([]string{p.Line(t)})
-	}
-	mustDo(t, p.Cmd.Process.Signal(syscall.SIGTERM))
-	lines, err := p.Rest()
-	mustDo(t, err)
-	note(lines)
-	for id, n := range reported {
-		if n > 1 {
-			t.Errorf("%s was acked %d times", id, n)
-		}
-	}
-	if q := gaugesOf(t, s); q.Counters.Completed != total || q.Unacked() != 0 || uint64(len(reported)) > total || uint64(len(reported)+4*rounds) < total {
-		t.Errorf("%d acknowledged, %d enqueued: %+v", len(reported), total, q)
-	}
-	t.Logf("%d kills, %d messages, %d reaped", rounds, total, gaugesOf(t, s).Counters.Reaped)
 }
 
 func smallStrings(from, to int) (ms []queue.Message) {

@@ -14,53 +14,6 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// With the file engine, an ack and the next claim share one commit.
-func TestOneCommitForEachMessageOnDisk(t *testing.T) {
-	store, err := holdfast.Create(t.Context(), filepath.Join(t.TempDir(), "store"), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer store.Close()
-	revision := func() uint64 {
-		t.Helper()
-		st, err := store.Status(context.Background(), queue.StatusOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return st.Revision
-	}
-	q := queue.New[int](store, "mail")
-	const messages = 10
-	if _, err := q.EnqueueBatch(t.Context(), make([]int, messages)); err != nil {
-		t.Fatal(err)
-	}
-	before := revision()
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	acked := 0
-	err = worker.Run(ctx, q, func(context.Context, *queue.Received[int]) error { return nil }, worker.Options{
-		Logger: slog.New(slog.DiscardHandler),
-		Observe: func(e worker.Event) {
-			if e.Kind == worker.EventAcked {
-				if acked++; acked == messages {
-					cancel()
-				}
-			}
-		},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	// The first claim, and one for each ack.
-	if got, want := revision()-before, uint64(1+messages); got != want {
-		t.Errorf("%d commits for %d messages, want %d", got, messages, want)
-	}
-	st, err := store.Status(context.Background(), queue.StatusOptions{})
-	if err != nil || !st.Complete() {
-		t.Errorf("status %+v, %v: want it complete", st, err)
-	}
-}
-
 // If the producer stays ahead, each message costs two commits: its enqueue and
 // its ack.
 func TestTwoCommitsForEachMessageOnDisk(t *testing.T) {

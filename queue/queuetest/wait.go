@@ -10,6 +10,7 @@ var waitCases = []testCase{
 	{"complete already", waitAlready},
 	{"until the last settlement", waitLast},
 	{"waits for an overdue message", waitOverdue},
+	{"waits for a paused queue", waitPaused},
 	{"several queues, and all", waitQueues},
 	{"one message", waitMessage},
 	{"IgnoreScheduled", waitIgnoreScheduled},
@@ -60,6 +61,13 @@ func waitOverdue(s *fixture) {
 	s.reapOne()
 	p.stillBlocked()
 	p.returns(func() { s.ack(d.Receipt) })
+}
+
+func waitPaused(s *fixture) {
+	s.put(mail, "a")
+	s.is(s.Store.Pause(s.ctx, mail), nil)
+	p := s.parkWait(queue.WaitOptions{IgnoreScheduled: true})
+	p.returns(func() { s.clear(mail, false, 1) })
 }
 
 func waitQueues(s *fixture) {
@@ -125,6 +133,7 @@ func waitBehindScheduled(s *fixture) {
 	one := queue.WaitOptions{IgnoreScheduled: true, Queues: []string{mail}, Message: "c"}
 	s.wait(all)
 	s.wait(one)
+	s.wait(queue.WaitOptions{IgnoreScheduled: true, Queues: []string{mail}, Message: "b"})
 	s.Advance(minute)
 	p := s.parkWait(one)
 	p.returns(func() { s.release(s.load(mail, "c").Receipt, minute) })

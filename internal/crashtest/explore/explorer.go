@@ -83,7 +83,6 @@ func explore(t testing.TB, s Scenario, o Options, failing bool, plan func([]faul
 	if err != nil {
 		t.Fatal(err)
 	}
-	addTotal(t.Name(), s.Name, failing, e.stats)
 	t.Logf("scenario %s: %v", s.Name, e.stats)
 	return e.stats
 }

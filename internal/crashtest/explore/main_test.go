@@ -9,7 +9,7 @@ import (
 	"example.com/holdfast/internal/crashtest/leak"
 )
 
-func TestMain(m *testing.M) { os.Exit(leak.Main(m, func() { PrintExplored(os.Stdout) })) }
+func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
 
 // must is for results with an error: must(dir.Create("a"))(t).
 func must[T any](v T, err error) func(*testing.T) T {

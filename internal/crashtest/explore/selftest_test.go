@@ -334,3 +334,36 @@ func finding(t *testing.T, run func(t testing.TB)) string {
 	}
 	return err.Error()
 }
+
+// A run that ends before Plan.Die does not count as a point.
+func TestUncertainPoints(t *testing.T) {
+	s, d := registerScenario(""), simfs.NewDisk()
+	s.Setup(t, d)
+	d.Settle()
+	run := func(p faultfs.Plan) *faultfs.Wrapper {
+		w := faultfs.Wrap(d.Clone().Process(), p)
+		s.Run(w, &Journal{})
+		return w
+	}
+	commit := func(path string) bool { return path == "state" }
+	o := Options{MaxImages: 8, Errnos: []syscall.Errno{syscall.EIO}}
+	plans, met := uncertain(run(faultfs.Plan{}).Events(), o, commit), 1
+	for _, text := range plans {
+		p, err := parsePlan(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if w := run(p); w.Fired() && (p.Die == 0 || errors.Is(dead(w), faultfs.ErrStopped)) {
+			met++
+		}
+	}
+	if stats := ExploreUncertain(t, s, o, commit); stats.Points != met || met < 5 || met > len(plans) {
+		t.Errorf("%v; %d of %d plans and the fault-free run reached their points", stats, met, len(plans))
+	}
+}
+
+// dead is ErrStopped where the process has died.
+func dead(w *faultfs.Wrapper) error {
+	_, err := w.Stat("/")
+	return err
+}

@@ -16,14 +16,11 @@ import (
 // short for a loaded machine. Only a failing run waits this long.
 var timeout = 30 * time.Second
 
-// Main runs the tests and then the after functions, even if tests failed. It
-// returns the exit code, which is 1 if the tests passed but leaked.
-func Main(m interface{ Run() int }, after ...func()) int {
+// Main runs the tests and returns the exit code, which is 1 if they passed but
+// leaked.
+func Main(m interface{ Run() int }) int {
 	before := open()
 	code := m.Run()
-	for _, f := range after {
-		f()
-	}
 	if code != 0 {
 		return code // failed tests may skip their cleanup
 	}

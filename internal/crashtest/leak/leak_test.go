@@ -5,7 +5,6 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 )
 
 func mustOpen(t *testing.T, name string) *os.File {
@@ -38,25 +37,6 @@ func TestLeave(t *testing.T) {
 		t.Error("of its own")
 	}
 }
-
-// The after functions run even if tests fail.
-func TestAfter(t *testing.T) {
-	defer func(d time.Duration) { timeout = d }(timeout)
-	timeout = 0
-	for _, code := range []int{0, 1} {
-		var did []string
-		note := func(what string) func() { return func() { did = append(did, what) } }
-		got := Main(tests(func() int { note("tests")(); return code }), note("first"), note("second"))
-		// Main may report the running tests as leaks, so code is a lower bound.
-		if want := "tests first second"; strings.Join(did, " ") != want || got < code {
-			t.Errorf("code %d: did %q and gave %d, want %s", code, did, got, want)
-		}
-	}
-}
-
-type tests func() int
-
-func (run tests) Run() int { return run() }
 
 // A leak fails an otherwise passing run and is named in the output.
 func TestLeakCheckDetectsFaults(t *testing.T) {

@@ -25,10 +25,10 @@ const Env = "HOLDFAST_TEST_ROLE"
 
 // Main runs the selected role, or else the tests through leak.Main, and exits.
 // Call it from TestMain.
-func Main(m *testing.M, roles map[string]func(args []string) error, after ...func()) {
+func Main(m *testing.M, roles map[string]func(args []string) error) {
 	name := os.Getenv(Env)
 	if name == "" {
-		os.Exit(leak.Main(m, after...))
+		os.Exit(leak.Main(m))
 	}
 	role, ok := roles[name]
 	if !ok {

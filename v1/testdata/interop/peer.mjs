@@ -81,18 +81,6 @@ const methods = {
     }
   },
 
-  // cycles enqueues, loads and acks n entries and returns the elapsed
-  // milliseconds.
-  cycles: async (a) => {
-    const begin = process.hrtime.bigint();
-    for (let i = 0; i < a.n; i++) {
-      await methods.enqueue(a);
-      await methods.load(a);
-      await methods.ack(a);
-    }
-    return Number(process.hrtime.bigint() - begin) / 1e6;
-  },
-
   produce: async (a) => produce(q, a),
   consume: async (a) => consume(q, a),
   finish: async (a) => finish(a),
