@@ -244,7 +244,7 @@ func eachRoute(t *testing.T, f func(t *testing.T, c crashScenario, route, next R
 		if routes == nil {
 			routes = bothRoutes
 		}
-		if c.anyRoute && !thorough() || race && !c.two {
+		if c.anyRoute && !exhaustive() || race && !c.two {
 			routes = hardLinkOnly
 		}
 		for _, route := range routes {
@@ -296,11 +296,11 @@ func sized(o explore.Options) explore.Options {
 	switch {
 	case raceDetector() || testing.Short():
 		o.MaxImages, o.AfterCheck, o.SecondCrash = min(o.MaxImages, 4), -1, min(o.SecondCrash, 1)
-	case thorough():
+	case exhaustive():
 		o.MaxImages, o.AfterCheck, o.SecondCrash = 8*o.MaxImages, 4*o.AfterCheck, 4*o.SecondCrash
 	}
-	if raceDetector() { // more points add no race coverage
-		o.Every = 5
+	if !exhaustive() && o.Every == 0 {
+		o.Every = 7 // a prime, so that the sample includes each kind of fault
 	}
 	return o
 }
@@ -311,7 +311,10 @@ func TestCrash(t *testing.T) {
 	eachRoute(t, func(t *testing.T, c crashScenario, route, next Route) {
 		// With the same route, check recovery only.
 		o := explore.Options{MaxImages: 10, AfterCheck: -1}
-		if c.twice || thorough() {
+		if c.twice && next != route && !raceDetector() {
+			o.Every = 1
+		}
+		if c.twice || exhaustive() {
 			o.AfterCheck = 1
 		}
 		explore.Explore(t, c.scenario(route, next, next == route), sized(o))
@@ -321,7 +324,7 @@ func TestCrash(t *testing.T) {
 // A second crash, at each operation of the recovery from the first.
 func TestCrashTwice(t *testing.T) {
 	eachRoute(t, func(t *testing.T, c crashScenario, route, next Route) {
-		if !c.twice && !thorough() {
+		if !c.twice && !exhaustive() {
 			return // another scenario covers this recovery
 		}
 		if raceDetector() && !c.two {

@@ -97,9 +97,12 @@ func reclaimMadeBy(f func(path string) error) func(t *testing.T, path string, no
 // with its owner and age.
 func TestForeignLocksAreNeverRemoved(t *testing.T) {
 	t.Parallel()
-	for _, lock := range foreignLocks() {
+	for n, lock := range foreignLocks() {
 		t.Run(lock.name, func(t *testing.T) {
 			for i, w := range unitWays {
+				if !exhaustive() && i != 0 && i != n%len(unitWays) {
+					continue
+				}
 				clock := newUnitClock()
 				d := newUnitDirs(t)
 				s := d.open(t, w, clock.on(Options{}))

@@ -71,8 +71,8 @@ func TestKillAtEveryOperation(t *testing.T) {
 			continue
 		}
 		for i, route := range bothRoutes {
-			if raceDetector() && call.name != "load" {
-				continue // covered without -race
+			if !exhaustive() && call.name != "load" {
+				continue
 			}
 			t.Run(fmt.Sprintf("%s/%v", call.name, route), func(t *testing.T) {
 				t.Parallel()

@@ -23,6 +23,6 @@ var (
 	killedBy = reexec.KilledBy
 
 	skip         = testrun.Skip
-	thorough     = testrun.Thorough
+	exhaustive   = testrun.Exhaustive
 	raceDetector = testrun.RaceDetector
 )

@@ -267,10 +267,14 @@ var (
 
 // refusals are the errnos by which the call of a route is refused, each number once.
 func (w unitWay) refusals() []syscall.Errno {
+	errnos := linkErrnos
 	if w.route == RenameNoReplace {
-		return slices.Compact(slices.Clone(renameErrnos))
+		errnos = renameErrnos
 	}
-	return slices.Compact(slices.Clone(linkErrnos))
+	if w.mechanism != Auto && !exhaustive() {
+		errnos = errnos[:1]
+	}
+	return slices.Compact(slices.Clone(errnos))
 }
 
 // hooked intercepts this route's call and forbids the other route's.

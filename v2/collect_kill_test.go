@@ -22,7 +22,7 @@ const enqueueKillPoints = 18
 func TestCollectAfterKilledEnqueues(t *testing.T) {
 	t.Parallel()
 	kills := 8 // enough to reach a commit
-	if testrun.Thorough() && !testing.Short() && !raceDetector() {
+	if testrun.Exhaustive() && !testing.Short() && !raceDetector() {
 		kills = 200
 	}
 	s, dir := newTestStore(t, nil)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue/queuetest"
 	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/notify"
@@ -52,7 +53,7 @@ func confJoined(w *notify.Notifier) int {
 // conformanceStore returns a store that is verified at cleanup. The suite needs
 // hundreds of them, so a default run uses the simulated disk.
 func conformanceStore(t *testing.T, o *Options) *Store {
-	if !brief() {
+	if testrun.Exhaustive() {
 		s, _ := newTestStore(t, o)
 		return s
 	}

@@ -65,7 +65,7 @@ func TestCrash(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			o := explore.Options{MaxImages: 200, AfterCheck: 3}
-			if brief() && !c.representative() {
+			if !testrun.Exhaustive() && !c.representative() {
 				o.AfterCheck = -1
 			}
 			if c.manyObjects() {
@@ -98,7 +98,7 @@ func TestCrashThenRead(t *testing.T) {
 // effect. The process survives and retries.
 func TestFault(t *testing.T) {
 	for _, c := range explored() {
-		if brief() && !c.representative() {
+		if !testrun.Exhaustive() && !c.representative() {
 			continue
 		}
 		t.Run(c.name, func(t *testing.T) {
@@ -125,7 +125,7 @@ func TestFaultThenExit(t *testing.T) {
 	for _, c := range crashScenarios {
 		switch c.name {
 		case "enqueue", "claim", "ack", "recover", "index-compact":
-			if raceDetector() || brief() && c.name != "ack" {
+			if raceDetector() || !testrun.Exhaustive() && c.name != "ack" {
 				continue
 			}
 			c.leave = true

@@ -52,10 +52,10 @@ var filesystemFaults = map[string][]filesystemFault{
 // return the kernel's errno, and its result must match the remounted store.
 func TestFilesystemFaults(t *testing.T) {
 	needThorough(t)
-	kinds := firstOf(mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs)
+	kinds := sampleOf([]mount.Kind{mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs})
 	onFilesystems(t, kinds, func(t *testing.T, k mount.Kind) {
-		for _, fault := range firstOf(filesystemFaults[k.Name]...) {
-			for _, f := range firstOf(killCasesNamed("ack", "enqueue")...) {
+		for _, fault := range filesystemFaults[k.Name] {
+			for _, f := range sampleOf(killCasesNamed("ack", "enqueue")) {
 				t.Run(fault.name+"/"+f.name, func(t *testing.T) {
 					template, base, next := prepared(t, f)
 					c := newBaseImage(t, k, template)
@@ -225,7 +225,7 @@ func mustBeEmpty(t *testing.T, dir, name string) {
 func TestTransientDeviceError(t *testing.T) {
 	needThorough(t)
 	onFilesystems(t, []mount.Kind{mount.Ext4}, func(t *testing.T, k mount.Kind) {
-		for _, f := range firstOf(killCasesNamed("enqueue", "ack", "claim")...) {
+		for _, f := range sampleOf(killCasesNamed("enqueue", "ack", "claim")) {
 			t.Run(f.name, func(t *testing.T) {
 				template, base, next := prepared(t, f)
 				c := newBaseImage(t, k, template)

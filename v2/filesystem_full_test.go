@@ -74,10 +74,9 @@ var fullMargins = []int64{0, 4 << 10, 20 << 10, 64 << 10, 160 << 10, 512 << 10}
 // there is space.
 func TestFullFilesystem(t *testing.T) {
 	needThorough(t)
-	full := firstOf(fullFilesystems...)
 	var kinds []mount.Kind
 	of := map[string]fullFilesystem{}
-	for _, f := range full {
+	for _, f := range fullFilesystems {
 		kinds = append(kinds, f.Kind)
 		of[f.Name] = f
 	}
@@ -88,7 +87,7 @@ func TestFullFilesystem(t *testing.T) {
 			mount.NeedTool(t, "btrfs")
 			dir = f.inside(t, dir)
 		}
-		for _, margin := range fullMargins {
+		for _, margin := range sampleOf(fullMargins) {
 			t.Run(fmt.Sprint(margin), func(t *testing.T) { f.checkWithMargin(t, dir, margin) })
 		}
 	})

@@ -56,6 +56,9 @@ func firstOf[T any](all ...T) []T {
 	return all
 }
 
+// sampleOf returns all cases in an exhaustive run, and otherwise the first.
+func sampleOf[T any](all []T) []T { return sized(all[:1], all) }
+
 // killCasesNamed selects from killCases by name.
 func killCasesNamed(names ...string) (steps []killCase) {
 	for _, name := range names {
@@ -86,7 +89,7 @@ func TestFilesystems(t *testing.T) {
 			}
 			mustVerify(t, dir)
 		})
-		for _, f := range firstOf(killCasesNamed("ack", "enqueue", "claim")...) {
+		for _, f := range sampleOf(killCasesNamed("ack", "enqueue", "claim")) {
 			t.Run(f.name, func(t *testing.T) { killedOn(t, m.Dir, f) })
 		}
 	})

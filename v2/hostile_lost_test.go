@@ -289,7 +289,7 @@ func TestObjectsFullOfForeignFiles(t *testing.T) {
 		return ops
 	}
 	thousands := 1
-	if testrun.Thorough() && !raceDetector() {
+	if testrun.Exhaustive() && !raceDetector() {
 		thousands = 20
 	}
 	if few, many := fmt.Sprint(count(0)), fmt.Sprint(count(1000*thousands)); few != many {

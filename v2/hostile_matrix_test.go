@@ -19,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -184,8 +185,11 @@ func errorName(err error) string {
 func TestWrongFileType(t *testing.T) {
 	t.Parallel()
 	good := newFileTypeStore(t)
-	for _, place := range replacedPaths {
-		for _, thing := range slices.Sorted(maps.Keys(replacements)) {
+	for i, place := range replacedPaths {
+		for j, thing := range slices.Sorted(maps.Keys(replacements)) {
+			if !testrun.Exhaustive() && thing != "symlink" && (i+j)%3 != 0 {
+				continue
+			}
 			if thing == "directory" && place.dir || thing == "file" && !place.dir {
 				continue
 			}

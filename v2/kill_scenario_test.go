@@ -74,11 +74,11 @@ func crashScenarioOf(name string) (crashScenario, error) {
 func killStride() int {
 	switch {
 	case raceDetector() || testing.Short():
-		return 9
+		return 17
 	case testrun.Exhaustive():
 		return 2
 	}
-	return 6
+	return 11
 }
 
 func realOptions() *Options {

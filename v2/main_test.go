@@ -187,13 +187,9 @@ func namedToken(name string) disk.Token {
 
 var testEpoch = instant{Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}
 
-// brief reports whether this is a default run, in which slow tests use smaller
-// inputs. HOLDFAST_REQUIRE_ALL=1 or HOLDFAST_EXHAUSTIVE=1 selects the full ones.
-func brief() bool { return !testrun.Thorough() && !testrun.Exhaustive() }
-
-// sized returns short in a default run, and otherwise full.
+// sized returns full in an exhaustive run, and otherwise short.
 func sized[T any](short, full T) T {
-	if brief() {
+	if !testrun.Exhaustive() {
 		return short
 	}
 	return full

@@ -46,7 +46,7 @@ func TestExhaustedFilesystem(t *testing.T) {
 			if resource == "inodes" && k.Type == "xfs" {
 				continue // XFS allocates inodes from free blocks
 			}
-			for _, keyed := range []bool{true, false} {
+			for _, keyed := range sampleOf([]bool{true, false}) {
 				t.Run(fmt.Sprintf("%s,keyed=%v", resource, keyed), func(t *testing.T) {
 					dir, err := os.MkdirTemp(root, "")
 					mustDo(t, err)

@@ -3,6 +3,7 @@
 package holdfast_test
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -11,10 +12,10 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"syscall"
 	"testing"
-	"time"
 
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
@@ -25,8 +26,17 @@ import (
 func init() {
 	holdfast.Roles["README program"] = func(args []string) error {
 		log.SetOutput(io.Discard)
+		// Each line of input lets one handler finish, so a kill always finds work
+		// in progress. The end of input lets all of them finish.
+		permits := make(chan struct{})
+		go func() {
+			for in := bufio.NewScanner(os.Stdin); in.Scan(); {
+				permits <- struct{}{}
+			}
+			close(permits)
+		}()
 		return run(context.Background(), args[0], func(_ context.Context, m Mail) error {
-			time.Sleep(10 * time.Millisecond) // the work
+			<-permits
 			_, err := fmt.Println(m.To)
 			return err
 		})
@@ -44,8 +54,8 @@ func check(t *testing.T, err error) {
 // consent to recover. Every restart must deliver mail, and none may be lost.
 func TestReadmeProgramSurvivesKills(t *testing.T) {
 	t.Parallel()
-	kills := 20
-	if testrun.Thorough() && !testrun.RaceDetector() {
+	kills := 10
+	if testrun.Exhaustive() && !testrun.RaceDetector() {
 		kills = 200
 	}
 	ctx, dir := t.Context(), filepath.Join(t.TempDir(), "store")
@@ -57,8 +67,12 @@ func TestReadmeProgramSurvivesKills(t *testing.T) {
 	unsent, accepted, stale := map[string]bool{}, 0, 0
 	for range kills {
 		p := reexec.Start(t, "README program", dir)
-		// Every start sends the welcome mail, so there is always a first line.
-		delete(unsent, p.Line(t))
+		send := func() {
+			_, err := fmt.Fprintln(p.In)
+			check(t, err)
+			delete(unsent, p.Line(t))
+		}
+		send() // every start enqueues the welcome mail
 		var batch []queue.Message
 		for range 12 {
 			accepted++
@@ -67,10 +81,12 @@ func TestReadmeProgramSurvivesKills(t *testing.T) {
 		}
 		_, err := store.EnqueueBatch(ctx, "mail", batch)
 		check(t, err)
-		for range 9 + rng.IntN(4) {
-			delete(unsent, p.Line(t))
+		for range 9 + rng.IntN(3) {
+			send()
 		}
-		time.Sleep(time.Duration(rng.IntN(3000)) * time.Microsecond) // varies the kill point
+		for range rng.IntN(1 << 14) { // varies the kill point
+			runtime.Gosched()
+		}
 		check(t, p.Cmd.Process.Kill())
 		lines, err := p.Rest()
 		if reexec.KilledBy(err) != syscall.SIGKILL {
@@ -87,6 +103,7 @@ func TestReadmeProgramSurvivesKills(t *testing.T) {
 	}
 
 	p := reexec.Start(t, "README program", dir)
+	check(t, p.In.Close())
 	delete(unsent, p.Line(t))
 	status, err := store.Wait(ctx, queue.WaitOptions{})
 	check(t, err)

@@ -190,7 +190,7 @@ func TestFaultRestore(t *testing.T) {
 
 // backupBounds reduces an exploration, because most of its operations are alike.
 func backupBounds(o explore.Options) explore.Options {
-	if !testrun.Thorough() {
+	if !testrun.Exhaustive() {
 		o.MaxImages, o.AfterCheck = min(o.MaxImages, 4), -1
 	}
 	o = sampleImages(o)

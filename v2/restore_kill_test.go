@@ -47,7 +47,7 @@ func TestKilledRestore(t *testing.T) {
 	copied := filepath.Join(t.TempDir(), "copy")
 	mustDo(t, second(s.Backup(t.Context(), copied, BackupOptions{})))
 	step := 1
-	if !testrun.Thorough() || raceDetector() {
+	if !testrun.Exhaustive() || raceDetector() {
 		step = 9
 	}
 	found := map[string]int{}

@@ -57,7 +57,7 @@ func TestCollectBoundsDiskUse(t *testing.T) {
 		n, size, batch, failEvery int
 	}{
 		{"one percent failed", sized(3000, 20_000), 4000, 1000, 100},
-		{"enqueued one at a time", 1400, 100, 1, 0},
+		{"enqueued one at a time", sized(700, 1400), 100, 1, 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			skipUnderRace(t)

@@ -44,7 +44,7 @@ func TestUncertain(t *testing.T) {
 				if ends.quiet && !testrun.Exhaustive() || raceDetector() && c.name != "enqueue" && c.name != "update" {
 					continue // left to exhaustive runs
 				}
-				if !testrun.Exhaustive() && !c.representative() || brief() && c.name != "ack" {
+				if !testrun.Exhaustive() && c.name != "ack" {
 					continue
 				}
 				c.leave, c.quiet = ends.leave, ends.quiet

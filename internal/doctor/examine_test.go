@@ -174,7 +174,7 @@ func TestEveryOperationMayFail(t *testing.T) {
 		t.Fatalf("only %d operations", total)
 	}
 	step := 1
-	if !testrun.Thorough() || testrun.RaceDetector() {
+	if !testrun.Exhaustive() || testrun.RaceDetector() {
 		step = 9
 	}
 	tried, kept := 0, 0

@@ -65,7 +65,7 @@ func waitOverdue(s *fixture) {
 
 func waitPaused(s *fixture) {
 	s.put(mail, "a")
-	s.is(s.Store.Pause(s.ctx, mail), nil)
+	s.pause(mail)
 	p := s.parkWait(queue.WaitOptions{IgnoreScheduled: true})
 	p.returns(func() { s.clear(mail, false, 1) })
 }

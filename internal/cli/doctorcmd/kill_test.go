@@ -24,7 +24,7 @@ func killRounds() string {
 	switch {
 	case testrun.RaceDetector() || testing.Short():
 		return "2"
-	case testrun.Thorough():
+	case testrun.Exhaustive():
 		return "8"
 	}
 	return "3"

@@ -29,7 +29,7 @@ import (
 func TestPowerTestKilled(t *testing.T) {
 	notInMemory(t)
 	rounds := 2
-	if testrun.Thorough() && !testrun.RaceDetector() {
+	if testrun.Exhaustive() && !testrun.RaceDetector() {
 		rounds = 5
 	}
 	seed := rand.Uint64()

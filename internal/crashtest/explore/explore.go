@@ -126,7 +126,7 @@ func (s Stats) String() string {
 // failure fails the test and prints a replay command.
 func Explore(t testing.TB, s Scenario, o Options) Stats {
 	t.Helper()
-	return explore(t, s, o, false, func(clean []faultfs.Event, o Options) (plans []string) {
+	return explore(t, s, o, func(clean []faultfs.Event, o Options) (plans []string) {
 		for _, e := range clean {
 			if e.N > 0 {
 				plans = append(plans, fmt.Sprint("stop-before-", e.N), fmt.Sprint("stop-after-", e.N))
@@ -142,7 +142,7 @@ func Explore(t testing.TB, s Scenario, o Options) Stats {
 func ExploreErrors(t testing.TB, s Scenario, o Options) Stats {
 	t.Helper()
 	o.Reads = true
-	return explore(t, s, o, true, func(clean []faultfs.Event, o Options) (plans []string) {
+	return explore(t, s, o, func(clean []faultfs.Event, o Options) (plans []string) {
 		for _, e := range clean {
 			for _, errno := range o.Errnos {
 				at := fmt.Sprint(e.N, "-", errnoName(errno))
@@ -165,7 +165,7 @@ func ExploreErrors(t testing.TB, s Scenario, o Options) Stats {
 // while it handles that error.
 func ExploreUncertain(t testing.TB, s Scenario, o Options, commit func(path string) bool) Stats {
 	t.Helper()
-	return explore(t, s, o, true, func(clean []faultfs.Event, o Options) []string { return uncertain(clean, o, commit) })
+	return explore(t, s, o, func(clean []faultfs.Event, o Options) []string { return uncertain(clean, o, commit) })
 }
 
 // uncertain returns the plans for ExploreUncertain.

@@ -52,7 +52,7 @@ func (w world) after(disk *simfs.Disk, j *Journal, step string) world {
 	return world{disk, j, append(slices.Clip(w.path), step), w.played, w.rank}
 }
 
-func explore(t testing.TB, s Scenario, o Options, failing bool, plan func([]faultfs.Event, Options) []string) Stats {
+func explore(t testing.TB, s Scenario, o Options, plan func([]faultfs.Event, Options) []string) Stats {
 	t.Helper()
 	e := &explorer{t: t, s: s, o: o.withDefaults(), start: simfs.NewDisk(), met: map[fingerprint]int{}}
 	e.stats.Exhaustive = true

@@ -124,6 +124,9 @@ func TestMissingFlushIsCaught(t *testing.T) {
 var oneMessage = []op{do("create"), do("enqueue", "a"), do("claim", "a"), do("fail", "a")}
 
 func filesystems() []mount.Kind {
+	if *onF2FS && !*full {
+		return []mount.Kind{f2fs("fsync_mode=nobarrier")} // the weakest mode, and common on phones
+	}
 	if *onF2FS {
 		return []mount.Kind{f2fs("fsync_mode=posix"), f2fs("fsync_mode=strict"), f2fs("fsync_mode=nobarrier")}
 	}

@@ -54,12 +54,15 @@ func (l *Launcher) BuildTests(t *testing.T) string {
 	return l.build(t, ".", "test", "-c", "-vet=off")
 }
 
-// Command returns a command that runs path under a filter. It unsets
-// HOLDFAST_REQUIRE_ALL and points TMPDIR at a directory that t cleans up.
+// Command returns a command that runs path under a filter. It unsets the
+// variables of package testrun and points TMPDIR at a directory that t cleans
+// up.
 func (l *Launcher) Command(t *testing.T, how Confinement, path string, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), l.path, append([]string{string(how), path}, args...)...)
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(kv string) bool { return strings.HasPrefix(kv, "HOLDFAST_REQUIRE_ALL=") })
+	cmd.Env = slices.DeleteFunc(os.Environ(), func(kv string) bool {
+		return strings.HasPrefix(kv, "HOLDFAST_REQUIRE_ALL=") || strings.HasPrefix(kv, "HOLDFAST_EXHAUSTIVE=")
+	})
 	cmd.Env = append(cmd.Env, "TMPDIR="+t.TempDir())
 	if how != WithoutLinks {
 		cmd.Env = append(cmd.Env, "ANDROID_ROOT=/system") // always set on Android

@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// Thorough reports whether HOLDFAST_REQUIRE_ALL=1 is set, which enables slow
-// tests and turns Skip into a failure.
+// Thorough reports whether HOLDFAST_REQUIRE_ALL=1 is set, as in CI. It turns
+// Skip into a failure and enables the tests that mount filesystems or rebuild a
+// package. Use Exhaustive to choose the size of a test.
 func Thorough() bool { return os.Getenv("HOLDFAST_REQUIRE_ALL") == "1" }
 
 // Skip skips a test that lacks a prerequisite, or fails it in a thorough run.
