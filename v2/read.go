@@ -47,7 +47,7 @@ func (s *Store) readUnlocked(apply func(*view) error) (retry bool, err error) {
 	defer h.Close()
 	// This lock keeps Collect out. Without it, the result is valid only if the
 	// state is still current afterwards.
-	protected, _ := h.Objects.TryLock(fsguard.Shared)
+	protected, _ := h.Objects.TryLock(fsguard.Shared) // false on error
 	c, err := disk.ReadUnlocked(h, disk.NewIndexReader(func() fsguard.Dir { return h.Objects }))
 	if err != nil {
 		return false, err

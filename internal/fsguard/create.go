@@ -28,7 +28,7 @@ func makeDirectory(dirfd int, name string) error {
 		err = retry(func() error { return unix.Fchmodat(dirfd, name, dirMode, 0) })
 	}
 	if err != nil {
-		_ = unix.Unlinkat(dirfd, name, unix.AT_REMOVEDIR)
+		_ = unix.Unlinkat(dirfd, name, unix.AT_REMOVEDIR) // cleanup; err is the cause
 	}
 	return err
 }
@@ -57,7 +57,7 @@ func createFile(dirfd int, name string) (int, error) {
 	}
 	if err != nil {
 		unix.Close(fd)
-		_ = unix.Unlinkat(dirfd, name, 0)
+		_ = unix.Unlinkat(dirfd, name, 0) // cleanup; err is the cause
 		return -1, err
 	}
 	return fd, nil

@@ -104,7 +104,7 @@ func (d *pathDir) WriteFile(name string, data []byte) error {
 			err = replaceFile(dirfd, temp, at)
 		}
 		if err != nil {
-			_ = unix.Unlinkat(dirfd, temp, 0)
+			_ = unix.Unlinkat(dirfd, temp, 0) // cleanup; err is the cause
 		}
 		return err
 	}))

@@ -50,7 +50,7 @@ func newWatch(dir, name string) (*osWatch, error) {
 	}
 	dir = filepath.Clean(dir)
 	if err := watcher.Add(dir); err != nil {
-		_ = watcher.Close()
+		_ = watcher.Close() // cleanup; err is the cause
 		return nil, err
 	}
 	return &osWatch{
@@ -92,7 +92,7 @@ func (w *osWatch) signal() {
 // lose marks the watch lost by closing the watcher, which would otherwise keep
 // retrying failed reads.
 func (w *osWatch) lose() {
-	_ = w.watcher.Close()
+	_ = w.watcher.Close() // the watch is unusable either way
 	w.signal()
 }
 

@@ -34,7 +34,7 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 	if x == nil {
 		return refusal
 	}
-	r, _ := queue.ParseReceipt(st.Receipt)
+	r, _ := queue.ParseReceipt(st.Receipt) // Perform has validated it
 	// A valid receipt cancels the expiry that a reap counted.
 	counted := x.expiries
 	if x.phase == reaped {
@@ -116,7 +116,7 @@ func (m *Model) reap(st Step, got *Result) (want Result) {
 			refusal.Current = x.attempts
 			return refusal
 		}
-		r, _ := queue.ParseReceipt(st.Receipt)
+		r, _ := queue.ParseReceipt(st.Receipt) // Perform has validated it
 		return Result{Reaped: []Reaped{m.expire(r.Queue, x.seq, queue.ByOperator, st, got, 0)}}
 	}
 	names := st.Queues

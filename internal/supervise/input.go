@@ -47,7 +47,7 @@ func filledPipe(data []byte) *os.File {
 	fd := int(w.Fd())
 	growPipe(fd, min(len(data), maxPipeBytes))
 	if syscall.SetNonblock(fd, true) == nil {
-		if n, _ := syscall.Write(fd, data); n == len(data) {
+		if n, _ := syscall.Write(fd, data); n == len(data) { // on error, the caller falls back
 			return r
 		}
 	}

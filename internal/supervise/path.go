@@ -80,6 +80,6 @@ func isPlainScript(path string) bool {
 	}
 	defer f.Close()
 	head := make([]byte, 128)
-	n, _ := f.Read(head)
+	n, _ := f.Read(head) // exec reports an unreadable file
 	return n > 0 && bytes.IndexByte(head[:n], 0) < 0 && !bytes.HasPrefix(head, []byte("#!"))
 }

@@ -61,7 +61,7 @@ func (c *relay) finish() {
 	}
 	raw.Control(func(fd uintptr) {
 		syscall.SetNonblock(int(fd), true)
-		if n, _ := syscall.Read(int(fd), c.buf); n > 0 {
+		if n, _ := syscall.Read(int(fd), c.buf); n > 0 { // an empty pipe returns EAGAIN
 			c.write(c.buf[:n])
 		}
 	})

@@ -32,7 +32,7 @@ func init() {
 	}
 	var fds []uintptr
 	for _, arg := range os.Args[2:] {
-		fd, _ := strconv.Atoi(arg)
+		fd, _ := strconv.Atoi(arg) // formatted by the parent
 		syscall.CloseOnExec(fd)
 		fds = append(fds, uintptr(fd))
 	}

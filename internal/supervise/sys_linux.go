@@ -34,7 +34,7 @@ func memoryFile() (*os.File, error) {
 
 func listProcs() []proc {
 	// A /proc of another PID namespace would name the wrong processes.
-	self, _ := os.Readlink("/proc/self")
+	self, _ := os.Readlink("/proc/self") // on error, the comparison fails
 	entries, err := os.ReadDir("/proc")
 	if err != nil || self != strconv.Itoa(os.Getpid()) {
 		return probeProcs()
@@ -47,9 +47,9 @@ func listProcs() []proc {
 		}
 		// Fields after the name, which may contain anything: proc_pid_stat(5).
 		const state, parent, group, session, threads = 0, 1, 2, 3, 17
-		stat, _ := os.ReadFile("/proc/" + e.Name() + "/stat")
+		stat, _ := os.ReadFile("/proc/" + e.Name() + "/stat") // the process may have exited
 		fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-		number := func(i int) int { n, _ := strconv.Atoi(fields[i]); return n }
+		number := func(i int) int { n, _ := strconv.Atoi(fields[i]); return n } // formatted by the kernel
 		if len(fields) > threads && (fields[state] != "Z" || number(threads) > 1) {
 			all = append(all, proc{pid, number(parent), number(group), number(session)})
 		}

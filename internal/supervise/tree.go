@@ -36,7 +36,7 @@ func (t tree) signal(sigs ...syscall.Signal) bool {
 	}
 	for _, sig := range sigs {
 		for _, target := range targets {
-			syscall.Kill(target, sig)
+			syscall.Kill(target, sig) // it may have exited
 		}
 	}
 	return len(targets) > 0

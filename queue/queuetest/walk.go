@@ -70,7 +70,7 @@ func (w *walker) enqueue(name string) {
 	if w.IntN(4) == 0 {
 		m.NotBefore = w.Now().Add(time.Duration(w.IntN(3)) * minute)
 	}
-	live, _ := w.Store.Show(w.ctx, name, id)
+	live := w.generations(name, id)
 	e, err := w.Store.Enqueue(w.ctx, name, m)
 	w.logStep("enqueue %s/%s %s: kept %v, %v", name, id, m.IfExists, e.Kept, err)
 	switch exists := len(live) > 0; {
@@ -179,7 +179,7 @@ func (w *walker) reprocess() {
 		return
 	}
 	e := page.Entries[w.IntN(len(page.Entries))]
-	live, _ := w.Store.Show(w.ctx, e.Queue, e.ID)
+	live := w.generations(e.Queue, e.ID)
 	err = w.Store.Reprocess(w.ctx, e.FailedName, queue.ReprocessOptions{})
 	w.logStep("reprocess %s: %v", e.FailedName, err)
 	if len(live) > 0 && live[0].Attempts > 0 {
@@ -207,4 +207,13 @@ func (w *walker) rare(name string) {
 		w.logStep("resume %s", name)
 		w.resume(name)
 	}
+}
+
+// generations returns the live messages with an ID, if any.
+func (w *walker) generations(name, id string) []queue.Entry {
+	live, err := w.Store.Show(w.ctx, name, id)
+	if err != nil {
+		w.is(err, queue.ErrNotFound)
+	}
+	return live
 }

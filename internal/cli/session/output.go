@@ -35,7 +35,7 @@ func (sess *Session) PrintJSONPayload(v any, payload []byte) {
 func (sess *Session) Confirm(question string) bool {
 	sess.Out.Flush()
 	fmt.Fprintf(sess.Stderr, "%s [y/N] ", question)
-	answer, _ := bufio.NewReader(sess.In).ReadString('\n')
+	answer, _ := bufio.NewReader(sess.In).ReadString('\n') // on error, use what was read
 	answer = strings.ToLower(strings.TrimSpace(answer))
 	return answer == "y" || answer == "yes"
 }

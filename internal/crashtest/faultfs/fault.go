@@ -178,7 +178,7 @@ func (w *Wrapper) stop() {
 // refuse fails the call as the kernel would.
 func (c call) refuse() {
 	if c.op == fsguard.OpClose {
-		_ = c.do()
+		_ = c.do() // a failed close still frees the descriptor
 	}
 	if c.on != nil && (c.op == fsguard.OpSync || c.op == fsguard.OpSyncDir) {
 		simfs.FailSync(c.on.inner)

@@ -78,8 +78,8 @@ func StopAfter(n int) Plan  { return Plan{Mode: StoppingAfter, N: n} }
 
 // KillSelf is an OnStop for a real process: SIGKILL.
 func KillSelf() {
-	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
-	select {} // wait for the signal
+	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL) // cannot fail for our own PID
+	select {}                                      // wait for the signal
 }
 
 // An action is what a plan decides about one operation.

@@ -175,7 +175,7 @@ func (d *Disk) grow(n *inode, off int, data []byte, f syncState) (int, error) {
 		if room <= 0 {
 			return 0, syscall.ENOSPC
 		}
-		written, _ := d.grow(n, off, data[:room], f)
+		written, _ := d.grow(n, off, data[:room], f) // this part fits
 		return written, syscall.ENOSPC
 	}
 	if len(data) == 0 {

@@ -147,7 +147,7 @@ func (x *extractor) copyPayloads(file fsguard.File, list []verify.Payload) error
 			}
 		}
 		if p.Offset > end {
-			_ = x.out.WriteByte(disk.ArraySeparator(i))
+			_ = x.out.WriteByte(disk.ArraySeparator(i)) // Flush reports write errors
 		}
 		for gap := p.Offset - end - 1; gap > 0; gap -= int64(len(padding)) {
 			_, _ = x.out.WriteString(padding[:min(gap, int64(len(padding)))])

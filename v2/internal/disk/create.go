@@ -69,8 +69,8 @@ func MakeRoot(fsys fsguard.FS, dir string, fresh bool) (made bool, err error) {
 // RemoveRoot removes an empty directory that MakeRoot created.
 func RemoveRoot(fsys fsguard.FS, dir string) {
 	if parent, err := fsys.OpenRoot(filepath.Dir(dir)); err == nil {
-		_ = parent.RemoveDir(filepath.Base(dir))
-		_ = parent.Close()
+		_ = parent.RemoveDir(filepath.Base(dir)) // a leftover empty directory is harmless
+		_ = parent.Close()                       // it holds no data
 	}
 }
 

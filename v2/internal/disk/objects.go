@@ -150,7 +150,7 @@ func (u Unsynced) Close() {
 		_ = u.File.Close() // already synced, or abandoned
 	}
 	if u.Dir != nil {
-		_ = u.Dir.Close()
+		_ = u.Dir.Close() // likewise
 	}
 }
 

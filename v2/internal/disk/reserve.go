@@ -195,7 +195,7 @@ func (l SpaceLimit) ReleaseAhead(p *Handles, size int64) {
 // longer needs.
 func (s *Session) RefitReserve(p *Handles) {
 	each := s.ReserveFileSize(s.Cached.State, s.Cached.Size)
-	if info, _ := p.Namespace.Lstat(ReserveFile); info.Size != each || lacksInodes(p, each) {
+	if info, _ := p.Namespace.Lstat(ReserveFile); info.Size != each || lacksInodes(p, each) { // an error forces a refit
 		s.RestoreReserve(p)
 	}
 }
@@ -205,7 +205,7 @@ func (s *Session) RefitReserve(p *Handles) {
 // depleted reserve, or a write buffer that commits could not flush.
 func (s *Session) LowOnSpace(p *Handles) bool {
 	space, err := p.Namespace.Space()
-	intact, _ := reserveHolds(p, s.ReserveFileSize(s.Cached.State, s.Cached.Size))
+	intact, _ := reserveHolds(p, s.ReserveFileSize(s.Cached.State, s.Cached.Size)) // false on error
 	return err == nil && space.Free < uint64(max(s.MinFreeBytes, maxReserve)) ||
 		!intact || s.Cached.Size > maxReserve/16
 }

@@ -71,7 +71,7 @@ func (c *collector) classify(s Snapshot, payloads map[string]*payloadObject) {
 		r.ReclaimableBytes += g.allocated
 	}
 	for _, name := range s.Names {
-		switch info, _ := s.Dir.Lstat(name); {
+		switch info, _ := s.Dir.Lstat(name); { // an error only lowers the reported sizes
 		case c.IsTemp(name):
 			addGarbage(garbage{name: name, temp: true, allocated: info.Allocated})
 		case c.IsReserve(name):
