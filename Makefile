@@ -3,10 +3,10 @@ GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 
-.PHONY: help check test race fuzz evidence redis arm64 interop bench backlogs demo release man api
+.PHONY: help check test race fuzz evidence redis arm64 cross interop bench backlogs demo release man api
 
 help: ## print this help
-	@awk 'BEGIN { FS = ":.*## " } /^[a-z]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 check: ## everything that .ci/run does: formatting, vet, staticcheck, cross builds, demo, fuzz, race, tests
 	.ci/run
@@ -20,10 +20,10 @@ race: ## run every test under the race detector (needs a C compiler)
 fuzz: ## run each fuzz target for FUZZTIME (30s)
 	.ci/fuzz $(FUZZTIME)
 
-evidence: ## explore v2's crashes and cut the power, f2fs included (30 minutes; see docs/power-cuts.md)
-	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Differential|Linearizable)$$' ./v2 ./queue/sqlite ./queue/redis
-	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 30m -run '^TestDrainAndCollect' ./v2
-	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -run '^Test(Crash|Fault|Uncertain|Interleave|Kill|HolderCrash|ResumeAfter)' ./v2
+evidence: ## run the crash, fault and power-cut tests in full (needs root; see docs/power-cuts.md)
+	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 1h ./v2
+	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -timeout 30m ./v1 ./internal/doctor ./internal/cli/doctorcmd
+	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Differential|Linearizable)$$' ./queue/sqlite ./queue/redis
 	$(GO) test -v -timeout 1h ./internal/crashtest/powercut -full
 	$(GO) test -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs
 	$(MAKE) redis
@@ -36,9 +36,15 @@ redis: ## repeat the server faults on Valkey 9, Redis 8 and the system's Redis (
 	done
 
 arm64: ## run the tests of the store on linux/arm64 under qemu (needs qemu-user-static and root)
-	.ci/arm64
+	.ci/arm64 --demo
 
-interop: ## run v1 beside the npm package that it shares its directories with (needs npm)
+cross: ## compile for the systems that .ci/run covers only in part
+	set -e; for t in darwin/arm64 freebsd/amd64 linux/arm; do \
+		GOOS=$${t%/*} GOARCH=$${t#*/} CGO_ENABLED=0 $(GO) build ./...; done
+	set -e; for os in openbsd netbsd; do \
+		GOOS=$$os GOARCH=amd64 CGO_ENABLED=0 $(GO) build ./v2 ./v1 ./worker ./migrate; done
+
+interop: ## test v1 against the npm package on shared directories (needs npm)
 	.ci/npm "$(INTEROP)"
 	HOLDFAST_FS_SAFE="$(INTEROP)" $(GO) test -run 'TestInterop' -v ./v1
 
@@ -50,15 +56,15 @@ backlogs: ## print the tables of docs/backlogs.md
 	$(GO) -C bench run ./backlog -depth 100000
 	$(GO) -C bench run ./backlog -depth 1000000 -collect=false
 
-release: ## build the command for all systems into dist/, with SHA256SUMS; a commit gives the same bytes anywhere
+release: ## build reproducible binaries and SHA256SUMS into dist/
 	.ci/release
 
 man: ## write the manual pages into dist/man
 	mkdir -p dist/man
 	$(GO) run ./cmd/holdfast tree | $(GO) -C internal/mandoc run . -date $$(date -u +%Y-%m-%d) $(CURDIR)/dist/man
 
-api: ## list anew what the packages export, after a change that is meant
+api: ## update api/ after an intended API change
 	$(GO) test ./internal/api -update
 
-demo: ## two workers, one killed inside a message, one inside a commit; nothing is lost
+demo: ## kill workers during a handler and a commit, and show that nothing is lost
 	$(GO) run ./cmd/holdfast demo
