@@ -16,6 +16,7 @@ import (
 
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
+	_ "example.com/holdfast/worker" // so that CI checks its dependencies too
 )
 
 const inbox = "bot/inbox"
