@@ -19,7 +19,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -46,21 +45,18 @@ func main() {
 	flag.BoolVar(&c.collect, "collect", true, "measure the disk use after Collect")
 	flag.Parse() // the arguments select shapes
 
+	selected := slices.DeleteFunc(shapes, func(sh shape) bool { return flag.NArg() > 0 && !slices.Contains(flag.Args(), sh.name) })
+	if len(selected) < flag.NArg() {
+		log.Fatal("unknown shape; see shapes.go for the names")
+	}
+	trials, err := c.run(context.Background(), selected)
+	if err != nil {
+		log.Fatal(err)
+	}
 	fmt.Println("| backlog | messages | written KiB | device KiB | garbage KiB | time | empty ms | longest call ms | open + claim | resident MiB | collected MiB | limit MiB | collect hold ms |")
 	fmt.Println("| --- |" + strings.Repeat(" ---: |", 12))
-	for _, sh := range shapes {
-		if flag.NArg() > 0 && !slices.Contains(flag.Args(), sh.name) {
-			continue
-		}
-		r, err := c.measure(context.Background(), sh)
-		if err != nil {
-			log.Fatalf("%s: %v", sh.name, err)
-		}
-		empty := r.empty.mean()
-		row := fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %.0f | %.2fx | %.1f | %.0f | %.1fx | %.0f | %.0f | %.0f | %.0f |", sh.name, r.messages,
-			r.written/r.messages/1024, r.device/r.messages/1024, r.garbage/r.messages/1024, r.mean()/empty, empty*1000,
-			r.longest*1000, r.openSeconds/empty, r.residentKiB/1024, r.collected/(1<<20), r.limit/(1<<20), r.collectHold*1000)
-		fmt.Println(strings.ReplaceAll(row, "NaN", "–"))
+	for _, t := range trials {
+		fmt.Println(t.row())
 	}
 }
 
@@ -70,19 +66,60 @@ type config struct {
 	collect         bool
 }
 
+// run takes all shapes through one phase before it starts the next. Deleting
+// files slows some filesystems for minutes, so that comes last.
+func (c config) run(ctx context.Context, shapes []shape) (trials []*trial, err error) {
+	if c.dir, err = os.MkdirTemp(c.dir, "backlog-"); err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(c.dir)
+	for _, sh := range shapes {
+		trials = append(trials, &trial{config: c, shape: sh, collected: math.NaN(), limit: math.NaN(), collectHold: math.NaN()})
+	}
+	phases := []func(*trial, context.Context, *holdfast.Store) error{(*trial).prepare, (*trial).measure}
+	if c.collect {
+		phases = append(phases, (*trial).measureCollect)
+	}
+	for i, phase := range phases {
+		for _, t := range trials {
+			s, err := holdfast.OpenOrCreate(ctx, filepath.Join(c.dir, t.name), nil)
+			if err == nil {
+				err = errors.Join(phase(t, ctx, s), s.Close())
+			}
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", t.name, err)
+			}
+			log.Printf("phase %d of %d: %s", i+1, len(phases), t.row())
+		}
+	}
+	return trials, nil
+}
+
 // cost holds the totals for a number of messages. NaN means not measured.
 type cost struct{ messages, written, device, seconds, longest float64 }
 
 func (c cost) mean() float64 { return c.seconds / c.messages }
 
-type result struct {
-	cost
-	empty                             cost
+// trial measures one shape and holds the results.
+type trial struct {
+	config
+	shape
+	full, empty                       cost
 	garbage, openSeconds, residentKiB float64
 	collected, limit, collectHold     float64
 }
 
-// The measurement alternates between the two stores, so that both see the same
+func (t *trial) row() string {
+	n, empty := t.full.messages, t.empty.mean()
+	row := fmt.Sprintf("| %s | %.0f | %.0f | %.0f | %.0f | %.2fx | %.1f | %.0f | %.1fx | %.0f | %.0f | %.0f | %.0f |", t.name, n,
+		t.full.written/n/1024, t.full.device/n/1024, t.garbage/n/1024, t.full.mean()/empty, empty*1000,
+		t.full.longest*1000, t.openSeconds/empty, t.residentKiB/1024, t.collected/(1<<20), t.limit/(1<<20), t.collectHold*1000)
+	return strings.ReplaceAll(row, "NaN", "–")
+}
+
+func (t *trial) prepare(ctx context.Context, s *holdfast.Store) error { return t.fill(ctx, s, t.depth) }
+
+// The measurement alternates with an empty store, so that both see the same
 // machine. It stops early if the index has not changed for steadyMessages,
 // because then there is no compaction to average over.
 const (
@@ -91,53 +128,39 @@ const (
 	steadyMessages     = 2000
 )
 
-func (c config) measure(ctx context.Context, sh shape) (r result, err error) {
-	dir, err := os.MkdirTemp(c.dir, "backlog-")
+func (t *trial) measure(ctx context.Context, full *holdfast.Store) error {
+	empty, err := holdfast.Create(ctx, full.Dir()+"-empty", nil)
 	if err != nil {
-		return r, err
+		return err
 	}
-	defer os.RemoveAll(dir)
-	var stores [2]*holdfast.Store
-	for i := range stores {
-		if stores[i], err = holdfast.Create(ctx, filepath.Join(dir, strconv.Itoa(i)), nil); err != nil {
-			return r, err
-		}
-		defer stores[i].Close()
-	}
-	full, empty := stores[0], stores[1]
-	if err := sh.fill(ctx, full, c.depth); err != nil {
-		return r, err
-	}
-	device, err := measure.FindDevice(dir)
+	defer empty.Close()
+	device, err := measure.FindDevice(t.dir)
 	before, sizeErr := diskUse(full.Dir())
 	if err := errors.Join(err, sizeErr); err != nil {
-		return r, err
+		return err
 	}
 	syscall.Sync()
-	for done, steady := 0, 0; done < c.messages && steady < steadyMessages; done += roundMessages {
+	for done, steady := 0, 0; done < t.messages && steady < steadyMessages; done += roundMessages {
 		objects := full.Stats().IndexObjects
 		if err := errors.Join(
-			sh.cycle(ctx, full, device, c.depth+done, roundMessages, &r.cost),
-			sh.cycle(ctx, empty, nil, 0, emptyRoundMessages, &r.empty),
+			t.cycle(ctx, full, device, t.depth+done, roundMessages, &t.full),
+			t.cycle(ctx, empty, nil, 0, emptyRoundMessages, &t.empty),
 		); err != nil {
-			return r, err
+			return err
 		}
 		if steady += roundMessages; full.Stats().IndexObjects != objects {
 			steady = 0
 		}
 	}
 	after, err := diskUse(full.Dir())
-	if r.garbage = after - before; err == nil {
-		err = r.measureOpen(ctx, full)
+	if t.garbage = after - before; err == nil {
+		err = t.measureOpen(ctx, full)
 	}
-	if r.collected, r.limit, r.collectHold = math.NaN(), math.NaN(), math.NaN(); err == nil && c.collect {
-		err = r.measureCollect(ctx, full)
-	}
-	return r, err
+	return err
 }
 
 // measureOpen opens the store and claims a message in a new process.
-func (r *result) measureOpen(ctx context.Context, s *holdfast.Store) error {
+func (t *trial) measureOpen(ctx context.Context, s *holdfast.Store) error {
 	if _, err := s.Enqueue(ctx, mainQueue, queue.Message{Payload: payload}); err != nil {
 		return err
 	}
@@ -145,7 +168,7 @@ func (r *result) measureOpen(ctx context.Context, s *holdfast.Store) error {
 	child.Env, child.Stderr = append(os.Environ(), childEnv+"="+s.Dir()), os.Stderr
 	out, err := child.Output()
 	if err == nil {
-		_, err = fmt.Sscan(string(out), &r.openSeconds, &r.residentKiB)
+		_, err = fmt.Sscan(string(out), &t.openSeconds, &t.residentKiB)
 	}
 	return err
 }
@@ -155,7 +178,7 @@ const recordBytes = 200
 
 // measureCollect finds the disk use after Collect and its limit: twice the live
 // data, plus the reserve and 4 MiB.
-func (r *result) measureCollect(ctx context.Context, s *holdfast.Store) error {
+func (t *trial) measureCollect(ctx context.Context, s *holdfast.Store) error {
 	report, err := s.Collect(ctx, holdfast.CollectOptions{})
 	status, statusErr := s.Status(ctx, queue.StatusOptions{})
 	if err := errors.Join(err, statusErr); err != nil {
@@ -165,8 +188,8 @@ func (r *result) measureCollect(ctx context.Context, s *holdfast.Store) error {
 	for _, q := range status.Queues {
 		live += recordBytes + int(q.Unacked()+q.Failed)*(recordBytes+len(payload))
 	}
-	r.limit, r.collectHold = float64(2*live+int(report.ReserveBytes)+4<<20), report.LongestHold.Seconds()
-	r.collected, err = diskUse(s.Dir())
+	t.limit, t.collectHold = float64(2*live+int(report.ReserveBytes)+4<<20), report.LongestHold.Seconds()
+	t.collected, err = diskUse(s.Dir())
 	return err
 }
 

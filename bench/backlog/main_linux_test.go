@@ -40,9 +40,13 @@ func TestShapesBuildTheirBacklog(t *testing.T) {
 }
 
 func TestMeasureCountsWrites(t *testing.T) {
-	r, err := config{t.TempDir(), 200, 40, true}.measure(t.Context(), shapes[0])
-	if size := float64(len(payload)); err != nil || r.written < 40*size || r.garbage < 40*size || r.collected < 200*size || r.collected > r.limit || r.residentKiB == 0 {
-		t.Errorf("measure = %+v, %v", r, err)
+	trials, err := config{dir: t.TempDir(), depth: 200, messages: 40, collect: true}.run(t.Context(), shapes[:1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := trials[0]
+	if size := float64(len(payload)); r.full.written < 40*size || r.garbage < 40*size || r.collected < 200*size || r.collected > r.limit || r.residentKiB == 0 {
+		t.Errorf("trial = %+v", r)
 	}
 }
 
