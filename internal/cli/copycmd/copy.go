@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -61,9 +62,9 @@ a password off the command line.`,
 			}
 			// Options has no read timeout: an unlocked read is not confirmed.
 			sess.Select(c.from)
-			return sess.With(cmd.Context(), sess.Engine.OpenReadOnly, sess.Options(), func(source session.Store) error {
+			return c.explain(sess.With(cmd.Context(), sess.Engine.OpenReadOnly, sess.Options(), func(source session.Store) error {
 				return c.run(cmd.Context(), source)
-			})
+			}))
 		},
 	}
 	flags := cmd.Flags()
@@ -97,8 +98,11 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 	if errors.Is(err, holdfast.ErrInterruptedInit) {
 		target, err = c.Engine.Resume(ctx, c.Dir, c.Options())
 	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return clierr.With(err, clierr.Details{Advice: "create the parent directory first"})
+	}
 	if err != nil {
-		return c.explain(err)
+		return err
 	}
 	defer target.Close() // every commit is durable already
 
@@ -112,7 +116,7 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 		},
 	})
 	if err != nil {
-		return c.explain(err)
+		return err
 	}
 	c.print(report)
 	return nil
@@ -163,6 +167,7 @@ var remedies = []struct {
 	{storecopy.ErrOpenImport, "finish or abandon it with holdfast import-v1, then copy again"},
 	{core.ErrMarker, "if that is another copy, let it finish"},
 	{queue.ErrDamaged, "in the source, fail the message with holdfast load unless it is failed, remove it with holdfast failed purge, then copy again"},
+	{queue.ErrNoStore, "check the URL"},
 	{queue.ErrNotEmpty, "give --to a new location"},
 	{queue.ErrFull, "make space, then " + resume},
 	{queue.ErrUncertain, resume},

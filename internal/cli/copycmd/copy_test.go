@@ -119,6 +119,13 @@ func TestRemedies(t *testing.T) {
 		f.copy(clierr.ExitRefused, "new location", "--yes", "--restart")
 		f.Refused(clierr.ExitOperator, "stale_lock", "claim", "mail", "--store", f.to)
 	})
+	t.Run("wrong paths", func(t *testing.T) {
+		f := newFixture(t, 1)
+		f.to += "/nested"
+		f.copy(clierr.ExitIO, "parent directory", "--yes")
+		f.from += "-missing"
+		f.copy(clierr.ExitOperator, "check the URL", "--yes")
+	})
 	t.Run("interrupted creation", func(t *testing.T) {
 		f := newFixture(t, 1)
 		f.check(os.MkdirAll(filepath.Join(f.to, ".fs-safe-queue-v2"), 0o700))
