@@ -105,8 +105,7 @@ func (c *Conn) session(ctx context.Context) (*session, error) {
 	return s, err
 }
 
-// retry calls attempt, on a new session after each transient error, until the
-// timeout has passed.
+// retry repeats attempt after transient errors until the timeout has passed.
 func (c *Conn) retry(ctx context.Context, attempt func(*session) error) error {
 	c.mu.Lock()
 	if c.ctx.Err() != nil {
@@ -130,7 +129,7 @@ func (c *Conn) retry(ctx context.Context, attempt func(*session) error) error {
 			return classify(err)
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case s != nil:
+		case s != nil && !stillPrimary(err):
 			s.close()
 		}
 		if time.Since(start) >= c.config.Timeout {

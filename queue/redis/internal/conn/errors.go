@@ -28,10 +28,19 @@ func transient(err error) bool {
 	}
 	switch code(err) {
 	case "", // the network
-		"LOADING", "BUSY", "MISCONF", "NOREPLICAS",
-		"READONLY", "MASTERDOWN", "MOVED", "CLUSTERDOWN",
-		"ASK", "TRYAGAIN", // not followed: the store is on two nodes until the migration ends
+		"READONLY", "MASTERDOWN", "MOVED", "CLUSTERDOWN", "MISCONF", "NOREPLICAS",
 		"EXPIRED": // a clock has jumped; a new session measures it again
+		return true
+	}
+	return stillPrimary(err)
+}
+
+// stillPrimary reports whether err only calls for waiting. Ending the session
+// would put its other mutations in doubt. ASK is not followed, because the store
+// is on two nodes until the migration ends.
+func stillPrimary(err error) bool {
+	switch code(err) {
+	case "LOADING", "BUSY", "ASK", "TRYAGAIN":
 		return true
 	}
 	return false

@@ -46,15 +46,17 @@ func runClient(args []string) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	defer stop()
-	wg.Go(func() {
-		for i := 0; ctx.Err() == nil; i++ {
-			id := fmt.Sprint(name, "-", i)
-			// No worker serves "backlog", so its messages must outlast every fault.
-			r.try(ctx, enqueue("work", id+"a"), enqueue("work", id+"b"), enqueue("backlog", id+"c"))
-			r.ackLate(ctx, id)
-			time.Sleep(5 * time.Millisecond)
-		}
-	})
+	for producer := range 3 {
+		wg.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				id := fmt.Sprint(name, "-", producer, "-", i)
+				// No worker serves "backlog", so its messages must outlast every fault.
+				r.try(ctx, enqueue("work", id+"a"), enqueue("work", id+"b"), enqueue("backlog", id+"c"))
+				r.ackLate(ctx, id)
+				time.Sleep(20 * time.Millisecond)
+			}
+		})
+	}
 	handler := func(context.Context, *queue.Received[string]) error {
 		r.emit(event{Kind: handled})
 		return nil
@@ -113,6 +115,8 @@ func (r *recorder) Resolve(ctx context.Context, u *queue.UncertainError) (bool, 
 		r.record(changes.([]queue.Change), u.Outcomes, u.Refused)
 	} else if ok && err == nil {
 		r.record(changes.([]queue.Change), nil, queue.ErrUnavailable)
+	} else if err != nil {
+		r.emit(event{Kind: outage})
 	}
 	return committed, err
 }
