@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/crashtest/redistest"
 	"example.com/holdfast/internal/crashtest/sandbox"
 )
 
@@ -53,6 +54,19 @@ func TestCommandsAsAnApp(t *testing.T) {
 		return p.command(args...)
 	})
 	t.Run("serve", func(t *testing.T) { serveAsProcess(t, p.command) })
+	for engine, url := range map[string]func(*testing.T) string{
+		"sqlite": func(t *testing.T) string { return "sqlite:" + t.TempDir() + "/q.db" },
+		"redis":  func(t *testing.T) string { return redistest.Start(t, redistest.Options{TLS: true}).URL("phone") },
+	} {
+		t.Run(engine, func(t *testing.T) {
+			p, env := phone{t, p.l, p.path}, []string{"HOLDFAST_STORE=" + url(t)}
+			p.must(env, "init")
+			p.must(env, "enqueue", "in", "1")
+			p.must(env, "work", "in", "--until-complete", "--max-failures", "1", "--", p.path, "enqueue", "out")
+			p.must(env, "claim", "out")
+			p.must(env, "verify")
+		})
+	}
 	t.Run("import-v1 on Android 8", func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "store")
 		from, failed := clitest.ImportDirs(t, map[string]string{"q/d.processing": "4", "q/.fs-safe-retirements/d.json/entry": "5"})

@@ -102,7 +102,7 @@ characters of the generation's token and the whole attempt, as in u4uxfcv2.0:1.`
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 	}
 	root.SetIn(sess.In)
-	root.SetOut(sess.Out)
+	root.SetOut(sess.HelpWriter())
 	root.SetErr(sess.Stderr)
 	flags := root.PersistentFlags()
 	flags.StringVar(&sess.StoreFlag, "store", "", "the store's `URL`: a directory, sqlite:PATH or redis://HOST (default: HOLDFAST_STORE, HOLDFAST_DIR or the current directory)")

@@ -121,7 +121,7 @@ func NewStore(t *testing.T) *Runner {
 }
 
 // Decode reads one JSON line.
-func Decode[T any](t *testing.T, text string) T {
+func Decode[T any](t testing.TB, text string) T {
 	t.Helper()
 	var v T
 	d := json.NewDecoder(strings.NewReader(text))

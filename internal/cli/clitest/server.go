@@ -12,7 +12,7 @@ import (
 
 // A Server is a client for a running serve command.
 type Server struct {
-	t          *testing.T
+	t          testing.TB
 	URL, Token string
 	Client     http.Client
 }
@@ -47,7 +47,7 @@ func (s *Server) Request(path, body string) string {
 }
 
 // Connect parses the first output line of serve and reads the token.
-func Connect(t *testing.T, line, tokenFile string) *Server {
+func Connect(t testing.TB, line, tokenFile string) *Server {
 	t.Helper()
 	notice := Decode[struct {
 		Serving string `json:"serving"`

@@ -3,6 +3,7 @@
 package session
 
 import (
+	"io"
 	"path"
 	"regexp"
 	"strconv"
@@ -12,6 +13,10 @@ import (
 )
 
 var urlInArgument = regexp.MustCompile(`(?s)\w:/.*`)
+
+// minTruncated is the shortest part of a URL that counts as a truncated echo. A
+// shorter match may be another URL that starts alike.
+const minTruncated = 24
 
 // redact removes from an error text the credentials of every URL on the command
 // line. A misplaced URL is echoed by whatever rejects it, possibly quoted,
@@ -23,7 +28,7 @@ func (sess *Session) redact(text string) string {
 		quoted := strconv.Quote(url)
 		for _, form := range []string{url, quoted[1 : len(quoted)-1], path.Clean(url), strings.ReplaceAll(url, "'", `'\''`)} {
 			found, safe := longestPrefixIn(text, form), storeurl.Redact(form)
-			if len(found) > len(echo) && !strings.HasPrefix(safe, found) {
+			if len(found) > len(echo) && len(found) >= min(len(form), minTruncated) && !strings.HasPrefix(safe, found) {
 				echo, replacement = found, safe
 			}
 		}
@@ -42,4 +47,16 @@ func longestPrefixIn(text, s string) string {
 		n++
 	}
 	return s[:n]
+}
+
+// HelpWriter returns stdout for cobra, which echoes an unknown help topic.
+func (sess *Session) HelpWriter() io.Writer { return helpWriter{sess} }
+
+type helpWriter struct{ sess *Session }
+
+func (w helpWriter) Write(p []byte) (int, error) {
+	if _, err := w.sess.Out.WriteString(w.sess.redact(string(p))); err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }

@@ -21,6 +21,7 @@ import (
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/cli/status"
+	"example.com/holdfast/internal/crashtest/redistest"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -30,7 +31,7 @@ func topOn(t *testing.T, sess *session.Session) *fixture {
 	t.Helper()
 	l := &liveStore{sess: sess}
 	b := &fixture{t: t}
-	b.m = newModel(t.Context(), l, sess.Dir, display.Style{Plain: true}, func() tea.Msg { return topAsleep{} })
+	b.m = newModel(t.Context(), l, sess.Location(), display.Style{Plain: true}, func() tea.Msg { return topAsleep{} })
 	b.run(b.m.Init())
 	return b
 }
@@ -269,3 +270,35 @@ type cliTerm struct{ bytes.Buffer }
 
 func (*cliTerm) Close() error { return nil }
 func (*cliTerm) Fd() uintptr  { return ^uintptr(0) }
+
+func TestTopOnOtherEngines(t *testing.T) {
+	open := func(t *testing.T, url string) *fixture {
+		s := &clitest.Runner{T: t, Env: map[string]string{"HOLDFAST_STORE": url}}
+		s.Must("init")
+		s.Claimed("chat", "held", "none")
+		sess := topApp("", nil)
+		sess.StoreFlag = url
+		if err := sess.Locate(); err != nil {
+			t.Fatal(err)
+		}
+		b := topOn(t, sess)
+		b.press("2 x y")
+		b.has("returned chat held")
+		return b
+	}
+	t.Run("sqlite", func(t *testing.T) { open(t, "sqlite:"+t.TempDir()+"/q.db") })
+	t.Run("redis", func(t *testing.T) {
+		server := redistest.Start(t, redistest.Options{Password: "secret"})
+		b := open(t, server.URL("top")+"&timeout=3s")
+		b.has("redis://xxxxx@")
+		server.Kill()
+		if b.run(b.m.refresh()); !errors.Is(b.m.refreshErr, queue.ErrUnavailable) {
+			t.Errorf("got %v during the outage, want ErrUnavailable", b.m.refreshErr)
+		}
+		if err := server.Restart(); err != nil {
+			t.Fatal(err)
+		}
+		b.run(b.m.refresh())
+		b.has("1 ready, 0 processing")
+	})
+}
