@@ -4,11 +4,14 @@ package admin
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/queue/storeurl"
 	holdfast "example.com/holdfast/v2"
 )
@@ -75,7 +78,7 @@ where Android kills programs at will. "holdfast set" changes it later.`,
 
 // initDatabase creates a SQLite or Redis store.
 func initDatabase(ctx context.Context, sess *session.Session) error {
-	return session.Use(ctx, storeurl.Create, sess.URL.Raw(), nil, func(s session.Store) error {
+	err := session.Use(ctx, storeurl.Create, sess.URL.Raw(), nil, func(s session.Store) error {
 		sess.RecordChange("created", "a store in "+sess.Location())
 		if sess.JSON {
 			sess.PrintJSON(map[string]string{"url": sess.Location(), "store": s.ID()})
@@ -84,4 +87,8 @@ func initDatabase(ctx context.Context, sess *session.Session) error {
 		}
 		return nil
 	})
+	if errors.Is(err, queue.ErrVersion) { // the same exit code as for a directory that is in use
+		return fmt.Errorf("%s: other data or another version's store is there; choose another location: %w", sess.Location(), queue.ErrNotEmpty)
+	}
+	return err
 }

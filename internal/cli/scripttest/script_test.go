@@ -74,7 +74,12 @@ func run(t *testing.T, engine, file string) {
 			e.Setenv("HOLDFAST", self)
 			return err
 		},
-		Condition: func(name string) (bool, error) { return name == engine, nil },
+		Condition: func(name string) (bool, error) {
+			if name == "waitaof" {
+				return !strings.HasPrefix(s.server.Info("redis_version"), "7.0."), nil
+			}
+			return name == engine, nil
+		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"holdfast": command(func(ts *testscript.TestScript, args []string) { s.exits(ts, append([]string{"0"}, args...)) }),
 			"exits":    command(s.exits), "start": command(s.start), "await": command(s.await),

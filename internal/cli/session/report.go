@@ -92,7 +92,9 @@ func (sess *Session) Report(err error) {
 		return
 	}
 	where := ""
-	if place := cmp.Or(f.Path, sess.Location()); k.Exit != clierr.ExitUsage && place != "" && !f.External && !strings.Contains(text, place) {
+	// An error from opening a database starts with its location.
+	named := !sess.IsFile() && strings.HasPrefix(text, cmp.Or(sess.URL.Path(), strings.Split(sess.Location(), ":")[0]+"://"))
+	if place := cmp.Or(f.Path, sess.Location()); !named && k.Exit != clierr.ExitUsage && place != "" && !f.External && !strings.Contains(text, place) {
 		where = place + ": "
 	}
 	if f.Line != 0 {

@@ -7,9 +7,11 @@ import (
 	"errors"
 	"time"
 
+	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/inspect"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/storeurl"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -80,6 +82,9 @@ func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, 
 			return err
 		}
 		done, m, err := isComplete(ctx, s, st, o)
+		if done && sess.URL.Engine() == storeurl.Redis {
+			done, err = isReplicated(ctx, s, o, sess.ReadLockTimeout)
+		}
 		switch {
 		case err != nil:
 			return err
@@ -94,6 +99,18 @@ func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, 
 		return err
 	}
 	return late
+}
+
+// isReplicated confirms completion with Wait, because Status can show acks that
+// a failover would undo.
+func isReplicated(ctx context.Context, s session.Store, o queue.WaitOptions, within time.Duration) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	_, err := s.Wait(ctx, o)
+	if clierr.TimedOut(err) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // isComplete evaluates the condition of Wait against st. o.Message is looked up

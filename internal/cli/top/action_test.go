@@ -292,13 +292,13 @@ func TestTopOnOtherEngines(t *testing.T) {
 		b := open(t, server.URL("top")+"&timeout=3s")
 		b.has("redis://xxxxx@")
 		server.Kill()
-		if b.run(b.m.refresh()); !errors.Is(b.m.refreshErr, queue.ErrUnavailable) {
-			t.Errorf("got %v during the outage, want ErrUnavailable", b.m.refreshErr)
+		if b.run(b.m.(*model).refresh()); !errors.Is(b.m.(*model).refreshErr, queue.ErrUnavailable) {
+			t.Errorf("got %v during the outage, want ErrUnavailable", b.m.(*model).refreshErr)
 		}
 		if err := server.Restart(); err != nil {
 			t.Fatal(err)
 		}
-		b.run(b.m.refresh())
+		b.run(b.m.(*model).refresh())
 		b.has("1 ready, 0 processing")
 	})
 }
