@@ -75,7 +75,7 @@ func (r *runner) newCall(script *conn.Script, random string) conn.Call {
 // read runs a call that changes nothing. With confirm, it returns when the
 // required replicas have what it read.
 func (r *runner) read(ctx context.Context, c core.Call, confirm bool) error {
-	call := r.newCall(fullScript(), "")
+	call := r.newCall(script(c.Name), "")
 	call.Args, call.Confirm = append(call.Args, encodeCall(c)), confirm
 	results, payloads, err := splitReply(r.conn.Read(ctx, call))
 	if err != nil {
@@ -112,13 +112,10 @@ func (r *runner) Serve(batch []*request) {
 
 // serve runs one script and returns the requests that are left.
 func (r *runner) serve(batch []*request) (rest []*request) {
-	call := r.newCall(changeScript(), rand.Text())
+	call := r.newCall(scriptFor(batch), rand.Text())
 	call.AllowOOM = !slices.ContainsFunc(batch, (*request).needsMemory)
 	for _, req := range batch {
 		call.Args = append(call.Args, req.encoded)
-		if req.op.Call.Name == "importRecords" {
-			call.Script = fullScript()
-		}
 	}
 	ctx, cancel := whileAnyWaits(batch)
 	defer cancel()

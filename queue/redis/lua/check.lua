@@ -23,9 +23,7 @@ function Queue:checkHead(key)
   check(ok and x:count(RANK_QUEUED) <= 1, 'messages out of order in', x.prefix)
 end
 
-local checkRecord = {}
-
-function checkRecord.queue(key, name)
+local function checkQueue(key, name)
   local q = tx.queue(name)
   local n, c = q.Counts, q.Counters
   local function size(of) return q:index(of):count(LAST) end
@@ -36,7 +34,7 @@ function checkRecord.queue(key, name)
     == c.Enqueued + c.Reprocessed - c.Superseded - c.Completed - c.Failed - c.Cleared, 'wrong counters in', key)
 end
 
-function checkRecord.slot(key, name, id)
+local function checkSlot(key, name, id)
   local q = tx.queue(name)
   local s = q:slot(id)
   local keys = q:indexKeys(id, s)
@@ -51,7 +49,7 @@ function checkRecord.slot(key, name, id)
   end
 end
 
-function checkRecord.failed(key, namespace, name)
+local function checkFailed(key, namespace, name)
   local f = tx.failed(namespace, name)
   local q, member = tx.queue(f.Queue), namespace .. ' ' .. name .. '\t' .. f.ID
   checkIndexed(index('failed '), member)
@@ -62,6 +60,7 @@ end
 -- checkRecords and checkIndex take and return a cursor, which is empty at the
 -- start and at the end.
 function calls.checkRecords(cursor)
+  local checkRecord = {queue = checkQueue, slot = checkSlot, failed = checkFailed}
   local server, position = string.match(cursor, '(.*) (.*)')
   local page = redis.call('HSCAN', RECORDS, server == tx.server() and position or '0', 'COUNT', CHECK_STEP)
   for i = 1, #page[2], 2 do

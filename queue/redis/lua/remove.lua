@@ -1,20 +1,19 @@
 local REMOVE_STEP = 500
 local DELETIONS_KEPT = 1000 -- names of deleted queues, for selectQueues
 
--- The states that each removal empties, in order.
-local REMOVALS = {
-  [''] = {},
-  pending = {'blocked', 'scheduled', 'ready'},
-  live = {'blocked', 'scheduled', 'ready', 'processing'},
-  queue = {'blocked', 'scheduled', 'ready', 'processing', 'failed'},
-}
+-- removals returns the states that the queue's removal empties, in order.
+function Queue:removals()
+  local count = ({pending = 3, live = 4, queue = 5})[self.Removal] or 0
+  return {unpack({'blocked', 'scheduled', 'ready', 'processing', 'failed'}, 1, count)}
+end
 
 function Queue:awaitRemoval()
   if self.Removal ~= '' then refuse('removalPending', self.name) end
 end
 
 function Queue:hides(state)
-  for _, hidden in ipairs(REMOVALS[self.Removal]) do
+  if self.Removal == '' then return false end
+  for _, hidden in ipairs(self:removals()) do
     if hidden == state then return true end
   end
   return false
@@ -33,7 +32,7 @@ end
 function Queue:visible()
   if self.Removal == '' then return self, 0 end
   local record, hidden = decodeQueue(encodeQueue(self)), 0
-  for _, state in ipairs(REMOVALS[self.Removal]) do
+  for _, state in ipairs(self:removals()) do
     hidden, record.Counts[state] = hidden + record.Counts[state], 0
   end
   record.Counters.Cleared = record.Counters.Cleared + hidden
@@ -65,7 +64,7 @@ function calls.continueRemoval(name)
 end
 
 function Queue:removeSomeLive(limit)
-  for _, state in ipairs(REMOVALS[self.Removal]) do
+  for _, state in ipairs(self:removals()) do
     local list = tx.oldest(self:inStates({state}), 0, limit)
     for _, e in ipairs(list) do
       local s = self:slot(e.id)

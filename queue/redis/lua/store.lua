@@ -16,7 +16,7 @@ tx.events, tx.payloads, tx.payloadNames = {}, {}, {}
 local writing = tx.random ~= ''
 
 local function dispatch(name, ...)
-  if name == 'create' then return calls.create(...) end
+  if name == 'create' then return calls[name](...) end
   if not tx.header then tx.begin() end
   if tx.header.Marker and name ~= 'open' and name ~= 'exportRecords' and name ~= 'importRecords' then refuse('copying') end
   return calls[name](...)
@@ -49,7 +49,7 @@ local function run()
   if changed then
     local events = {}
     for name, event in pairs(tx.events) do events[#events + 1] = event .. name end
-    notify(table.concat(events, ' ')) -- it can fail, and is delivered after the script
+    notify(table.concat(events, ' ')) -- delivered after the script
     tx.commit()
   end
   return {results, tx.payloadNames}, changed

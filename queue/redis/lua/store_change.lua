@@ -1,22 +1,20 @@
--- apply runs the transition for a queue.Change and returns its queue.Outcome.
+-- Each of these runs a queue.Change and returns its queue.Outcome, if it has one.
+function calls.EnqueueChange(c) return {Enqueued = tx.enqueue(c.Queue, c.Message)} end
+function calls.ClaimChange(c) return {Claimed = tx.claim(c.Queue, c.Options)} end
+function calls.LoadChange(c) return {Claimed = tx.load(c.Queue, c.ID, c.Options)} end
+function calls.AckChange(c) tx.ack(c.Receipt) end
+function calls.ReleaseChange(c) tx.release(c.Receipt, c.Options) end
+function calls.RetryChange(c) return {Returned = tx.retry(c.Receipt, c.Options)} end
+function calls.ExtendChange(c) return {Deadline = tx.extend(c.Receipt, c.Lease)} end
+function calls.FailChange(c) return {Failed = tx.fail(c.Receipt, c.Options)} end
+function calls.ReplacePayloadChange(c) tx.replacePayload(c.Receipt, c.Payload) end
+function calls.ReapChange(c) return {Returned = tx.reapOne(c.Receipt, c.MaxExpiries)} end
+function calls.ReprocessChange(c) tx.reprocess(c.Options.Namespace, c.FailedName) end
+function calls.PurgeChange(c) tx.purge(c.Options.Namespace, c.FailedName) end
+function calls.CursorChange(c) tx.writable(c.Queue).Cursor = c.Cursor end
+
 function calls.apply(change)
-  local kind, c = change[1], change[2]
-  if kind == 'EnqueueChange' then return {Enqueued = tx.enqueue(c.Queue, c.Message)}
-  elseif kind == 'ClaimChange' then return {Claimed = tx.claim(c.Queue, c.Options)}
-  elseif kind == 'LoadChange' then return {Claimed = tx.load(c.Queue, c.ID, c.Options)}
-  elseif kind == 'AckChange' then tx.ack(c.Receipt)
-  elseif kind == 'ReleaseChange' then tx.release(c.Receipt, c.Options)
-  elseif kind == 'RetryChange' then return {Returned = tx.retry(c.Receipt, c.Options)}
-  elseif kind == 'ExtendChange' then return {Deadline = tx.extend(c.Receipt, c.Lease)}
-  elseif kind == 'FailChange' then return {Failed = tx.fail(c.Receipt, c.Options)}
-  elseif kind == 'ReplacePayloadChange' then tx.replacePayload(c.Receipt, c.Payload)
-  elseif kind == 'ReapChange' then return {Returned = tx.reapOne(c.Receipt, c.MaxExpiries)}
-  elseif kind == 'ReprocessChange' then tx.reprocess(c.Options.Namespace, c.FailedName)
-  elseif kind == 'PurgeChange' then tx.purge(c.Options.Namespace, c.FailedName)
-  elseif kind == 'CursorChange' then tx.writable(c.Queue).Cursor = c.Cursor
-  else error('unknown change ' .. kind)
-  end
-  return false
+  return calls[change[1]](change[2]) or false
 end
 
 function calls.update(changes)

@@ -1,6 +1,9 @@
--- The files of this directory are joined into one script (see script.go). They
+-- The files of this directory are joined into scripts by script.go. They
 -- follow the files and function names of internal/core, which explains the
 -- rules. Capitalized fields are those of the Go types (see codec.go).
+--
+-- A script leaves out the functions that it never names, so call only those in
+-- the table calls by a computed name. Quote strings with single quotes.
 --
 -- One run of the script is one transaction of one or more operations. It buffers
 -- every write until tx.commit, so an error of any kind changes nothing.
@@ -49,7 +52,7 @@ local function spend(n)
 end
 
 -- The undo log holds a function and its three arguments for each change.
-local undo, undoTop = newList(128), 0
+local undo, undoTop = newList(60), 0
 
 local function onRollback(f, a, b, c)
   undo[undoTop + 1], undo[undoTop + 2], undo[undoTop + 3], undo[undoTop + 4] = f, a, b, c
