@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/crashtest/redistest"
 	"example.com/holdfast/queue"
@@ -49,14 +50,21 @@ func TestLostReplies(t *testing.T) {
 	t.Parallel()
 	p := redistest.NewProxy(t, redistest.Start(t, redistest.Options{}).Addr)
 	l := startLoad(t, p.URL("jobs"))
+	cut := func() {
+		select {
+		case <-p.CutReply():
+		case <-time.After(time.Minute):
+			t.Fatal("no client sent a script")
+		}
+	}
 	l.survive(func() {
 		for range 30 {
-			<-p.CutReply()
+			cut()
 			l.await(1, acked)
 		}
 		p.Refuse(true)
 		for range l.clients {
-			<-p.CutReply()
+			cut()
 		}
 		l.await(3, outage)
 		p.Refuse(false)
