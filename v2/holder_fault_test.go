@@ -72,7 +72,7 @@ func TestHolderLockedFirstByAnother(t *testing.T) {
 	}))
 	other := b.handle(t, p, w)
 	_, err := holdNow(other)
-	wantError(t, "hold", err, ErrUnsafe, "locked by somebody else")
+	wantError(t, "hold", err, ErrUnsafe, "locked by another process")
 	b.wantFiles(t)
 	mustHold(t, other)
 }

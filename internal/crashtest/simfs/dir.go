@@ -64,7 +64,7 @@ func (s *simDir) Lstat(name string) (info fsguard.Info, err error) {
 func (s *simDir) ReadDir() (names []string, err error) {
 	err = s.do(fsguard.OpReadDir, s.name, func() error {
 		if s.n.links == 0 {
-			return syscall.ENOENT // fsguard opens "." anew for each listing
+			return syscall.ENOENT // fsguard opens "." again for each listing
 		}
 		names = slices.Sorted(maps.Keys(s.n.names))
 		return nil

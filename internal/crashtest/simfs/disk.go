@@ -171,11 +171,11 @@ func (d *Disk) move(dir *inode, from string, toDir *inode, to string, f syncStat
 func (d *Disk) grow(n *inode, off int, data []byte, f syncState) (int, error) {
 	more := off + len(data) - len(n.data)
 	if more > 0 && uint64(more) > d.freeBytes() {
-		room := len(n.data) + int(d.freeBytes()) - off
-		if room <= 0 {
+		fits := len(n.data) + int(d.freeBytes()) - off
+		if fits <= 0 {
 			return 0, syscall.ENOSPC
 		}
-		written, _ := d.grow(n, off, data[:room], f) // this part fits
+		written, _ := d.grow(n, off, data[:fits], f) // cannot fail
 		return written, syscall.ENOSPC
 	}
 	if len(data) == 0 {

@@ -29,7 +29,7 @@ func LockWithin(ctx context.Context, root fsguard.Dir, mode fsguard.LockMode) er
 	case err := <-locked:
 		return LockError(err)
 	case <-ctx.Done():
-		return fmt.Errorf("waiting for a Create or a Restore at work: %w", ctx.Err())
+		return fmt.Errorf("waiting for a running Create or Restore: %w", ctx.Err())
 	}
 }
 
@@ -160,7 +160,7 @@ func checkUnused(space fsguard.Dir) error {
 		case FormatFile, LockFile:
 		default:
 			if !IsTemp(name) && !IsReserve(name) {
-				return &CorruptError{File: StateFile, Offset: -1, Reason: "missing, beside a file that is not the store's: " + name}
+				return &CorruptError{File: StateFile, Offset: -1, Reason: "missing, and the directory has a foreign file: " + name}
 			}
 		}
 		info, err := space.Lstat(name)

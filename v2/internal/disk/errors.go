@@ -25,7 +25,7 @@ var (
 	ErrVersion            = queue.ErrVersion
 	ErrBusy               = errors.New("the store changes too fast to be read without its lock")
 	ErrCorrupt            = queue.ErrCorrupt
-	ErrBackup             = errors.New("not a whole copy of a store")
+	ErrBackup             = errors.New("not a complete backup")
 	ErrStaleLock          = needsOperator("the lock's last owner did not finish")
 	ErrReplaced           = queue.ErrReplaced
 	ErrDeferred           = errors.New("objects are being read: nothing can be removed now")
@@ -68,7 +68,7 @@ func (e *StaleLockError) Reason() string {
 	case o.Token == "":
 		return "the lock holds an owner record that cannot be read: its owner died inside a transition"
 	case o.Uncertain:
-		return fmt.Sprintf("the lock's owner (pid %d on %s, since %s) left a commit that may survive or not", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
+		return fmt.Sprintf("the lock's owner (pid %d on %s, since %s) left a commit that may not be durable", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
 	}
 	return fmt.Sprintf("the lock's owner (pid %d on %s, since %s) died inside a transition", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
 }

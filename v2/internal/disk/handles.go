@@ -219,7 +219,7 @@ func CheckIdentity(name string, info fsguard.Info, err error, id fsguard.Identit
 	case err != nil:
 		return err
 	case info.Identity != id:
-		return fmt.Errorf("%s is another file than before: %w", name, ErrReplaced)
+		return fmt.Errorf("%s was replaced: %w", name, ErrReplaced)
 	}
 	return nil
 }

@@ -97,7 +97,7 @@ func create(p *disk.Handles, rand io.Reader) (*Holder, error) {
 func lockHolder(file fsguard.File) error {
 	free, err := file.TryLock(fsguard.Exclusive)
 	if err == nil && !free {
-		return fmt.Errorf("%s/%s was locked by somebody else as soon as it was made: %w", disk.HoldersDir, file.Name(), disk.ErrUnsafe)
+		return fmt.Errorf("%s/%s was locked by another process right after its creation: %w", disk.HoldersDir, file.Name(), disk.ErrUnsafe)
 	}
 	return disk.LockError(err)
 }

@@ -45,7 +45,7 @@ func (v *Prover) Dead(h disk.Token) (bool, error) {
 	}
 	dead, err := v.probe(h)
 	if err != nil {
-		return false, fmt.Errorf("asking whether holder %s is dead: %w", h, err)
+		return false, fmt.Errorf("checking whether holder %s is dead: %w", h, err)
 	}
 	if v.known == nil {
 		v.known = map[disk.Token]bool{}
