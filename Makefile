@@ -46,7 +46,7 @@ cross: ## compile for the systems that .ci/run covers only in part
 
 interop: ## test v1 against the npm package on shared directories (needs npm)
 	.ci/npm "$(INTEROP)"
-	HOLDFAST_FS_SAFE="$(INTEROP)" $(GO) test -run 'TestInterop' -v ./v1
+	HOLDFAST_EXHAUSTIVE=1 HOLDFAST_FS_SAFE="$(INTEROP)" $(GO) test -run 'TestInterop' -v ./v1
 
 bench: ## compare the engines with other queues and write docs/benchmarks.md (needs npm, a C compiler and Redis)
 	.ci/npm "$(INTEROP)"

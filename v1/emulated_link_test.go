@@ -35,7 +35,7 @@ func emulateLink(t testing.TB) refuseHook {
 func wantEmulated(t testing.TB, what string, err error) {
 	t.Helper()
 	var link *LinkError
-	unitIs(t, what, err, ErrHelperUnavailable, "imitated", "RenameNoReplace")
+	unitIs(t, what, err, ErrHelperUnavailable, "emulates", "RenameNoReplace")
 	if !errors.As(err, &link) || !link.Emulated || link.Errno != 0 || link.Route != HardLink {
 		t.Errorf("%s: got %+v, want an emulated link", what, link)
 	}
@@ -112,7 +112,7 @@ func TestLinkEmulatedAfterProbe(t *testing.T) {
 	}
 }
 
-// The simulated disk emulates links independently of imitate.
+// The simulated disk emulates links independently of emulateLink.
 func TestEmulatedLinkOnSimulatedDisk(t *testing.T) {
 	for _, route := range []Route{HardLink, RenameNoReplace} {
 		t.Run(route.String(), func(t *testing.T) {

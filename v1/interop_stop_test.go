@@ -93,8 +93,8 @@ type interopLeft struct {
 	twoNames int // interrupted Fail calls that left both names
 }
 
-// goOn recovers a copy of d with JavaScript and with each route.
-func (l *interopLeft) goOn(d interopDirs, how string, routes ...Route) {
+// recoverFrom recovers a copy of d with JavaScript and with each route.
+func (l *interopLeft) recoverFrom(d interopDirs, how string, routes ...Route) {
 	listing := d.listing(l.t)
 	if listing == l.listing {
 		return // same files as at the previous crash point
@@ -253,14 +253,14 @@ func TestInteropJavaScriptStops(t *testing.T) {
 			l.js.must(t, "shift", interopArgs{"wall": 0}, nil)
 			stops := fx.stopInJavaScript(t, l.js)
 			for i, stop := range stops {
-				l.goOn(stop.d, "stopped before "+stop.what, HardLink, RenameNoReplace)
+				l.recoverFrom(stop.d, "stopped before "+stop.what, HardLink, RenameNoReplace)
 				if i > 0 && strings.HasPrefix(stops[i-1].what, "writeFile ") {
 					half := stop.d.clone(t)
 					file := filepath.Join(half.Queue, strings.TrimPrefix(stops[i-1].what, "writeFile "))
 					info, err := os.Stat(file)
 					mustDo(t, err)
 					mustDo(t, os.Truncate(file, info.Size()/2))
-					l.goOn(half, "stopped in the middle of "+stops[i-1].what, HardLink, RenameNoReplace)
+					l.recoverFrom(half, "stopped in the middle of "+stops[i-1].what, HardLink, RenameNoReplace)
 				}
 			}
 			l.end(len(stops) - 1)
@@ -336,9 +336,9 @@ func TestInteropJavaScriptDies(t *testing.T) {
 		if got, want := d.listing(t), stop.d.listing(t); got != want {
 			t.Errorf("killed before %s:\n%s\nstopped before it:\n%s", stop.what, got, want)
 		}
-		l.goOn(d, "killed before "+stop.what, HardLink, RenameNoReplace)
+		l.recoverFrom(d, "killed before "+stop.what, HardLink, RenameNoReplace)
 	}
-	l.goOn(stops[len(stops)-1].d, "undisturbed", HardLink, RenameNoReplace)
+	l.recoverFrom(stops[len(stops)-1].d, "undisturbed", HardLink, RenameNoReplace)
 	l.end(len(stops) - 1)
 }
 
@@ -347,7 +347,10 @@ func TestInteropGoDies(t *testing.T) {
 	t.Parallel()
 	peers := interopPeers(t)
 	for _, r := range []Route{HardLink, RenameNoReplace} {
-		for _, fx := range interopFixtures {
+		for i, fx := range interopFixtures {
+			if !exhaustive() && r != bothRoutes[i%2] {
+				continue
+			}
 			t.Run(r.String()+"/"+fx.name, func(t *testing.T) {
 				t.Parallel()
 				l := newInteropLeft(t, fx, peers)
@@ -358,14 +361,14 @@ func TestInteropGoDies(t *testing.T) {
 						if len(out) != 1 {
 							t.Errorf("it printed %q", out)
 						}
-						l.goOn(d, "undisturbed")
+						l.recoverFrom(d, "undisturbed")
 						l.end(at - 1)
 						break
 					}
 					if killedBy(err) != syscall.SIGKILL {
 						t.Fatalf("operation %d: %v", at, err)
 					}
-					l.goOn(d, fmt.Sprint("killed before operation ", at))
+					l.recoverFrom(d, fmt.Sprint("killed before operation ", at))
 				}
 			})
 		}

@@ -38,10 +38,10 @@ func TestOptionsRefused(t *testing.T) {
 		o        Options
 		wantText string
 	}{
-		{"route", Options{ClaimBy: 2}, "ClaimBy 2"},
-		{"negative route", Options{ClaimBy: -1}, "ClaimBy -1"},
+		{"route", Options{ClaimBy: 2}, "ClaimBy is 2"},
+		{"negative route", Options{ClaimBy: -1}, "ClaimBy is -1"},
 		{"mechanism", Options{Mechanism: "Auto"}, `"Auto"`},
-		{"size", Options{MaxEntryBytes: -1}, "MaxEntryBytes -1"},
+		{"size", Options{MaxEntryBytes: -1}, "MaxEntryBytes is -1"},
 		{"prefix with a slash", Options{TempPrefix: "a/b"}, "TempPrefix"},
 		{"prefix that is a path", Options{TempPrefix: "../x"}, "TempPrefix"},
 		{"prefix beyond ASCII", Options{TempPrefix: "\u00e9"}, "TempPrefix"},

@@ -92,11 +92,11 @@ lock %[2]s of "" by "", reclaim false, stale false
 lock %[2]s.reclaim of "" by "", reclaim true, stale false
 record .fs-safe-retirements/c.json of "c": 
 record .fs-safe-retirements/link.json of "link": its entry is not a plain file
-record .fs-safe-retirements/more.json of "more": it holds something else than one entry
-record .fs-safe-retirements/none.json of "none": it stands beside no claim
-record .fs-safe-retirements/plain.json of "plain": it is no directory
+record .fs-safe-retirements/more.json of "more": it must contain exactly one entry
+record .fs-safe-retirements/none.json of "none": it has no matching claim
+record .fs-safe-retirements/plain.json of "plain": it is not a directory
 record .fs-safe-retirements/s.json of "s": 
-record .fs-safe-retirements/x of "": its name is no entry's
+record .fs-safe-retirements/x of "": its name is not an entry name
 [gone.delivered]
 [a.1.x.tmp]
 [dir.json notes sym.json ä.json junk]
