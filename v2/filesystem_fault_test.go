@@ -52,7 +52,7 @@ var filesystemFaults = map[string][]filesystemFault{
 // return the kernel's errno, and its result must match the remounted store.
 func TestFilesystemFaults(t *testing.T) {
 	needThorough(t)
-	kinds := sampleOf([]mount.Kind{mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs})
+	kinds := []mount.Kind{mount.Ext4, mount.Writeback, mount.XFS, mount.Btrfs}
 	onFilesystems(t, kinds, func(t *testing.T, k mount.Kind) {
 		for _, fault := range filesystemFaults[k.Name] {
 			for _, f := range sampleOf(killCasesNamed("ack", "enqueue")) {
