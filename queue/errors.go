@@ -234,7 +234,7 @@ type UncertainError struct {
 	Deadline   time.Time       // from Extend
 	Failed     string          // from Fail
 	Cleared    uint64          // from Clear or DeleteQueue
-	Outcomes   []Outcome       // from Update
+	Applied    []Applied       // from Update
 	Refused    error           // the error that the call would have returned
 
 	Err error // the cause

@@ -100,10 +100,10 @@ type Settler interface {
 
 // An Updater commits several changes atomically.
 type Updater interface {
-	// Update applies the changes in order, across queues, and returns an outcome
+	// Update applies the changes in order, across queues, and returns a result
 	// for each. If one is refused, it applies none and returns an *UpdateError.
 	// A claim that finds nothing is not an error.
-	Update(ctx context.Context, changes ...Change) ([]Outcome, error)
+	Update(ctx context.Context, changes ...Change) ([]Applied, error)
 }
 
 // A Reaper recovers the messages of workers that have stopped.

@@ -28,7 +28,7 @@ type (
 		Options ClaimOptions
 	}
 	// LoadChange is Store.Load, except that a damaged payload is reported in
-	// Outcome.Claimed instead of as an error.
+	// Applied.Claimed instead of as an error.
 	LoadChange struct {
 		Queue, ID string
 		Options   LoadOptions
@@ -97,8 +97,8 @@ func (ReprocessChange) change()      {}
 func (PurgeChange) change()          {}
 func (CursorChange) change()         {}
 
-// An Outcome is the result of one Change. At most one field is set.
-type Outcome struct {
+// Applied is the result of one Change. At most one field is set.
+type Applied struct {
 	Enqueued Enqueued
 	Claimed  Claimed   // ClaimChange and LoadChange
 	Returned Returned  // RetryChange and ReapChange

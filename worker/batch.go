@@ -45,7 +45,7 @@ func fitting(ready []*job) []*job {
 }
 
 // batchCommitted handles the outcomes of a successful batch.
-func (w *worker) batchCommitted(b *batch, outcomes []queue.Outcome, began mark) {
+func (w *worker) batchCommitted(b *batch, outcomes []queue.Applied, began mark) {
 	w.settling.reset()
 	found := 0
 	for _, o := range outcomes[b.claims:] {

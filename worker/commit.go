@@ -10,7 +10,7 @@ import (
 
 // commit runs an Update in the background and calls apply from the loop. apply
 // gets queue.ErrUncertain only if the outcome could not be resolved.
-func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, apply func([]queue.Outcome, error)) {
+func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, apply func([]queue.Applied, error)) {
 	w.begin(func() func() {
 		outcomes, err := w.store.Update(ctx, changes...)
 		var u *queue.UncertainError
@@ -20,8 +20,8 @@ func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, 
 		original := err
 		if committed, open := w.resolve(u, err); open != nil {
 			outcomes, err = nil, open
-		} else if committed && len(u.Outcomes) == len(changes) {
-			outcomes, err = u.Outcomes, nil
+		} else if committed && len(u.Applied) == len(changes) {
+			outcomes, err = u.Applied, nil
 		} else if committed && u.Refused != nil {
 			outcomes, err = nil, u.Refused
 		}

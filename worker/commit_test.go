@@ -51,13 +51,13 @@ func TestUncertainCommit(t *testing.T) {
 				s.enqueue("a", "b")
 				u := &queue.UncertainError{Revision: 4, Err: errDisk}
 				once := false
-				s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
+				s.tap.after = func(call string, outs []queue.Applied, err error) ([]queue.Applied, error) {
 					if call != "ack a, claim mail 1" || once || !c.committed {
 						return outs, err
 					}
 					once = true
 					s.tap.takeCalls()
-					u.Outcomes = outs
+					u.Applied = outs
 					return nil, u
 				}
 				s.tap.before = func(call string) error {
@@ -66,7 +66,7 @@ func TestUncertainCommit(t *testing.T) {
 					}
 					once = true
 					s.tap.takeCalls()
-					u.Outcomes = make([]queue.Outcome, 2)
+					u.Applied = make([]queue.Applied, 2)
 					return u
 				}
 				var store queue.Store = s.tap
@@ -111,12 +111,12 @@ func TestUncertainSettlements(t *testing.T) {
 			withFixture(t, func(s *fixture) {
 				s.enqueue("a")
 				once := false
-				s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
+				s.tap.after = func(call string, outs []queue.Applied, err error) ([]queue.Applied, error) {
 					if strings.HasPrefix(call, "claim") || once {
 						return outs, err
 					}
 					once = true
-					return nil, &queue.UncertainError{Outcomes: outs, Err: errDisk}
+					return nil, &queue.UncertainError{Applied: outs, Err: errDisk}
 				}
 				w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return c.directive })
 				s.pass(time.Second)
@@ -133,7 +133,7 @@ func TestUncertainRefusal(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b")
 		once := false
-		s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
+		s.tap.after = func(call string, outs []queue.Applied, err error) ([]queue.Applied, error) {
 			if once || err == nil {
 				return outs, err
 			}

@@ -24,8 +24,8 @@ func (s *stubStore) WaitDue(ctx context.Context, _ ...string) error {
 	return ctx.Err()
 }
 
-func (s *stubStore) Update(_ context.Context, changes ...queue.Change) ([]queue.Outcome, error) {
-	outs := make([]queue.Outcome, len(changes))
+func (s *stubStore) Update(_ context.Context, changes ...queue.Change) ([]queue.Applied, error) {
+	outs := make([]queue.Applied, len(changes))
 	for i, c := range changes {
 		if c, ok := c.(queue.ClaimChange); ok {
 			ds := make([]queue.Delivery, min(c.Options.Max, s.left))

@@ -132,7 +132,7 @@ func TestDrainDuringAClaim(t *testing.T) {
 		s.enqueue("a", "b")
 		var w *runningWorker
 		known := make(chan struct{})
-		s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
+		s.tap.after = func(call string, outs []queue.Applied, err error) ([]queue.Applied, error) {
 			if call == "ack a, claim mail 1" {
 				<-known
 				w.cancel()
@@ -218,7 +218,7 @@ func TestDrainWithStoreThatHangs(t *testing.T) {
 // hangingStore blocks settlements until their context ends.
 type hangingStore struct{ *tap }
 
-func (w hangingStore) Update(ctx context.Context, changes ...queue.Change) ([]queue.Outcome, error) {
+func (w hangingStore) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
 	if _, ok := changes[0].(queue.AckChange); ok {
 		<-ctx.Done()
 		return nil, ctx.Err()

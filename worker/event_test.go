@@ -95,7 +95,7 @@ func TestLog(t *testing.T) {
 func TestDamagedMessageIsReported(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("bad", "good")
-		s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
+		s.tap.after = func(call string, outs []queue.Applied, err error) ([]queue.Applied, error) {
 			last := &outs[len(outs)-1].Claimed
 			if len(last.Deliveries) == 1 && last.Deliveries[0].Receipt.ID == "bad" {
 				*last = queue.Claimed{Damaged: []*queue.DamagedError{{Queue: "mail", ID: "bad", FailedName: "bad", Reason: "short"}}}

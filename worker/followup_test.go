@@ -287,15 +287,15 @@ func TestOnAckUncertain(t *testing.T) {
 			withFixture(t, func(s *fixture) {
 				s.enqueue("a")
 				once := false
-				uncertain := func(call string, outs []queue.Outcome) error {
+				uncertain := func(call string, outs []queue.Applied) error {
 					if !strings.HasPrefix(call, "ack") || once {
 						return nil
 					}
 					once = true
-					return &queue.UncertainError{Outcomes: outs, Err: errDisk}
+					return &queue.UncertainError{Applied: outs, Err: errDisk}
 				}
 				if happened {
-					s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
+					s.tap.after = func(call string, outs []queue.Applied, err error) ([]queue.Applied, error) {
 						if u := uncertain(call, outs); u != nil {
 							return nil, u
 						}

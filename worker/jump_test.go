@@ -64,7 +64,7 @@ func TestJumps(t *testing.T) {
 func TestJumpDuringAClaim(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
-		s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
+		s.tap.after = func(call string, outs []queue.Applied, err error) ([]queue.Applied, error) {
 			if call == "claim mail 1" {
 				s.jump(2 * time.Minute)
 			}

@@ -43,7 +43,7 @@ func (w *worker) renew() bool {
 	}
 	w.justRenewed = true
 	began := w.mark()
-	w.commit(w.settleCtx, "renew", changes, func(_ []queue.Outcome, err error) { w.renewed(kept, began, err) })
+	w.commit(w.settleCtx, "renew", changes, func(_ []queue.Applied, err error) { w.renewed(kept, began, err) })
 	return true
 }
 

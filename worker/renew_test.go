@@ -174,9 +174,9 @@ func TestRenewalResolvesUncertainSettlement(t *testing.T) {
 			}
 			return nil
 		}
-		s.tap.after = func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error) {
+		s.tap.after = func(call string, outs []queue.Applied, err error) ([]queue.Applied, error) {
 			if strings.HasPrefix(call, "ack") {
-				return nil, &queue.UncertainError{Outcomes: outs, Err: errDisk}
+				return nil, &queue.UncertainError{Applied: outs, Err: errDisk}
 			}
 			return outs, err
 		}

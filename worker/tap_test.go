@@ -19,7 +19,7 @@ type tap struct {
 	// before receives the text of each call. If it returns an error, the call fails.
 	before func(call string) error
 	// after may replace the result of an Update.
-	after func(call string, outs []queue.Outcome, err error) ([]queue.Outcome, error)
+	after func(call string, outs []queue.Applied, err error) ([]queue.Applied, error)
 }
 
 func (c *tap) note(call string) error {
@@ -49,7 +49,7 @@ func (c *tap) takeCalls() []string {
 	return takeCalls
 }
 
-func (c *tap) Update(ctx context.Context, changes ...queue.Change) ([]queue.Outcome, error) {
+func (c *tap) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
 	call := changesText(changes)
 	if err := c.note(call); err != nil {
 		return nil, err

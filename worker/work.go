@@ -42,7 +42,7 @@ func (w *worker) work() bool {
 		}
 	}
 	began := w.mark()
-	w.commit(ctx, op, b.changes, func(outcomes []queue.Outcome, err error) {
+	w.commit(ctx, op, b.changes, func(outcomes []queue.Applied, err error) {
 		if err != nil {
 			w.batchFailed(b, err)
 			return

@@ -85,7 +85,7 @@ func checkFailed(namespace, name string) error {
 }
 
 // apply runs the transition for a prepared change.
-func (tx *Tx) apply(change queue.Change) (out queue.Outcome, err error) {
+func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 	switch c := change.(type) {
 	case queue.EnqueueChange:
 		out.Enqueued, err = tx.enqueue(c.Queue, c.Message)
@@ -120,7 +120,7 @@ func (tx *Tx) apply(change queue.Change) (out queue.Outcome, err error) {
 }
 
 // Update implements queue.Store.
-func (s *Client) Update(ctx context.Context, changes ...queue.Change) (_ []queue.Outcome, err error) {
+func (s *Client) Update(ctx context.Context, changes ...queue.Change) (_ []queue.Applied, err error) {
 	if len(changes) > queue.MaxUpdate {
 		return nil, fmt.Errorf("an update has %d changes, the limit is %d: %w", len(changes), queue.MaxUpdate, queue.ErrTooLarge)
 	}
@@ -131,8 +131,8 @@ func (s *Client) Update(ctx context.Context, changes ...queue.Change) (_ []queue
 		}
 	}
 	op.Call = call("update", prepared)
-	return run(ctx, s, op, func(tx *Tx) ([]queue.Outcome, error) {
-		out := make([]queue.Outcome, len(prepared))
+	return run(ctx, s, op, func(tx *Tx) ([]queue.Applied, error) {
+		out := make([]queue.Applied, len(prepared))
 		for i, c := range prepared {
 			err := catchAbort(func() (err error) {
 				out[i], err = tx.apply(c)
@@ -143,21 +143,21 @@ func (s *Client) Update(ctx context.Context, changes ...queue.Change) (_ []queue
 			}
 		}
 		return out, nil
-	}, func(u *queue.UncertainError, out []queue.Outcome) { u.Outcomes = out })
+	}, func(u *queue.UncertainError, out []queue.Applied) { u.Applied = out })
 }
 
 // change runs a single change as an operation.
-func (s *Client) change(ctx context.Context, c queue.Change) (queue.Outcome, error) {
+func (s *Client) change(ctx context.Context, c queue.Change) (queue.Applied, error) {
 	op := &Op{}
 	c, err := s.prepare(op, c)
 	if err != nil {
-		return queue.Outcome{}, err
+		return queue.Applied{}, err
 	}
 	op.Call = call("apply", &c)
-	return run(ctx, s, op, func(tx *Tx) (queue.Outcome, error) { return tx.apply(c) }, addOutcome)
+	return run(ctx, s, op, func(tx *Tx) (queue.Applied, error) { return tx.apply(c) }, addApplied)
 }
 
-func addOutcome(u *queue.UncertainError, out queue.Outcome) {
+func addApplied(u *queue.UncertainError, out queue.Applied) {
 	u.Deliveries, u.Damaged, u.Deadline, u.Failed = out.Claimed.Deliveries, out.Claimed.Damaged, out.Deadline, out.Failed
 	if out.Enqueued.ID != "" {
 		u.Enqueued = []queue.Enqueued{out.Enqueued}

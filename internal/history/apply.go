@@ -93,9 +93,9 @@ func (m *Model) normalize(a Result) Result {
 		stamp(&x.EnqueuedAt)
 		stamp(&x.FailedAt)
 	}
-	a.Outcomes = slices.Clone(a.Outcomes)
-	for i := range a.Outcomes {
-		a.Outcomes[i] = m.normalize(a.Outcomes[i])
+	a.Applied = slices.Clone(a.Applied)
+	for i := range a.Applied {
+		a.Applied[i] = m.normalize(a.Applied[i])
 	}
 	return a
 }
@@ -174,8 +174,8 @@ func (m *Model) update(st Step, got *Result) Result {
 	var want Result
 	for i, c := range st.Changes {
 		var result Result
-		if i < len(got.Outcomes) {
-			result = got.Outcomes[i]
+		if i < len(got.Applied) {
+			result = got.Applied[i]
 		}
 		var out Result
 		if c.Op == Cursor {
@@ -188,7 +188,7 @@ func (m *Model) update(st Step, got *Result) Result {
 			out.At = []int{i}
 			return out
 		}
-		want.Outcomes = append(want.Outcomes, out)
+		want.Applied = append(want.Applied, out)
 	}
 	return want
 }

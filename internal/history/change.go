@@ -8,7 +8,7 @@ import (
 )
 
 // single calls the method for a step and returns the result as an Outcome.
-func single(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (out queue.Outcome, err error) {
+func single(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (out queue.Applied, err error) {
 	switch st.Op {
 	case Claim:
 		out.Claimed, err = s.Claim(ctx, st.Queue, claimOptions(st))
@@ -51,7 +51,7 @@ func update(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 		if err != nil {
 			return a, err
 		}
-		a.Outcomes = append(a.Outcomes, o)
+		a.Applied = append(a.Applied, o)
 	}
 	return a, nil
 }
@@ -86,7 +86,7 @@ func change(st Step) (queue.Change, error) {
 }
 
 // outcome converts the result of one change.
-func outcome(st Step, out queue.Outcome) (a Result, err error) {
+func outcome(st Step, out queue.Applied) (a Result, err error) {
 	if len(out.Claimed.Damaged) > 0 {
 		return a, out.Claimed.Damaged[0]
 	}

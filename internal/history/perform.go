@@ -65,7 +65,7 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 	case Fail:
 		a.Failed, err = s.Fail(ctx, r, queue.FailOptions{Cause: st.Cause, As: st.As})
 	case Claim, Ack, Release, Retry, Extend:
-		var out queue.Outcome
+		var out queue.Applied
 		if out, err = single(ctx, s, st, r); err == nil {
 			a, err = outcome(st, out)
 		}

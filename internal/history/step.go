@@ -112,7 +112,7 @@ type Result struct {
 	Gauges   map[string]queue.QueueStatus `json:"gauges,omitempty"` // status
 	Complete bool                         `json:"complete,omitempty"`
 
-	Outcomes []Result `json:"outcomes,omitempty"` // update
+	Applied []Result `json:"applied,omitempty"` // update
 }
 
 // Receipts returns the receipts of all deliveries, including those of an update.
@@ -121,7 +121,7 @@ func (a Result) Receipts() []string {
 	for _, d := range a.Deliveries {
 		out = append(out, d.Receipt)
 	}
-	for _, o := range a.Outcomes {
+	for _, o := range a.Applied {
 		out = append(out, o.Receipts()...)
 	}
 	return out

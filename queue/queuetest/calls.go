@@ -137,7 +137,7 @@ func (s *fixture) keepFailedIn(name, space string) {
 	s.spaces[space] = true
 }
 
-func (s *fixture) update(changes ...queue.Change) []queue.Outcome {
+func (s *fixture) update(changes ...queue.Change) []queue.Applied {
 	s.Helper()
 	out, err := s.Store.Update(s.ctx, changes...)
 	s.must(err)

@@ -144,7 +144,7 @@ func (r *runner) serve(batch []*request) (rest []*request) {
 // finish stores the result of a change.
 func finish(op *core.Op, result string, payloads []string) (refusal, err error) {
 	refusal, err = decodeResult(result, payloads, op.Call.Result)
-	if out, single := op.Call.Result.(*queue.Outcome); single && refusal == nil {
+	if out, single := op.Call.Result.(*queue.Applied); single && refusal == nil {
 		load, ok := (*op.Call.Args[0].(*queue.Change)).(queue.LoadChange)
 		if c := out.Claimed; ok && len(c.Deliveries)+len(c.Damaged) == 0 {
 			refusal = fmt.Errorf("%s/%s was removed before the reply arrived: %w", load.Queue, load.ID, queue.ErrNotFound)

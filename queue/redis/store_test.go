@@ -19,7 +19,7 @@ func put(name, id string) queue.EnqueueChange {
 	return queue.EnqueueChange{Queue: name, Message: queue.Message{ID: id, Payload: []byte(`"` + id + `"`)}}
 }
 
-func (f *fixture) update(changes ...queue.Change) []queue.Outcome {
+func (f *fixture) update(changes ...queue.Change) []queue.Applied {
 	f.t.Helper()
 	out, err := f.Update(f.t.Context(), changes...)
 	f.is(err, nil)

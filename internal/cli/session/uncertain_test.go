@@ -78,7 +78,7 @@ func (f *uncertainStore) SetFailedNamespace(context.Context, string, string) err
 	return f.err(queue.UncertainError{})
 }
 
-func (f *uncertainStore) Update(context.Context, ...queue.Change) ([]queue.Outcome, error) {
+func (f *uncertainStore) Update(context.Context, ...queue.Change) ([]queue.Applied, error) {
 	return nil, f.err(queue.UncertainError{})
 }
 
@@ -134,7 +134,7 @@ type refusingStore struct{ session.FileStore }
 
 func (f *refusingStore) Close() error { return nil }
 
-func (f *refusingStore) Update(context.Context, ...queue.Change) ([]queue.Outcome, error) {
+func (f *refusingStore) Update(context.Context, ...queue.Change) ([]queue.Applied, error) {
 	return nil, &queue.UpdateError{Err: queue.ErrFull}
 }
 

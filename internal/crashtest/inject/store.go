@@ -57,11 +57,11 @@ func (s store) Claim(ctx context.Context, name string, o queue.ClaimOptions) (qu
 	return out, err
 }
 
-func (s store) Update(ctx context.Context, changes ...queue.Change) ([]queue.Outcome, error) {
+func (s store) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
 	if s.fault != SplitUpdate {
 		return s.Store.Update(ctx, changes...)
 	}
-	var all []queue.Outcome
+	var all []queue.Applied
 	for i, c := range changes {
 		out, err := s.Store.Update(ctx, c)
 		if err != nil {

@@ -1,4 +1,4 @@
--- Each of these runs a queue.Change and returns its queue.Outcome, if it has one.
+-- Each of these runs a queue.Change and returns its queue.Applied, if it has one.
 function calls.EnqueueChange(c) return {Enqueued = tx.enqueue(c.Queue, c.Message)} end
 function calls.ClaimChange(c) return {Claimed = tx.claim(c.Queue, c.Options)} end
 function calls.LoadChange(c) return {Claimed = tx.load(c.Queue, c.ID, c.Options)} end

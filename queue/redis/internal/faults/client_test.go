@@ -92,18 +92,18 @@ func (r *recorder) ackLate(ctx context.Context, id string) {
 }
 
 // try returns the outcomes of an update, or nil if it was not committed.
-func (r *recorder) try(ctx context.Context, changes ...queue.Change) []queue.Outcome {
+func (r *recorder) try(ctx context.Context, changes ...queue.Change) []queue.Applied {
 	outcomes, err := r.Update(ctx, changes...)
 	for u, _ := errors.AsType[*queue.UncertainError](err); u != nil && err != nil && ctx.Err() == nil; {
 		var committed bool
 		if committed, err = r.Resolve(ctx, u); committed && u.Refused == nil {
-			return u.Outcomes
+			return u.Applied
 		}
 	}
 	return outcomes
 }
 
-func (r *recorder) Update(ctx context.Context, changes ...queue.Change) ([]queue.Outcome, error) {
+func (r *recorder) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
 	outcomes, err := r.Store.Update(ctx, changes...)
 	r.record(changes, outcomes, err)
 	return outcomes, err
@@ -112,7 +112,7 @@ func (r *recorder) Update(ctx context.Context, changes ...queue.Change) ([]queue
 func (r *recorder) Resolve(ctx context.Context, u *queue.UncertainError) (bool, error) {
 	committed, err := r.Store.Resolve(ctx, u)
 	if changes, ok := r.uncertain.Load(u); ok && committed {
-		r.record(changes.([]queue.Change), u.Outcomes, u.Refused)
+		r.record(changes.([]queue.Change), u.Applied, u.Refused)
 	} else if ok && err == nil {
 		r.record(changes.([]queue.Change), nil, queue.ErrUnavailable)
 	} else if err != nil {
@@ -121,7 +121,7 @@ func (r *recorder) Resolve(ctx context.Context, u *queue.UncertainError) (bool, 
 	return committed, err
 }
 
-func (r *recorder) record(changes []queue.Change, outcomes []queue.Outcome, err error) {
+func (r *recorder) record(changes []queue.Change, outcomes []queue.Applied, err error) {
 	enqueueKind, ackKind := rejected, ""
 	switch u, _ := errors.AsType[*queue.UncertainError](err); {
 	case err == nil:
