@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -20,6 +21,13 @@ const (
 	MaxErrorBytes  = 1024 // a longer last error is truncated
 	MaxCursorBytes = 1024 // a longer cursor is refused
 
+	MaxInlineBytes   = 16 << 10 // a result, or the payload of a Periodic
+	MaxProgressBytes = 1024
+	MaxHeaders       = 32
+	MaxHeaderBytes   = 4096 // all names and values of a message
+	MaxPriority      = 1000
+
+	DefaultUniqueFor   = 24 * time.Hour
 	DefaultMaxFailures = 20
 	DefaultMaxExpiries = 10
 	DefaultReapLimit   = 100
@@ -50,7 +58,50 @@ func (m Message) Check() error {
 	if m.Delay != 0 && !m.NotBefore.IsZero() {
 		return fmt.Errorf("set either Delay or NotBefore, not both: %w", ErrInvalid)
 	}
-	return checkDelay(m.Delay)
+	if m.UniqueFor != 0 && m.Unique == "" {
+		return &FieldError{"UniqueFor", "requires Unique", ErrInvalid}
+	}
+	if CheckText("kind", m.Kind) != nil {
+		return &FieldError{"Kind", "must be " + validText, ErrInvalidName}
+	}
+	return cmp.Or(
+		checkDelay(m.Delay), checkHeaders(m.Headers), checkRange("Priority", m.Priority, MaxPriority),
+		checkRange("Retention", m.Retention, MaxLease), checkRange("UniqueFor", m.UniqueFor, MaxLease),
+	)
+}
+
+const validText = "at most 128 bytes of UTF-8 without control characters"
+
+func checkHeaders(headers map[string]string) error {
+	size := 0
+	for name, value := range headers {
+		if name == "" || CheckText("name", name) != nil || !utf8.ValidString(value) {
+			return &FieldError{"Headers", "must have UTF-8 values, and non-empty names of " + validText, ErrInvalid}
+		}
+		size += len(name) + len(value)
+	}
+	if len(headers) > MaxHeaders || size > MaxHeaderBytes {
+		reason := fmt.Sprintf("has %d entries of %d bytes, the limits are %d and %d", len(headers), size, MaxHeaders, MaxHeaderBytes)
+		return &FieldError{"Headers", reason, ErrTooLarge}
+	}
+	return nil
+}
+
+// CheckResult returns a *FieldError unless result is empty or one JSON value of
+// at most [MaxInlineBytes].
+func CheckResult(result []byte) error { return checkValue("Result", result, MaxInlineBytes) }
+
+// CheckProgress is like [CheckResult], with the limit [MaxProgressBytes].
+func CheckProgress(progress []byte) error { return checkValue("Progress", progress, MaxProgressBytes) }
+
+func checkValue(field string, value []byte, limit int) error {
+	switch {
+	case len(value) > limit:
+		return &FieldError{field, fmt.Sprintf("has %d bytes, the limit is %d", len(value), limit), ErrTooLarge}
+	case len(value) > 0 && CheckPayload(value, limit, DefaultMaxPayloadDepth) != nil:
+		return &FieldError{field, "must be one JSON value in UTF-8", ErrInvalidPayload}
+	}
+	return nil
 }
 
 // Checked fills in the defaults. An invalid option returns ErrInvalid.

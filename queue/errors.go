@@ -63,8 +63,8 @@ var (
 	ErrTooLarge = kind("too large", ErrInvalid)
 
 	// ErrDuplicate is returned when an enqueued ID is already pending or
-	// processing and IfExists is Refuse.
-	ErrDuplicate = errors.New("the ID is live already")
+	// processing and IfExists is Refuse, or when a unique key is held.
+	ErrDuplicate = errors.New("duplicate message")
 
 	// ErrFull is returned when the store has no space for new work. Messages
 	// can still be settled.
@@ -79,6 +79,10 @@ var (
 	// ErrLeased is returned by Load when the message, or another one of its key, is
 	// leased and that lease cannot be taken over.
 	ErrLeased = errors.New("the message is leased")
+
+	// ErrWaiting is returned by Load for a parent with live children, and by
+	// Reprocess for one with a failed required child; see [Flow].
+	ErrWaiting = errors.New("the message waits for its children")
 
 	// ErrDamaged is returned by Load, and reported in [Claimed], when a payload
 	// is missing, truncated or altered. The message is now failed.
@@ -149,6 +153,16 @@ var (
 	// ErrClosed is returned when the store was closed.
 	ErrClosed = errors.New("the store is closed")
 )
+
+// A FieldError names the field of an argument that is invalid.
+type FieldError struct {
+	Field  string // as in the Go type, such as "Priority"
+	Reason string // continues a sentence that starts with Field
+	Err    error  // ErrInvalid, or a sentinel that wraps it
+}
+
+func (e *FieldError) Error() string { return e.Field + " " + e.Reason + ": " + e.Err.Error() }
+func (e *FieldError) Unwrap() error { return e.Err }
 
 // A LostError explains why a receipt is no longer valid. It wraps [ErrStale] or
 // [ErrGone].
@@ -227,7 +241,7 @@ type UncertainError struct {
 	Revision uint64 // the revision that the commit would have
 	Commit   string // opaque token that identifies the commit to its store
 
-	Enqueued   []Enqueued      // from Enqueue or EnqueueBatch
+	Enqueued   []Enqueued      // from Enqueue, EnqueueBatch or EnqueueFlow
 	Deliveries []Delivery      // from Claim or Load
 	Damaged    []*DamagedError // from Claim or Load
 	Returned   []Returned      // from Retry or Reap

@@ -87,7 +87,7 @@ func TestBatchError(t *testing.T) {
 		{Index: 7, Err: fmt.Errorf("payload of 9 bytes: at most 8: %w", ErrTooLarge)},
 	}}
 	is(t, err, "ErrDuplicate", "ErrTooLarge", "ErrInvalid")
-	const want = "batch refused, nothing was enqueued: 2 refused, the first at index 3: inbox/a is pending: the ID is live already"
+	const want = "batch refused, nothing was enqueued: 2 refused, the first at index 3: inbox/a is pending: duplicate message"
 	if err.Error() != want {
 		t.Errorf("text %q; want %q", err, want)
 	}

@@ -8,7 +8,7 @@ type State string
 const (
 	Ready      State = "ready"      // pending and due: the next claim may take it
 	Scheduled  State = "scheduled"  // pending until NotBefore
-	Blocked    State = "blocked"    // pending behind an older generation, or its key
+	Blocked    State = "blocked"    // pending behind an older generation, its key or its children
 	Processing State = "processing" // leased until it is settled or reaped
 	Failed     State = "failed"     // kept until it is reprocessed or purged
 )
@@ -28,12 +28,22 @@ type Entry struct {
 	PayloadBytes          int64
 	Location              string // where the engine keeps the payload, for debugging; may be empty
 
+	Kind     string
+	Headers  map[string]string
+	Priority int
+
+	// Set in a [Flow].
+	Parent                 Ref
+	Children, LiveChildren int
+
 	// Set while processing.
-	Receipt  Receipt
-	Deadline time.Time // zero: none
-	Overdue  bool
-	Label    string
-	Fence    uint64
+	Progress   []byte
+	Cancelling bool // Cancel was called
+	Receipt    Receipt
+	Deadline   time.Time // zero: none
+	Overdue    bool
+	Label      string
+	Fence      uint64
 
 	// Set on a returned message: reaped, retried, released or reprocessed.
 	Returned string

@@ -27,8 +27,33 @@ type Message struct {
 	// clock. At most [MaxLease]; it cannot be combined with NotBefore. Zero: at once.
 	Delay time.Duration
 
-	// IfExists applies if the ID is already pending or processing. Zero: Refuse.
+	// IfExists applies if the ID is already pending or processing, or the unique
+	// key is held. Zero: Refuse.
 	IfExists IfExists
+
+	// Unique is any text that identifies the work within its queue. The message
+	// holds it while it is live and for UniqueFor after its ack. Failing,
+	// cancelling, clearing or replacing the message frees it at once. Another
+	// enqueue with a held key returns ErrDuplicate or, with Keep, the holder;
+	// Replace succeeds only if it replaces the holder. Empty: none.
+	Unique    string
+	UniqueFor time.Duration // Zero: [DefaultUniqueFor]
+
+	// Priority is from 0 to [MaxPriority]. Ready messages with a higher one are
+	// claimed first, also by a fair claim, and equal ones in enqueue order. It
+	// never changes the order within a key.
+	Priority int
+
+	// Retention is how long the [Outcome] is kept after the message has ended.
+	// Zero: as in the queue's [Settings].
+	Retention time.Duration
+
+	// Kind selects a handler; see [CheckText] for valid values. Empty: none.
+	Kind string
+
+	// Headers are UTF-8 text for middleware, such as a trace context: at most
+	// [MaxHeaders] with [MaxHeaderBytes] in total. Names follow [CheckText].
+	Headers map[string]string
 }
 
 // IfExists selects how an enqueue handles an ID that is already live.
@@ -123,6 +148,10 @@ type Delivery struct {
 	Fence    uint64    // increases with every claim in the store
 	Deadline time.Time // when the lease ends; zero: no deadline
 
+	Kind     string
+	Headers  map[string]string
+	Children int // in its [Flow]
+
 	EnqueuedAt time.Time // to the millisecond
 	LastError  string    // cause of the latest failure; empty: none
 
@@ -161,6 +190,7 @@ type RetryOptions struct {
 type Returned struct {
 	Queue, ID  string
 	FailedName string    // set if the message reached the limit and failed
+	Cancelled  bool      // it was cancelled while processing, and has now ended
 	NotBefore  time.Time // when it is due again; zero: at once
 	Attempt    uint64    // of the claim that ended
 

@@ -34,7 +34,8 @@ type QueueStatus struct {
 
 	Ready     uint64 // pending and due
 	Scheduled uint64 // pending until a later time
-	Blocked   uint64 // pending behind an older generation of its ID, or behind its key
+	Blocked   uint64 // pending behind an older generation of its ID, its key or its children
+	Waiting   uint64 // blocked parents with live children
 
 	Overdue uint64 // processing past its deadline
 	Failed  uint64 // failed messages that came from this queue
@@ -48,6 +49,8 @@ type QueueStatus struct {
 	// default.
 	FailedNamespace string
 
+	Settings Settings
+	Periodic uint64 // number of periodic messages
 	Counters Counters
 }
 
@@ -60,8 +63,8 @@ func (q QueueStatus) Complete() bool { return q.Pending == 0 && q.Processing == 
 // Counters are totals over the life of a queue, committed together with the
 // changes that they count. They always satisfy:
 //
-//	Enqueued + Reprocessed - Superseded - Completed - Failed - Cleared = Pending + Processing
-//	Failed - Reprocessed - Purged                                      = failed messages
+//	Enqueued + Reprocessed - Superseded - Completed - Failed - Cleared - Cancelled = Pending + Processing
+//	Failed - Reprocessed - Purged = failed messages
 type Counters struct {
 	Enqueued    uint64 `json:"enqueued"`
 	Superseded  uint64 `json:"superseded"` // pending generations that a Replace removed
@@ -73,6 +76,7 @@ type Counters struct {
 	Failed      uint64 `json:"failed"` // for any reason, including damage
 	Reprocessed uint64 `json:"reprocessed"`
 	Cleared     uint64 `json:"cleared"`
+	Cancelled   uint64 `json:"cancelled"`
 	Purged      uint64 `json:"purged"`
 	Damaged     uint64 `json:"damaged"` // failed because of a damaged payload
 }
@@ -86,5 +90,5 @@ type StatusOptions struct {
 type WaitOptions struct {
 	Queues          []string // none: every queue. An unknown queue is empty
 	Message         string   // wait only for this ID; requires exactly one queue
-	IgnoreScheduled bool     // ignore scheduled messages and those that they block
+	IgnoreScheduled bool     // ignore scheduled messages and those that they block, except parents
 }

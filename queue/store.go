@@ -23,6 +23,7 @@ type Store interface {
 	Client
 	Inspector
 	Admin
+	Scheduler
 
 	// Close waits for commits in progress. All other calls return ErrClosed.
 	// It does not release leases.
@@ -38,6 +39,7 @@ type Client interface {
 	Updater
 	Reaper
 	Notifier
+	Tracker
 }
 
 // A Producer adds messages. A queue is created on first use.
@@ -48,11 +50,16 @@ type Producer interface {
 	// EnqueueBatch adds the messages in order and in one commit. If any is
 	// refused, it adds none and returns a *BatchError.
 	EnqueueBatch(ctx context.Context, queue string, ms []Message) ([]Enqueued, error)
+
+	// EnqueueFlow adds a whole tree in one commit, or nothing. The result lists
+	// each parent before its children, depth first. Errors: as for Enqueue.
+	EnqueueFlow(ctx context.Context, f Flow) ([]Enqueued, error)
 }
 
 // A Claimer leases messages.
 type Claimer interface {
-	// Claim leases the oldest ready messages, or returns an empty result. See
+	// Claim leases ready messages by priority and then by age, as far as the
+	// queue's [Settings] allow, or returns an empty result. See
 	// "Large backlogs" in the package documentation for an exception to the order.
 	Claim(ctx context.Context, queue string, o ClaimOptions) (Claimed, error)
 
@@ -62,7 +69,7 @@ type Claimer interface {
 	// lease expiry.
 	//
 	// Errors: ErrNotFound; ErrLeased, also if another message of the key is
-	// leased; *DamagedError, after failing the message.
+	// leased; ErrWaiting; *DamagedError, after failing the message.
 	Load(ctx context.Context, queue, id string, o LoadOptions) (Delivery, error)
 }
 
@@ -71,6 +78,10 @@ type Claimer interface {
 type Settler interface {
 	// Ack removes a message as done.
 	Ack(ctx context.Context, r Receipt) error
+
+	// AckWithResult also stores a JSON value of at most [MaxInlineBytes] in the
+	// same commit, for the message's [Outcome] and its parent. result may be nil.
+	AckWithResult(ctx context.Context, r Receipt, result []byte) error
 
 	// Release returns a message to its queue without counting a failure.
 	Release(ctx context.Context, r Receipt, o ReleaseOptions) error
@@ -85,12 +96,14 @@ type Settler interface {
 	//
 	// A reaped message that has not been claimed again goes back to processing,
 	// and the expiry is not counted. It keeps its holder unless that was found
-	// dead. If another message of its key is leased, Extend returns ErrStale.
+	// dead. If another message of its key is leased, or the queue is at its
+	// concurrency limit, Extend returns ErrStale.
 	Extend(ctx context.Context, r Receipt, lease time.Duration) (time.Time, error)
 
 	// Fail marks a message as failed and returns its failed name. Names are
 	// unique across the queues of a failed namespace. If the name is taken, Fail
-	// returns ErrFailedExists; choose another with FailOptions.As.
+	// returns ErrFailedExists; choose another with FailOptions.As. The name is
+	// empty if the message was cancelled.
 	Fail(ctx context.Context, r Receipt, o FailOptions) (string, error)
 
 	// ReplacePayload changes the payload of a claimed message. The receipt stays
@@ -112,6 +125,10 @@ type Reaper interface {
 	// queue name and then by age. Each message returns to its queue or, at
 	// MaxExpiries, fails under a free name.
 	//
+	// In further commits of bounded size, and for all queues, it fires due
+	// periodic messages, deletes expired outcomes and unique keys, and finishes
+	// interrupted work on flows.
+	//
 	// With ReapOptions.Receipt it ends that lease whatever its deadline. Errors:
 	// ErrGone; ErrStale, also if the lease was already reaped.
 	Reap(ctx context.Context, o ReapOptions) ([]Returned, error)
@@ -123,6 +140,41 @@ type Notifier interface {
 	// from any queue if none is named. It sees commits of other processes too.
 	// The next claim may still find nothing.
 	WaitDue(ctx context.Context, queues ...string) error
+
+	// WaitCancelled blocks until some of 1 to 10,000 claims are cancelled or no
+	// longer valid, and returns their receipts. An [ExtendChange] shows which.
+	WaitCancelled(ctx context.Context, receipts ...Receipt) ([]Receipt, error)
+}
+
+// A Tracker reports what has become of messages. A [Ref] without a generation
+// selects the newest live one of its ID, or else the one that ended last.
+type Tracker interface {
+	// Outcome returns the present state of a generation. One that the store does
+	// not know has the state Unknown; that is not an error.
+	Outcome(ctx context.Context, ref Ref) (Outcome, error)
+
+	// WaitOutcome blocks while the generation is live. Unless the store is
+	// read-only or full, it raises that message's retention to [WaitRetention].
+	// Enqueue with a retention, or the message may end unknown before this call.
+	WaitOutcome(ctx context.Context, ref Ref) (Outcome, error)
+
+	// Children returns the outcomes of a live or failed parent's children in the
+	// order of [Flow.Children], whatever their retention. Errors: ErrNotFound.
+	Children(ctx context.Context, parent Ref) ([]Outcome, error)
+}
+
+// A Scheduler manages periodic messages.
+type Scheduler interface {
+	// SetPeriodic adds or replaces a periodic message and returns the time of its
+	// next tick. That time is kept unless Cron, Zone or Every has changed, so a
+	// program may call it at every start. Errors: *FieldError, ErrInvalid.
+	SetPeriodic(ctx context.Context, p Periodic) (next time.Time, err error)
+
+	// DeletePeriodic stops further ticks, or returns ErrNotFound.
+	DeletePeriodic(ctx context.Context, queue, name string) error
+
+	// ListPeriodic returns the periodic messages of a queue, sorted by name.
+	ListPeriodic(ctx context.Context, queue string) ([]Periodic, error)
 }
 
 // An Inspector reads a store without changing it.
@@ -157,9 +209,28 @@ type Inspector interface {
 
 // An Admin manages queues and failed messages.
 type Admin interface {
+	// Cancel ends a live generation, or all of an ID if ref names none.
+	//
+	// A message in processing is durably marked instead, and running is true. It
+	// keeps its key until its lease ends. An ack still completes it, because the
+	// work is done; a release, retry, fail or reap ends it as cancelled.
+	//
+	// Errors: ErrNotFound, also if the message has just completed.
+	Cancel(ctx context.Context, ref Ref) (running bool, err error)
+
+	// RunNow makes a live generation due now, or all of an ID if ref names none.
+	// It still waits for earlier messages of its key, its children and the
+	// queue's limits. One that is already due is unchanged. Errors: ErrNotFound.
+	RunNow(ctx context.Context, ref Ref) error
+
+	// Configure replaces all the settings of a queue. Status reports them.
+	// Errors: *FieldError.
+	Configure(ctx context.Context, queue string, s Settings) error
+
 	// Reprocess returns a failed message to its old position, ahead of any newer
 	// generation of its ID. It resets the failure and expiry counts and keeps
-	// the last error. Errors: ErrNotFailed, ErrInFlight, ErrFull.
+	// the last error. Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrFull;
+	// ErrDuplicate if another message holds its unique key.
 	Reprocess(ctx context.Context, failedName string, o ReprocessOptions) error
 
 	// Purge removes a failed message, or returns ErrNotFailed.
@@ -169,7 +240,8 @@ type Admin interface {
 	// and returns their number. It is atomic for a queue of any size.
 	Clear(ctx context.Context, queue string, o ClearOptions) (uint64, error)
 
-	// DeleteQueue atomically removes a queue with its settings, its counters and
+	// DeleteQueue atomically removes a queue with its settings, counters,
+	// outcomes, unique keys, periodic messages and
 	// all its messages, including leased and failed ones, and returns the number
 	// of messages. An unknown queue is not an error.
 	DeleteQueue(ctx context.Context, queue string) (uint64, error)

@@ -38,6 +38,12 @@ type EnqueueOptions struct {
 	NotBefore time.Time
 	Delay     time.Duration
 	IfExists  IfExists
+	Unique    string
+	UniqueFor time.Duration
+	Priority  int
+	Retention time.Duration
+	Kind      string
+	Headers   map[string]string
 }
 
 // Enqueue adds one value; see [Producer]. It returns ErrInvalidPayload if the
@@ -72,7 +78,10 @@ func (q Queue[T]) Message(value T, o EnqueueOptions) (Message, error) {
 	if err != nil {
 		return Message{}, fmt.Errorf("%w: %w", ErrInvalidPayload, err)
 	}
-	return Message{ID: o.ID, Payload: payload, Key: o.Key, NotBefore: o.NotBefore, Delay: o.Delay, IfExists: o.IfExists}, nil
+	return Message{
+		ID: o.ID, Payload: payload, Key: o.Key, NotBefore: o.NotBefore, Delay: o.Delay, IfExists: o.IfExists,
+		Unique: o.Unique, UniqueFor: o.UniqueFor, Priority: o.Priority, Retention: o.Retention, Kind: o.Kind, Headers: o.Headers,
+	}, nil
 }
 
 func encode(value any) ([]byte, error) {

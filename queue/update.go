@@ -33,8 +33,18 @@ type (
 		Queue, ID string
 		Options   LoadOptions
 	}
-	// AckChange is Store.Ack.
-	AckChange struct{ Receipt Receipt }
+	// FlowChange is Store.EnqueueFlow.
+	FlowChange struct{ Flow Flow }
+	// CancelChange is Store.Cancel, except that a parent's descendants are
+	// cancelled by the next Reap.
+	CancelChange struct{ Ref Ref }
+	// RunNowChange is Store.RunNow.
+	RunNowChange struct{ Ref Ref }
+	// AckChange is Store.AckWithResult.
+	AckChange struct {
+		Receipt Receipt
+		Result  []byte
+	}
 	// ReleaseChange is Store.Release.
 	ReleaseChange struct {
 		Receipt Receipt
@@ -49,6 +59,10 @@ type (
 	ExtendChange struct {
 		Receipt Receipt
 		Lease   time.Duration
+
+		// Progress is a JSON value of at most [MaxProgressBytes] that reads show
+		// until this attempt ends. Empty: keep the previous one.
+		Progress []byte
 	}
 	// FailChange is Store.Fail.
 	FailChange struct {
@@ -84,6 +98,9 @@ type (
 )
 
 func (EnqueueChange) change()        {}
+func (FlowChange) change()           {}
+func (CancelChange) change()         {}
+func (RunNowChange) change()         {}
 func (ClaimChange) change()          {}
 func (LoadChange) change()           {}
 func (AckChange) change()            {}
@@ -97,13 +114,18 @@ func (ReprocessChange) change()      {}
 func (PurgeChange) change()          {}
 func (CursorChange) change()         {}
 
-// Applied is the result of one Change. At most one field is set.
+// Applied is the result of one Change.
 type Applied struct {
 	Enqueued Enqueued
-	Claimed  Claimed   // ClaimChange and LoadChange
-	Returned Returned  // RetryChange and ReapChange
-	Deadline time.Time // ExtendChange; zero: no deadline
-	Failed   string    // FailChange: the failed name
+	Claimed  Claimed    // ClaimChange and LoadChange
+	Returned Returned   // RetryChange and ReapChange
+	Deadline time.Time  // ExtendChange; zero: no deadline
+	Failed   string     // FailChange: the failed name
+	Flow     []Enqueued // FlowChange
+
+	// Cancelling reports, for a CancelChange or ExtendChange, that the message is
+	// cancelled but still processing.
+	Cancelling bool
 }
 
 // An UpdateError identifies the change that made an Update fail. No change was

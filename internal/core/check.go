@@ -1,7 +1,6 @@
 package core
 
 import (
-	"cmp"
 	"hash/maphash"
 	"strings"
 
@@ -35,6 +34,12 @@ func (tx *Tx) Check() error {
 	// stored one. This needs one pass and no memory per message.
 	seed, balance, counts, fence := maphash.MakeSeed(), map[string]uint64{}, map[string]*Counts{}, tx.Fence()
 	hash := func(key, id string) uint64 { return maphash.Comparable(seed, indexEntry{key, id}) }
+	countsOf := func(name string) *Counts {
+		if counts[name] == nil {
+			counts[name] = &Counts{}
+		}
+		return counts[name]
+	}
 	lastKey := ""
 	for key, record := range tx.scan("", "\xff") {
 		name, rest := splitKey(key)
@@ -49,12 +54,23 @@ func (tx *Tx) Check() error {
 			for _, key := range indexKeys(nil, name, r) {
 				balance[name] += hash(key, rest)
 			}
-			if m := r.front(); m.Key == "" && m.State == queue.Blocked || r.Pending != nil && r.Pending != m && r.Pending.State != queue.Blocked {
+			if m := r.front(); m.Key == "" && m.State == queue.Blocked && !m.waiting() || r.Pending != nil && r.Pending != m && r.Pending.State != queue.Blocked {
 				return inconsistent("%s/%s has the wrong state", name, rest)
 			}
 		case Failed:
 			balance[r.Queue] += hash(originKey(r.Queue, name, rest), r.ID)
+		case Note:
+			if r.Expires != 0 {
+				balance[name] += hash(timeKey(expiryIndex, r.Expires, name, rest), rest)
+			}
+			abortIf(tx.queue(name).checkNote(rest, r))
+		case Periodic:
+			balance[name] += hash(timeKey(tickIndex, r.Next, name, rest), rest)
+			countsOf(name).Periodic++
 		case string:
+			if strings.HasPrefix(key, expiryIndex) || strings.HasPrefix(key, tickIndex) {
+				name = queueOf(indexEntry{key: key})
+			}
 			if !strings.HasPrefix(key, importTable) {
 				balance[name] -= hash(key, r)
 			}
@@ -68,10 +84,8 @@ func (tx *Tx) Check() error {
 			if m.Seq >= tx.queue(m.Queue).Next || m.Lease != nil && m.Lease.Fence > fence {
 				return inconsistent("%s/%s has a sequence number or fence that was never issued", m.Queue, m.ID)
 			}
-			if counts[m.Queue] == nil {
-				counts[m.Queue] = &Counts{}
-			}
-			*counts[m.Queue].of(m.State)++
+			abortIf(tx.queue(m.Queue).checkMeta(m))
+			countsOf(m.Queue).add(m.Message, 1)
 		}
 	}
 	for name, difference := range balance {
@@ -80,11 +94,46 @@ func (tx *Tx) Check() error {
 		}
 	}
 	for name, q := range tx.queues {
-		n, c := *cmp.Or(counts[name], &Counts{}), q.Counters
+		n, c := *countsOf(name), q.Counters
 		if q.Counts != n || uint64(n.Failed) != c.Failed-c.Reprocessed-c.Purged ||
-			uint64(n.pending()+n.Processing) != c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared {
+			uint64(n.pending()+n.Processing) != c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared-c.Cancelled {
 			return inconsistent("queue %s holds %+v, but its counts are %+v and its counters %+v", name, n, q.Counts, c)
 		}
+	}
+	return nil
+}
+
+// checkNote checks that a note that never expires refers to a stored message.
+func (q *queueTx) checkNote(name string, n Note) error {
+	switch {
+	case n.Expires != 0 || strings.HasPrefix(name, childNote):
+	case !strings.HasPrefix(name, uniqueNote):
+		q.tx.failedOf(n)
+	case q.slot(n.ID).selected(n.Generation) == nil:
+		return inconsistent("%s/%s holds a unique key but is not live", q.name, n.ID)
+	}
+	return nil
+}
+
+// checkMeta checks a message against its unique key and its children.
+func (q *queueTx) checkMeta(m Ref) error {
+	x := m.meta()
+	if owner, _ := q.uniqueOwner(x.Unique); x.Unique != "" && m.State != queue.Failed && owner.Generation != m.Generation {
+		return inconsistent("%s/%s does not hold its unique key", q.name, m.ID)
+	}
+	if q.hides(m.State) {
+		return nil // its children no longer update it
+	}
+	live := 0
+	for i := range x.Children {
+		if n := q.storedNote(childName(m.Generation, i)); n.State == "" {
+			if live++; n.ID == "" || q.tx.queue(n.Queue).slot(n.ID).selected(n.Generation) == nil {
+				return inconsistent("%s/%s waits for child %d, which is not live", q.name, m.ID, i)
+			}
+		}
+	}
+	if live != x.LiveChildren {
+		return inconsistent("%s/%s counts %d live children, but has %d", q.name, m.ID, x.LiveChildren, live)
 	}
 	return nil
 }

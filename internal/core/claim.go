@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"maps"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -15,7 +16,9 @@ const MaxDamaged = 1000
 // reports that it stopped at a work limit, so another transaction may find more.
 func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more bool) {
 	q := tx.writable(name)
-	if q.Paused {
+	q.awaitTick()
+	allowed, _ := q.allowance()
+	if o.Max = min(o.Max, allowed); q.Paused || o.Max == 0 {
 		return out, false
 	}
 	mark, before := tx.writes, q.Queue
@@ -37,11 +40,15 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 		}
 		id := candidates[0].id
 		s, m := q.resolve(candidates[0])
+		if q.finishIfCancelled(id, s) { // a copy has dropped its lease
+			return out, true
+		}
+		prioritized := m.meta().Priority > 0
 		if more && m.dueAfter(horizon) {
-			if !o.Fair {
+			if !o.Fair && !prioritized {
 				break
 			}
-			// A fair claim keeps only the order within a key.
+			// Fairness and priority keep only the order within a key.
 			promoted, ok := q.promoteBefore(m)
 			if !ok {
 				break
@@ -61,7 +68,7 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 			candidates, batch = nil, 1 // failing it may have unblocked an older message
 			continue
 		}
-		if o.Fair {
+		if o.Fair && !prioritized {
 			q.Turn = m.Key
 		}
 		candidates, size = candidates[1:], size+m.Payload.Size
@@ -80,6 +87,9 @@ func (tx *Tx) claim(name string, o queue.ClaimOptions) (out queue.Claimed, more 
 // candidates returns up to limit ready messages in claim order. A fair claim
 // serves the keys in byte order, then one message without a key, and repeats.
 func (q *queueTx) candidates(fair bool, limit int) []indexEntry {
+	if list := q.prioritized(limit); list != nil {
+		return list
+	}
 	if !fair {
 		return q.tx.oldest(q.inStates(queue.Ready), 0, limit)
 	}
@@ -94,14 +104,26 @@ func (q *queueTx) candidates(fair bool, limit int) []indexEntry {
 	return append(q.tx.oldest([]string{prefix(readyIndex, q.name)}, 0, limit), nextRound...)
 }
 
+// prioritized returns the first ready messages that have a priority. They are in
+// the other indexes too, so a claim takes them all before it reads those.
+func (q *queueTx) prioritized(limit int) []indexEntry {
+	if !q.Extended || q.Counts.Ready == 0 {
+		return nil
+	}
+	p := prefix(priorityIndex, q.name)
+	return q.tx.entries(p, end(p), limit)
+}
+
 // load claims one message whatever its schedule and position. It takes over a
 // lease that has ended, or that has neither a deadline nor a holder.
 func (tx *Tx) load(name, id string, o queue.LoadOptions) (out queue.Claimed, err error) {
 	q := tx.writable(name)
 	s := q.slot(id)
 	switch m := s.front(); {
-	case m == nil:
+	case m == nil || m.meta().Cancelled:
 		return out, notFound(name, id)
+	case m.waiting():
+		return out, childrenLive(name, id, m.Meta.LiveChildren)
 	case m.leased():
 		cause, err := tx.leaseEnded(m.Lease)
 		if err != nil {
@@ -137,12 +159,14 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 	m.Attempts = increment(m.Attempts, "the attempt number")
 	m.NotBefore, m.Returned, m.Lease = 0, "", tx.newLease(o)
 	q.Counters.Claimed++
+	q.countClaim()
 	q.putSlot(id, s, Slot{s.replace(s.front(), nil).Pending, &m})
 	out.Deliveries = append(out.Deliveries, queue.Delivery{
 		Receipt: tx.receipt(q.name, id, &m), Payload: payload, Key: m.Key,
 		Fence: m.Lease.Fence, Deadline: optionalTime(m.Lease.Deadline),
 		EnqueuedAt: time.UnixMilli(m.EnqueuedAt), LastError: m.LastError,
 		Failures: failures, Expiries: m.Expiries,
+		Kind: m.meta().Kind, Headers: maps.Clone(m.meta().Headers), Children: m.meta().Children,
 	})
 	return true
 }

@@ -6,7 +6,8 @@
 // the arguments, then passes the backend an [Op] that calls one transition of a
 // [Tx].
 //
-// The primary records are queues, slots and failed messages (record.go). All
+// The primary records are queues, slots and failed messages (record.go), notes
+// about outcomes, unique keys and flows (note.go), and periodic messages. All
 // other tables are indexes derived from them (keys.go). Transitions change a
 // message only through putSlot, which maintains the indexes and the counts, so
 // each touches a bounded number of records per message.

@@ -7,33 +7,37 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// enqueue adds a validated message that has an ID.
-func (tx *Tx) enqueue(name string, in queue.Message) (queue.Enqueued, error) {
+// enqueue adds a prepared message. flow holds its place in a flow, if it has one.
+func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued, error) {
 	q := tx.writable(name)
 	s := q.slot(in.ID)
-	out := queue.Enqueued{Queue: name, ID: in.ID}
-	switch {
+	result := func(id, generation string, kept bool) (queue.Enqueued, error) {
+		return queue.Enqueued{Queue: name, ID: id, Generation: generation, Revision: tx.Revision(), Kept: kept}, nil
+	}
+	switch owner, held := q.uniqueOwner(in.Unique); {
+	case held && in.IfExists == queue.Keep:
+		return result(owner.ID, owner.Generation, true)
+	case held && (s.Pending == nil || s.Pending.Generation != owner.Generation):
+		return queue.Enqueued{}, uniqueHeld(name, owner.ID)
 	case s.front() == nil:
 	case in.IfExists == queue.Keep:
-		out.Generation, out.Revision, out.Kept = cmp.Or(s.Pending, s.Claimed).Generation, tx.Revision(), true
-		return out, nil
+		return result(in.ID, cmp.Or(s.Pending, s.Claimed).Generation, true)
+	case in.IfExists == queue.Refuse && s.front().leased():
+		return queue.Enqueued{}, duplicate(name, in.ID, "processing")
 	case in.IfExists == queue.Refuse:
-		state := "pending"
-		if s.front().leased() {
-			state = "processing"
-		}
-		return queue.Enqueued{}, duplicate(name, in.ID, state)
+		return queue.Enqueued{}, duplicate(name, in.ID, "pending")
 	case s.Pending != nil:
-		q.Counters.Superseded++
+		q.finish(in.ID, s, s.Pending, &q.Counters.Superseded, cancelled(byReplace))
+		s = q.slot(in.ID)
 	}
 	m := q.newMessage(in.Payload)
-	m.Key, m.NotBefore = in.Key, tx.Now.after(in.Delay)
+	m.Key, m.NotBefore, m.Meta = in.Key, tx.Now.after(in.Delay), newMeta(in, flow)
 	if !in.NotBefore.IsZero() {
 		m.NotBefore = roundUp(in.NotBefore)
 	}
 	q.putSlot(in.ID, s, Slot{m, s.Claimed})
-	out.Generation, out.Revision = m.Generation, tx.Revision()
-	return out, nil
+	q.takeUnique(in.ID, m)
+	return result(in.ID, m.Generation, false)
 }
 
 // newMessage returns a new generation at the end of the queue.

@@ -10,7 +10,7 @@ import (
 
 func (tx *Tx) fail(r queue.Receipt, o queue.FailOptions) (string, error) {
 	q, s, err := tx.claimed(r)
-	if err != nil {
+	if err != nil || q.finishIfCancelled(r.ID, s) {
 		return "", err
 	}
 	name := cmp.Or(o.As, r.ID)
@@ -19,21 +19,22 @@ func (tx *Tx) fail(r queue.Receipt, o queue.FailOptions) (string, error) {
 	}
 	m := *s.Claimed
 	m.LastError = cmp.Or(tx.cause(o.Cause), m.LastError)
-	q.finish(r.ID, s, s.Claimed, &q.Counters.Failed)
-	q.addFailed(name, r.ID, m, tx.Now.Millis())
+	q.finish(r.ID, s, s.Claimed, &q.Counters.Failed, q.addFailed(name, r.ID, m, tx.Now.Millis()))
 	return name, nil
 }
 
 // checkFailedName returns queue.ErrFailedExists if name is taken.
 func (q *queueTx) checkFailedName(name string) error {
 	if f, taken := get[Failed](q.tx, failedKey(q.Namespace, name)); taken {
-		q.tx.queue(f.Queue).awaitRemoval() // it may free the name
+		if !q.tx.removing { // a removal that fails a parent must not wait for another
+			q.tx.queue(f.Queue).awaitRemoval() // it may free the name
+		}
 		return failedExists(name, f.Queue, f.ID)
 	}
 	return nil
 }
 
-// giveUp fails the front message of s, changed to m, under a free name, and
+// giveUp fails a message of s, changed to m, under a free name, and
 // returns that name.
 func (q *queueTx) giveUp(id string, s Slot, m Message) string {
 	name := id
@@ -42,14 +43,15 @@ func (q *queueTx) giveUp(id string, s Slot, m Message) string {
 			name += "-" + strconv.Itoa(n)
 		}
 	}
-	q.finish(id, s, s.front(), &q.Counters.Failed)
-	q.addFailed(name, id, m, q.tx.Now.Millis())
+	q.finish(id, s, s.selected(m.Generation)[0], &q.Counters.Failed, q.addFailed(name, id, m, q.tx.Now.Millis()))
 	return name
 }
 
-func (q *queueTx) addFailed(name, id string, m Message, at int64) {
+// addFailed stores m as failed and returns its outcome.
+func (q *queueTx) addFailed(name, id string, m Message, at int64) Note {
 	m.State, m.Lease, m.Returned, m.NotBefore = queue.Failed, nil, "", 0
 	q.putFailed(q.Namespace, name, Failed{q.name, id, at, &m})
+	return Note{ID: id, Generation: m.Generation, State: queue.Failed, EndedAt: at, Error: m.LastError, Namespace: q.Namespace, FailedName: name}
 }
 
 func (q *queueTx) putFailed(namespace, name string, f Failed) {
@@ -96,9 +98,21 @@ func (tx *Tx) reprocess(namespace, name string) error {
 		return inFlight(f.Queue, f.ID)
 	}
 	m := *f.Message
+	if n := m.meta().FailedChildren; n > 0 {
+		return childrenFailed(f.Queue, f.ID, n)
+	}
+	if owner, held := q.uniqueOwner(m.meta().Unique); held {
+		return uniqueHeld(f.Queue, owner.ID)
+	}
+	if m.meta().LostChild { // the caller has decided to go without it
+		m = *m.edited(func(x *Meta) { x.LostChild = false })
+	}
 	m.Returned, m.Uncounted, m.Expiries = reprocessed, m.Attempts, 0
 	q.removeFailed(namespace, name, f, &q.Counters.Reprocessed)
+	q.replaceFailure(f, Note{})
 	q.putSlot(f.ID, s, Slot{s.Pending, &m})
+	q.takeUnique(f.ID, &m)
+	q.childReprocessed(f.ID, &m)
 	return nil
 }
 
@@ -107,7 +121,22 @@ func (tx *Tx) purge(namespace, name string) error {
 	if err != nil {
 		return err
 	}
-	q := tx.writable(f.Queue)
-	q.removeFailed(namespace, name, f, &q.Counters.Purged)
+	tx.writable(f.Queue).purge(namespace, name, f)
 	return nil
+}
+
+func (q *queueTx) purge(namespace, name string, f Failed) {
+	m := f.Message
+	n := Note{ID: f.ID, Generation: m.Generation, State: queue.Failed, EndedAt: f.FailedAt, Error: m.LastError}
+	q.removeFailed(namespace, name, f, &q.Counters.Purged)
+	q.replaceFailure(f, q.retained(m, n))
+	q.dropChildren(m, false)
+	q.childPurged(m, n)
+}
+
+// replaceFailure replaces the outcome that points to f.
+func (q *queueTx) replaceFailure(f Failed, n Note) {
+	if name, _ := q.outcomeNote(f.ID, f.Message.Generation); name != "" {
+		q.putNote(name, n)
+	}
 }

@@ -188,7 +188,7 @@ func (f *fixture) status() queue.QueueStatus {
 
 func (f *fixture) counts() Counts {
 	s := f.status()
-	return Counts{int64(s.Ready), int64(s.Scheduled), int64(s.Blocked), int64(s.Processing), int64(s.Failed)}
+	return Counts{int64(s.Ready), int64(s.Scheduled), int64(s.Blocked), int64(s.Processing), int64(s.Failed), 0, 0}
 }
 
 // front returns the stored message, for a test to tamper with.

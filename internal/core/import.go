@@ -115,7 +115,7 @@ func (q *queueTx) importOne(in Imported) error {
 		m.Attempts, m.LastError = 1, "imported from a v1 failed directory"
 		q.Counters.Claimed++
 		q.Counters.Failed++
-		q.addFailed(in.ID, in.ID, *m, m.EnqueuedAt)
+		q.recordOutcome(m, q.addFailed(in.ID, in.ID, *m, m.EnqueuedAt))
 	default:
 		q.putSlot(in.ID, s, Slot{m, s.Claimed})
 	}

@@ -13,12 +13,14 @@ import (
 
 // Primary tables.
 const (
-	queueTable  = "queue"  // QUEUE → Queue
-	slotTable   = "slot"   // QUEUE ID → Slot
-	failedTable = "failed" // NAMESPACE NAME → Failed
-	importTable = "import" // TOKEN → queue name
-	fenceKey    = "fence"  // → number of claims so far
-	copyKey     = "copy"   // → marker of an unfinished copy into this store
+	queueTable    = "queue"    // QUEUE → Queue
+	slotTable     = "slot"     // QUEUE ID → Slot
+	failedTable   = "failed"   // NAMESPACE NAME → Failed
+	noteTable     = "note"     // QUEUE NAME → Note
+	periodicTable = "periodic" // QUEUE NAME → Periodic
+	importTable   = "import"   // TOKEN → queue name
+	fenceKey      = "fence"    // → number of claims so far
+	copyKey       = "copy"     // → marker of an unfinished copy into this store
 )
 
 // Indexes. The value is the message's ID. Every live message is in exactly one
@@ -35,13 +37,19 @@ const (
 	turnIndex   = "turn"   // QUEUE KEY: the ready message of a key
 	leaseIndex  = "lease"  // QUEUE HOLDER⇥BOOT⇥DEADLINE SEQ: processing
 	originIndex = "origin" // QUEUE NAMESPACE NAME: failed
+
+	priorityIndex = "priority" // QUEUE RANK SEQ: ready, with a priority of MaxPriority-RANK > 0
+
+	// The value of these is NAME.
+	expiryIndex = "expiry" // TIME QUEUE NAME: notes that expire
+	tickIndex   = "tick"   // TIME QUEUE NAME: periodic messages
 )
 
 // Ranks in keyIndex. The first entry of a key decides who may be claimed.
 const (
 	rankLeased = "0 "
 	rankQueued = "1 " // due, or claimed before: it blocks later messages
-	rankAbsent = "2 " // not yet due for the first time, or behind an older generation
+	rankAbsent = "2 " // not yet due for the first time, or behind an older generation or its children
 )
 
 // stateIndexes lists the indexes that hold the messages of each live state.
@@ -97,8 +105,11 @@ func indexKeys(keys []string, name string, s Slot) []string {
 		case m.State == queue.Ready && m.Key != "":
 			keys, byState = append(keys, prefix(turnIndex, name)+m.Key), headIndex
 		}
-		if m == s.Pending && (s.Claimed != nil || m.State == queue.Scheduled) {
+		if m == s.Pending && (s.Claimed != nil || m.State == queue.Scheduled) || m.waiting() {
 			rank = rankAbsent
+		}
+		if p := m.meta().Priority; p > 0 && m.State == queue.Ready {
+			keys = append(keys, prefix(priorityIndex, name)+number(int64(queue.MaxPriority-p))+" "+seq)
 		}
 		if m.Key != "" {
 			keys = append(keys, keyPrefix(name, m.Key)+rank+seq)

@@ -16,6 +16,7 @@ type Lease struct {
 	BootDeadline int64  `json:"boot_deadline,omitzero"` // milliseconds since that boot
 	Holder       string `json:"holder,omitzero"`        // empty if the claim may outlive its process
 	Label        string `json:"label,omitzero"`
+	Progress     string `json:"progress,omitzero"` // JSON text
 	Fence        uint64 `json:"fence"`
 }
 

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,6 +25,10 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 		Attempts: m.Attempts, Uncounted: m.Uncounted, Expiries: m.Expiries, LastError: m.LastError,
 		PayloadBytes: m.Payload.Size, Location: m.Payload.Object, Returned: m.Returned,
 	}
+	x := m.meta()
+	e.Kind, e.Headers, e.Priority = x.Kind, maps.Clone(x.Headers), x.Priority
+	e.Parent, e.Children, e.LiveChildren = x.Parent, x.Children, x.LiveChildren
+	e.Progress, e.Cancelling = m.progress(), x.Cancelled
 	if m.leased() {
 		e.Receipt, e.Label, e.Fence = tx.receipt(name, id, m), m.Lease.Label, m.Lease.Fence
 		e.Deadline, e.Overdue = optionalTime(m.Lease.Deadline), m.Lease.Expired(tx.Now)
@@ -52,9 +57,11 @@ func (tx *Tx) peek(name string, n int) (out []queue.Entry) {
 		return nil
 	}
 	q.catchUp(n)
-	for _, e := range q.candidates(false, n) {
-		_, m := q.resolve(e)
-		out = append(out, tx.withPayload(tx.entry(name, e.id, m), m))
+	first := q.prioritized(n)
+	for i, e := range append(first, tx.oldest(q.inStates(queue.Ready), 0, n)...) {
+		if _, m := q.resolve(e); len(out) < n && (i < len(first) || m.meta().Priority == 0) {
+			out = append(out, tx.withPayload(tx.entry(name, e.id, m), m))
+		}
 	}
 	return out
 }

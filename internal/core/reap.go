@@ -89,6 +89,9 @@ func (q *queueTx) expire(id string, s Slot, cause queue.ReapCause, maxExpiries u
 	m.Expiries++
 	q.Counters.Reaped++
 	out := queue.Returned{Queue: q.name, ID: id, Attempt: m.Attempts, Cause: cause, Expiries: m.Expiries}
+	if out.Cancelled = q.finishIfCancelled(id, s); out.Cancelled {
+		return out
+	}
 	if m.Expiries < maxExpiries {
 		q.putSlot(id, s, Slot{s.Pending, &m})
 		return out

@@ -23,6 +23,12 @@ type Queue struct {
 	Namespace string         `json:"namespace,omitzero"` // for messages that fail from now on
 	Import    OpenImport     `json:"import,omitzero"`
 	Removal   Removal        `json:"removal,omitzero"`
+	Settings  Settings       `json:"settings,omitzero"`
+	Window    *[]Claims      `json:"window,omitzero"` // recent claims, if there is a rate limit
+
+	// Extended is set once the queue has had settings, a note, a periodic message
+	// or a message with Meta. Until then, transitions look for none of them.
+	Extended bool `json:"extended,omitzero"`
 }
 
 // Counts holds the number of messages in each stored state.
@@ -32,6 +38,9 @@ type Counts struct {
 	Blocked    int64 `json:"blocked,omitzero"`
 	Processing int64 `json:"processing,omitzero"`
 	Failed     int64 `json:"failed,omitzero"`
+
+	Waiting  int64 `json:"waiting,omitzero"`  // blocked parents with live children
+	Periodic int64 `json:"periodic,omitzero"` // records in periodicTable
 }
 
 // of returns the count for state, or nil if there is no such state.
@@ -49,6 +58,13 @@ func (c *Counts) of(state queue.State) *int64 {
 		return &c.Failed
 	}
 	return nil
+}
+
+// add counts m n times.
+func (c *Counts) add(m *Message, n int64) {
+	if *c.of(m.State) += n; m.State == queue.Blocked && m.waiting() {
+		c.Waiting += n
+	}
 }
 
 func (c Counts) pending() int64 { return c.Ready + c.Scheduled + c.Blocked }
@@ -91,6 +107,7 @@ type Message struct {
 	Expiries   uint64      `json:"expiries,omitzero"`  // attempts whose lease was reaped
 	LastError  string      `json:"error,omitzero"`
 	Returned   string      `json:"returned,omitzero"` // how the last attempt ended
+	Meta       *Meta       `json:"meta,omitzero"`
 
 	// Lease is set while the last receipt is valid: during processing, and
 	// after a reap until the next claim.
@@ -145,10 +162,19 @@ func Decode(key string, unmarshal func(any) error) (any, error) {
 	case failedTable:
 		return decode(unmarshal, func(f Failed) bool { return f.Message != nil && f.Message.valid(true) })
 	case queueTable:
-		return decode(unmarshal, func(q Queue) bool { return q.Next <= MaxNumber && (q.Removal == "" || removals[q.Removal] != nil) })
+		return decode(unmarshal, func(q Queue) bool {
+			return q.Next <= MaxNumber && (q.Removal == "" || removals[q.Removal] != nil) && q.Settings.public().Check() == nil
+		})
+	case noteTable:
+		return decode(unmarshal, func(n Note) bool { return n != Note{} && n.Expires >= 0 })
+	case periodicTable:
+		return decode(unmarshal, func(p Periodic) bool {
+			return p.Next > 0 && p.Payload != "" && p.Timing.Every >= 0 && (p.Timing.Every == 0) != (p.Timing.Cron == "") && p.Meta.valid()
+		})
 	case fenceKey:
 		return decode(unmarshal, func(n uint64) bool { return n <= MaxNumber })
-	case copyKey, importTable, readyIndex, headIndex, scheduledIndex, blockedIndex, processingIndex, dueIndex, keyIndex, turnIndex, leaseIndex, originIndex:
+	case copyKey, importTable, readyIndex, headIndex, scheduledIndex, blockedIndex, processingIndex, dueIndex, keyIndex, turnIndex, leaseIndex, originIndex,
+		priorityIndex, expiryIndex, tickIndex:
 		return decode(unmarshal, func(name string) bool { return name != "" })
 	}
 	return nil, errors.New("unknown table")
@@ -172,7 +198,7 @@ func decode[T any](unmarshal func(any) error, valid func(T) bool) (any, error) {
 func (m *Message) valid(failed bool) bool {
 	p := m.Payload
 	return p != nil && p.Size > 0 && p.Offset >= 0 && max(p.Size, p.Offset) <= MaxNumber &&
-		m.Generation != "" && m.NotBefore >= 0 && queue.CheckText("key", m.Key) == nil &&
+		m.Generation != "" && m.Meta.valid() && m.NotBefore >= 0 && queue.CheckText("key", m.Key) == nil &&
 		max(m.Seq, m.Attempts, m.Uncounted, m.Expiries) <= MaxNumber && m.Uncounted+m.Expiries <= m.Attempts &&
 		(!m.leased() || m.failures() > 0) && (m.Returned != reaped || m.Expiries > 0) &&
 		new(Counts).of(m.State) != nil && (m.State == queue.Failed) == failed && (m.State == queue.Processing) == m.leased()

@@ -11,25 +11,51 @@ import (
 // are the same.
 func Refusals() map[string]any {
 	return map[string]any{
-		"duplicate":      duplicate,
-		"notFound":       notFound,
-		"messageLeased":  messageLeased,
-		"keyBusy":        keyBusy,
-		"otherStore":     otherStore,
-		"failedExists":   failedExists,
-		"notFailed":      notFailed,
-		"inFlight":       inFlight,
-		"exhausted":      exhausted,
-		"stale":          stale,
-		"gone":           gone,
-		"updateRefused":  updateRefused,
-		"batchRefused":   batchRefused,
-		"removalPending": func(name string) error { return removalPending{name} },
+		"duplicate":         duplicate,
+		"notFound":          notFound,
+		"messageLeased":     messageLeased,
+		"keyBusy":           keyBusy,
+		"otherStore":        otherStore,
+		"failedExists":      failedExists,
+		"notFailed":         notFailed,
+		"inFlight":          inFlight,
+		"exhausted":         exhausted,
+		"stale":             stale,
+		"gone":              gone,
+		"updateRefused":     updateRefused,
+		"batchRefused":      batchRefused,
+		"uniqueHeld":        uniqueHeld,
+		"childrenLive":      childrenLive,
+		"childrenFailed":    childrenFailed,
+		"tooManyPeriodic":   tooManyPeriodic,
+		"unfinishedRemoval": unfinishedRemoval,
+		"tickPending":       func() error { return tickPending{} },
+		"removalPending":    func(name string) error { return removalPending{name} },
 	}
 }
 
 func duplicate(name, id, state string) error {
 	return fmt.Errorf("%s/%s is %s: %w", name, id, state, queue.ErrDuplicate)
+}
+
+func uniqueHeld(name, id string) error {
+	return fmt.Errorf("%s/%s holds the unique key: %w", name, id, queue.ErrDuplicate)
+}
+
+func childrenLive(name, id string, n int) error {
+	return fmt.Errorf("%s/%s: %w (%d unfinished)", name, id, queue.ErrWaiting, n)
+}
+
+func childrenFailed(name, id string, n int) error {
+	return fmt.Errorf("%s/%s: %w (%d failed); reprocess or purge them first", name, id, queue.ErrWaiting, n)
+}
+
+func tooManyPeriodic(name string) error {
+	return fmt.Errorf("queue %s has %d periodic messages; delete one or use another queue: %w", name, queue.MaxPeriodic, queue.ErrTooLarge)
+}
+
+func unfinishedRemoval(name string) error {
+	return fmt.Errorf("clearing queue %s was interrupted; reap the store to finish it: %w", name, queue.ErrNeedsOperator)
 }
 
 func notFound(name, id string) error {

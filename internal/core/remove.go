@@ -72,6 +72,7 @@ func (q *queueTx) visible() (record Queue, hidden uint64) {
 	if q.Removal == deleteQueue {
 		return Queue{}, hidden
 	}
+	record.Counts.Waiting = min(record.Counts.Waiting, record.Counts.Blocked)
 	record.Counters.Cleared += hidden
 	return record, hidden
 }
@@ -79,6 +80,7 @@ func (q *queueTx) visible() (record Queue, hidden uint64) {
 // continueRemoval does one step of the queue's removal, if it has one, and
 // reports whether it is finished.
 func (q *queueTx) continueRemoval() (done bool) {
+	q.tx.removing = true
 	budget := removeStep
 	for budget > 0 {
 		n := q.removeSomeLive(budget)
@@ -89,6 +91,25 @@ func (q *queueTx) continueRemoval() (done bool) {
 	}
 	if slices.Contains(removals[q.Removal], queue.Failed) {
 		budget -= q.removeSomeFailed(budget)
+	}
+	if q.Removal == deleteQueue && q.Extended {
+		for _, name := range q.names(periodicTable, "", budget) {
+			q.putPeriodic(name, Periodic{})
+			budget--
+		}
+		for _, name := range q.names(noteTable, "", budget) {
+			q.putNote(name, Note{})
+			budget--
+		}
+	}
+	if q.Extended {
+		// A parent elsewhere may wait for these messages, and nobody may ever
+		// change this queue again. So a sweep resumes the removal too.
+		var marker Note
+		if budget == 0 {
+			marker.Expires = atOnce
+		}
+		q.putNote(removalNote, marker)
 	}
 	if budget == 0 {
 		return false
@@ -113,7 +134,7 @@ func (q *queueTx) removeSomeLive(limit int) int {
 			if m == nil || m.leased() != (state == queue.Processing) {
 				abortIf(inconsistent("index entry %q does not match message %s", e.key, e.id))
 			}
-			q.finish(e.id, s, m, &q.Counters.Cleared)
+			q.finish(e.id, s, m, &q.Counters.Cleared, cancelled(byClear))
 		}
 		if len(list) > 0 {
 			return len(list)
@@ -138,7 +159,7 @@ func (q *queueTx) removeSomeFailed(limit int) int {
 	list := q.tx.entries(after(p+q.Import.Kept), end(p), limit)
 	for _, e := range list {
 		if namespace, name, f := q.tx.resolveFailed(e.key); f.Message.Seq >= q.Import.FirstSeq {
-			q.removeFailed(namespace, name, f, &q.Counters.Purged)
+			q.purge(namespace, name, f)
 		} else {
 			q.Import.Kept = e.key[len(p):]
 		}

@@ -42,16 +42,10 @@ func (tx *Tx) checkReceipt(r queue.Receipt, s Slot) error {
 	return nil
 }
 
-// finish removes the generation m from its slot and increments counter.
-func (q *queueTx) finish(id string, s Slot, m *Message, counter *uint64) {
-	*counter++
-	q.putSlot(id, s, s.replace(m, nil))
-}
-
-func (tx *Tx) ack(r queue.Receipt) error {
+func (tx *Tx) ack(r queue.Receipt, result []byte) error {
 	q, s, err := tx.claimed(r)
 	if err == nil {
-		q.finish(r.ID, s, s.Claimed, &q.Counters.Completed)
+		q.finish(r.ID, s, s.Claimed, &q.Counters.Completed, Note{State: queue.Completed, Result: string(result)})
 	}
 	return err
 }
@@ -75,6 +69,9 @@ func (tx *Tx) release(r queue.Receipt, o queue.ReleaseOptions) error {
 }
 
 func (q *queueTx) release(id string, s Slot, delay time.Duration) {
+	if q.finishIfCancelled(id, s) {
+		return
+	}
 	m := unreaped(*s.Claimed)
 	m.Returned, m.Lease, m.NotBefore = released, nil, q.tx.Now.after(delay)
 	m.Uncounted++
@@ -88,6 +85,9 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 		return queue.Returned{}, err
 	}
 	out := queue.Returned{Queue: r.Queue, ID: r.ID, Attempt: r.Attempt}
+	if out.Cancelled = q.finishIfCancelled(r.ID, s); out.Cancelled {
+		return out, nil
+	}
 	m := unreaped(*s.Claimed)
 	m.LastError = cmp.Or(tx.cause(o.Cause), m.LastError)
 	if m.failures() >= o.MaxFailures {
@@ -101,18 +101,22 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 	return out, nil
 }
 
-func (tx *Tx) extend(r queue.Receipt, length time.Duration) (time.Time, error) {
+func (tx *Tx) extend(r queue.Receipt, length time.Duration, progress []byte) (out queue.Applied, _ error) {
 	q, s, err := tx.claimed(r)
-	if err != nil {
-		return time.Time{}, err
-	}
-	if !s.Claimed.leased() && q.keyLeased(s.Claimed.Key) {
-		return time.Time{}, stale(r, r.Attempt, "reaped, and another message of its key is claimed")
+	switch {
+	case err != nil:
+		return out, err
+	case s.Claimed.leased():
+	case q.keyLeased(s.Claimed.Key):
+		return out, stale(r, r.Attempt, "reaped, and another message of its key is claimed")
+	case q.freeSlots() == 0:
+		return out, stale(r, r.Attempt, "reaped, and the queue is at its concurrency limit")
 	}
 	m := unreaped(*s.Claimed)
 	m.Lease = m.Lease.renewed(tx.Now, length)
+	m.Lease.Progress = cmp.Or(string(progress), m.Lease.Progress)
 	q.putSlot(r.ID, s, Slot{s.Pending, &m})
-	return optionalTime(m.Lease.Deadline), nil
+	return queue.Applied{Deadline: optionalTime(m.Lease.Deadline), Cancelling: m.meta().Cancelled}, nil
 }
 
 func (tx *Tx) replacePayload(r queue.Receipt, payload []byte) error {

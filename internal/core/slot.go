@@ -114,7 +114,7 @@ func (q *queueTx) putSlot(id string, old, s Slot) {
 		switch {
 		case m.leased():
 			state = queue.Processing
-		case m != s.front():
+		case m != s.front() || m.waiting():
 			state = queue.Blocked
 		case m.NotBefore > q.tx.Now.Millis():
 			state = queue.Scheduled
@@ -166,10 +166,11 @@ func (q *queueTx) writeSlot(id string, old, s Slot) {
 		}
 	}
 	for m := range old.messages {
-		*q.Counts.of(m.State)--
+		q.Counts.add(m, -1)
 	}
 	for m := range s.messages {
-		*q.Counts.of(m.State)++
+		q.Counts.add(m, 1)
+		q.Extended = q.Extended || m.Meta != nil
 	}
 }
 
@@ -215,7 +216,7 @@ func (q *queueTx) updateHead(key string) {
 // waitsForTime reports whether the front message m is scheduled, or blocked by
 // a scheduled message of its key.
 func (q *queueTx) waitsForTime(m *Message) bool {
-	if m.State == queue.Blocked {
+	if m.State == queue.Blocked && !m.waiting() {
 		if head, _ := q.head(m.Key); head.id != "" {
 			_, m = q.resolve(head)
 		}

@@ -31,6 +31,7 @@ func (q *queueTx) status() queue.QueueStatus {
 		Ready: uint64(r.Counts.Ready + behind), Scheduled: uint64(r.Counts.Scheduled - behind),
 		Blocked: uint64(r.Counts.Blocked), Failed: uint64(r.Counts.Failed),
 		Paused: r.Paused, Importing: q.importing(), FailedNamespace: r.Namespace, Counters: r.Counters,
+		Waiting: uint64(r.Counts.Waiting), Periodic: uint64(r.Counts.Periodic), Settings: r.Settings.public(),
 	}
 	if out.Processing > 0 {
 		for g := range q.tx.leaseGroups(prefix(leaseIndex, q.name)) {
@@ -58,7 +59,7 @@ func (tx *Tx) complete(o queue.WaitOptions) (_ queue.Status, busy string) {
 				s = tx.queue(name).status()
 				status.Queues[name] = s
 			}
-			done = s.Ready == 0 && s.Processing == 0
+			done = s.Ready == 0 && s.Processing == 0 && s.Waiting == 0
 		}
 		if !done || s.Importing {
 			return queue.Status{}, name
@@ -75,13 +76,29 @@ func (tx *Tx) due(names []string) (yes bool, next int64) {
 		if q.Paused || q.importing() || q.Removal != "" {
 			continue
 		}
+		tick := q.nextTick()
+		if tick != 0 && tick <= tx.Now.Millis() {
+			return true, 0
+		}
+		allowed, refill := q.allowance()
+		if next = earliest(next, earliest(tick, refill)); allowed == 0 {
+			continue
+		}
 		// Give each queue the same limit as a claim, so that both agree.
 		if tx.promoted = 0; q.Counts.Ready > 0 || q.catchUp(0) || q.Counts.Ready > 0 {
 			return true, 0
 		}
-		if m := q.nextDue(); m != nil && (next == 0 || m.NotBefore < next) {
-			next = m.NotBefore
+		if m := q.nextDue(); m != nil {
+			next = earliest(next, m.NotBefore)
 		}
 	}
 	return false, next
+}
+
+// earliest returns the earlier of two times, where 0 means never.
+func earliest(a, b int64) int64 {
+	if a == 0 || b == 0 {
+		return a + b
+	}
+	return min(a, b)
 }

@@ -31,6 +31,8 @@ type Op struct {
 	Payloads []int // sizes of the payloads that it stores
 	Acks     bool  // it acks a message
 	Reaps    bool  // it ends the leases of dead holders
+	Ticked   bool  // due ticks were just fired, so its claims do not wait for more
+	inline   int   // bytes of results and headers
 
 	// Uncertain adds the operation's result to the error of an uncertain
 	// commit. It may be nil.
@@ -82,19 +84,27 @@ func NewStore(backend Backend, maxBytes, maxDepth int) *Store {
 	return &Store{NewClient(backend, maxBytes, maxDepth), backend}
 }
 
-// Run runs op on a backend. If op needs a queue with an unfinished removal, Run
-// finishes the removal and tries again.
+// Run runs op on a backend. If op needs a queue with an unfinished removal or a
+// due tick, Run does that work and tries again.
 func Run(ctx context.Context, b Runner, op *Op) error {
 	for {
-		err := b.Run(ctx, op)
-		pending, ok := errors.AsType[removalPending](err)
-		if !ok || errors.Is(err, queue.ErrUncertain) {
-			return err
+		refusal := b.Run(ctx, op)
+		var err error
+		switch removal, ok := errors.AsType[removalPending](refusal); {
+		case refusal == nil || errors.Is(refusal, queue.ErrUncertain):
+			return refusal
+		case ok:
+			err = FinishRemoval(ctx, b, removal.queue)
+		case errors.Is(refusal, tickPending{}):
+			op.Ticked = true
+			_, err = fireTicks(ctx, b)
+		default:
+			return refusal
 		}
-		if err := FinishRemoval(ctx, b, pending.queue); err != nil {
-			if u, ok := errors.AsType[*queue.UncertainError](err); ok {
-				u.Refused = pending // op is not part of that commit
-			}
+		if u, ok := errors.AsType[*queue.UncertainError](err); ok {
+			u.Refused = refusal // op is not part of that commit
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -118,6 +128,7 @@ func run[T any](ctx context.Context, s *Client, op *Op, apply func(*Tx) (T, erro
 	op.Call.Result = &out
 	op.Apply = func(tx *Tx) (err error) {
 		tx.refuseIfCopying()
+		tx.ticked = op.Ticked
 		out, err = apply(tx)
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -26,7 +27,14 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		c.Options, err = c.Options.Checked()
 		change, kind, err = c, Grow, cmp.Or(queue.CheckQueue(c.Queue), queue.CheckID(c.ID), err)
 	case queue.AckChange:
-		op.Acks = true
+		op.Acks, err = true, cmp.Or(queue.CheckResult(c.Result), op.addInline(len(c.Result)))
+	case queue.FlowChange:
+		c.Flow, err = s.prepareFlow(op, c.Flow, 1, len(op.Payloads))
+		change, kind = c, Enqueue
+	case queue.CancelChange:
+		err = c.Ref.Check()
+	case queue.RunNowChange:
+		kind, err = Grow, c.Ref.Check()
 	case queue.ReleaseChange:
 		_, err = c.Options.Checked()
 	case queue.RetryChange:
@@ -34,7 +42,7 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		change = c
 	case queue.ExtendChange:
 		c.Lease, err = queue.CheckLease(c.Lease)
-		change = c
+		change, err = c, cmp.Or(err, queue.CheckProgress(c.Progress))
 	case queue.FailChange:
 		c.Options, err = c.Options.Checked()
 		change = c
@@ -68,8 +76,49 @@ func (s *Client) prepareMessage(op *Op, m queue.Message) (_ queue.Message, err e
 		}
 		m.ID = id.String()
 	}
+	if m.Unique != "" {
+		m.Unique, m.UniqueFor = digest(m.Unique), cmp.Or(m.UniqueFor, queue.DefaultUniqueFor)
+	}
+	for name, value := range m.Headers {
+		if err := op.addInline(len(name) + len(value)); err != nil {
+			return m, err
+		}
+	}
 	m.Payload, err = s.preparePayload(op, m.Payload)
 	return m, err
+}
+
+// prepareFlow returns a prepared copy of f. first is the position of the root
+// in op.Payloads.
+func (s *Client) prepareFlow(op *Op, f queue.Flow, depth, first int) (_ queue.Flow, err error) {
+	if depth > queue.MaxFlowDepth || len(op.Payloads)-first == queue.MaxFlowMessages {
+		reason := fmt.Sprintf("must not make a flow of more than %d messages or %d levels", queue.MaxFlowMessages, queue.MaxFlowDepth)
+		return f, &queue.FieldError{Field: "Children", Reason: reason, Err: queue.ErrTooLarge}
+	}
+	if x := f.Message.IfExists; x == queue.Replace || x == queue.Keep && depth > 1 {
+		return f, invalidField("IfExists", "must be refuse in a flow, or keep for its root")
+	}
+	f.Message, err = s.prepareMessage(op, f.Message)
+	if err := cmp.Or(queue.CheckQueue(f.Queue), err); err != nil {
+		return f, err
+	}
+	f.Children = slices.Clone(f.Children)
+	for i, child := range f.Children {
+		if f.Children[i], err = s.prepareFlow(op, child, depth+1, first); err != nil {
+			return f, fmt.Errorf("child %d: %w", i, err)
+		}
+	}
+	return f, nil
+}
+
+// maxInline limits the bytes that one operation adds to the records.
+const maxInline = 64 << 20
+
+func (op *Op) addInline(n int) error {
+	if op.inline += n; op.inline > maxInline {
+		return fmt.Errorf("more than %d bytes of results and headers in one call; split it: %w", maxInline, queue.ErrTooLarge)
+	}
+	return nil
 }
 
 func (s *Client) preparePayload(op *Op, payload []byte) ([]byte, error) {
@@ -88,19 +137,25 @@ func checkFailed(namespace, name string) error {
 func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 	switch c := change.(type) {
 	case queue.EnqueueChange:
-		out.Enqueued, err = tx.enqueue(c.Queue, c.Message)
+		out.Enqueued, err = tx.enqueue(c.Queue, c.Message, Meta{})
+	case queue.FlowChange:
+		out.Flow, err = tx.enqueueFlow(c.Flow, queue.Ref{}, 0, nil)
+	case queue.CancelChange:
+		out.Cancelling, err = tx.cancel(c.Ref)
+	case queue.RunNowChange:
+		err = tx.runNow(c.Ref)
 	case queue.ClaimChange:
 		out.Claimed, _ = tx.claim(c.Queue, c.Options)
 	case queue.LoadChange:
 		out.Claimed, err = tx.load(c.Queue, c.ID, c.Options)
 	case queue.AckChange:
-		err = tx.ack(c.Receipt)
+		err = tx.ack(c.Receipt, c.Result)
 	case queue.ReleaseChange:
 		err = tx.release(c.Receipt, c.Options)
 	case queue.RetryChange:
 		out.Returned, err = tx.retry(c.Receipt, c.Options)
 	case queue.ExtendChange:
-		out.Deadline, err = tx.extend(c.Receipt, c.Lease)
+		out, err = tx.extend(c.Receipt, c.Lease, c.Progress)
 	case queue.FailChange:
 		out.Failed, err = tx.fail(c.Receipt, c.Options)
 	case queue.ReplacePayloadChange:
@@ -159,7 +214,7 @@ func (s *Client) change(ctx context.Context, c queue.Change) (queue.Applied, err
 
 func addApplied(u *queue.UncertainError, out queue.Applied) {
 	u.Deliveries, u.Damaged, u.Deadline, u.Failed = out.Claimed.Deliveries, out.Claimed.Damaged, out.Deadline, out.Failed
-	if out.Enqueued.ID != "" {
+	if u.Enqueued = out.Flow; out.Enqueued.ID != "" {
 		u.Enqueued = []queue.Enqueued{out.Enqueued}
 	}
 	if out.Returned.ID != "" {

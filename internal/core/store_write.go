@@ -16,9 +16,20 @@ func (s *Client) Enqueue(ctx context.Context, name string, m queue.Message) (que
 	return out.Enqueued, err
 }
 
+// EnqueueFlow implements queue.Store.
+func (s *Client) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued, error) {
+	out, err := s.change(ctx, queue.FlowChange{Flow: f})
+	return out.Flow, err
+}
+
 // Ack implements queue.Store.
 func (s *Client) Ack(ctx context.Context, r queue.Receipt) error {
-	_, err := s.change(ctx, queue.AckChange{Receipt: r})
+	return s.AckWithResult(ctx, r, nil)
+}
+
+// AckWithResult implements queue.Store.
+func (s *Client) AckWithResult(ctx context.Context, r queue.Receipt, result []byte) error {
+	_, err := s.change(ctx, queue.AckChange{Receipt: r, Result: result})
 	return err
 }
 
@@ -81,7 +92,7 @@ func (s *Client) EnqueueBatch(ctx context.Context, name string, messages []queue
 	return run(ctx, s, op, func(tx *Tx) ([]queue.Enqueued, error) {
 		out := make([]queue.Enqueued, len(prepared))
 		return out, eachOfBatch(len(prepared), func(i int) (err error) {
-			out[i], err = tx.enqueue(name, prepared[i])
+			out[i], err = tx.enqueue(name, prepared[i], Meta{})
 			return err
 		})
 	}, func(u *queue.UncertainError, out []queue.Enqueued) { u.Enqueued = out })
@@ -137,13 +148,21 @@ func (s *Client) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returne
 	if err != nil {
 		return nil, err
 	}
-	return run(ctx, s, &Op{Kind: Settle, Reaps: true, Call: call("reap", o)}, func(tx *Tx) ([]queue.Returned, error) {
+	out, err := run(ctx, s, &Op{Kind: Settle, Reaps: true, Call: call("reap", o)}, func(tx *Tx) ([]queue.Returned, error) {
 		if o.Receipt == nil {
 			return tx.reap(o)
 		}
 		out, err := tx.reapOne(*o.Receipt, o.MaxExpiries)
 		return []queue.Returned{out}, err
 	}, func(u *queue.UncertainError, out []queue.Returned) { u.Returned = out })
+	if err != nil || o.Receipt != nil {
+		return out, err
+	}
+	// An error must not hide the reaped leases. The next Reap meets it again.
+	if err := Maintain(ctx, s.runner); len(out) == 0 {
+		return nil, err
+	}
+	return out, nil
 }
 
 // Clear implements queue.Store.
@@ -197,6 +216,19 @@ func (s *Client) SetFailedNamespace(ctx context.Context, name, namespace string)
 		return err
 	}
 	return s.configure(ctx, name, call("setNamespace", name, namespace), func(q *Queue) { q.Namespace = namespace })
+}
+
+// Configure implements queue.Store.
+func (s *Client) Configure(ctx context.Context, name string, settings queue.Settings) error {
+	if err := settings.Check(); err != nil {
+		return err
+	}
+	stored := Settings{millis(settings.Retention), int64(settings.Concurrency), int64(settings.Rate), millis(settings.Per)}
+	return s.configure(ctx, name, call("setSettings", name, stored), func(q *Queue) {
+		if q.Settings, q.Extended = stored, q.Extended || stored != (Settings{}); stored.Rate == 0 {
+			q.Window = nil
+		}
+	})
 }
 
 func (s *Client) configure(ctx context.Context, name string, c Call, change func(*Queue)) error {

@@ -91,7 +91,7 @@ func (tx *Tx) refuseIfCopying() {
 
 // exportedTables lists the tables that a copy carries, in export order. Imports
 // are left out because each is tied to the ID of its store.
-var exportedTables = []string{failedTable, slotTable, queueTable}
+var exportedTables = []string{failedTable, slotTable, noteTable, periodicTable, queueTable}
 
 func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 	out := Exported{Revision: tx.Revision(), Unconfirmed: tx.Unconfirmed}
@@ -132,6 +132,10 @@ func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 func (tx *Tx) visibleRecord(key string, record any) any {
 	name, id := splitKey(key)
 	switch r := record.(type) {
+	case Note:
+		if id == removalNote { // its effect on other records is not known yet
+			abortIf(unfinishedRemoval(name))
+		}
 	case Slot:
 		if q := tx.queue(name); q.Removal != "" {
 			return orNil(q.visibleSlot(id))
@@ -184,6 +188,12 @@ func (tx *Tx) importRecord(key string, record any) {
 		if f, ok := record.(Failed); ok {
 			tx.queue(f.Queue).putFailed(name, rest, f)
 		}
+	case noteTable:
+		n, _ := record.(Note)
+		tx.queue(name).putNote(rest, n)
+	case periodicTable:
+		p, _ := record.(Periodic)
+		tx.queue(name).putPeriodic(rest, p)
 	case queueTable:
 		q := tx.queue(name)
 		r, ok := record.(Queue)
@@ -225,7 +235,7 @@ func EditMessages(record any, edit func(*Message)) any {
 func Portable(record any) any {
 	if q, ok := record.(Queue); ok {
 		q.Counters.Released += uint64(q.Counts.Processing)
-		q.Counts = Counts{Ready: q.Counts.pending() + q.Counts.Processing, Failed: q.Counts.Failed}
+		q.Counts = Counts{Ready: q.Counts.pending() + q.Counts.Processing, Failed: q.Counts.Failed, Periodic: q.Counts.Periodic}
 		return q
 	}
 	return EditMessages(record, func(m *Message) {

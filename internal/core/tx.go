@@ -78,6 +78,8 @@ type Tx struct {
 	// Reset for each operation.
 	queues   map[string]*queueTx
 	promoted int
+	ticked   bool // Op.Ticked
+	removing bool // it has run a step of a removal
 }
 
 // undoEntry records what one write replaced.
@@ -103,7 +105,7 @@ func (tx *Tx) Revision() uint64 {
 func (tx *Tx) Update(f func(*Tx) error) error {
 	mark := tx.writes
 	clear(tx.queues)
-	tx.promoted = 0
+	tx.promoted, tx.ticked, tx.removing = 0, false, false
 	if err := catchAbort(func() error { return f(tx) }); err != nil {
 		tx.rollback(mark)
 		return err

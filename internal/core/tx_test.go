@@ -47,7 +47,7 @@ func TestRefusalKeepsEarlierOperationsOfTheTransaction(t *testing.T) {
 	tx := f.tx
 	for i, result := range []error{nil, errInjected, nil} {
 		f.is(tx.Update(func(tx *Tx) error {
-			must(tx.enqueue("q", message(i, "k", 0)))
+			must(tx.enqueue("q", message(i, "k", 0), Meta{}))
 			return result
 		}), result)
 	}

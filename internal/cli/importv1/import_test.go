@@ -157,7 +157,7 @@ func TestImportRefusals(t *testing.T) {
 			"{cmd} " + stopped + " --skip-invalid --dir {dir}", "x.json: payload at byte 1: ends inside the value: invalid payload\n"},
 		"a bad entry in a dry run": {map[string]string{"q/x.json": "{"}, []string{"--dry-run"}, clierr.ExitUsage, "unimportable",
 			"{cmd} --dry-run --skip-invalid --dir {dir}", "x.json: "},
-		"a taken ID":         {map[string]string{"q/mine.json": "1"}, []string{stopped}, clierr.ExitRefused, "ids_taken", "holdfast ls mail --dir {dir}", "mine.json: the ID is live already\n"},
+		"a taken ID":         {map[string]string{"q/mine.json": "1"}, []string{stopped}, clierr.ExitRefused, "ids_taken", "holdfast ls mail --dir {dir}", "mine.json: duplicate message\n"},
 		"a marker":           {map[string]string{"q/.holdfast-import": "{"}, []string{stopped}, clierr.ExitOperator, "marker", "ls -l {from}/.holdfast-import", ""},
 		"nothing to abandon": {nil, []string{"--abandon"}, clierr.ExitNothing, "no_import", "holdfast status --dir {dir}", ""},
 		"nothing to remove":  {nil, []string{"--remove-source", "--yes"}, clierr.ExitNothing, "no_import", "holdfast status --dir {dir}", ""},

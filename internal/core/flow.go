@@ -1,0 +1,167 @@
+package core
+
+import (
+	"fmt"
+
+	"example.com/holdfast/queue"
+)
+
+// A parent counts its children in its Meta, and has a note for each. A child
+// that ends updates its note and the counts, whatever the number of children. A
+// failure climbs at most queue.MaxFlowDepth levels.
+
+// waiting reports whether m must not be claimed because of its children.
+func (m *Message) waiting() bool { return m.meta().LiveChildren > 0 && m.Attempts == 0 }
+
+// enqueueFlow adds a flow in depth-first order and appends the results to out.
+func (tx *Tx) enqueueFlow(f queue.Flow, parent queue.Ref, position int, out []queue.Enqueued) ([]queue.Enqueued, error) {
+	x := Meta{Children: len(f.Children), LiveChildren: len(f.Children), Parent: parent, Position: position, Optional: f.Optional}
+	e, err := tx.enqueue(f.Queue, f.Message, x)
+	if out = append(out, e); err != nil || e.Kept {
+		return out, err
+	}
+	if parent.ID != "" {
+		tx.queue(parent.Queue).putNote(childName(parent.Generation, position), Note{Queue: e.Queue, ID: e.ID, Generation: e.Generation})
+	}
+	for i, child := range f.Children {
+		if out, err = tx.enqueueFlow(child, e.Ref(), i, out); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+// find returns a live or failed message, and the outcome of a failed one. It
+// returns nil if there is none or a removal hides it.
+func (q *queueTx) find(id, generation string) (m *Message, failure Note) {
+	for _, m := range q.visibleSlot(id).selected(generation) {
+		return m, Note{}
+	}
+	if _, n := q.outcomeNote(id, generation); n.FailedName != "" && !q.hides(queue.Failed) {
+		return q.tx.failedOf(n).Message, n
+	}
+	return nil, Note{}
+}
+
+// updateParent stores n as the note of child and edits the parent's counts. It
+// returns the edited parent as find does.
+func (q *queueTx) updateParent(child *Message, n Note, edit func(*Meta)) (parent *Message, failure Note) {
+	ref := child.meta().Parent
+	if ref.ID == "" {
+		return nil, failure
+	}
+	pq := q.tx.queue(ref.Queue)
+	if parent, failure = pq.find(ref.ID, ref.Generation); parent == nil {
+		return nil, failure
+	}
+	n.Queue = q.name
+	pq.putNote(childName(ref.Generation, child.Meta.Position), n)
+	if parent = parent.edited(edit); failure.FailedName != "" {
+		old := q.tx.failedOf(failure)
+		q.tx.write(failedKey(failure.Namespace, failure.FailedName), old, Failed{old.Queue, old.ID, old.FailedAt, parent})
+	} else {
+		s := pq.slot(ref.ID)
+		pq.putSlot(ref.ID, s, s.replace(s.selected(ref.Generation)[0], parent))
+	}
+	return parent, failure
+}
+
+// childEnded reports the outcome of m to its parent, and fails a waiting parent
+// that required a success.
+func (q *queueTx) childEnded(m *Message, n Note) {
+	fatal := n.State != queue.Completed && !m.meta().Optional
+	parent, _ := q.updateParent(m, n, func(x *Meta) {
+		if x.LiveChildren--; fatal && n.State == queue.Failed {
+			x.FailedChildren++
+		} else if fatal {
+			x.LostChild = true
+		}
+	})
+	if !fatal || parent == nil || parent.State == queue.Failed || parent.Attempts > 0 {
+		return
+	}
+	failed, ref := *parent, m.Meta.Parent
+	failed.LastError = fmt.Sprintf("child %s/%s was %s", q.name, n.ID, n.Error)
+	if n.State == queue.Failed {
+		failed.LastError = fmt.Sprintf("child %s/%s failed: %s", q.name, n.ID, n.Error)
+	}
+	failed.LastError = queue.CutError(failed.LastError)
+	pq := q.tx.queue(ref.Queue)
+	pq.giveUp(ref.ID, pq.slot(ref.ID), failed)
+}
+
+// childReprocessed makes the parent of m wait for it again.
+func (q *queueTx) childReprocessed(id string, m *Message) {
+	required := !m.meta().Optional
+	parent, failure := q.updateParent(m, Note{ID: id, Generation: m.Generation}, func(x *Meta) {
+		if x.LiveChildren++; required {
+			x.FailedChildren--
+		}
+	})
+	if required && failure.FailedName != "" && parent.Attempts == 0 && !parent.Meta.LostChild {
+		_ = q.tx.reprocess(failure.Namespace, failure.FailedName) // a refusal leaves it failed
+	}
+}
+
+// childPurged records that the failed message m will never succeed.
+func (q *queueTx) childPurged(m *Message, n Note) {
+	q.updateParent(m, n, func(x *Meta) {
+		if !m.Meta.Optional {
+			x.FailedChildren, x.LostChild = x.FailedChildren-1, true
+		}
+	})
+}
+
+// dropChildren leaves the child notes of m to a sweep, which also cancels the
+// children if cancel is set.
+func (q *queueTx) dropChildren(m *Message, cancel bool) {
+	marker := Note{Generation: m.Generation, Expires: atOnce}
+	if cancel {
+		marker.State = queue.Cancelled
+	}
+	if m.meta().Children > 0 {
+		q.putNote(flowNote+m.Generation, marker)
+	}
+}
+
+// dropChild does one step for such a marker. It returns false if none is left.
+func (q *queueTx) dropChild(marker Note) bool {
+	for _, name := range q.names(noteTable, childNote+marker.Generation+":", 1) {
+		child := q.storedNote(name)
+		if q.putNote(name, Note{}); marker.State == queue.Cancelled {
+			cq := q.tx.queue(child.Queue)
+			cq.awaitRemoval()
+			cq.cancel(child.ID, child.Generation)
+		}
+		return true
+	}
+	return false
+}
+
+// childrenPage is a part of the result of Children.
+type childrenPage struct {
+	Generation string // of the parent
+	Total      int
+	Outcomes   []queue.Outcome
+}
+
+func (tx *Tx) children(ref queue.Ref, from int) (page childrenPage, err error) {
+	q := tx.queue(ref.Queue)
+	parent, _ := q.find(ref.ID, ref.Generation)
+	if parent == nil {
+		return page, notFound(ref.Queue, ref.ID)
+	}
+	page.Generation, page.Total = parent.Generation, parent.meta().Children
+	for i := from; i < min(page.Total, from+removeStep); i++ {
+		n := q.storedNote(childName(parent.Generation, i))
+		if n.ID == "" {
+			return page, inconsistent("%s/%s has no note for child %d", ref.Queue, ref.ID, i)
+		}
+		out := n.outcome(queue.Ref{Queue: n.Queue, ID: n.ID})
+		if n.State == "" {
+			out = tx.outcome(out.Ref)
+		}
+		page.Outcomes = append(page.Outcomes, out)
+	}
+	return page, nil
+}

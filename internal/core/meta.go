@@ -1,0 +1,65 @@
+package core
+
+import (
+	"cmp"
+	"maps"
+
+	"example.com/holdfast/queue"
+)
+
+// Meta holds the fields that most messages do not have. Durations are
+// milliseconds.
+type Meta struct {
+	Kind      string            `json:"kind,omitzero"`
+	Headers   map[string]string `json:"headers,omitzero"`
+	Priority  int               `json:"priority,omitzero"`
+	Retention int64             `json:"retention,omitzero"`
+	Unique    string            `json:"unique,omitzero"` // digest of the key
+	UniqueFor int64             `json:"unique_for,omitzero"`
+	Awaited   bool              `json:"awaited,omitzero"`   // by WaitOutcome
+	Cancelled bool              `json:"cancelled,omitzero"` // while it was leased
+
+	// Of a child in a flow.
+	Parent   queue.Ref `json:"parent,omitzero"`
+	Position int       `json:"position,omitzero"`
+	Optional bool      `json:"optional,omitzero"`
+
+	// Of a parent.
+	Children       int  `json:"children,omitzero"`
+	LiveChildren   int  `json:"live_children,omitzero"`
+	FailedChildren int  `json:"failed_children,omitzero"` // required ones that can be reprocessed
+	LostChild      bool `json:"lost_child,omitzero"`      // a required one was cancelled or purged
+}
+
+var noMeta Meta
+
+// meta returns m.Meta for reading. It is never nil.
+func (m *Message) meta() *Meta { return cmp.Or(m.Meta, &noMeta) }
+
+// edited returns a copy of m with an edited copy of its Meta.
+func (m *Message) edited(edit func(*Meta)) *Message {
+	changed := *m
+	changed.Meta = new(*m.meta())
+	edit(changed.Meta)
+	return &changed
+}
+
+// newMeta adds the options of a prepared message to x, which holds its place in
+// a flow. It returns nil if there is nothing to store.
+func newMeta(in queue.Message, x Meta) *Meta {
+	if in.Kind == "" && len(in.Headers) == 0 && in.Priority == 0 && in.Retention == 0 && in.Unique == "" && x.Children == 0 && x.Parent.ID == "" {
+		return nil
+	}
+	x.Kind, x.Priority, x.Retention = in.Kind, in.Priority, millis(in.Retention)
+	x.Unique, x.UniqueFor = in.Unique, millis(in.UniqueFor)
+	if len(in.Headers) > 0 {
+		x.Headers = maps.Clone(in.Headers)
+	}
+	return new(x)
+}
+
+func (x *Meta) valid() bool {
+	return x == nil || min(x.Priority, x.Position, x.LiveChildren, x.FailedChildren) >= 0 && min(x.Retention, x.UniqueFor) >= 0 &&
+		x.Priority <= queue.MaxPriority && x.LiveChildren+x.FailedChildren <= x.Children && x.Children < queue.MaxFlowMessages &&
+		(x.Parent == queue.Ref{} || x.Parent.Check() == nil && x.Parent.Generation != "")
+}

@@ -1,0 +1,147 @@
+package core
+
+import (
+	"cmp"
+
+	"example.com/holdfast/queue"
+)
+
+// Reasons in a cancelled outcome.
+const (
+	byCancel  = "cancelled"
+	byClear   = "cleared"
+	byReplace = "replaced"
+)
+
+func cancelled(reason string) Note { return Note{State: queue.Cancelled, Error: reason} }
+
+// finish removes the generation m from its slot and increments counter. Every
+// way in which a live message ends goes through it. n says how it ended.
+func (q *queueTx) finish(id string, s Slot, m *Message, counter *uint64, n Note) {
+	*counter++
+	q.putSlot(id, s, s.replace(m, nil))
+	if !q.Extended && n.State != queue.Failed {
+		return
+	}
+	n.ID, n.Generation, n.EndedAt = id, m.Generation, q.tx.Now.Millis()
+	q.recordOutcome(m, n)
+	q.releaseUnique(m, n)
+	if n.State != queue.Failed { // a failed parent may be reprocessed
+		q.dropChildren(m, n.Error == byCancel)
+	}
+	q.childEnded(m, n)
+}
+
+// recordOutcome makes n the last outcome of its ID. Even if n is not retained,
+// an earlier outcome must stop being the last.
+func (q *queueTx) recordOutcome(m *Message, n Note) {
+	name := lastNote + n.ID
+	if earlier, ok := q.note(name); ok {
+		q.putNote(pastNote+earlier.Generation, earlier)
+	}
+	if n.State == queue.Failed {
+		n.Error = "" // the failed record has it
+	} else {
+		n = q.retained(m, n)
+	}
+	q.putNote(name, n)
+}
+
+// retained returns n with its expiry time, or zero if that has passed.
+func (q *queueTx) retained(m *Message, n Note) Note {
+	retention := cmp.Or(m.meta().Retention, q.Settings.Retention)
+	if m.meta().Awaited {
+		retention = max(retention, queue.WaitRetention.Milliseconds())
+	}
+	if n.Expires = n.EndedAt + retention; retention == 0 || n.Expires <= q.tx.Now.Millis() || q.Removal == deleteQueue {
+		return Note{}
+	}
+	return n
+}
+
+// outcomeNote returns the outcome of a generation, or the last one of the ID if
+// generation is empty. The name is empty if there is none.
+func (q *queueTx) outcomeNote(id, generation string) (name string, n Note) {
+	for _, name := range []string{lastNote + id, pastNote + generation} {
+		if n, ok := q.note(name); ok && n.ID == id && (generation == "" || n.Generation == generation) {
+			return name, n
+		}
+	}
+	return "", Note{}
+}
+
+// failedOf returns the failed record that an outcome points to.
+func (tx *Tx) failedOf(n Note) Failed {
+	f, err := tx.failed(n.Namespace, n.FailedName)
+	if err != nil || f.Message.Generation != n.Generation {
+		abortIf(inconsistent("the outcome of %s has no failed message", n.ID))
+	}
+	return f
+}
+
+// selected returns the slot's messages of a generation, or all if it is empty.
+// The one that is delivered last comes first.
+func (s Slot) selected(generation string) (list []*Message) {
+	for _, m := range []*Message{s.Pending, s.Claimed} {
+		if m != nil && (generation == "" || m.Generation == generation) {
+			list = append(list, m)
+		}
+	}
+	return list
+}
+
+func (tx *Tx) outcome(ref queue.Ref) queue.Outcome {
+	q := tx.queue(ref.Queue)
+	if q.Removal == deleteQueue {
+		return Note{}.outcome(ref)
+	}
+	for _, m := range q.visibleSlot(ref.ID).selected(ref.Generation) {
+		ref.Generation = m.Generation
+		return queue.Outcome{Ref: ref, State: tx.stateOf(m), Progress: m.progress()}
+	}
+	for _, m := range q.slot(ref.ID).selected(ref.Generation) { // a removal hides it
+		n := cancelled(byClear)
+		n.Generation, n.EndedAt = m.Generation, tx.Now.Millis()
+		return q.retained(m, n).outcome(ref)
+	}
+	_, n := q.outcomeNote(ref.ID, ref.Generation)
+	if n.FailedName != "" {
+		n.Error = tx.failedOf(n).Message.LastError
+	}
+	return n.outcome(ref)
+}
+
+func (n Note) outcome(ref queue.Ref) queue.Outcome {
+	ref.Generation = cmp.Or(n.Generation, ref.Generation)
+	return queue.Outcome{
+		Ref: ref, State: cmp.Or(n.State, queue.Unknown), Result: optionalBytes(n.Result), Error: n.Error,
+		FailedName: n.FailedName, Namespace: n.Namespace, EndedAt: optionalTime(n.EndedAt),
+	}
+}
+
+func (m *Message) progress() []byte {
+	if !m.leased() {
+		return nil
+	}
+	return optionalBytes(m.Lease.Progress)
+}
+
+func optionalBytes(s string) []byte {
+	if s == "" {
+		return nil
+	}
+	return []byte(s)
+}
+
+// await returns an outcome. If the message is live, it makes sure that a caller
+// who waits for it will see how it ends.
+func (tx *Tx) await(ref queue.Ref) queue.Outcome {
+	q, out := tx.queue(ref.Queue), tx.outcome(ref)
+	if out.State.Live() {
+		s := q.slot(ref.ID)
+		if m := s.selected(out.Ref.Generation)[0]; !m.meta().Awaited && m.meta().Retention < queue.WaitRetention.Milliseconds() {
+			q.writeSlot(ref.ID, s, s.replace(m, m.edited(func(x *Meta) { x.Awaited = true })))
+		}
+	}
+	return out
+}

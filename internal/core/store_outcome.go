@@ -1,0 +1,99 @@
+package core
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"example.com/holdfast/queue"
+)
+
+// Outcome implements queue.Store.
+func (s *Client) Outcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
+	return read(ctx, s, ref.Check(), call("outcome", ref), func(tx *Tx) (queue.Outcome, error) { return tx.outcome(ref), nil })
+}
+
+// PrepareWait is the first half of WaitOutcome: it selects the generation and
+// has its outcome retained. It returns the present outcome.
+func PrepareWait(ctx context.Context, s *Client, ref queue.Ref) (queue.Outcome, error) {
+	if err := ref.Check(); err != nil {
+		return queue.Outcome{}, err
+	}
+	out, err := run(ctx, s, &Op{Kind: Settle, Call: call("await", ref)}, func(tx *Tx) (queue.Outcome, error) { return tx.await(ref), nil }, nil)
+	if errors.Is(err, queue.ErrReadOnly) || errors.Is(err, queue.ErrFull) {
+		return s.Outcome(ctx, ref)
+	}
+	return out, err
+}
+
+// WaitOutcome implements queue.Store.
+func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
+	out, err := PrepareWait(ctx, s.Client, ref)
+	if err != nil || out.State == queue.Unknown {
+		return out, err
+	}
+	// Also for a message that has ended: only Await proves that this is durable.
+	ref = out.Ref
+	err = s.backend.Await(ctx, func(tx *Tx) (bool, int64) {
+		out = tx.outcome(ref)
+		return !out.State.Live(), 0
+	})
+	if err != nil {
+		return queue.Outcome{}, err
+	}
+	return out, nil
+}
+
+// CheckReceipts validates the argument of WaitCancelled.
+func CheckReceipts(receipts []queue.Receipt) error {
+	if n := len(receipts); n < 1 || n > queue.MaxClaim {
+		return fmt.Errorf("%d receipts, want 1 to %d: %w", n, queue.MaxClaim, queue.ErrInvalid)
+	}
+	return nil
+}
+
+// WaitCancelled implements queue.Store.
+func (s *Store) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) (out []queue.Receipt, err error) {
+	if err = CheckReceipts(receipts); err == nil {
+		err = s.backend.Await(ctx, func(tx *Tx) (bool, int64) {
+			out = tx.interrupted(receipts)
+			return out != nil, 0
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// Children implements queue.Store.
+func (s *Client) Children(ctx context.Context, ref queue.Ref) (out []queue.Outcome, _ error) {
+	for {
+		page, err := read(ctx, s, ref.Check(), call("children", ref, len(out)), func(tx *Tx) (childrenPage, error) {
+			return tx.children(ref, len(out))
+		})
+		if err != nil {
+			return nil, err
+		}
+		if out, ref.Generation = append(out, page.Outcomes...), page.Generation; len(out) >= page.Total {
+			return out, nil
+		}
+	}
+}
+
+// Cancel implements queue.Store.
+func (s *Client) Cancel(ctx context.Context, ref queue.Ref) (running bool, err error) {
+	out, err := s.change(ctx, queue.CancelChange{Ref: ref})
+	if err == nil && !out.Cancelling {
+		// The marker for a parent's descendants is durable. If cancelling them
+		// fails here, the next Reap repeats it and returns the error.
+		_ = sweep(ctx, s.runner)
+	}
+	return out.Cancelling, err
+}
+
+// RunNow implements queue.Store.
+func (s *Client) RunNow(ctx context.Context, ref queue.Ref) error {
+	_, err := s.change(ctx, queue.RunNowChange{Ref: ref})
+	return err
+}

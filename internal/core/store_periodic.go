@@ -1,0 +1,168 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"example.com/holdfast/internal/cron"
+	"example.com/holdfast/queue"
+)
+
+const maxPeriodicName = 100 // leaves space for the time in an ID
+
+func invalidField(field, reason string) error {
+	return &queue.FieldError{Field: field, Reason: reason, Err: queue.ErrInvalid}
+}
+
+func (s *Client) checkPeriodic(p queue.Periodic) error {
+	switch m := p.Message; {
+	case len(p.Name) > maxPeriodicName || queue.CheckID(p.Name) != nil:
+		return invalidField("Name", fmt.Sprintf("must be a valid ID of at most %d bytes", maxPeriodicName))
+	case (p.Cron == "") == (p.Every == 0):
+		return invalidField("Cron", "or Every must be set, but not both")
+	case p.Cron == "" && (p.Every < time.Second || p.Every > queue.MaxLease || p.Every%time.Millisecond != 0):
+		return invalidField("Every", fmt.Sprintf("is %v, must be whole milliseconds from 1s to 100 years", p.Every))
+	case !m.NotBefore.IsZero() || m.Delay != 0 || m.Unique != "" || m.IfExists != queue.Refuse:
+		return invalidField("Message", "must not set NotBefore, Delay, Unique or IfExists")
+	case p.Cron != "" || p.Zone != "":
+		if _, err := cron.Parse(cmp.Or(p.Cron, "@daily"), p.Zone); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(queue.CheckQueue(p.Queue), p.Message.Check(),
+		queue.CheckPayload(p.Message.Payload, min(s.maxBytes, queue.MaxInlineBytes), s.maxDepth))
+}
+
+// next returns the first tick after now. An interval counts from last.
+func (t Timing) next(last, now int64) (int64, error) {
+	if t.Every != 0 {
+		return now + t.Every - (now-last)%t.Every, nil
+	}
+	schedule, err := cron.Parse(t.Cron, t.Zone)
+	if err != nil {
+		return 0, err
+	}
+	if next := schedule.Next(time.UnixMilli(now)); !next.IsZero() {
+		return next.UnixMilli(), nil
+	}
+	return MaxMillis, nil
+}
+
+// SetPeriodic implements queue.Store.
+func (s *Client) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, error) {
+	if err := s.checkPeriodic(p); err != nil {
+		return time.Time{}, err
+	}
+	m := p.Message
+	record := Periodic{
+		Timing: Timing{p.Cron, p.Zone, millis(p.Every)}, Skip: p.SkipMissed,
+		ID: m.ID, Key: m.Key, Payload: string(m.Payload), Meta: newMeta(m, Meta{}),
+	}
+	clock, err := readMaintenance(ctx, s.runner)
+	if err == nil {
+		record.Next, err = record.Timing.next(clock.Now, clock.Now)
+	}
+	if err != nil {
+		return time.Time{}, err
+	}
+	next, err := run(ctx, s, &Op{Kind: Grow, Call: call("setPeriodic", p.Queue, p.Name, record)}, func(tx *Tx) (int64, error) {
+		return tx.setPeriodic(p.Queue, p.Name, record)
+	}, nil)
+	return optionalTime(next), err
+}
+
+// DeletePeriodic implements queue.Store.
+func (s *Client) DeletePeriodic(ctx context.Context, queueName, name string) error {
+	if err := cmp.Or(queue.CheckQueue(queueName), queue.CheckID(name)); err != nil {
+		return err
+	}
+	return Run(ctx, s.runner, &Op{Kind: Settle, Call: call("deletePeriodic", queueName, name), Apply: func(tx *Tx) error {
+		return tx.deletePeriodic(queueName, name)
+	}})
+}
+
+// ListPeriodic implements queue.Store.
+func (s *Client) ListPeriodic(ctx context.Context, name string) (out []queue.Periodic, _ error) {
+	list, err := read(ctx, s, queue.CheckQueue(name), call("listPeriodic", name), func(tx *Tx) ([]NamedPeriodic, error) {
+		return tx.listPeriodic(name), nil
+	})
+	for _, p := range list {
+		r := p.Record
+		out = append(out, queue.Periodic{
+			Queue: p.Queue, Name: p.Name, Cron: r.Timing.Cron, Zone: r.Timing.Zone, Every: duration(r.Timing.Every),
+			SkipMissed: r.Skip, Message: r.message(), Next: time.UnixMilli(r.Next),
+		})
+	}
+	return out, err
+}
+
+func readMaintenance(ctx context.Context, r Runner) (Maintenance, error) {
+	return read(ctx, &Client{runner: r}, nil, call("maintenance"), func(tx *Tx) (Maintenance, error) { return tx.maintenance(), nil })
+}
+
+// Maintain fires the due ticks and deletes the expired notes, in bounded
+// commits. It writes nothing if there are none. Every Reap ends with it.
+func Maintain(ctx context.Context, r Runner) error {
+	expired, err := fireTicks(ctx, r)
+	if expired && err == nil {
+		err = sweep(ctx, r)
+	}
+	return err
+}
+
+func sweep(ctx context.Context, r Runner) (err error) {
+	for done := false; !done && err == nil; {
+		done, err = run(ctx, &Client{runner: r}, &Op{Kind: Settle, Call: call("sweep")}, func(tx *Tx) (bool, error) { return tx.sweep(), nil }, nil)
+	}
+	return err
+}
+
+// fireTicks fires the ticks that were due when it started, and reports whether
+// a sweep is due.
+func fireTicks(ctx context.Context, r Runner) (expired bool, _ error) {
+	m, err := readMaintenance(ctx, r)
+	for start := m.Now; err == nil && len(m.Periodic) > 0 && m.Periodic[0].Record.Next <= start; {
+		if err = m.fire(ctx, r, false); errors.Is(err, queue.ErrFull) {
+			err = m.fire(ctx, r, true) // otherwise WaitDue would keep returning
+		}
+		if err != nil || len(m.Periodic) < maxTicks {
+			break
+		}
+		m, err = readMaintenance(ctx, r)
+	}
+	return m.Sweep, err
+}
+
+// missedAfter is the lateness in milliseconds at which a tick counts as missed.
+const missedAfter = 60000
+
+// fire commits the due ticks of m, or postpones them.
+func (m Maintenance) fire(ctx context.Context, r Runner, postpone bool) error {
+	op, ticks := &Op{Kind: Settle}, make([]Tick, len(m.Periodic))
+	for i, named := range m.Periodic {
+		p, t := named.Record, &ticks[i]
+		*t = Tick{Queue: named.Queue, Name: named.Name, Timing: p.Timing, Due: p.Next, Next: m.Now + tickRetry}
+		if postpone {
+			continue
+		}
+		next, err := p.Timing.next(p.Next, m.Now)
+		if err != nil {
+			return fmt.Errorf("periodic message %s/%s: %w", t.Queue, t.Name, err)
+		}
+		following, _ := p.Timing.next(p.Next, p.Next) // it has just been parsed
+		if t.Next = next; !p.Skip || next == following && m.Now-p.Next <= missedAfter {
+			t.ID = t.Name + time.UnixMilli(p.Next).UTC().Format("-20060102T150405Z")
+			op.Kind, op.Payloads = Enqueue, append(op.Payloads, len(p.Payload))
+		}
+	}
+	op.Call, op.Apply = call("tick", ticks), func(tx *Tx) error {
+		for _, t := range ticks {
+			tx.tick(t)
+		}
+		return nil
+	}
+	return Run(ctx, r, op)
+}

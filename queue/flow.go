@@ -1,0 +1,37 @@
+package queue
+
+// A Flow is a tree of messages in which each parent runs after its children.
+//
+// A waiting parent is pending, in the state Blocked. It does not hold up other
+// messages of its key, so children may share that key. It becomes ready in the
+// commit that ends its last child, and reads their results with Children.
+//
+// If a required child fails or is cancelled, cleared, replaced or deleted with
+// its queue, the parent fails in the same commit. The other children continue.
+//
+// Reprocessing a failed child makes a parent that has never been claimed wait
+// for it again. A failed parent is reprocessed together with the last of its
+// failed required children, unless one of them was purged or cancelled, or its
+// own ID or unique key is in use. Reprocessing the parent itself returns
+// ErrWaiting while it has such a failed child; purge the child to go without it.
+//
+// Cancelling a parent cancels its live descendants. If a parent is removed in
+// any other way, its children continue.
+type Flow struct {
+	Queue string
+
+	// Message.IfExists must be Refuse. The root may also use Keep: if it is a
+	// duplicate, nothing is enqueued and the result lists only the kept message.
+	Message Message
+
+	Children []Flow
+
+	// Optional lets the parent run however this message ends.
+	Optional bool
+}
+
+// Limits of a flow. A larger one returns ErrTooLarge.
+const (
+	MaxFlowMessages = 5000
+	MaxFlowDepth    = 16 // levels, including the root
+)

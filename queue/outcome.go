@@ -1,0 +1,59 @@
+package queue
+
+import "time"
+
+// A Ref identifies one generation of a message.
+type Ref struct {
+	Queue string `json:"queue"`
+	ID    string `json:"id"`
+
+	// Generation may be empty in an argument; each method says what that selects.
+	Generation string `json:"generation"`
+}
+
+// Ref returns the generation that was enqueued or kept.
+func (e Enqueued) Ref() Ref { return Ref{e.Queue, e.ID, e.Generation} }
+
+// Ref returns the generation that was claimed.
+func (r Receipt) Ref() Ref { return Ref{r.Queue, r.ID, r.Generation} }
+
+// Check returns ErrInvalidName if a field is not a valid name.
+func (r Ref) Check() error {
+	if err := CheckQueue(r.Queue); err != nil {
+		return err
+	}
+	if err := CheckID(r.ID); err != nil || r.Generation == "" {
+		return err
+	}
+	return checkComponent("generation", r.Generation)
+}
+
+// States that only an [Outcome] has.
+const (
+	Completed State = "completed" // acked
+	Cancelled State = "cancelled" // cancelled, cleared or replaced
+	Unknown   State = "unknown"   // never enqueued, or its outcome is not retained
+)
+
+// Live reports whether s is a pending state or Processing.
+func (s State) Live() bool { return s == Ready || s == Scheduled || s == Blocked || s == Processing }
+
+// An Outcome says what has become of one generation.
+//
+// A failure is known as long as the failed message is kept. Other outcomes are
+// known for Message.Retention or Settings.Retention after the message ended,
+// which by default is not at all.
+type Outcome struct {
+	Ref   Ref
+	State State
+
+	Progress   []byte    // Processing: the JSON value last reported, or nil
+	Result     []byte    // Completed: the JSON value of the ack, or nil
+	Error      string    // Failed: the last error. Cancelled: the reason
+	FailedName string    // Failed: empty once the message is purged
+	Namespace  string    // of FailedName
+	EndedAt    time.Time // zero while it is live or unknown
+}
+
+// WaitRetention is the least retention of a message that WaitOutcome finds live.
+const WaitRetention = time.Minute

@@ -1,0 +1,44 @@
+package queue
+
+import "time"
+
+// A Periodic enqueues a message on a schedule that is kept in the store.
+//
+// A due tick is fired by the next Claim on its queue or the next Reap on any
+// queue, and it wakes WaitDue. Advancing the schedule and enqueueing are one
+// commit, so each tick fires once however many workers there are. If the store
+// is full, the tick is tried again ten seconds later.
+type Periodic struct {
+	Queue string
+	Name  string // unique in the queue; a valid ID of at most 100 bytes
+
+	// Cron is five fields (minute, hour, day of month, month, day of week) or a
+	// name such as @daily. If both day fields are restricted, either may match.
+	// An expression that never matches is refused.
+	//
+	// When the clocks change, a skipped time fires once at the change and a
+	// repeated time fires once, the first time. An expression that matches every
+	// hour follows elapsed time instead.
+	Cron string
+	Zone string // IANA name, such as "UTC" or "Europe/Oslo"; required with Cron
+
+	// Every is the alternative to Cron: elapsed time between ticks, in whole
+	// milliseconds and at least one second. The first tick is after one interval.
+	Every time.Duration
+
+	// SkipMissed drops ticks that are over a minute late or overtaken by the next
+	// tick. Otherwise all missed ticks together enqueue one message.
+	SkipMissed bool
+
+	// Message is the template, with a payload of at most [MaxInlineBytes]. An
+	// empty ID becomes NAME-TIME for each tick. With a fixed ID, a tick is dropped
+	// while the previous message is live. NotBefore, Delay, Unique and IfExists
+	// must be zero.
+	Message Message
+
+	// Next is the time of the next tick. It is ignored in an argument.
+	Next time.Time
+}
+
+// MaxPeriodic limits the periodic messages of one queue.
+const MaxPeriodic = 1000

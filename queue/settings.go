@@ -1,0 +1,47 @@
+package queue
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"time"
+)
+
+// Settings apply to one queue in every process. The zero value is the default.
+// Durations are rounded up to milliseconds.
+//
+// Claim enforces the limits by returning fewer messages or none, and WaitDue
+// sleeps while they allow none. Load ignores them but counts towards them.
+type Settings struct {
+	// Retention is how long an outcome is kept after its message has ended.
+	// Zero: not at all.
+	Retention time.Duration
+
+	// Concurrency limits the messages in processing, including those with an
+	// expired lease that is not reaped yet. Zero: no limit.
+	Concurrency int
+
+	// Rate limits the claimed messages in any period of length Per, including
+	// retries. A claim may count for up to Per/16 longer than that. Set both or
+	// neither. Zero: no limit.
+	Rate int
+	Per  time.Duration
+}
+
+// Check returns a *FieldError for the first invalid field.
+func (s Settings) Check() error {
+	if (s.Rate == 0) != (s.Per == 0) && s.Rate >= 0 && s.Per >= 0 {
+		return &FieldError{"Rate", "and Per must be set together", ErrInvalid}
+	}
+	return cmp.Or(
+		checkRange("Retention", s.Retention, MaxLease), checkRange("Concurrency", s.Concurrency, math.MaxInt32),
+		checkRange("Rate", s.Rate, math.MaxInt32), checkRange("Per", s.Per, MaxLease),
+	)
+}
+
+func checkRange[T int | time.Duration](field string, value, most T) error {
+	if value < 0 || value > most {
+		return &FieldError{field, fmt.Sprintf("is %v, must be from 0 to %v", value, most), ErrInvalid}
+	}
+	return nil
+}
