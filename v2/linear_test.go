@@ -28,7 +28,7 @@ func (c linClock) Now() instant {
 
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
-	enginetest.Linearizable(t, twoHandles(index.DefaultConfig, index.TinyConfig, alwaysCompact))
+	enginetest.Linearizable(t, twoHandles(index.DefaultConfig, index.TinyConfig, alwaysCompact), enginetest.DuringCalls)
 }
 
 func TestDifferential(t *testing.T) {

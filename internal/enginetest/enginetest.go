@@ -9,10 +9,12 @@ package enginetest
 
 import (
 	"cmp"
+	"context"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -33,7 +35,18 @@ type Open func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Stor
 
 // Linearizable checks random calls from four goroutines on two handles. A seed
 // repeats the random choices, but not the interleaving.
-func Linearizable(t *testing.T, open Open) { forSeeds(t, 12, open, linearizable) }
+func Linearizable(t *testing.T, open Open, mode ClockMode) { forSeeds(t, 12, open, mode.linearizable) }
+
+// ClockMode says when Linearizable may move the clock.
+type ClockMode int
+
+const (
+	// DuringCalls requires a call to read the clock and take effect in one step.
+	DuringCalls ClockMode = iota
+
+	// BetweenCalls is for an engine whose calls read the clock earlier.
+	BetweenCalls
+)
 
 // Differential makes the same random calls on an engine and on the memory
 // engine, and requires equal results. Odd seeds add large backlogs.
@@ -57,12 +70,23 @@ func forSeeds(t *testing.T, runs uint64, open Open, check func(*testing.T, Open,
 	}
 }
 
-func linearizable(t *testing.T, open Open, seed uint64) error {
+func (mode ClockMode) linearizable(t *testing.T, open Open, seed uint64) error {
 	clock, mix := history.NewClock(), history.Standard.With(time.Minute)
 	mix.Holder = "self"
 	a, b := open(t, clock, seed)
-	one := history.Caller{Mix: mix, Make: history.On(a, clock)}
-	two := history.Caller{Mix: mix, Make: history.On(b, clock)}
+	var calls sync.RWMutex
+	caller := func(s queue.Store) history.Caller {
+		return history.Caller{Mix: mix, Make: func(ctx context.Context, st history.Step) (history.Result, error) {
+			lock := calls.RLocker()
+			if st.Op == history.Advance && mode == BetweenCalls {
+				lock = &calls
+			}
+			lock.Lock()
+			defer lock.Unlock()
+			return history.On(s, clock)(ctx, st)
+		}}
+	}
+	one, two := caller(a), caller(b)
 	var r history.Record
 	if err := r.Run(t.Context(), rand.New(rand.NewPCG(seed, 0)), 10, one, two, one, two); err != nil {
 		return err

@@ -23,7 +23,7 @@ func inMemory(wrap func(queue.Store) queue.Store) Open {
 func TestCorrectStorePasses(t *testing.T) {
 	open := inMemory(func(s queue.Store) queue.Store { return s })
 	Differential(t, open)
-	Linearizable(t, open)
+	Linearizable(t, open, DuringCalls)
 }
 
 // oneStepClear counts only the messages of a removal's first step.
@@ -59,7 +59,7 @@ func TestFaultsAreDetected(t *testing.T) {
 	}
 	for _, fault := range []inject.StoreFault{inject.AcceptStaleReceipt, inject.LoseMessage, inject.DeliverTwice, inject.SplitUpdate} {
 		detects("differential: "+string(fault), differential, 6, fault.Wrap)
-		detects("linearizable: "+string(fault), linearizable, 1000, fault.Wrap)
+		detects("linearizable: "+string(fault), BetweenCalls.linearizable, 1000, fault.Wrap)
 	}
 	detects("one-step clear", differential, 6, func(s queue.Store) queue.Store { return oneStepClear{s} })
 	detects("untyped error", differential, 6, func(s queue.Store) queue.Store { return untypedError{s} })

@@ -13,7 +13,12 @@ import (
 	"example.com/holdfast/queue/redis"
 )
 
-func TestLinearizable(t *testing.T) { enginetest.Linearizable(t, twoHandles(t)) }
+// The client reads the fake clock before it sends a script. The real clock is
+// read inside the script.
+func TestLinearizable(t *testing.T) {
+	enginetest.Linearizable(t, twoHandles(t), enginetest.BetweenCalls)
+}
+
 func TestDifferential(t *testing.T) { enginetest.Differential(t, twoHandles(t)) }
 
 func twoHandles(t *testing.T) enginetest.Open {

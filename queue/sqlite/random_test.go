@@ -8,7 +8,10 @@ import (
 	"example.com/holdfast/queue"
 )
 
-func TestLinearizable(t *testing.T) { enginetest.Linearizable(t, twoHandles) }
+// A write reads the clock when its transaction begins. Until it commits, a
+// reader can see a later time together with the earlier state.
+func TestLinearizable(t *testing.T) { enginetest.Linearizable(t, twoHandles, enginetest.BetweenCalls) }
+
 func TestDifferential(t *testing.T) { enginetest.Differential(t, twoHandles) }
 
 func twoHandles(t *testing.T, clock *history.Clock, _ uint64) (a, b queue.Store) {
