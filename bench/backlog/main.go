@@ -1,6 +1,6 @@
 //go:build unix
 
-// Command backlog measures what one message costs in a v2 store that already
+// Command backlog measures what one message costs in a store that already
 // holds a backlog, and prints a Markdown table. It needs Linux's /proc.
 // docs/backlogs.md explains the columns.
 package main
@@ -24,7 +24,9 @@ import (
 	"time"
 
 	"example.com/holdfast/bench/measure"
+	"example.com/holdfast/internal/crashtest/redistest"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/storeurl"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -32,14 +34,15 @@ import (
 const childEnv = "HOLDFAST_BENCH_OPEN"
 
 func main() {
-	if dir := os.Getenv(childEnv); dir != "" {
-		if err := openAndClaim(context.Background(), dir); err != nil {
+	if url := os.Getenv(childEnv); url != "" {
+		if err := openAndClaim(context.Background(), url); err != nil {
 			log.Fatal(err)
 		}
 		return
 	}
 	var c config
 	flag.StringVar(&c.dir, "dir", ".", "measure in a new directory below this one")
+	flag.StringVar(&c.engine, "engine", "file", "file, sqlite or redis; the last starts a server")
 	flag.IntVar(&c.depth, "depth", 100000, "messages in the backlog")
 	flag.IntVar(&c.messages, "messages", 2000, "most messages to measure per shape")
 	flag.BoolVar(&c.collect, "collect", true, "measure the disk use after Collect")
@@ -61,9 +64,21 @@ func main() {
 }
 
 type config struct {
-	dir             string
+	engine, dir     string
+	server          *redistest.Server
 	depth, messages int
 	collect         bool
+}
+
+// url returns the address of the named store.
+func (c config) url(name string) string {
+	switch c.engine {
+	case "sqlite":
+		return "sqlite:" + filepath.Join(c.dir, name)
+	case "redis":
+		return c.server.URL(name)
+	}
+	return filepath.Join(c.dir, name)
 }
 
 // run takes all shapes through one phase before it starts the next. Deleting
@@ -73,23 +88,33 @@ func (c config) run(ctx context.Context, shapes []shape) (trials []*trial, err e
 		return nil, err
 	}
 	defer os.RemoveAll(c.dir)
-	for _, sh := range shapes {
-		trials = append(trials, &trial{config: c, shape: sh, collected: math.NaN(), limit: math.NaN(), collectHold: math.NaN()})
+	switch c.engine {
+	case "file", "sqlite":
+	case "redis":
+		if c.server, err = redistest.Launch(c.dir, redistest.Options{}); err != nil {
+			return nil, err
+		}
+		defer c.server.Kill()
+	default:
+		return nil, fmt.Errorf("unknown engine %q", c.engine)
 	}
-	phases := []func(*trial, context.Context, *holdfast.Store) error{(*trial).prepare, (*trial).measure}
-	if c.collect {
+	for _, sh := range shapes {
+		trials = append(trials, &trial{config: c, shape: sh, garbage: math.NaN(), collected: math.NaN(), limit: math.NaN(), collectHold: math.NaN()})
+	}
+	phases := []func(*trial, context.Context, queue.Store) error{(*trial).prepare, (*trial).measure}
+	if c.collect && c.engine == "file" {
 		phases = append(phases, (*trial).measureCollect)
 	}
 	for i, phase := range phases {
 		for _, t := range trials {
-			s, err := holdfast.OpenOrCreate(ctx, filepath.Join(c.dir, t.name), nil)
+			s, err := storeurl.OpenOrCreate(ctx, c.url(t.name), nil)
 			if err == nil {
 				err = errors.Join(phase(t, ctx, s), s.Close())
 			}
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", t.name, err)
 			}
-			log.Printf("phase %d of %d: %s", i+1, len(phases), t.row())
+			log.Printf("phase %d of %d: %s", i+1, len(phases), t.name)
 		}
 	}
 	return trials, nil
@@ -117,55 +142,57 @@ func (t *trial) row() string {
 	return strings.ReplaceAll(row, "NaN", "–")
 }
 
-func (t *trial) prepare(ctx context.Context, s *holdfast.Store) error { return t.fill(ctx, s, t.depth) }
+func (t *trial) prepare(ctx context.Context, s queue.Store) error { return t.fill(ctx, s, t.depth) }
 
 // The measurement alternates with an empty store, so that both see the same
 // machine. It stops early if the index has not changed for steadyMessages,
 // because then there is no compaction to average over.
 const (
 	roundMessages      = 40
-	emptyRoundMessages = 8
+	emptyRoundMessages = 16
 	steadyMessages     = 2000
 )
 
-func (t *trial) measure(ctx context.Context, full *holdfast.Store) error {
-	empty, err := holdfast.Create(ctx, full.Dir()+"-empty", nil)
+func (t *trial) measure(ctx context.Context, full queue.Store) error {
+	empty, err := storeurl.Create(ctx, t.url(t.name+"-empty"), nil)
 	if err != nil {
 		return err
 	}
 	defer empty.Close()
 	device, err := measure.FindDevice(t.dir)
-	before, sizeErr := diskUse(full.Dir())
-	if err := errors.Join(err, sizeErr); err != nil {
-		return err
+	files, isFile := full.(*holdfast.Store)
+	var before, after float64
+	if err == nil && isFile {
+		before, err = diskUse(files.Dir())
 	}
 	syscall.Sync()
-	for done, steady := 0, 0; done < t.messages && steady < steadyMessages; done += roundMessages {
-		objects := full.Stats().IndexObjects
-		if err := errors.Join(
+	var objects uint64
+	for done, steady := 0, 0; err == nil && done < t.messages && steady < steadyMessages; done += roundMessages {
+		err = errors.Join(
 			t.cycle(ctx, full, device, t.depth+done, roundMessages, &t.full),
 			t.cycle(ctx, empty, nil, 0, emptyRoundMessages, &t.empty),
-		); err != nil {
-			return err
-		}
-		if steady += roundMessages; full.Stats().IndexObjects != objects {
-			steady = 0
+		)
+		if steady += roundMessages; isFile && files.Stats().IndexObjects != objects {
+			steady, objects = 0, files.Stats().IndexObjects
 		}
 	}
-	after, err := diskUse(full.Dir())
-	if t.garbage = after - before; err == nil {
-		err = t.measureOpen(ctx, full)
+	if err == nil && isFile {
+		after, err = diskUse(files.Dir())
+		t.garbage = after - before
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return t.measureOpen(ctx, full)
 }
 
 // measureOpen opens the store and claims a message in a new process.
-func (t *trial) measureOpen(ctx context.Context, s *holdfast.Store) error {
+func (t *trial) measureOpen(ctx context.Context, s queue.Store) error {
 	if _, err := s.Enqueue(ctx, mainQueue, queue.Message{Payload: payload}); err != nil {
 		return err
 	}
 	child := exec.CommandContext(ctx, "/proc/self/exe")
-	child.Env, child.Stderr = append(os.Environ(), childEnv+"="+s.Dir()), os.Stderr
+	child.Env, child.Stderr = append(os.Environ(), childEnv+"="+t.url(t.name)), os.Stderr
 	out, err := child.Output()
 	if err == nil {
 		_, err = fmt.Sscan(string(out), &t.openSeconds, &t.residentKiB)
@@ -173,23 +200,26 @@ func (t *trial) measureOpen(ctx context.Context, s *holdfast.Store) error {
 	return err
 }
 
-// recordBytes is a lower bound for the records of one message or queue.
+// recordBytes is a lower bound for the records of one message, outcome or queue.
 const recordBytes = 200
 
 // measureCollect finds the disk use after Collect and its limit: twice the live
 // data, plus the reserve and 4 MiB.
-func (t *trial) measureCollect(ctx context.Context, s *holdfast.Store) error {
-	report, err := s.Collect(ctx, holdfast.CollectOptions{})
+func (t *trial) measureCollect(ctx context.Context, s queue.Store) error {
+	report, err := s.(*holdfast.Store).Collect(ctx, holdfast.CollectOptions{})
 	status, statusErr := s.Status(ctx, queue.StatusOptions{})
 	if err := errors.Join(err, statusErr); err != nil {
 		return err
 	}
 	live := 0
+	if t.retained {
+		live = t.depth * recordBytes
+	}
 	for _, q := range status.Queues {
 		live += recordBytes + int(q.Unacked()+q.Failed)*(recordBytes+len(payload))
 	}
 	t.limit, t.collectHold = float64(2*live+int(report.ReserveBytes)+4<<20), report.LongestHold.Seconds()
-	t.collected, err = diskUse(s.Dir())
+	t.collected, err = diskUse(t.url(t.name))
 	return err
 }
 
@@ -233,9 +263,9 @@ func claimOne(ctx context.Context, s queue.Store) (queue.Receipt, error) {
 }
 
 // openAndClaim prints the seconds to the first claim and the peak resident KiB.
-func openAndClaim(ctx context.Context, dir string) error {
+func openAndClaim(ctx context.Context, url string) error {
 	start := time.Now()
-	s, err := holdfast.Open(ctx, dir, nil)
+	s, err := storeurl.Open(ctx, url, nil)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func TestShapesBuildTheirBacklog(t *testing.T) {
 			got = counts{got.pending + q.Pending, got.processing + q.Processing, got.failed + q.Failed}
 		}
 		want, ok := special[sh.name]
-		if !ok {
+		if !ok && !sh.retained {
 			want.pending = 200
 		}
 		if err := errors.Join(err, statusErr); err != nil || got != want {
@@ -40,7 +40,7 @@ func TestShapesBuildTheirBacklog(t *testing.T) {
 }
 
 func TestMeasureCountsWrites(t *testing.T) {
-	trials, err := config{dir: t.TempDir(), depth: 200, messages: 40, collect: true}.run(t.Context(), shapes[:1])
+	trials, err := config{engine: "file", dir: t.TempDir(), depth: 200, messages: 40, collect: true}.run(t.Context(), shapes[:1])
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@ var payload = []byte(`"` + strings.Repeat("x", 510) + `"`)
 type shape struct {
 	name string
 
-	// message sets the ID and key of message i, in the backlog and in the
+	// message sets the options of message i, in the backlog and in the
 	// measurement. backlog changes only the former. Both may be nil.
 	message func(i int, m *queue.Message)
 	backlog func(i int, c *queue.EnqueueChange)
@@ -33,7 +33,8 @@ type shape struct {
 	settle func(queue.Receipt) queue.Change
 	leased bool
 
-	drained bool // all but the last hundredth is acked after the fill
+	drained  bool // all but the last hundredth is acked after the fill
+	retained bool // each acked message leaves a record
 }
 
 func ownKey(i int, m *queue.Message)       { m.Key = "chat-" + strconv.Itoa(i) }
@@ -58,6 +59,9 @@ var shapes = []shape{
 	{name: "ten-per-queue", backlog: spread},
 	{name: "drained-queues", backlog: spread, settle: ack},
 	{name: "end-of-drain", message: ownKey, drained: true},
+	{name: "priorities", message: func(i int, m *queue.Message) { m.Priority = i % 10 }},
+	{name: "outcomes", message: func(_ int, m *queue.Message) { m.Retention = 24 * time.Hour }, settle: ack, retained: true},
+	{name: "unique-keys", message: func(_ int, m *queue.Message) { m.Unique = rand.Text() }, settle: ack, retained: true},
 }
 
 func (sh shape) newMessage(i int) queue.Message {
