@@ -11,7 +11,16 @@ import (
 // change returns a random change for Update, and the equivalent direct call.
 func (p *program) change() (_ queue.Change, method string, args []any) {
 	name, r := p.queue(), recent(p, p.receipts)
-	switch kind := p.IntN(30); {
+	switch kind := p.IntN(36); {
+	case kind >= 33 && p.extended:
+		f := p.flow(0)
+		return queue.FlowChange{Flow: f}, "EnqueueFlow", []any{f}
+	case kind >= 31:
+		c := queue.CancelChange{Ref: p.ref()}
+		return c, "Cancel", []any{c.Ref}
+	case kind == 30:
+		c := queue.RunNowChange{Ref: p.ref()}
+		return c, "RunNow", []any{c.Ref}
 	case kind < 7:
 		c := queue.EnqueueChange{Queue: name, Message: p.message()}
 		return c, "Enqueue", []any{name, c.Message}
@@ -24,9 +33,15 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 	case kind < 15:
 		o := queue.LoadOptions{Lease: p.lease(), Label: p.text(), WithoutHolder: p.flip()}
 		c := queue.LoadChange{Queue: name, ID: p.id(), Options: o}
-		return c, "Load", []any{name, c.ID, o}
-	case kind < 17:
+		if ref := recent(p, p.enqueued); p.flip() {
+			c.Queue, c.ID = ref.Queue, ref.ID
+		}
+		return c, "Load", []any{c.Queue, c.ID, o}
+	case kind < 16:
 		return queue.AckChange{Receipt: r}, "Ack", []any{r}
+	case kind < 17:
+		c := queue.AckChange{Receipt: r, Result: p.value()}
+		return c, "AckWithResult", []any{r, c.Result}
 	case kind < 18:
 		o := queue.ReleaseOptions{Delay: p.delay()}
 		return queue.ReleaseChange{Receipt: r, Options: o}, "Release", []any{r, o}
@@ -35,6 +50,10 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		return queue.RetryChange{Receipt: r, Options: o}, "Retry", []any{r, o}
 	case kind < 22:
 		c := queue.ExtendChange{Receipt: r, Lease: p.lease()}
+		if p.flip() {
+			c.Progress = p.value()
+			return c, "Update", []any{c}
+		}
 		return c, "Extend", []any{r, c.Lease}
 	case kind < 24:
 		o := queue.FailOptions{Cause: p.text(), As: pick(p, "", p.id())}
@@ -57,7 +76,10 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 }
 
 func (p *program) message() queue.Message {
-	m := queue.Message{ID: p.id(), Payload: p.payload(), Key: p.key(), IfExists: queue.IfExists(p.IntN(3))}
+	m := p.template()
+	if m.IfExists = queue.IfExists(p.IntN(3)); p.extended && p.IntN(3) == 0 {
+		m.Unique, m.UniqueFor = pick(p, "42:17", "a", "é \n"), pick(p, 0, 1, time.Minute, time.Minute, 2*time.Minute)
+	}
 	switch p.IntN(20) {
 	case 0:
 		m.Payload = []byte("{")
@@ -69,6 +91,62 @@ func (p *program) message() queue.Message {
 		m.Delay = p.delay()
 	}
 	return m
+}
+
+// template returns a message that is valid in a flow and in a periodic message.
+func (p *program) template() queue.Message {
+	m := queue.Message{ID: p.id(), Payload: p.payload(), Key: p.key()}
+	if p.extended && p.flip() {
+		m.Priority, m.Retention, m.Kind = p.priority(), p.retention(), p.text()
+		m.Headers = pick(p, nil, map[string]string{}, map[string]string{"1": ""}, map[string]string{"é": "\"\n/", "b": "007"})
+	}
+	return m
+}
+
+// flow mostly chooses rare IDs, because one that is live refuses the whole tree.
+func (p *program) flow(depth int) queue.Flow {
+	f := queue.Flow{Queue: p.queue(), Message: pick(p, p.template, p.template, p.message)(), Optional: depth > 0 && p.IntN(3) == 0}
+	if f.Message.IfExists = queue.Refuse; depth == 0 && p.flip() {
+		f.Message.IfExists = queue.Keep
+	}
+	if p.IntN(5) > 0 {
+		f.Message.ID = fmt.Sprint("f", p.IntN(60))
+	}
+	if depth == 0 || depth < 3 && p.IntN(3) == 0 {
+		for range 1 + p.IntN(2) {
+			f.Children = append(f.Children, p.flow(depth+1))
+		}
+	}
+	return f
+}
+
+func (p *program) periodic() queue.Periodic {
+	s := pick(p, queue.Periodic{Every: time.Minute}, queue.Periodic{Every: 25 * time.Second},
+		queue.Periodic{Cron: "*/2 * * * *", Zone: "Asia/Kathmandu"})
+	s.Queue, s.Name, s.SkipMissed, s.Message = p.queue(), p.periodicName(), p.flip(), p.template()
+	s.Message.ID = pick(p, "", s.Message.ID)
+	return s
+}
+
+func (p *program) settings() queue.Settings {
+	s := queue.Settings{Retention: p.retention(), Concurrency: pick(p, 0, 0, 1, 3, 8)}
+	if p.IntN(3) == 0 {
+		s.Rate, s.Per = 1+p.IntN(5), pick(p, 1, time.Minute, 2*time.Minute)
+	}
+	return s
+}
+
+func (p *program) ref() queue.Ref {
+	r := pick(p, recent(p, p.enqueued), recent(p, p.parents), recent(p, p.receipts).Ref())
+	return pick(p, r, r, queue.Ref{Queue: r.Queue, ID: r.ID}, queue.Ref{Queue: p.queue(), ID: p.id(), Generation: pick(p, "", r.Generation)})
+}
+
+func (p *program) periodicName() string { return pick(p, "9", "10") }
+func (p *program) priority() int        { return pick(p, 0, 0, 1, 2, queue.MaxPriority) }
+func (p *program) value() []byte        { return []byte(pick(p, "", "null", "1.0", `{"é": [ ]}`, `"\/"`)) }
+
+func (p *program) retention() time.Duration {
+	return pick(p, 0, 0, time.Microsecond, time.Minute, 5*time.Minute)
 }
 
 func pick[T any](p *program, from ...T) T { return from[p.IntN(len(from))] }
@@ -88,6 +166,9 @@ func (p *program) id() string {
 	if p.large && p.flip() {
 		return fmt.Sprint("m", p.IntN(700))
 	}
+	if p.enqueued != nil && p.IntN(4) == 0 {
+		return recent(p, p.enqueued).ID
+	}
 	return pick(p, "a", "a-1", "a.b", "B", "9", "10", "1e1")
 }
 
@@ -103,7 +184,7 @@ func (p *program) queues() []string {
 }
 
 func (p *program) failedName() string {
-	return pick(p, p.id(), recent(p, p.failedNames), recent(p, p.failedNames))
+	return pick(p, p.id(), recent(p, p.parents).ID, recent(p, p.failedNames), recent(p, p.failedNames))
 }
 
 func (p *program) count() int {

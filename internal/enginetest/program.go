@@ -13,7 +13,7 @@ import (
 )
 
 // steps is the length of a program.
-const steps = 600
+const steps = 800
 
 var (
 	queues     = []string{"mail", "mail/Out"}
@@ -30,8 +30,13 @@ type program struct {
 	clock *history.Clock
 	large bool
 
+	// extended adds flows, settings and the optional fields of a message. A
+	// program starts without, because engines have shortcuts for such queues.
+	extended bool
+
 	reference *program // runs each step first; nil for the reference itself
 	blocked   bool     // the last wait did not finish
+	wrote     bool     // the last wait made a commit
 }
 
 func newProgram(ctx context.Context, seed uint64) *program {
@@ -41,11 +46,23 @@ func newProgram(ctx context.Context, seed uint64) *program {
 	}
 }
 
+// Play makes the random calls of [Differential] on a memory store that reads
+// clock. After each step it passes a description of the call to check.
+func Play(ctx context.Context, s queue.Store, clock *history.Clock, seed uint64, check func(call string)) {
+	p := newProgram(ctx, seed)
+	p.store, p.clock = s, clock
+	for n := range steps {
+		check(p.step(n)[0])
+	}
+}
+
 // step makes a random call and some reads, and returns a line for each.
 func (p *program) step(n int) []string {
-	p.lines = nil
+	p.lines, p.extended = nil, n >= 160
 	switch kind := p.IntN(20); {
-	case p.large && n%200 == 0:
+	case p.large && n == 700:
+		p.wideFlow()
+	case p.large && n%200 == 0 && n < 600:
 		p.backlog()
 	case p.large && n%200 == 150:
 		p.remove(queues[0])
@@ -64,6 +81,7 @@ func (p *program) step(n int) []string {
 		p.administer()
 	}
 	p.call("Status", queue.StatusOptions{})
+	p.call("Outcome", p.ref())
 	p.read()
 	if n%100 == 99 {
 		for _, name := range queues {
@@ -97,9 +115,23 @@ func (p *program) backlog() {
 		if p.IntN(keys+1) > 0 && p.IntN(3) == 0 {
 			batch[i].Key = p.key()
 		}
+		if p.extended && p.IntN(10) == 0 {
+			batch[i].Priority = p.priority()
+		}
 	}
 	p.call("EnqueueBatch", queues[0], batch)
 	p.advance(time.Minute)
+}
+
+// wideFlow has more children than one step of a sweep or removal handles.
+func (p *program) wideFlow() {
+	f := queue.Flow{Queue: pick(p, queues...), Message: queue.Message{ID: "wide", Payload: p.payload()}}
+	for i := range 520 {
+		child := queue.Flow{Queue: queues[0], Message: p.template(), Optional: i < 510}
+		child.Message.ID = fmt.Sprint("c", i)
+		f.Children = append(f.Children, child)
+	}
+	p.call("EnqueueFlow", f)
 }
 
 func (p *program) remove(name string) {
@@ -111,7 +143,13 @@ func (p *program) remove(name string) {
 }
 
 func (p *program) administer() {
-	switch name, kind := p.queue(), p.IntN(20); {
+	switch name, kind := p.queue(), p.IntN(26); {
+	case kind >= 23 && p.extended:
+		p.call("Configure", name, p.settings())
+	case kind >= 21 && p.extended:
+		p.call("SetPeriodic", p.periodic())
+	case kind == 20:
+		p.call("DeletePeriodic", name, p.periodicName())
 	case kind < 1 && !p.large:
 		p.remove(name)
 	case kind < 2:
@@ -132,7 +170,7 @@ func (p *program) read() {
 	if p.large {
 		page.Limit *= 70
 	}
-	switch name := p.queue(); p.IntN(9) {
+	switch name := p.queue(); p.IntN(13) {
 	case 0:
 		p.call("Peek", name, p.count())
 	case 1:
@@ -152,6 +190,18 @@ func (p *program) read() {
 		p.wait("WaitDue", pick(p, nil, []any{name})...)
 	case 8:
 		p.wait("Wait", queue.WaitOptions{Queues: p.queues(), Message: pick(p, "", p.id()), IgnoreScheduled: p.flip()})
+	case 9:
+		p.call("Children", pick(p, p.ref(), recent(p, p.parents)))
+	case 10:
+		p.call("ListPeriodic", name)
+	case 11:
+		if p.receipts != nil {
+			p.wait("WaitCancelled", recent(p, p.receipts), recent(p, p.receipts))
+		}
+	case 12:
+		if p.extended {
+			p.wait("WaitOutcome", p.ref())
+		}
 	}
 }
 
@@ -184,10 +234,23 @@ func (p *program) listFailed(f queue.FailedFilter, o queue.ListOptions) {
 func (p *program) wait(method string, args ...any) {
 	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
 	defer cancel()
+	store := p.store
+	revision := func() uint64 {
+		status, _ := store.Status(p.ctx, queue.StatusOptions{}) // step records its errors
+		return status.Revision
+	}
+	before := revision()
 	if p.reference == nil {
+		defer func() { p.wrote = revision() != before }()
 		ctx = cancelOnBlock{ctx, cancel}
 	} else if p.reference.blocked {
-		defer time.AfterFunc(3*time.Millisecond, cancel).Stop()
+		writes := p.reference.wrote // as WaitOutcome does before it blocks
+		defer time.AfterFunc(3*time.Millisecond, func() {
+			for writes && ctx.Err() == nil && revision() == before {
+				time.Sleep(time.Millisecond)
+			}
+			cancel()
+		}).Stop()
 	}
 	_, err := p.record(ctx, p.store, method, args...)
 	p.blocked = err == context.Canceled

@@ -20,8 +20,9 @@ type transcript struct {
 	generations map[string]int // numbered in order of appearance
 
 	// Collected from results, for use in later calls.
-	receipts    []queue.Receipt
-	failedNames []string
+	receipts          []queue.Receipt
+	failedNames       []string
+	enqueued, parents []queue.Ref
 }
 
 // engineFields lists the fields whose values an engine may choose.
@@ -31,6 +32,7 @@ var sentinels = []error{
 	queue.ErrInvalid, queue.ErrInvalidName, queue.ErrInvalidPayload, queue.ErrInvalidReceipt,
 	queue.ErrDuplicate, queue.ErrNotFound, queue.ErrLeased, queue.ErrLost, queue.ErrStale, queue.ErrGone,
 	queue.ErrFailedExists, queue.ErrNotFailed, queue.ErrInFlight, queue.ErrUncertain, queue.ErrNeedsOperator,
+	queue.ErrWaiting, queue.ErrTooLarge,
 }
 
 // generationInName matches the second part of the failed name ID~GENERATION.
@@ -47,6 +49,12 @@ func (t *transcript) record(ctx context.Context, s queue.Store, method string, a
 		result = out[0].Interface()
 	}
 	t.lines = append(t.lines, method+t.format(args)+" = "+t.format(result)+t.formatError(err))
+	if flow, _ := result.([]queue.Enqueued); method == "EnqueueFlow" && err == nil {
+		t.parents = append(t.parents, flow[0].Ref())
+	}
+	if name, _ := result.(string); method == "Fail" && name != "" {
+		t.failedNames = append(t.failedNames, name)
+	}
 	return result, err
 }
 
@@ -113,6 +121,10 @@ func (t *transcript) writeStruct(b *strings.Builder, v reflect.Value) {
 		if x.Receipt.ID != "" {
 			t.receipts = append(t.receipts, x.Receipt)
 		}
+	case queue.Enqueued:
+		if x.ID != "" {
+			t.enqueued = append(t.enqueued, x.Ref())
+		}
 	case queue.Returned:
 		if x.FailedName != "" {
 			t.failedNames = append(t.failedNames, x.FailedName)
@@ -121,7 +133,7 @@ func (t *transcript) writeStruct(b *strings.Builder, v reflect.Value) {
 	b.WriteString(v.Type().Name() + "{")
 	for field, value := range v.Fields() {
 		switch {
-		case value.IsZero(), value.Kind() == reflect.Slice && value.Len() == 0:
+		case value.IsZero(), (value.Kind() == reflect.Slice || value.Kind() == reflect.Map) && value.Len() == 0:
 		case !field.IsExported(), slices.Contains(engineFields, field.Name):
 		case field.Name == "Generation":
 			b.WriteString(t.generation(value.String()) + " ")
