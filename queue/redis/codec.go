@@ -67,6 +67,12 @@ func encode(b []byte, v reflect.Value) []byte {
 			b = encode(b, v.Index(i))
 		}
 		return b
+	case reflect.Map:
+		b = msgp.AppendMapHeader(b, uint32(v.Len()))
+		for key, value := range v.Seq2() {
+			b = encode(encode(b, key), value)
+		}
+		return b
 	case reflect.Struct:
 		b = msgp.AppendMapHeader(b, uint32(v.NumField()))
 		for i := range v.NumField() {

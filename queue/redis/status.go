@@ -89,8 +89,10 @@ func (s *Store) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned
 		return nil, err
 	}
 	if o.Receipt == nil && len(o.Queues) == 0 {
-		if o.Queues, err = s.r.overdueQueues(ctx, o.Limit); len(o.Queues) == 0 {
+		if o.Queues, err = s.r.overdueQueues(ctx, o.Limit); err != nil {
 			return nil, err
+		} else if len(o.Queues) == 0 {
+			return nil, core.Maintain(ctx, s.r)
 		}
 	}
 	o.Queues = slices.Compact(slices.Sorted(slices.Values(o.Queues)))

@@ -7,14 +7,18 @@ import (
 	"strings"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
-// Each commit publishes the names of the queues that it changed, separated by
-// spaces. Each name follows one of these marks.
+// Each commit publishes its events, separated by spaces. An event is one of these
+// marks and a name. Every queue that the commit changed has one of the first three.
 const (
-	hasWork = "+" // the queue has a ready or scheduled message
-	noWork  = "="
+	hasWork     = "+" // the queue has a ready, scheduled or periodic message
+	limited     = "-" // it has one, but is at a limit and needs no earlier timer
+	noWork      = "="
+	interrupted = "!" // a claim in the queue was cancelled, or ended without its receipt
+	ended       = "#" // the name is a generation that someone may wait for
 )
 
 // concerns returns a filter for the notifications about the named queues, or
@@ -39,7 +43,7 @@ func (s *Store) Wait(ctx context.Context, o queue.WaitOptions) (queue.Status, er
 	}
 	marks := noWork
 	if o.Message != "" || o.IgnoreScheduled {
-		marks += hasWork
+		marks += hasWork + limited
 	}
 	var last scanStep
 	err := s.r.conn.Wait(ctx, concerns(o.Queues, marks), func() (done bool, _ time.Duration, err error) {
@@ -74,4 +78,45 @@ func (s *Store) WaitDue(ctx context.Context, queues ...string) error {
 		}
 		return all.Found != "", again, err
 	})
+}
+
+// WaitOutcome implements queue.Store. It returns an outcome only when the
+// required replicas have it.
+func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
+	out, err := core.PrepareWait(ctx, s.operations, ref)
+	if err != nil || out.State == queue.Unknown {
+		return out, err
+	}
+	ref = out.Ref
+	err = s.r.conn.Wait(ctx, concerns([]string{ref.Generation}, ended), func() (done bool, _ time.Duration, err error) {
+		call := core.Call{Name: "outcome", Args: []any{ref}, Result: &out}
+		if out.State.Live() {
+			err = s.r.read(ctx, call, false) // a confirmed read may write
+		}
+		if err == nil && !out.State.Live() {
+			err = s.r.read(ctx, call, true)
+		}
+		return !out.State.Live(), 0, err
+	})
+	if err != nil {
+		return queue.Outcome{}, err
+	}
+	return out, nil
+}
+
+// WaitCancelled implements queue.Store. It takes up to a second to notice a claim
+// that was settled with its own receipt.
+func (s *Store) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) (out []queue.Receipt, err error) {
+	if err := core.CheckReceipts(receipts); err != nil {
+		return nil, err
+	}
+	names := make([]string, len(receipts))
+	for i, r := range receipts {
+		names[i] = r.Queue
+	}
+	err = s.r.conn.Wait(ctx, concerns(names, interrupted), func() (done bool, _ time.Duration, err error) {
+		out, err = query[[]queue.Receipt](ctx, s.r, "interrupted", receipts)
+		return out != nil, 0, err
+	})
+	return out, err
 }
