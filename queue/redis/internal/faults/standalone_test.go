@@ -63,9 +63,7 @@ func TestLostReplies(t *testing.T) {
 			l.await(1, acked)
 		}
 		p.Refuse(true)
-		for range l.clients {
-			cut()
-		}
+		p.CutReply() // this client cannot reconnect until its call has timed out
 		l.await(3, outage)
 		p.Refuse(false)
 	})
