@@ -20,6 +20,10 @@ type Delivery struct {
 	LastError  string     `json:"last_error,omitempty"`
 	Failures   uint64     `json:"failures" doc:"attempts so far that ended in a real failure"`
 	Expiries   uint64     `json:"lapses" doc:"claims so far that ended by reaping"`
+
+	Kind     string            `json:"kind,omitempty"`
+	Headers  map[string]string `json:"headers,omitempty"`
+	Children int               `json:"children,omitempty" doc:"the number of its children in a flow"`
 }
 
 // DeliveryOf converts a delivery to its JSON form.
@@ -27,6 +31,6 @@ func DeliveryOf(d queue.Delivery) Delivery {
 	r := d.Receipt
 	return Delivery{
 		r.String(), r.Queue, r.ID, r.Generation, r.Attempt, d.Fence, OrNull(d.Deadline), d.Key,
-		d.EnqueuedAt.UTC(), d.LastError, d.Failures, d.Expiries,
+		d.EnqueuedAt.UTC(), d.LastError, d.Failures, d.Expiries, d.Kind, d.Headers, d.Children,
 	}
 }

@@ -1,6 +1,7 @@
 package forms
 
 import (
+	"encoding/json"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -23,6 +24,15 @@ type Entry struct {
 	PayloadBytes int64      `json:"payload_bytes"`
 	Object       string     `json:"object,omitempty"`
 
+	Kind         string            `json:"kind,omitempty"`
+	Headers      map[string]string `json:"headers,omitempty"`
+	Priority     int               `json:"priority,omitempty"`
+	Parent       queue.Ref         `json:"parent,omitzero"`
+	Children     int               `json:"children,omitempty" doc:"the number of its children in a flow"`
+	LiveChildren int               `json:"live_children,omitempty"`
+	Progress     json.RawMessage   `json:"progress,omitempty" doc:"last reported by the running attempt"`
+	Cancelling   bool              `json:"cancelling,omitempty" doc:"cancelled, but still processing"`
+
 	Receipt  string     `json:"receipt,omitempty" doc:"of a message that is processing"`
 	Deadline *time.Time `json:"deadline"`
 	Overdue  bool       `json:"overdue"`
@@ -42,6 +52,8 @@ func EntryOf(e queue.Entry) Entry {
 		EnqueuedAt: OrNull(e.EnqueuedAt), NotBefore: OrNull(e.NotBefore), Key: e.Key,
 		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: e.LastError,
 		PayloadBytes: e.PayloadBytes, Object: e.Location,
+		Kind: e.Kind, Headers: e.Headers, Priority: e.Priority, Progress: e.Progress, Cancelling: e.Cancelling,
+		Parent: e.Parent, Children: e.Children, LiveChildren: e.LiveChildren,
 		Deadline: OrNull(e.Deadline), Overdue: e.Overdue, Label: e.Label, Fence: e.Fence, Returned: e.Returned,
 		FailedName: e.FailedName, Namespace: e.Namespace, FailedAt: OrNull(e.FailedAt),
 	}

@@ -11,7 +11,7 @@ type Enqueued struct {
 	ID         string `json:"id"`
 	Generation string `json:"generation" doc:"names this acceptance"`
 	Revision   uint64 `json:"revision" doc:"the store's, in which it became durable"`
-	Kept       bool   `json:"kept,omitempty" doc:"the ID was live and if_exists said keep: this is the live one"`
+	Kept       bool   `json:"kept,omitempty" doc:"if_exists said keep, and this is the message that has the ID or the unique key"`
 }
 
 // OrNull returns nil for the zero time, so that it encodes as null.

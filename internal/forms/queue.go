@@ -11,11 +11,14 @@ type Queue struct {
 	Ready      uint64         `json:"ready"`
 	Scheduled  uint64         `json:"scheduled"`
 	Blocked    uint64         `json:"blocked"`
+	Waiting    uint64         `json:"waiting,omitempty" doc:"blocked parents with live children"`
 	Overdue    uint64         `json:"overdue" doc:"processing past its deadline"`
 	Failed     uint64         `json:"failed"`
 	Paused     bool           `json:"paused"`
 	Importing  bool           `json:"importing,omitempty"`
 	Space      string         `json:"failed_namespace" doc:"empty: the default one"`
+	Settings   Settings       `json:"settings,omitzero" doc:"left out: the defaults"`
+	Periodic   uint64         `json:"periodic,omitempty" doc:"the number of periodic messages"`
 	Counters   queue.Counters `json:"counters"`
 }
 
@@ -26,5 +29,46 @@ func QueueOf(q queue.QueueStatus, confirmed bool) Queue {
 		Pending: q.Pending, Processing: q.Processing, Unacked: q.Unacked(), Complete: confirmed && q.Complete(), Ready: q.Ready,
 		Scheduled: q.Scheduled, Blocked: q.Blocked, Overdue: q.Overdue, Failed: q.Failed, Paused: q.Paused,
 		Importing: q.Importing, Space: q.FailedNamespace, Counters: q.Counters,
+		Waiting: q.Waiting, Settings: SettingsOf(q.Settings), Periodic: q.Periodic,
 	}
+}
+
+// Settings is the JSON form of queue.Settings.
+type Settings struct {
+	RetentionMS int64 `json:"retention_ms"`
+	Concurrency int   `json:"concurrency"`
+	Rate        int   `json:"rate"`
+	PerMS       int64 `json:"per_ms"`
+}
+
+// SettingsOf converts settings to their JSON form.
+func SettingsOf(s queue.Settings) Settings {
+	return Settings{s.Retention.Milliseconds(), s.Concurrency, s.Rate, s.Per.Milliseconds()}
+}
+
+// A SettingsUpdate changes the settings that are not nil.
+type SettingsUpdate struct {
+	RetentionMS *int64 `json:"retention_ms" doc:"how long outcomes are kept. 0: not at all"`
+	Concurrency *int   `json:"concurrency" doc:"the most messages in processing. 0: no limit"`
+	Rate        *int   `json:"rate" doc:"the most messages claimed in any period of per_ms. 0: no limit"`
+	PerMS       *int64 `json:"per_ms"`
+}
+
+// Apply returns s with the changes. Removing the rate also removes its period.
+func (u SettingsUpdate) Apply(s queue.Settings) (_ queue.Settings, err error) {
+	if u.Concurrency != nil {
+		s.Concurrency = *u.Concurrency
+	}
+	if u.Rate != nil {
+		if s.Rate = *u.Rate; s.Rate == 0 {
+			s.Per = 0
+		}
+	}
+	if u.PerMS != nil {
+		err = SetDuration(&s.Per, "per_ms", *u.PerMS)
+	}
+	if u.RetentionMS != nil && err == nil {
+		err = SetDuration(&s.Retention, "retention_ms", *u.RetentionMS)
+	}
+	return s, err
 }

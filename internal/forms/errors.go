@@ -1,0 +1,43 @@
+package forms
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"example.com/holdfast/queue"
+)
+
+// An Error describes malformed JSON input. It wraps queue.ErrInvalid.
+type Error string
+
+func (e Error) Error() string { return string(e) }
+func (Error) Unwrap() error   { return queue.ErrInvalid }
+
+func errorf(format string, args ...any) error { return Error(fmt.Sprintf(format, args...)) }
+
+// jsonNames maps the Go fields that a queue.FieldError can mention.
+var jsonNames = map[string]string{
+	"Children": "children", "Concurrency": "concurrency", "Cron": "cron", "Delay": "delay_ms", "Every": "every_ms",
+	"Headers": "headers", "IfExists": "if_exists", "Kind": "kind", "Message": "message", "Name": "name",
+	"NotBefore": "not_before", "Per": "per_ms", "Priority": "priority", "Progress": "progress", "Rate": "rate",
+	"Result": "result", "Retention": "retention_ms", "Unique": "unique", "UniqueFor": "unique_for_ms", "Zone": "zone",
+}
+
+// Reword returns the text of err with JSON names in place of Go names, and the
+// JSON name of the invalid field if err wraps a *queue.FieldError.
+func Reword(err error) (text, field string) {
+	e, ok := errors.AsType[*queue.FieldError](err)
+	if !ok {
+		return err.Error(), ""
+	}
+	// Quoted input matches as a whole, so it stays as it is.
+	reworded := regexp.MustCompile(`"[^"]*"|\w+`).ReplaceAllStringFunc(e.Error(), func(word string) string {
+		if name, ok := jsonNames[word]; ok {
+			return name
+		}
+		return word
+	})
+	return strings.Replace(err.Error(), e.Error(), reworded, 1), jsonNames[e.Field]
+}

@@ -1,0 +1,114 @@
+package forms
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// A Template is the part of a [Message] that a [Periodic] can set.
+type Template struct {
+	ID          string            `json:"id,omitempty" doc:"left out: a new one. With an ID of your own and if_exists keep, an enqueue can be repeated safely while the message is live"`
+	Payload     json.RawMessage   `json:"payload" required:"true" doc:"any JSON value"`
+	Key         string            `json:"key,omitempty" doc:"messages of one key are delivered in order and one at a time"`
+	Priority    int               `json:"priority,omitempty" doc:"0 to 1,000; higher is claimed first"`
+	RetentionMS int64             `json:"retention_ms,omitempty" doc:"how long the outcome is kept. Left out: as in the queue's settings"`
+	Kind        string            `json:"kind,omitempty" doc:"selects a handler"`
+	Headers     map[string]string `json:"headers,omitempty" doc:"at most 32, with 4 KiB in total"`
+}
+
+// A Message is the JSON form of queue.Message.
+type Message struct {
+	Template
+	NotBefore   *time.Time `json:"not_before" doc:"the time from which it is due"`
+	DelayMS     int64      `json:"delay_ms" doc:"or how long until it is due, in milliseconds"`
+	IfExists    string     `json:"if_exists" doc:"what to do when the ID is live or the unique key is held: refuse (the default), keep or replace"`
+	Unique      string     `json:"unique" doc:"any text that identifies the work; held while the message is live and for unique_for_ms after its ack"`
+	UniqueForMS int64      `json:"unique_for_ms" doc:"left out: 24 hours"`
+}
+
+// Value converts m. The store validates the result.
+func (m Message) Value() (queue.Message, error) {
+	out := queue.Message{
+		ID: m.ID, Payload: m.Payload, Key: m.Key, Priority: m.Priority, Kind: m.Kind, Headers: m.Headers, Unique: m.Unique,
+	}
+	var err error
+	if out.IfExists, err = queue.ParseIfExists(cmp.Or(m.IfExists, "refuse")); err != nil {
+		return out, fmt.Errorf("if_exists: %w", err)
+	}
+	if m.NotBefore != nil {
+		if m.DelayMS != 0 {
+			return out, Error("give not_before or delay_ms, not both")
+		}
+		out.NotBefore = *m.NotBefore
+	}
+	err = cmp.Or(
+		SetDuration(&out.Delay, "delay_ms", m.DelayMS),
+		SetDuration(&out.Retention, "retention_ms", m.RetentionMS),
+		SetDuration(&out.UniqueFor, "unique_for_ms", m.UniqueForMS),
+	)
+	return out, err
+}
+
+// SetDuration converts the milliseconds of the named field, or returns an [Error].
+func SetDuration(d *time.Duration, field string, ms int64) error {
+	if ms < 0 || ms > queue.MaxLease.Milliseconds() {
+		return errorf("%s is %d, must be from 0 to %d", field, ms, queue.MaxLease.Milliseconds())
+	}
+	*d = time.Duration(ms) * time.Millisecond
+	return nil
+}
+
+// A Flow is the JSON form of queue.Flow.
+type Flow struct {
+	Queue string `json:"queue" doc:"required for the root. Left out in a child: the queue of its parent"`
+	Message
+	Optional bool   `json:"optional" doc:"the parent runs however this child ends"`
+	Children []Flow `json:"children" doc:"run before this message. At most 5,000 messages and 16 levels in all"`
+}
+
+// Value converts f. The store validates the result.
+func (f Flow) Value() (out queue.Flow, err error) {
+	if f.Queue == "" {
+		return out, Error("the field queue is missing")
+	}
+	out = queue.Flow{Queue: f.Queue, Optional: f.Optional, Children: make([]queue.Flow, len(f.Children))}
+	for i, child := range f.Children {
+		child.Queue = cmp.Or(child.Queue, f.Queue)
+		if out.Children[i], err = child.Value(); err != nil {
+			return out, fmt.Errorf("children[%d]: %w", i, err)
+		}
+	}
+	out.Message, err = f.Message.Value()
+	return out, err
+}
+
+// A Periodic is the JSON form of queue.Periodic. Output is valid as input.
+type Periodic struct {
+	Queue      string     `json:"queue" required:"true"`
+	Name       string     `json:"name" required:"true" doc:"unique in the queue"`
+	Cron       string     `json:"cron,omitempty" doc:"five fields, or a name such as @daily"`
+	Zone       string     `json:"zone,omitempty" doc:"IANA time zone; required with cron"`
+	EveryMS    int64      `json:"every_ms,omitempty" doc:"instead of cron: the interval, at least 1,000"`
+	SkipMissed bool       `json:"skip_missed" doc:"drop missed ticks instead of running once for all of them"`
+	Message    Template   `json:"message" required:"true" doc:"with a payload of at most 16 KiB. With an id, a tick is dropped while the previous message is live"`
+	Next       *time.Time `json:"next" doc:"the next tick; ignored in a request"`
+}
+
+// Value converts p. The store validates the result.
+func (p Periodic) Value() (queue.Periodic, error) {
+	m, err := Message{Template: p.Message}.Value()
+	out := queue.Periodic{Queue: p.Queue, Name: p.Name, Cron: p.Cron, Zone: p.Zone, SkipMissed: p.SkipMissed, Message: m}
+	err = cmp.Or(err, SetDuration(&out.Every, "every_ms", p.EveryMS))
+	return out, err
+}
+
+// PeriodicOf converts a periodic message to its JSON form.
+func PeriodicOf(p queue.Periodic) Periodic {
+	m := p.Message
+	template := Template{m.ID, m.Payload, m.Key, m.Priority, m.Retention.Milliseconds(), m.Kind, m.Headers}
+	return Periodic{p.Queue, p.Name, p.Cron, p.Zone, p.Every.Milliseconds(), p.SkipMissed, template, OrNull(p.Next)}
+}

@@ -1,0 +1,49 @@
+package forms
+
+import (
+	"encoding/json"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// An Outcome is the JSON form of queue.Outcome.
+type Outcome struct {
+	queue.Ref
+	State      string          `json:"state" doc:"completed, failed, cancelled or unknown; while it is live: ready, scheduled, blocked or processing"`
+	Progress   json.RawMessage `json:"progress,omitempty" doc:"last reported by the running attempt"`
+	Result     json.RawMessage `json:"result,omitempty" doc:"as in the ack, except for white space between its tokens"`
+	Error      string          `json:"error,omitempty" doc:"why it failed or was cancelled"`
+	FailedName string          `json:"failed_name,omitempty"`
+	Namespace  string          `json:"namespace,omitempty"`
+	EndedAt    *time.Time      `json:"ended_at,omitempty"`
+}
+
+// OutcomeOf converts an outcome to its JSON form.
+func OutcomeOf(o queue.Outcome) Outcome {
+	return Outcome{o.Ref, string(o.State), o.Progress, o.Result, o.Error, o.FailedName, o.Namespace, OrNull(o.EndedAt)}
+}
+
+// Returned is the JSON form of queue.Returned.
+type Returned struct {
+	Queue      string     `json:"queue"`
+	ID         string     `json:"id"`
+	Result     string     `json:"result" doc:"returned; failed, if it reached the limit; or cancelled"`
+	Cause      string     `json:"cause,omitempty" doc:"of a reaping: deadline, proof or operator"`
+	Attempt    uint64     `json:"attempt" doc:"of the claim that ended"`
+	Expiries   uint64     `json:"lapses,omitempty"`
+	NotBefore  *time.Time `json:"not_before,omitempty" doc:"when it is due again; left out: at once"`
+	FailedName string     `json:"failed_name,omitempty"`
+}
+
+// ReturnedOf converts the result of a retry or reap to its JSON form.
+func ReturnedOf(r queue.Returned) Returned {
+	l := Returned{r.Queue, r.ID, "returned", string(r.Cause), r.Attempt, r.Expiries, OrNull(r.NotBefore), r.FailedName}
+	switch {
+	case r.Cancelled:
+		l.Result = "cancelled"
+	case r.FailedName != "":
+		l.Result = "failed"
+	}
+	return l
+}
