@@ -15,14 +15,21 @@ import (
 // Arguments and results travel as MessagePack. The mapping follows the Go types,
 // so a new field or call needs no code here:
 //
-//	struct          table by field name; a result may omit zero fields
+//	struct          table by field name; a result may omit zero fields, and an
+//	                argument does if its type is in sparse
 //	nil             false; in a result, false and {} are any type's zero value
 //	time.Time       Unix milliseconds, rounded up; 0 for the zero time
 //	time.Duration   microseconds, rounded up; 0 for queue.NoDeadline
 //	queue.IfExists  its name
-//	[]byte          string; in a result, a position in the reply's payloads
+//	[]byte          string; in a result, also a position in the reply's payloads
 //	interface       {name of the dynamic type, value}
 //	error           {name in refusals, arguments...}
+
+// sparse lists the structs whose fields are mostly zero. Lua sees those as nil.
+var sparse = []reflect.Type{
+	reflect.TypeFor[queue.Message](), reflect.TypeFor[queue.AckChange](),
+	reflect.TypeFor[core.Meta](), reflect.TypeFor[core.Note](), reflect.TypeFor[core.Settings](),
+}
 
 func encodeCall(c core.Call) string {
 	b := msgp.AppendString(make([]byte, 0, 1024), c.Name)
@@ -74,8 +81,14 @@ func encode(b []byte, v reflect.Value) []byte {
 		}
 		return b
 	case reflect.Struct:
-		b = msgp.AppendMapHeader(b, uint32(v.NumField()))
+		fields, all := make([]int, 0, 16), !slices.Contains(sparse, v.Type())
 		for i := range v.NumField() {
+			if f := v.Field(i); all || !f.IsZero() && (f.Kind() != reflect.Map || f.Len() > 0) {
+				fields = append(fields, i)
+			}
+		}
+		b = msgp.AppendMapHeader(b, uint32(len(fields)))
+		for _, i := range fields {
 			b = encode(msgp.AppendString(b, v.Type().Field(i).Name), v.Field(i))
 		}
 		return b
@@ -84,7 +97,9 @@ func encode(b []byte, v reflect.Value) []byte {
 }
 
 // recordTypes lists the dynamic types of core.Record.Value.
-var recordTypes = map[string]any{"Slot": core.Slot{}, "Failed": core.Failed{}, "Queue": core.Queue{}, "uint64": uint64(0)}
+var recordTypes = map[string]any{
+	"Slot": core.Slot{}, "Failed": core.Failed{}, "Queue": core.Queue{}, "Note": core.Note{}, "Periodic": core.Periodic{}, "uint64": uint64(0),
+}
 
 // decodeResult returns an operation's refusal, or stores its result.
 func decodeResult(data string, payloads []string, result any) (refusal, err error) {
@@ -148,8 +163,12 @@ func (d *decoder) decode(v reflect.Value) {
 		if millis := next(d, msgp.ReadInt64Bytes); millis != 0 {
 			*p = time.UnixMilli(millis)
 		}
+	case *time.Duration:
+		*p = time.Duration(next(d, msgp.ReadInt64Bytes)) * time.Microsecond
 	case *[]byte:
-		if i := next(d, msgp.ReadIntBytes); d.expect(0 < i && i <= len(d.payloads), "payload") {
+		if msgp.NextType(d.rest) == msgp.StrType {
+			*p = append(*p, next(d, msgp.ReadStringZC)...)
+		} else if i := next(d, msgp.ReadIntBytes); d.expect(0 < i && i <= len(d.payloads), "payload") {
 			*p = []byte(d.payloads[i-1])
 		}
 	case *error:

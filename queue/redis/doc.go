@@ -20,8 +20,10 @@
 // Receipt.Nonce are random, so the receipt of a lost claim settles nothing.
 //
 // At maxmemory a call that stores a payload returns queue.ErrFull, unless it is
-// an Update that also acks. All other calls work. See [MaxBatch] for the limits
-// of one call.
+// an Update that also acks. A periodic tick is postponed until there is memory.
+// All other calls work, also those that store a result, progress or a schedule.
+// See [MaxBatch] for the limits of one call. A Reap that fails very many messages
+// or their parents may stop before its limit.
 //
 // # Scripts
 //
@@ -44,6 +46,8 @@
 //	queue QUEUE            settings, counts and counters
 //	slot QUEUE ID          the pending and the claimed generation
 //	failed NAMESPACE NAME  a failed message
+//	note QUEUE NAME        an outcome, a unique key or a child of a flow
+//	periodic QUEUE NAME    a periodic message
 //	deleted N              one of the last 1,000 deleted queues
 //
 // holdfast:{NAME}:index is a sorted set with all scores 0. ⇥ is a tab. A number
@@ -58,6 +62,12 @@
 //	turn QUEUE KEY⇥ID               the ready message of a key
 //	failed NAMESPACE NAME⇥ID        failed
 //	origin QUEUE NAMESPACE NAME⇥ID  failed
+//	priority QUEUE RANK SEQ⇥ID      ready, with priority 1000 - RANK
+//	waiting QUEUE SEQ⇥ID            blocked by its children
+//	note QUEUE NAME⇥                every note
+//	expiry TIME QUEUE⇥NAME          notes that expire
+//	periodic QUEUE NAME⇥            every periodic message
+//	tick TIME QUEUE⇥NAME            the same, by the next tick
 //	queue REVISION⇥QUEUE            every queue, by its last change
 //
 // holdfast:{NAME}:payloads is a hash of payloads. The field is the generation, or

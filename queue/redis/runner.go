@@ -55,6 +55,9 @@ func (r *runner) Run(ctx context.Context, op *core.Op) error {
 			len(op.Payloads), size, MaxBatch, MaxCallBytes, queue.ErrTooLarge)
 	}
 	req := &request{ctx: ctx, op: op, encoded: encodeCall(op.Call)}
+	if op.Ticked {
+		req.encoded = encodeCall(core.Call{Name: "ticked"}) + req.encoded
+	}
 	cost := groupcommit.Cost{Bytes: int64(max(len(req.encoded), groupcommit.MaxBytes/maxMerged))}
 	if err := r.batcher.Submit(ctx, req, cost); err != nil {
 		return err

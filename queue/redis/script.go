@@ -13,9 +13,13 @@ import (
 //go:embed lua/*.lua
 var luaFiles embed.FS
 
-// fileOrder lists the files. Each may use the local names of those before it.
+// fileOrder lists the files. Each may use the local names of those before it. The
+// files in brackets are the body of the function defineRest (see lua/tx.lua).
 const fileOrder = `tx record index tables keys slot schedule lease enqueue claim settle
-	failed reap remove status list check transfer store_change store`
+	[ meta note failed reap remove outcome unique cancel flow limit periodic status list check transfer ]
+	store_change store`
+
+var brackets = map[string]string{"[": "defineRest = function() defineRest = nil\n", "]": "end\n"}
 
 // everything stands for all entry points.
 const everything = "*"
@@ -81,6 +85,10 @@ var chunks = sync.OnceValue(func() (all []chunk) {
 	word := regexp.MustCompile(`--.*|'[^']*'|(?:tx\.|calls\.|:)?\w+`)
 	inFunction := false
 	for file := range strings.FieldsSeq(fileOrder) {
+		if code, ok := brackets[file]; ok {
+			all = append(all, chunk{text: code})
+			continue
+		}
 		text, err := luaFiles.ReadFile("lua/" + file + ".lua")
 		if err != nil {
 			panic(err)

@@ -14,8 +14,8 @@ import (
 // Each commit publishes its events, separated by spaces. An event is one of these
 // marks and a name. Every queue that the commit changed has one of the first three.
 const (
-	hasWork     = "+" // the queue has a ready, scheduled or periodic message
-	limited     = "-" // it has one, but is at a limit and needs no earlier timer
+	hasWork     = "+" // the queue has a ready or scheduled message, or a new tick
+	limited     = "-" // it has such a message, but a limit holds it back as before
 	noWork      = "="
 	interrupted = "!" // a claim in the queue was cancelled, or ended without its receipt
 	ended       = "#" // the name is a generation that someone may wait for

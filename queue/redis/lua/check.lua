@@ -14,6 +14,47 @@ end
 function Queue:checkMessage(key, m)
   check(m.Seq < self.Next and (not m.Lease or m.Lease.Fence <= tx.header.Fence), 'number that was never issued in', key)
   check(redis.call('HSTRLEN', PAYLOADS, m.Payload) == m.Size, 'missing or damaged payload of', key)
+  if m.Meta then self:checkMeta(key, m) end
+end
+
+local function isLive(name, n)
+  return n.ID and selected(tx.queue(name):slot(n.ID), n.Generation)[1]
+end
+
+function Queue:checkMeta(key, m)
+  local x, live = m.Meta, 0
+  local owner = self:uniqueOwner(x.Unique) or NONE
+  check(not x.Unique or m.State == 'failed' or owner.Generation == m.Generation, 'unique key not held by', key)
+  if self:hides(m.State) then return end -- its children no longer update it
+  for i = 0, (x.Children or 0) - 1 do
+    local n = self:storedNote(childName(m.Generation, i))
+    if not n.State then
+      check(isLive(n.Queue, n), 'missing child of', key)
+      live = live + 1
+    end
+  end
+  check(live == (x.LiveChildren or 0), 'wrong number of live children in', key)
+end
+
+local function checkNote(key, queue, name)
+  local q = tx.queue(queue)
+  local n = q:storedNote(name)
+  checkIndexed(q:index('note'), name .. '\t')
+  if n.Expires then
+    checkIndexed(index('expiry '), timeKey(n.Expires, queue, name))
+  elseif find(name, '^unique:') then
+    check(isLive(queue, n), 'no live message holds', key)
+  elseif not find(name, '^child:') then
+    tx.failedOf(n)
+  end
+end
+
+local function checkPeriodic(key, queue, name)
+  local q = tx.queue(queue)
+  local p = q:periodic(name)
+  check(p.Next and p.Timing and p.Payload, 'unreadable record', key)
+  checkIndexed(q:index('periodic'), name .. '\t')
+  checkIndexed(index('tick '), timeKey(p.Next, queue, name))
 end
 
 -- checkHead checks the rule that updateHead maintains.
@@ -29,9 +70,10 @@ local function checkQueue(key, name)
   local function size(of) return q:index(of):count(LAST) end
   checkIndexed(index('queue '), number(q.Revision) .. '\t' .. name)
   check(n.ready == size('ready') + size('head') and n.scheduled == size('scheduled') and n.blocked == size('blocked')
-    and n.processing == size('processing') and n.failed == size('origin'), 'wrong counts in', key)
+    and n.processing == size('processing') and n.failed == size('origin')
+    and n.periodic == size('periodic') and n.waiting == size('waiting'), 'wrong counts in', key)
   check(n.failed == c.Failed - c.Reprocessed - c.Purged and n.ready + n.scheduled + n.blocked + n.processing
-    == c.Enqueued + c.Reprocessed - c.Superseded - c.Completed - c.Failed - c.Cleared, 'wrong counters in', key)
+    == c.Enqueued + c.Reprocessed - c.Superseded - c.Completed - c.Failed - c.Cleared - c.Cancelled, 'wrong counters in', key)
 end
 
 local function checkSlot(key, name, id)
@@ -44,7 +86,7 @@ local function checkSlot(key, name, id)
     if m == s.front and m.Key ~= '' then
       q:checkHead(m.Key)
     else
-      check((m.State == 'blocked') == (m ~= s.front), 'wrong state in', key)
+      check((m.State == 'blocked') == (m ~= s.front or tx.waiting(m)), 'wrong state in', key)
     end
   end
 end
@@ -60,7 +102,7 @@ end
 -- checkRecords and checkIndex take and return a cursor, which is empty at the
 -- start and at the end.
 function calls.checkRecords(cursor)
-  local checkRecord = {queue = checkQueue, slot = checkSlot, failed = checkFailed}
+  local checkRecord = {queue = checkQueue, slot = checkSlot, failed = checkFailed, note = checkNote, periodic = checkPeriodic}
   local server, position = string.match(cursor, '(.*) (.*)')
   local page = redis.call('HSCAN', RECORDS, server == tx.server() and position or '0', 'COUNT', CHECK_STEP)
   for i = 1, #page[2], 2 do
@@ -80,7 +122,7 @@ end
 local function checkEntry(key)
   local kind, name, rest = splitKey(key)
   local prefix = kind .. ' '
-  if kind ~= 'queue' and kind ~= 'failed' then prefix = prefix .. name .. ' ' end
+  if kind ~= 'queue' and kind ~= 'failed' and kind ~= 'expiry' and kind ~= 'tick' then prefix = prefix .. name .. ' ' end
   if kind == 'key' then prefix = prefix .. string.match(rest, '^[^\t]*\t?') end
   local e = index(prefix):entry(sub(key, #prefix + 1))
   if kind == 'queue' then
@@ -88,6 +130,12 @@ local function checkEntry(key)
   elseif kind == 'failed' or kind == 'origin' then
     local _, _, f = tx.resolveFailed(e)
     if kind == 'origin' and f.Queue ~= name then mismatch(e) end
+  elseif kind == 'note' or kind == 'periodic' then
+    if e.id ~= '' or not get(plainRecord, prefix .. e.key) then mismatch(e) end
+  elseif kind == 'expiry' then
+    tx.resolveNote(e)
+  elseif kind == 'tick' then
+    tx.resolvePeriodic(e)
   else
     tx.queue(name):resolve(e)
   end

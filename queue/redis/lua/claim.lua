@@ -4,6 +4,10 @@ local MAX_DAMAGED = 1000
 function tx.claim(name, o)
   local q, out = tx.writable(name), {Deliveries = {}, Damaged = {}}
   local want = min(o.Max, MAX_CLAIM - tx.delivered)
+  if q.Extended then
+    q:awaitTick()
+    want = min(want, (q:allowance()))
+  end
   if q.Paused or want <= 0 then return out, false end
   local n = q.Counts
   local mark, touched, ready, scheduled, blocked = undoTop, q.touched, n.ready, n.scheduled, n.blocked
@@ -18,17 +22,18 @@ function tx.claim(name, o)
       batch = min(2 * batch, want)
     end
     local s, m = q:resolve(candidates[i])
-    local promoted, ok = false, true
+    if m.Meta and q:finishIfCancelled(candidates[i].id, s) then return out, true end
+    local promoted, ok, prioritized = false, true, m.Meta and m.Meta.Priority
     if more and dueAfter(m, horizon) then
-      if not o.Fair then break end
-      promoted, ok = q:promoteBefore(m) -- a fair claim keeps only the order within a key
+      if not o.Fair and not prioritized then break end
+      promoted, ok = q:promoteBefore(m) -- fairness and priority keep only the order within a key
     end
     if promoted then
       candidates, batch = {}, 1
     elseif not ok or not tx.fits(m) or size > 0 and o.MaxBytes > 0 and size + m.Size > o.MaxBytes then
       break
     elseif q:deliver(candidates[i].id, s, o, out) then
-      if o.Fair then q.Turn = m.Key end
+      if o.Fair and not prioritized then q.Turn = m.Key end
       i, size = i + 1, size + m.Size
     elseif #out.Damaged >= MAX_DAMAGED and #out.Deliveries + #out.Damaged >= want then
       return out, true
@@ -57,7 +62,11 @@ function tx.load(name, id, o)
   local q, out = tx.writable(name), {Deliveries = {}, Damaged = {}}
   local s = q:slot(id)
   local m = s.front or refuse('notFound', name, id)
-  if leased(m) then
+  if m.Meta and m.Meta.Cancelled then
+    refuse('notFound', name, id)
+  elseif tx.waiting(m) then
+    refuse('childrenLive', name, id, m.Meta.LiveChildren)
+  elseif leased(m) then
     local l = m.Lease
     if not expired(l) and (l.Deadline ~= 0 or l.Held) then
       refuse('messageLeased', name, id, m.Attempts, {Deadline = l.Deadline, Label = l.Label})
@@ -74,8 +83,10 @@ end
 -- damaged, it fails the message instead and returns false.
 function Queue:deliver(id, s, o, out)
   local m = copyMessage(s.front)
+  if m.Lease then tx.announce('!', self.name) end
   local payload, damage = tx.payload(m)
   if damage then
+    needRest()
     m.LastError = 'damaged payload: ' .. damage
     self:count('Damaged')
     out.Damaged[#out.Damaged + 1] = {Queue = self.name, ID = id, FailedName = self:giveUp(id, s, m), Reason = damage}
@@ -89,6 +100,7 @@ function Queue:deliver(id, s, o, out)
   m.Attempts = increment(m.Attempts, 'the attempt number')
   m.State, m.NotBefore, m.Returned, m.Lease = 'processing', 0, '', tx.newLease(o)
   self:count('Claimed')
+  if self.Settings.Rate then self:countClaim() end
   self:putSlot(id, s, newSlot(s.Claimed and s.Pending, m))
 
   local d = {
@@ -97,6 +109,7 @@ function Queue:deliver(id, s, o, out)
   }
   -- The reply is stored too, so leave out what is usually empty.
   if m.Key ~= '' then d.Key = m.Key end
+  if m.Meta then d.Kind, d.Headers, d.Children = m.Meta.Kind, m.Meta.Headers, m.Meta.Children end
   if m.Attempts > 1 or m.LastError ~= '' then d.LastError, d.Failures, d.Expiries = m.LastError, failed, m.Expiries end
   out.Deliveries[#out.Deliveries + 1], tx.delivered = d, tx.delivered + 1
   return true
@@ -104,6 +117,8 @@ end
 
 -- candidates returns up to limit ready entries in claim order.
 function Queue:candidates(fair, limit)
+  local first = self.Extended and self:prioritized(limit)
+  if first and first[1] then return first end
   if not fair then return tx.oldest(self:inStates({'ready'}), 0, limit) end
   local keys = self:index('turn')
   local list = keys:entries(after(self.Turn), LAST, limit)

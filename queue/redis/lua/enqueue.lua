@@ -1,18 +1,26 @@
-function tx.enqueue(name, message)
-  local q, id = tx.writable(name), message.ID
+-- enqueue adds a message. flow is nil, or a Meta with its place in a flow.
+function tx.enqueue(name, message, flow)
+  local q, id, x, owner = tx.writable(name), message.ID, nil, nil
   local s = q:slot(id)
-  if s.front and message.IfExists == 'keep' then
-    local kept = s.Pending or s.Claimed
-    return {Queue = name, ID = id, Generation = kept.Generation, Revision = tx.revision(), Kept = true}
-  elseif s.front and message.IfExists == 'refuse' then
+  if flow or message.Kind or message.Headers or message.Priority or message.Retention or message.Unique then
+    needRest()
+    x, owner = tx.newMeta(message, flow or {}), q:uniqueOwner(message.Unique)
+  end
+  local kept = message.IfExists == 'keep' and (owner or s.Pending or s.Claimed)
+  if kept then
+    return {Queue = name, ID = kept.ID or id, Generation = kept.Generation, Revision = tx.revision(), Kept = true}
+  elseif owner and not (s.Pending and s.Pending.Generation == owner.Generation) then
+    refuse('uniqueHeld', name, owner.ID)
+  elseif s.front and message.IfExists ~= 'replace' then
     refuse('duplicate', name, id, leased(s.front) and 'processing' or 'pending')
   elseif s.Pending then
-    q:count('Superseded')
-    removePayload(s.Pending.Payload)
+    q:finish(id, s, s.Pending, 'Superseded', {State = 'cancelled', Error = 'replaced'})
+    s = q:slot(id)
   end
   local m = q:newMessage(message.Payload)
-  m.Key, m.NotBefore = message.Key, max(message.NotBefore, tx.after(message.Delay))
+  m.Key, m.NotBefore, m.Meta = message.Key or '', max(message.NotBefore or 0, tx.after(message.Delay or 0)), x
   q:putSlot(id, s, newSlot(m, s.Claimed))
+  if x then q:takeUnique(id, m) end
   return {Queue = name, ID = id, Generation = m.Generation, Revision = tx.revision()}
 end
 
@@ -32,7 +40,7 @@ function calls.enqueueBatch(name, batch)
   local out, refused = {}, {}
   for i, message in ipairs(batch) do
     local err, enqueued = catchAbort(tx.enqueue, name, message)
-    if err and err[1] ~= 'duplicate' then error(err) end
+    if err and err[1] ~= 'duplicate' and err[1] ~= 'uniqueHeld' then error(err) end
     if err then refused[#refused + 1] = {Index = i - 1, Err = err} end
     out[i] = enqueued
   end

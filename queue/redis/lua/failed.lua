@@ -1,30 +1,40 @@
+local failedRecord = {
+  encode = function(f) return {f.Queue, f.ID, f.FailedAt, encodeMessage(f.Message)} end,
+  decode = function(a)
+    return {Queue = a[1], ID = a[2], FailedAt = a[3], Message = assert(decodeMessage(a[4]))}
+  end,
+}
+
+local function failedKey(namespace, name)
+  return 'failed ' .. namespace .. ' ' .. name
+end
+
 function tx.fail(r, o)
   local q, s = tx.claimed(r)
+  if q:finishIfCancelled(r.ID, s) then return end
   local name = o.As ~= '' and o.As or r.ID
   local taken = q:checkFailedName(name)
   if taken then refuse('failedExists', name, taken.Queue, taken.ID) end
   local m = copyMessage(s.Claimed)
   if o.Cause ~= '' then m.LastError = o.Cause end
-  q:finish(r.ID, s, s.Claimed, 'Failed')
-  q:addFailed(q.Namespace, name, r.ID, m, tx.now)
+  q:finish(r.ID, s, s.Claimed, 'Failed', q:addFailed(q.Namespace, name, r.ID, m, tx.now))
   return name
 end
 
 -- checkFailedName returns the failed message that has this name, or false.
 function Queue:checkFailedName(name)
   local f = get(failedRecord, failedKey(self.Namespace, name))
-  if f then tx.queue(f.Queue):awaitRemoval() end -- it may free the name
+  if f and not tx.removing then tx.queue(f.Queue):awaitRemoval() end -- it may free the name
   return f
 end
 
--- giveUp fails the front message of s, changed to m, under a free name.
+-- giveUp fails a message of s, changed to m, under a free name.
 function Queue:giveUp(id, s, m)
   local name, n = id, 1
   while self:checkFailedName(name) do
     name, n = id .. '~' .. m.Generation .. (n > 1 and '-' .. n or ''), n + 1
   end
-  self:finish(id, s, s.front, 'Failed')
-  self:addFailed(self.Namespace, name, id, m, tx.now)
+  self:finish(id, s, selected(s, m.Generation)[1], 'Failed', self:addFailed(self.Namespace, name, id, m, tx.now))
   return name
 end
 
@@ -36,10 +46,11 @@ function Queue:writeFailed(namespace, name, f, present)
   self.Counts.failed = self.Counts.failed + (present and 1 or -1)
 end
 
--- addFailed changes m, which must be a copy.
+-- addFailed changes m, which must be a copy, and returns its outcome.
 function Queue:addFailed(namespace, name, id, m, at)
   m.State, m.Lease, m.Returned, m.NotBefore = 'failed', nil, '', 0
   self:writeFailed(namespace, name, {Queue = self.name, ID = id, FailedAt = at, Message = m}, true)
+  return {State = 'failed', Error = m.LastError, Namespace = namespace, FailedName = name}
 end
 
 function Queue:removeFailed(namespace, name, f, counter)
@@ -67,12 +78,34 @@ function tx.reprocess(namespace, name)
   local s = q:slot(f.ID)
   if s.Claimed then refuse('inFlight', f.Queue, f.ID) end
   local m = copyMessage(f.Message)
+  local x = meta(m)
+  if (x.FailedChildren or 0) > 0 then refuse('childrenFailed', f.Queue, f.ID, x.FailedChildren) end
+  local owner = q:uniqueOwner(x.Unique)
+  if owner then refuse('uniqueHeld', f.Queue, owner.ID) end
+  if x.LostChild then m = edited(m, {LostChild = false}) end
   m.Returned, m.Uncounted, m.Expiries = 'reprocessed', m.Attempts, 0
   q:removeFailed(namespace, name, f, 'Reprocessed')
+  q:replaceFailure(f, NONE)
   q:putSlot(f.ID, s, newSlot(s.Pending, m))
+  q:takeUnique(f.ID, m)
+  q:childReprocessed(f.ID, m)
 end
 
 function tx.purge(namespace, name)
   local f = tx.failed(namespace, name)
-  tx.writable(f.Queue):removeFailed(namespace, name, f, 'Purged')
+  tx.writable(f.Queue):purge(namespace, name, f)
+end
+
+function Queue:purge(namespace, name, f)
+  local m = f.Message
+  local n = {ID = f.ID, Generation = m.Generation, State = 'failed', EndedAt = f.FailedAt, Error = m.LastError}
+  self:removeFailed(namespace, name, f, 'Purged')
+  self:replaceFailure(f, self:retained(m, n))
+  self:dropChildren(m, false)
+  self:childPurged(m, n)
+end
+
+function Queue:replaceFailure(f, n)
+  local _, name = self:outcomeNote(f.ID, f.Message.Generation)
+  if name then self:putNote(name, n) end
 end

@@ -65,9 +65,10 @@ local function addIndexKeys(keys, q, id, s, m)
   if x then keys[n + 1], keys[n + 2], n = x, member, n + 2 end
   keys[n + 1], keys[n + 2] = q:index(byState), seq
   if m.Key ~= '' then
-    if m == s.Pending and (s.Claimed or m.State == 'scheduled') then rank = RANK_ABSENT end
+    if m == s.Pending and (s.Claimed or m.State == 'scheduled') or m.Meta and tx.waiting(m) then rank = RANK_ABSENT end
     keys[n + 3], keys[n + 4] = q:keyIndex(m.Key), rank .. seq
   end
+  if m.Meta then q:addMetaKeys(keys, m, seq) end
 end
 
 -- indexKeys returns a slot's entries: an Index, a member, an Index, and so on.
@@ -85,10 +86,6 @@ local function contains(keys, x, member)
     if keys[i] == x and keys[i + 1] == member then return true end
   end
   return false
-end
-
-local function failedKey(namespace, name)
-  return 'failed ' .. namespace .. ' ' .. name
 end
 
 -- splitKey returns the table of a key, its first field and the rest.

@@ -6,8 +6,11 @@ function tx.newLease(o)
   return {Deadline = tx.after(o.Lease), Held = not o.WithoutHolder, Label = o.Label, Fence = fence, Nonce = tx.newToken()}
 end
 
-local function renewed(l, length)
-  return {Deadline = tx.after(length), Held = l.Held, Label = l.Label, Fence = l.Fence, Nonce = l.Nonce}
+local function renewed(l, length, progress)
+  return {
+    Deadline = tx.after(length), Held = l.Held, Label = l.Label, Fence = l.Fence, Nonce = l.Nonce,
+    Progress = progress ~= '' and progress or l.Progress,
+  }
 end
 
 local function expired(l)

@@ -5,9 +5,14 @@ function tx.entry(name, id, m)
     Attempts = m.Attempts, Uncounted = m.Uncounted, Expiries = m.Expiries, LastError = m.LastError,
     PayloadBytes = m.Size, Returned = m.Returned,
   }
+  local x = m.Meta
+  if x then
+    e.Kind, e.Headers, e.Priority, e.Cancelling = x.Kind, x.Headers, x.Priority, x.Cancelled
+    e.Parent, e.Children, e.LiveChildren = x.Parent, x.Children, x.LiveChildren
+  end
   if leased(m) then
     e.Receipt, e.Label, e.Fence = tx.receipt(name, id, m), m.Lease.Label, m.Lease.Fence
-    e.Deadline, e.Overdue = m.Lease.Deadline, expired(m.Lease)
+    e.Deadline, e.Overdue, e.Progress = m.Lease.Deadline, expired(m.Lease), m.Lease.Progress
   end
   return e
 end
@@ -33,10 +38,14 @@ function calls.peek(name, n)
   local q, out = tx.queue(name), {}
   if q.Paused or q:hides('ready') then return out end
   q:catchUp(n)
-  for i, e in ipairs(q:candidates(false, n)) do
-    local _, m = q:resolve(e)
-    if not tx.fits(m) then break end
-    out[i] = tx.withPayload(tx.entry(name, e.id, m), m)
+  for pass, list in ipairs({q:prioritized(n), tx.oldest(q:inStates({'ready'}), 0, n)}) do
+    for _, e in ipairs(list) do
+      local _, m = q:resolve(e)
+      if pass == 1 or not meta(m).Priority then
+        if #out == n or not tx.fits(m) then return out end
+        out[#out + 1] = tx.withPayload(tx.entry(name, e.id, m), m)
+      end
+    end
   end
   return out
 end

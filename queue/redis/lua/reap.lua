@@ -9,6 +9,7 @@ function calls.reap(o)
     local q = tx.writable(name)
     for _, e in ipairs(q:endedLeases(o.Limit - #out)) do
       out[#out + 1] = q:expire(e.id, (q:resolve(e)), 'deadline', o.MaxExpiries)
+      if work > LONG_WORK then return out end
     end
     if #out == o.Limit then break end
   end
@@ -53,6 +54,9 @@ function Queue:expire(id, s, cause, maxExpiries)
   m.Returned, m.Expiries = 'reaped', m.Expiries + 1
   self:count('Reaped')
   local out = {Queue = self.name, ID = id, Attempt = m.Attempts, Cause = cause, Expiries = m.Expiries}
+  tx.announce('!', self.name)
+  out.Cancelled = self:finishIfCancelled(id, s)
+  if out.Cancelled then return out end
   if m.Expiries < maxExpiries then
     self:putSlot(id, s, newSlot(s.Pending, m))
     return out

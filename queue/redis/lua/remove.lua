@@ -1,14 +1,9 @@
-local REMOVE_STEP = 500
 local DELETIONS_KEPT = 1000 -- names of deleted queues, for selectQueues
 
 -- removals returns the states that the queue's removal empties, in order.
 function Queue:removals()
   local count = ({pending = 3, live = 4, queue = 5})[self.Removal] or 0
   return {unpack({'blocked', 'scheduled', 'ready', 'processing', 'failed'}, 1, count)}
-end
-
-function Queue:awaitRemoval()
-  if self.Removal ~= '' then refuse('removalPending', self.name) end
 end
 
 function Queue:hides(state)
@@ -35,6 +30,7 @@ function Queue:visible()
   for _, state in ipairs(self:removals()) do
     hidden, record.Counts[state] = hidden + record.Counts[state], 0
   end
+  record.Counts.waiting = min(record.Counts.waiting, record.Counts.blocked)
   record.Counters.Cleared = record.Counters.Cleared + hidden
   return self.Removal == 'queue' and decodeQueue(EMPTY_QUEUE) or record, hidden
 end
@@ -46,6 +42,7 @@ function calls.remove(name, removal)
     set(plainRecord, 'deleted ' .. h.Deletions % DELETIONS_KEPT, {name})
   end
   q.Removal = removal
+  tx.announce('!', name)
   local _, removed = q:visible()
   return {Removed = removed, Done = calls.continueRemoval(name)}
 end
@@ -53,11 +50,23 @@ end
 -- continueRemoval does one step and reports whether the removal is finished.
 function calls.continueRemoval(name)
   local q, budget = tx.queue(name), REMOVE_STEP
+  tx.removing = true
   repeat
     local n = q:removeSomeLive(budget)
     budget = budget - n
   until n == 0 or budget == 0
   if q:hides('failed') then budget = budget - q:removeSomeFailed(budget) end
+  if q.Removal == 'queue' and q.Extended then
+    for _, e in ipairs(q:index('periodic'):entries('', LAST, budget)) do
+      q:putPeriodic(e.key, NONE)
+      budget = budget - 1
+    end
+    for _, e in ipairs(q:index('note'):entries('', LAST, budget)) do
+      q:putNote(e.key, NONE)
+      budget = budget - 1
+    end
+  end
+  if q.Extended then q:putNote('removal', budget == 0 and {Expires = AT_ONCE} or NONE) end
   if budget == 0 then return false end
   q.deleted, q.Removal = q.Removal == 'queue', ''
   return true
@@ -70,7 +79,8 @@ function Queue:removeSomeLive(limit)
       local s = self:slot(e.id)
       local m = s.Claimed and s.Claimed.Seq == seqOf(e) and s.Claimed or s.Pending
       if not m or m.Seq ~= seqOf(e) or leased(m) ~= (state == 'processing') then mismatch(e) end
-      self:finish(e.id, s, m, 'Cleared')
+      self:finish(e.id, s, m, 'Cleared', {State = 'cancelled', Error = 'cleared'})
+      if work > LONG_WORK then return limit end -- each may fail a chain of parents
     end
     if list[1] then return #list end
   end
@@ -80,8 +90,7 @@ end
 function Queue:removeSomeFailed(limit)
   local list = self:index('origin'):entries('', LAST, limit)
   for _, e in ipairs(list) do
-    local namespace, name, f = tx.resolveFailed(e)
-    self:removeFailed(namespace, name, f, 'Purged')
+    self:purge(tx.resolveFailed(e))
   end
   return #list
 end

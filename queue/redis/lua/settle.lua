@@ -26,16 +26,18 @@ function tx.claimed(r)
   return q, s
 end
 
--- finish removes the generation m from its slot and increments counter.
-function Queue:finish(id, s, m, counter)
+-- finish removes the generation m from its slot and increments counter. n is a
+-- new Note that says how it ended.
+function Queue:finish(id, s, m, counter, n)
   self:count(counter)
   if counter ~= 'Failed' then removePayload(m.Payload) end
   self:putSlot(id, s, replace(s, m, nil))
+  if self.Extended or counter == 'Failed' then self:ended(id, m, n) end
 end
 
-function tx.ack(r)
+function tx.ack(r, result)
   local q, s = tx.claimed(r)
-  q:finish(r.ID, s, s.Claimed, 'Completed')
+  q:finish(r.ID, s, s.Claimed, 'Completed', q.Extended and {State = 'completed', Result = result})
 end
 
 -- unreaped returns a copy of m as it was before a reap.
@@ -47,6 +49,7 @@ end
 
 function tx.release(r, o)
   local q, s = tx.claimed(r)
+  if q:finishIfCancelled(r.ID, s) then return end
   local m = unreaped(s.Claimed)
   m.Returned, m.Lease, m.NotBefore, m.Uncounted = 'released', nil, tx.after(o.Delay), m.Uncounted + 1
   q:count('Released')
@@ -56,6 +59,8 @@ end
 function tx.retry(r, o)
   local q, s = tx.claimed(r)
   local m, out = unreaped(s.Claimed), {Queue = r.Queue, ID = r.ID, Attempt = r.Attempt}
+  out.Cancelled = q:finishIfCancelled(r.ID, s)
+  if out.Cancelled then return out end
   if o.Cause ~= '' then m.LastError = o.Cause end
   if failures(m) >= o.MaxFailures then
     out.FailedName = q:giveUp(r.ID, s, m)
@@ -68,15 +73,17 @@ function tx.retry(r, o)
   return out
 end
 
-function tx.extend(r, length)
+function tx.extend(r, length, progress)
   local q, s = tx.claimed(r)
   if not leased(s.Claimed) and q:keyLeased(s.Claimed.Key) then
     refuse('stale', r, r.Attempt, 'reaped, and another message of its key is claimed')
+  elseif not leased(s.Claimed) and q:freeSlots() == 0 then
+    refuse('stale', r, r.Attempt, 'reaped, and the queue is at its concurrency limit')
   end
   local m = unreaped(s.Claimed)
-  m.Lease = renewed(m.Lease, length)
+  m.Lease = renewed(m.Lease, length, progress)
   q:putSlot(r.ID, s, newSlot(s.Pending, m))
-  return m.Lease.Deadline
+  return {Deadline = m.Lease.Deadline, Cancelling = m.Meta and m.Meta.Cancelled}
 end
 
 function tx.replacePayload(r, payload)

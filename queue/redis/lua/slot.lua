@@ -7,9 +7,14 @@ function tx.queue(name)
     local record = get(queueRecord, 'queue ' .. name)
     q = setmetatable(decodeQueue(record or EMPTY_QUEUE), Queue)
     q.name, q.stored = name, record
+    if q.Extended then needRest() end
   end
   tx.queues[name] = q
   return q
+end
+
+function Queue:awaitRemoval()
+  if self.Removal ~= '' then refuse('removalPending', self.name) end
 end
 
 function tx.writable(name)
@@ -39,9 +44,16 @@ function Queue:save()
     if not self.deleted then index('queue '):set(number(revision) .. '\t' .. self.name, true) end
   end
   self.Revision = revision
+  local hasWork = self.Removal == '' and self.Counts.ready + self.Counts.scheduled > 0
+  local quiet = hasWork and self.Extended and tx.events[self.name] ~= '+' and self:stillLimited()
+  tx.events[self.name] = quiet and '-' or hasWork and '+' or '='
   self.stored, self.touched = not self.deleted and encodeQueue(self), false
   set(queueRecord, 'queue ' .. self.name, self.stored)
-  tx.events[self.name] = self.Removal == '' and self.Counts.ready + self.Counts.scheduled > 0 and '+' or '='
+end
+
+-- announce adds an event to the commit's notification.
+function tx.announce(mark, name)
+  tx.events[mark .. name] = ''
 end
 
 -- count increments one of the queue's counters.
@@ -88,7 +100,7 @@ end
 
 local function deriveState(s, m)
   if leased(m) then return 'processing' end
-  if m ~= s.front then return 'blocked' end
+  if m ~= s.front or m.Meta and tx.waiting(m) then return 'blocked' end
   if m.NotBefore > tx.now then return 'scheduled' end
   return m.Key == '' and 'ready' or 'blocked' -- until updateHead finds that it is first
 end
@@ -117,6 +129,7 @@ local function account(q, id, s, other, sign)
   end
   if s.Claimed then n[s.Claimed.State] = n[s.Claimed.State] + sign end
   if s.Pending then n[s.Pending.State] = n[s.Pending.State] + sign end
+  if s.front.Meta or s.Pending and s.Pending.Meta then q:accountMeta(s, sign) end
 end
 
 -- writeSlot stores s as it is, and updates the indexes and counts.
@@ -159,7 +172,7 @@ function Queue:updateHead(key)
 end
 
 function Queue:waitsForTime(m)
-  local head = m.State == 'blocked' and self:head(m.Key)
+  local head = m.State == 'blocked' and not tx.waiting(m) and self:head(m.Key)
   if head then m = select(2, self:resolve(head)) end
   return tx.stateOf(m) == 'scheduled'
 end

@@ -47,6 +47,7 @@ function Queue:status()
     Ready = n.ready + behind, Scheduled = n.scheduled - behind, Blocked = n.blocked,
     Failed = n.failed, Overdue = n.processing > 0 and self:overdue() or 0,
     Paused = r.Paused, FailedNamespace = r.Namespace, Counters = r.Counters,
+    Waiting = n.waiting, Periodic = n.periodic, Settings = publicSettings(r.Settings),
   }
 end
 
@@ -56,10 +57,14 @@ function calls.status(names, at)
   return step
 end
 
+local function noteTime(step, at)
+  if at then step.Next = min(step.Next or at, at) end
+end
+
 -- noteNextDue lowers step.Next to the time at which q changes without a commit.
 local function noteNextDue(step, q)
   local m = q.Removal == '' and q:nextDue()
-  if m then step.Next = min(step.Next or m.NotBefore, m.NotBefore) end
+  noteTime(step, m and m.NotBefore)
 end
 
 -- complete returns the status, or finds a queue that is not complete.
@@ -73,7 +78,7 @@ function calls.complete(o, at)
       local m = q:visibleSlot(o.Message).front
       done = not m or o.IgnoreScheduled and q:waitsForTime(m)
     elseif o.IgnoreScheduled then
-      done = s.Ready + s.Processing == 0
+      done = s.Ready + s.Processing + s.Waiting == 0
       noteNextDue(step, q)
     end
     if not done then return {Found = q.name} end
@@ -87,9 +92,15 @@ function calls.due(names, at)
   local queues, step = tx.selectQueues(names, at)
   for _, q in ipairs(queues) do
     if not q.Paused and q.Removal == '' then
-      tx.promoted = 0
-      if q.Counts.ready > 0 or q:catchUp(0) > 0 or q.Counts.ready > 0 then return {Found = q.name} end
-      noteNextDue(step, q)
+      local tick, allowed, refill = q:nextTick(), q:allowance()
+      if tick and tick <= tx.now then return {Found = q.name} end
+      noteTime(step, tick)
+      noteTime(step, refill)
+      if allowed > 0 then
+        tx.promoted = 0
+        if q.Counts.ready > 0 or q:catchUp(0) > 0 or q.Counts.ready > 0 then return {Found = q.name} end
+        noteNextDue(step, q)
+      end
     end
   end
   return step

@@ -16,6 +16,11 @@ tx.events, tx.payloads, tx.payloadNames = {}, {}, {}
 local writing = tx.random ~= ''
 
 local function dispatch(name, ...)
+  if name == 'ticked' then -- core.Op.Ticked; the operation follows
+    tx.ticked = true
+    return dispatch(...)
+  end
+  if not calls[name] then needRest() end
   if name == 'create' then return calls[name](...) end
   if not tx.header then tx.begin() end
   if tx.header.Marker and name ~= 'open' and name ~= 'exportRecords' and name ~= 'importRecords' then refuse('copying') end
@@ -27,6 +32,7 @@ function tx.update(request)
   local mark, payloads = undoTop, #tx.payloads
   tx.previous = tx.queues or {} -- merged calls mostly use the same queue
   tx.queues, tx.promoted, tx.delivered, tx.bytes = {}, 0, 0, 0
+  if tx.ticked or tx.removing then tx.ticked, tx.removing = nil, nil end
   local err, result = catchAbort(dispatch, cmsgpack.unpack(request))
   if err then
     tx.rollback(mark)

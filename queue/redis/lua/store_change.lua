@@ -1,11 +1,14 @@
 -- Each of these runs a queue.Change and returns its queue.Applied, if it has one.
 function calls.EnqueueChange(c) return {Enqueued = tx.enqueue(c.Queue, c.Message)} end
+function calls.FlowChange(c) return {Flow = tx.enqueueFlow(c.Flow, nil, nil, {})} end
+function calls.CancelChange(c) return {Cancelling = tx.cancel(c.Ref)} end
+function calls.RunNowChange(c) tx.runNow(c.Ref) end
 function calls.ClaimChange(c) return {Claimed = tx.claim(c.Queue, c.Options)} end
 function calls.LoadChange(c) return {Claimed = tx.load(c.Queue, c.ID, c.Options)} end
-function calls.AckChange(c) tx.ack(c.Receipt) end
+function calls.AckChange(c) tx.ack(c.Receipt, c.Result) end
 function calls.ReleaseChange(c) tx.release(c.Receipt, c.Options) end
 function calls.RetryChange(c) return {Returned = tx.retry(c.Receipt, c.Options)} end
-function calls.ExtendChange(c) return {Deadline = tx.extend(c.Receipt, c.Lease)} end
+function calls.ExtendChange(c) return tx.extend(c.Receipt, c.Lease, c.Progress) end
 function calls.FailChange(c) return {Failed = tx.fail(c.Receipt, c.Options)} end
 function calls.ReplacePayloadChange(c) tx.replacePayload(c.Receipt, c.Payload) end
 function calls.ReapChange(c) return {Returned = tx.reapOne(c.Receipt, c.MaxExpiries)} end
@@ -14,7 +17,9 @@ function calls.PurgeChange(c) tx.purge(c.Options.Namespace, c.FailedName) end
 function calls.CursorChange(c) tx.writable(c.Queue).Cursor = c.Cursor end
 
 function calls.apply(change)
-  return calls[change[1]](change[2]) or false
+  local name = change[1]
+  if name ~= 'EnqueueChange' and name ~= 'ClaimChange' and name ~= 'AckChange' then needRest() end
+  return calls[name](change[2]) or false
 end
 
 function calls.update(changes)
@@ -28,7 +33,9 @@ function calls.update(changes)
 end
 
 function calls.setPaused(name, paused)
-  tx.writable(name).Paused = paused
+  local q = tx.writable(name)
+  q.Paused = paused
+  if q.Counts.periodic > 0 then tx.announce('+', name) end
 end
 
 function calls.setNamespace(name, namespace)

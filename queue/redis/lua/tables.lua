@@ -23,6 +23,7 @@ local function get(kind, key)
   if record == nil then record = stored[key] end
   if record == nil then
     local data = redis.call('HGET', RECORDS, key)
+    if data then work = work + #data / 1024 end
     record = data and decode(kind, key, data)
     stored[key] = record
   end

@@ -2,7 +2,7 @@ local EXPORT_BYTES = 4 * 2 ^ 20 -- core.ExportBytes
 
 -- An export follows these indexes, because the order of a hash does not survive
 -- a restart.
-local EXPORTED = {'failed', 'blocked', 'head', 'ready', 'scheduled', 'processing', 'queue'}
+local EXPORTED = {'failed', 'blocked', 'head', 'ready', 'scheduled', 'processing', 'note', 'periodic', 'queue'}
 
 local function exportMessage(m)
   if not m then return nil end
@@ -18,11 +18,19 @@ function tx.visibleRecord(kind, e)
     if tx.queue(f.Queue):hides('failed') then return nil end
     local value = {Queue = f.Queue, ID = f.ID, FailedAt = f.FailedAt, Message = exportMessage(f.Message)}
     return {Key = 'failed ' .. e.key, Value = {'Failed', value}}
+  elseif kind == 'note' or kind == 'periodic' then
+    local key = kind .. ' ' .. e.key
+    local _, queue, name = splitKey(key)
+    if kind == 'note' and name == 'removal' then refuse('unfinishedRemoval', queue) end
+    return {Key = key, Value = {kind == 'note' and 'Note' or 'Periodic', get(plainRecord, key) or mismatch(e)}}
   elseif kind == 'queue' then
     if tx.queue(e.id).Removal == 'queue' then return nil end
     local r = decodeQueue(encodeQueue((tx.queue(e.id):visible())))
     local n = r.Counts
-    r.Counts = {Ready = n.ready, Scheduled = n.scheduled, Blocked = n.blocked, Processing = n.processing, Failed = n.failed}
+    r.Counts = {
+      Ready = n.ready, Scheduled = n.scheduled, Blocked = n.blocked, Processing = n.processing, Failed = n.failed,
+      Waiting = n.waiting, Periodic = n.periodic,
+    }
     r.Revision, r.Removal = nil, nil
     return {Key = 'queue ' .. e.id, Value = {'Queue', r}}
   end
@@ -43,7 +51,7 @@ function calls.exportRecords(cursor, limit)
   for i = tonumber(first or 1), #EXPORTED do
     for _, e in ipairs(index(EXPORTED[i] .. ' '):entries(last and last .. '\0' or '', LAST, limit)) do
       records[#records + 1], limit = tx.visibleRecord(EXPORTED[i], e), limit - 1
-      if limit == 0 or tx.bytes >= EXPORT_BYTES then
+      if limit == 0 or tx.bytes >= EXPORT_BYTES or work > STEP_WORK then
         out.Next = i .. ' ' .. e.member
         return out
       end
@@ -57,7 +65,7 @@ end
 local function importMessage(m)
   if not m then return nil end
   local data = m.Payload.Data
-  m.Payload, m.Size, m.Lease = tx.newToken(), #data, nil
+  m.Payload, m.Size, m.Lease, m.Meta = tx.newToken(), #data, nil, m.Meta or nil
   addPayload(m.Payload, data)
   return m
 end
@@ -77,6 +85,10 @@ function tx.importRecord(key, r)
       removePayload(old.Message.Payload)
     end
     if r then tx.queue(r.Queue):addFailed(name, rest, r.ID, importMessage(r.Message), r.FailedAt) end
+  elseif kind == 'note' then
+    tx.queue(name):putNote(rest, r or NONE)
+  elseif kind == 'periodic' then
+    tx.queue(name):putPeriodic(rest, r or NONE)
   elseif kind == 'queue' then
     local q = tx.queue(name)
     for field, value in pairs(r or {}) do

@@ -15,14 +15,26 @@ local MAX_NUMBER = 2 ^ 53 - 1
 local MAX_CLAIM = 10000 -- queue.MaxClaim
 local MAX_BYTES = 64 * 2 ^ 20 -- MaxCallBytes
 
--- Work is counted in records and index entries touched.
+-- Work is counted in records and index entries touched, and in KiB.
 local STEP_WORK = 20000 -- a script starts nothing new after this much
+local LONG_WORK = 200000 -- a removal step or a reap stops short after this much
 local MAX_WORK = 1000000 -- an operation is refused after this much
 
 local tx = {}
 local Queue = {} -- the methods of core's queueTx
 Queue.__index = Queue
 local calls = {} -- the operations, by core.Call.Name
+
+local NONE = {} -- an empty Meta, Note or Settings. Never change it.
+
+-- Defining a function takes time on every run. So the files that plain enqueues,
+-- claims and acks do not need (see fileOrder) are defined by needRest. It runs for
+-- every other operation and for every queue that is Extended.
+local defineRest
+
+local function needRest()
+  if defineRest then defineRest() end
+end
 
 -- refuse ends the operation with the error that Go builds from a name in
 -- core.Refusals or errors.go, and its arguments.

@@ -1,0 +1,48 @@
+function tx.cancel(ref)
+  local found, running = tx.writable(ref.Queue):cancel(ref.ID, ref.Generation)
+  if not found then refuse('notFound', ref.Queue, ref.ID) end
+  return running
+end
+
+function Queue:cancel(id, generation)
+  local found, running = false, false
+  for _, each in ipairs(selected(self:slot(id), generation)) do
+    local s = self:slot(id) -- ending the other generation has changed it
+    for _, m in ipairs(selected(s, each.Generation)) do
+      found, running = true, leased(m)
+      if m.Lease then tx.announce('!', self.name) end
+      if not running then
+        self:finish(id, s, m, 'Cancelled', {State = 'cancelled', Error = 'cancelled'})
+      elseif not meta(m).Cancelled then
+        self:writeSlot(id, s, replace(s, m, edited(m, {Cancelled = true})))
+      end
+    end
+  end
+  return found, running
+end
+
+function Queue:finishIfCancelled(id, s)
+  local marked = meta(s.front).Cancelled
+  if marked then self:finish(id, s, s.front, 'Cancelled', {State = 'cancelled', Error = 'cancelled'}) end
+  return marked
+end
+
+function calls.interrupted(receipts)
+  local out = {}
+  for _, r in ipairs(receipts) do
+    local s = tx.queue(r.Queue):visibleSlot(r.ID)
+    if catchAbort(tx.checkReceipt, r, s) or meta(s.Claimed).Cancelled then out[#out + 1] = r end
+  end
+  return out
+end
+
+function tx.runNow(ref)
+  local q = tx.writable(ref.Queue)
+  local old = q:slot(ref.ID)
+  local s, list = old, selected(old, ref.Generation)
+  if not list[1] then refuse('notFound', ref.Queue, ref.ID) end
+  for _, m in ipairs(list) do
+    if m.NotBefore > tx.now then s = replace(s, m, with(m, {NotBefore = tx.now})) end
+  end
+  if s ~= old then q:putSlot(ref.ID, old, s) end
+end

@@ -1,0 +1,96 @@
+function tx.waiting(m)
+  return (meta(m).LiveChildren or 0) > 0 and m.Attempts == 0
+end
+
+function tx.enqueueFlow(f, parent, position, out)
+  local n = f.Children[1] and #f.Children
+  local x = {Children = n, LiveChildren = n, Parent = parent, Position = position, Optional = f.Optional or nil}
+  local e = tx.enqueue(f.Queue, f.Message, (n or parent) and x)
+  out[#out + 1] = e
+  if e.Kept then return out end
+  local ref = {Queue = e.Queue, ID = e.ID, Generation = e.Generation}
+  if parent then tx.queue(parent.Queue):putNote(childName(parent.Generation, position), ref) end
+  for i, child in ipairs(f.Children) do tx.enqueueFlow(child, ref, i - 1, out) end
+  return out
+end
+
+-- find returns a live message, or a failed one and its outcome, or nil.
+function Queue:find(id, generation)
+  local m = selected(self:visibleSlot(id), generation)[1]
+  if m then return m end
+  local n = self:outcomeNote(id, generation)
+  if n.FailedName and not self:hides('failed') then return tx.failedOf(n).Message, n end
+end
+
+-- updateParent stores n as the note of child and adds live to the parent's count.
+-- failed and lost apply only to a required child. It returns what find does.
+function Queue:updateParent(child, n, live, failed, lost)
+  local ref = meta(child).Parent
+  if not ref then return end
+  local pq = tx.queue(ref.Queue)
+  local old, failure = pq:find(ref.ID, ref.Generation)
+  if not old then return end
+  pq:putNote(childName(ref.Generation, child.Meta.Position), with(n, {Queue = self.name}))
+  local parent = edited(old, {LiveChildren = (old.Meta.LiveChildren or 0) + live})
+  local x = parent.Meta
+  if not child.Meta.Optional then x.FailedChildren, x.LostChild = (x.FailedChildren or 0) + failed, lost or x.LostChild end
+  if failure then
+    local f, key = tx.failedOf(failure)
+    set(failedRecord, key, with(f, {Message = parent}))
+  else
+    local s = pq:slot(ref.ID)
+    pq:putSlot(ref.ID, s, replace(s, old, parent))
+  end
+  return parent, failure
+end
+
+function Queue:childEnded(m, n)
+  local failed = n.State == 'failed'
+  local parent, failure = self:updateParent(m, n, -1, failed and 1 or 0, n.State == 'cancelled')
+  if not parent or failure or n.State == 'completed' or m.Meta.Optional or parent.Attempts > 0 then return end
+  local reason = 'child ' .. self.name .. '/' .. n.ID .. (failed and ' failed: ' or ' was ') .. n.Error
+  local pq, id = tx.queue(m.Meta.Parent.Queue), m.Meta.Parent.ID
+  pq:giveUp(id, pq:slot(id), with(parent, {LastError = cutError(reason)}))
+end
+
+function Queue:childReprocessed(id, m)
+  local parent, failure = self:updateParent(m, {ID = id, Generation = m.Generation}, 1, -1, false)
+  if failure and not m.Meta.Optional and parent.Attempts == 0 and not parent.Meta.LostChild then
+    local err = catchAbort(tx.reprocess, failure.Namespace or '', failure.FailedName)
+    -- These refusals come before any change, and leave the parent failed.
+    if err and err[1] ~= 'inFlight' and err[1] ~= 'childrenFailed' and err[1] ~= 'uniqueHeld' then error(err) end
+  end
+end
+
+function Queue:childPurged(m, n)
+  self:updateParent(m, n, 0, -1, true)
+end
+
+function Queue:dropChildren(m, cancel)
+  if not meta(m).Children then return end
+  self:putNote('flow:' .. m.Generation, {Generation = m.Generation, Expires = AT_ONCE, State = cancel and 'cancelled' or nil})
+end
+
+function Queue:dropChild(n)
+  local prefix = 'child:' .. n.Generation .. ':'
+  local e = self:index('note'):first(prefix, prefix .. LAST)
+  if not e then return false end
+  local child = self:storedNote(e.key)
+  if child == NONE then mismatch(e) end
+  self:putNote(e.key, NONE)
+  if n.State == 'cancelled' then tx.writable(child.Queue):cancel(child.ID, child.Generation) end
+  return true
+end
+
+function calls.children(ref, from)
+  local q, out = tx.queue(ref.Queue), {}
+  local parent = q:find(ref.ID, ref.Generation) or refuse('notFound', ref.Queue, ref.ID)
+  local total = meta(parent).Children or 0
+  for i = from, min(total, from + REMOVE_STEP) - 1 do
+    local name = childName(parent.Generation, i)
+    local n = q:storedNote(name)
+    if not n.ID then refuse('inconsistent', 'missing note', name) end
+    out[#out + 1] = n.State and outcomeOf(n, n) or calls.outcome(n)
+  end
+  return {Generation = parent.Generation, Total = total, Outcomes = out}
+end

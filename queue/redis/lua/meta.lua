@@ -1,0 +1,70 @@
+-- A Meta, a Note and Settings are stored as maps. A zero field is normally nil.
+
+local MAX_PRIORITY = 1000
+
+local function meta(m)
+  return m.Meta or NONE
+end
+
+-- with adds to changes the other fields of t, and returns it.
+local function with(t, changes)
+  for field, value in pairs(t) do
+    if changes[field] == nil then changes[field] = value end
+  end
+  return changes
+end
+
+local function equal(a, b)
+  if type(a) ~= 'table' or type(b) ~= 'table' then return a == b end
+  for field in pairs(with(a, with(b, {}))) do
+    if not equal(a[field], b[field]) then return false end
+  end
+  return true
+end
+
+local function edited(m, changes)
+  m = copyMessage(m)
+  m.Meta = with(meta(m), changes)
+  return m
+end
+
+local function millis(micros)
+  return micros and math.ceil(micros / 1000)
+end
+
+function tx.newMeta(message, x)
+  x.Kind, x.Headers, x.Priority, x.Retention = message.Kind, message.Headers, message.Priority, millis(message.Retention)
+  x.Unique, x.UniqueFor = message.Unique, millis(message.UniqueFor)
+  return x
+end
+
+-- selected returns the slot's messages of a generation, or all if it is empty.
+-- The one that is delivered last comes first.
+local function selected(s, generation)
+  local list = {}
+  for _, m in ipairs({s.Pending or s.Claimed, s.Pending and s.Claimed}) do
+    if generation == '' or m.Generation == generation then list[#list + 1] = m end
+  end
+  return list
+end
+
+-- accountMeta and addMetaKeys continue account and addIndexKeys.
+function Queue:accountMeta(s, sign)
+  self.Extended = true
+  for _, m in ipairs(selected(s, '')) do
+    if tx.waiting(m) then self.Counts.waiting = self.Counts.waiting + sign end
+  end
+end
+
+function Queue:addMetaKeys(keys, m, seq)
+  local n, priority = #keys, m.Meta.Priority
+  if priority and m.State == 'ready' then
+    keys[n + 1], keys[n + 2] = self:index('priority'), number(MAX_PRIORITY - priority) .. ' ' .. seq
+  elseif tx.waiting(m) then -- lets Verify check the count in one step
+    keys[n + 1], keys[n + 2] = self:index('waiting'), seq
+  end
+end
+
+function Queue:prioritized(limit)
+  return self.Counts.ready > 0 and self:index('priority'):entries('', LAST, limit) or NONE
+end

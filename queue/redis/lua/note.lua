@@ -1,0 +1,69 @@
+local AT_ONCE = 1
+local REMOVE_STEP = 500
+
+local function childName(parent, position)
+  return string.format('child:%s:%04d', parent, position or 0)
+end
+
+-- timeKey returns a member of the expiry or tick index, or nil if at is nil.
+local function timeKey(at, queue, name)
+  return at and number(at) .. ' ' .. queue .. '\t' .. name
+end
+
+function tx.dueEntries(prefix, limit)
+  return index(prefix):entries('', number(tx.now + 1), limit)
+end
+
+local function queueOf(e)
+  return tx.queue(string.match(e.key, ' (.*)') or mismatch(e))
+end
+
+-- putNamed stores a note or a periodic record, or deletes it if r is NONE. It is
+-- indexed by name, and under prefix by the time in r[field].
+function Queue:putNamed(kind, name, r, prefix, field)
+  local key = kind .. ' ' .. self.name .. ' ' .. name
+  local old = get(plainRecord, key) or NONE
+  if old == r then return end
+  set(plainRecord, key, r ~= NONE and r)
+  if old == NONE or r == NONE then self:index(kind):set(name .. '\t', r ~= NONE) end
+  if old[field] then index(prefix):set(timeKey(old[field], self.name, name), false) end
+  if r[field] then index(prefix):set(timeKey(r[field], self.name, name), true) end
+  self.Extended = self.Extended or r ~= NONE
+end
+
+function Queue:storedNote(name)
+  return get(plainRecord, 'note ' .. self.name .. ' ' .. name) or NONE
+end
+
+-- note returns a note that has not expired, or false.
+function Queue:note(name)
+  local n = self:storedNote(name)
+  return n ~= NONE and (not n.Expires or n.Expires > tx.now) and n
+end
+
+function Queue:putNote(name, n)
+  if n.Result then spend(#n.Result / 1024) end
+  self:putNamed('note', name, n, 'expiry ', 'Expires')
+end
+
+function tx.resolveNote(e)
+  local q = queueOf(e)
+  local n = q:storedNote(e.id)
+  if timeKey(n.Expires, q.name, e.id) ~= e.member then mismatch(e) end
+  return q, n
+end
+
+function calls.sweep()
+  for _ = 1, REMOVE_STEP do
+    local e = tx.dueEntries('expiry ', 1)[1]
+    if not e then return true end
+    local q, n = tx.resolveNote(e)
+    if e.id == 'removal' then
+      calls.continueRemoval(q.name)
+      break
+    end
+    if not (find(e.id, '^flow:') and q:dropChild(n)) then q:putNote(e.id, NONE) end
+    if work > STEP_WORK then break end
+  end
+  return false
+end

@@ -1,0 +1,77 @@
+local WAIT_RETENTION = 60000
+
+-- ended is the part of finish that a queue needs once it is Extended.
+function Queue:ended(id, m, n)
+  n.ID, n.Generation, n.EndedAt = id, m.Generation, tx.now
+  self:recordOutcome(m, n)
+  if not m.Meta then return end
+  if m.Meta.Awaited or m.Meta.Retention then tx.announce('#', m.Generation) end
+  self:releaseUnique(m, n)
+  if n.State ~= 'failed' then self:dropChildren(m, n.Error == 'cancelled') end
+  self:childEnded(m, n)
+end
+
+function Queue:recordOutcome(m, n)
+  local name = 'last:' .. n.ID
+  local earlier = self:note(name)
+  if earlier then self:putNote('past:' .. earlier.Generation, earlier) end
+  self:putNote(name, n.State == 'failed' and with(n, {Error = false}) or self:retained(m, n))
+end
+
+-- retained returns a copy of n with its expiry time, or NONE if that has passed.
+function Queue:retained(m, n)
+  local x = meta(m)
+  local retention = max(x.Retention or self.Settings.Retention or 0, x.Awaited and WAIT_RETENTION or 0)
+  if retention == 0 or n.EndedAt + retention <= tx.now or self.Removal == 'queue' then return NONE end
+  return with(n, {Expires = n.EndedAt + retention})
+end
+
+-- outcomeNote returns an outcome and its name, or NONE.
+function Queue:outcomeNote(id, generation)
+  for _, name in ipairs({'last:' .. id, 'past:' .. generation}) do
+    local n = self:note(name)
+    if n and n.ID == id and (generation == '' or n.Generation == generation) then return n, name end
+  end
+  return NONE
+end
+
+-- failedOf returns the failed record that an outcome points to, and its key.
+function tx.failedOf(n)
+  local key = failedKey(n.Namespace or '', n.FailedName or '')
+  local f = get(failedRecord, key)
+  if not f or f.Message.Generation ~= n.Generation then refuse('inconsistent', 'an outcome does not match', key) end
+  return f, key
+end
+
+local function outcomeOf(n, ref)
+  return {
+    Ref = {Queue = ref.Queue, ID = ref.ID, Generation = n.Generation or ref.Generation},
+    State = n.State or 'unknown', Result = n.Result, Progress = n.Progress, Error = n.Error,
+    FailedName = n.FailedName, Namespace = n.Namespace, EndedAt = n.EndedAt,
+  }
+end
+
+function calls.outcome(ref)
+  local q, n = tx.queue(ref.Queue), nil
+  local m, hidden = selected(q:visibleSlot(ref.ID), ref.Generation)[1], selected(q:slot(ref.ID), ref.Generation)[1]
+  if q.Removal == 'queue' then
+    n = NONE
+  elseif m then
+    n = {Generation = m.Generation, State = tx.stateOf(m), Progress = leased(m) and m.Lease.Progress}
+  elseif hidden then
+    n = q:retained(hidden, {Generation = hidden.Generation, State = 'cancelled', Error = 'cleared', EndedAt = tx.now})
+  else
+    n = q:outcomeNote(ref.ID, ref.Generation)
+    if n.FailedName then n = with(n, {Error = tx.failedOf(n).Message.LastError}) end
+  end
+  return outcomeOf(n, ref)
+end
+
+function calls.await(ref)
+  local q = tx.queue(ref.Queue)
+  local s, m = q:slot(ref.ID), selected(q:visibleSlot(ref.ID), ref.Generation)[1]
+  if m and not meta(m).Awaited and (meta(m).Retention or 0) < WAIT_RETENTION then
+    q:writeSlot(ref.ID, s, replace(s, m, edited(m, {Awaited = true})))
+  end
+  return calls.outcome(ref)
+end
