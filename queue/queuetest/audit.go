@@ -1,6 +1,7 @@
 package queuetest
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -52,7 +53,7 @@ func (s *fixture) audit() {
 // auditQueue compares the entries, the gauges and the counters of one queue.
 func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 	s.Helper()
-	var due []string
+	var due []queue.Entry
 	got, n := v.status.Queues[name], queue.QueueStatus{}
 	for i, e := range es {
 		if want := s.stateOf(e, es); e.State != want {
@@ -66,11 +67,14 @@ func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 			n.Processing++
 		case queue.Ready:
 			n.Ready++
-			due = append(due, e.ID)
+			due = append(due, e)
 		case queue.Scheduled:
 			n.Scheduled++
 		case queue.Blocked:
 			n.Blocked++
+		}
+		if waitsForChildren(e) {
+			n.Waiting++
 		}
 		if e.Overdue {
 			n.Overdue++
@@ -79,17 +83,21 @@ func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 	}
 	n.Pending = n.Ready + n.Scheduled + n.Blocked
 	n.Failed, n.Paused, n.FailedNamespace, n.Counters = got.Failed, got.Paused, got.FailedNamespace, got.Counters
+	periodic, err := s.Store.ListPeriodic(s.ctx, name)
+	s.must(err)
+	n.Settings, n.Periodic = got.Settings, uint64(len(periodic))
 	if got != n {
 		s.Errorf("queue %s: the status is %+v, but the listing has %+v", name, got, n)
 	}
-	if c := got.Counters; c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared != got.Unacked() {
+	if c := got.Counters; c.Enqueued+c.Reprocessed-c.Superseded-c.Completed-c.Failed-c.Cleared-c.Cancelled != got.Unacked() {
 		s.Errorf("queue %s: the counters do not add up to %d unacked: %+v", name, got.Unacked(), c)
 	}
 	if got.Paused {
 		due = nil
 	}
-	if next := idsOf(v.next[name]); next != strings.Join(due, " ") {
-		s.Errorf("queue %s: Peek shows %q, ready are %q", name, next, due)
+	slices.SortStableFunc(due, func(a, b queue.Entry) int { return cmp.Compare(b.Priority, a.Priority) })
+	if next := idsOf(v.next[name]); next != idsOf(due) {
+		s.Errorf("queue %s: Peek shows %q, ready are %q", name, next, idsOf(due))
 	}
 }
 
@@ -108,7 +116,7 @@ func (s *fixture) auditEntry(name string, e queue.Entry) {
 		e.Payload != nil && int64(len(e.Payload)) != e.PayloadBytes:
 		s.Errorf("queue %s shows %s", name, entryLine(e))
 	case leased && (e.Receipt != receipt || e.Receipt.Store == "" || e.Attempts == 0 || e.Fence == 0 || e.Returned != ""),
-		!leased && (e.Receipt != queue.Receipt{} || !e.Deadline.IsZero() || e.Fence != 0 || e.Label != ""):
+		!leased && (e.Receipt != queue.Receipt{} || !e.Deadline.IsZero() || e.Fence != 0 || e.Label != "" || e.Progress != nil):
 		s.Errorf("lease fields must be set exactly while processing: %s", entryLine(e))
 	case e.Overdue != over:
 		s.Errorf("overdue must be %v: %s", over, entryLine(e))
@@ -126,7 +134,7 @@ func (s *fixture) stateOf(e queue.Entry, es []queue.Entry) queue.State {
 	switch {
 	case e.Receipt.Attempt > 0:
 		return queue.Processing
-	case behind(e, es):
+	case behind(e, es), waitsForChildren(e):
 		return queue.Blocked
 	case e.NotBefore.After(s.Now()):
 		return queue.Scheduled
@@ -135,6 +143,8 @@ func (s *fixture) stateOf(e queue.Entry, es []queue.Entry) queue.State {
 	}
 	return queue.Ready
 }
+
+func waitsForChildren(e queue.Entry) bool { return e.LiveChildren > 0 && e.Attempts == 0 }
 
 // behind reports whether e has an older live generation.
 func behind(e queue.Entry, es []queue.Entry) bool {
@@ -146,5 +156,5 @@ func (s *fixture) holdsKey(x, e queue.Entry, es []queue.Entry) bool {
 	if x.Receipt.Attempt > 0 {
 		return true
 	}
-	return x.Seq < e.Seq && !behind(x, es) && (x.Returned != "" || !x.NotBefore.After(s.Now()))
+	return x.Seq < e.Seq && !behind(x, es) && !waitsForChildren(x) && (x.Returned != "" || !x.NotBefore.After(s.Now()))
 }

@@ -196,3 +196,10 @@ func (s *fixture) wantCounters(name string, want queue.Counters) {
 		s.Fatalf("counters of %s: got %+v, want %+v", name, got, want)
 	}
 }
+
+func (s *fixture) revision() uint64 {
+	s.Helper()
+	st, err := s.Store.Status(s.ctx, queue.StatusOptions{})
+	s.must(err)
+	return st.Revision
+}

@@ -30,15 +30,11 @@ func closeTwice(s *fixture) {
 }
 
 func closeParked(s *fixture) {
-	s.put(mail, "a", s.after(minute))
-	due, wait := s.parkDue(mail), s.parkWait(queue.WaitOptions{})
-	due.stillBlocked()
-	wait.stillBlocked()
-	due.allowed.Store(true)
-	wait.allowed.Store(true)
+	waiters := s.parkAll()
 	s.close()
-	s.is((<-due.done).err, queue.ErrClosed)
-	s.is((<-wait.done).err, queue.ErrClosed)
+	for _, p := range waiters {
+		s.is((<-p.done).err, queue.ErrClosed)
+	}
 }
 
 func closeBeside(s *fixture) {

@@ -53,6 +53,8 @@ func message(id string, options ...messageOption) queue.Message {
 // payloadOf returns the default payload for an ID.
 func payloadOf(id string) []byte { return fmt.Appendf(nil, `{"id":%q}`, id) }
 
+func errOf(_ any, err error) error { return err }
+
 func (s *fixture) must(err error) {
 	s.Helper()
 	if err != nil {

@@ -34,6 +34,9 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 	s.puts(desk, "i") // whose ID is in flight
 	s.load(desk, "i")
 	held, named := s.load(desk, "r").Receipt, s.load(desk, "n").Receipt
+	s.configure(spool, queue.Settings{Retention: minute, Rate: 1, Per: minute})
+	s.flow(node(desk, "parent", with(node(desk, "done"), unique("done", 0)), node(desk, "cancelled")))
+	child := s.load(desk, "done").Receipt
 	return []queue.Change{
 		queue.AckChange{Receipt: ds[0].Receipt},
 		queue.ReleaseChange{Receipt: ds[1].Receipt, Options: queue.ReleaseOptions{Delay: minute}},
@@ -47,6 +50,10 @@ func stage(s *fixture) (changes []queue.Change, free queue.Receipt) {
 		queue.ClaimChange{Queue: spool},
 		queue.CursorChange{Queue: mail, Cursor: "after"},
 		queue.CursorChange{Queue: "only/a/cursor", Cursor: "after"},
+		queue.AckChange{Receipt: child, Result: []byte("1")},
+		queue.CancelChange{Ref: ref(desk, "cancelled")},
+		queue.FlowChange{Flow: node(desk, "root", with(node(spool, "leaf"), unique("leaf", 0)))},
+		queue.RunNowChange{Ref: ref(desk, "l")},
 		queue.LoadChange{Queue: desk, ID: "l"},
 		queue.ReplacePayloadChange{Receipt: held, Payload: []byte(`"after"`)},
 		queue.ReapChange{Receipt: named},
@@ -164,6 +171,15 @@ var refusedChanges = []struct {
 	{"purge in a bad namespace", queue.ErrInvalidName, func(queue.Receipt) queue.Change {
 		return queue.PurgeChange{FailedName: "failed", Options: queue.PurgeOptions{Namespace: "a/"}}
 	}},
+	{"flow with a held unique key", queue.ErrDuplicate, func(queue.Receipt) queue.Change {
+		return queue.FlowChange{Flow: node(mail, "z", with(node(desk, "z"), unique("done", 0)))}
+	}},
+	{"cancel of an unknown ID", queue.ErrNotFound, func(queue.Receipt) queue.Change {
+		return queue.CancelChange{Ref: ref(mail, "unknown")}
+	}},
+	{"run now of a failed message", queue.ErrNotFound, func(queue.Receipt) queue.Change {
+		return queue.RunNowChange{Ref: ref(mail, "failed")}
+	}},
 	{"a cursor too long", queue.ErrTooLarge, func(queue.Receipt) queue.Change {
 		return queue.CursorChange{Queue: mail, Cursor: strings.Repeat("c", queue.MaxCursorBytes+1)}
 	}},
@@ -189,6 +205,10 @@ func rollbackWherever(s *fixture) {
 			return
 		}
 	}
+	for i := range good {
+		s.refusedAt(i, queue.ErrStale, append(good[:i:i], queue.AckChange{Receipt: altered(free, future)})...)
+	}
+	s.isOutcome(s.children(ref(desk, "parent"), 2)[0], queue.Processing, "")
 	s.update(good...) // the other changes were valid
 	s.ack(free)
 }

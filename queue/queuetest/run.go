@@ -21,7 +21,7 @@ type Engine struct {
 	// Advance moves the clock forward and makes blocked calls read it again.
 	Advance func(d time.Duration)
 
-	// Parked returns the number of calls blocked in Wait or WaitDue. If it is
+	// Parked returns the number of calls blocked in any Wait method. If it is
 	// nil, a test may send its wake-up before the call has blocked.
 	Parked func() int
 
@@ -78,6 +78,14 @@ var groups = []struct {
 	{"payloads", payloadCases},
 	{"lists", listCases},
 	{"walk", walkCases},
+	{"endings", endingCases()},
+	{"outcomes", outcomeCases},
+	{"unique", uniqueCases},
+	{"cancel", cancelCases},
+	{"flows", flowCases},
+	{"periodic", periodicCases},
+	{"limits", limitCases},
+	{"fields", fieldCases},
 	{"close", closeCases},
 }
 

@@ -17,3 +17,11 @@ func (s *fixture) together(n int, call func(i int) error) []error {
 	wg.Wait()
 	return errs
 }
+
+// allSucceed makes n concurrent calls, none of which may fail.
+func (s *fixture) allSucceed(n int, call func(i int) error) {
+	s.Helper()
+	for _, err := range s.together(n, call) {
+		s.must(err)
+	}
+}

@@ -32,6 +32,9 @@ func updateValidatesChanges(s *fixture) {
 		{queue.CursorChange{Queue: "a//b"}, queue.ErrInvalidName},
 		{queue.CursorChange{Queue: "a", Cursor: "\xff"}, queue.ErrInvalid},
 		{queue.CursorChange{Queue: "a", Cursor: strings.Repeat("x", queue.MaxCursorBytes+1)}, queue.ErrTooLarge},
+		{queue.FlowChange{Flow: node("a", "b", node("a/", "c"))}, queue.ErrInvalidName},
+		{queue.CancelChange{Ref: ref("a", "")}, queue.ErrInvalidName},
+		{queue.RunNowChange{Ref: queue.Ref{Queue: "a", ID: "b", Generation: "c d"}}, queue.ErrInvalidName},
 		{nil, queue.ErrInvalid},
 		{&queue.AckChange{}, queue.ErrInvalid}, // a pointer is another type
 	} {
