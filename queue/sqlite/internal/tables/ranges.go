@@ -12,6 +12,7 @@ type keyRange struct {
 	start, end  string
 	fields      []field
 	table       *table // nil for an index
+	value       string // the column that an index entry points to
 	load, count string
 }
 
@@ -26,17 +27,22 @@ var ranges = []keyRange{
 	byState("blocked", "blocked", 0),
 	{start: copyKey, end: copyKey + "\x00"},
 	index("due", "holdfast_messages INDEXED BY holdfast_by_time WHERE state = 'scheduled' AND", word("queue"), number("not_before"), number("seq")),
+	byTime("expiry", "holdfast_notes INDEXED BY holdfast_notes_by_time WHERE expires <> 0 AND", "expires"),
 	primary("failed", failed, word("namespace"), word("name")),
 	{start: fenceKey, end: fenceKey + "\x00"},
 	byState("head", "ready", 1),
 	index("key", "holdfast_messages INDEXED BY holdfast_by_key WHERE key <> '' AND", word("queue"), text("key"), digit("key_rank"), number("seq")),
 	index("lease", "holdfast_messages INDEXED BY holdfast_by_lease WHERE state = 'processing' AND", word("queue"), text("holder"), text("boot_id"), number("lease_end"), number("seq")),
+	primary("note", notes, word("queue"), word("name")),
 	index("origin", "holdfast_failed INDEXED BY holdfast_failed_by_queue WHERE", word("queue"), word("namespace"), word("name")),
+	primary("periodic", periodic, word("queue"), word("name")),
+	index("priority", "holdfast_messages INDEXED BY holdfast_by_priority WHERE prioritized = 1 AND", word("queue"), number("priority_rank"), number("seq")),
 	byState("processing", "processing", 0),
 	primary("queue", queues, word("name")),
 	byState("ready", "ready", 0),
 	byState("scheduled", "scheduled", 0),
 	primary("slot", messages, word("queue"), word("id")),
+	byTime("tick", "holdfast_periodic INDEXED BY holdfast_periodic_by_time WHERE", "next_tick"),
 	index("turn", "holdfast_messages INDEXED BY holdfast_by_ready_key WHERE key_head = 1 AND", word("queue"), text("key")),
 }
 
@@ -58,14 +64,20 @@ func byState(name, state string, head int) keyRange {
 	return index(name, source, word("queue"), number("seq"))
 }
 
-func index(name, source string, fields ...field) keyRange { return newRange(name, source, nil, fields) }
-
-func primary(name string, t *table, fields ...field) keyRange {
-	return newRange(name, t.name+" WHERE", t, fields)
+func index(name, source string, fields ...field) keyRange {
+	return newRange(name, source, "id", nil, fields)
 }
 
-func newRange(name, source string, t *table, fields []field) keyRange {
-	r := keyRange{start: name + " ", end: name + "!", fields: fields, table: t}
+func byTime(name, source, column string) keyRange {
+	return newRange(name, source, "name", nil, []field{number(column), word("queue"), word("name")})
+}
+
+func primary(name string, t *table, fields ...field) keyRange {
+	return newRange(name, t.name+" WHERE", "", t, fields)
+}
+
+func newRange(name, source, value string, t *table, fields []field) keyRange {
+	r := keyRange{start: name + " ", end: name + "!", fields: fields, table: t, value: value}
 	key, marks := join(newIndexRow(&r).columns(nil)[:len(fields)], "", ", "), placeholders(len(fields))
 	r.load = fmt.Sprintf("SELECT %s FROM %s (%s) >= (%s) ORDER BY %[3]s", join(r.newRow().columns(nil), "", ", "), source, key, marks)
 	r.count = fmt.Sprintf("SELECT count(*) FROM %s (%s) >= (%s) AND (%[2]s) < (%[3]s)", source, key, marks)
@@ -133,7 +145,7 @@ func (f field) parse(s string) (n int64) {
 	return n
 }
 
-// indexRow is an entry of an index: the fields of its key, then a message ID.
+// indexRow is an entry of an index: the fields of its key, then an ID or name.
 type indexRow struct {
 	*keyRange
 	texts    []string
@@ -153,7 +165,7 @@ func (r *indexRow) columns(list []column) []column {
 		}
 		list = append(list, c)
 	}
-	return append(list, column{"id", &r.id})
+	return append(list, column{r.value, &r.id})
 }
 
 func (r *indexRow) key() string {

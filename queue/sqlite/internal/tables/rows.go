@@ -2,6 +2,7 @@ package tables
 
 import (
 	"cmp"
+	"encoding/json"
 	"math"
 	"strings"
 
@@ -18,7 +19,8 @@ type row interface {
 	key() string
 
 	// record returns that record, given what its earlier rows have built. It
-	// returns nil if they conflict. The result shares no memory with the row.
+	// returns nil if they conflict or a JSON column is invalid. Reading the next
+	// row does not change the result.
 	record(earlier any) any
 }
 
@@ -44,6 +46,8 @@ var (
 	queues   = newTable("holdfast_queues", 1, func() row { return new(queueRow) })
 	messages = newTable("holdfast_messages", 3, func() row { return new(liveRow) })
 	failed   = newTable("holdfast_failed", 2, func() row { return new(failedRow) })
+	notes    = newTable("holdfast_notes", 2, func() row { return new(noteRow) })
+	periodic = newTable("holdfast_periodic", 2, func() row { return new(periodicRow) })
 )
 
 // rowsOf appends the rows that store a record.
@@ -52,7 +56,11 @@ func rowsOf(rows []row, key string, record any) []row {
 	first, second, _ := strings.Cut(key, " ")
 	switch r := record.(type) {
 	case core.Queue:
-		return append(rows, &queueRow{key, r})
+		return append(rows, &queueRow{key, toJSON(r.Window), r})
+	case core.Note:
+		return append(rows, &noteRow{first, second, r})
+	case core.Periodic:
+		return append(rows, &periodicRow{first, second, toJSON(r.Meta), r})
 	case core.Failed:
 		return append(rows, &failedRow{first, second, r.FailedAt, newMessageRow(r.Queue, r.ID, r.Message)})
 	case core.Slot:
@@ -66,17 +74,19 @@ func rowsOf(rows []row, key string, record any) []row {
 }
 
 type queueRow struct {
-	name string
+	name, window string
 	core.Queue
 }
 
 func (r *queueRow) columns(list []column) []column {
-	n, c := &r.Counts, &r.Counters
+	n, c, s := &r.Counts, &r.Counters, &r.Settings
 	return append(list, []column{
 		{"name", &r.name}, {"ready", &n.Ready}, {"scheduled", &n.Scheduled}, {"blocked", &n.Blocked},
 		{"processing", &n.Processing}, {"failed", &n.Failed}, {"paused", &r.Paused}, {"cursor", &r.Cursor},
 		{"failed_namespace", &r.Namespace}, {"next_seq", &r.Next}, {"last_fair_key", &r.Turn},
-		{"removal", (*string)(&r.Removal)},
+		{"removal", (*string)(&r.Removal)}, {"waiting", &n.Waiting}, {"periodic", &n.Periodic},
+		{"retention_ms", &s.Retention}, {"concurrency", &s.Concurrency}, {"rate", &s.Rate}, {"per_ms", &s.Per},
+		{"rate_window", &r.window}, {"extended", &r.Extended}, {"total_cancelled", &c.Cancelled},
 		{"total_enqueued", &c.Enqueued}, {"total_superseded", &c.Superseded}, {"total_claimed", &c.Claimed},
 		{"total_completed", &c.Completed}, {"total_retried", &c.Retried}, {"total_released", &c.Released},
 		{"total_reaped", &c.Reaped}, {"total_failed", &c.Failed}, {"total_reprocessed", &c.Reprocessed},
@@ -84,18 +94,25 @@ func (r *queueRow) columns(list []column) []column {
 	}...)
 }
 
-func (r *queueRow) key() string    { return "queue " + r.name }
-func (r *queueRow) record(any) any { return r.Queue }
+func (r *queueRow) key() string { return "queue " + r.name }
 
-// messageRow has the columns that live and failed messages share.
+func (r *queueRow) record(any) any {
+	if !fromJSON(r.window, &r.Window) {
+		return nil
+	}
+	return r.Queue
+}
+
+// messageRow has the columns that live and failed messages share. Meta is one
+// JSON column, because every column costs every message a byte and some time.
 type messageRow struct {
-	queue, id string
+	queue, id, meta string
 	core.Message
 	payloadID, payloadBytes int64
 }
 
 func newMessageRow(name, id string, m *core.Message) messageRow {
-	return messageRow{name, id, *m, m.Payload.Offset, m.Payload.Size}
+	return messageRow{name, id, toJSON(m.Meta), *m, m.Payload.Offset, m.Payload.Size}
 }
 
 func (r *messageRow) columns(list []column) []column {
@@ -103,14 +120,14 @@ func (r *messageRow) columns(list []column) []column {
 		{"queue", &r.queue}, {"id", &r.id}, {"seq", &r.Seq}, {"key", &r.Key}, {"generation", &r.Generation},
 		{"enqueued_at", &r.EnqueuedAt}, {"attempts", &r.Attempts}, {"uncounted", &r.Uncounted},
 		{"expiries", &r.Expiries}, {"payload_id", &r.payloadID}, {"payload_bytes", &r.payloadBytes},
-		{"last_error", &r.LastError},
+		{"last_error", &r.LastError}, {"meta", &r.meta},
 	}...)
 }
 
-func (r *messageRow) message() *core.Message {
+func (r *messageRow) message() (_ *core.Message, valid bool) {
 	m := r.Message
 	m.Payload = &core.Payload{Offset: r.payloadID, Size: r.payloadBytes}
-	return &m
+	return &m, fromJSON(r.meta, &m.Meta)
 }
 
 type liveRow struct {
@@ -118,8 +135,8 @@ type liveRow struct {
 	lease core.Lease
 
 	// These make the SQL indexes sort like core's.
-	keyHead           bool
-	keyRank, leaseEnd int64
+	keyHead, prioritized            bool
+	keyRank, priorityRank, leaseEnd int64
 }
 
 // never is the lease_end of a lease without a deadline.
@@ -130,9 +147,12 @@ func newLiveRow(name, id string, s core.Slot, m *core.Message) *liveRow {
 	if m.Lease != nil {
 		r.lease, r.leaseEnd = *m.Lease, cmp.Or(m.Lease.BootDeadline, m.Lease.Deadline, never)
 	}
+	if m.Meta != nil && m.Meta.Priority > 0 && m.State == queue.Ready {
+		r.prioritized, r.priorityRank = true, int64(queue.MaxPriority-m.Meta.Priority)
+	}
 	switch {
 	case m.Key == "" || m.State == queue.Processing:
-	case m == s.Pending && (s.Claimed != nil || m.State == queue.Scheduled):
+	case m == s.Pending && (s.Claimed != nil || m.State == queue.Scheduled), m.Meta != nil && m.Meta.LiveChildren > 0 && m.Attempts == 0:
 		r.keyRank = 2
 	default:
 		r.keyRank, r.keyHead = 1, m.State == queue.Ready
@@ -146,13 +166,14 @@ func (r *liveRow) columns(list []column) []column {
 		{"state", (*string)(&r.State)}, {"key_head", &r.keyHead}, {"key_rank", &r.keyRank},
 		{"not_before", &r.NotBefore}, {"returned", &r.Returned}, {"fence", &l.Fence}, {"deadline", &l.Deadline},
 		{"label", &l.Label}, {"holder", &l.Holder}, {"boot_id", &l.BootID}, {"lease_end", &r.leaseEnd},
+		{"progress", &l.Progress}, {"prioritized", &r.prioritized}, {"priority_rank", &r.priorityRank},
 	}...)
 }
 
 func (r *liveRow) key() string { return "slot " + r.queue + " " + r.id }
 
 func (r *liveRow) record(earlier any) any {
-	m := r.message()
+	m, valid := r.message()
 	if r.lease.Fence != 0 {
 		if m.Lease = new(r.lease); r.lease.BootID != "" && r.lease.Deadline != 0 {
 			m.Lease.BootDeadline = r.leaseEnd
@@ -163,7 +184,7 @@ func (r *liveRow) record(earlier any) any {
 	if m.Lease != nil || m.Returned != "" {
 		place = &s.Claimed
 	}
-	if *place != nil {
+	if *place != nil || !valid {
 		return nil
 	}
 	*place = m
@@ -183,7 +204,64 @@ func (r *failedRow) columns(list []column) []column {
 func (r *failedRow) key() string { return "failed " + r.namespace + " " + r.name }
 
 func (r *failedRow) record(any) any {
-	m := r.message()
+	m, valid := r.message()
+	if !valid {
+		return nil
+	}
 	m.State = queue.Failed
 	return core.Failed{Queue: r.queue, ID: r.id, FailedAt: r.failedAt, Message: m}
+}
+
+type noteRow struct {
+	queue, name string
+	core.Note
+}
+
+func (r *noteRow) columns(list []column) []column {
+	return append(list, []column{
+		{"queue", &r.queue}, {"name", &r.name}, {"expires", &r.Expires}, {"child_queue", &r.Queue}, {"id", &r.ID},
+		{"generation", &r.Generation}, {"state", (*string)(&r.State)}, {"ended_at", &r.EndedAt},
+		{"namespace", &r.Namespace}, {"failed_name", &r.FailedName}, {"error", &r.Error}, {"result", &r.Result},
+	}...)
+}
+
+func (r *noteRow) key() string    { return "note " + r.queue + " " + r.name }
+func (r *noteRow) record(any) any { return r.Note }
+
+type periodicRow struct {
+	queue, name, meta string
+	core.Periodic
+}
+
+func (r *periodicRow) columns(list []column) []column {
+	t := &r.Timing
+	return append(list, []column{
+		{"queue", &r.queue}, {"name", &r.name}, {"next_tick", &r.Next}, {"cron", &t.Cron}, {"zone", &t.Zone},
+		{"every_ms", &t.Every}, {"skip_missed", &r.Skip}, {"id", &r.ID}, {"key", &r.Key}, {"meta", &r.meta},
+		{"payload", &r.Payload},
+	}...)
+}
+
+func (r *periodicRow) key() string { return "periodic " + r.queue + " " + r.name }
+
+func (r *periodicRow) record(any) any {
+	if !fromJSON(r.meta, &r.Meta) {
+		return nil
+	}
+	return r.Periodic
+}
+
+// toJSON returns the text of a JSON column, which is empty for nil.
+func toJSON[T any](v *T) string {
+	if v == nil {
+		return ""
+	}
+	text, _ := json.Marshal(v) // plain data
+	return string(text)
+}
+
+// fromJSON points *v at a newly decoded value, and reports whether text is valid.
+func fromJSON[T any](text string, v **T) bool {
+	*v = nil
+	return text == "" || json.Unmarshal([]byte(text), v) == nil
 }

@@ -24,6 +24,8 @@ func fill(v reflect.Value, n *int64) {
 		}
 	case reflect.Bool:
 		v.SetBool(true)
+	case reflect.Map:
+		v.Set(reflect.ValueOf(map[string]string{"n": fmt.Sprint(*n)}))
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 	default:
@@ -34,9 +36,11 @@ func fill(v reflect.Value, n *int64) {
 // A field that is added to a record fails this test until it has a column.
 func TestEveryFieldHasAColumn(t *testing.T) {
 	var r struct {
-		Queue  core.Queue
-		Slot   core.Slot
-		Failed core.Failed
+		Queue    core.Queue
+		Slot     core.Slot
+		Failed   core.Failed
+		Note     core.Note
+		Periodic core.Periodic
 	}
 	fill(reflect.ValueOf(&r).Elem(), new(int64))
 	r.Queue.Import = core.OpenImport{} // only the file engine opens imports
@@ -44,7 +48,7 @@ func TestEveryFieldHasAColumn(t *testing.T) {
 	pending.Lease, pending.Returned = nil, ""
 	failed.Lease, failed.Returned, failed.NotBefore, failed.State = nil, "", 0, queue.Failed
 
-	for key, want := range map[string]any{"queue q": r.Queue, "slot q a": r.Slot, "failed n a": r.Failed} {
+	for key, want := range map[string]any{"queue q": r.Queue, "slot q a": r.Slot, "failed n a": r.Failed, "note q a": r.Note, "periodic q a": r.Periodic} {
 		for m := range core.Refs(key, want) {
 			m.Payload.Object, m.Payload.Sum, m.Payload.Data = "", 0, nil
 		}
@@ -63,7 +67,7 @@ func TestEveryFieldHasAColumn(t *testing.T) {
 }
 
 func TestSchemaChangesWithItsVersion(t *testing.T) {
-	if got := fmt.Sprintf("%d %08x", version, crc32.ChecksumIEEE([]byte(schema))); got != "1 f2f6eb35" {
+	if got := fmt.Sprintf("%d %08x", version, crc32.ChecksumIEEE([]byte(schema))); got != "2 a021e88c" {
 		t.Errorf("version and checksum are %q: existing stores will be refused, so raise the version", got)
 	}
 }

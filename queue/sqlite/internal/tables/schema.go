@@ -27,7 +27,7 @@ type Conn interface {
 }
 
 // version must change with every change to schema.sql, comments included.
-const version = 1
+const version = 2
 
 //go:embed schema.sql
 var schema string

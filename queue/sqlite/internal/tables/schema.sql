@@ -15,6 +15,14 @@ CREATE TABLE holdfast_queues (
   blocked           INTEGER NOT NULL DEFAULT 0,
   processing        INTEGER NOT NULL DEFAULT 0,
   failed            INTEGER NOT NULL DEFAULT 0,
+  waiting           INTEGER NOT NULL DEFAULT 0, -- blocked parents with live children
+  periodic          INTEGER NOT NULL DEFAULT 0,
+  retention_ms      INTEGER NOT NULL DEFAULT 0,
+  concurrency       INTEGER NOT NULL DEFAULT 0,
+  rate              INTEGER NOT NULL DEFAULT 0,
+  per_ms            INTEGER NOT NULL DEFAULT 0,
+  rate_window       TEXT NOT NULL DEFAULT '',   -- JSON: recent claims
+  extended          INTEGER NOT NULL DEFAULT 0, -- 1: it may have notes or priorities
   paused            INTEGER NOT NULL DEFAULT 0,
   cursor            TEXT NOT NULL DEFAULT '',
   failed_namespace  TEXT NOT NULL DEFAULT '',
@@ -31,6 +39,7 @@ CREATE TABLE holdfast_queues (
   total_failed      INTEGER NOT NULL DEFAULT 0,
   total_reprocessed INTEGER NOT NULL DEFAULT 0,
   total_cleared     INTEGER NOT NULL DEFAULT 0,
+  total_cancelled   INTEGER NOT NULL DEFAULT 0,
   total_purged      INTEGER NOT NULL DEFAULT 0,
   total_damaged     INTEGER NOT NULL DEFAULT 0
 ) STRICT, WITHOUT ROWID;
@@ -43,6 +52,8 @@ CREATE TABLE holdfast_messages ( -- times are Unix milliseconds. 0 and '' mean n
   key           TEXT NOT NULL DEFAULT '',
   key_head      INTEGER NOT NULL DEFAULT 0, -- 1: the ready message of its key
   key_rank      INTEGER NOT NULL DEFAULT 0, -- 0: processing, 1: in line, 2: not yet in line
+  prioritized   INTEGER NOT NULL DEFAULT 0, -- 1: ready, with a priority
+  priority_rank INTEGER NOT NULL DEFAULT 0, -- then 1000 minus that priority
   generation    TEXT NOT NULL,
   enqueued_at   INTEGER NOT NULL DEFAULT 0,
   not_before    INTEGER NOT NULL DEFAULT 0,
@@ -59,6 +70,8 @@ CREATE TABLE holdfast_messages ( -- times are Unix milliseconds. 0 and '' mean n
   boot_id       TEXT NOT NULL DEFAULT '',
   lease_end     INTEGER NOT NULL DEFAULT 0, -- the deadline, by the boot clock if there is a boot_id
   last_error    TEXT NOT NULL DEFAULT '',
+  progress      TEXT NOT NULL DEFAULT '',   -- JSON
+  meta          TEXT NOT NULL DEFAULT '',   -- JSON: kind, headers, priority, parent and other rare fields
   PRIMARY KEY (queue, id, seq)              -- an ID has at most two live generations
 ) STRICT, WITHOUT ROWID;
 
@@ -69,6 +82,8 @@ CREATE INDEX holdfast_by_time ON holdfast_messages (queue, not_before, seq) WHER
 CREATE INDEX holdfast_by_key ON holdfast_messages (queue, key, key_rank, seq) WHERE key <> '';
 
 CREATE INDEX holdfast_by_ready_key ON holdfast_messages (queue, key) WHERE key_head = 1;
+
+CREATE INDEX holdfast_by_priority ON holdfast_messages (queue, priority_rank, seq) WHERE prioritized = 1;
 
 CREATE INDEX holdfast_by_lease ON holdfast_messages (queue, holder, boot_id, lease_end, seq) WHERE state = 'processing';
 
@@ -88,6 +103,7 @@ CREATE TABLE holdfast_failed (
   payload_id    INTEGER NOT NULL,
   payload_bytes INTEGER NOT NULL,
   last_error    TEXT NOT NULL DEFAULT '',
+  meta          TEXT NOT NULL DEFAULT '',
   PRIMARY KEY (namespace, name)
 ) STRICT, WITHOUT ROWID;
 
@@ -98,3 +114,50 @@ CREATE TABLE holdfast_payloads ( -- separate, so that a claim does not rewrite t
   crc32      INTEGER NOT NULL,
   payload    TEXT NOT NULL
 ) STRICT;
+
+CREATE TABLE holdfast_notes ( -- has a rowid, so that a search reads no results
+  queue       TEXT NOT NULL,
+  name        TEXT NOT NULL, -- last:ID, past:GENERATION, unique:DIGEST, child:PARENT:POSITION, or unfinished work
+  expires     INTEGER NOT NULL DEFAULT 0,
+  child_queue TEXT NOT NULL DEFAULT '',
+  id          TEXT NOT NULL DEFAULT '',
+  generation  TEXT NOT NULL DEFAULT '',
+  state       TEXT NOT NULL DEFAULT '', -- completed, failed or cancelled
+  ended_at    INTEGER NOT NULL DEFAULT 0,
+  namespace   TEXT NOT NULL DEFAULT '',
+  failed_name TEXT NOT NULL DEFAULT '',
+  error       TEXT NOT NULL DEFAULT '',
+  result      TEXT NOT NULL DEFAULT '',
+  PRIMARY KEY (queue, name)
+) STRICT;
+
+CREATE INDEX holdfast_notes_by_time ON holdfast_notes (expires, queue, name) WHERE expires <> 0;
+
+CREATE VIEW holdfast_outcomes AS
+SELECT n.queue, n.id, n.generation, state, ended_at, expires,
+  nullif(result, '') AS result, coalesce(last_error, error) AS error
+FROM holdfast_notes n LEFT JOIN holdfast_failed f ON (f.namespace, f.name) = (n.namespace, failed_name)
+WHERE n.name GLOB 'last:*' OR n.name GLOB 'past:*';
+
+CREATE VIEW holdfast_children AS
+SELECT queue AS parent_queue, substr(name, 7, length(name) - 11) AS parent_generation,
+  CAST(substr(name, -4) AS INTEGER) AS position, child_queue AS queue, id, generation,
+  iif(state = '', 'live', state) AS state, nullif(result, '') AS result, error
+FROM holdfast_notes WHERE name GLOB 'child:*';
+
+CREATE TABLE holdfast_periodic (
+  queue       TEXT NOT NULL,
+  name        TEXT NOT NULL,
+  next_tick   INTEGER NOT NULL,
+  cron        TEXT NOT NULL DEFAULT '',
+  zone        TEXT NOT NULL DEFAULT '',
+  every_ms    INTEGER NOT NULL DEFAULT 0,
+  skip_missed INTEGER NOT NULL DEFAULT 0,
+  id          TEXT NOT NULL DEFAULT '',
+  key         TEXT NOT NULL DEFAULT '',
+  meta        TEXT NOT NULL DEFAULT '',
+  payload     TEXT NOT NULL,
+  PRIMARY KEY (queue, name)
+) STRICT, WITHOUT ROWID;
+
+CREATE INDEX holdfast_periodic_by_time ON holdfast_periodic (next_tick, queue, name);
