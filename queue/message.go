@@ -41,7 +41,8 @@ type Message struct {
 
 	// Priority is from 0 to [MaxPriority]. Ready messages with a higher one are
 	// claimed first, also by a fair claim, and equal ones in enqueue order. It
-	// never changes the order within a key.
+	// never changes the order within a key. See "Large backlogs" in the package
+	// documentation for when a scheduled message becomes ready.
 	Priority int
 
 	// Retention is how long the [Outcome] is kept after the message has ended.

@@ -183,7 +183,7 @@ type Inspector interface {
 	Cursor(ctx context.Context, queue string) (string, error)
 
 	// Peek returns the next n messages (1 to 10,000) that a claim would take,
-	// with their payloads.
+	// with their payloads. It ignores the limits in the queue's [Settings].
 	Peek(ctx context.Context, queue string, n int) ([]Entry, error)
 
 	// List returns a page of pending and processing messages in enqueue order.

@@ -59,9 +59,15 @@ func (tx *Tx) Check() error {
 			}
 		case Failed:
 			balance[r.Queue] += hash(originKey(r.Queue, name, rest), r.ID)
+			if _, n := tx.queue(r.Queue).outcomeNote(r.ID, r.Message.Generation); n.Namespace != name || n.FailedName != rest {
+				return inconsistent("failed message %s has no outcome", rest)
+			}
 		case Note:
 			if r.Expires != 0 {
 				balance[name] += hash(timeKey(expiryIndex, r.Expires, name, rest), rest)
+			}
+			if tx.queue(name).needsParent(rest) {
+				balance[name] -= hash(rest, "")
 			}
 			abortIf(tx.queue(name).checkNote(rest, r))
 		case Periodic:
@@ -85,6 +91,11 @@ func (tx *Tx) Check() error {
 				return inconsistent("%s/%s has a sequence number or fence that was never issued", m.Queue, m.ID)
 			}
 			abortIf(tx.queue(m.Queue).checkMeta(m))
+			for i := range m.meta().Children {
+				if name := childName(m.Generation, i); tx.queue(m.Queue).Removal != deleteQueue {
+					balance[m.Queue] += hash(name, "")
+				}
+			}
 			countsOf(m.Queue).add(m.Message, 1)
 		}
 	}
@@ -103,20 +114,40 @@ func (tx *Tx) Check() error {
 	return nil
 }
 
+// needsParent reports whether name is that of a child note that neither a sweep
+// nor a removal is going to delete.
+func (q *queueTx) needsParent(name string) bool {
+	rest, isChild := strings.CutPrefix(name, childNote)
+	parent, _, _ := strings.Cut(rest, ":")
+	return isChild && q.Removal != deleteQueue && q.storedNote(flowNote+parent) == Note{}
+}
+
 // checkNote checks that a note that never expires refers to a stored message.
 func (q *queueTx) checkNote(name string, n Note) error {
 	switch {
 	case n.Expires != 0 || strings.HasPrefix(name, childNote):
 	case !strings.HasPrefix(name, uniqueNote):
 		q.tx.failedOf(n)
-	case q.slot(n.ID).selected(n.Generation) == nil:
-		return inconsistent("%s/%s holds a unique key but is not live", q.name, n.ID)
+	case uniqueNote+q.liveMeta(n).Unique != name:
+		return inconsistent("%s/%s holds a unique key but is not live with it", q.name, n.ID)
 	}
 	return nil
 }
 
+// liveMeta returns the Meta of the message in a note. It is zero unless that
+// message is live.
+func (q *queueTx) liveMeta(n Note) *Meta {
+	for _, m := range q.slot(n.ID).selected(n.Generation) {
+		return m.meta()
+	}
+	return &noMeta
+}
+
 // checkMeta checks a message against its unique key and its children.
 func (q *queueTx) checkMeta(m Ref) error {
+	if m.Meta != nil && !q.Extended {
+		return inconsistent("%s/%s has optional fields, but its queue is not marked for them", q.name, m.ID)
+	}
 	x := m.meta()
 	if owner, _ := q.uniqueOwner(x.Unique); x.Unique != "" && m.State != queue.Failed && owner.Generation != m.Generation {
 		return inconsistent("%s/%s does not hold its unique key", q.name, m.ID)
@@ -124,16 +155,18 @@ func (q *queueTx) checkMeta(m Ref) error {
 	if q.hides(m.State) {
 		return nil // its children no longer update it
 	}
-	live := 0
+	live, failed := 0, 0
 	for i := range x.Children {
 		if n := q.storedNote(childName(m.Generation, i)); n.State == "" {
-			if live++; n.ID == "" || q.tx.queue(n.Queue).slot(n.ID).selected(n.Generation) == nil {
+			if live++; n.ID == "" || q.tx.queue(n.Queue).liveMeta(n).Parent.Generation != m.Generation {
 				return inconsistent("%s/%s waits for child %d, which is not live", q.name, m.ID, i)
 			}
+		} else if n.FailedName != "" && !q.tx.failedOf(n).Message.meta().Optional {
+			failed++
 		}
 	}
-	if live != x.LiveChildren {
-		return inconsistent("%s/%s counts %d live children, but has %d", q.name, m.ID, x.LiveChildren, live)
+	if live != x.LiveChildren || failed != x.FailedChildren {
+		return inconsistent("%s/%s counts %d live and %d failed children, but has %d and %d", q.name, m.ID, x.LiveChildren, x.FailedChildren, live, failed)
 	}
 	return nil
 }

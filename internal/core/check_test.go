@@ -10,6 +10,7 @@ import (
 func TestCheckFindsInconsistencies(t *testing.T) {
 	f := newFixture(t)
 	f.populate()
+	f.populateNotes()
 	must(f.openImport("q", "token"))
 
 	// setState keeps the indexes and counts in step with the wrong state.
@@ -19,7 +20,25 @@ func TestCheckFindsInconsistencies(t *testing.T) {
 			q.writeSlot(id, s, s.withState(s.front(), state))
 		}
 	}
+	editParent := func(edit func(*Meta)) func(*queueTx) {
+		return func(q *queueTx) {
+			child := q.slot("live").front()
+			q.updateParent(child, Note{ID: "live", Generation: child.Generation}, edit)
+		}
+	}
 	faults := map[string]func(*queueTx){
+		"live children":   editParent(func(x *Meta) { x.LiveChildren-- }),
+		"failed children": editParent(func(x *Meta) { x.FailedChildren++ }),
+		"child without a parent": func(q *queueTx) {
+			s := q.slot("live")
+			q.writeSlot("live", s, Slot{Pending: s.Pending.edited(func(x *Meta) { x.Parent = queue.Ref{} })})
+		},
+		"extra child note":      func(q *queueTx) { q.putNote(childName("x", 0), Note{ID: "x"}) },
+		"extra unique key":      func(q *queueTx) { q.putNote(uniqueNote+"x", q.storedNote(uniqueNote+digest("live"))) },
+		"extra outcome":         func(q *queueTx) { q.putNote(lastNote+"x", Note{ID: "x", State: queue.Completed}) },
+		"periodic count":        func(q *queueTx) { q.Counts.Periodic-- },
+		"waiting count":         func(q *queueTx) { q.Counts.Waiting++ },
+		"not extended":          func(q *queueTx) { q.Extended = false },
 		"count":                 func(q *queueTx) { q.Counts.Ready++ },
 		"live counter":          func(q *queueTx) { q.Counters.Completed++ },
 		"failed counter":        func(q *queueTx) { q.Counters.Purged++ },

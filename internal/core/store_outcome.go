@@ -84,7 +84,7 @@ func (s *Client) Children(ctx context.Context, ref queue.Ref) (out []queue.Outco
 // Cancel implements queue.Store.
 func (s *Client) Cancel(ctx context.Context, ref queue.Ref) (running bool, err error) {
 	out, err := s.change(ctx, queue.CancelChange{Ref: ref})
-	if err == nil && !out.Cancelling {
+	if err == nil {
 		// The marker for a parent's descendants is durable. If cancelling them
 		// fails here, the next Reap repeats it and returns the error.
 		_ = sweep(ctx, s.runner)

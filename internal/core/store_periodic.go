@@ -139,9 +139,11 @@ func fireTicks(ctx context.Context, r Runner) (expired bool, _ error) {
 // missedAfter is the lateness in milliseconds at which a tick counts as missed.
 const missedAfter = 60000
 
-// fire commits the due ticks of m, or postpones them.
+// fire commits the due ticks of m, or postpones them. A schedule that this
+// process cannot parse is postponed and reported, so that it stops no other work.
 func (m Maintenance) fire(ctx context.Context, r Runner, postpone bool) error {
 	op, ticks := &Op{Kind: Settle}, make([]Tick, len(m.Periodic))
+	var invalid error
 	for i, named := range m.Periodic {
 		p, t := named.Record, &ticks[i]
 		*t = Tick{Queue: named.Queue, Name: named.Name, Timing: p.Timing, Due: p.Next, Next: m.Now + tickRetry}
@@ -150,7 +152,8 @@ func (m Maintenance) fire(ctx context.Context, r Runner, postpone bool) error {
 		}
 		next, err := p.Timing.next(p.Next, m.Now)
 		if err != nil {
-			return fmt.Errorf("periodic message %s/%s: %w", t.Queue, t.Name, err)
+			invalid = fmt.Errorf("periodic message %s/%s: %w", t.Queue, t.Name, err)
+			continue
 		}
 		following, _ := p.Timing.next(p.Next, p.Next) // it has just been parsed
 		if t.Next = next; !p.Skip || next == following && m.Now-p.Next <= missedAfter {
@@ -164,5 +167,5 @@ func (m Maintenance) fire(ctx context.Context, r Runner, postpone bool) error {
 		}
 		return nil
 	}
-	return Run(ctx, r, op)
+	return cmp.Or(Run(ctx, r, op), invalid)
 }

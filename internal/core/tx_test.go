@@ -10,13 +10,20 @@ import (
 func TestEveryReadErrorRollsBack(t *testing.T) {
 	f := newFixture(t)
 	r := f.populate()
+	f.populateNotes()
 	f.advance(time.Hour)
 	for _, call := range []func() error{
 		f.check,
 		func() error { return errOf(f.Status(ctx, queue.StatusOptions{})) },
 		func() error { return errOf(f.List(ctx, "q", queue.ListOptions{})) },
 		func() error { return errOf(f.ListFailed(ctx, queue.FailedFilter{Queue: "q"}, queue.ListOptions{})) },
-		func() error { return errOf(f.Reap(ctx, queue.ReapOptions{})) },
+		func() error {
+			return f.write(func(tx *Tx) error { return errOf(tx.reap(must(queue.ReapOptions{}.Checked()))) })
+		},
+		f.reap, // only sweeps
+		func() error { return errOf(f.Children(ctx, queue.Ref{Queue: "q", ID: "parent"})) },
+		func() error { return f.Reprocess(ctx, "lost", queue.ReprocessOptions{}) },
+		func() error { return errOf(f.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: "q", ID: "live"}})) },
 		func() error {
 			return errOf(f.EnqueueBatch(ctx, "q", []queue.Message{message("new", "k", 0), message("head", "", 0)}))
 		},

@@ -4,6 +4,7 @@ package cron
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 	_ "time/tzdata" // every worker must know the zone, also in an empty container
@@ -19,7 +20,13 @@ type Schedule struct {
 	zone *time.Location
 }
 
-const maxExpression = 256
+const (
+	maxExpression = 256
+	searchYears   = 9 // February 29 can be eight years away
+)
+
+// zoneName excludes names that only some machines know, such as "posix/UTC".
+var zoneName = regexp.MustCompile(`^[A-Z][\w+-]*(/[A-Z][\w+-]*)*$`)
 
 // Parse returns a *queue.FieldError for Cron or Zone if either is invalid.
 func Parse(expression, zone string) (Schedule, error) {
@@ -27,14 +34,14 @@ func Parse(expression, zone string) (Schedule, error) {
 		return Schedule{}, &queue.FieldError{Field: field, Reason: fmt.Sprintf(format, args...), Err: queue.ErrInvalid}
 	}
 	location, err := time.LoadLocation(zone)
-	if err != nil || zone == "" || zone == "Local" || zone == "localtime" {
+	if err != nil || zone == "Local" || !zoneName.MatchString(zone) {
 		return invalid("Zone", "%.64q must name a time zone, such as UTC or Europe/Oslo", zone)
 	}
 	if len(expression) > maxExpression || strings.Contains(expression, "TZ=") {
 		return invalid("Cron", "must have at most %d bytes and no time zone", maxExpression)
 	}
 	const fields = gocron.Minute | gocron.Hour | gocron.Dom | gocron.Month | gocron.Dow
-	parsed, err := gocron.MustNewParser(fields | gocron.Descriptor | gocron.DowOrDom).Parse(expression)
+	parsed, err := gocron.MustNewParser(fields | gocron.Descriptor | gocron.DowOrDom).WithMaxSearchYears(searchYears).Parse(expression)
 	if err != nil {
 		return invalid("Cron", "%q is not MINUTE HOUR DAY MONTH WEEKDAY: %v", expression, err)
 	}
