@@ -161,7 +161,7 @@ type Delivery struct {
 	Failures uint64
 	Expiries uint64 // claims of this generation that ended by reaping
 
-	followUps *followUps // see OnAck
+	attached *attached // see Bind
 }
 
 // Attempt returns the number of claims of this generation, including this one.

@@ -160,16 +160,20 @@ type DecodeError struct {
 }
 
 func (e *DecodeError) Error() string {
-	why := fmt.Sprint(e.Err)
+	return fmt.Sprintf("%s/%s: the payload does not decode as %s: %s", e.Receipt.Queue, e.Receipt.ID, e.Type, decodeReason(e.Err))
+}
+
+func decodeReason(err error) string {
+	why := fmt.Sprint(err)
 	var mismatch *json.UnmarshalTypeError
-	if errors.As(e.Err, &mismatch) { // its text may quote a number from the payload
+	if errors.As(err, &mismatch) { // its text may quote a number from the payload
 		what, _, _ := strings.Cut(mismatch.Value, " ")
 		why = fmt.Sprintf("%s at byte %d, want %s", what, mismatch.Offset, mismatch.Type)
 		if mismatch.Field != "" {
 			why = fmt.Sprintf("%s for field %s", why, mismatch.Field)
 		}
 	}
-	return fmt.Sprintf("%s/%s: the payload does not decode as %s: %s", e.Receipt.Queue, e.Receipt.ID, e.Type, why)
+	return why
 }
 
 func (e *DecodeError) Unwrap() error { return e.Err }

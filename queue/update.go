@@ -118,7 +118,7 @@ func (CursorChange) change()         {}
 type Applied struct {
 	Enqueued Enqueued
 	Claimed  Claimed    // ClaimChange and LoadChange
-	Returned Returned   // RetryChange and ReapChange
+	Returned Returned   // RetryChange and ReapChange; for a ReleaseChange, only Cancelled
 	Deadline time.Time  // ExtendChange; zero: no deadline
 	Failed   string     // FailChange: the failed name
 	Flow     []Enqueued // FlowChange

@@ -12,10 +12,10 @@ import (
 )
 
 // attempt runs a handler in a new goroutine and calls done exactly once, even
-// if the handler or a method of its error panics or calls runtime.Goexit.
+// if the handler or a method of its error panics or calls runtime.Goexit. The
+// caller has bound d.
 func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolicy, done func(verdict)) {
 	failures := d.Failures
-	d.OnAck() // from here on, copies of d share one list of follow-ups
 	go func() {
 		var v verdict
 		decided := false
@@ -34,7 +34,7 @@ func attempt(ctx context.Context, run rawHandler, d queue.Delivery, p RetryPolic
 			}
 		}()
 		err := run(ctx, d)
-		v = verdictFor(ctx, err, d.TakeFollowUps(), p, failures)
+		v = verdictFor(ctx, err, &d, p)
 		decided = true
 	}()
 }

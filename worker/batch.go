@@ -2,6 +2,7 @@ package worker
 
 import (
 	"errors"
+	"slices"
 
 	"example.com/holdfast/queue"
 )
@@ -37,7 +38,7 @@ func (w *worker) batch(ready []*job, shares []share) *batch {
 func fitting(ready []*job) []*job {
 	capacity := queue.MaxUpdate - MaxConcurrency
 	for i, m := range ready {
-		if capacity -= 1 + len(m.verdict.followUps); capacity < 0 {
+		if capacity -= 1 + countFollowUps(m.verdict.followUps); capacity < 0 {
 			return ready[:i]
 		}
 	}
@@ -74,6 +75,7 @@ func (w *worker) batchFailed(b *batch, err error) {
 	if errors.As(err, &refused) {
 		at = refused.Index
 	}
+	full := errors.Is(err, queue.ErrFull) && !errors.Is(err, queue.ErrUncertain)
 	switch {
 	case at >= 0 && at < b.claims:
 		// The next iteration retries the rest of the batch.
@@ -81,7 +83,7 @@ func (w *worker) batchFailed(b *batch, err error) {
 	case at >= b.claims && at < len(b.changes):
 		s := b.shares[at-b.claims].source
 		w.failed("claim", &s.claims, err)
-	case errors.Is(err, queue.ErrFull) && !errors.Is(err, queue.ErrUncertain) && b.claims > len(b.ready):
+	case full && b.claims > len(b.ready):
 		// A full disk accepts settlements only without follow-ups.
 		for _, m := range b.ready {
 			if len(m.verdict.followUps) > 0 {
@@ -94,6 +96,12 @@ func (w *worker) batchFailed(b *batch, err error) {
 		}
 		for _, s := range b.shares {
 			w.failed("claim", &s.source.claims, err)
+		}
+	case full && slices.ContainsFunc(b.ready, (*job).hasResult):
+		for _, m := range b.ready {
+			if m.hasResult() {
+				w.full(m, err)
+			}
 		}
 	case !cancelledBy(w.settleCtx, err):
 		for _, m := range b.ready {

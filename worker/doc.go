@@ -25,6 +25,7 @@
 //	              │  └ all leases are renewed together after a third of their length
 //	              │
 //	              ├─ lease lost      context cancelled, result dropped
+//	              ├─ Store.Cancel    context cancelled, only success still counts
 //	              ├─ timeout         context cancelled, result still used
 //	              └─ keeps running   reported as stuck, not renewed, keeps its slot
 //
@@ -36,7 +37,8 @@
 // The loop runs one store change at a time in the background, so that a slow
 // disk delays no timer. Results that arrive meanwhile share the next commit.
 // While nothing is due, another goroutine blocks in WaitDue. An idle worker
-// does not poll for messages.
+// does not poll for messages. Handlers that have run for 250 ms share one
+// WaitCancelled call. A long Reap continues beside the other calls.
 //
 // A panic in a goroutine that a handler started cannot be recovered and ends
 // the program. Its messages are then reaped like those of any dead worker.

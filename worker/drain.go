@@ -105,7 +105,7 @@ func (w *worker) release(m *job) {
 
 // finished reports whether Run can return.
 func (w *worker) finished() bool {
-	if w.phase == running || w.calling || w.watching != nil {
+	if w.phase == running || w.calling || w.sideCalls > 0 || w.watching != nil {
 		return false
 	}
 	// After a fatal error, do not retry failed settlements.

@@ -7,7 +7,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// Causes of a handler's cancelled context. The third possible cause is an error
+// Causes of a handler's cancelled context. The only other cause is an error
 // that wraps queue.ErrLost.
 var (
 	// ErrTimeout means that Options.Timeout has passed. The handler's result is
@@ -18,11 +18,16 @@ var (
 	// returns the context's error, its message is released without counting a
 	// failure.
 	ErrDraining = errors.New("the worker is shutting down")
+
+	// ErrCancelled means that Store.Cancel was called for the message. If the
+	// handler returns any error, the message ends as cancelled; nil still acks
+	// it. The lease is renewed meanwhile, also after Options.Grace.
+	ErrCancelled = errors.New("the message was cancelled")
 )
 
 // A StoreError is returned when Run stops because store calls fail.
 type StoreError struct {
-	Op       string // claim, settle, renew, reap or wait
+	Op       string // claim, settle, renew, reap, wait or watch
 	Failures int    // consecutive; 1 for a fatal error
 	Err      error
 }

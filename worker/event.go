@@ -11,8 +11,8 @@ import (
 type EventKind string
 
 // Message events. Each claim ends with exactly one of acked, discarded,
-// retried, failed, snoozed, released, lost and unsettled. Panicked and stuck
-// may precede that event, and dropped may follow lost or released.
+// retried, failed, snoozed, released, cancelled, lost and unsettled. Panicked and
+// stuck may precede that event, and dropped may follow lost or released.
 const (
 	EventClaimed   EventKind = "claimed"
 	EventAcked     EventKind = "acked"
@@ -21,6 +21,7 @@ const (
 	EventFailed    EventKind = "failed"    // kept under FailedName
 	EventSnoozed   EventKind = "snoozed"   // see Delay
 	EventReleased  EventKind = "released"  // during shutdown
+	EventCancelled EventKind = "cancelled" // by Store.Cancel
 	EventLost      EventKind = "lost"      // the worker no longer owns the claim
 	EventUnsettled EventKind = "unsettled" // the worker stopped before it could settle
 	EventPanicked  EventKind = "panicked"  // or called runtime.Goexit; Err is a *PanicError
@@ -56,7 +57,7 @@ type Event struct {
 	FailedName string        // set if the message is now failed
 	Elapsed    time.Duration // how long the handler ran
 	Count      int           // see the kind; for EventStoreFailed, consecutive failures
-	Op         string        // claim, settle, renew, reap or wait
+	Op         string        // claim, settle, renew, reap, wait or watch (for cancellations)
 	Err        error
 }
 
@@ -104,7 +105,7 @@ func (e Event) level() slog.Level {
 			return slog.LevelError
 		}
 		return slog.LevelWarn
-	case EventRetried, EventDiscarded, EventDraining:
+	case EventRetried, EventDiscarded, EventCancelled, EventDraining:
 		return slog.LevelInfo
 	}
 	return slog.LevelDebug

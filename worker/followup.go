@@ -7,25 +7,44 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// MaxFollowUps is the most changes a handler may attach to one delivery. It
-// leaves space in the Update for the ack and the next claims.
+// MaxFollowUps is the most changes a handler may attach to one delivery. Each
+// message of a flow counts as one. The limit leaves space in the Update for the
+// ack and the next claims.
 const MaxFollowUps = queue.MaxUpdate - MaxConcurrency - 1
 
 func checkFollowUps(changes []queue.Change) error {
-	if len(changes) > MaxFollowUps {
-		return fmt.Errorf("OnAck: %d changes, at most %d are allowed: %w", len(changes), MaxFollowUps, queue.ErrInvalid)
+	if n := countFollowUps(changes); n > MaxFollowUps {
+		return fmt.Errorf("OnAck: %d changes, at most %d are allowed: %w", n, MaxFollowUps, queue.ErrInvalid)
 	}
 	for i, c := range changes {
 		switch c.(type) {
-		case queue.EnqueueChange, queue.CursorChange:
+		case queue.EnqueueChange, queue.FlowChange, queue.CursorChange:
 		default:
-			return fmt.Errorf("OnAck: change %d is a %T, must be a queue.EnqueueChange or queue.CursorChange: %w", i, c, queue.ErrInvalid)
+			return fmt.Errorf("OnAck: change %d is a %T, must be a queue.EnqueueChange, queue.FlowChange or queue.CursorChange: %w", i, c, queue.ErrInvalid)
 		}
 	}
 	return nil
 }
 
-// full handles an ack whose follow-ups do not fit in the store. Only this
+func countFollowUps(changes []queue.Change) int {
+	n := len(changes)
+	for _, c := range changes {
+		if c, ok := c.(queue.FlowChange); ok {
+			n += descendants(c.Flow)
+		}
+	}
+	return n
+}
+
+func descendants(f queue.Flow) int {
+	n := len(f.Children)
+	for _, child := range f.Children {
+		n += descendants(child)
+	}
+	return n
+}
+
+// full handles an ack whose follow-ups or result do not fit. Only this
 // message waits, because settling others may free space. The wait is limited,
 // because freeing space may also need its slot.
 func (w *worker) full(m *job, err error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"example.com/holdfast/queue"
 )
@@ -61,10 +62,16 @@ func (g *Group) Run(ctx context.Context) error {
 	if _, ok := g.store.(queue.Collector); o.CollectEvery > 0 && !ok {
 		return fmt.Errorf("CollectEvery requires a queue.Collector; leave it zero for a %T: %w", g.store, queue.ErrInvalid)
 	}
-	return newWorker(ctx, g.store, g.sources, o).run(ctx)
+	sources := slices.Clone(g.sources)
+	for i, s := range sources {
+		if sources[i].run, err = wrap(s.run, o.Middleware); err != nil {
+			return err
+		}
+	}
+	return newWorker(ctx, g.store, sources, o).run(ctx)
 }
 
-func (g *Group) add(s source, store Store) error {
+func (g *Group) add(s source, store queue.Client) error {
 	switch {
 	case store == nil || g.store == nil:
 		return fmt.Errorf("no store: %w", queue.ErrInvalid)
@@ -85,6 +92,7 @@ func (g *Group) add(s source, store Store) error {
 	if s.o, err = s.o.checked(); err != nil {
 		return err
 	}
+	s.children = store.Children
 	g.sources = append(g.sources, s)
 	return nil
 }
@@ -100,6 +108,8 @@ type source struct {
 	name string
 	o    QueueOptions
 	run  rawHandler
+
+	children func(context.Context, queue.Ref) ([]queue.Outcome, error)
 
 	// Owned by the loop.
 	empty  bool // the last claim was short, and nothing has become due since

@@ -11,7 +11,7 @@ import (
 
 // A Handler processes one message. Its return value decides the outcome:
 //
-//	nil                  ack, in one commit with the follow-ups
+//	nil                  ack, in one commit with the result and follow-ups
 //	an ordinary error    retry after a backoff; fail at MaxFailures
 //	RetryAfter(d, err)   retry after exactly d; fail at MaxFailures
 //	Snooze(d)            deliver again after d without counting a failure
@@ -26,14 +26,15 @@ import (
 // secrets out of it.
 //
 // The handler should return when its context is cancelled. context.Cause is
-// then queue.ErrLost, [ErrTimeout] or [ErrDraining]. The handler may keep m
-// after it returns, but must leave settling to the worker.
+// then queue.ErrLost, [ErrCancelled], [ErrTimeout] or [ErrDraining]. The handler
+// may keep m after it returns, but must leave settling to the worker.
 //
 // # Follow-ups
 //
-// A handler may attach up to [MaxFollowUps] queue.EnqueueChange and
-// queue.CursorChange values with m.OnAck. They are committed only if it returns
-// nil. The ack is applied first, so a follow-up may reuse the message's ID.
+// A handler may attach up to [MaxFollowUps] queue.EnqueueChange,
+// queue.FlowChange and queue.CursorChange values with m.OnAck. They are
+// committed only if it returns nil. The ack is applied first, so a follow-up
+// may reuse the message's ID.
 //
 // If a change is invalid or the store refuses it, nothing is committed and the
 // attempt is a failure. The exception is queue.ErrFull: the worker keeps the
@@ -129,7 +130,8 @@ func (a *failure) verdict(v verdict) verdict {
 }
 
 // Discard returns a handler result that deletes a message without processing
-// it. The worker acks the message and logs the reason.
+// it. The worker acks the message and logs the reason. Its outcome, also for a
+// parent, is completed without a result.
 func Discard(reason string) error { return discard{reason} }
 
 type discard struct{ reason string }

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -17,6 +18,11 @@ type job struct {
 	lost      error
 	stuck     bool // still running Grace after its cancellation
 	abandoned bool // shutdown has stopped waiting for the handler
+
+	cancelling bool // the store has reported that the message is cancelled
+	watched    bool // it has been passed to WaitCancelled
+
+	progress atomic.Pointer[[]byte] // set by the handler; nil once it is written
 
 	started   time.Time
 	cancel    context.CancelCauseFunc
@@ -44,6 +50,7 @@ func (w *worker) start(m *job) {
 	}
 	run, d := m.source.run, m.d
 	m.d.Payload = nil // the handler owns it now
+	d.Bind(m.source.children, func(p []byte) { w.setProgress(m, p) })
 	attempt(ctx, run, d, m.source.o.Retry, func(v verdict) {
 		cancel(nil)
 		w.results <- result{m, v} // never blocks: the buffer has one entry per slot
@@ -77,6 +84,8 @@ func (w *worker) finish(m *job, v verdict) {
 func (m *job) settleAs(v verdict, s hooks) {
 	m.verdict, m.delay = v, v.delay(s)
 }
+
+func (m *job) hasResult() bool { return len(m.verdict.result) > 0 }
 
 // drop reports a result that came too late, and frees the slot.
 func (w *worker) drop(m *job, v verdict) {

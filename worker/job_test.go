@@ -111,7 +111,7 @@ func TestLostLease(t *testing.T) {
 			return errFlaky
 		}, []string{"lost a", "dropped a", "acked b"}},
 		{"found by the settlement", func(context.Context, *queue.Received[string]) error {
-			time.Sleep(10 * time.Second)
+			time.Sleep(watchAfter / 2)
 			return errFlaky
 		}, []string{"lost a", "acked b"}},
 	} {

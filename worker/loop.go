@@ -29,6 +29,11 @@ type worker struct {
 	woken    chan error  // results of WaitDue
 	watching *watch
 
+	sideCalls  int // Reap and WaitCancelled calls in progress
+	cancels    cancelWatch
+	progressed chan struct{} // a handler has reported progress
+	progressAt time.Time     // earliest time of the next renewal for progress
+
 	collectNow chan struct{} // asks for an early collection
 
 	now   time.Time // start of this iteration, with a monotonic reading
@@ -43,9 +48,10 @@ type worker struct {
 	justRenewed  bool // the last store call was a renewal
 	emptyWakeups int  // consecutive wake-ups that found no message
 
-	reapAt  time.Time
-	delays  int // consecutive postponements of reaping
-	reapSet int // next index into reapSets
+	reapAt    time.Time
+	reapBegan time.Time // of the call in progress; zero: none
+	delays    int       // consecutive postponements of reaping
+	reapSet   int       // next index into reapSets
 
 	phase phase
 	until time.Time // when the phase ends
@@ -60,6 +66,7 @@ func newWorker(ctx context.Context, store Store, sources []source, o GroupOption
 		returned: make(chan func()),
 		woken:    make(chan error),
 
+		progressed: make(chan struct{}, 1),
 		collectNow: make(chan struct{}, 1),
 	}
 	for _, s := range sources {
@@ -93,6 +100,7 @@ func (w *worker) run(ctx context.Context) error {
 		w.advance()
 		w.reportStuck()
 		w.watch()
+		w.watchCancels()
 		if w.finished() {
 			return w.end()
 		}
@@ -109,8 +117,9 @@ func (w *worker) run(ctx context.Context) error {
 			happened = func() {} // handled at the top of the loop
 		case r := <-w.results:
 			happened = func() { w.finish(r.m, r.v) }
-		case apply := <-w.returned:
-			happened = func() { w.calling = false; apply() }
+		case happened = <-w.returned:
+		case <-w.progressed:
+			happened = func() {}
 		case err := <-w.woken:
 			happened = func() { w.awake(err) }
 		case <-timer.C:
@@ -151,13 +160,16 @@ func (w *worker) due(t time.Time) bool {
 // starve it. Work goes first after a renewal, so that a very slow store still
 // makes progress.
 func (w *worker) call() {
+	if w.awaitsReap() {
+		return
+	}
 	if w.justRenewed {
 		w.justRenewed = false
 		if w.work() {
 			return
 		}
 	}
-	if w.renew() || w.reap() || w.work() {
+	if w.renew() || w.reap() || w.writeProgress() || w.work() {
 		return
 	}
 }
@@ -169,11 +181,21 @@ func (w *worker) begin(call func() (apply func())) {
 	go func() {
 		apply := call()
 		w.returned <- func() {
+			w.calling = false
 			if took := w.now.Sub(began); took >= w.lease/3 {
 				w.postponeReap(took) // other workers could not renew either
 			}
 			apply()
 		}
+	}()
+}
+
+// beginSide is like begin for a call that other calls do not wait for.
+func (w *worker) beginSide(call func() (apply func())) {
+	w.sideCalls++
+	go func() {
+		apply := call()
+		w.returned <- func() { w.sideCalls--; apply() }
 	}()
 }
 
@@ -194,7 +216,7 @@ func (w *worker) failed(op string, p *callBackoff, err error) {
 	switch {
 	case w.fatal(err):
 		giveUp.Failures = 1
-	case op != "reap" && w.o.StoreFailures > 0 && p.failures-p.outages >= w.o.StoreFailures:
+	case op != "reap" && op != "watch" && w.o.StoreFailures > 0 && p.failures-p.outages >= w.o.StoreFailures:
 		giveUp.Failures = p.failures
 	default:
 		w.emit(e, "")

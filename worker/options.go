@@ -38,7 +38,8 @@ type Options struct {
 	Timeout time.Duration
 
 	// Grace is how long a cancelled handler may keep running. After that it is
-	// reported as stuck and its lease is not renewed. Zero: 10 s.
+	// reported as stuck and its lease is not renewed. [ErrCancelled] does not
+	// start this time. Zero: 10 s.
 	Grace time.Duration
 
 	// Retry sets the delay and the number of retries.
@@ -48,7 +49,8 @@ type Options struct {
 	// cancelled, before their own contexts are. Zero: 20 s. Negative: no time.
 	Drain time.Duration
 
-	// ReapEvery is the interval between reaps, with 10% jitter. Zero: 15 s.
+	// ReapEvery is the interval between reaps, with 10% jitter. While all slots
+	// are busy, periodic messages are enqueued up to this late. Zero: 15 s.
 	ReapEvery time.Duration
 
 	// CollectEvery is the interval at which the worker frees the disk space of
@@ -69,7 +71,7 @@ type Options struct {
 
 	// StoreFailures is the number of consecutive failures of one kind of call
 	// (claim, settle, renew or wait) at which Run stops. The backoff doubles
-	// from 100 ms to 30 s. Failed reaps are logged and retried without limit.
+	// from 100 ms to 30 s. Failed reaps and watches are retried without limit.
 	// Zero: 20, which takes about five minutes. Negative: no limit.
 	//
 	// queue.ErrUnavailable does not count: the worker retries within 2 s for as
@@ -78,6 +80,9 @@ type Options struct {
 	// Errors that repeating cannot cure end Run at once: queue.ErrNeedsOperator,
 	// queue.ErrInvalid, queue.ErrClosed and errors.ErrUnsupported.
 	StoreFailures int
+
+	// Middleware wraps the handler. The first is the outermost. Nil: none.
+	Middleware []Middleware
 
 	// Logger receives the log. Nil: slog.Default().
 	Logger *slog.Logger
@@ -100,6 +105,7 @@ type GroupOptions struct {
 	CollectEvery  time.Duration
 	Label         string
 	StoreFailures int
+	Middleware    []Middleware
 	Logger        *slog.Logger
 	Observe       func(Event)
 
@@ -143,7 +149,7 @@ func (s hooks) checked() hooks {
 func (o Options) group() GroupOptions {
 	return GroupOptions{
 		Concurrency: o.Concurrency, Grace: o.Grace, Drain: o.Drain, ReapEvery: o.ReapEvery, Label: o.Label,
-		CollectEvery:  o.CollectEvery,
+		CollectEvery: o.CollectEvery, Middleware: o.Middleware,
 		StoreFailures: o.StoreFailures, Logger: o.Logger, Observe: o.Observe, hooks: o.hooks,
 	}
 }

@@ -3,6 +3,7 @@ package worker
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"example.com/holdfast/queue"
 )
@@ -10,11 +11,12 @@ import (
 // reap starts a Reap call at startup and every ReapEvery. It waits for any due
 // renewal, so that the worker does not reap its own leases.
 func (w *worker) reap() bool {
-	if w.phase != running || !w.due(w.reapAt) || !w.due(w.reaping.after) || w.renewalDue() {
+	if w.phase != running || !w.reapBegan.IsZero() || !w.due(w.reapAt) || !w.due(w.reaping.after) || w.renewalDue() {
 		return false
 	}
 	o := w.reapSets()[w.reapSet]
-	w.begin(func() func() {
+	w.reapBegan = w.now
+	w.beginSide(func() func() {
 		returned, err := w.store.Reap(w.claimCtx, o)
 		var u *queue.UncertainError
 		if !errors.As(err, &u) {
@@ -30,7 +32,15 @@ func (w *worker) reap() bool {
 			w.reaped(o, returned, err)
 		}
 	})
-	return true
+	return w.awaitsReap()
+}
+
+// maxReapWait is how long other calls wait for a Reap. Ending leases is its
+// first commit, but the sweep that follows can take any time.
+const maxReapWait = 100 * time.Millisecond
+
+func (w *worker) awaitsReap() bool {
+	return !w.reapBegan.IsZero() && !w.due(w.reapBegan.Add(min(maxReapWait, w.lease/10)))
 }
 
 // reapSets groups the queues by MaxExpiries, one Reap call per group.
@@ -53,6 +63,7 @@ next:
 
 // reaped handles the result of a Reap call and schedules the next.
 func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err error) {
+	w.reapBegan = time.Time{}
 	if err != nil {
 		if !cancelledBy(w.claimCtx, err) {
 			w.failed("reap", &w.reaping, err)
@@ -62,9 +73,13 @@ func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err erro
 	w.reaping.reset()
 	w.delays = 0
 	for _, r := range returned {
+		why := fmt.Errorf("the lease ended by %s", r.Cause)
+		if r.Cancelled {
+			why = fmt.Errorf("%w: %w", why, ErrCancelled)
+		}
 		w.emit(Event{
 			Kind: EventReaped, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Expiries: r.Expiries,
-			FailedName: r.FailedName, Err: fmt.Errorf("the lease ended by %s", r.Cause),
+			FailedName: r.FailedName, Err: why,
 		}, "")
 		w.renewIfOwn(r)
 	}
@@ -76,7 +91,10 @@ func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err erro
 	}
 	w.reapSet = 0
 	spread := w.o.ReapEvery / 10
-	w.reapAt = w.now.Add(w.o.ReapEvery - spread + w.o.hooks.draw(2*spread))
+	// Keep a postponement from during the call.
+	if next := w.now.Add(w.o.ReapEvery - spread + w.o.hooks.draw(2*spread)); next.After(w.reapAt) {
+		w.reapAt = next
+	}
 }
 
 // renewIfOwn forces a renewal if the worker has reaped its own lease, before a

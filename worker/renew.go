@@ -2,6 +2,8 @@ package worker
 
 import (
 	"errors"
+	"slices"
+	"time"
 
 	"example.com/holdfast/queue"
 )
@@ -30,30 +32,72 @@ func (w *worker) renewalDue() bool {
 // renew extends all leases in one commit when the first is due. If one is lost,
 // the next iteration retries the others without it.
 func (w *worker) renew() bool {
-	if !w.renewalDue() || !w.due(w.renewing.after) {
+	return w.renewalDue() && w.extend((*job).renewable)
+}
+
+// progressEvery is the least time between a renewal and one for progress, and
+// how long a handler runs before its progress is worth a commit.
+const progressEvery = time.Second
+
+// setProgress is called by handlers.
+func (w *worker) setProgress(m *job, progress []byte) {
+	if m.progress.Swap(&progress) == nil {
+		select {
+		case w.progressed <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// writeProgress renews the leases with new progress early.
+func (w *worker) writeProgress() bool {
+	return w.extend(func(m *job) bool {
+		return m.progress.Load() != nil && m.renewable() && w.due(m.started.Add(progressEvery)) && w.due(w.progressAt)
+	})
+}
+
+// extend renews the selected leases, and reports whether it started a call.
+func (w *worker) extend(selected func(*job) bool) bool {
+	if !slices.ContainsFunc(w.jobs, selected) || !w.due(w.renewing.after) {
 		return false
 	}
 	var kept []*job
+	var sent []*[]byte
 	var changes []queue.Change
 	for _, m := range w.jobs {
-		if m.renewable() {
-			kept = append(kept, m)
-			changes = append(changes, queue.ExtendChange{Receipt: m.d.Receipt, Lease: m.source.o.Lease})
+		if selected(m) {
+			c, progress := queue.ExtendChange{Receipt: m.d.Receipt, Lease: m.source.o.Lease}, m.progress.Swap(nil)
+			// Progress must not be what keeps a renewal failing on a full disk.
+			if progress != nil && w.renewing.failures == 0 {
+				c.Progress = *progress
+			}
+			kept, sent, changes = append(kept, m), append(sent, progress), append(changes, c)
 		}
 	}
 	w.justRenewed = true
 	began := w.mark()
-	w.commit(w.settleCtx, "renew", changes, func(_ []queue.Applied, err error) { w.renewed(kept, began, err) })
+	w.commit(w.settleCtx, "renew", changes, func(applied []queue.Applied, err error) {
+		if err != nil || w.renewing.failures > 0 {
+			for i, m := range kept {
+				m.progress.CompareAndSwap(nil, sent[i]) // not written
+			}
+		}
+		w.progressAt = w.now.Add(progressEvery)
+		w.renewed(kept, applied, began, err)
+	})
 	return true
 }
 
-func (w *worker) renewed(kept []*job, began mark, err error) {
+func (w *worker) renewed(kept []*job, applied []queue.Applied, began mark, err error) {
 	var refused *queue.UpdateError
 	switch {
 	case err == nil:
 		w.renewing.reset()
-		for _, m := range kept {
+		for i, m := range kept {
 			m.leased = w.leasedSince(began)
+			if m.cancelling = applied[i].Cancelling; m.cancelling && m.running {
+				m.cancel(ErrCancelled)
+			}
 		}
 		w.emit(Event{Kind: EventRenewed, Count: len(kept)}, "")
 	case errors.As(err, &refused) && refused.Index < len(kept) && errors.Is(refused, queue.ErrLost):

@@ -34,6 +34,7 @@ func TestRenewalsShareACommit(t *testing.T) {
 func TestRenewalRefusedByOne(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c")
+		s.tap.watchErr = errDisk // leave it to the renewal
 		w := s.start(Options{Concurrency: 3, ReapEvery: time.Hour}, func(ctx context.Context, _ *queue.Received[string]) error {
 			return sleep(ctx, 50*time.Second)
 		})

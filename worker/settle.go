@@ -39,15 +39,17 @@ func (w *worker) settled(m *job, r queue.Returned) {
 			e.Kind, e.Delay = EventFailed, 0
 		}
 	}
+	if r.Cancelled || m.cancelling && !v.acks() { // r is empty after an uncertain commit
+		e.Kind, e.Failures, e.Delay = EventCancelled, m.d.Failures, 0
+	}
 	w.emit(e, v.line())
 	w.forget(m)
 }
 
 // refuse handles a refused settlement or renewal.
 func (w *worker) refuse(m *job, err error) {
-	acks := m.verdict.action == ActionAck || m.verdict.action == ActionDiscard
 	switch {
-	case acks && errors.Is(err, queue.ErrStale):
+	case m.verdict.acks() && errors.Is(err, queue.ErrStale):
 		w.lose(m, err) // the message is still live, so no earlier ack was committed
 	case errors.Is(err, queue.ErrLost) && m.uncertain:
 		// Most likely the uncertain settlement was committed. The claim may
@@ -55,7 +57,7 @@ func (w *worker) refuse(m *job, err error) {
 		// case.
 		w.settled(m, queue.Returned{})
 	case errors.Is(err, queue.ErrLost):
-		if m.verdict.action == ActionAck && len(m.verdict.followUps) == 0 && m.tries == 0 && errors.Is(err, queue.ErrGone) {
+		if m.verdict.action == ActionAck && len(m.verdict.followUps) == 0 && !m.hasResult() && m.tries == 0 && errors.Is(err, queue.ErrGone) {
 			err = &elsewhereError{err}
 		}
 		w.lose(m, err)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"example.com/holdfast/queue"
 )
@@ -15,6 +16,9 @@ type tap struct {
 
 	mu    sync.Mutex
 	calls []string
+
+	watches  atomic.Int64 // WaitCancelled calls
+	watchErr error        // fails them
 
 	// before receives the text of each call. If it returns an error, the call fails.
 	before func(call string) error
@@ -73,6 +77,13 @@ func (c *tap) WaitDue(ctx context.Context, queues ...string) error {
 		return err
 	}
 	return c.Store.WaitDue(ctx, queues...)
+}
+
+func (c *tap) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) ([]queue.Receipt, error) {
+	if c.watches.Add(1); c.watchErr != nil {
+		return nil, c.watchErr
+	}
+	return c.Store.WaitCancelled(ctx, receipts...)
 }
 
 func changesText(changes []queue.Change) string {

@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -17,8 +18,12 @@ type TryOptions struct {
 	// EnqueuedAt, and now + [DefaultLease] for Deadline.
 	Delivery queue.Delivery
 
-	Timeout time.Duration // as in Options
-	Retry   RetryPolicy   // as in Options
+	// Children is what the handler gets from ChildOutcomes.
+	Children []queue.Outcome
+
+	Middleware []Middleware  // as in Options
+	Timeout    time.Duration // as in Options
+	Retry      RetryPolicy   // as in Options
 }
 
 // A Result describes how the worker would settle a message.
@@ -30,6 +35,9 @@ type Result struct {
 	DelayMin, DelayMax time.Duration
 
 	Cause string // the last error that would be stored, if any
+
+	Value    []byte // the JSON result for ActionAck, if any
+	Progress []byte // the JSON progress last reported, if any
 
 	// Changes are the follow-ups for ActionAck. A real store might refuse them.
 	Changes []queue.Change
@@ -45,9 +53,9 @@ type Result struct {
 // handler and returns the worker's decision. An ordinary error results in
 // ActionFail if it reaches MaxFailures.
 //
-// To simulate shutdown, cancel ctx with the cause [ErrDraining]. For bad
-// options or a value that cannot be encoded, Try returns ActionFail and
-// queue.ErrInvalid without calling the handler.
+// To simulate shutdown or Store.Cancel, cancel ctx with the cause [ErrDraining]
+// or [ErrCancelled]. For bad options or a value that cannot be encoded, Try
+// returns ActionFail and queue.ErrInvalid without calling the handler.
 func Try[T any](ctx context.Context, h Handler[T], value T, o TryOptions) Result {
 	d := withDefaults(o.Delivery)
 	q := queue.New[T](nil, d.Receipt.Queue)
@@ -61,12 +69,22 @@ func Try[T any](ctx context.Context, h Handler[T], value T, o TryOptions) Result
 			d.Payload = m.Payload
 		}
 	}
+	var run rawHandler
+	if err == nil {
+		run, err = wrap(typed(q, h), o.Middleware)
+	}
 	if err != nil {
 		return Result{Action: ActionFail, Cause: queue.CutError(err.Error()), Err: err}
 	}
 	ctx, cancel := attemptContext(ctx, checked.Timeout)
 	defer cancel(nil)
-	run := typed(q, h)
+	var progress atomic.Pointer[[]byte]
+	progress.Store(new([]byte))
+	d.Children = len(o.Children)
+	d.Bind(
+		func(context.Context, queue.Ref) ([]queue.Outcome, error) { return o.Children, nil },
+		func(p []byte) { progress.Store(&p) },
+	)
 	verdicts := make(chan verdict, 1)
 	attempt(ctx, run, d, checked.Retry, func(v verdict) { verdicts <- v })
 	v := <-verdicts
@@ -74,7 +92,7 @@ func Try[T any](ctx context.Context, h Handler[T], value T, o TryOptions) Result
 		v.least, v.most = 0, 0
 	}
 	return Result{
-		Action: v.action, DelayMin: v.least, DelayMax: v.most,
+		Action: v.action, DelayMin: v.least, DelayMax: v.most, Value: v.result, Progress: *progress.Load(),
 		Cause: v.cause, Changes: v.followUps, Err: v.err, Panicked: v.panicked,
 	}
 }

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ const (
 	ActionFail    Action = "fail"    // kept as a failed message
 	ActionSnooze  Action = "snooze"  // returned with a delay, not counting a failure
 	ActionRelease Action = "release" // returned during shutdown, not counting a failure
+	ActionCancel  Action = "cancel"  // ended as cancelled, after Store.Cancel
 )
 
 // A verdict describes how to settle a message.
@@ -31,31 +33,56 @@ type verdict struct {
 	err         error          // what the handler returned, or the *PanicError
 	panicked    bool           // or called Goexit
 	followUps   []queue.Change // committed with the ack
+	result      []byte         // committed with the ack
 }
 
-// verdictFor converts a handler's result to a verdict. failures excludes this
-// attempt. judge calls methods of err, which may panic.
-func verdictFor(ctx context.Context, err error, followUps []queue.Change, p RetryPolicy, failures uint64) verdict {
+// verdictFor converts a handler's result to a verdict. It calls methods of err,
+// which may panic.
+func verdictFor(ctx context.Context, err error, d *queue.Delivery, p RetryPolicy) verdict {
+	followUps, failures := d.TakeFollowUps(), d.Failures
+	result, invalid := d.TakeResult()
+	if invalid != nil && (err == nil || errors.Is(err, invalid)) {
+		err = Fail(cmp.Or(err, invalid)) // a retry would repeat the work for the same result
+	}
 	if err == nil {
 		err = checkFollowUps(followUps)
 	}
 	if err == nil {
-		return verdict{action: ActionAck, followUps: followUps}
+		return verdict{action: ActionAck, followUps: followUps, result: result}
 	}
 	text := err.Error()
 	if errors.Is(err, context.DeadlineExceeded) && errors.Is(context.Cause(ctx), ErrTimeout) {
 		text = ErrTimeout.Error() + ": " + text
 	}
-	v := failed(err, text, p, failures)
+	return failed(err, text, p, failures).directed(ctx).capped(failures)
+}
+
+// ActionFor returns the action that a handler with the context ctx requests by
+// returning err, so that middleware can tell a failure from a snooze or a
+// shutdown. It does not consider MaxFailures, the result or the follow-ups.
+func ActionFor(ctx context.Context, err error) Action {
+	if err == nil {
+		return ActionAck
+	}
+	return verdict{action: ActionRetry, err: err}.directed(ctx).action
+}
+
+// directed adjusts the verdict for an ordinary error to what that error means.
+func (v verdict) directed(ctx context.Context) verdict {
+	// This includes Discard, whose ack would record the message as completed.
+	if errors.Is(context.Cause(ctx), ErrCancelled) {
+		v.action, v.most = ActionCancel, 0
+		return v
+	}
 	// Shutdown is not the message's fault, even if wrapped in Fail or RetryAfter.
-	if endedByDrain(ctx, err) {
+	if endedByDrain(ctx, v.err) {
 		v.action, v.most = ActionRelease, 0
 		return v
 	}
-	if a := directiveIn(err); a != nil {
+	if a := directiveIn(v.err); a != nil {
 		v = a.verdict(v)
 	}
-	return v.capped(failures)
+	return v
 }
 
 // verdictForPanic counts a panic as one failure, even if its value is a directive.
@@ -88,12 +115,14 @@ func endedByDrain(ctx context.Context, err error) bool {
 	return errors.Is(context.Cause(ctx), ErrDraining) && (errors.Is(err, ctx.Err()) || errors.Is(err, ErrDraining))
 }
 
+func (v verdict) acks() bool { return v.action == ActionAck || v.action == ActionDiscard }
+
 // change returns the store change for the verdict.
 func (v verdict) change(r queue.Receipt, delay time.Duration) queue.Change {
 	switch v.action {
 	case ActionAck, ActionDiscard:
-		return queue.AckChange{Receipt: r}
-	case ActionSnooze, ActionRelease:
+		return queue.AckChange{Receipt: r, Result: v.result}
+	case ActionSnooze, ActionRelease, ActionCancel:
 		return queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: delay}}
 	}
 	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: delay, MaxFailures: v.maxFailures, Cause: v.cause}}

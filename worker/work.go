@@ -28,7 +28,7 @@ func (w *worker) work() bool {
 	} else {
 		w.passed = len(failing) > 0
 	}
-	shares := w.shares(open, free+len(ready))
+	shares := w.shares(open, ready, free+len(ready))
 	if len(ready) == 0 && len(shares) == 0 {
 		return false
 	}
@@ -62,7 +62,7 @@ func (w *worker) open(ready []*job) (open, failing []*source) {
 		// A settlement may unblock a message with the same key or ID, and a
 		// claim in the same commit is free.
 		switch {
-		case s.empty && !settles(ready, s) || !w.due(s.claims.after):
+		case s.empty && settles(ready, s) == 0 || !w.due(s.claims.after):
 		case s.claims.failures > 0:
 			failing = append(failing, s)
 		default:
@@ -73,14 +73,19 @@ func (w *worker) open(ready []*job) (open, failing []*source) {
 }
 
 // shares divides the free slots among the sources.
-func (w *worker) shares(open []*source, free int) []share {
+func (w *worker) shares(open []*source, ready []*job, free int) []share {
 	switch {
 	case free <= 0 || len(open) == 0:
 		return nil
-	case !w.o.Weighted || len(open) == 1:
-		return []share{{open[0], free}}
+	case len(open) > 1 && w.o.Weighted:
+		return w.weightedShares(free, open)
+	case len(open) > 1 && open[0].empty:
+		// Refill only its own slots. A queue at its concurrency limit can settle
+		// in every commit, and would leave the others unused for ever.
+		n := settles(ready, open[0])
+		return append([]share{{open[0], n}}, w.shares(open[1:], ready, free-n)...)
 	}
-	return w.weightedShares(free, open)
+	return []share{{open[0], free}}
 }
 
 // weightedShares assigns each free slot to a random source, by weight.
@@ -109,13 +114,14 @@ func (w *worker) weightedShares(free int, open []*source) []share {
 	return shares
 }
 
-func settles(ready []*job, s *source) bool {
+// settles counts the ready jobs of a source.
+func settles(ready []*job, s *source) (n int) {
 	for _, m := range ready {
 		if m.source == s {
-			return true
+			n++
 		}
 	}
-	return false
+	return n
 }
 
 // claimed starts handlers for the result of a claim.

@@ -60,12 +60,13 @@ func unreaped(m Message) Message {
 	return m
 }
 
-func (tx *Tx) release(r queue.Receipt, o queue.ReleaseOptions) error {
+func (tx *Tx) release(r queue.Receipt, o queue.ReleaseOptions) (out queue.Returned, _ error) {
 	q, s, err := tx.claimed(r)
 	if err == nil {
+		out.Cancelled = s.Claimed.meta().Cancelled
 		q.release(r.ID, s, o.Delay)
 	}
-	return err
+	return out, err
 }
 
 func (q *queueTx) release(id string, s Slot, delay time.Duration) {

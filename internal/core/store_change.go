@@ -151,7 +151,7 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 	case queue.AckChange:
 		err = tx.ack(c.Receipt, c.Result)
 	case queue.ReleaseChange:
-		err = tx.release(c.Receipt, c.Options)
+		out.Returned, err = tx.release(c.Receipt, c.Options)
 	case queue.RetryChange:
 		out.Returned, err = tx.retry(c.Receipt, c.Options)
 	case queue.ExtendChange:

@@ -1,0 +1,79 @@
+package worker
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"example.com/holdfast/queue"
+)
+
+// ErrUnknownKind is returned when a [Router] has no handler for a message.
+var ErrUnknownKind = errors.New("no handler is registered for this kind")
+
+// A Router selects a typed handler by queue.Message.Kind. The zero value is
+// ready for [Handle]. Pass its Dispatch method to [Run] or [Add].
+type Router struct{ handlers map[string]rawHandler }
+
+// Handle registers h for a kind, before the router is in use. The kind ""
+// matches messages without one. It returns queue.ErrInvalid if h is nil, or if
+// the kind is invalid or already registered.
+func Handle[T any](r *Router, kind string, h Handler[T]) error {
+	switch err := queue.CheckText("kind", kind); {
+	case err != nil:
+		return err
+	case h == nil:
+		return fmt.Errorf("kind %q: no handler: %w", kind, queue.ErrInvalid)
+	case r.handlers[kind] != nil:
+		return fmt.Errorf("kind %q is already registered: %w", kind, queue.ErrInvalid)
+	case r.handlers == nil:
+		r.handlers = map[string]rawHandler{}
+	}
+	r.handlers[kind] = typed(queue.Queue[T]{}, h)
+	return nil
+}
+
+// Dispatch is a [Handler] that decodes m.Value and calls the handler of its
+// kind. A value that does not decode fails the message at once. An unknown kind
+// returns [ErrUnknownKind], which is retried like any error, because a newer
+// worker may know the kind.
+func (r *Router) Dispatch(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+	if run := r.handlers[m.Kind]; run != nil {
+		return run.handle(ctx, m)
+	}
+	return fmt.Errorf("kind %q: %w", m.Kind, ErrUnknownKind)
+}
+
+// Middleware wraps a handler of any type. It runs before m.Value is decoded, so
+// it may replace the value and it sees decoding errors. It passes m or a copy
+// of it to next. A panic in next passes through it.
+//
+// Returning nil acks the message, even if next was not called or has failed.
+// [ActionFor] classifies the error from next.
+type Middleware func(next Handler[json.RawMessage]) Handler[json.RawMessage]
+
+func wrap(run rawHandler, middleware []Middleware) (rawHandler, error) {
+	if len(middleware) == 0 {
+		return run, nil
+	}
+	h := run.handle
+	for i, outer := range slices.Backward(middleware) {
+		if outer != nil {
+			h = outer(h)
+		}
+		if outer == nil || h == nil {
+			return nil, &queue.FieldError{Field: fmt.Sprintf("Middleware[%d]", i), Reason: "must not be or return nil", Err: queue.ErrInvalid}
+		}
+	}
+	return typed(queue.Queue[json.RawMessage]{}, h), nil
+}
+
+// handle adapts run to a Handler.
+func (run rawHandler) handle(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+	m.OnAck() // share attachments with the copy, also if no worker has bound m
+	d := m.Delivery
+	d.Payload = m.Value
+	return run(ctx, d)
+}
