@@ -42,6 +42,21 @@ type request struct {
 // acks is exempt, so that workers with follow-ups can drain.
 func (r *request) needsMemory() bool { return len(r.op.Payloads) > 0 && !r.op.Acks }
 
+// promises reports whether the replicas must confirm the answer to r even if it
+// changes nothing, which takes a write. An empty claim or reap promises nothing.
+func (r *request) promises() bool {
+	switch c := r.op.Call; c.Name {
+	case "reap":
+		return c.Args[0].(queue.ReapOptions).Receipt != nil
+	case "update":
+		return slices.ContainsFunc(c.Args[0].([]queue.Change), func(c queue.Change) bool {
+			_, claim := c.(queue.ClaimChange)
+			return !claim
+		})
+	}
+	return r.op.Call.Name != "claim"
+}
+
 func (r *runner) Run(ctx context.Context, op *core.Op) error {
 	if op.Kind == core.Read {
 		return r.read(ctx, op.Call, false)
@@ -117,6 +132,7 @@ func (r *runner) Serve(batch []*request) {
 func (r *runner) serve(batch []*request) (rest []*request) {
 	call := r.newCall(scriptFor(batch), rand.Text())
 	call.AllowOOM = !slices.ContainsFunc(batch, (*request).needsMemory)
+	call.Poll = !slices.ContainsFunc(batch, (*request).promises)
 	for _, req := range batch {
 		call.Args = append(call.Args, req.encoded)
 	}

@@ -115,6 +115,13 @@ func TestVerifyFindsDamage(t *testing.T) {
 		{"missing index entry", "header", `redis.call('ZREM', I, 'failed  b\tb')`},
 		{"out of order", "slot q m0", `r[1][8] = 'k' redis.call('ZREM', I, 'ready q a2\tm0')
 			redis.call('ZADD', I, 0, 'head q a2\tm0', 0, 'turn q k\tm0', 0, 'key q k\t1 a2\tm0', 0, 'key q k\t0 a0\ta')`},
+		{"missing index entry", "note q last:b", "r.Expires = 5"},
+		{"outcome does not match", "note q last:b", "r.Generation = 'x'"},
+		{"unique key not held", "slot q a", "r[2][15] = {Unique = 'x'}"},
+		{"missing child", "slot q a", "r[2][15] = {Children = 1}"},
+		{"number of live children", "slot q a", "r[2][15] = {LiveChildren = 1}"},
+		{"no record matches", "header", `redis.call('ZADD', I, 0, 'expiry a1 q\tlast:b')`},
+		{"no record matches", "header", `redis.call('ZADD', I, 0, 'tick a1 q\tx')`},
 		{"no record matches", "header", `redis.call('ZADD', I, 0, 'turn q k\ta')`}, // in the second step
 	} {
 		t.Run(c.want, func(t *testing.T) {
@@ -199,6 +206,51 @@ func TestIdleCallsWriteNothing(t *testing.T) {
 	f.update(queue.ClaimChange{Queue: "q"}, queue.ClaimChange{Queue: "unknown"})
 	f.is(errOf(f.Reap(ctx, queue.ReapOptions{Queues: []string{"q"}})), nil)
 	f.is(errOf(f.Status(ctx, queue.StatusOptions{})), nil)
+}
+
+func TestReplicatedIdleCallsWriteNothing(t *testing.T) {
+	f, ctx := &fixture{t: t, server: redistest.Start(t, redistest.Options{})}, t.Context()
+	f.server.StartReplicas(t, 1)
+	var err error
+	f.Store, err = Create(ctx, f.server.URL("s")+"&replicas=1", nil)
+	f.is(err, nil)
+	defer f.Close()
+	defer f.noWrites()()
+	f.update(queue.ClaimChange{Queue: "q"})
+	f.is(errOf(f.Claim(ctx, "q", queue.ClaimOptions{})), nil)
+	f.is(errOf(f.Reap(ctx, queue.ReapOptions{Queues: []string{"q"}})), nil)
+}
+
+func TestTickWaitsForMemory(t *testing.T) {
+	f, ctx := newFixture(t, startServer(t)), t.Context()
+	f.is(errOf(f.SetPeriodic(ctx, queue.Periodic{Queue: "q", Name: "p", Every: time.Hour, Message: put("", "").Message})), nil)
+	f.clock.Advance(time.Hour)
+	for want, limit := range []string{"1", "0"} {
+		f.do("CONFIG", "SET", "maxmemory", limit)
+		if got := f.update(queue.ClaimChange{Queue: "q"})[0].Claimed.Deliveries; len(got) != want {
+			t.Fatalf("maxmemory %s: got %d deliveries, want %d", limit, len(got), want)
+		}
+		f.clock.Advance(time.Minute)
+	}
+}
+
+func TestLargestFlows(t *testing.T) {
+	f, ctx := newFixture(t, startServer(t)), t.Context()
+	m := put("", "").Message
+	leaf := queue.Flow{Queue: "leaves", Message: m}
+	wide := queue.Flow{Queue: "q", Message: m, Children: slices.Repeat([]queue.Flow{leaf}, queue.MaxFlowMessages-1)}
+	f.is(errOf(f.Cancel(ctx, f.update(queue.FlowChange{Flow: wide})[0].Flow[0].Ref())), nil)
+
+	deep := leaf
+	for range queue.MaxFlowDepth - 1 {
+		deep = queue.Flow{Queue: "q", Message: m, Children: []queue.Flow{deep}}
+	}
+	f.update(slices.Repeat([]queue.Change{queue.FlowChange{Flow: deep}}, 500)...)
+	f.is(errOf(f.Clear(ctx, "leaves", queue.ClearOptions{})), nil)
+	st, err := f.Status(ctx, queue.StatusOptions{})
+	if err != nil || !st.Complete() || st.Queues["leaves"].Counters.Cleared != 500 {
+		t.Fatalf("got %+v, %v; want the wide flow cancelled and the deep ones failed", st, err)
+	}
 }
 
 func TestMaxmemory(t *testing.T) {
@@ -387,17 +439,37 @@ func TestNotifications(t *testing.T) {
 		f.do("SPUBLISH", f.r.conn.Key("events"), "")
 		time.Sleep(time.Millisecond)
 	}
-	for _, c := range []struct {
-		change queue.Change
-		mark   string
-	}{{put("q", "a"), hasWork}, {queue.ClaimChange{Queue: "q"}, noWork}} {
-		f.update(c.change)
+	expect := func(want ...string) {
+		t.Helper()
 		m := ""
 		for m == "" {
 			m = <-messages
 		}
-		if !concerns([]string{"z", "q"}, c.mark)(m) || !concerns(nil, c.mark)(m) || concerns([]string{"z"}, c.mark)(m) {
-			t.Errorf("%T published %q, want %q for q only", c.change, m, c.mark)
+		for _, event := range want {
+			mark, name := event[:1], event[1:]
+			if len(strings.Fields(m)) != len(want) || !concerns([]string{"z", name}, mark)(m) || !concerns(nil, mark)(m) || concerns([]string{"z"}, mark)(m) {
+				t.Fatalf("got the events %q, want %q", m, want)
+			}
 		}
 	}
+	a := put("q", "a")
+	a.Message.Retention = time.Hour
+	f.update(a)
+	expect(hasWork + "q")
+	r := f.update(queue.ClaimChange{Queue: "q"})[0].Claimed.Deliveries[0].Receipt
+	expect(noWork + "q")
+	f.is(f.Configure(t.Context(), "q", queue.Settings{Concurrency: 1, Rate: 1, Per: time.Hour}), nil)
+	expect(noWork + "q")
+	f.update(put("q", "b"), put("q", "c"), queue.CancelChange{Ref: r.Ref()})
+	expect(limited+"q", interrupted+"q")
+	f.update(queue.AckChange{Receipt: r})
+	expect(hasWork+"q", ended+r.Generation)
+	r = f.update(queue.ClaimChange{Queue: "q"})[0].Claimed.Deliveries[0].Receipt
+	expect(limited + "q")
+	f.update(queue.AckChange{Receipt: r})
+	expect(hasWork + "q") // waiters must set a timer for the rate
+	f.update(put("q", "d"))
+	expect(limited + "q")
+	f.is(f.Configure(t.Context(), "q", queue.Settings{}), nil)
+	expect(hasWork + "q")
 }

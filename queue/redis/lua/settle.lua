@@ -49,7 +49,7 @@ end
 
 function tx.release(r, o)
   local q, s = tx.claimed(r)
-  if q:finishIfCancelled(r.ID, s) then return end
+  if q:finishIfCancelled(r.ID, s) then return {Cancelled = true} end
   local m = unreaped(s.Claimed)
   m.Returned, m.Lease, m.NotBefore, m.Uncounted = 'released', nil, tx.after(o.Delay), m.Uncounted + 1
   q:count('Released')

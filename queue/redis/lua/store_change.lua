@@ -6,7 +6,7 @@ function calls.RunNowChange(c) tx.runNow(c.Ref) end
 function calls.ClaimChange(c) return {Claimed = tx.claim(c.Queue, c.Options)} end
 function calls.LoadChange(c) return {Claimed = tx.load(c.Queue, c.ID, c.Options)} end
 function calls.AckChange(c) tx.ack(c.Receipt, c.Result) end
-function calls.ReleaseChange(c) tx.release(c.Receipt, c.Options) end
+function calls.ReleaseChange(c) return {Returned = tx.release(c.Receipt, c.Options)} end
 function calls.RetryChange(c) return {Returned = tx.retry(c.Receipt, c.Options)} end
 function calls.ExtendChange(c) return tx.extend(c.Receipt, c.Lease, c.Progress) end
 function calls.FailChange(c) return {Failed = tx.fail(c.Receipt, c.Options)} end

@@ -51,7 +51,7 @@ func (c *Conn) freeLane(op operation) {
 // Cancelling ctx stops the retries but not an exchange in progress.
 func (c *Conn) Mutate(ctx context.Context, call Call) (reply valkey.ValkeyMessage, err error) {
 	op, m := c.takeLane(), modeRun
-	if c.config.Replicas > 0 {
+	if c.config.Replicas > 0 && !call.Poll {
 		m = modeRecord
 	}
 	inDoubt := false

@@ -49,6 +49,7 @@ type Call struct {
 	Script     *Script
 	Keys, Args []string
 	AllowOOM   bool // Mutate: run even if the server is at maxmemory
+	Poll       bool // Mutate: the reply promises nothing unless the script wrote
 	Confirm    bool // Read: wait until the replicas have what was read
 }
 
