@@ -21,6 +21,7 @@ import (
 	"example.com/holdfast/internal/cli/enqueue"
 	"example.com/holdfast/internal/cli/importv1"
 	"example.com/holdfast/internal/cli/inspect"
+	"example.com/holdfast/internal/cli/outcome"
 	"example.com/holdfast/internal/cli/queues"
 	"example.com/holdfast/internal/cli/serve"
 	"example.com/holdfast/internal/cli/session"
@@ -56,7 +57,7 @@ func Run(ctx context.Context, sess *session.Session, args []string) int {
 			}
 		}
 		sess.Command = cmd.CommandPath()
-		sess.Report(err)
+		sess.Report(nameFlag(cmd, err))
 	}
 	switch err := sess.Flush(); {
 	case errors.Is(err, syscall.EPIPE) && sess.Unreported.Count == 0:
@@ -85,9 +86,9 @@ else the current directory. A store URL is one of these; write rediss for TLS:
 Put a URL with a password in HOLDFAST_STORE: other users can see a command line.
 
 Exit codes: 0 done; 1 nothing there; 2 usage, bad ID or payload; 3 the store
-needs the operator; 4 I/O or an unreachable server; 5 refused. A call with
-several operands does all it can and exits with the worst, in this order:
-3, 4, 2, 5, 1, 0.
+needs the operator; 4 I/O or an unreachable server; 5 refused. For the outcome
+of a message: 6 failed; 7 cancelled; 8 unknown. A call with several operands does
+all it can and exits with the worst, in this order: 3, 4, 2, 5, 7, 1, 0.
 
 Commands that look take any part of an ID or failed name that begins or ends only
 one, and say which it is. Load, reprocess and failed purge take the whole name, or at
@@ -133,10 +134,15 @@ characters of the generation's token and the whole attempt, as in u4uxfcv2.0:1.`
 		doctorcmd.Command(sess),
 		doctorcmd.WorkerCommand(sess),
 		enqueue.Command(sess),
+		enqueue.PeriodicCommand(sess),
 		importv1.Command(sess),
 		inspect.LsCommand(sess),
 		inspect.PeekCommand(sess),
 		inspect.ShowCommand(sess),
+		outcome.CancelCommand(sess),
+		outcome.ChildrenCommand(sess),
+		outcome.Command(sess),
+		outcome.RunNowCommand(sess),
 		queues.ClearCommand(sess),
 		queues.CursorCommand(sess),
 		queues.DeleteQueueCommand(sess),

@@ -3,12 +3,14 @@
 package cli
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/queue"
 )
 
 // usageOnBadArgs replaces cobra's argument count errors with the usage line.
@@ -44,4 +46,25 @@ func usageFromCobra(root *cobra.Command, err error) error {
 	}
 	first, _, _ = strings.Cut(first, ": strconv.")
 	return clierr.UsageError(first)
+}
+
+// fieldFlags maps the fields that a queue.FieldError can name to their flags.
+var fieldFlags = map[string]string{
+	"Cron": "cron", "Every": "every", "Headers": "header", "Kind": "kind", "Priority": "priority", "Progress": "progress",
+	"Result": "result", "Retention": "retention", "Unique": "unique", "UniqueFor": "unique-for", "Zone": "zone",
+}
+
+// nameFlag rewrites a queue.FieldError in terms of the flags of cmd.
+func nameFlag(cmd *cobra.Command, err error) error {
+	bad, ok := errors.AsType[*queue.FieldError](err)
+	if !ok || cmd.Flags().Lookup(fieldFlags[bad.Field]) == nil {
+		return err
+	}
+	words := strings.Split(bad.Field+" "+bad.Reason, " ")
+	for i, word := range words {
+		if flag, ok := fieldFlags[word]; ok {
+			words[i] = "--" + flag
+		}
+	}
+	return &queue.FieldError{Field: words[0], Reason: strings.Join(words[1:], " "), Err: bad.Err}
 }

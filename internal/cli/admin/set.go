@@ -3,14 +3,13 @@
 package admin
 
 import (
-	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/session"
-	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -29,7 +28,15 @@ With --queue those of one queue:
 
 failed_namespace=NAME       where messages of the queue that fail from now on are
                             kept; queues with the same one share its failed names.
-                            Empty: the store's common one`,
+                            Empty: the store's common one
+retention=DURATION          how long outcomes and results are kept
+concurrency=N               the most messages in processing, across all workers
+rate=N/DURATION             the most messages claimed in any such period
+
+The value 0 turns off one of the last three, and is their default. Settings that are
+not named are written back as they were read, so run one such command at a time.
+
+  holdfast set --queue chat rate=30/1s concurrency=4 retention=24h`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
 			if cmd.Flags().Changed("queue") {
@@ -77,8 +84,8 @@ failed_namespace=NAME       where messages of the queue that fail from now on ar
 
 func applySetting(set *holdfast.Settings, arg string) error {
 	name, value, ok := strings.Cut(arg, "=")
-	if name == "failed_namespace" {
-		return clierr.Usagef("failed_namespace is a setting of a queue: add --queue QUEUE")
+	if slices.Contains([]string{"failed_namespace", "retention", "concurrency", "rate"}, name) {
+		return clierr.Usagef("%s is a setting of a queue: add --queue QUEUE", name)
 	}
 	if !ok || name != "on_dead_owner" {
 		return clierr.Usagef("%q: want on_dead_owner=stop or on_dead_owner=recover", arg)
@@ -97,50 +104,4 @@ func printSettings(sess *session.Session, set holdfast.Settings) {
 		return
 	}
 	sess.Printf("on_dead_owner=%s\n", set.OnDeadOwner)
-}
-
-// setQueue shows the settings of one queue, or changes them.
-func setQueue(ctx context.Context, sess *session.Session, name string, args []string) error {
-	if err := queue.CheckQueue(name); err != nil {
-		return err
-	}
-	if len(args) == 0 {
-		return sess.WithReadOnly(ctx, func(s session.Store) error {
-			st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
-			if err == nil {
-				printQueueSettings(sess, name, st.Queues[name].FailedNamespace)
-			}
-			return err
-		})
-	}
-	space := ""
-	for _, arg := range args {
-		field, value, ok := strings.Cut(arg, "=")
-		if !ok || field != "failed_namespace" {
-			return clierr.Usagef("%q: want failed_namespace=NAME", arg)
-		}
-		if err := queue.CheckNamespace(value); err != nil {
-			return err
-		}
-		space = value
-	}
-	return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
-		_, err := session.Resolve(ctx, s, s.SetFailedNamespace(ctx, name, space))
-		if err == nil {
-			sess.RecordChange("set", "failed_namespace="+space+" of "+name)
-			printQueueSettings(sess, name, space)
-		}
-		return err
-	}), clierr.Details{Queue: name})
-}
-
-func printQueueSettings(sess *session.Session, name, space string) {
-	if sess.JSON {
-		sess.PrintJSON(struct {
-			Queue string `json:"queue"`
-			Space string `json:"failed_namespace"`
-		}{name, space})
-		return
-	}
-	sess.Printf("failed_namespace=%s\n", space)
 }

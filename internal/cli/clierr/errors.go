@@ -37,6 +37,14 @@ var (
 	ErrTimedOut  = errors.New("timed out")
 )
 
+// Errors for a message that has not completed.
+var (
+	ErrLive      = errors.New("has not ended")
+	ErrFailed    = errors.New("failed")
+	ErrCancelled = errors.New("was cancelled")
+	ErrUnknown   = errors.New("is unknown")
+)
+
 // A UsageError reports invalid arguments or flags.
 type UsageError string
 

@@ -12,10 +12,15 @@ const (
 	ExitOperator = 3 // the store needs the operator
 	ExitIO       = 4
 	ExitRefused  = 5 // stale, gone, duplicate, leased, full and the like
+
+	// The outcomes of a message that did not complete.
+	ExitFailed    = 6
+	ExitCancelled = 7
+	ExitUnknown   = 8
 )
 
 // severity orders the exit codes from the best to the worst.
-var severity = []int{ExitDone, ExitNothing, ExitRefused, ExitUsage, ExitIO, ExitOperator}
+var severity = []int{ExitDone, ExitNothing, ExitUnknown, ExitCancelled, ExitFailed, ExitRefused, ExitUsage, ExitIO, ExitOperator}
 
 // Worse returns the more severe of two exit codes.
 func Worse(a, b int) int {

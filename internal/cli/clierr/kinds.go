@@ -56,6 +56,10 @@ var Kinds = []Kind{
 	{ErrEmpty, "empty", ExitNothing, "holdfast status {queue} {store}"},
 	{errNothing, "nothing", ExitNothing, FallbackCommand},
 	{ErrTimedOut, "timed_out", ExitNothing, "holdfast status {queue} {store}"},
+	{ErrLive, "live", ExitNothing, "holdfast wait {queue} --message {id} {store}"},
+	{ErrFailed, "message_failed", ExitFailed, "holdfast failed show {name}{space} {store}"},
+	{ErrCancelled, "message_cancelled", ExitCancelled, ""},
+	{ErrUnknown, "message_unknown", ExitUnknown, "holdfast set --queue {queue} {store}"},
 
 	// Import errors precede the errors they wrap. Package importv1 overrides most
 	// of these commands.
@@ -116,6 +120,7 @@ var Kinds = []Kind{
 
 	{queue.ErrNotFound, "not_found", ExitNothing, "holdfast ls {queue} {store}"},
 	{queue.ErrLeased, "leased", ExitRefused, "holdfast show {queue} {id} {store}"},
+	{queue.ErrWaiting, "waiting", ExitRefused, "holdfast children {queue} {id} {store}"},
 	{queue.ErrDamaged, "damaged", ExitRefused, "holdfast failed show {name}{space} {store}"},
 
 	{queue.ErrStale, "stale", ExitRefused, "holdfast show {queue} {id} {store}"},

@@ -103,6 +103,11 @@ func TestErrorCodesArePinned(t *testing.T) {
 		{queue.ErrDuplicate, "duplicate", 5},
 		{queue.ErrFull, "full", 5},
 		{queue.ErrNotFound, "not_found", 1},
+		{queue.ErrWaiting, "waiting", 5},
+		{ErrLive, "live", 1},
+		{ErrFailed, "message_failed", 6},
+		{ErrCancelled, "message_cancelled", 7},
+		{ErrUnknown, "message_unknown", 8},
 		{queue.ErrLeased, "leased", 5},
 		{&queue.DamagedError{}, "damaged", 5},
 		{&queue.LostError{Err: queue.ErrStale}, "stale", 5},
@@ -177,7 +182,7 @@ func sentinels(t *testing.T, file string) (names []string) {
 }
 
 func TestWorstExitCode(t *testing.T) {
-	order := []int{0, 1, 5, 2, 4, 3}
+	order := []int{0, 1, 8, 7, 6, 5, 2, 4, 3}
 	for i, a := range order {
 		for j, b := range order {
 			if got, want := Worse(a, b), order[max(i, j)]; got != want {

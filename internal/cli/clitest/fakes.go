@@ -127,7 +127,7 @@ type AckStore struct {
 func (f *AckStore) ID() string   { return "s" }
 func (f *AckStore) Close() error { return nil }
 
-func (f *AckStore) Ack(ctx context.Context, r queue.Receipt) error {
+func (f *AckStore) AckWithResult(ctx context.Context, r queue.Receipt, _ []byte) error {
 	f.mu.Lock()
 	f.flying++
 	f.total++

@@ -32,6 +32,7 @@ settles it, and claim does not give the message out again. Exit code 1: nothing 
 due. Messages whose payload is damaged are moved to failed and reported; the exit code
 is then 5, and the deliveries that were printed are good all the same.
 
+Higher priorities come first, and the queue's rate and concurrency limits apply.
 Messages of one key come in order and one at a time. With --fair each turn takes the
 oldest message of the next key, so that a key with many messages does not hold up
 the others; messages without a key share one turn.`,
@@ -110,6 +111,7 @@ func printDelivery(sess *session.Session, d queue.Delivery, payload bool) {
 		} else {
 			sess.PrintField("lease", "attempt %d, until %s", r.Attempt, display.Time(d.Deadline))
 		}
+		sess.PrintFields(display.OptionalFields(queue.Entry{Kind: d.Kind, Headers: d.Headers, Children: d.Children}))
 		if d.LastError != "" {
 			sess.PrintField("last error", "%s", d.LastError)
 		}

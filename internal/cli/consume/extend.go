@@ -3,11 +3,14 @@
 package consume
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/session"
@@ -17,30 +20,36 @@ import (
 
 // ExtendCommand returns the extend command.
 func ExtendCommand(sess *session.Session) *cobra.Command {
-	var lease string
+	var lease, progress string
 	cmd := &cobra.Command{
 		Use:   "extend RECEIPT...",
 		Short: "Move the deadline of claims",
 		Long: `Move the deadline of claims to --lease from now. A message that was reaped and that
 nobody has claimed since goes back to its worker, and the lapse is forgotten: give its
-whole receipt, for a short one is looked up among the current claims.` + shortReceiptHelp,
+whole receipt, for a short one is looked up among the current claims.
+
+The --progress is shown by outcome, show and ls until the attempt ends. In a command run
+by "holdfast work", the default of --lease is the worker's. Exit code 7: the message was
+cancelled. Its lease is extended all the same; stop the work and release it.
+
+  holdfast extend "$HOLDFAST_RECEIPT" --progress '{"percent":40}'` + shortReceiptHelp,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if !cmd.Flags().Changed("lease") { // a shorter lease could expire between renewals
+				lease = cmp.Or(sess.Env("HOLDFAST_LEASE"), lease)
+			}
 			d, err := flagval.ParseLease(lease)
-			if err != nil {
+			if err := cmp.Or(err, flagval.NotEmpty(cmd.Flags(), "progress"), queue.CheckProgress([]byte(progress))); err != nil {
 				return err
 			}
 			return eachReceipt(sess, cmd, args, "extended", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				deadline, err := s.Extend(ctx, r, d)
-				u, err := session.Resolve(ctx, s, err)
-				if u != nil {
-					deadline = u.Deadline
-				}
-				return func() { printExtended(sess, r, deadline) }, err
+				out, err := session.Apply(ctx, s, queue.ExtendChange{Receipt: r, Lease: d, Progress: []byte(progress)})
+				return func() { printExtended(sess, r, out.Deadline, out.Cancelling) }, err
 			})
 		},
 	}
 	leaseFlag(cmd, &lease)
+	cmd.Flags().StringVar(&progress, "progress", "", "the progress so far: one `JSON` value of at most 1 KiB")
 	return cmd
 }
 
@@ -51,16 +60,22 @@ type extendedLine struct {
 	ID       string     `json:"id"`
 	Result   string     `json:"result"`   // extended
 	Deadline *time.Time `json:"deadline"` // null: none
+
+	Cancelling bool `json:"cancelling,omitempty"`
 }
 
-func printExtended(sess *session.Session, r queue.Receipt, deadline time.Time) {
+func printExtended(sess *session.Session, r queue.Receipt, deadline time.Time, cancelling bool) {
 	sess.RecordChange("extended", r.Queue+" "+r.ID)
 	switch {
 	case sess.JSON:
-		sess.PrintJSON(extendedLine{r.String(), r.Queue, r.ID, "extended", forms.OrNull(deadline)})
+		sess.PrintJSON(extendedLine{r.String(), r.Queue, r.ID, "extended", forms.OrNull(deadline), cancelling})
 	case deadline.IsZero():
 		sess.Printf("extended %s %s, no deadline\n", r.Queue, r.ID)
 	default:
 		sess.Printf("extended %s %s until %s\n", r.Queue, r.ID, display.Time(deadline))
+	}
+	if cancelling {
+		err := fmt.Errorf("%s %s %w: stop working on it", r.Queue, r.ID, clierr.ErrCancelled)
+		sess.Report(clierr.With(err, clierr.Details{Queue: r.Queue, ID: r.ID, Receipt: r.String()}))
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -42,12 +41,12 @@ has that name, the call is refused and the claim stays as it was.` + shortReceip
 				name, err := s.Fail(ctx, r, queue.FailOptions{Cause: cause, As: as})
 				u, err := session.Resolve(ctx, s, err)
 				if u != nil {
-					name = cmp.Or(u.Failed, cmp.Or(as, r.ID))
+					name = u.Failed
 				}
 				if errors.Is(err, queue.ErrFailedExists) {
 					return nil, clierr.With(err, clierr.Details{FailedName: cmp.Or(as, r.ID), Namespace: inspect.NamespaceOf(ctx, s, r.Queue)})
 				}
-				return func() { printSettled(sess, r, "failed", name, time.Time{}) }, err
+				return func() { printSettled(sess, r, "failed", queue.Returned{FailedName: name, Cancelled: name == ""}) }, err
 			})
 		},
 	}

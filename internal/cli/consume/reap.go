@@ -26,6 +26,7 @@ the queues named or in all, and return their messages. A message that was reaped
 often as --max-lapses goes to the failed ones instead, under a name that is free: its
 ID, or ID~GENERATION where that is taken. Until its next claim the last receipt of a
 reaped message still settles it. Exit code 1: no lease is over.
+It also fires due periodic messages and deletes expired outcomes and unique keys.
 
 With --receipt that one claim is ended whatever its deadline: use it for a claim
 without deadline whose worker is known to be gone. It may be given several times.` + shortReceiptHelp,
@@ -110,7 +111,7 @@ type reapedLine struct {
 	Receipt    string `json:"receipt,omitempty"` // only with --receipt
 	Queue      string `json:"queue"`
 	ID         string `json:"id"`
-	Result     string `json:"result"`  // reaped or failed
+	Result     string `json:"result"`  // reaped, failed or cancelled
 	Cause      string `json:"cause"`   // deadline, proof or operator
 	Attempt    uint64 `json:"attempt"` // of the claim that ended
 	Expiries   uint64 `json:"lapses"`
@@ -118,9 +119,9 @@ type reapedLine struct {
 }
 
 func printReaped(sess *session.Session, r queue.Returned, receipt string) {
-	result, kept := "reaped", ""
+	result, kept := resultOf(r, "reaped"), ""
 	if r.FailedName != "" {
-		result, kept = "failed", ", kept as failed "+r.FailedName
+		kept = ", kept as failed " + r.FailedName
 	}
 	sess.RecordChange(result, r.Queue+" "+r.ID)
 	if sess.JSON {

@@ -4,7 +4,6 @@ package consume
 
 import (
 	"context"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -28,8 +27,8 @@ snoozed: not due before that time has passed.` + shortReceiptHelp,
 				return err
 			}
 			return eachReceipt(sess, cmd, args, "settled", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				_, err := session.Resolve(ctx, s, s.Release(ctx, r, queue.ReleaseOptions{Delay: d}))
-				return func() { printSettled(sess, r, "released", "", time.Time{}) }, err
+				out, err := session.Apply(ctx, s, queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: d}})
+				return func() { printSettled(sess, r, "released", out.Returned) }, err
 			})
 		},
 	}

@@ -50,11 +50,7 @@ code is 0 for both. Attempts that were released, reaped or reprocessed are no fa
 				if u != nil && len(u.Returned) > 0 {
 					returned = u.Returned[0]
 				}
-				result := "retried"
-				if returned.FailedName != "" {
-					result = "failed"
-				}
-				return func() { printSettled(sess, r, result, returned.FailedName, returned.NotBefore) }, err
+				return func() { printSettled(sess, r, "retried", returned) }, err
 			})
 		},
 	}

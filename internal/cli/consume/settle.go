@@ -20,14 +20,25 @@ type SettledLine struct {
 	Receipt    string     `json:"receipt"`
 	Queue      string     `json:"queue"`
 	ID         string     `json:"id"`
-	Result     string     `json:"result"` // acked, released, retried or failed
+	Result     string     `json:"result"` // acked, released, retried, failed or cancelled
 	FailedName string     `json:"failed_name,omitempty"`
 	NotBefore  *time.Time `json:"not_before,omitempty"` // set by a delayed retry
 }
 
-// printSettled prints the result for one receipt. failedName and notBefore are
-// optional.
-func printSettled(sess *session.Session, r queue.Receipt, result, failedName string, notBefore time.Time) {
+// resultOf names what became of a message: the usual result, unless it ended.
+func resultOf(out queue.Returned, usual string) string {
+	switch {
+	case out.Cancelled:
+		return "cancelled"
+	case out.FailedName != "":
+		return "failed"
+	}
+	return usual
+}
+
+// printSettled prints the result for one receipt.
+func printSettled(sess *session.Session, r queue.Receipt, usual string, out queue.Returned) {
+	result, failedName, notBefore := resultOf(out, usual), out.FailedName, out.NotBefore
 	sess.RecordChange(result, r.Queue+" "+r.ID)
 	switch {
 	case sess.JSON:

@@ -4,6 +4,7 @@ package deadletter
 
 import (
 	"context"
+	"errors"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -37,7 +38,10 @@ enough, if only one has them. --match takes every failed message that has this t
 in its failed name, its ID or its last error, capitals and small letters being told
 apart; --all takes every one. Both are of one namespace: that of --namespace, else
 the one where messages of --queue are kept that fail now, else the store's common
-one. All that can be returned are, many per commit. Exit code 1: there is none.`,
+one. All that can be returned are, many per commit. Exit code 1: there is none.
+
+In a flow, children are reprocessed before their parents. A parent that failed because
+of its children returns with the last of them, even if it is not selected.`,
 		Args: func(cmd *cobra.Command, args []string) error { return nil },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			matching := cmd.Flags().Changed("match")
@@ -80,37 +84,55 @@ one. All that can be returned are, many per commit. Exit code 1: there is none.`
 }
 
 func reprocessNamed(ctx context.Context, sess *session.Session, s session.Store, space string, names []string) error {
-	ops := make([]session.Operand, len(names))
-	for i, given := range names {
-		ops[i] = session.Operand{Key: given, Do: func(ctx context.Context) (show func(), err error) {
-			err = inspect.WithFailed(ctx, sess, s, inspect.ForWrite, space, given, func(name string) error {
-				e, err := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: space}) // to print its queue and ID
-				if err != nil {
-					return err
-				}
-				show, err = reprocess(ctx, sess, s, e)
-				return err
-			})
-			return show, err
-		}}
+	var entries []queue.Entry
+	var unknown []session.Operand
+	for _, given := range names {
+		err := inspect.WithFailed(ctx, sess, s, inspect.ForWrite, space, given, func(name string) error {
+			e, err := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: space})
+			if e.Payload = nil; err == nil {
+				entries = append(entries, e)
+			}
+			return err
+		})
+		if err != nil {
+			unknown = append(unknown, session.Operand{Key: given, Err: err})
+		}
 	}
-	return sess.EachOperand(ctx, "reprocessed", ops)
+	return sess.EachOperand(ctx, "reprocessed", append(childrenFirst(sess, s, entries), unknown...))
+}
+
+// childrenFirst returns operands that reprocess entries, from the leaves of
+// each flow to its root.
+func childrenFirst(sess *session.Session, s session.Store, entries []queue.Entry) []session.Operand {
+	parents := map[string]string{} // by generation
+	for _, e := range entries {
+		parents[e.Generation] = e.Parent.Generation
+	}
+	ops := make([]session.Operand, len(entries))
+	for i, e := range entries {
+		ops[i] = session.Operand{Key: e.FailedName, Do: func(ctx context.Context) (func(), error) { return reprocess(ctx, sess, s, e) }}
+		if e.Children > 0 {
+			ops[i].Stage = queue.MaxFlowDepth
+		}
+		for g := e.Parent.Generation; g != "" && ops[i].Stage > 0; g = parents[g] {
+			ops[i].Stage--
+		}
+	}
+	return ops
 }
 
 func reprocessMatching(ctx context.Context, sess *session.Session, s session.Store, f reprocessFlags) error {
-	var ops []session.Operand
+	var entries []queue.Entry
 	err := inspect.EachFailed(ctx, s, f.from, func(e queue.Entry) {
 		if f.all || strings.Contains(e.FailedName, f.match) || strings.Contains(e.ID, f.match) || strings.Contains(e.LastError, f.match) {
-			ops = append(ops, session.Operand{Key: e.FailedName, Do: func(ctx context.Context) (func(), error) {
-				return reprocess(ctx, sess, s, e)
-			}})
+			entries = append(entries, e)
 		}
 	})
 	switch {
 	case err != nil:
 		return err
-	case len(ops) > 0:
-		return sess.EachOperand(ctx, "reprocessed", ops)
+	case len(entries) > 0:
+		return sess.EachOperand(ctx, "reprocessed", childrenFirst(sess, s, entries))
 	case f.all:
 		err = clierr.Nothingf("no message has failed")
 	default:
@@ -122,6 +144,9 @@ func reprocessMatching(ctx context.Context, sess *session.Session, s session.Sto
 // reprocess returns the failed message e to its queue.
 func reprocess(ctx context.Context, sess *session.Session, s session.Store, e queue.Entry) (show func(), err error) {
 	_, err = session.Resolve(ctx, s, s.Reprocess(ctx, e.FailedName, queue.ReprocessOptions{Namespace: e.Namespace}))
+	if e.Children > 0 && errors.Is(err, queue.ErrNotFailed) {
+		err = nil // it returned together with its last failed child
+	}
 	return func() { printReprocessed(sess, e) }, clierr.With(err, clierr.Details{Queue: e.Queue, ID: e.ID, FailedName: e.FailedName, Namespace: e.Namespace})
 }
 

@@ -5,6 +5,8 @@ package display
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -49,6 +51,11 @@ func StateText(e queue.Entry) string {
 		fmt.Fprintf(&b, " until %s", Time(e.Deadline))
 	case e.State == queue.Scheduled:
 		fmt.Fprintf(&b, " for %s", Time(e.NotBefore))
+	case e.State == queue.Blocked && e.LiveChildren > 0:
+		fmt.Fprintf(&b, " by %d of %d children", e.LiveChildren, e.Children)
+	}
+	if e.Cancelling {
+		b.WriteString(", cancelling")
 	}
 	if e.Label != "" {
 		fmt.Fprintf(&b, " (%s)", e.Label)
@@ -57,6 +64,40 @@ func StateText(e queue.Entry) string {
 		fmt.Fprintf(&b, ", returned: %s", e.Returned)
 	}
 	return b.String()
+}
+
+// OptionalFields returns the names and values of the fields that only some
+// messages have. An unused one has an empty value or is left out.
+func OptionalFields(e queue.Entry) [][2]string {
+	fields := [][2]string{{"kind", e.Kind}, {"progress", string(AppendCompact(nil, e.Progress))}}
+	if e.Priority != 0 {
+		fields = append(fields, [2]string{"priority", strconv.Itoa(e.Priority)})
+	}
+	for _, name := range slices.Sorted(maps.Keys(e.Headers)) {
+		fields = append(fields, [2]string{"header", name + "=" + e.Headers[name]})
+	}
+	if e.Parent.ID != "" {
+		fields = append(fields, [2]string{"parent", e.Parent.Queue + " " + e.Parent.ID})
+	}
+	if e.Children > 0 {
+		fields = append(fields, [2]string{"children", fmt.Sprintf("%d, %d live", e.Children, e.LiveChildren)})
+	}
+	return fields
+}
+
+// SettingsText lists the nonzero settings in the syntax of the set command.
+func SettingsText(s queue.Settings) []string {
+	var words []string
+	if s.Retention != 0 {
+		words = append(words, fmt.Sprint("retention=", s.Retention))
+	}
+	if s.Concurrency != 0 {
+		words = append(words, fmt.Sprint("concurrency=", s.Concurrency))
+	}
+	if s.Rate != 0 {
+		words = append(words, fmt.Sprint("rate=", s.Rate, "/", s.Per))
+	}
+	return words
 }
 
 // MinAbbreviation is the shortest part of a generated ID or token that a

@@ -35,6 +35,31 @@ func openInput(sess *session.Session, file string) (io.ReadCloser, error) {
 	return io.NopCloser(sess.In), nil
 }
 
+// payloadOf returns the argument, if there is one, or else reads file or stdin.
+func payloadOf(sess *session.Session, args []string, file string) ([]byte, error) {
+	switch {
+	case len(args) == 0:
+	case args[0] == "-":
+		return nil, clierr.Usagef(`the payload "-" is not JSON; --file - reads stdin`)
+	case file != "":
+		return nil, errTwoInputs
+	default:
+		return []byte(args[0]), nil
+	}
+	in, err := openInput(sess, file)
+	if err != nil {
+		return nil, err
+	}
+	defer in.Close()
+	payload, err := readPayload(in)
+	if err != nil && file != "" && !errors.Is(err, queue.ErrTooLarge) {
+		err = clierr.FileError(file, err)
+	}
+	return payload, err
+}
+
+const errTwoInputs = clierr.UsageError("give the payload as an argument or as a stream, not both")
+
 // readPayload reads one payload of at most MaxPayload bytes.
 func readPayload(r io.Reader) ([]byte, error) {
 	payload, err := io.ReadAll(io.LimitReader(r, MaxPayload+1))

@@ -31,6 +31,7 @@ type stream struct {
 	s        session.Store
 	queue    string
 	template queue.Message // fields shared by all messages
+	envelope bool          // lines have options too
 
 	chunk  []queue.Message
 	lines  []int // line number of each message in chunk
@@ -38,18 +39,19 @@ type stream struct {
 	linger <-chan time.Time // fires when chunk is due; nil if it is empty
 
 	accepted int64
+	kept     int64 // accepted as duplicates
 	refused  int64
 	last     int // the last line that was accepted
 }
 
-func enqueueStream(ctx context.Context, sess *session.Session, q, file string, shape queue.Message) error {
-	in, err := openInput(sess, file)
+func enqueueStream(ctx context.Context, sess *session.Session, q string, flags enqueueFlags) error {
+	in, err := openInput(sess, flags.file)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
 	return sess.WithStore(ctx, func(s session.Store) error {
-		f := stream{sess: sess, s: s, queue: q, template: shape}
+		f := stream{sess: sess, s: s, queue: q, template: flags.Message, envelope: flags.envelope}
 		lines := make(chan line)
 		reading, stop := context.WithCancel(ctx)
 		defer stop()
@@ -61,7 +63,10 @@ func enqueueStream(ctx context.Context, sess *session.Session, q, file string, s
 			return clierr.With(err, clierr.Details{Queue: q, Accepted: &f.accepted})
 		}
 		if !sess.JSON {
-			sess.Printf("enqueued %s in %s", display.Plural(f.accepted, "message"), q)
+			sess.Printf("enqueued %s in %s", display.Plural(f.accepted-f.kept, "message"), q)
+			if f.kept > 0 {
+				sess.Printf("; %s skipped", display.Plural(f.kept, "duplicate"))
+			}
 			if f.refused > 0 {
 				sess.Printf("; %s refused", display.Plural(f.refused, "line"))
 			}
@@ -121,6 +126,15 @@ func (f *stream) add(ctx context.Context, l line) error {
 	if len(bytes.Trim(l.text, " \t\r")) == 0 {
 		return nil
 	}
+	m := f.template
+	m.Payload = l.text
+	if f.envelope {
+		var err error
+		if m, err = decodeMessage(l.text, f.template); err != nil {
+			f.refuse(l.number, err)
+			return nil
+		}
+	}
 	if len(f.chunk) > 0 && f.bytes+len(l.text) > chunkBytes {
 		if err := f.flush(ctx); err != nil {
 			return err
@@ -129,8 +143,6 @@ func (f *stream) add(ctx context.Context, l line) error {
 	if len(f.chunk) == 0 {
 		f.linger = f.sess.After(chunkLinger)
 	}
-	m := f.template
-	m.Payload = l.text
 	f.chunk, f.lines, f.bytes = append(f.chunk, m), append(f.lines, l.number), f.bytes+len(l.text)
 	if len(f.chunk) == chunkMessages || f.bytes >= chunkBytes {
 		return f.flush(ctx)
@@ -140,7 +152,7 @@ func (f *stream) add(ctx context.Context, l line) error {
 
 func (f *stream) refuse(number int, err error) {
 	f.refused++
-	f.sess.Report(clierr.With(err, clierr.Details{Queue: f.queue, Line: number}))
+	f.sess.Report(clierr.With(nameJSONField(err), clierr.Details{Queue: f.queue, Line: number}))
 }
 
 // flush commits the chunk. It reports and drops invalid or duplicate messages
@@ -172,6 +184,11 @@ func (f *stream) flush(ctx context.Context) error {
 func (f *stream) accept(done []queue.Enqueued) {
 	f.accepted += int64(len(f.chunk))
 	f.last = f.lines[len(f.lines)-1]
+	for _, e := range done {
+		if e.Kept {
+			f.kept++
+		}
+	}
 	if f.sess.JSON {
 		for i, e := range done {
 			printEnqueued(f.sess, e, f.lines[i])

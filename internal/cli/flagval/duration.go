@@ -3,6 +3,7 @@
 package flagval
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -50,6 +51,14 @@ func ParseTimeout(s string) (time.Duration, error) {
 		return 0, clierr.Usagef("--timeout %q: want none or a duration such as 90s or 5m", s)
 	}
 	return d, nil
+}
+
+// WithTimeout applies a result of ParseTimeout to ctx.
+func WithTimeout(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	if d == NoTimeout {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeoutCause(ctx, d, clierr.ErrTimedOut)
 }
 
 var maxHours = fmt.Sprintf("%dh", int64(queue.MaxLease/time.Hour))

@@ -66,6 +66,7 @@ func printEntry(sess *session.Session, e queue.Entry, confirmed bool) {
 	if e.Key != "" {
 		sess.PrintField("key", "%s", e.Key)
 	}
+	sess.PrintFields(display.OptionalFields(e))
 	sess.PrintField("enqueued", "%s", display.Time(e.EnqueuedAt))
 	if !e.NotBefore.IsZero() && e.State != queue.Scheduled { // StateText covers that case
 		sess.PrintField("not before", "%s", display.Time(e.NotBefore))

@@ -91,7 +91,13 @@ func liveRow(e *queue.Entry) string {
 	if e.Receipt.Store != "" {
 		receipt = display.ShortReceipt(e.Receipt)
 	}
-	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%s", e.ID, display.Printable(display.StateText(*e)), cmp.Or(display.Printable(e.Key), "-"),
+	state := display.StateText(*e)
+	for _, f := range display.OptionalFields(*e) {
+		if f[1] != "" && slices.Contains([]string{"kind", "priority", "progress"}, f[0]) {
+			state += ", " + f[0] + " " + display.TruncateRunes(f[1], 30)
+		}
+	}
+	return fmt.Sprintf("%s\t%s\t%s\t%s\t%d\t%s\t%s", e.ID, display.Printable(state), cmp.Or(display.Printable(e.Key), "-"),
 		display.AttemptsText(*e), e.PayloadBytes, display.Time(e.EnqueuedAt), receipt)
 }
 

@@ -5,8 +5,10 @@ package inspect
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
 )
@@ -26,6 +28,9 @@ func NothingDue(ctx context.Context, s session.Store, name string) error {
 	f := clierr.Details{Ready: q.Ready, Processing: q.Processing, Blocked: q.Blocked, Scheduled: q.Scheduled, Overdue: q.Overdue}
 	if q.Paused {
 		nothing = fmt.Errorf("%w: it is paused", nothing)
+	} else if limits := q.Settings; q.Ready > 0 && limits.Rate|limits.Concurrency != 0 {
+		limits.Retention = 0
+		nothing = fmt.Errorf("%w: it is limited by %s", nothing, strings.Join(display.SettingsText(limits), " "))
 	} else {
 		f.Ready = 0 // these became ready after the claim
 	}

@@ -27,10 +27,13 @@ var looks = [][]string{
 	{"show", "chat", "m"}, {"show", "chat", "m", "--payload"}, {"peek", "chat", "-n", "5"},
 	{"failed", "ls"}, {"failed", "show", "bad"}, {"failed", "show", "bad", "--payload"},
 	{"verify"}, {"verify", "--json"}, {"collect", "--dry-run"}, {"status", "--orphans"}, {"set"}, {"set", "--queue", "chat"}, {"cursor", "chat"},
-	{"ls", "--overdue"}, {"failed", "ls", "chat"}, {"wait", "other"}, {"wait", "chat", "--message", "gone"},
+	{"ls", "--overdue"}, {"failed", "ls", "chat"}, {"wait", "other"}, {"wait", "done", "--message", "m"},
+	{"outcome", "done", "m"}, {"children", "chat", "m"}, {"periodic", "list"},
 }
 
 func fillForLooks(s *clitest.Runner) {
+	s.Must("set", "--queue", "done", "retention=24h")
+	s.Must("ack", s.Claimed("done", "m", "none").Receipt)
 	s.Must("enqueue", "chat", "1", "--id", "bad")
 	s.Must("fail", clitest.Decode[clitest.ClaimLine](s.T, s.Must("claim", "chat", "--json")).Receipt, "--cause", "x")
 	s.Must("enqueue", "chat", "2", "--id", "held")

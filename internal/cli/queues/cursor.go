@@ -3,8 +3,6 @@
 package queues
 
 import (
-	"errors"
-
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/internal/cli/clierr"
@@ -44,12 +42,7 @@ source. Setting it to an empty text removes it. Exit code 1: there is none.`,
 				return err
 			}
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
-				_, err := s.Update(ctx, queue.CursorChange{Queue: name, Cursor: text})
-				_, err = session.Resolve(ctx, s, err)
-				var refused *queue.UpdateError
-				if errors.As(err, &refused) {
-					err = refused.Err // there is one change only
-				}
+				_, err := session.Apply(ctx, s, queue.CursorChange{Queue: name, Cursor: text})
 				if err == nil {
 					printCursorSet(sess, name, text)
 				}

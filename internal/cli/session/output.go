@@ -45,6 +45,15 @@ func (sess *Session) PrintField(name, format string, args ...any) {
 	sess.Printf("  %-11s %s\n", name, display.Printable(fmt.Sprintf(format, args...)))
 }
 
+// PrintFields prints the fields that have a value.
+func (sess *Session) PrintFields(fields [][2]string) {
+	for _, f := range fields {
+		if f[1] != "" {
+			sess.PrintField(f[0], "%s", f[1])
+		}
+	}
+}
+
 // Style returns the style for stdout, honoring TERM and NO_COLOR.
 func (sess *Session) Style() display.Style {
 	return display.Style{Plain: !sess.IsTerminal(sess.Stdout) || sess.Env("TERM") == "dumb", NoColor: sess.Env("NO_COLOR") != ""}

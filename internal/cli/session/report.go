@@ -12,6 +12,7 @@ import (
 
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -26,6 +27,7 @@ type ErrorLine struct {
 	Name      string `json:"failed_name,omitempty"`
 	Namespace string `json:"namespace,omitempty"`
 	Line      int    `json:"line,omitempty"`
+	Field     string `json:"field,omitempty"` // the invalid flag, setting or JSON field
 	Accepted  *int64 `json:"accepted,omitempty"`
 
 	// Message counts, set when nothing is due.
@@ -83,6 +85,9 @@ func (sess *Session) Report(err error) {
 			Error: text, Code: k.Code, Exit: k.Exit, Queue: f.Queue, ID: f.ID, Receipt: f.Receipt, Name: f.FailedName, Namespace: f.Namespace,
 			Line: f.Line, Accepted: f.Accepted, Ready: f.Ready, Processing: f.Processing, Blocked: f.Blocked, Scheduled: f.Scheduled,
 			Overdue: f.Overdue, Receipts: f.Receipts, Run: run,
+		}
+		if bad, ok := errors.AsType[*queue.FieldError](err); ok {
+			l.Field = sess.redact(bad.Field)
 		}
 		if k.Err == context.Canceled {
 			sess.ErrJSON(stoppedLine{l, run})

@@ -5,6 +5,8 @@ package session
 import (
 	"context"
 	"errors"
+	"io/fs"
+	"syscall"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -24,6 +26,26 @@ func (sess *Session) WithStore(ctx context.Context, do func(s Store) error) erro
 // creates no files and needs no write permission.
 func (sess *Session) WithReadOnly(ctx context.Context, do func(s Store) error) error {
 	return sess.ReadWithin(ctx, sess.ReadLockTimeout, do)
+}
+
+// WithWait opens the store for writing, so that automatic recovery can
+// run, or read-only if writing is denied. Reads wait for the lock, because only
+// a confirmed state can be complete.
+func (sess *Session) WithWait(ctx context.Context, do func(Store) error) error {
+	open := func(ctx context.Context, dir string, o *holdfast.Options) (FileStore, error) {
+		s, err := sess.Engine.Open(ctx, dir, o)
+		if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
+			return sess.Engine.OpenReadOnly(ctx, dir, o)
+		}
+		return s, err
+	}
+	err := sess.With(ctx, open, sess.Options(), do)
+	// A dial can notice the deadline before ctx does.
+	if deadline, ok := ctx.Deadline(); ok && errors.Is(err, queue.ErrUnavailable) && time.Until(deadline) <= 0 {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return err
 }
 
 // With opens the existing store, calls do and closes the store. openFile and o
@@ -60,20 +82,25 @@ func Inspect(ctx context.Context, s Store, o holdfast.InspectOptions) (holdfast.
 // reconnectDelay is the pause before Wait asks an unavailable server again.
 const reconnectDelay = 250 * time.Millisecond
 
-// Wait is like s.Wait, but keeps waiting while the server is unavailable. It
-// passes the first such error to warn.
+// Wait is like s.Wait, but keeps waiting while the server is unavailable.
 func Wait(ctx context.Context, s Store, o queue.WaitOptions, warn func(error)) (queue.Status, error) {
+	return WhileUnavailable(ctx, warn, func() (queue.Status, error) { return s.Wait(ctx, o) })
+}
+
+// WhileUnavailable repeats call until it no longer returns ErrUnavailable. It
+// passes the first such error to warn.
+func WhileUnavailable[T any](ctx context.Context, warn func(error), call func() (T, error)) (T, error) {
 	for first := true; ; first = false {
-		st, err := s.Wait(ctx, o)
+		out, err := call()
 		if !errors.Is(err, queue.ErrUnavailable) {
-			return st, err
+			return out, err
 		}
 		if first {
 			warn(err)
 		}
 		select {
 		case <-ctx.Done():
-			return st, ctx.Err()
+			return out, ctx.Err()
 		case <-time.After(reconnectDelay):
 		}
 	}

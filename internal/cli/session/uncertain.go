@@ -34,3 +34,19 @@ func Resolve(ctx context.Context, s Store, err error) (*queue.UncertainError, er
 	}
 	return u, u.Refused
 }
+
+// Apply commits one change and resolves it if that is uncertain.
+func Apply(ctx context.Context, s Store, change queue.Change) (queue.Applied, error) {
+	applied, err := s.Update(ctx, change)
+	u, err := Resolve(ctx, s, err)
+	if refused, ok := errors.AsType[*queue.UpdateError](err); ok {
+		err = refused.Err
+	}
+	if err != nil {
+		return queue.Applied{}, err
+	}
+	if u != nil {
+		applied = u.Applied
+	}
+	return applied[0], nil
+}

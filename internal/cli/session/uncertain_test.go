@@ -35,11 +35,11 @@ func (f *uncertainStore) err(u queue.UncertainError) error {
 	return &u
 }
 
-func (f *uncertainStore) Ack(context.Context, queue.Receipt) error {
+func (f *uncertainStore) AckWithResult(context.Context, queue.Receipt, []byte) error {
 	return f.err(queue.UncertainError{})
 }
 
-func (f *uncertainStore) Release(context.Context, queue.Receipt, queue.ReleaseOptions) error {
+func (f *uncertainStore) RunNow(context.Context, queue.Ref) error {
 	return f.err(queue.UncertainError{})
 }
 
@@ -48,8 +48,28 @@ func (f *uncertainStore) Retry(_ context.Context, r queue.Receipt, o queue.Retry
 	return queue.Returned{}, f.err(queue.UncertainError{Returned: []queue.Returned{back}})
 }
 
-func (f *uncertainStore) Extend(context.Context, queue.Receipt, time.Duration) (time.Time, error) {
-	return time.Time{}, f.err(queue.UncertainError{Deadline: time.Unix(4e9, 0)})
+func (f *uncertainStore) Cancel(context.Context, queue.Ref) (bool, error) {
+	return false, f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) Outcome(context.Context, queue.Ref) (queue.Outcome, error) {
+	return queue.Outcome{State: queue.Processing}, nil
+}
+
+func (f *uncertainStore) Configure(context.Context, string, queue.Settings) error {
+	return f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) DeletePeriodic(context.Context, string, string) error {
+	return f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) SetPeriodic(context.Context, queue.Periodic) (time.Time, error) {
+	return time.Time{}, f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) EnqueueFlow(context.Context, queue.Flow) ([]queue.Enqueued, error) {
+	return nil, f.err(queue.UncertainError{Enqueued: []queue.Enqueued{{Queue: "chat", ID: "m"}}})
 }
 
 func (f *uncertainStore) Fail(_ context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
@@ -79,7 +99,7 @@ func (f *uncertainStore) SetFailedNamespace(context.Context, string, string) err
 }
 
 func (f *uncertainStore) Update(context.Context, ...queue.Change) ([]queue.Applied, error) {
-	return nil, f.err(queue.UncertainError{})
+	return nil, f.err(queue.UncertainError{Applied: []queue.Applied{{Deadline: time.Unix(4e9, 0)}}})
 }
 
 // A resolved commit produces the same output as a normal one.
@@ -96,7 +116,12 @@ func TestAnUncertainChangeIsResolved(t *testing.T) {
 		{"reap --receipt " + r, "failed chat m, kept as failed m: it was named; attempt 1, reaped 10 times so far\n"},
 		{"reprocess m", "reprocessed m: chat m is pending\n"},
 		{"pause chat", "paused chat\n"},
-		{"set --queue chat failed_namespace=x", "failed_namespace=x\n"},
+		{"set --queue chat failed_namespace=x rate=1/s", "failed_namespace=x\nretention=0s\nconcurrency=0\nrate=1/1s\n"},
+		{"cancel chat m", "chat m: cancelling\n"},
+		{"run-now chat m", "chat m: due\n"},
+		{"periodic set chat p 1 --every 1s", "QUEUE  NAME  SCHEDULE  NEXT (LOCAL TIME)  PAYLOAD\nchat   p     every 1s  -                  1\n"},
+		{"periodic delete chat p", "deleted chat p\n"},
+		{`enqueue chat --flow {"payload":1}`, "enqueued chat m\n"},
 		{"cursor chat --set 7", "set the cursor of chat to 7\n"},
 	} {
 		args := strings.Fields(try.args)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"text/tabwriter"
 	"time"
 
@@ -37,7 +38,7 @@ table in one place; elsewhere a line for each queue, and with --json one line in
 time that something is new. IN/S and OUT/S are how many messages a second came into a
 queue and left it, settled, failed or removed, between the last two looks; - means not
 known: at the first look, and where a counter went back. OLDEST is how long ago the oldest
-live message was enqueued, BLOCK what waits behind a key or an older message of its ID.
+live message was enqueued, BLOCK what waits for its key, its ID or its children.
 A lock that another process holds is not waited for long: the last committed state is
 shown, and who holds it.
 
@@ -84,7 +85,6 @@ type Line struct {
 	Orphans   int64                  `json:"orphans"` // -1: not counted
 	Bytes     int64                  `json:"orphan_bytes"`
 	Owner     *holdfast.Owner        `json:"owner"`
-	Message   *messageLine           `json:"message,omitempty"` // set by wait --message
 }
 
 func lineOf(st holdfast.Inspection) Line {
@@ -125,6 +125,9 @@ func Print(ctx context.Context, sess *session.Session, st holdfast.Inspection) {
 		for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
 			if st.Queues[name].Paused {
 				sess.Printf("%s is paused\n", name)
+			}
+			if notes := featureNotes(st.Queues[name]); notes != nil {
+				sess.Printf("%s has %s\n", name, strings.Join(notes, ", "))
 			}
 			if st.Queues[name].Importing {
 				sess.Printf("%s takes nothing else while the import of your v1 directory is open: run that import again; to take it back: holdfast import-v1 --abandon --queue %s --dir %s\n",

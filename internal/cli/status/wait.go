@@ -6,9 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,6 +14,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/inspect"
+	"example.com/holdfast/internal/cli/outcome"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -25,30 +24,42 @@ import (
 func WaitCommand(sess *session.Session) *cobra.Command {
 	var o queue.WaitOptions
 	var timeout string
+	var one outcome.Query
 	cmd := &cobra.Command{
 		Use:   "wait [QUEUE...]",
-		Short: "Wait until queues are complete",
+		Short: "Wait until queues are complete, or one message has ended",
 		Long: `Wait until one snapshot shows that in the queues named, or in all, nothing is pending
 and nothing processing, and print that status. It says nothing about success, nor
-that no more will come. An unknown queue is empty. With --message wait for one message
-of one queue: until no generation of that ID is live; give the whole ID. It then says
-whether a message of that ID is in failed.
+that no more will come. An unknown queue is empty.
 
 Changes of other processes wake it. Exit code 1: --timeout passed first; the status
 that is printed is then the one at that time. With --timeout 0s it looks once, and what
-is not settled is not complete.`,
+is not settled is not complete.
+
+With --message wait for one message to end, and print its outcome. A message that is
+live when the wait begins has its outcome retained for at least a minute.` + outcome.Help + `
+
+  holdfast wait reports --message march --result --timeout 5m`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			within, err := flagval.ParseTimeout(timeout)
 			if err != nil {
 				return err
 			}
 			o.Queues = args
+			if err := flagval.NotEmpty(cmd.Flags(), "message", "generation"); err != nil {
+				return err
+			}
 			switch {
-			case !cmd.Flags().Changed("message"):
-			case o.Message == "":
-				return clierr.Usagef("--message is empty: leave it out to wait for whole queues")
+			case one == outcome.Query{}:
+			case one.ID == "":
+				return clierr.Usagef("--generation and --result require --message")
+			case o.IgnoreScheduled:
+				return clierr.Usagef("--ignore-scheduled is for whole queues, not for --message")
 			case len(args) != 1:
 				return clierr.Usagef("--message is an ID of one queue: holdfast wait QUEUE --message ID")
+			default:
+				one.Queue = args[0]
+				return one.Wait(cmd.Context(), sess, within)
 			}
 			if err := o.Check(); err != nil {
 				return err
@@ -58,7 +69,8 @@ is not settled is not complete.`,
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&timeout, "timeout", "none", "how long to wait; none is for ever, 0s looks once")
-	flags.StringVar(&o.Message, "message", "", "wait for the message of this ID only")
+	one.AddFlags(flags)
+	flags.StringVar(&one.ID, "message", "", "wait for the message of this ID only")
 	flags.BoolVar(&o.IgnoreScheduled, "ignore-scheduled", false, "do not wait for messages that are not due yet")
 	return cmd
 }
@@ -70,24 +82,15 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 		return checkOnce(ctx, sess, o, 0)
 	}
 	st := holdfast.Inspection{Orphans: -1, OrphanBytes: -1}
-	var m *messageLine
-	waiting, cancel := ctx, context.CancelFunc(func() {})
-	if within != flagval.NoTimeout {
-		waiting, cancel = context.WithTimeoutCause(ctx, within, clierr.ErrTimedOut)
-	}
+	waiting, cancel := flagval.WithTimeout(ctx, within)
 	defer cancel()
-	open := func(ctx context.Context, dir string, o *holdfast.Options) (session.FileStore, error) {
-		return openToWait(ctx, sess, dir, o)
-	}
-	err := sess.With(waiting, open, sess.ReadOptions(), func(s session.Store) (err error) {
-		if st.Status, err = session.Wait(waiting, s, o, sess.NoteUnavailable); err == nil {
-			m, err = messageOf(ctx, s, o)
-		}
+	err := sess.WithWait(waiting, func(s session.Store) (err error) {
+		st.Status, err = session.Wait(waiting, s, o, sess.NoteUnavailable)
 		return err
 	})
 	switch {
 	case err == nil:
-		printWaited(ctx, sess, st, m)
+		Print(ctx, sess, st)
 		return nil
 	case errors.Is(err, context.DeadlineExceeded) && context.Cause(waiting) == clierr.ErrTimedOut:
 		return checkOnce(ctx, sess, o, within) // it may be complete by now
@@ -95,18 +98,6 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 		return &clierr.StoppedError{Text: "stopped waiting"}
 	}
 	return err
-}
-
-// openToWait opens the store for writing, so that automatic recovery can run,
-// or read-only if writing is denied. Reads wait for the lock, because only a
-// confirmed state can be complete.
-func openToWait(ctx context.Context, sess *session.Session, dir string, o *holdfast.Options) (session.FileStore, error) {
-	o.ReadLockTimeout = 0
-	s, err := sess.Engine.Open(ctx, dir, o)
-	if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) {
-		return sess.Engine.OpenReadOnly(ctx, dir, o)
-	}
-	return s, err
 }
 
 // notComplete prints the status and returns the timeout error.
@@ -119,9 +110,6 @@ func notComplete(ctx context.Context, sess *session.Session, o queue.WaitOptions
 	}
 	if len(o.Queues) == 1 {
 		f.Queue, f.Run = o.Queues[0], ""
-	}
-	if o.Message != "" {
-		f.ID, what = o.Message, o.Queues[0]+" "+o.Message+" is"
 	}
 	err := fmt.Errorf("%s not complete after %s: %w", what, within, clierr.ErrTimedOut)
 	var processing uint64

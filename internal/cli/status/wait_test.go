@@ -23,7 +23,7 @@ func TestWait(t *testing.T) {
 	}
 	c := s.Claimed("chat", "m", "none")
 	s.Must("enqueue", "mail", "1", "--id", "later", "--delay", "1h")
-	for _, args := range [][]string{{"wait"}, {"wait", "mail"}, {"wait", "chat", "--ignore-scheduled"}, {"wait", "chat", "--message", "m"}} {
+	for _, args := range [][]string{{"wait"}, {"wait", "mail"}, {"wait", "chat", "--ignore-scheduled"}} {
 		got := s.Run(append(args, "--timeout", "1ms", "--json")...)
 		if st := clitest.Decode[Line](t, got.Out); got.Code != clierr.ExitNothing || clitest.Decode[session.ErrorLine](t, got.Err).Code != "timed_out" || len(args) == 1 && len(st.Queues) != 2 {
 			t.Errorf("%q: %+v", args, got)
@@ -33,7 +33,6 @@ func TestWait(t *testing.T) {
 		{"wait", "the store is not complete after 1ms: timed out; 1 processing; reap returns what is overdue or whose process is gone; run: holdfast reap --dir "},
 		{"wait chat", "chat is not complete after 1ms: timed out; 1 processing; reap returns what is overdue or whose process is gone; run: holdfast reap chat --dir "},
 		{"wait chat mail", "chat, mail is not complete after 1ms: timed out; 1 processing; reap returns what is overdue or whose process is gone; run: holdfast reap chat mail --dir "},
-		{"wait chat --message m", "chat m is not complete after 1ms: timed out; 1 processing; reap returns what is overdue or whose process is gone; run: holdfast reap chat --dir "},
 		{"wait mail", "mail is not complete after 1ms: timed out; run: holdfast status mail --dir "},
 	} {
 		got := s.Run(append(strings.Fields(try.args), "--timeout", "1ms")...)
@@ -41,7 +40,7 @@ func TestWait(t *testing.T) {
 			t.Errorf("%s: %+v", try.args, got)
 		}
 	}
-	for _, args := range [][]string{{"wait", "unknown"}, {"wait", "mail", "--ignore-scheduled"}, {"wait", "chat", "--message", "other"}} {
+	for _, args := range [][]string{{"wait", "unknown"}, {"wait", "mail", "--ignore-scheduled"}} {
 		s.Must(append(args, "--timeout", "60s")...)
 	}
 	s.Must("ack", c.Receipt)

@@ -146,7 +146,18 @@ func QueueNote(q queue.QueueStatus) string {
 	if q.Importing {
 		notes = append(notes, "importing")
 	}
-	return strings.Join(notes, ", ")
+	return strings.Join(append(notes, featureNotes(q)...), ", ")
+}
+
+// featureNotes describes a queue's flows, schedules and settings.
+func featureNotes(q queue.QueueStatus) (notes []string) {
+	if q.Waiting > 0 {
+		notes = append(notes, display.Plural(int64(q.Waiting), "waiting parent"))
+	}
+	if q.Periodic > 0 {
+		notes = append(notes, display.Plural(int64(q.Periodic), "periodic message"))
+	}
+	return append(notes, display.SettingsText(q.Settings)...)
 }
 
 // redraw updates the terminal if the table has changed. It overwrites lines in

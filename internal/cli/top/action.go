@@ -105,6 +105,9 @@ func (d action) release(ctx context.Context, s session.Store) (string, error) {
 	}
 	notice := fmt.Sprintf("returned %s %s", d.queue, d.entry.ID)
 	for _, r := range reaped {
+		if r.Cancelled {
+			notice = fmt.Sprintf("%s %s ended as cancelled", r.Queue, r.ID)
+		}
 		if r.FailedName != "" {
 			notice = fmt.Sprintf("%s %s was reaped too often: kept as failed %s", r.Queue, r.ID, r.FailedName)
 		}

@@ -206,7 +206,7 @@ func (m *model) detailLines() []string {
 			{"state", cmp.Or(status.QueueNote(q), "-")}, {"oldest", m.now.Age(r.queue)},
 			{"failed in", cmp.Or(q.FailedNamespace, "the common namespace")},
 			{"came", fmt.Sprintf("%d enqueued, %d reprocessed", c.Enqueued, c.Reprocessed)},
-			{"left", fmt.Sprintf("%d completed, %d failed, %d superseded, %d cleared", c.Completed, c.Failed, c.Superseded, c.Cleared)},
+			{"left", fmt.Sprintf("%d completed, %d failed, %d superseded, %d cleared, %d cancelled", c.Completed, c.Failed, c.Superseded, c.Cleared, c.Cancelled)},
 			{"came back", fmt.Sprintf("%d retried, %d released, %d reaped", c.Retried, c.Released, c.Reaped)},
 		}...)
 	case onClaims:
@@ -218,6 +218,7 @@ func (m *model) detailLines() []string {
 	if m.page != onQueues {
 		fields = append(fields, [][2]string{{"key", e.Key}, {"enqueued", display.Time(e.EnqueuedAt)}, {"attempts", display.AttemptsText(e)},
 			{"payload", fmt.Sprintf("%d bytes", e.PayloadBytes)}, {"last error", e.LastError}}...)
+		fields = append(fields, display.OptionalFields(e)...)
 	}
 	var lines []string
 	for _, f := range fields {

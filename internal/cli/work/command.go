@@ -7,12 +7,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"strings"
 	"sync"
 	"time"
 
 	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/supervise"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
@@ -26,7 +28,8 @@ const (
 // A command is the handler of `work`: it runs one process tree per message.
 type command struct {
 	template supervise.Command
-	storeEnv []string // selects the store in the command's environment
+	env      []string // variables that are the same for every message
+	result   string   // format of the result; empty: none
 	log      *slog.Logger
 
 	claiming context.Context         // ends when the drain begins
@@ -45,7 +48,8 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 		return worker.Snooze(0)
 	}
 	log := c.log.With("queue", m.Receipt.Queue, "id", m.Receipt.ID)
-	end, err := c.run(ctx, m.Delivery, log)
+	var stdout resultBuffer
+	end, err := c.run(ctx, m.Delivery, &stdout, log)
 	if err != nil {
 		log.Error("the command was not started", "error", err, "delay", notStarted)
 		return fmt.Errorf("%w: %v", worker.Snooze(notStarted), err)
@@ -66,8 +70,14 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 		return worker.Fail(commandError("", end))
 	case end.Status != 0:
 		return commandError("", end)
-	case outputLost:
+	case outputLost, c.result != "" && end.StdoutError != "":
 		return worker.Snooze(0)
+	case c.result != "":
+		result, err := stdout.value(c.result)
+		if err != nil {
+			return worker.Fail(fmt.Errorf("the command succeeded, but its output is not a valid --result: %w", err))
+		}
+		return m.SetResult(result)
 	}
 	return nil
 }
@@ -85,13 +95,26 @@ func (c *command) lock(id string) (unlock func()) {
 	}
 }
 
-func (c *command) run(ctx context.Context, d queue.Delivery, log *slog.Logger) (supervise.Result, error) {
+func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, log *slog.Logger) (supervise.Result, error) {
 	cmd, r := c.template, d.Receipt
 	cmd.Stdin = d.Payload
+	if c.result != "" {
+		pipe, flush, err := asFile(result)
+		if err != nil {
+			return supervise.Result{}, err
+		}
+		defer flush()
+		cmd.Stdout = pipe
+	}
+	headers := "{}"
+	if d.Headers != nil {
+		headers = string(display.JSON(d.Headers))
+	}
 	cmd.Env = append([]string{
 		"HOLDFAST_QUEUE=" + r.Queue, "HOLDFAST_ID=" + r.ID, "HOLDFAST_KEY=" + d.Key,
 		fmt.Sprint("HOLDFAST_ATTEMPT=", r.Attempt), fmt.Sprint("HOLDFAST_FENCE=", d.Fence), "HOLDFAST_RECEIPT=" + r.String(),
-	}, c.storeEnv...)
+		"HOLDFAST_GENERATION=" + r.Generation, "HOLDFAST_KIND=" + d.Kind, "HOLDFAST_HEADERS=" + headers, fmt.Sprint("HOLDFAST_CHILDREN=", d.Children),
+	}, c.env...)
 	cmd.OnLinger = func() { log.Warn("the command exited; waiting for its background processes") }
 	p, err := supervise.Start(cmd)
 	if err != nil {

@@ -31,6 +31,7 @@ type config struct {
 	options       worker.Options
 	drain         time.Duration
 	limits        supervise.Limits
+	result        string // format of --result
 	recover       bool
 	untilComplete bool
 	verbose       bool
@@ -47,7 +48,9 @@ func Command(sess *session.Session) *cobra.Command {
 		Long: `Run a command for each message of a queue, until SIGINT, SIGTERM or SIGHUP.
 
 The payload is the command's standard input. In its environment: HOLDFAST_QUEUE,
-HOLDFAST_ID, HOLDFAST_KEY, HOLDFAST_ATTEMPT, HOLDFAST_FENCE, HOLDFAST_RECEIPT, and
+HOLDFAST_ID, HOLDFAST_GENERATION, HOLDFAST_KEY, HOLDFAST_KIND, HOLDFAST_HEADERS (a JSON
+object), HOLDFAST_CHILDREN (their number; "holdfast children" prints their results),
+HOLDFAST_ATTEMPT, HOLDFAST_FENCE, HOLDFAST_RECEIPT, HOLDFAST_LEASE, and
 HOLDFAST_STORE (with its password, if any), so that it can run holdfast on the same
 store. HOLDFAST_DIR is empty except on the file engine.
 
@@ -59,6 +62,12 @@ The command's exit status settles the message:
                    to that, and at --max-failures to failed
   ended by signal  a failure likewise
 
+With --result the command's standard output is stored with the ack: one JSON value, or
+text that becomes a JSON string. If it is invalid or over 16 KiB, the message fails.
+To report progress, run: holdfast extend "$HOLDFAST_RECEIPT" --progress JSON >&2
+
+  holdfast work sizes --result json -- wc -c
+
 An attempt is the command and every process it starts. The lease is renewed until all
 of them have ended; only then is the message settled. After exit 0, background
 processes are waited for. After a failure they are stopped. The end of stderr is kept
@@ -66,6 +75,7 @@ as the last error.
 
 Stopping an attempt sends SIGTERM to all its processes, and SIGKILL after --grace. A
 stopped attempt is never acked, whatever its exit status. At --timeout it is a failure.
+"holdfast cancel" stops it too, and the message ends as cancelled.
 
 SIGINT, SIGTERM and SIGHUP drain: nothing more is claimed, and after --drain the
 remaining attempts are stopped and their messages released. A second signal kills
@@ -104,6 +114,8 @@ standard output is the same file as stderr and so only a log.`,
 				return err
 			case d == queue.NoDeadline:
 				return clierr.Usagef("--lease none: a worker renews its leases, so they need a deadline")
+			case cmd.Flags().Changed("result") && w.result != "json" && w.result != "text":
+				return clierr.Usagef("--result %q: want json or text", w.result)
 			case o.Concurrency < 1:
 				return clierr.Usagef("-c %d: want at least 1", o.Concurrency)
 			case o.Retry.MaxFailures == 0:
@@ -139,6 +151,7 @@ standard output is the same file as stderr and so only a log.`,
 	flags.DurationVar(&o.Retry.Max, "max-delay", worker.DefaultMaxDelay, "the longest delay")
 	flags.DurationVar(&w.drain, "drain", worker.DefaultDrain, "how long running commands may go on after the signal")
 	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free the space of finished messages at start and at this interval (0: never)")
+	flags.StringVar(&w.result, "result", "", "store the command's standard output as the result; `FORMAT` is json or text")
 	flags.StringVar(&o.Label, "label", "", "who claims, for people who look")
 	flags.BoolVar(&w.recover, "recover", false, "consent to recovering the store whenever a process died inside a commit")
 	flags.BoolVar(&o.Fair, "fair", false, "rotate over the keys in place of the oldest first")
@@ -165,14 +178,14 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 	log, flushLog := workLog(sess, w)
 	defer flushLog()
 	supervise.ReapOrphans()
-	w.limits.NeedStdout = !sameFile(stdout, stderr) // otherwise it is only a log
+	w.limits.NeedStdout = w.result == "" && !sameFile(stdout, stderr) // otherwise it is captured, or only a log
 	c := &command{
 		template: supervise.Command{
 			Path: path, Args: w.argv, Limits: w.limits,
 			Stdout: stdout, Stderr: stderr, TempDirs: tempDirs(sess.URL),
 		},
-		storeEnv: []string{"HOLDFAST_STORE=" + sess.URL.Raw(), "HOLDFAST_DIR=" + sess.Dir},
-		log:      log, drain: w.drain,
+		env: []string{"HOLDFAST_STORE=" + sess.URL.Raw(), "HOLDFAST_DIR=" + sess.Dir, "HOLDFAST_LEASE=" + w.options.Lease.String()},
+		log: log, drain: w.drain, result: w.result,
 	}
 	options := sess.Options()
 	if w.recover {

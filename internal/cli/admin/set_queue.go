@@ -1,0 +1,109 @@
+//go:build unix
+
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/queue"
+)
+
+// setQueue shows the settings of one queue, or changes them.
+func setQueue(ctx context.Context, sess *session.Session, name string, args []string) error {
+	if _, err := editQueue(queue.QueueStatus{}, args); err != nil {
+		return err
+	}
+	if err := queue.CheckQueue(name); err != nil {
+		return err
+	}
+	open := sess.WithChange
+	if len(args) == 0 {
+		open = sess.WithReadOnly
+	}
+	isNamespace := func(arg string) bool { return strings.HasPrefix(arg, "failed_namespace=") }
+	return clierr.With(open(ctx, func(s session.Store) error {
+		st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
+		if err != nil {
+			return err
+		}
+		q, err := editQueue(st.Queues[name], args)
+		if err == nil && slices.ContainsFunc(args, func(arg string) bool { return !isNamespace(arg) }) {
+			_, err = session.Resolve(ctx, s, s.Configure(ctx, name, q.Settings))
+			ctx = context.WithoutCancel(ctx) // an interrupt must not leave it half done
+		}
+		if err == nil && slices.ContainsFunc(args, isNamespace) {
+			_, err = session.Resolve(ctx, s, s.SetFailedNamespace(ctx, name, q.FailedNamespace))
+		}
+		if err != nil {
+			return err
+		}
+		if len(args) > 0 {
+			sess.RecordChange("set", strings.Join(args, " ")+" of "+name)
+		}
+		printQueueSettings(sess, name, q)
+		return nil
+	}), clierr.Details{Queue: name})
+}
+
+// editQueue applies NAME=VALUE arguments to q.
+func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err error) {
+	for _, arg := range args {
+		name, value, ok := strings.Cut(arg, "=")
+		switch s := &q.Settings; name {
+		case "failed_namespace":
+			q.FailedNamespace = value
+		case "retention":
+			s.Retention, err = time.ParseDuration(value)
+		case "concurrency":
+			s.Concurrency, err = strconv.Atoi(value)
+		case "rate":
+			s.Rate, s.Per, ok = parseRate(value)
+		default:
+			ok = false
+		}
+		if !ok || err != nil {
+			return q, clierr.Usagef("%q: want a setting such as failed_namespace=NAME, retention=24h, concurrency=4 or rate=30/1s", arg)
+		}
+		if bad, ok := errors.AsType[*queue.FieldError](q.Settings.Check()); ok {
+			bad.Field = name
+			return q, bad
+		}
+	}
+	return q, queue.CheckNamespace(q.FailedNamespace)
+}
+
+// parseRate parses 0, or a rate such as 30/1s or 30/s.
+func parseRate(text string) (n int, per time.Duration, ok bool) {
+	count, period, _ := strings.Cut(text, "/")
+	if slices.Contains([]string{"s", "m", "h"}, period) {
+		period = "1" + period
+	}
+	n, countErr := strconv.Atoi(count)
+	per, periodErr := time.ParseDuration(period)
+	return n, per, text == "0" || countErr == nil && periodErr == nil && n > 0 && per > 0
+}
+
+func printQueueSettings(sess *session.Session, name string, q queue.QueueStatus) {
+	s, rate := q.Settings, "0"
+	if sess.JSON {
+		sess.PrintJSON(struct {
+			Queue string `json:"queue"`
+			Space string `json:"failed_namespace"`
+			forms.Settings
+		}{name, q.FailedNamespace, forms.SettingsOf(s)})
+		return
+	}
+	if s.Rate > 0 {
+		rate = fmt.Sprint(s.Rate, "/", s.Per)
+	}
+	sess.Printf("failed_namespace=%s\nretention=%s\nconcurrency=%d\nrate=%s\n", q.FailedNamespace, s.Retention, s.Concurrency, rate)
+}
