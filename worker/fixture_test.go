@@ -234,3 +234,25 @@ func sleep(ctx context.Context, d time.Duration) error {
 		return ctx.Err()
 	}
 }
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func (s *fixture) configure(name string, settings queue.Settings) {
+	s.t.Helper()
+	if err := s.store.Configure(s.t.Context(), name, settings); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *fixture) outcome(id string) queue.Outcome {
+	return must(s.store.Outcome(s.t.Context(), queue.Ref{Queue: "mail", ID: id}))
+}
+
+func (s *fixture) cancel(id string) {
+	must(s.store.Cancel(s.t.Context(), queue.Ref{Queue: "mail", ID: id}))
+}

@@ -120,3 +120,22 @@ func TestReapingIsSpread(t *testing.T) {
 		})
 	}
 }
+
+func TestLongReapDelaysNothing(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		s.enqueue("a", "b")
+		s.tap.before = func(call string) error {
+			if call == "reap mail" {
+				s.note(call)
+				time.Sleep(time.Hour)
+			}
+			return nil
+		}
+		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, 70*time.Second) })
+		s.pass(141 * time.Second)
+		want(t, "events", s.seen(), []string{"acked a", "acked b"})
+		want(t, "renewals", len(s.seen(EventRenewed)), 6)
+		want(t, "reaps", len(s.noted()), 1)
+		w.wantStop()
+	})
+}

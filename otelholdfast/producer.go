@@ -1,0 +1,104 @@
+package otelholdfast
+
+import (
+	"context"
+
+	semconv "go.opentelemetry.io/otel/semconv/v1.45.0"
+	"go.opentelemetry.io/otel/trace"
+
+	"example.com/holdfast/queue"
+)
+
+// Wrap returns a store whose Enqueue, EnqueueBatch, EnqueueFlow and Update add
+// the context of a "send" span to their messages. It does not modify their
+// arguments. A call has no span unless some message lacks a trace context.
+//
+// A worker may use the result: it resolves uncertain commits and collects
+// garbage if s does.
+func Wrap(s queue.Store, o Options) queue.Store {
+	traced := &store{s, newTracer(o)}
+	if c, ok := s.(queue.Collector); ok {
+		return &collectingStore{traced, c}
+	}
+	return traced
+}
+
+type store struct {
+	queue.Store
+	tracer
+}
+
+type collectingStore struct {
+	*store
+	queue.Collector
+}
+
+func (s *store) Resolve(ctx context.Context, u *queue.UncertainError) (bool, error) {
+	if r, ok := s.Store.(queue.Resolver); ok {
+		return r.Resolve(ctx, u)
+	}
+	return false, u
+}
+
+func (s *store) Enqueue(ctx context.Context, name string, m queue.Message) (queue.Enqueued, error) {
+	changes := []queue.Change{queue.EnqueueChange{Queue: name, Message: m}}
+	return send(ctx, s.tracer, changes, func(ctx context.Context, changes ...queue.Change) (queue.Enqueued, error) {
+		return s.Store.Enqueue(ctx, name, changes[0].(queue.EnqueueChange).Message)
+	})
+}
+
+func (s *store) EnqueueBatch(ctx context.Context, name string, ms []queue.Message) ([]queue.Enqueued, error) {
+	changes := make([]queue.Change, len(ms))
+	for i, m := range ms {
+		changes[i] = queue.EnqueueChange{Queue: name, Message: m}
+	}
+	return send(ctx, s.tracer, changes, func(ctx context.Context, changes ...queue.Change) ([]queue.Enqueued, error) {
+		traced := make([]queue.Message, len(changes))
+		for i, c := range changes {
+			traced[i] = c.(queue.EnqueueChange).Message
+		}
+		return s.Store.EnqueueBatch(ctx, name, traced)
+	})
+}
+
+func (s *store) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued, error) {
+	changes := []queue.Change{queue.FlowChange{Flow: f}}
+	return send(ctx, s.tracer, changes, func(ctx context.Context, changes ...queue.Change) ([]queue.Enqueued, error) {
+		return s.Store.EnqueueFlow(ctx, changes[0].(queue.FlowChange).Flow)
+	})
+}
+
+func (s *store) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
+	return send(ctx, s.tracer, changes, s.Store.Update)
+}
+
+// send passes the changes to call, with the context of a new span.
+func send[T any](ctx context.Context, t tracer, changes []queue.Change, call func(context.Context, ...queue.Change) (T, error)) (T, error) {
+	count, queueName := 0, ""
+	var links []trace.Link
+	editMessages(changes, func(name string, m *queue.Message) {
+		if count++; count == 1 {
+			queueName = name
+		} else if name != queueName {
+			queueName = ""
+		}
+		if own := t.carried(m.Headers); own.IsValid() {
+			links = append(links, trace.Link{SpanContext: own})
+		}
+	})
+	if len(links) == count { // as in every commit of a traced worker
+		return call(ctx, changes...)
+	}
+	ctx, span := t.start(ctx, "send", queueName, trace.WithSpanKind(trace.SpanKindProducer), trace.WithLinks(links...))
+	defer span.End()
+	if count > 1 {
+		span.SetAttributes(semconv.MessagingBatchMessageCount(count))
+	}
+	out, err := call(ctx, t.inject(ctx, changes)...)
+	if err != nil {
+		setError(span, err)
+	} else if one, ok := any(out).(queue.Enqueued); ok {
+		span.SetAttributes(semconv.MessagingMessageID(one.ID))
+	}
+	return out, err
+}

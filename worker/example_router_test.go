@@ -1,0 +1,74 @@
+package worker_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+
+	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/memory"
+	"example.com/holdfast/worker"
+)
+
+// One queue carries three kinds of message. "split" starts a flow, whose parent
+// adds up the results of its children.
+func ExampleRouter() {
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	jobs := queue.New[json.RawMessage](memory.New(nil), "jobs")
+
+	split := func(_ context.Context, m *queue.Received[[]json.RawMessage]) error {
+		flow := queue.Flow{Queue: "jobs", Message: queue.Message{Kind: "sum", Payload: []byte("{}")}}
+		for _, n := range m.Value {
+			flow.Children = append(flow.Children, queue.Flow{Queue: "jobs", Message: queue.Message{Kind: "square", Payload: n}})
+		}
+		m.OnAck(queue.FlowChange{Flow: flow})
+		return nil
+	}
+	square := func(_ context.Context, m *queue.Received[int]) error {
+		return m.SetResult(m.Value * m.Value)
+	}
+	sum := func(ctx context.Context, m *queue.Received[struct{}]) error {
+		defer stop()
+		children, err := m.ChildOutcomes(ctx)
+		if err != nil {
+			return err
+		}
+		total := 0
+		for _, child := range children {
+			n, err := queue.ResultOf[int](child)
+			if err != nil {
+				return worker.Fail(err)
+			}
+			total += n
+		}
+		fmt.Println("total:", total)
+		return nil
+	}
+	logging := func(next worker.Handler[json.RawMessage]) worker.Handler[json.RawMessage] {
+		return func(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+			err := next(ctx, m)
+			fmt.Println(m.Kind, worker.ActionFor(ctx, err))
+			return err
+		}
+	}
+
+	var r worker.Router
+	err := errors.Join(worker.Handle(&r, "split", split), worker.Handle(&r, "square", square), worker.Handle(&r, "sum", sum))
+	if err != nil {
+		log.Fatal(err)
+	}
+	if _, err := jobs.Enqueue(ctx, json.RawMessage("[3, 4]"), queue.EnqueueOptions{Kind: "split"}); err != nil {
+		log.Fatal(err)
+	}
+	fmt.Println("ended:", worker.Run(ctx, jobs, r.Dispatch, worker.Options{Middleware: []worker.Middleware{logging}}))
+	// Output:
+	// split ack
+	// square ack
+	// square ack
+	// total: 25
+	// sum ack
+	// ended: <nil>
+}
