@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -114,6 +115,21 @@ func TestMissingPayloadFailsItsMessage(t *testing.T) {
 		t.Fatalf("got %+v, want a damaged and b delivered", got)
 	}
 	must(t, s.Purge(t.Context(), "a", queue.PurgeOptions{}))
+}
+
+// The driver panics if a connection runs out of memory.
+func TestLargestPayloadFitsInMemory(t *testing.T) {
+	if !testrun.Exhaustive() || testing.Short() {
+		t.Skip("run by make evidence")
+	}
+	const size = maxMemory / 4
+	s, m := newStore(t, &Options{MaxPayloadBytes: size}), sized(size)
+	must(t, errOf(s.EnqueueBatch(t.Context(), "q", []queue.Message{m, m, m, m, m})))
+	got, err := s.Claim(t.Context(), "q", queue.ClaimOptions{Max: 2})
+	if must(t, err); len(got.Deliveries[0].Payload) != size {
+		t.Error("the payload is incomplete")
+	}
+	must(t, errOf(s.Clear(t.Context(), "q", queue.ClearOptions{})))
 }
 
 func TestDocumentedQueriesRun(t *testing.T) {

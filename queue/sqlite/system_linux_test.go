@@ -29,7 +29,12 @@ func TestFullDisk(t *testing.T) {
 				accepted := 100
 				must(t, errOf(s.EnqueueBatch(ctx, "q", slices.Repeat([]queue.Message{sized(512)}, accepted))))
 				if by == "another file" {
+					closed := filepath.Join(dir, "closed.db")
+					must(t, openStore(t, closed, nil).Close())
 					wantError(t, os.WriteFile(filepath.Join(dir, "filler"), make([]byte, 24<<20), 0o600), syscall.ENOSPC)
+					if k.Name == tmpfs.Name { // ext4 may still have a few blocks
+						wantError(t, errOf(Open(ctx, closed, nil)), queue.ErrFull)
+					}
 				}
 				for size := 1 << 20; size >= 16; {
 					if _, err := s.Enqueue(ctx, "q", sized(size)); err == nil {
@@ -61,7 +66,7 @@ func TestUnderAndroidFilter(t *testing.T) {
 		t.Skip("rebuilds and repeats the tests: set HOLDFAST_REQUIRE_ALL=1")
 	}
 	l := sandbox.NewLauncher(t)
-	suite := sandbox.Suite{Exclude: map[string]string{
+	suite := sandbox.Suite{Skips: []string{"run by make evidence"}, Exclude: map[string]string{
 		"^TestFullDisk$":           "mounts a filesystem",
 		"^TestUnderAndroidFilter$": "is this test",
 	}}

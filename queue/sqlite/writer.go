@@ -16,13 +16,14 @@ import (
 
 // writerSettings last for the connection, except for page_size, which affects
 // only a new file. A commit changes a few bytes on each of several pages, so
-// small pages write less. Android has no directory for temporary files.
+// small pages write less. Android has no directory for temporary files. The
+// page cache keeps its default size: a commit that has rebalanced a B-tree walks
+// the whole cache, so a larger one is slower.
 const writerSettings = `
 	PRAGMA page_size = 2048;
 	PRAGMA synchronous = FULL;
 	PRAGMA fullfsync = ON;
 	PRAGMA temp_store = MEMORY;
-	PRAGMA cache_size = -16384;
 	PRAGMA journal_size_limit = 8388608`
 
 // writer implements groupcommit.Engine: one batch is one SQLite transaction.

@@ -27,7 +27,7 @@ type Change struct {
 }
 
 // maxCached is about how many unchanged records and ranges are kept.
-var maxCached = 1 << 14
+var maxCached = 1 << 12
 
 // Overlay implements core.Tables. It may serve one transaction after another as
 // long as nobody else changes the source.
@@ -93,7 +93,7 @@ func (o *Overlay) Flush(wanted func(key string) bool) (changes []Change, err err
 	}
 	clear(o.changes)
 	clear(o.changed)
-	if o.changes = o.changes[:0]; cap(o.changes) > maxCached/16 {
+	if o.changes = o.changes[:0]; cap(o.changes) > maxCached/4 {
 		o.changes, o.changed = nil, nil // clearing a large map is slow
 	}
 	o.evict()
