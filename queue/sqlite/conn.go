@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/bits"
 	"math/rand/v2"
 	"net/url"
 	"strings"
@@ -26,7 +27,12 @@ type conn struct {
 
 const (
 	maxStatements = 256
-	maxMemory     = 256 << 20 // address space of one connection
+
+	// The driver panics if a connection outgrows its address space, and an
+	// insert can take four times the payload. The application's connections
+	// have 256 MiB by default.
+	maxMemory       = 256 << 20 << (bits.UintSize / 64)
+	maxPayloadBytes = 32 << 20
 )
 
 // connect opens an existing file without reading it.

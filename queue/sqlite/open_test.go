@@ -30,7 +30,9 @@ func filesBeside(t *testing.T, path string) map[string]string {
 // crashCopy copies a database as the death of all its processes would leave it.
 func crashCopy(t *testing.T, path string) string {
 	to := newPath(t)
-	must(t, os.CopyFS(filepath.Dir(to), os.DirFS(filepath.Dir(path))))
+	for name, data := range filesBeside(t, path) { // Android traps the system call of os.CopyFS
+		must(t, os.WriteFile(filepath.Join(filepath.Dir(to), name), []byte(data), 0o600))
+	}
 	return to
 }
 

@@ -21,7 +21,7 @@ var (
 // Options configures a store. The zero value is valid. A value out of range
 // returns queue.ErrInvalid.
 type Options struct {
-	// MaxPayloadBytes limits the size of a payload, up to 64 MiB. Zero: 16 MiB.
+	// MaxPayloadBytes limits the size of a payload, up to 32 MiB. Zero: 16 MiB.
 	MaxPayloadBytes int
 
 	// MaxPayloadDepth limits the nesting of arrays and objects, up to 10,000.
@@ -42,8 +42,8 @@ type Options struct {
 
 func (o Options) checked() (Options, error) {
 	switch {
-	case o.MaxPayloadBytes < 0 || o.MaxPayloadBytes > maxMemory/4:
-		return o, fmt.Errorf("MaxPayloadBytes is %d, want 0 to %d: %w", o.MaxPayloadBytes, maxMemory/4, queue.ErrInvalid)
+	case o.MaxPayloadBytes < 0 || o.MaxPayloadBytes > maxPayloadBytes:
+		return o, fmt.Errorf("MaxPayloadBytes is %d, want 0 to %d: %w", o.MaxPayloadBytes, maxPayloadBytes, queue.ErrInvalid)
 	case o.MaxPayloadDepth < 0 || o.MaxPayloadDepth > 10000:
 		return o, fmt.Errorf("MaxPayloadDepth is %d, want 0 to 10000: %w", o.MaxPayloadDepth, queue.ErrInvalid)
 	case o.PollInterval < 0:

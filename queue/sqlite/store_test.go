@@ -122,9 +122,15 @@ func TestLargestPayloadFitsInMemory(t *testing.T) {
 	if !testrun.Exhaustive() || testing.Short() {
 		t.Skip("run by make evidence")
 	}
-	const size = maxMemory / 4
+	const size = maxPayloadBytes
 	s, m := newStore(t, &Options{MaxPayloadBytes: size}), sized(size)
-	must(t, errOf(s.EnqueueBatch(t.Context(), "q", []queue.Message{m, m, m, m, m})))
+	batch := []queue.Message{m, sized(size / 2), m, sized(size * 3 / 4), m, m}
+	must(t, errOf(s.EnqueueBatch(t.Context(), "q", batch)))
+	tx := begin(t, s.db.path)
+	for _, m := range batch {
+		must(t, errOf(s.EnqueueTx(t.Context(), tx, "q", m)))
+	}
+	must(t, tx.Commit())
 	got, err := s.Claim(t.Context(), "q", queue.ClaimOptions{Max: 2})
 	if must(t, err); len(got.Deliveries[0].Payload) != size {
 		t.Error("the payload is incomplete")
