@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -114,6 +115,27 @@ func TestMissingPayloadFailsItsMessage(t *testing.T) {
 		t.Fatalf("got %+v, want a damaged and b delivered", got)
 	}
 	must(t, s.Purge(t.Context(), "a", queue.PurgeOptions{}))
+}
+
+// The driver panics if a connection runs out of memory.
+func TestLargestPayloadFitsInMemory(t *testing.T) {
+	if !testrun.Exhaustive() || testing.Short() {
+		t.Skip("run by make evidence")
+	}
+	const size = maxPayloadBytes
+	s, m := newStore(t, &Options{MaxPayloadBytes: size}), sized(size)
+	batch := []queue.Message{m, sized(size / 2), m, sized(size * 3 / 4), m, m}
+	must(t, errOf(s.EnqueueBatch(t.Context(), "q", batch)))
+	tx := begin(t, s.db.path)
+	for _, m := range batch {
+		must(t, errOf(s.EnqueueTx(t.Context(), tx, "q", m)))
+	}
+	must(t, tx.Commit())
+	got, err := s.Claim(t.Context(), "q", queue.ClaimOptions{Max: 2})
+	if must(t, err); len(got.Deliveries[0].Payload) != size {
+		t.Error("the payload is incomplete")
+	}
+	must(t, errOf(s.Clear(t.Context(), "q", queue.ClearOptions{})))
 }
 
 func TestDocumentedQueriesRun(t *testing.T) {
