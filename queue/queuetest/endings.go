@@ -27,7 +27,9 @@ var endings = []ending{
 		s.reap(queue.ReapOptions{MaxExpiries: 1})
 	}},
 	{"cancel", queue.Cancelled, "cancelled", func(s *fixture) { s.cancel(ref(mail, "a"), false) }},
-	{"release after cancel", queue.Cancelled, "cancelled", func(s *fixture) { s.release(s.cancelling(), 0) }},
+	{"release after cancel", queue.Cancelled, "cancelled", func(s *fixture) {
+		equal(s, "cancelled", s.update(queue.ReleaseChange{Receipt: s.cancelling()})[0].Returned.Cancelled, true)
+	}},
 	{"retry after cancel", queue.Cancelled, "cancelled", func(s *fixture) {
 		equal(s, "cancelled", s.retry(s.cancelling(), queue.RetryOptions{MaxFailures: 1}).Cancelled, true)
 	}},
