@@ -22,7 +22,7 @@ func (b backend) Run(ctx context.Context, op *core.Op) error {
 	if op.Kind == core.Read {
 		return b.read(ctx, func(v *view) error { return v.tx.View(op.Apply) })
 	}
-	c := &call{writes: true, kind: op.Kind, finishes: op.Acks, uncertain: op.Uncertain, apply: func(v *view) error {
+	c := &call{writes: true, kind: op.Kind, finishes: op.Acks, inline: op.Inline, uncertain: op.Uncertain, apply: func(v *view) error {
 		v.reaps = v.reaps || op.Reaps
 		return v.tx.Update(op.Apply)
 	}}

@@ -22,8 +22,8 @@ import (
 )
 
 // backupFixture returns a store with segments, messages in every state, a paused
-// queue, a cursor and two imports. It also returns the receipts of its active
-// and reaped leases.
+// queue, a cursor, notes and two imports. It also returns the receipts of its
+// active and reaped leases.
 func backupFixture(t *testing.T, o *Options) (s *Store, dir string, out []queue.Receipt) {
 	t.Helper()
 	if o == nil {
@@ -60,6 +60,7 @@ func backupFixture(t *testing.T, o *Options) (s *Store, dir string, out []queue.
 	mustImport(t, s, "old", namedToken("open"), importedMessage("a", ImportedPending), importedMessage("b", ImportedFailed))
 	closed := mustImport(t, s, "older", namedToken("closed"), importedMessage("a", ImportedClaimed))
 	mustDo(t, closed.Close(ctx))
+	withNotes(t, s, "hooks")
 	return s, dir, out
 }
 
@@ -67,7 +68,8 @@ func backupFixture(t *testing.T, o *Options) (s *Store, dir string, out []queue.
 func contents(t testing.TB, s *Store) []string {
 	t.Helper()
 	ctx := context.Background()
-	var lines []string
+	lines, err := dumpNotes(s)
+	mustDo(t, err)
 	line := func(e queue.Entry) {
 		lines = append(lines, fmt.Sprintf("%s/%s %s %d %q %s %s", e.Queue, e.ID, e.Generation, e.Seq, e.FailedName, e.EnqueuedAt, e.Payload))
 	}
@@ -77,7 +79,7 @@ func contents(t testing.TB, s *Store) []string {
 		q.Counters.Released = 0
 		cursor, err := s.Cursor(ctx, name)
 		mustDo(t, err)
-		lines = append(lines, fmt.Sprintf("%s paused %v importing %v cursor %q %+v", name, q.Paused, q.Importing, cursor, q.Counters))
+		lines = append(lines, fmt.Sprintf("%s paused %v importing %v cursor %q %+v %+v", name, q.Paused, q.Importing, cursor, q.Counters, q.Settings))
 		for after := ""; ; {
 			page, err := s.List(ctx, name, queue.ListOptions{After: after})
 			mustDo(t, err)
@@ -318,9 +320,27 @@ func TestRestoreFinishesRemoval(t *testing.T) {
 			if b.Messages != want.messages || b.Failed != want.failed || r.Messages != want.messages || r.Failed != want.failed {
 				t.Errorf("backup %+v, restored %+v; want %+v", b, r, want)
 			}
+			mustDo(t, core.FinishRemoval(t.Context(), backend{s}, "mail"))
 			if got, want := contents(t, restored), contents(t, s); !slices.Equal(got, want) {
 				t.Errorf("got %q, want %q", got, want)
 			}
 		})
+	}
+}
+
+// A restore ends a child that was cancelled while running. Its parent fails,
+// under a name that an unfinished removal in another queue has to free first.
+func TestRestoreEndsCancelledChild(t *testing.T) {
+	s, dir := newTestStore(t, nil)
+	ctx := t.Context()
+	withFlow(t, nil, s)
+	mustEnqueue(t, s, "other", small("parent"))
+	mustDo(t, second(s.Fail(ctx, mustClaim(t, s, "other", queue.ClaimOptions{})[0].Receipt, queue.FailOptions{})),
+		second(s.Cancel(ctx, queue.Ref{Queue: "mail", ID: "a"})))
+	disktest.EditRecord(t, filepath.Join(dir, disk.NamespaceDir), "queue other", func(q *core.Queue) { q.Removal = "queue" })
+	restored, _, r := restoredCopy(t, s)
+	got, err := restored.Outcome(ctx, queue.Ref{Queue: "parents", ID: "parent"})
+	if err != nil || got.FailedName != "parent" || r.Returned != 0 || r.Messages != 1 || r.Failed != 2 {
+		t.Errorf("restored %+v with the parent %+v, %v", r, got, err)
 	}
 }

@@ -24,6 +24,7 @@ type call struct {
 	kind     core.Kind // decides what is refused when space runs out
 	bytes    int64     // of the payloads that it adds
 	objects  int       // payloads that need an object of their own
+	inline   int       // bytes of results and headers that it adds to the records
 
 	// uncertain adds the call's result to the error of an uncertain commit.
 	uncertain func(*queue.UncertainError)
@@ -33,6 +34,9 @@ type call struct {
 
 // writesPayload reports whether c was applied and adds a payload to the commit.
 func (c *call) writesPayload() bool { return c.bytes > 0 && c.err == nil }
+
+// writesResult reports whether c was applied and may add a result to the commit.
+func (c *call) writesResult() bool { return c.inline > 0 && c.err == nil }
 
 // view is what the calls of one batch see and change.
 type view struct {

@@ -5,10 +5,12 @@ package holdfast
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -79,7 +81,39 @@ func dumpStore(s *Store) (string, error) {
 			fmt.Fprintf(&b, "failed %s %s from %s: %s\n", space, x.FailedName, x.Queue, describe(x))
 		}
 	}
-	return b.String(), nil
+	lines, err := dumpNotes(s)
+	return b.String() + strings.Join(lines, ""), err
+}
+
+var generationToken = regexp.MustCompile(`[a-z2-7]{26}\.`)
+
+// dumpNotes describes the notes, periodic messages, rate windows and optional
+// message fields. It reads the records, because no call shows an expired note.
+func dumpNotes(s *Store) (lines []string, _ error) {
+	add := func(key string, value any) {
+		if text := jsonOf(value); text != "null" {
+			lines = append(lines, generationToken.ReplaceAllString(key+" "+text+"\n", "GEN."))
+		}
+	}
+	err := s.read(context.Background(), func(v *view) error {
+		return v.tx.Tables.Scan("", "~", func(key string, record any) bool {
+			switch r := record.(type) {
+			case core.Note, core.Periodic:
+				add(key, r)
+			case core.Queue:
+				add(key, r.Window)
+			}
+			for m := range core.Refs(key, record) {
+				add(key, m.Meta)
+				if m.Lease != nil && m.Lease.Progress != "" {
+					add(key, m.Lease.Progress)
+				}
+			}
+			return true
+		})
+	})
+	slices.Sort(lines)
+	return lines, err
 }
 
 func describe(e queue.Entry) string {

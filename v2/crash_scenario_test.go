@@ -87,7 +87,7 @@ func withDamage(t testing.TB, d *simfs.Disk, s *Store) {
 
 var bigPayload = []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)
 
-var crashScenarios = slices.Concat(storeScenarios, returnScenarios, importScenarios, indexScenarios)
+var crashScenarios = slices.Concat(storeScenarios, returnScenarios, importScenarios, indexScenarios, noteScenarios)
 
 var storeScenarios = []crashScenario{
 	{name: "enqueue", steps: []crashStep{

@@ -133,8 +133,8 @@ func (e *engine) apply(v *view, batch []*call) (kind core.Kind) {
 
 // makeSpace prepares the retry of a commit that failed with cause, and returns
 // the calls that remain. It first refuses the calls that write payloads, then
-// releases the reserve, and last refuses claims. If nothing helps, it returns
-// cause.
+// releases the reserve, and last refuses claims and acks with results. If
+// nothing helps, it returns cause.
 func (e *engine) makeSpace(batch []*call, space *disk.SpaceLimit, cause error) (_ []*call, err error) {
 	h, full := e.lock.Handles, disk.IsFull(cause)
 	switch {
@@ -153,6 +153,8 @@ func (e *engine) makeSpace(batch []*call, space *disk.SpaceLimit, cause error) (
 	case full && disk.ReleaseReserve(h, 0): // released something, so retry
 	case space.Kind == core.Grow:
 		batch = refuse(batch, cause, func(c *call) bool { return c.kind >= core.Grow })
+	case slices.ContainsFunc(batch, (*call).writesResult):
+		batch = refuse(batch, cause, (*call).writesResult)
 	default:
 		return batch, cause
 	}

@@ -30,6 +30,7 @@ var goldenNow = instant{Wall: time.UnixMilli(1_767_323_045_678), BootID: "6f1c2a
 func TestGolden(t *testing.T) {
 	for name, build := range map[string]func(*testing.T, *Store, *manualClock){
 		"busy":        makeBusy,
+		"notes":       func(t *testing.T, s *Store, _ *manualClock) { withNotes(t, s, "mail") },
 		"import-open": func(t *testing.T, s *Store, now *manualClock) { makeImport(t, s, now) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -56,7 +57,7 @@ func TestGolden(t *testing.T) {
 }
 
 func TestEarlierLayoutsAreRefused(t *testing.T) {
-	for _, name := range []string{"old-plain", "old-spares"} {
+	for _, name := range []string{"old-plain", "old-spares", "old-index"} {
 		t.Run(name, func(t *testing.T) {
 			mustBeRefused(t, goldenCopy(t, filepath.Join(goldenDir, name)), ErrVersion, disk.StateFile)
 		})

@@ -27,6 +27,7 @@ var killedIn = []string{
 	"load", "release", "release-delay", "replace", "clear", "purge", "set", "pause",
 	"failed-namespace", "reap-named", "claim-fair", "import", "import-close", "import-abandon",
 	"index-flush", "index-compact", "index-delete", "collect",
+	"outcome", "run-now", "flow-enqueue", "flow-last-child", "flow-fail", "cancel-running", "flow-cancel", "periodic", "tick", "sweep",
 }
 
 var notKilledIn = map[string]string{

@@ -134,14 +134,21 @@ func (tx *Tx) replacePayload(r queue.Receipt, payload []byte) error {
 // Restart prepares a restored copy: it releases every lease, raises the fence
 // by gap, and returns the number of released messages.
 func (tx *Tx) Restart(gap uint64) (count int64) {
-	for _, q := range tx.selectQueues(nil) {
-		for q.Removal != "" { // a released message must not fall under it
+	// Finish all removals first. A released message must not fall under one, and
+	// releasing a cancelled child changes the queue of its parent.
+	queues := tx.selectQueues(nil)
+	for _, q := range queues {
+		for q.Removal != "" {
 			q.continueRemoval()
 		}
+	}
+	for _, q := range queues {
 		for _, e := range tx.oldest(q.inStates(queue.Processing), 0, math.MaxInt) {
 			s, _ := q.resolve(e)
-			q.release(e.id, s, 0)
-			count++
+			if !q.finishIfCancelled(e.id, s) {
+				q.release(e.id, s, 0)
+				count++
+			}
 		}
 	}
 	if fence := tx.Fence(); fence <= MaxNumber-gap {

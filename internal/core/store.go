@@ -32,7 +32,7 @@ type Op struct {
 	Acks     bool  // it acks a message
 	Reaps    bool  // it ends the leases of dead holders
 	Ticked   bool  // due ticks were just fired, so its claims do not wait for more
-	inline   int   // bytes of results and headers
+	Inline   int   // bytes of results and headers
 
 	// Uncertain adds the operation's result to the error of an uncertain
 	// commit. It may be nil.

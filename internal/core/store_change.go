@@ -115,7 +115,7 @@ func (s *Client) prepareFlow(op *Op, f queue.Flow, depth, first int) (_ queue.Fl
 const maxInline = 64 << 20
 
 func (op *Op) addInline(n int) error {
-	if op.inline += n; op.inline > maxInline {
+	if op.Inline += n; op.Inline > maxInline {
 		return fmt.Errorf("more than %d bytes of results and headers in one call; split it: %w", maxInline, queue.ErrTooLarge)
 	}
 	return nil

@@ -107,8 +107,8 @@ func readMaintenance(ctx context.Context, r Runner) (Maintenance, error) {
 // commits. It writes nothing if there are none. Every Reap ends with it.
 func Maintain(ctx context.Context, r Runner) error {
 	expired, err := fireTicks(ctx, r)
-	if expired && err == nil {
-		err = sweep(ctx, r)
+	if expired && !errors.Is(err, queue.ErrUncertain) { // it may free the space that a tick needs
+		err = cmp.Or(sweep(ctx, r), err)
 	}
 	return err
 }

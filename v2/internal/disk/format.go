@@ -26,7 +26,7 @@ const (
 	version  = 2
 
 	// indexFeature is required in every state. Earlier layouts lack it.
-	indexFeature = "index"
+	indexFeature = "index-2"
 
 	recordsStart = `,"records":[` + "\n"
 
@@ -165,7 +165,7 @@ func diagnose(file string, text []byte, cause error) error {
 	case found.Version != version && found.Version != 0:
 		e.Err, e.Reason = ErrVersion, fmt.Sprintf("version %d is not supported; this program reads version %d", found.Version, version)
 	case found.Features != nil && !slices.Contains(found.Features, indexFeature):
-		e.Err, e.Reason = ErrVersion, "the store has an earlier layout without an index; drain it with the build that created it, then create a new store"
+		e.Err, e.Reason = ErrVersion, "the store has an earlier layout; drain it with the build that created it, then create a new store"
 	case unknown >= 0:
 		e.Err, e.Reason = ErrVersion, fmt.Sprintf("feature %.64q is not supported; use a newer program", found.Features[unknown])
 	}

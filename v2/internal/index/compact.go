@@ -304,7 +304,7 @@ func (c *compaction) finish() (objects []Object, err error) {
 			}
 			data := mustMarshal(l.Segments)
 			objects = append(objects, Object{name, data})
-			r.manifests.lru.Add(location{name, 0}, l.Segments)
+			r.manifests.add(name, Extent{Size: int64(len(data))}, l.Segments)
 			l.Segments, l.Manifest = nil, &Manifest{name, extentOf(data, 0)}
 		}
 	}

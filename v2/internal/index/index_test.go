@@ -316,3 +316,24 @@ func TestCompactionStepAdvances(t *testing.T) {
 		t.Errorf("upper level = %+v; want only entries after 0500 moved", upper)
 	}
 }
+
+func TestCacheOfLargeRecordsIsBounded(t *testing.T) {
+	f, value := newFixture(DefaultConfig), strings.Repeat("x", 32<<10)
+	n := maxCacheBytes/len(value) + 10
+	for i := range n {
+		f.Set(strconv.Itoa(i), value, false)
+	}
+	f.commit(t)
+	readsOf := func(i int) int {
+		before := f.reads
+		_, err := f.Get(strconv.Itoa(i))
+		check(t, err)
+		return f.reads - before
+	}
+	for i := range n {
+		readsOf(i)
+	}
+	if recent, oldest := readsOf(n/2), readsOf(0); recent != 0 || oldest != 1 {
+		t.Errorf("%d reads for a recent record and %d for the oldest, want 0 and 1", recent, oldest)
+	}
+}

@@ -55,25 +55,38 @@ func NewReader(read ReadFunc, decode DecodeFunc) *Reader {
 type cache[T any] struct {
 	lru   *simplelru.LRU[location, []T]
 	parse func([]byte) ([]T, error)
+	bytes *int64 // total size of the extents
 }
 
+// maxCacheBytes limits a cache of large extents, such as blocks with results.
+const maxCacheBytes = 8 << 20
+
 type location struct {
-	object string
-	offset int64
+	object       string
+	offset, size int64
 }
 
 func newCache[T any](size int, parse func([]byte) ([]T, error)) cache[T] {
-	lru, _ := simplelru.NewLRU[location, []T](size, nil) // fails only for a size below 1
-	return cache[T]{lru, parse}
+	total := new(int64)
+	lru, _ := simplelru.NewLRU(size, func(at location, _ []T) { *total -= at.size }) // fails only for a size below 1
+	return cache[T]{lru, parse, total}
+}
+
+// add stores an extent that is not in the cache.
+func (c cache[T]) add(object string, x Extent, list []T) {
+	c.lru.Add(location{object, x.Offset, x.Size}, list)
+	for *c.bytes += x.Size; *c.bytes > maxCacheBytes && c.lru.Len() > 1; {
+		c.lru.RemoveOldest()
+	}
 }
 
 func (c cache[T]) get(read ReadFunc, object string, x Extent) ([]T, error) {
-	if list, ok := c.lru.Get(location{object, x.Offset}); ok {
+	if list, ok := c.lru.Get(location{object, x.Offset, x.Size}); ok {
 		return list, nil
 	}
 	list, err := c.load(read, object, x)
 	if err == nil {
-		c.lru.Add(location{object, x.Offset}, list)
+		c.add(object, x, list)
 	}
 	return list, err
 }
