@@ -25,6 +25,9 @@ var jsonNames = map[string]string{
 	"Result": "result", "Retention": "retention_ms", "Unique": "unique", "UniqueFor": "unique_for_ms", "Zone": "zone",
 }
 
+// words matches quoted input as a whole, so that it is not reworded.
+var words = regexp.MustCompile(`"[^"]*"|\w+`)
+
 // Reword returns the text of err with JSON names in place of Go names, and the
 // JSON name of the invalid field if err wraps a *queue.FieldError.
 func Reword(err error) (text, field string) {
@@ -32,8 +35,7 @@ func Reword(err error) (text, field string) {
 	if !ok {
 		return err.Error(), ""
 	}
-	// Quoted input matches as a whole, so it stays as it is.
-	reworded := regexp.MustCompile(`"[^"]*"|\w+`).ReplaceAllStringFunc(e.Error(), func(word string) string {
+	reworded := words.ReplaceAllStringFunc(e.Error(), func(word string) string {
 		if name, ok := jsonNames[word]; ok {
 			return name
 		}

@@ -61,7 +61,7 @@ func TestLifeThroughTheAPI(t *testing.T) {
 	if got := must[extendOut](t, 200, do("/v1/extend", `{"receipt":"`+d.Receipt+`","lease_ms":7200000}`)); got.Deadline == nil || !got.Deadline.After(*d.Deadline) {
 		t.Errorf("extended to %v from %v", got.Deadline, d.Deadline)
 	}
-	if got := must[returnedLine](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","delay_ms":0,"cause":"no net"}`)); got.Result != "returned" {
+	if got := must[forms.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","delay_ms":0,"cause":"no net"}`)); got.Result != "returned" {
 		t.Errorf("retried: %+v", got)
 	}
 	d = claimOne()
@@ -103,7 +103,7 @@ func TestLifeThroughTheAPI(t *testing.T) {
 	}
 	do("/v1/resume", `{"queue":"chat/in"}`)
 	d = claimOne()
-	if got := must[returnedLine](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","max_failures":1,"cause":"x"}`)); got.Result != "failed" || got.FailedName != d.ID {
+	if got := must[forms.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","max_failures":1,"cause":"x"}`)); got.Result != "failed" || got.FailedName != d.ID {
 		t.Errorf("retried at the cap: %+v", got)
 	}
 	do("/v1/purge", `{"failed_name":"`+d.ID+`"}`)

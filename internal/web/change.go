@@ -21,44 +21,13 @@ const (
 	maxBytes = 16 << 20       // payload bytes per response; the first message may exceed it
 )
 
-type messageIn struct {
-	ID        string          `json:"id" doc:"left out: a new UUID. With an ID of your own and if_exists keep, an enqueue may be sent again until it is answered"`
-	Payload   json.RawMessage `json:"payload" required:"true" doc:"any JSON value"`
-	Key       string          `json:"key" doc:"messages of one key are delivered in order and one at a time"`
-	NotBefore *time.Time      `json:"not_before" doc:"the time from which it is due"`
-	DelayMS   int64           `json:"delay_ms" doc:"or how long until it is due, in milliseconds"`
-	IfExists  string          `json:"if_exists" doc:"what to do when the ID is live: refuse (the default), keep or replace"`
-}
-
-func (m messageIn) message() (queue.Message, error) {
-	out := queue.Message{ID: m.ID, Payload: m.Payload, Key: m.Key}
-	var err error
-	if m.IfExists != "" {
-		if out.IfExists, err = queue.ParseIfExists(m.IfExists); err != nil {
-			return out, err
-		}
-	}
-	delay, err := delayOf(m.DelayMS)
-	switch {
-	case err != nil:
-		return out, err
-	case m.NotBefore != nil && delay > 0:
-		return out, badf("give not_before or delay_ms, not both")
-	case m.NotBefore != nil:
-		out.NotBefore = *m.NotBefore
-	case delay > 0:
-		out.Delay = delay
-	}
-	return out, nil
-}
-
 type enqueueIn struct {
 	Queue string `json:"queue" required:"true"`
-	messageIn
+	forms.Message
 }
 
 func enqueue(ctx context.Context, s *Server, in enqueueIn) (forms.Enqueued, error) {
-	m, err := in.message()
+	m, err := in.Value()
 	if err != nil {
 		return forms.Enqueued{}, err
 	}
@@ -71,12 +40,12 @@ func enqueue(ctx context.Context, s *Server, in enqueueIn) (forms.Enqueued, erro
 }
 
 type enqueueBatchIn struct {
-	Queue    string      `json:"queue" required:"true"`
-	Messages []messageIn `json:"messages" required:"true" doc:"10,000 at most"`
+	Queue    string          `json:"queue" required:"true"`
+	Messages []forms.Message `json:"messages" required:"true" doc:"10,000 at most"`
 }
 
 type enqueueBatchOut struct {
-	Enqueued []forms.Enqueued `json:"enqueued" doc:"in the order of the batch"`
+	Enqueued []forms.Enqueued `json:"enqueued" doc:"in the order of the batch; of a flow, each parent before its children"`
 }
 
 func enqueueBatch(ctx context.Context, s *Server, in enqueueBatchIn) (enqueueBatchOut, error) {
@@ -86,11 +55,24 @@ func enqueueBatch(ctx context.Context, s *Server, in enqueueBatchIn) (enqueueBat
 	ms := make([]queue.Message, len(in.Messages))
 	for i := range ms {
 		var err error
-		if ms[i], err = in.Messages[i].message(); err != nil {
+		if ms[i], err = in.Messages[i].Value(); err != nil {
 			return enqueueBatchOut{}, &queue.BatchError{Refused: []queue.Refusal{{Index: i, Err: err}}}
 		}
 	}
 	done, err := s.Store.EnqueueBatch(ctx, in.Queue, ms)
+	u, err := s.resolve(ctx, err)
+	if u != nil {
+		done = u.Enqueued
+	}
+	return enqueueBatchOut{enqueuedLines(done)}, err
+}
+
+func enqueueFlow(ctx context.Context, s *Server, in forms.Flow) (enqueueBatchOut, error) {
+	f, err := in.Value()
+	if err != nil {
+		return enqueueBatchOut{}, err
+	}
+	done, err := s.Store.EnqueueFlow(ctx, f)
 	u, err := s.resolve(ctx, err)
 	if u != nil {
 		done = u.Enqueued
@@ -118,26 +100,24 @@ func claim(ctx context.Context, s *Server, in claimIn) (claimedLine, error) {
 		return claimedLine{}, err
 	case in.Max < 0 || in.Max > maxClaim:
 		return claimedLine{}, badf("max is %d: from 1 to %d", in.Max, maxClaim)
-	case in.WaitMS < 0 || in.WaitMS > maxWait.Milliseconds():
-		return claimedLine{}, badf("wait_ms is %d: from 0 to %d", in.WaitMS, maxWait.Milliseconds())
 	}
 	o := queue.ClaimOptions{Max: in.Max, MaxBytes: maxBytes, Lease: lease, Label: in.Label, Fair: in.Fair, WithoutHolder: true}
-	waits, done := context.WithTimeout(ctx, time.Duration(in.WaitMS)*time.Millisecond)
+	waits, done, err := s.waitContext(ctx, in.WaitMS)
+	if err != nil {
+		return claimedLine{}, err
+	}
 	defer done()
-	defer context.AfterFunc(s.ending, done)()
 	for waiting := false; ; {
 		l, err := s.claimNow(ctx, in.Queue, o)
 		if err != nil || len(l.Deliveries)+len(l.Damaged) > 0 || waits.Err() != nil {
 			return l, err
 		}
 		if !waiting { // take a wait slot only if nothing is due
-			select {
-			case s.waits <- struct{}{}:
-				waiting = true
-				defer func() { <-s.waits }()
-			default:
-				return l, &serverError{"too_many_waits", fmt.Sprintf("nothing is due, and %d claims wait already: ask again later, or without wait_ms", cap(s.waits))}
+			if err := s.takeWaitSlot(); err != nil {
+				return l, err
 			}
+			waiting = true
+			defer func() { <-s.waits }()
 		}
 		if err := s.waitDue(waits, in.Queue); err != nil {
 			if waits.Err() == nil || ctx.Err() != nil {
@@ -145,6 +125,26 @@ func claim(ctx context.Context, s *Server, in claimIn) (claimedLine, error) {
 			}
 			return l, nil // the wait timed out
 		}
+	}
+}
+
+// waitContext returns a context that ends after ms milliseconds or at shutdown.
+func (s *Server) waitContext(ctx context.Context, ms int64) (context.Context, func(), error) {
+	if ms < 0 || ms > maxWait.Milliseconds() {
+		return nil, nil, badf("wait_ms is %d: from 0 to %d", ms, maxWait.Milliseconds())
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(ms)*time.Millisecond)
+	stop := context.AfterFunc(s.ending, cancel)
+	return ctx, func() { stop(); cancel() }, nil
+}
+
+// takeWaitSlot acquires s.waits without blocking.
+func (s *Server) takeWaitSlot() error {
+	select {
+	case s.waits <- struct{}{}:
+		return nil
+	default:
+		return &serverError{"too_many_waits", fmt.Sprintf("%d requests wait already: try again later, or without waiting", cap(s.waits))}
 	}
 }
 
@@ -161,7 +161,7 @@ func (s *Server) waitDue(ctx context.Context, name string) error {
 }
 
 // claimNow reaps expired leases and then claims. If all workers are HTTP
-// clients, nothing else would reap them.
+// clients, nothing else would reap, which also deletes expired outcomes.
 func (s *Server) claimNow(ctx context.Context, name string, o queue.ClaimOptions) (claimedLine, error) {
 	if err := queue.CheckQueue(name); err != nil {
 		return claimedLine{}, err
@@ -243,8 +243,35 @@ func (s *Server) settle(ctx context.Context, text string, do func(queue.Receipt)
 	return s.resolve(ctx, do(r))
 }
 
-func ack(ctx context.Context, s *Server, in receiptIn) (nothing, error) {
-	_, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) error { return s.Store.Ack(ctx, r) })
+// apply is like settle, for a change whose result only Update reports.
+func (s *Server) apply(ctx context.Context, text string, change func(queue.Receipt) queue.Change) (queue.Applied, error) {
+	var done []queue.Applied
+	u, err := s.settle(ctx, text, func(r queue.Receipt) (err error) {
+		done, err = s.Store.Update(ctx, change(r))
+		return err
+	})
+	if e, ok := errors.AsType[*queue.UpdateError](err); ok {
+		err = e.Err
+	}
+	if err != nil {
+		return queue.Applied{}, err
+	}
+	if u != nil {
+		done = u.Applied
+	}
+	if len(done) == 0 {
+		return queue.Applied{}, errors.New("the change was committed, but its result is unknown")
+	}
+	return done[0], nil
+}
+
+type ackIn struct {
+	receiptIn
+	Result json.RawMessage `json:"result" doc:"any JSON value of at most 16 KiB, for the outcome and the parent"`
+}
+
+func ack(ctx context.Context, s *Server, in ackIn) (nothing, error) {
+	_, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) error { return s.Store.AckWithResult(ctx, r, in.Result) })
 	return nothing{}, err
 }
 
@@ -253,28 +280,30 @@ type releaseIn struct {
 	DelayMS int64 `json:"delay_ms" doc:"until it is due again, in milliseconds. Left out: at once"`
 }
 
-func release(ctx context.Context, s *Server, in releaseIn) (nothing, error) {
-	delay, err := delayOf(in.DelayMS)
-	if err != nil {
-		return nothing{}, err
+type releaseOut struct {
+	Cancelled bool `json:"cancelled,omitempty" doc:"the message ended as cancelled instead"`
+}
+
+func release(ctx context.Context, s *Server, in releaseIn) (releaseOut, error) {
+	var o queue.ReleaseOptions
+	if err := forms.SetDuration(&o.Delay, "delay_ms", in.DelayMS); err != nil {
+		return releaseOut{}, err
 	}
-	_, err = s.settle(ctx, in.Receipt, func(r queue.Receipt) error {
-		return s.Store.Release(ctx, r, queue.ReleaseOptions{Delay: delay})
-	})
-	return nothing{}, err
+	done, err := s.apply(ctx, in.Receipt, func(r queue.Receipt) queue.Change { return queue.ReleaseChange{Receipt: r, Options: o} })
+	return releaseOut{done.Returned.Cancelled}, err
 }
 
 type retryIn struct {
 	receiptIn
 	DelayMS     *int64 `json:"delay_ms" doc:"until it is due again, in milliseconds; 0 is at once. Left out or null: a random delay of up to 2 s, doubling with each failure to 1 h"`
 	MaxFailures uint64 `json:"max_failures" doc:"at this many real failures, this one among them, it is failed. Left out: 20"`
-	Cause       string `json:"cause" doc:"kept as the last error, cut at 1 KiB"`
+	Cause       string `json:"cause" lossy:"true" doc:"kept as the last error, cut at 1 KiB"`
 }
 
-func retry(ctx context.Context, s *Server, in retryIn) (out returnedLine, err error) {
+func retry(ctx context.Context, s *Server, in retryIn) (out forms.Returned, err error) {
 	var delay time.Duration
 	if in.DelayMS != nil {
-		if delay, err = delayOf(*in.DelayMS); err != nil {
+		if err := forms.SetDuration(&delay, "delay_ms", *in.DelayMS); err != nil {
 			return out, err
 		}
 	}
@@ -289,16 +318,18 @@ func retry(ctx context.Context, s *Server, in retryIn) (out returnedLine, err er
 	if u != nil && len(u.Returned) > 0 {
 		back = u.Returned[0]
 	}
-	return returnedOf(back), err
+	return forms.ReturnedOf(back), err
 }
 
 type extendIn struct {
 	receiptIn
-	LeaseMS int64 `json:"lease_ms" required:"true" doc:"from now, in milliseconds; 24 hours at most"`
+	LeaseMS  int64           `json:"lease_ms" required:"true" doc:"from now, in milliseconds; 24 hours at most"`
+	Progress json.RawMessage `json:"progress" doc:"any JSON value of at most 1 KiB. Left out: keep the previous one"`
 }
 
 type extendOut struct {
-	Deadline *time.Time `json:"deadline"`
+	Deadline   *time.Time `json:"deadline"`
+	Cancelling bool       `json:"cancelling" doc:"the message was cancelled: stop the work and release it"`
 }
 
 func extend(ctx context.Context, s *Server, in extendIn) (out extendOut, err error) {
@@ -306,25 +337,21 @@ func extend(ctx context.Context, s *Server, in extendIn) (out extendOut, err err
 	if err != nil {
 		return out, err
 	}
-	var deadline time.Time
-	u, err := s.settle(ctx, in.Receipt, func(r queue.Receipt) (err error) {
-		deadline, err = s.Store.Extend(ctx, r, lease)
-		return err
+	done, err := s.apply(ctx, in.Receipt, func(r queue.Receipt) queue.Change {
+		return queue.ExtendChange{Receipt: r, Lease: lease, Progress: in.Progress}
 	})
-	if u != nil {
-		deadline = u.Deadline
-	}
-	return extendOut{forms.OrNull(deadline)}, err
+	return extendOut{forms.OrNull(done.Deadline), done.Cancelling}, err
 }
 
 type failIn struct {
 	receiptIn
-	Cause string `json:"cause" doc:"kept as the last error, cut at 1 KiB"`
+	Cause string `json:"cause" lossy:"true" doc:"kept as the last error, cut at 1 KiB"`
 	As    string `json:"as" doc:"the failed name. Left out: the ID"`
 }
 
 type failOut struct {
 	FailedName string `json:"failed_name"`
+	releaseOut
 }
 
 func fail(ctx context.Context, s *Server, in failIn) (failOut, error) {
@@ -336,19 +363,12 @@ func fail(ctx context.Context, s *Server, in failIn) (failOut, error) {
 	if u != nil {
 		name = u.Failed
 	}
-	return failOut{name}, err
+	return failOut{name, releaseOut{name == ""}}, err
 }
 
 func leaseOf(ms int64) (time.Duration, error) {
 	if ms < 1 || ms > maxLease.Milliseconds() {
 		return 0, badf("lease_ms is %d: from 1 to %d; a claim through this server must have a deadline, for nobody can prove its client dead", ms, maxLease.Milliseconds())
-	}
-	return time.Duration(ms) * time.Millisecond, nil
-}
-
-func delayOf(ms int64) (time.Duration, error) {
-	if ms < 0 || ms > queue.MaxLease.Milliseconds() {
-		return 0, badf("delay_ms is %d: from 0 to %d", ms, queue.MaxLease.Milliseconds())
 	}
 	return time.Duration(ms) * time.Millisecond, nil
 }

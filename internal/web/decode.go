@@ -10,16 +10,11 @@ import (
 	"net/url"
 	"reflect"
 	"strconv"
-	"strings"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-
-	"example.com/holdfast/queue"
+	"example.com/holdfast/internal/forms"
 )
 
-// decodeBody decodes a request's JSON object into v, a pointer to a struct. It
-// is strict, because ignoring a misspelled option would change the call.
+// decodeBody decodes a request's JSON object into v, a pointer to a struct.
 func decodeBody(w http.ResponseWriter, r *http.Request, limit int64, v any) error {
 	kind, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
 	if err != nil || kind != "application/json" {
@@ -36,103 +31,7 @@ func decodeBody(w http.ResponseWriter, r *http.Request, limit int64, v any) erro
 	case err != nil:
 		return badf("the body did not arrive whole")
 	}
-	return decodeJSON(body, v)
-}
-
-// opaquePayloads leaves the validation of payloads to the store, which accepts
-// duplicate names and unpaired surrogates inside them.
-var opaquePayloads = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
-
-// decodeJSON decodes a request body. It checks each message of a batch as it
-// goes, so that an oversized batch is rejected before it is allocated.
-func decodeJSON(body []byte, v any) error {
-	n := 0
-	return decodeObject(body, v, json.UnmarshalFunc(func(text []byte, m *messageIn) error {
-		if n == queue.MaxUpdate {
-			return badf("messages has more than %d elements", queue.MaxUpdate)
-		}
-		if err := decodeObject(text, m, nil); err != nil {
-			return badf("messages[%d]: %v", n, err)
-		}
-		n++
-		return nil
-	}))
-}
-
-// A presence records that a field occurred, and rejects a second occurrence.
-type presence bool
-
-func (p *presence) UnmarshalJSON([]byte) error {
-	if *p {
-		return jsontext.ErrDuplicateName
-	}
-	*p = true
-	return nil
-}
-
-// decodeObject decodes an object into v, a pointer to a struct. It rejects
-// unknown, duplicate and missing fields.
-func decodeObject(text []byte, v any, nested *json.Unmarshalers) error {
-	if jsontext.Value(text).Kind() != '{' {
-		return badf("the body is not one JSON object")
-	}
-	t := reflect.TypeOf(v).Elem()
-	var present map[string]presence
-	err := json.Unmarshal(text, v, opaquePayloads, json.RejectUnknownMembers(true), json.WithUnmarshalers(nested))
-	if err == nil {
-		err = json.Unmarshal(text, &present, opaquePayloads)
-	}
-	if err != nil {
-		return decodeError(err, t)
-	}
-	for _, f := range reflect.VisibleFields(t) {
-		if required(f) && !bool(present[nameOf(f)]) {
-			return badf("the field %s is missing", nameOf(f))
-		}
-	}
-	return nil
-}
-
-// decodeError rewords an error from decoding into t without Go type names.
-func decodeError(err error, t reflect.Type) error {
-	if own, ok := errors.AsType[*serverError](err); ok {
-		return own
-	}
-	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
-		return badf("the body is not JSON: at byte %d: %v", e.ByteOffset, e.Err)
-	}
-	e, ok := errors.AsType[*json.SemanticError](err)
-	switch {
-	case !ok:
-		return badf("the body is not JSON: %v", err)
-	case errors.Is(err, json.ErrUnknownName):
-		return badf("there is no field %s; the fields: %s", quoted(e.JSONPointer.LastToken()), strings.Join(namesOf(t), ", "))
-	case errors.Is(err, jsontext.ErrDuplicateName):
-		return badf("the field %s stands there twice", e.JSONPointer.LastToken())
-	}
-	want := "a 64-bit integer"
-	switch e.GoType.Kind() {
-	case reflect.Uint64:
-		want = "an unsigned 64-bit integer"
-	case reflect.String:
-		want = "a string"
-	case reflect.Bool:
-		want = "true or false"
-	case reflect.Slice:
-		want = "an array"
-	case reflect.Struct:
-		want = "an RFC 3339 time"
-	}
-	return badf("%s must be %s", strings.TrimPrefix(string(e.JSONPointer), "/"), want)
-}
-
-// quoted truncates and quotes a client-supplied name for an error message.
-func quoted(name string) string {
-	const limit = 64
-	if len(name) > limit {
-		return strconv.QuoteToASCII(name[:limit]) + "…"
-	}
-	return strconv.QuoteToASCII(name)
+	return forms.Decode(body, v)
 }
 
 // decodeQuery is like decodeBody for query parameters.
@@ -142,12 +41,13 @@ func decodeQuery(query string, v any) error {
 		return badf("the query is not as it must be")
 	}
 	to := reflect.ValueOf(v).Elem()
+	fields := forms.Fields(to.Type())
 	for name, values := range given {
-		field, known := fieldOf(to.Type(), name)
-		if !known {
-			return badf("there is no parameter %s; the parameters: %s", quoted(name), strings.Join(namesOf(to.Type()), ", "))
+		i, err := forms.Find(fields, "parameter", name)
+		if err != nil {
+			return err
 		}
-		at := to.FieldByIndex(field.Index)
+		at := to.FieldByIndex(fields[i].Index)
 		if at.Kind() == reflect.Slice {
 			at.Set(reflect.ValueOf(values))
 			continue
@@ -174,36 +74,10 @@ func decodeQuery(query string, v any) error {
 			panic("a parameter of a type that no query has: " + name)
 		}
 	}
-	for _, f := range reflect.VisibleFields(to.Type()) {
-		if required(f) && !given.Has(nameOf(f)) {
-			return badf("the parameter %s is missing", nameOf(f))
+	for _, f := range fields {
+		if f.Required && !given.Has(f.JSON) {
+			return badf("the parameter %s is missing", f.JSON)
 		}
 	}
 	return nil
-}
-
-func required(f reflect.StructField) bool { return f.Tag.Get("required") == "true" }
-
-// fieldOf finds a field by its exact JSON name.
-func fieldOf(t reflect.Type, name string) (reflect.StructField, bool) {
-	for _, f := range reflect.VisibleFields(t) {
-		if !f.Anonymous && nameOf(f) == name {
-			return f, true
-		}
-	}
-	return reflect.StructField{}, false
-}
-
-func nameOf(f reflect.StructField) string {
-	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-	return name
-}
-
-func namesOf(t reflect.Type) (names []string) {
-	for _, f := range reflect.VisibleFields(t) {
-		if !f.Anonymous {
-			names = append(names, nameOf(f))
-		}
-	}
-	return names
 }

@@ -10,6 +10,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"example.com/holdfast/internal/forms"
 )
 
 func TestBodiesThatAreRefused(t *testing.T) {
@@ -23,7 +25,7 @@ func TestBodiesThatAreRefused(t *testing.T) {
 		"an unknown field":    {"/v1/ack", `{"receipt":"a","force":true}`, `there is no field "force"; the fields: receipt`},
 		"a long name":         {"/v1/ack", `{"` + strings.Repeat("\u00e9", 100) + `":1}`, `\u00e9\u00e9"…; the`},
 		"another case":        {"/v1/ack", `{"Receipt":"a"}`, "the fields: receipt"},
-		"a field twice":       {"/v1/ack", `{"receipt":"a","receipt":"b"}`, "receipt stands there twice"},
+		"a field twice":       {"/v1/ack", `{"receipt":"a","receipt":"b"}`, "receipt occurs twice"},
 		"a field missing":     {"/v1/ack", `{}`, "receipt is missing"},
 		"another type":        {"/v1/ack", `{"receipt":1}`, "receipt must be a string"},
 		"a fraction":          {"/v1/claim", `{"queue":"a","lease_ms":1.5}`, "lease_ms must be"},
@@ -97,7 +99,7 @@ func TestInvalidBatchAllocatesLittle(t *testing.T) {
 	body := []byte(`{"queue":"a","messages":[` + strings.Repeat("0,", 1<<20) + `0]}`)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	if err := decodeJSON(body, &enqueueBatchIn{}); err == nil {
+	if err := forms.Decode(body, &enqueueBatchIn{}); err == nil {
 		t.Fatal("it was taken")
 	}
 	runtime.ReadMemStats(&after)
@@ -125,9 +127,8 @@ func FuzzDecodeRequest(f *testing.F) {
 	f.Fuzz(func(t *testing.T, which uint8, body []byte) {
 		in := ins[int(which)%len(ins)]
 		v := reflect.New(in)
-		if err := decodeJSON(body, v.Interface()); err != nil {
-			var own *serverError
-			if !errors.As(err, &own) || own.code != "bad_request" {
+		if err := forms.Decode(body, v.Interface()); err != nil {
+			if !errors.As(err, new(forms.Error)) {
 				t.Errorf("an error of another kind: %v", err)
 			}
 			return
@@ -137,13 +138,13 @@ func FuzzDecodeRequest(f *testing.F) {
 			t.Fatalf("taken, though it is no object: %v", err)
 		}
 		for name := range fields {
-			if _, known := fieldOf(in, name); !known {
+			if _, err := forms.Find(forms.Fields(in), "field", name); err != nil {
 				t.Errorf("the field %q was taken", name)
 			}
 		}
-		for _, field := range reflect.VisibleFields(in) {
-			if _, there := fields[nameOf(field)]; required(field) && !there {
-				t.Errorf("%s is missing, and it was taken", nameOf(field))
+		for _, field := range forms.Fields(in) {
+			if _, there := fields[field.JSON]; field.Required && !there {
+				t.Errorf("%s is missing, and it was taken", field.JSON)
 			}
 		}
 	})
@@ -154,8 +155,8 @@ func TestDecodingKeepsPayloads(t *testing.T) {
 		var one enqueueIn
 		var batch enqueueBatchIn
 		err := errors.Join(
-			decodeJSON([]byte(`{"queue":"q","payload":`+payload+`}`), &one),
-			decodeJSON([]byte(`{"queue":"q","messages":[{"payload":`+payload+`}]}`), &batch))
+			forms.Decode([]byte(`{"queue":"q","payload":`+payload+`}`), &one),
+			forms.Decode([]byte(`{"queue":"q","messages":[{"payload":`+payload+`}]}`), &batch))
 		if err != nil || string(one.Payload) != payload || string(batch.Messages[0].Payload) != payload {
 			t.Errorf("%q: got %q, %+v, %v", payload, one.Payload, batch.Messages, err)
 		}

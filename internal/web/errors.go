@@ -60,7 +60,7 @@ type serverError struct{ code, text string }
 func (e *serverError) Error() string { return e.text }
 
 func badf(format string, args ...any) error {
-	return &serverError{"bad_request", fmt.Sprintf(format, args...)}
+	return forms.Error(fmt.Sprintf(format, args...))
 }
 
 // An errorLine is the body of an error response. Code is stable; Error may
@@ -70,6 +70,7 @@ type errorLine struct {
 	Code  string `json:"code" doc:"stable: for programs"`
 	Exit  int    `json:"exit,omitempty" doc:"the exit code that the command has for it"`
 
+	Field      string        `json:"field,omitempty" doc:"the field whose value the store refused"`
 	Queue      string        `json:"queue,omitempty"`
 	ID         string        `json:"id,omitempty"`
 	Attempt    uint64        `json:"attempt,omitempty" doc:"of the receipt that is no longer good"`
@@ -94,7 +95,11 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 	if errors.As(err, &own) {
 		return errorLine{Error: own.text, Code: own.code}, Codes[own.code]
 	}
-	l := errorLine{Error: strings.ReplaceAll(err.Error(), "\n", " ")}
+	if errors.As(err, new(forms.Error)) {
+		return errorLine{Error: err.Error(), Code: "bad_request"}, Codes["bad_request"]
+	}
+	text, field := forms.Reword(err)
+	l := errorLine{Error: strings.ReplaceAll(text, "\n", " "), Field: field}
 	l.Code, l.Exit = s.Classify(err)
 	var lost *queue.LostError
 	var damaged *queue.DamagedError
@@ -110,7 +115,8 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 	case errors.As(err, &batch):
 		for _, r := range batch.Refused {
 			code, _ := s.Classify(r.Err)
-			l.Refused = append(l.Refused, refusalLine{r.Index, code, r.Err.Error()})
+			text, _ := forms.Reword(r.Err)
+			l.Refused = append(l.Refused, refusalLine{r.Index, code, text})
 		}
 	}
 	return l, statusOf(l.Code, l.Exit)

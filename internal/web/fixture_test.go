@@ -68,13 +68,13 @@ func (s *hookStore) Load(ctx context.Context, q, id string, o queue.LoadOptions)
 	return s.Store.Load(ctx, q, id, o)
 }
 
-func (s *hookStore) Ack(ctx context.Context, r queue.Receipt) error {
+func (s *hookStore) AckWithResult(ctx context.Context, r queue.Receipt, result []byte) error {
 	if s.acks != nil {
 		if err := s.acks(ctx); err != nil {
 			return err
 		}
 	}
-	return s.Store.Ack(ctx, r)
+	return s.Store.AckWithResult(ctx, r, result)
 }
 
 func (s *hookStore) WaitDue(ctx context.Context, queues ...string) error {

@@ -70,7 +70,8 @@ var storeMetrics = []metric[statusSample]{
 var queueMetrics = []metric[queue.QueueStatus]{
 	ofQueue("ready_messages", "Messages that are pending and due.", func(q queue.QueueStatus) uint64 { return q.Ready }),
 	ofQueue("scheduled_messages", "Messages that are pending until a later time.", func(q queue.QueueStatus) uint64 { return q.Scheduled }),
-	ofQueue("blocked_messages", "Messages that are pending behind an older one.", func(q queue.QueueStatus) uint64 { return q.Blocked }),
+	ofQueue("blocked_messages", "Messages that are pending behind an older one or their children.", func(q queue.QueueStatus) uint64 { return q.Blocked }),
+	ofQueue("waiting_messages", "Blocked parents with live children.", func(q queue.QueueStatus) uint64 { return q.Waiting }),
 	ofQueue("processing_messages", "Messages that are leased.", func(q queue.QueueStatus) uint64 { return q.Processing }),
 	ofQueue("overdue_messages", "Messages that are leased past their deadline.", func(q queue.QueueStatus) uint64 { return q.Overdue }),
 	ofQueue("failed_messages", "Messages that were set aside.", func(q queue.QueueStatus) uint64 { return q.Failed }),
@@ -86,6 +87,7 @@ var queueMetrics = []metric[queue.QueueStatus]{
 	ofQueue("failed_total", "Messages that went to the failed ones, for whatever reason.", func(q queue.QueueStatus) uint64 { return q.Counters.Failed }),
 	ofQueue("reprocessed_total", "Failed messages that were returned to the queue.", func(q queue.QueueStatus) uint64 { return q.Counters.Reprocessed }),
 	ofQueue("cleared_total", "Messages that a clearing removed.", func(q queue.QueueStatus) uint64 { return q.Counters.Cleared }),
+	ofQueue("cancelled_total", "Messages that ended by cancellation.", func(q queue.QueueStatus) uint64 { return q.Counters.Cancelled }),
 	ofQueue("purged_total", "Failed messages that were removed.", func(q queue.QueueStatus) uint64 { return q.Counters.Purged }),
 	ofQueue("damaged_total", "Failed messages whose payload was damaged.", func(q queue.QueueStatus) uint64 { return q.Counters.Damaged }),
 }

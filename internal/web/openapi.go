@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"example.com/holdfast/internal/forms"
 )
 
 type object = map[string]any
@@ -68,12 +70,9 @@ func serveDescription() http.Handler {
 func jsonContent(schema object) object { return object{"application/json": object{"schema": schema}} }
 
 func parametersOf(t reflect.Type, schemas object) (all []object) {
-	for _, f := range reflect.VisibleFields(t) {
-		if f.Anonymous {
-			continue
-		}
+	for _, f := range forms.Fields(t) {
 		all = append(all, object{
-			"name": nameOf(f), "in": "query", "required": required(f), "description": f.Tag.Get("doc"),
+			"name": f.JSON, "in": "query", "required": f.Required, "description": f.Tag.Get("doc"),
 			"schema": schemaOf(f.Type, schemas),
 		})
 	}
@@ -118,17 +117,14 @@ func schemaOf(t reflect.Type, schemas object) object {
 
 func structOf(t reflect.Type, schemas object) object {
 	properties, must := object{}, []string{}
-	for _, f := range reflect.VisibleFields(t) {
-		if f.Anonymous {
-			continue
-		}
+	for _, f := range forms.Fields(t) {
 		schema := schemaOf(f.Type, schemas)
 		if doc := f.Tag.Get("doc"); doc != "" {
 			schema["description"] = doc
 		}
-		properties[nameOf(f)] = schema
-		if required(f) {
-			must = append(must, nameOf(f))
+		properties[f.JSON] = schema
+		if f.Required {
+			must = append(must, f.JSON)
 		}
 	}
 	s := object{"type": "object", "properties": properties, "additionalProperties": false}

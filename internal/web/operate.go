@@ -5,6 +5,7 @@ package web
 import (
 	"context"
 
+	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
 )
 
@@ -16,7 +17,7 @@ type reapIn struct {
 }
 
 type reapOut struct {
-	Returned []returnedLine `json:"returned" doc:"empty: no lease is over"`
+	Returned []forms.Returned `json:"returned" doc:"empty: no lease is over"`
 }
 
 func reap(ctx context.Context, s *Server, in reapIn) (out reapOut, err error) {
@@ -33,11 +34,7 @@ func reap(ctx context.Context, s *Server, in reapIn) (out reapOut, err error) {
 	if u != nil {
 		returned = u.Returned
 	}
-	out.Returned = []returnedLine{}
-	for _, r := range returned {
-		out.Returned = append(out.Returned, returnedOf(r))
-	}
-	return out, err
+	return reapOut{convert(returned, forms.ReturnedOf)}, err
 }
 
 type failedIn struct {

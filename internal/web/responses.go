@@ -15,11 +15,17 @@ import (
 
 type nothing struct{}
 
-func enqueuedLines(all []queue.Enqueued) (reported []forms.Enqueued) {
-	for _, e := range all {
-		reported = append(reported, forms.Enqueued(e))
+// convert maps a slice. The result is never nil, so it encodes as an array.
+func convert[T, F any](all []T, form func(T) F) []F {
+	out := make([]F, len(all))
+	for i, x := range all {
+		out[i] = form(x)
 	}
-	return reported
+	return out
+}
+
+func enqueuedLines(all []queue.Enqueued) []forms.Enqueued {
+	return convert(all, func(e queue.Enqueued) forms.Enqueued { return forms.Enqueued(e) })
 }
 
 type deliveryLine struct {
@@ -48,25 +54,6 @@ func claimedOf(deliveries []queue.Delivery, damaged []*queue.DamagedError) claim
 	}
 	for _, d := range damaged {
 		l.Damaged = append(l.Damaged, damagedLine{d.Queue, d.ID, d.FailedName, d.Reason})
-	}
-	return l
-}
-
-type returnedLine struct {
-	Queue      string     `json:"queue"`
-	ID         string     `json:"id"`
-	Result     string     `json:"result" doc:"returned, or failed: it reached the cap"`
-	Cause      string     `json:"cause,omitempty" doc:"of a reaping: deadline, proof or operator"`
-	Attempt    uint64     `json:"attempt" doc:"of the claim that ended"`
-	Expiries   uint64     `json:"lapses,omitempty"`
-	NotBefore  *time.Time `json:"not_before,omitempty" doc:"when it is due again; left out: at once"`
-	FailedName string     `json:"failed_name,omitempty"`
-}
-
-func returnedOf(r queue.Returned) returnedLine {
-	l := returnedLine{r.Queue, r.ID, "returned", string(r.Cause), r.Attempt, r.Expiries, forms.OrNull(r.NotBefore), r.FailedName}
-	if r.FailedName != "" {
-		l.Result = "failed"
 	}
 	return l
 }

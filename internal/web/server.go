@@ -9,6 +9,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"golang.org/x/net/netutil"
@@ -45,7 +46,7 @@ type Config struct {
 	MetricsOpen bool
 
 	// MaxConnections limits concurrent connections; further clients wait. At most
-	// half of them may be waiting claims. Zero means DefaultMaxConnections.
+	// half of them may be waiting requests. Zero means DefaultMaxConnections.
 	MaxConnections int
 }
 
@@ -59,9 +60,11 @@ type Server struct {
 	token   [sha256.Size]byte
 	handler http.Handler
 	now     func() time.Time // the time that status reports; tests replace it
-	waits   chan struct{}    // semaphore for waiting claims
+	waits   chan struct{}    // semaphore for waiting requests
 	ending  context.Context  // canceled at shutdown
 	end     context.CancelFunc
+
+	configuring sync.Mutex // held from reading a queue's settings to writing them
 }
 
 // New returns a server with the given configuration.
@@ -119,7 +122,7 @@ const (
 )
 
 // Serve serves on l until ctx is canceled, and then waits for active requests.
-// Waiting claims return at once. Serve closes l.
+// Waiting requests return at once. Serve closes l.
 func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	server := &http.Server{
 		Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,

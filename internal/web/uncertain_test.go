@@ -63,13 +63,8 @@ func (u *uncertainStore) Load(ctx context.Context, q, id string, o queue.LoadOpt
 		func(e *queue.UncertainError, out queue.Delivery) { e.Deliveries = []queue.Delivery{out} })
 }
 
-func (u *uncertainStore) Ack(ctx context.Context, r queue.Receipt) error {
-	_, err := uncertainly(u, "ack", func() (nothing, error) { return nothing{}, u.Store.Ack(ctx, r) }, untold)
-	return err
-}
-
-func (u *uncertainStore) Release(ctx context.Context, r queue.Receipt, o queue.ReleaseOptions) error {
-	_, err := uncertainly(u, "release", func() (nothing, error) { return nothing{}, u.Store.Release(ctx, r, o) }, untold)
+func (u *uncertainStore) AckWithResult(ctx context.Context, r queue.Receipt, result []byte) error {
+	_, err := uncertainly(u, "ack", func() (nothing, error) { return nothing{}, u.Store.AckWithResult(ctx, r, result) }, untold)
 	return err
 }
 
@@ -78,9 +73,28 @@ func (u *uncertainStore) Retry(ctx context.Context, r queue.Receipt, o queue.Ret
 		func(e *queue.UncertainError, out queue.Returned) { e.Returned = []queue.Returned{out} })
 }
 
-func (u *uncertainStore) Extend(ctx context.Context, r queue.Receipt, lease time.Duration) (time.Time, error) {
-	return uncertainly(u, "extend", func() (time.Time, error) { return u.Store.Extend(ctx, r, lease) },
-		func(e *queue.UncertainError, out time.Time) { e.Deadline = out })
+func (u *uncertainStore) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
+	at := "release"
+	if _, ok := changes[0].(queue.ExtendChange); ok {
+		at = "extend"
+	}
+	return uncertainly(u, at, func() ([]queue.Applied, error) { return u.Store.Update(ctx, changes...) },
+		func(e *queue.UncertainError, out []queue.Applied) { e.Applied = out })
+}
+
+func (u *uncertainStore) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued, error) {
+	return uncertainly(u, "enqueue-flow", func() ([]queue.Enqueued, error) { return u.Store.EnqueueFlow(ctx, f) },
+		func(e *queue.UncertainError, out []queue.Enqueued) { e.Enqueued = out })
+}
+
+func (u *uncertainStore) Cancel(ctx context.Context, ref queue.Ref) (bool, error) {
+	return uncertainly(u, "cancel", func() (bool, error) { return u.Store.Cancel(ctx, ref) },
+		func(e *queue.UncertainError, out bool) { e.Applied = []queue.Applied{{Cancelling: out}} })
+}
+
+func (u *uncertainStore) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, error) {
+	return uncertainly(u, "set-periodic", func() (time.Time, error) { return u.Store.SetPeriodic(ctx, p) },
+		func(*queue.UncertainError, time.Time) {})
 }
 
 func (u *uncertainStore) Fail(ctx context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
@@ -134,6 +148,10 @@ var uncertainCalls = []struct {
 	{"reap", "claimed", `{"receipt":"RECEIPT"}`, `"cause":"operator"`, "stale", 409},
 	{"reprocess", "failed", `{"failed_name":"a"}`, `{}`, "not_failed", 404},
 	{"purge", "failed", `{"failed_name":"a"}`, `{}`, "not_failed", 404},
+	{"enqueue-flow", "", `{"queue":"mail","id":"a","payload":1,"if_exists":"keep","children":[{"id":"b","payload":2}]}`, `"id":"b"`, `"kept":true`, 200},
+	{"cancel", "pending", `{"queue":"mail","id":"a"}`, `"running":false`, "not_found", 404},
+	{"cancel", "claimed", `{"queue":"mail","id":"a"}`, `"running":true`, `"running":true`, 200},
+	{"set-periodic", "", `{"queue":"mail","name":"a","every_ms":1000,"message":{"payload":1}}`, `"next":"2`, `"next":"2`, 200},
 	{"pause", "pending", `{"queue":"mail"}`, `{}`, `{}`, 200},
 	{"resume", "pending", `{"queue":"mail"}`, `{}`, `{}`, 200},
 }
