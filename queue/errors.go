@@ -248,7 +248,7 @@ type UncertainError struct {
 	Deadline   time.Time       // from Extend
 	Failed     string          // from Fail
 	Cleared    uint64          // from Clear or DeleteQueue
-	Applied    []Applied       // from Update
+	Applied    []Applied       // from Update, or from Cancel if the message is running
 	Refused    error           // the error that the call would have returned
 
 	Err error // the cause

@@ -217,6 +217,9 @@ func addApplied(u *queue.UncertainError, out queue.Applied) {
 	if u.Enqueued = out.Flow; out.Enqueued.ID != "" {
 		u.Enqueued = []queue.Enqueued{out.Enqueued}
 	}
+	if out.Cancelling {
+		u.Applied = []queue.Applied{out}
+	}
 	if out.Returned.ID != "" {
 		u.Returned = []queue.Returned{out.Returned}
 	}

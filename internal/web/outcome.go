@@ -65,7 +65,7 @@ func cancelMessage(ctx context.Context, s *Server, in refIn) (cancelOut, error) 
 	running, err := s.Store.Cancel(ctx, queue.Ref(in))
 	u, err := s.resolve(ctx, err)
 	if u != nil && err == nil {
-		running = len(u.Applied) == 0 || u.Applied[0].Cancelling
+		running = len(u.Applied) > 0 && u.Applied[0].Cancelling
 	}
 	return cancelOut{running}, err
 }
