@@ -11,7 +11,7 @@ import (
 // heading.
 func CheckLinks(text, dir string) []string {
 	var bad []string
-	for _, m := range linked.FindAllStringSubmatch(text, -1) {
+	for _, m := range linked.FindAllStringSubmatch(goCode.ReplaceAllString(text, ""), -1) {
 		file, part, _ := strings.Cut(m[1], "#")
 		if strings.Contains(m[1], "://") {
 			continue
@@ -40,6 +40,9 @@ func CheckLinks(text, dir string) []string {
 }
 
 var linked = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+
+// goCode is skipped because a generic call, f[T](x), looks like a link.
+var goCode = regexp.MustCompile("(?s)```go\n.*?```")
 
 // headings returns the anchors of all headings in a text.
 func headings(text string) map[string]bool {
