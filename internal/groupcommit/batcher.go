@@ -9,6 +9,8 @@ package groupcommit
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -125,6 +127,7 @@ func (b *Batcher[C]) run() {
 // serve serves one batch and reports whether calls are still waiting. If none
 // are, the next Submit starts serving again.
 func (b *Batcher[C]) serve(wait bool) (more bool) {
+	defer crashOnPanic()
 	b.mu.Lock()
 	exclusive := slices.ContainsFunc(b.waiting, func(r *request[C]) bool { return r.Exclusive })
 	b.locking = true
@@ -153,6 +156,16 @@ func (b *Batcher[C]) serve(wait bool) (more bool) {
 	}
 	b.changed.Broadcast()
 	return b.running
+}
+
+// crashOnPanic makes a panic in the engine fatal on whichever goroutine serves.
+// If a caller recovered it, as workers and net/http do, the store would stay
+// locked for all processes, and Close would hang.
+func crashOnPanic() {
+	if value := recover(); value != nil {
+		go panic(fmt.Sprintf("%v\n\n%s", value, debug.Stack()))
+		select {}
+	}
 }
 
 // take removes the next batch from the queue. Under a shared lock it leaves the

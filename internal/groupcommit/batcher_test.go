@@ -3,8 +3,11 @@ package groupcommit
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/exec"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -132,4 +135,22 @@ func TestCancelInsideABatchHasNoEffect(t *testing.T) {
 			t.Errorf("Submit = %v, although the call was served", err)
 		}
 	})
+}
+
+type panicking struct{ recorder }
+
+func (*panicking) Lock(_, _ bool) (bool, error) { return true, nil }
+func (*panicking) Serve([]int)                  { panic("engine bug") }
+
+func TestCallerCannotRecoverEnginePanic(t *testing.T) {
+	if os.Getenv("GROUPCOMMIT_PANIC") != "" {
+		defer func() { _ = recover() }()
+		_ = New[int](&panicking{}, 0).Submit(t.Context(), 0, Cost{})
+		return
+	}
+	child := exec.Command(os.Args[0], "-test.run="+t.Name())
+	child.Env = append(os.Environ(), "GROUPCOMMIT_PANIC=1")
+	if out, err := child.CombinedOutput(); err == nil || !strings.Contains(string(out), "(*panicking).Serve") {
+		t.Errorf("got %v, want a crash with the engine's stack:\n%s", err, out)
+	}
 }
