@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"slices"
 	"syscall"
 
@@ -33,6 +34,12 @@ import (
 // Main runs one command and returns its exit code. SIGINT, SIGTERM and SIGHUP end it
 // after the commit in flight; a second one ends it at once.
 func Main(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	if slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd) {
+		// Cobra writes completion errors straight to os.Stderr, and they quote
+		// the command line with its passwords. Shells discard them anyway.
+		defer func(old *os.File) { os.Stderr = old }(os.Stderr)
+		os.Stderr = nil
+	}
 	ctx, stop := untilSignal()
 	defer stop()
 	return Run(ctx, session.New(stdin, stdout, stderr), args)
