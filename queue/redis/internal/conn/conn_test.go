@@ -102,6 +102,35 @@ func TestUnsafeSettings(t *testing.T) {
 	}
 }
 
+func TestRestartWithRestrictedDefaultUser(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct{ defaultUser, client, remedy string }{
+		{"", "", "+@write"},
+		{"~other:* +@all", "", "+@write"},
+		{"~* +@write", "", "+select"},
+		{"", "-acl", "acl|dryrun"},
+		{"~* +@write +select", "", ""},
+	} {
+		s := redistest.Start(t, redistest.Options{Config: []string{
+			"user default on nopass +ping +info " + tc.defaultUser, // on, for redistest
+			"user u on >p ~* &* +@all " + tc.client,
+		}})
+		c, err := tryOpen(t, "redis://u:p@"+s.Addr+"/1?timeout=1m")
+		if err != nil && tc.remedy != "" {
+			wantError(t, err, queue.ErrUnsafe, tc.remedy)
+			continue
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		mustAdd(t, c, 1, 1)
+		s.Kill()
+		if err := s.Restart(); err != nil {
+			t.Fatal(err)
+		}
+		mustAdd(t, c, 1, 2)
+	}
+}
+
 func TestOpenErrors(t *testing.T) {
 	t.Parallel()
 	s := redistest.Start(t, redistest.Options{TLS: true, Password: "SECRET"})

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -17,6 +18,8 @@ var durableSettings = []struct{ name, value string }{
 	{"appendfsync", "always"},
 	{"no-appendfsync-on-rewrite", "no"},
 }
+
+const optOut = "add accept_data_loss=true to the URL"
 
 func unsafe(s *session, format string, args ...any) error {
 	return fmt.Errorf("%w: %s %s", queue.ErrUnsafe, s.addr, fmt.Sprintf(format, args...))
@@ -45,6 +48,11 @@ func (c *Conn) check(ctx context.Context, s *session) error {
 	if !c.config.AcceptDataLoss {
 		if err := checkPersistence(ctx, s); err != nil {
 			return err
+		}
+		if slices.Compare(version, []int{8, 8}) < 0 { // Valkey reports 7.2
+			if err := c.checkReplay(ctx, s); err != nil {
+				return err
+			}
 		}
 		failsOver := c.config.topology == sentinel || c.config.topology == cluster && info["connected_slaves"] != "0"
 		if failsOver && c.config.Replicas < 0 {
@@ -82,7 +90,6 @@ func (c *Conn) serverInfo(ctx context.Context, s *session) (map[string]string, e
 }
 
 func checkPersistence(ctx context.Context, s *session) error {
-	const optOut = "add accept_data_loss=true to the URL"
 	command := []string{"CONFIG", "GET"}
 	for _, want := range durableSettings {
 		command = append(command, want.name)
@@ -102,6 +109,33 @@ func checkPersistence(ctx context.Context, s *session) error {
 	}
 	if changes != nil {
 		return unsafe(s, "can lose confirmed writes in a crash; set %s, or %s", strings.Join(changes, " and "), optOut)
+	}
+	return nil
+}
+
+// checkReplay refuses a server that would drop commits when it restarts. It
+// replays a script's writes as the default user, and skips those that this user
+// may not make: https://github.com/valkey-io/valkey/issues/3983.
+func (c *Conn) checkReplay(ctx context.Context, s *session) error {
+	if cmp.Or(c.config.auth.username, "default") == "default" {
+		return nil
+	}
+	for _, write := range [][]string{
+		{"SELECT", strconv.Itoa(c.config.db)},
+		{"SET", c.Key("op:"), "0"},
+		{"HSET", c.Key("records"), "0", "0"},
+		{"HDEL", c.Key("payloads"), "0"},
+		{"ZADD", c.Key("index"), "0", "0"},
+		{"ZREM", c.Key("index"), "0"},
+	} {
+		switch reply, err := s.do(ctx, append([]string{"ACL", "DRYRUN", "default"}, write...)...).ToString(); {
+		case err != nil && transient(err):
+			return err
+		case err != nil:
+			return unsafe(s, "denies ACL DRYRUN, so the default user cannot be checked; allow acl|dryrun, or %s", optOut)
+		case reply != "OK":
+			return unsafe(s, "can lose confirmed writes in a restart, because it replays them as the default user, who may not run %s; give that user ~* +@write +select (it can stay off), or %s", write[0], optOut)
+		}
 	}
 	return nil
 }
