@@ -87,6 +87,12 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	run("", 0, "enqueue", "mail", "1", "--key", "k", "--delay", "1h")
 	run("", 1, "wait", "mail", "--timeout", "10ms") // blocks before it times out
 	run("", 0, "wait", "mail", "--ignore-scheduled")
+	run("", 1, "enqueue", "mail", "1", "--id", "c", "--wait", "--timeout", "10ms")
+	run("", 0, "run-now", "mail", "c")
+	run("", 0, "children", "mail", "c")
+	run("", 0, "cancel", "mail", "c")
+	run("", 7, "outcome", "mail", "c")
+	run("", 0, "periodic", "set", "cron", "p", "1", "--cron", "@yearly", "--zone", "Europe/Oslo")
 	run("", 0, "status", "--json")
 	run("", 2, "top") // without a terminal: TestTopUnderTheAndroidFilter has one
 	run("", 0, "verify")

@@ -99,10 +99,10 @@ func TestReprocessedComesFirst(t *testing.T) {
 func TestFailedNamespaces(t *testing.T) {
 	s := clitest.NewStore(t)
 	failAll(s, [3]string{"chat", "m", "common"})
-	if got := s.Must("set", "--queue", "chat", "failed_namespace=bot/dead"); got != "failed_namespace=bot/dead\n" {
+	if got := s.Must("set", "--queue", "chat", "failed_namespace=bot/dead"); !strings.HasPrefix(got, "failed_namespace=bot/dead\n") {
 		t.Errorf("set: %q", got)
 	}
-	if got := s.Must("set", "--queue", "chat", "--json"); got != `{"queue":"chat","failed_namespace":"bot/dead"}`+"\n" {
+	if got := s.Must("set", "--queue", "chat", "--json"); got != `{"queue":"chat","failed_namespace":"bot/dead","retention_ms":0,"concurrency":0,"rate":0,"per_ms":0}`+"\n" {
 		t.Errorf("set: %s", got)
 	}
 	failAll(s, [3]string{"chat", "m", "apart"}) // the name is free there
