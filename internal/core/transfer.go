@@ -23,8 +23,15 @@ type Exported struct {
 	Marker      string // of an unfinished copy into this store
 }
 
-// ExportBytes is the total payload size at which a page ends.
+// ExportBytes is the total size of payloads and results at which a page ends.
 const ExportBytes = 4 << 20
+
+// inlineBytes returns the size of the long texts in a note or periodic record.
+func inlineBytes(record any) int {
+	n, _ := record.(Note)
+	p, _ := record.(Periodic)
+	return len(n.Result) + len(n.Error) + len(p.Payload)
+}
 
 // ErrMarker is returned by Import if its precondition does not hold.
 var ErrMarker = errors.New("another process has changed the destination")
@@ -33,10 +40,11 @@ var ErrMarker = errors.New("another process has changed the destination")
 type Transfer interface {
 	// Export examines about limit records from the cursor after, which is empty
 	// at first and stays valid while the records are unchanged. The engine
-	// chooses the order, but a queue's record follows all its messages.
+	// chooses the order, but a queue's record follows all its other records.
 	//
-	// An unfinished removal appears finished. A payload has only Size and Data,
-	// and no Data if it is damaged.
+	// An unfinished removal appears finished, unless the queue is Extended: that
+	// is queue.ErrNeedsOperator. A payload has only Size and Data, and no Data if
+	// it is damaged.
 	Export(ctx context.Context, after string, limit int) (Exported, error)
 
 	// Import stores the records and replaces the marker old, in one commit. An
@@ -71,8 +79,11 @@ func (t transfer) Import(ctx context.Context, old, marker string, records []Reco
 		return tx.importRecords(old, marker, records)
 	}}
 	for _, r := range records {
+		if r.Value != nil {
+			op.Kind = Enqueue
+		}
 		for m := range Refs(r.Key, r.Value) {
-			op.Kind, op.Payloads = Enqueue, append(op.Payloads, len(m.Payload.Data))
+			op.Payloads = append(op.Payloads, len(m.Payload.Data))
 		}
 	}
 	return t.runner.Run(ctx, op)
@@ -115,6 +126,7 @@ func (tx *Tx) exportRecords(cursor string, limit int) Exported {
 		for key, record := range tx.scan(from, end(table+" ")) {
 			if record = tx.visibleRecord(key, record); record != nil {
 				out.Records = append(out.Records, Record{key, EditMessages(record, withData)})
+				size += int64(inlineBytes(record))
 			}
 			if limit--; limit <= 0 || size >= ExportBytes {
 				out.Next = key
@@ -247,4 +259,21 @@ func Portable(record any) any {
 			m.State = queue.Ready
 		}
 	})
+}
+
+// Cancellations returns the notes that another store must receive in addition to
+// records. No worker will end a message that was cancelled while it was leased,
+// so they have the first sweep cancel it, like the child of a cancelled parent.
+func Cancellations(records []Record) (notes []Record) {
+	for _, r := range records {
+		for m := range Refs(r.Key, r.Value) {
+			if m.State == queue.Processing && m.meta().Cancelled {
+				parent := "copied-" + m.Generation
+				notes = append(notes,
+					Record{noteKey(m.Queue, flowNote+parent), Note{Generation: parent, State: queue.Cancelled, Expires: atOnce}},
+					Record{noteKey(m.Queue, childName(parent, 0)), Note{Queue: m.Queue, ID: m.ID, Generation: m.Generation}})
+			}
+		}
+	}
+	return notes
 }

@@ -161,7 +161,7 @@ func (c *copier) run(ctx context.Context) (Totals, error) {
 		}
 	}
 	want, err := c.scanSource(ctx)
-	if fresh && (errors.Is(err, queue.ErrDamaged) || errors.Is(err, ErrOpenImport)) {
+	if fresh && (errors.Is(err, queue.ErrDamaged) || errors.Is(err, queue.ErrNeedsOperator) || errors.Is(err, ErrOpenImport)) {
 		err = errors.Join(err, c.open(ctx)) // a refusal leaves the destination as it was
 	}
 	if err != nil {

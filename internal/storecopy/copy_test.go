@@ -195,7 +195,11 @@ func TestUnfinishedRemovalInSource(t *testing.T) {
 				records[i].Value = q
 			}
 		}
+		records = append(records, core.Record{Key: "note mail/out removal", Value: core.Note{Expires: 1}})
 		check(side(from).Import(ctx, "", "", records))
+		wantError(t, errOf(Copy(ctx, side(from), side(to), small)), queue.ErrNeedsOperator)
+		must(to.Status(ctx, queue.StatusOptions{}))
+		must(from.Reap(ctx, queue.ReapOptions{})) // finishes only the removal with a note
 		if r := must(Copy(ctx, side(from), side(to), small)); r.Totals != (Totals{Queues: 3}) {
 			t.Errorf("got %+v", r)
 		}

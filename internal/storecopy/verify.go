@@ -103,6 +103,7 @@ func (c *copier) readSource(ctx context.Context, after string, limit int) (core.
 	if err := cmp.Or(err, c.checkSource(page)); err != nil {
 		return page, SourceError{err}
 	}
+	page.Records = append(core.Cancellations(page.Records), page.Records...)
 	return page, nil
 }
 

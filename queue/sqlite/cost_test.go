@@ -56,8 +56,13 @@ func TestCostIsFlat(t *testing.T) {
 		"scheduled":   {edit: func(_ int, c *change) { c.Message.Delay = time.Hour }},
 		"all due":     {edit: func(_ int, c *change) { c.Message.Delay = time.Millisecond }},
 		"many queues": {edit: func(i int, c *change) { c.Queue = fmt.Sprint("q", i) }},
-		"processing":  {settle: func(r queue.Receipt) queue.Change { return queue.ExtendChange{Receipt: r} }},
-		"failed":      {settle: func(r queue.Receipt) queue.Change { return queue.FailChange{Receipt: r} }},
+		"priorities":  {edit: func(i int, c *change) { c.Message.Priority = i % 5 }},
+		"outcomes and unique keys": {
+			edit:   func(_ int, c *change) { c.Message.Unique, c.Message.Retention = rand.Text(), time.Hour },
+			settle: func(r queue.Receipt) queue.Change { return queue.AckChange{Receipt: r, Result: []byte("1")} },
+		},
+		"processing": {settle: func(r queue.Receipt) queue.Change { return queue.ExtendChange{Receipt: r} }},
+		"failed":     {settle: func(r queue.Receipt) queue.Change { return queue.FailChange{Receipt: r} }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cost := func(backlog int) int {
@@ -84,7 +89,7 @@ func TestCostIsFlat(t *testing.T) {
 
 				s = openStore(t, s.db.path, o) // nothing is cached
 				s.db.writer.conn.steps()
-				must(t, cycle(ctx, s, queue.Message{Key: "k", Payload: []byte("1")}))
+				must(t, cycle(ctx, s, queue.Message{Key: "k", Unique: "u", Retention: time.Hour, Payload: []byte("1")}))
 				must(t, errOf(s.Claim(ctx, "q", queue.ClaimOptions{Fair: true})))
 				must(t, errOf(s.Reap(ctx, queue.ReapOptions{})))
 				must(t, errOf(s.List(ctx, "q", queue.ListOptions{Limit: 1})))

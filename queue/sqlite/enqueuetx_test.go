@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"testing"
+	"time"
 
 	"example.com/holdfast/queue"
 )
@@ -57,4 +58,24 @@ func TestEnqueueTxErrors(t *testing.T) {
 		t.Error("half an enqueue can be committed")
 	}
 	wantIDs(t, s, "a")
+}
+
+func TestEnqueueTxOptions(t *testing.T) {
+	ctx, s, m := t.Context(), newStore(t, nil), message("b")
+	must(t, s.add("a"))
+	m.Priority, m.Kind, m.Headers, m.Unique, m.Retention = 1, "mail", map[string]string{"n": "v"}, "42:17", time.Hour
+	again := queue.Message{Unique: m.Unique, Payload: m.Payload}
+	for _, end := range []func(*sql.Tx) error{(*sql.Tx).Rollback, (*sql.Tx).Commit} {
+		tx := begin(t, s.db.path)
+		must(t, errOf(s.EnqueueTx(ctx, tx, "q", m)))
+		wantError(t, errOf(s.EnqueueTx(ctx, tx, "q", again)), queue.ErrDuplicate)
+		must(t, end(tx))
+	}
+	got, err := s.Claim(ctx, "q", queue.ClaimOptions{})
+	must(t, err)
+	d := got.Deliveries[0]
+	must(t, s.Ack(ctx, d.Receipt))
+	if o, err := s.Outcome(ctx, d.Receipt.Ref()); d.Kind != "mail" || d.Headers["n"] != "v" || o.State != queue.Completed {
+		t.Errorf("got %+v with outcome %+v, %v", d, o, err)
+	}
 }

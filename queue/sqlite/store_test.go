@@ -143,3 +143,27 @@ func TestDocumentedQueriesRun(t *testing.T) {
 	must(t, err)
 	execSQL(t, newStore(t, nil).db.path, string(regexp.MustCompile("(?s)```sql(.*?)```").FindSubmatch(page)[1]))
 }
+
+func TestViews(t *testing.T) {
+	ctx, s := t.Context(), newStore(t, nil)
+	flow := queue.Flow{Queue: "p", Message: message("parent")}
+	for _, id := range []string{"a", "b", "c"} {
+		flow.Children = append(flow.Children, queue.Flow{Queue: "q", Message: message(id), Optional: true})
+	}
+	must(t, s.Configure(ctx, "q", queue.Settings{Retention: time.Hour}))
+	must(t, errOf(s.EnqueueFlow(ctx, flow)))
+	got, err := s.Claim(ctx, "q", queue.ClaimOptions{Max: 2})
+	must(t, err)
+	must(t, s.AckWithResult(ctx, got.Deliveries[0].Receipt, []byte("42")))
+	must(t, errOf(s.Fail(ctx, got.Deliveries[1].Receipt, queue.FailOptions{Cause: "no"})))
+	for from, want := range map[string]string{
+		"holdfast_outcomes": "q a completed 42,q b failed no",
+		"holdfast_children WHERE position > 0 AND (parent_queue, parent_generation) IN (SELECT queue, generation FROM holdfast_messages)": "q b failed no,q c live ",
+	} {
+		var got string
+		err := openSQL(t, s.db.path).QueryRow("SELECT group_concat(printf('%s %s %s %s%s', queue, id, state, result, error) ORDER BY id) FROM " + from).Scan(&got)
+		if got != want {
+			t.Errorf("%s: got %q, %v, want %q", from, got, err, want)
+		}
+	}
+}
