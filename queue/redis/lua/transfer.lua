@@ -22,7 +22,9 @@ function tx.visibleRecord(kind, e)
     local key = kind .. ' ' .. e.key
     local _, queue, name = splitKey(key)
     if kind == 'note' and name == 'removal' then refuse('unfinishedRemoval', queue) end
-    return {Key = key, Value = {kind == 'note' and 'Note' or 'Periodic', get(plainRecord, key) or mismatch(e)}}
+    local r = get(plainRecord, key) or mismatch(e)
+    tx.bytes = tx.bytes + #(r.Result or '') + #(r.Error or '') + #(r.Payload or '')
+    return {Key = key, Value = {kind == 'note' and 'Note' or 'Periodic', r}}
   elseif kind == 'queue' then
     if tx.queue(e.id).Removal == 'queue' then return nil end
     local r = decodeQueue(encodeQueue((tx.queue(e.id):visible())))
