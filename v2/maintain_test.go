@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 )
 
 func init() { roles["claim at"] = claimAt }
@@ -203,4 +205,50 @@ func TestWaitOutcomeReadOnlyAndStale(t *testing.T) {
 		}
 	}
 	mustDo(t, second(s.Recover(ctx)))
+}
+
+// Collect moves results from the write buffer to segments. However much of the
+// reserve they take, the queue drains as they expire.
+func TestDrainWithResultsOnAFullDisk(t *testing.T) {
+	t.Parallel()
+	for size, n := range sized(map[int]int{queue.MaxInlineBytes: 100}, map[int]int{queue.MaxInlineBytes: 100, 1 << 10: 2000, 2000: 600}) {
+		d := simfs.NewDisk()
+		d.MkdirAll("/data")
+		ctx, clock, o := t.Context(), &manualClock{crashClock.at}, crashOptions(d.Process())
+		o.clock, o.minReserve = clock, disk.MinReserveFile
+		s, err := Create(ctx, crashDir, o)
+		mustDo(t, err)
+		defer s.Close()
+		mustDo(t, s.Configure(ctx, "mail", queue.Settings{Retention: time.Minute}))
+		mustEnqueue(t, s, "mail", smalls(n)...)
+		d.SetFree(0)
+		var acks []queue.Change
+		work := func() error {
+			if acks == nil {
+				c, err := s.Claim(ctx, "mail", queue.ClaimOptions{Max: 6, Lease: queue.NoDeadline})
+				if err != nil {
+					return err
+				}
+				for _, x := range c.Deliveries {
+					acks = append(acks, queue.AckChange{Receipt: x.Receipt, Result: []byte(strings.Repeat("1", size))})
+				}
+			}
+			return second(s.Update(ctx, acks...))
+		}
+		for refused := 0; n > 0; {
+			err := work()
+			if err == nil {
+				n, acks, refused = n-len(acks), nil, 0
+				continue
+			}
+			if refused++; refused > 1 {
+				clock.Wall = clock.Wall.Add(time.Minute)
+			}
+			cleanup := errors.Join(second(s.Reap(ctx, queue.ReapOptions{})), second(s.Collect(ctx, CollectOptions{})))
+			if !errors.Is(err, queue.ErrFull) || refused > 5 {
+				t.Errorf("results of %d bytes: stuck with %d left: %v; reap and collect: %v", size, n, err, cleanup)
+				break
+			}
+		}
+	}
 }
