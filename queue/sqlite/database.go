@@ -98,7 +98,7 @@ func (db *database) read(ctx context.Context, f func(*conn, *core.Tx) error) (er
 	case <-db.open.Done():
 		return queue.ErrClosed
 	}
-	if err := db.checkFile(); err != nil {
+	if err := checkFile(db.path, db.file); err != nil {
 		return err
 	}
 	var c *conn
@@ -121,11 +121,11 @@ func (db *database) read(ctx context.Context, f func(*conn, *core.Tx) error) (er
 	}))
 }
 
-// checkFile refuses to use a database that nobody could open again.
-func (db *database) checkFile() error {
-	now, err := os.Stat(db.path)
-	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(now, db.file) {
-		return fmt.Errorf("%s: %w", db.path, queue.ErrReplaced)
+// checkFile refuses to use a file that nobody could open again.
+func checkFile(path string, opened fs.FileInfo) error {
+	now, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(now, opened) {
+		return fmt.Errorf("%s: %w", path, queue.ErrReplaced)
 	}
 	return err
 }

@@ -20,6 +20,8 @@ import (
 // URI. o may be nil. It returns queue.ErrNoStore if there is no such file or it
 // has no store, and queue.ErrVersion if it is not a SQLite database or its
 // holdfast_ tables are not those of this version. A refused file is unchanged.
+// On Linux it returns queue.ErrUnsafe if another handle has the file open with a
+// different write-ahead log, as through a hard link.
 func Open(ctx context.Context, path string, o *Options) (*Store, error) {
 	return open(ctx, path, o, mustExist)
 }
@@ -97,6 +99,9 @@ func (db *database) start(ctx context.Context, mode openMode) error {
 		return err
 	}
 	if err = db.whileBusy(ctx, func() error { return db.prepare(c, mode) }); err == nil {
+		err = db.requireOneLog(c)
+	}
+	if err == nil {
 		err = db.syncLog(c)
 	}
 	if err == nil {

@@ -59,6 +59,20 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
+// A hard link or a bind mount of the file alone has the same effect.
+func TestSecondLogIsRefused(t *testing.T) {
+	path := newPath(t)
+	s := openStore(t, path, nil)
+	must(t, s.add("a"))
+	for _, suffix := range []string{"-shm", "-wal"} {
+		must(t, os.Remove(path+suffix))
+		wantError(t, errOf(Open(t.Context(), path, nil)), queue.ErrUnsafe)
+	}
+	wantError(t, s.add("b"), queue.ErrReplaced)
+	must(t, s.Close())
+	wantIDs(t, openStore(t, path, nil), "a")
+}
+
 // The tests pass under Android's seccomp filter with link calls trapped. They are
 // built without cgo, as for a phone.
 func TestUnderAndroidFilter(t *testing.T) {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
+	"os"
 	"sync"
 
 	"github.com/ncruces/go-sqlite3"
@@ -31,6 +33,7 @@ type writer struct {
 	db       *database
 	conn     *conn
 	log      *logFile
+	logInfo  fs.FileInfo
 	space    *space
 	batcher  *groupcommit.Batcher[*call]
 	release  sync.Once
@@ -52,6 +55,9 @@ func newWriter(db *database, c *conn) (_ *writer, err error) {
 	w := &writer{db: db, conn: c, name: newWriterName(), released: make(chan struct{})}
 	w.batcher = groupcommit.New(w, 0)
 	if w.log, err = fileOf[*logFile](c, sqlite3.FCNTL_JOURNAL_POINTER); err != nil {
+		return nil, err
+	}
+	if w.logInfo, err = os.Stat(db.path + "-wal"); err != nil {
 		return nil, err
 	}
 	if wrap := db.options.wrapLog; wrap != nil {
@@ -148,7 +154,7 @@ func (w *writer) apply(batch []*call) error {
 
 // refresh drops the cached records if another connection has committed.
 func (w *writer) refresh() error {
-	if err := w.db.checkFile(); err != nil {
+	if err := cmp.Or(checkFile(w.db.path, w.db.file), checkFile(w.db.path+"-wal", w.logInfo)); err != nil {
 		return err
 	}
 	version, err := w.conn.raw.FileControl("", sqlite3.FCNTL_DATA_VERSION)
