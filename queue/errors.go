@@ -255,6 +255,9 @@ type UncertainError struct {
 }
 
 func (e *UncertainError) Error() string {
+	if e.Revision == 0 {
+		return fmt.Sprintf("uncertain whether the change happened: %v", e.Err)
+	}
 	return fmt.Sprintf("uncertain whether revision %d happened: %v", e.Revision, e.Err)
 }
 

@@ -68,7 +68,7 @@ has ended, use "wait --message".` + Help + `
 
 // Report prints the present outcome. It returns nil only for a completed one.
 func (q *Query) Report(ctx context.Context, sess *session.Session) error {
-	return sess.WithReadOnly(ctx, func(s session.Store) error {
+	return sess.WithoutWaiting(ctx, func(s session.Store) error {
 		out, err := s.Outcome(ctx, q.Ref)
 		if err == nil && out.State != queue.Unknown && !out.State.Live() {
 			// A plain read can show an end that a crash or a failover would undo.

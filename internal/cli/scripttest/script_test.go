@@ -170,11 +170,11 @@ func (s *script) control(ts *testscript.TestScript, args []string) {
 	}
 }
 
-// sql STATEMENT changes the SQLite database.
+// sql STATEMENT changes the SQLite database. Its connection stays open.
 func sql(ts *testscript.TestScript, args []string) {
 	db, err := sqlite3.Open(ts.MkAbs("store"))
 	ts.Check(err)
-	defer db.Close()
+	ts.Defer(func() { db.Close() })
 	ts.Check(db.Exec(args[0]))
 }
 

@@ -5,10 +5,12 @@ package session
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"syscall"
 	"time"
 
+	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/queue/storeurl"
 	holdfast "example.com/holdfast/v2"
@@ -26,6 +28,21 @@ func (sess *Session) WithStore(ctx context.Context, do func(s Store) error) erro
 // creates no files and needs no write permission.
 func (sess *Session) WithReadOnly(ctx context.Context, do func(s Store) error) error {
 	return sess.ReadWithin(ctx, sess.ReadLockTimeout, do)
+}
+
+// WithoutWaiting is WithReadOnly for a command whose time is up. It does not wait
+// indefinitely for a process that has locked readers out of a SQLite database.
+func (sess *Session) WithoutWaiting(ctx context.Context, do func(s Store) error) error {
+	if sess.URL.Engine() != storeurl.SQLite {
+		return sess.WithReadOnly(ctx, do)
+	}
+	opening, cancel := context.WithTimeout(ctx, sess.ReadLockTimeout)
+	defer cancel()
+	err := sess.WithReadOnly(opening, do)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("another process has locked the database: %w", clierr.ErrTimedOut)
+	}
+	return err
 }
 
 // WithWait opens the store for writing, so that automatic recovery can

@@ -16,7 +16,7 @@ import (
 // checkOnce checks for completion without waiting.
 func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, within time.Duration) error {
 	var late error
-	err := sess.WithReadOnly(ctx, func(s session.Store) error {
+	err := sess.WithoutWaiting(ctx, func(s session.Store) error {
 		st, err := session.Inspect(ctx, s, holdfast.InspectOptions{Queues: o.Queues})
 		if err != nil {
 			return err
