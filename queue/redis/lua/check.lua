@@ -17,23 +17,28 @@ function Queue:checkMessage(key, m)
   if m.Meta then self:checkMeta(key, m) end
 end
 
-local function isLive(name, n)
-  return n.ID and selected(tx.queue(name):slot(n.ID), n.Generation)[1]
+-- liveMeta returns the Meta of the message in a note, or NONE unless it is live.
+local function liveMeta(name, n)
+  return meta(n.ID and selected(tx.queue(name):slot(n.ID), n.Generation)[1] or NONE)
 end
 
 function Queue:checkMeta(key, m)
-  local x, live = m.Meta, 0
+  local x, live, failed = m.Meta, 0, 0
+  check(self.Extended, 'queue not marked for the optional fields of', key)
   local owner = self:uniqueOwner(x.Unique) or NONE
   check(not x.Unique or m.State == 'failed' or owner.Generation == m.Generation, 'unique key not held by', key)
   if self:hides(m.State) then return end -- its children no longer update it
   for i = 0, (x.Children or 0) - 1 do
     local n = self:storedNote(childName(m.Generation, i))
     if not n.State then
-      check(isLive(n.Queue, n), 'missing child of', key)
+      check((liveMeta(n.Queue, n).Parent or NONE).Generation == m.Generation, 'missing child of', key)
       live = live + 1
+    elseif n.FailedName and not meta(tx.failedOf(n).Message).Optional then
+      failed = failed + 1
     end
   end
   check(live == (x.LiveChildren or 0), 'wrong number of live children in', key)
+  check(failed == (x.FailedChildren or 0), 'wrong number of failed children in', key)
 end
 
 local function checkNote(key, queue, name)
@@ -43,7 +48,7 @@ local function checkNote(key, queue, name)
   if n.Expires then
     checkIndexed(index('expiry '), timeKey(n.Expires, queue, name))
   elseif find(name, '^unique:') then
-    check(isLive(queue, n), 'no live message holds', key)
+    check('unique:' .. (liveMeta(queue, n).Unique or '') == name, 'no live message holds', key)
   elseif not find(name, '^child:') then
     tx.failedOf(n)
   end
@@ -97,6 +102,8 @@ local function checkFailed(key, namespace, name)
   checkIndexed(index('failed '), member)
   checkIndexed(q:index('origin'), member)
   q:checkMessage(key, f.Message)
+  local n = q:outcomeNote(f.ID, f.Message.Generation)
+  check(n.FailedName == name and (n.Namespace or '') == namespace, 'an outcome does not match', key)
 end
 
 -- checkRecords and checkIndex take and return a cursor, which is empty at the
