@@ -40,7 +40,9 @@ type request struct {
 
 // needsMemory reports whether a server at maxmemory must refuse r. An update that
 // acks is exempt, so that workers with follow-ups can drain.
-func (r *request) needsMemory() bool { return len(r.op.Payloads) > 0 && !r.op.Acks }
+func (r *request) needsMemory() bool {
+	return (len(r.op.Payloads) > 0 || r.op.Kind == core.Enqueue) && !r.op.Acks
+}
 
 // promises reports whether the replicas must confirm the answer to r even if it
 // changes nothing, which takes a write. An empty claim or reap promises nothing.
