@@ -15,8 +15,8 @@ package queue
 // own ID or unique key is in use. Reprocessing the parent itself returns
 // ErrWaiting while it has such a failed child; purge the child to go without it.
 //
-// Cancelling a parent cancels its live children, and so on down the tree. If a
-// parent has failed or is removed in any other way, its children continue.
+// Cancelling a parent cancels its live descendants, also below a failed child.
+// If a parent fails or is removed in any other way, its children continue.
 type Flow struct {
 	Queue string
 

@@ -26,8 +26,8 @@ type Periodic struct {
 	// milliseconds and at least one second. The first tick is after one interval.
 	Every time.Duration
 
-	// SkipMissed drops all due ticks if there are several, or one that is over a
-	// minute late. Otherwise they together enqueue one message.
+	// SkipMissed drops the ticks that are over a minute late, and the rest too if
+	// several remain. Without it, all due ticks together enqueue one message.
 	SkipMissed bool
 
 	// Message is the template, with a payload of at most [MaxInlineBytes]. An

@@ -132,6 +132,11 @@ type Reaper interface {
 	// With ReapOptions.Receipt it ends that lease whatever its deadline. Errors:
 	// ErrGone; ErrStale, also if the lease was already reaped.
 	Reap(ctx context.Context, o ReapOptions) ([]Returned, error)
+
+	// FirePeriodic fires the due ticks of all queues, for a consumer that is too
+	// busy to claim. It returns the time until the next tick, or 0 if the store
+	// has no periodic message. It writes nothing if no tick is due.
+	FirePeriodic(ctx context.Context) (next time.Duration, err error)
 }
 
 // A Notifier lets a consumer sleep until there is work.

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"runtime"
 	"testing"
+	"time"
 
 	"example.com/holdfast/queue"
 )
@@ -18,6 +19,8 @@ type stubStore struct {
 func (s *stubStore) Reap(context.Context, queue.ReapOptions) ([]queue.Returned, error) {
 	return nil, nil
 }
+
+func (s *stubStore) FirePeriodic(context.Context) (time.Duration, error) { return 0, nil }
 
 func (s *stubStore) WaitDue(ctx context.Context, _ ...string) error {
 	<-ctx.Done()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"time"
 
 	"example.com/holdfast/queue"
 )
@@ -114,6 +115,7 @@ type source struct {
 	// Owned by the loop.
 	empty  bool // the last claim was short, and nothing has become due since
 	claims callBackoff
+	fireAt time.Time // when to call FirePeriodic, unless it is empty
 }
 
 // A rawHandler is a Handler that decodes the payload itself.

@@ -71,11 +71,11 @@ func TestPeriodicWhileIdleAndSaturated(t *testing.T) {
 		})
 		s.pass(time.Second)
 		must(s.store.SetPeriodic(t.Context(), queue.Periodic{
-			Queue: "mail", Name: "tick", Every: time.Minute, SkipMissed: true, Message: queue.Message{Payload: []byte(`""`)},
+			Queue: "mail", Name: "tick", Every: time.Second, SkipMissed: true, Message: queue.Message{Payload: []byte(`""`)},
 		}))
-		s.pass(5*time.Minute + DefaultReapEvery)
-		want(t, "started", s.noted(), []string{"1m1s"})
+		s.pass(time.Minute + time.Millisecond)
+		want(t, "started", s.noted(), []string{"2s"})
 		w.wantStop()
-		want(t, "pending", s.status("mail").Pending, 5)
+		want(t, "pending", s.status("mail").Pending, 60)
 	})
 }

@@ -29,7 +29,8 @@ type worker struct {
 	woken    chan error  // results of WaitDue
 	watching *watch
 
-	sideCalls  int // Reap and WaitCancelled calls in progress
+	sideCalls  int  // Reap, FirePeriodic and WaitCancelled calls in progress
+	firing     bool // one of them is FirePeriodic
 	cancels    cancelWatch
 	progressed chan struct{} // a handler has reported progress
 	progressAt time.Time     // earliest time of the next renewal for progress
@@ -41,8 +42,8 @@ type worker struct {
 	wake  time.Time // next timer; zero: none
 	jumps int       // seen so far
 
-	settling, renewing, reaping, waiting callBackoff
-	timings                              timings
+	settling, renewing, reaping, waiting, fires callBackoff
+	timings                                     timings
 
 	passed       bool // the last batch skipped a queue whose claims are failing
 	justRenewed  bool // the last store call was a renewal
@@ -70,6 +71,7 @@ func newWorker(ctx context.Context, store Store, sources []source, o GroupOption
 		collectNow: make(chan struct{}, 1),
 	}
 	for _, s := range sources {
+		s.fireAt = time.Now().Add(fireAfter)
 		w.sources = append(w.sources, &s)
 		if w.lease == 0 || s.o.Lease < w.lease {
 			w.lease = s.o.Lease
@@ -101,6 +103,7 @@ func (w *worker) run(ctx context.Context) error {
 		w.reportStuck()
 		w.watch()
 		w.watchCancels()
+		w.firePeriodic()
 		if w.finished() {
 			return w.end()
 		}

@@ -50,7 +50,7 @@ type Options struct {
 	Drain time.Duration
 
 	// ReapEvery is the interval between reaps, with 10% jitter. While all slots
-	// are busy, periodic messages are enqueued up to this late. Zero: 15 s.
+	// are busy, a new periodic message is seen up to this late. Zero: 15 s.
 	ReapEvery time.Duration
 
 	// CollectEvery is the interval at which the worker frees the disk space of

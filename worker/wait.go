@@ -64,7 +64,7 @@ func (w *worker) awake(err error) {
 		w.waiting.reset()
 		for _, s := range w.sources {
 			if slices.Contains(ended.names, s.name) {
-				s.empty = false
+				s.empty, s.fireAt = false, w.now.Add(fireAfter)
 			}
 		}
 		if w.emptyWakeups++; w.emptyWakeups > maxEmptyWakeups {

@@ -128,7 +128,7 @@ func settles(ready []*job, s *source) (n int) {
 func (w *worker) claimed(s share, c queue.Claimed, began mark) {
 	found := len(c.Deliveries) + len(c.Damaged)
 	s.source.claims.reset()
-	s.source.empty = found < s.n
+	s.source.empty, s.source.fireAt = found < s.n, w.now.Add(fireAfter)
 	if found > 0 {
 		w.emptyWakeups = 0
 	}

@@ -129,13 +129,26 @@ func (q *queueTx) dropChild(marker Note) bool {
 	for _, name := range q.names(noteTable, childNote+marker.Generation+":", 1) {
 		child := q.storedNote(name)
 		if q.putNote(name, Note{}); marker.State == queue.Cancelled {
-			cq := q.tx.queue(child.Queue)
-			cq.awaitRemoval()
-			cq.cancel(child.ID, child.Generation)
+			q.tx.cancelChild(child)
 		}
 		return true
 	}
 	return false
+}
+
+// cancelChild cancels a live child. A failed child stays and gets no marker, so
+// its children are visited at once. queue.MaxFlowMessages bounds that work.
+func (tx *Tx) cancelChild(child Note) {
+	q := tx.queue(child.Queue)
+	q.awaitRemoval()
+	if found, _ := q.cancel(child.ID, child.Generation); found {
+		return
+	}
+	if m, _ := q.find(child.ID, child.Generation); m != nil {
+		for i := range m.meta().Children {
+			tx.cancelChild(q.storedNote(childName(m.Generation, i)))
+		}
+	}
 }
 
 // childrenPage is a part of the result of Children.

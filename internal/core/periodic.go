@@ -103,8 +103,15 @@ func (tx *Tx) resolvePeriodic(e indexEntry) NamedPeriodic {
 // nextTick returns the time of the store's next tick, or 0 if q has no periodic
 // message. The consumers of all queues that have one share the firing.
 func (q *queueTx) nextTick() int64 {
-	for _, e := range q.tx.entries(tickIndex+" ", end(tickIndex+" "), int(min(q.Counts.Periodic, 1))) {
-		return q.tx.resolvePeriodic(e).Record.Next
+	if q.Counts.Periodic == 0 {
+		return 0
+	}
+	return q.tx.nextTick()
+}
+
+func (tx *Tx) nextTick() int64 {
+	for _, e := range tx.entries(tickIndex+" ", end(tickIndex+" "), 1) {
+		return tx.resolvePeriodic(e).Record.Next
 	}
 	return 0
 }
@@ -124,6 +131,7 @@ func (q *queueTx) awaitTick() {
 // Maintenance is the work that is due at the store's time Now.
 type Maintenance struct {
 	Now      int64
+	Next     int64 // of the earliest tick, or 0
 	Sweep    bool
 	Periodic []NamedPeriodic // at most maxTicks
 }
@@ -131,7 +139,7 @@ type Maintenance struct {
 const maxTicks = 256
 
 func (tx *Tx) maintenance() Maintenance {
-	out := Maintenance{Now: tx.Now.Millis(), Sweep: tx.dueEntries(expiryIndex, 1) != nil}
+	out := Maintenance{Now: tx.Now.Millis(), Next: tx.nextTick(), Sweep: tx.dueEntries(expiryIndex, 1) != nil}
 	for _, e := range tx.dueEntries(tickIndex, maxTicks) {
 		out.Periodic = append(out.Periodic, tx.resolvePeriodic(e))
 	}

@@ -2,6 +2,7 @@ package core
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -46,7 +47,9 @@ func TestUnknownZoneDoesNotStopTheQueue(t *testing.T) {
 		return errOf(tx.setPeriodic("other", "job", Periodic{Timing: Timing{Cron: "@daily", Zone: "Newer/Zone"}, Next: 1, Payload: "1"}))
 	}), nil)
 	f.advance(time.Hour)
-	f.is(f.reap(), queue.ErrInvalid)
+	if err := f.reap(); err == nil || errors.Is(err, queue.ErrInvalid) {
+		t.Fatalf("got %v, want an error that a worker retries", err)
+	}
 	f.equal(len(must(f.Claim(ctx, "q", queue.ClaimOptions{})).Deliveries), 1)
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"example.com/holdfast/queue"
 )
@@ -54,11 +55,25 @@ func CheckReceipts(receipts []queue.Receipt) error {
 
 // WaitCancelled implements queue.Store.
 func (s *Store) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) (out []queue.Receipt, err error) {
-	if err = CheckReceipts(receipts); err == nil {
+	// Reading many receipts after every commit would slow the store down, so the
+	// commits during a pause share one check.
+	pause := min(time.Duration(len(receipts)/8)*10*time.Millisecond, 250*time.Millisecond)
+	for err = CheckReceipts(receipts); err == nil && out == nil; {
+		checked := false
 		err = s.backend.Await(ctx, func(tx *Tx) (bool, int64) {
-			out = tx.interrupted(receipts)
+			if out = nil; checked && pause > 0 {
+				return true, 0
+			}
+			out, checked = tx.interrupted(receipts), true
 			return out != nil, 0
 		})
+		if err == nil && out == nil {
+			select {
+			case <-time.After(pause):
+			case <-ctx.Done():
+				err = ctx.Err()
+			}
+		}
 	}
 	if err != nil {
 		return nil, err

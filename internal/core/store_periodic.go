@@ -103,6 +103,20 @@ func readMaintenance(ctx context.Context, r Runner) (Maintenance, error) {
 	return read(ctx, &Client{runner: r}, nil, call("maintenance"), func(tx *Tx) (Maintenance, error) { return tx.maintenance(), nil })
 }
 
+// FirePeriodic implements queue.Store.
+func (s *Client) FirePeriodic(ctx context.Context) (time.Duration, error) {
+	m, err := readMaintenance(ctx, s.runner)
+	if err == nil && len(m.Periodic) > 0 {
+		if _, err = fireTicks(ctx, s.runner); err == nil {
+			m, err = readMaintenance(ctx, s.runner)
+		}
+	}
+	if err != nil || m.Next == 0 {
+		return 0, err
+	}
+	return max(time.UnixMilli(m.Next).Sub(time.UnixMilli(m.Now)), time.Millisecond), nil
+}
+
 // Maintain fires the due ticks and deletes the expired notes, in bounded
 // commits. It writes nothing if there are none. Every Reap ends with it.
 func Maintain(ctx context.Context, r Runner) error {
@@ -152,8 +166,14 @@ func (m Maintenance) fire(ctx context.Context, r Runner, postpone bool) error {
 		}
 		next, err := p.Timing.next(p.Next, m.Now)
 		if err != nil {
-			invalid = fmt.Errorf("periodic message %s/%s: %w", t.Queue, t.Name, err)
+			// Not ErrInvalid: the caller's arguments are valid, and a retry succeeds.
+			invalid = fmt.Errorf("periodic message %s/%s is postponed; update this program or set it again: %v", t.Queue, t.Name, err)
 			continue
+		}
+		if p.Skip && m.Now-p.Next >= missedAfter {
+			if recent, _ := p.Timing.next(p.Next, m.Now-missedAfter); recent <= m.Now {
+				p.Next = recent
+			}
 		}
 		following, _ := p.Timing.next(p.Next, p.Next) // it has just been parsed
 		if t.Next = next; !p.Skip || next == following && m.Now-p.Next <= missedAfter {

@@ -148,6 +148,8 @@ func (p *program) administer() {
 		p.call("Configure", name, p.settings())
 	case kind >= 21 && p.extended:
 		p.call("SetPeriodic", p.periodic())
+	case kind == 19 && p.extended:
+		p.call("FirePeriodic")
 	case kind == 20:
 		p.call("DeletePeriodic", name, p.periodicName())
 	case kind < 1 && !p.large:

@@ -3,6 +3,7 @@ package queuetest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -64,7 +65,7 @@ func cancelRunning(s *fixture) {
 	s.put(mail, "c")
 	r, other := s.running(), s.take(mail, "c").Receipt
 	renew := queue.ExtendChange{Receipt: r, Lease: minute}
-	p := s.parkCancelled(r, other)
+	p := s.parkCancelled(r, slices.Repeat([]queue.Receipt{other}, 20)...)
 	equal(s, "cancelling", s.update(renew)[0].Cancelling, false)
 	p.returns(func() { s.cancel(r.Ref(), true) })
 	s.cancel(r.Ref(), true)

@@ -215,6 +215,13 @@ func flowCancel(s *fixture) {
 	s.update(queue.CancelChange{Ref: es[1].Ref()})
 	s.reap(queue.ReapOptions{})
 	s.wantStates(es, "failed cancelled cancelled cancelled ready")
+
+	f = node(desk, "q", node(mail, "n", node(mail, "o", node(mail, "a"), node(mail, "b"))))
+	f.Children[0].Optional = true
+	es = s.flow(f)
+	s.cancel(es[3].Ref(), false)
+	s.cancel(es[0].Ref(), false)
+	s.wantStates(es[1:], "failed failed cancelled cancelled")
 }
 
 func flowOrphans(s *fixture) {

@@ -10,6 +10,7 @@ import (
 var periodicCases = []testCase{
 	{"a tick wakes a consumer", periodicWakes},
 	{"each tick fires once", periodicOnce},
+	{"firing without a claim", periodicFire},
 	{"downtime", periodicDowntime},
 	{"a fixed ID does not overlap", periodicFixedID},
 	{"set, list and delete", periodicManage},
@@ -75,6 +76,20 @@ func periodicOnce(s *fixture) {
 	}
 }
 
+func periodicFire(s *fixture) {
+	fire := func(want time.Duration, enqueued uint64) {
+		next, err := s.Store.FirePeriodic(s.ctx)
+		s.must(err)
+		equal(s, "time to the next tick", next, want)
+		s.wantCounters(mail, queue.Counters{Enqueued: enqueued})
+	}
+	fire(0, 0)
+	s.setPeriodic(every(time.Hour))
+	fire(time.Hour, 0)
+	s.Advance(61 * minute)
+	fire(59*minute, 1)
+}
+
 func periodicDowntime(s *fixture) {
 	p := every(time.Hour)
 	s.setPeriodic(p)
@@ -87,6 +102,7 @@ func periodicDowntime(s *fixture) {
 	s.fires(100*time.Hour+20*minute, 0)
 	s.fires(41*minute, 1) // a minute late
 	s.fires(time.Hour+time.Millisecond, 0)
+	s.fires(5*time.Hour-minute, 1) // the newest is on time
 	p.Every = time.Second
 	s.setPeriodic(p)
 	s.fires(2*time.Second, 0)

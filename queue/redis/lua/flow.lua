@@ -78,8 +78,14 @@ function Queue:dropChild(n)
   local child = self:storedNote(e.key)
   if child == NONE then mismatch(e) end
   self:putNote(e.key, NONE)
-  if n.State == 'cancelled' then tx.writable(child.Queue):cancel(child.ID, child.Generation) end
+  if n.State == 'cancelled' then tx.cancelChild(child) end
   return true
+end
+
+function tx.cancelChild(child)
+  local q = tx.writable(child.Queue)
+  local m = not q:cancel(child.ID, child.Generation) and q:find(child.ID, child.Generation)
+  for i = 1, m and meta(m).Children or 0 do tx.cancelChild(q:storedNote(childName(m.Generation, i - 1))) end
 end
 
 function calls.children(ref, from)

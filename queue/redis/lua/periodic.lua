@@ -46,7 +46,11 @@ end
 -- nextTick returns the time of the store's next tick, if the queue has a periodic
 -- message.
 function Queue:nextTick()
-  local e = self.Counts.periodic > 0 and index('tick '):first('', LAST)
+  return self.Counts.periodic > 0 and tx.nextTick()
+end
+
+function tx.nextTick()
+  local e = index('tick '):first('', LAST)
   return e and tx.resolvePeriodic(e).Record.Next
 end
 
@@ -58,7 +62,7 @@ end
 function calls.maintenance()
   local due = {}
   for i, e in ipairs(tx.dueEntries('tick ', MAX_TICKS)) do due[i] = tx.resolvePeriodic(e) end
-  return {Now = tx.now, Sweep = tx.dueEntries('expiry ', 1)[1] ~= nil, Periodic = due}
+  return {Now = tx.now, Next = tx.nextTick() or 0, Sweep = tx.dueEntries('expiry ', 1)[1] ~= nil, Periodic = due}
 end
 
 function tx.tick(t)
