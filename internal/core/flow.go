@@ -126,14 +126,14 @@ func (q *queueTx) dropChildren(m *Message, cancel bool) {
 
 // dropChild does one step for such a marker. It returns false if none is left.
 func (q *queueTx) dropChild(marker Note) bool {
-	for _, name := range q.names(noteTable, childNote+marker.Generation+":", 1) {
+	names := q.names(noteTable, childNote+marker.Generation+":", 1)
+	for _, name := range names {
 		child := q.storedNote(name)
 		if q.putNote(name, Note{}); marker.State == queue.Cancelled {
 			q.tx.cancelChild(child)
 		}
-		return true
 	}
-	return false
+	return names != nil
 }
 
 // cancelChild cancels a live child. A failed child stays and gets no marker, so

@@ -40,7 +40,7 @@ func Confine(how Confinement) error {
 			allowed = slices.DeleteFunc(allowed, func(call string) bool { return slices.Contains(Links, call) })
 		}
 		if known := Known(allowed); len(known) == 0 || len(known) != len(allowed) {
-			return fmt.Errorf("Android allows %d calls on %s, but the seccomp package knows only %d", len(allowed), runtime.GOARCH, len(known))
+			return fmt.Errorf("the Android filter allows %d calls on %s, but the seccomp package knows only %d", len(allowed), runtime.GOARCH, len(known))
 		}
 		return set(seccomp.ActionTrap, seccomp.SyscallGroup{Action: seccomp.ActionAllow, Names: names(allowed)})
 	case WithoutLinks:
