@@ -1,6 +1,7 @@
 package otelholdfast
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -103,6 +104,7 @@ func editFlow(f *queue.Flow, edit func(string, *queue.Message)) {
 	edit(f.Queue, &f.Message)
 	f.Children = slices.Clone(f.Children)
 	for i := range f.Children {
+		f.Children[i].Queue = cmp.Or(f.Children[i].Queue, f.Queue)
 		editFlow(&f.Children[i], edit)
 	}
 }

@@ -104,13 +104,13 @@ func encodeValue(field string, value any, limit int) ([]byte, error) {
 }
 
 // ChildOutcomes reads the outcomes of the message's children, in the order of
-// [Flow.Children]. Without a worker it returns ErrInvalid; use Store.Children.
+// [Flow.Children]. Without a worker it returns ErrInvalid; use Tracker.Children.
 func (d *Delivery) ChildOutcomes(ctx context.Context) ([]Outcome, error) {
 	switch {
 	case d.Children == 0:
 		return nil, nil
 	case d.attached == nil || d.attached.children == nil:
-		return nil, fmt.Errorf("the delivery is not from a worker; use Store.Children: %w", ErrInvalid)
+		return nil, fmt.Errorf("the delivery is not from a worker; use Tracker.Children: %w", ErrInvalid)
 	}
 	return d.attached.children(ctx, d.Receipt.Ref())
 }
@@ -119,10 +119,26 @@ func (d *Delivery) ChildOutcomes(ctx context.Context) ([]Outcome, error) {
 // the outcome has no result, and ErrInvalidPayload if that is not a valid T.
 func ResultOf[T any](o Outcome) (value T, _ error) {
 	if len(o.Result) == 0 {
-		return value, fmt.Errorf("%s/%s is %s and has no result: %w", o.Ref.Queue, o.Ref.ID, o.State, ErrNotFound)
+		return value, &noResultError{o}
 	}
 	if err := json.Unmarshal(o.Result, &value); err != nil {
 		return value, fmt.Errorf("%s/%s: the result does not decode as %T: %s: %w", o.Ref.Queue, o.Ref.ID, value, decodeReason(err), ErrInvalidPayload)
 	}
 	return value, nil
+}
+
+// A noResultError matches ErrNotFound without saying "no such message".
+type noResultError struct{ o Outcome }
+
+func (e *noResultError) Unwrap() error { return ErrNotFound }
+
+func (e *noResultError) Error() string {
+	if e.o.State == "" {
+		return "an empty outcome has no result"
+	}
+	text := fmt.Sprintf("%s/%s is %s and has no result", e.o.Ref.Queue, e.o.Ref.ID, e.o.State)
+	if e.o.Error != "" && e.o.Error != string(e.o.State) {
+		text += ": " + e.o.Error
+	}
+	return text
 }

@@ -18,6 +18,7 @@ package queue
 // Cancelling a parent cancels its live descendants, also below a failed child.
 // If a parent fails or is removed in any other way, its children continue.
 type Flow struct {
+	// Queue is required for the root. Empty in a child: the queue of its parent.
 	Queue string
 
 	// Message.IfExists must be Refuse. The root may also use Keep: if it is a

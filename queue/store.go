@@ -261,8 +261,9 @@ type Admin interface {
 	SetFailedNamespace(ctx context.Context, queue, namespace string) error
 }
 
-// A Collector is a [Store] that frees the space of finished messages only when
-// asked to. worker.Options.CollectEvery requires one.
+// A Collector is a [Store] that frees the space of finished messages when asked
+// to. worker.Options.CollectEvery requires one. Every engine is a Collector,
+// but only the file engine has anything to do.
 type Collector interface {
 	// CollectGarbage deletes data that no message refers to and returns the
 	// number of bytes freed, also on error. It may run concurrently with other

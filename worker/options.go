@@ -59,7 +59,8 @@ type Options struct {
 	// the handlers and stops when the drain begins. Its errors are logged.
 	// The worker also collects at once when the store returns queue.ErrFull.
 	//
-	// The store must be a queue.Collector, as v2's is; otherwise Run returns
+	// Only the file engine needs it; on the others it has no effect. A wrapper
+	// around a store must implement queue.Collector; otherwise Run returns
 	// queue.ErrInvalid. Zero: never collect.
 	CollectEvery time.Duration
 

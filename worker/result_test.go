@@ -28,6 +28,7 @@ func TestInvalidResultFailsOnlyItsMessage(t *testing.T) {
 		want(t, "names the field", strings.Contains(s.outcome("large").Error, "Result"), true)
 		_, err := queue.ResultOf[int](s.outcome("large"))
 		want(t, "no result", errors.Is(err, queue.ErrNotFound), true)
+		want(t, "gives the reason", strings.HasSuffix(err.Error(), s.outcome("large").Error), true)
 		_, err = queue.ResultOf[string](s.outcome("good"))
 		want(t, "wrong type", errors.Is(err, queue.ErrInvalidPayload), true)
 	})

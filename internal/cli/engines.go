@@ -15,7 +15,7 @@ var (
 	// These commands and flags need the file engine. A command in the list may
 	// assert that its store is a session.FileStore.
 	fileCommands = []string{"backup", "collect", "demo", "demo-worker", "doctor", "doctor-worker", "import-v1", "recover", "restore"}
-	fileFlags    = []string{"allow-unsafe-root", "collect-every", "on-dead-owner", "orphans", "recover", "resume", "workers"}
+	fileFlags    = []string{"allow-unsafe-root", "on-dead-owner", "orphans", "recover", "resume", "workers"}
 
 	// storelessCommands ignore the store that the environment names.
 	storelessCommands = []string{"completion", "copy", "demo", "help", "tree", "version", cobra.ShellCompRequestCmd}

@@ -104,6 +104,7 @@ func (s *Client) prepareFlow(op *Op, f queue.Flow, depth, first int) (_ queue.Fl
 	}
 	f.Children = slices.Clone(f.Children)
 	for i, child := range f.Children {
+		child.Queue = cmp.Or(child.Queue, f.Queue)
 		if f.Children[i], err = s.prepareFlow(op, child, depth+1, first); err != nil {
 			return f, fmt.Errorf("child %d: %w", i, err)
 		}

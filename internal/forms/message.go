@@ -71,14 +71,17 @@ type Flow struct {
 }
 
 // Value converts f. The store validates the result.
-func (f Flow) Value() (out queue.Flow, err error) {
+func (f Flow) Value() (queue.Flow, error) {
 	if f.Queue == "" {
-		return out, Error("the field queue is missing")
+		return queue.Flow{}, Error("the field queue is missing")
 	}
+	return f.tree()
+}
+
+func (f Flow) tree() (out queue.Flow, err error) {
 	out = queue.Flow{Queue: f.Queue, Optional: f.Optional, Children: make([]queue.Flow, len(f.Children))}
 	for i, child := range f.Children {
-		child.Queue = cmp.Or(child.Queue, f.Queue)
-		if out.Children[i], err = child.Value(); err != nil {
+		if out.Children[i], err = child.tree(); err != nil {
 			return out, fmt.Errorf("children[%d]: %w", i, err)
 		}
 	}

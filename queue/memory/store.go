@@ -2,6 +2,7 @@ package memory
 
 import (
 	"cmp"
+	"context"
 	"crypto/rand"
 	"strings"
 	"time"
@@ -69,3 +70,7 @@ func (s *Store) Recheck() {
 	defer s.db.mu.Unlock()
 	s.db.wake()
 }
+
+// CollectGarbage implements [queue.Collector]. It does nothing: the Go runtime
+// frees finished messages.
+func (s *Store) CollectGarbage(context.Context) (freed int64, err error) { return 0, nil }

@@ -114,7 +114,7 @@ func flowAtomic(s *fixture) {
 }
 
 func flowKey(s *fixture) {
-	s.flow(with(node(mail, "p", with(node(mail, "a"), key("k")), node(desk, "b")), key("k")))
+	s.flow(with(node(mail, "p", with(node("", "a"), key("k")), node(desk, "b")), key("k"))) // a inherits mail
 	s.putKeyed(mail, "k", "x", "y")
 	s.audit()
 	s.ack(s.running())

@@ -153,3 +153,7 @@ func (s *Store) Verify(ctx context.Context) (err error) {
 	}
 	return nil
 }
+
+// CollectGarbage implements [queue.Collector]. It does nothing: the server frees
+// finished messages.
+func (s *Store) CollectGarbage(context.Context) (freed int64, err error) { return 0, nil }

@@ -83,3 +83,7 @@ func (s *Store) Verify(ctx context.Context) error {
 // connection's lock. Waiting and later calls return queue.ErrClosed. Leases stay
 // valid. Close may be called more than once.
 func (s *Store) Close() error { return s.db.close() }
+
+// CollectGarbage implements [queue.Collector]. It does nothing: SQLite reuses the
+// pages of finished messages.
+func (s *Store) CollectGarbage(context.Context) (freed int64, err error) { return 0, nil }

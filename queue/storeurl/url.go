@@ -30,7 +30,7 @@ type URL struct {
 }
 
 var (
-	redisScheme = regexp.MustCompile(`^(?i)rediss?(\+sentinel|\+cluster)?://`)
+	redisScheme = regexp.MustCompile(`^(?i)(redis|valkey)s?(\+sentinel|\+cluster)?://`)
 	// notPath matches a scheme or host:port, and credentials after a mistyped
 	// scheme.
 	notPath   = regexp.MustCompile(`(?s)^[^/]*:|://|^[^./].*:.*[@=]`)

@@ -23,6 +23,7 @@ func TestParse(t *testing.T) {
 		"SQLite:///a/q.db":               "sqlite sqlite:/a/q.db",
 		"sqlite:~/q.db":                  "sqlite sqlite:/home/ann/q.db",
 		"REDIS://[::1]:1/2?store=A":      "redis redis://[::1]:1/2?store=A",
+		"valkeys://u:pw@a:1":             "redis valkeys://xxxxx@a:1",
 		"rediss+cluster://u:pw@a:1,b:2":  "redis rediss+cluster://xxxxx@a:1,b:2",
 		"redis://u:pw":                   "redis redis://xxxxx",
 		"redis://a?sentinel_password=pw": "redis redis://a?sentinel_password=xxxxx",

@@ -6,6 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
+	"slices"
+
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/internal/cli/clierr"
@@ -56,6 +59,9 @@ where Android kills programs at will. "holdfast set" changes it later.`,
 			}
 			return sess.ExplainMissingParent(session.Use(cmd.Context(), create, sess.Dir, o, func(s session.FileStore) error {
 				sess.RecordChange(verb, "a store in "+sess.Dir)
+				if slices.Contains([]string{".db", ".sqlite", ".sqlite3"}, filepath.Ext(sess.Dir)) {
+					sess.Note("directory", "this store is a directory; for a SQLite database, remove it and use --store %s", display.ShellQuote("sqlite:"+sess.Dir))
+				}
 				if sess.JSON {
 					sess.PrintJSON(struct {
 						Dir         string               `json:"dir"`

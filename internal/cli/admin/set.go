@@ -42,6 +42,11 @@ not named are written back as they were read, so run one such command at a time.
 			if cmd.Flags().Changed("queue") {
 				return setQueue(ctx, sess, name, args)
 			}
+			for _, arg := range args {
+				if err := applySetting(&holdfast.Settings{}, arg); err != nil {
+					return err
+				}
+			}
 			if err := sess.RequireFile("set without --queue"); err != nil {
 				return err
 			}
@@ -53,11 +58,6 @@ not named are written back as they were read, so run one such command at a time.
 					}
 					return err
 				})
-			}
-			for _, arg := range args {
-				if err := applySetting(&holdfast.Settings{}, arg); err != nil {
-					return err
-				}
 			}
 			return sess.WithChange(ctx, func(s session.Store) error {
 				set, err := s.(session.FileStore).Settings(ctx)

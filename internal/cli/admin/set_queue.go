@@ -62,6 +62,10 @@ func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err err
 		case "failed_namespace":
 			q.FailedNamespace = value
 		case "retention":
+			count, inDays := strings.CutSuffix(value, "d")
+			if days, err := strconv.ParseUint(count, 10, 16); inDays && err == nil {
+				return q, clierr.Usagef("%q: the largest unit is the hour; write retention=%dh", arg, 24*days)
+			}
 			s.Retention, err = time.ParseDuration(value)
 		case "concurrency":
 			s.Concurrency, err = strconv.Atoi(value)

@@ -29,8 +29,9 @@ nobody has claimed since goes back to its worker, and the lapse is forgotten: gi
 whole receipt, for a short one is looked up among the current claims.
 
 The --progress is shown by outcome, show and ls until the attempt ends. In a command run
-by "holdfast work", the default of --lease is the worker's. Exit code 7: the message was
-cancelled. Its lease is extended all the same; stop the work and release it.
+by "holdfast work", the default of --lease is the worker's, and extending the command's
+own receipt prints nothing without --json. Exit code 7: the message was cancelled. Its
+lease is extended all the same; stop the work and release it.
 
   holdfast extend "$HOLDFAST_RECEIPT" --progress '{"percent":40}'` + shortReceiptHelp,
 		Args: cobra.MinimumNArgs(1),
@@ -69,6 +70,7 @@ func printExtended(sess *session.Session, r queue.Receipt, deadline time.Time, c
 	switch {
 	case sess.JSON:
 		sess.PrintJSON(extendedLine{r.String(), r.Queue, r.ID, "extended", forms.OrNull(deadline), cancelling})
+	case r.String() == sess.Env("HOLDFAST_RECEIPT"): // stdout may be the message's result
 	case deadline.IsZero():
 		sess.Printf("extended %s %s, no deadline\n", r.Queue, r.ID)
 	default:

@@ -5,6 +5,7 @@ package enqueue
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -132,6 +133,9 @@ func enqueueOne(ctx context.Context, sess *session.Session, args []string, f enq
 			for _, e := range done {
 				printEnqueued(sess, e, 0)
 			}
+		}
+		if errors.Is(err, queue.ErrDuplicate) && f.Unique != "" && f.IfExists == queue.Refuse {
+			err = clierr.With(err, clierr.Details{Advice: "to treat a duplicate as success, add --if-exists keep"})
 		}
 		return clierr.With(err, clierr.Details{Queue: root.Queue, ID: root.Message.ID})
 	})

@@ -27,7 +27,7 @@ var looks = [][]string{
 	{"show", "chat", "m"}, {"show", "chat", "m", "--payload"}, {"peek", "chat", "-n", "5"},
 	{"failed", "ls"}, {"failed", "show", "bad"}, {"failed", "show", "bad", "--payload"},
 	{"verify"}, {"verify", "--json"}, {"collect", "--dry-run"}, {"status", "--orphans"}, {"set"}, {"set", "--queue", "chat"}, {"cursor", "chat"},
-	{"ls", "--overdue"}, {"failed", "ls", "chat"}, {"wait", "other"}, {"wait", "done", "--message", "m"},
+	{"ls", "--overdue"}, {"failed", "ls", "chat"}, {"wait", "done"}, {"wait", "done", "--message", "m"},
 	{"outcome", "done", "m"}, {"children", "chat", "m"}, {"periodic", "list"},
 }
 

@@ -81,9 +81,10 @@ be shortened to 8 characters. Exit code 1: the message is not live.`
 			for _, given := range args[1:] {
 				ops = append(ops, session.Operand{Key: given, Do: func(ctx context.Context) (show func(), err error) {
 					err = inspect.WithID(ctx, sess, s, inspect.ForWrite, name, given, func(id string) error {
-						result, err := change(ctx, s, queue.Ref{Queue: name, ID: id, Generation: generation})
+						ref := queue.Ref{Queue: name, ID: id, Generation: generation}
+						result, err := change(ctx, s, ref)
 						show = func() { printChanged(sess, verb, name, id, result) }
-						return err
+						return explainEnded(ctx, s, ref, err)
 					})
 					return show, err
 				}})

@@ -29,6 +29,9 @@ func ChildrenCommand(sess *session.Session) *cobra.Command {
 state and its result or error. Their states do not affect the exit code. In a command
 run by "holdfast work", the default is the message being processed.
 
+Give the whole ID. The list is dropped when the parent completes, is cancelled or is
+purged, whatever its retention (exit code 1).
+
   holdfast work totals --result json -- sh -c 'holdfast children --results | jq add'`,
 		Args: cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -47,7 +50,7 @@ run by "holdfast work", the default is the message being processed.
 				if err == nil {
 					printChildren(sess, children, results)
 				}
-				return clierr.With(err, clierr.Details{Queue: ref.Queue, ID: ref.ID})
+				return clierr.With(explainEnded(cmd.Context(), s, ref, err), clierr.Details{Queue: ref.Queue, ID: ref.ID})
 			})
 		},
 	}

@@ -157,7 +157,7 @@ func (q *Query) print(sess *session.Session, out queue.Outcome) error {
 			err = fmt.Errorf("%w: %s", err, out.Error)
 		}
 	case queue.Unknown:
-		err = fmt.Errorf("%w: it was never enqueued, or it ended and no retention kept its outcome", clierr.ErrUnknown)
+		err = fmt.Errorf("%w: it was never enqueued, or it ended and no retention kept its outcome (give the whole ID, not a shortened one)", clierr.ErrUnknown)
 	}
 	return clierr.With(fmt.Errorf("%s %s %w", q.Queue, q.ID, err),
 		clierr.Details{Queue: q.Queue, ID: q.ID, FailedName: out.FailedName, Namespace: out.Namespace})

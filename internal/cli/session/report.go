@@ -98,7 +98,8 @@ func (sess *Session) Report(err error) {
 	}
 	where := ""
 	// An error from opening a database starts with its location.
-	named := !sess.IsFile() && strings.HasPrefix(text, cmp.Or(sess.URL.Path(), strings.Split(sess.Location(), ":")[0]+"://"))
+	scheme := strings.Replace(strings.Split(sess.Location(), ":")[0], "valkey", "redis", 1)
+	named := !sess.IsFile() && strings.HasPrefix(text, cmp.Or(sess.URL.Path(), scheme+"://"))
 	if place := cmp.Or(f.Path, sess.Location()); !named && k.Exit != clierr.ExitUsage && place != "" && !f.External && !strings.Contains(text, place) {
 		where = place + ": "
 	}

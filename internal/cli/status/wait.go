@@ -30,7 +30,7 @@ func WaitCommand(sess *session.Session) *cobra.Command {
 		Short: "Wait until queues are complete, or one message has ended",
 		Long: `Wait until one snapshot shows that in the queues named, or in all, nothing is pending
 and nothing processing, and print that status. It says nothing about success, nor
-that no more will come. An unknown queue is empty.
+that no more will come. An unknown queue counts as empty, with a warning.
 
 Changes of other processes wake it. Exit code 1: --timeout passed first; the status
 that is printed is then the one at that time. With --timeout 0s it looks once, and what
@@ -90,6 +90,7 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 	})
 	switch {
 	case err == nil:
+		warnUnknown(sess, o.Queues, st.Status)
 		Print(ctx, sess, st)
 		return nil
 	case errors.Is(err, context.DeadlineExceeded) && context.Cause(waiting) == clierr.ErrTimedOut:
@@ -98,6 +99,15 @@ func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, withi
 		return &clierr.StoppedError{Text: "stopped waiting"}
 	}
 	return err
+}
+
+// warnUnknown reports the named queues that have never been used.
+func warnUnknown(sess *session.Session, names []string, st queue.Status) {
+	for _, name := range names {
+		if st.Queues[name] == (queue.QueueStatus{}) {
+			sess.Note("unknown_queue", "queue %s does not exist and counts as empty; to wait for one message, use --message ID", name)
+		}
+	}
 }
 
 // notComplete prints the status and returns the timeout error.

@@ -21,6 +21,7 @@ func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, 
 		if err != nil {
 			return err
 		}
+		warnUnknown(sess, o.Queues, st.Status)
 		done := isComplete(st, o)
 		if done && sess.URL.Engine() == storeurl.Redis {
 			done, err = isReplicated(ctx, s, o, sess.ReadLockTimeout)

@@ -64,7 +64,7 @@ The command's exit status settles the message:
 
 With --result the command's standard output is stored with the ack: one JSON value, or
 text that becomes a JSON string. If it is invalid or over 16 KiB, the message fails.
-To report progress, run: holdfast extend "$HOLDFAST_RECEIPT" --progress JSON >&2
+To report progress, run: holdfast extend "$HOLDFAST_RECEIPT" --progress JSON
 
   holdfast work sizes --result json -- wc -c
 
@@ -150,7 +150,7 @@ standard output is the same file as stderr and so only a log.`,
 	flags.DurationVar(&o.Retry.Base, "base-delay", worker.DefaultBase, "the longest delay after a first failure; it doubles with each")
 	flags.DurationVar(&o.Retry.Max, "max-delay", worker.DefaultMaxDelay, "the longest delay")
 	flags.DurationVar(&w.drain, "drain", worker.DefaultDrain, "how long running commands may go on after the signal")
-	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free the space of finished messages at start and at this interval (0: never)")
+	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free the space of finished messages at start and at this interval (0: never; only the file engine needs it)")
 	flags.StringVar(&w.result, "result", "", "store the command's standard output as the result; `FORMAT` is json or text")
 	flags.StringVar(&o.Label, "label", "", "who claims, for people who look")
 	flags.BoolVar(&w.recover, "recover", false, "consent to recovering the store whenever a process died inside a commit")

@@ -60,7 +60,7 @@ var (
 	// net/url rejects some host lists and quotes its input in errors. "@" is
 	// allowed only before the hosts, so that no part of a password with an
 	// unescaped "/" or "?" is taken for a host and printed.
-	urlPattern   = regexp.MustCompile(`^redis(s?)(\+sentinel|\+cluster)?://(?:([^/?#]*)@)?([^/?#@]*)(?:/([^?#@]*))?(?:\?([^#@]*))?$`)
+	urlPattern   = regexp.MustCompile(`^(?:redis|valkey)(s?)(\+sentinel|\+cluster)?://(?:([^/?#]*)@)?([^/?#@]*)(?:/([^?#@]*))?(?:\?([^#@]*))?$`)
 	hostPattern  = regexp.MustCompile(`^(?:([\w.-]+)|\[([[:xdigit:]:.]+)\])(?::(\d+))?$`)
 	storePattern = regexp.MustCompile(`^[\w.-]{1,128}$`)
 )
