@@ -39,8 +39,8 @@ func TestWait(t *testing.T) {
 		if got.Code != clierr.ExitNothing || !strings.HasSuffix(got.Err, ": "+try.want+s.Dir+"\n") || !strings.HasPrefix(got.Out, "QUEUE ") {
 			t.Errorf("%s: %+v", try.args, got)
 		}
-		s.Must("wait", "mail", "--ignore-scheduled", "--timeout", "60s")
 	}
+	s.Must("wait", "mail", "--ignore-scheduled", "--timeout", "60s")
 	s.Must("ack", c.Receipt)
 	if st := clitest.Decode[Line](t, s.Must("wait", "chat", "--json", "--timeout", "60s")); !st.Queues["chat"].Complete {
 		t.Errorf("complete: %+v", st)
