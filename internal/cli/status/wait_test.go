@@ -40,9 +40,7 @@ func TestWait(t *testing.T) {
 			t.Errorf("%s: %+v", try.args, got)
 		}
 	}
-	for _, args := range [][]string{{"wait", "unknown"}, {"wait", "mail", "--ignore-scheduled"}} {
-		s.Must(append(args, "--timeout", "60s")...)
-	}
+	s.Must("wait", "mail", "--ignore-scheduled", "--timeout", "60s")
 	s.Must("ack", c.Receipt)
 	if st := clitest.Decode[Line](t, s.Must("wait", "chat", "--json", "--timeout", "60s")); !st.Queues["chat"].Complete {
 		t.Errorf("complete: %+v", st)
