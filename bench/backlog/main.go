@@ -142,7 +142,13 @@ func (t *trial) row() string {
 	return strings.ReplaceAll(row, "NaN", "–")
 }
 
-func (t *trial) prepare(ctx context.Context, s queue.Store) error { return t.fill(ctx, s, t.depth) }
+func (t *trial) prepare(ctx context.Context, s queue.Store) error {
+	batch := queue.MaxUpdate
+	if t.server != nil {
+		batch = 1000 // a longer script may exceed the server's busy-reply-threshold
+	}
+	return t.fill(ctx, s, t.depth, batch)
+}
 
 // The measurement alternates with an empty store, so that both see the same
 // machine. It stops early if the index has not changed for steadyMessages,

@@ -23,7 +23,7 @@ func TestShapesBuildTheirBacklog(t *testing.T) {
 	special := map[string]counts{"processing": {0, 200, 0}, "failed": {0, 0, 200}, "drained-queues": {}, "end-of-drain": {2, 0, 0}}
 	for _, sh := range shapes {
 		s := memory.New(nil)
-		err := sh.fill(t.Context(), s, 200)
+		err := sh.fill(t.Context(), s, 200, 100)
 		status, statusErr := s.Status(t.Context(), queue.StatusOptions{})
 		var got counts
 		for _, q := range status.Queues {

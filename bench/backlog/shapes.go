@@ -12,10 +12,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-const (
-	mainQueue = "q"
-	fillBatch = 10000
-)
+const mainQueue = "q"
 
 var payload = []byte(`"` + strings.Repeat("x", 510) + `"`)
 
@@ -72,17 +69,17 @@ func (sh shape) newMessage(i int) queue.Message {
 	return m
 }
 
-// fill creates a backlog of depth messages.
-func (sh shape) fill(ctx context.Context, s queue.Store, depth int) error {
-	for first := 0; first < depth; first += fillBatch {
+// fill creates a backlog of depth messages, with batch messages per call.
+func (sh shape) fill(ctx context.Context, s queue.Store, depth, batch int) error {
+	for first := 0; first < depth; first += batch {
 		var enqueues, claims []queue.Change
-		for i, last := first, ""; i < min(first+fillBatch, depth); i++ {
+		for i, last := first, ""; i < min(first+batch, depth); i++ {
 			c := queue.EnqueueChange{Queue: mainQueue, Message: sh.newMessage(i)}
 			if sh.backlog != nil {
 				sh.backlog(i, &c)
 			}
 			if enqueues = append(enqueues, c); c.Queue != last && (sh.leased || sh.settle != nil) {
-				claims, last = append(claims, claim(c.Queue, fillBatch)), c.Queue
+				claims, last = append(claims, claim(c.Queue, batch)), c.Queue
 			}
 		}
 		if _, err := s.Update(ctx, enqueues...); err != nil {
@@ -92,8 +89,8 @@ func (sh shape) fill(ctx context.Context, s queue.Store, depth int) error {
 			return err
 		}
 	}
-	for left := depth - depth/100; sh.drained && left > 0; left -= fillBatch {
-		if err := claimAndSettle(ctx, s, []queue.Change{claim(mainQueue, min(left, fillBatch))}, ack); err != nil {
+	for left := depth - depth/100; sh.drained && left > 0; left -= batch {
+		if err := claimAndSettle(ctx, s, []queue.Change{claim(mainQueue, min(left, batch))}, ack); err != nil {
 			return err
 		}
 	}
