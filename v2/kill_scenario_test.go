@@ -101,7 +101,11 @@ func TestKillInEveryTransition(t *testing.T) {
 			c, err := crashScenarioOf(name)
 			mustDo(t, err)
 			template := filepath.Join(t.TempDir(), "store")
-			dumps := []string{c.inReal(t, template, true, func(s *Store) { c.setup(t, nil, s) })}
+			dumps := []string{c.inReal(t, template, true, func(s *Store) {
+				if c.setup != nil {
+					c.setup(t, nil, s)
+				}
+			})}
 			for i := range c.steps {
 				next := copyStore(t, template)
 				dumps = append(dumps, c.inReal(t, next, false, c.stepIn(t, i)))
