@@ -53,9 +53,13 @@ bench: ## compare the engines with other queues and write docs/benchmarks.md (ne
 	.ci/npm "$(INTEROP)"
 	$(GO) -C bench run . -package "$(INTEROP)" -reps 3 -out ../docs/benchmarks.md
 
-backlogs: ## print the tables of docs/backlogs.md
-	$(GO) -C bench run ./backlog -depth 100000
-	$(GO) -C bench run ./backlog -depth 1000000 -collect=false
+backlogs: ## print the figures of docs/backlogs.md (needs over an hour, 40 GB of disk and Redis)
+	$(GO) -C bench run ./backlog -messages 4000
+	$(GO) -C bench run ./backlog -depth 1000000 -messages 10000
+	$(GO) -C bench run ./backlog -messages 25000 -collect=false
+	$(GO) -C bench run ./backlog -depth 1000000 -messages 130000 -collect=false random-ids-and-keys
+	$(GO) -C bench run ./backlog -engine sqlite
+	$(GO) -C bench run ./backlog -engine redis -messages 1000
 
 release: ## build reproducible binaries and SHA256SUMS into dist/
 	.ci/release
