@@ -241,8 +241,9 @@ func TestCompactionIsBoundedAndKeepsUp(t *testing.T) {
 	if limit := 20 * cfg.SegmentBytes; largest > limit {
 		t.Errorf("one commit wrote %d bytes, want at most %d", largest, limit)
 	}
-	if ratio := int64(f.written) / f.Stored().Bytes; ratio > compactionRatio {
-		t.Errorf("write amplification is %d, want at most %d", ratio, compactionRatio)
+	const maxAmplification = 32
+	if ratio := int64(f.written) / f.Stored().Bytes; ratio > maxAmplification {
+		t.Errorf("write amplification is %d, want at most %d", ratio, maxAmplification)
 	}
 	if top := f.Levels()[0].Bytes; top > int64(cfg.SegmentBytes) {
 		t.Errorf("the top level grew to %d bytes", top)
