@@ -107,7 +107,7 @@ func readMaintenance(ctx context.Context, r Runner) (Maintenance, error) {
 func (s *Client) FirePeriodic(ctx context.Context) (time.Duration, error) {
 	m, err := readMaintenance(ctx, s.runner)
 	if err == nil && len(m.Periodic) > 0 {
-		if _, err = fireTicks(ctx, s.runner); err == nil {
+		if _, err = m.fireAll(ctx, s.runner); err == nil {
 			m, err = readMaintenance(ctx, s.runner)
 		}
 	}
@@ -138,6 +138,14 @@ func sweep(ctx context.Context, r Runner) (err error) {
 // a sweep is due.
 func fireTicks(ctx context.Context, r Runner) (expired bool, _ error) {
 	m, err := readMaintenance(ctx, r)
+	if err != nil {
+		return false, err
+	}
+	return m.fireAll(ctx, r)
+}
+
+// fireAll is fireTicks for a caller that has already read the first due ticks.
+func (m Maintenance) fireAll(ctx context.Context, r Runner) (expired bool, err error) {
 	for start := m.Now; err == nil && len(m.Periodic) > 0 && m.Periodic[0].Record.Next <= start; {
 		if err = m.fire(ctx, r, false); errors.Is(err, queue.ErrFull) {
 			err = m.fire(ctx, r, true) // otherwise WaitDue would keep returning
