@@ -36,7 +36,7 @@ func realPlace(t testing.TB) crashPlace {
 	return p
 }
 
-// setUp writes the files of a state.
+// setUp writes the pending, claimed and failed files that st describes for id.
 func (p crashPlace) setUp(t testing.TB, id string, st crashState) {
 	t.Helper()
 	n := namesOf(id)

@@ -193,7 +193,8 @@ func (w *worker) begin(call func() (apply func())) {
 	}()
 }
 
-// beginSide is like begin for a call that other calls do not wait for.
+// beginSide runs call in the background, and the loop then runs the function it
+// returns. Unlike begin, it lets the loop start other store calls meanwhile.
 func (w *worker) beginSide(call func() (apply func())) {
 	w.sideCalls++
 	go func() {

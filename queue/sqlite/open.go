@@ -110,7 +110,7 @@ func (db *database) start(ctx context.Context, mode openMode) error {
 	if err != nil {
 		// Closing must not copy somebody else's log into a refused database.
 		_, _ = c.raw.Config(sqlite3.DBCONFIG_NO_CKPT_ON_CLOSE, noLog == nil)
-		_ = c.close()
+		_ = c.close() // err is the one to report
 	}
 	return err
 }

@@ -86,10 +86,10 @@ func (s *space) limitLog() {
 // stay in the log, and the next checkpoint writes them again.
 func (s *space) checkpoint() {
 	raw := s.conn.raw
-	_ = raw.BusyTimeout(checkpointWait)
+	_ = raw.BusyTimeout(checkpointWait) // cannot fail on an open connection
 	if _, _, err := raw.WALCheckpoint("main", sqlite3.CHECKPOINT_RESTART); err == nil {
 		s.logBytes = 0
 	}
 	s.checkpointed = s.logBytes
-	_ = raw.BusyTimeout(0)
+	_ = raw.BusyTimeout(0) // likewise
 }

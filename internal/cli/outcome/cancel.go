@@ -32,7 +32,7 @@ descendants; cancelling a required child fails its parent.
 func cancel(ctx context.Context, s session.Store, ref queue.Ref) (string, error) {
 	running, err := s.Cancel(ctx, ref)
 	u, err := session.Resolve(ctx, s, err)
-	if u != nil && err == nil { // u does not say whether it was running
+	if u != nil && err == nil { // the uncertain call returned no result, so read the state
 		out, err := s.Outcome(ctx, ref)
 		running = err != nil || out.State != queue.Cancelled
 	}

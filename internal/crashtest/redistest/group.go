@@ -81,7 +81,9 @@ func StartSentinel(t testing.TB, o Options) *Group {
 	return g
 }
 
-// StartCluster starts a cluster in which the group serves all slots but 0 and 1.
+// StartCluster starts a Redis Cluster of five servers. A primary with two
+// replicas holds nearly all hash slots. Two more primaries hold one slot each,
+// which lets them vote in a failover.
 func StartCluster(t testing.TB, o Options) *Group {
 	t.Helper()
 	o.cluster = true

@@ -87,6 +87,7 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, addr string) {
 	defer context.AfterFunc(ctx, func() { server.Close() })()
 	var struck atomic.Pointer[fault]
 	go func() {
+		// In both directions, an error only means that the connection has ended.
 		_, _ = io.Copy(writerFunc(func(b []byte) (int, error) {
 			if struck.Load() == nil && bytes.Contains(b, []byte("EVALSHA")) {
 				f := p.next.Swap(nil)
@@ -100,7 +101,7 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, addr string) {
 			}
 			return server.Write(b)
 		}), client)
-		_ = server.(*net.TCPConn).CloseWrite()
+		_ = server.(*net.TCPConn).CloseWrite() // the server may be gone
 	}()
 	_, _ = io.Copy(writerFunc(func(b []byte) (int, error) {
 		if struck.Load() != nil {

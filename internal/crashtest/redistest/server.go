@@ -154,7 +154,7 @@ func (s *Server) Restart() error {
 	exited := make(chan struct{})
 	s.cmd, s.exited = cmd, exited
 	go func() {
-		_ = cmd.Wait()
+		_ = cmd.Wait()                 // tests kill servers, so the exit status means nothing
 		_, _ = io.WriteString(w, "\n") // dismiss the watchdog
 		w.Close()
 		close(exited)

@@ -82,6 +82,7 @@ func (c *Conn) subscribe() {
 	ctx := valkey.WithOnSubscriptionHook(c.ctx, func(valkey.PubSubSubscription) {
 		c.wake(func(*waiter) bool { return true })
 	})
+	// A failed subscription only delays waiters, because they also poll.
 	_ = s.client.Receive(ctx, s.client.B().Ssubscribe().Channel(c.channel()).Build(), func(m valkey.PubSubMessage) {
 		c.wake(func(w *waiter) bool { return w.match == nil || w.match(m.Message) })
 	})
