@@ -121,7 +121,14 @@ func TestKillAtRandom(t *testing.T) {
 	if !testrun.Exhaustive() {
 		rounds = max(1, rounds/4)
 	}
-	for round := range rounds {
+	// A round may end before its first commit, so add rounds until the kills
+	// have covered compaction too.
+	compacted := false
+	round := 0
+	for ; round < rounds || !compacted; round++ {
+		if round == rounds+200 {
+			t.Fatal("the killed processes never compacted the index")
+		}
 		holder := fmt.Sprint("round", round)
 		p := start(t, "work until killed", dir, strings.Join(names, ","), holder, fmt.Sprint(rng.Uint64()))
 		lines := p.KillAtRandom(t, rng, 80, 1<<14)
@@ -142,13 +149,11 @@ func TestKillAtRandom(t *testing.T) {
 			m.Apply(history.Step{Op: history.Die, Holder: holder}, nil)
 			models[name] = m
 		}
+		compacted = compacted || len(storedIndexOf(t, stateTextOf(t, dir)).Levels) >= 2
 	}
 	t.Logf("%d rounds, %d calls returned; found %d stale locks and %d interrupted calls, of which %d had committed",
-		rounds, steps, stale, open, applied)
+		round, steps, stale, open, applied)
 	t.Logf("%v", ops)
-	if len(storedIndexOf(t, stateTextOf(t, dir)).Levels) < 2 {
-		t.Error("the killed processes never compacted the index")
-	}
 }
 
 // recoverAfterKill recovers and verifies s after pid died (0: any process). It
