@@ -20,7 +20,7 @@ race: ## run every test under the race detector (needs a C compiler)
 fuzz: ## run each fuzz target for FUZZTIME (30s)
 	.ci/fuzz $(FUZZTIME)
 
-evidence: ## run the crash, fault and power-cut tests in full (needs root; see docs/power-cuts.md)
+evidence: ## run the crash, fault and power-cut tests in full (needs root; see docs/internals/power-cuts.md)
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 1h ./v2
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -timeout 30m ./v1 ./internal/doctor ./internal/cli/doctorcmd
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Differential|Linearizable|Liveness)$$' ./queue/memory ./queue/redis
@@ -53,7 +53,7 @@ bench: ## compare the engines with other queues and write docs/benchmarks.md (ne
 	.ci/npm "$(INTEROP)"
 	$(GO) -C bench run . -package "$(INTEROP)" -reps 3 -out ../docs/benchmarks.md
 
-backlogs: ## print the figures of docs/backlogs.md (needs over an hour, 40 GB of disk and Redis)
+backlogs: ## print the figures of docs/internals/backlogs.md (needs over an hour, 40 GB of disk and Redis)
 	$(GO) -C bench run ./backlog -messages 4000
 	$(GO) -C bench run ./backlog -depth 1000000 -messages 10000
 	$(GO) -C bench run ./backlog -messages 25000 -collect=false

@@ -2,7 +2,7 @@
 
 // Package migrate imports a v1 queue directory into a queue of a v2 store. All
 // programs that use the directory must be fenced first: stopped, and unable to
-// restart. docs/migrating.md is the operator's guide.
+// restart. docs/guides/from-v1.md is the operator's guide.
 //
 // # Messages
 //

@@ -85,7 +85,7 @@ func (r *migration) mark(m *marker) error {
 func (r *migration) resume(ctx context.Context, m *marker) error {
 	why := ""
 	if m.Failed == "" && r.src.FailedDir() != "" {
-		why = "without a failed directory; docs/migrating.md explains how to import one later"
+		why = "without a failed directory; docs/guides/from-v1.md explains how to import one later"
 	}
 	if err := r.checkOpen(ctx, m, why); err != nil {
 		return err

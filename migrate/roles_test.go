@@ -313,7 +313,7 @@ func TestForgottenFailedDirectory(t *testing.T) {
 	o.Failed = ""
 	_, err := Import(ctx, st, o)
 	must(t, err)
-	roleRefused(t, s, st, s.options(), ErrClosedSource, "without a failed directory", "docs/migrating.md")
+	roleRefused(t, s, st, s.options(), ErrClosedSource, "without a failed directory", "docs/guides/from-v1.md")
 	withFailed := s.options()
 	withFailed.From = filepath.Join(s.dir, "evidence")
 	must(t, os.MkdirAll(filepath.Join(withFailed.From, ".fs-safe-retirements"), 0o700))

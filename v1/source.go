@@ -15,7 +15,7 @@ var ErrSourceBusy = errors.New("another import of this directory is running")
 
 // A Source is a v1 directory opened for import by package migrate. It does not
 // exclude producers or consumers; the caller must stop them and keep them from
-// restarting. See docs/migrating.md.
+// restarting. See docs/guides/from-v1.md.
 type Source struct {
 	s    *Store
 	held []fsguard.Dir // directories locked by Hold

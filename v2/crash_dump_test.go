@@ -121,6 +121,6 @@ func describe(e queue.Entry) string {
 	if len(payload) > 40 {
 		payload = fmt.Sprintf("%s… (%d bytes, %08x)", payload[:20], len(payload), disk.Checksum(e.Payload))
 	}
-	return fmt.Sprintf("%s %s %s seq=%d attempts=%d excused=%d lapses=%d back=%q deadline=%d label=%q fence=%d key=%q error=%q %s",
+	return fmt.Sprintf("%s %s %s seq=%d attempts=%d uncounted=%d expiries=%d back=%q deadline=%d label=%q fence=%d key=%q error=%q %s",
 		e.ID, e.State, e.NotBefore.UTC(), e.Seq, e.Attempts, e.Uncounted, e.Expiries, e.Returned, e.Deadline.UnixMilli(), e.Label, e.Fence, e.Key, e.LastError, payload)
 }

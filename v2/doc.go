@@ -9,7 +9,7 @@
 // and, if the filesystem honours fsync, a power loss. If a failed commit may or
 // may not survive, the error is [queue.ErrUncertain]. If a process died inside a
 // commit, others get [ErrStaleLock] until the store is recovered. See
-// docs/durability.md.
+// docs/internals/durability.md.
 //
 // # Messages
 //

@@ -22,7 +22,7 @@ type VerifyOptions struct {
 	Workers int
 }
 
-// Report is the result of Verify. docs/verify.md describes its stable JSON
+// Report is the result of Verify. docs/reference/errors.md describes its stable JSON
 // form. Its fields are:
 //
 //   - OK, which is set if Faults is empty;

@@ -136,7 +136,7 @@ func (e Event) attrs(cause string) []slog.Attr {
 	text("call", e.Op)
 	text("action", string(e.Action))
 	number("failures", e.Failures)
-	number("lapses", e.Expiries)
+	number("expiries", e.Expiries)
 	number("count", uint64(e.Count))
 	text("failed_name", e.FailedName)
 	span("delay", e.Delay)

@@ -52,7 +52,7 @@ func TestMaxExpiries(t *testing.T) {
 		synctest.Wait()
 		w.wantStop()
 		want(t, "failed name", s.event(EventReaped).FailedName, "killer")
-		want(t, "lapses", s.event(EventReaped).Expiries, 3)
+		want(t, "expiries", s.event(EventReaped).Expiries, 3)
 		want(t, "failed", s.status("mail").Failed, 1)
 	})
 }

@@ -13,7 +13,7 @@ body:
     id: code
     attributes:
       label: The code of the error
-      description: With --json each error has a code; docs/operating.md says what to do about each.
+      description: With --json each error has a code; docs/guides/operating.md says what to do about each.
       placeholder: stale_lock
   - type: textarea
     id: version

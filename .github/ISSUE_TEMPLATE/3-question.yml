@@ -13,4 +13,4 @@ body:
     id: read
     attributes:
       label: Where did you look
-      description: README.md, docs/delivery.md, docs/states.md and docs/operating.md answer much. If one of them misled you, say where.
+      description: README.md, docs/guides/retries.md, docs/reference/states.md and docs/guides/operating.md answer much. If one of them misled you, say where.

@@ -2,7 +2,7 @@
 
 // Command backlog measures what one message costs in a store that already
 // holds a backlog, and prints a Markdown table. It needs Linux's /proc.
-// docs/backlogs.md explains the columns.
+// docs/internals/backlogs.md explains the columns.
 package main
 
 import (

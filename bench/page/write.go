@@ -47,7 +47,7 @@ ratio within its range as noise. Results depend on the disk and filesystem, so m
 When comparing queues, the benchmark checks every delivered payload and each queue's final content.
 It fails if a message is lost, altered or duplicated.
 
-See [Backlogs](backlogs.md) for Holdfast's costs by backlog shape and size.
+See [Backlogs](internals/backlogs.md) for Holdfast's costs by backlog shape and size.
 
 `,
 		r.Date.UTC().Format("2006-01-02"), r.Machine, load.PayloadBytes, r.Server, r.Reps, thousands(fmt.Sprint(r.Size.Messages)), r.Size.Limit)

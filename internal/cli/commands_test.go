@@ -65,7 +65,7 @@ func TestStatusJSON(t *testing.T) {
 	last := clitest.Decode[enqueue.EnqueuedLine](t, s.Must("enqueue", "b", "1", "--delay", "1h", "--json"))
 	line := s.Must("status", "--json")
 	st := clitest.Decode[status.Line](t, line)
-	if st.Revision != last.Revision || !strings.HasPrefix(line, fmt.Sprintf(`{"revision":%d,"settled":true,"queues":{"a":{"pending":1,"processing":0,"unacked":1,"complete":false,`+
+	if st.Revision != last.Revision || !strings.HasPrefix(line, fmt.Sprintf(`{"revision":%d,"confirmed":true,"queues":{"a":{"pending":1,"processing":0,"unacked":1,"complete":false,`+
 		`"ready":1,"scheduled":0,"blocked":0,"overdue":0,"failed":0,"paused":false,"failed_namespace":"","counters":{"enqueued":1,`, last.Revision)) ||
 		!strings.HasSuffix(line, `,"orphans":-1,"orphan_bytes":-1,"owner":null}`+"\n") {
 		t.Errorf("got %s", line)
@@ -206,7 +206,7 @@ func TestUsageIsCheckedBeforeTheStore(t *testing.T) {
 		{"completion", "cmd"}, {"peek", "chat", "-n", "-1"}, {"ack"},
 		{"retry"}, {"retry", "r", "--delay", "soon"}, {"retry", "r", "--max-failures", "0"}, {"retry", "r", "--max-failures", "-1"},
 		{"extend"}, {"extend", "r", "--lease", "0"}, {"release", "r", "--delay", "x"},
-		{"reap", "--limit", "0"}, {"reap", "--limit", "10001"}, {"reap", "--max-lapses", "0"},
+		{"reap", "--limit", "0"}, {"reap", "--limit", "10001"}, {"reap", "--max-expiries", "0"},
 		{"reprocess", "m", "--all"}, {"reprocess", "--all", "--match", "x"}, {"reprocess", "--match", ""}, {"reprocess", "m", "--queue", "q"},
 		{"wait", "--timeout", "soon"}, {"wait", "--message", "m"}, {"wait", "a", "b", "--message", "m"}, {"wait", "a", "--message", ""},
 		{"status", "--interval", "1s"}, {"status", "--watch", "--interval", "1ms"}, {"status", "--watch", "--interval", "x"},

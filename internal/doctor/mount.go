@@ -59,7 +59,7 @@ func mountOf(list []*mountinfo.Info, path string) (*Mount, error) {
 }
 
 // unsynced lists the mount options under which a power cut can lose synced
-// data. See docs/durability.md for sources.
+// data. See docs/internals/durability.md for sources.
 var unsynced = []struct{ option, why string }{
 	{"nobarrier", "fsync does not flush the device's cache, so a power cut can lose commits unless that cache is protected"},
 	{"barrier=0", "fsync does not flush the device's cache, so a power cut can lose commits unless that cache is protected"},
@@ -90,7 +90,7 @@ func (e *exam) mountOptions() finding {
 	if option, why := m.Unsynced(); option != "" {
 		return informational(fmt.Sprintf("%s is mounted with %s: %s", m.Point, option, why)).withSeverity(Warning)
 	}
-	if slices.Contains(m.Options, "fsync_mode=nobarrier") { // see docs/power-cuts.md
+	if slices.Contains(m.Options, "fsync_mode=nobarrier") { // see docs/internals/power-cuts.md
 		return informational(m.Point + " is mounted with fsync_mode=nobarrier: a file fsync does not flush the device's cache, " +
 			"but the directory fsync in every commit does. Emulated power cuts lost no commits, " +
 			"but emulation does not qualify a device: run holdfast doctor --power-test").withSeverity(Warning)

@@ -19,7 +19,7 @@ type Delivery struct {
 	EnqueuedAt time.Time  `json:"enqueued_at"`
 	LastError  string     `json:"last_error,omitempty"`
 	Failures   uint64     `json:"failures" doc:"attempts so far that ended in a real failure"`
-	Expiries   uint64     `json:"lapses" doc:"claims so far that ended by reaping"`
+	Expiries   uint64     `json:"expiries" doc:"claims so far that ended by reaping"`
 
 	Kind     string            `json:"kind,omitempty"`
 	Headers  map[string]string `json:"headers,omitempty"`

@@ -18,8 +18,8 @@ type Entry struct {
 	NotBefore    *time.Time `json:"not_before"`
 	Key          string     `json:"key,omitempty"`
 	Attempts     uint64     `json:"attempts"`
-	Uncounted    uint64     `json:"excused"`
-	Expiries     uint64     `json:"lapses"`
+	Uncounted    uint64     `json:"uncounted"`
+	Expiries     uint64     `json:"expiries"`
 	LastError    string     `json:"last_error,omitempty"`
 	PayloadBytes int64      `json:"payload_bytes"`
 	Object       string     `json:"object,omitempty"`

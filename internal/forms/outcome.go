@@ -31,7 +31,7 @@ type Returned struct {
 	Result     string     `json:"result" doc:"returned; failed, if it reached the limit; or cancelled"`
 	Cause      string     `json:"cause,omitempty" doc:"of a reaping: deadline, proof or operator"`
 	Attempt    uint64     `json:"attempt" doc:"of the claim that ended"`
-	Expiries   uint64     `json:"lapses,omitempty"`
+	Expiries   uint64     `json:"expiries,omitempty"`
 	NotBefore  *time.Time `json:"not_before,omitempty" doc:"when it is due again; left out: at once"`
 	FailedName string     `json:"failed_name,omitempty"`
 }

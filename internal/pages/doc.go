@@ -1,3 +1,3 @@
 // Package pages checks the links in the documentation and runs the guides' Go
-// code and the files in docs/examples. Nothing imports it.
+// code and the files in examples/services. Nothing imports it.
 package pages

@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-const examples = "../../docs/examples"
+const examples = "../../examples/services"
 
 // The example scripts parse, are executable and have a shebang that Termux
 // accepts.

@@ -115,8 +115,8 @@ func TestGuidesShowTheCodeInThisFile(t *testing.T) {
 		}
 		return strings.ReplaceAll(string(text), "\t", "")
 	}
-	for _, page := range []string{"results", "flows", "schedules", "limits", "delivery"} {
-		blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/"+page+".md"), -1)
+	for _, page := range []string{"results", "flows", "schedules", "limits", "retries"} {
+		blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/guides/"+page+".md"), -1)
 		if len(blocks) == 0 {
 			t.Errorf("%s.md has no Go code", page)
 		}

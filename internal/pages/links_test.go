@@ -9,7 +9,7 @@ import (
 
 func TestLinks(t *testing.T) {
 	var pages []string
-	for _, form := range []string{"../../*.md", "../../docs/*.md", "../../docs/decisions/*.md", "../../api/*.md"} {
+	for _, form := range []string{"../../*.md", "../../docs/*.md", "../../docs/*/*.md", "../../api/*.md"} {
 		found, err := filepath.Glob(form)
 		if err != nil || len(found) == 0 {
 			t.Fatalf("%s: %q, %v", form, found, err)

@@ -12,5 +12,5 @@
 // sends reports on another. Each side sees the other's death as end of file.
 //
 // The package knows nothing about queues. It avoids os/exec, which makes system
-// calls that Android forbids. docs/work.md lists the limits of each platform.
+// calls that Android forbids. docs/guides/shell-workers.md lists the limits of each platform.
 package supervise

@@ -1,7 +1,7 @@
 //go:build unix
 
 // Package web serves a store over HTTP: a JSON API, a dashboard and /metrics.
-// It implements "holdfast serve"; see docs/serve.md.
+// It implements "holdfast serve"; see docs/reference/http.md.
 //
 // # Security
 //

@@ -45,7 +45,7 @@ var Description = sync.OnceValue(func() []byte {
 		"openapi": "3.1.0",
 		"info": object{
 			"title": "holdfast serve", "version": "1",
-			"description": "A durable JSON queue. Every call needs the token. Codes of errors, leases and what to do when an answer is uncertain: docs/serve.md.",
+			"description": "A durable JSON queue. Every call needs the token. Codes of errors, leases and what to do when an answer is uncertain: docs/reference/http.md.",
 		},
 		"security": []any{object{"token": []string{}}},
 		"paths":    paths,

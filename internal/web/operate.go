@@ -13,7 +13,7 @@ type reapIn struct {
 	Queues      []string `json:"queues" doc:"left out: all"`
 	Receipt     string   `json:"receipt" doc:"or one claim, which is ended whatever its deadline: the operator's act"`
 	Limit       int      `json:"limit" doc:"the most leases to end. Left out: 100"`
-	MaxExpiries uint64   `json:"max_lapses" doc:"at this many lapses, this one among them, a message is failed. Left out: 10"`
+	MaxExpiries uint64   `json:"max_expiries" doc:"at this many expiries, this one among them, a message is failed. Left out: 10"`
 }
 
 type reapOut struct {

@@ -67,7 +67,7 @@ type statusLine struct {
 	Store     string               `json:"store" doc:"the store's id"`
 	Now       time.Time            `json:"now" doc:"by the server's clock"`
 	Revision  uint64               `json:"revision"`
-	Confirmed bool                 `json:"settled" doc:"false: a dead owner's work is open, or the look was not under the lock; the store may need the operator"`
+	Confirmed bool                 `json:"confirmed" doc:"false: a dead owner's work is open, or the look was not under the lock; the store may need the operator"`
 	Owner     *holdfast.Owner      `json:"owner" doc:"whose work is open"`
 	Queues    map[string]queueLine `json:"queues"`
 }
@@ -86,7 +86,7 @@ type pageLine struct {
 	Entries   []entryLine `json:"entries"`
 	Next      string      `json:"next" doc:"pass as after for the next page; empty: this was the last"`
 	Revision  uint64      `json:"revision"`
-	Confirmed bool        `json:"settled"`
+	Confirmed bool        `json:"confirmed"`
 }
 
 func pageOf(p queue.Page) pageLine {

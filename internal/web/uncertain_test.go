@@ -156,7 +156,7 @@ var uncertainCalls = []struct {
 	{"resume", "pending", `{"queue":"mail"}`, `{}`, `{}`, 200},
 }
 
-// The client procedure in docs/serve.md works whether or not an uncertain
+// The client procedure in docs/reference/http.md works whether or not an uncertain
 // commit happened.
 func TestUncertainCalls(t *testing.T) {
 	for _, c := range uncertainCalls {

@@ -2,7 +2,7 @@
 //
 // A change is in the server's append-only file, and fsynced, when its call
 // returns nil. [Open] refuses a server whose settings do not ensure that.
-// docs/redis.md describes the settings, replicas and all URL parameters.
+// docs/reference/redis.md describes the settings, replicas and all URL parameters.
 //
 //	redis://[USER:PASSWORD@]HOST[:PORT][/DB]?store=NAME
 //	redis+sentinel://HOST:PORT,HOST:PORT?primary=NAME&replicas=N

@@ -4,7 +4,7 @@
 // When a change returns nil, it is durable: the engine uses a write-ahead log
 // with synchronous=FULL (https://sqlite.org/pragma.html#pragma_synchronous).
 // The exception is f2fs mounted with fsync_mode=nobarrier, as on many Android
-// phones, where a power cut can lose the latest commits; see docs/sqlite.md.
+// phones, where a power cut can lose the latest commits; see docs/reference/sqlite.md.
 //
 // Any number of goroutines, and of processes on one machine, may share a store.
 // Concurrent calls on one [Store] share a commit. A change waits for SQLite's

@@ -139,7 +139,7 @@ func TestLargestPayloadFitsInMemory(t *testing.T) {
 }
 
 func TestDocumentedQueriesRun(t *testing.T) {
-	page, err := os.ReadFile("../../docs/sqlite.md")
+	page, err := os.ReadFile("../../docs/reference/sqlite.md")
 	must(t, err)
 	execSQL(t, newStore(t, nil).db.path, string(regexp.MustCompile("(?s)```sql(.*?)```").FindSubmatch(page)[1]))
 }

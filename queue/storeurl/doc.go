@@ -7,7 +7,7 @@
 //	redis+sentinel://h1:26379,h2:26379?primary=NAME  through Sentinel
 //	redis+cluster://h1:6379,h2:6379                  in a Cluster
 //
-// Write rediss instead of redis for TLS. docs/engines.md lists the parameters
+// Write rediss instead of redis for TLS. docs/reference/engines.md lists the parameters
 // and the differences between the engines.
 //
 // Importing this package links all three engines. A program that needs only one

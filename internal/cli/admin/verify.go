@@ -131,7 +131,7 @@ func verifyDatabase(ctx context.Context, sess *session.Session) error {
 		Faults     []holdfast.Fault `json:"faults"`
 		Store      string           `json:"store"`
 		Revision   uint64           `json:"revision"`
-		Confirmed  bool             `json:"settled"`
+		Confirmed  bool             `json:"confirmed"`
 		Messages   uint64           `json:"messages"`
 		Processing uint64           `json:"processing"`
 		Overdue    uint64           `json:"overdue"`

@@ -32,7 +32,7 @@ type ClaimLine struct {
 	EnqueuedAt time.Time       `json:"enqueued_at"`
 	LastError  string          `json:"last_error"`
 	Failures   uint64          `json:"failures"`
-	Expiries   uint64          `json:"lapses"`
+	Expiries   uint64          `json:"expiries"`
 	Payload    json.RawMessage `json:"payload"`
 }
 

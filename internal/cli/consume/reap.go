@@ -23,7 +23,7 @@ func ReapCommand(sess *session.Session) *cobra.Command {
 		Short: "Return messages whose lease is over",
 		Long: `End the leases that are past their deadline, and those whose holder is proven dead, in
 the queues named or in all, and return their messages. A message that was reaped as
-often as --max-lapses goes to the failed ones instead, under a name that is free: its
+often as --max-expiries goes to the failed ones instead, under a name that is free: its
 ID, or ID~GENERATION where that is taken. Until its next claim the last receipt of a
 reaped message still settles it. Exit code 1: no lease is over.
 It also fires due periodic messages and deletes expired outcomes and unique keys.
@@ -35,7 +35,7 @@ without deadline whose worker is known to be gone. It may be given several times
 			case o.Limit < 1 || o.Limit > queue.MaxClaim:
 				return clierr.Usagef("--limit %d: from 1 to %d", o.Limit, queue.MaxClaim)
 			case o.MaxExpiries == 0:
-				return clierr.Usagef("--max-lapses 0: want at least 1")
+				return clierr.Usagef("--max-expiries 0: want at least 1")
 			case len(receipts) > 0 && len(args) > 0:
 				return clierr.Usagef("give queues or --receipt, not both; each receipt has a --receipt of its own")
 			case len(receipts) > 0:
@@ -55,7 +55,7 @@ without deadline whose worker is known to be gone. It may be given several times
 	}
 	flags := cmd.Flags()
 	flags.IntVar(&o.Limit, "limit", queue.DefaultReapLimit, "end at most this many leases")
-	flags.Uint64Var(&o.MaxExpiries, "max-lapses", queue.DefaultMaxExpiries, "fail a message that was reaped this often, this time included")
+	flags.Uint64Var(&o.MaxExpiries, "max-expiries", queue.DefaultMaxExpiries, "fail a message that was reaped this often, this time included")
 	flags.StringArrayVar(&receipts, "receipt", nil, "end the claim of this receipt, whatever its deadline")
 	return cmd
 }
@@ -114,7 +114,7 @@ type reapedLine struct {
 	Result     string `json:"result"`  // reaped, failed or cancelled
 	Cause      string `json:"cause"`   // deadline, proof or operator
 	Attempt    uint64 `json:"attempt"` // of the claim that ended
-	Expiries   uint64 `json:"lapses"`
+	Expiries   uint64 `json:"expiries"`
 	FailedName string `json:"failed_name,omitempty"`
 }
 

@@ -159,12 +159,12 @@ func TestReapFailsAtMaxExpiries(t *testing.T) {
 	s.Claimed("chat", "m", "none")
 	s.Must("fail", s.Entry("chat").Receipt, "--cause", "the first of this name")
 	c := s.Claimed("chat", "m", "1ms")
-	reaped := reapUntil(s, "--max-lapses", "1")
+	reaped := reapUntil(s, "--max-expiries", "1")
 	name := "m~" + c.Generation
 	if want := (reapedLine{"", "chat", "m", "failed", "deadline", 1, 1, name}); len(reaped) != 1 || reaped[0] != want {
 		t.Errorf("got %+v, want %+v", reaped, want)
 	}
-	if e := clitest.Decode[map[string]any](t, s.Must("failed", "show", name, "--json")); e["lapses"] != 1.0 || e["id"] != "m" {
+	if e := clitest.Decode[map[string]any](t, s.Must("failed", "show", name, "--json")); e["expiries"] != 1.0 || e["id"] != "m" {
 		t.Errorf("%v", e)
 	}
 }

@@ -52,7 +52,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 	if e := s.Entry("chat"); e.Uncounted != 3 || e.Attempts != 3 || e.LastError != "no answer 3" || e.Returned != "reprocessed" || e.State != "ready" {
 		t.Errorf("reprocessed: %+v", e)
 	}
-	if text := s.Must("show", "chat", "m"); !strings.Contains(text, "  attempts    3, 3 excused\n") {
+	if text := s.Must("show", "chat", "m"); !strings.Contains(text, "  attempts    3, 3 uncounted\n") {
 		t.Errorf("show: %q", text)
 	}
 	// The other m stays failed while this one is live.
@@ -81,7 +81,7 @@ func TestRetryAndReleaseWithADelay(t *testing.T) {
 				t.Errorf("%s says %v, the store %v", command, line.NotBefore, e.NotBefore)
 			}
 			if command == "release" && (e.Uncounted != 1 || e.Returned != "released") {
-				t.Errorf("a snooze is excused: %+v", e)
+				t.Errorf("a snooze is uncounted: %+v", e)
 			}
 			if q := clitest.Decode[status.Line](t, s.Must("status", "--json")).Queues["chat"]; q.Scheduled != 1 || q.Ready != 0 || q.Complete {
 				t.Errorf("status: %+v", q)

@@ -29,7 +29,7 @@ func ReprocessCommand(sess *session.Session) *cobra.Command {
 		Use:   "reprocess NAME... | --match TEXT | --all",
 		Short: "Return failed messages to their queues",
 		Long: `Return failed messages to the queues that they came from, each at its old place and
-ahead of a newer message of its ID that waits. Attempts so far are excused and lapses
+ahead of a newer message of its ID that waits. Attempts so far are uncounted and expiries
 forgotten; the last error stays. If a message of the same ID is in the hands of a
 worker, or came back itself, the call is refused and the evidence stays.
 

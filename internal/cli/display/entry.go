@@ -17,7 +17,7 @@ import (
 // EntryLine is the JSON form of an entry, without its payload.
 type EntryLine struct {
 	forms.Entry
-	Confirmed bool `json:"settled"`
+	Confirmed bool `json:"confirmed"`
 }
 
 // EntryLineOf converts an entry to its JSON form.
@@ -30,7 +30,7 @@ func EntryLineOf(e queue.Entry, confirmed bool) EntryLine {
 func AttemptsText(e queue.Entry) string {
 	text := strconv.FormatUint(e.Attempts, 10)
 	if e.Uncounted > 0 {
-		text += fmt.Sprintf(", %d excused", e.Uncounted)
+		text += fmt.Sprintf(", %d uncounted", e.Uncounted)
 	}
 	if e.Expiries > 0 {
 		text += fmt.Sprintf(", %d lapsed", e.Expiries)

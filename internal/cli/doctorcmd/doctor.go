@@ -64,7 +64,7 @@ is not, the store is kept.
 "acknowledged N" after each step: read it on another machine (ssh, adb), or give
 --journal a file on another device. Then --power-test check --acknowledged N, or with
 the same --journal, says PASS or FAIL; NO POWER CUT where there was no reboot, and so
-no test; CONSISTENT where nobody says N. docs/android.md has it step by step.
+no test; CONSISTENT where nobody says N. docs/guides/termux.md has it step by step.
 
 Exit codes:
   0  fit, or with warnings; the kill test passed; prepare ended, by Ctrl-C too;

@@ -62,7 +62,7 @@ func trial(ctx context.Context, sess *session.Session, dir string) error {
 type storeLine struct {
 	ID          string               `json:"id"`
 	Revision    uint64               `json:"revision"`
-	Confirmed   bool                 `json:"settled"`
+	Confirmed   bool                 `json:"confirmed"`
 	Pending     uint64               `json:"pending"`
 	Processing  uint64               `json:"processing"`
 	Failed      uint64               `json:"failed"`

@@ -135,7 +135,7 @@ func TestImportMarkerNext(t *testing.T) {
 				importNext(other, "; name that store (--dir): only it can tell that everything came over", clierr.ExitRefused, remove...)
 				return
 			}
-			there := "; go on with it there (--dir), or take it back there; if that store is lost for good, docs/migrating.md says what to do"
+			there := "; go on with it there (--dir), or take it back there; if that store is lost for good, docs/guides/from-v1.md says what to do"
 			importNext(other, there, clierr.ExitRefused, into...)
 			importNext(other, there, clierr.ExitRefused, abandon...)
 			importNext(s, "it was started with the failed directory "+failed+", and not with "+wrong+": pass the former, or leave --failed out; run: "+base+stopped+" --dir "+s.Dir,

@@ -50,7 +50,7 @@ is found if it can be, and stops it; what it writes afterwards is lost to the qu
 
 It may be interrupted at any point: run the same command again, and it goes on.
 Until it has ended the queue takes no other change, and --abandon takes all of it
-back. docs/migrating.md has the steps, and the way back.`,
+back. docs/guides/from-v1.md has the steps, and the way back.`,
 		Example: `  holdfast import-v1 --from outbox --failed outbox-failed --queue mail --dir store --dry-run
   holdfast import-v1 --from outbox --failed outbox-failed --queue mail --dir store --i-have-stopped-old-programs
   holdfast import-v1 --from outbox --queue mail --dir store --remove-source`,

@@ -34,7 +34,7 @@ func explainMarker(sess *session.Session, c *options, err error, where *migrate.
 	case where.OtherStore && c.remove:
 		f.Advice = "name that store (--dir): only it can tell that everything came over"
 	case where.OtherStore:
-		f.Advice = "go on with it there (--dir), or take it back there; if that store is lost for good, docs/migrating.md says what to do"
+		f.Advice = "go on with it there (--dir), or take it back there; if that store is lost for good, docs/guides/from-v1.md says what to do"
 	case errors.Is(err, migrate.ErrClosedSource):
 		f.Run = "holdfast status {queue} --dir {dir}"
 	case errors.Is(err, migrate.ErrNotClosed):

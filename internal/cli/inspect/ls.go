@@ -41,7 +41,7 @@ func LsCommand(sess *session.Session) *cobra.Command {
 		Short: "List the live messages of a queue in order of enqueue",
 		Long: `List the live messages of a queue in order of enqueue. RECEIPT is the short form of
 a claim's receipt, which ack, retry, release, fail, extend and reap take; show has the
-whole one. ATTEMPTS counts all claims, and apart those that are no failures: excused
+whole one. ATTEMPTS counts all claims, and apart those that are no failures: uncounted
 (released, snoozed, reprocessed) and lapsed (reaped, taken over). A claim is out until its
 lease is over or a reaping finds its process dead: a list does not ask.
 

@@ -144,7 +144,7 @@ func TestUnconfirmedIsMarkedAndNeverComplete(t *testing.T) {
 				t.Errorf("%q: %q", args, got)
 			}
 		}
-		if got := s.Must("show", "chat", "m", "--json"); !strings.Contains(got, `"settled":false`) {
+		if got := s.Must("show", "chat", "m", "--json"); !strings.Contains(got, `"confirmed":false`) {
 			t.Errorf("show --json: %q", got)
 		}
 		if got := s.Run("ls", "chat", "--json"); got.Out != "" || !strings.Contains(got.Err, `"code":"unsettled"`) {

@@ -93,7 +93,7 @@ func TestServe(t *testing.T) {
 	} {
 		have := fields(c.server)
 		for _, field := range fields(c.command) {
-			if field != "settled" && !slices.Contains(have, field) {
+			if field != "confirmed" && !slices.Contains(have, field) {
 				t.Errorf("%s: the server does not have %q, which the command has: %s", name, field, c.server)
 			}
 		}

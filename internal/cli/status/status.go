@@ -80,7 +80,7 @@ orphans is their number and orphan_bytes their size; -1 means not counted.`,
 // Line is the JSON output of status.
 type Line struct {
 	Revision  uint64                 `json:"revision"`
-	Confirmed bool                   `json:"settled"`
+	Confirmed bool                   `json:"confirmed"`
 	Queues    map[string]forms.Queue `json:"queues"`
 	Orphans   int64                  `json:"orphans"` // -1: not counted
 	Bytes     int64                  `json:"orphan_bytes"`

@@ -121,7 +121,7 @@ standard output is the same file as stderr and so only a log.`,
 			case o.Retry.MaxFailures == 0:
 				return clierr.Usagef("--max-failures 0: want at least 1")
 			case o.Retry.MaxExpiries == 0:
-				return clierr.Usagef("--max-lapses 0: want at least 1")
+				return clierr.Usagef("--max-expiries 0: want at least 1")
 			case o.CollectEvery < 0:
 				return clierr.Usagef("--collect-every %s: from 0s", o.CollectEvery)
 			case w.limits.Timeout < 0:
@@ -146,7 +146,7 @@ standard output is the same file as stderr and so only a log.`,
 	flags.DurationVar(&w.limits.Timeout, "timeout", 0, "stop an attempt after this long and count a failure (0: no limit)")
 	flags.DurationVar(&w.limits.Grace, "grace", worker.DefaultGrace, "time from SIGTERM to SIGKILL when an attempt is stopped")
 	flags.Uint64Var(&o.Retry.MaxFailures, "max-failures", queue.DefaultMaxFailures, "to failed after so many failures")
-	flags.Uint64Var(&o.Retry.MaxExpiries, "max-lapses", queue.DefaultMaxExpiries, "to failed after so many claims that ended by reaping")
+	flags.Uint64Var(&o.Retry.MaxExpiries, "max-expiries", queue.DefaultMaxExpiries, "to failed after so many claims that ended by reaping")
 	flags.DurationVar(&o.Retry.Base, "base-delay", worker.DefaultBase, "the longest delay after a first failure; it doubles with each")
 	flags.DurationVar(&o.Retry.Max, "max-delay", worker.DefaultMaxDelay, "the longest delay")
 	flags.DurationVar(&w.drain, "drain", worker.DefaultDrain, "how long running commands may go on after the signal")

@@ -116,7 +116,7 @@ func TestWorkRefusesWhatItCannotRun(t *testing.T) {
 		{"work"}, {"work", "chat"}, {"work", "chat", "--"}, {"work", "--", "/bin/sh"}, {"work", "a", "b", "--", "/bin/sh"}, {"work", "chat", "/bin/sh"},
 		{"work", "chat", "--", "sh"}, {"work", "chat", "--", "plain"}, {"work", "chat", "--", plain}, {"work", "chat", "--", dir},
 		{"work", "chat", "--lease", "none", "--", "/bin/sh"}, {"work", "chat", "-c", "0", "--", "/bin/sh"},
-		{"work", "chat", "--max-failures", "0", "--", "/bin/sh"}, {"work", "chat", "--max-lapses", "0", "--", "/bin/sh"}, {"work", "chat", "--timeout", "-1s", "--", "/bin/sh"},
+		{"work", "chat", "--max-failures", "0", "--", "/bin/sh"}, {"work", "chat", "--max-expiries", "0", "--", "/bin/sh"}, {"work", "chat", "--timeout", "-1s", "--", "/bin/sh"},
 	} {
 		if got := s.Run(args...); got.Code != clierr.ExitUsage {
 			t.Errorf("%q: %+v", args, got)

@@ -7,5 +7,5 @@
 // The test mounts the image, recovers the store, and compares its messages with
 // the operations that had been acknowledged at that position.
 //
-// docs/power-cuts.md has the commands, results and limits.
+// docs/internals/power-cuts.md has the commands, results and limits.
 package powercut

@@ -89,7 +89,7 @@ func (e manifestRecorder) apply(o op) error {
 
 // SQLite is both a comparison and a control: its transactions must survive
 // where a file fsync flushes the device's cache, and be lost where it does not.
-// The other phases are only reported; see docs/power-cuts.md.
+// The other phases are only reported; see docs/internals/power-cuts.md.
 func TestSQLite(t *testing.T) {
 	onEach(t, filesystems(), func(t *testing.T, k mount.Kind) {
 		mount.NeedTool(t, "sqlite3")

@@ -20,7 +20,7 @@ import (
 	"example.com/holdfast/queue/sqlite"
 )
 
-// The engine inherits SQLite's two weaknesses on f2fs; see docs/power-cuts.md.
+// The engine inherits SQLite's two weaknesses on f2fs; see docs/internals/power-cuts.md.
 func TestSQLiteEngine(t *testing.T) {
 	kinds := filesystems()
 	if !*full {

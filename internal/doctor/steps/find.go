@@ -85,7 +85,7 @@ func line(id, state string, returned bool, attempts, uncounted uint64, cause str
 	if returned {
 		state = "returned"
 	}
-	return fmt.Sprintf("%s: %s, attempts %d, excused %d, last error %q, payload %s",
+	return fmt.Sprintf("%s: %s, attempts %d, uncounted %d, last error %q, payload %s",
 		id, state, attempts, uncounted, cause, hex.EncodeToString(sum[:8]))
 }
 

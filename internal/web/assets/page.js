@@ -223,7 +223,7 @@ async function showMessage(e) {
 		$("message-head").textContent = e.failed_name || e.id;
 		const facts = {
 			Queue: m.queue, State: m.state, Key: m.key, Enqueued: when(m.enqueued_at), "Not before": when(m.not_before), Attempts: m.attempts,
-			Excused: m.excused || "", Lapses: m.lapses || "", Holder: m.label, Lease: m.receipt ? lease(m) : "", Receipt: m.receipt,
+			Uncounted: m.uncounted || "", Expiries: m.expiries || "", Holder: m.label, Lease: m.receipt ? lease(m) : "", Receipt: m.receipt,
 			Failed: when(m.failed_at), Namespace: m.namespace, "Last error": m.last_error, Bytes: m.payload_bytes,
 		};
 		$("message-facts").replaceChildren(...Object.entries(facts).filter(([, v]) => v !== undefined && v !== null && v !== "")
@@ -298,8 +298,8 @@ async function lookOnce() {
 		showQueues(st);
 		if (open && st.queues[open]) await lookAtQueue(st.queues[open]);
 		else $("queue").hidden = true;
-		$("state").textContent = "Revision " + st.revision.toLocaleString("en") + (st.settled ? "" : ", not settled");
-		if (!st.settled) trouble(new Error("This is not settled: a process died inside a commit, or the lock is held. If it stays, the operator is wanted: holdfast recover."));
+		$("state").textContent = "Revision " + st.revision.toLocaleString("en") + (st.confirmed ? "" : ", not settled");
+		if (!st.confirmed) trouble(new Error("This is not settled: a process died inside a commit, or the lock is held. If it stays, the operator is wanted: holdfast recover."));
 		else if ($("trouble").textContent.startsWith("This is not settled") || $("trouble").dataset.lost) trouble(null);
 		delete $("trouble").dataset.lost;
 	} catch (err) {

@@ -10,5 +10,5 @@
 // Each group determines the next one, so a restore always knows which file to
 // expect. It never opens a path that it took from its input.
 //
-// The package builds on disk, core and verify. See also docs/backup.md.
+// The package builds on disk, core and verify. See also docs/guides/backup.md.
 package backup

@@ -16,7 +16,7 @@ type Report struct {
 	Faults    []Fault `json:"faults"`
 	Store     string  `json:"store"`
 	Revision  uint64  `json:"revision"`
-	Confirmed bool    `json:"settled"` // as in queue.Status
+	Confirmed bool    `json:"confirmed"` // as in queue.Status
 
 	Messages     int64 `json:"messages"` // pending and processing
 	Processing   int64 `json:"processing"`

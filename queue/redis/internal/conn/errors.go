@@ -54,7 +54,7 @@ func classify(err error) error {
 	case code(err) == "OOM":
 		return fmt.Errorf("%w: the server has reached maxmemory", queue.ErrFull)
 	case code(err) == "NOPERM", code(err) == "ACL", strings.Contains(err.Error(), "user executing the script"):
-		return fmt.Errorf("%w; grant the ACL rule in docs/redis.md: %w", err, queue.ErrDenied)
+		return fmt.Errorf("%w; grant the ACL rule in docs/reference/redis.md: %w", err, queue.ErrDenied)
 	}
 	return err
 }

@@ -69,7 +69,7 @@ func badURL(format string, args ...any) error {
 	return fmt.Errorf("bad Redis URL: %s: %w", fmt.Sprintf(format, args...), queue.ErrInvalid)
 }
 
-// ParseURL parses a URL as described in docs/redis.md and loads the TLS files
+// ParseURL parses a URL as described in docs/reference/redis.md and loads the TLS files
 // that it names. Errors wrap queue.ErrInvalid and never contain a password.
 func ParseURL(raw string) (Config, error) {
 	m := urlPattern.FindStringSubmatch(raw)

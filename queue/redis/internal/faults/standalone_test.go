@@ -15,7 +15,7 @@ import (
 
 // secure returns options for TLS and for the ACL rule in the documentation.
 func secure(t *testing.T) redistest.Options {
-	page, err := os.ReadFile("../../../../docs/redis.md")
+	page, err := os.ReadFile("../../../../docs/reference/redis.md")
 	must(t, err)
 	rule := regexp.MustCompile(`(?m)^user holdfast .*`).FindString(string(page))
 	if _, err := redistest.Start(t, redistest.Options{}).Do("ACL", "SETUSER", "u", "+waitaof"); err != nil {
