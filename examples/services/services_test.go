@@ -1,6 +1,6 @@
 //go:build unix
 
-package pages
+package services
 
 import (
 	"bytes"
@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
-const examples = "../../examples/services"
+const examples = "."
 
 // The example scripts parse, are executable and have a shebang that Termux
 // accepts.
