@@ -51,7 +51,7 @@ interop: ## test v1 against the npm package on shared directories (needs npm)
 
 bench: ## compare the engines with other queues and write docs/benchmarks.md (needs npm, a C compiler and Redis)
 	.ci/npm "$(INTEROP)"
-	$(GO) -C bench run . -package "$(INTEROP)" -reps 3 -out ../docs/benchmarks.md
+	$(GO) -C bench run . -package "$(INTEROP)" -reps 3 -publish ..
 
 backlogs: ## print the figures of docs/internals/backlogs.md (needs over an hour, 40 GB of disk and Redis)
 	$(GO) -C bench run ./backlog -messages 4000

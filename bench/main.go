@@ -5,7 +5,7 @@
 //
 //	go -C bench run . -dir DIR                       on DIR's filesystem
 //	go -C bench run . -only one,64 -peers holdfast,goqite
-//	go -C bench run . -deep -out ../docs/benchmarks.md
+//	go -C bench run . -deep -publish ..
 //	go -C bench run . -list
 //
 // One message is an enqueue, a claim and an ack of 512 bytes of JSON. The run

@@ -20,7 +20,7 @@ import (
 type options struct {
 	dir       string
 	npm       string
-	out       string
+	publish   string
 	profile   string
 	reps      int
 	size      load.Size
@@ -35,7 +35,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	fs.SetOutput(stderr)
 	fs.StringVar(&o.dir, "dir", ".", "parent of the temporary directory; selects the filesystem to measure")
 	fs.StringVar(&o.npm, "package", defaultNpm(), "directory into which .ci/npm installed the npm packages")
-	fs.StringVar(&o.out, "out", "", "write the page to this file too")
+	fs.StringVar(&o.publish, "publish", "", "also update the result pages and the chart in this checkout")
 	fs.StringVar(&o.profile, "cpuprofile", "", "write a CPU profile to this file")
 	fs.IntVar(&o.reps, "reps", 5, "trials of each peer in each workload")
 	fs.IntVar(&o.size.Messages, "messages", 1000, "maximum messages per goroutine in a trial")

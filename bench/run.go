@@ -62,10 +62,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	}
 	var text bytes.Buffer
 	page.Write(&text, report)
-	if _, err := stdout.Write(text.Bytes()); err != nil || o.out == "" {
+	if _, err := stdout.Write(text.Bytes()); err != nil || o.publish == "" {
 		return err
 	}
-	return os.WriteFile(o.out, text.Bytes(), 0o644)
+	return page.Publish(o.publish, report)
 }
 
 // A bench holds the state of one run.

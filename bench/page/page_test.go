@@ -3,6 +3,7 @@
 package page
 
 import (
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -126,6 +127,21 @@ func TestWrite(t *testing.T) {
 	}
 	if t.Failed() {
 		t.Log(page)
+	}
+}
+
+func TestChartShowsWinsAndLosses(t *testing.T) {
+	r := report()
+	r.row("one", "holdfast").Samples = samplesOf(8, 16, 32)
+	var svg strings.Builder
+	writeChart(&svg, r)
+	for _, want := range []string{
+		fmt.Sprintf(`class="slower" x="%g" width="%d"`, axes[0]-2*perDoubling, 2*perDoubling), "0.25×",
+		fmt.Sprintf(`class="faster" x="%g" width="%d"`, axes[1], perDoubling), "2.00×",
+	} {
+		if !strings.Contains(svg.String(), want) {
+			t.Errorf("%s is missing:\n%s", want, svg.String())
+		}
 	}
 }
 

@@ -48,7 +48,7 @@ func (r Report) targets(w io.Writer) {
 			speedup(own, other, rate, false), fmt.Sprint(target.ratio), verdict)
 	}
 	if len(t.rows) > 0 {
-		fmt.Fprint(w, "## Targets\n\nThe project's throughput targets. [Results by workload](#results-by-workload) has every comparison.\n\n")
+		fmt.Fprint(w, "## Targets\n\nThe ratio is Holdfast's throughput divided by the other's. The floor is not a queue: it only\nwrites, syncs and renames a file for each call.\n\n")
 		t.write(w)
 	}
 }
