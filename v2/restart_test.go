@@ -24,7 +24,7 @@ import (
 )
 
 func init() {
-	holdfast.Roles["README program"] = func(args []string) error {
+	holdfast.Roles["example program"] = func(args []string) error {
 		log.SetOutput(io.Discard)
 		// Each line of input lets one handler finish, so a kill always finds work
 		// in progress. The end of input lets all of them finish.
@@ -50,9 +50,9 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// The README program is killed repeatedly on a store that was created without
+// The example program is killed repeatedly on a store that was created without
 // consent to recover. Every restart must deliver mail, and none may be lost.
-func TestReadmeProgramSurvivesKills(t *testing.T) {
+func TestExampleProgramSurvivesKills(t *testing.T) {
 	t.Parallel()
 	kills := 10
 	if testrun.Exhaustive() && !testrun.RaceDetector() {
@@ -66,7 +66,7 @@ func TestReadmeProgramSurvivesKills(t *testing.T) {
 
 	unsent, accepted, stale := map[string]bool{}, 0, 0
 	for range kills {
-		p := reexec.Start(t, "README program", dir)
+		p := reexec.Start(t, "example program", dir)
 		send := func() {
 			_, err := fmt.Fprintln(p.In)
 			check(t, err)
@@ -102,7 +102,7 @@ func TestReadmeProgramSurvivesKills(t *testing.T) {
 		}
 	}
 
-	p := reexec.Start(t, "README program", dir)
+	p := reexec.Start(t, "example program", dir)
 	check(t, p.In.Close())
 	delete(unsent, p.Line(t))
 	status, err := store.Wait(ctx, queue.WaitOptions{})
