@@ -56,7 +56,7 @@ store; until the copy is done, nothing is collected.`,
 				}
 				finish()
 				if err != nil {
-					return explainBackupError(err, to)
+					return explainBackupError(sess, err, to)
 				}
 				return printBackup(sess, r, to)
 			})
@@ -98,10 +98,10 @@ func (f *errorWriter) Write(b []byte) (int, error) {
 }
 
 // explainBackupError adds advice to the error of a failed backup.
-func explainBackupError(err error, to string) error {
+func explainBackupError(sess *session.Session, err error, to string) error {
 	switch {
 	case errors.Is(err, queue.ErrDamaged):
-		return clierr.With(err, clierr.Details{Run: "holdfast verify {store}"})
+		return clierr.With(err, clierr.Details{Run: sess.Suggest("holdfast verify {store}")})
 	case errors.Is(err, fs.ErrNotExist) && to != "-":
 		return clierr.With(err, clierr.Details{Advice: "make the directory that it is to lie in first", Path: to})
 	case to != "-" && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)):

@@ -76,7 +76,7 @@ func TestBackupAndRestore(t *testing.T) {
 	if err := os.Remove(filepath.Join(copied, "manifest.json")); err != nil {
 		t.Fatal(err)
 	}
-	if l := clitest.Decode[session.ErrorLine](t, fresh.Refused(clierr.ExitRefused, "bad_copy", "restore", copied).Err); !strings.Contains(l.Error, "manifest.json") {
+	if l := clitest.Decode[session.ErrorLine](t, fresh.Refused(clierr.ExitRefused, "bad_backup", "restore", copied).Err); !strings.Contains(l.Error, "manifest.json") {
 		t.Errorf("%+v", l)
 	}
 	fresh.Refused(clierr.ExitIO, "io", "restore", filepath.Join(dir, "nowhere"))

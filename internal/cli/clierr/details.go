@@ -35,7 +35,7 @@ type Details struct {
 	Namespace          string // empty means the default
 	Line               int    // NDJSON line number, from 1
 	Accepted           *int64 // NDJSON messages accepted before the error
-	Run                string // overrides Kind.Next
+	Run                string // a result of Session.Suggest; overrides Kind.Next
 	Advice             string // printed instead of a command
 	External           bool   // not a store error: print no path or command
 	Path               string // overrides the store directory

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"strings"
 	"syscall"
 
 	"example.com/holdfast/internal/core"
@@ -19,16 +20,19 @@ import (
 )
 
 // A Kind maps a sentinel error to its stable JSON code, its exit code and a
-// suggested command, if any. Next may contain the placeholders {queue}, {id},
-// {receipt}, {name} and {command}; if one has no value, FallbackCommand is used
-// instead. {store} expands to a --dir or --store flag, and {space} to a
-// --namespace flag or to nothing. A command with {dir}, the store's directory,
-// is suggested for the file engine only.
+// suggested command, if any. Next is a template for Session.Suggest that may
+// also contain {command}, {dir} and the details {queue}, {id}, {name} and
+// {namespace}. If a detail is unknown, FallbackCommand is used instead.
 type Kind struct {
 	Err  error
 	Code string
 	Exit int
 	Next string
+}
+
+// FileOnly reports whether Next makes sense only for the file engine.
+func (k Kind) FileOnly() bool {
+	return strings.Contains(k.Next, "{dir}") || strings.HasPrefix(k.Next, "holdfast recover") || strings.HasPrefix(k.Next, "holdfast collect")
 }
 
 // FallbackCommand is suggested when no more specific command applies.
@@ -44,11 +48,11 @@ var Kinds = []Kind{
 	{ErrFaults, "faults", ExitOperator, ""},
 	{ErrUnfit, "unfit", ExitOperator, "df {dir}"},
 	{ErrKillTest, "kill_test", ExitOperator, "holdfast version --json"},
-	{ErrPowerTest, "power_test", ExitOperator, "holdfast doctor --dir {dir}"},
+	{ErrPowerTest, "power_test", ExitOperator, "holdfast doctor {store}"},
 	{ErrNoPowerCut, "no_power_cut", ExitNothing, "rm -r {dir}/holdfast-power-test"},
-	{ErrNoPowerTest, "no_power_test", ExitNothing, "holdfast doctor --power-test prepare --dir {dir}"},
-	{ErrPowerTestExists, "power_test_exists", ExitRefused, "holdfast doctor --power-test check --dir {dir}"},
-	{ErrPowerTestRunning, "power_test_runs", ExitRefused, ""}, // the message has the remedy
+	{ErrNoPowerTest, "no_power_test", ExitNothing, "holdfast doctor --power-test prepare {store}"},
+	{ErrPowerTestExists, "power_test_exists", ExitRefused, "holdfast doctor --power-test check {store}"},
+	{ErrPowerTestRunning, "power_test_running", ExitRefused, ""}, // the message has the remedy
 	{ErrPowerMemory, "power_test_in_memory", ExitRefused, "df {dir}"},
 	{ErrJournal, "journal", ExitRefused, "{command} --help"},
 	{ErrNoDirectory, "no_directory", ExitRefused, "mkdir -m 700 -p {dir}"},
@@ -57,7 +61,7 @@ var Kinds = []Kind{
 	{errNothing, "nothing", ExitNothing, FallbackCommand},
 	{ErrTimedOut, "timed_out", ExitNothing, "holdfast status {queue} {store}"},
 	{ErrLive, "live", ExitNothing, "holdfast wait {queue} --message {id} {store}"},
-	{ErrFailed, "message_failed", ExitFailed, "holdfast failed show {name}{space} {store}"},
+	{ErrFailed, "message_failed", ExitFailed, "holdfast failed show {name} --namespace {namespace} {store}"},
 	{ErrCancelled, "message_cancelled", ExitCancelled, ""},
 	{ErrUnknown, "message_unknown", ExitUnknown, "holdfast set --queue {queue} {store}"},
 
@@ -74,7 +78,7 @@ var Kinds = []Kind{
 	{migrate.ErrFailedTaken, "failed_taken", ExitRefused, "{command} --help"},
 	{migrate.ErrSwapped, "swapped", ExitUsage, "{command} --help"},
 	{migrate.ErrInStore, "in_store", ExitRefused, "{command} --help"},
-	{migrate.ErrEmptySource, "v1_nothing", ExitNothing, "{command} --help"},
+	{migrate.ErrEmptySource, "v1_empty", ExitNothing, "{command} --help"},
 	{migrate.ErrMarker, "marker", ExitOperator, FallbackCommand},
 	{migrate.ErrFence, "fence", ExitOperator, "{command} --help"},
 	{migrate.ErrNoImport, "no_import", ExitNothing, FallbackCommand},
@@ -83,16 +87,16 @@ var Kinds = []Kind{
 	{storecopy.ErrSourceChanged, "source_changed", ExitRefused, ""},
 	{storecopy.ErrMismatch, "copy_mismatch", ExitOperator, ""},
 	{storecopy.ErrOpenImport, "importing", ExitRefused, ""},
-	{storecopy.ErrUnconfirmed, "stale_lock", ExitOperator, "holdfast recover --dir {dir}"},
+	{storecopy.ErrUnconfirmed, "stale_lock", ExitOperator, "holdfast recover {store}"},
 	{core.ErrMarker, "copy_conflict", ExitRefused, ""},
 
-	{queue.ErrUncertain, "uncertain", ExitOperator, "holdfast recover --dir {dir}"},
+	{queue.ErrUncertain, "uncertain", ExitOperator, "holdfast recover {store}"},
 	{queue.ErrUnresolved, "unresolved", ExitOperator, FallbackCommand},
-	{holdfast.ErrStaleLock, "stale_lock", ExitOperator, "holdfast recover --dir {dir}"},
+	{holdfast.ErrStaleLock, "stale_lock", ExitOperator, "holdfast recover {store}"},
 	{queue.ErrNoStore, "no_store", ExitOperator, "holdfast init {store}"}, // refined by Session.Report
-	{holdfast.ErrInterruptedInit, "interrupted_init", ExitOperator, "holdfast init --resume --dir {dir}"},
+	{holdfast.ErrInterruptedInit, "interrupted_init", ExitOperator, "holdfast init --resume {store}"},
 	{holdfast.ErrInterruptedRestore, "interrupted_restore", ExitOperator, "rm -r {dir}/.fs-safe-queue-v2.restoring"},
-	{holdfast.ErrBackup, "bad_copy", ExitRefused, ""}, // only another backup helps
+	{holdfast.ErrBackup, "bad_backup", ExitRefused, ""}, // only another backup helps
 	{queue.ErrUnsafe, "unsafe", ExitOperator, "ls -la {dir}"},
 	{queue.ErrVersion, "version", ExitOperator, "holdfast version"},
 	{queue.ErrCorrupt, "corrupt", ExitOperator, ""}, // see AdviceFor
@@ -105,7 +109,7 @@ var Kinds = []Kind{
 	{queue.ErrExists, "exists", ExitRefused, FallbackCommand},
 	{queue.ErrNotEmpty, "not_empty", ExitRefused, "holdfast init --dir {dir}/holdfast"},
 	{holdfast.ErrFilesystem, "unsupported_filesystem", ExitRefused, "df {dir}"},
-	{holdfast.ErrDeferred, "deferred", ExitRefused, "holdfast collect --dir {dir}"},
+	{holdfast.ErrDeferred, "deferred", ExitRefused, "holdfast collect {store}"},
 	{queue.ErrReadOnly, "read_only", ExitRefused, FallbackCommand},
 	{holdfast.ErrImporting, "importing", ExitRefused, "holdfast status {queue} {store}"},
 	{holdfast.ErrNotImporting, "not_importing", ExitRefused, "holdfast status {queue} {store}"},
@@ -116,19 +120,19 @@ var Kinds = []Kind{
 	{queue.ErrTooLarge, "too_large", ExitUsage, "{command} --help"},
 	{queue.ErrInvalid, "invalid", ExitUsage, "{command} --help"},
 	{queue.ErrDuplicate, "duplicate", ExitRefused, "holdfast show {queue} {id} {store}"},
-	{queue.ErrFull, "full", ExitRefused, "holdfast collect --dir {dir}"},
+	{queue.ErrFull, "full", ExitRefused, "holdfast collect {store}"},
 
 	{queue.ErrNotFound, "not_found", ExitNothing, "holdfast ls {queue} {store}"},
 	{queue.ErrLeased, "leased", ExitRefused, "holdfast show {queue} {id} {store}"},
 	{queue.ErrWaiting, "waiting", ExitRefused, "holdfast children {queue} {id} {store}"},
-	{queue.ErrDamaged, "damaged", ExitRefused, "holdfast failed show {name}{space} {store}"},
+	{queue.ErrDamaged, "damaged", ExitRefused, "holdfast failed show {name} --namespace {namespace} {store}"},
 
 	{queue.ErrStale, "stale", ExitRefused, "holdfast show {queue} {id} {store}"},
 	{queue.ErrGone, "gone", ExitRefused, "holdfast status {queue} {store}"},
 	{queue.ErrLost, "lost", ExitRefused, "holdfast status {queue} {store}"},
 
-	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast failed show {name}{space} {store}"},
-	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast failed ls{space} {store}"},
+	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast failed show {name} --namespace {namespace} {store}"},
+	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast failed ls --namespace {namespace} {store}"},
 	{queue.ErrInFlight, "in_flight", ExitRefused, "holdfast show {queue} {id} {store}"},
 
 	// Errors from v1. The codes follow the npm package where it has one.

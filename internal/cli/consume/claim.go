@@ -67,7 +67,7 @@ the others; messages without a key share one turn.`,
 					sess.Report(clierr.With(damaged, clierr.Details{Namespace: inspect.NamespaceOf(ctx, s, args[0])}))
 				}
 				if len(claimed.Deliveries)+len(claimed.Damaged) == 0 {
-					return inspect.NothingDue(ctx, s, args[0])
+					return inspect.NothingDue(ctx, sess, s, args[0])
 				}
 				return nil
 			}), clierr.Details{Queue: args[0]})

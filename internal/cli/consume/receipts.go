@@ -41,7 +41,7 @@ func (l *leaseFinder) find(ctx context.Context, given string) (queue.Receipt, er
 		}
 		return r, nil
 	}
-	hint := clierr.Details{Run: "holdfast ls QUEUE {store}"}
+	hint := clierr.Details{}
 	parts := strings.Split(given, ":") // store ID, queue, ...
 	if len(parts) > 1 && len(parts[0]) >= display.MinAbbreviation && strings.HasSuffix(l.s.ID(), parts[0]) && queue.CheckQueue(parts[1]) == nil {
 		hint = clierr.Details{Queue: parts[1]}

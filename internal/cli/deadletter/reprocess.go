@@ -138,7 +138,7 @@ func reprocessMatching(ctx context.Context, sess *session.Session, s session.Sto
 	default:
 		err = clierr.Nothingf("no failed message has %q in its name, its ID or its last error", f.match)
 	}
-	return clierr.With(err, clierr.Details{Namespace: f.from.Namespace, Run: "holdfast failed ls{space} {store}"})
+	return clierr.With(err, clierr.Details{Namespace: f.from.Namespace, Run: sess.Suggest("holdfast failed ls --namespace %s {store}", f.from.Namespace)})
 }
 
 // reprocess returns the failed message e to its queue.

@@ -197,7 +197,7 @@ func TestDoctorCodesArePinned(t *testing.T) {
 		{clierr.ErrNoPowerTest, "no_power_test", 1},
 		{clierr.ErrPowerTestExists, "power_test_exists", 5},
 		{clierr.ErrNoPowerCut, "no_power_cut", 1},
-		{clierr.ErrPowerTestRunning, "power_test_runs", 5},
+		{clierr.ErrPowerTestRunning, "power_test_running", 5},
 		{clierr.ErrPowerMemory, "power_test_in_memory", 5},
 		{noDirectoryError("x"), "no_directory", 5},
 		{clierr.ErrJournal, "journal", 5},

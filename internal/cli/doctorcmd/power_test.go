@@ -75,7 +75,7 @@ func TestPowerTestStillRuns(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir(), Engine: &e}
 	looker := &clitest.Runner{T: t, Dir: s.Dir}
 	during := func() {
-		l := clitest.Decode[session.ErrorLine](t, looker.Refused(clierr.ExitRefused, "power_test_runs", "doctor", "--power-test", "check", "--acknowledged", "1").Err)
+		l := clitest.Decode[session.ErrorLine](t, looker.Refused(clierr.ExitRefused, "power_test_running", "doctor", "--power-test", "check", "--acknowledged", "1").Err)
 		if !strings.Contains(l.Error, "prepare still works on it") || l.Run != "" {
 			t.Errorf("%+v", l)
 		}

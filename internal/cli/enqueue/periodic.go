@@ -142,7 +142,7 @@ func periodicDelete(sess *session.Session) *cobra.Command {
 					ops = append(ops, session.Operand{Key: name, Do: func(ctx context.Context) (func(), error) {
 						_, err := session.Resolve(ctx, s, s.DeletePeriodic(ctx, q, name))
 						if errors.Is(err, queue.ErrNotFound) {
-							err = clierr.With(err, clierr.Details{Queue: q, Run: "holdfast periodic list {queue} {store}"})
+							err = clierr.With(err, clierr.Details{Queue: q, Run: sess.Suggest("holdfast periodic list %s {store}", q)})
 						}
 						return func() { printDeleted(sess, q, name) }, err
 					}})

@@ -129,7 +129,7 @@ func explainError(sess *session.Session, c *options, err error) error {
 		f.Queue, f.Path = where.Queue, where.Dir
 		err = explainMarker(sess, c, err, where, &f)
 	case errors.Is(err, migrate.ErrTaken):
-		err = explainTaken(err, &f)
+		err = explainTaken(sess, err, &f)
 	case errors.Is(err, migrate.ErrSwapped):
 		other := *c
 		other.from, other.failed, other.dryRun = c.failed, c.from, true

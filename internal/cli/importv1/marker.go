@@ -36,7 +36,7 @@ func explainMarker(sess *session.Session, c *options, err error, where *migrate.
 	case where.OtherStore:
 		f.Advice = "go on with it there (--dir), or take it back there; if that store is lost for good, docs/guides/from-v1.md says what to do"
 	case errors.Is(err, migrate.ErrClosedSource):
-		f.Run = "holdfast status {queue} --dir {dir}"
+		f.Run = sess.Suggest("holdfast status %s {store}", f.Queue)
 	case errors.Is(err, migrate.ErrNotClosed):
 		there = options{from: c.from, queue: where.Queue}
 		f.Run = commandLine(sess, &there, there.repeatFlags()...)
@@ -69,14 +69,14 @@ func explainForgotten(sess *session.Session, err error, where *migrate.MarkerErr
 
 // explainTaken adds advice for ID conflicts. Choosing another queue helps only
 // with live messages, because failed names are scoped by namespace.
-func explainTaken(err error, f *clierr.Details) error {
-	f.Run = "holdfast ls {queue} --dir {dir}"
+func explainTaken(sess *session.Session, err error, f *clierr.Details) error {
+	f.Run = sess.Suggest("holdfast ls %s {store}", f.Queue)
 	if errors.Is(err, queue.ErrDuplicate) {
 		err = hinted(err, "take another queue, or let those messages be settled first")
 	}
 	if errors.Is(err, queue.ErrFailedExists) {
 		if !errors.Is(err, queue.ErrDuplicate) {
-			f.Run = "holdfast failed ls --dir {dir}"
+			f.Run = sess.Suggest("holdfast failed ls {store}")
 		}
 		err = hinted(err, "if those failed messages came from the same shared failed directory, with another queue, leave --failed out; else reprocess or purge them first")
 	}

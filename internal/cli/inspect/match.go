@@ -103,7 +103,7 @@ func WithFailed(ctx context.Context, sess *session.Session, s session.Store, how
 	}
 	fit, matchErr := expandName(sess, &m, how, err, "failed name")
 	if matchErr != nil {
-		return clierr.With(matchErr, clierr.Details{Namespace: space, Run: "holdfast failed ls{space} {store}"})
+		return clierr.With(matchErr, clierr.Details{Namespace: space, Run: sess.Suggest("holdfast failed ls --namespace %s {store}", space)})
 	}
 	return clierr.With(do(fit), clierr.Details{FailedName: fit, Namespace: space})
 }
@@ -152,15 +152,15 @@ func suggestNamespace(ctx context.Context, sess *session.Session, s session.Stor
 		if _, no := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: other}); no != nil && !errors.Is(no, queue.ErrDamaged) {
 			continue
 		}
-		where, flag := "the store's common namespace", ""
+		where := "the store's common namespace"
 		if other != "" {
-			where, flag = "the namespace "+other, " --namespace "+display.ShellQuote(other)
+			where = "the namespace " + other
 		}
 		run := sess.Command
 		if run == "holdfast failed purge" {
 			run = "holdfast failed show"
 		}
-		return clierr.With(fmt.Errorf("%w; there is one in %s", err, where), clierr.Details{FailedName: name, Run: run + " {name}" + flag + " {store}"})
+		return clierr.With(fmt.Errorf("%w; there is one in %s", err, where), clierr.Details{FailedName: name, Run: sess.Suggest(run+" %s --namespace %s {store}", name, other)})
 	}
 	return err
 }

@@ -18,7 +18,7 @@ const ReapHint = "reap returns what is overdue or whose process is gone"
 
 // NothingDue returns the error for an empty claim, with the queue's counts and
 // a suggested command.
-func NothingDue(ctx context.Context, s session.Store, name string) error {
+func NothingDue(ctx context.Context, sess *session.Session, s session.Store, name string) error {
 	nothing := fmt.Errorf("queue %s: %w", name, clierr.ErrEmpty)
 	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
 	if err != nil {
@@ -39,10 +39,10 @@ func NothingDue(ctx context.Context, s session.Store, name string) error {
 	}
 	switch {
 	case q.Paused:
-		f.Run = "holdfast resume {queue} {store}"
+		f.Run = sess.Suggest("holdfast resume %s {store}", name)
 	case q.Processing > 0:
 		nothing = fmt.Errorf("%w; %s", nothing, ReapHint)
-		f.Run = "holdfast reap {queue} {store}"
+		f.Run = sess.Suggest("holdfast reap %s {store}", name)
 	}
 	return clierr.With(nothing, f)
 }

@@ -34,7 +34,7 @@ func PeekCommand(sess *session.Session) *cobra.Command {
 					return err
 				}
 				if len(entries) == 0 {
-					return NothingDue(ctx, s, args[0])
+					return NothingDue(ctx, sess, s, args[0])
 				}
 				return nil
 			}), clierr.Details{Queue: args[0]})

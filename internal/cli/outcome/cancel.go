@@ -84,7 +84,7 @@ be shortened to 8 characters. Exit code 1: the message is not live.`
 						ref := queue.Ref{Queue: name, ID: id, Generation: generation}
 						result, err := change(ctx, s, ref)
 						show = func() { printChanged(sess, verb, name, id, result) }
-						return explainEnded(ctx, s, ref, err)
+						return explainEnded(ctx, sess, s, ref, err)
 					})
 					return show, err
 				}})

@@ -50,7 +50,7 @@ purged, whatever its retention (exit code 1).
 				if err == nil {
 					printChildren(sess, children, results)
 				}
-				return clierr.With(explainEnded(cmd.Context(), s, ref, err), clierr.Details{Queue: ref.Queue, ID: ref.ID})
+				return clierr.With(explainEnded(cmd.Context(), sess, s, ref, err), clierr.Details{Queue: ref.Queue, ID: ref.ID})
 			})
 		},
 	}

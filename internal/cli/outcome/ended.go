@@ -21,7 +21,7 @@ func (e *endedError) Error() string {
 }
 
 // explainEnded rewords queue.ErrNotFound if the store knows how ref ended.
-func explainEnded(ctx context.Context, s session.Store, ref queue.Ref, err error) error {
+func explainEnded(ctx context.Context, sess *session.Session, s session.Store, ref queue.Ref, err error) error {
 	if !errors.Is(err, queue.ErrNotFound) {
 		return err
 	}
@@ -29,5 +29,5 @@ func explainEnded(ctx context.Context, s session.Store, ref queue.Ref, err error
 	if readErr != nil || out.State == queue.Unknown || out.State.Live() {
 		return err
 	}
-	return clierr.With(&endedError{out}, clierr.Details{ID: ref.ID, Run: "holdfast outcome {queue} {id} {store}"})
+	return clierr.With(&endedError{out}, clierr.Details{ID: ref.ID, Run: sess.Suggest("holdfast outcome %s %s {store}", ref.Queue, ref.ID)})
 }

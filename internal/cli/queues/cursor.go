@@ -30,7 +30,7 @@ source. Setting it to an empty text removes it. Exit code 1: there is none.`,
 				return clierr.With(sess.WithReadOnly(ctx, func(s session.Store) error {
 					text, err := s.Cursor(ctx, name)
 					if err == nil && text == "" {
-						err = clierr.With(clierr.Nothingf("queue %s has no cursor", name), clierr.Details{Run: "holdfast cursor {queue} --set TEXT {store}"})
+						err = clierr.Nothingf("queue %s has no cursor", name)
 					}
 					if err == nil {
 						printCursor(sess, name, text)

@@ -8,7 +8,6 @@ import (
 	"fmt"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/queue/storeurl"
 )
 
@@ -65,14 +64,3 @@ func (sess *Session) RequireFile(feature string) error {
 
 // Location returns the store's directory, or its URL without credentials.
 func (sess *Session) Location() string { return cmp.Or(sess.Dir, sess.URL.String()) }
-
-// StoreArgs returns the flag that selects the store in a suggested command.
-func (sess *Session) StoreArgs() string {
-	switch raw := sess.URL.Raw(); {
-	case sess.IsFile():
-		return "--dir " + display.ShellQuote(cmp.Or(sess.Dir, "."))
-	case raw != sess.Location() && raw == sess.Env("HOLDFAST_STORE"):
-		return `--store "$HOLDFAST_STORE"` // works without showing the password
-	}
-	return "--store " + display.ShellQuote(sess.Location())
-}

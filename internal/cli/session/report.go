@@ -138,39 +138,3 @@ func (sess *Session) Note(code, format string, args ...any) {
 func (sess *Session) ErrJSON(v any) {
 	sess.Stderr.Write(append(display.JSON(v), '\n'))
 }
-
-// NextCommand returns the command to suggest for an error, with its
-// placeholders expanded, or "" if there is none.
-func (sess *Session) NextCommand(k clierr.Kind, f clierr.Details) string {
-	if f.External {
-		return ""
-	}
-	space := ""
-	if f.Namespace != "" {
-		space = " --namespace " + display.ShellQuote(f.Namespace)
-	}
-	known := []struct{ mark, value string }{
-		{"{store}", sess.StoreArgs()}, {"{dir}", display.ShellQuote(cmp.Or(sess.Dir, "."))},
-		{"{queue}", display.ShellQuote(f.Queue)}, {"{id}", display.ShellQuote(f.ID)}, {"{receipt}", display.ShellQuote(f.Receipt)},
-		{"{name}", display.ShellQuote(f.FailedName)}, {"{command}", cmp.Or(sess.Command, "holdfast")},
-	}
-	run := cmp.Or(f.Run, k.Next)
-	if sess.Command == "holdfast verify" && strings.HasPrefix(run, "holdfast verify") {
-		return ""
-	}
-	if !sess.IsFile() && strings.Contains(run, "{dir}") {
-		return ""
-	}
-	if k.Err == holdfast.ErrUnsafe && clierr.WritableByOthers(sess.Dir) {
-		run = "chmod 700 {dir}"
-	}
-	for _, fact := range known {
-		if fact.value == "" && strings.Contains(run, fact.mark) {
-			run = clierr.FallbackCommand
-		}
-	}
-	for _, fact := range known {
-		run = strings.ReplaceAll(run, fact.mark, fact.value)
-	}
-	return strings.ReplaceAll(run, "{space}", space)
-}

@@ -113,13 +113,13 @@ func warnUnknown(sess *session.Session, names []string, st queue.Status) {
 // notComplete prints the status and returns the timeout error.
 func notComplete(ctx context.Context, sess *session.Session, o queue.WaitOptions, st holdfast.Inspection, within time.Duration) error {
 	Print(ctx, sess, st)
-	f := clierr.Details{Run: clierr.FallbackCommand}
+	f := clierr.Details{Run: sess.Suggest("holdfast status %s {store}", o.Queues)}
 	what := "the store is"
 	if len(o.Queues) > 0 {
 		what = strings.Join(o.Queues, ", ") + " is"
 	}
 	if len(o.Queues) == 1 {
-		f.Queue, f.Run = o.Queues[0], ""
+		f.Queue = o.Queues[0]
 	}
 	err := fmt.Errorf("%s not complete after %s: %w", what, within, clierr.ErrTimedOut)
 	var processing uint64
@@ -128,7 +128,7 @@ func notComplete(ctx context.Context, sess *session.Session, o queue.WaitOptions
 	}
 	if processing > 0 {
 		err = fmt.Errorf("%w; %d processing; %s", err, processing, inspect.ReapHint)
-		f.Run = strings.Join(append([]string{"holdfast reap"}, o.Queues...), " ") + " {store}"
+		f.Run = sess.Suggest("holdfast reap %s {store}", o.Queues)
 	}
 	return clierr.With(err, f)
 }

@@ -40,9 +40,9 @@ claim: the store does not keep when one began. Where stdout is no terminal, use 
 			case interval < status.MinInterval:
 				return clierr.Usagef("--interval %s: want at least %s", interval, status.MinInterval)
 			case sess.JSON:
-				return clierr.With(clierr.Usagef("top draws on a terminal and has no --json"), clierr.Details{Run: "holdfast status --watch --json {store}"})
+				return clierr.With(clierr.Usagef("top draws on a terminal and has no --json"), clierr.Details{Run: sess.Suggest("holdfast status --watch --json {store}")})
 			case !sess.IsTerminal(sess.Stdout) || !sess.IsTerminal(sess.In) || sess.Env("TERM") == "dumb":
-				return clierr.With(clierr.Usagef("top needs a terminal for what it shows and for its keys"), clierr.Details{Run: "holdfast status --watch {store}"})
+				return clierr.With(clierr.Usagef("top needs a terminal for what it shows and for its keys"), clierr.Details{Run: sess.Suggest("holdfast status --watch {store}")})
 			}
 			if _, err := status.TakeSnapshot(cmd.Context(), sess, nil, true); err != nil {
 				return err // fail before switching to the alternate screen

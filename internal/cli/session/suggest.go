@@ -1,0 +1,105 @@
+//go:build unix
+
+package session
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/queue"
+)
+
+// Suggest returns a command that a shell can run as printed:
+//
+//	sess.Suggest("holdfast failed show %s --namespace %s {store}", name, space)
+//
+// Each %s takes a string or a []string and is quoted. After a long flag it is
+// that flag's value, and the flag is dropped if the value is empty. Any other %s
+// is an operand. If an operand starts with a dash, all of them move behind "--".
+// {store} expands to the flags that select the session's store.
+func (sess *Session) Suggest(template string, values ...any) string {
+	var inOrder, options, operands []string
+	add := func(to *[]string, words ...string) {
+		inOrder, *to = append(inOrder, words...), append(*to, words...)
+	}
+	next := func() []string {
+		v := values[0]
+		values = values[1:]
+		if s, ok := v.(string); ok {
+			return slices.DeleteFunc([]string{s}, func(s string) bool { return s == "" })
+		}
+		return v.([]string)
+	}
+	dashed := false
+	for words := strings.Fields(template); len(words) > 0; words = words[1:] {
+		switch word := words[0]; {
+		case word == "{store}":
+			add(&options, sess.StoreArgs())
+		case strings.HasPrefix(word, "--") && len(words) > 1 && strings.Contains(words[1], "%s"):
+			words = words[1:]
+			for _, v := range next() {
+				add(&options, word, display.ShellQuote(strings.Replace(words[0], "%s", v, 1)))
+			}
+		case strings.Contains(word, "%s"):
+			for _, v := range next() {
+				v = strings.Replace(word, "%s", v, 1)
+				dashed = dashed || strings.HasPrefix(v, "-")
+				add(&operands, display.ShellQuote(v))
+			}
+		default:
+			add(&options, word)
+		}
+	}
+	if dashed {
+		inOrder = slices.Concat(options, []string{"--"}, operands)
+	}
+	return strings.Join(inOrder, " ")
+}
+
+// StoreArgs returns the flags that select the store, without any password.
+func (sess *Session) StoreArgs() string {
+	flag, where := "--store ", display.ShellQuote(sess.Location())
+	switch raw := sess.URL.Raw(); {
+	case sess.IsFile() && sess.StoreFlag == "":
+		flag, where = "--dir ", display.ShellQuote(cmp.Or(sess.Dir, "."))
+	case !sess.IsFile() && raw != sess.Location() && raw == sess.Env("HOLDFAST_STORE"):
+		where = `"$HOLDFAST_STORE"`
+	}
+	if sess.AllowUnsafeRoot && sess.IsFile() {
+		where += " --allow-unsafe-root"
+	}
+	return flag + where
+}
+
+var detailName = regexp.MustCompile(`\{(dir|queue|id|name|namespace)\}`)
+
+// NextCommand returns the command to suggest for an error, or "".
+func (sess *Session) NextCommand(k clierr.Kind, f clierr.Details) string {
+	switch {
+	case f.External:
+		return ""
+	case k.Err == queue.ErrUnsafe && clierr.WritableByOthers(sess.Dir):
+		return sess.Suggest("chmod 700 %s", sess.Dir)
+	case f.Run != "":
+		return f.Run
+	case sess.Command == "holdfast verify" && strings.HasPrefix(k.Next, sess.Command),
+		!sess.IsFile() && k.FileOnly():
+		return ""
+	}
+	details := map[string]string{
+		"{dir}": cmp.Or(sess.Dir, "."), "{queue}": f.Queue, "{id}": f.ID, "{name}": f.FailedName, "{namespace}": f.Namespace,
+	}
+	var values []any
+	for _, name := range detailName.FindAllString(k.Next, -1) {
+		if details[name] == "" && name != "{namespace}" {
+			return sess.Suggest(clierr.FallbackCommand)
+		}
+		values = append(values, details[name])
+	}
+	template := strings.Replace(k.Next, "{command}", cmp.Or(sess.Command, "holdfast"), 1)
+	return sess.Suggest(detailName.ReplaceAllString(template, "%s"), values...)
+}
