@@ -15,5 +15,5 @@
 // holders. Each engine must test those itself.
 //
 // [Matrix] lists the result of each call for each state of a receipt. The suite
-// tests every cell, and docs/reference/states.md shows the table.
+// tests every cell, and docs/reference/states.md summarizes it.
 package queuetest
