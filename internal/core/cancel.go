@@ -35,6 +35,66 @@ func (q *queueTx) finishIfCancelled(id string, s Slot) bool {
 	return marked
 }
 
+// dropChildren leaves the child notes of m to a sweep. That also cancels the
+// children if cancel is set, or if m ended before a cancellation reached it.
+func (q *queueTx) dropChildren(m *Message, cancel bool) {
+	if m.meta().Children == 0 {
+		return
+	}
+	marker := Note{Generation: m.Generation, Expires: atOnce}
+	if cancel || q.tx.cancelPending(m) {
+		marker.State = queue.Cancelled
+	}
+	q.putNote(flowNote+m.Generation, marker)
+}
+
+// cancelPending reports whether m or an ancestor has an unfinished cancellation.
+func (tx *Tx) cancelPending(m *Message) bool {
+	ref := m.meta().Parent
+	if m.meta().Cancelled || ref.ID == "" {
+		return m.meta().Cancelled
+	}
+	q := tx.queue(ref.Queue)
+	if parent := q.findStored(ref.ID, ref.Generation); parent != nil {
+		return tx.cancelPending(parent)
+	}
+	return q.storedNote(flowNote+ref.Generation).State == queue.Cancelled
+}
+
+// dropChild does one step for the marker that dropChildren stored under name.
+// The last step deletes the marker.
+func (q *queueTx) dropChild(name string) {
+	marker := q.storedNote(name)
+	children := q.names(noteTable, childNote+marker.Generation+":", 1)
+	if children == nil {
+		q.putNote(name, Note{})
+		return
+	}
+	child := q.storedNote(children[0])
+	if q.putNote(children[0], Note{}); marker.State == queue.Cancelled {
+		q.tx.cancelChild(child)
+	}
+}
+
+// cancelChild cancels a live child. A child that has failed or is being removed
+// gets no marker, so its children are visited at once. queue.MaxFlowMessages
+// bounds that work.
+func (tx *Tx) cancelChild(child Note) {
+	q := tx.queue(child.Queue)
+	if !tx.removing { // two removals must not wait for each other
+		q.awaitRemoval()
+	}
+	switch m := q.findStored(child.ID, child.Generation); {
+	case m == nil:
+	case m.State == queue.Failed || q.hides(m.State):
+		for i := range m.meta().Children {
+			tx.cancelChild(q.storedNote(childName(m.Generation, i)))
+		}
+	default:
+		q.cancel(child.ID, child.Generation)
+	}
+}
+
 // interrupted returns the receipts whose message was cancelled or has ended.
 func (tx *Tx) interrupted(receipts []queue.Receipt) (out []queue.Receipt) {
 	for _, r := range receipts {

@@ -37,7 +37,23 @@ func (q *queueTx) find(id, generation string) (m *Message, failure Note) {
 	for _, m := range q.visibleSlot(id).selected(generation) {
 		return m, Note{}
 	}
-	if _, n := q.outcomeNote(id, generation); n.FailedName != "" && !q.hides(queue.Failed) {
+	if q.hides(queue.Failed) {
+		return nil, Note{}
+	}
+	return q.findFailed(id, generation)
+}
+
+// findStored returns a live or failed message, even if a removal hides it.
+func (q *queueTx) findStored(id, generation string) *Message {
+	for _, m := range q.slot(id).selected(generation) {
+		return m
+	}
+	m, _ := q.findFailed(id, generation)
+	return m
+}
+
+func (q *queueTx) findFailed(id, generation string) (*Message, Note) {
+	if _, n := q.outcomeNote(id, generation); n.FailedName != "" {
 		return q.tx.failedOf(n).Message, n
 	}
 	return nil, Note{}
@@ -110,45 +126,6 @@ func (q *queueTx) childPurged(m *Message, n Note) {
 			x.FailedChildren, x.LostChild = x.FailedChildren-1, true
 		}
 	})
-}
-
-// dropChildren leaves the child notes of m to a sweep, which also cancels the
-// children if cancel is set.
-func (q *queueTx) dropChildren(m *Message, cancel bool) {
-	marker := Note{Generation: m.Generation, Expires: atOnce}
-	if cancel {
-		marker.State = queue.Cancelled
-	}
-	if m.meta().Children > 0 {
-		q.putNote(flowNote+m.Generation, marker)
-	}
-}
-
-// dropChild does one step for such a marker. It returns false if none is left.
-func (q *queueTx) dropChild(marker Note) bool {
-	names := q.names(noteTable, childNote+marker.Generation+":", 1)
-	for _, name := range names {
-		child := q.storedNote(name)
-		if q.putNote(name, Note{}); marker.State == queue.Cancelled {
-			q.tx.cancelChild(child)
-		}
-	}
-	return names != nil
-}
-
-// cancelChild cancels a live child. A failed child stays and gets no marker, so
-// its children are visited at once. queue.MaxFlowMessages bounds that work.
-func (tx *Tx) cancelChild(child Note) {
-	q := tx.queue(child.Queue)
-	q.awaitRemoval()
-	if found, _ := q.cancel(child.ID, child.Generation); found {
-		return
-	}
-	if m, _ := q.find(child.ID, child.Generation); m != nil {
-		for i := range m.meta().Children {
-			tx.cancelChild(q.storedNote(childName(m.Generation, i)))
-		}
-	}
 }
 
 // childrenPage is a part of the result of Children.

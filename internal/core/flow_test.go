@@ -67,7 +67,12 @@ func TestCascadesAreBoundedAndResume(t *testing.T) {
 		start  func(*fixture, queue.Ref) error
 		parent queue.State
 	}{
-		"cancel the parent":  {func(f *fixture, p queue.Ref) error { return errOf(f.Cancel(ctx, p)) }, queue.Unknown},
+		"cancel the parent": {func(f *fixture, p queue.Ref) error { return errOf(f.Cancel(ctx, p)) }, queue.Unknown},
+		"cancel and delete": {func(f *fixture, p queue.Ref) error {
+			f.failWrite++
+			must(f.Update(ctx, queue.CancelChange{Ref: p}))
+			return errOf(f.DeleteQueue(ctx, "p"))
+		}, queue.Unknown},
 		"clear the children": {func(f *fixture, _ queue.Ref) error { return errOf(f.remove(ctx, "q", clearPending)) }, queue.Ready},
 		"delete their queue": {func(f *fixture, _ queue.Ref) error { return errOf(f.DeleteQueue(ctx, "q")) }, queue.Ready},
 	} {
@@ -174,6 +179,18 @@ func TestCancelReachesChildrenBehindARunningGeneration(t *testing.T) {
 	f.load("a")
 	f.equal(must(f.Cancel(ctx, queue.Ref{Queue: "q", ID: "a"})), true)
 	f.equal(f.counts(), Counts{Processing: 1})
+}
+
+func TestCancelPassesThroughQueuesThatAreBeingDeleted(t *testing.T) {
+	f := newFixture(t)
+	for _, names := range [][2]string{{"p", "r"}, {"r", "p"}} {
+		root := must(f.EnqueueFlow(ctx, node(names[0], "root", node(names[1], "middle", node("q", "")))))[0]
+		must(f.Update(ctx, queue.CancelChange{Ref: root.Ref()}))
+	}
+	f.interruptRemoval("r", deleteQueue)
+	must(f.DeleteQueue(ctx, "p"))
+	f.is(f.reap(), nil)
+	f.equal(f.counts(), Counts{})
 }
 
 func TestDamagedChildFailsItsParent(t *testing.T) {

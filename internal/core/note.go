@@ -120,7 +120,8 @@ func (tx *Tx) sweep() (done bool) {
 		case name == removalNote:
 			q.continueRemoval()
 			return false
-		case strings.HasPrefix(name, flowNote) && q.dropChild(n):
+		case strings.HasPrefix(name, flowNote):
+			q.dropChild(name)
 		default:
 			q.putNote(name, Note{})
 		}

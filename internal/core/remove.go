@@ -93,6 +93,14 @@ func (q *queueTx) continueRemoval() (done bool) {
 		budget -= q.removeSomeFailed(budget)
 	}
 	if q.Removal == deleteQueue && q.Extended {
+		// Finish the cancellations of flows before their markers are deleted.
+		for ; budget > 0; budget-- {
+			markers := q.names(noteTable, flowNote, 1)
+			if markers == nil {
+				break
+			}
+			q.dropChild(markers[0])
+		}
 		for _, name := range q.names(periodicTable, "", budget) {
 			q.putPeriodic(name, Periodic{})
 			budget--

@@ -19,6 +19,8 @@ var flowCases = []testCase{
 	{"reprocess an optional child", flowOptional},
 	{"the parent's ID or unique key is in use", flowParentTaken},
 	{"cancel reaches the descendants", flowCancel},
+	{"cancel outlasts the removal of a parent", flowCancelRemoved},
+	{"cancel and remove a running parent", flowCancelRunning},
 	{"children outlive a removed parent", flowOrphans},
 	{"queues that wait for each other are removed", flowMutualRemoval},
 }
@@ -222,6 +224,39 @@ func flowCancel(s *fixture) {
 	s.cancel(es[3].Ref(), false)
 	s.cancel(es[0].Ref(), false)
 	s.wantStates(es[1:], "failed failed cancelled cancelled")
+}
+
+// A CancelChange leaves the descendants to the next Reap.
+func flowCancelRemoved(s *fixture) {
+	deleteQueue := func(name string) { s.must(errOf(s.Store.DeleteQueue(s.ctx, name))) }
+	for _, remove := range []func(){
+		func() { deleteQueue(desk) },
+		func() { deleteQueue(spool) },
+		func() { s.clear(desk, false, 0) },
+		func() { s.clear(spool, false, 2) },
+		func() { s.put(spool, "m", ifExists(queue.Replace)) },
+		func() { s.put(spool, "n", ifExists(queue.Replace)) },
+		func() { s.fail(s.running(), "no"); s.update(queue.PurgeChange{FailedName: "n"}) },
+		func() { s.fail(s.running(), "no"); deleteQueue(spool) },
+	} {
+		s.flow(node(desk, "p", node(spool, "m", node(spool, "n", node(mail, "a"), node(mail, "b")))))
+		s.update(queue.CancelChange{Ref: ref(desk, "p")})
+		remove()
+		s.reap(queue.ReapOptions{})
+		s.takes(mail, 2, "")
+		deleteQueue(spool)
+		deleteQueue(mail)
+	}
+}
+
+func flowCancelRunning(s *fixture) {
+	es := s.flow(node(desk, "p", optional(node(spool, "m", node(mail, "a"), node(mail, "b")))))
+	s.fail(s.running(), "no")
+	s.take(desk, "p")
+	s.cancel(es[0].Ref(), true)
+	s.clear(desk, true, 1)
+	s.reap(queue.ReapOptions{})
+	s.takes(mail, 1, "")
 }
 
 func flowOrphans(s *fixture) {

@@ -18,8 +18,17 @@ end
 function Queue:find(id, generation)
   local m = selected(self:visibleSlot(id), generation)[1]
   if m then return m end
+  if not self:hides('failed') then return self:findFailed(id, generation) end
+end
+
+-- findStored returns a live or failed message, even if a removal hides it.
+function Queue:findStored(id, generation)
+  return selected(self:slot(id), generation)[1] or self:findFailed(id, generation)
+end
+
+function Queue:findFailed(id, generation)
   local n = self:outcomeNote(id, generation)
-  if n.FailedName and not self:hides('failed') then return tx.failedOf(n).Message, n end
+  if n.FailedName then return tx.failedOf(n).Message, n end
 end
 
 -- updateParent stores n as the note of child and adds live to the parent's count.
@@ -68,24 +77,37 @@ end
 
 function Queue:dropChildren(m, cancel)
   if not meta(m).Children then return end
+  cancel = cancel or tx.cancelPending(m)
   self:putNote('flow:' .. m.Generation, {Generation = m.Generation, Expires = AT_ONCE, State = cancel and 'cancelled' or nil})
 end
 
-function Queue:dropChild(n)
-  local prefix = 'child:' .. n.Generation .. ':'
+function tx.cancelPending(m)
+  local ref = meta(m).Parent
+  if meta(m).Cancelled or not ref then return meta(m).Cancelled end
+  local q = tx.queue(ref.Queue)
+  local parent = q:findStored(ref.ID, ref.Generation)
+  if parent then return tx.cancelPending(parent) end
+  return q:storedNote('flow:' .. ref.Generation).State == 'cancelled'
+end
+
+function Queue:dropChild(name)
+  local marker = self:storedNote(name)
+  local prefix = 'child:' .. (marker.Generation or refuse('inconsistent', 'missing note', name)) .. ':'
   local e = self:index('note'):first(prefix, prefix .. LAST)
-  if not e then return false end
+  if not e then return self:putNote(name, NONE) end
   local child = self:storedNote(e.key)
   if child == NONE then mismatch(e) end
   self:putNote(e.key, NONE)
-  if n.State == 'cancelled' then tx.cancelChild(child) end
-  return true
+  if marker.State == 'cancelled' then tx.cancelChild(child) end
 end
 
 function tx.cancelChild(child)
-  local q = tx.writable(child.Queue)
-  local m = not q:cancel(child.ID, child.Generation) and q:find(child.ID, child.Generation)
-  for i = 1, m and meta(m).Children or 0 do tx.cancelChild(q:storedNote(childName(m.Generation, i - 1))) end
+  local q = tx.queue(child.Queue)
+  if not tx.removing then q:awaitRemoval() end
+  local m = q:findStored(child.ID, child.Generation)
+  if not m then return end
+  if m.State ~= 'failed' and not q:hides(m.State) then return q:cancel(child.ID, child.Generation) end
+  for i = 1, meta(m).Children or 0 do tx.cancelChild(q:storedNote(childName(m.Generation, i - 1))) end
 end
 
 function calls.children(ref, from)

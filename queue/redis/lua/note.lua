@@ -57,12 +57,12 @@ function calls.sweep()
   for _ = 1, REMOVE_STEP do
     local e = tx.dueEntries('expiry ', 1)[1]
     if not e then return true end
-    local q, n = tx.resolveNote(e)
+    local q = tx.resolveNote(e)
     if e.id == 'removal' then
       calls.continueRemoval(q.name)
       break
     end
-    if not (find(e.id, '^flow:') and q:dropChild(n)) then q:putNote(e.id, NONE) end
+    if find(e.id, '^flow:') then q:dropChild(e.id) else q:putNote(e.id, NONE) end
     if work > STEP_WORK then break end
   end
   return false

@@ -57,6 +57,12 @@ function calls.continueRemoval(name)
   until n == 0 or budget == 0
   if q:hides('failed') then budget = budget - q:removeSomeFailed(budget) end
   if q.Removal == 'queue' and q.Extended then
+    while budget > 0 do
+      local marker = q:index('note'):first('flow:', 'flow:' .. LAST)
+      if not marker then break end
+      q:dropChild(marker.key)
+      budget = work > LONG_WORK and 0 or budget - 1
+    end
     for _, e in ipairs(q:index('periodic'):entries('', LAST, budget)) do
       q:putPeriodic(e.key, NONE)
       budget = budget - 1
