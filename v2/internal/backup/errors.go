@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
@@ -39,7 +40,7 @@ func asBackupError(err error) error {
 		return err
 	}
 	e := &Error{Entry: corrupt.File, Reason: corrupt.Reason, Err: corrupt}
-	if errors.Is(err, disk.ErrVersion) {
+	if errors.Is(err, queue.ErrVersion) {
 		e.Reason = "must be restored by the version that wrote it: " + e.Reason
 	}
 	return e

@@ -9,6 +9,7 @@ import (
 	"io"
 	"time"
 
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/verify"
 )
@@ -63,7 +64,7 @@ func (m manifest) check(in io.Reader) error {
 	}
 	if stored.Format == manifestFormat && stored.Version != manifestVersion {
 		reason := fmt.Sprintf("has version %d; this program reads version %d", stored.Version, manifestVersion)
-		return &Error{Entry: disk.ManifestFile, Reason: reason, Err: disk.ErrVersion}
+		return &Error{Entry: disk.ManifestFile, Reason: reason, Err: queue.ErrVersion}
 	}
 	for i, f := range m.Files {
 		if i < len(stored.Files) && stored.Files[i].Path == f.Path && stored.Files[i] != f {

@@ -13,6 +13,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/verify"
@@ -101,11 +102,11 @@ func (t *Target) lockEmpty(ctx context.Context, root fsguard.Dir) error {
 	case err != nil:
 		return err
 	case slices.Contains(names, disk.NamespaceDir):
-		return fmt.Errorf("%s: %w", t.Dir, disk.ErrExists)
+		return fmt.Errorf("%s: %w", t.Dir, queue.ErrExists)
 	case slices.Contains(names, disk.RestoringDir):
 		return fmt.Errorf("%s: %w", t.Dir, disk.ErrInterruptedRestore)
 	case len(names) > 0:
-		return fmt.Errorf("%s holds %q: %w", t.Dir, names[0], disk.ErrNotEmpty)
+		return fmt.Errorf("%s holds %q: %w", t.Dir, names[0], queue.ErrNotEmpty)
 	}
 	return disk.SyncError(root.Sync())
 }

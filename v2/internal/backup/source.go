@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
@@ -45,7 +46,7 @@ func (d dirSource) read(e entry, f func(io.Reader) error) error {
 		return missing(e.path())
 	case errors.Is(err, fsguard.ErrLinked):
 		return &Error{e.path(), "has more than one hard link; restore from a copy made with cp -r", err}
-	case errors.Is(err, disk.ErrUnsafe):
+	case errors.Is(err, queue.ErrUnsafe):
 		return &Error{e.path(), err.Error(), err}
 	case err != nil: // an I/O error does not mean that the backup is bad
 		return fmt.Errorf("opening %s in the backup: %w", e.path(), err)

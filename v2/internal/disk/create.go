@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 )
 
 // LockWithin locks a store's root directory, which creation and restore hold
@@ -47,7 +48,7 @@ func MakeRoot(fsys fsguard.FS, dir string, fresh bool) (made bool, err error) {
 	defer parent.Close()
 	switch _, err := fsys.Stat(dir); {
 	case errors.Is(err, fs.ErrNotExist) && !fresh:
-		return false, fmt.Errorf("%s: %w: %w", dir, ErrNoStore, err)
+		return false, fmt.Errorf("%s: %w: %w", dir, queue.ErrNoStore, err)
 	case errors.Is(err, fs.ErrNotExist):
 		err := parent.Mkdir(filepath.Base(dir))
 		if err != nil && !errors.Is(err, fs.ErrExist) {

@@ -15,21 +15,13 @@ import (
 
 // Package holdfast exports and documents these errors.
 var (
-	ErrNoStore            = queue.ErrNoStore
-	ErrExists             = queue.ErrExists
-	ErrNotEmpty           = queue.ErrNotEmpty
 	ErrInterruptedInit    = needsOperator("the creation of this store was interrupted")
 	ErrInterruptedRestore = needsOperator("a restore was interrupted here")
-	ErrUnsafe             = queue.ErrUnsafe
 	ErrFilesystem         = needsOperator("the filesystem is not supported")
-	ErrVersion            = queue.ErrVersion
 	ErrBusy               = errors.New("the store changes too fast to be read without its lock")
-	ErrCorrupt            = queue.ErrCorrupt
 	ErrBackup             = errors.New("not a complete backup")
 	ErrStaleLock          = needsOperator("the lock's last owner did not finish")
-	ErrReplaced           = queue.ErrReplaced
 	ErrDeferred           = errors.New("objects are being read: nothing can be removed now")
-	ErrReadOnly           = queue.ErrReadOnly
 )
 
 // CorruptError reports a file that violates the format.
@@ -37,7 +29,7 @@ type CorruptError struct {
 	File   string // relative to the store
 	Offset int64  // -1: not at one place
 	Reason string
-	Err    error // ErrCorrupt or ErrVersion
+	Err    error // queue.ErrCorrupt or queue.ErrVersion
 }
 
 func (e *CorruptError) Error() string {
@@ -49,7 +41,7 @@ func (e *CorruptError) Error() string {
 
 func (e *CorruptError) Unwrap() error {
 	if e.Err == nil {
-		return ErrCorrupt
+		return queue.ErrCorrupt
 	}
 	return e.Err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/index"
 )
 
@@ -143,7 +144,7 @@ func parseState(text []byte, r *index.Reader) (*State, error) {
 // diagnose explains why a file could not be decoded. A file of another version
 // is ErrVersion, so that nobody takes it for damage.
 func diagnose(file string, text []byte, cause error) error {
-	e := &CorruptError{File: file, Offset: -1, Reason: cause.Error(), Err: ErrCorrupt}
+	e := &CorruptError{File: file, Offset: -1, Reason: cause.Error(), Err: queue.ErrCorrupt}
 	if c, ok := errors.AsType[*index.CorruptError](cause); ok {
 		e.Reason = c.Reason
 	}
@@ -163,11 +164,11 @@ func diagnose(file string, text []byte, cause error) error {
 	case found.Protocol != protocol:
 		e.Reason = fmt.Sprintf("protocol %.64q is not %q", found.Protocol, protocol)
 	case found.Version != version && found.Version != 0:
-		e.Err, e.Reason = ErrVersion, fmt.Sprintf("version %d is not supported; this program reads version %d", found.Version, version)
+		e.Err, e.Reason = queue.ErrVersion, fmt.Sprintf("version %d is not supported; this program reads version %d", found.Version, version)
 	case found.Features != nil && !slices.Contains(found.Features, indexFeature):
-		e.Err, e.Reason = ErrVersion, "the store has an earlier layout; drain it with the build that created it, then create a new store"
+		e.Err, e.Reason = queue.ErrVersion, "the store has an earlier layout; drain it with the build that created it, then create a new store"
 	case unknown >= 0:
-		e.Err, e.Reason = ErrVersion, fmt.Sprintf("feature %.64q is not supported; use a newer program", found.Features[unknown])
+		e.Err, e.Reason = queue.ErrVersion, fmt.Sprintf("feature %.64q is not supported; use a newer program", found.Features[unknown])
 	}
 	return e
 }

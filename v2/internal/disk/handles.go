@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 )
 
 // Handles holds the open descriptors of a store. flock belongs to a descriptor,
@@ -83,14 +84,14 @@ func NoStore(root fsguard.Dir, dir string) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	return fmt.Errorf("%s: %w", dir, ErrNoStore)
+	return fmt.Errorf("%s: %w", dir, queue.ErrNoStore)
 }
 
 // OpenRoot opens dir and checks its filesystem type, owner and permissions.
 func OpenRoot(fsys fsguard.FS, dir string, allowUnsafe, readOnly bool) (fsguard.Dir, error) {
 	root, err := fsys.OpenRoot(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s: %w: %w", dir, ErrNoStore, err)
+		return nil, fmt.Errorf("%s: %w: %w", dir, queue.ErrNoStore, err)
 	}
 	if err != nil {
 		return nil, AsUnsafe(err)
@@ -119,10 +120,10 @@ func CheckOwner(d fsguard.Dir, allowUnsafe, readOnly bool) error {
 		return err
 	}
 	if uid := uint32(os.Geteuid()); info.UID != uid && !readOnly {
-		return fmt.Errorf("%s belongs to user %d, not to %d: %w", d.Name(), info.UID, uid, ErrUnsafe)
+		return fmt.Errorf("%s belongs to user %d, not to %d: %w", d.Name(), info.UID, uid, queue.ErrUnsafe)
 	}
 	if perm := info.Mode.Perm(); perm&0o022 != 0 {
-		return fmt.Errorf("%s has mode %04o, others may write it: %w", d.Name(), perm, ErrUnsafe)
+		return fmt.Errorf("%s has mode %04o, others may write it: %w", d.Name(), perm, queue.ErrUnsafe)
 	}
 	return nil
 }
@@ -146,7 +147,7 @@ func AsUnsafe(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, fsguard.ErrSymlink), errors.Is(err, fsguard.ErrNotPlain), errors.Is(err, fsguard.ErrLinked):
-		return fmt.Errorf("%w: %w", err, ErrUnsafe)
+		return fmt.Errorf("%w: %w", err, queue.ErrUnsafe)
 	}
 	return err
 }
@@ -205,7 +206,7 @@ func (p *Handles) ReopenObjects() error {
 // link.
 func CheckPlain(name string, info fsguard.Info) error {
 	if !info.Plain() {
-		return fmt.Errorf("%s is not a plain file with one link: %w", name, ErrUnsafe)
+		return fmt.Errorf("%s is not a plain file with one link: %w", name, queue.ErrUnsafe)
 	}
 	return nil
 }
@@ -215,11 +216,11 @@ func CheckPlain(name string, info fsguard.Info) error {
 func CheckIdentity(name string, info fsguard.Info, err error, id fsguard.Identity) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s is gone: %w", name, ErrReplaced)
+		return fmt.Errorf("%s is gone: %w", name, queue.ErrReplaced)
 	case err != nil:
 		return err
 	case info.Identity != id:
-		return fmt.Errorf("%s was replaced: %w", name, ErrReplaced)
+		return fmt.Errorf("%s was replaced: %w", name, queue.ErrReplaced)
 	}
 	return nil
 }

@@ -135,7 +135,7 @@ func ensureReserve(p *Handles, each int64, space SpaceLimit) error {
 	if err == nil && (!ok || lacksInodes(p, each)) {
 		err = resizeReserve(p, each)
 	}
-	if space.Kind <= core.Settle && errors.Is(err, ErrUnsafe) {
+	if space.Kind <= core.Settle && errors.Is(err, queue.ErrUnsafe) {
 		return nil // a linked or foreign reserve file must not block settling
 	}
 	return err

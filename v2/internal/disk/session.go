@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/index"
 )
 
@@ -92,8 +93,8 @@ func (s *Session) Open() (err error) {
 // Reopen returns new descriptors of the same store, or ErrReplaced.
 func (s *Session) Reopen(readOnly bool) (*Handles, error) {
 	h, err := OpenHandles(s.FS, s.Dir, s.AllowUnsafe, readOnly)
-	if IsAny(err, ErrNoStore, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w: %w", ErrReplaced, err)
+	if IsAny(err, queue.ErrNoStore, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%w: %w", queue.ErrReplaced, err)
 	}
 	if err != nil {
 		return nil, err
@@ -101,7 +102,7 @@ func (s *Session) Reopen(readOnly bool) (*Handles, error) {
 	for i, name := range []string{s.Dir, NamespaceDir, LockFile} {
 		if identitiesOf(h)[i] != s.known[i] {
 			h.Close()
-			return nil, fmt.Errorf("%s changed since the store was opened: %w", name, ErrReplaced)
+			return nil, fmt.Errorf("%s changed since the store was opened: %w", name, queue.ErrReplaced)
 		}
 	}
 	return h, nil
@@ -200,7 +201,7 @@ func (s *Session) Current(l *Lock) (*State, error) {
 	}
 	// If an old copy was put in place, receipts would be issued a second time.
 	if st.Revision < s.seen.Revision || st.Revision == s.seen.Revision && st.Commit != s.seen.Commit {
-		return nil, fmt.Errorf("%s went back from revision %d to %d: %w", StateFile, s.seen.Revision, st.Revision, ErrReplaced)
+		return nil, fmt.Errorf("%s went back from revision %d to %d: %w", StateFile, s.seen.Revision, st.Revision, queue.ErrReplaced)
 	}
 	s.seen, s.uncertain = Outcome{st.Commit, st.Revision}, ""
 	return st, nil

@@ -19,6 +19,7 @@ import (
 	"sync"
 
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
 
@@ -97,7 +98,7 @@ func create(p *disk.Handles, rand io.Reader) (*Holder, error) {
 func lockHolder(file fsguard.File) error {
 	free, err := file.TryLock(fsguard.Exclusive)
 	if err == nil && !free {
-		return fmt.Errorf("%s/%s was locked by another process right after its creation: %w", disk.HoldersDir, file.Name(), disk.ErrUnsafe)
+		return fmt.Errorf("%s/%s was locked by another process right after its creation: %w", disk.HoldersDir, file.Name(), queue.ErrUnsafe)
 	}
 	return disk.LockError(err)
 }

@@ -41,7 +41,7 @@ func ReadInventory(ctx context.Context, snap *disk.Snapshot) (*Inventory, error)
 		switch corrupt, ok := errors.AsType[*disk.CorruptError](disk.IndexError(err)); {
 		case ok:
 			inv.Report.addFault("index", corrupt.File, corrupt.Reason)
-		case errors.Is(err, disk.ErrUnsafe):
+		case errors.Is(err, queue.ErrUnsafe):
 			inv.Report.addFault("index", disk.ObjectsDir, err.Error())
 		case err != nil:
 			return nil, err

@@ -95,7 +95,7 @@ func (c *checker) check(reader *disk.PayloadReader, p Payload) error {
 		defer c.large.Unlock()
 	}
 	_, damage, err := p.Read(reader)
-	if errors.Is(err, disk.ErrUnsafe) {
+	if errors.Is(err, queue.ErrUnsafe) {
 		damage = err.Error()
 	} else if err != nil {
 		return err
