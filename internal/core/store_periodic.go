@@ -36,19 +36,19 @@ func (s *Client) checkPeriodic(p queue.Periodic) error {
 		queue.CheckPayload(p.Message.Payload, min(s.maxBytes, queue.MaxInlineBytes), s.maxDepth))
 }
 
-// next returns the first tick after now. An interval counts from last.
-func (t Timing) next(last, now int64) (int64, error) {
+// parse returns a function that finds the first tick after a time. An interval
+// counts from last.
+func (t Timing) parse(last int64) (tickAfter func(int64) int64, _ error) {
 	if t.Every != 0 {
-		return now + t.Every - (now-last)%t.Every, nil
+		return func(at int64) int64 { return at + t.Every - (at-last)%t.Every }, nil
 	}
 	schedule, err := cron.Parse(t.Cron, t.Zone)
-	if err != nil {
-		return 0, err
-	}
-	if next := schedule.Next(time.UnixMilli(now)); !next.IsZero() {
-		return next.UnixMilli(), nil
-	}
-	return MaxMillis, nil
+	return func(at int64) int64 {
+		if next := schedule.Next(time.UnixMilli(at)); !next.IsZero() {
+			return next.UnixMilli()
+		}
+		return MaxMillis
+	}, err
 }
 
 // SetPeriodic implements queue.Store.
@@ -62,12 +62,14 @@ func (s *Client) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, 
 		ID: m.ID, Key: m.Key, Payload: string(m.Payload), Meta: newMeta(m, Meta{}),
 	}
 	clock, err := readMaintenance(ctx, s.runner)
-	if err == nil {
-		record.Next, err = record.Timing.next(clock.Now, clock.Now)
-	}
 	if err != nil {
 		return time.Time{}, err
 	}
+	tickAfter, err := record.Timing.parse(clock.Now)
+	if err != nil {
+		return time.Time{}, err
+	}
+	record.Next = tickAfter(clock.Now)
 	next, err := run(ctx, s, &Op{Kind: Grow, Call: call("setPeriodic", p.Queue, p.Name, record)}, func(tx *Tx) (int64, error) {
 		return tx.setPeriodic(p.Queue, p.Name, record)
 	}, nil)
@@ -172,19 +174,18 @@ func (m Maintenance) fire(ctx context.Context, r Runner, postpone bool) error {
 		if postpone {
 			continue
 		}
-		next, err := p.Timing.next(p.Next, m.Now)
+		tickAfter, err := p.Timing.parse(p.Next)
 		if err != nil {
 			// Not ErrInvalid: the caller's arguments are valid, and a retry succeeds.
 			invalid = fmt.Errorf("periodic message %s/%s is postponed; update this program or set it again: %v", t.Queue, t.Name, err)
 			continue
 		}
 		if p.Skip && m.Now-p.Next >= missedAfter {
-			if recent, _ := p.Timing.next(p.Next, m.Now-missedAfter); recent <= m.Now {
+			if recent := tickAfter(m.Now - missedAfter); recent <= m.Now {
 				p.Next = recent
 			}
 		}
-		following, _ := p.Timing.next(p.Next, p.Next) // it has just been parsed
-		if t.Next = next; !p.Skip || next == following && m.Now-p.Next <= missedAfter {
+		if t.Next = tickAfter(m.Now); !p.Skip || t.Next == tickAfter(p.Next) && m.Now-p.Next <= missedAfter {
 			t.ID = t.Name + time.UnixMilli(p.Next).UTC().Format("-20060102T150405Z")
 			op.Kind, op.Payloads = Enqueue, append(op.Payloads, len(p.Payload))
 		}
