@@ -28,6 +28,16 @@ type Settings struct {
 	Per  time.Duration
 }
 
+// A Setting selects a part of [Settings] for [Admin.Configure].
+type Setting string
+
+// The settings that can be changed separately.
+const (
+	RetentionSetting   Setting = "retention"
+	ConcurrencySetting Setting = "concurrency"
+	RateSetting        Setting = "rate" // Rate and Per
+)
+
 // Check returns a *FieldError for the first invalid field.
 func (s Settings) Check() error {
 	if (s.Rate == 0) != (s.Per == 0) && s.Rate >= 0 && s.Per >= 0 {

@@ -228,9 +228,10 @@ type Admin interface {
 	// queue's limits. One that is already due is unchanged. Errors: ErrNotFound.
 	RunNow(ctx context.Context, ref Ref) error
 
-	// Configure replaces all the settings of a queue. Status reports them.
-	// Errors: *FieldError.
-	Configure(ctx context.Context, queue string, s Settings) error
+	// Configure replaces all the settings of a queue, or only the listed ones.
+	// Concurrent calls that list different settings do not undo each other.
+	// Status reports the settings. Errors: *FieldError.
+	Configure(ctx context.Context, queue string, s Settings, only ...Setting) error
 
 	// Reprocess returns a failed message to its old position, ahead of any newer
 	// generation of its ID. It resets the failure and expiry counts and keeps

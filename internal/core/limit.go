@@ -19,6 +19,23 @@ func (s Settings) public() queue.Settings {
 	return queue.Settings{Retention: duration(s.Retention), Concurrency: int(s.Concurrency), Rate: int(s.Rate), Per: duration(s.Per)}
 }
 
+func (q *Queue) setSettings(s Settings, only []queue.Setting) {
+	for _, setting := range only {
+		switch setting {
+		case queue.RetentionSetting:
+			q.Settings.Retention = s.Retention
+		case queue.ConcurrencySetting:
+			q.Settings.Concurrency = s.Concurrency
+		case queue.RateSetting:
+			q.Settings.Rate, q.Settings.Per = s.Rate, s.Per
+		}
+	}
+	q.Extended = q.Extended || q.Settings != Settings{}
+	if q.Settings.Rate == 0 {
+		q.Window = nil
+	}
+}
+
 func millis(d time.Duration) int64        { return (d + time.Millisecond - 1).Milliseconds() }
 func duration(millis int64) time.Duration { return time.Duration(millis) * time.Millisecond }
 

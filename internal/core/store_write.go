@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -219,16 +220,21 @@ func (s *Client) SetFailedNamespace(ctx context.Context, name, namespace string)
 }
 
 // Configure implements queue.Store.
-func (s *Client) Configure(ctx context.Context, name string, settings queue.Settings) error {
+func (s *Client) Configure(ctx context.Context, name string, settings queue.Settings, only ...queue.Setting) error {
 	if err := settings.Check(); err != nil {
 		return err
 	}
-	stored := Settings{millis(settings.Retention), int64(settings.Concurrency), int64(settings.Rate), millis(settings.Per)}
-	return s.configure(ctx, name, call("setSettings", name, stored), func(q *Queue) {
-		if q.Settings, q.Extended = stored, q.Extended || stored != (Settings{}); stored.Rate == 0 {
-			q.Window = nil
+	all := []queue.Setting{queue.RetentionSetting, queue.ConcurrencySetting, queue.RateSetting}
+	if len(only) == 0 {
+		only = all
+	}
+	for _, setting := range only {
+		if !slices.Contains(all, setting) {
+			return invalidField("Setting", fmt.Sprintf("is %q, must be one of %q", setting, all))
 		}
-	})
+	}
+	stored := Settings{millis(settings.Retention), int64(settings.Concurrency), int64(settings.Rate), millis(settings.Per)}
+	return s.configure(ctx, name, call("setSettings", name, stored, only), func(q *Queue) { q.setSettings(stored, only) })
 }
 
 func (s *Client) configure(ctx context.Context, name string, c Call, change func(*Queue)) error {

@@ -51,24 +51,24 @@ type SettingsUpdate struct {
 	RetentionMS *int64 `json:"retention_ms" doc:"how long outcomes are kept. 0: not at all"`
 	Concurrency *int   `json:"concurrency" doc:"the most messages in processing. 0: no limit"`
 	Rate        *int   `json:"rate" doc:"the most messages claimed in any period of per_ms. 0: no limit"`
-	PerMS       *int64 `json:"per_ms"`
+	PerMS       *int64 `json:"per_ms" doc:"required with a rate above 0"`
 }
 
-// Apply returns s with the changes. Removing the rate also removes its period.
-func (u SettingsUpdate) Apply(s queue.Settings) (_ queue.Settings, err error) {
+// Value returns the arguments for Configure. The list is empty if u changes nothing.
+func (u SettingsUpdate) Value() (s queue.Settings, only []queue.Setting, err error) {
 	if u.Concurrency != nil {
-		s.Concurrency = *u.Concurrency
+		s.Concurrency, only = *u.Concurrency, append(only, queue.ConcurrencySetting)
 	}
 	if u.Rate != nil {
-		if s.Rate = *u.Rate; s.Rate == 0 {
-			s.Per = 0
-		}
+		s.Rate, only = *u.Rate, append(only, queue.RateSetting)
 	}
 	if u.PerMS != nil {
 		err = SetDuration(&s.Per, "per_ms", *u.PerMS)
+		only = append(only, queue.RateSetting)
 	}
 	if u.RetentionMS != nil && err == nil {
 		err = SetDuration(&s.Retention, "retention_ms", *u.RetentionMS)
+		only = append(only, queue.RetentionSetting)
 	}
-	return s, err
+	return s, only, err
 }

@@ -9,7 +9,6 @@ import (
 	"log"
 	"net"
 	"net/http"
-	"sync"
 	"time"
 
 	"golang.org/x/net/netutil"
@@ -63,8 +62,6 @@ type Server struct {
 	waits   chan struct{}    // semaphore for waiting requests
 	ending  context.Context  // canceled at shutdown
 	end     context.CancelFunc
-
-	configuring sync.Mutex // held from reading a queue's settings to writing them
 }
 
 // New returns a server with the given configuration.

@@ -15,17 +15,15 @@ type configureIn struct {
 }
 
 func configure(ctx context.Context, s *Server, in configureIn) (forms.Settings, error) {
-	s.configuring.Lock()
-	defer s.configuring.Unlock()
-	st, err := s.Store.Status(ctx, queue.StatusOptions{Queues: []string{in.Queue}})
+	settings, only, err := in.Value()
+	if err == nil && len(only) > 0 {
+		_, err = s.resolve(ctx, s.Store.Configure(ctx, in.Queue, settings, only...))
+	}
 	if err != nil {
 		return forms.Settings{}, err
 	}
-	settings, err := in.Apply(st.Queues[in.Queue].Settings)
-	if err == nil {
-		_, err = s.resolve(ctx, s.Store.Configure(ctx, in.Queue, settings))
-	}
-	return forms.SettingsOf(settings), err
+	st, err := s.Store.Status(ctx, queue.StatusOptions{Queues: []string{in.Queue}})
+	return forms.SettingsOf(st.Queues[in.Queue].Settings), err
 }
 
 func setPeriodic(ctx context.Context, s *Server, in forms.Periodic) (forms.Periodic, error) {

@@ -112,9 +112,9 @@ func (s *limitChecker) errorf(format string, args ...any) {
 	s.err = cmp.Or(s.err, fmt.Errorf(format, args...))
 }
 
-func (s *limitChecker) Configure(ctx context.Context, name string, settings queue.Settings) error {
+func (s *limitChecker) Configure(ctx context.Context, name string, settings queue.Settings, only ...queue.Setting) error {
 	delete(s.claims, name)
-	return s.Store.Configure(ctx, name, settings)
+	return s.Store.Configure(ctx, name, settings, only...)
 }
 
 func (s *limitChecker) Claim(ctx context.Context, name string, o queue.ClaimOptions) (queue.Claimed, error) {

@@ -17,6 +17,7 @@ var limitCases = []testCase{
 	{"the rate window slides", limitRate},
 	{"load ignores limits but counts", limitLoad},
 	{"concurrent claims", limitRace},
+	{"settings change separately", settingsSeparate},
 }
 
 func priority(n int) messageOption { return func(m *queue.Message) { m.Priority = n } }
@@ -123,4 +124,14 @@ func limitRace(s *fixture) {
 		s.allSucceed(6, func(int) error { return errOf(s.Store.Update(s.ctx, claim, claim, claim)) })
 		s.wantGauges(name, gauges{ready: 1, processing: 2})
 	}
+}
+
+func settingsSeparate(s *fixture) {
+	only := []queue.Setting{queue.RetentionSetting, queue.ConcurrencySetting, queue.RateSetting}
+	values := []queue.Settings{{Retention: minute}, {Concurrency: 2}, {Rate: 3, Per: time.Hour}}
+	s.allSucceed(len(only), func(i int) error { return s.Store.Configure(s.ctx, mail, values[i], only[i]) })
+	s.is(s.Store.Configure(s.ctx, mail, queue.Settings{}, queue.RateSetting, "speed"), queue.ErrInvalid)
+	equal(s, "settings", s.status(mail).Settings, queue.Settings{Retention: minute, Concurrency: 2, Rate: 3, Per: time.Hour})
+	s.must(s.Store.Configure(s.ctx, mail, queue.Settings{Concurrency: 9}, queue.RetentionSetting, queue.RateSetting))
+	equal(s, "settings", s.status(mail).Settings, queue.Settings{Concurrency: 2})
 }

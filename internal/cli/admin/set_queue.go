@@ -29,18 +29,23 @@ func setQueue(ctx context.Context, sess *session.Session, name string, args []st
 	if len(args) == 0 {
 		open = sess.WithReadOnly
 	}
-	isNamespace := func(arg string) bool { return strings.HasPrefix(arg, "failed_namespace=") }
+	var only []queue.Setting
+	for _, arg := range args {
+		if setting, _, _ := strings.Cut(arg, "="); setting != "failed_namespace" {
+			only = append(only, queue.Setting(setting))
+		}
+	}
 	return clierr.With(open(ctx, func(s session.Store) error {
 		st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
 		if err != nil {
 			return err
 		}
 		q, err := editQueue(st.Queues[name], args)
-		if err == nil && slices.ContainsFunc(args, func(arg string) bool { return !isNamespace(arg) }) {
-			_, err = session.Resolve(ctx, s, s.Configure(ctx, name, q.Settings))
+		if err == nil && len(only) > 0 {
+			_, err = session.Resolve(ctx, s, s.Configure(ctx, name, q.Settings, only...))
 			ctx = context.WithoutCancel(ctx) // an interrupt must not leave it half done
 		}
-		if err == nil && slices.ContainsFunc(args, isNamespace) {
+		if err == nil && len(only) < len(args) {
 			_, err = session.Resolve(ctx, s, s.SetFailedNamespace(ctx, name, q.FailedNamespace))
 		}
 		if err != nil {

@@ -56,7 +56,7 @@ func (f *uncertainStore) Outcome(context.Context, queue.Ref) (queue.Outcome, err
 	return queue.Outcome{State: queue.Processing}, nil
 }
 
-func (f *uncertainStore) Configure(context.Context, string, queue.Settings) error {
+func (f *uncertainStore) Configure(context.Context, string, queue.Settings, ...queue.Setting) error {
 	return f.err(queue.UncertainError{})
 }
 

@@ -4,8 +4,14 @@ local function publicSettings(s)
   return s ~= NONE and with(s, {Retention = s.Retention and s.Retention * 1000, Per = s.Per and s.Per * 1000})
 end
 
-function calls.setSettings(name, settings)
+function calls.setSettings(name, s, only)
   local q = tx.writable(name)
+  local settings = with(q.Settings, {})
+  for _, setting in ipairs(only) do
+    if setting == 'retention' then settings.Retention = s.Retention end
+    if setting == 'concurrency' then settings.Concurrency = s.Concurrency end
+    if setting == 'rate' then settings.Rate, settings.Per = s.Rate, s.Per end
+  end
   if equal(q.Settings, settings) then return end
   q.Settings, q.Extended, q.Window = settings, true, settings.Rate ~= nil and q.Window
 end

@@ -50,7 +50,7 @@ function tx.resolveNote(e)
   local q = queueOf(e)
   local n = q:storedNote(e.id)
   if timeKey(n.Expires, q.name, e.id) ~= e.member then mismatch(e) end
-  return q, n
+  return q
 end
 
 function calls.sweep()
