@@ -57,6 +57,20 @@ type Entry struct {
 	Payload []byte
 }
 
+// A Failure identifies one occasion on which a message failed.
+type Failure struct {
+	Generation string
+	Attempts   uint64
+	At         time.Time
+}
+
+// Failure returns the failure of a failed message, for [ReprocessOptions] and
+// [PurgeOptions].
+func (e Entry) Failure() Failure { return Failure{e.Generation, e.Attempts, e.FailedAt} }
+
+// Ref returns the generation that e describes.
+func (e Entry) Ref() Ref { return Ref{e.Queue, e.ID, e.Generation} }
+
 // ListOptions configures List and ListFailed.
 type ListOptions struct {
 	After string // Next of the previous page. Empty: the first page
@@ -81,4 +95,8 @@ type Page struct {
 type FailedFilter struct {
 	Namespace string // Empty: the default namespace
 	Queue     string // queue of origin, for ListFailed. Empty: all
+
+	// AllNamespaces makes ListFailed ignore Namespace and list every namespace,
+	// in name order.
+	AllNamespaces bool
 }

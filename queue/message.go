@@ -229,6 +229,10 @@ type ReapOptions struct {
 // ReprocessOptions configures Reprocess.
 type ReprocessOptions struct {
 	Namespace string // the failed namespace. Empty: the default one
+
+	// Only makes the call return ErrNotFailed if the name now belongs to another
+	// message, or the message has failed again. Zero: no such check.
+	Only Failure
 }
 
 // ClearOptions configures Clear.
@@ -239,4 +243,8 @@ type ClearOptions struct {
 // PurgeOptions configures Purge.
 type PurgeOptions struct {
 	Namespace string // the failed namespace. Empty: the default one
+
+	// Only makes the call return ErrNotFailed if the name now belongs to another
+	// message, or the message has failed again. Zero: no such check.
+	Only Failure
 }

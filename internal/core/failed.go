@@ -76,6 +76,16 @@ func (tx *Tx) failed(namespace, name string) (Failed, error) {
 	return f, nil
 }
 
+// failure is like failed, but requires the given failure unless that is zero.
+func (tx *Tx) failure(namespace, name string, only queue.Failure) (Failed, error) {
+	f, err := tx.failed(namespace, name)
+	if m := f.Message; err == nil && only.Generation != "" &&
+		(m.Generation != only.Generation || m.Attempts != only.Attempts || f.FailedAt != only.At.UnixMilli()) {
+		err = failedAgain(name)
+	}
+	return f, err
+}
+
 // resolveFailed returns the failed message that a key of originIndex points to.
 func (tx *Tx) resolveFailed(key string) (namespace, name string, f Failed) {
 	_, rest := splitKey(key)
@@ -87,8 +97,8 @@ func (tx *Tx) resolveFailed(key string) (namespace, name string, f Failed) {
 	return namespace, name, f
 }
 
-func (tx *Tx) reprocess(namespace, name string) error {
-	f, err := tx.failed(namespace, name)
+func (tx *Tx) reprocess(namespace, name string, only queue.Failure) error {
+	f, err := tx.failure(namespace, name, only)
 	if err != nil {
 		return err
 	}
@@ -116,8 +126,8 @@ func (tx *Tx) reprocess(namespace, name string) error {
 	return nil
 }
 
-func (tx *Tx) purge(namespace, name string) error {
-	f, err := tx.failed(namespace, name)
+func (tx *Tx) purge(namespace, name string, only queue.Failure) error {
+	f, err := tx.failure(namespace, name, only)
 	if err != nil {
 		return err
 	}

@@ -115,7 +115,7 @@ func (q *queueTx) childReprocessed(id string, m *Message) {
 		}
 	})
 	if required && failure.FailedName != "" && parent.Attempts == 0 && !parent.Meta.LostChild {
-		_ = q.tx.reprocess(failure.Namespace, failure.FailedName) // a refusal leaves it failed
+		_ = q.tx.reprocess(failure.Namespace, failure.FailedName, queue.Failure{}) // a refusal leaves it failed
 	}
 }
 

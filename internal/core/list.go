@@ -124,9 +124,13 @@ func (q *queueTx) listRanges(o queue.ListOptions, behind bool) []string {
 // listFailed returns a page of failed messages, with the same bound as list.
 func (tx *Tx) listFailed(filter queue.FailedFilter, o queue.ListOptions) queue.Page {
 	page := queue.Page{Revision: tx.Revision(), Confirmed: !tx.Unconfirmed}
-	p := failedKey(filter.Namespace, "")
+	table := failedTable + " " // its keys continue with the namespace and the name
 	if filter.Queue != "" {
-		p = originKey(filter.Queue, filter.Namespace, "")
+		table = prefix(originIndex, filter.Queue)
+	}
+	p := table
+	if !filter.AllNamespaces {
+		p += filter.Namespace + " "
 	}
 	last, skipped := "", 0
 	for key, record := range tx.scan(after(p+o.After), end(p)) {
@@ -140,7 +144,8 @@ func (tx *Tx) listFailed(filter queue.FailedFilter, o queue.ListOptions) queue.P
 			break
 		}
 		if last = strings.Clone(key[len(p):]); match {
-			page.Entries = append(page.Entries, tx.failedEntry(filter.Namespace, last, f))
+			namespace, name, _ := strings.Cut(p[len(table):]+last, " ")
+			page.Entries = append(page.Entries, tx.failedEntry(namespace, name, f))
 		} else {
 			skipped++
 		}

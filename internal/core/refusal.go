@@ -18,6 +18,7 @@ func Refusals() map[string]any {
 		"otherStore":        otherStore,
 		"failedExists":      failedExists,
 		"notFailed":         notFailed,
+		"failedAgain":       failedAgain,
 		"inFlight":          inFlight,
 		"exhausted":         exhausted,
 		"stale":             stale,
@@ -80,6 +81,10 @@ func failedExists(failedName, name, id string) error {
 
 func notFailed(failedName string) error {
 	return fmt.Errorf("%q: %w", failedName, queue.ErrNotFailed)
+}
+
+func failedAgain(failedName string) error {
+	return fmt.Errorf("%q has failed again since it was selected: %w", failedName, queue.ErrNotFailed)
 }
 
 func inFlight(name, id string) error {

@@ -33,7 +33,7 @@ func Decode(text []byte, v any) error {
 		return Error(err.Error())
 	}
 	if _, err := d.ReadToken(); err != io.EOF {
-		return Error("not JSON: more follows the object")
+		return Error("not JSON: unexpected text after the object")
 	}
 	return nil
 }
@@ -104,12 +104,13 @@ func (d *decoder) array(name string, v reflect.Value) error {
 	if _, err := d.ReadToken(); err != nil {
 		return err
 	}
+	v.Set(reflect.MakeSlice(v.Type(), 0, 0)) // an empty array differs from a missing one
 	for i := 0; d.PeekKind() != ']' && d.PeekKind() != 0; i++ {
 		if d.elements++; d.elements > queue.MaxUpdate {
 			return errorf("%s has more than %d elements", name, queue.MaxUpdate)
 		}
 		if d.StackDepth() >= 2*queue.MaxFlowDepth {
-			return errorf("%s makes more than %d levels", name, queue.MaxFlowDepth)
+			return errorf("%s is nested more than %d levels deep", name, queue.MaxFlowDepth)
 		}
 		v.Grow(1)
 		v.SetLen(i + 1)
@@ -183,5 +184,5 @@ func Find(fields []Field, noun, name string) (int, error) {
 	for _, f := range fields {
 		names = append(names, f.JSON)
 	}
-	return 0, errorf("there is no %s %s; the %[1]ss: %[3]s", noun, quoted, strings.Join(names, ", "))
+	return 0, errorf("unknown %s %s; valid %[1]ss: %[3]s", noun, quoted, strings.Join(names, ", "))
 }

@@ -8,18 +8,18 @@ import (
 
 // A Delivery is a claimed message without its payload.
 type Delivery struct {
-	Receipt    string     `json:"receipt" doc:"proof of this claim: settle with it"`
+	Receipt    string     `json:"receipt" doc:"identifies this claim in ack, retry, release, fail and extend"`
 	Queue      string     `json:"queue"`
 	ID         string     `json:"id"`
 	Generation string     `json:"generation"`
 	Attempt    uint64     `json:"attempt"`
-	Fence      uint64     `json:"fence" doc:"grows with every claim of the store"`
+	Fence      uint64     `json:"fence" doc:"a fencing token that increases with every claim in the store"`
 	Deadline   *time.Time `json:"deadline"`
 	Key        string     `json:"key,omitempty"`
 	EnqueuedAt time.Time  `json:"enqueued_at"`
 	LastError  string     `json:"last_error,omitempty"`
-	Failures   uint64     `json:"failures" doc:"attempts so far that ended in a real failure"`
-	Expiries   uint64     `json:"expiries" doc:"claims so far that ended by reaping"`
+	Failures   uint64     `json:"failures" doc:"earlier attempts that counted as failures"`
+	Expiries   uint64     `json:"expiries" doc:"earlier attempts whose lease expired"`
 
 	Kind     string            `json:"kind,omitempty"`
 	Headers  map[string]string `json:"headers,omitempty"`

@@ -13,7 +13,7 @@ type Entry struct {
 	ID           string     `json:"id"`
 	Generation   string     `json:"generation"`
 	State        string     `json:"state" doc:"ready, scheduled, blocked, processing or failed"`
-	Seq          uint64     `json:"seq" doc:"the order of enqueue"`
+	Seq          uint64     `json:"seq" doc:"its position in enqueue order"`
 	EnqueuedAt   *time.Time `json:"enqueued_at"`
 	NotBefore    *time.Time `json:"not_before"`
 	Key          string     `json:"key,omitempty"`
@@ -33,12 +33,12 @@ type Entry struct {
 	Progress     json.RawMessage   `json:"progress,omitempty" doc:"last reported by the running attempt"`
 	Cancelling   bool              `json:"cancelling,omitempty" doc:"cancelled, but still processing"`
 
-	Receipt  string     `json:"receipt,omitempty" doc:"of a message that is processing"`
+	Receipt  string     `json:"receipt,omitempty" doc:"set while the message is processing"`
 	Deadline *time.Time `json:"deadline"`
 	Overdue  bool       `json:"overdue"`
-	Label    string     `json:"label,omitempty" doc:"who claimed, as it said"`
+	Label    string     `json:"label,omitempty" doc:"the label that the worker gave in its claim"`
 	Fence    uint64     `json:"fence,omitempty"`
-	Returned string     `json:"returned,omitempty" doc:"how it came back: reaped, retried, released or reprocessed"`
+	Returned string     `json:"returned,omitempty" doc:"why it is pending again: reaped, retried, released or reprocessed"`
 
 	FailedName string     `json:"failed_name,omitempty"`
 	Namespace  string     `json:"namespace,omitempty"`

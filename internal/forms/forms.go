@@ -9,9 +9,9 @@ import "time"
 type Enqueued struct {
 	Queue      string `json:"queue"`
 	ID         string `json:"id"`
-	Generation string `json:"generation" doc:"names this acceptance"`
-	Revision   uint64 `json:"revision" doc:"the store's, in which it became durable"`
-	Kept       bool   `json:"kept,omitempty" doc:"if_exists said keep, and this is the message that has the ID or the unique key"`
+	Generation string `json:"generation" doc:"distinguishes this message from others that reuse its ID"`
+	Revision   uint64 `json:"revision" doc:"the store revision that made it durable"`
+	Kept       bool   `json:"kept,omitempty" doc:"nothing was added because if_exists is keep; this is the existing message"`
 }
 
 // OrNull returns nil for the zero time, so that it encodes as null.

@@ -11,11 +11,11 @@ import (
 
 // A Template is the part of a [Message] that a [Periodic] can set.
 type Template struct {
-	ID          string            `json:"id,omitempty" doc:"left out: a new one. With an ID of your own and if_exists keep, an enqueue can be repeated safely while the message is live"`
+	ID          string            `json:"id,omitempty" doc:"default: a generated ID. Set it, with if_exists keep, to make an enqueue safe to repeat while the message is live"`
 	Payload     json.RawMessage   `json:"payload" required:"true" doc:"any JSON value"`
-	Key         string            `json:"key,omitempty" doc:"messages of one key are delivered in order and one at a time"`
+	Key         string            `json:"key,omitempty" doc:"messages with the same key are delivered in order, one at a time"`
 	Priority    int               `json:"priority,omitempty" doc:"0 to 1,000; higher is claimed first"`
-	RetentionMS int64             `json:"retention_ms,omitempty" doc:"how long the outcome is kept. Left out: as in the queue's settings"`
+	RetentionMS int64             `json:"retention_ms,omitempty" doc:"how long to keep the outcome; default: the queue's setting"`
 	Kind        string            `json:"kind,omitempty" doc:"selects a handler"`
 	Headers     map[string]string `json:"headers,omitempty" doc:"at most 32, with 4 KiB in total"`
 }
@@ -23,11 +23,11 @@ type Template struct {
 // A Message is the JSON form of queue.Message.
 type Message struct {
 	Template
-	NotBefore   *time.Time `json:"not_before" doc:"the time from which it is due"`
-	DelayMS     int64      `json:"delay_ms" doc:"or how long until it is due, in milliseconds"`
+	NotBefore   *time.Time `json:"not_before" doc:"the earliest time to deliver it"`
+	DelayMS     int64      `json:"delay_ms" doc:"instead of not_before: the delay before delivery"`
 	IfExists    string     `json:"if_exists" doc:"what to do when the ID is live or the unique key is held: refuse (the default), keep or replace"`
 	Unique      string     `json:"unique" doc:"any text that identifies the work; held while the message is live and for unique_for_ms after its ack"`
-	UniqueForMS int64      `json:"unique_for_ms" doc:"left out: 24 hours"`
+	UniqueForMS int64      `json:"unique_for_ms" doc:"default: 24 hours"`
 }
 
 // Value converts m. The store validates the result.
@@ -64,10 +64,10 @@ func SetDuration(d *time.Duration, field string, ms int64) error {
 
 // A Flow is the JSON form of queue.Flow.
 type Flow struct {
-	Queue string `json:"queue" doc:"required for the root. Left out in a child: the queue of its parent"`
+	Queue string `json:"queue" doc:"required for the root; a child defaults to its parent's queue"`
 	Message
-	Optional bool   `json:"optional" doc:"the parent runs however this child ends"`
-	Children []Flow `json:"children" doc:"run before this message. At most 5,000 messages and 16 levels in all"`
+	Optional bool   `json:"optional" doc:"run the parent even if this child fails or is cancelled"`
+	Children []Flow `json:"children" doc:"messages to run before this one; a flow has at most 5,000 messages and 16 levels"`
 }
 
 // Value converts f. The store validates the result.
@@ -97,7 +97,7 @@ type Periodic struct {
 	Zone       string     `json:"zone,omitempty" doc:"IANA time zone; required with cron"`
 	EveryMS    int64      `json:"every_ms,omitempty" doc:"instead of cron: the interval, at least 1,000"`
 	SkipMissed bool       `json:"skip_missed" doc:"drop missed ticks instead of running once for all of them"`
-	Message    Template   `json:"message" required:"true" doc:"with a payload of at most 16 KiB. With an id, a tick is dropped while the previous message is live"`
+	Message    Template   `json:"message" required:"true" doc:"the payload is limited to 16 KiB. If id is set, ticks are skipped while the previous message is live"`
 	Next       *time.Time `json:"next" doc:"the next tick; ignored in a request"`
 }
 

@@ -12,7 +12,7 @@ type Outcome struct {
 	queue.Ref
 	State      string          `json:"state" doc:"completed, failed, cancelled or unknown; while it is live: ready, scheduled, blocked or processing"`
 	Progress   json.RawMessage `json:"progress,omitempty" doc:"last reported by the running attempt"`
-	Result     json.RawMessage `json:"result,omitempty" doc:"as in the ack, except for white space between its tokens"`
+	Result     json.RawMessage `json:"result,omitempty" doc:"the result from the ack, with white space between tokens removed"`
 	Error      string          `json:"error,omitempty" doc:"why it failed or was cancelled"`
 	FailedName string          `json:"failed_name,omitempty"`
 	Namespace  string          `json:"namespace,omitempty"`
@@ -28,22 +28,24 @@ func OutcomeOf(o queue.Outcome) Outcome {
 type Returned struct {
 	Queue      string     `json:"queue"`
 	ID         string     `json:"id"`
-	Result     string     `json:"result" doc:"returned; failed, if it reached the limit; or cancelled"`
-	Cause      string     `json:"cause,omitempty" doc:"of a reaping: deadline, proof or operator"`
-	Attempt    uint64     `json:"attempt" doc:"of the claim that ended"`
+	Result     string     `json:"result" doc:"retried or reaped if it is pending again; failed if it reached its limit; or cancelled"`
+	Cause      string     `json:"cause,omitempty" doc:"why it was reaped: deadline (the lease expired), proof (the worker died) or operator (by receipt)"`
+	Attempt    uint64     `json:"attempt" doc:"the attempt that ended"`
 	Expiries   uint64     `json:"expiries,omitempty"`
-	NotBefore  *time.Time `json:"not_before,omitempty" doc:"when it is due again; left out: at once"`
+	NotBefore  *time.Time `json:"not_before,omitempty" doc:"when it is due again; omitted if it is due now"`
 	FailedName string     `json:"failed_name,omitempty"`
 }
 
 // ReturnedOf converts the result of a retry or reap to its JSON form.
 func ReturnedOf(r queue.Returned) Returned {
-	l := Returned{r.Queue, r.ID, "returned", string(r.Cause), r.Attempt, r.Expiries, OrNull(r.NotBefore), r.FailedName}
+	l := Returned{r.Queue, r.ID, "retried", string(r.Cause), r.Attempt, r.Expiries, OrNull(r.NotBefore), r.FailedName}
 	switch {
 	case r.Cancelled:
 		l.Result = "cancelled"
 	case r.FailedName != "":
 		l.Result = "failed"
+	case r.Cause != "":
+		l.Result = "reaped"
 	}
 	return l
 }

@@ -7,17 +7,17 @@ type Queue struct {
 	Pending    uint64         `json:"pending" doc:"ready, scheduled and blocked"`
 	Processing uint64         `json:"processing" doc:"leased"`
 	Unacked    uint64         `json:"unacked" doc:"pending and processing"`
-	Complete   bool           `json:"complete" doc:"nothing is pending and nothing processing"`
+	Complete   bool           `json:"complete" doc:"no message is pending or processing"`
 	Ready      uint64         `json:"ready"`
 	Scheduled  uint64         `json:"scheduled"`
 	Blocked    uint64         `json:"blocked"`
 	Waiting    uint64         `json:"waiting,omitempty" doc:"blocked parents with live children"`
-	Overdue    uint64         `json:"overdue" doc:"processing past its deadline"`
+	Overdue    uint64         `json:"overdue" doc:"processing with an expired lease"`
 	Failed     uint64         `json:"failed"`
 	Paused     bool           `json:"paused"`
 	Importing  bool           `json:"importing,omitempty"`
-	Space      string         `json:"failed_namespace" doc:"empty: the default one"`
-	Settings   Settings       `json:"settings,omitzero" doc:"left out: the defaults"`
+	Space      string         `json:"failed_namespace" doc:"empty for the default namespace"`
+	Settings   Settings       `json:"settings,omitzero" doc:"omitted if all are defaults"`
 	Periodic   uint64         `json:"periodic,omitempty" doc:"the number of periodic messages"`
 	Counters   queue.Counters `json:"counters"`
 }
@@ -49,7 +49,7 @@ func SettingsOf(s queue.Settings) Settings {
 // A SettingsUpdate changes the settings that are not nil.
 type SettingsUpdate struct {
 	RetentionMS *int64 `json:"retention_ms" doc:"how long outcomes are kept. 0: not at all"`
-	Concurrency *int   `json:"concurrency" doc:"the most messages in processing. 0: no limit"`
+	Concurrency *int   `json:"concurrency" doc:"the maximum number of messages processing at once; 0: no limit"`
 	Rate        *int   `json:"rate" doc:"the most messages claimed in any period of per_ms. 0: no limit"`
 	PerMS       *int64 `json:"per_ms" doc:"required with a rate above 0"`
 }

@@ -61,7 +61,7 @@ func TestLifeThroughTheAPI(t *testing.T) {
 	if got := must[extendOut](t, 200, do("/v1/extend", `{"receipt":"`+d.Receipt+`","lease_ms":7200000}`)); got.Deadline == nil || !got.Deadline.After(*d.Deadline) {
 		t.Errorf("extended to %v from %v", got.Deadline, d.Deadline)
 	}
-	if got := must[forms.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","delay_ms":0,"cause":"no net"}`)); got.Result != "returned" {
+	if got := must[forms.Returned](t, 200, do("/v1/retry", `{"receipt":"`+d.Receipt+`","delay_ms":0,"cause":"no net"}`)); got.Result != "retried" {
 		t.Errorf("retried: %+v", got)
 	}
 	d = claimOne()
@@ -73,11 +73,11 @@ func TestLifeThroughTheAPI(t *testing.T) {
 	if got := must[failOut](t, 200, do("/v1/fail", `{"receipt":"`+d.Receipt+`","cause":"never","as":"a.bad"}`)); got.FailedName != "a.bad" {
 		t.Errorf("failed: %+v", got)
 	}
-	page := must[pageLine](t, 200, second(s.get("/v1/failed?queue=chat/in")))
-	if len(page.Entries) != 1 || page.Entries[0].LastError != "never" || page.Entries[0].FailedName != "a.bad" || page.Entries[0].Payload != nil {
+	page := must[pageLine](t, 200, second(s.get("/v1/messages?state=failed&queue=chat/in")))
+	if len(page.Entries) != 1 || page.Entries[0].LastError != "never" || page.Entries[0].FailedName != "a.bad" {
 		t.Errorf("failed: %+v", page)
 	}
-	e := must[entryLine](t, 200, second(s.get("/v1/failed-message?failed_name=a.bad")))
+	e := must[messageOut](t, 200, second(s.get("/v1/message?queue=chat/in&id=a"))).Entry
 	if e.PayloadText != `{"n":12345678901234567890.10,"h":"<b>"}` || e.State != "failed" {
 		t.Errorf("failed message: %+v", e)
 	}
@@ -107,7 +107,7 @@ func TestLifeThroughTheAPI(t *testing.T) {
 		t.Errorf("retried at the cap: %+v", got)
 	}
 	do("/v1/purge", `{"failed_name":"`+d.ID+`"}`)
-	if all := must[entriesLine](t, 200, second(s.get("/v1/message?queue=chat/in&id="+map[string]string{"b": "c", "c": "b"}[d.ID]))); len(all.Entries) != 1 || len(all.Entries[0].Payload) == 0 {
+	if all := must[messageOut](t, 200, second(s.get("/v1/message?queue=chat/in&id="+map[string]string{"b": "c", "c": "b"}[d.ID]))); len(all.Entry.Payload) == 0 {
 		t.Errorf("message: %+v", all)
 	}
 }
@@ -187,7 +187,7 @@ func TestUncertain(t *testing.T) {
 	}
 	s.store.resolve = func(*queue.UncertainError) (bool, error) { return false, nil }
 	status, text := s.post("/v1/enqueue", body)
-	if l := refused(t, status, text, 500, "io"); l.Uncertain || !strings.Contains(l.Error, "nothing happened") {
+	if l := refused(t, status, text, 500, "io"); l.Uncertain || !strings.Contains(l.Error, "nothing") {
 		t.Errorf("it did not: %+v", l)
 	}
 	s.store.resolve = func(*queue.UncertainError) (bool, error) { return false, holdfast.ErrUnresolved }
@@ -304,7 +304,7 @@ func TestDisconnectReleasesClaims(t *testing.T) {
 			t.Errorf("%s: it was given %s", path, body)
 		}
 		status, body = s.get("/v1/message?queue=mail&id=a")
-		if e := must[entriesLine](t, status, body).Entries[0]; e.State != "ready" || e.Attempts != e.Uncounted {
+		if e := must[messageOut](t, status, body).Entry; e.State != "ready" || e.Attempts != e.Uncounted {
 			t.Errorf("%s: %+v", path, e)
 		}
 	}

@@ -21,15 +21,15 @@ func decodeBody(w http.ResponseWriter, r *http.Request, limit int64, v any) erro
 		return &serverError{"media_type", "the body must be JSON: send Content-Type: application/json"}
 	}
 	if r.URL.RawQuery != "" {
-		return badf("this request takes its arguments in the body, and none in the query")
+		return badf("a POST takes its arguments in the body, not in the query")
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
 	var long *http.MaxBytesError
 	switch {
 	case errors.As(err, &long):
-		return &serverError{"body_too_large", "the body of this request may have at most " + strconv.FormatInt(limit, 10) + " bytes"}
+		return &serverError{"body_too_large", "the request body is larger than " + strconv.FormatInt(limit, 10) + " bytes"}
 	case err != nil:
-		return badf("the body did not arrive whole")
+		return badf("the request body is incomplete")
 	}
 	return forms.Decode(body, v)
 }
@@ -38,7 +38,7 @@ func decodeBody(w http.ResponseWriter, r *http.Request, limit int64, v any) erro
 func decodeQuery(query string, v any) error {
 	given, err := url.ParseQuery(query)
 	if err != nil {
-		return badf("the query is not as it must be")
+		return badf("the query string is malformed")
 	}
 	to := reflect.ValueOf(v).Elem()
 	fields := forms.Fields(to.Type())
@@ -53,7 +53,7 @@ func decodeQuery(query string, v any) error {
 			continue
 		}
 		if len(values) > 1 {
-			return badf("the parameter %s stands there twice", name)
+			return badf("the parameter %s occurs twice", name)
 		}
 		switch at.Kind() {
 		case reflect.String:
@@ -61,23 +61,31 @@ func decodeQuery(query string, v any) error {
 		case reflect.Int:
 			n, err := strconv.Atoi(values[0])
 			if err != nil {
-				return badf("%s is not a number", name)
+				return badf("%s must be an integer", name)
 			}
 			at.SetInt(int64(n))
 		case reflect.Bool:
 			b, err := strconv.ParseBool(values[0])
 			if err != nil {
-				return badf("%s is not true or false", name)
+				return badf("%s must be true or false", name)
 			}
 			at.SetBool(b)
 		default:
-			panic("a parameter of a type that no query has: " + name)
+			panic("unsupported type for the query parameter " + name)
 		}
 	}
 	for _, f := range fields {
 		if f.Required && !given.Has(f.JSON) {
 			return badf("the parameter %s is missing", f.JSON)
 		}
+	}
+	return nil
+}
+
+// checkRange returns an error if the named argument is outside [low, high].
+func checkRange[T int | int64](name string, value, low, high T) error {
+	if value < low || value > high {
+		return badf("%s is %d, must be from %d to %d", name, value, low, high)
 	}
 	return nil
 }

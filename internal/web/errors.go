@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -66,25 +67,25 @@ func badf(format string, args ...any) error {
 // An errorLine is the body of an error response. Code is stable; Error may
 // change.
 type errorLine struct {
-	Error string `json:"error" doc:"for people"`
-	Code  string `json:"code" doc:"stable: for programs"`
-	Exit  int    `json:"exit,omitempty" doc:"the exit code that the command has for it"`
+	Error string `json:"error" doc:"a description, which may change between versions"`
+	Code  string `json:"code" doc:"a stable code for programs to check"`
+	Exit  int    `json:"exit,omitempty" doc:"the holdfast command's exit code for this error"`
 
 	Field      string        `json:"field,omitempty" doc:"the field whose value the store refused"`
 	Queue      string        `json:"queue,omitempty"`
 	ID         string        `json:"id,omitempty"`
-	Attempt    uint64        `json:"attempt,omitempty" doc:"of the receipt that is no longer good"`
-	Current    uint64        `json:"current_attempt,omitempty" doc:"of the message now; left out when it is gone"`
+	Attempt    uint64        `json:"attempt,omitempty" doc:"the attempt that the rejected receipt belongs to"`
+	Current    uint64        `json:"current_attempt,omitempty" doc:"the message's current attempt; omitted if the message is gone"`
 	FailedName string        `json:"failed_name,omitempty"`
-	Refused    []refusalLine `json:"refused,omitempty" doc:"of a batch, each message that was refused"`
+	Refused    []refusalLine `json:"refused,omitempty" doc:"the messages that caused a batch to be refused"`
 
-	Revision  uint64           `json:"revision,omitempty" doc:"of an uncertain commit, if it happened"`
-	Uncertain bool             `json:"uncertain,omitempty" doc:"it may have happened or not"`
-	Enqueued  []forms.Enqueued `json:"enqueued,omitempty" doc:"of an uncertain enqueue: what is there if it happened"`
+	Revision  uint64           `json:"revision,omitempty" doc:"the revision of an uncertain commit, if it took effect"`
+	Uncertain bool             `json:"uncertain,omitempty" doc:"the request may or may not have taken effect"`
+	Enqueued  []forms.Enqueued `json:"enqueued,omitempty" doc:"the messages that an uncertain enqueue may have added"`
 }
 
 type refusalLine struct {
-	Index int    `json:"index" doc:"in the batch, from 0"`
+	Index int    `json:"index" doc:"the position in the batch, starting at 0"`
 	Code  string `json:"code"`
 	Error string `json:"error"`
 }
@@ -127,22 +128,7 @@ func writeError(w http.ResponseWriter, code, text string) {
 	writeJSON(w, Codes[code], errorLine{Error: text, Code: code})
 }
 
-// resolve determines the outcome of an uncertain commit. If it committed, u
-// holds the call's results and the error is the call's refusal, if any. If it
-// did not commit or is still uncertain, only an error is returned.
+// resolve calls [uncertain.Resolve] on the server's store.
 func (s *Server) resolve(ctx context.Context, err error) (*queue.UncertainError, error) {
-	var u *queue.UncertainError
-	if !errors.As(err, &u) {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), resolveWithin)
-	defer cancel()
-	committed, askErr := s.Store.Resolve(ctx, u)
-	switch {
-	case askErr != nil:
-		return nil, fmt.Errorf("%w (asked again: %v)", err, askErr)
-	case !committed:
-		return nil, fmt.Errorf("nothing happened: the commit failed: %w", u.Err)
-	}
-	return u, u.Refused
+	return uncertain.Resolve(ctx, s.Store, err)
 }

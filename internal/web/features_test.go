@@ -160,7 +160,7 @@ func TestErrorsNameTheField(t *testing.T) {
 		{"enqueue-flow", `{"queue":"q","payload":1,"children":[{}]}`, "", "children[0]: the field payload"},
 		{"enqueue-flow", nested(queue.MaxFlowDepth + 1), "", "16 levels"},
 		{"set-periodic", `{"queue":"q","name":"n","cron":"0 0 30 2 *","zone":"UTC","message":{"payload":1}}`, "cron", "cron "},
-		{"set-periodic", `{"queue":"q","name":"n","message":{"unique":"u"}}`, "", `message: there is no field "unique"`},
+		{"set-periodic", `{"queue":"q","name":"n","message":{"unique":"u"}}`, "", `message: unknown field "unique"`},
 	} {
 		status, body := s.post("/v1/"+c.route, c.body)
 		if l := must[errorLine](t, 200, body); status != 400 || l.Field != c.field || !strings.Contains(l.Error, c.text) {

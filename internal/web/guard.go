@@ -30,11 +30,11 @@ func guarded(next http.Handler) http.Handler {
 		h.Set("Cache-Control", "no-store")
 		h.Set("Connection", "close")
 		if !localHost(r.Host) {
-			writeError(w, "host", "this server is only reached by a loopback address or localhost")
+			writeError(w, "host", "the Host header must be localhost or a loopback address")
 			return
 		}
 		if err := origin.Check(asMutation(r)); err != nil {
-			writeError(w, "cross_origin", "a page of another origin may not ask this server")
+			writeError(w, "cross_origin", "cross-origin requests are not allowed")
 			return
 		}
 		next.ServeHTTP(&jsonErrorWriter{ResponseWriter: w}, r)
@@ -75,7 +75,7 @@ func (s *Server) requireToken(next http.Handler) http.Handler {
 		sum := sha256.Sum256([]byte(given))
 		if subtle.ConstantTimeCompare(sum[:], s.token[:]) != 1 || !ok {
 			w.Header().Set("WWW-Authenticate", `Bearer realm="holdfast"`)
-			writeError(w, "unauthorized", `the token is missing or wrong: send "Authorization: Bearer TOKEN", with what stands in the token file`)
+			writeError(w, "unauthorized", `the token is missing or wrong: send "Authorization: Bearer TOKEN" with the contents of the token file`)
 			return
 		}
 		w.Header().Del("Connection")
@@ -94,11 +94,11 @@ func (p *jsonErrorWriter) WriteHeader(status int) {
 		switch status {
 		case http.StatusNotFound:
 			p.replaced = true
-			writeError(p.ResponseWriter, "no_route", "there is nothing at this path; /openapi.json lists what there is")
+			writeError(p.ResponseWriter, "no_route", "no such endpoint; see /openapi.json")
 			return
 		case http.StatusMethodNotAllowed:
 			p.replaced = true
-			writeError(p.ResponseWriter, "method", "this path takes another method; Allow says which")
+			writeError(p.ResponseWriter, "method", "method not allowed; see the Allow header")
 			return
 		}
 	}

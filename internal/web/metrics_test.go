@@ -12,9 +12,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	holdfast "example.com/holdfast/v2"
-
+	"example.com/holdfast/internal/web/metrics"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // scrape returns the body of /metrics.
@@ -45,7 +45,7 @@ func TestMetrics(t *testing.T) {
 	_, _ = s.post("/v1/pause", `{"queue":"other"}`)
 	text := s.scrape()
 	for _, want := range []string{
-		"holdfast_up 1", "holdfast_settled 1", "holdfast_queues 2", "holdfast_queues_hidden 0",
+		"holdfast_up 1", "holdfast_confirmed 1", "holdfast_queues 2", "holdfast_queues_hidden 0",
 		`holdfast_queue_ready_messages{queue="chat/in"} 1`, `holdfast_queue_scheduled_messages{queue="chat/in"} 1`,
 		`holdfast_queue_processing_messages{queue="chat/in"} 1`, `holdfast_queue_enqueued_total{queue="chat/in"} 3`,
 		`holdfast_queue_claimed_total{queue="chat/in"} 1`, `holdfast_queue_paused{queue="chat/in"} 0`, `holdfast_queue_paused{queue="other"} 1`,
@@ -71,13 +71,13 @@ func TestMetrics(t *testing.T) {
 func TestMetricsAreBounded(t *testing.T) {
 	s := newFixture(t)
 	st := queue.Status{Confirmed: true, Queues: map[string]queue.QueueStatus{}}
-	for i := range maxQueues + 7 {
+	for i := range metrics.MaxQueues + 7 {
 		st.Queues[fmt.Sprintf("q%04d", i)] = queue.QueueStatus{Ready: 1}
 	}
 	s.store.status = func(queue.StatusOptions) (queue.Status, error) { return st, nil }
 	text := s.scrape()
-	if n := strings.Count(text, "\nholdfast_queue_ready_messages{"); n != maxQueues || !strings.Contains(text, "\nholdfast_queues_hidden 7\n") {
-		t.Errorf("%d queues are shown, want %d and 7 hidden", n, maxQueues)
+	if n := strings.Count(text, "\nholdfast_queue_ready_messages{"); n != metrics.MaxQueues || !strings.Contains(text, "\nholdfast_queues_hidden 7\n") {
+		t.Errorf("%d queues are shown, want %d and 7 hidden", n, metrics.MaxQueues)
 	}
 	if again := s.scrape(); again != text {
 		t.Error("another scrape of the same status says otherwise")
@@ -89,7 +89,7 @@ func TestMetricsWhenTheStoreCannotBeRead(t *testing.T) {
 	s := newFixture(t)
 	s.store.status = func(queue.StatusOptions) (queue.Status, error) { return queue.Status{}, errors.New("no disk") }
 	text := s.scrape()
-	if !strings.Contains(text, "\nholdfast_up 0\n") || !strings.Contains(text, "\nholdfast_settled 0\n") ||
+	if !strings.Contains(text, "\nholdfast_up 0\n") || !strings.Contains(text, "\nholdfast_confirmed 0\n") ||
 		strings.Contains(text, "holdfast_queue") || strings.Contains(text, "holdfast_revision") {
 		t.Errorf("got\n%s", text)
 	}

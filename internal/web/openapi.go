@@ -30,7 +30,7 @@ var Description = sync.OnceValue(func() []byte {
 			"operationId": strings.ReplaceAll(strings.TrimPrefix(r.path, "/v1/"), "-", "_"),
 			"summary":     r.summary,
 			"responses": object{
-				"200":     object{"description": "done", "content": jsonContent(schemaOf(r.out, schemas))},
+				"200":     object{"description": "success", "content": jsonContent(schemaOf(r.out, schemas))},
 				"default": failure,
 			},
 		}
@@ -45,7 +45,7 @@ var Description = sync.OnceValue(func() []byte {
 		"openapi": "3.1.0",
 		"info": object{
 			"title": "holdfast serve", "version": "1",
-			"description": "A durable JSON queue. Every call needs the token. Codes of errors, leases and what to do when an answer is uncertain: docs/reference/http.md.",
+			"description": "A durable JSON queue. Every request needs the bearer token. Fields that end in _ms are milliseconds. See docs/reference/http.md for leases, errors and retries.",
 		},
 		"security": []any{object{"token": []string{}}},
 		"paths":    paths,
@@ -97,6 +97,8 @@ func schemaOf(t reflect.Type, schemas object) object {
 		return object{"type": "boolean"}
 	case reflect.Int, reflect.Int64:
 		return object{"type": "integer"}
+	case reflect.Float64:
+		return object{"type": "number"}
 	case reflect.Uint64:
 		return object{"type": "integer", "minimum": 0}
 	case reflect.Slice:
@@ -112,7 +114,7 @@ func schemaOf(t reflect.Type, schemas object) object {
 		}
 		return object{"$ref": "#/components/schemas/" + name}
 	}
-	panic("a type that no request has: " + t.String())
+	panic("no JSON schema for the type " + t.String())
 }
 
 func structOf(t reflect.Type, schemas object) object {

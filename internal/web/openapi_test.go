@@ -65,7 +65,7 @@ func TestDescription(t *testing.T) {
 	if claim := d.Components.Schemas["ClaimIn"]; !slices.Equal(claim.Required, []string{"queue", "lease_ms"}) || claim.Properties["wait_ms"] == nil {
 		t.Errorf("a claim's arguments: %v", claim)
 	}
-	if p := d.Paths["/v1/messages"]["get"].Parameters; len(p) != 5 || p[0].Name != "queue" || !p[0].Required || p[0].In != "query" {
+	if p := d.Paths["/v1/message"]["get"].Parameters; len(p) != 3 || p[0].Name != "queue" || !p[0].Required || p[0].In != "query" {
 		t.Errorf("parameters of messages: %+v", p)
 	}
 }

@@ -13,17 +13,17 @@ import (
 type refIn struct {
 	Queue      string `json:"queue" required:"true"`
 	ID         string `json:"id" required:"true"`
-	Generation string `json:"generation" doc:"left out: a read selects the newest generation, and cancel and run-now select all live ones"`
+	Generation string `json:"generation" doc:"default: the newest generation; for cancel and run-now, all live ones"`
 }
 
 func outcome(ctx context.Context, s *Server, in refIn) (forms.Outcome, error) {
-	out, err := s.Store.Outcome(ctx, queue.Ref(in))
+	out, err := s.Reader.Outcome(ctx, queue.Ref(in))
 	return forms.OutcomeOf(out), err
 }
 
 type waitOutcomeIn struct {
 	refIn
-	WaitMS int64 `json:"wait_ms" doc:"how long to wait, 25,000 at most. Left out or 0: 25,000"`
+	WaitMS int64 `json:"wait_ms" doc:"how long to wait; the default and maximum are 25,000"`
 }
 
 // waitOutcome is a POST because it may raise the message's retention.
@@ -46,15 +46,6 @@ func waitOutcome(ctx context.Context, s *Server, in waitOutcomeIn) (forms.Outcom
 		}
 	}
 	return forms.OutcomeOf(out), err
-}
-
-type childrenOut struct {
-	Children []forms.Outcome `json:"children" doc:"in the order of the flow"`
-}
-
-func children(ctx context.Context, s *Server, in refIn) (childrenOut, error) {
-	all, err := s.Store.Children(ctx, queue.Ref(in))
-	return childrenOut{convert(all, forms.OutcomeOf)}, err
 }
 
 type cancelOut struct {

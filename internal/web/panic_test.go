@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/web/listen"
 	"example.com/holdfast/queue"
 )
 
@@ -20,7 +21,7 @@ import (
 func servePanic(args []string) error {
 	store := &hookStore{status: func(queue.StatusOptions) (queue.Status, error) { panic("injected store panic") }}
 	s := New(Config{Store: store, Token: webToken, Classify: webClassify})
-	l, err := Listen("127.0.0.1:0")
+	l, err := listen.TCP("127.0.0.1:0")
 	if err != nil {
 		return err
 	}

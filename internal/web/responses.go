@@ -30,7 +30,7 @@ func enqueuedLines(all []queue.Enqueued) []forms.Enqueued {
 
 type deliveryLine struct {
 	forms.Delivery
-	Payload json.RawMessage `json:"payload" doc:"as it was enqueued, but for white space between its tokens"`
+	Payload json.RawMessage `json:"payload" doc:"the enqueued value, with white space between tokens removed"`
 }
 
 func deliveryOf(d queue.Delivery) deliveryLine { return deliveryLine{forms.DeliveryOf(d), d.Payload} }
@@ -43,8 +43,8 @@ type damagedLine struct {
 }
 
 type claimedLine struct {
-	Deliveries []deliveryLine `json:"deliveries" doc:"empty: nothing is due"`
-	Damaged    []damagedLine  `json:"damaged,omitempty" doc:"messages whose payload is damaged: they were set aside as failed instead"`
+	Deliveries []deliveryLine `json:"deliveries" doc:"empty if no message can be claimed"`
+	Damaged    []damagedLine  `json:"damaged,omitempty" doc:"messages that were failed instead, because their payloads are damaged"`
 }
 
 func claimedOf(deliveries []queue.Delivery, damaged []*queue.DamagedError) claimedLine {
@@ -60,39 +60,24 @@ func claimedOf(deliveries []queue.Delivery, damaged []*queue.DamagedError) claim
 
 type queueLine struct {
 	forms.Queue
-	Oldest *time.Time `json:"oldest,omitempty" doc:"when the first of its live messages was enqueued, where it was asked for"`
+	Oldest *time.Time `json:"oldest,omitempty" doc:"when its oldest live message was enqueued, if requested"`
 }
 
 type statusLine struct {
-	Store     string               `json:"store" doc:"the store's id"`
-	Now       time.Time            `json:"now" doc:"by the server's clock"`
+	Store     string               `json:"store" doc:"the store's ID"`
+	Now       time.Time            `json:"now" doc:"the server's time"`
 	Revision  uint64               `json:"revision"`
-	Confirmed bool                 `json:"confirmed" doc:"false: a dead owner's work is open, or the look was not under the lock; the store may need the operator"`
-	Owner     *holdfast.Owner      `json:"owner" doc:"whose work is open"`
+	Confirmed bool                 `json:"confirmed" doc:"false if the data may not be durable, because a writer holds the lock or the store needs recovery"`
+	Owner     *holdfast.Owner      `json:"owner" doc:"the writer with an unfinished commit, if any"`
 	Queues    map[string]queueLine `json:"queues"`
 }
 
 type entryLine struct {
 	forms.Entry
-	Payload     json.RawMessage `json:"payload,omitempty" doc:"of one message that was asked for; left out when it is damaged"`
-	PayloadText string          `json:"payload_text,omitempty" doc:"the same as text: its exact bytes"`
+	Payload     json.RawMessage `json:"payload,omitempty" doc:"omitted if the payload is damaged"`
+	PayloadText string          `json:"payload_text,omitempty" doc:"the payload's exact bytes, as a string"`
 }
 
 func entryOf(e queue.Entry) entryLine {
 	return entryLine{forms.EntryOf(e), e.Payload, string(e.Payload)}
-}
-
-type pageLine struct {
-	Entries   []entryLine `json:"entries"`
-	Next      string      `json:"next" doc:"pass as after for the next page; empty: this was the last"`
-	Revision  uint64      `json:"revision"`
-	Confirmed bool        `json:"confirmed"`
-}
-
-func pageOf(p queue.Page) pageLine {
-	l := pageLine{Entries: []entryLine{}, Next: p.Next, Revision: p.Revision, Confirmed: p.Confirmed}
-	for _, e := range p.Entries {
-		l.Entries = append(l.Entries, entryOf(e))
-	}
-	return l
 }

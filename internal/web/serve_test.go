@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"example.com/holdfast/internal/web/listen"
 )
 
 // serving starts the server on a listener and returns a client and a stop
@@ -46,9 +48,9 @@ func fetch(t *testing.T, c *http.Client, r *http.Request) (int, string) {
 
 // At shutdown, waiting claims get a response before the server exits.
 func TestServeEnds(t *testing.T) {
-	for name, listen := range map[string]func(t *testing.T) (net.Listener, error){
-		"tcp":  func(*testing.T) (net.Listener, error) { return Listen("127.0.0.1:0") },
-		"unix": func(t *testing.T) (net.Listener, error) { return ListenUnix(filepath.Join(t.TempDir(), "s")) },
+	for name, open := range map[string]func(t *testing.T) (net.Listener, error){
+		"tcp":  func(*testing.T) (net.Listener, error) { return listen.TCP("127.0.0.1:0") },
+		"unix": func(t *testing.T) (net.Listener, error) { return listen.Unix(filepath.Join(t.TempDir(), "s")) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newFixture(t)
@@ -57,7 +59,7 @@ func TestServeEnds(t *testing.T) {
 				close(waits)
 				return s.store.Store.WaitDue(ctx, q...)
 			}
-			l, err := listen(t)
+			l, err := open(t)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -6,16 +6,19 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"io"
 	"log"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
+	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/net/netutil"
 
-	holdfast "example.com/holdfast/v2"
-
+	"example.com/holdfast/internal/web/timeline"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // A Store is what the server needs of an open store.
@@ -35,7 +38,12 @@ type fileStore interface {
 type Config struct {
 	Store Store
 
-	// Token is the required bearer token. See also the function [Token].
+	// Reader serves the requests that only read. For the file engine it should be a
+	// read-only handle with a ReadLockTimeout, so that a stopped writer cannot block
+	// them. Nil means Store.
+	Reader queue.Store
+
+	// Token is the required bearer token.
 	Token string
 
 	// Classify returns an error's stable code and the command's exit code for it.
@@ -62,6 +70,9 @@ type Server struct {
 	waits   chan struct{}    // semaphore for waiting requests
 	ending  context.Context  // canceled at shutdown
 	end     context.CancelFunc
+
+	history    map[string]*timeline.Ring // by range
+	selections *lru.Cache[string, *selection]
 }
 
 // New returns a server with the given configuration.
@@ -69,13 +80,18 @@ func New(c Config) *Server {
 	if c.MaxConnections == 0 {
 		c.MaxConnections = DefaultMaxConnections
 	}
+	if c.Reader == nil {
+		c.Reader = c.Store
+	}
 	s := &Server{Config: c, now: time.Now, token: sha256.Sum256([]byte(c.Token)), waits: make(chan struct{}, max(1, c.MaxConnections/2))}
 	s.ending, s.end = context.WithCancel(context.Background())
+	s.history = map[string]*timeline.Ring{"hour": {Step: sampleEvery}, "day": {Step: 2 * time.Minute}}
+	s.selections, _ = lru.New[string, *selection](maxSelections) // fails only for a size below 1
 	mux := http.NewServeMux()
 	for _, r := range routes {
 		mux.Handle(r.method+" "+r.path, s.requireToken(s.routeHandler(r)))
 	}
-	metrics := s.metrics()
+	metrics := s.metricsHandler()
 	if !c.MetricsOpen {
 		metrics = s.requireToken(metrics)
 	}
@@ -115,7 +131,7 @@ const (
 	maxWait       = 25 * time.Second
 	reapEvery     = 5 * time.Second // during a waiting claim
 	scrapeWithin  = 10 * time.Second
-	resolveWithin = 30 * time.Second
+	releaseWithin = 30 * time.Second
 )
 
 // Serve serves on l until ctx is canceled, and then waits for active requests.
@@ -124,8 +140,11 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	server := &http.Server{
 		Handler: s, ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
 		IdleTimeout: idleTimeout, MaxHeaderBytes: maxHeader,
-		ErrorLog: log.New(discard{}, "", 0), // do not log clients' connection errors
+		ErrorLog: log.New(io.Discard, "", 0), // do not log clients' connection errors
 	}
+	var sampler sync.WaitGroup
+	sampler.Go(s.recordHistory)
+	defer sampler.Wait()
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(netutil.LimitListener(l, s.MaxConnections)) }()
 	select {
@@ -146,7 +165,3 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 	}
 	return err
 }
-
-type discard struct{}
-
-func (discard) Write(p []byte) (int, error) { return len(p), nil }

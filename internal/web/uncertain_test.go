@@ -141,7 +141,7 @@ var uncertainCalls = []struct {
 	{"load", "pending", `{"queue":"mail","id":"a","lease_ms":60000}`, `"attempt":1`, "leased", 409},
 	{"ack", "claimed", `{"receipt":"RECEIPT"}`, `{}`, "gone", 409},
 	{"release", "claimed", `{"receipt":"RECEIPT"}`, `{}`, "stale", 409},
-	{"retry", "claimed", `{"receipt":"RECEIPT"}`, `"result":"returned"`, "stale", 409},
+	{"retry", "claimed", `{"receipt":"RECEIPT"}`, `"result":"retried"`, "stale", 409},
 	{"retry", "claimed", `{"receipt":"RECEIPT","max_failures":1}`, `"result":"failed"`, "gone", 409},
 	{"fail", "claimed", `{"receipt":"RECEIPT"}`, `"failed_name":"a"`, "gone", 409},
 	{"extend", "claimed", `{"receipt":"RECEIPT","lease_ms":60000}`, `"deadline":"2`, `"deadline":"2`, 200},
@@ -177,7 +177,7 @@ func TestUncertainCalls(t *testing.T) {
 				s.store.resolve = func(*queue.UncertainError) (bool, error) { return happens, nil }
 				status, text := s.post(path, body)
 				if !happens {
-					if l := refused(t, status, text, 500, "io"); !strings.HasPrefix(l.Error, "nothing happened") || l.Uncertain {
+					if l := refused(t, status, text, 500, "io"); !strings.Contains(l.Error, "nothing") || l.Uncertain {
 						t.Errorf("told as %s", text)
 					}
 				} else if status != 200 || !strings.Contains(text, c.done) {

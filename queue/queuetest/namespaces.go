@@ -9,6 +9,7 @@ var namespaceCases = []testCase{
 	{"generated names are per namespace", namespacesCap},
 	{"Reprocess and Purge", namespacesNamed},
 	{"listed in order and by queue", namespacesListed},
+	{"listed together", namespacesAll},
 	{"refused names", namespacesRefused},
 }
 
@@ -136,6 +137,27 @@ func namespacesListed(s *fixture) {
 	}
 	equal(s, "failed of mail", idsOf(got), "B _ a a-1 a.1 b")
 	equal(s, "payload in a listing", len(got[0].Payload), 0)
+}
+
+func namespacesAll(s *fixture) {
+	s.failIn(mail, "c")
+	s.failIn(spool, "d")
+	s.keepFailedIn(mail, "bad/worse")
+	s.failIn(mail, "a")
+	s.keepFailedIn(mail, "bad")
+	s.failIn(mail, "c")
+	for name, want := range map[string]string{"": ":c :d bad:c bad/worse:a ", mail: ":c bad:c bad/worse:a "} {
+		got, o := "", queue.ListOptions{Limit: 1}
+		for more := true; more; more = o.After != "" {
+			page, err := s.Store.ListFailed(s.ctx, queue.FailedFilter{Queue: name, AllNamespaces: true}, o)
+			s.must(err)
+			for _, e := range page.Entries {
+				got += e.Namespace + ":" + e.FailedName + " "
+			}
+			o.After = page.Next
+		}
+		equal(s, "failed of "+name, got, want)
+	}
 }
 
 func namespacesRefused(s *fixture) {

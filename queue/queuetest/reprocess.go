@@ -16,6 +16,7 @@ var reprocessCases = []testCase{
 	{"by a chosen name", reprocessAs},
 	{"a key's older message", reprocessKey},
 	{"repeatedly", reprocessAgain},
+	{"only the given failure", reprocessOnly},
 }
 
 func reprocessBack(s *fixture) {
@@ -150,4 +151,21 @@ func reprocessAgain(s *fixture) {
 		equal(s, "uncounted", s.entry(mail, "a").Uncounted, round+1)
 	}
 	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 3, Failed: 3, Reprocessed: 3})
+}
+
+func reprocessOnly(s *fixture) {
+	refused := func(f queue.Failure) {
+		s.Helper()
+		s.refuses(queue.ErrNotFailed, func() error { return s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{Only: f}) })
+		s.refuses(queue.ErrNotFailed, func() error { return s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Only: f}) })
+	}
+	s.failIn(mail, "a")
+	first := s.showFailed("a").Failure()
+	refused(queue.Failure{Generation: first.Generation, Attempts: first.Attempts, At: first.At.Add(-minute)})
+	s.must(s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{Only: first}))
+	s.fail(s.take(mail, "a").Receipt, "no")
+	refused(first) // a later attempt
+	s.must(s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Only: s.showFailed("a").Failure()}))
+	s.failIn(mail, "a")
+	refused(first) // another generation
 }

@@ -12,7 +12,7 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/storecopy"
-	"example.com/holdfast/internal/web"
+	"example.com/holdfast/internal/web/listen"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
@@ -42,7 +42,7 @@ const FallbackCommand = "holdfast status {store}"
 // IOKind is the default.
 var Kinds = []Kind{
 	{ErrUsage, "usage", ExitUsage, "{command} --help"},
-	{web.ErrAddress, "address", ExitUsage, "{command} --help"},
+	{listen.ErrAddress, "address", ExitUsage, "{command} --help"},
 	{ErrAmbiguous, "ambiguous", ExitUsage, "holdfast ls {queue} {store}"},
 	{ErrDemo, "demo", ExitOperator, "holdfast demo --keep"},
 	{ErrFaults, "faults", ExitOperator, ""},

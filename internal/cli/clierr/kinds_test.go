@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/web"
+	"example.com/holdfast/internal/web/listen"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
 	v1 "example.com/holdfast/v1"
@@ -33,7 +33,7 @@ func TestErrorCodesArePinned(t *testing.T) {
 	}{
 		{Usagef("x"), "usage", 2},
 		{ErrAmbiguous, "ambiguous", 2},
-		{fmt.Errorf("x: %w", web.ErrAddress), "address", 2},
+		{fmt.Errorf("x: %w", listen.ErrAddress), "address", 2},
 		{ErrDemo, "demo", 3},
 		{ErrFaults, "faults", 3},
 		{ErrDeclined, "declined", 5},

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/web"
+	"example.com/holdfast/internal/web/listen"
 )
 
 // defaultListen is a loopback address.
@@ -65,7 +66,13 @@ It ends at SIGINT, SIGTERM or SIGHUP, once the requests under way are answered.`
 			case f.metricsOpen && f.unix != "":
 				return clierr.Usagef("--metrics-open goes with --listen: a unix socket is for its owner alone")
 			}
-			return sess.WithStore(cmd.Context(), func(s session.Store) error { return serve(cmd.Context(), sess, s, f) })
+			ctx := cmd.Context()
+return sess.WithStore(ctx, func(s session.Store) error {
+if !sess.IsFile() {
+return serve(ctx, sess, s, s, f)
+}
+return sess.WithReadOnly(ctx, func(reader session.Store) error { return serve(ctx, sess, s, reader, f) })
+})
 		},
 	}
 	flags := cmd.Flags()
@@ -77,12 +84,12 @@ It ends at SIGINT, SIGTERM or SIGHUP, once the requests under way are answered.`
 	return cmd
 }
 
-func serve(ctx context.Context, sess *session.Session, s session.Store, f serveFlags) error {
-	token, made, err := web.Token(f.tokenFile)
+func serve(ctx context.Context, sess *session.Session, s, reader session.Store, f serveFlags) error {
+	token, made, err := listen.Token(f.tokenFile)
 	if err != nil {
 		return clierr.FileError(f.tokenFile, err)
 	}
-	l, where, err := listen(f)
+	l, where, err := openListener(f)
 	if err != nil {
 		return err
 	}
@@ -99,7 +106,7 @@ func serve(ctx context.Context, sess *session.Session, s session.Store, f serveF
 	}
 	sess.Flush() // cli.Run reports write errors
 	server := web.New(web.Config{
-		Store: s, Token: token, MetricsOpen: f.metricsOpen, MaxConnections: f.connections,
+		Store: s, Reader: reader, Token: token, MetricsOpen: f.metricsOpen, MaxConnections: f.connections,
 		Classify: func(err error) (string, int) {
 			k := clierr.KindOf(err)
 			return k.Code, k.Exit
@@ -108,13 +115,13 @@ func serve(ctx context.Context, sess *session.Session, s session.Store, f serveF
 	return server.Serve(ctx, l)
 }
 
-// listen returns the listener and its URL.
-func listen(f serveFlags) (net.Listener, string, error) {
+// openListener returns the listener and its URL.
+func openListener(f serveFlags) (net.Listener, string, error) {
 	if f.unix != "" {
-		l, err := web.ListenUnix(f.unix)
+		l, err := listen.Unix(f.unix)
 		return l, "unix:" + f.unix, listenError(err)
 	}
-	l, err := web.Listen(f.listen)
+	l, err := listen.TCP(f.listen)
 	if err != nil {
 		return nil, "", listenError(err)
 	}

@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/internal/cli/clitest"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/web"
+	"example.com/holdfast/internal/web/listen"
 )
 
 // startServer runs serve in this process. end stops it and returns its exit
@@ -88,7 +89,7 @@ func TestServe(t *testing.T) {
 	for name, c := range map[string]struct{ command, server string }{
 		"status":   {part(s.Must("status", "--json"), "queues", "mail"), part(server.Request("/v1/status", ""), "queues", "mail")},
 		"messages": {listed, part(server.Request("/v1/messages?queue=mail", ""), "entries")},
-		"message":  {shown, part(server.Request("/v1/message?queue=mail&id=a", ""), "entries")},
+		"message":  {shown, part(server.Request("/v1/message?queue=mail&id=a", ""), "entry")},
 		"delivery": {claimed, again},
 	} {
 		have := fields(c.server)
@@ -147,13 +148,13 @@ func TestServeRefuses(t *testing.T) {
 	if err := os.WriteFile(open, []byte("a-token-that-all-may-read-0123"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	taken, err := web.Listen("127.0.0.1:0")
+	taken, err := listen.TCP("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer taken.Close()
 	socket := filepath.Join(t.TempDir(), "s")
-	held, err := web.ListenUnix(socket)
+	held, err := listen.Unix(socket)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -63,6 +63,15 @@ function tx.failed(namespace, name)
   return get(failedRecord, failedKey(namespace, name)) or refuse('notFailed', name)
 end
 
+function tx.failure(namespace, name, only)
+  local f = tx.failed(namespace, name)
+  if only and only.Generation ~= ''
+    and (f.Message.Generation ~= only.Generation or f.Message.Attempts ~= only.Attempts or f.FailedAt ~= only.At) then
+    refuse('failedAgain', name)
+  end
+  return f
+end
+
 -- resolveFailed returns the namespace, name and record for an entry of the
 -- failed or origin index.
 function tx.resolveFailed(e)
@@ -72,8 +81,8 @@ function tx.resolveFailed(e)
   return namespace, name, f
 end
 
-function tx.reprocess(namespace, name)
-  local f = tx.failed(namespace, name)
+function tx.reprocess(namespace, name, only)
+  local f = tx.failure(namespace, name, only)
   local q = tx.writable(f.Queue)
   local s = q:slot(f.ID)
   if s.Claimed then refuse('inFlight', f.Queue, f.ID) end
@@ -91,8 +100,8 @@ function tx.reprocess(namespace, name)
   q:childReprocessed(f.ID, m)
 end
 
-function tx.purge(namespace, name)
-  local f = tx.failed(namespace, name)
+function tx.purge(namespace, name, only)
+  local f = tx.failure(namespace, name, only)
   tx.writable(f.Queue):purge(namespace, name, f)
 end
 

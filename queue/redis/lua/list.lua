@@ -98,8 +98,10 @@ function calls.listFailed(filter, o)
   local entries, last, skipped = {}, o.After, 0
   local page = {Revision = tx.revision(), Confirmed = true, Entries = entries}
   local x = filter.Queue == '' and index('failed ') or tx.queue(filter.Queue):index('origin')
+  local prefix, to = filter.Namespace .. ' ', filter.Namespace .. '!'
+  if filter.AllNamespaces then prefix, to = '', LAST end
   repeat
-    local batch = x:entries(after(filter.Namespace .. ' ' .. last), filter.Namespace .. '!', o.Limit + 1)
+    local batch = x:entries(after(prefix .. last), to, o.Limit + 1)
     for _, e in ipairs(batch) do
       local namespace, name, f = tx.resolveFailed(e)
       local match = not tx.queue(f.Queue):hides('failed') and (o.Key == '' or f.Message.Key == o.Key)
@@ -108,7 +110,7 @@ function calls.listFailed(filter, o)
         return page
       end
       if match then entries[#entries + 1] = tx.failedEntry(namespace, name, f) else skipped = skipped + 1 end
-      last = name
+      last = sub(e.key, #prefix + 1)
     end
   until #batch <= o.Limit
   return page

@@ -1,6 +1,6 @@
 //go:build unix
 
-package web
+package listen
 
 import (
 	"errors"
@@ -16,16 +16,16 @@ import (
 // maxSocketPath is the kernel's limit on a socket path.
 const maxSocketPath = len(syscall.RawSockaddrUnix{}.Path) - 1
 
-// ListenUnix listens on a Unix socket with mode 0600. It holds a lock on
+// Unix listens on a Unix socket with mode 0600. It holds a lock on
 // PATH.lock so that only one server can start; others get EADDRINUSE. It
 // replaces a dead server's socket but no other file. Closing the listener
 // removes its socket and lock file.
-func ListenUnix(path string) (net.Listener, error) {
+func Unix(path string) (net.Listener, error) {
 	switch {
 	case strings.HasPrefix(path, "@"):
-		return nil, fmt.Errorf("%q: a socket without a file can be reached by all users; if you mean a file, write ./%s: %w", path, path, ErrAddress)
+		return nil, fmt.Errorf("%q: an abstract socket is open to all users; for a file, write ./%s: %w", path, path, ErrAddress)
 	case len(path) > maxSocketPath:
-		return nil, fmt.Errorf("%s: the path of a unix socket has at most %d bytes: %w", path, maxSocketPath, ErrAddress)
+		return nil, fmt.Errorf("%s: a Unix socket path is limited to %d bytes: %w", path, maxSocketPath, ErrAddress)
 	}
 	lock, err := lockSocket(path + ".lock")
 	if err != nil {
@@ -120,13 +120,13 @@ func clearSocket(path string) error {
 	case err != nil:
 		return err
 	case info.Mode().Type() != fs.ModeSocket:
-		return fmt.Errorf("%s is there and is no socket: %w", path, ErrAddress)
+		return fmt.Errorf("%s exists and is not a socket: %w", path, ErrAddress)
 	}
 	c, err := net.Dial("unix", path)
 	switch {
 	case err == nil:
 		c.Close()
-		return fmt.Errorf("%s: another server answers there: %w", path, syscall.EADDRINUSE)
+		return fmt.Errorf("%s: another server is listening: %w", path, syscall.EADDRINUSE)
 	case !errors.Is(err, syscall.ECONNREFUSED):
 		return err
 	}

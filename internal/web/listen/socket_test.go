@@ -1,6 +1,6 @@
 //go:build unix
 
-package web
+package listen
 
 import (
 	"errors"
@@ -21,7 +21,7 @@ func killed(l net.Listener) error {
 
 func TestListenUnix(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
-	l, err := ListenUnix(path)
+	l, err := Unix(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,13 +30,13 @@ func TestListenUnix(t *testing.T) {
 			t.Errorf("%s: %v %v, want mode 0600", name, info, err)
 		}
 	}
-	if _, err := ListenUnix(path); !errors.Is(err, syscall.EADDRINUSE) {
+	if _, err := Unix(path); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("where another listens: %v, want EADDRINUSE", err)
 	}
 	if err := killed(l); err != nil {
 		t.Fatal(err)
 	}
-	if l, err = ListenUnix(path); err != nil {
+	if l, err = Unix(path); err != nil {
 		t.Fatalf("where a dead one's socket stands: %v", err)
 	}
 	if err := errors.Join(l.Close(), l.Close()); err != nil {
@@ -50,7 +50,7 @@ func TestListenUnix(t *testing.T) {
 // Exactly one of several racing servers replaces a stale socket.
 func TestListenUnixAtOnce(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
-	l, err := ListenUnix(path)
+	l, err := Unix(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func TestListenUnixAtOnce(t *testing.T) {
 	var all sync.WaitGroup
 	for range cap(won) {
 		all.Go(func() {
-			l, err := ListenUnix(path)
+			l, err := Unix(path)
 			if err == nil {
 				won <- l
 			} else if !errors.Is(err, syscall.EADDRINUSE) {
@@ -85,7 +85,7 @@ func TestListenUnixAtOnce(t *testing.T) {
 // Close leaves another server's socket alone.
 func TestListenUnixLeavesAnothersSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
-	l, err := ListenUnix(path)
+	l, err := Unix(path)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,7 +105,7 @@ func TestListenUnixLeavesAnothersSocket(t *testing.T) {
 		t.Fatalf("the other's socket: %v", err)
 	}
 	c.Close()
-	if _, err := ListenUnix(path); !errors.Is(err, syscall.EADDRINUSE) {
+	if _, err := Unix(path); !errors.Is(err, syscall.EADDRINUSE) {
 		t.Errorf("where another program answers: %v, want EADDRINUSE", err)
 	}
 }
@@ -130,7 +130,7 @@ func TestListenUnixRefuses(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if l, err := ListenUnix(c.path); !errors.Is(err, ErrAddress) {
+			if l, err := Unix(c.path); !errors.Is(err, ErrAddress) {
 				t.Errorf("got %v %v, want ErrAddress", l, err)
 			}
 			after, err := os.ReadDir(".")
@@ -147,7 +147,7 @@ func TestListenUnixRefuses(t *testing.T) {
 	}
 	t.Run("the longest path", func(t *testing.T) {
 		t.Chdir(t.TempDir())
-		l, err := ListenUnix(strings.Repeat("s", maxSocketPath))
+		l, err := Unix(strings.Repeat("s", maxSocketPath))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -162,7 +162,7 @@ func TestModesWhateverTheUmask(t *testing.T) {
 	for _, umask := range []int{0, 0o022, 0o077, 0o777} {
 		dir := t.TempDir()
 		old := syscall.Umask(umask)
-		l, err := ListenUnix(filepath.Join(dir, "s"))
+		l, err := Unix(filepath.Join(dir, "s"))
 		_, _, tokenErr := Token(filepath.Join(dir, "token"))
 		now := syscall.Umask(old)
 		if err != nil || tokenErr != nil || now != umask {

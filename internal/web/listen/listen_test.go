@@ -1,6 +1,6 @@
 //go:build unix
 
-package web
+package listen
 
 import (
 	"errors"
@@ -13,7 +13,7 @@ func TestListenRefuses(t *testing.T) {
 		"", ":7340", "0.0.0.0:7340", "[::]:7340", "192.168.1.5:7340", "8.8.8.8:80", "localhost:7340", "example.com:80",
 		"127.0.0.1", "127.0.0.1:http", "127.0.0.1:99999", "[fe80::1%lo]:80", "[::ffff:10.0.0.1]:80",
 	} {
-		l, err := Listen(address)
+		l, err := TCP(address)
 		if err == nil {
 			l.Close()
 		}
@@ -21,7 +21,7 @@ func TestListenRefuses(t *testing.T) {
 			t.Errorf("%q: %v, want ErrAddress", address, err)
 		}
 	}
-	l, err := Listen("127.0.0.1:0")
+	l, err := TCP("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,6 +1,6 @@
 //go:build unix
 
-package web
+package listen
 
 import (
 	"crypto/rand"
@@ -72,11 +72,11 @@ func readToken(name string) (string, error) {
 	owner, ok := info.Sys().(*syscall.Stat_t)
 	switch {
 	case !info.Mode().IsRegular():
-		return "", errors.New("this is no plain file")
+		return "", errors.New("not a regular file")
 	case info.Mode().Perm()&0o077 != 0:
-		return "", fmt.Errorf("others can read it (mode %04o): chmod 600 it, and change what stands in it", info.Mode().Perm())
+		return "", fmt.Errorf("other users can access the token file (mode %04o); delete it to get a new token, or chmod 600 it", info.Mode().Perm())
 	case ok && int(owner.Uid) != os.Geteuid():
-		return "", errors.New("it belongs to another user")
+		return "", errors.New("the token file belongs to another user")
 	}
 	text, err := io.ReadAll(io.LimitReader(f, maxToken+2))
 	if err != nil {
@@ -84,11 +84,11 @@ func readToken(name string) (string, error) {
 	}
 	token := strings.TrimRight(string(text), "\r\n")
 	if len(token) < minToken || len(token) > maxToken {
-		return "", fmt.Errorf("the token in it has %d characters: from %d to %d; remove the file, and a new one is made", len(token), minToken, maxToken)
+		return "", fmt.Errorf("the token has %d characters, must have %d to %d; delete the file to get a new token", len(token), minToken, maxToken)
 	}
 	for _, c := range []byte(token) {
 		if c <= ' ' || c > '~' {
-			return "", errors.New("a token is one word of plain ASCII")
+			return "", errors.New("the token must be printable ASCII without spaces")
 		}
 	}
 	return token, nil

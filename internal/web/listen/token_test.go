@@ -1,6 +1,6 @@
 //go:build unix
 
-package web
+package listen
 
 import (
 	"os"
@@ -37,14 +37,14 @@ func TestTokenFilesThatAreRefused(t *testing.T) {
 		mode os.FileMode
 		want string
 	}{
-		"readable":   {good, 0o640, "others can read it"},
-		"by all":     {good, 0o604, "others can read it"},
-		"empty":      {"", 0o600, "the token in it has 0 characters"},
+		"readable":   {good, 0o640, "chmod 600"},
+		"by all":     {good, 0o604, "chmod 600"},
+		"empty":      {"", 0o600, "0 characters"},
 		"short":      {good[1:], 0o600, "characters"},
 		"long":       {strings.Repeat("x", maxToken+1), 0o600, "characters"},
-		"two lines":  {good + "\n" + good, 0o600, "one word"},
-		"a space":    {good + " x", 0o600, "one word"},
-		"not ASCII":  {good + "é", 0o600, "one word"},
+		"two lines":  {good + "\n" + good, 0o600, "ASCII"},
+		"a space":    {good + " x", 0o600, "ASCII"},
+		"not ASCII":  {good + "é", 0o600, "ASCII"},
 		"its end":    {good + "\r\n", 0o600, ""},
 		"as long as": {strings.Repeat("x", maxToken), 0o600, ""},
 	} {
@@ -69,14 +69,14 @@ func TestTokenFilesThatAreRefused(t *testing.T) {
 			}
 		})
 	}
-	if _, _, err := Token(dir); err == nil || !strings.Contains(err.Error(), "no plain file") {
+	if _, _, err := Token(dir); err == nil || !strings.Contains(err.Error(), "regular") {
 		t.Errorf("a directory: %v", err)
 	}
 	fifo := filepath.Join(dir, "fifo")
 	if err := syscall.Mkfifo(fifo, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := Token(fifo); err == nil || !strings.Contains(err.Error(), "no plain file") {
+	if _, _, err := Token(fifo); err == nil || !strings.Contains(err.Error(), "regular") {
 		t.Errorf("a FIFO: %v", err)
 	}
 }

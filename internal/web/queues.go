@@ -4,10 +4,39 @@ package web
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
 )
+
+type queueIn struct {
+	Queue string `json:"queue" required:"true"`
+}
+
+func pause(ctx context.Context, s *Server, in queueIn) (nothing, error) {
+	_, err := s.resolve(ctx, s.Store.Pause(ctx, in.Queue))
+	return nothing{}, err
+}
+
+func resume(ctx context.Context, s *Server, in queueIn) (nothing, error) {
+	_, err := s.resolve(ctx, s.Store.Resume(ctx, in.Queue))
+	return nothing{}, err
+}
+
+type deleteQueueOut struct {
+	Deleted uint64 `json:"deleted" doc:"the number of messages removed"`
+}
+
+func deleteQueue(ctx context.Context, s *Server, in queueIn) (deleteQueueOut, error) {
+	n, err := s.Store.DeleteQueue(ctx, in.Queue)
+	u, err := s.resolve(ctx, err)
+	if u != nil {
+		n = u.Cleared
+	}
+	return deleteQueueOut{n}, err
+}
 
 type configureIn struct {
 	queueIn
@@ -50,10 +79,18 @@ func deletePeriodic(ctx context.Context, s *Server, in deletePeriodicIn) (nothin
 }
 
 type periodicOut struct {
-	Periodic []forms.Periodic `json:"periodic" doc:"sorted by name"`
+	Periodic []forms.Periodic `json:"periodic" doc:"sorted by queue and name"`
 }
 
-func periodic(ctx context.Context, s *Server, in queueIn) (periodicOut, error) {
-	all, err := s.Store.ListPeriodic(ctx, in.Queue)
+func periodic(ctx context.Context, s *Server, in anyQueueIn) (periodicOut, error) {
+	st, err := in.status(ctx, s)
+	var all []queue.Periodic
+	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
+		if err == nil && st.Queues[name].Periodic > 0 {
+			var some []queue.Periodic
+			some, err = s.Reader.ListPeriodic(ctx, name)
+			all = append(all, some...)
+		}
+	}
 	return periodicOut{convert(all, forms.PeriodicOf)}, err
 }

@@ -1,6 +1,8 @@
 //go:build unix
 
-package web
+// Package listen controls who can reach the HTTP server: it opens loopback ports
+// and private Unix sockets, and manages the token file.
+package listen
 
 import (
 	"errors"
@@ -10,18 +12,18 @@ import (
 )
 
 // ErrAddress is returned when the server must not listen on an address.
-var ErrAddress = errors.New("not an address to serve on")
+var ErrAddress = errors.New("invalid listen address")
 
-// Listen listens on a loopback address such as 127.0.0.1:7340. Port 0 selects a
+// TCP listens on a loopback address such as 127.0.0.1:7340. Port 0 selects a
 // free port. Host names are rejected, because DNS could resolve them to
 // anything.
-func Listen(address string) (net.Listener, error) {
+func TCP(address string) (net.Listener, error) {
 	at, err := netip.ParseAddrPort(address)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("%q: want an address and port such as 127.0.0.1:7340: %w", address, ErrAddress)
 	case !at.Addr().IsLoopback():
-		return nil, fmt.Errorf("%s: only a loopback address (127.0.0.1 or [::1]) or a unix socket, for nothing here is encrypted; use ssh -L to reach it from another machine: %w", address, ErrAddress)
+		return nil, fmt.Errorf("%s: traffic is not encrypted, so use 127.0.0.1, [::1] or a Unix socket, and ssh -L for remote access: %w", address, ErrAddress)
 	}
 	return net.ListenTCP("tcp", net.TCPAddrFromAddrPort(at))
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package web
+package listen
 
 import (
 	"errors"
@@ -37,14 +37,14 @@ func holdLock(f *os.File, name string) (bool, error) {
 	case err != nil:
 		return false, err
 	case !info.Mode().IsRegular() || info.Size() > 0:
-		return false, fmt.Errorf("%s is there and is no lock of a server: %w", name, ErrAddress)
+		return false, fmt.Errorf("%s exists and is not a server's lock file: %w", name, ErrAddress)
 	}
 	for err = syscall.EINTR; err == syscall.EINTR; {
 		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	}
 	switch {
 	case err == syscall.EWOULDBLOCK:
-		return false, fmt.Errorf("%s: another server holds it: %w", name, syscall.EADDRINUSE)
+		return false, fmt.Errorf("%s: locked by another server: %w", name, syscall.EADDRINUSE)
 	case err != nil:
 		return false, &fs.PathError{Op: "flock", Path: name, Err: err}
 	}

@@ -1,0 +1,50 @@
+package triage
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// A Group is the failed messages whose errors have the same [Pattern].
+type Group struct {
+	ID          string // derived from the pattern, so it is the same in every process
+	Pattern     string
+	Count       int
+	Queues      map[string]int // Count by queue
+	Example     queue.Entry    // the latest failure
+	First, Last time.Time
+}
+
+// Groups reads all the failed messages that match f and returns their groups,
+// largest first. confirmed is as in queue.Status.
+func Groups(ctx context.Context, s queue.Inspector, f Filter) (groups []*Group, confirmed bool, err error) {
+	byID := map[string]*Group{}
+	confirmed, err = eachFailed(ctx, s, f, func(e queue.Entry) {
+		pattern := Pattern(e)
+		id := groupID(pattern)
+		g := byID[id]
+		if g == nil {
+			g = &Group{ID: id, Pattern: pattern, Queues: map[string]int{}, First: e.FailedAt}
+			byID[id] = g
+		}
+		g.Count++
+		g.Queues[e.Queue]++
+		if e.FailedAt.Before(g.First) {
+			g.First = e.FailedAt
+		}
+		if !e.FailedAt.Before(g.Last) {
+			g.Last, g.Example = e.FailedAt, e
+		}
+	})
+	if err != nil {
+		return nil, false, err
+	}
+	return slices.SortedFunc(maps.Values(byID), func(a, b *Group) int {
+		return cmp.Or(b.Count-a.Count, cmp.Compare(a.Pattern, b.Pattern))
+	}), confirmed, nil
+}

@@ -1,0 +1,114 @@
+package triage
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"example.com/holdfast/queue"
+)
+
+var (
+	// A word may contain punctuation, as addresses and timestamps do.
+	wordRE = regexp.MustCompile(`\w+://[^\s"'<>]*[\w/=]|\[[\w.%]*:[\w.%]*:[\w:.%]*\](?::\d+)?|[-/]?[\pL\d_]+(?:[-+.:/@~]+[\pL\d_]+|,\d{3}\b)*`)
+
+	// childRE matches the error that the store gives to the parent in a flow.
+	childRE = regexp.MustCompile(`child \S+/\S+ (failed:|was)`)
+
+	numberRE      = regexp.MustCompile(`^-?[\d.,]+$`)
+	durationRE    = regexp.MustCompile(`^-?([\d.]+([nuµm]?s|m|h|d))+$`)
+	timeRE        = regexp.MustCompile(`^(\d{4}[-/]\d\d[-/]\d\d|\d\d:\d\d:\d\d)`)
+	addressRE     = regexp.MustCompile(`^\[|^\d+(\.\d+){3}$|:\d+$`)
+	placeholderRE = regexp.MustCompile(`<[a-z]+>`)
+
+	// termRE matches words that contain digits but are not IDs.
+	termRE = regexp.MustCompile(`(?i)^(http(/[\d.]+|2)|(http|status|code|error)[-_:]?\d{3}|x509|s3|oauth2|ipv[46]|(utf-?|sha|base|u?int|float)\d+)$`)
+
+	// Any short value after codeRE is an error code. After statusRE, only a number
+	// from 400 to 599 is.
+	codeRE   = regexp.MustCompile(`(?i)^(http(/[\d.]+)?|smtp|exit|errno|signal|sqlstate|\w*(status|error)|((status|error|exit)_?)?code)$`)
+	statusRE = regexp.MustCompile(`(?i)^(|returned|responded|response|replied|answered|received|got|with|failed|api|upstream|server|<url>|<path>)$`)
+)
+
+// Pattern returns the first line of a message's last error, with placeholders for
+// the parts that vary between messages: "HTTP 429 for user <n> after <duration>".
+// It keeps numbers that look like status or error codes.
+func Pattern(e queue.Entry) string {
+	line := childRE.ReplaceAllString(headline(e.LastError), "child <id> $1")
+	var out strings.Builder
+	previous, end := "", 0
+	for _, at := range wordRE.FindAllStringIndex(line, -1) {
+		word := line[at[0]:at[1]]
+		if masked := mask(word, e); masked != word && !isCode(previous, word, line[at[1]:]) {
+			word = masked
+		}
+		out.WriteString(line[end:at[0]])
+		out.WriteString(word)
+		previous, end = word, at[1]
+	}
+	return out.String() + line[end:]
+}
+
+// headline returns the line that says what went wrong. Python prints it last.
+func headline(text string) string {
+	text = strings.TrimSpace(text)
+	line, _, _ := strings.Cut(text, "\n")
+	if strings.Contains(line, "Traceback (most recent call last)") {
+		line = text[strings.LastIndex(text, "\n")+1:]
+	}
+	return strings.TrimSpace(line)
+}
+
+// mask returns the placeholder for a word, or the word itself.
+func mask(word string, e queue.Entry) string {
+	switch {
+	case strings.Contains(word, "://"):
+		return "<url>"
+	case strings.Contains(word, "@"):
+		return "<address>"
+	case word[0] == '/':
+		return "<path>"
+	case !strings.ContainsAny(word, "0123456789"):
+		own := len(word) > 2 && (word == e.ID || word == e.Key)
+		if hex := len(word) > 5 && strings.Trim(word, "abcdef") == ""; own || hex {
+			return "<id>"
+		}
+		return word
+	case numberRE.MatchString(word) && strings.Count(word, ".") < 3:
+		return "<n>"
+	case termRE.MatchString(word):
+		return word
+	case durationRE.MatchString(word):
+		return "<duration>"
+	case timeRE.MatchString(word):
+		return "<time>"
+	case addressRE.MatchString(word):
+		return "<address>"
+	}
+	return "<id>"
+}
+
+// isCode reports whether word is a status or error code, given the word before it
+// and the rest of the line.
+func isCode(previous, word, rest string) bool {
+	if len(word) > 5 {
+		return false
+	}
+	if n, _ := strconv.Atoi(word); 400 <= n && n < 600 { // 0 if it is not a number
+		text := http.StatusText(n)
+		if statusRE.MatchString(previous) || text != "" && strings.HasPrefix(rest, " "+text) {
+			return true
+		}
+	}
+	return codeRE.MatchString(previous) && word == strings.ToUpper(word)
+}
+
+// groupID returns the ID of the group with this pattern. All placeholders count
+// as equal, because a random ID may happen to look like a number or a duration.
+func groupID(pattern string) string {
+	sum := sha256.Sum256([]byte(placeholderRE.ReplaceAllString(pattern, "<>")))
+	return fmt.Sprintf("%x", sum[:6])
+}

@@ -1,0 +1,158 @@
+package triage
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"example.com/holdfast/queue"
+)
+
+// batchSize is the number of entries in one read of a scan. It bounds the time
+// for which the scan delays writers.
+const batchSize = 1000
+
+// A Filter selects messages. A message must match every field that is set.
+type Filter struct {
+	Queue string
+	State queue.State
+	Key   string
+	Text  string // part of the ID, failed name, key or last error, in any case
+
+	Group     string  // the ID of a [Group]; selects failed messages only
+	Namespace *string // of failed messages
+}
+
+func (f Filter) matcher() func(queue.Entry) bool {
+	text := strings.ToLower(f.Text)
+	contains := func(s string) bool { return strings.Contains(strings.ToLower(s), text) }
+	return func(e queue.Entry) bool {
+		return (contains(e.ID) || contains(e.FailedName) || contains(e.Key) || contains(e.LastError)) &&
+			(f.Group == "" || f.Group == groupID(Pattern(e)))
+	}
+}
+
+// A Page is a part of the result of [Search].
+type Page struct {
+	queue.Page
+	Scanned int // messages examined
+}
+
+// failedSource stands for the failed messages in a list of queue names. It sorts
+// before every name.
+const failedSource = ""
+
+// Search returns up to limit matching messages that follow the cursor after.
+// Failed messages come first, by namespace and name; live ones follow by queue
+// and enqueue order. Search stops early once it has examined about budget
+// messages, so only an empty Next marks the end.
+func Search(ctx context.Context, s queue.Inspector, f Filter, after string, limit, budget int) (Page, error) {
+	first, position, ok := strings.Cut(after, ":")
+	if !ok && after != "" {
+		return Page{}, fmt.Errorf("the cursor %q is not from an earlier page: %w", after, queue.ErrInvalid)
+	}
+	sources, confirmed, err := f.sources(ctx, s)
+	if err != nil {
+		return Page{}, err
+	}
+	start, found := slices.BinarySearch(sources, first)
+	if sources = sources[start:]; !found {
+		position = ""
+	}
+	out, match, size := Page{Page: queue.Page{Confirmed: confirmed}}, f.matcher(), batchSize
+	for len(sources) > 0 && len(out.Entries) < limit && budget > 0 {
+		wanted := limit - len(out.Entries)
+		if f.Text == "" && f.Group == "" {
+			size = min(wanted, batchSize)
+		}
+		p, err := f.list(ctx, s, sources[0], position, size)
+		if err != nil {
+			return Page{}, err
+		}
+		var matches []int
+		for i := 0; i < len(p.Entries) && len(matches) <= wanted; i++ {
+			if match(p.Entries[i]) {
+				matches = append(matches, i)
+			}
+		}
+		if len(matches) > wanted {
+			// The store's cursors are opaque. To get one that points into this
+			// batch, read it again up to the first match that does not fit.
+			size = matches[wanted]
+			continue
+		}
+		for _, i := range matches {
+			out.Entries = append(out.Entries, p.Entries[i])
+		}
+		out.Confirmed, out.Revision = out.Confirmed && p.Confirmed, p.Revision
+		out.Scanned += len(p.Entries)
+		budget -= len(p.Entries) + 1
+		if position = p.Next; position == "" {
+			sources = sources[1:]
+		} else if len(p.Entries) < size {
+			budget -= queue.MaxClaim // the store skipped that many
+		}
+	}
+	if len(sources) > 0 {
+		out.Next = sources[0] + ":" + position
+	}
+	return out, nil
+}
+
+// sources returns the sorted names of the listings that may contain matches.
+func (f Filter) sources(ctx context.Context, s queue.Inspector) (names []string, confirmed bool, err error) {
+	switch {
+	case f.State == queue.Failed, f.State == "" && f.Group != "":
+		return []string{failedSource}, true, nil
+	case f.Group != "":
+		return nil, false, fmt.Errorf("only failed messages have a group: %w", queue.ErrInvalid)
+	case f.State == "":
+		names = []string{failedSource}
+	case !f.State.Live():
+		return nil, false, fmt.Errorf("state %q is not ready, scheduled, blocked, processing or failed: %w", f.State, queue.ErrInvalid)
+	}
+	if f.Queue != "" {
+		return append(names, f.Queue), true, nil
+	}
+	st, err := s.Status(ctx, queue.StatusOptions{})
+	for name, q := range st.Queues {
+		counts := map[queue.State]uint64{
+			"": q.Unacked(), queue.Ready: q.Ready, queue.Scheduled: q.Scheduled, queue.Blocked: q.Blocked, queue.Processing: q.Processing,
+		}
+		if counts[f.State] > 0 {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names, st.Confirmed, err
+}
+
+func (f Filter) list(ctx context.Context, s queue.Inspector, source, after string, limit int) (queue.Page, error) {
+	o := queue.ListOptions{After: after, Limit: limit, State: f.State, Key: f.Key}
+	if source != failedSource {
+		return s.List(ctx, source, o)
+	}
+	from := queue.FailedFilter{Queue: f.Queue, AllNamespaces: f.Namespace == nil}
+	if f.Namespace != nil {
+		from.Namespace = *f.Namespace
+	}
+	return s.ListFailed(ctx, from, o)
+}
+
+// eachFailed visits every failed message that matches f.
+func eachFailed(ctx context.Context, s queue.Inspector, f Filter, visit func(queue.Entry)) (confirmed bool, err error) {
+	f.State, confirmed = queue.Failed, true
+	for after := ""; ; {
+		p, err := Search(ctx, s, f, after, batchSize, batchSize)
+		if err != nil {
+			return false, err
+		}
+		for _, e := range p.Entries {
+			visit(e)
+		}
+		if after, confirmed = p.Next, confirmed && p.Confirmed; after == "" {
+			return confirmed, nil
+		}
+	}
+}

@@ -1,0 +1,167 @@
+//go:build unix
+
+// Package metrics reports a store's status to Prometheus.
+package metrics
+
+import (
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+// MaxQueues limits label cardinality. Further queues, in name order, are only
+// counted.
+const MaxQueues = 500
+
+// A metric extracts one Prometheus value from a T.
+type metric[T any] struct {
+	desc  *prometheus.Desc
+	kind  prometheus.ValueType
+	value func(T) uint64
+}
+
+// family returns a constructor for metrics with a common prefix. Names that end
+// in _total are counters.
+func family[T any](prefix string, labels ...string) func(name, help string, value func(T) uint64) metric[T] {
+	return func(name, help string, value func(T) uint64) metric[T] {
+		kind := prometheus.GaugeValue
+		if strings.HasSuffix(name, "_total") {
+			kind = prometheus.CounterValue
+		}
+		return metric[T]{prometheus.NewDesc(prefix+name, help, labels, nil), kind, value}
+	}
+}
+
+func (m metric[T]) of(x T, labels ...string) prometheus.Metric {
+	return prometheus.MustNewConstMetric(m.desc, m.kind, float64(m.value(x)), labels...)
+}
+
+var (
+	ofStore  = family[statusSample]("holdfast_")
+	ofQueue  = family[queue.QueueStatus]("holdfast_queue_", "queue")
+	ofHandle = family[holdfast.Stats]("holdfast_handle_")
+)
+
+// A statusSample holds the result of one status read.
+type statusSample struct {
+	status queue.Status
+	err    error
+	hidden int // queues beyond MaxQueues
+}
+
+// storeMetrics starts with the two metrics that are reported even if the read
+// fails.
+var storeMetrics = []metric[statusSample]{
+	ofStore("up", "1 if this scrape could read the store's status.", func(l statusSample) uint64 { return flag(l.err == nil) }),
+	ofStore("confirmed", "1 if the status is known to be durable; 0 if a writer is stuck or the store needs recovery.", func(l statusSample) uint64 { return flag(l.err == nil && l.status.Confirmed) }),
+	ofStore("revision", "Commits to the store by all processes.", func(l statusSample) uint64 { return l.status.Revision }),
+	ofStore("queues", "Queues in the store.", func(l statusSample) uint64 { return uint64(len(l.status.Queues)) }),
+	ofStore("queues_hidden", "Queues beyond the first 500, which have no metrics of their own.", func(l statusSample) uint64 { return uint64(l.hidden) }),
+}
+
+var queueMetrics = []metric[queue.QueueStatus]{
+	ofQueue("ready_messages", "Messages that are due.", func(q queue.QueueStatus) uint64 { return q.Ready }),
+	ofQueue("scheduled_messages", "Messages that are due later.", func(q queue.QueueStatus) uint64 { return q.Scheduled }),
+	ofQueue("blocked_messages", "Messages waiting for an earlier message or for their children.", func(q queue.QueueStatus) uint64 { return q.Blocked }),
+	ofQueue("waiting_messages", "Blocked parents with live children.", func(q queue.QueueStatus) uint64 { return q.Waiting }),
+	ofQueue("processing_messages", "Messages leased to a worker.", func(q queue.QueueStatus) uint64 { return q.Processing }),
+	ofQueue("overdue_messages", "Processing messages whose lease has expired.", func(q queue.QueueStatus) uint64 { return q.Overdue }),
+	ofQueue("failed_messages", "Failed messages that have not been reprocessed or purged.", func(q queue.QueueStatus) uint64 { return q.Failed }),
+	ofQueue("paused", "1 if the queue is paused.", func(q queue.QueueStatus) uint64 { return flag(q.Paused) }),
+
+	ofQueue("enqueued_total", "Messages enqueued.", func(q queue.QueueStatus) uint64 { return q.Counters.Enqueued }),
+	ofQueue("superseded_total", "Pending messages replaced by a newer one with the same ID.", func(q queue.QueueStatus) uint64 { return q.Counters.Superseded }),
+	ofQueue("claimed_total", "Messages claimed or loaded.", func(q queue.QueueStatus) uint64 { return q.Counters.Claimed }),
+	ofQueue("completed_total", "Messages completed.", func(q queue.QueueStatus) uint64 { return q.Counters.Completed }),
+	ofQueue("retried_total", "Attempts that ended in a retry.", func(q queue.QueueStatus) uint64 { return q.Counters.Retried }),
+	ofQueue("released_total", "Attempts that ended in a release.", func(q queue.QueueStatus) uint64 { return q.Counters.Released }),
+	ofQueue("reaped_total", "Attempts whose lease was reaped.", func(q queue.QueueStatus) uint64 { return q.Counters.Reaped }),
+	ofQueue("failed_total", "Messages that failed, for any reason.", func(q queue.QueueStatus) uint64 { return q.Counters.Failed }),
+	ofQueue("reprocessed_total", "Failed messages that were returned to the queue.", func(q queue.QueueStatus) uint64 { return q.Counters.Reprocessed }),
+	ofQueue("cleared_total", "Messages removed by clearing the queue.", func(q queue.QueueStatus) uint64 { return q.Counters.Cleared }),
+	ofQueue("cancelled_total", "Messages cancelled.", func(q queue.QueueStatus) uint64 { return q.Counters.Cancelled }),
+	ofQueue("purged_total", "Failed messages purged.", func(q queue.QueueStatus) uint64 { return q.Counters.Purged }),
+	ofQueue("damaged_total", "Messages that failed because of a damaged payload.", func(q queue.QueueStatus) uint64 { return q.Counters.Damaged }),
+}
+
+var handleMetrics = []metric[holdfast.Stats]{
+	ofHandle("calls_total", "Calls that this server's writing handle ran under the store's lock.", func(s holdfast.Stats) uint64 { return s.Calls }),
+	ofHandle("batches_total", "Batches in which those calls ran.", func(s holdfast.Stats) uint64 { return s.Rounds }),
+	ofHandle("largest_batch_calls", "Calls in the largest batch.", func(s holdfast.Stats) uint64 { return s.LargestRound }),
+	ofHandle("commits_total", "Commits by this server.", func(s holdfast.Stats) uint64 { return s.Commits }),
+	ofHandle("retries_total", "Commits retried because disk space ran out.", func(s holdfast.Stats) uint64 { return s.Retries }),
+	ofHandle("uncertain_total", "Commits whose outcome was uncertain.", func(s holdfast.Stats) uint64 { return s.Uncertain }),
+	ofHandle("lock_waits_total", "Times that a lone call had to wait for the lock.", func(s holdfast.Stats) uint64 { return s.LockWaits }),
+	ofHandle("parses_total", "Times that the state was reloaded after another writer's commit.", func(s holdfast.Stats) uint64 { return s.Parses }),
+	ofHandle("syncs_total", "Calls to fsync during commits.", func(s holdfast.Stats) uint64 { return s.Syncs }),
+	ofHandle("written_bytes_total", "Bytes written by commits.", func(s holdfast.Stats) uint64 { return s.BytesWritten }),
+	ofHandle("objects_created_total", "Payload objects created.", func(s holdfast.Stats) uint64 { return s.ObjectsMade }),
+	ofHandle("index_objects_total", "Index segments and manifests written.", func(s holdfast.Stats) uint64 { return s.IndexObjects }),
+	ofHandle("index_reads_total", "Index reads that missed the cache.", func(s holdfast.Stats) uint64 { return s.IndexReads }),
+	ofHandle("last_revision", "The revision of this server's newest commit; 0 before the first.", func(s holdfast.Stats) uint64 { return s.LastRevision }),
+}
+
+// A collector reads the store's status once per scrape and caches nothing.
+type collector struct {
+	status func() (queue.Status, error)
+	stats  func() holdfast.Stats
+}
+
+func (c collector) Describe(out chan<- *prometheus.Desc) {
+	for _, m := range storeMetrics {
+		out <- m.desc
+	}
+	for _, m := range queueMetrics {
+		out <- m.desc
+	}
+	for _, m := range handleMetrics {
+		out <- m.desc
+	}
+}
+
+func (c collector) Collect(out chan<- prometheus.Metric) {
+	var l statusSample
+	l.status, l.err = c.status()
+	names := slices.Sorted(maps.Keys(l.status.Queues))
+	l.hidden = max(0, len(names)-MaxQueues)
+	reported := storeMetrics
+	if l.err != nil {
+		reported = storeMetrics[:2] // the other values are unknown
+	}
+	for _, m := range reported {
+		out <- m.of(l)
+	}
+	for _, name := range names[:len(names)-l.hidden] {
+		for _, m := range queueMetrics {
+			out <- m.of(l.status.Queues[name], name)
+		}
+	}
+	if c.stats != nil {
+		stats := c.stats()
+		for _, m := range handleMetrics {
+			out <- m.of(stats)
+		}
+	}
+}
+
+func flag(b bool) uint64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+// Handler returns the handler of /metrics. It uses a private registry. stats is nil
+// except on the file engine.
+func Handler(status func() (queue.Status, error), stats func() holdfast.Stats) http.Handler {
+	r := prometheus.NewPedanticRegistry()
+	r.MustRegister(collector{status, stats})
+	return promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 4})
+}
