@@ -14,7 +14,7 @@
 //
 // # Crash safety
 //
-// Import can be interrupted at any point and run again. It takes these steps:
+// [Import] can be interrupted at any point and run again. It takes these steps:
 //
 //  1. Validate the entries, finish interrupted v1 transitions, validate again.
 //  2. Write a marker file to the queue directory. It holds the import token and
@@ -24,9 +24,9 @@
 //  5. Close the import. This is the commit point.
 //  6. Record in the marker that the import is closed.
 //
-// Before step 5 no imported message can be claimed, and Abandon removes them
+// Before step 5 no imported message can be claimed, and [Abandon] removes them
 // all. After it, another run only repeats step 6. The v1 files remain until
-// RemoveSource deletes them.
+// [RemoveSource] deletes them.
 //
 // Step 4 detects most programs that were not fenced, but not one that writes
 // after the check.

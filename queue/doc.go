@@ -2,16 +2,27 @@
 // interface that every engine implements, its types and its errors. It imports
 // no engine.
 //
+// Most programs open a store with an engine (v2 for files, queue/sqlite,
+// queue/redis or queue/memory), enqueue through a typed [Queue], and process
+// messages with package worker:
+//
+//	mail := queue.New[Mail](store, "mail")
+//	_, err := mail.Enqueue(ctx, Mail{To: "ann"}, queue.EnqueueOptions{})
+//
+// docs/guides/getting-started.md has a complete program.
+//
 // # The life of a message
 //
-// An enqueued message is pending. A claim leases it to one worker, which gets a
+// An enqueued message is pending: [Ready], [Scheduled] for later, or [Blocked]
+// by another message. A claim leases a ready message to one worker, which gets a
 // [Receipt]; the message is then processing. The worker settles it: Ack removes
 // it, Release and Retry return it, and Fail keeps it as a failed message until
 // it is reprocessed or purged. Pending and processing messages are called live.
 //
-// If a lease expires or its holder (the claiming process) dies, Reap returns
-// the message, or Load takes it over. Claim never delivers a leased message,
-// even after its deadline.
+// After a lease expires, Reap returns the message to its queue. On the file
+// engine, Reap also does so once the claiming process (the holder) has died.
+// Claim never delivers a leased message, even after its deadline, so a program
+// that does not use package worker must call Reap regularly.
 //
 //	enqueue ──▶ pending ──claim──▶ processing ──ack──▶ (gone)
 //	               ▲                   │

@@ -26,12 +26,12 @@
 // ErrImported, even on stores opened earlier. The npm package does not check
 // this.
 //
-// # Routes
+// # Claiming without hard links
 //
 // Claiming must neither overwrite a claim nor drop a concurrent enqueue. By
 // default the store creates a hard link and compares inodes. Where links are
 // denied, as for Android apps, set Options.ClaimBy to RenameNoReplace. There is
-// no fallback: a route that does not work returns ErrHelperUnavailable.
+// no fallback: a method that does not work returns ErrHelperUnavailable.
 //
 // # Files
 //

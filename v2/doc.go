@@ -1,15 +1,20 @@
 //go:build unix
 
-// Package holdfast is a durable JSON queue in a directory. Any number of
-// processes on one machine can share it. It needs no server and no hard links.
+// Package holdfast is the file engine: a durable JSON queue in a directory. Any
+// number of processes on one machine can share it. It needs no server and no
+// hard links. The v2 in its import path is the version of the disk format.
+//
+//	store, err := holdfast.OpenOrCreate(ctx, "jobs", &holdfast.Options{
+//		OnDeadOwner: holdfast.AutoRecover,
+//	})
 //
 // # Durability
 //
 // A change is atomic, and durable when its call returns nil. It survives SIGKILL
 // and, if the filesystem honours fsync, a power loss. If a failed commit may or
 // may not survive, the error is [queue.ErrUncertain]. If a process died inside a
-// commit, others get [ErrStaleLock] until the store is recovered. See
-// docs/internals/durability.md.
+// commit, others get [ErrStaleLock] until [Store.Recover] is called, which
+// [AutoRecover] does for you. See docs/internals/durability.md.
 //
 // # Messages
 //
@@ -43,5 +48,6 @@
 // # Limits
 //
 // Finished payloads and replaced index segments stay on disk until
-// [Store.Collect]. Network filesystems and Windows are not supported.
+// [Store.Collect], which worker.Options.CollectEvery calls on a timer. Network
+// filesystems and Windows are not supported.
 package holdfast

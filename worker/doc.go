@@ -3,6 +3,9 @@
 //
 //	err := worker.Run(ctx, queue.New[Mail](store, "mail"), send, worker.Options{})
 //
+// [Run] blocks until ctx is cancelled. Use a [Group] for several queues, a
+// [Router] for several kinds of message, and [Try] to test a [Handler].
+//
 // # Guarantees
 //
 // A message is acked if its handler returns nil, and the ack is durable before

@@ -1,8 +1,12 @@
 // Package redis is a [queue.Store] on Redis 7.0 or later, or on Valkey.
+// It lets programs on several machines share a store.
+//
+//	store, err := redis.OpenOrCreate(ctx, "redis://localhost?store=jobs", nil)
 //
 // A change is in the server's append-only file, and fsynced, when its call
-// returns nil. [Open] refuses a server whose settings do not ensure that.
-// docs/reference/redis.md describes the settings, replicas and all URL parameters.
+// returns nil. [Open] refuses a server whose settings do not ensure that, unless
+// the URL sets accept_data_loss. docs/reference/redis.md describes the settings,
+// replicas and all URL parameters.
 //
 //	redis://[USER:PASSWORD@]HOST[:PORT][/DB]?store=NAME
 //	redis+sentinel://HOST:PORT,HOST:PORT?primary=NAME&replicas=N

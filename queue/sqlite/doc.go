@@ -1,10 +1,15 @@
 // Package sqlite is a queue engine that keeps its messages in a SQLite
 // database, which may be the application's own. It needs no cgo.
 //
+//	store, err := sqlite.OpenOrCreate(ctx, "app.db", nil)
+//
+// [Store.EnqueueTx] adds a message to the application's own transaction.
+//
 // When a change returns nil, it is durable: the engine uses a write-ahead log
 // with synchronous=FULL (https://sqlite.org/pragma.html#pragma_synchronous).
-// The exception is f2fs mounted with fsync_mode=nobarrier, as on many Android
-// phones, where a power cut can lose the latest commits; see docs/reference/sqlite.md.
+// The exception is f2fs, especially with fsync_mode=nobarrier as on many Android
+// phones. A power cut there can lose commits or damage the database; see
+// docs/reference/sqlite.md.
 //
 // Any number of goroutines, and of processes on one machine, may share a store.
 // Concurrent calls on one [Store] share a commit. A change waits for SQLite's
