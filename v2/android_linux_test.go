@@ -43,15 +43,15 @@ const inTheMiddle = "starts a process while it holds the lock or blocks a commit
 
 // makeLinks lists the tests that create links for the store to refuse.
 var makeLinks = map[string]string{
-	"^TestCreateWhere$/symlink":                   linksItself,
-	"^TestSymlinkedRoot$":                         linksItself,
-	"^TestReplacedWhileOpen$/symlink":             linksItself,
-	"^TestBadStores$/symlink":                     linksItself,
-	"^TestWrongFileType$/./symlink":               linksItself,
-	"^TestWrongFileTypeHardLink$":                 linksItself,
-	"^TestBadStoresHardLink$":                     linksItself,
-	"^TestResumeRefusesWhatItDidNotMake$/symlink": linksItself,
-	"^TestIrregularHolderFiles$":                  linksItself,
+	"^TestCreateDestinations$/symlink":        linksItself,
+	"^TestSymlinkedRoot$":                     linksItself,
+	"^TestReplacedWhileOpen$/symlink":         linksItself,
+	"^TestBadStores$/symlink":                 linksItself,
+	"^TestWrongFileType$/./symlink":           linksItself,
+	"^TestWrongFileTypeHardLink$":             linksItself,
+	"^TestBadStoresHardLink$":                 linksItself,
+	"^TestResumeRefusesForeignFiles$/symlink": linksItself,
+	"^TestIrregularHolderFiles$":              linksItself,
 }
 
 const linksItself = "creates links"

@@ -43,7 +43,7 @@ func inOneBatch(t *testing.T, d *simfs.Disk, s *Store, calls ...func() error) []
 }
 
 // Queued calls share a commit, and each sees the changes of the earlier ones.
-func TestOneCommitForAllThatWait(t *testing.T) {
+func TestQueuedCallsShareOneCommit(t *testing.T) {
 	d, s, _ := wrappedSimStore(t)
 	before := s.session.Stats.Commits.Load()
 	var claimed queue.Claimed

@@ -160,7 +160,7 @@ func TestLinkedObjectIsNotDamage_HardLink(t *testing.T) {
 	}
 }
 
-func TestNotBeforeBeyondBounds(t *testing.T) {
+func TestNotBeforeOutOfRange(t *testing.T) {
 	s, _ := newTestStore(t, nil)
 	for _, at := range []time.Time{time.Unix(1<<61, 0), time.Unix(18446744073709552, 0), time.Unix(math.MinInt64/2, 0), time.Unix(-1, 0)} {
 		m := small("a")

@@ -57,7 +57,7 @@ func TestClaimOverManyDamaged(t *testing.T) {
 	}
 	for i, d := range c.Damaged {
 		if want := fmt.Sprintf("m%04d", i); d.ID != want {
-			t.Fatalf("failed as the %d. is %s, want %s", i, d.ID, want)
+			t.Fatalf("failed message %d is %s, want %s", i, d.ID, want)
 		}
 	}
 	if got := s.Stats().Commits - before.Commits; got != 3 {
@@ -134,11 +134,11 @@ func TestClaimReturnsPartialDamageOnError(t *testing.T) {
 // endsAfter is a context that is cancelled after a number of calls to Err.
 type endsAfter struct {
 	context.Context
-	asks int
+	callsLeft int
 }
 
 func (c *endsAfter) Err() error {
-	if c.asks--; c.asks < 0 {
+	if c.callsLeft--; c.callsLeft < 0 {
 		return context.Canceled
 	}
 	return nil

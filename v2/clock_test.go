@@ -24,7 +24,7 @@ var clockJumps = []struct {
 	{"a suspend of 120 s", 120 * time.Second, 120 * time.Second},
 	{"back one hour, and a suspend of 120 s", 120*time.Second - time.Hour, 120 * time.Second},
 	{"one lease, exactly", jumpLease, jumpLease},
-	{"one lease, but for a millisecond", jumpLease - time.Millisecond, jumpLease - time.Millisecond},
+	{"one lease minus a millisecond", jumpLease - time.Millisecond, jumpLease - time.Millisecond},
 }
 
 const jumpLease = 90 * time.Second

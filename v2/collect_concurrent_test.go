@@ -164,10 +164,10 @@ func TestCollectIsDeferredByAProcess(t *testing.T) {
 	mustDo(t, err)
 	reader := start(t, "read by path", dir)
 	if line := reader.Line(t); line != "shared" {
-		t.Fatalf("the reader says %q", line)
+		t.Fatalf("the reader printed %q", line)
 	}
 	if r, err := s.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrDeferred) || r.Objects > 0 {
-		t.Errorf("beside the reader: %+v, %v", r, err)
+		t.Errorf("while the reader runs: %+v, %v", r, err)
 	}
 	reader.Kill(t)
 	if r, err := s.Collect(t.Context(), CollectOptions{}); err != nil || r.Objects != 1 {

@@ -107,7 +107,7 @@ func mustBeClean(t testing.TB, s *Store, orphans, temps int64) {
 	t.Helper()
 	r, err := s.Verify(t.Context(), VerifyOptions{})
 	if err != nil || !r.OK || r.Orphans != orphans || r.Temps != temps {
-		t.Errorf("verify: %+v, %v; want it whole with %d orphans and %d temps", r, err, orphans, temps)
+		t.Errorf("verify: %+v, %v; want a consistent store with %d orphans and %d temps", r, err, orphans, temps)
 	}
 }
 

@@ -72,17 +72,17 @@ func TestCollectKeeps(t *testing.T) {
 			}
 			d.Chmod(inCrash(disk.ObjectsDir), 0o700)
 			if !d.Exists(inCrash(disk.ObjectsDir + "/" + c.entry)) {
-				t.Error("it is gone")
+				t.Error("the entry was deleted")
 			}
 			if c.name == "a symlink" && string(d.ReadRaw("/data/other/"+disk.PayloadFile)) != "precious" {
-				t.Error("what it points to was touched")
+				t.Error("the link's target changed")
 			}
 		})
 	}
 }
 
 // Collect stops at an error that would affect every entry.
-func TestCollectGivesUp(t *testing.T) {
+func TestCollectStopsAtPersistentError(t *testing.T) {
 	for _, c := range []struct {
 		errno       unix.Errno
 		occurrences int
@@ -91,7 +91,7 @@ func TestCollectGivesUp(t *testing.T) {
 		w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRemoveDir }, c.errno, 0))
 		r, err := s.Collect(t.Context(), CollectOptions{})
 		if n := r.kept(KeptRefused); !errors.Is(err, c.errno) || n != int64(c.occurrences) || r.Done != (c.occurrences > 1) {
-			t.Errorf("%v: %+v, %v; want it met %d times", c.errno, r, err, c.occurrences)
+			t.Errorf("%v: %+v, %v; want the error %d times", c.errno, r, err, c.occurrences)
 		}
 		w.Arm(faultfs.Plan{})
 		if r, err := s.Collect(t.Context(), CollectOptions{}); err != nil || r.Objects != garbage {

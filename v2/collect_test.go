@@ -91,7 +91,7 @@ func TestCollectRefuses(t *testing.T) {
 
 // Collect refuses a store that needs recovery, but resolves an uncertain commit
 // of its own handle.
-func TestCollectWaitsForTheOperator(t *testing.T) {
+func TestCollectRequiresRecovery(t *testing.T) {
 	d, s, w := simFixture(t, withGarbage)
 	lock := d.ReadRaw(inCrash(disk.LockFile))
 	d.WriteRaw(inCrash(disk.LockFile), disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
@@ -109,7 +109,7 @@ func TestCollectWaitsForTheOperator(t *testing.T) {
 	}
 	w.Arm(faultfs.Plan{})
 	if _, err := other.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrStaleLock) {
-		t.Errorf("beside an uncertain commit: %v", err)
+		t.Errorf("with an uncertain commit: %v", err)
 	}
 	before := other.session.Cached.State.Revision - 1 // other has read the uncertain commit
 	r, err := s.Collect(t.Context(), CollectOptions{})

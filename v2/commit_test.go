@@ -36,7 +36,7 @@ func hookAt(kind fsguard.Op, name string, do func()) faultfs.Plan {
 }
 
 // A changed state.json is detected even if its inode, size and times match.
-func TestChangedStateThatLooksTheSame(t *testing.T) {
+func TestChangedStateWithSameMetadata(t *testing.T) {
 	d, s, _ := wrappedSimStore(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	waitIdle(s)

@@ -278,7 +278,7 @@ func (c crashScenario) check(fs fsguard.FS, j *explore.Journal, dumps []string) 
 	}
 	if !status.Confirmed {
 		if status.Complete() {
-			return errors.New("an unconfirmed status says complete")
+			return errors.New("an unconfirmed status reports complete")
 		}
 		if _, err := s.Clear(ctx, "nothing", queue.ClearOptions{}); !errors.Is(err, ErrStaleLock) {
 			return fmt.Errorf("a call under a dead owner's record: %v, want ErrStaleLock", err)
@@ -306,7 +306,7 @@ func (c crashScenario) check(fs fsguard.FS, j *explore.Journal, dumps []string) 
 	}
 	e, again := j.Last("found", explore.Acked)
 	if again && e.Value != got {
-		return fmt.Errorf("found\n%sbut the process before, which had recovered, had found\n%s", got, e.Value)
+		return fmt.Errorf("found\n%sbut the previous recovery found\n%s", got, e.Value)
 	}
 	j.Ack("found", got)
 	if err := checkResolve(s, j, want[at]); err != nil {
@@ -359,7 +359,7 @@ func checkResolve(s *Store, j *explore.Journal, found int) error {
 			return fmt.Errorf("resolve: %w", err)
 		}
 		if is := key == stepKey(found-1); is != committed {
-			return fmt.Errorf("resolve of %s says %v, but %d steps are there", key, committed, found)
+			return fmt.Errorf("Resolve of %s returned %v, but %d steps were committed", key, committed, found)
 		}
 	}
 	return nil
@@ -370,7 +370,7 @@ func checkWritable(s *Store, j *explore.Journal) error {
 	ctx := context.Background()
 	_, err := s.Show(ctx, "probe", "p")
 	if _, acked := j.Last("probe", explore.Acked); acked && err != nil {
-		return fmt.Errorf("what was enqueued after the recovery: %w", err)
+		return fmt.Errorf("message enqueued after the recovery: %w", err)
 	}
 	_, err = s.Enqueue(ctx, "probe", queue.Message{ID: "p", Payload: []byte(`"probe"`), IfExists: queue.Keep})
 	if err != nil {

@@ -167,7 +167,7 @@ func TestCrashTwice(t *testing.T) {
 // SIGKILL.
 func (c crashScenario) exploreRecovery(t *testing.T, at string, dead *simfs.Disk, j *explore.Journal, dumps []string, every bool) (cuts, checks int) {
 	t.Helper()
-	met := map[string]bool{} // images that were checked
+	seen := map[string]bool{} // images that were checked
 	for {
 		d, found, died := crashInRecovery(t, dead, cuts+1)
 		if !died {
@@ -183,8 +183,8 @@ func (c crashScenario) exploreRecovery(t *testing.T, at string, dead *simfs.Disk
 			if images++; images > 2 && !every {
 				break
 			}
-			if key := contentOf(lost); !met[key] {
-				met[key] = true
+			if key := contentOf(lost); !seen[key] {
+				seen[key] = true
 				c.mustPassCheck(t, cut+", image "+lost.Desc(), lost, copyJournal(j), dumps)
 				checks++
 			}

@@ -50,7 +50,7 @@ func inSim(names ...string) string {
 }
 
 // Create either makes a store or leaves the path untouched.
-func TestCreateWhere(t *testing.T) {
+func TestCreateDestinations(t *testing.T) {
 	t.Parallel()
 	inside := func(names ...string) func(t *testing.T, dir string) {
 		return func(t *testing.T, dir string) {
@@ -89,7 +89,7 @@ func TestCreateWhere(t *testing.T) {
 		{name: "a dangling symlink", prepare: func(t *testing.T, dir string) { mustDo(t, os.Symlink("nowhere", dir)) }, want: fs.ErrNotExist, names: "store"},
 		{name: "a FIFO", prepare: func(t *testing.T, dir string) { mustDo(t, unix.Mkfifo(dir, 0o600)) }, want: ErrUnsafe, names: "store"},
 		{name: "a file beside", prepare: inside("notes.txt"), want: ErrNotEmpty, names: `"notes.txt"`},
-		{name: "a hidden file beside", prepare: inside(".nomedia"), want: ErrNotEmpty, names: `".nomedia"`},
+		{name: "a hidden file", prepare: inside(".nomedia"), want: ErrNotEmpty, names: `".nomedia"`},
 		{name: "a directory beside", prepare: inside("lost+found/"), want: ErrNotEmpty, names: `"lost+found"`},
 		{name: "a store", prepare: store, want: ErrExists, names: "store"},
 		{name: "a store and a file", prepare: func(t *testing.T, dir string) { store(t, dir); inside("zebra")(t, dir) }, want: ErrExists, names: "store"},
@@ -103,7 +103,7 @@ func TestCreateWhere(t *testing.T) {
 		}, want: ErrUnsafe, names: disk.NamespaceDir},
 		{name: "a directory that the world may write", prepare: mode(0o707), want: ErrUnsafe, names: "0707"},
 		{name: "a directory that the group may write", prepare: mode(0o770), want: ErrUnsafe, names: "0770"},
-		{name: "a directory as /tmp is", prepare: mode(0o777 | fs.ModeSticky), want: ErrUnsafe, names: "0777"},
+		{name: "a sticky world-writable directory", prepare: mode(0o777 | fs.ModeSticky), want: ErrUnsafe, names: "0777"},
 		{name: "a directory that others may write, allowed", prepare: mode(0o777), o: Options{AllowUnsafeRoot: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -163,7 +163,7 @@ func TestSymlinkedRoot(t *testing.T) {
 	mustEnqueue(t, b, "mail", small("b"))
 	pendingAre(2)(t, a)
 	if _, err := Create(t.Context(), filepath.Join(dir, "user", "store"), nil); !errors.Is(err, ErrExists) {
-		t.Errorf("create by the other spelling: %v", err)
+		t.Errorf("create through the other path: %v", err)
 	}
 }
 
@@ -266,7 +266,7 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 			d := simfs.NewDisk()
 			d.MkdirAll("/data")
 			interruptCreate(d, Create, faultfs.Plan{Mode: mode, N: n})
-			at := fmt.Sprintf("create cut off at %d of %d", n, ops)
+			at := fmt.Sprintf("create interrupted at %d of %d", n, ops)
 			state := classifyStore(t, d, at)
 			found[state]++
 			checkResume(t, d.Clone(), at, state)

@@ -34,7 +34,7 @@ func TestDescriptorsRunOut(t *testing.T) {
 				t.Fatalf("%v %q", err, lines)
 			}
 			if len(lines) < act.least {
-				t.Errorf("it was short %d times, want %d at least: %q", len(lines), act.least, lines)
+				t.Errorf("got %d EMFILE errors, want at least %d: %q", len(lines), act.least, lines)
 			}
 			for _, line := range lines {
 				if !strings.Contains(line, "too many open files") {

@@ -18,7 +18,7 @@ import (
 	"example.com/holdfast/worker"
 )
 
-// A Mail is what the queue holds.
+// A Mail is the payload of a message.
 type Mail struct {
 	To   string `json:"to"`
 	Text string `json:"text"`

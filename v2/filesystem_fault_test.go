@@ -257,7 +257,7 @@ func (c baseImage) pass(t *testing.T, base *history.Model, next history.Step, at
 	mustDo(t, x.d.RestoreBacking())
 	m, happened := matchModel(t, base.Clone(), x.Store, killQueues, &next)
 	if happened != (e.result == resultDone) {
-		t.Errorf("%s, and happened is %v", e.result, happened)
+		t.Errorf("%s, committed: %v", e.result, happened)
 	}
 	if e.result == resultRefused {
 		a, err := linPerform(ctx, x.Store, next)
@@ -370,12 +370,12 @@ func checkAfterFault(t *testing.T, m *history.Model, dir string, next history.St
 	r := recoverAfterCut(t, s)
 	m, happened := matchModel(t, m, s, killQueues, &next)
 	if e.result == resultDone && !happened || e.result == resultRefused && happened {
-		t.Errorf("%s, and happened is %v", e.result, happened)
+		t.Errorf("%s, committed: %v", e.result, happened)
 	}
 	if e.uncertain != nil {
 		committed, err := s.Resolve(t.Context(), e.uncertain)
 		if committed != happened && !errors.Is(err, ErrUnresolved) {
-			t.Errorf("resolve: %v, %v, and happened is %v", committed, err, happened)
+			t.Errorf("resolve: %v, %v, committed: %v", committed, err, happened)
 		}
 	}
 	if next.Op == history.Enqueue && !happened {

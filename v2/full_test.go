@@ -188,7 +188,7 @@ func TestFreeSpaceFloor(t *testing.T) {
 	mustClaim(t, f.Store, "mail", queue.ClaimOptions{})
 	mustDo(t, fullDiskCalls["clear"](t, f))
 	if !f.hasReserve() {
-		t.Error("the reserve was given up despite free space")
+		t.Error("the reserve was released despite free space")
 	}
 	f.disk.SetFree(1 << 20)
 	mustEnqueue(t, f.Store, "mail", small("more"))

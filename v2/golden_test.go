@@ -20,7 +20,7 @@ import (
 // Golden stores are complete store directories that earlier builds wrote. With
 // -update, TestGolden creates those that are missing and rewrites want.txt. It
 // never rewrites a store.
-var updateGolden = flag.Bool("update", false, "write the golden stores and what they show")
+var updateGolden = flag.Bool("update", false, "write the golden stores and their expected output")
 
 const goldenDir = "testdata/golden"
 

@@ -87,7 +87,7 @@ func holderScenario() explore.Scenario {
 				if e, acked := j.Last("holder", explore.Acked); acked && !slices.Contains(there, e.Value.(disk.Token).String()) {
 					// The power loss removed the file, which leaves no proof of death.
 					if dead, err := v.Dead(e.Value.(disk.Token)); dead || err != nil {
-						return fmt.Errorf("the holder that is gone is dead: %v, %v", dead, err)
+						return fmt.Errorf("death of a holder whose file is missing: %v, %v", dead, err)
 					}
 				}
 				v.Sweep(keepNamed)

@@ -208,7 +208,7 @@ func TestHoldersWhileSweeping(t *testing.T) {
 	}
 	sweepHolders(t, checker.Store)
 	b.wantFiles(t)
-	t.Logf("%d holders came and went under %d sweeps", processes*restarts, sweeps)
+	t.Logf("%d holders were created and closed during %d sweeps", processes*restarts, sweeps)
 }
 
 // holdMany creates and closes args[1] holders in store args[0], one at a time.
@@ -316,7 +316,7 @@ func TestReapAfterKill(t *testing.T) {
 			t.Errorf("delivered again: %+v", d)
 		}
 		if err := s.Ack(ctx, old); !errors.Is(err, queue.ErrStale) {
-			t.Errorf("the dead one's receipt: %v", err)
+			t.Errorf("the dead holder's receipt: %v", err)
 		}
 		if err := s.Ack(ctx, d.Receipt); err != nil {
 			t.Error(err)

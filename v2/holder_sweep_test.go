@@ -66,7 +66,7 @@ func TestIrregularHolderFiles(t *testing.T) {
 	slices.Sort(want)
 	slices.Sort(got)
 	if !slices.Equal(got, want) {
-		t.Errorf("verify says\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		t.Errorf("Verify reported\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 	mustDo(t, os.RemoveAll(b.at()), os.Mkdir(b.at(), 0o700))
 }
@@ -118,7 +118,7 @@ func TestSweepIsRemembered(t *testing.T) {
 	mustHold(t, p.Store)
 	sweepHolders(t, p.Store)
 	if p.swept == "" {
-		t.Error("the handle does not know that it has swept")
+		t.Error("the handle did not record its sweep")
 	}
 }
 
@@ -140,6 +140,6 @@ func TestSweepWaitsForTheCommit(t *testing.T) {
 	}
 	back, err := s.Reap(t.Context(), queue.ReapOptions{})
 	if err != nil || len(back) != 1 || back[0].Cause != queue.ByProof {
-		t.Errorf("the next reaping: %+v, %v; want one by proof of death", back, err)
+		t.Errorf("the next reap: %+v, %v; want one by proof of death", back, err)
 	}
 }

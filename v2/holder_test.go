@@ -31,7 +31,7 @@ func TestHolderIsPerProcess(t *testing.T) {
 		}
 		theirs := mustHold(t, other.Store)
 		if theirs == name {
-			t.Error("two processes are one holder")
+			t.Error("two processes share a holder")
 		}
 		b.wantFiles(t, name, theirs)
 		for _, s := range []*Store{one.Store, second} {
@@ -98,7 +98,7 @@ func TestHolderCost(t *testing.T) {
 			return nil
 		})
 		if ops != 0 {
-			t.Errorf("asking about ourselves and about nobody: %d operations", ops)
+			t.Errorf("checking our own holder and the zero token: %d operations", ops)
 		}
 		p.kill()
 	})
@@ -129,10 +129,10 @@ func TestHolderOfARestoredStore(t *testing.T) {
 	restored, err := p.sim.Stat(b.dir + "/" + disk.NamespaceDir)
 	mustDo(t, err)
 	if restored.Identity == space.Identity {
-		t.Error("the namespace has its old identity: nothing keeps it")
+		t.Error("the store directory's inode number was reused")
 	}
 	if got := mustHold(t, again); got == name {
-		t.Error("a holder from the backup, which nobody locked, is named")
+		t.Error("an unlocked holder file from the backup was reused")
 	}
 }
 
@@ -272,7 +272,7 @@ func TestHoldersDirectory(t *testing.T) {
 				reasons += f.File + " " + f.Reason
 			}
 			if !strings.HasPrefix(reasons, c.fault) || (reasons == "") != (c.fault == "") {
-				t.Errorf("verify says %q, want %q", reasons, c.fault)
+				t.Errorf("Verify reported %q, want %q", reasons, c.fault)
 			}
 		})
 	}

@@ -284,7 +284,7 @@ func TestObjectsFullOfForeignFiles(t *testing.T) {
 			t.Error("a read without orphans listed a directory")
 		}
 		if report, err := s.Verify(t.Context(), VerifyOptions{}); err != nil || !report.OK {
-			t.Errorf("verify beside %d foreign files: %+v, %v", foreign, report, err)
+			t.Errorf("verify with %d foreign files: %+v, %v", foreign, report, err)
 		}
 		return ops
 	}

@@ -16,7 +16,7 @@ import (
 
 // IDs and queue names are not file names, so case folding and file name limits
 // do not affect them.
-func TestNamesThatFilesystemsFold(t *testing.T) {
+func TestNamesAreNotFileNames(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	long := strings.Repeat("n", queue.MaxNameBytes)
 	deep := strings.Join([]string{long, long, long}, "/") // longer than a file name may be

@@ -95,7 +95,7 @@ func badStores() []badStore {
 		{"other store's format", editFile(disk.FormatFile, namedToken("ours").String(), namedToken("theirs").String()), ErrCorrupt, disk.StateFile},
 		{"case variant in the format", editFile(disk.FormatFile, `"store"`, `"Store"`), ErrCorrupt, disk.FormatFile},
 		{"duplicate key in the format", editFile(disk.FormatFile, `"version":2`, `"version":2,"version":2`), ErrCorrupt, disk.FormatFile},
-		{"format cut off", editFile(disk.FormatFile, "\"}\n", ""), ErrCorrupt, disk.FormatFile},
+		{"truncated format", editFile(disk.FormatFile, "\"}\n", ""), ErrCorrupt, disk.FormatFile},
 		{"format without end", editFile(disk.FormatFile, "}\n", strings.Repeat(" ", 5000)), ErrCorrupt, disk.FormatFile},
 
 		{"root that others may write", chmod("..", 0o702), ErrUnsafe, "0702"},
@@ -248,7 +248,7 @@ func TestAllowUnsafeRoot(t *testing.T) {
 }
 
 // ResumeCreate refuses a directory with anything that Create does not write.
-func TestResumeRefusesWhatItDidNotMake(t *testing.T) {
+func TestResumeRefusesForeignFiles(t *testing.T) {
 	t.Parallel()
 	good := goodStore(t)
 	for _, c := range []badStore{

@@ -31,11 +31,11 @@ var killedIn = []string{
 }
 
 var notKilledIn = map[string]string{
-	"enqueue-batch":      "the enqueue of TestKillAtEveryOperation is one of several",
+	"enqueue-batch":      "TestKillAtEveryOperation enqueues a batch",
 	"claim-damaged":      "a claim whose payload was damaged on a simulated disk",
-	"recover-by-consent": "a recover whose dead owner was put on a simulated disk",
-	"extend-reaped":      "an extend of what was claimed by a simulated process of another clock",
-	"index-recover":      "a recover whose dead owner was put on a simulated disk",
+	"recover-by-consent": "needs a dead owner on a simulated disk",
+	"extend-reaped":      "needs a claim made under a simulated clock",
+	"index-recover":      "needs a dead owner on a simulated disk",
 }
 
 // Every crash scenario has a test with real kills or a stated reason for none.
@@ -158,7 +158,7 @@ func (c crashScenario) stepIn(t *testing.T, i int) func(*Store) {
 func (c crashScenario) killedInStep(t *testing.T, i int, template, before, after string) {
 	t.Helper()
 	if before == after {
-		t.Fatalf("step %d cannot be seen:\n%s", i, after)
+		t.Fatalf("step %d has no visible effect:\n%s", i, after)
 	}
 	happened := false
 	for k := 1; ; k += killStride() {

@@ -217,7 +217,7 @@ func killAtEveryOperation(t *testing.T, tt killCase) {
 			happened = now
 		}
 		if next.Op != "recover" && !happened {
-			t.Errorf("killed %s the last operation, and it had not happened", when)
+			t.Errorf("killed %s the last operation, but the change is missing", when)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 				t.Fatalf("%+v: %v", st, err)
 			}
 			if want, ok := m.Apply(st, &a); !ok {
-				t.Fatalf("%s\nanswered %s\nwant %s", jsonOf(st), jsonOf(a), jsonOf(want))
+				t.Fatalf("%s\nreturned %s\nwant %s", jsonOf(st), jsonOf(a), jsonOf(want))
 			}
 			return a
 		}

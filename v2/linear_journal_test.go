@@ -32,7 +32,7 @@ func checkJournal(t testing.TB, m *history.Model, name string, lines []string, d
 			}
 			before := m.Clone()
 			if want, ok := m.Apply(*open, &a); !ok {
-				t.Fatalf("%s\nanswered %s\nwant %s\nof\n%s", jsonOf(open), word[2], jsonOf(want), before)
+				t.Fatalf("%s\nreturned %s\nwant %s\nof\n%s", jsonOf(open), word[2], jsonOf(want), before)
 			}
 			done[open.Op]++
 			returned++
@@ -72,7 +72,7 @@ func matchModel(t testing.TB, m *history.Model, s *Store, queues []string, open 
 			return after, true
 		}
 	}
-	t.Fatalf("queues %v show\n%s\nand were\n%s\nwith, perhaps, %s", queues, jsonOf(results), m, jsonOf(open))
+	t.Fatalf("queues %v show\n%s\nand were\n%s\nwith the interrupted call %s", queues, jsonOf(results), m, jsonOf(open))
 	return nil, false
 }
 

@@ -122,7 +122,7 @@ func (p *linProcess) die() (history.Result, error) {
 	}
 	<-p.gone
 	if err := p.Cmd.Wait(); killedBy(err) != syscall.SIGKILL {
-		return history.Result{}, fmt.Errorf("it ended by itself: %v", err)
+		return history.Result{}, fmt.Errorf("the child exited unexpectedly: %v", err)
 	}
 	return history.Result{}, nil
 }

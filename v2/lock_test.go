@@ -67,7 +67,7 @@ func (w waiter) queued() int {
 }
 
 // A cancelled call returns at once, and the next call reuses its pending flock.
-func TestAbandonedWaitServesTheNext(t *testing.T) {
+func TestAbandonedWaitIsReused(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	w, first := newWaiter(t, ctx)
@@ -173,7 +173,7 @@ func TestCancelledInsideACommit(t *testing.T) {
 		}
 	}))
 	if _, err := s.Enqueue(ctx, "mail", small("a")); err != nil {
-		t.Fatalf("the commit happened, the call says %v", err)
+		t.Fatalf("the commit happened, but the call returned %v", err)
 	}
 	if _, err := s.Enqueue(ctx, "mail", small("b")); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a cancelled context: %v", err)
@@ -296,6 +296,6 @@ func TestLockFileTooLong(t *testing.T) {
 	}
 	mustDo(t, os.WriteFile(lock, []byte(disk.BlankRecord), 0o600))
 	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`1`)}); err != nil {
-		t.Errorf("after the operator cut it: %v", err)
+		t.Errorf("after truncating the lock file: %v", err)
 	}
 }

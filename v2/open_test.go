@@ -54,7 +54,7 @@ func TestOpenDuringCreate(t *testing.T) {
 						break
 					}
 					if !errors.Is(err, ErrNoStore) || last {
-						t.Errorf("open beside a create: %v", err)
+						t.Errorf("Open during Create: %v", err)
 						break
 					}
 				}
@@ -107,7 +107,7 @@ func TestReplacedWhileOpen(t *testing.T) {
 		{"the lock is gone", disk.LockFile, func(t *testing.T, dir string) {
 			mustDo(t, os.Remove(filepath.Join(dir, disk.NamespaceDir, disk.LockFile)))
 		}, ErrReplaced},
-		{"the lock was removed and made anew", disk.LockFile, func(t *testing.T, dir string) {
+		{"the lock was recreated", disk.LockFile, func(t *testing.T, dir string) {
 			path := filepath.Join(dir, disk.NamespaceDir, disk.LockFile)
 			mustDo(t, os.Remove(path), os.WriteFile(path, []byte(disk.BlankRecord), 0o600))
 		}, ErrReplaced},
@@ -185,7 +185,7 @@ func TestChangedStateIsNoticed(t *testing.T) {
 		{"by rename, same bytes", func(t *testing.T, path string, s *Store) {
 			mustDo(t, os.WriteFile(path+".new", mustRead(t, path), 0o600), os.Rename(path+".new", path))
 		}, pendingAre(1)},
-		{"in place, cut off", func(t *testing.T, path string, s *Store) {
+		{"truncated in place", func(t *testing.T, path string, s *Store) {
 			mustDo(t, os.Truncate(path, 300))
 		}, func(t *testing.T, s *Store) {
 			_, err := s.Status(t.Context(), queue.StatusOptions{})
@@ -287,17 +287,17 @@ func unsupported(t *testing.T, lack func(*simfs.Disk), errno error, readOnlyToo 
 			s, err := w.do(t.Context(), simDir, &Options{fs: p})
 			switch {
 			case err == nil:
-				t.Errorf("%s where %s is: no error", w.name, there)
+				t.Errorf("%s on %s: no error", w.name, there)
 				s.Close()
 			case opens && there == "an empty root" && errors.Is(err, ErrNoStore):
 			case !errors.Is(err, ErrFilesystem), errno != nil && !errors.Is(err, errno):
-				t.Errorf("%s where %s is: %v; want %v and %v", w.name, there, err, ErrFilesystem, errno)
+				t.Errorf("%s on %s: %v; want %v and %v", w.name, there, err, ErrFilesystem, errno)
 			}
 			if after := d.Tree(); after != before {
-				t.Errorf("%s where %s is left\n%swhere there was\n%s", w.name, there, after, before)
+				t.Errorf("%s on %s left\n%swant\n%s", w.name, there, after, before)
 			}
 			if n := p.Open(); n != 0 {
-				t.Errorf("%s where %s is left %d descriptors open", w.name, there, n)
+				t.Errorf("%s on %s left %d descriptors open", w.name, there, n)
 			}
 		}
 	}

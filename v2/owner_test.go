@@ -247,7 +247,7 @@ func mustStop(t *testing.T, s *Store, lock externalLock, want Owner) {
 			t.Fatalf("enqueue: %v, want the owner %+v", err, want)
 		}
 		if want.Token != "" && (!strings.Contains(err.Error(), fmt.Sprint(want.PID)) || !strings.Contains(err.Error(), want.Since.Format("15:04:05"))) {
-			t.Errorf("%q does not name the owner and since when", err)
+			t.Errorf("%q does not name the owner and its start time", err)
 		}
 	}
 	st, err := s.Inspect(ctx, InspectOptions{Queues: []string{"nothing"}})

@@ -179,7 +179,7 @@ func TestReadsChangeNothing(t *testing.T) {
 func TestReadWithoutWriteAccess(t *testing.T) {
 	for name, lack := range map[string]func(d *simfs.Disk){
 		"a read-only mount": func(d *simfs.Disk) { d.SetReadOnly(true) },
-		"a tree of no write permission": func(d *simfs.Disk) {
+		"no write permission": func(d *simfs.Disk) {
 			for _, dir := range []string{"/data", simDir, inSim(), inSim(disk.ObjectsDir), inSim(disk.HoldersDir)} {
 				d.Chmod(dir, 0o500)
 			}
@@ -250,18 +250,18 @@ func TestUnlockedReadAfterTimeout(t *testing.T) {
 		}
 		st, err := reader.Inspect(t.Context(), InspectOptions{Queues: []string{"mail"}})
 		if err != nil || st.Confirmed || st.Complete() || st.Queues["mail"].Counters.Completed != 1 {
-			t.Errorf("status beside a writer: %+v, %v", st, err)
+			t.Errorf("status during a commit: %+v, %v", st, err)
 		}
 		if got := st.Owner != nil; got != signed || got && st.Owner.Token != owner.Token {
 			t.Errorf("owner %+v, want %+v: %v", st.Owner, owner, signed)
 		}
 		page, err := reader.List(t.Context(), "mail", queue.ListOptions{})
 		if err != nil || page.Confirmed {
-			t.Errorf("list beside a writer: %+v, %v", page, err)
+			t.Errorf("list during a commit: %+v, %v", page, err)
 		}
 		r, err := reader.Verify(t.Context(), VerifyOptions{})
 		if err != nil || r.Confirmed || !r.OK {
-			t.Errorf("verify beside a writer: %+v, %v", r, err)
+			t.Errorf("verify during a commit: %+v, %v", r, err)
 		}
 	}
 	// The context takes precedence.
@@ -296,7 +296,7 @@ func TestReadWithDeadOwner(t *testing.T) {
 		want   Owner
 	}{
 		{"a record", string(disk.EncodeOwner(dead)), dead},
-		{"a record that nobody can read", strings.Repeat("x", disk.RecordSize), Owner{}},
+		{"an unreadable record", strings.Repeat("x", disk.RecordSize), Owner{}},
 		{"half a record", string(disk.EncodeOwner(dead)[:100]) + strings.Repeat(" ", disk.RecordSize-101) + "\n", Owner{}},
 	} {
 		for _, on := range []OnDeadOwner{Stop, AutoRecover} {

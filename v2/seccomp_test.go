@@ -181,7 +181,7 @@ func leaseSteps(ctx context.Context, s *Store, dir string) []apiStep {
 		rs, err := s.Reap(ctx, o)
 		for _, r := range rs {
 			if r.Cause != why {
-				err = errors.Join(err, fmt.Errorf("%s came back by %s, want %s", r.ID, r.Cause, why))
+				err = errors.Join(err, fmt.Errorf("%s was reaped by %s, want %s", r.ID, r.Cause, why))
 			}
 		}
 		return errors.Join(err, mustCount(len(rs), n))

@@ -49,7 +49,7 @@ func TestStats(t *testing.T) {
 		{"ack", func() error { return s.Ack(ctx, d.Receipt) }, 1, 0, 0},
 		{"a refused ack", func() error {
 			if err := s.Ack(ctx, d.Receipt); err == nil {
-				return fmt.Errorf("it was taken twice")
+				return fmt.Errorf("the second ack succeeded")
 			}
 			return nil
 		}, 0, 0, 0},
@@ -71,10 +71,10 @@ func TestStats(t *testing.T) {
 				t.Errorf("got  %+v\nwant %+v", got, want)
 			}
 			if least := step.payloads + 100*step.commits; got.BytesWritten < least || got.BytesWritten > 10*least+8192*step.commits {
-				t.Errorf("%d bytes written, want some more than %d", got.BytesWritten, least)
+				t.Errorf("%d bytes written, want slightly more than %d", got.BytesWritten, least)
 			}
 			if step.commits == 0 && got.BytesWritten != 0 {
-				t.Errorf("%d bytes written by what changes nothing", got.BytesWritten)
+				t.Errorf("%d bytes written by a call that changes nothing", got.BytesWritten)
 			}
 		})
 	}

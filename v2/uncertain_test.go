@@ -56,7 +56,7 @@ func TestUncertain(t *testing.T) {
 					}
 					stats := explore.ExploreUncertain(t, c.scenario(t), sampleImages(o), isCommit)
 					if least := 1 + 2*len(c.steps); stats.Points < least && !replaying() && !raceDetector() {
-						t.Errorf("%d points in %d steps, want %d at least: a commit was not met", stats.Points, len(c.steps), least)
+						t.Errorf("%d points in %d steps, want %d at least: a commit was missed", stats.Points, len(c.steps), least)
 					}
 				})
 			}
@@ -165,7 +165,7 @@ func TestSyncErrorAfterRename(t *testing.T) {
 			}
 			m, happened := matchModel(t, m, s, []string{"mail"}, &tt.op)
 			if !happened {
-				t.Error("the rename had been done, and it did not happen")
+				t.Error("Resolve returned false although the rename succeeded")
 			}
 			for _, s := range []*Store{s, other} {
 				if yes, err := s.Resolve(ctx, u); !yes || err != nil {
@@ -225,12 +225,12 @@ func TestSyncErrorThenKill(t *testing.T) {
 			t.Errorf("%s: resolve: %t %v", consent, yes, err)
 		}
 		if _, err := s.Show(ctx, "mail", "a"); err != nil {
-			t.Errorf("%s: it is not there: %v", consent, err)
+			t.Errorf("%s: the message is missing: %v", consent, err)
 		}
 		never := *u
 		never.Commit = s.ID() + ":" + namedToken("never").String()
 		if yes, err := s.Resolve(ctx, &never); yes || err != nil {
-			t.Errorf("%s: resolve a commit that never was: %t %v", consent, yes, err)
+			t.Errorf("%s: resolve an unknown commit: %t %v", consent, yes, err)
 		}
 	}
 }

@@ -112,7 +112,7 @@ func TestUpdateUncertain(t *testing.T) {
 		got += fmt.Sprintf("%s=%s ", d.Receipt.ID, d.Payload)
 	}
 	if want := `m000={"id":"m000"} m002=2 m003={"id":"m003"} `; got != want {
-		t.Errorf("left are %s, want %s", got, want)
+		t.Errorf("remaining messages: %s, want %s", got, want)
 	}
 }
 

@@ -114,7 +114,7 @@ func TestWaitOnReadOnlyHandle(t *testing.T) {
 }
 
 // A failed commit does not fail the waits in its batch.
-func TestWaitBesideAFailedCommit(t *testing.T) {
+func TestWaitSurvivesFailedCommit(t *testing.T) {
 	for name, plan := range map[string]faultfs.Plan{
 		"before the rename": faultfs.FailMatching(isStateSync, unix.EIO, 1),
 		"uncertain":         faultfs.FailMatching(lastSync(), unix.EIO, 1),

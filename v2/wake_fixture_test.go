@@ -23,11 +23,11 @@ type wakeFS struct {
 	fsguard.FS
 	onWatch func() // runs before a watch is made
 
-	mu     sync.Mutex
-	refuse error // returned by Watch
-	unsure bool
-	tried  int
-	made   []*wakeWatch
+	mu         sync.Mutex
+	refuse     error // returned by Watch
+	unreliable bool
+	tried      int
+	made       []*wakeWatch
 }
 
 func (f *wakeFS) Watch(dir, name string) (fsguard.Watch, error) {
@@ -42,7 +42,7 @@ func (f *wakeFS) Watch(dir, name string) (fsguard.Watch, error) {
 	if f.tried++; f.refuse != nil {
 		return nil, f.refuse
 	}
-	w := &wakeWatch{c: make(chan struct{}, 1), unsure: f.unsure}
+	w := &wakeWatch{c: make(chan struct{}, 1), unreliable: f.unreliable}
 	f.made = append(f.made, w)
 	return w, nil
 }
@@ -64,15 +64,15 @@ func (f *wakeFS) refuseWith(err error) {
 }
 
 type wakeWatch struct {
-	c      chan struct{}
-	unsure bool
-	lost   atomic.Bool
-	closes atomic.Int64
+	c          chan struct{}
+	unreliable bool
+	lost       atomic.Bool
+	closes     atomic.Int64
 }
 
 func (w *wakeWatch) C() <-chan struct{} { return w.c }
 func (w *wakeWatch) Lost() bool         { return w.lost.Load() }
-func (w *wakeWatch) Reliable() bool     { return !w.unsure }
+func (w *wakeWatch) Reliable() bool     { return !w.unreliable }
 func (w *wakeWatch) Close() error       { w.closes.Add(1); return nil }
 func (w *wakeWatch) signal()            { w.c <- struct{}{} }
 

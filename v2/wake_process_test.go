@@ -218,7 +218,7 @@ func TestNoWakeIsMissed(t *testing.T) {
 }
 
 // Finished waits leak no descriptors or goroutines.
-func TestWaitsLeaveNothing(t *testing.T) {
+func TestWaitsDoNotLeak(t *testing.T) {
 	needEvents(t)
 	s, dir := newTestStore(t, nil)
 	before, goroutines := wakeDescriptors(t), runtime.NumGoroutine()

@@ -59,11 +59,11 @@ func TestLostWatch(t *testing.T) {
 // unsupported watch is not retried.
 func TestPollFindsACommit(t *testing.T) {
 	for _, c := range []struct {
-		name   string
-		refuse error
-		unsure bool
-		every  time.Duration
-		tried  int
+		name       string
+		refuse     error
+		unreliable bool
+		every      time.Duration
+		tried      int
 	}{
 		{"no events here", errors.ErrUnsupported, false, notify.PollWithoutEvents, 1},
 		{"refused", syscall.ENOSPC, false, notify.PollWithoutEvents, 3},
@@ -72,7 +72,7 @@ func TestPollFindsACommit(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
-				sc.fs.refuse, sc.fs.unsure = c.refuse, c.unsure
+				sc.fs.refuse, sc.fs.unreliable = c.refuse, c.unreliable
 				wait := sc.due(t.Context(), "mail")
 				sc.parked(t, wait)
 				sc.pass(t, time.Minute, wait)

@@ -80,7 +80,7 @@ func TestCheck(t *testing.T) {
 		{"a claim that was interrupted, reaped", appended(there, at(3, 6, claimA, unknown), at(5, 7, dieP, nothing), at(8, 9, reapAll, byProof)), true},
 		{"a claim that was interrupted, not reaped", appended(there, at(3, 6, claimA, unknown), at(5, 7, dieP, nothing), at(8, 9, reapAll, nothing)), true},
 		{"a late ack succeeds although the message is claimed again", appended(taken, at(5, 6, dieP, nothing), at(7, 8, reapAll, byProof), at(9, 12, loadA, second), at(10, 13, ack, nothing)), false},
-		{"a late ack is refused beside the next claim", appended(taken, at(5, 6, dieP, nothing), at(7, 8, reapAll, byProof), at(9, 12, loadA, second), at(10, 13, ack, stale)), true},
+		{"a late ack is refused during the next claim", appended(taken, at(5, 6, dieP, nothing), at(7, 8, reapAll, byProof), at(9, 12, loadA, second), at(10, 13, ack, stale)), true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := Record{ops: tt.ops}

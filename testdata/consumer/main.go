@@ -1,5 +1,5 @@
 // Consumer uses the store as a program outside this module would. CI builds it for
-// linux and android, checks what it pulls in, and runs it.
+// linux and android, checks its dependencies, and runs it.
 //
 //	consumer [DIR]
 //
@@ -50,7 +50,7 @@ func use(ctx context.Context, dir string) (err error) {
 	return produceAndConsume(ctx, store)
 }
 
-// produceAndConsume needs only the contract: any engine would do.
+// produceAndConsume works with any engine.
 func produceAndConsume(ctx context.Context, store queue.Store) error {
 	m := queue.Message{ID: "update-42", Payload: []byte(`{"chat_id":9007199254740993}`), IfExists: queue.Keep}
 	accepted, err := store.Enqueue(ctx, inbox, m)
@@ -67,7 +67,7 @@ func produceAndConsume(ctx context.Context, store queue.Store) error {
 		fmt.Printf("attempt %d: %s\n", d.Receipt.Attempt, d.Payload)
 		switch err := store.Ack(ctx, d.Receipt); {
 		case errors.Is(err, queue.ErrLost):
-			fmt.Println("in other hands by now:", err)
+			fmt.Println("lost the lease:", err)
 		case err != nil:
 			return fmt.Errorf("ack: %w", err)
 		}

@@ -16,24 +16,24 @@ import (
 // includes unsynced changes and ignores inode numbers and ctimes. Seeding
 // randomness from [faultfs.Seed] yields more duplicates.
 
-// A fingerprint is equal for equivalent worlds.
+// A fingerprint is equal for equivalent snapshots.
 type fingerprint [sha256.Size]byte
 
 // first reports whether w is new at its rank or any lower one. Using ranks
 // makes the reported failure independent of goroutine scheduling.
-func (e *explorer) first(kind string, w world) bool {
+func (e *explorer) first(kind string, w snapshot) bool {
 	key := w.fingerprint(kind)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if rank, met := e.met[key]; met && rank <= w.rank {
+	if rank, seen := e.seen[key]; seen && rank <= w.rank {
 		return false
 	}
-	e.met[key] = w.rank
+	e.seen[key] = w.rank
 	return true
 }
 
 // fingerprint hashes w together with the kind of check.
-func (w world) fingerprint(kind string) fingerprint {
+func (w snapshot) fingerprint(kind string) fingerprint {
 	buf := texts.Get().(*[]byte)
 	defer texts.Put(buf)
 	b := appendText((*buf)[:0], kind)

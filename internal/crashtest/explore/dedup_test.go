@@ -18,7 +18,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// is gives closures that share their code: inlined, each would have its own.
+// is returns closures with the same code pointer. Inlining would make them differ.
 //
 //go:noinline
 func is(value string) func(string) bool { return func(other string) bool { return other == value } }
@@ -33,7 +33,7 @@ func TestDedupKeys(t *testing.T) {
 		p := d.Process()
 		change(t, d, p, j)
 		p.Kill()
-		return world{disk: d, journal: j}.fingerprint("image")
+		return snapshot{disk: d, journal: j}.fingerprint("image")
 	}
 	nothing := func(*testing.T, *simfs.Disk, *simfs.Process, *Journal) {}
 	in := func(f func(t *testing.T, root fsguard.Dir)) func(*testing.T, *simfs.Disk, *simfs.Process, *Journal) {
@@ -82,7 +82,7 @@ func TestDedupKeys(t *testing.T) {
 		"content that is not durable": in(func(t *testing.T, root fsguard.Dir) {
 			must(must(root.OpenWrite("state"))(t).WriteAt([]byte("two"), 0))(t)
 		}),
-		"the same content, written anew": in(func(t *testing.T, root fsguard.Dir) {
+		"the same content, rewritten": in(func(t *testing.T, root fsguard.Dir) {
 			must(must(root.OpenWrite("state"))(t).WriteAt([]byte("one"), 0))(t)
 		}),
 		"a name whose sync failed": in(func(t *testing.T, root fsguard.Dir) {
@@ -107,7 +107,7 @@ func TestKeyer(t *testing.T) {
 	of := func(v any) fingerprint {
 		j := &Journal{}
 		j.Ack("a", v)
-		return world{disk: simfs.NewDisk(), journal: j}.fingerprint("image")
+		return snapshot{disk: simfs.NewDisk(), journal: j}.fingerprint("image")
 	}
 	if of(keyedValue{"one"}) != of(keyedValue{"two"}) || of("one") == of("two") || of(errors.New("x")) == of(errors.New("y")) {
 		t.Error("DedupKey does not determine the key")
@@ -154,17 +154,16 @@ func TestDuplicatesAreCheckedOnce(t *testing.T) {
 		t.Errorf("%v: want many duplicates, and every outcome checked or counted as one", stats)
 	}
 	for _, fault := range []inject.FSFault{inject.EarlyRename, inject.DropDirSync} {
-		first := finding(t, func(t testing.TB) { Explore(t, registerScenario(fault), Options{}) })
+		first := failureReport(t, func(t testing.TB) { Explore(t, registerScenario(fault), Options{}) })
 		for range 5 {
-			if again := finding(t, func(t testing.TB) { Explore(t, registerScenario(fault), Options{}) }); again != first {
+			if again := failureReport(t, func(t testing.TB) { Explore(t, registerScenario(fault), Options{}) }); again != first {
 				t.Fatalf("%s: two explorations differ:\n%s\n%s", fault, first, again)
 			}
 		}
 	}
 }
 
-// An uncertain commit is met with the process going on, and with its death at each of the
-// next operations.
+// After an uncertain commit, the process continues or dies at each later operation.
 func TestExploreUncertain(t *testing.T) {
 	commit := func(path string) bool { return path == "state" }
 	o := Options{MaxImages: 8, Errnos: []syscall.Errno{syscall.EIO}, Nondeterministic: true}
@@ -183,7 +182,7 @@ func TestExploreUncertain(t *testing.T) {
 	if _, err := parsePlan("fail-after-12-EIO-die-x"); err == nil {
 		t.Error("an invalid plan was accepted")
 	}
-	found := finding(t, func(t testing.TB) {
+	found := failureReport(t, func(t testing.TB) {
 		ExploreUncertain(t, readerScenario(recoveryOnlySyncs), o, commit)
 	})
 	if !strings.Contains(found, "fail-at-") {
@@ -197,7 +196,7 @@ func TestReplayCommand(t *testing.T) {
 		Explore(t, registerScenario(inject.DropFileSync), Options{})
 		return
 	}
-	first := finding(t, func(t testing.TB) { Explore(t, registerScenario(inject.DropFileSync), Options{}) })
+	first := failureReport(t, func(t testing.TB) { Explore(t, registerScenario(inject.DropFileSync), Options{}) })
 	command := regexp.MustCompile(`cd .* && CRASHTEST_REPLAY=.* go test -run .* \.\n`).FindString(first)
 	if command == "" {
 		t.Fatalf("no command in\n%s", first)
@@ -207,6 +206,6 @@ func TestReplayCommand(t *testing.T) {
 	summary, _, _ := strings.Cut(first, "\n")
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) || !strings.Contains(string(out), summary) || strings.Count(string(out), "scenario register:") != 1 {
-		t.Errorf("%s\nended with %v and said\n%s\nwant\n%s", command, err, out, summary)
+		t.Errorf("%s\nended with %v and printed\n%s\nwant\n%s", command, err, out, summary)
 	}
 }

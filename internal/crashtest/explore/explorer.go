@@ -29,11 +29,11 @@ type explorer struct {
 
 	mu    sync.Mutex
 	stats Stats
-	met   map[fingerprint]int // lowest rank that reached each world
+	seen  map[fingerprint]int // lowest rank that reached each snapshot
 }
 
-// A world is a disk, its journal and the replay steps that produced them.
-type world struct {
+// A snapshot is a disk, its journal and the replay steps that produced them.
+type snapshot struct {
 	disk    *simfs.Disk
 	journal *Journal
 	path    []string
@@ -48,13 +48,13 @@ type played struct {
 }
 
 // after returns w with one more step.
-func (w world) after(disk *simfs.Disk, j *Journal, step string) world {
-	return world{disk, j, append(slices.Clip(w.path), step), w.played, w.rank}
+func (w snapshot) after(disk *simfs.Disk, j *Journal, step string) snapshot {
+	return snapshot{disk, j, append(slices.Clip(w.path), step), w.played, w.rank}
 }
 
 func explore(t testing.TB, s Scenario, o Options, plan func([]faultfs.Event, Options) []string) Stats {
 	t.Helper()
-	e := &explorer{t: t, s: s, o: o.withDefaults(), start: simfs.NewDisk(), met: map[fingerprint]int{}}
+	e := &explorer{t: t, s: s, o: o.withDefaults(), start: simfs.NewDisk(), seen: map[fingerprint]int{}}
 	e.stats.Exhaustive = true
 	if err := report.Guard(t, e.o.Timeout, func(t testing.TB) error { s.Setup(t, e.start); return nil }); err != nil {
 		t.Fatalf("scenario %s: Setup: %v", s.Name, err)
@@ -139,7 +139,7 @@ func inParallel(n int, f func(i int) error) error {
 // point runs the scenario under one plan and checks every outcome. With draw, two
 // outcomes are also recovered with a second crash.
 func (e *explorer) point(rank int, plan string, draw *rand.Rand) error {
-	w := world{disk: e.start.Clone(), journal: &Journal{}, rank: rank}
+	w := snapshot{disk: e.start.Clone(), journal: &Journal{}, rank: rank}
 	start := w
 	w, wr, err := e.play(start, plan, true)
 	if err != nil {
@@ -149,14 +149,14 @@ func (e *explorer) point(rank int, plan string, draw *rand.Rand) error {
 		e.clean = wr.Events()
 		e.stats.Ops = wr.Ops()
 		if _, ok := lastAck(w.journal); !ok {
-			return e.finding(start, w, errors.New("a fault-free Run acknowledged nothing"))
+			return e.failureReport(start, w, errors.New("a fault-free Run acknowledged nothing"))
 		}
 	} else if err := e.reached(start, w, plan, wr); err != nil || !wr.Fired() || wr.Survived() {
 		return err
 	}
 	e.count(func(s *Stats) { s.Points++ })
 
-	var outcomes []world
+	var outcomes []snapshot
 	for lost := range e.losses(w, e.o.MaxImages) {
 		outcomes = append(outcomes, lost)
 		if err := e.checkFirst(lost); err != nil {
@@ -169,7 +169,7 @@ func (e *explorer) point(rank int, plan string, draw *rand.Rand) error {
 		s.Exhaustive = s.Exhaustive && all
 	})
 	if draw != nil {
-		for _, o := range []world{e.live(w), outcomes[draw.IntN(len(outcomes))]} {
+		for _, o := range []snapshot{e.live(w), outcomes[draw.IntN(len(outcomes))]} {
 			if err := e.crashAgain(o); err != nil {
 				return err
 			}
@@ -190,7 +190,7 @@ func lastAck(j *Journal) (Entry, bool) {
 var errNondeterministic = errors.New("the run is not deterministic (Options.Nondeterministic allows that)")
 
 // reached checks that the fault fired at the intended operation.
-func (e *explorer) reached(start, w world, step string, wr *faultfs.Wrapper) error {
+func (e *explorer) reached(start, w snapshot, step string, wr *faultfs.Wrapper) error {
 	if e.o.Nondeterministic {
 		if !wr.Fired() {
 			e.count(func(s *Stats) { s.Missed++ })
@@ -198,12 +198,12 @@ func (e *explorer) reached(start, w world, step string, wr *faultfs.Wrapper) err
 		return nil
 	}
 	if !wr.Fired() {
-		return e.finding(start, w, errNondeterministic)
+		return e.failureReport(start, w, errNondeterministic)
 	}
 	plan, _ := parsePlan(step) // already validated by play
 	for i, event := range wr.Events() {
 		if i < len(e.clean) && event.Op != e.clean[i].Op {
-			return e.finding(start, w, fmt.Errorf("%w: the fault-free run continued with%v", errNondeterministic, e.clean[i]))
+			return e.failureReport(start, w, fmt.Errorf("%w: the fault-free run continued with%v", errNondeterministic, e.clean[i]))
 		}
 		if event.N == plan.N {
 			break
@@ -213,8 +213,8 @@ func (e *explorer) reached(start, w world, step string, wr *faultfs.Wrapper) err
 }
 
 // losses yields the power-loss images of w.
-func (e *explorer) losses(w world, limit int) func(func(world) bool) {
-	return func(yield func(world) bool) {
+func (e *explorer) losses(w snapshot, limit int) func(func(snapshot) bool) {
+	return func(yield func(snapshot) bool) {
 		for img := range w.disk.Images(limit, e.o.Seed) {
 			if !yield(w.after(img, w.journal, "image="+img.Desc())) {
 				return
@@ -224,17 +224,17 @@ func (e *explorer) losses(w world, limit int) func(func(world) bool) {
 }
 
 // live is w after SIGKILL.
-func (e *explorer) live(w world) world { return w.after(w.disk, w.journal, "live") }
+func (e *explorer) live(w snapshot) snapshot { return w.after(w.disk, w.journal, "live") }
 
-// check runs Check on w without faults and returns the resulting world.
-func (e *explorer) check(w world) (world, error) {
+// check runs Check on w without faults and returns the resulting snapshot.
+func (e *explorer) check(w snapshot) (snapshot, error) {
 	out, _, err := e.play(w, clean, false)
 	e.count(func(s *Stats) { s.Checks++ })
 	return out, err
 }
 
-// checkFirst checks w unless an equivalent world was already checked.
-func (e *explorer) checkFirst(w world) error {
+// checkFirst checks w unless an equivalent snapshot was already checked.
+func (e *explorer) checkFirst(w snapshot) error {
 	if !e.first("image", w) {
 		e.count(func(s *Stats) { s.Duplicates++ })
 		return nil
@@ -244,7 +244,7 @@ func (e *explorer) checkFirst(w world) error {
 }
 
 // checkLive checks w after SIGKILL, then the images of the recovered disk.
-func (e *explorer) checkLive(w world) error {
+func (e *explorer) checkLive(w snapshot) error {
 	if !e.first("live", w) {
 		e.count(func(s *Stats) { s.Duplicates++ })
 		return nil
@@ -263,7 +263,7 @@ func (e *explorer) checkLive(w world) error {
 
 // crashAgain kills Check before and after each operation and checks the images.
 // The image that loses nothing covers SIGKILL.
-func (e *explorer) crashAgain(w world) error {
+func (e *explorer) crashAgain(w snapshot) error {
 	_, wr, err := e.play(w, clean, false)
 	if err != nil {
 		return err

@@ -11,7 +11,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
 
-// must is for results with an error: must(dir.Create("a"))(t).
+// must unwraps a result or fails the test: must(dir.Create("a"))(t).
 func must[T any](v T, err error) func(*testing.T) T {
 	return func(t *testing.T) T {
 		t.Helper()

@@ -14,8 +14,8 @@ import (
 )
 
 // play calls Run or Check in a new process on a copy of w under the plan named
-// by step, and returns the resulting world.
-func (e *explorer) play(w world, step string, run bool) (world, *faultfs.Wrapper, error) {
+// by step, and returns the resulting snapshot.
+func (e *explorer) play(w snapshot, step string, run bool) (snapshot, *faultfs.Wrapper, error) {
 	plan, err := parsePlan(step)
 	if err != nil {
 		return w, nil, err
@@ -43,10 +43,10 @@ func (e *explorer) play(w world, step string, run bool) (world, *faultfs.Wrapper
 	out.played = append(slices.Clip(w.played), played{who + ", " + step, wr})
 	var broken *report.BrokenError
 	if err != nil && (plan.Mode == faultfs.Nothing || errors.As(err, &broken)) {
-		return out, wr, e.finding(w, out, fmt.Errorf("%s: %w", who, err))
+		return out, wr, e.failureReport(w, out, fmt.Errorf("%s: %w", who, err))
 	}
 	if v := wr.Violations(); len(v) > 0 {
-		return out, wr, e.finding(w, out, fmt.Errorf("%s broke a rule: %s", who, strings.Join(v, "; ")))
+		return out, wr, e.failureReport(w, out, fmt.Errorf("%s misused a descriptor: %s", who, strings.Join(v, "; ")))
 	}
 	return out, wr, nil
 }

@@ -29,7 +29,7 @@ const (
 	recoveryOnlySyncs  inject.FSFault = "recovery syncs without rewriting"
 )
 
-const base = 5 // the value that the set-up leaves
+const base = 5 // the initial value
 
 func state(value int, object string) string {
 	return fmt.Sprintf("value=%04d object=%s.\n", value, object)
@@ -221,7 +221,7 @@ func scenario(fault inject.FSFault, goOn bool) Scenario {
 				case Acked:
 					v := e.Value.(int)
 					if v < low || v > high {
-						return fmt.Errorf("value %d was answered, want %d to %d", v, low, high)
+						return fmt.Errorf("value %d was returned, want %d to %d", v, low, high)
 					}
 					low, high = v, v
 				case Begun:

@@ -22,8 +22,8 @@ import (
 //
 // If CRASHTEST_REPLAY holds a path, the explorer runs only that path.
 
-// finding builds the report for an error in the step from before to after.
-func (e *explorer) finding(before, after world, err error) error {
+// failureReport builds the report for an error in the step from before to after.
+func (e *explorer) failureReport(before, after snapshot, err error) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "scenario %s: %s: %v\n", e.s.Name, strings.Join(after.path, ", "), err)
 	fmt.Fprintf(&b, "replay:\n  %s\n", report.ReplayCommand(e.t, e.s.Name, after.path...))
@@ -45,7 +45,7 @@ func (e *explorer) replay(text string) {
 		e.t.Logf("scenario %s: skipped, CRASHTEST_REPLAY names another", e.s.Name)
 		return
 	}
-	w := world{disk: e.start, journal: &Journal{}}
+	w := snapshot{disk: e.start, journal: &Journal{}}
 	for i, step := range strings.Fields(rest) {
 		var err error
 		switch {
@@ -63,7 +63,7 @@ func (e *explorer) replay(text string) {
 			e.t.Fatal(err)
 		}
 	}
-	e.t.Logf("scenario %s: replayed without a finding: %s", e.s.Name, text)
+	e.t.Logf("scenario %s: replayed without a failure: %s", e.s.Name, text)
 	for _, p := range w.played {
 		e.t.Logf("operations of %s:\n%s", p.what, p.ops.Trace())
 	}

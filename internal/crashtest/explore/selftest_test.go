@@ -21,7 +21,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// The right register passes every kind of exploration.
+// The correct register passes every kind of exploration.
 func TestCorrectRegisterPasses(t *testing.T) {
 	o := Options{SecondCrash: 8}
 	crash := Explore(t, registerScenario(""), o)
@@ -64,7 +64,7 @@ func TestExplorerDetectsFaults(t *testing.T) {
 	for _, c := range []struct {
 		fault   inject.FSFault
 		explore func(t testing.TB, fault inject.FSFault)
-		want    string // a pattern of the finding
+		want    string // pattern of the expected failure
 	}{
 		{inject.EarlyRename, crashes, `image=.*state is damaged`},
 		{inject.DropDirSync, crashes, `image=.*value is \d, want`},
@@ -73,14 +73,14 @@ func TestExplorerDetectsFaults(t *testing.T) {
 		{recoveryOnlySyncs, readerErrs, `fail-at-.*live, clean, image=.*value is 5, want 6`},
 	} {
 		t.Run(string(c.fault), func(t *testing.T) {
-			found := finding(t, func(t testing.TB) { c.explore(t, c.fault) })
+			found := failureReport(t, func(t testing.TB) { c.explore(t, c.fault) })
 			first, _, _ := strings.Cut(found, "\n")
 			if !regexp.MustCompile(c.want).MatchString(first) {
 				t.Fatalf("found %q, want %s", first, c.want)
 			}
 			for _, part := range []string{"\nreplay:\n", "CRASHTEST_REPLAY='register ", "\nseed: ", "\noperations of Run, ", "\nthe disk before"} {
 				if !strings.Contains(found, part) {
-					t.Errorf("the finding does not contain %q:\n%s", part, found)
+					t.Errorf("the report does not contain %q:\n%s", part, found)
 				}
 			}
 		})
@@ -94,7 +94,7 @@ func TestFaultsHideFromWeakerExplorations(t *testing.T) {
 	Explore(t, readerScenario(recoveryNotDurable), Options{AfterCheck: -1})
 }
 
-// On a forgiving disk a repeated sync is as good as the first.
+// Retrying a sync is safe on a disk with retryable syncs.
 func TestRetryableSync(t *testing.T) {
 	s := readerScenario(recoveryOnlySyncs)
 	s.Setup = func(t testing.TB, d *simfs.Disk) {
@@ -104,11 +104,11 @@ func TestRetryableSync(t *testing.T) {
 	ExploreErrors(t, s, Options{MaxImages: 16})
 }
 
-func TestReplayRepeatsTheFinding(t *testing.T) {
+func TestReplayRepeatsTheFailure(t *testing.T) {
 	s := registerScenario(inject.DropFileSync)
 	run := func(t testing.TB) { Explore(t, s, Options{}) }
-	first := finding(t, run)
-	if again := finding(t, run); again != first {
+	first := failureReport(t, run)
+	if again := failureReport(t, run); again != first {
 		t.Errorf("two explorations differ:\n%s\n%s", first, again)
 	}
 	path := regexp.MustCompile(`CRASHTEST_REPLAY='(.*)' go test`).FindStringSubmatch(first)
@@ -116,14 +116,14 @@ func TestReplayRepeatsTheFinding(t *testing.T) {
 		t.Fatalf("no replay line in:\n%s", first)
 	}
 	t.Setenv("CRASHTEST_REPLAY", path[1])
-	if replayed := finding(t, run); replayed != first {
-		t.Errorf("the replay says\n%s\nthe exploration said\n%s", replayed, first)
+	if replayed := failureReport(t, run); replayed != first {
+		t.Errorf("the replay reported\n%s\nthe exploration reported\n%s", replayed, first)
 	}
 	s = registerScenario("")
-	run(t) // the right register passes the same crash
+	run(t) // the correct register passes the same crash
 	t.Setenv("CRASHTEST_REPLAY", "register stop-sideways-1 live clean")
-	if bad := finding(t, run); !strings.Contains(bad, "bad step") {
-		t.Errorf("a bad replay says %q", bad)
+	if bad := failureReport(t, run); !strings.Contains(bad, "bad step") {
+		t.Errorf("an invalid replay reported %q", bad)
 	}
 }
 
@@ -175,7 +175,7 @@ func TestBadScenarios(t *testing.T) {
 			if c.name == "hangs" {
 				o.Timeout = 200 * time.Millisecond
 			}
-			found := finding(t, func(t testing.TB) { Explore(t, s, o) })
+			found := failureReport(t, func(t testing.TB) { Explore(t, s, o) })
 			if !strings.Contains(found, c.want) {
 				t.Errorf("found %q, want %q", found, c.want)
 			}
@@ -234,7 +234,7 @@ func TestStopFreesWaitingGoroutines(t *testing.T) {
 	Explore(t, s, Options{})
 }
 
-// The set-up is durable, and its processes are gone, whatever it did.
+// After Setup, its changes are durable and its processes are dead.
 func TestSetupIsDurable(t *testing.T) {
 	s := registerScenario("")
 	s.Setup = func(t testing.TB, d *simfs.Disk) {
@@ -283,7 +283,7 @@ func TestDeadProcessAcknowledgesNothing(t *testing.T) {
 	Explore(t, s, Options{})
 }
 
-// A crash falls between the steps of WriteFile too.
+// There are crash points inside WriteFile.
 func TestWriteFileIsSplit(t *testing.T) {
 	s := registerScenario("")
 	s.Run = func(fs fsguard.FS, j *Journal) {
@@ -322,15 +322,15 @@ func TestErrnoNames(t *testing.T) {
 	}
 }
 
-// finding returns how run fails, and fails t if it does not.
-func finding(t *testing.T, run func(t testing.TB)) string {
+// failureReport returns how run fails, and fails t if it does not.
+func failureReport(t *testing.T, run func(t testing.TB)) string {
 	t.Helper()
 	err := report.Guard(t, time.Minute, func(t testing.TB) error {
 		run(t)
 		return nil
 	})
 	if err == nil {
-		t.Fatal("nothing was found")
+		t.Fatal("the fault was not detected")
 	}
 	return err.Error()
 }
@@ -347,22 +347,22 @@ func TestUncertainPoints(t *testing.T) {
 	}
 	commit := func(path string) bool { return path == "state" }
 	o := Options{MaxImages: 8, Errnos: []syscall.Errno{syscall.EIO}}
-	plans, met := uncertain(run(faultfs.Plan{}).Events(), o, commit), 1
+	plans, reached := uncertain(run(faultfs.Plan{}).Events(), o, commit), 1
 	for _, text := range plans {
 		p, err := parsePlan(text)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if w := run(p); w.Fired() && (p.Die == 0 || errors.Is(dead(w), faultfs.ErrStopped)) {
-			met++
+			reached++
 		}
 	}
-	if stats := ExploreUncertain(t, s, o, commit); stats.Points != met || met < 5 || met > len(plans) {
-		t.Errorf("%v; %d of %d plans and the fault-free run reached their points", stats, met, len(plans))
+	if stats := ExploreUncertain(t, s, o, commit); stats.Points != reached || reached < 5 || reached > len(plans) {
+		t.Errorf("%v; %d of %d plans and the fault-free run reached their points", stats, reached, len(plans))
 	}
 }
 
-// dead is ErrStopped where the process has died.
+// dead returns ErrStopped if the process has died.
 func dead(w *faultfs.Wrapper) error {
 	_, err := w.Stat("/")
 	return err

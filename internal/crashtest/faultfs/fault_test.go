@@ -330,7 +330,7 @@ func TestViolations(t *testing.T) {
 		{"use after a failed close", Plan{Mode: FailingAt, N: 1, Err: syscall.EIO, Reads: true},
 			func(b bench) { b.file.Close(); b.file.Unlock() },
 			[]string{"unlock f (operation 2) on a closed description"}},
-		{"a dead process breaks no rule", StopAfter(1), func(b bench) { b.file.Sync(); b.file.Sync(); b.file.Close(); b.file.Close() }, nil},
+		{"no violation after the process dies", StopAfter(1), func(b bench) { b.file.Sync(); b.file.Sync(); b.file.Close(); b.file.Close() }, nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			_, p, _ := store(t)
@@ -389,7 +389,7 @@ func TestKillSelf(t *testing.T) {
 }
 
 // A Dup that fails after taking effect must not keep the lock.
-func TestHiddenDupKeepsNothing(t *testing.T) {
+func TestFailedDupReleasesLock(t *testing.T) {
 	for name, plan := range map[string]Plan{
 		"fails after": FailAfter(1, syscall.EMFILE), "stops after": StopAfter(1),
 	} {

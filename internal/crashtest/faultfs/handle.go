@@ -36,12 +36,12 @@ func (w *Wrapper) handle(inner description, path string) *handle {
 
 func (h *handle) Name() string { return h.inner.Name() }
 
-// run passes on an operation on h itself.
+// run forwards an operation on h itself.
 func (h *handle) run(op fsguard.Op, do func() error) error {
 	return h.w.run(call{op: op, on: h, name: h.Name(), path: h.path, do: do})
 }
 
-// at passes on an operation on a name in directory h.
+// at forwards an operation on a name in directory h.
 func (h *handle) at(op fsguard.Op, name string, do func() error) error {
 	return h.w.run(h.call(op, name, do))
 }

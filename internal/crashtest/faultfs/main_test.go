@@ -14,7 +14,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
 
-// store is a disk with /store, and a process that has it open.
+// store creates a disk and opens /store in a new process.
 func store(t *testing.T) (*simfs.Disk, *simfs.Process, fsguard.Dir) {
 	t.Helper()
 	d := simfs.NewDisk()
@@ -37,7 +37,7 @@ func ok(t *testing.T, err error) {
 	}
 }
 
-// must is for results with an error: must(dir.Create("a"))(t).
+// must unwraps a result or fails the test: must(dir.Create("a"))(t).
 func must[T any](v T, err error) func(*testing.T) T {
 	return func(t *testing.T) T {
 		t.Helper()

@@ -9,7 +9,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// Moments of one point are the same, and those of two processes are not.
+// Seeds are reproducible, but differ between processes.
 func TestSeed(t *testing.T) {
 	d := simfs.NewDisk()
 	d.MkdirAll("/store")

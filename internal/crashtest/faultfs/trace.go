@@ -16,7 +16,7 @@ type Event struct {
 	Op    fsguard.Op
 	Path  string // below the root that was opened; the new name of a rename, move or link
 	From  string // the old path of a rename, move or link
-	Group int    // of a sync: which sync group it was submitted in
+	Group int    // the sync group, for a sync
 	Err   error
 }
 

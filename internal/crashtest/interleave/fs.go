@@ -98,7 +98,7 @@ func (c *Client) dir(d fsguard.Dir, err error) (fsguard.Dir, error) {
 	return &gateDir{gate{d, c}, d}, nil
 }
 
-// at passes on an operation on a name in g.
+// at forwards an operation on a name in g.
 func (g *gateDir) at(op fsguard.Op, name string, do func() error) error {
 	return g.c.pass(op, path.Join(g.Name(), name), nil, do)
 }

@@ -40,7 +40,7 @@ func TestInterleaveDetectsFaults(t *testing.T) {
 	for _, c := range []struct {
 		fault inject.FSFault
 		o     Options
-		want  string // a pattern of the finding
+		want  string // pattern of the expected failure
 	}{
 		{inject.NoLock, none, `toy: \d+:[ab].*(returned twice|want both|no such file)`},
 		{inject.NoLock, random, `toy: \d+:[ab].*(returned twice|want both|no such file)`},
@@ -53,7 +53,7 @@ func TestInterleaveDetectsFaults(t *testing.T) {
 			s := toyInterleaving(c.fault, 2, 1)
 			_, err := interleave(t, s, c.o)
 			if err == nil {
-				t.Fatal("nothing was found")
+				t.Fatal("the fault was not detected")
 			}
 			found := err.Error()
 			first, _, _ := strings.Cut(found, "\n")
@@ -62,7 +62,7 @@ func TestInterleaveDetectsFaults(t *testing.T) {
 			}
 			for _, part := range []string{"\nreplay:\n", "\nseed: ", "\nthe steps:\n", "\noperations of b:\n", "\nthe final disk"} {
 				if !strings.Contains(found, part) {
-					t.Errorf("the finding does not say %q:\n%s", part, found)
+					t.Errorf("the report does not contain %q:\n%s", part, found)
 				}
 			}
 			path := regexp.MustCompile(`CRASHTEST_REPLAY='(.*)' go test`).FindStringSubmatch(found)
@@ -71,7 +71,7 @@ func TestInterleaveDetectsFaults(t *testing.T) {
 			}
 			t.Setenv("CRASHTEST_REPLAY", path[1])
 			if _, again := interleave(t, s, c.o); again == nil || again.Error() != found {
-				t.Errorf("the replay says\n%v\nthe exploration said\n%s", again, found)
+				t.Errorf("the replay reported\n%v\nthe exploration reported\n%s", again, found)
 			}
 			if _, err := interleave(t, toyInterleaving("", 2, 1), c.o); err != nil && !errors.Is(err, errScheduleMismatch) {
 				t.Errorf("replay of the correct program: %v", err)
@@ -153,7 +153,7 @@ func TestInterleaveBadPrograms(t *testing.T) {
 	}
 }
 
-// A program is a play that only runs.
+// A program is a Play without checks.
 type program struct {
 	run   func(c *Client, times int) error
 	times int

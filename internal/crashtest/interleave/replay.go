@@ -10,8 +10,8 @@ import (
 	"example.com/holdfast/internal/crashtest/simfs"
 )
 
-// finding builds the failure report for a run.
-func (x *interleaver) finding(r *run, s schedule, d *simfs.Disk, err error) error {
+// failureReport builds the failure report for a run.
+func (x *interleaver) failureReport(r *run, s schedule, d *simfs.Disk, err error) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "interleaving %s: %v: %v\n", x.s.Name, s, err)
 	fmt.Fprintf(&b, "replay:\n  %s\n", report.ReplayCommand(x.t, x.s.Name, s.String()))
@@ -52,7 +52,7 @@ func (x *interleaver) replay(text string) error {
 		}
 	}
 	if err == nil {
-		x.t.Logf("interleaving %s: replayed without a finding: %s\n%s", x.s.Name, s, r.describeSteps())
+		x.t.Logf("interleaving %s: replayed without a failure: %s\n%s", x.s.Name, s, r.describeSteps())
 	}
 	return err
 }

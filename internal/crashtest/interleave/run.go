@@ -82,7 +82,7 @@ func stage(t *testing.T, s Interleaving, start *simfs.Disk, plan schedule, choos
 	})
 	for i, c := range r.clients {
 		if v := c.FS.Violations(); len(v) > 0 && r.err == nil && !(plan.kill != nil && plan.kill.client == i) {
-			r.err = fmt.Errorf("client %s broke a rule: %s", c.name, strings.Join(v, "; "))
+			r.err = fmt.Errorf("client %s misused a descriptor: %s", c.name, strings.Join(v, "; "))
 		}
 	}
 	return r

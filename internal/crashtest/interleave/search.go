@@ -156,7 +156,7 @@ func (x *interleaver) losses() error {
 	for _, s := range x.spread(x.o.PowerCuts) {
 		r := x.run(s, s.choose, true)
 		if r.err != nil {
-			return x.finding(r, s, r.disk, r.err)
+			return x.failureReport(r, s, r.disk, r.err)
 		}
 		for _, c := range r.cuts {
 			if err := x.off(r, s, c, c.step+1, x.o.MaxImages); err != nil {
@@ -173,7 +173,7 @@ func (x *interleaver) losses() error {
 // live checks the end of a run on its disk.
 func (x *interleaver) live(r *run, s schedule) error {
 	if r.err != nil {
-		return x.finding(r, s, r.disk, r.err)
+		return x.failureReport(r, s, r.disk, r.err)
 	}
 	return x.check(r, s, r.end, false)
 }
@@ -202,7 +202,7 @@ func (x *interleaver) check(r *run, s schedule, c cut, lost bool) error {
 	err := report.Guard(x.t, x.o.Timeout, func(t testing.TB) error { return c.check(t, wr, lost) })
 	x.stats.Checks++
 	if err != nil {
-		return x.finding(r, s, c.disk, err)
+		return x.failureReport(r, s, c.disk, err)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (y *toy) locked(do func() error) error {
 	return errors.Join(err, locks[1].Unlock(), locks[0].Unlock())
 }
 
-// add adds one and gives the sum.
+// add increments the counters and returns the new value.
 func (y *toy) add() (sum int, err error) {
 	if y.fault != noRecovery {
 		if err := y.finish(); err != nil {

@@ -23,7 +23,7 @@ func TestDescriptors(t *testing.T) {
 	}
 }
 
-func TestHoldersStay(t *testing.T) {
+func TestHolderDescriptorsAreAllowed(t *testing.T) {
 	const space = "/data/store/ns"
 	for _, c := range []struct {
 		name  string
@@ -31,9 +31,9 @@ func TestHoldersStay(t *testing.T) {
 		want  int
 	}{
 		{"a holder", map[string]string{"7": space + "/holders/x", "8": space}, 0},
-		{"of a store that is gone", map[string]string{"7": space + "/holders/x (deleted)", "8": space + " (deleted)", "9": space + " (deleted)"}, 0},
-		{"a namespace without one", map[string]string{"8": space}, 1},
-		{"more than it needs", map[string]string{"6": space, "7": space + "/holders/x", "8": space, "9": space}, 1},
+		{"holder of a deleted store", map[string]string{"7": space + "/holders/x (deleted)", "8": space + " (deleted)", "9": space + " (deleted)"}, 0},
+		{"store directory without a holder", map[string]string{"8": space}, 1},
+		{"too many descriptors", map[string]string{"6": space, "7": space + "/holders/x", "8": space, "9": space}, 1},
 		{"another file", map[string]string{"7": space + "/holders/x", "8": space + "/state.json"}, 1},
 		{"the runtime's poller", map[string]string{"4": "anon_inode:[eventpoll]", "5": "anon_inode:[eventfd]"}, 0},
 		{"a watch", map[string]string{"4": "anon_inode:inotify"}, 1},

@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// aloneEnv names the test that runs in a process of its own.
-const aloneEnv = "HOLDFAST_TEST_ALONE"
+// isolatedEnv names the test that runs in a process of its own.
+const isolatedEnv = "HOLDFAST_TEST_ALONE"
 
 // Isolate reruns the test in a child process with a private mount namespace. It
 // returns true in the child; the parent should return. The kernel releases the
@@ -25,7 +25,7 @@ const aloneEnv = "HOLDFAST_TEST_ALONE"
 // descriptors and makes unmount fail.
 func Isolate(t *testing.T) bool {
 	t.Helper()
-	if os.Getenv(aloneEnv) == t.Name() {
+	if os.Getenv(isolatedEnv) == t.Name() {
 		return true
 	}
 	exe, err := os.Executable()
@@ -46,7 +46,7 @@ func Isolate(t *testing.T) bool {
 	}
 	cmd := exec.CommandContext(t.Context(), exe, args...)
 	// Let the parent clean up temporary files if the child is killed.
-	cmd.Env = append(os.Environ(), aloneEnv+"="+t.Name(), "TMPDIR="+t.TempDir())
+	cmd.Env = append(os.Environ(), isolatedEnv+"="+t.Name(), "TMPDIR="+t.TempDir())
 	cmd.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
 	runtime.LockOSThread() // Pdeathsig fires when this thread exits
 	defer runtime.UnlockOSThread()

@@ -33,7 +33,7 @@ func must(t *testing.T, errs ...error) {
 
 const content = "what a file holds"
 
-// write writes a file and, if it is to, syncs it and its directory.
+// write writes a file and optionally syncs it and its directory.
 func write(t *testing.T, path string, sync bool) {
 	t.Helper()
 	f, err := os.Create(path)
@@ -54,19 +54,19 @@ func syncDir(path string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// holds reports whether a file is there and has its content.
+// holds reports whether a file exists with the expected content.
 func holds(path string) bool {
 	text, err := os.ReadFile(path)
 	return err == nil && string(text) == content
 }
 
-// inUse lists the loop devices over images in places, and the mounts of places.
+// inUse lists the loop devices and mounts that belong to workspaces.
 func inUse(t *testing.T) (found []string) {
 	t.Helper()
 	backing, err := filepath.Glob("/sys/block/loop*/loop/backing_file")
 	must(t, err)
 	for _, name := range backing {
-		// One that is detached meanwhile is gone.
+		// The device may have been detached since the listing.
 		if path, err := os.ReadFile(name); err == nil && strings.Contains(string(path), "/"+t.Name()) {
 			found = append(found, string(path))
 		}
@@ -81,7 +81,7 @@ func inUse(t *testing.T) (found []string) {
 	return found
 }
 
-// Each kind is what it says, holds files, and leaves nothing behind.
+// Each kind mounts with the right type, stores files and is cleaned up.
 func TestKinds(t *testing.T) {
 	if !isolate(t) {
 		return
@@ -92,7 +92,7 @@ func TestKinds(t *testing.T) {
 			m := NewWorkspace(t).Mount(k)
 			write(t, m.Dir+"/a", true)
 			if k.CaseFold != holds(m.Dir+"/A") && k.CaseFold {
-				t.Error("it does not fold the case of names")
+				t.Error("file names are case-sensitive")
 			}
 			mounts, err := os.ReadFile("/proc/self/mounts")
 			must(t, err)
@@ -233,7 +233,7 @@ func TestShutdownAndAbort(t *testing.T) {
 			m.Unmount()
 			m = d.Mount()
 			if !holds(m.Dir+"/synced") || holds(m.Dir+"/new") {
-				t.Error("not what was there before")
+				t.Error("the content changed")
 			}
 		})
 	}
@@ -256,19 +256,19 @@ func TestReadOnly(t *testing.T) {
 	}
 }
 
-// dieEnv tells TestNothingIsLeft how to end.
+// dieEnv tells TestMountsAreReleased how to end.
 const dieEnv = "HOLDFAST_TEST_DIE"
 
 // Mounts and loop devices are released however the child exits, and its failure
 // propagates.
-func TestNothingIsLeft(t *testing.T) {
+func TestMountsAreReleased(t *testing.T) {
 	if how := os.Getenv(dieEnv); how != "" {
 		if !Isolate(t) {
 			return
 		}
 		m := NewWorkspace(t).Mount(Ext4)
 		write(t, m.Dir+"/a", false)
-		if len(inUse(t)) < 3 { // the place, the mount, the device
+		if len(inUse(t)) < 3 { // the workspace, the mount and the device
 			t.Fatal("nothing in use")
 		}
 		switch how {
@@ -295,10 +295,10 @@ func TestNothingIsLeft(t *testing.T) {
 		"fail":  "failed on purpose",
 		"busy":  "left open: ",
 		"die":   "signal: killed",
-		"leave": "TestNothingIsLeft did not finish in the child process",
+		"leave": "TestMountsAreReleased did not finish in the child process",
 	} {
 		out := failing(t, dieEnv+"="+how)
-		if !strings.Contains(out, wantText) || !strings.Contains(out, "--- FAIL: TestNothingIsLeft (") {
+		if !strings.Contains(out, wantText) || !strings.Contains(out, "--- FAIL: TestMountsAreReleased (") {
 			t.Errorf("%s: got\n%s\nwant %q", how, out, wantText)
 		}
 		if left := inUse(t); len(left) > 0 {
@@ -307,7 +307,7 @@ func TestNothingIsLeft(t *testing.T) {
 	}
 }
 
-// The process runs the test, and of its subtests those that were asked for.
+// The child runs the same test with the same subtest filter.
 func TestPartOf(t *testing.T) {
 	asked := flag.Lookup("test.run")
 	was := asked.Value.String()

@@ -18,7 +18,7 @@ type Proxy struct {
 	next   atomic.Pointer[fault]
 }
 
-// A fault strikes the connection that carries the next EVALSHA.
+// A fault affects the connection that carries the next EVALSHA.
 type fault struct {
 	release <-chan struct{} // if not nil, delays the request
 	done    chan struct{}   // closed when the reply was dropped
@@ -85,13 +85,13 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, addr string) {
 	}
 	defer server.Close()
 	defer context.AfterFunc(ctx, func() { server.Close() })()
-	var struck atomic.Pointer[fault]
+	var active atomic.Pointer[fault]
 	go func() {
 		// In both directions, an error only means that the connection has ended.
 		_, _ = io.Copy(writerFunc(func(b []byte) (int, error) {
-			if struck.Load() == nil && bytes.Contains(b, []byte("EVALSHA")) {
+			if active.Load() == nil && bytes.Contains(b, []byte("EVALSHA")) {
 				f := p.next.Swap(nil)
-				if struck.Store(f); f != nil && f.release != nil {
+				if active.Store(f); f != nil && f.release != nil {
 					client.Close()
 					select {
 					case <-f.release:
@@ -104,12 +104,12 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, addr string) {
 		_ = server.(*net.TCPConn).CloseWrite() // the server may be gone
 	}()
 	_, _ = io.Copy(writerFunc(func(b []byte) (int, error) {
-		if struck.Load() != nil {
+		if active.Load() != nil {
 			return 0, net.ErrClosed
 		}
 		return client.Write(b)
 	}), server)
-	if f := struck.Load(); f != nil {
+	if f := active.Load(); f != nil {
 		close(f.done)
 	}
 }

@@ -28,8 +28,8 @@ import (
 // Env is the environment variable that names the server program.
 const Env = "HOLDFAST_REDIS_SERVER"
 
-// patience limits every wait. Only a failing test waits this long.
-const patience = 90 * time.Second
+// waitTimeout limits every wait. Only a failing test waits this long.
+const waitTimeout = 90 * time.Second
 
 // Binary returns the program named by [Env], or else valkey-server or
 // redis-server on PATH.
@@ -155,11 +155,11 @@ func (s *Server) Restart() error {
 	s.cmd, s.exited = cmd, exited
 	go func() {
 		_ = cmd.Wait()                 // tests kill servers, so the exit status means nothing
-		_, _ = io.WriteString(w, "\n") // dismiss the watchdog
+		_, _ = io.WriteString(w, "\n") // stop the watchdog
 		w.Close()
 		close(exited)
 	}()
-	defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
+	defer time.AfterFunc(waitTimeout, func() { _ = cmd.Process.Kill() }).Stop()
 	for s.Info("process_id") != strconv.Itoa(s.PID()) || s.Info("loading") == "1" {
 		select {
 		case <-exited:
@@ -207,7 +207,7 @@ func (s *Server) Do(command ...string) (any, error) {
 	client, err := valkey.NewClient(valkey.ClientOption{
 		InitAddress: []string{s.Addr}, Password: s.options.Password, TLSConfig: s.tls,
 		ForceSingleClient: true, DisableCache: true, DisableRetry: true, PipelineMultiplex: -1,
-		Dialer: net.Dialer{KeepAlive: -1}, ConnWriteTimeout: patience,
+		Dialer: net.Dialer{KeepAlive: -1}, ConnWriteTimeout: waitTimeout,
 		RingScaleEachConn: 1, ReadBufferEachConn: 4096, WriteBufferEachConn: 4096,
 	})
 	if client != nil {
@@ -245,7 +245,7 @@ func (s *Server) Info(field string) string {
 func Await(t testing.TB, what string, done func() bool) {
 	t.Helper()
 	for start := time.Now(); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Since(start) > patience {
+		if time.Since(start) > waitTimeout {
 			t.Fatalf("timed out waiting for %s", what)
 		}
 	}

@@ -11,7 +11,7 @@ func TestAllowedCalls(t *testing.T) {
 		t.Run(arch.goarch, func(t *testing.T) {
 			calls := Allowed(arch.goarch)
 			if !slices.IsSorted(calls) || len(slices.Compact(slices.Clone(calls))) != len(calls) {
-				t.Error("it is not sorted, or has a name twice")
+				t.Error("the list is unsorted or has duplicates")
 			}
 			if known := knownOn(arch.name, calls); !slices.Equal(known, calls) {
 				unknown := slices.DeleteFunc(calls, func(call string) bool { return slices.Contains(known, call) })
@@ -33,7 +33,7 @@ func TestAllowedCalls(t *testing.T) {
 			}
 		})
 	}
-	var besides []string // of the old calls that arm64 never had
+	var besides []string // legacy calls that arm64 lacks
 	for _, call := range Allowed("amd64") {
 		if !slices.Contains(Allowed("arm64"), call) {
 			besides = append(besides, call)

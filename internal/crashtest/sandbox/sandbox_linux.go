@@ -126,7 +126,7 @@ func syscallName(info *arch.Info, call string) string {
 	return call
 }
 
-// names applies spelt to calls.
+// names applies syscallName to calls.
 func names(calls []string) []string {
 	info, err := arch.GetInfo("")
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// What tests print, as -test.v=test2json marks it.
+// Sample output in the format of -test.v=test2json.
 const (
 	passed  = mark + "=== RUN   TestA\n" + mark + "--- PASS: TestA (0.00s)\n"
 	skips   = mark + "=== RUN   TestB\n" + mark + "=== PAUSE TestB\n" + mark + "=== CONT  TestB\n    b_test.go:12: %s\n" + mark + "--- SKIP: TestB (0.00s)\n"
@@ -68,7 +68,7 @@ func TestSummary(t *testing.T) {
 	}
 }
 
-// The call is named by the register that the runtime prints it in.
+// The trapped call is identified from the runtime's register dump.
 func TestTrapped(t *testing.T) {
 	registers := map[string]string{"amd64": "rax    0x1b5\n", "arm64": "r8      0x1b5\n"}[runtime.GOARCH]
 	if registers == "" {

@@ -36,7 +36,7 @@ type Disk struct {
 	linked []*inode // clones with dependencies only: directories with pending operations
 
 	desc    string
-	explain func() string // desc and story are set only on images
+	explain func() string // desc and lossReport are set only on images
 }
 
 // conf holds the settings, which images and clones inherit.

@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// store is a disk with /store, and a process that has it open.
+// store creates a disk and opens /store in a new process.
 func store(t *testing.T) (*Disk, *Process, fsguard.Dir) {
 	t.Helper()
 	d := NewDisk()
@@ -36,7 +36,7 @@ func ok(t *testing.T, err error) {
 	}
 }
 
-// must is for results with an error: must(dir.Create("a"))(t).
+// must unwraps a result or fails the test: must(dir.Create("a"))(t).
 func must[T any](v T, err error) func(*testing.T) T {
 	return func(t *testing.T) T {
 		t.Helper()
@@ -87,7 +87,7 @@ func TestSettle(t *testing.T) {
 	}
 }
 
-// A number is taken again only when neither a name nor a descriptor holds it.
+// An inode number is reused only after its file is unlinked and closed.
 func TestInodeNumbersAreReused(t *testing.T) {
 	_, _, dir := store(t)
 	f := must(dir.Create("a"))(t)
@@ -142,7 +142,7 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("wrote %d bytes, want the 5 that fit", n)
 	}
 	wantErr(t, err, fsguard.OpWrite, syscall.ENOSPC)
-	must(f.WriteAt([]byte("abc"), 0))(t) // in place needs no room
+	must(f.WriteAt([]byte("abc"), 0))(t) // overwriting needs no free space
 	wantErr(t, f.Allocate(6), fsguard.OpAllocate, syscall.ENOSPC)
 	_, err = dir.Create("b")
 	wantErr(t, err, fsguard.OpCreate, syscall.ENOSPC)

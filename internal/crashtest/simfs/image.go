@@ -84,14 +84,14 @@ func (d *Disk) after(l loss) *Disk {
 	return img
 }
 
-// copy copies d, taking each inode's entries and content from see. If unsettled
+// copy copies d, taking each inode's entries and content from see. If keepUnsynced
 // is set, it preserves pending changes; otherwise the copy is fully durable.
-func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), unsettled bool) *Disk {
+func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), keepUnsynced bool) *Disk {
 	out := blank(d.conf)
 	out.lastSerial, out.clock, out.desc, out.explain = d.lastSerial, d.clock, d.desc, d.explain
 	made, ops := map[*inode]*inode{}, map[*nameOp]*nameOp{}
 	var cloneInode func(n *inode) *inode
-	twins := func(names map[string]*inode) map[string]*inode {
+	copyNames := func(names map[string]*inode) map[string]*inode {
 		if names == nil {
 			return nil
 		}
@@ -110,10 +110,10 @@ func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), unsettled bool
 		}
 		made[n] = t
 		names, data := see(n)
-		t.names, t.data = twins(names), data
-		if unsettled {
+		t.names, t.data = copyNames(names), data
+		if keepUnsynced {
 			t.base, t.writes = n.base, slices.Clone(n.writes)
-			t.baseNames = twins(n.baseNames)
+			t.baseNames = copyNames(n.baseNames)
 			for _, o := range n.ops {
 				c := *o
 				c.node, ops[o] = cloneInode(o.node), &c

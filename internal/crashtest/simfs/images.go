@@ -137,10 +137,10 @@ func (d *Disk) reduce(l loss) (out loss, key string) {
 // sample yields the sample described at Images.
 func (d *Disk) sample(limit int, seed uint64) iter.Seq[loss] {
 	return func(yield func(loss) bool) {
-		var unsure []*inode
+		var unsynced []*inode
 		for _, n := range d.reachable() {
 			if n.uncertain() > 0 {
-				unsure = append(unsure, n)
+				unsynced = append(unsynced, n)
 			}
 		}
 		given := map[string]bool{}
@@ -152,7 +152,7 @@ func (d *Disk) sample(limit int, seed uint64) iter.Seq[loss] {
 			given[key] = true
 			return yield(l)
 		}
-		for l := range special(unsure) {
+		for l := range special(unsynced) {
 			if !give(l) {
 				return
 			}
@@ -161,7 +161,7 @@ func (d *Disk) sample(limit int, seed uint64) iter.Seq[loss] {
 		// Give up after 100 consecutive duplicates.
 		for try, last := 0, 0; len(given) < limit && try < last+100; try++ {
 			l, p := loss{}, []float64{0.2, 0.5, 0.8, 0.95}[try%4]
-			for _, n := range unsure {
+			for _, n := range unsynced {
 				l[n.serial] = n.anyChoice(r, p)
 			}
 			before := len(given)
@@ -176,10 +176,10 @@ func (d *Disk) sample(limit int, seed uint64) iter.Seq[loss] {
 }
 
 // special yields the losses included in every sample.
-func special(unsure []*inode) iter.Seq[loss] {
+func special(unsynced []*inode) iter.Seq[loss] {
 	all := func(survive bool) loss {
 		l := loss{}
-		for _, n := range unsure {
+		for _, n := range unsynced {
 			l[n.serial] = n.whole(survive)
 		}
 		return l
@@ -188,7 +188,7 @@ func special(unsure []*inode) iter.Seq[loss] {
 		if !yield(all(false)) || !yield(all(true)) {
 			return
 		}
-		for _, n := range unsure {
+		for _, n := range unsynced {
 			for _, survive := range []bool{true, false} { // outcome of all other changes
 				for _, c := range n.alone(!survive) {
 					l := all(survive)

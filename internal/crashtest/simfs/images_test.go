@@ -26,7 +26,7 @@ func trees(t *testing.T, d *Disk) []string {
 		seen[tree] = img.Desc()
 	}
 	if count, all := d.CountImages(1000, 0); !all || count != len(seen) {
-		t.Errorf("CountImages says %d, %v; there are %d", count, all, len(seen))
+		t.Errorf("CountImages returned %d, %v; there are %d", count, all, len(seen))
 	}
 	return slices.Sorted(maps.Keys(seen))
 }
@@ -205,7 +205,7 @@ func TestImagesAreWholeDisks(t *testing.T) {
 		if n, all := img.CountImages(100, 0); n != 1 || !all {
 			t.Errorf("image %s has %d images of its own", img.Desc(), n)
 		}
-		ok(t, root.WriteFile("z", []byte("2"))) // and it can be worked on
+		ok(t, root.WriteFile("z", []byte("2"))) // the image is writable
 	}
 	if d.Exists("/store/z") || p.Open() != 1 {
 		t.Error("changing an image changed its source disk")
@@ -233,13 +233,13 @@ func TestSamples(t *testing.T) {
 	}
 	descs, trees := list(300, 1)
 	if n, all := d.CountImages(300, 1); all || n != len(descs) || n != 300 {
-		t.Errorf("CountImages says %d, %v; there are %d", n, all, len(descs))
+		t.Errorf("CountImages returned %d, %v; there are %d", n, all, len(descs))
 	}
 	if again, _ := list(300, 1); !slices.Equal(again, descs) {
-		t.Error("the same seed gives other images")
+		t.Error("the same seed produced different images")
 	}
 	if other, _ := list(300, 2); slices.Equal(other, descs) {
-		t.Error("another seed gives the same images")
+		t.Error("a different seed produced the same images")
 	}
 	if !slices.ContainsFunc(descs, regexp.MustCompile(`:[ht]\d+,.*:[ht]\d+`).MatchString) {
 		t.Error("no two contents are torn at once")
@@ -251,7 +251,7 @@ func TestSamples(t *testing.T) {
 		img, err := d.Image(desc)
 		ok(t, err)
 		if img.Tree() != trees[i] || img.Desc() != desc {
-			t.Errorf("%s comes back as %s:\n%s\nwas\n%s", desc, img.Desc(), img.Tree(), trees[i])
+			t.Errorf("%s was rebuilt as %s:\n%s\nwas\n%s", desc, img.Desc(), img.Tree(), trees[i])
 		}
 	}
 	// Even the smallest sample includes these images.
@@ -298,7 +298,7 @@ func TestImagesIgnoreLaterChanges(t *testing.T) {
 	count := 0
 	for img := range images {
 		if count++; img.Exists("/store/b") {
-			t.Errorf("image %s has what was made after the call", img.Desc())
+			t.Errorf("image %s contains a file created after the call", img.Desc())
 		}
 	}
 	if count != 2 {
@@ -312,7 +312,7 @@ func TestTooManyNamesAreSampled(t *testing.T) {
 		ok(t, dir.Mkdir(fmt.Sprint(i)))
 	}
 	if n, all := d.CountImages(1<<14, 0); all || n <= 2*maxExhaustiveOps {
-		t.Errorf("CountImages says %d, %v", n, all)
+		t.Errorf("CountImages returned %d, %v", n, all)
 	}
 }
 

@@ -30,7 +30,7 @@ func (p *Process) describe(n *inode, name string, write bool) *desc {
 	return s
 }
 
-// shut closes s and gives up its lock. Callers hold the disk's lock.
+// shut closes s and releases its lock. Callers hold the disk's lock.
 func (s *desc) shut() {
 	s.closed = true
 	delete(s.p.open, s)

@@ -165,7 +165,7 @@ func TestEmulatedLinks(t *testing.T) {
 	y.d = y.d.Clone()
 	root := openRoot(t, y.d.Process())
 	y.s, y.k = y.dir(root, "s"), y.dir(root, "t")
-	y.ok(y.s.Link("a", y.k, "b"), y.s.Link("a", y.s, "c")) // the second of a symlink
+	y.ok(y.s.Link("a", y.k, "b"), y.s.Link("a", y.s, "c")) // linking an emulated link
 	want := `/store/s/.l2s.a "A"` + "\n" + `/store/s/a -> /store/s/.l2s.a` + "\n" +
 		`/store/s/c -> /store/s/.l2s.a` + "\n/store/t/\n" + `/store/t/b -> /store/s/.l2s.a` + "\n/store/u/\n"
 	if got := strings.TrimPrefix(y.d.Tree(), "/store/\n/store/s/\n"); got != want {
@@ -183,7 +183,7 @@ func TestEmulatedLinks(t *testing.T) {
 	}
 	wantErr(t, y.s.Link("a", y.k, "b"), fsguard.OpLink, fs.ErrExist)
 	if info := must(y.d.Process().Stat("/store/t/b"))(t); info.Links != 1 || info.Size != 1 {
-		t.Errorf("followed, it is %+v", info)
+		t.Errorf("the link resolves to %+v", info)
 	}
 	y.ok(y.s.Sync(), y.k.Sync())
 	if n, all := y.d.CountImages(10, 0); n != 1 || !all {
@@ -229,5 +229,5 @@ func TestMtime(t *testing.T) {
 	img := must(y.d.Image("-"))(t)
 	root := openRoot(t, img.Process())
 	must(root.Create("new"))(t)
-	check(img, map[string]int64{"new": 400, "s/c": 7}) // the clock goes on from there
+	check(img, map[string]int64{"new": 400, "s/c": 7}) // the clock keeps its value
 }

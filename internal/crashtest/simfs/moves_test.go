@@ -44,7 +44,7 @@ func (y moveFixture) ok(errs ...error) {
 }
 
 // list shows a disk in one line: s/a=A t/d/ for the file at s/a with the content A
-// and the directory t/d. The directories of the yard are left out.
+// and the directory t/d. The fixture's own directories are omitted.
 func list(d *Disk) string {
 	var out []string
 	for line := range strings.Lines(d.Tree()) {
@@ -84,7 +84,7 @@ func outcomes(t *testing.T, d *Disk) []string {
 		}
 	}
 	if count, all := d.CountImages(1<<14, 0); !all || count != len(seen) {
-		t.Errorf("CountImages says %d, %v; there are %d", count, all, len(seen))
+		t.Errorf("CountImages returned %d, %v; there are %d", count, all, len(seen))
 	}
 	if !lists[list(d)] {
 		t.Errorf("no image matches the live tree: %s", list(d))
@@ -265,7 +265,7 @@ func TestSamplesOfMoves(t *testing.T) {
 		y.ok(y.root.Mkdir(fmt.Sprint(i)))
 	}
 	if n, all := y.d.CountImages(200, 0); all || n != 200 {
-		t.Errorf("CountImages says %d, %v", n, all)
+		t.Errorf("CountImages returned %d, %v", n, all)
 	}
 	seen := map[string]bool{}
 	for img := range y.d.Images(200, 0) {

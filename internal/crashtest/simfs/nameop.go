@@ -84,8 +84,8 @@ func (o *nameOp) settle() {
 
 // durable reports whether o and all its dependencies are synced.
 func (o *nameOp) durable() bool {
-	unsure := func(r *nameOp) bool { return !r.durable() }
-	return o.syncState == opSynced && !slices.ContainsFunc(o.deps, unsure) && !slices.ContainsFunc(o.pathDeps, unsure)
+	unsynced := func(r *nameOp) bool { return !r.durable() }
+	return o.syncState == opSynced && !slices.ContainsFunc(o.deps, unsynced) && !slices.ContainsFunc(o.pathDeps, unsynced)
 }
 
 // change applies and logs o. The caller updates the link counts.

@@ -62,7 +62,7 @@ type walker struct {
 	log   strings.Builder
 }
 
-// A made directory may have been removed again.
+// A created directory may have been removed again.
 type made struct {
 	in   fsguard.Dir
 	name string

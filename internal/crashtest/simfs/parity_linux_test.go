@@ -97,7 +97,7 @@ func (p *parity) dir() fsguard.Dir {
 	return p.root
 }
 
-// step does one operation and says how it went. Both sides draw the same numbers.
+// step runs a random operation and describes its result. Both sides use one seed.
 func (p *parity) step() string {
 	d, name, other := p.dir(), p.name(), p.name()
 	to := p.dir()
@@ -136,7 +136,7 @@ func (p *parity) step() string {
 		return logLine("removedir", name, d.RemoveDir(name))
 	case 10:
 		err := d.WriteFile(name, []byte(other))
-		if errors.Is(err, fs.ErrExist) { // package os says so before the kernel says EISDIR
+		if errors.Is(err, fs.ErrExist) { // package os returns this instead of the kernel's EISDIR
 			err = &fsguard.Error{Op: fsguard.OpWriteFile, Name: name, Err: syscall.EISDIR}
 		}
 		return logLine("writefile", name, err)
@@ -156,7 +156,7 @@ func (p *parity) step() string {
 			op, move = "movenew", d.MoveNew
 		}
 		if info, err := d.Lstat(name); err == nil && info.Mode.IsDir() {
-			to = d // a simulated directory moves nowhere else
+			to = d // simfs cannot move a directory to another parent
 		}
 		return logLine(op, name+" to "+other, move(name, to, other))
 	}

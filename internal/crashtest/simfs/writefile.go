@@ -10,7 +10,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// WriteFile is Dir.WriteFile spelled out in the other methods of dir, so that a
+// WriteFile is Dir.WriteFile implemented with the other methods of dir, so that a
 // crash or an error can fall between any two.
 func WriteFile(dir fsguard.Dir, name string, data []byte) error {
 	var (
@@ -21,7 +21,7 @@ func WriteFile(dir fsguard.Dir, name string, data []byte) error {
 	if err := fsguard.CheckName(name); err != nil {
 		return &fsguard.Error{Op: fsguard.OpWriteFile, Name: name, Err: err}
 	}
-	for i := 1; ; i++ { // the first digits that are not in use: the same every time
+	for i := 1; ; i++ { // the first unused number, to stay deterministic
 		temp = "." + name + strconv.Itoa(i)
 		if file, err = dir.Create(temp); !errors.Is(err, fs.ErrExist) {
 			break

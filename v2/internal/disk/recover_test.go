@@ -9,7 +9,7 @@ import (
 )
 
 // An uncertain commit "mine" would have made revision 10 over "base", which is
-// revision 9. What a later state says of it:
+// revision 9. Each case is a later state.
 func TestHappened(t *testing.T) {
 	mine, base, fresh, later, other := namedToken("mine"), namedToken("base"), namedToken("fresh"), namedToken("later"), namedToken("other")
 	for _, c := range []struct {
@@ -19,8 +19,8 @@ func TestHappened(t *testing.T) {
 		resolved   []Outcome
 		yes, known bool
 	}{
-		{"it is the state", mine, 10, nil, true, true},
-		{"nothing came after the state that it was made from", base, 9, nil, false, true},
+		{"the current commit", mine, 10, nil, true, true},
+		{"the base state is still current", base, 9, nil, false, true},
 		{"an older state", other, 3, nil, false, true},
 		{"another commit took its revision", other, 10, nil, false, true},
 		{"a recovery took its revision", fresh, 10, []Outcome{{base, 9}}, false, true},
@@ -48,12 +48,11 @@ func TestHappened(t *testing.T) {
 	}
 }
 
-// What recoveries remember, happened finds: as many as the format keeps, and no
-// guess beyond.
+// Happened resolves the last MaxResolved recoveries and reports older ones as unknown.
 func TestResolveAfterManyRecoveries(t *testing.T) {
 	const n = 100
 	st := &State{Commit: namedToken("found 0"), Revision: 1}
-	for i := range n { // each recovery finds a commit at an even distance and goes on
+	for i := range n { // commits and recoveries alternate
 		found := Outcome{namedToken(fmt.Sprint("found ", i)), st.Revision}
 		st = &State{Commit: namedToken(fmt.Sprint("found ", i+1)), Revision: st.Revision + 3, Resolved: remember(st.Resolved, found)}
 		if len(st.Resolved) > MaxResolved {

@@ -38,7 +38,7 @@ func TestPollWakes(t *testing.T) {
 		{"never looked", file, nil, Observed{}, nil, true},
 		{"young, no watch", file, nil, Observed{File: file, young: true}, nil, true},
 		{"young, a watch", file, nil, Observed{File: file, young: true}, &fakeWatch{}, false},
-		{"young, a watch that is not sure", file, nil, Observed{File: file, young: true}, &fakeWatch{unsure: true}, true},
+		{"young, unreliable watch", file, nil, Observed{File: file, young: true}, &fakeWatch{unreliable: true}, true},
 		{"due", file, nil, Observed{File: file, Next: now}, nil, true},
 		{"not due", file, nil, Observed{File: file, Next: now + time.Hour.Milliseconds()}, nil, false},
 	} {
@@ -69,7 +69,7 @@ func TestPollWakes(t *testing.T) {
 	})
 }
 
-// A fakeFS answers Stat and nothing else.
+// A fakeFS implements only Stat.
 type fakeFS struct {
 	fsguard.FS
 	file fsguard.Info
@@ -80,8 +80,8 @@ func (s fakeFS) Stat(string) (fsguard.Info, error) { return s.file, s.err }
 
 type fakeWatch struct {
 	fsguard.Watch
-	unsure bool
+	unreliable bool
 }
 
 func (w *fakeWatch) Lost() bool     { return false }
-func (w *fakeWatch) Reliable() bool { return !w.unsure }
+func (w *fakeWatch) Reliable() bool { return !w.unreliable }
