@@ -52,9 +52,9 @@ func (r *migration) checkOne(e *entry) (problem, err error) {
 	case !e.file.Plain:
 		return v1.ErrNotFile, nil
 	case e.file.Links > 1 && r.src.FailedDir() == "" && e.file.State == v1.EntryClaimed:
-		return fmt.Errorf("%w: it has %d links: if one is in a failed directory, pass that as --failed", v1.ErrPathMismatch, e.file.Links), nil
+		return fmt.Errorf("%w: the file has %d hard links; if one is in a failed directory, pass that directory as --failed", v1.ErrPathMismatch, e.file.Links), nil
 	case e.file.Links > 1:
-		return fmt.Errorf("%w: it has %d links: remove the links outside the queue", v1.ErrPathMismatch, e.file.Links), nil
+		return fmt.Errorf("%w: the file has %d hard links; remove the links outside the queue directory", v1.ErrPathMismatch, e.file.Links), nil
 	}
 	if err := queue.CheckID(e.ID); err != nil {
 		return err, nil

@@ -40,9 +40,11 @@ func (r *migration) checkClosedInStore(ctx context.Context, m *marker) error {
 	if err != nil || closed {
 		return err
 	}
-	why := "the marker is closed, but the store has no record of the import: was the store restored from an older copy?"
+	why := "the directory is marked as imported, but the store has no record of the import; it " +
+		"may have been restored from an older backup"
 	if known {
-		why = "the marker is closed, but the import is open in the store: was the store restored from an older copy?"
+		why = "the directory is marked as imported, but the import is unfinished in the store, which " +
+			"may have been restored from an older backup"
 	}
 	failed, err := r.failedOf(m)
 	return errors.Join(&MarkerError{

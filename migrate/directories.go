@@ -17,7 +17,7 @@ const storeDir = ".fs-safe-queue-v2"
 func checkDisjoint(store string, dirs ...string) error {
 	for _, dir := range dirs {
 		if inside(store, dir) {
-			return &DirectoryError{Dir: dir, What: ErrInStore, Why: "the store " + store + " is in it"}
+			return &DirectoryError{Dir: dir, What: ErrInStore, Why: "the store " + store + " is inside it"}
 		}
 	}
 	return nil
@@ -81,7 +81,7 @@ func checkPlaces(dirs ...string) error {
 		}
 		for _, name := range names {
 			if _, err := fsys.Stat(filepath.Join(path, name, storeDir)); err == nil {
-				return &DirectoryError{Dir: dir, What: ErrInStore, Why: "the store " + name + " is in it"}
+				return &DirectoryError{Dir: dir, What: ErrInStore, Why: "the store " + name + " is inside it"}
 			}
 		}
 	}

@@ -16,7 +16,7 @@ import (
 // locks and finished interrupted v1 transitions.
 var (
 	// ErrNotFenced is returned when neither Options.Fenced nor DryRun is set.
-	ErrNotFenced = errors.New("old programs may still be running: stop them, prevent them from restarting, and confirm that")
+	ErrNotFenced = errors.New("old programs may still be using the directory; stop them, disable their restart, and confirm")
 
 	// ErrLocked is returned, in a *LocksError, when a transfer lock exists that
 	// is not in Options.RemoveLocks.
@@ -28,7 +28,7 @@ var (
 
 	// ErrUnimportable is returned, in a *ProblemsError, when entries are
 	// invalid.
-	ErrUnimportable = errors.New("not every entry can be imported")
+	ErrUnimportable = errors.New("some entries cannot be imported")
 
 	// ErrTaken is returned, in a *ProblemsError, when entries have the IDs of
 	// messages that are already in the store.
@@ -40,11 +40,11 @@ var (
 
 	// ErrClosedSource is returned, in a *MarkerError, when the directory has
 	// already been imported.
-	ErrClosedSource = errors.New("the directory was imported already")
+	ErrClosedSource = errors.New("the directory was already imported")
 
 	// ErrOtherRole is returned, in a *MarkerError, when an imported failed
 	// directory is given as a queue directory, or the reverse.
-	ErrOtherRole = errors.New("the directory was imported in another role")
+	ErrOtherRole = errors.New("an earlier import used the directory differently")
 
 	// ErrFailedTaken is returned, in a *MarkerError, when the failed directory
 	// was imported with another queue directory.
@@ -52,7 +52,7 @@ var (
 
 	// ErrSwapped is returned, in a *DirectoryError, when the failed directory
 	// holds files that only a queue directory has.
-	ErrSwapped = errors.New("looks like a queue directory: are --from and --failed swapped?")
+	ErrSwapped = errors.New("the failed directory looks like a queue directory; --from and --failed may be swapped")
 
 	// ErrInStore is returned, in a *DirectoryError, when a v1 directory is
 	// inside a v2 store or contains one.
@@ -60,7 +60,7 @@ var (
 
 	// ErrEmptySource is returned, in a *DirectoryError, when the queue directory
 	// holds no v1 files.
-	ErrEmptySource = errors.New("no v1 queue: the directory has no entry or other v1 file")
+	ErrEmptySource = errors.New("not a v1 queue: the directory contains no v1 files")
 
 	// ErrMarker is returned when a marker file is invalid.
 	ErrMarker = errors.New("the import marker cannot be read")
@@ -78,7 +78,7 @@ var (
 	// ErrNotClosed is returned when RemoveSource finds the import open. Import
 	// and Abandon also return it, with MarkerError.NotInStore set, when the
 	// marker is closed but the store has no record of that.
-	ErrNotClosed = errors.New("the import is not closed")
+	ErrNotClosed = errors.New("the import has not finished")
 )
 
 // LocksError lists existing transfer locks. It unwraps to ErrLocked.
@@ -107,12 +107,12 @@ func (e *LocksError) Unwrap() error { return ErrLocked }
 func LockText(l v1.HeldLock) string {
 	s := l.File
 	if l.ID != "" {
-		s += " of " + l.ID
+		s += " for entry " + l.ID
 	}
 	if l.Owner != "" {
 		s += ", owner " + l.Owner
 	}
-	return fmt.Sprintf("%s, %v old", s, l.Age.Round(time.Second))
+	return fmt.Sprintf("%s, created %v ago", s, l.Age.Round(time.Second))
 }
 
 // RecordsError lists ambiguous retirement records. It unwraps to ErrAmbiguous.
@@ -186,9 +186,9 @@ type MarkerError struct {
 func (e *MarkerError) Error() string {
 	which := "store"
 	if e.OtherStore {
-		which = "another store,"
+		which = "a different store"
 	}
-	s := fmt.Sprintf("%s: %v: %s %s, queue %s, import %s", e.Dir, e.What, which, e.Store, e.Queue, e.Token)
+	s := fmt.Sprintf("%s: %v (%s %s, queue %s, import %s)", e.Dir, e.What, which, e.Store, e.Queue, e.Token)
 	if e.Why != "" {
 		s += ": " + e.Why
 	}

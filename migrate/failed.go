@@ -28,7 +28,7 @@ func (r *migration) checkFailedOwner(token string) (own bool, err error) {
 	case m.Role != roleFailed:
 		return false, m.conflict(ErrOtherRole, r.store.ID(), r.src.FailedDir(), "it is a queue directory")
 	case m.Token != token:
-		return false, m.conflict(ErrFailedTaken, r.store.ID(), r.src.FailedDir(), "it was imported with "+m.From+": leave --failed out")
+		return false, m.conflict(ErrFailedTaken, r.store.ID(), r.src.FailedDir(), "it was imported with "+m.From+"; omit --failed")
 	}
 	return true, nil
 }
@@ -70,11 +70,11 @@ func (r *migration) checkSameFailed(m *marker) error {
 	case now == m.Failed:
 		return nil
 	case m.Failed == "":
-		return m.conflict(ErrOtherImport, r.store.ID(), r.src.Dir(), "it was started without a failed directory: leave --failed out, or abandon it")
+		return m.conflict(ErrOtherImport, r.store.ID(), r.src.Dir(), "the import started without a failed directory; omit --failed or abandon the import")
 	}
 	f, err := r.failedMarker()
 	if err != nil || f != nil && f.Token == m.Token {
 		return err
 	}
-	return m.conflict(ErrOtherImport, r.store.ID(), r.src.Dir(), fmt.Sprintf("it was started with the failed directory %s, and not with %s: pass the former, or leave --failed out", m.Failed, now))
+	return m.conflict(ErrOtherImport, r.store.ID(), r.src.Dir(), fmt.Sprintf("the import started with the failed directory %s, not %s; pass the original one or omit --failed", m.Failed, now))
 }

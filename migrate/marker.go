@@ -118,11 +118,11 @@ func decodeMarker(text []byte, src *v1.Source) (*marker, error) {
 	}
 	switch {
 	case m.Protocol != markerProtocol || m.Version != markerVersion:
-		return nil, fmt.Errorf("protocol %q version %d: this program knows %s version %d", m.Protocol, m.Version, markerProtocol, markerVersion)
+		return nil, fmt.Errorf("unsupported protocol %q version %d; this program reads %s version %d", m.Protocol, m.Version, markerProtocol, markerVersion)
 	case m.Role != "" && m.Role != roleFailed:
-		return nil, fmt.Errorf("role %q", m.Role)
+		return nil, fmt.Errorf("unknown role %q", m.Role)
 	case m.State != markerOpen && m.State != markerClosed && m.Role != roleFailed:
-		return nil, fmt.Errorf("state %q", m.State)
+		return nil, fmt.Errorf("unknown state %q", m.State)
 	}
 	if _, err := m.token(); err != nil {
 		return nil, err
@@ -139,11 +139,11 @@ func decodeMarker(text []byte, src *v1.Source) (*marker, error) {
 func (e *entry) decode(m *marker, src *v1.Source) error {
 	state, ok := states[e.State]
 	if !ok {
-		return fmt.Errorf("state %q", e.State)
+		return fmt.Errorf("unknown state %q", e.State)
 	}
 	sum, err := hex.DecodeString(e.SHA256)
 	if err != nil || !e.Skipped && len(sum) != sha256.Size {
-		return fmt.Errorf("sha256 %q", e.SHA256)
+		return fmt.Errorf("invalid sha256 %q", e.SHA256)
 	}
 	copy(e.sum[:], sum)
 	e.file = v1.Entry{ID: e.ID, State: state, File: src.File(e.ID, state), Dev: e.Dev, Ino: e.Ino, Size: e.Size, Modified: time.Unix(0, e.Modified)}

@@ -121,7 +121,7 @@ func TestImportOfLongIDs(t *testing.T) {
 			s.put(state, long, "1", 3)
 			delete(s.want, state.String()+"/"+long)
 			st := s.open()
-			roleRefused(t, s, st, s.options(), ErrUnimportable, long+".json", "247 bytes: at most 128")
+			roleRefused(t, s, st, s.options(), ErrUnimportable, long+".json", "247", "128")
 			o := s.options()
 			o.SkipInvalid = true
 			rep, err := Import(ctx, st, o)

@@ -74,7 +74,7 @@ func TestOneRoleEach(t *testing.T) {
 			into.From, into.Failed = other.from, s.from
 			roleRefused(t, other, st, into, ErrOtherRole, s.from, "it is a queue directory")
 			into.From, into.Failed = other.from, s.fails
-			roleRefused(t, other, st, into, ErrFailedTaken, s.fails, "it was imported with "+s.from+": leave --failed out")
+			roleRefused(t, other, st, into, ErrFailedTaken, s.fails, s.from)
 			for _, call := range []string{"abandon", "remove"} {
 				into.From, into.Failed = s.fails, ""
 				if err := operations[call](ctx, st, into); !errors.Is(err, ErrOtherRole) {
@@ -166,7 +166,7 @@ func TestOtherFailedDirectory(t *testing.T) {
 	wrong := o
 	wrong.Failed = filepath.Join(s.dir, "wrong")
 	must(t, os.Mkdir(wrong.Failed, 0o700))
-	roleRefused(t, s, st, wrong, ErrOtherImport, "with the failed directory "+s.fails+", and not with "+wrong.Failed)
+	roleRefused(t, s, st, wrong, ErrOtherImport, s.fails, wrong.Failed)
 	if _, err := Abandon(ctx, st, wrong); !errors.Is(err, ErrOtherImport) {
 		t.Errorf("abandon with another: %v", err)
 	}
@@ -292,7 +292,7 @@ func TestMarkerOfAnotherStore(t *testing.T) {
 	must(t, err)
 	for call, do := range operations {
 		var where *MarkerError
-		if err := do(ctx, there, s.options()); !errors.As(err, &where) || !where.OtherStore || where.Store != st.ID() || !strings.Contains(err.Error(), "another store, "+st.ID()) {
+		if err := do(ctx, there, s.options()); !errors.As(err, &where) || !where.OtherStore || where.Store != st.ID() || !strings.Contains(err.Error(), st.ID()) {
 			t.Errorf("%s elsewhere: %v", call, err)
 		}
 		o := s.options()

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"example.com/holdfast/internal/jsoncheck"
 )
 
 // All engines validate arguments with the functions in this file.
@@ -98,8 +100,10 @@ func checkValue(field string, value []byte, limit int) error {
 	switch {
 	case len(value) > limit:
 		return &FieldError{field, fmt.Sprintf("has %d bytes, the limit is %d", len(value), limit), ErrTooLarge}
-	case len(value) > 0 && CheckPayload(value, limit, DefaultMaxPayloadDepth) != nil:
-		return &FieldError{field, "must be one JSON value in UTF-8", ErrInvalidPayload}
+	case len(value) > 0:
+		if err := jsoncheck.Check(value, DefaultMaxPayloadDepth); err != nil {
+			return &FieldError{field, "must be valid JSON: " + err.Error(), ErrInvalidPayload}
+		}
 	}
 	return nil
 }
@@ -221,7 +225,7 @@ func checkDelay(delay time.Duration) error {
 // [MaxCursorBytes].
 func CheckCursor(s string) error {
 	if len(s) > MaxCursorBytes {
-		return fmt.Errorf("cursor of %d bytes: at most %d: %w", len(s), MaxCursorBytes, ErrTooLarge)
+		return fmt.Errorf("cursor has %d bytes, the limit is %d: %w", len(s), MaxCursorBytes, ErrTooLarge)
 	}
 	if !utf8.ValidString(s) {
 		return fmt.Errorf("cursor is not valid UTF-8: %w", ErrInvalid)

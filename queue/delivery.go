@@ -122,7 +122,7 @@ func ResultOf[T any](o Outcome) (value T, _ error) {
 		return value, &noResultError{o}
 	}
 	if err := json.Unmarshal(o.Result, &value); err != nil {
-		return value, fmt.Errorf("%s/%s: the result does not decode as %T: %s: %w", o.Ref.Queue, o.Ref.ID, value, decodeReason(err), ErrInvalidPayload)
+		return value, fmt.Errorf("%s/%s: cannot decode the result as %T: %s: %w", o.Ref.Queue, o.Ref.ID, value, decodeReason(err), ErrInvalidPayload)
 	}
 	return value, nil
 }

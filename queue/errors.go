@@ -20,21 +20,21 @@ func kind(text string, of error) error { return &class{text, of} }
 // Errors from opening or creating a store. Nothing was changed.
 var (
 	// ErrNoStore is returned when the location holds no store.
-	ErrNoStore = kind("no store here", ErrNeedsOperator)
+	ErrNoStore = kind("store does not exist", ErrNeedsOperator)
 
 	// ErrExists is returned by Create when the location holds a store already.
-	ErrExists = errors.New("a store is here already")
+	ErrExists = errors.New("store already exists")
 
 	// ErrNotEmpty is returned by Create when the location holds other data.
 	ErrNotEmpty = errors.New("the location is not empty")
 
 	// ErrVersion is returned when the location holds another program's data, or
 	// a store in a format that this version does not read.
-	ErrVersion = kind("not a store format that this version reads", ErrNeedsOperator)
+	ErrVersion = kind("unsupported store format", ErrNeedsOperator)
 
 	// ErrUnsafe is returned when file permissions or server settings would put
 	// messages at risk. The error names what to change.
-	ErrUnsafe = kind("not safe to use", ErrNeedsOperator)
+	ErrUnsafe = kind("unsafe store configuration", ErrNeedsOperator)
 
 	// ErrDenied is returned when a server refuses the credentials or a command,
 	// or its certificate cannot be verified.
@@ -82,7 +82,7 @@ var (
 
 	// ErrWaiting is returned by Load for a parent with live children, and by
 	// Reprocess for one with a failed required child; see [Flow].
-	ErrWaiting = errors.New("the message waits for its children")
+	ErrWaiting = errors.New("the message is blocked by its children")
 
 	// ErrDamaged is returned by Load, and reported in [Claimed], when a payload
 	// is missing, truncated or altered. The message is now failed.
@@ -93,7 +93,7 @@ var (
 var (
 	// ErrLost is wrapped by ErrStale and ErrGone. The caller no longer owns the
 	// message and should stop working on it.
-	ErrLost = errors.New("the claim is lost")
+	ErrLost = errors.New("the lease was lost")
 
 	// ErrStale is returned when the message was returned or claimed again.
 	ErrStale = kind("stale receipt", ErrLost)
@@ -106,26 +106,26 @@ var (
 var (
 	// ErrFailedExists is returned by Fail when the failed name is taken. The
 	// claim is unchanged; call Fail with another name.
-	ErrFailedExists = errors.New("a failed message has that name")
+	ErrFailedExists = errors.New("failed message already exists")
 
 	// ErrNotFailed is returned when no failed message has that name.
-	ErrNotFailed = errors.New("no failed message has that name")
+	ErrNotFailed = errors.New("no such failed message")
 
 	// ErrInFlight is returned by Reprocess when another generation of the ID
 	// has been claimed and is still live. The failed message is kept.
-	ErrInFlight = errors.New("a generation of that ID is in flight")
+	ErrInFlight = errors.New("another message with this ID has been claimed and is unfinished")
 )
 
 // Errors that any call can return.
 var (
 	// ErrUncertain is returned when a commit may or may not have happened: see
 	// [UncertainError].
-	ErrUncertain = errors.New("it is uncertain whether the commit happened")
+	ErrUncertain = errors.New("the commit may or may not have taken effect")
 
 	// ErrNeedsOperator is wrapped by every engine error that repeating the call
 	// cannot cure: the store has to be recovered, restored or reopened. If the
 	// error also matches ErrUncertain, resolve that first.
-	ErrNeedsOperator = errors.New("the store needs an operator")
+	ErrNeedsOperator = errors.New("the store needs manual intervention")
 
 	// ErrUnresolved is returned by a [Resolver] when the store no longer
 	// records whether the commit happened.
@@ -176,12 +176,12 @@ type LostError struct {
 
 func (e *LostError) Error() string {
 	if errors.Is(e.Err, ErrGone) {
-		return fmt.Sprintf("%s/%s attempt %d: gone: %s", e.Queue, e.ID, e.Attempt, e.Reason)
+		return fmt.Sprintf("%s/%s attempt %d: the message is gone: %s", e.Queue, e.ID, e.Attempt, e.Reason)
 	}
 	if e.Current == e.Attempt {
-		return fmt.Sprintf("%s/%s attempt %d: stale: %s", e.Queue, e.ID, e.Attempt, e.Reason)
+		return fmt.Sprintf("%s/%s attempt %d: stale receipt: %s", e.Queue, e.ID, e.Attempt, e.Reason)
 	}
-	return fmt.Sprintf("%s/%s attempt %d: stale: %s (now at attempt %d)", e.Queue, e.ID, e.Attempt, e.Reason, e.Current)
+	return fmt.Sprintf("%s/%s attempt %d: stale receipt: %s (now at attempt %d)", e.Queue, e.ID, e.Attempt, e.Reason, e.Current)
 }
 
 func (e *LostError) Unwrap() error { return e.Err }
@@ -195,7 +195,7 @@ type DamagedError struct {
 }
 
 func (e *DamagedError) Error() string {
-	return fmt.Sprintf("%s/%s: damaged payload (%s); kept as failed %q", e.Queue, e.ID, e.Reason, e.FailedName)
+	return fmt.Sprintf("%s/%s: damaged payload (%s); kept as failed message %q", e.Queue, e.ID, e.Reason, e.FailedName)
 }
 
 func (e *DamagedError) Unwrap() error { return ErrDamaged }
@@ -218,7 +218,7 @@ func (e *BatchError) Error() string {
 		return "batch refused"
 	}
 	first := e.Refused[0]
-	return fmt.Sprintf("batch refused, nothing was enqueued: %d refused, the first at index %d: %v", len(e.Refused), first.Index, first.Err)
+	return fmt.Sprintf("nothing was enqueued because the store refused %d of the messages, the first at index %d: %v", len(e.Refused), first.Index, first.Err)
 }
 
 // Unwrap returns the error of each refused message.
@@ -256,9 +256,9 @@ type UncertainError struct {
 
 func (e *UncertainError) Error() string {
 	if e.Revision == 0 {
-		return fmt.Sprintf("uncertain whether the change happened: %v", e.Err)
+		return fmt.Sprintf("the change may or may not have been committed: %v", e.Err)
 	}
-	return fmt.Sprintf("uncertain whether revision %d happened: %v", e.Revision, e.Err)
+	return fmt.Sprintf("revision %d may or may not have been committed: %v", e.Revision, e.Err)
 }
 
 // Unwrap returns ErrUncertain and the cause.

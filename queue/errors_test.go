@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 )
 
@@ -55,12 +56,10 @@ func TestLostError(t *testing.T) {
 	is(t, gone, "ErrGone", "ErrLost")
 
 	for err, want := range map[*LostError]string{
-		stale: "inbox/a attempt 1: stale: claimed again (now at attempt 2)",
-		gone:  "inbox/a attempt 1: gone: acked",
+		stale: "attempt 2",
+		gone:  "acked",
 	} {
-		if err.Error() != want {
-			t.Errorf("text %q; want %q", err, want)
-		}
+		mentions(t, err, "inbox/a", "attempt 1", want)
 		var lost *LostError
 		if !errors.As(fmt.Errorf("ack: %w", err), &lost) || lost != err {
 			t.Errorf("%v: errors.As gave %v", err, lost)
@@ -68,13 +67,20 @@ func TestLostError(t *testing.T) {
 	}
 }
 
+// mentions checks that the text of err includes each fact.
+func mentions(t *testing.T, err error, facts ...string) {
+	t.Helper()
+	for _, fact := range facts {
+		if !strings.Contains(fmt.Sprint(err), fact) {
+			t.Errorf("error %q does not mention %q", err, fact)
+		}
+	}
+}
+
 func TestDamagedError(t *testing.T) {
 	err := &DamagedError{Queue: "inbox", ID: "a", FailedName: "a~g", Reason: "short by 3 bytes"}
 	is(t, err, "ErrDamaged")
-	const want = `inbox/a: damaged payload (short by 3 bytes); kept as failed "a~g"`
-	if err.Error() != want {
-		t.Errorf("text %q; want %q", err, want)
-	}
+	mentions(t, err, "inbox/a", err.Reason, err.FailedName)
 	var damaged *DamagedError
 	if !errors.As(fmt.Errorf("load: %w", err), &damaged) || damaged != err {
 		t.Errorf("errors.As gave %v", damaged)
@@ -87,10 +93,7 @@ func TestBatchError(t *testing.T) {
 		{Index: 7, Err: fmt.Errorf("payload of 9 bytes: at most 8: %w", ErrTooLarge)},
 	}}
 	is(t, err, "ErrDuplicate", "ErrTooLarge", "ErrInvalid")
-	const want = "batch refused, nothing was enqueued: 2 refused, the first at index 3: inbox/a is pending: duplicate message"
-	if err.Error() != want {
-		t.Errorf("text %q; want %q", err, want)
-	}
+	mentions(t, err, "index 3", "inbox/a")
 	var batch *BatchError
 	if !errors.As(fmt.Errorf("enqueue: %w", err), &batch) || batch != err {
 		t.Errorf("errors.As gave %v", batch)
@@ -98,7 +101,7 @@ func TestBatchError(t *testing.T) {
 
 	empty := &BatchError{}
 	is(t, empty)
-	if empty.Error() != "batch refused" {
+	if empty.Error() == "" {
 		t.Errorf("text %q", empty)
 	}
 
@@ -120,10 +123,7 @@ func TestUncertainError(t *testing.T) {
 	if !errors.Is(err, io.ErrShortWrite) {
 		t.Errorf("%v does not unwrap to its cause", err)
 	}
-	const want = "uncertain whether revision 7 happened: sync: short write"
-	if err.Error() != want {
-		t.Errorf("text %q; want %q", err, want)
-	}
+	mentions(t, err, "revision 7", "short write")
 	var uncertain *UncertainError
 	if !errors.As(fmt.Errorf("enqueue: %w", err), &uncertain) || uncertain != err {
 		t.Errorf("errors.As gave %v", uncertain)

@@ -27,15 +27,15 @@ func CheckID(id string) error { return checkComponent("ID", id) }
 // status, messages, clear or ack.
 func CheckQueue(name string) error {
 	if len(name) > MaxQueueBytes {
-		return fmt.Errorf("queue name of %d bytes: at most %d: %w", len(name), MaxQueueBytes, ErrInvalidName)
+		return fmt.Errorf("queue name has %d bytes, the limit is %d: %w", len(name), MaxQueueBytes, ErrInvalidName)
 	}
 	what, last := "queue name", ""
 	if strings.Contains(name, "/") {
-		what = "a component of the queue name"
+		what = "queue name component"
 	}
 	for part := range strings.SplitSeq(name, "/") {
 		if part == "" && name != "" {
-			return fmt.Errorf("queue name %q: an empty component beside a slash: %w", name, ErrInvalidName)
+			return fmt.Errorf("queue name %q must not have a leading, trailing or double slash: %w", name, ErrInvalidName)
 		}
 		if err := checkComponent(what, part); err != nil {
 			return err
@@ -44,7 +44,7 @@ func CheckQueue(name string) error {
 	}
 	for _, word := range reserved {
 		if strings.EqualFold(last, word) {
-			return fmt.Errorf("queue name %q: the last component may not be %q, which is reserved: %w", name, word, ErrInvalidName)
+			return fmt.Errorf("queue name %q must not end in the reserved word %q: %w", name, word, ErrInvalidName)
 		}
 	}
 	return nil
@@ -69,7 +69,7 @@ func CheckFailedName(name string) error {
 // sequence on some terminals.
 func CheckText(what, s string) error {
 	if len(s) > MaxNameBytes {
-		return fmt.Errorf("%s of %d bytes: at most %d: %w", what, len(s), MaxNameBytes, ErrInvalidName)
+		return fmt.Errorf("%s has %d bytes, the limit is %d: %w", what, len(s), MaxNameBytes, ErrInvalidName)
 	}
 	if !utf8.ValidString(s) {
 		return fmt.Errorf("%s is not valid UTF-8: %w", what, ErrInvalidName)
@@ -85,21 +85,21 @@ func CheckText(what, s string) error {
 func checkComponent(what, s string) error {
 	switch {
 	case s == "":
-		return fmt.Errorf("empty %s: %w", what, ErrInvalidName)
+		return fmt.Errorf("%s must not be empty: %w", what, ErrInvalidName)
 	case len(s) > MaxNameBytes:
-		return fmt.Errorf("%s of %d bytes: at most %d: %w", what, len(s), MaxNameBytes, ErrInvalidName)
+		return fmt.Errorf("%s has %d bytes, the limit is %d: %w", what, len(s), MaxNameBytes, ErrInvalidName)
 	case s[0] == '.':
-		return fmt.Errorf("%s %q: may not begin with a dot: %w", what, s, ErrInvalidName)
+		return fmt.Errorf("%s %q must not begin with a dot: %w", what, s, ErrInvalidName)
 	case s[len(s)-1] == '.':
-		return fmt.Errorf("%s %q: may not end with a dot: %w", what, s, ErrInvalidName)
+		return fmt.Errorf("%s %q must not end with a dot: %w", what, s, ErrInvalidName)
 	}
 	for i := range len(s) {
 		if !nameByte(s[i]) {
-			return fmt.Errorf("%s %q: only A-Z a-z 0-9 . _ - are allowed: %w", what, s, ErrInvalidName)
+			return fmt.Errorf("%s %q may contain only ASCII letters, digits, dots, underscores and hyphens: %w", what, s, ErrInvalidName)
 		}
 	}
 	if isDevice(s) {
-		return fmt.Errorf("%s %q: a device name on Windows: %w", what, s, ErrInvalidName)
+		return fmt.Errorf("%s %q is a reserved device name on Windows: %w", what, s, ErrInvalidName)
 	}
 	return nil
 }

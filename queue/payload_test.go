@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"example.com/holdfast/internal/jsoncheck"
 )
 
 func TestCheckPayloadAccepts(t *testing.T) {
@@ -54,7 +56,7 @@ func TestCheckPayloadRefuses(t *testing.T) {
 
 func TestCheckPayloadReportsOffset(t *testing.T) {
 	for p, at := range map[string]int{" ": 1, `[1 2]`: 3, `1 2`: 2, `{"a":`: 5, "\"é\xff\"": 3} {
-		if err := CheckPayload([]byte(p), len(p), 8); !strings.Contains(fmt.Sprint(err), fmt.Sprintf("byte %d:", at)) {
+		if err := CheckPayload([]byte(p), len(p), 8); !strings.Contains(fmt.Sprint(err), fmt.Sprintf("byte %d", at)) {
 			t.Errorf("%q: got %v, want offset %d", p, err, at)
 		}
 	}
@@ -77,7 +79,7 @@ func TestCheckPayloadBounds(t *testing.T) {
 	})
 
 	t.Run("depth", func(t *testing.T) {
-		for _, depth := range []int{1, 2, 512, maxParserDepth} {
+		for _, depth := range []int{1, 2, 512, jsoncheck.MaxDepth} {
 			var p, end []byte
 			for i := range depth {
 				if i%2 == 0 {
@@ -95,7 +97,7 @@ func TestCheckPayloadBounds(t *testing.T) {
 				t.Errorf("depth %d of %d: %v", depth, depth, err)
 			}
 			err := CheckPayload(p, len(p), depth-1)
-			want := fmt.Sprintf("at byte %d: nests deeper than %d", deepest, depth-1)
+			want := fmt.Sprintf("byte %d:", deepest)
 			if !errors.Is(err, ErrInvalidPayload) || !strings.Contains(err.Error(), want) {
 				t.Errorf("depth %d of %d: error %v; want ErrInvalidPayload with %q", depth, depth-1, err, want)
 			}

@@ -52,7 +52,7 @@ func ParseReceipt(text string) (Receipt, error) {
 	// Do not quote arbitrary text in the error: it might be a payload.
 	for i := range len(text) {
 		if c := text[i]; !nameByte(c) && c != '/' && c != ':' && c != '@' {
-			return Receipt{}, fmt.Errorf("text of %d bytes: byte %d is not allowed in a receipt: %w", len(text), i, ErrInvalidReceipt)
+			return Receipt{}, fmt.Errorf("receipt of %d bytes has an invalid character at byte %d: %w", len(text), i, ErrInvalidReceipt)
 		}
 	}
 	parts := strings.Split(text, ":")

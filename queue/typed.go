@@ -160,19 +160,24 @@ type DecodeError struct {
 }
 
 func (e *DecodeError) Error() string {
-	return fmt.Sprintf("%s/%s: the payload does not decode as %s: %s", e.Receipt.Queue, e.Receipt.ID, e.Type, decodeReason(e.Err))
+	return fmt.Sprintf("%s/%s: cannot decode the payload as %s: %s", e.Receipt.Queue, e.Receipt.ID, e.Type, decodeReason(e.Err))
 }
 
+// decodeReason describes a decoding error without the parts of the payload that
+// encoding/json and time quote. Errors of other unmarshalers are unchanged.
 func decodeReason(err error) string {
-	why := fmt.Sprint(err)
-	var mismatch *json.UnmarshalTypeError
-	if errors.As(err, &mismatch) { // its text may quote a number from the payload
-		what, _, _ := strings.Cut(mismatch.Value, " ")
-		why = fmt.Sprintf("%s at byte %d, want %s", what, mismatch.Offset, mismatch.Type)
-		if mismatch.Field != "" {
-			why = fmt.Sprintf("%s for field %s", why, mismatch.Field)
+	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		got, _, _ := strings.Cut(e.Value, " ")
+		why := fmt.Sprintf("got a JSON %s at byte %d, want %s", got, e.Offset, e.Type)
+		if e.Field != "" {
+			why += " for field " + e.Field
 		}
+		return why
 	}
+	if e, ok := errors.AsType[*time.ParseError](err); ok {
+		return "a time does not have the format " + e.Layout
+	}
+	why, _, _ := strings.Cut(fmt.Sprint(err), ", trying to unmarshal ")
 	return why
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -256,8 +257,27 @@ func TestTypedInUpdate(t *testing.T) {
 	_, err = queue.New[[]int](q.Store(), "mail").Decode(out[1].Claimed.Deliveries[0])
 	var fault *queue.DecodeError
 	if !errors.As(err, &fault) || fault.Receipt != out[1].Claimed.Deliveries[0].Receipt || fault.Type != "[]int" || fault.FailedName != "" ||
-		!strings.Contains(err.Error(), "mail/a: the payload does not decode as []int") {
+		!strings.Contains(err.Error(), "mail/a") {
 		t.Errorf("decoded as []int: %v", err)
+	}
+}
+
+func TestDecodeErrorNamesTheDefectButNotTheValue(t *testing.T) {
+	type order struct {
+		Count int8
+		Due   time.Time
+		Total int `json:",string"`
+	}
+	for payload, want := range map[string]string{
+		`{"Count":4711}`:    "Count",
+		`{"Count":"4711"}`:  "int8",
+		`{"Due":"4711"}`:    "time",
+		`{"Total":"x4711"}`: "string",
+	} {
+		_, err := queue.New[order](nil, "q").Decode(queue.Delivery{Payload: []byte(payload)})
+		if text := fmt.Sprint(err); !strings.Contains(text, want) || strings.Contains(text, "4711") {
+			t.Errorf("%s: got %q, want %q without the value", payload, text, want)
+		}
 	}
 }
 

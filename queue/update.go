@@ -136,7 +136,7 @@ type UpdateError struct {
 }
 
 func (e *UpdateError) Error() string {
-	return fmt.Sprintf("change %d of the update refused, nothing was changed: %v", e.Index, e.Err)
+	return fmt.Sprintf("nothing was changed because change %d of the update was refused: %v", e.Index, e.Err)
 }
 
 func (e *UpdateError) Unwrap() error { return e.Err }

@@ -151,7 +151,7 @@ func lstat(dir fsguard.Dir, name string) (fsguard.Info, bool, error) {
 func regular(dir fsguard.Dir, name string, otherwise Code) (fsguard.Info, bool, error) {
 	info, there, err := lstat(dir, name)
 	if there && !info.Mode.IsRegular() {
-		return info, true, &Error{File: name, What: otherwise, Why: "not a plain file; move it away"}
+		return info, true, &Error{File: name, What: otherwise, Why: "not a regular file; move it out of the directory"}
 	}
 	return info, there, err
 }

@@ -61,8 +61,9 @@ var (
 	ErrNotFound = errors.New("no such entry")
 
 	// ErrInvalidJSON is returned when an entry is not one JSON value in UTF-8.
+	// The *Error names the defect and its position, and never quotes the entry.
 	// Use FailID to move a stored entry out of the queue.
-	ErrInvalidJSON = errors.New("not one JSON value")
+	ErrInvalidJSON = errors.New("invalid entry")
 
 	// ErrMigration is returned when Migrate returns an invalid payload. The
 	// stored entry is intact and should not be failed.
@@ -70,7 +71,7 @@ var (
 
 	// ErrSettled is returned by Ack and Fail when the Claim was already
 	// acknowledged, failed or closed. The call has no effect.
-	ErrSettled = errors.New("this claim was settled or closed")
+	ErrSettled = errors.New("the claim was already acknowledged, failed or closed")
 
 	// ErrChanged is returned when another program replaced a file during a read
 	// or removed a temporary file before its rename.
@@ -79,7 +80,7 @@ var (
 	// ErrUncertain is returned when a directory fsync failed or the outcome of a
 	// step is unknown. The change may be visible but not durable. Repeat the
 	// call to complete it.
-	ErrUncertain = errors.New("the change may have happened but may not be durable; repeat the call")
+	ErrUncertain = errors.New("the change may be visible but not durable; repeat the call")
 
 	// ErrNoFailedDir is returned by Fail on a store that was opened without a failed
 	// directory.

@@ -4,19 +4,18 @@ package holdfast
 
 import (
 	"bytes"
-	"encoding/json"
+	"fmt"
 	"strconv"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"example.com/holdfast/internal/jsoncheck"
 )
 
 // checkJSON returns ErrInvalidJSON unless text is one JSON value in UTF-8.
 func checkJSON(file string, text []byte) error {
-	switch {
-	case !utf8.Valid(text):
-		return &Error{File: file, What: ErrInvalidJSON, Why: "not valid UTF-8"}
-	case !json.Valid(text):
-		return &Error{File: file, What: ErrInvalidJSON}
+	if err := jsoncheck.Check(text, jsoncheck.MaxDepth); err != nil {
+		return &Error{File: file, What: ErrInvalidJSON, Why: err.Error()}
 	}
 	return nil
 }
@@ -30,7 +29,7 @@ func layout(file string, value []byte, limit int64) ([]byte, error) {
 	w := writer{in: value, out: make([]byte, 0, len(value)+len(value)/4), limit: limit}
 	w.value(0)
 	if int64(len(w.out)) > limit {
-		return nil, &Error{File: file, What: ErrTooLarge, Why: "more than " + strconv.FormatInt(limit, 10) + " bytes once indented on disk"}
+		return nil, &Error{File: file, What: ErrTooLarge, Why: fmt.Sprintf("the indented entry exceeds MaxEntryBytes (%d)", limit)}
 	}
 	return w.out, nil
 }

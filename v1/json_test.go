@@ -100,6 +100,33 @@ func TestLayoutRefuses(t *testing.T) {
 	}
 }
 
+func TestJSONErrorsNameFileDefectAndPosition(t *testing.T) {
+	for text, facts := range map[string][]string{
+		"":                         {"empty"},
+		`{"secret":`:               {"truncated", "byte 10"},
+		"{\n\"secret\" 1}":         {"syntax", "byte 11", "line 2"},
+		`"secret" 2`:               {"extra data", "byte 9"},
+		"\"secret\xff\"":           {"UTF-8", "byte 7"},
+		"\ufeff1":                  {"byte order mark"},
+		strings.Repeat("[", 10001): {"nested", "byte 10000"},
+	} {
+		s, d := newUnitStore(t, unitWay{Auto, HardLink})
+		_, enqueueErr := s.Enqueue(t.Context(), "m1", []byte(text))
+		mustDo(t, os.WriteFile(d.at("m1.json"), []byte(text), 0o600))
+		_, loadErr := s.Load(t.Context(), "m1", nil)
+		batch, err := s.LoadPending(t.Context(), nil)
+		if err != nil || len(batch.Skipped) != 1 {
+			t.Fatalf("LoadPending = %+v, %v, want one skipped entry", batch, err)
+		}
+		for call, err := range map[string]error{"Enqueue": enqueueErr, "Load": loadErr, "LoadPending": batch.Skipped[0].Err} {
+			unitIs(t, call, err, ErrInvalidJSON, append(facts, "m1.")...)
+			if strings.Contains(fmt.Sprint(err), "secret") {
+				t.Errorf("%s: %q quotes the entry", call, err)
+			}
+		}
+	}
+}
+
 // Deep nesting must not expand far beyond the size limit.
 func TestLayoutOfDepth(t *testing.T) {
 	const depth = 9000

@@ -107,7 +107,7 @@ func tempName(prefix string) string {
 func checkID(id string) error {
 	why := badID(id)
 	if len(id) > maxIDBytes {
-		why = fmt.Sprintf("%d bytes, at most %d", len(id), maxIDBytes)
+		why = fmt.Sprintf("the ID has %d bytes, the limit is %d", len(id), maxIDBytes)
 	}
 	if why == "" {
 		return nil
@@ -121,11 +121,11 @@ func badID(id string) string {
 	case id == "":
 		return "empty"
 	case id[0] == '.':
-		return "may not begin with a dot"
+		return "an ID must not begin with a dot"
 	case !plainName(id):
-		return "may contain only A-Z a-z 0-9 . _ -"
+		return "an ID may contain only ASCII letters, digits, dots, underscores and hyphens"
 	case isDevice(id):
-		return "a device name on Windows"
+		return "the ID is a reserved device name on Windows"
 	}
 	return ""
 }

@@ -5,6 +5,7 @@ package holdfast
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"sync"
 	"time"
@@ -186,6 +187,10 @@ func readEntry(dir fsguard.Dir, name string, limit int64) (file fsguard.File, pa
 		return file, nil, &Error{File: name, What: ErrChanged}
 	}
 	payload, err = fsguard.ReadAll(file, limit)
+	if errors.Is(err, fsguard.ErrTooLong) {
+		why := fmt.Sprintf("the entry exceeds %d bytes; raise MaxEntryBytes, or move it to the failed directory with FailID", limit)
+		return file, nil, &Error{File: name, What: ErrTooLarge, Why: why}
+	}
 	if err != nil {
 		return file, nil, unreadable(name, err)
 	}
@@ -212,8 +217,6 @@ func unreadable(name string, err error) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return &Error{File: name, What: ErrNotFound}
-	case errors.Is(err, fsguard.ErrTooLong):
-		return &Error{File: name, What: ErrTooLarge, Why: "raise MaxEntryBytes, or move the entry to the failed directory with FailID", Err: err}
 	case errors.Is(err, fsguard.ErrLinked):
 		return &Error{File: name, What: ErrPathMismatch, Why: "open the store with its failed directory to finish an interrupted Fail, or remove the other link", Err: err}
 	case notPlain(err):

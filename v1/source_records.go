@@ -56,7 +56,7 @@ func recordProblem(q, root fsguard.Dir, n names) (string, error) {
 	for _, file := range []struct {
 		dir       fsguard.Dir
 		name, why string
-	}{{record, retiredEntry, "its entry is not a plain file"}, {q, n.processing, "it has no matching claim"}} {
+	}{{record, retiredEntry, "its entry is not a regular file"}, {q, n.processing, "it has no matching claim"}} {
 		info, there, err := lstat(file.dir, file.name)
 		if err != nil {
 			return "", err

@@ -91,7 +91,7 @@ lock %[1]s of "c" by "me", reclaim false, stale true
 lock %[2]s of "" by "", reclaim false, stale false
 lock %[2]s.reclaim of "" by "", reclaim true, stale false
 record .fs-safe-retirements/c.json of "c": 
-record .fs-safe-retirements/link.json of "link": its entry is not a plain file
+record .fs-safe-retirements/link.json of "link": its entry is not a regular file
 record .fs-safe-retirements/more.json of "more": it must contain exactly one entry
 record .fs-safe-retirements/none.json of "none": it has no matching claim
 record .fs-safe-retirements/plain.json of "plain": it is not a directory

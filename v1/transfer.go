@@ -69,7 +69,7 @@ func (s *Store) checkNotImported(q fsguard.Dir) error {
 	_, there, err := lstat(q, markerFile)
 	if err == nil && there {
 		err = &Error{File: filepath.Join(s.queue.path, markerFile), What: ErrImported,
-			Why: "use the v2 store; to go back, see docs/guides/from-v1.md"}
+			Why: "use the v2 store, or see docs/guides/from-v1.md to undo the import"}
 	}
 	return err
 }

@@ -121,7 +121,7 @@ func (s *Store) Collect(ctx context.Context, o CollectOptions) (CollectReport, e
 	r.Deferred = errors.Is(err, ErrDeferred)
 	if u, ok := errors.AsType[*queue.UncertainError](err); ok {
 		// Both outcomes hold the same messages, so there is nothing to resolve.
-		err = fmt.Errorf("collection stopped at an unconfirmed commit: %w", u.Err)
+		err = fmt.Errorf("garbage collection stopped at an unconfirmed commit: %w", u.Err)
 	}
 	return CollectReport(r), disk.IndexError(err)
 }

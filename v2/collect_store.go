@@ -66,7 +66,7 @@ func (s *Store) runCollection(ctx context.Context, o gc.Options, r *gc.Report) e
 		if ok, err := p.Namespace.TryLock(fsguard.Exclusive); err != nil {
 			return disk.LockError(err)
 		} else if !ok {
-			return fmt.Errorf("another collection is running: %w", ErrDeferred)
+			return fmt.Errorf("another garbage collection is running: %w", ErrDeferred)
 		}
 		defer p.Namespace.Unlock() // a forked child may still share the descriptor
 	}

@@ -35,7 +35,7 @@ func Create(ctx context.Context, dir string, o *Options) (*Store, error) {
 			return disk.NoStore(root, dir)
 		}
 		if len(names) > 0 {
-			return fmt.Errorf("%s holds %q: %w", dir, names[0], ErrNotEmpty)
+			return fmt.Errorf("%s contains %q: %w", dir, names[0], ErrNotEmpty)
 		}
 		// Find out whether directory fsync works before creating anything.
 		if err := root.Sync(); err != nil {

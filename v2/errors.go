@@ -76,7 +76,7 @@ var (
 
 	// ErrImporting is returned for a change to a queue with an open import.
 	// Reads still work. Finish or abandon the import.
-	ErrImporting = errors.New("an import into the queue is open")
+	ErrImporting = errors.New("the queue has an unfinished import")
 
 	// ErrNotImporting is returned for an import that was closed or abandoned.
 	ErrNotImporting = core.ErrNotImporting
@@ -103,7 +103,7 @@ type ImportingError struct {
 }
 
 func (e *ImportingError) Error() string {
-	return fmt.Sprintf("import %s into queue %s is open: run it again until it closes, or abandon it", e.Token, e.Queue)
+	return fmt.Sprintf("import %s into queue %s is unfinished; run it again or abandon it", e.Token, e.Queue)
 }
 
 func (e *ImportingError) Unwrap() error { return ErrImporting }

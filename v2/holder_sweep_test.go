@@ -60,7 +60,7 @@ func TestIrregularHolderFiles(t *testing.T) {
 	}
 	want := []string{disk.HoldersDir + "/" + strings.ToUpper(name(8).String()) + " does not belong to the store"}
 	for i := byte(2); i <= 7; i++ {
-		want = append(want, fmt.Sprintf("%s/%s is not a plain file with one link", disk.HoldersDir, name(i)))
+		want = append(want, fmt.Sprintf("%s/%s is not a regular file with one hard link", disk.HoldersDir, name(i)))
 	}
 	want = append(want, disk.HoldersDir+"/notes does not belong to the store")
 	slices.Sort(want)

@@ -34,7 +34,7 @@ func (s *Store) read(ctx context.Context, apply func(*view) error) error {
 			return err
 		}
 	}
-	return fmt.Errorf("%s changed during each of %d readings: %w", disk.StateFile, maxReadings, ErrBusy)
+	return fmt.Errorf("%s changed during each of %d reads: %w", disk.StateFile, maxReadings, ErrBusy)
 }
 
 // readUnlocked runs apply on the current state.json. It asks for a retry if

@@ -37,10 +37,10 @@ func (w *worker) collect() {
 		freed, err := w.store.(queue.Collector).CollectGarbage(w.claimCtx)
 		w.guard("log", func() {
 			if freed > 0 {
-				w.o.Logger.InfoContext(w.base, "worker: collected", "bytes", freed)
+				w.o.Logger.InfoContext(w.base, "worker: garbage collected", "bytes", freed)
 			}
 			if err != nil && !cancelledBy(w.claimCtx, err) {
-				w.o.Logger.WarnContext(w.base, "worker: collection failed", "error", err)
+				w.o.Logger.WarnContext(w.base, "worker: garbage collection failed", "error", err)
 			}
 		})
 		spread := w.o.CollectEvery / 10

@@ -44,7 +44,7 @@ func (w *worker) resolve(u *queue.UncertainError, err error) (committed bool, op
 	case failed != nil:
 		return false, fmt.Errorf("%w; resolving it: %w", err, failed)
 	case !committed:
-		return false, fmt.Errorf("the commit did not happen: %w", u.Err)
+		return false, fmt.Errorf("the commit did not take effect: %w", u.Err)
 	}
 	return true, nil
 }

@@ -129,7 +129,7 @@ func (w *worker) end() error {
 		w.emit(e, "")
 	}
 	if left.Err == nil {
-		left.Err = fmt.Errorf("the store accepted no settlement within %s", settleTimeout)
+		left.Err = fmt.Errorf("no result could be recorded in the store within %s", settleTimeout)
 	}
 	return left
 }

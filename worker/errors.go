@@ -34,9 +34,9 @@ type StoreError struct {
 
 func (e *StoreError) Error() string {
 	if e.Failures <= 1 {
-		return fmt.Sprintf("the worker cannot continue, %s: %v", e.Op, e.Err)
+		return fmt.Sprintf("the worker stopped because %s failed: %v", e.Op, e.Err)
 	}
-	return fmt.Sprintf("the worker gave up, %s failed %d times in a row: %v", e.Op, e.Failures, e.Err)
+	return fmt.Sprintf("the worker stopped after %s failed %d times in a row: %v", e.Op, e.Failures, e.Err)
 }
 
 func (e *StoreError) Unwrap() error { return e.Err }
@@ -51,7 +51,7 @@ type UnsettledError struct {
 }
 
 func (e *UnsettledError) Error() string {
-	text := fmt.Sprintf("%d messages were not settled and will be delivered again after their leases are reaped: %v", len(e.Receipts), e.Err)
+	text := fmt.Sprintf("the results of %d messages were not recorded; they will be delivered again after their leases expire: %v", len(e.Receipts), e.Err)
 	if e.Cause != nil {
 		return e.Cause.Error() + "; " + text
 	}

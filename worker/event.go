@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"log/slog"
 	"time"
 
@@ -67,12 +68,23 @@ func eventFor(kind EventKind, m *job) Event {
 	return Event{Kind: kind, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Fence: m.d.Fence, Failures: m.d.Failures}
 }
 
+// logMessages describes the events whose kind alone would be unclear in a log.
+var logMessages = map[EventKind]string{
+	EventLost:      "lost the lease",
+	EventUnsettled: "stopped before recording the result",
+	EventStuck:     "stuck handler ignores cancellation",
+	EventDropped:   "dropped a late result",
+	EventDamaged:   "damaged payload",
+	EventUncertain: "uncertain commit",
+	EventJumped:    "clock jumped or process was suspended",
+}
+
 // emit logs an event and passes it to the observer. It recovers from a panic in
 // either.
 func (w *worker) emit(e Event, cause string) {
 	w.guard("log", func() {
 		if level := e.level(); w.o.Logger.Enabled(w.base, level) { // skip building attributes for debug events
-			w.o.Logger.LogAttrs(w.base, level, "worker: "+string(e.Kind), e.attrs(cause)...)
+			w.o.Logger.LogAttrs(w.base, level, "worker: "+cmp.Or(logMessages[e.Kind], string(e.Kind)), e.attrs(cause)...)
 		}
 	})
 	if w.o.Observe != nil {

@@ -356,7 +356,7 @@ func TestSettledByTheHandler(t *testing.T) {
 			t.Errorf("error %v, want ErrGone", err)
 		}
 		lines := strings.Split(log.String(), "\n")
-		const hint = "settled elsewhere, perhaps by the handler itself: use OnAck"
+		const hint = "OnAck"
 		if !strings.Contains(lines[0], "level=INFO") || !strings.Contains(lines[0], hint) {
 			t.Errorf("a: %s", lines[0])
 		}

@@ -75,18 +75,18 @@ func (g *Group) Run(ctx context.Context) error {
 func (g *Group) add(s source, store queue.Client) error {
 	switch {
 	case store == nil || g.store == nil:
-		return fmt.Errorf("no store: %w", queue.ErrInvalid)
+		return fmt.Errorf("the store is nil: %w", queue.ErrInvalid)
 	case !same(store, g.store):
 		return fmt.Errorf("it belongs to a different store from the group: %w", queue.ErrInvalid)
 	case s.run == nil:
-		return fmt.Errorf("no handler: %w", queue.ErrInvalid)
+		return fmt.Errorf("the handler is nil: %w", queue.ErrInvalid)
 	}
 	if err := queue.CheckQueue(s.name); err != nil {
 		return err
 	}
 	for _, other := range g.sources {
 		if other.name == s.name {
-			return fmt.Errorf("it is in the group already: %w", queue.ErrInvalid)
+			return fmt.Errorf("already added to the group: %w", queue.ErrInvalid)
 		}
 	}
 	var err error

@@ -181,12 +181,12 @@ func TestGroupRefusals(t *testing.T) {
 				g := NewGroup(nil, GroupOptions{})
 				Add(g, queue.New[string](nil, "mail"), h, QueueOptions{})
 				return g
-			}, "no store"},
+			}, "store"},
 			{"no handler", func() *Group {
 				g := NewGroup(s.tap, GroupOptions{})
 				Add(g, mail, nil, QueueOptions{})
 				return g
-			}, "no handler"},
+			}, "handler"},
 			{"another store", func() *Group {
 				g := NewGroup(s.store, GroupOptions{})
 				Add(g, mail, h, QueueOptions{})

@@ -25,7 +25,7 @@ func Handle[T any](r *Router, kind string, h Handler[T]) error {
 	case err != nil:
 		return err
 	case h == nil:
-		return fmt.Errorf("kind %q: no handler: %w", kind, queue.ErrInvalid)
+		return fmt.Errorf("kind %q: the handler is nil: %w", kind, queue.ErrInvalid)
 	case r.handlers[kind] != nil:
 		return fmt.Errorf("kind %q is already registered: %w", kind, queue.ErrInvalid)
 	case r.handlers == nil:

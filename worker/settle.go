@@ -85,7 +85,7 @@ func (w *worker) retrySettling(m *job, err error) {
 type elsewhereError struct{ err error }
 
 func (e *elsewhereError) Error() string {
-	return e.err.Error() + "; settled elsewhere, perhaps by the handler itself: use OnAck"
+	return e.err.Error() + "; if the handler acks the message itself, use OnAck instead"
 }
 
 func (e *elsewhereError) Unwrap() error { return e.err }

@@ -61,7 +61,7 @@ func Try[T any](ctx context.Context, h Handler[T], value T, o TryOptions) Result
 	q := queue.New[T](nil, d.Receipt.Queue)
 	checked, err := QueueOptions{Timeout: o.Timeout, Retry: o.Retry}.checked()
 	if err == nil && h == nil {
-		err = fmt.Errorf("no handler: %w", queue.ErrInvalid)
+		err = fmt.Errorf("the handler is nil: %w", queue.ErrInvalid)
 	}
 	if err == nil {
 		var m queue.Message

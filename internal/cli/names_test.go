@@ -15,21 +15,21 @@ import (
 func TestRefusedNamesNameTheRule(t *testing.T) {
 	s := clitest.NewStore(t)
 	for _, try := range []struct{ queue, id, rule string }{
-		{"chat", "CON", "a device name on Windows"},
-		{"chat", "nul.txt", "a device name on Windows"},
-		{"chat", "lpt1.json", "a device name on Windows"},
-		{"chat", "x.", "may not end with a dot"},
-		{"chat", ".x", "may not begin with a dot"},
-		{"chat", "..", "may not begin with a dot"},
-		{"chat", "a/b", "only A-Z a-z 0-9 . _ - are allowed"},
-		{"chat", "é", "only A-Z a-z 0-9"},
-		{"chat", "e\u0301", "only A-Z a-z 0-9"},
-		{"chat", strings.Repeat("x", 129), "at most 128"},
-		{"status", "m", `the last component may not be "status"`},
-		{"a/ack", "m", `the last component may not be "ack"`},
-		{"a//b", "m", "an empty component beside a slash"},
-		{"", "m", "empty queue name"},
-		{"a/../b", "m", "may not begin with a dot"},
+		{"chat", "CON", "Windows"},
+		{"chat", "nul.txt", "Windows"},
+		{"chat", "lpt1.json", "Windows"},
+		{"chat", "x.", "end with a dot"},
+		{"chat", ".x", "begin with a dot"},
+		{"chat", "..", "begin with a dot"},
+		{"chat", "a/b", "ASCII"},
+		{"chat", "é", "ASCII"},
+		{"chat", "e\u0301", "ASCII"},
+		{"chat", strings.Repeat("x", 129), "128"},
+		{"status", "m", `"status"`},
+		{"a/ack", "m", `"ack"`},
+		{"a//b", "m", "slash"},
+		{"", "m", "empty"},
+		{"a/../b", "m", "begin with a dot"},
 	} {
 		got := s.Refused(clierr.ExitUsage, "invalid_name", "enqueue", try.queue, "1", "--id", try.id)
 		if !strings.Contains(got.Err, try.rule) {

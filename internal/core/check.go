@@ -129,7 +129,7 @@ func (q *queueTx) checkNote(name string, n Note) error {
 	case !strings.HasPrefix(name, uniqueNote):
 		q.tx.failedOf(n)
 	case uniqueNote+q.liveMeta(n).Unique != name:
-		return inconsistent("%s/%s holds a unique key but is not live with it", q.name, n.ID)
+		return inconsistent("%s/%s holds a unique key, but no live message has that key", q.name, n.ID)
 	}
 	return nil
 }

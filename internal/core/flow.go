@@ -145,7 +145,7 @@ func (tx *Tx) children(ref queue.Ref, from int) (page childrenPage, err error) {
 	for i := from; i < min(page.Total, from+removeStep); i++ {
 		n := q.storedNote(childName(parent.Generation, i))
 		if n.ID == "" {
-			return page, inconsistent("%s/%s has no note for child %d", ref.Queue, ref.ID, i)
+			return page, inconsistent("%s/%s has no record of child %d", ref.Queue, ref.ID, i)
 		}
 		out := n.outcome(queue.Ref{Queue: n.Queue, ID: n.ID})
 		if n.State == "" {

@@ -26,7 +26,7 @@ func (q *queueTx) importing() bool { return q.Import.Token != "" }
 func importKey(token string) string { return importTable + " " + token }
 
 // ErrNotImporting is returned for an import that was closed or abandoned.
-var ErrNotImporting = errors.New("the import is not open")
+var ErrNotImporting = errors.New("the import is not in progress")
 
 // Imported is a validated message from another store.
 type Imported struct {
@@ -51,7 +51,7 @@ func notImporting(token string, q *queueTx) error {
 	if q == nil {
 		return fmt.Errorf("import %s was abandoned: %w", token, ErrNotImporting)
 	}
-	return fmt.Errorf("import %s is closed: %w", token, ErrNotImporting)
+	return fmt.Errorf("import %s has already finished: %w", token, ErrNotImporting)
 }
 
 // OpenImport starts or resumes an import, and reports whether it is closed.
@@ -95,7 +95,7 @@ func (q *queueTx) importOne(in Imported) error {
 	}
 	if existing != nil {
 		if existing.Seq < q.Import.FirstSeq {
-			return fmt.Errorf("%s/%s has a %s generation from before the import: %w", q.name, in.ID, side, queue.ErrDuplicate)
+			return fmt.Errorf("%s/%s was already %s before the import: %w", q.name, in.ID, side, queue.ErrDuplicate)
 		}
 		return nil
 	}

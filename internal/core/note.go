@@ -116,7 +116,7 @@ func (tx *Tx) sweep() (done bool) {
 		q, name := tx.queue(queueOf(due[0])), due[0].id
 		switch n := q.storedNote(name); {
 		case timeKey(expiryIndex, n.Expires, q.name, name) != due[0].key:
-			abortIf(inconsistent("index entry %q has no note", due[0].key))
+			abortIf(inconsistent("index entry %q has no outcome or unique key", due[0].key))
 		case name == removalNote:
 			q.continueRemoval()
 			return false

@@ -36,11 +36,11 @@ func Refusals() map[string]any {
 }
 
 func duplicate(name, id, state string) error {
-	return fmt.Errorf("%s/%s is %s: %w", name, id, state, queue.ErrDuplicate)
+	return fmt.Errorf("%s/%s is already %s: %w", name, id, state, queue.ErrDuplicate)
 }
 
 func uniqueHeld(name, id string) error {
-	return fmt.Errorf("%s/%s holds the unique key: %w", name, id, queue.ErrDuplicate)
+	return fmt.Errorf("%s/%s already has that unique key: %w", name, id, queue.ErrDuplicate)
 }
 
 func childrenLive(name, id string, n int) error {
@@ -64,19 +64,19 @@ func notFound(name, id string) error {
 }
 
 func messageLeased(name, id string, attempt uint64, l *Lease) error {
-	return fmt.Errorf("%s/%s %s, attempt %d, label %q: %w", name, id, l.until(), attempt, l.Label, queue.ErrLeased)
+	return fmt.Errorf("%s/%s is processing %s (attempt %d, label %q): %w", name, id, l.until(), attempt, l.Label, queue.ErrLeased)
 }
 
 func keyBusy(name, id, key string) error {
-	return fmt.Errorf("%s/%s: another message of its key %q: %w", name, id, key, queue.ErrLeased)
+	return fmt.Errorf("%s/%s is blocked because another message with key %q is processing: %w", name, id, key, queue.ErrLeased)
 }
 
 func otherStore(r queue.Receipt, store string) error {
-	return fmt.Errorf("%s names store %s, this is %s: %w", r, r.Store, store, queue.ErrInvalidReceipt)
+	return fmt.Errorf("receipt %s is for store %s, but this is store %s: %w", r, r.Store, store, queue.ErrInvalidReceipt)
 }
 
 func failedExists(failedName, name, id string) error {
-	return fmt.Errorf("failed %q, from %s/%s: %w", failedName, name, id, queue.ErrFailedExists)
+	return fmt.Errorf("the name %q is taken by %s/%s: %w", failedName, name, id, queue.ErrFailedExists)
 }
 
 func notFailed(failedName string) error {
@@ -92,7 +92,7 @@ func inFlight(name, id string) error {
 }
 
 func exhausted(what string, n uint64) error {
-	return fmt.Errorf("%s has reached %d: %w", what, n, queue.ErrFull)
+	return fmt.Errorf("%s has reached its limit of %d: %w", what, n, queue.ErrFull)
 }
 
 func stale(r queue.Receipt, current uint64, reason string) error {

@@ -27,11 +27,11 @@ func (tx *Tx) checkReceipt(r queue.Receipt, s Slot) error {
 	case r.Store != tx.StoreID:
 		return otherStore(r, tx.StoreID)
 	case s.front() == nil:
-		return gone(r, "settled, cleared or failed")
+		return gone(r, "already completed, failed or removed")
 	case s.Pending != nil && s.Pending.Generation == r.Generation:
 		return stale(r, s.Pending.Attempts, "not claimed")
 	case m == nil || m.Generation != r.Generation:
-		return gone(r, "settled, cleared or failed; another generation of the ID is live")
+		return gone(r, "already completed, failed or removed; another message now has this ID")
 	case m.Attempts != r.Attempt:
 		return stale(r, m.Attempts, "claimed again")
 	case m.Lease == nil:
@@ -109,7 +109,7 @@ func (tx *Tx) extend(r queue.Receipt, length time.Duration, progress []byte) (ou
 		return out, err
 	case s.Claimed.leased():
 	case q.keyLeased(s.Claimed.Key):
-		return out, stale(r, r.Attempt, "reaped, and another message of its key is claimed")
+		return out, stale(r, r.Attempt, "reaped, and another message with the same key is processing")
 	case q.freeSlots() == 0:
 		return out, stale(r, r.Attempt, "reaped, and the queue is at its concurrency limit")
 	}

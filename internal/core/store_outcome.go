@@ -48,7 +48,7 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 // CheckReceipts validates the argument of WaitCancelled.
 func CheckReceipts(receipts []queue.Receipt) error {
 	if n := len(receipts); n < 1 || n > queue.MaxClaim {
-		return fmt.Errorf("%d receipts, want 1 to %d: %w", n, queue.MaxClaim, queue.ErrInvalid)
+		return fmt.Errorf("got %d receipts, want 1 to %d: %w", n, queue.MaxClaim, queue.ErrInvalid)
 	}
 	return nil
 }

@@ -63,13 +63,13 @@ func (s *Client) Show(ctx context.Context, name, id string) ([]queue.Entry, erro
 // List implements queue.Store.
 func (s *Client) List(ctx context.Context, name string, o queue.ListOptions) (queue.Page, error) {
 	if o.State != "" && stateIndexes[o.State] == nil {
-		return queue.Page{}, fmt.Errorf("state %q is not ready, scheduled, blocked or processing (the first three are pending; failed messages have their own list): %w", o.State, queue.ErrInvalid)
+		return queue.Page{}, fmt.Errorf("state %q must be ready, scheduled, blocked or processing (failed messages are listed separately): %w", o.State, queue.ErrInvalid)
 	}
 	var from uint64
 	if o.After != "" {
 		last, err := strconv.ParseUint(o.After, 10, 53)
 		if err != nil {
-			return queue.Page{}, fmt.Errorf("page token %q is not from an earlier page: %w", o.After, queue.ErrInvalid)
+			return queue.Page{}, fmt.Errorf("page token %q was not returned by an earlier call: %w", o.After, queue.ErrInvalid)
 		}
 		from = last + 1
 	}

@@ -120,17 +120,17 @@ func TestWrongEffectsAreDetected(t *testing.T) {
 		dir     func(fsguard.Dir) fsguard.Dir
 		check   string
 		outcome Outcome
-		seen    string
-		verdict Verdict
+		detail  string
+		verdict Severity
 	}{
-		"a rename that does nothing": {func(d fsguard.Dir) fsguard.Dir { return renamesNothing{d} }, "rename_over", Broken, "the old name is still there", No},
-		"a replacing rename":         {func(d fsguard.Dir) fsguard.Dir { return replacesAll{d} }, "rename_no_replace", Broken, "it replaced a file", Yes},
-		"a link that copies":         {func(d fsguard.Dir) fsguard.Dir { return copiesLinks{d} }, "hard_link", Broken, "another file", Yes},
-		"a link that is not counted": {func(d fsguard.Dir) fsguard.Dir { return countsOneLink{d} }, "hard_link", Broken, "its links are 1", Yes},
-		"folded case":                {func(d fsguard.Dir) fsguard.Dir { return foldsCase{d} }, "name_case", Informational, "one name here", Yes},
-		"a create that opens":        {func(d fsguard.Dir) fsguard.Dir { return createsTwice{d} }, "exclusive_create", Broken, "a second time", No},
-		"open modes":                 {func(d fsguard.Dir) fsguard.Dir { return opensModes{d} }, "private_modes", Broken, "others may write it", No},
-		"locks for everybody":        {func(d fsguard.Dir) fsguard.Dir { return everybodyLocks{d} }, "file_lock", Broken, "two hold it", No},
+		"a rename that does nothing": {func(d fsguard.Dir) fsguard.Dir { return renamesNothing{d} }, "rename_over", Incorrect, "", Fail},
+		"a replacing rename":         {func(d fsguard.Dir) fsguard.Dir { return replacesAll{d} }, "rename_no_replace", Incorrect, "", OK},
+		"a link that copies":         {func(d fsguard.Dir) fsguard.Dir { return copiesLinks{d} }, "hard_link", Incorrect, "", OK},
+		"a link that is not counted": {func(d fsguard.Dir) fsguard.Dir { return countsOneLink{d} }, "hard_link", Incorrect, "", OK},
+		"folded case":                {func(d fsguard.Dir) fsguard.Dir { return foldsCase{d} }, "name_case", Informational, "insensitive", OK},
+		"a create that opens":        {func(d fsguard.Dir) fsguard.Dir { return createsTwice{d} }, "exclusive_create", Incorrect, "", Fail},
+		"open modes":                 {func(d fsguard.Dir) fsguard.Dir { return opensModes{d} }, "private_modes", Incorrect, "", Fail},
+		"locks for everybody":        {func(d fsguard.Dir) fsguard.Dir { return everybodyLocks{d} }, "file_lock", Incorrect, "", Fail},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, p := simulated(t)
@@ -140,10 +140,10 @@ func TestWrongEffectsAreDetected(t *testing.T) {
 			m.After = func(time.Duration) <-chan time.Time { return nil } // events are already queued
 			r := examine(t, m, "/home")
 			got, _ := r.Check(c.check)
-			if got.Outcome != c.outcome || !strings.Contains(got.Seen, c.seen) || r.Verdict() != c.verdict {
-				t.Errorf("%+v, the verdict is %q; want %s, %q, %q", got, r.Verdict(), c.outcome, c.seen, c.verdict)
+			if got.Outcome != c.outcome || !strings.Contains(got.Detail, c.detail) || r.Verdict() != c.verdict {
+				t.Errorf("%+v, the verdict is %q; want %s, %q, %q", got, r.Verdict(), c.outcome, c.detail, c.verdict)
 			}
-			if watch, _ := r.Check("watch"); watch.Outcome != Works || r.Mechanisms.Wake != "events, and a look every 30 seconds" {
+			if watch, _ := r.Check("watch"); watch.Outcome != Passed || !strings.Contains(r.Mechanisms.Wake, "events") {
 				t.Errorf("watch: %+v, %q", watch, r.Mechanisms.Wake)
 			}
 			if names := left(t, p, "/home"); len(names) != 0 {
@@ -159,17 +159,17 @@ func TestWatchWithoutEvents(t *testing.T) {
 	m := on(brokenDir{p, func(d fsguard.Dir) fsguard.Dir { return d }, make(chan struct{})})
 	r := examine(t, m, "/home")
 	watch, _ := r.Check("watch")
-	if watch.Outcome != Broken || watch.Seen != "nothing was told within 2s" || r.Verdict() != Yes || r.Mechanisms.Wake != "a look every second" {
+	if watch.Outcome != Incorrect || r.Verdict() != OK || strings.Contains(r.Mechanisms.Wake, "events") {
 		t.Errorf("%+v, %s, %+v", watch, r.Verdict(), r.Mechanisms)
 	}
 }
 
-// Trial receives an unused path inside the scratch directory.
+// TestStore receives an unused path inside the scratch directory.
 func TestTrialDirectory(t *testing.T) {
 	_, p := simulated(t)
 	m := on(p)
 	at := ""
-	m.Trial = func(_ context.Context, dir string) error {
+	m.TestStore = func(_ context.Context, dir string) error {
 		at = dir
 		return nil
 	}

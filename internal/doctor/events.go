@@ -4,57 +4,57 @@ package doctor
 
 import (
 	"path/filepath"
-	"runtime"
 	"time"
 )
 
 // eventTests checks the clock, change notification and a store end to end.
 var eventTests = []test{
 	{Check: Check{
-		Name: "watch", Needed: false,
-		Tried: "watch a directory (" + watchName() + ") while a file is renamed over another",
-		For:   "waking who waits; else a look every second does",
-	}, inside: true, run: (*exam).watch},
+		Name: "watch", Required: false,
+		Description: "watch a directory for a rename",
+		Purpose:     "waking idle workers without polling",
+	}, needsScratch: true, run: (*checker).watch},
 	{Check: Check{
-		Name: "boot_clock", Needed: false,
-		Tried: "read the boot id and the clock since boot",
-		For:   "leases by the boot clock; else by the wall clock",
-	}, run: (*exam).bootClock},
+		Name: "boot_clock", Required: false,
+		Description: "read the boot ID and the time since boot",
+		Purpose:     "leases that ignore changes to the system time",
+	}, run: (*checker).bootClock},
 	{Check: Check{
-		Name: "store", Needed: true,
-		Tried: "make a store; enqueue, claim, ack, fail; verify; open it again",
-		For:   "all of the above at once",
-	}, inside: true, run: (*exam).store},
+		Name: "store", Required: true,
+		Description: "create, use and verify a temporary store",
+		Purpose:     "all queue operations",
+		Remedy:      "fix any other failed checks; if there are none, please report a bug",
+	}, needsScratch: true, run: (*checker).store},
 }
 
 // watchTimeout is how long to wait for a change notification.
 const watchTimeout = 2 * time.Second
 
-func (e *exam) watch() finding {
+func (e *checker) watch() finding {
 	for _, name := range []string{"watched", "next"} {
-		if _, err := e.make(name); err != nil {
-			return refused(err)
+		if _, err := e.create(name); err != nil {
+			return failed(err)
 		}
 	}
-	w, err := e.FS.Watch(filepath.Join(e.report.Place, e.name), "watched")
+	w, err := e.FS.Watch(filepath.Join(e.report.CheckedDir, e.name), "watched")
 	if err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	defer w.Close()
 	e.reliableWatch = w.Reliable()
 	if err := e.scratch.Rename("next", "watched"); err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	select {
 	case <-w.C():
 		if w.Lost() {
-			return broken("the watch was lost")
+			return incorrect("the watcher stopped")
 		}
-		return works("")
+		return passed()
 	case <-e.After(watchTimeout):
-		return broken("nothing was told within " + watchTimeout.String())
+		return incorrect("no event within " + watchTimeout.String())
 	case <-e.ctx.Done():
-		return notTried("interrupted")
+		return skipped("interrupted")
 	}
 }
 
@@ -64,28 +64,21 @@ type Boot struct {
 	Clock bool   // the time since boot can be read, suspend included
 }
 
-func (e *exam) bootClock() finding {
+func (e *checker) bootClock() finding {
 	switch b := e.Boot(); {
 	case b.ID == "" && !b.Clock:
-		return notTried("neither can be read here: setting the clock moves every deadline")
+		return skipped("no boot ID or boot clock, so changing the system time moves lease deadlines")
 	case b.ID == "":
-		return broken("the boot id cannot be read: setting the clock moves every deadline")
+		return incorrect("no boot ID, so changing the system time moves lease deadlines")
 	case !b.Clock:
-		return broken("the clock cannot be read: setting the clock moves every deadline")
+		return incorrect("no boot clock, so changing the system time moves lease deadlines")
 	}
-	return works("")
+	return passed()
 }
 
-func (e *exam) store() finding {
-	if err := e.Trial(e.ctx, filepath.Join(e.report.Place, e.name, "store")); err != nil {
-		return refused(err)
+func (e *checker) store() finding {
+	if err := e.TestStore(e.ctx, filepath.Join(e.report.CheckedDir, e.name, "store")); err != nil {
+		return failed(err)
 	}
-	return works("")
-}
-
-func watchName() string {
-	if runtime.GOOS == "linux" || runtime.GOOS == "android" {
-		return "inotify"
-	}
-	return "kqueue"
+	return passed()
 }

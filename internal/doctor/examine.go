@@ -28,19 +28,19 @@ type Machine struct {
 	// Boot identifies the current boot.
 	Boot func() Boot
 
-	// Trial creates and exercises a store in a new directory.
-	Trial func(ctx context.Context, dir string) error
+	// TestStore creates and exercises a store in a new directory.
+	TestStore func(ctx context.Context, dir string) error
 
 	After func(time.Duration) <-chan time.Time // time.After
 
-	Floor uint64            // free bytes below which enqueues are refused
-	Skip  map[string]string // maps checks to skip (see Names) to the reason
+	MinFree uint64            // free bytes below which enqueues are refused
+	Skip    map[string]string // maps checks to skip (see Names) to the reason
 
 	AllowUnsafeRoot bool // as the store's option
 }
 
-// An exam holds the state of one Examine call.
-type exam struct {
+// A checker holds the state of one Examine call.
+type checker struct {
 	Machine
 	ctx           context.Context
 	report        *Report
@@ -56,13 +56,13 @@ type exam struct {
 // A test pairs a Check with its implementation.
 type test struct {
 	Check
-	inside bool // it needs the scratch directory
-	run    func(*exam) finding
+	needsScratch bool // it needs the scratch directory
+	run          func(*checker) finding
 }
 
 // tests lists every check in the order of the report.
 func tests() []test {
-	return slices.Concat(placeTests, nameTests, contentTests, lockTests, eventTests)
+	return slices.Concat(filesystemTests, nameTests, contentTests, lockTests, eventTests)
 }
 
 // Names lists the checks that can be skipped, in report order. Creating the
@@ -80,15 +80,15 @@ func Names() (names []string) {
 // returns an error, with the results so far, if it cannot run the checks or
 // remove the scratch directory.
 func (m Machine) Examine(ctx context.Context, dir string) (report Report, err error) {
-	report = Report{Dir: dir, FloorBytes: m.Floor, Checks: []Check{}, Leftovers: []string{}}
-	e := &exam{Machine: m, ctx: ctx, report: &report}
+	report = Report{Dir: dir, MinFreeBytes: m.MinFree, Checks: []Check{}, Leftovers: []string{}}
+	e := &checker{Machine: m, ctx: ctx, report: &report}
 	if err := e.openDir(dir); err != nil {
 		return report, err
 	}
 	defer func() { err = errors.Join(err, e.root.Close()) }()
 	e.space, e.spaceErr = e.root.Space()
 	report.Filesystem, report.FreeBytes = e.space.Type, e.space.Free
-	report.Mount, _ = e.Mount(report.Place) // the mount check reports the error
+	report.Mount, _ = e.Mount(report.CheckedDir) // the mount check reports the error
 	names, err := e.root.ReadDir()
 	if err != nil {
 		return report, err
@@ -97,8 +97,8 @@ func (m Machine) Examine(ctx context.Context, dir string) (report Report, err er
 		switch {
 		case isLeftover(name):
 			report.Leftovers = append(report.Leftovers, name)
-		case report.Exists && report.Holds == "":
-			report.Holds = name
+		case report.Exists && report.FirstEntry == "":
+			report.FirstEntry = name
 		}
 	}
 	err = e.makeScratch()
@@ -125,52 +125,52 @@ func (m Machine) Examine(ctx context.Context, dir string) (report Report, err er
 }
 
 // openDir opens the directory to examine.
-func (e *exam) openDir(dir string) (err error) {
-	e.report.Place, e.report.Exists = dir, true
+func (e *checker) openDir(dir string) (err error) {
+	e.report.CheckedDir, e.report.Exists = dir, true
 	e.root, err = e.FS.OpenRoot(dir)
 	if errors.Is(err, fs.ErrNotExist) && filepath.Dir(dir) != dir {
-		e.report.Place, e.report.Exists = filepath.Dir(dir), false
-		e.root, err = e.FS.OpenRoot(e.report.Place)
+		e.report.CheckedDir, e.report.Exists = filepath.Dir(dir), false
+		e.root, err = e.FS.OpenRoot(e.report.CheckedDir)
 	}
 	return err
 }
 
-func (e *exam) find(t test) finding {
+func (e *checker) find(t test) finding {
 	switch why, skip := e.Skip[t.Name]; {
 	case skip && t.Name != scratchDirectory:
-		return notTried(why)
-	case t.inside && e.scratch == nil:
-		return notTried(WithoutScratch).withSeverity(Fit) // the scratch check reports the failure
+		return skipped(why)
+	case t.needsScratch && e.scratch == nil:
+		return skipped(noScratch).withSeverity(OK) // the scratch check reports the failure
 	}
 	return t.run(e)
 }
 
 // mechanisms derives from the results which mechanisms a store would use.
-func (e *exam) mechanisms() Mechanisms {
+func (e *checker) mechanisms() Mechanisms {
 	var m Mechanisms
 	r := e.report
-	if r.works("file_lock") && r.works("directory_lock") {
+	if r.passed("file_lock") && r.passed("directory_lock") {
 		m.Lock = "flock"
 	}
-	if r.works("rename_over") && r.works("directory_sync") {
-		m.Publish = "rename over state.json, then a sync of its directory"
+	if r.passed("rename_over") && r.passed("directory_sync") {
+		m.Publish = "rename and directory fsync"
 	}
-	m.Wake = "a look every second"
-	if r.works("watch") {
-		m.Wake = "events, and a look every second"
+	m.Wake = "polling every 1s"
+	if r.passed("watch") {
+		m.Wake = "file events and polling every 1s"
 		if e.reliableWatch {
-			m.Wake = "events, and a look every 30 seconds"
+			m.Wake = "file events and polling every 30s"
 		}
 	}
-	m.Leases = "the wall clock"
-	if r.works("boot_clock") {
-		m.Leases = "the boot clock, suspend included"
+	m.Leases = "wall clock"
+	if r.passed("boot_clock") {
+		m.Leases = "boot clock"
 	}
 	switch {
-	case r.works("hard_link"):
+	case r.passed("hard_link"):
 		m.V1 = "link"
-	case r.works("rename_no_replace"):
-		m.V1 = "rename that replaces nothing, where it is chosen"
+	case r.passed("rename_no_replace"):
+		m.V1 = "rename (set ClaimBy to RenameNoReplace)"
 	}
 	return m
 }

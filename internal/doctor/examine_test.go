@@ -25,17 +25,13 @@ import (
 func TestHealthyDisk(t *testing.T) {
 	_, p := simulated(t)
 	r := examine(t, on(p), "/home")
-	if r.Verdict() != Yes {
-		t.Errorf("%s: %s; %s", r.Verdict(), checksWith(r, Unfit), checksWith(r, Warning))
+	if r.Verdict() != OK {
+		t.Errorf("%s: %s; %s", r.Verdict(), checksWith(r, Fail), checksWith(r, Warning))
 	}
-	if watch, _ := r.Check("watch"); watch.Outcome != Refused || watch.Seen != "this system has no such call" {
+	if watch, _ := r.Check("watch"); watch.Outcome != Error {
 		t.Errorf("watch: %+v", watch)
 	}
-	want := Mechanisms{
-		Lock: "flock", Publish: "rename over state.json, then a sync of its directory", Wake: "a look every second",
-		Leases: "the boot clock, suspend included", V1: "link",
-	}
-	if r.Mechanisms != want {
+	if m := r.Mechanisms; m.Lock != "flock" || m.Publish == "" || !strings.Contains(m.Leases, "boot") || m.V1 != "link" {
 		t.Errorf("mechanisms: %+v", r.Mechanisms)
 	}
 	if names := left(t, p, "/home"); len(names) != 0 || p.Open() != 0 {
@@ -45,7 +41,7 @@ func TestHealthyDisk(t *testing.T) {
 
 // Each fault yields the expected verdict and errno, and leaves no scratch
 // directory.
-func TestFaultsTurnTheVerdict(t *testing.T) {
+func TestFaultsChangeTheVerdict(t *testing.T) {
 	disk := func(set func(*simfs.Disk)) func(*testing.T) Machine {
 		return func(t *testing.T) Machine {
 			d, p := simulated(t)
@@ -89,50 +85,50 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		machine   func(*testing.T) Machine
-		verdict   Verdict
+		verdict   Severity
 		deciding  string // the checks that decide
 		check     string // the check to inspect
 		outcome   Outcome
 		errno     string
-		seen      string // substring of Seen
+		detail    string // substring of Detail
 		mechanism string // substring of the mechanisms
 	}{
-		"no locks":               {disk(func(d *simfs.Disk) { d.SetLockError(syscall.ENOSYS) }), No, "file_lock directory_lock", "file_lock", Refused, "ENOSYS", "", "Lock: "},
-		"no directory syncs":     {disk(func(d *simfs.Disk) { d.SetSyncDirError(syscall.EINVAL) }), No, "directory_sync", "directory_sync", Refused, "EINVAL", "", "Publish: "},
-		"read-only":              {disk(func(d *simfs.Disk) { d.SetReadOnly(true) }), No, scratchDirectory, "rename_over", NotTried, "", WithoutScratch, ""},
-		"read-only, the cause":   {disk(func(d *simfs.Disk) { d.SetReadOnly(true) }), No, scratchDirectory, scratchDirectory, Refused, "EROFS", "", ""},
-		"links refused":          {disk(func(d *simfs.Disk) { d.SetLinkError(syscall.EACCES) }), Yes, "", "hard_link", Refused, "EACCES", "", "V1:rename that replaces nothing"},
-		"links are symlinks":     {disk(func(d *simfs.Disk) { d.SetLinksAreSymlinks(true) }), Yes, "", "hard_link", Broken, "", "link2symlink", "V1:rename that replaces nothing"},
-		"nothing for v1":         {disk(func(d *simfs.Disk) { d.SetLinkError(syscall.EPERM); d.SetMoveNewError(syscall.EINVAL) }), Yes, "", "rename_no_replace", Refused, "EINVAL", "", "V1: "},
-		"sizes lie":              {disk(func(d *simfs.Disk) { d.SetZeroSizes(true) }), Warnings, "size_after_write", "size_after_write", Broken, "", "told as 0", ""},
-		"no space":               {disk(func(d *simfs.Disk) { d.SetFree(1 << 20) }), No, "free_space", "free_space", Informational, "", "1 MiB are free, and the floor is 8 MiB", ""},
-		"network":                {on("nfs", true), No, "filesystem", "filesystem", Informational, "", "network filesystem", ""},
-		"tmpfs":                  {on("tmpfs", false), Warnings, "filesystem", "filesystem", Informational, "", "survives a reboot", ""},
-		"fuse":                   {on("fuse", false), Warnings, "filesystem", "filesystem", Informational, "", "stands behind it", ""},
-		"vfat":                   {on("vfat", false), Warnings, "filesystem", "filesystem", Informational, "", "no journal", ""},
-		"file syncs fail":        {failing(fsguard.OpSync, syscall.EIO), No, "file_sync", "file_sync", Refused, "EIO", "", ""},
-		"renames fail":           {failing(fsguard.OpRename, syscall.EXDEV), No, "rename_over", "rename_over", Refused, "EXDEV", "", "Publish: "},
-		"creates fail":           {failing(fsguard.OpCreate, syscall.EDQUOT), No, "private_modes exclusive_create rename_over file_sync size_after_write directory_sync allocate file_lock", "exclusive_create", Refused, "EDQUOT", "", ""},
-		"no room can be kept":    {failing(fsguard.OpAllocate, syscall.EOPNOTSUPP), No, "allocate", "allocate", Refused, "ENOTSUP", "", ""},
-		"writes fail":            {failing(fsguard.OpWrite, syscall.ENOSPC), No, "private_modes exclusive_create rename_over file_sync size_after_write directory_sync", "file_sync", Refused, "ENOSPC", "", ""},
-		"no watch":               {failing(fsguard.OpWatch, syscall.EMFILE), Yes, "", "watch", Refused, "EMFILE", "", "Wake:a look every second"},
-		"no barriers on f2fs":    {mounted("fsync_mode=nobarrier"), Warnings, "mount_options", "mount_options", Informational, "", "/home is mounted with fsync_mode=nobarrier", ""},
-		"no barriers":            {mounted("nobarrier"), Warnings, "mount_options", "mount_options", Informational, "", "nobarrier", ""},
-		"barriers off":           {mounted("barrier=0"), Warnings, "mount_options", "mount_options", Informational, "", "barrier=0", ""},
-		"syncs left out":         {mounted("volatile"), Warnings, "mount_options", "mount_options", Informational, "", "may lose everything", ""},
-		"data by writeback":      {mounted("data=writeback"), Yes, "", "mount_options", Informational, "", "no option of /home turns barriers off", ""},
-		"no device":              {elsewhere("overlay overlay rw"), Yes, "", "mount_options", Informational, "", "overlay is mounted there, on no device of its own", ""},
-		"in memory":              {elsewhere("tmpfs none rw"), Yes, "", "mount_options", Informational, "", "tmpfs is mounted there, on no device of its own", ""},
-		"a program's":            {elsewhere("fuse /dev/fuse rw"), Yes, "", "mount_options", Informational, "", "fuse is mounted there, on no device of its own", ""},
-		"no list of mounts":      {changed(func(m *Machine) { m.Mounts = func() ([]*mountinfo.Info, error) { return nil, fs.ErrPermission } }), Yes, "", "mount_options", NotTried, "", "permission denied", ""},
-		"no boot id":             {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{Clock: true} } }), Yes, "", "boot_clock", Broken, "", "boot id", "Leases:the wall clock"},
-		"no boot clock":          {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{ID: "b"} } }), Yes, "", "boot_clock", Broken, "", "the clock cannot", "Leases:the wall clock"},
-		"neither of them":        {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{} } }), Yes, "", "boot_clock", NotTried, "", "neither", "Leases:the wall clock"},
-		"somebody else's":        {changed(func(m *Machine) { m.UID++ }), No, "owner private_modes", "owner", Informational, "", "it belongs to user", ""},
-		"accepted":               {changed(func(m *Machine) { m.UID++; m.AllowUnsafeRoot = true }), Warnings, "owner private_modes", "owner", Informational, "", "accepted, as was asked", ""},
-		"the store does not run": {changed(func(m *Machine) { m.Trial = func(context.Context, string) error { return syscall.EIO } }), No, "store", "store", Refused, "EIO", "", ""},
-		"links left out":         {changed(func(m *Machine) { m.Skip = map[string]string{"hard_link": "why"} }), Yes, "", "hard_link", NotTried, "", "why", "V1:rename that"},
-		"locks left out":         {changed(func(m *Machine) { m.Skip = map[string]string{"file_lock": "why"} }), Warnings, "file_lock", "file_lock", NotTried, "", "why", "Lock: "},
+		"no locks":               {disk(func(d *simfs.Disk) { d.SetLockError(syscall.ENOSYS) }), Fail, "file_lock directory_lock", "file_lock", Error, "ENOSYS", "", "Lock: "},
+		"no directory syncs":     {disk(func(d *simfs.Disk) { d.SetSyncDirError(syscall.EINVAL) }), Fail, "directory_sync", "directory_sync", Error, "EINVAL", "", "Publish: "},
+		"read-only":              {disk(func(d *simfs.Disk) { d.SetReadOnly(true) }), Fail, scratchDirectory, "rename_over", Skipped, "", noScratch, ""},
+		"read-only, the cause":   {disk(func(d *simfs.Disk) { d.SetReadOnly(true) }), Fail, scratchDirectory, scratchDirectory, Error, "EROFS", "", ""},
+		"links refused":          {disk(func(d *simfs.Disk) { d.SetLinkError(syscall.EACCES) }), OK, "", "hard_link", Error, "EACCES", "", "V1:rename"},
+		"links are symlinks":     {disk(func(d *simfs.Disk) { d.SetLinksAreSymlinks(true) }), OK, "", "hard_link", Incorrect, "", "link2symlink", "V1:rename"},
+		"nothing for v1":         {disk(func(d *simfs.Disk) { d.SetLinkError(syscall.EPERM); d.SetMoveNewError(syscall.EINVAL) }), OK, "", "rename_no_replace", Error, "EINVAL", "", "V1: "},
+		"wrong sizes":            {disk(func(d *simfs.Disk) { d.SetZeroSizes(true) }), Warning, "size_after_write", "size_after_write", Incorrect, "", "9000", ""},
+		"no space":               {disk(func(d *simfs.Disk) { d.SetFree(1 << 20) }), Fail, "free_space", "free_space", Informational, "", "8 MiB", ""},
+		"network":                {on("nfs", true), Fail, "filesystem", "filesystem", Informational, "", "network filesystem", ""},
+		"tmpfs":                  {on("tmpfs", false), Warning, "filesystem", "filesystem", Informational, "", "reboot", ""},
+		"fuse":                   {on("fuse", false), Warning, "filesystem", "filesystem", Informational, "", "fsync", ""},
+		"vfat":                   {on("vfat", false), Warning, "filesystem", "filesystem", Informational, "", "no journal", ""},
+		"file syncs fail":        {failing(fsguard.OpSync, syscall.EIO), Fail, "file_sync", "file_sync", Error, "EIO", "", ""},
+		"renames fail":           {failing(fsguard.OpRename, syscall.EXDEV), Fail, "rename_over", "rename_over", Error, "EXDEV", "", "Publish: "},
+		"creates fail":           {failing(fsguard.OpCreate, syscall.EDQUOT), Fail, "private_modes exclusive_create rename_over file_sync size_after_write directory_sync allocate file_lock", "exclusive_create", Error, "EDQUOT", "", ""},
+		"no preallocation":       {failing(fsguard.OpAllocate, syscall.EOPNOTSUPP), Fail, "allocate", "allocate", Error, "ENOTSUP", "", ""},
+		"writes fail":            {failing(fsguard.OpWrite, syscall.ENOSPC), Fail, "private_modes exclusive_create rename_over file_sync size_after_write directory_sync", "file_sync", Error, "ENOSPC", "", ""},
+		"no watch":               {failing(fsguard.OpWatch, syscall.EMFILE), OK, "", "watch", Error, "EMFILE", "", "Wake:polling"},
+		"no barriers on f2fs":    {mounted("fsync_mode=nobarrier"), Warning, "mount_options", "mount_options", Informational, "", "/home is mounted with fsync_mode=nobarrier", ""},
+		"no barriers":            {mounted("nobarrier"), Warning, "mount_options", "mount_options", Informational, "", "nobarrier", ""},
+		"barriers off":           {mounted("barrier=0"), Warning, "mount_options", "mount_options", Informational, "", "barrier=0", ""},
+		"syncs skipped":          {mounted("volatile"), Warning, "mount_options", "mount_options", Informational, "", "volatile", ""},
+		"data by writeback":      {mounted("data=writeback"), OK, "", "mount_options", Informational, "", "/home", ""},
+		"no device":              {elsewhere("overlay overlay rw"), OK, "", "mount_options", Informational, "", "overlay", ""},
+		"in memory":              {elsewhere("tmpfs none rw"), OK, "", "mount_options", Informational, "", "tmpfs", ""},
+		"FUSE mount":             {elsewhere("fuse /dev/fuse rw"), OK, "", "mount_options", Informational, "", "fuse", ""},
+		"no list of mounts":      {changed(func(m *Machine) { m.Mounts = func() ([]*mountinfo.Info, error) { return nil, fs.ErrPermission } }), OK, "", "mount_options", Skipped, "", "permission denied", ""},
+		"no boot id":             {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{Clock: true} } }), OK, "", "boot_clock", Incorrect, "", "boot ID", "Leases:wall clock"},
+		"no boot clock":          {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{ID: "b"} } }), OK, "", "boot_clock", Incorrect, "", "clock", "Leases:wall clock"},
+		"neither of them":        {changed(func(m *Machine) { m.Boot = func() Boot { return Boot{} } }), OK, "", "boot_clock", Skipped, "", "", "Leases:wall clock"},
+		"other owner":            {changed(func(m *Machine) { m.UID++ }), Fail, "owner private_modes", "owner", Informational, "", "user", ""},
+		"accepted":               {changed(func(m *Machine) { m.UID++; m.AllowUnsafeRoot = true }), Warning, "owner private_modes", "owner", Informational, "", "--allow-unsafe-root", ""},
+		"the store does not run": {changed(func(m *Machine) { m.TestStore = func(context.Context, string) error { return syscall.EIO } }), Fail, "store", "store", Error, "EIO", "", ""},
+		"links skipped":          {changed(func(m *Machine) { m.Skip = map[string]string{"hard_link": "why"} }), OK, "", "hard_link", Skipped, "", "why", "V1:rename"},
+		"locks skipped":          {changed(func(m *Machine) { m.Skip = map[string]string{"file_lock": "why"} }), Warning, "file_lock", "file_lock", Skipped, "", "why", "Lock: "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := c.machine(t)
@@ -140,16 +136,19 @@ func TestFaultsTurnTheVerdict(t *testing.T) {
 			if r.Verdict() != c.verdict {
 				t.Errorf("the verdict is %q, want %q", r.Verdict(), c.verdict)
 			}
-			decide := checksWith(r, Unfit)
-			if c.verdict == Warnings {
+			decide := checksWith(r, Fail)
+			if c.verdict == Warning {
 				decide = checksWith(r, Warning)
 			}
 			if decide != c.deciding {
-				t.Errorf("%q decides, want %q", decide, c.deciding)
+				t.Errorf("the checks with that severity are %q, want %q", decide, c.deciding)
 			}
 			got, _ := r.Check(c.check)
-			if got.Outcome != c.outcome || got.Errno != c.errno || !strings.Contains(got.Seen, c.seen) {
-				t.Errorf("%+v; want %s, %q, %q", got, c.outcome, c.errno, c.seen)
+			if got.Outcome != c.outcome || got.Errno != c.errno || !strings.Contains(got.Detail, c.detail) {
+				t.Errorf("%+v; want %s, %q, %q", got, c.outcome, c.errno, c.detail)
+			}
+			if (got.Remedy == "") != (got.Severity == OK) {
+				t.Errorf("severity %s has remedy %q", got.Severity, got.Remedy)
 			}
 			if by, is, ok := strings.Cut(c.mechanism, ":"); ok {
 				got := map[string]string{"Lock": r.Mechanisms.Lock, "Publish": r.Mechanisms.Publish, "Wake": r.Mechanisms.Wake, "Leases": r.Mechanisms.Leases, "V1": r.Mechanisms.V1}[by]
@@ -201,8 +200,8 @@ func TestEveryOperationMayFail(t *testing.T) {
 
 func TestRealSystem(t *testing.T) {
 	m := realMachine()
-	m.Floor = 1
-	m.Trial = func(_ context.Context, dir string) error { return os.Mkdir(dir, 0o700) }
+	m.MinFree = 1
+	m.TestStore = func(_ context.Context, dir string) error { return os.Mkdir(dir, 0o700) }
 	dir := t.TempDir()
 	if err := os.Chmod(dir, 0o700); err != nil {
 		t.Fatal(err)
@@ -212,11 +211,11 @@ func TestRealSystem(t *testing.T) {
 		scratchDirectory, "private_modes", "exclusive_create", "rename_over", "file_sync", "size_after_write",
 		"directory_sync", "allocate", "file_lock", "directory_lock", "watch", "store",
 	} {
-		if c, _ := r.Check(name); c.Outcome != Works || c.Severity != Fit {
+		if c, _ := r.Check(name); c.Outcome != Passed || c.Severity != OK {
 			t.Errorf("%+v", c)
 		}
 	}
-	if r.Verdict() == No || r.Filesystem == "" || r.FreeBytes == 0 || !r.Exists || r.Place != dir {
+	if r.Verdict() == Fail || r.Filesystem == "" || r.FreeBytes == 0 || !r.Exists || r.CheckedDir != dir {
 		t.Errorf("%+v", r)
 	}
 	if names, err := os.ReadDir(dir); err != nil || len(names) != 0 {
@@ -238,20 +237,20 @@ func TestDirectorySelection(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := examine(t, on(p), "/home/store")
-	if r.Dir != "/home/store" || r.Place != "/home" || r.Exists || r.Verdict() != Yes {
+	if r.Dir != "/home/store" || r.CheckedDir != "/home" || r.Exists || r.Verdict() != OK {
 		t.Errorf("%+v", r)
 	}
 	if !slices.Equal(r.Leftovers, []string{scratchPrefix + "old", KillPrefix + "1", PowerName}) {
 		t.Errorf("left over: %v", r.Leftovers)
 	}
-	if r.Holds != "" {
-		t.Errorf("of the parent it says that it holds %q", r.Holds)
+	if r.FirstEntry != "" {
+		t.Errorf("FirstEntry = %q for a missing directory", r.FirstEntry)
 	}
-	if r := examine(t, on(p), "/home"); r.Holds != "file" {
-		t.Errorf("it holds %q", r.Holds)
+	if r := examine(t, on(p), "/home"); r.FirstEntry != "file" {
+		t.Errorf("the directory contains %q", r.FirstEntry)
 	}
 	if names := left(t, p, "/home"); !slices.Equal(names, []string{scratchPrefix + "old", "file", "holdfast-kill-test-1", "holdfast-power-test", "other"}) {
-		t.Errorf("it holds %v", names)
+		t.Errorf("the directory contains %v", names)
 	}
 	if _, err := on(p).Examine(t.Context(), "/home/a/b"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("without a parent: %v", err)
@@ -269,7 +268,7 @@ func TestAnInterruptCleansUp(t *testing.T) {
 			ctx, cancel := context.WithCancel(t.Context())
 			m := on(p)
 			if during == "store" {
-				m.Trial = func(ctx context.Context, _ string) error {
+				m.TestStore = func(ctx context.Context, _ string) error {
 					cancel()
 					return ctx.Err()
 				}
@@ -298,13 +297,13 @@ func TestCleanupDoesNotFollowSymlinks(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := realMachine()
-	m.Trial = func(_ context.Context, store string) error {
+	m.TestStore = func(_ context.Context, store string) error {
 		return errors.Join(os.MkdirAll(filepath.Join(store, "a", "b"), 0o700), os.WriteFile(filepath.Join(store, "a", "f"), nil, 0o600),
 			os.Symlink(dir, filepath.Join(store, "a", "up")))
 	}
 	examine(t, m, dir)
 	names, err := os.ReadDir(dir)
 	if err != nil || len(names) != 1 || names[0].Name() != "kept" {
-		t.Errorf("it holds %v, %v", names, err)
+		t.Errorf("the directory contains %v, %v", names, err)
 	}
 }

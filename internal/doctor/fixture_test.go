@@ -28,11 +28,11 @@ var rootMount = &mountinfo.Info{Mountpoint: "/", FSType: "ext4", Source: "/dev/s
 // on returns a healthy machine with the given filesystem.
 func on(fs fsguard.FS) Machine {
 	return Machine{
-		FS: fs, UID: uint32(os.Geteuid()), Floor: 8 << 20,
-		Resolve: func(path string) (string, error) { return path, nil },
-		Mounts:  func() ([]*mountinfo.Info, error) { return []*mountinfo.Info{rootMount}, nil },
-		Boot:    func() Boot { return Boot{ID: "b", Clock: true} },
-		Trial:   func(context.Context, string) error { return nil },
+		FS: fs, UID: uint32(os.Geteuid()), MinFree: 8 << 20,
+		Resolve:   func(path string) (string, error) { return path, nil },
+		Mounts:    func() ([]*mountinfo.Info, error) { return []*mountinfo.Info{rootMount}, nil },
+		Boot:      func() Boot { return Boot{ID: "b", Clock: true} },
+		TestStore: func(context.Context, string) error { return nil },
 		After: func(time.Duration) <-chan time.Time {
 			over := make(chan time.Time, 1)
 			over <- time.Time{}
@@ -65,7 +65,7 @@ func examine(t *testing.T, m Machine, dir string) Report {
 	}
 	var names []string
 	for _, c := range r.Checks {
-		if names = append(names, c.Name); c.Tried == "" || c.For == "" || c.Outcome == "" || c.Severity == "" {
+		if names = append(names, c.Name); c.Description == "" || c.Purpose == "" || c.Outcome == "" || c.Severity == "" {
 			t.Errorf("%s is incomplete: %+v", c.Name, c)
 		}
 	}

@@ -11,40 +11,40 @@ import (
 // lockTests checks flock on files and directories.
 var lockTests = []test{
 	{Check: Check{
-		Name: "file_lock", Needed: true,
-		Tried: "lock a file (flock) that is open twice",
-		For:   "one writer at a time; and the proof that a worker is dead",
-	}, inside: true, run: (*exam).fileLock},
+		Name: "file_lock", Required: true,
+		Description: "lock a file with flock",
+		Purpose:     "excluding other writers and detecting dead workers",
+	}, needsScratch: true, run: (*checker).fileLock},
 	{Check: Check{
-		Name: "directory_lock", Needed: true,
-		Tried: "lock a directory (flock) that is open twice",
-		For:   "one creation at a time",
-	}, inside: true, run: (*exam).directoryLock},
+		Name: "directory_lock", Required: true,
+		Description: "lock a directory with flock",
+		Purpose:     "creating a store safely",
+	}, needsScratch: true, run: (*checker).directoryLock},
 }
 
-func (e *exam) fileLock() finding {
+func (e *checker) fileLock() finding {
 	first, err := e.scratch.Create("locked")
 	if err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	defer first.Close()
 	second, err := e.scratch.OpenWrite("locked")
 	if err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	defer second.Close()
 	return exclude(first, second, first.Close)
 }
 
-func (e *exam) directoryLock() finding {
+func (e *checker) directoryLock() finding {
 	first, err := e.scratch.OpenDir(".")
 	if err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	defer first.Close()
 	second, err := e.scratch.OpenDir(".")
 	if err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	defer second.Close()
 	return exclude(first, second, first.Close)
@@ -62,25 +62,27 @@ func exclude(first, second fsguard.Locker, closeFirst func() error) finding {
 	}
 	for _, step := range []func() error{
 		func() error { return first.Lock(fsguard.Exclusive) },
-		func() error { return try(second, fsguard.Exclusive, false, "two hold it exclusively at once") },
-		func() error { return try(second, fsguard.Shared, false, "one shares what another holds exclusively") },
+		func() error { return try(second, fsguard.Exclusive, false, "an exclusive lock was granted twice") },
+		func() error {
+			return try(second, fsguard.Shared, false, "a shared lock was granted during an exclusive lock")
+		},
 		first.Unlock,
-		func() error { return try(second, fsguard.Shared, true, "it is held after it was given up") },
-		func() error { return try(first, fsguard.Shared, true, "two cannot share it") },
+		func() error { return try(second, fsguard.Shared, true, "unlocking did not release the lock") },
+		func() error { return try(first, fsguard.Shared, true, "a second shared lock was refused") },
 		second.Unlock,
 		closeFirst,
-		func() error { return try(second, fsguard.Exclusive, true, "it is held after it was closed") },
+		func() error { return try(second, fsguard.Exclusive, true, "closing the file did not release the lock") },
 	} {
 		err := step()
 		var wrong lockError
 		switch {
 		case errors.As(err, &wrong):
-			return broken(string(wrong))
+			return incorrect(string(wrong))
 		case err != nil:
-			return refused(err)
+			return failed(err)
 		}
 	}
-	return works("")
+	return passed()
 }
 
 // A lockError describes incorrect lock behavior.

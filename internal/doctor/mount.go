@@ -19,7 +19,7 @@ type Mount struct {
 	Options []string `json:"options"` // mount options, then superblock options
 }
 
-var errNoMount = errors.New("no mount in the list holds it")
+var errNoMount = errors.New("the mount table has no options for this directory")
 
 // Mount finds the mount that a directory is on.
 func (m Machine) Mount(dir string) (*Mount, error) {
@@ -63,7 +63,7 @@ func mountOf(list []*mountinfo.Info, path string) (*Mount, error) {
 var unsynced = []struct{ option, why string }{
 	{"nobarrier", "fsync does not flush the device's cache, so a power cut can lose commits unless that cache is protected"},
 	{"barrier=0", "fsync does not flush the device's cache, so a power cut can lose commits unless that cache is protected"},
-	{"volatile", "syncs are left out: a crash of the system may lose everything"},
+	{"volatile", "fsync is disabled, so a system crash can lose the whole store"},
 }
 
 // Unsynced returns an option of m that makes fsync unreliable, and an
@@ -82,21 +82,21 @@ func (m *Mount) onDevice() bool {
 	return strings.HasPrefix(m.Source, "/dev/") && m.Source != "/dev/fuse"
 }
 
-func (e *exam) mountOptions() finding {
-	m, err := e.Mount(e.report.Place)
+func (e *checker) mountOptions() finding {
+	m, err := e.Mount(e.report.CheckedDir)
 	if err != nil {
-		return notTried("it could not be told: " + errorText(err))
+		return skipped("cannot read the mount options: " + errorText(err))
 	}
 	if option, why := m.Unsynced(); option != "" {
 		return informational(fmt.Sprintf("%s is mounted with %s: %s", m.Point, option, why)).withSeverity(Warning)
 	}
 	if slices.Contains(m.Options, "fsync_mode=nobarrier") { // see docs/internals/power-cuts.md
-		return informational(m.Point + " is mounted with fsync_mode=nobarrier: a file fsync does not flush the device's cache, " +
-			"but the directory fsync in every commit does. Emulated power cuts lost no commits, " +
-			"but emulation does not qualify a device: run holdfast doctor --power-test").withSeverity(Warning)
+		return informational(m.Point + " is mounted with fsync_mode=nobarrier, which is common on Android. " +
+			"The directory fsync in each commit still flushes the device's cache, " +
+			"and emulated power cuts lost nothing, but a real device may differ").withSeverity(Warning)
 	}
 	if !m.onDevice() {
-		return informational(fmt.Sprintf("%s is mounted there, on no device of its own", m.Type))
+		return informational(fmt.Sprintf("%s is not mounted directly on a block device", m.Type))
 	}
-	return informational(fmt.Sprintf("no option of %s turns barriers off", m.Point))
+	return informational(fmt.Sprintf("no mount option of %s weakens fsync", m.Point))
 }

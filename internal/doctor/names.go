@@ -15,51 +15,52 @@ const scratchDirectory = "scratch_directory"
 // nameTests checks creating, renaming and linking files.
 var nameTests = []test{
 	{Check: Check{
-		Name: scratchDirectory, Needed: true,
-		Tried: "make a directory",
-		For:   "the store, and each object in it",
-	}, run: (*exam).scratchMade},
+		Name: scratchDirectory, Required: true,
+		Description: "create a temporary directory",
+		Purpose:     "creating a store",
+		Remedy:      "choose a directory that you can write to",
+	}, run: (*checker).scratchCreated},
 	{Check: Check{
-		Name: "private_modes", Needed: true,
-		Tried: "look at the modes of what was just made",
-		For:   "what is in a store is its owner's alone",
-	}, inside: true, run: (*exam).privateModes},
+		Name: "private_modes", Required: true,
+		Description: "check the owner and mode of new files",
+		Purpose:     "keeping messages private",
+	}, needsScratch: true, run: (*checker).privateModes},
 	{Check: Check{
-		Name: "exclusive_create", Needed: true,
-		Tried: "make a file that is there already (O_EXCL)",
-		For:   "no object is made twice",
-	}, inside: true, run: (*exam).exclusiveCreate},
+		Name: "exclusive_create", Required: true,
+		Description: "create an existing file with O_EXCL",
+		Purpose:     "protecting stored data from being overwritten",
+	}, needsScratch: true, run: (*checker).exclusiveCreate},
 	{Check: Check{
-		Name: "rename_over", Needed: true,
-		Tried: "rename a file over another",
-		For:   "the commit: a new state takes the old one's place",
-	}, inside: true, run: (*exam).renameOver},
+		Name: "rename_over", Required: true,
+		Description: "rename a file over another",
+		Purpose:     "atomic commits",
+	}, needsScratch: true, run: (*checker).renameOver},
 	{Check: Check{
-		Name: "rename_no_replace", Needed: false,
-		Tried: "rename that replaces nothing (renameat2, RENAME_NOREPLACE)",
-		For:   "v1 claims by it, where that is chosen",
-	}, inside: true, run: (*exam).renameNoReplace},
+		Name: "rename_no_replace", Required: false,
+		Description: "rename a file with RENAME_NOREPLACE",
+		Purpose:     "v1 queues only",
+	}, needsScratch: true, run: (*checker).renameNoReplace},
 	{Check: Check{
-		Name: "hard_link", Needed: false,
-		Tried: "give a file a second name (linkat)",
-		For:   "v1 claims by links; v2 makes none",
-	}, inside: true, run: (*exam).hardLink},
+		Name: "hard_link", Required: false,
+		Description: "create a hard link",
+		Purpose:     "v1 queues only",
+	}, needsScratch: true, run: (*checker).hardLink},
 	{Check: Check{
-		Name: "name_case", Needed: false,
-		Tried: "ask for a file's name in capitals",
-		For:   "nothing: a store's names never differ by case alone",
-	}, inside: true, run: (*exam).nameCase},
+		Name: "name_case", Required: false,
+		Description: "look up a file name in upper case",
+		Purpose:     "information only",
+	}, needsScratch: true, run: (*checker).nameCase},
 }
 
-func (e *exam) scratchMade() finding {
+func (e *checker) scratchCreated() finding {
 	if e.scratchErr != nil {
-		return refused(e.scratchErr)
+		return failed(e.scratchErr)
 	}
-	return works("")
+	return passed()
 }
 
-// make creates a file whose content is its name.
-func (e *exam) make(name string) (fsguard.Identity, error) {
+// create creates a file whose content is its name.
+func (e *checker) create(name string) (fsguard.Identity, error) {
 	f, err := e.scratch.Create(name)
 	if err != nil {
 		return fsguard.Identity{}, err
@@ -69,157 +70,157 @@ func (e *exam) make(name string) (fsguard.Identity, error) {
 	return info.Identity, errors.Join(err, infoErr, f.Close())
 }
 
-func (e *exam) privateModes() finding {
-	if _, err := e.make("private"); err != nil {
-		return refused(err)
+func (e *checker) privateModes() finding {
+	if _, err := e.create("private"); err != nil {
+		return failed(err)
 	}
 	file, err := e.scratch.Lstat("private")
 	if err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	dir, err := e.scratch.Info()
 	if err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	for _, made := range []struct {
 		what string
 		info fsguard.Info
 		want fs.FileMode
-	}{{"a file", file, 0o600}, {"a directory", dir, 0o700}} {
+	}{{"a new file", file, 0o600}, {"a new directory", dir, 0o700}} {
 		switch perm := made.info.Mode.Perm(); {
 		case made.info.UID != e.UID:
-			return broken(fmt.Sprintf("%s was made for user %d, and you are %d", made.what, made.info.UID, e.UID)).withSeverity(e.unsafe())
+			return incorrect(fmt.Sprintf("%s is owned by user %d, but you are user %d", made.what, made.info.UID, e.UID)).withSeverity(e.unsafe())
 		case perm&0o022 != 0:
-			return broken(fmt.Sprintf("%s has mode %04o: others may write it", made.what, perm)).withSeverity(e.unsafe())
+			return incorrect(fmt.Sprintf("%s is writable by other users (mode %04o)", made.what, perm)).withSeverity(e.unsafe())
 		case perm != made.want:
-			return broken(fmt.Sprintf("%s has mode %04o in place of %04o: others may read it", made.what, perm, made.want)).withSeverity(Warning)
+			return incorrect(fmt.Sprintf("%s has mode %04o instead of %04o, so other users may be able to read it", made.what, perm, made.want)).withSeverity(Warning)
 		}
 	}
-	return works("")
+	return passed()
 }
 
 // unsafe returns the severity of a directory that others can write to.
-func (e *exam) unsafe() Severity {
+func (e *checker) unsafe() Severity {
 	if e.AllowUnsafeRoot {
 		return Warning
 	}
-	return Unfit
+	return Fail
 }
 
-func (e *exam) exclusiveCreate() finding {
-	if _, err := e.make("once"); err != nil {
-		return refused(err)
+func (e *checker) exclusiveCreate() finding {
+	if _, err := e.create("once"); err != nil {
+		return failed(err)
 	}
 	f, err := e.scratch.Create("once")
 	switch {
 	case err == nil:
-		return broken("it was made a second time" + alsoFailed(f.Close()))
+		return incorrect("the call succeeded although the file exists" + alsoFailed(f.Close()))
 	case !errors.Is(err, fs.ErrExist):
-		return refused(err)
+		return failed(err)
 	}
-	return works("")
+	return passed()
 }
 
-func (e *exam) renameOver() finding {
+func (e *checker) renameOver() finding {
 	newer, err := e.pair("newer", "older")
 	if err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	if err := e.scratch.Rename("newer", "older"); err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	return e.moved("newer", "older", newer)
 }
 
 // pair creates two files and returns the identity of the first.
-func (e *exam) pair(first, second string) (fsguard.Identity, error) {
-	id, err := e.make(first)
+func (e *checker) pair(first, second string) (fsguard.Identity, error) {
+	id, err := e.create(first)
 	if err == nil && second != "" {
-		_, err = e.make(second)
+		_, err = e.create(second)
 	}
 	return id, err
 }
 
 // moved checks that a rename moved a file intact.
-func (e *exam) moved(from, to string, id fsguard.Identity) finding {
+func (e *checker) moved(from, to string, id fsguard.Identity) finding {
 	if _, err := e.scratch.Lstat(from); !errors.Is(err, fs.ErrNotExist) {
-		return broken("the old name is still there" + alsoFailed(err))
+		return incorrect("the old name still exists" + alsoFailed(err))
 	}
 	f, err := e.scratch.Open(to)
 	if err != nil {
-		return broken("the new name cannot be opened" + alsoFailed(err))
+		return incorrect("the new name cannot be opened" + alsoFailed(err))
 	}
 	defer f.Close()
 	info, err := f.Info()
 	if err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	text, err := fsguard.ReadAll(f, 64)
 	switch {
 	case err != nil:
-		return refused(err)
+		return failed(err)
 	case info.Identity != id:
-		return broken("the new name means another file than the one that was renamed")
+		return incorrect("the new name refers to a different file")
 	case string(text) != from:
-		return broken("the new name holds something else than the file that was renamed")
+		return incorrect("the file's contents changed")
 	}
-	return works("")
+	return passed()
 }
 
-func (e *exam) renameNoReplace() finding {
+func (e *checker) renameNoReplace() finding {
 	free, err := e.pair("free", "taken")
 	if err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	err = e.scratch.MoveNew("free", e.scratch, "taken")
 	switch {
 	case err == nil:
-		return broken("it replaced a file that it must not")
+		return incorrect("the call replaced an existing file")
 	case !errors.Is(err, fs.ErrExist):
-		return refused(err)
+		return failed(err)
 	}
 	if err := e.scratch.MoveNew("free", e.scratch, "elsewhere"); err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	return e.moved("free", "elsewhere", free)
 }
 
 // hardLink also detects proot's emulated links on Android, where the new name
 // is a symlink or the link count stays at one.
-func (e *exam) hardLink() finding {
-	id, err := e.make("first")
+func (e *checker) hardLink() finding {
+	id, err := e.create("first")
 	if err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	if err := e.scratch.Link("first", e.scratch, "second"); err != nil {
-		return refused(err)
+		return failed(err)
 	}
 	info, err := e.scratch.Lstat("second")
 	switch {
 	case err != nil:
-		return refused(err)
+		return failed(err)
 	case info.Mode.Type() == fs.ModeSymlink:
-		return broken("it made a symlink, as proot's link2symlink does")
+		return incorrect("the call created a symlink, as proot's link2symlink does")
 	case info.Identity != id:
-		return broken("the second name means another file")
+		return incorrect("the link refers to a different file")
 	case info.Links != 2:
-		return broken(fmt.Sprintf("the file has two names and says that its links are %d", info.Links))
+		return incorrect(fmt.Sprintf("the link count is %d, want 2", info.Links))
 	}
-	return works("")
+	return passed()
 }
 
-func (e *exam) nameCase() finding {
-	if _, err := e.make("case"); err != nil {
-		return refused(err)
+func (e *checker) nameCase() finding {
+	if _, err := e.create("case"); err != nil {
+		return failed(err)
 	}
 	_, err := e.scratch.Lstat("CASE")
 	switch {
 	case err == nil:
-		return informational("case and CASE are one name here; that harms no store")
+		return informational("case-insensitive")
 	case errors.Is(err, fs.ErrNotExist):
-		return informational("case and CASE are two names")
+		return informational("case-sensitive")
 	}
-	return refused(err)
+	return failed(err)
 }
 
 func alsoFailed(err error) string {

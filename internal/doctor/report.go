@@ -16,32 +16,33 @@ import (
 type Outcome string
 
 const (
-	Works         Outcome = "works"
-	Refused       Outcome = "refused"   // the call returned an error
-	Broken        Outcome = "broken"    // the call succeeded but had the wrong effect
-	NotTried      Outcome = "not tried" // Seen says why
-	Informational Outcome = "told"      // information only
+	Passed        Outcome = "passed"
+	Error         Outcome = "error"     // the call returned an error
+	Incorrect     Outcome = "incorrect" // the call succeeded but had the wrong effect
+	Skipped       Outcome = "skipped"   // Detail says why
+	Informational Outcome = "info"      // information only
 )
 
 // A Severity ranks the effect of a result on a v2 store.
 type Severity string
 
 const (
-	Fit     Severity = "fit"
-	Warning Severity = "warning" // a store works, with the caveat in Seen
-	Unfit   Severity = "unfit"   // a store would not open or not be safe
+	OK      Severity = "ok"
+	Warning Severity = "warning" // a store works, with the caveat in Detail
+	Fail    Severity = "fail"    // a store would not open or not be safe
 )
 
 // A Check describes one check and its result.
 type Check struct {
-	Name     string   `json:"check"`
-	Tried    string   `json:"tried"`
-	For      string   `json:"for"`    // what Holdfast uses it for
-	Needed   bool     `json:"needed"` // by v2
-	Outcome  Outcome  `json:"outcome"`
-	Errno    string   `json:"errno"` // such as EACCES; may be empty
-	Seen     string   `json:"seen"`  // details; may be empty
-	Severity Severity `json:"weight"`
+	Name        string   `json:"check"`
+	Description string   `json:"description"`
+	Purpose     string   `json:"purpose"`  // what Holdfast uses it for
+	Required    bool     `json:"required"` // by the file engine
+	Outcome     Outcome  `json:"outcome"`
+	Errno       string   `json:"errno"`  // such as EACCES; may be empty
+	Detail      string   `json:"detail"` // details; may be empty
+	Severity    Severity `json:"severity"`
+	Remedy      string   `json:"remedy"` // empty if Severity is OK
 }
 
 // Mechanisms names the mechanisms a store would use. A field is empty if none
@@ -56,42 +57,33 @@ type Mechanisms struct {
 
 // A Report holds the results of Examine.
 type Report struct {
-	Dir        string     `json:"dir"`    // the requested directory
-	Place      string     `json:"place"`  // Dir, or its parent if Dir does not exist
-	Exists     bool       `json:"exists"` // Dir exists
-	Filesystem string     `json:"filesystem"`
-	FreeBytes  uint64     `json:"free_bytes"`
-	FloorBytes uint64     `json:"floor_bytes"` // Machine.Floor
-	Mount      *Mount     `json:"mount"`       // nil if unknown
-	Checks     []Check    `json:"checks"`
-	Mechanisms Mechanisms `json:"mechanisms"`
+	Dir          string     `json:"dir"`         // the requested directory
+	CheckedDir   string     `json:"checked_dir"` // Dir, or its parent if Dir does not exist
+	Exists       bool       `json:"exists"`      // Dir exists
+	Filesystem   string     `json:"filesystem"`
+	FreeBytes    uint64     `json:"free_bytes"`
+	MinFreeBytes uint64     `json:"min_free_bytes"` // Machine.MinFree
+	Mount        *Mount     `json:"mount"`          // nil if unknown
+	Checks       []Check    `json:"checks"`
+	Mechanisms   Mechanisms `json:"mechanisms"`
 
 	// Leftovers lists the directories of earlier or running doctor tests.
 	Leftovers []string `json:"leftovers"`
 
-	// Holds is the first other entry in Dir, if any. A store cannot be created in
+	// FirstEntry is the first other entry in Dir, if any. A store cannot be created in
 	// a directory that is not empty.
-	Holds string `json:"holds"`
+	FirstEntry string `json:"first_entry"`
 }
 
-// A Verdict states whether a directory is fit for a v2 store.
-type Verdict string
-
-const (
-	Yes      Verdict = "yes"
-	Warnings Verdict = "with warnings"
-	No       Verdict = "no"
-)
-
-// Verdict returns the verdict for the most severe result.
-func (r Report) Verdict() Verdict {
+// Verdict returns the highest severity of any check.
+func (r Report) Verdict() Severity {
 	switch {
-	case len(r.WithSeverity(Unfit)) > 0:
-		return No
+	case len(r.WithSeverity(Fail)) > 0:
+		return Fail
 	case len(r.WithSeverity(Warning)) > 0:
-		return Warnings
+		return Warning
 	}
-	return Yes
+	return OK
 }
 
 // WithSeverity returns the checks with the given severity.
@@ -114,29 +106,29 @@ func (r Report) Check(name string) (Check, bool) {
 	return Check{}, false
 }
 
-func (r Report) works(name string) bool {
+func (r Report) passed(name string) bool {
 	c, _ := r.Check(name)
-	return c.Outcome == Works
+	return c.Outcome == Passed
 }
 
 // A finding is the raw result of a check.
 type finding struct {
 	outcome  Outcome
 	errno    string
-	seen     string
+	detail   string
 	severity Severity // if empty, Check.record derives it
 }
 
-func works(seen string) finding  { return finding{outcome: Works, seen: seen} }
-func broken(seen string) finding { return finding{outcome: Broken, seen: seen} }
+func passed() finding                 { return finding{outcome: Passed} }
+func incorrect(detail string) finding { return finding{outcome: Incorrect, detail: detail} }
 
-func informational(seen string) finding { return finding{outcome: Informational, seen: seen} }
+func informational(detail string) finding { return finding{outcome: Informational, detail: detail} }
 
-func notTried(why string) finding { return finding{outcome: NotTried, seen: why} }
+func skipped(why string) finding { return finding{outcome: Skipped, detail: why} }
 
-// refused returns the finding for a failed call, including its errno.
-func refused(err error) finding {
-	return finding{outcome: Refused, errno: errnoOf(err), seen: errorText(err)}
+// failed returns the finding for a failed call, including its errno.
+func failed(err error) finding {
+	return finding{outcome: Error, errno: errnoOf(err), detail: errorText(err)}
 }
 
 func (f finding) withSeverity(w Severity) finding {
@@ -144,18 +136,30 @@ func (f finding) withSeverity(w Severity) finding {
 	return f
 }
 
-// record stores a finding in the check. By default a required check is Unfit if
-// it failed and a Warning if it was skipped. Other checks are Fit.
+const freeSpaceRemedy = "free some disk space"
+
+// record stores a finding in the check. By default a required check is Fail if
+// it failed and a Warning if it was skipped. Other checks are OK.
 func (c *Check) record(f finding) {
-	c.Outcome, c.Errno, c.Seen, c.Severity = f.outcome, f.errno, f.seen, f.severity
+	c.Outcome, c.Errno, c.Detail, c.Severity = f.outcome, f.errno, f.detail, f.severity
 	switch {
 	case c.Severity != "":
-	case c.Needed && (c.Outcome == Refused || c.Outcome == Broken):
-		c.Severity = Unfit
-	case c.Needed && c.Outcome == NotTried:
+	case c.Required && (c.Outcome == Error || c.Outcome == Incorrect):
+		c.Severity = Fail
+	case c.Required && c.Outcome == Skipped:
 		c.Severity = Warning
 	default:
-		c.Severity = Fit
+		c.Severity = OK
+	}
+	switch {
+	case c.Severity == OK:
+		c.Remedy = ""
+	case c.Outcome == Skipped:
+		c.Remedy = "run this check before you rely on the directory"
+	case c.Errno == "ENOSPC", c.Errno == "EDQUOT":
+		c.Remedy = freeSpaceRemedy
+	case c.Remedy == "":
+		c.Remedy = "use a local disk filesystem such as ext4, XFS, F2FS or APFS; in Termux, use a directory under $HOME"
 	}
 }
 
@@ -174,7 +178,7 @@ func errorText(err error) string {
 	}
 	switch {
 	case errors.Is(err, errors.ErrUnsupported) && errnoOf(err) == "":
-		return "this system has no such call"
+		return "not supported on this system"
 	}
 	return strings.ReplaceAll(err.Error(), "\n", "; ")
 }

@@ -14,7 +14,7 @@ import (
 func init() {
 	roles["confined"] = func(args []string) error {
 		calls, m := sandbox.Android, realMachine()
-		m.Trial = func(context.Context, string) error { return nil } // the store has its own such test
+		m.TestStore = func(context.Context, string) error { return nil } // the store has its own such test
 		if args[1] == "links" {
 			calls = slices.Concat(calls, sandbox.Links)
 			m.Skip = map[string]string{"hard_link": "it would kill"}
@@ -36,7 +36,7 @@ func init() {
 // run under a filter that kills on links.
 func TestTheChecksUnderTheAndroidFilter(t *testing.T) {
 	sandbox.Need(t)
-	for filter, want := range map[string]Outcome{"android": Works, "links": NotTried} {
+	for filter, want := range map[string]Outcome{"android": Passed, "links": Skipped} {
 		lines, err := reexec.Start(t, "confined", t.TempDir(), filter).Rest()
 		if err != nil || len(lines) != 1 {
 			t.Fatalf("%s: %v (signal %v) %q", filter, err, reexec.KilledBy(err), lines)
@@ -48,8 +48,8 @@ func TestTheChecksUnderTheAndroidFilter(t *testing.T) {
 		if link, _ := r.Check("hard_link"); link.Outcome != want {
 			t.Errorf("%s: %+v", filter, link)
 		}
-		if len(r.Checks) != len(Names())+1 || len(r.WithSeverity(Unfit)) > 0 {
-			t.Errorf("%s: %d checks, unfit for %s", filter, len(r.Checks), checksWith(r, Unfit))
+		if len(r.Checks) != len(Names())+1 || len(r.WithSeverity(Fail)) > 0 {
+			t.Errorf("%s: %d checks, unfit for %s", filter, len(r.Checks), checksWith(r, Fail))
 		}
 	}
 }

@@ -20,9 +20,9 @@ const (
 	PowerName  = "holdfast-power-test"
 )
 
-// WithoutScratch is the Seen text of a check that was skipped because there is
+// noScratch is the Detail text of a check that was skipped because there is
 // no scratch directory.
-const WithoutScratch = "without a scratch directory"
+const noScratch = "no scratch directory"
 
 // isLeftover reports whether a name belongs to a doctor test.
 func isLeftover(name string) bool {
@@ -31,7 +31,7 @@ func isLeftover(name string) bool {
 
 // makeScratch creates the scratch directory. A failure is recorded for the
 // report.
-func (e *exam) makeScratch() error {
+func (e *checker) makeScratch() error {
 	e.name = scratchPrefix + strings.ToLower(rand.Text())
 	if e.scratchErr = e.root.Mkdir(e.name); e.scratchErr != nil {
 		return nil
@@ -45,7 +45,7 @@ func (e *exam) makeScratch() error {
 }
 
 // removeScratch removes the scratch directory and its contents.
-func (e *exam) removeScratch() error {
+func (e *checker) removeScratch() error {
 	if e.scratch == nil {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// System returns a Machine for the real system. The caller sets Trial, Floor
+// System returns a Machine for the real system. The caller sets TestStore, MinFree
 // and Skip.
 func System() Machine {
 	return Machine{

@@ -15,13 +15,13 @@ var (
 
 	// ErrNotPlain is returned when a name is not the regular file or directory
 	// that the call requires.
-	ErrNotPlain = errors.New("is not of the expected type")
+	ErrNotPlain = errors.New("has the wrong file type")
 
 	// ErrLinked is returned when a file has more than one link.
 	ErrLinked = errors.New("has more than one hard link")
 
 	// ErrTooLong is returned by ReadAll when a file exceeds the limit.
-	ErrTooLong = errors.New("is longer than allowed")
+	ErrTooLong = errors.New("exceeds the size limit")
 )
 
 // An Error records a failed operation. Name is relative to the directory, or is

@@ -9,5 +9,5 @@ import (
 
 // renameNew is unsupported here. Emulating it with stat and rename would race.
 func renameNew(int, string, int, string) error {
-	return fmt.Errorf("%w: this system cannot move a file without replacing", errors.ErrUnsupported)
+	return fmt.Errorf("%w: this system has no RENAME_NOREPLACE", errors.ErrUnsupported)
 }

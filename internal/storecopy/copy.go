@@ -30,7 +30,7 @@ var (
 	ErrMismatch = errors.New("the copy differs from the source")
 
 	// ErrOpenImport is returned when the source has an unfinished v1 import.
-	ErrOpenImport = errors.New("an import is open")
+	ErrOpenImport = errors.New("an import is unfinished")
 
 	// ErrUnconfirmed is returned when the source's last commit may not be durable.
 	ErrUnconfirmed = errors.New("the source needs recovery")
@@ -147,7 +147,7 @@ func (c *copier) compareFinished(ctx context.Context) (Totals, error) {
 		err = c.verify(ctx, want)
 	}
 	if errors.Is(err, ErrMismatch) {
-		err = fmt.Errorf("the destination has been used: %w", queue.ErrNotEmpty)
+		err = fmt.Errorf("the destination is not a new, empty store: %w", queue.ErrNotEmpty)
 	}
 	return want.Totals, err
 }

@@ -73,7 +73,7 @@ func (c *copier) scan(ctx context.Context, export exportFunc, phase Phase, total
 func (c *copier) scanSource(ctx context.Context) (summary, error) {
 	s, err := c.scan(ctx, c.readSource, Checking, 0)
 	if err == nil && s.counted != s.messages() {
-		err = SourceError{fmt.Errorf("the source has %d messages, but its queues count %d: %w", s.messages(), s.counted, queue.ErrCorrupt)}
+		err = SourceError{fmt.Errorf("the source has %d messages, but its queue counts add up to %d: %w", s.messages(), s.counted, queue.ErrCorrupt)}
 	}
 	return s, err
 }
@@ -91,7 +91,7 @@ func (c *copier) verify(ctx context.Context, want summary) error {
 		return err
 	}
 	if want.Released = 0; got != want {
-		return fmt.Errorf("%w: it has %d messages and digest %.8x, the source %d and %.8x",
+		return fmt.Errorf("%w: it has %d messages and digest %.8x, but the source has %d and %.8x",
 			ErrMismatch, got.messages(), got.digest, want.messages(), want.digest)
 	}
 	_, err = c.readSource(ctx, "", 1)

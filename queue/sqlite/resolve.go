@@ -36,7 +36,7 @@ func findCommit(writers, name string, revision uint64) (bool, error) {
 	}
 	_, text, _ := strings.Cut(list[0], "@")
 	if oldest, err := strconv.ParseUint(text, 10, 64); err != nil || oldest > revision {
-		return false, fmt.Errorf("revision %d is too long ago; look at the messages instead: %w", revision, queue.ErrUnresolved)
+		return false, fmt.Errorf("revision %d is too old to resolve; check the affected messages instead: %w", revision, queue.ErrUnresolved)
 	}
 	return false, nil
 }

@@ -12,7 +12,6 @@ import (
 	"syscall"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/doctor"
 	"example.com/holdfast/internal/doctor/steps"
@@ -34,19 +33,19 @@ type powerChecker struct {
 // powerCheck compares a power test's store with the steps acknowledged before
 // the power cut.
 func powerCheck(ctx context.Context, sess *session.Session, f doctorFlags) error {
-	if err := rejectFile(sess.Dir); err != nil {
+	if err := rejectFile(sess); err != nil {
 		return err
 	}
 	dir := filepath.Join(sess.Dir, doctor.PowerName)
 	c := &powerChecker{sess: sess, boot: doctor.SystemBoot().ID, result: powerResult{
-		Dir: dir, Reasons: []string{}, Proven: []string{}, NotProven: []string{}, Next: "rm -r " + display.ShellQuote(dir),
+		Dir: dir, Reasons: []string{}, Proven: []string{}, NotProven: []string{}, Next: sess.Suggest("rm -r %s", dir),
 	}}
 	c.mount, _ = doctor.System().Mount(reachable(dir)) // conclude handles nil
 	if f.hasAcknowledged {
 		c.result.Acknowledged = &f.acknowledged
 	}
 	if f.journal != "" {
-		record, err := readPowerJournal(f.journal)
+		record, err := readPowerJournal(sess, f.journal)
 		if err != nil {
 			return err
 		}
@@ -80,7 +79,7 @@ func (c *powerChecker) find(ctx context.Context) error {
 		return err
 	}
 	if !free {
-		return fmt.Errorf("%s: %w: take away the power, or stop it with Ctrl-C, and check then", c.result.Dir, clierr.ErrPowerTestRunning)
+		return fmt.Errorf("%s: %w; cut the power or stop it with Ctrl-C first", c.result.Dir, clierr.ErrPowerTestRunning)
 	}
 	return c.readStore(ctx)
 }
@@ -95,17 +94,17 @@ func (c *powerChecker) missing() error {
 	case err != nil && !gone:
 		return err
 	case c.journal != nil && c.journal.dir != "" && c.journal.dir != c.result.Dir:
-		right := filepath.Dir(c.journal.dir)
-		return clierr.With(fmt.Errorf("the journal is of a test in %s, and not of one here: give --dir %s: %w", c.journal.dir, display.ShellQuote(right), clierr.ErrJournal),
-			clierr.Details{Run: "ls -ld " + display.ShellQuote(reachable(c.journal.dir))})
+		return clierr.With(fmt.Errorf("%w: it belongs to the test in %s", clierr.ErrJournal, c.journal.dir), clierr.Details{
+			Run: c.sess.Suggest("holdfast doctor --power-test check --dir %s --journal %s", filepath.Dir(c.journal.dir), c.journal.path),
+		})
 	case c.journal != nil && last != nil:
-		c.reason("%s is not there, and the journal says that it was: all of it is lost, or the filesystem that it is on is not mounted", c.result.Dir)
+		c.reason("%s is missing; either its filesystem is not mounted or the whole test was lost", c.result.Dir)
 	case gone:
-		return clierr.With(fmt.Errorf("%s is not there: %w; give the --dir that prepare was given", c.sess.Dir, clierr.ErrNoPowerTest), clierr.Details{Run: "ls -la " + display.ShellQuote(reachable(c.sess.Dir))})
+		return clierr.With(fmt.Errorf("%s does not exist: %w; use the same --dir as for prepare", c.sess.Dir, clierr.ErrNoPowerTest), clierr.Details{Run: c.sess.Suggest("ls -la %s", reachable(c.sess.Dir))})
 	case c.journal == nil && last != nil && *last > 0:
-		c.reason("%s is not there: if it is where the test was prepared, all of it is lost; else --dir is wrong", c.result.Dir)
+		c.reason("%s is missing; either --dir is wrong or the whole test was lost", c.result.Dir)
 	default:
-		return fmt.Errorf("%s is not there: %w", c.result.Dir, clierr.ErrNoPowerTest)
+		return fmt.Errorf("%s: %w", c.result.Dir, clierr.ErrNoPowerTest)
 	}
 	return nil
 }
@@ -134,7 +133,7 @@ func (c *powerChecker) readStore(ctx context.Context) error {
 	}
 	switch {
 	case clierr.Interrupted(err):
-		return &clierr.StoppedError{Text: "stopped while checking; the store stays as it is"}
+		return &clierr.StoppedError{Text: "interrupted; the test store was kept"}
 	case isEnvironmentError(err):
 		return err
 	case err != nil && c.result.Acknowledged == nil:
@@ -155,12 +154,12 @@ func (c *powerChecker) unreadable(err error) error {
 	if errors.Is(err, holdfast.ErrNoStore) || errors.Is(err, holdfast.ErrInterruptedInit) || errors.Is(err, fs.ErrNotExist) {
 		return c.incomplete()
 	}
-	return clierr.With(fmt.Errorf("what was prepared cannot be read, which proves something only if a step was acknowledged: %w", err),
-		clierr.Details{Advice: "give --acknowledged N, the last number that was read; if none was: " + c.result.Next})
+	return clierr.With(fmt.Errorf("cannot read the test store: %w", err),
+		clierr.Details{Advice: "pass the last number that prepare printed as --acknowledged; if it printed none, remove " + c.result.Dir})
 }
 
 func (c *powerChecker) incomplete() error {
-	return clierr.With(fmt.Errorf("%s: the preparation ended before its first step: %w", c.result.Dir, clierr.ErrNoPowerTest), clierr.Details{Run: c.result.Next})
+	return clierr.With(fmt.Errorf("%s: prepare stopped before its first step: %w", c.result.Dir, clierr.ErrNoPowerTest), clierr.Details{Run: c.result.Next})
 }
 
 // isEnvironmentError reports whether err is caused by permissions or resource
@@ -185,7 +184,7 @@ func (c *powerChecker) compare(cursor string, seen steps.Snapshot) error {
 		if c.result.Acknowledged == nil {
 			return c.incomplete()
 		}
-		c.reason("the store is there, and does not know of the test: its first commit is lost")
+		c.reason("the store lost its first commit")
 		return nil
 	}
 	c.result.Seed = &origin.seed
@@ -194,18 +193,18 @@ func (c *powerChecker) compare(cursor string, seen steps.Snapshot) error {
 		c.result.Rebooted = &rebooted
 	}
 	if c.journal != nil && c.journal.origin != origin {
-		return clierr.With(fmt.Errorf("the journal is that of another power test (%v) than the store's (%v): %w", c.journal.origin, origin, clierr.ErrJournal),
-			clierr.Details{Run: "holdfast doctor --power-test check --dir " + display.ShellQuote(c.sess.Dir)}) // checks consistency only
+		return clierr.With(fmt.Errorf("the journal is for %q, but the store is for %q: %w", c.journal.origin, origin, clierr.ErrJournal),
+			clierr.Details{Run: c.sess.Suggest("holdfast doctor --power-test check {store}")}) // checks consistency only
 	}
 	state, why := steps.Find(origin.seed, seen)
 	if state == nil {
-		c.reason("the store is in no state that the steps lead to: %s", why)
+		c.reason("the store does not match any step of the test: %s", why)
 		return nil
 	}
 	c.result.Steps = &state.Steps
 	if last := c.result.Acknowledged; last != nil && state.Steps < *last {
 		c.behind = len(c.result.Reasons) == 0 && c.journal == nil
-		c.reason("step %d was acknowledged, and the store holds %d: what came after is lost", *last, state.Steps)
+		c.reason("step %d was acknowledged, but the store ends at step %d", *last, state.Steps)
 	}
 	return nil
 }

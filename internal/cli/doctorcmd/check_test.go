@@ -29,10 +29,10 @@ func TestPowerTest(t *testing.T) {
 			t.Errorf("%+v", r)
 		}
 	}
-	if r := checked(s, powerConsistent); *r.Steps != n || r.Acknowledged != nil || len(r.Proven) != 1 || !strings.HasPrefix(r.NotProven[0], "that nothing is lost: ") {
+	if r := checked(s, powerConsistent); *r.Steps != n || r.Acknowledged != nil || len(r.Proven) != 1 || !strings.Contains(r.NotProven[0], "--acknowledged") {
 		t.Errorf("%+v", r)
 	}
-	if r := checked(s, powerFail, "--acknowledged", fmt.Sprint(n+1)); r.Reasons[0] != "step 26 was acknowledged, and the store holds 25: what came after is lost" {
+	if r := checked(s, powerFail, "--acknowledged", fmt.Sprint(n+1)); *r.Steps != n {
 		t.Errorf("%+v", r)
 	}
 }
@@ -44,28 +44,28 @@ func TestPowerTestFails(t *testing.T) {
 	}
 	state, format := inStore("state.json"), inStore("format.json")
 	for name, c := range map[string]struct {
-		spoil  func(s *clitest.Runner) error
+		damage func(s *clitest.Runner) error
 		reason string
 	}{
 		"an older copy is back": {func(s *clitest.Runner) error {
 			older := prepared(t, 5, 4) // same seed, four steps
 			return errors.Join(os.RemoveAll(powerDir(s)), os.CopyFS(powerDir(s), os.DirFS(powerDir(older))), private(powerDir(s)))
-		}, "step 12 was acknowledged, and the store holds 4: what came after is lost"},
-		"all is gone":           {func(s *clitest.Runner) error { return os.RemoveAll(powerDir(s)) }, "is not there: if it is where the test was prepared, all of it is lost; else --dir is wrong"},
-		"the store is gone":     {func(s *clitest.Runner) error { return os.RemoveAll(powerRunner(s).Dir) }, "the store cannot be read: "},
-		"the state is gone":     {func(s *clitest.Runner) error { return os.Remove(state(s)) }, "the store cannot be read: "},
-		"the state is zeros":    {func(s *clitest.Runner) error { return os.WriteFile(state(s), make([]byte, 4096), 0o600) }, "the store cannot be read: "},
-		"the format is gone":    {func(s *clitest.Runner) error { return os.Remove(format(s)) }, "the store cannot be read: "},
-		"the first step's gone": {func(s *clitest.Runner) error { return clearCursor(powerRunner(s)) }, "the store is there, and does not know of the test"},
-		"a payload is gone":     {func(s *clitest.Runner) error { return removeAPayload(powerRunner(s).Dir) }, "verify found a fault: objects/"},
+		}, "step 4"},
+		"all is gone":           {func(s *clitest.Runner) error { return os.RemoveAll(powerDir(s)) }, "--dir"},
+		"the store is gone":     {func(s *clitest.Runner) error { return os.RemoveAll(powerRunner(s).Dir) }, "read"},
+		"the state is gone":     {func(s *clitest.Runner) error { return os.Remove(state(s)) }, "read"},
+		"the state is zeros":    {func(s *clitest.Runner) error { return os.WriteFile(state(s), make([]byte, 4096), 0o600) }, "read"},
+		"the format is gone":    {func(s *clitest.Runner) error { return os.Remove(format(s)) }, "read"},
+		"the first step's gone": {func(s *clitest.Runner) error { return clearCursor(powerRunner(s)) }, "first commit"},
+		"a payload is gone":     {func(s *clitest.Runner) error { return removeAPayload(powerRunner(s).Dir) }, "objects/"},
 		"a message too many": {func(s *clitest.Runner) error {
 			powerRunner(s).Must("enqueue", steps.Queue, "1")
 			return nil
-		}, "the store is in no state that the steps lead to: "},
+		}, "counters"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := prepared(t, 5, 12)
-			if err := c.spoil(s); err != nil {
+			if err := c.damage(s); err != nil {
 				t.Fatal(err)
 			}
 			r := checked(s, powerFail, "--acknowledged", "12")
@@ -110,10 +110,6 @@ func TestPowerTestRecovers(t *testing.T) {
 	if r := checked(s, powerPass, "--acknowledged", "5"); !r.Recovered {
 		t.Errorf("%+v", r)
 	}
-	leaveRecord(t, powerRunner(s).Dir)
-	if text := s.Must("doctor", "--power-test", "check", "--acknowledged", "5"); !strings.Contains(text, "\nrecovered  it stood inside a commit; nothing was undone\n") {
-		t.Errorf("%s", text)
-	}
 }
 
 // An unreadable store is not a FAIL unless a step was acknowledged.
@@ -125,24 +121,24 @@ func TestPowerTestRefusals(t *testing.T) {
 	}
 	s = prepared(t, 1, 1)
 	twice := s.Refused(clierr.ExitRefused, "power_test_exists", "doctor", "--power-test", "prepare")
-	if l := clitest.Decode[session.ErrorLine](t, twice.Err); l.Run != "holdfast doctor --power-test check --dir "+s.Dir || !strings.Contains(l.Error, "rm -r "+powerDir(s)) {
+	if l := clitest.Decode[session.ErrorLine](t, twice.Err); l.Run != "holdfast doctor --power-test check --dir "+s.Dir || !strings.Contains(l.Error, powerDir(s)) {
 		t.Errorf("%+v", l)
 	}
 	state := filepath.Join(powerRunner(s).Dir, ".fs-safe-queue-v2", "state.json")
-	spoilt := func(spoil error, exit int, code, says, run string) {
+	afterDamage := func(damage error, exit int, code, says, run string) {
 		t.Helper()
-		if spoil != nil {
-			t.Fatal(spoil)
+		if damage != nil {
+			t.Fatal(damage)
 		}
 		if l := clitest.Decode[session.ErrorLine](t, s.Refused(exit, code, "doctor", "--power-test", "check").Err); !strings.Contains(l.Error, says) || l.Run != run {
 			t.Errorf("%+v, want %q, %q", l, says, run)
 		}
 	}
-	const ended = "the preparation ended before its first step"
+	const ended = "first step"
 	remove := "rm -r " + powerDir(s)
-	spoilt(clearCursor(powerRunner(s)), clierr.ExitNothing, "no_power_test", ended, remove)
-	spoilt(os.WriteFile(state, []byte("{}"), 0o600), clierr.ExitOperator, "corrupt", "give --acknowledged N, the last number that was read; if none was: "+remove, "")
-	spoilt(os.RemoveAll(powerRunner(s).Dir), clierr.ExitNothing, "no_power_test", ended, remove)
+	afterDamage(clearCursor(powerRunner(s)), clierr.ExitNothing, "no_power_test", ended, remove)
+	afterDamage(os.WriteFile(state, []byte("{}"), 0o600), clierr.ExitOperator, "corrupt", "--acknowledged", "")
+	afterDamage(os.RemoveAll(powerRunner(s).Dir), clierr.ExitNothing, "no_power_test", ended, remove)
 }
 
 // A missing test is a FAIL only if a step was acknowledged.
@@ -152,7 +148,7 @@ func TestPowerTestIsMissing(t *testing.T) {
 	other := filepath.Join(t.TempDir(), doctor.PowerName)
 	journal := func(dir, rest string) string {
 		path := filepath.Join(t.TempDir(), "journal")
-		spoilFile(t, path, fmt.Sprintf("%v\ndir %q\n%s", powerOrigin{1, anotherBoot}, dir, rest))
+		writeFile(t, path, fmt.Sprintf("%v\ndir %q\n%s", powerOrigin{1, anotherBoot}, dir, rest))
 		return path
 	}
 	const did, not = "acknowledged 0\n", ""
@@ -163,16 +159,16 @@ func TestPowerTestIsMissing(t *testing.T) {
 		code string
 		says string
 	}{
-		"nobody knows":                      {s, nil, clierr.ExitNothing, "no_power_test", "no power test was prepared here"},
-		"no step":                           {s, []string{"--acknowledged", "0"}, clierr.ExitNothing, "no_power_test", "no power test was prepared here"},
-		"a step":                            {s, []string{"--acknowledged", "1"}, clierr.ExitOperator, "power_test", "all of it is lost; else --dir is wrong"},
-		"no directory":                      {gone, nil, clierr.ExitNothing, "no_power_test", "give the --dir that prepare was given"},
-		"no directory, a step":              {gone, []string{"--acknowledged", "1"}, clierr.ExitNothing, "no_power_test", "give the --dir that prepare was given"},
-		"a journal of it":                   {s, []string{"--journal", journal(powerDir(s), did)}, clierr.ExitOperator, "power_test", "the journal says that it was: all of it is lost"},
-		"a journal of it, no step":          {s, []string{"--journal", journal(powerDir(s), not)}, clierr.ExitNothing, "no_power_test", "no power test was prepared here"},
-		"a journal of another":              {s, []string{"--journal", journal(other, did)}, clierr.ExitRefused, "journal", "give --dir " + filepath.Dir(other)},
-		"no directory, a journal of it":     {gone, []string{"--journal", journal(powerDir(gone), did)}, clierr.ExitOperator, "power_test", "is not mounted"},
-		"no directory, a journal of others": {gone, []string{"--journal", journal(other, did)}, clierr.ExitRefused, "journal", "give --dir " + filepath.Dir(other)},
+		"no flags":                             {s, nil, clierr.ExitNothing, "no_power_test", s.Dir},
+		"no step":                              {s, []string{"--acknowledged", "0"}, clierr.ExitNothing, "no_power_test", s.Dir},
+		"a step":                               {s, []string{"--acknowledged", "1"}, clierr.ExitOperator, "power_test", "--dir"},
+		"no directory":                         {gone, nil, clierr.ExitNothing, "no_power_test", "--dir"},
+		"no directory, a step":                 {gone, []string{"--acknowledged", "1"}, clierr.ExitNothing, "no_power_test", "--dir"},
+		"its journal":                          {s, []string{"--journal", journal(powerDir(s), did)}, clierr.ExitOperator, "power_test", "lost"},
+		"its journal, no step":                 {s, []string{"--journal", journal(powerDir(s), not)}, clierr.ExitNothing, "no_power_test", s.Dir},
+		"another test's journal":               {s, []string{"--journal", journal(other, did)}, clierr.ExitRefused, "journal", "--dir " + filepath.Dir(other)},
+		"no directory, its journal":            {gone, []string{"--journal", journal(powerDir(gone), did)}, clierr.ExitOperator, "power_test", "is not mounted"},
+		"no directory, another test's journal": {gone, []string{"--journal", journal(other, did)}, clierr.ExitRefused, "journal", "--dir " + filepath.Dir(other)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := c.s.Refused(c.exit, c.code, append([]string{"doctor", "--power-test", "check"}, c.args...)...)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -14,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/doctor"
 	"example.com/holdfast/internal/fsguard"
+	holdfast "example.com/holdfast/v2"
 )
 
 // maxRounds bounds a kill test.
@@ -42,62 +43,39 @@ func Command(sess *session.Session) *cobra.Command {
 	var f doctorFlags
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Find out whether a store can stand in a directory",
-		Long: `Try everything that a store stands on, in the directory or, where it is not there,
-in its parent, and say of each try: ok; WARN, a store works there all the same; NO, v2
-needs it; or - for what v2 does without and what was not tried. --verbose shows for
-each what was tried, what Holdfast uses it for and what was seen. It works in a
-scratch directory that it removes, and touches no file of a store. The verdict is
-about the place: a store that is there already is told of, and a warning where it
-cannot be read.
+		Short: "Check whether a directory can safely hold a store",
+		Long: `Check the locks, renames and fsync calls that a store relies on, and say how to
+fix any problem. The checks run in a scratch directory inside --dir, or inside
+its parent if --dir does not exist. An existing store is never changed. The exit
+code is 3 if a check or test fails; warnings leave it at 0.
 
---skip leaves a check out, by its name in --json: hard_link where a sandbox kills at a
-link, which Android's does not. A needed check that is left out is a warning. Under
-Termux rename_no_replace is left out unless --try names it: the sandbox of Android 8
-kills at that call.
+--kill-test repeatedly kills a worker with SIGKILL and checks that its temporary
+store kept every acknowledged operation.
 
---kill-test N runs N rounds: a worker process on a store of its own is killed with
-SIGKILL at a random moment, and all that it was told is done must be there. If something
-is not, the store is kept.
-
---power-test prepare works on a store of its own until the power goes, and prints
-"acknowledged N" after each step: read it on another machine (ssh, adb), or give
---journal a file on another device. Then --power-test check --acknowledged N, or with
-the same --journal, says PASS or FAIL; NO POWER CUT where there was no reboot, and so
-no test; CONSISTENT where nobody says N. docs/guides/termux.md has it step by step.
-
-Exit codes:
-  0  fit, or with warnings; the kill test passed; prepare ended, by Ctrl-C too;
-     PASS, CONSISTENT
-  1  nothing was tested: NO POWER CUT, or no power test was prepared there
-  2  usage
-  3  not fit; the kill test failed; FAIL; or a store that needs the operator
-  4  the looking failed (I/O), or was ended by Ctrl-C: of the checks, of the kill test
-     and of check
-  5  refused: no directory, a power test that is there or still runs, a place in
-     memory, a journal that cannot serve
-
-With --json a report is one object. That of the checks: dir, place, exists,
-filesystem, free_bytes, floor_bytes, mount, checks (each: check, tried, for, needed,
-outcome, errno, seen, weight), mechanisms, leftovers, holds (what keeps init from
-making a store), fit (yes, with warnings, no), store (null: there is none), next. Of
-the kill test: ok, seed, rounds, acknowledged, cut_off, cut_off_done, deaths_in_commit,
-failures, dir (of the store; empty: it is removed). Of the power test: one object with
-"acknowledged" per step; of its check: ok, verdict (pass, consistent, no_power_cut,
-fail), dir, seed, steps, acknowledged, rebooted, recovered, reasons, proven, not_proven,
-next.`,
+--power-test does the same for a real power cut. "prepare" prints a number after
+each commit until you cut the power. Watch it from another machine, or use
+--journal. After the reboot, "check" reports PASS or FAIL. It reports CONSISTENT
+if you do not supply the last number, and NO POWER CUT (exit code 1) if there
+was no reboot. See docs/guides/termux.md.`,
 		Example: `  holdfast doctor --dir ~/store
   holdfast doctor --dir ~/store --kill-test 100
   holdfast doctor --dir ~/store --power-test prepare
+  # After the power cut, if the last line was "acknowledged 4711":
   holdfast doctor --dir ~/store --power-test check --acknowledged 4711`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return clierr.Usagef("give the directory with --dir %s", display.ShellQuote(args[0]))
+				return clierr.With(clierr.Usagef("pass the directory with --dir"), clierr.Details{Run: sess.Suggest("holdfast doctor --dir %s", args[0])})
 			}
 			flags := cmd.Flags()
 			f.hasSeed, f.hasAcknowledged = flags.Changed("seed"), flags.Changed("acknowledged")
 			if err := f.check(flags.Changed("kill-test")); err != nil {
 				return err
+			}
+			if f.journal != "" { // check may run in another working directory
+				var err error
+				if f.journal, err = filepath.Abs(f.journal); err != nil {
+					return err
+				}
 			}
 			if !f.hasSeed {
 				f.seed = uint64(rand.Uint32()) // short enough to be typed
@@ -114,15 +92,15 @@ next.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.BoolVar(&f.verbose, "verbose", false, "show the whole of each check")
-	flags.StringArrayVar(&f.skip, "skip", nil, "leave out the check of this name; may be given again")
-	flags.StringArrayVar(&f.try, "try", nil, "make the check of this name where it would be left out")
-	flags.IntVar(&f.rounds, "kill-test", 0, "kill a worker process in so many rounds")
-	flags.Uint64Var(&f.seed, "seed", 0, "repeat the choices of an earlier test")
-	flags.StringVar(&f.power, "power-test", "", "prepare or check")
-	flags.StringVar(&f.journal, "journal", "", "a file on another device in which the steps are noted")
-	flags.Uint64Var(&f.acknowledged, "acknowledged", 0, "the last step that was read on the screen")
-	flags.Uint64Var(&f.steps, "steps", 0, "stop preparing after so many steps; 0: go on until the power goes")
+	flags.BoolVar(&f.verbose, "verbose", false, "describe every check in full")
+	flags.StringArrayVar(&f.skip, "skip", nil, "skip the check `NAME`, such as hard_link (repeatable)")
+	flags.StringArrayVar(&f.try, "try", nil, "run the check `NAME` even if Termux skips it by default")
+	flags.IntVar(&f.rounds, "kill-test", 0, "kill a test worker `N` times")
+	flags.Uint64Var(&f.seed, "seed", 0, "repeat the workload of the test with seed `N`")
+	flags.StringVar(&f.power, "power-test", "", "run a `PHASE` of the power test: prepare or check")
+	flags.StringVar(&f.journal, "journal", "", "log power test steps to `FILE` on another device")
+	flags.Uint64Var(&f.acknowledged, "acknowledged", 0, "the last number `N` that prepare printed")
+	flags.Uint64Var(&f.steps, "steps", 0, "stop prepare after `N` steps")
 	return cmd
 }
 
@@ -131,29 +109,29 @@ func (f *doctorFlags) check(killing bool) error {
 	powering, choosing := f.power != "", len(f.skip)+len(f.try) > 0
 	switch {
 	case f.power != "" && f.power != "prepare" && f.power != "check":
-		return clierr.Usagef("--power-test %q: want prepare or check", f.power)
+		return clierr.Usagef("--power-test must be prepare or check, not %q", f.power)
 	case killing && powering:
-		return clierr.Usagef("give --kill-test or --power-test, not both")
+		return clierr.Usagef("use either --kill-test or --power-test, not both")
 	case killing && (f.rounds < 1 || f.rounds > maxRounds):
-		return clierr.Usagef("--kill-test %d: from 1 to %d rounds", f.rounds, maxRounds)
+		return clierr.Usagef("--kill-test is %d, must be from 1 to %d", f.rounds, maxRounds)
 	case choosing && (killing || powering):
-		return clierr.Usagef("--skip and --try are for the checks only")
+		return clierr.Usagef("--skip and --try cannot be used with --kill-test or --power-test")
 	case f.verbose && (killing || powering):
-		return clierr.Usagef("--verbose is for the checks only")
+		return clierr.Usagef("--verbose cannot be used with --kill-test or --power-test")
 	case f.hasSeed && !killing && f.power != "prepare":
-		return clierr.Usagef("--seed is for --kill-test and --power-test prepare")
+		return clierr.Usagef("--seed requires --kill-test or --power-test prepare")
 	case f.journal != "" && !powering:
-		return clierr.Usagef("--journal is for --power-test")
+		return clierr.Usagef("--journal requires --power-test")
 	case f.hasAcknowledged && f.power != "check":
-		return clierr.Usagef("--acknowledged is for --power-test check")
+		return clierr.Usagef("--acknowledged requires --power-test check")
 	case f.hasAcknowledged && f.journal != "":
-		return clierr.Usagef("give --acknowledged or --journal, not both")
+		return clierr.Usagef("use either --acknowledged or --journal, not both")
 	case f.steps > 0 && f.power != "prepare":
-		return clierr.Usagef("--steps is for --power-test prepare")
+		return clierr.Usagef("--steps requires --power-test prepare")
 	}
 	for _, name := range f.skip {
 		if slices.Contains(f.try, name) {
-			return clierr.Usagef("--try %s and --skip %s: give one of them", name, name)
+			return clierr.Usagef("--try %s conflicts with --skip %s", name, name)
 		}
 	}
 	return errors.Join(checkSteps("--steps", f.steps), checkSteps("--acknowledged", f.acknowledged), checkNames("--skip", f.skip), checkNames("--try", f.try))
@@ -162,7 +140,7 @@ func (f *doctorFlags) check(killing bool) error {
 func checkNames(flag string, names []string) error {
 	for _, name := range names {
 		if !slices.Contains(doctor.Names(), name) {
-			return clierr.Usagef("%s %q: there is no such check; there are %s", flag, name, strings.Join(doctor.Names(), ", "))
+			return clierr.Usagef("%s: unknown check %q; choose from %s", flag, name, strings.Join(doctor.Names(), ", "))
 		}
 	}
 	return nil
@@ -171,71 +149,56 @@ func checkNames(flag string, names []string) error {
 // examine runs the checks.
 func examine(ctx context.Context, sess *session.Session, f doctorFlags) error {
 	m := doctor.System()
-	m.Trial = func(ctx context.Context, dir string) error { return trial(ctx, sess, dir) }
-	m.Floor, m.AllowUnsafeRoot = storeFloor, sess.AllowUnsafeRoot
+	m.TestStore = func(ctx context.Context, dir string) error { return testStore(ctx, sess, dir) }
+	m.MinFree, m.AllowUnsafeRoot = holdfast.DefaultMinFreeBytes, sess.AllowUnsafeRoot
 	m.Skip = skippedChecks(sess, f)
 	sess.Verbose = f.verbose
-	return examineBy(ctx, sess, m)
+	return runChecks(ctx, sess, m)
 }
 
 // skippedChecks maps each check to skip to the reason.
 func skippedChecks(sess *session.Session, f doctorFlags) map[string]string {
 	out := map[string]string{}
 	if sess.InTermux() || runtime.GOOS == "android" {
-		out["rename_no_replace"] = "Android 8 kills at this call; on a newer one add --try rename_no_replace"
+		out["rename_no_replace"] = "this call crashes on Android 8; on later versions, add --try rename_no_replace"
 	}
 	for _, name := range f.try {
 		delete(out, name)
 	}
 	for _, name := range f.skip {
-		out[name] = "left out, as was asked"
+		out[name] = "disabled by --skip"
 	}
 	return out
 }
 
-func examineBy(ctx context.Context, sess *session.Session, m doctor.Machine) error {
+func runChecks(ctx context.Context, sess *session.Session, m doctor.Machine) error {
 	report, err := m.Examine(ctx, sess.Dir)
 	if clierr.Interrupted(err) {
-		return &clierr.StoppedError{Text: "stopped; the scratch directory is removed"}
+		return &clierr.StoppedError{Text: "interrupted; the scratch directory was removed"}
 	}
 	if err != nil {
-		if file := rejectFile(sess.Dir); file != nil {
+		if file := rejectFile(sess); file != nil {
 			return file
 		}
 		return explainDirError(sess, sess.ExplainMissingParent(err))
 	}
-	x := checkResult{Report: report, Fit: report.Verdict()}
+	x := checkResult{Report: report, Verdict: report.Verdict()}
 	if report.Exists {
 		x.Store = existingStore(ctx, sess)
 	}
 	if warning, next := contentsWarning(sess, x); warning != "" {
 		x.warning, x.Next = warning, next
-		if x.Fit == doctor.Yes {
-			x.Fit = doctor.Warnings
+		if x.Verdict == doctor.OK {
+			x.Verdict = doctor.Warning
 		}
 	}
-	unfit := report.WithSeverity(doctor.Unfit)
-	if len(unfit) > 0 {
-		x.Next = unfitHint(sess, report, unfit[0])
+	failed := report.WithSeverity(doctor.Fail)
+	if len(failed) > 0 {
+		x.Next = failureHint(sess, report, failed[0])
 	}
 	printResult(sess, x)
-	if len(unfit) > 0 {
-		return clierr.With(fmt.Errorf("%w: %s", clierr.ErrUnfit, reasonOf(unfit[0])), clierr.Details{Run: x.Next})
+	if len(failed) > 0 {
+		return clierr.With(fmt.Errorf("%w: %s: %s", clierr.ErrUnfit, title(failed[0].Name), resultText(failed[0])), clierr.Details{Run: x.Next})
 	}
 	return nil
-}
-
-// reasonOf summarizes a check's result in one line.
-func reasonOf(c doctor.Check) string {
-	text := title(c.Name)
-	if c.Outcome != doctor.Informational {
-		text += ": " + string(c.Outcome)
-	}
-	if c.Errno != "" {
-		text += " with " + c.Errno
-	}
-	if c.Seen != "" {
-		text += ": " + c.Seen
-	}
-	return text
 }

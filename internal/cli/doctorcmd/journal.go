@@ -17,7 +17,7 @@ import (
 	"syscall"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/doctor"
 	"example.com/holdfast/internal/doctor/steps"
 	"example.com/holdfast/internal/fsguard"
@@ -77,10 +77,10 @@ type powerJournal struct{ file *os.File }
 
 // newPowerJournal creates a journal and writes its header. The file must not
 // exist.
-func newPowerJournal(fsys fsguard.FS, path, dir string, o powerOrigin) (*powerJournal, error) {
+func newPowerJournal(sess *session.Session, fsys fsguard.FS, path, dir string, o powerOrigin) (*powerJournal, error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return nil, explainJournalError(path, err)
+		return nil, explainJournalError(sess, path, err)
 	}
 	j := &powerJournal{f}
 	err = j.note(fmt.Sprintf("%v\ndir %q", o, dir))
@@ -88,25 +88,25 @@ func newPowerJournal(fsys fsguard.FS, path, dir string, o powerOrigin) (*powerJo
 		err = syncDirectory(fsys, filepath.Dir(path))
 	}
 	if err != nil {
-		return nil, explainJournalError(path, errors.Join(err, f.Close(), os.Remove(path)))
+		return nil, explainJournalError(sess, path, errors.Join(err, f.Close(), os.Remove(path)))
 	}
 	return j, nil
 }
 
 // explainJournalError adds the journal's path and a diagnostic command to err.
-func explainJournalError(path string, err error) error {
-	run := "ls -ld " + display.ShellQuote(reachable(path))
+func explainJournalError(sess *session.Session, path string, err error) error {
+	run := sess.Suggest("ls -ld %s", reachable(path))
 	switch info, statErr := os.Stat(path); {
 	case statErr == nil && info.IsDir():
-		err = fmt.Errorf("%s is a directory: give a file in it: %w", path, clierr.ErrJournal)
+		err = fmt.Errorf("%s is a directory, but --journal takes a file name: %w", path, clierr.ErrJournal)
 	case errors.Is(err, fs.ErrExist):
-		err = fmt.Errorf("%s is there already, and may be the evidence of an earlier test: give another name: %w", path, clierr.ErrJournal)
-		run = "ls -l " + display.ShellQuote(path)
+		err = fmt.Errorf("%s already exists; choose another file name: %w", path, clierr.ErrJournal)
+		run = sess.Suggest("ls -l %s", path)
 	case errors.Is(err, syscall.EROFS), errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		run = "df " + display.ShellQuote(filepath.Dir(path))
+		run = sess.Suggest("df %s", filepath.Dir(path))
 		if errors.Is(err, syscall.EROFS) {
-			m, _ := doctor.System().Mount(filepath.Dir(path)) // mountLine handles nil
-			run = mountLine(m)
+			m, _ := doctor.System().Mount(filepath.Dir(path)) // mountCommand handles nil
+			run = mountCommand(sess, m)
 		}
 	}
 	return clierr.With(err, clierr.Details{Path: path, Run: run})
@@ -117,39 +117,39 @@ var layered = []string{"fuse", "sdcardfs", "overlay", "ecryptfs", "union", "null
 
 // checkJournalPath rejects a journal that exists, is in memory, or may share a
 // device with the store.
-func checkJournalPath(fsys fsguard.FS, path, place string) error {
+func checkJournalPath(sess *session.Session, fsys fsguard.FS, path, dir string) error {
 	switch _, err := os.Stat(path); {
 	case err == nil:
-		return explainJournalError(path, fs.ErrExist)
+		return explainJournalError(sess, path, fs.ErrExist)
 	case !errors.Is(err, fs.ErrNotExist):
-		return explainJournalError(path, err)
+		return explainJournalError(sess, path, err)
 	}
 	parent := filepath.Dir(path)
-	there, err := fsys.OpenRoot(parent)
+	root, err := fsys.OpenRoot(parent)
 	if err != nil {
-		return explainJournalError(path, err)
+		return explainJournalError(sess, path, err)
 	}
-	defer there.Close()
-	info, infoErr := there.Info()
-	space, spaceErr := there.Space()
-	store, storeErr := fsys.Stat(place)
+	defer root.Close()
+	info, infoErr := root.Info()
+	space, spaceErr := root.Space()
+	store, storeErr := fsys.Stat(dir)
 	if err := errors.Join(infoErr, spaceErr, storeErr); err != nil {
-		return explainJournalError(path, err)
+		return explainJournalError(sess, path, err)
 	}
 	over := func(kind string) bool { return strings.Contains(space.Type, kind) }
 	why := ""
 	switch {
 	case info.Dev == store.Dev:
-		why = "on the same filesystem as the store, which takes both"
+		why = "on the same filesystem as the store"
 	case inMemory(space):
-		why = "on " + space.Type + ", which no reboot leaves"
+		why = "on " + space.Type + ", which is erased by a reboot"
 	case slices.ContainsFunc(layered, over):
-		why = "on " + space.Type + ", which lies over another filesystem: that may be the store's, and then it takes both"
+		why = "on " + space.Type + ", which may share a device with the store"
 	default:
 		return nil
 	}
-	return clierr.With(fmt.Errorf("%s is %s: read the numbers on another machine (ssh, adb), or give a file on another device: %w", parent, why, clierr.ErrJournal),
-		clierr.Details{Path: parent, Run: "df " + display.ShellQuote(parent) + " " + display.ShellQuote(place)})
+	return clierr.With(fmt.Errorf("%s is %s; use another device, or omit --journal and watch the output over ssh or adb: %w", parent, why, clierr.ErrJournal),
+		clierr.Details{Path: parent, Run: sess.Suggest("df %s %s", parent, dir)})
 }
 
 func inMemory(s fsguard.Space) bool { return s.Type == "tmpfs" || s.Type == "ramfs" }
@@ -180,6 +180,7 @@ func (j *powerJournal) close() error {
 
 // A powerRecord is a parsed journal.
 type powerRecord struct {
+	path         string
 	origin       powerOrigin
 	dir          string  // test directory; empty if that line is torn
 	acknowledged *uint64 // last step; nil if none
@@ -188,22 +189,22 @@ type powerRecord struct {
 // readPowerJournal parses a journal. Each line was synced before the next was
 // written, so only the end can be torn. Parsing stops at the first line that is
 // out of sequence.
-func readPowerJournal(path string) (r powerRecord, err error) {
+func readPowerJournal(sess *session.Session, path string) (r powerRecord, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return r, explainJournalError(path, err)
+		return r, explainJournalError(sess, path, err)
 	}
 	lines := bufio.NewScanner(bytes.NewReader(text[:bytes.LastIndexByte(text, '\n')+1])) // drop a torn line
 	lines.Scan()
 	origin, ok := parseOrigin(lines.Text())
 	if !ok {
-		return r, clierr.With(fmt.Errorf("%s is no journal of a power test: %w", path, clierr.ErrJournal), clierr.Details{Path: path, Run: "ls -l " + display.ShellQuote(path)})
+		return r, clierr.With(fmt.Errorf("%s was not written by a power test: %w", path, clierr.ErrJournal), clierr.Details{Path: path, Run: sess.Suggest("ls -l %s", path)})
 	}
-	r.origin = origin
+	r.path, r.origin = path, origin
 	lines.Scan()
 	quoted, ok := strings.CutPrefix(lines.Text(), "dir ")
 	if r.dir, err = strconv.Unquote(quoted); err != nil || !ok {
-		return powerRecord{origin: origin}, nil
+		return powerRecord{path: path, origin: origin}, nil
 	}
 	for lines.Scan() {
 		n, ok := parseStep(lines.Text(), "acknowledged")

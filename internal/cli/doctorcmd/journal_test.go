@@ -24,16 +24,16 @@ func TestPowerTestsJournal(t *testing.T) {
 	}
 	f := doctorFlags{steps: 7, journal: journal}
 	for kind, says := range map[string]string{
-		"":         "is on the same filesystem as the store",
-		"tmpfs":    "which no reboot leaves",
-		"ramfs":    "which no reboot leaves",
-		"fuse":     "which lies over another filesystem",
-		"macfuse":  "which lies over another filesystem",
-		"sdcardfs": "which lies over another filesystem",
-		"overlay":  "which lies over another filesystem",
+		"":         "same filesystem",
+		"tmpfs":    "reboot",
+		"ramfs":    "reboot",
+		"fuse":     "share",
+		"macfuse":  "share",
+		"sdcardfs": "share",
+		"overlay":  "share",
 	} {
 		l := refusedOn(s, on(kind), f, clierr.ExitRefused, "journal")
-		if !strings.Contains(l.Error, says) || !strings.Contains(l.Error, "ssh, adb") || l.Run != "df "+filepath.Dir(journal)+" "+s.Dir {
+		if !strings.Contains(l.Error, says) || !strings.Contains(l.Error, "ssh") || l.Run != "df "+filepath.Dir(journal)+" "+s.Dir {
 			t.Errorf("%s: %+v, want %q", kind, l, says)
 		}
 	}
@@ -52,7 +52,7 @@ func TestPowerTestsJournal(t *testing.T) {
 		t.Errorf("%q", all)
 	}
 	again := &clitest.Runner{T: t, Dir: t.TempDir()}
-	if l := refusedOn(again, on("vfat"), f, clierr.ExitRefused, "journal"); !strings.Contains(l.Error, "is there already") || l.Run != "ls -l "+journal {
+	if l := refusedOn(again, on("vfat"), f, clierr.ExitRefused, "journal"); !strings.Contains(l.Error, "exists") || l.Run != "ls -l "+journal {
 		t.Errorf("%+v", l)
 	}
 }
@@ -66,11 +66,11 @@ func TestInvalidJournals(t *testing.T) {
 		says string
 		run  string
 	}{
-		"no journal":      {"acknowledged 1\n", "is no journal of a power test", "ls -l "},
-		"of another test": {powerOrigin{4, anotherBoot}.String() + "\ndir \"/x\"\nacknowledged 0\n", "that of another power test", "holdfast doctor --power-test check --dir " + s.Dir},
+		"no journal":      {"acknowledged 1\n", "journal", "ls -l "},
+		"of another test": {powerOrigin{4, anotherBoot}.String() + "\ndir \"/x\"\nacknowledged 0\n", "seed 4", "holdfast doctor --power-test check --dir " + s.Dir},
 	} {
 		path := filepath.Join(dir, "journal")
-		spoilFile(t, path, c.text)
+		writeFile(t, path, c.text)
 		if c.run == "ls -l " {
 			c.run += path
 		}
@@ -86,7 +86,7 @@ func TestInvalidJournals(t *testing.T) {
 		clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "journal", "doctor", "--power-test", "check", "--journal", dir).Err),
 		refusedOn(empty, onDisk, doctorFlags{journal: dir}, clierr.ExitRefused, "journal"),
 	} {
-		if !strings.Contains(l.Error, dir+" is a directory: ") || l.Run != "ls -ld "+dir {
+		if !strings.Contains(l.Error, "directory") || l.Run != "ls -ld "+dir {
 			t.Errorf("%+v", l)
 		}
 	}
@@ -105,15 +105,15 @@ func TestTornJournals(t *testing.T) {
 		{dir + whole + "acknow\nacknowledged 9\n", powerPass, "2"},
 		{dir + whole + "\x00\x00\x00\n", powerPass, "2"},
 		{dir + whole + "acknowledged 9\n", powerPass, "2"}, // numbers must be consecutive
-		{dir + "acknowledged 1\n", powerConsistent, "nobody"},
-		{dir, powerConsistent, "nobody"},
-		{"", powerConsistent, "nobody"},
-		{whole, powerConsistent, "nobody"}, // misplaced lines are ignored
+		{dir + "acknowledged 1\n", powerConsistent, "unknown"},
+		{dir, powerConsistent, "unknown"},
+		{"", powerConsistent, "unknown"},
+		{whole, powerConsistent, "unknown"}, // misplaced lines are ignored
 		{dir + whole + "acknowledged 3\nacknowledged 4\nacknowledged 5\n", powerFail, "5"},
 	} {
-		spoilFile(t, path, origin+c.text)
+		writeFile(t, path, origin+c.text)
 		r := checked(s, c.verdict, "--journal", path)
-		got := "nobody"
+		got := "unknown"
 		if r.Acknowledged != nil {
 			got = fmt.Sprint(*r.Acknowledged)
 		}

@@ -34,15 +34,15 @@ type killTest struct {
 
 // killResult is the JSON output of --kill-test.
 type killResult struct {
-	OK             bool     `json:"ok"`
-	Seed           uint64   `json:"seed"`
-	Rounds         int      `json:"rounds"`       // completed rounds
-	Acknowledged   uint64   `json:"acknowledged"` // calls that returned
-	CutOff         int      `json:"cut_off"`      // calls interrupted by the kill
-	CutOffDone     int      `json:"cut_off_done"` // interrupted calls that had committed
-	DeathsInCommit int      `json:"deaths_in_commit"`
-	Failures       []string `json:"failures"`
-	Dir            string   `json:"dir"` // the store, if kept after a failure
+	OK                   bool     `json:"ok"`
+	Seed                 uint64   `json:"seed"`
+	Rounds               int      `json:"rounds"`                // completed rounds
+	Acknowledged         uint64   `json:"acknowledged"`          // calls that returned
+	Interrupted          int      `json:"interrupted"`           // calls interrupted by the kill
+	InterruptedCommitted int      `json:"interrupted_committed"` // interrupted calls that had committed
+	KilledInCommit       int      `json:"killed_in_commit"`
+	Failures             []string `json:"failures"`
+	Dir                  string   `json:"dir"` // the store, if kept after a failure
 }
 
 // runKillTest runs the kill test in a temporary store.
@@ -56,12 +56,12 @@ func runKillTest(ctx context.Context, sess *session.Session, f doctorFlags) erro
 	}
 	k := newKillTest(sess, dir, f.seed)
 	if !sess.JSON {
-		sess.Printf("killing a worker in %s, seed %d\n", display.Plural(int64(f.rounds), "round"), f.seed)
+		paragraph(sess, "", fmt.Sprintf("Killing a worker %s and checking its store after each kill (seed %d).", display.Plural(int64(f.rounds), "time"), f.seed))
 		sess.Out.Flush() // cli.Run reports write errors
 	}
 	err = k.run(ctx, f.rounds)
-	if err == nil && len(k.result.Failures) == 0 && k.result.Acknowledged == 0 && k.result.CutOff == 0 {
-		k.fail("no worker made a call: nothing was tested")
+	if err == nil && len(k.result.Failures) == 0 && k.result.Acknowledged == 0 && k.result.Interrupted == 0 {
+		k.fail("the workers performed no operations, so nothing was tested")
 	}
 	if err == nil && len(k.result.Failures) > 0 {
 		return k.failed()
@@ -70,7 +70,7 @@ func runKillTest(ctx context.Context, sess *session.Session, f doctorFlags) erro
 		return explainDirError(sess, errors.Join(left, err))
 	}
 	if clierr.Interrupted(err) {
-		return &clierr.StoppedError{Text: fmt.Sprintf("stopped after %s; nothing was wrong, and the store is removed", display.Plural(int64(k.result.Rounds), "round"))}
+		return &clierr.StoppedError{Text: fmt.Sprintf("interrupted after %s without a failure; the test store was removed", display.Plural(int64(k.result.Rounds), "round"))}
 	}
 	if err != nil {
 		return explainDirError(sess, err)
@@ -115,14 +115,14 @@ func (k *killTest) run(ctx context.Context, rounds int) error {
 type killJournal struct {
 	tried, acknowledged uint64
 	output              []string  // unrecognized lines
-	begun, answered     time.Time // start of the first step, end of the last
+	started, ended      time.Time // start of the first step, end of the last
 	killAt              uint64    // reached is closed when this step starts
 	reached             chan struct{}
 }
 
 func (j *killJournal) note(line string) {
 	if n, ok := parseStep(line, "acknowledged"); ok {
-		j.acknowledged, j.answered = n, time.Now()
+		j.acknowledged, j.ended = n, time.Now()
 		return
 	}
 	n, ok := parseStep(line, "trying")
@@ -130,8 +130,8 @@ func (j *killJournal) note(line string) {
 		j.output = append(j.output, line)
 		return
 	}
-	if j.tried = n; j.begun.IsZero() {
-		j.begun = time.Now()
+	if j.tried = n; j.started.IsZero() {
+		j.started = time.Now()
 	}
 	if n == j.killAt {
 		close(j.reached)
@@ -143,7 +143,7 @@ func (j *killJournal) pace(from uint64) (time.Duration, bool) {
 	if j.acknowledged == from {
 		return 0, false
 	}
-	return j.answered.Sub(j.begun) / time.Duration(j.acknowledged-from), true
+	return j.ended.Sub(j.started) / time.Duration(j.acknowledged-from), true
 }
 
 // round starts a worker, kills it at a random moment and checks the store.
@@ -187,11 +187,11 @@ func (k *killTest) round(ctx context.Context) error {
 		k.pace = pace
 	}
 	if len(j.output) > 0 {
-		k.fail("the worker said: %s", strings.Join(j.output, "; "))
+		k.fail("unexpected worker output: %s", strings.Join(j.output, "; "))
 		return nil
 	}
 	if done := j.acknowledged - from; code >= 0 && done < 2*stepsPerRound {
-		k.fail("the worker ended by itself, with exit code %d, after %s", code, display.Plural(int64(done), "call"))
+		k.fail("the worker exited early with code %d after %s", code, display.Plural(int64(done), "operation"))
 		return nil
 	}
 	return k.check(ctx, j.tried, j.acknowledged)
@@ -210,7 +210,7 @@ func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error 
 	}
 	k.result.Acknowledged += acknowledged - begun
 	if tried > acknowledged {
-		k.result.CutOff++
+		k.result.Interrupted++
 	}
 	var seen steps.Snapshot
 	err := session.Use(ctx, k.sess.Engine.Open, k.result.Dir, k.sess.Options(), func(s session.FileStore) error {
@@ -219,7 +219,7 @@ func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error 
 			return err
 		}
 		if r.Owner != nil {
-			k.result.DeathsInCommit++
+			k.result.KilledInCommit++
 		}
 		seen, err = steps.Read(ctx, s)
 		return err
@@ -245,11 +245,11 @@ func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error 
 		next := k.state.Clone()
 		if next.Skip(); next.Differs(seen) == "" {
 			k.state, why = next, ""
-			k.result.CutOffDone++
+			k.result.InterruptedCommitted++
 		}
 	}
 	if why != "" {
-		k.fail("step %d was acknowledged, step %d was begun, and the store holds neither: compared with step %d: %s", acknowledged, tried, acknowledged, why)
+		k.fail("the store matches neither step %d (last acknowledged) nor step %d (last started): %s", acknowledged, tried, why)
 	}
 	return nil
 }
@@ -257,7 +257,7 @@ func (k *killTest) check(ctx context.Context, tried, acknowledged uint64) error 
 // failed prints the result and returns an error that asks for a bug report.
 func (k *killTest) failed() error {
 	k.print()
-	return clierr.With(fmt.Errorf("%w in round %d: %s; please report it with this output, what \"holdfast doctor --json\" says here, and the store, which is kept in %s",
+	return clierr.With(fmt.Errorf("%w in round %d: %s; please report a bug with this output, your version and the store in %s",
 		clierr.ErrKillTest, k.result.Rounds+1, k.result.Failures[0], k.result.Dir), clierr.Details{Run: "holdfast version --json"})
 }
 
@@ -267,25 +267,19 @@ func (k *killTest) print() {
 		sess.PrintJSON(r)
 		return
 	}
-	sess.Printf("%s, %s answered, %d cut off by the kill\n", display.Plural(int64(r.Rounds), "round"), display.Plural(int64(r.Acknowledged), "call"), r.CutOff)
-	sess.Printf("of those cut off %d had happened, whole, and %d had not (allowed)\n", r.CutOffDone, r.CutOff-r.CutOffDone)
-	sess.Printf("%s\n", deathsText(r.DeathsInCommit))
-	for _, f := range r.Failures {
-		sess.Printf("failure: %s\n", display.Printable(f))
+	sess.Printf("\nrounds completed         %d\n", r.Rounds)
+	sess.Printf("kills during a commit    %d\n", r.KilledInCommit)
+	sess.Printf("acknowledged operations  %d\n", r.Acknowledged)
+	sess.Printf("interrupted operations   %d\n", r.Interrupted)
+	sess.Printf("  of which committed     %d\n", r.InterruptedCommitted)
+	printList(sess, "Problems:", r.Failures)
+	sess.Printf("\n")
+	if !r.OK {
+		paragraph(sess, "", "FAIL: the test store was kept for a bug report.")
+		return
 	}
-	if r.OK {
-		sess.Printf("PASS\n")
-	} else {
-		sess.Printf("FAIL\n")
+	if r.KilledInCommit == 0 {
+		paragraph(sess, "", "No kill happened during a commit. Run more rounds to test that case.")
 	}
-}
-
-func deathsText(n int) string {
-	switch n {
-	case 0:
-		return "no death inside a commit: that is chance; more rounds meet one"
-	case 1:
-		return "1 death inside a commit, recovered"
-	}
-	return fmt.Sprintf("%d deaths inside a commit, each recovered", n)
+	paragraph(sess, "", "PASS: no acknowledged operation was lost, and no interrupted one was partly applied.")
 }

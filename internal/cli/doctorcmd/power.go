@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/doctor"
 	"example.com/holdfast/internal/doctor/steps"
@@ -24,8 +23,8 @@ import (
 // lock on the test directory, so that check can detect a running test.
 const powerStore = "store"
 
-// powerBegun is the first JSON line of prepare.
-type powerBegun struct {
+// powerStarted is the first JSON line of prepare.
+type powerStarted struct {
 	Dir  string `json:"dir"`
 	Seed uint64 `json:"seed"`
 	Boot string `json:"boot"` // boot ID; empty if unknown
@@ -75,15 +74,15 @@ func powerPrepare(ctx context.Context, sess *session.Session, fsys fsguard.FS, f
 	switch {
 	case sess.Out.Flush() != nil:
 		return nil // cli.Run reports the write error
-	case !p.begun && clierr.Interrupted(err):
+	case !p.started && clierr.Interrupted(err):
 		sess.Note("stopped", "stopped before the first step")
 		return p.remove()
-	case !p.begun:
+	case !p.started:
 		return explainDirError(sess, errors.Join(err, p.remove()))
 	case err != nil && !clierr.Interrupted(err):
 		return explainDirError(sess, fmt.Errorf("after step %d: %w", p.state.Steps, err))
 	}
-	sess.Note("stopped", "stopped after step %d, with the power on; the store stays as it is; after a reboot: %s", p.state.Steps, p.checkCommand())
+	sess.Note("stopped", "stopped after step %d without a power cut; the test store was kept and can be checked; run: %s", p.state.Steps, p.checkCommand())
 	return nil
 }
 
@@ -94,7 +93,7 @@ type powerTest struct {
 	origin   powerOrigin
 	path     string        // journal path; empty without --journal
 	journal  *powerJournal // nil until begin creates it
-	begun    bool          // output has started, so keep the store
+	started  bool          // output has started, so keep the store
 	maxSteps uint64
 	state    steps.State
 }
@@ -113,16 +112,16 @@ func (p *powerTest) checkDir(fsys fsguard.FS, root fsguard.Dir) error {
 		return explainDirError(p.sess, err)
 	}
 	if inMemory(space) {
-		return fmt.Errorf("%s is on %s: %w, and so a power test tests nothing there", p.sess.Dir, space.Type, clierr.ErrPowerMemory)
+		return fmt.Errorf("%s is on %s: %w; choose a directory on a disk", p.sess.Dir, space.Type, clierr.ErrPowerMemory)
 	}
 	if p.path == "" {
 		return nil
 	}
-	return checkJournalPath(fsys, p.path, p.sess.Dir)
+	return checkJournalPath(p.sess, fsys, p.path, p.sess.Dir)
 }
 
 func (p *powerTest) existsError() error {
-	return fmt.Errorf("%s: %w; check it, or remove it: rm -r %s", p.dir, clierr.ErrPowerTestExists, display.ShellQuote(p.dir))
+	return fmt.Errorf("%s: %w; check its result, then remove that directory", p.dir, clierr.ErrPowerTestExists)
 }
 
 // make creates and locks the test directory.
@@ -163,31 +162,28 @@ func (p *powerTest) begin(ctx context.Context, fsys fsguard.FS, root, dir fsguar
 		return err
 	}
 	if p.path != "" {
-		if p.journal, err = newPowerJournal(fsys, p.path, p.dir, p.origin); err != nil {
+		if p.journal, err = newPowerJournal(p.sess, fsys, p.path, p.dir, p.origin); err != nil {
 			return err
 		}
 	}
-	p.begun = true
+	p.started = true
 	if p.sess.JSON {
-		p.sess.PrintJSON(powerBegun{p.dir, p.origin.seed, p.origin.boot})
+		p.sess.PrintJSON(powerStarted{p.dir, p.origin.seed, p.origin.boot})
 		return nil
 	}
-	p.sess.Printf("a power test in %s, seed %d: take away the power at any moment\n", display.Printable(p.dir), p.origin.seed)
-	p.sess.Printf("after the reboot: %s\n", p.checkCommand())
+	paragraph(p.sess, "", fmt.Sprintf("Power test in %s (seed %d). Cut the power at any time.", p.dir, p.origin.seed))
+	intro := "After the reboot, run:"
+	if p.path == "" {
+		intro = "Note the last number printed below. After the reboot, pass it as --acknowledged to:"
+	}
+	printCommand(p.sess, intro, p.checkCommand())
+	p.sess.Printf("\n")
 	return nil
 }
 
 // checkCommand returns the command to run after the reboot.
 func (p *powerTest) checkCommand() string {
-	end := " --acknowledged N, the last number that you read"
-	if p.path != "" {
-		abs, err := filepath.Abs(p.path)
-		if err != nil {
-			abs = p.path
-		}
-		end = " --journal " + display.ShellQuote(abs)
-	}
-	return "holdfast doctor --power-test check --dir " + display.ShellQuote(p.sess.Dir) + end
+	return p.sess.Suggest("holdfast doctor --power-test check {store} --journal %s", p.path)
 }
 
 func (p *powerTest) work(ctx context.Context, s session.FileStore) error {
@@ -206,7 +202,7 @@ func (p *powerTest) work(ctx context.Context, s session.FileStore) error {
 func (p *powerTest) acknowledge() error {
 	if p.journal != nil {
 		if err := p.journal.note(fmt.Sprintf("acknowledged %d", p.state.Steps)); err != nil {
-			return explainJournalError(p.path, fmt.Errorf("the journal: %w", err))
+			return explainJournalError(p.sess, p.path, fmt.Errorf("writing the journal: %w", err))
 		}
 	}
 	if p.sess.JSON {

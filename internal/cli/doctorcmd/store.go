@@ -16,16 +16,13 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// storeFloor is the free space below which enqueues are refused.
-const storeFloor = holdfast.DefaultMinFreeBytes
-
-// trial creates a store in dir, acks one message, fails another and verifies
+// testStore creates a store in dir, acks one message, fails another and verifies
 // the result.
-func trial(ctx context.Context, sess *session.Session, dir string) error {
-	const q = "trial"
+func testStore(ctx context.Context, sess *session.Session, dir string) error {
+	const q = "doctor"
 	err := session.Use(ctx, sess.Engine.Create, dir, sess.Options(), func(s session.FileStore) error {
 		for _, id := range []string{"acked", "failed", "kept"} {
-			if _, err := s.Enqueue(ctx, q, queue.Message{ID: id, Payload: []byte(`{"trial":true}`)}); err != nil {
+			if _, err := s.Enqueue(ctx, q, queue.Message{ID: id, Payload: []byte(`{"doctor":true}`)}); err != nil {
 				return err
 			}
 		}
@@ -35,12 +32,12 @@ func trial(ctx context.Context, sess *session.Session, dir string) error {
 			return err
 		}
 		if len(claimed.Deliveries) != 2 {
-			return fmt.Errorf("a claim of two gave %s", display.Plural(int64(len(claimed.Deliveries)), "message"))
+			return fmt.Errorf("claimed %s, want 2", display.Plural(int64(len(claimed.Deliveries)), "message"))
 		}
 		if err := s.Ack(ctx, claimed.Deliveries[0].Receipt); err != nil {
 			return err
 		}
-		_, err = s.Fail(ctx, claimed.Deliveries[1].Receipt, queue.FailOptions{Cause: "a trial"})
+		_, err = s.Fail(ctx, claimed.Deliveries[1].Receipt, queue.FailOptions{Cause: "test failure"})
 		return err
 	})
 	if err != nil {
@@ -53,7 +50,7 @@ func trial(ctx context.Context, sess *session.Session, dir string) error {
 	case !r.OK:
 		return fmt.Errorf("verify found %s, the first: %s: %s", display.Plural(int64(len(r.Faults)), "fault"), r.Faults[0].File, r.Faults[0].Reason)
 	case r.Messages != 1 || r.Failed != 1:
-		return fmt.Errorf("of one message kept and one failed there are %d and %d", r.Messages, r.Failed)
+		return fmt.Errorf("found %d pending and %d failed messages, want one of each", r.Messages, r.Failed)
 	}
 	return nil
 }
@@ -67,8 +64,8 @@ type storeLine struct {
 	Processing  uint64               `json:"processing"`
 	Failed      uint64               `json:"failed"`
 	OnDeadOwner holdfast.OnDeadOwner `json:"on_dead_owner"`
-	Error       string               `json:"error"`  // set if the store is unreadable
-	Severity    doctor.Severity      `json:"weight"` // fit or warning
+	Error       string               `json:"error"`    // set if the store is unreadable
+	Severity    doctor.Severity      `json:"severity"` // ok or warning
 
 	next string // suggested command for a warning
 }
@@ -77,7 +74,7 @@ type storeLine struct {
 // is none. It reads no payloads. It allows unsafe permissions, which a separate
 // check reports.
 func existingStore(ctx context.Context, sess *session.Session) *storeLine {
-	l := storeLine{Severity: doctor.Fit}
+	l := storeLine{Severity: doctor.OK}
 	o := sess.ReadOptions()
 	o.AllowUnsafeRoot = true
 	err := session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.FileStore) error {
@@ -96,7 +93,7 @@ func existingStore(ctx context.Context, sess *session.Session) *storeLine {
 			l.Failed += q.Failed
 		}
 		if !st.Confirmed && st.Owner != nil {
-			l.Severity, l.next = doctor.Warning, "holdfast recover --dir "+display.ShellQuote(sess.Dir)
+			l.Severity, l.next = doctor.Warning, sess.Suggest("holdfast recover {store}")
 		}
 		return nil
 	})
@@ -106,7 +103,7 @@ func existingStore(ctx context.Context, sess *session.Session) *storeLine {
 	case errors.Is(err, holdfast.ErrInterruptedInit), errors.Is(err, holdfast.ErrStaleLock):
 		return &storeLine{Error: err.Error(), Severity: doctor.Warning, next: sess.NextCommand(clierr.KindOf(err), clierr.DetailsOf(err))}
 	case err != nil:
-		return &storeLine{Error: err.Error(), Severity: doctor.Warning, next: "holdfast verify --dir " + display.ShellQuote(sess.Dir)}
+		return &storeLine{Error: err.Error(), Severity: doctor.Warning, next: sess.Suggest("holdfast verify {store}")}
 	}
 	return &l
 }
@@ -115,12 +112,12 @@ func existingStore(ctx context.Context, sess *session.Session) *storeLine {
 // a command that addresses it.
 func contentsWarning(sess *session.Session, x checkResult) (warning, next string) {
 	switch {
-	case x.Store == nil && x.Holds != "":
-		return fmt.Sprintf("init wants an empty directory, and %s is there", x.Holds), "holdfast init --dir " + display.ShellQuote(filepath.Join(x.Dir, "holdfast"))
-	case x.Store == nil, x.Store.Severity == doctor.Fit:
+	case x.Store == nil && x.FirstEntry != "":
+		return fmt.Sprintf("a new store needs an empty directory, but this one contains %s; use a subdirectory", x.FirstEntry), sess.Suggest("holdfast init --dir %s", filepath.Join(x.Dir, "holdfast"))
+	case x.Store == nil, x.Store.Severity == doctor.OK:
 		return "", ""
 	case x.Store.Error != "":
-		return "the store that is there cannot be read: " + x.Store.Error, x.Store.next
+		return "the existing store cannot be read: " + x.Store.Error, x.Store.next
 	}
-	return "the store that is there stands inside a commit, of a process that was killed or is at work", x.Store.next
+	return "the existing store has an unfinished commit; it needs recovery unless a process is still writing to it", x.Store.next
 }

@@ -37,31 +37,31 @@ type powerResult struct {
 func (c *powerChecker) conclude() {
 	r := &c.result
 	if len(r.Reasons) > 0 {
-		r.Verdict, r.Next = powerFail, "holdfast doctor --dir "+display.ShellQuote(c.sess.Dir)
+		r.Verdict, r.Next = powerFail, c.sess.Suggest("holdfast doctor {store}")
 		return
 	}
 	r.OK, r.Verdict = true, powerPass
-	r.Proven = append(r.Proven, fmt.Sprintf("the store is whole, and is exactly what its first %d steps lead to", *r.Steps))
+	r.Proven = append(r.Proven, fmt.Sprintf("the store is undamaged and matches step %d exactly", *r.Steps))
 	if r.Acknowledged == nil {
 		r.Verdict = powerConsistent
-		r.NotProven = append(r.NotProven, "that nothing is lost: without the last acknowledged number only the store's consistency can be told")
+		r.NotProven = append(r.NotProven, "lost steps cannot be detected without --acknowledged or --journal")
 	} else {
-		r.Proven = append(r.Proven, fmt.Sprintf("of the %d steps that were acknowledged none is lost", *r.Acknowledged))
+		r.Proven = append(r.Proven, fmt.Sprintf("all %d acknowledged steps are in the store", *r.Acknowledged))
 	}
 	switch {
 	case r.Rebooted == nil:
-		r.NotProven = append(r.NotProven, "that there was a reboot: the boot id cannot be read here; you have to know it")
+		r.NotProven = append(r.NotProven, "this system has no boot ID, so doctor cannot confirm that it rebooted")
 	case !*r.Rebooted:
 		r.OK, r.Verdict = false, powerNoCut
-		r.NotProven = append(r.NotProven, "anything about power: there was no reboot since the test was prepared")
+		r.NotProven = append(r.NotProven, "the system has not rebooted since prepare, so no power cut was tested")
 	default:
-		r.NotProven = append(r.NotProven, "that the power was away: the boot id tells a reboot, and a reboot in good order syncs everything first")
+		r.NotProven = append(r.NotProven, "doctor cannot tell a power cut from a clean reboot, which flushes all data")
 	}
-	r.NotProven = append(r.NotProven, "the next time: one pass is one moment; repeat it, ten times and more")
+	r.NotProven = append(r.NotProven, "one power cut tests one moment; repeat the test at least ten times")
 	if c.mount == nil {
-		r.NotProven = append(r.NotProven, "anything, where a mount option turns barriers off: the options cannot be read here")
+		r.NotProven = append(r.NotProven, "the mount options could not be read, and some of them weaken fsync")
 	} else if option, _ := c.mount.Unsynced(); option != "" {
-		r.NotProven = append(r.NotProven, fmt.Sprintf("durability: %s is mounted with %s, so commits are not flushed to the device", c.mount.Point, option))
+		r.NotProven = append(r.NotProven, fmt.Sprintf("%s is mounted with %s, so commits are not flushed to the device", c.mount.Point, option))
 	}
 }
 
@@ -72,11 +72,12 @@ func (c *powerChecker) failure() error {
 	case r.OK:
 		return nil
 	case r.Verdict == powerNoCut:
-		return clierr.With(fmt.Errorf("%w: there was no reboot since prepare, and so nothing was tested; remove it and prepare another", clierr.ErrNoPowerCut), clierr.Details{Run: r.Next})
+		return clierr.With(fmt.Errorf("%w; remove this test and prepare another", clierr.ErrNoPowerCut), clierr.Details{Run: r.Next})
 	}
-	text := "look at the mount options; if they are sound please report it, with this output and the store"
+	text := "check the mount options; if doctor finds no problem with them, please report a bug " +
+		"with this output and the store"
 	if c.behind {
-		text = readAgain + "; if it is right, " + text
+		text = "make sure that --acknowledged is the number on the last complete line, then " + text
 	}
 	if c.sess.JSON { // stderr may be all that is kept
 		text = r.Reasons[0] + "; " + text
@@ -84,51 +85,39 @@ func (c *powerChecker) failure() error {
 	return clierr.With(fmt.Errorf("%w: %s", clierr.ErrPowerTest, text), clierr.Details{Run: r.Next})
 }
 
-// readAgain is the advice when the store is behind --acknowledged.
-const readAgain = "read the number again: it is that of the last complete line"
-
 func (c *powerChecker) print() {
 	sess, r := c.sess, c.result
 	if sess.JSON {
 		sess.PrintJSON(r)
 		return
 	}
-	paragraph(sess, "store", r.Dir)
-	if r.Seed != nil {
-		paragraph(sess, "seed", fmt.Sprint(*r.Seed))
-	}
+	paragraph(sess, "", "Checking the power test in "+r.Dir)
+	sess.Printf("\nseed                    %s\n", numberText(r.Seed))
+	sess.Printf("last step acknowledged  %s\n", numberText(r.Acknowledged))
+	sess.Printf("last step in the store  %s\n", numberText(r.Steps))
 	if r.Recovered {
-		paragraph(sess, "recovered", "it stood inside a commit; nothing was undone")
+		sess.Printf("interrupted commit      recovered\n")
 	}
-	if r.Steps != nil {
-		paragraph(sess, "holds", fmt.Sprintf("exactly the first %s", display.Plural(int64(*r.Steps), "step")))
+	printList(sess, "Problems:", r.Reasons)
+	printList(sess, "This shows that:", r.Proven)
+	printList(sess, "Limits of this result:", r.NotProven)
+	if r.OK { // any other verdict prints its command with the error
+		printCommand(sess, "Remove the test before you prepare another:", r.Next)
 	}
-	if r.Acknowledged != nil {
-		paragraph(sess, "noted", fmt.Sprintf("step %d was acknowledged last", *r.Acknowledged))
-	} else {
-		paragraph(sess, "noted", "nobody says which step was acknowledged last: give --acknowledged N or --journal")
-	}
-	switch {
-	case r.Verdict == powerFail:
-	case r.Rebooted == nil:
-		paragraph(sess, "warning", "whether there was a reboot cannot be told here: without one this proves nothing about power")
-	case !*r.Rebooted:
-		paragraph(sess, "warning", "no reboot since it was prepared: this proves nothing about power")
-	}
-	for _, part := range []struct {
-		name  string
-		texts []string
-	}{{"reason", r.Reasons}, {"proven", r.Proven}, {"not proven", r.NotProven}} {
-		for _, text := range part.texts {
-			paragraph(sess, part.name, text)
-		}
-	}
-	if r.Verdict == powerFail {
-		paragraph(sess, "keep it", "the store, and send it with this output")
-	} else {
-		printCommand(sess, "remove it", r.Next)
-	}
-	sess.Printf("%s\n", verdictText[r.Verdict])
+	sess.Printf("\n")
+	paragraph(sess, "", powerVerdicts[r.Verdict])
 }
 
-var verdictText = map[string]string{powerPass: "PASS", powerConsistent: "CONSISTENT", powerNoCut: "NO POWER CUT", powerFail: "FAIL"}
+func numberText(n *uint64) string {
+	if n == nil {
+		return "unknown"
+	}
+	return display.Uint(*n)
+}
+
+var powerVerdicts = map[string]string{
+	powerPass:       "PASS: every acknowledged step survived.",
+	powerConsistent: "CONSISTENT: the store is undamaged, but it was not checked for lost steps.",
+	powerNoCut:      "NO POWER CUT: repeat the test and cut the power while it runs.",
+	powerFail:       "FAIL: keep the test directory for a bug report.",
+}

@@ -105,9 +105,9 @@ func explainError(sess *session.Session, c *options, err error) error {
 	var records *migrate.RecordsError
 	switch {
 	case errors.As(err, &locks) && locks.Active():
-		look := *c
-		look.dryRun = true
-		f.Run = commandLine(sess, &look, look.repeatFlags()...)
+		preview := *c
+		preview.dryRun = true
+		f.Run = commandLine(sess, &preview, preview.repeatFlags()...)
 	case errors.As(err, &locks):
 		more := []string{}
 		for _, l := range locks.Locks {
@@ -138,7 +138,7 @@ func explainError(sess *session.Session, c *options, err error) error {
 		f.Run = "ls -la " + display.ShellQuote(c.from)
 	case errors.Is(err, v1.ErrNoDirectory) && file != nil && c.abandon && file.File == c.from:
 		f.Path = file.File
-		err = hinted(c.missingDirectory(file.File, err), "if it is lost, leave --from out")
+		err = hinted(c.missingDirectory(file.File, err), "if the directory is lost, omit --from")
 		f.Run = commandLine(sess, &options{queue: c.queue}, "--abandon")
 	case errors.Is(err, v1.ErrNoDirectory) && file != nil:
 		err = c.missingDirectory(file.File, err)

@@ -36,28 +36,29 @@ func Command(sess *session.Session) *cobra.Command {
 	var c options
 	cmd := &cobra.Command{
 		Use:   "import-v1 --from DIR --queue QUEUE --i-have-stopped-old-programs",
-		Short: "Take a v1 queue directory over into a queue of this store",
-		Long: `Take a queue directory of the npm package @openclaw/fs-safe, or of holdfast's v1
-store, over into a queue: once, whole, and for good. Pending entries arrive pending,
-claimed ones are delivered again, and those of the failed directory arrive among the
-failed messages. The old files stay until --remove-source.
+		Short: "Import a v1 queue directory into this store",
+		Long: `Import a queue directory written by Holdfast's v1 package or by the npm package
+@openclaw/fs-safe. Pending entries stay pending, claimed entries are delivered
+again, and entries in the --failed directory become failed messages. The old
+files are kept until you run --remove-source.
 
-First stop every program that works on the directory, and make sure that none can
-come back: its service, its cron entry, the app that starts it. No lock, process
-number, quiet interval or comparison of files can prove that; so you say it, with
---i-have-stopped-old-programs. What an old program still writes during the import
-is found if it can be, and stops it; what it writes afterwards is lost to the queue.
+First stop every program that uses the directory, and disable any service or
+cron job that could restart one. Holdfast cannot check this, so you confirm it
+with --i-have-stopped-old-programs. Entries written later are never imported.
 
-It may be interrupted at any point: run the same command again, and it goes on.
-Until it has ended the queue takes no other change, and --abandon takes all of it
-back. docs/guides/from-v1.md has the steps, and the way back.`,
-		Example: `  holdfast import-v1 --from outbox --failed outbox-failed --queue mail --dir store --dry-run
-  holdfast import-v1 --from outbox --failed outbox-failed --queue mail --dir store --i-have-stopped-old-programs
-  holdfast import-v1 --from outbox --queue mail --dir store --remove-source`,
+If the import is interrupted, run the same command to resume it, or --abandon to
+undo it. The queue is read-only until then. See docs/guides/from-v1.md.`,
+		Example: `  # Check every entry without changing anything.
+  holdfast import-v1 --from outbox --failed dead --queue mail --dry-run
+  # Import.
+  holdfast import-v1 --from outbox --failed dead --queue mail \
+    --i-have-stopped-old-programs
+  # Later, delete the old files.
+  holdfast import-v1 --from outbox --remove-source`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return clierr.Usagef("unexpected argument %q: the directories come with --from and --failed", args[0])
+				return clierr.Usagef("unexpected argument %q; pass directories with --from and --failed", args[0])
 			}
 			if err := checkImport(sess, &c, cmd.Flags().Changed); err != nil {
 				return err
@@ -66,18 +67,17 @@ back. docs/guides/from-v1.md has the steps, and the way back.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&c.from, "from", "", "the v1 queue directory")
-	flags.StringVar(&c.failed, "failed", "", "its failed directory; without it what failed stays where it is")
-	flags.StringVar(&c.queue, "queue", "", "the queue that takes the entries")
-	flags.BoolVar(&c.fenced, "i-have-stopped-old-programs", false, "no program of old works on the directory, and none can come back")
-	flags.StringArrayVar(&c.locks, "remove-lock", nil, "remove this transfer lock, whose owner you know to be gone; may be repeated")
-	flags.BoolVar(&c.dryRun, "dry-run", false, "look and check; change nothing")
-	flags.BoolVar(&c.skip, "skip-invalid", false, "leave entries that cannot be imported where they are")
-	flags.BoolVar(&c.abandon, "abandon", false, "take back an import that has not ended; without --from by the store's own record")
-	flags.BoolVar(&c.remove, "remove-source", false, "the last step: remove the old files that were imported and are unchanged")
-	flags.BoolVar(&c.yes, "yes", false, "with --remove-source: do not ask; without a terminal it is needed")
-	flags.StringVar(&c.claimBy, "claim-by", "rename", `how interrupted transitions are finished: rename, which needs no hard link and
-so also works on a phone, or link`)
+	flags.StringVar(&c.from, "from", "", "the v1 queue `DIR`")
+	flags.StringVar(&c.failed, "failed", "", "also import the v1 failed `DIR`")
+	flags.StringVar(&c.queue, "queue", "", "the `QUEUE` to import into")
+	flags.BoolVar(&c.fenced, "i-have-stopped-old-programs", false, "confirm that nothing uses the v1 directory")
+	flags.StringArrayVar(&c.locks, "remove-lock", nil, "remove the lock `FILE` of a dead process (repeatable)")
+	flags.BoolVar(&c.dryRun, "dry-run", false, "check the entries without changing anything")
+	flags.BoolVar(&c.skip, "skip-invalid", false, "skip entries that cannot be imported")
+	flags.BoolVar(&c.abandon, "abandon", false, "undo an unfinished import")
+	flags.BoolVar(&c.remove, "remove-source", false, "delete the old files after an import")
+	flags.BoolVar(&c.yes, "yes", false, "do not prompt before --remove-source")
+	flags.StringVar(&c.claimBy, "claim-by", "rename", "`METHOD` for finishing interrupted v1 operations: rename or link")
 	return cmd
 }
 
@@ -91,21 +91,21 @@ func checkImport(sess *session.Session, c *options, given func(string) bool) err
 	}
 	switch {
 	case modes > 1:
-		return clierr.Usagef("--dry-run, --abandon and --remove-source are three things; give one")
+		return clierr.Usagef("use only one of --dry-run, --abandon and --remove-source")
 	case c.from == "" && !c.abandon:
-		return clierr.Usagef("say from where: --from DIR")
+		return clierr.Usagef("--from is required")
 	case c.queue == "" && !c.remove:
-		return clierr.Usagef("say into which queue: --queue QUEUE")
+		return clierr.Usagef("--queue is required")
 	case given("failed") && c.failed == "":
-		return clierr.Usagef("--failed is empty: leave it out for none")
+		return clierr.Usagef("--failed is empty; omit it if there is no failed directory")
 	case c.claimBy != "rename" && c.claimBy != "link":
-		return clierr.Usagef("--claim-by %s: want rename or link", c.claimBy)
+		return clierr.Usagef("--claim-by must be rename or link, not %q", c.claimBy)
 	case (c.abandon || c.remove) && (c.skip || c.locks != nil):
-		return clierr.Usagef("--skip-invalid and --remove-lock go with an import")
+		return clierr.Usagef("--skip-invalid and --remove-lock cannot be used with --abandon or --remove-source")
 	case c.yes && !c.remove:
-		return clierr.Usagef("--yes goes with --remove-source")
+		return clierr.Usagef("--yes requires --remove-source")
 	case c.remove && !c.yes && !sess.IsTerminal(sess.In):
-		return clierr.Usagef("--remove-source asks first, and this is no terminal: give --yes to mean it")
+		return clierr.Usagef("--remove-source requires --yes when there is no terminal to prompt on")
 	}
 	if c.queue != "" {
 		if err := queue.CheckQueue(c.queue); err != nil {
@@ -131,20 +131,20 @@ func checkImport(sess *session.Session, c *options, given func(string) bool) err
 			return err
 		}
 		if filepath.Dir(abs) != c.from {
-			return clierr.Usagef("--remove-lock %s: it is not in %s", lock, c.from)
+			return clierr.Usagef("--remove-lock: %s is not in %s", lock, c.from)
 		}
 		c.locks[i] = filepath.Base(lock)
 	}
 	for _, lock := range c.locks {
 		if !v1.IsLockFile(lock) {
-			return clierr.Usagef("--remove-lock %s: that is not the name of a transfer lock", lock)
+			return clierr.Usagef("--remove-lock: %s is not a transfer lock", lock)
 		}
 	}
 	if !c.fenced && modes == 0 {
-		look := *c
-		look.dryRun = true
-		return clierr.With(fmt.Errorf("%w with --i-have-stopped-old-programs; a dry run needs no fence", migrate.ErrNotFenced),
-			clierr.Details{Queue: c.queue, Run: commandLine(sess, &look, look.repeatFlags()...)})
+		preview := *c
+		preview.dryRun = true
+		return clierr.With(fmt.Errorf("%w with --i-have-stopped-old-programs, or start with a dry run", migrate.ErrNotFenced),
+			clierr.Details{Queue: c.queue, Run: commandLine(sess, &preview, preview.repeatFlags()...)})
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func runImport(ctx context.Context, sess *session.Session, c *options) error {
 	return with(ctx, func(s session.Store) error {
 		st, ok := s.(*holdfast.Store)
 		if !ok {
-			return fmt.Errorf("import into this engine: %w", errors.ErrUnsupported)
+			return fmt.Errorf("import-v1 requires the file engine: %w", errors.ErrUnsupported)
 		}
 		switch {
 		case c.abandon:
@@ -193,7 +193,7 @@ func runImport(ctx context.Context, sess *session.Session, c *options) error {
 			return err
 		case c.remove:
 			if !c.yes && !sess.Confirm(fmt.Sprintf("remove the imported files from %s?", c.from)) {
-				return fmt.Errorf("%s is as it was: %w", c.from, clierr.ErrDeclined)
+				return fmt.Errorf("nothing was removed from %s: %w", c.from, clierr.ErrDeclined)
 			}
 			r, err := migrate.RemoveSource(ctx, st, o)
 			wipe()
@@ -234,13 +234,13 @@ func messages(r migrate.Report) int { return r.Claimed + r.Pending + r.Failed }
 func stoppedImport(rep migrate.Report, err error) error {
 	switch {
 	case rep.Token == "" && clierr.Interrupted(err):
-		return &clierr.StoppedError{Text: "stopped while checking; nothing was begun"}
+		return &clierr.StoppedError{Text: "interrupted while checking the entries; nothing was imported"}
 	case rep.Token == "":
 		return err
 	case errors.Is(err, queue.ErrFull):
-		return fmt.Errorf("%w; the import is open: make room, and the same command goes on", err)
+		return fmt.Errorf("%w; free some disk space, then resume the import", err)
 	case !clierr.Interrupted(err):
 		return err
 	}
-	return &clierr.StoppedError{Text: fmt.Sprintf("stopped: %d of %d brought now; the import is open: nothing of it can be claimed yet, and the same command goes on", rep.Added, messages(rep))}
+	return &clierr.StoppedError{Text: fmt.Sprintf("interrupted after adding %d of %d messages; none can be claimed until the import finishes", rep.Added, messages(rep))}
 }

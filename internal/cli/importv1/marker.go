@@ -16,55 +16,55 @@ import (
 // explainMarker adds advice when a marker assigns the directory to another
 // import. It suggests commands for this store only if the marker names it.
 func explainMarker(sess *session.Session, c *options, err error, where *migrate.MarkerError, f *clierr.Details) error {
-	there := *c
-	there.queue = where.Queue
+	original := *c
+	original.queue = where.Queue
 	switch {
 	case where.NotInStore:
-		return explainForgotten(sess, err, where, f)
+		return explainRestored(sess, err, where, f)
 	case errors.Is(err, migrate.ErrFailedTaken) && (c.abandon || c.remove):
-		f.Advice = "leave --failed out"
+		f.Advice = "omit --failed"
 	case errors.Is(err, migrate.ErrFailedTaken):
-		look := *c
-		look.failed, look.dryRun = "", true
-		f.Run = commandLine(sess, &look, look.repeatFlags()...)
+		preview := *c
+		preview.failed, preview.dryRun = "", true
+		f.Run = commandLine(sess, &preview, preview.repeatFlags()...)
 	case errors.Is(err, migrate.ErrOtherRole):
-		f.Advice = "name the directory of the queue with --from, and its failed directory with --failed"
+		f.Advice = "pass the queue directory as --from and its failed directory as --failed"
 	case where.OtherStore && errors.Is(err, migrate.ErrClosedSource):
-		f.Advice = "that store has it; nothing of it goes into this one"
+		f.Advice = "its messages are in that store, so pass it as --dir"
 	case where.OtherStore && c.remove:
-		f.Advice = "name that store (--dir): only it can tell that everything came over"
+		f.Advice = "pass that store as --dir, because only it can confirm the import"
 	case where.OtherStore:
-		f.Advice = "go on with it there (--dir), or take it back there; if that store is lost for good, docs/guides/from-v1.md says what to do"
+		f.Advice = "pass that store as --dir to resume or abandon the import; if it is lost, see docs/guides/from-v1.md"
 	case errors.Is(err, migrate.ErrClosedSource):
 		f.Run = sess.Suggest("holdfast status %s {store}", f.Queue)
 	case errors.Is(err, migrate.ErrNotClosed):
-		there = options{from: c.from, queue: where.Queue}
-		f.Run = commandLine(sess, &there, there.repeatFlags()...)
+		original = options{from: c.from, queue: where.Queue}
+		f.Run = commandLine(sess, &original, original.repeatFlags()...)
 	case c.abandon:
-		f.Run = commandLine(sess, &there, "--abandon")
+		f.Run = commandLine(sess, &original, "--abandon")
 	case c.remove:
-		f.Run = commandLine(sess, &there, "--remove-source")
+		f.Run = commandLine(sess, &original, "--remove-source")
 	default:
 		if where.Queue == c.queue { // only the failed directory differs
-			there.failed = ""
+			original.failed = ""
 		}
-		f.Run = commandLine(sess, &there, there.repeatFlags()...)
+		f.Run = commandLine(sess, &original, original.repeatFlags()...)
 	}
 	return err
 }
 
-// explainForgotten suggests the next recovery step for a store that was
+// explainRestored suggests the next recovery step for a store that was
 // restored from a backup older than the end of the import.
-func explainForgotten(sess *session.Session, err error, where *migrate.MarkerError, f *clierr.Details) error {
+func explainRestored(sess *session.Session, err error, where *migrate.MarkerError, f *clierr.Details) error {
 	if where.Open {
 		f.Run = commandLine(sess, &options{queue: where.Queue}, "--abandon")
-		return hinted(err, "if it was: take back what is open there, then run this again")
+		return hinted(err, "if so, abandon the unfinished import and try again")
 	}
 	f.Run = "rm " + display.ShellQuote(where.Dir+"/"+v1.MarkerFile)
 	if where.FailedDir != "" {
 		f.Run += " " + display.ShellQuote(where.FailedDir+"/"+v1.MarkerFile)
 	}
-	return hinted(err, "if it was: nothing of it is in the store; remove the markers, then import again: what had been done already comes again")
+	return hinted(err, "if so, remove the marker files and import again; messages completed since then will be delivered again")
 }
 
 // explainTaken adds advice for ID conflicts. Choosing another queue helps only
@@ -72,13 +72,14 @@ func explainForgotten(sess *session.Session, err error, where *migrate.MarkerErr
 func explainTaken(sess *session.Session, err error, f *clierr.Details) error {
 	f.Run = sess.Suggest("holdfast ls %s {store}", f.Queue)
 	if errors.Is(err, queue.ErrDuplicate) {
-		err = hinted(err, "take another queue, or let those messages be settled first")
+		err = hinted(err, "choose another --queue, or wait until those messages finish")
 	}
 	if errors.Is(err, queue.ErrFailedExists) {
 		if !errors.Is(err, queue.ErrDuplicate) {
 			f.Run = sess.Suggest("holdfast failed ls {store}")
 		}
-		err = hinted(err, "if those failed messages came from the same shared failed directory, with another queue, leave --failed out; else reprocess or purge them first")
+		err = hinted(err, "reprocess or purge those failed messages first, or omit --failed if they came from an "+
+			"earlier import of the same directory")
 	}
 	return err
 }

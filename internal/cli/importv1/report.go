@@ -20,7 +20,7 @@ type importLine struct {
 	Import       string        `json:"import"`     // the token; empty for a dry run
 	DryRun       bool          `json:"dry_run"`
 	Resumed      bool          `json:"resumed"`
-	Closed       bool          `json:"closed"`
+	Closed       bool          `json:"finished"`
 	Claimed      int           `json:"claimed"`
 	Pending      int           `json:"pending"`
 	Failed       int           `json:"failed"`
@@ -52,11 +52,11 @@ type removalLine struct {
 	Queue   string        `json:"queue"`
 	Import  string        `json:"import"`
 	Removed int           `json:"removed"`
-	Gone    int           `json:"gone"`
-	Kept    []problemLine `json:"kept"`
-	Left    []string      `json:"left"`
+	Gone    int           `json:"already_missing"`
+	Kept    []problemLine `json:"changed"`
+	Left    []string      `json:"not_imported"`
 
-	FailedGone string `json:"failed_gone,omitempty"` // the failed directory, if it is missing
+	FailedGone string `json:"missing_failed_dir,omitempty"` // the failed directory, if it is missing
 }
 
 func problemLines(problems []migrate.Problem) []problemLine {
@@ -87,22 +87,22 @@ func printImport(sess *session.Session, c *options, r migrate.Report) {
 		sess.PrintJSON(importLineOf(r))
 		return
 	}
-	imported, left := "imported", "left where it is"
+	imported, left := "imported", "skipped"
 	if r.DryRun {
-		imported, left = "would import", "would leave where it is"
+		imported, left = "would import", "would skip"
 	}
 	sess.Printf("%s %s into %s: %d claimed, %d pending, %d failed; %d bytes\n", imported, display.Plural(int64(messages(r)), "message"), r.Queue,
 		r.Claimed, r.Pending, r.Failed, r.Bytes)
 	switch {
 	case r.Resumed && r.DryRun:
-		sess.Printf("would go on with an import that was begun\n")
+		sess.Printf("would resume an unfinished import\n")
 	case r.Resumed:
-		sess.Printf("went on with an import that had been begun; %s came now\n", display.Plural(int64(r.Added), "message"))
+		sess.Printf("resumed an unfinished import and added %s\n", display.Plural(int64(r.Added), "message"))
 	}
 	if r.FailedDir == "" {
-		sess.Printf("no --failed was given: what is set aside is not imported\n")
+		sess.Printf("failed entries are not included, because --failed was not given\n")
 	}
-	printTouched(sess, r)
+	printSourceChanges(sess, r)
 	for _, p := range r.Skipped {
 		sess.Printf("%s: %s\n", left, display.Printable(p.String()))
 	}
@@ -110,17 +110,17 @@ func printImport(sess *session.Session, c *options, r migrate.Report) {
 		what  string
 		names []string
 	}{
-		{"markers of work that was done", r.Delivered}, {"temporary files", r.Temps}, {"no entries", r.Strays},
+		{"delivery markers", r.Delivered}, {"temporary files", r.Temps}, {"unrelated files", r.Strays},
 	} {
 		if len(other.names) > 0 {
-			sess.Printf("not imported, %s: %s\n", other.what, display.Printable(strings.Join(other.names, ", ")))
+			sess.Printf("ignored %s: %s\n", other.what, display.Printable(strings.Join(other.names, ", ")))
 		}
 	}
 	if r.DryRun {
 		sess.Printf("dry run: nothing was changed\n")
 		return
 	}
-	sess.Printf("the old files are still in %s; to remove them, when nobody goes back: %s\n", display.Printable(c.from),
+	sess.Printf("the old files are still in %s, and can be deleted once you no longer need them; run: %s\n", display.Printable(c.from),
 		commandLine(sess, c, "--remove-source"))
 }
 
@@ -132,20 +132,20 @@ func importLineOf(r migrate.Report) importLine {
 	}
 }
 
-// printTouched prints the changes made to the v1 directory.
-func printTouched(sess *session.Session, r migrate.Report) {
+// printSourceChanges prints the changes made to the v1 directory.
+func printSourceChanges(sess *session.Session, r migrate.Report) {
 	finished, removed := "finished", "removed"
 	if r.DryRun {
 		finished, removed = "would finish", "would remove"
 	}
 	if len(r.Recovered) > 0 {
-		sess.Printf("%s what was interrupted of: %s\n", finished, strings.Join(r.Recovered, ", "))
+		sess.Printf("%s interrupted v1 operations on: %s\n", finished, strings.Join(r.Recovered, ", "))
 	}
 	for _, l := range r.LocksRemoved {
 		sess.Printf("%s the lock %s\n", removed, display.Printable(migrate.LockText(l)))
 	}
 	for _, file := range r.LocksMissing {
-		sess.Printf("no lock of that name stands: %s\n", display.Printable(file))
+		sess.Printf("no such lock: %s\n", display.Printable(file))
 	}
 }
 
@@ -159,7 +159,7 @@ func printUnfinished(sess *session.Session, r migrate.Report) {
 		if r.DryRun {
 			r.Recovered, r.LocksRemoved = nil, nil // a dry run changed nothing
 		}
-		printTouched(sess, r)
+		printSourceChanges(sess, r)
 	}
 }
 
@@ -172,9 +172,9 @@ func printAbandoned(sess *session.Session, c *options, r migrate.Report) {
 		}{r.Queue, r.Token, "abandoned"})
 		return
 	}
-	sess.Printf("took back import %s: queue %s is as it was before\n", r.Token, r.Queue)
+	sess.Printf("abandoned import %s and removed its messages from queue %s\n", r.Token, r.Queue)
 	if c.from == "" {
-		sess.Printf("if its directories still are, their markers %s are too: from open ones a later import goes on under the same token; closed ones are refused, and say what to do\n", v1.MarkerFile)
+		sess.Printf("the %s files in the v1 directories were kept, because --from was not given\n", v1.MarkerFile)
 	}
 }
 
@@ -185,17 +185,17 @@ func printRemoval(sess *session.Session, c *options, r migrate.Removal) {
 	}
 	sess.Printf("removed %s that had been imported into %s", display.Plural(int64(r.Removed), "file"), r.Queue)
 	if r.Gone > 0 {
-		sess.Printf("; %d were gone before", r.Gone)
+		sess.Printf(" (%d already missing)", r.Gone)
 	}
 	sess.Printf("\n")
 	if r.FailedGone != "" {
-		sess.Printf("the failed directory %s is not there: nothing was to be removed in it; if it was moved, name it (--failed)\n", display.Printable(r.FailedGone))
+		sess.Printf("the failed directory %s does not exist; if it was moved, pass the new path as --failed\n", display.Printable(r.FailedGone))
 	}
 	for _, p := range r.Kept {
-		sess.Printf("left, for it is not what was imported: %s\n", display.Printable(p.String()))
+		sess.Printf("kept a file that changed after the import: %s\n", display.Printable(p.String()))
 	}
 	if len(r.Left) > 0 {
-		sess.Printf("left in the directories: %s\n", display.Printable(strings.Join(r.Left, ", ")))
+		sess.Printf("kept files that were not imported: %s\n", display.Printable(strings.Join(r.Left, ", ")))
 	}
 }
 

@@ -248,7 +248,7 @@ func TestTopIsRefused(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	none := &clitest.Runner{T: t, Dir: t.TempDir(), TTY: true}
-	if got := none.Run("top"); got.Code != clierr.ExitOperator || !strings.Contains(got.Err, "no store here") {
+	if got := none.Run("top"); got.Code != clierr.ExitOperator || !strings.Contains(got.Err, "holdfast init") {
 		t.Errorf("%+v", got)
 	}
 }

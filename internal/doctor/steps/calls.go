@@ -72,11 +72,11 @@ func (s *State) claimed(got queue.Claimed, want []string) error {
 	for _, d := range got.Deliveries {
 		ids = append(ids, d.Receipt.ID)
 		if i := s.find(d.Receipt.ID); i >= 0 && string(d.Payload) != string(payload(s.Seed, s.live[i].body)) {
-			return fmt.Errorf("%s came with another payload: %w", d.Receipt.ID, ErrDiverged)
+			return fmt.Errorf("%s has the wrong payload: %w", d.Receipt.ID, ErrDiverged)
 		}
 	}
 	if !slices.Equal(ids, want) || len(got.Damaged) > 0 {
-		return fmt.Errorf("it gave %v and %d damaged, not %v: %w", ids, len(got.Damaged), want, ErrDiverged)
+		return fmt.Errorf("claimed %v and %d damaged messages, want %v: %w", ids, len(got.Damaged), want, ErrDiverged)
 	}
 	return nil
 }
@@ -104,7 +104,7 @@ func receiptOf(ctx context.Context, q queue.Store, id string) (queue.Receipt, er
 			return e.Receipt, nil
 		}
 	}
-	return queue.Receipt{}, fmt.Errorf("%s is not leased: %w", id, ErrDiverged)
+	return queue.Receipt{}, fmt.Errorf("%s is not processing: %w", id, ErrDiverged)
 }
 
 func ackOne(s *State, r *rand.Rand) step {

@@ -59,7 +59,7 @@ func all(list func(queue.ListOptions) (queue.Page, error)) (entries []queue.Entr
 			return nil, err
 		}
 		entries = append(entries, page.Entries...)
-		if page.Next == "" || len(entries) > 10*mostLive {
+		if page.Next == "" || len(entries) > 10*maxLive {
 			return entries, nil
 		}
 		o.After = page.Next
@@ -76,7 +76,7 @@ func payloadOf(ctx context.Context, q queue.Store, e queue.Entry) ([]byte, error
 			return s.Payload, nil
 		}
 	}
-	return nil, fmt.Errorf("%s is listed and cannot be shown: %w", e.ID, queue.ErrNotFound)
+	return nil, fmt.Errorf("%s is listed but cannot be read: %w", e.ID, queue.ErrNotFound)
 }
 
 // line formats a message and its payload for comparison.
@@ -109,7 +109,7 @@ func (s *State) snapshot() Snapshot {
 func (s *State) Differs(seen Snapshot) string {
 	want := s.snapshot()
 	if seen.counters != want.counters {
-		return fmt.Sprintf("the counters are %+v, and must be %+v", seen.counters, want.counters)
+		return fmt.Sprintf("the counters are %+v, want %+v", seen.counters, want.counters)
 	}
 	for _, part := range []struct {
 		what      string
@@ -117,7 +117,7 @@ func (s *State) Differs(seen Snapshot) string {
 	}{{"live", seen.live, want.live}, {"failed", seen.failed, want.failed}} {
 		for i := range max(len(part.got), len(part.want)) {
 			if got, want := at(part.got, i), at(part.want, i); got != want {
-				return fmt.Sprintf("%s message %d is %s; it must be %s", part.what, i+1, got, want)
+				return fmt.Sprintf("%s message %d is %s; want %s", part.what, i+1, got, want)
 			}
 		}
 	}
@@ -135,16 +135,16 @@ func at(lines []string, i int) string {
 // nil and the difference from the nearest state.
 func Find(seed uint64, seen Snapshot) (found *State, why string) { return find(seed, seen, MaxSteps) }
 
-func find(seed uint64, seen Snapshot, most uint64) (found *State, why string) {
+func find(seed uint64, seen Snapshot, limit uint64) (found *State, why string) {
 	s := New(seed)
 	for total(s.counters) < total(seen.counters) {
-		if s.Steps == most {
-			return nil, fmt.Sprintf("the counters are past those of %d steps, the most that are made", s.Steps)
+		if s.Steps == limit {
+			return nil, fmt.Sprintf("the counters exceed the test's limit of %d steps", s.Steps)
 		}
 		s.Skip()
 	}
 	if why := s.Differs(seen); why != "" {
-		return nil, fmt.Sprintf("compared with what %d steps lead to: %s", s.Steps, why)
+		return nil, fmt.Sprintf("compared with step %d, %s", s.Steps, why)
 	}
 	return s, ""
 }

@@ -12,13 +12,13 @@ import (
 
 // Limits on the number of messages in the store.
 const (
-	mostLive   = 24
-	mostLeased = 6
-	mostFailed = 6
+	maxLive   = 24
+	maxLeased = 6
+	maxFailed = 6
 )
 
 // ErrDiverged is returned by Do when a step succeeds with an unexpected result.
-var ErrDiverged = errors.New("the answer is not the one that the steps before it lead to")
+var ErrDiverged = errors.New("the store returned an unexpected result")
 
 // A step is one store call and its effect on the model. perform runs before the
 // model advances; after is the predicted state.
@@ -37,23 +37,23 @@ func claiming(n int) queue.ClaimOptions {
 // next chooses the next step from the seed and the state alone.
 func (s *State) next() step {
 	r := rand.New(rand.NewPCG(s.Seed, ^s.Steps))
-	leased, waiting, fresh := s.count()
+	leased, pending, fresh := s.count()
 	kinds := [...]struct {
 		weight int
 		is     bool // possible in this state
 		make   func(*State, *rand.Rand) step
 	}{
-		{5, len(s.live) < mostLive-3, enqueueOne},
-		{2, len(s.live) < mostLive-3, enqueueSome},
+		{5, len(s.live) < maxLive-3, enqueueOne},
+		{2, len(s.live) < maxLive-3, enqueueSome},
 		{2, fresh > 0, replaceOne},
-		{6, waiting > 0 && leased < mostLeased-1, claimSome},
+		{6, pending > 0 && leased < maxLeased-1, claimSome},
 		{5, leased > 0, ackOne},
 		{2, leased > 0, retryOne},
 		{2, leased > 0, releaseOne},
-		{2, leased > 0 && len(s.failed) < mostFailed, failOne},
+		{2, leased > 0 && len(s.failed) < maxFailed, failOne},
 		{2, len(s.failed) > 0, reprocessOne},
 		{1, len(s.failed) > 0, purgeOne},
-		{3, leased > 0 && waiting > 0, updateAll},
+		{3, leased > 0 && pending > 0, updateAll},
 	}
 	sum := 0
 	for _, k := range kinds {
@@ -71,19 +71,19 @@ func (s *State) next() step {
 }
 
 // count returns the numbers of leased, pending and never-claimed messages.
-func (s *State) count() (leased, waiting, fresh int) {
+func (s *State) count() (leased, pending, fresh int) {
 	for _, m := range s.live {
 		switch {
 		case m.leased:
 			leased++
 		default:
-			waiting++
+			pending++
 			if !m.returned {
 				fresh++
 			}
 		}
 	}
-	return leased, waiting, fresh
+	return leased, pending, fresh
 }
 
 // pick returns the ID of a message that satisfies the predicate.

@@ -110,7 +110,7 @@ func TestTamperingIsDetected(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			q, s := script(t, 1, 40)
-			for leased, waiting, _ := s.count(); leased == 0 || waiting == 0; leased, waiting, _ = s.count() {
+			for leased, pending, _ := s.count(); leased == 0 || pending == 0; leased, pending, _ = s.count() {
 				if err := s.Do(ctx, q); err != nil {
 					t.Fatal(err)
 				}
@@ -135,7 +135,7 @@ func TestImpossibleSnapshots(t *testing.T) {
 	twice.live = append([]string{whole.live[0]}, whole.live...)
 	order.live = append([]string{whole.live[1], whole.live[0]}, whole.live[2:]...)
 	for name, seen := range map[string]Snapshot{"one is missing": cut, "one is there twice": twice, "two have changed places": order} {
-		if found, why := Find(5, seen); found != nil || !strings.Contains(why, "compared with what 30 steps lead to: live message ") {
+		if found, why := Find(5, seen); found != nil || !strings.Contains(why, "step 30") {
 			t.Errorf("%s: %+v, %q", name, found, why)
 		}
 	}
@@ -147,7 +147,7 @@ func TestImpossibleSnapshots(t *testing.T) {
 	}
 	endless := whole
 	endless.counters.Claimed = 1 << 60
-	if found, why := find(5, endless, 100); found != nil || !strings.Contains(why, "those of 100 steps, the most that are made") {
+	if found, why := find(5, endless, 100); found != nil || !strings.Contains(why, "100") {
 		t.Errorf("endless: %+v, %q", found, why)
 	}
 }

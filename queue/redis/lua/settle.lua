@@ -3,11 +3,11 @@ function tx.checkReceipt(r, s)
   if r.Store ~= tx.header.ID then
     refuse('otherStore', r, tx.header.ID)
   elseif not s.front then
-    refuse('gone', r, 'settled, cleared or failed')
+    refuse('gone', r, 'already completed, failed or removed')
   elseif s.Pending and s.Pending.Generation == r.Generation then
     refuse('stale', r, s.Pending.Attempts, 'not claimed')
   elseif not m or m.Generation ~= r.Generation then
-    refuse('gone', r, 'settled, cleared or failed; another generation of the ID is live')
+    refuse('gone', r, 'already completed, failed or removed; another message now has this ID')
   elseif m.Attempts ~= r.Attempt then
     refuse('stale', r, m.Attempts, 'claimed again')
   elseif not m.Lease then
@@ -76,7 +76,7 @@ end
 function tx.extend(r, length, progress)
   local q, s = tx.claimed(r)
   if not leased(s.Claimed) and q:keyLeased(s.Claimed.Key) then
-    refuse('stale', r, r.Attempt, 'reaped, and another message of its key is claimed')
+    refuse('stale', r, r.Attempt, 'reaped, and another message with the same key is processing')
   elseif not leased(s.Claimed) and q:freeSlots() == 0 then
     refuse('stale', r, r.Attempt, 'reaped, and the queue is at its concurrency limit')
   end

@@ -106,7 +106,7 @@ func (t *Target) lockEmpty(ctx context.Context, root fsguard.Dir) error {
 	case slices.Contains(names, disk.RestoringDir):
 		return fmt.Errorf("%s: %w", t.Dir, disk.ErrInterruptedRestore)
 	case len(names) > 0:
-		return fmt.Errorf("%s holds %q: %w", t.Dir, names[0], queue.ErrNotEmpty)
+		return fmt.Errorf("%s contains %q: %w", t.Dir, names[0], queue.ErrNotEmpty)
 	}
 	return disk.SyncError(root.Sync())
 }

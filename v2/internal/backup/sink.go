@@ -42,7 +42,7 @@ func DirSink(fsys fsguard.FS, dir string, allowUnsafe bool) (Sink, error) {
 	d := &dirSink{output{fsys: fsys, dir: root}}
 	names, err := root.ReadDir()
 	if err = cmp.Or(err, disk.CheckOwner(root, allowUnsafe, false)); err == nil && len(names) > 0 {
-		err = fmt.Errorf("%s holds %q: %w", dir, names[0], queue.ErrNotEmpty)
+		err = fmt.Errorf("%s contains %q: %w", dir, names[0], queue.ErrNotEmpty)
 	}
 	if err == nil {
 		// If two backups race for dir, this fails for the second one.

@@ -81,7 +81,7 @@ func (t tarSource) read(e entry, f func(io.Reader) error) error {
 	case err != nil:
 		return tarError(e, err)
 	case h.Typeflag != tar.TypeReg || isSparse(h):
-		return badEntry(h.Name, "is not a plain file")
+		return badEntry(h.Name, "is not a regular file")
 	case h.Name != e.path():
 		return badEntry(h.Name, "is unexpected; the next entry must be %s", e.path())
 	}

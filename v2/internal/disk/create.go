@@ -155,13 +155,13 @@ func checkUnused(space fsguard.Dir) error {
 				return err
 			}
 			if len(inside) > 0 {
-				return &CorruptError{File: StateFile, Offset: -1, Reason: "missing, although " + name + "/ holds " + inside[0]}
+				return &CorruptError{File: StateFile, Offset: -1, Reason: "missing, although " + name + "/ contains " + inside[0]}
 			}
 			continue
 		case FormatFile, LockFile:
 		default:
 			if !IsTemp(name) && !IsReserve(name) {
-				return &CorruptError{File: StateFile, Offset: -1, Reason: "missing, and the directory has a foreign file: " + name}
+				return &CorruptError{File: StateFile, Offset: -1, Reason: "missing, and the directory contains an unexpected file: " + name}
 			}
 		}
 		info, err := space.Lstat(name)

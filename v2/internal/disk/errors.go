@@ -16,12 +16,12 @@ import (
 // Package holdfast exports and documents these errors.
 var (
 	ErrInterruptedInit    = needsOperator("the creation of this store was interrupted")
-	ErrInterruptedRestore = needsOperator("a restore was interrupted here")
+	ErrInterruptedRestore = needsOperator("a restore into this directory was interrupted")
 	ErrFilesystem         = needsOperator("the filesystem is not supported")
 	ErrBusy               = errors.New("the store changes too fast to be read without its lock")
 	ErrBackup             = errors.New("not a complete backup")
-	ErrStaleLock          = needsOperator("the lock's last owner did not finish")
-	ErrDeferred           = errors.New("objects are being read: nothing can be removed now")
+	ErrStaleLock          = needsOperator("the store needs recovery after an interrupted commit")
+	ErrDeferred           = errors.New("garbage collection was postponed; try again later")
 )
 
 // CorruptError reports a file that violates the format.
@@ -58,11 +58,11 @@ func (e *StaleLockError) Reason() string {
 	o := e.Owner
 	switch {
 	case o.Token == "":
-		return "the lock holds an owner record that cannot be read: its owner died inside a transition"
+		return "a process died during a commit (its record in the lock file is unreadable)"
 	case o.Uncertain:
-		return fmt.Sprintf("the lock's owner (pid %d on %s, since %s) left a commit that may not be durable", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
+		return fmt.Sprintf("a process left a commit that may not be durable (pid %d on %s, at %s)", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
 	}
-	return fmt.Sprintf("the lock's owner (pid %d on %s, since %s) died inside a transition", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
+	return fmt.Sprintf("a process died during a commit (pid %d on %s, at %s)", o.PID, o.Host, o.Since.Format("2006-01-02 15:04:05Z07:00"))
 }
 
 func (e *StaleLockError) Unwrap() error { return ErrStaleLock }
@@ -80,7 +80,7 @@ func (e *operatorError) Unwrap() error { return queue.ErrNeedsOperator }
 func SyncError(err error) error {
 	var e *fsguard.Error
 	if errors.As(err, &e) && e.Op == fsguard.OpSyncDir && IsAny(err, syncUnsupported...) {
-		return fmt.Errorf("%w: a directory cannot be synced here: %w", err, ErrFilesystem)
+		return fmt.Errorf("%w: directory fsync does not work here: %w", err, ErrFilesystem)
 	}
 	return err
 }

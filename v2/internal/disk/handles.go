@@ -120,10 +120,10 @@ func CheckOwner(d fsguard.Dir, allowUnsafe, readOnly bool) error {
 		return err
 	}
 	if uid := uint32(os.Geteuid()); info.UID != uid && !readOnly {
-		return fmt.Errorf("%s belongs to user %d, not to %d: %w", d.Name(), info.UID, uid, queue.ErrUnsafe)
+		return fmt.Errorf("%s is owned by user %d, but this process runs as user %d: %w", d.Name(), info.UID, uid, queue.ErrUnsafe)
 	}
 	if perm := info.Mode.Perm(); perm&0o022 != 0 {
-		return fmt.Errorf("%s has mode %04o, others may write it: %w", d.Name(), perm, queue.ErrUnsafe)
+		return fmt.Errorf("%s is writable by other users (mode %04o): %w", d.Name(), perm, queue.ErrUnsafe)
 	}
 	return nil
 }
@@ -206,7 +206,7 @@ func (p *Handles) ReopenObjects() error {
 // link.
 func CheckPlain(name string, info fsguard.Info) error {
 	if !info.Plain() {
-		return fmt.Errorf("%s is not a plain file with one link: %w", name, queue.ErrUnsafe)
+		return fmt.Errorf("%s must be a regular file with one hard link: %w", name, queue.ErrUnsafe)
 	}
 	return nil
 }
@@ -216,7 +216,7 @@ func CheckPlain(name string, info fsguard.Info) error {
 func CheckIdentity(name string, info fsguard.Info, err error, id fsguard.Identity) error {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("%s is gone: %w", name, queue.ErrReplaced)
+		return fmt.Errorf("%s was removed: %w", name, queue.ErrReplaced)
 	case err != nil:
 		return err
 	case info.Identity != id:

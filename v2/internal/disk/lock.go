@@ -84,7 +84,7 @@ func (t *Lock) readOwner() error {
 	}
 	if n > RecordSize {
 		// Blanking could never make it blank again: it would stay stale for ever.
-		return &CorruptError{File: LockFile, Offset: RecordSize, Reason: "longer than the record's 512 bytes; Holdfast did not write it"}
+		return &CorruptError{File: LockFile, Offset: RecordSize, Reason: "longer than 512 bytes, so Holdfast did not write it"}
 	}
 	owner, blank := DecodeOwner(buf[:n])
 	t.Found, t.Stale = owner, !blank

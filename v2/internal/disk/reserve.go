@@ -62,7 +62,7 @@ func (s *Session) CheckFreeSpace(p *Handles) error {
 		return err
 	}
 	if space.Free < uint64(floor) {
-		return fmt.Errorf("the disk has %d bytes left, the floor is %d: %w", space.Free, floor, queue.ErrFull)
+		return fmt.Errorf("the disk has %d bytes free, below the minimum of %d: %w", space.Free, floor, queue.ErrFull)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (l SpaceLimit) check(next *State, oldSize, size int64) error {
 		need += size + step/8
 	}
 	if need > min(l.Available+oldSize, maxReserve) {
-		return fmt.Errorf("the disk is full and the reserve has %d bytes left; collect to free space: %w", l.Available, queue.ErrFull)
+		return fmt.Errorf("the disk is full and the reserve has %d bytes left; run garbage collection to free space: %w", l.Available, queue.ErrFull)
 	}
 	return nil
 }

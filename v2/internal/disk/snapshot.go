@@ -47,7 +47,7 @@ func (p *Handles) ShareObjects() (fsguard.Dir, error) {
 	}
 	free, err := objects.TryLock(fsguard.Shared)
 	if err = LockError(err); err == nil && !free {
-		err = fmt.Errorf("%s/ is being collected: %w", ObjectsDir, ErrBusy)
+		err = fmt.Errorf("garbage collection is running in %s/: %w", ObjectsDir, ErrBusy)
 	}
 	if err != nil {
 		return nil, errors.Join(err, objects.Close())

@@ -103,7 +103,7 @@ func ReadState(p *Handles, file fsguard.File, r *index.Reader) (*CachedState, er
 	}
 	text, err := fsguard.ReadAll(file, MaxStateBytes)
 	if errors.Is(err, fsguard.ErrTooLong) {
-		return nil, &CorruptError{File: StateFile, Offset: MaxStateBytes, Reason: "longer than any state file"}
+		return nil, &CorruptError{File: StateFile, Offset: MaxStateBytes, Reason: "too large to be a state file"}
 	}
 	if err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func ReadState(p *Handles, file fsguard.File, r *index.Reader) (*CachedState, er
 func ReadFormat(p *Handles) (Token, error) {
 	text, err := fsguard.ReadAll(p.Format, 4096)
 	if errors.Is(err, fsguard.ErrTooLong) {
-		return Token{}, &CorruptError{File: FormatFile, Offset: 4096, Reason: "longer than any format file"}
+		return Token{}, &CorruptError{File: FormatFile, Offset: 4096, Reason: "too large to be a format file"}
 	}
 	if err != nil {
 		return Token{}, err

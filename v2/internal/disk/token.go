@@ -21,7 +21,7 @@ var tokenText = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").WithPaddi
 func NewToken(r io.Reader) (Token, error) {
 	var t Token
 	if _, err := io.ReadFull(r, t[:]); err != nil {
-		return Token{}, fmt.Errorf("no randomness: %w", err)
+		return Token{}, fmt.Errorf("generating a random token: %w", err)
 	}
 	return t, nil
 }

@@ -23,7 +23,7 @@ type Listing struct {
 
 const (
 	unexpectedFile = "does not belong to the store"
-	notPlainFile   = "is not a plain file with one link"
+	notPlainFile   = "is not a regular file with one hard link"
 )
 
 // List lists objects/ and checks the type of every other file. The caller
@@ -48,7 +48,7 @@ func List(h *disk.Handles) (*Listing, error) {
 			}
 		case name == disk.LockFile:
 			if !info.Plain() || lockSize != disk.RecordSize {
-				r.addFault("lock", name, fmt.Sprintf("is not a plain file of %d bytes", disk.RecordSize))
+				r.addFault("lock", name, fmt.Sprintf("is not a regular file of %d bytes", disk.RecordSize))
 			}
 		case disk.IsTemp(name):
 			r.Temps++

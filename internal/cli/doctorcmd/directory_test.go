@@ -22,7 +22,7 @@ import (
 func TestDoctorWithoutTheDirectory(t *testing.T) {
 	parent := t.TempDir()
 	s := &clitest.Runner{T: t, Dir: filepath.Join(parent, "store")}
-	if x := clitest.Decode[checkResult](t, s.Must("doctor", "--json")); x.Exists || x.Place != parent || x.Dir != s.Dir || x.Store != nil {
+	if x := clitest.Decode[checkResult](t, s.Must("doctor", "--json")); x.Exists || x.CheckedDir != parent || x.Dir != s.Dir || x.Store != nil {
 		t.Errorf("%+v", x)
 	}
 	if names, err := os.ReadDir(parent); err != nil || len(names) != 0 {
@@ -47,11 +47,11 @@ func TestDoctorWithoutTheDirectory(t *testing.T) {
 // Every mode reports that the path is a file.
 func TestDoctorOnAFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "file")
-	spoilFile(t, file, "")
+	writeFile(t, file, "")
 	for _, dir := range []string{file, filepath.Join(file, "below")} {
 		s := &clitest.Runner{T: t, Dir: dir}
 		for _, args := range [][]string{{"doctor"}, {"doctor", "--kill-test", "1"}, {"doctor", "--power-test", "prepare"}, {"doctor", "--power-test", "check"}} {
-			if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "no_directory", args...).Err); l.Error != file+" is a file: give a directory" || l.Run != "ls -ld "+file {
+			if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "no_directory", args...).Err); !strings.Contains(l.Error, file) || l.Run != "ls -ld "+file {
 				t.Errorf("%s: %q: %+v", dir, args, l)
 			}
 		}
@@ -84,10 +84,10 @@ func TestDoctorErrorHints(t *testing.T) {
 	if got := sess.NextCommand(clierr.KindOf(err), clierr.DetailsOf(err)); strings.HasPrefix(got, "df ") || got == "" {
 		t.Errorf("read-only: %q", got)
 	}
-	if got := mountLine(nil); got != "mount" {
+	if got := mountCommand(sess, nil); got != "mount" {
 		t.Errorf("%q", got)
 	}
-	if got := mountLine(&doctor.Mount{Point: "/a b"}); got != `grep -F ' /a\040b ' /proc/self/mounts` {
+	if got := mountCommand(sess, &doctor.Mount{Point: "/a b"}); got != `grep -F ' /a\040b ' /proc/self/mounts` {
 		t.Errorf("%q", got)
 	}
 	if explainDirError(sess, nil) != nil {

@@ -13,7 +13,6 @@ import (
 	"syscall"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/doctor"
 )
@@ -28,24 +27,24 @@ func (e noDirectoryError) Is(target error) bool { return target == clierr.ErrNoD
 // requireDir checks that the directory exists. Tests do not create it, because
 // the user must choose its filesystem and permissions.
 func requireDir(sess *session.Session) error {
-	if err := rejectFile(sess.Dir); err != nil {
+	if err := rejectFile(sess); err != nil {
 		return err
 	}
 	_, err := os.Stat(sess.Dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return noDirectoryError(fmt.Sprintf("%s is not there: make it first, on the filesystem that is to be tested", sess.Dir))
+		return noDirectoryError(fmt.Sprintf("%s does not exist; create it on the filesystem that you want to test", sess.Dir))
 	}
 	return explainDirError(sess, err)
 }
 
-// rejectFile returns an error if path or one of its ancestors is a file.
-func rejectFile(path string) error {
-	at := reachable(path)
+// rejectFile returns an error if --dir or one of its ancestors is a file.
+func rejectFile(sess *session.Session) error {
+	at := reachable(sess.Dir)
 	info, err := os.Stat(at)
 	if err != nil || info.IsDir() {
 		return nil // other errors surface on first use
 	}
-	return clierr.With(noDirectoryError(at+" is a file: give a directory"), clierr.Details{Path: at, Run: "ls -ld " + display.ShellQuote(at)})
+	return clierr.With(noDirectoryError(at+" is not a directory"), clierr.Details{Path: at, Run: sess.Suggest("ls -ld %s", at)})
 }
 
 // reachable returns path or its nearest ancestor for which Lstat succeeds.
@@ -66,40 +65,42 @@ func explainDirError(sess *session.Session, err error) error {
 	run := ""
 	switch {
 	case errors.Is(err, syscall.EROFS):
-		m, _ := doctor.System().Mount(reachable(sess.Dir)) // mountLine handles nil
-		run = mountLine(m)
+		m, _ := doctor.System().Mount(reachable(sess.Dir)) // mountCommand handles nil
+		run = mountCommand(sess, m)
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		run = "df " + display.ShellQuote(reachable(sess.Dir))
+		run = sess.Suggest("df %s", reachable(sess.Dir))
 	case errors.Is(err, fs.ErrPermission):
-		run = "ls -ld " + display.ShellQuote(reachable(sess.Dir))
+		run = sess.Suggest("ls -ld %s", reachable(sess.Dir))
 	case clierr.KindOf(err).Err == nil: // unclassified
-		run = "holdfast doctor --dir " + display.ShellQuote(sess.Dir)
+		run = sess.Suggest("holdfast doctor {store}")
 	default:
 		return err
 	}
 	return clierr.With(err, clierr.Details{Run: run})
 }
 
-// mountLine returns a command that shows m, or all mounts if m is nil.
-func mountLine(m *doctor.Mount) string {
+// mountEscapes writes a path as the kernel does in /proc/self/mounts.
+var mountEscapes = strings.NewReplacer(" ", `\040`, "\t", `\011`, "\n", `\012`, `\`, `\134`)
+
+// mountCommand returns a command that shows m, or all mounts if m is nil.
+func mountCommand(sess *session.Session, m *doctor.Mount) string {
 	if m == nil {
 		return "mount"
 	}
-	return "grep -F " + display.ShellQuote(" "+strings.ReplaceAll(m.Point, " ", `\040`)+" ") + " /proc/self/mounts"
+	return sess.Suggest("grep -F %s /proc/self/mounts", " "+mountEscapes.Replace(m.Point)+" ")
 }
 
-// unfitHint returns the command to suggest after check c has failed.
-func unfitHint(sess *session.Session, r doctor.Report, c doctor.Check) string {
-	place := display.ShellQuote(r.Place)
+// failureHint returns the command to suggest after check c has failed.
+func failureHint(sess *session.Session, r doctor.Report, c doctor.Check) string {
 	switch {
-	case c.Name == "owner" && clierr.WritableByOthers(r.Place):
-		return "chmod 700 " + place
+	case c.Name == "owner" && clierr.WritableByOthers(r.CheckedDir):
+		return sess.Suggest("chmod 700 %s", r.CheckedDir)
 	case c.Name == "owner", c.Name == "private_modes":
-		return "ls -ld " + place
+		return sess.Suggest("ls -ld %s", r.CheckedDir)
 	case c.Errno == "EROFS", r.Mount != nil && slices.Contains(r.Mount.Options, "ro"):
-		return mountLine(r.Mount) // takes precedence over a full disk
+		return mountCommand(sess, r.Mount) // takes precedence over a full disk
 	case c.Errno == "EACCES", c.Errno == "EPERM":
-		return "ls -ld " + place
+		return sess.Suggest("ls -ld %s", r.CheckedDir)
 	}
-	return "df " + place
+	return sess.Suggest("df %s", r.CheckedDir)
 }

@@ -1,0 +1,94 @@
+//go:build unix
+
+package doctor
+
+import (
+	"fmt"
+	"slices"
+)
+
+// filesystemTests inspects the directory and its filesystem without writing.
+var filesystemTests = []test{
+	{Check: Check{
+		Name: "filesystem", Required: true,
+		Description: "read the filesystem type",
+		Purpose:     "reliable locks and fsync",
+	}, run: (*checker).filesystem},
+	{Check: Check{
+		Name: "mount_options", Required: false,
+		Description: "read the mount options",
+		Purpose:     "commits that survive a power cut",
+		Remedy:      "remount without that option, or test this device with --power-test",
+	}, run: (*checker).mountOptions},
+	{Check: Check{
+		Name: "free_space", Required: true,
+		Description: "read the free disk space",
+		Purpose:     "accepting new messages",
+		Remedy:      freeSpaceRemedy,
+	}, run: (*checker).freeSpace},
+	{Check: Check{
+		Name: "owner", Required: true,
+		Description: "check the directory's owner and mode",
+		Purpose:     "keeping other users out of the store",
+		Remedy:      "use a directory that you own and that only you can write to",
+	}, run: (*checker).owner},
+}
+
+// kinds holds notes on particular filesystem types.
+var kinds = []struct {
+	types    []string
+	severity Severity
+	detail   string
+}{
+	{[]string{"tmpfs", "ramfs"}, Warning, "files are kept in memory and lost at reboot"},
+	{[]string{"fuse", "sdcardfs"}, Warning, "fsync may not reach the disk through this layer"},
+	{[]string{"vfat", "exfat"}, Warning, "there is no journal, so a power cut can destroy the store"},
+}
+
+func (e *checker) filesystem() finding {
+	if e.spaceErr != nil {
+		return failed(e.spaceErr)
+	}
+	if e.space.Network {
+		return informational(e.space.Type + " is a network filesystem, which is not supported").withSeverity(Fail)
+	}
+	for _, k := range kinds {
+		if slices.Contains(k.types, e.space.Type) {
+			return informational(e.space.Type + ": " + k.detail).withSeverity(k.severity)
+		}
+	}
+	return informational(e.space.Type)
+}
+
+func (e *checker) freeSpace() finding {
+	switch {
+	case e.spaceErr != nil:
+		return skipped("the filesystem does not report free space")
+	case e.space.Free < e.MinFree:
+		return informational(fmt.Sprintf("only %s free, %s required", bytesText(e.space.Free), bytesText(e.MinFree))).withSeverity(Fail)
+	}
+	return informational(fmt.Sprintf("%s free, %s required", bytesText(e.space.Free), bytesText(e.MinFree)))
+}
+
+// owner applies the store's ownership rules to the directory. A parent
+// directory only has to be writable, which the scratch check covers.
+func (e *checker) owner() finding {
+	if !e.report.Exists {
+		return informational("the directory does not exist yet")
+	}
+	info, err := e.root.Info()
+	if err != nil {
+		return failed(err)
+	}
+	detail, severity := "only you can write to the directory", OK
+	switch perm := info.Mode.Perm(); {
+	case info.UID != e.UID:
+		detail, severity = fmt.Sprintf("the directory is owned by user %d, but you are user %d", info.UID, e.UID), Fail
+	case perm&0o022 != 0:
+		detail, severity = fmt.Sprintf("the directory is writable by other users (mode %04o)", perm), Fail
+	}
+	if severity == Fail && e.AllowUnsafeRoot {
+		detail, severity = detail+"; allowed by --allow-unsafe-root", Warning
+	}
+	return informational(detail).withSeverity(severity)
+}
