@@ -280,7 +280,7 @@ func TestRemoveSourceAsksTheStore(t *testing.T) {
 	must(t, err, st.Close(), os.RemoveAll(s.store), os.Rename(copied, s.store))
 	must(t, os.Chmod(s.store, 0o700))
 	older := s.open()
-	if _, err := RemoveSource(ctx, older, s.options()); !errors.Is(err, ErrNotClosed) || !strings.Contains(err.Error(), "older copy") {
+	if _, err := RemoveSource(ctx, older, s.options()); !errors.Is(err, ErrNotClosed) || !strings.Contains(err.Error(), "restored") {
 		t.Errorf("got %v", err)
 	}
 	if got := s.names(s.from); got != ".holdfast-import a.json" {

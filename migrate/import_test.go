@@ -124,7 +124,7 @@ func TestRefusals(t *testing.T) {
 			nil, func(s *fixture, o *Options) { o.MaxPayloadBytes = 0 }},
 		{"two links that no transition explains", func(s *fixture, o *Options) {
 			must(s.t, os.Link(filepath.Join(s.from, "a.json"), filepath.Join(s.dir, "elsewhere")))
-		}, ErrUnimportable, []string{"a.json", "2 links"}, func(s *fixture, o *Options) { must(s.t, os.Remove(filepath.Join(s.dir, "elsewhere"))) }},
+		}, ErrUnimportable, []string{"a.json", "hard links"}, func(s *fixture, o *Options) { must(s.t, os.Remove(filepath.Join(s.dir, "elsewhere"))) }},
 		{"a claim that is a directory", func(s *fixture, o *Options) { must(s.t, os.Mkdir(filepath.Join(s.from, "x.processing"), 0o700)) },
 			ErrUnimportable, []string{"x.processing"}, func(s *fixture, o *Options) { must(s.t, os.Remove(filepath.Join(s.from, "x.processing"))) }},
 		{"a failed entry that is a symlink", func(s *fixture, o *Options) {

@@ -55,7 +55,7 @@ func TestRestoredStore(t *testing.T) {
 					"remove":  func() error { o := o; o.Queue = ""; _, err := RemoveSource(ctx, older, o); return err }(),
 				} {
 					var m *MarkerError
-					if !errors.As(err, &m) || !errors.Is(err, ErrNotClosed) || errors.Is(err, ErrClosedSource) || !strings.Contains(err.Error(), "older copy") ||
+					if !errors.As(err, &m) || !errors.Is(err, ErrNotClosed) || errors.Is(err, ErrClosedSource) || !strings.Contains(err.Error(), "restored") ||
 						!m.NotInStore || m.Open != open || m.OtherStore || m.Queue != "mail" || m.Dir != s.from || m.FailedDir != s.fails {
 						t.Errorf("%s of %+v: %v, %+v", call, o, err, m)
 					}

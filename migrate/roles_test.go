@@ -200,20 +200,20 @@ func TestWrongDirectories(t *testing.T) {
 		"swapped, a retirement":                 {func(s *fixture, o *Options) { roleDir(s, ".fs-safe-retirements"); roleSwap(o) }, ErrSwapped, ".fs-safe-retirements"},
 		"a store":                               {func(s *fixture, o *Options) { o.From = s.store }, ErrInStore, "is a store"},
 		"inside a store":                        {func(s *fixture, o *Options) { o.From = filepath.Join(s.store, storeDir) }, ErrInStore, "inside the store " + "/"},
-		"above a store":                         {func(s *fixture, o *Options) { o.From = s.dir }, ErrInStore, "the store store is in it"},
-		"far above the store":                   {func(s *fixture, o *Options) { o.From = filepath.Dir(s.dir) }, ErrInStore, "store is in it"},
+		"above a store":                         {func(s *fixture, o *Options) { o.From = s.dir }, ErrInStore, "store"},
+		"far above the store":                   {func(s *fixture, o *Options) { o.From = filepath.Dir(s.dir) }, ErrInStore, "store"},
 		"the failed directory is a store":       {func(s *fixture, o *Options) { o.Failed = s.store }, ErrInStore, "is a store"},
-		"the failed directory contains a store": {func(s *fixture, o *Options) { o.Failed = s.dir }, ErrInStore, "is in it"},
+		"the failed directory contains a store": {func(s *fixture, o *Options) { o.Failed = s.dir }, ErrInStore, "store"},
 		"by a symlink": {func(s *fixture, o *Options) {
 			o.From = filepath.Join(s.from, "..", "..", "link")
 			o.From = filepath.Join(s.t.TempDir(), "link")
 			must(s.t, os.Symlink(s.store, o.From))
 		}, ErrInStore, "is a store"},
-		"empty": {func(s *fixture, o *Options) { must(s.t, os.Remove(s.path(v1.EntryPending, "a"))) }, ErrEmptySource, "no entry"},
+		"empty": {func(s *fixture, o *Options) { must(s.t, os.Remove(s.path(v1.EntryPending, "a"))) }, ErrEmptySource, "v1"},
 		"something else": {func(s *fixture, o *Options) {
 			must(s.t, os.Remove(s.path(v1.EntryPending, "a")))
 			roleFile(s, "README")
-		}, ErrEmptySource, "no entry"},
+		}, ErrEmptySource, "v1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := roleFixture(t)

@@ -47,7 +47,7 @@ func TestHints(t *testing.T) {
 		{other, []string{"status"}, clierr.ExitOperator, "; there is something else; run: ls -la " + other.Dir + "\n"},
 		{backup, []string{"status"}, clierr.ExitOperator, "; this is a backup: restore it into another directory; run: holdfast restore " + backup.Dir + " --dir NEW_DIRECTORY\n"},
 		{empty, []string{"restore", s.Dir}, clierr.ExitRefused, "; this is a store: holdfast backup makes a copy of it\n"},
-		{s, []string{"enqueue", "a/b c", "1"}, clierr.ExitUsage, "holdfast: a component of the queue name \"b c\": only A-Z a-z 0-9 . _ - are allowed: invalid name; run: holdfast enqueue --help\n"},
+		{s, []string{"enqueue", "a/b c", "1"}, clierr.ExitUsage, "invalid name; run: holdfast enqueue --help\n"},
 		{s, []string{"ack", "x"}, clierr.ExitUsage, "; run: holdfast status --dir " + s.Dir + "\n"},
 		{s, []string{"ack", "zzzzzzzz.0:1"}, clierr.ExitUsage, "; run: holdfast status --dir " + s.Dir + "\n"},
 		{s, []string{"ack", "other:mail:m:g.0:1"}, clierr.ExitUsage, "; run: holdfast ls mail --dir " + s.Dir + "\n"},

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
@@ -17,40 +16,27 @@ import (
 	v1 "example.com/holdfast/v1"
 )
 
-// commandLine returns an import-v1 command for c's directories with the given
-// flags.
-func commandLine(sess *session.Session, c *options, flags ...string) string {
-	words := []string{"holdfast", "import-v1"}
-	if c.from != "" {
-		words = append(words, "--from", display.ShellQuote(c.from))
-	}
-	if c.failed != "" {
-		words = append(words, "--failed", display.ShellQuote(c.failed))
-	}
-	if c.queue != "" {
-		words = append(words, "--queue", display.ShellQuote(c.queue))
-	}
-	return strings.Join(append(append(words, flags...), "--dir", display.ShellQuote(sess.Dir)), " ")
+// commandLine returns an import-v1 command for c's directories and queue. mode
+// is a flag such as --abandon.
+func commandLine(sess *session.Session, c *options, mode string, locks ...string) string {
+	return sess.Suggest("holdfast import-v1 --from %s --failed %s --queue %s "+mode+" --remove-lock %s {store}", c.from, c.failed, c.queue, locks)
 }
 
-// repeatFlags returns the flags that repeat this import, followed by more.
-func (c *options) repeatFlags(more ...string) []string {
-	flags := []string{"--i-have-stopped-old-programs"}
+// repeatCommand returns the command that repeats this import and also removes
+// moreLocks.
+func repeatCommand(sess *session.Session, c *options, moreLocks ...string) string {
+	mode := "--i-have-stopped-old-programs"
 	if c.dryRun {
-		flags = []string{"--dry-run"}
+		mode = "--dry-run"
 	}
 	if c.skip {
-		flags = append(flags, "--skip-invalid")
+		mode += " --skip-invalid"
 	}
 	if c.claimBy == "link" {
-		flags = append(flags, "--claim-by", "link")
+		mode += " --claim-by link"
 	}
-	for _, lock := range c.locks {
-		if !slices.Contains(c.goneLocks, lock) {
-			flags = append(flags, "--remove-lock", lock)
-		}
-	}
-	return append(flags, more...)
+	locks := slices.DeleteFunc(slices.Clone(c.locks), func(l string) bool { return slices.Contains(c.goneLocks, l) })
+	return commandLine(sess, c, mode, append(locks, moreLocks...)...)
 }
 
 // sourceErrors concern the v1 directory rather than the store.
@@ -107,24 +93,23 @@ func explainError(sess *session.Session, c *options, err error) error {
 	case errors.As(err, &locks) && locks.Active():
 		preview := *c
 		preview.dryRun = true
-		f.Run = commandLine(sess, &preview, preview.repeatFlags()...)
+		f.Run = repeatCommand(sess, &preview)
 	case errors.As(err, &locks):
 		more := []string{}
 		for _, l := range locks.Locks {
-			more = append(more, "--remove-lock", l.File)
+			more = append(more, l.File)
 		}
-		f.Run = commandLine(sess, c, c.repeatFlags(more...)...)
+		f.Run = repeatCommand(sess, c, more...)
 	case errors.As(err, &records):
-		f.Run = "ls -laR " + display.ShellQuote(filepath.Join(c.from, filepath.Dir(records.Records[0].File)))
+		f.Run = sess.Suggest("ls -laR %s", filepath.Join(c.from, filepath.Dir(records.Records[0].File)))
 	case errors.Is(err, migrate.ErrUnimportable):
-		f.Run = commandLine(sess, c, c.repeatFlags("--skip-invalid")...)
+		other := *c
+		other.skip = true
+		f.Run = repeatCommand(sess, &other)
 	case errors.Is(err, migrate.ErrFence):
 		f.Run = commandLine(sess, c, "--abandon")
 	case errors.Is(err, migrate.ErrMarker):
-		f.Run = "ls -l " + display.ShellQuote(c.from+"/"+v1.MarkerFile)
-		if c.failed != "" {
-			f.Run += " " + display.ShellQuote(c.failed+"/"+v1.MarkerFile)
-		}
+		f.Run = sess.Suggest("ls -l %s", markerFiles(c.from, c.failed))
 	case marked:
 		f.Queue, f.Path = where.Queue, where.Dir
 		err = explainMarker(sess, c, err, where, &f)
@@ -133,9 +118,9 @@ func explainError(sess *session.Session, c *options, err error) error {
 	case errors.Is(err, migrate.ErrSwapped):
 		other := *c
 		other.from, other.failed, other.dryRun = c.failed, c.from, true
-		f.Run = commandLine(sess, &other, other.repeatFlags()...)
+		f.Run = repeatCommand(sess, &other)
 	case errors.Is(err, migrate.ErrEmptySource):
-		f.Run = "ls -la " + display.ShellQuote(c.from)
+		f.Run = sess.Suggest("ls -la %s", c.from)
 	case errors.Is(err, v1.ErrNoDirectory) && file != nil && c.abandon && file.File == c.from:
 		f.Path = file.File
 		err = hinted(c.missingDirectory(file.File, err), "if the directory is lost, omit --from")
@@ -149,19 +134,19 @@ func explainError(sess *session.Session, c *options, err error) error {
 		if c.claimBy == "link" {
 			other.claimBy = "rename"
 		}
-		f.Run = commandLine(sess, &other, other.repeatFlags()...)
+		f.Run = repeatCommand(sess, &other)
 	case errors.Is(err, v1.ErrUncertain), errors.Is(err, queue.ErrFull):
-		f.Run = commandLine(sess, c, c.repeatFlags()...)
+		f.Run = repeatCommand(sess, c)
 	case errors.Is(err, v1.ErrPathMismatch), errors.Is(err, v1.ErrNotFile):
-		f.Run = "ls -la " + display.ShellQuote(c.from)
+		f.Run = sess.Suggest("ls -la %s", c.from)
 	case clierr.Interrupted(err):
 		if stopped := (*clierr.StoppedError)(nil); errors.As(err, &stopped) {
-			f.Run = commandLine(sess, c, c.repeatFlags()...)
+			f.Run = repeatCommand(sess, c)
 		}
 	case source != nil && errors.Is(err, fs.ErrPermission):
-		f.Run = "ls -la " + display.ShellQuote(source.Dir)
+		f.Run = sess.Suggest("ls -la %s", source.Dir)
 	case source != nil:
-		f.Run = "df " + display.ShellQuote(source.Dir)
+		f.Run = sess.Suggest("df %s", source.Dir)
 	}
 	return clierr.With(err, f)
 }

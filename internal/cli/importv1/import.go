@@ -144,7 +144,7 @@ func checkImport(sess *session.Session, c *options, given func(string) bool) err
 		preview := *c
 		preview.dryRun = true
 		return clierr.With(fmt.Errorf("%w with --i-have-stopped-old-programs, or start with a dry run", migrate.ErrNotFenced),
-			clierr.Details{Queue: c.queue, Run: commandLine(sess, &preview, preview.repeatFlags()...)})
+			clierr.Details{Queue: c.queue, Run: repeatCommand(sess, &preview)})
 	}
 	return nil
 }

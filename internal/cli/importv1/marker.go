@@ -4,9 +4,9 @@ package importv1
 
 import (
 	"errors"
+	"path/filepath"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
@@ -26,7 +26,7 @@ func explainMarker(sess *session.Session, c *options, err error, where *migrate.
 	case errors.Is(err, migrate.ErrFailedTaken):
 		preview := *c
 		preview.failed, preview.dryRun = "", true
-		f.Run = commandLine(sess, &preview, preview.repeatFlags()...)
+		f.Run = repeatCommand(sess, &preview)
 	case errors.Is(err, migrate.ErrOtherRole):
 		f.Advice = "pass the queue directory as --from and its failed directory as --failed"
 	case where.OtherStore && errors.Is(err, migrate.ErrClosedSource):
@@ -39,7 +39,7 @@ func explainMarker(sess *session.Session, c *options, err error, where *migrate.
 		f.Run = sess.Suggest("holdfast status %s {store}", f.Queue)
 	case errors.Is(err, migrate.ErrNotClosed):
 		original = options{from: c.from, queue: where.Queue}
-		f.Run = commandLine(sess, &original, original.repeatFlags()...)
+		f.Run = repeatCommand(sess, &original)
 	case c.abandon:
 		f.Run = commandLine(sess, &original, "--abandon")
 	case c.remove:
@@ -48,7 +48,7 @@ func explainMarker(sess *session.Session, c *options, err error, where *migrate.
 		if where.Queue == c.queue { // only the failed directory differs
 			original.failed = ""
 		}
-		f.Run = commandLine(sess, &original, original.repeatFlags()...)
+		f.Run = repeatCommand(sess, &original)
 	}
 	return err
 }
@@ -60,11 +60,18 @@ func explainRestored(sess *session.Session, err error, where *migrate.MarkerErro
 		f.Run = commandLine(sess, &options{queue: where.Queue}, "--abandon")
 		return hinted(err, "if so, abandon the unfinished import and try again")
 	}
-	f.Run = "rm " + display.ShellQuote(where.Dir+"/"+v1.MarkerFile)
-	if where.FailedDir != "" {
-		f.Run += " " + display.ShellQuote(where.FailedDir+"/"+v1.MarkerFile)
-	}
+	f.Run = sess.Suggest("rm %s", markerFiles(where.Dir, where.FailedDir))
 	return hinted(err, "if so, remove the marker files and import again; messages completed since then will be delivered again")
+}
+
+// markerFiles returns the path of the import marker in each directory that is set.
+func markerFiles(dirs ...string) (files []string) {
+	for _, dir := range dirs {
+		if dir != "" {
+			files = append(files, filepath.Join(dir, v1.MarkerFile))
+		}
+	}
+	return files
 }
 
 // explainTaken adds advice for ID conflicts. Choosing another queue helps only
