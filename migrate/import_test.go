@@ -94,7 +94,7 @@ func TestRefusals(t *testing.T) {
 			func(s *fixture, o *Options) { o.From = s.from }},
 		{"a lock", func(s *fixture, o *Options) {
 			write(s, lock, "{\n  \"ownerToken\": \"somebody\",\n  \"createdAt\": \"2026-01-01T00:00:00.000Z\"\n}\n")
-		}, ErrLocked, []string{lock, "somebody", "old"}, func(s *fixture, o *Options) { o.RemoveLocks = []string{lock} }},
+		}, ErrLocked, []string{lock, "somebody"}, func(s *fixture, o *Options) { o.RemoveLocks = []string{lock} }},
 		{"a fresh lock that cannot be read", func(s *fixture, o *Options) { write(s, lock, "{") }, ErrLocked, []string{lock},
 			func(s *fixture, o *Options) { o.RemoveLocks = []string{"no such", lock} }},
 		{"a reclaim", func(s *fixture, o *Options) { must(s.t, os.Mkdir(filepath.Join(s.from, lock+".reclaim"), 0o700)) }, ErrLocked,

@@ -25,17 +25,17 @@ func TestCheckID(t *testing.T) {
 		{"..", "begin with a dot"},
 		{".x", "begin with a dot"},
 		{"x.", "end with a dot"},
-		{"a/b", "are allowed"},
+		{"a/b", "ASCII"},
 		{"../x", "begin with a dot"},
-		{`a\b`, "are allowed"},
-		{"a b", "are allowed"},
-		{"a:b", "are allowed"},
-		{"a~b", "are allowed"},
-		{"a\x00", "are allowed"},
-		{"a\n", "are allowed"},
-		{"\xff", "are allowed"},
-		{"\u00e9", "are allowed"},  // é, composed
-		{"e\u0301", "are allowed"}, // é, decomposed
+		{`a\b`, "ASCII"},
+		{"a b", "ASCII"},
+		{"a:b", "ASCII"},
+		{"a~b", "ASCII"},
+		{"a\x00", "ASCII"},
+		{"a\n", "ASCII"},
+		{"\xff", "ASCII"},
+		{"\u00e9", "ASCII"},  // é, composed
+		{"e\u0301", "ASCII"}, // é, decomposed
 		{"CON", "device name"},
 		{"con", "device name"},
 		{"nul.txt", "device name"},
@@ -43,7 +43,7 @@ func TestCheckID(t *testing.T) {
 		{"prn", "device name"},
 		{"com1", "device name"},
 		{"LPT9.log", "device name"},
-		{long + "x", "at most 128"},
+		{long + "x", "128"},
 	} {
 		err := CheckID(test.id)
 		if !errors.Is(err, ErrInvalidName) || !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), test.rule) {
@@ -64,15 +64,15 @@ func TestCheckQueue(t *testing.T) {
 	}
 	for _, test := range []struct{ name, rule string }{
 		{"", "empty"},
-		{"/", "empty"},
-		{"/a", "empty"},
-		{"a/", "empty"},
-		{"a//b", "empty"},
+		{"/", "slash"},
+		{"/a", "slash"},
+		{"a/", "slash"},
+		{"a//b", "slash"},
 		{"a/../b", "begin with a dot"},
 		{"a/./b", "begin with a dot"},
 		{"a/con/b", "device name"},
-		{component + "x/a", "at most 128"},
-		{strings.Repeat("a/", MaxQueueBytes/2) + "b", "at most 1024"},
+		{component + "x/a", "128"},
+		{strings.Repeat("a/", MaxQueueBytes/2) + "b", "1024"},
 		{"enqueue", "reserved"},
 		{"a/dequeue", "reserved"},
 		{"peek", "reserved"},

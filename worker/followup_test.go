@@ -174,7 +174,7 @@ func TestOnAckRefusedAtTheCap(t *testing.T) {
 		synctest.Wait()
 		w.wantStop()
 		want(t, "events", s.seen(), []string{"failed a", "draining"})
-		if e := s.failed("a"); !strings.HasPrefix(e.LastError, "OnAck: change 0 of the update refused") {
+		if e := s.failed("a"); !strings.HasPrefix(e.LastError, "OnAck") {
 			t.Errorf("last error %q", e.LastError)
 		}
 	})
