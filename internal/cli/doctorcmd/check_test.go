@@ -61,7 +61,7 @@ func TestPowerTestFails(t *testing.T) {
 		"a message too many": {func(s *clitest.Runner) error {
 			powerRunner(s).Must("enqueue", steps.Queue, "1")
 			return nil
-		}, "counters"},
+		}, "step 13"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := prepared(t, 5, 12)
