@@ -13,15 +13,15 @@ import (
 
 // Errors of the doctor command.
 var (
-	ErrUnfit            = errors.New("not fit for v2")
+	ErrUnfit            = errors.New("unsuitable directory")
 	ErrKillTest         = errors.New("the kill test failed")
 	ErrPowerTest        = errors.New("the power test failed")
-	ErrNoPowerCut       = errors.New("the power was not away")
-	ErrNoPowerTest      = errors.New("no power test was prepared here")
-	ErrPowerTestExists  = errors.New("a power test is here already")
-	ErrPowerTestRunning = errors.New("prepare still works on it")
-	ErrPowerMemory      = errors.New("no reboot leaves what is in memory")
-	ErrJournal          = errors.New("the journal cannot serve")
+	ErrNoPowerCut       = errors.New("there was no power cut")
+	ErrNoPowerTest      = errors.New("no power test found")
+	ErrPowerTestExists  = errors.New("a power test already exists")
+	ErrPowerTestRunning = errors.New("the power test is still running")
+	ErrPowerMemory      = errors.New("an in-memory filesystem cannot survive a power cut")
+	ErrJournal          = errors.New("unusable journal")
 	ErrNoDirectory      = errors.New("no directory")
 )
 

@@ -17,7 +17,6 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/cli/status"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -32,17 +31,28 @@ const (
 	demoTimeout = 2 * time.Minute
 )
 
+// nextCommands is what the demo suggests trying next.
+var nextCommands = []string{
+	`holdfast init --dir my-store`,
+	`holdfast enqueue jobs '{"hello":"world"}' --dir my-store`,
+	`holdfast work jobs --until-complete --dir my-store -- cat`,
+	`holdfast serve --dir my-store`,
+}
+
 // Command returns the demo command.
 func Command(sess *session.Session) *cobra.Command {
 	var keep bool
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Watch a store survive two killed workers",
-		Long: `Make a store in a temporary folder, put chat-bot updates into it, run two worker
-processes, kill one in the middle of a message and one inside a commit, recover,
-finish, and prove by a ledger kept outside the store that no message was lost,
-altered or acked twice. The temporary folder is made in --dir, else in TMPDIR, else
-in the current directory, and removed at the end.`,
+		Short: "Kill two workers and show that no message is lost",
+		Long: `Enqueue sample messages, kill one worker while it handles a message and another
+while it commits, then recover and finish the queue. The workers' own logs show
+whether any message was lost, altered or completed twice.
+
+The demo takes a few seconds. It creates a temporary store under --dir, $TMPDIR
+or the current directory, and removes it afterwards.`,
+		Example: `  holdfast demo
+  holdfast demo --keep`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx, cancel := context.WithTimeout(cmd.Context(), demoTimeout)
@@ -58,7 +68,12 @@ in the current directory, and removed at the end.`,
 				err = errors.Join(err, os.RemoveAll(root))
 			} else {
 				d.result.Dir = root
-				d.narrate("The store is kept: holdfast status --dir %s", display.ShellQuote(root))
+				d.suggest("The demo store was kept. To inspect it:", sess.Suggest("holdfast status {store}"))
+			}
+			if err == nil {
+				d.suggest("Next, try a queue of your own. If you have not installed the holdfast command, run this in the repository:", "go install ./cmd/holdfast")
+				d.suggest("Then enqueue a message, process it and open the dashboard:", nextCommands...)
+				d.suggest("To use Holdfast from Go, read docs/guides/getting-started.md.")
 			}
 			d.result.OK = err == nil
 			if sess.JSON {
@@ -67,26 +82,26 @@ in the current directory, and removed at the end.`,
 			return clierr.With(err, clierr.Details{Run: "holdfast demo --keep"})
 		},
 	}
-	cmd.Flags().BoolVar(&keep, "keep", false, "leave the store for a closer look")
+	cmd.Flags().BoolVar(&keep, "keep", false, "keep the temporary store")
 	return cmd
 }
 
 // demoRoot creates the temporary directory. It tries several parents: the
 // system default is unusable on Android, and TMPDIR may be unset or read-only.
 func demoRoot(sess *session.Session) (string, error) {
-	places := []string{sess.Dir}
+	parents := []string{sess.Dir}
 	if sess.Dir == "" {
-		places = []string{sess.Env("TMPDIR"), os.TempDir(), "."}
+		parents = []string{sess.Env("TMPDIR"), os.TempDir(), "."}
 		if runtime.GOOS == "android" {
-			places[1] = ""
+			parents[1] = ""
 		}
 	}
 	var errs []error
-	for _, place := range places {
-		if place == "" {
+	for _, parent := range parents {
+		if parent == "" {
 			continue
 		}
-		root, err := os.MkdirTemp(place, "holdfast-demo-")
+		root, err := os.MkdirTemp(parent, "holdfast-demo-")
 		if err == nil {
 			return root, nil
 		}
@@ -101,49 +116,39 @@ type demo struct {
 	s      session.FileStore
 	ledger *ledger
 	result demoResult
+	steps  int // headings printed so far
 }
 
 // demoResult is the JSON output of demo.
 type demoResult struct {
-	OK       bool   `json:"ok"`
-	Messages int    `json:"messages"`
-	Bytes    int    `json:"bytes"`
-	Acked    uint64 `json:"acked"`
+	OK        bool   `json:"ok"`
+	Messages  int    `json:"messages"`
+	Bytes     int    `json:"bytes"`
+	Completed uint64 `json:"completed"`
 	verdict
 	KilledInMessage string  `json:"killed_in_message"` // the ID
 	KilledInCommit  int     `json:"killed_in_commit"`  // the pid
-	Looks           int     `json:"looks"`             // probes until one hit a commit
-	AckedInFlight   int     `json:"acked_in_flight"`   // acks committed but never reported
-	TakenOver       int     `json:"taken_over"`
-	Released        int     `json:"released"`
+	Probes          int     `json:"probes"`            // probes until one hit a commit
+	Requeued        int     `json:"requeued"`          // messages of the dead workers
 	Faults          int     `json:"faults"`
 	Revision        uint64  `json:"revision"`
 	Seconds         float64 `json:"seconds"`
 	Dir             string  `json:"dir,omitempty"`
 }
 
-func (d *demo) narrate(format string, args ...any) {
-	if d.sess.JSON {
-		return
-	}
-	d.sess.Printf(format+"\n", args...)
-	d.sess.Out.Flush()
-}
-
 // run creates the store and runs each step.
 func (d *demo) run(ctx context.Context) error {
-	begun := time.Now()
+	start := time.Now()
 	o := d.sess.Options()
-	o.OnDeadOwner = holdfast.Stop // so that the demo can show what the operator sees
+	o.OnDeadOwner = holdfast.Stop // make recovery a visible step
 	return session.Use(ctx, d.sess.Engine.Create, d.sess.Dir, o, func(s session.FileStore) error {
 		d.s = s
-		for _, act := range []func(context.Context) error{d.fill, d.kill, d.recover, d.takeOver, d.finish, d.verify} {
-			if err := act(ctx); err != nil {
+		for _, step := range []func(context.Context) error{d.fill, d.killInMessage, d.killInCommit, d.recover, d.lateAck, d.finish, d.verify} {
+			if err := step(ctx); err != nil {
 				return err
 			}
 		}
-		d.result.Seconds = time.Since(begun).Seconds()
-		d.narrate("Done in %.1f s.", d.result.Seconds)
+		d.result.Seconds = time.Since(start).Seconds()
 		return nil
 	})
 }
@@ -161,14 +166,15 @@ func (d *demo) fill(ctx context.Context) error {
 		return err
 	}
 	d.result.Messages = len(ms)
-	d.narrate("1. A store in %s.", display.Printable(d.sess.Dir))
-	d.narrate("   %d chat updates (%d bytes) enqueued in one commit.", len(ms), d.result.Bytes)
+	d.paragraph("", "This demo kills two worker processes with SIGKILL, then checks that no message was lost.")
+	d.heading("Fill a queue")
+	d.narrate("Enqueued %d chat messages in %s.", len(ms), d.sess.Dir)
 	return nil
 }
 
 // finish drains the queue with a new worker process.
 func (d *demo) finish(ctx context.Context) error {
-	d.narrate("6. A fresh worker does the rest.")
+	d.heading("Finish the queue")
 	p, err := d.start("worker-C", nil, "--batch", "40")
 	if err != nil {
 		return err
@@ -179,14 +185,15 @@ func (d *demo) finish(ctx context.Context) error {
 		return err
 	}
 	if code != clierr.ExitDone {
-		return fmt.Errorf("%w: worker-C ended with %d: %v", clierr.ErrDemo, code, d.ledger.otherOutput())
+		return fmt.Errorf("%w: worker C exited with code %d: %v", clierr.ErrDemo, code, d.ledger.otherOutput())
 	}
+	d.narrate("Worker C completed the remaining messages.")
 	return nil
 }
 
 // verify checks the store and compares it with the ledger.
 func (d *demo) verify(ctx context.Context) error {
-	st, err := d.s.Inspect(ctx, holdfast.InspectOptions{Orphans: true})
+	st, err := d.s.Inspect(ctx, holdfast.InspectOptions{})
 	if err != nil {
 		return err
 	}
@@ -195,21 +202,19 @@ func (d *demo) verify(ctx context.Context) error {
 		return err
 	}
 	d.result.Revision, d.result.Faults = st.Revision, len(r.Faults)
-	d.result.Acked = st.Queues[demoQueue].Counters.Completed
+	d.result.Completed = st.Queues[demoQueue].Counters.Completed
 	if !r.OK {
 		return fmt.Errorf("%w: verify found %s", clierr.ErrDemo, display.Plural(int64(len(r.Faults)), "fault"))
 	}
 	if !st.Complete() {
-		return fmt.Errorf("%w: the queue is not complete", clierr.ErrDemo)
+		return fmt.Errorf("%w: the queue still has unfinished messages", clierr.ErrDemo)
 	}
-	d.result.verdict, err = d.ledger.check(d.result.Acked)
+	d.result.verdict, err = d.ledger.check(d.result.Completed)
 	if err != nil {
 		return err
 	}
-	d.narrate("   Verify: the store has no fault. The ledger: %d sent, %d acked, none lost, none altered,", d.result.Messages, d.result.Acked)
-	d.narrate("   none acked twice. The final status:")
-	if !d.sess.JSON {
-		status.Print(ctx, d.sess, st)
-	}
+	d.print("\n")
+	d.paragraph("PASS: ", fmt.Sprintf("%d enqueued, %d completed, %d lost, %d altered, %d completed twice.",
+		d.result.Messages, d.result.Completed, d.result.Lost, d.result.Altered, d.result.CompletedTwice))
 	return nil
 }

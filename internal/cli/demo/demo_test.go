@@ -7,7 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
-	"path/filepath"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -19,8 +19,8 @@ func TestDemo(t *testing.T) {
 	t.Setenv(clitest.AsCommand, "1") // its workers are this test binary
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
 	r := clitest.Decode[demoResult](t, s.Must("demo", "--json"))
-	if !r.OK || r.Messages < 200 || r.Acked != uint64(r.Messages) || r.verdict != (verdict{}) || r.Faults != 0 ||
-		r.KilledInCommit == 0 || r.KilledInMessage == "" || r.TakenOver != 1 {
+	if !r.OK || r.Messages < 200 || r.Completed != uint64(r.Messages) || r.verdict != (verdict{}) || r.Faults != 0 ||
+		r.KilledInCommit == 0 || r.KilledInMessage == "" || r.Requeued != 2 {
 		t.Errorf("%+v", r)
 	}
 	if left, err := os.ReadDir(s.Dir); err != nil || len(left) != 0 {
@@ -28,26 +28,30 @@ func TestDemo(t *testing.T) {
 	}
 }
 
-func TestDemoTextOutput(t *testing.T) {
+func TestDemoSuggestsCommandsThatRun(t *testing.T) {
 	t.Setenv(clitest.AsCommand, "1")
 	s := &clitest.Runner{T: t, Dir: t.TempDir()}
-	story := s.Must("demo", "--keep")
-	for _, part := range []string{"SIGKILL", "UNSETTLED", "holdfast recover", "Load takes it over", "none lost", "Verify"} {
-		if !strings.Contains(story, part) {
-			t.Errorf("no %q in the story:\n%s", part, story)
+	script := `set -e; holdfast() { "$0" "$@"; }` + "\n"
+	for line := range strings.Lines(s.Must("demo", "--keep")) {
+		if strings.HasPrefix(line, "  holdfast ") && !strings.HasPrefix(line, "  holdfast serve") { // serve never exits
+			script += line
 		}
 	}
-	kept, err := filepath.Glob(filepath.Join(s.Dir, "holdfast-demo-*"))
-	if err != nil || len(kept) != 1 {
-		t.Fatal(kept, err)
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
 	}
-	s.Dir = kept[0]
-	s.Must("verify")
+	sh := exec.Command("sh", "-c", script, self)
+	sh.Dir = t.TempDir()
+	out, err := sh.CombinedOutput()
+	if err != nil || !bytes.Contains(out, []byte(demoQueue)) || !bytes.Contains(out, []byte(`{"hello":"world"}`)) {
+		t.Errorf("%s\ngot %v and %q, want the kept store's status and the new payload", script, err, out)
+	}
 }
 
 // The ledger must detect violations.
-func TestDemoLedgerNotices(t *testing.T) {
-	book := func(steps ...string) (verdict, error) {
+func TestDemoLedgerDetectsViolations(t *testing.T) {
+	check := func(steps ...string) (verdict, error) {
 		l := newLedger()
 		l.sent["a"], l.sent["b"] = "ha", "hb"
 		for _, step := range steps {
@@ -56,8 +60,8 @@ func TestDemoLedgerNotices(t *testing.T) {
 		return l.check(2)
 	}
 	const a, b = "claimed a 1 ha s:q:a:g:1", "claimed b 1 hb s:q:b:g:1"
-	if v, err := book(a, "acked a", b, "acked b"); err != nil || v != (verdict{}) {
-		t.Errorf("all well: %+v, %v", v, err)
+	if v, err := check(a, "acked a", b, "acked b"); err != nil || v != (verdict{}) {
+		t.Errorf("no violation: %+v, %v", v, err)
 	}
 	for name, try := range map[string]struct {
 		steps []string
@@ -65,10 +69,10 @@ func TestDemoLedgerNotices(t *testing.T) {
 	}{
 		"lost":    {[]string{a, "acked a", b}, verdict{Lost: 1}},
 		"altered": {[]string{a, "acked a", "claimed b 1 other s:q:b:g:1", "acked b"}, verdict{Altered: 1}},
-		"twice":   {[]string{a, "acked a", "acked a", b, "acked b"}, verdict{AckedTwice: 1}},
+		"twice":   {[]string{a, "acked a", "acked a", b, "acked b"}, verdict{CompletedTwice: 1}},
 		"foreign": {[]string{a, "acked a", b, "acked b", "acked c"}, verdict{}},
 	} {
-		if v, err := book(try.steps...); !errors.Is(err, clierr.ErrDemo) || v != try.want {
+		if v, err := check(try.steps...); !errors.Is(err, clierr.ErrDemo) || v != try.want {
 			t.Errorf("%s: %+v, %v", name, v, err)
 		}
 	}
@@ -80,7 +84,7 @@ func TestDemoUpdates(t *testing.T) {
 	for text := range bytes.Lines(demoUpdates) {
 		n++
 		if !json.Valid(text) {
-			t.Errorf("line %d is no JSON", n)
+			t.Errorf("line %d is not valid JSON", n)
 		}
 		if bytes.Count(text, []byte(`"reply_to_message"`)) > 3 {
 			deep++

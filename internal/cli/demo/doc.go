@@ -1,5 +1,5 @@
 //go:build unix
 
 // Package demo implements the demo command, which kills two workers and checks
-// that no message was lost. It imports inspect and status to show the store.
+// that no message was lost.
 package demo

@@ -4,29 +4,22 @@ package demo
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"time"
 
 	"example.com/holdfast/internal/cli/child"
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
-	"example.com/holdfast/internal/cli/inspect"
-	"example.com/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/cli/status"
-	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
-// demoStall is the message at which worker-A hangs.
-const demoStall = 15
-
-// maxProbes limits the attempts to catch worker-B inside a commit.
-const maxProbes = 500
+// stallAt is the message at which workers A and B stop making progress.
+const stallAt = 15
 
 // start runs this program as a worker and records its output in the ledger.
 func (d *demo) start(label string, stalled chan<- struct{}, args ...string) (*child.Process, error) {
@@ -42,72 +35,72 @@ func (d *demo) start(label string, stalled chan<- struct{}, args ...string) (*ch
 	})
 }
 
-// kill runs two workers and kills both: worker-A in the middle of a message,
-// worker-B inside a commit.
-func (d *demo) kill(ctx context.Context) error {
+// startAndStall starts a worker and waits until it reaches message stallAt.
+func (d *demo) startAndStall(ctx context.Context, label string, args ...string) (*child.Process, error) {
 	stalled := make(chan struct{})
-	workerA, err := d.start("worker-A", stalled, "--stall-after", fmt.Sprint(demoStall))
+	p, err := d.start(label, stalled, append(args, "--stall-at", fmt.Sprint(stallAt))...)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer workerA.Kill()
-	workerB, err := d.start("worker-B", nil)
-	if err != nil {
-		return err
-	}
-	defer workerB.Kill()
-	d.narrate("2. Two workers, worker-A (pid %d) and worker-B (pid %d).", workerA.PID, workerB.PID)
-
 	select {
 	case <-stalled:
-	case <-workerA.Done:
-		return fmt.Errorf("%w: worker-A ended early: %v", clierr.ErrDemo, d.ledger.otherOutput())
+		return p, nil
+	case <-p.Done:
+		err = d.exitedEarly(label)
 	case <-ctx.Done():
-		return ctx.Err()
+		err = ctx.Err()
 	}
-	if err := workerA.Kill(); err != nil {
+	return nil, errors.Join(err, p.Kill())
+}
+
+func (d *demo) exitedEarly(label string) error {
+	return fmt.Errorf("%w: %s exited early: %v", clierr.ErrDemo, label, d.ledger.otherOutput())
+}
+
+// killInMessage kills worker A between a claim and its ack.
+func (d *demo) killInMessage(ctx context.Context) error {
+	d.heading("Kill a worker while it handles a message")
+	p, err := d.startAndStall(ctx, "worker-A")
+	if err != nil {
+		return err
+	}
+	if err := p.Kill(); err != nil {
 		return err
 	}
 	for id := range d.ledger.openOf("worker-A") {
 		d.result.KilledInMessage = id
 	}
-	d.narrate("   worker-A hangs in the middle of %s: SIGKILL.", d.result.KilledInMessage)
-
-	if err := d.killInCommit(ctx, workerB); err != nil {
-		return err
-	}
-	d.narrate("   worker-B was stopped at random until it stood inside a commit (%s): SIGKILL.", display.Plural(int64(d.result.Looks), "look"))
-	d.narrate("   %d of %d are acked so far.", d.ledger.ackedCount(), d.result.Messages)
+	d.narrate("Worker A completed %d messages and was killed while processing %s.", d.ledger.ackedCount(), d.result.KilledInMessage)
 	return nil
 }
 
-// killInCommit suspends the worker at irregular intervals until it is caught
+// killInCommit suspends worker B at irregular intervals until it is caught
 // holding the transfer lock, and then kills it.
-func (d *demo) killInCommit(ctx context.Context, p *child.Process) error {
-	for look := range maxProbes {
-		if err := child.Sleep(ctx, time.Duration(1+look*7%13)*300*time.Microsecond); err != nil {
+func (d *demo) killInCommit(ctx context.Context) error {
+	d.heading("Kill another while it writes to the store")
+	before := d.ledger.ackedCount()
+	p, err := d.startAndStall(ctx, "worker-B", "--renew")
+	if err != nil {
+		return err
+	}
+	defer p.Kill()
+	for caught := false; !caught; d.result.Probes++ {
+		if err := errors.Join(p.Resume(), child.Sleep(ctx, rand.N(4*time.Millisecond))); err != nil {
 			return err
 		}
-		stopped, err := p.Stop()
-		if err != nil {
-			return err
+		if stopped, err := p.Stop(); !stopped {
+			return cmp.Or(err, d.exitedEarly("worker-B"))
 		}
-		if !stopped {
-			return fmt.Errorf("%w: worker-B ended before it was met inside a commit: %v", clierr.ErrDemo, d.ledger.otherOutput())
-		}
-		inside, err := d.ownedBy(p.PID)
-		if err != nil {
-			return err
-		}
-		if inside {
-			d.result.Looks, d.result.KilledInCommit = look+1, p.PID
-			return p.Kill()
-		}
-		if err := p.Resume(); err != nil {
+		if caught, err = d.ownedBy(p.PID); err != nil {
 			return err
 		}
 	}
-	return fmt.Errorf("%w: worker-B was not met inside a commit in %d looks", clierr.ErrDemo, maxProbes)
+	if err := p.Kill(); err != nil {
+		return err
+	}
+	d.result.KilledInCommit = p.PID
+	d.narrate("Worker B completed %d more and was killed in the middle of a commit.", d.ledger.ackedCount()-before)
+	return nil
 }
 
 // ownedBy reports whether the owner record in the transfer lock names pid. The
@@ -127,44 +120,4 @@ func (d *demo) ownedBy(pid int) (bool, error) {
 		return false, nil // a partly written record
 	}
 	return owner.PID == pid, nil
-}
-
-// recover shows what is stuck and why, and then recovers.
-func (d *demo) recover(ctx context.Context) error {
-	o := d.sess.Options()
-	o.ReadLockTimeout = session.DefaultReadLockTimeout
-	d.narrate("3. What is stuck, and why:")
-	err := session.Use(ctx, d.sess.Engine.OpenReadOnly, d.sess.Dir, o, func(s session.FileStore) error {
-		st, err := s.Inspect(ctx, holdfast.InspectOptions{})
-		if err != nil {
-			return err
-		}
-		if st.Confirmed || st.Owner == nil || st.Owner.PID != d.result.KilledInCommit || st.Complete() {
-			return fmt.Errorf("%w: the status does not show the dead owner: %+v", clierr.ErrDemo, st)
-		}
-		if !d.sess.JSON {
-			status.Print(ctx, d.sess, st)
-		}
-		return inspect.EachLive(ctx, s, demoQueue, queue.Processing, func(e queue.Entry) {
-			d.narrate("   %s: %s; %s is dead, and no deadline will end its lease.", e.ID, display.StateText(e), e.Label)
-		})
-	})
-	if err != nil {
-		return err
-	}
-	_, err = d.s.Claim(ctx, demoQueue, queue.ClaimOptions{WithoutHolder: true})
-	if !errors.Is(err, holdfast.ErrStaleLock) {
-		return fmt.Errorf("%w: a claim under a dead owner's record was answered with: %v", clierr.ErrDemo, err)
-	}
-	d.narrate("   A claim is refused: %v.", err)
-	d.narrate("4. The operator consents: holdfast recover")
-	r, err := d.s.Recover(ctx)
-	if err != nil {
-		return err
-	}
-	if r.Owner == nil {
-		return fmt.Errorf("%w: there was nothing to recover", clierr.ErrDemo)
-	}
-	d.narrate("   Recovered at revision %d; nothing was undone.", r.Revision)
-	return nil
 }

@@ -87,9 +87,9 @@ func (l *ledger) openOf(worker string) map[string]openClaim {
 
 // A verdict counts the violations that the ledger found.
 type verdict struct {
-	Lost       int `json:"lost"`
-	Altered    int `json:"altered"`
-	AckedTwice int `json:"acked_twice"`
+	Lost           int `json:"lost"`
+	Altered        int `json:"altered"`
+	CompletedTwice int `json:"completed_twice"`
 }
 
 // check verifies the ledger and compares it with the store's ack count.
@@ -103,17 +103,17 @@ func (l *ledger) check(completed uint64) (verdict, error) {
 		case n == 0:
 			v.Lost++
 		case n > 1:
-			v.AckedTwice++
+			v.CompletedTwice++
 		}
 	}
 	for _, n := range l.acked {
 		total += n
 	}
 	if v != (verdict{}) {
-		return v, fmt.Errorf("%w: %d lost, %d altered, %d acked twice", clierr.ErrDemo, v.Lost, v.Altered, v.AckedTwice)
+		return v, fmt.Errorf("%w: %d lost, %d altered, %d completed twice", clierr.ErrDemo, v.Lost, v.Altered, v.CompletedTwice)
 	}
 	if len(l.acked) != len(l.sent) || uint64(total) != completed {
-		return v, fmt.Errorf("%w: the ledger has %d acks of %d messages, the store counts %d", clierr.ErrDemo, total, len(l.sent), completed)
+		return v, fmt.Errorf("%w: the workers logged %d acks for %d messages, but the store counted %d", clierr.ErrDemo, total, len(l.sent), completed)
 	}
 	return v, nil
 }

@@ -26,9 +26,10 @@ const demoWork = 2 * time.Millisecond
 //	acked ID
 //	stalled ID
 type demoWorker struct {
-	label      string
-	batch      int
-	stallAfter int // hang in the middle of this message, from 1; 0: never
+	label   string
+	batch   int
+	stallAt int  // hang in the middle of this message, from 1; 0: never
+	renew   bool // while stalled, keep committing lease renewals
 
 	mu   sync.Mutex // one line at a time
 	seen int
@@ -47,7 +48,8 @@ func WorkerCommand(sess *session.Session) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&w.label, "label", "", "")
 	cmd.Flags().IntVar(&w.batch, "batch", 1, "")
-	cmd.Flags().IntVar(&w.stallAfter, "stall-after", 0, "")
+	cmd.Flags().IntVar(&w.stallAt, "stall-at", 0, "")
+	cmd.Flags().BoolVar(&w.renew, "renew", false, "")
 	return cmd
 }
 
@@ -60,7 +62,7 @@ func (w *demoWorker) run(ctx context.Context, sess *session.Session, s session.S
 	}
 	for {
 		claimed, err := s.Claim(ctx, demoQueue, queue.ClaimOptions{
-			Max: w.batch, Lease: queue.NoDeadline, Label: w.label, WithoutHolder: true,
+			Max: w.batch, Lease: queue.NoDeadline, Label: w.label,
 		})
 		if err != nil {
 			return err
@@ -71,10 +73,9 @@ func (w *demoWorker) run(ctx context.Context, sess *session.Session, s session.S
 		errs := make(chan error, len(claimed.Deliveries))
 		for _, d := range claimed.Deliveries {
 			show("claimed %s %d %s %s", d.Receipt.ID, d.Receipt.Attempt, hashOf(d.Payload), d.Receipt)
-			if w.seen++; w.seen == w.stallAfter {
+			if w.seen++; w.seen == w.stallAt {
 				show("stalled %s", d.Receipt.ID)
-				<-ctx.Done()
-				return ctx.Err()
+				return w.stall(ctx, s, d.Receipt)
 			}
 			time.Sleep(demoWork)
 			go func() { // concurrent acks share a commit
@@ -97,6 +98,20 @@ func (w *demoWorker) run(ctx context.Context, sess *session.Session, s session.S
 			return first
 		}
 	}
+}
+
+// stall holds a message until the worker is killed. The timeout ends a worker
+// whose parent has died.
+func (w *demoWorker) stall(ctx context.Context, s session.Store, r queue.Receipt) error {
+	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
+	defer cancel()
+	for w.renew {
+		if _, err := s.Extend(ctx, r, time.Hour); err != nil {
+			return err
+		}
+	}
+	<-ctx.Done()
+	return ctx.Err()
 }
 
 func hashOf(payload []byte) string {

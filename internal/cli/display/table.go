@@ -3,6 +3,7 @@
 package display
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -14,9 +15,11 @@ import (
 // A Column describes one column of a table.
 type Column struct {
 	Title      string
+	Short      string // replaces Title if the table is too wide; optional
 	AlignRight bool
-	MinWidth   int // the column may shrink to this width; 0: it never shrinks
-	DropOrder  int // the highest is dropped first when space is short; 0: never
+	KeepEnd    bool // shorten cells with TruncateMiddle, as suits IDs and names
+	MinWidth   int  // the column may shrink to this width; 0: it never shrinks
+	DropOrder  int  // the highest is dropped first when space is short; 0: never
 }
 
 // columnGap separates columns.
@@ -33,17 +36,24 @@ func Table(columns []Column, rows [][]string, width int) []string {
 	cells := make([]table.Row, len(rows)+1) // the header comes first
 	need := make([]int, len(columns))
 	var shown []int
+	total := -len(columnGap)
 	for i, c := range columns {
-		cells[0] = append(cells[0], c.Title)
 		for r, row := range rows {
 			cell := Printable(row[i])
 			cells[r+1] = append(cells[r+1], cell)
 			need[i] = max(need[i], ansi.StringWidth(cell))
 		}
 		if need[i] > 0 || c.DropOrder == 0 || len(rows) == 0 {
-			need[i] = max(need[i], ansi.StringWidth(c.Title))
+			total += len(columnGap) + max(need[i], ansi.StringWidth(c.Title))
 			shown = append(shown, i)
 		}
+	}
+	for i, c := range columns {
+		if width > 0 && total > width {
+			c.Title = cmp.Or(c.Short, c.Title)
+		}
+		cells[0] = append(cells[0], c.Title)
+		need[i] = max(need[i], ansi.StringWidth(c.Title))
 	}
 	shown, widths := fitColumns(columns, shown, need, width)
 
@@ -52,6 +62,9 @@ func Table(columns []Column, rows [][]string, width int) []string {
 		configs[i] = table.ColumnConfig{
 			Number: i + 1, Hidden: !slices.Contains(shown, i),
 			WidthMin: widths[i], WidthMax: widths[i], WidthMaxEnforcer: Truncate,
+		}
+		if c.KeepEnd {
+			configs[i].WidthMaxEnforcer = TruncateMiddle
 		}
 		if c.AlignRight {
 			configs[i].Align = text.AlignRight
@@ -127,4 +140,19 @@ func Truncate(s string, width int) string {
 		return s
 	}
 	return ansi.Truncate(s, width, "…")
+}
+
+// TruncateMiddle is like Truncate but keeps mostly the end of s, where IDs and
+// names tend to differ.
+func TruncateMiddle(s string, width int) string {
+	if width <= 0 || ansi.StringWidth(s) <= width {
+		return s
+	}
+	head := ansi.Truncate(s, width/4, "") + "…"
+	for cut := ansi.StringWidth(head+s) - width; cut < ansi.StringWidth(s); cut++ { // a wide character may straddle the cut
+		if short := head + ansi.TruncateLeft(s, cut, ""); ansi.StringWidth(short) <= width {
+			return short
+		}
+	}
+	return head
 }

@@ -113,15 +113,15 @@ func watchLineOf(v *Snapshot, rates map[string]Rates) watchLine {
 
 // QueueColumns describes the cells returned by QueueRow.
 var QueueColumns = []display.Column{
-	{Title: "QUEUE", MinWidth: 10},
+	{Title: "QUEUE", MinWidth: 10, KeepEnd: true},
 	{Title: "READY", AlignRight: true},
-	{Title: "SCHED", AlignRight: true, DropOrder: 5},
-	{Title: "BLOCK", AlignRight: true, DropOrder: 6}, // behind a key or an older generation
-	{Title: "PROC", AlignRight: true},
-	{Title: "FAIL", AlignRight: true},
-	{Title: "OLDEST", AlignRight: true, DropOrder: 2},
-	{Title: "IN/S", AlignRight: true, DropOrder: 4},
-	{Title: "OUT/S", AlignRight: true, DropOrder: 3},
+	{Title: "SCHEDULED", Short: "SCHED", AlignRight: true, DropOrder: 2},
+	{Title: "BLOCKED", Short: "BLOCK", AlignRight: true, DropOrder: 3}, // behind a key or an older generation
+	{Title: "PROCESSING", Short: "PROC", AlignRight: true},
+	{Title: "FAILED", Short: "FAIL", AlignRight: true},
+	{Title: "OLDEST", AlignRight: true, DropOrder: 4},
+	{Title: "IN/S", AlignRight: true, DropOrder: 6},
+	{Title: "OUT/S", AlignRight: true, DropOrder: 5},
 	{Title: "", MinWidth: 6, DropOrder: 1}, // notes
 }
 

@@ -140,11 +140,11 @@ func TestStatusWatch(t *testing.T) {
 func TestStatusWatchOnATerminal(t *testing.T) {
 	run := watchOver(t, watchFrames[:2], nil, true, nil, 80, 24)
 	want := "\x1b[2J\x1b[H" + display.Time(time.Unix(161, 0)) + ", revision 7\x1b[K\n" +
-		"\x1b[1mQUEUE  READY  SCHED  BLOCK  PROC  FAIL  OLDEST  IN/S  OUT/S\x1b[0m\x1b[K\n" +
-		"chat       0      1      0     0     0     61s     -      -\x1b[K\n\x1b[J" +
+		"\x1b[1mQUEUE  READY  SCHEDULED  BLOCKED  PROCESSING  FAILED  OLDEST  IN/S  OUT/S\x1b[0m\x1b[K\n" +
+		"chat       0          1        0           0       0     61s     -      -\x1b[K\n\x1b[J" +
 		"\x1b[H" + display.Time(time.Unix(162, 0)) + ", revision 7\x1b[K\n" +
-		"\x1b[1mQUEUE  READY  SCHED  BLOCK  PROC  FAIL  OLDEST  IN/S  OUT/S\x1b[0m\x1b[K\n" +
-		"chat       0      1      0     0     0     62s     0      0\x1b[K\n\x1b[J"
+		"\x1b[1mQUEUE  READY  SCHEDULED  BLOCKED  PROCESSING  FAILED  OLDEST  IN/S  OUT/S\x1b[0m\x1b[K\n" +
+		"chat       0          1        0           0       0     62s     0      0\x1b[K\n\x1b[J"
 	if got := run.out.String(); got != want {
 		t.Errorf("%q\nwant\n%q", got, want)
 	}

@@ -4,6 +4,7 @@ package top
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -17,31 +18,24 @@ const actionTimeout = 10 * time.Second
 
 // An action is a change requested in top, with its target as it was displayed.
 type action struct {
-	verb  string // reprocess, purge, release, pause or resume
+	verb  string // reprocess, purge, requeue, pause or resume
 	queue string
-	entry queue.Entry // set for reprocess, purge and release
+	entry queue.Entry // set for reprocess, purge and requeue
 }
 
 // question returns the confirmation prompt.
 func (d action) question() string {
 	switch e := d.entry; d.verb {
 	case "reprocess":
-		return fmt.Sprintf("return failed %s to %s?", e.FailedName, e.Queue)
+		return fmt.Sprintf("reprocess failed message %s in %s?", e.FailedName, e.Queue)
 	case "purge":
-		return fmt.Sprintf("remove failed %s of %s for good?", e.FailedName, e.Queue)
-	case "release":
-		return fmt.Sprintf("end the claim of %s %s%s and return it? Its worker loses it.", e.Queue, e.ID, by(e.Label))
+		return fmt.Sprintf("permanently delete failed message %s from %s?", e.FailedName, e.Queue)
+	case "requeue":
+		return fmt.Sprintf("requeue %s %s? Its worker will lose the lease.", e.Queue, e.ID)
 	case "pause":
-		return fmt.Sprintf("pause %s? Claims will find nothing.", d.queue)
+		return fmt.Sprintf("pause %s? Workers will get no new messages.", d.queue)
 	}
 	return fmt.Sprintf("%s %s?", d.verb, d.queue)
-}
-
-func by(label string) string {
-	if label == "" {
-		return ""
-	}
-	return " by " + label
 }
 
 // do applies an action and returns a message for the user.
@@ -64,7 +58,7 @@ func (l *liveStore) do(ctx context.Context, d action) (notice string, err error)
 		_, who := l.sess.LockHolder(ctx)
 		return "", fmt.Errorf("store busy for %s%s; nothing was changed", actionTimeout, who)
 	case clierr.Interrupted(err):
-		return "", fmt.Errorf("stopped while waiting for the store's lock; nothing was changed")
+		return "", errors.New("stopped while waiting for the store's lock; nothing was changed")
 	}
 	return "", err
 }
@@ -78,8 +72,8 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 	case "resume":
 		_, err := session.Resolve(ctx, s, s.Resume(ctx, d.queue))
 		return "resumed " + d.queue, err
-	case "release":
-		return d.release(ctx, s)
+	case "requeue":
+		return d.requeue(ctx, s)
 	}
 	// The name may have been reused since it was displayed.
 	now, err := s.ShowFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: e.Namespace})
@@ -87,7 +81,7 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 	case err != nil:
 		return "", err
 	case now.Generation != e.Generation || !now.FailedAt.Equal(e.FailedAt):
-		return "", fmt.Errorf("failed %s is another message by now; look again: nothing was changed", e.FailedName)
+		return "", fmt.Errorf("failed message %s changed after it was displayed; select it again", e.FailedName)
 	case d.verb == "purge":
 		_, err := session.Resolve(ctx, s, s.Purge(ctx, e.FailedName, queue.PurgeOptions{Namespace: e.Namespace}))
 		return "purged " + e.FailedName, err
@@ -96,20 +90,20 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 	return fmt.Sprintf("reprocessed %s: %s %s is pending", e.FailedName, e.Queue, e.ID), err
 }
 
-// release reaps one claim regardless of its deadline.
-func (d action) release(ctx context.Context, s session.Store) (string, error) {
+// requeue reaps one claim regardless of its deadline.
+func (d action) requeue(ctx context.Context, s session.Store) (string, error) {
 	reaped, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d.entry.Receipt, Limit: 1, MaxExpiries: queue.DefaultMaxExpiries})
 	u, err := session.Resolve(ctx, s, err)
 	if u != nil {
 		reaped = u.Returned
 	}
-	notice := fmt.Sprintf("returned %s %s", d.queue, d.entry.ID)
+	notice := fmt.Sprintf("requeued %s %s", d.queue, d.entry.ID)
 	for _, r := range reaped {
 		if r.Cancelled {
-			notice = fmt.Sprintf("%s %s ended as cancelled", r.Queue, r.ID)
+			notice = fmt.Sprintf("cancelled %s %s", r.Queue, r.ID)
 		}
 		if r.FailedName != "" {
-			notice = fmt.Sprintf("%s %s was reaped too often: kept as failed %s", r.Queue, r.ID, r.FailedName)
+			notice = fmt.Sprintf("%s %s had too many lease expiries and is now failed message %s", r.Queue, r.ID, r.FailedName)
 		}
 	}
 	return notice, err

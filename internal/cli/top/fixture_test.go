@@ -18,8 +18,8 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// A topFake returns a fixed snapshot and records actions.
-type topFake struct {
+// A fakeBackend returns a fixed snapshot and records actions.
+type fakeBackend struct {
 	view   *status.Snapshot
 	err    error
 	did    []string
@@ -27,9 +27,9 @@ type topFake struct {
 	before func(ctx context.Context) // called when an action starts
 }
 
-func (f *topFake) refresh(context.Context) (*status.Snapshot, error) { return f.view, f.err }
+func (f *fakeBackend) refresh(context.Context) (*status.Snapshot, error) { return f.view, f.err }
 
-func (f *topFake) do(ctx context.Context, d action) (string, error) {
+func (f *fakeBackend) do(ctx context.Context, d action) (string, error) {
 	if f.before != nil {
 		f.before(ctx)
 	}
@@ -46,18 +46,18 @@ func (f *topFake) do(ctx context.Context, d action) (string, error) {
 type fixture struct {
 	t     *testing.T
 	m     tea.Model
-	store *topFake
+	store *fakeBackend
 	quit  bool
 	held  []tea.Cmd // commands deferred while hold is set
 	hold  bool
 }
 
-type topAsleep struct{} // returned by the fixture's tick
+type idleMsg struct{} // returned by the fixture's tick
 
-func newFixture(t *testing.T, store *topFake, width, height int) *fixture {
+func newFixture(t *testing.T, store *fakeBackend, width, height int) *fixture {
 	t.Helper()
 	b := &fixture{t: t, store: store}
-	b.m = newModel(t.Context(), store, "/srv/store", display.Style{NoColor: true, Plain: true}, func() tea.Msg { return topAsleep{} })
+	b.m = newModel(t.Context(), store, "/srv/store", display.Style{NoColor: true, Plain: true}, func() tea.Msg { return idleMsg{} })
 	b.run(b.m.Init())
 	b.send(tea.WindowSizeMsg{Width: width, Height: height})
 	return b
@@ -76,7 +76,7 @@ func (b *fixture) run(cmd tea.Cmd) {
 
 func (b *fixture) send(msg tea.Msg) {
 	switch msg.(type) {
-	case topAsleep:
+	case idleMsg:
 		return
 	case tea.QuitMsg:
 		b.quit = true
@@ -97,7 +97,7 @@ func (b *fixture) release() {
 	}
 }
 
-var topNamed = map[string]tea.Key{
+var namedKeys = map[string]tea.Key{
 	"enter": {Code: tea.KeyEnter}, "esc": {Code: tea.KeyEscape}, "tab": {Code: tea.KeyTab}, "up": {Code: tea.KeyUp}, "down": {Code: tea.KeyDown},
 	"end": {Code: tea.KeyEnd}, "home": {Code: tea.KeyHome}, "pgdown": {Code: tea.KeyPgDown}, "backspace": {Code: tea.KeyBackspace},
 	"ctrl+c": {Code: 'c', Mod: tea.ModCtrl}, "ctrl+u": {Code: 'u', Mod: tea.ModCtrl}, "shift+tab": {Code: tea.KeyTab, Mod: tea.ModShift},
@@ -107,7 +107,7 @@ var topNamed = map[string]tea.Key{
 func (b *fixture) press(keys string) {
 	b.t.Helper()
 	for key := range strings.FieldsSeq(keys) {
-		k, named := topNamed[key]
+		k, named := namedKeys[key]
 		if !named {
 			r := []rune(key)[0]
 			k = tea.Key{Code: r, Text: key}
@@ -156,7 +156,7 @@ func (b *fixture) hasNot(text string) {
 // evil contains terminal escape sequences.
 const evil = "\x1b]0;owned\a\x1b[2Jred\u009b31m\u202e\r\nnext"
 
-func topSurvey() *status.Snapshot {
+func sampleSnapshot() *status.Snapshot {
 	at := time.Date(2026, 3, 4, 5, 6, 7, 0, time.Local)
 	receipt := func(q, id string) queue.Receipt {
 		return queue.Receipt{Store: "s", Queue: q, ID: id, Generation: "0123456789abcdef.0", Attempt: 1}

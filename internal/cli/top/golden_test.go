@@ -26,6 +26,6 @@ func golden(t *testing.T, name, got string) {
 		t.Fatal(err)
 	}
 	if got != string(want) {
-		t.Errorf("it is not what %s has:\n%s\nwant\n%s\nif it is right: go test -run %s -update", file, got, want, t.Name())
+		t.Errorf("the screen differs from %s:\n%s\nwant\n%s\nto accept it: go test -run %s -update", file, got, want, t.Name())
 	}
 }

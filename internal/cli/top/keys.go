@@ -17,16 +17,16 @@ type binding struct {
 
 // bindings is ordered by importance. The footer shows as many as fit.
 var bindings = []binding{
-	{"?", "keys", "show or hide these keys", -1},
+	{"?", "help", "show or hide this help", -1},
 	{"q", "quit", "quit", -1},
-	{"p", "pause", "pause the queue, or resume it", onQueues},
-	{"x", "release", "end the claim, whatever its deadline, and return its message", onClaims},
-	{"r", "reprocess", "return the failed message to its queue", onFailed},
-	{"d", "purge", "remove the failed message for good", onFailed},
-	{"tab", "page", "next page; 1, 2 and 3 choose one", -1},
-	{"enter", "more", "show the row in full", -1},
-	{"/", "filter", "show only rows with a text; esc shows all again", -1},
-	{"j k", "move", "down and up, as the arrows; pgup, pgdn, home, end", -1},
+	{"p", "pause", "pause or resume the queue", onQueues},
+	{"x", "requeue", "end the lease and requeue", onProcessing},
+	{"r", "reprocess", "reprocess the failed message", onFailed},
+	{"d", "purge", "delete the failed message", onFailed},
+	{"tab", "next", "next tab; 1, 2 or 3 selects one", -1},
+	{"enter", "details", "show or hide details", -1},
+	{"/", "filter", "filter the rows; esc clears", -1},
+	{"j k", "move", "move; also arrows, pgup and pgdn", -1},
 }
 
 // press handles a key. During a confirmation, any key but y declines.
@@ -41,7 +41,7 @@ func (m *model) press(msg tea.KeyPressMsg) tea.Cmd {
 		if key == "y" || key == "Y" {
 			return m.begin(d)
 		}
-		m.notice, m.noticeIsError = "not done: "+d.verb, false
+		m.notice, m.noticeIsError = "nothing was changed", false
 		return nil
 	case m.typing:
 		m.edit(key, msg.Text)
@@ -150,13 +150,13 @@ func (m *model) edit(key, text string) {
 // requestAction asks the user to confirm key's action on the selected row.
 func (m *model) requestAction(key string) {
 	rows := m.rows()
-	verb := map[string]string{"p": "pause", "x": "release", "r": "reprocess", "d": "purge"}[key]
-	page := map[string]int{"p": onQueues, "x": onClaims, "r": onFailed, "d": onFailed}[key]
+	verb := map[string]string{"p": "pause", "x": "requeue", "r": "reprocess", "d": "purge"}[key]
+	page := map[string]int{"p": onQueues, "x": onProcessing, "r": onFailed, "d": onFailed}[key]
 	switch {
 	case page != m.page:
-		m.notice = verb + " is on page " + strconv.Itoa(page+1)
+		m.notice = verb + " is available on tab " + strconv.Itoa(page+1)
 	case m.running != nil:
-		m.notice = "wait: " + m.running.verb + " is being done; esc withdraws it"
+		m.notice = m.running.verb + " is still running; esc cancels it"
 	case len(rows) == 0:
 		m.notice = "nothing to " + verb
 	default:

@@ -24,7 +24,7 @@ type backend interface {
 // The pages of the view.
 const (
 	onQueues = iota
-	onClaims
+	onProcessing
 	onFailed
 	pages
 )
@@ -37,6 +37,8 @@ type model struct {
 	dir   string
 	style display.Style
 	tick  tea.Cmd // returns a tickMsg when a refresh is due
+
+	recoverCommand string
 
 	width, height int
 
@@ -126,7 +128,7 @@ func (m *model) onRefresh(msg refreshedMsg) tea.Cmd {
 		}
 		m.seen = seen
 		if m.detail && !slices.ContainsFunc(m.rows(), m.isSelected) {
-			m.detail, m.notice, m.noticeIsError = false, "what was shown here is gone", false
+			m.detail, m.notice, m.noticeIsError = false, "that row is no longer listed", false
 		}
 	}
 	if m.stale {
@@ -182,9 +184,9 @@ func (m *model) rows() []row {
 		for _, name := range m.now.Names() {
 			rows = append(rows, row{key: name, queue: name, cells: status.QueueRow(m.now, name, status.RatesOf(m.before, m.now, name))})
 		}
-	case onClaims:
+	case onProcessing:
 		for _, e := range m.now.Claims {
-			rows = append(rows, row{e.Receipt.String(), e.Queue, e, m.claimRow(e)})
+			rows = append(rows, row{e.Receipt.String(), e.Queue, e, m.processingRow(e)})
 		}
 	case onFailed:
 		for _, e := range m.now.Failed {

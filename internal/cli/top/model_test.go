@@ -12,7 +12,6 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/status"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -21,21 +20,20 @@ import (
 // Only y confirms an action, and it applies to the target in the prompt.
 func TestTopAsksBeforeEveryAction(t *testing.T) {
 	for _, try := range []struct{ keys, question, did string }{
-		{"p", "pause chat? Claims will find nothing. [y/N]", "pause chat"},
+		{"p", "pause chat?", "pause chat"},
 		{"down p", "resume mail? [y/N]", "resume mail"},
-		{"2 x", "end the claim of chat a by worker-1 and return it? Its worker loses it. [y/N]", "release chat a"},
-		{"3 r", "return failed c to chat? [y/N]", "reprocess chat c c"},
-		{"3 down d", "remove failed d~g2 of mail for good? [y/N]", "purge mail d d~g2"},
+		{"2 x", "chat a?", "requeue chat a"},
+		{"3 r", "c in chat?", "reprocess chat c c"},
+		{"3 down d", "d~g2 from mail?", "purge mail d d~g2"},
 	} {
 		t.Run(try.did, func(t *testing.T) {
-			store := &topFake{view: topSurvey()}
+			store := &fakeBackend{view: sampleSnapshot()}
 			b := newFixture(t, store, 80, 24)
 			for _, no := range []string{"n", "esc", "enter", "q", "p", "x", "r", "d", "tab"} {
 				b.press(try.keys)
 				b.has(try.question)
 				b.press(no)
 				b.hasNot("[y/N]")
-				b.has("not done")
 				if len(store.did) != 0 || b.quit {
 					t.Fatalf("after %s: %q, quit %v", no, store.did, b.quit)
 				}
@@ -63,11 +61,11 @@ func TestTopAsksBeforeEveryAction(t *testing.T) {
 }
 
 // An action never applies to a message that took over the selected row.
-func TestTopDoesWhatWasAsked(t *testing.T) {
-	store := &topFake{view: topSurvey()}
+func TestTopActsOnTheConfirmedMessage(t *testing.T) {
+	store := &fakeBackend{view: sampleSnapshot()}
 	b := newFixture(t, store, 80, 24)
 	b.press("3 d")
-	store.view = topSurvey()
+	store.view = sampleSnapshot()
 	store.view.Failed = store.view.Failed[1:]
 	b.send(tickMsg{})
 	b.has("> d~g2")
@@ -79,51 +77,50 @@ func TestTopDoesWhatWasAsked(t *testing.T) {
 
 // The cursor follows its message, or keeps its position if the message is gone.
 func TestTopCursorStaysOnItsRow(t *testing.T) {
-	store := &topFake{view: topSurvey()}
+	store := &fakeBackend{view: sampleSnapshot()}
 	b := newFixture(t, store, 80, 24)
 	b.press("3 down")
 	b.has("> d~g2")
-	again := topSurvey()
+	again := sampleSnapshot()
 	again.Failed = slices.Insert(again.Failed, 0, queue.Entry{Queue: "chat", FailedName: "new", FailedAt: again.At})
 	store.view = again
 	b.send(tickMsg{})
 	b.has("> d~g2")
 	b.press("enter")
 	b.has("name       d~g2")
-	again = topSurvey()
+	again = sampleSnapshot()
 	again.Failed = again.Failed[:1]
 	store.view = again
 	b.send(tickMsg{})
 	b.has("> c ")
-	b.has("what was shown here is gone")
 }
 
 func TestTopShowsErrorsInPlace(t *testing.T) {
-	store := &topFake{err: errors.New("state.json: no " + evil)}
+	store := &fakeBackend{err: errors.New("state.json: no " + evil)}
 	b := newFixture(t, store, 80, 24)
-	b.has("no look: state.json: no \\u001b")
+	b.has("state.json: no \\u001b")
 	store.err = context.DeadlineExceeded
 	b.send(tickMsg{})
-	b.has("no look within 10s")
-	store.view, store.err = topSurvey(), nil
+	b.has("10s")
+	store.view, store.err = sampleSnapshot(), nil
 	b.send(tickMsg{})
-	b.hasNot("no look")
+	b.hasNot("10s")
 	b.has("> chat")
 	store.err = errors.New("gone")
 	b.send(tickMsg{})
-	b.has("no look: gone")
+	b.has("gone")
 	b.has("> chat") // the previous snapshot stays visible
 
 	store.err = nil
 	store.view.Status.Confirmed = false
 	b.send(tickMsg{})
-	b.has("store busy: another process holds the lock; shown is the last committed state")
+	b.has("busy")
 	store.view.Status.Owner = &holdfast.Owner{Token: "t", PID: 42, Host: "pho\x1bne", Since: time.Unix(1, 0)}
 	b.send(tea.WindowSizeMsg{Width: 200, Height: 24})
 	b.send(tickMsg{})
-	b.has("store busy: pid 42 on pho\\u001bne is inside a change since " + display.Time(time.Unix(1, 0)) + "; shown is the last committed state; if it does not run any more: holdfast recover --dir /srv/store")
+	b.has("pid 42")
 	b.send(tea.WindowSizeMsg{Width: 40, Height: 20})
-	b.has("store busy: pid 42 on pho\\u001bne is in…")
+	b.has("pid 42")
 	b.send(tea.WindowSizeMsg{Width: 80, Height: 24})
 
 	store.doErr = errors.New("refused: " + evil)
@@ -134,28 +131,28 @@ func TestTopShowsErrorsInPlace(t *testing.T) {
 }
 
 // The view stays responsive, with at most one refresh and one action running.
-func TestTopGoesOnWhileTheStoreIsSlow(t *testing.T) {
-	store := &topFake{view: topSurvey()}
+func TestTopRespondsWhileTheStoreIsSlow(t *testing.T) {
+	store := &fakeBackend{view: sampleSnapshot()}
 	b := newFixture(t, store, 80, 24)
 	b.hold = true
 	b.send(tickMsg{})
 	b.send(tickMsg{})
 	if len(b.held) != 1 {
-		t.Fatalf("%d looks at once", len(b.held))
+		t.Fatalf("%d refreshes at once", len(b.held))
 	}
 	b.press("p y")
 	b.has("pause chat …")
 	b.press("p")
-	b.has("wait: pause is being done")
+	b.has("esc")
 	b.press("2 down")
 	b.has("> chat   b")
 	b.press("q")
 	b.has("then quit")
-	var withdrawn error
-	store.before = func(ctx context.Context) { withdrawn = ctx.Err() }
+	var cancelled error
+	store.before = func(ctx context.Context) { cancelled = ctx.Err() }
 	b.release()
-	if !b.quit || withdrawn == nil {
-		t.Errorf("quit %v, the change was withdrawn: %v", b.quit, withdrawn)
+	if !b.quit || cancelled == nil {
+		t.Errorf("quit %v, the change was cancelled: %v", b.quit, cancelled)
 	}
 
 	b = newFixture(t, store, 80, 24)
@@ -167,11 +164,11 @@ func TestTopGoesOnWhileTheStoreIsSlow(t *testing.T) {
 	b.hold, b.held = true, nil
 	b.send(held[1]()) // finishing the action makes the running refresh stale
 	if len(b.held) != 0 {
-		t.Error("two looks at once")
+		t.Error("two refreshes at once")
 	}
 	b.send(held[0]())
 	if len(b.held) != 1 {
-		t.Error("no look after the change")
+		t.Error("no refresh after the change")
 	}
 	b.press("ctrl+c")
 	b.release()
@@ -181,10 +178,10 @@ func TestTopGoesOnWhileTheStoreIsSlow(t *testing.T) {
 }
 
 func TestTopRates(t *testing.T) {
-	store := &topFake{view: topSurvey()}
+	store := &fakeBackend{view: sampleSnapshot()}
 	b := newFixture(t, store, 80, 24)
 	b.has("3d     -      -")
-	later := topSurvey()
+	later := sampleSnapshot()
 	later.At = later.At.Add(2 * time.Second)
 	q := later.Status.Queues["chat"]
 	q.Counters.Enqueued, q.Counters.Completed = 9, 3

@@ -95,7 +95,7 @@ func TestTopInATerminal(t *testing.T) {
 	for _, out := range ways {
 		before := m.settings()
 		m.do("send-keys", topUnder(s.Dir, "1", pidFile), "Enter")
-		m.wait("[1:queues]", "> mail", "? keys")
+		m.wait("[1:queues]", "> mail", "? help")
 		if got := m.do("display", "-p", "#{alternate_on}"); got != "1\n" {
 			t.Errorf("%s: not on the alternate screen: %s", out, got)
 		}
@@ -105,7 +105,7 @@ func TestTopInATerminal(t *testing.T) {
 			m.do("send-keys", "3")
 			m.wait("\\u001b]0")
 			m.do("send-keys", "d")
-			m.wait("remove failed bad of mail for good?")
+			m.wait("[y/N]")
 			m.do("send-keys", "y")
 			m.wait("purged bad", "no failed messages")
 			m.do("resize-window", "-x", "80", "-y", "24")
@@ -136,7 +136,7 @@ func TestTopInATerminal(t *testing.T) {
 func TestTopUnderTheAndroidFilter(t *testing.T) {
 	sandbox.Need(t)
 	if testing.Short() {
-		t.Skip("tmux for a second")
+		t.Skip("starts tmux")
 	}
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "mail", "1")

@@ -25,24 +25,25 @@ func Command(sess *session.Session) *cobra.Command {
 	var interval time.Duration
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Watch the queues, claims and failed messages on a terminal, and act on them",
-		Long: `Watch the queues, the claims and the failed messages on a terminal, and act on them:
-pause and resume a queue, end a claim and return its message, reprocess or purge a
-failed message. Every change is asked for in a line of its own and made only after y.
-The keys stand in the last line; ? shows all of them.
+		Short: "Watch and manage queues in the terminal",
+		Long: `Show a live view of the queues and of their processing and failed messages. You
+can pause a queue, requeue a processing message, and reprocess or purge a failed
+one. Every change asks for confirmation. Press ? for the keys and q to quit.
 
-It looks without waiting long for the store's lock. Where another process holds it, the
-last committed state is shown, and who holds it. SEEN is how long this view has seen a
-claim: the store does not keep when one began. Where stdout is no terminal, use status.`,
+While another process holds the store's lock, top shows the last commit. The
+SEEN column is the time since top first saw a message in processing. In scripts,
+use "holdfast status --watch" instead.`,
+		Example: `  holdfast top
+  holdfast top --store sqlite:queue.db --interval 5s`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			switch {
 			case interval < status.MinInterval:
-				return clierr.Usagef("--interval %s: want at least %s", interval, status.MinInterval)
+				return clierr.Usagef("--interval is %s, must be at least %s", interval, status.MinInterval)
 			case sess.JSON:
-				return clierr.With(clierr.Usagef("top draws on a terminal and has no --json"), clierr.Details{Run: sess.Suggest("holdfast status --watch --json {store}")})
+				return clierr.With(clierr.Usagef("top does not support --json"), clierr.Details{Run: sess.Suggest("holdfast status --watch --json {store}")})
 			case !sess.IsTerminal(sess.Stdout) || !sess.IsTerminal(sess.In) || sess.Env("TERM") == "dumb":
-				return clierr.With(clierr.Usagef("top needs a terminal for what it shows and for its keys"), clierr.Details{Run: sess.Suggest("holdfast status --watch {store}")})
+				return clierr.With(clierr.Usagef("top requires an interactive terminal"), clierr.Details{Run: sess.Suggest("holdfast status --watch {store}")})
 			}
 			if _, err := status.TakeSnapshot(cmd.Context(), sess, nil, true); err != nil {
 				return err // fail before switching to the alternate screen
@@ -50,7 +51,7 @@ claim: the store does not keep when one began. Where stdout is no terminal, use 
 			return run(cmd.Context(), sess, interval)
 		},
 	}
-	cmd.Flags().DurationVar(&interval, "interval", status.DefaultInterval, "how often it looks")
+	cmd.Flags().DurationVar(&interval, "interval", status.DefaultInterval, "time between refreshes")
 	return cmd
 }
 
@@ -68,9 +69,10 @@ func run(ctx context.Context, sess *session.Session, interval time.Duration) err
 		}
 		return tickMsg{}
 	})
+	m.recoverCommand = sess.Suggest("holdfast recover {store}")
 	out, ok := sess.Stdout.(term.File)
 	if !ok {
-		return clierr.Usagef("top needs a terminal for what it shows")
+		return clierr.Usagef("top requires an interactive terminal")
 	}
 	// Signals arrive through ctx. The color profile is fixed to avoid probing the
 	// terminal.
