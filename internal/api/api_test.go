@@ -22,7 +22,7 @@ const module = "example.com/holdfast/"
 func TestExportedAPI(t *testing.T) {
 	var public []string
 	for _, p := range load(t, packages.NeedFiles, module+"...") {
-		if p.Name == "main" || strings.Contains(p.PkgPath, "/internal/") {
+		if p.Name == "main" || strings.Contains(p.PkgPath, "/internal/") || strings.Contains(p.PkgPath, "/examples/") {
 			continue
 		}
 		public = append(public, p.PkgPath)

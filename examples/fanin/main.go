@@ -1,0 +1,138 @@
+//go:build unix
+
+// Fanin counts the primes below one million in ten parts and adds up the
+// results. The -store flag selects the engine.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/storeurl"
+	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/worker"
+)
+
+const limit, partSize = 1_000_000, 100_000
+
+// A Range is the integers from From up to, but not including, To.
+type Range struct {
+	From int `json:"from"`
+	To   int `json:"to"`
+}
+
+func main() {
+	url := flag.String("store", "fanin-store", "a directory, sqlite:PATH or redis://HOST")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	total, err := run(ctx, *url)
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Printf("%d primes below %d\n", total, limit)
+}
+
+func run(ctx context.Context, url string) (int, error) {
+	store, err := storeurl.OpenOrCreate(ctx, url, &storeurl.Options{
+		File: &holdfast.Options{OnDeadOwner: holdfast.AutoRecover},
+	})
+	if err != nil {
+		return 0, err
+	}
+	defer store.Close()
+	parent, err := enqueue(ctx, store)
+	if err != nil {
+		return 0, err
+	}
+
+	// The workers could also run in other processes.
+	group := worker.NewGroup(store, worker.GroupOptions{Concurrency: 4, CollectEvery: time.Hour})
+	worker.Add(group, queue.New[Range](store, "parts"), count, worker.QueueOptions{})
+	worker.Add(group, queue.New[struct{}](store, "totals"), sum, worker.QueueOptions{})
+	ctx, stop := context.WithCancel(ctx)
+	stopped := make(chan error)
+	go func() {
+		err := group.Run(ctx)
+		stop()
+		stopped <- err
+	}()
+
+	outcome, err := store.WaitOutcome(ctx, parent)
+	stop()
+	if err := errors.Join(<-stopped, err); err != nil {
+		return 0, err
+	}
+	return queue.ResultOf[int](outcome) // an error if the flow failed
+}
+
+// enqueue adds the whole flow in one commit and returns its parent. If an
+// earlier run has added it, enqueue returns that parent instead.
+func enqueue(ctx context.Context, store queue.Store) (queue.Ref, error) {
+	flow := queue.Flow{Queue: "totals", Message: queue.Message{
+		Payload:   []byte(`{}`),
+		Unique:    fmt.Sprint("primes below ", limit),
+		UniqueFor: time.Hour,
+		IfExists:  queue.Keep,
+		Retention: 2 * time.Hour, // the result must outlast the unique key
+	}}
+	parts := queue.New[Range](store, "parts")
+	for from := 0; from < limit; from += partSize {
+		m, err := parts.Message(Range{from, min(from+partSize, limit)}, queue.EnqueueOptions{})
+		if err != nil {
+			return queue.Ref{}, err
+		}
+		flow.Children = append(flow.Children, queue.Flow{Queue: parts.Name(), Message: m})
+	}
+	enqueued, err := store.EnqueueFlow(ctx, flow)
+	if err != nil {
+		return queue.Ref{}, err
+	}
+	return enqueued[0].Ref(), nil
+}
+
+// count handles one child. Its result is committed with the ack.
+func count(_ context.Context, m *queue.Received[Range]) error {
+	primes := 0
+	for n := m.Value.From; n < m.Value.To; n++ {
+		if isPrime(n) {
+			primes++
+		}
+	}
+	log.Printf("%d primes from %d to %d", primes, m.Value.From, m.Value.To)
+	return m.SetResult(primes)
+}
+
+// sum handles the parent, which runs after all its children have completed.
+func sum(ctx context.Context, m *queue.Received[struct{}]) error {
+	children, err := m.ChildOutcomes(ctx)
+	if err != nil {
+		return err
+	}
+	total := 0
+	for _, child := range children {
+		primes, err := queue.ResultOf[int](child)
+		if err != nil {
+			return worker.Fail(err)
+		}
+		total += primes
+	}
+	return m.SetResult(total)
+}
+
+func isPrime(n int) bool {
+	for d := 2; d*d <= n; d++ {
+		if n%d == 0 {
+			return false
+		}
+	}
+	return n > 1
+}

@@ -1,0 +1,164 @@
+//go:build unix
+
+package httpworkers
+
+import (
+	"bufio"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"example.com/holdfast/examples/internal/exampletest"
+	"example.com/holdfast/internal/cli"
+	"example.com/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/queue"
+)
+
+func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }
+
+const bigSquare = `"81129638414606699710187514626049"` // of 2^53 + 1
+
+func TestPython(t *testing.T) {
+	exampletest.Need(t, "python3")
+	f := start(t, "python3", "worker.py")
+	f.expect(f.enqueue(`{"n":9007199254740993}`), queue.Completed, bigSquare)
+	f.testWorker()
+}
+
+func TestNode(t *testing.T) {
+	needNode(t)
+	f := start(t, "node", "worker.mjs")
+	f.expect(f.enqueue(`{"n":9007199254740993}`), queue.Failed, "")
+	f.testWorker()
+}
+
+func TestDemo(t *testing.T) {
+	exampletest.Need(t, "python3")
+	needNode(t)
+	exampletest.InstallCommand(t)
+	if out := exampletest.Run(t, "./demo.sh"); strings.Count(out, bigSquare) != 2 {
+		t.Errorf("want a result from each worker, got:\n%s", out)
+	}
+}
+
+func needNode(t *testing.T) {
+	if exec.Command("node", "-e", "fetch").Run() != nil {
+		testrun.Skip(t, "needs Node 18 or later")
+	}
+}
+
+func (f *fixture) testWorker() {
+	t := f.t
+	f.expect(f.enqueue(`null`), queue.Failed, "")
+	f.expect(f.enqueue(`{"n":"`+strings.Repeat("9", 9000)+`"}`), queue.Failed, "") // the result is too large
+	if c := f.expect(f.enqueue(`{"n":7,"fail":1}`), queue.Completed, `"49"`); c.Retried != 1 {
+		t.Errorf("%d retries, want 1", c.Retried)
+	}
+
+	// Cancelling a message or losing its lease interrupts the handler.
+	slow := f.startSlow()
+	_, err := f.store.Cancel(t.Context(), slow)
+	exampletest.Check(t, err)
+	f.expect(slow, queue.Cancelled, "")
+	f.startSlow()
+	_, err = f.store.DeleteQueue(t.Context(), "q")
+	exampletest.Check(t, err)
+
+	// The server restarts between a claim and its ack.
+	f.dropAcks.Store(true)
+	ref := f.enqueue(`{"n":8}`)
+	f.await(func(queue.QueueStatus) bool { return f.dropped.Load() })
+	f.killServer()
+	f.startServer()
+	f.dropAcks.Store(false)
+	if c := f.expect(ref, queue.Completed, `"64"`); c.Claimed != 1 {
+		t.Errorf("%d claims, want 1", c.Claimed)
+	}
+}
+
+// A fixture connects a worker to holdfast serve through a proxy, which keeps its
+// address when the server restarts.
+type fixture struct {
+	t                 *testing.T
+	store             queue.Store
+	dir, token        string
+	killServer        func()
+	host              atomic.Value // of the server
+	dropAcks, dropped atomic.Bool
+	extends           atomic.Int64
+}
+
+func start(t *testing.T, interpreter, script string) *fixture {
+	exampletest.InstallCommand(t)
+	f := &fixture{t: t, token: filepath.Join(t.TempDir(), "token")}
+	f.store, f.dir = exampletest.NewStore(t)
+	f.startServer()
+	proxy := httptest.NewServer(&httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			if r.In.URL.Path == "/v1/ack" && f.dropAcks.Load() {
+				f.dropped.Store(true)
+				panic(http.ErrAbortHandler)
+			}
+			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", f.host.Load().(string), ""
+		},
+		ModifyResponse: func(r *http.Response) error {
+			if r.Request.URL.Path == "/v1/extend" && r.StatusCode == http.StatusOK {
+				f.extends.Add(1)
+			}
+			return nil
+		},
+		ErrorHandler: func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) },
+	})
+	t.Cleanup(proxy.Close)
+	t.Setenv("LEASE_MS", "600") // a late extension is harmless, because nobody else claims
+	exampletest.Start(t, exec.Command(interpreter, script, proxy.URL, f.token, "q"))
+	return f
+}
+
+func (f *fixture) startServer() {
+	cmd := exec.Command("holdfast", "serve", "--json", "--store", f.dir, "--listen", "127.0.0.1:0", "--token-file", f.token)
+	out, err := cmd.StdoutPipe()
+	exampletest.Check(f.t, err)
+	f.killServer = exampletest.Start(f.t, cmd)
+	line, err := bufio.NewReader(out).ReadString('\n')
+	exampletest.Check(f.t, err)
+	f.host.Store(strings.TrimPrefix(clitest.Connect(f.t, line, f.token).URL, "http://"))
+}
+
+func (f *fixture) enqueue(payload string) queue.Ref {
+	e, err := f.store.Enqueue(f.t.Context(), "q", queue.Message{Payload: []byte(payload), Retention: time.Hour})
+	exampletest.Check(f.t, err)
+	return e.Ref()
+}
+
+// startSlow enqueues an hour of work and waits for two lease extensions.
+func (f *fixture) startSlow() queue.Ref {
+	f.extends.Store(0)
+	ref := f.enqueue(`{"n":1,"seconds":3600}`)
+	f.await(func(q queue.QueueStatus) bool { return q.Processing == 1 && f.extends.Load() >= 2 })
+	return ref
+}
+
+func (f *fixture) await(done func(queue.QueueStatus) bool) queue.QueueStatus {
+	f.t.Helper()
+	return exampletest.Await(f.t, f.store, "q", done)
+}
+
+// expect waits for the queue to complete and checks the outcome of ref.
+func (f *fixture) expect(ref queue.Ref, state queue.State, result string) queue.Counters {
+	f.t.Helper()
+	q := f.await(queue.QueueStatus.Complete)
+	o, err := f.store.Outcome(f.t.Context(), ref)
+	exampletest.Check(f.t, err)
+	if o.State != state || string(o.Result) != result {
+		f.t.Errorf("outcome = %v %s %s, want %v %s", o.State, o.Result, o.Error, state, result)
+	}
+	return q.Counters
+}
