@@ -1,68 +1,33 @@
-name: A message was lost, doubled or altered
-description: Something that was accepted is not there, is there twice, or has other bytes. Or a corrupt store.
-title: "Lost: "
+name: Lost message or corrupt store
+description: A message disappeared, changed or came back after its ack, or the store reports corruption.
 labels: [lost-message]
 body:
   - type: markdown
     attributes:
       value: |
-        Before anything else: stop the programs that use the store and **copy its whole directory** (`cp -a`). Do not run `recover`,
-        `collect` or `init` first. Payloads are in there in plain text: do not attach the directory here unless they may be seen.
-        Delivery is at least once: a message that is delivered again after a worker died is not a fault.
-  - type: dropdown
+        First stop every program that uses the store and **copy its files** with `cp -a`. Do this
+        before running `recover` or `collect`. The copy contains your payloads, so do not attach it.
+
+        Delivery is at least once. A second delivery after a crash or an expired lease is expected.
+  - type: textarea
     id: what
     attributes:
-      label: What happened
-      options:
-        - An accepted message is gone
-        - A message is there twice, or was given to two workers whose receipts were both good
-        - A payload has other bytes
-        - The store says that it is corrupt
-        - A settled message came back though nothing died
-    validations:
-      required: true
-  - type: textarea
-    id: accepted
-    attributes:
-      label: How do you know that it was accepted, or settled
-      description: What answered, with its exit code or returned error. IDs and times if you have them.
+      label: What happened?
+      description: Include message IDs, times, and what the enqueue or ack returned.
     validations:
       required: true
   - type: textarea
     id: before
     attributes:
-      label: What happened before
-      description: Killed processes, power cuts, full disks, restored copies, other tools that touch the directory.
-    validations:
-      required: true
+      label: What led up to it?
+      description: For example, a killed process, power cut, full disk, restore or failover.
   - type: textarea
-    id: verify
+    id: diagnostics
     attributes:
-      label: Output of "holdfast verify --json" and "holdfast status --json"
-      description: Both change nothing.
-      render: json
+      label: Engine and diagnostics
+      description: >-
+        Name the engine and paste the output of `holdfast version` and `holdfast status --json`.
+        For the file engine, add `holdfast verify` and `holdfast doctor`. Remove anything private.
+      render: text
     validations:
       required: true
-  - type: textarea
-    id: version
-    attributes:
-      label: Output of "holdfast version --json"
-      description: Of every program that uses the store, if they differ.
-      render: json
-    validations:
-      required: true
-  - type: textarea
-    id: place
-    attributes:
-      label: Output of "holdfast doctor --dir DIR --json"
-      description: DIR is the store's directory. It says what filesystem and mount it is on; it touches no file of the store.
-      render: json
-    validations:
-      required: true
-  - type: checkboxes
-    id: kept
-    attributes:
-      label: Evidence
-      options:
-        - label: I have kept a copy of the whole directory as it was
-          required: true

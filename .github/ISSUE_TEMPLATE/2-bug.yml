@@ -1,30 +1,28 @@
-name: Another bug
-description: The command or the library does something other than its documentation says.
+name: Bug report
+description: Something does not work as documented. For a vulnerability, see SECURITY.md instead.
 labels: [bug]
 body:
   - type: textarea
-    id: what
+    id: steps
     attributes:
-      label: What did you do, what did you see, what did you expect
-      description: The exact commands or a small program, with their output and exit codes. The page that says otherwise, if there is one.
+      label: What did you do?
+      description: Give the commands or a short program that reproduces the problem.
     validations:
       required: true
-  - type: input
-    id: code
+  - type: textarea
+    id: result
     attributes:
-      label: The code of the error
-      description: With --json each error has a code; docs/guides/operating.md says what to do about each.
-      placeholder: stale_lock
+      label: What happened, and what did you expect?
+      description: Include the full error message. Remove passwords and private payloads.
+    validations:
+      required: true
   - type: textarea
     id: version
     attributes:
-      label: Output of "holdfast version --json"
-      render: json
+      label: Version and engine
+      description: >-
+        Name the engine and paste the output of `holdfast version`. For a problem with a
+        filesystem or a phone, add `holdfast doctor`.
+      render: text
     validations:
       required: true
-  - type: textarea
-    id: place
-    attributes:
-      label: Output of "holdfast doctor --dir DIR --json"
-      description: If it has to do with a directory, a filesystem or a phone.
-      render: json

@@ -1,16 +1,15 @@
-name: Question
-description: How to do something, or why it is as it is.
+name: Question or feature request
+description: Ask how to do something, or suggest an improvement.
 labels: [question]
 body:
   - type: textarea
-    id: question
+    id: goal
     attributes:
-      label: What do you want to do
-      description: The situation, more than the call that you have in mind.
+      label: What are you trying to do?
     validations:
       required: true
   - type: textarea
-    id: read
+    id: tried
     attributes:
-      label: Where did you look
-      description: README.md, docs/guides/retries.md, docs/reference/states.md and docs/guides/operating.md answer much. If one of them misled you, say where.
+      label: What have you tried?
+      description: If the documentation was unclear, tell us which page.
