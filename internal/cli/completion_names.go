@@ -50,7 +50,8 @@ var operandSpecs = map[string]operandSpec{
 	"periodic set": {sources: []nameSource{queueNames}}, "periodic delete": {sources: []nameSource{queueNames}}, "periodic list": {[]nameSource{queueNames}, true},
 	"pause": {[]nameSource{queueNames}, true}, "resume": {[]nameSource{queueNames}, true}, "wait": {[]nameSource{queueNames}, true},
 	"status": {[]nameSource{queueNames}, true}, "reap": {[]nameSource{queueNames}, true},
-	"failed show": {sources: []nameSource{failedNames}}, "failed purge": {[]nameSource{failedNames}, true}, "reprocess": {[]nameSource{failedNames}, true},
+	"failed groups": {sources: []nameSource{queueNames}},
+	"failed show":   {sources: []nameSource{failedNames}}, "failed purge": {[]nameSource{failedNames}, true}, "reprocess": {[]nameSource{failedNames}, true},
 }
 
 // flagNames lists flags that are completed from the store. flagValues lists

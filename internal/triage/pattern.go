@@ -22,6 +22,7 @@ var (
 	durationRE    = regexp.MustCompile(`^-?([\d.]+([nuµm]?s|m|h|d))+$`)
 	timeRE        = regexp.MustCompile(`^(\d{4}[-/]\d\d[-/]\d\d|\d\d:\d\d:\d\d)`)
 	addressRE     = regexp.MustCompile(`^\[|^\d+(\.\d+){3}$|:\d+$`)
+	hostRE        = regexp.MustCompile(`\.(com|net|org|io|dev|internal|local|example|test)$`)
 	placeholderRE = regexp.MustCompile(`<[a-z]+>`)
 
 	// termRE matches words that contain digits but are not IDs.
@@ -29,8 +30,8 @@ var (
 
 	// Any short value after codeRE is an error code. After statusRE, only a number
 	// from 400 to 599 is.
-	codeRE   = regexp.MustCompile(`(?i)^(http(/[\d.]+)?|smtp|exit|errno|signal|sqlstate|\w*(status|error)|((status|error|exit)_?)?code)$`)
-	statusRE = regexp.MustCompile(`(?i)^(|returned|responded|response|replied|answered|received|got|with|failed|api|upstream|server|<url>|<path>)$`)
+	codeRE   = regexp.MustCompile(`(?i)^(http(/[\d.]+)?|smtp|exit|errno|signal|sqlstate|\w*status|((status|error|exit)_?)?code)$`)
+	statusRE = regexp.MustCompile(`(?i)^(|\w*error|returned|responded|response|replied|answered|received|got|with|failed|api|upstream|server|<url>|<path>)$`)
 )
 
 // Pattern returns the first line of a message's last error, with placeholders for
@@ -67,7 +68,7 @@ func mask(word string, e queue.Entry) string {
 	switch {
 	case strings.Contains(word, "://"):
 		return "<url>"
-	case strings.Contains(word, "@"):
+	case strings.Contains(word, "@"), strings.Contains(word, ".") && hostRE.MatchString(word):
 		return "<address>"
 	case word[0] == '/':
 		return "<path>"

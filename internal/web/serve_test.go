@@ -10,8 +10,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"example.com/holdfast/internal/web/listen"
+	"example.com/holdfast/internal/web/timeline"
 )
 
 // serving starts the server on a listener and returns a client and a stop
@@ -87,4 +90,18 @@ func TestServeEnds(t *testing.T) {
 			client.CloseIdleConnections()
 		})
 	}
+}
+
+func TestHistoryFillsWithoutClients(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newFixture(t)
+		s.leased("a")
+		go s.Serve(t.Context(), newPipeListener())
+		time.Sleep(2*time.Minute + time.Second)
+		for span, want := range map[string]int{"hour": 25, "day": 2} {
+			if got := query[timeline.Series](s, "/v1/history?queue=q&range="+span, "").Processing; len(got) != want || got[0] != 1 {
+				t.Errorf("%s: got %v, want %d samples of 1", span, got, want)
+			}
+		}
+	})
 }

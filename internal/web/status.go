@@ -135,7 +135,7 @@ func statsOf(s holdfast.Stats) statsLine {
 func stats(_ context.Context, s *Server, _ nothing) (statsLine, error) {
 	file, ok := s.Store.(fileStore)
 	if !ok {
-		return statsLine{}, fmt.Errorf("only the file engine has commit statistics: %w", errors.ErrUnsupported)
+		return statsLine{}, fmt.Errorf("commit statistics are for the file engine only: %w", errors.ErrUnsupported)
 	}
 	return statsOf(file.Stats()), nil
 }

@@ -1,6 +1,5 @@
 //go:build unix
 
 // Package deadletter implements the commands for failed messages: failed ls,
-// failed show, failed purge and reprocess. It imports inspect to find and print
-// them.
+// groups, show and purge, and reprocess. Package triage does the work.
 package deadletter

@@ -3,10 +3,8 @@
 package deadletter
 
 import (
-	"context"
 	"fmt"
-	"maps"
-	"slices"
+	"math"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +12,7 @@ import (
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/inspect"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/triage"
 	"example.com/holdfast/queue"
 )
 
@@ -21,59 +20,60 @@ import (
 func FailedCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "failed",
-		Short: "Look at the failed messages, or remove them",
+		Short: "List, group, show or purge failed messages",
+		Example: `  holdfast failed groups
+  holdfast failed show welcome-ann`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return clierr.Usagef("unknown command %q for holdfast failed", args[0])
 			}
-			return clierr.Usagef("say which: failed ls, failed show or failed purge")
+			return clierr.Usagef("missing subcommand: ls, groups, show or purge")
 		},
 	}
-	cmd.AddCommand(failedLsCommand(sess), failedShowCommand(sess), failedPurgeCommand(sess))
+	cmd.AddCommand(failedLsCommand(sess), failedGroupsCommand(sess), failedShowCommand(sess), failedPurgeCommand(sess))
 	return cmd
 }
 
 func failedLsCommand(sess *session.Session) *cobra.Command {
-	var f inspect.PageFlags
-	var from queue.FailedFilter
+	var page inspect.PageFlags
+	var f filterFlags
 	cmd := &cobra.Command{
 		Use:   "ls [QUEUE]",
-		Short: "List the failed messages, of all queues or of one",
-		Long: `List the failed messages of one namespace: that of --namespace, else the one where
-messages of the queue are kept that fail now, else the store's common one. With QUEUE
-only those that came from it.`,
+		Short: "List failed messages",
+		Long:  "List the failed messages of one queue or of all queues, by namespace and name.",
+		Example: `  holdfast failed ls
+  holdfast failed ls mail --match timeout --limit 20`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			again := "holdfast failed ls"
-			if len(args) == 1 {
-				from.Queue, again = args[0], again+" "+args[0]
+			filter, err := f.filter(cmd, args)
+			if err != nil {
+				return err
 			}
+			again := sess.Suggest("holdfast failed ls %s --namespace %s --match %s --group %s", args, f.namespace, f.match, f.group)
 			ctx := cmd.Context()
 			return sess.WithReadOnly(ctx, func(s session.Store) error {
-				if err := resolveNamespace(ctx, sess, s, cmd, &from); err != nil {
-					return err
-				}
-				if from.Namespace != "" {
-					again += " --namespace " + display.ShellQuote(from.Namespace)
-				}
-				return inspect.PrintListing(ctx, sess, f, again, failedRow, func(o queue.ListOptions) (queue.Page, error) {
-					return s.ListFailed(ctx, from, o)
+				return inspect.PrintListing(ctx, sess, page, again, failedRow, func(o queue.ListOptions) (queue.Page, error) {
+					filter.Key = o.Key
+					p, err := triage.Search(ctx, s, filter, o.After, o.Limit, math.MaxInt)
+					return p.Page, err
 				})
 			})
 		},
 	}
-	f.Add(cmd)
-	namespaceFlag(cmd, &from.Namespace)
+	page.Add(cmd)
+	f.add(cmd)
 	return cmd
 }
 
-const failedHead = "NAME\tQUEUE\tATTEMPTS\tBYTES\tFAILED\tCAUSE"
-
 func failedRow(e *queue.Entry) string {
 	if e == nil {
-		return failedHead
+		return "NAME\tQUEUE\tATTEMPTS\tBYTES\tFAILED\tERROR"
 	}
-	return fmt.Sprintf("%s\t%s\t%d\t%d\t%s\t%s", e.FailedName, e.Queue, e.Attempts, e.PayloadBytes,
+	name := e.FailedName
+	if e.Namespace != "" {
+		name += " (namespace " + e.Namespace + ")"
+	}
+	return fmt.Sprintf("%s\t%s\t%d\t%d\t%s\t%s", name, e.Queue, e.Attempts, e.PayloadBytes,
 		display.Time(e.FailedAt), display.TruncateRunes(display.Printable(e.LastError), 60))
 }
 
@@ -83,11 +83,14 @@ func failedShowCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show NAME",
 		Short: "Show one failed message",
-		Long:  "Show one failed message. The name may be shortened to what it alone begins or ends with.",
-		Args:  cobra.ExactArgs(1),
+		Long: `Show a failed message with its full error and its payload. NAME is usually the
+message's ID. A unique prefix or suffix is enough.`,
+		Example: `  holdfast failed show welcome-ann
+  holdfast failed show welcome-ann --payload > payload.json`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if payload && sess.JSON {
-				return clierr.Usagef("--payload prints bytes; with --json the payload is in the line")
+				return clierr.Usagef("--payload cannot be combined with --json, which already includes the payload")
 			}
 			ctx := cmd.Context()
 			return sess.WithReadOnly(ctx, func(s session.Store) error {
@@ -104,82 +107,8 @@ func failedShowCommand(sess *session.Session) *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&payload, "payload", false, "print exactly the payload's bytes and nothing else")
-	cmd.Flags().BoolVarP(&sess.Verbose, "verbose", "v", false, "show generation and object too")
-	namespaceFlag(cmd, &space)
+	cmd.Flags().BoolVar(&payload, "payload", false, "print only the payload, byte for byte")
+	cmd.Flags().BoolVarP(&sess.Verbose, "verbose", "v", false, "also show the generation and storage details")
+	cmd.Flags().StringVar(&space, "namespace", "", "look in this failed `NAMESPACE`")
 	return cmd
-}
-
-func failedPurgeCommand(sess *session.Session) *cobra.Command {
-	var space string
-	cmd := &cobra.Command{
-		Use:   "purge NAME...",
-		Short: "Remove failed messages for good",
-		Long: `Remove failed messages for good. A name must be whole; of a generated ID 8 characters
-of its beginning or end are enough, if only one has them.`,
-		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			ctx := cmd.Context()
-			return sess.WithChange(ctx, func(s session.Store) error {
-				ops := make([]session.Operand, len(args))
-				for i, given := range args {
-					ops[i] = session.Operand{Key: given, Do: func(ctx context.Context) (func(), error) {
-						purged := ""
-						err := inspect.WithFailed(ctx, sess, s, inspect.ForWrite, space, given, func(name string) error {
-							purged = name
-							_, err := session.Resolve(ctx, s, s.Purge(ctx, name, queue.PurgeOptions{Namespace: space}))
-							return err
-						})
-						return func() { printPurged(sess, purged) }, err
-					}}
-				}
-				return sess.EachOperand(ctx, "purged", ops)
-			})
-		},
-	}
-	namespaceFlag(cmd, &space)
-	return cmd
-}
-
-func printPurged(sess *session.Session, name string) {
-	sess.RecordChange("purged", name)
-	if sess.JSON {
-		sess.PrintJSON(struct {
-			Name   string `json:"failed_name"`
-			Result string `json:"result"`
-		}{name, "purged"})
-		return
-	}
-	sess.Printf("purged %s\n", name)
-}
-
-// namespaceFlag adds --namespace.
-func namespaceFlag(cmd *cobra.Command, space *string) {
-	cmd.Flags().StringVar(space, "namespace", "", "the failed namespace (default: the store's common one)")
-}
-
-// resolveNamespace defaults the namespace to that of the selected queue. If no
-// queue is selected, it notes which queues use other namespaces.
-func resolveNamespace(ctx context.Context, sess *session.Session, s session.Store, cmd *cobra.Command, from *queue.FailedFilter) error {
-	if cmd.Flags().Changed("namespace") {
-		return queue.CheckNamespace(from.Namespace)
-	}
-	o := queue.StatusOptions{}
-	if from.Queue != "" {
-		o.Queues = []string{from.Queue}
-	}
-	st, err := s.Status(ctx, o)
-	if err != nil {
-		return err
-	}
-	if from.Queue != "" {
-		from.Namespace = st.Queues[from.Queue].FailedNamespace
-		return nil
-	}
-	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
-		if space := st.Queues[name].FailedNamespace; space != "" {
-			sess.Note("namespace", "those of %s are in the namespace %s; run: holdfast failed ls %s %s", name, space, name, sess.StoreArgs())
-		}
-	}
-	return nil
 }

@@ -33,7 +33,7 @@ func TestReprocessMatching(t *testing.T) {
 		"id":           {[]string{"--match", "m4"}, "m4"},
 		"id or name":   {[]string{"--match", "m"}, "m1 m2 m3 m4"},
 		"last error":   {[]string{"--match", "refused"}, "m1 m3"},
-		"case":         {[]string{"--match", "Refused"}, ""},
+		"case":         {[]string{"--match", "Refused"}, "m1 m3"},
 		"no pattern":   {[]string{"--match", "m."}, ""},
 		"all":          {[]string{"--all"}, "m1 m2 m3 m4"},
 		"queue":        {[]string{"--all", "--queue", "mail"}, "m3"},
@@ -130,15 +130,12 @@ func TestFailedNamespaces(t *testing.T) {
 		args []string
 		want string
 	}{
-		{nil, "[common]"}, {[]string{"chat"}, "[apart]"}, {[]string{"--namespace", "bot/dead"}, "[apart]"},
+		{nil, "[common apart]"}, {[]string{"chat"}, "[common apart]"}, {[]string{"--namespace", "bot/dead"}, "[apart]"},
 		{[]string{"chat", "--namespace", ""}, "[common]"}, {[]string{"other"}, "[]"},
 	} {
 		if got := fmt.Sprint(causes(try.args...)); got != try.want {
 			t.Errorf("failed ls %q: got %s, want %s", try.args, got, try.want)
 		}
-	}
-	if got := s.Run("failed", "ls"); got.Err != "holdfast: those of chat are in the namespace bot/dead; run: holdfast failed ls chat --dir "+s.Dir+"\n" {
-		t.Errorf("failed ls: %q", got.Err)
 	}
 	if got := s.Must("failed", "show", "m", "--namespace", "bot/dead"); !strings.Contains(got, "  namespace   bot/dead\n") || !strings.Contains(got, "apart") {
 		t.Errorf("failed show: %q", got)
@@ -146,7 +143,7 @@ func TestFailedNamespaces(t *testing.T) {
 	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitNothing, "not_failed", "failed", "show", "x", "--namespace", "bot/dead").Err); l.Run != "holdfast failed ls --namespace bot/dead --dir "+s.Dir {
 		t.Errorf("failed show: %+v", l)
 	}
-	s.Must("reprocess", "--all", "--queue", "chat") // of the queue's namespace
+	s.Must("reprocess", "--all", "--namespace", "bot/dead")
 	if got := fmt.Sprint(causes("--namespace", "bot/dead")); got != "[]" {
 		t.Errorf("left: %s", got)
 	}

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"example.com/holdfast/internal/cli/clierr"
@@ -196,6 +197,26 @@ func TestServeCodes(t *testing.T) {
 	for _, k := range clierr.Kinds {
 		if _, both := web.Codes[k.Code]; both {
 			t.Errorf("%s is a code of the command and of the server", k.Code)
+		}
+	}
+}
+
+func TestReadsWhileAWriterHoldsTheLock(t *testing.T) {
+	s := clitest.NewStore(t)
+	s.Must("fail", s.Claimed("mail", "a", "none").Receipt, "--cause", "no")
+	lock, err := os.Open(filepath.Join(s.Dir, ".fs-safe-queue-v2/.state-transfer.lock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
+		t.Fatal(err)
+	}
+	server, end := startServer(s)
+	defer end()
+	for _, path := range []string{"status", "messages", "failed-groups", "find?id=a", "message?queue=mail&id=a"} {
+		if got := server.Request("/v1/"+path, ""); !strings.Contains(got, `"confirmed":false`) || !strings.Contains(got, `"mail"`) {
+			t.Errorf("%s: %s", path, got)
 		}
 	}
 }

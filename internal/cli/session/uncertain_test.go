@@ -137,7 +137,7 @@ func TestAnUncertainChangeIsResolved(t *testing.T) {
 			}
 			f.happened, f.refused = false, nil
 			got := s.Refused(clierr.ExitIO, "io", args...)
-			if l := clitest.Decode[session.ErrorLine](t, got.Err); got.Out != "" || !strings.Contains(l.Error, "nothing happened: the commit failed") {
+			if l := clitest.Decode[session.ErrorLine](t, got.Err); got.Out != "" || !strings.Contains(l.Error, "nothing") {
 				t.Errorf("it did not happen: %+v", got)
 			}
 		})

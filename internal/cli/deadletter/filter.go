@@ -1,0 +1,45 @@
+//go:build unix
+
+package deadletter
+
+import (
+	"cmp"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/queue"
+)
+
+// filterFlags selects failed messages.
+type filterFlags struct {
+	queue, namespace, match, group string
+}
+
+func (f *filterFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.match, "match", "", "select by `TEXT` in the name, ID, key or error, ignoring case")
+	cmd.Flags().StringVar(&f.group, "group", "", "select the group with this `ID` from \"failed groups\"")
+	cmd.Flags().StringVar(&f.namespace, "namespace", "", "look only in this failed `NAMESPACE`")
+}
+
+// filter validates the flags and the optional queue operand.
+func (f filterFlags) filter(cmd *cobra.Command, queues []string) (out triage.Filter, err error) {
+	// An unset shell variable must not widen the selection.
+	for _, name := range []string{"match", "group", "queue"} {
+		if flag := cmd.Flag(name); flag != nil && flag.Changed && flag.Value.String() == "" {
+			return out, clierr.Usagef("--%s must not be empty", name)
+		}
+	}
+	out = triage.Filter{State: queue.Failed, Queue: f.queue, Text: f.match, Group: f.group}
+	if len(queues) > 0 {
+		out.Queue = queues[0]
+	}
+	if len(queues) > 0 || out.Queue != "" {
+		err = queue.CheckQueue(out.Queue)
+	}
+	if cmd.Flags().Changed("namespace") {
+		out.Namespace = &f.namespace
+	}
+	return out, cmp.Or(err, queue.CheckNamespace(f.namespace))
+}

@@ -1,0 +1,45 @@
+package triage
+
+import (
+	"testing"
+
+	"example.com/holdfast/queue"
+)
+
+func TestGrouping(t *testing.T) {
+	// The errors of one row share a group, and no two rows do.
+	rows := [][]string{
+		{"", " \n"},
+		{"HTTP 429 for user 17", "HTTP 429 for user 500\nbody", "HTTP 429 for user u_9f", "HTTP 429 for user ann@example.com"},
+		{"HTTP 500 for user 17"},
+		{"status=429"}, {"status=500"}, {`{"error_code":403}`}, {`{"error_code":400}`},
+		{"exit status 1"}, {"exit status 2"}, {"SQLSTATE 23505"}, {"SQLSTATE 40P01"}, {"550 rejected"}, {"451 rejected"},
+		{"POST https://a.example/u/1?x=y: 502", "POST http://b.example/: 502"}, {"POST https://a.example/: 404"},
+		{"server returned 503"}, {"server returned 401"},
+		{"error: 17 rows are invalid", "error: 3 rows are invalid"},
+		{"timed out after 1m3.5s", "timed out after 250ms", "timed out after 17µs"},
+		{"dial tcp 10.0.0.1:443: refused", "dial tcp [::1]:80: refused", "dial tcp db.internal:5432: refused"},
+		{"dial tcp 10.0.0.1:443: i/o timeout"},
+		{"lookup a.example.com: no such host", "lookup mail.example.org: no such host"},
+		{"order 018f3c1e-7b2a-7c3d-8e4f-0a1b2c3d4e5f.", "order deadbeef.", "order 1,024.", "order -3.", "order welcome-ann."},
+		{"open /spool/cat.jpg: denied", "open /spool/dog.jpg: denied"},
+		{"expired 2026-01-02T03:04:05Z", "expired 2025-11-12T13:14:15.5+02:00"},
+		{`missing field "user.name"`}, {`missing field "user.email"`},
+		{"child parts/left failed: no", "child parts/right failed: no"},
+		{"Traceback (most recent call last):\n  File a\nKeyError: 'to'\n"}, {"Traceback (most recent call last):\n  File a\nTimeoutError"},
+	}
+	seen := map[string]string{}
+	for _, row := range rows {
+		pattern := func(text string) string { return Pattern(queue.Entry{ID: "welcome-ann", LastError: text}) }
+		id := groupID(pattern(row[0]))
+		if other, ok := seen[id]; ok {
+			t.Errorf("%q and %q share a group", row[0], other)
+		}
+		seen[id] = row[0]
+		for _, text := range row {
+			if groupID(pattern(text)) != id {
+				t.Errorf("%q has the pattern %q, want %q", text, pattern(text), pattern(row[0]))
+			}
+		}
+	}
+}
