@@ -137,7 +137,7 @@ func TestKeepAliveNeedsTheToken(t *testing.T) {
 	s := newFixture(t)
 	for _, c := range []struct{ path, token, want string }{
 		{"/v1/status", webToken, ""}, {"/metrics", webToken, ""},
-		{"/v1/status", "another", "close"}, {"/metrics", "another", "close"}, {"/", "", "close"}, {"/page.js", "", "close"},
+		{"/v1/status", "another", "close"}, {"/metrics", "another", "close"}, {"/", "", "close"}, {"/assets/app.js", "", "close"},
 		{"/openapi.json", "", "close"}, {"/none", "", "close"},
 	} {
 		r := request("GET", c.path, "")

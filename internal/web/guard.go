@@ -13,8 +13,8 @@ import (
 
 // policy is the Content-Security-Policy. It allows only this server's files and
 // API, and forbids inline code and markup built from strings.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; " +
-	"form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
 // guarded rejects cross-origin requests and non-local Host headers, and sets
 // the security headers. Unauthenticated connections are not kept alive.

@@ -41,7 +41,7 @@ func TestEveryRouteNeedsTheToken(t *testing.T) {
 			t.Errorf("%s: with the token: %s", at, body)
 		}
 	}
-	for _, path := range []string{"/", "/page.css", "/page.js", "/openapi.json"} {
+	for _, path := range []string{"/", "/assets/app.js", "/openapi.json"} {
 		r := request("GET", path, "")
 		r.Header.Del("Authorization")
 		if status, _ := s.send(r); status != http.StatusOK {
@@ -111,12 +111,12 @@ func TestOtherOrigins(t *testing.T) {
 		want             int
 	}{
 		"its own page looks":        {"/v1/status", "same-origin", "cors", 200},
-		"its own page's files":      {"/page.js", "same-origin", "no-cors", 200},
+		"its own page's files":      {"/assets/app.js", "same-origin", "no-cors", 200},
 		"typed, or a bookmark":      {"/", "none", "navigate", 200},
 		"a link from elsewhere":     {"/", "cross-site", "navigate", 200},
 		"another site looks":        {"/v1/status", "cross-site", "cors", 403},
 		"another site loads":        {"/metrics", "cross-site", "no-cors", 403},
-		"another port's page loads": {"/page.js", "same-site", "no-cors", 403},
+		"another port's page loads": {"/assets/app.js", "same-site", "no-cors", 403},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := request("GET", c.path, "")
@@ -137,7 +137,7 @@ func TestOtherOrigins(t *testing.T) {
 
 func TestHeadersOfEveryAnswer(t *testing.T) {
 	s := newFixture(t)
-	for _, path := range []string{"/", "/page.js", "/v1/status", "/v1/nothing", "/metrics"} {
+	for _, path := range []string{"/", "/assets/app.js", "/v1/status", "/v1/nothing", "/metrics"} {
 		w := httptest.NewRecorder()
 		s.ServeHTTP(w, request("GET", path, ""))
 		for header, want := range map[string]string{

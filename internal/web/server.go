@@ -16,6 +16,7 @@ import (
 	lru "github.com/hashicorp/golang-lru/v2"
 	"golang.org/x/net/netutil"
 
+	"example.com/holdfast/internal/web/dashboard"
 	"example.com/holdfast/internal/web/timeline"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -97,7 +98,7 @@ func New(c Config) *Server {
 	}
 	mux.Handle("GET /metrics", metrics)
 	mux.Handle("GET /openapi.json", serveDescription())
-	page(mux)
+	dashboard.Register(mux)
 	s.handler = guarded(mux)
 	return s
 }

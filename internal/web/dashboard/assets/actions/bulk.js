@@ -1,0 +1,132 @@
+// The server fixes the set of failed messages before the user confirms, so the
+// count in the dialog is exact and later failures are never included.
+
+import {
+  closeDialog,
+  Dialog,
+  notify,
+  openDialog,
+  Submit,
+  useClosed,
+} from "../components/dialog.js";
+import { Alert } from "../components/feedback.js";
+import { post } from "../lib/api.js";
+import { number, plural, queueNames } from "../lib/format.js";
+import { html, useLayoutEffect, useRef, useState } from "../lib/html.js";
+import { refresh } from "../lib/resource.js";
+
+const operations = [
+  {
+    verb: "Reprocess",
+    past: "Reprocessed",
+    path: "reprocess-selection",
+    effect: "Each returns to its old position in its queue, and its failure count is reset.",
+  },
+  {
+    verb: "Purge",
+    past: "Purged",
+    path: "purge-selection",
+    effect: "Each is deleted with its payload. This cannot be undone.",
+    danger: true,
+  },
+];
+
+const summary = (operation, { done, skipped, remaining }) =>
+  `${operation.past} ${number(done)} of ${plural(done + skipped + remaining, "message")}`;
+
+function Progress({ progress: { done, skipped, remaining, reasons } }) {
+  const reason = ({ count, failed_name, message }) =>
+    html`<p class="notice warning">
+      ${`Skipped ${number(count)}, such as ${failed_name}: ${message}`}
+    </p>`;
+  return html`
+    <progress aria-label="Progress" value=${done + skipped} max=${done + skipped + remaining} />
+    <p role="status">
+      ${`${number(done)} done, ${number(skipped)} skipped, ${number(remaining)} remaining`}
+    </p>
+    ${reasons?.map(reason)}
+  `;
+}
+
+function Bulk({ operation, filter, description, onDone }) {
+  const [selection, setSelection] = useState();
+  const [progress, setProgress] = useState();
+  const [{ running, error }, setState] = useState({});
+  const closed = useClosed();
+  const stopped = useRef();
+
+  useLayoutEffect(() => {
+    post("select-failed", filter).then(setSelection, (error) => setState({ error }));
+  }, []);
+
+  async function run() {
+    let latest = progress ?? { done: 0, skipped: 0, remaining: selection.count };
+    let error;
+    stopped.current = false;
+    document.querySelector("dialog button").focus(); // the submit button is about to go
+    setState({ running: true });
+    setProgress(latest);
+    try {
+      while (latest.remaining > 0 && !stopped.current && !closed.current) {
+        latest = await post(operation.path, { selection: selection.selection });
+        setProgress(latest);
+      }
+      onDone?.();
+    } catch (caught) {
+      error = caught;
+    }
+    setState({ error });
+    if (closed.current) notify(`${summary(operation, latest)}. ${error?.message ?? ""}`);
+    refresh();
+  }
+
+  let title = `${operation.verb} failed messages`;
+  let body = !error && html`<p class="loading">Counting…</p>`;
+  let label;
+  if (progress) {
+    title = summary(operation, progress);
+    body = html`<${Progress} progress=${progress} />`;
+    label = !running && progress.remaining > 0 && "Continue";
+  } else if (selection?.count) {
+    title = `${operation.verb} ${plural(selection.count, "failed message")}?`;
+    body = html`<p>${`From ${queueNames(selection.queues)}. ${operation.effect}`}</p>`;
+    label = `${operation.verb} ${number(selection.count)}`;
+  } else if (selection) {
+    body = html`<p>No failed messages match.</p>`;
+  }
+
+  // The second click of a double click on the submit button lands on this one.
+  function dismiss(event) {
+    if (event.detail > 1) return;
+    if (running) stopped.current = true;
+    else closeDialog();
+  }
+
+  const action = label && html`<${Submit} label=${label} danger=${operation.danger} />`;
+  return html`
+    <${Dialog}
+      title=${title}
+      dismiss=${running ? "Stop" : "Close"}
+      onDismiss=${dismiss}
+      action=${action}
+      onSubmit=${run}
+    >
+      ${description && html`<p class="quote">${description}</p>`}
+      ${filter.q && html`<p>${`Only messages matching “${filter.q}”.`}</p>`} ${body}
+      <${Alert} error=${error} />
+    <//>
+  `;
+}
+
+/** Buttons to reprocess or purge what filter, a body for /v1/select-failed, selects. */
+export const BulkButtons = ({ suffix = "", ...props }) =>
+  operations.map(
+    (operation) => html`
+      <button
+        class=${operation.danger && "danger"}
+        onClick=${() => openDialog(Bulk, { operation, ...props })}
+      >
+        ${`${operation.verb} ${suffix}`}
+      </button>
+    `,
+  );

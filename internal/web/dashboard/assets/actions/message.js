@@ -1,0 +1,70 @@
+import { ConfirmButton } from "../components/dialog.js";
+import { post } from "../lib/api.js";
+import { html } from "../lib/html.js";
+import { refOf } from "../lib/router.js";
+
+/** Identifies one failure, so that a later failure of the same name is left alone. */
+export const failureOf = ({ failed_name, namespace, generation, attempts }) => ({
+  failed_name,
+  namespace,
+  generation,
+  attempts,
+});
+
+const actions = [
+  {
+    label: "Run now",
+    title: "Run this message now?",
+    applies: (entry) =>
+      entry.state === "scheduled" || (entry.state === "blocked" && entry.not_before),
+    text: "It becomes due now, but still waits for its key, its children and the queue's limits.",
+    run: (entry) => post("run-now", refOf(entry)).then(() => "The message is due now."),
+  },
+  {
+    label: "End lease",
+    title: "End this message's lease?",
+    applies: (entry) => entry.state === "processing",
+    text: "This counts as a lease expiry. If the worker is still running, the work may be done twice.",
+    run: ({ receipt }) => post("reap", { receipt }).then(() => "Ended the lease."),
+  },
+  {
+    label: "Cancel message",
+    title: "Cancel this message?",
+    danger: true,
+    applies: (entry) => entry.state !== "failed" && !entry.cancelling,
+    text: "This cannot be undone. In a flow, its descendants are cancelled too, and a parent that requires it fails.",
+    async run(entry) {
+      const { running } = await post("cancel", refOf(entry));
+      return running
+        ? "Asked the worker to stop. It may still complete the message."
+        : "Cancelled the message.";
+    },
+  },
+  {
+    label: "Reprocess",
+    title: "Reprocess this message?",
+    applies: (entry) => entry.state === "failed",
+    text: "It returns to its old position in the queue, and its failure count is reset.",
+    run: (entry) =>
+      post("reprocess", failureOf(entry)).then(() => "Returned the message to its queue."),
+  },
+  {
+    label: "Purge",
+    title: "Purge this message?",
+    danger: true,
+    applies: (entry) => entry.state === "failed",
+    text: "The message and its payload are deleted. This cannot be undone.",
+    run: (entry) => post("purge", failureOf(entry)).then(() => "Purged the message."),
+  },
+];
+
+export const MessageActions = ({ entry }) =>
+  actions
+    .filter((action) => action.applies(entry))
+    .map(
+      (action) => html`
+        <${ConfirmButton} key=${action.label} ...${action} run=${() => action.run(entry)}
+          ><p class="quote">${entry.id}</p><//
+        >
+      `,
+    );

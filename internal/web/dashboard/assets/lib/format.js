@@ -1,0 +1,65 @@
+export const number = new Intl.NumberFormat("en", { maximumFractionDigits: 1 }).format;
+export const compact = new Intl.NumberFormat("en", {
+  notation: "compact",
+  maximumSignificantDigits: 3,
+}).format;
+export const plural = (n, noun) => `${number(n)} ${noun}${n === 1 ? "" : "s"}`;
+export const capitalize = (text) => text[0].toUpperCase() + text.slice(1);
+export const firstLine = (text = "") => text.trim().split(/\r?\n/, 1)[0];
+
+export const dateTime = (time) =>
+  new Date(time).toLocaleString(undefined, { dateStyle: "medium", timeStyle: "long" });
+
+export function bytes(n) {
+  if (n < 1024) return plural(n, "byte");
+  return n < 1024 ** 2 ? `${number(n / 1024)} KiB` : `${number(n / 1024 ** 2)} MiB`;
+}
+
+const units = { d: 86400000, h: 3600000, m: 60000, s: 1000, ms: 1 };
+
+/** Formats milliseconds exactly, as in "1h 30m". Zero is the empty string. */
+export function duration(ms = 0) {
+  const parts = [];
+  for (const [unit, size] of Object.entries(units)) {
+    if (ms >= size) parts.push(Math.floor(ms / size) + unit);
+    ms %= size;
+  }
+  return parts.join(" ");
+}
+
+export const durationPattern = "0|(\\d+(ms|[dhms]) *)+";
+
+/** Returns the milliseconds in text, which must match durationPattern. */
+export const parseDuration = (text) =>
+  [...text.matchAll(/(\d+)([a-z]+)/g)].reduce((ms, [, n, unit]) => ms + n * units[unit], 0);
+
+let clockOffset = 0;
+
+export function setServerTime(time) {
+  clockOffset = time - Date.now();
+}
+
+/** Formats a time as in "5m ago" or "in 2h 10m", by the server's clock. */
+export function relative(time) {
+  const ms = Date.parse(time) - Date.now() - clockOffset;
+  const size = Math.abs(ms);
+  if (size < units.s) return "now";
+  const precision = size >= units.d ? units.h : size >= units.m ? units.m : units.s;
+  const text = duration(size - (size % precision));
+  return ms > 0 ? `in ${text}` : `${text} ago`;
+}
+
+/** Describes the limits in a queue's settings, or returns "" if there are none. */
+export const limits = ({ concurrency, rate, per_ms }) =>
+  [
+    concurrency && `${number(concurrency)} at once`,
+    rate && `${number(rate)} per ${duration(per_ms)}`,
+  ]
+    .filter(Boolean)
+    .join(", ");
+
+/** Describes an object of counts by queue name. */
+export function queueNames(counts) {
+  const names = Object.keys(counts);
+  return names.length > 3 ? plural(names.length, "queue") : names.join(", ");
+}

@@ -1,0 +1,22 @@
+import { shared } from "./html.js";
+
+const prefersDark = matchMedia("(prefers-color-scheme: dark)");
+const systemTheme = () => (prefersDark.matches ? "dark" : "light");
+
+export const theme = shared();
+
+function apply() {
+  theme.set(localStorage.getItem("theme") ?? systemTheme());
+  document.documentElement.style.colorScheme = theme.get();
+}
+
+/** Switches the theme. After switching back, it follows the system again. */
+export function toggleTheme() {
+  const next = theme.get() === "dark" ? "light" : "dark";
+  if (next === systemTheme()) localStorage.removeItem("theme");
+  else localStorage.setItem("theme", next);
+  apply();
+}
+
+prefersDark.addEventListener("change", apply);
+apply();
