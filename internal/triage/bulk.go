@@ -1,10 +1,10 @@
 package triage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"sync"
 
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
@@ -21,11 +21,9 @@ type Store interface {
 type Target struct {
 	Queue, ID, Namespace, FailedName string
 
-	// Stage puts the children of a flow before their parents: finish the targets
-	// of one stage before starting those of a higher one.
-	Stage int
-
 	failure queue.Failure
+	stage   int // higher for a parent than for its children
+	seq     uint64
 }
 
 // Select returns targets for all the failed messages that match f.
@@ -52,58 +50,79 @@ func Targets(entries []queue.Entry) []Target {
 				stage--
 			}
 		}
-		targets[i] = Target{e.Queue, e.ID, e.Namespace, e.FailedName, stage, e.Failure()}
+		targets[i] = Target{e.Queue, e.ID, e.Namespace, e.FailedName, e.Failure(), stage, e.Seq}
 	}
 	return targets
 }
 
-// An Action is [Reprocess] or [Purge]. It resolves an uncertain commit if it can.
-type Action func(context.Context, Store, Target) error
+// An Action is what to do with failed messages.
+type Action int
 
-// Reprocess returns t to its queue.
-func Reprocess(ctx context.Context, s Store, t Target) error {
-	_, err := uncertain.Resolve(ctx, s, s.Reprocess(ctx, t.FailedName, queue.ReprocessOptions{Namespace: t.Namespace, Only: t.failure}))
-	if t.Stage > 0 && errors.Is(err, queue.ErrNotFailed) {
-		// A parent returns together with its last failed child.
+// The actions, which match the store's methods.
+const (
+	Reprocess Action = iota
+	Purge
+)
+
+// Change returns the change that applies a to t.
+func (a Action) Change(t Target) queue.Change {
+	if a == Purge {
+		return queue.PurgeChange{FailedName: t.FailedName, Options: queue.PurgeOptions{Namespace: t.Namespace, Only: t.failure}}
+	}
+	return queue.ReprocessChange{FailedName: t.FailedName, Options: queue.ReprocessOptions{Namespace: t.Namespace, Only: t.failure}}
+}
+
+// refusals are the errors that concern one message and not the whole store.
+var refusals = []error{queue.ErrNotFailed, queue.ErrInFlight, queue.ErrWaiting, queue.ErrDuplicate}
+
+// Step applies a to as many as 1,000 targets, in one commit unless some are refused.
+// Children go before their parents, and older messages before newer ones, so that a
+// running worker gets the messages of a key in order. Step reports each target that
+// is done (with nil) or refused. It returns the others, also with an error.
+func (a Action) Step(ctx context.Context, s Store, targets []Target, report func(Target, error)) ([]Target, error) {
+	slices.SortStableFunc(targets, func(a, b Target) int { return cmp.Or(a.stage-b.stage, cmp.Compare(a.seq, b.seq)) })
+	later := max(0, len(targets)-batchSize)
+	for n := batchSize; len(targets) > later; {
+		n = min(n, len(targets)-later)
+		changes := make([]queue.Change, n)
+		for i := range changes {
+			changes[i] = a.Change(targets[i])
+		}
+		_, err := s.Update(ctx, changes...)
+		_, err = uncertain.Resolve(ctx, s, err)
+		refused, ok := errors.AsType[*queue.UpdateError](err)
+		switch {
+		case err == nil:
+			for _, t := range targets[:n] {
+				report(t, nil)
+			}
+			targets, n = targets[n:], 2*n
+		case errors.Is(err, queue.ErrUncertain):
+			return targets, err
+		case ok && refused.Index > 0: // commit the changes before it
+			n = refused.Index
+		case n > 1 && (errors.Is(err, queue.ErrTooLarge) || errors.Is(err, queue.ErrFull)):
+			n /= 2
+		case !ok:
+			return targets, err
+		case slices.ContainsFunc(refusals, func(e error) bool { return errors.Is(err, e) }):
+			report(targets[0], a.refusal(ctx, s, targets[0], refused.Err))
+			targets, n = targets[1:], n/2+1
+		default:
+			return targets, refused.Err
+		}
+	}
+	return targets, nil
+}
+
+// refusal returns err, or nil for a parent that is no longer failed. Reprocessing
+// its last failed child has already brought it back.
+func (a Action) refusal(ctx context.Context, s Store, t Target, err error) error {
+	if a == Reprocess && t.stage > 0 && errors.Is(err, queue.ErrNotFailed) {
 		out, err := s.Outcome(ctx, queue.Ref{Queue: t.Queue, ID: t.ID, Generation: t.failure.Generation})
 		if err != nil || out.State != queue.Failed {
 			return err
 		}
 	}
 	return err
-}
-
-// Purge deletes t.
-func Purge(ctx context.Context, s Store, t Target) error {
-	_, err := uncertain.Resolve(ctx, s, s.Purge(ctx, t.FailedName, queue.PurgeOptions{Namespace: t.Namespace, Only: t.failure}))
-	return err
-}
-
-// refusals are the errors that concern one message and not the whole store.
-var refusals = []error{queue.ErrNotFailed, queue.ErrInFlight, queue.ErrWaiting, queue.ErrDuplicate}
-
-// Step applies a to as many as 1,000 targets of the lowest stage. The calls run
-// concurrently, so they share commits. Step reports each target that is done (with
-// nil) or refused, and returns the others, also if the store fails.
-func (a Action) Step(ctx context.Context, s Store, targets []Target, report func(Target, error)) (rest []Target, err error) {
-	slices.SortStableFunc(targets, func(a, b Target) int { return a.Stage - b.Stage })
-	n := min(len(targets), batchSize)
-	for n > 0 && targets[n-1].Stage > targets[0].Stage {
-		n--
-	}
-	results := make([]error, n)
-	var calls sync.WaitGroup
-	for i := range results {
-		calls.Go(func() { results[i] = a(ctx, s, targets[i]) })
-	}
-	calls.Wait()
-	for i, result := range results {
-		unknown := errors.Is(result, queue.ErrUncertain)
-		if result == nil || !unknown && slices.ContainsFunc(refusals, func(e error) bool { return errors.Is(result, e) }) {
-			report(targets[i], result)
-		} else if rest = append(rest, targets[i]); err == nil || unknown {
-			err = result
-		}
-	}
-	return append(rest, targets[n:]...), err
 }

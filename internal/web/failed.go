@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -45,7 +46,8 @@ func onFailed(action triage.Action) func(context.Context, *Server, failedIn) (no
 			}
 			target = triage.Targets([]queue.Entry{e})[0]
 		}
-		return nothing{}, action(ctx, s.Store, target)
+		_, err = uncertain.Apply(ctx, s.Store, action.Change(target))
+		return nothing{}, err
 	}
 }
 

@@ -132,3 +132,16 @@ func TestFindEveryState(t *testing.T) {
 		t.Errorf("found %+v", found)
 	}
 }
+
+func TestBulkStartsWithTheOldestInOneCommit(t *testing.T) {
+	s := newFixture(t)
+	for i := 1000; i >= 0; i-- {
+		s.failWith(fmt.Sprint("m", i), "no")
+	}
+	before := query[statusLine](s, "/v1/status", "").Revision
+	query[progressOut](s, "/v1/reprocess-selection", s.selected(`{}`, 1001))
+	commits := query[statusLine](s, "/v1/status", "").Revision - before
+	if left := query[pageLine](s, "/v1/messages?state=failed", "").Entries; commits != 1 || len(left) != 1 || left[0].ID != "m0" {
+		t.Errorf("%d commits left %+v", commits, left)
+	}
+}

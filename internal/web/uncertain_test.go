@@ -4,16 +4,16 @@ package web
 
 import (
 	"context"
+	"reflect"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
-	holdfast "example.com/holdfast/v2"
-
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/queue/memory"
+	holdfast "example.com/holdfast/v2"
 )
 
 // An uncertainStore reports one call as uncertain, as v2 does after a failed
@@ -74,10 +74,7 @@ func (u *uncertainStore) Retry(ctx context.Context, r queue.Receipt, o queue.Ret
 }
 
 func (u *uncertainStore) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
-	at := "release"
-	if _, ok := changes[0].(queue.ExtendChange); ok {
-		at = "extend"
-	}
+	at := strings.ToLower(strings.TrimSuffix(reflect.TypeOf(changes[0]).Name(), "Change"))
 	return uncertainly(u, at, func() ([]queue.Applied, error) { return u.Store.Update(ctx, changes...) },
 		func(e *queue.UncertainError, out []queue.Applied) { e.Applied = out })
 }
@@ -105,16 +102,6 @@ func (u *uncertainStore) Fail(ctx context.Context, r queue.Receipt, o queue.Fail
 func (u *uncertainStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
 	return uncertainly(u, "reap", func() ([]queue.Returned, error) { return u.Store.Reap(ctx, o) },
 		func(e *queue.UncertainError, out []queue.Returned) { e.Returned = out })
-}
-
-func (u *uncertainStore) Reprocess(ctx context.Context, name string, o queue.ReprocessOptions) error {
-	_, err := uncertainly(u, "reprocess", func() (nothing, error) { return nothing{}, u.Store.Reprocess(ctx, name, o) }, untold)
-	return err
-}
-
-func (u *uncertainStore) Purge(ctx context.Context, name string, o queue.PurgeOptions) error {
-	_, err := uncertainly(u, "purge", func() (nothing, error) { return nothing{}, u.Store.Purge(ctx, name, o) }, untold)
-	return err
 }
 
 func (u *uncertainStore) Pause(ctx context.Context, q string) error {

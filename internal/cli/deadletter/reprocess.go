@@ -101,7 +101,7 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 			case b.confirm != nil && !b.confirm(len(targets)):
 				return fmt.Errorf("nothing was %s: %w", b.verb, clierr.ErrDeclined)
 			}
-			return b.sess.EachOperand(ctx, b.verb, b.operands(s, targets))
+			return b.apply(ctx, s, targets)
 		})
 	}
 	return cmd
@@ -109,7 +109,6 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 
 func (b *bulk) applyNamed(ctx context.Context, s session.Store, names []string) error {
 	var entries []queue.Entry
-	var unknown []session.Operand
 	for _, given := range names {
 		err := inspect.WithFailed(ctx, b.sess, s, inspect.ForWrite, b.namespace, given, func(name string) error {
 			e, err := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: b.namespace})
@@ -118,21 +117,31 @@ func (b *bulk) applyNamed(ctx context.Context, s session.Store, names []string) 
 			}
 			return err
 		})
-		if err != nil {
-			unknown = append(unknown, session.Operand{Key: given, Err: err})
+		if clierr.Interrupted(err) {
+			return err
+		} else if err != nil {
+			b.sess.Report(err)
 		}
 	}
-	return b.sess.EachOperand(ctx, b.verb, append(b.operands(s, triage.Targets(entries)), unknown...))
+	return b.apply(ctx, s, triage.Targets(entries))
 }
 
-func (b *bulk) operands(s session.Store, targets []triage.Target) (ops []session.Operand) {
-	for _, t := range targets {
-		ops = append(ops, session.Operand{Key: t.Namespace + " " + t.FailedName, Stage: t.Stage, Do: func(ctx context.Context) (func(), error) {
-			details := clierr.Details{Queue: t.Queue, ID: t.ID, FailedName: t.FailedName, Namespace: t.Namespace}
-			return func() { b.print(t) }, clierr.With(b.action(ctx, s, t), details)
-		}})
+func (b *bulk) apply(ctx context.Context, s session.Store, targets []triage.Target) (err error) {
+	done, total := 0, len(targets)
+	for len(targets) > 0 && err == nil {
+		targets, err = b.action.Step(ctx, s, targets, func(t triage.Target, refusal error) {
+			if refusal != nil {
+				b.sess.Report(clierr.With(refusal, clierr.Details{Queue: t.Queue, ID: t.ID, FailedName: t.FailedName, Namespace: t.Namespace}))
+				return
+			}
+			done++
+			b.print(t)
+		})
 	}
-	return ops
+	if clierr.Interrupted(err) && done > 0 {
+		return &clierr.StoppedError{Text: fmt.Sprintf("stopped: %d of %d %s, %d not tried", done, total, b.verb, len(targets))}
+	}
+	return err
 }
 
 func (b *bulk) print(t triage.Target) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,7 +28,7 @@ func failAll(s *clitest.Runner, rows ...[3]string) {
 func TestReprocessMatching(t *testing.T) {
 	for name, try := range map[string]struct {
 		args []string
-		want string // IDs, in the order of their names
+		want string // sorted IDs
 	}{
 		"name":         {[]string{"--match", "renamed"}, "m4"},
 		"id":           {[]string{"--match", "m4"}, "m4"},
@@ -38,7 +39,7 @@ func TestReprocessMatching(t *testing.T) {
 		"all":          {[]string{"--all"}, "m1 m2 m3 m4"},
 		"queue":        {[]string{"--all", "--queue", "mail"}, "m3"},
 		"match, queue": {[]string{"--match", "refused", "--queue", "chat"}, "m1"},
-		"names":        {[]string{"m2", "m1"}, "m2 m1"},
+		"names":        {[]string{"m2", "m1"}, "m1 m2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := clitest.NewStore(t)
@@ -49,7 +50,7 @@ func TestReprocessMatching(t *testing.T) {
 			for _, l := range clitest.Lines(got.Out) {
 				ids = append(ids, clitest.Decode[map[string]string](t, l)["id"])
 			}
-			if strings.Join(ids, " ") != try.want {
+			if slices.Sort(ids); strings.Join(ids, " ") != try.want {
 				t.Errorf("got %q, want %s", ids, try.want)
 			}
 			if (got.Code == clierr.ExitNothing) != (try.want == "") || got.Code != clierr.ExitNothing && got.Code != clierr.ExitDone {

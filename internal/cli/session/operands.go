@@ -5,9 +5,7 @@ package session
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
-	"sync"
 
 	"example.com/holdfast/internal/cli/clierr"
 )
@@ -20,9 +18,6 @@ type Operand struct {
 	Key string                                             // operands with equal keys run in order
 	Do  func(ctx context.Context) (show func(), err error) // the returned function prints the result
 	Err error                                              // if set, reported instead of calling Do
-
-	// Stage delays Do until all operands with a lower one have finished.
-	Stage int
 }
 
 type outcome struct {
@@ -38,8 +33,6 @@ func (sess *Session) EachOperand(ctx context.Context, verb string, ops []Operand
 		results[i] = make(chan outcome, 1)
 	}
 	groups := GroupByKey(ops)
-	slices.SortStableFunc(groups, func(a, b []int) int { return ops[a[0]].Stage - ops[b[0]].Stage })
-	var running sync.WaitGroup
 	jobs := make(chan []int)
 	for range min(MaxConcurrent, len(groups)) {
 		go func() {
@@ -47,19 +40,12 @@ func (sess *Session) EachOperand(ctx context.Context, verb string, ops []Operand
 				for _, i := range group {
 					results[i] <- ops[i].run(ctx)
 				}
-				running.Done()
 			}
 		}()
 	}
 	go func() {
 		defer close(jobs)
-		stage := 0
 		for _, group := range groups {
-			if next := ops[group[0]].Stage; next != stage {
-				running.Wait()
-				stage = next
-			}
-			running.Add(1)
 			jobs <- group
 		}
 	}()

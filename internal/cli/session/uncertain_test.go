@@ -88,10 +88,6 @@ func (f *uncertainStore) ShowFailed(_ context.Context, name string, o queue.Fail
 	return queue.Entry{FailedName: name, Queue: "chat", ID: "m", Namespace: o.Namespace}, nil
 }
 
-func (f *uncertainStore) Reprocess(context.Context, string, queue.ReprocessOptions) error {
-	return f.err(queue.UncertainError{})
-}
-
 func (f *uncertainStore) Pause(context.Context, string) error { return f.err(queue.UncertainError{}) }
 
 func (f *uncertainStore) SetFailedNamespace(context.Context, string, string) error {

@@ -3,6 +3,7 @@
 package timeline
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -14,7 +15,7 @@ import (
 
 const (
 	maxSamples = 720
-	maxQueues  = 200 // per sample, not counting empty and idle ones
+	maxQueues  = 200 // per sample; those with the most messages are kept
 	total      = ""  // stands for all queues
 )
 
@@ -67,17 +68,20 @@ func (r *Ring) Add(now time.Time, st queue.Status) {
 		}
 	}
 	var sum point
-	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
-		p := measure(st.Queues[name], r.previous.Queues[name].Counters)
-		for i := range p {
-			sum[i] += p[i]
-		}
-		if p != (point{}) {
-			if s.partial = len(s.queues) == maxQueues; !s.partial {
-				s.queues[name] = p
-			}
+	points, weight := map[string]point{}, map[string]uint64{}
+	for name, q := range st.Queues {
+		points[name] = measure(q, r.previous.Queues[name].Counters)
+		for i, n := range points[name] {
+			sum[i] += n
+			weight[name] += n
 		}
 	}
+	maps.DeleteFunc(points, func(name string, _ point) bool { return weight[name] == 0 })
+	names := slices.SortedFunc(maps.Keys(points), func(a, b string) int { return cmp.Or(cmp.Compare(weight[b], weight[a]), cmp.Compare(a, b)) })
+	for _, name := range names[:min(len(names), maxQueues)] {
+		s.queues[name] = points[name]
+	}
+	s.partial = len(names) > maxQueues
 	s.queues[total] = sum
 	if len(r.samples) == maxSamples {
 		r.samples = slices.Delete(r.samples, 0, 1)

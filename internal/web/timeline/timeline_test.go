@@ -2,6 +2,7 @@ package timeline
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -35,5 +36,16 @@ func TestRing(t *testing.T) {
 	}
 	if add(50, 0, 0); !slices.Equal(r.Series("").Time, []int64{50}) {
 		t.Error("the ring did not restart after the clock was set back")
+	}
+}
+
+func TestRingKeepsTheLargestQueues(t *testing.T) {
+	r, st := &Ring{}, queue.Status{Queues: map[string]queue.QueueStatus{"a": {Ready: 1}}}
+	for i := range maxQueues {
+		st.Queues[fmt.Sprint("q", i)] = queue.QueueStatus{Ready: 2}
+	}
+	r.Add(time.Unix(0, 0), st)
+	if got := fmt.Sprint(r.Series("a").Ready, r.Series("q99").Ready, r.Series("").Ready); got != "[] [2] [401]" {
+		t.Errorf("got %s", got)
 	}
 }
