@@ -242,7 +242,7 @@ func TestRemoveSource(t *testing.T) {
 	}
 	first, err := RemoveSource(part, st, o)
 	if !errors.Is(err, context.Canceled) || first.Removed+len(first.Kept)+first.Gone != 1 {
-		t.Fatalf("cut: %+v, %v", first, err)
+		t.Fatalf("interrupted: %+v, %v", first, err)
 	}
 	o.step, o.Failed = nil, "" // Failed defaults to the marker's
 	got, err := RemoveSource(ctx, st, o)
@@ -261,7 +261,7 @@ func TestRemoveSource(t *testing.T) {
 		t.Errorf("left %q in the failed directory", names)
 	}
 	if left := strings.Join(got.Left, " "); !strings.Contains(left, "late.json") || !strings.Contains(left, "README") || strings.Contains(left, ".holdfast-import") {
-		t.Errorf("told of %q", left)
+		t.Errorf("reported %q", left)
 	}
 	if diff := diffMessages(s.holds(st), s.want); diff != "" {
 		t.Error(diff)
@@ -269,7 +269,7 @@ func TestRemoveSource(t *testing.T) {
 }
 
 // RemoveSource keeps the v1 files if the store has no record of the import.
-func TestRemoveSourceAsksTheStore(t *testing.T) {
+func TestRemoveSourceChecksTheStore(t *testing.T) {
 	ctx := context.Background()
 	s := newFixture(t, t.TempDir())
 	s.put(v1.EntryPending, "a", "1", 1)

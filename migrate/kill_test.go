@@ -273,13 +273,13 @@ func TestRemovalIsKilled(t *testing.T) {
 	for tries := 0; ; tries++ {
 		if _, ended := s.diesAt("remove", 1+tries); ended {
 			if tries < 3 {
-				t.Errorf("only %d died", tries)
+				t.Errorf("only %d processes were killed", tries)
 			}
 			break
 		}
 		if tries == 3 {
 			if _, ended := s.diesAt("remove", 0); !ended {
-				t.Error("it did not end")
+				t.Error("the removal did not finish")
 			}
 			break
 		}

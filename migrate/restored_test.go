@@ -94,7 +94,7 @@ func TestRestoredStore(t *testing.T) {
 				_, err := Abandon(ctx, older, Options{Queue: "mail"})
 				must(t, err)
 				if _, err := Import(ctx, older, s.options()); !errors.As(err, &m) || !m.NotInStore || m.Open {
-					t.Errorf("taken back: %v", err)
+					t.Errorf("Abandon: %v", err)
 				}
 			}
 			must(t, os.Remove(filepath.Join(s.from, ".holdfast-import")), os.Remove(filepath.Join(s.fails, ".holdfast-import")))
@@ -166,7 +166,7 @@ func TestRemoveSourceWithoutTheFailedDirectory(t *testing.T) {
 	wrong := s.options()
 	wrong.Failed = filepath.Join(s.dir, "wrong")
 	if _, err := RemoveSource(ctx, st, wrong); !errors.Is(err, v1.ErrNoDirectory) {
-		t.Errorf("another that is not there: %v", err)
+		t.Errorf("a missing failed directory: %v", err)
 	}
 	o := s.options()
 	o.Failed = ""

@@ -57,7 +57,7 @@ func TestImportOfRealV1Store(t *testing.T) {
 			}
 			before := s.tree()
 			if _, err := Import(part, st, o); err == nil {
-				t.Fatal("it was not cut off")
+				t.Fatal("the import was not interrupted")
 			}
 			if _, err := v1.Open(s.from, nil); err == nil {
 				t.Error("v1 opened a directory during its import")

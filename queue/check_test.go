@@ -67,7 +67,7 @@ func TestCheckedDefaults(t *testing.T) {
 	}
 }
 
-func TestCheckedLeavesWhatIsSet(t *testing.T) {
+func TestCheckedKeepsExplicitValues(t *testing.T) {
 	claim := ClaimOptions{Max: MaxClaim, Lease: time.Millisecond, Label: "worker 1", Fair: true, WithoutHolder: true}
 	if o, err := claim.Checked(); err != nil || o != claim {
 		t.Errorf("claim: %+v, %v", o, err)
@@ -185,7 +185,7 @@ func TestCutError(t *testing.T) {
 			t.Errorf("%q of %d bytes: got %d bytes, want %d", c.in[max(0, len(c.in)-8):], len(c.in), len(got), len(c.want))
 		}
 		if CutError(got) != got {
-			t.Errorf("%q is cut again", got)
+			t.Errorf("%q was truncated twice", got)
 		}
 	}
 }

@@ -131,7 +131,7 @@ func TestLoadPendingFailures(t *testing.T) {
 		unitIs(t, "batch", err, failed, "c.json", "too old")
 		for _, word := range []string{"b.json", "d.json"} {
 			if strings.Contains(err.Error(), word) {
-				t.Errorf("%q tells of %s", err, word)
+				t.Errorf("%q mentions %s", err, word)
 			}
 		}
 		batchClose(t, b)

@@ -38,7 +38,7 @@ func TestInteropSymlinkAbove(t *testing.T) {
 	defer s.Close()
 	mustDo(t, s.FailID(context.Background(), interopID))
 	if text, err := os.ReadFile(real.failedFile()); err != nil || genOf(t, text) != "G1" {
-		t.Errorf("set aside: %s %v", text, err)
+		t.Errorf("quarantine: %s %v", text, err)
 	}
 }
 

@@ -189,7 +189,7 @@ func TestKillAtRandom(t *testing.T) {
 			case n.Call != "":
 				may[n.ID].begin(key, n.move())
 			case !open:
-				t.Fatalf("%q answers nothing", line)
+				t.Fatalf("%q does not match a call in progress", line)
 			default:
 				acknowledged++
 				may[n.ID].acknowledged(key, n.postcondition(lines))

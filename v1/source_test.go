@@ -367,7 +367,7 @@ func TestSourceDistinguishesDirectories(t *testing.T) {
 				t.Errorf("queue %v, misplaced %v; want %v, %d", v.Queue, v.Misplaced, try.queue, try.inFail)
 			}
 			if got := LooksLikeQueue(try.names); got != try.isQueue {
-				t.Errorf("looks %v, want %v", got, try.isQueue)
+				t.Errorf("looks like a queue: got %v, want %v", got, try.isQueue)
 			}
 		})
 	}

@@ -29,7 +29,7 @@ func TestTurns(t *testing.T) {
 					return
 				}
 				if *inside[id]++; *inside[id] != 1 { // the race detector would tell too
-					t.Errorf("%d callers hold the turn of %s", *inside[id], id)
+					t.Errorf("%d callers hold the mutex for %s", *inside[id], id)
 				}
 				*counts[id]++
 				*inside[id]--
@@ -75,7 +75,7 @@ func TestTurnCancelled(t *testing.T) {
 		go func() { acquired <- m.take(t.Context(), k) }()
 		synctest.Wait()
 		if users := m.held[k].users; users != 5 {
-			t.Errorf("%d use the turn, want 5", users)
+			t.Errorf("the mutex has %d users, want 5", users)
 		}
 		cancel()
 		for range 3 {
@@ -85,11 +85,11 @@ func TestTurnCancelled(t *testing.T) {
 		}
 		synctest.Wait()
 		if users := m.held[k].users; users != 2 {
-			t.Errorf("%d use the turn, want 2", users)
+			t.Errorf("the mutex has %d users, want 2", users)
 		}
 		select {
 		case err := <-acquired:
-			t.Errorf("acquired a turn that is already held: %v", err)
+			t.Errorf("acquired a mutex that is already held: %v", err)
 		default:
 		}
 		m.give(k)
@@ -103,7 +103,7 @@ func TestTurnCancelled(t *testing.T) {
 
 // Transitions of one ID wait on the in-process lock, and the wait can be
 // canceled.
-func TestTurnOfTransition(t *testing.T) {
+func TestTransitionMutex(t *testing.T) {
 	d := newUnitDirs(t)
 	w := unitWay{Auto, RenameNoReplace}
 	inside, goOn := make(chan bool), make(chan bool)

@@ -52,7 +52,7 @@ func TestCollectInSteps(t *testing.T) {
 }
 
 // The bytes of one hold are bounded too.
-func TestCollectHoldsAreBounded(t *testing.T) {
+func TestCollectBoundsWorkPerLockHold(t *testing.T) {
 	s, dir := newTestStore(t, nil)
 	for i := range 3 {
 		at := filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, disk.Token{byte(i + 1)}.String())

@@ -124,7 +124,7 @@ func shortOfDescriptors(args []string) error {
 			}
 		}
 	}
-	return fmt.Errorf("no act %q", args[0])
+	return fmt.Errorf("unknown action %q", args[0])
 }
 
 // short makes the call with n free descriptors and reports whether it succeeded.

@@ -139,7 +139,7 @@ func (f fullFilesystem) checkWithMargin(t *testing.T, dir string, margin int64) 
 		mustDo(t, err)
 		defer floor.Close()
 		if _, err := floor.Enqueue(ctx, "mail", small("below")); !errors.Is(err, queue.ErrFull) || errors.Is(err, f.errno) {
-			t.Errorf("enqueue below the floor: %v", err)
+			t.Errorf("enqueue below MinFreeBytes: %v", err)
 		}
 	}
 	if err := os.Remove(filler); refused == 0 && err != nil {

@@ -116,7 +116,7 @@ func TestKilledHolderIsDeadAtOnce(t *testing.T) {
 	wantHolderDead(t, checker.Store, name, false)
 }
 
-func TestStoppedHolderLives(t *testing.T) {
+func TestStoppedHolderIsNotDead(t *testing.T) {
 	t.Parallel()
 	b := osHolderFixture(t)
 	checker := b.process(t)
@@ -189,7 +189,7 @@ func TestHoldersWhileSweeping(t *testing.T) {
 		go func() {
 			lines, err := p.Rest()
 			if err == nil && (len(lines) != 1 || lines[0] != "done") {
-				err = fmt.Errorf("it said %q", lines)
+				err = fmt.Errorf("the child printed %q", lines)
 			}
 			ended <- err
 		}()
@@ -305,7 +305,7 @@ func TestReapAfterKill(t *testing.T) {
 		old, err := queue.ParseReceipt(line)
 		mustDo(t, err)
 		if b := back[i]; b.Cause != queue.ByProof || b.ID != old.ID || b.Attempt != old.Attempt || b.Expiries != 1 || b.FailedName != "" {
-			t.Errorf("reaped: %+v, want attempt %d of %s by proof", b, old.Attempt, old.ID)
+			t.Errorf("reaped %+v, want attempt %d of %s because its holder died", b, old.Attempt, old.ID)
 		}
 	}
 	again := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 4})

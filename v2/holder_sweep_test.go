@@ -140,6 +140,6 @@ func TestSweepWaitsForTheCommit(t *testing.T) {
 	}
 	back, err := s.Reap(t.Context(), queue.ReapOptions{})
 	if err != nil || len(back) != 1 || back[0].Cause != queue.ByProof {
-		t.Errorf("the next reap: %+v, %v; want one by proof of death", back, err)
+		t.Errorf("second Reap = %+v, %v; want one lease of a dead holder", back, err)
 	}
 }

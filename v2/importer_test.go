@@ -277,7 +277,7 @@ func TestImportOnAFullDisk(t *testing.T) {
 }
 
 // Below MinFreeBytes, Add fails without writing.
-func TestImportBelowTheFloor(t *testing.T) {
+func TestImportBelowMinFreeBytes(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: 1 << 20})
 	i := mustImport(t, f.Store, "in", namedToken("import"))
 	f.disk.SetFree(1<<20 - 1)

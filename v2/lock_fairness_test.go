@@ -59,7 +59,7 @@ func TestHandOvers(t *testing.T) {
 	handOvers, run, longest := 0, 0, 0
 	for rev := from; rev <= to; rev++ {
 		if _, ok := owner[rev]; !ok {
-			t.Fatalf("nobody made revision %d", rev)
+			t.Fatalf("no process committed revision %d", rev)
 		}
 		if rev > from && owner[rev] != owner[rev-1] {
 			handOvers++

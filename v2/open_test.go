@@ -152,7 +152,7 @@ func TestReplacedWhileOpen(t *testing.T) {
 }
 
 // Any change to state.json invalidates the cached state.
-func TestChangedStateIsNoticed(t *testing.T) {
+func TestChangedStateIsDetected(t *testing.T) {
 	// later returns the state after one more enqueue.
 	later := func(t *testing.T, s *Store) []byte {
 		other, err := Open(t.Context(), copyStore(t, s.Dir()), nil)

@@ -151,7 +151,7 @@ func restoreAgain(fsys fsguard.FS, is error) (*Store, error) {
 		}
 		defer root.Close()
 		if backup.RemoveAll(root, disk.RestoringDir) != nil {
-			return nil, errors.New("what an interrupted restore left cannot be removed")
+			return nil, errors.New("cannot remove the files of an interrupted restore")
 		}
 	}
 	if err := restoreOnDisk(o); err != nil {

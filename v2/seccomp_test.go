@@ -221,7 +221,7 @@ func leaseSteps(ctx context.Context, s *Store, dir string) []apiStep {
 			}
 			return file.Close()
 		}},
-		{"reap by proof", func() error {
+		{"reap a dead holder", func() error {
 			claims := leaveDeadHolder(ctx, dir, "lease")
 			return errors.Join(claims, reap(1, queue.ByProof, queue.ReapOptions{}))
 		}},

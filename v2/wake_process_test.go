@@ -194,7 +194,7 @@ func TestNoWakeIsMissed(t *testing.T) {
 				}
 				for _, d := range found.Deliveries {
 					if _, twice := got.LoadOrStore(d.Receipt.ID, true); twice {
-						t.Errorf("%s came twice", d.Receipt.ID)
+						t.Errorf("%s was delivered twice", d.Receipt.ID)
 					}
 					left <- struct{}{}
 				}

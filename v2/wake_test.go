@@ -127,7 +127,7 @@ func TestOneReadPerCommit(t *testing.T) {
 }
 
 // Waiters are woken only when the commit is durable.
-func TestNobodyIsWokenBeforeTheLastSync(t *testing.T) {
+func TestNoWakeupBeforeTheLastSync(t *testing.T) {
 	withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, sc *wakeFixture) {
 		sc.fs.refuse = errors.ErrUnsupported
 		wait := sc.due(t.Context(), "mail")

@@ -199,7 +199,7 @@ func TestCloseReleasesWaits(t *testing.T) {
 		}
 		wantError(t, "a wait on a closed store", sc.WaitDue(t.Context()), queue.ErrClosed, "")
 		if _, n := sc.fs.last(); n != 1 {
-			t.Error("a closed store makes a watch")
+			t.Error("a closed store created a watcher")
 		}
 		held.Release()
 		mustDo(t, sc.Close())

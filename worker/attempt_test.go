@@ -45,7 +45,7 @@ func TestHandlersThatDoNotReturn(t *testing.T) {
 				want(t, "calls", calls, 3)
 				e := s.failed("bad")
 				if !strings.HasPrefix(e.LastError, c.cause) || !strings.Contains(e.LastError, "attempt_test.go:") {
-					t.Errorf("last error %q, want %q and the place", e.LastError, c.cause)
+					t.Errorf("last error %q, want %q and a stack trace", e.LastError, c.cause)
 				}
 				s.wantCounters("claimed 4, completed 1, retried 2, failed 1")
 			})
@@ -146,7 +146,7 @@ func TestDecoderThatPanics(t *testing.T) {
 	})
 }
 
-func TestRawPayloadIsPassedAsItIs(t *testing.T) {
+func TestRawPayloadIsUnchanged(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		raw := `{ "b":9007199254740993, "a":1.0, "z":-0, "e":1e400, "s":"<a&b>` + "\u2028" + `" }`
 		if _, err := s.store.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(raw)}); err != nil {

@@ -73,7 +73,7 @@ func TestUncertainCommit(t *testing.T) {
 				if c.resolve != nil {
 					store = resolvingStore{s.tap, func(got *queue.UncertainError) (bool, error) {
 						if got != u {
-							t.Errorf("asked about %v", got)
+							t.Errorf("Resolve was called with %v", got)
 						}
 						return c.resolve(c.committed)
 					}}

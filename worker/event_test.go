@@ -111,7 +111,7 @@ func TestDamagedMessageIsReported(t *testing.T) {
 	})
 }
 
-func TestEachClaimHasOneEnd(t *testing.T) {
+func TestEachClaimHasOneFinalEvent(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		for i := range 60 {
 			s.enqueue(fmt.Sprint(i))

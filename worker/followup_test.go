@@ -166,7 +166,7 @@ func TestOnAckRefused(t *testing.T) {
 }
 
 // A refused follow-up fails the message at MaxFailures.
-func TestOnAckRefusedAtTheCap(t *testing.T) {
+func TestOnAckRefusedAtMaxFailures(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.put("next", "taken", "")
 		s.enqueue("a")
@@ -247,7 +247,7 @@ func (s *fixture) refuseFollowUpsAsFull(index int) {
 }
 
 // The wait for space is limited and does not delay shutdown.
-func TestOnAckFullForLong(t *testing.T) {
+func TestOnAckWhileTheStoreStaysFull(t *testing.T) {
 	follow := func(_ context.Context, m *queue.Received[string]) error { return onAck(m, followUp("a1")) }
 	t.Run("released after repeated failures", func(t *testing.T) {
 		withFixture(t, func(s *fixture) {
@@ -316,7 +316,7 @@ func TestOnAckUncertain(t *testing.T) {
 }
 
 // Acks are split across commits if their follow-ups exceed one Update.
-func TestOnAckMoreThanOneCommitTakes(t *testing.T) {
+func TestOnAckExceedsOneCommit(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		most := make([]queue.Change, MaxFollowUps)
 		for i := range most {

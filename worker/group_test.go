@@ -146,7 +146,7 @@ func TestGroupWithQueueThatCannotBeClaimed(t *testing.T) {
 }
 
 // Each queue has its own MaxExpiries.
-func TestGroupReapsByCap(t *testing.T) {
+func TestGroupReapsByMaxExpiries(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		g := NewGroup(s.tap, s.options(Options{}).group())
 		for i, name := range []string{"x", "y", "z"} {

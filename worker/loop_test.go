@@ -94,7 +94,7 @@ func TestResultsShareACommit(t *testing.T) {
 }
 
 // A failing message does not block the messages behind it.
-func TestFailingMessageIsSpacedAndHoldsNobodyUp(t *testing.T) {
+func TestFailingMessageBacksOffWithoutBlockingOthers(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("bad")
 		for i := range 20 {
@@ -147,7 +147,7 @@ func TestMessageIsDeliveredWhole(t *testing.T) {
 
 // The commit that acks a message also claims the next one of its key, even if
 // the queue appeared empty.
-func TestNextOfAKeyComesWithTheAck(t *testing.T) {
+func TestAckClaimsTheNextMessageOfItsKey(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.put("mail", "a", "k")
 		s.put("mail", "b", "k")

@@ -96,7 +96,7 @@ func (h *earlyReapStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue
 }
 
 // Jitter keeps workers that started together from reaping together.
-func TestReapingIsSpread(t *testing.T) {
+func TestReapingIsJittered(t *testing.T) {
 	for _, c := range []struct {
 		draw time.Duration
 		want time.Duration

@@ -242,7 +242,7 @@ func TestTryRefusals(t *testing.T) {
 	}{
 		{"no handler", Try(t.Context(), nil, 1, TryOptions{})},
 		{"a negative timeout", Try(t.Context(), never, nil, TryOptions{Timeout: -1})},
-		{"a policy that contradicts itself", Try(t.Context(), never, nil, TryOptions{Retry: RetryPolicy{Base: time.Minute, Max: time.Second}})},
+		{"an inconsistent retry policy", Try(t.Context(), never, nil, TryOptions{Retry: RetryPolicy{Base: time.Minute, Max: time.Second}})},
 		{"a value that does not encode", Try(t.Context(), func(context.Context, *queue.Received[any]) error { panic("called") }, any(func() {}), TryOptions{})},
 	} {
 		if c.got.Action != ActionFail || !errors.Is(c.got.Err, queue.ErrInvalid) || c.got.Cause == "" || c.got.Panicked {

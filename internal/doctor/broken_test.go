@@ -123,14 +123,14 @@ func TestWrongEffectsAreDetected(t *testing.T) {
 		detail  string
 		verdict Severity
 	}{
-		"a rename that does nothing": {func(d fsguard.Dir) fsguard.Dir { return renamesNothing{d} }, "rename_over", Incorrect, "", Fail},
-		"a replacing rename":         {func(d fsguard.Dir) fsguard.Dir { return replacesAll{d} }, "rename_no_replace", Incorrect, "", OK},
-		"a link that copies":         {func(d fsguard.Dir) fsguard.Dir { return copiesLinks{d} }, "hard_link", Incorrect, "", OK},
-		"a link that is not counted": {func(d fsguard.Dir) fsguard.Dir { return countsOneLink{d} }, "hard_link", Incorrect, "", OK},
-		"folded case":                {func(d fsguard.Dir) fsguard.Dir { return foldsCase{d} }, "name_case", Informational, "insensitive", OK},
-		"a create that opens":        {func(d fsguard.Dir) fsguard.Dir { return createsTwice{d} }, "exclusive_create", Incorrect, "", Fail},
-		"open modes":                 {func(d fsguard.Dir) fsguard.Dir { return opensModes{d} }, "private_modes", Incorrect, "", Fail},
-		"locks for everybody":        {func(d fsguard.Dir) fsguard.Dir { return everybodyLocks{d} }, "file_lock", Incorrect, "", Fail},
+		"a rename that does nothing":  {func(d fsguard.Dir) fsguard.Dir { return renamesNothing{d} }, "rename_over", Incorrect, "", Fail},
+		"a replacing rename":          {func(d fsguard.Dir) fsguard.Dir { return replacesAll{d} }, "rename_no_replace", Incorrect, "", OK},
+		"a link that copies":          {func(d fsguard.Dir) fsguard.Dir { return copiesLinks{d} }, "hard_link", Incorrect, "", OK},
+		"a link that is not counted":  {func(d fsguard.Dir) fsguard.Dir { return countsOneLink{d} }, "hard_link", Incorrect, "", OK},
+		"folded case":                 {func(d fsguard.Dir) fsguard.Dir { return foldsCase{d} }, "name_case", Informational, "insensitive", OK},
+		"a create that opens":         {func(d fsguard.Dir) fsguard.Dir { return createsTwice{d} }, "exclusive_create", Incorrect, "", Fail},
+		"open modes":                  {func(d fsguard.Dir) fsguard.Dir { return opensModes{d} }, "private_modes", Incorrect, "", Fail},
+		"a lock that excludes nobody": {func(d fsguard.Dir) fsguard.Dir { return everybodyLocks{d} }, "file_lock", Incorrect, "", Fail},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, p := simulated(t)
@@ -175,6 +175,6 @@ func TestTrialDirectory(t *testing.T) {
 	}
 	examine(t, m, "/home")
 	if !strings.HasPrefix(at, "/home/"+scratchPrefix) || !strings.HasSuffix(at, "/store") {
-		t.Errorf("tried at %q", at)
+		t.Errorf("TestStore got the path %q", at)
 	}
 }

@@ -28,7 +28,7 @@ var filesystemTests = []test{
 	}, run: (*checker).freeSpace},
 	{Check: Check{
 		Name: "owner", Required: true,
-		Description: "check the directory's owner and mode",
+		Description: "read the directory's owner and mode",
 		Purpose:     "keeping other users out of the store",
 		Remedy:      "use a directory that you own and that only you can write to",
 	}, run: (*checker).owner},

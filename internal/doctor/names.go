@@ -22,7 +22,7 @@ var nameTests = []test{
 	}, run: (*checker).scratchCreated},
 	{Check: Check{
 		Name: "private_modes", Required: true,
-		Description: "check the owner and mode of new files",
+		Description: "read the owner and mode of new files",
 		Purpose:     "keeping messages private",
 	}, needsScratch: true, run: (*checker).privateModes},
 	{Check: Check{

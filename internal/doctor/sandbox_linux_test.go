@@ -17,7 +17,7 @@ func init() {
 		m.TestStore = func(context.Context, string) error { return nil } // the store has its own such test
 		if args[1] == "links" {
 			calls = slices.Concat(calls, sandbox.Links)
-			m.Skip = map[string]string{"hard_link": "it would kill"}
+			m.Skip = map[string]string{"hard_link": "forbidden by the filter"}
 		}
 		if err := sandbox.Kill(sandbox.Known(calls)); err != nil {
 			return err
@@ -49,7 +49,7 @@ func TestTheChecksUnderTheAndroidFilter(t *testing.T) {
 			t.Errorf("%s: %+v", filter, link)
 		}
 		if len(r.Checks) != len(Names())+1 || len(r.WithSeverity(Fail)) > 0 {
-			t.Errorf("%s: %d checks, unfit for %s", filter, len(r.Checks), checksWith(r, Fail))
+			t.Errorf("%s: %d checks, failed: %s", filter, len(r.Checks), checksWith(r, Fail))
 		}
 	}
 }

@@ -41,7 +41,7 @@ func TestWrap(t *testing.T) {
 	}
 }
 
-func TestMessagesSayEachThingOnce(t *testing.T) { each(t, testMessagesSayEachThingOnce) }
+func TestErrorsDoNotRepeatContext(t *testing.T) { each(t, testMessagesSayEachThingOnce) }
 
 func testMessagesSayEachThingOnce(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)

@@ -114,7 +114,7 @@ func testTryLockErrors(t *testing.T, fsys FS) {
 	}))
 }
 
-func TestLockWaitsAndGetsIt(t *testing.T) { each(t, testLockWaitsAndGetsIt) }
+func TestLockBlocksUntilFree(t *testing.T) { each(t, testLockWaitsAndGetsIt) }
 
 func testLockWaitsAndGetsIt(t *testing.T, fsys FS) {
 	for _, dir := range []bool{false, true} {

@@ -113,7 +113,7 @@ func wantTwoNames(t *testing.T, op Op, from Dir, oldName string, to Dir, newName
 			t.Errorf("%s: got %+v, want %+v", oldName, got, source)
 		}
 	} else if _, exists := fromAfter[oldName]; exists {
-		t.Errorf("%s still stands", oldName)
+		t.Errorf("%s still exists", oldName)
 	}
 	if got := toAfter[newName]; got != source {
 		t.Errorf("%s: got %+v, want %+v", newName, got, source)

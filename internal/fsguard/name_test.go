@@ -64,7 +64,7 @@ func testBadNamesAreRefusedEverywhere(t *testing.T, fsys FS) {
 }
 
 // A trailing slash defeats O_NOFOLLOW, so CheckName must reject it.
-func TestSlashWouldFollow(t *testing.T) { each(t, testSlashWouldFollow) }
+func TestTrailingSlashFollowsSymlinks(t *testing.T) { each(t, testSlashWouldFollow) }
 
 func testSlashWouldFollow(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)

@@ -67,7 +67,7 @@ func noRelativeRole(args []string) error {
 		return nil
 	}
 	if err := exercise(OS(), args[2]); !errors.Is(err, syscall.Errno(errno)) {
-		return fmt.Errorf("OS: got %v, want %v: the filter is none", err, syscall.Errno(errno))
+		return fmt.Errorf("OS: got %v, want %v; the filter had no effect", err, syscall.Errno(errno))
 	}
 	dir := filepath.Join(args[2], "paths")
 	if err := os.Mkdir(dir, 0o700); err != nil {

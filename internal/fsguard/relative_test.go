@@ -42,7 +42,7 @@ func TestCheckRelativeProbes(t *testing.T) {
 			probes[i].ask = func(int) error { return probeErr }
 			err := checkRelative(dirfd)
 			if !errors.Is(err, errors.ErrUnsupported) || probeErr != nil && !errors.Is(err, probeErr) {
-				t.Errorf("%s answers %v: got %v", p.call, probeErr, err)
+				t.Errorf("%s returns %v: got %v", p.call, probeErr, err)
 			} else if !strings.Contains(err.Error(), p.call+" ") {
 				t.Errorf("%q does not name %s", err, p.call)
 			}

@@ -67,7 +67,7 @@ func TestForbiddenCallsKill(t *testing.T) {
 }
 
 // With chmod forbidden, correct modes prove that files are created with them.
-func TestModesAreRightFromTheFirstInstant(t *testing.T) {
+func TestModesAreSetAtCreation(t *testing.T) {
 	sandbox.Need(t)
 	for _, act := range []string{"make", "make paths"} {
 		dir := t.TempDir()

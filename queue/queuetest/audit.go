@@ -29,13 +29,13 @@ func (s *fixture) audit() {
 	failed := map[string]uint64{} // by queue of origin
 	for space, es := range v.failed {
 		if !slices.IsSortedFunc(es, func(a, b queue.Entry) int { return strings.Compare(a.FailedName, b.FailedName) }) {
-			s.Errorf("failed messages of %q are not in order of their names", space)
+			s.Errorf("ListFailed in namespace %q is not sorted by failed name", space)
 		}
 		for _, e := range es {
 			failed[e.Queue]++
 			if e.State != queue.Failed || e.Namespace != space || e.FailedName == "" || e.FailedAt.IsZero() ||
 				e.Receipt != (queue.Receipt{}) || !e.Deadline.IsZero() || !e.NotBefore.IsZero() {
-				s.Errorf("a failed message of %q shows as %s", space, entryLine(e))
+				s.Errorf("ListFailed in namespace %q returned an inconsistent entry: %s", space, entryLine(e))
 			}
 			if seen[e.Generation] {
 				s.Errorf("generation is not unique: %s", entryLine(e))
@@ -45,7 +45,7 @@ func (s *fixture) audit() {
 	}
 	for name, g := range v.status.Queues {
 		if c := g.Counters; g.Failed != failed[name] || c.Failed-c.Reprocessed-c.Purged != g.Failed {
-			s.Errorf("queue %s: %d failed are listed; gauge and counters: %+v", name, failed[name], g)
+			s.Errorf("queue %s: ListFailed returned %d messages, but Status reports %+v", name, failed[name], g)
 		}
 	}
 }
@@ -57,7 +57,7 @@ func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 	got, n := v.status.Queues[name], queue.QueueStatus{}
 	for i, e := range es {
 		if want := s.stateOf(e, es); e.State != want {
-			s.Errorf("queue %s: want state %s of %s", name, want, entryLine(e))
+			s.Errorf("queue %s: want state %s for %s", name, want, entryLine(e))
 		}
 		if i > 0 && es[i-1].Seq >= e.Seq {
 			s.Errorf("queue %s: sequence %d is listed after %d", name, e.Seq, es[i-1].Seq)
@@ -97,7 +97,7 @@ func (s *fixture) auditQueue(name string, v snapshot, es []queue.Entry) {
 	}
 	slices.SortStableFunc(due, func(a, b queue.Entry) int { return cmp.Compare(b.Priority, a.Priority) })
 	if next := idsOf(v.next[name]); next != idsOf(due) {
-		s.Errorf("queue %s: Peek shows %q, ready are %q", name, next, idsOf(due))
+		s.Errorf("queue %s: Peek returned %q, want the ready messages %q", name, next, idsOf(due))
 	}
 }
 
@@ -114,7 +114,7 @@ func (s *fixture) auditEntry(name string, e queue.Entry) {
 	switch {
 	case e.Queue != name, e.Generation == "", e.EnqueuedAt.IsZero(), e.PayloadBytes < 1,
 		e.Payload != nil && int64(len(e.Payload)) != e.PayloadBytes:
-		s.Errorf("queue %s shows %s", name, entryLine(e))
+		s.Errorf("queue %s: List returned an inconsistent entry: %s", name, entryLine(e))
 	case leased && (e.Receipt != receipt || e.Receipt.Store == "" || e.Attempts == 0 || e.Fence == 0 || e.Returned != ""),
 		!leased && (e.Receipt != queue.Receipt{} || !e.Deadline.IsZero() || e.Fence != 0 || e.Label != "" || e.Progress != nil):
 		s.Errorf("lease fields must be set exactly while processing: %s", entryLine(e))
@@ -123,7 +123,7 @@ func (s *fixture) auditEntry(name string, e queue.Entry) {
 	case e.Uncounted > ended || e.Expiries > ended-e.Uncounted:
 		s.Errorf("uncounted attempts and expiries exceed the finished attempts: %s", entryLine(e))
 	case e.FailedName != "" || e.Namespace != "" || !e.FailedAt.IsZero():
-		s.Errorf("a live message shows as failed: %s", entryLine(e))
+		s.Errorf("a pending or processing message has the fields of a failed one: %s", entryLine(e))
 	case !slices.Contains([]string{"", "reaped", "retried", "released", "reprocessed"}, e.Returned):
 		s.Errorf("unknown value of Returned: %s", entryLine(e))
 	}

@@ -92,7 +92,7 @@ func (s *fixture) batchRefused(ms []queue.Message, want map[int]error) {
 		}
 	}
 	if len(named) != len(want) || !slices.IsSorted(named) || len(slices.Compact(named)) != len(want) {
-		s.Fatalf("named %v, want %v", named, want)
+		s.Fatalf("the BatchError has indexes %v, want %v", named, want)
 	}
 }
 

@@ -11,9 +11,9 @@ import (
 var blockingCases = []testCase{
 	{"a scheduled message does not block its key", blockingScheduled},
 	{"a due message takes its enqueue position", blockingDueTakesPlace},
-	{"leased already when an older one comes due", blockingLeasedFirst},
+	{"an older message comes due while its key is processing", blockingLeasedFirst},
 	{"a blocked generation does not block its key", blockingBehindOwnID},
-	{"a newer generation joins when the older ends", blockingNewerJoins},
+	{"a newer generation is unblocked when the older ends", blockingNewerJoins},
 	{"a generation may have another key", blockingOtherKey},
 	{"a replaced message unblocks its key", blockingSuperseded},
 	{"two returned messages", blockingTwoReturned},
@@ -127,9 +127,9 @@ func blockingGauges(s *fixture) {
 	s.put(mail, "b", key("k"), s.after(minute))
 	s.put(mail, "c", key("k"))
 	s.wantGauges(mail, gauges{scheduled: 1, blocked: 2, processing: 1})
-	equal(s, "behind its own ID", s.show(mail, "a", 2)[1].State, queue.Blocked)
-	equal(s, "behind its schedule", s.entry(mail, "b").State, queue.Scheduled)
-	equal(s, "behind its key", s.entry(mail, "c").State, queue.Blocked)
+	equal(s, "blocked by its own ID", s.show(mail, "a", 2)[1].State, queue.Blocked)
+	equal(s, "not yet due", s.entry(mail, "b").State, queue.Scheduled)
+	equal(s, "blocked by its key", s.entry(mail, "c").State, queue.Blocked)
 	s.Advance(minute)
 	s.wantGauges(mail, gauges{blocked: 3, processing: 1, overdue: 1})
 }

@@ -28,7 +28,7 @@ func (s *fixture) claim(name string, o queue.ClaimOptions) []queue.Delivery {
 	c, err := s.Store.Claim(s.ctx, name, o)
 	s.must(err)
 	if len(c.Damaged) > 0 {
-		s.Fatalf("damaged: %v", c.Damaged[0])
+		s.Fatalf("Claim reported damaged messages: %v", c.Damaged[0])
 	}
 	return c.Deliveries
 }
@@ -142,7 +142,7 @@ func (s *fixture) update(changes ...queue.Change) []queue.Applied {
 	out, err := s.Store.Update(s.ctx, changes...)
 	s.must(err)
 	if len(out) != len(changes) {
-		s.Fatalf("%d outcomes for %d changes", len(out), len(changes))
+		s.Fatalf("Update returned %d results for %d changes", len(out), len(changes))
 	}
 	return out
 }

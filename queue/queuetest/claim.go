@@ -56,7 +56,7 @@ func claimDelivery(s *fixture) {
 	s.sameTime("deadline", d.Deadline, s.Now().Add(90*time.Second))
 	s.sameTime("enqueued at", d.EnqueuedAt, enqueued)
 	if d.Fence == 0 {
-		s.Fatal("fence 0")
+		s.Fatal("Fence is 0, want a positive number")
 	}
 	got := s.entry(mail, "a")
 	equal(s, "state", got.State, queue.Processing)
@@ -100,7 +100,7 @@ func claimMaxBytes(s *fixture) {
 	} {
 		ds := s.claim(mail, queue.ClaimOptions{Max: 9, MaxBytes: c.most, Fair: c.fair})
 		if got := ids(ds); got != c.want {
-			s.Fatalf("of %d bytes, fair %v, got %q, want %q", c.most, c.fair, got, c.want)
+			s.Fatalf("Claim with MaxBytes %d, Fair %v: got %q, want %q", c.most, c.fair, got, c.want)
 		}
 		for _, d := range ds {
 			s.must(s.Store.Release(s.ctx, d.Receipt, queue.ReleaseOptions{}))
@@ -252,7 +252,7 @@ func claimMany(s *fixture) {
 		s.must(errs[i])
 		for j, d := range ds {
 			if seen[d.Receipt.ID] || fences[d.Fence] {
-				s.Fatalf("claimed twice, or a fence twice: %+v", d)
+				s.Fatalf("a message or a fence was delivered twice: %+v", d)
 			}
 			if j > 0 && d.Fence <= ds[j-1].Fence {
 				s.Fatalf("fence %d came after %d", d.Fence, ds[j-1].Fence)

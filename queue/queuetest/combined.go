@@ -181,7 +181,7 @@ func combinedFollowUp(s *fixture) {
 		queue.ClaimChange{Queue: mail},
 		queue.ClaimChange{Queue: spool, Options: queue.ClaimOptions{Max: 9}},
 	)
-	equal(s, "the next", ids(out[4].Claimed.Deliveries), "b")
+	equal(s, "next message", ids(out[4].Claimed.Deliveries), "b")
 	equal(s, "follow-ups", ids(out[5].Claimed.Deliveries), "a.1 a.2")
 	equal(s, "payload", string(out[5].Claimed.Deliveries[1].Payload), "2")
 	out = s.update(

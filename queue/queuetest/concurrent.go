@@ -153,7 +153,7 @@ func concurrentSnapshots(s *fixture) {
 				n.Enqueued+n.Reprocessed-n.Superseded-n.Completed-n.Failed-n.Cleared != q.Unacked(),
 				n.Failed-n.Reprocessed-n.Purged != q.Failed,
 				n.Claimed-n.Completed-n.Retried-n.Released-n.Reaped-n.Failed != q.Processing:
-				return fmt.Errorf("a snapshot does not add up: %+v", q)
+				return fmt.Errorf("the counts in one Status are inconsistent: %+v", q)
 			case st.Revision < revision, n.Claimed < before.Claimed, n.Completed < before.Completed:
 				return fmt.Errorf("a snapshot of revision %d, %+v, came after one of %d, %+v", st.Revision, n, revision, before)
 			}
@@ -168,7 +168,7 @@ func concurrentComplete(s *fixture) {
 	s.runPool(100, 8, func(c *workerPool, done <-chan struct{}) error {
 		return c.poll(done, func(st queue.Status) error {
 			if begun := c.begun.Load(); st.Complete() && begun < int64(c.messages) {
-				return fmt.Errorf("complete, with %d of %d settled: %+v", begun, c.messages, st.Queues[mail])
+				return fmt.Errorf("Status is complete with only %d of %d messages settled: %+v", begun, c.messages, st.Queues[mail])
 			}
 			return nil
 		})
@@ -181,7 +181,7 @@ func concurrentOnce(s *fixture) {
 		c.pollDone.Store(true)
 		st, err := s.Store.Wait(s.ctx, queue.WaitOptions{Queues: []string{mail}})
 		if begun := c.begun.Load(); err == nil && begun < int64(c.messages) {
-			return fmt.Errorf("wait returned with %d of %d settled: %+v", begun, c.messages, st.Queues[mail])
+			return fmt.Errorf("Wait returned with only %d of %d messages settled: %+v", begun, c.messages, st.Queues[mail])
 		}
 		return err
 	})
@@ -200,7 +200,7 @@ func concurrentOnce(s *fixture) {
 	})
 	for _, err := range errs {
 		if !errors.Is(err, queue.ErrNotFound) {
-			s.Fatalf("an acked message shows: %v", err)
+			s.Fatalf("Show of an acked message: got %v, want ErrNotFound", err)
 		}
 	}
 }

@@ -13,7 +13,7 @@ var dueCases = []testCase{
 	{"any queue", dueAnyQueue},
 	{"wakes at the due time", dueTime},
 	{"the earliest of several times", dueEarliest},
-	{"a return wakes", dueReturn},
+	{"a requeued message wakes", dueReturn},
 	{"wakes when a key is unblocked", dueKey},
 	{"wakes when the older generation ends", dueGeneration},
 	{"a resume wakes", dueResume},

@@ -16,8 +16,8 @@ var enqueueCases = []testCase{
 	{"not before is rounded up to the millisecond", enqueueRoundedUp},
 	{"queues are independent", enqueueIndependentQueues},
 	{"refused while live", enqueueRefusedWhileLive},
-	{"an ID is free once its message has left", enqueueFreeAgain},
-	{"sixteen at once", enqueueSixteen},
+	{"an ID can be reused after its message ends", enqueueFreeAgain},
+	{"concurrent enqueues of one ID", enqueueSixteen},
 	{"refused arguments", enqueueRefusedArguments},
 	{"the payload is copied", enqueueOwnSlice},
 }
@@ -55,7 +55,7 @@ func enqueueMadeIDs(s *fixture) {
 		e := s.put(mail, "")
 		s.must(queue.CheckID(e.ID))
 		if len(e.ID) != 36 || e.ID[14] != '7' || seen[e.ID] {
-			s.Fatalf("made the ID %q: want a new UUIDv7", e.ID)
+			s.Fatalf("generated ID %q, want a new UUIDv7", e.ID)
 		}
 		seen[e.ID] = true
 		equal(s, "generation", s.entry(mail, e.ID).Generation, e.Generation)
@@ -65,7 +65,7 @@ func enqueueMadeIDs(s *fixture) {
 func enqueueEqualBytes(s *fixture) {
 	a, b := s.put(mail, "a", withPayload("1")), s.put(mail, "b", withPayload("1"))
 	if a.Generation == b.Generation {
-		s.Fatalf("both are generation %s", a.Generation)
+		s.Fatalf("two messages have the same generation %s", a.Generation)
 	}
 	first := s.take(mail, "a")
 	s.ack(first.Receipt)
@@ -151,11 +151,11 @@ func enqueueSixteen(s *fixture) {
 		live := s.entry(mail, id)
 		for i, err := range errs {
 			if err == nil && await[i].Kept && await[i].Generation != live.Generation {
-				s.Fatalf("%s: kept %s, live is %s", x, await[i].Generation, live.Generation)
+				s.Fatalf("%s: Keep returned generation %s, want the live one, %s", x, await[i].Generation, live.Generation)
 			}
 		}
 		if want := map[bool]int{false: 1, true: 16}[x == queue.Replace]; len(accepted) != want || accepted[live.Generation] != 1 {
-			s.Fatalf("%s: accepted %v, want %d; live is %s", x, accepted, want, live.Generation)
+			s.Fatalf("%s: accepted %v, want %d; the live generation is %s", x, accepted, want, live.Generation)
 		}
 	}
 	s.wantCounters(mail, queue.Counters{Enqueued: 18, Superseded: 15})

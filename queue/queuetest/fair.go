@@ -7,15 +7,15 @@ import (
 )
 
 var fairCases = []testCase{
-	{"a turn for each key", fairTurns},
+	{"keys are served round-robin", fairTurns},
 	{"starts at the smallest key and resumes", fairGoesOn},
 	{"the messages without a key share a turn", fairKeyless},
 	{"one claim wraps around", fairOneClaim},
 	{"the oldest of a key", fairOldest},
 	{"skips unclaimable keys", fairPassedOver},
-	{"a new key joins at its place", fairNewKey},
-	{"a plain claim does not move the turn", fairPlain},
-	{"each queue has its own turn", fairPerQueue},
+	{"a new key joins in sorted order", fairNewKey},
+	{"a plain claim does not advance the rotation", fairPlain},
+	{"each queue has its own rotation", fairPerQueue},
 	{"without keys it is first in, first out", fairNoKeys},
 }
 
@@ -23,7 +23,7 @@ var fairCases = []testCase{
 func (s *fixture) claimFair(name string, max int, want string) []queue.Delivery {
 	s.Helper()
 	ds := s.claim(name, queue.ClaimOptions{Max: max, Fair: true})
-	equal(s, "claimed by turns", ids(ds), want)
+	equal(s, "order of fair claims", ids(ds), want)
 	return ds
 }
 

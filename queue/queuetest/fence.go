@@ -9,7 +9,7 @@ import (
 var fenceCases = []testCase{
 	{"a late worker", fenceLateWorker},
 	{"attempts are counted per generation", fenceAttempts},
-	{"sixteen settle one claim at once", fenceSixteen},
+	{"concurrent settlements of one claim", fenceSixteen},
 	{"fences grow in the whole store and never repeat", fenceGrows},
 }
 
@@ -66,7 +66,7 @@ func fenceSixteen(s *fixture) {
 			case 0:
 				return s.Store.Ack(s.ctx, r)
 			case 1:
-				return s.settle("retry at the cap", r)
+				return s.settle("retry at MaxFailures", r)
 			case 2:
 				return s.settle("release", r)
 			default:

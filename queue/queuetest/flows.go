@@ -10,12 +10,12 @@ import (
 
 var flowCases = []testCase{
 	{"a parent runs after its children", flowOrder},
-	{"a waiting parent is pending", flowWaiting},
+	{"a blocked parent is pending", flowWaiting},
 	{"all or nothing", flowAtomic},
 	{"a shared key", flowKey},
-	{"a failure climbs and is reprocessed", flowDeep},
+	{"a failure propagates to ancestors and is reprocessed", flowDeep},
 	{"reprocess the last failed child", flowReprocess},
-	{"go without a child", flowWithout},
+	{"a parent runs without one child", flowWithout},
 	{"reprocess an optional child", flowOptional},
 	{"the parent's ID or unique key is in use", flowParentTaken},
 	{"cancel reaches the descendants", flowCancel},

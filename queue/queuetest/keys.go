@@ -9,13 +9,13 @@ import (
 var keyCases = []testCase{
 	{"in order, one at a time", keysInOrder},
 	{"other keys are not blocked", keysOthersGoOn},
-	{"one claim takes one of a key", keysOneEach},
+	{"one claim takes one message per key", keysOneEach},
 	{"a returned message holds its key, whatever its delay", keysReturnedHolds},
 	{"a reaped message holds its key", keysReapedHolds},
 	{"every removal unblocks the next message", keysNextFollows},
 	{"queues have keys of their own", keysPerQueue},
-	{"a key is bytes", keysAreBytes},
-	{"a long key does not hide others", keysDeep},
+	{"keys are compared byte by byte", keysAreBytes},
+	{"a key with a backlog does not hide others", keysDeep},
 }
 
 func (s *fixture) putKeyed(name, k string, ids ...string) {

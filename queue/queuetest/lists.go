@@ -47,7 +47,7 @@ func listsOrder(s *fixture) {
 	for _, e := range p.Entries {
 		states += string(e.State) + " "
 		if e.Payload != nil {
-			s.Fatalf("a listing shows a payload: %s", entryLine(e))
+			s.Fatalf("List must not return payloads: %s", entryLine(e))
 		}
 	}
 	equal(s, "states", states, "scheduled processing scheduled blocked ready ")

@@ -11,7 +11,7 @@ var orderCases = []testCase{
 	{"by enqueue order, not due time", orderByPlace},
 	{"a returned message keeps its place", orderReturned},
 	{"the older generation before the newer", orderGenerations},
-	{"an older generation that waits holds back only its ID", orderOlderWaits},
+	{"a scheduled older generation blocks only its ID", orderOlderWaits},
 }
 
 func orderFIFO(s *fixture) {

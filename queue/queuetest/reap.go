@@ -12,8 +12,8 @@ var reapCases = []testCase{
 	{"no expired lease", reapNothing},
 	{"exactly at the deadline", reapAtDeadline},
 	{"result fields", reapResult},
-	{"oldest first, a limit at a time", reapLimit},
-	{"the queues that are named", reapQueues},
+	{"oldest first, up to Limit", reapLimit},
+	{"only the named queues", reapQueues},
 	{"keeps the position", reapPlace},
 	{"fails at MaxExpiries", reapCap},
 	{"default MaxExpiries", reapDefaultCap},
@@ -100,7 +100,7 @@ func reapLimit(s *fixture) {
 	s.claim(spool, queue.ClaimOptions{Max: len(ms)})
 	s.Advance(queue.DefaultLease)
 	equal(s, "reaped by default", len(s.reap(queue.ReapOptions{})), queue.DefaultReapLimit)
-	equal(s, "reaped of the rest", len(s.reap(queue.ReapOptions{})), 1)
+	equal(s, "reaped by the next call", len(s.reap(queue.ReapOptions{})), 1)
 }
 
 func reapQueues(s *fixture) {

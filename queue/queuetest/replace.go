@@ -18,7 +18,7 @@ func replacePending(s *fixture) {
 	old := s.put(mail, "a", withPayload("1"))
 	e := s.put(mail, "a", withPayload("2"), ifExists(queue.Replace))
 	if e.Kept || e.Generation == old.Generation {
-		s.Fatalf("got %+v, want another generation than %s", e, old.Generation)
+		s.Fatalf("got %+v, want a generation other than %s", e, old.Generation)
 	}
 	s.wantCounters(mail, queue.Counters{Enqueued: 2, Superseded: 1})
 	d := s.take(mail, "a")

@@ -7,7 +7,7 @@ import (
 )
 
 var reprocessCases = []testCase{
-	{"back in its old place", reprocessBack},
+	{"returns to its original position", reprocessBack},
 	{"resets the failure count", reprocessFreshCap},
 	{"ahead of a pending message", reprocessAhead},
 	{"not while its ID is in flight", reprocessInFlight},

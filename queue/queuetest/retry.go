@@ -180,7 +180,7 @@ func retryAtFirst(s *fixture) {
 		s.put(name, "a")
 		failed := s.retry(s.take(name, "a").Receipt, queue.RetryOptions{MaxFailures: 1}).FailedName
 		if failed == "" || seen[failed] {
-			s.Fatalf("failed under %q, taken are %v", failed, seen)
+			s.Fatalf("got failed name %q, want one that is not in %v", failed, seen)
 		}
 		seen[failed] = true
 	}

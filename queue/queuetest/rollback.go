@@ -191,7 +191,7 @@ var rollbackCases = []testCase{
 	{"a conflict with an earlier change", rollbackByItself},
 	{"the last of many", rollbackLastOfMany},
 	{"too many changes", rollbackTooMany},
-	{"the turn of a fair claim", rollbackTurn},
+	{"the rotation of fair claims", rollbackTurn},
 }
 
 func rollbackWherever(s *fixture) {

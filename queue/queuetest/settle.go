@@ -41,7 +41,7 @@ func (s *fixture) settlements() []settlement {
 			_, err := s.Store.Retry(s.ctx, r, queue.RetryOptions{})
 			return err
 		}},
-		{"retry at the cap", func(r queue.Receipt) error {
+		{"retry at MaxFailures", func(r queue.Receipt) error {
 			_, err := s.Store.Retry(s.ctx, r, queue.RetryOptions{MaxFailures: 1})
 			return err
 		}},
@@ -79,7 +79,7 @@ var settlingChanges = []struct {
 	{"ack", func(r queue.Receipt) queue.Change { return queue.AckChange{Receipt: r} }},
 	{"release", func(r queue.Receipt) queue.Change { return queue.ReleaseChange{Receipt: r} }},
 	{"retry", func(r queue.Receipt) queue.Change { return queue.RetryChange{Receipt: r} }},
-	{"retry at the cap", func(r queue.Receipt) queue.Change {
+	{"retry at MaxFailures", func(r queue.Receipt) queue.Change {
 		return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{MaxFailures: 1}}
 	}},
 	{"extend", func(r queue.Receipt) queue.Change { return queue.ExtendChange{Receipt: r, Lease: minute} }},

@@ -56,7 +56,7 @@ func (s *fixture) list(name string, revision uint64) []queue.Entry {
 			shown[e.ID] = one
 		}
 		if len(shown[e.ID]) == 0 {
-			s.Fatalf("%s: List shows %s once more than Show", name, e.ID)
+			s.Fatalf("%s: List returned %s, but Show did not", name, e.ID)
 		}
 		one := shown[e.ID][0]
 		shown[e.ID] = shown[e.ID][1:]
@@ -68,7 +68,7 @@ func (s *fixture) list(name string, revision uint64) []queue.Entry {
 	}
 	for id, rest := range shown {
 		if len(rest) > 0 {
-			s.Fatalf("%s: Show shows %s once more than List", name, id)
+			s.Fatalf("%s: Show returned %s, but List did not", name, id)
 		}
 	}
 	return es
@@ -112,7 +112,7 @@ func (s *fixture) pages(revision uint64, page func(queue.ListOptions) (queue.Pag
 
 // lines formats a snapshot for comparison.
 func (v snapshot) lines() []string {
-	lines := []string{fmt.Sprintf("revision %d, settled %v", v.status.Revision, v.status.Confirmed)}
+	lines := []string{fmt.Sprintf("revision %d, confirmed %v", v.status.Revision, v.status.Confirmed)}
 	for _, name := range slices.Sorted(maps.Keys(v.status.Queues)) {
 		lines = append(lines,
 			fmt.Sprintf("queue %s: %+v", name, v.status.Queues[name]),

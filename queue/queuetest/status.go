@@ -4,7 +4,7 @@ import "example.com/holdfast/queue"
 
 var statusCases = []testCase{
 	{"an unknown queue is empty and complete", statusUnknown},
-	{"the queues that were asked for", statusQueues},
+	{"only the requested queues", statusQueues},
 	{"complete exactly when nothing is unacked", statusComplete},
 	{"the revision grows with each change", statusRevision},
 	{"refused names", statusRefused},
@@ -23,7 +23,7 @@ func statusUnknown(s *fixture) {
 		s.Fatalf("got %+v", st)
 	}
 	if st = s.statusOf(); len(st.Queues) != 0 || !st.Complete() {
-		s.Fatalf("got %+v of an empty store", st)
+		s.Fatalf("got %+v for an empty store", st)
 	}
 }
 
@@ -72,7 +72,7 @@ func statusRevision(s *fixture) {
 		s.Helper()
 		now := s.statusOf().Revision
 		if now <= last {
-			s.Fatalf("revision %d after %d", now, last)
+			s.Fatalf("got revision %d after %d, want it to increase", now, last)
 		}
 		last = now
 	}

@@ -80,7 +80,7 @@ func (w *walker) enqueue(name string) {
 	case err != nil:
 		w.Fatal(err)
 	case e.Kept != (exists && m.IfExists == queue.Keep):
-		w.Fatalf("kept: %v, with %d live", e.Kept, len(live))
+		w.Fatalf("Kept is %v with %d live generations", e.Kept, len(live))
 	}
 	after, err := w.Store.Show(w.ctx, name, id)
 	w.must(err)
@@ -98,7 +98,7 @@ func (w *walker) claim(name string, o queue.ClaimOptions) {
 		equal(w.fixture, "claimed", len(ds), min(o.Max, len(next)))
 		for _, d := range ds {
 			if !slices.ContainsFunc(next, func(e queue.Entry) bool { return e.Generation == d.Receipt.Generation }) {
-				w.Fatalf("claimed %s, due were %s", got, idsOf(next))
+				w.Fatalf("claimed %s, but the ready messages were %s", got, idsOf(next))
 			}
 		}
 	} else {
@@ -117,7 +117,7 @@ func (w *walker) holds(d queue.Delivery) {
 	w.fence = d.Fence
 	e := w.show1(d.Receipt)
 	if e.Receipt != d.Receipt || e.Expiries != d.Expiries || e.Attempts-1-e.Uncounted-e.Expiries != d.Failures || e.LastError != d.LastError {
-		w.Fatalf("delivered %+v, shown is %s", d, entryLine(e))
+		w.Fatalf("delivered %+v, but Show returned %s", d, entryLine(e))
 	}
 	w.receipts = append(w.receipts, d.Receipt)
 }
@@ -150,7 +150,7 @@ func (w *walker) load(name string) {
 
 // settle makes a random call with a receipt. Show predicts whether it succeeds.
 func (w *walker) settle(r queue.Receipt) {
-	names := []string{"ack", "ack", "ack", "release", "retry", "retry at the cap", "extend", "fail", "reap", "replace payload"}
+	names := []string{"ack", "ack", "ack", "release", "retry", "retry at MaxFailures", "extend", "fail", "reap", "replace payload"}
 	name := names[w.IntN(len(names))]
 	e := w.show1(r)
 	good := e.Attempts == r.Attempt && (e.State == queue.Processing || e.Returned == "reaped" && name != "reap")
@@ -189,7 +189,7 @@ func (w *walker) reprocess() {
 	w.must(err)
 	now := w.show1(queue.Receipt{Queue: e.Queue, ID: e.ID, Generation: e.Generation})
 	if now.Seq != e.Seq || now.Uncounted != e.Attempts || now.Expiries != 0 || now.Returned != "reprocessed" {
-		w.Fatalf("reprocessed %s, shown is %s", entryLine(e), entryLine(now))
+		w.Fatalf("reprocessed %s, but Show returned %s", entryLine(e), entryLine(now))
 	}
 }
 

@@ -115,7 +115,7 @@ func TestFailedSyncIsUncertain(t *testing.T) {
 	})
 }
 
-func TestEnqueueThatDoesNotFitSparesItsBatch(t *testing.T) {
+func TestOversizedEnqueueDoesNotFailItsBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, s := t.Context(), newStore(t, nil)
 		must(t, s.add("a"))

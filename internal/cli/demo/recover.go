@@ -54,6 +54,6 @@ func (d *demo) lateAck(ctx context.Context) error {
 		return err
 	}
 	d.ledger.ack(id)
-	d.narrate("%s was delivered again. Completing it in worker A's name was refused; only its new owner could complete it.", id)
+	d.narrate("%s was delivered again. The store refused to mark it done under worker A's old lease, so only its new owner could complete it.", id)
 	return nil
 }

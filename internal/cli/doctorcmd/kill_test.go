@@ -59,7 +59,7 @@ func (l lossyStore) List(ctx context.Context, q string, o queue.ListOptions) (qu
 }
 
 // A lost message fails the kill test, which keeps the store for a bug report.
-func TestKillTestNoticesALoss(t *testing.T) {
+func TestKillTestDetectsALoss(t *testing.T) {
 	t.Setenv(clitest.AsCommand, "1")
 	e := session.V2Engine()
 	open := e.Open
@@ -172,7 +172,7 @@ func TestKillTestEnvironmentErrors(t *testing.T) {
 }
 
 // A record that a dead worker left in the lock is counted and recovered.
-func TestKillTestCountsDeathsInACommit(t *testing.T) {
+func TestKillTestCountsKillsInACommit(t *testing.T) {
 	dir := workedStore(t, 1, 3)
 	leaveRecord(t, dir)
 	k := newKillTest(session.New(strings.NewReader(""), &strings.Builder{}, &strings.Builder{}), dir, 1)

@@ -89,7 +89,8 @@ func printCheck(sess *session.Session, c doctor.Check) {
 		return
 	}
 	paragraph(sess, mark, title(c.Name))
-	paragraph(sess, "      check:  ", c.Description+", for "+c.Purpose)
+	paragraph(sess, "      check:  ", c.Description)
+	paragraph(sess, "      for:    ", c.Purpose)
 	paragraph(sess, "      result: ", resultText(c))
 	if c.Remedy != "" {
 		paragraph(sess, "      fix:    ", c.Remedy)

@@ -77,7 +77,7 @@ undo it. The queue is read-only until then. See docs/guides/from-v1.md.`,
 	flags.BoolVar(&c.abandon, "abandon", false, "undo an unfinished import")
 	flags.BoolVar(&c.remove, "remove-source", false, "delete the old files after an import")
 	flags.BoolVar(&c.yes, "yes", false, "do not prompt before --remove-source")
-	flags.StringVar(&c.claimBy, "claim-by", "rename", "`METHOD` for finishing interrupted v1 operations: rename or link")
+	flags.StringVar(&c.claimBy, "claim-by", "rename", "v1 recovery `METHOD`: rename or link")
 	return cmd
 }
 

@@ -120,7 +120,7 @@ func printImport(sess *session.Session, c *options, r migrate.Report) {
 		sess.Printf("dry run: nothing was changed\n")
 		return
 	}
-	sess.Printf("the old files are still in %s, and can be deleted once you no longer need them; run: %s\n", display.Printable(c.from),
+	sess.Printf("the old files are still in %s\nto delete them when you no longer need them, run: %s\n", display.Printable(c.from),
 		commandLine(sess, c, "--remove-source"))
 }
 

@@ -93,7 +93,7 @@ func TestImportRemovesWithoutTheFailedDirectory(t *testing.T) {
 }
 
 // An I/O error in the v1 directory is not attributed to the store.
-func TestImportBlamesTheDirectory(t *testing.T) {
+func TestImportErrorsNameTheSource(t *testing.T) {
 	s := clitest.NewStore(t)
 	from, _ := clitest.ImportDirs(t, map[string]string{"q/a.json": "1"})
 	loop := filepath.Join(filepath.Dir(from), "loop")

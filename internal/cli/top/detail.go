@@ -43,7 +43,7 @@ func (m *model) detailLines() []string {
 	}
 	if m.page != onQueues {
 		fields = append(fields, [][2]string{{"key", e.Key}, {"enqueued", display.Time(e.EnqueuedAt)}, {"attempts", display.AttemptsText(e)},
-			{"payload", fmt.Sprintf("%d bytes", e.PayloadBytes)}, {"last error", e.LastError}}...)
+			{"payload", display.Plural(int64(e.PayloadBytes), "byte")}, {"last error", e.LastError}}...)
 		fields = append(fields, display.OptionalFields(e)...)
 	}
 	var lines []string
@@ -53,9 +53,11 @@ func (m *model) detailLines() []string {
 		}
 		const labelWidth = 11
 		label := f[0]
-		for part := range strings.SplitSeq(ansi.Wrap(display.Printable(f[1]), max(1, m.width-labelWidth), ""), "\n") {
-			lines = append(lines, m.text("%-*s%s", labelWidth, label, part))
-			label = ""
+		for line := range strings.SplitSeq(f[1], "\n") {
+			for part := range strings.SplitSeq(ansi.Wrap(display.Printable(line), max(1, m.width-labelWidth), ""), "\n") {
+				lines = append(lines, m.text("%-*s%s", labelWidth, label, part))
+				label = ""
+			}
 		}
 	}
 	return lines

@@ -36,7 +36,7 @@ func snapshotOf(t *testing.T, q queue.Store) Snapshot {
 }
 
 // After every step the engine matches the model, and Find identifies the step.
-func TestTheScriptPredictsAnEngine(t *testing.T) {
+func TestModelMatchesAnEngine(t *testing.T) {
 	q, s := script(t, 7, 0)
 	kinds := map[string]bool{}
 	n := 250
@@ -67,7 +67,7 @@ func TestTheScriptPredictsAnEngine(t *testing.T) {
 	}
 }
 
-func TestTheSameSeedIsTheSameScript(t *testing.T) {
+func TestWorkloadIsDeterministic(t *testing.T) {
 	a, b, other := New(3), New(3), New(4)
 	same := true
 	for range 50 {
@@ -80,7 +80,7 @@ func TestTheSameSeedIsTheSameScript(t *testing.T) {
 		other.Skip()
 	}
 	if same {
-		t.Error("another seed is the same script")
+		t.Error("two seeds produced the same workload")
 	}
 }
 
@@ -128,22 +128,22 @@ func TestImpossibleSnapshots(t *testing.T) {
 	q, s := script(t, 5, 30)
 	whole := snapshotOf(t, q)
 	if len(whole.live) < 2 {
-		t.Fatal("too little to spoil")
+		t.Fatal("the fixture has too few messages")
 	}
 	cut, twice, order := whole, whole, whole
 	cut.live = whole.live[1:]
 	twice.live = append([]string{whole.live[0]}, whole.live...)
 	order.live = append([]string{whole.live[1], whole.live[0]}, whole.live[2:]...)
-	for name, seen := range map[string]Snapshot{"one is missing": cut, "one is there twice": twice, "two have changed places": order} {
+	for name, seen := range map[string]Snapshot{"one is missing": cut, "one is duplicated": twice, "two are swapped": order} {
 		if found, why := Find(5, seen); found != nil || !strings.Contains(why, "step 30") {
 			t.Errorf("%s: %+v, %q", name, found, why)
 		}
 	}
 	if found, _ := Find(6, whole); found != nil {
-		t.Error("another seed fits too")
+		t.Error("the snapshot also matches another seed")
 	}
 	if s.Differs(whole) != "" {
-		t.Error("the whole is spoilt")
+		t.Error("the unmodified snapshot does not match")
 	}
 	endless := whole
 	endless.counters.Claimed = 1 << 60
@@ -153,7 +153,7 @@ func TestImpossibleSnapshots(t *testing.T) {
 }
 
 // A step with a wrong result does not advance the model.
-func TestAWrongAnswerDiverges(t *testing.T) {
+func TestUnexpectedResultIsDetected(t *testing.T) {
 	ctx := context.Background()
 	q, s := script(t, 2, 20)
 	for !strings.HasPrefix(s.Next(), "claim") {

@@ -55,7 +55,7 @@ func FuzzDecodeOwner(f *testing.F) {
 }
 
 // Long fields are truncated to keep the record's size fixed.
-func TestOwnerRecordIsCutToFit(t *testing.T) {
+func TestOwnerRecordIsTruncated(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := sampleOwner()
 		o.PID = 1<<31 - 1
@@ -71,7 +71,7 @@ func TestOwnerRecordIsCutToFit(t *testing.T) {
 		case !strings.HasPrefix(strings.ToValidUTF8(o.Host, "\ufffd"), got.Host) || !utf8.ValidString(got.Host):
 			t.Fatalf("host %q of %q", got.Host, o.Host)
 		case len(o.Host) <= 64 && utf8.ValidString(o.Host) && !strings.Contains(o.Host, "\x00") && got.Host != o.Host && len(o.Boot) <= 64:
-			t.Fatalf("host %q was cut to %q without need", o.Host, got.Host)
+			t.Fatalf("host %q was needlessly truncated to %q", o.Host, got.Host)
 		}
 	})
 }
