@@ -176,7 +176,7 @@ func readState(s *Store, id string) (crashState, error) {
 			continue
 		}
 		if err != nil {
-			return st, fmt.Errorf("look: %w", err)
+			return st, fmt.Errorf("reading the state: %w", err)
 		}
 		*at.to = string(text)
 		if err := file.Close(); err != nil {

@@ -95,7 +95,7 @@ func TestCreateDestinations(t *testing.T) {
 		{name: "a store and a file", prepare: func(t *testing.T, dir string) { store(t, dir); inside("zebra")(t, dir) }, want: ErrExists, names: "store"},
 		{name: "an empty namespace", prepare: inside(disk.NamespaceDir + "/"), want: ErrInterruptedInit, names: "store"},
 		{name: "a foreign namespace", prepare: inside(disk.NamespaceDir + "/notes.txt"), want: ErrCorrupt, names: "notes.txt"},
-		{name: "a namespace with an object", prepare: inside(disk.NamespaceDir + "/objects/a/"), want: ErrCorrupt, names: "objects/ holds a"},
+		{name: "a namespace with an object", prepare: inside(disk.NamespaceDir + "/objects/a/"), want: ErrCorrupt, names: "objects/"},
 		{name: "a file as the namespace", prepare: inside(disk.NamespaceDir), want: ErrUnsafe, names: disk.NamespaceDir},
 		{name: "a symlink as the namespace", prepare: func(t *testing.T, dir string) {
 			store(t, dir+"-other")

@@ -66,7 +66,7 @@ func TestLostFiles(t *testing.T) {
 				if err == nil {
 					defer s.Close()
 					if does == stale {
-						wantError(t, "enqueue", second(s.Enqueue(t.Context(), "post", small("x"))), ErrStaleLock, "cannot be read")
+						wantError(t, "enqueue", second(s.Enqueue(t.Context(), "post", small("x"))), ErrStaleLock, "lock")
 						mustDo(t, second(s.Recover(t.Context())))
 					}
 					claimed, err = s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 9})

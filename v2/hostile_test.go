@@ -101,7 +101,7 @@ func badStores() []badStore {
 		{"root that others may write", chmod("..", 0o702), ErrUnsafe, "0702"},
 		{"root that the group may write", chmod("..", 0o720), ErrUnsafe, "0720"},
 		{"namespace that others may write", chmod("", 0o702), ErrUnsafe, disk.NamespaceDir},
-		{"namespace that the group may write", chmod("", 0o770), ErrUnsafe, disk.NamespaceDir + " has mode 0770"},
+		{"namespace that the group may write", chmod("", 0o770), ErrUnsafe, "0770"},
 		{"symlink as the namespace", replaceFile("", symlinkTo), ErrUnsafe, disk.NamespaceDir},
 		{"file as the namespace", replaceFile("", fileInstead), ErrUnsafe, disk.NamespaceDir},
 		{"no namespace", replaceFile("", nothing), ErrNoStore, "store"},

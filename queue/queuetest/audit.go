@@ -114,7 +114,7 @@ func (s *fixture) auditEntry(name string, e queue.Entry) {
 	switch {
 	case e.Queue != name, e.Generation == "", e.EnqueuedAt.IsZero(), e.PayloadBytes < 1,
 		e.Payload != nil && int64(len(e.Payload)) != e.PayloadBytes:
-		s.Errorf("queue %s: List returned an inconsistent entry: %s", name, entryLine(e))
+		s.Errorf("queue %s: got an inconsistent entry: %s", name, entryLine(e))
 	case leased && (e.Receipt != receipt || e.Receipt.Store == "" || e.Attempts == 0 || e.Fence == 0 || e.Returned != ""),
 		!leased && (e.Receipt != queue.Receipt{} || !e.Deadline.IsZero() || e.Fence != 0 || e.Label != "" || e.Progress != nil):
 		s.Errorf("lease fields must be set exactly while processing: %s", entryLine(e))

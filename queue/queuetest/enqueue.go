@@ -132,26 +132,26 @@ func enqueueFreeAgain(s *fixture) {
 func enqueueSixteen(s *fixture) {
 	for _, x := range []queue.IfExists{queue.Refuse, queue.Keep, queue.Replace} {
 		id := x.String()
-		await := make([]queue.Enqueued, 16)
+		results := make([]queue.Enqueued, 16)
 		errs := s.together(16, func(i int) (err error) {
-			await[i], err = s.Store.Enqueue(s.ctx, mail, message(id, ifExists(x)))
+			results[i], err = s.Store.Enqueue(s.ctx, mail, message(id, ifExists(x)))
 			return err
 		})
 		accepted := map[string]int{}
 		for i, err := range errs {
 			switch {
-			case err == nil && !await[i].Kept:
-				accepted[await[i].Generation]++
+			case err == nil && !results[i].Kept:
+				accepted[results[i].Generation]++
 			case err != nil && x == queue.Refuse:
 				s.is(err, queue.ErrDuplicate)
 			case err != nil || x != queue.Keep:
-				s.Fatalf("%s: got %+v, %v", x, await[i], err)
+				s.Fatalf("%s: got %+v, %v", x, results[i], err)
 			}
 		}
 		live := s.entry(mail, id)
 		for i, err := range errs {
-			if err == nil && await[i].Kept && await[i].Generation != live.Generation {
-				s.Fatalf("%s: Keep returned generation %s, want the live one, %s", x, await[i].Generation, live.Generation)
+			if err == nil && results[i].Kept && results[i].Generation != live.Generation {
+				s.Fatalf("%s: Keep returned generation %s, want the live one, %s", x, results[i].Generation, live.Generation)
 			}
 		}
 		if want := map[bool]int{false: 1, true: 16}[x == queue.Replace]; len(accepted) != want || accepted[live.Generation] != 1 {

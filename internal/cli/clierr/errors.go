@@ -31,7 +31,7 @@ var (
 	ErrAmbiguous = errors.New("more than one fits")
 	ErrEmpty     = errors.New("nothing is due")
 	ErrFaults    = errors.New("the store has faults")
-	ErrDemo      = errors.New("the demo did not go as it must")
+	ErrDemo      = errors.New("the demo failed")
 	ErrDeclined  = errors.New("not confirmed")
 	errNothing   = errors.New("nothing there")
 	ErrTimedOut  = errors.New("timed out")

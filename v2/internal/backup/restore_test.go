@@ -145,7 +145,7 @@ func TestRestoreRefusesTarEntries(t *testing.T) {
 		}
 	}
 	for _, kind := range []byte{tar.TypeSymlink, tar.TypeLink, tar.TypeDir, tar.TypeChar, tar.TypeFifo} {
-		refused([]tarEntry{{Header: tar.Header{Typeflag: kind, Name: disk.StateFile}}}, "plain file")
+		refused([]tarEntry{{Header: tar.Header{Typeflag: kind, Name: disk.StateFile}}}, "regular")
 	}
 	for i, e := range good {
 		refused(slices.Delete(slices.Clone(good), i, i+1), e.Name)
@@ -160,7 +160,7 @@ func TestRestoreRefusesTarEntries(t *testing.T) {
 	// archive/tar cannot write a sparse file, so patch its records in.
 	records := map[string]string{"XXX.sparse.numblocks": "1", "XXX.sparse.map": "0,0", "XXX.sparse.size": "1000000000"}
 	stream = f.tar([]tarEntry{{Header: tar.Header{Name: disk.StateFile, PAXRecords: records}}})
-	wantError(t, f.restoreTar(bytes.ReplaceAll(stream, []byte("XXX"), []byte("GNU"))), holdfast.ErrBackup, "plain file")
+	wantError(t, f.restoreTar(bytes.ReplaceAll(stream, []byte("XXX"), []byte("GNU"))), holdfast.ErrBackup, "regular")
 }
 
 func TestRestoreRefusesDirectoryEntries(t *testing.T) {

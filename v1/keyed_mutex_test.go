@@ -39,7 +39,7 @@ func TestTurns(t *testing.T) {
 	}
 	wg.Wait()
 	if *counts["a"] != 640 || *counts["b"] != 640 || len(m.held) != 0 {
-		t.Errorf("%d and %d turns, %d keys are kept", *counts["a"], *counts["b"], len(m.held))
+		t.Errorf("%d and %d acquisitions, %d keys are kept", *counts["a"], *counts["b"], len(m.held))
 	}
 }
 

@@ -15,7 +15,7 @@ var busy keyedMutex
 
 type keyedMutex struct {
 	mu   sync.Mutex
-	held map[key]*turn
+	held map[key]*keyLock
 }
 
 type key struct {
@@ -23,7 +23,7 @@ type key struct {
 	id  string
 }
 
-type turn struct {
+type keyLock struct {
 	free  chan struct{} // holds a token while unlocked
 	users int
 }
@@ -34,9 +34,9 @@ func (m *keyedMutex) take(ctx context.Context, k key) error {
 	t := m.held[k]
 	if t == nil {
 		if m.held == nil {
-			m.held = map[key]*turn{}
+			m.held = map[key]*keyLock{}
 		}
-		t = &turn{free: make(chan struct{}, 1)}
+		t = &keyLock{free: make(chan struct{}, 1)}
 		t.free <- struct{}{}
 		m.held[k] = t
 	}
@@ -60,7 +60,7 @@ func (m *keyedMutex) give(k key) {
 	m.drop(k, t)
 }
 
-func (m *keyedMutex) drop(k key, t *turn) {
+func (m *keyedMutex) drop(k key, t *keyLock) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if t.users--; t.users == 0 {
