@@ -4,7 +4,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../internal/demo.sh
 
-export SPOOL_STORE="$tmp/store"
+export SPOOL_STORE="$tmp/store" no_proxy=127.0.0.1
 echo one >"$tmp/notes.txt"
 echo two >"$tmp/Ann's photo [1].jpg"
 : >"$tmp/empty.txt"

@@ -36,6 +36,7 @@ func setUp(t *testing.T, names []string, h http.HandlerFunc) queue.Store {
 	here, err := filepath.Abs(".")
 	exampletest.Check(t, err)
 	t.Setenv("PATH", here+":"+os.Getenv("PATH"))
+	t.Setenv("no_proxy", "*")
 	t.Setenv("SPOOL_STORE", dir)
 	t.Setenv("SPOOL_URL", srv.URL)
 	t.Chdir(t.TempDir())
