@@ -35,7 +35,7 @@ const (
 var nextCommands = []string{
 	`holdfast init --dir my-store`,
 	`holdfast enqueue jobs '{"hello":"world"}' --dir my-store`,
-	`holdfast work jobs --until-complete --dir my-store -- cat`,
+	`holdfast work jobs --until-complete --dir my-store -- sh -c 'cat; echo'`,
 	`holdfast serve --dir my-store`,
 }
 
@@ -59,11 +59,16 @@ or the current directory, and removes it afterwards.`,
 			defer cancel()
 			root, err := demoRoot(sess)
 			if err != nil {
-				return err
+				return clierr.With(fmt.Errorf("cannot create the demo store: %w", err), clierr.Details{
+					External: true, Advice: "pass an existing, writable directory as --dir",
+				})
 			}
 			sess.Dir = root
 			d := &demo{sess: sess, ledger: newLedger()}
 			err = d.run(ctx)
+			if err != nil && cmd.Context().Err() != nil {
+				err = &clierr.StoppedError{Text: "the demo was interrupted"}
+			}
 			if !keep {
 				err = errors.Join(err, os.RemoveAll(root))
 			} else {
@@ -78,6 +83,9 @@ or the current directory, and removes it afterwards.`,
 			d.result.OK = err == nil
 			if sess.JSON {
 				sess.PrintJSON(d.result)
+			}
+			if cmd.Context().Err() != nil {
+				return err
 			}
 			return clierr.With(err, clierr.Details{Run: "holdfast demo --keep"})
 		},
