@@ -120,6 +120,11 @@ func (s *fixture) clear(name string, leased bool, want uint64) {
 	equal(s, "cleared", n, want)
 }
 
+func (s *fixture) deleteQueue(name string) {
+	s.Helper()
+	s.must(errOf(s.Store.DeleteQueue(s.ctx, name)))
+}
+
 func (s *fixture) pause(name string) {
 	s.Helper()
 	s.must(s.Store.Pause(s.ctx, name))

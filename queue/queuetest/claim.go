@@ -2,7 +2,6 @@ package queuetest
 
 import (
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -16,11 +15,8 @@ var claimCases = []testCase{
 	{"leases", claimLeases},
 	{"a lease expires at its deadline", claimOver},
 	{"skips leased and overdue messages", claimNotAgain},
-	{"due exactly at its time", claimDueAtItsTime},
-	{"failure and expiry counts", claimHistory},
 	{"a label is shown", claimLabel},
 	{"refused options", claimRefused},
-	{"concurrent claims do not overlap", claimMany},
 	{"the payload is copied", claimOwnSlice},
 }
 
@@ -160,37 +156,6 @@ func claimNotAgain(s *fixture) {
 	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 2, Completed: 1})
 }
 
-func claimDueAtItsTime(s *fixture) {
-	s.put(mail, "a", s.after(minute))
-	s.put(mail, "past", at(s.Now().Add(-time.Hour)))
-	s.takes(mail, 5, "past")
-	s.Advance(minute - time.Millisecond)
-	s.wantGauges(mail, gauges{scheduled: 1, processing: 1})
-	s.takes(mail, 5, "")
-	s.Advance(time.Millisecond)
-	s.wantGauges(mail, gauges{ready: 1, processing: 1, overdue: 1})
-	s.takes(mail, 5, "a")
-}
-
-func claimHistory(s *fixture) {
-	s.put(mail, "a")
-	enqueued := s.Now()
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "smtp: 550"}) // a failure
-	s.release(s.take(mail, "a").Receipt, 0)                                    // not counted
-	s.take(mail, "a")
-	s.Advance(minute)
-	s.reapOne() // an expiry
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "smtp: 551"})
-	d := s.take(mail, "a")
-	equal(s, "attempt", d.Attempt(), 5)
-	equal(s, "failures", d.Failures, 2)
-	equal(s, "expiries", d.Expiries, 1)
-	equal(s, "last error", d.LastError, "smtp: 551")
-	s.sameTime("enqueued at", d.EnqueuedAt, enqueued)
-	e := s.entry(mail, "a")
-	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{5, 1, 1})
-}
-
 func claimLabel(s *fixture) {
 	s.puts(mail, "a", "b")
 	d := s.claim(mail, queue.ClaimOptions{Label: "worker 1 \U0001f4ec"})[0]
@@ -209,58 +174,14 @@ func claimRefused(s *fixture) {
 		{Lease: -2}, {Lease: time.Millisecond - 1}, {Lease: queue.MaxLease + 1},
 		{Label: strings.Repeat("l", queue.MaxNameBytes+1)}, {Label: "a\x1bb"},
 	} {
-		s.refuses(queue.ErrInvalid, func() error {
-			_, err := s.Store.Claim(s.ctx, mail, o)
-			return err
-		})
+		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Claim(s.ctx, mail, o)) })
 		if o.Max == 0 {
 			s.refuses(queue.ErrInvalid, func() error {
-				_, err := s.Store.Load(s.ctx, mail, "a", queue.LoadOptions{Lease: o.Lease, Label: o.Label})
-				return err
+				return errOf(s.Store.Load(s.ctx, mail, "a", queue.LoadOptions{Lease: o.Lease, Label: o.Label}))
 			})
 		}
 	}
-	s.refuses(queue.ErrInvalidName, func() error {
-		_, err := s.Store.Claim(s.ctx, "mail/ack", queue.ClaimOptions{})
-		return err
-	})
-}
-
-func claimMany(s *fixture) {
-	const messages, claimers = 120, 8
-	var ms []queue.Message
-	for range messages {
-		ms = append(ms, message(""))
-	}
-	s.enqueueBatch(mail, ms...)
-	claimed := make([][]queue.Delivery, claimers)
-	var left atomic.Int64
-	left.Store(messages)
-	errs := s.together(claimers, func(i int) error {
-		for left.Load() > 0 {
-			c, err := s.Store.Claim(s.ctx, mail, queue.ClaimOptions{Max: 1 + i%3})
-			if err != nil || len(c.Deliveries) == 0 {
-				return err
-			}
-			claimed[i] = append(claimed[i], c.Deliveries...)
-			left.Add(-int64(len(c.Deliveries)))
-		}
-		return nil
-	})
-	seen, fences := map[string]bool{}, map[uint64]bool{}
-	for i, ds := range claimed {
-		s.must(errs[i])
-		for j, d := range ds {
-			if seen[d.Receipt.ID] || fences[d.Fence] {
-				s.Fatalf("a message or a fence was delivered twice: %+v", d)
-			}
-			if j > 0 && d.Fence <= ds[j-1].Fence {
-				s.Fatalf("fence %d came after %d", d.Fence, ds[j-1].Fence)
-			}
-			seen[d.Receipt.ID], fences[d.Fence] = true, true
-		}
-	}
-	equal(s, "claimed", len(seen), messages)
+	s.refuses(queue.ErrInvalidName, func() error { return errOf(s.Store.Claim(s.ctx, "mail/ack", queue.ClaimOptions{})) })
 }
 
 func claimOwnSlice(s *fixture) {

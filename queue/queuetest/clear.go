@@ -50,10 +50,7 @@ func clearNothing(s *fixture) {
 	before := s.snapshot()
 	s.clear(mail, false, 0)
 	s.unchanged(before)
-	s.refuses(queue.ErrInvalidName, func() error {
-		_, err := s.Store.Clear(s.ctx, "mail/ack", queue.ClearOptions{})
-		return err
-	})
+	s.refuses(queue.ErrInvalidName, func() error { return errOf(s.Store.Clear(s.ctx, "mail/ack", queue.ClearOptions{})) })
 }
 
 func clearFrees(s *fixture) {

@@ -181,6 +181,7 @@ func combinedFollowUp(s *fixture) {
 		queue.ClaimChange{Queue: mail},
 		queue.ClaimChange{Queue: spool, Options: queue.ClaimOptions{Max: 9}},
 	)
+	equal(s, "revision", out[1].Enqueued.Revision, s.revision())
 	equal(s, "next message", ids(out[4].Claimed.Deliveries), "b")
 	equal(s, "follow-ups", ids(out[5].Claimed.Deliveries), "a.1 a.2")
 	equal(s, "payload", string(out[5].Claimed.Deliveries[1].Payload), "2")
@@ -221,14 +222,14 @@ func combinedPayload(s *fixture) {
 	s.puts(mail, "a", "b", "c", "d")
 	ds := s.takes(mail, 4, "a b c d")
 	payload := []byte("2")
-	messageOption := func(d queue.Delivery) queue.Change {
+	replace := func(d queue.Delivery) queue.Change {
 		return queue.ReplacePayloadChange{Receipt: d.Receipt, Payload: payload}
 	}
 	out := s.update(
-		messageOption(ds[0]), queue.ReleaseChange{Receipt: ds[0].Receipt}, queue.LoadChange{Queue: mail, ID: "a"},
-		messageOption(ds[1]), queue.FailChange{Receipt: ds[1].Receipt},
-		messageOption(ds[2]), queue.AckChange{Receipt: ds[2].Receipt},
-		messageOption(ds[3]), queue.ReplacePayloadChange{Receipt: ds[3].Receipt, Payload: []byte(blank(100_000))},
+		replace(ds[0]), queue.ReleaseChange{Receipt: ds[0].Receipt}, queue.LoadChange{Queue: mail, ID: "a"},
+		replace(ds[1]), queue.FailChange{Receipt: ds[1].Receipt},
+		replace(ds[2]), queue.AckChange{Receipt: ds[2].Receipt},
+		replace(ds[3]), queue.ReplacePayloadChange{Receipt: ds[3].Receipt, Payload: []byte(blank(100_000))},
 	)
 	copy(payload, "3") // the store must have copied it
 	equal(s, "payload of a", string(out[2].Claimed.Deliveries[0].Payload), "2")
@@ -240,7 +241,7 @@ func combinedPayload(s *fixture) {
 	equal(s, "payload of b", string(s.take(mail, "b").Payload), "2")
 	out = s.update(queue.EnqueueChange{Queue: spool, Message: message("x")}, queue.ClaimChange{Queue: spool})
 	x := out[1].Claimed.Deliveries[0]
-	s.update(messageOption(x), queue.ReleaseChange{Receipt: x.Receipt, Options: queue.ReleaseOptions{Delay: minute}})
+	s.update(replace(x), queue.ReleaseChange{Receipt: x.Receipt, Options: queue.ReleaseOptions{Delay: minute}})
 	equal(s, "payload of x", string(s.entry(spool, "x").Payload), "3")
 }
 

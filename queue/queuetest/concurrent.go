@@ -2,7 +2,6 @@ package queuetest
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"runtime"
 	"strconv"
@@ -14,7 +13,6 @@ import (
 
 var concurrentCases = []testCase{
 	{"every snapshot adds up", concurrentSnapshots},
-	{"never complete while a message is unacked", concurrentComplete},
 	{"each message is settled once", concurrentOnce},
 }
 
@@ -154,6 +152,8 @@ func concurrentSnapshots(s *fixture) {
 				n.Failed-n.Reprocessed-n.Purged != q.Failed,
 				n.Claimed-n.Completed-n.Retried-n.Released-n.Reaped-n.Failed != q.Processing:
 				return fmt.Errorf("the counts in one Status are inconsistent: %+v", q)
+			case st.Complete() && c.begun.Load() < int64(c.messages):
+				return fmt.Errorf("complete before every message was settled: %+v", q)
 			case st.Revision < revision, n.Claimed < before.Claimed, n.Completed < before.Completed:
 				return fmt.Errorf("a snapshot of revision %d, %+v, came after one of %d, %+v", st.Revision, n, revision, before)
 			}
@@ -162,18 +162,6 @@ func concurrentSnapshots(s *fixture) {
 		})
 	})
 	s.wantGauges(mail, gauges{failed: 10})
-}
-
-func concurrentComplete(s *fixture) {
-	s.runPool(100, 8, func(c *workerPool, done <-chan struct{}) error {
-		return c.poll(done, func(st queue.Status) error {
-			if begun := c.begun.Load(); st.Complete() && begun < int64(c.messages) {
-				return fmt.Errorf("Status is complete with only %d of %d messages settled: %+v", begun, c.messages, st.Queues[mail])
-			}
-			return nil
-		})
-	})
-	equal(s, "complete", s.status(mail).Complete(), true)
 }
 
 func concurrentOnce(s *fixture) {
@@ -192,15 +180,5 @@ func concurrentOnce(s *fixture) {
 	if n.Completed != 95 || n.Failed != 5 || n.Retried != 20 || n.Released != 20 || n.Reaped != 20 {
 		s.Fatalf("counters %+v", n)
 	}
-	errs := []error{}
-	c.acked.Range(func(id, _ any) bool {
-		_, err := s.Store.Show(s.ctx, mail, id.(string))
-		errs = append(errs, err)
-		return true
-	})
-	for _, err := range errs {
-		if !errors.Is(err, queue.ErrNotFound) {
-			s.Fatalf("Show of an acked message: got %v, want ErrNotFound", err)
-		}
-	}
+	s.wantGauges(mail, gauges{failed: 5})
 }

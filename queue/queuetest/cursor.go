@@ -8,7 +8,6 @@ import (
 
 var cursorCases = []testCase{
 	{"none is set at first", cursorNone},
-	{"commits with its batch", cursorWithBatch},
 	{"any text", cursorTexts},
 	{"each queue has its own", cursorPerQueue},
 	{"it outlives the messages", cursorOutlives},
@@ -32,22 +31,6 @@ func cursorNone(s *fixture) {
 	s.cursorIs(mail, "")
 	_, err := s.Store.Cursor(s.ctx, "mail/ack")
 	s.is(err, queue.ErrInvalidName)
-}
-
-func cursorWithBatch(s *fixture) {
-	offset := func(m string) []queue.Change {
-		return []queue.Change{
-			queue.EnqueueChange{Queue: mail, Message: message("a" + m)},
-			queue.EnqueueChange{Queue: mail, Message: message("b" + m)},
-			queue.CursorChange{Queue: mail, Cursor: "offset " + m},
-		}
-	}
-	s.update(offset("1")...)
-	s.cursorIs(mail, "offset 1")
-	s.refusedAt(0, queue.ErrDuplicate, offset("1")...) // a producer repeats a call whose reply was lost
-	s.update(offset("2")...)
-	s.cursorIs(mail, "offset 2")
-	s.wantCounters(mail, queue.Counters{Enqueued: 4})
 }
 
 func cursorTexts(s *fixture) {

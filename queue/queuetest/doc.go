@@ -13,7 +13,4 @@
 //
 // The suite cannot cause crashes, damaged payloads, a full disk or dead
 // holders. Each engine must test those itself.
-//
-// [Matrix] lists the result of each call for each state of a receipt. The suite
-// tests every cell, and docs/reference/states.md summarizes it.
 package queuetest

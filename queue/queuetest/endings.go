@@ -45,7 +45,7 @@ var endings = []ending{
 		s.running()
 		s.clear(mail, true, 1)
 	}},
-	{"delete the queue", queue.Unknown, "", func(s *fixture) { s.must(errOf(s.Store.DeleteQueue(s.ctx, mail))) }},
+	{"delete the queue", queue.Unknown, "", func(s *fixture) { s.deleteQueue(mail) }},
 }
 
 func (s *fixture) running() queue.Receipt { return s.take(mail, "a").Receipt }
@@ -62,8 +62,8 @@ func endingCases() (cases []testCase) {
 			for _, check := range []func(*fixture){e.plain, e.retained, e.awaited, e.uniqueKey, e.requiredChild, e.optionalChild} {
 				check(s)
 				s.audit()
-				s.must(errOf(s.Store.DeleteQueue(s.ctx, mail)))
-				s.must(errOf(s.Store.DeleteQueue(s.ctx, desk)))
+				s.deleteQueue(mail)
+				s.deleteQueue(desk)
 			}
 		}})
 	}

@@ -12,7 +12,6 @@ var enqueueCases = []testCase{
 	{"delay", enqueueDelay},
 	{"accepted", enqueueAccepted},
 	{"generated IDs", enqueueMadeIDs},
-	{"equal bytes are two generations", enqueueEqualBytes},
 	{"not before is rounded up to the millisecond", enqueueRoundedUp},
 	{"queues are independent", enqueueIndependentQueues},
 	{"refused while live", enqueueRefusedWhileLive},
@@ -62,19 +61,6 @@ func enqueueMadeIDs(s *fixture) {
 	}
 }
 
-func enqueueEqualBytes(s *fixture) {
-	a, b := s.put(mail, "a", withPayload("1")), s.put(mail, "b", withPayload("1"))
-	if a.Generation == b.Generation {
-		s.Fatalf("two messages have the same generation %s", a.Generation)
-	}
-	first := s.take(mail, "a")
-	s.ack(first.Receipt)
-	if again := s.put(mail, "a", withPayload("1")); again.Generation == a.Generation {
-		s.Fatalf("an ID enqueued again has its old generation %s", a.Generation)
-	}
-	s.loses(first.Receipt, queue.ErrGone, 0, func() error { return s.Store.Ack(s.ctx, first.Receipt) })
-}
-
 func enqueueRoundedUp(s *fixture) {
 	asked := s.Now().Add(time.Second)
 	s.put(mail, "a", at(asked.Add(time.Nanosecond)))
@@ -84,7 +70,8 @@ func enqueueRoundedUp(s *fixture) {
 	s.Advance(time.Second)
 	s.takes(mail, 2, "b")
 	s.Advance(time.Millisecond)
-	s.takes(mail, 2, "a")
+	s.put(mail, "past", at(asked.Add(-time.Hour)))
+	s.takes(mail, 2, "a past")
 }
 
 func enqueueIndependentQueues(s *fixture) {
@@ -99,10 +86,7 @@ func enqueueIndependentQueues(s *fixture) {
 }
 
 func enqueueRefusedWhileLive(s *fixture) {
-	again := func() error {
-		_, err := s.Store.Enqueue(s.ctx, mail, message("a"))
-		return err
-	}
+	again := func() error { return errOf(s.Store.Enqueue(s.ctx, mail, message("a"))) }
 	s.put(mail, "a", s.after(minute))
 	s.refuses(queue.ErrDuplicate, again) // scheduled
 	s.Advance(minute)
@@ -180,14 +164,12 @@ func enqueueRefusedArguments(s *fixture) {
 		{"a key of invalid UTF-8", mail, message("a", key("\xff")), queue.ErrInvalidName},
 		{"an unknown IfExists", mail, message("a", ifExists(3)), queue.ErrInvalid},
 		{"before 1970", mail, message("a", at(time.UnixMilli(-1))), queue.ErrInvalid},
+		{"milliseconds that overflow", mail, message("a", at(time.Unix(18446744073709552, 0))), queue.ErrInvalid},
 		{"after 9999", mail, message("a", at(time.UnixMilli(253402300800000))), queue.ErrInvalid},
 		{"no payload", mail, queue.Message{ID: "a"}, queue.ErrInvalidPayload},
 	} {
 		s.Log(c.why)
-		err := s.refuses(c.want, func() error {
-			_, err := s.Store.Enqueue(s.ctx, c.queue, c.m)
-			return err
-		})
+		err := s.refuses(c.want, func() error { return errOf(s.Store.Enqueue(s.ctx, c.queue, c.m)) })
 		s.is(err, queue.ErrInvalid)
 	}
 	s.put(strings.Repeat("q/", 400)+"q", strings.Repeat("a", queue.MaxNameBytes),
@@ -212,9 +194,6 @@ func enqueueDelay(s *fixture) {
 	s.take(mail, "a")
 	s.put(mail, "b", delay(queue.MaxLease))
 	for _, bad := range [][]messageOption{{delay(-1)}, {delay(queue.MaxLease + 1)}, {delay(minute), s.after(minute)}} {
-		s.refuses(queue.ErrInvalid, func() error {
-			_, err := s.Store.Enqueue(s.ctx, mail, message("c", bad...))
-			return err
-		})
+		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Enqueue(s.ctx, mail, message("c", bad...))) })
 	}
 }

@@ -7,7 +7,7 @@ import "example.com/holdfast/queue"
 type matrixEvent struct {
 	name    string
 	happens func(s *fixture, d queue.Delivery) // d is the first claim of message a, for a minute
-	after   MessageState
+	after   messageState
 	refused error // nil if the receipt is still valid
 	current uint64
 }
@@ -24,7 +24,7 @@ var (
 	gone         = matrixEvent{refused: queue.ErrGone}
 )
 
-func (e matrixEvent) named(name string, state MessageState, happens func(s *fixture, d queue.Delivery)) matrixEvent {
+func (e matrixEvent) named(name string, state messageState, happens func(s *fixture, d queue.Delivery)) matrixEvent {
 	e.name, e.after, e.happens = name, state, happens
 	return e
 }
@@ -84,13 +84,13 @@ var matrixEvents = []matrixEvent{
 		expire(s, d)
 		s.release(d.Receipt, 0)
 	}),
-	gone.named("failed", MessageState{queue.Failed, "", 1, 0, 0}, func(s *fixture, d queue.Delivery) {
+	gone.named("failed", messageState{queue.Failed, "", 1, 0, 0}, func(s *fixture, d queue.Delivery) {
 		s.fail(d.Receipt, "no")
 	}),
-	gone.named("failed at MaxFailures", MessageState{queue.Failed, "", 1, 0, 0}, func(s *fixture, d queue.Delivery) {
+	gone.named("failed at MaxFailures", messageState{queue.Failed, "", 1, 0, 0}, func(s *fixture, d queue.Delivery) {
 		s.retry(d.Receipt, queue.RetryOptions{MaxFailures: 1})
 	}),
-	gone.named("failed at MaxExpiries", MessageState{queue.Failed, "", 1, 0, 1}, func(s *fixture, d queue.Delivery) {
+	gone.named("failed at MaxExpiries", messageState{queue.Failed, "", 1, 0, 1}, func(s *fixture, d queue.Delivery) {
 		s.Advance(minute)
 		s.reap(queue.ReapOptions{MaxExpiries: 1})
 	}),
@@ -103,13 +103,13 @@ var matrixEvents = []matrixEvent{
 		s.reprocess("a")
 		s.take(mail, "a")
 	}),
-	gone.named("acked", MessageState{}, func(s *fixture, d queue.Delivery) { s.ack(d.Receipt) }),
-	gone.named("acked, ID enqueued and claimed again", MessageState{}, func(s *fixture, d queue.Delivery) {
+	gone.named("acked", messageState{}, func(s *fixture, d queue.Delivery) { s.ack(d.Receipt) }),
+	gone.named("acked, ID enqueued and claimed again", messageState{}, func(s *fixture, d queue.Delivery) {
 		s.ack(d.Receipt)
 		s.put(mail, "a")
 		s.take(mail, "a")
 	}),
-	gone.named("cleared with Leased", MessageState{}, func(s *fixture, _ queue.Delivery) {
+	gone.named("cleared with Leased", messageState{}, func(s *fixture, _ queue.Delivery) {
 		s.clear(mail, true, 1)
 	}),
 }

@@ -12,7 +12,6 @@ var extendCases = []testCase{
 	{"an overdue message", extendOverdue},
 	{"a reaped message goes back into processing", extendReaped},
 	{"a reaped message whose key was claimed meanwhile", extendKeyTaken},
-	{"a reaped message with a newer one behind it", extendNewerBehind},
 	{"refused leases", extendRefused},
 }
 
@@ -75,35 +74,16 @@ func extendKeyTaken(s *fixture) {
 	s.Advance(minute)
 	s.reapOne()
 	other := s.load(mail, "b") // Load ignores key order
-	s.loses(d.Receipt, queue.ErrStale, 1, func() error {
-		_, err := s.Store.Extend(s.ctx, d.Receipt, minute)
-		return err
-	})
+	s.loses(d.Receipt, queue.ErrStale, 1, func() error { return errOf(s.Store.Extend(s.ctx, d.Receipt, minute)) })
 	s.ack(other.Receipt)
 	s.extend(d.Receipt, minute) // message a has not been claimed again
 	s.ack(d.Receipt)
-}
-
-func extendNewerBehind(s *fixture) {
-	s.put(mail, "a", withPayload("1"))
-	d := s.take(mail, "a")
-	s.put(mail, "a", withPayload("2"), ifExists(queue.Replace))
-	s.Advance(minute)
-	s.reapOne()
-	s.wantGauges(mail, gauges{ready: 1, blocked: 1})
-	s.extend(d.Receipt, minute)
-	s.wantGauges(mail, gauges{blocked: 1, processing: 1})
-	s.ack(d.Receipt)
-	equal(s, "payload", string(s.take(mail, "a").Payload), "2")
 }
 
 func extendRefused(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
 	for _, lease := range []time.Duration{-2, time.Millisecond - 1, queue.MaxLease + 1} {
-		s.refuses(queue.ErrInvalid, func() error {
-			_, err := s.Store.Extend(s.ctx, r, lease)
-			return err
-		})
+		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Extend(s.ctx, r, lease)) })
 	}
 }

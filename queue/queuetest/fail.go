@@ -9,12 +9,9 @@ import (
 
 var failCases = []testCase{
 	{"under its ID", failUnderID},
-	{"under another name", failAs},
 	{"a taken name leaves the claim as it was", failTaken},
 	{"an empty cause leaves the last error", failNoCause},
 	{"the cause is truncated at a rune boundary", failCut},
-	{"the ID is free again", failFreesID},
-	{"a reaped message", failReaped},
 	{"purge", failPurge},
 	{"refused names", failNames},
 }
@@ -40,25 +37,12 @@ func failUnderID(s *fixture) {
 	equal(s, "complete", s.status(mail).Complete(), true)
 }
 
-func failAs(s *fixture) {
-	s.put(mail, "a")
-	name, err := s.Store.Fail(s.ctx, s.take(mail, "a").Receipt, queue.FailOptions{As: "mail.a"})
-	s.must(err)
-	equal(s, "failed name", name, "mail.a")
-	equal(s, "ID", s.showFailed("mail.a").ID, "a")
-	_, err = s.Store.ShowFailed(s.ctx, "a", queue.FailedFilter{})
-	s.is(err, queue.ErrNotFailed)
-}
-
 func failTaken(s *fixture) {
 	s.put(mail, "a", withPayload("1"))
 	s.fail(s.take(mail, "a").Receipt, "first")
 	s.put(spool, "a", withPayload("2"))
 	d := s.take(spool, "a")
-	s.refuses(queue.ErrFailedExists, func() error {
-		_, err := s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{Cause: "second"})
-		return err
-	})
+	s.refuses(queue.ErrFailedExists, func() error { return errOf(s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{Cause: "second"})) })
 	name, err := s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{Cause: "second", As: "b"})
 	s.must(err)
 	equal(s, "failed name", name, "b")
@@ -77,32 +61,6 @@ func failCut(s *fixture) {
 	long := strings.Repeat("é", queue.MaxErrorBytes/2-1) + "x\u2028 tail"
 	s.fail(s.take(mail, "a").Receipt, long)
 	equal(s, "last error", s.showFailed("a").LastError, queue.CutError(long))
-}
-
-func failFreesID(s *fixture) {
-	s.put(mail, "a", withPayload("1"))
-	d := s.take(mail, "a")
-	s.put(mail, "a", withPayload("2"), ifExists(queue.Replace))
-	s.fail(d.Receipt, "no")
-	d = s.take(mail, "a")
-	equal(s, "payload", string(d.Payload), "2")
-	equal(s, "attempt", d.Attempt(), 1)
-	s.ack(d.Receipt)
-	s.put(mail, "a", withPayload("3"))
-	s.wantGauges(mail, gauges{ready: 1, failed: 1})
-}
-
-func failReaped(s *fixture) {
-	s.put(mail, "a")
-	d := s.take(mail, "a")
-	s.Advance(minute)
-	s.reapOne()
-	equal(s, "failed name", s.fail(d.Receipt, "late, and it failed"), "a")
-	e := s.showFailed("a")
-	equal(s, "attempts", e.Attempts, 1)
-	equal(s, "last error", e.LastError, "late, and it failed")
-	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 1, Reaped: 1, Failed: 1})
-	s.loses(d.Receipt, queue.ErrGone, 0, func() error { return s.Store.Ack(s.ctx, d.Receipt) })
 }
 
 func failPurge(s *fixture) {
@@ -126,10 +84,7 @@ func failNames(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
 	for _, as := range []string{"a/b", ".", "a~b", "nul", "a."} {
-		s.refuses(queue.ErrInvalidName, func() error {
-			_, err := s.Store.Fail(s.ctx, r, queue.FailOptions{As: as})
-			return err
-		})
+		s.refuses(queue.ErrInvalidName, func() error { return errOf(s.Store.Fail(s.ctx, r, queue.FailOptions{As: as})) })
 	}
 	for _, name := range []string{"", "a/b", "a~"} {
 		_, err := s.Store.ShowFailed(s.ctx, name, queue.FailedFilter{})

@@ -7,13 +7,11 @@ import (
 )
 
 var fairCases = []testCase{
-	{"keys are served round-robin", fairTurns},
 	{"starts at the smallest key and resumes", fairGoesOn},
 	{"the messages without a key share a turn", fairKeyless},
 	{"one claim wraps around", fairOneClaim},
 	{"the oldest of a key", fairOldest},
 	{"skips unclaimable keys", fairPassedOver},
-	{"a new key joins in sorted order", fairNewKey},
 	{"a plain claim does not advance the rotation", fairPlain},
 	{"each queue has its own rotation", fairPerQueue},
 	{"without keys it is first in, first out", fairNoKeys},
@@ -31,16 +29,6 @@ func (s *fixture) claimFair(name string, max int, want string) []queue.Delivery 
 func (s *fixture) fairAck(name, want string) {
 	s.Helper()
 	s.ack(s.claimFair(name, 1, want)[0].Receipt)
-}
-
-func fairTurns(s *fixture) {
-	s.putKeyed(mail, "c", "c1", "c2", "c3")
-	s.putKeyed(mail, "a", "a1", "a2")
-	s.putKeyed(mail, "b", "b1")
-	for _, want := range []string{"a1", "b1", "c1", "a2", "c2", "c3"} {
-		s.fairAck(mail, want)
-	}
-	s.claimFair(mail, 1, "")
 }
 
 func fairGoesOn(s *fixture) {
@@ -104,17 +92,6 @@ func fairPassedOver(s *fixture) {
 	s.fairAck(mail, "b1")
 	s.fairAck(mail, "c1")
 	s.claimFair(mail, 1, "") // a1 is overdue, and holds its key
-}
-
-func fairNewKey(s *fixture) {
-	s.putKeyed(mail, "a", "a1", "a2", "a3")
-	s.fairAck(mail, "a1")
-	s.fairAck(mail, "a2")
-	s.putKeyed(mail, "b", "b1")
-	s.put(mail, "x")
-	s.fairAck(mail, "b1")
-	s.fairAck(mail, "x")
-	s.fairAck(mail, "a3")
 }
 
 func fairPlain(s *fixture) {

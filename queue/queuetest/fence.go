@@ -1,59 +1,12 @@
 package queuetest
 
 import (
-	"time"
-
 	"example.com/holdfast/queue"
 )
 
 var fenceCases = []testCase{
-	{"a late worker", fenceLateWorker},
-	{"attempts are counted per generation", fenceAttempts},
 	{"concurrent settlements of one claim", fenceSixteen},
 	{"fences grow in the whole store and never repeat", fenceGrows},
-}
-
-func fenceLateWorker(s *fixture) {
-	s.puts(mail, "a", "b")
-	late := s.claim(mail, queue.ClaimOptions{Lease: time.Second})[0]
-	s.Advance(2 * time.Second)
-	equal(s, "reaped attempt", s.reapOne().Attempt, 1)
-	d := s.take(mail, "a")
-	equal(s, "attempt", d.Attempt(), 2)
-	for _, c := range s.settlements() {
-		s.Log(c.name)
-		s.loses(late.Receipt, queue.ErrStale, 2, func() error { return c.call(late.Receipt) })
-		other := late.Receipt
-		other.ID = "b" // the right attempt with another ID
-		s.loses(other, queue.ErrGone, 0, func() error { return c.call(other) })
-	}
-	s.ack(d.Receipt)
-	for _, c := range s.settlements() {
-		s.loses(late.Receipt, queue.ErrGone, 0, func() error { return c.call(late.Receipt) })
-	}
-	s.ack(s.take(mail, "b").Receipt)
-	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 3, Completed: 2, Reaped: 1})
-}
-
-func fenceAttempts(s *fixture) {
-	s.put(mail, "a")
-	for attempt := range uint64(4) {
-		d := s.take(mail, "a")
-		equal(s, "attempt", d.Attempt(), attempt+1)
-		switch attempt {
-		case 0:
-			s.release(d.Receipt, 0)
-		case 1:
-			s.retry(d.Receipt, queue.RetryOptions{})
-		case 2:
-			s.fail(d.Receipt, "no")
-			s.reprocess("a")
-		case 3:
-			s.put(mail, "a", ifExists(queue.Replace))
-			s.ack(d.Receipt)
-		}
-	}
-	equal(s, "attempt of the next generation", s.take(mail, "a").Attempt(), 1)
 }
 
 func fenceSixteen(s *fixture) {

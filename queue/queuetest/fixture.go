@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -102,7 +103,8 @@ func (s *fixture) lost(err error, r queue.Receipt, want error, current uint64) {
 	if s.is(err, want); !errors.Is(err, queue.ErrLost) || !errors.As(err, &lost) {
 		s.Fatalf("got error %v (%[1]T), want a *queue.LostError", err)
 	}
-	if lost.Queue != r.Queue || lost.ID != r.ID || lost.Attempt != r.Attempt || lost.Current != current || lost.Reason == "" {
+	if lost.Queue != r.Queue || lost.ID != r.ID || lost.Attempt != r.Attempt || lost.Current != current || lost.Reason == "" ||
+		!strings.Contains(err.Error(), lost.Reason) {
 		s.Fatalf("got %+v for %s, want current attempt %d and a reason", *lost, r, current)
 	}
 	if other := map[error]error{queue.ErrStale: queue.ErrGone, queue.ErrGone: queue.ErrStale}[want]; errors.Is(err, other) {
@@ -132,4 +134,28 @@ func idsOf(es []queue.Entry) string {
 		names = append(names, e.ID)
 	}
 	return strings.Join(names, " ")
+}
+
+// together makes n concurrent calls and returns their errors.
+func (s *fixture) together(n int, call func(i int) error) []error {
+	errs := make([]error, n)
+	start := make(chan struct{})
+	var wg sync.WaitGroup
+	for i := range n {
+		wg.Go(func() {
+			<-start
+			errs[i] = call(i)
+		})
+	}
+	close(start)
+	wg.Wait()
+	return errs
+}
+
+// allSucceed makes n concurrent calls, none of which may fail.
+func (s *fixture) allSucceed(n int, call func(i int) error) {
+	s.Helper()
+	for _, err := range s.together(n, call) {
+		s.must(err)
+	}
 }

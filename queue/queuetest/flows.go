@@ -228,24 +228,23 @@ func flowCancel(s *fixture) {
 
 // A CancelChange leaves the descendants to the next Reap.
 func flowCancelRemoved(s *fixture) {
-	deleteQueue := func(name string) { s.must(errOf(s.Store.DeleteQueue(s.ctx, name))) }
 	for _, remove := range []func(){
-		func() { deleteQueue(desk) },
-		func() { deleteQueue(spool) },
+		func() { s.deleteQueue(desk) },
+		func() { s.deleteQueue(spool) },
 		func() { s.clear(desk, false, 0) },
 		func() { s.clear(spool, false, 2) },
 		func() { s.put(spool, "m", ifExists(queue.Replace)) },
 		func() { s.put(spool, "n", ifExists(queue.Replace)) },
 		func() { s.fail(s.running(), "no"); s.update(queue.PurgeChange{FailedName: "n"}) },
-		func() { s.fail(s.running(), "no"); deleteQueue(spool) },
+		func() { s.fail(s.running(), "no"); s.deleteQueue(spool) },
 	} {
 		s.flow(node(desk, "p", node(spool, "m", node(spool, "n", node(mail, "a"), node(mail, "b")))))
 		s.update(queue.CancelChange{Ref: ref(desk, "p")})
 		remove()
 		s.reap(queue.ReapOptions{})
 		s.takes(mail, 2, "")
-		deleteQueue(spool)
-		deleteQueue(mail)
+		s.deleteQueue(spool)
+		s.deleteQueue(mail)
 	}
 }
 
@@ -262,13 +261,13 @@ func flowCancelRunning(s *fixture) {
 func flowOrphans(s *fixture) {
 	for _, remove := range []func(){
 		func() { s.clear(desk, false, 1) },
-		func() { s.must(errOf(s.Store.DeleteQueue(s.ctx, desk))) },
+		func() { s.deleteQueue(desk) },
 		func() { s.cancel(s.put(desk, "p", ifExists(queue.Replace)).Ref(), false) },
 		func() { s.update(queue.CancelChange{Ref: ref(spool, "b")}, queue.PurgeChange{FailedName: "p"}) },
 	} {
 		s.flow(node(desk, "p", node(mail, "a"), node(spool, "b")))
 		remove()
-		s.must(errOf(s.Store.DeleteQueue(s.ctx, spool)))
+		s.deleteQueue(spool)
 		es := s.flow(node(desk, "p", node(mail, "c")))
 		s.reap(queue.ReapOptions{})
 		s.ack(s.running())

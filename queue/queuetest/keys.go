@@ -9,9 +9,7 @@ import (
 var keyCases = []testCase{
 	{"in order, one at a time", keysInOrder},
 	{"other keys are not blocked", keysOthersGoOn},
-	{"one claim takes one message per key", keysOneEach},
 	{"a returned message holds its key, whatever its delay", keysReturnedHolds},
-	{"a reaped message holds its key", keysReapedHolds},
 	{"every removal unblocks the next message", keysNextFollows},
 	{"queues have keys of their own", keysPerQueue},
 	{"keys are compared byte by byte", keysAreBytes},
@@ -48,15 +46,6 @@ func keysOthersGoOn(s *fixture) {
 	s.takes(mail, 10, "l2")
 }
 
-func keysOneEach(s *fixture) {
-	s.putKeyed(mail, "k", "k1", "k2")
-	s.puts(mail, "x")
-	s.putKeyed(mail, "l", "l1")
-	s.putKeyed(mail, "k", "k3")
-	s.takes(mail, 10, "k1 x l1")
-	s.wantGauges(mail, gauges{blocked: 2, processing: 3})
-}
-
 func keysReturnedHolds(s *fixture) {
 	s.putKeyed(mail, "k", "a", "b")
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Delay: minute})
@@ -71,17 +60,6 @@ func keysReturnedHolds(s *fixture) {
 	s.takes(mail, 5, "")
 	s.ack(s.load(mail, "a").Receipt)
 	s.take(mail, "b")
-}
-
-func keysReapedHolds(s *fixture) {
-	s.putKeyed(mail, "k", "a", "b")
-	d := s.take(mail, "a")
-	s.Advance(minute)
-	s.wantGauges(mail, gauges{blocked: 1, processing: 1, overdue: 1})
-	s.reapOne()
-	s.wantGauges(mail, gauges{ready: 1, blocked: 1})
-	s.takes(mail, 5, "a")
-	s.lost(s.Store.Ack(s.ctx, d.Receipt), d.Receipt, queue.ErrStale, 2)
 }
 
 func keysNextFollows(s *fixture) {

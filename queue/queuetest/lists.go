@@ -13,9 +13,7 @@ var listCases = []testCase{
 	{"the default page", listsDefaultPage},
 	{"between two pages messages may move", listsMoving},
 	{"peek is what a claim would take", listsPeek},
-	{"Show returns the older generation first", listsShow},
 	{"empty results", listsNothing},
-	{"reads change nothing", listsMoveNothing},
 	{"results are copies", listsOwnSlices},
 	{"refused bounds and names", listsRefused},
 }
@@ -134,17 +132,6 @@ func listsPeek(s *fixture) {
 	s.takes(mail, 10, "d f e")
 }
 
-func listsShow(s *fixture) {
-	s.put(mail, "a", withPayload("1"))
-	s.take(mail, "a")
-	s.put(mail, "a", withPayload("2"), ifExists(queue.Replace), key("k"))
-	es := s.show(mail, "a", 2)
-	if es[0].Seq >= es[1].Seq || es[0].Attempts != 1 || es[1].Attempts != 0 || es[1].Key != "k" ||
-		string(es[0].Payload) != "1" || string(es[1].Payload) != "2" {
-		s.Fatalf("got %s\nand %s", entryLine(es[0]), entryLine(es[1]))
-	}
-}
-
 func listsNothing(s *fixture) {
 	equal(s, "peeked", len(s.peek("unknown", 5)), 0)
 	p := s.page("unknown", queue.ListOptions{})
@@ -157,17 +144,6 @@ func listsNothing(s *fixture) {
 	s.is(err, queue.ErrNotFound)
 	_, err = s.Store.ShowFailed(s.ctx, "unknown", queue.FailedFilter{})
 	s.is(err, queue.ErrNotFailed)
-}
-
-func listsMoveNothing(s *fixture) {
-	s.puts(mail, "a", "b")
-	s.fail(s.take(mail, "a").Receipt, "no")
-	before := s.snapshot()
-	for range 3 {
-		s.unchanged(before)
-	}
-	d := s.take(mail, "b")
-	equal(s, "attempt", d.Attempt(), 1)
 }
 
 func listsOwnSlices(s *fixture) {

@@ -8,7 +8,6 @@ import (
 
 var loadCases = []testCase{
 	{"ignores the schedule", loadSchedule},
-	{"a returned message", loadReturned},
 	{"no such message", loadNotFound},
 	{"a leased message is refused until its deadline", loadLeased},
 	{"a takeover counts as an expiry", loadTakeover},
@@ -17,17 +16,13 @@ var loadCases = []testCase{
 	{"out of the order of its key", loadKeyOrder},
 	{"not while its key is leased", loadKeyLeased},
 	{"the older generation first", loadOlder},
-	{"on a paused queue", loadPaused},
 	{"refused names", loadNames},
 }
 
 // cannotLoad checks a refusal of Load.
 func (s *fixture) cannotLoad(name, id string, want error) {
 	s.Helper()
-	s.refuses(want, func() error {
-		_, err := s.Store.Load(s.ctx, name, id, queue.LoadOptions{})
-		return err
-	})
+	s.refuses(want, func() error { return errOf(s.Store.Load(s.ctx, name, id, queue.LoadOptions{})) })
 	s.refusedAt(0, want, queue.LoadChange{Queue: name, ID: id})
 }
 
@@ -44,17 +39,6 @@ func loadSchedule(s *fixture) {
 	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 1})
 	s.release(d.Receipt, 0) // the schedule was for the first delivery
 	s.takes(mail, 5, "first a")
-}
-
-func loadReturned(s *fixture) {
-	s.put(mail, "a")
-	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Delay: time.Hour, Cause: "no"})
-	d := s.load(mail, "a")
-	equal(s, "attempt", d.Attempt(), 2)
-	equal(s, "failures", d.Failures, 1)
-	equal(s, "expiries", d.Expiries, 0)
-	equal(s, "last error", d.LastError, "no")
-	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 2, Retried: 1})
 }
 
 func loadNotFound(s *fixture) {
@@ -149,13 +133,6 @@ func loadOlder(s *fixture) {
 	equal(s, "payload", string(d.Payload), "1")
 	s.ack(d.Receipt)
 	equal(s, "payload", string(s.load(mail, "a").Payload), "2")
-}
-
-func loadPaused(s *fixture) {
-	s.put(mail, "a")
-	s.pause(mail)
-	s.takes(mail, 5, "")
-	s.ack(s.load(mail, "a").Receipt)
 }
 
 func loadNames(s *fixture) {

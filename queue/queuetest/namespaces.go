@@ -57,15 +57,10 @@ func namespacesShared(s *fixture) {
 	s.failIn(mail, "a")
 	s.put(spool, "a")
 	d := s.take(spool, "a")
-	s.refuses(queue.ErrFailedExists, func() error {
-		_, err := s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{})
-		return err
-	})
+	s.refuses(queue.ErrFailedExists, func() error { return errOf(s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{})) })
 	s.failIn("third", "a") // of the default namespace
-	s.fail(func() queue.Receipt {
-		s.must(s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Namespace: "bad"}))
-		return d.Receipt
-	}(), "no")
+	s.must(s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Namespace: "bad"}))
+	s.fail(d.Receipt, "no")
 	s.failedIn("bad", "spool/out a, ")
 }
 
@@ -77,10 +72,7 @@ func namespacesStay(s *fixture) {
 	equal(s, "namespace", s.status(mail).FailedNamespace, "")
 	s.put(mail, "a")
 	d := s.take(mail, "a")
-	s.refuses(queue.ErrFailedExists, func() error {
-		_, err := s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{})
-		return err
-	})
+	s.refuses(queue.ErrFailedExists, func() error { return errOf(s.Store.Fail(s.ctx, d.Receipt, queue.FailOptions{})) })
 	s.keepFailedIn(mail, "worse")
 	s.fail(d.Receipt, "no") // uses the current namespace, not the one at the claim
 	s.failedIn("", "mail a, ")

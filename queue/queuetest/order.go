@@ -7,19 +7,9 @@ import (
 )
 
 var orderCases = []testCase{
-	{"first in, first out", orderFIFO},
 	{"by enqueue order, not due time", orderByPlace},
 	{"a returned message keeps its place", orderReturned},
-	{"the older generation before the newer", orderGenerations},
 	{"a scheduled older generation blocks only its ID", orderOlderWaits},
-}
-
-func orderFIFO(s *fixture) {
-	s.puts(mail, "b", "a", "Z", "10", "9")
-	for _, want := range []string{"b", "a", "Z", "10", "9"} {
-		s.Advance(time.Second)
-		s.take(mail, want)
-	}
 }
 
 func orderByPlace(s *fixture) {
@@ -45,20 +35,6 @@ func orderReturned(s *fixture) {
 	s.Advance(minute)
 	equal(s, "reaped", len(s.reap(queue.ReapOptions{})), 6)
 	s.takes(mail, 10, "a b c d e f")
-}
-
-func orderGenerations(s *fixture) {
-	s.put(mail, "a", withPayload("1"))
-	s.put(mail, "b")
-	d := s.take(mail, "a")
-	s.put(mail, "a", withPayload("2"), ifExists(queue.Replace))
-	s.release(d.Receipt, 0)
-	ds := s.takes(mail, 10, "a b")
-	equal(s, "payload", string(ds[0].Payload), "1")
-	s.ack(ds[0].Receipt)
-	d = s.take(mail, "a")
-	equal(s, "payload", string(d.Payload), "2")
-	equal(s, "attempt", d.Attempt(), 1)
 }
 
 func orderOlderWaits(s *fixture) {

@@ -122,7 +122,7 @@ func outcomeGenerations(s *fixture) {
 		s.Advance(minute)
 		s.wantStates(es, want)
 	}
-	s.must(errOf(s.Store.DeleteQueue(s.ctx, mail)))
+	s.deleteQueue(mail)
 	s.wantStates(es, "unknown unknown unknown")
 	equal(s, "status", s.status(mail), queue.QueueStatus{})
 }

@@ -29,41 +29,41 @@ func nested(depth int) string {
 }
 
 func payloadsEveryStage(s *fixture) {
-	stillBlocked := func(what string, got []byte) {
+	intact := func(what string, got []byte) {
 		s.Helper()
 		equal(s, what, string(got), fragilePayload)
 	}
 	s.put(mail, "a", withPayload(fragilePayload))
-	stillBlocked("shown", s.entry(mail, "a").Payload)
-	stillBlocked("peeked", s.peek(mail, 1)[0].Payload)
+	intact("shown", s.entry(mail, "a").Payload)
+	intact("peeked", s.peek(mail, 1)[0].Payload)
 	d := s.take(mail, "a")
-	stillBlocked("claimed", d.Payload)
+	intact("claimed", d.Payload)
 	s.retry(d.Receipt, queue.RetryOptions{Cause: fragilePayload})
-	stillBlocked("shown after retry", s.entry(mail, "a").Payload)
+	intact("shown after retry", s.entry(mail, "a").Payload)
 	d = s.load(mail, "a")
-	stillBlocked("loaded", d.Payload)
+	intact("loaded", d.Payload)
 	equal(s, "last error", d.LastError, fragilePayload)
 	s.Advance(minute)
 	s.reapOne()
-	stillBlocked("shown after reap", s.entry(mail, "a").Payload)
+	intact("shown after reap", s.entry(mail, "a").Payload)
 	s.release(d.Receipt, 0)
 	d = s.take(mail, "a")
 	s.fail(d.Receipt, "no")
-	stillBlocked("failed", s.showFailed("a").Payload)
+	intact("failed", s.showFailed("a").Payload)
 	s.reprocess("a")
-	stillBlocked("shown after reprocess", s.entry(mail, "a").Payload)
-	stillBlocked("claimed after reprocess", s.take(mail, "a").Payload)
+	intact("shown after reprocess", s.entry(mail, "a").Payload)
+	intact("claimed after reprocess", s.take(mail, "a").Payload)
 
 	s.enqueueBatch(mail, message("x", withPayload(fragilePayload)), message("y", withPayload(fragilePayload+"\n")))
 	out := s.update(queue.EnqueueChange{Queue: mail, Message: message("z", withPayload(fragilePayload))},
 		queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 3, Lease: minute}})
 	ds := out[1].Claimed.Deliveries
 	equal(s, "claimed", ids(ds), "x y z")
-	stillBlocked("of a batch", ds[0].Payload)
+	intact("of a batch", ds[0].Payload)
 	equal(s, "of a batch", string(ds[1].Payload), fragilePayload+"\n")
-	stillBlocked("of an update", ds[2].Payload)
+	intact("of an update", ds[2].Payload)
 	s.must(s.Store.ReplacePayload(s.ctx, ds[1].Receipt, []byte(fragilePayload)))
-	stillBlocked("replaced", s.entry(mail, "y").Payload)
+	intact("replaced", s.entry(mail, "y").Payload)
 }
 
 func payloadsOdd(s *fixture) {
@@ -124,8 +124,7 @@ func payloadsBig(s *fixture) {
 
 func payloadsLargest(s *fixture) {
 	s.refuses(queue.ErrTooLarge, func() error {
-		_, err := s.Store.Enqueue(s.ctx, mail, message("a", withPayload(blank(s.MaxPayloadBytes+1))))
-		return err
+		return errOf(s.Store.Enqueue(s.ctx, mail, message("a", withPayload(blank(s.MaxPayloadBytes+1)))))
 	})
 	s.put(mail, "a", withPayload(blank(s.MaxPayloadBytes)))
 	d := s.take(mail, "a")
@@ -137,8 +136,7 @@ func payloadsLargest(s *fixture) {
 
 func payloadsDeepest(s *fixture) {
 	s.refuses(queue.ErrInvalidPayload, func() error {
-		_, err := s.Store.Enqueue(s.ctx, mail, message("a", withPayload(nested(s.MaxPayloadDepth+1))))
-		return err
+		return errOf(s.Store.Enqueue(s.ctx, mail, message("a", withPayload(nested(s.MaxPayloadDepth+1)))))
 	})
 	s.put(mail, "a", withPayload(nested(s.MaxPayloadDepth)))
 	s.put(mail, "b", withPayload(nested(s.MaxPayloadDepth-1)))
@@ -151,9 +149,6 @@ func payloadsRefused(s *fixture) {
 	for _, p := range []string{
 		"", " ", "{", "}", "1 2", "[1,]", `{"a":1,}`, "'a'", "NaN", "01", "1.", "\"\n\"", "\"\xff\"", "\"\xed\xa0\x80\"", "\ufeff{}", "{}\x00", `"\u12"`,
 	} {
-		s.refuses(queue.ErrInvalidPayload, func() error {
-			_, err := s.Store.Enqueue(s.ctx, mail, message("a", withPayload(p)))
-			return err
-		})
+		s.refuses(queue.ErrInvalidPayload, func() error { return errOf(s.Store.Enqueue(s.ctx, mail, message("a", withPayload(p)))) })
 	}
 }

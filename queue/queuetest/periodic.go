@@ -139,7 +139,7 @@ func periodicManage(s *fixture) {
 	s.must(s.Store.DeletePeriodic(s.ctx, mail, "job"))
 	s.refuses(queue.ErrNotFound, func() error { return s.Store.DeletePeriodic(s.ctx, mail, "job") })
 	s.fires(time.Hour, 1)
-	s.must(errOf(s.Store.DeleteQueue(s.ctx, mail)))
+	s.deleteQueue(mail)
 	s.listPeriodic(0)
 	s.fires(time.Hour, 0)
 }

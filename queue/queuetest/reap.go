@@ -17,10 +17,7 @@ var reapCases = []testCase{
 	{"keeps the position", reapPlace},
 	{"fails at MaxExpiries", reapCap},
 	{"default MaxExpiries", reapDefaultCap},
-	{"finds a free failed name", reapFreeName},
 	{"by receipt", reapNamed},
-	{"by receipt at MaxExpiries", reapNamedCap},
-	{"by a stale receipt", reapNamedReturned},
 	{"refused options", reapRefused},
 }
 
@@ -169,18 +166,6 @@ func reapDefaultCap(s *fixture) {
 	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 10, Reaped: 10, Failed: 1})
 }
 
-func reapFreeName(s *fixture) {
-	s.put(mail, "a", withPayload("1"))
-	s.fail(s.take(mail, "a").Receipt, "first")
-	e := s.put(mail, "a", withPayload("2"))
-	s.take(mail, "a")
-	s.Advance(minute)
-	rs := s.reap(queue.ReapOptions{MaxExpiries: 1})
-	want := "a~" + e.Generation
-	equal(s, "reaped", reapedIDs(rs), "a→"+want)
-	equal(s, "payloads", string(s.showFailed("a").Payload)+string(s.showFailed(want).Payload), "12")
-}
-
 func reapNamed(s *fixture) {
 	s.puts(mail, "a", "b", "c")
 	d := s.takes(mail, 2, "a b")[1]
@@ -198,30 +183,6 @@ func reapNamed(s *fixture) {
 	s.ack(d.Receipt)
 }
 
-func reapNamedCap(s *fixture) {
-	s.put(mail, "a")
-	r := s.take(mail, "a").Receipt
-	rs := s.reap(queue.ReapOptions{Receipt: &r, MaxExpiries: 1})
-	equal(s, "reaped", reapedIDs(rs), "a→a")
-	equal(s, "cause", rs[0].Cause, queue.ByOperator)
-	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 1, Reaped: 1, Failed: 1})
-}
-
-func reapNamedReturned(s *fixture) {
-	s.put(mail, "a")
-	r := s.take(mail, "a").Receipt
-	again := func() error {
-		_, err := s.Store.Reap(s.ctx, queue.ReapOptions{Receipt: &r})
-		return err
-	}
-	s.must(again())
-	s.loses(r, queue.ErrStale, 1, again)
-	s.release(r, 0) // the receipt is still valid
-	s.loses(r, queue.ErrStale, 1, again)
-	s.take(mail, "a")
-	s.loses(r, queue.ErrStale, 2, again)
-}
-
 func reapRefused(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
@@ -229,9 +190,6 @@ func reapRefused(s *fixture) {
 	for _, o := range []queue.ReapOptions{
 		{Limit: -1}, {Limit: queue.MaxClaim + 1}, {Queues: []string{"a/"}}, {Queues: []string{mail}, Receipt: &r},
 	} {
-		s.refuses(queue.ErrInvalid, func() error {
-			_, err := s.Store.Reap(s.ctx, o)
-			return err
-		})
+		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Reap(s.ctx, o)) })
 	}
 }

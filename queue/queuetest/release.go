@@ -11,7 +11,6 @@ var releaseCases = []testCase{
 	{"at once, uncounted", releaseAtOnce},
 	{"a snooze", releaseSnooze},
 	{"cancels the expiry of a reaped message", releaseReaped},
-	{"ahead of a newer one", releaseAhead},
 }
 
 func releaseAtOnce(s *fixture) {
@@ -52,15 +51,4 @@ func releaseReaped(s *fixture) {
 	equal(s, "state, returned", fmt.Sprint(e.State, e.Returned), fmt.Sprint(queue.Scheduled, "released"))
 	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 1, Reaped: 1, Released: 1})
 	s.loses(d.Receipt, queue.ErrStale, 1, func() error { return s.Store.Ack(s.ctx, d.Receipt) })
-}
-
-func releaseAhead(s *fixture) {
-	s.put(mail, "a", withPayload("1"))
-	d := s.take(mail, "a")
-	s.puts(mail, "b")
-	s.put(mail, "a", withPayload("2"), ifExists(queue.Replace))
-	s.release(d.Receipt, 0)
-	s.wantGauges(mail, gauges{ready: 2, blocked: 1})
-	ds := s.takes(mail, 5, "a b")
-	equal(s, "payload", string(ds[0].Payload), "1")
 }

@@ -4,9 +4,7 @@ import "example.com/holdfast/queue"
 
 var replaceCases = []testCase{
 	{"a pending message is superseded", replacePending},
-	{"the new message goes last", replaceNewPlace},
 	{"uses the new key and schedule", replaceKeyAndSchedule},
-	{"a leased message is not touched", replaceLeased},
 	{"a returned message is not touched", replaceReturned},
 	{"only the pending message is superseded", replaceWaiting},
 	{"an ID that is not live", replaceNothing},
@@ -28,13 +26,6 @@ func replacePending(s *fixture) {
 	s.takes(mail, 5, "")
 }
 
-func replaceNewPlace(s *fixture) {
-	s.puts(mail, "a", "b")
-	s.put(mail, "a", ifExists(queue.Replace))
-	s.puts(mail, "c")
-	s.takes(mail, 5, "b a c")
-}
-
 func replaceKeyAndSchedule(s *fixture) {
 	s.put(mail, "a", key("k"))
 	s.put(mail, "b", key("k"))
@@ -44,21 +35,6 @@ func replaceKeyAndSchedule(s *fixture) {
 	s.put(mail, "a", ifExists(queue.Replace))
 	equal(s, "key", s.entry(mail, "a").Key, "")
 	s.takes(mail, 5, "b a")
-}
-
-func replaceLeased(s *fixture) {
-	s.put(mail, "a", withPayload("1"))
-	d := s.take(mail, "a")
-	s.put(mail, "a", withPayload("2"), ifExists(queue.Replace))
-	s.wantGauges(mail, gauges{blocked: 1, processing: 1})
-	s.takes(mail, 5, "") // one generation is in flight
-	es := s.show(mail, "a", 2)
-	equal(s, "the older one first", string(es[0].Payload)+string(es[1].Payload), "12")
-	equal(s, "state of the newer", es[1].State, queue.Blocked)
-	s.ack(d.Receipt)
-	s.wantGauges(mail, gauges{ready: 1})
-	equal(s, "payload", string(s.take(mail, "a").Payload), "2")
-	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 2, Completed: 1})
 }
 
 func replaceReturned(s *fixture) {
@@ -86,10 +62,7 @@ func replaceWaiting(s *fixture) {
 	s.put(mail, "a", withPayload("3"), ifExists(queue.Replace))
 	s.wantGauges(mail, gauges{blocked: 1, processing: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 3, Superseded: 1, Claimed: 1})
-	s.refuses(queue.ErrDuplicate, func() error {
-		_, err := s.Store.Enqueue(s.ctx, mail, message("a"))
-		return err
-	})
+	s.refuses(queue.ErrDuplicate, func() error { return errOf(s.Store.Enqueue(s.ctx, mail, message("a"))) })
 	s.release(d.Receipt, 0)
 	d = s.take(mail, "a")
 	equal(s, "payload", string(d.Payload), "1")

@@ -15,7 +15,6 @@ var reprocessCases = []testCase{
 	{"by a generated name", reprocessMadeName},
 	{"by a chosen name", reprocessAs},
 	{"a key's older message", reprocessKey},
-	{"repeatedly", reprocessAgain},
 	{"only the given failure", reprocessOnly},
 }
 
@@ -138,19 +137,6 @@ func reprocessKey(s *fixture) {
 	s.wantGauges(mail, gauges{blocked: 2, processing: 1})
 	s.ack(d.Receipt)
 	s.take(mail, "b")
-}
-
-func reprocessAgain(s *fixture) {
-	e := s.put(mail, "a")
-	for round := range uint64(3) {
-		d := s.take(mail, "a")
-		equal(s, "attempt", d.Attempt(), round+1)
-		equal(s, "generation", d.Receipt.Generation, e.Generation)
-		s.fail(d.Receipt, fmt.Sprint("round ", round))
-		s.reprocess("a")
-		equal(s, "uncounted", s.entry(mail, "a").Uncounted, round+1)
-	}
-	s.wantCounters(mail, queue.Counters{Enqueued: 1, Claimed: 3, Failed: 3, Reprocessed: 3})
 }
 
 func reprocessOnly(s *fixture) {

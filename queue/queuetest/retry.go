@@ -18,7 +18,6 @@ var retryCases = []testCase{
 	{"only failures count", retryRealFailures},
 	{"turns an expiry into a failure", retryReaped},
 	{"finds a free failed name", retryFreeName},
-	{"MaxFailures of one avoids a taken name", retryAtFirst},
 	{"refused delays", retryRefused},
 }
 
@@ -170,32 +169,11 @@ func retryFreeName(s *fixture) {
 	s.wantGauges(mail, gauges{failed: 2})
 }
 
-func retryAtFirst(s *fixture) {
-	seen := map[string]bool{}
-	for i := range 5 {
-		name := mail
-		if i%2 == 1 {
-			name = spool // of the same failed namespace
-		}
-		s.put(name, "a")
-		failed := s.retry(s.take(name, "a").Receipt, queue.RetryOptions{MaxFailures: 1}).FailedName
-		if failed == "" || seen[failed] {
-			s.Fatalf("got failed name %q, want one that is not in %v", failed, seen)
-		}
-		seen[failed] = true
-	}
-	s.wantGauges(mail, gauges{failed: 3})
-	s.wantGauges(spool, gauges{failed: 2})
-}
-
 func retryRefused(s *fixture) {
 	s.put(mail, "a")
 	r := s.take(mail, "a").Receipt
 	for _, delay := range []time.Duration{-1, queue.NoDeadline, queue.MaxLease + 1} {
-		s.refuses(queue.ErrInvalid, func() error {
-			_, err := s.Store.Retry(s.ctx, r, queue.RetryOptions{Delay: delay})
-			return err
-		})
+		s.refuses(queue.ErrInvalid, func() error { return errOf(s.Store.Retry(s.ctx, r, queue.RetryOptions{Delay: delay})) })
 		s.refuses(queue.ErrInvalid, func() error {
 			return s.Store.Release(s.ctx, r, queue.ReleaseOptions{Delay: delay})
 		})

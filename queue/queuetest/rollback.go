@@ -72,134 +72,67 @@ func future(r *queue.Receipt)    { r.Attempt++ }
 func unknown(r *queue.Receipt)   { r.ID = "unknown" }
 func elsewhere(r *queue.Receipt) { r.Store += "x" }
 
-// refusedChanges lists changes that must be refused. r is a valid receipt.
-var refusedChanges = []struct {
+type refusedChange struct {
 	name   string
 	want   error
-	change func(r queue.Receipt) queue.Change
-}{
-	{"ack of a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
-		return queue.AckChange{Receipt: altered(r, future)}
-	}},
-	{"ack of another store's receipt", queue.ErrInvalidReceipt, func(r queue.Receipt) queue.Change {
-		return queue.AckChange{Receipt: altered(r, elsewhere)}
-	}},
-	{"release of a removed message", queue.ErrGone, func(r queue.Receipt) queue.Change {
-		return queue.ReleaseChange{Receipt: altered(r, unknown)}
-	}},
-	{"release with a bad delay", queue.ErrInvalid, func(r queue.Receipt) queue.Change {
-		return queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: -1}}
-	}},
-	{"retry of a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
-		return queue.RetryChange{Receipt: altered(r, future)}
-	}},
-	{"extend of a removed message", queue.ErrGone, func(r queue.Receipt) queue.Change {
-		return queue.ExtendChange{Receipt: altered(r, unknown)}
-	}},
-	{"extend with a bad lease", queue.ErrInvalid, func(r queue.Receipt) queue.Change {
-		return queue.ExtendChange{Receipt: r, Lease: -7}
-	}},
-	{"fail under a taken name", queue.ErrFailedExists, func(r queue.Receipt) queue.Change {
-		return queue.FailChange{Receipt: r, Options: queue.FailOptions{As: "failed"}}
-	}},
-	{"fail under a bad name", queue.ErrInvalidName, func(r queue.Receipt) queue.Change {
-		return queue.FailChange{Receipt: r, Options: queue.FailOptions{As: "a/b"}}
-	}},
-	{"fail of a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
-		return queue.FailChange{Receipt: altered(r, future)}
-	}},
-	{"enqueue of a live ID", queue.ErrDuplicate, func(queue.Receipt) queue.Change {
-		return queue.EnqueueChange{Queue: mail, Message: message("k1")}
-	}},
-	{"enqueue of a bad payload", queue.ErrInvalidPayload, func(queue.Receipt) queue.Change {
-		return queue.EnqueueChange{Queue: mail, Message: message("z", withPayload("{"))}
-	}},
-	{"enqueue under a bad ID", queue.ErrInvalidName, func(queue.Receipt) queue.Change {
-		return queue.EnqueueChange{Queue: mail, Message: message("z/z")}
-	}},
-	{"claim of a bad queue", queue.ErrInvalidName, func(queue.Receipt) queue.Change {
-		return queue.ClaimChange{Queue: "mail/ack"}
-	}},
-	{"claim of too many", queue.ErrInvalid, func(queue.Receipt) queue.Change {
-		return queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: queue.MaxClaim + 1}}
-	}},
-	{"load of an unknown ID", queue.ErrNotFound, func(queue.Receipt) queue.Change {
-		return queue.LoadChange{Queue: desk, ID: "unknown"}
-	}},
-	{"load of a leased message", queue.ErrLeased, func(queue.Receipt) queue.Change {
-		return queue.LoadChange{Queue: desk, ID: "r"}
-	}},
-	{"load under a bad ID", queue.ErrInvalidName, func(queue.Receipt) queue.Change {
-		return queue.LoadChange{Queue: desk, ID: "r/r"}
-	}},
-	{"load with a bad lease", queue.ErrInvalid, func(queue.Receipt) queue.Change {
-		return queue.LoadChange{Queue: desk, ID: "l", Options: queue.LoadOptions{Lease: -7}}
-	}},
-	{"replace the payload with a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
-		return queue.ReplacePayloadChange{Receipt: altered(r, future), Payload: []byte("1")}
-	}},
-	{"replace the payload of a removed message", queue.ErrGone, func(r queue.Receipt) queue.Change {
-		return queue.ReplacePayloadChange{Receipt: altered(r, unknown), Payload: []byte("1")}
-	}},
-	{"replace with an invalid payload", queue.ErrInvalidPayload, func(r queue.Receipt) queue.Change {
-		return queue.ReplacePayloadChange{Receipt: r, Payload: []byte("{")}
-	}},
-	{"reaping of a stale receipt", queue.ErrStale, func(r queue.Receipt) queue.Change {
-		return queue.ReapChange{Receipt: altered(r, future)}
-	}},
-	{"reaping of another store's receipt", queue.ErrInvalidReceipt, func(r queue.Receipt) queue.Change {
-		return queue.ReapChange{Receipt: altered(r, elsewhere)}
-	}},
-	{"reprocess under an unknown name", queue.ErrNotFailed, func(queue.Receipt) queue.Change {
-		return queue.ReprocessChange{FailedName: "unknown"}
-	}},
-	{"reprocess in another namespace", queue.ErrNotFailed, func(queue.Receipt) queue.Change {
-		return queue.ReprocessChange{FailedName: "failed", Options: queue.ReprocessOptions{Namespace: "spooled"}}
-	}},
-	{"reprocess of an ID in flight", queue.ErrInFlight, func(queue.Receipt) queue.Change {
-		return queue.ReprocessChange{FailedName: "i"}
-	}},
-	{"reprocess under a bad name", queue.ErrInvalidName, func(queue.Receipt) queue.Change {
-		return queue.ReprocessChange{FailedName: "a/b"}
-	}},
-	{"purge under an unknown name", queue.ErrNotFailed, func(queue.Receipt) queue.Change {
-		return queue.PurgeChange{FailedName: "unknown"}
-	}},
-	{"purge in another namespace", queue.ErrNotFailed, func(queue.Receipt) queue.Change {
-		return queue.PurgeChange{FailedName: "failed", Options: queue.PurgeOptions{Namespace: "spooled"}}
-	}},
-	{"purge in a bad namespace", queue.ErrInvalidName, func(queue.Receipt) queue.Change {
-		return queue.PurgeChange{FailedName: "failed", Options: queue.PurgeOptions{Namespace: "a/"}}
-	}},
-	{"flow with a held unique key", queue.ErrDuplicate, func(queue.Receipt) queue.Change {
-		return queue.FlowChange{Flow: node(mail, "z", with(node(desk, "z"), unique("done", 0)))}
-	}},
-	{"cancel of an unknown ID", queue.ErrNotFound, func(queue.Receipt) queue.Change {
-		return queue.CancelChange{Ref: ref(mail, "unknown")}
-	}},
-	{"run now of a failed message", queue.ErrNotFound, func(queue.Receipt) queue.Change {
-		return queue.RunNowChange{Ref: ref(mail, "failed")}
-	}},
-	{"a cursor too long", queue.ErrTooLarge, func(queue.Receipt) queue.Change {
-		return queue.CursorChange{Queue: mail, Cursor: strings.Repeat("c", queue.MaxCursorBytes+1)}
-	}},
-	{"no change at all", queue.ErrInvalid, func(queue.Receipt) queue.Change { return nil }},
+	change queue.Change
+}
+
+// refusedChanges returns changes that must be refused. r is a valid receipt.
+func refusedChanges(r queue.Receipt) []refusedChange {
+	return []refusedChange{
+		{"ack of a stale receipt", queue.ErrStale, queue.AckChange{Receipt: altered(r, future)}},
+		{"ack of another store's receipt", queue.ErrInvalidReceipt, queue.AckChange{Receipt: altered(r, elsewhere)}},
+		{"release of a removed message", queue.ErrGone, queue.ReleaseChange{Receipt: altered(r, unknown)}},
+		{"release with a bad delay", queue.ErrInvalid, queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: -1}}},
+		{"retry of a stale receipt", queue.ErrStale, queue.RetryChange{Receipt: altered(r, future)}},
+		{"extend of a removed message", queue.ErrGone, queue.ExtendChange{Receipt: altered(r, unknown)}},
+		{"extend with a bad lease", queue.ErrInvalid, queue.ExtendChange{Receipt: r, Lease: -7}},
+		{"fail under a taken name", queue.ErrFailedExists, queue.FailChange{Receipt: r, Options: queue.FailOptions{As: "failed"}}},
+		{"fail under a bad name", queue.ErrInvalidName, queue.FailChange{Receipt: r, Options: queue.FailOptions{As: "a/b"}}},
+		{"fail of a stale receipt", queue.ErrStale, queue.FailChange{Receipt: altered(r, future)}},
+		{"enqueue of a live ID", queue.ErrDuplicate, queue.EnqueueChange{Queue: mail, Message: message("k1")}},
+		{"enqueue of a bad payload", queue.ErrInvalidPayload, queue.EnqueueChange{Queue: mail, Message: message("z", withPayload("{"))}},
+		{"enqueue under a bad ID", queue.ErrInvalidName, queue.EnqueueChange{Queue: mail, Message: message("z/z")}},
+		{"claim of a bad queue", queue.ErrInvalidName, queue.ClaimChange{Queue: "mail/ack"}},
+		{"claim of too many", queue.ErrInvalid, queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: queue.MaxClaim + 1}}},
+		{"load of an unknown ID", queue.ErrNotFound, queue.LoadChange{Queue: desk, ID: "unknown"}},
+		{"load of a leased message", queue.ErrLeased, queue.LoadChange{Queue: desk, ID: "r"}},
+		{"load under a bad ID", queue.ErrInvalidName, queue.LoadChange{Queue: desk, ID: "r/r"}},
+		{"load with a bad lease", queue.ErrInvalid, queue.LoadChange{Queue: desk, ID: "l", Options: queue.LoadOptions{Lease: -7}}},
+		{"replace the payload with a stale receipt", queue.ErrStale, queue.ReplacePayloadChange{Receipt: altered(r, future), Payload: []byte("1")}},
+		{"replace the payload of a removed message", queue.ErrGone, queue.ReplacePayloadChange{Receipt: altered(r, unknown), Payload: []byte("1")}},
+		{"replace with an invalid payload", queue.ErrInvalidPayload, queue.ReplacePayloadChange{Receipt: r, Payload: []byte("{")}},
+		{"reaping of a stale receipt", queue.ErrStale, queue.ReapChange{Receipt: altered(r, future)}},
+		{"reaping of another store's receipt", queue.ErrInvalidReceipt, queue.ReapChange{Receipt: altered(r, elsewhere)}},
+		{"reprocess under an unknown name", queue.ErrNotFailed, queue.ReprocessChange{FailedName: "unknown"}},
+		{"reprocess in another namespace", queue.ErrNotFailed, queue.ReprocessChange{FailedName: "failed", Options: queue.ReprocessOptions{Namespace: "spooled"}}},
+		{"reprocess of an ID in flight", queue.ErrInFlight, queue.ReprocessChange{FailedName: "i"}},
+		{"reprocess under a bad name", queue.ErrInvalidName, queue.ReprocessChange{FailedName: "a/b"}},
+		{"purge under an unknown name", queue.ErrNotFailed, queue.PurgeChange{FailedName: "unknown"}},
+		{"purge in another namespace", queue.ErrNotFailed, queue.PurgeChange{FailedName: "failed", Options: queue.PurgeOptions{Namespace: "spooled"}}},
+		{"purge in a bad namespace", queue.ErrInvalidName, queue.PurgeChange{FailedName: "failed", Options: queue.PurgeOptions{Namespace: "a/"}}},
+		{"flow with a held unique key", queue.ErrDuplicate, queue.FlowChange{Flow: node(mail, "z", with(node(desk, "z"), unique("done", 0)))}},
+		{"cancel of an unknown ID", queue.ErrNotFound, queue.CancelChange{Ref: ref(mail, "unknown")}},
+		{"run now of a failed message", queue.ErrNotFound, queue.RunNowChange{Ref: ref(mail, "failed")}},
+		{"a cursor too long", queue.ErrTooLarge, queue.CursorChange{Queue: mail, Cursor: strings.Repeat("c", queue.MaxCursorBytes+1)}},
+		{"no change at all", queue.ErrInvalid, nil},
+	}
 }
 
 var rollbackCases = []testCase{
 	{"any refusal at any index", rollbackWherever},
 	{"a conflict with an earlier change", rollbackByItself},
 	{"the last of many", rollbackLastOfMany},
-	{"too many changes", rollbackTooMany},
 	{"the rotation of fair claims", rollbackTurn},
 }
 
 func rollbackWherever(s *fixture) {
 	good, free := stage(s)
-	for _, c := range refusedChanges {
+	for _, c := range refusedChanges(free) {
 		if !s.T.Run(c.name, func(t *testing.T) {
 			for _, i := range []int{0, 1, len(good) / 2, len(good)} {
-				s.in(t).refusedAt(i, c.want, slices.Insert(slices.Clone(good), i, c.change(free))...)
+				s.in(t).refusedAt(i, c.want, slices.Insert(slices.Clone(good), i, c.change)...)
 			}
 		}) {
 			return
@@ -268,19 +201,6 @@ func rollbackLastOfMany(s *fixture) {
 	s.update(changes...)
 	s.wantGauges(mail, gauges{blocked: 99, processing: 2})
 	s.wantGauges(spool, gauges{ready: 100})
-}
-
-func rollbackTooMany(s *fixture) {
-	changes := []queue.Change{queue.EnqueueChange{Queue: mail, Message: message("a")}}
-	for len(changes) <= queue.MaxUpdate {
-		changes = append(changes, queue.CursorChange{Queue: mail, Cursor: "1"})
-	}
-	s.refuses(queue.ErrTooLarge, func() error {
-		_, err := s.Store.Update(s.ctx, changes...)
-		return err
-	})
-	s.update(changes[:queue.MaxUpdate]...)
-	s.wantGauges(mail, gauges{ready: 1})
 }
 
 func rollbackTurn(s *fixture) {

@@ -77,7 +77,6 @@ var groups = []struct {
 	{"contexts", contextCases},
 	{"payloads", payloadCases},
 	{"lists", listCases},
-	{"walk", walkCases},
 	{"endings", endingCases()},
 	{"outcomes", outcomeCases},
 	{"unique", uniqueCases},

@@ -3,11 +3,13 @@
 package queuetest_test
 
 import (
+	"os"
 	"sync"
 	"testing"
 	"time"
 
 	"example.com/holdfast/internal/crashtest/inject"
+	"example.com/holdfast/internal/crashtest/leak"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/queue/memory"
 	"example.com/holdfast/queue/queuetest"
@@ -47,3 +49,5 @@ func memoryEngine(t *testing.T) queuetest.Engine {
 		s.Recheck()
 	}}
 }
+
+func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }

@@ -1,28 +1,13 @@
 package queuetest
 
 import (
-	"time"
-
 	"example.com/holdfast/queue"
 )
 
 var settleCases = []testCase{
-	{"ack", settleAck},
 	{"a receipt that names something else", settleOther},
-	{"a receipt is valid after its deadline", settleOverdue},
 	{"a payload is replaced", settlePayload},
 	{"a payload is refused", settlePayloadRefused},
-}
-
-func settleAck(s *fixture) {
-	s.puts(mail, "a", "b")
-	d := s.take(mail, "a")
-	s.ack(d.Receipt)
-	s.wantGauges(mail, gauges{ready: 1})
-	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 1, Completed: 1})
-	_, err := s.Store.Show(s.ctx, mail, "a")
-	s.is(err, queue.ErrNotFound)
-	s.loses(d.Receipt, queue.ErrGone, 0, func() error { return s.Store.Ack(s.ctx, d.Receipt) })
 }
 
 // A settlement is a call that takes a receipt.
@@ -37,33 +22,15 @@ func (s *fixture) settlements() []settlement {
 	all := []settlement{
 		{"ack", func(r queue.Receipt) error { return s.Store.Ack(s.ctx, r) }},
 		{"release", func(r queue.Receipt) error { return s.Store.Release(s.ctx, r, queue.ReleaseOptions{}) }},
-		{"retry", func(r queue.Receipt) error {
-			_, err := s.Store.Retry(s.ctx, r, queue.RetryOptions{})
-			return err
-		}},
-		{"retry at MaxFailures", func(r queue.Receipt) error {
-			_, err := s.Store.Retry(s.ctx, r, queue.RetryOptions{MaxFailures: 1})
-			return err
-		}},
-		{"extend", func(r queue.Receipt) error {
-			_, err := s.Store.Extend(s.ctx, r, minute)
-			return err
-		}},
-		{"fail", func(r queue.Receipt) error {
-			_, err := s.Store.Fail(s.ctx, r, queue.FailOptions{})
-			return err
-		}},
+		{"retry", func(r queue.Receipt) error { return errOf(s.Store.Retry(s.ctx, r, queue.RetryOptions{})) }},
+		{"retry at MaxFailures", func(r queue.Receipt) error { return errOf(s.Store.Retry(s.ctx, r, queue.RetryOptions{MaxFailures: 1})) }},
+		{"extend", func(r queue.Receipt) error { return errOf(s.Store.Extend(s.ctx, r, minute)) }},
+		{"fail", func(r queue.Receipt) error { return errOf(s.Store.Fail(s.ctx, r, queue.FailOptions{})) }},
 		{"replace payload", func(r queue.Receipt) error { return s.Store.ReplacePayload(s.ctx, r, []byte(`"new"`)) }},
-		{"reap", func(r queue.Receipt) error {
-			_, err := s.Store.Reap(s.ctx, queue.ReapOptions{Receipt: &r})
-			return err
-		}},
+		{"reap", func(r queue.Receipt) error { return errOf(s.Store.Reap(s.ctx, queue.ReapOptions{Receipt: &r})) }},
 	}
 	for _, c := range settlingChanges {
-		all = append(all, settlement{updatePrefix + c.name, func(r queue.Receipt) error {
-			_, err := s.Store.Update(s.ctx, c.change(r))
-			return err
-		}})
+		all = append(all, settlement{updatePrefix + c.name, func(r queue.Receipt) error { return errOf(s.Store.Update(s.ctx, c.change(r))) }})
 	}
 	return all
 }
@@ -136,17 +103,6 @@ func settleOther(s *fixture) {
 		}
 	}
 	s.ack(d.Receipt)
-}
-
-func settleOverdue(s *fixture) {
-	for _, c := range s.settlements() {
-		s.Log(c.name)
-		id := s.put(mail, "").ID
-		d := s.take(mail, id)
-		s.Advance(time.Hour)
-		s.must(c.call(d.Receipt))
-		s.clear(mail, true, s.status(mail).Unacked())
-	}
 }
 
 func settlePayload(s *fixture) {

@@ -57,7 +57,7 @@ func uniqueWindow(s *fixture) {
 	s.reap(queue.ReapOptions{}) // the old window must not end the new hold
 	s.holdsUnique(a, "u")
 	s.ack(s.running())
-	s.must(errOf(s.Store.DeleteQueue(s.ctx, mail)))
+	s.deleteQueue(mail)
 	s.put(mail, "a", unique("u", 0))
 }
 

@@ -2,6 +2,8 @@ package queuetest
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -12,13 +14,9 @@ var updateCases = []testCase{
 	{"nothing to change", updateNothing},
 	{"every change, each with its outcome", updateEvery},
 	{"ack and claim in one commit", updateAckAndClaim},
-	{"enqueue and claim in one commit", updateEnqueueAndClaim},
-	{"across queues in one revision", updateAcross},
 	{"each change sees the earlier ones", updateInOrder},
 	{"an empty claim succeeds", updateEmptyClaim},
-	{"fails at MaxFailures", updateCap},
 	{"concurrent enqueues of one ID", updateSixteen},
-	{"its receipts are valid", updateReceipts},
 	{"payloads are copied", updateOwnSlices},
 }
 
@@ -83,46 +81,6 @@ func updateAckAndClaim(s *fixture) {
 	s.wantCounters(mail, queue.Counters{Enqueued: 3, Claimed: 3, Completed: 3})
 }
 
-func updateEnqueueAndClaim(s *fixture) {
-	big := blank(100_000)
-	out := s.update(
-		queue.EnqueueChange{Queue: mail, Message: message("a", key("k"))},
-		queue.EnqueueChange{Queue: mail, Message: message("b", withPayload(big))},
-		queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 5}},
-	)
-	ds := out[2].Claimed.Deliveries
-	equal(s, "claimed", ids(ds), "a b")
-	equal(s, "payload of a", string(ds[0].Payload), string(payloadOf("a")))
-	equal(s, "payload of b", string(ds[1].Payload), big)
-	equal(s, "generation", ds[0].Receipt.Generation, out[0].Enqueued.Generation)
-	equal(s, "key", ds[0].Key, "k")
-	s.wantGauges(mail, gauges{processing: 2})
-	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 2})
-	equal(s, "payload shown", string(s.entry(mail, "b").Payload), big)
-	s.ack(ds[0].Receipt)
-	s.release(ds[1].Receipt, 0)
-	equal(s, "payload again", string(s.take(mail, "b").Payload), big)
-}
-
-func updateAcross(s *fixture) {
-	s.put(mail, "a")
-	d := s.take(mail, "a")
-	out := s.update(
-		queue.EnqueueChange{Queue: "x", Message: message("a1")},
-		queue.EnqueueChange{Queue: "y/z", Message: message("a2")},
-		queue.AckChange{Receipt: d.Receipt},
-		queue.CursorChange{Queue: "w", Cursor: "1"},
-	)
-	v := s.snapshot()
-	for _, i := range []int{0, 1} {
-		equal(s, "revision", out[i].Enqueued.Revision, v.status.Revision)
-	}
-	s.wantGauges("x", gauges{ready: 1})
-	s.wantGauges("y/z", gauges{ready: 1})
-	s.wantGauges(mail, gauges{})
-	equal(s, "cursor", v.cursors["w"], "1")
-}
-
 func updateInOrder(s *fixture) {
 	s.put(mail, "a", withPayload("1"))
 	d := s.take(mail, "a")
@@ -170,19 +128,6 @@ func updateEmptyClaim(s *fixture) {
 	s.unchanged(before)
 }
 
-func updateCap(s *fixture) {
-	s.puts(mail, "a", "b")
-	s.fail(s.take(mail, "a").Receipt, "first")
-	e := s.put(mail, "a")
-	ds := s.takes(mail, 2, "b a")
-	out := s.update(
-		queue.RetryChange{Receipt: ds[0].Receipt, Options: queue.RetryOptions{MaxFailures: 1, Cause: "b's"}},
-		queue.RetryChange{Receipt: ds[1].Receipt, Options: queue.RetryOptions{MaxFailures: 1, Cause: "a's"}},
-	)
-	equal(s, "failed names", out[0].Returned.FailedName+" "+out[1].Returned.FailedName, "b a~"+e.Generation)
-	s.wantCounters(mail, queue.Counters{Enqueued: 3, Claimed: 3, Failed: 3})
-}
-
 // Sixteen callers try to ack one claim and enqueue a follow-up. Exactly one
 // does both, and the others do neither.
 func updateSixteen(s *fixture) {
@@ -210,17 +155,6 @@ func updateSixteen(s *fixture) {
 	s.wantCounters(spool, queue.Counters{Enqueued: 5, Claimed: 5, Completed: 5})
 }
 
-func updateReceipts(s *fixture) {
-	s.puts(mail, "a", "b", "c")
-	ds := s.update(queue.ClaimChange{Queue: mail, Options: queue.ClaimOptions{Max: 3, Lease: minute}})[0].Claimed.Deliveries
-	equal(s, "receipt shown", s.entry(mail, "b").Receipt, ds[1].Receipt)
-	s.update(queue.RetryChange{Receipt: ds[1].Receipt}, queue.ExtendChange{Receipt: ds[2].Receipt, Lease: time.Hour})
-	s.ack(ds[0].Receipt)
-	s.ack(ds[2].Receipt)
-	s.loses(ds[1].Receipt, queue.ErrStale, 1, func() error { return s.Store.Ack(s.ctx, ds[1].Receipt) })
-	s.takes(mail, 5, "b")
-}
-
 func updateOwnSlices(s *fixture) {
 	m := message("a", withPayload(`"before"`))
 	out := s.update(queue.EnqueueChange{Queue: mail, Message: m}, queue.ClaimChange{Queue: mail})
@@ -229,4 +163,41 @@ func updateOwnSlices(s *fixture) {
 	equal(s, "payload", string(d.Payload), `"before"`)
 	copy(d.Payload, "yyyyyyyy")
 	equal(s, "payload shown", string(s.entry(mail, "a").Payload), `"before"`)
+}
+
+func updateValidatesChanges(s *fixture) {
+	var valid queue.Change = queue.CursorChange{Queue: mail, Cursor: "1"}
+	for _, c := range []struct {
+		bad  queue.Change
+		want error
+	}{
+		{queue.EnqueueChange{Message: message("a")}, queue.ErrInvalidName},
+		{queue.EnqueueChange{Queue: "a", Message: queue.Message{ID: "."}}, queue.ErrInvalidName},
+		{queue.ClaimChange{Queue: "a/"}, queue.ErrInvalidName},
+		{queue.ClaimChange{Queue: "a", Options: queue.ClaimOptions{Max: -1}}, queue.ErrInvalid},
+		{queue.ReleaseChange{Options: queue.ReleaseOptions{Delay: -1}}, queue.ErrInvalid},
+		{queue.RetryChange{Options: queue.RetryOptions{Delay: -1}}, queue.ErrInvalid},
+		{queue.ExtendChange{Lease: 1}, queue.ErrInvalid},
+		{queue.FailChange{Options: queue.FailOptions{As: "a b"}}, queue.ErrInvalidName},
+		{queue.LoadChange{Queue: "a/", ID: "b"}, queue.ErrInvalidName},
+		{queue.LoadChange{Queue: "a"}, queue.ErrInvalidName},
+		{queue.LoadChange{Queue: "a", ID: "b", Options: queue.LoadOptions{Lease: 1}}, queue.ErrInvalid},
+		{queue.ReprocessChange{}, queue.ErrInvalidName},
+		{queue.ReprocessChange{FailedName: "a", Options: queue.ReprocessOptions{Namespace: "a/"}}, queue.ErrInvalidName},
+		{queue.PurgeChange{FailedName: "a/b"}, queue.ErrInvalidName},
+		{queue.PurgeChange{FailedName: "a", Options: queue.PurgeOptions{Namespace: ".."}}, queue.ErrInvalidName},
+		{queue.CursorChange{Queue: "a//b"}, queue.ErrInvalidName},
+		{queue.CursorChange{Queue: "a", Cursor: "\xff"}, queue.ErrInvalid},
+		{queue.CursorChange{Queue: "a", Cursor: strings.Repeat("x", queue.MaxCursorBytes+1)}, queue.ErrTooLarge},
+		{queue.FlowChange{Flow: node("a", "b", node("a/", "c"))}, queue.ErrInvalidName},
+		{queue.CancelChange{Ref: ref("a", "")}, queue.ErrInvalidName},
+		{queue.RunNowChange{Ref: queue.Ref{Queue: "a", ID: "b", Generation: "c d"}}, queue.ErrInvalidName},
+		{nil, queue.ErrInvalid},
+		{&queue.AckChange{}, queue.ErrInvalid}, // a pointer is another type
+	} {
+		s.refusedAt(1, c.want, valid, c.bad, valid)
+	}
+	changes := slices.Repeat([]queue.Change{valid}, queue.MaxUpdate+1)
+	s.refuses(queue.ErrTooLarge, func() error { return errOf(s.Store.Update(s.ctx, changes...)) })
+	s.update(changes[1:]...)
 }
