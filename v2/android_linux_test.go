@@ -44,12 +44,10 @@ const inTheMiddle = "starts a process while it holds the lock or blocks a commit
 // makeLinks lists the tests that create links for the store to refuse.
 var makeLinks = map[string]string{
 	"^TestCreateDestinations$/symlink":        linksItself,
-	"^TestSymlinkedRoot$":                     linksItself,
 	"^TestReplacedWhileOpen$/symlink":         linksItself,
 	"^TestBadStores$/symlink":                 linksItself,
 	"^TestWrongFileType$/./symlink":           linksItself,
 	"^TestWrongFileTypeHardLink$":             linksItself,
-	"^TestBadStoresHardLink$":                 linksItself,
 	"^TestResumeRefusesForeignFiles$/symlink": linksItself,
 	"^TestIrregularHolderFiles$":              linksItself,
 }

@@ -4,7 +4,6 @@ package holdfast
 
 import (
 	"errors"
-	"runtime"
 	"syscall"
 	"testing"
 
@@ -15,11 +14,14 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
+// waitFor blocks until n calls are queued.
+func waitFor(s *Store, n int) { until(func() bool { return s.batcher.State().Waiting >= n }) }
+
 // inOneBatch runs calls in one batch, in order, by holding the lock until all
 // are queued.
 func inOneBatch(t *testing.T, d *simfs.Disk, s *Store, calls ...func() error) []error {
 	t.Helper()
-	root, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
+	root, err := d.Process().OpenRoot(simDir + "/" + disk.NamespaceDir)
 	mustDo(t, err)
 	lock, err := root.OpenWrite(disk.LockFile)
 	mustDo(t, err)
@@ -31,39 +33,13 @@ func inOneBatch(t *testing.T, d *simfs.Disk, s *Store, calls ...func() error) []
 			errs[i] = call()
 			done <- i
 		}()
-		for waiting := 0; waiting < i+1; runtime.Gosched() {
-			waiting = s.batcher.State().Waiting
-		}
+		waitFor(s, i+1)
 	}
 	mustDo(t, lock.Unlock())
 	for range calls {
 		<-done
 	}
 	return errs
-}
-
-// Queued calls share a commit, and each sees the changes of the earlier ones.
-func TestQueuedCallsShareOneCommit(t *testing.T) {
-	d, s, _ := wrappedSimStore(t)
-	before := s.session.Stats.Commits.Load()
-	var claimed queue.Claimed
-	errs := inOneBatch(t, d, s,
-		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
-		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
-		func() (err error) {
-			claimed, err = s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 5})
-			return err
-		},
-	)
-	if errs[0] != nil || !errors.Is(errs[1], queue.ErrDuplicate) || errs[2] != nil {
-		t.Fatal(errs)
-	}
-	if len(claimed.Deliveries) != 1 || string(claimed.Deliveries[0].Payload) != `{"id":"a"}` {
-		t.Errorf("claimed %+v", claimed)
-	}
-	if got := s.session.Stats.Commits.Load() - before; got != 1 {
-		t.Errorf("%d commits, want 1", got)
-	}
 }
 
 // Refusals and reads may depend on other calls of their batch, so they share the

@@ -4,16 +4,13 @@ package holdfast
 
 import (
 	"errors"
-	"math"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -24,17 +21,10 @@ import (
 // fills, even while another handle is open.
 func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
 	t.Parallel()
-	d := simfs.NewDisk()
-	d.MkdirAll("/data")
-	o := crashOptions(d.Process())
-	o.MinFreeBytes = -1
-	s, err := Create(t.Context(), crashDir, o)
-	mustDo(t, err)
-	defer s.Close()
-	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", smalls(420))))
+	d, s := onSmallDisk(t, 420)
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 420, Label: strings.Repeat("w", queue.MaxNameBytes)})
 	mustDo(t, err)
-	idle, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
+	idle, err := Open(t.Context(), simDir, crashOptions(d.Process()))
 	mustDo(t, err)
 	defer idle.Close()
 	mustDo(t, second(idle.Status(t.Context(), queue.StatusOptions{})))
@@ -139,35 +129,6 @@ func TestPayloadsAreNotShared(t *testing.T) {
 	first.Payload[0] = 'X'
 	if string(second.Payload) != `{"id":"a"}` {
 		t.Errorf("the second delivery's payload became %s", second.Payload)
-	}
-}
-
-// A hard link to an object may belong to a backup. The claim is refused, and the
-// message is not failed.
-func TestLinkedObjectIsNotDamage_HardLink(t *testing.T) {
-	d, s, _ := wrappedSimStore(t)
-	mustDo(t, second(s.Enqueue(t.Context(), "mail", small("a"))))
-	shown, err := s.Show(t.Context(), "mail", "a")
-	mustDo(t, err)
-	object := crashDir + "/" + disk.NamespaceDir + "/" + disk.ObjectsDir + "/" + shown[0].Location + "/" + disk.PayloadFile
-	d.HardLink(object, "/data/backup")
-	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); !errors.Is(err, ErrUnsafe) {
-		t.Errorf("claim: %v, want ErrUnsafe", err)
-	}
-	d.Remove("/data/backup")
-	if got := mustClaim(t, s, "mail", queue.ClaimOptions{}); len(got) != 1 {
-		t.Errorf("claimed %d, want 1", len(got))
-	}
-}
-
-func TestNotBeforeOutOfRange(t *testing.T) {
-	s, _ := newTestStore(t, nil)
-	for _, at := range []time.Time{time.Unix(1<<61, 0), time.Unix(18446744073709552, 0), time.Unix(math.MinInt64/2, 0), time.Unix(-1, 0)} {
-		m := small("a")
-		m.NotBefore = at
-		if _, err := s.Enqueue(t.Context(), "mail", m); !errors.Is(err, queue.ErrInvalid) {
-			t.Errorf("%d: %v", at.Unix(), err)
-		}
 	}
 }
 

@@ -104,7 +104,7 @@ func TestClockJumpDoesNotAffectLock(t *testing.T) {
 			writeOwnerRecord(t, dir, disk.EncodeOwner(disk.NewOwner(disk.Token{9}, clock.Now())))
 			result := make(chan error, 1)
 			go func() { result <- second(s.Enqueue(t.Context(), "mail", small("a"))) }()
-			until(func() bool { return (waiter{Store: s}).queued() == 1 })
+			waitFor(s, 1)
 			jump(j.wall, j.boot)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 			defer cancel()

@@ -56,7 +56,7 @@ func withLittleGarbage(t testing.TB, d *simfs.Disk, s *Store) {
 // withLeftovers adds the files of a killed writer, unless d is nil.
 func withLeftovers(d *simfs.Disk) {
 	if d != nil {
-		space := crashDir + "/" + disk.NamespaceDir + "/"
+		space := simDir + "/" + disk.NamespaceDir + "/"
 		d.WriteRaw(space+disk.StateTemp(disk.Token{9}), []byte("half"))
 		d.MkdirAll(space + disk.ObjectsDir + "/" + disk.Token{0, 0, 8}.String()) // an unfinished object that sorts first
 	}
@@ -80,12 +80,11 @@ func objectNames(t testing.TB, fs fsguard.FS, dir string) []string {
 // operations.
 func simFixture(t testing.TB, setup func(testing.TB, *simfs.Disk, *Store), cfg ...index.Config) (*simfs.Disk, *Store, *faultfs.Wrapper) {
 	t.Helper()
-	d := simfs.NewDisk()
-	d.MkdirAll("/data")
+	d := newDisk()
 	w := faultfs.Wrap(d.Process(), faultfs.Plan{})
 	o := crashOptions(w)
 	o.index = cmp.Or(cfg...)
-	s, err := Create(context.Background(), crashDir, o)
+	s, err := Create(context.Background(), simDir, o)
 	mustDo(t, err)
 	t.Cleanup(func() { mustDo(t, s.Close()) })
 	setup(t, d, s)
@@ -96,7 +95,7 @@ func simFixture(t testing.TB, setup func(testing.TB, *simfs.Disk, *Store), cfg .
 // openSecond opens the store in a new simulated process.
 func openSecond(t testing.TB, d *simfs.Disk) *Store {
 	t.Helper()
-	s, err := Open(context.Background(), crashDir, crashOptions(d.Process()))
+	s, err := Open(context.Background(), simDir, crashOptions(d.Process()))
 	mustDo(t, err)
 	t.Cleanup(func() { mustDo(t, s.Close()) })
 	return s

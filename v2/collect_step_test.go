@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
@@ -102,7 +103,7 @@ func TestCollectAfterALostSync(t *testing.T) {
 	s.Close()
 	d.Settle()
 	p := d.Process()
-	unsynced, err := Open(context.Background(), crashDir, crashOptions(unsyncedDirs{p}))
+	unsynced, err := Open(context.Background(), simDir, crashOptions(inject.DropDirSync.Wrap(p)))
 	mustDo(t, err)
 	_, err = unsynced.Clear(t.Context(), "mail", queue.ClearOptions{})
 	mustDo(t, err, unsynced.Close())
@@ -113,7 +114,7 @@ func TestCollectAfterALostSync(t *testing.T) {
 		t.Fatalf("collect: %+v, %v", r, err)
 	}
 	for image := range d.Images(200, 1) {
-		after, err := Open(context.Background(), crashDir, crashOptions(image.Process()))
+		after, err := Open(context.Background(), simDir, crashOptions(image.Process()))
 		mustDo(t, err)
 		if v, err := after.Verify(t.Context(), VerifyOptions{}); err != nil || !v.OK {
 			t.Errorf("%s: %+v, %v", image.Describe(), v, err)
@@ -121,23 +122,6 @@ func TestCollectAfterALostSync(t *testing.T) {
 		after.Close()
 	}
 }
-
-// unsyncedDirs is a filesystem on which the syncs of directories do nothing.
-type unsyncedDirs struct{ fsguard.FS }
-
-func (f unsyncedDirs) OpenRoot(path string) (fsguard.Dir, error) {
-	d, err := f.FS.OpenRoot(path)
-	return unsyncedDir{d}, err
-}
-
-type unsyncedDir struct{ fsguard.Dir }
-
-func (d unsyncedDir) OpenDir(name string) (fsguard.Dir, error) {
-	in, err := d.Dir.OpenDir(name)
-	return unsyncedDir{in}, err
-}
-
-func (d unsyncedDir) Sync() error { return nil }
 
 // Collect deletes nothing while a reader has pinned the objects.
 func TestCollectIsDeferred(t *testing.T) {
@@ -183,8 +167,7 @@ func TestCollectIgnoresUncommittedChanges(t *testing.T) {
 	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRename }, unix.EIO, 1))
 	errs := inOneBatch(t, d, s,
 		func() error {
-			_, err := s.Clear(t.Context(), "mail", queue.ClearOptions{Leased: true})
-			return err
+			return second(s.Clear(t.Context(), "mail", queue.ClearOptions{Leased: true}))
 		},
 		func() error {
 			r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 1})

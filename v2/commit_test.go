@@ -20,7 +20,7 @@ import (
 // simSpace opens the store's namespace in a new simulated process.
 func simSpace(t *testing.T, d *simfs.Disk) fsguard.Dir {
 	t.Helper()
-	space, err := d.Process().OpenRoot(crashDir + "/" + disk.NamespaceDir)
+	space, err := d.Process().OpenRoot(simDir + "/" + disk.NamespaceDir)
 	mustDo(t, err)
 	return space
 }
@@ -49,8 +49,8 @@ func TestChangedStateWithSameMetadata(t *testing.T) {
 		t.Fatalf("%s", text)
 	}
 	changed = []byte(disktest.WithValidSum(string(changed)))
-	d.WriteRaw(inCrash(disk.StateFile), changed) // the checksum may have another length
-	s.session.Cached.Info, err = file.Info()     // simulate coarse timestamps
+	d.WriteRaw(inSim(disk.StateFile), changed) // the checksum may have another length
+	s.session.Cached.Info, err = file.Info()   // simulate coarse timestamps
 	mustDo(t, err)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	if err != nil || st.Revision != 8 {
@@ -132,7 +132,7 @@ func TestNoStateIsHeldOpen(t *testing.T) {
 	p := d.Process()
 	d.MkdirAll("/data")
 	o := crashOptions(p)
-	s, err := Create(t.Context(), crashDir, o)
+	s, err := Create(t.Context(), simDir, o)
 	mustDo(t, err)
 	defer s.Close()
 	for _, id := range []string{"a", "b", "c", "d", "e", "f"} {
@@ -156,8 +156,8 @@ func TestRecoverRemovesTemps(t *testing.T) {
 	d, s, _ := wrappedSimStore(t)
 	space := simSpace(t, d)
 	temp := disk.StateTemp(disk.Token{9})
-	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+temp, []byte("half"))
-	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
+	d.WriteRaw(inSim(temp), []byte("half"))
+	setDeadOwner(d)
 	recovery, err := s.Recover(t.Context())
 	if err != nil || recovery.Owner == nil || recovery.TempsRemoved != 1 {
 		t.Errorf("recovery %+v, %v; want one temp removed", recovery, err)

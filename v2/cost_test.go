@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/queue"
 )
 
@@ -37,9 +36,8 @@ func TestWriteCostIsFlat(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, d := t.Context(), simfs.NewDisk()
-			d.MkdirAll("/data")
-			s, err := Create(ctx, crashDir, crashOptions(d.Process()))
+			ctx, d := t.Context(), newDisk()
+			s, err := Create(ctx, simDir, crashOptions(d.Process()))
 			mustDo(t, err)
 			defer s.Close()
 			message := func(i int) enqueue {

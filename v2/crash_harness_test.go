@@ -9,13 +9,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"example.com/holdfast/internal/crashtest/explore"
 	"example.com/holdfast/internal/crashtest/faultfs"
@@ -31,13 +29,11 @@ import (
 // contents after each step. After a crash the contents must match either the
 // last acknowledged step or the step that was in progress.
 
-const crashDir = "/data/store"
-
 type fixedClock struct{ at instant }
 
 func (c fixedClock) Now() instant { return c.at }
 
-var crashClock = fixedClock{instant{Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
+var crashClock = fixedClock{testEpoch}
 
 var processes atomic.Uint64
 
@@ -92,7 +88,7 @@ func (c crashScenario) configure(o *Options) *Options {
 func (c crashScenario) run(fs fsguard.FS, j *explore.Journal) {
 	ctx := context.Background()
 	o := c.configure(crashOptions(fs))
-	s, err := Open(ctx, crashDir, o)
+	s, err := Open(ctx, simDir, o)
 	if err != nil {
 		return
 	}
@@ -213,18 +209,18 @@ func allowed(j *explore.Journal, steps int) []int {
 func (c crashScenario) dumps(t *testing.T) []string {
 	d := simfs.NewDisk()
 	c.make(t, d)
-	s, err := Open(t.Context(), crashDir, c.configure(crashOptions(d.Process())))
+	s, err := Open(t.Context(), simDir, c.configure(crashOptions(d.Process())))
 	mustDo(t, err)
 	defer s.Close()
 	r := receipts{}
 	r.load(s)
 	out := []string{mustDump(t, s)}
 	for i, step := range c.steps {
-		before := d.ReadRaw(inCrash(disk.StateFile))
+		before := d.ReadRaw(inSim(disk.StateFile))
 		if err := step(t.Context(), s, r); err != nil {
 			t.Fatalf("step %d: %v", i, err)
 		}
-		c.wantIndexWork(t, before, d.ReadRaw(inCrash(disk.StateFile)))
+		c.wantIndexWork(t, before, d.ReadRaw(inSim(disk.StateFile)))
 		out = append(out, mustDump(t, s))
 	}
 	for i := 1; i < len(out); i++ {
@@ -239,7 +235,7 @@ func (c crashScenario) dumps(t *testing.T) []string {
 func (c crashScenario) make(t testing.TB, d *simfs.Disk) {
 	d.MkdirAll("/data")
 	p := d.Process()
-	s, err := Create(context.Background(), crashDir, c.configure(crashOptions(p)))
+	s, err := Create(context.Background(), simDir, c.configure(crashOptions(p)))
 	mustDo(t, err)
 	if c.setup != nil {
 		c.setup(t, d, s)
@@ -267,7 +263,7 @@ func (c crashScenario) check(fs fsguard.FS, j *explore.Journal, dumps []string) 
 		return e.Value.(error)
 	}
 	ctx := context.Background()
-	s, err := Open(ctx, crashDir, crashOptions(fs))
+	s, err := Open(ctx, simDir, crashOptions(fs))
 	if err != nil {
 		return fmt.Errorf("open: %w", err)
 	}
@@ -379,5 +375,3 @@ func checkWritable(s *Store, j *explore.Journal) error {
 	j.Ack("probe", nil)
 	return nil
 }
-
-func inCrash(name string) string { return filepath.Join(crashDir, disk.NamespaceDir, name) }

@@ -87,7 +87,7 @@ func TestCrashImportRunAgain(t *testing.T) {
 	c := crashScenario{}
 	d := simfs.NewDisk()
 	c.make(t, d)
-	s, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
+	s, err := Open(t.Context(), simDir, crashOptions(d.Process()))
 	mustDo(t, err)
 	mustDo(t, second(importAll(t.Context(), s)))
 	imported := mustDump(t, s)
@@ -101,7 +101,7 @@ func TestCrashImportRunAgain(t *testing.T) {
 
 	run := func(fs fsguard.FS, j *explore.Journal) {
 		ctx := context.Background()
-		s, err := Open(ctx, crashDir, crashOptions(fs))
+		s, err := Open(ctx, simDir, crashOptions(fs))
 		if err != nil {
 			return
 		}
@@ -122,7 +122,7 @@ func TestCrashImportRunAgain(t *testing.T) {
 	}
 	check := func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
 		ctx := context.Background()
-		s, err := Open(ctx, crashDir, crashOptions(fs))
+		s, err := Open(ctx, simDir, crashOptions(fs))
 		if err != nil {
 			return fmt.Errorf("open: %w", err)
 		}

@@ -76,7 +76,7 @@ var indexScenarios = []crashScenario{
 	{name: "index-recover", index: alwaysFlush, cold: true, setup: func(t testing.TB, d *simfs.Disk, s *Store) {
 		s.session.Index = index.DefaultConfig // leave the flush to the recovery
 		withAutoRecover(t, d, s)
-		if len(storedIndexOf(t, d.ReadRaw(inCrash(disk.StateFile))).Records) == 0 {
+		if len(storedIndexOf(t, d.ReadRaw(inSim(disk.StateFile))).Records) == 0 {
 			t.Fatal("the recovery has nothing to flush")
 		}
 	}, steps: []crashStep{put(small("new"))}},
@@ -98,7 +98,7 @@ func TestCrashDuringRemoval(t *testing.T) {
 		},
 	}}
 	check := func(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
-		s, err := Open(ctx, crashDir, crashOptions(fs))
+		s, err := Open(ctx, simDir, crashOptions(fs))
 		mustDo(t, err)
 		defer s.Close()
 		mustDo(t, second(s.Recover(ctx)))

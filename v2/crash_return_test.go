@@ -20,7 +20,7 @@ func withOverdue(t testing.TB, d *simfs.Disk, s *Store) {
 	early := crashClock.at
 	early.Wall, early.Boot = early.Wall.Add(-time.Minute), early.Boot-time.Minute
 	o.clock = fixedClock{early}
-	old, err := Open(t.Context(), crashDir, o)
+	old, err := Open(t.Context(), simDir, o)
 	mustDo(t, err)
 	defer p.Kill()
 	defer old.Close()
@@ -52,12 +52,10 @@ func settle(id string, f func(ctx context.Context, s *Store, r queue.Receipt) er
 var returnScenarios = []crashScenario{
 	{name: "retry", setup: withClaims, steps: []crashStep{
 		settle("a", func(ctx context.Context, s *Store, r queue.Receipt) error {
-			_, err := s.Retry(ctx, r, queue.RetryOptions{Delay: time.Minute, Cause: "not yet"})
-			return err
+			return second(s.Retry(ctx, r, queue.RetryOptions{Delay: time.Minute, Cause: "not yet"}))
 		}),
 		settle("b", func(ctx context.Context, s *Store, r queue.Receipt) error {
-			_, err := s.Retry(ctx, r, queue.RetryOptions{MaxFailures: 1, Cause: "never"})
-			return err
+			return second(s.Retry(ctx, r, queue.RetryOptions{MaxFailures: 1, Cause: "never"}))
 		}),
 	}},
 	{name: "release-delay", setup: withClaims, steps: []crashStep{
@@ -67,8 +65,7 @@ var returnScenarios = []crashScenario{
 	}},
 	{name: "extend", setup: withClaims, steps: []crashStep{
 		settle("a", func(ctx context.Context, s *Store, r queue.Receipt) error {
-			_, err := s.Extend(ctx, r, time.Hour)
-			return err
+			return second(s.Extend(ctx, r, time.Hour))
 		}),
 	}},
 	{name: "reap", setup: withOverdue, steps: []crashStep{
@@ -80,15 +77,13 @@ var returnScenarios = []crashScenario{
 			return err
 		},
 		func(ctx context.Context, s *Store, r receipts) error {
-			_, err := s.Reap(ctx, queue.ReapOptions{MaxExpiries: 1})
-			return err
+			return second(s.Reap(ctx, queue.ReapOptions{MaxExpiries: 1}))
 		},
 	}},
 	{name: "reap-named", setup: withClaims, steps: []crashStep{
 		func(ctx context.Context, s *Store, r receipts) error {
 			receipt := r["c"]
-			_, err := s.Reap(ctx, queue.ReapOptions{Receipt: &receipt})
-			return err
+			return second(s.Reap(ctx, queue.ReapOptions{Receipt: &receipt}))
 		},
 	}},
 	{name: "extend-reaped", setup: withReaped, steps: []crashStep{
@@ -117,8 +112,7 @@ var returnScenarios = []crashScenario{
 			return s.SetFailedNamespace(ctx, "mail", otherNamespace)
 		},
 		settle("b", func(ctx context.Context, s *Store, r queue.Receipt) error {
-			_, err := s.Fail(ctx, r, queue.FailOptions{Cause: "no"})
-			return err
+			return second(s.Fail(ctx, r, queue.FailOptions{Cause: "no"}))
 		}),
 	}},
 	{name: "claim-fair", setup: withKeys, steps: []crashStep{

@@ -16,8 +16,7 @@ import (
 
 func put(m queue.Message) crashStep {
 	return func(ctx context.Context, s *Store, r receipts) error {
-		_, err := s.Enqueue(ctx, "mail", m)
-		return err
+		return second(s.Enqueue(ctx, "mail", m))
 	}
 }
 
@@ -60,7 +59,7 @@ func withFailed(t testing.TB, d *simfs.Disk, s *Store) {
 // commit.
 func withDeadOwner(t testing.TB, d *simfs.Disk, s *Store) {
 	withThree(t, d, s)
-	space := crashDir + "/" + disk.NamespaceDir
+	space := simDir + "/" + disk.NamespaceDir
 	d.WriteRaw(space+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
 	d.WriteRaw(space+"/"+disk.StateTemp(disk.Token{9}), []byte("half"))
 	d.MkdirAll(space + "/" + disk.ObjectsDir + "/" + disk.Token{8}.String())
@@ -82,7 +81,7 @@ func withDamage(t testing.TB, d *simfs.Disk, s *Store) {
 	}
 	lost := put("lost")
 	put("whole")
-	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.ObjectsDir+"/"+lost.Location+"/"+disk.PayloadFile, []byte("{}"))
+	d.WriteRaw(simDir+"/"+disk.NamespaceDir+"/"+disk.ObjectsDir+"/"+lost.Location+"/"+disk.PayloadFile, []byte("{}"))
 }
 
 var bigPayload = []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)
@@ -96,8 +95,7 @@ var storeScenarios = []crashScenario{
 	}},
 	{name: "enqueue-batch", setup: withThree, steps: []crashStep{
 		func(ctx context.Context, s *Store, r receipts) error {
-			_, err := s.EnqueueBatch(ctx, "mail", []queue.Message{small("x"), {ID: "big", Payload: bigPayload}, small("y")})
-			return err
+			return second(s.EnqueueBatch(ctx, "mail", []queue.Message{small("x"), {ID: "big", Payload: bigPayload}, small("y")}))
 		},
 	}},
 	{name: "claim", setup: withThree, steps: []crashStep{
@@ -109,8 +107,7 @@ var storeScenarios = []crashScenario{
 	}},
 	{name: "load", setup: withClaims, steps: []crashStep{
 		func(ctx context.Context, s *Store, r receipts) error {
-			_, err := s.Load(ctx, "mail", "b", queue.LoadOptions{})
-			return err
+			return second(s.Load(ctx, "mail", "b", queue.LoadOptions{}))
 		},
 	}},
 	{name: "ack", setup: withClaims, steps: []crashStep{
@@ -124,8 +121,7 @@ var storeScenarios = []crashScenario{
 	}},
 	{name: "fail", setup: withClaims, steps: []crashStep{
 		func(ctx context.Context, s *Store, r receipts) error {
-			_, err := s.Fail(ctx, r["a"], queue.FailOptions{Cause: "no", As: "renamed"})
-			return err
+			return second(s.Fail(ctx, r["a"], queue.FailOptions{Cause: "no", As: "renamed"}))
 		},
 	}},
 	{name: "replace", setup: withClaims, steps: []crashStep{
@@ -135,12 +131,10 @@ var storeScenarios = []crashScenario{
 	}},
 	{name: "clear", setup: withClaims, steps: []crashStep{
 		func(ctx context.Context, s *Store, r receipts) error {
-			_, err := s.Clear(ctx, "mail", queue.ClearOptions{})
-			return err
+			return second(s.Clear(ctx, "mail", queue.ClearOptions{}))
 		},
 		func(ctx context.Context, s *Store, r receipts) error {
-			_, err := s.Clear(ctx, "mail", queue.ClearOptions{Leased: true})
-			return err
+			return second(s.Clear(ctx, "mail", queue.ClearOptions{Leased: true}))
 		},
 	}},
 	{name: "purge", setup: withFailed, steps: []crashStep{
@@ -158,8 +152,7 @@ var storeScenarios = []crashScenario{
 			if _, err := s.Recover(ctx); err != nil {
 				return err
 			}
-			_, err := s.Enqueue(ctx, "mail", queue.Message{ID: "after", Payload: []byte(`1`), IfExists: queue.Keep})
-			return err
+			return second(s.Enqueue(ctx, "mail", queue.Message{ID: "after", Payload: []byte(`1`), IfExists: queue.Keep}))
 		},
 	}},
 	{name: "collect", setup: withLittleGarbage, cold: true, collects: true, steps: []crashStep{

@@ -147,7 +147,7 @@ func TestFaultThenExit(t *testing.T) {
 func TestCrashCreate(t *testing.T) {
 	create := func(fs fsguard.FS, j *explore.Journal) {
 		j.Begin("create", nil)
-		s, err := Create(context.Background(), crashDir, crashOptions(fs))
+		s, err := Create(context.Background(), simDir, crashOptions(fs))
 		if err != nil {
 			j.Fail("create", err)
 			return
@@ -160,7 +160,7 @@ func TestCrashCreate(t *testing.T) {
 		return func(t testing.TB, d *simfs.Disk) {
 			setup(t, d)
 			p := d.Process()
-			_, err := Create(context.Background(), crashDir, crashOptions(faultfs.Wrap(p, faultfs.StopAfter(stop))))
+			_, err := Create(context.Background(), simDir, crashOptions(faultfs.Wrap(p, faultfs.StopAfter(stop))))
 			if err == nil {
 				t.Fatal("the creation was not interrupted")
 			}
@@ -169,7 +169,7 @@ func TestCrashCreate(t *testing.T) {
 	}
 	resume := func(fs fsguard.FS, j *explore.Journal) {
 		j.Begin("create", nil)
-		s, err := ResumeCreate(context.Background(), crashDir, crashOptions(fs))
+		s, err := ResumeCreate(context.Background(), simDir, crashOptions(fs))
 		if err != nil {
 			j.Fail("create", err)
 			return
@@ -203,7 +203,7 @@ func TestFaultResumeOfAWholeStore(t *testing.T) {
 	}}
 	sc := c.scenario(t)
 	sc.Run = func(fs fsguard.FS, j *explore.Journal) {
-		s, err := ResumeCreate(context.Background(), crashDir, crashOptions(fs))
+		s, err := ResumeCreate(context.Background(), simDir, crashOptions(fs))
 		switch {
 		case err == nil:
 			s.Close()
@@ -216,7 +216,7 @@ func TestFaultResumeOfAWholeStore(t *testing.T) {
 
 // checkCreated opens the store, finishing an interrupted creation if necessary.
 func checkCreated(t testing.TB, fs fsguard.FS, j *explore.Journal) error {
-	return checkCreatedIn(t, crashDir, fs, j)
+	return checkCreatedIn(t, simDir, fs, j)
 }
 
 func checkCreatedIn(t testing.TB, dir string, fs fsguard.FS, j *explore.Journal) error {

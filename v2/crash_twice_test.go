@@ -76,7 +76,7 @@ func (c crashScenario) crashInStep(t *testing.T, start *simfs.Disk, n, at int, j
 	p := d.Process()
 	defer p.Kill()
 	w := faultfs.Wrap(p, faultfs.Plan{})
-	s, err := Open(ctx, crashDir, c.configure(sameOptions(w, 1)))
+	s, err := Open(ctx, simDir, c.configure(sameOptions(w, 1)))
 	mustDo(t, err)
 	defer s.Close()
 	r := receipts{}
@@ -111,7 +111,7 @@ func crashInRecovery(t *testing.T, start *simfs.Disk, at int) (d *simfs.Disk, fo
 	p := d.Process()
 	defer p.Kill()
 	w := faultfs.Wrap(p, faultfs.Plan{})
-	s, err := Open(ctx, crashDir, sameOptions(w, 2))
+	s, err := Open(ctx, simDir, sameOptions(w, 2))
 	mustDo(t, err)
 	defer s.Close()
 	w.Arm(faultfs.StopAfter(at))

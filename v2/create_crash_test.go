@@ -20,7 +20,7 @@ func TestCrashResumeAfterAFailedSync(t *testing.T) {
 	run := func(fs fsguard.FS, j *explore.Journal) {
 		j.Begin("create", nil)
 		syncs := 0
-		s, err := Create(context.Background(), crashDir, crashOptions(faultfs.Wrap(fs, faultfs.FailMatching(func(op fsguard.Op, path string) bool {
+		s, err := Create(context.Background(), simDir, crashOptions(faultfs.Wrap(fs, faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 			if op == fsguard.OpSyncDir && path == "." {
 				syncs++
 				return syncs == 3 // parent, empty root, root with the namespace
@@ -31,7 +31,7 @@ func TestCrashResumeAfterAFailedSync(t *testing.T) {
 			s.Close()
 			return
 		}
-		if s, err = ResumeCreate(context.Background(), crashDir, crashOptions(fs)); err != nil {
+		if s, err = ResumeCreate(context.Background(), simDir, crashOptions(fs)); err != nil {
 			j.Fail("create", err)
 			return
 		}
@@ -47,7 +47,7 @@ func TestCrashResumeAfterAFailedSync(t *testing.T) {
 func TestCrashAfterCreateNeedsNoRecovery(t *testing.T) {
 	run := func(fs fsguard.FS, j *explore.Journal) {
 		j.Begin("create", nil)
-		s, err := Create(context.Background(), crashDir, crashOptions(fs))
+		s, err := Create(context.Background(), simDir, crashOptions(fs))
 		if err != nil {
 			return
 		}
@@ -58,7 +58,7 @@ func TestCrashAfterCreateNeedsNoRecovery(t *testing.T) {
 		if _, acked := j.Last("create", explore.Acked); !acked {
 			return nil
 		}
-		s, err := Open(context.Background(), crashDir, crashOptions(fs))
+		s, err := Open(context.Background(), simDir, crashOptions(fs))
 		if err != nil {
 			return err
 		}

@@ -25,8 +25,7 @@ import (
 // simStore creates a store on a new simulated disk.
 func simStore(t testing.TB, o *Options) (*simfs.Disk, *Store) {
 	t.Helper()
-	d := simfs.NewDisk()
-	d.MkdirAll("/data")
+	d := newDisk()
 	return d, simCreate(t, d, o)
 }
 
@@ -149,24 +148,6 @@ func TestCreateDestinations(t *testing.T) {
 	}
 }
 
-// Paths with and without a symlink open the same store.
-func TestSymlinkedRoot(t *testing.T) {
-	dir := t.TempDir()
-	mustDo(t, os.Mkdir(filepath.Join(dir, "user"), 0o700), os.Symlink("user", filepath.Join(dir, "data")))
-	a, err := Create(t.Context(), filepath.Join(dir, "data", "store"), nil)
-	mustDo(t, err)
-	defer a.Close()
-	b, err := Open(t.Context(), filepath.Join(dir, "user", "store"), nil)
-	mustDo(t, err)
-	defer b.Close()
-	mustEnqueue(t, a, "mail", small("a"))
-	mustEnqueue(t, b, "mail", small("b"))
-	pendingAre(2)(t, a)
-	if _, err := Create(t.Context(), filepath.Join(dir, "user", "store"), nil); !errors.Is(err, ErrExists) {
-		t.Errorf("create through the other path: %v", err)
-	}
-}
-
 func TestRootOfAnotherUser(t *testing.T) {
 	for _, part := range []string{"", disk.NamespaceDir} {
 		d, s := simStore(t, nil)
@@ -195,8 +176,7 @@ func TestRootOfAnotherUser(t *testing.T) {
 func TestRacingCreates(t *testing.T) {
 	t.Parallel()
 	for range 100 {
-		d := simfs.NewDisk()
-		d.MkdirAll("/data")
+		d := newDisk()
 		raceToCreate(t, func() fsguard.FS { return d.Process() }, simDir)
 	}
 	for range 5 {
@@ -253,8 +233,7 @@ func raceToCreate(t *testing.T, fsys func() fsguard.FS, dir string) {
 // killed itself and repeated.
 func TestResumeAfterEveryPrefix(t *testing.T) {
 	t.Parallel()
-	d := simfs.NewDisk()
-	d.MkdirAll("/data")
+	d := newDisk()
 	ops := interruptCreate(d, Create, faultfs.Plan{Mode: faultfs.StoppingBefore})
 	found := map[string]int{}
 	step := 1
@@ -263,8 +242,7 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 	}
 	for n := 1; n <= ops; n++ {
 		for _, mode := range []faultfs.Mode{faultfs.StoppingBefore, faultfs.StoppingAfter} {
-			d := simfs.NewDisk()
-			d.MkdirAll("/data")
+			d := newDisk()
 			interruptCreate(d, Create, faultfs.Plan{Mode: mode, N: n})
 			at := fmt.Sprintf("create interrupted at %d of %d", n, ops)
 			state := classifyStore(t, d, at)

@@ -361,12 +361,8 @@ type callOutcome struct {
 // repeats the call.
 func checkAfterFault(t *testing.T, m *history.Model, dir string, next history.Step, e callOutcome) string {
 	t.Helper()
-	var o *Options
-	set := ownHolders(&o)
-	defer set.CloseAll()
-	s, err := Open(t.Context(), dir, o)
-	mustDo(t, err)
-	defer s.Close()
+	s, exit := openAsProcess(t, dir)
+	defer exit()
 	r := recoverAfterCut(t, s)
 	m, happened := matchModel(t, m, s, killQueues, &next)
 	if e.result == resultDone && !happened || e.result == resultRefused && happened {

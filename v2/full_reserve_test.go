@@ -11,18 +11,16 @@ import (
 
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/v2/internal/disk"
 )
 
 // onSmallDisk returns a simulated store with n messages and MinFreeBytes
 // disabled.
 func onSmallDisk(t *testing.T, n int) (*simfs.Disk, *Store) {
 	t.Helper()
-	d := simfs.NewDisk()
-	d.MkdirAll("/data")
+	d := newDisk()
 	o := crashOptions(d.Process())
 	o.MinFreeBytes = -1
-	s, err := Create(t.Context(), crashDir, o)
+	s, err := Create(t.Context(), simDir, o)
 	mustDo(t, err)
 	t.Cleanup(func() { s.Close() })
 	mustEnqueue(t, s, "mail", smalls(n)...)
@@ -53,7 +51,7 @@ func TestClaimsWithoutAReserveCanBeSettled(t *testing.T) {
 					break
 				}
 			}
-			d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
+			setDeadOwner(d)
 			if _, err := s.Recover(t.Context()); err != nil {
 				t.Errorf("recover after %d claims: %v", len(held), err)
 			}
@@ -105,8 +103,7 @@ func TestClaimBatchedWithOversizedEnqueue(t *testing.T) {
 	var loaded error
 	errs := inOneBatch(t, d, s,
 		func() error {
-			_, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`"` + strings.Repeat("x", 50<<10) + `"`)})
-			return err
+			return second(s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`"` + strings.Repeat("x", 50<<10) + `"`)}))
 		},
 		func() (err error) { claimed, err = s.Claim(t.Context(), "mail", queue.ClaimOptions{}); return err },
 		func() error { _, loaded = s.Load(t.Context(), "mail", "none", queue.LoadOptions{}); return nil },

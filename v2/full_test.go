@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -226,14 +225,14 @@ func TestFullDiskInOneCommit(t *testing.T) {
 		} {
 			t.Run(fmt.Sprintf("%v at %s", errno, where.name), func(t *testing.T) {
 				f := newFullStore(t, Options{})
-				full, acked := make(chan error, 1), make(chan error, 1)
-				inOneCommit(t, f.Store, func() { full <- second(f.Enqueue(t.Context(), "mail", small("more"))) },
-					func() { acked <- f.Ack(t.Context(), f.held[0]) },
-					func() { f.w.Arm(faultfs.FailMatching(where.match, errno, where.times)) })
-				if err := <-full; !errors.Is(err, queue.ErrFull) || !errors.Is(err, errno) {
+				f.w.Arm(faultfs.FailMatching(where.match, errno, where.times))
+				errs := inOneBatch(t, f.disk, f.Store,
+					func() error { return second(f.Enqueue(t.Context(), "mail", small("more"))) },
+					func() error { return f.Ack(t.Context(), f.held[0]) })
+				if err := errs[0]; !errors.Is(err, queue.ErrFull) || !errors.Is(err, errno) {
 					t.Errorf("enqueue: %v", err)
 				}
-				if err := <-acked; err != nil {
+				if err := errs[1]; err != nil {
 					t.Errorf("ack: %v", err)
 				}
 				st, err := f.Inspect(t.Context(), InspectOptions{Queues: []string{"mail"}, Orphans: true})
@@ -247,33 +246,6 @@ func TestFullDiskInOneCommit(t *testing.T) {
 }
 
 func second[T any](_ T, err error) error { return err }
-
-// inOneCommit lets two calls wait for the lock, so that one commit serves both.
-func inOneCommit(t *testing.T, s *Store, a, b, before func()) {
-	t.Helper()
-	p, err := disk.OpenHandles(s.fs, s.dir, s.opts.AllowUnsafeRoot, false)
-	mustDo(t, err)
-	defer p.Close()
-	held, err := disk.Acquire(p, fsguard.Exclusive)
-	mustDo(t, err)
-	go a()
-	waitFor(s, 1)
-	go b()
-	waitFor(s, 2)
-	before()
-	held.Release()
-}
-
-// waitFor blocks until n calls are queued.
-func waitFor(s *Store, n int) {
-	for {
-		waiting := s.batcher.State().Waiting
-		if waiting == n {
-			return
-		}
-		runtime.Gosched()
-	}
-}
 
 func TestRecoverOnAFullDisk(t *testing.T) {
 	f := newFullStore(t, Options{MinFreeBytes: -1})
@@ -312,7 +284,7 @@ func TestCrashOnAFullDisk(t *testing.T) {
 	drain := func(fsys fsguard.FS) error {
 		o := crashOptions(fsys)
 		o.OnDeadOwner = AutoRecover
-		s, err := Open(ctx, crashDir, o)
+		s, err := Open(ctx, simDir, o)
 		if err != nil {
 			return err
 		}
@@ -335,7 +307,7 @@ func TestCrashOnAFullDisk(t *testing.T) {
 		p := d.Process()
 		w := faultfs.Wrap(p, faultfs.StopBefore(n))
 		_ = drain(w) // fails once stopped
-		_, err := w.Stat(crashDir)
+		_, err := w.Stat(simDir)
 		stopped = errors.Is(err, faultfs.ErrStopped)
 		p.Kill()
 		if err := drain(d.Process()); err != nil {

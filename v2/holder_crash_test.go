@@ -22,7 +22,7 @@ func holderScenario() explore.Scenario {
 	open := func(fs fsguard.FS) (*Store, error) {
 		o := crashOptions(fs)
 		o.holders = &liveness.Registry{}
-		return Open(context.Background(), crashDir, o)
+		return Open(context.Background(), simDir, o)
 	}
 	keepNamed := func(h disk.Token) bool { return h == named }
 	return explore.Scenario{
@@ -34,7 +34,7 @@ func holderScenario() explore.Scenario {
 				named, err = holdNow(s)
 				mustDo(t, err)
 			}}.make(t, d)
-			d.WriteRaw(inCrash(disk.HoldersDir+"/"+garbage.String()), nil)
+			d.WriteRaw(inSim(disk.HoldersDir+"/"+garbage.String()), nil)
 		},
 		Run: func(fs fsguard.FS, j *explore.Journal) {
 			s, err := open(fs)

@@ -30,13 +30,12 @@ type holderFixture struct {
 // simHolderFixture creates the fixture on a simulated disk.
 func simHolderFixture(t testing.TB) holderFixture {
 	t.Helper()
-	d := simfs.NewDisk()
-	d.MkdirAll("/data")
+	d := newDisk()
 	p := d.Process()
-	s, err := Create(t.Context(), crashDir, crashOptions(p))
+	s, err := Create(t.Context(), simDir, crashOptions(p))
 	mustDo(t, err, s.Close())
 	p.Kill()
-	return holderFixture{crashDir, d}
+	return holderFixture{simDir, d}
 }
 
 func osHolderFixture(t *testing.T) holderFixture {
@@ -44,15 +43,6 @@ func osHolderFixture(t *testing.T) holderFixture {
 	s, dir := newTestStore(t, nil)
 	mustDo(t, s.Close())
 	return holderFixture{dir: dir}
-}
-
-// deadHolder leaves the holder file of a killed process.
-func (b holderFixture) deadHolder(t testing.TB) disk.Token {
-	t.Helper()
-	p := b.process(t)
-	name := mustHold(t, p.Store)
-	p.kill()
-	return name
 }
 
 // onSimAndOS runs a test on the simulated disk and on the real filesystem.

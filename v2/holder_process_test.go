@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"syscall"
 	"testing"
 	"time"
 
@@ -114,32 +113,6 @@ func TestKilledHolderIsDeadAtOnce(t *testing.T) {
 	sweepHolders(t, checker.Store)
 	b.wantFiles(t)
 	wantHolderDead(t, checker.Store, name, false)
-}
-
-func TestStoppedHolderIsNotDead(t *testing.T) {
-	t.Parallel()
-	b := osHolderFixture(t)
-	checker := b.process(t)
-	p, name := startHolder(t, "hold", b.dir)
-	pid := p.Cmd.Process.Pid
-	mustDo(t, syscall.Kill(pid, syscall.SIGSTOP))
-	var status syscall.WaitStatus
-	for {
-		_, err := syscall.Wait4(pid, &status, syscall.WUNTRACED, nil)
-		if !errors.Is(err, syscall.EINTR) {
-			mustDo(t, err)
-			break
-		}
-	}
-	if !status.Stopped() {
-		t.Fatalf("the child is %#x", status)
-	}
-	wantHolderDead(t, checker.Store, name, false)
-	sweepHolders(t, checker.Store)
-	b.wantFiles(t, name)
-	mustDo(t, syscall.Kill(pid, syscall.SIGCONT))
-	p.Kill(t)
-	wantHolderDead(t, checker.Store, name, true)
 }
 
 // A command that inherits the descriptor keeps its killed parent's holder alive.

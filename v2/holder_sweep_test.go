@@ -14,10 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
-	"example.com/holdfast/v2/internal/liveness"
 )
 
 // A missing or irregular holder file proves no death and is not swept.
@@ -71,47 +69,6 @@ func TestIrregularHolderFiles(t *testing.T) {
 	mustDo(t, os.RemoveAll(b.at()), os.Mkdir(b.at(), 0o700))
 }
 
-func TestVerifyHolders(t *testing.T) {
-	b := simHolderFixture(t)
-	dead, p := b.deadHolder(t), b.process(t)
-	living := mustHold(t, p.Store)
-	w := faultfs.Wrap(p.sim, faultfs.Plan{})
-	s := b.handle(t, p, w)
-	w.Arm(faultfs.Plan{})
-	var report Report
-	mustDo(t, verifyHolders(s.session.Handles, &report))
-	if len(report.Faults) > 0 || w.Ops() > 0 || w.Count(fsguard.OpLstat) != 2 {
-		t.Errorf("%+v after\n%s", report.Faults, w.Trace())
-	}
-	b.wantFiles(t, dead, living)
-}
-
-// A sweep removes only dead holders without leases.
-func TestSweep(t *testing.T) {
-	onSimAndOS(t, func(t *testing.T, b holderFixture) {
-		named, garbage := b.deadHolder(t), b.deadHolder(t)
-		living, p := b.process(t), b.process(t)
-		theirs, ours := mustHold(t, living.Store), mustHold(t, p.Store)
-		b.wantFiles(t, named, garbage, theirs, ours)
-		sweepHolders(t, p.Store, named)
-		b.wantFiles(t, named, theirs, ours)
-		sweepHolders(t, p.Store, named)
-		b.wantFiles(t, named, theirs, ours)
-		mustDo(t, proveUnderLock(p.Store, func(v *liveness.Prover) error {
-			if dead, err := v.Dead(named); !dead || err != nil {
-				t.Errorf("dead: %v, %v", dead, err)
-			}
-			v.Sweep(func(disk.Token) bool { return true }) // its last lease is still there
-			b.wantFiles(t, named, theirs, ours)
-			v.Sweep(func(disk.Token) bool { return false })
-			return nil
-		}))
-		b.wantFiles(t, theirs, ours)
-		living.kill()
-		p.kill()
-	})
-}
-
 func TestSweepIsRemembered(t *testing.T) {
 	b := simHolderFixture(t)
 	p := b.process(t)
@@ -127,7 +84,7 @@ func TestSweepIsRemembered(t *testing.T) {
 func TestSweepWaitsForTheCommit(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
 	p := d.Process()
-	other, err := Open(t.Context(), crashDir, crashOptions(p))
+	other, err := Open(t.Context(), simDir, crashOptions(p))
 	mustDo(t, err)
 	mustEnqueue(t, other, "mail", small("a"))
 	mustClaim(t, other, "mail", queue.ClaimOptions{Lease: queue.NoDeadline})

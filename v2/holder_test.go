@@ -48,19 +48,6 @@ func TestHolderIsPerProcess(t *testing.T) {
 	})
 }
 
-func TestHolderFile(t *testing.T) {
-	onSimAndOS(t, func(t *testing.T, b holderFixture) {
-		p := b.process(t)
-		name := mustHold(t, p.Store)
-		info, err := p.set.Get(p.holderKey(p.session.Handles)).File.Info()
-		mustDo(t, err)
-		if !info.Plain() || info.Mode.Perm() != 0o600 || info.Size != 0 {
-			t.Errorf("%s is %v, %d bytes", name, info.Mode, info.Size)
-		}
-		p.kill()
-	})
-}
-
 // Reusing or checking the process's own holder needs no filesystem operation.
 func TestHolderCost(t *testing.T) {
 	onSimAndOS(t, func(t *testing.T, b holderFixture) {

@@ -114,7 +114,7 @@ func TestZeroFileSizes(t *testing.T) {
 			d := simfs.NewDisk()
 			d.SetZeroSizes(true)
 			c.make(t, d)
-			s, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
+			s, err := Open(t.Context(), simDir, crashOptions(d.Process()))
 			mustDo(t, err)
 			defer s.Close()
 			r := receipts{}
@@ -191,12 +191,12 @@ func TestRootSwappedDuringACall(t *testing.T) {
 			for k := 1; ; k++ {
 				d := simfs.NewDisk()
 				c.make(t, d)
-				other := crashDir + "-other"
+				other := simDir + "-other"
 				theirs, err := Create(t.Context(), other, crashOptions(d.Process()))
 				mustDo(t, err, theirs.Close())
 				p, hand := d.Process(), d.Process()
 				w := faultfs.Wrap(p, faultfs.Plan{})
-				s, err := Open(t.Context(), crashDir, crashOptions(w))
+				s, err := Open(t.Context(), simDir, crashOptions(w))
 				mustDo(t, err)
 				r := receipts{}
 				r.load(s)
@@ -205,9 +205,9 @@ func TestRootSwappedDuringACall(t *testing.T) {
 				w.Arm(watch(func(fsguard.Op, string) {
 					if at++; at == k {
 						swapped = true
-						data, err := hand.OpenRoot(filepath.Dir(crashDir))
+						data, err := hand.OpenRoot(filepath.Dir(simDir))
 						if err == nil {
-							err = errors.Join(data.Rename(filepath.Base(crashDir), "moved"), data.Rename(filepath.Base(other), filepath.Base(crashDir)), data.Close())
+							err = errors.Join(data.Rename(filepath.Base(simDir), "moved"), data.Rename(filepath.Base(other), filepath.Base(simDir)), data.Close())
 						}
 						if err != nil {
 							t.Error(err)
@@ -220,10 +220,10 @@ func TestRootSwappedDuringACall(t *testing.T) {
 					mustDo(t, err)
 					break
 				}
-				if after := treeBelow(d, crashDir); after != before {
+				if after := treeBelow(d, simDir); after != before {
 					t.Fatalf("swapped before operation %d, the other store changed:\n%s\nwas\n%s", k, after, before)
 				}
-				moved, e := Open(t.Context(), filepath.Dir(crashDir)+"/moved", crashOptions(d.Process()))
+				moved, e := Open(t.Context(), filepath.Dir(simDir)+"/moved", crashOptions(d.Process()))
 				mustDo(t, e)
 				got := mustDump(t, moved)
 				mustDo(t, moved.Close())

@@ -14,39 +14,6 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 )
 
-// IDs and queue names are not file names, so case folding and file name limits
-// do not affect them.
-func TestNamesAreNotFileNames(t *testing.T) {
-	s, dir := newTestStore(t, nil)
-	long := strings.Repeat("n", queue.MaxNameBytes)
-	deep := strings.Join([]string{long, long, long}, "/") // longer than a file name may be
-	for _, name := range []string{"mail", "Mail", "MAIL", long, deep} {
-		if queue.CheckQueue(name) != nil {
-			continue
-		}
-		ids := []string{"a", "A", long, strings.ToUpper(long)}
-		for _, id := range ids {
-			mustEnqueue(t, s, name, small(id))
-		}
-		claimed := mustClaim(t, s, name, queue.ClaimOptions{Max: 9})
-		if len(claimed) != len(ids) {
-			t.Fatalf("%.20s: %d messages, want %d", name, len(claimed), len(ids))
-		}
-		for i, d := range claimed {
-			if d.Receipt.ID != ids[i] || string(d.Payload) != string(small(ids[i]).Payload) {
-				t.Errorf("%.20s: %s with %s", name, d.Receipt.ID, d.Payload)
-			}
-		}
-	}
-	// All file names are lower case.
-	mustDo(t, filepath.WalkDir(filepath.Join(dir, disk.NamespaceDir), func(path string, e fs.DirEntry, err error) error {
-		if err == nil && e.Name() != strings.ToLower(e.Name()) {
-			t.Errorf("%s has upper case", e.Name())
-		}
-		return err
-	}))
-}
-
 // The root may have a name of NAME_MAX bytes and a path near PATH_MAX.
 func TestLongRoots(t *testing.T) {
 	t.Parallel()

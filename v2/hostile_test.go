@@ -184,18 +184,6 @@ func TestBadStores(t *testing.T) {
 	}
 }
 
-// This test is separate because some sandboxes kill a process that calls link.
-func TestBadStoresHardLink(t *testing.T) {
-	good := goodStore(t)
-	for _, name := range []string{disk.StateFile, disk.FormatFile, disk.LockFile} {
-		t.Run(name, func(t *testing.T) {
-			dir, at := copyOf(t, good)
-			mustDo(t, os.Link(at(name), dir+"-link"))
-			mustBeRefused(t, dir, ErrUnsafe, name)
-		})
-	}
-}
-
 func mustBeRefused(t *testing.T, dir string, want error, names string) {
 	t.Helper()
 	home := filepath.Dir(dir)

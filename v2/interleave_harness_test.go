@@ -173,7 +173,7 @@ func (c *interScenario) make(t testing.TB, d *simfs.Disk, base *interCalls) {
 	if c.consent {
 		o.OnDeadOwner = AutoRecover
 	}
-	s, err := Create(t.Context(), crashDir, o)
+	s, err := Create(t.Context(), simDir, o)
 	mustDo(t, err)
 	base.store = s
 	if c.setup != nil {
@@ -181,7 +181,7 @@ func (c *interScenario) make(t testing.TB, d *simfs.Disk, base *interCalls) {
 	}
 	s.Close()
 	if c.dead {
-		space := crashDir + "/" + disk.NamespaceDir
+		space := simDir + "/" + disk.NamespaceDir
 		d.WriteRaw(space+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
 		d.WriteRaw(space+"/"+disk.StateTemp(disk.Token{9}), []byte("half"))
 	}
@@ -218,7 +218,7 @@ func (p *interRun) Open(c *interleave.Client) (err error) {
 	own := &interClient{Client: c, play: p, given: p.base.receipts}
 	p.clients[c.Index] = own
 	if !p.scenario.absent {
-		own.store, err = Open(context.Background(), crashDir, own.options())
+		own.store, err = Open(context.Background(), simDir, own.options())
 	}
 	return err
 }
@@ -308,13 +308,13 @@ func (p *interRun) Cut() func(t testing.TB, fs fsguard.FS, lost bool) error {
 // find opens the store as a new process, and recovers it.
 func (c *interScenario) find(o *Options, made int) (*Store, error) {
 	ctx := context.Background()
-	s, err := Open(ctx, crashDir, o)
+	s, err := Open(ctx, simDir, o)
 	if c.absent && made == 0 {
 		switch { // no creation was acknowledged
 		case errors.Is(err, ErrNoStore):
-			s, err = Create(ctx, crashDir, o)
+			s, err = Create(ctx, simDir, o)
 		case errors.Is(err, ErrInterruptedInit):
-			s, err = ResumeCreate(ctx, crashDir, o)
+			s, err = ResumeCreate(ctx, simDir, o)
 		}
 	}
 	if err != nil {

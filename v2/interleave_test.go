@@ -55,17 +55,17 @@ func recovers(c *interClient) {
 func creates(c *interClient) {
 	ctx := context.Background()
 	c.step("create")
-	s, err := Create(ctx, crashDir, c.options())
+	s, err := Create(ctx, simDir, c.options())
 	if errors.Is(err, ErrInterruptedInit) {
 		if c.play.deaths == 0 {
 			c.fail(err)
 			return
 		}
-		s, err = ResumeCreate(ctx, crashDir, c.options())
+		s, err = ResumeCreate(ctx, simDir, c.options())
 	}
 	made := err == nil
 	if errors.Is(err, ErrExists) {
-		s, err = Open(ctx, crashDir, c.options())
+		s, err = Open(ctx, simDir, c.options())
 	}
 	switch {
 	case c.Dead():

@@ -300,12 +300,8 @@ func prepared(t *testing.T, f killCase) (dir string, m *history.Model, next hist
 // it.
 func checkAfterKill(t testing.TB, m *history.Model, dir string, pid int, next history.Step) (happened bool) {
 	t.Helper()
-	var o *Options
-	set := ownHolders(&o)
-	defer set.CloseAll()
-	s, err := Open(t.Context(), dir, o)
-	mustDo(t, err)
-	defer s.Close()
+	s, exit := openAsProcess(t, dir)
+	defer exit()
 	if next.Op == "recover" {
 		pid = 0 // the record names the earlier owner
 	}

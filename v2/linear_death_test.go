@@ -3,8 +3,6 @@
 package holdfast
 
 import (
-	"errors"
-	"syscall"
 	"testing"
 	"time"
 
@@ -16,20 +14,8 @@ import (
 
 // linStop sends SIGSTOP and waits for the process to stop.
 func linStop(t testing.TB, p *linProcess) {
-	t.Helper()
-	pid := p.Cmd.Process.Pid
-	mustDo(t, unix.Kill(pid, unix.SIGSTOP))
-	for {
-		var status unix.WaitStatus
-		_, err := unix.Wait4(pid, &status, unix.WUNTRACED, nil)
-		switch {
-		case errors.Is(err, syscall.EINTR):
-		case err != nil || !status.Stopped():
-			t.Fatalf("waiting for a stop: %#x %v", status, err)
-		default:
-			return
-		}
-	}
+	mustDo(t, p.Cmd.Process.Signal(unix.SIGSTOP))
+	awaitStopped(t, p.Cmd.Process.Pid)
 }
 
 // A suspended holder keeps its leases until their deadlines or its death.

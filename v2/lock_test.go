@@ -62,10 +62,6 @@ func (w waiter) locks() string {
 	return fmt.Sprintf("%d turnstile, %d lock", turn, lock)
 }
 
-func (w waiter) queued() int {
-	return w.batcher.State().Waiting
-}
-
 // A cancelled call returns at once, and the next call reuses its pending flock.
 func TestAbandonedWaitIsReused(t *testing.T) {
 	t.Parallel()
@@ -83,7 +79,7 @@ func TestAbandonedWaitIsReused(t *testing.T) {
 		_, err := w.Enqueue(t.Context(), "mail", small("next"))
 		next <- err
 	}()
-	until(func() bool { return w.queued() == 1 })
+	waitFor(w.Store, 1)
 	w.lock.unlock(t)
 	mustDo(t, <-next)
 	if got := w.locks(); got != "2 turnstile, 2 lock" { // one non-blocking and one blocking attempt
@@ -127,19 +123,20 @@ func TestLockWaitIsShared(t *testing.T) {
 			}
 		})
 	}
-	until(func() bool { return w.queued() == callers+1 })
+	waitFor(w.Store, callers+1)
 	if got := w.lock.probe(t, "try"); got != "held" {
 		t.Fatalf("the lock is %s", got)
 	}
 	if got := w.locks(); got != "2 turnstile, 2 lock" { // one non-blocking and one blocking attempt
 		t.Errorf("while %d callers wait: %s", callers+1, got)
 	}
-	before := w.session.Stats.Commits.Load()
+	before := w.Stats()
 	w.lock.unlock(t)
 	wg.Wait()
 	mustDo(t, <-first)
-	if got := w.session.Stats.Commits.Load() - before; got != 1 {
-		t.Errorf("%d callers that waited together took %d commits", callers+1, got)
+	got := w.Stats().minus(before)
+	if got.Calls != callers+1 || got.Rounds != 1 || got.LargestRound != callers+1 || got.Commits != 1 || w.Stats().LockWaits != 1 {
+		t.Errorf("got %+v, want one lock wait and one commit for %d calls", got, callers+1)
 	}
 }
 
@@ -161,25 +158,6 @@ func TestCloseWhileWaiting(t *testing.T) {
 	until(func() bool { return len(w.w.Open()) == 0 })
 	if _, err := w.Enqueue(t.Context(), "mail", small("late")); !errors.Is(err, queue.ErrClosed) {
 		t.Errorf("enqueue after close: %v", err)
-	}
-}
-
-func TestCancelledInsideACommit(t *testing.T) {
-	s, w := counted(t)
-	ctx, cancel := context.WithCancel(t.Context())
-	w.Arm(watch(func(op fsguard.Op, path string) {
-		if op == fsguard.OpCreate { // the commit has started
-			cancel()
-		}
-	}))
-	if _, err := s.Enqueue(ctx, "mail", small("a")); err != nil {
-		t.Fatalf("the commit happened, but the call returned %v", err)
-	}
-	if _, err := s.Enqueue(ctx, "mail", small("b")); !errors.Is(err, context.Canceled) {
-		t.Errorf("with a cancelled context: %v", err)
-	}
-	if _, err := s.Show(t.Context(), "mail", "a"); err != nil {
-		t.Error(err)
 	}
 }
 
@@ -247,7 +225,7 @@ func TestLockExcludesOtherHandles(t *testing.T) {
 	go enqueue(s, "a")
 	<-inside
 	go enqueue(third, "b")
-	until(func() bool { return (waiter{Store: third}).queued() == 1 })
+	waitFor(third, 1)
 	mustDo(t, other.Close())
 	if got := lock.probe(t, "try"); got != "held" {
 		t.Errorf("another handle was closed, and the lock is %s", got)

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 )
@@ -212,11 +211,10 @@ func TestWaitOutcomeReadOnlyAndStale(t *testing.T) {
 func TestDrainWithResultsOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	for size, n := range sized(map[int]int{queue.MaxInlineBytes: 100}, map[int]int{queue.MaxInlineBytes: 100, 1 << 10: 2000, 2000: 600}) {
-		d := simfs.NewDisk()
-		d.MkdirAll("/data")
+		d := newDisk()
 		ctx, clock, o := t.Context(), &manualClock{crashClock.at}, crashOptions(d.Process())
 		o.clock, o.minReserve = clock, disk.MinReserveFile
-		s, err := Create(ctx, crashDir, o)
+		s, err := Create(ctx, simDir, o)
 		mustDo(t, err)
 		defer s.Close()
 		mustDo(t, s.Configure(ctx, "mail", queue.Settings{Retention: time.Minute}))

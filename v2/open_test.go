@@ -26,8 +26,7 @@ import (
 func TestOpenDuringCreate(t *testing.T) {
 	t.Parallel()
 	for range 40 {
-		d := simfs.NewDisk()
-		d.MkdirAll("/data")
+		d := newDisk()
 		var wg sync.WaitGroup
 		made := make(chan struct{})
 		wg.Go(func() {
@@ -267,8 +266,7 @@ func unsupported(t *testing.T, lack func(*simfs.Disk), errno error, readOnlyToo 
 	}
 	for _, there := range []string{"nothing", "an empty root", "a store"} {
 		for _, w := range ways {
-			d := simfs.NewDisk()
-			d.MkdirAll("/data")
+			d := newDisk()
 			switch there {
 			case "an empty root":
 				d.MkdirAll(simDir)

@@ -37,7 +37,7 @@ func TestWritesHoldExclusiveLock(t *testing.T) {
 			d, s, w := wrappedSimStore(t)
 			mustDo(t, s.Set(t.Context(), tt.set))
 			if tt.dead {
-				d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
+				setDeadOwner(d)
 			}
 			lock, err := simSpace(t, d).Open(disk.LockFile)
 			mustDo(t, err)
@@ -102,7 +102,7 @@ func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 		w.Arm(faultfs.Plan{})
 		waitIdle(s)
 		if others {
-			d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
+			setDeadOwner(d)
 		}
 		_, err := s.Enqueue(t.Context(), "mail", small("b"))
 		if others != errors.Is(err, ErrStaleLock) || !others && err != nil {
@@ -138,7 +138,7 @@ func TestDeadOwnerAfterUncertainCommit(t *testing.T) {
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); !errors.Is(err, queue.ErrUncertain) {
 		t.Fatal(err)
 	}
-	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(disk.NewOwner(disk.Token{7}, crashClock.at)))
+	setDeadOwner(d)
 	if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, ErrStaleLock) {
 		t.Errorf("under another's record: %v, want ErrStaleLock", err)
 	}
@@ -149,13 +149,13 @@ func TestDeadOwnerAfterUncertainCommit(t *testing.T) {
 func TestUncertainRecovery(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
 	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
-	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(dead))
+	d.WriteRaw(inSim(disk.LockFile), disk.EncodeOwner(dead))
 	w.Arm(faultfs.FailMatching(lastSync(), syscall.EIO, 1))
 	if _, err := s.Recover(t.Context()); !errors.Is(err, queue.ErrUncertain) && !errors.Is(err, syscall.EIO) {
 		t.Fatal(err)
 	}
 	w.Arm(faultfs.Plan{})
-	other, err := Open(t.Context(), crashDir, crashOptions(d.Process()))
+	other, err := Open(t.Context(), simDir, crashOptions(d.Process()))
 	mustDo(t, err)
 	defer other.Close()
 	st, err := other.Inspect(t.Context(), InspectOptions{})
@@ -169,7 +169,7 @@ func TestUncertainRecovery(t *testing.T) {
 func TestFailedRecovery(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
 	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
-	d.WriteRaw(crashDir+"/"+disk.NamespaceDir+"/"+disk.LockFile, disk.EncodeOwner(dead))
+	d.WriteRaw(inSim(disk.LockFile), disk.EncodeOwner(dead))
 	w.Arm(faultfs.FailMatching(isStateSync, syscall.EIO, 1))
 	if _, err := s.Recover(t.Context()); !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
 		t.Fatal(err)

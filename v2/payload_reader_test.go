@@ -101,7 +101,7 @@ func TestOpenPayloadDamaged(t *testing.T) {
 			d, s, _, held := claimedPayloads(t)
 			shown, err := s.Show(t.Context(), "mail", "big")
 			mustDo(t, err)
-			file := inCrash(disk.ObjectsDir + "/" + shown[0].Location + "/" + disk.PayloadFile)
+			file := inSim(disk.ObjectsDir + "/" + shown[0].Location + "/" + disk.PayloadFile)
 			if d.Remove(file); c.text != nil {
 				d.WriteRaw(file, c.text)
 			}

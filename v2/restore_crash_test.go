@@ -30,7 +30,7 @@ const (
 // setupBackup calls setupBackupSource and backs the store up.
 func setupBackup(t testing.TB, d *simfs.Disk) {
 	setupBackupSource(t, d)
-	s, err := OpenReadOnly(t.Context(), crashDir, tinyCrashOptions(d.Process()))
+	s, err := OpenReadOnly(t.Context(), simDir, tinyCrashOptions(d.Process()))
 	mustDo(t, err)
 	defer s.Close()
 	mustDo(t, second(s.Backup(t.Context(), crashCopy, BackupOptions{})))
@@ -41,7 +41,7 @@ func setupBackupSource(t testing.TB, d *simfs.Disk) {
 	d.MkdirAll("/data")
 	p := d.Process()
 	defer p.Kill()
-	s, err := Create(t.Context(), crashDir, tinyCrashOptions(p))
+	s, err := Create(t.Context(), simDir, tinyCrashOptions(p))
 	mustDo(t, err)
 	defer s.Close()
 	var ms []queue.Message
@@ -204,7 +204,7 @@ func backupScenario(want string) explore.Scenario {
 	return explore.Scenario{
 		Name: "backup", Setup: setupBackupSource,
 		Run: func(fs fsguard.FS, j *explore.Journal) {
-			s, err := OpenReadOnly(context.Background(), crashDir, tinyCrashOptions(fs))
+			s, err := OpenReadOnly(context.Background(), simDir, tinyCrashOptions(fs))
 			if err != nil {
 				return
 			}
@@ -217,7 +217,7 @@ func backupScenario(want string) explore.Scenario {
 			j.Ack("backup", nil)
 		},
 		Check: func(t testing.TB, fsys fsguard.FS, j *explore.Journal) error {
-			s, err := Open(context.Background(), crashDir, tinyCrashOptions(fsys))
+			s, err := Open(context.Background(), simDir, tinyCrashOptions(fsys))
 			if err != nil {
 				return fmt.Errorf("the copied store: %w", err)
 			}

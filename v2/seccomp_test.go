@@ -28,7 +28,11 @@ func init() {
 // The API works under seccomp filters that kill on any forbidden call.
 func TestForbiddenCallsAreNotMade(t *testing.T) {
 	t.Parallel()
-	for name, calls := range map[string][]string{"links": slices.Concat(sandbox.Links, sandbox.SinceAndroid9), "android": sandbox.Android} {
+	for name, calls := range map[string][]string{
+		"links":   slices.Concat(sandbox.Links, sandbox.SinceAndroid9),
+		"android": sandbox.Android,
+		"signals": {"kill", "tkill", "ptrace", "process_vm_readv"}, // liveness relies on locks alone
+	} {
 		t.Run(name, func(t *testing.T) {
 			sandbox.Need(t)
 			dir := filepath.Join(t.TempDir(), "store")
@@ -87,8 +91,7 @@ func exerciseAPI(ctx context.Context, dir string) error {
 		{"duplicate", func() error { _, err := s.Enqueue(ctx, "mail", small("a")); return mustBe(err, queue.ErrDuplicate) }},
 		{"without an ID", func() error { _, err := s.Enqueue(ctx, "mail", queue.Message{Payload: []byte(`1`)}); return err }},
 		{"large", func() error {
-			_, err := s.Enqueue(ctx, "mail", queue.Message{Payload: []byte(`"` + strings.Repeat("x", 2*disk.SmallPayload) + `"`)})
-			return err
+			return second(s.Enqueue(ctx, "mail", queue.Message{Payload: []byte(`"` + strings.Repeat("x", 2*disk.SmallPayload) + `"`)}))
 		}},
 		{"batch", func() error { _, err := s.EnqueueBatch(ctx, "mail", smalls(200)); return err }},
 		{"grow the reserve", func() error {
@@ -96,8 +99,7 @@ func exerciseAPI(ctx context.Context, dir string) error {
 			for i := range ms {
 				ms[i].ID += "-more"
 			}
-			_, err := s.EnqueueBatch(ctx, "more", ms)
-			return err
+			return second(s.EnqueueBatch(ctx, "more", ms))
 		}},
 		{"claim", take(6)},
 		{"ack", func() error { return s.Ack(ctx, held[0].Receipt) }},
@@ -105,8 +107,7 @@ func exerciseAPI(ctx context.Context, dir string) error {
 		{"fail", func() error { _, err := s.Fail(ctx, held[3].Receipt, queue.FailOptions{Cause: "c"}); return err }},
 		{"replace payload", func() error { return s.ReplacePayload(ctx, held[4].Receipt, []byte(`[2]`)) }},
 		{"load", func() error {
-			_, err := s.Load(ctx, "mail", held[4].Receipt.ID, queue.LoadOptions{})
-			return err
+			return second(s.Load(ctx, "mail", held[4].Receipt.ID, queue.LoadOptions{}))
 		}},
 		{"stale", func() error { return mustBe(s.Ack(ctx, held[4].Receipt), queue.ErrStale) }},
 		{"status", func() error { _, err := s.Inspect(ctx, InspectOptions{Orphans: true}); return err }},
@@ -115,8 +116,7 @@ func exerciseAPI(ctx context.Context, dir string) error {
 		{"show", func() error { _, err := s.Show(ctx, "mail", held[4].Receipt.ID); return err }},
 		{"list failed", func() error { _, err := s.ListFailed(ctx, queue.FailedFilter{}, queue.ListOptions{}); return err }},
 		{"show failed", func() error {
-			_, err := s.ShowFailed(ctx, held[3].Receipt.ID, queue.FailedFilter{})
-			return err
+			return second(s.ShowFailed(ctx, held[3].Receipt.ID, queue.FailedFilter{}))
 		}},
 		{"purge", func() error { return s.Purge(ctx, held[3].Receipt.ID, queue.PurgeOptions{}) }},
 	}
@@ -192,22 +192,18 @@ func leaseSteps(ctx context.Context, s *Store, dir string) []apiStep {
 			for i := range ms {
 				ms[i].Key = []string{"", "k", "l"}[i%3]
 			}
-			_, err := s.EnqueueBatch(ctx, "lease", ms)
-			return err
+			return second(s.EnqueueBatch(ctx, "lease", ms))
 		}},
 		{"scheduled", func() error {
-			_, err := s.Enqueue(ctx, "lease", queue.Message{ID: "later", Payload: []byte(`1`), NotBefore: time.Now().Add(time.Hour)})
-			return err
+			return second(s.Enqueue(ctx, "lease", queue.Message{ID: "later", Payload: []byte(`1`), NotBefore: time.Now().Add(time.Hour)}))
 		}},
 		{"fair claim with a holder", take(4, queue.ClaimOptions{Fair: true, Lease: time.Hour})},
 		{"extend", func() error { _, err := s.Extend(ctx, held[0].Receipt, 2*time.Hour); return err }},
 		{"retry", func() error {
-			_, err := s.Retry(ctx, held[0].Receipt, queue.RetryOptions{Delay: time.Hour, Cause: "c"})
-			return err
+			return second(s.Retry(ctx, held[0].Receipt, queue.RetryOptions{Delay: time.Hour, Cause: "c"}))
 		}},
 		{"retry at the cap", func() error {
-			_, err := s.Retry(ctx, held[1].Receipt, queue.RetryOptions{MaxFailures: 1})
-			return err
+			return second(s.Retry(ctx, held[1].Receipt, queue.RetryOptions{MaxFailures: 1}))
 		}},
 		{"snooze", func() error { return s.Release(ctx, held[2].Receipt, queue.ReleaseOptions{Delay: time.Hour}) }},
 		{"reap one", func() error { return reap(1, queue.ByOperator, queue.ReapOptions{Receipt: &held[3].Receipt}) }},

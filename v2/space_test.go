@@ -136,7 +136,7 @@ func TestCrashWhileRepackingAndCompacting(t *testing.T) {
 		o := crashOptions(fsys)
 		o.index = index.TinyConfig
 		o.OnDeadOwner, o.MinFreeBytes = AutoRecover, 1<<62 // low space lowers the thresholds
-		return Open(ctx, crashDir, o)
+		return Open(ctx, simDir, o)
 	}
 	c := crashScenario{setup: withSparseObject, index: index.TinyConfig}
 	d := simfs.NewDisk()
@@ -263,8 +263,8 @@ func (w *stalledWriter) Write(p []byte) (int, error) {
 
 // objectFilePaths returns the paths of all object files with the given name.
 func objectFilePaths(t *testing.T, d *simfs.Disk, file string) (paths []string) {
-	for _, name := range objectNames(t, d.Process(), crashDir) {
-		if path := inCrash(filepath.Join(disk.ObjectsDir, name, file)); d.Exists(path) {
+	for _, name := range objectNames(t, d.Process(), simDir) {
+		if path := inSim(filepath.Join(disk.ObjectsDir, name, file)); d.Exists(path) {
 			paths = append(paths, path)
 		}
 	}
@@ -314,9 +314,8 @@ func TestCollectFinishesRemoval(t *testing.T) {
 func TestDrainAndCollectOnAFullDisk(t *testing.T) {
 	t.Parallel()
 	skipUnderRace(t)
-	d := simfs.NewDisk()
-	d.MkdirAll("/data")
-	s, err := Create(t.Context(), crashDir, &Options{fs: d.Process(), holders: &liveness.Registry{}})
+	d := newDisk()
+	s, err := Create(t.Context(), simDir, &Options{fs: d.Process(), holders: &liveness.Registry{}})
 	mustDo(t, err)
 	defer s.Close()
 	// The whole reserve would hold the tombstones of so few messages.
@@ -324,7 +323,7 @@ func TestDrainAndCollectOnAFullDisk(t *testing.T) {
 	drainInRandomOrder(t, s, 3000, 100, func() {
 		for _, name := range disk.ReserveNames {
 			if shrink {
-				d.WriteRaw(inCrash(name), make([]byte, 200<<10))
+				d.WriteRaw(inSim(name), make([]byte, 200<<10))
 			}
 		}
 		shrink = false

@@ -5,7 +5,6 @@ package holdfast
 import (
 	"errors"
 	"fmt"
-	"sync"
 	"syscall"
 	"testing"
 
@@ -81,33 +80,6 @@ func TestStats(t *testing.T) {
 	st, err := s.Status(ctx, queue.StatusOptions{})
 	if err != nil || s.Stats().LastRevision != st.Revision {
 		t.Errorf("last revision %d, the store's is %d, %v", s.Stats().LastRevision, st.Revision, err)
-	}
-}
-
-// Queued calls count as one round and one lock wait.
-func TestStatsOfAGroup(t *testing.T) {
-	t.Parallel()
-	w, first := newWaiter(t, t.Context())
-	before := w.Stats()
-	const callers = 20
-	var wg sync.WaitGroup
-	for i := range callers {
-		wg.Go(func() {
-			if _, err := w.Enqueue(t.Context(), "mail", small(fmt.Sprint(i))); err != nil {
-				t.Error(err)
-			}
-		})
-	}
-	until(func() bool { return w.queued() == callers+1 })
-	w.lock.unlock(t)
-	wg.Wait()
-	mustDo(t, <-first)
-	got := w.Stats().minus(before)
-	if got.Calls != callers+1 || got.Rounds != 1 || got.LargestRound != callers+1 || got.Commits != 1 {
-		t.Errorf("%d calls in %d rounds of at most %d, %d commits", got.Calls, got.Rounds, got.LargestRound, got.Commits)
-	}
-	if waits := w.Stats().LockWaits; waits != 1 {
-		t.Errorf("%d waits for the lock, want 1", waits)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
 )
 
@@ -122,13 +123,12 @@ func counted(t *testing.T) (*Store, *faultfs.Wrapper) {
 // wrapper.
 func wrappedSimStore(t *testing.T) (*simfs.Disk, *Store, *faultfs.Wrapper) {
 	t.Helper()
-	d := simfs.NewDisk()
-	d.MkdirAll("/data")
-	s, err := Create(t.Context(), crashDir, crashOptions(d.Process()))
+	d := newDisk()
+	s, err := Create(t.Context(), simDir, crashOptions(d.Process()))
 	mustDo(t, err)
 	s.Close()
 	w := faultfs.Wrap(d.Process(), faultfs.Plan{})
-	s, err = Open(t.Context(), crashDir, crashOptions(w))
+	s, err = Open(t.Context(), simDir, crashOptions(w))
 	mustDo(t, err)
 	t.Cleanup(func() {
 		s.Close()
@@ -137,4 +137,25 @@ func wrappedSimStore(t *testing.T) (*simfs.Disk, *Store, *faultfs.Wrapper) {
 		}
 	})
 	return d, s, w
+}
+
+// openAsProcess opens a store with its own holder, which exit ends.
+func openAsProcess(t testing.TB, dir string) (s *Store, exit func()) {
+	t.Helper()
+	holders := &liveness.Registry{}
+	s, err := Open(t.Context(), dir, &Options{holders: holders})
+	mustDo(t, err)
+	return s, func() { s.Close(); holders.CloseAll() }
+}
+
+// newDisk returns a simulated disk that has the parent of simDir.
+func newDisk() *simfs.Disk {
+	d := simfs.NewDisk()
+	d.MkdirAll("/data")
+	return d
+}
+
+// setDeadOwner writes the owner record of a process that died in a commit.
+func setDeadOwner(d *simfs.Disk) {
+	d.WriteRaw(inSim(disk.LockFile), disk.EncodeOwner(disk.NewOwner(disk.Token{7}, testEpoch)))
 }

@@ -50,12 +50,10 @@ func TestSyncBudget(t *testing.T) {
 		{"load", func() error { _, err := s.Load(ctx, "mail", "m003", queue.LoadOptions{}); return err }, one},
 		{"replace payload", func() error { return s.ReplacePayload(ctx, d[5].Receipt, []byte(`2`)) }, made},
 		{"retry", func() error {
-			_, err := s.Retry(ctx, d[6].Receipt, queue.RetryOptions{Delay: time.Hour, Cause: "later"})
-			return err
+			return second(s.Retry(ctx, d[6].Receipt, queue.RetryOptions{Delay: time.Hour, Cause: "later"}))
 		}, one},
 		{"retry at the cap", func() error {
-			_, err := s.Retry(ctx, d[7].Receipt, queue.RetryOptions{MaxFailures: 1})
-			return err
+			return second(s.Retry(ctx, d[7].Receipt, queue.RetryOptions{MaxFailures: 1}))
 		}, one},
 		{"release with a delay", func() error {
 			return s.Release(ctx, d[8].Receipt, queue.ReleaseOptions{Delay: time.Hour})
@@ -68,16 +66,14 @@ func TestSyncBudget(t *testing.T) {
 		{"pause a paused one", func() error { return s.Pause(ctx, "mail") }, nil},
 		{"resume", func() error { return s.Resume(ctx, "mail") }, one},
 		{"ack and claim the next", func() error {
-			_, err := s.Update(ctx, queue.AckChange{Receipt: d[11].Receipt}, queue.ClaimChange{Queue: "mail"})
-			return err
+			return second(s.Update(ctx, queue.AckChange{Receipt: d[11].Receipt}, queue.ClaimChange{Queue: "mail"}))
 		}, one},
 		{"extend forty at once", func() error {
 			var changes []queue.Change
 			for _, held := range d[12:50] {
 				changes = append(changes, queue.ExtendChange{Receipt: held.Receipt, Lease: time.Hour})
 			}
-			_, err := s.Update(ctx, changes...)
-			return err
+			return second(s.Update(ctx, changes...))
 		}, one},
 		{"ack, two follow-ups, claim, cursor", func() error {
 			_, err := s.Update(ctx, queue.AckChange{Receipt: d[12].Receipt},

@@ -116,58 +116,6 @@ func TestUpdateUncertain(t *testing.T) {
 	}
 }
 
-// An update of 100 messages needs no more fsyncs than a single call.
-func TestUpdateSyncBudget(t *testing.T) {
-	s, w := counted(t)
-	s.session.Index.BufferBytes, s.session.Index.MaxBufferBytes = 1<<20, 1<<20 // no flushes
-	mustEnqueue(t, s, "mail", smalls(200)...)
-	var held []queue.Delivery
-	each := func(change func(i int) queue.Change) (changes []queue.Change) {
-		for i := range 100 {
-			changes = append(changes, change(i))
-		}
-		return changes
-	}
-	for _, step := range []struct {
-		name   string
-		change func(i int) queue.Change
-		syncs  int
-	}{
-		{"load", func(i int) queue.Change { return queue.LoadChange{Queue: "mail", ID: smalls(100)[i].ID} }, 2},
-		{"replace payload", func(i int) queue.Change {
-			return queue.ReplacePayloadChange{Receipt: held[i].Receipt, Payload: []byte("2")}
-		}, 5},
-		{"reap", func(i int) queue.Change { return queue.ReapChange{Receipt: held[i].Receipt} }, 2},
-		{"extend", func(i int) queue.Change { return queue.ExtendChange{Receipt: held[i].Receipt} }, 2},
-		{"fail", func(i int) queue.Change { return queue.FailChange{Receipt: held[i].Receipt} }, 2},
-		{"reprocess", func(i int) queue.Change { return queue.ReprocessChange{FailedName: held[i].Receipt.ID} }, 2},
-		{"load again", func(i int) queue.Change { return queue.LoadChange{Queue: "mail", ID: held[i].Receipt.ID} }, 2},
-		{"fail again", func(i int) queue.Change { return queue.FailChange{Receipt: held[i].Receipt} }, 2},
-		{"purge", func(i int) queue.Change { return queue.PurgeChange{FailedName: held[i].Receipt.ID} }, 2},
-		{"claim", func(int) queue.Change { return queue.ClaimChange{Queue: "mail"} }, 2},
-		{"ack", func(i int) queue.Change { return queue.AckChange{Receipt: held[i].Receipt} }, 2},
-	} {
-		changes := each(step.change)
-		w.Arm(faultfs.Plan{})
-		out, err := s.Update(t.Context(), changes...)
-		if err != nil {
-			t.Fatalf("%s: %v", step.name, err)
-		}
-		if got := w.Syncs(); got != step.syncs {
-			t.Errorf("%s: %d syncs, want %d\n%s", step.name, got, step.syncs, w.Trace())
-		}
-		if len(out[0].Claimed.Deliveries) > 0 {
-			held = nil
-			for _, o := range out {
-				held = append(held, o.Claimed.Deliveries...)
-			}
-		}
-	}
-	if st, err := s.Status(t.Context(), queue.StatusOptions{}); err != nil || !st.Complete() {
-		t.Errorf("status %+v, %v; want complete", st, err)
-	}
-}
-
 // A damaged payload is an outcome of an update. A read error refuses the update.
 func TestUpdateLoadsBadPayload(t *testing.T) {
 	s, w := counted(t)

@@ -95,8 +95,7 @@ type wakeFixture struct {
 func withWakeFixture(t *testing.T, o Options, play func(t *testing.T, sc *wakeFixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		d := simfs.NewDisk()
-		d.MkdirAll("/data")
+		d := newDisk()
 		sc := &wakeFixture{disk: d, clock: &wakeClock{}}
 		sc.ops = faultfs.Wrap(d.Process(), faultfs.Plan{})
 		sc.fs = &wakeFS{FS: sc.ops}

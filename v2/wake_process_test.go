@@ -9,8 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -23,7 +21,6 @@ import (
 
 func init() {
 	roles["park"] = parkRole
-	roles["enqueue when told"] = enqueueRole
 }
 
 // needEvents skips the test on systems without reliable filesystem events.
@@ -89,19 +86,6 @@ func TestProcessesWakeByEvent(t *testing.T) {
 	if lines, err := p.Rest(); err != nil {
 		t.Fatal(err, lines)
 	}
-
-	// Now the child enqueues and the parent waits.
-	two := byEvent(t, dir, Open)
-	p = start(t, "enqueue when told", dir)
-	wait := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
-	awaitReads(two, 1)
-	mustDo(t, second(p.In.Write([]byte("d\n"))), p.In.Close(), <-wait)
-	if got := mustClaim(t, two, "mail", queue.ClaimOptions{})[0].Receipt.ID; got != "d" {
-		t.Errorf("claimed %s", got)
-	}
-	if lines, err := p.Rest(); err != nil {
-		t.Fatal(err, lines)
-	}
 }
 
 // parkRole waits for, claims and acks three messages without polling.
@@ -129,19 +113,6 @@ func parkRole(args []string) error {
 		fmt.Println("claimed", c.Deliveries[0].Receipt.ID)
 	}
 	return s.Close()
-}
-
-func enqueueRole(args []string) error {
-	var id string
-	if _, err := fmt.Scanln(&id); err != nil {
-		return err
-	}
-	s, err := Open(context.Background(), args[0], nil)
-	if err != nil {
-		return err
-	}
-	_, err = s.Enqueue(context.Background(), "mail", small(id))
-	return errors.Join(err, s.Close())
 }
 
 // Reads and failed commits of other handles wake no waiter.
@@ -215,63 +186,6 @@ func TestNoWakeIsMissed(t *testing.T) {
 	}
 	cancel()
 	consumers.Wait()
-}
-
-// Finished waits leak no descriptors or goroutines.
-func TestWaitsDoNotLeak(t *testing.T) {
-	needEvents(t)
-	s, dir := newTestStore(t, nil)
-	before, goroutines := wakeDescriptors(t), runtime.NumGoroutine()
-	for name, end := range map[string]func(s *Store, cancel func()){
-		"cancelled": func(s *Store, cancel func()) {
-			cancel()
-			until(func() bool { return slices.Equal(wakeDescriptors(t), before) })
-		},
-		"closed": func(s *Store, _ func()) { s.Close() },
-	} {
-		two := byEvent(t, dir, Open)
-		ctx, cancel := context.WithCancel(t.Context())
-		var waits []<-chan error
-		for range 3 {
-			waits = append(waits, wakeGo(func() error { return two.WaitDue(ctx) }))
-		}
-		awaitReads(two, 3)
-		if slices.Equal(wakeDescriptors(t), before) {
-			t.Error("no descriptor is open during a wait: the test is ineffective")
-		}
-		end(two, func() {
-			cancel()
-			for _, w := range waits {
-				if err := <-w; !errors.Is(err, context.Canceled) {
-					t.Errorf("%s: %v", name, err)
-				}
-			}
-		})
-		if after := wakeDescriptors(t); !slices.Equal(after, before) {
-			t.Errorf("%s: open %q, before %q", name, after, before)
-		}
-		if name == "closed" {
-			for _, w := range waits {
-				wantError(t, "a wait under Close", <-w, queue.ErrClosed, "")
-			}
-		}
-		cancel()
-	}
-	until(func() bool { return runtime.NumGoroutine() <= goroutines }) // exiting goroutines are counted briefly
-	mustDo(t, s.Close())
-}
-
-// wakeDescriptors lists this process's inotify descriptors.
-func wakeDescriptors(t *testing.T) (open []string) {
-	t.Helper()
-	fds, err := os.ReadDir("/proc/self/fd")
-	mustDo(t, err)
-	for _, fd := range fds {
-		if to, err := os.Readlink(filepath.Join("/proc/self/fd", fd.Name())); err == nil && strings.Contains(to, "inotify") {
-			open = append(open, fd.Name())
-		}
-	}
-	return open
 }
 
 // Moving the store wakes its waiters with ErrReplaced.

@@ -17,71 +17,6 @@ import (
 	"example.com/holdfast/v2/internal/notify"
 )
 
-// A commit wakes its own handle's waiters once, without a watch or polling.
-func TestCommitsWake(t *testing.T) {
-	for _, c := range []struct {
-		name   string
-		before func(t *testing.T, sc *wakeFixture) queue.Receipt
-		do     func(ctx context.Context, sc *wakeFixture, r queue.Receipt) error
-		due    bool
-	}{
-		{"enqueue", nil, func(ctx context.Context, sc *wakeFixture, _ queue.Receipt) error {
-			return second(sc.Enqueue(ctx, "mail", small("a")))
-		}, true},
-		{"enqueue in another queue", nil, func(ctx context.Context, sc *wakeFixture, _ queue.Receipt) error {
-			return second(sc.Enqueue(ctx, "other", small("a")))
-		}, false},
-		{"enqueue for later", nil, func(ctx context.Context, sc *wakeFixture, _ queue.Receipt) error {
-			m := small("a")
-			m.NotBefore = sc.clock.Now().Wall.Add(time.Hour)
-			return second(sc.Enqueue(ctx, "mail", m))
-		}, false},
-		{"release", wakeClaimed, func(ctx context.Context, sc *wakeFixture, r queue.Receipt) error {
-			return sc.Release(ctx, r, queue.ReleaseOptions{})
-		}, true},
-		{"ack", wakeClaimed, func(ctx context.Context, sc *wakeFixture, r queue.Receipt) error { return sc.Ack(ctx, r) }, false},
-		{"resume", func(t *testing.T, sc *wakeFixture) queue.Receipt {
-			mustDo(t, sc.Pause(t.Context(), "mail"))
-			mustEnqueue(t, sc.Store, "mail", small("a"))
-			return queue.Receipt{}
-		}, func(ctx context.Context, sc *wakeFixture, _ queue.Receipt) error { return sc.Resume(ctx, "mail") }, true},
-		{"recovery", func(t *testing.T, sc *wakeFixture) queue.Receipt { return queue.Receipt{} },
-			func(ctx context.Context, sc *wakeFixture, _ queue.Receipt) error {
-				sc.disk.WriteRaw(inSim(disk.LockFile), disk.EncodeOwner(disk.NewOwner(namedToken("dead"), sc.clock.Now())))
-				return second(sc.Recover(ctx))
-			}, false},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, sc *wakeFixture) {
-				sc.fs.refuse = errors.ErrUnsupported
-				var r queue.Receipt
-				if c.before != nil {
-					r = c.before(t, sc)
-				}
-				ctx, cancel := context.WithCancel(t.Context())
-				defer cancel()
-				wait := sc.due(ctx, "mail")
-				sc.parked(t, wait)
-				sc.counted(t, "reads", &sc.wake.Checks, 1)
-				mustDo(t, c.do(ctx, sc, r))
-				if c.due {
-					sc.over(t, wait)
-				} else {
-					sc.parked(t, wait)
-				}
-				sc.counted(t, "reads", &sc.wake.Checks, 2)
-				sc.counted(t, "wake-ups", &sc.wake.Wakes, 1)
-			})
-		})
-	}
-}
-
-func wakeClaimed(t *testing.T, sc *wakeFixture) queue.Receipt {
-	t.Helper()
-	mustEnqueue(t, sc.Store, "mail", small("a"))
-	return mustClaim(t, sc.Store, "mail", queue.ClaimOptions{})[0].Receipt
-}
-
 // An uncertain commit wakes waiters, whose next read resolves it.
 func TestUncertainCommitWakes(t *testing.T) {
 	withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, sc *wakeFixture) {
@@ -227,6 +162,84 @@ func TestNotifiedBeforeBlocking(t *testing.T) {
 					sc.parked(t, wait)
 				}
 				cancel()
+			})
+		})
+	}
+}
+
+// A lost watch is replaced before the next read. If that fails, the notifier
+// polls every second and retries every 30 seconds.
+func TestLostWatch(t *testing.T) {
+	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+		wait := sc.due(t.Context(), "mail")
+		sc.parked(t, wait)
+		first, _ := sc.fs.last()
+		first.lost.Store(true)
+		first.signal()
+		sc.parked(t, wait)
+		second, n := sc.fs.last()
+		if n != 2 || first.closes.Load() != 1 || second.closes.Load() != 0 {
+			t.Fatalf("%d watches; the first closed %d times, the second %d", n, first.closes.Load(), second.closes.Load())
+		}
+		sc.counted(t, "reads", &sc.wake.Checks, 2)
+
+		// The poll detects a watch that was lost silently.
+		second.lost.Store(true)
+		sc.fs.refuseWith(syscall.EMFILE)
+		sc.pass(t, notify.PollWithEvents, wait)
+		sc.counted(t, "polls", &sc.wake.Polls, 1)
+		sc.counted(t, "reads", &sc.wake.Checks, 3)
+		if second.closes.Load() != 1 {
+			t.Error("the second watch is not closed")
+		}
+		sc.pass(t, notify.PollWithEvents-1, wait)
+		sc.counted(t, "polls", &sc.wake.Polls, 1+29)
+		sc.counted(t, "watches tried", &sc.wake.Watches, 3)
+		sc.counted(t, "reads", &sc.wake.Checks, 3)
+		sc.fs.refuseWith(nil)
+		sc.pass(t, 1, wait)
+		sc.counted(t, "watches tried", &sc.wake.Watches, 4)
+		sc.counted(t, "reads", &sc.wake.Checks, 4) // a new watch causes a read
+		sc.pass(t, notify.PollWithEvents, wait)
+		sc.counted(t, "polls", &sc.wake.Polls, 1+30+1)
+
+		third, _ := sc.fs.last()
+		mustEnqueue(t, sc.other(t), "mail", small("a"))
+		sc.parked(t, wait)
+		third.signal()
+		sc.over(t, wait)
+	})
+}
+
+// Polling finds another process's commit if the watch is missing or silent. An
+// unsupported watch is not retried.
+func TestPollFindsACommit(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		refuse     error
+		unreliable bool
+		every      time.Duration
+		tried      int
+	}{
+		{"no events here", errors.ErrUnsupported, false, notify.PollWithoutEvents, 1},
+		{"refused", syscall.ENOSPC, false, notify.PollWithoutEvents, 3},
+		{"unreliable watch", nil, true, notify.PollWithoutEvents, 1},
+		{"silent watch", nil, false, notify.PollWithEvents, 1},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+				sc.fs.refuse, sc.fs.unreliable = c.refuse, c.unreliable
+				wait := sc.due(t.Context(), "mail")
+				sc.parked(t, wait)
+				sc.pass(t, time.Minute, wait)
+				sc.counted(t, "reads", &sc.wake.Checks, 1)
+				sc.counted(t, "polls", &sc.wake.Polls, int64(time.Minute/c.every))
+				mustEnqueue(t, sc.other(t), "mail", small("a"))
+				sc.pass(t, c.every-1, wait)
+				sc.pass(t, 1)
+				sc.over(t, wait)
+				sc.counted(t, "reads", &sc.wake.Checks, 2)
+				sc.counted(t, "watches tried", &sc.wake.Watches, int64(c.tried))
 			})
 		})
 	}
