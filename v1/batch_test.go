@@ -88,21 +88,12 @@ func TestLoadPendingPages(t *testing.T) {
 			if got := batchIDs(b); err != nil || got != c.want {
 				t.Errorf("%+v: got %s, %v; want %s", c.o, got, err, c.want)
 			}
+			if c.want == "a b" { // the first page claims no more than it returns
+				d.wantNames(t, "a.processing 1, b.processing 1, c.json {, d.json 1, e.json 1", "")
+			}
 			batchClose(t, b)
 		}
 	})
-}
-
-func TestLoadPendingLimitClaimsNoMore(t *testing.T) {
-	s, d := newUnitStore(t, unitWay{Auto, RenameNoReplace})
-	unitPut(t, d.at("a.json"), `1`)
-	unitPut(t, d.at("b.json"), `2`)
-	b, err := s.LoadPending(t.Context(), &BatchOptions{Limit: 1})
-	if batchIDs(b) != "a" || err != nil {
-		t.Errorf("got %s, %v", batchIDs(b), err)
-	}
-	batchClose(t, b)
-	d.wantNames(t, "a.processing 1, b.json 2", "")
 }
 
 // Each failure is reported, and the other entries still load.

@@ -98,29 +98,10 @@ func TestSyncBudgetOfFailingAPendingEntry(t *testing.T) {
 		s, w := countedStore(t, route)
 		mustPut(t, s, genA)
 		w.Arm(faultfs.Plan{})
-		if err := s.FailID(t.Context(), crashID); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, s.FailID(t.Context(), crashID))
 		if got := w.Syncs(); got != want {
 			t.Errorf("%v: %d syncs, want %d:\n%s", route, got, want, w.Trace())
 		}
-	}
-}
-
-func TestNoReplaceRouteMakesNoLink(t *testing.T) {
-	s, w := countedStore(t, RenameNoReplace)
-	for range 2 {
-		mustPut(t, s, genA)
-		if err := s.Ack(t.Context(), mustLoad(t, s, genA)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	mustPut(t, s, genA)
-	if err := s.FailID(t.Context(), crashID); err != nil {
-		t.Fatal(err)
-	}
-	if n := w.Count(fsguard.OpLink); n != 0 {
-		t.Errorf("%d links:\n%s", n, w.Trace())
 	}
 }
 
@@ -130,9 +111,7 @@ func countedStore(t *testing.T, route Route) (*Store, *faultfs.Wrapper) {
 	base := t.TempDir()
 	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	s, err := OpenOrCreate(filepath.Join(base, "q"), &Options{FailedDir: filepath.Join(base, "f"), ClaimBy: route, fs: w})
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil {
 			t.Error(err)

@@ -257,9 +257,7 @@ func createDirs(d *simfs.Disk) {
 func mustOpen(t testing.TB, fsys fsguard.FS, r Route) *Store {
 	t.Helper()
 	s, err := Open(simPlace.queue, simPlace.options(fsys, r, crashTime))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	t.Cleanup(func() {
 		if err := s.Close(); err != nil && !errors.Is(err, fs.ErrClosed) && !errors.Is(err, simfs.ErrKilled) {
 			t.Error(err)

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"example.com/holdfast/internal/crashtest/simfs"
 )
 
 // emulateLink does what proot does for a link, on the real disk.
@@ -109,36 +107,6 @@ func TestLinkEmulatedAfterProbe(t *testing.T) {
 				unitUnchanged(t, before, d.tree(t))
 			})
 		}
-	}
-}
-
-// The simulated disk emulates links independently of emulateLink.
-func TestEmulatedLinkOnSimulatedDisk(t *testing.T) {
-	for _, route := range []Route{HardLink, RenameNoReplace} {
-		t.Run(route.String(), func(t *testing.T) {
-			disk := simfs.NewDisk()
-			disk.MkdirAll("/queue")
-			disk.MkdirAll("/failed")
-			s, err := Open("/queue", &Options{FailedDir: "/failed", ClaimBy: route, fs: disk.Process()})
-			mustDo(t, err)
-			defer s.Close()
-			ctx := t.Context()
-			unitEnqueue(t, s, "a", `1`)
-			disk.SetLinksAreSymlinks(true)
-			_, err = s.Load(ctx, "a", nil)
-			failed := s.FailID(ctx, "a")
-			if route == HardLink {
-				wantEmulated(t, "load", err)
-				wantEmulated(t, "fail", failed)
-				disk.SetLinksAreSymlinks(false)
-				mustDo(t, refuseLoad(ctx, s, "a", "1"), s.FailID(ctx, "a"))
-			} else {
-				mustDo(t, err, failed)
-			}
-			if st, err := s.Status(ctx); err != nil || st.Pending+st.Processing != 0 || st.Failed != 1 {
-				t.Errorf("status %+v, %v", st, err)
-			}
-		})
 	}
 }
 

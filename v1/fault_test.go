@@ -127,9 +127,7 @@ func (c faultCall) at(t *testing.T, route Route, k int, errno syscall.Errno) boo
 	createState(d, crashID, c.from)
 	w := faultfs.Wrap(d.Process(), faultfs.Plan{})
 	s, err := Open(simPlace.queue, simPlace.options(w, route, crashTime))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	open := w.Open()
 	plan := faultfs.FailAt(k, errno)
 	plan.Reads = true
@@ -157,9 +155,7 @@ func (c faultCall) at(t *testing.T, route Route, k int, errno syscall.Errno) boo
 		err = c.do(t.Context(), s)
 	}
 	if errors.Is(err, ErrLockStale) { // the release had failed
-		if err := removeLocks(s.queue.dir); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, removeLocks(s.queue.dir))
 		err = c.do(t.Context(), s)
 	}
 	if err != nil && !errors.Is(err, ErrNotFound) { // it had happened before the error

@@ -31,9 +31,7 @@ func pinFixture(t *testing.T, route Route, meanwhile func(c *Claim)) (identityFi
 		}
 		waited = true
 		meanwhile(c)
-		if err := errors.Join(s.queue.dir.Remove("a.processing"), s.queue.dir.Remove(lock)); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, errors.Join(s.queue.dir.Remove("a.processing"), s.queue.dir.Remove(lock)))
 		s.disk.WriteRaw(inQueue("a.processing"), []byte(genA))
 		return nil
 	}
@@ -102,14 +100,10 @@ func TestEnqueueOfACleanedTemp(t *testing.T) {
 		w := faultfs.Wrap(s.w, faultfs.FailMatching(func(op fsguard.Op, at string) bool {
 			if op == fsguard.OpRename {
 				names, err := s.queue.dir.ReadDir()
-				if err != nil {
-					t.Fatal(err)
-				}
+				mustDo(t, err)
 				for _, name := range names {
 					if isTemp(name) {
-						if err := s.queue.dir.Remove(name); err != nil {
-							t.Fatal(err)
-						}
+						mustDo(t, s.queue.dir.Remove(name))
 					}
 				}
 			}
@@ -132,9 +126,7 @@ func TestLoadBesideAQuarantine(t *testing.T) {
 		// The claim is about to be read, without the lock.
 		if op == fsguard.OpOpen && path.Base(at) == "a.processing" && first {
 			first = false
-			if err := o.queue.dir.Link("a.processing", o.fail.dir, "a.json"); err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, o.queue.dir.Link("a.processing", o.fail.dir, "a.json"))
 		}
 		return false
 	}, nil, 0))

@@ -74,9 +74,7 @@ func (end settling) again(t *testing.T, route Route, k int, claimNewer bool) (mo
 		t.Fatalf("%s: no error at operation %d", end.name, k)
 	}
 	s.w.Arm(faultfs.Plan{})
-	if err := removeLocks(s.queue.dir); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, removeLocks(s.queue.dir))
 	st, err := readState(s.Store, crashID)
 	if err != nil || st.claimed != "" {
 		return true // the crash tests cover incomplete transitions

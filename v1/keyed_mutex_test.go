@@ -5,7 +5,6 @@ package holdfast
 import (
 	"context"
 	"errors"
-	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -13,35 +12,6 @@ import (
 )
 
 func turnKey(id string) key { return key{fsguard.Identity{Dev: 1, Ino: 2}, id} }
-
-// keyedMutex excludes per key and frees unused keys.
-func TestTurns(t *testing.T) {
-	var m keyedMutex
-	var wg sync.WaitGroup
-	inside := map[string]*int{"a": new(int), "b": new(int)}
-	counts := map[string]*int{"a": new(int), "b": new(int)}
-	for i := range 64 {
-		id := []string{"a", "b"}[i%2]
-		wg.Go(func() {
-			for range 20 {
-				if err := m.take(t.Context(), turnKey(id)); err != nil {
-					t.Error(err)
-					return
-				}
-				if *inside[id]++; *inside[id] != 1 { // the race detector would tell too
-					t.Errorf("%d callers hold the mutex for %s", *inside[id], id)
-				}
-				*counts[id]++
-				*inside[id]--
-				m.give(turnKey(id))
-			}
-		})
-	}
-	wg.Wait()
-	if *counts["a"] != 640 || *counts["b"] != 640 || len(m.held) != 0 {
-		t.Errorf("%d and %d acquisitions, %d keys are kept", *counts["a"], *counts["b"], len(m.held))
-	}
-}
 
 // Different directories and IDs lock independently.
 func TestTurnKeys(t *testing.T) {

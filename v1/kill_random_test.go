@@ -215,9 +215,7 @@ func (n killNote) postcondition(lines []string) func(crashState) bool {
 func afterKill(t *testing.T, p crashPlace, route Route, may map[string]*crashOracle, lines []string) (stale int) {
 	t.Helper()
 	s, err := Open(p.queue, p.options(fsguard.OS(), route, time.Now()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, err)
 	defer s.Close()
 	for _, id := range killIDs {
 		if _, there, err := lstat(s.queue.dir, namesOf(id).lock); err != nil {
@@ -225,23 +223,17 @@ func afterKill(t *testing.T, p crashPlace, route Route, may map[string]*crashOra
 		} else if there {
 			stale++
 		}
-		if err := operator(s, id); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, operator(s, id))
 		if err := s.transfer(t.Context(), id, recoverOnly); err != nil {
 			t.Fatalf("%s: recovery: %v", id, err)
 		}
 		got, err := readState(s, id)
-		if err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, err)
 		if !slices.Contains(may[id].states(), got) {
 			t.Fatalf("%s: found\n  %v\nwant one of\n%v\nafter\n%s", id, got, may[id], strings.Join(lines, "\n"))
 		}
 		if got.failed != "" { // free the name for the next round
-			if err := os.Remove(filepath.Join(p.failed, namesOf(id).failed())); err != nil {
-				t.Fatal(err)
-			}
+			mustDo(t, os.Remove(filepath.Join(p.failed, namesOf(id).failed())))
 			got.failed = ""
 		}
 		may[id] = newOracle(got)
@@ -257,12 +249,8 @@ func afterKill(t *testing.T, p crashPlace, route Route, may map[string]*crashOra
 		if len(o.may) != 1 {
 			t.Fatalf("%s: loaded %s: %v", c.ID, c.Payload, o)
 		}
-		if err := c.Close(); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, c.Close())
 	}
-	if err := checkNoLeftovers(s); err != nil {
-		t.Fatal(err)
-	}
+	mustDo(t, checkNoLeftovers(s))
 	return stale
 }

@@ -29,9 +29,7 @@ func realPlace(t testing.TB) crashPlace {
 	base := t.TempDir()
 	p := crashPlace{filepath.Join(base, "q"), filepath.Join(base, "f")}
 	for _, dir := range []string{p.queue, p.failed} {
-		if err := os.Mkdir(dir, 0o700); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, os.Mkdir(dir, 0o700))
 	}
 	return p
 }
@@ -46,9 +44,7 @@ func (p crashPlace) setUp(t testing.TB, id string, st crashState) {
 		if text == "" {
 			continue
 		}
-		if err := os.WriteFile(at, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		mustDo(t, os.WriteFile(at, []byte(text), 0o600))
 	}
 }
 

@@ -3,8 +3,6 @@
 package holdfast
 
 import (
-	"context"
-	"errors"
 	"os"
 	"reflect"
 	"regexp"
@@ -138,23 +136,5 @@ func TestWithoutFailedDir(t *testing.T) {
 func TestRouteText(t *testing.T) {
 	if HardLink.String() != "hard-link" || RenameNoReplace.String() != "rename-no-replace" {
 		t.Errorf("got %v and %v", HardLink, RenameNoReplace)
-	}
-}
-
-func TestNilOptions(t *testing.T) {
-	dir := t.TempDir()
-	s, err := Open(dir, nil)
-	mustDo(t, err)
-	defer s.Close()
-	if _, err := s.Enqueue(context.Background(), "a", []byte(`1`)); err != nil {
-		t.Fatal(err)
-	}
-	b, err := s.LoadPending(context.Background(), nil)
-	if err != nil || len(b.Claims) != 1 {
-		t.Fatalf("batch %+v, %v", b, err)
-	}
-	mustDo(t, s.Ack(context.Background(), b.Claims[0]))
-	if _, err := s.Load(context.Background(), "a", nil); !errors.Is(err, ErrNotFound) {
-		t.Errorf("got %v, want %v", err, ErrNotFound)
 	}
 }

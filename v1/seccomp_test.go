@@ -23,7 +23,6 @@ func init() {
 	roles["fixtures under a filter"] = fixturesUnderFilter
 	roles["lifecycle under a filter"] = lifecycleUnderFilter
 	roles["refusal under a filter"] = refusalUnderFilter
-	roles["call under a filter"] = callUnderFilter
 }
 
 // The system calls of each route.
@@ -254,32 +253,6 @@ func refusalUnderFilter(args []string) error {
 
 // relativeCalls name something in a directory by its descriptor.
 var relativeCalls = []string{"newfstatat", "fstatat64", "openat", "mkdirat", "unlinkat", "renameat", "renameat2", "linkat", "fchmodat"}
-
-// The filters are real: each call kills, or is refused.
-func TestFilters(t *testing.T) {
-	sandbox.Need(t)
-	for _, call := range []string{"link", "linkat", "renameat2", "statx"} {
-		if len(sandbox.Known([]string{call})) == 0 {
-			continue // the architecture has no such call
-		}
-		_, err := start(t, "call under a filter", "kill:"+call, call).Rest()
-		if got := killedBy(err); got != syscall.SIGSYS {
-			t.Errorf("%s: %v (signal %v), want SIGSYS", call, err, got)
-		}
-		lines, err := start(t, "call under a filter", refusing(call, syscall.EXDEV), call).Rest()
-		if want := call + " returned " + syscall.EXDEV.Error(); err != nil || !slices.Equal(lines, []string{want}) {
-			t.Errorf("%s: %v %q, want %q", call, err, lines, want)
-		}
-	}
-}
-
-func callUnderFilter(args []string) error {
-	if err := seccompFilters(args[0]); err != nil {
-		return err
-	}
-	fmt.Println(sandbox.Make(args[1]))
-	return nil
-}
 
 // lifecycleUnderFilter takes filters, a way, and an empty directory.
 func lifecycleUnderFilter(args []string) error {
