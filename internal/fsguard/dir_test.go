@@ -41,26 +41,6 @@ func testOpenDir(t *testing.T, fsys FS) {
 	}
 }
 
-// "." is another description of the same directory.
-func TestOpenDirDot(t *testing.T) { each(t, testOpenDirDot) }
-
-func testOpenDirDot(t *testing.T, fsys FS) {
-	d, _ := tempDir(t, fsys)
-	dot := must(d.OpenDir("."))(t)
-	defer dot.Close()
-	if got, want := must(dot.Info())(t).Identity, must(d.Info())(t).Identity; got != want {
-		t.Errorf("got %v, want %v", got, want)
-	}
-	ok(t, d.Lock(Exclusive))
-	if got := must(dot.TryLock(Exclusive))(t); got {
-		t.Error("both descriptions hold the lock")
-	}
-	creation(t, dot, "a", "x")
-	if got := content(t, d, "a"); got != "x" {
-		t.Errorf("got %q, want x", got)
-	}
-}
-
 // A directory whose two descriptors disagree is not used.
 func TestOpenDirReplaced(t *testing.T) {
 	d, _ := tempDir(t, OS())

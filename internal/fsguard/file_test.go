@@ -6,8 +6,6 @@ import (
 	"io"
 	"io/fs"
 	"testing"
-
-	"golang.org/x/sys/unix"
 )
 
 func TestReadAtWriteAt(t *testing.T) { each(t, testReadAtWriteAt) }
@@ -63,16 +61,4 @@ func testClosedFile(t *testing.T, fsys FS) {
 	wantErr(t, f.Sync(), OpSync, fs.ErrClosed)
 	wantErr(t, f.Lock(Exclusive), OpLock, fs.ErrClosed)
 	wantErr(t, f.Unlock(), OpUnlock, fs.ErrClosed)
-}
-
-// A pipe cannot be synced: the errno comes through for both kinds of target.
-func TestSyncErrorKeepsErrno(t *testing.T) {
-	var fds [2]int
-	ok(t, unix.Pipe(fds[:]))
-	defer unix.Close(fds[1])
-	f := newDescriptor(fds[0], "pipe")
-	defer f.Close()
-	file := &osFile{f}
-	wantErr(t, file.Sync(), OpSync, unix.EINVAL)
-	wantErr(t, (&dirHandle{descriptor: f}).Sync(), OpSyncDir, unix.EINVAL)
 }

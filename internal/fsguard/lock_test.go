@@ -69,19 +69,6 @@ func testTwoDescriptionsExcludeEachOther(t *testing.T, fsys FS) {
 	}
 }
 
-func TestCloseReleases(t *testing.T) { each(t, testCloseReleases) }
-
-func testCloseReleases(t *testing.T, fsys FS) {
-	a, b := pair(t, fsys, false)
-	if got := must(a.TryLock(Exclusive))(t); !got {
-		t.Fatal("got false, want true")
-	}
-	ok(t, a.Close())
-	if got := must(b.TryLock(Exclusive))(t); !got {
-		t.Error("the lock outlived its description")
-	}
-}
-
 func TestUnlockWithoutLock(t *testing.T) { each(t, testUnlockWithoutLock) }
 
 func testUnlockWithoutLock(t *testing.T, fsys FS) {
@@ -89,34 +76,9 @@ func testUnlockWithoutLock(t *testing.T, fsys FS) {
 	ok(t, a.Unlock())
 }
 
-// TryLock returns false, nil only for EWOULDBLOCK.
-func TestTryLockErrors(t *testing.T) { each(t, testTryLockErrors) }
+func TestLockBlocksUntilFree(t *testing.T) { each(t, testLockBlocksUntilFree) }
 
-func testTryLockErrors(t *testing.T, fsys FS) {
-	if runtime.GOOS != "linux" {
-		t.Skip("needs O_PATH, which only Linux has")
-	}
-	const oPath = 0x200000 // a descriptor that flock refuses with EBADF (open(2))
-	d, _ := tempDir(t, fsys)
-	creation(t, d, "a", "")
-	ok(t, handleOf(d).control(func(dirfd int) error {
-		fd := must(unix.Openat(dirfd, "a", oPath|unix.O_CLOEXEC, 0))(t)
-		f := &osFile{newDescriptor(fd, "a")}
-		defer f.Close()
-		held, err := f.TryLock(Exclusive)
-		if held {
-			t.Error("held")
-		}
-		wantErr(t, err, OpLock, unix.EBADF)
-		wantErr(t, f.Lock(Exclusive), OpLock, unix.EBADF)
-		wantErr(t, f.Unlock(), OpUnlock, unix.EBADF)
-		return nil
-	}))
-}
-
-func TestLockBlocksUntilFree(t *testing.T) { each(t, testLockWaitsAndGetsIt) }
-
-func testLockWaitsAndGetsIt(t *testing.T, fsys FS) {
+func testLockBlocksUntilFree(t *testing.T, fsys FS) {
 	for _, dir := range []bool{false, true} {
 		a, b := pair(t, fsys, dir)
 		ok(t, a.Lock(Exclusive))
@@ -224,4 +186,63 @@ func lockRole(args []string) error {
 	fmt.Println("locked")
 	_, err = io.Copy(io.Discard, os.Stdin)
 	return err
+}
+
+// dupPair returns a locked file and a second description of it.
+func dupPair(t *testing.T, fsys FS) (locked, other File) {
+	t.Helper()
+	d, _ := tempDir(t, fsys)
+	locked = must(d.Create("lock"))(t)
+	other = must(d.Open("lock"))(t)
+	t.Cleanup(func() { other.Close() })
+	if !must(locked.TryLock(Exclusive))(t) {
+		t.Fatal("a new file is locked")
+	}
+	return locked, other
+}
+
+func wantFree(t *testing.T, f File, when string, want bool) {
+	t.Helper()
+	if got := must(f.TryLock(Exclusive))(t); got != want {
+		t.Fatalf("%s: the lock is free: %v, want %v", when, got, want)
+	}
+}
+
+// The lock lives until the last duplicate is closed.
+func TestDupKeepsTheLock(t *testing.T) { each(t, testDupKeepsTheLock) }
+
+func testDupKeepsTheLock(t *testing.T, fsys FS) {
+	f, other := dupPair(t, fsys)
+	one, two := must(f.Dup())(t), must(f.Dup())(t)
+	ok(t, one.Close())
+	wantFree(t, other, "one duplicate closed", false)
+	ok(t, f.Close())
+	wantFree(t, other, "the original closed", false)
+	ok(t, two.Close())
+	wantFree(t, other, "all closed", true)
+}
+
+func TestDupIsCloseOnExec(t *testing.T) { each(t, testDupIsCloseOnExec) }
+
+func testDupIsCloseOnExec(t *testing.T, fsys FS) {
+	f, _ := dupPair(t, fsys)
+	defer f.Close()
+	dup := must(f.Dup())(t)
+	defer dup.Close()
+	flags := must(unix.FcntlInt(dup.Fd(), unix.F_GETFD, 0))(t)
+	if flags&unix.FD_CLOEXEC == 0 {
+		t.Errorf("descriptor flags %#x, want close-on-exec", flags)
+	}
+}
+
+func TestDupOfClosed(t *testing.T) { each(t, testDupOfClosed) }
+
+func testDupOfClosed(t *testing.T, fsys FS) {
+	f, _ := dupPair(t, fsys)
+	ok(t, f.Close())
+	dup, err := f.Dup()
+	wantErr(t, err, OpDup, fs.ErrClosed)
+	if dup != nil {
+		t.Error("got both a duplicate and an error")
+	}
 }

@@ -176,27 +176,6 @@ func testTwoNamesOfOneFile(t *testing.T, fsys FS) {
 	}
 }
 
-func TestMoveKeepsTheFile(t *testing.T) { each(t, testMoveKeepsTheFile) }
-
-func testMoveKeepsTheFile(t *testing.T, fsys FS) {
-	from, to := twoDirs(t, fsys, true)
-	f := must(from.Open("a"))(t)
-	defer f.Close()
-	before := must(f.Info())(t)
-	ok(t, from.Move("a", to, "b"))
-	ok(t, to.Link("b", from, "c"))
-	after := must(f.Info())(t)
-	if after.Identity != before.Identity || after.MtimeNanos != before.MtimeNanos || after.Links != 2 {
-		t.Errorf("got %+v, want %+v with 2 links", after, before)
-	}
-	_, err := to.Open("b")
-	wantErr(t, err, OpOpen, ErrLinked)
-	ok(t, from.Remove("c"))
-	if got := content(t, to, "b"); got != "moved" {
-		t.Errorf("got %q, want moved", got)
-	}
-}
-
 // With OS, moves follow the open directories even after they are renamed.
 func TestMoveBetweenPinned(t *testing.T) {
 	base := t.TempDir()

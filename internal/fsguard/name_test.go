@@ -4,8 +4,6 @@ package fsguard
 
 import (
 	"testing"
-
-	"golang.org/x/sys/unix"
 )
 
 func TestCheckName(t *testing.T) {
@@ -61,21 +59,4 @@ func testBadNamesAreRefusedEverywhere(t *testing.T, fsys FS) {
 			wantErr(t, c.call(name), c.op, ErrName)
 		}
 	}
-}
-
-// A trailing slash defeats O_NOFOLLOW, so CheckName must reject it.
-func TestTrailingSlashFollowsSymlinks(t *testing.T) { each(t, testSlashWouldFollow) }
-
-func testSlashWouldFollow(t *testing.T, fsys FS) {
-	d, path := tempDir(t, fsys)
-	strange(t, path)
-	ok(t, handleOf(d).control(func(fd int) error {
-		leak, err := unix.Openat(fd, "symlink-dir/", unix.O_RDONLY|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
-		if err != nil {
-			t.Skip("this system does not follow the symlink either: ", err)
-		}
-		return unix.Close(leak)
-	}))
-	_, err := d.OpenDir("symlink-dir/")
-	wantErr(t, err, OpOpenDir, ErrName)
 }

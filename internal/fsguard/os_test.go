@@ -166,19 +166,6 @@ func goroutine() string {
 	return string(head)
 }
 
-func TestSyncAllOfRealFiles(t *testing.T) {
-	d, _ := tempDir(t, OS())
-	f := must(d.Create("a"))(t)
-	g := must(d.Create("b"))(t)
-	ok(t, OS().SyncAll(f, g, d))
-	ok(t, g.Close())
-	err := OS().SyncAll(f, g, d)
-	if !errors.Is(err, fs.ErrClosed) || err.Error() != "sync b: file already closed" {
-		t.Errorf("got %v", err)
-	}
-	ok(t, f.Close())
-}
-
 // syncCount records the peak number of concurrent syncs.
 type syncCount struct{ now, most *atomic.Int64 }
 

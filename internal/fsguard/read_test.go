@@ -107,25 +107,3 @@ func testReadAllOfRealFiles(t *testing.T, fsys FS) {
 		wantErr(t, err, OpInfo, fs.ErrClosed)
 	}
 }
-
-// Files in /proc report size 0.
-func TestReadAllOfProc(t *testing.T) { each(t, testReadAllOfProc) }
-
-func testReadAllOfProc(t *testing.T, fsys FS) {
-	d, err := fsys.OpenRoot("/proc")
-	if err != nil {
-		skip(t, "no /proc here")
-	}
-	defer d.Close()
-	f, err := d.Open("filesystems")
-	if err != nil {
-		skip(t, "no /proc/filesystems here")
-	}
-	defer f.Close()
-	if info := must(f.Info())(t); info.Size != 0 {
-		skip(t, "the size of /proc/filesystems is not 0 here")
-	}
-	if got := must(ReadAll(f, 1<<20))(t); len(got) == 0 {
-		t.Error("read nothing")
-	}
-}

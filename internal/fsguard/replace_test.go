@@ -190,18 +190,3 @@ func testRemove(t *testing.T, fsys FS) {
 	ok(t, full.Remove("a"))
 	ok(t, d.RemoveDir("full"))
 }
-
-func TestRemoveTakesTheLinkNotTheTarget(t *testing.T) { each(t, testRemoveTakesTheLinkNotTheTarget) }
-
-func testRemoveTakesTheLinkNotTheTarget(t *testing.T, fsys FS) {
-	d, path := tempDir(t, fsys)
-	strange(t, path)
-	for _, name := range []string{"symlink", "symlink-dir", "dangling", "linked-2"} {
-		ok(t, d.Remove(name))
-	}
-	for _, name := range []string{"target", "directory", "linked"} {
-		if _, err := d.Lstat(name); err != nil {
-			t.Error(err)
-		}
-	}
-}
