@@ -110,9 +110,7 @@ func TestPayloadThatDoesNotDecode(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("good")
 		odd := `{"n": 9007199254740993}`
-		if _, err := s.store.Enqueue(t.Context(), "mail", queue.Message{ID: "odd", Payload: []byte(odd)}); err != nil {
-			t.Fatal(err)
-		}
+		must(s.store.Enqueue(t.Context(), "mail", queue.Message{ID: "odd", Payload: []byte(odd)}))
 		s.enqueue("good-2")
 		called := 0
 		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { called++; return nil })
@@ -149,9 +147,7 @@ func TestDecoderThatPanics(t *testing.T) {
 func TestRawPayloadIsUnchanged(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		raw := `{ "b":9007199254740993, "a":1.0, "z":-0, "e":1e400, "s":"<a&b>` + "\u2028" + `" }`
-		if _, err := s.store.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(raw)}); err != nil {
-			t.Fatal(err)
-		}
+		must(s.store.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(raw)}))
 		var got string
 		w := s.run(func(ctx context.Context) error {
 			return Run(ctx, queue.New[json.RawMessage](s.tap, "mail"), func(_ context.Context, m *queue.Received[json.RawMessage]) error {

@@ -47,9 +47,7 @@ func TestCommitsOfTheSteadyState(t *testing.T) {
 				withFixture(t, func(s *fixture) {
 					s.batch(rounds * slots)
 					commits := s.slowed(commit)
-					w := s.start(Options{Concurrency: slots}, func(ctx context.Context, _ *queue.Received[string]) error {
-						return sleep(ctx, takes)
-					})
+					w := s.start(Options{Concurrency: slots}, workFor(takes))
 					s.pass(time.Second)
 					// The last commit finds the queue empty.
 					takeCalls := []string{"0s: 0, 1"}

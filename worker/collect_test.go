@@ -33,9 +33,7 @@ func TestCollects(t *testing.T) {
 				return ctx.Err()
 			}
 		}
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](store, "mail"), h, s.options(Options{CollectEvery: time.Hour}))
-		})
+		w := s.startOn(store, s.options(Options{CollectEvery: time.Hour}), h)
 		s.pass(time.Second)
 		want(t, "at the start", s.noted(), []string{"begin"})
 		s.pass(3 * time.Hour)
@@ -64,7 +62,7 @@ func (c *collector) CollectGarbage(ctx context.Context) (int64, error) { return 
 func TestCollectEveryRefused(t *testing.T) {
 	withFixture(t, func(s *fixture) { // its store is not a Collector
 		for _, every := range []time.Duration{-1, time.Hour} {
-			w := s.start(Options{CollectEvery: every}, func(context.Context, *queue.Received[string]) error { return nil })
+			w := s.start(Options{CollectEvery: every}, succeed)
 			if err := w.stop(); !errors.Is(err, queue.ErrInvalid) {
 				s.t.Errorf("CollectEvery %s: got %v, want ErrInvalid", every, err)
 			}
@@ -84,7 +82,7 @@ func TestCollectsAtOnceWhenFull(t *testing.T) {
 			return nil
 		}}
 		w := s.run(func(ctx context.Context) error {
-			h := func(context.Context, *queue.Received[string]) error { return nil }
+			h := succeed
 			return Run(ctx, queue.New[string](store, "mail"), h, s.options(Options{CollectEvery: time.Hour}))
 		})
 		s.pass(time.Second)

@@ -78,9 +78,7 @@ func TestUncertainCommit(t *testing.T) {
 						return c.resolve(c.committed)
 					}}
 				}
-				w := s.run(func(ctx context.Context) error {
-					return Run(ctx, queue.New[string](store, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, s.options(Options{}))
-				})
+				w := s.startOn(store, s.options(Options{}), succeed)
 				s.pass(2 * time.Minute)
 				w.wantStop()
 				calls := slices.DeleteFunc(s.tap.takeCalls(), func(call string) bool { return strings.HasPrefix(call, "reap") })
@@ -141,11 +139,7 @@ func TestUncertainRefusal(t *testing.T) {
 			return nil, &queue.UncertainError{Refused: err, Err: errDisk}
 		}
 		store := resolvingStore{s.tap, func(*queue.UncertainError) (bool, error) { return true, nil }}
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](store, "mail"), func(ctx context.Context, m *queue.Received[string]) error {
-				return sleep(ctx, time.Second)
-			}, s.options(Options{}))
-		})
+		w := s.startOn(store, s.options(Options{}), workFor(time.Second))
 		s.pass(time.Millisecond)
 		s.take("a")
 		s.pass(5 * time.Second)
@@ -158,13 +152,9 @@ func TestUncertainRefusal(t *testing.T) {
 func TestUncertainReaping(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
-		if _, err := s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: time.Second}); err != nil {
-			t.Fatal(err)
-		}
+		must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: time.Second}))
 		s.pass(2 * time.Second)
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](&uncertainReapStore{tap: s.tap}, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, s.options(Options{}))
-		})
+		w := s.startOn(&uncertainReapStore{tap: s.tap}, s.options(Options{}), succeed)
 		s.pass(time.Second)
 		w.wantStop()
 		want(t, "events", s.seen(), []string{"uncertain", "reaped a", "acked a", "draining"})

@@ -14,7 +14,7 @@ import (
 func TestDrainLetsHandlersFinish(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c")
-		w := s.start(Options{Concurrency: 2}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, 15*time.Second) })
+		w := s.start(Options{Concurrency: 2}, workFor(15*time.Second))
 		synctest.Wait()
 		s.tap.takeCalls()
 		w.wantStop()
@@ -88,7 +88,7 @@ func TestDrainEnds(t *testing.T) {
 func TestDrainAtOnce(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
-		w := s.start(Options{Drain: -1}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, time.Hour) })
+		w := s.start(Options{Drain: -1}, workFor(time.Hour))
 		synctest.Wait()
 		w.wantStop()
 		want(t, "took", s.at(), 0*time.Second)
@@ -100,7 +100,7 @@ func TestDrainAtOnce(t *testing.T) {
 func TestDrainKeepsLeases(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
-		w := s.start(Options{Drain: 5 * time.Minute}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, 4*time.Minute) })
+		w := s.start(Options{Drain: 5 * time.Minute}, workFor(4*time.Minute))
 		synctest.Wait()
 		w.cancel()
 		s.pass(3 * time.Minute)
@@ -140,7 +140,7 @@ func TestDrainDuringAClaim(t *testing.T) {
 			}
 			return outs, err
 		}
-		w = s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
+		w = s.start(Options{}, succeed)
 		close(known)
 		s.pass(2 * time.Second)
 		w.wantStop()
@@ -164,7 +164,7 @@ func TestFinalAckIsNotCancelled(t *testing.T) {
 			}
 			return nil
 		}
-		w = s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
+		w = s.start(Options{}, succeed)
 		close(known)
 		s.pass(2 * time.Second)
 		w.wantStop()
@@ -183,7 +183,7 @@ func TestDrainWithoutSettlement(t *testing.T) {
 			}
 			return nil
 		}
-		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, time.Second) })
+		w := s.start(Options{}, workFor(time.Second))
 		synctest.Wait()
 		err := w.stop()
 		var left *UnsettledError
@@ -202,9 +202,7 @@ func TestDrainWithoutSettlement(t *testing.T) {
 func TestDrainWithStoreThatHangs(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](hangingStore{s.tap}, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, s.options(Options{}))
-		})
+		w := s.startOn(hangingStore{s.tap}, s.options(Options{}), succeed)
 		s.pass(time.Second)
 		err := w.stop()
 		var left *UnsettledError
@@ -231,7 +229,7 @@ func TestCancelledBeforeItBegins(t *testing.T) {
 		s.enqueue("a")
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		err := Run(ctx, queue.New[string](s.tap, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, s.options(Options{}))
+		err := Run(ctx, queue.New[string](s.tap, "mail"), succeed, s.options(Options{}))
 		if err != nil {
 			t.Error(err)
 		}

@@ -20,9 +20,7 @@ func TestObserverThatPanics(t *testing.T) {
 		o := s.options(Options{Observe: func(Event) { panic("metrics are down") }})
 		var log bytes.Buffer
 		o.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](s.tap, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, o)
-		})
+		w := s.startOn(s.tap, o, succeed)
 		synctest.Wait()
 		w.wantStop()
 		s.wantCounters("claimed 2, completed 2")
@@ -34,9 +32,7 @@ func TestObserverThatPanics(t *testing.T) {
 		s.enqueue("a")
 		o := s.options(Options{})
 		o.Logger = slog.New(panickingLogHandler{})
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](s.tap, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, o)
-		})
+		w := s.startOn(s.tap, o, succeed)
 		synctest.Wait()
 		w.wantStop()
 		want(t, "events", s.seen(), []string{"acked a", "draining"})
@@ -55,9 +51,7 @@ func TestLog(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		for _, id := range []string{"a", "b", "c", "d"} {
 			m := queue.Message{ID: id, Payload: []byte(`"secret-` + id + `"`)}
-			if _, err := s.store.Enqueue(t.Context(), "mail", m); err != nil {
-				t.Fatal(err)
-			}
+			must(s.store.Enqueue(t.Context(), "mail", m))
 		}
 		var log bytes.Buffer
 		o := s.options(Options{})
@@ -67,18 +61,16 @@ func TestLog(t *testing.T) {
 			}
 			return a
 		}}))
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](s.tap, "mail"), func(_ context.Context, m *queue.Received[string]) error {
-				switch m.Receipt.ID {
-				case "b":
-					return errFlaky
-				case "c":
-					return Fail(fmt.Errorf("no such user"))
-				case "d":
-					return Discard("too old")
-				}
-				return nil
-			}, o)
+		w := s.startOn(s.tap, o, func(_ context.Context, m *queue.Received[string]) error {
+			switch m.Receipt.ID {
+			case "b":
+				return errFlaky
+			case "c":
+				return Fail(fmt.Errorf("no such user"))
+			case "d":
+				return Discard("too old")
+			}
+			return nil
 		})
 		synctest.Wait()
 		w.wantStop()
@@ -102,7 +94,7 @@ func TestDamagedMessageIsReported(t *testing.T) {
 			}
 			return outs, err
 		}
-		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{}, succeed)
 		synctest.Wait()
 		want(t, "store calls", s.tap.takeCalls(), []string{"reap mail", "claim mail 1", "claim mail 1", "ack good, claim mail 1", "wait mail"})
 		want(t, "events", s.seen(), []string{"damaged bad", "acked good"})
@@ -166,13 +158,11 @@ func TestLogOfAPanicAndADrain(t *testing.T) {
 		var log bytes.Buffer
 		o := s.options(Options{Concurrency: 2, Drain: 30 * time.Second})
 		o.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](s.tap, "mail"), func(ctx context.Context, m *queue.Received[string]) error {
-				if m.Value == "a" {
-					panic("out of luck")
-				}
-				return sleep(ctx, 20*time.Second)
-			}, o)
+		w := s.startOn(s.tap, o, func(ctx context.Context, m *queue.Received[string]) error {
+			if m.Value == "a" {
+				panic("out of luck")
+			}
+			return sleep(ctx, 20*time.Second)
 		})
 		s.pass(time.Millisecond)
 		w.wantStop()

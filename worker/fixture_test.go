@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/leak"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/queue/memory"
 )
@@ -75,9 +77,19 @@ type runningWorker struct {
 
 // start runs a worker on the string queue "mail".
 func (s *fixture) start(o Options, h Handler[string]) *runningWorker {
-	return s.run(func(ctx context.Context) error {
-		return Run(ctx, queue.New[string](s.tap, "mail"), h, s.options(o))
-	})
+	return s.startOn(s.tap, s.options(o), h)
+}
+
+// startOn is start for any store. It uses o unchanged.
+func (s *fixture) startOn(store queue.Store, o Options, h Handler[string]) *runningWorker {
+	return s.run(func(ctx context.Context) error { return Run(ctx, queue.New[string](store, "mail"), h, o) })
+}
+
+func succeed(context.Context, *queue.Received[string]) error { return nil }
+
+// workFor returns a handler that succeeds after d unless it is cancelled.
+func workFor(d time.Duration) Handler[string] {
+	return func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, d) }
 }
 
 func (s *fixture) run(f func(context.Context) error) *runningWorker {
@@ -256,3 +268,5 @@ func (s *fixture) outcome(id string) queue.Outcome {
 func (s *fixture) cancel(id string) {
 	must(s.store.Cancel(s.t.Context(), queue.Ref{Queue: "mail", ID: id}))
 }
+
+func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }

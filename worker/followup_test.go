@@ -338,16 +338,14 @@ func TestSettledByTheHandler(t *testing.T) {
 		var log bytes.Buffer
 		o := s.options(Options{})
 		o.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](s.tap, "mail"), func(ctx context.Context, m *queue.Received[string]) error {
-				if err := s.store.Ack(ctx, m.Receipt); err != nil {
-					t.Error(err)
-				}
-				if m.Value == "b" {
-					return onAck(m, followUp("b1"))
-				}
-				return nil
-			}, o)
+		w := s.startOn(s.tap, o, func(ctx context.Context, m *queue.Received[string]) error {
+			if err := s.store.Ack(ctx, m.Receipt); err != nil {
+				t.Error(err)
+			}
+			if m.Value == "b" {
+				return onAck(m, followUp("b1"))
+			}
+			return nil
 		})
 		synctest.Wait()
 		w.wantStop()

@@ -151,9 +151,7 @@ func TestGroupReapsByMaxExpiries(t *testing.T) {
 		g := NewGroup(s.tap, s.options(Options{}).group())
 		for i, name := range []string{"x", "y", "z"} {
 			s.put(name, "0", "")
-			if _, err := s.store.Claim(t.Context(), name, queue.ClaimOptions{Lease: time.Second}); err != nil {
-				t.Fatal(err)
-			}
+			must(s.store.Claim(t.Context(), name, queue.ClaimOptions{Lease: time.Second}))
 			Add(g, queue.New[string](s.tap, name), func(context.Context, *queue.Received[string]) error { return Snooze(time.Hour) },
 				QueueOptions{Retry: RetryPolicy{MaxExpiries: []uint64{1, 5, 1}[i]}})
 		}
@@ -169,7 +167,7 @@ func TestGroupReapsByMaxExpiries(t *testing.T) {
 
 func TestGroupRefusals(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		h := func(context.Context, *queue.Received[string]) error { return nil }
+		h := succeed
 		mail := queue.New[string](s.tap, "mail")
 		for _, c := range []struct {
 			name  string

@@ -147,9 +147,7 @@ func (s *fixture) take(id string) queue.Receipt {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	if _, err := s.store.Reap(s.t.Context(), queue.ReapOptions{Receipt: &e[0].Receipt}); err != nil {
-		s.t.Fatal(err)
-	}
+	must(s.store.Reap(s.t.Context(), queue.ReapOptions{Receipt: &e[0].Receipt}))
 	d, err := s.store.Load(s.t.Context(), "mail", id, queue.LoadOptions{Lease: time.Hour})
 	if err != nil {
 		s.t.Fatal(err)

@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"context"
 	"log/slog"
 	"slices"
 	"strings"
@@ -26,7 +25,7 @@ func TestJumps(t *testing.T) {
 			withFixture(t, func(s *fixture) {
 				s.enqueue("ours")
 				s.put("mail", "theirs", "")
-				w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, 5*time.Minute) })
+				w := s.start(Options{}, workFor(5*time.Minute))
 				synctest.Wait()
 				other, err := s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: time.Minute})
 				if err != nil || len(other.Deliveries) != 1 {
@@ -41,9 +40,7 @@ func TestJumps(t *testing.T) {
 				want(t, "jump reported", s.event(EventJumped).Delay, c.by)
 				// The other one renews too, a little later.
 				s.pass(20 * time.Second)
-				if _, err := s.store.Extend(t.Context(), other.Deliveries[0].Receipt, time.Minute); err != nil {
-					t.Fatal(err)
-				}
+				must(s.store.Extend(t.Context(), other.Deliveries[0].Receipt, time.Minute))
 				s.pass(40 * time.Second)
 				if calls := s.tap.takeCalls(); !slices.Contains(calls, "reap mail") {
 					t.Errorf("calls %v, want a reaping one lease after the jump", calls)
@@ -70,7 +67,7 @@ func TestJumpDuringAClaim(t *testing.T) {
 			}
 			return outs, err
 		}
-		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, 5*time.Second) })
+		w := s.start(Options{}, workFor(5*time.Second))
 		synctest.Wait()
 		want(t, "store calls", s.tap.takeCalls(), []string{"reap mail", "claim mail 1", "extend a"})
 		s.pass(time.Minute)
@@ -83,10 +80,8 @@ func TestJumpDuringAClaim(t *testing.T) {
 func TestJumpBeforeReaping(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("theirs")
-		if _, err := s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: time.Minute}); err != nil {
-			t.Fatal(err)
-		}
-		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
+		must(s.store.Claim(t.Context(), "mail", queue.ClaimOptions{Lease: time.Minute}))
+		w := s.start(Options{}, succeed)
 		synctest.Wait()
 		s.jump(time.Hour)
 		s.tap.takeCalls()
@@ -143,7 +138,7 @@ func TestStoppedProcess(t *testing.T) {
 // Repeated jumps cannot postpone reaping indefinitely.
 func TestEndlessJumps(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		w := s.start(Options{ReapEvery: time.Minute}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{ReapEvery: time.Minute}, succeed)
 		synctest.Wait()
 		s.tap.takeCalls()
 		for range 10 {
@@ -179,11 +174,9 @@ func TestCallThatHangs(t *testing.T) {
 			}
 			return nil
 		}
-		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{}, succeed)
 		s.pass(2*time.Minute + 30*time.Second)
-		if _, err := s.store.Extend(t.Context(), theirs.Deliveries[0].Receipt, time.Minute); err != nil {
-			t.Fatal(err)
-		}
+		must(s.store.Extend(t.Context(), theirs.Deliveries[0].Receipt, time.Minute))
 		s.pass(40 * time.Second)
 		want(t, "events", s.seen(), []string{"jumped", "acked ours"})
 		w.wantStop()

@@ -14,7 +14,7 @@ import (
 func TestOneCommitForEachMessage(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c")
-		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{}, succeed)
 		synctest.Wait()
 		want(t, "store calls", s.tap.takeCalls(), []string{
 			"reap mail",
@@ -34,7 +34,7 @@ func TestOneCommitForEachMessage(t *testing.T) {
 
 func TestIdleWorkerDoesNothing(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		w := s.start(Options{Concurrency: 4}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{Concurrency: 4}, succeed)
 		synctest.Wait()
 		want(t, "store calls at first", s.tap.takeCalls(), []string{"reap mail", "claim mail 4", "wait mail"})
 		before := s.turns.Load()
@@ -151,7 +151,7 @@ func TestAckClaimsTheNextMessageOfItsKey(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.put("mail", "a", "k")
 		s.put("mail", "b", "k")
-		w := s.start(Options{Concurrency: 3}, func(ctx context.Context, m *queue.Received[string]) error { return sleep(ctx, time.Second) })
+		w := s.start(Options{Concurrency: 3}, workFor(time.Second))
 		s.pass(5 * time.Second)
 		want(t, "store calls", s.tap.takeCalls(), []string{
 			"reap mail", "claim mail 3", "wait mail",
@@ -164,9 +164,7 @@ func TestAckClaimsTheNextMessageOfItsKey(t *testing.T) {
 func TestEmptyWakeupsDoNotSpin(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		// WaitDue returns although the queue is empty.
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](alwaysDueStore{s.tap}, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, s.options(Options{}))
-		})
+		w := s.startOn(alwaysDueStore{s.tap}, s.options(Options{}), succeed)
 		s.pass(time.Second - time.Millisecond)
 		calls := len(s.tap.takeCalls())
 		// One reap, three immediate wait-and-claim rounds, then one every 50 ms.

@@ -1,7 +1,6 @@
 package worker
 
 import (
-	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -44,7 +43,7 @@ func TestOptionsArePassedOn(t *testing.T) {
 }
 
 func TestBadOptions(t *testing.T) {
-	h := func(context.Context, *queue.Received[string]) error { return nil }
+	h := succeed
 	for _, c := range []struct {
 		o    Options
 		want string

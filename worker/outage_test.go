@@ -13,16 +13,14 @@ import (
 func TestOutage(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("other", "a", "b")
-		if _, err := s.store.Claim(context.Background(), "mail", queue.ClaimOptions{Max: 1}); err != nil {
-			s.t.Fatal(err)
-		}
+		must(s.store.Claim(context.Background(), "mail", queue.ClaimOptions{Max: 1}))
 		s.tap.before = func(string) error {
 			if s.at() > 0 && s.at() < time.Hour {
 				return queue.ErrUnavailable
 			}
 			return nil
 		}
-		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, time.Second) })
+		w := s.start(Options{}, workFor(time.Second))
 		s.pass(time.Hour + 4*time.Second)
 		s.wantCounters("claimed 3, completed 2")
 		s.pass(DefaultLease / 2)
@@ -47,7 +45,7 @@ func TestUncertainAckOfMessageThatWasTakenOver(t *testing.T) {
 			}
 			return &queue.UncertainError{Err: errDisk}
 		}
-		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{}, succeed)
 		s.pass(3 * DefaultLease)
 		w.wantStop()
 		want(s.t, "events", s.seen(EventAcked, EventLost), []string{"lost a"})

@@ -20,7 +20,7 @@ func TestReapsWhileRunning(t *testing.T) {
 		if err != nil || len(dead.Deliveries) != 250 {
 			t.Fatal(err)
 		}
-		w := s.start(Options{Concurrency: 10}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{Concurrency: 10}, succeed)
 		s.pass(DefaultReapEvery * 3 / 2)
 		want(t, "reaped before the deadline", s.seen(EventReaped), []string(nil))
 		s.tap.takeCalls()
@@ -43,12 +43,10 @@ func TestMaxExpiries(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("killer")
 		for range 3 {
-			if _, err := s.store.Load(t.Context(), "mail", "killer", queue.LoadOptions{Lease: time.Second}); err != nil {
-				t.Fatal(err)
-			}
+			must(s.store.Load(t.Context(), "mail", "killer", queue.LoadOptions{Lease: time.Second}))
 			s.pass(2 * time.Second)
 		}
-		w := s.start(Options{Retry: RetryPolicy{MaxExpiries: 3}}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{Retry: RetryPolicy{MaxExpiries: 3}}, succeed)
 		synctest.Wait()
 		w.wantStop()
 		want(t, "failed name", s.event(EventReaped).FailedName, "killer")
@@ -61,11 +59,7 @@ func TestMaxExpiries(t *testing.T) {
 func TestReapsItsOwn(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
-		w := s.run(func(ctx context.Context) error {
-			return Run(ctx, queue.New[string](&earlyReapStore{tap: s.tap}, "mail"), func(ctx context.Context, _ *queue.Received[string]) error {
-				return sleep(ctx, 30*time.Second)
-			}, s.options(Options{Concurrency: 2}))
-		})
+		w := s.startOn(&earlyReapStore{tap: s.tap}, s.options(Options{Concurrency: 2}), workFor(30*time.Second))
 		synctest.Wait()
 		s.tap.takeCalls()
 		s.pass(16 * time.Second)
@@ -111,9 +105,7 @@ func TestReapingIsJittered(t *testing.T) {
 				}
 				return nil
 			}
-			w := s.run(func(ctx context.Context) error {
-				return Run(ctx, queue.New[string](s.tap, "mail"), func(context.Context, *queue.Received[string]) error { return nil }, o)
-			})
+			w := s.startOn(s.tap, o, succeed)
 			s.pass(20 * time.Second)
 			w.wantStop()
 			want(t, "reapings", at, []time.Duration{0, c.want})
@@ -131,7 +123,7 @@ func TestLongReapDelaysNothing(t *testing.T) {
 			}
 			return nil
 		}
-		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, 70*time.Second) })
+		w := s.start(Options{}, workFor(70*time.Second))
 		s.pass(141 * time.Second)
 		want(t, "events", s.seen(), []string{"acked a", "acked b"})
 		want(t, "renewals", len(s.seen(EventRenewed)), 6)

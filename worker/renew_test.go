@@ -14,9 +14,7 @@ import (
 func TestRenewalsShareACommit(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c")
-		w := s.start(Options{Concurrency: 4, ReapEvery: time.Hour}, func(ctx context.Context, _ *queue.Received[string]) error {
-			return sleep(ctx, 70*time.Second)
-		})
+		w := s.start(Options{Concurrency: 4, ReapEvery: time.Hour}, workFor(70*time.Second))
 		s.pass(10 * time.Second)
 		s.enqueue("d") // claimed later, renewed with the others
 		synctest.Wait()
@@ -35,9 +33,7 @@ func TestRenewalRefusedByOne(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a", "b", "c")
 		s.tap.watchErr = errDisk // leave it to the renewal
-		w := s.start(Options{Concurrency: 3, ReapEvery: time.Hour}, func(ctx context.Context, _ *queue.Received[string]) error {
-			return sleep(ctx, 50*time.Second)
-		})
+		w := s.start(Options{Concurrency: 3, ReapEvery: time.Hour}, workFor(50*time.Second))
 		synctest.Wait()
 		s.take("b")
 		s.tap.takeCalls()
@@ -81,9 +77,7 @@ func TestRenewalFailsForAWhile(t *testing.T) {
 			}
 			return nil
 		}
-		w := s.start(Options{ReapEvery: time.Second}, func(ctx context.Context, _ *queue.Received[string]) error {
-			return sleep(ctx, 5*time.Minute)
-		})
+		w := s.start(Options{ReapEvery: time.Second}, workFor(5*time.Minute))
 		s.pass(2 * time.Minute) // longer than the lease
 		s.tap.heal()
 		s.pass(4 * time.Minute)
@@ -134,7 +128,7 @@ func TestLeaseIsTimedFromCallStart(t *testing.T) {
 			}
 			return nil
 		}
-		w := s.start(Options{ReapEvery: time.Hour}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, time.Minute) })
+		w := s.start(Options{ReapEvery: time.Hour}, workFor(time.Minute))
 		s.pass(70 * time.Second)
 		want(t, "renewals begun", at, []time.Duration{20 * time.Second, 40 * time.Second, 60 * time.Second})
 		s.tap.heal()
@@ -152,7 +146,7 @@ func TestUnsettledJobIsRenewed(t *testing.T) {
 			}
 			return nil
 		}
-		w := s.start(Options{ReapEvery: time.Second, StoreFailures: -1}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{ReapEvery: time.Second, StoreFailures: -1}, succeed)
 		s.pass(3 * time.Minute)
 		s.tap.heal()
 		s.pass(time.Minute)
@@ -181,7 +175,7 @@ func TestRenewalResolvesUncertainSettlement(t *testing.T) {
 			}
 			return outs, err
 		}
-		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{}, succeed)
 		s.pass(30 * time.Second)
 		want(t, "events", s.seen(EventLost, EventAcked), []string{"acked a"})
 		w.wantStop()

@@ -160,7 +160,7 @@ func TestFatalErrors(t *testing.T) {
 					}
 					return nil
 				}
-				w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
+				w := s.start(Options{}, succeed)
 				synctest.Wait()
 				select {
 				case err := <-w.done:
@@ -181,7 +181,7 @@ func TestFatalErrors(t *testing.T) {
 func TestClosedStore(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
-		w := s.start(Options{}, func(ctx context.Context, _ *queue.Received[string]) error { return sleep(ctx, time.Minute) })
+		w := s.start(Options{}, workFor(time.Minute))
 		s.pass(time.Second)
 		s.store.Close()
 		err := <-w.done
@@ -206,7 +206,7 @@ func TestUnexpectedRefusal(t *testing.T) {
 			}
 			return nil
 		}
-		w := s.start(Options{Concurrency: 2, StoreFailures: 4}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{Concurrency: 2, StoreFailures: 4}, succeed)
 		s.pass(10 * time.Second)
 		want(t, "events", s.seen(EventAcked, EventLost), []string{"acked b", "acked c", "lost odd"})
 		want(t, "why", s.event(EventLost).Err, errDisk)
@@ -242,7 +242,7 @@ func TestReapingNeverGivesUp(t *testing.T) {
 			}
 			return nil
 		}
-		w := s.start(Options{StoreFailures: 2}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{StoreFailures: 2}, succeed)
 		s.pass(time.Second)
 		s.enqueue("a")
 		s.pass(5 * time.Minute)
@@ -261,7 +261,7 @@ func TestReapingNeverGivesUp(t *testing.T) {
 			}
 			return nil
 		}
-		w := s.start(Options{}, func(context.Context, *queue.Received[string]) error { return nil })
+		w := s.start(Options{}, succeed)
 		var storeErr *StoreError
 		if err := <-w.done; !errors.As(err, &storeErr) || storeErr.Op != "reap" || storeErr.Failures != 1 {
 			t.Errorf("Run: %v, want a StoreError of the first reaping", err)

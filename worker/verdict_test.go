@@ -136,9 +136,7 @@ func loopEquals(s *fixture, h func() error, before uint64, kind EventKind, tried
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.store.Retry(t.Context(), b.Received[0].Receipt, queue.RetryOptions{}); err != nil {
-			t.Fatal(err)
-		}
+		must(s.store.Retry(t.Context(), b.Received[0].Receipt, queue.RetryOptions{}))
 	}
 	calls := 0
 	w := s.start(Options{}, func(_ context.Context, m *queue.Received[string]) error {
@@ -275,7 +273,7 @@ func tryContexts(t *testing.T) {
 			Result{Action: ActionRelease, Cause: "the worker is shutting down"}},
 		{"drained, another error", drained, func(context.Context, *queue.Received[string]) error { return errFlaky },
 			Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "no answer from the server"}},
-		{"drained, but finished", drained, func(context.Context, *queue.Received[string]) error { return nil }, Result{Action: ActionAck}},
+		{"drained, but finished", drained, succeed, Result{Action: ActionAck}},
 		{"cancelled by somebody else", gone, wait, Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "send: context canceled"}},
 		{"time limit", t.Context(), wait,
 			Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "the handler timed out: send: context deadline exceeded"}},
