@@ -32,6 +32,9 @@ func rerunInChild(t *testing.T, dir string, env ...string) string {
 	exe, err := os.Executable()
 	mustDo(t, err)
 	cmd := exec.CommandContext(t.Context(), exe, "-test.run=^"+t.Name()+"$", "-test.v")
+	if testing.CoverMode() != "" { // env may leave the child no temporary directory
+		cmd.Args = append(cmd.Args, "-test.gocoverdir="+t.TempDir())
+	}
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), env...)
 	out, err := cmd.CombinedOutput()

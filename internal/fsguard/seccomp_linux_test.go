@@ -292,6 +292,7 @@ func seccompRole(args []string) error {
 		return err
 	}
 	fmt.Println("done")
+	syscall.Exit(0) // with -cover, os.Exit would write a profile under the filter
 	return nil
 }
 
