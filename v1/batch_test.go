@@ -33,25 +33,25 @@ func batchClose(t testing.TB, b Batch) {
 // Pending and claimed entries load in ID order. Invalid ones are reported and
 // kept.
 func TestLoadPending(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		d := newUnitDirs(t)
+	eachVariant(t, func(t *testing.T, w variant) {
+		d := newTestDirs(t)
 		s := d.open(t, w, Options{MaxEntryBytes: 100})
 		for i, id := range []string{"b", "a-1", "a", "A", "Z"} {
-			unitPut(t, d.at(id+".json"), fmt.Sprint(i))
+			mustWrite(t, d.at(id+".json"), fmt.Sprint(i))
 		}
-		refuseClaimed(t, d, "c", `"claimed"`)
-		refuseClaimed(t, d, "d", `"claimed"`)
-		unitPut(t, d.at("d.json"), `"newer"`)
-		unitPut(t, d.at("x-json.json"), `{`)
-		refuseClaimed(t, d, "x-large", `"`+strings.Repeat("x", 99)+`"`)
-		unitPut(t, d.at("x-linked.json"), `1`)
+		writeClaimed(t, d, "c", `"claimed"`)
+		writeClaimed(t, d, "d", `"claimed"`)
+		mustWrite(t, d.at("d.json"), `"newer"`)
+		mustWrite(t, d.at("x-json.json"), `{`)
+		writeClaimed(t, d, "x-large", `"`+strings.Repeat("x", 99)+`"`)
+		mustWrite(t, d.at("x-linked.json"), `1`)
 		mustDo(t, os.Link(d.at("x-linked.json"), d.at("linked")))
 		b, err := s.LoadPending(t.Context(), nil)
 		if got, want := batchIDs(b), "A Z a a-1 b c d !x-json !x-large !x-linked"; err != nil || got != want {
 			t.Fatalf("got %s, %v; want %s", got, err, want)
 		}
 		for i, want := range []error{ErrInvalidJSON, ErrTooLarge, ErrPathMismatch} {
-			unitIs(t, b.Skipped[i].ID, b.Skipped[i].Err, want, b.Skipped[i].ID)
+			wantError(t, b.Skipped[i].ID, b.Skipped[i].Err, want, b.Skipped[i].ID)
 		}
 		for i, want := range []string{"3", "4", "2", "1", "0", `"claimed"`, `"claimed"`} {
 			if got := string(b.Claims[i].Payload); got != want {
@@ -66,12 +66,12 @@ func TestLoadPending(t *testing.T) {
 }
 
 func TestLoadPendingPages(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		s, d := newUnitStore(t, w)
+	eachVariant(t, func(t *testing.T, w variant) {
+		s, d := newTestStore(t, w)
 		for _, id := range []string{"a", "b", "d", "e"} {
-			unitPut(t, d.at(id+".json"), `1`)
+			mustWrite(t, d.at(id+".json"), `1`)
 		}
-		unitPut(t, d.at("c.json"), `{`)
+		mustWrite(t, d.at("c.json"), `{`)
 		for _, c := range []struct {
 			o    BatchOptions
 			want string
@@ -98,16 +98,16 @@ func TestLoadPendingPages(t *testing.T) {
 
 // Each failure is reported, and the other entries still load.
 func TestLoadPendingFailures(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		clock := newUnitClock()
-		d := newUnitDirs(t)
+	eachVariant(t, func(t *testing.T, w variant) {
+		clock := newFakeClock()
+		d := newTestDirs(t)
 		s := d.open(t, w, clock.on(Options{}))
 		for _, id := range []string{"a", "b", "c", "d"} {
-			unitPut(t, d.at(id+".json"), `1`)
+			mustWrite(t, d.at(id+".json"), `1`)
 		}
-		unitPut(t, d.at(namesOf("a").lock), lockRecordAt(t, clock.now().Add(-time.Hour), nil))
-		unitPut(t, d.at("e.delivered"), "")
-		unitPut(t, d.at(namesOf("e").lock), lockRecordAt(t, clock.now().Add(-time.Hour), nil))
+		mustWrite(t, d.at(namesOf("a").lock), lockRecordAt(t, clock.now().Add(-time.Hour), nil))
+		mustWrite(t, d.at("e.delivered"), "")
+		mustWrite(t, d.at(namesOf("e").lock), lockRecordAt(t, clock.now().Add(-time.Hour), nil))
 		failed := errors.New("too old")
 		b, err := s.LoadPending(t.Context(), &BatchOptions{Migrate: func(_ context.Context, id string, _ []byte) ([]byte, error) {
 			if id == "c" {
@@ -118,8 +118,8 @@ func TestLoadPendingFailures(t *testing.T) {
 		if got := batchIDs(b); got != "b d" {
 			t.Errorf("got %s, want b d", got)
 		}
-		unitIs(t, "batch", err, ErrLockStale, "a.json", namesOf("a").lock, namesOf("e").lock)
-		unitIs(t, "batch", err, failed, "c.json", "too old")
+		wantError(t, "batch", err, ErrLockStale, "a.json", namesOf("a").lock, namesOf("e").lock)
+		wantError(t, "batch", err, failed, "c.json", "too old")
 		for _, word := range []string{"b.json", "d.json"} {
 			if strings.Contains(err.Error(), word) {
 				t.Errorf("%q mentions %s", err, word)
@@ -138,9 +138,9 @@ func TestLoadPendingFailures(t *testing.T) {
 
 // Cancellation returns a partial batch and the context's error.
 func TestLoadPendingCancelled(t *testing.T) {
-	s, d := newUnitStore(t, unitWay{Auto, RenameNoReplace})
+	s, d := newTestStore(t, variant{Auto, RenameNoReplace})
 	for _, id := range []string{"a", "b", "c"} {
-		unitPut(t, d.at(id+".json"), `1`)
+		mustWrite(t, d.at(id+".json"), `1`)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	b, err := s.LoadPending(ctx, &BatchOptions{Migrate: func(_ context.Context, id string, _ []byte) ([]byte, error) {
@@ -149,7 +149,7 @@ func TestLoadPendingCancelled(t *testing.T) {
 		}
 		return nil, nil
 	}})
-	unitIs(t, "batch", err, context.Canceled)
+	wantError(t, "batch", err, context.Canceled)
 	if got := batchIDs(b); got != "a b" {
 		t.Errorf("got %s, want a b", got)
 	}
@@ -159,26 +159,26 @@ func TestLoadPendingCancelled(t *testing.T) {
 
 // Temporary files are removed by age, and only if TempMaxAge is set.
 func TestLoadPendingTemporary(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
+	eachVariant(t, func(t *testing.T, w variant) {
 		const age = time.Hour
-		clock := newUnitClock()
-		d := newUnitDirs(t)
+		clock := newFakeClock()
+		d := newTestDirs(t)
 		s := d.open(t, w, clock.on(Options{}))
 		for name, old := range map[string]time.Duration{
 			tempName("holdfast"): age, "other.123.x.tmp": age + time.Nanosecond, "x.tmp": 24 * time.Hour, ".hidden.tmp": age,
 			"young.tmp": age - time.Nanosecond, "to-come.tmp": -age, "old.txt": 24 * time.Hour, "tmp": 24 * time.Hour, "x.tmp.json.bak": 24 * time.Hour,
 		} {
-			unitPut(t, d.at(name), "")
+			mustWrite(t, d.at(name), "")
 			at := clock.now().Add(-old)
 			mustDo(t, os.Chtimes(d.at(name), at, at))
 		}
-		unitPut(t, d.at("a.tmp.json"), `1`) // an entry, whatever its name
+		mustWrite(t, d.at("a.tmp.json"), `1`) // an entry, whatever its name
 		before := d.tree(t)
 		b, err := s.LoadPending(t.Context(), &BatchOptions{After: "z"})
 		if err != nil || len(b.Claims) > 0 {
 			t.Errorf("batch %+v, %v", b, err)
 		}
-		unitUnchanged(t, before, d.tree(t))
+		wantUnchanged(t, before, d.tree(t))
 		b, err = s.LoadPending(t.Context(), &BatchOptions{After: "z", TempMaxAge: age})
 		if err != nil || len(b.Claims) > 0 {
 			t.Errorf("batch %+v, %v", b, err)
@@ -189,14 +189,14 @@ func TestLoadPendingTemporary(t *testing.T) {
 
 // Delivered markers are removed and never loaded.
 func TestLoadPendingMarkers(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		s, d := newUnitStore(t, w)
-		unitPut(t, d.at("a.delivered"), `"done"`)
-		unitPut(t, d.at("b.delivered"), `"done"`)
-		unitPut(t, d.at("b.json"), `"newer"`)
-		refuseClaimed(t, d, "c", `"claimed"`)
-		unitPut(t, d.at("c.delivered"), `"done"`)
-		unitPut(t, d.at("not an ID.delivered"), "")
+	eachVariant(t, func(t *testing.T, w variant) {
+		s, d := newTestStore(t, w)
+		mustWrite(t, d.at("a.delivered"), `"done"`)
+		mustWrite(t, d.at("b.delivered"), `"done"`)
+		mustWrite(t, d.at("b.json"), `"newer"`)
+		writeClaimed(t, d, "c", `"claimed"`)
+		mustWrite(t, d.at("c.delivered"), `"done"`)
+		mustWrite(t, d.at("not an ID.delivered"), "")
 		if st, err := s.Status(t.Context()); err != nil || st != (Status{Pending: 1, Processing: 1, Delivered: 3}) {
 			t.Errorf("status %+v, %v", st, err)
 		}
@@ -207,8 +207,8 @@ func TestLoadPendingMarkers(t *testing.T) {
 		batchClose(t, b)
 		d.wantNames(t, `b.processing "newer", c.processing "claimed", not an ID.delivered`, "")
 		// Ack with a leftover marker, with and without a claim.
-		unitPut(t, d.at("c.delivered"), `"done"`)
-		unitPut(t, d.at("d.delivered"), `"done"`)
+		mustWrite(t, d.at("c.delivered"), `"done"`)
+		mustWrite(t, d.at("d.delivered"), `"done"`)
 		mustDo(t, s.AckID(t.Context(), "c"), s.AckID(t.Context(), "d"))
 		d.wantNames(t, `b.processing "newer", not an ID.delivered`, "")
 	})

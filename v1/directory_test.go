@@ -18,7 +18,7 @@ import (
 // Every file is 0600 and every directory 0700, whatever the umask, at each step.
 func TestModesIgnoreUmask(t *testing.T) {
 	t.Parallel()
-	for _, w := range unitWays {
+	for _, w := range variants {
 		if w.mechanism == Require {
 			continue // same as Auto here
 		}
@@ -45,7 +45,7 @@ func modesUnderUmask(args []string) error {
 	if err != nil {
 		return err
 	}
-	w, base := unitWay{Mechanism(args[1]), Route(route)}, args[3]
+	w, base := variant{Mechanism(args[1]), Route(route)}, args[3]
 	syscall.Umask(int(umask))
 	top := filepath.Join(base, "made", "on", "the", "way")
 	o := Options{FailedDir: filepath.Join(top, "failed"), ClaimBy: w.route, Mechanism: w.mechanism}
@@ -75,7 +75,7 @@ func modesUnderUmask(args []string) error {
 	}
 	// Check around each link or move, while the lock and probe files exist.
 	watched := func(_, _ string, call func() error) error { return errors.Join(check(), call(), check()) }
-	o.fs = &refuseFS{FS: o.fs, link: watched, moveNew: watched}
+	o.fs = &hookFS{FS: o.fs, link: watched, moveNew: watched}
 	ctx := context.Background()
 	s, err := OpenOrCreate(filepath.Join(top, "queue"), &o)
 	if err != nil {
@@ -108,10 +108,10 @@ func modesUnderUmask(args []string) error {
 func TestOpenRefuses(t *testing.T) {
 	base := t.TempDir()
 	plain := filepath.Join(base, "plain")
-	unitPut(t, plain, "")
+	mustWrite(t, plain, "")
 	mustDo(t, os.Symlink("nowhere", filepath.Join(base, "dangling")), os.Mkdir(filepath.Join(base, "dir"), 0o700))
 	dir := filepath.Join(base, "dir")
-	before := unitTree(t, base)
+	before := treeOf(t, base)
 	for _, c := range []struct {
 		name, queue, failed string
 		want                error
@@ -131,7 +131,7 @@ func TestOpenRefuses(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, m := range []Mechanism{Off, Auto, Require} {
 				s, err := Open(c.queue, &Options{FailedDir: c.failed, Mechanism: m})
-				unitIs(t, string(m), err, c.want, c.wantText)
+				wantError(t, string(m), err, c.want, c.wantText)
 				if s != nil {
 					t.Error("got both a store and an error")
 				}
@@ -146,7 +146,7 @@ func TestOpenRefuses(t *testing.T) {
 	if _, err := OpenOrCreate("", nil); !errors.Is(err, ErrOptions) {
 		t.Errorf("no name: got %v, want %v", err, ErrOptions)
 	}
-	unitUnchanged(t, before, unitTree(t, base))
+	wantUnchanged(t, before, treeOf(t, base))
 }
 
 func TestOpenOrCreate(t *testing.T) {
@@ -166,43 +166,43 @@ func TestOpenOrCreate(t *testing.T) {
 	mustDo(t, err)
 	defer s.Close()
 	t.Chdir(base)
-	unitEnqueue(t, s, "a", `1`)
+	mustEnqueue(t, s, "a", `1`)
 	mustDo(t, s.FailID(t.Context(), "a"))
-	if got := unitNames(t, failed); got != "a.json 1" {
+	if got := listFiles(t, failed); got != "a.json 1" {
 		t.Errorf("the failed directory holds %q", got)
 	}
 }
 
 // The path may contain symlinks as long as it resolves to the same directory.
 func TestSymlinkToDirectory(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		d := newUnitDirs(t)
+	eachVariant(t, func(t *testing.T, w variant) {
+		d := newTestDirs(t)
 		base := filepath.Dir(d.queue)
-		through := unitDirs{filepath.Join(base, "link"), filepath.Join(base, "above", "failed")}
+		through := testDirs{filepath.Join(base, "link"), filepath.Join(base, "above", "failed")}
 		mustDo(t, os.Symlink("queue", through.queue), os.Symlink(".", filepath.Join(base, "above")), os.Mkdir(filepath.Join(base, "other"), 0o700))
 		s := through.open(t, w, Options{})
-		unitEnqueue(t, s, "a", `1`)
-		unitEnqueue(t, s, "b", `2`)
+		mustEnqueue(t, s, "a", `1`)
+		mustEnqueue(t, s, "b", `2`)
 		mustDo(t, s.FailID(t.Context(), "a"))
 		d.wantNames(t, "b.json 2", "a.json 1")
 		if _, err := Open(d.queue, &Options{FailedDir: through.queue}); !errors.Is(err, ErrOptions) {
 			t.Errorf("the queue as its own failed directory: %v", err)
 		}
 		mustDo(t, os.Remove(through.queue), os.Symlink("other", through.queue))
-		before := unitTree(t, base)
-		unitIs(t, "load", func() error { _, err := s.Load(t.Context(), "b", nil); return err }(), ErrPathMismatch, through.queue)
-		unitUnchanged(t, before, unitTree(t, base))
+		before := treeOf(t, base)
+		wantError(t, "load", func() error { _, err := s.Load(t.Context(), "b", nil); return err }(), ErrPathMismatch, through.queue)
+		wantUnchanged(t, before, treeOf(t, base))
 	})
 }
 
 // After a swap, neither the old nor the new directory is modified.
 func TestSwappedDirectory(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		s, d := newUnitStore(t, w)
+	eachVariant(t, func(t *testing.T, w variant) {
+		s, d := newTestStore(t, w)
 		ctx := t.Context()
-		unitEnqueue(t, s, "a", `1`)
-		unitEnqueue(t, s, "b", `2`)
-		c := unitLoad(t, s, "b", "2")
+		mustEnqueue(t, s, "a", `1`)
+		mustEnqueue(t, s, "b", `2`)
+		c := wantLoad(t, s, "b", "2")
 		base := filepath.Dir(d.queue)
 		swaps := map[string]func(dir string) error{
 			"gone":    func(string) error { return nil },
@@ -225,14 +225,14 @@ func TestSwappedDirectory(t *testing.T) {
 		for what, swap := range swaps {
 			for _, dir := range []string{d.queue, d.failed} {
 				mustDo(t, os.Rename(dir, dir+"-away"), swap(dir))
-				before := unitTree(t, base)
+				before := treeOf(t, base)
 				for name, call := range calls {
 					if dir == d.failed && !slices.Contains([]string{"fail", "fail by ID", "status"}, name) {
 						continue // this call does not use that directory
 					}
-					unitIs(t, name+", "+what, call(), ErrPathMismatch, dir, "not the directory that was opened")
+					wantError(t, name+", "+what, call(), ErrPathMismatch, dir, "not the directory that was opened")
 				}
-				unitUnchanged(t, before, unitTree(t, base))
+				wantUnchanged(t, before, treeOf(t, base))
 				mustDo(t, os.RemoveAll(dir), os.Rename(dir+"-away", dir))
 			}
 		}
@@ -249,63 +249,63 @@ func TestOpenImported(t *testing.T) {
 		"symlink":   func(path string) error { return os.Symlink("nowhere", path) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			d := newUnitDirs(t)
+			d := newTestDirs(t)
 			mustDo(t, mark(d.at(markerFile)))
 			before := d.tree(t)
 			for _, open := range []func(string, *Options) (*Store, error){Open, OpenOrCreate} {
 				s, err := open(d.queue, &Options{FailedDir: d.failed})
-				unitIs(t, "open", err, ErrImported, markerFile, "v2")
+				wantError(t, "open", err, ErrImported, markerFile, "v2")
 				if s != nil {
 					t.Error("got both a store and an error")
 				}
 			}
-			unitUnchanged(t, before, d.tree(t))
+			wantUnchanged(t, before, d.tree(t))
 		})
 	}
 }
 
 // The retirements directory and its records must not be symlinks.
 func TestSymlinkInside(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
+	eachVariant(t, func(t *testing.T, w variant) {
 		for _, c := range []struct {
 			name string
-			make func(d unitDirs, elsewhere string) error
+			make func(d testDirs, elsewhere string) error
 		}{
-			{"records", func(d unitDirs, elsewhere string) error { return os.Symlink(elsewhere, d.at(retirementsDir)) }},
-			{"record", func(d unitDirs, elsewhere string) error {
+			{"records", func(d testDirs, elsewhere string) error { return os.Symlink(elsewhere, d.at(retirementsDir)) }},
+			{"record", func(d testDirs, elsewhere string) error {
 				return errors.Join(os.Mkdir(d.at(retirementsDir), 0o700), os.Symlink(elsewhere, d.at(retirementsDir, "a.json")))
 			}},
-			{"entry in a record", func(d unitDirs, elsewhere string) error {
+			{"entry in a record", func(d testDirs, elsewhere string) error {
 				return errors.Join(os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700), os.Symlink(elsewhere, d.at(retirementsDir, "a.json", retiredEntry)))
 			}},
-			{"a file as the records", func(d unitDirs, _ string) error { return os.WriteFile(d.at(retirementsDir), nil, 0o600) }},
-			{"a file as the record", func(d unitDirs, _ string) error {
+			{"a file as the records", func(d testDirs, _ string) error { return os.WriteFile(d.at(retirementsDir), nil, 0o600) }},
+			{"a file as the record", func(d testDirs, _ string) error {
 				return errors.Join(os.Mkdir(d.at(retirementsDir), 0o700), os.WriteFile(d.at(retirementsDir, "a.json"), nil, 0o600))
 			}},
-			{"two entries in a record", func(d unitDirs, _ string) error {
+			{"two entries in a record", func(d testDirs, _ string) error {
 				dir := d.at(retirementsDir, "a.json")
 				return errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, retiredEntry), nil, 0o600), os.WriteFile(filepath.Join(dir, "x"), nil, 0o600))
 			}},
-			{"another entry in a record", func(d unitDirs, _ string) error {
+			{"another entry in a record", func(d testDirs, _ string) error {
 				dir := d.at(retirementsDir, "a.json")
 				return errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "x"), nil, 0o600))
 			}},
 		} {
 			t.Run(c.name, func(t *testing.T) {
-				s, d := newUnitStore(t, w)
+				s, d := newTestStore(t, w)
 				elsewhere := t.TempDir()
-				unitPut(t, d.at("a.json"), `1`)
-				refuseClaimed(t, d, "b", `2`)
+				mustWrite(t, d.at("a.json"), `1`)
+				writeClaimed(t, d, "b", `2`)
 				mustDo(t, c.make(d, elsewhere))
-				before := unitTree(t, d.queue, elsewhere)
+				before := treeOf(t, d.queue, elsewhere)
 				for what, err := range map[string]error{
 					"load": func() error { _, err := s.Load(t.Context(), "a", nil); return err }(),
 					"fail": s.FailID(t.Context(), "a"),
 					"ack":  s.AckID(t.Context(), "a"),
 				} {
-					unitIs(t, what, err, ErrPathMismatch, retirementsDir)
+					wantError(t, what, err, ErrPathMismatch, retirementsDir)
 				}
-				unitUnchanged(t, before, unitTree(t, d.queue, elsewhere))
+				wantUnchanged(t, before, treeOf(t, d.queue, elsewhere))
 			})
 		}
 	})

@@ -12,7 +12,7 @@ import (
 )
 
 // emulateLink does what proot does for a link, on the real disk.
-func emulateLink(t testing.TB) refuseHook {
+func emulateLink(t testing.TB) hookFunc {
 	return func(old, new string, _ func() error) error {
 		if _, err := os.Lstat(new); err == nil {
 			return syscall.EEXIST
@@ -33,7 +33,7 @@ func emulateLink(t testing.TB) refuseHook {
 func wantEmulated(t testing.TB, what string, err error) {
 	t.Helper()
 	var link *LinkError
-	unitIs(t, what, err, ErrHelperUnavailable, "emulates", "RenameNoReplace")
+	wantError(t, what, err, ErrHelperUnavailable, "emulates", "RenameNoReplace")
 	if !errors.As(err, &link) || !link.Emulated || link.Errno != 0 || link.Route != HardLink {
 		t.Errorf("%s: got %+v, want an emulated link", what, link)
 	}
@@ -42,13 +42,13 @@ func wantEmulated(t testing.TB, what string, err error) {
 // The probe detects emulated links without touching any entry.
 func TestEmulatedLink(t *testing.T) {
 	t.Parallel()
-	for _, w := range unitWays[:3] {
+	for _, w := range variants[:3] {
 		for _, fx := range refuseFixtures {
 			t.Run(w.String()+"/"+fx.name, func(t *testing.T) {
-				d := newUnitDirs(t)
+				d := newTestDirs(t)
 				fx.build(t, d)
 				before := d.tree(t)
-				emulating := d.open(t, w, Options{fs: w.refuseFS(t, emulateLink(t), nil)})
+				emulating := d.open(t, w, Options{fs: w.hookFS(t, emulateLink(t), nil)})
 				for range 2 {
 					wantEmulated(t, fx.name, fx.do(t.Context(), emulating))
 				}
@@ -59,8 +59,8 @@ func TestEmulatedLink(t *testing.T) {
 				for _, path := range left { // temporary files, which age removes
 					mustDo(t, os.Remove(path))
 				}
-				unitUnchanged(t, before, d.tree(t))
-				mustDo(t, fx.do(t.Context(), d.open(t, unitWay{w.mechanism, RenameNoReplace}, Options{})))
+				wantUnchanged(t, before, d.tree(t))
+				mustDo(t, fx.do(t.Context(), d.open(t, variant{w.mechanism, RenameNoReplace}, Options{})))
 				d.wantNames(t, fx.queue, fx.failed)
 			})
 		}
@@ -71,17 +71,17 @@ func TestEmulatedLink(t *testing.T) {
 // readable, but is no longer treated as an entry.
 func TestLinkEmulatedAfterProbe(t *testing.T) {
 	t.Parallel()
-	for _, w := range unitWays[:3] {
+	for _, w := range variants[:3] {
 		for _, fx := range refuseFixtures {
 			t.Run(w.String()+"/"+fx.name, func(t *testing.T) {
-				d := newUnitDirs(t)
+				d := newTestDirs(t)
 				fx.build(t, d)
 				var made []string
 				hook := func(old, new string, call func() error) error {
 					made = append(made, old, new)
 					return emulateLink(t)(old, new, call)
 				}
-				s := d.open(t, w, Options{fs: w.refuseFS(t, onEntries(hook), nil)})
+				s := d.open(t, w, Options{fs: w.hookFS(t, onEntries(hook), nil)})
 				wantEmulated(t, fx.name, fx.do(t.Context(), s))
 				if len(made) == 0 {
 					t.Fatal("no link was emulated")
@@ -104,24 +104,24 @@ func TestLinkEmulatedAfterProbe(t *testing.T) {
 				if !errors.Is(err, ErrNotFile) && !errors.Is(err, ErrPathMismatch) && !errors.Is(err, ErrHelperUnavailable) {
 					t.Errorf("load afterwards: %v", err)
 				}
-				unitUnchanged(t, before, d.tree(t))
+				wantUnchanged(t, before, d.tree(t))
 			})
 		}
 	}
 }
 
 func TestProbeOnce(t *testing.T) {
-	d := newUnitDirs(t)
-	w := unitWay{Auto, HardLink}
+	d := newTestDirs(t)
+	w := variant{Auto, HardLink}
 	probes := 0
-	s := d.open(t, w, Options{fs: w.refuseFS(t, func(old, new string, call func() error) error {
+	s := d.open(t, w, Options{fs: w.hookFS(t, func(old, new string, call func() error) error {
 		if isTemp(old) {
 			probes++
 		}
 		return call()
 	}, nil)})
 	for _, id := range []string{"a", "b", "c"} {
-		unitEnqueue(t, s, id, `1`)
+		mustEnqueue(t, s, id, `1`)
 		mustDo(t, s.FailID(t.Context(), id))
 	}
 	if probes != 1 {

@@ -56,7 +56,7 @@ func TestErrorTexts(t *testing.T) {
 			"helper-unavailable rename v2",
 			[]error{ErrHelperUnavailable, syscall.EINVAL}, nil},
 	} {
-		unitIs(t, "text", c.err, c.is[0], strings.Fields(c.want)...)
+		wantError(t, "text", c.err, c.is[0], strings.Fields(c.want)...)
 		for _, is := range c.is {
 			if !errors.Is(fmt.Errorf("outside: %w", c.err), is) {
 				t.Errorf("%v is not %v", c.err, is)

@@ -38,14 +38,14 @@ func lockRecordAt(t *testing.T, created time.Time, more map[string]any) string {
 
 func lockWithText(text string) func(t *testing.T, path string, now time.Time) {
 	return func(t *testing.T, path string, now time.Time) {
-		unitPut(t, path, text)
+		mustWrite(t, path, text)
 		mustDo(t, os.Chtimes(path, now, now))
 	}
 }
 
 func lockWithOwner(age time.Duration, more map[string]any) func(t *testing.T, path string, now time.Time) {
 	return func(t *testing.T, path string, now time.Time) {
-		unitPut(t, path, lockRecordAt(t, now.Add(-age), more))
+		mustWrite(t, path, lockRecordAt(t, now.Add(-age), more))
 	}
 }
 
@@ -84,7 +84,7 @@ func foreignLocks() []foreignLock {
 		{"reclaim, a dangling symlink", reclaimMadeBy(func(path string) error { return os.Symlink("nowhere", path) }), ErrLockTimeout, nil, true},
 		{"reclaim beside a stale lock", func(t *testing.T, path string, now time.Time) {
 			lockWithOwner(time.Hour, nil)(t, path, now)
-			unitPut(t, path+reclaimSuffix, "")
+			mustWrite(t, path+reclaimSuffix, "")
 		}, ErrLockTimeout, owner, true},
 	}
 }
@@ -99,16 +99,16 @@ func TestForeignLocksAreNeverRemoved(t *testing.T) {
 	t.Parallel()
 	for n, lock := range foreignLocks() {
 		t.Run(lock.name, func(t *testing.T) {
-			for i, w := range unitWays {
-				if !exhaustive() && i != 0 && i != n%len(unitWays) {
+			for i, w := range variants {
+				if !exhaustive() && i != 0 && i != n%len(variants) {
 					continue
 				}
-				clock := newUnitClock()
-				d := newUnitDirs(t)
+				clock := newFakeClock()
+				d := newTestDirs(t)
 				s := d.open(t, w, clock.on(Options{}))
-				unitPut(t, d.at("a.json"), `1`)
-				refuseClaimed(t, d, "c", `2`)
-				c := unitLoad(t, s, "c", "2")
+				mustWrite(t, d.at("a.json"), `1`)
+				writeClaimed(t, d, "c", `2`)
+				c := wantLoad(t, s, "c", "2")
 				for _, id := range []string{"a", "c"} {
 					lock.make(t, d.at(namesOf(id).lock), clock.now())
 				}
@@ -130,10 +130,10 @@ func TestForeignLocksAreNeverRemoved(t *testing.T) {
 					{"fail", func(ctx context.Context) error { return s.Fail(ctx, c) }},
 					{"fail by ID", func(ctx context.Context) error { return s.FailID(ctx, "a") }},
 				}
-				call := calls[i] // one call per way keeps the test small
+				call := calls[i] // one call per variant keeps the test small
 				began := clock.now()
 				err := call.do(t.Context())
-				unitIs(t, call.name, err, lock.want, append([]string{lockPrefix}, lock.wantText...)...)
+				wantError(t, call.name, err, lock.want, append([]string{lockPrefix}, lock.wantText...)...)
 				var held *LockError
 				if lock.want != ErrNotFile && (!errors.As(err, &held) || held.Lock.Stale() != (lock.want == ErrLockStale || strings.Contains(lock.name, "stale"))) {
 					t.Errorf("%s: the lock is %+v", call.name, held)
@@ -142,17 +142,17 @@ func TestForeignLocksAreNeverRemoved(t *testing.T) {
 				if took := clock.now().Sub(began); took > lockTimeout || (took > 0) != lock.slow {
 					t.Errorf("%s took %v, %d pauses", call.name, took, len(clock.slept))
 				}
-				unitUnchanged(t, before, d.tree(t))
+				wantUnchanged(t, before, d.tree(t))
 				if i > 0 {
 					continue
 				}
-				unitEnqueue(t, s, "a", `4`) // a producer is not held up, nor are other IDs
-				unitEnqueue(t, s, "b", `3`)
-				mustDo(t, s.Ack(t.Context(), unitLoad(t, s, "b", "3")))
+				mustEnqueue(t, s, "a", `4`) // a producer is not held up, nor are other IDs
+				mustEnqueue(t, s, "b", `3`)
+				mustDo(t, s.Ack(t.Context(), wantLoad(t, s, "b", "3")))
 				for _, id := range []string{"a", "c"} { // remove the locks as an operator would
 					mustDo(t, os.RemoveAll(d.at(namesOf(id).lock)), os.RemoveAll(d.at(namesOf(id).lock+reclaimSuffix)))
 				}
-				mustDo(t, s.AckID(t.Context(), "c"), s.Ack(t.Context(), unitLoad(t, s, "a", "4")))
+				mustDo(t, s.AckID(t.Context(), "c"), s.Ack(t.Context(), wantLoad(t, s, "a", "4")))
 				d.wantNames(t, "", "")
 			}
 		})
@@ -162,7 +162,7 @@ func TestForeignLocksAreNeverRemoved(t *testing.T) {
 // IDs follow the npm package's rules for portable file names.
 func TestIDRules(t *testing.T) {
 	t.Parallel()
-	s, d := newUnitStore(t, unitWay{Auto, HardLink})
+	s, d := newTestStore(t, variant{Auto, HardLink})
 	for id, why := range map[string]string{
 		"":                                "empty", // of Load; Enqueue makes one
 		".":                               "begin with a dot",
@@ -203,7 +203,7 @@ func TestIDRules(t *testing.T) {
 			"ack":  s.AckID(t.Context(), id),
 			"fail": s.FailID(t.Context(), id),
 		} {
-			unitIs(t, what+" "+id, err, ErrInvalidPath, why)
+			wantError(t, what+" "+id, err, ErrInvalidPath, why)
 		}
 	}
 	d.wantNames(t, "", "")
@@ -228,17 +228,17 @@ func TestIDRules(t *testing.T) {
 		}
 	}
 	for i, id := range accepted {
-		unitEnqueue(t, s, id, fmt.Sprint(i))
+		mustEnqueue(t, s, id, fmt.Sprint(i))
 	}
 	for i, id := range accepted {
-		c := unitLoad(t, s, id, fmt.Sprint(i))
+		c := wantLoad(t, s, id, fmt.Sprint(i))
 		if i%2 == 0 {
 			mustDo(t, s.Ack(t.Context(), c))
 		} else {
 			mustDo(t, s.Fail(t.Context(), c))
 		}
 	}
-	d.wantNames(t, "", unitNames(t, d.failed))
+	d.wantNames(t, "", listFiles(t, d.failed))
 	if st, err := s.Status(t.Context()); err != nil || st.Failed != len(accepted)/2 {
 		t.Errorf("status %+v, %v", st, err)
 	}
@@ -257,30 +257,30 @@ func TestStrayFilesArePreserved(t *testing.T) {
 	}
 	for kind, mk := range kinds {
 		t.Run(kind, func(t *testing.T) {
-			eachUnitWay(t, func(t *testing.T, w unitWay) {
-				d := newUnitDirs(t)
+			eachVariant(t, func(t *testing.T, w variant) {
+				d := newTestDirs(t)
 				ctx := t.Context()
-				unitPut(t, d.at("..", "target"), `7`)
+				mustWrite(t, d.at("..", "target"), `7`)
 				strays := []string{d.at("p.json"), d.at("c.processing"), d.at("d.delivered"), d.at("old.tmp"), filepath.Join(d.failed, "f.json")}
 				for _, path := range strays {
 					mustDo(t, mk(path))
 				}
 				for _, name := range foreign {
-					unitPut(t, d.at(name), `8`)
+					mustWrite(t, d.at(name), `8`)
 				}
 				s := d.open(t, w, Options{})
-				unitEnqueue(t, s, "f", `1`)
+				mustEnqueue(t, s, "f", `1`)
 				before := d.tree(t)
 				load := func(id string) error { _, err := s.Load(ctx, id, nil); return err }
-				unitIs(t, "load p", load("p"), ErrNotFound)
-				unitIs(t, "fail p", s.FailID(ctx, "p"), ErrNotFound)
-				unitIs(t, "ack p", s.AckID(ctx, "p"), ErrNotFile, "p.json")
-				unitIs(t, "load c", load("c"), ErrNotFile, "c.processing")
-				unitIs(t, "ack c", s.AckID(ctx, "c"), ErrNotFile, "c.processing")
-				unitIs(t, "fail c", s.FailID(ctx, "c"), ErrNotFile, "c.processing")
-				unitIs(t, "ack d", s.AckID(ctx, "d"), ErrNotFile, "d.delivered")
-				unitIs(t, "fail f", s.FailID(ctx, "f"), ErrNotFile, "f.json")
-				unitUnchanged(t, before, d.tree(t))
+				wantError(t, "load p", load("p"), ErrNotFound)
+				wantError(t, "fail p", s.FailID(ctx, "p"), ErrNotFound)
+				wantError(t, "ack p", s.AckID(ctx, "p"), ErrNotFile, "p.json")
+				wantError(t, "load c", load("c"), ErrNotFile, "c.processing")
+				wantError(t, "ack c", s.AckID(ctx, "c"), ErrNotFile, "c.processing")
+				wantError(t, "fail c", s.FailID(ctx, "c"), ErrNotFile, "c.processing")
+				wantError(t, "ack d", s.AckID(ctx, "d"), ErrNotFile, "d.delivered")
+				wantError(t, "fail f", s.FailID(ctx, "f"), ErrNotFile, "f.json")
+				wantUnchanged(t, before, d.tree(t))
 				st, err := s.Status(ctx)
 				st.Retirements = false
 				if want := (Status{Pending: 1, Temporary: 1}); err != nil || st != want {
@@ -293,7 +293,7 @@ func TestStrayFilesArePreserved(t *testing.T) {
 				if len(b.Skipped) != 1 || b.Skipped[0].ID != "c" {
 					t.Errorf("skipped %+v, want c", b.Skipped)
 				} else {
-					unitIs(t, "skipped", b.Skipped[0].Err, ErrNotFile, "c.processing")
+					wantError(t, "skipped", b.Skipped[0].Err, ErrNotFile, "c.processing")
 				}
 				mustDo(t, s.Ack(ctx, b.Claims[0]), os.RemoveAll(d.at(retirementsDir)))
 				// All as before, but for the entry.
@@ -303,7 +303,7 @@ func TestStrayFilesArePreserved(t *testing.T) {
 						kept = append(kept, line)
 					}
 				}
-				unitUnchanged(t, strings.Join(kept, ""), d.tree(t))
+				wantUnchanged(t, strings.Join(kept, ""), d.tree(t))
 			})
 		})
 	}

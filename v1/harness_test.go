@@ -16,42 +16,42 @@ import (
 	"time"
 )
 
-// A unitWay is a mechanism and a route.
-type unitWay struct {
+// A variant is a mechanism and a route.
+type variant struct {
 	mechanism Mechanism
 	route     Route
 }
 
-func (w unitWay) String() string { return string(w.mechanism) + ", " + w.route.String() }
+func (w variant) String() string { return string(w.mechanism) + ", " + w.route.String() }
 
-// unitWays lists every combination. All must behave the same.
-var unitWays = []unitWay{
+// variants lists every combination. All must behave the same.
+var variants = []variant{
 	{Off, HardLink}, {Auto, HardLink}, {Require, HardLink},
 	{Off, RenameNoReplace}, {Auto, RenameNoReplace}, {Require, RenameNoReplace},
 }
 
-// eachUnitWay runs a test in every way.
-func eachUnitWay(t *testing.T, f func(t *testing.T, w unitWay)) {
+// eachVariant runs a test in every variant.
+func eachVariant(t *testing.T, f func(t *testing.T, w variant)) {
 	t.Helper()
 	t.Parallel()
-	for _, w := range unitWays {
+	for _, w := range variants {
 		t.Run(w.String(), func(t *testing.T) { f(t, w) })
 	}
 }
 
-// unitDirs are the directories of a store.
-type unitDirs struct{ queue, failed string }
+// testDirs are the directories of a store.
+type testDirs struct{ queue, failed string }
 
-func newUnitDirs(t testing.TB) unitDirs {
+func newTestDirs(t testing.TB) testDirs {
 	t.Helper()
 	base := t.TempDir()
-	d := unitDirs{filepath.Join(base, "queue"), filepath.Join(base, "failed")}
+	d := testDirs{filepath.Join(base, "queue"), filepath.Join(base, "failed")}
 	mustDo(t, os.Mkdir(d.queue, 0o700), os.Mkdir(d.failed, 0o700))
 	return d
 }
 
 // open opens a store on d. By default it uses the real clock and must not wait.
-func (d unitDirs) open(t testing.TB, w unitWay, o Options) *Store {
+func (d testDirs) open(t testing.TB, w variant, o Options) *Store {
 	t.Helper()
 	o.Mechanism, o.ClaimBy = w.mechanism, w.route
 	if o.FailedDir == "" {
@@ -69,15 +69,15 @@ func (d unitDirs) open(t testing.TB, w unitWay, o Options) *Store {
 	return s
 }
 
-// newUnitStore opens a store on fresh directories.
-func newUnitStore(t testing.TB, w unitWay) (*Store, unitDirs) {
+// newTestStore opens a store on fresh directories.
+func newTestStore(t testing.TB, w variant) (*Store, testDirs) {
 	t.Helper()
-	d := newUnitDirs(t)
+	d := newTestDirs(t)
 	return d.open(t, w, Options{}), d
 }
 
 // at returns a path in the queue directory.
-func (d unitDirs) at(names ...string) string {
+func (d testDirs) at(names ...string) string {
 	return filepath.Join(append([]string{d.queue}, names...)...)
 }
 
@@ -88,8 +88,8 @@ func mustDo(t testing.TB, errs ...error) {
 	}
 }
 
-// unitIs checks that err is want and that its text has each of the words.
-func unitIs(t testing.TB, what string, err, want error, words ...string) {
+// wantError checks that err is want and that its text has each of the words.
+func wantError(t testing.TB, what string, err, want error, words ...string) {
 	t.Helper()
 	if !errors.Is(err, want) {
 		t.Errorf("%s: got %v, want %v", what, err, want)
@@ -102,8 +102,8 @@ func unitIs(t testing.TB, what string, err, want error, words ...string) {
 	}
 }
 
-// unitTree snapshots dirs, without timestamps, for comparison.
-func unitTree(t testing.TB, dirs ...string) string {
+// treeOf snapshots dirs, without timestamps, for comparison.
+func treeOf(t testing.TB, dirs ...string) string {
 	t.Helper()
 	var b strings.Builder
 	for _, dir := range dirs {
@@ -139,13 +139,13 @@ func unitTree(t testing.TB, dirs ...string) string {
 	return b.String()
 }
 
-func (d unitDirs) tree(t testing.TB) string {
+func (d testDirs) tree(t testing.TB) string {
 	t.Helper()
-	return unitTree(t, d.queue, d.failed)
+	return treeOf(t, d.queue, d.failed)
 }
 
-// unitNames lists a directory with what is in its files.
-func unitNames(t testing.TB, dir string) string {
+// listFiles lists a directory with what is in its files.
+func listFiles(t testing.TB, dir string) string {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
 	mustDo(t, err)
@@ -169,29 +169,29 @@ func unitNames(t testing.TB, dir string) string {
 }
 
 // wantNames checks what both directories hold.
-func (d unitDirs) wantNames(t testing.TB, queue, failed string) {
+func (d testDirs) wantNames(t testing.TB, queue, failed string) {
 	t.Helper()
-	if got := unitNames(t, d.queue); got != queue {
+	if got := listFiles(t, d.queue); got != queue {
 		t.Errorf("the queue holds %q, want %q", got, queue)
 	}
-	if got := unitNames(t, d.failed); got != failed {
+	if got := listFiles(t, d.failed); got != failed {
 		t.Errorf("the failed directory holds %q, want %q", got, failed)
 	}
 }
 
-func unitUnchanged(t testing.TB, before, after string) {
+func wantUnchanged(t testing.TB, before, after string) {
 	t.Helper()
 	if before != after {
 		t.Errorf("changed: is\n%swas\n%s", after, before)
 	}
 }
 
-func unitPut(t testing.TB, path, text string) {
+func mustWrite(t testing.TB, path, text string) {
 	t.Helper()
 	mustDo(t, os.WriteFile(path, []byte(text), 0o600))
 }
 
-func unitEnqueue(t testing.TB, s *Store, id, payload string) {
+func mustEnqueue(t testing.TB, s *Store, id, payload string) {
 	t.Helper()
 	got, err := s.Enqueue(t.Context(), id, []byte(payload))
 	if err != nil || got != id {
@@ -199,8 +199,8 @@ func unitEnqueue(t testing.TB, s *Store, id, payload string) {
 	}
 }
 
-// unitLoad loads an entry that must be there with that payload.
-func unitLoad(t testing.TB, s *Store, id, payload string) *Claim {
+// wantLoad loads an entry that must be there with that payload.
+func wantLoad(t testing.TB, s *Store, id, payload string) *Claim {
 	t.Helper()
 	c, err := s.Load(t.Context(), id, nil)
 	mustDo(t, err)
@@ -211,8 +211,8 @@ func unitLoad(t testing.TB, s *Store, id, payload string) *Claim {
 	return c
 }
 
-// unitClock is a fake clock that advances on sleep.
-type unitClock struct {
+// fakeClock is a fake clock that advances on sleep.
+type fakeClock struct {
 	mu    sync.Mutex
 	at    time.Time
 	slept []time.Duration
@@ -220,17 +220,17 @@ type unitClock struct {
 	while func(n int, d time.Duration) // runs in the n-th pause, from 1
 }
 
-func newUnitClock() *unitClock {
-	return &unitClock{at: time.Date(2026, 3, 4, 5, 6, 7, 89e6, time.UTC)}
+func newFakeClock() *fakeClock {
+	return &fakeClock{at: time.Date(2026, 3, 4, 5, 6, 7, 89e6, time.UTC)}
 }
 
-func (c *unitClock) now() time.Time {
+func (c *fakeClock) now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.at
 }
 
-func (c *unitClock) sleep(ctx context.Context, d time.Duration) error {
+func (c *fakeClock) sleep(ctx context.Context, d time.Duration) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -246,7 +246,7 @@ func (c *unitClock) sleep(ctx context.Context, d time.Duration) error {
 }
 
 // on puts the clock into options.
-func (c *unitClock) on(o Options) Options {
+func (c *fakeClock) on(o Options) Options {
 	o.now, o.sleep = c.now, c.sleep
 	return o
 }

@@ -90,12 +90,12 @@ func TestLayoutRefuses(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, limit := range []int64{1 << 20, 0} {
 				got, err := layout("x.json", []byte(c.in), limit)
-				unitIs(t, "layout", err, ErrInvalidJSON, "x.json", c.wantText)
+				wantError(t, "layout", err, ErrInvalidJSON, "x.json", c.wantText)
 				if got != nil {
 					t.Errorf("got both %q and an error", got)
 				}
 			}
-			unitIs(t, "check", checkJSON("x.json", []byte(c.in)), ErrInvalidJSON, "x.json", c.wantText)
+			wantError(t, "check", checkJSON("x.json", []byte(c.in)), ErrInvalidJSON, "x.json", c.wantText)
 		})
 	}
 }
@@ -110,7 +110,7 @@ func TestJSONErrorsNameFileDefectAndPosition(t *testing.T) {
 		"\ufeff1":                  {"byte order mark"},
 		strings.Repeat("[", 10001): {"nested", "byte 10000"},
 	} {
-		s, d := newUnitStore(t, unitWay{Auto, HardLink})
+		s, d := newTestStore(t, variant{Auto, HardLink})
 		_, enqueueErr := s.Enqueue(t.Context(), "m1", []byte(text))
 		mustDo(t, os.WriteFile(d.at("m1.json"), []byte(text), 0o600))
 		_, loadErr := s.Load(t.Context(), "m1", nil)
@@ -119,7 +119,7 @@ func TestJSONErrorsNameFileDefectAndPosition(t *testing.T) {
 			t.Fatalf("LoadPending = %+v, %v, want one skipped entry", batch, err)
 		}
 		for call, err := range map[string]error{"Enqueue": enqueueErr, "Load": loadErr, "LoadPending": batch.Skipped[0].Err} {
-			unitIs(t, call, err, ErrInvalidJSON, append(facts, "m1.")...)
+			wantError(t, call, err, ErrInvalidJSON, append(facts, "m1.")...)
 			if strings.Contains(fmt.Sprint(err), "secret") {
 				t.Errorf("%s: %q quotes the entry", call, err)
 			}
@@ -164,26 +164,26 @@ func jsonTokens(t testing.TB, text []byte) (tokens []string) {
 
 // Load returns the stored bytes, whichever program wrote them.
 func TestEnqueueLayout(t *testing.T) {
-	s, d := newUnitStore(t, unitWay{Auto, HardLink})
+	s, d := newTestStore(t, variant{Auto, HardLink})
 	payload := `{ "b":9007199254740993, "a":1.0, "z":-0, "e":1e400, "s":"<a&b>` + "\u2028" + `" }`
 	want := "{\n  \"b\": 9007199254740993,\n  \"a\": 1.0,\n  \"z\": -0,\n  \"e\": 1e400,\n  \"s\": \"<a&b>\u2028\"\n}"
-	unitEnqueue(t, s, "a", payload)
-	if got := unitNames(t, d.queue); got != "a.json "+want {
+	mustEnqueue(t, s, "a", payload)
+	if got := listFiles(t, d.queue); got != "a.json "+want {
 		t.Errorf("the file is %q, want %q", got, want)
 	}
-	mustDo(t, s.Ack(t.Context(), unitLoad(t, s, "a", want)))
-	unitPut(t, d.at("a.json"), payload) // another program's layout stays its own
-	unitLoad(t, s, "a", payload)
+	mustDo(t, s.Ack(t.Context(), wantLoad(t, s, "a", want)))
+	mustWrite(t, d.at("a.json"), payload) // another program's layout stays its own
+	wantLoad(t, s, "a", payload)
 }
 
 func TestEnqueueRefuses(t *testing.T) {
-	d := newUnitDirs(t)
-	s := d.open(t, unitWay{Auto, HardLink}, Options{MaxEntryBytes: 10})
-	unitEnqueue(t, s, "a", `"12345678"`)
+	d := newTestDirs(t)
+	s := d.open(t, variant{Auto, HardLink}, Options{MaxEntryBytes: 10})
+	mustEnqueue(t, s, "a", `"12345678"`)
 	before := d.tree(t)
 	for payload, want := range map[string]error{`"123456789"`: ErrTooLarge, `[1,2,3]`: ErrTooLarge, `[1`: ErrInvalidJSON, "": ErrInvalidJSON} {
 		id, err := s.Enqueue(t.Context(), "a", []byte(payload))
-		unitIs(t, payload, err, want, "a.json")
+		wantError(t, payload, err, want, "a.json")
 		if id != "" {
 			t.Errorf("%s: got both the ID %q and an error", payload, id)
 		}
@@ -191,12 +191,12 @@ func TestEnqueueRefuses(t *testing.T) {
 			t.Errorf("%q reveals the payload", err)
 		}
 	}
-	unitUnchanged(t, before, d.tree(t))
+	wantUnchanged(t, before, d.tree(t))
 }
 
 // An omitted ID becomes a UUID; later ones sort after earlier ones.
 func TestEnqueueID(t *testing.T) {
-	s, d := newUnitStore(t, unitWay{Auto, HardLink})
+	s, d := newTestStore(t, variant{Auto, HardLink})
 	last := ""
 	for range 5 {
 		id, err := s.Enqueue(t.Context(), "", []byte(`1`))
@@ -204,9 +204,9 @@ func TestEnqueueID(t *testing.T) {
 			t.Fatalf("got %q, %v after %q", id, err, last)
 		}
 		last = id
-		unitLoad(t, s, id, "1")
+		wantLoad(t, s, id, "1")
 	}
-	if got := strings.Count(unitNames(t, d.queue), processingSuffix); got != 5 {
+	if got := strings.Count(listFiles(t, d.queue), processingSuffix); got != 5 {
 		t.Errorf("%d claims, want 5", got)
 	}
 }
@@ -214,12 +214,12 @@ func TestEnqueueID(t *testing.T) {
 // Enqueue replaces special files without following them. On a directory it
 // fails and cleans up.
 func TestEnqueueOverStrays(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		s, d := newUnitStore(t, w)
+	eachVariant(t, func(t *testing.T, w variant) {
+		s, d := newTestStore(t, w)
 		target := filepath.Join(t.TempDir(), "target")
-		unitPut(t, target, `"not ours"`)
+		mustWrite(t, target, `"not ours"`)
 		mustDo(t, os.Symlink(target, d.at("a.json")), os.Mkdir(d.at("b.json"), 0o700))
-		unitEnqueue(t, s, "a", `1`)
+		mustEnqueue(t, s, "a", `1`)
 		if text, err := os.ReadFile(target); err != nil || string(text) != `"not ours"` {
 			t.Errorf("the symlink's target holds %s, %v", text, err)
 		}
@@ -227,7 +227,7 @@ func TestEnqueueOverStrays(t *testing.T) {
 		if _, err := s.Enqueue(t.Context(), "b", []byte(`2`)); err == nil {
 			t.Error("enqueued over a directory")
 		}
-		unitUnchanged(t, before, d.tree(t))
-		unitLoad(t, s, "a", "1")
+		wantUnchanged(t, before, d.tree(t))
+		wantLoad(t, s, "a", "1")
 	})
 }

@@ -11,12 +11,12 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-func turnKey(id string) key { return key{fsguard.Identity{Dev: 1, Ino: 2}, id} }
+func mutexKey(id string) key { return key{fsguard.Identity{Dev: 1, Ino: 2}, id} }
 
 // Different directories and IDs lock independently.
-func TestTurnKeys(t *testing.T) {
+func TestKeyedMutexKeysAreIndependent(t *testing.T) {
 	var m keyedMutex
-	keys := []key{turnKey("a"), turnKey("b"), {fsguard.Identity{Dev: 1, Ino: 3}, "a"}, {fsguard.Identity{Dev: 2, Ino: 2}, "a"}}
+	keys := []key{mutexKey("a"), mutexKey("b"), {fsguard.Identity{Dev: 1, Ino: 3}, "a"}, {fsguard.Identity{Dev: 2, Ino: 2}, "a"}}
 	for _, k := range keys {
 		mustDo(t, m.take(t.Context(), k))
 	}
@@ -32,10 +32,10 @@ func TestTurnKeys(t *testing.T) {
 }
 
 // A canceled waiter leaks nothing and does not block the others.
-func TestTurnCancelled(t *testing.T) {
+func TestKeyedMutexCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var m keyedMutex
-		k := turnKey("a")
+		k := mutexKey("a")
 		mustDo(t, m.take(t.Context(), k))
 		ctx, cancel := context.WithCancel(t.Context())
 		lockTimeoutError, acquired := make(chan error, 3), make(chan error, 1)
@@ -74,27 +74,27 @@ func TestTurnCancelled(t *testing.T) {
 // Transitions of one ID wait on the in-process lock, and the wait can be
 // canceled.
 func TestTransitionMutex(t *testing.T) {
-	d := newUnitDirs(t)
-	w := unitWay{Auto, RenameNoReplace}
+	d := newTestDirs(t)
+	w := variant{Auto, RenameNoReplace}
 	inside, goOn := make(chan bool), make(chan bool)
 	hook := func(_, _ string, call func() error) error {
 		inside <- true
 		<-goOn
 		return call()
 	}
-	slow, s := d.open(t, w, Options{fs: w.refuseFS(t, nil, hook)}), d.open(t, w, Options{})
-	unitPut(t, d.at("a.json"), `1`)
-	unitPut(t, d.at("b.json"), `2`)
+	slow, s := d.open(t, w, Options{fs: w.hookFS(t, nil, hook)}), d.open(t, w, Options{})
+	mustWrite(t, d.at("a.json"), `1`)
+	mustWrite(t, d.at("b.json"), `2`)
 	first := make(chan error)
-	go func() { first <- refuseLoad(t.Context(), slow, "a", "1") }()
+	go func() { first <- loadAndClose(t.Context(), slow, "a", "1") }()
 	<-inside
-	unitLoad(t, s, "b", "2") // another ID goes on
+	wantLoad(t, s, "b", "2") // another ID goes on
 	ctx, cancel := context.WithCancel(t.Context())
 	second, third := make(chan error), make(chan error)
-	go func() { second <- refuseLoad(ctx, s, "a", "1") }()
-	go func() { third <- refuseLoad(t.Context(), s, "a", "1") }()
+	go func() { second <- loadAndClose(ctx, s, "a", "1") }()
+	go func() { third <- loadAndClose(t.Context(), s, "a", "1") }()
 	cancel()
-	unitIs(t, "the cancelled caller", <-second, context.Canceled)
+	wantError(t, "the cancelled caller", <-second, context.Canceled)
 	close(goOn)
 	mustDo(t, <-first, <-third)
 }

@@ -28,13 +28,13 @@ func TestLoadUnreadable(t *testing.T) {
 		{"one byte too long", `"` + strings.Repeat("x", 99) + `"`, ErrTooLarge, "MaxEntryBytes"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			eachUnitWay(t, func(t *testing.T, w unitWay) {
-				d := newUnitDirs(t)
+			eachVariant(t, func(t *testing.T, w variant) {
+				d := newTestDirs(t)
 				s := d.open(t, w, Options{MaxEntryBytes: 100})
-				unitPut(t, d.at("a.json"), c.text)
+				mustWrite(t, d.at("a.json"), c.text)
 				for range 2 {
 					got, err := s.Load(t.Context(), "a", nil)
-					unitIs(t, "load", err, c.want, c.wantText)
+					wantError(t, "load", err, c.want, c.wantText)
 					if got != nil {
 						t.Error("got both a claim and an error")
 					}
@@ -46,26 +46,26 @@ func TestLoadUnreadable(t *testing.T) {
 		})
 	}
 	t.Run("as long as allowed", func(t *testing.T) {
-		d := newUnitDirs(t)
-		s := d.open(t, unitWay{}, Options{MaxEntryBytes: 100})
-		unitPut(t, d.at("a.json"), `"`+strings.Repeat("x", 98)+`"`)
-		unitLoad(t, s, "a", `"`+strings.Repeat("x", 98)+`"`)
+		d := newTestDirs(t)
+		s := d.open(t, variant{}, Options{MaxEntryBytes: 100})
+		mustWrite(t, d.at("a.json"), `"`+strings.Repeat("x", 98)+`"`)
+		wantLoad(t, s, "a", `"`+strings.Repeat("x", 98)+`"`)
 	})
 }
 
 // An entry with an extra hard link can be neither claimed nor read.
 func TestLoadLinked(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		s, d := newUnitStore(t, w)
-		unitPut(t, d.at("a.json"), `1`)
-		refuseClaimed(t, d, "b", `2`)
-		unitPut(t, d.at("c.json"), `3`)
+	eachVariant(t, func(t *testing.T, w variant) {
+		s, d := newTestStore(t, w)
+		mustWrite(t, d.at("a.json"), `1`)
+		writeClaimed(t, d, "b", `2`)
+		mustWrite(t, d.at("c.json"), `3`)
 		elsewhere := filepath.Join(t.TempDir(), "elsewhere")
 		mustDo(t, os.Link(d.at("a.json"), elsewhere), os.Link(d.at("b.processing"), elsewhere+"-b"), os.Link(d.at("c.json"), d.at("d.json")))
 		before := d.tree(t)
 		for id, name := range map[string]string{"a": "a.json", "b": "b.processing", "c": "c.json", "d": "d.json"} {
 			_, err := s.Load(t.Context(), id, nil)
-			unitIs(t, id, err, ErrPathMismatch, name)
+			wantError(t, id, err, ErrPathMismatch, name)
 			var code Code
 			if !errors.As(err, &code) || code != "path-mismatch" {
 				t.Errorf("%s: the code is %q", id, code)
@@ -76,9 +76,9 @@ func TestLoadLinked(t *testing.T) {
 			t.Errorf("batch %+v, %v", b, err)
 		}
 		for _, skipped := range b.Skipped {
-			unitIs(t, skipped.ID, skipped.Err, ErrPathMismatch)
+			wantError(t, skipped.ID, skipped.Err, ErrPathMismatch)
 		}
-		unitUnchanged(t, before, d.tree(t))
+		wantUnchanged(t, before, d.tree(t))
 		mustDo(t, os.Remove(elsewhere), os.Remove(elsewhere+"-b"), os.Remove(d.at("d.json")))
 		b, err = s.LoadPending(t.Context(), nil)
 		if err != nil || len(b.Claims) != 3 {
@@ -90,7 +90,7 @@ func TestLoadLinked(t *testing.T) {
 // Load detects a claim that is replaced during the read.
 func TestLoadSwapped(t *testing.T) {
 	swap := func(t *testing.T, path string) {
-		unitPut(t, path+".new", `"another"`)
+		mustWrite(t, path+".new", `"another"`)
 		mustDo(t, os.Rename(path+".new", path))
 	}
 	for _, c := range []struct {
@@ -112,11 +112,11 @@ func TestLoadSwapped(t *testing.T) {
 		{"a second link after it was opened", nil, func(t *testing.T, path string) { mustDo(t, os.Link(path, path+".too")) }, ErrPathMismatch},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			eachUnitWay(t, func(t *testing.T, w unitWay) {
+			eachVariant(t, func(t *testing.T, w variant) {
 				for _, batch := range []bool{false, true} {
-					d := newUnitDirs(t)
-					refuseClaimed(t, d, "a", `1`)
-					hooked := w.refuseFS(t, nil, nil).(*refuseFS)
+					d := newTestDirs(t)
+					writeClaimed(t, d, "a", `1`)
+					hooked := w.hookFS(t, nil, nil).(*hookFS)
 					hooked.open = func(path string, call func() (fsguard.File, error)) (fsguard.File, error) {
 						if path != d.at("a.processing") {
 							return call()
@@ -141,11 +141,11 @@ func TestLoadSwapped(t *testing.T) {
 						case c.want == ErrNotFound && len(b.Skipped) > 0, c.want != ErrNotFound && len(b.Skipped) != 1:
 							t.Errorf("skipped %+v", b.Skipped)
 						case c.want != ErrNotFound:
-							unitIs(t, "skipped", b.Skipped[0].Err, c.want, "a.processing")
+							wantError(t, "skipped", b.Skipped[0].Err, c.want, "a.processing")
 						}
 					} else {
 						_, err := s.Load(t.Context(), "a", nil)
-						unitIs(t, "load", err, c.want, "a.processing")
+						wantError(t, "load", err, c.want, "a.processing")
 					}
 					if left := watch.Open(); len(left) != open {
 						t.Errorf("left open: %q", left)

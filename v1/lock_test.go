@@ -20,20 +20,20 @@ import (
 
 // lockFixture is a store with a fake clock and one locked pending entry.
 type lockFixture struct {
-	*unitClock
+	*fakeClock
 	s    *Store
-	d    unitDirs
+	d    testDirs
 	lock string // the path
 }
 
 // newLockFixture dates the lock at created.
 func newLockFixture(t *testing.T, created func(now time.Time) time.Time) *lockFixture {
 	t.Helper()
-	x := &lockFixture{unitClock: newUnitClock(), d: newUnitDirs(t)}
-	x.s = x.d.open(t, unitWay{Auto, HardLink}, x.on(Options{}))
-	unitPut(t, x.d.at("a.json"), `1`)
+	x := &lockFixture{fakeClock: newFakeClock(), d: newTestDirs(t)}
+	x.s = x.d.open(t, variant{Auto, HardLink}, x.on(Options{}))
+	mustWrite(t, x.d.at("a.json"), `1`)
 	x.lock = x.d.at(namesOf("a").lock)
-	unitPut(t, x.lock, lockRecordAt(t, created(x.now()), nil))
+	mustWrite(t, x.lock, lockRecordAt(t, created(x.now()), nil))
 	return x
 }
 
@@ -52,7 +52,7 @@ func TestBackOff(t *testing.T) {
 	x := newLockFixture(t, lockForever)
 	err := x.load(t.Context())
 	var held *LockError
-	unitIs(t, "load", err, ErrLockTimeout)
+	wantError(t, "load", err, ErrLockTimeout)
 	if !errors.As(err, &held) || held.Lock.Owner != "token-of-another" || held.Lock.File != namesOf("a").lock {
 		t.Errorf("the lock is %+v", held)
 	}
@@ -83,7 +83,7 @@ func TestLockTimeout(t *testing.T) {
 	x := newLockFixture(t, lockForever)
 	x.slow = 2 * time.Second
 	began := x.now()
-	unitIs(t, "load", x.load(t.Context()), ErrLockTimeout)
+	wantError(t, "load", x.load(t.Context()), ErrLockTimeout)
 	if took := x.now().Sub(began); took < lockTimeout || took > lockTimeout+x.slow {
 		t.Errorf("it took %v", took)
 	}
@@ -115,7 +115,7 @@ func TestStaleBoundary(t *testing.T) {
 			for _, recorded := range []bool{true, false} {
 				x := newLockFixture(t, func(now time.Time) time.Time { return now.Add(-c.age) })
 				if !recorded {
-					unitPut(t, x.lock, "")
+					mustWrite(t, x.lock, "")
 					at := x.now().Add(-c.age)
 					mustDo(t, os.Chtimes(x.lock, at, at))
 				}
@@ -124,11 +124,11 @@ func TestStaleBoundary(t *testing.T) {
 				err := x.load(ctx)
 				cancel()
 				if !c.stale {
-					unitIs(t, "load", err, context.Canceled)
+					wantError(t, "load", err, context.Canceled)
 					continue
 				}
 				var held *LockError
-				unitIs(t, "load", err, ErrLockStale, "not removed automatically")
+				wantError(t, "load", err, ErrLockStale, "not removed automatically")
 				if !errors.As(err, &held) || held.Lock.Age != c.age || !held.Lock.Stale() || len(x.slept) > 0 {
 					t.Errorf("the lock is %+v after %d pauses", held, len(x.slept))
 				}
@@ -143,7 +143,7 @@ func TestWaiting(t *testing.T) {
 	t.Run("goes stale", func(t *testing.T) {
 		x := newLockFixture(t, own)
 		began := x.now()
-		unitIs(t, "load", x.load(t.Context()), ErrLockStale)
+		wantError(t, "load", x.load(t.Context()), ErrLockStale)
 		if took := x.now().Sub(began); took <= lockStaleness || took > lockStaleness+lockMaxDelay {
 			t.Errorf("it took %v", took)
 		}
@@ -165,10 +165,10 @@ func TestWaiting(t *testing.T) {
 		x := newLockFixture(t, own)
 		x.while = func(n int, _ time.Duration) {
 			if n%100 == 0 { // every 20 s or so
-				unitPut(t, x.lock, strings.Replace(lockRecordAt(t, x.now(), nil), "another", "a third", 1))
+				mustWrite(t, x.lock, strings.Replace(lockRecordAt(t, x.now(), nil), "another", "a third", 1))
 			}
 		}
-		unitIs(t, "load", x.load(t.Context()), ErrLockTimeout, "owner token-of-a third")
+		wantError(t, "load", x.load(t.Context()), ErrLockTimeout, "owner token-of-a third")
 		if len(x.slept) != lockTries {
 			t.Errorf("%d pauses, want %d", len(x.slept), lockTries)
 		}
@@ -191,9 +191,9 @@ func TestWaiting(t *testing.T) {
 // Cancellation takes effect before any change and during a lock wait.
 func TestCancelledContext(t *testing.T) {
 	x := newLockFixture(t, lockForever)
-	refuseClaimed(t, x.d, "b", `2`)
-	c := unitLoad(t, x.s, "b", "2")
-	unitPut(t, x.d.at("d.delivered"), "")
+	writeClaimed(t, x.d, "b", `2`)
+	c := wantLoad(t, x.s, "b", "2")
+	mustWrite(t, x.d.at("d.delivered"), "")
 	before := x.d.tree(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -207,12 +207,12 @@ func TestCancelledContext(t *testing.T) {
 		"batch":      func() error { _, err := x.s.LoadPending(ctx, &BatchOptions{TempMaxAge: 1}); return err }(),
 		"status":     func() error { _, err := x.s.Status(ctx); return err }(),
 	} {
-		unitIs(t, what, err, context.Canceled)
+		wantError(t, what, err, context.Canceled)
 	}
 	if len(x.slept) > 0 {
 		t.Errorf("%d pauses", len(x.slept))
 	}
-	unitUnchanged(t, before, x.d.tree(t))
+	wantUnchanged(t, before, x.d.tree(t))
 
 	ctx, cancel = context.WithCancel(t.Context())
 	x.while = func(n int, _ time.Duration) {
@@ -220,11 +220,11 @@ func TestCancelledContext(t *testing.T) {
 			cancel()
 		}
 	}
-	unitIs(t, "load", x.load(ctx), context.Canceled)
+	wantError(t, "load", x.load(ctx), context.Canceled)
 	if len(x.slept) != 2 {
 		t.Errorf("%d pauses, want 2", len(x.slept))
 	}
-	unitUnchanged(t, before, x.d.tree(t))
+	wantUnchanged(t, before, x.d.tree(t))
 }
 
 func TestSleep(t *testing.T) {
@@ -254,14 +254,14 @@ func TestRelease(t *testing.T) {
 		{"gone", func(t *testing.T, path string) { mustDo(t, os.Remove(path)) }, false},
 		{"another's", func(t *testing.T, path string) {
 			mustDo(t, os.Remove(path))
-			unitPut(t, path, lockRecordAt(t, time.Now(), nil))
+			mustWrite(t, path, lockRecordAt(t, time.Now(), nil))
 		}, true},
-		{"written over", func(t *testing.T, path string) { unitPut(t, path, "mine") }, true},
+		{"written over", func(t *testing.T, path string) { mustWrite(t, path, "mine") }, true},
 		{"a truncated copy", func(t *testing.T, path string) { mustDo(t, os.Truncate(path, 100)) }, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			eachUnitWay(t, func(t *testing.T, w unitWay) {
-				d := newUnitDirs(t)
+			eachVariant(t, func(t *testing.T, w variant) {
+				d := newTestDirs(t)
 				path := d.at(namesOf("a").lock)
 				hook := onEntries(func(_, _ string, call func() error) error {
 					text, err := os.ReadFile(path)
@@ -276,18 +276,18 @@ func TestRelease(t *testing.T) {
 					return call()
 				})
 				s := d.open(t, w, Options{fs: w.hooked(t, hook)})
-				unitPut(t, d.at("a.json"), `1`)
+				mustWrite(t, d.at("a.json"), `1`)
 				_, err := s.Load(t.Context(), "a", nil)
 				if c.tamper == nil {
 					mustDo(t, err)
 				} else {
-					unitIs(t, "load", err, ErrPathMismatch, namesOf("a").lock, "was removed")
+					wantError(t, "load", err, ErrPathMismatch, namesOf("a").lock, "was removed")
 				}
 				if _, err := os.Lstat(path); (err == nil) != c.left {
 					t.Errorf("afterwards the lock: %v", err)
 				}
 				mustDo(t, os.RemoveAll(path))
-				unitLoad(t, s, "a", "1") // the claim succeeded anyway
+				wantLoad(t, s, "a", "1") // the claim succeeded anyway
 			})
 		})
 	}
@@ -307,19 +307,19 @@ func TestLockFails(t *testing.T) {
 		{"stat of the reclaim file fails", fsguard.OpLstat, lock + reclaimSuffix},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			d := newUnitDirs(t)
+			d := newTestDirs(t)
 			w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
-			s := d.open(t, unitWay{Auto, RenameNoReplace}, Options{fs: w})
-			unitPut(t, d.at("a.json"), `1`)
+			s := d.open(t, variant{Auto, RenameNoReplace}, Options{fs: w})
+			mustWrite(t, d.at("a.json"), `1`)
 			before := d.tree(t)
 			w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == c.op && path == c.path }, syscall.ENOSPC, 1))
 			_, err := s.Load(t.Context(), "a", nil)
-			unitIs(t, "load", err, syscall.ENOSPC)
+			wantError(t, "load", err, syscall.ENOSPC)
 			if !w.Fired() {
 				t.Error("nothing failed")
 			}
-			unitUnchanged(t, before, d.tree(t))
-			unitLoad(t, s, "a", "1")
+			wantUnchanged(t, before, d.tree(t))
+			wantLoad(t, s, "a", "1")
 		})
 	}
 	// A read error is returned as is, not as a stale lock.
@@ -327,9 +327,9 @@ func TestLockFails(t *testing.T) {
 	w := faultfs.Wrap(fsguard.OS(), faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpRead && path == lock
 	}, syscall.EIO, 0))
-	s := x.d.open(t, unitWay{Auto, HardLink}, x.on(Options{fs: w}))
+	s := x.d.open(t, variant{Auto, HardLink}, x.on(Options{fs: w}))
 	_, err := s.Load(t.Context(), "a", nil)
-	unitIs(t, "load", err, syscall.EIO)
+	wantError(t, "load", err, syscall.EIO)
 	if _, err := os.Lstat(x.lock); err != nil || len(x.slept) > 0 {
 		t.Errorf("the lock: %v, after %d pauses", err, len(x.slept))
 	}

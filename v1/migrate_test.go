@@ -22,18 +22,18 @@ func migrateTo(payload []byte, err error) *LoadOptions {
 
 // A Claim stays valid after its own migration.
 func TestMigrate(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
+	eachVariant(t, func(t *testing.T, w variant) {
 		for _, batch := range []bool{false, true} {
-			s, d := newUnitStore(t, w)
+			s, d := newTestStore(t, w)
 			ctx := context.WithValue(t.Context(), migrateKey{}, "ours")
-			unitPut(t, d.at("a.json"), `{"v":1}`)
+			mustWrite(t, d.at("a.json"), `{"v":1}`)
 			migrate := func(ctx context.Context, id string, payload []byte) ([]byte, error) {
 				if ctx.Value(migrateKey{}) != "ours" || id != "a" || string(payload) != `{"v":1}` {
 					t.Errorf("called with %v, %s, %s", ctx, id, payload)
 				}
 				// The callback runs without the transfer lock.
 				d.wantNames(t, `a.processing {"v":1}`, "")
-				unitEnqueue(t, s, "a", `"newer"`)
+				mustEnqueue(t, s, "a", `"newer"`)
 				return []byte(`{"v":2}`), nil
 			}
 			var c *Claim
@@ -52,7 +52,7 @@ func TestMigrate(t *testing.T) {
 				t.Fatalf("loaded %+v, %v", c, err)
 			}
 			d.wantNames(t, `a.json "newer", a.processing `+want, "")
-			again := unitLoad(t, s, "a", want)
+			again := wantLoad(t, s, "a", want)
 			if again.identity() != c.identity() {
 				t.Error("the Claim does not refer to the file on disk")
 			}
@@ -80,11 +80,11 @@ func TestMigrateNothing(t *testing.T) {
 		{"too large", migrateTo([]byte(`"`+strings.Repeat("x", 99)+`"`), nil), ErrMigration},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			eachUnitWay(t, func(t *testing.T, w unitWay) {
-				d := newUnitDirs(t)
-				watch := faultfs.Wrap(w.refuseFS(t, nil, nil), faultfs.Plan{})
+			eachVariant(t, func(t *testing.T, w variant) {
+				d := newTestDirs(t)
+				watch := faultfs.Wrap(w.hookFS(t, nil, nil), faultfs.Plan{})
 				s := d.open(t, w, Options{MaxEntryBytes: 100, fs: watch})
-				refuseClaimed(t, d, "a", `1`)
+				writeClaimed(t, d, "a", `1`)
 				before, open := d.tree(t), len(watch.Open())
 				claim, err := s.Load(t.Context(), "a", c.o)
 				if errors.Is(err, ErrInvalidJSON) || errors.Is(err, ErrTooLarge) {
@@ -101,13 +101,13 @@ func TestMigrateNothing(t *testing.T) {
 				if !errors.Is(berr, c.want) || (len(b.Claims) == 1) != (c.want == nil) || len(b.Skipped) > 0 {
 					t.Errorf("batch %+v, %v; want %v", b, berr, c.want)
 				}
-				unitUnchanged(t, before, d.tree(t))
+				wantUnchanged(t, before, d.tree(t))
 				if c.want != nil {
 					if left := watch.Open(); len(left) != open {
 						t.Errorf("left open: %q", left)
 					}
 				}
-				mustDo(t, s.Ack(t.Context(), unitLoad(t, s, "a", "1")))
+				mustDo(t, s.Ack(t.Context(), wantLoad(t, s, "a", "1")))
 			})
 		})
 	}
@@ -117,43 +117,43 @@ func TestMigrateNothing(t *testing.T) {
 func TestMigrateChangedClaim(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		tamper func(t *testing.T, s *Store, d unitDirs)
+		tamper func(t *testing.T, s *Store, d testDirs)
 	}{
-		{"acked", func(t *testing.T, s *Store, d unitDirs) { mustDo(t, s.AckID(t.Context(), "a")) }},
-		{"set aside", func(t *testing.T, s *Store, d unitDirs) { mustDo(t, s.FailID(t.Context(), "a")) }},
-		{"acked, and a newer one claimed", func(t *testing.T, s *Store, d unitDirs) {
-			unitEnqueue(t, s, "a", `1`)
+		{"acked", func(t *testing.T, s *Store, d testDirs) { mustDo(t, s.AckID(t.Context(), "a")) }},
+		{"set aside", func(t *testing.T, s *Store, d testDirs) { mustDo(t, s.FailID(t.Context(), "a")) }},
+		{"acked, and a newer one claimed", func(t *testing.T, s *Store, d testDirs) {
+			mustEnqueue(t, s, "a", `1`)
 			mustDo(t, s.AckID(t.Context(), "a"))
-			unitLoad(t, s, "a", "1")
+			wantLoad(t, s, "a", "1")
 		}},
-		{"migrated by another", func(t *testing.T, s *Store, d unitDirs) {
+		{"migrated by another", func(t *testing.T, s *Store, d testDirs) {
 			c, err := s.Load(t.Context(), "a", migrateTo([]byte(`1`), nil))
 			mustDo(t, err)
 			mustDo(t, c.Close())
 		}},
-		{"linked", func(t *testing.T, s *Store, d unitDirs) { mustDo(t, os.Link(d.at("a.processing"), d.at("other"))) }},
-		{"a directory", func(t *testing.T, s *Store, d unitDirs) {
+		{"linked", func(t *testing.T, s *Store, d testDirs) { mustDo(t, os.Link(d.at("a.processing"), d.at("other"))) }},
+		{"a directory", func(t *testing.T, s *Store, d testDirs) {
 			mustDo(t, os.Remove(d.at("a.processing")), os.Mkdir(d.at("a.processing"), 0o700))
 		}},
-		{"a symlink to what it was", func(t *testing.T, s *Store, d unitDirs) {
+		{"a symlink to what it was", func(t *testing.T, s *Store, d testDirs) {
 			mustDo(t, os.Rename(d.at("a.processing"), d.at("was")), os.Symlink("was", d.at("a.processing")))
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			eachUnitWay(t, func(t *testing.T, w unitWay) {
-				s, d := newUnitStore(t, w)
-				refuseClaimed(t, d, "a", `1`)
+			eachVariant(t, func(t *testing.T, w variant) {
+				s, d := newTestStore(t, w)
+				writeClaimed(t, d, "a", `1`)
 				var before string
 				claim, err := s.Load(t.Context(), "a", &LoadOptions{Migrate: func(context.Context, string, []byte) ([]byte, error) {
 					c.tamper(t, s, d)
 					before = d.tree(t)
 					return []byte(`2`), nil
 				}})
-				unitIs(t, "load", err, ErrPathMismatch, "a.processing")
+				wantError(t, "load", err, ErrPathMismatch, "a.processing")
 				if claim != nil {
 					t.Error("got both a claim and an error")
 				}
-				unitUnchanged(t, before, d.tree(t))
+				wantUnchanged(t, before, d.tree(t))
 			})
 		})
 	}
@@ -162,10 +162,10 @@ func TestMigrateChangedClaim(t *testing.T) {
 // After any failure the payload is old or new, with no temporary file left.
 func TestMigrateFails(t *testing.T) {
 	for n := 1; ; n++ {
-		d := newUnitDirs(t)
+		d := newTestDirs(t)
 		w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
-		s := d.open(t, unitWay{Auto, RenameNoReplace}, Options{fs: w})
-		refuseClaimed(t, d, "a", `1`)
+		s := d.open(t, variant{Auto, RenameNoReplace}, Options{fs: w})
+		writeClaimed(t, d, "a", `1`)
 		w.Arm(faultfs.FailAt(n, syscall.EIO))
 		claim, err := s.Load(t.Context(), "a", migrateTo([]byte(`2`), nil))
 		if !w.Fired() {
@@ -175,15 +175,15 @@ func TestMigrateFails(t *testing.T) {
 			mustDo(t, claim.Close())
 			return
 		}
-		unitIs(t, "load", err, syscall.EIO)
+		wantError(t, "load", err, syscall.EIO)
 		if claim != nil {
 			t.Error("got both a claim and an error")
 		}
-		names := unitNames(t, d.queue)
+		names := listFiles(t, d.queue)
 		lock := namesOf("a").lock
 		if strings.Contains(names, lock) { // its removal is what failed
 			mustDo(t, os.Remove(d.at(lock)))
-			names = unitNames(t, d.queue)
+			names = listFiles(t, d.queue)
 		}
 		if names != "a.processing 1" && names != "a.processing 2" {
 			t.Errorf("operation %d: the queue holds %q\n%s", n, names, w.Trace())
@@ -191,6 +191,6 @@ func TestMigrateFails(t *testing.T) {
 		if v := w.Violations(); len(v) > 0 {
 			t.Error(v)
 		}
-		mustDo(t, s.Ack(t.Context(), unitLoad(t, s, "a", strings.TrimPrefix(names, "a.processing "))))
+		mustDo(t, s.Ack(t.Context(), wantLoad(t, s, "a", strings.TrimPrefix(names, "a.processing "))))
 	}
 }

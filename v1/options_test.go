@@ -49,7 +49,7 @@ func TestOptionsRefused(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			for _, open := range []func(string, *Options) (*Store, error){Open, OpenOrCreate} {
 				s, err := open(base+"/queue", &c.o)
-				unitIs(t, "open", err, ErrOptions, c.wantText)
+				wantError(t, "open", err, ErrOptions, c.wantText)
 				if s != nil {
 					t.Error("got both a store and an error")
 				}
@@ -64,9 +64,9 @@ func TestOptionsRefused(t *testing.T) {
 // Temporary files are named as the npm package names its own, with the caller's prefix.
 func TestTempPrefix(t *testing.T) {
 	for _, prefix := range []string{"", "x", strings.Repeat("x", maxTempPrefix), "..", "-"} {
-		d := newUnitDirs(t)
+		d := newTestDirs(t)
 		var seen []string
-		w := unitWay{Auto, HardLink}
+		w := variant{Auto, HardLink}
 		hook := func(old, new string, call func() error) error {
 			if isTemp(old) {
 				entries, err := os.ReadDir(d.queue)
@@ -79,9 +79,9 @@ func TestTempPrefix(t *testing.T) {
 			}
 			return call()
 		}
-		s := d.open(t, w, Options{TempPrefix: prefix, fs: w.refuseFS(t, hook, nil)})
-		unitEnqueue(t, s, "a", `1`)
-		unitLoad(t, s, "a", "1")
+		s := d.open(t, w, Options{TempPrefix: prefix, fs: w.hookFS(t, hook, nil)})
+		mustEnqueue(t, s, "a", `1`)
+		wantLoad(t, s, "a", "1")
 		if prefix == "" {
 			prefix = "holdfast"
 		}
@@ -107,29 +107,29 @@ func TestMechanisms(t *testing.T) {
 }
 
 func TestWithoutFailedDir(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		d := newUnitDirs(t)
+	eachVariant(t, func(t *testing.T, w variant) {
+		d := newTestDirs(t)
 		s, err := Open(d.queue, &Options{ClaimBy: w.route, Mechanism: w.mechanism})
 		mustDo(t, err)
 		defer s.Close()
-		unitEnqueue(t, s, "a", `1`)
-		unitEnqueue(t, s, "b", `2`)
-		c := unitLoad(t, s, "a", "1")
+		mustEnqueue(t, s, "a", `1`)
+		mustEnqueue(t, s, "b", `2`)
+		c := wantLoad(t, s, "a", "1")
 		before := d.tree(t)
-		unitIs(t, "fail", s.Fail(t.Context(), c), ErrNoFailedDir)
-		unitIs(t, "fail by ID", s.FailID(t.Context(), "b"), ErrNoFailedDir)
-		unitUnchanged(t, before, d.tree(t))
+		wantError(t, "fail", s.Fail(t.Context(), c), ErrNoFailedDir)
+		wantError(t, "fail by ID", s.FailID(t.Context(), "b"), ErrNoFailedDir)
+		wantUnchanged(t, before, d.tree(t))
 		if st, err := s.Status(t.Context()); err != nil || st.Pending != 1 || st.Processing != 1 || st.Failed != 0 {
 			t.Errorf("status %+v, %v", st, err)
 		}
 		mustDo(t, s.Ack(t.Context(), c))
 		// A store without FailedDir cannot complete an interrupted Fail.
-		unitPut(t, d.at("c.processing"), `3`)
+		mustWrite(t, d.at("c.processing"), `3`)
 		mustDo(t, os.Link(d.at("c.processing"), d.failed+"/c.json"))
 		before = d.tree(t)
 		_, err = s.Load(t.Context(), "c", nil)
-		unitIs(t, "load", err, ErrPathMismatch, "c.processing", "failed directory")
-		unitUnchanged(t, before, d.tree(t))
+		wantError(t, "load", err, ErrPathMismatch, "c.processing", "failed directory")
+		wantUnchanged(t, before, d.tree(t))
 	})
 }
 

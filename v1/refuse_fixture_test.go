@@ -16,47 +16,47 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-// refuseFS intercepts calls with hooks that receive the paths and the real
+// hookFS intercepts calls with hooks that receive the paths and the real
 // call.
-type refuseFS struct {
+type hookFS struct {
 	fsguard.FS
-	link, moveNew refuseHook                                                                 // nil: the true call
+	link, moveNew hookFunc                                                                   // nil: the true call
 	open          func(path string, call func() (fsguard.File, error)) (fsguard.File, error) // the same
 }
 
-type refuseHook func(old, new string, call func() error) error
+type hookFunc func(old, new string, call func() error) error
 
-// refuseFS gives the filesystem of a mechanism with hooks.
-func (w unitWay) refuseFS(t testing.TB, link, moveNew refuseHook) fsguard.FS {
+// hookFS gives the filesystem of a mechanism with hooks.
+func (w variant) hookFS(t testing.TB, link, moveNew hookFunc) fsguard.FS {
 	t.Helper()
 	inner, err := w.mechanism.open()
 	mustDo(t, err)
-	return &refuseFS{FS: inner, link: link, moveNew: moveNew}
+	return &hookFS{FS: inner, link: link, moveNew: moveNew}
 }
 
-func (f *refuseFS) OpenRoot(path string) (fsguard.Dir, error) {
+func (f *hookFS) OpenRoot(path string) (fsguard.Dir, error) {
 	d, err := f.FS.OpenRoot(path)
 	if err != nil {
 		return nil, err
 	}
-	return &refuseDir{d, f, path}, nil
+	return &hookDir{d, f, path}, nil
 }
 
-type refuseDir struct {
+type hookDir struct {
 	fsguard.Dir
-	fs   *refuseFS
+	fs   *hookFS
 	path string
 }
 
-func (d *refuseDir) OpenDir(name string) (fsguard.Dir, error) {
+func (d *hookDir) OpenDir(name string) (fsguard.Dir, error) {
 	sub, err := d.Dir.OpenDir(name)
 	if err != nil {
 		return nil, err
 	}
-	return &refuseDir{sub, d.fs, filepath.Join(d.path, name)}, nil
+	return &hookDir{sub, d.fs, filepath.Join(d.path, name)}, nil
 }
 
-func (d *refuseDir) Open(name string) (fsguard.File, error) {
+func (d *hookDir) Open(name string) (fsguard.File, error) {
 	call := func() (fsguard.File, error) { return d.Dir.Open(name) }
 	if d.fs.open == nil {
 		return call()
@@ -64,20 +64,20 @@ func (d *refuseDir) Open(name string) (fsguard.File, error) {
 	return d.fs.open(filepath.Join(d.path, name), call)
 }
 
-func (d *refuseDir) Move(old string, to fsguard.Dir, name string) error {
-	return d.Dir.Move(old, to.(*refuseDir).Dir, name)
+func (d *hookDir) Move(old string, to fsguard.Dir, name string) error {
+	return d.Dir.Move(old, to.(*hookDir).Dir, name)
 }
 
-func (d *refuseDir) Link(old string, to fsguard.Dir, name string) error {
+func (d *hookDir) Link(old string, to fsguard.Dir, name string) error {
 	return d.hooked(d.fs.link, d.Dir.Link, old, to, name)
 }
 
-func (d *refuseDir) MoveNew(old string, to fsguard.Dir, name string) error {
+func (d *hookDir) MoveNew(old string, to fsguard.Dir, name string) error {
 	return d.hooked(d.fs.moveNew, d.Dir.MoveNew, old, to, name)
 }
 
-func (d *refuseDir) hooked(hook refuseHook, do func(string, fsguard.Dir, string) error, old string, to fsguard.Dir, name string) error {
-	inner := to.(*refuseDir)
+func (d *hookDir) hooked(hook hookFunc, do func(string, fsguard.Dir, string) error, old string, to fsguard.Dir, name string) error {
+	inner := to.(*hookDir)
 	call := func() error { return do(old, inner.Dir, name) }
 	if hook == nil {
 		return call()
@@ -86,14 +86,14 @@ func (d *refuseDir) hooked(hook refuseHook, do func(string, fsguard.Dir, string)
 }
 
 // always returns a hook that fails with err.
-func always(err error) refuseHook {
+func always(err error) hookFunc {
 	return func(old, new string, _ func() error) error {
 		return &fsguard.Error{Op: fsguard.OpLink, Name: filepath.Base(old) + " to " + filepath.Base(new), Err: err}
 	}
 }
 
 // onEntries applies hook to everything but temporary files.
-func onEntries(hook refuseHook) refuseHook {
+func onEntries(hook hookFunc) hookFunc {
 	return func(old, new string, call func() error) error {
 		if isTemp(old) {
 			return call()
@@ -105,23 +105,23 @@ func onEntries(hook refuseHook) refuseHook {
 // refuseFixture is an operation that needs Link or MoveNew.
 type refuseFixture struct {
 	name  string
-	build func(t testing.TB, d unitDirs)
+	build func(t testing.TB, d testDirs)
 	do    func(ctx context.Context, s *Store) error
 
 	queue, failed string // expected contents after success
 }
 
 var refuseFixtures = []refuseFixture{
-	{"claim", func(t testing.TB, d unitDirs) {
-		unitPut(t, d.at("a.json"), `1`)
+	{"claim", func(t testing.TB, d testDirs) {
+		mustWrite(t, d.at("a.json"), `1`)
 	}, func(ctx context.Context, s *Store) error {
-		return refuseLoad(ctx, s, "a", "1")
+		return loadAndClose(ctx, s, "a", "1")
 	}, "a.processing 1", ""},
 
-	{"batch claim", func(t testing.TB, d unitDirs) {
-		unitPut(t, d.at("a.json"), `1`)
-		unitPut(t, d.at("b.json"), `2`)
-		refuseClaimed(t, d, "c", `3`)
+	{"batch claim", func(t testing.TB, d testDirs) {
+		mustWrite(t, d.at("a.json"), `1`)
+		mustWrite(t, d.at("b.json"), `2`)
+		writeClaimed(t, d, "c", `3`)
 	}, func(ctx context.Context, s *Store) error {
 		b, err := s.LoadPending(ctx, nil)
 		for _, c := range b.Claims {
@@ -133,9 +133,9 @@ var refuseFixtures = []refuseFixture{
 		return err
 	}, "a.processing 1, b.processing 2, c.processing 3", ""},
 
-	{"quarantine", func(t testing.TB, d unitDirs) {
-		refuseClaimed(t, d, "a", `1`)
-		unitPut(t, d.at("a.json"), `2`)
+	{"quarantine", func(t testing.TB, d testDirs) {
+		writeClaimed(t, d, "a", `1`)
+		mustWrite(t, d.at("a.json"), `2`)
 	}, func(ctx context.Context, s *Store) error {
 		c, err := s.Load(ctx, "a", nil)
 		if err != nil {
@@ -144,81 +144,81 @@ var refuseFixtures = []refuseFixture{
 		return errors.Join(s.Fail(ctx, c), c.Close())
 	}, "a.json 2", "a.json 1"},
 
-	{"quarantine by ID", func(t testing.TB, d unitDirs) {
-		refuseClaimed(t, d, "a", `1`)
+	{"quarantine by ID", func(t testing.TB, d testDirs) {
+		writeClaimed(t, d, "a", `1`)
 	}, func(ctx context.Context, s *Store) error {
 		return s.FailID(ctx, "a")
 	}, "", "a.json 1"},
 
-	{"quarantine of a pending entry", func(t testing.TB, d unitDirs) {
-		unitPut(t, d.at("a.json"), `1`)
+	{"quarantine of a pending entry", func(t testing.TB, d testDirs) {
+		mustWrite(t, d.at("a.json"), `1`)
 	}, func(ctx context.Context, s *Store) error {
 		return s.FailID(ctx, "a")
 	}, "", "a.json 1"},
 
-	{"restoration before a load", refuseRecord, func(ctx context.Context, s *Store) error {
-		return refuseLoad(ctx, s, "a", "1")
+	{"restoration before a load", writeRetirement, func(ctx context.Context, s *Store) error {
+		return loadAndClose(ctx, s, "a", "1")
 	}, "a.json 2, a.processing 1", ""},
 
-	{"restoration before an ack", refuseRecord, func(ctx context.Context, s *Store) error {
+	{"restoration before an ack", writeRetirement, func(ctx context.Context, s *Store) error {
 		return s.AckID(ctx, "a")
 	}, "a.json 2", ""},
 
-	{"restoration before a quarantine", refuseRecord, func(ctx context.Context, s *Store) error {
+	{"restoration before a quarantine", writeRetirement, func(ctx context.Context, s *Store) error {
 		return s.FailID(ctx, "a")
 	}, "a.json 2", "a.json 1"},
 }
 
 // halfMade lists crash leftovers whose recovery needs neither call.
 var halfMade = []refuseFixture{
-	{"claim of two links", func(t testing.TB, d unitDirs) {
-		refuseClaimed(t, d, "a", `1`)
+	{"claim of two links", func(t testing.TB, d testDirs) {
+		writeClaimed(t, d, "a", `1`)
 		mustDo(t, os.Link(d.at("a.processing"), d.at("a.json")))
 	}, func(ctx context.Context, s *Store) error {
-		return refuseLoad(ctx, s, "a", "1")
+		return loadAndClose(ctx, s, "a", "1")
 	}, "a.processing 1", ""},
 
-	{"record of the claim itself", func(t testing.TB, d unitDirs) {
-		refuseClaimed(t, d, "a", `1`)
+	{"record of the claim itself", func(t testing.TB, d testDirs) {
+		writeClaimed(t, d, "a", `1`)
 		mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700),
 			os.Link(d.at("a.processing"), d.at(retirementsDir, "a.json", retiredEntry)))
 	}, func(ctx context.Context, s *Store) error {
-		return refuseLoad(ctx, s, "a", "1")
+		return loadAndClose(ctx, s, "a", "1")
 	}, "a.processing 1", ""},
 
-	{"superseded record", func(t testing.TB, d unitDirs) {
-		refuseRecord(t, d)
-		unitPut(t, d.at("a.json"), `3`)
+	{"superseded record", func(t testing.TB, d testDirs) {
+		writeRetirement(t, d)
+		mustWrite(t, d.at("a.json"), `3`)
 	}, func(ctx context.Context, s *Store) error {
-		return refuseLoad(ctx, s, "a", "1")
+		return loadAndClose(ctx, s, "a", "1")
 	}, "a.json 3, a.processing 1", ""},
 
-	{"empty record", func(t testing.TB, d unitDirs) {
-		refuseClaimed(t, d, "a", `1`)
+	{"empty record", func(t testing.TB, d testDirs) {
+		writeClaimed(t, d, "a", `1`)
 		mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
 	}, func(ctx context.Context, s *Store) error {
 		return s.AckID(ctx, "a")
 	}, "", ""},
 
-	{"quarantine interrupted with both names", func(t testing.TB, d unitDirs) {
-		refuseClaimed(t, d, "a", `1`)
+	{"quarantine interrupted with both names", func(t testing.TB, d testDirs) {
+		writeClaimed(t, d, "a", `1`)
 		mustDo(t, os.Link(d.at("a.processing"), filepath.Join(d.failed, "a.json")))
 	}, func(ctx context.Context, s *Store) error {
-		if err := refuseLoad(ctx, s, "a", "1"); !errors.Is(err, ErrNotFound) {
+		if err := loadAndClose(ctx, s, "a", "1"); !errors.Is(err, ErrNotFound) {
 			return fmt.Errorf("load: got %v, want %v", err, ErrNotFound)
 		}
 		return nil
 	}, "", "a.json 1"},
 
-	{"delivered marker", func(t testing.TB, d unitDirs) {
-		unitPut(t, d.at("a.delivered"), `1`)
+	{"delivered marker", func(t testing.TB, d testDirs) {
+		mustWrite(t, d.at("a.delivered"), `1`)
 	}, func(ctx context.Context, s *Store) error {
 		_, err := s.LoadPending(ctx, nil)
 		return err
 	}, "", ""},
 }
 
-func refuseLoad(ctx context.Context, s *Store, id, payload string) error {
+func loadAndClose(ctx context.Context, s *Store, id, payload string) error {
 	c, err := s.Load(ctx, id, nil)
 	if err != nil {
 		return err
@@ -229,18 +229,18 @@ func refuseLoad(ctx context.Context, s *Store, id, payload string) error {
 	return errors.Join(err, c.Close())
 }
 
-// refuseClaimed makes a claimed entry without any call that may be refused.
-func refuseClaimed(t testing.TB, d unitDirs, id, payload string) {
+// writeClaimed makes a claimed entry without any call that may be refused.
+func writeClaimed(t testing.TB, d testDirs, id, payload string) {
 	t.Helper()
-	unitPut(t, d.at(id+processingSuffix), payload)
+	mustWrite(t, d.at(id+processingSuffix), payload)
 }
 
-// refuseRecord leaves a retirement that took a newer entry and did not restore it.
-func refuseRecord(t testing.TB, d unitDirs) {
+// writeRetirement leaves a retirement that took a newer entry and did not restore it.
+func writeRetirement(t testing.TB, d testDirs) {
 	t.Helper()
-	refuseClaimed(t, d, "a", `1`)
+	writeClaimed(t, d, "a", `1`)
 	mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
-	unitPut(t, d.at(retirementsDir, "a.json", retiredEntry), `2`)
+	mustWrite(t, d.at(retirementsDir, "a.json", retiredEntry), `2`)
 }
 
 // wantRefusal checks that err is a LinkError with route and errno.
@@ -266,7 +266,7 @@ var (
 )
 
 // refusals are the errnos by which the call of a route is refused, each number once.
-func (w unitWay) refusals() []syscall.Errno {
+func (w variant) refusals() []syscall.Errno {
 	errnos := linkErrnos
 	if w.route == RenameNoReplace {
 		errnos = renameErrnos
@@ -278,14 +278,14 @@ func (w unitWay) refusals() []syscall.Errno {
 }
 
 // hooked intercepts this route's call and forbids the other route's.
-func (w unitWay) hooked(t testing.TB, hook refuseHook) fsguard.FS {
+func (w variant) hooked(t testing.TB, hook hookFunc) fsguard.FS {
 	t.Helper()
 	forbidden := func(old, new string, call func() error) error {
 		t.Errorf("%v made the other route's call, from %s to %s", w, old, new)
 		return call()
 	}
 	if w.route == RenameNoReplace {
-		return w.refuseFS(t, forbidden, hook)
+		return w.hookFS(t, forbidden, hook)
 	}
-	return w.refuseFS(t, hook, forbidden)
+	return w.hookFS(t, hook, forbidden)
 }

@@ -14,15 +14,15 @@ import (
 // An unsupported route returns a LinkError, changes nothing and can be
 // retried, whether or not the probe passed.
 func TestUnsupportedRoute(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
+	eachVariant(t, func(t *testing.T, w variant) {
 		for _, fx := range refuseFixtures {
 			for _, errno := range w.refusals() {
-				for name, hook := range map[string]refuseHook{"": always(errno), " of entries alone": onEntries(always(errno))} {
+				for name, hook := range map[string]hookFunc{"": always(errno), " of entries alone": onEntries(always(errno))} {
 					if name != "" && (w.route == RenameNoReplace || errno != syscall.EACCES) {
 						continue
 					}
 					t.Run(fmt.Sprintf("%s, %v%s", fx.name, errno, name), func(t *testing.T) {
-						d := newUnitDirs(t)
+						d := newTestDirs(t)
 						fx.build(t, d)
 						before := d.tree(t)
 						refusing := d.open(t, w, Options{fs: w.hooked(t, hook)})
@@ -30,7 +30,7 @@ func TestUnsupportedRoute(t *testing.T) {
 							if err := wantRefusal(fx.do(t.Context(), refusing), w.route, errno); err != nil {
 								t.Error(err)
 							}
-							unitUnchanged(t, before, d.tree(t))
+							wantUnchanged(t, before, d.tree(t))
 						}
 						if errno == w.refusals()[0] {
 							mustDo(t, fx.do(t.Context(), d.open(t, w, Options{})))
@@ -45,19 +45,19 @@ func TestUnsupportedRoute(t *testing.T) {
 
 // Other errors are returned as is and change nothing.
 func TestRouteErrorChangesNothing(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
+	eachVariant(t, func(t *testing.T, w variant) {
 		for _, fx := range refuseFixtures {
 			for _, errno := range []syscall.Errno{syscall.EIO, syscall.EMFILE, syscall.ENOSPC} {
 				t.Run(fmt.Sprintf("%s, %v", fx.name, errno), func(t *testing.T) {
-					d := newUnitDirs(t)
+					d := newTestDirs(t)
 					fx.build(t, d)
 					before := d.tree(t)
-					for _, hook := range []refuseHook{always(errno), onEntries(always(errno))} {
+					for _, hook := range []hookFunc{always(errno), onEntries(always(errno))} {
 						err := fx.do(t.Context(), d.open(t, w, Options{fs: w.hooked(t, hook)}))
 						if !errors.Is(err, errno) || errors.Is(err, ErrHelperUnavailable) {
 							t.Errorf("got %v, want %v itself", err, errno)
 						}
-						unitUnchanged(t, before, d.tree(t))
+						wantUnchanged(t, before, d.tree(t))
 					}
 					if errno == syscall.EIO {
 						mustDo(t, fx.do(t.Context(), d.open(t, w, Options{})))
@@ -72,7 +72,7 @@ func TestRouteErrorChangesNothing(t *testing.T) {
 // When a consumer bypasses the lock, Load shares its claim or finds no
 // entry.
 func TestConsumerThatBypassesTheLock(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
+	eachVariant(t, func(t *testing.T, w variant) {
 		for _, batch := range []bool{false, true} {
 			load := func(s *Store) (*Claim, error) {
 				if !batch {
@@ -85,42 +85,42 @@ func TestConsumerThatBypassesTheLock(t *testing.T) {
 				return b.Claims[0], err
 			}
 			t.Run(fmt.Sprintf("claims it, batch %t", batch), func(t *testing.T) {
-				d := newUnitDirs(t)
+				d := newTestDirs(t)
 				rival := onEntries(func(old, new string, call func() error) error {
-					unitPut(t, new, `"the rival's"`)
+					mustWrite(t, new, `"the rival's"`)
 					return call()
 				})
 				s := d.open(t, w, Options{fs: w.hooked(t, rival)})
-				unitEnqueue(t, s, "a", `1`)
-				before := unitTree(t, d.at("a.json"))
+				mustEnqueue(t, s, "a", `1`)
+				before := treeOf(t, d.at("a.json"))
 				c, err := load(s)
 				if err != nil || string(c.Payload) != `"the rival's"` {
 					t.Fatalf("loaded %+v, %v", c, err)
 				}
-				unitUnchanged(t, before, unitTree(t, d.at("a.json")))
+				wantUnchanged(t, before, treeOf(t, d.at("a.json")))
 				mustDo(t, s.Ack(t.Context(), c))
 				d.wantNames(t, "a.json 1", "")
 			})
 			t.Run(fmt.Sprintf("takes it, batch %t", batch), func(t *testing.T) {
-				d := newUnitDirs(t)
+				d := newTestDirs(t)
 				rival := onEntries(func(old, new string, call func() error) error {
 					mustDo(t, os.Remove(old))
 					return call()
 				})
 				s := d.open(t, w, Options{fs: w.hooked(t, rival)})
-				unitEnqueue(t, s, "a", `1`)
+				mustEnqueue(t, s, "a", `1`)
 				_, err := load(s)
-				unitIs(t, "load", err, ErrNotFound)
+				wantError(t, "load", err, ErrNotFound)
 				d.wantNames(t, "", "")
 			})
 			t.Run(fmt.Sprintf("puts a directory there, batch %t", batch), func(t *testing.T) {
-				d := newUnitDirs(t)
+				d := newTestDirs(t)
 				rival := onEntries(func(old, new string, call func() error) error {
 					mustDo(t, os.Mkdir(new, 0o700))
 					return call()
 				})
 				s := d.open(t, w, Options{fs: w.hooked(t, rival)})
-				unitEnqueue(t, s, "a", `1`)
+				mustEnqueue(t, s, "a", `1`)
 				if batch {
 					b, err := s.LoadPending(t.Context(), nil)
 					if err != nil || len(b.Claims) != 0 || len(b.Skipped) != 1 || !errors.Is(b.Skipped[0].Err, ErrNotFile) {
@@ -128,26 +128,26 @@ func TestConsumerThatBypassesTheLock(t *testing.T) {
 					}
 				} else {
 					_, err := s.Load(t.Context(), "a", nil)
-					unitIs(t, "load", err, ErrNotFile, "a.processing")
+					wantError(t, "load", err, ErrNotFile, "a.processing")
 				}
 				d.wantNames(t, "a.json 1, a.processing", "")
 			})
 		}
 		t.Run("takes the failed name", func(t *testing.T) {
-			d := newUnitDirs(t)
+			d := newTestDirs(t)
 			rival := onEntries(func(old, new string, call func() error) error {
-				unitPut(t, new, `"other"`)
+				mustWrite(t, new, `"other"`)
 				return call()
 			})
 			s := d.open(t, w, Options{fs: w.hooked(t, rival)})
-			refuseClaimed(t, d, "a", `1`)
+			writeClaimed(t, d, "a", `1`)
 			before := d.tree(t)
-			c := unitLoad(t, s, "a", "1")
-			unitIs(t, "fail", s.Fail(t.Context(), c), ErrAlreadyExists, "failed/a.json")
+			c := wantLoad(t, s, "a", "1")
+			wantError(t, "fail", s.Fail(t.Context(), c), ErrAlreadyExists, "failed/a.json")
 			mustDo(t, c.Close())
 			d.wantNames(t, "a.processing 1", `a.json "other"`)
 			mustDo(t, os.Remove(filepath.Join(d.failed, "a.json")))
-			unitUnchanged(t, before, d.tree(t))
+			wantUnchanged(t, before, d.tree(t))
 		})
 	})
 }
@@ -155,16 +155,16 @@ func TestConsumerThatBypassesTheLock(t *testing.T) {
 // Recovery completes if it does not need the denied call, and is deferred
 // otherwise.
 func TestRefusedRecovery(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
+	eachVariant(t, func(t *testing.T, w variant) {
 		for _, fx := range halfMade {
 			t.Run(fx.name, func(t *testing.T) {
-				d := newUnitDirs(t)
+				d := newTestDirs(t)
 				fx.build(t, d)
 				none := func(old, new string, call func() error) error {
 					t.Errorf("a call was made from %s to %s", old, new)
 					return call()
 				}
-				s := d.open(t, w, Options{fs: w.refuseFS(t, none, none)})
+				s := d.open(t, w, Options{fs: w.hookFS(t, none, none)})
 				mustDo(t, fx.do(t.Context(), s))
 				d.wantNames(t, fx.queue, fx.failed)
 			})
@@ -184,13 +184,13 @@ func TestFailedDirElsewhere(t *testing.T) {
 	if here.Dev == there.Dev {
 		skip(t, "/dev/shm is on the same filesystem")
 	}
-	for _, w := range unitWays {
+	for _, w := range variants {
 		t.Run(w.String(), func(t *testing.T) {
-			d := newUnitDirs(t)
+			d := newTestDirs(t)
 			s := d.open(t, w, Options{FailedDir: other})
 			d.failed = other
-			unitEnqueue(t, s, "a", `1`)
-			c := unitLoad(t, s, "a", `1`)
+			mustEnqueue(t, s, "a", `1`)
+			c := wantLoad(t, s, "a", `1`)
 			before := d.tree(t)
 			for range 2 {
 				if err := wantRefusal(s.Fail(t.Context(), c), w.route, syscall.EXDEV); err != nil {
@@ -199,7 +199,7 @@ func TestFailedDirElsewhere(t *testing.T) {
 				if err := wantRefusal(s.FailID(t.Context(), "a"), w.route, syscall.EXDEV); err != nil {
 					t.Error(err)
 				}
-				unitUnchanged(t, before, d.tree(t))
+				wantUnchanged(t, before, d.tree(t))
 			}
 			mustDo(t, s.Ack(t.Context(), c))
 			d.wantNames(t, "", "")

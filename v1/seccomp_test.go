@@ -66,7 +66,7 @@ func refusing(calls string, errno syscall.Errno) string {
 }
 
 // under runs a role in a filtered child process and requires success.
-func (w unitWay) under(t *testing.T, role, filters string, args ...string) {
+func (w variant) under(t *testing.T, role, filters string, args ...string) {
 	t.Helper()
 	args = append([]string{filters, string(w.mechanism), strconv.Itoa(int(w.route))}, args...)
 	lines, err := start(t, role, args...).Rest()
@@ -75,19 +75,19 @@ func (w unitWay) under(t *testing.T, role, filters string, args ...string) {
 	}
 }
 
-// seccompWay installs the filters and parses the arguments passed by under.
-func seccompWay(args []string) (unitWay, []string, error) {
+// seccompVariant installs the filters and parses the arguments passed by under.
+func seccompVariant(args []string) (variant, []string, error) {
 	route, err := strconv.Atoi(args[2])
 	if err != nil {
-		return unitWay{}, nil, err
+		return variant{}, nil, err
 	}
-	return unitWay{Mechanism(args[1]), Route(route)}, args[3:], seccompFilters(args[0])
+	return variant{Mechanism(args[1]), Route(route)}, args[3:], seccompFilters(args[0])
 }
 
-// fixturesUnderFilter takes filters, a way, the expected errno (0 for success)
+// fixturesUnderFilter takes filters, a variant, the expected errno (0 for success)
 // and one directory per fixture to run.
 func fixturesUnderFilter(args []string) error {
-	w, args, err := seccompWay(args)
+	w, args, err := seccompVariant(args)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func fixturesUnderFilter(args []string) error {
 	return nil
 }
 
-func fixtureUnderFilter(w unitWay, fx refuseFixture, base string, refused bool, errno syscall.Errno) error {
+func fixtureUnderFilter(w variant, fx refuseFixture, base string, refused bool, errno syscall.Errno) error {
 	s, err := Open(filepath.Join(base, "queue"), &Options{FailedDir: filepath.Join(base, "failed"), ClaimBy: w.route, Mechanism: w.mechanism})
 	if err != nil {
 		return err
@@ -131,10 +131,10 @@ func fixtureUnderFilter(w unitWay, fx refuseFixture, base string, refused bool, 
 }
 
 // seccompFixtures creates and snapshots each fixture's directories.
-func seccompFixtures(t *testing.T, fixtures []refuseFixture) (dirs []unitDirs, bases []string, trees []string) {
+func seccompFixtures(t *testing.T, fixtures []refuseFixture) (dirs []testDirs, bases []string, trees []string) {
 	t.Helper()
 	for _, fx := range fixtures {
-		d := newUnitDirs(t)
+		d := newTestDirs(t)
 		fx.build(t, d)
 		dirs, bases, trees = append(dirs, d), append(bases, filepath.Dir(d.queue)), append(trees, d.tree(t))
 	}
@@ -145,7 +145,7 @@ func seccompFixtures(t *testing.T, fixtures []refuseFixture) (dirs []unitDirs, b
 // changes. The other route's call is fatal, which proves there is no fallback.
 func TestRefusedByKernel(t *testing.T) {
 	sandbox.Need(t)
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
+	eachVariant(t, func(t *testing.T, w variant) {
 		calls, other := linkCalls, renameCalls
 		if w.route == RenameNoReplace {
 			calls, other = other, calls
@@ -160,7 +160,7 @@ func TestRefusedByKernel(t *testing.T) {
 				w.under(t, "fixtures under a filter", refusing(calls, errno)+";kill:"+other, append([]string{strconv.Itoa(int(errno))}, bases...)...)
 				for i, fx := range fixtures {
 					if i < len(refuseFixtures) {
-						unitUnchanged(t, trees[i], dirs[i].tree(t))
+						wantUnchanged(t, trees[i], dirs[i].tree(t))
 						if errno != w.refusals()[0] {
 							continue
 						}
@@ -177,7 +177,7 @@ func TestRefusedByKernel(t *testing.T) {
 func TestNoReplaceWithoutLinks(t *testing.T) {
 	sandbox.Need(t)
 	t.Parallel()
-	for _, w := range unitWays[3:] {
+	for _, w := range variants[3:] {
 		filters := []string{"kill:" + linkCalls}
 		for _, errno := range slices.Compact(slices.Clone(linkErrnos)) {
 			filters = append(filters, refusing(linkCalls, errno))
@@ -208,7 +208,7 @@ func TestNoReplaceWithoutLinks(t *testing.T) {
 // renameat2 nor symlinks.
 func TestForbiddenCallsAreNotMade(t *testing.T) {
 	sandbox.Need(t)
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
+	eachVariant(t, func(t *testing.T, w variant) {
 		filters := "kill:" + strings.Join(sandbox.Android, ",") + ",symlink,symlinkat"
 		if w.route == HardLink {
 			filters += "," + renameCalls
@@ -222,7 +222,7 @@ func TestForbiddenCallsAreNotMade(t *testing.T) {
 // Without descriptor-relative calls, Off and Auto work and Require fails.
 func TestWithoutRelativeCalls(t *testing.T) {
 	sandbox.Need(t)
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
+	eachVariant(t, func(t *testing.T, w variant) {
 		role := "lifecycle under a filter"
 		if w.mechanism == Require {
 			role = "refusal under a filter"
@@ -231,9 +231,9 @@ func TestWithoutRelativeCalls(t *testing.T) {
 	})
 }
 
-// refusalUnderFilter takes filters, a way, and an empty directory.
+// refusalUnderFilter takes filters, a variant, and an empty directory.
 func refusalUnderFilter(args []string) error {
-	w, args, err := seccompWay(args)
+	w, args, err := seccompVariant(args)
 	if err != nil {
 		return err
 	}
@@ -254,9 +254,9 @@ func refusalUnderFilter(args []string) error {
 // relativeCalls name something in a directory by its descriptor.
 var relativeCalls = []string{"newfstatat", "fstatat64", "openat", "mkdirat", "unlinkat", "renameat", "renameat2", "linkat", "fchmodat"}
 
-// lifecycleUnderFilter takes filters, a way, and an empty directory.
+// lifecycleUnderFilter takes filters, a variant, and an empty directory.
 func lifecycleUnderFilter(args []string) error {
-	w, args, err := seccompWay(args)
+	w, args, err := seccompVariant(args)
 	if err != nil {
 		return err
 	}
@@ -268,7 +268,7 @@ func lifecycleUnderFilter(args []string) error {
 }
 
 // runLifecycle exercises every store operation under base.
-func runLifecycle(ctx context.Context, w unitWay, base string) error {
+func runLifecycle(ctx context.Context, w variant, base string) error {
 	queue, failed := filepath.Join(base, "new", "queue"), filepath.Join(base, "new", "failed")
 	var s *Store
 	var c *Claim

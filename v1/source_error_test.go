@@ -13,7 +13,7 @@ import (
 
 // Only system errors are wrapped in a SourceError.
 func TestSourceErrorsNameTheDirectory(t *testing.T) {
-	d := newUnitDirs(t)
+	d := newTestDirs(t)
 	loop := filepath.Join(filepath.Dir(d.queue), "loop")
 	mustDo(t, os.Symlink("loop", loop), os.Mkdir(d.at(markerFile), 0o700), os.Mkdir(filepath.Join(d.failed, markerFile), 0o700))
 	x := d.openSource(t, Options{})
@@ -52,13 +52,13 @@ func TestSourceErrorsNameTheDirectory(t *testing.T) {
 
 // An overlong ID from the npm package is listed as an entry, not a stray.
 func TestSourceSurveyOfLongIDs(t *testing.T) {
-	d := newUnitDirs(t)
+	d := newTestDirs(t)
 	most := strings.Repeat("m", maxIDBytes)
 	for id, entry := range map[string]bool{
 		most: true, most + "x": true, most + "x.y-_Z": true, "CON." + most: false, "." + most: false, most + " ": false, most + "ä": false,
 	} {
 		for _, dir := range []string{d.queue, d.failed} {
-			unitPut(t, filepath.Join(dir, id+pendingSuffix), "1")
+			mustWrite(t, filepath.Join(dir, id+pendingSuffix), "1")
 		}
 		x := d.openSource(t, Options{})
 		v, err := x.Survey()

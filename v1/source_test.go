@@ -18,7 +18,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-func (d unitDirs) openSource(t testing.TB, o Options) *Source {
+func (d testDirs) openSource(t testing.TB, o Options) *Source {
 	t.Helper()
 	if o.FailedDir == "" {
 		o.FailedDir = d.failed
@@ -51,10 +51,10 @@ func sourceText(v Survey) string {
 }
 
 func TestSourceSurvey(t *testing.T) {
-	d := newUnitDirs(t)
+	d := newTestDirs(t)
 	began := time.Now()
 	for i, name := range []string{"late.json", "early.json", "c.processing", "s.processing"} {
-		unitPut(t, d.at(name), "1")
+		mustWrite(t, d.at(name), "1")
 		at := began.Add(-time.Duration(i) * time.Minute)
 		mustDo(t, os.Chtimes(d.at(name), at, at))
 	}
@@ -62,23 +62,23 @@ func TestSourceSurvey(t *testing.T) {
 	for _, id := range []string{"c", "none", "more", "link", "s"} {
 		mustDo(t, os.MkdirAll(record(id), 0o700))
 	}
-	unitPut(t, d.at(retirementsDir, "plain.json"), "1")
-	unitPut(t, d.at(retirementsDir, "x"), "1")
-	unitPut(t, filepath.Join(record("c"), "entry"), "1")
-	unitPut(t, filepath.Join(record("none"), "entry"), "1")
-	unitPut(t, filepath.Join(record("more"), "entry"), "1")
-	unitPut(t, filepath.Join(record("more"), "other"), "1")
+	mustWrite(t, d.at(retirementsDir, "plain.json"), "1")
+	mustWrite(t, d.at(retirementsDir, "x"), "1")
+	mustWrite(t, filepath.Join(record("c"), "entry"), "1")
+	mustWrite(t, filepath.Join(record("none"), "entry"), "1")
+	mustWrite(t, filepath.Join(record("more"), "entry"), "1")
+	mustWrite(t, filepath.Join(record("more"), "other"), "1")
 	mustDo(t, os.Symlink("x", filepath.Join(record("link"), "entry")))
 	old := namesOf("c").lock
-	unitPut(t, d.at(old), "{\"ownerToken\":\"me\",\"createdAt\":\"2020-01-01T00:00:00.000Z\"}")
+	mustWrite(t, d.at(old), "{\"ownerToken\":\"me\",\"createdAt\":\"2020-01-01T00:00:00.000Z\"}")
 	fresh := lockPrefix + strings.Repeat("ab", 16) + lockSuffix
-	unitPut(t, d.at(fresh), "{")
+	mustWrite(t, d.at(fresh), "{")
 	mustDo(t, os.Mkdir(d.at(fresh+reclaimSuffix), 0o700), os.Mkdir(d.at("dir.json"), 0o700), os.Symlink("late.json", d.at("sym.json")))
 	mustDo(t, os.Link(d.at("late.json"), filepath.Join(d.failed, "late.json")))
 	for _, name := range []string{"gone.delivered", "a.1.x.tmp", "notes", "ä.json", markerFile} {
-		unitPut(t, d.at(name), "1")
+		mustWrite(t, d.at(name), "1")
 	}
-	unitPut(t, filepath.Join(d.failed, "junk"), "1")
+	mustWrite(t, filepath.Join(d.failed, "junk"), "1")
 
 	v, err := d.openSource(t, Options{}).Survey()
 	mustDo(t, err)
@@ -115,35 +115,35 @@ record .fs-safe-retirements/x of "": its name is not an entry name
 // a link.
 func TestSourceRecover(t *testing.T) {
 	for name, c := range map[string]struct {
-		set           func(d unitDirs)
+		set           func(d testDirs)
 		queue, failed string
 	}{
-		"a claim with two names": {func(d unitDirs) {
-			unitPut(t, d.at("a.processing"), "1")
+		"a claim with two names": {func(d testDirs) {
+			mustWrite(t, d.at("a.processing"), "1")
 			mustDo(t, os.Link(d.at("a.processing"), d.at("a.json")))
 		}, "a.processing=1", ""},
-		"a record that holds the claim": {func(d unitDirs) {
-			unitPut(t, d.at("a.processing"), "1")
+		"a record that holds the claim": {func(d testDirs) {
+			mustWrite(t, d.at("a.processing"), "1")
 			mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700), os.Link(d.at("a.processing"), d.at(retirementsDir, "a.json", "entry")))
 		}, "a.processing=1", ""},
-		"a record that holds a newer entry": {func(d unitDirs) {
-			unitPut(t, d.at("a.processing"), "1")
+		"a record that holds a newer entry": {func(d testDirs) {
+			mustWrite(t, d.at("a.processing"), "1")
 			mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
-			unitPut(t, d.at(retirementsDir, "a.json", "entry"), "2")
+			mustWrite(t, d.at(retirementsDir, "a.json", "entry"), "2")
 		}, "a.json=2 a.processing=1", ""},
-		"an empty record": {func(d unitDirs) {
-			unitPut(t, d.at("a.json"), "1")
+		"an empty record": {func(d testDirs) {
+			mustWrite(t, d.at("a.json"), "1")
 			mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
 		}, "a.json=1", ""},
-		"a quarantine with two names": {func(d unitDirs) {
-			unitPut(t, d.at("a.processing"), "1")
+		"a quarantine with two names": {func(d testDirs) {
+			mustWrite(t, d.at("a.processing"), "1")
 			mustDo(t, os.Link(d.at("a.processing"), filepath.Join(d.failed, "a.json")))
 		}, "", "a.json=1"},
-		"nothing": {func(d unitDirs) { unitPut(t, d.at("a.json"), "1") }, "a.json=1", ""},
+		"nothing": {func(d testDirs) { mustWrite(t, d.at("a.json"), "1") }, "a.json=1", ""},
 	} {
 		for _, route := range []Route{HardLink, RenameNoReplace} {
 			t.Run(name+" by "+route.String(), func(t *testing.T) {
-				d := newUnitDirs(t)
+				d := newTestDirs(t)
 				c.set(d)
 				noLink := faultfs.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpLink && route == RenameNoReplace }, syscall.EACCES, 0)
 				x := d.openSource(t, Options{ClaimBy: route, fs: faultfs.Wrap(fsguard.OS(), noLink)})
@@ -189,13 +189,13 @@ func TestSourceReadAndRemove(t *testing.T) {
 	} {
 		for _, state := range []EntryState{EntryPending, EntryClaimed, EntryFailed} {
 			t.Run(name+", "+state.String(), func(t *testing.T) {
-				d := newUnitDirs(t)
+				d := newTestDirs(t)
 				x := d.openSource(t, Options{})
 				path := filepath.Join(d.queue, x.File("a", state))
 				if state == EntryFailed {
 					path = x.File("a", state)
 				}
-				unitPut(t, path, "1")
+				mustWrite(t, path, "1")
 				v, err := x.Survey()
 				mustDo(t, err)
 				e := v.Entries[0]
@@ -223,9 +223,9 @@ func TestSourceReadAndRemove(t *testing.T) {
 			})
 		}
 	}
-	d := newUnitDirs(t)
+	d := newTestDirs(t)
 	x := d.openSource(t, Options{})
-	unitPut(t, d.at("a.json"), "1")
+	mustWrite(t, d.at("a.json"), "1")
 	v, err := x.Survey()
 	mustDo(t, err)
 	for i, want := range []bool{true, false} {
@@ -237,12 +237,12 @@ func TestSourceReadAndRemove(t *testing.T) {
 }
 
 func TestSourceRemoveLock(t *testing.T) {
-	d := newUnitDirs(t)
+	d := newTestDirs(t)
 	x := d.openSource(t, Options{})
 	name := namesOf("a").lock
-	unitPut(t, d.at(name), "{\"ownerToken\":\"me\",\"createdAt\":\"2020-01-01T00:00:00.000Z\"}")
+	mustWrite(t, d.at(name), "{\"ownerToken\":\"me\",\"createdAt\":\"2020-01-01T00:00:00.000Z\"}")
 	mustDo(t, os.Mkdir(d.at(name+reclaimSuffix), 0o700))
-	unitPut(t, d.at("a.json"), "1")
+	mustWrite(t, d.at("a.json"), "1")
 	for _, bad := range []string{"a.json", "", ".fs-safe-transfer-x.lock", "../" + name, name + ".x"} {
 		if _, err := x.RemoveLock(bad); !errors.Is(err, ErrInvalidPath) {
 			t.Errorf("%q: %v", bad, err)
@@ -266,7 +266,7 @@ func TestSourceRemoveLock(t *testing.T) {
 
 // Hold excludes importers; only the marker excludes v1 stores.
 func TestSourceMarker(t *testing.T) {
-	d := newUnitDirs(t)
+	d := newTestDirs(t)
 	x := d.openSource(t, Options{})
 	if _, there, err := x.Marker(); there || err != nil {
 		t.Errorf("none: %v, %v", there, err)
@@ -293,7 +293,7 @@ func TestSourceMarker(t *testing.T) {
 
 // The failed directory's marker does not block Open.
 func TestSourceFailedMarker(t *testing.T) {
-	d := newUnitDirs(t)
+	d := newTestDirs(t)
 	none, err := OpenSource(d.queue, nil)
 	mustDo(t, err)
 	if err := none.SetFailedMarker([]byte("x")); !errors.Is(err, ErrNoFailedDir) {
@@ -321,7 +321,7 @@ func TestSourceFailedMarker(t *testing.T) {
 	if mustDo(t, err); len(v.Strays)+len(v.Misplaced) > 0 {
 		t.Errorf("the marker was reported as %v, %v", v.Strays, v.Misplaced)
 	}
-	other := unitDirs{t.TempDir(), d.failed}.openSource(t, Options{})
+	other := testDirs{t.TempDir(), d.failed}.openSource(t, Options{})
 	mustDo(t, x.Hold())
 	if err := other.Hold(); !errors.Is(err, ErrSourceBusy) {
 		t.Errorf("the failed directory was held twice: %v", err)
@@ -352,13 +352,13 @@ func TestSourceDistinguishesDirectories(t *testing.T) {
 		{[]string{".processing", "x.lock"}, false, false, 0},
 	} {
 		t.Run(strings.Join(try.names, " "), func(t *testing.T) {
-			d := newUnitDirs(t)
+			d := newTestDirs(t)
 			for _, name := range try.names {
 				for _, path := range []string{d.at(name), filepath.Join(d.failed, name)} {
 					if name == retirementsDir {
 						mustDo(t, os.Mkdir(path, 0o700))
 					} else {
-						unitPut(t, path, "1")
+						mustWrite(t, path, "1")
 					}
 				}
 			}

@@ -12,8 +12,8 @@ import (
 )
 
 func TestStatus(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		s, d := newUnitStore(t, w)
+	eachVariant(t, func(t *testing.T, w variant) {
+		s, d := newTestStore(t, w)
 		want := func(want Status) {
 			t.Helper()
 			before := d.tree(t)
@@ -21,27 +21,27 @@ func TestStatus(t *testing.T) {
 			if err != nil || got != want {
 				t.Errorf("got %+v, %v; want %+v", got, err, want)
 			}
-			unitUnchanged(t, before, d.tree(t))
+			wantUnchanged(t, before, d.tree(t))
 		}
 		want(Status{})
-		unitPut(t, d.at("a.json"), `1`)
-		unitPut(t, d.at("b.json"), `{`) // no JSON, but an entry
+		mustWrite(t, d.at("a.json"), `1`)
+		mustWrite(t, d.at("b.json"), `{`) // no JSON, but an entry
 		want(Status{Pending: 2})
-		unitPut(t, d.at("c.processing"), `1`)
-		unitPut(t, d.at("c.json"), `2`)
+		mustWrite(t, d.at("c.processing"), `1`)
+		mustWrite(t, d.at("c.json"), `2`)
 		want(Status{Pending: 3, Processing: 1})
 		mustDo(t, os.Link(d.at("c.processing"), d.at("d.processing")), os.Link(d.at("c.processing"), d.at("d.json")))
 		want(Status{Pending: 4, Processing: 2})
-		unitPut(t, d.at("e.delivered"), ``)
-		unitPut(t, d.at(namesOf("a").lock), ``)
-		unitPut(t, d.at(namesOf("a").lock+reclaimSuffix), ``)
-		unitPut(t, d.at("x.1.y.tmp"), ``)
+		mustWrite(t, d.at("e.delivered"), ``)
+		mustWrite(t, d.at(namesOf("a").lock), ``)
+		mustWrite(t, d.at(namesOf("a").lock+reclaimSuffix), ``)
+		mustWrite(t, d.at("x.1.y.tmp"), ``)
 		mustDo(t, os.MkdirAll(d.at(retirementsDir, "a.json"), 0o700))
-		unitPut(t, d.at(retirementsDir, "a.json", retiredEntry), ``)
-		unitPut(t, d.failed+"/f.json", ``)
-		unitPut(t, d.failed+"/g.processing", ``)
-		unitPut(t, d.failed+"/h.tmp", ``)
-		unitPut(t, d.at(".x.json"), ``)
+		mustWrite(t, d.at(retirementsDir, "a.json", retiredEntry), ``)
+		mustWrite(t, d.failed+"/f.json", ``)
+		mustWrite(t, d.failed+"/g.processing", ``)
+		mustWrite(t, d.failed+"/h.tmp", ``)
+		mustWrite(t, d.at(".x.json"), ``)
 		want(Status{Pending: 4, Processing: 2, Failed: 1, Delivered: 1, Retirements: true, Locks: 2, Temporary: 1})
 	})
 }
@@ -55,11 +55,11 @@ func TestStatusFails(t *testing.T) {
 	}{
 		{fsguard.OpReadDir, ".", 1}, {fsguard.OpReadDir, ".", 2}, {fsguard.OpLstat, "a.json", 1}, {fsguard.OpLstat, "f.json", 1}, {fsguard.OpOpenDir, ".", 1}, {fsguard.OpStat, "", 1}, {fsguard.OpStat, "", 2},
 	} {
-		d := newUnitDirs(t)
+		d := newTestDirs(t)
 		w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
-		s := d.open(t, unitWay{Auto, HardLink}, Options{fs: w})
-		unitPut(t, d.at("a.json"), `1`)
-		unitPut(t, d.failed+"/f.json", `1`)
+		s := d.open(t, variant{Auto, HardLink}, Options{fs: w})
+		mustWrite(t, d.at("a.json"), `1`)
+		mustWrite(t, d.failed+"/f.json", `1`)
 		seen := 0
 		w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 			if op != c.op || c.path != "" && path != c.path {
@@ -69,7 +69,7 @@ func TestStatusFails(t *testing.T) {
 			return seen == c.n
 		}, syscall.EIO, 1))
 		st, err := s.Status(t.Context())
-		unitIs(t, string(c.op)+" "+c.path, err, syscall.EIO)
+		wantError(t, string(c.op)+" "+c.path, err, syscall.EIO)
 		if st.Failed > 0 || !w.Fired() {
 			t.Errorf("%s %s: %+v, fired %t", c.op, c.path, st, w.Fired())
 		}
@@ -85,11 +85,11 @@ func TestStatusFails(t *testing.T) {
 
 // An entry removed after the listing still counts.
 func TestStatusIgnoresVanishedFiles(t *testing.T) {
-	d := newUnitDirs(t)
+	d := newTestDirs(t)
 	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
-	s := d.open(t, unitWay{Auto, HardLink}, Options{fs: w})
-	unitPut(t, d.at("a.json"), `1`)
-	unitPut(t, d.at("b.json"), `1`)
+	s := d.open(t, variant{Auto, HardLink}, Options{fs: w})
+	mustWrite(t, d.at("a.json"), `1`)
+	mustWrite(t, d.at("b.json"), `1`)
 	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		if op == fsguard.OpLstat && path == "a.json" {
 			mustDo(t, os.Remove(d.at("b.json")))

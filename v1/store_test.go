@@ -14,40 +14,40 @@ import (
 
 // Every mechanism and route produces the same files.
 func TestLifecycle(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		s, d := newUnitStore(t, w)
+	eachVariant(t, func(t *testing.T, w variant) {
+		s, d := newTestStore(t, w)
 		ctx := t.Context()
-		unitEnqueue(t, s, "a", `{"n":1}`)
-		unitEnqueue(t, s, "b", `2`)
+		mustEnqueue(t, s, "a", `{"n":1}`)
+		mustEnqueue(t, s, "b", `2`)
 		d.wantNames(t, "a.json {\n  \"n\": 1\n}, b.json 2", "")
-		c := unitLoad(t, s, "a", "{\n  \"n\": 1\n}")
-		unitEnqueue(t, s, "a", `"newer"`)
+		c := wantLoad(t, s, "a", "{\n  \"n\": 1\n}")
+		mustEnqueue(t, s, "a", `"newer"`)
 		d.wantNames(t, `a.json "newer", a.processing {`+"\n  \"n\": 1\n}, b.json 2", "")
-		unitIs(t, "ack of a missing ID", s.AckID(ctx, "nothing"), nil)
-		unitIs(t, "ack of a pending entry", s.AckID(ctx, "b"), ErrPathMismatch, "b.json")
+		wantError(t, "ack of a missing ID", s.AckID(ctx, "nothing"), nil)
+		wantError(t, "ack of a pending entry", s.AckID(ctx, "b"), ErrPathMismatch, "b.json")
 		mustDo(t, s.Ack(ctx, c))
 		d.wantNames(t, `a.json "newer", b.json 2`, "")
 		mustDo(t, s.FailID(ctx, "b"))
 		d.wantNames(t, `a.json "newer"`, "b.json 2")
-		mustDo(t, s.Fail(ctx, unitLoad(t, s, "a", `"newer"`)))
+		mustDo(t, s.Fail(ctx, wantLoad(t, s, "a", `"newer"`)))
 		d.wantNames(t, "", `a.json "newer", b.json 2`)
 		for what, err := range map[string]error{
 			"load":   func() error { _, err := s.Load(ctx, "a", nil); return err }(),
 			"fail":   s.FailID(ctx, "c"),
 			"load c": func() error { _, err := s.Load(ctx, "c", nil); return err }(),
 		} {
-			unitIs(t, what, err, ErrNotFound, ".json")
+			wantError(t, what, err, ErrNotFound, ".json")
 		}
-		unitIs(t, "fail again", s.FailID(ctx, "a"), nil) // already failed
+		wantError(t, "fail again", s.FailID(ctx, "a"), nil) // already failed
 	})
 }
 
 // Stores in one process share a claim without polling the lock.
 func TestTwoHandles(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		d := newUnitDirs(t)
+	eachVariant(t, func(t *testing.T, w variant) {
+		d := newTestDirs(t)
 		one, two := d.open(t, w, Options{}), d.open(t, w, Options{})
-		unitEnqueue(t, one, "a", `1`)
+		mustEnqueue(t, one, "a", `1`)
 		var wg sync.WaitGroup
 		claims := make(chan *Claim, 16)
 		for i := range 16 {
@@ -92,14 +92,14 @@ func TestTwoHandles(t *testing.T) {
 // Two routes work on one directory at once.
 func TestMixedRoutes(t *testing.T) {
 	t.Parallel()
-	d := newUnitDirs(t)
+	d := newTestDirs(t)
 	ctx := t.Context()
-	links, renames := d.open(t, unitWay{Auto, HardLink}, Options{}), d.open(t, unitWay{Auto, RenameNoReplace}, Options{})
+	links, renames := d.open(t, variant{Auto, HardLink}, Options{}), d.open(t, variant{Auto, RenameNoReplace}, Options{})
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	seen := map[string]int{}
 	for n := range 40 {
-		unitEnqueue(t, links, fmt.Sprintf("m%02d", n), fmt.Sprint(n))
+		mustEnqueue(t, links, fmt.Sprintf("m%02d", n), fmt.Sprint(n))
 	}
 	for _, s := range []*Store{links, renames, links, renames} {
 		wg.Go(func() {
@@ -137,24 +137,24 @@ func TestMixedRoutes(t *testing.T) {
 
 // A Claim is valid until Close, Ack or Fail, even after its Store closes.
 func TestClosedClaim(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		s, d := newUnitStore(t, w)
+	eachVariant(t, func(t *testing.T, w variant) {
+		s, d := newTestStore(t, w)
 		ctx := t.Context()
-		unitEnqueue(t, s, "a", `1`)
-		c := unitLoad(t, s, "a", "1")
+		mustEnqueue(t, s, "a", `1`)
+		c := wantLoad(t, s, "a", "1")
 		mustDo(t, c.Close(), c.Close())
 		before := d.tree(t)
-		unitIs(t, "ack", s.Ack(ctx, c), ErrSettled, "a.processing")
-		unitIs(t, "fail", s.Fail(ctx, c), ErrSettled, "a.processing")
-		unitUnchanged(t, before, d.tree(t))
-		again := unitLoad(t, s, "a", "1")
+		wantError(t, "ack", s.Ack(ctx, c), ErrSettled, "a.processing")
+		wantError(t, "fail", s.Fail(ctx, c), ErrSettled, "a.processing")
+		wantUnchanged(t, before, d.tree(t))
+		again := wantLoad(t, s, "a", "1")
 		mustDo(t, s.Ack(ctx, again))
-		unitIs(t, "ack after the ack", s.Ack(ctx, again), ErrSettled)
+		wantError(t, "ack after the ack", s.Ack(ctx, again), ErrSettled)
 
 		other, err := Open(d.queue, &Options{FailedDir: d.failed, ClaimBy: w.route, Mechanism: w.mechanism})
 		mustDo(t, err)
-		unitEnqueue(t, s, "b", `2`)
-		kept := unitLoad(t, other, "b", "2")
+		mustEnqueue(t, s, "b", `2`)
+		kept := wantLoad(t, other, "b", "2")
 		mustDo(t, other.Close())
 		if _, err := other.Load(ctx, "b", nil); err == nil {
 			t.Error("a closed store loads")
@@ -165,22 +165,22 @@ func TestClosedClaim(t *testing.T) {
 
 // A stale Claim cannot settle a newer entry.
 func TestStaleClaim(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		s, d := newUnitStore(t, w)
+	eachVariant(t, func(t *testing.T, w variant) {
+		s, d := newTestStore(t, w)
 		ctx := t.Context()
-		unitEnqueue(t, s, "a", `1`)
-		stale := unitLoad(t, s, "a", "1")
+		mustEnqueue(t, s, "a", `1`)
+		stale := wantLoad(t, s, "a", "1")
 		mustDo(t, s.AckID(ctx, "a"))
-		unitIs(t, "fail of a settled claim", s.Fail(ctx, stale), ErrNotFound, "a.processing")
-		unitEnqueue(t, s, "a", `1`) // the same bytes
+		wantError(t, "fail of a settled claim", s.Fail(ctx, stale), ErrNotFound, "a.processing")
+		mustEnqueue(t, s, "a", `1`) // the same bytes
 		before := d.tree(t)
-		unitIs(t, "ack before a newer entry", s.Ack(ctx, stale), ErrPathMismatch, "a.json")
-		unitUnchanged(t, before, d.tree(t))
-		newer := unitLoad(t, s, "a", "1")
+		wantError(t, "ack before a newer entry", s.Ack(ctx, stale), ErrPathMismatch, "a.json")
+		wantUnchanged(t, before, d.tree(t))
+		newer := wantLoad(t, s, "a", "1")
 		before = d.tree(t)
-		unitIs(t, "ack beside a newer claim", s.Ack(ctx, stale), ErrPathMismatch, "a.processing")
-		unitIs(t, "fail beside a newer claim", s.Fail(ctx, stale), ErrPathMismatch, "a.processing")
-		unitUnchanged(t, before, d.tree(t))
+		wantError(t, "ack beside a newer claim", s.Ack(ctx, stale), ErrPathMismatch, "a.processing")
+		wantError(t, "fail beside a newer claim", s.Fail(ctx, stale), ErrPathMismatch, "a.processing")
+		wantUnchanged(t, before, d.tree(t))
 		mustDo(t, s.Ack(ctx, newer))
 		mustDo(t, s.Ack(ctx, stale)) // succeeds once the ID has no entry
 		d.wantNames(t, "", "")
@@ -190,17 +190,17 @@ func TestStaleClaim(t *testing.T) {
 // Fail and FailID complete an interrupted Fail, and distinguish it from another
 // failed entry with the same ID.
 func TestInterruptedQuarantine(t *testing.T) {
-	eachUnitWay(t, func(t *testing.T, w unitWay) {
-		s, d := newUnitStore(t, w)
+	eachVariant(t, func(t *testing.T, w variant) {
+		s, d := newTestStore(t, w)
 		for _, by := range []string{"claim", "ID"} {
-			refuseClaimed(t, d, "a", `1`)
-			unitPut(t, d.at("a.json"), `"newer"`)
-			c := unitLoad(t, s, "a", "1")
+			writeClaimed(t, d, "a", `1`)
+			mustWrite(t, d.at("a.json"), `"newer"`)
+			c := wantLoad(t, s, "a", "1")
 			failedEntries := filepath.Join(d.failed, "a.json")
-			unitPut(t, failedEntries, `1`) // the same bytes
+			mustWrite(t, failedEntries, `1`) // the same bytes
 			before := d.tree(t)
-			unitIs(t, by, s.Fail(t.Context(), c), ErrAlreadyExists, "a.json")
-			unitUnchanged(t, before, d.tree(t))
+			wantError(t, by, s.Fail(t.Context(), c), ErrAlreadyExists, "a.json")
+			wantUnchanged(t, before, d.tree(t))
 			mustDo(t, os.Remove(failedEntries), os.Link(d.at("a.processing"), failedEntries))
 			if by == "claim" {
 				mustDo(t, s.Fail(t.Context(), c))

@@ -44,7 +44,7 @@ func testAllocate(t *testing.T, fsys FS) {
 		for _, tt := range tests {
 			t.Run(way.name+"/"+tt.name, func(t *testing.T) {
 				d, _ := tempDir(t, fsys)
-				creation(t, d, "a", tt.content)
+				mustCreate(t, d, "a", tt.content)
 				f := must(d.OpenWrite("a"))(t)
 				defer f.Close()
 				ok(t, way.allocate(f, tt.size))
@@ -99,7 +99,7 @@ func TestAllocateErrors(t *testing.T) { each(t, testAllocateErrors) }
 
 func testAllocateErrors(t *testing.T, fsys FS) {
 	d, _ := tempDir(t, fsys)
-	creation(t, d, "a", "abc")
+	mustCreate(t, d, "a", "abc")
 	f := must(d.Open("a"))(t)
 	defer f.Close()
 	wantErr(t, f.Allocate(100), OpAllocate, unix.EBADF) // open for reading only

@@ -18,7 +18,7 @@ func TestCreate(t *testing.T) { each(t, testCreate) }
 
 func testCreate(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	for _, s := range strange(t, path) {
+	for _, s := range specialFiles(t, path) {
 		_, err := d.Create(s.name)
 		if s.links > 0 {
 			wantErr(t, err, OpCreate, fs.ErrExist)

@@ -18,7 +18,7 @@ func TestOpenDir(t *testing.T) { each(t, testOpenDir) }
 
 func testOpenDir(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	for _, s := range strange(t, path) {
+	for _, s := range specialFiles(t, path) {
 		t.Run(s.name, func(t *testing.T) {
 			sub, err := d.OpenDir(s.name)
 			if s.asDir != nil {
@@ -30,7 +30,7 @@ func testOpenDir(t *testing.T, fsys FS) {
 			if sub.Name() != s.name {
 				t.Errorf("name: got %q, want %q", sub.Name(), s.name)
 			}
-			creation(t, sub, "inside", "x")
+			mustCreate(t, sub, "inside", "x")
 			if got := must(os.ReadFile(path + "/" + s.name + "/inside"))(t); string(got) != "x" {
 				t.Errorf("got %q, want x", got)
 			}
@@ -109,7 +109,7 @@ func TestPinnedDirectoryOutlivesItsPath(t *testing.T) {
 	ok(t, os.Mkdir(base+"/a", 0o700)) // replacement directory
 
 	ok(t, d.WriteFile("written", []byte("x")))
-	creation(t, d, "created", "x")
+	mustCreate(t, d, "created", "x")
 	ok(t, d.Mkdir("dir"))
 	sub := must(d.OpenDir("dir"))(t)
 	defer sub.Close()
@@ -141,7 +141,7 @@ func testReadDirSortedAndConcurrent(t *testing.T, fsys FS) {
 	d, _ := tempDir(t, fsys)
 	want := []string{".hidden", "A", "a", "b", "c"}
 	for _, name := range []string{"c", "a", ".hidden", "b", "A"} {
-		creation(t, d, name, "")
+		mustCreate(t, d, name, "")
 	}
 	var wg sync.WaitGroup
 	for range 8 {
@@ -160,7 +160,7 @@ func TestClosedDir(t *testing.T) { each(t, testClosedDir) }
 
 func testClosedDir(t *testing.T, fsys FS) {
 	d, _ := tempDir(t, fsys)
-	creation(t, d, "a", "x")
+	mustCreate(t, d, "a", "x")
 	ok(t, d.Mkdir("sub"))
 	raw := handleOf(d)
 	var number int
@@ -198,7 +198,7 @@ func testClosedDir(t *testing.T, fsys FS) {
 	wantErr(t, d.WriteFile("b", nil), OpWriteFile, fs.ErrClosed)
 	wantErr(t, d.Rename("a", "b"), OpRename, fs.ErrClosed)
 	open, _ := tempDir(t, fsys)
-	creation(t, open, "a", "x")
+	mustCreate(t, open, "a", "x")
 	for _, dirs := range [][2]Dir{{d, d}, {d, open}, {open, d}} {
 		wantErr(t, dirs[0].Move("a", dirs[1], "b"), OpMove, fs.ErrClosed)
 		wantErr(t, dirs[0].MoveNew("a", dirs[1], "b"), OpMoveNew, fs.ErrClosed)

@@ -41,9 +41,9 @@ func TestWrap(t *testing.T) {
 	}
 }
 
-func TestErrorsDoNotRepeatContext(t *testing.T) { each(t, testMessagesSayEachThingOnce) }
+func TestErrorsDoNotRepeatContext(t *testing.T) { each(t, testErrorsDoNotRepeatContext) }
 
-func testMessagesSayEachThingOnce(t *testing.T, fsys FS) {
+func testErrorsDoNotRepeatContext(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
 	_, openErr := d.Open("state.json")
 	_, rootErr := fsys.OpenRoot(path + "/none")

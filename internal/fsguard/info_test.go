@@ -14,7 +14,7 @@ func TestInfoAgreesWithOS(t *testing.T) { each(t, testInfoAgreesWithOS) }
 
 func testInfoAgreesWithOS(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	for _, s := range strange(t, path) {
+	for _, s := range specialFiles(t, path) {
 		info, err := d.Lstat(s.name)
 		if s.links == 0 {
 			wantErr(t, err, OpLstat, fs.ErrNotExist)
@@ -47,8 +47,8 @@ func TestIdentity(t *testing.T) { each(t, testIdentity) }
 
 func testIdentity(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	creation(t, d, "a", "1")
-	creation(t, d, "b", "1")
+	mustCreate(t, d, "a", "1")
+	mustCreate(t, d, "b", "1")
 	a, b := must(d.Lstat("a"))(t), must(d.Lstat("b"))(t)
 	if a.Identity == b.Identity {
 		t.Error("two files have one identity")

@@ -96,7 +96,7 @@ func testLockBlocksUntilFree(t *testing.T, fsys FS) {
 		// A blocked Lock must not block other calls, even on its own descriptor.
 		must(b.Info())(t)
 		other, _ := tempDir(t, fsys)
-		creation(t, other, "x", "y")
+		mustCreate(t, other, "x", "y")
 		ok(t, other.Lock(Exclusive))
 		ok(t, other.Sync())
 
@@ -148,7 +148,7 @@ func TestKillReleasesLock(t *testing.T) { each(t, testKillReleasesLock) }
 
 func testKillReleasesLock(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	creation(t, d, "lock", "")
+	mustCreate(t, d, "lock", "")
 	f := must(d.Open("lock"))(t)
 	defer f.Close()
 

@@ -122,8 +122,8 @@ func wantErr(t *testing.T, err error, op Op, want error) {
 	}
 }
 
-// creation makes a file with content and closes it.
-func creation(t *testing.T, d Dir, name, content string) {
+// mustCreate makes a file with content and closes it.
+func mustCreate(t *testing.T, d Dir, name, content string) {
 	t.Helper()
 	f := must(d.Create(name))(t)
 	defer f.Close()
@@ -140,9 +140,9 @@ func content(t *testing.T, d Dir, name string) string {
 	return string(must(ReadAll(f, 1<<20))(t))
 }
 
-// strange fills dir with special files and returns the errors expected from
+// specialFiles fills dir with special files and returns the errors expected from
 // opening each as a file and as a directory.
-func strange(t *testing.T, dir string) []strangeName {
+func specialFiles(t *testing.T, dir string) []specialFile {
 	t.Helper()
 	at := func(name string) string { return filepath.Join(dir, name) }
 	ok(t, os.WriteFile(at("target"), []byte("secret"), 0o600))
@@ -154,7 +154,7 @@ func strange(t *testing.T, dir string) []strangeName {
 	ok(t, syscall.Mkfifo(at("fifo"), 0o600))
 	ok(t, os.WriteFile(at("linked"), []byte("twice"), 0o600))
 	ok(t, os.Link(at("linked"), at("linked-2")))
-	return []strangeName{
+	return []specialFile{
 		{"directory", ErrNotPlain, nil, fs.ModeDir, 2},
 		{"symlink", ErrSymlink, ErrSymlink, fs.ModeSymlink, 1},
 		{"symlink-dir", ErrSymlink, ErrSymlink, fs.ModeSymlink, 1},
@@ -168,7 +168,7 @@ func strange(t *testing.T, dir string) []strangeName {
 	}
 }
 
-type strangeName struct {
+type specialFile struct {
 	name          string
 	asFile, asDir error
 	mode          fs.FileMode

@@ -25,7 +25,7 @@ var twoNames = []struct {
 // needMoveNew skips the test if MoveNew is unsupported.
 func needMoveNew(t *testing.T, d Dir) {
 	t.Helper()
-	creation(t, d, "probe", "")
+	mustCreate(t, d, "probe", "")
 	err := d.MoveNew("probe", d, "probed")
 	if errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EINVAL) {
 		skip(t, "no-replace rename is unsupported: "+err.Error())
@@ -82,13 +82,13 @@ func testTwoNames(t *testing.T, fsys FS) {
 func twoDirs(t *testing.T, fsys FS, across bool) (from, to Dir) {
 	t.Helper()
 	from, path := tempDir(t, fsys)
-	strange(t, path)
-	creation(t, from, "a", "moved")
+	specialFiles(t, path)
+	mustCreate(t, from, "a", "moved")
 	if !across {
 		return from, from
 	}
 	to, path = tempDir(t, fsys)
-	strange(t, path)
+	specialFiles(t, path)
 	return from, to
 }
 
@@ -184,7 +184,7 @@ func TestMoveBetweenPinned(t *testing.T) {
 	a, b := must(OS().OpenRoot(base+"/a"))(t), must(OS().OpenRoot(base+"/b"))(t)
 	defer a.Close()
 	defer b.Close()
-	creation(t, a, "file", "x")
+	mustCreate(t, a, "file", "x")
 	ok(t, os.Rename(base+"/a", base+"/c"))
 	ok(t, os.Rename(base+"/b", base+"/a")) // b takes over a's path
 	ok(t, a.Link("file", b, "one"))
@@ -223,7 +223,7 @@ func TestForeignDirectory(t *testing.T) { each(t, testForeignDirectory) }
 
 func testForeignDirectory(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	creation(t, d, "a", "x")
+	mustCreate(t, d, "a", "x")
 	for _, s := range systems {
 		if s.fsys == fsys {
 			continue

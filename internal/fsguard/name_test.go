@@ -24,7 +24,7 @@ func TestBadNamesAreRefusedEverywhere(t *testing.T) { each(t, testBadNamesAreRef
 
 func testBadNamesAreRefusedEverywhere(t *testing.T, fsys FS) {
 	d, _ := tempDir(t, fsys)
-	creation(t, d, "good", "x")
+	mustCreate(t, d, "good", "x")
 	ok(t, d.Close())
 	calls := []struct {
 		op   Op

@@ -14,7 +14,7 @@ func TestOpenOnlyPlainFiles(t *testing.T) { each(t, testOpenOnlyPlainFiles) }
 
 func testOpenOnlyPlainFiles(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	names := strange(t, path)
+	names := specialFiles(t, path)
 	methods := []struct {
 		name string
 		open func(string) (File, error)
@@ -65,7 +65,7 @@ func TestOpenAccess(t *testing.T) { each(t, testOpenAccess) }
 
 func testOpenAccess(t *testing.T, fsys FS) {
 	d, _ := tempDir(t, fsys)
-	creation(t, d, "a", "old content")
+	mustCreate(t, d, "a", "old content")
 	r := must(d.Open("a"))(t)
 	defer r.Close()
 	_, err := r.WriteAt([]byte("x"), 0)
@@ -147,7 +147,7 @@ func TestRefusedOpenLeaksNothing(t *testing.T) { each(t, testRefusedOpenLeaksNot
 
 func testRefusedOpenLeaksNothing(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	names := strange(t, path)
+	names := specialFiles(t, path)
 	before := nextDescriptor(t)
 	for _, s := range names {
 		if f, err := d.Open(s.name); err == nil {

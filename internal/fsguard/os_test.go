@@ -20,7 +20,7 @@ func TestOpenRoot(t *testing.T) { each(t, testOpenRoot) }
 
 func testOpenRoot(t *testing.T, fsys FS) {
 	_, path := tempDir(t, fsys)
-	strange(t, path)
+	specialFiles(t, path)
 	tests := []struct {
 		name string
 		want error
@@ -76,7 +76,7 @@ func TestStat(t *testing.T) { each(t, testStat) }
 
 func testStat(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	strange(t, path)
+	specialFiles(t, path)
 	if got, want := must(fsys.Stat(path+"/symlink"))(t), must(d.Lstat("target"))(t); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -40,7 +40,7 @@ func TestPathsRefuseReplacedDirectory(t *testing.T) {
 				other := must(top.OpenDir("impostor"))(t)
 				defer other.Close()
 				for _, dir := range []Dir{d, other} {
-					creation(t, dir, "a", "content")
+					mustCreate(t, dir, "a", "content")
 					ok(t, dir.Mkdir("sub"))
 				}
 				impostor, own := filesBelow(t, base+"/impostor"), filesBelow(t, base+"/at")
@@ -84,7 +84,7 @@ func openAt(t *testing.T, top Dir, base, name string, root bool) Dir {
 func refuses(t *testing.T, d Dir, want error) {
 	t.Helper()
 	fine, _ := tempDir(t, Paths())
-	creation(t, fine, "a", "fine")
+	mustCreate(t, fine, "a", "fine")
 	_, err := d.Lstat("a")
 	wantErr(t, err, OpLstat, want)
 	_, err = d.Lstat("missing") // not fs.ErrNotExist
@@ -140,7 +140,7 @@ func TestPathsAcceptSameDirectory(t *testing.T) {
 	linked, direct := must(Paths().OpenRoot(base+"/link"))(t), must(Paths().OpenRoot(base+"/at"))(t)
 	defer linked.Close()
 	defer direct.Close()
-	creation(t, linked, "a", "x")
+	mustCreate(t, linked, "a", "x")
 	ok(t, linked.Mkdir("sub"))
 	sub := must(linked.OpenDir("sub"))(t)
 	defer sub.Close()
@@ -211,9 +211,9 @@ func TestPathsRecheckIdentity(t *testing.T) {
 }
 
 // Paths are not cleaned: "link/..", "/" and trailing slashes all work.
-func TestPathsAreNotNormalized(t *testing.T) { each(t, testPathsCleanNothing) }
+func TestPathsAreNotNormalized(t *testing.T) { each(t, testPathsAreNotNormalized) }
 
-func testPathsCleanNothing(t *testing.T, fsys FS) {
+func testPathsAreNotNormalized(t *testing.T, fsys FS) {
 	base := t.TempDir()
 	ok(t, os.MkdirAll(base+"/real/sub", 0o700))
 	ok(t, os.Symlink("real/sub", base+"/link"))
@@ -222,7 +222,7 @@ func testPathsCleanNothing(t *testing.T, fsys FS) {
 		name := fmt.Sprint("a", i)
 		ok(t, d.WriteFile(name, []byte("x")))
 		ok(t, d.Rename(name, name+"-renamed"))
-		creation(t, d, name, "y")
+		mustCreate(t, d, name, "y")
 		ok(t, d.Close())
 		for name, want := range map[string]string{name: "y", name + "-renamed": "x"} {
 			if got := string(must(os.ReadFile(base + "/real/" + name))(t)); got != want {

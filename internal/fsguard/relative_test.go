@@ -16,7 +16,7 @@ import (
 func TestCheckRelative(t *testing.T) {
 	ok(t, CheckRelative())
 	d, path := tempDir(t, OS())
-	strange(t, path)
+	specialFiles(t, path)
 	before := everything(t, d)
 	next := nextDescriptor(t)
 	ok(t, CheckRelative())

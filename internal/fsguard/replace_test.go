@@ -50,7 +50,7 @@ func TestWriteFileOverStrangeNames(t *testing.T) { each(t, testWriteFileOverStra
 
 func testWriteFileOverStrangeNames(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	for _, s := range strange(t, path) {
+	for _, s := range specialFiles(t, path) {
 		err := d.WriteFile(s.name, []byte("mine"))
 		if s.mode == fs.ModeDir {
 			wantErr(t, err, OpWriteFile, fs.ErrExist)
@@ -84,8 +84,8 @@ func TestRename(t *testing.T) { each(t, testRename) }
 
 func testRename(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	strange(t, path)
-	creation(t, d, "a", "new")
+	specialFiles(t, path)
+	mustCreate(t, d, "a", "new")
 	before := must(d.Lstat("a"))(t).Identity
 	for _, over := range []string{"fresh", "target", "symlink", "dangling", "fifo", "linked"} {
 		from := "a"
@@ -108,7 +108,7 @@ func TestRenameIsAtomic(t *testing.T) { each(t, testRenameIsAtomic) }
 func testRenameIsAtomic(t *testing.T, fsys FS) {
 	d, _ := tempDir(t, fsys)
 	versions := []string{strings.Repeat("a", 5000), strings.Repeat("b", 7000)}
-	creation(t, d, "state", versions[0])
+	mustCreate(t, d, "state", versions[0])
 	var stop atomic.Bool
 	done := make(chan error, 1)
 	go func() {
@@ -155,7 +155,7 @@ func TestRemove(t *testing.T) { each(t, testRemove) }
 
 func testRemove(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
-	for _, s := range strange(t, path) {
+	for _, s := range specialFiles(t, path) {
 		if s.links == 0 {
 			wantErr(t, d.Remove(s.name), OpRemove, fs.ErrNotExist)
 			wantErr(t, d.RemoveDir(s.name), OpRemoveDir, fs.ErrNotExist)
@@ -183,7 +183,7 @@ func testRemove(t *testing.T, fsys FS) {
 	ok(t, d.Mkdir("full"))
 	full := must(d.OpenDir("full"))(t)
 	defer full.Close()
-	creation(t, full, "a", "")
+	mustCreate(t, full, "a", "")
 	if err := d.RemoveDir("full"); err == nil {
 		t.Error("removed a directory that was not empty")
 	}

@@ -27,8 +27,8 @@ func watchedDir(t *testing.T) (*osWatch, Dir, string) {
 	path := filepath.Join(t.TempDir(), "watched")
 	ok(t, os.Mkdir(path, 0o700))
 	d := must(OS().OpenRoot(path))(t)
-	creation(t, d, "state", "old")
-	creation(t, d, "lock", "")
+	mustCreate(t, d, "state", "old")
+	mustCreate(t, d, "lock", "")
 	w := must(newWatch(path, "state"))(t)
 	w.changed = make(chan struct{}, 100)
 	go w.follow()
@@ -98,7 +98,7 @@ func TestWatchSignals(t *testing.T) {
 			ok(t, sub.Close())
 		}, 0},
 		{"a rename over it", func(t *testing.T, d Dir) {
-			creation(t, d, "temp", "new")
+			mustCreate(t, d, "temp", "new")
 			ok(t, d.Rename("temp", "state"))
 		}, 1},
 		{"three renames over it", func(t *testing.T, d Dir) {
@@ -108,7 +108,7 @@ func TestWatchSignals(t *testing.T) {
 		}, 3},
 		{"it is removed and made", func(t *testing.T, d Dir) {
 			ok(t, d.Remove("state"))
-			creation(t, d, "state", "new")
+			mustCreate(t, d, "state", "new")
 		}, 2},
 		{"it is renamed", func(t *testing.T, d Dir) { ok(t, d.Rename("state", "was")) }, 1},
 	} {
