@@ -49,7 +49,8 @@ type Options struct {
 	OnDeadOwner OnDeadOwner
 
 	// ReadLockTimeout applies to OpenReadOnly. A read that has waited this long for
-	// the lock returns the last committed state, marked as unconfirmed. Zero:
+	// the lock returns the last committed state, marked as unconfirmed. Further
+	// reads do not wait again until that writer commits or unlocks. Zero:
 	// wait until the context ends.
 	ReadLockTimeout time.Duration
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
@@ -20,21 +21,62 @@ var errMoved = errors.New("the state changed during an unlocked read")
 // read runs a call that changes nothing. If Options.ReadLockTimeout passes before it
 // gets the lock, it reads without the lock and the result is unconfirmed.
 func (s *Store) read(ctx context.Context, apply func(*view) error) error {
-	c := &call{apply: apply}
 	if s.opts.ReadLockTimeout <= 0 || !s.readOnly {
-		return s.submit(ctx, c)
+		return s.submit(ctx, &call{apply: apply})
 	}
-	short, cancel := context.WithTimeout(ctx, s.opts.ReadLockTimeout)
-	defer cancel()
-	if err := s.submit(short, c); !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+	wait, stalled := s.opts.ReadLockTimeout, s.stalled.Load()
+	if stalled != nil {
+		wait = min(wait, time.Millisecond)
+	}
+	if done, err := s.readLocked(ctx, wait, apply); done {
+		s.stalled.Store(nil)
 		return err
 	}
+	unlocked := func(v *view) error {
+		if stalled == nil {
+			s.stalled.Store(new(v.base.Commit))
+		} else if *stalled != v.base.Commit {
+			s.stalled.Store(nil) // writers are making progress again
+		}
+		return apply(v)
+	}
 	for range maxReadings {
-		if retry, err := s.readUnlocked(apply); !retry {
+		if retry, err := s.readUnlocked(unlocked); !retry {
 			return err
 		}
 	}
 	return fmt.Errorf("%s changed during each of %d reads: %w", disk.StateFile, maxReadings, ErrBusy)
+}
+
+// readLocked runs apply under the lock, unless another process holds that for
+// longer than wait.
+func (s *Store) readLocked(ctx context.Context, wait time.Duration, apply func(*view) error) (done bool, err error) {
+	for ; ; wait *= 2 {
+		short, cancel := context.WithTimeout(ctx, wait)
+		err := s.submit(short, &call{apply: apply})
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil {
+			return true, err
+		}
+		if !s.lockIsFree() { // otherwise this process was only slow
+			return false, nil
+		}
+	}
+}
+
+// lockIsFree reports whether a reader could take the lock now. It leaves errors
+// for the read itself to report.
+func (s *Store) lockIsFree() bool {
+	h, err := s.session.Reopen(true)
+	if err != nil {
+		return false
+	}
+	defer h.Close()
+	lock, _ := disk.TryAcquire(h, fsguard.Shared)
+	if lock != nil {
+		lock.Release()
+	}
+	return lock != nil
 }
 
 // readUnlocked runs apply on the current state.json. It asks for a retry if

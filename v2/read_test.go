@@ -255,6 +255,7 @@ func TestUnlockedReadAfterTimeout(t *testing.T) {
 		if got := st.Owner != nil; got != signed || got && st.Owner.Token != owner.Token {
 			t.Errorf("owner %+v, want %+v: %v", st.Owner, owner, signed)
 		}
+		reader.opts.ReadLockTimeout = time.Hour // only the first read waits for this writer
 		page, err := reader.List(t.Context(), "mail", queue.ListOptions{})
 		if err != nil || page.Confirmed {
 			t.Errorf("list during a commit: %+v, %v", page, err)

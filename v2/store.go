@@ -11,6 +11,7 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"sync/atomic"
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
@@ -39,6 +40,7 @@ type Store struct {
 	wake     *notify.Notifier
 
 	batcher *groupcommit.Batcher[*call]
+	stalled atomic.Pointer[disk.Token] // the commit after which a read timed out on the lock
 
 	session *disk.Session // used by the goroutine that serves a batch
 	swept   string        // where the last sweep of holders/ stopped

@@ -22,8 +22,8 @@ type VerifyOptions struct {
 	Workers int
 }
 
-// Report is the result of Verify. docs/reference/errors.md describes its stable JSON
-// form. Its fields are:
+// Report is the result of Verify. Its JSON form is stable, and
+// docs/reference/errors.md explains the faults. Its fields are:
 //
 //   - OK, which is set if Faults is empty;
 //   - Store, Revision, Confirmed and Owner, as in [Inspection];

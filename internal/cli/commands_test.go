@@ -78,7 +78,7 @@ func TestStatusJSON(t *testing.T) {
 		t.Errorf("an unknown queue: %+v", unknown)
 	}
 	text := s.Must("status")
-	if strings.Contains(text, "UNSETTLED") || !strings.Contains(text, "QUEUE  PENDING") {
+	if !strings.Contains(text, "QUEUE  PENDING") {
 		t.Errorf("for people: %q", text)
 	}
 }
@@ -169,8 +169,8 @@ func TestClearAsksOnATerminalOnly(t *testing.T) {
 	if got := clitest.Lines(s.Must("ls", "chat", "--json")); len(got) != 1 {
 		t.Errorf("a leased one was cleared unasked")
 	}
-	s.Must("clear", "chat", "--yes", "--leased")
-	if got := s.Must("ls", "chat"); got != "" {
+	s.Must("clear", "chat", "--yes", "--processing")
+	if got := s.Listing("chat"); got != "" {
 		t.Errorf("left: %s", got)
 	}
 	s.TTY = false

@@ -12,17 +12,11 @@ func completionCommand(sess *session.Session) *cobra.Command {
 	shells := []string{"bash", "zsh", "fish", "powershell"}
 	return &cobra.Command{
 		Use:   "completion bash|zsh|fish|powershell",
-		Short: "Print a completion script for a shell",
-		Long: `Print a completion script for a shell. Where it is loaded from:
-
-  bash        source <(holdfast completion bash)                       (in ~/.bashrc)
-  zsh         source <(holdfast completion zsh)                        (in ~/.zshrc, after compinit)
-  fish        holdfast completion fish > ~/.config/fish/completions/holdfast.fish
-  powershell  holdfast completion powershell | Out-String | Invoke-Expression
-
-Commands, flags and their fixed values are completed, and from the selected
-store: queues, IDs for show and load, and names of failed messages. The
-store is only looked at, without waiting; where that fails nothing is offered.`,
+		Short: "Print a shell completion script",
+		Long:  `Print a script that completes commands, flags, queue names and message IDs.`,
+		Example: `  # Then add "source ~/.holdfast.bash" to ~/.bashrc. Zsh works the same way.
+  holdfast completion bash > ~/.holdfast.bash
+  holdfast completion fish > ~/.config/fish/completions/holdfast.fish`,
 		ValidArgs: shells,
 		Args:      cobra.MatchAll(cobra.ExactArgs(1), cobra.OnlyValidArgs),
 		RunE: func(cmd *cobra.Command, args []string) error {

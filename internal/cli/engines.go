@@ -45,7 +45,7 @@ func selectStore(sess *session.Session, cmd *cobra.Command) error {
 
 // markFileOnly labels the file engine's commands and flags in the help.
 func markFileOnly(cmd *cobra.Command) {
-	const label = " (file engine only)"
+	const label = " (file engine)"
 	if slices.Contains(fileCommands, commandName(cmd)) {
 		cmd.Short += label
 		cmd.Long += "\n\nThis command is for the file engine only."

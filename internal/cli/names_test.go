@@ -97,7 +97,7 @@ func TestInitUnderTermuxChoosesRecover(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &clitest.Runner{T: t, Dir: t.TempDir() + "/store", Env: env}
-			if got := s.Must("init"); !strings.Contains(got, "on_dead_owner is recover (chosen because this is Termux)") {
+			if got := s.Must("init"); !strings.Contains(got, "on_dead_owner=recover") {
 				t.Errorf("it does not say so: %q", got)
 			}
 			if got := s.Must("set"); got != "on_dead_owner=recover\n" {

@@ -128,7 +128,7 @@ func everyCommand(t *testing.T, command func(args ...string) *exec.Cmd) {
 	var out, errs bytes.Buffer
 	for _, c := range newRoot(session.New(strings.NewReader(""), &out, &errs)).Commands() {
 		switch name := c.Name(); {
-		case c.Hidden, name == "demo", name == "work", name == "help": // demo and work start processes
+		case !c.IsAvailableCommand(), name == "demo", name == "work", name == "help": // demo and work start processes
 		case name == "serve": // see serveAsProcess
 		case !seen[name]:
 			t.Errorf("%s was not run under the filter", name)

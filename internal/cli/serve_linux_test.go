@@ -66,7 +66,7 @@ func serveAsProcess(t *testing.T, command func(args ...string) *exec.Cmd) {
 				{"/v1/claim", `{"queue":"mail","lease_ms":60000,"wait_ms":5}`, `"deliveries":[]`},
 				{"/v1/status?oldest=true", "", `"processing":1`},
 				{"/metrics", "", "holdfast_up 1"},
-				{"/", "", "<title>holdfast</title>"},
+				{"/", "", "<!doctype html>"},
 				{"/openapi.json", "", `"openapi"`},
 			} {
 				if got := server.Request(c.path, c.body); !strings.Contains(got, c.want) {

@@ -15,6 +15,7 @@ type treeLine struct {
 	Use      string     `json:"use"`
 	Short    string     `json:"short"`
 	Long     string     `json:"long,omitempty"`
+	Example  string     `json:"example,omitempty"`
 	Runs     bool       `json:"runs"` // not just a group of subcommands
 	Flags    []flagLine `json:"flags"`
 	Commands []treeLine `json:"commands"`
@@ -45,7 +46,7 @@ func treeCommand(sess *session.Session) *cobra.Command {
 }
 
 func treeOfCommands(c *cobra.Command) treeLine {
-	l := treeLine{Name: c.Name(), Use: c.Use, Short: c.Short, Long: c.Long, Runs: c.Runnable(), Flags: []flagLine{}, Commands: []treeLine{}}
+	l := treeLine{Name: c.Name(), Use: c.Use, Short: c.Short, Long: c.Long, Example: c.Example, Runs: c.Runnable(), Flags: []flagLine{}, Commands: []treeLine{}}
 	add := func(persistent bool) func(*pflag.Flag) {
 		return func(f *pflag.Flag) {
 			if !f.Hidden && f.Name != "help" {

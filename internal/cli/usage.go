@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
+	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
 )
 
@@ -29,22 +32,35 @@ func usageOnBadArgs(cmd *cobra.Command) {
 }
 
 // usageFromCobra shortens a cobra error to one line.
-func usageFromCobra(root *cobra.Command, err error) error {
+func usageFromCobra(sess *session.Session, root *cobra.Command, err error) error {
 	first, _, _ := strings.Cut(err.Error(), "\n")
 	if rest, ok := strings.CutPrefix(first, `unknown command "`); ok {
 		name, _, _ := strings.Cut(rest, `" for `)
 		text := `unknown command "` + name + `"`
 		near := root.SuggestionsFor(name)
-		begun := slices.DeleteFunc(slices.Clone(near), func(s string) bool { return !strings.HasPrefix(s, name) })
+		begun := slices.DeleteFunc(slices.Clone(near), func(s string) bool { return !strings.HasPrefix(s, name) && !slices.Contains(synonyms[s], name) })
 		if len(begun) > 0 {
 			near = begun
 		}
 		if slices.Sort(near); len(near) > 0 {
-			text += "; did you mean " + strings.Join(near, " or ") + "?"
+			text += "; did you mean " + strings.Join(slices.Compact(near), " or ") + "?"
 		}
 		return clierr.UsageError(text)
 	}
-	first, _, _ = strings.Cut(first, ": strconv.")
+	if _, word, ok := strings.Cut(first, "' in "); ok && strings.HasPrefix(first, "unknown shorthand flag") {
+		err := clierr.Usagef("unknown flag %s; put -- before an argument that starts with a dash", word)
+		if i := slices.Index(sess.Args, word); i >= 0 && json.Valid([]byte(word)) { // a negative payload
+			others := slices.Delete(slices.Clone(sess.Args), i, i+1)
+			return clierr.With(err, clierr.Details{Run: "holdfast " + display.ShellJoin(append(others, "--", word))})
+		}
+		return err
+	}
+	if before, _, ok := strings.Cut(first, ": strconv."); ok {
+		first = before + ": must be a whole number in range"
+		if strings.Contains(err.Error(), "ParseBool") {
+			first = before + ": must be true or false"
+		}
+	}
 	return clierr.UsageError(first)
 }
 

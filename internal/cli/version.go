@@ -26,12 +26,11 @@ type versionLine struct {
 
 func versionCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version of this program",
-		Long: `Print the version of this program, the commit that it was built from and whether the
-checkout had other changes, the Go release and the system. A report of a bug begins
-with it. A program that was built without git, or by "go run", knows no commit.`,
-		Args: cobra.NoArgs,
+		Use:     "version",
+		Short:   "Print the version",
+		Long:    `Print the version, commit, Go release and platform. Include this in bug reports.`,
+		Example: `  holdfast version`,
+		Args:    cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			v := versionOf(debug.ReadBuildInfo())
 			if sess.JSON {
@@ -50,10 +49,10 @@ func (v versionLine) String() string {
 	if v.Commit != "" {
 		s += " (commit " + v.Commit
 		if v.Time != "" {
-			s += " of " + v.Time
+			s += ", " + v.Time
 		}
 		if v.Modified {
-			s += ", with changes"
+			s += ", modified"
 		}
 		s += ")"
 	}

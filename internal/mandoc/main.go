@@ -39,6 +39,7 @@ type command struct {
 	Use      string    `json:"use"`
 	Short    string    `json:"short"`
 	Long     string    `json:"long"`
+	Example  string    `json:"example"`
 	Runs     bool      `json:"runs"`
 	Flags    []option  `json:"flags"`
 	Commands []command `json:"commands"`
@@ -79,7 +80,7 @@ func write(tree io.Reader, dir, version, date string) error {
 
 // build reconstructs a cobra command.
 func (c command) build() *cobra.Command {
-	cmd := &cobra.Command{Use: c.Use, Short: c.Short, Long: markdown(c.Long), DisableAutoGenTag: true}
+	cmd := &cobra.Command{Use: c.Use, Short: c.Short, Long: markdown(c.Long), Example: c.Example, DisableAutoGenTag: true}
 	if c.Runs {
 		cmd.Run = func(*cobra.Command, []string) {}
 	}
@@ -103,7 +104,7 @@ func (c command) build() *cobra.Command {
 type value struct{ o option }
 
 func (v value) String() string   { return v.o.Default }
-func (v value) Set(string) error { return errors.New("it is only told of") }
+func (v value) Set(string) error { return errors.New("placeholder flag") }
 func (v value) Type() string     { return v.o.Type }
 
 var _ pflag.Value = value{}

@@ -37,8 +37,8 @@ var statuses = map[int]int{
 	5: http.StatusConflict,
 }
 
-// statusOf returns the HTTP status for a result of Config.Classify.
-func statusOf(code string, exit int) int {
+// StatusOf returns the HTTP status for a result of Config.Classify.
+func StatusOf(code string, exit int) int {
 	switch code {
 	case "too_large":
 		return http.StatusRequestEntityTooLarge
@@ -120,7 +120,7 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 			l.Refused = append(l.Refused, refusalLine{r.Index, code, text})
 		}
 	}
-	return l, statusOf(l.Code, l.Exit)
+	return l, StatusOf(l.Code, l.Exit)
 }
 
 // writeError writes an error response with a code from Codes.

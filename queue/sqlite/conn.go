@@ -146,12 +146,18 @@ func isBusy(err error) bool { return errors.Is(err, sqlite3.BUSY) || errors.Is(e
 // whileBusy calls f until it is not refused by another connection's lock. The
 // pauses stay short, because SQLite does not queue those who wait.
 func (db *database) whileBusy(ctx context.Context, f func() error) error {
+	var since time.Time
 	for pause := 100 * time.Microsecond; ; pause = min(2*pause, 4*time.Millisecond) {
 		if err := cmp.Or(ctx.Err(), context.Cause(db.open)); err != nil {
 			return err
 		}
 		if err := f(); !isBusy(err) {
 			return err
+		}
+		if since = cmp.Or(since, time.Now()); db.options.OnBusy != nil {
+			if err := db.options.OnBusy(time.Since(since)); err != nil {
+				return err
+			}
 		}
 		time.Sleep(rand.N(pause))
 	}

@@ -33,6 +33,11 @@ type Options struct {
 	// commits wake them at once. Zero: 50 ms.
 	PollInterval time.Duration
 
+	// OnBusy is called repeatedly, from any goroutine, while a call waits for
+	// another connection's lock. If it returns an error, the waiting calls fail
+	// with it and change nothing. Nil: wait until the context ends.
+	OnBusy func(waited time.Duration) error
+
 	// Now replaces the clock, for tests. Blocked calls read it every
 	// PollInterval. Nil: the wall clock, and the boot clock for leases.
 	Now func() time.Time

@@ -25,24 +25,22 @@ import (
 func BackupCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "backup DIR|-",
-		Short: "Copy the store, as it is at one revision, while work goes on",
-		Long: `Copy the store, as it is at one revision, while work goes on. DIR is made if it is
-missing and else must be empty; it must not lie in the store's own directory. With - a
-tar stream is written to standard output, and the report, if --json asks for one, to
-standard error.
+		Short: "Back up a running store",
+		Long: `Write a consistent backup to DIR, which must be empty or missing. With -, write
+a tar archive to stdout; the --json report then goes to stderr.
 
-Every payload is checked on the way: a damaged one stops the backup, and verify names all
-of them. The manifest, with the SHA-256 of each file, is written last: without it a copy
-is not whole, and cannot be restored. A copy is no store. Nothing is changed in the
-store; until the copy is done, nothing is collected.`,
+Producers and workers can keep running. The backup stops if it finds a damaged
+payload. To use a backup, run "holdfast restore".`,
+		Example: `  holdfast backup /mnt/backups/monday
+  holdfast backup - | gzip > queue.tar.gz`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, to := cmd.Context(), args[0]
 			if to == "-" && sess.IsTerminal(sess.Stdout) {
-				return clierr.Usagef("a tar stream is not for a terminal: give a directory, or redirect standard output")
+				return clierr.Usagef("refusing to write a tar archive to a terminal; redirect stdout or give a directory")
 			}
-			o := sess.ReadOptions()
-			o.ReadLockTimeout = 0 // wait for the lock: copy only confirmed state
+			defer sess.WatchLock(ctx)()
+			o := sess.Options() // wait for the lock: copy only confirmed state
 			return session.Use(ctx, sess.Engine.OpenReadOnly, sess.Dir, o, func(s session.FileStore) error {
 				var b holdfast.BackupOptions
 				var finish func()
@@ -73,14 +71,14 @@ func backupStream(ctx context.Context, sess *session.Session, s session.FileStor
 	if err == nil {
 		err = w.Flush()
 	}
-	what, advice := "standard output could not be written", "back up again, to where there is room"
+	what, advice := "cannot write to stdout", "check the destination's free space and try again"
 	switch {
 	case out.err == nil:
 		return r, err
 	case errors.Is(out.err, syscall.EPIPE):
-		what, advice = "the program that reads the stream has ended before it", "back up again, to one that reads to the end"
+		what, advice = "the reader closed the pipe", "check the receiving program and try again"
 	}
-	return r, clierr.With(fmt.Errorf("%s: what it was given is not a whole copy, and restore refuses it: %w", what, out.err), clierr.Details{External: true, Advice: advice})
+	return r, clierr.With(fmt.Errorf("the backup is incomplete: %s: %w", what, out.err), clierr.Details{External: true, Advice: advice})
 }
 
 // An errorWriter records the last write error.
@@ -103,13 +101,13 @@ func explainBackupError(sess *session.Session, err error, to string) error {
 	case errors.Is(err, queue.ErrDamaged):
 		return clierr.With(err, clierr.Details{Run: sess.Suggest("holdfast verify {store}")})
 	case errors.Is(err, fs.ErrNotExist) && to != "-":
-		return clierr.With(err, clierr.Details{Advice: "make the directory that it is to lie in first", Path: to})
+		return clierr.With(err, clierr.Details{Advice: "create the parent directory first", Path: to})
 	case to != "-" && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)):
-		return clierr.With(err, clierr.Details{Advice: "what was written there is no copy: remove it, and give a directory where there is room", Path: to})
+		return clierr.With(err, clierr.Details{Advice: "delete the incomplete backup and choose a disk with more space", Path: to})
 	case to != "-" && errors.Is(err, syscall.EROFS):
-		return clierr.With(err, clierr.Details{Advice: "give a directory that can be written", Path: to})
+		return clierr.With(err, clierr.Details{Advice: "choose a writable directory", Path: to})
 	case errors.Is(err, holdfast.ErrNotEmpty), errors.Is(err, holdfast.ErrUnsafe) && to != "-":
-		return clierr.With(err, clierr.Details{Advice: "give another directory", Path: to})
+		return clierr.With(err, clierr.Details{Advice: "choose another directory", Path: to})
 	}
 	return err
 }
@@ -129,7 +127,7 @@ func printBackup(sess *session.Session, r holdfast.BackupReport, to string) erro
 	if err != nil {
 		where = to // only used for display
 	}
-	sess.Printf("copied revision %d to %s: %s, %d failed, in %s of %d bytes\n",
+	sess.Printf("backed up revision %d to %s: %s, %d failed (%s, %d bytes)\n",
 		r.Revision, display.Printable(where), display.Plural(r.Messages, "message"), r.Failed, display.Plural(r.Files, "file"), r.Bytes)
 	return nil
 }

@@ -18,29 +18,28 @@ func CollectCommand(sess *session.Session) *cobra.Command {
 	var o holdfast.CollectOptions
 	cmd := &cobra.Command{
 		Use:   "collect",
-		Short: "Free the room of what nothing refers to any more",
-		Long: `Free the room of what nothing refers to any more: the payloads of messages that were
-acked, superseded, cleared or purged, what programs left that were killed, and leftover
-temporary files. Nothing does this by itself. It takes no message and no evidence, and
-works on a full disk.
+		Short: "Free the disk space of finished messages",
+		Long: `Delete unused files, such as the payloads of completed messages. The file engine
+never does this on its own, so run collect regularly or pass --collect-every to
+"holdfast work".
 
-Programs that use the store go on: the lock is held for a bounded number of objects at a
-time. What is not certain stays, and is counted with its reason. While something reads
-objects by their paths, as a backup does, nothing is removed, and the command says so.
-It may be interrupted, and called again, at any time.
-
-With --dry-run it only tells what it would free.`,
+Pending, processing and failed messages are kept. It is safe to collect while
+workers run, on a full disk, or after an interruption. Nothing is deleted while
+a backup or verify is running.`,
+		Example: `  holdfast collect
+  holdfast collect --dry-run`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
 			in := sess.WithChange
 			if o.DryRun {
 				in = sess.WithReadOnly
+				defer sess.WatchLock(ctx)() // a dry run also takes the lock
 			}
 			return in(ctx, func(s session.Store) error { return collect(ctx, sess, s, o) })
 		},
 	}
-	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "tell what would be freed, and change nothing")
+	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "report what would be freed without deleting it")
 	return cmd
 }
 
@@ -72,13 +71,13 @@ func printCollected(sess *session.Session, r holdfast.CollectReport) {
 	if r.DryRun {
 		verb = "would free"
 	}
-	sess.Printf("%s %s of %d bytes and %s of %d bytes", verb, display.Plural(r.Objects, "object"), r.Bytes, display.Plural(r.Temps, "leftover temp"), r.TempBytes)
+	sess.Printf("%s %s (%d bytes) and %s (%d bytes)", verb, display.Plural(r.Objects, "object"), r.Bytes, display.Plural(r.Temps, "temporary file"), r.TempBytes)
 	if r.Done {
 		sess.Printf("; %s in use\n", display.Plural(r.LiveObjects, "object"))
 	} else {
 		sess.Printf("; %d of %d were not examined\n", r.Total-r.Examined, r.Total)
 	}
-	sess.Printf("on disk: %d bytes live, %d reclaimable, %d reserved; %d freed\n", r.LiveBytes, r.ReclaimableBytes, r.ReserveBytes, r.FreedBytes)
+	sess.Printf("on disk: %d bytes in use, %d reclaimable, %d reserved; %d freed\n", r.LiveBytes, r.ReclaimableBytes, r.ReserveBytes, r.FreedBytes)
 	if r.OutOfSpace {
 		sess.Printf("the disk is too full to free everything; collect again after more messages are finished\n")
 	}

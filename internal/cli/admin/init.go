@@ -26,15 +26,18 @@ func InitCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Create a store",
-		Long: `Create a store. The directory of a file store is made if it is missing, and else
-must be empty and yours alone (mode 0700). A SQLite database is created if it is
-missing. A Redis or Valkey server must be running, with appendonly yes, appendfsync
-always and maxmemory-policy noeviction.
+		Long: `Create a store. Queues need no setup: they appear when you first use them.
 
---on-dead-owner is what a program does when it finds that another was killed
-inside a commit: stop, until "holdfast recover" is run; or recover, which is that
-consent given in advance. Without the flag it is stop, and recover under Termux,
-where Android kills programs at will. "holdfast set" changes it later.`,
+A file store needs a new or empty directory that only you can write to. A SQLite
+database is created if it is missing. A Redis or Valkey server must run with
+appendonly yes, appendfsync always and maxmemory-policy noeviction.
+
+If a process dies during a commit, a file store refuses writes until you run
+"holdfast recover". Use --on-dead-owner recover to make that automatic. It is
+the default under Termux, because Android often kills processes.`,
+		Example: `  holdfast init --store ./jobs --on-dead-owner recover
+  holdfast init --store sqlite:jobs.db
+  holdfast init --store redis://localhost:6379`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !sess.IsFile() {
@@ -46,12 +49,12 @@ where Android kills programs at will. "holdfast set" changes it later.`,
 			case "":
 				o.OnDeadOwner = holdfast.Stop
 				if sess.InTermux() {
-					o.OnDeadOwner, why = holdfast.AutoRecover, " (chosen because this is Termux)"
+					o.OnDeadOwner, why = holdfast.AutoRecover, ", the default under Termux"
 				}
 			case string(holdfast.Stop), string(holdfast.AutoRecover):
 				o.OnDeadOwner = holdfast.OnDeadOwner(onDeadOwner)
 			default:
-				return clierr.Usagef("--on-dead-owner %q: want stop or recover", onDeadOwner)
+				return clierr.Usagef("--on-dead-owner %q: must be stop or recover", onDeadOwner)
 			}
 			create, verb := sess.Engine.Create, "created"
 			if resume {
@@ -72,13 +75,17 @@ where Android kills programs at will. "holdfast set" changes it later.`,
 					return nil
 				}
 				sess.Printf("%s a store in %s\n", verb, display.Printable(sess.Dir))
-				sess.Printf("on_dead_owner is %s%s\n", o.OnDeadOwner, why)
+				recovery := "automatic"
+				if o.OnDeadOwner == holdfast.Stop {
+					recovery = "manual"
+				}
+				sess.Printf("crash recovery is %s (on_dead_owner=%s%s)\n", recovery, o.OnDeadOwner, why)
 				return nil
 			}))
 		},
 	}
-	cmd.Flags().BoolVar(&resume, "resume", false, "finish a creation that was interrupted")
-	cmd.Flags().StringVar(&onDeadOwner, "on-dead-owner", "", "stop or recover")
+	cmd.Flags().BoolVar(&resume, "resume", false, "finish an interrupted init")
+	cmd.Flags().StringVar(&onDeadOwner, "on-dead-owner", "", "`POLICY` after a crash during a commit: stop or recover")
 	return cmd
 }
 
@@ -94,7 +101,7 @@ func initDatabase(ctx context.Context, sess *session.Session) error {
 		return nil
 	})
 	if errors.Is(err, queue.ErrVersion) { // the same exit code as for a directory that is in use
-		return fmt.Errorf("%s: other data or another version's store is there; choose another location: %w", sess.Location(), queue.ErrNotEmpty)
+		return fmt.Errorf("%s holds other data or a store of another version; choose another location: %w", sess.Location(), queue.ErrNotEmpty)
 	}
 	return err
 }

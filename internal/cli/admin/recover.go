@@ -14,12 +14,13 @@ import (
 func RecoverCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "recover",
-		Short: "Let a store go on whose last writer died inside a commit",
-		Long: `Let a store go on after a program was killed inside a commit, or was left uncertain
-of one. Running this is your consent; that the writer is dead is known from the
-kernel, which let go of its lock. The state that is there is committed afresh:
-nothing that was accepted is lost, nothing is undone. Where there is nothing to
-recover, nothing is changed.`,
+		Short: "Unlock a store after a crash",
+		Long: `Make a store writable again after a process died during a commit or a commit's
+fsync failed. No accepted message is lost. It is safe to run at any time: it
+waits for a running writer, and does nothing if no recovery is needed.`,
+		Example: `  holdfast recover
+  # Recover automatically from now on.
+  holdfast set on_dead_owner=recover`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
@@ -54,6 +55,6 @@ func printRecovery(sess *session.Session, r holdfast.Recovery) {
 		sess.Printf("recovered at revision %d\n", r.Revision)
 	}
 	if !sess.JSON && r.TempsRemoved > 0 {
-		sess.Printf("removed %s\n", display.Plural(int64(r.TempsRemoved), "leftover temp"))
+		sess.Printf("removed %s\n", display.Plural(int64(r.TempsRemoved), "temporary file"))
 	}
 }

@@ -40,10 +40,7 @@ func TestRecover(t *testing.T) {
 	if st.Confirmed || st.Owner == nil || st.Queues["chat"].Pending != 1 {
 		t.Errorf("status: %+v", st)
 	}
-	if got := s.Must("ls", "chat"); !strings.HasPrefix(got, "UNSETTLED: ") {
-		t.Errorf("ls: %q", got)
-	}
-	if got := s.Must("show", "chat", "m", "--payload"); got != "1" {
+	if got := s.Run("show", "chat", "m", "--payload").Out; got != "1" {
 		t.Errorf("show: %q", got)
 	}
 

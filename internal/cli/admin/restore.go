@@ -21,19 +21,15 @@ import (
 func RestoreCommand(sess *session.Session) *cobra.Command {
 	var r holdfast.RestoreOptions
 	cmd := &cobra.Command{
-		Use:   "restore FROM|-",
-		Short: "Make a store of a copy that backup has made",
-		Long: `Make a store of a copy that backup has made: a directory, a file with its tar stream, or
-with - such a stream on standard input. The store is made in the directory of --dir, which
-is made if it is missing and else must be empty: nothing is overwritten.
+		Use:   "restore BACKUP|-",
+		Short: "Create a store from a backup",
+		Long: `Create and verify a store from a backup directory, a tar archive, or with - an
+archive on stdin. The store's directory must be empty or missing.
 
-It is the copied store, but has an id of its own, so that no receipt of before settles
-anything in it, and what was claimed has come back, to be delivered again. Open imports
-stay open. It is verified before it is called restored. Until then there is no store in
-the directory; where a restore was interrupted, remove it and restore again.
-
-What was done since the copy was taken is done again: messages that were settled since are
-delivered again, those that were enqueued since are gone.`,
+Messages enqueued after the backup are not restored. Messages that were pending
+or processing at the time are delivered again, and old receipts do not work.`,
+		Example: `  holdfast restore /mnt/backups/monday --store ./restored
+  gunzip < queue.tar.gz | holdfast restore - --store ./restored`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o := sess.Options()
@@ -43,7 +39,7 @@ delivered again, those that were enqueued since are gone.`,
 			finish()
 			switch {
 			case errors.Is(err, holdfast.ErrNotEmpty), errors.Is(err, holdfast.ErrExists):
-				return clierr.With(err, clierr.Details{Advice: "give another directory with --dir"})
+				return clierr.With(err, clierr.Details{Advice: "choose a new directory with --store"})
 			case errors.Is(err, holdfast.ErrBackup) && args[0] != "-":
 				return clierr.With(err, clierr.Details{Path: args[0], Advice: notBackupAdvice(args[0])})
 			case err != nil:
@@ -54,14 +50,14 @@ delivered again, those that were enqueued since are gone.`,
 			return nil
 		},
 	}
-	cmd.Flags().IntVar(&r.Workers, "workers", 0, "verify payloads in so many places at once, from 1 to 64 (default: one for each CPU, at most 8)")
+	cmd.Flags().IntVar(&r.Workers, "workers", 0, "check `N` payloads at once, 1 to 64 (default: one per CPU, up to 8)")
 	return cmd
 }
 
 // notBackupAdvice returns advice if from is a store rather than a backup.
 func notBackupAdvice(from string) string {
 	if s, err := os.Stat(filepath.Join(from, ".fs-safe-queue-v2")); err == nil && s.IsDir() {
-		return "this is a store: holdfast backup makes a copy of it"
+		return "this is a store, not a backup; use it directly with --store"
 	}
 	return ""
 }
@@ -72,7 +68,7 @@ func restoreFrom(ctx context.Context, sess *session.Session, from string, o *hol
 	}
 	info, err := os.Stat(from)
 	if err != nil {
-		return holdfast.Restored{}, clierr.With(err, clierr.Details{Path: from, Advice: "give a copy that holdfast backup has made"})
+		return holdfast.Restored{}, clierr.With(err, clierr.Details{Path: from, Advice: "check the path of the backup"})
 	}
 	if info.IsDir() {
 		return holdfast.Restore(ctx, from, sess.Dir, o, r)
@@ -93,12 +89,12 @@ func printRestored(sess *session.Session, r holdfast.Restored) {
 		}{sess.Dir, r})
 		return
 	}
-	sess.Printf("restored a store in %s: %s, %d failed, in %s, of revision %d\n",
+	sess.Printf("restored a store in %s: %s, %d failed (%s, revision %d)\n",
 		display.Printable(sess.Dir), display.Plural(r.Messages, "message"), r.Failed, display.Plural(r.Objects, "object"), r.CopyRevision)
 	if r.Returned > 0 {
-		sess.Printf("%s had been claimed and will be delivered again\n", display.Plural(r.Returned, "message"))
+		sess.Printf("%s in processing at the time of the backup will be delivered again\n", display.Plural(r.Returned, "message"))
 	}
 	if r.OpenImports > 0 {
-		sess.Printf("%s open: go on with it, or abandon it, by holdfast import-v1\n", display.Plural(r.OpenImports, "import"))
+		sess.Printf("%s; run: %s\n", display.Plural(r.OpenImports, "unfinished import"), sess.Suggest("holdfast status {store}"))
 	}
 }

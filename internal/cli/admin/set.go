@@ -18,25 +18,22 @@ func SetCommand(sess *session.Session) *cobra.Command {
 	var name string
 	cmd := &cobra.Command{
 		Use:   "set [NAME=VALUE...]",
-		Short: "Show the settings of the store or of a queue, or change them",
-		Long: `Show the settings that are kept in the store, or change them.
+		Short: "Show or change queue limits and store settings",
+		Long: `Change the given settings, or show them all. With --queue:
 
-on_dead_owner=stop|recover  what a program does when it finds that another was
-                            killed inside a commit (file engine only)
+  concurrency=N          limit processing messages, across all workers
+  rate=N/DURATION        limit claims to N in any such period
+  retention=DURATION     keep outcomes and results for this long
+  failed_namespace=NAME  keep new failures in a separate namespace
 
-With --queue those of one queue:
+The first three default to 0, which turns them off.
 
-failed_namespace=NAME       where messages of the queue that fail from now on are
-                            kept; queues with the same one share its failed names.
-                            Empty: the store's common one
-retention=DURATION          how long outcomes and results are kept
-concurrency=N               the most messages in processing, across all workers
-rate=N/DURATION             the most messages claimed in any such period
+Without --queue (file engine only):
 
-The value 0 turns off one of the last three, and is their default. Settings that are
-not named are written back as they were read, so run one such command at a time.
-
-  holdfast set --queue chat rate=30/1s concurrency=4 retention=24h`,
+  on_dead_owner=stop|recover  whether crash recovery is manual or automatic`,
+		Example: `  holdfast set --queue mail
+  holdfast set --queue mail rate=30/1s concurrency=4 retention=7d
+  holdfast set on_dead_owner=recover`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
 			if cmd.Flags().Changed("queue") {
@@ -78,24 +75,24 @@ not named are written back as they were read, so run one such command at a time.
 			})
 		},
 	}
-	cmd.Flags().StringVar(&name, "queue", "", "show or change the settings of this queue")
+	cmd.Flags().StringVar(&name, "queue", "", "show or change the settings of this `QUEUE`")
 	return cmd
 }
 
 func applySetting(set *holdfast.Settings, arg string) error {
 	name, value, ok := strings.Cut(arg, "=")
 	if slices.Contains([]string{"failed_namespace", "retention", "concurrency", "rate"}, name) {
-		return clierr.Usagef("%s is a setting of a queue: add --queue QUEUE", name)
+		return clierr.Usagef("%s is a queue setting; name the queue with --queue", name)
 	}
 	if !ok || name != "on_dead_owner" {
-		return clierr.Usagef("%q: want on_dead_owner=stop or on_dead_owner=recover", arg)
+		return clierr.Usagef("unknown store setting %q; use on_dead_owner=stop or on_dead_owner=recover, or name a queue with --queue", arg)
 	}
 	switch v := holdfast.OnDeadOwner(value); v {
 	case holdfast.Stop, holdfast.AutoRecover:
 		set.OnDeadOwner = v
 		return nil
 	}
-	return clierr.Usagef("on_dead_owner=%s: want stop or recover", value)
+	return clierr.Usagef("on_dead_owner=%s: must be stop or recover", value)
 }
 
 func printSettings(sess *session.Session, set holdfast.Settings) {

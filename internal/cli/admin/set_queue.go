@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
@@ -67,11 +68,7 @@ func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err err
 		case "failed_namespace":
 			q.FailedNamespace = value
 		case "retention":
-			count, inDays := strings.CutSuffix(value, "d")
-			if days, err := strconv.ParseUint(count, 10, 16); inDays && err == nil {
-				return q, clierr.Usagef("%q: the largest unit is the hour; write retention=%dh", arg, 24*days)
-			}
-			s.Retention, err = time.ParseDuration(value)
+			s.Retention, err = flagval.ParseDuration(value)
 		case "concurrency":
 			s.Concurrency, err = strconv.Atoi(value)
 		case "rate":
@@ -80,7 +77,7 @@ func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err err
 			ok = false
 		}
 		if !ok || err != nil {
-			return q, clierr.Usagef("%q: want a setting such as failed_namespace=NAME, retention=24h, concurrency=4 or rate=30/1s", arg)
+			return q, clierr.Usagef("invalid setting %q; examples are failed_namespace=NAME, retention=24h, concurrency=4 and rate=30/1s", arg)
 		}
 		if bad, ok := errors.AsType[*queue.FieldError](q.Settings.Check()); ok {
 			bad.Field = name
@@ -93,11 +90,11 @@ func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err err
 // parseRate parses 0, or a rate such as 30/1s or 30/s.
 func parseRate(text string) (n int, per time.Duration, ok bool) {
 	count, period, _ := strings.Cut(text, "/")
-	if slices.Contains([]string{"s", "m", "h"}, period) {
+	if slices.Contains([]string{"s", "m", "h", "d"}, period) {
 		period = "1" + period
 	}
 	n, countErr := strconv.Atoi(count)
-	per, periodErr := time.ParseDuration(period)
+	per, periodErr := flagval.ParseDuration(period)
 	return n, per, text == "0" || countErr == nil && periodErr == nil && n > 0 && per > 0
 }
 

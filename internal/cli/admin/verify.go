@@ -24,19 +24,14 @@ func VerifyCommand(sess *session.Session) *cobra.Command {
 	var v holdfast.VerifyOptions
 	cmd := &cobra.Command{
 		Use:   "verify",
-		Short: "Check the whole store, every payload included; changes nothing",
-		Long: `Check the whole store, every payload included, and change nothing. The index is
-stored in segments, which count as objects. Where a segment is damaged its messages are
-not counted, and neither are the objects that nothing refers to; in JSON orphans is -1
-then. What else is not as it must be is told in faults, each with a code:
-state, index, payload, counters, file or lock.
+		Short: "Check a store for damage",
+		Long: `Check the store's index and every payload. Nothing is changed, and workers can
+keep running. On SQLite and Redis, the check stops at the first fault.
 
-Work goes on meanwhile: what is told is true of one revision, the one that is named.
-
-On SQLite and Redis it stops at the first fault, and reads the counts after the check.
-
-Exit codes: 0, no fault; 3, faults, or no store to look at; 4, the looking failed, which
-says nothing about the store; 2, usage.`,
+Exits with 3 if there are faults or no store, and with 4 if an I/O error
+prevented the check.`,
+		Example: `  holdfast verify
+  holdfast verify --json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !sess.IsFile() {
@@ -52,7 +47,7 @@ says nothing about the store; 2, usage.`,
 			}
 			printReport(cmd.Context(), sess, r)
 			if !r.OK || len(r.Faults) > 0 {
-				err := fmt.Errorf("%s: %w", display.Plural(int64(len(r.Faults)), "fault"), clierr.ErrFaults)
+				err := fmt.Errorf("%w (%d found)", clierr.ErrFaults, len(r.Faults))
 				if !wasReadable(r) || slices.ContainsFunc(r.Faults, func(f holdfast.Fault) bool { return f.Code == "index" }) {
 					return clierr.With(err, clierr.Details{Advice: clierr.NoRepair})
 				}
@@ -61,7 +56,7 @@ says nothing about the store; 2, usage.`,
 			return nil
 		},
 	}
-	cmd.Flags().IntVar(&v.Workers, "workers", 0, "read payloads in so many places at once, from 1 to 64 (default: one for each CPU, at most 8)")
+	cmd.Flags().IntVar(&v.Workers, "workers", 0, "check `N` payloads at once, 1 to 64 (default: one per CPU, up to 8)")
 	return cmd
 }
 
@@ -97,23 +92,23 @@ func printReport(ctx context.Context, sess *session.Session, r holdfast.Report) 
 	if r.OK {
 		sess.Printf("ok: ")
 	}
-	sess.Printf("%s, %d failed, in %s of %d bytes", display.Plural(r.Messages, "message"), r.Failed, display.Plural(r.Objects, "object"), r.PayloadBytes)
+	sess.Printf("%s, %d failed, %d payload bytes, %s", display.Plural(r.Messages, "message"), r.Failed, r.PayloadBytes, display.Plural(r.Objects, "object"))
 	if r.IndexObjects > 0 {
-		sess.Printf(", %s among them", display.Plural(r.IndexObjects, "index object"))
+		sess.Printf(" (%d for the index)", r.IndexObjects)
 	}
 	sess.Printf("; revision %d\n", r.Revision)
 	if r.Processing > 0 {
-		sess.Printf("%s claimed, %d of them overdue\n", display.Plural(r.Processing, "message"), r.Overdue)
+		sess.Printf("%s processing, %d overdue\n", display.Plural(r.Processing, "message"), r.Overdue)
 	}
 	if r.OldestFailed != nil {
-		sess.Printf("the oldest failed message failed at %s\n", display.Time(*r.OldestFailed))
+		sess.Printf("oldest failure: %s\n", display.Time(*r.OldestFailed))
 	}
 	if r.OpenImports > 0 {
-		sess.Printf("%s open\n", display.Plural(r.OpenImports, "import"))
+		sess.Printf("%s\n", display.Plural(r.OpenImports, "unfinished import"))
 	}
 	status.PrintOrphans(sess, r.Orphans, r.OrphanBytes, r.Temps)
 	if len(r.Orphaned) > 0 {
-		sess.Printf("the oldest of these objects is of %s\n", display.Time(r.Orphaned[0].Modified))
+		sess.Printf("oldest unused object: %s\n", display.Time(r.Orphaned[0].Modified))
 	}
 }
 

@@ -28,18 +28,18 @@ var (
 // Errors of the other commands.
 var (
 	ErrUsage     = errors.New("usage")
-	ErrAmbiguous = errors.New("more than one fits")
-	ErrEmpty     = errors.New("nothing is due")
+	ErrAmbiguous = errors.New("ambiguous; it matches")
+	ErrEmpty     = errors.New("nothing to claim")
 	ErrFaults    = errors.New("the store has faults")
 	ErrDemo      = errors.New("the demo failed")
 	ErrDeclined  = errors.New("not confirmed")
-	errNothing   = errors.New("nothing there")
+	errNothing   = errors.New("nothing to do")
 	ErrTimedOut  = errors.New("timed out")
 )
 
 // Errors for a message that has not completed.
 var (
-	ErrLive      = errors.New("has not ended")
+	ErrLive      = errors.New("has not finished")
 	ErrFailed    = errors.New("failed")
 	ErrCancelled = errors.New("was cancelled")
 	ErrUnknown   = errors.New("is unknown")
@@ -54,14 +54,21 @@ func (e UsageError) Is(target error) bool { return target == ErrUsage }
 // Usagef returns a formatted UsageError.
 func Usagef(format string, args ...any) error { return UsageError(fmt.Sprintf(format, args...)) }
 
-// A nothingError reports that the command found nothing to act on.
-type nothingError string
-
-func (e nothingError) Error() string        { return string(e) }
-func (e nothingError) Is(target error) bool { return target == errNothing }
-
 // Nothingf returns a formatted error that exits with ExitNothing.
-func Nothingf(format string, args ...any) error { return nothingError(fmt.Sprintf(format, args...)) }
+func Nothingf(format string, args ...any) error { return Wrapf(errNothing, format, args...) }
+
+// Wrapf returns an error that wraps err but has only the given text.
+func Wrapf(err error, format string, args ...any) error {
+	return &rewordedError{fmt.Sprintf(format, args...), err}
+}
+
+type rewordedError struct {
+	text string
+	err  error
+}
+
+func (e *rewordedError) Error() string { return e.text }
+func (e *rewordedError) Unwrap() error { return e.err }
 
 // FileError wraps an error about a file outside the store.
 func FileError(name string, err error) error {

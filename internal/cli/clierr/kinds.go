@@ -178,17 +178,20 @@ func KindOf(err error) Kind {
 }
 
 // NoRepair is the advice for a store that cannot be read.
-const NoRepair = "no command repairs this; restore a copy, into another directory (holdfast restore)"
+const NoRepair = "this cannot be repaired; restore a backup into a new directory"
 
 // AdviceFor returns advice to print instead of a command, or "".
 func AdviceFor(k Kind, err error) string {
 	if _, ok := errors.AsType[*holdfast.RecoverySpaceError](err); ok {
 		return "then try again" // collect would need the same recovery
 	}
-	if k.Err != queue.ErrCorrupt {
-		return ""
+	switch k.Err {
+	case queue.ErrCorrupt:
+		return NoRepair
+	case queue.ErrUnavailable:
+		return "check the URL and that the server is running"
 	}
-	return NoRepair
+	return ""
 }
 
 // WritableByOthers reports whether the current user owns dir and others can

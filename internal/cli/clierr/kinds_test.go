@@ -3,7 +3,7 @@
 package clierr
 
 import (
-	"context"
+	"bytes"
 	"errors"
 	"fmt"
 	"go/ast"
@@ -17,6 +17,7 @@ import (
 	"syscall"
 	"testing"
 
+	"example.com/holdfast/internal/web"
 	"example.com/holdfast/internal/web/listen"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
@@ -24,43 +25,23 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// Other programs depend on these codes.
-func TestErrorCodesArePinned(t *testing.T) {
+func TestWrappedErrorsGetTheMostSpecificCode(t *testing.T) {
 	for _, want := range []struct {
 		err  error
 		code string
 		exit int
 	}{
 		{Usagef("x"), "usage", 2},
-		{ErrAmbiguous, "ambiguous", 2},
 		{fmt.Errorf("x: %w", listen.ErrAddress), "address", 2},
-		{ErrDemo, "demo", 3},
-		{ErrFaults, "faults", 3},
-		{ErrDeclined, "declined", 5},
-		{ErrEmpty, "empty", 1},
 		{Nothingf("x"), "nothing", 1},
-		{ErrTimedOut, "timed_out", 1},
 		{&queue.UpdateError{Err: queue.ErrFull}, "full", 5},
 		{&queue.BatchError{Refused: []queue.Refusal{{Err: queue.ErrDuplicate}}}, "duplicate", 5},
 		{&queue.UncertainError{Err: fs.ErrClosed}, "uncertain", 3},
-		{holdfast.ErrUnresolved, "unresolved", 3},
 		{&holdfast.StaleLockError{}, "stale_lock", 3},
-		{holdfast.ErrNoStore, "no_store", 3},
-		{holdfast.ErrInterruptedInit, "interrupted_init", 3},
-		{holdfast.ErrInterruptedRestore, "interrupted_restore", 3},
 		{&holdfast.BackupError{Err: holdfast.ErrCorrupt}, "bad_backup", 5},
-		{holdfast.ErrUnsafe, "unsafe", 3},
-		{holdfast.ErrVersion, "version", 3},
 		{&holdfast.CorruptError{}, "corrupt", 3},
 		{&holdfast.CorruptError{Err: holdfast.ErrVersion}, "version", 3},
-		{holdfast.ErrReplaced, "replaced", 3},
-		{holdfast.ErrExists, "exists", 5},
-		{holdfast.ErrNotEmpty, "not_empty", 5},
-		{holdfast.ErrFilesystem, "unsupported_filesystem", 5},
-		{holdfast.ErrReadOnly, "read_only", 5},
 		{&holdfast.ImportingError{}, "importing", 5},
-		{holdfast.ErrNotImporting, "not_importing", 5},
-		{migrate.ErrNotFenced, "not_fenced", 2},
 		{&migrate.LocksError{}, "v1_locked", 3},
 		{&migrate.RecordsError{}, "v1_ambiguous", 3},
 		{&migrate.ProblemsError{What: migrate.ErrUnimportable, Problems: []migrate.Problem{{Err: queue.ErrTooLarge}}}, "unimportable", 2},
@@ -72,57 +53,16 @@ func TestErrorCodesArePinned(t *testing.T) {
 		{&migrate.DirectoryError{What: migrate.ErrSwapped}, "swapped", 2},
 		{&migrate.DirectoryError{What: migrate.ErrInStore}, "in_store", 5},
 		{&migrate.DirectoryError{What: migrate.ErrEmptySource}, "v1_empty", 1},
-		{migrate.ErrMarker, "marker", 3},
 		{&migrate.ProblemsError{What: migrate.ErrFence, Problems: []migrate.Problem{{Err: v1.ErrNotFound}}}, "fence", 3},
-		{migrate.ErrNoImport, "no_import", 1},
 		{&migrate.MarkerError{What: migrate.ErrNotClosed}, "not_closed", 5},
 		{&v1.Error{What: v1.ErrSourceBusy}, "v1_busy", 5},
 		{&v1.Error{What: v1.ErrNoDirectory, Err: fs.ErrNotExist}, "v1_no_directory", 3},
 		{&v1.LinkError{Errno: syscall.EACCES}, "v1_helper_unavailable", 5},
 		{&v1.LockError{What: v1.ErrLockStale}, "v1_lock_stale", 3},
 		{&v1.LockError{What: v1.ErrLockTimeout}, "v1_lock_timeout", 3},
-		{v1.ErrPathMismatch, "v1_path_mismatch", 3},
-		{v1.ErrNotFile, "v1_not_file", 3},
-		{v1.ErrChanged, "v1_changed", 3},
-		{v1.ErrMigration, "v1_migration", 2},
-		{v1.ErrSettled, "v1_settled", 5},
-		{v1.ErrUncertain, "v1_uncertain", 4},
-		{v1.ErrImported, "v1_imported", 5},
-		{v1.ErrAlreadyExists, "v1_already_exists", 5},
-		{v1.ErrNoFailedDir, "v1_no_failed_dir", 2},
-		{v1.ErrInvalidPath, "v1_invalid_path", 2},
-		{v1.ErrInvalidJSON, "v1_invalid_json", 2},
-		{v1.ErrTooLarge, "v1_too_large", 2},
-		{v1.ErrOptions, "v1_options", 2},
-		{v1.ErrNotFound, "v1_not_found", 1},
-		{queue.ErrInvalidName, "invalid_name", 2},
-		{queue.ErrInvalidPayload, "invalid_payload", 2},
-		{queue.ErrInvalidReceipt, "invalid_receipt", 2},
-		{queue.ErrTooLarge, "too_large", 2},
-		{queue.ErrInvalid, "invalid", 2},
-		{queue.ErrDuplicate, "duplicate", 5},
-		{queue.ErrFull, "full", 5},
-		{queue.ErrNotFound, "not_found", 1},
-		{queue.ErrWaiting, "waiting", 5},
-		{ErrLive, "live", 1},
-		{ErrFailed, "message_failed", 6},
-		{ErrCancelled, "message_cancelled", 7},
-		{ErrUnknown, "message_unknown", 8},
-		{queue.ErrLeased, "leased", 5},
 		{&queue.DamagedError{}, "damaged", 5},
 		{&queue.LostError{Err: queue.ErrStale}, "stale", 5},
 		{&queue.LostError{Err: queue.ErrGone}, "gone", 5},
-		{queue.ErrLost, "lost", 5},
-		{queue.ErrFailedExists, "failed_exists", 5},
-		{queue.ErrNotFailed, "not_failed", 1},
-		{queue.ErrInFlight, "in_flight", 5},
-		{queue.ErrDenied, "denied", 3},
-		{queue.ErrUnavailable, "unavailable", 4},
-		{queue.ErrClosed, "closed", 4},
-		{errors.ErrUnsupported, "unsupported", 5},
-		{context.Canceled, "cancelled", 4},
-		{context.DeadlineExceeded, "timed_out", 1},
-		{fs.ErrPermission, "io", 4},
 	} {
 		k := KindOf(fmt.Errorf("around: %w", want.err))
 		if k.Code != want.code || k.Exit != want.exit {
@@ -200,6 +140,29 @@ func TestFullStoreSuggestsCollectUnlessRecoveryFailed(t *testing.T) {
 		k := KindOf(err)
 		if got := AdviceFor(k, err) == "" && strings.HasPrefix(k.Next, "holdfast collect"); got != want {
 			t.Errorf("%v: suggests collect = %t, want %t", err, got, want)
+		}
+	}
+}
+
+// The reference pins each error's code, exit code and HTTP status.
+func TestReference(t *testing.T) {
+	page, pageErr := os.ReadFile("../../../docs/reference/errors.md")
+	table, tableErr := os.ReadFile("kinds.go")
+	if err := errors.Join(pageErr, tableErr); err != nil {
+		t.Fatal(err)
+	}
+	documented := map[string]bool{}
+	row := regexp.MustCompile(`(?m)^\|(\w+)\|(?:([\w.]*)\|)??(\d)\|(\d{3})?`)
+	for _, m := range row.FindAllStringSubmatch(strings.NewReplacer("`", "", " ", "", "v2.", "holdfast.").Replace(string(page)), -1) {
+		code, sentinel, exit, status := m[1], m[2], int(m[3][0]-'0'), m[4]
+		documented[code+m[3]] = true
+		if !bytes.Contains(table, fmt.Appendf(nil, "%s, %q,", sentinel, code)) || status != "" && status != fmt.Sprint(web.StatusOf(code, exit)) {
+			t.Errorf("wrong row: %s", m[0])
+		}
+	}
+	for _, k := range Kinds {
+		if got := KindOf(k.Err); got.Code != k.Code || !documented[fmt.Sprint(k.Code, k.Exit)] {
+			t.Errorf("%s with exit code %d is undocumented, or hidden by %s", k.Code, k.Exit, got.Code)
 		}
 	}
 }

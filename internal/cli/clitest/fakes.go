@@ -69,31 +69,15 @@ func EngineFor(s session.FileStore) *session.Engine {
 	return &session.Engine{Create: open, Resume: open, Open: open, OpenReadOnly: open}
 }
 
-// An OverdueStore has nothing due, and two leases past their deadline.
-type OverdueStore struct{ session.FileStore }
-
-func (*OverdueStore) Close() error { return nil }
-
-func (*OverdueStore) Claim(context.Context, string, queue.ClaimOptions) (queue.Claimed, error) {
-	return queue.Claimed{}, nil
-}
-
-func (*OverdueStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
-	return queue.Status{Confirmed: true, Queues: map[string]queue.QueueStatus{"mail": {Processing: 3, Overdue: 2}}}, nil
-}
-
-func (*OverdueStore) List(context.Context, string, queue.ListOptions) (queue.Page, error) {
-	return queue.Page{Confirmed: true, Entries: []queue.Entry{{ID: "w"}, {ID: "x", Overdue: true}, {ID: "y", Overdue: true}}}, nil
-}
-
-// A UnconfirmedStore reports an empty queue with an unconfirmed status.
+// An UnconfirmedStore reports an empty queue with an unconfirmed status.
 type UnconfirmedStore struct {
 	session.FileStore
-	Owner  *holdfast.Owner
-	Config holdfast.Settings
+	Owner *holdfast.Owner
 }
 
-func (l *UnconfirmedStore) Settings(context.Context) (holdfast.Settings, error) { return l.Config, nil }
+func (l *UnconfirmedStore) Settings(context.Context) (holdfast.Settings, error) {
+	return holdfast.Settings{}, nil
+}
 
 func (l *UnconfirmedStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
 	return queue.Status{Revision: 7, Queues: map[string]queue.QueueStatus{"chat": {}}}, nil

@@ -62,7 +62,8 @@ func (s *Runner) FeedFrom(ctx context.Context, stdin io.Reader, args ...string) 
 	sess.Env = func(name string) string { return s.Env[name] }
 	sess.IsTerminal = func(any) bool { return s.TTY }
 	if !s.RealTimers {
-		sess.ReadLockTimeout, sess.CompletionTimeout = time.Minute, time.Minute
+		sess.ReadLockTimeout, sess.ConfirmTimeout, sess.CompletionTimeout = time.Minute, time.Minute, time.Minute
+		sess.LockNoticeDelay = time.Minute
 		sess.After = func(time.Duration) <-chan time.Time { return time.After(time.Minute) }
 	}
 	if s.Engine != nil {

@@ -18,22 +18,25 @@ func AckCommand(sess *session.Session) *cobra.Command {
 	var result string
 	cmd := &cobra.Command{
 		Use:   "ack RECEIPT...",
-		Short: "Settle messages for good: the work is done",
-		Long: `Settle messages for good: the work is done. Many receipts share commits. A --result is
-stored in the same commit, for the message's parent and, if it is retained, its outcome.
+		Short: "Mark claimed messages as completed",
+		Long: `Mark claimed messages as completed and remove them from their queue. Each
+RECEIPT comes from "holdfast claim".
 
-  holdfast ack "$receipt" --result '{"pages":3}'` + shortReceiptHelp,
+A --result is passed to the message's parent, if any. With a retention, it is
+also available from "holdfast outcome".`,
+		Example: `  holdfast ack "$receipt"
+  holdfast ack "$receipt" --result '{"pages":3}'`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(flagval.NotEmpty(cmd.Flags(), "result"), queue.CheckResult([]byte(result))); err != nil {
 				return err
 			}
-			return eachReceipt(sess, cmd, args, "settled", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
+			return eachReceipt(sess, cmd, args, "acked", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
 				_, err := session.Resolve(ctx, s, s.AckWithResult(ctx, r, []byte(result)))
 				return func() { printSettled(sess, r, "acked", queue.Returned{}) }, err
 			})
 		},
 	}
-	cmd.Flags().StringVar(&result, "result", "", "the result: one `JSON` value of at most 16 KiB")
+	cmd.Flags().StringVar(&result, "result", "", "store this `JSON` result, up to 16 KiB")
 	return cmd
 }

@@ -23,19 +23,18 @@ func ClaimCommand(sess *session.Session) *cobra.Command {
 	var payload, fair bool
 	cmd := &cobra.Command{
 		Use:   "claim QUEUE",
-		Short: "Claim the oldest due messages",
-		Long: `Claim the oldest due messages of a queue and print a receipt for each: settle it
-with ack, retry, release or fail, or move its deadline with extend. The claim outlives
-this command: it names no holder, so it ends when it is settled, or by "holdfast reap"
-once it is past its deadline. Until then it shows as overdue, its receipt still
-settles it, and claim does not give the message out again. Exit code 1: nothing is
-due. Messages whose payload is damaged are moved to failed and reported; the exit code
-is then 5, and the deliveries that were printed are good all the same.
+		Short: "Claim the next ready messages",
+		Long: `Claim ready messages, by priority and then by age, and print a receipt for each.
+Pass the receipt to ack, retry, release or fail when you are done. To have all
+of this handled for you, use "holdfast work".
 
-Higher priorities come first, and the queue's rate and concurrency limits apply.
-Messages of one key come in order and one at a time. With --fair each turn takes the
-oldest message of the next key, so that a key with many messages does not hold up
-the others; messages without a key share one turn.`,
+If the lease expires, the message stays in processing until a worker or
+"holdfast reap" returns it to the queue.
+
+Exits with 1 if there is nothing to claim. If a payload is damaged, its message
+fails and the exit code is 5; any printed receipts are still valid.`,
+		Example: `  holdfast claim mail -n 10 --lease 10m --json
+  holdfast claim mail --payload > payload.json 2> receipt.txt`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d, err := flagval.ParseLease(lease)
@@ -43,11 +42,11 @@ the others; messages without a key share one turn.`,
 			case err != nil:
 				return err
 			case n < 1:
-				return clierr.Usagef("-n %d: want at least 1", n)
+				return clierr.Usagef("-n %d: must be at least 1", n)
 			case payload && n != 1:
-				return clierr.Usagef("--payload prints one payload; it goes with -n 1 only")
+				return clierr.Usagef("--payload requires -n 1")
 			case payload && sess.JSON:
-				return clierr.Usagef("--payload prints bytes; with --json the payload is in the line")
+				return clierr.Usagef("use --payload or --json, not both")
 			}
 			ctx := cmd.Context()
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
@@ -73,8 +72,8 @@ the others; messages without a key share one turn.`,
 			}), clierr.Details{Queue: args[0]})
 		},
 	}
-	cmd.Flags().IntVarP(&n, "number", "n", 1, "claim up to this many messages")
-	cmd.Flags().BoolVar(&fair, "fair", false, "rotate over the keys in place of the oldest first")
+	cmd.Flags().IntVarP(&n, "number", "n", 1, "claim up to `N` messages")
+	cmd.Flags().BoolVar(&fair, "fair", false, "take turns between keys instead of claiming the oldest first")
 	leaseFlags(cmd, &lease, &label, &payload)
 	return cmd
 }
@@ -82,12 +81,12 @@ the others; messages without a key share one turn.`,
 // leaseFlags adds the flags shared by claim and load.
 func leaseFlags(cmd *cobra.Command, lease, label *string, payload *bool) {
 	leaseFlag(cmd, lease)
-	cmd.Flags().StringVar(label, "label", "", "who claims, for people who look")
-	cmd.Flags().BoolVar(payload, "payload", false, "print exactly the payload's bytes, and the receipt on stderr")
+	cmd.Flags().StringVar(label, "label", "", "a `NAME` for this worker, shown by ls and show")
+	cmd.Flags().BoolVar(payload, "payload", false, "print the raw payload on stdout and the receipt on stderr")
 }
 
 func leaseFlag(cmd *cobra.Command, lease *string) {
-	cmd.Flags().StringVar(lease, "lease", queue.DefaultLease.String(), "how long the claim holds; none is for ever")
+	cmd.Flags().StringVar(lease, "lease", queue.DefaultLease.String(), "lease `DURATION`, or none for no deadline")
 }
 
 func printDelivery(sess *session.Session, d queue.Delivery, payload bool) {

@@ -23,17 +23,16 @@ func ExtendCommand(sess *session.Session) *cobra.Command {
 	var lease, progress string
 	cmd := &cobra.Command{
 		Use:   "extend RECEIPT...",
-		Short: "Move the deadline of claims",
-		Long: `Move the deadline of claims to --lease from now. A message that was reaped and that
-nobody has claimed since goes back to its worker, and the lapse is forgotten: give its
-whole receipt, for a short one is looked up among the current claims.
+		Short: "Extend leases and report progress",
+		Long: `Set the deadline of each lease to --lease from now. With the full receipt, this
+also takes back a reaped message that nobody has claimed since.
 
-The --progress is shown by outcome, show and ls until the attempt ends. In a command run
-by "holdfast work", the default of --lease is the worker's, and extending the command's
-own receipt prints nothing without --json. Exit code 7: the message was cancelled. Its
-lease is extended all the same; stop the work and release it.
+Under "holdfast work", --lease defaults to the worker's, and extending the
+command's own lease prints nothing.
 
-  holdfast extend "$HOLDFAST_RECEIPT" --progress '{"percent":40}'` + shortReceiptHelp,
+Exits with 7 if the message was cancelled. Stop working on it and release it.`,
+		Example: `  holdfast extend "$receipt" --lease 10m
+  holdfast extend "$HOLDFAST_RECEIPT" --progress '{"percent":40}'`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if !cmd.Flags().Changed("lease") { // a shorter lease could expire between renewals
@@ -50,7 +49,7 @@ lease is extended all the same; stop the work and release it.
 		},
 	}
 	leaseFlag(cmd, &lease)
-	cmd.Flags().StringVar(&progress, "progress", "", "the progress so far: one `JSON` value of at most 1 KiB")
+	cmd.Flags().StringVar(&progress, "progress", "", "`JSON` progress to show in ls, show and outcome, up to 1 KiB")
 	return cmd
 }
 

@@ -20,21 +20,21 @@ func LoadCommand(sess *session.Session) *cobra.Command {
 	var payload bool
 	cmd := &cobra.Command{
 		Use:   "load QUEUE ID",
-		Short: "Claim one named message",
-		Long: `Claim one named message, whatever its schedule and its place among the messages of its
-key; also of a paused queue. A lease that is past its deadline is taken over, which
-counts as a lapse, and so is one without deadline that names no holder, or one that
-is proven dead: the old receipt is then refused. The claim outlives this command, as
-that of "holdfast claim" does. The ID must be whole; of a generated one 8 characters of
-its beginning or end are enough, if only one has them.`,
-		Args: cobra.ExactArgs(2),
+		Short: "Claim a message by ID",
+		Long: `Claim one message, even if it is scheduled, is behind others with its key, or is
+in a paused queue.
+
+An existing lease is taken over if it has expired, its worker is dead, or it was
+made with --lease none. The old receipt then stops working.`,
+		Example: `  holdfast load mail welcome-42 --lease 10m`,
+		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			d, err := flagval.ParseLease(lease)
 			if err != nil {
 				return err
 			}
 			if payload && sess.JSON {
-				return clierr.Usagef("--payload prints bytes; with --json the payload is in the line")
+				return clierr.Usagef("use --payload or --json, not both")
 			}
 			if err := queue.CheckQueue(args[0]); err != nil {
 				return err

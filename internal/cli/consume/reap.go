@@ -20,30 +20,30 @@ func ReapCommand(sess *session.Session) *cobra.Command {
 	var receipts []string
 	cmd := &cobra.Command{
 		Use:   "reap [QUEUE...]",
-		Short: "Return messages whose lease is over",
-		Long: `End the leases that are past their deadline, and those whose holder is proven dead, in
-the queues named or in all, and return their messages. A message that was reaped as
-often as --max-expiries goes to the failed ones instead, under a name that is free: its
-ID, or ID~GENERATION where that is taken. Until its next claim the last receipt of a
-reaped message still settles it. Exit code 1: no lease is over.
-It also fires due periodic messages and deletes expired outcomes and unique keys.
+		Short: "Return messages whose lease has expired",
+		Long: `Return messages to their queue if their lease has expired or their worker is
+dead. With no QUEUE, check all queues. Running workers do this automatically.
 
-With --receipt that one claim is ended whatever its deadline: use it for a claim
-without deadline whose worker is known to be gone. It may be given several times.` + shortReceiptHelp,
+Reap also enqueues due periodic messages and deletes expired outcomes and unique
+keys. Exits with 1 if there was no lease to end.`,
+		Example: `  holdfast reap mail
+  # End one lease now, whatever its deadline.
+  holdfast reap --receipt "$receipt"`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case o.Limit < 1 || o.Limit > queue.MaxClaim:
-				return clierr.Usagef("--limit %d: from 1 to %d", o.Limit, queue.MaxClaim)
+				return clierr.Usagef("--limit %d: must be from 1 to %d", o.Limit, queue.MaxClaim)
 			case o.MaxExpiries == 0:
-				return clierr.Usagef("--max-expiries 0: want at least 1")
+				return clierr.Usagef("--max-expiries 0: must be at least 1")
 			case len(receipts) > 0 && len(args) > 0:
-				return clierr.Usagef("give queues or --receipt, not both; each receipt has a --receipt of its own")
+				return clierr.Usagef("give queues or --receipt, not both; repeat --receipt for each receipt")
 			case len(receipts) > 0:
 				return reapNamed(sess, cmd, receipts, o)
 			}
 			for _, q := range args {
 				if strings.Contains(q, ":") { // queue names cannot contain a colon
-					return clierr.Usagef("to end one named claim: reap --receipt RECEIPT")
+					return clierr.With(clierr.Usagef("%q is not a queue name; a receipt needs --receipt", q),
+						clierr.Details{Run: sess.Repeat(nil, "receipt", q)})
 				}
 				if err := queue.CheckQueue(q); err != nil {
 					return err
@@ -54,9 +54,9 @@ without deadline whose worker is known to be gone. It may be given several times
 		},
 	}
 	flags := cmd.Flags()
-	flags.IntVar(&o.Limit, "limit", queue.DefaultReapLimit, "end at most this many leases")
-	flags.Uint64Var(&o.MaxExpiries, "max-expiries", queue.DefaultMaxExpiries, "fail a message that was reaped this often, this time included")
-	flags.StringArrayVar(&receipts, "receipt", nil, "end the claim of this receipt, whatever its deadline")
+	flags.IntVar(&o.Limit, "limit", queue.DefaultReapLimit, "end at most `N` leases")
+	flags.Uint64Var(&o.MaxExpiries, "max-expiries", queue.DefaultMaxExpiries, "fail a message when its lease has expired `N` times")
+	flags.StringArrayVar(&receipts, "receipt", nil, "end the lease of this `RECEIPT` now; may be repeated")
 	return cmd
 }
 
@@ -80,9 +80,9 @@ func reapExpired(ctx context.Context, sess *session.Session, o queue.ReapOptions
 			if len(o.Queues) > 0 {
 				where = " in " + strings.Join(o.Queues, ", ")
 			}
-			return clierr.Nothingf("no lease is over%s", where)
+			return clierr.Nothingf("no expired leases%s", where)
 		case o.Limit:
-			sess.Note("more", "there may be more; run: holdfast %s %s", strings.Join(append([]string{"reap"}, o.Queues...), " "), sess.StoreArgs())
+			sess.Note("more", "there may be more; run: %s", sess.Repeat(o.Queues))
 		}
 		return nil
 	})
@@ -121,7 +121,7 @@ type reapedLine struct {
 func printReaped(sess *session.Session, r queue.Returned, receipt string) {
 	result, kept := resultOf(r, "reaped"), ""
 	if r.FailedName != "" {
-		kept = ", kept as failed " + r.FailedName
+		kept = " as " + r.FailedName
 	}
 	sess.RecordChange(result, r.Queue+" "+r.ID)
 	if sess.JSON {
@@ -129,9 +129,9 @@ func printReaped(sess *session.Session, r queue.Returned, receipt string) {
 		return
 	}
 	why := map[queue.ReapCause]string{
-		queue.ByDeadline: "its lease was past its deadline",
-		queue.ByProof:    "its holder is dead",
-		queue.ByOperator: "it was named",
+		queue.ByDeadline: "lease expired",
+		queue.ByProof:    "worker died",
+		queue.ByOperator: "ended on request",
 	}[r.Cause]
 	sess.Printf("%s %s %s%s: %s; attempt %d, reaped %s so far\n", result, r.Queue, r.ID, kept, why, r.Attempt, display.Plural(int64(r.Expiries), "time"))
 }

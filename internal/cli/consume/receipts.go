@@ -16,15 +16,6 @@ import (
 	"example.com/holdfast/queue"
 )
 
-const (
-	shortReceiptRule = "a short receipt is the end of a whole one: at least 8 characters of the generation's token and the whole attempt, as in u4uxfcv2.0:1"
-	shortReceiptHelp = `
-
-A receipt may be shortened to its end, as ls shows it: at least 8 characters of the
-generation's token and the whole attempt, as in u4uxfcv2.0:1. It must be the end of
-one current claim's receipt.`
-)
-
 // A leaseFinder expands abbreviated receipts. It lists the current leases at
 // most once, on the first abbreviation.
 type leaseFinder struct {
@@ -47,7 +38,7 @@ func (l *leaseFinder) find(ctx context.Context, given string) (queue.Receipt, er
 		hint = clierr.Details{Queue: parts[1]}
 	}
 	if !identifiesClaim(given) {
-		return r, clierr.With(fmt.Errorf("%w; %s", err, shortReceiptRule), hint)
+		return r, clierr.With(clierr.Wrapf(err, "%q is not a receipt; claim prints receipts, and ls shows their short form", display.TruncateRunes(given, 200)), hint)
 	}
 	if err := l.list(ctx); err != nil {
 		return r, err
@@ -61,7 +52,7 @@ func (l *leaseFinder) find(ctx context.Context, given string) (queue.Receipt, er
 	text, matchErr := m.Unique("receipt")
 	switch {
 	case errors.Is(matchErr, inspect.ErrNoMatch):
-		return r, clierr.With(fmt.Errorf("no current lease has a receipt that ends with %q: %w", given, queue.ErrInvalidReceipt), hint)
+		return r, clierr.With(fmt.Errorf("no processing message has a receipt that ends with %q: %w", given, queue.ErrInvalidReceipt), hint)
 	case matchErr != nil:
 		return r, clierr.With(matchErr, hint)
 	}
@@ -73,7 +64,7 @@ func (l *leaseFinder) find(ctx context.Context, given string) (queue.Receipt, er
 //
 //	…u4uxfcv2.0:1
 //	 token    | attempt
-//	          place in its commit
+//	          index in its commit
 func identifiesClaim(given string) bool {
 	i := strings.LastIndexByte(given, ':')
 	if i < 0 {

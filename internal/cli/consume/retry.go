@@ -4,7 +4,6 @@ package consume
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -21,13 +20,15 @@ func RetryCommand(sess *session.Session) *cobra.Command {
 	var delay string
 	cmd := &cobra.Command{
 		Use:   "retry RECEIPT...",
-		Short: "Return messages after a failure, which counts toward their cap",
-		Long: `Return messages after a failure, to be claimed again after --delay. The default is the
-worker's back-off: a random delay of up to 2s, doubling with each failure to 1h. Each
-keeps the text of --cause as its last error. A message that has failed as often as
---max-failures goes to the failed ones instead, under a name that is free: its ID, or
-ID~GENERATION where that is taken. The result says which of the two it was; the exit
-code is 0 for both. Attempts that were released, reaped or reprocessed are no failures.` + shortReceiptHelp,
+		Short: "Record a failed attempt and try again later",
+		Long: `Count a failure for each claimed message and schedule its next attempt. The
+default delay is random: up to 2s at first, doubling to a limit of 1h. At
+--max-failures the message fails instead; the exit code is still 0.
+
+This command takes receipts. To run a failed message again, use "holdfast
+reprocess". To skip a scheduled message's delay, use "holdfast run-now".`,
+		Example: `  holdfast retry "$receipt" --error 'connection refused'
+  holdfast retry "$receipt" --delay 30s`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			explicit := cmd.Flags().Changed("delay")
@@ -38,9 +39,9 @@ code is 0 for both. Attempts that were released, reaped or reprocessed are no fa
 				}
 			}
 			if o.MaxFailures == 0 {
-				return clierr.Usagef("--max-failures 0: want at least 1")
+				return clierr.Usagef("--max-failures 0: must be at least 1")
 			}
-			return eachReceipt(sess, cmd, args, "settled", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
+			return eachReceipt(sess, cmd, args, "retried", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
 				o := o
 				if !explicit {
 					o.Delay = backoff.Default(ctx, s, r)
@@ -54,19 +55,16 @@ code is 0 for both. Attempts that were released, reaped or reprocessed are no fa
 			})
 		},
 	}
-	cmd.Flags().StringVar(&delay, "delay", "", "how long until they are due again; 0s is at once (default: back-off)")
+	cmd.Flags().StringVar(&delay, "delay", "", "wait this `DURATION` before the next attempt (default: backoff)")
 	cmd.Flags().Uint64Var(&o.MaxFailures, "max-failures", queue.DefaultMaxFailures,
-		"fail a message that has failed this often, this time included")
-	causeFlag(cmd, &o.Cause, fmt.Sprintf("why; kept as the last error, up to %d bytes", queue.MaxErrorBytes))
+		"fail a message after `N` failed attempts")
+	errorFlag(cmd, &o.Cause)
 	return cmd
 }
 
-// causeFlag adds --cause and its alias --error.
-func causeFlag(cmd *cobra.Command, cause *string, usage string) {
-	cmd.Flags().StringVar(cause, "cause", "", usage+" (--error is the same)")
-	cmd.Flags().StringVar(cause, "error", "", usage)
-	if err := cmd.Flags().MarkHidden("error"); err != nil {
-		panic(err)
-	}
+// errorFlag adds --error and its alias --cause.
+func errorFlag(cmd *cobra.Command, text *string) {
+	cmd.Flags().StringVar(text, "error", "", "the error `TEXT`; the first 1 KiB is kept")
+	cmd.Flags().StringVar(text, "cause", "", "same as --error `TEXT`")
 	cmd.MarkFlagsMutuallyExclusive("cause", "error")
 }

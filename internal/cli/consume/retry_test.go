@@ -87,7 +87,7 @@ func TestRetryAndReleaseWithADelay(t *testing.T) {
 				t.Errorf("status: %+v", q)
 			}
 			got := s.Run("claim", "chat")
-			if got.Code != clierr.ExitNothing || !strings.Contains(got.Err, "queue chat: nothing is due; 1 scheduled; run: holdfast status chat --dir ") {
+			if got.Code != clierr.ExitNothing || !strings.Contains(got.Err, "1 scheduled") {
 				t.Errorf("claim: %+v", got)
 			}
 			s.Must("load", "chat", "m") // whatever its schedule

@@ -4,6 +4,7 @@ package consume
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -44,9 +45,9 @@ func printSettled(sess *session.Session, r queue.Receipt, usual string, out queu
 	case sess.JSON:
 		sess.PrintJSON(SettledLine{r.String(), r.Queue, r.ID, result, failedName, forms.OrNull(notBefore)})
 	case failedName != "":
-		sess.Printf("%s %s %s, kept as failed %s\n", result, r.Queue, r.ID, failedName)
+		sess.Printf("%s %s %s as %s\n", result, r.Queue, r.ID, failedName)
 	case !notBefore.IsZero():
-		sess.Printf("%s %s %s, due again at %s\n", result, r.Queue, r.ID, display.Time(notBefore))
+		sess.Printf("%s %s %s, scheduled for %s\n", result, r.Queue, r.ID, display.Time(notBefore))
 	default:
 		sess.Printf("%s %s %s\n", result, r.Queue, r.ID)
 	}
@@ -61,6 +62,10 @@ type receiptAction func(ctx context.Context, s session.Store, r queue.Receipt) (
 func eachReceipt(sess *session.Session, cmd *cobra.Command, given []string, verb string, act receiptAction) error {
 	ctx := cmd.Context()
 	return sess.WithChange(ctx, func(s session.Store) error {
+		if !strings.Contains(strings.Join(given, ""), ":") { // every receipt has one
+			explainIDs(ctx, sess, s, given)
+			return nil
+		}
 		leases := leaseFinder{s: s}
 		ops := make([]session.Operand, len(given))
 		for i, text := range given {

@@ -38,17 +38,18 @@ func Command(sess *session.Session) *cobra.Command {
 	var from, to string
 	cmd := &cobra.Command{
 		Use:   "copy --from URL --to URL",
-		Short: "Copy a stopped store to another store of any engine",
-		Long: `Copy all queues and messages into a new store. Stop every producer and worker of
-the source first. The source is only read. Messages that were being processed are
-pending in the copy, and their receipts do not work there.
+		Short: "Copy a store to another engine or location",
+		Long: `Copy all queues and messages into a new store. Stop all producers and workers
+first. The source is not changed. Processing messages become pending in the
+copy.
 
-The destination is created if it is missing, and must otherwise be unused. It
-refuses other use until the copy has been read back and verified. After an
-interruption, run the same command again to resume.
+The destination is created if it is missing, and cannot be used until the copy
+has been verified. After an interruption, run the same command to resume.
 
-One of --from and --to may be left out if HOLDFAST_STORE holds that URL. This keeps
-a password off the command line.`,
+To keep a password off the command line, put that URL in HOLDFAST_STORE and omit
+its flag.`,
+		Example: `  holdfast copy --from ./jobs --to redis://localhost:6379
+  holdfast copy --from ./jobs --to sqlite:jobs.db --yes`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if sess.StoreFlag != "" || sess.DirFlag != "" || from == "" && to == "" {
@@ -93,6 +94,7 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 	case !c.Confirm(fmt.Sprintf("are all producers and workers of %s stopped?", display.Printable(c.from.String()))):
 		return fmt.Errorf("nothing was copied: %w", clierr.ErrDeclined)
 	}
+	c.AwaitLock(ctx, source)
 	c.Select(c.to)
 	target, err := storeurl.OpenOrCreate(ctx, c.to.Raw(), &storeurl.Options{File: c.Options()})
 	if errors.Is(err, holdfast.ErrInterruptedInit) {
@@ -163,13 +165,13 @@ var remedies = []struct {
 	advice string
 }{
 	{storecopy.ErrSourceChanged, "stop all clients of the source, then run the command again with --restart"},
-	{storecopy.ErrMismatch, "the destination stays closed; run the command again with --restart"},
+	{storecopy.ErrMismatch, "the destination is not usable; run the command again with --restart"},
 	{storecopy.ErrOpenImport, "finish or abandon it with holdfast import-v1, then copy again"},
-	{core.ErrMarker, "if that is another copy, let it finish"},
-	{queue.ErrDamaged, "in the source, fail the message with holdfast load unless it is failed, remove it with holdfast failed purge, then copy again"},
+	{core.ErrMarker, "if another copy is running, let it finish"},
+	{queue.ErrDamaged, "cancel the message in the source (or purge it, if it has failed), then copy again"},
 	{queue.ErrNoStore, "check the URL"},
-	{queue.ErrNotEmpty, "give --to a new location"},
-	{queue.ErrFull, "make space, then " + resume},
+	{queue.ErrNotEmpty, "choose a new location for --to"},
+	{queue.ErrFull, "free some space, then " + resume},
 	{queue.ErrUncertain, resume},
 	{queue.ErrUnavailable, resume},
 	{context.Canceled, resume},

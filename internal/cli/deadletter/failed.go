@@ -5,6 +5,7 @@ package deadletter
 import (
 	"fmt"
 	"math"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -21,6 +22,7 @@ func FailedCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "failed",
 		Short: "List, group, show or purge failed messages",
+		Long:  `Inspect or delete failed messages. To run them again, use "holdfast reprocess".`,
 		Example: `  holdfast failed groups
   holdfast failed show welcome-ann`,
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -38,9 +40,10 @@ func failedLsCommand(sess *session.Session) *cobra.Command {
 	var page inspect.PageFlags
 	var f filterFlags
 	cmd := &cobra.Command{
-		Use:   "ls [QUEUE]",
-		Short: "List failed messages",
-		Long:  "List the failed messages of one queue or of all queues, by namespace and name.",
+		Use:     "ls [QUEUE]",
+		Aliases: []string{"list"},
+		Short:   "List failed messages",
+		Long:    "List the failed messages of one queue or of all queues, by namespace and name.",
 		Example: `  holdfast failed ls
   holdfast failed ls mail --match timeout --limit 20`,
 		Args: cobra.MaximumNArgs(1),
@@ -49,10 +52,10 @@ func failedLsCommand(sess *session.Session) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			again := sess.Suggest("holdfast failed ls %s --namespace %s --match %s --group %s", args, f.namespace, f.match, f.group)
 			ctx := cmd.Context()
 			return sess.WithReadOnly(ctx, func(s session.Store) error {
-				return inspect.PrintListing(ctx, sess, page, again, failedRow, func(o queue.ListOptions) (queue.Page, error) {
+				sess.WarnMisspelled(ctx, s, args...)
+				return inspect.PrintListing(ctx, sess, page, failedRow, func(o queue.ListOptions) (queue.Page, error) {
 					filter.Key = o.Key
 					p, err := triage.Search(ctx, s, filter, o.After, o.Limit, math.MaxInt)
 					return p.Page, err
@@ -74,7 +77,7 @@ func failedRow(e *queue.Entry) string {
 		name += " (namespace " + e.Namespace + ")"
 	}
 	return fmt.Sprintf("%s\t%s\t%d\t%d\t%s\t%s", name, e.Queue, e.Attempts, e.PayloadBytes,
-		display.Time(e.FailedAt), display.TruncateRunes(display.Printable(e.LastError), 60))
+		display.Time(e.FailedAt), display.TruncateRunes(display.Printable(strings.Join(strings.Fields(e.LastError), " ")), 60))
 }
 
 func failedShowCommand(sess *session.Session) *cobra.Command {
@@ -90,7 +93,7 @@ message's ID. A unique prefix or suffix is enough.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if payload && sess.JSON {
-				return clierr.Usagef("--payload cannot be combined with --json, which already includes the payload")
+				return clierr.Usagef("use --payload or --json, not both")
 			}
 			ctx := cmd.Context()
 			return sess.WithReadOnly(ctx, func(s session.Store) error {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/triage"
 	"example.com/holdfast/queue"
 )
@@ -26,10 +26,8 @@ func (f *filterFlags) add(cmd *cobra.Command) {
 // filter validates the flags and the optional queue operand.
 func (f filterFlags) filter(cmd *cobra.Command, queues []string) (out triage.Filter, err error) {
 	// An unset shell variable must not widen the selection.
-	for _, name := range []string{"match", "group", "queue"} {
-		if flag := cmd.Flag(name); flag != nil && flag.Changed && flag.Value.String() == "" {
-			return out, clierr.Usagef("--%s must not be empty", name)
-		}
+	if err := flagval.NotEmpty(cmd.Flags(), "match", "group", "queue"); err != nil {
+		return out, err
 	}
 	out = triage.Filter{State: queue.Failed, Queue: f.queue, Text: f.match, Group: f.group}
 	if len(queues) > 0 {

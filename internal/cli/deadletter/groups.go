@@ -42,8 +42,12 @@ Pass a group's ID to the --group flag of reprocess, failed ls or failed purge.`,
 				if err != nil {
 					return err
 				}
-				if !confirmed {
+				sess.WarnMisspelled(ctx, s, args...)
+				if !confirmed && len(groups) > 0 { // otherwise WithReadOnly adds the note
 					sess.WarnUnconfirmed(ctx, false, sess.LockOwner(ctx))
+				}
+				if len(groups) == 0 {
+					sess.Tip("no failed messages")
 				}
 				printGroups(sess, groups, confirmed)
 				return nil

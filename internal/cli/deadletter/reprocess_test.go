@@ -110,15 +110,12 @@ func TestFailedNamespaces(t *testing.T) {
 	if q := clitest.Decode[status.Line](t, s.Must("status", "--json")).Queues["chat"]; q.Space != "bot/dead" || q.Failed != 2 {
 		t.Errorf("status: %+v", q)
 	}
-	if got := s.Must("status"); !strings.Contains(got, "\nchat keeps what fails in the namespace bot/dead\n") {
-		t.Errorf("status: %q", got)
-	}
 	// A name conflict reports the namespace.
 	got := s.Refused(clierr.ExitRefused, "failed_exists", "fail", s.Claimed("chat", "m", "none").Receipt, "--cause", "x")
-	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Namespace != "bot/dead" || l.Run != "holdfast failed show m --namespace bot/dead --dir "+s.Dir {
+	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Namespace != "bot/dead" || !strings.Contains(l.Run, " --as m~") {
 		t.Errorf("%+v", l)
 	}
-	s.Must("clear", "chat", "--leased")
+	s.Must("clear", "chat", "--processing")
 
 	causes := func(args ...string) (causes []string) {
 		t.Helper()

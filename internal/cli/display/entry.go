@@ -33,7 +33,7 @@ func AttemptsText(e queue.Entry) string {
 		text += fmt.Sprintf(", %d uncounted", e.Uncounted)
 	}
 	if e.Expiries > 0 {
-		text += fmt.Sprintf(", %d lapsed", e.Expiries)
+		text += fmt.Sprintf(", %d expired", e.Expiries)
 	}
 	return text
 }
@@ -80,7 +80,7 @@ func OptionalFields(e queue.Entry) [][2]string {
 		fields = append(fields, [2]string{"parent", e.Parent.Queue + " " + e.Parent.ID})
 	}
 	if e.Children > 0 {
-		fields = append(fields, [2]string{"children", fmt.Sprintf("%d, %d live", e.Children, e.LiveChildren)})
+		fields = append(fields, [2]string{"children", fmt.Sprintf("%d, %d unfinished", e.Children, e.LiveChildren)})
 	}
 	return fields
 }

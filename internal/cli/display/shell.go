@@ -32,3 +32,12 @@ func ShellQuote(s string) string {
 	}
 	return `"$(printf %b '` + string(escaped) + `')"`
 }
+
+// ShellJoin quotes words and joins them with spaces.
+func ShellJoin(words []string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = ShellQuote(word)
+	}
+	return strings.Join(quoted, " ")
+}

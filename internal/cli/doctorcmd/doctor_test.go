@@ -44,7 +44,7 @@ func simulatedMachine(t *testing.T, set func(*simfs.Disk)) (m doctor.Machine, se
 	set(disk)
 	out, errs = &bytes.Buffer{}, &bytes.Buffer{}
 	sess = session.New(strings.NewReader(""), out, errs)
-	sess.Dir, sess.Command, sess.Started = "/home", "holdfast doctor", true
+	sess.Dir, sess.Command = "/home", "holdfast doctor"
 	sess.Engine.OpenReadOnly = func(context.Context, string, *holdfast.Options) (session.FileStore, error) {
 		return nil, holdfast.ErrNoStore
 	}

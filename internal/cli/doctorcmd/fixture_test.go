@@ -72,7 +72,7 @@ func prepareOn(ctx context.Context, s *clitest.Runner, fsys fsguard.FS, f doctor
 	s.T.Helper()
 	var out, errs bytes.Buffer
 	sess := session.New(strings.NewReader(""), &out, &errs)
-	sess.Dir, sess.Command, sess.Started, sess.JSON = s.Dir, "holdfast doctor", true, asJSON
+	sess.Dir, sess.Command, sess.JSON = s.Dir, "holdfast doctor", asJSON
 	if s.Engine != nil {
 		sess.Engine = *s.Engine
 	}

@@ -52,15 +52,6 @@ func decodeFlow(text []byte, name string, defaults queue.Message) (queue.Flow, e
 	return f, err
 }
 
-// A rewordedError replaces the text of an error.
-type rewordedError struct {
-	text string
-	err  error
-}
-
-func (e rewordedError) Error() string { return e.text }
-func (e rewordedError) Unwrap() error { return e.err }
-
 // nameJSONField rewrites a queue.FieldError in terms of the JSON input.
 func nameJSONField(err error) error {
 	bad, ok := errors.AsType[*queue.FieldError](err)
@@ -68,5 +59,5 @@ func nameJSONField(err error) error {
 		return err
 	}
 	text, field := forms.Reword(err)
-	return rewordedError{text, &queue.FieldError{Field: field, Reason: bad.Reason, Err: bad.Err}}
+	return clierr.Wrapf(&queue.FieldError{Field: field, Reason: bad.Reason, Err: bad.Err}, "%s", text)
 }

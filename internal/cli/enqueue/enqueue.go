@@ -7,14 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/outcome"
 	"example.com/holdfast/internal/cli/session"
@@ -34,40 +32,22 @@ func Command(sess *session.Session) *cobra.Command {
 	var f enqueueFlags
 	cmd := &cobra.Command{
 		Use:   "enqueue QUEUE [PAYLOAD]",
-		Short: "Put a message, or a stream of them, into a queue",
-		Long: `Put a message into a queue. Its payload is one JSON value of at most 16 MiB: the
-argument (after -- if it begins with a minus), the file of --file, or stdin. It
-comes back byte for byte.
+		Short: "Add messages to a queue",
+		Long: `Add a message to a queue. The payload is one JSON value of up to 16 MiB, read
+from the argument, --file or stdin. The message is durable when the command
+succeeds.
 
-With --delay or --at it is scheduled: not due before then. Messages with the same
---key are delivered in order and one at a time; one that came back holds the later
-ones of its key until it has ended, and one that is scheduled holds nobody before it
-is due.
+With --ndjson, each input line is a message. Invalid lines are reported and
+skipped. For per-message options and flows, see "holdfast help envelopes".
 
-With --ndjson every line of the input is a message. Any number of them streams
-through, many per commit. Blank lines are skipped; a bad line is reported with its
-number and the rest goes on. --key is that of all, and --delay counts for each from
-when it is committed. Ctrl-C stops after the commit in flight and says how many messages
-were accepted.
-
-With --ndjson --envelope every line is an object with a payload and any of id, key,
-if_exists, delay_ms, not_before, unique, unique_for_ms, priority, retention_ms, kind and
-headers. The flags supply the defaults.
-
-With --flow the input is one such object, which may also have children: more objects,
-each with its own queue (default: its parent's) and children. The whole tree is enqueued
-in one commit, and each parent runs after its children. A child that fails also fails
-its parent, unless it has "optional":true. QUEUE and the flags apply to the root.
-
-With --wait it waits for the message, or the root, and prints only its result; with
---json, its outcome. Exit codes: 0 completed; 1 --timeout passed and the message is still
-live; 6 failed; 7 cancelled; 8 a kept duplicate whose outcome is not retained. The
-retention is at least a minute, and an hour if neither message nor queue sets one.
-
-  holdfast enqueue hooks '{}' --unique "$url" --if-exists keep
-  holdfast enqueue reports '{"month":3}' --priority 5 --wait --timeout 5m
-  echo '{"id":"a","key":"42","payload":1}' | holdfast enqueue chat --ndjson --envelope
-  holdfast enqueue sum --flow '{"payload":0,"children":[{"queue":"parts","payload":1}]}'`,
+With --wait, print the message's result and exit with 0 if it completed, 6 if it
+failed, 7 if it was cancelled, or 1 on --timeout. The outcome is kept for an
+hour unless the message or queue has a retention.`,
+		Example: `  holdfast enqueue mail '{"to":"ada@example.com"}'
+  holdfast enqueue mail '"reminder"' --delay 2d --id remind-42
+  holdfast enqueue chat '{"text":"hi"}' --key room-7
+  holdfast enqueue mail --ndjson --file messages.ndjson
+  holdfast enqueue reports '{"month":3}' --wait --timeout 5m`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := cmp.Or(f.parse(cmd.Flags()), f.check(cmd.Flags(), args)); err != nil {
@@ -79,14 +59,13 @@ retention is at least a minute, and an hour if neither message nor queue sets on
 			return enqueueOne(cmd.Context(), sess, args, f)
 		},
 	}
-	cmd.SetFlagErrorFunc(explainNegativePayload)
 	flags := cmd.Flags()
 	f.addAll(flags)
-	flags.BoolVar(&f.ndjson, "ndjson", false, "every line of the input is a message")
-	flags.BoolVar(&f.envelope, "envelope", false, "with --ndjson: every line is an object with the payload and its options")
-	flags.BoolVar(&f.flow, "flow", false, "the input is a tree of messages")
-	flags.BoolVar(&f.wait, "wait", false, "wait until the message has ended and print its result")
-	flags.StringVar(&f.timeout, "timeout", "none", "with --wait: how long to wait")
+	flags.BoolVar(&f.ndjson, "ndjson", false, "enqueue each input line as a message")
+	flags.BoolVar(&f.envelope, "envelope", false, "with --ndjson, read each line as a payload with options")
+	flags.BoolVar(&f.flow, "flow", false, "read a tree of messages; parents run after their children")
+	flags.BoolVar(&f.wait, "wait", false, "wait for the message to finish and print its result")
+	flags.StringVar(&f.timeout, "timeout", "none", "with --wait, give up after this `DURATION`")
 	return cmd
 }
 
@@ -140,7 +119,7 @@ func enqueueOne(ctx context.Context, sess *session.Session, args []string, f enq
 		return clierr.With(err, clierr.Details{Queue: root.Queue, ID: root.Message.ID})
 	})
 	if err != nil || !f.wait {
-		return err
+		return suggestString(sess, err, args, 1)
 	}
 	return await(ctx, sess, done[0], within)
 }
@@ -193,20 +172,8 @@ func printEnqueued(sess *session.Session, e queue.Enqueued, line int) {
 	case sess.JSON:
 		sess.PrintJSON(EnqueuedLine{forms.Enqueued(e), line})
 	case e.Kept:
-		sess.Printf("kept %s %s, which was enqueued already\n", e.Queue, e.ID)
+		sess.Printf("kept %s %s (already enqueued)\n", e.Queue, e.ID)
 	default:
 		sess.Printf("enqueued %s %s\n", e.Queue, e.ID)
 	}
-}
-
-// explainNegativePayload improves the error for a negative number that was
-// parsed as a flag.
-func explainNegativePayload(_ *cobra.Command, err error) error {
-	_, flag, _ := strings.Cut(err.Error(), "unknown shorthand flag: ")
-	_, word, _ := strings.Cut(flag, " in -")
-	if word == "" || word[0] < '0' || word[0] > '9' {
-		return err
-	}
-	return clierr.With(clierr.Usagef("-%s reads as a flag: a payload that begins with a minus goes after --", word),
-		clierr.Details{Run: "holdfast enqueue QUEUE -- -" + display.ShellQuote(word)})
 }

@@ -9,8 +9,11 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strings"
 
 	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -30,7 +33,7 @@ func openInput(sess *session.Session, file string) (io.ReadCloser, error) {
 		}
 		return f, nil
 	case file == "" && sess.IsTerminal(sess.In):
-		return nil, clierr.Usagef("no payload: give it as an argument, by --file, or on stdin")
+		return nil, clierr.Usagef("no payload: give it as an argument, with --file, or on stdin")
 	}
 	return io.NopCloser(sess.In), nil
 }
@@ -58,7 +61,7 @@ func payloadOf(sess *session.Session, args []string, file string) ([]byte, error
 	return payload, err
 }
 
-const errTwoInputs = clierr.UsageError("give the payload as an argument or as a stream, not both")
+const errTwoInputs = clierr.UsageError("give the payload as an argument or with --file or --ndjson, not both")
 
 // readPayload reads one payload of at most MaxPayload bytes.
 func readPayload(r io.Reader) ([]byte, error) {
@@ -73,7 +76,7 @@ func readPayload(r io.Reader) ([]byte, error) {
 }
 
 func tooLong() error {
-	return fmt.Errorf("payload of more than %d bytes: %w", MaxPayload, queue.ErrTooLarge)
+	return fmt.Errorf("the payload exceeds %d bytes: %w", MaxPayload, queue.ErrTooLarge)
 }
 
 // A line is one input line without its terminator. If tooLong is set, text is
@@ -139,4 +142,16 @@ func readLine(in *bufio.Reader, limit int) (text []byte, tooLong bool, err error
 		}
 		return text, tooLong, err
 	}
+}
+
+// suggestString offers to quote args[i] if it was refused for being plain text.
+func suggestString(sess *session.Session, err error, args []string, i int) error {
+	if !errors.Is(err, queue.ErrInvalidPayload) || len(args) <= i {
+		return err
+	}
+	if text := strings.TrimSpace(args[i]); text == "" || strings.ContainsAny(text[:1], `{["`) {
+		return clierr.With(err, clierr.Details{Advice: `put JSON in single quotes, as in '{"name":"value"}'`})
+	}
+	quoted := append(slices.Clone(args[:i]), string(display.JSON(args[i])))
+	return clierr.With(clierr.Wrapf(err, "the payload must be JSON, so text needs double quotes"), clierr.Details{Run: sess.Repeat(quoted)})
 }

@@ -59,7 +59,7 @@ func enqueueStream(ctx context.Context, sess *session.Session, q string, flags e
 		err := f.run(ctx, lines)
 		f.progress(true)
 		if err != nil {
-			err = fmt.Errorf("stopped: %s accepted, up to line %d; nothing after that: %w", display.Plural(f.accepted, "message"), f.last, err)
+			err = fmt.Errorf("stopped: %s accepted, up to line %d: %w", display.Plural(f.accepted, "message"), f.last, err)
 			return clierr.With(err, clierr.Details{Queue: q, Accepted: &f.accepted})
 		}
 		if !sess.JSON {
@@ -159,11 +159,13 @@ func (f *stream) refuse(number int, err error) {
 // and retries the rest. Any other error ends the stream.
 func (f *stream) flush(ctx context.Context) error {
 	for len(f.chunk) > 0 {
+		stop := f.sess.WatchLock(ctx)
 		done, err := f.s.EnqueueBatch(ctx, f.queue, f.chunk)
+		stop()
 		u, err := session.Resolve(ctx, f.s, err)
 		if u != nil && err == nil {
 			done = u.Enqueued
-			f.sess.Note("resolved", "lines %d to %d: their commit was uncertain, and did happen", f.lines[0], f.lines[len(f.lines)-1])
+			f.sess.Note("resolved", "lines %d to %d were enqueued despite an error during the commit", f.lines[0], f.lines[len(f.lines)-1])
 		}
 		var batch *queue.BatchError
 		switch {

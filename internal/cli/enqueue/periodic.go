@@ -24,8 +24,12 @@ func PeriodicCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "periodic",
 		Short: "Enqueue messages on a schedule",
+		Long: `Manage periodic messages. Their schedules are kept in the store, and any running
+worker enqueues them when they are due.`,
+		Example: `  holdfast periodic set feeds poll '{}' --every 5m
+  holdfast periodic list`,
 		RunE: func(*cobra.Command, []string) error {
-			return clierr.Usagef("want periodic set, periodic list or periodic delete")
+			return clierr.Usagef("choose a subcommand: set, list or delete")
 		},
 	}
 	cmd.AddCommand(periodicSet(sess), periodicList(sess), periodicDelete(sess))
@@ -38,15 +42,13 @@ func periodicSet(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set QUEUE NAME [PAYLOAD]",
 		Short: "Add or replace a periodic message",
-		Long: `Add or replace a periodic message, with a payload of at most 16 KiB. The schedule is
-kept in the store, and any worker, claim or reap fires a tick that is due, exactly once.
-Setting the same schedule again keeps its next tick.
+		Long: `Enqueue a message of up to 16 KiB on a schedule. Any worker, claim or reap
+enqueues it when it is due. Setting the same schedule again does not change the
+next run.
 
-After downtime, all missed ticks together enqueue one message. A time that a clock
-change skips or repeats fires once. Each message has the ID NAME-TIME; with --id, a tick
-is dropped while the previous message is live.
-
-  holdfast periodic set reports nightly '{}' --cron '30 2 * * *' --zone Europe/Oslo
+After downtime, one message is enqueued for all the missed runs. With --id, a
+run is skipped while the previous message is pending or processing.`,
+		Example: `  holdfast periodic set reports nightly '{}' --cron '30 2 * * *' --zone UTC
   holdfast periodic set feeds poll '{}' --every 5m --id poll`,
 		Args: cobra.RangeArgs(2, 3),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -60,7 +62,7 @@ is dropped while the previous message is live.
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {
 				p.Next, err = s.SetPeriodic(cmd.Context(), p) // zero if the commit was uncertain
 				if _, err := session.Resolve(cmd.Context(), s, err); err != nil {
-					return clierr.With(err, clierr.Details{Queue: p.Queue})
+					return clierr.With(suggestString(sess, err, args, 2), clierr.Details{Queue: p.Queue})
 				}
 				sess.RecordChange("set", p.Queue+" "+p.Name)
 				printPeriodic(sess, p)
@@ -70,10 +72,10 @@ is dropped while the previous message is live.
 	}
 	flags := cmd.Flags()
 	f.addTemplate(flags)
-	flags.StringVar(&p.Cron, "cron", "", "minute, hour, day of month, month and day of week, or a name such as @daily")
-	flags.StringVar(&p.Zone, "zone", "", "the time zone, such as UTC or Europe/Oslo; required with --cron")
-	flags.DurationVar(&p.Every, "every", 0, "the time between ticks, instead of --cron; at least 1s")
-	flags.BoolVar(&p.SkipMissed, "skip-missed", false, "drop missed ticks instead of running once")
+	flags.StringVar(&p.Cron, "cron", "", "a five-field cron `EXPRESSION`, or a name such as @daily")
+	flags.StringVar(&p.Zone, "zone", "", "time `ZONE` such as UTC or Europe/Oslo; required with --cron")
+	flags.DurationVar(&p.Every, "every", 0, "run at this interval instead of --cron; at least 1s")
+	flags.BoolVar(&p.SkipMissed, "skip-missed", false, "do not make up for runs missed during downtime")
 	return cmd
 }
 
@@ -81,7 +83,10 @@ func periodicList(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:     "list [QUEUE...]",
 		Aliases: []string{"ls"},
-		Short:   "List the periodic messages of some queues, or of all",
+		Short:   "List periodic messages",
+		Long: `List the periodic messages of the given queues, or of all queues, with the time
+of their next run.`,
+		Example: `  holdfast periodic list reports`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return sess.WithReadOnly(cmd.Context(), func(s session.Store) error {
 				st, err := s.Status(cmd.Context(), queue.StatusOptions{Queues: args})
@@ -98,6 +103,9 @@ func periodicList(sess *session.Session) *cobra.Command {
 						return err
 					}
 					all = append(all, list...)
+				}
+				if len(all) == 0 {
+					sess.Tip("no periodic messages")
 				}
 				printPeriodic(sess, all...)
 				return nil
@@ -131,9 +139,11 @@ func printPeriodic(sess *session.Session, list ...queue.Periodic) {
 
 func periodicDelete(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "delete QUEUE NAME...",
-		Short: "Stop periodic messages; those already enqueued stay",
-		Args:  cobra.MinimumNArgs(2),
+		Use:     "delete QUEUE NAME...",
+		Short:   "Delete periodic messages",
+		Long:    `Delete schedules. Messages that they have already enqueued are kept.`,
+		Example: `  holdfast periodic delete reports nightly`,
+		Args:    cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q := args[0]
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {
@@ -142,7 +152,8 @@ func periodicDelete(sess *session.Session) *cobra.Command {
 					ops = append(ops, session.Operand{Key: name, Do: func(ctx context.Context) (func(), error) {
 						_, err := session.Resolve(ctx, s, s.DeletePeriodic(ctx, q, name))
 						if errors.Is(err, queue.ErrNotFound) {
-							err = clierr.With(err, clierr.Details{Queue: q, Run: sess.Suggest("holdfast periodic list %s {store}", q)})
+							err = clierr.With(clierr.Wrapf(err, "%s has no periodic message named %s", q, name),
+								clierr.Details{Queue: q, Run: sess.Suggest("holdfast periodic list %s {store}", q)})
 						}
 						return func() { printDeleted(sess, q, name) }, err
 					}})

@@ -16,24 +16,24 @@ func ParseLease(s string) (time.Duration, error) {
 	if s == "none" {
 		return queue.NoDeadline, nil
 	}
-	d, err := time.ParseDuration(s)
+	d, err := ParseDuration(s)
 	if err != nil {
-		return 0, clierr.Usagef("--lease %q: want none or a duration such as 90s or 5m", s)
+		return 0, clierr.Usagef("--lease %q: must be none or a duration such as 90s, 5m or 7d", s)
 	}
 	if d < time.Millisecond || d > queue.MaxLease {
-		return 0, clierr.Usagef("--lease %s: from 1ms to %s, or none", s, maxHours)
+		return 0, clierr.Usagef("--lease %s: must be from 1ms to %s, or none", s, maxHours)
 	}
 	return d, nil
 }
 
 // ParseDelay reads --delay.
 func ParseDelay(s string) (time.Duration, error) {
-	d, err := time.ParseDuration(s)
+	d, err := ParseDuration(s)
 	if err != nil {
-		return 0, clierr.Usagef("--delay %q: want a duration such as 90s or 5m", s)
+		return 0, clierr.Usagef("--delay %q: must be a duration such as 90s, 5m or 7d", s)
 	}
 	if d < 0 || d > queue.MaxLease {
-		return 0, clierr.Usagef("--delay %s: from 0s to %s", s, maxHours)
+		return 0, clierr.Usagef("--delay %s: must be from 0s to %s", s, maxHours)
 	}
 	return d, nil
 }
@@ -46,9 +46,9 @@ func ParseTimeout(s string) (time.Duration, error) {
 	if s == "none" {
 		return NoTimeout, nil
 	}
-	d, err := time.ParseDuration(s)
+	d, err := ParseDuration(s)
 	if err != nil || d < 0 {
-		return 0, clierr.Usagef("--timeout %q: want none or a duration such as 90s or 5m", s)
+		return 0, clierr.Usagef("--timeout %q: must be none or a duration such as 90s, 5m or 7d", s)
 	}
 	return d, nil
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/migrate"
 	"example.com/holdfast/queue"
@@ -127,7 +126,7 @@ func explainError(sess *session.Session, c *options, err error) error {
 		f.Run = commandLine(sess, &options{queue: c.queue}, "--abandon")
 	case errors.Is(err, v1.ErrNoDirectory) && file != nil:
 		err = c.missingDirectory(file.File, err)
-		f.Path, f.Run = file.File, "ls -la "+display.ShellQuote(filepath.Dir(file.File))
+		f.Path, f.Run = file.File, sess.Suggest("ls -la %s", filepath.Dir(file.File))
 	case errors.Is(err, v1.ErrHelperUnavailable):
 		other := *c
 		other.claimBy = "link"

@@ -79,7 +79,7 @@ func printEntry(sess *session.Session, e queue.Entry, confirmed bool) {
 		sess.PrintField("receipt", "%s", e.Receipt)
 	}
 	if sess.Verbose {
-		sess.PrintField("generation", "%s, place %d", e.Generation, e.Seq)
+		sess.PrintField("generation", "%s, sequence %d", e.Generation, e.Seq)
 		sess.PrintField("object", "%s", e.Location)
 		sess.PrintField("fence", "%d", e.Fence)
 	}

@@ -27,9 +27,9 @@ type PageFlags struct {
 }
 
 func (f *PageFlags) Add(cmd *cobra.Command) {
-	cmd.Flags().IntVar(&f.limit, "limit", 0, "show at most this many (default: all)")
-	cmd.Flags().StringVar(&f.after, "after", "", "go on after a listing that was cut by --limit")
-	cmd.Flags().StringVar(&f.key, "key", "", "only messages with this key")
+	cmd.Flags().IntVar(&f.limit, "limit", 0, "list at most `N` messages (default: all)")
+	cmd.Flags().StringVar(&f.after, "after", "", "continue from the `CURSOR` that --limit printed")
+	cmd.Flags().StringVar(&f.key, "key", "", "only messages with this `KEY`")
 }
 
 // LsCommand returns the ls command.
@@ -38,19 +38,26 @@ func LsCommand(sess *session.Session) *cobra.Command {
 	var overdue bool
 	cmd := &cobra.Command{
 		Use:   "ls QUEUE",
-		Short: "List the live messages of a queue in order of enqueue",
-		Long: `List the live messages of a queue in order of enqueue. RECEIPT is the short form of
-a claim's receipt, which ack, retry, release, fail, extend and reap take; show has the
-whole one. ATTEMPTS counts all claims, and apart those that are no failures: uncounted
-(released, snoozed, reprocessed) and lapsed (reaped, taken over). A claim is out until its
-lease is over or a reaping finds its process dead: a list does not ask.
+		Short: "List pending and processing messages",
+		Long: `List a queue's pending and processing messages, oldest first. For failed
+messages, use "holdfast failed ls".
 
-With --overdue only leases past their deadline, of the queue or of all queues:
-"holdfast reap" returns their messages.`,
+ATTEMPTS counts every claim, and notes those that were not failures: uncounted
+(released or reprocessed) and expired. RECEIPT is a short receipt that you can
+pass to commands such as ack and release.`,
+		Example: `  holdfast ls mail
+  holdfast ls mail --state scheduled --limit 20
+  holdfast ls --overdue`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 0 && !overdue {
-				return clierr.Usagef("usage: holdfast ls QUEUE")
+			switch state := queue.State(f.state); {
+			case state == queue.Failed:
+				return clierr.With(clierr.Usagef("failed messages have their own list"),
+					clierr.Details{Run: sess.Suggest("holdfast failed ls %s --key %s {store}", args, f.key)})
+			case state == queue.Completed, state == queue.Cancelled:
+				return clierr.With(clierr.Usagef("%s messages cannot be listed, only looked up by ID", state), clierr.Details{Run: "holdfast outcome --help"})
+			case len(args) == 0 && !overdue:
+				return clierr.With(clierr.Usagef("ls needs a queue name"), clierr.Details{Run: sess.Suggest("holdfast status {store}")})
 			}
 			for _, q := range args {
 				if err := queue.CheckQueue(q); err != nil {
@@ -60,24 +67,25 @@ With --overdue only leases past their deadline, of the queue or of all queues:
 			ctx := cmd.Context()
 			if overdue {
 				if f != (PageFlags{}) {
-					return clierr.Usagef("--overdue shows all of them; it goes without --limit, --after, --state and --key")
+					return clierr.Usagef("--overdue cannot be combined with --limit, --after, --state or --key")
 				}
 				return sess.WithReadOnly(ctx, func(s session.Store) error { return listOverdue(ctx, sess, s, args) })
 			}
 			return clierr.With(sess.WithReadOnly(ctx, func(s session.Store) error {
+				sess.WarnMisspelled(ctx, s, args[0])
 				row, err := rowOf(ctx, s, args[0])
 				if err != nil {
 					return err
 				}
-				return PrintListing(ctx, sess, f, "holdfast ls "+args[0], row, func(o queue.ListOptions) (queue.Page, error) {
+				return PrintListing(ctx, sess, f, row, func(o queue.ListOptions) (queue.Page, error) {
 					return s.List(ctx, args[0], o)
 				})
 			}), clierr.Details{Queue: args[0]})
 		},
 	}
 	f.Add(cmd)
-	cmd.Flags().StringVar(&f.state, "state", "", "only messages in this state: ready, scheduled, blocked or processing")
-	cmd.Flags().BoolVar(&overdue, "overdue", false, "only leases past their deadline; without a queue, of all")
+	cmd.Flags().StringVar(&f.state, "state", "", "only this `STATE`: ready, scheduled, blocked or processing")
+	cmd.Flags().BoolVar(&overdue, "overdue", false, "only expired leases; QUEUE is then optional")
 	return cmd
 }
 
@@ -159,20 +167,14 @@ func listOverdue(ctx context.Context, sess *session.Session, s session.Store, qu
 }
 
 // PrintListing prints the pages returned by get. If --limit cuts the listing
-// short, it suggests the command again with flags for the next page. row
+// short, it suggests the command for the next page. row
 // formats an entry, or the header if passed nil.
-func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, again string, row func(*queue.Entry) string, get func(queue.ListOptions) (queue.Page, error)) error {
+func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, row func(*queue.Entry) string, get func(queue.ListOptions) (queue.Page, error)) error {
 	if f.limit < 0 {
-		return clierr.Usagef("--limit %d: want 0 for all, or more", f.limit)
+		return clierr.Usagef("--limit %d: must not be negative", f.limit)
 	}
 	left, marked, shown := f.limit, false, 0
 	o := queue.ListOptions{After: f.after, State: queue.State(f.state), Key: f.key}
-	if f.state != "" {
-		again += " --state " + display.ShellQuote(f.state)
-	}
-	if f.key != "" {
-		again += " --key " + display.ShellQuote(f.key)
-	}
 	for {
 		o.Limit = PageSize
 		if f.limit > 0 {
@@ -192,10 +194,13 @@ func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, again
 		}
 		shown, left, o.After = shown+len(p.Entries), left-len(p.Entries), p.Next
 		if p.Next == "" {
+			if shown == 0 {
+				sess.Tip("no messages")
+			}
 			return nil
 		}
 		if f.limit > 0 && left <= 0 {
-			sess.Note("more", "there are more; run: %s --limit %d --after %s %s", again, f.limit, display.ShellQuote(p.Next), sess.StoreArgs())
+			sess.Note("more", "there are more; run: %s", sess.Repeat(sess.Flags.Args(), "after", p.Next))
 			return nil
 		}
 	}
@@ -204,14 +209,8 @@ func PrintListing(ctx context.Context, sess *session.Session, f PageFlags, again
 // warnUnconfirmedListing warns that a listing is unconfirmed. JSON entries have
 // a field for that, so with --json only an empty listing needs a note.
 func warnUnconfirmedListing(ctx context.Context, sess *session.Session, empty bool) {
-	owner := sess.LockOwner(ctx)
-	sess.WarnUnconfirmed(ctx, false, owner)
-	switch {
-	case !empty || !sess.JSON:
-	case owner != nil:
-		sess.Note("unsettled", "%s", sess.DescribeOwner(ctx, *owner))
-	default:
-		sess.Note("unsettled", session.NotUnderLock)
+	if !empty { // otherwise WithReadOnly adds the note
+		sess.WarnUnconfirmed(ctx, false, sess.LockOwner(ctx))
 	}
 }
 

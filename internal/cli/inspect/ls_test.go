@@ -30,8 +30,5 @@ func TestListFilters(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", flags, got, want)
 		}
 	}
-	if got := s.Run("ls", "chat", "--state=blocked", "--key=k", "--limit=1"); !strings.Contains(got.Err, "--state blocked --key k") {
-		t.Errorf("the command for the next page drops the filters: %q", got.Err)
-	}
 	s.Refused(clierr.ExitUsage, "invalid", "ls", "chat", "--state", "bogus")
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -53,11 +52,11 @@ func (m *Matcher) Unique(what string) (string, error) {
 	if len(shown) > maxCandidates {
 		shown, more = shown[:maxCandidates], " and more"
 	}
-	return "", fmt.Errorf("%s %q: %w: %s%s", what, m.Given, clierr.ErrAmbiguous, strings.Join(shown, " "), more)
+	return "", fmt.Errorf("%s %q is %w %s%s", what, m.Given, clierr.ErrAmbiguous, strings.Join(shown, " "), more)
 }
 
 // ErrNoMatch is returned when no name matches.
-var ErrNoMatch = errors.New("no name fits")
+var ErrNoMatch = errors.New("no match")
 
 // A MatchMode selects which abbreviations a command accepts. Writes are
 // stricter, because one user-chosen ID is often a prefix of another.
@@ -71,12 +70,16 @@ const (
 // WithID calls do with id. If there is no such message, it expands id as an
 // abbreviation and calls do again.
 func WithID(ctx context.Context, sess *session.Session, s session.Store, how MatchMode, q, id string, do func(id string) error) error {
-	err := do(id)
-	if !errors.Is(err, queue.ErrNotFound) && !errors.Is(err, queue.ErrInvalidName) || queue.CheckQueue(q) != nil || !how.allows(id) {
+	err := ExplainMissing(ctx, sess, s, queue.Ref{Queue: q, ID: id}, do(id))
+	missing := errors.Is(err, queue.ErrNotFound) || errors.Is(err, queue.ErrInvalidName)
+	if explained := clierr.DetailsOf(err).Run != ""; !missing || explained || queue.CheckQueue(q) != nil || !how.allows(id) {
 		return clierr.With(err, clierr.Details{Queue: q, ID: id})
 	}
 	m := Matcher{Given: id}
 	listErr := EachLive(ctx, s, q, "", func(e queue.Entry) { m.Add(e.ID) })
+	if listErr == nil && len(m.matches) == 0 {
+		listErr = EachFailed(ctx, s, queue.FailedFilter{Queue: q, AllNamespaces: true}, func(e queue.Entry) { m.Add(e.ID) })
+	}
 	if listErr != nil {
 		return listErr
 	}
@@ -84,14 +87,14 @@ func WithID(ctx context.Context, sess *session.Session, s session.Store, how Mat
 	if matchErr != nil {
 		return clierr.With(matchErr, clierr.Details{Queue: q})
 	}
-	return clierr.With(do(name), clierr.Details{Queue: q, ID: name})
+	return clierr.With(ExplainMissing(ctx, sess, s, queue.Ref{Queue: q, ID: name}, do(name)), clierr.Details{Queue: q, ID: name})
 }
 
 // WithFailed is like WithID for the name of a failed message.
 func WithFailed(ctx context.Context, sess *session.Session, s session.Store, how MatchMode, space, name string, do func(name string) error) error {
 	err := do(name)
 	if errors.Is(err, queue.ErrNotFailed) {
-		err = suggestNamespace(ctx, sess, s, space, name, err)
+		err = explainNotFailed(ctx, sess, s, name, err)
 	}
 	if !errors.Is(err, queue.ErrNotFailed) && !errors.Is(err, queue.ErrInvalidName) || !how.allows(name) {
 		return clierr.With(err, clierr.Details{FailedName: name, Namespace: space})
@@ -125,7 +128,7 @@ func expandName(sess *session.Session, m *Matcher, how MatchMode, first error, w
 		return "", err
 	}
 	if how == ForRead && name != m.Given && !sess.JSON {
-		sess.Note("short", "showing %s, the only %s that fits %q", name, what, m.Given)
+		sess.Note("short", "showing %s, the only %s that matches %q", name, what, m.Given)
 	}
 	return name, nil
 }
@@ -134,35 +137,6 @@ func expandName(sess *session.Session, m *Matcher, how MatchMode, first error, w
 func isGeneratedID(name string) bool {
 	id, err := uuid.Parse(name)
 	return err == nil && id.Version() == 7 && id.String() == name
-}
-
-// suggestNamespace extends err if another namespace has a failed message of
-// that name. It suggests "failed show" rather than a purge.
-func suggestNamespace(ctx context.Context, sess *session.Session, s session.Store, space, name string, err error) error {
-	st, statusErr := s.Status(ctx, queue.StatusOptions{})
-	if statusErr != nil {
-		return err
-	}
-	others := map[string]bool{"": true}
-	for _, q := range st.Queues {
-		others[q.FailedNamespace] = true
-	}
-	delete(others, space)
-	for _, other := range slices.Sorted(maps.Keys(others)) {
-		if _, no := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: other}); no != nil && !errors.Is(no, queue.ErrDamaged) {
-			continue
-		}
-		where := "the store's common namespace"
-		if other != "" {
-			where = "the namespace " + other
-		}
-		run := sess.Command
-		if run == "holdfast failed purge" {
-			run = "holdfast failed show"
-		}
-		return clierr.With(fmt.Errorf("%w; there is one in %s", err, where), clierr.Details{FailedName: name, Run: sess.Suggest(run+" %s --namespace %s {store}", name, other)})
-	}
-	return err
 }
 
 // NamespaceOf returns a queue's failed namespace, or the default one on error.

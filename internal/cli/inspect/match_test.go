@@ -3,7 +3,6 @@
 package inspect_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -24,12 +23,8 @@ func TestReadsAcceptAbbreviations(t *testing.T) {
 		"order-1": "order-1", "order-11": "order-11", // the whole name beats a prefix
 		"p": "parcel.7", "parcel.": "parcel.7", ".7": "parcel.7", "r-1": "order-1", "11": "order-11",
 	} {
-		notice := fmt.Sprintf("holdfast: showing %s, the only ID that fits %q\n", want, given)
-		if given == want {
-			notice = ""
-		}
 		got := s.Run("show", "chat", given, "--payload")
-		if got.Code != 0 || got.Out != `"`+want+`"` || got.Err != notice {
+		if got.Code != 0 || got.Out != `"`+want+`"` || strings.Contains(got.Err, want) != (given != want) {
 			t.Errorf("%q: exit %d, %q %q; want %s", given, got.Code, got.Out, got.Err, want)
 		}
 		if l := s.Must("show", "chat", given, "--json"); !strings.Contains(l, `"id":"`+want+`"`) {
@@ -73,7 +68,7 @@ func TestChangesTakeWholeNames(t *testing.T) {
 	for _, given := range []string{"job1", "10", "a-long-name", "ong-name-1", made[:7]} {
 		s.Refused(clierr.ExitNothing, "not_failed", "failed", "purge", given)
 	}
-	if got := s.Run("failed", "show", "job1"); got.Code != 0 || got.Err != "holdfast: showing job10, the only failed name that fits \"job1\"\n" {
+	if got := s.Run("failed", "show", "job1"); got.Code != 0 || !strings.Contains(got.Err, "job10") {
 		t.Errorf("failed show: %+v", got)
 	}
 	s.Must("enqueue", "chat", "1", "--id", "job11")

@@ -14,7 +14,7 @@ import (
 )
 
 // ReapHint explains why reap is suggested.
-const ReapHint = "reap returns what is overdue or whose process is gone"
+const ReapHint = "if a worker has died, reap returns its messages"
 
 // NothingDue returns the error for an empty claim, with the queue's counts and
 // a suggested command.
@@ -24,6 +24,7 @@ func NothingDue(ctx context.Context, sess *session.Session, s session.Store, nam
 	if err != nil {
 		return nothing
 	}
+	sess.WarnMisspelled(ctx, s, name)
 	q := st.Queues[name]
 	f := clierr.Details{Ready: q.Ready, Processing: q.Processing, Blocked: q.Blocked, Scheduled: q.Scheduled, Overdue: q.Overdue}
 	if q.Paused {

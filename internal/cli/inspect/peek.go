@@ -15,11 +15,14 @@ func PeekCommand(sess *session.Session) *cobra.Command {
 	var n int
 	cmd := &cobra.Command{
 		Use:   "peek QUEUE",
-		Short: "Show the next messages that a claim would take",
-		Args:  cobra.ExactArgs(1),
+		Short: "Show the next messages without claiming them",
+		Long: `Show the messages that would be claimed next, with their payloads. The queue's
+rate and concurrency limits are ignored. Exits with 1 if none is ready.`,
+		Example: `  holdfast peek mail -n 5`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if n < 1 {
-				return clierr.Usagef("-n %d: want at least 1", n)
+				return clierr.Usagef("-n %d: must be at least 1", n)
 			}
 			if err := queue.CheckQueue(args[0]); err != nil {
 				return err
@@ -40,7 +43,7 @@ func PeekCommand(sess *session.Session) *cobra.Command {
 			}), clierr.Details{Queue: args[0]})
 		},
 	}
-	cmd.Flags().IntVarP(&n, "number", "n", 1, "show up to this many messages")
-	cmd.Flags().BoolVarP(&sess.Verbose, "verbose", "v", false, "show generation, object and fence too")
+	cmd.Flags().IntVarP(&n, "number", "n", 1, "show up to `N` messages")
+	cmd.Flags().BoolVarP(&sess.Verbose, "verbose", "v", false, "also show the generation, storage location and fence")
 	return cmd
 }

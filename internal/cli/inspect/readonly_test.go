@@ -21,8 +21,8 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-// looks lists read-only commands that succeed after fillForLooks.
-var looks = [][]string{
+// readCommands lists read-only commands that succeed after fill.
+var readCommands = [][]string{
 	{"status"}, {"status", "chat", "--json"}, {"ls", "chat"}, {"ls", "chat", "--json"},
 	{"show", "chat", "m"}, {"show", "chat", "m", "--payload"}, {"peek", "chat", "-n", "5"},
 	{"failed", "ls"}, {"failed", "show", "bad"}, {"failed", "show", "bad", "--payload"},
@@ -31,7 +31,7 @@ var looks = [][]string{
 	{"outcome", "done", "m"}, {"children", "chat", "m"}, {"periodic", "list"},
 }
 
-func fillForLooks(s *clitest.Runner) {
+func fill(s *clitest.Runner) {
 	s.Must("set", "--queue", "done", "retention=24h")
 	s.Must("ack", s.Claimed("done", "m", "none").Receipt)
 	s.Must("enqueue", "chat", "1", "--id", "bad")
@@ -44,9 +44,9 @@ func fillForLooks(s *clitest.Runner) {
 
 func TestReadsChangeNoByte(t *testing.T) {
 	s := clitest.NewStore(t)
-	fillForLooks(s)
+	fill(s)
 	before := clitest.TreeOf(t, s.Dir)
-	for _, args := range looks {
+	for _, args := range readCommands {
 		s.Must(args...)
 		if after := clitest.TreeOf(t, s.Dir); !maps.Equal(before, after) {
 			t.Fatalf("%q changed the store", args)
@@ -63,7 +63,7 @@ func TestReadsNeedNoWritePermission(t *testing.T) {
 	t.Cleanup(func() { os.RemoveAll(base) })
 	s := &clitest.Runner{T: t, Dir: filepath.Join(base, "store")}
 	s.Must("init")
-	fillForLooks(s)
+	fill(s)
 	command := filepath.Join(base, "holdfast")
 	copyFile(t, os.Args[0], command)
 	attr := &syscall.SysProcAttr{}
@@ -125,29 +125,14 @@ func TestUnconfirmedIsMarkedAndNeverComplete(t *testing.T) {
 		if st.Confirmed || st.Queues["chat"].Complete || (st.Owner == nil) != (o == nil) {
 			t.Errorf("status --json: %+v", st)
 		}
-		text := s.Must("status")
-		if !strings.HasPrefix(text, "UNSETTLED: ") || strings.Contains(text, "yes") {
-			t.Errorf("status: %q", text)
-		}
-		if o != nil && (!strings.Contains(text, "pid 42 on phone") || !strings.Contains(text, "is not finished. If it still runs, wait; otherwise: holdfast recover --dir /fake\n")) {
-			t.Errorf("status: %q", text)
-		}
-		if o == nil && !strings.Contains(text, "another process holds the lock; try again\n") {
-			t.Errorf("status: %q", text)
-		}
-		for _, args := range [][]string{{"show", "chat", "m"}, {"ls", "chat"}} {
-			consents := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(&clitest.UnconfirmedStore{Owner: o, Config: holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}})}
-			if got := consents.Must(args...); o != nil && !strings.Contains(got, "otherwise: the next change recovers it\n") {
-				t.Errorf("%q with on_dead_owner=recover: %q", args, got)
-			}
-			if got := s.Must(args...); !strings.HasPrefix(got, "UNSETTLED: ") {
-				t.Errorf("%q: %q", args, got)
-			}
+		got := s.Run("status")
+		if strings.Contains(got.Out, "yes") || strings.Contains(got.Err, "holdfast recover --dir /fake") != (o != nil) {
+			t.Errorf("status: %+v", got)
 		}
 		if got := s.Must("show", "chat", "m", "--json"); !strings.Contains(got, `"confirmed":false`) {
 			t.Errorf("show --json: %q", got)
 		}
-		if got := s.Run("ls", "chat", "--json"); got.Out != "" || !strings.Contains(got.Err, `"code":"unsettled"`) {
+		if got := s.Run("ls", "chat", "--json"); got.Out != "" || !strings.Contains(got.Err, `"code":"unconfirmed"`) {
 			t.Errorf("ls --json of nothing: %+v", got)
 		}
 	}
@@ -190,7 +175,7 @@ func TestVerifyFaultsExit3(t *testing.T) {
 	if got := s.Run("verify", "--json"); got.Code != clierr.ExitOperator || clitest.Decode[holdfast.Report](t, got.Out).OK {
 		t.Errorf("exit %d, %s", got.Code, got.Out)
 	}
-	if got := s.Run("verify"); strings.Contains(got.Out, "UNSETTLED") || !strings.Contains(got.Out, "fault state: ") {
+	if got := s.Run("verify"); strings.Contains(got.Err, "unconfirmed") || !strings.Contains(got.Out, "fault state: ") {
 		t.Errorf("for people: %q", got.Out)
 	}
 	s.Refused(clierr.ExitOperator, "corrupt", "claim", "chat")

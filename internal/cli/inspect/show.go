@@ -3,8 +3,11 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,15 +24,19 @@ func ShowCommand(sess *session.Session) *cobra.Command {
 	var generation string
 	cmd := &cobra.Command{
 		Use:   "show QUEUE ID",
-		Short: "Show one message",
-		Long: `Show one message. An ID may have two live generations: one that was claimed, and a
-newer one that waits behind it. Both are shown, the older first. With --payload
-exactly the bytes of one payload are printed and nothing else: the older one's, or
-that of --generation. The ID may be shortened to what it alone begins or ends with.`,
+		Short: "Show a message and its payload",
+		Long: `Show a pending, processing or failed message. You can shorten the ID to any
+unique prefix or suffix. For a completed or cancelled message, use "holdfast
+outcome".
+
+If the ID was enqueued again while it was processing, both generations are
+shown.`,
+		Example: `  holdfast show mail welcome-42
+  holdfast show mail welcome-42 --payload > payload.json`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if payload && sess.JSON {
-				return clierr.Usagef("--payload prints bytes; with --json the payload is in the line")
+				return clierr.Usagef("use --payload or --json, not both")
 			}
 			if err := queue.CheckQueue(args[0]); err != nil {
 				return err
@@ -37,14 +44,9 @@ that of --generation. The ID may be shortened to what it alone begins or ends wi
 			ctx := cmd.Context()
 			return sess.WithReadOnly(ctx, func(s session.Store) error {
 				return WithID(ctx, sess, s, ForRead, args[0], args[1], func(id string) error {
-					entries, err := s.Show(ctx, args[0], id)
+					entries, err := entriesOf(ctx, s, args[0], id, generation)
 					if err != nil {
 						return err
-					}
-					if generation != "" {
-						if entries = ofGeneration(entries, generation); len(entries) == 0 {
-							return fmt.Errorf("%s has no live generation %q: %w", id, generation, queue.ErrNotFound)
-						}
 					}
 					if payload {
 						return PrintPayload(sess, entries)
@@ -54,31 +56,50 @@ that of --generation. The ID may be shortened to what it alone begins or ends wi
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&payload, "payload", false, "print exactly the payload's bytes and nothing else")
-	cmd.Flags().StringVar(&generation, "generation", "", "only this generation")
-	cmd.Flags().BoolVarP(&sess.Verbose, "verbose", "v", false, "show generation, object and fence too")
+	cmd.Flags().BoolVar(&payload, "payload", false, "print only the raw payload")
+	cmd.Flags().StringVar(&generation, "generation", "", "show only this `GENERATION` of the ID")
+	cmd.Flags().BoolVarP(&sess.Verbose, "verbose", "v", false, "also show the generation, storage location and fence")
 	return cmd
 }
 
-func ofGeneration(entries []queue.Entry, generation string) []queue.Entry {
-	var fit []queue.Entry
-	for _, e := range entries {
-		if strings.HasPrefix(e.Generation, generation) || strings.HasSuffix(e.Generation, generation) {
-			fit = append(fit, e)
-		}
+// entriesOf returns the live generations of an ID or, if there are none, its
+// failed ones. generation may be a prefix, a suffix or empty.
+func entriesOf(ctx context.Context, s session.Store, q, id, generation string) ([]queue.Entry, error) {
+	skip := func(g string) bool { return !strings.HasPrefix(g, generation) && !strings.HasSuffix(g, generation) }
+	entries, missing := s.Show(ctx, q, id)
+	entries = slices.DeleteFunc(entries, func(e queue.Entry) bool { return skip(e.Generation) })
+	if len(entries) > 0 || missing != nil && !errors.Is(missing, queue.ErrNotFound) && !errors.Is(missing, queue.ErrInvalidName) {
+		return entries, missing
 	}
-	return fit
+	found, err := Find(ctx, s, id, q)
+	if err != nil {
+		return nil, err
+	}
+	for _, out := range found {
+		if out.FailedName == "" || skip(out.Ref.Generation) {
+			continue
+		}
+		e, err := s.ShowFailed(ctx, out.FailedName, queue.FailedFilter{Namespace: out.Namespace})
+		if err != nil {
+			return nil, err
+		}
+		entries = append(entries, e)
+	}
+	if len(entries) == 0 {
+		return nil, cmp.Or(missing, clierr.Wrapf(queue.ErrNotFound, "%s %s has no generation %q", q, id, generation))
+	}
+	return entries, nil
 }
 
 // PrintPayload writes the raw payload of the first entry.
 func PrintPayload(sess *session.Session, entries []queue.Entry) error {
 	if e := entries[0]; len(e.Payload) == 0 { // an intact payload is never empty
 		reason := strings.TrimPrefix(e.LastError, "damaged payload: ")
-		return clierr.With(fmt.Errorf("%s/%s: %w: %s", e.Queue, e.ID, queue.ErrDamaged, reason), clierr.Details{Queue: e.Queue, ID: e.ID, FailedName: e.FailedName})
+		return clierr.With(fmt.Errorf("%s/%s: %w: %s", e.Queue, e.ID, queue.ErrDamaged, reason), clierr.Details{Queue: e.Queue, ID: e.ID, FailedName: e.FailedName, Namespace: e.Namespace})
 	}
 	sess.Out.Write(entries[0].Payload)
 	if len(entries) > 1 {
-		sess.Note("generations", "%s has a newer generation too; for its payload add --generation %s", entries[0].ID, entries[1].Generation)
+		sess.Note("generations", "%s has another generation; for its payload add --generation %s", entries[0].ID, entries[1].Generation)
 	}
 	return nil
 }

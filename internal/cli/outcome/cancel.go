@@ -19,22 +19,22 @@ import (
 func CancelCommand(sess *session.Session) *cobra.Command {
 	return eachMessage(sess, "cancelled", cancel, &cobra.Command{
 		Use:   "cancel QUEUE ID...",
-		Short: "Cancel pending or running messages",
-		Long: `Cancel messages. A pending one ends at once. A running one is reported as cancelling:
-its worker stops it, and it is never delivered again, but an ack that comes first still
-completes it. "wait --message" shows which happened. Cancelling a parent cancels its
-descendants; cancelling a required child fails its parent.
+		Short: "Cancel pending or processing messages",
+		Long: `Cancel messages. A pending message is cancelled at once. For a processing
+message, the worker is asked to stop; it may still complete the message first.
+Use "holdfast wait --message" to see which happened.
 
-  holdfast cancel reports march`,
+Cancelling a parent cancels its descendants. Cancelling a required child fails
+its parent. Exits with 1 if the message has already finished.`,
+		Example: `  holdfast cancel reports march april`,
 	})
 }
 
 func cancel(ctx context.Context, s session.Store, ref queue.Ref) (string, error) {
 	running, err := s.Cancel(ctx, ref)
 	u, err := session.Resolve(ctx, s, err)
-	if u != nil && err == nil { // the uncertain call returned no result, so read the state
-		out, err := s.Outcome(ctx, ref)
-		running = err != nil || out.State != queue.Cancelled
+	if u != nil {
+		running = len(u.Applied) > 0 && u.Applied[0].Cancelling
 	}
 	if running {
 		return "cancelling", err
@@ -46,11 +46,11 @@ func cancel(ctx context.Context, s session.Store, ref queue.Ref) (string, error)
 func RunNowCommand(sess *session.Session) *cobra.Command {
 	return eachMessage(sess, "made due", runNow, &cobra.Command{
 		Use:   "run-now QUEUE ID...",
-		Short: "End the delay of scheduled or retried messages",
-		Long: `Make messages due now. Each still waits for earlier messages of its key, for its
-children and for the queue's limits. One that is already due is unchanged.
-
-  holdfast run-now reports march`,
+		Short: "Skip the delay of scheduled messages",
+		Long: `Make scheduled messages due now, including those waiting for a retry. Each still
+waits for earlier messages with its key, for its children and for the queue's
+limits.`,
+		Example: `  holdfast run-now reports march`,
 	})
 }
 
@@ -63,10 +63,6 @@ func runNow(ctx context.Context, s session.Store, ref queue.Ref) (string, error)
 func eachMessage(sess *session.Session, verb string, change func(context.Context, session.Store, queue.Ref) (string, error), cmd *cobra.Command) *cobra.Command {
 	var generation string
 	generationFlag(cmd.Flags(), &generation)
-	cmd.Long += `
-
-Without --generation it applies to every live generation of an ID. A generated ID may
-be shortened to 8 characters. Exit code 1: the message is not live.`
 	cmd.Args = cobra.MinimumNArgs(2)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := args[0]
@@ -84,7 +80,7 @@ be shortened to 8 characters. Exit code 1: the message is not live.`
 						ref := queue.Ref{Queue: name, ID: id, Generation: generation}
 						result, err := change(ctx, s, ref)
 						show = func() { printChanged(sess, verb, name, id, result) }
-						return explainEnded(ctx, sess, s, ref, err)
+						return err
 					})
 					return show, err
 				}})

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/flagval"
+	"example.com/holdfast/internal/cli/inspect"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
@@ -24,14 +25,12 @@ func ChildrenCommand(sess *session.Session) *cobra.Command {
 	var results bool
 	cmd := &cobra.Command{
 		Use:   "children [QUEUE ID]",
-		Short: "Show the outcomes of a parent's children",
-		Long: `Show the children of a live or failed parent in the order of its flow, each with its
-state and its result or error. Their states do not affect the exit code. In a command
-run by "holdfast work", the default is the message being processed.
+		Short: "Show the state and results of a parent's children",
+		Long: `List the children of a message in a flow, with their states, results and errors.
+Under "holdfast work", the default is the message being processed.
 
-Give the whole ID. The list is dropped when the parent completes, is cancelled or is
-purged, whatever its retention (exit code 1).
-
+The list is available until the parent is completed, cancelled or purged.`,
+		Example: `  holdfast children reports march
   holdfast work totals --result json -- sh -c 'holdfast children --results | jq add'`,
 		Args: cobra.MaximumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -50,12 +49,12 @@ purged, whatever its retention (exit code 1).
 				if err == nil {
 					printChildren(sess, children, results)
 				}
-				return clierr.With(explainEnded(cmd.Context(), sess, s, ref, err), clierr.Details{Queue: ref.Queue, ID: ref.ID})
+				return clierr.With(inspect.ExplainMissing(cmd.Context(), sess, s, ref, err), clierr.Details{Queue: ref.Queue, ID: ref.ID})
 			})
 		},
 	}
 	generationFlag(cmd.Flags(), &ref.Generation)
-	cmd.Flags().BoolVar(&results, "results", false, "print one JSON array of the results, with null for a child that has none")
+	cmd.Flags().BoolVar(&results, "results", false, "print only the results, as a JSON array with null for missing ones")
 	return cmd
 }
 

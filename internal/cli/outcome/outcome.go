@@ -17,15 +17,8 @@ import (
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/storeurl"
 )
-
-// Help explains the selection and the exit codes of a Query.
-const Help = `
-
-Give the whole ID. Without --generation it selects the newest live message of that ID,
-or else the one that ended last. Exit codes: 0 completed; 1 still live; 6 failed;
-7 cancelled, cleared or replaced; 8 unknown. A completed or cancelled message is unknown
-unless it is retained; see "enqueue --retention" and "set --queue".`
 
 // A Query asks for the outcome of one message.
 type Query struct {
@@ -40,7 +33,7 @@ func (q *Query) AddFlags(flags *pflag.FlagSet) {
 }
 
 func generationFlag(flags *pflag.FlagSet, generation *string) {
-	flags.StringVar(generation, "generation", "", "select this generation, as printed by enqueue --json")
+	flags.StringVar(generation, "generation", "", "select one `GENERATION` of the ID, as printed by enqueue --json")
 }
 
 // Command returns the outcome command.
@@ -48,10 +41,13 @@ func Command(sess *session.Session) *cobra.Command {
 	var q Query
 	cmd := &cobra.Command{
 		Use:   "outcome QUEUE ID",
-		Short: "Show what has become of a message",
-		Long: `Show the state of a message, with its progress, result or error. To block until it
-has ended, use "wait --message".` + Help + `
+		Short: "Show a message's state, result or error",
+		Long: `Show the state of a message with its progress, result or error. Give the full
+ID. Completed and cancelled messages are remembered only if the message or its
+queue has a retention.
 
+Exit codes: 0 completed, 1 not finished, 6 failed, 7 cancelled, 8 unknown.`,
+		Example: `  holdfast outcome reports march
   holdfast outcome reports march --result`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -68,21 +64,38 @@ has ended, use "wait --message".` + Help + `
 
 // Report prints the present outcome. It returns nil only for a completed one.
 func (q *Query) Report(ctx context.Context, sess *session.Session) error {
-	return sess.WithoutWaiting(ctx, func(s session.Store) error {
+	return sess.WithReadOnly(ctx, func(s session.Store) error {
 		out, err := s.Outcome(ctx, q.Ref)
 		if err == nil && out.State != queue.Unknown && !out.State.Live() {
-			// A plain read can show an end that a crash or a failover would undo.
-			ctx, cancel := context.WithTimeout(ctx, sess.ReadLockTimeout)
-			defer cancel()
-			if out, err = s.WaitOutcome(ctx, out.Ref); clierr.TimedOut(err) {
-				err = fmt.Errorf("%s %s %w: the store has not confirmed its outcome", q.Queue, q.ID, clierr.ErrLive)
-			}
+			out, err = confirm(ctx, sess, s, out)
 		}
 		if err != nil {
 			return err
 		}
+		if out.State == queue.Unknown {
+			sess.WarnMisspelled(ctx, s, q.Queue)
+		}
 		return q.print(sess, out)
 	})
+}
+
+// confirm checks that neither a crash nor a failover can undo a final outcome.
+func confirm(ctx context.Context, sess *session.Session, s session.Store, seen queue.Outcome) (queue.Outcome, error) {
+	if sess.URL.Engine() == storeurl.SQLite {
+		return seen, nil // its reads are durable, and WaitOutcome needs the write lock
+	}
+	ref, timeout := seen.Ref, sess.ConfirmTimeout
+	if st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{ref.Queue}}); err == nil && !st.Confirmed {
+		timeout = sess.ReadLockTimeout
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	out, err := s.WaitOutcome(ctx, ref)
+	if clierr.TimedOut(err) {
+		err = clierr.With(clierr.Wrapf(clierr.ErrLive, "%s %s appears %s, but this is unconfirmed", ref.Queue, ref.ID, seen.State),
+			clierr.Details{Queue: ref.Queue, ID: ref.ID})
+	}
+	return out, err
 }
 
 // Wait is like Report, but first waits for the message to end. within may be
@@ -138,7 +151,7 @@ func (q *Query) print(sess *session.Session, out queue.Outcome) error {
 	case !q.ResultOnly:
 		sess.Printf("%s %s: %s\n", q.Queue, q.ID, out.State)
 		if !out.EndedAt.IsZero() {
-			sess.PrintField("ended", "%s", display.Time(out.EndedAt))
+			sess.PrintField("finished", "%s", display.Time(out.EndedAt))
 		}
 		sess.PrintFields([][2]string{
 			{"generation", out.Ref.Generation}, {"progress", string(display.AppendCompact(nil, out.Progress))}, {"result", result},
@@ -157,7 +170,7 @@ func (q *Query) print(sess *session.Session, out queue.Outcome) error {
 			err = fmt.Errorf("%w: %s", err, out.Error)
 		}
 	case queue.Unknown:
-		err = fmt.Errorf("%w: it was never enqueued, or it ended and no retention kept its outcome (give the whole ID, not a shortened one)", clierr.ErrUnknown)
+		err = fmt.Errorf("%w: no message has exactly this ID, or it finished without a retention", clierr.ErrUnknown)
 	}
 	return clierr.With(fmt.Errorf("%s %s %w", q.Queue, q.ID, err),
 		clierr.Details{Queue: q.Queue, ID: q.ID, FailedName: out.FailedName, Namespace: out.Namespace})

@@ -18,43 +18,49 @@ func ClearCommand(sess *session.Session) *cobra.Command {
 	var leased, yes bool
 	cmd := &cobra.Command{
 		Use:   "clear QUEUE",
-		Short: "Remove the messages of a queue",
-		Long: `Remove the pending and returned messages of a queue, and with --leased those in
-the hands of workers too. On a terminal it asks first, unless --yes is given.`,
+		Short: "Delete a queue's pending messages",
+		Long: `Delete the ready, scheduled and blocked messages of a queue. Failed messages and
+settings are kept. On a terminal, clear asks for confirmation.`,
+		Example: `  holdfast clear mail
+  holdfast clear mail --processing --yes`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := queue.CheckQueue(args[0]); err != nil {
 				return err
 			}
+			which := "pending"
+			if leased {
+				which = "pending and processing"
+			}
+			if !yes && sess.IsTerminal(sess.In) && !sess.Confirm(fmt.Sprintf("delete all %s messages in %s?", which, args[0])) {
+				return fmt.Errorf("queue %s was not cleared: %w", args[0], clierr.ErrDeclined)
+			}
 			ctx := cmd.Context()
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
-				if !yes && sess.IsTerminal(sess.In) && !sess.Confirm(fmt.Sprintf("remove the messages of %s?", args[0])) {
-					return fmt.Errorf("queue %s is as it was: %w", args[0], clierr.ErrDeclined)
-				}
+				sess.WarnMisspelled(ctx, s, args[0])
 				n, err := s.Clear(ctx, args[0], queue.ClearOptions{Leased: leased})
 				u, err := session.Resolve(ctx, s, err)
-				if err == nil {
-					sess.RecordChange("removed", "the messages of "+args[0])
-				}
-				switch {
-				case err != nil:
+				if err != nil {
 					return err
-				case u != nil:
-					sess.Note("resolved", "the commit was uncertain, and did happen; how many were removed is in the counters of status")
-				case sess.JSON:
+				}
+				if u != nil {
+					n = u.Cleared
+				}
+				sess.RecordChange("removed", "the messages of "+args[0])
+				if sess.JSON {
 					sess.PrintJSON(struct {
 						Queue   string `json:"queue"`
 						Cleared uint64 `json:"cleared"`
 					}{args[0], n})
-				default:
+				} else {
 					sess.Printf("removed %s from %s\n", display.Plural(int64(n), "message"), args[0])
 				}
 				return nil
 			}), clierr.Details{Queue: args[0]})
 		},
 	}
-	cmd.Flags().BoolVar(&leased, "leased", false, "remove leased messages too; their workers are then told that they are gone")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&leased, "processing", false, "also delete processing messages")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return cmd
 }
 
@@ -64,10 +70,11 @@ func DeleteQueueCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete-queue QUEUE",
 		Short: "Delete a queue and all its messages",
-		Long: `Delete a queue with its settings, its counters and all its messages, including
-processing and failed ones. An unknown queue is not an error. A later enqueue creates
-the queue again. On a terminal it asks first, unless --yes is given.`,
-		Args: cobra.ExactArgs(1),
+		Long: `Delete a queue with its settings, schedules and messages, including processing
+and failed ones. On a terminal, it asks for confirmation. Deleting a queue that
+does not exist is not an error.`,
+		Example: `  holdfast delete-queue mail --yes`,
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx, name := cmd.Context(), args[0]
 			if err := queue.CheckQueue(name); err != nil {
@@ -77,6 +84,7 @@ the queue again. On a terminal it asks first, unless --yes is given.`,
 				return fmt.Errorf("queue %s was not deleted: %w", name, clierr.ErrDeclined)
 			}
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
+				sess.WarnMisspelled(ctx, s, name)
 				n, err := s.DeleteQueue(ctx, name)
 				u, err := session.Resolve(ctx, s, err)
 				if err != nil {
@@ -98,6 +106,6 @@ the queue again. On a terminal it asks first, unless --yes is given.`,
 			}), clierr.Details{Queue: name})
 		},
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return cmd
 }

@@ -16,10 +16,11 @@ func CursorCommand(sess *session.Session) *cobra.Command {
 	var text string
 	cmd := &cobra.Command{
 		Use:   "cursor QUEUE",
-		Short: "Show the cursor of a queue, or set it",
-		Long: `Show the cursor of a queue, or set it: a text of at most 1 KiB that a program keeps
-there in the same commit as a batch, such as the offset up to which it has read its
-source. Setting it to an empty text removes it. Exit code 1: there is none.`,
+		Short: "Show or set a queue's cursor",
+		Long: `Show or set a queue's cursor: up to 1 KiB of text in which a producer records
+how far it has read its source. Exits with 1 if the queue has no cursor.`,
+		Example: `  holdfast cursor updates
+  holdfast cursor updates --set 1042`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name, ctx := args[0], cmd.Context()
@@ -50,7 +51,7 @@ source. Setting it to an empty text removes it. Exit code 1: there is none.`,
 			}), clierr.Details{Queue: name})
 		},
 	}
-	cmd.Flags().StringVar(&text, "set", "", "set it to this text")
+	cmd.Flags().StringVar(&text, "set", "", "set the cursor to `TEXT`; empty text removes it")
 	return cmd
 }
 

@@ -16,11 +16,12 @@ import (
 func PauseCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "pause QUEUE...",
-		Short: "Make claims of queues find nothing until resume",
-		Long: `Make claims of queues find nothing until "holdfast resume". Enqueue, settling, reap and
-load go on. A queue that is paused already stays so; status says which are. One that
-does not exist yet is paused all the same, and it says so.`,
-		Args: cobra.MinimumNArgs(1),
+		Short: "Stop delivering messages from queues",
+		Long: `Stop workers from claiming messages until you run "holdfast resume". Producers
+can still enqueue, and processing messages can finish. You can pause a queue
+before its first message arrives.`,
+		Example: `  holdfast pause mail`,
+		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return eachQueue(sess, cmd, args, "paused", session.Store.Pause, isNew)
 		},
@@ -38,6 +39,7 @@ func isNew(ctx context.Context, s session.Store, q string) bool {
 func eachQueue(sess *session.Session, cmd *cobra.Command, queues []string, result string, change func(s session.Store, ctx context.Context, q string) error, fresh func(ctx context.Context, s session.Store, q string) bool) error {
 	ctx := cmd.Context()
 	return sess.WithChange(ctx, func(s session.Store) error {
+		sess.WarnMisspelled(ctx, s, queues...)
 		ops := make([]session.Operand, len(queues))
 		for i, q := range queues {
 			ops[i] = session.Operand{Key: q, Err: queue.CheckQueue(q), Do: func(ctx context.Context) (func(), error) {
@@ -62,18 +64,18 @@ func printSwitched(sess *session.Session, q, result string, isNew bool) {
 	}
 	sess.Printf("%s %s\n", result, q)
 	if isNew {
-		sess.Note("new", "%s is new: it will be paused when messages come", q)
+		sess.Note("new", "queue %s did not exist; it was created paused", q)
 	}
 }
 
 // ResumeCommand returns the resume command.
 func ResumeCommand(sess *session.Session) *cobra.Command {
 	return &cobra.Command{
-		Use:   "resume QUEUE...",
-		Short: "Let claims of paused queues find messages again",
-		Long: `Let claims of paused queues find messages again. Schedules and deadlines went on
-meanwhile. A queue that is not paused stays as it is.`,
-		Args: cobra.MinimumNArgs(1),
+		Use:     "resume QUEUE...",
+		Short:   "Resume paused queues",
+		Long:    `Let workers claim from paused queues again. Other queues are unchanged.`,
+		Example: `  holdfast resume mail`,
+		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return eachQueue(sess, cmd, args, "resumed", session.Store.Resume, func(context.Context, session.Store, string) bool { return false })
 		},

@@ -85,6 +85,7 @@ func run(t *testing.T, engine, file string) {
 			"exits":    command(s.exits), "start": command(s.start), "await": command(s.await),
 			"finish": command(s.finish), "term": command(s.term), "http": command(s.http),
 			"server": command(s.control), "sql": command(sql), "capture": command(capture),
+			"follow": command(s.follow), "flock": command(flock),
 		},
 	})
 }
@@ -106,13 +107,31 @@ func (s *script) exits(ts *testscript.TestScript, args []string) {
 
 // start JOB ARG... starts holdfast with its output in JOB.out and JOB.err.
 func (s *script) start(ts *testscript.TestScript, args []string) {
-	cmd := exec.Command(ts.Getenv("HOLDFAST"), args[1:]...)
-	cmd.Dir, cmd.Env = ts.MkAbs("."), append(os.Environ(), clitest.AsCommand+"=1", "GORACE=atexit_sleep_ms=0")
+	s.spawn(ts, args[0], exec.Command(ts.Getenv("HOLDFAST"), args[1:]...))
+}
+
+// follow CODE passes the command that stderr suggests to sh, in another
+// directory, and checks its exit code. Only a password stays in the environment.
+func (s *script) follow(ts *testscript.TestScript, args []string) {
+	m := regexp.MustCompile(`(?m)[Rr]un: (.*)$`).FindStringSubmatch(ts.ReadFile("stderr"))
+	if m == nil {
+		ts.Fatalf("no command was suggested")
+	}
+	setup := `holdfast() { "$HOLDFAST" "$@"; }; mkdir -p elsewhere; cd elsewhere; `
+	if s.server == nil {
+		setup += "unset HOLDFAST_STORE; "
+	}
+	s.spawn(ts, "last", exec.Command("sh", "-c", setup+m[1]))
+	s.finish(ts, []string{"last", args[0]})
+}
+
+func (s *script) spawn(ts *testscript.TestScript, job string, cmd *exec.Cmd) {
+	cmd.Dir, cmd.Env = ts.MkAbs("."), append(os.Environ(), clitest.AsCommand+"=1", "GORACE=atexit_sleep_ms=0", "HOME="+ts.MkAbs("."), "XDG_CONFIG_HOME=")
 	for _, name := range []string{"HOLDFAST", "HOLDFAST_STORE", "HOLDFAST_DIR"} {
 		cmd.Env = append(cmd.Env, name+"="+ts.Getenv(name))
 	}
 	create := func(suffix string) *os.File {
-		f, err := os.Create(ts.MkAbs(args[0] + suffix))
+		f, err := os.Create(ts.MkAbs(job + suffix))
 		ts.Check(err)
 		ts.Defer(func() { f.Close() })
 		return f
@@ -120,7 +139,7 @@ func (s *script) start(ts *testscript.TestScript, args []string) {
 	cmd.Stdout, cmd.Stderr = create(".out"), create(".err")
 	ts.Check(cmd.Start())
 	ts.Defer(func() { cmd.Process.Kill(); cmd.Wait() })
-	s.jobs[args[0]] = cmd
+	s.jobs[job] = cmd
 }
 
 // finish JOB CODE waits for a job and checks its exit code.
@@ -176,6 +195,14 @@ func sql(ts *testscript.TestScript, args []string) {
 	ts.Check(err)
 	ts.Defer(func() { db.Close() })
 	ts.Check(db.Exec(args[0]))
+}
+
+// flock FILE holds a lock until the script ends, as a stopped writer would.
+func flock(ts *testscript.TestScript, args []string) {
+	f, err := os.Open(ts.MkAbs(args[0]))
+	ts.Check(err)
+	ts.Defer(func() { f.Close() })
+	ts.Check(syscall.Flock(int(f.Fd()), syscall.LOCK_EX))
 }
 
 // capture NAME PATTERN sets a variable to the pattern's group in stdout.

@@ -6,11 +6,14 @@ import (
 	"context"
 	"errors"
 	"net"
+	"os"
+	"path/filepath"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/web"
 	"example.com/holdfast/internal/web/listen"
@@ -33,58 +36,56 @@ type serveFlags struct {
 func Command(sess *session.Session) *cobra.Command {
 	var f serveFlags
 	cmd := &cobra.Command{
-		Use:   "serve --token-file FILE",
-		Short: "Serve the store to programs in other languages, and a page to people",
-		Long: `Serve the store on this machine: a JSON API, a page that shows the queues and their
-messages, and /metrics. It listens on a loopback address or on a unix socket (mode
-0600), and on nothing else, for nothing is encrypted.
+		Use:   "serve",
+		Short: "Serve the dashboard, HTTP API and metrics",
+		Long: `Serve the web dashboard, the JSON API and Prometheus /metrics until interrupted.
+Open the printed address in a browser and sign in with the token. API clients
+send it as "Authorization: Bearer TOKEN".
 
-Every request needs the token that stands in --token-file, as in "Authorization: Bearer
-TOKEN"; the page asks for it. Where the file is not there it is made, mode 0600, with a
-new token. --metrics-open lets /metrics be read without it.
-
-Claims through the server name no holder and must have a deadline: nobody can prove
-dead who asked for one. They outlive the server. The next claim of the queue returns
-those that are over.
-
---max-connections bounds how many clients may be connected at once; others wait until
-one has gone. Half as many claims may wait for a message.
-
-It ends at SIGINT, SIGTERM or SIGHUP, once the requests under way are answered.`,
+The token is read from --token-file, which is created if it is missing. Traffic
+is not encrypted, so the server listens only on a loopback address or a Unix
+socket. Use an SSH tunnel to reach it from another machine.`,
+		Example: `  holdfast serve
+  holdfast serve --listen 127.0.0.1:8080 --token-file ./token --metrics-open`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			set := cmd.Flags().Changed
 			switch {
-			case f.tokenFile == "":
-				return clierr.Usagef("--token-file is missing: name a file for the token; it is made where there is none")
+			case set("token-file") && f.tokenFile == "":
+				return clierr.Usagef("--token-file is empty: name the file")
 			case set("unix") && set("listen"):
 				return clierr.Usagef("give --listen or --unix, not both")
 			case set("unix") && f.unix == "":
 				return clierr.Usagef("--unix is empty: name the socket")
 			case f.connections < 2 || f.connections > maxConnections:
-				return clierr.Usagef("--max-connections %d: want 2 to %d", f.connections, maxConnections)
+				return clierr.Usagef("--max-connections %d: must be 2 to %d", f.connections, maxConnections)
 			case f.metricsOpen && f.unix != "":
-				return clierr.Usagef("--metrics-open goes with --listen: a unix socket is for its owner alone")
+				return clierr.Usagef("use --metrics-open or --unix, not both")
 			}
 			ctx := cmd.Context()
-return sess.WithStore(ctx, func(s session.Store) error {
-if !sess.IsFile() {
-return serve(ctx, sess, s, s, f)
-}
-return sess.WithReadOnly(ctx, func(reader session.Store) error { return serve(ctx, sess, s, reader, f) })
-})
+			return sess.WithStore(ctx, func(s session.Store) error {
+				if !sess.IsFile() {
+					return serve(ctx, sess, s, s, f)
+				}
+				return sess.ReadWithin(ctx, sess.ReadLockTimeout, func(reader session.Store) error { return serve(ctx, sess, s, reader, f) })
+			})
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&f.listen, "listen", defaultListen, "a loopback address and port; port 0 is any free one")
-	flags.StringVar(&f.unix, "unix", "", "a unix socket in place of an address")
-	flags.StringVar(&f.tokenFile, "token-file", "", "the file with the token, readable by its owner alone")
-	flags.IntVar(&f.connections, "max-connections", web.DefaultMaxConnections, "the most clients at once")
-	flags.BoolVar(&f.metricsOpen, "metrics-open", false, "let /metrics be read without the token")
+	flags.StringVar(&f.listen, "listen", defaultListen, "loopback `ADDRESS` to listen on; port 0 picks a free port")
+	flags.StringVar(&f.unix, "unix", "", "listen on the Unix socket at `PATH` instead")
+	flags.StringVar(&f.tokenFile, "token-file", "", "`FILE` with the access token (default: holdfast/token in your config directory)")
+	flags.IntVar(&f.connections, "max-connections", web.DefaultMaxConnections, "accept `N` connections at once; half may wait for messages")
+	flags.BoolVar(&f.metricsOpen, "metrics-open", false, "serve /metrics without the token")
 	return cmd
 }
 
-func serve(ctx context.Context, sess *session.Session, s, reader session.Store, f serveFlags) error {
+func serve(ctx context.Context, sess *session.Session, s, reader session.Store, f serveFlags) (err error) {
+	if f.tokenFile == "" {
+		if f.tokenFile, err = defaultTokenFile(); err != nil {
+			return clierr.With(err, clierr.Details{External: true, Advice: "choose a file with --token-file"})
+		}
+	}
 	token, made, err := listen.Token(f.tokenFile)
 	if err != nil {
 		return clierr.FileError(f.tokenFile, err)
@@ -94,7 +95,7 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 		return err
 	}
 	if made {
-		sess.Note("token", "a new token stands in %s", f.tokenFile)
+		sess.Note("token", "created an access token in %s", f.tokenFile)
 	}
 	if sess.JSON {
 		sess.PrintJSON(struct {
@@ -102,7 +103,11 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 			Token   string `json:"token_file"`
 		}{where, f.tokenFile})
 	} else {
-		sess.Printf("serving %s at %s; the token is in %s\n", sess.Location(), where, f.tokenFile)
+		sess.Printf("serving %s at %s\n", display.Printable(sess.Location()), where)
+		if f.unix == "" {
+			sess.Printf("open that address in a browser for the dashboard; press Ctrl-C to stop\n")
+		}
+		sess.Printf("to see the access token, run: %s\n", sess.Suggest("cat %s", f.tokenFile))
 	}
 	sess.Flush() // cli.Run reports write errors
 	server := web.New(web.Config{
@@ -132,7 +137,17 @@ func openListener(f serveFlags) (net.Listener, string, error) {
 func listenError(err error) error {
 	f := clierr.Details{External: true}
 	if errors.Is(err, syscall.EADDRINUSE) {
-		f.Advice = "end what serves there, or choose another place with --listen or --unix"
+		f.Advice = "stop the other server, or choose another address with --listen or --unix"
 	}
 	return clierr.With(err, f)
+}
+
+// defaultTokenFile returns the user's token file and creates its directory.
+func defaultTokenFile() (string, error) {
+	dir, err := os.UserConfigDir()
+	if err != nil {
+		return "", err
+	}
+	dir = filepath.Join(dir, "holdfast")
+	return filepath.Join(dir, "token"), os.MkdirAll(dir, 0o700)
 }

@@ -111,7 +111,7 @@ func TestServe(t *testing.T) {
 		t.Error("the metrics are open")
 	}
 	got := end()
-	if got.Code != clierr.ExitDone || got.Out != "" || !strings.Contains(got.Err, "a new token stands in") || strings.Contains(got.Err, token) {
+	if got.Code != clierr.ExitDone || got.Out != "" || !strings.Contains(got.Err, `"code":"token"`) || strings.Contains(got.Err, token) {
 		t.Errorf("at the end: %+v", got)
 	}
 	if status := s.Must("status", "--json"); !strings.Contains(status, `"processing":1`) {
@@ -165,7 +165,7 @@ func TestServeRefuses(t *testing.T) {
 		code string
 		args []string
 	}{
-		{clierr.ExitUsage, "usage", nil},
+		{clierr.ExitUsage, "usage", []string{"--token-file", ""}},
 		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--listen", "127.0.0.1:0", "--unix", "s"}},
 		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--unix", ""}},
 		{clierr.ExitUsage, "usage", []string{"--token-file", token, "--unix", "s", "--metrics-open"}},
@@ -183,7 +183,7 @@ func TestServeRefuses(t *testing.T) {
 		s.Refused(c.exit, c.code, append([]string{"serve"}, c.args...)...)
 	}
 	for _, at := range [][]string{{"--listen", taken.Addr().String()}, {"--unix", socket}} {
-		if got := s.Run(append([]string{"serve", "--token-file", token}, at...)...); !strings.Contains(got.Err, "end what serves there") {
+		if got := s.Run(append([]string{"serve", "--token-file", token}, at...)...); !strings.Contains(got.Err, "--listen") {
 			t.Errorf("%q: %q", at, got.Err)
 		}
 	}

@@ -3,6 +3,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,10 +14,6 @@ import (
 	"example.com/holdfast/internal/cli/display"
 	holdfast "example.com/holdfast/v2"
 )
-
-// LockNoticeDelay is how long a command waits for the lock before it prints a
-// notice.
-const LockNoticeDelay = 2 * time.Second
 
 // quickReadTimeout is how long quickRead waits for the lock.
 const quickReadTimeout = 50 * time.Millisecond
@@ -52,19 +49,28 @@ func (sess *Session) WatchLock(ctx context.Context) (stop func()) {
 			select {
 			case <-ctx.Done():
 				return
-			case <-sess.After(LockNoticeDelay):
+			case <-time.After(sess.LockNoticeDelay):
 			}
 			held, who := sess.LockHolder(ctx)
 			if ctx.Err() != nil {
 				return
 			}
 			if held {
-				fmt.Fprintf(sess.Stderr, "holdfast: waiting for the store's lock%s\n", display.Printable(who))
+				sess.noteWait(who)
 				return
 			}
 		}
 	}()
 	return func() { cancel(); <-ended }
+}
+
+// AwaitLock waits once for a file store's lock and reports a long wait. It suits
+// a command that runs too long for WatchLock.
+func (sess *Session) AwaitLock(ctx context.Context, s Store) {
+	if file, ok := s.(FileStore); ok {
+		defer sess.WatchLock(ctx)()
+		_, _ = file.Inspect(ctx, holdfast.InspectOptions{}) // the command's own calls report errors
+	}
 }
 
 // LockHolder reports whether another process holds the lock. who is empty if
@@ -104,43 +110,10 @@ func (sess *Session) quickRead(ctx context.Context, do func(s FileStore) error) 
 	return sess.ReadWithin(ctx, quickReadTimeout, func(s Store) error { return do(s.(FileStore)) })
 }
 
-// ReadWithin is like WithReadOnly, but each read waits at most wait for the
-// lock.
-func (sess *Session) ReadWithin(ctx context.Context, wait time.Duration, do func(s Store) error) error {
-	o := sess.ReadOptions()
-	o.ReadLockTimeout = wait
-	return sess.With(ctx, sess.Engine.OpenReadOnly, o, do)
-}
-
-// WarnUnconfirmed prints a warning if a read was not confirmed.
-func (sess *Session) WarnUnconfirmed(ctx context.Context, confirmed bool, owner *holdfast.Owner) {
-	switch {
-	case confirmed || sess.JSON: // JSON lines have a field for this
-	case owner != nil:
-		sess.Printf("UNSETTLED: %s\n", display.Printable(sess.DescribeOwner(ctx, *owner)))
-	default:
-		sess.Printf("UNSETTLED: %s\n", NotUnderLock)
+// noteWait reports that the command is waiting for the lock. Any goroutine may
+// call it.
+func (sess *Session) noteWait(who string) {
+	if !sess.JSON && !sess.notedWait.Swap(true) {
+		fmt.Fprintf(sess.Stderr, "holdfast: waiting for the store's lock%s\n", display.Printable(cmp.Or(who, ", held by another process")))
 	}
-}
-
-// NotUnderLock explains an unconfirmed read that found no owner record.
-const NotUnderLock = "the last committed state; another process holds the lock; try again"
-
-// DescribeOwner explains an owner record. An unlocked read cannot distinguish a
-// dead owner from a busy one, so the text covers both.
-func (sess *Session) DescribeOwner(ctx context.Context, o holdfast.Owner) string {
-	way := "holdfast recover --dir " + display.ShellQuote(sess.Dir)
-	var set holdfast.Settings
-	err := sess.quickRead(ctx, func(s FileStore) (err error) {
-		set, err = s.Settings(ctx)
-		return err
-	})
-	if err == nil && set.OnDeadOwner == holdfast.AutoRecover {
-		way = "the next change recovers it"
-	}
-	if o.Token == "" || o.Uncertain {
-		return (&holdfast.StaleLockError{Owner: o}).Reason() + ". If it still runs, wait; otherwise: " + way
-	}
-	return fmt.Sprintf("what pid %d on %s began at %s is not finished. If it still runs, wait; otherwise: %s",
-		o.PID, o.Host, display.Time(o.Since), way)
 }

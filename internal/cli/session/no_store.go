@@ -11,7 +11,6 @@ import (
 	"slices"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
 	v1 "example.com/holdfast/v1"
 	holdfast "example.com/holdfast/v2"
 )
@@ -40,16 +39,16 @@ func explainNoStore(dir string) (text, run string) {
 	has := func(name string) bool {
 		return slices.ContainsFunc(listed, func(e fs.DirEntry) bool { return e.Name() == name })
 	}
-	const mount = "; if a disk belongs there, mount it first"
+	const mount = "; check the path and that its disk is mounted, or create a store"
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && len(listed) == 0:
 		return mount, "holdfast init {store}"
 	case err != nil:
 		return mount, "ls -ld {dir}"
 	case has("manifest.json") && has("state.json"):
-		return "; this is a backup: restore it into another directory", "holdfast restore {dir} --dir NEW_DIRECTORY"
+		return "; this is a backup: restore it into another directory", "holdfast restore {dir} --dir {dir}-restored"
 	}
-	return "; there is something else", "ls -la {dir}"
+	return "; select a store with --store or HOLDFAST_STORE", "holdfast help stores"
 }
 
 // ExplainMissingParent rewords err if the store's parent directory does not
@@ -62,8 +61,8 @@ func (sess *Session) ExplainMissingParent(err error) error {
 	if _, statErr := os.Stat(parent); !errors.Is(statErr, fs.ErrNotExist) {
 		return err
 	}
-	return clierr.With(fmt.Errorf("the parent directory %s does not exist; make it first", parent),
-		clierr.Details{Run: "mkdir -p " + display.ShellQuote(parent)})
+	return clierr.With(fmt.Errorf("the parent directory %s does not exist", parent),
+		clierr.Details{Run: sess.Suggest("mkdir -p %s", parent)})
 }
 
 // isDatabase reports whether path is a file with SQLite's header.

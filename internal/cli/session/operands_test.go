@@ -100,8 +100,8 @@ func TestInterruptedOperandsAreOneLine(t *testing.T) {
 		gone string // a message that is refused
 		want string
 	}{
-		{"", "stopped: 18 of 500 settled, 482 not tried"},
-		{"m3", "stopped: 17 of 500 settled, 1 refused, 482 not tried"},
+		{"", "stopped: 18 of 500 acked, 482 not tried"},
+		{"m3", "stopped: 17 of 500 acked, 1 refused, 482 not tried"},
 	} {
 		ctx, interrupt := context.WithCancel(t.Context())
 		var settled int

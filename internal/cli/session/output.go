@@ -40,9 +40,13 @@ func (sess *Session) Confirm(question string) bool {
 	return answer == "y" || answer == "yes"
 }
 
-// PrintField prints an indented name and an escaped value.
+// PrintField prints an indented name and an escaped value, which may have
+// several lines.
 func (sess *Session) PrintField(name, format string, args ...any) {
-	sess.Printf("  %-11s %s\n", name, display.Printable(fmt.Sprintf(format, args...)))
+	for line := range strings.SplitSeq(fmt.Sprintf(format, args...), "\n") {
+		sess.Printf("  %-11s %s\n", name, display.Printable(strings.ReplaceAll(line, "\t", "    ")))
+		name = ""
+	}
 }
 
 // PrintFields prints the fields that have a value.

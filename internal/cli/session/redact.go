@@ -24,6 +24,9 @@ const minTruncated = 24
 func (sess *Session) redact(text string) string {
 	var echo, replacement string // the longest match
 	for _, arg := range sess.Args {
+		if given := sess.StoreFlag + sess.DirFlag; given != "" && sess.URL.Path() != "" && strings.TrimPrefix(arg, "--store=") == given {
+			continue // a valid local path, such as sqlite:/home/me@work/queue.db
+		}
 		url := urlInArgument.FindString(arg)
 		quoted := strconv.Quote(url)
 		for _, form := range []string{url, quoted[1 : len(quoted)-1], path.Clean(url), strings.ReplaceAll(url, "'", `'\''`)} {

@@ -13,7 +13,6 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/queue"
-	holdfast "example.com/holdfast/v2"
 )
 
 // ErrorLine is the JSON form of an error. Code is stable; Error may change.
@@ -52,31 +51,7 @@ func (sess *Session) Report(err error) {
 	k, f := clierr.KindOf(err), clierr.DetailsOf(err)
 	sess.ExitCode = clierr.Worse(sess.ExitCode, k.Exit)
 	sess.Flush() // cli.Run reports write errors
-	run := sess.NextCommand(k, f)
-	text := strings.ReplaceAll(sess.redact(err.Error()), "\n", " ")
-	if stale, ok := errors.AsType[*holdfast.StaleLockError](err); ok {
-		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) // the exact command follows
-	}
-	switch {
-	case k.Err == holdfast.ErrImporting:
-		text += "; that is the import of a v1 directory"
-	case sess.isV1Directory(k):
-		text += "; this is a v1 queue directory: make a store elsewhere, and import this into it"
-		run = "holdfast import-v1 --help"
-	case k.Exit != clierr.ExitUsage && !f.External && isDatabase(sess.Dir):
-		text += "; this is a SQLite database: put sqlite: before its path"
-		run = "holdfast status --store " + display.ShellQuote("sqlite:"+sess.Dir)
-	case k.Err == holdfast.ErrNoStore && sess.IsFile() && !f.External && f.Path == "" && f.Run == "":
-		var more string
-		more, k.Next = explainNoStore(cmp.Or(sess.Dir, "."))
-		text, run = text+more, sess.NextCommand(k, f)
-	}
-	if advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err)); advice != "" {
-		if advice == clierr.NoRepair && !sess.IsFile() {
-			advice = "no command repairs this; restore a backup of the database"
-		}
-		text, run = text+"; "+advice, ""
-	}
+	text, run := sess.explain(err, k, f)
 	for _, field := range []*string{&run, &f.Queue, &f.ID, &f.Receipt, &f.FailedName, &f.Namespace, &f.Path} {
 		*field = sess.redact(*field)
 	}
@@ -113,7 +88,7 @@ func (sess *Session) Report(err error) {
 	default:
 		run = "; run: " + run
 	}
-	output := fmt.Sprintf("holdfast: %s%s%s\n", where, display.Printable(text), run)
+	output := fmt.Sprintf("holdfast: %s%s%s\n", display.Printable(where), display.Printable(text), run)
 	for _, receipt := range f.Receipts {
 		output += receipt + "\n"
 	}
@@ -132,6 +107,13 @@ func (sess *Session) Note(code, format string, args ...any) {
 		return
 	}
 	fmt.Fprintf(sess.Stderr, "holdfast: %s\n", display.Printable(text))
+}
+
+// Tip is like Note, but only for a person at a terminal.
+func (sess *Session) Tip(format string, args ...any) {
+	if !sess.JSON && sess.IsTerminal(sess.Stderr) {
+		sess.Note("", format, args...)
+	}
 }
 
 // ErrJSON writes v as one line to stderr.

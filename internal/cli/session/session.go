@@ -7,7 +7,10 @@ import (
 	"io"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/queue/storeurl"
@@ -16,7 +19,7 @@ import (
 
 // DefaultReadLockTimeout is how long a read waits for the lock before it
 // returns the last committed state as unconfirmed.
-const DefaultReadLockTimeout = 2 * time.Second
+const DefaultReadLockTimeout = 250 * time.Millisecond
 
 // A Session holds the streams, global flags and exit code of one invocation.
 type Session struct {
@@ -39,14 +42,19 @@ type Session struct {
 	AllowUnsafeRoot bool
 	Verbose         bool
 
-	Args       []string // the command line, for redacting errors
-	Command    string   // the command's path, for errors
-	Started    bool     // cobra accepted the arguments
-	ExitCode   int      // the worst so far
-	Unreported Changes  // changes whose lines were not yet written to stdout
+	Args       []string       // the command line, for redacting errors
+	Command    string         // the command's path, for errors
+	Flags      *pflag.FlagSet // the command's flags; nil until cobra has accepted them
+	ExitCode   int            // the worst so far
+	Unreported Changes        // changes whose lines were not yet written to stdout
 
-	// Tests lengthen these timeouts.
-	ReadLockTimeout, CompletionTimeout time.Duration
+	// Tests lengthen these timeouts. ConfirmTimeout limits a read that has no
+	// unconfirmed result to fall back on.
+	ReadLockTimeout, ConfirmTimeout, CompletionTimeout time.Duration
+
+	LockNoticeDelay time.Duration // how long a write waits for the lock before it says so
+
+	notedWait, notedRead atomic.Bool // each notice is printed once
 }
 
 // New returns a session that uses the real environment, clock and engine.
@@ -55,6 +63,7 @@ func New(stdin io.Reader, stdout, stderr io.Writer) *Session {
 		In: stdin, Out: bufio.NewWriter(stdout), Stdout: stdout, Stderr: &LockedWriter{W: stderr},
 		Env: os.Getenv, IsTerminal: display.IsTerminal, Engine: V2Engine(), After: time.After,
 		Now: time.Now, TerminalSize: display.TerminalSize, ReadLockTimeout: DefaultReadLockTimeout, CompletionTimeout: completionTimeout,
+		ConfirmTimeout: 3 * time.Second, LockNoticeDelay: 2 * time.Second,
 	}
 }
 

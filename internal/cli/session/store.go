@@ -5,13 +5,12 @@ package session
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"syscall"
 	"time"
 
-	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/queue"
+	"example.com/holdfast/queue/sqlite"
 	"example.com/holdfast/queue/storeurl"
 	holdfast "example.com/holdfast/v2"
 )
@@ -22,27 +21,6 @@ type Store = storeurl.Store
 // WithStore opens the store for writing and calls do. See also WithChange.
 func (sess *Session) WithStore(ctx context.Context, do func(s Store) error) error {
 	return sess.With(ctx, sess.Engine.Open, sess.Options(), do)
-}
-
-// WithReadOnly opens the store for reading and calls do. On the file engine it
-// creates no files and needs no write permission.
-func (sess *Session) WithReadOnly(ctx context.Context, do func(s Store) error) error {
-	return sess.ReadWithin(ctx, sess.ReadLockTimeout, do)
-}
-
-// WithoutWaiting is WithReadOnly for a command whose time is up. It does not wait
-// indefinitely for a process that has locked readers out of a SQLite database.
-func (sess *Session) WithoutWaiting(ctx context.Context, do func(s Store) error) error {
-	if sess.URL.Engine() != storeurl.SQLite {
-		return sess.WithReadOnly(ctx, do)
-	}
-	opening, cancel := context.WithTimeout(ctx, sess.ReadLockTimeout)
-	defer cancel()
-	err := sess.WithReadOnly(opening, do)
-	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("another process has locked the database: %w", clierr.ErrTimedOut)
-	}
-	return err
 }
 
 // WithWait opens the store for writing, so that automatic recovery can
@@ -56,7 +34,10 @@ func (sess *Session) WithWait(ctx context.Context, do func(Store) error) error {
 		}
 		return s, err
 	}
-	err := sess.With(ctx, open, sess.Options(), do)
+	err := sess.With(ctx, open, sess.Options(), func(s Store) error {
+		sess.AwaitLock(ctx, s)
+		return do(s)
+	})
 	// A dial can notice the deadline before ctx does.
 	if deadline, ok := ctx.Deadline(); ok && errors.Is(err, queue.ErrUnavailable) && time.Until(deadline) <= 0 {
 		<-ctx.Done()
@@ -68,10 +49,20 @@ func (sess *Session) WithWait(ctx context.Context, do func(Store) error) error {
 // With opens the existing store, calls do and closes the store. openFile and o
 // apply to the file engine.
 func (sess *Session) With(ctx context.Context, openFile openFunc, o *holdfast.Options, do func(s Store) error) error {
+	return sess.with(ctx, openFile, o, do, func(waited time.Duration) error {
+		if waited >= sess.LockNoticeDelay {
+			sess.noteWait("")
+		}
+		return nil
+	})
+}
+
+// with is like With, and passes onBusy to the SQLite engine.
+func (sess *Session) with(ctx context.Context, openFile openFunc, o *holdfast.Options, do func(s Store) error, onBusy func(time.Duration) error) error {
 	if sess.IsFile() {
 		return Use(ctx, openFile, sess.Dir, o, func(s FileStore) error { return do(s) })
 	}
-	return Use(ctx, storeurl.Open, sess.URL.Raw(), nil, do)
+	return Use(ctx, storeurl.Open, sess.URL.Raw(), &storeurl.Options{SQLite: &sqlite.Options{OnBusy: onBusy}}, do)
 }
 
 // Use opens a store, calls do and closes the store.

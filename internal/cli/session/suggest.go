@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/pflag"
+
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/queue"
@@ -38,7 +40,7 @@ func (sess *Session) Suggest(template string, values ...any) string {
 	for words := strings.Fields(template); len(words) > 0; words = words[1:] {
 		switch word := words[0]; {
 		case word == "{store}":
-			add(&options, sess.StoreArgs())
+			add(&options, sess.storeArgs())
 		case strings.HasPrefix(word, "--") && len(words) > 1 && strings.Contains(words[1], "%s"):
 			words = words[1:]
 			for _, v := range next() {
@@ -60,8 +62,34 @@ func (sess *Session) Suggest(template string, values ...any) string {
 	return strings.Join(inOrder, " ")
 }
 
-// StoreArgs returns the flags that select the store, without any password.
-func (sess *Session) StoreArgs() string {
+// Repeat suggests the running command again, with its flags and the given
+// operands. set lists the names and values of flags to change.
+func (sess *Session) Repeat(operands []string, set ...string) string {
+	template, values := sess.Command+" %s", []any{operands}
+	add := func(name string, value ...string) {
+		template, values = template+" --"+name+" %s", append(values, value)
+	}
+	skip := []string{"store", "dir", "allow-unsafe-root"}
+	for pair := range slices.Chunk(set, 2) {
+		add(pair[0], pair[1])
+		skip = append(skip, pair[0])
+	}
+	sess.Flags.Visit(func(f *pflag.Flag) {
+		switch list, isList := f.Value.(pflag.SliceValue); {
+		case slices.Contains(skip, f.Name):
+		case isList:
+			add(f.Name, list.GetSlice()...)
+		case f.Value.Type() != "bool":
+			add(f.Name, f.Value.String())
+		case f.Value.String() == "true":
+			template += " --" + f.Name
+		}
+	})
+	return sess.Suggest(template+" {store}", values...)
+}
+
+// storeArgs returns the flags that select the store, without any password.
+func (sess *Session) storeArgs() string {
 	flag, where := "--store ", display.ShellQuote(sess.Location())
 	switch raw := sess.URL.Raw(); {
 	case sess.IsFile() && sess.StoreFlag == "":

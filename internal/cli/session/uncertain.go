@@ -28,9 +28,9 @@ func Resolve(ctx context.Context, s Store, err error) (*queue.UncertainError, er
 	committed, askErr := s.Resolve(ctx, u)
 	switch {
 	case askErr != nil:
-		return nil, fmt.Errorf("%w (asked again: %v)", err, askErr)
+		return nil, fmt.Errorf("%w (checking it also failed: %v)", err, askErr)
 	case !committed:
-		return nil, fmt.Errorf("nothing happened: the commit failed: %w", u.Err)
+		return nil, fmt.Errorf("the commit failed and nothing was changed: %w", u.Err)
 	}
 	return u, u.Refused
 }

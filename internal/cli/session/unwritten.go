@@ -44,9 +44,9 @@ func (t *Changes) WriteError(err error) error {
 	case 0:
 		return clierr.With(err, f)
 	case 1:
-		return clierr.With(fmt.Errorf("%s %s, but this could not be written: %w", t.verb, t.first, err), f)
+		return clierr.With(fmt.Errorf("%s %s, but could not print the result: %w", t.verb, t.first, err), f)
 	}
-	return clierr.With(fmt.Errorf("%s %s, the first %s, but not all of this could be written: %w",
+	return clierr.With(fmt.Errorf("%s %s, starting with %s, but could not print all the results: %w",
 		t.verb, display.Plural(t.Count, "message"), t.first, err), f)
 }
 

@@ -41,11 +41,11 @@ func TestAChangeIsReportedWhenStdoutFails(t *testing.T) {
 			t.Errorf("got %q, want it to begin %q", got.Err, want)
 		}
 	}
-	tells(run("", "enqueue", "mail", "1", "--id", "m"), "holdfast: accepted mail m, but this could not be written: ")
+	tells(run("", "enqueue", "mail", "1", "--id", "m"), "holdfast: accepted mail m, but")
 	tells(run("", "ls", "mail"), "holdfast: write ")
 
 	got := run("", "claim", "mail", "--lease", "none")
-	tells(got, "holdfast: claimed mail m, but this could not be written: ")
+	tells(got, "holdfast: claimed mail m, but")
 	rows := clitest.Lines(got.Err)
 	if len(rows) != 2 {
 		t.Fatalf("no receipt: %q", got.Err)
@@ -77,7 +77,7 @@ func TestAChangeIsReportedWhenStdoutFails(t *testing.T) {
 	tells(run("", "cursor", "mail", "--set", "7"), "holdfast: set the cursor of mail, but")
 	tells(run("", "set", "--queue", "mail", "failed_namespace=x"), "holdfast: set failed_namespace=x of mail, but")
 	tells(run("", "status", "--watch"), "holdfast: write ")
-	tells(run("1\n2\n3\n", "enqueue", "mail", "--ndjson"), "holdfast: accepted 3 messages, the first mail ")
+	tells(run("1\n2\n3\n", "enqueue", "mail", "--ndjson"), "holdfast: accepted 3 messages")
 	tells(run("", "clear", "mail"), "holdfast: removed the messages of mail, but")
 	tells(run("", "set", "on_dead_owner=recover"), "holdfast: set on_dead_owner=recover, but")
 
@@ -87,7 +87,7 @@ func TestAChangeIsReportedWhenStdoutFails(t *testing.T) {
 	if receipts = clitest.Lines(got.Err)[1:]; len(receipts) != 40 {
 		t.Fatalf("%d receipts", len(receipts))
 	}
-	tells(run("", append([]string{"ack"}, receipts...)...), fmt.Sprintf("holdfast: acked %d messages, the first mail ", 40))
+	tells(run("", append([]string{"ack"}, receipts...)...), fmt.Sprintf("holdfast: acked %d messages", 40))
 	if st := clitest.Decode[status.Line](t, s.Must("status", "--json")); !st.Queues["mail"].Complete {
 		t.Errorf("%+v", st)
 	}

@@ -19,12 +19,12 @@ func PrintOrphans(sess *session.Session, objects, bytes, temps int64) {
 	if objects <= 0 && temps <= 0 {
 		return
 	}
-	sess.Printf("%s that nothing refers to (%d bytes)", display.Plural(max(objects, 0), "object"), max(bytes, 0))
+	sess.Printf("%s (%d bytes)", display.Plural(max(objects, 0), "unused object"), max(bytes, 0))
 	if temps >= 0 {
-		sess.Printf(", %s", display.Plural(temps, "leftover temp"))
+		sess.Printf(", %s", display.Plural(temps, "temporary file"))
 	}
 	sess.Printf("\n")
 	if bytes >= CollectHintBytes || objects >= collectHintObjects {
-		sess.Printf("it is worth freeing them: holdfast collect --dir %s\n", display.ShellQuote(sess.Dir))
+		sess.Printf("to free the space, run: %s\n", sess.Suggest("holdfast collect {store}"))
 	}
 }

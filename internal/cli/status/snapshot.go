@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"example.com/holdfast/internal/cli/clierr"
@@ -17,13 +16,6 @@ import (
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
-
-// lockTimeout is how long a snapshot waits for the lock before it reads without
-// it.
-const lockTimeout = 300 * time.Millisecond
-
-// busyLockTimeout applies to the remaining reads once the lock was found busy.
-const busyLockTimeout = time.Millisecond
 
 // SnapshotTimeout limits a whole snapshot, in case the disk hangs.
 const SnapshotTimeout = 10 * time.Second
@@ -48,15 +40,12 @@ func TakeSnapshot(ctx context.Context, sess *session.Session, queues []string, w
 	ctx, cancel := context.WithTimeout(ctx, SnapshotTimeout)
 	defer cancel()
 	v := &Snapshot{Oldest: map[string]time.Time{}}
-	err := sess.ReadWithin(ctx, lockTimeout, func(s session.Store) (err error) {
-		if v.Status, err = session.Inspect(ctx, s, holdfast.InspectOptions{Queues: queues}); err != nil || !v.Status.Confirmed {
+	err := sess.ReadWithin(ctx, session.DefaultReadLockTimeout, func(s session.Store) (err error) {
+		if v.Status, err = session.Inspect(ctx, s, holdfast.InspectOptions{Queues: queues}); err != nil {
 			return err
 		}
 		return v.list(ctx, s, whole)
 	})
-	if err == nil && !v.Status.Confirmed {
-		err = sess.ReadWithin(ctx, busyLockTimeout, func(s session.Store) error { return v.list(ctx, s, whole) })
-	}
 	if !sess.IsFile() && clierr.TimedOut(err) {
 		err = fmt.Errorf("no answer in %s: %w", SnapshotTimeout, queue.ErrUnavailable)
 	}
@@ -144,15 +133,14 @@ func (v *Snapshot) Age(name string) string {
 	return display.ShortAge(v.At.Sub(first))
 }
 
-// BusyText describes the lock holder, or returns "" for a confirmed snapshot.
-func (v *Snapshot) BusyText(dir string) string {
+// busyText describes the lock holder, or returns "" for a confirmed snapshot.
+func (v *Snapshot) busyText() string {
 	switch o := v.Status.Owner; {
 	case v.Status.Confirmed:
 		return ""
 	case o == nil || o.Token == "":
-		return "store busy: another process holds the lock; shown is the last committed state"
+		return "unconfirmed: another process holds the lock"
 	default: // the owner comes first, to survive truncation
-		return "store busy: pid " + strconv.Itoa(o.PID) + " on " + o.Host + " is inside a change since " + display.Time(o.Since) +
-			"; shown is the last committed state; if it does not run any more: holdfast recover --dir " + display.ShellQuote(dir)
+		return fmt.Sprintf("unconfirmed: pid %d on %s has not finished the commit it began at %s", o.PID, o.Host, display.Time(o.Since))
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/queue"
@@ -27,24 +26,16 @@ func Command(sess *session.Session) *cobra.Command {
 	var interval time.Duration
 	cmd := &cobra.Command{
 		Use:   "status [QUEUE...]",
-		Short: "Show where the queues stand, in one snapshot",
-		Long: `Show the gauges of the queues named, or of all, in one snapshot. Complete means
-that nothing is pending and nothing processing; it says nothing about success. A
-look that could not be taken under the store's lock, or that found a dead owner's
-unfinished work, is marked as unsettled and is never complete.
+		Short: "Count the messages in each queue",
+		Long: `Count the messages in the given queues, or in all queues. PENDING is the sum of
+READY, SCHEDULED and BLOCKED. OVERDUE counts processing messages whose lease has
+expired. A queue is COMPLETE when nothing is pending or processing, even if some
+messages failed.
 
-With --watch it looks again and again until it is interrupted. On a terminal it shows a
-table in one place; elsewhere a line for each queue, and with --json one line in all, each
-time that something is new. IN/S and OUT/S are how many messages a second came into a
-queue and left it, settled, failed or removed, between the last two looks; - means not
-known: at the first look, and where a counter went back. OLDEST is how long ago the oldest
-live message was enqueued, BLOCK what waits for its key, its ID or its children.
-A lock that another process holds is not waited for long: the last committed state is
-shown, and who holds it.
-
-With --orphans it counts the objects that nothing refers to, and their bytes, for which it
-reads the whole index and looks at each such object; collect frees them. In JSON
-orphans is their number and orphan_bytes their size; -1 means not counted.`,
+--watch adds the age of the oldest message and the number of messages entering
+and leaving each queue per second.`,
+		Example: `  holdfast status
+  holdfast status mail --watch`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for _, q := range args {
 				if err := queue.CheckQueue(q); err != nil {
@@ -53,11 +44,11 @@ orphans is their number and orphan_bytes their size; -1 means not counted.`,
 			}
 			switch {
 			case cmd.Flags().Changed("interval") && !watch:
-				return clierr.Usagef("--interval goes with --watch")
+				return clierr.Usagef("--interval requires --watch")
 			case interval < MinInterval:
-				return clierr.Usagef("--interval %s: want at least %s", interval, MinInterval)
+				return clierr.Usagef("--interval %s: must be at least %s", interval, MinInterval)
 			case orphans && watch:
-				return clierr.Usagef("--orphans does not go with --watch")
+				return clierr.Usagef("use --orphans or --watch, not both")
 			case watch:
 				return watchStatus(cmd.Context(), sess, args, interval)
 			}
@@ -67,13 +58,14 @@ orphans is their number and orphan_bytes their size; -1 means not counted.`,
 					return err
 				}
 				Print(cmd.Context(), sess, st)
+				sess.WarnMisspelled(cmd.Context(), s, args...)
 				return nil
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&orphans, "orphans", false, "count the objects that nothing refers to")
-	cmd.Flags().BoolVar(&watch, "watch", false, "look again and again, and show what is new")
-	cmd.Flags().DurationVar(&interval, "interval", DefaultInterval, "how often --watch looks")
+	cmd.Flags().BoolVar(&orphans, "orphans", false, "also count the unused objects that collect would free")
+	cmd.Flags().BoolVar(&watch, "watch", false, "refresh until interrupted")
+	cmd.Flags().DurationVar(&interval, "interval", DefaultInterval, "time between refreshes, with --watch")
 	return cmd
 }
 
@@ -97,11 +89,11 @@ func lineOf(st holdfast.Inspection) Line {
 
 // Print writes st as a table or as JSON.
 func Print(ctx context.Context, sess *session.Session, st holdfast.Inspection) {
+	sess.WarnUnconfirmed(ctx, st.Confirmed, st.Owner)
 	if sess.JSON {
 		sess.PrintJSON(lineOf(st))
 		return
 	}
-	sess.WarnUnconfirmed(ctx, st.Confirmed, st.Owner)
 	if len(st.Queues) == 0 {
 		sess.Printf("no queues\n")
 	} else {
@@ -112,11 +104,11 @@ func Print(ctx context.Context, sess *session.Session, st holdfast.Inspection) {
 			complete := "no"
 			switch {
 			case st.Confirmed && q == queue.QueueStatus{}:
-				complete = "unknown (empty)" // a known queue has nonzero counters
+				complete = "no such queue" // a known queue has nonzero counters
 			case st.Confirmed && q.Complete():
 				complete = "yes"
 			case !st.Confirmed:
-				complete = "unsettled"
+				complete = "unconfirmed"
 			}
 			fmt.Fprintf(t, "%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%s\n", name, q.Pending, q.Ready, q.Scheduled,
 				q.Blocked, q.Processing, q.Overdue, q.Failed, complete)
@@ -130,16 +122,15 @@ func Print(ctx context.Context, sess *session.Session, st holdfast.Inspection) {
 				sess.Printf("%s has %s\n", name, strings.Join(notes, ", "))
 			}
 			if st.Queues[name].Importing {
-				sess.Printf("%s takes nothing else while the import of your v1 directory is open: run that import again; to take it back: holdfast import-v1 --abandon --queue %s --dir %s\n",
-					name, display.ShellQuote(name), display.ShellQuote(sess.Dir))
+				sess.Printf("%s\n", sess.DescribeImport(name))
 			}
 			if space := st.Queues[name].FailedNamespace; space != "" {
-				sess.Printf("%s keeps what fails in the namespace %s\n", name, space)
+				sess.Printf("%s keeps failed messages in namespace %s\n", name, space)
 			}
 		}
 	}
 	if st.Orphans == 0 {
-		sess.Printf("0 objects that nothing refers to\n") // only with --orphans
+		sess.Printf("0 unused objects\n") // only with --orphans
 	}
 	PrintOrphans(sess, st.Orphans, st.OrphanBytes, -1)
 }

@@ -27,19 +27,15 @@ func WaitCommand(sess *session.Session) *cobra.Command {
 	var one outcome.Query
 	cmd := &cobra.Command{
 		Use:   "wait [QUEUE...]",
-		Short: "Wait until queues are complete, or one message has ended",
-		Long: `Wait until one snapshot shows that in the queues named, or in all, nothing is pending
-and nothing processing, and print that status. It says nothing about success, nor
-that no more will come. An unknown queue counts as empty, with a warning.
+		Short: "Wait for queues to empty or a message to finish",
+		Long: `Wait until nothing is pending or processing in the given queues, or in all
+queues, and print their status. Failed messages do not affect the exit code.
 
-Changes of other processes wake it. Exit code 1: --timeout passed first; the status
-that is printed is then the one at that time. With --timeout 0s it looks once, and what
-is not settled is not complete.
-
-With --message wait for one message to end, and print its outcome. A message that is
-live when the wait begins has its outcome retained for at least a minute.` + outcome.Help + `
-
-  holdfast wait reports --message march --result --timeout 5m`,
+With --message, wait for one message and print its outcome. The exit code is
+then 0 if it completed, 6 if it failed, 7 if it was cancelled and 8 if it is
+unknown. A --timeout always exits with 1.`,
+		Example: `  holdfast wait mail --timeout 10m
+  holdfast wait reports --message march --result`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			within, err := flagval.ParseTimeout(timeout)
 			if err != nil {
@@ -54,9 +50,9 @@ live when the wait begins has its outcome retained for at least a minute.` + out
 			case one.ID == "":
 				return clierr.Usagef("--generation and --result require --message")
 			case o.IgnoreScheduled:
-				return clierr.Usagef("--ignore-scheduled is for whole queues, not for --message")
+				return clierr.Usagef("use --ignore-scheduled or --message, not both")
 			case len(args) != 1:
-				return clierr.Usagef("--message is an ID of one queue: holdfast wait QUEUE --message ID")
+				return clierr.Usagef("--message requires exactly one queue")
 			default:
 				one.Queue = args[0]
 				return one.Wait(cmd.Context(), sess, within)
@@ -68,10 +64,10 @@ live when the wait begins has its outcome retained for at least a minute.` + out
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVar(&timeout, "timeout", "none", "how long to wait; none is for ever, 0s looks once")
+	flags.StringVar(&timeout, "timeout", "none", "give up after this `DURATION`; 0s checks once")
 	one.AddFlags(flags)
-	flags.StringVar(&one.ID, "message", "", "wait for the message of this ID only")
-	flags.BoolVar(&o.IgnoreScheduled, "ignore-scheduled", false, "do not wait for messages that are not due yet")
+	flags.StringVar(&one.ID, "message", "", "wait only for the message with this `ID`")
+	flags.BoolVar(&o.IgnoreScheduled, "ignore-scheduled", false, "do not wait for scheduled messages")
 	return cmd
 }
 
@@ -114,14 +110,14 @@ func warnUnknown(sess *session.Session, names []string, st queue.Status) {
 func notComplete(ctx context.Context, sess *session.Session, o queue.WaitOptions, st holdfast.Inspection, within time.Duration) error {
 	Print(ctx, sess, st)
 	f := clierr.Details{Run: sess.Suggest("holdfast status %s {store}", o.Queues)}
-	what := "the store is"
+	what := "the store"
 	if len(o.Queues) > 0 {
-		what = strings.Join(o.Queues, ", ") + " is"
+		what = strings.Join(o.Queues, ", ")
 	}
 	if len(o.Queues) == 1 {
 		f.Queue = o.Queues[0]
 	}
-	err := fmt.Errorf("%s not complete after %s: %w", what, within, clierr.ErrTimedOut)
+	err := fmt.Errorf("%w after %s waiting for %s", clierr.ErrTimedOut, within, what)
 	var processing uint64
 	for _, q := range st.Queues {
 		processing += q.Processing

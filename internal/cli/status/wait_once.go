@@ -16,7 +16,7 @@ import (
 // checkOnce checks for completion without waiting.
 func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, within time.Duration) error {
 	var late error
-	err := sess.WithoutWaiting(ctx, func(s session.Store) error {
+	err := sess.WithReadOnly(ctx, func(s session.Store) error {
 		st, err := session.Inspect(ctx, s, holdfast.InspectOptions{Queues: o.Queues})
 		if err != nil {
 			return err
@@ -24,7 +24,7 @@ func checkOnce(ctx context.Context, sess *session.Session, o queue.WaitOptions, 
 		warnUnknown(sess, o.Queues, st.Status)
 		done := isComplete(st, o)
 		if done && sess.URL.Engine() == storeurl.Redis {
-			done, err = isReplicated(ctx, s, o, sess.ReadLockTimeout)
+			done, err = isReplicated(ctx, s, o, sess.ConfirmTimeout)
 		}
 		switch {
 		case err != nil:

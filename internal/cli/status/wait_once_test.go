@@ -25,7 +25,7 @@ func TestWaitWithZeroTimeout(t *testing.T) {
 		{"chat --ignore-scheduled", clierr.ExitNothing}, {"mail --ignore-scheduled", clierr.ExitDone},
 	} {
 		got := s.Run(append([]string{"wait", "--timeout", "0s"}, strings.Fields(try.args)...)...)
-		if got.Code != try.want || !strings.HasPrefix(got.Out, "QUEUE ") || strings.Contains(got.Err, "not complete after 0s: timed out") != (try.want != clierr.ExitDone) {
+		if got.Code != try.want || !strings.HasPrefix(got.Out, "QUEUE ") || strings.Contains(got.Err, "timed out") != (try.want != clierr.ExitDone) {
 			t.Errorf("wait %s: %+v", try.args, got)
 		}
 	}

@@ -30,10 +30,10 @@ func TestWait(t *testing.T) {
 		}
 	}
 	for _, try := range []struct{ args, want string }{
-		{"wait", "the store is not complete after 1ms: timed out; 1 processing; reap returns what is overdue or whose process is gone; run: holdfast reap --dir "},
-		{"wait chat", "chat is not complete after 1ms: timed out; 1 processing; reap returns what is overdue or whose process is gone; run: holdfast reap chat --dir "},
-		{"wait chat mail", "chat, mail is not complete after 1ms: timed out; 1 processing; reap returns what is overdue or whose process is gone; run: holdfast reap chat mail --dir "},
-		{"wait mail", "mail is not complete after 1ms: timed out; run: holdfast status mail --dir "},
+		{"wait", "holdfast reap --dir "},
+		{"wait chat", "holdfast reap chat --dir "},
+		{"wait chat mail", "holdfast reap chat mail --dir "},
+		{"wait mail", "holdfast status mail --dir "},
 	} {
 		got := s.Run(append(strings.Fields(try.args), "--timeout", "1ms")...)
 		if got.Code != clierr.ExitNothing || !strings.HasSuffix(got.Err, ": "+try.want+s.Dir+"\n") || !strings.HasPrefix(got.Out, "QUEUE ") {

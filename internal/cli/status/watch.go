@@ -152,7 +152,7 @@ func QueueNote(q queue.QueueStatus) string {
 // featureNotes describes a queue's flows, schedules and settings.
 func featureNotes(q queue.QueueStatus) (notes []string) {
 	if q.Waiting > 0 {
-		notes = append(notes, display.Plural(int64(q.Waiting), "waiting parent"))
+		notes = append(notes, display.Plural(int64(q.Waiting), "blocked parent"))
 	}
 	if q.Periodic > 0 {
 		notes = append(notes, display.Plural(int64(q.Periodic), "periodic message"))
@@ -179,7 +179,7 @@ func redraw(sess *session.Session, w *watch, v *Snapshot, rates map[string]Rates
 func frame(sess *session.Session, v *Snapshot, rates map[string]Rates, width, height int) []string {
 	style := sess.Style()
 	lines := []string{display.Truncate(display.Time(v.At)+", revision "+display.Uint(v.Status.Revision), width)}
-	if busy := v.BusyText(sess.Dir); busy != "" {
+	if busy := v.busyText(); busy != "" {
 		lines = append(lines, style.Warn(display.Truncate(display.Printable(busy), width)))
 	}
 	if len(v.Status.Queues) == 0 {
@@ -206,7 +206,7 @@ func appendLines(sess *session.Session, head bool, v *Snapshot, rates map[string
 	for _, name := range v.Names() {
 		row := QueueRow(v, name, rates[name])
 		if last := len(row) - 1; !v.Status.Confirmed {
-			row[last] = strings.TrimPrefix(row[last]+", unsettled", ", ")
+			row[last] = strings.TrimPrefix(row[last]+", unconfirmed", ", ")
 		}
 		rows = append(rows, append([]string{display.Time(v.At), display.Uint(v.Status.Revision)}, row...))
 	}

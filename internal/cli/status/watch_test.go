@@ -158,7 +158,7 @@ func TestStatusWatchOnATerminal(t *testing.T) {
 	long.Confirmed, long.Owner = false, &holdfast.Owner{Token: "x", PID: 42, Host: "phone\x1b]0;evil\a", Since: time.Unix(1, 0)}
 	run = watchOver(t, []holdfast.Inspection{long}, nil, true, map[string]string{"NO_COLOR": "1"}, 40, 7)
 	text := ansi.Strip(run.out.String())
-	if got := clitest.Lines(text); len(got) > 6 || !strings.HasPrefix(got[1], "store busy") || got[len(got)-1] != "… 4 more queues" {
+	if got := clitest.Lines(text); len(got) > 6 || !strings.HasPrefix(got[1], "unconfirmed") || got[len(got)-1] != "… 4 more queues" {
 		t.Errorf("in 40x7: %q", got)
 	}
 	for _, l := range clitest.Lines(text) {

@@ -114,7 +114,7 @@ func TestTopShowsErrorsInPlace(t *testing.T) {
 	store.err = nil
 	store.view.Status.Confirmed = false
 	b.send(tickMsg{})
-	b.has("busy")
+	b.has("unconfirmed")
 	store.view.Status.Owner = &holdfast.Owner{Token: "t", PID: 42, Host: "pho\x1bne", Since: time.Unix(1, 0)}
 	b.send(tea.WindowSizeMsg{Width: 200, Height: 24})
 	b.send(tickMsg{})

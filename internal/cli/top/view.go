@@ -115,7 +115,7 @@ func (m *model) head() []string {
 	case m.now == nil:
 		second = "loading…"
 	case !m.now.Status.Confirmed:
-		second = m.style.Warn(m.text("store busy; showing the last commit"))
+		second = m.style.Warn(m.text("unconfirmed: showing the last commit"))
 	default:
 		second = m.text("%s", m.totals())
 	}

@@ -3,6 +3,7 @@
 package work
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -45,14 +46,14 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 	defer c.running.Done()
 	defer c.lock(m.Receipt.ID)()
 	if ctx.Err() != nil || c.claiming.Err() != nil {
-		return worker.Snooze(0)
+		return stopped(ctx)
 	}
 	log := c.log.With("queue", m.Receipt.Queue, "id", m.Receipt.ID)
 	var stdout resultBuffer
 	end, err := c.run(ctx, m.Delivery, &stdout, log)
 	if err != nil {
 		log.Error("the command was not started", "error", err, "delay", notStarted)
-		return fmt.Errorf("%w: %v", worker.Snooze(notStarted), err)
+		return clierr.Wrapf(worker.Snooze(notStarted), "%v", err)
 	}
 	outputLost := end.StdoutError != "" && c.template.NeedStdout
 	if outputLost {
@@ -63,7 +64,7 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 	case end.TimedOut:
 		return commandError("timed out: ", end)
 	case end.Interrupted && (c.claiming.Err() != nil || ctx.Err() != nil):
-		return worker.Snooze(0)
+		return stopped(ctx)
 	case end.Interrupted:
 		return commandError("interrupted: ", end)
 	case end.Status.ExitStatus() == exDataErr:
@@ -71,7 +72,7 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 	case end.Status != 0:
 		return commandError("", end)
 	case outputLost, c.result != "" && end.StdoutError != "":
-		return worker.Snooze(0)
+		return clierr.Wrapf(worker.Snooze(0), "the command's output was lost: %s", end.StdoutError)
 	case c.result != "":
 		result, err := stdout.value(c.result)
 		if err != nil {
@@ -80,6 +81,12 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 		return m.SetResult(result)
 	}
 	return nil
+}
+
+// stopped returns the message without counting a failure, and gives the log the
+// reason: a cancellation, a lost lease or a shutdown.
+func stopped(ctx context.Context) error {
+	return clierr.Wrapf(worker.Snooze(0), "%v", cmp.Or(context.Cause(ctx), worker.ErrDraining))
 }
 
 // lock waits until no tree is running for id. After a lost lease, another slot

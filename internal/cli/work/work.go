@@ -9,12 +9,12 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"example.com/holdfast/internal/cli/clierr"
-	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/supervise"
@@ -45,67 +45,30 @@ func Command(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "work QUEUE [flags] -- COMMAND [ARG...]",
 		Short: "Run a command for each message",
-		Long: `Run a command for each message of a queue, until SIGINT, SIGTERM or SIGHUP.
+		Long: `Run COMMAND for each message, with the payload on stdin and the ID in
+HOLDFAST_ID. Its exit status decides what happens to the message:
 
-The payload is the command's standard input. In its environment: HOLDFAST_QUEUE,
-HOLDFAST_ID, HOLDFAST_GENERATION, HOLDFAST_KEY, HOLDFAST_KIND, HOLDFAST_HEADERS (a JSON
-object), HOLDFAST_CHILDREN (their number; "holdfast children" prints their results),
-HOLDFAST_ATTEMPT, HOLDFAST_FENCE, HOLDFAST_RECEIPT, HOLDFAST_LEASE, and
-HOLDFAST_STORE (with its password, if any), so that it can run holdfast on the same
-store. HOLDFAST_DIR is empty except on the file engine.
+  0      completed
+  65     failed, with no retry
+  other  retried with backoff, and failed after --max-failures
 
-The command's exit status settles the message:
-
-  0                done: ack
-  65               bad data: to failed at once, under a free name
-  75, any other    a failure: tried again after 2s doubling to 1h, drawn at random up
-                   to that, and at --max-failures to failed
-  ended by signal  a failure likewise
-
-With --result the command's standard output is stored with the ack: one JSON value, or
-text that becomes a JSON string. If it is invalid or over 16 KiB, the message fails.
-To report progress, run: holdfast extend "$HOLDFAST_RECEIPT" --progress JSON
-
-  holdfast work sizes --result json -- wc -c
-
-An attempt is the command and every process it starts. The lease is renewed until all
-of them have ended; only then is the message settled. After exit 0, background
-processes are waited for. After a failure they are stopped. The end of stderr is kept
-as the last error.
-
-Stopping an attempt sends SIGTERM to all its processes, and SIGKILL after --grace. A
-stopped attempt is never acked, whatever its exit status. At --timeout it is a failure.
-"holdfast cancel" stops it too, and the message ends as cancelled.
-
-SIGINT, SIGTERM and SIGHUP drain: nothing more is claimed, and after --drain the
-remaining attempts are stopped and their messages released. A second signal kills
-them and exits at once.
-
-If the worker is killed, a running command goes on, with its whole payload and working
-output, for up to a third of --lease. Then it is stopped, so that it ends before its
-lease does. Its message is not acked, and is delivered again once the command has ended.
-A running worker reaps expired leases and, on the file engine, those of dead workers.
-On other engines the message waits for its lease to expire.
-
-With --until-complete it ends when nothing is pending and nothing processing, and says
-how many of the queue's messages are in failed. Complete is not success: the exit code
-is 0 whatever failed.
-
-Standard output belongs to the commands. What happens is logged on stderr; with -v acks
-too, with --json as JSON lines. What the commands write to stderr is passed through
-unchanged between the lines of the log, also with --json. If standard output cannot be
-written, the message is released and the worker drains and exits with 4, unless
-standard output is the same file as stderr and so only a log.`,
+The worker renews leases and logs to stderr. Press Ctrl-C once to let running
+commands finish, or twice to kill them. See "holdfast help workers" for the
+environment, results and signals.`,
+		Example: `  holdfast work mail -- ./send-mail.sh
+  holdfast work mail -c 4 --timeout 1m --collect-every 1h -- ./send-mail.sh
+  holdfast work sizes --until-complete --result json -- wc -c`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dash := cmd.ArgsLenAtDash()
 			switch {
-			case dash < 0:
-				return clierr.Usagef("give the command to run behind --: holdfast work QUEUE -- COMMAND")
+			case dash < 0 && len(args) > 1:
+				return clierr.Usagef("put -- between the queue and the command to run")
+			case dash < 0, len(args) < 2:
+				return clierr.Usagef("usage: %s", cmd.UseLine())
+			case dash == 0 && strings.HasPrefix(args[0], "-"): // such a queue name must follow --
 			case dash != 1:
 				return clierr.Usagef("give one queue before --, not %d", dash)
-			case len(args) == 1:
-				return clierr.Usagef("no command behind --")
 			}
 			w.queue, w.argv = args[0], args[1:]
 			d, err := flagval.ParseLease(lease)
@@ -113,23 +76,23 @@ standard output is the same file as stderr and so only a log.`,
 			case err != nil:
 				return err
 			case d == queue.NoDeadline:
-				return clierr.Usagef("--lease none: a worker renews its leases, so they need a deadline")
+				return clierr.Usagef("--lease none: a worker needs a duration, such as 1m")
 			case cmd.Flags().Changed("result") && w.result != "json" && w.result != "text":
-				return clierr.Usagef("--result %q: want json or text", w.result)
+				return clierr.Usagef("--result %q: must be json or text", w.result)
 			case o.Concurrency < 1:
-				return clierr.Usagef("-c %d: want at least 1", o.Concurrency)
+				return clierr.Usagef("-c %d: must be at least 1", o.Concurrency)
 			case o.Retry.MaxFailures == 0:
-				return clierr.Usagef("--max-failures 0: want at least 1")
+				return clierr.Usagef("--max-failures 0: must be at least 1")
 			case o.Retry.MaxExpiries == 0:
-				return clierr.Usagef("--max-expiries 0: want at least 1")
+				return clierr.Usagef("--max-expiries 0: must be at least 1")
 			case o.CollectEvery < 0:
-				return clierr.Usagef("--collect-every %s: from 0s", o.CollectEvery)
+				return clierr.Usagef("--collect-every %s: must not be negative", o.CollectEvery)
 			case w.limits.Timeout < 0:
 				return clierr.Usagef("--timeout %s: must not be negative", w.limits.Timeout)
 			case w.limits.Grace < 0:
 				return clierr.Usagef("--grace %s: must not be negative", w.limits.Grace)
 			case w.drain < 0:
-				return clierr.Usagef("--drain %s: from 0s", w.drain)
+				return clierr.Usagef("--drain %s: must not be negative", w.drain)
 			}
 			o.Lease = d
 			// The handler stops its own processes. The worker must keep each lease
@@ -141,22 +104,22 @@ standard output is the same file as stderr and so only a log.`,
 		},
 	}
 	flags := cmd.Flags()
-	flags.IntVarP(&o.Concurrency, "concurrency", "c", 1, "run up to this many commands at once")
-	flags.StringVar(&lease, "lease", worker.DefaultLease.String(), "how long a claim holds unless renewed")
-	flags.DurationVar(&w.limits.Timeout, "timeout", 0, "stop an attempt after this long and count a failure (0: no limit)")
-	flags.DurationVar(&w.limits.Grace, "grace", worker.DefaultGrace, "time from SIGTERM to SIGKILL when an attempt is stopped")
-	flags.Uint64Var(&o.Retry.MaxFailures, "max-failures", queue.DefaultMaxFailures, "to failed after so many failures")
-	flags.Uint64Var(&o.Retry.MaxExpiries, "max-expiries", queue.DefaultMaxExpiries, "to failed after so many claims that ended by reaping")
-	flags.DurationVar(&o.Retry.Base, "base-delay", worker.DefaultBase, "the longest delay after a first failure; it doubles with each")
-	flags.DurationVar(&o.Retry.Max, "max-delay", worker.DefaultMaxDelay, "the longest delay")
-	flags.DurationVar(&w.drain, "drain", worker.DefaultDrain, "how long running commands may go on after the signal")
-	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free the space of finished messages at start and at this interval (0: never; only the file engine needs it)")
-	flags.StringVar(&w.result, "result", "", "store the command's standard output as the result; `FORMAT` is json or text")
-	flags.StringVar(&o.Label, "label", "", "who claims, for people who look")
-	flags.BoolVar(&w.recover, "recover", false, "consent to recovering the store whenever a process died inside a commit")
-	flags.BoolVar(&o.Fair, "fair", false, "rotate over the keys in place of the oldest first")
-	flags.BoolVar(&w.untilComplete, "until-complete", false, "end when nothing is pending and nothing processing in the queue")
-	flags.BoolVarP(&w.verbose, "verbose", "v", false, "log every message")
+	flags.IntVarP(&o.Concurrency, "concurrency", "c", 1, "run up to `N` commands at once")
+	flags.StringVar(&lease, "lease", worker.DefaultLease.String(), "lease `DURATION`, renewed while the command runs")
+	flags.DurationVar(&w.limits.Timeout, "timeout", 0, "stop a command after this long and count a failure")
+	flags.DurationVar(&w.limits.Grace, "grace", worker.DefaultGrace, "time between SIGTERM and SIGKILL")
+	flags.Uint64Var(&o.Retry.MaxFailures, "max-failures", queue.DefaultMaxFailures, "fail a message after `N` failed attempts")
+	flags.Uint64Var(&o.Retry.MaxExpiries, "max-expiries", queue.DefaultMaxExpiries, "fail a message when its lease has expired `N` times")
+	flags.DurationVar(&o.Retry.Base, "base-delay", worker.DefaultBase, "longest delay before the first retry; doubles each time")
+	flags.DurationVar(&o.Retry.Max, "max-delay", worker.DefaultMaxDelay, "longest delay before any retry")
+	flags.DurationVar(&w.drain, "drain", worker.DefaultDrain, "time for running commands to finish at shutdown")
+	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free a file store's disk space at start and at this interval")
+	flags.StringVar(&w.result, "result", "", "save the command's stdout as the result, in `FORMAT` json or text")
+	flags.StringVar(&o.Label, "label", "", "a `NAME` for this worker, shown by ls and show")
+	flags.BoolVar(&w.recover, "recover", false, "recover the store automatically after a crash")
+	flags.BoolVar(&o.Fair, "fair", false, "take turns between keys instead of claiming the oldest first")
+	flags.BoolVar(&w.untilComplete, "until-complete", false, "exit with 0 once nothing is pending or processing, even if messages failed")
+	flags.BoolVarP(&w.verbose, "verbose", "v", false, "also log completed messages")
 	return cmd
 }
 
@@ -193,16 +156,19 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 	}
 	return sess.With(ctx, sess.Engine.Open, options, func(s session.Store) error {
 		if file, ok := s.(session.FileStore); ok {
-			if c.template.Hold, err = openHolder(ctx, file, w, log); err != nil {
+			stop := sess.WatchLock(ctx)
+			c.template.Hold, err = openHolder(ctx, file, w, log)
+			if stop(); err != nil {
 				return err
 			}
 			defer c.template.Hold.Close()
 		}
 		only := queue.StatusOptions{Queues: []string{w.queue}}
 		if st, err := s.Status(ctx, only); err == nil && st.Queues[w.queue].Importing {
-			sess.Note("importing", "an import into %s is open: nothing can be claimed until it ends; run the import of your v1 directory again, or take it back: holdfast import-v1 --abandon --queue %s --dir %s",
-				w.queue, display.ShellQuote(w.queue), display.ShellQuote(sess.Dir))
+			sess.Note("importing", "%s", sess.DescribeImport(w.queue))
 		}
+		sess.WarnMisspelled(ctx, s, w.queue)
+		sess.Tip("processing messages from %s; press Ctrl-C to stop", w.queue)
 		if complete, err := c.consume(ctx, s, w); err != nil || !complete {
 			return err
 		}
@@ -214,7 +180,11 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 			log.Info("complete", "queue", w.queue, "failed", failed)
 		} else {
 			flushLog()
-			sess.Note("complete", "complete; %d failed in all", failed)
+			hint := ""
+			if failed > 0 {
+				hint = "; run: " + sess.Suggest("holdfast failed ls %s {store}", w.queue)
+			}
+			sess.Note("complete", "%s has no more work; %d failed%s", w.queue, failed, hint)
 		}
 		return nil
 	})
