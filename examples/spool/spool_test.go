@@ -87,7 +87,8 @@ func TestOnlyPermanentErrorsFail(t *testing.T) {
 
 func TestLongOutage(t *testing.T) {
 	var requests atomic.Int64
-	c := drain(t, setUp(t, []string{"a"}, func(http.ResponseWriter, *http.Request) {
+	c := drain(t, setUp(t, []string{"a"}, func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body) // or curl waits a second for 100 Continue
 		if requests.Add(1) <= queue.DefaultMaxFailures {
 			panic(http.ErrAbortHandler)
 		}
