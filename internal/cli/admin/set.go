@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -66,7 +67,7 @@ Without --queue (file engine only):
 						return err
 					}
 				}
-				if _, err := session.Resolve(ctx, s, s.(session.FileStore).Set(ctx, set)); err != nil {
+				if _, err := uncertain.Resolve(ctx, s, s.(session.FileStore).Set(ctx, set)); err != nil {
 					return err
 				}
 				sess.RecordChange("set", "on_dead_owner="+string(set.OnDeadOwner))

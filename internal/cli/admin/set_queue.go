@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -43,11 +44,11 @@ func setQueue(ctx context.Context, sess *session.Session, name string, args []st
 		}
 		q, err := editQueue(st.Queues[name], args)
 		if err == nil && len(only) > 0 {
-			_, err = session.Resolve(ctx, s, s.Configure(ctx, name, q.Settings, only...))
+			_, err = uncertain.Resolve(ctx, s, s.Configure(ctx, name, q.Settings, only...))
 			ctx = context.WithoutCancel(ctx) // an interrupt must not leave it half done
 		}
 		if err == nil && len(only) < len(args) {
-			_, err = session.Resolve(ctx, s, s.SetFailedNamespace(ctx, name, q.FailedNamespace))
+			_, err = uncertain.Resolve(ctx, s, s.SetFailedNamespace(ctx, name, q.FailedNamespace))
 		}
 		if err != nil {
 			return err

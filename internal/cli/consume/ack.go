@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -32,7 +33,7 @@ also available from "holdfast outcome".`,
 				return err
 			}
 			return eachReceipt(sess, cmd, args, "acked", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				_, err := session.Resolve(ctx, s, s.AckWithResult(ctx, r, []byte(result)))
+				_, err := uncertain.Resolve(ctx, s, s.AckWithResult(ctx, r, []byte(result)))
 				return func() { printSettled(sess, r, "acked", queue.Returned{}) }, err
 			})
 		},

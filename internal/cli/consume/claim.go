@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/cli/inspect"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -52,7 +53,7 @@ fails and the exit code is 5; any printed receipts are still valid.`,
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
 				o := queue.ClaimOptions{Max: n, Lease: d, Label: label, Fair: fair, WithoutHolder: true}
 				claimed, err := s.Claim(ctx, args[0], o)
-				u, err := session.Resolve(ctx, s, err)
+				u, err := uncertain.Resolve(ctx, s, err)
 				if err != nil {
 					return err
 				}

@@ -15,6 +15,7 @@ import (
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -43,7 +44,7 @@ Exits with 7 if the message was cancelled. Stop working on it and release it.`,
 				return err
 			}
 			return eachReceipt(sess, cmd, args, "extended", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				out, err := session.Apply(ctx, s, queue.ExtendChange{Receipt: r, Lease: d, Progress: []byte(progress)})
+				out, err := uncertain.Apply(ctx, s, queue.ExtendChange{Receipt: r, Lease: d, Progress: []byte(progress)})
 				return func() { printExtended(sess, r, out.Deadline, out.Cancelling) }, err
 			})
 		},

@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/inspect"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -42,7 +43,7 @@ choose another with --as.`,
 			}
 			return eachReceipt(sess, cmd, args, "failed", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
 				name, err := s.Fail(ctx, r, queue.FailOptions{Cause: cause, As: as})
-				u, err := session.Resolve(ctx, s, err)
+				u, err := uncertain.Resolve(ctx, s, err)
 				if u != nil {
 					name = u.Failed
 				}

@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/inspect"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -44,7 +45,7 @@ made with --lease none. The old receipt then stops working.`,
 				o := queue.LoadOptions{Lease: d, Label: label, WithoutHolder: true}
 				return inspect.WithID(ctx, sess, s, inspect.ForWrite, args[0], args[1], func(id string) error {
 					loaded, err := s.Load(ctx, args[0], id, o)
-					u, err := session.Resolve(ctx, s, err)
+					u, err := uncertain.Resolve(ctx, s, err)
 					if err != nil {
 						if errors.Is(err, queue.ErrDamaged) {
 							err = clierr.With(err, clierr.Details{Namespace: inspect.NamespaceOf(ctx, s, args[0])})

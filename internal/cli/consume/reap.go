@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -64,7 +65,7 @@ keys. Exits with 1 if there was no lease to end.`,
 func reapExpired(ctx context.Context, sess *session.Session, o queue.ReapOptions) error {
 	return sess.WithChange(ctx, func(s session.Store) error {
 		reaped, err := s.Reap(ctx, o)
-		u, err := session.Resolve(ctx, s, err)
+		u, err := uncertain.Resolve(ctx, s, err)
 		if err != nil {
 			return err
 		}
@@ -94,7 +95,7 @@ func reapNamed(sess *session.Session, cmd *cobra.Command, given []string, o queu
 		o := o
 		o.Receipt = &r
 		reaped, err := s.Reap(ctx, o)
-		u, err := session.Resolve(ctx, s, err)
+		u, err := uncertain.Resolve(ctx, s, err)
 		if u != nil {
 			reaped = u.Returned
 		}

@@ -9,6 +9,7 @@ import (
 
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -29,7 +30,7 @@ failure.`,
 				return err
 			}
 			return eachReceipt(sess, cmd, args, "released", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				out, err := session.Apply(ctx, s, queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: d}})
+				out, err := uncertain.Apply(ctx, s, queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: d}})
 				return func() { printSettled(sess, r, "released", out.Returned) }, err
 			})
 		},

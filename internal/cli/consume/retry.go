@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -47,7 +48,7 @@ reprocess". To skip a scheduled message's delay, use "holdfast run-now".`,
 					o.Delay = backoff.Default(ctx, s, r)
 				}
 				returned, err := s.Retry(ctx, r, o)
-				u, err := session.Resolve(ctx, s, err)
+				u, err := uncertain.Resolve(ctx, s, err)
 				if u != nil && len(u.Returned) > 0 {
 					returned = u.Returned[0]
 				}

@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/internal/cli/outcome"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -141,7 +142,7 @@ func commit(ctx context.Context, s session.Store, root queue.Flow, f enqueueFlag
 		done = make([]queue.Enqueued, 1)
 		done[0], err = s.Enqueue(ctx, root.Queue, root.Message)
 	}
-	u, err := session.Resolve(ctx, s, err)
+	u, err := uncertain.Resolve(ctx, s, err)
 	if u != nil {
 		done = u.Enqueued
 	}

@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -162,7 +163,7 @@ func (f *stream) flush(ctx context.Context) error {
 		stop := f.sess.WatchLock(ctx)
 		done, err := f.s.EnqueueBatch(ctx, f.queue, f.chunk)
 		stop()
-		u, err := session.Resolve(ctx, f.s, err)
+		u, err := uncertain.Resolve(ctx, f.s, err)
 		if u != nil && err == nil {
 			done = u.Enqueued
 			f.sess.Note("resolved", "lines %d to %d were enqueued despite an error during the commit", f.lines[0], f.lines[len(f.lines)-1])

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -61,7 +62,7 @@ run is skipped while the previous message is pending or processing.`,
 			}
 			return sess.WithChange(cmd.Context(), func(s session.Store) error {
 				p.Next, err = s.SetPeriodic(cmd.Context(), p) // zero if the commit was uncertain
-				if _, err := session.Resolve(cmd.Context(), s, err); err != nil {
+				if _, err := uncertain.Resolve(cmd.Context(), s, err); err != nil {
 					return clierr.With(suggestString(sess, err, args, 2), clierr.Details{Queue: p.Queue})
 				}
 				sess.RecordChange("set", p.Queue+" "+p.Name)
@@ -150,7 +151,7 @@ func periodicDelete(sess *session.Session) *cobra.Command {
 				var ops []session.Operand
 				for _, name := range args[1:] {
 					ops = append(ops, session.Operand{Key: name, Do: func(ctx context.Context) (func(), error) {
-						_, err := session.Resolve(ctx, s, s.DeletePeriodic(ctx, q, name))
+						_, err := uncertain.Resolve(ctx, s, s.DeletePeriodic(ctx, q, name))
 						if errors.Is(err, queue.ErrNotFound) {
 							err = clierr.With(clierr.Wrapf(err, "%s has no periodic message named %s", q, name),
 								clierr.Details{Queue: q, Run: sess.Suggest("holdfast periodic list %s {store}", q)})

@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/inspect"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -32,7 +33,7 @@ its parent. Exits with 1 if the message has already finished.`,
 
 func cancel(ctx context.Context, s session.Store, ref queue.Ref) (string, error) {
 	running, err := s.Cancel(ctx, ref)
-	u, err := session.Resolve(ctx, s, err)
+	u, err := uncertain.Resolve(ctx, s, err)
 	if u != nil {
 		running = len(u.Applied) > 0 && u.Applied[0].Cancelling
 	}
@@ -55,7 +56,7 @@ limits.`,
 }
 
 func runNow(ctx context.Context, s session.Store, ref queue.Ref) (string, error) {
-	_, err := session.Resolve(ctx, s, s.RunNow(ctx, ref))
+	_, err := uncertain.Resolve(ctx, s, s.RunNow(ctx, ref))
 	return "due", err
 }
 

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/queue/storeurl"
 )
@@ -132,7 +133,7 @@ func (q *Query) await(ctx context.Context, sess *session.Session, s session.Stor
 		}
 		for {
 			out, err := s.WaitOutcome(ctx, q.Ref) // commits a retention first
-			if u, err := session.Resolve(ctx, s, err); u == nil || err != nil {
+			if u, err := uncertain.Resolve(ctx, s, err); u == nil || err != nil {
 				return out, err
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -39,7 +40,7 @@ settings are kept. On a terminal, clear asks for confirmation.`,
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
 				sess.WarnMisspelled(ctx, s, args[0])
 				n, err := s.Clear(ctx, args[0], queue.ClearOptions{Leased: leased})
-				u, err := session.Resolve(ctx, s, err)
+				u, err := uncertain.Resolve(ctx, s, err)
 				if err != nil {
 					return err
 				}
@@ -86,7 +87,7 @@ does not exist is not an error.`,
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
 				sess.WarnMisspelled(ctx, s, name)
 				n, err := s.DeleteQueue(ctx, name)
-				u, err := session.Resolve(ctx, s, err)
+				u, err := uncertain.Resolve(ctx, s, err)
 				if err != nil {
 					return err
 				}

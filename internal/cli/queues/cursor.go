@@ -8,6 +8,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -43,7 +44,7 @@ how far it has read its source. Exits with 1 if the queue has no cursor.`,
 				return err
 			}
 			return clierr.With(sess.WithChange(ctx, func(s session.Store) error {
-				_, err := session.Apply(ctx, s, queue.CursorChange{Queue: name, Cursor: text})
+				_, err := uncertain.Apply(ctx, s, queue.CursorChange{Queue: name, Cursor: text})
 				if err == nil {
 					printCursorSet(sess, name, text)
 				}

@@ -9,6 +9,7 @@ import (
 
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -44,7 +45,7 @@ func eachQueue(sess *session.Session, cmd *cobra.Command, queues []string, resul
 		for i, q := range queues {
 			ops[i] = session.Operand{Key: q, Err: queue.CheckQueue(q), Do: func(ctx context.Context) (func(), error) {
 				isNew := fresh(ctx, s, q)
-				_, err := session.Resolve(ctx, s, change(s, ctx, q))
+				_, err := uncertain.Resolve(ctx, s, change(s, ctx, q))
 				return func() { printSwitched(sess, q, result, isNew) }, clierr.With(err, clierr.Details{Queue: q})
 			}}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
 )
 
@@ -67,10 +68,10 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 	e := d.entry
 	switch d.verb {
 	case "pause":
-		_, err := session.Resolve(ctx, s, s.Pause(ctx, d.queue))
+		_, err := uncertain.Resolve(ctx, s, s.Pause(ctx, d.queue))
 		return "paused " + d.queue, err
 	case "resume":
-		_, err := session.Resolve(ctx, s, s.Resume(ctx, d.queue))
+		_, err := uncertain.Resolve(ctx, s, s.Resume(ctx, d.queue))
 		return "resumed " + d.queue, err
 	case "requeue":
 		return d.requeue(ctx, s)
@@ -83,17 +84,17 @@ func (d action) apply(ctx context.Context, s session.Store) (string, error) {
 	case now.Generation != e.Generation || !now.FailedAt.Equal(e.FailedAt):
 		return "", fmt.Errorf("failed message %s changed after it was displayed; select it again", e.FailedName)
 	case d.verb == "purge":
-		_, err := session.Resolve(ctx, s, s.Purge(ctx, e.FailedName, queue.PurgeOptions{Namespace: e.Namespace}))
+		_, err := uncertain.Resolve(ctx, s, s.Purge(ctx, e.FailedName, queue.PurgeOptions{Namespace: e.Namespace}))
 		return "purged " + e.FailedName, err
 	}
-	_, err = session.Resolve(ctx, s, s.Reprocess(ctx, e.FailedName, queue.ReprocessOptions{Namespace: e.Namespace}))
+	_, err = uncertain.Resolve(ctx, s, s.Reprocess(ctx, e.FailedName, queue.ReprocessOptions{Namespace: e.Namespace}))
 	return fmt.Sprintf("reprocessed %s: %s %s is pending", e.FailedName, e.Queue, e.ID), err
 }
 
 // requeue reaps one claim regardless of its deadline.
 func (d action) requeue(ctx context.Context, s session.Store) (string, error) {
 	reaped, err := s.Reap(ctx, queue.ReapOptions{Receipt: &d.entry.Receipt, Limit: 1, MaxExpiries: queue.DefaultMaxExpiries})
-	u, err := session.Resolve(ctx, s, err)
+	u, err := uncertain.Resolve(ctx, s, err)
 	if u != nil {
 		reaped = u.Returned
 	}
