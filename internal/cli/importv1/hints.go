@@ -4,6 +4,7 @@ package importv1
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -45,16 +46,7 @@ var sourceErrors = []error{
 	migrate.ErrInStore, migrate.ErrEmptySource,
 }
 
-// A hintedError replaces the message of the error it wraps.
-type hintedError struct {
-	text string
-	err  error
-}
-
-func (e *hintedError) Error() string { return e.text }
-func (e *hintedError) Unwrap() error { return e.err }
-
-func hinted(err error, more string) error { return &hintedError{err.Error() + "; " + more, err} }
+func hinted(err error, more string) error { return fmt.Errorf("%w; %s", err, more) }
 
 // missingDirectory rewords err to name the flag that gave the missing
 // directory.
@@ -67,7 +59,7 @@ func (c *options) missingDirectory(file string, err error) error {
 	if !errors.Is(err, fs.ErrNotExist) {
 		why = "not a directory"
 	}
-	return &hintedError{flag + " " + file + ": " + why, err}
+	return clierr.Wrapf(err, "%s %s: %s", flag, file, why)
 }
 
 // explainError adds a suggested command or advice to an import error.
