@@ -246,6 +246,11 @@ func flowCancelRemoved(s *fixture) {
 		s.deleteQueue(spool)
 		s.deleteQueue(mail)
 	}
+
+	s.flow(node(desk, "p", leaves(mail, 510)...)) // more than one step of a removal
+	s.update(queue.CancelChange{Ref: ref(desk, "p")})
+	s.deleteQueue(desk)
+	s.wantGauges(mail, gauges{})
 }
 
 func flowCancelRunning(s *fixture) {
