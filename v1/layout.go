@@ -43,14 +43,14 @@ const maxTempPrefix = 128
 
 // names holds the file names derived from one ID.
 type names struct {
-	id, pending, processing, delivered, lock string
+	pending, processing, delivered, lock string
 }
 
 func namesOf(id string) names {
 	pending := id + pendingSuffix
 	sum := sha256.Sum256([]byte(pending))
 	return names{
-		id: id, pending: pending, processing: id + processingSuffix, delivered: id + deliveredSuffix,
+		pending: pending, processing: id + processingSuffix, delivered: id + deliveredSuffix,
 		lock: lockPrefix + hex.EncodeToString(sum[:16]) + lockSuffix,
 	}
 }

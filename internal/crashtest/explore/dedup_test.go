@@ -58,7 +58,6 @@ func TestDedupKeys(t *testing.T) {
 	for name, other := range map[string]func(*testing.T, *simfs.Disk, *simfs.Process, *Journal){
 		"a closure":                  holding("one"),
 		"a closure's captured value": holding("two"),
-		"an mtime":                   func(_ *testing.T, d *simfs.Disk, _ *simfs.Process, _ *Journal) { d.SetMtime("/store/state", 7) },
 		"content": func(_ *testing.T, d *simfs.Disk, _ *simfs.Process, _ *Journal) {
 			d.WriteRaw("/store/state", []byte("two"))
 		},

@@ -49,9 +49,6 @@ type Options struct {
 	// crashed at every operation, on the live disk and on one image. Default 0.
 	SecondCrash int
 
-	// Seed seeds image sampling. Default 0.
-	Seed uint64
-
 	// Every restricts the exploration to every nth point. Default 1.
 	Every int
 

@@ -76,7 +76,7 @@ func explore(t testing.TB, s Scenario, o Options, plan func([]faultfs.Event, Opt
 	err := inParallel(len(plans), func(i int) error {
 		var draw *rand.Rand
 		if i%stride == stride/2 {
-			draw = rand.New(rand.NewPCG(e.o.Seed, uint64(i)))
+			draw = rand.New(rand.NewPCG(0, uint64(i)))
 		}
 		return e.point(i, plans[i], draw)
 	})
@@ -163,7 +163,7 @@ func (e *explorer) point(rank int, plan string, draw *rand.Rand) error {
 			return err
 		}
 	}
-	_, all := w.disk.CountImages(e.o.MaxImages, e.o.Seed)
+	_, all := w.disk.CountImages(e.o.MaxImages, 0)
 	e.count(func(s *Stats) {
 		s.Images += len(outcomes)
 		s.Exhaustive = s.Exhaustive && all
@@ -215,7 +215,7 @@ func (e *explorer) reached(start, w snapshot, step string, wr *faultfs.Wrapper) 
 // losses yields the power-loss images of w.
 func (e *explorer) losses(w snapshot, limit int) func(func(snapshot) bool) {
 	return func(yield func(snapshot) bool) {
-		for img := range w.disk.Images(limit, e.o.Seed) {
+		for img := range w.disk.Images(limit, 0) {
 			if !yield(w.after(img, w.journal, "image="+img.Desc())) {
 				return
 			}

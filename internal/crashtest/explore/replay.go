@@ -9,10 +9,11 @@ import (
 	"strings"
 	"syscall"
 
+	"golang.org/x/sys/unix"
+
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/internal/report"
 	"example.com/holdfast/internal/crashtest/simfs"
-	"golang.org/x/sys/unix"
 )
 
 // A replay path is a scenario name followed by alternating plans and losses.
@@ -27,7 +28,6 @@ func (e *explorer) failureReport(before, after snapshot, err error) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "scenario %s: %s: %v\n", e.s.Name, strings.Join(after.path, ", "), err)
 	fmt.Fprintf(&b, "replay:\n  %s\n", report.ReplayCommand(e.t, e.s.Name, after.path...))
-	fmt.Fprintf(&b, "seed: %d\n", e.o.Seed)
 	report.Section(&b, "the power loss", before.disk.Describe())
 	report.Section(&b, "the journal", after.journal.String())
 	for _, p := range after.played {

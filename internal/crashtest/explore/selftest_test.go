@@ -78,7 +78,7 @@ func TestExplorerDetectsFaults(t *testing.T) {
 			if !regexp.MustCompile(c.want).MatchString(first) {
 				t.Fatalf("found %q, want %s", first, c.want)
 			}
-			for _, part := range []string{"\nreplay:\n", "CRASHTEST_REPLAY='register ", "\nseed: ", "\noperations of Run, ", "\nthe disk before"} {
+			for _, part := range []string{"\nreplay:\n", "CRASHTEST_REPLAY='register ", "\noperations of Run, ", "\nthe disk before"} {
 				if !strings.Contains(found, part) {
 					t.Errorf("the report does not contain %q:\n%s", part, found)
 				}

@@ -77,9 +77,6 @@ type Options struct {
 	// unsynced changes; the rest are random. Default 3.
 	MaxImages int
 
-	// Seed seeds all sampling. Default 0.
-	Seed uint64
-
 	// Timeout is how long one check may take before it counts as hung. Default one
 	// minute.
 	Timeout time.Duration

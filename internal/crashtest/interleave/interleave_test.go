@@ -60,7 +60,7 @@ func TestInterleaveDetectsFaults(t *testing.T) {
 			if !regexp.MustCompile(c.want).MatchString(first) {
 				t.Fatalf("found %q, want %s", first, c.want)
 			}
-			for _, part := range []string{"\nreplay:\n", "\nseed: ", "\nthe steps:\n", "\noperations of b:\n", "\nthe final disk"} {
+			for _, part := range []string{"\nreplay:\n", "\nthe steps:\n", "\noperations of b:\n", "\nthe final disk"} {
 				if !strings.Contains(found, part) {
 					t.Errorf("the report does not contain %q:\n%s", part, found)
 				}

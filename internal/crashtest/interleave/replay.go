@@ -15,7 +15,6 @@ func (x *interleaver) failureReport(r *run, s schedule, d *simfs.Disk, err error
 	var b strings.Builder
 	fmt.Fprintf(&b, "interleaving %s: %v: %v\n", x.s.Name, s, err)
 	fmt.Fprintf(&b, "replay:\n  %s\n", report.ReplayCommand(x.t, x.s.Name, s.String()))
-	fmt.Fprintf(&b, "seed: %d\n", x.o.Seed)
 	report.Section(&b, "the power loss", d.Describe())
 	report.Section(&b, "the steps", r.describeSteps())
 	for _, c := range r.clients {

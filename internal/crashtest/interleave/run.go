@@ -39,7 +39,6 @@ type cut struct {
 
 // A run is one play under a schedule.
 type run struct {
-	s       Interleaving
 	play    Play
 	disk    *simfs.Disk
 	clients []*Client
@@ -57,7 +56,7 @@ var errScheduleMismatch = errors.New("the schedule does not fit: the run is not 
 
 // stage runs a Play on a copy of start, with choose picking each step.
 func stage(t *testing.T, s Interleaving, start *simfs.Disk, plan schedule, choose chooser, cuts bool) *run {
-	r := &run{s: s, disk: start.Clone(), done: make([]bool, s.Clients), errs: make([]error, s.Clients)}
+	r := &run{disk: start.Clone(), done: make([]bool, s.Clients), errs: make([]error, s.Clients)}
 	synctest.Test(t, func(*testing.T) {
 		r.play = s.Begin()
 		for i := range s.Clients {

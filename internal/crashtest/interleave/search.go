@@ -25,7 +25,7 @@ type interleaver struct {
 }
 
 func interleave(t *testing.T, s Interleaving, o Options) (Stats, error) {
-	x := &interleaver{t: t, s: s, o: o.withDefaults(), start: simfs.NewDisk(), draw: rand.New(rand.NewPCG(o.Seed, 0))}
+	x := &interleaver{t: t, s: s, o: o.withDefaults(), start: simfs.NewDisk(), draw: rand.New(rand.NewPCG(0, 0))}
 	if err := report.Guard(t, x.o.Timeout, func(t testing.TB) error { s.Setup(t, x.start); return nil }); err != nil {
 		return x.stats, fmt.Errorf("interleaving %s: Setup: %w", s.Name, err)
 	}

@@ -27,9 +27,6 @@ func (d *Disk) SetFree(bytes uint64) {
 	d.conf.capacity = d.used + min(bytes, math.MaxInt64-d.used)
 }
 
-// SetTime sets the clock used for mtimes. It starts at 0 and does not advance.
-func (d *Disk) SetTime(nanos int64) { d.set(func(c *conf) { c.now = nanos }) }
-
 // SetReadOnly makes changes and OpenWrite fail with EROFS. Locks and syncs
 // still work, as on a read-only mount.
 func (d *Disk) SetReadOnly(on bool) { d.set(func(c *conf) { c.readOnly = on }) }

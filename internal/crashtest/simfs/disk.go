@@ -49,7 +49,6 @@ type conf struct {
 	zeroSizes     bool
 	syncRetryable bool
 	uid           uint32
-	now           int64 // the wall clock
 
 	linkErr, moveNewErr error
 	linksAreSymlinks    bool
@@ -79,7 +78,7 @@ func (d *Disk) newInode(mode fs.FileMode, uid uint32) *inode {
 	if mode.IsDir() {
 		n.names, n.baseNames = map[string]*inode{}, map[string]*inode{}
 	}
-	d.modify(n)
+	d.touch(n)
 	return n
 }
 
@@ -95,12 +94,6 @@ func (d *Disk) freeNumber() uint64 {
 func (d *Disk) touch(n *inode) {
 	d.clock++
 	n.ctime = d.clock
-}
-
-// modify updates the ctime and mtime of n.
-func (d *Disk) modify(n *inode) {
-	d.touch(n)
-	n.mtime = d.conf.now
 }
 
 // release frees the inode number and space of n if it is unlinked and closed.
@@ -123,7 +116,7 @@ func (d *Disk) attach(dir *inode, name string, n *inode, kind fsguard.Op, f sync
 	n.links++
 	dir.change(&nameOp{kind: kind, name: name, node: n, syncState: f})
 	d.touch(n)
-	d.modify(dir)
+	d.touch(dir)
 }
 
 // detach removes a name from dir.
@@ -133,7 +126,7 @@ func (d *Disk) detach(dir *inode, name string, kind fsguard.Op, f syncState) {
 	o := &nameOp{kind: kind, name: name, node: n, syncState: f}
 	dir.change(o.emptied(n, name))
 	d.touch(n)
-	d.modify(dir)
+	d.touch(dir)
 	d.release(n)
 }
 
@@ -158,10 +151,10 @@ func (d *Disk) move(dir *inode, from string, toDir *inode, to string, f syncStat
 			kind: opLeave, name: from, node: n, syncState: f,
 			deps: []*nameOp{arrive}, pathDeps: path, guard: from,
 		})
-		d.modify(toDir)
+		d.touch(toDir)
 	}
 	d.touch(n)
-	d.modify(dir)
+	d.touch(dir)
 	if replaced != nil {
 		d.release(replaced)
 	}
@@ -183,7 +176,7 @@ func (d *Disk) grow(n *inode, off int, data []byte, f syncState) (int, error) {
 	}
 	d.used += uint64(max(more, 0))
 	n.put(off, data, f)
-	d.modify(n)
+	d.touch(n)
 	return len(data), nil
 }
 

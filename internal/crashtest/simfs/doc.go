@@ -48,14 +48,14 @@
 // partly lost chain of renames.
 //
 // An image never contains another file's bytes, unwritten bytes other than zero
-// padding, a second name that no link or move explains, or an altered mode,
-// owner or mtime.
+// padding, a second name that no link or move explains, or an altered mode
+// or owner.
 //
 // # Other behavior
 //
 // Inode numbers are reused, lowest first, once a file is unlinked and closed.
 // If two collide in an image, the older inode is renumbered. Moving a directory
-// to another parent fails with EXDEV, as on overlayfs. Only [Disk.SetTime]
-// changes the clock. Permission bits apply even to root. As on Linux,
+// to another parent fails with EXDEV, as on overlayfs. Every mtime is
+// zero. Permission bits apply even to root. As on Linux,
 // converting a flock drops the old lock first, even if TryLock then fails.
 package simfs

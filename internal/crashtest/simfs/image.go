@@ -106,7 +106,7 @@ func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), keepUnsynced b
 			return t
 		}
 		t := &inode{
-			serial: n.serial, num: n.num, mode: n.mode, uid: n.uid, ctime: n.ctime, mtime: n.mtime, target: n.target,
+			serial: n.serial, num: n.num, mode: n.mode, uid: n.uid, ctime: n.ctime, target: n.target,
 		}
 		made[n] = t
 		names, data := see(n)

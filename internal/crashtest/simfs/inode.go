@@ -17,7 +17,6 @@ type inode struct {
 	mode   fs.FileMode
 	uid    uint32
 	ctime  int64
-	mtime  int64
 	links  int // names that processes see
 	opens  int // descriptors
 	locks  map[*desc]fsguard.LockMode
@@ -118,7 +117,6 @@ func (n *inode) info(zeroSizes bool) fsguard.Info {
 		Allocated:  int64(len(n.data)),
 		UID:        n.uid,
 		CtimeNanos: n.ctime,
-		MtimeNanos: n.mtime,
 	}
 	if n.mode.IsDir() {
 		for _, child := range n.names {

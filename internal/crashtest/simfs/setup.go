@@ -47,7 +47,7 @@ func (d *Disk) WriteRaw(p string, data []byte) {
 	d.used += uint64(len(data)) - uint64(len(n.data))
 	n.data = slices.Clone(data)
 	n.settle()
-	d.modify(n)
+	d.touch(n)
 }
 
 // Replace is like WriteRaw but always creates a new inode.
@@ -126,15 +126,6 @@ func (d *Disk) Chown(p string, uid uint32) {
 	n := d.at(p)
 	n.uid = uid
 	d.touch(n)
-}
-
-// SetMtime sets the modification time of p.
-func (d *Disk) SetMtime(p string, nanos int64) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	n := d.at(p)
-	d.touch(n)
-	n.mtime = nanos
 }
 
 func (d *Disk) addInode(p string, mode fs.FileMode) *inode {

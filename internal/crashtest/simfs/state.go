@@ -38,7 +38,7 @@ func (d *Disk) AppendState(b []byte) []byte {
 		}
 	}
 	for _, n := range nodes {
-		b = appendNumbers(b, int(n.mode), int(n.uid), int(n.mtime), n.links, len(n.writes), len(n.ops))
+		b = appendNumbers(b, int(n.mode), int(n.uid), n.links, len(n.writes), len(n.ops))
 		b = appendText(b, n.target)
 		b = appendContent(b, n.data)
 		if len(n.writes) > 0 {

@@ -114,9 +114,6 @@ func (s *State) fresh(ahead uint64) (id string, body uint64) {
 	return fmt.Sprintf("m-%07d", body), body
 }
 
-// Next returns the name of the next step.
-func (s *State) Next() string { return s.next().name }
-
 // Skip advances the model by one step without a store.
 func (s *State) Skip() {
 	s.next().apply(s)

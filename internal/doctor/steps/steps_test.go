@@ -44,7 +44,7 @@ func TestModelMatchesAnEngine(t *testing.T) {
 		n = 120
 	}
 	for range n {
-		kind, _, _ := strings.Cut(s.Next(), " ")
+		kind, _, _ := strings.Cut(s.next().name, " ")
 		kinds[kind] = true
 		if err := s.Do(context.Background(), q); err != nil {
 			t.Fatal(err)
@@ -71,10 +71,10 @@ func TestWorkloadIsDeterministic(t *testing.T) {
 	a, b, other := New(3), New(3), New(4)
 	same := true
 	for range 50 {
-		if a.Next() != b.Next() {
-			t.Fatalf("step %d: %q and %q", a.Steps+1, a.Next(), b.Next())
+		if a.next().name != b.next().name {
+			t.Fatalf("step %d: %q and %q", a.Steps+1, a.next().name, b.next().name)
 		}
-		same = same && a.Next() == other.Next()
+		same = same && a.next().name == other.next().name
 		a.Skip()
 		b.Skip()
 		other.Skip()
@@ -156,7 +156,7 @@ func TestImpossibleSnapshots(t *testing.T) {
 func TestUnexpectedResultIsDetected(t *testing.T) {
 	ctx := context.Background()
 	q, s := script(t, 2, 20)
-	for !strings.HasPrefix(s.Next(), "claim") {
+	for !strings.HasPrefix(s.next().name, "claim") {
 		if err := s.Do(ctx, q); err != nil {
 			t.Fatal(err)
 		}
