@@ -25,6 +25,7 @@ func TestDashboard(t *testing.T) {
 	for name, test := range map[string]func(*page){
 		"incident":        testIncident,
 		"partial bulk":    testPartialBulk,
+		"stopped bulk":    testStoppedBulk,
 		"message actions": testMessageActions,
 		"queue actions":   testQueueActions,
 		"flow":            testFlow,
@@ -125,3 +126,6 @@ func (p *page) wantFailed(name string, want int) {
 		p.t.Fatalf("%s has %d failed messages, want %d", name, got, want)
 	}
 }
+
+// number formats n as the page does.
+func (p *page) number(n int) string { return eval[string](p.browser, `(%d).toLocaleString("en")`, n) }

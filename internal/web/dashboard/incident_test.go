@@ -3,6 +3,7 @@
 package dashboard_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"testing"
@@ -17,10 +18,9 @@ func testIncident(p *page) {
 		scale = 60
 	}
 	seedIncident(p.store, scale)
-	number := func(n int) string { return eval[string](p.browser, `(%d).toLocaleString("en")`, n) }
 
 	p.visit("overview")
-	p.see(".totals .failed", number(5*scale))
+	p.see(".totals .failed", p.number(5*scale))
 	p.see("tbody tr:first-child", "emails")
 	p.fill(".filter input", "remind")
 	p.wait(`$$("[data-row]").length === 1`)
@@ -58,7 +58,7 @@ func testIncident(p *page) {
 	p.wait(`$$("[data-row]").length === 4`)
 	p.click("[data-row]", "rate limit")
 	p.click("button", "Reprocess matching")
-	p.see("dialog h2", number(3*scale))
+	p.see("dialog h2", p.number(3*scale))
 	p.wantFailed("emails", 3*scale+scale/2)
 	fail(p.store, "emails", 1, "smtp: 451 rate limit exceeded for user #")
 	p.click("dialog [type=submit]", "")
@@ -69,7 +69,7 @@ func testIncident(p *page) {
 	p.screen(1366, "light")
 	p.visit("failures?q=deadline")
 	p.click("td button", "Purge")
-	p.click("dialog [type=submit]", number(scale))
+	p.click("dialog [type=submit]", p.number(scale))
 	p.see(".groups .empty")
 	p.wantFailed("webhooks", 0)
 	p.wantFailed("thumbnails", scale/2)
@@ -94,4 +94,22 @@ func testPartialBulk(p *page) {
 	p.see("dialog h2", "24", "25")
 	p.see("dialog .warning", "job-00003")
 	p.wantFailed("jobs", 5)
+}
+
+// Stop takes effect after the batch in progress, which has up to 1,000 messages.
+func testStoppedBulk(p *page) {
+	enqueue(p.store, "jobs", "job", 1234, 0)
+	fail(p.store, "jobs", 1234, "timeout")
+	held, release := context.WithCancel(p.t.Context())
+	p.intercept("/v1/purge-selection", func(w http.ResponseWriter, r *http.Request) {
+		<-held.Done()
+		p.server.ServeHTTP(w, r)
+	})
+	p.visit("failures")
+	p.click("button", "Purge all")
+	p.click("dialog [type=submit]", "")
+	p.click("dialog button", "Stop")
+	release()
+	p.see("dialog:has([type=submit]) h2", "1,234")
+	p.see("dialog [role=status]", p.number(int(p.status("jobs").Failed))+" remaining")
 }

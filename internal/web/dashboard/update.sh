@@ -25,4 +25,5 @@ for library in $libraries; do
 	printf '=== %s ===\n\n%s\n\n' "$library" "$(cat "$from/${library%@*}/LICENSE")"
 done >third_party/LICENSES.txt
 
-"$from/.bin/prettier" --log-level warn --print-width 100 --write . '!third_party'
+"$from/.bin/prettier" --log-level warn --print-width 100 --html-whitespace-sensitivity ignore \
+	--write . '!third_party'

@@ -29,7 +29,9 @@ function Dashboard() {
     <${Shell} view=${view} queue=${params.queue} status=${status}>
       <${Loaded}
         resource=${status}
-        render=${(data) => html`<${View} params=${params} status=${data} />`}
+        render=${(data) => html`
+          <${View} params=${params} status=${data} />
+        `}
       />
     <//>
     <${Dialogs} />
@@ -38,7 +40,18 @@ function Dashboard() {
 
 function App() {
   const { token, rejected } = session.use();
-  return token ? html`<${Dashboard} />` : html`<${Login} rejected=${rejected} />`;
+  return token
+    ? html`
+        <${Dashboard} />
+      `
+    : html`
+        <${Login} rejected=${rejected} />
+      `;
 }
 
-render(html`<${App} />`, document.getElementById("app"));
+render(
+  html`
+    <${App} />
+  `,
+  document.getElementById("app"),
+);

@@ -35,10 +35,9 @@ const summary = (operation, { done, skipped, remaining }) =>
   `${operation.past} ${number(done)} of ${plural(done + skipped + remaining, "message")}`;
 
 function Progress({ progress: { done, skipped, remaining, reasons } }) {
-  const reason = ({ count, failed_name, message }) =>
-    html`<p class="notice warning">
-      ${`Skipped ${number(count)}, such as ${failed_name}: ${message}`}
-    </p>`;
+  const reason = ({ count, failed_name, message }) => html`
+    <p class="notice warning">${`Skipped ${number(count)}, such as ${failed_name}: ${message}`}</p>
+  `;
   return html`
     <progress aria-label="Progress" value=${done + skipped} max=${done + skipped + remaining} />
     <p role="status">
@@ -81,18 +80,28 @@ function Bulk({ operation, filter, description, onDone }) {
   }
 
   let title = `${operation.verb} failed messages`;
-  let body = !error && html`<p class="loading">Counting…</p>`;
+  let body =
+    !error &&
+    html`
+      <p class="loading">Counting…</p>
+    `;
   let label;
   if (progress) {
     title = summary(operation, progress);
-    body = html`<${Progress} progress=${progress} />`;
+    body = html`
+      <${Progress} progress=${progress} />
+    `;
     label = !running && progress.remaining > 0 && "Continue";
   } else if (selection?.count) {
     title = `${operation.verb} ${plural(selection.count, "failed message")}?`;
-    body = html`<p>${`From ${queueNames(selection.queues)}. ${operation.effect}`}</p>`;
+    body = html`
+      <p>${`From ${queueNames(selection.queues)}. ${operation.effect}`}</p>
+    `;
     label = `${operation.verb} ${number(selection.count)}`;
   } else if (selection) {
-    body = html`<p>No failed messages match.</p>`;
+    body = html`
+      <p>No failed messages match.</p>
+    `;
   }
 
   // The second click of a double click on the submit button lands on this one.
@@ -102,7 +111,11 @@ function Bulk({ operation, filter, description, onDone }) {
     else closeDialog();
   }
 
-  const action = label && html`<${Submit} label=${label} danger=${operation.danger} />`;
+  const action =
+    label &&
+    html`
+      <${Submit} label=${label} danger=${operation.danger} />
+    `;
   return html`
     <${Dialog}
       title=${title}
@@ -111,8 +124,19 @@ function Bulk({ operation, filter, description, onDone }) {
       action=${action}
       onSubmit=${run}
     >
-      ${description && html`<p class="quote">${description}</p>`}
-      ${filter.q && html`<p>${`Only messages matching “${filter.q}”.`}</p>`} ${body}
+      ${
+        description &&
+        html`
+          <p class="quote">${description}</p>
+        `
+      }
+      ${
+        filter.q &&
+        html`
+          <p>${`Only messages matching “${filter.q}”.`}</p>
+        `
+      }
+      ${body}
       <${Alert} error=${error} />
     <//>
   `;

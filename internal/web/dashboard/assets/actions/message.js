@@ -63,8 +63,8 @@ export const MessageActions = ({ entry }) =>
     .filter((action) => action.applies(entry))
     .map(
       (action) => html`
-        <${ConfirmButton} key=${action.label} ...${action} run=${() => action.run(entry)}
-          ><p class="quote">${entry.id}</p><//
-        >
+        <${ConfirmButton} key=${action.label} ...${action} run=${() => action.run(entry)}>
+          <p class="quote">${entry.id}</p>
+        <//>
       `,
     );

@@ -12,12 +12,9 @@ export function PauseButton({ queue: { name, paused } }) {
         "Workers finish what they have and claim no more. Enqueueing still works.",
       ];
   const run = () => post(label.toLowerCase(), { queue: name }).then(() => `${done} ${name}.`);
-  return html`<${ConfirmButton}
-    label=${label}
-    title="${label} ${name}?"
-    text=${text}
-    run=${run}
-  />`;
+  return html`
+    <${ConfirmButton} label=${label} title="${label} ${name}?" text=${text} run=${run} />
+  `;
 }
 
 const count = {
@@ -68,19 +65,23 @@ function EditLimits({ queue: { name: queue, settings } }) {
       <small>${hint}</small>
     </label>
   `;
-  return html`<${Confirm}
-    title="Limits of ${queue}"
-    text="Limits apply to all workers together."
-    label="Save"
-    run=${save}
-    >${fields.map(field)}<//
-  >`;
+  return html`
+    <${Confirm}
+      title="Limits of ${queue}"
+      text="Limits apply to all workers together."
+      label="Save"
+      run=${save}
+    >
+      ${fields.map(field)}
+    <//>
+  `;
 }
 
-export const LimitsButton = ({ queue }) =>
-  html`<button
+export const LimitsButton = ({ queue }) => html`
+  <button
     aria-label="Edit limits of ${queue.name}"
     onClick=${() => openDialog(EditLimits, { queue })}
   >
     Edit limits
-  </button>`;
+  </button>
+`;

@@ -67,5 +67,7 @@ export function Chart({ history, series }) {
   }, [theme.use()]);
   useLayoutEffect(() => plot.current.setData(data), [history]);
 
-  return html`<div class="chart" ref=${element} />`;
+  return html`
+    <div class="chart" ref=${element} />
+  `;
 }

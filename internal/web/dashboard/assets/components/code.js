@@ -11,7 +11,9 @@ export function Copy({ text, label = "Copy" }) {
       () => notify("Copied."),
       (error) => notify(error.message),
     );
-  return html`<button type="button" onClick=${copy}>${label}</button>`;
+  return html`
+    <button type="button" onClick=${copy}>${label}</button>
+  `;
 }
 
 function download(name, text) {
@@ -24,15 +26,27 @@ function download(name, text) {
 export function JSONCard({ title, text, name }) {
   const body = useMemo(() => {
     const { parts, truncated } = indent(text, maxCharacters);
-    const spans = parts.map((part) => html`<span class=${part.kind}>${part.text}</span>`);
+    const spans = parts.map(
+      (part) => html`
+        <span class=${part.kind}>${part.text}</span>
+      `,
+    );
     return html`
-      ${truncated && html`<p class="notice">Only the beginning is shown. Download it to see the rest.</p>`}
+      ${
+        truncated &&
+        html`
+          <p class="notice">Only the beginning is shown. Download it to see the rest.</p>
+        `
+      }
       <pre tabindex="0">${spans}</pre>
     `;
   }, [text]);
   const save = () => download(`${name}-${title.toLowerCase()}.json`, text);
-  const actions = html`<${Copy} text=${text} /><button type="button" onClick=${save}>
-      Download
-    </button>`;
-  return html`<${Card} title=${title} actions=${actions}>${body}<//>`;
+  const actions = html`
+    <${Copy} text=${text} />
+    <button type="button" onClick=${save}>Download</button>
+  `;
+  return html`
+    <${Card} title=${title} actions=${actions}>${body}<//>
+  `;
 }

@@ -10,7 +10,9 @@ let opened = 0;
 let toastTimer;
 
 export const openDialog = (Component, props) =>
-  current.set(html`<${Component} key=${++opened} ...${props} />`);
+  current.set(html`
+    <${Component} key=${++opened} ...${props} />
+  `);
 
 export const closeDialog = () => document.querySelector("dialog")?.close();
 addEventListener("popstate", closeDialog);
@@ -23,8 +25,10 @@ export function notify(text) {
 
 export function Dialogs() {
   useLayoutEffect(() => () => current.set(null), []);
-  return html`${current.use()}
-    <div class="toast" role="status">${toast.use()}</div>`;
+  return html`
+    ${current.use()}
+    <div class="toast" role="status">${toast.use()}</div>
+  `;
 }
 
 /** The dismiss button comes before the action, so that a stray Enter changes nothing. */
@@ -49,17 +53,19 @@ export function Dialog({
         <h2 id="dialog-title">${title}</h2>
         ${children}
         <div class="actions">
-          <button type="button" onClick=${onDismiss}>${dismiss}</button>${action}
+          <button type="button" onClick=${onDismiss}>${dismiss}</button>
+          ${action}
         </div>
       </form>
     </dialog>
   `;
 }
 
-export const Submit = ({ label, danger, busy }) =>
-  html`<button type="submit" class="primary ${danger ? "danger" : ""}" aria-disabled=${busy}>
+export const Submit = ({ label, danger, busy }) => html`
+  <button type="submit" class="primary ${danger ? "danger" : ""}" aria-disabled=${busy}>
     ${label}
-  </button>`;
+  </button>
+`;
 
 /** Asks before a change. run receives the form's fields and returns a success message. */
 export function Confirm({ title, text, label, danger, run, children }) {
@@ -77,7 +83,9 @@ export function Confirm({ title, text, label, danger, run, children }) {
     }
     refresh();
   }
-  const action = html`<${Submit} label=${label} danger=${danger} busy=${busy} />`;
+  const action = html`
+    <${Submit} label=${label} danger=${danger} busy=${busy} />
+  `;
   return html`
     <${Dialog} title=${title} action=${action} onSubmit=${submit}>
       <p>${text}</p>

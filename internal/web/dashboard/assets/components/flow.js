@@ -19,13 +19,20 @@ function Children({ parent, path }) {
   const { children = [], states = {}, next } = page.data ?? {};
   // The path to the current message is always shown, whichever page it is on.
   const missing = path.slice(0, 1).filter((step) => !children.map(keyOf).includes(keyOf(step)));
-  const node = (child) => html`<${Node} key=${keyOf(child)} message=${child} path=${path} />`;
+  const node = (child) => html`
+    <${Node} key=${keyOf(child)} message=${child} path=${path} />
+  `;
   const counts = Object.entries(states).map(([state, n]) => `${number(n)} ${state}`);
   return html`
     <ul>
       ${[...missing, ...children].map(node)}
     </ul>
-    ${page.error?.code !== "not_found" && html`<${Loaded} resource=${page} render=${() => null} />`}
+    ${
+      page.error?.code !== "not_found" &&
+      html`
+        <${Loaded} resource=${page} render=${() => null} />
+      `
+    }
     <${Pager}
       text=${counts.join(", ")}
       onPrevious=${cursors.length > 0 && (() => setCursors(cursors.slice(0, -1)))}
@@ -42,12 +49,28 @@ function Node({ message, path }) {
   return html`
     <li>
       <div class="node" aria-current=${onPath && !below.length}>
-        ${isParent && html`<${IconButton} icon="expand" label="Children of ${message.id}" aria-expanded=${open} onClick=${() => setOpen(!open)} />`}
+        ${
+          isParent &&
+          html`
+            <${IconButton}
+              icon="expand"
+              label="Children of ${message.id}"
+              aria-expanded=${open}
+              onClick=${() => setOpen(!open)}
+            />
+          `
+        }
         <${RowLink} href=${messageLink(message)} text=${message.id} />
         <small class="line wide">${firstLine(message.error) || message.queue}</small>
         <${Badge} state=${message.state} />
       </div>
-      ${isParent && open && html`<${Children} parent=${message} path=${below} />`}
+      ${
+        isParent &&
+        open &&
+        html`
+          <${Children} parent=${message} path=${below} />
+        `
+      }
     </li>
   `;
 }
@@ -55,7 +78,9 @@ function Node({ message, path }) {
 /** Shows a message's flow from the root. Branches load when they are opened. */
 export function Flow({ message }) {
   const path = [...message.ancestors, { ...message, children: message.entry?.children }];
-  return html`<ul class="flow">
-    <${Node} message=${path[0]} path=${path} />
-  </ul>`;
+  return html`
+    <ul class="flow">
+      <${Node} message=${path[0]} path=${path} />
+    </ul>
+  `;
 }

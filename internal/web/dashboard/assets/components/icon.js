@@ -16,8 +16,9 @@ const paths = {
   expand: "M8 5l5 5-5 5",
 };
 
-export const Icon = ({ name }) =>
-  html`<svg class="icon" viewBox="0 0 20 20" aria-hidden="true"><path d=${paths[name]} /></svg>`;
+export const Icon = ({ name }) => html`
+  <svg class="icon" viewBox="0 0 20 20" aria-hidden="true"><path d=${paths[name]} /></svg>
+`;
 
 export const IconButton = ({ icon, label, class: extra = "", ...props }) => html`
   <button class="plain ${extra}" aria-label=${label} title=${label} ...${props}>

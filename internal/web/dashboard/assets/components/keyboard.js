@@ -16,12 +16,21 @@ const help = [
 ];
 
 export function Help() {
-  const row = ([keys, text]) =>
-    html`<div>
-      <dt>${keys.split(" ").map((key) => html`<kbd>${key}</kbd>`)}</dt>
+  const row = ([keys, text]) => html`
+    <div>
+      <dt>
+        ${keys.split(" ").map(
+          (key) => html`
+            <kbd>${key}</kbd>
+          `,
+        )}
+      </dt>
       <dd>${text}</dd>
-    </div>`;
-  return html`<${Dialog} title="Keyboard shortcuts"><dl>${help.map(row)}</dl><//>`;
+    </div>
+  `;
+  return html`
+    <${Dialog} title="Keyboard shortcuts"><dl>${help.map(row)}</dl><//>
+  `;
 }
 
 const focusedRow = () => document.activeElement.closest("tr, .node");

@@ -7,8 +7,18 @@ import { Badge, Name, None, RowLink, Time } from "./text.js";
 export function StateBadge({ state, entry }) {
   return html`
     <${Badge} state=${state} />
-    ${entry?.overdue && html`<${Badge} state="warning" text="lease expired" />`}
-    ${entry?.cancelling && html`<${Badge} state="warning" text="cancelling" />`}
+    ${
+      entry?.overdue &&
+      html`
+        <${Badge} state="warning" text="lease expired" />
+      `
+    }
+    ${
+      entry?.cancelling &&
+      html`
+        <${Badge} state="warning" text="cancelling" />
+      `
+    }
   `;
 }
 
@@ -31,14 +41,17 @@ function selectColumn(entries, selected, onSelect) {
       }
       onSelect(next);
     }
-    return html`<label
-      ><input
-        type="checkbox"
-        checked=${all}
-        indeterminate=${count > 0 && !all}
-        onChange=${toggle}
-      /><span class="unseen">${label}</span></label
-    >`;
+    return html`
+      <label>
+        <input
+          type="checkbox"
+          checked=${all}
+          indeterminate=${count > 0 && !all}
+          onChange=${toggle}
+        />
+        <span class="unseen">${label}</span>
+      </label>
+    `;
   }
   return {
     class: "check",
@@ -49,13 +62,25 @@ function selectColumn(entries, selected, onSelect) {
 
 const summary = (entry) => html`
   <${RowLink} href=${messageLink(entry)} text=${entry.id} />
-  ${entry.last_error && html`<small class="line">${firstLine(entry.last_error)}</small>`}
+  ${
+    entry.last_error &&
+    html`
+      <small class="line">${firstLine(entry.last_error)}</small>
+    `
+  }
 `;
 
 const nameColumn = (title, field, visibility) => ({
   title,
   class: `text ${visibility}`,
-  cell: (entry) => (entry[field] ? html`<${Name} text=${entry[field]} />` : html`<${None} />`),
+  cell: (entry) =>
+    entry[field]
+      ? html`
+          <${Name} text=${entry[field]} />
+        `
+      : html`
+          <${None} />
+        `,
 });
 
 /** Lists messages. On the failed tab they can be added to selected, a Map of entries. */
@@ -70,34 +95,41 @@ export function MessageTable({ entries, state, selected, onSelect, empty }) {
     {
       title: "State",
       class: state ? "short wide" : "short",
-      cell: (entry) => html`<${StateBadge} state=${entry.state} entry=${entry} />`,
+      cell: (entry) => html`
+        <${StateBadge} state=${entry.state} entry=${entry} />
+      `,
     },
     { title: "Attempts", class: "number widest", cell: (entry) => number(entry.attempts) },
     {
       title: timeTitle,
       class: state ? "short end" : "short end wide",
-      cell: (entry) => html`<${Time} value=${entry[timeField]} />`,
+      cell: (entry) => html`
+        <${Time} value=${entry[timeField]} />
+      `,
     },
   ];
-  return html`<${Table}
-    label="Messages"
-    columns=${columns}
-    rows=${entries}
-    rowKey=${messageLink}
-    empty=${empty}
-  />`;
+  return html`
+    <${Table}
+      label="Messages"
+      columns=${columns}
+      rows=${entries}
+      rowKey=${messageLink}
+      empty=${empty}
+    />
+  `;
 }
 
 /** Links to messages of which only the outcome is known. */
 export const Outcomes = ({ outcomes }) => html`
   <div class="flow">
     ${outcomes.map(
-      (outcome) =>
-        html` <div class="node" key=${messageLink(outcome)}>
+      (outcome) => html`
+        <div class="node" key=${messageLink(outcome)}>
           <${RowLink} href=${messageLink(outcome)} text=${outcome.id} />
           <small class="line">${outcome.queue}</small>
           <${Badge} state=${outcome.state} />
-        </div>`,
+        </div>
+      `,
     )}
   </div>
 `;

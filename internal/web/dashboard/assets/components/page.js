@@ -11,7 +11,11 @@ export function Heading({ title, status, queue = "", children }) {
     <div class="heading">
       <h1>${title}</h1>
       <select aria-label="Queue" value=${queue} onChange=${choose}>
-        ${names.map((name) => html`<option key=${name} value=${name}>${name || "All queues"}</option>`)}
+        ${names.map(
+          (name) => html`
+            <option key=${name} value=${name}>${name || "All queues"}</option>
+          `,
+        )}
       </select>
       <div class="actions">${children}</div>
     </div>

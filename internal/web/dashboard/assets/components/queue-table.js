@@ -11,31 +11,51 @@ import { Badge, Rate, RowLink, Time } from "./text.js";
 export const QueueName = ({ queue, children }) => html`
   <div class="labels">
     <${RowLink} href=${link("overview", { queue: queue.name })} text=${queue.name} />
-    ${queue.paused && html`<${Badge} state="warning" text="paused" />`}
-    ${queue.importing && html`<${Badge} state="warning" text="importing" />`}
-    ${queue.overdue > 0 && html`<${Badge} state="warning" text=${plural(queue.overdue, "expired lease")} />`}
+    ${
+      queue.paused &&
+      html`
+        <${Badge} state="warning" text="paused" />
+      `
+    }
+    ${
+      queue.importing &&
+      html`
+        <${Badge} state="warning" text="importing" />
+      `
+    }
+    ${
+      queue.overdue > 0 &&
+      html`
+        <${Badge} state="warning" text=${plural(queue.overdue, "expired lease")} />
+      `
+    }
     ${children}
   </div>
 `;
 
-export const noQueues = html`<${Empty}
-  title="No queues found"
-  hint="A queue is created when its first message is enqueued."
-/>`;
+export const noQueues = html`
+  <${Empty} title="No queues found" hint="A queue is created when its first message is enqueued." />
+`;
 
 /** Links to the messages in a state. Failed ones are shown grouped by error. */
 export const stateLink = (state, queue) =>
   state === "failed" ? link("failures", { queue }) : link("messages", { queue, state });
 
 function Count({ queue, state }) {
-  if (!queue[state]) return html`<span class="muted">0</span>`;
+  if (!queue[state])
+    return html`
+      <span class="muted">0</span>
+    `;
   const text = number(queue[state]);
-  return html`<a
-    class="count ${state}"
-    href=${stateLink(state, queue.name)}
-    aria-label="${text} ${state} in ${queue.name}"
-    >${text}</a
-  >`;
+  return html`
+    <a
+      class="count ${state}"
+      href=${stateLink(state, queue.name)}
+      aria-label="${text} ${state} in ${queue.name}"
+    >
+      ${text}
+    </a>
+  `;
 }
 
 export function QueueTable({ queues, params }) {
@@ -52,26 +72,31 @@ export function QueueTable({ queues, params }) {
   });
 
   const sortable = (field, title) => ({
-    title: html`<a href=${linkWith({ sort: field })}>${title}</a>`,
+    title: html`
+      <a href=${linkWith({ sort: field })}>${title}</a>
+    `,
     sorted: field !== sort ? undefined : field === "name" ? "ascending" : "descending",
   });
   const count = (state, visibility = "") => ({
     ...sortable(state, capitalize(state)),
     class: `number ${visibility}`,
-    cell: (queue) => html`<${Count} queue=${queue} state=${state} />`,
+    cell: (queue) => html`
+      <${Count} queue=${queue} state=${state} />
+    `,
   });
   const rate = (field, title) => ({
     ...sortable(field, title),
     class: "number widest",
-    cell: (queue) => html`<${Rate} value=${queue[field]} />`,
+    cell: (queue) => html`
+      <${Rate} value=${queue[field]} />
+    `,
   });
   const columns = [
     {
       ...sortable("name", "Queue"),
-      cell: (queue) =>
-        html`<${QueueName} queue=${queue}
-          ><small class="wide">${limits(queue.settings)}</small><//
-        >`,
+      cell: (queue) => html`
+        <${QueueName} queue=${queue}><small class="wide">${limits(queue.settings)}</small><//>
+      `,
     },
     count("ready"),
     count("scheduled", "wide"),
@@ -83,16 +108,25 @@ export function QueueTable({ queues, params }) {
     {
       title: "Oldest",
       class: "short end widest",
-      cell: ({ name }) => html`<${Time} value=${ages.data?.queues[name]?.oldest} />`,
+      cell: ({ name }) => html`
+        <${Time} value=${ages.data?.queues[name]?.oldest} />
+      `,
     },
     {
       title: actionsTitle,
       class: "short end widest",
-      cell: (queue) => html`<${PauseButton} queue=${queue} />`,
+      cell: (queue) => html`
+        <${PauseButton} queue=${queue} />
+      `,
     },
   ];
   return html`
-    <${Card} title="Queues" actions=${html`<${Filter} label="Filter queues" value=${q} />`}>
+    <${Card}
+      title="Queues"
+      actions=${html`
+        <${Filter} label="Filter queues" value=${q} />
+      `}
+    >
       <${Table}
         label="Queues"
         columns=${columns}

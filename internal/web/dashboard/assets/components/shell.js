@@ -22,15 +22,34 @@ function Navigation({ view, queue, status }) {
       aria-current=${name === view && "page"}
       aria-keyshortcuts=${i + 1}
     >
-      <${Icon} name=${name} />${capitalize(name)}
-      ${name === "failures" && failed > 0 && html`<${Badge} state="failed" text=${compact(failed)} />`}
+      <${Icon} name=${name} />
+      ${capitalize(name)}
+      ${
+        name === "failures" &&
+        failed > 0 &&
+        html`
+          <${Badge} state="failed" text=${compact(failed)} />
+        `
+      }
     </a>
   `;
   return html`
     <nav class="sidebar" aria-label="Sections">
-      <div class="brand wide"><img src="assets/logo.svg" alt="" />Holdfast</div>
+      <div class="brand wide">
+        <img src="assets/logo.svg" alt="" />
+        Holdfast
+      </div>
       ${sections.map(item)}
-      ${status && html`<small class="wide" title=${status.store}>${`Store ${status.store.slice(0, 8)}`}<br />${`Revision ${status.revision}`}</small>`}
+      ${
+        status &&
+        html`
+          <small class="wide" title=${status.store}>
+            ${`Store ${status.store.slice(0, 8)}`}
+            <br />
+            ${`Revision ${status.revision}`}
+          </small>
+        `
+      }
     </nav>
   `;
 }
@@ -77,7 +96,7 @@ function Freshness({ error }) {
 
 const recoveryAdvice =
   "The store may need recovery: a writer holds its lock or died during a commit. " +
-  "This page shows the last commit. If this warning stays, run holdfast recover on the store.";
+  "This page shows the last commit. If this warning stays, run “holdfast recover” with the same --store as the server.";
 
 export function Shell({ view, queue, status, children }) {
   useShortcuts();
@@ -108,7 +127,12 @@ export function Shell({ view, queue, status, children }) {
       </div>
     </header>
     <main tabindex="-1" class=${status.error ? "outdated" : ""}>
-      ${status.data?.stuck && html`<p class="notice warning" role="alert" data-code="unconfirmed">${recoveryAdvice}</p>`}
+      ${
+        status.data?.stuck &&
+        html`
+          <p class="notice warning" role="alert" data-code="unconfirmed">${recoveryAdvice}</p>
+        `
+      }
       ${children}
     </main>
   `;

@@ -23,29 +23,34 @@ export function Table({ label, columns, rows, rowKey, empty }) {
   const body = useRowFocus();
   if (!rows.length) return empty;
   const shown = columns.filter(Boolean);
-  const header = (c) =>
-    html`<th scope="col" class=${c.class} aria-sort=${c.sorted}>${c.title}</th>`;
-  const cells = (row) => shown.map((c) => html`<td class=${c.class}>${c.cell(row)}</td>`);
+  const header = (c) => html`
+    <th scope="col" class=${c.class} aria-sort=${c.sorted}>${c.title}</th>
+  `;
+  const cells = (row) =>
+    shown.map(
+      (c) => html`
+        <td class=${c.class}>${c.cell(row)}</td>
+      `,
+    );
   return html`
     <table class="list" aria-label=${label}>
       <thead>
-        <tr>
-          ${shown.map(header)}
-        </tr>
+        <tr>${shown.map(header)}</tr>
       </thead>
       <tbody ref=${body}>
         ${rows.map(
-          (row) =>
-            html`<tr key=${rowKey(row)}>
-              ${cells(row)}
-            </tr>`,
+          (row) => html`
+            <tr key=${rowKey(row)}>${cells(row)}</tr>
+          `,
         )}
       </tbody>
     </table>
   `;
 }
 
-export const actionsTitle = html`<span class="unseen">Actions</span>`;
+export const actionsTitle = html`
+  <span class="unseen">Actions</span>
+`;
 
 /** A button without a handler is disabled, but can keep the focus. */
 export function Pager({ text, onPrevious, onNext, previousLabel = "Previous" }) {
@@ -56,9 +61,11 @@ export function Pager({ text, onPrevious, onNext, previousLabel = "Previous" }) 
       if (card.getBoundingClientRect().top < 0) card.scrollIntoView();
       handler();
     }
-    return html`<button aria-keyshortcuts=${key} aria-disabled=${!handler} onClick=${onClick}>
-      ${label}
-    </button>`;
+    return html`
+      <button aria-keyshortcuts=${key} aria-disabled=${!handler} onClick=${onClick}>
+        ${label}
+      </button>
+    `;
   }
   return html`
     <div class="pager" hidden=${!onPrevious && !onNext}>
@@ -80,7 +87,9 @@ export function paginate(all, params) {
   const text = `${number(start + 1)}–${number(start + rows.length)} of ${number(all.length)}`;
   return {
     rows,
-    pager: html`<${Pager} text=${text} onPrevious=${go(page - 1)} onNext=${go(page + 1)} />`,
+    pager: html`
+      <${Pager} text=${text} onPrevious=${go(page - 1)} onNext=${go(page + 1)} />
+    `,
   };
 }
 
@@ -91,10 +100,12 @@ export function CursorPager({ after = "", next, total }) {
   const page = earlier.length + 1;
   const fromStart = !(earlier[0] ?? after);
   const of = total ? ` of ${number(Math.max(page, Math.ceil(total / pageSize)))}` : "";
-  return html`<${Pager}
-    text=${fromStart && `Page ${page}${of}`}
-    previousLabel=${after && !earlier.length ? "First" : "Previous"}
-    onPrevious=${after && go(earlier.at(-1), earlier.slice(0, -1))}
-    onNext=${next && go(next, [...earlier, after])}
-  />`;
+  return html`
+    <${Pager}
+      text=${fromStart && `Page ${page}${of}`}
+      previousLabel=${after && !earlier.length ? "First" : "Previous"}
+      onPrevious=${after && go(earlier.at(-1), earlier.slice(0, -1))}
+      onNext=${next && go(next, [...earlier, after])}
+    />
+  `;
 }

@@ -9,36 +9,56 @@ export function Name({ text }) {
   const characters = [...text];
   if (characters.length < longName) return text;
   const tail = characters.splice(-tailLength).join("");
-  return html`<span class="name" title=${text}
-    ><span>${characters.join("")}</span><span>${tail}</span></span
-  >`;
+  return html`
+    <span class="name" title=${text}>
+      <span>${characters.join("")}</span>
+      <span>${tail}</span>
+    </span>
+  `;
 }
 
 /** The main link of a row, which the j and k keys move between. */
-export const RowLink = ({ href, text }) =>
-  html`<a data-row href=${href} aria-label=${text}><${Name} text=${text} /></a>`;
+export const RowLink = ({ href, text }) => html`
+  <a data-row href=${href} aria-label=${text}><${Name} text=${text} /></a>
+`;
 
-export const Badge = ({ state, text = state }) => html`<span class="badge ${state}">${text}</span>`;
+export const Badge = ({ state, text = state }) => html`
+  <span class="badge ${state}">${text}</span>
+`;
 
-export const None = () => html`<span class="muted">–</span>`;
+export const None = () => html`
+  <span class="muted">–</span>
+`;
 
-export const Rate = ({ value }) => (value ? number(Math.ceil(value)) : html`<${None} />`);
+export const Rate = ({ value }) =>
+  value
+    ? number(Math.ceil(value))
+    : html`
+        <${None} />
+      `;
 
 export const Time = ({ value }) =>
   value
-    ? html`<time datetime=${value} title=${dateTime(value)}>${relative(value)}</time>`
-    : html`<${None} />`;
+    ? html`
+        <time datetime=${value} title=${dateTime(value)}>${relative(value)}</time>
+      `
+    : html`
+        <${None} />
+      `;
 
 /** Lists the properties of an object that have a value. */
 export function Facts({ facts }) {
   const rows = Object.entries(facts).filter(([, value]) => value != null && value !== false);
-  return html`<dl>
-    ${rows.map(
-      ([name, value]) =>
-        html`<div key=${name}>
-          <dt>${name}</dt>
-          <dd>${value}</dd>
-        </div>`,
-    )}
-  </dl>`;
+  return html`
+    <dl>
+      ${rows.map(
+        ([name, value]) => html`
+          <div key=${name}>
+            <dt>${name}</dt>
+            <dd>${value}</dd>
+          </div>
+        `,
+      )}
+    </dl>
+  `;
 }

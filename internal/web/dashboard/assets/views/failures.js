@@ -4,19 +4,8 @@ import { Filter, Heading } from "../components/page.js";
 import { actionsTitle, paginate, Table } from "../components/table.js";
 import { number, plural, queueNames, relative } from "../lib/format.js";
 import { html } from "../lib/html.js";
-import { useResource } from "../lib/resource.js";
+import { patternOf, useGroups } from "../lib/queries.js";
 import { link } from "../lib/router.js";
-import { inScope } from "../lib/status.js";
-
-export const patternOf = (group) => group.pattern || "(no error recorded)";
-
-/** Polls the error groups. That scans all failures, so it waits for their counts to change. */
-export function useGroups(filter, status) {
-  const version = inScope(status, filter?.queue)
-    .map((q) => [q.failed, q.counters.failed])
-    .join();
-  return useResource("failed-groups", filter && { ...filter, limit: 1000 }, { version });
-}
 
 function Groups({ data: { groups, total, total_groups }, filter, params }) {
   const { rows, pager } = paginate(groups, params);
@@ -26,38 +15,50 @@ function Groups({ data: { groups, total, total_groups }, filter, params }) {
   const columns = [
     {
       title: "Error",
-      cell: (group) =>
-        html` <a
-            data-row
-            class="pattern"
-            href=${link("messages", { ...filterOf(group), state: "failed" })}
-            >${patternOf(group)}</a
-          >
-          <small class="line">${details(group)}</small>`,
+      cell: (group) => html`
+        <a
+          data-row
+          class="pattern"
+          title=${group.example.last_error}
+          href=${link("messages", { ...filterOf(group), state: "failed" })}
+        >
+          ${patternOf(group)}
+        </a>
+        <small class="line">${details(group)}</small>
+      `,
     },
     {
       title: "Messages",
       class: "share",
-      cell: ({ count }) =>
-        html`<strong>${number(count)}</strong
-          ><progress class="failed" aria-hidden="true" value=${count} max=${total} />`,
+      cell: ({ count }) => html`
+        <strong>${number(count)}</strong>
+        <progress class="failed" aria-hidden="true" value=${count} max=${total} />
+      `,
     },
     {
       title: actionsTitle,
       class: "buttons",
-      cell: (group) =>
-        html`<div class="actions">
+      cell: (group) => html`
+        <div class="actions">
           <${BulkButtons} filter=${filterOf(group)} description=${patternOf(group)} />
-        </div>`,
+        </div>
+      `,
     },
   ];
-  const empty = html`<${Empty}
-    title=${filter.q ? "No matching failures" : "No failed messages"}
-    hint="A message that fails stays here until you reprocess or purge it."
-  />`;
+  const empty = html`
+    <${Empty}
+      title=${filter.q ? "No matching failures" : "No failed messages"}
+      hint="A message that fails stays here until you reprocess or purge it."
+    />
+  `;
   const partial = `Only the ${number(groups.length)} largest groups are listed. Use the filter to find others.`;
   return html`
-    ${total_groups > groups.length && html`<p class="notice">${partial}</p>`}
+    ${
+      total_groups > groups.length &&
+      html`
+        <p class="notice">${partial}</p>
+      `
+    }
     <${Table}
       label="Failures by error"
       columns=${columns}
@@ -81,9 +82,9 @@ export function Failures({ params, status }) {
         ${
           total > 0 &&
           html`
-            <a href=${link("messages", { ...filter, state: "failed" })}
-              >${`${plural(total, "message")} in ${plural(total_groups, "group")}`}</a
-            >
+            <a href=${link("messages", { ...filter, state: "failed" })}>
+              ${`${plural(total, "message")} in ${plural(total_groups, "group")}`}
+            </a>
             <div class="actions">
               <${BulkButtons} filter=${filter} suffix=${filter.q ? "matching" : "all"} />
             </div>
@@ -92,7 +93,9 @@ export function Failures({ params, status }) {
       </div>
       <${Loaded}
         resource=${groups}
-        render=${(data) => html`<${Groups} data=${data} filter=${filter} params=${params} />`}
+        render=${(data) => html`
+          <${Groups} data=${data} filter=${filter} params=${params} />
+        `}
       />
     </section>
   `;

@@ -10,14 +10,19 @@ import { inScope } from "../lib/status.js";
 const setting = (title, describe) => ({
   title,
   class: "text wide",
-  cell: (queue) => describe(queue.settings, queue) || html`<${None} />`,
+  cell: (queue) =>
+    describe(queue.settings, queue) ||
+    html`
+      <${None} />
+    `,
 });
 
 const columns = [
   {
     title: "Queue",
-    cell: (queue) =>
-      html`<${QueueName} queue=${queue} /><small class="narrow">${limits(queue.settings)}</small>`,
+    cell: (queue) => html`
+      <${QueueName} queue=${queue}><small class="narrow">${limits(queue.settings)}</small><//>
+    `,
   },
   setting(
     "Concurrency",
@@ -29,7 +34,9 @@ const columns = [
   {
     title: actionsTitle,
     class: "text end",
-    cell: (queue) => html`<${LimitsButton} queue=${queue} />`,
+    cell: (queue) => html`
+      <${LimitsButton} queue=${queue} />
+    `,
   },
 ];
 

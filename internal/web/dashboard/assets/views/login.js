@@ -17,16 +17,19 @@ export function Login({ rejected }) {
   return html`
     <main class="login">
       <form class="card" onSubmit=${submit}>
-        <h1 class="brand"><img src="assets/logo.svg" alt="" />Holdfast</h1>
+        <h1 class="brand">
+          <img src="assets/logo.svg" alt="" />
+          Holdfast
+        </h1>
         <${Alert} error=${rejected && wrongToken} />
         <label class="field">
           Access token
           <input id="token" ref=${input} type="password" autocomplete="off" required />
-          <small
-            >Paste the contents of the file that you passed to<br /><code
-              >holdfast serve --token-file</code
-            ></small
-          >
+          <small>
+            Paste the contents of the file that you passed to
+            <br />
+            <code>holdfast serve --token-file</code>
+          </small>
         </label>
         <button class="primary">Log in</button>
       </form>

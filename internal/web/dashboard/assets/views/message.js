@@ -4,7 +4,7 @@ import { Empty, Loaded } from "../components/feedback.js";
 import { Flow } from "../components/flow.js";
 import { Outcomes, StateBadge } from "../components/message-table.js";
 import { Card } from "../components/page.js";
-import { Facts } from "../components/text.js";
+import { Facts, Name } from "../components/text.js";
 import { getText } from "../lib/api.js";
 import { bytes, dateTime, number, relative } from "../lib/format.js";
 import { html, useTitle } from "../lib/html.js";
@@ -18,16 +18,31 @@ async function load(...request) {
   return { ...JSON.parse(text), result, progress };
 }
 
-const time = (value) => value && html`${relative(value)}<small>${dateTime(value)}</small>`;
-const code = (text) => text && html`<code>${text}</code>`;
+const time = (value) =>
+  value &&
+  html`
+    ${relative(value)}
+    <small>${dateTime(value)}</small>
+  `;
+const code = (text) =>
+  text &&
+  html`
+    <code>${text}</code>
+  `;
 
 function factsOf(message) {
   const { queue } = message;
   const entry = message.entry ?? {};
   return {
-    Queue: html`<a href=${link("overview", { queue })}>${queue}</a>`,
+    Queue: html`
+      <a href=${link("overview", { queue })}>${queue}</a>
+    `,
     Kind: entry.kind,
-    Key: entry.key && html`<a href=${link("messages", { queue, key: entry.key })}>${entry.key}</a>`,
+    Key:
+      entry.key &&
+      html`
+        <a href=${link("messages", { queue, key: entry.key })}>${entry.key}</a>
+      `,
     Priority: entry.priority,
     Attempts: entry.uncounted ? `${entry.attempts} (${entry.uncounted} uncounted)` : entry.attempts,
     "Lease expiries": entry.expiries || null,
@@ -53,22 +68,57 @@ function Details({ message }) {
   const error = message.error ?? entry?.last_error;
   const errorTitle = { failed: "Error", cancelled: "Reason" }[state] ?? "Last error";
   const json = (title, text) =>
-    text && html`<${JSONCard} title=${title} text=${text} name=${id} />`;
+    text &&
+    html`
+      <${JSONCard} title=${title} text=${text} name=${id} />
+    `;
   const noPayload = entry
     ? "The payload is damaged and cannot be shown."
     : `This message was ${state === "failed" ? "purged" : state}, so its payload and headers are no longer stored.`;
   return html`
     <div class="details">
       <div class="stack">
-        ${error && html`<${Card} title=${errorTitle} actions=${html`<${Copy} text=${error} />`}><pre class="error" tabindex="0">${error}</pre><//>`}
+        ${
+          error &&
+          html`
+            <${Card}
+              title=${errorTitle}
+              actions=${html`
+                <${Copy} text=${error} />
+              `}
+            >
+              <pre class="error" tabindex="0">${error}</pre>
+            <//>
+          `
+        }
         ${json("Progress", message.progress)} ${json("Result", message.result)}
-        ${json("Payload", entry?.payload_text) || html`<p class="notice">${noPayload}</p>`}
-        ${(ancestors.length > 0 || entry?.children) && html`<${Card} title="Flow"><${Flow} message=${message} /><//>`}
+        ${
+          json("Payload", entry?.payload_text) ||
+          html`
+            <p class="notice">${noPayload}</p>
+          `
+        }
+        ${
+          (ancestors.length > 0 || entry?.children) &&
+          html`
+            <${Card} title="Flow"><${Flow} message=${message} /><//>
+          `
+        }
       </div>
       <div class="stack">
         <${Card} title="Details"><${Facts} facts=${factsOf(message)} /><//>
-        ${entry?.headers && html`<${Card} title="Headers"><${Facts} facts=${entry.headers} /><//>`}
-        ${others.length > 0 && html`<${Card} title="Other generations"><${Outcomes} outcomes=${others} /><//>`}
+        ${
+          entry?.headers &&
+          html`
+            <${Card} title="Headers"><${Facts} facts=${entry.headers} /><//>
+          `
+        }
+        ${
+          others.length > 0 &&
+          html`
+            <${Card} title="Other generations"><${Outcomes} outcomes=${others} /><//>
+          `
+        }
       </div>
     </div>
   `;
@@ -84,26 +134,46 @@ const notFound = html`
 `;
 
 export function Message({ params }) {
-  const { queue, id = "Message" } = params;
+  const { queue = "", id = "Message" } = params;
   useTitle(id);
   const resource = useResource("message", refOf(params), { load });
   const missing = resource.error?.code === "not_found";
   const { state, entry } = (!missing && resource.data) || {};
   return html`
     <nav class="crumbs" aria-label="Breadcrumbs">
-      <a href=${link("messages")}>Messages</a>/<a
-        href=${link("messages", { queue, state: entry?.state })}
-        >${queue}</a
-      >
+      <a href=${link("messages")}>Messages</a>
+      /
+      <a href=${link("messages", { queue, state: entry?.state })}><${Name} text=${queue} /></a>
     </nav>
     <div class="heading">
       <h1>${id}</h1>
-      ${state && html`<${StateBadge} state=${state} entry=${entry} />`}
+      ${
+        state &&
+        html`
+          <${StateBadge} state=${state} entry=${entry} />
+        `
+      }
       <div class="actions">
         <${Copy} label="Copy link" text=${location.href} />
-        ${entry && html`<${MessageActions} entry=${entry} />`}
+        ${
+          entry &&
+          html`
+            <${MessageActions} entry=${entry} />
+          `
+        }
       </div>
     </div>
-    ${missing ? notFound : html`<${Loaded} resource=${resource} render=${(data) => html`<${Details} message=${data} />`} />`}
+    ${
+      missing
+        ? notFound
+        : html`
+            <${Loaded}
+              resource=${resource}
+              render=${(data) => html`
+                <${Details} message=${data} />
+              `}
+            />
+          `
+    }
   `;
 }

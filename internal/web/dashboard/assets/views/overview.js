@@ -20,7 +20,8 @@ const backlog = states.map((state) => ({ field: state, label: capitalize(state),
 function Totals({ queues, queue }) {
   const tile = (state) => html`
     <a class="card ${state}" href=${stateLink(state, queue)}>
-      <span class="dot">${capitalize(state)}</span><strong>${number(sum(queues, state))}</strong>
+      <span class="dot">${capitalize(state)}</span>
+      <strong>${number(sum(queues, state))}</strong>
     </a>
   `;
   const completed = sum(
@@ -31,7 +32,8 @@ function Totals({ queues, queue }) {
     <div class="totals">
       ${states.map(tile)}
       <div class="card completed">
-        <span class="dot">Completed</span><strong>${number(completed)}</strong>
+        <span class="dot">Completed</span>
+        <strong>${number(completed)}</strong>
       </div>
     </div>
   `;
@@ -42,26 +44,39 @@ function Charts({ queue, range }) {
   function chart(title, series) {
     const render = (data) =>
       data.time.length > 1
-        ? html`<${Chart} history=${data} series=${series} />`
-        : html`<${Empty} title="Collecting data" hint="History begins when the server starts." />`;
-    return html`<${Card} title=${title}><${Loaded} resource=${history} render=${render} /><//>`;
+        ? html`
+            <${Chart} history=${data} series=${series} />
+          `
+        : html`
+            <${Empty} title="Collecting data" hint="History begins when the server starts." />
+          `;
+    return html`
+      <${Card} title=${title}><${Loaded} resource=${history} render=${render} /><//>
+    `;
   }
-  return html`<div class="charts">
-    ${chart("Throughput per second", throughput)}${chart("Backlog", backlog)}
-  </div>`;
+  return html`
+    <div class="charts">
+      ${chart("Throughput per second", throughput)}${chart("Backlog", backlog)}
+    </div>
+  `;
 }
 
 export function Overview({ params, status }) {
   const { queue, range = "hour" } = params;
   const queues = inScope(status, queue);
   const chosen = queue && queues[0];
-  const rangeLink = (name) =>
-    html`<a href=${linkWith({ range: name })} aria-current=${name === range}
-      >${capitalize(name)}</a
-    >`;
+  const rangeLink = (name) => html`
+    <a href=${linkWith({ range: name })} aria-current=${name === range}>${capitalize(name)}</a>
+  `;
   return html`
     <${Heading} title="Overview" status=${status} queue=${queue}>
-      ${chosen && html`<${PauseButton} queue=${chosen} /><${LimitsButton} queue=${chosen} />`}
+      ${
+        chosen &&
+        html`
+          <${PauseButton} queue=${chosen} />
+          <${LimitsButton} queue=${chosen} />
+        `
+      }
       <nav class="segments" aria-label="Chart range">${["hour", "day"].map(rangeLink)}</nav>
     <//>
     <${Totals} queues=${queues} queue=${queue} />

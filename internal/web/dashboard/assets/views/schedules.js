@@ -34,37 +34,59 @@ function Details({ schedule }) {
   `;
 }
 
-const deleteButton = ({ queue, name }) =>
-  html`<${ConfirmButton}
+const deleteButton = ({ queue, name }) => html`
+  <${ConfirmButton}
     danger
     label="Delete"
     title="Delete ${name} from ${queue}?"
     text="Messages it has already enqueued are kept. A program that sets this schedule at startup will create it again."
     run=${() => post("delete-periodic", { queue, name }).then(() => `Deleted ${name}.`)}
-  />`;
+  />
+`;
 
 const columns = [
   {
     title: "Schedule",
-    cell: (schedule) =>
-      html`<button
+    cell: (schedule) => html`
+      <button
         data-row
         aria-label=${schedule.name}
         onClick=${() => openDialog(Details, { schedule })}
       >
         <${Name} text=${schedule.name} />
-      </button>`,
+      </button>
+    `,
   },
-  { title: "Queue", class: "wide", cell: ({ queue }) => html`<${Name} text=${queue} />` },
-  { title: "Runs", class: "wide", cell: (schedule) => html`<code>${timing(schedule)}</code>` },
-  { title: "Next run", class: "short", cell: ({ next }) => html`<${Time} value=${next} />` },
+  {
+    title: "Queue",
+    class: "wide",
+    cell: ({ queue }) => html`
+      <${Name} text=${queue} />
+    `,
+  },
+  {
+    title: "Runs",
+    class: "wide",
+    cell: (schedule) => html`
+      <code>${timing(schedule)}</code>
+    `,
+  },
+  {
+    title: "Next run",
+    class: "short",
+    cell: ({ next }) => html`
+      <${Time} value=${next} />
+    `,
+  },
   { title: actionsTitle, class: "short end", cell: deleteButton },
 ];
 
-const empty = html`<${Empty}
-  title="No schedules found"
-  hint="A schedule enqueues a message at an interval or by a cron expression."
-/>`;
+const empty = html`
+  <${Empty}
+    title="No schedules found"
+    hint="A schedule enqueues a message at an interval or by a cron expression."
+  />
+`;
 
 export function Schedules({ params, status }) {
   const schedules = useResource("periodic", { queue: params.queue }, { load });
@@ -73,13 +95,10 @@ export function Schedules({ params, status }) {
       all.filter((s) => matches(keyOf(s), params.q)),
       params,
     );
-    return html`<${Table}
-        label="Schedules"
-        columns=${columns}
-        rows=${rows}
-        rowKey=${keyOf}
-        empty=${empty}
-      />${pager}`;
+    return html`
+      <${Table} label="Schedules" columns=${columns} rows=${rows} rowKey=${keyOf} empty=${empty} />
+      ${pager}
+    `;
   }
   return html`
     <${Heading} title="Schedules" status=${status} queue=${params.queue} />
