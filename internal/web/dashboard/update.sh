@@ -18,7 +18,8 @@ copy preact/dist/preact.module.js preact.js
 copy preact/hooks/dist/hooks.module.js hooks.js
 copy htm/dist/htm.module.js htm.js
 copy uplot/dist/uPlot.min.css uplot.css
-copy uplot/dist/uPlot.iife.min.js uplot.js
+# uPlot fails to load if the browser reports an invalid locale, such as en-US@posix.
+sed -E 's/[[:alnum:]_]+\.language/"en"/' "$from/uplot/dist/uPlot.iife.min.js" >third_party/uplot.js
 echo 'export default uPlot;' >>third_party/uplot.js
 
 for library in $libraries; do
