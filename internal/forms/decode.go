@@ -91,6 +91,8 @@ func (d *decoder) field(f Field, v reflect.Value) error {
 	switch {
 	case err != nil:
 		return err
+	case text.Kind() == 'n' && f.Tag.Get("null") == "false":
+		return errorf("%s must not be null", f.JSON)
 	case f.Type == reflect.TypeFor[stdjson.RawMessage]():
 		v.SetBytes(bytes.Clone(text))
 	// Replacing invalid UTF-8 would merge distinct keys, so a field must opt in.

@@ -48,6 +48,7 @@ func TestBodiesThatAreRefused(t *testing.T) {
 		"a batch of null":     {"/v1/enqueue-batch", `{"queue":"a","messages":null}`, "from 1 to"},
 		"a batch of no array": {"/v1/enqueue-batch", `{"queue":"a","messages":{}}`, "messages must be an array"},
 		"null":                {"/v1/reap", `null`, "not one JSON object"},
+		"a null filter":       {"/v1/select-failed", `{"group":null}`, "group"},
 		"a bad time":          {"/v1/enqueue", `{"queue":"a","payload":1,"not_before":"soon"}`, "not_before must be an RFC 3339 time"},
 		"twice in a batch":    {"/v1/enqueue-batch", `{"queue":"a","messages":[{"payload":null,"payload":1}]}`, "twice"},
 	} {

@@ -17,11 +17,12 @@ const (
 	maxScan     = 10_000 // messages that one search request examines
 )
 
+// filterIn rejects null, so that a script's missing value cannot widen a purge.
 type filterIn struct {
 	anyQueueIn
-	Text  string `json:"q" doc:"text to find in the ID, failed name, key or last error, ignoring case"`
-	Key   string `json:"key" doc:"only messages with exactly this key"`
-	Group string `json:"group" doc:"only failed messages in this group from /v1/failed-groups"`
+	Text  string `json:"q" null:"false" doc:"text to find in the ID, failed name, key or last error, ignoring case"`
+	Key   string `json:"key" null:"false" doc:"only messages with exactly this key"`
+	Group string `json:"group" null:"false" doc:"only failed messages in this group from /v1/failed-groups"`
 }
 
 func (in filterIn) filter(state queue.State) triage.Filter {
