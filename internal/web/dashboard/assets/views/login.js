@@ -25,11 +25,7 @@ export function Login({ rejected }) {
         <label class="field">
           Access token
           <input id="token" ref=${input} type="password" autocomplete="off" required />
-          <small>
-            Paste the contents of the file that you passed to
-            <br />
-            <code>holdfast serve --token-file</code>
-          </small>
+          <small>Paste the contents of the token file named by “holdfast serve”.</small>
         </label>
         <button class="primary">Log in</button>
       </form>
