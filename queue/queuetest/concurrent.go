@@ -169,7 +169,7 @@ func concurrentOnce(s *fixture) {
 		c.pollDone.Store(true)
 		st, err := s.Store.Wait(s.ctx, queue.WaitOptions{Queues: []string{mail}})
 		if begun := c.begun.Load(); err == nil && begun < int64(c.messages) {
-			return fmt.Errorf("Wait returned with only %d of %d messages settled: %+v", begun, c.messages, st.Queues[mail])
+			return fmt.Errorf("the wait returned with only %d of %d messages settled: %+v", begun, c.messages, st.Queues[mail])
 		}
 		return err
 	})
