@@ -95,8 +95,8 @@ type Settler interface {
 	// it. For [NoDeadline] it returns the zero time.
 	//
 	// A reaped message that has not been claimed again goes back to processing,
-	// and the expiry is not counted. It keeps its holder unless that was found
-	// dead. If another message of its key is leased, or the queue is at its
+	// and the expiry is not counted. It keeps its holder unless that has
+	// died. If another message of its key is leased, or the queue is at its
 	// concurrency limit, Extend returns ErrStale.
 	Extend(ctx context.Context, r Receipt, lease time.Duration) (time.Time, error)
 

@@ -84,10 +84,7 @@ func (e *engine) commit(v *view, batch []*call) {
 		}
 		reader := &disk.PayloadReader{Objects: v.handles.Objects}
 		e.begin(v, commit, now, reader)
-		v.tx.Dead = func(name string) (bool, error) {
-			holder, _ := disk.ParseToken(name) // the zero token is never dead
-			return holders.Dead(holder)
-		}
+		v.tx.Dead, v.tx.Alive = byHolderName(holders.Dead), byHolderName(holders.Alive)
 		v.tx.MaxCauseBytes = space.MaxCauseBytes()
 		space.Kind = e.apply(v, batch)
 		space.Collect, v.collect = v.collect, disk.CollectStep{}

@@ -24,6 +24,14 @@ func (s *Store) newProver(p *disk.Handles) *liveness.Prover {
 	return liveness.NewProver(p, func() *liveness.Holder { return s.opts.holders.Get(s.holderKey(p)) }, &s.swept)
 }
 
+// byHolderName adapts a check to the holder names that leases store.
+func byHolderName(check func(disk.Token) (bool, error)) func(string) (bool, error) {
+	return func(name string) (bool, error) {
+		holder, _ := disk.ParseToken(name) // the zero token is neither dead nor alive
+		return check(holder)
+	}
+}
+
 // holder returns this process's holder name, creating its file on first use.
 // The caller holds the transfer lock exclusively.
 func (s *Store) holder(p *disk.Handles) (disk.Token, error) {

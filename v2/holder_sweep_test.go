@@ -100,3 +100,36 @@ func TestSweepWaitsForTheCommit(t *testing.T) {
 		t.Errorf("second Reap = %+v, %v; want one lease of a dead holder", back, err)
 	}
 }
+
+// A reaped lease does not protect its holder's file from a sweep. If Extend kept
+// such a holder, the lease could be neither reaped nor taken over.
+func TestExtendAfterReapKeepsOnlyALiveHolder(t *testing.T) {
+	for _, holder := range []string{"alive", "dead", "swept"} {
+		t.Run(holder, func(t *testing.T) {
+			ctx, b := t.Context(), osHolderFixture(t)
+			first, second := b.process(t), b.process(t)
+			mustEnqueue(t, first.Store, "mail", small("a"))
+			d, err := first.Load(ctx, "mail", "a", queue.LoadOptions{})
+			mustDo(t, err)
+			_, err = second.Reap(ctx, queue.ReapOptions{Receipt: &d.Receipt})
+			mustDo(t, err)
+			if holder != "alive" {
+				first.set.CloseAll()
+			}
+			if holder == "swept" {
+				sweepHolders(t, second.Store)
+			}
+			_, err = second.Extend(ctx, d.Receipt, queue.NoDeadline)
+			mustDo(t, err)
+
+			first.set.CloseAll()
+			reaped, err := second.Reap(ctx, queue.ReapOptions{})
+			mustDo(t, err)
+			if got, want := len(reaped) == 1, holder == "alive"; got != want {
+				t.Errorf("reaped = %t, want %t", got, want)
+			}
+			_, err = second.Load(ctx, "mail", "a", queue.LoadOptions{})
+			mustDo(t, err)
+		})
+	}
+}

@@ -113,8 +113,20 @@ func (tx *Tx) extend(r queue.Receipt, length time.Duration, progress []byte) (ou
 	case q.freeSlots() == 0:
 		return out, stale(r, r.Attempt, "reaped, and the queue is at its concurrency limit")
 	}
+	lease := *s.Claimed.Lease
+	if !s.Claimed.leased() && tx.Alive != nil {
+		// The holder may have died since the reap, and the proof of that is kept
+		// only for holders of messages in processing.
+		alive, err := tx.Alive(lease.Holder)
+		if err != nil {
+			return out, err
+		}
+		if !alive {
+			lease.Holder = ""
+		}
+	}
 	m := unreaped(*s.Claimed)
-	m.Lease = m.Lease.renewed(tx.Now, length)
+	m.Lease = lease.renewed(tx.Now, length)
 	m.Lease.Progress = cmp.Or(string(progress), m.Lease.Progress)
 	q.putSlot(r.ID, s, Slot{s.Pending, &m})
 	return queue.Applied{Deadline: optionalTime(m.Lease.Deadline), Cancelling: m.meta().Cancelled}, nil

@@ -65,6 +65,9 @@ type Tx struct {
 	// Dead reports whether a holder is proven dead. Nil: none ever is.
 	Dead func(holder string) (bool, error)
 
+	// Alive reports whether a holder is proven alive. Nil: every one is.
+	Alive func(holder string) (bool, error)
+
 	// Importing returns the error for a change to a queue with an open import.
 	// Only an engine that opens imports needs it.
 	Importing func(queue, token string) error

@@ -66,6 +66,9 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 			refusal.Current = x.attempts
 			return refusal
 		}
+		if x.phase == reaped && slices.Contains(m.dead, x.holder) {
+			x.holder = ""
+		}
 		x.phase, x.expiries, x.deadline = leased, counted, m.later(st.Lease)
 		want.Until = x.deadline
 	case Fail:

@@ -17,6 +17,15 @@ const (
 	maxProof = 64 // locks of dead holders that a prover keeps
 )
 
+// status is the result of probing a holder's file.
+type status int
+
+const (
+	unknown status = iota
+	provenAlive
+	provenDead
+)
+
 // Prover finds dead holders during one hold of the exclusive transfer lock.
 // Only obtaining a holder's lock proves death. A missing or unusual file proves
 // nothing, and a stopped process keeps its lock.
@@ -25,7 +34,7 @@ type Prover struct {
 	cursor *string // where the previous sweep stopped
 	p      *disk.Handles
 	dir    fsguard.Dir                 // holders/, opened when first needed
-	known  map[disk.Token]bool         // dead or not, as it was found
+	known  map[disk.Token]status       // results of earlier probes
 	found  []disk.Token                // the dead, in the order in which they were found
 	locks  map[disk.Token]fsguard.File // of the dead
 }
@@ -37,23 +46,38 @@ func NewProver(p *disk.Handles, self func() *Holder, cursor *string) *Prover {
 
 // Dead reports whether a holder is proven dead. An error proves nothing.
 func (v *Prover) Dead(h disk.Token) (bool, error) {
-	if h.IsZero() || v.own(h) {
-		return false, nil
+	s, err := v.status(h)
+	return s == provenDead, err
+}
+
+// Alive reports whether a holder's file is locked. A holder without a file is
+// neither alive nor dead.
+func (v *Prover) Alive(h disk.Token) (bool, error) {
+	s, err := v.status(h)
+	return s == provenAlive, err
+}
+
+func (v *Prover) status(h disk.Token) (status, error) {
+	if h.IsZero() {
+		return unknown, nil
 	}
-	if dead, probed := v.known[h]; probed {
-		return dead, nil
+	if v.own(h) {
+		return provenAlive, nil
 	}
-	dead, err := v.probe(h)
+	if s, probed := v.known[h]; probed {
+		return s, nil
+	}
+	s, err := v.probe(h)
 	if err != nil {
-		return false, fmt.Errorf("checking whether holder %s is dead: %w", h, err)
+		return unknown, fmt.Errorf("checking whether holder %s is dead: %w", h, err)
 	}
 	if v.known == nil {
-		v.known = map[disk.Token]bool{}
+		v.known = map[disk.Token]status{}
 	}
-	if v.known[h] = dead; dead {
+	if v.known[h] = s; s == provenDead {
 		v.found = append(v.found, h)
 	}
-	return dead, nil
+	return s, nil
 }
 
 // own reports whether h is this process, on whatever handle.
@@ -62,19 +86,19 @@ func (v *Prover) own(h disk.Token) bool {
 	return mine != nil && mine.Name == h
 }
 
-func (v *Prover) probe(h disk.Token) (dead bool, err error) {
+func (v *Prover) probe(h disk.Token) (status, error) {
 	dir, err := v.holders()
 	if err != nil {
-		return false, ignoreAbsent(err)
+		return unknown, ignoreAbsent(err)
 	}
 	file, err := dir.Open(h.String())
 	if err != nil {
-		return false, ignoreAbsent(err)
+		return unknown, ignoreAbsent(err)
 	}
 	free, err := file.TryLock(fsguard.Exclusive)
 	if err != nil || !free {
 		_ = file.Close() // we hold no lock on it
-		return false, disk.LockError(err)
+		return provenAlive, disk.LockError(err)
 	}
 	if v.locks == nil {
 		v.locks = map[disk.Token]fsguard.File{}
@@ -83,7 +107,7 @@ func (v *Prover) probe(h disk.Token) (dead bool, err error) {
 	if len(v.locks) > maxProof {
 		v.unlock(h) // the proof holds: holder names are never reused
 	}
-	return true, nil
+	return provenDead, nil
 }
 
 // ignoreAbsent drops the errors for a missing or unusual file. Trying again
