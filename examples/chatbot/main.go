@@ -6,6 +6,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -154,7 +155,8 @@ func run(ctx context.Context, storeURL, api string, limit queue.Settings) error 
 }
 
 func main() {
-	store := flag.String("store", "chatbot-store", "a directory, sqlite:PATH or redis://HOST")
+	defaultStore := cmp.Or(os.Getenv("HOLDFAST_STORE"), "chatbot-store")
+	store := flag.String("store", defaultStore, "a directory, sqlite:PATH or redis://HOST")
 	api := flag.String("api", "", "URL of the chat API (default: start a test API)")
 	rate := flag.Int("rate", 20, "maximum sends per second")
 	flag.Parse()
