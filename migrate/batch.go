@@ -46,7 +46,7 @@ func (r *migration) addAll(ctx context.Context, imp *v2.Import, m *marker) error
 			err = errOther
 		}
 		if errors.Is(err, v1.ErrChanged) || errors.Is(err, v1.ErrNotFound) || errors.Is(err, errOther) {
-			return &ProblemsError{ErrFence, []Problem{{e.file.File, err}}}
+			return &ProblemsError{ErrSourceChanged, []Problem{{e.file.File, err}}}
 		}
 		if err != nil {
 			return err

@@ -64,7 +64,7 @@ func (r *migration) checkOne(e *entry) (problem, err error) {
 	case errors.Is(err, v1.ErrTooLarge):
 		return err, nil
 	case errors.Is(err, v1.ErrNotFound), errors.Is(err, v1.ErrChanged):
-		return nil, &ProblemsError{ErrFence, []Problem{{e.file.File, err}}}
+		return nil, &ProblemsError{ErrSourceChanged, []Problem{{e.file.File, err}}}
 	case errors.Is(err, v1.ErrPathMismatch) && r.unrecovered:
 		return nil, nil // recovery will remove the second link
 	case err != nil:

@@ -69,8 +69,8 @@ func (r *migration) failedOf(m *marker) (string, error) {
 		return "", err
 	}
 	dir := ""
-	text, there, err := other.Marker()
-	if err == nil && there {
+	text, exists, err := other.Marker()
+	if err == nil && exists {
 		if f, err := decodeMarker(text, other); err == nil && f.Role == roleFailed && f.Token == m.Token {
 			dir = other.Dir()
 		}

@@ -1,7 +1,7 @@
 //go:build unix
 
 // Package migrate imports a v1 queue directory into a queue of a v2 store. All
-// programs that use the directory must be fenced first: stopped, and unable to
+// programs that use the directory must first be stopped, and be unable to
 // restart. docs/guides/from-v1.md is the operator's guide.
 //
 // # Messages
@@ -28,6 +28,6 @@
 // all. After it, another run only repeats step 6. The v1 files remain until
 // [RemoveSource] deletes them.
 //
-// Step 4 detects most programs that were not fenced, but not one that writes
+// Step 4 detects most programs that were not stopped, but not one that writes
 // after the check.
 package migrate

@@ -20,7 +20,7 @@ import (
 
 // Any change to the source during an import keeps the import open. Abandon
 // preserves that change.
-func TestBrokenFence(t *testing.T) {
+func TestSourceChangesDuringImport(t *testing.T) {
 	ctx := context.Background()
 	replace := func(path, text string) error {
 		temp := filepath.Join(filepath.Dir(path), "other.1.2.tmp")
@@ -33,13 +33,13 @@ func TestBrokenFence(t *testing.T) {
 		do   func(s *fixture) error
 		file string
 	}{
-		"a new entry":        {func(s *fixture) error { return replace(s.path(v1.EntryPending, "new"), "1") }, "new.json"},
-		"a replaced entry":   {func(s *fixture) error { return replace(s.path(v1.EntryPending, "a"), `"newer"`) }, "a.json"},
-		"equal bytes again":  {func(s *fixture) error { return replace(s.path(v1.EntryPending, "a"), `"pending"`) }, "a.json"},
-		"a claim":            {func(s *fixture) error { return os.Rename(s.path(v1.EntryPending, "a"), s.path(v1.EntryClaimed, "a")) }, "a.json"},
-		"an acknowledgement": {func(s *fixture) error { return os.Remove(s.path(v1.EntryClaimed, "b")) }, "b.processing"},
-		"a quarantine":       {func(s *fixture) error { return replace(s.path(v1.EntryFailed, "z"), "1") }, "z.json"},
-		"a transfer lock":    {func(s *fixture) error { return replace(filepath.Join(s.from, staleLock), "{") }, staleLock},
+		"a new entry":                  {func(s *fixture) error { return replace(s.path(v1.EntryPending, "new"), "1") }, "new.json"},
+		"a replaced entry":             {func(s *fixture) error { return replace(s.path(v1.EntryPending, "a"), `"newer"`) }, "a.json"},
+		"replaced with the same bytes": {func(s *fixture) error { return replace(s.path(v1.EntryPending, "a"), `"pending"`) }, "a.json"},
+		"a claim":                      {func(s *fixture) error { return os.Rename(s.path(v1.EntryPending, "a"), s.path(v1.EntryClaimed, "a")) }, "a.json"},
+		"an acknowledgement":           {func(s *fixture) error { return os.Remove(s.path(v1.EntryClaimed, "b")) }, "b.processing"},
+		"a quarantine":                 {func(s *fixture) error { return replace(s.path(v1.EntryFailed, "z"), "1") }, "z.json"},
+		"a transfer lock":              {func(s *fixture) error { return replace(filepath.Join(s.from, staleLock), "{") }, staleLock},
 		"a retirement": {func(s *fixture) error {
 			return os.MkdirAll(filepath.Join(s.from, ".fs-safe-retirements/a.json"), 0o700)
 		}, "a.json"},
@@ -58,15 +58,15 @@ func TestBrokenFence(t *testing.T) {
 					}
 				}
 				rep, err := Import(ctx, st, o)
-				if !errors.Is(err, ErrFence) || !strings.Contains(err.Error(), violation.file) || rep.Closed {
+				if !errors.Is(err, ErrSourceChanged) || !strings.Contains(err.Error(), violation.file) || rep.Closed {
 					t.Fatalf("got %v, %+v", err, rep)
 				}
 				o.step = nil
-				if _, err := Import(ctx, st, o); !errors.Is(err, ErrFence) {
+				if _, err := Import(ctx, st, o); !errors.Is(err, ErrSourceChanged) {
 					t.Errorf("again: %v", err)
 				}
 				if _, err := st.Enqueue(ctx, "mail", queue.Message{Payload: []byte("1")}); !errors.Is(err, v2.ErrImporting) {
-					t.Errorf("enqueue meanwhile: %v", err)
+					t.Errorf("enqueue during the import: %v", err)
 				}
 				_, err = Abandon(ctx, st, o)
 				must(t, err)
@@ -118,7 +118,7 @@ func TestOtherImports(t *testing.T) {
 		st := other.open()
 		part, cut := context.WithCancel(ctx)
 		defer cut()
-		begun := Options{From: other.from, Queue: "mail", Fenced: true}
+		begun := Options{From: other.from, Queue: "mail", SourceStopped: true}
 		begun.step = func(step string) {
 			if step == "import open" {
 				cut()
@@ -133,11 +133,11 @@ func TestOtherImports(t *testing.T) {
 	})
 	t.Run("another store", func(t *testing.T) {
 		other := newFixture(t, t.TempDir())
-		there := other.open()
-		if _, err := Import(ctx, there, o); !errors.Is(err, ErrOtherImport) || !strings.Contains(err.Error(), st.ID()) {
+		otherStore := other.open()
+		if _, err := Import(ctx, otherStore, o); !errors.Is(err, ErrOtherImport) || !strings.Contains(err.Error(), st.ID()) {
 			t.Errorf("import: %v", err)
 		}
-		if _, err := Abandon(ctx, there, o); !errors.Is(err, ErrOtherImport) {
+		if _, err := Abandon(ctx, otherStore, o); !errors.Is(err, ErrOtherImport) {
 			t.Errorf("abandon: %v", err)
 		}
 	})
@@ -189,7 +189,7 @@ func TestAbandonWithoutTheDirectory(t *testing.T) {
 			must(t, os.Remove(s.path(v1.EntryPending, "a")))
 		}
 	}
-	if _, err := Import(ctx, st, o); !errors.Is(err, ErrFence) {
+	if _, err := Import(ctx, st, o); !errors.Is(err, ErrSourceChanged) {
 		t.Fatal(err)
 	}
 	gone := Options{Queue: "mail"}

@@ -15,8 +15,9 @@ import (
 // Import returns these before it starts. At most, it has removed the named
 // locks and finished interrupted v1 transitions.
 var (
-	// ErrNotFenced is returned when neither Options.Fenced nor DryRun is set.
-	ErrNotFenced = errors.New("old programs may still be using the directory; stop them, disable their restart, and confirm")
+	// ErrSourceNotStopped is returned when neither Options.SourceStopped nor
+	// DryRun is set.
+	ErrSourceNotStopped = errors.New("old programs may still be using the directory; stop them, disable their restart, and confirm")
 
 	// ErrLocked is returned, in a *LocksError, when a transfer lock exists that
 	// is not in Options.RemoveLocks.
@@ -68,9 +69,9 @@ var (
 
 // These errors concern an import that has started.
 var (
-	// ErrFence is returned, in a *ProblemsError, when files change during the
-	// import. The import stays open, so its messages cannot be claimed.
-	ErrFence = errors.New("a program changed the directory during the import")
+	// ErrSourceChanged is returned, in a *ProblemsError, when files change
+	// during the import. The import stays open, so its messages cannot be claimed.
+	ErrSourceChanged = errors.New("a program changed the directory during the import")
 
 	// ErrNoImport is returned when Abandon or RemoveSource finds no import.
 	ErrNoImport = errors.New("no import was started")

@@ -21,8 +21,8 @@ import (
 // v1 and from the store, for example queue.ErrFull and v2.ErrImporting.
 func Import(ctx context.Context, store *v2.Store, o Options) (Report, error) {
 	rep := Report{Store: store.ID(), Queue: o.Queue, DryRun: o.DryRun}
-	if !o.Fenced && !o.DryRun {
-		return rep, ErrNotFenced
+	if !o.SourceStopped && !o.DryRun {
+		return rep, ErrSourceNotStopped
 	}
 	if err := queue.CheckQueue(o.Queue); err != nil {
 		return rep, err
@@ -136,7 +136,7 @@ func (r *migration) transfer(ctx context.Context, m *marker) error {
 	if err := r.addAll(ctx, imp, m); err != nil {
 		return err
 	}
-	// Detect changes by a program that was not fenced.
+	// Detect changes by a program that was not stopped.
 	if err := r.compare(m); err != nil {
 		return err
 	}
@@ -163,7 +163,7 @@ func (r *migration) markClosed(m *marker) error {
 	return nil
 }
 
-// compare returns ErrFence if the directories differ from the manifest.
+// compare returns ErrSourceChanged if the directories differ from the manifest.
 func (r *migration) compare(m *marker) error {
 	v, err := r.src.Survey()
 	if err != nil {
@@ -171,7 +171,7 @@ func (r *migration) compare(m *marker) error {
 	}
 	r.rep.Delivered, r.rep.Temps, r.rep.Strays = v.Delivered, v.Temps, v.Strays
 	if changed := m.differences(v); changed != nil {
-		return &ProblemsError{ErrFence, changed}
+		return &ProblemsError{ErrSourceChanged, changed}
 	}
 	return nil
 }

@@ -86,9 +86,9 @@ func TestRefusals(t *testing.T) {
 		words []string
 		fix   func(s *fixture, o *Options) // nil if there is no fix
 	}{
-		{"not fenced", func(s *fixture, o *Options) { o.Fenced = false }, ErrNotFenced, []string{"stop them"},
-			func(s *fixture, o *Options) { o.Fenced = true }},
-		{"a queue name", func(s *fixture, o *Options) { o.Queue = "a/ack" }, queue.ErrInvalidName, nil,
+		{"not confirmed", func(s *fixture, o *Options) { o.SourceStopped = false }, ErrSourceNotStopped, []string{"stop them"},
+			func(s *fixture, o *Options) { o.SourceStopped = true }},
+		{"invalid queue name", func(s *fixture, o *Options) { o.Queue = "a/ack" }, queue.ErrInvalidName, nil,
 			func(s *fixture, o *Options) { o.Queue = "mail" }},
 		{"no directory", func(s *fixture, o *Options) { o.From += "x" }, v1.ErrNoDirectory, nil,
 			func(s *fixture, o *Options) { o.From = s.from }},
@@ -204,7 +204,7 @@ func (s *fixture) tree() string {
 }
 
 // ID conflicts are found per state, before the import starts.
-func TestTakenIDs(t *testing.T) {
+func TestDuplicateIDs(t *testing.T) {
 	ctx := context.Background()
 	s := newFixture(t, t.TempDir())
 	s.put(v1.EntryPending, "a", `"pending"`, 1)
@@ -273,7 +273,7 @@ func TestDryRun(t *testing.T) {
 	s.mixed()
 	st := s.open()
 	o := s.options()
-	o.DryRun, o.Fenced = true, false
+	o.DryRun, o.SourceStopped = true, false
 	before, status := s.tree(), queueStatus(t, st)
 	rep, err := Import(ctx, st, o)
 	must(t, err)
@@ -289,7 +289,7 @@ func TestDryRun(t *testing.T) {
 	}
 	must(t, os.WriteFile(filepath.Join(s.from, "broken.json"), []byte("{"), 0o600))
 	if _, err := Import(ctx, st, o); !errors.Is(err, ErrUnimportable) {
-		t.Errorf("a broken one: %v", err)
+		t.Errorf("with an invalid entry: %v", err)
 	}
 }
 

@@ -128,7 +128,7 @@ func TestKilledAtEachStep(t *testing.T) {
 				t.Errorf("killed after %s: closed already", step)
 			}
 			if c, err := st.Claim(ctx, "mail", queue.ClaimOptions{}); err == nil && len(c.Deliveries) > 0 {
-				t.Errorf("killed after %s: half an import was claimed", step)
+				t.Errorf("killed after %s: claimed from an unfinished import", step)
 			}
 		}
 		o := s.options()

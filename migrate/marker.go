@@ -95,8 +95,8 @@ func readMarker(src *v1.Source) (*marker, error) {
 // markerIn reads and decodes the marker of dir. It returns nil if there is
 // none.
 func markerIn(dir string, src *v1.Source, read func() ([]byte, bool, error)) (*marker, error) {
-	text, there, err := read()
-	if err != nil || !there {
+	text, exists, err := read()
+	if err != nil || !exists {
 		return nil, err
 	}
 	m, err := decodeMarker(text, src)
@@ -170,8 +170,8 @@ func (m *marker) differences(v v1.Survey) []Problem {
 	var out []Problem
 	for _, e := range m.Entries {
 		at := entryKey{e.ID, e.file.State}
-		switch is, there := now[at]; {
-		case !there:
+		switch is, exists := now[at]; {
+		case !exists:
 			out = append(out, Problem{e.file.File, errGone})
 		case !is.Same(e.file):
 			out = append(out, Problem{is.File, errOther})

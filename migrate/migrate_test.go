@@ -103,7 +103,7 @@ func (s *fixture) mixed() {
 }
 
 func (s *fixture) options() Options {
-	return Options{From: s.from, Failed: s.fails, Queue: "mail", Fenced: true}
+	return Options{From: s.from, Failed: s.fails, Queue: "mail", SourceStopped: true}
 }
 
 // open opens the store and closes it when the test ends.
@@ -160,7 +160,7 @@ func stateOf(e queue.Entry) string {
 func diffMessages(got, want map[string]string) string {
 	var b strings.Builder
 	for key, payload := range want {
-		if is, there := got[key]; !there {
+		if is, exists := got[key]; !exists {
 			fmt.Fprintf(&b, "%s is lost\n", key)
 		} else if is != payload {
 			fmt.Fprintf(&b, "%s is %q, want %q\n", key, is, payload)
@@ -168,7 +168,7 @@ func diffMessages(got, want map[string]string) string {
 	}
 	for key := range got {
 		if _, wanted := want[key]; !wanted {
-			fmt.Fprintf(&b, "%s came from nowhere\n", key)
+			fmt.Fprintf(&b, "%s is unexpected\n", key)
 		}
 	}
 	return b.String()

@@ -24,9 +24,9 @@ type Options struct {
 	// Queue is the destination queue.
 	Queue string
 
-	// Fenced confirms that every program using the v1 directories has stopped
-	// and cannot restart. Import requires it unless DryRun is set.
-	Fenced bool
+	// SourceStopped confirms that every program using the v1 directories has
+	// stopped and cannot restart. Import requires it unless DryRun is set.
+	SourceStopped bool
 
 	// RemoveLocks lists the file names of transfer locks to remove. List a lock
 	// only if you know that its owner is dead. Any other lock stops the import.

@@ -158,8 +158,8 @@ func recovered(v v1.Survey) v1.Survey {
 	var out []v1.Entry
 	for _, e := range v.Entries {
 		hasLinkIn := func(state v1.EntryState) bool {
-			o, there := all[entryKey{e.ID, state}]
-			return there && o.Dev == e.Dev && o.Ino == e.Ino
+			o, exists := all[entryKey{e.ID, state}]
+			return exists && o.Dev == e.Dev && o.Ino == e.Ino
 		}
 		switch {
 		case e.State == v1.EntryPending && hasLinkIn(v1.EntryClaimed), e.State == v1.EntryClaimed && hasLinkIn(v1.EntryFailed):

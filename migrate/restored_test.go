@@ -140,7 +140,7 @@ func TestImportOfLongIDs(t *testing.T) {
 			}
 		})
 	}
-	t.Run("the fence", func(t *testing.T) {
+	t.Run("source changed", func(t *testing.T) {
 		s := roleFixture(t)
 		o := s.options()
 		o.step = func(step string) {
@@ -148,7 +148,7 @@ func TestImportOfLongIDs(t *testing.T) {
 				s.put(v1.EntryPending, long, "1", 3)
 			}
 		}
-		if _, err := Import(ctx, s.open(), o); !errors.Is(err, ErrFence) || !strings.Contains(err.Error(), long) {
+		if _, err := Import(ctx, s.open(), o); !errors.Is(err, ErrSourceChanged) || !strings.Contains(err.Error(), long) {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -45,7 +45,7 @@ func roleRefused(t *testing.T, s *fixture, st *v2.Store, o Options, what error, 
 
 // A marked directory cannot change its role, and a failed directory belongs to
 // one import only.
-func TestOneRoleEach(t *testing.T) {
+func TestDirectoryHasOneRole(t *testing.T) {
 	ctx := context.Background()
 	for _, cutAt := range []string{"import open", ""} {
 		name := "open"
@@ -67,7 +67,7 @@ func TestOneRoleEach(t *testing.T) {
 				t.Fatal(err)
 			}
 			o.step = nil
-			into := Options{Queue: "news", Fenced: true}
+			into := Options{Queue: "news", SourceStopped: true}
 
 			into.From, into.Failed = s.fails, ""
 			roleRefused(t, s, st, into, ErrOtherRole, s.fails, "the failed directory of "+s.from)
@@ -195,7 +195,7 @@ func TestWrongDirectories(t *testing.T) {
 		word string
 	}{
 		"swapped, a claim":                      {func(s *fixture, o *Options) { s.put(v1.EntryClaimed, "c", "1", 1); roleSwap(o) }, ErrSwapped, "c.processing"},
-		"swapped, a delivered":                  {func(s *fixture, o *Options) { roleFile(s, "d.delivered"); roleSwap(o) }, ErrSwapped, "d.delivered"},
+		"swapped, a delivered marker":           {func(s *fixture, o *Options) { roleFile(s, "d.delivered"); roleSwap(o) }, ErrSwapped, "d.delivered"},
 		"swapped, a lock":                       {func(s *fixture, o *Options) { roleFile(s, lock); roleSwap(o) }, ErrSwapped, lock},
 		"swapped, a retirement":                 {func(s *fixture, o *Options) { roleDir(s, ".fs-safe-retirements"); roleSwap(o) }, ErrSwapped, ".fs-safe-retirements"},
 		"a store":                               {func(s *fixture, o *Options) { o.From = s.store }, ErrInStore, "is a store"},
@@ -210,7 +210,7 @@ func TestWrongDirectories(t *testing.T) {
 			must(s.t, os.Symlink(s.store, o.From))
 		}, ErrInStore, "is a store"},
 		"empty": {func(s *fixture, o *Options) { must(s.t, os.Remove(s.path(v1.EntryPending, "a"))) }, ErrEmptySource, "v1"},
-		"something else": {func(s *fixture, o *Options) {
+		"unrelated files": {func(s *fixture, o *Options) {
 			must(s.t, os.Remove(s.path(v1.EntryPending, "a")))
 			roleFile(s, "README")
 		}, ErrEmptySource, "v1"},
@@ -265,7 +265,7 @@ func TestReportAfterAnError(t *testing.T) {
 			t.Errorf("changed\n%s\nto\n%s", before, after)
 		}
 	})
-	t.Run("cut off", func(t *testing.T) {
+	t.Run("interrupted", func(t *testing.T) {
 		s, o := set(t)
 		part, cut := context.WithCancel(ctx)
 		o.step = func(step string) {
@@ -287,12 +287,12 @@ func TestReportAfterAnError(t *testing.T) {
 func TestMarkerOfAnotherStore(t *testing.T) {
 	ctx := context.Background()
 	s, other := roleFixture(t), roleFixture(t)
-	st, there := s.open(), other.open()
+	st, otherStore := s.open(), other.open()
 	_, err := Import(ctx, st, s.options())
 	must(t, err)
 	for call, do := range operations {
 		var where *MarkerError
-		if err := do(ctx, there, s.options()); !errors.As(err, &where) || !where.OtherStore || where.Store != st.ID() || !strings.Contains(err.Error(), st.ID()) {
+		if err := do(ctx, otherStore, s.options()); !errors.As(err, &where) || !where.OtherStore || where.Store != st.ID() || !strings.Contains(err.Error(), st.ID()) {
 			t.Errorf("%s elsewhere: %v", call, err)
 		}
 		o := s.options()

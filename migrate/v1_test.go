@@ -80,7 +80,7 @@ func TestImportOfRealV1Store(t *testing.T) {
 			must(t, err)
 			left := strings.TrimPrefix(s.names(s.from), ".fs-safe-retirements ")
 			if left != ".holdfast-import" || s.names(s.fails) != ".holdfast-import" {
-				t.Errorf("left %q, and %q that failed", left, s.names(s.fails))
+				t.Errorf("left %q in the queue directory and %q in the failed directory", left, s.names(s.fails))
 			}
 		})
 	}

@@ -62,7 +62,7 @@ func TestLostError(t *testing.T) {
 		mentions(t, err, "inbox/a", "attempt 1", want)
 		var lost *LostError
 		if !errors.As(fmt.Errorf("ack: %w", err), &lost) || lost != err {
-			t.Errorf("%v: errors.As gave %v", err, lost)
+			t.Errorf("%v: errors.As returned %v", err, lost)
 		}
 	}
 }
@@ -83,7 +83,7 @@ func TestDamagedError(t *testing.T) {
 	mentions(t, err, "inbox/a", err.Reason, err.FailedName)
 	var damaged *DamagedError
 	if !errors.As(fmt.Errorf("load: %w", err), &damaged) || damaged != err {
-		t.Errorf("errors.As gave %v", damaged)
+		t.Errorf("errors.As returned %v", damaged)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestBatchError(t *testing.T) {
 	mentions(t, err, "index 3", "inbox/a")
 	var batch *BatchError
 	if !errors.As(fmt.Errorf("enqueue: %w", err), &batch) || batch != err {
-		t.Errorf("errors.As gave %v", batch)
+		t.Errorf("errors.As returned %v", batch)
 	}
 
 	empty := &BatchError{}
@@ -109,7 +109,7 @@ func TestBatchError(t *testing.T) {
 	inner := &LostError{Err: ErrGone}
 	var lost *LostError
 	if !errors.As(&BatchError{Refused: []Refusal{{Err: inner}}}, &lost) || lost != inner {
-		t.Errorf("errors.As into a batch gave %v", lost)
+		t.Errorf("errors.As on a batch returned %v", lost)
 	}
 }
 
@@ -126,7 +126,7 @@ func TestUncertainError(t *testing.T) {
 	mentions(t, err, "revision 7", "short write")
 	var uncertain *UncertainError
 	if !errors.As(fmt.Errorf("enqueue: %w", err), &uncertain) || uncertain != err {
-		t.Errorf("errors.As gave %v", uncertain)
+		t.Errorf("errors.As returned %v", uncertain)
 	}
 
 	// The refusal is uncertain too, so errors.Is must not match it.

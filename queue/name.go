@@ -53,11 +53,11 @@ func CheckQueue(name string) error {
 // CheckFailedName returns ErrInvalidName unless name is an ID or ID~generation.
 // Engines use the second form when the first is taken.
 func CheckFailedName(name string) error {
-	id, generation, made := strings.Cut(name, "~")
+	id, generation, generated := strings.Cut(name, "~")
 	if err := checkComponent("failed name", id); err != nil {
 		return err
 	}
-	if made {
+	if generated {
 		return checkComponent("failed name", generation)
 	}
 	return nil

@@ -78,10 +78,10 @@ func FuzzParseReceipt(f *testing.F) {
 			return
 		}
 		if got := r.String(); got != text {
-			t.Fatalf("%q came back as %q", text, got)
+			t.Fatalf("%q round-tripped as %q", text, got)
 		}
 		if r.Attempt == 0 || CheckQueue(r.Queue) != nil || CheckID(r.ID) != nil {
-			t.Fatalf("%q gave %+v", text, r)
+			t.Fatalf("%q parsed as %+v", text, r)
 		}
 	})
 }

@@ -65,7 +65,7 @@ func (t *transfer) ack(c *Claim) error {
 	if ended {
 		return nil
 	}
-	if _, there, err := regular(t.q, t.pending, ErrNotFile); err != nil || there {
+	if _, exists, err := regular(t.q, t.pending, ErrNotFile); err != nil || exists {
 		if err == nil {
 			err = &Error{File: t.pending, What: ErrPathMismatch, Why: "the ID is pending but not claimed; load it before acknowledging it"}
 		}

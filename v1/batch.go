@@ -207,8 +207,8 @@ func (s *Store) sweep(ctx context.Context, q fsguard.Dir, listed []string, maxAg
 // removeDelivered removes the delivered marker of id, unless id is locked.
 func (s *Store) removeDelivered(ctx context.Context, id string) error {
 	err := s.transferSince(ctx, id, s.opts.now().Add(-lockTimeout), func(t *transfer) error {
-		marker, there, err := lstat(t.q, t.delivered)
-		if err != nil || !there || !marker.Mode.IsRegular() {
+		marker, exists, err := lstat(t.q, t.delivered)
+		if err != nil || !exists || !marker.Mode.IsRegular() {
 			return err
 		}
 		if err := t.q.Remove(t.delivered); err != nil {
@@ -225,8 +225,8 @@ func (s *Store) removeDelivered(ctx context.Context, id string) error {
 // removeOld removes a temporary file that is at least maxAge old. A newer one
 // may still be in use.
 func (s *Store) removeOld(q fsguard.Dir, name string, maxAge time.Duration) error {
-	info, there, err := lstat(q, name)
-	if err != nil || !there || !info.Mode.IsRegular() || s.opts.now().Sub(time.Unix(0, info.MtimeNanos)) < maxAge {
+	info, exists, err := lstat(q, name)
+	if err != nil || !exists || !info.Mode.IsRegular() || s.opts.now().Sub(time.Unix(0, info.MtimeNanos)) < maxAge {
 		return err
 	}
 	if err := q.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {

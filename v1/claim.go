@@ -26,8 +26,8 @@ func (t *transfer) claim() (bool, error) {
 	if claimed || err != nil {
 		return claimed && err == nil, err
 	}
-	pending, there, err := lstat(t.q, t.pending)
-	if err != nil || !there || !pending.Mode.IsRegular() {
+	pending, exists, err := lstat(t.q, t.pending)
+	if err != nil || !exists || !pending.Mode.IsRegular() {
 		return false, err
 	}
 	if pending.Links > 1 {
@@ -38,8 +38,8 @@ func (t *transfer) claim() (bool, error) {
 	switch {
 	case errors.Is(err, fs.ErrExist):
 		// A consumer that bypassed the lock won the race. Share its claim.
-		_, there, err := regular(t.q, t.processing, ErrNotFile)
-		if err != nil || !there {
+		_, exists, err := regular(t.q, t.processing, ErrNotFile)
+		if err != nil || !exists {
 			return false, err
 		}
 		return true, t.sync()
@@ -61,11 +61,11 @@ func (t *transfer) finishClaim() (bool, error) {
 	if t.s.opts.ClaimBy == RenameNoReplace {
 		maxLinks = 1
 	}
-	claim, there, err := regular(t.q, t.processing, ErrNotFile)
+	claim, exists, err := regular(t.q, t.processing, ErrNotFile)
 	if err != nil {
 		return false, err
 	}
-	if !there || claim.Links > maxLinks {
+	if !exists || claim.Links > maxLinks {
 		return false, &Error{File: t.processing, What: ErrPathMismatch, Err: errUnowned}
 	}
 	if t.s.opts.ClaimBy == RenameNoReplace {
@@ -83,8 +83,8 @@ func (t *transfer) finishInterrupted() error {
 	if t.s.fail == nil {
 		return nil
 	}
-	claim, there, err := regular(t.q, t.processing, ErrNotFile)
-	if err != nil || !there || claim.Links == 1 {
+	claim, exists, err := regular(t.q, t.processing, ErrNotFile)
+	if err != nil || !exists || claim.Links == 1 {
 		return err
 	}
 	failed, err := t.s.fail.reopen()
@@ -92,8 +92,8 @@ func (t *transfer) finishInterrupted() error {
 		return err
 	}
 	defer failed.Close()
-	failedInfo, there, err := lstat(failed, t.failed())
-	if err != nil || !there || failedInfo.Identity != claim.Identity {
+	failedInfo, exists, err := lstat(failed, t.failed())
+	if err != nil || !exists || failedInfo.Identity != claim.Identity {
 		return err
 	}
 	return t.finishFail(failed, true)
@@ -102,8 +102,8 @@ func (t *transfer) finishInterrupted() error {
 // resumeClaim completes an existing claim. It reports whether there is one and
 // whether it synced the claim's name.
 func (t *transfer) resumeClaim() (claimed, durable bool, err error) {
-	claim, there, err := regular(t.q, t.processing, ErrNotFile)
-	if err != nil || !there {
+	claim, exists, err := regular(t.q, t.processing, ErrNotFile)
+	if err != nil || !exists {
 		return false, false, err
 	}
 	pending, is, err := lstat(t.q, t.pending)
@@ -118,6 +118,6 @@ func (t *transfer) resumeClaim() (claimed, durable bool, err error) {
 
 // same reports whether the current claim has the identity pin.
 func (t *transfer) same(pin fsguard.Identity) (bool, error) {
-	claim, there, err := regular(t.q, t.processing, ErrNotFile)
-	return there && claim.Identity == pin, err
+	claim, exists, err := regular(t.q, t.processing, ErrNotFile)
+	return exists && claim.Identity == pin, err
 }

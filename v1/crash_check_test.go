@@ -113,7 +113,7 @@ func (c crashCheck) workOn(r *crashRun, got crashState) error {
 	may := oracleOf(c.from, r.j)
 	now, err := readState(r.s, crashID)
 	if err != nil || !slices.Contains(may.states(), now) {
-		return fmt.Errorf("worked on: found\n  %v, %w\nwant\n%v", now, err, may)
+		return fmt.Errorf("after further calls: found\n  %v, %w\nwant\n%v", now, err, may)
 	}
 	for id, want := range c.others {
 		if got, err := readState(r.s, id); err != nil || got != want {
@@ -126,8 +126,8 @@ func (c crashCheck) workOn(r *crashRun, got crashState) error {
 // operator removes the transfer lock of id, which must be reported as stale first.
 func operator(s *Store, id string) error {
 	lock := namesOf(id).lock
-	_, there, err := lstat(s.queue.dir, lock)
-	if err != nil || !there {
+	_, exists, err := lstat(s.queue.dir, lock)
+	if err != nil || !exists {
 		return err
 	}
 	touched := false
@@ -192,8 +192,8 @@ func present(s *Store, may []crashState) error {
 	n := namesOf(crashID)
 	sizes := map[int64]bool{0: true}
 	see := func(dir fsguard.Dir, name string) error {
-		info, there, err := lstat(dir, name)
-		if there {
+		info, exists, err := lstat(dir, name)
+		if exists {
 			sizes[info.Size] = true
 		}
 		return err

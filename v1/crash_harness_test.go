@@ -28,7 +28,7 @@ var simPlace = crashPlace{"/data/q", "/data/f"}
 var (
 	crashTime      = time.Date(2026, 5, 4, 3, 2, 1, 0, time.UTC)
 	crashProcesses atomic.Int64
-	errCrashSlept  = errors.New("waited for a lock that nobody holds")
+	errCrashSlept  = errors.New("waited for a free lock")
 )
 
 // options returns options whose clock is an hour ahead of the last process.
@@ -239,11 +239,11 @@ func (r *crashRun) beside() *crashRun {
 	return b
 }
 
-// watchOps returns a plan that calls told before each operation, with the
+// watchOps returns a plan that calls hook before each operation, with the
 // Wrapper locked.
-func watchOps(postcondition func(op fsguard.Op, path string)) faultfs.Plan {
+func watchOps(hook func(op fsguard.Op, path string)) faultfs.Plan {
 	return faultfs.FailMatching(func(op fsguard.Op, path string) bool {
-		postcondition(op, path)
+		hook(op, path)
 		return false
 	}, nil, 0)
 }

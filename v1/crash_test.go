@@ -360,7 +360,7 @@ func TestCrashOpenOrCreate(t *testing.T) {
 		sc.Check = func(_ testing.TB, fsys fsguard.FS, j *explore.Journal) error {
 			s, err := Open(simPlace.queue, simPlace.options(fsys, HardLink, crashTime))
 			if _, acked := j.Last("create", explore.Acked); acked && err != nil {
-				return fmt.Errorf("directories that were made: %w", err)
+				return fmt.Errorf("created directories: %w", err)
 			}
 			if err != nil && !errors.Is(err, ErrNoDirectory) {
 				return err

@@ -149,11 +149,11 @@ func lstat(dir fsguard.Dir, name string) (fsguard.Info, bool, error) {
 // regular is like lstat but fails with the code otherwise if name is not a
 // regular file. It allows multiple links.
 func regular(dir fsguard.Dir, name string, otherwise Code) (fsguard.Info, bool, error) {
-	info, there, err := lstat(dir, name)
-	if there && !info.Mode.IsRegular() {
+	info, exists, err := lstat(dir, name)
+	if exists && !info.Mode.IsRegular() {
 		return info, true, &Error{File: name, What: otherwise, Why: "not a regular file; move it out of the directory"}
 	}
-	return info, there, err
+	return info, exists, err
 }
 
 func notPlain(err error) bool {

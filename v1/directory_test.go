@@ -118,7 +118,7 @@ func TestOpenRefuses(t *testing.T) {
 		wantText            string
 	}{
 		{"missing", filepath.Join(base, "missing"), "", ErrNoDirectory, "OpenOrCreate"},
-		{"missing above", filepath.Join(base, "missing", "below"), "", ErrNoDirectory, "missing/below"},
+		{"missing parent", filepath.Join(base, "missing", "below"), "", ErrNoDirectory, "missing/below"},
 		{"missing failed directory", dir, filepath.Join(base, "missing"), ErrNoDirectory, "missing"},
 		{"a file", plain, "", ErrNoDirectory, "plain"},
 		{"a file as failed directory", dir, plain, ErrNoDirectory, "plain"},

@@ -55,9 +55,9 @@ func (s *Store) Enqueue(ctx context.Context, id string, payload []byte) (string,
 	// Commit point. A consumer may claim the entry at once, so after an error
 	// only the temporary name shows whether the rename happened.
 	if err := q.Rename(temp.Name(), name); err != nil {
-		_, there, lerr := lstat(q, temp.Name())
+		_, exists, lerr := lstat(q, temp.Name())
 		switch {
-		case there:
+		case exists:
 			return "", errors.Join(err, removeIf(q, temp.Name(), temp))
 		case lerr == nil && errors.Is(err, fs.ErrNotExist):
 			return "", &Error{File: temp.Name(), What: ErrChanged, Why: "the temporary file was removed before the rename; nothing was enqueued", Err: err}

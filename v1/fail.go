@@ -46,13 +46,13 @@ func (t *transfer) quarantine(c *Claim) error {
 	if err != nil {
 		return err
 	}
-	failedInfo, there, err := regular(failed, t.failed(), ErrNotFile)
+	failedInfo, exists, err := regular(failed, t.failed(), ErrNotFile)
 	if err != nil {
 		return err
 	}
 	// An earlier attempt may have moved c and then failed. Any entry that has
 	// the ID now is newer and must be left alone.
-	moved := there && c != nil && failedInfo.Identity == c.identity()
+	moved := exists && c != nil && failedInfo.Identity == c.identity()
 	if moved {
 		half, err := t.same(c.identity())
 		if err != nil {
@@ -74,10 +74,10 @@ func (t *transfer) quarantine(c *Claim) error {
 				return err
 			}
 		}
-		if there {
+		if exists {
 			return t.resumeFail(failed, failedInfo)
 		}
-	case there && c == nil:
+	case exists && c == nil:
 		if err := t.confirmFailed(failed, failedInfo); err != nil {
 			return err
 		}
@@ -154,11 +154,11 @@ func (t *transfer) confirmFailed(failed fsguard.Dir, failedInfo fsguard.Info) er
 	if err := t.sync(); err != nil {
 		return err
 	}
-	now, there, err := regular(failed, t.failed(), ErrNotFile)
+	now, exists, err := regular(failed, t.failed(), ErrNotFile)
 	if err != nil {
 		return err
 	}
-	if !there || now.Identity != failedInfo.Identity {
+	if !exists || now.Identity != failedInfo.Identity {
 		return &Error{File: t.s.opts.FailedDir + "/" + t.failed(), What: ErrPathMismatch, Why: "changed while it was being checked"}
 	}
 	return nil

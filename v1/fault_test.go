@@ -74,7 +74,7 @@ var faultCalls = []faultCall{
 		return err
 	}, crashState{claimed: genA, pending: genC}},
 	{"load", crashState{pending: genA}, loadAnd(nil), crashState{claimed: genA}},
-	{"load standing", crashState{claimed: genA, pending: genB}, loadAnd(nil), crashState{claimed: genA, pending: genB}},
+	{"load claimed", crashState{claimed: genA, pending: genB}, loadAnd(nil), crashState{claimed: genA, pending: genB}},
 	{"ack", crashState{claimed: genA}, func(ctx context.Context, s *Store) error { return s.AckID(ctx, crashID) }, crashState{}},
 	{"fail", crashState{claimed: genA}, func(ctx context.Context, s *Store) error { return s.FailID(ctx, crashID) }, crashState{failed: genA}},
 	{"fail pending", crashState{pending: genA}, func(ctx context.Context, s *Store) error { return s.FailID(ctx, crashID) }, crashState{failed: genA}},

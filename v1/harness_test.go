@@ -155,7 +155,7 @@ func listFiles(t testing.TB, dir string) string {
 			inside, err := os.ReadDir(filepath.Join(dir, e.Name()))
 			mustDo(t, err)
 			if len(inside) == 0 {
-				continue // may stay for ever
+				continue // may stay forever
 			}
 		}
 		var text []byte
@@ -182,7 +182,7 @@ func (d testDirs) wantNames(t testing.TB, queue, failed string) {
 func wantUnchanged(t testing.TB, before, after string) {
 	t.Helper()
 	if before != after {
-		t.Errorf("changed: is\n%swas\n%s", after, before)
+		t.Errorf("the directory changed: got\n%swant\n%s", after, before)
 	}
 }
 

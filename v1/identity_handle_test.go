@@ -118,7 +118,7 @@ func TestEnqueueOfACleanedTemp(t *testing.T) {
 }
 
 // Load waits for a concurrent Fail and then finds no entry.
-func TestLoadBesideAQuarantine(t *testing.T) {
+func TestLoadDuringQuarantine(t *testing.T) {
 	s := identityStore(t, HardLink, crashState{claimed: genA})
 	o := s.other(t, HardLink)
 	first := true

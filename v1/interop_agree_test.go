@@ -32,17 +32,17 @@ func TestInteropAgree(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
 	for _, c := range []agreeCase{
-		{"load a pending one", func(d interopDirs) error { return interopPut(d.pendingFile(), "G1") }, "load", "G1"},
-		{"load a claimed one", func(d interopDirs) error { return interopPut(d.claimFile(), "G1") }, "load", "G1"},
-		{"load a claimed one before a newer one", func(d interopDirs) error {
+		{"load a pending entry", func(d interopDirs) error { return interopPut(d.pendingFile(), "G1") }, "load", "G1"},
+		{"load a claimed entry", func(d interopDirs) error { return interopPut(d.claimFile(), "G1") }, "load", "G1"},
+		{"load a claimed entry before a newer one", func(d interopDirs) error {
 			return errors.Join(interopPut(d.claimFile(), "G1"), interopPut(d.pendingFile(), "G2"))
 		}, "load", "G1"},
-		{"load nothing", func(interopDirs) error { return nil }, "load", ""},
+		{"load a missing entry", func(interopDirs) error { return nil }, "load", ""},
 		{"load a directory", func(d interopDirs) error { return os.Mkdir(d.pendingFile(), 0o700) }, "load", ""},
 		{"load a symlink", func(d interopDirs) error {
 			return errors.Join(interopPut(d.Queue+"/x", "G1"), os.Symlink("x", d.pendingFile()))
 		}, "load", ""},
-		{"load one that has another name", func(d interopDirs) error {
+		{"load a hard-linked entry", func(d interopDirs) error {
 			return errors.Join(interopPut(d.pendingFile(), "G1"), os.Link(d.pendingFile(), d.Failed+"/x"))
 		}, "load", "path-mismatch"},
 		{"load a claim interrupted after its link", func(d interopDirs) error {
@@ -61,14 +61,14 @@ func TestInteropAgree(t *testing.T) {
 			return errors.Join(os.MkdirAll(d.recordDir(), 0o700), interopPut(d.claimFile(), "G1"), interopPut(d.recordDir()+"/entry", "G2"),
 				os.Link(d.recordDir()+"/entry", d.pendingFile()))
 		}, "load", "G1"},
-		{"load with a newer one of several names", func(d interopDirs) error {
+		{"load with a hard-linked newer entry", func(d interopDirs) error {
 			return errors.Join(os.MkdirAll(d.recordDir(), 0o700), interopPut(d.claimFile(), "G1"), interopPut(d.recordDir()+"/entry", "G2"),
 				interopPut(d.pendingFile(), "G3"), os.Link(d.pendingFile(), d.Failed+"/x"))
 		}, "load", "path-mismatch"},
 		{"load with a record but no claim", func(d interopDirs) error {
 			return errors.Join(os.MkdirAll(d.recordDir(), 0o700), interopPut(d.recordDir()+"/entry", "G1"))
 		}, "load", "path-mismatch"},
-		{"load with a record of something else", func(d interopDirs) error {
+		{"load with an unrelated record", func(d interopDirs) error {
 			return errors.Join(os.MkdirAll(d.recordDir(), 0o700), interopPut(d.recordDir()+"/other", "G1"))
 		}, "load", "path-mismatch"},
 		{"load with a record that is a file", func(d interopDirs) error {
@@ -86,16 +86,16 @@ func TestInteropAgree(t *testing.T) {
 			return errors.Join(interopPut(d.claimFile(), "G1"), interopPut(d.markFile(), "G0"))
 		}, "ack", ""},
 		{"ack a marker", func(d interopDirs) error { return interopPut(d.markFile(), "G0") }, "ack", ""},
-		{"ack nothing", func(interopDirs) error { return nil }, "ack", ""},
-		{"ack a pending one", func(d interopDirs) error { return interopPut(d.pendingFile(), "G1") }, "ack", "path-mismatch"},
+		{"ack a missing entry", func(interopDirs) error { return nil }, "ack", ""},
+		{"ack a pending entry", func(d interopDirs) error { return interopPut(d.pendingFile(), "G1") }, "ack", "path-mismatch"},
 		{"ack a marker before a newer one", func(d interopDirs) error {
 			return errors.Join(interopPut(d.markFile(), "G0"), interopPut(d.pendingFile(), "G1"))
 		}, "ack", "path-mismatch"},
 
 		{"fail a claim", func(d interopDirs) error { return interopPut(d.claimFile(), "G1") }, "fail", ""},
-		{"fail a pending one", func(d interopDirs) error { return interopPut(d.pendingFile(), "G1") }, "fail", ""},
-		{"fail nothing", func(interopDirs) error { return nil }, "fail", "ENOENT"},
-		{"fail what has failed", func(d interopDirs) error { return interopPut(d.failedFile(), "G1") }, "fail", ""},
+		{"fail a pending entry", func(d interopDirs) error { return interopPut(d.pendingFile(), "G1") }, "fail", ""},
+		{"fail a missing entry", func(interopDirs) error { return nil }, "fail", "ENOENT"},
+		{"fail a failed entry", func(d interopDirs) error { return interopPut(d.failedFile(), "G1") }, "fail", ""},
 		{"fail a claim that already has both names", func(d interopDirs) error {
 			return errors.Join(interopPut(d.claimFile(), "G1"), os.Link(d.claimFile(), d.failedFile()))
 		}, "fail", ""},
@@ -109,7 +109,7 @@ func TestInteropAgree(t *testing.T) {
 		{"enqueue", func(interopDirs) error { return nil }, "enqueue", ""},
 		{"enqueue over a pending one", func(d interopDirs) error { return interopPut(d.pendingFile(), "G0") }, "enqueue", ""},
 		{"enqueue behind a claim", func(d interopDirs) error { return interopPut(d.claimFile(), "G0") }, "enqueue", ""},
-		{"enqueue over one of several names", func(d interopDirs) error {
+		{"enqueue over a hard-linked entry", func(d interopDirs) error {
 			return errors.Join(interopPut(d.pendingFile(), "G0"), os.Link(d.pendingFile(), d.Failed+"/x"))
 		}, "enqueue", ""},
 		{"enqueue over a symlink", func(d interopDirs) error { return os.Symlink("x", d.pendingFile()) }, "enqueue", ""},

@@ -33,7 +33,7 @@ func interopHalfClaim(d interopDirs) error {
 // Go completes an interrupted claim before Ack or Fail. The npm package does so
 // only on load; otherwise an acked entry is redelivered, and a failed one stays
 // pending with two links and cannot be claimed.
-func TestInteropHalfClaim(t *testing.T) {
+func TestInteropInterruptedClaim(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
 	js, g := interopPair(t, p, interopHalfClaim)
@@ -78,7 +78,7 @@ func TestInteropHalfClaim(t *testing.T) {
 
 // Go completes an interrupted Fail on load if it has FailedDir. Otherwise it
 // rejects the claim, as the npm package does until the fail call is repeated.
-func TestInteropHalfQuarantine(t *testing.T) {
+func TestInteropInterruptedQuarantine(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
 	half := func(d interopDirs) error {
@@ -172,7 +172,7 @@ func TestInteropStaleClaim(t *testing.T) {
 	}
 	p.must(t, "ack", interopArgs{"queue": d.Queue, "id": interopID}, nil)
 	if _, err := os.Lstat(d.claimFile()); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("javascript's ack, of a claim that it had loaded or not: %v", err)
+		t.Errorf("javascript's ack by ID: %v", err)
 	}
 }
 

@@ -52,9 +52,9 @@ func TestInteropOtherDevice(t *testing.T) {
 		skip(t, "needs a second filesystem: "+err.Error())
 	}
 	t.Cleanup(func() { mustDo(t, os.RemoveAll(elsewhere)) })
-	var here, there syscall.Stat_t
-	mustDo(t, syscall.Stat(d.Queue, &here), syscall.Stat(elsewhere, &there))
-	if here.Dev == there.Dev {
+	var localStat, otherStat syscall.Stat_t
+	mustDo(t, syscall.Stat(d.Queue, &localStat), syscall.Stat(elsewhere, &otherStat))
+	if localStat.Dev == otherStat.Dev {
 		skip(t, "the only other directory is on the same filesystem")
 	}
 	d.Failed = elsewhere

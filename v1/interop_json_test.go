@@ -32,7 +32,7 @@ var interopTexts = []interopText{
 	{name: "unescaped characters", text: "\"\u2028\u2029\u007f\u0080<&>é\U0001f600\ufeff\ufffd\""},
 	{name: "control characters", text: `"\u0000\u0001\b\t\n\u000b\f\r\u001f\"\\"`},
 	{name: "numeric forms of short escapes", text: `"\u0008\u0009\u000A\u000c\u000D\u0022\u005C\u002f"`},
-	{name: "surrogates alone", text: `"\ud800x\uDFFF\ud83d\ud83d\ude00\ude00"`},
+	{name: "lone surrogates", text: `"\ud800x\uDFFF\ud83d\ud83d\ude00\ude00"`},
 	{name: "keys with escapes", text: `{"\u0061\/\ud800":1,"\n":2}`},
 	{name: "a key that is special in JavaScript", text: `{"__proto__":{"a":1},"constructor":2,"toString":null}`},
 	{name: "numbers", text: `[0,-1,1.5,1e+21,1e-7,123456789012345680000,5e-324,1.7976931348623157e+308,9007199254740991]`},
@@ -172,7 +172,7 @@ func TestInteropReadsJavaScript(t *testing.T) {
 			}
 			// To write it again changes nothing: both have one layout.
 			if again, err := layout("again", claim.Payload, 1<<20); err != nil || string(again) != string(want) {
-				t.Errorf("%s: laid out again as %s, want %s: %v", c.name, again, want, err)
+				t.Errorf("%s: reformatted as %s, want %s: %v", c.name, again, want, err)
 			}
 			mustDo(t, s.Ack(context.Background(), claim))
 		}

@@ -45,8 +45,8 @@ type interopWorker struct {
 	ended      chan struct{}
 }
 
-// take reads the journal of a process to its end.
-func (r *interopRun) take(w *interopWorker, lines func() ([]byte, bool), wait func() error, killed *atomic.Bool) {
+// readJournal reads the journal of a process to its end.
+func (r *interopRun) readJournal(w *interopWorker, lines func() ([]byte, bool), wait func() error, killed *atomic.Bool) {
 	defer close(w.ended)
 	first := true
 	for {
@@ -98,7 +98,7 @@ func (r *interopRun) javascript(name, method string, args interopArgs) *interopW
 		})
 	}
 	p.send(r.t, method, args)
-	go r.take(w, func() ([]byte, bool) { ok := p.out.Scan(); return p.out.Bytes(), ok }, p.cmd.Wait, &killed)
+	go r.readJournal(w, func() ([]byte, bool) { ok := p.out.Scan(); return p.out.Bytes(), ok }, p.cmd.Wait, &killed)
 	return w
 }
 
@@ -109,7 +109,7 @@ func (r *interopRun) golang(name, role string, part interopPart) *interopWorker 
 	var killed atomic.Bool
 	w.kill = func() { killed.Store(true); _ = p.Cmd.Process.Kill() }
 	w.end = func(time.Duration) { _ = p.In.Close() }
-	go r.take(w, func() ([]byte, bool) { ok := p.Out.Scan(); return p.Out.Bytes(), ok }, p.Cmd.Wait, &killed)
+	go r.readJournal(w, func() ([]byte, bool) { ok := p.Out.Scan(); return p.Out.Bytes(), ok }, p.Cmd.Wait, &killed)
 	return w
 }
 

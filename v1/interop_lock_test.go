@@ -17,7 +17,7 @@ import (
 	"example.com/holdfast/internal/fsguard"
 )
 
-var errHadToWait = errors.New("it had to wait")
+var errHadToWait = errors.New("unexpected wait for the lock")
 
 // interopStore opens a store on d that by default must not wait for locks.
 func interopStore(t testing.TB, d interopDirs, o Options) *Store {
@@ -110,7 +110,7 @@ func TestInteropJavaScriptHoldsLock(t *testing.T) {
 				_, lockErr := stale.Load(ctx, interopID, nil)
 				var lock *LockError
 				if err != nil || !errors.Is(lockErr, ErrLockStale) || !errors.As(lockErr, &lock) || lock.Lock.Owner != owner || !lock.Lock.Created.Equal(created) {
-					t.Errorf("31 s later: %v; the lock is of %s", lockErr, owner)
+					t.Errorf("31 s later: %v; the lock's owner is %s", lockErr, owner)
 				}
 				if _, err := before.Load(ctx, interopID, nil); !errors.Is(err, errHadToWait) {
 					t.Errorf("29 s later: %v", err)
@@ -227,7 +227,7 @@ func TestInteropOddLocks(t *testing.T) {
 		{name: "empty and old", age: time.Hour, want: ErrLockStale},
 		{name: "empty and recent", want: ErrLockTimeout},
 		{name: "truncated and old", text: at(now)[:20], age: time.Hour, want: ErrLockStale},
-		{name: "no object", text: `["2020-01-02T03:04:05.678Z"]`, want: ErrLockTimeout},
+		{name: "not an object", text: `["2020-01-02T03:04:05.678Z"]`, want: ErrLockTimeout},
 		{name: "an invalid time", text: `{"createdAt":"yesterday"}`, age: time.Hour, want: ErrLockStale},
 		{name: "a directory", make: func(lock string) error { return os.Mkdir(lock, 0o700) }, want: ErrNotFile},
 		{name: "a symlink", make: func(lock string) error { return os.Symlink("elsewhere", lock) }, want: ErrNotFile},
@@ -267,7 +267,7 @@ func TestInteropOddLocks(t *testing.T) {
 }
 
 // Neither side removes a lock that replaced its own. Only Go reports it.
-func TestInteropLockOfAnother(t *testing.T) {
+func TestInteropForeignLock(t *testing.T) {
 	t.Parallel()
 	p := newInteropPeer(t)
 	other, _ := newRecord(time.Now())

@@ -30,7 +30,7 @@ func interopRandom(t *testing.T) *rand.Rand {
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	t.Logf("again with -interop.seed=%d", seed)
+	t.Logf("replay with -interop.seed=%d", seed)
 	return rand.New(rand.NewPCG(seed, 0))
 }
 

@@ -309,7 +309,7 @@ func (j interopJSSide) ack(t testing.TB) string {
 }
 
 // fail loads a partial claim first, because the npm package recovers only on
-// load. See TestInteropHalfClaim.
+// load. See TestInteropInterruptedClaim.
 func (j interopJSSide) fail(t testing.TB) string {
 	t.Helper()
 	if j.d.halfClaimed(t) {

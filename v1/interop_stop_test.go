@@ -63,7 +63,7 @@ var interopFixtures = []interopFixture{
 		mustDo(t, c.Close())
 	}, stages: []string{"G0 |", "G0 G1 |"}},
 	{name: "claim", step: "load", before: interopPending("G1"), stages: []string{"G1 |"}},
-	{name: "claim, and a newer one comes", step: "load", before: interopPending("G1"), newer: true, stages: []string{"G1 |", "G1 G2 |"}},
+	{name: "claim with a concurrent enqueue", step: "load", before: interopPending("G1"), newer: true, stages: []string{"G1 |", "G1 G2 |"}},
 	{name: "claim in a batch with a delivered marker", step: "pending", before: func(t *testing.T, s *Store, d interopDirs) {
 		interopPending("G1")(t, s, d)
 		mustDo(t, os.WriteFile(filepath.Join(d.Queue, interopID+deliveredSuffix), interopGen("G0"), 0o600))
@@ -156,7 +156,7 @@ func (l *interopLeft) from(side interopSide, d interopDirs, again bool) string {
 		mustDo(t, err)
 		_ = json.NewDecoder(strings.NewReader(string(text))).Decode(&record) // it may be cut
 		if owner := side.staleOwner(t, d); owner != record.OwnerToken {
-			t.Errorf("%s: the stale lock is of %q, want %q", side.name(), owner, record.OwnerToken)
+			t.Errorf("%s: the stale lock's owner is %q, want %q", side.name(), owner, record.OwnerToken)
 		}
 		now, err := os.ReadFile(lock)
 		if err != nil || string(now) != string(text) {
@@ -184,9 +184,9 @@ func (l *interopLeft) from(side interopSide, d interopDirs, again bool) string {
 		}
 	}
 	found = append(found, "|")
-	failedEntries, err := os.ReadFile(filepath.Join(d.Failed, interopID+pendingSuffix))
+	failedData, err := os.ReadFile(filepath.Join(d.Failed, interopID+pendingSuffix))
 	if err == nil {
-		found = append(found, genOf(t, failedEntries))
+		found = append(found, genOf(t, failedData))
 	} else if !errors.Is(err, os.ErrNotExist) {
 		t.Error(err)
 	}
@@ -359,7 +359,7 @@ func TestInteropGoDies(t *testing.T) {
 					out, err := interopStart(t, "interop die", interopDeath{d, r, fx.step, at, fx.newer}).Rest()
 					if err == nil {
 						if len(out) != 1 {
-							t.Errorf("it printed %q", out)
+							t.Errorf("the child printed %q", out)
 						}
 						l.recoverFrom(d, "undisturbed")
 						l.end(at - 1)

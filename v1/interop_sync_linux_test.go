@@ -146,7 +146,7 @@ func TestInteropSyncs(t *testing.T) {
 		all = append(all, interopTrace(t, out))
 	}
 	var table strings.Builder
-	fmt.Fprintf(&table, "%-32s %10s %10s %18s\n", "syncs of one", "package", "hard-link", "rename-no-replace")
+	fmt.Fprintf(&table, "%-32s %10s %10s %18s\n", "syncs per call", "package", "hard-link", "rename-no-replace")
 	for _, step := range interopCounted[:len(interopCounted)-1] {
 		if strings.HasSuffix(step, "2") || strings.HasSuffix(step, "3") {
 			continue

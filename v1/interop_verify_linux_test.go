@@ -64,7 +64,7 @@ func (r *interopRun) verify(killed int) {
 		case e.What == "pending", e.Gen == 0, e.Code != "" && e.What != "enqueue":
 			continue
 		case history == nil || r.written[e.Gen] != e.ID:
-			t.Errorf("%s of %s: generation %d, which nobody wrote there", what, e.ID, e.Gen)
+			t.Errorf("%s of %s: generation %d was never enqueued", what, e.ID, e.Gen)
 			continue
 		}
 		switch e.What {

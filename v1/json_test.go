@@ -55,7 +55,7 @@ func TestLayout(t *testing.T) {
 			}
 			again, err := layout("x.json", got, int64(len(got)))
 			if err != nil || !bytes.Equal(again, got) {
-				t.Errorf("laid out again: %q, %v", again, err)
+				t.Errorf("reformatted: %q, %v", again, err)
 			}
 			if _, err := layout("x.json", in, int64(len(got))-1); !errors.Is(err, ErrTooLarge) {
 				t.Errorf("one byte too many: %v", err)

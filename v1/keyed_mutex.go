@@ -28,8 +28,8 @@ type keyLock struct {
 	users int
 }
 
-// take locks k, or returns the context's error.
-func (m *keyedMutex) take(ctx context.Context, k key) error {
+// acquire locks k, or returns the context's error.
+func (m *keyedMutex) acquire(ctx context.Context, k key) error {
 	m.mu.Lock()
 	t := m.held[k]
 	if t == nil {
@@ -51,8 +51,8 @@ func (m *keyedMutex) take(ctx context.Context, k key) error {
 	}
 }
 
-// give unlocks k.
-func (m *keyedMutex) give(k key) {
+// release unlocks k.
+func (m *keyedMutex) release(k key) {
 	m.mu.Lock()
 	t := m.held[k]
 	m.mu.Unlock()

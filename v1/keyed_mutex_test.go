@@ -18,13 +18,13 @@ func TestKeyedMutexKeysAreIndependent(t *testing.T) {
 	var m keyedMutex
 	keys := []key{mutexKey("a"), mutexKey("b"), {fsguard.Identity{Dev: 1, Ino: 3}, "a"}, {fsguard.Identity{Dev: 2, Ino: 2}, "a"}}
 	for _, k := range keys {
-		mustDo(t, m.take(t.Context(), k))
+		mustDo(t, m.acquire(t.Context(), k))
 	}
 	if len(m.held) != len(keys) {
 		t.Errorf("%d keys are held, want %d", len(m.held), len(keys))
 	}
 	for _, k := range keys {
-		m.give(k)
+		m.release(k)
 	}
 	if len(m.held) != 0 {
 		t.Errorf("%d keys are kept", len(m.held))
@@ -36,20 +36,20 @@ func TestKeyedMutexCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var m keyedMutex
 		k := mutexKey("a")
-		mustDo(t, m.take(t.Context(), k))
+		mustDo(t, m.acquire(t.Context(), k))
 		ctx, cancel := context.WithCancel(t.Context())
-		lockTimeoutError, acquired := make(chan error, 3), make(chan error, 1)
+		cancelled, acquired := make(chan error, 3), make(chan error, 1)
 		for range 3 {
-			go func() { lockTimeoutError <- m.take(ctx, k) }()
+			go func() { cancelled <- m.acquire(ctx, k) }()
 		}
-		go func() { acquired <- m.take(t.Context(), k) }()
+		go func() { acquired <- m.acquire(t.Context(), k) }()
 		synctest.Wait()
 		if users := m.held[k].users; users != 5 {
 			t.Errorf("the mutex has %d users, want 5", users)
 		}
 		cancel()
 		for range 3 {
-			if err := <-lockTimeoutError; !errors.Is(err, context.Canceled) {
+			if err := <-cancelled; !errors.Is(err, context.Canceled) {
 				t.Errorf("got %v, want %v", err, context.Canceled)
 			}
 		}
@@ -62,9 +62,9 @@ func TestKeyedMutexCancelled(t *testing.T) {
 			t.Errorf("acquired a mutex that is already held: %v", err)
 		default:
 		}
-		m.give(k)
+		m.release(k)
 		mustDo(t, <-acquired)
-		m.give(k)
+		m.release(k)
 		if len(m.held) != 0 {
 			t.Errorf("%d keys are kept", len(m.held))
 		}

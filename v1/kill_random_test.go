@@ -218,9 +218,9 @@ func afterKill(t *testing.T, p crashPlace, route Route, may map[string]*crashOra
 	mustDo(t, err)
 	defer s.Close()
 	for _, id := range killIDs {
-		if _, there, err := lstat(s.queue.dir, namesOf(id).lock); err != nil {
+		if _, exists, err := lstat(s.queue.dir, namesOf(id).lock); err != nil {
 			t.Fatal(err)
-		} else if there {
+		} else if exists {
 			stale++
 		}
 		mustDo(t, operator(s, id))

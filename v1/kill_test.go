@@ -79,7 +79,7 @@ func TestKillAtEveryOperation(t *testing.T) {
 					killed := dies(t, p, call.name, route, k)
 					if !killed {
 						if k < 3 {
-							t.Fatalf("it has %d operations", k)
+							t.Fatalf("the call has %d operations", k)
 						}
 						if !happened {
 							t.Error("the change is missing after a kill that followed the last operation")

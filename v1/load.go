@@ -199,11 +199,11 @@ func readEntry(dir fsguard.Dir, name string, limit int64) (file fsguard.File, pa
 
 // inspect is like lstat but requires a regular file with one link.
 func inspect(dir fsguard.Dir, name string) (fsguard.Info, error) {
-	info, there, err := regular(dir, name, ErrNotFile)
+	info, exists, err := regular(dir, name, ErrNotFile)
 	if err != nil {
 		return info, err
 	}
-	if !there {
+	if !exists {
 		return info, &Error{File: name, What: ErrNotFound}
 	}
 	if info.Links != 1 {

@@ -21,8 +21,8 @@ func TestLoadUnreadable(t *testing.T) {
 		want       error
 		wantText   string
 	}{
-		{"no JSON", `{"a":`, ErrInvalidJSON, "a.processing"},
-		{"no UTF-8", "\"\xff\"", ErrInvalidJSON, "UTF-8"},
+		{"invalid JSON", `{"a":`, ErrInvalidJSON, "a.processing"},
+		{"invalid UTF-8", "\"\xff\"", ErrInvalidJSON, "UTF-8"},
 		{"empty", "", ErrInvalidJSON, "a.processing"},
 		{"zeros", "\x00\x00\x00", ErrInvalidJSON, "a.processing"},
 		{"one byte too long", `"` + strings.Repeat("x", 99) + `"`, ErrTooLarge, "MaxEntryBytes"},
@@ -45,7 +45,7 @@ func TestLoadUnreadable(t *testing.T) {
 			})
 		})
 	}
-	t.Run("as long as allowed", func(t *testing.T) {
+	t.Run("maximum size", func(t *testing.T) {
 		d := newTestDirs(t)
 		s := d.open(t, variant{}, Options{MaxEntryBytes: 100})
 		mustWrite(t, d.at("a.json"), `"`+strings.Repeat("x", 98)+`"`)

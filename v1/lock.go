@@ -118,7 +118,7 @@ var errBusy = errors.New("busy")
 
 // tryAcquire creates the lock file, or returns errBusy or ErrLockStale.
 func (s *Store) tryAcquire(dir fsguard.Dir, n names) (*transferLock, error) {
-	if _, there, err := lstat(dir, n.lock+reclaimSuffix); err != nil || there {
+	if _, exists, err := lstat(dir, n.lock+reclaimSuffix); err != nil || exists {
 		return nil, cmp.Or(err, errBusy)
 	}
 	now := s.opts.now()
@@ -212,12 +212,12 @@ func readLock(dir fsguard.Dir, name string) ([]byte, fsguard.Info, error) {
 // ErrPathMismatch, since another transition may have run concurrently.
 func (l *transferLock) release() (err error) {
 	defer func() { err = errors.Join(err, l.file.Close()) }()
-	there, ok, err := lstat(l.dir, l.name)
+	exists, ok, err := lstat(l.dir, l.name)
 	if err != nil {
 		return err
 	}
 	text := []byte(nil)
-	if ok && there.Identity == l.id {
+	if ok && exists.Identity == l.id {
 		if text, err = fsguard.ReadAll(l.file, maxRecordBytes); err != nil && !errors.Is(err, fsguard.ErrTooLong) {
 			return err
 		}
@@ -234,8 +234,8 @@ func removeIf(dir fsguard.Dir, name string, file fsguard.File) error {
 	if err != nil {
 		return err
 	}
-	there, ok, err := lstat(dir, name)
-	if err != nil || !ok || there.Identity != ours.Identity {
+	exists, ok, err := lstat(dir, name)
+	if err != nil || !ok || exists.Identity != ours.Identity {
 		return err
 	}
 	return dir.Remove(name)

@@ -85,7 +85,7 @@ func TestLockTimeout(t *testing.T) {
 	began := x.now()
 	wantError(t, "load", x.load(t.Context()), ErrLockTimeout)
 	if took := x.now().Sub(began); took < lockTimeout || took > lockTimeout+x.slow {
-		t.Errorf("it took %v", took)
+		t.Errorf("the call took %v", took)
 	}
 	// No sleep may extend past the deadline.
 	var planned time.Duration
@@ -109,7 +109,7 @@ func TestStaleBoundary(t *testing.T) {
 		{"30 s", lockStaleness, false},
 		{"30 s and 1 ms", lockStaleness + time.Millisecond, true},
 		{"a day", 24 * time.Hour, true},
-		{"to come", -time.Minute, false},
+		{"in the future", -time.Minute, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for _, recorded := range []bool{true, false} {
@@ -140,15 +140,15 @@ func TestStaleBoundary(t *testing.T) {
 // A wait fails when the lock goes stale and succeeds when it is released.
 func TestWaiting(t *testing.T) {
 	own := func(now time.Time) time.Time { return now }
-	t.Run("goes stale", func(t *testing.T) {
+	t.Run("becomes stale", func(t *testing.T) {
 		x := newLockFixture(t, own)
 		began := x.now()
 		wantError(t, "load", x.load(t.Context()), ErrLockStale)
 		if took := x.now().Sub(began); took <= lockStaleness || took > lockStaleness+lockMaxDelay {
-			t.Errorf("it took %v", took)
+			t.Errorf("the call took %v", took)
 		}
 	})
-	t.Run("given back", func(t *testing.T) {
+	t.Run("released", func(t *testing.T) {
 		x := newLockFixture(t, own)
 		x.while = func(n int, _ time.Duration) {
 			if n == 3 {
@@ -161,7 +161,7 @@ func TestWaiting(t *testing.T) {
 		}
 		x.d.wantNames(t, "a.processing 1", "")
 	})
-	t.Run("changes hands", func(t *testing.T) {
+	t.Run("owner changes", func(t *testing.T) {
 		x := newLockFixture(t, own)
 		x.while = func(n int, _ time.Duration) {
 			if n%100 == 0 { // every 20 s or so
@@ -173,7 +173,7 @@ func TestWaiting(t *testing.T) {
 			t.Errorf("%d pauses, want %d", len(x.slept), lockTries)
 		}
 	})
-	t.Run("reclaim goes", func(t *testing.T) {
+	t.Run("reclaim file removed", func(t *testing.T) {
 		x := newLockFixture(t, own)
 		mustDo(t, os.Rename(x.lock, x.lock+reclaimSuffix))
 		x.while = func(n int, _ time.Duration) {
@@ -232,7 +232,7 @@ func TestSleep(t *testing.T) {
 		began := time.Now()
 		mustDo(t, sleep(t.Context(), 250*time.Millisecond))
 		if took := time.Since(began); took != 250*time.Millisecond {
-			t.Errorf("it took %v", took)
+			t.Errorf("the call took %v", took)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -250,13 +250,13 @@ func TestRelease(t *testing.T) {
 		tamper func(t *testing.T, path string)
 		left   bool
 	}{
-		{"nothing happens", nil, false},
+		{"unchanged", nil, false},
 		{"gone", func(t *testing.T, path string) { mustDo(t, os.Remove(path)) }, false},
 		{"another's", func(t *testing.T, path string) {
 			mustDo(t, os.Remove(path))
 			mustWrite(t, path, lockRecordAt(t, time.Now(), nil))
 		}, true},
-		{"written over", func(t *testing.T, path string) { mustWrite(t, path, "mine") }, true},
+		{"overwritten", func(t *testing.T, path string) { mustWrite(t, path, "mine") }, true},
 		{"a truncated copy", func(t *testing.T, path string) { mustDo(t, os.Truncate(path, 100)) }, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -316,7 +316,7 @@ func TestLockFails(t *testing.T) {
 			_, err := s.Load(t.Context(), "a", nil)
 			wantError(t, "load", err, syscall.ENOSPC)
 			if !w.Fired() {
-				t.Error("nothing failed")
+				t.Error("the fault was not injected")
 			}
 			wantUnchanged(t, before, d.tree(t))
 			wantLoad(t, s, "a", "1")

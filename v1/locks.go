@@ -44,11 +44,11 @@ func (s *Store) RemoveLock(file string) (lock HeldLock, err error) {
 		return lock, &Error{File: file, What: ErrInvalidPath, Why: "not the name of a transfer lock"}
 	}
 	err = s.queue.within(func(q fsguard.Dir) error {
-		var there bool
-		if lock, there, err = s.heldLock(q, file); err != nil {
+		var exists bool
+		if lock, exists, err = s.heldLock(q, file); err != nil {
 			return err
 		}
-		if !there {
+		if !exists {
 			return &Error{File: file, What: ErrNotFound}
 		}
 		_, ids, err := lockIDsIn(q)
@@ -80,11 +80,11 @@ func (s *Store) locks(q fsguard.Dir, listed []string, ids lockIDs) ([]HeldLock, 
 		if !IsLockFile(name) {
 			continue
 		}
-		lock, there, err := s.heldLock(q, name)
+		lock, exists, err := s.heldLock(q, name)
 		if err != nil {
 			return nil, err
 		}
-		if there {
+		if exists {
 			lock.ID = ids.of(name)
 			out = append(out, lock)
 		}
@@ -95,8 +95,8 @@ func (s *Store) locks(q fsguard.Dir, listed []string, ids lockIDs) ([]HeldLock, 
 // heldLock describes a lock or .reclaim marker and reports whether it exists.
 func (s *Store) heldLock(q fsguard.Dir, name string) (HeldLock, bool, error) {
 	if strings.HasSuffix(name, reclaimSuffix) {
-		info, there, err := lstat(q, name)
-		return HeldLock{Lock: s.reclaim(name, info), Reclaim: true}, there, err
+		info, exists, err := lstat(q, name)
+		return HeldLock{Lock: s.reclaim(name, info), Reclaim: true}, exists, err
 	}
 	lock, err := s.lockAt(q, name)
 	if errors.Is(err, fs.ErrNotExist) {

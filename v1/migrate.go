@@ -43,8 +43,8 @@ func (s *Store) migrate(ctx context.Context, c *Claim, o *LoadOptions) error {
 // returns both a file and an error if only the directory sync failed.
 func (t *transfer) replaceClaim(pin fsguard.Identity, text []byte) (fsguard.File, error) {
 	current := func() error {
-		claim, there, err := regular(t.q, t.processing, ErrPathMismatch)
-		if err == nil && (!there || claim.Identity != pin || claim.Links != 1) {
+		claim, exists, err := regular(t.q, t.processing, ErrPathMismatch)
+		if err == nil && (!exists || claim.Identity != pin || claim.Links != 1) {
 			err = &Error{File: t.processing, What: ErrPathMismatch, Why: "is no longer the claim that was read; nothing was changed"}
 		}
 		return err

@@ -75,7 +75,7 @@ func TestMigrateNothing(t *testing.T) {
 		{"nil", migrateTo(nil, nil), nil},
 		{"an error", migrateTo(nil, failed), failed},
 		{"both an error and a payload", migrateTo([]byte(`2`), failed), failed},
-		{"no JSON", migrateTo([]byte(`{"v":`), nil), ErrMigration},
+		{"invalid JSON", migrateTo([]byte(`{"v":`), nil), ErrMigration},
 		{"empty", migrateTo([]byte{}, nil), ErrMigration},
 		{"too large", migrateTo([]byte(`"`+strings.Repeat("x", 99)+`"`), nil), ErrMigration},
 	} {
@@ -120,7 +120,7 @@ func TestMigrateChangedClaim(t *testing.T) {
 		tamper func(t *testing.T, s *Store, d testDirs)
 	}{
 		{"acked", func(t *testing.T, s *Store, d testDirs) { mustDo(t, s.AckID(t.Context(), "a")) }},
-		{"set aside", func(t *testing.T, s *Store, d testDirs) { mustDo(t, s.FailID(t.Context(), "a")) }},
+		{"quarantined", func(t *testing.T, s *Store, d testDirs) { mustDo(t, s.FailID(t.Context(), "a")) }},
 		{"acked, and a newer one claimed", func(t *testing.T, s *Store, d testDirs) {
 			mustEnqueue(t, s, "a", `1`)
 			mustDo(t, s.AckID(t.Context(), "a"))
@@ -135,7 +135,7 @@ func TestMigrateChangedClaim(t *testing.T) {
 		{"a directory", func(t *testing.T, s *Store, d testDirs) {
 			mustDo(t, os.Remove(d.at("a.processing")), os.Mkdir(d.at("a.processing"), 0o700))
 		}},
-		{"a symlink to what it was", func(t *testing.T, s *Store, d testDirs) {
+		{"a symlink to the original", func(t *testing.T, s *Store, d testDirs) {
 			mustDo(t, os.Rename(d.at("a.processing"), d.at("was")), os.Symlink("was", d.at("a.processing")))
 		}},
 	} {

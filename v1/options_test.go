@@ -43,7 +43,7 @@ func TestOptionsRefused(t *testing.T) {
 		{"prefix with a slash", Options{TempPrefix: "a/b"}, "TempPrefix"},
 		{"prefix that is a path", Options{TempPrefix: "../x"}, "TempPrefix"},
 		{"prefix beyond ASCII", Options{TempPrefix: "\u00e9"}, "TempPrefix"},
-		{"prefix with a zero", Options{TempPrefix: "a\x00"}, "TempPrefix"},
+		{"prefix with a NUL", Options{TempPrefix: "a\x00"}, "TempPrefix"},
 		{"prefix too long", Options{TempPrefix: strings.Repeat("x", maxTempPrefix+1)}, "TempPrefix"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

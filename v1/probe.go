@@ -56,8 +56,8 @@ func tryCreate(prefix string, dir fsguard.Dir) error {
 // checkRealLink returns a LinkError if the link at name was emulated. It leaves
 // the symlink in place, since old may depend on it.
 func checkRealLink(dir fsguard.Dir, old, name string) error {
-	info, there, err := lstat(dir, name)
-	if err != nil || !there || info.Mode.IsRegular() {
+	info, exists, err := lstat(dir, name)
+	if err != nil || !exists || info.Mode.IsRegular() {
 		return err
 	}
 	return &LinkError{Route: HardLink, From: old, To: name, Emulated: true}

@@ -169,8 +169,8 @@ var refuseFixtures = []refuseFixture{
 	}, "a.json 2", "a.json 1"},
 }
 
-// halfMade lists crash leftovers whose recovery needs neither call.
-var halfMade = []refuseFixture{
+// interruptedFixtures lists crash leftovers whose recovery needs neither call.
+var interruptedFixtures = []refuseFixture{
 	{"claim of two links", func(t testing.TB, d testDirs) {
 		writeClaimed(t, d, "a", `1`)
 		mustDo(t, os.Link(d.at("a.processing"), d.at("a.json")))

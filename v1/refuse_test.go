@@ -156,7 +156,7 @@ func TestConsumerThatBypassesTheLock(t *testing.T) {
 // otherwise.
 func TestRefusedRecovery(t *testing.T) {
 	eachVariant(t, func(t *testing.T, w variant) {
-		for _, fx := range halfMade {
+		for _, fx := range interruptedFixtures {
 			t.Run(fx.name, func(t *testing.T) {
 				d := newTestDirs(t)
 				fx.build(t, d)
@@ -179,9 +179,9 @@ func TestFailedDirElsewhere(t *testing.T) {
 		skip(t, "no second filesystem: "+err.Error())
 	}
 	t.Cleanup(func() { os.RemoveAll(other) })
-	var here, there syscall.Stat_t
-	mustDo(t, syscall.Stat(t.TempDir(), &here), syscall.Stat(other, &there))
-	if here.Dev == there.Dev {
+	var localStat, otherStat syscall.Stat_t
+	mustDo(t, syscall.Stat(t.TempDir(), &localStat), syscall.Stat(other, &otherStat))
+	if localStat.Dev == otherStat.Dev {
 		skip(t, "/dev/shm is on the same filesystem")
 	}
 	for _, w := range variants {

@@ -62,18 +62,18 @@ func (t *transfer) finish(root, record fsguard.Dir) error {
 	case len(inside) != 1 || inside[0] != retiredEntry:
 		return t.ambiguous("must contain exactly one entry")
 	}
-	taken, there, err := lstat(record, retiredEntry)
+	taken, exists, err := lstat(record, retiredEntry)
 	if err != nil {
 		return err
 	}
-	if there && !taken.Mode.IsRegular() {
+	if exists && !taken.Mode.IsRegular() {
 		return t.ambiguous("contains a file that is not regular")
 	}
 	claim, claimed, err := regular(t.q, t.processing, ErrPathMismatch)
 	if err != nil {
 		return err
 	}
-	if !there || !claimed {
+	if !exists || !claimed {
 		return t.ambiguous("has no matching claim")
 	}
 	if taken.Identity != claim.Identity {
@@ -105,13 +105,13 @@ func (t *transfer) ambiguous(why string) error {
 // was superseded. gone reports whether that emptied the record.
 func (t *transfer) restore(record fsguard.Dir, taken, claim fsguard.Info) (gone bool, err error) {
 	for range 2 {
-		there, is, err := regular(t.q, t.pending, ErrPathMismatch)
+		exists, is, err := regular(t.q, t.pending, ErrPathMismatch)
 		switch {
 		case err != nil:
 			return false, err
-		case is && there.Identity == taken.Identity:
+		case is && exists.Identity == taken.Identity:
 			return false, t.sync() // restored earlier, but perhaps not synced
-		case is && there.Identity == claim.Identity && there.Links == 2:
+		case is && exists.Identity == claim.Identity && exists.Links == 2:
 			// Power loss undid the producer's rename but kept the move into the
 			// record. That Enqueue never succeeded, so make its file temporary
 			// again.
@@ -119,7 +119,7 @@ func (t *transfer) restore(record fsguard.Dir, taken, claim fsguard.Info) (gone 
 				return false, err
 			}
 			return true, t.sync()
-		case is && there.Links > 1:
+		case is && exists.Links > 1:
 			return false, &Error{File: t.pending, What: ErrPathMismatch, Why: "the newer entry has several links, so its identity is ambiguous"}
 		case is:
 			// Superseded. Sync the producer's rename before dropping the older

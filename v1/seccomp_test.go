@@ -98,7 +98,7 @@ func fixturesUnderFilter(args []string) error {
 	var all sync.WaitGroup // overlap the syncs
 	bases := args[1:]
 	errs := make([]error, len(bases))
-	for i, fx := range slices.Concat(refuseFixtures, halfMade)[:len(bases)] {
+	for i, fx := range slices.Concat(refuseFixtures, interruptedFixtures)[:len(bases)] {
 		all.Go(func() {
 			if err := fixtureUnderFilter(w, fx, bases[i], i < len(refuseFixtures), syscall.Errno(errno)); err != nil {
 				errs[i] = fmt.Errorf("%s: %w", fx.name, err)
@@ -154,7 +154,7 @@ func TestRefusedByKernel(t *testing.T) {
 			t.Run(errno.Error(), func(t *testing.T) {
 				fixtures := refuseFixtures
 				if errno == w.refusals()[0] {
-					fixtures = slices.Concat(refuseFixtures, halfMade)
+					fixtures = slices.Concat(refuseFixtures, interruptedFixtures)
 				}
 				dirs, bases, trees := seccompFixtures(t, fixtures)
 				w.under(t, "fixtures under a filter", refusing(calls, errno)+";kill:"+other, append([]string{strconv.Itoa(int(errno))}, bases...)...)
@@ -192,7 +192,7 @@ func TestNoReplaceWithoutLinks(t *testing.T) {
 				if i > 0 && w.mechanism != Auto {
 					break
 				}
-				fixtures := slices.Concat(refuseFixtures, halfMade)
+				fixtures := slices.Concat(refuseFixtures, interruptedFixtures)
 				dirs, bases, _ := seccompFixtures(t, fixtures)
 				w.under(t, "fixtures under a filter", filter, append([]string{"0"}, bases...)...)
 				for i, fx := range fixtures {

@@ -17,9 +17,9 @@ import (
 // Marker changes are atomic, and durable once acknowledged.
 func TestSourceMarkerCrash(t *testing.T) {
 	for name, c := range map[string]struct{ old, next string }{
-		"the first":           {"", "open"},
+		"first marker":        {"", "open"},
 		"another":             {"open", "closed"},
-		"taken away":          {"open", ""},
+		"removed":             {"open", ""},
 		"no marker to remove": {"", ""},
 	} {
 		for _, dir := range []string{"/data/q", "/data/f"} {
@@ -67,13 +67,13 @@ func sourceMarkerCrash(t *testing.T, dir, old, next string) {
 				return err
 			}
 			defer x.Close()
-			got, there, err := read(x)
+			got, exists, err := read(x)
 			if err != nil {
 				return err
 			}
 			_, acked := j.Last("marker", explore.Acked)
-			if string(got) != next && (acked || string(got) != old) || there != (len(got) > 0) {
-				return fmt.Errorf("the marker is %q (%v), acknowledged %v", got, there, acked)
+			if string(got) != next && (acked || string(got) != old) || exists != (len(got) > 0) {
+				return fmt.Errorf("the marker is %q (%v), acknowledged %v", got, exists, acked)
 			}
 			return nil
 		},

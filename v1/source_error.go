@@ -21,8 +21,8 @@ func (e *SourceError) Unwrap() error { return e.Err }
 func about(dir string, err error) error {
 	var errno syscall.Errno
 	var own *Error
-	var postcondition *SourceError
-	if !errors.As(err, &errno) || errors.As(err, &own) || errors.As(err, &postcondition) {
+	var wrapped *SourceError
+	if !errors.As(err, &errno) || errors.As(err, &own) || errors.As(err, &wrapped) {
 		return err
 	}
 	return &SourceError{dir, err}

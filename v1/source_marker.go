@@ -13,12 +13,12 @@ import (
 const maxMarkerBytes = 1 << 30
 
 // Marker returns the content of the import marker and whether it exists.
-func (x *Source) Marker() (text []byte, there bool, err error) { return x.s.queue.marker() }
+func (x *Source) Marker() (text []byte, exists bool, err error) { return x.s.queue.marker() }
 
 // FailedMarker is like Marker for the failed directory, if any.
-func (x *Source) FailedMarker() (text []byte, there bool, err error) { return x.s.fail.marker() }
+func (x *Source) FailedMarker() (text []byte, exists bool, err error) { return x.s.fail.marker() }
 
-func (d *directory) marker() (text []byte, there bool, err error) {
+func (d *directory) marker() (text []byte, exists bool, err error) {
 	if d == nil {
 		return nil, false, nil
 	}
@@ -31,10 +31,10 @@ func (d *directory) marker() (text []byte, there bool, err error) {
 		if err != nil {
 			return err
 		}
-		there = true
+		exists = true
 		return file.Close()
 	})
-	return text, there && err == nil, err
+	return text, exists && err == nil, err
 }
 
 // SetMarker atomically creates or replaces the import marker. On nil it is

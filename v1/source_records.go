@@ -34,9 +34,9 @@ func records(q fsguard.Dir) ([]Record, error) {
 
 // recordProblem returns the reason the record of n cannot be recovered, or "".
 func recordProblem(q, root fsguard.Dir, n names) (string, error) {
-	info, there, err := lstat(root, n.pending)
+	info, exists, err := lstat(root, n.pending)
 	switch {
-	case err != nil || !there:
+	case err != nil || !exists:
 		return "", err
 	case !info.Mode.IsDir():
 		return "it is not a directory", nil
@@ -57,11 +57,11 @@ func recordProblem(q, root fsguard.Dir, n names) (string, error) {
 		dir       fsguard.Dir
 		name, why string
 	}{{record, retiredEntry, "its entry is not a regular file"}, {q, n.processing, "it has no matching claim"}} {
-		info, there, err := lstat(file.dir, file.name)
+		info, exists, err := lstat(file.dir, file.name)
 		if err != nil {
 			return "", err
 		}
-		if !there || !info.Mode.IsRegular() {
+		if !exists || !info.Mode.IsRegular() {
 			return file.why, nil
 		}
 	}

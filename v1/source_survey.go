@@ -156,8 +156,8 @@ func cutEntry(name string) (string, EntryState, bool) {
 
 // add stats e and records it, unless it no longer exists.
 func (v *Survey) add(dir fsguard.Dir, name string, e Entry) error {
-	info, there, err := lstat(dir, name)
-	if err != nil || !there {
+	info, exists, err := lstat(dir, name)
+	if err != nil || !exists {
 		return err
 	}
 	if e.setInfo(info); e.State == EntryPending && !e.Plain {

@@ -207,7 +207,7 @@ func TestSourceReadAndRemove(t *testing.T) {
 					t.Errorf("read %q", got)
 				}
 				if removed, err := x.Remove(e, sha256.Sum256([]byte("2"))); removed || !errors.Is(err, ErrChanged) {
-					t.Errorf("removed %v with another sum: %v", removed, err)
+					t.Errorf("removed %v despite a different checksum: %v", removed, err)
 				}
 				mustDo(t, swap(path))
 				before := d.tree(t)
@@ -268,13 +268,13 @@ func TestSourceRemoveLock(t *testing.T) {
 func TestSourceMarker(t *testing.T) {
 	d := newTestDirs(t)
 	x := d.openSource(t, Options{})
-	if _, there, err := x.Marker(); there || err != nil {
-		t.Errorf("none: %v, %v", there, err)
+	if _, exists, err := x.Marker(); exists || err != nil {
+		t.Errorf("none: %v, %v", exists, err)
 	}
 	for _, text := range []string{"one", "another"} {
 		mustDo(t, x.SetMarker([]byte(text)))
-		if got, there, err := x.Marker(); string(got) != text || !there || err != nil {
-			t.Errorf("got %q, %v, %v", got, there, err)
+		if got, exists, err := x.Marker(); string(got) != text || !exists || err != nil {
+			t.Errorf("got %q, %v, %v", got, exists, err)
 		}
 	}
 	if _, err := Open(d.queue, nil); !errors.Is(err, ErrImported) {
@@ -299,21 +299,21 @@ func TestSourceFailedMarker(t *testing.T) {
 	if err := none.SetFailedMarker([]byte("x")); !errors.Is(err, ErrNoFailedDir) {
 		t.Errorf("without a failed directory: %v", err)
 	}
-	_, there, err := none.FailedMarker()
-	if mustDo(t, err, none.RemoveFailedMarker(), none.Close()); there {
+	_, exists, err := none.FailedMarker()
+	if mustDo(t, err, none.RemoveFailedMarker(), none.Close()); exists {
 		t.Error("a marker without a failed directory")
 	}
 	x := d.openSource(t, Options{FailedDir: d.failed})
-	if _, there, err := x.FailedMarker(); there || err != nil {
-		t.Errorf("none: %v, %v", there, err)
+	if _, exists, err := x.FailedMarker(); exists || err != nil {
+		t.Errorf("none: %v, %v", exists, err)
 	}
 	mustDo(t, x.SetFailedMarker([]byte("one")))
-	got, there, err := x.FailedMarker()
-	if mustDo(t, err); string(got) != "one" || !there {
-		t.Errorf("got %q, %v", got, there)
+	got, exists, err := x.FailedMarker()
+	if mustDo(t, err); string(got) != "one" || !exists {
+		t.Errorf("got %q, %v", got, exists)
 	}
-	if _, there, err := x.Marker(); there || err != nil {
-		t.Errorf("of the queue directory: %v, %v", there, err)
+	if _, exists, err := x.Marker(); exists || err != nil {
+		t.Errorf("of the queue directory: %v, %v", exists, err)
 	}
 	s, err := Open(d.queue, &Options{FailedDir: d.failed})
 	mustDo(t, err, s.Close())

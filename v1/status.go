@@ -77,8 +77,8 @@ func tally(dir fsguard.Dir, name, suffix string, count *int) error {
 	if _, ok := cutID(name, suffix); !ok {
 		return nil
 	}
-	info, there, err := lstat(dir, name)
-	if err == nil && (!there || info.Mode.IsRegular()) {
+	info, exists, err := lstat(dir, name)
+	if err == nil && (!exists || info.Mode.IsRegular()) {
 		*count++
 	}
 	return err

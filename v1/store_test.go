@@ -196,12 +196,12 @@ func TestInterruptedQuarantine(t *testing.T) {
 			writeClaimed(t, d, "a", `1`)
 			mustWrite(t, d.at("a.json"), `"newer"`)
 			c := wantLoad(t, s, "a", "1")
-			failedEntries := filepath.Join(d.failed, "a.json")
-			mustWrite(t, failedEntries, `1`) // the same bytes
+			failedPath := filepath.Join(d.failed, "a.json")
+			mustWrite(t, failedPath, `1`) // the same bytes
 			before := d.tree(t)
 			wantError(t, by, s.Fail(t.Context(), c), ErrAlreadyExists, "a.json")
 			wantUnchanged(t, before, d.tree(t))
-			mustDo(t, os.Remove(failedEntries), os.Link(d.at("a.processing"), failedEntries))
+			mustDo(t, os.Remove(failedPath), os.Link(d.at("a.processing"), failedPath))
 			if by == "claim" {
 				mustDo(t, s.Fail(t.Context(), c))
 			} else {
@@ -209,7 +209,7 @@ func TestInterruptedQuarantine(t *testing.T) {
 				mustDo(t, s.Fail(t.Context(), c)) // already linked into the failed directory
 			}
 			d.wantNames(t, `a.json "newer"`, "a.json 1")
-			mustDo(t, os.Remove(failedEntries), os.Remove(d.at("a.json")))
+			mustDo(t, os.Remove(failedPath), os.Remove(d.at("a.json")))
 		}
 	})
 }

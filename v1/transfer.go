@@ -33,10 +33,10 @@ func (s *Store) transferSince(ctx context.Context, id string, began time.Time, f
 		return err
 	}
 	k := key{s.queue.id, id}
-	if err := busy.take(ctx, k); err != nil {
+	if err := busy.acquire(ctx, k); err != nil {
 		return err
 	}
-	defer busy.give(k)
+	defer busy.release(k)
 	q, err := s.openForWrite()
 	if err != nil {
 		return err
@@ -66,8 +66,8 @@ func (s *Store) checkNotImported(q fsguard.Dir) error {
 	if s.source {
 		return nil
 	}
-	_, there, err := lstat(q, markerFile)
-	if err == nil && there {
+	_, exists, err := lstat(q, markerFile)
+	if err == nil && exists {
 		err = &Error{File: filepath.Join(s.queue.path, markerFile), What: ErrImported,
 			Why: "use the v2 store, or see docs/guides/from-v1.md to undo the import"}
 	}

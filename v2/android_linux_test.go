@@ -34,25 +34,25 @@ func inMemory() map[string]string {
 // startProcesses lists the tests that start a process too late to skip
 // themselves.
 var startProcesses = map[string]string{
-	"^TestLockWaitIsShared$":         inTheMiddle,
-	"^TestSyncErrorAfterRename$":     inTheMiddle,
-	"^TestLockExcludesOtherHandles$": inTheMiddle,
+	"^TestLockWaitIsShared$":         startsProcessLate,
+	"^TestSyncErrorAfterRename$":     startsProcessLate,
+	"^TestLockExcludesOtherHandles$": startsProcessLate,
 }
 
-const inTheMiddle = "starts a process while it holds the lock or blocks a commit"
+const startsProcessLate = "starts a process while it holds the lock or blocks a commit"
 
 // makeLinks lists the tests that create links for the store to refuse.
 var makeLinks = map[string]string{
-	"^TestCreateDestinations$/symlink":        linksItself,
-	"^TestReplacedWhileOpen$/symlink":         linksItself,
-	"^TestBadStores$/symlink":                 linksItself,
-	"^TestWrongFileType$/./symlink":           linksItself,
-	"^TestWrongFileTypeHardLink$":             linksItself,
-	"^TestResumeRefusesForeignFiles$/symlink": linksItself,
-	"^TestIrregularHolderFiles$":              linksItself,
+	"^TestCreateDestinations$/symlink":        createsLinks,
+	"^TestReplacedWhileOpen$/symlink":         createsLinks,
+	"^TestBadStores$/symlink":                 createsLinks,
+	"^TestWrongFileType$/./symlink":           createsLinks,
+	"^TestWrongFileTypeHardLink$":             createsLinks,
+	"^TestResumeRefusesForeignFiles$/symlink": createsLinks,
+	"^TestIrregularHolderFiles$":              createsLinks,
 }
 
-const linksItself = "creates links"
+const createsLinks = "creates links"
 
 // allowedSkips lists the skip messages that are accepted under the filters.
 var allowedSkips = []string{"not with -short", "HOLDFAST_REQUIRE_ALL=1", "run by make evidence"}

@@ -63,13 +63,13 @@ func TestBatchSharesUncertainty(t *testing.T) {
 		us = append(us, u)
 	}
 	if len(us[0].Enqueued) != 1 || us[0].Enqueued[0].ID != "a" {
-		t.Errorf("the enqueue's would-be result: %+v", us[0].Enqueued)
+		t.Errorf("the enqueue's tentative result: %+v", us[0].Enqueued)
 	}
 	if !errors.Is(us[1].Refused, queue.ErrDuplicate) {
 		t.Errorf("the refusal: %v", us[1].Refused)
 	}
 	if len(us[2].Deliveries) != 1 || us[2].Deliveries[0].Receipt.ID != "a" {
-		t.Errorf("the claim's would-be result: %+v", us[2].Deliveries)
+		t.Errorf("the claim's tentative result: %+v", us[2].Deliveries)
 	}
 	// The rename took effect, so the commit resolves as done.
 	committed, err := s.Resolve(t.Context(), us[0])
@@ -77,7 +77,7 @@ func TestBatchSharesUncertainty(t *testing.T) {
 		t.Fatalf("resolve: %v, %v", committed, err)
 	}
 	if err := s.Ack(t.Context(), us[2].Deliveries[0].Receipt); err != nil {
-		t.Errorf("the would-be receipt of a commit that happened: %v", err)
+		t.Errorf("tentative receipt of a successful commit: %v", err)
 	}
 }
 
@@ -96,6 +96,6 @@ func TestErrorBeforeTheRename(t *testing.T) {
 		}
 	}
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
-		t.Errorf("the next try: %v", err)
+		t.Errorf("retry: %v", err)
 	}
 }

@@ -177,7 +177,7 @@ func (c *chaos) kill() {
 	c.alive = slices.Delete(c.alive, i, i+1)
 	p.signal(unix.SIGKILL)
 	if err := <-p.ended; killedBy(err) != unix.SIGKILL {
-		c.t.Errorf("a worker ended by itself: %v", err)
+		c.t.Errorf("a worker exited unexpectedly: %v", err)
 	}
 	c.counts["killed"]++
 }
@@ -321,7 +321,7 @@ func TestChaos(t *testing.T) {
 			mustDo(t, err)
 			q := st.Queues[chaosQueue]
 			if n := q.Counters; n.Enqueued+n.Reprocessed-n.Completed-n.Failed != q.Pending+q.Processing || q.Pending != q.Ready+q.Scheduled+q.Blocked {
-				t.Fatalf("a snapshot does not add up: %+v", q)
+				t.Fatalf("inconsistent snapshot: %+v", q)
 			}
 		}
 	}

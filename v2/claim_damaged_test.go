@@ -100,8 +100,8 @@ func TestClaimReturnsPartialDamageOnError(t *testing.T) {
 		plan func() faultfs.Plan
 		next error
 	}{
-		{"by its context", &endsAfter{t.Context(), 1}, func() faultfs.Plan { return faultfs.Plan{} }, context.Canceled},
-		{"by the disk", t.Context(), func() faultfs.Plan {
+		{"context cancelled", &endsAfter{t.Context(), 1}, func() faultfs.Plan { return faultfs.Plan{} }, context.Canceled},
+		{"disk error", t.Context(), func() faultfs.Plan {
 			publications := 0
 			return faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 				published := op == fsguard.OpRename

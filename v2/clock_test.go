@@ -132,14 +132,14 @@ func TestNoBootID(t *testing.T) {
 		t.Errorf("load before the deadline: %v", err)
 	}
 	// The reader has a boot ID, but the lease does not.
-	seeing := &manualClock{instant{Wall: now.Wall, BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
-	other, err := Open(t.Context(), dir, &Options{clock: seeing})
+	withBootID := &manualClock{instant{Wall: now.Wall, BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
+	other, err := Open(t.Context(), dir, &Options{clock: withBootID})
 	mustDo(t, err)
 	defer other.Close()
 	if _, err := other.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
 		t.Errorf("load before the deadline, by another: %v", err)
 	}
-	seeing.Wall = first.Deadline
+	withBootID.Wall = first.Deadline
 	second, err := other.Load(t.Context(), "mail", "a", queue.LoadOptions{Lease: time.Minute})
 	mustDo(t, err)
 	if err := s.Ack(t.Context(), first.Receipt); !errors.Is(err, queue.ErrStale) {

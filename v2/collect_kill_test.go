@@ -26,7 +26,7 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 		kills = 200
 	}
 	s, dir := newTestStore(t, nil)
-	var there, cut []string
+	var stored, interrupted []string
 	died := 0
 	for i := 0; died < kills; i++ {
 		id := fmt.Sprint("k", i)
@@ -47,19 +47,19 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 		_, shown := s.Show(t.Context(), "mail", id)
 		switch {
 		case shown == nil:
-			there = append(there, id)
+			stored = append(stored, id)
 		case errors.Is(shown, queue.ErrNotFound) && err != nil:
-			cut = append(cut, id)
+			interrupted = append(interrupted, id)
 		default:
 			t.Fatalf("enqueue %d: acknowledged %v, show %v", i, err == nil, shown)
 		}
 	}
 	r, err := s.Verify(t.Context(), VerifyOptions{})
-	if err != nil || !r.OK || r.Orphans > int64(len(cut)) {
-		t.Errorf("verify after %d interrupted enqueues: %+v %v", len(cut), r, err)
+	if err != nil || !r.OK || r.Orphans > int64(len(interrupted)) {
+		t.Errorf("verify after %d interrupted enqueues: %+v %v", len(interrupted), r, err)
 	}
-	if len(there) == 0 || len(cut) == 0 || r.Orphans == 0 {
-		t.Errorf("%d stored, %d interrupted, %d orphans: too few", len(there), len(cut), r.Orphans)
+	if len(stored) == 0 || len(interrupted) == 0 || r.Orphans == 0 {
+		t.Errorf("%d stored, %d interrupted, %d orphans: too few", len(stored), len(interrupted), r.Orphans)
 	}
 	c, err := s.Collect(t.Context(), CollectOptions{DryRun: true}) // a real run also repacks
 	if err != nil || c.Objects != r.Orphans || c.Bytes != r.OrphanBytes || c.LiveObjects != r.Objects || len(c.Kept) > 0 {
@@ -67,21 +67,21 @@ func TestCollectAfterKilledEnqueues(t *testing.T) {
 	}
 	mustDo(t, second(s.Collect(t.Context(), CollectOptions{})))
 	mustBeClean(t, s, 0, 0)
-	for _, id := range cut {
+	for _, id := range interrupted {
 		if _, err := history.Perform(t.Context(), s, history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{id}}); err != nil {
 			t.Error(err)
 		}
 	}
 	got := map[string]bool{}
-	for _, d := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: len(there) + len(cut) + 1}) {
+	for _, d := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: len(stored) + len(interrupted) + 1}) {
 		if got[d.Receipt.ID] = true; string(d.Payload) != string(payloadOf(d.Receipt.ID)) {
 			t.Errorf("%s: %s", d.Receipt.ID, d.Payload)
 		}
 	}
-	for _, id := range append(there, cut...) {
+	for _, id := range append(stored, interrupted...) {
 		if !got[id] {
 			t.Errorf("%s is gone", id)
 		}
 	}
-	t.Logf("%d killed: %d committed, %d not, %d orphans", died, len(there), len(cut), r.Orphans)
+	t.Logf("%d killed: %d committed, %d not, %d orphans", died, len(stored), len(interrupted), r.Orphans)
 }

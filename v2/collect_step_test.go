@@ -140,7 +140,7 @@ func TestCollectIsDeferred(t *testing.T) {
 	mustDo(t, second.Close())
 	r, err := s.Collect(t.Context(), CollectOptions{})
 	if !errors.Is(err, ErrDeferred) || !r.Deferred || r.Done || r.Objects+r.Temps > 0 || len(removals(w)) > 0 {
-		t.Errorf("beside a reader: %+v, %v", r, err)
+		t.Errorf("with an active reader: %+v, %v", r, err)
 	}
 	mustDo(t, reader.Close())
 	if r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 1, Progress: func(r CollectReport) {
@@ -151,11 +151,11 @@ func TestCollectIsDeferred(t *testing.T) {
 			}))
 		}
 	}}); !errors.Is(err, ErrDeferred) || r.Objects != 2 {
-		t.Errorf("a reader came in between: %+v, %v", r, err)
+		t.Errorf("with a reader between steps: %+v, %v", r, err)
 	}
 	mustDo(t, reader.Close())
 	if r, err := s.Collect(t.Context(), CollectOptions{}); err != nil || r.Objects != garbage-2 {
-		t.Errorf("after it: %+v, %v", r, err)
+		t.Errorf("after the reader closed: %+v, %v", r, err)
 	}
 	mustBeClean(t, s, 0, 0)
 }

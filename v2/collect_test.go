@@ -66,7 +66,7 @@ func TestCollectDryRun(t *testing.T) {
 	done, err := s.Collect(t.Context(), CollectOptions{})
 	dry.FreedBytes, dry.ReclaimableBytes = dry.ReclaimableBytes, dry.FreedBytes
 	if dry.DryRun = false; err != nil || fmt.Sprint(dry) != fmt.Sprint(done) {
-		t.Errorf("told %+v\ndone %+v, %v", dry, done, err)
+		t.Errorf("dry run %+v\nreal run %+v, %v", dry, done, err)
 	}
 }
 
@@ -169,7 +169,7 @@ func TestCollectKeeps(t *testing.T) {
 			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.HardLink(in+"/"+tok+"/"+disk.PayloadFile, "/data/backup")
 		}, KeptKind, tok + "/" + disk.PayloadFile, nil},
-		{"more than an object", func(d *simfs.Disk, in string) {
+		{"an object with an extra file", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.WriteRaw(in+"/"+tok+"/payload.json~", []byte("1"))

@@ -134,7 +134,7 @@ func (c crashScenario) run(fs fsguard.FS, j *explore.Journal) {
 			default:
 				j.Fail(key, stepError{err})
 				if try > 0 {
-					wrong("%s: the next try: %w", key, err)
+					wrong("%s: retry: %w", key, err)
 				}
 				if !wrapsCause(err, fs) {
 					wrong("%s: the error does not wrap its cause: %w", key, err)

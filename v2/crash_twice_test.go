@@ -22,9 +22,9 @@ import (
 
 // crashPoint is a crash point after which the store needs recovery.
 type crashPoint struct {
-	name   string
-	at     int  // the last completed operation
-	beside bool // adjacent to the commit point
+	name       string
+	at         int  // the last completed operation
+	nearCommit bool // adjacent to the commit point
 }
 
 // crashPoints returns the two crash points around the commit point. With all, it
@@ -150,7 +150,7 @@ func TestCrashTwice(t *testing.T) {
 				for _, at := range crashPoints(events, every && c.name == "ack") {
 					j := &explore.Journal{}
 					dead, _ := c.crashInStep(t, start, n, at.at, j)
-					k, m := c.exploreRecovery(t, fmt.Sprintf("step %d, %s", n, at.name), dead, j, dumps, every && at.beside)
+					k, m := c.exploreRecovery(t, fmt.Sprintf("step %d, %s", n, at.name), dead, j, dumps, every && at.nearCommit)
 					points, cuts, checks = points+1, cuts+k, checks+m
 				}
 			}

@@ -263,7 +263,7 @@ func (c baseImage) pass(t *testing.T, base *history.Model, next history.Step, at
 		a, err := linPerform(ctx, x.Store, next)
 		mustDo(t, err)
 		if want, ok := m.Apply(next, &a); !ok {
-			t.Errorf("the next try: %s, want %s", jsonOf(a), jsonOf(want))
+			t.Errorf("retry: %s, want %s", jsonOf(a), jsonOf(want))
 		}
 	}
 	cut := x.d.Copy()

@@ -71,11 +71,11 @@ func holderScenario() explore.Scenario {
 					return err
 				}
 				defer dir.Close()
-				there, err := dir.ReadDir()
+				entries, err := dir.ReadDir()
 				if err != nil {
 					return err
 				}
-				for _, name := range there {
+				for _, name := range entries {
 					h, ok := disk.ParseToken(name)
 					if !ok {
 						return fmt.Errorf("%q is not a holder name", name)
@@ -84,7 +84,7 @@ func holderScenario() explore.Scenario {
 						return fmt.Errorf("%s is dead: %v, %v", name, dead, err)
 					}
 				}
-				if e, acked := j.Last("holder", explore.Acked); acked && !slices.Contains(there, e.Value.(disk.Token).String()) {
+				if e, acked := j.Last("holder", explore.Acked); acked && !slices.Contains(entries, e.Value.(disk.Token).String()) {
 					// The power loss removed the file, which leaves no proof of death.
 					if dead, err := v.Dead(e.Value.(disk.Token)); dead || err != nil {
 						return fmt.Errorf("death of a holder whose file is missing: %v, %v", dead, err)
@@ -95,7 +95,7 @@ func holderScenario() explore.Scenario {
 				want := []string{named.String(), ours.String()}
 				slices.Sort(want)
 				if !slices.Equal(left, want) || err != nil {
-					return fmt.Errorf("a sweep of %q left %q, want %q, %v", there, left, want, err)
+					return fmt.Errorf("a sweep of %q left %q, want %q, %v", entries, left, want, err)
 				}
 				return nil
 			})

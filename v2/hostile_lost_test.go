@@ -36,7 +36,7 @@ func TestLostFiles(t *testing.T) {
 	const stops, damages, harmless, stale = "stops", "damages", "harmless", "stale"
 	for _, c := range []struct {
 		name, path string
-		does       map[string]string
+		effects    map[string]string
 	}{
 		{"state", disk.StateFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
 		{"format", disk.FormatFile, map[string]string{"gone": stops, "empty": stops, "half": stops, "zeros": stops}},
@@ -49,7 +49,7 @@ func TestLostFiles(t *testing.T) {
 		{"holders", disk.HoldersDir, map[string]string{"gone": stops}},
 		{"holder", disk.HoldersDir + "/" + good.holder, map[string]string{"gone": harmless, "empty": harmless}},
 	} {
-		for how, does := range c.does {
+		for how, effects := range c.effects {
 			t.Run(c.name+"/"+how, func(t *testing.T) {
 				dir, at := copyOf(t, good.dir)
 				was := filepath.Join(filepath.Dir(dir), "was")
@@ -65,21 +65,21 @@ func TestLostFiles(t *testing.T) {
 				var claimed queue.Claimed
 				if err == nil {
 					defer s.Close()
-					if does == stale {
+					if effects == stale {
 						wantError(t, "enqueue", second(s.Enqueue(t.Context(), "post", small("x"))), ErrStaleLock, "lock")
 						mustDo(t, second(s.Recover(t.Context())))
 					}
 					claimed, err = s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 9})
 				}
 				switch {
-				case does == stops:
+				case effects == stops:
 					wantError(t, "open and claim", err, ErrCorrupt, filepath.Base(c.path))
 					mustDo(t, os.RemoveAll(at(c.path)), os.Rename(was, at(c.path)))
 					mustVerify(t, dir)
 					return
 				case err != nil:
 					t.Fatal(err)
-				case does == damages:
+				case effects == damages:
 					if len(claimed.Damaged) != 1 || claimed.Damaged[0].ID != "a" || len(claimed.Deliveries) != 1 || claimed.Deliveries[0].Receipt.ID != "b" {
 						t.Fatalf("claimed %+v, want b, and a damaged", claimed)
 					}
@@ -91,7 +91,7 @@ func TestLostFiles(t *testing.T) {
 					mustDo(t, s.Reprocess(t.Context(), "a", queue.ReprocessOptions{}))
 					again := mustClaim(t, s, "mail", queue.ClaimOptions{})
 					if len(again) != 1 || !bytes.Equal(again[0].Payload, small("a").Payload) {
-						t.Fatalf("put back and reprocessed: %+v", again)
+						t.Fatalf("restored and reprocessed: %+v", again)
 					}
 				case len(claimed.Damaged) > 0 || len(claimed.Deliveries) != 2:
 					t.Fatalf("claimed %+v, want a and b", claimed)
@@ -194,7 +194,7 @@ func TestRootSwappedDuringACall(t *testing.T) {
 				other := simDir + "-other"
 				theirs, err := Create(t.Context(), other, crashOptions(d.Process()))
 				mustDo(t, err, theirs.Close())
-				p, hand := d.Process(), d.Process()
+				p, tamperer := d.Process(), d.Process()
 				w := faultfs.Wrap(p, faultfs.Plan{})
 				s, err := Open(t.Context(), simDir, crashOptions(w))
 				mustDo(t, err)
@@ -205,7 +205,7 @@ func TestRootSwappedDuringACall(t *testing.T) {
 				w.Arm(watch(func(fsguard.Op, string) {
 					if at++; at == k {
 						swapped = true
-						data, err := hand.OpenRoot(filepath.Dir(simDir))
+						data, err := tamperer.OpenRoot(filepath.Dir(simDir))
 						if err == nil {
 							err = errors.Join(data.Rename(filepath.Base(simDir), "moved"), data.Rename(filepath.Base(other), filepath.Base(simDir)), data.Close())
 						}

@@ -54,11 +54,11 @@ func newFileTypeStore(t *testing.T) fileTypeStore {
 
 // replacedPaths lists the results of replacing each path with another file type.
 var replacedPaths = []struct {
-	name string
-	dir  bool
-	path func(o fileTypeStore) string // in the namespace
-	does string                       // one result per element of fileTypeCalls
-	link string                       // the results for a hard link
+	name    string
+	dir     bool
+	path    func(o fileTypeStore) string // in the namespace
+	results string                       // one result per element of fileTypeCalls
+	link    string                       // the results for a hard link
 }{
 	// A symlink to the root is allowed; see symlinkedRootResults.
 	{"root", true, under(".."), "replaced replaced unsafe unsafe unsafe unsafe unsafe replaced replaced replaced", ""},
@@ -186,19 +186,19 @@ func TestWrongFileType(t *testing.T) {
 	t.Parallel()
 	good := newFileTypeStore(t)
 	for i, place := range replacedPaths {
-		for j, thing := range slices.Sorted(maps.Keys(replacements)) {
-			if !testrun.Exhaustive() && thing != "symlink" && (i+j)%3 != 0 {
+		for j, fileType := range slices.Sorted(maps.Keys(replacements)) {
+			if !testrun.Exhaustive() && fileType != "symlink" && (i+j)%3 != 0 {
 				continue
 			}
-			if thing == "directory" && place.dir || thing == "file" && !place.dir {
+			if fileType == "directory" && place.dir || fileType == "file" && !place.dir {
 				continue
 			}
-			t.Run(place.name+"/"+thing, func(t *testing.T) {
-				want := place.does
-				if place.name == "root" && thing == "symlink" {
+			t.Run(place.name+"/"+fileType, func(t *testing.T) {
+				want := place.results
+				if place.name == "root" && fileType == "symlink" {
 					want = symlinkedRootResults
 				}
-				checkReplaced(t, good, place.path(good), replacements[thing], want)
+				checkReplaced(t, good, place.path(good), replacements[fileType], want)
 			})
 		}
 	}
@@ -218,7 +218,7 @@ func TestWrongFileTypeHardLink(t *testing.T) {
 	}
 }
 
-func checkReplaced(t *testing.T, good fileTypeStore, path string, thing func(path, was string) error, want string) {
+func checkReplaced(t *testing.T, good fileTypeStore, path string, fileType func(path, was string) error, want string) {
 	t.Helper()
 	dir, at := copyOf(t, good.dir)
 	home := filepath.Dir(dir)
@@ -230,16 +230,16 @@ func checkReplaced(t *testing.T, good fileTypeStore, path string, thing func(pat
 
 	was, odd := filepath.Join(home, "was"), at(path)
 	mustDo(t, os.Rename(odd, was))
-	if err := thing(odd, was); errors.Is(err, syscall.EPERM) {
+	if err := fileType(odd, was); errors.Is(err, syscall.EPERM) {
 		skip(t, "a device node needs root")
 	} else if err != nil {
 		t.Fatal(err)
 	}
 	victim, forged := treeOf(t, was), treeOfOne(t, odd)
 	var got []string
-	for _, way := range fileTypeCalls {
+	for _, operation := range fileTypeCalls {
 		before := treeOf(t, home)
-		err := way.do(t.Context(), dir, s, reader)
+		err := operation.do(t.Context(), dir, s, reader)
 		word := errorName(err)
 		got = append(got, word)
 		switch word {
@@ -247,13 +247,13 @@ func checkReplaced(t *testing.T, good fileTypeStore, path string, thing func(pat
 		case "fault":
 			unchanged(t, home, before)
 		default:
-			if strings.Contains("enqueue claim", way.name) { // these may write before they fail
+			if strings.Contains("enqueue claim", operation.name) { // these may write before they fail
 				sameContent(t, before, treeOf(t, home))
 			} else {
 				unchanged(t, home, before)
 			}
 			if name := filepath.Base(odd); !strings.Contains(err.Error(), name) && word != "exists" && word != "not-empty" {
-				t.Errorf("%s: %v; want %s named", way.name, err, name)
+				t.Errorf("%s: %v; want %s named", operation.name, err, name)
 			}
 		}
 		if want != symlinkedRootResults {

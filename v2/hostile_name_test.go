@@ -52,11 +52,11 @@ func TestModesAndOwnersInside(t *testing.T) {
 		names   string // expected in the error; empty for success
 	}{
 		{"files that others may read", mode(0o644, disk.StateFile, disk.FormatFile, disk.LockFile, disk.ReserveFile), ""},
-		{"a state that nobody may write", mode(0o400, disk.StateFile), ""},
-		{"a state that nobody may read", mode(0o200, disk.StateFile), disk.StateFile},
-		{"a lock that nobody may write", mode(0o400, disk.LockFile), disk.LockFile},
-		{"a format that nobody may read", mode(0, disk.FormatFile), disk.FormatFile},
-		{"objects/ that nobody may write", mode(0o500, disk.ObjectsDir), "permission denied"},
+		{"unwritable state", mode(0o400, disk.StateFile), ""},
+		{"unreadable state", mode(0o200, disk.StateFile), disk.StateFile},
+		{"unwritable lock", mode(0o400, disk.LockFile), disk.LockFile},
+		{"unreadable format", mode(0, disk.FormatFile), disk.FormatFile},
+		{"unwritable objects/", mode(0o500, disk.ObjectsDir), "permission denied"},
 		{"a namespace of another user", func(d *simfs.Disk) { d.Chown(inSim(), 4711) }, disk.NamespaceDir},
 		{"a state of another user", func(d *simfs.Disk) { d.Chown(inSim(disk.StateFile), 4711) }, disk.StateFile},
 		{"a lock of another user", func(d *simfs.Disk) { d.Chown(inSim(disk.LockFile), 4711) }, disk.LockFile},
@@ -81,7 +81,7 @@ func TestModesAndOwnersInside(t *testing.T) {
 			case c.names != "" && (err == nil || !strings.Contains(err.Error(), c.names)):
 				t.Errorf("enqueue: %v; want an error that names %s", err, c.names)
 			case err != nil && d.Tree() != before:
-				t.Errorf("refused, and changed:\n%s", d.Tree())
+				t.Errorf("the refused call changed the store:\n%s", d.Tree())
 			}
 		})
 	}

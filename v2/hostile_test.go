@@ -76,7 +76,7 @@ func badStores() []badStore {
 		{"empty state", editFile(disk.StateFile, "", ""), ErrCorrupt, disk.StateFile},
 		{"foreign state", editFile(disk.StateFile, "", `{"jobs":[{"id":1}]}`), ErrCorrupt, disk.StateFile},
 		{"state of zeros", editFile(disk.StateFile, "", strings.Repeat("\x00", 900)), ErrCorrupt, disk.StateFile},
-		{"no JSON", editFile(disk.StateFile, "", "hello"), ErrCorrupt, disk.StateFile},
+		{"not JSON", editFile(disk.StateFile, "", "hello"), ErrCorrupt, disk.StateFile},
 		{"future version", editFile(disk.StateFile, `"version":2`, `"version":3`), ErrVersion, "version 3"},
 		{"unknown feature", editFile(disk.StateFile, `["index-2"]`, `["index-2","wings"]`), ErrVersion, `feature "wings"`},
 		{"other protocol", editFile(disk.StateFile, "fs-safe-json-queue", "fs-safe-xml-queue"), ErrCorrupt, "fs-safe-xml-queue"},
@@ -96,7 +96,7 @@ func badStores() []badStore {
 		{"case variant in the format", editFile(disk.FormatFile, `"store"`, `"Store"`), ErrCorrupt, disk.FormatFile},
 		{"duplicate key in the format", editFile(disk.FormatFile, `"version":2`, `"version":2,"version":2`), ErrCorrupt, disk.FormatFile},
 		{"truncated format", editFile(disk.FormatFile, "\"}\n", ""), ErrCorrupt, disk.FormatFile},
-		{"format without end", editFile(disk.FormatFile, "}\n", strings.Repeat(" ", 5000)), ErrCorrupt, disk.FormatFile},
+		{"oversized format", editFile(disk.FormatFile, "}\n", strings.Repeat(" ", 5000)), ErrCorrupt, disk.FormatFile},
 
 		{"root that others may write", chmod("..", 0o702), ErrUnsafe, "0702"},
 		{"root that the group may write", chmod("..", 0o720), ErrUnsafe, "0720"},

@@ -146,7 +146,7 @@ func TestImportValidation(t *testing.T) {
 	}{
 		"no ID":             {change(func(m *Imported) { m.ID = "" }), queue.ErrInvalidName},
 		"a bad ID":          {change(func(m *Imported) { m.ID = "a/b" }), queue.ErrInvalidName},
-		"no JSON":           {change(func(m *Imported) { m.Payload = []byte("{") }), queue.ErrInvalidPayload},
+		"invalid JSON":      {change(func(m *Imported) { m.Payload = []byte("{") }), queue.ErrInvalidPayload},
 		"too deep":          {change(func(m *Imported) { m.Payload = []byte("[[[1]]]") }), queue.ErrInvalidPayload},
 		"too large":         {change(func(m *Imported) { m.Payload = []byte(`"` + strings.Repeat("x", 64) + `"`) }), queue.ErrTooLarge},
 		"no state":          {change(func(m *Imported) { m.State = 3 }), queue.ErrInvalid},
@@ -162,7 +162,7 @@ func TestImportValidation(t *testing.T) {
 		}
 	}
 	if n, err := i.Add(t.Context()); n != 0 || err != nil {
-		t.Errorf("nothing: added %d, %v", n, err)
+		t.Errorf("empty batch: added %d, %v", n, err)
 	}
 	// The limits are inclusive, and the caller may reuse its payload.
 	payload := []byte(`"` + strings.Repeat("x", 62) + `"`)

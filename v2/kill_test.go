@@ -203,7 +203,7 @@ func killAtEveryOperation(t *testing.T, tt killCase) {
 			lines, err := p.Rest()
 			if err == nil { // the plan did not fire
 				if k < 8 || len(lines) != 1 {
-					t.Fatalf("%s: %d operations, answer %q", next.Op, k-1, lines)
+					t.Fatalf("%s: %d operations, result %q", next.Op, k-1, lines)
 				}
 				break
 			}
@@ -244,8 +244,8 @@ var killCases = []killCase{
 	{name: "enqueue", step: history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{"m5", "m6"}}},
 	{name: "claim", step: history.Step{Op: history.Claim, Queue: "mail", N: 2, Holder: "child"}},
 	{name: "ack", step: history.Step{Op: history.Ack}},
-	{name: "fail", step: history.Step{Op: history.Fail, Cause: "a bad day"}},
-	{name: "retry", step: history.Step{Op: history.Retry, Delay: time.Hour, Cause: "a bad day"}, afterOnly: true},
+	{name: "fail", step: history.Step{Op: history.Fail, Cause: "injected error"}},
+	{name: "retry", step: history.Step{Op: history.Retry, Delay: time.Hour, Cause: "injected error"}, afterOnly: true},
 	{name: "retry at the cap", step: history.Step{Op: history.Retry, Most: 1, Cause: "the last one"}, afterOnly: true},
 	{name: "extend", step: history.Step{Op: history.Extend, Lease: time.Hour}, afterOnly: true},
 	{name: "reap", before: []history.Step{

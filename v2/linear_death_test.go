@@ -25,7 +25,7 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	m := &history.Model{RealClock: true}
 	p := startCalls(t, dir, "stopped")
 	worker := p.caller(0, history.Mix{})
-	made := func(make func(st history.Step) (history.Result, error)) func(st history.Step) history.Result {
+	recorded := func(make func(st history.Step) (history.Result, error)) func(st history.Step) history.Result {
 		return func(st history.Step) history.Result {
 			t.Helper()
 			a, err := make(st)
@@ -38,16 +38,16 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 			return a
 		}
 	}
-	ours := made(func(st history.Step) (history.Result, error) { return history.Perform(t.Context(), s, st) })
-	its := made(func(st history.Step) (history.Result, error) { return worker.Make(t.Context(), st) })
+	ours := recorded(func(st history.Step) (history.Result, error) { return history.Perform(t.Context(), s, st) })
+	workerCall := recorded(func(st history.Step) (history.Result, error) { return worker.Make(t.Context(), st) })
 	reap := history.Step{Op: history.Reap}
 
 	ours(history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{"a", "b", "c", "d"}})
 	ours(history.Step{Op: history.Enqueue, Queue: "post", IDs: []string{"e"}})
-	claimed := its(history.Step{Op: history.Claim, Queue: "mail", N: 2, Holder: p.name, Lease: time.Hour})
-	its(history.Step{Op: history.Claim, Queue: "mail", Holder: p.name})
-	its(history.Step{Op: history.Claim, Queue: "mail"}) // without a holder
-	its(history.Step{Op: history.Claim, Queue: "post", Holder: p.name})
+	claimed := workerCall(history.Step{Op: history.Claim, Queue: "mail", N: 2, Holder: p.name, Lease: time.Hour})
+	workerCall(history.Step{Op: history.Claim, Queue: "mail", Holder: p.name})
+	workerCall(history.Step{Op: history.Claim, Queue: "mail"}) // without a holder
+	workerCall(history.Step{Op: history.Claim, Queue: "post", Holder: p.name})
 	receipts := claimed.Receipts()
 
 	linStop(t, p)
@@ -60,8 +60,8 @@ func TestStoppedHolderKeepsItsLeases(t *testing.T) {
 	ours(history.Step{Op: history.Claim, Queue: "mail", N: 9}) // nothing is due
 
 	mustDo(t, unix.Kill(p.Cmd.Process.Pid, unix.SIGCONT))
-	its(history.Step{Op: history.Extend, Receipt: receipts[0], Lease: time.Hour})
-	its(history.Step{Op: history.Ack, Receipt: receipts[1]})
+	workerCall(history.Step{Op: history.Extend, Receipt: receipts[0], Lease: time.Hour})
+	workerCall(history.Step{Op: history.Ack, Receipt: receipts[1]})
 
 	linStop(t, p)
 	if a := ours(reap); a.Reaped != nil {

@@ -89,8 +89,8 @@ func TestReplacedWhileOpen(t *testing.T) {
 	}{
 		{"the root was moved", "store", func(t *testing.T, dir string) { mustDo(t, os.Rename(dir, dir+"-moved")) }, ErrReplaced},
 		{"the root was swapped", "store", func(t *testing.T, dir string) {
-			there := other(t, dir)
-			mustDo(t, os.Rename(dir, dir+"-moved"), os.Rename(there, dir))
+			otherDir := other(t, dir)
+			mustDo(t, os.Rename(dir, dir+"-moved"), os.Rename(otherDir, dir))
 		}, ErrReplaced},
 		{"the root is another directory", "store", func(t *testing.T, dir string) {
 			mustDo(t, os.Rename(dir, dir+"-moved"), os.Mkdir(dir, 0o700))
@@ -256,18 +256,18 @@ func TestNetworkFilesystem(t *testing.T) {
 
 // unsupported checks that every way to open a store returns ErrFilesystem.
 func unsupported(t *testing.T, lack func(*simfs.Disk), errno error, readOnlyToo bool) {
-	type way struct {
+	type opener struct {
 		name string
 		do   func(context.Context, string, *Options) (*Store, error)
 	}
-	ways := []way{{"Create", Create}, {"ResumeCreate", ResumeCreate}, {"Open", Open}, {"OpenOrCreate", OpenOrCreate}}
+	openers := []opener{{"Create", Create}, {"ResumeCreate", ResumeCreate}, {"Open", Open}, {"OpenOrCreate", OpenOrCreate}}
 	if readOnlyToo {
-		ways = append(ways, way{"OpenReadOnly", OpenReadOnly})
+		openers = append(openers, opener{"OpenReadOnly", OpenReadOnly})
 	}
-	for _, there := range []string{"nothing", "an empty root", "a store"} {
-		for _, w := range ways {
+	for _, otherDir := range []string{"nothing", "an empty root", "a store"} {
+		for _, w := range openers {
 			d := newDisk()
-			switch there {
+			switch otherDir {
 			case "an empty root":
 				d.MkdirAll(simDir)
 			case "a store":
@@ -276,7 +276,7 @@ func unsupported(t *testing.T, lack func(*simfs.Disk), errno error, readOnlyToo 
 				s.Close()
 			}
 			opens := slices.Contains([]string{"Open", "OpenReadOnly"}, w.name)
-			if opens && there == "nothing" || w.name == "ResumeCreate" && there == "nothing" {
+			if opens && otherDir == "nothing" || w.name == "ResumeCreate" && otherDir == "nothing" {
 				continue
 			}
 			before := d.Tree()
@@ -285,17 +285,17 @@ func unsupported(t *testing.T, lack func(*simfs.Disk), errno error, readOnlyToo 
 			s, err := w.do(t.Context(), simDir, &Options{fs: p})
 			switch {
 			case err == nil:
-				t.Errorf("%s on %s: no error", w.name, there)
+				t.Errorf("%s on %s: no error", w.name, otherDir)
 				s.Close()
-			case opens && there == "an empty root" && errors.Is(err, ErrNoStore):
+			case opens && otherDir == "an empty root" && errors.Is(err, ErrNoStore):
 			case !errors.Is(err, ErrFilesystem), errno != nil && !errors.Is(err, errno):
-				t.Errorf("%s on %s: %v; want %v and %v", w.name, there, err, ErrFilesystem, errno)
+				t.Errorf("%s on %s: %v; want %v and %v", w.name, otherDir, err, ErrFilesystem, errno)
 			}
 			if after := d.Tree(); after != before {
-				t.Errorf("%s on %s left\n%swant\n%s", w.name, there, after, before)
+				t.Errorf("%s on %s left\n%swant\n%s", w.name, otherDir, after, before)
 			}
 			if n := p.Open(); n != 0 {
-				t.Errorf("%s on %s left %d descriptors open", w.name, there, n)
+				t.Errorf("%s on %s left %d descriptors open", w.name, otherDir, n)
 			}
 		}
 	}

@@ -56,7 +56,7 @@ func TestOptions(t *testing.T) {
 		{"zero", &Options{}, ""},
 		{"all set", &Options{MaxPayloadBytes: 1, MaxPayloadDepth: 1, MinFreeBytes: 1, AllowUnsafeRoot: true, OnDeadOwner: AutoRecover, ReadLockTimeout: time.Second}, ""},
 		{"no floor", &Options{MinFreeBytes: -1}, ""},
-		{"the greatest", &Options{MaxPayloadBytes: math.MaxInt, MaxPayloadDepth: math.MaxInt, ReadLockTimeout: math.MaxInt64}, ""},
+		{"maximum values", &Options{MaxPayloadBytes: math.MaxInt, MaxPayloadDepth: math.MaxInt, ReadLockTimeout: math.MaxInt64}, ""},
 		{"payload bytes", &Options{MaxPayloadBytes: -1}, "MaxPayloadBytes"},
 		{"payload depth", &Options{MaxPayloadDepth: -1}, "MaxPayloadDepth"},
 		{"read lock timeout", &Options{ReadLockTimeout: -1}, "ReadLockTimeout"},

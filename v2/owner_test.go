@@ -50,7 +50,7 @@ func TestWritesHoldExclusiveLock(t *testing.T) {
 				}
 				seen[op] = true
 				if free, err := lock.TryLock(fsguard.Shared); err != nil || free {
-					t.Errorf("%s of %s: another gets the lock: %v, %v", op, path, free, err)
+					t.Errorf("%s of %s: another process acquired the lock: %v, %v", op, path, free, err)
 					_ = lock.Unlock() // avoid a deadlock
 				}
 				var buf [disk.RecordSize]byte
@@ -106,7 +106,7 @@ func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 		}
 		_, err := s.Enqueue(t.Context(), "mail", small("b"))
 		if others != errors.Is(err, ErrStaleLock) || !others && err != nil {
-			t.Errorf("another's record %v: %v", others, err)
+			t.Errorf("foreign owner record %v: %v", others, err)
 		}
 	}
 }
@@ -140,7 +140,7 @@ func TestDeadOwnerAfterUncertainCommit(t *testing.T) {
 	}
 	setDeadOwner(d)
 	if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, ErrStaleLock) {
-		t.Errorf("under another's record: %v, want ErrStaleLock", err)
+		t.Errorf("with a foreign owner record: %v, want ErrStaleLock", err)
 	}
 }
 
@@ -179,7 +179,7 @@ func TestFailedRecovery(t *testing.T) {
 		t.Errorf("after it: %v, want the dead owner's record", err)
 	}
 	if _, err := s.Recover(t.Context()); err != nil {
-		t.Errorf("the next try: %v", err)
+		t.Errorf("retry: %v", err)
 	}
 }
 
@@ -195,7 +195,7 @@ func TestOwnerRecordRequiresRecovery(t *testing.T) {
 	}
 	for name, record := range map[string]string{
 		"our own pid, another token": owner(os.Getpid(), false),
-		"a living pid":               owner(os.Getppid(), false),
+		"a live pid":                 owner(os.Getppid(), false),
 		"no such pid":                owner(1<<31-1, false),
 		"uncertain":                  owner(os.Getpid(), true),
 		"empty":                      "",

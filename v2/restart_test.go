@@ -90,7 +90,7 @@ func TestExampleProgramSurvivesKills(t *testing.T) {
 		check(t, p.Cmd.Process.Kill())
 		lines, err := p.Rest()
 		if reexec.KilledBy(err) != syscall.SIGKILL {
-			t.Fatalf("the program exited by itself: %v", err)
+			t.Fatalf("the program exited unexpectedly: %v", err)
 		}
 		for _, to := range lines {
 			delete(unsent, to)

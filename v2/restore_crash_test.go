@@ -140,10 +140,10 @@ func restoreAgain(fsys fsguard.FS, is error) (*Store, error) {
 	o := tinyCrashOptions(fsys)
 	if errors.Is(is, ErrInterruptedRestore) {
 		if err := restoreOnDisk(o); !errors.Is(err, ErrInterruptedRestore) {
-			return nil, fmt.Errorf("over an interrupted one: %v", err)
+			return nil, fmt.Errorf("restore over an interrupted restore: %v", err)
 		}
 		if _, err := Create(context.Background(), crashRestored, o); !errors.Is(err, ErrInterruptedRestore) {
-			return nil, fmt.Errorf("create over an interrupted one: %v", err)
+			return nil, fmt.Errorf("create over an interrupted restore: %v", err)
 		}
 		root, err := fsys.OpenRoot(crashRestored)
 		if err != nil {
@@ -281,7 +281,7 @@ func TestRestoreReadError(t *testing.T) {
 			t.Errorf("EIO at %s: %v", op, err)
 		}
 		if d.Exists(crashRestored) {
-			t.Errorf("EIO at %s: something is left", op)
+			t.Errorf("EIO at %s: files were left behind", op)
 		}
 		if open := w.Open(); len(open) > 0 {
 			t.Errorf("left open: %q", open)

@@ -140,7 +140,7 @@ func exerciseAPI(ctx context.Context, dir string) error {
 		{"recover", func() error { _, err := s.Recover(ctx); return err }},
 		{"close", func() error { return s.Close() }},
 		{"reopen", func() error { s, err = OpenOrCreate(ctx, dir, nil); return err }},
-		{"go on", func() error { _, err := s.Enqueue(ctx, "mail", small("c")); return err }},
+		{"continue", func() error { _, err := s.Enqueue(ctx, "mail", small("c")); return err }},
 		{"read", func() error {
 			reader, err := OpenReadOnly(ctx, dir, nil)
 			if err != nil {

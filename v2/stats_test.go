@@ -97,7 +97,7 @@ func TestStatsOfFailedCommits(t *testing.T) {
 		want  Stats
 	}{
 		{"before the commit point", isCommitPoint, Stats{Calls: 2, Rounds: 2, Commits: 1, Parses: 1}},
-		{"behind it", lastSync(), Stats{Calls: 2, Rounds: 2, Commits: 2, Uncertain: 1, Parses: 1}},
+		{"after the commit point", lastSync(), Stats{Calls: 2, Rounds: 2, Commits: 2, Uncertain: 1, Parses: 1}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			before := s.Stats()

@@ -33,14 +33,14 @@ func TestSyncBudget(t *testing.T) {
 		}
 	}
 	// All new files are synced together, then the directory after the rename.
-	one, made := []int{1, 1}, []int{4, 1}
+	one, withObject := []int{1, 1}, []int{4, 1}
 	for _, step := range []struct {
 		name   string
 		do     func() error
 		groups []int // syncs submitted together, in order
 	}{
-		{"enqueue", func() error { _, err := s.Enqueue(ctx, "mail", small("a")); return err }, made},
-		{"enqueue batch", func() error { _, err := s.EnqueueBatch(ctx, "mail", smalls(100)); return err }, made},
+		{"enqueue", func() error { _, err := s.Enqueue(ctx, "mail", small("a")); return err }, withObject},
+		{"enqueue batch", func() error { _, err := s.EnqueueBatch(ctx, "mail", smalls(100)); return err }, withObject},
 		{"enqueue refused", func() error { s.Enqueue(ctx, "mail", small("a")); return nil }, nil},
 		{"claim one", claim(1), one},
 		{"ack", func() error { return s.Ack(ctx, d[0].Receipt) }, one},
@@ -48,7 +48,7 @@ func TestSyncBudget(t *testing.T) {
 		{"release", func() error { return s.Release(ctx, d[0].Receipt, queue.ReleaseOptions{}) }, one},
 		{"fail", func() error { _, err := s.Fail(ctx, d[1].Receipt, queue.FailOptions{}); return err }, one},
 		{"load", func() error { _, err := s.Load(ctx, "mail", "m003", queue.LoadOptions{}); return err }, one},
-		{"replace payload", func() error { return s.ReplacePayload(ctx, d[5].Receipt, []byte(`2`)) }, made},
+		{"replace payload", func() error { return s.ReplacePayload(ctx, d[5].Receipt, []byte(`2`)) }, withObject},
 		{"retry", func() error {
 			return second(s.Retry(ctx, d[6].Receipt, queue.RetryOptions{Delay: time.Hour, Cause: "later"}))
 		}, one},
@@ -80,7 +80,7 @@ func TestSyncBudget(t *testing.T) {
 				queue.EnqueueChange{Queue: "next", Message: small("x")}, queue.EnqueueChange{Queue: "log", Message: small("y")},
 				queue.ClaimChange{Queue: "next"}, queue.CursorChange{Queue: "mail", Cursor: "12"})
 			return err
-		}, made},
+		}, withObject},
 		{"failed namespace", func() error { return s.SetFailedNamespace(ctx, "mail", "aside") }, one},
 		{"cursor", func() error { _, err := s.Cursor(ctx, "mail"); return err }, nil},
 		{"purge", func() error { return s.Purge(ctx, d[1].Receipt.ID, queue.PurgeOptions{}) }, one},
@@ -89,11 +89,11 @@ func TestSyncBudget(t *testing.T) {
 		{"clear", func() error { _, err := s.Clear(ctx, "mail", queue.ClearOptions{}); return err }, one},
 		{"open an import", func() error { return second(s.OpenImport(ctx, "old", imports.Token())) }, one},
 		{"open it again", func() error { return second(s.OpenImport(ctx, "old", imports.Token())) }, nil},
-		{"import a batch", func() error { return second(imports.Add(ctx, many...)) }, made},
+		{"import a batch", func() error { return second(imports.Add(ctx, many...)) }, withObject},
 		{"import it again", func() error { return second(imports.Add(ctx, many...)) }, nil},
 		{"import some more", func() error {
 			return second(imports.Add(ctx, append(many[:9:9], importedMessage("last", ImportedPending))...))
-		}, made},
+		}, withObject},
 		{"refused by the import", func() error { s.Claim(ctx, "old", queue.ClaimOptions{}); return nil }, nil},
 		{"close the import", func() error { return imports.Close(ctx) }, one},
 		{"close it again", func() error { return imports.Close(ctx) }, nil},

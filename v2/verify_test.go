@@ -113,7 +113,7 @@ func TestUnlockedSnapshot(t *testing.T) {
 	defer d.Close()
 	mustDo(t, d.Lock(fsguard.Exclusive))
 	if err := hold(func() {}); !errors.Is(err, ErrBusy) {
-		t.Errorf("beside a collection: %v", err)
+		t.Errorf("during a collection: %v", err)
 	}
 }
 

@@ -137,14 +137,14 @@ func TestNotifiedBeforeBlocking(t *testing.T) {
 		want     bool // reads again
 	}{
 		{"nothing", nil, one, false},
-		{"the commit that it saw", []disk.Token{one}, one, false},
-		{"the same one twice", []disk.Token{one, one}, one, false},
+		{"the observed commit", []disk.Token{one}, one, false},
+		{"the observed commit twice", []disk.Token{one, one}, one, false},
 		{"another commit", []disk.Token{two}, one, true},
-		{"that commit and another", []disk.Token{one, two}, one, true},
-		{"another and then that", []disk.Token{two, one}, one, true},
+		{"the observed commit, then another", []disk.Token{one, two}, one, true},
+		{"another commit, then the observed one", []disk.Token{two, one}, one, true},
 		{"an event", []disk.Token{{}}, one, true},
-		{"an event and that commit", []disk.Token{{}, one}, one, true},
-		{"that commit and an event", []disk.Token{one, {}}, one, true},
+		{"an event, then the observed commit", []disk.Token{{}, one}, one, true},
+		{"the observed commit, then an event", []disk.Token{one, {}}, one, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, sc *wakeFixture) {

@@ -20,7 +20,7 @@ func TestHandlersThatDoNotReturn(t *testing.T) {
 		h     func()
 		cause string
 	}{
-		{"panic", func() { panic(errors.New("out of luck")) }, "the handler panicked: out of luck\n"},
+		{"panic", func() { panic(errors.New("injected panic")) }, "the handler panicked: injected panic\n"},
 		{"nil panic", func() { panic(nil) }, "the handler panicked: panic called with nil argument"},
 		{"Goexit", runtime.Goexit, "the handler called runtime.Goexit\n"},
 		{"Goexit while panicking", func() { defer runtime.Goexit(); panic("x") }, "the handler called runtime.Goexit\n"},
@@ -158,6 +158,6 @@ func TestRawPayloadIsUnchanged(t *testing.T) {
 		synctest.Wait()
 		w.wantStop()
 		want(t, "value", got, raw)
-		want(t, "payload of the failed one", string(s.failed("a").Payload), raw)
+		want(t, "payload of the failed message", string(s.failed("a").Payload), raw)
 	})
 }

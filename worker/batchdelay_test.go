@@ -13,19 +13,19 @@ import (
 
 // slowed delays every commit and records its contents and start time.
 func (s *fixture) slowed(commit time.Duration) (commits func() []string) {
-	var takeCalls []string
+	var recorded []string
 	s.tap.before = func(call string) error {
 		if !strings.HasPrefix(call, "ack") && !strings.HasPrefix(call, "claim") {
 			return nil
 		}
 		s.locked(func() {
-			takeCalls = append(takeCalls, fmt.Sprintf("%s: %d, %d", s.at(), strings.Count(call, "ack "), strings.Count(call, "claim ")))
+			recorded = append(recorded, fmt.Sprintf("%s: %d, %d", s.at(), strings.Count(call, "ack "), strings.Count(call, "claim ")))
 		})
 		time.Sleep(commit)
 		return nil
 	}
 	return func() (commits []string) {
-		s.locked(func() { commits, takeCalls = takeCalls, nil })
+		s.locked(func() { commits, recorded = recorded, nil })
 		return commits
 	}
 }
@@ -50,11 +50,11 @@ func TestCommitsOfTheSteadyState(t *testing.T) {
 					w := s.start(Options{Concurrency: slots}, workFor(takes))
 					s.pass(time.Second)
 					// The last commit finds the queue empty.
-					takeCalls := []string{"0s: 0, 1"}
+					expected := []string{"0s: 0, 1"}
 					for i := range rounds {
-						takeCalls = append(takeCalls, fmt.Sprintf("%s: %d, 1", time.Duration(i+1)*(commit+takes), slots))
+						expected = append(expected, fmt.Sprintf("%s: %d, 1", time.Duration(i+1)*(commit+takes), slots))
 					}
-					want(t, "commits", commits(), takeCalls)
+					want(t, "commits", commits(), expected)
 					w.wantStop()
 					s.wantCounters(fmt.Sprintf("claimed %d, completed %[1]d", rounds*slots))
 				})
@@ -76,7 +76,7 @@ func TestBatchingDelayIsLimited(t *testing.T) {
 	}{
 		{"a straggler", ms(4), []time.Duration{0, hour, 0, 0}, []string{"0s: 0, 1", "6ms: 1, 1", "10ms: 1, 1", "14ms: 1, 1"}},
 		{"a straggler on a slow store", time.Minute, []time.Duration{0, hour, 0}, []string{"0s: 0, 1", "1m0.01s: 1, 1", "2m0.01s: 1, 1"}},
-		{"slow ones", ms(4), []time.Duration{ms(3), ms(5), ms(30), ms(30)}, []string{"0s: 0, 1", "7ms: 1, 1", "11ms: 1, 1", "41ms: 1, 1", "45ms: 1, 1"}},
+		{"slow handlers", ms(4), []time.Duration{ms(3), ms(5), ms(30), ms(30)}, []string{"0s: 0, 1", "7ms: 1, 1", "11ms: 1, 1", "41ms: 1, 1", "45ms: 1, 1"}},
 		{"a slow handler that is still running", ms(4), append([]time.Duration{0, ms(29)}, make([]time.Duration, 9)...),
 			[]string{"0s: 0, 1", "6ms: 1, 1", "10ms: 1, 1", "14ms: 1, 1", "18ms: 1, 1", "22ms: 1, 1", "26ms: 1, 1", "30ms: 1, 1", "34ms: 2, 1", "38ms: 2, 1"}},
 		{"one slow handler does not disable the delay", ms(4), []time.Duration{ms(1), hour, ms(1), ms(1)},

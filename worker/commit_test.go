@@ -32,18 +32,18 @@ func TestUncertainCommit(t *testing.T) {
 		counters  string
 		acked     []string
 	}{
-		{"it happened, according to Resolve", true, func(is bool) (bool, error) { return is, nil },
+		{"committed, according to Resolve", true, func(is bool) (bool, error) { return is, nil },
 			[]string{"ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"acked a", "acked b"}},
-		{"it did not happen, according to Resolve", false, func(is bool) (bool, error) { return is, nil },
+		{"not committed, according to Resolve", false, func(is bool) (bool, error) { return is, nil },
 			[]string{"ack a", "claim mail 1", "ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"acked a", "acked b"}},
 		// b stays leased without a handler until its lease expires.
-		{"it happened, but is too old to resolve", true, func(bool) (bool, error) { return false, errForgot },
+		{"committed, but too old to resolve", true, func(bool) (bool, error) { return false, errForgot },
 			[]string{"ack a", "claim mail 1", "wait mail", "claim mail 1", "ack b, claim mail 1", "wait mail"},
 			"claimed 3, completed 2, reaped 1", []string{"acked a", "acked b"}},
-		{"it happened, and the store does not resolve", true, nil,
+		{"committed, and the store has no Resolve", true, nil,
 			[]string{"ack a", "claim mail 1", "wait mail", "claim mail 1", "ack b, claim mail 1", "wait mail"},
 			"claimed 3, completed 2, reaped 1", []string{"acked a", "acked b"}},
-		{"it did not happen, and the store does not resolve", false, nil,
+		{"not committed, and the store has no Resolve", false, nil,
 			[]string{"ack a", "claim mail 1", "ack b, claim mail 1", "wait mail"}, "claimed 2, completed 2", []string{"acked a", "acked b"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

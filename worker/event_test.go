@@ -98,7 +98,7 @@ func TestDamagedMessageIsReported(t *testing.T) {
 		synctest.Wait()
 		want(t, "store calls", s.tap.takeCalls(), []string{"reap mail", "claim mail 1", "claim mail 1", "ack good, claim mail 1", "wait mail"})
 		want(t, "events", s.seen(), []string{"damaged bad", "acked good"})
-		want(t, "kept as", s.event(EventDamaged).FailedName, "bad")
+		want(t, "failed name", s.event(EventDamaged).FailedName, "bad")
 		w.wantStop()
 	})
 }
@@ -160,7 +160,7 @@ func TestLogOfAPanicAndADrain(t *testing.T) {
 		o.Logger = slog.New(slog.NewTextHandler(&log, nil))
 		w := s.startOn(s.tap, o, func(ctx context.Context, m *queue.Received[string]) error {
 			if m.Value == "a" {
-				panic("out of luck")
+				panic("injected panic")
 			}
 			return sleep(ctx, 20*time.Second)
 		})
@@ -168,7 +168,7 @@ func TestLogOfAPanicAndADrain(t *testing.T) {
 		w.wantStop()
 		want(t, "stacks logged", strings.Count(log.String(), "event_test.go:"), 1)
 		for _, line := range []string{
-			`msg="worker: retried" queue=mail id=a attempt=1 action=retry failures=1 delay=2s error="the handler panicked: out of luck"` + "\n",
+			`msg="worker: retried" queue=mail id=a attempt=1 action=retry failures=1 delay=2s error="the handler panicked: injected panic"` + "\n",
 			`msg="worker: draining" count=1 delay=30s` + "\n",
 		} {
 			if !strings.Contains(log.String(), line) {

@@ -106,8 +106,8 @@ func ackTogether(s *fixture, o Options, ids []string, followUps func(*queue.Rece
 		if m.Value == "first" {
 			return nil
 		}
-		if hand := gates[m.Value]; hand != nil {
-			<-hand
+		if gate := gates[m.Value]; gate != nil {
+			<-gate
 		}
 		return followUps(m)
 	})
@@ -283,7 +283,7 @@ func TestOnAckWhileTheStoreStaysFull(t *testing.T) {
 // follow-up.
 func TestOnAckUncertain(t *testing.T) {
 	for _, happened := range []bool{true, false} {
-		t.Run(fmt.Sprintf("it happened %v", happened), func(t *testing.T) {
+		t.Run(fmt.Sprintf("committed %v", happened), func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
 				s.enqueue("a")
 				once := false

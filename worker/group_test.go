@@ -133,7 +133,7 @@ func TestGroupWithQueueThatCannotBeClaimed(t *testing.T) {
 				w := s.group(GroupOptions{Concurrency: 2, Weighted: weighted}, []string{"bad", "good"})
 				s.pass(10500 * time.Millisecond)
 				if n := len(s.noted()); n < 18 {
-					t.Errorf("%d good ones started in 10 s, want at least 18", n)
+					t.Errorf("%d handlers of the healthy queue started in 10 s, want at least 18", n)
 				}
 				s.tap.heal()
 				s.pass(30 * time.Second)

@@ -12,7 +12,7 @@ import (
 )
 
 // The clock steps, or the machine sleeps, while messages are held.
-func TestJumps(t *testing.T) {
+func TestClockJumps(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		by   time.Duration
@@ -109,10 +109,10 @@ func TestStoppedProcess(t *testing.T) {
 	w.o.Observe = func(e Event) { reported = append(reported, e.Delay.Round(time.Second)) }
 	start := time.Now()
 	for _, c := range []struct {
-		name string
-		wake time.Duration // timer set by the previous iteration
-		away time.Duration // time that actually passed
-		put  bool
+		name    string
+		wake    time.Duration // timer set by the previous iteration
+		elapsed time.Duration // time that actually passed
+		put     bool
 	}{
 		{"in time", time.Minute, time.Minute, false},
 		{"a little late", time.Minute, 79 * time.Second, false},
@@ -121,7 +121,7 @@ func TestStoppedProcess(t *testing.T) {
 	} {
 		reported, w.delays = nil, 0
 		// tick reads the clocks itself, so backdate the previous iteration.
-		w.now = time.Now().Add(-c.away)
+		w.now = time.Now().Add(-c.elapsed)
 		w.seen = w.now.Round(0)
 		w.wake = time.Time{}
 		if c.wake > 0 {
@@ -136,7 +136,7 @@ func TestStoppedProcess(t *testing.T) {
 }
 
 // Repeated jumps cannot postpone reaping indefinitely.
-func TestEndlessJumps(t *testing.T) {
+func TestRepeatedClockJumps(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		w := s.start(Options{ReapEvery: time.Minute}, succeed)
 		synctest.Wait()

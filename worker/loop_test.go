@@ -112,7 +112,7 @@ func TestFailingMessageBacksOffWithoutBlockingOthers(t *testing.T) {
 		})
 		synctest.Wait()
 		if good != 20 || s.at() != 0 {
-			t.Errorf("%d good ones done after %s, want all 20 at once", good, s.at())
+			t.Errorf("%d good messages done after %s, want all 20 without delay", good, s.at())
 		}
 		s.pass(time.Minute)
 		want(t, "starts", starts, []time.Duration{0, 1 * time.Second, 3 * time.Second, 7 * time.Second, 15 * time.Second})

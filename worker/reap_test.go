@@ -25,7 +25,7 @@ func TestReapsWhileRunning(t *testing.T) {
 		want(t, "reaped before the deadline", s.seen(EventReaped), []string(nil))
 		s.tap.takeCalls()
 		s.pass(DefaultReapEvery)
-		want(t, "reaped after it", len(s.seen(EventReaped)), 250)
+		want(t, "reaped after the deadline", len(s.seen(EventReaped)), 250)
 		reapings := 0
 		for _, call := range s.tap.takeCalls() {
 			if call == "reap mail" {
@@ -56,7 +56,7 @@ func TestMaxExpiries(t *testing.T) {
 }
 
 // A worker that reaps its own lease renews it at once.
-func TestReapsItsOwn(t *testing.T) {
+func TestReapsItsOwnLeases(t *testing.T) {
 	withFixture(t, func(s *fixture) {
 		s.enqueue("a")
 		w := s.startOn(&earlyReapStore{tap: s.tap}, s.options(Options{Concurrency: 2}), workFor(30*time.Second))

@@ -41,7 +41,7 @@ func TestRenewalRefusedByOne(t *testing.T) {
 		want(t, "store calls", s.tap.takeCalls(), []string{"extend a, extend b, extend c", "extend a, extend c", "claim mail 1", "wait mail"})
 		s.pass(30 * time.Second)
 		want(t, "events of the lost job", s.seen(EventLost, EventDropped), []string{"lost b", "dropped b"})
-		want(t, "the others", len(s.seen(EventAcked)), 2)
+		want(t, "other jobs", len(s.seen(EventAcked)), 2)
 		w.wantStop()
 	})
 }

@@ -190,7 +190,7 @@ func TestClosedStore(t *testing.T) {
 			t.Errorf("Run: %v, want ErrClosed and the unsettled messages", err)
 		}
 		if s.at() > 21*time.Second { // noticed by the reap at 15 s or the renewal at 20 s
-			t.Errorf("it took %s", s.at())
+			t.Errorf("Run took %s", s.at())
 		}
 	})
 }
@@ -248,7 +248,7 @@ func TestReapingNeverGivesUp(t *testing.T) {
 		s.pass(5 * time.Minute)
 		want(t, "events", s.seen(EventAcked), []string{"acked a"})
 		last := s.events[len(s.events)-1]
-		want(t, "the last of them", fmt.Sprint(last.Kind, " ", last.Op, " ", last.Delay), "store failed reap 15s")
+		want(t, "last failure", fmt.Sprint(last.Kind, " ", last.Op, " ", last.Delay), "store failed reap 15s")
 		if n := last.Count; n < 10 || n > 40 {
 			t.Errorf("%d reap calls failed in 5 minutes, want the interval to reach 15 s", n)
 		}

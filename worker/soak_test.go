@@ -37,7 +37,7 @@ func TestManyMessages(t *testing.T) {
 			case roll < 5:
 				return errFlaky
 			case roll == 5:
-				panic("out of luck")
+				panic("injected panic")
 			}
 			s.locked(func() { done[m.Value]++ })
 			return nil

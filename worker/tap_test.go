@@ -48,9 +48,9 @@ func (c *tap) heal() {
 func (c *tap) takeCalls() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	takeCalls := c.calls
+	calls := c.calls
 	c.calls = nil
-	return takeCalls
+	return calls
 }
 
 func (c *tap) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {

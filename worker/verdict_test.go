@@ -83,10 +83,10 @@ var handlerResults = []struct {
 		want: Result{Action: ActionRetry, DelayMin: time.Second, DelayMax: time.Second, Cause: "no answer from the server"}, event: EventRetried},
 	{name: "its context's error without being cancelled", h: func() error { return context.Canceled },
 		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "context canceled"}, event: EventRetried},
-	{name: "panic", h: func() error { panic("out of luck") },
-		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: out of luck\nexample.com/holdfast/worker."},
-	{name: "panic at the cap", h: func() error { panic("out of luck") }, before: 19,
-		want: Result{Action: ActionFail, Panicked: true}, event: EventFailed, cause: "the handler panicked: out of luck\n"},
+	{name: "panic", h: func() error { panic("injected panic") },
+		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: injected panic\nexample.com/holdfast/worker."},
+	{name: "panic at the cap", h: func() error { panic("injected panic") }, before: 19,
+		want: Result{Action: ActionFail, Panicked: true}, event: EventFailed, cause: "the handler panicked: injected panic\n"},
 	{name: "panic with nil", h: func() error { panic(nil) },
 		want: Result{Action: ActionRetry, DelayMax: 2 * time.Second, Panicked: true}, event: EventRetried, cause: "the handler panicked: panic called with nil argument"},
 	{name: "panic with a directive", h: func() error { panic(Discard("no")) },
@@ -212,7 +212,7 @@ func TestTryDeliveryDefaults(t *testing.T) {
 		receipt        string
 		attempt, fence uint64
 	}{
-		{"nothing given", queue.Delivery{}, "try:try:try:try:1", 1, 1},
+		{"defaults", queue.Delivery{}, "try:try:try:try:1", 1, 1},
 		{"after failures and expiries", queue.Delivery{Failures: 2, Expiries: 1}, "try:try:try:try:4", 4, 4},
 		{"partly specified", queue.Delivery{Fence: 9, Receipt: queue.Receipt{Queue: "mail", ID: "a", Attempt: 3}}, "try:mail:a:try:3", 3, 9},
 	} {
@@ -274,7 +274,7 @@ func tryContexts(t *testing.T) {
 		{"drained, another error", drained, func(context.Context, *queue.Received[string]) error { return errFlaky },
 			Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "no answer from the server"}},
 		{"drained, but finished", drained, succeed, Result{Action: ActionAck}},
-		{"cancelled by somebody else", gone, wait, Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "send: context canceled"}},
+		{"cancelled by the caller", gone, wait, Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "send: context canceled"}},
 		{"time limit", t.Context(), wait,
 			Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "the handler timed out: send: context deadline exceeded"}},
 	} {

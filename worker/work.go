@@ -81,7 +81,7 @@ func (w *worker) shares(open []*source, ready []*job, free int) []share {
 		return w.weightedShares(free, open)
 	case len(open) > 1 && open[0].empty:
 		// Refill only its own slots. A queue at its concurrency limit can settle
-		// in every commit, and would leave the others unused for ever.
+		// in every commit, and would leave the others unused forever.
 		n := settles(ready, open[0])
 		return append([]share{{open[0], n}}, w.shares(open[1:], ready, free-n)...)
 	}

@@ -108,7 +108,7 @@ func TestLimit(t *testing.T) {
 	l := newLedger(0, false)
 	s := newSource(l, Size{Messages: 100, Limit: -time.Second})
 	if got := len(s.take(3)); got != 3 {
-		t.Errorf("the first: got %d messages, want 3", got)
+		t.Errorf("first claim: got %d messages, want 3", got)
 	}
 	if got := len(s.take(3)); got != 0 {
 		t.Errorf("after the limit: got %d messages, want none", got)

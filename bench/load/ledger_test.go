@@ -19,11 +19,11 @@ func TestPayload(t *testing.T) {
 		}
 	}
 	for name, p := range map[string][]byte{
-		"empty":     nil,
-		"cut off":   payload(1)[:PayloadBytes-1],
-		"too long":  append(payload(1), ' '),
-		"no number": []byte(strings.Replace(string(payload(1)), "1", "y", 1)),
-		"a bit":     []byte(strings.Replace(string(payload(1)), "x", "y", 1)),
+		"empty":       nil,
+		"truncated":   payload(1)[:PayloadBytes-1],
+		"too long":    append(payload(1), ' '),
+		"no number":   []byte(strings.Replace(string(payload(1)), "1", "y", 1)),
+		"flipped bit": []byte(strings.Replace(string(payload(1)), "x", "y", 1)),
 	} {
 		if n, err := numberOf(p); err == nil {
 			t.Errorf("%s: read as %d", name, n)
@@ -43,7 +43,7 @@ func TestLedger(t *testing.T) {
 		"some left":       {3, []uint64{1}, 2, ""},
 		"one lost":        {3, []uint64{0, 1}, 0, "1 were lost"},
 		"all lost":        {2, nil, 0, "2 were lost"},
-		"one doubled":     {3, []uint64{0, 1, 2}, 1, "1 too many"},
+		"one duplicated":  {3, []uint64{0, 1, 2}, 1, "1 too many"},
 		"one seen twice":  {3, []uint64{0, 1, 0}, 1, "delivered twice"},
 		"unknown message": {3, []uint64{3}, 3, "never enqueued"},
 	} {
@@ -74,10 +74,10 @@ func TestMerge(t *testing.T) {
 		left    int
 		want    string
 	}{
-		"each other's":    {[]childResult{{span{10, 12}, []uint64{20, 11}}, {span{20, 21}, []uint64{10}}}, 0, ""},
-		"both got one":    {[]childResult{{span{10, 12}, []uint64{10, 11}}, {span{20, 21}, []uint64{10}}}, 0, "delivered twice"},
-		"one is lost":     {[]childResult{{span{10, 12}, []uint64{10}}, {span{20, 21}, []uint64{20}}}, 0, "1 were lost"},
-		"unknown message": {[]childResult{{span{10, 12}, []uint64{10, 12}}}, 0, "never enqueued"},
+		"each received the other's message": {[]childResult{{span{10, 12}, []uint64{20, 11}}, {span{20, 21}, []uint64{10}}}, 0, ""},
+		"both received the same message":    {[]childResult{{span{10, 12}, []uint64{10, 11}}, {span{20, 21}, []uint64{10}}}, 0, "delivered twice"},
+		"one is lost":                       {[]childResult{{span{10, 12}, []uint64{10}}, {span{20, 21}, []uint64{20}}}, 0, "1 were lost"},
+		"unknown message":                   {[]childResult{{span{10, 12}, []uint64{10, 12}}}, 0, "never enqueued"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLedger(0, false)

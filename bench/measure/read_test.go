@@ -18,7 +18,7 @@ func TestParseStat(t *testing.T) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
 	if got, err := parseStat([]byte("42 (a) S 1\n")); err == nil {
-		t.Errorf("cut off: got %v", got)
+		t.Errorf("truncated input: got %v", got)
 	}
 }
 
@@ -82,8 +82,8 @@ func TestMeter(t *testing.T) {
 		idle float64 // bytes per second
 		want float64
 	}{
-		"nothing when idle":    {0, 40 * 512},
-		"more idle than there": {1e18, 0},
+		"no idle activity":                {0, 40 * 512},
+		"idle activity exceeds the total": {1e18, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			write(counters)

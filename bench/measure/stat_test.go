@@ -26,7 +26,7 @@ func TestSummarize(t *testing.T) {
 			t.Errorf("%v: got %v, want %v", c.values, got, c.want)
 		}
 		if !slices.Equal(values, c.values) {
-			t.Errorf("%v became %v: the rounds are in order", c.values, values)
+			t.Errorf("the input %v was reordered to %v", c.values, values)
 		}
 	}
 }

@@ -117,8 +117,8 @@ func TestWrite(t *testing.T) {
 		"depth of ours":     "| own | 2.00 | 3.00 (1.50) |",
 		"the device":        "| own | 512 B | 3.00 | 512 B | 3.00 |",
 		"the state":         "| 1,000 | 4.00 KiB |",
-		"syncs that group":  "| own | 9.00 | 0.50 | 10.0% |",
-		"syncs that do not": "| other | 1.00 | 1.00 | 10.0% |",
+		"grouped syncs":     "| own | 9.00 | 0.50 | 10.0% |",
+		"ungrouped syncs":   "| other | 1.00 | 1.00 | 10.0% |",
 		"v1 ratios":         "| other | 3 | 250 | 0.50 (0.50–0.50) |",
 	} {
 		if !strings.Contains(page, want) {

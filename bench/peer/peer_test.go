@@ -96,7 +96,7 @@ func TestCalls(t *testing.T) {
 		}
 		left(1)
 		last, err := q.Claim(ctx, 5)
-		got("more than there are", last, err, string(text(4)))
+		got("more than available", last, err, string(text(4)))
 		if err := q.Ack(ctx, last); err != nil {
 			t.Error(err)
 		}
@@ -117,7 +117,7 @@ func TestCalls(t *testing.T) {
 func TestReopen(t *testing.T) {
 	forEachPeer(t, isClaimer, func(t *testing.T, p Peer) {
 		if p.Floor {
-			t.Skip("a floor keeps nothing")
+			t.Skip("the baseline stores no messages")
 		}
 		ctx, dir := t.Context(), t.TempDir()
 		q := open(t, p, dir).(Claimer)

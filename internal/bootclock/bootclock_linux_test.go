@@ -2,7 +2,7 @@ package bootclock
 
 import "testing"
 
-func TestClockGoesOn(t *testing.T) {
+func TestClockAdvances(t *testing.T) {
 	first, ok := Now()
 	if !ok || first <= 0 {
 		t.Fatalf("the time since boot: %v, %v", first, ok)
@@ -12,7 +12,7 @@ func TestClockGoesOn(t *testing.T) {
 	}
 }
 
-func TestIDStays(t *testing.T) {
+func TestIDIsStable(t *testing.T) {
 	if id := ID(); len(id) != 36 || ID() != id {
 		t.Errorf("boot ids %q and %q", id, ID())
 	}

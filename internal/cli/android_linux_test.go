@@ -45,7 +45,7 @@ func (p *phone) must(env []string, args ...string) (out, errs string) {
 
 // The commands work under Android's allowlist from the first instruction.
 // import-v1 needs Android 9, because it may use a no-replace rename.
-func TestCommandsAsAnApp(t *testing.T) {
+func TestCommandsInAndroidSandbox(t *testing.T) {
 	p := newPhone(t)
 	everyCommand(t, func(args ...string) *exec.Cmd {
 		if slices.Contains(args, "import-v1") {
@@ -73,14 +73,14 @@ func TestCommandsAsAnApp(t *testing.T) {
 		p.must(nil, "--dir", dir, "init")
 		out, err := p.command("--dir", dir, "import-v1", "--from", from, "--failed", failed, "--queue", "old", "--i-have-stopped-old-programs").CombinedOutput()
 		if got := sandbox.Trapped(string(out), err); got != "renameat2" {
-			t.Errorf("trapped %q, want renameat2: the documents say that import-v1 is for Android 9 and later\n%s", got, out)
+			t.Errorf("trapped %q, want renameat2: import-v1 is documented to need Android 9\n%s", got, out)
 		}
 	})
 }
 
 // work and demo must avoid the two forbidden calls that os/exec makes:
 // faccessat2 and pidfd_open. Their children inherit the filter.
-func TestProcessesAsAnApp(t *testing.T) {
+func TestSubprocessesInAndroidSandbox(t *testing.T) {
 	p := newPhone(t)
 	t.Run("work", func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "store")
@@ -95,13 +95,13 @@ func TestProcessesAsAnApp(t *testing.T) {
 		}
 		out, _ := p.must(env, "--dir", dir, "work", "mail", "--until-complete", "--", "do", "version")
 		if got := strings.Count(out, "holdfast "); got != 2 {
-			t.Errorf("its command ran %d times, want 2: %q", got, out)
+			t.Errorf("the command ran %d times, want 2: %q", got, out)
 		}
 		if _, errs := p.must(env, "--dir", dir, "status"); errs != "" {
 			t.Error(errs)
 		}
 	})
-	t.Run("work that must end its command", func(t *testing.T) {
+	t.Run("work stops its command", func(t *testing.T) {
 		dir := filepath.Join(t.TempDir(), "store")
 		p.must(nil, "--dir", dir, "init")
 		p.must(nil, "--dir", dir, "enqueue", "mail", "1", "--id", "a")
@@ -109,7 +109,7 @@ func TestProcessesAsAnApp(t *testing.T) {
 		_, errs := p.must(nil, "--dir", dir, "work", "mail", "--until-complete", "--timeout", "100ms", "--max-failures", "1",
 			"--", p.path, "--dir", dir, "wait", "mail")
 		if !strings.Contains(errs, "timed out: ") {
-			t.Errorf("it was not told to end:\n%s", errs)
+			t.Errorf("the timeout was not reported:\n%s", errs)
 		}
 	})
 	t.Run("demo", func(t *testing.T) {

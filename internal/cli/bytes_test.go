@@ -23,13 +23,13 @@ const (
 )
 
 func TestBytesAreUnchangedAtEveryStage(t *testing.T) {
-	ways := map[string]func(s *clitest.Runner, file string){
+	inputs := map[string]func(s *clitest.Runner, file string){
 		"argument": func(s *clitest.Runner, _ string) { s.Must("enqueue", "chat", awkward, "--id", "m") },
 		"stdin":    func(s *clitest.Runner, _ string) { s.MustFeed(awkward, "enqueue", "chat", "--id", "m") },
 		"dash":     func(s *clitest.Runner, _ string) { s.MustFeed(awkward, "enqueue", "chat", "--id", "m", "--file", "-") },
 		"file":     func(s *clitest.Runner, file string) { s.Must("enqueue", "chat", "--id", "m", "--file", file) },
 	}
-	for name, enqueue := range ways {
+	for name, enqueue := range inputs {
 		t.Run(name, func(t *testing.T) {
 			s := clitest.NewStore(t)
 			file := filepath.Join(t.TempDir(), "payload.json")
@@ -46,7 +46,7 @@ func TestBytesAreUnchangedAtEveryStage(t *testing.T) {
 			row := func(stage, got string) {
 				t.Helper()
 				if !strings.HasSuffix(got, `,"payload":`+awkwardRow+"}\n") || strings.Count(got, "\n") != 1 {
-					t.Errorf("%s: %q does not end with the payload on its one line", stage, got)
+					t.Errorf("%s: %q does not end with the payload on one line", stage, got)
 				}
 			}
 			same("show", s.Must("show", "chat", "m", "--payload"))
@@ -56,7 +56,7 @@ func TestBytesAreUnchangedAtEveryStage(t *testing.T) {
 			claim := s.Run("claim", "chat", "--payload", "--lease", "none")
 			same("claim", claim.Out)
 			receipt := strings.TrimSuffix(claim.Err, "\n")
-			same("show of a claimed one", s.Must("show", "chat", "m", "--payload"))
+			same("show while processing", s.Must("show", "chat", "m", "--payload"))
 
 			s.Must("release", receipt)
 			row("claim again", s.Must("claim", "chat", "--json", "--lease", "none"))
@@ -70,7 +70,7 @@ func TestBytesAreUnchangedAtEveryStage(t *testing.T) {
 			same("reprocessed", s.Must("show", "chat", "m", "--payload"))
 			for _, cap := range []string{"2", "1"} { // returned, then failed at the cap
 				claim = s.Run("claim", "chat", "--payload", "--lease", "none")
-				same("claim of what came back", claim.Out)
+				same("claim after requeue", claim.Out)
 				s.Must("retry", "--delay=0s", strings.TrimSuffix(claim.Err, "\n"), "--max-failures", cap)
 			}
 			same("failed at the cap", s.Must("failed", "show", "m", "--payload"))

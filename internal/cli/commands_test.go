@@ -79,7 +79,7 @@ func TestStatusJSON(t *testing.T) {
 	}
 	text := s.Must("status")
 	if !strings.Contains(text, "QUEUE  PENDING") {
-		t.Errorf("for people: %q", text)
+		t.Errorf("text output: %q", text)
 	}
 }
 
@@ -125,7 +125,7 @@ func TestFailedMessages(t *testing.T) {
 	}
 }
 
-func TestListingsInPages(t *testing.T) {
+func TestListingsArePaginated(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.MustFeed(strings.Repeat("1\n", 25), "enqueue", "chat", "--ndjson")
 	if got := clitest.Lines(s.Must("ls", "chat", "--json")); len(got) != 25 {
@@ -158,16 +158,16 @@ func TestClearAsksOnATerminalOnly(t *testing.T) {
 	s.Must("enqueue", "chat", "1", "--id", "m")
 	s.TTY = true
 	if got := s.Feed("n\n", "clear", "chat"); got.Code != clierr.ExitRefused {
-		t.Errorf("no: %+v", got)
+		t.Errorf("declined: %+v", got)
 	}
 	if got := s.Feed("y\n", "clear", "chat"); got.Code != 0 || got.Out != "removed 1 message from chat\n" {
-		t.Errorf("yes: %+v", got)
+		t.Errorf("confirmed: %+v", got)
 	}
 	s.Must("enqueue", "chat", "1", "--id", "m")
 	s.Must("claim", "chat")
 	s.Must("clear", "chat", "--yes")
 	if got := clitest.Lines(s.Must("ls", "chat", "--json")); len(got) != 1 {
-		t.Errorf("a leased one was cleared unasked")
+		t.Errorf("clear removed a processing message by default")
 	}
 	s.Must("clear", "chat", "--yes", "--processing")
 	if got := s.Listing("chat"); got != "" {
@@ -190,7 +190,7 @@ func TestTwoGenerationsOfOneID(t *testing.T) {
 		t.Errorf("show --payload: %+v", got)
 	}
 	if got := s.Must("show", "chat", "m", "--payload", "--generation", newer.Generation); got != `"new"` {
-		t.Errorf("the newer one: %q", got)
+		t.Errorf("newer generation: %q", got)
 	}
 	s.Refused(clierr.ExitNothing, "not_found", "show", "chat", "m", "--generation", "none")
 }

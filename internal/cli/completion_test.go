@@ -140,8 +140,8 @@ func TestCompletionTables(t *testing.T) {
 			t.Errorf("no command %q", name)
 		}
 	}
-	for flag, there := range flags {
-		if !there {
+	for flag, exists := range flags {
+		if !exists {
 			t.Errorf("no command has --%s", flag)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"example.com/holdfast/internal/cli/clitest"
 )
 
-func TestWorkSaysHowManyFailed(t *testing.T) {
+func TestWorkReportsFailureCount(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("fail", s.Claimed("chat", "before", "none").Receipt, "--cause", "x")
 	s.Must("enqueue", "chat", "1", "--id", "bad")

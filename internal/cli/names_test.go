@@ -50,7 +50,7 @@ func TestRefusedNamesNameTheRule(t *testing.T) {
 }
 
 // A bad name of a key, a cursor, a namespace or a queue never reaches the store.
-func TestBadTextsAreRefused(t *testing.T) {
+func TestInvalidNamesAreRefused(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: "/nonexistent"}
 	long := strings.Repeat("x", 1025)
 	for _, try := range []struct {
@@ -76,7 +76,7 @@ func TestBadTextsAreRefused(t *testing.T) {
 	}
 }
 
-func TestDirectoryComesFromFlagEnvironmentOrHere(t *testing.T) {
+func TestDirectoryPrecedence(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
 	byEnv := &clitest.Runner{T: t, Env: map[string]string{"HOLDFAST_DIR": s.Dir}}
@@ -86,7 +86,7 @@ func TestDirectoryComesFromFlagEnvironmentOrHere(t *testing.T) {
 	t.Chdir(s.Dir)
 	here := &clitest.Runner{T: t}
 	if got := clitest.Decode[status.Line](t, here.Must("status", "--json")); got.Queues["chat"].Pending != 1 {
-		t.Errorf("here: %+v", got)
+		t.Errorf("current directory: %+v", got)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestInitUnderTermuxChoosesRecover(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := &clitest.Runner{T: t, Dir: t.TempDir() + "/store", Env: env}
 			if got := s.Must("init"); !strings.Contains(got, "on_dead_owner=recover") {
-				t.Errorf("it does not say so: %q", got)
+				t.Errorf("the output does not mention the setting: %q", got)
 			}
 			if got := s.Must("set"); got != "on_dead_owner=recover\n" {
 				t.Errorf("settings: %q", got)

@@ -13,7 +13,7 @@ import (
 	"example.com/holdfast/internal/cli/status"
 )
 
-func TestDelayedMessagesShow(t *testing.T) {
+func TestScheduledMessagesAreListed(t *testing.T) {
 	s := clitest.NewStore(t)
 	at := time.Now().Add(48 * time.Hour).Truncate(time.Second)
 	begun := time.Now()

@@ -51,7 +51,7 @@ func serveAsProcess(t *testing.T, command func(args ...string) *exec.Cmd) {
 			line, err := bufio.NewReader(out).ReadString('\n')
 			if err != nil {
 				err = cmd.Wait()
-				t.Fatalf("it did not start: %v, %s\n%s", err, sandbox.Trapped(errs.String(), err), errs.String())
+				t.Fatalf("the server did not start: %v, %s\n%s", err, sandbox.Trapped(errs.String(), err), errs.String())
 			}
 			server := clitest.Connect(t, line, tokenFile)
 			if arguments, err := os.ReadFile("/proc/" + strconv.Itoa(cmd.Process.Pid) + "/cmdline"); err != nil || bytes.Contains(arguments, []byte(server.Token)) {
@@ -70,7 +70,7 @@ func serveAsProcess(t *testing.T, command func(args ...string) *exec.Cmd) {
 				{"/openapi.json", "", `"openapi"`},
 			} {
 				if got := server.Request(c.path, c.body); !strings.Contains(got, c.want) {
-					t.Errorf("%s: %s, want %s in it", c.path, got, c.want)
+					t.Errorf("%s: got %s, want it to contain %s", c.path, got, c.want)
 				}
 			}
 			if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {

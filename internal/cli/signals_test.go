@@ -18,23 +18,23 @@ import (
 
 // A second signal ends a draining worker, even one that was started with SIGINT
 // ignored, as background jobs are.
-func TestTheSecondSignalEndsAtOnce(t *testing.T) {
+func TestSecondSignalExitsImmediately(t *testing.T) {
 	for name, try := range map[string]struct {
 		trap   string
 		signal syscall.Signal
 		want   int
 	}{
-		"ignored by who started it": {"trap '' INT; ", syscall.SIGINT, 130},
-		"interrupt":                 {"", syscall.SIGINT, 130},
-		"terminate":                 {"", syscall.SIGTERM, 143},
-		"the terminal went away":    {"", syscall.SIGHUP, 129},
+		"SIGINT ignored by the parent": {"trap '' INT; ", syscall.SIGINT, 130},
+		"interrupt":                    {"", syscall.SIGINT, 130},
+		"terminate":                    {"", syscall.SIGTERM, 143},
+		"terminal hangup":              {"", syscall.SIGHUP, 129},
 	} {
 		t.Run(name, func(t *testing.T) {
 			// Under nohup the child would inherit an ignored SIGHUP. Handling it here
 			// restores the default for children.
-			heard := make(chan os.Signal, 1)
-			signal.Notify(heard, syscall.SIGHUP)
-			defer signal.Stop(heard)
+			signals := make(chan os.Signal, 1)
+			signal.Notify(signals, syscall.SIGHUP)
+			defer signal.Stop(signals)
 			s := clitest.NewStore(t)
 			s.FIFO(".go")
 			s.Must("enqueue", "chat", "1", "--id", "m")
@@ -78,7 +78,7 @@ func TestTheSecondSignalEndsAtOnce(t *testing.T) {
 
 // A closed pipe never kills the command: changes are reported, a worker
 // continues, and a read-only command exits quietly.
-func TestAReaderThatIsGone(t *testing.T) {
+func TestClosedOutputPipe(t *testing.T) {
 	s := clitest.NewStore(t)
 	broken := func() *os.File {
 		t.Helper()
@@ -122,7 +122,7 @@ func TestAReaderThatIsGone(t *testing.T) {
 	cmd := clitest.Command(s.Dir, "work", "mail", "-v", "--until-complete", "--", "/bin/sh", "-c", "echo said; echo said >&2")
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Run(); err != nil {
-		t.Errorf("a worker whose log nobody reads: %v", err)
+		t.Errorf("worker with a closed log pipe: %v", err)
 	}
 	if st := clitest.Decode[status.Line](t, s.Must("status", "--json")); st.Queues["mail"].Counters.Completed != 1 {
 		t.Errorf("%+v", st)

@@ -29,7 +29,7 @@ func TestVersion(t *testing.T) {
 		{name: "a release", version: "v1.2.3", known: true, trimmed: true,
 			settings: settings("vcs.revision", "c0ffee", "vcs.time", "2026-11-30T16:00:00Z", "vcs.modified", "false", "CGO_ENABLED", "0", "-trimpath", "true"),
 			want:     "holdfast v1.2.3 (commit c0ffee, 2026-11-30T16:00:00Z), " + system},
-		{name: "a changed checkout", version: "v0.0.0-1+dirty", known: true, cgo: true,
+		{name: "modified checkout", version: "v0.0.0-1+dirty", known: true, cgo: true,
 			settings: settings("vcs.revision", "c0ffee", "vcs.modified", "true", "CGO_ENABLED", "1"),
 			want:     "holdfast v0.0.0-1+dirty (commit c0ffee, modified), " + system},
 	} {

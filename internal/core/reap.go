@@ -79,7 +79,7 @@ func (tx *Tx) reapOne(r queue.Receipt, maxExpiries uint64) (queue.Returned, erro
 }
 
 // expire returns a leased message to the queue, or fails it after maxExpiries,
-// so that a message that kills its workers does not circulate for ever.
+// so that a message that kills its workers does not circulate forever.
 func (q *queueTx) expire(id string, s Slot, cause queue.ReapCause, maxExpiries uint64) queue.Returned {
 	m, lease := *s.Claimed, *s.Claimed.Lease
 	if cause == queue.ByProof {

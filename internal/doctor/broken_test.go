@@ -50,14 +50,14 @@ func (silentWatch) Reliable() bool       { return true }
 func (silentWatch) Close() error         { return nil }
 
 type (
-	renamesNothing struct{ fsguard.Dir }
-	replacesAll    struct{ fsguard.Dir }
-	copiesLinks    struct{ fsguard.Dir }
-	foldsCase      struct{ fsguard.Dir }
-	createsTwice   struct{ fsguard.Dir }
-	opensModes     struct{ fsguard.Dir }
-	everybodyLocks struct{ fsguard.Dir }
-	countsOneLink  struct{ fsguard.Dir }
+	renamesNothing   struct{ fsguard.Dir }
+	replacesAll      struct{ fsguard.Dir }
+	copiesLinks      struct{ fsguard.Dir }
+	foldsCase        struct{ fsguard.Dir }
+	createsTwice     struct{ fsguard.Dir }
+	opensModes       struct{ fsguard.Dir }
+	nonExclusiveLock struct{ fsguard.Dir }
+	countsOneLink    struct{ fsguard.Dir }
 )
 
 func (renamesNothing) Rename(string, string) error { return nil }
@@ -98,12 +98,12 @@ func (d opensModes) Lstat(name string) (fsguard.Info, error) {
 	return info, err
 }
 
-func (d everybodyLocks) Create(name string) (fsguard.File, error) {
+func (d nonExclusiveLock) Create(name string) (fsguard.File, error) {
 	f, err := d.Dir.Create(name)
 	return lockedByAll{f}, err
 }
 
-func (d everybodyLocks) OpenWrite(name string) (fsguard.File, error) {
+func (d nonExclusiveLock) OpenWrite(name string) (fsguard.File, error) {
 	f, err := d.Dir.OpenWrite(name)
 	return lockedByAll{f}, err
 }
@@ -123,14 +123,14 @@ func TestWrongEffectsAreDetected(t *testing.T) {
 		detail  string
 		verdict Severity
 	}{
-		"a rename that does nothing":  {func(d fsguard.Dir) fsguard.Dir { return renamesNothing{d} }, "rename_over", Incorrect, "", Fail},
-		"a replacing rename":          {func(d fsguard.Dir) fsguard.Dir { return replacesAll{d} }, "rename_no_replace", Incorrect, "", OK},
-		"a link that copies":          {func(d fsguard.Dir) fsguard.Dir { return copiesLinks{d} }, "hard_link", Incorrect, "", OK},
-		"a link that is not counted":  {func(d fsguard.Dir) fsguard.Dir { return countsOneLink{d} }, "hard_link", Incorrect, "", OK},
-		"folded case":                 {func(d fsguard.Dir) fsguard.Dir { return foldsCase{d} }, "name_case", Informational, "insensitive", OK},
-		"a create that opens":         {func(d fsguard.Dir) fsguard.Dir { return createsTwice{d} }, "exclusive_create", Incorrect, "", Fail},
-		"open modes":                  {func(d fsguard.Dir) fsguard.Dir { return opensModes{d} }, "private_modes", Incorrect, "", Fail},
-		"a lock that excludes nobody": {func(d fsguard.Dir) fsguard.Dir { return everybodyLocks{d} }, "file_lock", Incorrect, "", Fail},
+		"a rename that does nothing":    {func(d fsguard.Dir) fsguard.Dir { return renamesNothing{d} }, "rename_over", Incorrect, "", Fail},
+		"a replacing rename":            {func(d fsguard.Dir) fsguard.Dir { return replacesAll{d} }, "rename_no_replace", Incorrect, "", OK},
+		"a link that copies":            {func(d fsguard.Dir) fsguard.Dir { return copiesLinks{d} }, "hard_link", Incorrect, "", OK},
+		"a link that is not counted":    {func(d fsguard.Dir) fsguard.Dir { return countsOneLink{d} }, "hard_link", Incorrect, "", OK},
+		"case-insensitive names":        {func(d fsguard.Dir) fsguard.Dir { return foldsCase{d} }, "name_case", Informational, "insensitive", OK},
+		"create opens an existing file": {func(d fsguard.Dir) fsguard.Dir { return createsTwice{d} }, "exclusive_create", Incorrect, "", Fail},
+		"permissive modes":              {func(d fsguard.Dir) fsguard.Dir { return opensModes{d} }, "private_modes", Incorrect, "", Fail},
+		"non-exclusive lock":            {func(d fsguard.Dir) fsguard.Dir { return nonExclusiveLock{d} }, "file_lock", Incorrect, "", Fail},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, p := simulated(t)

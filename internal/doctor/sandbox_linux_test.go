@@ -34,7 +34,7 @@ func init() {
 
 // All checks run under Android's filter. All except the hard link check also
 // run under a filter that kills on links.
-func TestTheChecksUnderTheAndroidFilter(t *testing.T) {
+func TestChecksUnderTheAndroidFilter(t *testing.T) {
 	sandbox.Need(t)
 	for filter, want := range map[string]Outcome{"android": Passed, "links": Skipped} {
 		lines, err := reexec.Start(t, "confined", t.TempDir(), filter).Rest()

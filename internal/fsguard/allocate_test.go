@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ways lists Allocate and its zero-filling fallback.
-var ways = []struct {
+// allocators lists Allocate and its zero-filling fallback.
+var allocators = []struct {
 	name     string
 	allocate func(File, int64) error
 }{
@@ -36,18 +36,18 @@ func testAllocate(t *testing.T, fsys FS) {
 		{"longer", "abc", 100, 100},
 		{"same", "abc", 3, 3},
 		{"shorter", "abcdef", 3, 6},
-		{"zero keeps", "abc", 0, 3},
+		{"zero size keeps the content", "abc", 0, 3},
 		{"many chunks", "abc", 3*zeroChunk + 1, 3*zeroChunk + 1},
 		{"content of many chunks", strings.Repeat("x", 2*zeroChunk+5), 3 * zeroChunk, 3 * zeroChunk},
 	}
-	for _, way := range ways {
+	for _, allocator := range allocators {
 		for _, tt := range tests {
-			t.Run(way.name+"/"+tt.name, func(t *testing.T) {
+			t.Run(allocator.name+"/"+tt.name, func(t *testing.T) {
 				d, _ := tempDir(t, fsys)
 				mustCreate(t, d, "a", tt.content)
 				f := must(d.OpenWrite("a"))(t)
 				defer f.Close()
-				ok(t, way.allocate(f, tt.size))
+				ok(t, allocator.allocate(f, tt.size))
 				if got := must(f.Info())(t).Size; got != tt.length {
 					t.Errorf("length: got %d, want %d", got, tt.length)
 				}
@@ -64,15 +64,15 @@ func testAllocate(t *testing.T, fsys FS) {
 func TestAllocateReserves(t *testing.T) { each(t, testAllocateReserves) }
 
 func testAllocateReserves(t *testing.T, fsys FS) {
-	for _, way := range ways {
-		t.Run(way.name, func(t *testing.T) {
+	for _, allocator := range allocators {
+		t.Run(allocator.name, func(t *testing.T) {
 			d, _ := tempDir(t, fsys)
 			if zerosAreFree(must(d.Space())(t)) {
 				t.Skip("this filesystem may compress zeros")
 			}
 			f := must(d.Create("a"))(t).(*osFile)
 			defer f.Close()
-			ok(t, way.allocate(f, 1<<20))
+			ok(t, allocator.allocate(f, 1<<20))
 			if got := must(reserved(f))(t); got < 1<<20 {
 				t.Errorf("got %d bytes of blocks, want %d: the file is sparse", got, 1<<20)
 			}

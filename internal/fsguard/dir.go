@@ -86,15 +86,15 @@ func (d *osDir) openDir(dirfd int, name string) (*osDir, error) {
 
 // sameAsRoot checks that both descriptors are on one directory.
 func (d *osDir) sameAsRoot() error {
-	here, err := d.file.Stat()
+	fileInfo, err := d.file.Stat()
 	if err != nil {
 		return err
 	}
-	there, err := d.root.Stat(".")
+	rootInfo, err := d.root.Stat(".")
 	if err != nil {
 		return err
 	}
-	if !os.SameFile(here, there) {
+	if !os.SameFile(fileInfo, rootInfo) {
 		return errReplaced
 	}
 	return nil

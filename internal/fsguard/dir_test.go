@@ -99,7 +99,7 @@ func testOpenDirWhileSwapped(t *testing.T, fsys FS) {
 	ok(t, <-done)
 }
 
-func TestPinnedDirectoryOutlivesItsPath(t *testing.T) {
+func TestOpenDirectoryOutlivesItsPath(t *testing.T) {
 	base := t.TempDir()
 	ok(t, os.Mkdir(base+"/a", 0o700))
 	d := must(OS().OpenRoot(base + "/a"))(t)

@@ -74,7 +74,7 @@ func exercise(fsys FS, path string) (err error) {
 		{"writefile", func() error { return d.WriteFile("b", []byte("xyz")) }},
 		{"rename", func() error { return d.Rename("b", "a") }},
 		{"watch channel", func() error { <-w.C(); return nil }},
-		{"watch sure", func() error { _ = w.Reliable(); return nil }},
+		{"watch reliable", func() error { _ = w.Reliable(); return nil }},
 		{"watch lost", func() error { return held(!w.Lost(), nil) }},
 		{"close watch", func() error { return w.Close() }},
 		{"mkdir", func() error { return d.Mkdir("sub") }},

@@ -141,7 +141,7 @@ func waitBlocked(t *testing.T, l locker) {
 			}
 		}
 	}
-	t.Fatal("nobody waits for the lock")
+	t.Fatal("no goroutine is waiting for the lock")
 }
 
 func TestKillReleasesLock(t *testing.T) { each(t, testKillReleasesLock) }

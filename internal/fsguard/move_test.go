@@ -50,7 +50,7 @@ func testTwoNames(t *testing.T, fsys FS) {
 		{"over a FIFO", "a", "fifo", nil, fs.ErrExist, fs.ErrExist},
 		{"over a linked file", "a", "linked", nil, fs.ErrExist, fs.ErrExist},
 		{"over a directory", "a", "directory", unix.EISDIR, fs.ErrExist, fs.ErrExist},
-		{"of nothing", "missing", "free", fs.ErrNotExist, fs.ErrNotExist, fs.ErrNotExist},
+		{"of a missing file", "missing", "free", fs.ErrNotExist, fs.ErrNotExist, fs.ErrNotExist},
 		{"of a symlink", "symlink", "free", nil, nil, nil},
 		{"of a symlink to a directory", "symlink-dir", "free", nil, nil, nil},
 		{"of a dangling symlink", "dangling", "free", nil, nil, nil},
@@ -102,7 +102,7 @@ func wantTwoNames(t *testing.T, op Op, from Dir, oldName string, to Dir, newName
 	if want != nil {
 		wantErr(t, err, op, want)
 		if !maps.Equal(fromBefore, fromAfter) || !maps.Equal(toBefore, toAfter) {
-			t.Errorf("an error, but:\n%v\n%v\nbefore:\n%v\n%v", fromAfter, toAfter, fromBefore, toBefore)
+			t.Errorf("the failed call changed the directories:\n%v\n%v\nbefore:\n%v\n%v", fromAfter, toAfter, fromBefore, toBefore)
 		}
 		return
 	}
@@ -177,7 +177,7 @@ func testTwoNamesOfOneFile(t *testing.T, fsys FS) {
 }
 
 // With OS, moves follow the open directories even after they are renamed.
-func TestMoveBetweenPinned(t *testing.T) {
+func TestMoveBetweenOpenDirectories(t *testing.T) {
 	base := t.TempDir()
 	ok(t, os.Mkdir(base+"/a", 0o700))
 	ok(t, os.Mkdir(base+"/b", 0o700))

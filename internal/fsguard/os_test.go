@@ -126,7 +126,7 @@ func TestSyncAllErrors(t *testing.T) {
 }
 
 // Each target waits for all the others, so sequential syncs would hang.
-func TestSyncAllAtTheSameTime(t *testing.T) {
+func TestSyncAllIsConcurrent(t *testing.T) {
 	const n = 5
 	var running sync.WaitGroup
 	running.Add(n)

@@ -18,11 +18,11 @@ var displacements = []struct {
 	name string
 	put  func(base string) error
 }{
-	{"nothing in its place", func(string) error { return nil }},
-	{"another put in its place", func(base string) error { return os.Rename(base+"/impostor", base+"/at") }},
-	{"a symlink to another in its place", func(base string) error { return os.Symlink("impostor", base+"/at") }},
-	{"a file in its place", func(base string) error { return os.WriteFile(base+"/at", nil, 0o600) }},
-	{"a loop in its place", func(base string) error { return os.Symlink("at", base+"/at") }},
+	{"removed", func(string) error { return nil }},
+	{"replaced by a directory", func(base string) error { return os.Rename(base+"/impostor", base+"/at") }},
+	{"replaced by a symlink", func(base string) error { return os.Symlink("impostor", base+"/at") }},
+	{"replaced by a file", func(base string) error { return os.WriteFile(base+"/at", nil, 0o600) }},
+	{"replaced by a symlink loop", func(base string) error { return os.Symlink("at", base+"/at") }},
 }
 
 // After a directory moves, operations on names fail and change nothing.
@@ -53,7 +53,7 @@ func TestPathsRefuseReplacedDirectory(t *testing.T) {
 				}
 				refuses(t, d, ErrMoved)
 				if got := filesBelow(t, place); !maps.Equal(got, impostor) {
-					t.Errorf("the impostor: got %v, want %v", got, impostor)
+					t.Errorf("the replacement: got %v, want %v", got, impostor)
 				}
 				if got := filesBelow(t, base+"/away"); !maps.Equal(got, own) {
 					t.Errorf("the directory: got %v, want %v", got, own)

@@ -54,7 +54,7 @@ func TestReadAll(t *testing.T) {
 		want  error
 	}{
 		{"honest", wrongSizeFile{size: size}, size, nil},
-		{"size 0 of a full file", wrongSizeFile{size: 0}, size, nil},
+		{"non-empty file reports size 0", wrongSizeFile{size: 0}, size, nil},
 		{"size too small", wrongSizeFile{size: 5_000}, size, nil},
 		{"size too big", wrongSizeFile{size: 1 << 40}, size, nil},
 		{"negative size", wrongSizeFile{size: -1}, size, nil},

@@ -46,9 +46,9 @@ func testWriteFile(t *testing.T, fsys FS) {
 }
 
 // WriteFile replaces a link itself, never its target.
-func TestWriteFileOverStrangeNames(t *testing.T) { each(t, testWriteFileOverStrangeNames) }
+func TestWriteFileOverSpecialFiles(t *testing.T) { each(t, testWriteFileOverSpecialFiles) }
 
-func testWriteFileOverStrangeNames(t *testing.T, fsys FS) {
+func testWriteFileOverSpecialFiles(t *testing.T, fsys FS) {
 	d, path := tempDir(t, fsys)
 	for _, s := range specialFiles(t, path) {
 		err := d.WriteFile(s.name, []byte("mine"))
@@ -146,7 +146,7 @@ func testRenameIsAtomic(t *testing.T, fsys FS) {
 	stop.Store(true)
 	ok(t, <-done)
 	if len(seen) != 2 {
-		t.Errorf("saw only %v: nothing was replaced meanwhile", seen)
+		t.Errorf("saw only %v: no concurrent replacement was observed", seen)
 	}
 }
 

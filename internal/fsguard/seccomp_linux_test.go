@@ -61,7 +61,7 @@ func TestForbiddenCallsKill(t *testing.T) {
 	}
 	for _, call := range []string{"linkat", "symlinkat", "openat2", "fchmodat2", "clone3", "statx"} {
 		if !slices.Contains(sandbox.Known(forbidden), call) {
-			t.Errorf("%s has no number here", call)
+			t.Errorf("%s has no system call number on this architecture", call)
 		}
 	}
 }

@@ -59,7 +59,7 @@ func TestWatchSignals(t *testing.T) {
 		want int
 	}{
 		{"nothing", func(*testing.T, Dir) {}, 0},
-		{"a temp is made, written, synced and removed", func(t *testing.T, d Dir) {
+		{"a temporary file is created, written, synced and removed", func(t *testing.T, d Dir) {
 			f := must(d.Create("state.tmp"))(t)
 			must(f.WriteAt([]byte("new"), 0))(t)
 			ok(t, f.Sync())
@@ -73,7 +73,7 @@ func TestWatchSignals(t *testing.T) {
 			ok(t, f.Unlock())
 			ok(t, f.Close())
 		}, 0},
-		{"the file there is read, written and its mode changed", func(t *testing.T, d Dir) {
+		{"the watched file is read, written and its mode changed", func(t *testing.T, d Dir) {
 			if got := content(t, d, "state"); got != "old" {
 				t.Errorf("got %q", got)
 			}
@@ -91,26 +91,26 @@ func TestWatchSignals(t *testing.T) {
 			ok(t, d.Remove("stat"))
 			ok(t, d.RemoveDir("objects"))
 		}, 0},
-		{"the name in a directory below", func(t *testing.T, d Dir) {
+		{"the same name in a subdirectory", func(t *testing.T, d Dir) {
 			ok(t, d.Mkdir("sub"))
 			sub := must(d.OpenDir("sub"))(t)
 			ok(t, sub.WriteFile("state", nil))
 			ok(t, sub.Close())
 		}, 0},
-		{"a rename over it", func(t *testing.T, d Dir) {
+		{"a rename over the file", func(t *testing.T, d Dir) {
 			mustCreate(t, d, "temp", "new")
 			ok(t, d.Rename("temp", "state"))
 		}, 1},
-		{"three renames over it", func(t *testing.T, d Dir) {
+		{"three renames over the file", func(t *testing.T, d Dir) {
 			for range 3 {
 				ok(t, d.WriteFile("state", nil))
 			}
 		}, 3},
-		{"it is removed and made", func(t *testing.T, d Dir) {
+		{"the file is removed and recreated", func(t *testing.T, d Dir) {
 			ok(t, d.Remove("state"))
 			mustCreate(t, d, "state", "new")
 		}, 2},
-		{"it is renamed", func(t *testing.T, d Dir) { ok(t, d.Rename("state", "was")) }, 1},
+		{"the file is renamed", func(t *testing.T, d Dir) { ok(t, d.Rename("state", "was")) }, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w, d, _ := watchedDir(t)
@@ -151,7 +151,7 @@ func TestWatchIsLost(t *testing.T) {
 		{"the directory is moved", func(t *testing.T, w *osWatch) { ok(t, os.Rename(w.dir, w.dir+"-moved")) }},
 		{"the directory is removed", func(t *testing.T, w *osWatch) { ok(t, os.RemoveAll(w.dir)) }},
 		{"reading fails", func(t *testing.T, w *osWatch) { w.watcher.Errors <- unix.EIO }},
-		{"it is closed", func(t *testing.T, w *osWatch) { ok(t, w.watcher.Close()) }},
+		{"the watch is closed", func(t *testing.T, w *osWatch) { ok(t, w.watcher.Close()) }},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "watched")
@@ -163,7 +163,7 @@ func TestWatchIsLost(t *testing.T) {
 			c.do(t, watch.(*osWatch))
 			<-watch.C()
 			if !watch.Lost() {
-				t.Error("not lost")
+				t.Error("the watch is not reported as lost")
 			}
 			ok(t, watch.Close())
 		})
@@ -174,7 +174,7 @@ func TestWatchIsLost(t *testing.T) {
 		w, _, path := watchedDir(t)
 		ok(t, w.watcher.Remove(path))
 		if !w.Lost() {
-			t.Error("not lost")
+			t.Error("the watch is not reported as lost")
 		}
 	})
 }
@@ -199,7 +199,7 @@ func TestWatchOverflows(t *testing.T) {
 	<-w.C()
 	<-w.ended
 	if !w.Lost() {
-		t.Error("not lost")
+		t.Error("the watch is not reported as lost")
 	}
 	ok(t, w.Close())
 }
@@ -294,7 +294,7 @@ func watchFails(dir string, errno syscall.Errno) error {
 	fds, derr := os.ReadDir("/proc/self/fd")
 	for _, fd := range fds {
 		if to, _ := os.Readlink("/proc/self/fd/" + fd.Name()); to == "anon_inode:inotify" {
-			derr = fmt.Errorf("descriptor %s is left", fd.Name())
+			derr = fmt.Errorf("descriptor %s leaked", fd.Name())
 		}
 	}
 	return errors.Join(failure(err, OpWatch, errno), derr)

@@ -66,11 +66,11 @@ func TestCheck(t *testing.T) {
 		{"a generation issued twice", appended(taken, at(5, 6, ack, nothing), at(7, 8, enqueueA, accepted)), false},
 		{"a revision that is older", appended(there, at(3, 4, Step{Op: ListFailed}, Result{Revision: 1})), false},
 
-		{"interrupted, and it happened", appended(cutOff, at(3, 4, claimA, delivered("g.7", 1))), true},
-		{"interrupted, and it did not happen", appended(cutOff, at(3, 4, claimA, nothing)), true},
-		{"interrupted, and it happened after the death", appended(cutOff, at(3, 4, claimA, nothing), at(5, 6, claimA, delivered("g.7", 1))), false},
-		{"interrupted, and it happened and then not", appended(cutOff, at(3, 4, listMail, listed("g.7")), at(5, 6, listMail, nothing)), false},
-		{"interrupted, and it shows two generations", appended(cutOff, at(3, 4, listMail, listed("g.7")), at(5, 6, listMail, listed("g.8"))), false},
+		{"interrupted and committed", appended(cutOff, at(3, 4, claimA, delivered("g.7", 1))), true},
+		{"interrupted and not committed", appended(cutOff, at(3, 4, claimA, nothing)), true},
+		{"interrupted and committed after the process died", appended(cutOff, at(3, 4, claimA, nothing), at(5, 6, claimA, delivered("g.7", 1))), false},
+		{"interrupted, visible and then missing", appended(cutOff, at(3, 4, listMail, listed("g.7")), at(5, 6, listMail, nothing)), false},
+		{"interrupted, with two generations", appended(cutOff, at(3, 4, listMail, listed("g.7")), at(5, 6, listMail, listed("g.8"))), false},
 
 		{"reaped before the death", appended(taken, at(5, 6, reapAll, byProof), at(7, 8, dieP, nothing)), false},
 		{"reaped while it died", appended(taken, at(5, 8, dieP, nothing), at(6, 7, reapAll, byProof)), true},

@@ -225,7 +225,7 @@ func (x Mix) settlement(op string, rng *rand.Rand, k *Known) (Step, bool) {
 		st.Delay = x.delay(rng)
 	case Retry:
 		st.Delay, st.Most = x.delay(rng), pick[uint64](rng, 0, 0, 1, 2)
-		st.Cause = pick(rng, "", "a bad day", "another")
+		st.Cause = pick(rng, "", "injected error", "another")
 	case Extend:
 		x.lease(&st, rng)
 		st.Holder = ""

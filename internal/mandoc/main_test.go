@@ -35,10 +35,10 @@ func TestPages(t *testing.T) {
 
 func TestRefused(t *testing.T) {
 	for name, c := range map[string]struct{ tree, dir, date, want string }{
-		"no directory":     {tree, "", "2026-11-30", "want a directory"},
-		"no date":          {tree, t.TempDir(), "", "-date"},
-		"cut off":          {tree[:99], t.TempDir(), "2026-11-30", "the tree"},
-		"a field too many": {`{"name":"holdfast","aliases":[]}`, t.TempDir(), "2026-11-30", "aliases"},
+		"no directory": {tree, "", "2026-11-30", "want a directory"},
+		"no date":      {tree, t.TempDir(), "", "-date"},
+		"truncated":    {tree[:99], t.TempDir(), "2026-11-30", "the tree"},
+		"extra field":  {`{"name":"holdfast","aliases":[]}`, t.TempDir(), "2026-11-30", "aliases"},
 	} {
 		if err := write(strings.NewReader(c.tree), c.dir, "", c.date); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)

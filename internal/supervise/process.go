@@ -52,7 +52,7 @@ type Limits struct {
 	OrphanStop, OrphanKill time.Duration
 
 	// NeedStdout stops the tree when its standard output cannot be written. The
-	// tree itself never sees the error, so it might go on writing for ever.
+	// tree itself never sees the error, so it might go on writing forever.
 	NeedStdout bool
 }
 

@@ -21,7 +21,7 @@ import (
 )
 
 // Exercises the message lifecycle through the routes.
-func TestLifeThroughTheAPI(t *testing.T) {
+func TestMessageLifecycle(t *testing.T) {
 	s := newFixture(t)
 	do := func(path, body string) string {
 		t.Helper()
@@ -130,15 +130,15 @@ func TestRefusals(t *testing.T) {
 		status     int
 		code       string
 	}{
-		"a bad queue":        {"/v1/enqueue", `{"queue":"a//b","payload":1}`, 400, "invalid_name"},
-		"a bad payload":      {"/v1/enqueue", "{\"queue\":\"a\",\"payload\":\"\xff\"}", 400, "invalid_payload"},
-		"a bad choice":       {"/v1/enqueue", `{"queue":"a","payload":1,"if_exists":"x"}`, 400, "invalid"},
-		"a live ID":          {"/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`, 409, "duplicate"},
-		"a bad receipt":      {"/v1/ack", `{"receipt":"x"}`, 400, "invalid_receipt"},
-		"a leased message":   {"/v1/load", `{"queue":"mail","id":"a","lease_ms":1}`, 409, "leased"},
-		"an unknown message": {"/v1/load", `{"queue":"mail","id":"b","lease_ms":1}`, 404, "not_found"},
-		"an unknown failure": {"/v1/purge", `{"failed_name":"a"}`, 404, "not_failed"},
-		"another store's":    {"/v1/ack", `{"receipt":"other:mail:a:` + d.Generation + `:1"}`, 400, "invalid_receipt"},
+		"a bad queue":             {"/v1/enqueue", `{"queue":"a//b","payload":1}`, 400, "invalid_name"},
+		"a bad payload":           {"/v1/enqueue", "{\"queue\":\"a\",\"payload\":\"\xff\"}", 400, "invalid_payload"},
+		"invalid if_exists":       {"/v1/enqueue", `{"queue":"a","payload":1,"if_exists":"x"}`, 400, "invalid"},
+		"duplicate ID":            {"/v1/enqueue", `{"queue":"mail","id":"a","payload":1}`, 409, "duplicate"},
+		"a bad receipt":           {"/v1/ack", `{"receipt":"x"}`, 400, "invalid_receipt"},
+		"a leased message":        {"/v1/load", `{"queue":"mail","id":"a","lease_ms":1}`, 409, "leased"},
+		"an unknown message":      {"/v1/load", `{"queue":"mail","id":"b","lease_ms":1}`, 404, "not_found"},
+		"an unknown failure":      {"/v1/purge", `{"failed_name":"a"}`, 404, "not_failed"},
+		"another store's receipt": {"/v1/ack", `{"receipt":"other:mail:a:` + d.Generation + `:1"}`, 400, "invalid_receipt"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			status, body := s.post(c.path, c.body)
@@ -159,7 +159,7 @@ func TestRefusals(t *testing.T) {
 		status int
 		code   string
 	}{
-		"full":     {fmt.Errorf("no room: %w", queue.ErrFull), 507, "full"},
+		"full":     {fmt.Errorf("disk full: %w", queue.ErrFull), 507, "full"},
 		"operator": {&holdfast.StaleLockError{}, 503, "stale_lock"},
 		"disk":     {syscall.EIO, 500, "io"},
 		"late":     {context.DeadlineExceeded, 503, "timed_out"},
@@ -183,22 +183,22 @@ func TestUncertain(t *testing.T) {
 
 	s.store.resolve = func(*queue.UncertainError) (bool, error) { return true, nil }
 	if got := must[forms.Enqueued](t, 200, second(s.post("/v1/enqueue", body))); got.Generation != "g" {
-		t.Errorf("it happened: %+v", got)
+		t.Errorf("committed: %+v", got)
 	}
 	s.store.resolve = func(*queue.UncertainError) (bool, error) { return false, nil }
 	status, text := s.post("/v1/enqueue", body)
 	if l := refused(t, status, text, 500, "io"); l.Uncertain || !strings.Contains(l.Error, "nothing") {
-		t.Errorf("it did not: %+v", l)
+		t.Errorf("not committed: %+v", l)
 	}
 	s.store.resolve = func(*queue.UncertainError) (bool, error) { return false, holdfast.ErrUnresolved }
 	status, text = s.post("/v1/enqueue", body)
 	if l := refused(t, status, text, 503, "uncertain"); !l.Uncertain || l.Revision != 7 || len(l.Enqueued) != 1 || l.Enqueued[0].Generation != "g" {
-		t.Errorf("nobody knows: %+v", l)
+		t.Errorf("unresolved: %+v", l)
 	}
 	open.Enqueued, open.Deliveries = nil, []queue.Delivery{{Receipt: queue.Receipt{Store: "s", Queue: "mail", ID: "a", Generation: "g", Attempt: 1}}}
 	status, text = s.post("/v1/claim", `{"queue":"mail","lease_ms":1}`)
 	if refused(t, status, text, 503, "uncertain"); strings.Contains(text, "s:mail:a:g:1") {
-		t.Errorf("a receipt that may not be good is told: %s", text)
+		t.Errorf("the response exposes an unconfirmed receipt: %s", text)
 	}
 	open.Refused = &queue.LostError{Queue: "mail", ID: "a", Err: queue.ErrGone}
 	s.store.resolve = func(*queue.UncertainError) (bool, error) { return true, nil }
@@ -223,7 +223,7 @@ func TestClaimReaps(t *testing.T) {
 	}
 	status, text := s.post("/v1/ack", `{"receipt":"`+first.Deliveries[0].Receipt+`"}`)
 	if l := refused(t, status, text, 409, "stale"); l.Current != 2 {
-		t.Errorf("the late one: %+v", l)
+		t.Errorf("late ack: %+v", l)
 	}
 }
 
@@ -240,7 +240,7 @@ func TestClaimReapsWhileItWaits(t *testing.T) {
 			t.Fatalf("got %+v", got)
 		}
 		if took := time.Since(began); took != 2*reapEvery {
-			t.Errorf("it came after %v, want %v", took, 2*reapEvery)
+			t.Errorf("the claim returned after %v, want %v", took, 2*reapEvery)
 		}
 	})
 }
@@ -253,21 +253,21 @@ func TestClaimWaits(t *testing.T) {
 		waits <- struct{}{}
 		return s.store.Store.WaitDue(ctx, q...)
 	}
-	answer := make(chan string, 1)
-	go func() { answer <- second(s.post("/v1/claim", `{"queue":"mail","lease_ms":1000,"wait_ms":25000}`)) }()
+	resp := make(chan string, 1)
+	go func() { resp <- second(s.post("/v1/claim", `{"queue":"mail","lease_ms":1000,"wait_ms":25000}`)) }()
 	<-waits
 	_, _ = s.post("/v1/enqueue", `{"queue":"mail","id":"a","payload":"x"}`)
-	if got := must[claimedLine](t, 200, <-answer); len(got.Deliveries) != 1 {
+	if got := must[claimedLine](t, 200, <-resp); len(got.Deliveries) != 1 {
 		t.Errorf("got %+v", got)
 	}
 	got := second(s.post("/v1/claim", `{"queue":"mail","lease_ms":1000,"wait_ms":1}`))
 	<-waits
 	if got := bytes.TrimSpace([]byte(got)); string(got) != `{"deliveries":[]}` {
-		t.Errorf("nothing came: %s", got)
+		t.Errorf("claim of an empty queue: %s", got)
 	}
 }
 
-func TestListsGoOnFromPageToPage(t *testing.T) {
+func TestListPagination(t *testing.T) {
 	s := newFixture(t)
 	for i := range 5 {
 		_, _ = s.post("/v1/enqueue", fmt.Sprintf(`{"queue":"mail","id":"m%d","payload":%d}`, i, i))
@@ -301,7 +301,7 @@ func TestDisconnectReleasesClaims(t *testing.T) {
 			body = `{"queue":"mail","id":"a","lease_ms":86400000}`
 		}
 		if status, body := s.send(request("POST", path, body).WithContext(ctx)); status == 200 {
-			t.Errorf("%s: it was given %s", path, body)
+			t.Errorf("%s: the disconnected client received %s", path, body)
 		}
 		status, body = s.get("/v1/message?queue=mail&id=a")
 		if e := must[messageOut](t, status, body).Entry; e.State != "ready" || e.Attempts != e.Uncounted {

@@ -63,11 +63,11 @@ func TestConnectionsAreBounded(t *testing.T) {
 		third := make(chan net.Conn, 1)
 		go func() { third <- l.connect() }()
 		if synctest.Wait(); len(third) > 0 {
-			t.Error("a third is in beside two")
+			t.Error("a third connection was accepted with a limit of two")
 		}
 		first.Close()
 		if synctest.Wait(); len(third) == 0 {
-			t.Error("it is not let in when the first has gone")
+			t.Error("the third connection was not accepted after the first closed")
 		}
 		end()
 		if err := <-ended; err != nil {
@@ -85,9 +85,9 @@ func TestWaitsAreBounded(t *testing.T) {
 		store := &hookStore{Store: memory.New(nil)}
 		s := &fixture{t, store, New(Config{Store: store, Token: webToken, Classify: webClassify, MaxConnections: 4})}
 		const waits = `{"queue":"mail","lease_ms":60000,"wait_ms":25000}`
-		answers := make(chan string, 2)
+		responses := make(chan string, 2)
 		for range 2 {
-			go func() { answers <- second(s.post("/v1/claim", waits)) }()
+			go func() { responses <- second(s.post("/v1/claim", waits)) }()
 		}
 		synctest.Wait()
 
@@ -103,19 +103,19 @@ func TestWaitsAreBounded(t *testing.T) {
 		_, _ = s.post("/v1/enqueue", `{"queue":"other","payload":1}`)
 		got := must[claimedLine](t, 200, second(s.post("/v1/claim", `{"queue":"other","lease_ms":60000,"wait_ms":25000}`)))
 		if len(got.Deliveries) != 1 {
-			t.Fatalf("what is due: %+v", got)
+			t.Fatalf("with a message due: %+v", got)
 		}
 		must[nothing](t, 200, second(s.post("/v1/ack", `{"receipt":"`+got.Deliveries[0].Receipt+`"}`)))
 
 		for range 2 {
-			must[claimedLine](t, 200, <-answers) // they time out
+			must[claimedLine](t, 200, <-responses) // they time out
 		}
 		must[claimedLine](t, 200, second(s.post("/v1/claim", waits)))
 	})
 }
 
 // A claim returns at most 16 MiB of payloads.
-func TestTheAnswerOfAClaimIsBounded(t *testing.T) {
+func TestClaimResponseIsBounded(t *testing.T) {
 	s := newFixture(t)
 	s.store.claims = func(o queue.ClaimOptions) queue.ClaimOptions {
 		o.MaxBytes /= 1 << 20 // scale MiB down to bytes

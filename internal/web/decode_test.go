@@ -14,43 +14,43 @@ import (
 	"example.com/holdfast/internal/forms"
 )
 
-func TestBodiesThatAreRefused(t *testing.T) {
+func TestInvalidBodies(t *testing.T) {
 	s := newFixture(t)
 	for name, c := range map[string]struct{ path, body, want string }{
-		"nothing":             {"/v1/ack", " ", "not one JSON object"},
-		"no object":           {"/v1/ack", `["a"]`, "not one JSON object"},
-		"half an object":      {"/v1/ack", `{"receipt":"a"`, "not JSON"},
-		"half a value":        {"/v1/ack", `{"receipt":"a`, "not JSON"},
-		"more behind it":      {"/v1/ack", `{"receipt":"a"} {}`, "not JSON"},
-		"an unknown field":    {"/v1/ack", `{"receipt":"a","force":true}`, `"force"`},
-		"a long name":         {"/v1/ack", `{"` + strings.Repeat("\u00e9", 100) + `":1}`, `\u00e9\u00e9"…`},
-		"another case":        {"/v1/ack", `{"Receipt":"a"}`, "receipt"},
-		"a field twice":       {"/v1/ack", `{"receipt":"a","receipt":"b"}`, "receipt occurs twice"},
-		"a field missing":     {"/v1/ack", `{}`, "receipt is missing"},
-		"another type":        {"/v1/ack", `{"receipt":1}`, "receipt must be a string"},
-		"a fraction":          {"/v1/claim", `{"queue":"a","lease_ms":1.5}`, "lease_ms must be"},
-		"no lease":            {"/v1/claim", `{"queue":"a"}`, "lease_ms is missing"},
-		"a lease of zero":     {"/v1/claim", `{"queue":"a","lease_ms":0}`, "lease_ms"},
-		"a lease for ever":    {"/v1/claim", `{"queue":"a","lease_ms":-1}`, "lease_ms"},
-		"too long a lease":    {"/v1/load", `{"queue":"a","id":"b","lease_ms":86400001}`, "from 1 to 86400000"},
-		"an extension":        {"/v1/extend", `{"receipt":"a","lease_ms":0}`, "lease_ms"},
-		"too many":            {"/v1/claim", `{"queue":"a","lease_ms":1,"max":101}`, "from 1 to 100"},
-		"too long a wait":     {"/v1/claim", `{"queue":"a","lease_ms":1,"wait_ms":25001}`, "from 0 to 25000"},
-		"no payload":          {"/v1/enqueue", `{"queue":"a"}`, "payload is missing"},
-		"two times":           {"/v1/enqueue", `{"queue":"a","payload":1,"delay_ms":5,"not_before":"2026-01-01T00:00:00Z"}`, "not both"},
-		"a delay before now":  {"/v1/enqueue", `{"queue":"a","payload":1,"delay_ms":-1}`, "delay_ms is -1"},
-		"within a batch":      {"/v1/enqueue-batch", `{"queue":"a","messages":[{"payload":1},{"payload":1,"idd":"x"}]}`, `messages[1]: unknown field "idd"`},
-		"missing in a batch":  {"/v1/enqueue-batch", `{"queue":"a","messages":[{"id":"x"}]}`, "payload is missing"},
-		"an empty batch":      {"/v1/enqueue-batch", `{"queue":"a","messages":[]}`, "from 1 to"},
-		"its type embedded":   {"/v1/retry", `{"receipt":1}`, "!receipt must be a string"},
-		"in a query":          {"/v1/claim?max=5", `{"queue":"a","lease_ms":1}`, "query"},
-		"a batch of too many": {"/v1/enqueue-batch", `{"queue":"a","messages":[` + strings.Repeat(`{"payload":1},`, 10000) + `{"payload":1}]}`, "more than 10000"},
-		"a batch of null":     {"/v1/enqueue-batch", `{"queue":"a","messages":null}`, "from 1 to"},
-		"a batch of no array": {"/v1/enqueue-batch", `{"queue":"a","messages":{}}`, "messages must be an array"},
-		"null":                {"/v1/reap", `null`, "not one JSON object"},
-		"a null filter":       {"/v1/select-failed", `{"group":null}`, "group"},
-		"a bad time":          {"/v1/enqueue", `{"queue":"a","payload":1,"not_before":"soon"}`, "not_before must be an RFC 3339 time"},
-		"twice in a batch":    {"/v1/enqueue-batch", `{"queue":"a","messages":[{"payload":null,"payload":1}]}`, "twice"},
+		"nothing":                    {"/v1/ack", " ", "not one JSON object"},
+		"not an object":              {"/v1/ack", `["a"]`, "not one JSON object"},
+		"truncated object":           {"/v1/ack", `{"receipt":"a"`, "not JSON"},
+		"truncated value":            {"/v1/ack", `{"receipt":"a`, "not JSON"},
+		"trailing data":              {"/v1/ack", `{"receipt":"a"} {}`, "not JSON"},
+		"an unknown field":           {"/v1/ack", `{"receipt":"a","force":true}`, `"force"`},
+		"a long name":                {"/v1/ack", `{"` + strings.Repeat("\u00e9", 100) + `":1}`, `\u00e9\u00e9"…`},
+		"wrong case":                 {"/v1/ack", `{"Receipt":"a"}`, "receipt"},
+		"duplicate field":            {"/v1/ack", `{"receipt":"a","receipt":"b"}`, "receipt occurs twice"},
+		"missing field":              {"/v1/ack", `{}`, "receipt is missing"},
+		"wrong type":                 {"/v1/ack", `{"receipt":1}`, "receipt must be a string"},
+		"a fraction":                 {"/v1/claim", `{"queue":"a","lease_ms":1.5}`, "lease_ms must be"},
+		"no lease":                   {"/v1/claim", `{"queue":"a"}`, "lease_ms is missing"},
+		"a lease of zero":            {"/v1/claim", `{"queue":"a","lease_ms":0}`, "lease_ms"},
+		"unlimited lease":            {"/v1/claim", `{"queue":"a","lease_ms":-1}`, "lease_ms"},
+		"lease too long":             {"/v1/load", `{"queue":"a","id":"b","lease_ms":86400001}`, "from 1 to 86400000"},
+		"an extension":               {"/v1/extend", `{"receipt":"a","lease_ms":0}`, "lease_ms"},
+		"too many":                   {"/v1/claim", `{"queue":"a","lease_ms":1,"max":101}`, "from 1 to 100"},
+		"wait too long":              {"/v1/claim", `{"queue":"a","lease_ms":1,"wait_ms":25001}`, "from 0 to 25000"},
+		"no payload":                 {"/v1/enqueue", `{"queue":"a"}`, "payload is missing"},
+		"both delay and time":        {"/v1/enqueue", `{"queue":"a","payload":1,"delay_ms":5,"not_before":"2026-01-01T00:00:00Z"}`, "not both"},
+		"negative delay":             {"/v1/enqueue", `{"queue":"a","payload":1,"delay_ms":-1}`, "delay_ms is -1"},
+		"within a batch":             {"/v1/enqueue-batch", `{"queue":"a","messages":[{"payload":1},{"payload":1,"idd":"x"}]}`, `messages[1]: unknown field "idd"`},
+		"missing in a batch":         {"/v1/enqueue-batch", `{"queue":"a","messages":[{"id":"x"}]}`, "payload is missing"},
+		"an empty batch":             {"/v1/enqueue-batch", `{"queue":"a","messages":[]}`, "from 1 to"},
+		"embedded field type":        {"/v1/retry", `{"receipt":1}`, "!receipt must be a string"},
+		"in a query":                 {"/v1/claim?max=5", `{"queue":"a","lease_ms":1}`, "query"},
+		"batch too large":            {"/v1/enqueue-batch", `{"queue":"a","messages":[` + strings.Repeat(`{"payload":1},`, 10000) + `{"payload":1}]}`, "more than 10000"},
+		"null batch":                 {"/v1/enqueue-batch", `{"queue":"a","messages":null}`, "from 1 to"},
+		"batch not an array":         {"/v1/enqueue-batch", `{"queue":"a","messages":{}}`, "messages must be an array"},
+		"null":                       {"/v1/reap", `null`, "not one JSON object"},
+		"a null filter":              {"/v1/select-failed", `{"group":null}`, "group"},
+		"a bad time":                 {"/v1/enqueue", `{"queue":"a","payload":1,"not_before":"soon"}`, "not_before must be an RFC 3339 time"},
+		"duplicate field in a batch": {"/v1/enqueue-batch", `{"queue":"a","messages":[{"payload":null,"payload":1}]}`, "twice"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			status, body := s.post(c.path, c.body)
@@ -64,7 +64,7 @@ func TestBodiesThatAreRefused(t *testing.T) {
 	}
 }
 
-func TestQueriesThatAreRefused(t *testing.T) {
+func TestInvalidQueries(t *testing.T) {
 	s := newFixture(t)
 	for path, want := range map[string]string{
 		"/v1/message":                     "queue is missing",
@@ -78,7 +78,7 @@ func TestQueriesThatAreRefused(t *testing.T) {
 	} {
 		status, body := s.get(path)
 		if l := refused(t, status, body, http.StatusBadRequest, "bad_request"); !strings.Contains(l.Error, want) {
-			t.Errorf("%s: got %q, want %q in it", path, l.Error, want)
+			t.Errorf("%s: got %q, want it to contain %q", path, l.Error, want)
 		}
 	}
 }
@@ -101,7 +101,7 @@ func TestInvalidBatchAllocatesLittle(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	if err := forms.Decode(body, &enqueueBatchIn{}); err == nil {
-		t.Fatal("it was taken")
+		t.Fatal("the invalid batch was accepted")
 	}
 	runtime.ReadMemStats(&after)
 	if took := after.TotalAlloc - before.TotalAlloc; took > 16*uint64(len(body)) {
@@ -130,22 +130,22 @@ func FuzzDecodeRequest(f *testing.F) {
 		v := reflect.New(in)
 		if err := forms.Decode(body, v.Interface()); err != nil {
 			if !errors.As(err, new(forms.Error)) {
-				t.Errorf("an error of another kind: %v", err)
+				t.Errorf("unexpected error type: %v", err)
 			}
 			return
 		}
 		var fields map[string]json.RawMessage
 		if err := json.Unmarshal(body, &fields); err != nil {
-			t.Fatalf("taken, though it is no object: %v", err)
+			t.Fatalf("accepted a non-object: %v", err)
 		}
 		for name := range fields {
 			if _, err := forms.Find(forms.Fields(in), "field", name); err != nil {
-				t.Errorf("the field %q was taken", name)
+				t.Errorf("accepted the unknown field %q", name)
 			}
 		}
 		for _, field := range forms.Fields(in) {
-			if _, there := fields[field.JSON]; field.Required && !there {
-				t.Errorf("%s is missing, and it was taken", field.JSON)
+			if _, exists := fields[field.JSON]; field.Required && !exists {
+				t.Errorf("accepted a body without the required field %s", field.JSON)
 			}
 		}
 	})

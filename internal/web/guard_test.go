@@ -19,8 +19,8 @@ func TestEveryRouteNeedsTheToken(t *testing.T) {
 	for _, at := range guardedPaths {
 		method, path, _ := strings.Cut(at, " ")
 		for name, header := range map[string]string{
-			"none": "", "empty": "Bearer ", "another": "Bearer another-token-0123456789", "its beginning": "Bearer " + webToken[:10],
-			"more than it": "Bearer " + webToken + "x", "another scheme": "Basic " + webToken, "bare": webToken,
+			"none": "", "empty": "Bearer ", "another": "Bearer another-token-0123456789", "token prefix": "Bearer " + webToken[:10],
+			"token with a suffix": "Bearer " + webToken + "x", "another scheme": "Basic " + webToken, "bare": webToken,
 		} {
 			r := request(method, path, "")
 			r.Header.Del("Authorization")
@@ -29,13 +29,13 @@ func TestEveryRouteNeedsTheToken(t *testing.T) {
 			}
 			status, body := s.send(r)
 			if l := refused(t, status, body, http.StatusUnauthorized, "unauthorized"); strings.Contains(l.Error, webToken) {
-				t.Errorf("%s with %s: the token is in the answer", at, name)
+				t.Errorf("%s with %s: the response contains the token", at, name)
 			}
 		}
 		r := request(method, path+"?token="+webToken, "")
 		r.Header.Del("Authorization")
 		if status, _ := s.send(r); status != http.StatusUnauthorized {
-			t.Errorf("%s: a token in the URL gave %d", at, status)
+			t.Errorf("%s: token in the URL: got status %d", at, status)
 		}
 		if status, body := s.send(request(method, path, "{}")); status == http.StatusUnauthorized {
 			t.Errorf("%s: with the token: %s", at, body)
@@ -53,7 +53,7 @@ func TestEveryRouteNeedsTheToken(t *testing.T) {
 		w, r := httptest.NewRecorder(), request("GET", path, "")
 		r.Header.Del("Authorization")
 		if open.ServeHTTP(w, r); w.Code != want {
-			t.Errorf("with open metrics %s gave %d, want %d", path, w.Code, want)
+			t.Errorf("with open metrics, %s returned %d, want %d", path, w.Code, want)
 		}
 	}
 }
@@ -85,11 +85,11 @@ func TestOtherOrigins(t *testing.T) {
 		header, value string
 		want          int
 	}{
-		"its own page":        {"Sec-Fetch-Site", "same-origin", 200},
-		"no browser":          {"X-None", "", 200},
-		"another site":        {"Sec-Fetch-Site", "cross-site", 403},
-		"another port":        {"Sec-Fetch-Site", "same-site", 403},
-		"an origin elsewhere": {"Origin", "https://evil.example", 403},
+		"same origin":    {"Sec-Fetch-Site", "same-origin", 200},
+		"not a browser":  {"X-None", "", 200},
+		"another site":   {"Sec-Fetch-Site", "cross-site", 403},
+		"another port":   {"Sec-Fetch-Site", "same-site", 403},
+		"foreign origin": {"Origin", "https://evil.example", 403},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := request("POST", "/v1/enqueue", `{"queue":"mail","payload":1}`)
@@ -101,7 +101,7 @@ func TestOtherOrigins(t *testing.T) {
 			}
 			for header := range w.Header() {
 				if strings.HasPrefix(header, "Access-Control-") {
-					t.Errorf("the answer has %s", header)
+					t.Errorf("the response has %s", header)
 				}
 			}
 		})
@@ -110,13 +110,13 @@ func TestOtherOrigins(t *testing.T) {
 		path, site, mode string
 		want             int
 	}{
-		"its own page looks":        {"/v1/status", "same-origin", "cors", 200},
-		"its own page's files":      {"/assets/app.js", "same-origin", "no-cors", 200},
-		"typed, or a bookmark":      {"/", "none", "navigate", 200},
-		"a link from elsewhere":     {"/", "cross-site", "navigate", 200},
-		"another site looks":        {"/v1/status", "cross-site", "cors", 403},
-		"another site loads":        {"/metrics", "cross-site", "no-cors", 403},
-		"another port's page loads": {"/assets/app.js", "same-site", "no-cors", 403},
+		"same-origin read":        {"/v1/status", "same-origin", "cors", 200},
+		"same-origin asset":       {"/assets/app.js", "same-origin", "no-cors", 200},
+		"direct navigation":       {"/", "none", "navigate", 200},
+		"cross-site link":         {"/", "cross-site", "navigate", 200},
+		"cross-site read":         {"/v1/status", "cross-site", "cors", 403},
+		"cross-site asset":        {"/metrics", "cross-site", "no-cors", 403},
+		"asset from another port": {"/assets/app.js", "same-site", "no-cors", 403},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := request("GET", c.path, "")
@@ -135,7 +135,7 @@ func TestOtherOrigins(t *testing.T) {
 	}
 }
 
-func TestHeadersOfEveryAnswer(t *testing.T) {
+func TestResponseHeaders(t *testing.T) {
 	s := newFixture(t)
 	for _, path := range []string{"/", "/assets/app.js", "/v1/status", "/v1/nothing", "/metrics"} {
 		w := httptest.NewRecorder()
@@ -150,7 +150,7 @@ func TestHeadersOfEveryAnswer(t *testing.T) {
 	}
 	for _, never := range []string{"unsafe-inline", "unsafe-eval", "http:", "https:", "*", "data:"} {
 		if strings.Contains(policy, never) {
-			t.Errorf("the policy lets through %s", never)
+			t.Errorf("the policy allows %s", never)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func TestMetrics(t *testing.T) {
 		}
 	}
 	if problems, err := promlint.New(strings.NewReader(text)).Lint(); err != nil || len(problems) > 0 {
-		t.Errorf("the linter of Prometheus: %v %v", problems, err)
+		t.Errorf("Prometheus lint: %v %v", problems, err)
 	}
 	// The only label is the queue.
 	for _, m := range regexp.MustCompile(`\{([^}]*)\}`).FindAllStringSubmatch(text, -1) {
@@ -80,7 +80,7 @@ func TestMetricsAreBounded(t *testing.T) {
 		t.Errorf("%d queues are shown, want %d and 7 hidden", n, metrics.MaxQueues)
 	}
 	if again := s.scrape(); again != text {
-		t.Error("another scrape of the same status says otherwise")
+		t.Error("two scrapes of the same status differ")
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 // The OpenAPI document matches the routes, its references resolve, and its
 // fields are described.
-func TestDescription(t *testing.T) {
+func TestOpenAPIDocument(t *testing.T) {
 	var d struct {
 		OpenAPI  string
 		Security []map[string][]string
@@ -53,13 +53,13 @@ func TestDescription(t *testing.T) {
 			t.Errorf("%s: its body is not described", r.path)
 		}
 		if slices.Contains(ids, call.OperationID) {
-			t.Errorf("%s: operation %s is another's too", r.path, call.OperationID)
+			t.Errorf("%s: duplicate operation ID %s", r.path, call.OperationID)
 		}
 		ids = append(ids, call.OperationID)
 	}
 	for _, ref := range regexp.MustCompile(`"\$ref": "([^"]+)"`).FindAllStringSubmatch(string(Description()), -1) {
 		if name, ok := strings.CutPrefix(ref[1], "#/components/schemas/"); !ok || len(d.Components.Schemas[name].Properties) == 0 && name != "Nothing" {
-			t.Errorf("%s leads nowhere", ref[1])
+			t.Errorf("unresolved reference %s", ref[1])
 		}
 	}
 	if claim := d.Components.Schemas["ClaimIn"]; !slices.Equal(claim.Required, []string{"queue", "lease_ms"}) || claim.Properties["wait_ms"] == nil {

@@ -31,15 +31,15 @@ func servePanic(args []string) error {
 	client := http.Client{Timeout: storeTimeout, Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "tcp", l.Addr().String())
 	}}}
-	answer, err := client.Do(r)
+	resp, err := client.Do(r)
 	if err != nil {
 		return err
 	}
-	return errors.Join(errors.New("the server went on"), answer.Body.Close())
+	return errors.Join(errors.New("the server survived the panic"), resp.Body.Close())
 }
 
 // A panic in a handler ends the process and prints the original stack.
-func TestAPanicEndsTheProcess(t *testing.T) {
+func TestPanicEndsTheProcess(t *testing.T) {
 	for _, path := range []string{"/v1/status", "/metrics"} {
 		t.Run(path, func(t *testing.T) {
 			cmd := reexec.Command(t, "panic", path)
@@ -47,7 +47,7 @@ func TestAPanicEndsTheProcess(t *testing.T) {
 			cmd.Stderr = &errs
 			var exit *exec.ExitError
 			if err := cmd.Run(); !errors.As(err, &exit) || exit.ExitCode() != 2 {
-				t.Errorf("it ended with %v, want exit code 2", err)
+				t.Errorf("the server exited with %v, want exit code 2", err)
 			}
 			for _, want := range []string{"panic: injected store panic", "web.servePanic.func"} {
 				if !strings.Contains(errs.String(), want) {

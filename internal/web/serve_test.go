@@ -37,20 +37,20 @@ func (s *fixture) serving(l net.Listener) (client *http.Client, end func() error
 func fetch(t *testing.T, c *http.Client, r *http.Request) (int, string) {
 	t.Helper()
 	r.RequestURI, r.URL.Scheme, r.URL.Host = "", "http", r.Host
-	answer, err := c.Do(r)
+	resp, err := c.Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return answer.StatusCode, string(text)
+	return resp.StatusCode, string(text)
 }
 
 // At shutdown, waiting claims get a response before the server exits.
-func TestServeEnds(t *testing.T) {
+func TestServeShutdown(t *testing.T) {
 	for name, open := range map[string]func(t *testing.T) (net.Listener, error){
 		"tcp":  func(*testing.T) (net.Listener, error) { return listen.TCP("127.0.0.1:0") },
 		"unix": func(t *testing.T) (net.Listener, error) { return listen.Unix(filepath.Join(t.TempDir(), "s")) },
@@ -67,25 +67,25 @@ func TestServeEnds(t *testing.T) {
 				t.Fatal(err)
 			}
 			client, end := s.serving(l)
-			type answer struct {
+			type resp struct {
 				status int
 				body   string
 			}
-			waiter := make(chan answer, 1)
+			waiter := make(chan resp, 1)
 			go func() {
 				status, body := fetch(t, client, request("POST", "/v1/claim", `{"queue":"mail","lease_ms":1000,"wait_ms":25000}`))
-				waiter <- answer{status, body}
+				waiter <- resp{status, body}
 			}()
 			<-waits
 			if err := end(); err != nil {
 				t.Error(err)
 			}
 			if got := <-waiter; got.status != 200 || !strings.Contains(got.body, `"deliveries":[]`) {
-				t.Errorf("who waited got %+v", got)
+				t.Errorf("the waiting claim got %+v", got)
 			}
 			if c, err := net.Dial(l.Addr().Network(), l.Addr().String()); err == nil {
 				c.Close()
-				t.Error("somebody still answers")
+				t.Error("the server still responds after shutdown")
 			}
 			client.CloseIdleConnections()
 		})

@@ -14,7 +14,7 @@ import (
 )
 
 // No connection timeout cuts a store call short of its documented limit.
-func TestASlowStoreIsWaitedFor(t *testing.T) {
+func TestSlowStoreDoesNotTimeOut(t *testing.T) {
 	for _, c := range []struct {
 		takes  time.Duration
 		status int

@@ -41,7 +41,7 @@ func uncertainly[T any](u *uncertainStore, at string, do func() (T, error), repo
 	return none, e
 }
 
-func untold(*queue.UncertainError, nothing) {}
+func noResults(*queue.UncertainError, nothing) {}
 
 func (u *uncertainStore) Enqueue(ctx context.Context, q string, m queue.Message) (queue.Enqueued, error) {
 	return uncertainly(u, "enqueue", func() (queue.Enqueued, error) { return u.Store.Enqueue(ctx, q, m) },
@@ -64,7 +64,7 @@ func (u *uncertainStore) Load(ctx context.Context, q, id string, o queue.LoadOpt
 }
 
 func (u *uncertainStore) AckWithResult(ctx context.Context, r queue.Receipt, result []byte) error {
-	_, err := uncertainly(u, "ack", func() (nothing, error) { return nothing{}, u.Store.AckWithResult(ctx, r, result) }, untold)
+	_, err := uncertainly(u, "ack", func() (nothing, error) { return nothing{}, u.Store.AckWithResult(ctx, r, result) }, noResults)
 	return err
 }
 
@@ -105,12 +105,12 @@ func (u *uncertainStore) Reap(ctx context.Context, o queue.ReapOptions) ([]queue
 }
 
 func (u *uncertainStore) Pause(ctx context.Context, q string) error {
-	_, err := uncertainly(u, "pause", func() (nothing, error) { return nothing{}, u.Store.Pause(ctx, q) }, untold)
+	_, err := uncertainly(u, "pause", func() (nothing, error) { return nothing{}, u.Store.Pause(ctx, q) }, noResults)
 	return err
 }
 
 func (u *uncertainStore) Resume(ctx context.Context, q string) error {
-	_, err := uncertainly(u, "resume", func() (nothing, error) { return nothing{}, u.Store.Resume(ctx, q) }, untold)
+	_, err := uncertainly(u, "resume", func() (nothing, error) { return nothing{}, u.Store.Resume(ctx, q) }, noResults)
 	return err
 }
 
@@ -165,7 +165,7 @@ func TestUncertainCalls(t *testing.T) {
 				status, text := s.post(path, body)
 				if !happens {
 					if l := refused(t, status, text, 500, "io"); !strings.Contains(l.Error, "nothing") || l.Uncertain {
-						t.Errorf("told as %s", text)
+						t.Errorf("unexpected response %s", text)
 					}
 				} else if status != 200 || !strings.Contains(text, c.done) {
 					t.Errorf("got %d %s, want %s in it", status, text, c.done)
@@ -180,7 +180,7 @@ func TestUncertainCalls(t *testing.T) {
 				s.store.resolve = func(*queue.UncertainError) (bool, error) { return false, holdfast.ErrUnresolved }
 				status, text = s.post(path, body)
 				if l := refused(t, status, text, 503, "uncertain"); !l.Uncertain || l.Revision != 7 || strings.Contains(text, `"receipt"`) {
-					t.Errorf("told as %s", text)
+					t.Errorf("unexpected response %s", text)
 				}
 				status, text = s.post(path, body)
 				if happens && c.status != 200 {
@@ -192,7 +192,7 @@ func TestUncertainCalls(t *testing.T) {
 					want = c.again
 				}
 				if status != 200 || !strings.Contains(text, want) {
-					t.Errorf("asked again it answers %d %s, want %s in it", status, text, want)
+					t.Errorf("repeated request: got %d %s, want it to contain %s", status, text, want)
 				}
 			})
 		}

@@ -17,7 +17,7 @@ var batchCases = []testCase{
 	{"reports every duplicate", batchLive},
 	{"one ID twice", batchTwice},
 	{"Keep succeeds", batchKeep},
-	{"payloads are copied", batchOwnSlices},
+	{"payloads are copied", batchCopiesPayloads},
 }
 
 func (s *fixture) enqueueBatch(name string, ms ...queue.Message) []queue.Enqueued {
@@ -32,7 +32,7 @@ func (s *fixture) enqueueBatch(name string, ms ...queue.Message) []queue.Enqueue
 
 func batchInOrder(s *fixture) {
 	es := s.enqueueBatch(mail, message("b"), message("", withPayload("2")), message("a", key("k")), message("c", s.after(minute)))
-	made := es[1].ID
+	generated := es[1].ID
 	for i, e := range es {
 		if e.Queue != mail || e.Revision != es[0].Revision || e.Kept || e.Generation == "" {
 			s.Fatalf("result %d is %+v", i, e)
@@ -41,7 +41,7 @@ func batchInOrder(s *fixture) {
 	equal(s, "IDs", fmt.Sprint(es[0].ID, es[2].ID, es[3].ID), fmt.Sprint("b", "a", "c"))
 	s.wantGauges(mail, gauges{ready: 3, scheduled: 1})
 	s.wantCounters(mail, queue.Counters{Enqueued: 4})
-	ds := s.takes(mail, 10, "b "+made+" a")
+	ds := s.takes(mail, 10, "b "+generated+" a")
 	equal(s, "payload", string(ds[1].Payload), "2")
 	equal(s, "key", ds[2].Key, "k")
 	for i, d := range ds {
@@ -143,7 +143,7 @@ func batchKeep(s *fixture) {
 	s.unchanged(before)
 }
 
-func batchOwnSlices(s *fixture) {
+func batchCopiesPayloads(s *fixture) {
 	ms := []queue.Message{message("a", withPayload(`"before"`)), message("b", withPayload(`"before"`))}
 	s.enqueueBatch(mail, ms...)
 	for _, m := range ms {

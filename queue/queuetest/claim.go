@@ -13,11 +13,11 @@ var claimCases = []testCase{
 	{"Max", claimMax},
 	{"MaxBytes", claimMaxBytes},
 	{"leases", claimLeases},
-	{"a lease expires at its deadline", claimOver},
-	{"skips leased and overdue messages", claimNotAgain},
+	{"a lease expires at its deadline", claimExpires},
+	{"skips leased and overdue messages", claimSkipsLeased},
 	{"a label is shown", claimLabel},
 	{"refused options", claimRefused},
-	{"the payload is copied", claimOwnSlice},
+	{"the payload is copied", claimCopiesPayload},
 }
 
 func claimNothing(s *fixture) {
@@ -132,7 +132,7 @@ func (s *fixture) ends(lease time.Duration) time.Time {
 	return s.Now().Add(lease)
 }
 
-func claimOver(s *fixture) {
+func claimExpires(s *fixture) {
 	s.put(mail, "a")
 	s.take(mail, "a")
 	s.Advance(minute - time.Millisecond)
@@ -146,7 +146,7 @@ func claimOver(s *fixture) {
 	s.wantGauges(mail, gauges{processing: 2, overdue: 1})
 }
 
-func claimNotAgain(s *fixture) {
+func claimSkipsLeased(s *fixture) {
 	s.puts(mail, "a", "b")
 	d := s.take(mail, "a")
 	s.Advance(time.Hour)
@@ -184,7 +184,7 @@ func claimRefused(s *fixture) {
 	s.refuses(queue.ErrInvalidName, func() error { return errOf(s.Store.Claim(s.ctx, "mail/ack", queue.ClaimOptions{})) })
 }
 
-func claimOwnSlice(s *fixture) {
+func claimCopiesPayload(s *fixture) {
 	s.put(mail, "a", withPayload(`"before"`))
 	d := s.take(mail, "a")
 	copy(d.Payload, "xxxxxxxx")

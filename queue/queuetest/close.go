@@ -6,7 +6,7 @@ var closeCases = []testCase{
 	{"calls return ErrClosed", closeCalls},
 	{"idempotent", closeTwice},
 	{"wakes blocked calls", closeParked},
-	{"during other calls", closeBeside},
+	{"during other calls", closeDuringCalls},
 }
 
 func (s *fixture) close() {
@@ -37,7 +37,7 @@ func closeParked(s *fixture) {
 	}
 }
 
-func closeBeside(s *fixture) {
+func closeDuringCalls(s *fixture) {
 	entered := make(chan struct{}, 8)
 	errs := s.together(9, func(i int) error {
 		if i == 8 {

@@ -29,7 +29,7 @@ type workerPool struct {
 
 // runPool enqueues messages and runs workers until the queue is empty. The
 // workers retry, release, fail or stall on some messages.
-func (s *fixture) runPool(messages, workers int, beside func(c *workerPool, done <-chan struct{}) error) *workerPool {
+func (s *fixture) runPool(messages, workers int, during func(c *workerPool, done <-chan struct{}) error) *workerPool {
 	s.Helper()
 	c := &workerPool{s: s, messages: messages}
 	var ms []queue.Message
@@ -46,7 +46,7 @@ func (s *fixture) runPool(messages, workers int, beside func(c *workerPool, done
 	left.Store(int64(workers))
 	errs := s.together(workers+1, func(i int) error {
 		if i == workers {
-			return beside(c, done)
+			return during(c, done)
 		}
 		err := c.work()
 		if left.Add(-1) == 0 {

@@ -11,14 +11,14 @@ import (
 var enqueueCases = []testCase{
 	{"delay", enqueueDelay},
 	{"accepted", enqueueAccepted},
-	{"generated IDs", enqueueMadeIDs},
+	{"generated IDs", enqueueGeneratedIDs},
 	{"not before is rounded up to the millisecond", enqueueRoundedUp},
 	{"queues are independent", enqueueIndependentQueues},
 	{"refused while live", enqueueRefusedWhileLive},
-	{"an ID can be reused after its message ends", enqueueFreeAgain},
-	{"concurrent enqueues of one ID", enqueueSixteen},
+	{"an ID can be reused after its message ends", enqueueReusesID},
+	{"concurrent enqueues of one ID", enqueueConcurrent},
 	{"refused arguments", enqueueRefusedArguments},
-	{"the payload is copied", enqueueOwnSlice},
+	{"the payload is copied", enqueueCopiesPayload},
 }
 
 func enqueueAccepted(s *fixture) {
@@ -48,7 +48,7 @@ func enqueueAccepted(s *fixture) {
 	s.wantCounters(mail, queue.Counters{Enqueued: 2})
 }
 
-func enqueueMadeIDs(s *fixture) {
+func enqueueGeneratedIDs(s *fixture) {
 	seen := map[string]bool{}
 	for range 10 {
 		e := s.put(mail, "")
@@ -101,7 +101,7 @@ func enqueueRefusedWhileLive(s *fixture) {
 	s.refuses(queue.ErrDuplicate, again) // returned with a delay
 }
 
-func enqueueFreeAgain(s *fixture) {
+func enqueueReusesID(s *fixture) {
 	s.put(mail, "a")
 	s.ack(s.take(mail, "a").Receipt)
 	s.put(mail, "a")
@@ -113,7 +113,7 @@ func enqueueFreeAgain(s *fixture) {
 	s.wantCounters(mail, queue.Counters{Enqueued: 4, Claimed: 2, Completed: 1, Failed: 1, Cleared: 1})
 }
 
-func enqueueSixteen(s *fixture) {
+func enqueueConcurrent(s *fixture) {
 	for _, x := range []queue.IfExists{queue.Refuse, queue.Keep, queue.Replace} {
 		id := x.String()
 		results := make([]queue.Enqueued, 16)
@@ -176,7 +176,7 @@ func enqueueRefusedArguments(s *fixture) {
 		key("\U0001f4ec é"+strings.Repeat("k", 100)), at(time.UnixMilli(253402300799999)))
 }
 
-func enqueueOwnSlice(s *fixture) {
+func enqueueCopiesPayload(s *fixture) {
 	m := message("a", withPayload(`"before"`))
 	_, err := s.Store.Enqueue(s.ctx, mail, m)
 	s.must(err)

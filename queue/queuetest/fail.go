@@ -11,7 +11,7 @@ var failCases = []testCase{
 	{"under its ID", failUnderID},
 	{"a taken name leaves the claim as it was", failTaken},
 	{"an empty cause leaves the last error", failNoCause},
-	{"the cause is truncated at a rune boundary", failCut},
+	{"the cause is truncated at a rune boundary", failTruncatesCause},
 	{"purge", failPurge},
 	{"refused names", failNames},
 }
@@ -56,7 +56,7 @@ func failNoCause(s *fixture) {
 	equal(s, "last error", s.showFailed("a").LastError, "before")
 }
 
-func failCut(s *fixture) {
+func failTruncatesCause(s *fixture) {
 	s.put(mail, "a")
 	long := strings.Repeat("é", queue.MaxErrorBytes/2-1) + "x\u2028 tail"
 	s.fail(s.take(mail, "a").Receipt, long)

@@ -7,11 +7,11 @@ import (
 )
 
 var fairCases = []testCase{
-	{"starts at the smallest key and resumes", fairGoesOn},
+	{"starts at the smallest key and resumes", fairResumes},
 	{"the messages without a key share a turn", fairKeyless},
 	{"one claim wraps around", fairOneClaim},
 	{"the oldest of a key", fairOldest},
-	{"skips unclaimable keys", fairPassedOver},
+	{"skips unclaimable keys", fairSkipsUnclaimable},
 	{"a plain claim does not advance the rotation", fairPlain},
 	{"each queue has its own rotation", fairPerQueue},
 	{"without keys it is first in, first out", fairNoKeys},
@@ -31,7 +31,7 @@ func (s *fixture) fairAck(name, want string) {
 	s.ack(s.claimFair(name, 1, want)[0].Receipt)
 }
 
-func fairGoesOn(s *fixture) {
+func fairResumes(s *fixture) {
 	s.putKeyed(mail, "m", "m1", "m2")
 	s.putKeyed(mail, "B", "B1", "B2") // keys sort by bytes
 	s.putKeyed(mail, "é", "e1")
@@ -78,7 +78,7 @@ func fairOldest(s *fixture) {
 	s.claimFair(mail, 2, "b3 y")
 }
 
-func fairPassedOver(s *fixture) {
+func fairSkipsUnclaimable(s *fixture) {
 	s.putKeyed(mail, "a", "a1", "a2")
 	s.putKeyed(mail, "b", "b1")
 	s.put(mail, "c1", key("c"), s.after(time.Hour))

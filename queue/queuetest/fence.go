@@ -5,11 +5,11 @@ import (
 )
 
 var fenceCases = []testCase{
-	{"concurrent settlements of one claim", fenceSixteen},
+	{"concurrent settlements of one claim", fenceConcurrent},
 	{"fences grow in the whole store and never repeat", fenceGrows},
 }
 
-func fenceSixteen(s *fixture) {
+func fenceConcurrent(s *fixture) {
 	for range 5 {
 		s.put(mail, "a")
 		r := s.take(mail, "a").Receipt

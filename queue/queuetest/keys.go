@@ -8,7 +8,7 @@ import (
 
 var keyCases = []testCase{
 	{"in order, one at a time", keysInOrder},
-	{"other keys are not blocked", keysOthersGoOn},
+	{"other keys are not blocked", keysIndependent},
 	{"a returned message holds its key, whatever its delay", keysReturnedHolds},
 	{"every removal unblocks the next message", keysNextFollows},
 	{"queues have keys of their own", keysPerQueue},
@@ -34,7 +34,7 @@ func keysInOrder(s *fixture) {
 	}
 }
 
-func keysOthersGoOn(s *fixture) {
+func keysIndependent(s *fixture) {
 	s.putKeyed(mail, "k", "k1", "k2")
 	s.putKeyed(mail, "l", "l1", "l2")
 	s.puts(mail, "x", "y")

@@ -14,7 +14,7 @@ var listCases = []testCase{
 	{"between two pages messages may move", listsMoving},
 	{"peek is what a claim would take", listsPeek},
 	{"empty results", listsNothing},
-	{"results are copies", listsOwnSlices},
+	{"results are copies", listsReturnCopies},
 	{"refused bounds and names", listsRefused},
 }
 
@@ -146,7 +146,7 @@ func listsNothing(s *fixture) {
 	s.is(err, queue.ErrNotFailed)
 }
 
-func listsOwnSlices(s *fixture) {
+func listsReturnCopies(s *fixture) {
 	s.put(mail, "a", withPayload(`"before"`))
 	s.put(mail, "b", withPayload(`"before"`))
 	s.fail(s.take(mail, "a").Receipt, "no")

@@ -14,7 +14,7 @@ var reapCases = []testCase{
 	{"result fields", reapResult},
 	{"oldest first, up to Limit", reapLimit},
 	{"only the named queues", reapQueues},
-	{"keeps the position", reapPlace},
+	{"keeps the position", reapKeepsPosition},
 	{"fails at MaxExpiries", reapCap},
 	{"default MaxExpiries", reapDefaultCap},
 	{"by receipt", reapNamed},
@@ -118,7 +118,7 @@ func reapQueues(s *fixture) {
 	}
 }
 
-func reapPlace(s *fixture) {
+func reapKeepsPosition(s *fixture) {
 	s.put(mail, "a", withPayload("1"))
 	s.put(mail, "b")
 	s.take(mail, "a")

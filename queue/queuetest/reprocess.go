@@ -7,18 +7,18 @@ import (
 )
 
 var reprocessCases = []testCase{
-	{"returns to its original position", reprocessBack},
-	{"resets the failure count", reprocessFreshCap},
+	{"returns to its original position", reprocessKeepsPosition},
+	{"resets the failure count", reprocessResetsFailures},
 	{"ahead of a pending message", reprocessAhead},
 	{"not while its ID is in flight", reprocessInFlight},
 	{"no such failed message", reprocessNotFailed},
-	{"by a generated name", reprocessMadeName},
+	{"by a generated name", reprocessGeneratedName},
 	{"by a chosen name", reprocessAs},
 	{"a key's older message", reprocessKey},
 	{"only the given failure", reprocessOnly},
 }
 
-func reprocessBack(s *fixture) {
+func reprocessKeepsPosition(s *fixture) {
 	s.puts(mail, "a", "b")
 	first := s.entry(mail, "a")
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
@@ -45,7 +45,7 @@ func reprocessBack(s *fixture) {
 	equal(s, "last error", ds[0].LastError, "no")
 }
 
-func reprocessFreshCap(s *fixture) {
+func reprocessResetsFailures(s *fixture) {
 	s.put(mail, "a")
 	two := queue.RetryOptions{MaxFailures: 2}
 	s.retry(s.take(mail, "a").Receipt, two)
@@ -101,16 +101,16 @@ func reprocessNotFailed(s *fixture) {
 	s.refuses(queue.ErrNotFailed, func() error { return s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{}) })
 }
 
-func reprocessMadeName(s *fixture) {
+func reprocessGeneratedName(s *fixture) {
 	s.put(mail, "a", withPayload("1"))
 	s.fail(s.take(mail, "a").Receipt, "no")
 	s.put(mail, "a", withPayload("2"))
-	made := s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{MaxFailures: 1}).FailedName
-	s.reprocess(made)
+	generated := s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{MaxFailures: 1}).FailedName
+	s.reprocess(generated)
 	s.wantGauges(mail, gauges{ready: 1, failed: 1})
 	d := s.take(mail, "a")
 	equal(s, "payload", string(d.Payload), "2")
-	equal(s, "failed name", s.retry(d.Receipt, queue.RetryOptions{MaxFailures: 1}).FailedName, made)
+	equal(s, "failed name", s.retry(d.Receipt, queue.RetryOptions{MaxFailures: 1}).FailedName, generated)
 }
 
 func reprocessAs(s *fixture) {

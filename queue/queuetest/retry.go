@@ -12,7 +12,7 @@ var retryCases = []testCase{
 	{"at once", retryAtOnce},
 	{"after a delay", retryDelay},
 	{"an empty cause leaves the last error", retryNoCause},
-	{"the cause is truncated at a rune boundary", retryCut},
+	{"the cause is truncated at a rune boundary", retryTruncatesCause},
 	{"fails at MaxFailures", retryCap},
 	{"default MaxFailures", retryDefaultCap},
 	{"only failures count", retryRealFailures},
@@ -67,7 +67,7 @@ func retryNoCause(s *fixture) {
 	equal(s, "last error", s.showFailed("a").LastError, "second")
 }
 
-func retryCut(s *fixture) {
+func retryTruncatesCause(s *fixture) {
 	long := strings.Repeat("x", queue.MaxErrorBytes-2) + "\U0001f4ec tail"
 	s.put(mail, "a")
 	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: long})

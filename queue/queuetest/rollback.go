@@ -68,9 +68,9 @@ func altered(r queue.Receipt, modify func(r *queue.Receipt)) queue.Receipt {
 	return r
 }
 
-func future(r *queue.Receipt)    { r.Attempt++ }
-func unknown(r *queue.Receipt)   { r.ID = "unknown" }
-func elsewhere(r *queue.Receipt) { r.Store += "x" }
+func future(r *queue.Receipt)     { r.Attempt++ }
+func unknown(r *queue.Receipt)    { r.ID = "unknown" }
+func otherStore(r *queue.Receipt) { r.Store += "x" }
 
 type refusedChange struct {
 	name   string
@@ -82,7 +82,7 @@ type refusedChange struct {
 func refusedChanges(r queue.Receipt) []refusedChange {
 	return []refusedChange{
 		{"ack of a stale receipt", queue.ErrStale, queue.AckChange{Receipt: altered(r, future)}},
-		{"ack of another store's receipt", queue.ErrInvalidReceipt, queue.AckChange{Receipt: altered(r, elsewhere)}},
+		{"ack of another store's receipt", queue.ErrInvalidReceipt, queue.AckChange{Receipt: altered(r, otherStore)}},
 		{"release of a removed message", queue.ErrGone, queue.ReleaseChange{Receipt: altered(r, unknown)}},
 		{"release with a bad delay", queue.ErrInvalid, queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: -1}}},
 		{"retry of a stale receipt", queue.ErrStale, queue.RetryChange{Receipt: altered(r, future)}},
@@ -104,7 +104,7 @@ func refusedChanges(r queue.Receipt) []refusedChange {
 		{"replace the payload of a removed message", queue.ErrGone, queue.ReplacePayloadChange{Receipt: altered(r, unknown), Payload: []byte("1")}},
 		{"replace with an invalid payload", queue.ErrInvalidPayload, queue.ReplacePayloadChange{Receipt: r, Payload: []byte("{")}},
 		{"reaping of a stale receipt", queue.ErrStale, queue.ReapChange{Receipt: altered(r, future)}},
-		{"reaping of another store's receipt", queue.ErrInvalidReceipt, queue.ReapChange{Receipt: altered(r, elsewhere)}},
+		{"reaping of another store's receipt", queue.ErrInvalidReceipt, queue.ReapChange{Receipt: altered(r, otherStore)}},
 		{"reprocess under an unknown name", queue.ErrNotFailed, queue.ReprocessChange{FailedName: "unknown"}},
 		{"reprocess in another namespace", queue.ErrNotFailed, queue.ReprocessChange{FailedName: "failed", Options: queue.ReprocessOptions{Namespace: "spooled"}}},
 		{"reprocess of an ID in flight", queue.ErrInFlight, queue.ReprocessChange{FailedName: "i"}},
@@ -121,13 +121,13 @@ func refusedChanges(r queue.Receipt) []refusedChange {
 }
 
 var rollbackCases = []testCase{
-	{"any refusal at any index", rollbackWherever},
-	{"a conflict with an earlier change", rollbackByItself},
+	{"any refusal at any index", rollbackAtAnyIndex},
+	{"a conflict with an earlier change", rollbackOnConflict},
 	{"the last of many", rollbackLastOfMany},
-	{"the rotation of fair claims", rollbackTurn},
+	{"the rotation of fair claims", rollbackFairRotation},
 }
 
-func rollbackWherever(s *fixture) {
+func rollbackAtAnyIndex(s *fixture) {
 	good, free := stage(s)
 	for _, c := range refusedChanges(free) {
 		if !s.T.Run(c.name, func(t *testing.T) {
@@ -161,7 +161,7 @@ func (s *fixture) refusedAt(i int, want error, changes ...queue.Change) {
 	s.unchanged(before)
 }
 
-func rollbackByItself(s *fixture) {
+func rollbackOnConflict(s *fixture) {
 	good, free := stage(s)
 	n := len(good)
 	for _, c := range []struct {
@@ -203,7 +203,7 @@ func rollbackLastOfMany(s *fixture) {
 	s.wantGauges(spool, gauges{ready: 100})
 }
 
-func rollbackTurn(s *fixture) {
+func rollbackFairRotation(s *fixture) {
 	s.putKeyed(mail, "a", "a1", "a2")
 	s.putKeyed(mail, "b", "b1", "b2")
 	s.putKeyed(mail, "c", "c1", "c2")

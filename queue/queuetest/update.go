@@ -16,8 +16,8 @@ var updateCases = []testCase{
 	{"ack and claim in one commit", updateAckAndClaim},
 	{"each change sees the earlier ones", updateInOrder},
 	{"an empty claim succeeds", updateEmptyClaim},
-	{"concurrent enqueues of one ID", updateSixteen},
-	{"payloads are copied", updateOwnSlices},
+	{"concurrent enqueues of one ID", updateConcurrent},
+	{"payloads are copied", updateCopiesPayloads},
 }
 
 func updateNothing(s *fixture) {
@@ -130,7 +130,7 @@ func updateEmptyClaim(s *fixture) {
 
 // Sixteen callers try to ack one claim and enqueue a follow-up. Exactly one
 // does both, and the others do neither.
-func updateSixteen(s *fixture) {
+func updateConcurrent(s *fixture) {
 	for range 5 {
 		s.put(mail, "a")
 		r := s.take(mail, "a").Receipt
@@ -155,7 +155,7 @@ func updateSixteen(s *fixture) {
 	s.wantCounters(spool, queue.Counters{Enqueued: 5, Claimed: 5, Completed: 5})
 }
 
-func updateOwnSlices(s *fixture) {
+func updateCopiesPayloads(s *fixture) {
 	m := message("a", withPayload(`"before"`))
 	out := s.update(queue.EnqueueChange{Queue: mail, Message: m}, queue.ClaimChange{Queue: mail})
 	copy(m.Payload, "xxxxxxxx")

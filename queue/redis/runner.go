@@ -44,9 +44,9 @@ func (r *request) needsMemory() bool {
 	return (len(r.op.Payloads) > 0 || r.op.Kind == core.Enqueue) && !r.op.Acks
 }
 
-// promises reports whether the replicas must confirm the answer to r even if it
+// needsConfirmation reports whether the replicas must confirm the answer to r even if it
 // changes nothing, which takes a write. An empty claim or reap promises nothing.
-func (r *request) promises() bool {
+func (r *request) needsConfirmation() bool {
 	switch c := r.op.Call; c.Name {
 	case "reap":
 		return c.Args[0].(queue.ReapOptions).Receipt != nil
@@ -134,7 +134,7 @@ func (r *runner) Serve(batch []*request) {
 func (r *runner) serve(batch []*request) (rest []*request) {
 	call := r.newCall(scriptFor(batch), rand.Text())
 	call.AllowOOM = !slices.ContainsFunc(batch, (*request).needsMemory)
-	call.Poll = !slices.ContainsFunc(batch, (*request).promises)
+	call.Poll = !slices.ContainsFunc(batch, (*request).needsConfirmation)
 	for _, req := range batch {
 		call.Args = append(call.Args, req.encoded)
 	}

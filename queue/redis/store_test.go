@@ -449,7 +449,7 @@ func TestNotifications(t *testing.T) {
 		}
 		for _, event := range want {
 			mark, name := event[:1], event[1:]
-			if len(strings.Fields(m)) != len(want) || !concerns([]string{"z", name}, mark)(m) || !concerns(nil, mark)(m) || concerns([]string{"z"}, mark)(m) {
+			if len(strings.Fields(m)) != len(want) || !notificationFilter([]string{"z", name}, mark)(m) || !notificationFilter(nil, mark)(m) || notificationFilter([]string{"z"}, mark)(m) {
 				t.Fatalf("got the events %q, want %q", m, want)
 			}
 		}

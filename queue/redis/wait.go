@@ -21,9 +21,9 @@ const (
 	ended       = "#" // the name is a generation that someone may wait for
 )
 
-// concerns returns a filter for the notifications about the named queues, or
+// notificationFilter returns a filter for the notifications about the named queues, or
 // about any, that have one of the marks.
-func concerns(names []string, marks string) func(string) bool {
+func notificationFilter(names []string, marks string) func(string) bool {
 	names = slices.Sorted(slices.Values(names))
 	return func(message string) bool {
 		for event := range strings.FieldsSeq(message) {
@@ -46,7 +46,7 @@ func (s *Store) Wait(ctx context.Context, o queue.WaitOptions) (queue.Status, er
 		marks += hasWork + limited
 	}
 	var last scanStep
-	err := s.r.conn.Wait(ctx, concerns(o.Queues, marks), func() (done bool, _ time.Duration, err error) {
+	err := s.r.conn.Wait(ctx, notificationFilter(o.Queues, marks), func() (done bool, _ time.Duration, err error) {
 		// Read the other queues only when the one that was busy is complete.
 		if last.Found != "" {
 			one := o
@@ -71,7 +71,7 @@ func (s *Store) WaitDue(ctx context.Context, queues ...string) error {
 	if err := checkQueues(queues); err != nil {
 		return err
 	}
-	return s.r.conn.Wait(ctx, concerns(queues, hasWork), func() (done bool, again time.Duration, _ error) {
+	return s.r.conn.Wait(ctx, notificationFilter(queues, hasWork), func() (done bool, again time.Duration, _ error) {
 		all, err := s.r.scan(ctx, "due", queues, false)
 		if all.Next != 0 {
 			again = max(time.UnixMilli(all.Next).Sub(time.UnixMilli(all.Now)), time.Millisecond)
@@ -88,7 +88,7 @@ func (s *Store) WaitOutcome(ctx context.Context, ref queue.Ref) (queue.Outcome, 
 		return out, err
 	}
 	ref = out.Ref
-	err = s.r.conn.Wait(ctx, concerns([]string{ref.Generation}, ended), func() (done bool, _ time.Duration, err error) {
+	err = s.r.conn.Wait(ctx, notificationFilter([]string{ref.Generation}, ended), func() (done bool, _ time.Duration, err error) {
 		call := core.Call{Name: "outcome", Args: []any{ref}, Result: &out}
 		if out.State.Live() {
 			err = s.r.read(ctx, call, false) // a confirmed read may write
@@ -114,7 +114,7 @@ func (s *Store) WaitCancelled(ctx context.Context, receipts ...queue.Receipt) (o
 	for i, r := range receipts {
 		names[i] = r.Queue
 	}
-	err = s.r.conn.Wait(ctx, concerns(names, interrupted), func() (done bool, _ time.Duration, err error) {
+	err = s.r.conn.Wait(ctx, notificationFilter(names, interrupted), func() (done bool, _ time.Duration, err error) {
 		out, err = query[[]queue.Receipt](ctx, s.r, "interrupted", receipts)
 		return out != nil, 0, err
 	})

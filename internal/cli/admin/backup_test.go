@@ -34,7 +34,7 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Errorf("%+v", b)
 	}
 	if got := s.Run("backup", copied); got.Code != clierr.ExitRefused || !strings.Contains(got.Err, "another directory") {
-		t.Errorf("again: %+v", got)
+		t.Errorf("second backup: %+v", got)
 	}
 	got := s.Run("backup", "-", "--json")
 	if got.Code != 0 || clitest.Decode[holdfast.BackupReport](t, got.Err).Store != b.Store || os.WriteFile(tape, []byte(got.Out), 0o600) != nil {
@@ -48,7 +48,7 @@ func TestBackupAndRestore(t *testing.T) {
 		t.Errorf("without its parent: %+v", got)
 	}
 	if got := (&clitest.Runner{T: t, Dir: copied}).Run("restore", copied); got.Code != clierr.ExitRefused || strings.Contains(got.Err, "init") || !strings.Contains(got.Err, "--store") {
-		t.Errorf("into the copy: %+v", got)
+		t.Errorf("into the backup: %+v", got)
 	}
 	s.Refused(clierr.ExitRefused, "exists", "restore", copied)
 	if got := s.Run("restore", copied); !strings.Contains(got.Err, "--store") {
@@ -69,7 +69,7 @@ func TestBackupAndRestore(t *testing.T) {
 	}
 	text := (&clitest.Runner{T: t, Dir: filepath.Join(dir, "told")}).Must("restore", copied)
 	if !strings.Contains(text, "restored a store in ") || !strings.Contains(text, "delivered again") {
-		t.Errorf("for people: %q", text)
+		t.Errorf("text output: %q", text)
 	}
 
 	fresh := &clitest.Runner{T: t, Dir: filepath.Join(dir, "fresh")}
@@ -108,13 +108,13 @@ func TestBackupOfADamagedStore(t *testing.T) {
 
 // A shortWriter accepts a fixed number of bytes and then fails.
 type shortWriter struct {
-	room int
-	err  error
+	capacity int
+	err      error
 }
 
 func (w *shortWriter) Write(b []byte) (int, error) {
-	n := min(w.room, len(b))
-	if w.room -= n; n < len(b) {
+	n := min(w.capacity, len(b))
+	if w.capacity -= n; n < len(b) {
 		return n, w.err
 	}
 	return n, nil
@@ -128,25 +128,25 @@ func TestBackupWriteError(t *testing.T) {
 	s.Must("enqueue", "mail", `"`+strings.Repeat("x", 200_000)+`"`)
 	whole := len(s.Must("backup", "-"))
 	for _, c := range []struct {
-		err   error
-		rooms []int
-		says  string
+		err        error
+		capacities []int
+		wantText   string
 	}{
 		{syscall.EPIPE, []int{0, 100, whole - 1}, "pipe"},
 		{syscall.ENOSPC, []int{100}, "space"},
 	} {
-		for _, room := range c.rooms {
+		for _, capacity := range c.capacities {
 			for _, json := range []bool{false, true} {
 				var out strings.Builder
 				args := []string{"backup", "-", "--dir", s.Dir}
 				if json {
 					args = append(args, "--json")
 				}
-				code := clitest.Run(t.Context(), session.New(strings.NewReader(""), &shortWriter{room, c.err}, &out), args)
-				told := out.String()
-				if code != clierr.ExitIO || strings.Count(told, "\n") != 1 || !strings.Contains(told, c.says) ||
-					!strings.Contains(told, "incomplete") || strings.Contains(told, s.Dir) {
-					t.Errorf("%v after %d bytes: %d, %s", c.err, room, code, told)
+				code := clitest.Run(t.Context(), session.New(strings.NewReader(""), &shortWriter{capacity, c.err}, &out), args)
+				output := out.String()
+				if code != clierr.ExitIO || strings.Count(output, "\n") != 1 || !strings.Contains(output, c.wantText) ||
+					!strings.Contains(output, "incomplete") || strings.Contains(output, s.Dir) {
+					t.Errorf("%v after %d bytes: %d, %s", c.err, capacity, code, output)
 				}
 			}
 		}

@@ -43,7 +43,7 @@ func TestCollect(t *testing.T) {
 		t.Errorf("status: %q, want it to end with %q", got, want)
 	}
 	if got := s.Must("status"); strings.Contains(got, "unused") {
-		t.Errorf("status counts unasked: %q", got)
+		t.Errorf("status counted orphans without --orphans: %q", got)
 	}
 	if l := clitest.Decode[status.Line](t, s.Must("status", "--orphans", "--json")); l.Orphans != 2 || l.Bytes != 24 {
 		t.Errorf("status: %+v", l)
@@ -63,7 +63,7 @@ func TestCollect(t *testing.T) {
 		t.Errorf("again: %q, want %q", got, want)
 	}
 	if got := s.Must("show", "chat", "stays", "--payload"); got != "1" {
-		t.Errorf("what is referred to: %q", got)
+		t.Errorf("live payload after collect: %q", got)
 	}
 	s.TTY = true
 	if got := s.Run("collect"); got.Code != 0 || !strings.Contains(got.Err, "1 of 1 examined") || !strings.HasSuffix(got.Err, "\r\x1b[K") {
@@ -106,16 +106,16 @@ func TestOrphansWorthCollecting(t *testing.T) {
 	if err := os.Mkdir(at, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	for size, told := range map[int64]bool{status.CollectHintBytes - 1: false, status.CollectHintBytes: true} {
+	for size, wantHint := range map[int64]bool{status.CollectHintBytes - 1: false, status.CollectHintBytes: true} {
 		if err := os.WriteFile(filepath.Join(at, "payload.json"), nil, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		if err := os.Truncate(filepath.Join(at, "payload.json"), size); err != nil {
 			t.Fatal(err)
 		}
-		for _, look := range [][]string{{"status", "--orphans"}, {"verify"}} {
-			if got := s.Must(look...); strings.Contains(got, "holdfast collect --dir "+s.Dir) != told {
-				t.Errorf("%q with %d bytes: %q", look, size, got)
+		for _, command := range [][]string{{"status", "--orphans"}, {"verify"}} {
+			if got := s.Must(command...); strings.Contains(got, "holdfast collect --dir "+s.Dir) != wantHint {
+				t.Errorf("%q with %d bytes: %q", command, size, got)
 			}
 		}
 	}

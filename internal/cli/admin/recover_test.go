@@ -83,6 +83,6 @@ func TestInitRefuses(t *testing.T) {
 	}
 	open.Refused(clierr.ExitOperator, "unsafe", "init")
 
-	nobody := &clitest.Runner{T: t, Dir: t.TempDir()}
-	nobody.Refused(clierr.ExitOperator, "no_store", "claim", "chat")
+	noStore := &clitest.Runner{T: t, Dir: t.TempDir()}
+	noStore.Refused(clierr.ExitOperator, "no_store", "claim", "chat")
 }

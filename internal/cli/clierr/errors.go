@@ -13,7 +13,7 @@ import (
 
 // Errors of the doctor command.
 var (
-	ErrUnfit            = errors.New("unsuitable directory")
+	ErrUnsuitableDir    = errors.New("unsuitable directory")
 	ErrKillTest         = errors.New("the kill test failed")
 	ErrPowerTest        = errors.New("the power test failed")
 	ErrNoPowerCut       = errors.New("there was no power cut")

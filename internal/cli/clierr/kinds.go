@@ -46,7 +46,7 @@ var Kinds = []Kind{
 	{ErrAmbiguous, "ambiguous", ExitUsage, "holdfast ls {queue} {store}"},
 	{ErrDemo, "demo", ExitOperator, "holdfast demo --keep"},
 	{ErrFaults, "faults", ExitOperator, ""},
-	{ErrUnfit, "unfit", ExitOperator, "df {dir}"},
+	{ErrUnsuitableDir, "unsuitable_dir", ExitOperator, "df {dir}"},
 	{ErrKillTest, "kill_test", ExitOperator, "holdfast version --json"},
 	{ErrPowerTest, "power_test", ExitOperator, "holdfast doctor {store}"},
 	{ErrNoPowerCut, "no_power_cut", ExitNothing, "rm -r {dir}/holdfast-power-test"},
@@ -67,7 +67,7 @@ var Kinds = []Kind{
 
 	// Import errors precede the errors they wrap. Package importv1 overrides most
 	// of these commands.
-	{migrate.ErrNotFenced, "not_fenced", ExitUsage, "{command} --help"},
+	{migrate.ErrSourceNotStopped, "v1_not_stopped", ExitUsage, "{command} --help"},
 	{migrate.ErrLocked, "v1_locked", ExitOperator, "{command} --help"},
 	{migrate.ErrAmbiguous, "v1_ambiguous", ExitOperator, "{command} --help"},
 	{migrate.ErrUnimportable, "unimportable", ExitUsage, "{command} --help"},
@@ -80,7 +80,7 @@ var Kinds = []Kind{
 	{migrate.ErrInStore, "in_store", ExitRefused, "{command} --help"},
 	{migrate.ErrEmptySource, "v1_empty", ExitNothing, "{command} --help"},
 	{migrate.ErrMarker, "marker", ExitOperator, FallbackCommand},
-	{migrate.ErrFence, "fence", ExitOperator, "{command} --help"},
+	{migrate.ErrSourceChanged, "v1_changed", ExitOperator, "{command} --help"},
 	{migrate.ErrNoImport, "no_import", ExitNothing, FallbackCommand},
 	{migrate.ErrNotClosed, "not_closed", ExitRefused, FallbackCommand},
 

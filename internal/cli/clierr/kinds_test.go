@@ -53,7 +53,7 @@ func TestWrappedErrorsGetTheMostSpecificCode(t *testing.T) {
 		{&migrate.DirectoryError{What: migrate.ErrSwapped}, "swapped", 2},
 		{&migrate.DirectoryError{What: migrate.ErrInStore}, "in_store", 5},
 		{&migrate.DirectoryError{What: migrate.ErrEmptySource}, "v1_empty", 1},
-		{&migrate.ProblemsError{What: migrate.ErrFence, Problems: []migrate.Problem{{Err: v1.ErrNotFound}}}, "fence", 3},
+		{&migrate.ProblemsError{What: migrate.ErrSourceChanged, Problems: []migrate.Problem{{Err: v1.ErrNotFound}}}, "v1_changed", 3},
 		{&migrate.MarkerError{What: migrate.ErrNotClosed}, "not_closed", 5},
 		{&v1.Error{What: v1.ErrSourceBusy}, "v1_busy", 5},
 		{&v1.Error{What: v1.ErrNoDirectory, Err: fs.ErrNotExist}, "v1_no_directory", 3},
@@ -89,7 +89,7 @@ func TestEverySentinelHasACode(t *testing.T) {
 			for _, name := range sentinels(t, file) {
 				found++
 				if !regexp.MustCompile(`\b(` + strings.Replace(pkg, "holdfast", "holdfast|queue", 1) + `)\.` + name + `\b`).Match(table) {
-					t.Errorf("%s.%s has no line in kinds", pkg, name)
+					t.Errorf("%s.%s has no entry in kinds", pkg, name)
 				}
 			}
 		}

@@ -131,7 +131,7 @@ func Within(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	for end := time.Now().Add(30 * time.Second); !done(); {
 		if time.Now().After(end) {
-			t.Fatalf("not within 30 s: %s", what)
+			t.Fatalf("timed out after 30 s waiting for: %s", what)
 		}
 	}
 }

@@ -31,17 +31,17 @@ func (s *Server) Request(path, body string) string {
 	}
 	r.Header.Set("Authorization", "Bearer "+s.Token)
 	r.Header.Set("Content-Type", "application/json")
-	answer, err := s.Client.Do(r)
+	resp, err := s.Client.Do(r)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	if answer.StatusCode != http.StatusOK {
-		return answer.Status + " " + string(text)
+	if resp.StatusCode != http.StatusOK {
+		return resp.Status + " " + string(text)
 	}
 	return string(text)
 }

@@ -35,7 +35,7 @@ func reapUntil(s *clitest.Runner, args ...string) []reapedLine {
 
 // A reaped worker's receipt is valid until the next claim. After that, every
 // command rejects it without affecting the new claim.
-func TestALateReceiptIsStale(t *testing.T) {
+func TestLateReceiptIsStale(t *testing.T) {
 	s := clitest.NewStore(t)
 	a := s.Claimed("chat", "m", "1ms")
 	s.Must("enqueue", "chat", `"other"`, "--id", "n")
@@ -65,13 +65,13 @@ func TestALateReceiptIsStale(t *testing.T) {
 		}
 	}
 	if after := s.Listing("chat"); after != before {
-		t.Errorf("B was touched: %s, before %s", after, before)
+		t.Errorf("the new claim changed: got %s, want %s", after, before)
 	}
 	s.Must("ack", b.Receipt, other.Receipt)
 }
 
 // Covers each command that a worker may run after it was reaped.
-func TestAReapedReceiptIsGoodUntilTheNextClaim(t *testing.T) {
+func TestReapedReceiptIsValidUntilTheNextClaim(t *testing.T) {
 	for name, try := range map[string]struct {
 		args   []string // with the receipt
 		result string
@@ -100,7 +100,7 @@ func TestAReapedReceiptIsGoodUntilTheNextClaim(t *testing.T) {
 				state, late = clitest.Decode[display.EntryLine](t, left).State, "stale"
 			}
 			if state != try.left {
-				t.Errorf("it is %q, want %q", state, try.left)
+				t.Errorf("state = %q, want %q", state, try.left)
 			}
 			if name == "extend" { // the claim is the worker's again
 				if e := s.Entry("chat"); e.Expiries != 0 || e.Receipt != c.Receipt {

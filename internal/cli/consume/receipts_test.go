@@ -15,7 +15,7 @@ import (
 )
 
 // An abbreviated receipt must identify exactly one claim.
-func TestShortReceiptsPinTheClaim(t *testing.T) {
+func TestShortReceiptsIdentifyOneClaim(t *testing.T) {
 	s := clitest.NewStore(t)
 	var receipts []string
 	for i, q := range []string{"a", "a", "b/c", "b/c"} {
@@ -42,7 +42,7 @@ func TestShortReceiptsPinTheClaim(t *testing.T) {
 		t.Errorf("no hint: %q", got.Err)
 	}
 	if after := clitest.TreeOf(t, s.Dir); len(after) != len(before) || len(clitest.Lines(s.Must("ls", "a", "--json"))) != 2 {
-		t.Error("something was settled")
+		t.Error("a rejected receipt settled a message")
 	}
 
 	if got := s.Must("ls", "a"); !strings.Contains(got, "  "+end+"\n") {
@@ -57,14 +57,14 @@ func TestShortReceiptsPinTheClaim(t *testing.T) {
 }
 
 // A late worker's short receipt does not settle the claim that came after its own.
-func TestALateShortReceiptSettlesNothing(t *testing.T) {
+func TestLateShortReceiptSettlesNothing(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1", "--id", "m")
 	late := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "chat", "--json", "--lease", "none")).Receipt
 	now := clitest.Decode[clitest.ClaimLine](t, s.Must("load", "chat", "m", "--json", "--lease", "none")).Receipt
 	s.Refused(clierr.ExitUsage, "invalid_receipt", "ack", late[len(late)-12:])
 	if e := clitest.Decode[display.EntryLine](t, s.Must("ls", "chat", "--json")); e.Receipt != now {
-		t.Errorf("it was settled: %+v", e)
+		t.Errorf("the message was settled: %+v", e)
 	}
 	s.Must("ack", now[len(now)-12:])
 }

@@ -58,7 +58,7 @@ func TestRetryToTheCapAndReprocess(t *testing.T) {
 	// The other m stays failed while this one is live.
 	got := s.Refused(clierr.ExitRefused, "in_flight", "reprocess", "m")
 	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Run != "holdfast show chat m --dir "+s.Dir || l.Name != "m" {
-		t.Errorf("in flight: %+v", l)
+		t.Errorf("processing: %+v", l)
 	}
 	c := s.Claim("chat", "m")
 	if text := s.Must("retry", "--delay=0s", c.Receipt, "--max-failures", "3"); text != "retried chat m\n" { // a first failure again
@@ -78,10 +78,10 @@ func TestRetryAndReleaseWithADelay(t *testing.T) {
 				t.Errorf("%+v", e)
 			}
 			if command == "retry" && (line.NotBefore == nil || !line.NotBefore.Equal(*e.NotBefore)) {
-				t.Errorf("%s says %v, the store %v", command, line.NotBefore, e.NotBefore)
+				t.Errorf("%s printed %v, but the store has %v", command, line.NotBefore, e.NotBefore)
 			}
 			if command == "release" && (e.Uncounted != 1 || e.Returned != "released") {
-				t.Errorf("a snooze is uncounted: %+v", e)
+				t.Errorf("want the snooze to be uncounted: %+v", e)
 			}
 			if q := clitest.Decode[status.Line](t, s.Must("status", "--json")).Queues["chat"]; q.Scheduled != 1 || q.Ready != 0 || q.Complete {
 				t.Errorf("status: %+v", q)
@@ -104,13 +104,13 @@ func TestExtendMovesTheDeadline(t *testing.T) {
 		t.Errorf("%s", got)
 	}
 	if e := s.Entry("chat"); e.Deadline == nil || !e.Deadline.Equal(*l.Deadline) {
-		t.Errorf("the store says %v, extend said %v", e.Deadline, l.Deadline)
+		t.Errorf("the store has %v, but extend printed %v", e.Deadline, l.Deadline)
 	}
 	if got := s.Must("extend", c.Receipt, "--lease", "none", "--json"); got != fmt.Sprintf(`{"receipt":"%s","queue":"chat","id":"m","result":"extended","deadline":null}`+"\n", c.Receipt) {
 		t.Errorf("none: %s", got)
 	}
 	if got := s.Must("extend", c.Receipt); !strings.HasPrefix(got, "extended chat m until ") {
-		t.Errorf("for people: %q", got)
+		t.Errorf("text output: %q", got)
 	}
 	s.Must("ack", c.Receipt)
 	s.Refused(clierr.ExitRefused, "gone", "extend", c.Receipt)

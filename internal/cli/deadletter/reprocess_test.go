@@ -63,7 +63,7 @@ func TestReprocessMatching(t *testing.T) {
 	}
 }
 
-func TestReprocessDoesAllItCan(t *testing.T) {
+func TestReprocessContinuesAfterErrors(t *testing.T) {
 	s := clitest.NewStore(t)
 	failAll(s, [3]string{"chat", "m1", "x"}, [3]string{"chat", "m2", "x"}, [3]string{"chat", "m3", "x"})
 	busy := s.Claimed("chat", "m2", "none")
@@ -82,7 +82,7 @@ func TestReprocessDoesAllItCan(t *testing.T) {
 }
 
 // A reprocessed message keeps its position, ahead of a newer one with its ID.
-func TestReprocessedComesFirst(t *testing.T) {
+func TestReprocessKeepsPosition(t *testing.T) {
 	s := clitest.NewStore(t)
 	failAll(s, [3]string{"chat", "m", "x"})
 	s.Must("enqueue", "chat", `"other"`, "--id", "n")
@@ -154,7 +154,7 @@ func TestFailedNamespaces(t *testing.T) {
 	}
 	s.Must("set", "--queue", "chat", "failed_namespace=")
 	if got := fmt.Sprint(causes("chat")); got != "[common]" {
-		t.Errorf("after going back: %s", got)
+		t.Errorf("after resetting the namespace: %s", got)
 	}
 }
 

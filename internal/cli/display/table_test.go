@@ -18,7 +18,7 @@ func TestUnsafeIn(t *testing.T) {
 		t.Errorf("found %v", got)
 	}
 	if got := clitest.UnsafeIn("é ✂ \\u001b\n"); len(got) != 0 {
-		t.Errorf("found %v in what is safe", got)
+		t.Errorf("found %v in safe text", got)
 	}
 }
 
@@ -39,7 +39,7 @@ func TestTableFitsEveryWidth(t *testing.T) {
 		}
 		for _, line := range lines {
 			if got := ansi.StringWidth(line); got > width {
-				t.Errorf("%d cells in %d: %q", got, width, line)
+				t.Errorf("the line is %d cells wide, want at most %d: %q", got, width, line)
 			}
 			if found := clitest.UnsafeIn(line); found != nil {
 				t.Errorf("%v in %q", found, line)

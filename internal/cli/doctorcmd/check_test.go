@@ -47,18 +47,18 @@ func TestPowerTestFails(t *testing.T) {
 		damage func(s *clitest.Runner) error
 		reason string
 	}{
-		"an older copy is back": {func(s *clitest.Runner) error {
+		"rolled back to an older copy": {func(s *clitest.Runner) error {
 			older := prepared(t, 5, 4) // same seed, four steps
 			return errors.Join(os.RemoveAll(powerDir(s)), os.CopyFS(powerDir(s), os.DirFS(powerDir(older))), private(powerDir(s)))
 		}, "step 4"},
-		"all is gone":           {func(s *clitest.Runner) error { return os.RemoveAll(powerDir(s)) }, "--dir"},
-		"the store is gone":     {func(s *clitest.Runner) error { return os.RemoveAll(powerRunner(s).Dir) }, "read"},
-		"the state is gone":     {func(s *clitest.Runner) error { return os.Remove(state(s)) }, "read"},
-		"the state is zeros":    {func(s *clitest.Runner) error { return os.WriteFile(state(s), make([]byte, 4096), 0o600) }, "read"},
-		"the format is gone":    {func(s *clitest.Runner) error { return os.Remove(format(s)) }, "read"},
-		"the first step's gone": {func(s *clitest.Runner) error { return clearCursor(powerRunner(s)) }, "first commit"},
-		"a payload is gone":     {func(s *clitest.Runner) error { return removeAPayload(powerRunner(s).Dir) }, "objects/"},
-		"a message too many": {func(s *clitest.Runner) error {
+		"everything missing":  {func(s *clitest.Runner) error { return os.RemoveAll(powerDir(s)) }, "--dir"},
+		"store missing":       {func(s *clitest.Runner) error { return os.RemoveAll(powerRunner(s).Dir) }, "read"},
+		"state missing":       {func(s *clitest.Runner) error { return os.Remove(state(s)) }, "read"},
+		"state zeroed":        {func(s *clitest.Runner) error { return os.WriteFile(state(s), make([]byte, 4096), 0o600) }, "read"},
+		"format file missing": {func(s *clitest.Runner) error { return os.Remove(format(s)) }, "read"},
+		"first step missing":  {func(s *clitest.Runner) error { return clearCursor(powerRunner(s)) }, "first commit"},
+		"payload missing":     {func(s *clitest.Runner) error { return removeAPayload(powerRunner(s).Dir) }, "objects/"},
+		"extra message": {func(s *clitest.Runner) error {
 			powerRunner(s).Must("enqueue", steps.Queue, "1")
 			return nil
 		}, "step 13"},
@@ -125,13 +125,13 @@ func TestPowerTestRefusals(t *testing.T) {
 		t.Errorf("%+v", l)
 	}
 	state := filepath.Join(powerRunner(s).Dir, ".fs-safe-queue-v2", "state.json")
-	afterDamage := func(damage error, exit int, code, says, run string) {
+	afterDamage := func(damage error, exit int, code, wantText, run string) {
 		t.Helper()
 		if damage != nil {
 			t.Fatal(damage)
 		}
-		if l := clitest.Decode[session.ErrorLine](t, s.Refused(exit, code, "doctor", "--power-test", "check").Err); !strings.Contains(l.Error, says) || l.Run != run {
-			t.Errorf("%+v, want %q, %q", l, says, run)
+		if l := clitest.Decode[session.ErrorLine](t, s.Refused(exit, code, "doctor", "--power-test", "check").Err); !strings.Contains(l.Error, wantText) || l.Run != run {
+			t.Errorf("%+v, want %q, %q", l, wantText, run)
 		}
 	}
 	const ended = "first step"
@@ -151,32 +151,32 @@ func TestPowerTestIsMissing(t *testing.T) {
 		writeFile(t, path, fmt.Sprintf("%v\ndir %q\n%s", powerOrigin{1, anotherBoot}, dir, rest))
 		return path
 	}
-	const did, not = "acknowledged 0\n", ""
+	const oneStep, noSteps = "acknowledged 0\n", ""
 	for name, c := range map[string]struct {
-		s    *clitest.Runner
-		args []string
-		exit int
-		code string
-		says string
+		s        *clitest.Runner
+		args     []string
+		exit     int
+		code     string
+		wantText string
 	}{
 		"no flags":                             {s, nil, clierr.ExitNothing, "no_power_test", s.Dir},
 		"no step":                              {s, []string{"--acknowledged", "0"}, clierr.ExitNothing, "no_power_test", s.Dir},
 		"a step":                               {s, []string{"--acknowledged", "1"}, clierr.ExitOperator, "power_test", "--dir"},
 		"no directory":                         {gone, nil, clierr.ExitNothing, "no_power_test", "--dir"},
 		"no directory, a step":                 {gone, []string{"--acknowledged", "1"}, clierr.ExitNothing, "no_power_test", "--dir"},
-		"its journal":                          {s, []string{"--journal", journal(powerDir(s), did)}, clierr.ExitOperator, "power_test", "lost"},
-		"its journal, no step":                 {s, []string{"--journal", journal(powerDir(s), not)}, clierr.ExitNothing, "no_power_test", s.Dir},
-		"another test's journal":               {s, []string{"--journal", journal(other, did)}, clierr.ExitRefused, "journal", "--dir " + filepath.Dir(other)},
-		"no directory, its journal":            {gone, []string{"--journal", journal(powerDir(gone), did)}, clierr.ExitOperator, "power_test", "is not mounted"},
-		"no directory, another test's journal": {gone, []string{"--journal", journal(other, did)}, clierr.ExitRefused, "journal", "--dir " + filepath.Dir(other)},
+		"its journal":                          {s, []string{"--journal", journal(powerDir(s), oneStep)}, clierr.ExitOperator, "power_test", "lost"},
+		"its journal, no step":                 {s, []string{"--journal", journal(powerDir(s), noSteps)}, clierr.ExitNothing, "no_power_test", s.Dir},
+		"another test's journal":               {s, []string{"--journal", journal(other, oneStep)}, clierr.ExitRefused, "journal", "--dir " + filepath.Dir(other)},
+		"no directory, its journal":            {gone, []string{"--journal", journal(powerDir(gone), oneStep)}, clierr.ExitOperator, "power_test", "is not mounted"},
+		"no directory, another test's journal": {gone, []string{"--journal", journal(other, oneStep)}, clierr.ExitRefused, "journal", "--dir " + filepath.Dir(other)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := c.s.Refused(c.exit, c.code, append([]string{"doctor", "--power-test", "check"}, c.args...)...)
-			if !strings.Contains(got.Err, c.says) {
-				t.Errorf("%q, want %q", got.Err, c.says)
+			if !strings.Contains(got.Err, c.wantText) {
+				t.Errorf("%q, want %q", got.Err, c.wantText)
 			}
 			if c.code == "no_power_test" && got.Out != "" {
-				t.Errorf("a verdict: %s", got.Out)
+				t.Errorf("unexpected verdict: %s", got.Out)
 			}
 		})
 	}

@@ -61,19 +61,19 @@ func TestDoctorOnAFile(t *testing.T) {
 // The suggested command inspects the cause of the error.
 func TestDoctorErrorHints(t *testing.T) {
 	sess := session.New(strings.NewReader(""), &bytes.Buffer{}, &bytes.Buffer{})
-	there := t.TempDir()
-	sess.Dir = filepath.Join(there, "not", "there")
+	existing := t.TempDir()
+	sess.Dir = filepath.Join(existing, "not", "there")
 	for _, c := range []struct {
 		err  error
 		want string // prefix
 	}{
-		{syscall.ENOSPC, "df " + there},
-		{syscall.EDQUOT, "df " + there},
-		{syscall.EACCES, "ls -ld " + there},
-		{syscall.EPERM, "ls -ld " + there},
+		{syscall.ENOSPC, "df " + existing},
+		{syscall.EDQUOT, "df " + existing},
+		{syscall.EACCES, "ls -ld " + existing},
+		{syscall.EPERM, "ls -ld " + existing},
 		{syscall.EIO, "holdfast doctor --dir " + sess.Dir},
 		{holdfast.ErrFilesystem, "df " + sess.Dir},
-		{clierr.With(syscall.ENOSPC, clierr.Details{Run: "its own"}), "its own"},
+		{clierr.With(syscall.ENOSPC, clierr.Details{Run: "existing hint"}), "existing hint"},
 	} {
 		err := explainDirError(sess, fmt.Errorf("mkdir: %w", c.err))
 		if got := sess.NextCommand(clierr.KindOf(err), clierr.DetailsOf(err)); got != c.want {

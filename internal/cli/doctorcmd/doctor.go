@@ -106,21 +106,21 @@ was no reboot. See docs/guides/termux.md.`,
 
 // check rejects invalid flag combinations.
 func (f *doctorFlags) check(killing bool) error {
-	powering, choosing := f.power != "", len(f.skip)+len(f.try) > 0
+	powerMode, selectsChecks := f.power != "", len(f.skip)+len(f.try) > 0
 	switch {
 	case f.power != "" && f.power != "prepare" && f.power != "check":
 		return clierr.Usagef("--power-test must be prepare or check, not %q", f.power)
-	case killing && powering:
+	case killing && powerMode:
 		return clierr.Usagef("use either --kill-test or --power-test, not both")
 	case killing && (f.rounds < 1 || f.rounds > maxRounds):
 		return clierr.Usagef("--kill-test is %d, must be from 1 to %d", f.rounds, maxRounds)
-	case choosing && (killing || powering):
+	case selectsChecks && (killing || powerMode):
 		return clierr.Usagef("--skip and --try cannot be used with --kill-test or --power-test")
-	case f.verbose && (killing || powering):
+	case f.verbose && (killing || powerMode):
 		return clierr.Usagef("--verbose cannot be used with --kill-test or --power-test")
 	case f.hasSeed && !killing && f.power != "prepare":
 		return clierr.Usagef("--seed requires --kill-test or --power-test prepare")
-	case f.journal != "" && !powering:
+	case f.journal != "" && !powerMode:
 		return clierr.Usagef("--journal requires --power-test")
 	case f.hasAcknowledged && f.power != "check":
 		return clierr.Usagef("--acknowledged requires --power-test check")
@@ -198,7 +198,7 @@ func runChecks(ctx context.Context, sess *session.Session, m doctor.Machine) err
 	}
 	printResult(sess, x)
 	if len(failed) > 0 {
-		return clierr.With(fmt.Errorf("%w: %s: %s", clierr.ErrUnfit, title(failed[0].Name), resultText(failed[0])), clierr.Details{Run: x.Next})
+		return clierr.With(fmt.Errorf("%w: %s: %s", clierr.ErrUnsuitableDir, title(failed[0].Name), resultText(failed[0])), clierr.Details{Run: x.Next})
 	}
 	return nil
 }

@@ -137,14 +137,14 @@ func TestDoctorUnderTermux(t *testing.T) {
 		t.Errorf("%+v", c)
 	}
 	if c := outcome("--try", "rename_no_replace"); c.Outcome == doctor.Skipped {
-		t.Errorf("asked for: %+v", c)
+		t.Errorf("with --try: %+v", c)
 	}
 	s.Env = nil
 	if c := outcome(); c.Outcome == doctor.Skipped {
-		t.Errorf("elsewhere: %+v", c)
+		t.Errorf("outside Termux: %+v", c)
 	}
 	if c := outcome("--skip", "rename_no_replace"); c.Outcome != doctor.Skipped {
-		t.Errorf("left out: %+v", c)
+		t.Errorf("with --skip: %+v", c)
 	}
 }
 
@@ -190,7 +190,7 @@ func TestDoctorCodesArePinned(t *testing.T) {
 		code string
 		exit int
 	}{
-		{clierr.ErrUnfit, "unfit", 3},
+		{clierr.ErrUnsuitableDir, "unsuitable_dir", 3},
 		{clierr.ErrKillTest, "kill_test", 3},
 		{clierr.ErrPowerTest, "power_test", 3},
 		{clierr.ErrNoPowerTest, "no_power_test", 1},

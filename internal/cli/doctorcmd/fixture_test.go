@@ -38,11 +38,11 @@ func (p fakeTypeFS) OpenRoot(path string) (fsguard.Dir, error) {
 
 func (p fakeTypeFS) Stat(path string) (fsguard.Info, error) {
 	info, err := p.FS.Stat(path)
-	return p.pose(path, info), err
+	return p.withDevice(path, info), err
 }
 
-// pose assigns a device number per filesystem type.
-func (p fakeTypeFS) pose(path string, info fsguard.Info) fsguard.Info {
+// withDevice assigns a device number per filesystem type.
+func (p fakeTypeFS) withDevice(path string, info fsguard.Info) fsguard.Info {
 	info.Dev = uint64(len(p.kinds[path]))
 	return info
 }
@@ -55,7 +55,7 @@ type fakeTypeDir struct {
 
 func (d fakeTypeDir) Info() (fsguard.Info, error) {
 	info, err := d.Dir.Info()
-	return d.p.pose(d.path, info), err
+	return d.p.withDevice(d.path, info), err
 }
 
 func (d fakeTypeDir) Space() (fsguard.Space, error) {
@@ -123,8 +123,8 @@ func powerRunner(s *clitest.Runner) *clitest.Runner {
 	return &clitest.Runner{T: s.T, Dir: filepath.Join(powerDir(s), powerStore)}
 }
 
-// uncut returns the expected verdict for an intact store without a reboot.
-func uncut() string {
+// verdictWithoutReboot returns the expected verdict for an intact store without a reboot.
+func verdictWithoutReboot() string {
 	if doctor.SystemBoot().ID == "" {
 		return powerPass
 	}
@@ -172,6 +172,6 @@ func notInMemory(t *testing.T) {
 	}
 	defer d.Close()
 	if space, err := d.Space(); err != nil || inMemory(space) {
-		testrun.Skip(t, fmt.Sprintf("the tests' files are on %s, where no power test is prepared: %v", space.Type, err))
+		testrun.Skip(t, fmt.Sprintf("the temporary directory is on %s, which the power test rejects: %v", space.Type, err))
 	}
 }

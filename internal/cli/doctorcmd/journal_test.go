@@ -23,7 +23,7 @@ func TestPowerTestsJournal(t *testing.T) {
 		return fakeTypeFS{FS: fsguard.OS(), kinds: map[string]string{filepath.Dir(journal): kind}}
 	}
 	f := doctorFlags{steps: 7, journal: journal}
-	for kind, says := range map[string]string{
+	for kind, wantText := range map[string]string{
 		"":         "same filesystem",
 		"tmpfs":    "reboot",
 		"ramfs":    "reboot",
@@ -33,15 +33,15 @@ func TestPowerTestsJournal(t *testing.T) {
 		"overlay":  "share",
 	} {
 		l := refusedOn(s, on(kind), f, clierr.ExitRefused, "journal")
-		if !strings.Contains(l.Error, says) || !strings.Contains(l.Error, "ssh") || l.Run != "df "+filepath.Dir(journal)+" "+s.Dir {
-			t.Errorf("%s: %+v, want %q", kind, l, says)
+		if !strings.Contains(l.Error, wantText) || !strings.Contains(l.Error, "ssh") || l.Run != "df "+filepath.Dir(journal)+" "+s.Dir {
+			t.Errorf("%s: %+v, want %q", kind, l, wantText)
 		}
 	}
 	got := prepareOn(t.Context(), s, on("vfat"), f, false)
 	if got.Code != clierr.ExitDone || !strings.Contains(got.Err, "check --dir "+s.Dir+" --journal "+journal+"\n") {
 		t.Fatalf("%+v", got)
 	}
-	if r := checked(s, uncut(), "--journal", journal); *r.Steps != 7 || *r.Acknowledged != 7 {
+	if r := checked(s, verdictWithoutReboot(), "--journal", journal); *r.Steps != 7 || *r.Acknowledged != 7 {
 		t.Errorf("%+v", r)
 	}
 	text, err := os.ReadFile(journal)
@@ -62,9 +62,9 @@ func TestInvalidJournals(t *testing.T) {
 	s := prepared(t, 3, 4)
 	dir := t.TempDir()
 	for name, c := range map[string]struct {
-		text string
-		says string
-		run  string
+		text     string
+		wantText string
+		run      string
 	}{
 		"no journal":      {"acknowledged 1\n", "journal", "ls -l "},
 		"of another test": {powerOrigin{4, anotherBoot}.String() + "\ndir \"/x\"\nacknowledged 0\n", "seed 4", "holdfast doctor --power-test check --dir " + s.Dir},
@@ -74,7 +74,7 @@ func TestInvalidJournals(t *testing.T) {
 		if c.run == "ls -l " {
 			c.run += path
 		}
-		if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "journal", "doctor", "--power-test", "check", "--journal", path).Err); !strings.Contains(l.Error, c.says) || l.Run != c.run {
+		if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "journal", "doctor", "--power-test", "check", "--journal", path).Err); !strings.Contains(l.Error, c.wantText) || l.Run != c.run {
 			t.Errorf("%s: %+v", name, l)
 		}
 	}

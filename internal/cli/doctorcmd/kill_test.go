@@ -106,7 +106,7 @@ func workedStore(t *testing.T, seed uint64, n int) (dir string) {
 
 // Checks one round for combinations of reported steps and store contents.
 func TestKillTestChecksARound(t *testing.T) {
-	const did = 6
+	const stepsDone = 6
 	for name, c := range map[string]struct {
 		tried, acknowledged uint64
 		failure             string
@@ -123,7 +123,7 @@ func TestKillTestChecksARound(t *testing.T) {
 		"the store cannot be read": {6, 6, "read", 0, 0, func(t *testing.T, dir string) {
 			writeFile(t, filepath.Join(dir, ".fs-safe-queue-v2", "state.json"), "{}")
 		}},
-		"there is a fault": {6, 6, "stray.json: ", 0, 0, func(t *testing.T, dir string) {
+		"verification fails": {6, 6, "stray.json: ", 0, 0, func(t *testing.T, dir string) {
 			writeFile(t, filepath.Join(dir, ".fs-safe-queue-v2", "stray.json"), "{}")
 		}},
 		"the store is gone": {6, 6, "read", 0, 0, func(t *testing.T, dir string) {
@@ -133,7 +133,7 @@ func TestKillTestChecksARound(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := workedStore(t, 11, did)
+			dir := workedStore(t, 11, stepsDone)
 			if c.damage != nil {
 				c.damage(t, dir)
 			}

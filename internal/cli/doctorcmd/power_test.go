@@ -61,7 +61,7 @@ func TestPowerTestKilled(t *testing.T) {
 		if err := cmd.Wait(); err == nil {
 			t.Fatal("prepare exited before it was killed")
 		}
-		got := checked(s, uncut(), "--acknowledged", fmt.Sprint(last))
+		got := checked(s, verdictWithoutReboot(), "--acknowledged", fmt.Sprint(last))
 		if last < enough || *got.Steps > last+1 {
 			t.Errorf("acknowledged %d, the store holds %d", last, *got.Steps)
 		}
@@ -69,7 +69,7 @@ func TestPowerTestKilled(t *testing.T) {
 }
 
 // check refuses to run while prepare is still running.
-func TestPowerTestStillRuns(t *testing.T) {
+func TestPowerTestCheckDuringPrepare(t *testing.T) {
 	e := session.V2Engine()
 	create := e.Create
 	s := &clitest.Runner{T: t, Dir: t.TempDir(), Engine: &e}
@@ -91,12 +91,12 @@ func TestPowerTestStillRuns(t *testing.T) {
 	if got := prepareOn(t.Context(), s, onDisk, doctorFlags{steps: 20}, false); got.Code != clierr.ExitDone {
 		t.Fatalf("%+v", got)
 	}
-	checked(checker, uncut(), "--acknowledged", "20")
+	checked(checker, verdictWithoutReboot(), "--acknowledged", "20")
 }
 
 // The directories are synced before the first step is acknowledged. If a sync
 // fails, the test is removed.
-func TestPowerTestIsDurableFirst(t *testing.T) {
+func TestPowerTestSyncsBeforeFirstStep(t *testing.T) {
 	dir := t.TempDir()
 	w := faultfs.Wrap(onDisk, faultfs.Plan{})
 	synced := 0
@@ -136,7 +136,7 @@ func TestPowerTestWithoutAStore(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: t.TempDir(), Engine: &e}
 	journal := filepath.Join(t.TempDir(), "journal")
 	f := doctorFlags{journal: journal, steps: 1}
-	apart := fakeTypeFS{FS: fsguard.OS(), kinds: map[string]string{filepath.Dir(journal): "vfat"}}
+	separate := fakeTypeFS{FS: fsguard.OS(), kinds: map[string]string{filepath.Dir(journal): "vfat"}}
 	for _, c := range []struct {
 		err  error
 		exit int
@@ -150,19 +150,19 @@ func TestPowerTestWithoutAStore(t *testing.T) {
 		e.Create = func(_ context.Context, dir string, _ *holdfast.Options) (session.FileStore, error) {
 			return nil, errors.Join(os.MkdirAll(filepath.Join(dir, "half"), 0o700), c.err)
 		}
-		if l := refusedOn(s, apart, f, c.exit, c.code); l.Run != c.run {
+		if l := refusedOn(s, separate, f, c.exit, c.code); l.Run != c.run {
 			t.Errorf("%v: %+v", c.err, l)
 		}
 	}
 	e.Create = func(context.Context, string, *holdfast.Options) (session.FileStore, error) {
 		return nil, context.Canceled
 	}
-	if got := prepareOn(t.Context(), s, apart, f, false); got.Code != clierr.ExitDone || got.Out != "" || got.Err == "" {
+	if got := prepareOn(t.Context(), s, separate, f, false); got.Code != clierr.ExitDone || got.Out != "" || got.Err == "" {
 		t.Errorf("%+v", got)
 	}
 	e.Create = session.V2Engine().Create
 	syncs := 0
-	unsynced := faultfs.Wrap(apart, faultfs.FailMatching(func(op fsguard.Op, _ string) bool {
+	unsynced := faultfs.Wrap(separate, faultfs.FailMatching(func(op fsguard.Op, _ string) bool {
 		if op == fsguard.OpSyncDir {
 			syncs++
 		}
@@ -206,7 +206,7 @@ func TestPowerTestInterrupted(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	s.Engine = nil
-	checked(s, uncut(), "--acknowledged", fmt.Sprint(last.Acknowledged))
+	checked(s, verdictWithoutReboot(), "--acknowledged", fmt.Sprint(last.Acknowledged))
 }
 
 // An interruptedStore calls a hook at its third claim.

@@ -16,7 +16,7 @@ import (
 )
 
 // An existing store is described but not modified.
-func TestDoctorBesideAStore(t *testing.T) {
+func TestDoctorWithAnExistingStore(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
 	s.Must("enqueue", "chat", "2")
@@ -33,7 +33,7 @@ func TestDoctorBesideAStore(t *testing.T) {
 		t.Errorf("the store check: %+v", c)
 	}
 	if after := tree(t, s.Dir); after != before {
-		t.Errorf("it changed\n%s\nto\n%s", before, after)
+		t.Errorf("the store changed from\n%s\nto\n%s", before, after)
 	}
 	if text := s.Must("doctor"); !strings.Contains(text, "1 pending") {
 		t.Errorf("%s", text)

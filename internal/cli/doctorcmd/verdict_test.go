@@ -31,7 +31,7 @@ func TestPowerTestReportsAReboot(t *testing.T) {
 		want    string // rebooted
 		verdict string
 	}{
-		"this boot":    {this, "false", uncut()},
+		"this boot":    {this, "false", verdictWithoutReboot()},
 		"another boot": {anotherBoot, "true", powerPass},
 		"unknown":      {"", "null", powerPass},
 	} {

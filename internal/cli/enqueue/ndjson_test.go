@@ -39,7 +39,7 @@ func (r *tape) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-func TestStreamGoesInBoundedChunks(t *testing.T) {
+func TestStreamCommitsBoundedChunks(t *testing.T) {
 	for _, try := range []struct {
 		name string
 		n    int
@@ -73,14 +73,14 @@ func TestStreamGoesInBoundedChunks(t *testing.T) {
 	}
 }
 
-func TestLineReaderSkipsWhatIsTooLong(t *testing.T) {
+func TestLineReaderSkipsLongLines(t *testing.T) {
 	in := "1\n\n" + strings.Repeat("x", 11) + "\n" + strings.Repeat("y", 10) + "\r\n" + strings.Repeat("z", 1<<20) + "\nlast"
 	ch := make(chan line)
 	go readLines(t.Context(), strings.NewReader(in), 10, ch)
 	var got []string
 	for l := range ch {
 		if cap(l.text) > 64 {
-			t.Errorf("line %d: %d bytes are held", l.number, cap(l.text))
+			t.Errorf("line %d: %d bytes are buffered", l.number, cap(l.text))
 		}
 		got = append(got, fmt.Sprintf("%d %s %v", l.number, l.text, l.tooLong))
 	}
@@ -90,7 +90,7 @@ func TestLineReaderSkipsWhatIsTooLong(t *testing.T) {
 	}
 }
 
-func TestBadLinesAreReportedAndTheRestGoesOn(t *testing.T) {
+func TestBadLinesAreReportedAndSkipped(t *testing.T) {
 	s := clitest.NewStore(t)
 	long := `"` + strings.Repeat("x", MaxPayload) + `"`
 	got := s.Feed("1\n\n{\"a\":\n  \t\n2\n"+long+"\n\xff\n3", "enqueue", "chat", "--ndjson", "--json")
@@ -112,11 +112,11 @@ func TestBadLinesAreReportedAndTheRestGoesOn(t *testing.T) {
 		t.Errorf("pending: %+v", st.Queues["chat"])
 	}
 	if got := s.Feed("1\nx\n", "enqueue", "chat", "--ndjson"); got.Out != "enqueued 1 message in chat; 1 line refused\n" {
-		t.Errorf("for people: %q", got.Out)
+		t.Errorf("text output: %q", got.Out)
 	}
 }
 
-func TestAFullStoreEndsTheStream(t *testing.T) {
+func TestFullStoreEndsTheStream(t *testing.T) {
 	f := &clitest.FakeStore{}
 	f.OnBatch = func(ms []queue.Message) error {
 		if len(f.Batches) < 2 {
@@ -132,7 +132,7 @@ func TestAFullStoreEndsTheStream(t *testing.T) {
 	}
 }
 
-func TestAnUncertainChunkIsResolved(t *testing.T) {
+func TestUncertainChunkIsResolved(t *testing.T) {
 	for _, try := range []struct {
 		name      string
 		committed bool
@@ -142,8 +142,8 @@ func TestAnUncertainChunkIsResolved(t *testing.T) {
 		accepted  int64
 	}{
 		{"happened", true, nil, clierr.ExitDone, "resolved", 5},
-		{"did not", false, nil, clierr.ExitIO, "io", 2},
-		{"cannot tell", false, errors.New("the lock is taken"), clierr.ExitOperator, "uncertain", 2},
+		{"not committed", false, nil, clierr.ExitIO, "io", 2},
+		{"unresolved", false, errors.New("the lock is taken"), clierr.ExitOperator, "uncertain", 2},
 	} {
 		t.Run(try.name, func(t *testing.T) {
 			f := &clitest.FakeStore{OnResolve: func() (bool, error) { return try.committed, try.resolve }}
@@ -161,13 +161,13 @@ func TestAnUncertainChunkIsResolved(t *testing.T) {
 				t.Errorf("exit %d, %d lines, %s", got.Code, len(clitest.Lines(got.Out)), got.Err)
 			}
 			if try.exit != clierr.ExitDone && note["accepted"] != float64(try.accepted) {
-				t.Errorf("it says that %v were accepted, want %d", note["accepted"], try.accepted)
+				t.Errorf("reported %v accepted, want %d", note["accepted"], try.accepted)
 			}
 		})
 	}
 }
 
-func TestInterruptedStreamSaysWhatWasAccepted(t *testing.T) {
+func TestInterruptedStreamReportsProgress(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.RealTimers = true
 	ctx, interrupt := context.WithCancel(t.Context())
@@ -200,7 +200,7 @@ func TestSteadyStreamIsCommitted(t *testing.T) {
 	lingered <- time.Time{}
 	f := &stream{chunk: []queue.Message{{Payload: []byte("1")}}, linger: lingered}
 	if _, _, idle := f.nextLine(t.Context(), lines); !idle {
-		t.Error("the next line was taken although the chunk had lingered")
+		t.Error("read another line after the linger timer fired")
 	}
 	f.reset()
 	if l, more, idle := f.nextLine(t.Context(), lines); idle || !more || l.number != 2 {

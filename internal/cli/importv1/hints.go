@@ -42,7 +42,7 @@ func repeatCommand(sess *session.Session, c *options, moreLocks ...string) strin
 // sourceErrors concern the v1 directory rather than the store.
 var sourceErrors = []error{
 	migrate.ErrLocked, migrate.ErrAmbiguous, migrate.ErrUnimportable, migrate.ErrOtherImport, migrate.ErrClosedSource, migrate.ErrMarker,
-	migrate.ErrFence, migrate.ErrNoImport, migrate.ErrNotClosed, migrate.ErrOtherRole, migrate.ErrFailedTaken, migrate.ErrSwapped,
+	migrate.ErrSourceChanged, migrate.ErrNoImport, migrate.ErrNotClosed, migrate.ErrOtherRole, migrate.ErrFailedTaken, migrate.ErrSwapped,
 	migrate.ErrInStore, migrate.ErrEmptySource,
 }
 
@@ -97,7 +97,7 @@ func explainError(sess *session.Session, c *options, err error) error {
 		other := *c
 		other.skip = true
 		f.Run = repeatCommand(sess, &other)
-	case errors.Is(err, migrate.ErrFence):
+	case errors.Is(err, migrate.ErrSourceChanged):
 		f.Run = commandLine(sess, c, "--abandon")
 	case errors.Is(err, migrate.ErrMarker):
 		f.Run = sess.Suggest("ls -l %s", markerFiles(c.from, c.failed))

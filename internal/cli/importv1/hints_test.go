@@ -55,10 +55,10 @@ func TestImportRoles(t *testing.T) {
 	s.Must(append(cmd(from, failed, "mail"), stopped)...)
 
 	shared := append(cmd(second, failed, "news"), stopped)
-	alone := []string{"import-v1", "--from", second, "--queue", "news", "--dry-run"}
-	wantHint(s, "; run: "+suggested(alone[:5], "--dry-run"), clierr.ExitRefused, shared...)
+	withoutFailed := []string{"import-v1", "--from", second, "--queue", "news", "--dry-run"}
+	wantHint(s, "; run: "+suggested(withoutFailed[:5], "--dry-run"), clierr.ExitRefused, shared...)
 	s.Refused(clierr.ExitRefused, "failed_taken", shared...)
-	if got := s.Must(alone...); !strings.Contains(got, "--failed") {
+	if got := s.Must(withoutFailed...); !strings.Contains(got, "--failed") {
 		t.Errorf("no warning about failed entries: %q", got)
 	}
 	wantHint(s, "--failed",
@@ -82,15 +82,15 @@ func TestImportRoles(t *testing.T) {
 }
 
 // Errors never suggest creating a store in a v1 directory.
-func TestNoStoreButV1(t *testing.T) {
+func TestV1DirectoryHints(t *testing.T) {
 	for name, try := range map[string]struct {
 		files []string
 		v1    bool
 	}{
-		"a claim":        {[]string{"a.processing", "README"}, true},
-		"a marker":       {[]string{".holdfast-import"}, true},
-		"only pending":   {[]string{"a.json", "b.1.2.tmp"}, true},
-		"something else": {[]string{"package.json", "main.js"}, false},
+		"a claim":         {[]string{"a.processing", "README"}, true},
+		"a marker":        {[]string{".holdfast-import"}, true},
+		"only pending":    {[]string{"a.json", "b.1.2.tmp"}, true},
+		"unrelated files": {[]string{"package.json", "main.js"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &clitest.Runner{T: t, Dir: t.TempDir()}
@@ -199,7 +199,7 @@ func TestImportingIsShown(t *testing.T) {
 	wantHint(s, "; run: ls -la "+from+".lost", clierr.ExitOperator, "import-v1", "--from", from+".lost/a.json", "--queue", "mail", stopped)
 }
 
-func TestImportTakenHints(t *testing.T) {
+func TestImportDuplicateIDHints(t *testing.T) {
 	s := clitest.NewStore(t)
 	from, failed := clitest.ImportDirs(t, map[string]string{"q/a.json": "1", "f/x.json": "2"})
 	s.Must("enqueue", "mail", "1", "--id", "x")

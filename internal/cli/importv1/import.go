@@ -21,12 +21,12 @@ import (
 
 // options holds the command's flags.
 type options struct {
-	from, failed, queue string
-	fenced, dryRun      bool
-	skip, abandon       bool
-	remove, yes         bool
-	locks               []string
-	claimBy             string
+	from, failed, queue   string
+	sourceStopped, dryRun bool
+	skip, abandon         bool
+	remove, yes           bool
+	locks                 []string
+	claimBy               string
 
 	goneLocks []string // entries of locks that are absent or were removed
 }
@@ -70,7 +70,7 @@ undo it. The queue is read-only until then. See docs/guides/from-v1.md.`,
 	flags.StringVar(&c.from, "from", "", "the v1 queue `DIR`")
 	flags.StringVar(&c.failed, "failed", "", "also import the v1 failed `DIR`")
 	flags.StringVar(&c.queue, "queue", "", "the `QUEUE` to import into")
-	flags.BoolVar(&c.fenced, "i-have-stopped-old-programs", false, "confirm that nothing uses the v1 directory")
+	flags.BoolVar(&c.sourceStopped, "i-have-stopped-old-programs", false, "confirm that nothing uses the v1 directory")
 	flags.StringArrayVar(&c.locks, "remove-lock", nil, "remove the lock `FILE` of a dead process (repeatable)")
 	flags.BoolVar(&c.dryRun, "dry-run", false, "check the entries without changing anything")
 	flags.BoolVar(&c.skip, "skip-invalid", false, "skip entries that cannot be imported")
@@ -140,10 +140,10 @@ func checkImport(sess *session.Session, c *options, given func(string) bool) err
 			return clierr.Usagef("--remove-lock: %s is not a transfer lock", lock)
 		}
 	}
-	if !c.fenced && modes == 0 {
+	if !c.sourceStopped && modes == 0 {
 		preview := *c
 		preview.dryRun = true
-		return clierr.With(fmt.Errorf("%w with --i-have-stopped-old-programs, or start with a dry run", migrate.ErrNotFenced),
+		return clierr.With(fmt.Errorf("%w with --i-have-stopped-old-programs, or start with a dry run", migrate.ErrSourceNotStopped),
 			clierr.Details{Queue: c.queue, Run: repeatCommand(sess, &preview)})
 	}
 	return nil
@@ -158,7 +158,7 @@ func migrateOptions(sess *session.Session, c *options) migrate.Options {
 		route = v1.HardLink
 	}
 	o := migrate.Options{
-		From: c.from, Failed: c.failed, Queue: c.queue, Fenced: c.fenced, RemoveLocks: c.locks, DryRun: c.dryRun, SkipInvalid: c.skip,
+		From: c.from, Failed: c.failed, Queue: c.queue, SourceStopped: c.sourceStopped, RemoveLocks: c.locks, DryRun: c.dryRun, SkipInvalid: c.skip,
 		V1: &v1.Options{ClaimBy: route},
 	}
 	if !sess.JSON && sess.IsTerminal(sess.Stderr) {

@@ -90,8 +90,8 @@ func TestImport(t *testing.T) {
 
 	// The suggested --remove-source command works and asks for confirmation.
 	args := strings.Fields(remove)[1:]
-	asked := &clitest.Runner{T: t, TTY: true}
-	if got := asked.Feed("n\n", args...); got.Code != clierr.ExitRefused || !strings.Contains(got.Err, "remove the imported files from "+from) {
+	interactive := &clitest.Runner{T: t, TTY: true}
+	if got := interactive.Feed("n\n", args...); got.Code != clierr.ExitRefused || !strings.Contains(got.Err, "remove the imported files from "+from) {
 		t.Errorf("declined: %+v", got)
 	}
 	s.Refused(clierr.ExitUsage, "usage", args...) // no terminal
@@ -146,8 +146,8 @@ func TestImportRefusals(t *testing.T) {
 		run   string // {cmd}: import-v1 with the same directory and queue
 		out   string // what stdout begins with
 	}{
-		"not fenced":   {map[string]string{"q/a.json": "1"}, []string{}, clierr.ExitUsage, "not_fenced", "{cmd} --dry-run --dir {dir}", ""},
-		"no directory": {nil, []string{stopped, "--failed", "/nonexistent"}, clierr.ExitOperator, "v1_no_directory", "ls -la /", ""},
+		"not confirmed": {map[string]string{"q/a.json": "1"}, []string{}, clierr.ExitUsage, "v1_not_stopped", "{cmd} --dry-run --dir {dir}", ""},
+		"no directory":  {nil, []string{stopped, "--failed", "/nonexistent"}, clierr.ExitOperator, "v1_no_directory", "ls -la /", ""},
 		"a lock": {map[string]string{"q/" + clitest.ImportLock: clitest.ImportOldLock}, []string{stopped}, clierr.ExitOperator, "v1_locked",
 			"{cmd} " + stopped + " --remove-lock " + clitest.ImportLock + " --dir {dir}", clitest.ImportLock + ", owner me, "},
 		"a record": {map[string]string{"q/.fs-safe-retirements/x.json/entry": "1"}, []string{stopped}, clierr.ExitOperator, "v1_ambiguous",
@@ -156,7 +156,7 @@ func TestImportRefusals(t *testing.T) {
 			"{cmd} " + stopped + " --skip-invalid --dir {dir}", "x.json: JSON value is truncated"},
 		"a bad entry in a dry run": {map[string]string{"q/x.json": "{"}, []string{"--dry-run"}, clierr.ExitUsage, "unimportable",
 			"{cmd} --dry-run --skip-invalid --dir {dir}", "x.json: "},
-		"a taken ID":         {map[string]string{"q/mine.json": "1"}, []string{stopped}, clierr.ExitRefused, "ids_taken", "holdfast ls mail --dir {dir}", "mine.json: duplicate message\n"},
+		"duplicate ID":       {map[string]string{"q/mine.json": "1"}, []string{stopped}, clierr.ExitRefused, "ids_taken", "holdfast ls mail --dir {dir}", "mine.json: duplicate message\n"},
 		"a marker":           {map[string]string{"q/.holdfast-import": "{"}, []string{stopped}, clierr.ExitOperator, "marker", "ls -l {from}/.holdfast-import", ""},
 		"nothing to abandon": {nil, []string{"--abandon"}, clierr.ExitNothing, "no_import", "holdfast status --dir {dir}", ""},
 		"nothing to remove":  {nil, []string{"--remove-source", "--yes"}, clierr.ExitNothing, "no_import", "holdfast status --dir {dir}", ""},
@@ -193,7 +193,7 @@ func TestImportUsage(t *testing.T) {
 		s.Refused(clierr.ExitUsage, "usage", append([]string{"import-v1"}, args...)...)
 	}
 	s.Refused(clierr.ExitUsage, "invalid_name", "import-v1", "--from", "x", "--queue", "a/ack", stopped)
-	s.Refused(clierr.ExitUsage, "not_fenced", "import-v1", "--from", "x", "--queue", "q")
+	s.Refused(clierr.ExitUsage, "v1_not_stopped", "import-v1", "--from", "x", "--queue", "q")
 }
 
 // Status reports an open import. It can be resumed, or abandoned with or
@@ -233,7 +233,7 @@ func TestImportIsOpen(t *testing.T) {
 			got := interruptImport(s, "importing: ", "import-v1", "--from", from, "--queue", "mail", stopped)
 			again := "holdfast import-v1 --from " + from + " --queue mail " + stopped + " --dir " + s.Dir
 			if got.Code != clierr.ExitIO || !strings.HasSuffix(got.Err, "; run: "+again+"\n") {
-				t.Fatalf("cut: %+v", got)
+				t.Fatalf("interrupted import: %+v", got)
 			}
 			for _, args := range [][]string{{"enqueue", "mail", "1"}, {"pause", "mail"}, {"clear", "mail"}} {
 				got := s.Run(args...)
@@ -247,7 +247,7 @@ func TestImportIsOpen(t *testing.T) {
 			(&clitest.Runner{T: t, Dir: other}).Must("init")
 			elsewhere := (&clitest.Runner{T: t, Dir: other}).Refused(clierr.ExitRefused, "other_import", "import-v1", "--from", from, "--queue", "mail", stopped)
 			if l := clitest.Decode[session.ErrorLine](t, elsewhere.Err); !strings.HasPrefix(l.Error, from+": ") {
-				t.Errorf("elsewhere: %+v", l)
+				t.Errorf("import into another store: %+v", l)
 			}
 			end(t, s, from)
 		})
@@ -288,7 +288,7 @@ func (c *cancelWriter) Write(p []byte) (int, error) {
 func TestImportHints(t *testing.T) {
 	sess := session.New(strings.NewReader(""), io.Discard, io.Discard)
 	sess.Dir, sess.Command = "/s", "holdfast import-v1"
-	c := &options{from: "/q", failed: "/f", queue: "mail", fenced: true, claimBy: "rename", locks: []string{"l"}}
+	c := &options{from: "/q", failed: "/f", queue: "mail", sourceStopped: true, claimBy: "rename", locks: []string{"l"}}
 	const same = "holdfast import-v1 --from /q --failed /f --queue mail " + stopped
 	for _, try := range []struct {
 		err       error

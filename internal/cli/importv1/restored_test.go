@@ -107,7 +107,7 @@ func TestImportErrorsNameTheSource(t *testing.T) {
 		}
 	}
 
-	c := &options{from: "/q", failed: "/f", queue: "mail", fenced: true, claimBy: "rename"}
+	c := &options{from: "/q", failed: "/f", queue: "mail", sourceStopped: true, claimBy: "rename"}
 	for errno, want := range map[syscall.Errno]string{
 		syscall.EACCES: "holdfast: /f: open a.json: permission denied; run: ls -la /f\n",
 		syscall.EPERM:  "holdfast: /f: open a.json: operation not permitted; run: ls -la /f\n",

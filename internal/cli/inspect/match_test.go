@@ -40,24 +40,24 @@ func TestReadsAcceptAbbreviations(t *testing.T) {
 	s.Refused(clierr.ExitUsage, "invalid_name", "show", "chat", "")
 }
 
-func TestChangesTakeWholeNames(t *testing.T) {
+func TestMutationsRequireFullNames(t *testing.T) {
 	s := clitest.NewStore(t)
-	made := clitest.Decode[enqueue.EnqueuedLine](t, s.Must("enqueue", "chat", "1", "--json")).ID
-	for _, id := range []string{"job10", "a-long-name-1", "x" + made} {
+	generated := clitest.Decode[enqueue.EnqueuedLine](t, s.Must("enqueue", "chat", "1", "--json")).ID
+	for _, id := range []string{"job10", "a-long-name-1", "x" + generated} {
 		s.Must("enqueue", "chat", "2", "--id", id)
 	}
-	for _, given := range []string{"job1", "b10", "job", "a-long-name", "ong-name-1", "x" + made[:30], made[:7], made[29:]} {
+	for _, given := range []string{"job1", "b10", "job", "a-long-name", "ong-name-1", "x" + generated[:30], generated[:7], generated[29:]} {
 		s.Refused(clierr.ExitNothing, "not_found", "load", "chat", given)
 	}
-	s.Refused(clierr.ExitUsage, "ambiguous", "load", "chat", made[9:]) // x… ends so too
+	s.Refused(clierr.ExitUsage, "ambiguous", "load", "chat", generated[9:]) // x… ends so too
 	for _, row := range clitest.Lines(s.Must("ls", "chat", "--json")) {
 		if e := clitest.Decode[display.EntryLine](t, row); e.Receipt != "" {
 			t.Errorf("%s was claimed", e.ID)
 		}
 	}
-	got := s.Run("load", "chat", made[:8], "--json")
+	got := s.Run("load", "chat", generated[:8], "--json")
 	c := clitest.Decode[clitest.ClaimLine](t, got.Out)
-	if c.ID != made || got.Err != "" {
+	if c.ID != generated || got.Err != "" {
 		t.Errorf("load by 8 characters of a generated ID: %+v", got)
 	}
 	s.Must("fail", c.Receipt, "--cause", "x")
@@ -65,7 +65,7 @@ func TestChangesTakeWholeNames(t *testing.T) {
 		c := clitest.Decode[clitest.ClaimLine](t, s.Must("load", "chat", id, "--json"))
 		s.Must("fail", c.Receipt, "--cause", "x")
 	}
-	for _, given := range []string{"job1", "10", "a-long-name", "ong-name-1", made[:7]} {
+	for _, given := range []string{"job1", "10", "a-long-name", "ong-name-1", generated[:7]} {
 		s.Refused(clierr.ExitNothing, "not_failed", "failed", "purge", given)
 	}
 	if got := s.Run("failed", "show", "job1"); got.Code != 0 || !strings.Contains(got.Err, "job10") {
@@ -76,7 +76,7 @@ func TestChangesTakeWholeNames(t *testing.T) {
 	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitUsage, "ambiguous", "failed", "show", "job1").Err); l.Run != "holdfast failed ls --dir "+s.Dir {
 		t.Errorf("ambiguous: %+v", l)
 	}
-	if got := s.Must("failed", "purge", made[len(made)-8:]); got != "purged "+made+"\n" {
+	if got := s.Must("failed", "purge", generated[len(generated)-8:]); got != "purged "+generated+"\n" {
 		t.Errorf("purge by 8 characters of a generated ID: %q", got)
 	}
 	if got := clitest.Lines(s.Must("failed", "ls", "--json")); len(got) != 3 {

@@ -35,8 +35,8 @@ func NothingDue(ctx context.Context, sess *session.Session, s session.Store, nam
 	} else {
 		f.Ready = 0 // these became ready after the claim
 	}
-	if there := f.CountsText(); there != "" {
-		nothing = fmt.Errorf("%w; %s", nothing, there)
+	if counts := f.CountsText(); counts != "" {
+		nothing = fmt.Errorf("%w; %s", nothing, counts)
 	}
 	switch {
 	case q.Paused:

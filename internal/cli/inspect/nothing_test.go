@@ -11,7 +11,7 @@ import (
 )
 
 // An empty claim or peek reports the queue's counts in text and JSON.
-func TestNothingDueSaysWhatIsThere(t *testing.T) {
+func TestNothingDueReportsCounts(t *testing.T) {
 	s := clitest.NewStore(t)
 	for range 2 {
 		s.Must("enqueue", "chat", "1", "--key", "k")

@@ -133,7 +133,7 @@ func TestUnconfirmedIsMarkedAndNeverComplete(t *testing.T) {
 			t.Errorf("show --json: %q", got)
 		}
 		if got := s.Run("ls", "chat", "--json"); got.Out != "" || !strings.Contains(got.Err, `"code":"unconfirmed"`) {
-			t.Errorf("ls --json of nothing: %+v", got)
+			t.Errorf("empty ls --json: %+v", got)
 		}
 	}
 }
@@ -176,7 +176,7 @@ func TestVerifyFaultsExit3(t *testing.T) {
 		t.Errorf("exit %d, %s", got.Code, got.Out)
 	}
 	if got := s.Run("verify"); strings.Contains(got.Err, "unconfirmed") || !strings.Contains(got.Out, "fault state: ") {
-		t.Errorf("for people: %q", got.Out)
+		t.Errorf("text output: %q", got.Out)
 	}
 	s.Refused(clierr.ExitOperator, "corrupt", "claim", "chat")
 }

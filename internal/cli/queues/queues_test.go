@@ -71,7 +71,7 @@ func TestCursor(t *testing.T) {
 	}
 	s.Must("cursor", "chat", "--set", "42")
 	if got := s.Must("cursor", "chat"); got != "42\n" {
-		t.Errorf("for people: %q", got)
+		t.Errorf("text output: %q", got)
 	}
 	s.Refused(clierr.ExitNothing, "nothing", "cursor", "mail") // each queue has its own
 	if got := s.Must("cursor", "chat", "--set", ""); got != "removed the cursor of chat\n" {

@@ -86,7 +86,7 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 			return clierr.With(err, clierr.Details{External: true, Advice: "choose a file with --token-file"})
 		}
 	}
-	token, made, err := listen.Token(f.tokenFile)
+	token, created, err := listen.Token(f.tokenFile)
 	if err != nil {
 		return clierr.FileError(f.tokenFile, err)
 	}
@@ -94,7 +94,7 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 	if err != nil {
 		return err
 	}
-	if made {
+	if created {
 		sess.Note("token", "created an access token in %s", f.tokenFile)
 	}
 	if sess.JSON {

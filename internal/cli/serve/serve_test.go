@@ -96,7 +96,7 @@ func TestServe(t *testing.T) {
 		have := fields(c.server)
 		for _, field := range fields(c.command) {
 			if field != "confirmed" && !slices.Contains(have, field) {
-				t.Errorf("%s: the server does not have %q, which the command has: %s", name, field, c.server)
+				t.Errorf("%s: the response lacks the command's field %q: %s", name, field, c.server)
 			}
 		}
 	}
@@ -108,11 +108,11 @@ func TestServe(t *testing.T) {
 	}
 	token := server.Token
 	if server.Token = ""; !strings.HasPrefix(server.Request("/metrics", ""), "401") {
-		t.Error("the metrics are open")
+		t.Error("metrics were served without a token")
 	}
 	got := end()
 	if got.Code != clierr.ExitDone || got.Out != "" || !strings.Contains(got.Err, `"code":"token"`) || strings.Contains(got.Err, token) {
-		t.Errorf("at the end: %+v", got)
+		t.Errorf("after shutdown: %+v", got)
 	}
 	if status := s.Must("status", "--json"); !strings.Contains(status, `"processing":1`) {
 		t.Errorf("the claim did not outlive the server: %s", status)
@@ -196,7 +196,7 @@ func TestServeRefuses(t *testing.T) {
 func TestServeCodes(t *testing.T) {
 	for _, k := range clierr.Kinds {
 		if _, both := web.Codes[k.Code]; both {
-			t.Errorf("%s is a code of the command and of the server", k.Code)
+			t.Errorf("the command and the server both define the code %s", k.Code)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-func TestSeveralOperandsDoAllTheyCan(t *testing.T) {
+func TestOperandsContinueAfterErrors(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.MustFeed("1\n2\n3\n", "enqueue", "chat", "--ndjson")
 	var receipts []string
@@ -50,7 +50,7 @@ func TestManyReceiptsKeepTheirOrder(t *testing.T) {
 		got := clitest.Lines(s.Must(append(append(command, receipts...), "--json")...))
 		for i, l := range got {
 			if clitest.Decode[consume.SettledLine](t, l).ID != ids[i] {
-				t.Fatalf("%s: result %d is not of operand %d", command[0], i, i)
+				t.Fatalf("%s: result %d does not match operand %d", command[0], i, i)
 			}
 		}
 		if len(got) != n {
@@ -78,7 +78,7 @@ func TestOperandsAreBounded(t *testing.T) {
 		t.Errorf("%d results", len(got))
 	}
 	if f.Peak != session.MaxConcurrent {
-		t.Errorf("%d at once, want %d", f.Peak, session.MaxConcurrent)
+		t.Errorf("%d concurrent calls, want %d", f.Peak, session.MaxConcurrent)
 	}
 }
 

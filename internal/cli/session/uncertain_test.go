@@ -16,7 +16,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// A uncertainStore reports every commit as uncertain, with a chosen outcome.
+// An uncertainStore reports every commit as uncertain, with a chosen outcome.
 type uncertainStore struct {
 	session.FileStore
 	happened bool
@@ -95,7 +95,7 @@ func (f *uncertainStore) Update(context.Context, ...queue.Change) ([]queue.Appli
 }
 
 // A resolved commit produces the same output as a normal one.
-func TestAnUncertainChangeIsResolved(t *testing.T) {
+func TestUncertainChangeIsResolved(t *testing.T) {
 	const r = "s:chat:m:g.0:1"
 	until := display.Time(time.Unix(4e9, 0))
 	for _, try := range []struct{ args, want string }{
@@ -121,23 +121,23 @@ func TestAnUncertainChangeIsResolved(t *testing.T) {
 			f := &uncertainStore{happened: true}
 			s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(f)}
 			if got := s.Must(args...); !strings.HasPrefix(got, try.want) {
-				t.Errorf("it happened: got %q, want %q", got, try.want)
+				t.Errorf("committed: got %q, want %q", got, try.want)
 			}
 			f.refused = &queue.LostError{Queue: "chat", ID: "m", Attempt: 1, Err: queue.ErrStale}
 			if got := s.Refused(clierr.ExitRefused, "stale", args...); got.Out != "" {
-				t.Errorf("it was refused: %q", got.Out)
+				t.Errorf("refused: %q", got.Out)
 			}
 			f.happened, f.refused = false, nil
 			got := s.Refused(clierr.ExitIO, "io", args...)
 			if l := clitest.Decode[session.ErrorLine](t, got.Err); got.Out != "" || !strings.Contains(l.Error, "nothing") {
-				t.Errorf("it did not happen: %+v", got)
+				t.Errorf("not committed: %+v", got)
 			}
 		})
 	}
 }
 
 // The error for a single change has no batch index.
-func TestARefusedCursorIsReportedPlainly(t *testing.T) {
+func TestRefusedCursorHasNoBatchIndex(t *testing.T) {
 	f := &refusingStore{}
 	s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(f)}
 	got := s.Refused(clierr.ExitRefused, "full", "cursor", "chat", "--set", "7")

@@ -17,7 +17,7 @@ import (
 )
 
 // If stdout fails, committed changes are reported on stderr.
-func TestAChangeIsReportedWhenStdoutFails(t *testing.T) {
+func TestChangeIsReportedWhenStdoutFails(t *testing.T) {
 	s := clitest.NewStore(t)
 	full, err := os.OpenFile("/dev/full", os.O_WRONLY, 0)
 	if err != nil {
@@ -35,17 +35,17 @@ func TestAChangeIsReportedWhenStdoutFails(t *testing.T) {
 		}
 		return clitest.Result{Code: code, Err: errs.String()}
 	}
-	tells := func(got clitest.Result, want string) {
+	wantReport := func(got clitest.Result, want string) {
 		t.Helper()
 		if !strings.HasPrefix(got.Err, want) || !strings.Contains(got.Err, "no space left on device") {
 			t.Errorf("got %q, want it to begin %q", got.Err, want)
 		}
 	}
-	tells(run("", "enqueue", "mail", "1", "--id", "m"), "holdfast: accepted mail m, but")
-	tells(run("", "ls", "mail"), "holdfast: write ")
+	wantReport(run("", "enqueue", "mail", "1", "--id", "m"), "holdfast: accepted mail m, but")
+	wantReport(run("", "ls", "mail"), "holdfast: write ")
 
 	got := run("", "claim", "mail", "--lease", "none")
-	tells(got, "holdfast: claimed mail m, but")
+	wantReport(got, "holdfast: claimed mail m, but")
 	rows := clitest.Lines(got.Err)
 	if len(rows) != 2 {
 		t.Fatalf("no receipt: %q", got.Err)
@@ -58,28 +58,28 @@ func TestAChangeIsReportedWhenStdoutFails(t *testing.T) {
 	}
 	got = run("", "load", "mail", "m", "--lease", "none")
 	receipt := clitest.Lines(got.Err)[1]
-	tells(got, "holdfast: claimed mail m, but")
+	wantReport(got, "holdfast: claimed mail m, but")
 	got = run("", "load", "mail", "m", "--lease", "none", "--payload")
 	if rows := clitest.Lines(got.Err); len(rows) != 2 || rows[0] == receipt {
 		t.Errorf("--payload: %q", got.Err)
 	} else {
 		receipt = rows[0]
 	}
-	tells(run("", "extend", receipt, "--lease", "none"), "holdfast: extended mail m, but")
-	tells(run("", "reap", "--receipt", receipt), "holdfast: reaped mail m, but")
-	tells(run("", "retry", "--delay=0s", receipt), "holdfast: retried mail m, but")
-	tells(run("", "fail", s.Claim("mail", "m").Receipt, "--cause", "x"), "holdfast: failed mail m, but")
-	tells(run("", "reprocess", "m"), "holdfast: reprocessed m, but")
-	tells(run("", "retry", "--delay=0s", s.Claim("mail", "m").Receipt, "--max-failures", "1"), "holdfast: failed mail m, but")
-	tells(run("", "failed", "purge", "m"), "holdfast: purged m, but")
-	tells(run("", "pause", "mail"), "holdfast: paused mail, but")
-	tells(run("", "resume", "mail"), "holdfast: resumed mail, but")
-	tells(run("", "cursor", "mail", "--set", "7"), "holdfast: set the cursor of mail, but")
-	tells(run("", "set", "--queue", "mail", "failed_namespace=x"), "holdfast: set failed_namespace=x of mail, but")
-	tells(run("", "status", "--watch"), "holdfast: write ")
-	tells(run("1\n2\n3\n", "enqueue", "mail", "--ndjson"), "holdfast: accepted 3 messages")
-	tells(run("", "clear", "mail"), "holdfast: removed the messages of mail, but")
-	tells(run("", "set", "on_dead_owner=recover"), "holdfast: set on_dead_owner=recover, but")
+	wantReport(run("", "extend", receipt, "--lease", "none"), "holdfast: extended mail m, but")
+	wantReport(run("", "reap", "--receipt", receipt), "holdfast: reaped mail m, but")
+	wantReport(run("", "retry", "--delay=0s", receipt), "holdfast: retried mail m, but")
+	wantReport(run("", "fail", s.Claim("mail", "m").Receipt, "--cause", "x"), "holdfast: failed mail m, but")
+	wantReport(run("", "reprocess", "m"), "holdfast: reprocessed m, but")
+	wantReport(run("", "retry", "--delay=0s", s.Claim("mail", "m").Receipt, "--max-failures", "1"), "holdfast: failed mail m, but")
+	wantReport(run("", "failed", "purge", "m"), "holdfast: purged m, but")
+	wantReport(run("", "pause", "mail"), "holdfast: paused mail, but")
+	wantReport(run("", "resume", "mail"), "holdfast: resumed mail, but")
+	wantReport(run("", "cursor", "mail", "--set", "7"), "holdfast: set the cursor of mail, but")
+	wantReport(run("", "set", "--queue", "mail", "failed_namespace=x"), "holdfast: set failed_namespace=x of mail, but")
+	wantReport(run("", "status", "--watch"), "holdfast: write ")
+	wantReport(run("1\n2\n3\n", "enqueue", "mail", "--ndjson"), "holdfast: accepted 3 messages")
+	wantReport(run("", "clear", "mail"), "holdfast: removed the messages of mail, but")
+	wantReport(run("", "set", "on_dead_owner=recover"), "holdfast: set on_dead_owner=recover, but")
 
 	var receipts []string
 	s.MustFeed(strings.Repeat("1\n", 40), "enqueue", "mail", "--ndjson")
@@ -87,13 +87,13 @@ func TestAChangeIsReportedWhenStdoutFails(t *testing.T) {
 	if receipts = clitest.Lines(got.Err)[1:]; len(receipts) != 40 {
 		t.Fatalf("%d receipts", len(receipts))
 	}
-	tells(run("", append([]string{"ack"}, receipts...)...), fmt.Sprintf("holdfast: acked %d messages", 40))
+	wantReport(run("", append([]string{"ack"}, receipts...)...), fmt.Sprintf("holdfast: acked %d messages", 40))
 	if st := clitest.Decode[status.Line](t, s.Must("status", "--json")); !st.Queues["mail"].Complete {
 		t.Errorf("%+v", st)
 	}
 	other := t.TempDir() + "/other"
 	s2 := s.Dir
 	s.Dir = other
-	tells(run("", "init"), "holdfast: created a store in "+other+", but")
+	wantReport(run("", "init"), "holdfast: created a store in "+other+", but")
 	s.Dir = s2
 }

@@ -26,14 +26,14 @@ func TestRates(t *testing.T) {
 		now     *Snapshot
 		in, out string
 	}{
-		{"the first look", nil, snapshotOf(2, true, was), "-", "-"},
-		{"nothing happened", snapshotOf(0, true, was), snapshotOf(2, true, was), "0", "0"},
-		{"some of each", snapshotOf(0, true, was), snapshotOf(4, true, &queue.Counters{Enqueued: 12, Reprocessed: 2, Completed: 7, Failed: 2, Superseded: 2, Cleared: 3}), "0.8", "1.5"},
+		{"first sample", nil, snapshotOf(2, true, was), "-", "-"},
+		{"no activity", snapshotOf(0, true, was), snapshotOf(2, true, was), "0", "0"},
+		{"messages in and out", snapshotOf(0, true, was), snapshotOf(4, true, &queue.Counters{Enqueued: 12, Reprocessed: 2, Completed: 7, Failed: 2, Superseded: 2, Cleared: 3}), "0.8", "1.5"},
 		{"a new queue", snapshotOf(0, true, nil), snapshotOf(10, true, was), "1.1", "0.8"},
-		{"a queue that was not seen", snapshotOf(0, false, nil), snapshotOf(10, true, was), "-", "-"},
-		{"a counter went back", snapshotOf(0, true, was), snapshotOf(10, true, &queue.Counters{Enqueued: 100, Reprocessed: 1, Completed: 4, Failed: 1, Superseded: 1, Cleared: 1}), "-", "-"},
-		{"no time went by", snapshotOf(2, true, was), snapshotOf(2, true, was), "-", "-"},
-		{"the clock went back", snapshotOf(9, true, was), snapshotOf(2, true, was), "-", "-"},
+		{"queue missing from the previous sample", snapshotOf(0, false, nil), snapshotOf(10, true, was), "-", "-"},
+		{"counter decreased", snapshotOf(0, true, was), snapshotOf(10, true, &queue.Counters{Enqueued: 100, Reprocessed: 1, Completed: 4, Failed: 1, Superseded: 1, Cleared: 1}), "-", "-"},
+		{"no time elapsed", snapshotOf(2, true, was), snapshotOf(2, true, was), "-", "-"},
+		{"clock set back", snapshotOf(9, true, was), snapshotOf(2, true, was), "-", "-"},
 	} {
 		f := RatesOf(try.before, try.now, "q")
 		if in, out := rateText(f.In), rateText(f.Out); in != try.in || out != try.out {

@@ -31,7 +31,7 @@ func TestWaitWithZeroTimeout(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedWaitNamesNoCommand(t *testing.T) {
+func TestInterruptedWaitSuggestsNoCommand(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
 	ctx, interrupt := context.WithCancel(t.Context())

@@ -62,14 +62,14 @@ func (*lateStore) Inspect(context.Context, holdfast.InspectOptions) (holdfast.In
 }
 
 // The exit code must agree with the final status that is printed.
-func TestWaitThatEndsComplete(t *testing.T) {
+func TestWaitCompletesAtTimeout(t *testing.T) {
 	s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(&lateStore{})}
 	if st := clitest.Decode[Line](t, s.Must("wait", "--timeout", "1ms", "--json")); !st.Confirmed {
 		t.Errorf("%+v", st)
 	}
 }
 
-func TestAnInterruptedWaitSaysSo(t *testing.T) {
+func TestInterruptedWaitIsReported(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
 	ctx, interrupt := context.WithCancel(t.Context())

@@ -190,9 +190,9 @@ func frame(sess *session.Session, v *Snapshot, rates map[string]Rates, width, he
 		rows = append(rows, QueueRow(v, name, rates[name]))
 	}
 	table := display.Table(QueueColumns, rows, width)
-	if room := height - 1 - len(lines); height > 0 && len(table) > room {
-		hidden := len(table) - max(room-1, 1)
-		table = append(table[:max(room-1, 1)], display.Truncate("… "+display.Plural(int64(hidden), "more queue"), width))
+	if maxRows := height - 1 - len(lines); height > 0 && len(table) > maxRows {
+		hidden := len(table) - max(maxRows-1, 1)
+		table = append(table[:max(maxRows-1, 1)], display.Truncate("… "+display.Plural(int64(hidden), "more queue"), width))
 	}
 	table[0] = style.Bold(table[0])
 	return append(lines, table...)

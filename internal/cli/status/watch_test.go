@@ -28,7 +28,7 @@ type replayStore struct {
 	statuses []holdfast.Inspection
 	end      error // returned at the end; nil cancels instead
 	stop     context.CancelFunc
-	asked    []holdfast.InspectOptions
+	calls    []holdfast.InspectOptions
 }
 
 func (r *replayStore) Close() error { return nil }
@@ -38,7 +38,7 @@ func (r *replayStore) List(context.Context, string, queue.ListOptions) (queue.Pa
 }
 
 func (r *replayStore) Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error) {
-	r.asked = append(r.asked, o)
+	r.calls = append(r.calls, o)
 	if len(r.statuses) == 0 {
 		if r.end == nil {
 			r.stop()
@@ -78,7 +78,7 @@ func watchOver(t *testing.T, frames []holdfast.Inspection, end error, tty bool, 
 	sess.Now = func() time.Time { clock = clock.Add(time.Second); return clock }
 	sess.After = func(d time.Duration) <-chan time.Time {
 		if d != 300*time.Millisecond {
-			t.Errorf("it looks every %v", d)
+			t.Errorf("unexpected refresh interval %v", d)
 		}
 		now := make(chan time.Time, 1)
 		now <- time.Time{}
@@ -100,15 +100,15 @@ func TestStatusWatch(t *testing.T) {
 	}{
 		{"text", nil, nil, clierr.ExitDone, "7 1 0 - | 7 0 1 0 | 8 0 0 1.0 | 8 0 0 0 |"},
 		{"json", []string{"--json"}, nil, clierr.ExitDone, "7 1 0 - | 7 0 1 0 | 8 0 0 1.0 | 8 0 0 0 |"},
-		{"error", []string{"--json"}, errors.New("no look"), clierr.ExitIO, "7 1 0 - | 7 0 1 0 | 8 0 0 1.0 | 8 0 0 0 |"},
+		{"error", []string{"--json"}, errors.New("injected error"), clierr.ExitIO, "7 1 0 - | 7 0 1 0 | 8 0 0 1.0 | 8 0 0 0 |"},
 	} {
 		t.Run(try.name, func(t *testing.T) {
 			run := watchOver(t, watchFrames, try.end, false, nil, 20, 5, try.args...)
 			if run.code != try.exit || (run.errs.Len() > 0) != (try.end != nil) {
 				t.Errorf("exit %d, %s", run.code, run.errs.String())
 			}
-			if len(run.r.asked) != len(watchFrames)+1 || len(run.r.asked[0].Queues) != 1 || run.r.asked[0].Orphans {
-				t.Errorf("looks: %+v", run.r.asked)
+			if len(run.r.calls) != len(watchFrames)+1 || len(run.r.calls[0].Queues) != 1 || run.r.calls[0].Orphans {
+				t.Errorf("status calls: %+v", run.r.calls)
 			}
 			shown := ""
 			for i, l := range clitest.Lines(run.out.String()) {
@@ -123,14 +123,14 @@ func TestStatusWatch(t *testing.T) {
 				q := line.Queues["chat"]
 				shown += fmt.Sprintln(line.Revision, q.Scheduled, q.Ready, rateText(line.Watch["chat"].Out), "|")
 				if oldest := line.Watch["chat"].Oldest; (oldest == nil) != (q.Unacked == 0) {
-					t.Errorf("the oldest is of %v: %s", oldest, l)
+					t.Errorf("unexpected oldest time %v: %s", oldest, l)
 				}
 			}
 			if shown = strings.Join(strings.Fields(shown), " "); shown != try.want {
 				t.Errorf("shown %q, want %q:\n%s", shown, try.want, run.out.String())
 			}
 			if strings.Contains(run.out.String(), "\x1b") {
-				t.Errorf("escape sequences in what is no terminal: %q", run.out.String())
+				t.Errorf("escape sequences in non-terminal output: %q", run.out.String())
 			}
 		})
 	}
@@ -196,7 +196,7 @@ func TestStatusWatchSeesCommits(t *testing.T) {
 	}
 	tick <- time.Time{}
 	if st := clitest.Decode[watchLine](t, <-wrote); rateText(st.Watch["chat"].In) != "0" {
-		t.Errorf("once nothing comes any more: %+v", st)
+		t.Errorf("when idle: %+v", st)
 	}
 	tick <- time.Time{} // nothing new
 	tick <- time.Time{}

@@ -48,7 +48,7 @@ func newSession(dir string, e *session.Engine) *session.Session {
 func TestTopActions(t *testing.T) {
 	s := clitest.NewStore(t)
 	for _, id := range []string{"back", "gone"} {
-		s.Must("fail", s.Claimed("mail", id, "none").Receipt, "--cause", "bad "+evil)
+		s.Must("fail", s.Claimed("mail", id, "none").Receipt, "--cause", "bad "+hostileText)
 	}
 	s.Must("enqueue", "chat", "1", "--id", "held")
 	s.Must("claim", "chat", "--lease", "none", "--label", "w1")

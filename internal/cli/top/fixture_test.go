@@ -20,11 +20,11 @@ import (
 
 // A fakeBackend returns a fixed snapshot and records actions.
 type fakeBackend struct {
-	view   *status.Snapshot
-	err    error
-	did    []string
-	doErr  error
-	before func(ctx context.Context) // called when an action starts
+	view      *status.Snapshot
+	err       error
+	performed []string
+	doErr     error
+	before    func(ctx context.Context) // called when an action starts
 }
 
 func (f *fakeBackend) refresh(context.Context) (*status.Snapshot, error) { return f.view, f.err }
@@ -33,12 +33,12 @@ func (f *fakeBackend) do(ctx context.Context, d action) (string, error) {
 	if f.before != nil {
 		f.before(ctx)
 	}
-	did := strings.Join(strings.Fields(strings.Join([]string{d.verb, d.queue, d.entry.ID, d.entry.FailedName}, " ")), " ")
+	performed := strings.Join(strings.Fields(strings.Join([]string{d.verb, d.queue, d.entry.ID, d.entry.FailedName}, " ")), " ")
 	if f.doErr != nil {
 		return "", f.doErr
 	}
-	f.did = append(f.did, did)
-	return "did " + did, nil
+	f.performed = append(f.performed, performed)
+	return "did " + performed, nil
 }
 
 // A fixture drives a model without a terminal. Commands run synchronously, and
@@ -127,11 +127,11 @@ func (b *fixture) check() {
 	m := b.m.(*model)
 	lines := b.screen()
 	if len(lines) != m.height {
-		b.t.Fatalf("%d lines in %d:\n%s", len(lines), m.height, strings.Join(lines, "\n"))
+		b.t.Fatalf("%d lines, want at most %d:\n%s", len(lines), m.height, strings.Join(lines, "\n"))
 	}
 	for _, l := range lines {
 		if ansi.StringWidth(l) > m.width {
-			b.t.Errorf("%d cells in %d: %q", ansi.StringWidth(l), m.width, l)
+			b.t.Errorf("the line is %d cells wide, want at most %d: %q", ansi.StringWidth(l), m.width, l)
 		}
 		if found := clitest.UnsafeIn(l); found != nil {
 			b.t.Errorf("%v in %q", found, l)
@@ -149,12 +149,12 @@ func (b *fixture) has(text string) {
 func (b *fixture) hasNot(text string) {
 	b.t.Helper()
 	if joined := strings.Join(b.screen(), "\n"); strings.Contains(joined, text) {
-		b.t.Errorf("%q on the screen:\n%s", text, joined)
+		b.t.Errorf("unexpected %q on the screen:\n%s", text, joined)
 	}
 }
 
-// evil contains terminal escape sequences.
-const evil = "\x1b]0;owned\a\x1b[2Jred\u009b31m\u202e\r\nnext"
+// hostileText contains terminal escape sequences.
+const hostileText = "\x1b]0;owned\a\x1b[2Jred\u009b31m\u202e\r\nnext"
 
 func sampleSnapshot() *status.Snapshot {
 	at := time.Date(2026, 3, 4, 5, 6, 7, 0, time.Local)
@@ -171,11 +171,11 @@ func sampleSnapshot() *status.Snapshot {
 		Oldest: map[string]time.Time{"chat": at.Add(-time.Hour), "uploads/thumbnails-of-everything": at.Add(-3 * 24 * time.Hour)},
 		Claims: []queue.Entry{
 			{Queue: "chat", ID: "a", State: queue.Processing, Label: "worker-1", Receipt: receipt("chat", "a"), Attempts: 1, Deadline: at.Add(5 * time.Minute)},
-			{Queue: "chat", ID: "b", State: queue.Processing, Label: evil, Receipt: receipt("chat", "b"), Attempts: 3, Deadline: at.Add(-time.Minute), Overdue: true, LastError: evil},
+			{Queue: "chat", ID: "b", State: queue.Processing, Label: hostileText, Receipt: receipt("chat", "b"), Attempts: 3, Deadline: at.Add(-time.Minute), Overdue: true, LastError: hostileText},
 		},
 		Failed: []queue.Entry{
 			{Queue: "chat", ID: "c", FailedName: "c", Generation: "g1", FailedAt: at.Add(-2 * time.Minute), Attempts: 5, LastError: "no route to host"},
-			{Queue: "mail", ID: "d", FailedName: "d~g2", Generation: "g2", FailedAt: at.Add(-4 * time.Hour), Attempts: 1, LastError: evil},
+			{Queue: "mail", ID: "d", FailedName: "d~g2", Generation: "g2", FailedAt: at.Add(-4 * time.Hour), Attempts: 1, LastError: hostileText},
 		},
 	}
 }

@@ -18,16 +18,16 @@ func (m *model) wrapped(text string) []string {
 	return strings.Split(ansi.Wrap(text, m.width, ""), "\n")
 }
 
-// footLines limits the height of a notice. A prompt may be taller if it fits.
-const footLines = 4
+// footerLines limits the height of a notice. A prompt may be taller if it fits.
+const footerLines = 4
 
-// foot renders the confirmation prompt, or else the notice and the key hints.
-func (m *model) foot() []string {
+// footer renders the confirmation prompt, or else the notice and the key hints.
+func (m *model) footer() []string {
 	var lines []string
 	switch {
 	case m.confirming != nil:
 		question := display.Printable(m.confirming.question())
-		height := max(footLines, m.height-headLines) - 1 // word wrapping may need an extra line
+		height := max(footerLines, m.height-headLines) - 1 // word wrapping may need an extra line
 		lines = m.wrapped(display.TruncateMiddle(question, height*m.width-len(" [y/N]")) + " [y/N]")
 		for i := range lines {
 			lines[i] = m.style.Warn(lines[i])
@@ -41,7 +41,7 @@ func (m *model) foot() []string {
 		lines = []string{display.TruncateMiddle(display.Printable(what), m.width)}
 	case m.notice != "":
 		lines = m.wrapped(display.Printable(m.notice))
-		lines = lines[:min(len(lines), footLines)]
+		lines = lines[:min(len(lines), footerLines)]
 		if m.noticeIsError {
 			for i := range lines {
 				lines[i] = m.style.Warn(lines[i])

@@ -19,14 +19,14 @@ import (
 
 // Only y confirms an action, and it applies to the target in the prompt.
 func TestTopAsksBeforeEveryAction(t *testing.T) {
-	for _, try := range []struct{ keys, question, did string }{
+	for _, try := range []struct{ keys, question, performed string }{
 		{"p", "pause chat?", "pause chat"},
 		{"down p", "resume mail? [y/N]", "resume mail"},
 		{"2 x", "chat a?", "requeue chat a"},
 		{"3 r", "c in chat?", "reprocess chat c c"},
 		{"3 down d", "d~g2 from mail?", "purge mail d d~g2"},
 	} {
-		t.Run(try.did, func(t *testing.T) {
+		t.Run(try.performed, func(t *testing.T) {
 			store := &fakeBackend{view: sampleSnapshot()}
 			b := newFixture(t, store, 80, 24)
 			for _, no := range []string{"n", "esc", "enter", "q", "p", "x", "r", "d", "tab"} {
@@ -34,8 +34,8 @@ func TestTopAsksBeforeEveryAction(t *testing.T) {
 				b.has(try.question)
 				b.press(no)
 				b.hasNot("[y/N]")
-				if len(store.did) != 0 || b.quit {
-					t.Fatalf("after %s: %q, quit %v", no, store.did, b.quit)
+				if len(store.performed) != 0 || b.quit {
+					t.Fatalf("after %s: %q, quit %v", no, store.performed, b.quit)
 				}
 				b.press("esc home")
 				if strings.HasPrefix(try.keys, "down") {
@@ -48,13 +48,13 @@ func TestTopAsksBeforeEveryAction(t *testing.T) {
 			b.send(tickMsg{})
 			b.has(try.question)
 			b.press("y")
-			if !slices.Equal(store.did, []string{try.did}) {
-				t.Errorf("did %q, want %q", store.did, try.did)
+			if !slices.Equal(store.performed, []string{try.performed}) {
+				t.Errorf("did %q, want %q", store.performed, try.performed)
 			}
-			b.has("did " + try.did)
+			b.has("did " + try.performed)
 			b.press("y y")
-			if len(store.did) != 1 {
-				t.Errorf("did it again: %q", store.did)
+			if len(store.performed) != 1 {
+				t.Errorf("the action ran twice: %q", store.performed)
 			}
 		})
 	}
@@ -70,8 +70,8 @@ func TestTopActsOnTheConfirmedMessage(t *testing.T) {
 	b.send(tickMsg{})
 	b.has("> d~g2")
 	b.press("y")
-	if len(store.did) != 1 || store.did[0] != "purge chat c c" {
-		t.Errorf("did %q", store.did)
+	if len(store.performed) != 1 || store.performed[0] != "purge chat c c" {
+		t.Errorf("did %q", store.performed)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestTopCursorStaysOnItsRow(t *testing.T) {
 }
 
 func TestTopShowsErrorsInPlace(t *testing.T) {
-	store := &fakeBackend{err: errors.New("state.json: no " + evil)}
+	store := &fakeBackend{err: errors.New("state.json: no " + hostileText)}
 	b := newFixture(t, store, 80, 24)
 	b.has("state.json: no \\u001b")
 	store.err = context.DeadlineExceeded
@@ -123,7 +123,7 @@ func TestTopShowsErrorsInPlace(t *testing.T) {
 	b.has("pid 42")
 	b.send(tea.WindowSizeMsg{Width: 80, Height: 24})
 
-	store.doErr = errors.New("refused: " + evil)
+	store.doErr = errors.New("refused: " + hostileText)
 	b.press("p y")
 	b.has("refused: \\u001b")
 	b.press("j")
@@ -156,7 +156,7 @@ func TestTopRespondsWhileTheStoreIsSlow(t *testing.T) {
 	}
 
 	b = newFixture(t, store, 80, 24)
-	store.before, store.did = nil, nil
+	store.before, store.performed = nil, nil
 	b.hold = true
 	b.send(tickMsg{})
 	b.press("p y")

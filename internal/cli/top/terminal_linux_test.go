@@ -26,7 +26,7 @@ type tmux struct {
 func newTmux(t *testing.T, width, height int) *tmux {
 	t.Helper()
 	if _, err := exec.LookPath("tmux"); err != nil {
-		testrun.Skip(t, "no tmux here, which is the terminal")
+		testrun.Skip(t, "needs tmux")
 	}
 	dir, err := os.MkdirTemp("", "holdfast-tmux-") // socket paths must be short
 	if err != nil {
@@ -79,20 +79,20 @@ func (m *tmux) wait(texts ...string) string {
 func TestTopInATerminal(t *testing.T) {
 	switch {
 	case testing.Short():
-		t.Skip("tmux for some seconds")
+		t.Skip("runs tmux for several seconds")
 	case testrun.RaceDetector():
-		t.Skip("at its end bubbletea closes what its reader still asks for its descriptor: a race of its own")
+		t.Skip("bubbletea has a data race between closing and reading its input on exit")
 	}
 	s := clitest.NewStore(t)
-	s.Must("fail", s.Claimed("mail", "bad", "none").Receipt, "--cause", evil)
+	s.Must("fail", s.Claimed("mail", "bad", "none").Receipt, "--cause", hostileText)
 	s.Must("enqueue", "mail", "1", "--id", "next")
 	m := newTmux(t, 40, 20)
 	pidFile := filepath.Join(t.TempDir(), "pid")
-	ways := []string{"q", "TERM", "C-c", "INT"}
+	exits := []string{"q", "TERM", "C-c", "INT"}
 	if !testrun.Thorough() || testrun.RaceDetector() {
-		ways = ways[:2]
+		exits = exits[:2]
 	}
-	for _, out := range ways {
+	for _, out := range exits {
 		before := m.settings()
 		m.do("send-keys", topUnder(s.Dir, "1", pidFile), "Enter")
 		m.wait("[1:queues]", "> mail", "? help")

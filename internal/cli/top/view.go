@@ -73,10 +73,10 @@ func (m *model) View() tea.View {
 const headLines = 4
 
 // visibleRows returns the number of table rows that fit.
-func (m *model) visibleRows() int { return max(1, m.height-headLines-len(m.foot())) }
+func (m *model) visibleRows() int { return max(1, m.height-headLines-len(m.footer())) }
 
 func (m *model) screen() []string {
-	foot := m.foot()
+	footer := m.footer()
 	lines := m.head()
 	switch {
 	case m.help:
@@ -86,11 +86,11 @@ func (m *model) screen() []string {
 	default:
 		lines = append(lines, m.table()...)
 	}
-	body := max(0, m.height-len(foot))
+	body := max(0, m.height-len(footer))
 	for len(lines) < body {
 		lines = append(lines, "")
 	}
-	return append(lines[:body:body], foot...)
+	return append(lines[:body:body], footer...)
 }
 
 // text formats a line, escapes it and truncates it to the window.

@@ -44,7 +44,7 @@ func TestTopScreens(t *testing.T) {
 // Every view fits every window size.
 func TestTopFitsEveryWindow(t *testing.T) {
 	for _, keys := range []string{"", "2", "3 end", "2 down x", "3 down d", "? tab", "enter", "2 down enter", "/ ö ö", "3 down r y"} {
-		b := newFixture(t, &fakeBackend{view: sampleSnapshot(), doErr: errors.New("no " + evil + strings.Repeat("so long a story ", 60))}, 80, 24)
+		b := newFixture(t, &fakeBackend{view: sampleSnapshot(), doErr: errors.New("no " + hostileText + strings.Repeat("so long a story ", 60))}, 80, 24)
 		b.press(keys)
 		for width := 12; width < 130; width += 3 {
 			b.send(tea.WindowSizeMsg{Width: width, Height: 6 + width%20}) // send checks each screen

@@ -26,7 +26,7 @@ import (
 	holdfast "example.com/holdfast/v2"
 )
 
-func TestWorkGivesTheCommandItsMessage(t *testing.T) {
+func TestWorkPassesTheMessageToTheCommand(t *testing.T) {
 	s := clitest.NewStore(t)
 	const payload = "{ \"b\":9007199254740993, \"a\":1.0, \"z\":-0, \"e\":1e400, \"s\":\"<a&b>\u2028\" }"
 	s.MustFeed(payload, "enqueue", "chat", "--file", "-", "--id", "m", "--key", "chat 42")
@@ -40,7 +40,7 @@ func TestWorkGivesTheCommandItsMessage(t *testing.T) {
 		t.Errorf("the command saw %q, want %q", text, want)
 	}
 	if r, err := queue.ParseReceipt(text[7]); err != nil || r.ID != "m" || r.Attempt != 1 {
-		t.Errorf("its receipt: %v %v", r, err)
+		t.Errorf("the command's receipt: %v %v", r, err)
 	}
 	if st := clitest.Decode[status.Line](t, s.Must("status", "--json")); !st.Queues["chat"].Complete || st.Queues["chat"].Counters.Completed != 1 {
 		t.Errorf("afterwards: %+v", st)
@@ -58,9 +58,9 @@ func TestWorkExitStatus(t *testing.T) {
 		{"bad data", "echo no such mailbox >&2; exit 65", "exit status 65: no such mailbox", 1},
 		{"bad data, silent", "exit 65", "exit status 65", 1},
 		{"temporary", "echo busy >&2; exit 75", "exit status 75: busy", 3},
-		{"any other", "echo first >&2; echo last >&2; exit 1", "exit status 1: first\nlast", 3},
+		{"other exit status", "echo first >&2; echo last >&2; exit 1", "exit status 1: first\nlast", 3},
 		{"a signal", "kill -9 $$", "ended by signal killed", 3},
-		{"in the end", `test "$HOLDFAST_ATTEMPT" = 3`, "", 3},
+		{"succeeds eventually", `test "$HOLDFAST_ATTEMPT" = 3`, "", 3},
 		{"input not read", "exec <&-; exit 0", "", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -104,7 +104,7 @@ func TestWorkKeepsTheEndOfStderr(t *testing.T) {
 	}
 }
 
-func TestWorkRefusesWhatItCannotRun(t *testing.T) {
+func TestWorkRefusesInvalidCommands(t *testing.T) {
 	s := clitest.NewStore(t)
 	dir := t.TempDir()
 	plain := filepath.Join(dir, "plain")
@@ -183,7 +183,7 @@ func TestWorkDrains(t *testing.T) {
 			}
 			if c.completed == 1 {
 				skipTo(t, out, "draining")
-				letGo(t, fifo)
+				unblockFIFO(t, fifo)
 			}
 			if err := cmd.Wait(); err != nil {
 				t.Errorf("work: %v", err)
@@ -196,8 +196,8 @@ func TestWorkDrains(t *testing.T) {
 	}
 }
 
-// letGo waits for a reader of the FIFO and unblocks it.
-func letGo(t *testing.T, fifo string) {
+// unblockFIFO waits for a reader of the FIFO and unblocks it.
+func unblockFIFO(t *testing.T, fifo string) {
 	t.Helper()
 	f, err := os.OpenFile(fifo, os.O_WRONLY, 0)
 	if err != nil {
@@ -263,7 +263,7 @@ func TestWorkCommandSurvivesTheWorker(t *testing.T) {
 	if got := s.Run("reap"); got.Code != clierr.ExitNothing {
 		t.Errorf("reap while the command runs: %+v", got)
 	}
-	letGo(t, gate)
+	unblockFIFO(t, gate)
 	skipTo(t, out, "200002")
 	clitest.Within(t, "the claim is reaped", func() bool { return s.Run("reap").Code == 0 })
 }
@@ -290,13 +290,13 @@ func TestWorkLostLeaseDoesNotOverlap(t *testing.T) {
 	s.Run("release", out.Text())
 	skipTo(t, out, "stopping")
 	until(s, "claimed again", func(q forms.Queue) bool { return q.Counters.Claimed > 1 })
-	letGo(t, gate)
+	unblockFIFO(t, gate)
 	if err := cmd.Wait(); err != nil || chat(s).Counters.Completed != 1 {
 		t.Errorf("%v, %+v", err, chat(s))
 	}
 }
 
-func TestWorkGoesOnWhileItsLogIsBlocked(t *testing.T) {
+func TestWorkContinuesWhileItsLogIsBlocked(t *testing.T) {
 	s := clitest.NewStore(t)
 	s.Must("enqueue", "chat", "1")
 	r, w := io.Pipe()
@@ -333,7 +333,7 @@ func TestWorkConcurrency(t *testing.T) {
 		notice.Scan()
 	}
 	for _, gate := range gates {
-		letGo(t, gate)
+		unblockFIFO(t, gate)
 	}
 	if got := <-done; got.Code != 0 {
 		t.Errorf("%+v", got)

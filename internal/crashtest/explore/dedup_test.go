@@ -45,10 +45,10 @@ func TestDedupKeys(t *testing.T) {
 		"another inode and ctime": func(_ *testing.T, d *simfs.Disk, _ *simfs.Process, _ *Journal) {
 			d.Replace("/store/state", []byte("one"))
 		},
-		"looked at": in(func(t *testing.T, root fsguard.Dir) { must(root.Open("state"))(t) }),
+		"after a read": in(func(t *testing.T, root fsguard.Dir) { must(root.Open("state"))(t) }),
 	} {
 		if make(same) != plain {
-			t.Errorf("%s: not alike", name)
+			t.Errorf("%s: the keys differ", name)
 		}
 	}
 	holding := func(value string) func(*testing.T, *simfs.Disk, *simfs.Process, *Journal) {
@@ -100,7 +100,7 @@ func TestDedupKeys(t *testing.T) {
 // keyedValue supplies its own deduplication key.
 type keyedValue struct{ text string }
 
-func (keyedValue) DedupKey() string { return "a twin" }
+func (keyedValue) DedupKey() string { return "fixed key" }
 
 func TestKeyer(t *testing.T) {
 	of := func(v any) fingerprint {

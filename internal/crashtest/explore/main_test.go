@@ -6,18 +6,10 @@ import (
 	"os"
 	"testing"
 
+	"example.com/holdfast/internal/crashtest/internal/fscheck"
 	"example.com/holdfast/internal/crashtest/leak"
 )
 
 func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
 
-// must unwraps a result or fails the test: must(dir.Create("a"))(t).
-func must[T any](v T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
-	}
-}
+func must[T any](v T, err error) func(*testing.T) T { return fscheck.Must(v, err) }

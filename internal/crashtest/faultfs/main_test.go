@@ -3,10 +3,10 @@
 package faultfs
 
 import (
-	"errors"
 	"os"
 	"testing"
 
+	"example.com/holdfast/internal/crashtest/internal/fscheck"
 	"example.com/holdfast/internal/crashtest/leak"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
@@ -23,33 +23,10 @@ func store(t *testing.T) (*simfs.Disk, *simfs.Process, fsguard.Dir) {
 	return d, p, openRoot(t, p)
 }
 
-func openRoot(t *testing.T, p fsguard.FS) fsguard.Dir {
-	t.Helper()
-	dir, err := p.OpenRoot("/store")
-	ok(t, err)
-	return dir
-}
+var (
+	ok       = fscheck.OK
+	openRoot = fscheck.OpenRoot
+	wantErr  = fscheck.WantErr
+)
 
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// must unwraps a result or fails the test: must(dir.Create("a"))(t).
-func must[T any](v T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		ok(t, err)
-		return v
-	}
-}
-
-func wantErr(t *testing.T, got error, op fsguard.Op, want error) {
-	t.Helper()
-	var e *fsguard.Error
-	if !errors.As(got, &e) || e.Op != op || !errors.Is(got, want) {
-		t.Errorf("got %v, want %s: %v", got, op, want)
-	}
-}
+func must[T any](v T, err error) func(*testing.T) T { return fscheck.Must(v, err) }

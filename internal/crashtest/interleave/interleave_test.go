@@ -81,7 +81,7 @@ func TestInterleaveDetectsFaults(t *testing.T) {
 }
 
 // Each fault goes undetected without the exploration that targets it.
-func TestInterleaveFaultsHide(t *testing.T) {
+func TestWeakerInterleavingsMissFaults(t *testing.T) {
 	usual := Options{Preemptions: -1, Random: -1, Kills: -1, PowerCuts: -1}
 	for _, fault := range []inject.FSFault{inject.NoLock, noRecovery, inject.DropDirSync} {
 		if _, err := interleave(t, toyInterleaving(fault, 2, 1), usual); err != nil {

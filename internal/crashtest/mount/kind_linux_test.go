@@ -15,7 +15,7 @@ func TestNeedKind(t *testing.T) {
 	asked := filepath.Join(bin, "asked")
 	must(t, os.WriteFile(filepath.Join(bin, "modprobe"), []byte("#!/bin/sh\necho \"$@\" >>"+asked+"\nexit 1\n"), 0o700))
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
-	lacking, unable := Kind{Type: "nosuchfs"}, Kind{Type: "proc", Needs: "/proc/no such file"}
+	missing, unsupported := Kind{Type: "nosuchfs"}, Kind{Type: "proc", Needs: "/proc/no such file"}
 	optional := func(k Kind) Kind { k.Optional = true; return k }
 	for _, tt := range []struct {
 		name string
@@ -25,12 +25,12 @@ func TestNeedKind(t *testing.T) {
 		asks string
 	}{
 		{"there", Kind{Type: "proc"}, "1", "", ""},
-		{"lacking", lacking, "", "skipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
+		{"lacking", missing, "", "skipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
 		// A real test would stop at Fatalf.
-		{"missing and required", lacking, "1", "failed: may not be skipped here: this kernel has no nosuchfs\nskipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
-		{"missing and optional", optional(lacking), "1", "skipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
-		{"unsupported and optional", optional(unable), "1", "skipped: this kernel's proc cannot do it: stat /proc/no such file: no such file or directory\n", ""},
-		{"unable", unable, "", "skipped: this kernel's proc cannot do it: stat /proc/no such file: no such file or directory\n", ""},
+		{"missing and required", missing, "1", "failed: may not be skipped here: this kernel has no nosuchfs\nskipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
+		{"missing and optional", optional(missing), "1", "skipped: this kernel has no nosuchfs\n", "nosuchfs\n"},
+		{"unsupported and optional", optional(unsupported), "1", "skipped: this kernel's proc cannot do it: stat /proc/no such file: no such file or directory\n", ""},
+		{"unable", unsupported, "", "skipped: this kernel's proc cannot do it: stat /proc/no such file: no such file or directory\n", ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Setenv("HOLDFAST_REQUIRE_ALL", tt.all)

@@ -141,7 +141,7 @@ func TestCopyIsAPowerCut(t *testing.T) {
 				}
 				for _, name := range cut.not {
 					if holds(filepath.Join(m.Dir, name)) {
-						t.Errorf("%s is there", name)
+						t.Errorf("%s survived", name)
 					}
 				}
 				m.Unmount()
@@ -340,7 +340,7 @@ func failing(t *testing.T, env string) string {
 	cmd.Env = append(os.Environ(), env, "TMPDIR="+t.TempDir())
 	out, err := cmd.CombinedOutput()
 	if err == nil {
-		t.Errorf("%s goes by", env)
+		t.Errorf("%s: the child passed, want a failure", env)
 	}
 	return string(out)
 }

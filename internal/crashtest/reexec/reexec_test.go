@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 				}
 			}
 		},
-		"fail": func([]string) error { return errors.New("a bad day") },
+		"fail": func([]string) error { return errors.New("injected error") },
 	})
 }
 
@@ -57,7 +57,7 @@ func TestExitCode(t *testing.T) {
 		code     int
 		wantText string
 	}{
-		"fail": {1, "role fail: a bad day\n"},
+		"fail": {1, "role fail: injected error\n"},
 		"none": {2, "no role \"none\"\n"},
 	} {
 		t.Run(role, func(t *testing.T) {
@@ -80,7 +80,7 @@ func TestKill(t *testing.T) {
 	p.Line(t)
 	p.Kill(t)
 	if p.Cmd.ProcessState == nil || p.Cmd.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
-		t.Errorf("it ended with %v, want killed and gone", p.Cmd.ProcessState)
+		t.Errorf("the child exited with %v, want it killed and reaped", p.Cmd.ProcessState)
 	}
 	if err := p.Cmd.Process.Kill(); !errors.Is(err, os.ErrProcessDone) {
 		t.Errorf("killed again: %v", err)

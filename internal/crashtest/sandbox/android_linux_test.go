@@ -33,16 +33,16 @@ func TestAllowedCalls(t *testing.T) {
 			}
 		})
 	}
-	var besides []string // legacy calls that arm64 lacks
+	var legacy []string // legacy calls that arm64 lacks
 	for _, call := range Allowed("amd64") {
 		if !slices.Contains(Allowed("arm64"), call) {
-			besides = append(besides, call)
+			legacy = append(legacy, call)
 		}
 	}
-	if want := []string{"arch_prctl", "vfork"}; !slices.Equal(besides, want) {
-		t.Errorf("amd64 alone has %q, want %q", besides, want)
+	if want := []string{"arch_prctl", "vfork"}; !slices.Equal(legacy, want) {
+		t.Errorf("amd64 alone has %q, want %q", legacy, want)
 	}
-	if got := len(Allowed("amd64")) - len(besides); got != len(Allowed("arm64")) {
+	if got := len(Allowed("amd64")) - len(legacy); got != len(Allowed("arm64")) {
 		t.Errorf("of arm64's %d calls amd64 has %d", len(Allowed("arm64")), got)
 	}
 	if got := Allowed("riscv64"); len(got) != 0 {

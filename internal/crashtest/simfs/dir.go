@@ -101,11 +101,11 @@ func (s *simDir) OpenDir(name string) (fsguard.Dir, error) {
 
 // make adds an inode of the mode at name, which must be unused.
 func (s *simDir) make(op fsguard.Op, name string, mode fs.FileMode) (*inode, error) {
-	there, err := s.lookup(name)
+	existing, err := s.lookup(name)
 	if err != nil {
 		return nil, err
 	}
-	if there != nil {
+	if existing != nil {
 		return nil, syscall.EEXIST
 	}
 	if err := s.changeable(); err != nil {

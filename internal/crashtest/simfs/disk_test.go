@@ -3,13 +3,13 @@
 package simfs
 
 import (
-	"errors"
 	"io"
 	"io/fs"
 	"strings"
 	"syscall"
 	"testing"
 
+	"example.com/holdfast/internal/crashtest/internal/fscheck"
 	"example.com/holdfast/internal/fsguard"
 )
 
@@ -22,36 +22,13 @@ func store(t *testing.T) (*Disk, *Process, fsguard.Dir) {
 	return d, p, openRoot(t, p)
 }
 
-func openRoot(t *testing.T, p fsguard.FS) fsguard.Dir {
-	t.Helper()
-	dir, err := p.OpenRoot("/store")
-	ok(t, err)
-	return dir
-}
+var (
+	ok       = fscheck.OK
+	openRoot = fscheck.OpenRoot
+	wantErr  = fscheck.WantErr
+)
 
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-// must unwraps a result or fails the test: must(dir.Create("a"))(t).
-func must[T any](v T, err error) func(*testing.T) T {
-	return func(t *testing.T) T {
-		t.Helper()
-		ok(t, err)
-		return v
-	}
-}
-
-func wantErr(t *testing.T, got error, op fsguard.Op, want error) {
-	t.Helper()
-	var e *fsguard.Error
-	if !errors.As(got, &e) || e.Op != op || !errors.Is(got, want) {
-		t.Errorf("got %v, want %s: %v", got, op, want)
-	}
-}
+func must[T any](v T, err error) func(*testing.T) T { return fscheck.Must(v, err) }
 
 func TestKillLosesDescriptorsAndNothingElse(t *testing.T) {
 	d, p, dir := store(t)
@@ -266,7 +243,7 @@ func TestSettings(t *testing.T) {
 			goto lossy
 		}
 	}
-	t.Error("the name can never survive")
+	t.Error("no image contains the new name")
 lossy:
 	d.SetSpace(fsguard.Space{Type: "nfs", Network: true, Free: 7})
 	if got := must(dir.Space())(t); got != (fsguard.Space{Type: "nfs", Network: true, Free: 7}) {

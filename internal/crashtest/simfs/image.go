@@ -89,7 +89,7 @@ func (d *Disk) after(l loss) *Disk {
 func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), keepUnsynced bool) *Disk {
 	out := blank(d.conf)
 	out.lastSerial, out.clock, out.desc, out.explain = d.lastSerial, d.clock, d.desc, d.explain
-	made, ops := map[*inode]*inode{}, map[*nameOp]*nameOp{}
+	copies, ops := map[*inode]*inode{}, map[*nameOp]*nameOp{}
 	var cloneInode func(n *inode) *inode
 	copyNames := func(names map[string]*inode) map[string]*inode {
 		if names == nil {
@@ -102,13 +102,13 @@ func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), keepUnsynced b
 		return m
 	}
 	cloneInode = func(n *inode) *inode {
-		if t := made[n]; t != nil {
+		if t := copies[n]; t != nil {
 			return t
 		}
 		t := &inode{
 			serial: n.serial, num: n.num, mode: n.mode, uid: n.uid, ctime: n.ctime, target: n.target,
 		}
-		made[n] = t
+		copies[n] = t
 		names, data := see(n)
 		t.names, t.data = copyNames(names), data
 		if keepUnsynced {
@@ -134,7 +134,7 @@ func (d *Disk) copy(see func(*inode) (map[string]*inode, []byte), keepUnsynced b
 	if out.linked != nil {
 		out.linked = slices.DeleteFunc(out.reachable(), func(n *inode) bool { return len(n.ops) == 0 })
 	}
-	out.adopt(made)
+	out.adopt(copies)
 	return out
 }
 
@@ -151,14 +151,14 @@ func copied(list []*nameOp, ops map[*nameOp]*nameOp) (out []*nameOp) {
 
 // adopt recomputes link counts and used space. If two inodes share a number, it
 // renumbers the older one.
-func (d *Disk) adopt(made map[*inode]*inode) {
+func (d *Disk) adopt(copies map[*inode]*inode) {
 	d.root.links = 1
-	for _, n := range made {
+	for _, n := range copies {
 		for _, child := range n.names {
 			child.links++
 		}
 	}
-	nodes := slices.SortedFunc(maps.Values(made), func(a, b *inode) int { return int(b.serial) - int(a.serial) })
+	nodes := slices.SortedFunc(maps.Values(copies), func(a, b *inode) int { return int(b.serial) - int(a.serial) })
 	var late []*inode
 	for _, n := range nodes {
 		n.locks = map[*desc]fsguard.LockMode{}
@@ -247,19 +247,19 @@ func describeContent(choice string, n *inode) string {
 func (d *Disk) paths() map[*inode]string {
 	out := map[*inode]string{d.root: "/"}
 	for _, n := range d.reachable() {
-		give := func(name string, child *inode) {
+		addChild := func(name string, child *inode) {
 			if _, ok := out[child]; !ok {
 				out[child] = path.Join(out[n], name)
 			}
 		}
 		for _, name := range slices.Sorted(maps.Keys(n.names)) {
-			give(name, n.names[name])
+			addChild(name, n.names[name])
 		}
 		for _, name := range slices.Sorted(maps.Keys(n.baseNames)) {
-			give(name, n.baseNames[name])
+			addChild(name, n.baseNames[name])
 		}
 		for _, o := range n.ops {
-			give(o.name, o.node)
+			addChild(o.name, o.node)
 		}
 	}
 	return out

@@ -143,32 +143,32 @@ func (d *Disk) sample(limit int, seed uint64) iter.Seq[loss] {
 				unsynced = append(unsynced, n)
 			}
 		}
-		given := map[string]bool{}
-		give := func(l loss) bool {
+		emitted := map[string]bool{}
+		emit := func(l loss) bool {
 			l, key := d.reduce(l)
-			if given[key] {
+			if emitted[key] {
 				return true
 			}
-			given[key] = true
+			emitted[key] = true
 			return yield(l)
 		}
 		for l := range special(unsynced) {
-			if !give(l) {
+			if !emit(l) {
 				return
 			}
 		}
 		r := rand.New(rand.NewPCG(seed, 0))
 		// Give up after 100 consecutive duplicates.
-		for try, last := 0, 0; len(given) < limit && try < last+100; try++ {
+		for try, last := 0, 0; len(emitted) < limit && try < last+100; try++ {
 			l, p := loss{}, []float64{0.2, 0.5, 0.8, 0.95}[try%4]
 			for _, n := range unsynced {
 				l[n.serial] = n.anyChoice(r, p)
 			}
-			before := len(given)
-			if !give(l) {
+			before := len(emitted)
+			if !emit(l) {
 				return
 			}
-			if len(given) > before {
+			if len(emitted) > before {
 				last = try
 			}
 		}

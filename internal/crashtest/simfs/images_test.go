@@ -246,7 +246,7 @@ func TestSamples(t *testing.T) {
 	}
 	for i, desc := range descs {
 		if slices.Index(descs, desc) != i {
-			t.Errorf("%s comes twice", desc)
+			t.Errorf("duplicate image %s", desc)
 		}
 		img, err := d.Image(desc)
 		ok(t, err)

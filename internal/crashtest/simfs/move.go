@@ -32,7 +32,7 @@ func (s *simDir) Link(oldName string, to fsguard.Dir, newName string) error {
 }
 
 // pair looks up a source and destination. there is nil if newName is unused.
-func (s *simDir) pair(oldName string, to fsguard.Dir, newName string, refused error) (t *simDir, n, there *inode, err error) {
+func (s *simDir) pair(oldName string, to fsguard.Dir, newName string, refused error) (t *simDir, n, existing *inode, err error) {
 	for _, name := range []string{oldName, newName} {
 		if err := fsguard.CheckName(name); err != nil {
 			return nil, nil, nil, err
@@ -50,9 +50,9 @@ func (s *simDir) pair(oldName string, to fsguard.Dir, newName string, refused er
 		return nil, nil, nil, errClosed
 	}
 	if n, err = s.find(oldName); err == nil {
-		there, err = t.lookup(newName)
+		existing, err = t.lookup(newName)
 	}
-	return t, n, there, err
+	return t, n, existing, err
 }
 
 func (s *simDir) move(oldName string, to fsguard.Dir, newName string, fresh bool) error {
@@ -60,22 +60,22 @@ func (s *simDir) move(oldName string, to fsguard.Dir, newName string, fresh bool
 	if fresh {
 		refused = s.p.d.conf.moveNewErr
 	}
-	t, n, there, err := s.pair(oldName, to, newName, refused)
+	t, n, existing, err := s.pair(oldName, to, newName, refused)
 	switch {
 	case err != nil:
 		return err
-	case fresh && there != nil:
+	case fresh && existing != nil:
 		return syscall.EEXIST
-	case there.trail(s.n) != nil:
+	case existing.trail(s.n) != nil:
 		return syscall.ENOTEMPTY // the destination contains the source
 	case n.mode.IsDir() && s.n != t.n:
 		return syscall.EXDEV
 	}
-	return s.replace(oldName, t, newName, n, there)
+	return s.replace(oldName, t, newName, n, existing)
 }
 
 // replace applies the checks of rename(2) and moves n over there, if any.
-func (s *simDir) replace(oldName string, t *simDir, newName string, n, there *inode) error {
+func (s *simDir) replace(oldName string, t *simDir, newName string, n, existing *inode) error {
 	for _, dir := range []*simDir{s, t} {
 		if err := dir.changeable(); err != nil {
 			return err
@@ -84,12 +84,12 @@ func (s *simDir) replace(oldName string, t *simDir, newName string, n, there *in
 	switch {
 	case t.n.links == 0:
 		return syscall.ENOENT // the directory itself is gone
-	case there == nil || there == n:
-	case n.mode.IsDir() && !there.mode.IsDir():
+	case existing == nil || existing == n:
+	case n.mode.IsDir() && !existing.mode.IsDir():
 		return syscall.ENOTDIR
-	case !n.mode.IsDir() && there.mode.IsDir():
+	case !n.mode.IsDir() && existing.mode.IsDir():
 		return syscall.EISDIR
-	case len(there.names) > 0:
+	case len(existing.names) > 0:
 		return syscall.ENOTEMPTY
 	}
 	s.p.d.move(s.n, oldName, t.n, newName, opUnsynced)
@@ -97,11 +97,11 @@ func (s *simDir) replace(oldName string, t *simDir, newName string, n, there *in
 }
 
 func (s *simDir) link(oldName string, to fsguard.Dir, newName string) error {
-	t, n, there, err := s.pair(oldName, to, newName, s.p.d.conf.linkErr)
+	t, n, existing, err := s.pair(oldName, to, newName, s.p.d.conf.linkErr)
 	switch {
 	case err != nil:
 		return err
-	case there != nil:
+	case existing != nil:
 		return syscall.EEXIST
 	}
 	if err := t.changeable(); err != nil {

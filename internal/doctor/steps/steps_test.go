@@ -88,17 +88,17 @@ func TestWorkloadIsDeterministic(t *testing.T) {
 func TestTamperingIsDetected(t *testing.T) {
 	ctx := context.Background()
 	for name, corrupt := range map[string]func(t *testing.T, q queue.Store, s *State){
-		"a message too many": func(t *testing.T, q queue.Store, s *State) {
+		"extra message": func(t *testing.T, q queue.Store, s *State) {
 			if _, err := q.Enqueue(ctx, Queue, queue.Message{ID: "x", Payload: []byte("1")}); err != nil {
 				t.Fatal(err)
 			}
 		},
-		"a message lost": func(t *testing.T, q queue.Store, s *State) {
+		"lost message": func(t *testing.T, q queue.Store, s *State) {
 			if _, err := q.Clear(ctx, Queue, queue.ClearOptions{}); err != nil {
 				t.Fatal(err)
 			}
 		},
-		"another payload": func(t *testing.T, q queue.Store, s *State) {
+		"wrong payload": func(t *testing.T, q queue.Store, s *State) {
 			r, err := receiptOf(ctx, q, s.pickLeased(rand.New(rand.NewPCG(1, 1))))
 			if err != nil {
 				t.Fatal(err)

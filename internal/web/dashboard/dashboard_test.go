@@ -32,7 +32,7 @@ func TestDashboard(t *testing.T) {
 		"payloads":        testPayloads,
 		"untrusted text":  testUntrustedText,
 		"session":         testSession,
-		"server trouble":  testServerTrouble,
+		"server errors":   testServerErrors,
 		"keyboard":        testKeyboard,
 		"late response":   testLateResponse,
 		"injected faults": testInjectedFaults,

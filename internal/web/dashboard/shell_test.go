@@ -33,7 +33,7 @@ func testSession(p *page) {
 	p.see("pre", "locale")
 }
 
-func testServerTrouble(p *page) {
+func testServerErrors(p *page) {
 	enqueue(p.store, "jobs", "job", 1, 0)
 	p.visit("messages")
 	p.intercept("/v1/", dropConnection)

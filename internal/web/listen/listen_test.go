@@ -27,6 +27,6 @@ func TestListenRefuses(t *testing.T) {
 	}
 	defer l.Close()
 	if at := l.Addr().(*net.TCPAddr); !at.IP.IsLoopback() || at.Port == 0 {
-		t.Errorf("it listens on %v", at)
+		t.Errorf("unexpectedly listening on %v", at)
 	}
 }

@@ -31,24 +31,24 @@ func TestListenUnix(t *testing.T) {
 		}
 	}
 	if _, err := Unix(path); !errors.Is(err, syscall.EADDRINUSE) {
-		t.Errorf("where another listens: %v, want EADDRINUSE", err)
+		t.Errorf("socket in use: got %v, want EADDRINUSE", err)
 	}
 	if err := killed(l); err != nil {
 		t.Fatal(err)
 	}
 	if l, err = Unix(path); err != nil {
-		t.Fatalf("where a dead one's socket stands: %v", err)
+		t.Fatalf("stale socket: %v", err)
 	}
 	if err := errors.Join(l.Close(), l.Close()); err != nil {
 		t.Error(err)
 	}
 	if names, err := os.ReadDir(filepath.Dir(path)); err != nil || len(names) > 0 {
-		t.Errorf("at the end there is %v %v", names, err)
+		t.Errorf("left after Close: %v %v", names, err)
 	}
 }
 
 // Exactly one of several racing servers replaces a stale socket.
-func TestListenUnixAtOnce(t *testing.T) {
+func TestListenUnixConcurrently(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	l, err := Unix(path)
 	if err != nil {
@@ -83,7 +83,7 @@ func TestListenUnixAtOnce(t *testing.T) {
 }
 
 // Close leaves another server's socket alone.
-func TestListenUnixLeavesAnothersSocket(t *testing.T) {
+func TestCloseKeepsForeignSocket(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	l, err := Unix(path)
 	if err != nil {
@@ -102,11 +102,11 @@ func TestListenUnixLeavesAnothersSocket(t *testing.T) {
 	}
 	c, err := net.Dial("unix", path)
 	if err != nil {
-		t.Fatalf("the other's socket: %v", err)
+		t.Fatalf("the other server's socket: %v", err)
 	}
 	c.Close()
 	if _, err := Unix(path); !errors.Is(err, syscall.EADDRINUSE) {
-		t.Errorf("where another program answers: %v, want EADDRINUSE", err)
+		t.Errorf("socket used by another program: got %v, want EADDRINUSE", err)
 	}
 }
 
@@ -118,7 +118,7 @@ func TestListenUnixRefuses(t *testing.T) {
 		"a file":                  {"s", func(path string) error { return os.WriteFile(path, []byte("mine"), 0o600) }},
 		"a directory":             {"s", func(path string) error { return os.Mkdir(path, 0o700) }},
 		"a file as its lock":      {"s", func(path string) error { return os.WriteFile(path+".lock", []byte("mine"), 0o600) }},
-		"too long a path":         {strings.Repeat("s", maxSocketPath+1), func(string) error { return nil }},
+		"path too long":           {strings.Repeat("s", maxSocketPath+1), func(string) error { return nil }},
 		"a socket without a file": {"@s", func(string) error { return nil }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -135,12 +135,12 @@ func TestListenUnixRefuses(t *testing.T) {
 			}
 			after, err := os.ReadDir(".")
 			if err != nil || len(after) != len(before) {
-				t.Errorf("there was %v and is %v %v", before, after, err)
+				t.Errorf("the directory changed from %v to %v: %v", before, after, err)
 			}
 			for _, name := range []string{"s", "s.lock"} {
 				text, err := os.ReadFile(name)
 				if err == nil && string(text) != "mine" {
-					t.Errorf("%s was touched: %q", name, text)
+					t.Errorf("%s was modified: %q", name, text)
 				}
 			}
 		})
@@ -158,7 +158,7 @@ func TestListenUnixRefuses(t *testing.T) {
 }
 
 // The server's files are owner-only under any umask.
-func TestModesWhateverTheUmask(t *testing.T) {
+func TestModesIgnoreUmask(t *testing.T) {
 	for _, umask := range []int{0, 0o022, 0o077, 0o777} {
 		dir := t.TempDir()
 		old := syscall.Umask(umask)
@@ -166,7 +166,7 @@ func TestModesWhateverTheUmask(t *testing.T) {
 		_, _, tokenErr := Token(filepath.Join(dir, "token"))
 		now := syscall.Umask(old)
 		if err != nil || tokenErr != nil || now != umask {
-			t.Fatalf("umask %04o: %v, %v, and it is %04o", umask, err, tokenErr, now)
+			t.Fatalf("umask %04o: %v, %v; umask afterwards %04o", umask, err, tokenErr, now)
 		}
 		for _, name := range []string{"s", "s.lock", "token"} {
 			if info, err := os.Lstat(filepath.Join(dir, name)); err != nil || info.Mode().Perm() != 0o600 {

@@ -24,7 +24,7 @@ const (
 // read. If the file does not exist, Token creates it with mode 0600 and 256
 // random bits, and reports that it did. The caller adds the file name to
 // errors.
-func Token(name string) (token string, made bool, err error) {
+func Token(name string) (token string, created bool, err error) {
 	token, err = readToken(name)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return token, false, err

@@ -10,26 +10,26 @@ import (
 	"testing"
 )
 
-func TestTokenIsMadeOnceAndReadAgain(t *testing.T) {
+func TestTokenIsCreatedOnce(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "token")
-	first, made, err := Token(name)
-	if err != nil || !made || len(first) != 43 {
-		t.Fatalf("%q, made %v, %v", first, made, err)
+	first, created, err := Token(name)
+	if err != nil || !created || len(first) != 43 {
+		t.Fatalf("%q, made %v, %v", first, created, err)
 	}
 	if info, err := os.Stat(name); err != nil || info.Mode() != 0o600 {
 		t.Errorf("%v %v, want mode 0600", info, err)
 	}
-	again, made, err := Token(name)
-	if err != nil || made || again != first {
-		t.Errorf("%q, made %v, %v; want %q", again, made, err, first)
+	again, created, err := Token(name)
+	if err != nil || created || again != first {
+		t.Errorf("%q, made %v, %v; want %q", again, created, err, first)
 	}
 	other, _, err := Token(name + "2")
 	if err != nil || other == first {
-		t.Errorf("two files have one token: %v", err)
+		t.Errorf("two files have the same token: %v", err)
 	}
 }
 
-func TestTokenFilesThatAreRefused(t *testing.T) {
+func TestInvalidTokenFiles(t *testing.T) {
 	good := strings.Repeat("x", minToken)
 	dir := t.TempDir()
 	for name, c := range map[string]struct {
@@ -37,16 +37,16 @@ func TestTokenFilesThatAreRefused(t *testing.T) {
 		mode os.FileMode
 		want string
 	}{
-		"readable":   {good, 0o640, "chmod 600"},
-		"by all":     {good, 0o604, "chmod 600"},
-		"empty":      {"", 0o600, "0 characters"},
-		"short":      {good[1:], 0o600, "characters"},
-		"long":       {strings.Repeat("x", maxToken+1), 0o600, "characters"},
-		"two lines":  {good + "\n" + good, 0o600, "ASCII"},
-		"a space":    {good + " x", 0o600, "ASCII"},
-		"not ASCII":  {good + "é", 0o600, "ASCII"},
-		"its end":    {good + "\r\n", 0o600, ""},
-		"as long as": {strings.Repeat("x", maxToken), 0o600, ""},
+		"readable":       {good, 0o640, "chmod 600"},
+		"world-readable": {good, 0o604, "chmod 600"},
+		"empty":          {"", 0o600, "0 characters"},
+		"short":          {good[1:], 0o600, "characters"},
+		"long":           {strings.Repeat("x", maxToken+1), 0o600, "characters"},
+		"two lines":      {good + "\n" + good, 0o600, "ASCII"},
+		"a space":        {good + " x", 0o600, "ASCII"},
+		"not ASCII":      {good + "é", 0o600, "ASCII"},
+		"trailing CRLF":  {good + "\r\n", 0o600, ""},
+		"maximum length": {strings.Repeat("x", maxToken), 0o600, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			file := filepath.Join(dir, name)
@@ -56,11 +56,11 @@ func TestTokenFilesThatAreRefused(t *testing.T) {
 			if err := os.Chmod(file, c.mode); err != nil {
 				t.Fatal(err)
 			}
-			token, made, err := Token(file)
+			token, created, err := Token(file)
 			switch {
 			case c.want == "":
-				if err != nil || made || token != strings.TrimSpace(c.text) {
-					t.Errorf("got %q %v %v", token, made, err)
+				if err != nil || created || token != strings.TrimSpace(c.text) {
+					t.Errorf("got %q %v %v", token, created, err)
 				}
 			case err == nil || !strings.Contains(err.Error(), c.want):
 				t.Errorf("got %v, want %q in it", err, c.want)

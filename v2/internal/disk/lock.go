@@ -83,7 +83,7 @@ func (t *Lock) readOwner() error {
 		return err
 	}
 	if n > RecordSize {
-		// Blanking could never make it blank again: it would stay stale for ever.
+		// Blanking could never make it blank again: it would stay stale forever.
 		return &CorruptError{File: LockFile, Offset: RecordSize, Reason: "longer than 512 bytes, so Holdfast did not write it"}
 	}
 	owner, blank := DecodeOwner(buf[:n])

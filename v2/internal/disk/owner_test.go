@@ -87,7 +87,7 @@ func TestOwnerRecordRefusals(t *testing.T) {
 	for name, text := range map[string]string{
 		"empty":                     "",
 		"cut":                       good[:RecordSize-1],
-		"cut in the object":         good[:100],
+		"truncated object":          good[:100],
 		"too long":                  good + " ",
 		"blank without its newline": strings.Repeat(" ", RecordSize),
 		"blank and short":           BlankRecord[1:],

@@ -36,7 +36,7 @@ func TestHappened(t *testing.T) {
 		// found it.
 		{"it was a recovery, and the next found it", later, 11, []Outcome{{base, 9}, {mine, 10}}, true, true},
 
-		{"nobody recovered since", later, 11, nil, false, false},
+		{"no recovery since", later, 11, nil, false, false},
 		{"recoveries of other revisions only", later, 500, []Outcome{{other, 4}, {other, 8}, {other, 11}, {other, 77}}, false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -296,7 +296,7 @@ func FuzzParseLines(f *testing.F) {
 	})
 }
 
-// A step that went back behind its cursor could stay there for ever, because new
+// A step that went back behind its cursor could stay there forever, because new
 // entries keep arriving. The level would then grow without limit.
 func TestCompactionStepAdvances(t *testing.T) {
 	f := newFixture(TinyConfig)

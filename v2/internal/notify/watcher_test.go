@@ -29,13 +29,13 @@ func TestPollWakes(t *testing.T) {
 		watch *fakeWatch
 		want  bool
 	}{
-		{"the same", file, nil, Observed{File: file}, nil, false},
+		{"unchanged", file, nil, Observed{File: file}, nil, false},
 		{"another file", with(func(f *fsguard.Info) { f.Ino++ }), nil, Observed{File: file}, nil, true},
 		{"on another device", with(func(f *fsguard.Info) { f.Dev++ }), nil, Observed{File: file}, nil, true},
 		{"another size", with(func(f *fsguard.Info) { f.Size++ }), nil, Observed{File: file}, nil, true},
 		{"changed later", with(func(f *fsguard.Info) { f.CtimeNanos++ }), nil, Observed{File: file}, nil, true},
 		{"gone", file, syscall.ENOENT, Observed{File: file}, nil, true},
-		{"never looked", file, nil, Observed{}, nil, true},
+		{"never read", file, nil, Observed{}, nil, true},
 		{"young, no watch", file, nil, Observed{File: file, young: true}, nil, true},
 		{"young, a watch", file, nil, Observed{File: file, young: true}, &fakeWatch{}, false},
 		{"young, unreliable watch", file, nil, Observed{File: file, young: true}, &fakeWatch{unreliable: true}, true},
