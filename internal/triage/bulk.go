@@ -24,6 +24,12 @@ type Target struct {
 	failure queue.Failure
 	stage   int // higher for a parent than for its children
 	seq     uint64
+	parent  string // its generation
+	follows bool   // it was still failed when a descendant was about to be reprocessed
+}
+
+func (t Target) ref() queue.Ref {
+	return queue.Ref{Queue: t.Queue, ID: t.ID, Generation: t.failure.Generation}
 }
 
 // Select returns targets for all the failed messages that match f.
@@ -50,7 +56,7 @@ func Targets(entries []queue.Entry) []Target {
 				stage--
 			}
 		}
-		targets[i] = Target{e.Queue, e.ID, e.Namespace, e.FailedName, e.Failure(), stage, e.Seq}
+		targets[i] = Target{e.Queue, e.ID, e.Namespace, e.FailedName, e.Failure(), stage, e.Seq, e.Parent.Generation, false}
 	}
 	return targets
 }
@@ -82,6 +88,11 @@ var refusals = []error{queue.ErrNotFailed, queue.ErrInFlight, queue.ErrWaiting, 
 func (a Action) Step(ctx context.Context, s Store, targets []Target, report func(Target, error)) ([]Target, error) {
 	slices.SortStableFunc(targets, func(a, b Target) int { return cmp.Or(a.stage-b.stage, cmp.Compare(a.seq, b.seq)) })
 	later := max(0, len(targets)-batchSize)
+	if a == Reprocess {
+		if err := markParents(ctx, s, targets, len(targets)-later); err != nil {
+			return targets, err
+		}
+	}
 	for n := batchSize; len(targets) > later; {
 		n = min(n, len(targets)-later)
 		changes := make([]queue.Change, n)
@@ -115,12 +126,33 @@ func (a Action) Step(ctx context.Context, s Store, targets []Target, report func
 	return targets, nil
 }
 
-// refusal returns err, or nil for a parent that is no longer failed. Reprocessing
-// its last failed child has already brought it back.
+// markParents sets follows on the ancestors of the first n targets. Afterwards, a
+// parent that came back and was completed would look the same as a purged one.
+func markParents(ctx context.Context, s Store, targets []Target, n int) error {
+	parents := map[string]*Target{}
+	for i, t := range targets {
+		if t.stage > 0 && !t.follows {
+			parents[t.failure.Generation] = &targets[i]
+		}
+	}
+	for _, t := range targets[:n] {
+		for p := parents[t.parent]; p != nil; p = parents[p.parent] {
+			delete(parents, p.failure.Generation)
+			out, err := s.Outcome(ctx, p.ref())
+			if err != nil {
+				return err
+			}
+			p.follows = out.FailedName != ""
+		}
+	}
+	return nil
+}
+
+// refusal returns err, or nil for a parent that came back with its last failed child.
 func (a Action) refusal(ctx context.Context, s Store, t Target, err error) error {
 	if a == Reprocess && t.stage > 0 && errors.Is(err, queue.ErrNotFailed) {
-		out, err := s.Outcome(ctx, queue.Ref{Queue: t.Queue, ID: t.ID, Generation: t.failure.Generation})
-		if err != nil || out.State != queue.Failed {
+		out, err := s.Outcome(ctx, t.ref())
+		if err != nil || out.State.Live() || t.follows && out.State != queue.Failed {
 			return err
 		}
 	}

@@ -12,8 +12,10 @@ import (
 )
 
 var (
-	// A word may contain punctuation, as addresses and timestamps do.
-	wordRE = regexp.MustCompile(`\w+://[^\s"'<>]*[\w/=]|\[[\w.%]*:[\w.%]*:[\w:.%]*\](?::\d+)?|[-/]?[\pL\d_]+(?:[-+.:/@~]+[\pL\d_]+|,\d{3}\b)*`)
+	// A word may contain punctuation, as addresses and timestamps do. Scripts
+	// without case are left out, because many of them do not separate words.
+	wordRE = regexp.MustCompile(`\w+://[^\s"'<>]*[\w/=]|\[[\w.%]*:[\w.%]*:[\w:.%]*\](?::\d+)?|\B/[^\s"'<>:,;()]*[\pL\d]|` +
+		`-?[\p{Ll}\p{Lu}\d_]+(?:[-+.:/@~%]+[\p{Ll}\p{Lu}\d_]+|,\d{3}\b)*`)
 
 	// childRE matches the error that the store gives to the parent in a flow.
 	childRE = regexp.MustCompile(`child \S+/\S+ (failed:|was)`)
@@ -22,28 +24,33 @@ var (
 	durationRE    = regexp.MustCompile(`^-?([\d.]+([nuµm]?s|m|h|d))+$`)
 	timeRE        = regexp.MustCompile(`^(\d{4}[-/]\d\d[-/]\d\d|\d\d:\d\d:\d\d)`)
 	addressRE     = regexp.MustCompile(`^\[|^\d+(\.\d+){3}$|:\d+$`)
-	hostRE        = regexp.MustCompile(`\.(com|net|org|io|dev|internal|local|example|test)$`)
+	hostRE        = regexp.MustCompile(`\.(com|net|org|edu|gov|io|dev|app|co|uk|de|fr|ru|cn|jp|br|internal|local|example|test)$`)
+	fileRE        = regexp.MustCompile(`/.*\.[a-z]+$|\.(?i:jpe?g|png|gif|pdf|csv|txt|json|xml|zip|gz)$`)
+	tokenRE       = regexp.MustCompile(`^[a-z]+_([a-z]*[A-Z]){3}[A-Za-z]*$`) // a random ID that has no digit
+	labelRE       = regexp.MustCompile(`^[A-Za-z_]{5,}:`)
 	placeholderRE = regexp.MustCompile(`<[a-z]+>`)
 
-	// termRE matches words that contain digits but are not IDs.
-	termRE = regexp.MustCompile(`(?i)^(http(/[\d.]+|2)|(http|status|code|error)[-_:]?\d{3}|x509|s3|oauth2|ipv[46]|(utf-?|sha|base|u?int|float)\d+)$`)
+	// termRE matches words that contain digits but are not IDs: technical terms,
+	// vendors' error codes and the names of exceptions.
+	termRE = regexp.MustCompile(`(?i)^(http(/[\d.]+|2)|(http|status|code|error)[-_:]?\d{3}|x509|s3|oauth2|ipv[46]|(utf-?|sha|base|u?int|float)\d+)$|` +
+		`(?-i)^((ORA|PLS|TNS|ERR|E|SQL|PGRST|AADSTS)[-_]?\d{3,6}|[\w.]+(Error|Exception)|([a-z]+\d?\.)+([A-Z][a-z]+)+)$`)
 
 	// Any short value after codeRE is an error code. After statusRE, only a number
 	// from 400 to 599 is.
-	codeRE   = regexp.MustCompile(`(?i)^(http(/[\d.]+)?|smtp|exit|errno|signal|sqlstate|\w*status|((status|error|exit)_?)?code)$`)
+	codeRE   = regexp.MustCompile(`(?i)^(http(/[\d.]+)?|smtp|curl|exit|errno|signal|sqlstate|\w*status|((status|error|exit)_?)?code)$`)
 	statusRE = regexp.MustCompile(`(?i)^(|\w*error|returned|responded|response|replied|answered|received|got|with|failed|api|upstream|server|<url>|<path>)$`)
 )
 
-// Pattern returns the first line of a message's last error, with placeholders for
+// Pattern returns the [Headline] of a message's last error, with placeholders for
 // the parts that vary between messages: "HTTP 429 for user <n> after <duration>".
 // It keeps numbers that look like status or error codes.
 func Pattern(e queue.Entry) string {
-	line := childRE.ReplaceAllString(headline(e.LastError), "child <id> $1")
+	line := childRE.ReplaceAllString(Headline(e.LastError), "child <id> $1")
 	var out strings.Builder
 	previous, end := "", 0
 	for _, at := range wordRE.FindAllStringIndex(line, -1) {
 		word := line[at[0]:at[1]]
-		if masked := mask(word, e); masked != word && !isCode(previous, word, line[at[1]:]) {
+		if masked := mask(word, e); masked != word && !isCode(previous, line[end:at[0]], word, line[at[1]:]) {
 			word = masked
 		}
 		out.WriteString(line[end:at[0]])
@@ -53,16 +60,6 @@ func Pattern(e queue.Entry) string {
 	return out.String() + line[end:]
 }
 
-// headline returns the line that says what went wrong. Python prints it last.
-func headline(text string) string {
-	text = strings.TrimSpace(text)
-	line, _, _ := strings.Cut(text, "\n")
-	if strings.Contains(line, "Traceback (most recent call last)") {
-		line = text[strings.LastIndex(text, "\n")+1:]
-	}
-	return strings.TrimSpace(line)
-}
-
 // mask returns the placeholder for a word, or the word itself.
 func mask(word string, e queue.Entry) string {
 	switch {
@@ -70,11 +67,11 @@ func mask(word string, e queue.Entry) string {
 		return "<url>"
 	case strings.Contains(word, "@"), strings.Contains(word, ".") && hostRE.MatchString(word):
 		return "<address>"
-	case word[0] == '/':
+	case word[0] == '/', strings.Contains(word, ".") && fileRE.MatchString(word):
 		return "<path>"
 	case !strings.ContainsAny(word, "0123456789"):
 		own := len(word) > 2 && (word == e.ID || word == e.Key)
-		if hex := len(word) > 5 && strings.Trim(word, "abcdef") == ""; own || hex {
+		if hex := len(word) > 5 && strings.Trim(word, "abcdef") == ""; own || hex || tokenRE.MatchString(word) {
 			return "<id>"
 		}
 		return word
@@ -86,16 +83,18 @@ func mask(word string, e queue.Entry) string {
 		return "<duration>"
 	case timeRE.MatchString(word):
 		return "<time>"
+	case word != e.Key && labelRE.MatchString(word):
+		return labelRE.FindString(word) + "<id>"
 	case addressRE.MatchString(word):
 		return "<address>"
 	}
 	return "<id>"
 }
 
-// isCode reports whether word is a status or error code, given the word before it
-// and the rest of the line.
-func isCode(previous, word, rest string) bool {
-	if len(word) > 5 {
+// isCode reports whether word is a status or error code, given the word before it,
+// the text between them and the rest of the line.
+func isCode(previous, gap, word, rest string) bool {
+	if len(word) > 6 {
 		return false
 	}
 	if n, _ := strconv.Atoi(word); 400 <= n && n < 600 { // 0 if it is not a number
@@ -104,7 +103,8 @@ func isCode(previous, word, rest string) bool {
 			return true
 		}
 	}
-	return codeRE.MatchString(previous) && word == strings.ToUpper(word)
+	numbered := gap == " " && strings.HasSuffix(strings.ToLower(previous), "error") // "Error 1062"
+	return (numbered || codeRE.MatchString(previous)) && word == strings.ToUpper(word)
 }
 
 // groupID returns the ID of the group with this pattern. All placeholders count

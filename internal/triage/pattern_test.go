@@ -27,6 +27,23 @@ func TestGrouping(t *testing.T) {
 		{`missing field "user.name"`}, {`missing field "user.email"`},
 		{"child parts/left failed: no", "child parts/right failed: no"},
 		{"Traceback (most recent call last):\n  File a\nKeyError: 'to'\n"}, {"Traceback (most recent call last):\n  File a\nTimeoutError"},
+		{"Traceback (most recent call last):\n  File a\n    run()\npsycopg2.errors.UniqueViolation\nDETAIL: x"},
+		{"Traceback (most recent call last):\n  File a\n    run()\npsycopg2.errors.DiskFull\nDETAIL: x"},
+		{"child q/a failed: Traceback (most recent call last):\n  File a\nTimeoutError"},
+		{"exit status 1: starting\nTraceback:\n  File a\nOSError: x\n\nTraceback:\n  File b\nBusy\nbye", "exit status 1: ut off\n  File b\nBusy"},
+		{"exit status 1: /a.js:1\nf()\n^\n\nTypeError: no f\n    at g {\n}\n\nNode.js v20.1.2", "exit status 1: TypeError: no f"},
+		{"exit status 1: /a.js:1\nf()\n^\n\nError [ERR_X]: no\n    at g\n\nNode.js v20.1.2"},
+		{"exit status 2: starting\npanic: nil map\n\ngoroutine 1 [running]:\nmain.main()\n\t/a.go:1", "exit status 2: panic: nil map"},
+		{"exit status 1: sending to ann\nquota exceeded", "exit status 1: sending to bob\nquota exceeded\n  see the log"},
+		{"exit status 1: sending to ann\nno such user"}, {"exit status 1\nno such user"},
+		{"exit status 1: % Total\ncurl: (7) no\nupload failed"}, {"exit status 1: % Total\ncurl: (6) no\nupload failed"},
+		{"the handler panicked: index [3]\ngoroutine 1", "the handler panicked: index [4]\nmain.f()"},
+		{"HTTP 400: {\n \"error\": \"expired\"\n}"}, {"HTTP 400: {\n \"error\": \"declined\"\n}"},
+		{"ORA-00942"}, {"ORA-00001"}, {"Error 1062"}, {"Error 1213"}, {"code 131026"}, {"code 131047"},
+		{"INV-00942: unpaid", "INV-00001: unpaid", "cus_NffrFeUfNVHib: unpaid"},
+		{"read cat.JPG: EOF", "read in/dog.webp: EOF", "read /猫/a%20b?c=d: EOF"},
+		{"timeout:user:17", "timeout:user:18"}, {"denied:user:17"},
+		{"用户17不存在", "用户18不存在"}, {"用户17余额不足"},
 	}
 	seen := map[string]string{}
 	for _, row := range rows {

@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/internal/forms"
 	"example.com/holdfast/internal/uncertain"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 )
 
 // Codes maps the server's own error codes to HTTP statuses. All other codes
@@ -100,6 +101,9 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 		return errorLine{Error: err.Error(), Code: "bad_request"}, Codes["bad_request"]
 	}
 	text, field := forms.Reword(err)
+	if stale, ok := errors.AsType[*holdfast.StaleLockError](err); ok {
+		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) + "; run: " + s.RecoverCommand
+	}
 	l := errorLine{Error: strings.ReplaceAll(text, "\n", " "), Field: field}
 	l.Code, l.Exit = s.Classify(err)
 	var lost *queue.LostError

@@ -77,10 +77,11 @@ func (in selectIn) targets(ctx context.Context, s *Server) ([]triage.Target, err
 		return nil, badf("messages cannot be combined with queue, q, key or group")
 	}
 	var entries []queue.Entry
+	seen := map[queue.Ref]bool{}
 	for _, m := range in.Messages {
-		if e, err := m.entry(ctx, s.Reader); err == nil {
-			entries = append(entries, e)
-		} else if !errors.Is(err, queue.ErrNotFailed) {
+		if e, err := m.entry(ctx, s.Reader); err == nil && !seen[e.Ref()] {
+			entries, seen[e.Ref()] = append(entries, e), true
+		} else if err != nil && !errors.Is(err, queue.ErrNotFailed) {
 			return nil, err
 		}
 	}

@@ -72,6 +72,7 @@ func TestBulkSparesLaterFailures(t *testing.T) {
 		}
 		s.selected(`{}`, 3)
 		s.selected(`{"messages":[]}`, 0)
+		s.selected(`{"messages":[{"failed_name":"new"},{"failed_name":"new"}]}`, 1)
 		s.selected(`{"messages":[{"failed_name":"m7","attempts":1},{"failed_name":"new","attempts":1}]}`, 1)
 		status, body := s.post("/v1/"+action+"-selection", `{"selection":"expired"}`)
 		refused(t, status, body, 404, "not_found")
@@ -111,6 +112,26 @@ func TestFailedFlow(t *testing.T) {
 	}
 	if p := s.finish("reprocess", s.selected(`{}`, 3)); p.Done != 3 {
 		t.Errorf("reprocess: %+v", p)
+	}
+}
+
+func TestBulkCountsParentsThatAreGone(t *testing.T) {
+	s := newFixture(t)
+	for _, id := range []string{"purged", "completed"} {
+		query[nothing](s, "/v1/enqueue-flow", `{"queue":"q","id":"`+id+`","payload":1,"children":[{"id":"`+id+`-child","payload":1}]}`)
+		s.failWith(id+"-child", "no")
+	}
+	for i := range 998 { // leave the parents to the second request
+		s.failWith(fmt.Sprint("m", i), "no")
+	}
+	selection := s.selected(`{}`, 1002)
+	query[nothing](s, "/v1/purge", `{"failed_name":"purged"}`)
+	query[nothing](s, "/v1/reprocess-selection", selection)
+	for _, id := range []string{"completed-child", "completed"} {
+		query[nothing](s, "/v1/ack", `{"receipt":"`+s.leased(id)+`"}`)
+	}
+	if p := s.finish("reprocess", selection); p.Done != 1001 || p.Skipped != 1 || p.Reasons[0].FailedName != "purged" {
+		t.Errorf("got %+v", p)
 	}
 }
 

@@ -44,11 +44,20 @@ type messagesIn struct {
 	limitIn
 }
 
+type listedLine struct {
+	forms.Entry
+	Headline string `json:"error_headline,omitempty" doc:"the line of last_error that says what went wrong"`
+}
+
+func listedOf(e queue.Entry) listedLine {
+	return listedLine{forms.EntryOf(e), triage.Headline(e.LastError)}
+}
+
 type pageLine struct {
-	Entries   []forms.Entry `json:"entries"`
-	Next      string        `json:"next" doc:"pass as after to continue, even if this page is short or empty; empty on the last page"`
-	Scanned   int           `json:"scanned" doc:"the number of messages examined"`
-	Confirmed bool          `json:"confirmed" doc:"as in /v1/status"`
+	Entries   []listedLine `json:"entries"`
+	Next      string       `json:"next" doc:"pass as after to continue, even if this page is short or empty; empty on the last page"`
+	Scanned   int          `json:"scanned" doc:"the number of messages examined"`
+	Confirmed bool         `json:"confirmed" doc:"as in /v1/status"`
 }
 
 func messages(ctx context.Context, s *Server, in messagesIn) (pageLine, error) {
@@ -57,7 +66,7 @@ func messages(ctx context.Context, s *Server, in messagesIn) (pageLine, error) {
 		return pageLine{}, err
 	}
 	p, err := triage.Search(ctx, s.Reader, in.filter(in.State), in.After, limit, maxScan)
-	return pageLine{convert(p.Entries, forms.EntryOf), p.Next, p.Scanned, p.Confirmed}, err
+	return pageLine{convert(p.Entries, listedOf), p.Next, p.Scanned, p.Confirmed}, err
 }
 
 type findIn struct {

@@ -50,6 +50,9 @@ type Config struct {
 	// Classify returns an error's stable code and the command's exit code for it.
 	Classify func(err error) (code string, exit int)
 
+	// RecoverCommand is the shell command to suggest after a writer has died.
+	RecoverCommand string
+
 	// MetricsOpen lets /metrics be read without the token.
 	MetricsOpen bool
 

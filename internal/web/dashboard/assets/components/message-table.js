@@ -1,4 +1,4 @@
-import { firstLine, number } from "../lib/format.js";
+import { number } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { messageLink } from "../lib/router.js";
 import { Table } from "./table.js";
@@ -65,7 +65,7 @@ const summary = (entry) => html`
   ${
     entry.last_error &&
     html`
-      <small class="line">${firstLine(entry.last_error)}</small>
+      <small class="line">${entry.error_headline}</small>
     `
   }
 `;
