@@ -173,6 +173,14 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+func TestDeadWriterErrorNamesTheCommand(t *testing.T) {
+	s := newFixture(t)
+	s.RecoverCommand = "holdfast recover --store jobs"
+	if l, _ := s.errorResponse(&holdfast.StaleLockError{}); !strings.HasSuffix(l.Error, s.RecoverCommand) || strings.Contains(l.Error, "Options.") {
+		t.Errorf("got %q", l.Error)
+	}
+}
+
 // An uncertain commit is resolved to success or failure. If that is impossible,
 // the error includes the tentative results.
 func TestUncertain(t *testing.T) {

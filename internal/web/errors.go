@@ -22,6 +22,7 @@ var Codes = map[string]int{
 	"host":           http.StatusForbidden,
 	"cross_origin":   http.StatusForbidden,
 	"no_route":       http.StatusNotFound,
+	"no_selection":   http.StatusNotFound,
 	"method":         http.StatusMethodNotAllowed,
 	"media_type":     http.StatusUnsupportedMediaType,
 	"body_too_large": http.StatusRequestEntityTooLarge,

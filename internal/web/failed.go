@@ -125,7 +125,7 @@ func onSelection(action triage.Action) func(context.Context, *Server, selectionI
 	return func(ctx context.Context, s *Server, in selectionIn) (_ progressOut, err error) {
 		sel, ok := s.selections.Get(in.Selection)
 		if !ok {
-			return progressOut{}, fmt.Errorf("the selection has expired; select the messages again: %w", queue.ErrNotFound)
+			return progressOut{}, &serverError{"no_selection", "the selection has expired, or the server has restarted; select the messages again"}
 		}
 		sel.Lock()
 		defer sel.Unlock()

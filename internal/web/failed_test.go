@@ -75,7 +75,7 @@ func TestBulkSparesLaterFailures(t *testing.T) {
 		s.selected(`{"messages":[{"failed_name":"new"},{"failed_name":"new"}]}`, 1)
 		s.selected(`{"messages":[{"failed_name":"m7","attempts":1},{"failed_name":"new","attempts":1}]}`, 1)
 		status, body := s.post("/v1/"+action+"-selection", `{"selection":"expired"}`)
-		refused(t, status, body, 404, "not_found")
+		refused(t, status, body, 404, "no_selection")
 	}
 }
 

@@ -77,7 +77,7 @@ func failedRow(e *queue.Entry) string {
 		name += " (namespace " + e.Namespace + ")"
 	}
 	return fmt.Sprintf("%s\t%s\t%d\t%d\t%s\t%s", name, e.Queue, e.Attempts, e.PayloadBytes,
-		display.Time(e.FailedAt), display.TruncateRunes(display.Printable(strings.Join(strings.Fields(e.LastError), " ")), 60))
+		display.Time(e.FailedAt), display.TruncateRunes(display.Printable(strings.Join(strings.Fields(triage.Headline(e.LastError)), " ")), 60))
 }
 
 func failedShowCommand(sess *session.Session) *cobra.Command {

@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/status"
+	"example.com/holdfast/internal/triage"
 	"example.com/holdfast/queue"
 )
 
@@ -28,7 +29,7 @@ var processingColumns = []display.Column{
 }
 
 func (m *model) processingRow(e queue.Entry) []string {
-	return []string{e.Queue, e.ID, e.Label, e.Key, display.ShortAge(m.now.At.Sub(m.seen[e.Receipt])), m.deadline(e), display.Uint(e.Attempts), firstLine(e.LastError)}
+	return []string{e.Queue, e.ID, e.Label, e.Key, display.ShortAge(m.now.At.Sub(m.seen[e.Receipt])), m.deadline(e), display.Uint(e.Attempts), triage.Headline(e.LastError)}
 }
 
 // deadline formats the time until or since a claim's deadline.
@@ -52,13 +53,7 @@ var failedColumns = []display.Column{
 }
 
 func (m *model) failedRow(e queue.Entry) []string {
-	return []string{e.FailedName, e.Queue, display.ShortAge(m.now.At.Sub(e.FailedAt)) + " ago", display.Uint(e.Attempts), cmp.Or(firstLine(e.LastError), "-")}
-}
-
-// firstLine shortens an error for a table. The detail view shows the rest.
-func firstLine(text string) string {
-	line, _, _ := strings.Cut(strings.TrimSpace(text), "\n")
-	return line
+	return []string{e.FailedName, e.Queue, display.ShortAge(m.now.At.Sub(e.FailedAt)) + " ago", display.Uint(e.Attempts), cmp.Or(triage.Headline(e.LastError), "-")}
 }
 
 // View draws the screen. All text from the store must be escaped with

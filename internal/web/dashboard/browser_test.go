@@ -46,7 +46,9 @@ func newBrowser(t *testing.T) *browser {
 	if exe == "" {
 		testrun.Skip(t, "needs Chromium: the Debian package chromium")
 	}
-	home := t.TempDir()
+	// Chromium's helpers can still write after it exits, which would fail t.TempDir's cleanup.
+	home := must(os.MkdirTemp("", "chromium"))
+	t.Cleanup(func() { _ = os.RemoveAll(home) })
 	ctx, stopBrowser := chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
 		chromedp.ExecPath(exe), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.Flag("no-proxy-server", true),
 		chromedp.StartTimeout(2*time.Minute), chromedp.Env("HOME="+home, "XDG_CONFIG_HOME="+home, "XDG_CACHE_HOME="+home))...)

@@ -26,6 +26,7 @@ func TestDashboard(t *testing.T) {
 		"incident":        testIncident,
 		"partial bulk":    testPartialBulk,
 		"stopped bulk":    testStoppedBulk,
+		"confirmation":    testBulkConfirmation,
 		"message actions": testMessageActions,
 		"queue actions":   testQueueActions,
 		"flow":            testFlow,

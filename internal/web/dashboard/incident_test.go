@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"testing"
 
+	"example.com/holdfast/internal/web"
 	"example.com/holdfast/queue"
 )
 
@@ -112,4 +113,25 @@ func testStoppedBulk(p *page) {
 	release()
 	p.see("dialog:has([type=submit]) h2", "1,234")
 	p.see("dialog [role=status]", p.number(int(p.status("jobs").Failed))+" remaining")
+}
+
+func testBulkConfirmation(p *page) {
+	enqueue(p.store, "jobs", "job", 2, 0)
+	fail(p.store, "jobs", 2, "exit status 1: starting\nquota exceeded")
+	p.visit("messages?state=failed&key=j:user:1")
+	p.see("td", "quota exceeded")
+	p.click("button", "Purge matching")
+	p.see("dialog:has([type=submit])", "j:user:1")
+	const doubleClick = `document.querySelector("dialog [type=submit]").dispatchEvent(new MouseEvent("click", {detail: 2, cancelable: true}))`
+	if eval[bool](p.browser, doubleClick) {
+		p.t.Fatal("a double click confirmed the purge")
+	}
+
+	p.intercept("/v1/", web.New(p.server.Config).ServeHTTP) // a restart
+	p.click("dialog [type=submit]", "Purge 1")
+	p.see("dialog [data-code=no_selection]")
+	p.click("dialog [type=submit]", "")
+	p.click("dialog [type=submit]", "Purge 1")
+	p.see("main .empty")
+	p.wantFailed("jobs", 1)
 }

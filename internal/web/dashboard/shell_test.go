@@ -44,10 +44,10 @@ func testServerErrors(p *page) {
 	p.intercept("/v1/status", func(w http.ResponseWriter, r *http.Request) {
 		response := httptest.NewRecorder()
 		p.server.ServeHTTP(response, r)
-		_, _ = w.Write(bytes.ReplaceAll(response.Body.Bytes(), []byte(`"confirmed":true`), []byte(`"confirmed":false`)))
+		_, _ = w.Write(bytes.ReplaceAll(response.Body.Bytes(), []byte(`"confirmed":true,"owner":null`), []byte(`"confirmed":false,"owner":{"pid":4711}`)))
 	})
 	p.press("r")
-	p.see("[data-code=unconfirmed]")
+	p.see("[data-code=unconfirmed]", "4711")
 	p.restore()
 	p.press("r")
 	p.wait(`!$("[role=alert]")`)

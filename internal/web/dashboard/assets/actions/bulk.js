@@ -20,7 +20,9 @@ const operations = [
     verb: "Reprocess",
     past: "Reprocessed",
     path: "reprocess-selection",
-    effect: "Each returns to its old position in its queue, and its failure count is reset.",
+    effect:
+      "Each returns to its old position in its queue, and its failure count is reset. " +
+      "In a flow, a parent returns with its last failed child.",
   },
   {
     verb: "Purge",
@@ -47,6 +49,9 @@ function Progress({ progress: { done, skipped, remaining, reasons } }) {
   `;
 }
 
+/** Keeps the focus in the dialog when the submit button is about to go. */
+const focusDismiss = () => document.querySelector("dialog button").focus();
+
 function Bulk({ operation, filter, description, onDone }) {
   const [selection, setSelection] = useState();
   const [progress, setProgress] = useState();
@@ -54,15 +59,22 @@ function Bulk({ operation, filter, description, onDone }) {
   const closed = useClosed();
   const stopped = useRef();
 
-  useLayoutEffect(() => {
+  function count() {
+    focusDismiss();
+    setSelection();
+    setProgress();
+    setState({});
     post("select-failed", filter).then(setSelection, (error) => setState({ error }));
-  }, []);
+  }
+  useLayoutEffect(count, []);
+  // A server that restarts forgets the selection. A new one needs a new confirmation.
+  const lost = error && (!selection || error.code === "no_selection");
 
   async function run() {
     let latest = progress ?? { done: 0, skipped: 0, remaining: selection.count };
     let error;
     stopped.current = false;
-    document.querySelector("dialog button").focus(); // the submit button is about to go
+    focusDismiss();
     setState({ running: true });
     setProgress(latest);
     try {
@@ -104,6 +116,8 @@ function Bulk({ operation, filter, description, onDone }) {
     `;
   }
 
+  if (lost) label = "Count again";
+
   // The second click of a double click on the submit button lands on this one.
   function dismiss(event) {
     if (event.detail > 1) return;
@@ -122,7 +136,7 @@ function Bulk({ operation, filter, description, onDone }) {
       dismiss=${running ? "Stop" : "Close"}
       onDismiss=${dismiss}
       action=${action}
-      onSubmit=${run}
+      onSubmit=${lost ? count : run}
     >
       ${
         description &&
@@ -134,6 +148,12 @@ function Bulk({ operation, filter, description, onDone }) {
         filter.q &&
         html`
           <p>${`Only messages matching “${filter.q}”.`}</p>
+        `
+      }
+      ${
+        filter.key &&
+        html`
+          <p>${`Only messages with the key “${filter.key}”.`}</p>
         `
       }
       ${body}

@@ -61,8 +61,16 @@ export function Dialog({
   `;
 }
 
+// The second click of a double click that opened the dialog must not confirm it.
+const singleClick = (event) => event.detail > 1 && event.preventDefault();
+
 export const Submit = ({ label, danger, busy }) => html`
-  <button type="submit" class="primary ${danger ? "danger" : ""}" aria-disabled=${busy}>
+  <button
+    type="submit"
+    class="primary ${danger ? "danger" : ""}"
+    aria-disabled=${busy}
+    onClick=${singleClick}
+  >
     ${label}
   </button>
 `;

@@ -94,9 +94,10 @@ function Freshness({ error }) {
   `;
 }
 
-const recoveryAdvice =
-  "The store may need recovery: a writer holds its lock or died during a commit. " +
-  "This page shows the last commit. If this warning stays, run “holdfast recover” with the same --store as the server.";
+const advice = ({ owner }) =>
+  `${owner?.pid ? `Process ${owner.pid}` : "A writer"} holds the store's lock or died during a commit. ` +
+  "This page shows the last commit. If the process is suspended, resume it. " +
+  "If it has died, run “holdfast recover” with the same --store as the server.";
 
 export function Shell({ view, queue, status, children }) {
   useShortcuts();
@@ -130,7 +131,7 @@ export function Shell({ view, queue, status, children }) {
       ${
         status.data?.stuck &&
         html`
-          <p class="notice warning" role="alert" data-code="unconfirmed">${recoveryAdvice}</p>
+          <p class="notice warning" role="alert" data-code="unconfirmed">${advice(status.data)}</p>
         `
       }
       ${children}

@@ -16,7 +16,8 @@ export const refresh = () => refreshes.set(refreshes.get() + 1);
  * aborts the request in progress, so a late response is never shown. Null params
  * load nothing.
  *
- * load replaces the plain GET. If version is given, polls are skipped until it changes.
+ * load replaces the plain GET. version is for scans: they are repeated less often,
+ * and only after it changes.
  */
 export function useResource(path, params, { load = get, version } = {}) {
   const key = JSON.stringify([path, params]);
@@ -40,8 +41,9 @@ export function useResource(path, params, { load = get, version } = {}) {
       if (result.error) loadedVersion = undefined;
       setState((old) => ({ key, data: old.key === key ? old.data : undefined, ...result }));
       // Repeat slow requests less often, to leave the store to the workers.
-      const delay = Math.max(minDelay, 5 * (performance.now() - started));
-      timer = setTimeout(poll, Math.min(delay, maxDelay));
+      const took = performance.now() - started;
+      const delay = loadedVersion === undefined ? Math.min(5 * took, maxDelay) : 10 * took;
+      timer = setTimeout(poll, Math.max(minDelay, delay));
     }
 
     function poll() {
