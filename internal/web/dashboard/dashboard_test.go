@@ -38,6 +38,9 @@ func TestDashboard(t *testing.T) {
 		"late response":   testLateResponse,
 		"injected faults": testInjectedFaults,
 	} {
+		if testing.Short() && name != "incident" { // it visits every view
+			continue
+		}
 		t.Run(name, func(t *testing.T) { test(newPage(t, chromium)) })
 	}
 }
