@@ -15,7 +15,7 @@ var (
 	// A word may contain punctuation, as addresses and timestamps do. Scripts
 	// without case are left out, because many of them do not separate words.
 	wordRE = regexp.MustCompile(`\w+://[^\s"'<>]*[\w/=]|\[[\w.%]*:[\w.%]*:[\w:.%]*\](?::\d+)?|\B/[^\s"'<>:,;()]*[\pL\d]|` +
-		`-?[\p{Ll}\p{Lu}\d_]+(?:[-+.:/@~%]+[\p{Ll}\p{Lu}\d_]+|,\d{3}\b)*`)
+		`[-@]?[\p{Ll}\p{Lu}\d_]+(?:[-+.:/@~%]+[\p{Ll}\p{Lu}\d_]+|,\d{3}\b)*`)
 
 	// childRE matches the error that the store gives to the parent in a flow.
 	childRE = regexp.MustCompile(`child \S+/\S+ (failed:|was)`)
@@ -28,12 +28,13 @@ var (
 	fileRE        = regexp.MustCompile(`/.*\.[a-z]+$|\.(?i:jpe?g|png|gif|pdf|csv|txt|json|xml|zip|gz)$`)
 	tokenRE       = regexp.MustCompile(`^[a-z]+_([a-z]*[A-Z]){3}[A-Za-z]*$`) // a random ID that has no digit
 	labelRE       = regexp.MustCompile(`^[A-Za-z_]{5,}:`)
-	placeholderRE = regexp.MustCompile(`<[a-z]+>`)
+	bracketedRE   = regexp.MustCompile(`<(<[a-z]+>)>`)
+	placeholderRE = regexp.MustCompile(`<(n|id|url|path|address|time|duration)>`)
 
 	// termRE matches words that contain digits but are not IDs: technical terms,
 	// vendors' error codes and the names of exceptions.
 	termRE = regexp.MustCompile(`(?i)^(http(/[\d.]+|2)|(http|status|code|error)[-_:]?\d{3}|x509|s3|oauth2|ipv[46]|(utf-?|sha|base|u?int|float)\d+)$|` +
-		`(?-i)^((ORA|PLS|TNS|ERR|E|SQL|PGRST|AADSTS)[-_]?\d{3,6}|[\w.]+(Error|Exception)|([a-z]+\d?\.)+([A-Z][a-z]+)+)$`)
+		`(?-i)^((\d{3}-)?[45]\.\d\.\d+|(ORA|PLS|TNS|ERR|E|SQL|PGRST|AADSTS)[-_]?\d{3,6}|[\w.]+(Error|Exception)|([a-z]+\d?\.)+([A-Z][a-z]+)+)$`)
 
 	// Any short value after codeRE is an error code. After statusRE, only a number
 	// from 400 to 599 is.
@@ -57,7 +58,7 @@ func Pattern(e queue.Entry) string {
 		out.WriteString(word)
 		previous, end = word, at[1]
 	}
-	return out.String() + line[end:]
+	return bracketedRE.ReplaceAllString(out.String()+line[end:], "$1")
 }
 
 // mask returns the placeholder for a word, or the word itself.
@@ -75,10 +76,10 @@ func mask(word string, e queue.Entry) string {
 			return "<id>"
 		}
 		return word
-	case numberRE.MatchString(word) && strings.Count(word, ".") < 3:
-		return "<n>"
 	case termRE.MatchString(word):
 		return word
+	case numberRE.MatchString(word) && strings.Count(word, ".") < 3:
+		return "<n>"
 	case durationRE.MatchString(word):
 		return "<duration>"
 	case timeRE.MatchString(word):
@@ -107,9 +108,12 @@ func isCode(previous, gap, word, rest string) bool {
 	return (numbered || codeRE.MatchString(previous)) && word == strings.ToUpper(word)
 }
 
-// groupID returns the ID of the group with this pattern. All placeholders count
-// as equal, because a random ID may happen to look like a number or a duration.
+// groupID returns the ID of the group with this pattern.
 func groupID(pattern string) string {
-	sum := sha256.Sum256([]byte(placeholderRE.ReplaceAllString(pattern, "<>")))
+	sum := sha256.Sum256([]byte(shape(pattern)))
 	return fmt.Sprintf("%x", sum[:6])
 }
+
+// shape makes all placeholders equal, because a random ID may happen to look like
+// a number or a duration.
+func shape(pattern string) string { return placeholderRE.ReplaceAllString(pattern, "<>") }

@@ -39,6 +39,10 @@ func TestGrouping(t *testing.T) {
 		{"exit status 1: % Total\ncurl: (7) no\nupload failed"}, {"exit status 1: % Total\ncurl: (6) no\nupload failed"},
 		{"the handler panicked: index [3]\ngoroutine 1", "the handler panicked: index [4]\nmain.f()"},
 		{"HTTP 400: {\n \"error\": \"expired\"\n}"}, {"HTTP 400: {\n \"error\": \"declined\"\n}"},
+		{"ffmpeg failed: exit status 1\n/a: No space left"}, {"ffmpeg failed: exit status 1\n/a: Invalid data"},
+		{"no user @bob", "no user @ann", "no user req_AfRtvVNXdPDpOX"},
+		{"smtp: 550 5.1.1 <a@example.com>", "smtp: 550 5.1.1 b@example.com"}, {"smtp: 550 5.7.1 <a@example.com>"},
+		{"value is <nil>"}, {"value is 7"},
 		{"ORA-00942"}, {"ORA-00001"}, {"Error 1062"}, {"Error 1213"}, {"code 131026"}, {"code 131047"},
 		{"INV-00942: unpaid", "INV-00001: unpaid", "cus_NffrFeUfNVHib: unpaid"},
 		{"read cat.JPG: EOF", "read in/dog.webp: EOF", "read /猫/a%20b?c=d: EOF"},
@@ -54,6 +58,11 @@ func TestGrouping(t *testing.T) {
 		}
 		seen[id] = row[0]
 		for _, text := range row {
+			for _, shown := range []string{pattern(row[0]), Headline(text)} {
+				if !(Filter{Text: shown}).matcher()(queue.Entry{ID: "welcome-ann", LastError: text}) {
+					t.Errorf("a search for %q misses %q", shown, text)
+				}
+			}
 			if groupID(pattern(text)) != id {
 				t.Errorf("%q has the pattern %q, want %q", text, pattern(text), pattern(row[0]))
 			}

@@ -27,8 +27,13 @@ type Filter struct {
 func (f Filter) matcher() func(queue.Entry) bool {
 	text := strings.ToLower(f.Text)
 	contains := func(s string) bool { return strings.Contains(strings.ToLower(s), text) }
+	pattern := shape(text)
+	inError := func(e queue.Entry) bool { // as stored, or as a list shows it
+		return contains(e.LastError) || contains(Headline(e.LastError)) ||
+			pattern != text && strings.Contains(shape(strings.ToLower(Pattern(e))), pattern)
+	}
 	return func(e queue.Entry) bool {
-		return (contains(e.ID) || contains(e.FailedName) || contains(e.Key) || contains(e.LastError)) &&
+		return (contains(e.ID) || contains(e.FailedName) || contains(e.Key) || inError(e)) &&
 			(f.Group == "" || f.Group == groupID(Pattern(e)))
 	}
 }

@@ -65,6 +65,7 @@ type queueLine struct {
 
 type statusLine struct {
 	Store     string               `json:"store" doc:"the store's ID"`
+	Location  string               `json:"location,omitempty" doc:"the store's path or URL, without a password"`
 	Now       time.Time            `json:"now" doc:"the server's time"`
 	Revision  uint64               `json:"revision"`
 	Confirmed bool                 `json:"confirmed" doc:"false if the data may not be durable, because a writer holds the lock or the store needs recovery"`

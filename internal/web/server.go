@@ -50,6 +50,9 @@ type Config struct {
 	// Classify returns an error's stable code and the command's exit code for it.
 	Classify func(err error) (code string, exit int)
 
+	// Location is the store's path or URL, without a password.
+	Location string
+
 	// RecoverCommand is the shell command to suggest after a writer has died.
 	RecoverCommand string
 

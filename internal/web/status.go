@@ -42,7 +42,7 @@ func status(ctx context.Context, s *Server, in statusIn) (out statusLine, err er
 	}
 	out = statusLine{
 		Store: s.Store.ID(), Now: s.now().UTC(), Revision: st.Revision, Confirmed: st.Confirmed, Owner: st.Owner,
-		Queues: map[string]queueLine{},
+		Location: s.Location, Queues: map[string]queueLine{},
 	}
 	listed := 0
 	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {

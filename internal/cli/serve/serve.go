@@ -112,7 +112,7 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 	sess.Flush() // cli.Run reports write errors
 	server := web.New(web.Config{
 		Store: s, Reader: reader, Token: token, MetricsOpen: f.metricsOpen, MaxConnections: f.connections,
-		RecoverCommand: sess.Suggest("holdfast recover {store}"),
+		Location: sess.Location(), RecoverCommand: sess.Suggest("holdfast recover {store}"),
 		Classify: func(err error) (string, int) {
 			k := clierr.KindOf(err)
 			return k.Code, k.Exit

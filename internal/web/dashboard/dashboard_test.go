@@ -63,7 +63,7 @@ type page struct {
 
 func newPage(t *testing.T, chromium *browser) *page {
 	p := &page{store: memory.New(nil)}
-	p.server = web.New(web.Config{Store: store{Store: p.store}, Token: token, Classify: func(err error) (string, int) {
+	p.server = web.New(web.Config{Store: store{Store: p.store}, Location: "/srv/jobs", Token: token, Classify: func(err error) (string, int) {
 		kind := clierr.KindOf(err)
 		return kind.Code, kind.Exit
 	}})

@@ -21,6 +21,7 @@ func testIncident(p *page) {
 	seedIncident(p.store, scale)
 
 	p.visit("overview")
+	p.see(".sidebar", p.server.Location)
 	p.see(".totals .failed", p.number(5*scale))
 	p.see("tbody tr:first-child", "emails")
 	p.fill(".filter input", "remind")

@@ -22,6 +22,9 @@ const layoutProblems = `((width) => {
 	for (const e of document.querySelectorAll(".name")) {
 		if (e.scrollWidth > e.clientWidth + 1) problems.push("end cut off: " + e.title);
 	}
+	for (const e of document.querySelectorAll(".toolbar > a")) {
+		if (e.offsetHeight > 50) problems.push("squeezed: " + e.textContent);
+	}
 	return problems.join("\n");
 })(%d)`
 
@@ -34,6 +37,7 @@ func checkLayouts(p *page) {
 			{"messages", "messages?queue=thumbnails", "", "td"},
 			{"failed", "messages?state=failed", "", "td"},
 			{"failures", "failures", "", "td"},
+			{"filtered", "failures?q=smtp", "", "td"},
 			{"purge", "failures", "Purge", "dialog [type=submit]"},
 			{"message", "message?queue=emails&id=email-00000", "", "pre"},
 			{"flow", "message?queue=reports&id=refunds", "", ".flow .completed"},

@@ -133,7 +133,7 @@ function Bulk({ operation, filter, description, onDone }) {
   return html`
     <${Dialog}
       title=${title}
-      dismiss=${running ? "Stop" : "Close"}
+      dismiss=${running ? "Stop" : progress ? "Close" : "Cancel"}
       onDismiss=${dismiss}
       action=${action}
       onSubmit=${lost ? count : run}

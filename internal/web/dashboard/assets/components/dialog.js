@@ -94,8 +94,9 @@ export function Confirm({ title, text, label, danger, run, children }) {
   const action = html`
     <${Submit} label=${label} danger=${danger} busy=${busy} />
   `;
+  const dismiss = busy || label.startsWith("Cancel") ? "Close" : "Cancel";
   return html`
-    <${Dialog} title=${title} action=${action} onSubmit=${submit}>
+    <${Dialog} title=${title} dismiss=${dismiss} action=${action} onSubmit=${submit}>
       <p>${text}</p>
       ${children}
       <${Alert} error=${error} />

@@ -44,7 +44,7 @@ function Navigation({ view, queue, status }) {
         status &&
         html`
           <small class="wide" title=${status.store}>
-            ${`Store ${status.store.slice(0, 8)}`}
+            ${status.location}
             <br />
             ${`Revision ${status.revision}`}
           </small>
