@@ -238,7 +238,10 @@ func CheckNamespace(name string) error {
 	if name == "" {
 		return nil
 	}
-	return CheckQueue(name)
+	if err := CheckQueue(name); err != nil {
+		return fmt.Errorf("a namespace is named like a queue: %w", err)
+	}
+	return nil
 }
 
 // CutError prepares s for storage as a last error. It replaces invalid UTF-8

@@ -18,7 +18,8 @@ import (
 // CollectOptions configure [Store.Collect]. The zero value works.
 type CollectOptions struct {
 	// DryRun measures the store and changes nothing. It works on a read-only
-	// handle.
+	// handle, where Options.ReadLockTimeout applies. Without the lock, it may
+	// count the files of a commit in progress as reclaimable.
 	DryRun bool
 
 	// StepEntries is the most objects that one hold of the lock deletes or

@@ -31,19 +31,26 @@ type gcStore struct {
 	own    *disk.Handles // for use without the transfer lock
 }
 
-// locked runs f under the transfer lock, in a batch of its own.
+// locked runs f under the transfer lock, in a batch of its own. A dry run on a
+// read-only handle may go without the lock, like any read.
 func (s gcStore) locked(ctx context.Context, kind core.Kind, f func(*view) error) error {
 	var start time.Time
-	err := s.submit(ctx, &call{writes: !s.report.DryRun, kind: kind, objects: groupcommit.MaxFiles + 1, apply: func(v *view) error {
-		if !v.confirmed {
+	apply := func(v *view) error {
+		if !v.confirmed && !v.unlocked {
 			return &StaleLockError{Owner: *v.owner}
 		}
-		if start.IsZero() {
+		if start.IsZero() && !v.unlocked {
 			start = s.clock.Now().Wall
 		}
 		s.report.Revision = v.base.Revision
 		return f(v)
-	}})
+	}
+	var err error
+	if s.readOnly {
+		err = s.read(ctx, apply)
+	} else {
+		err = s.submit(ctx, &call{writes: !s.report.DryRun, kind: kind, objects: groupcommit.MaxFiles + 1, apply: apply})
+	}
 	if !start.IsZero() {
 		s.report.Holds++
 		s.report.LongestHold = max(s.report.LongestHold, s.clock.Now().Wall.Sub(start))
@@ -87,7 +94,7 @@ func (s gcStore) Snapshot(ctx context.Context, f func(gc.Snapshot) error) (err e
 	defer func() { pinned.Release() }()
 	err = s.locked(ctx, core.Read, func(v *view) (err error) {
 		pinned.Release() // from an earlier attempt
-		snapshot.LowSpace = s.session.LowOnSpace(v.handles)
+		snapshot.LowSpace = !v.unlocked && s.session.LowOnSpace(v.handles)
 		pinned, err = v.snapshot()
 		return err
 	})

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"time"
 
@@ -13,7 +14,7 @@ import (
 // number of earlier failures ("full jitter"). By default the first delay is at
 // most 2 s, the second at most 4 s, and the twelfth and later ones at most 1 h.
 type RetryPolicy struct {
-	Base time.Duration // zero: 2 s
+	Base time.Duration // zero: the shorter of 2 s and Max
 	Max  time.Duration // zero: the longer of 1 h and Base
 
 	// MaxFailures is the number of failed attempts at which a message is
@@ -33,7 +34,8 @@ func DefaultDelay(failures uint64) time.Duration {
 }
 
 func (p RetryPolicy) checked() (RetryPolicy, error) {
-	if err := atLeast("Retry.Base", &p.Base, DefaultBase, time.Millisecond); err != nil {
+	base := max(time.Millisecond, min(DefaultBase, cmp.Or(p.Max, DefaultBase)))
+	if err := atLeast("Retry.Base", &p.Base, base, time.Millisecond); err != nil {
 		return p, err
 	}
 	if err := atLeast("Retry.Max", &p.Max, max(DefaultMaxDelay, p.Base), p.Base); err != nil {

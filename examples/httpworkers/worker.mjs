@@ -30,6 +30,8 @@ async function call(route, fields) {
   const target = new URL(`/v1/${route}`, url);
   const headers = { Authorization: `Bearer ${token}`, "Content-Type": "application/json" };
   const request = { method: "POST", headers, body: JSON.stringify(fields) };
+  // The server may hang up on a large request, which would look like an outage.
+  if (request.body.length > 65536) throw new Permanent("the result is too large");
   let response, reply;
   for (;;) {
     try {

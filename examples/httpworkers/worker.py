@@ -1,4 +1,4 @@
-"""A worker for `holdfast serve`. Usage: python3 worker.py URL TOKEN_FILE QUEUE"""
+"""A worker for `holdfast serve`. Usage: python3 worker.py http://HOST:PORT TOKEN_FILE QUEUE"""
 
 import http.client
 import json
@@ -10,7 +10,7 @@ import threading
 import time
 import urllib.parse
 
-if len(sys.argv) != 4:
+if len(sys.argv) != 4 or not sys.argv[1].startswith("http://"):
     sys.exit(__doc__)
 URL, TOKEN_FILE, QUEUE = sys.argv[1:]
 TOKEN = pathlib.Path(TOKEN_FILE).read_text().strip()
@@ -42,6 +42,8 @@ def handle(message, stop):
 def call(route, **fields):
     """Send a request, and repeat it for as long as the server is unavailable."""
     body = json.dumps(fields)
+    if len(body) > 65536:  # the server may hang up, which would look like an outage
+        raise Permanent("the result is too large")
     headers = {"Authorization": f"Bearer {TOKEN}", "Content-Type": "application/json"}
     while True:
         conn = http.client.HTTPConnection(urllib.parse.urlsplit(URL).netloc, timeout=90)

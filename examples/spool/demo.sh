@@ -8,7 +8,6 @@ export SPOOL_STORE="$tmp/store" no_proxy=127.0.0.1
 echo one >"$tmp/notes.txt"
 echo two >"$tmp/Ann's photo [1].jpg"
 : >"$tmp/empty.txt"
-./spool init
 ./spool add "$tmp"/*.txt "$tmp"/*.jpg
 
 go build -o "$tmp/receiver" receiver.go

@@ -207,7 +207,7 @@ func TestUsageIsCheckedBeforeTheStore(t *testing.T) {
 		{"retry"}, {"retry", "r", "--delay", "soon"}, {"retry", "r", "--max-failures", "0"}, {"retry", "r", "--max-failures", "-1"},
 		{"extend"}, {"extend", "r", "--lease", "0"}, {"release", "r", "--delay", "x"},
 		{"reap", "--limit", "0"}, {"reap", "--limit", "10001"}, {"reap", "--max-expiries", "0"},
-		{"reprocess", "m", "--all"}, {"reprocess", "--all", "--match", "x"}, {"reprocess", "--match", ""}, {"reprocess", "m", "--queue", "q"},
+		{"reprocess", "q", "m", "--all"}, {"reprocess", "--all", "--match", "x"}, {"reprocess", "--match", ""}, {"reprocess", "m", "--all", "--queue", "q"},
 		{"wait", "--timeout", "soon"}, {"wait", "--message", "m"}, {"wait", "a", "b", "--message", "m"}, {"wait", "a", "--message", ""},
 		{"status", "--interval", "1s"}, {"status", "--watch", "--interval", "1ms"}, {"status", "--watch", "--interval", "x"},
 		{"ls", "--overdue", "--limit", "1"}, {"ls", "--overdue", "a", "b"}, {"cursor"}, {"resume"},

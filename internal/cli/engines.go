@@ -15,7 +15,10 @@ var (
 	// These commands and flags need the file engine. A command in the list may
 	// assert that its store is a session.FileStore.
 	fileCommands = []string{"backup", "collect", "demo", "demo-worker", "doctor", "doctor-worker", "import-v1", "recover", "restore"}
-	fileFlags    = []string{"allow-unsafe-root", "on-dead-owner", "orphans", "recover", "resume", "workers"}
+	fileFlags    = []string{"orphans", "resume"}
+
+	// Other engines ignore these flags, so a script can change engine by URL alone.
+	ignoredFlags = []string{"allow-unsafe-root", "on-dead-owner", "recover", "workers"}
 
 	// storelessCommands ignore the store that the environment names.
 	storelessCommands = []string{"completion", "copy", "demo", "help", "tree", "version", cobra.ShellCompRequestCmd}
@@ -40,7 +43,7 @@ func selectStore(sess *session.Session, cmd *cobra.Command) error {
 	if i := slices.IndexFunc(fileFlags, given); i >= 0 {
 		return sess.RequireFile("--" + fileFlags[i])
 	}
-	return nil
+	return sess.RestoreCredentials(cmd.Context())
 }
 
 // markFileOnly labels the file engine's commands and flags in the help.
@@ -50,7 +53,7 @@ func markFileOnly(cmd *cobra.Command) {
 		cmd.Short += label
 		cmd.Long += "\n\nThis command is for the file engine only."
 	}
-	for _, name := range fileFlags {
+	for _, name := range slices.Concat(fileFlags, ignoredFlags) {
 		if f := cmd.LocalFlags().Lookup(name); f != nil {
 			f.Usage += label
 		}

@@ -64,7 +64,11 @@ func notFound(name, id string) error {
 }
 
 func messageLeased(name, id string, attempt uint64, l *Lease) error {
-	return fmt.Errorf("%s/%s is processing %s (attempt %d, label %q): %w", name, id, l.until(), attempt, l.Label, queue.ErrLeased)
+	label := ""
+	if l.Label != "" {
+		label = fmt.Sprintf(", label %q", l.Label)
+	}
+	return fmt.Errorf("%s/%s is processing %s (attempt %d%s): %w", name, id, l.until(), attempt, label, queue.ErrLeased)
 }
 
 func keyBusy(name, id, key string) error {

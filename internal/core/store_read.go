@@ -69,7 +69,7 @@ func (s *Client) List(ctx context.Context, name string, o queue.ListOptions) (qu
 	if o.After != "" {
 		last, err := strconv.ParseUint(o.After, 10, 53)
 		if err != nil {
-			return queue.Page{}, fmt.Errorf("page token %q was not returned by an earlier call: %w", o.After, queue.ErrInvalid)
+			return queue.Page{}, fmt.Errorf("the cursor %q is not from an earlier page: %w", o.After, queue.ErrInvalid)
 		}
 		from = last + 1
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -63,7 +64,7 @@ func checkTokens(p []byte, maxDepth int) error {
 		case errors.Is(err, io.ErrUnexpectedEOF):
 			return errorAt(p, len(p), "JSON value is truncated")
 		case err != nil: // its text would quote the payload
-			return errorAt(p, at, "JSON syntax error")
+			return errorAt(p, at, "JSON syntax error"+describe(p[min(at, len(p)):], err))
 		case d.StackDepth() == 0:
 			if rest := bytes.TrimLeft(p[at:], space); len(rest) > 0 {
 				return errorAt(p, len(p)-len(rest), "extra data after the JSON value")
@@ -71,6 +72,34 @@ func checkTokens(p []byte, maxDepth int) error {
 			return nil
 		}
 	}
+}
+
+// describe names the mistake at the start of rest, given the parser's error.
+func describe(rest []byte, err error) string {
+	starts := func(s string) bool { return bytes.HasPrefix(rest, []byte(s)) }
+	// The JSON pointer in the outer error is part of the payload.
+	says := func(s string) bool { return strings.Contains(fmt.Sprint(errors.Unwrap(err)), s) }
+	switch {
+	case starts("\x00"):
+		return ": NUL byte"
+	case says("escape sequence"):
+		return ": invalid escape in a string"
+	case says("in string"):
+		return ": unescaped line break or control character in a string"
+	case says("in number"):
+		return ": invalid number"
+	case says("after object name") && !says("missing value"):
+		return ": missing colon"
+	case starts(","):
+		return ": extra comma"
+	case starts("/"):
+		return ": comment"
+	case says("after object value"), says("after array"):
+		return ": missing comma or closing bracket"
+	case starts("}"), starts("]"), starts(":"):
+		return ": missing or incomplete value"
+	}
+	return ": text without double quotes"
 }
 
 // errorAt adds the offset to a defect and, after the first line, the line number.

@@ -3,6 +3,7 @@ package triage
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,22 +19,36 @@ type Filter struct {
 	Queue string
 	State queue.State
 	Key   string
-	Text  string // part of the ID, failed name, key or last error, in any case
+	Text  string // part of the ID, failed name, key or last error, in any case; see minRandomMatch
 
 	Group     string  // the ID of a [Group]; selects failed messages only
 	Namespace *string // of failed messages
 }
 
+// minRandomMatch is the shortest text that may match part of a UUID or a
+// generation. Shorter text, such as "403", occurs in them by chance.
+const minRandomMatch = 8
+
+var uuids = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}`)
+
 func (f Filter) matcher() func(queue.Entry) bool {
 	text := strings.ToLower(f.Text)
-	contains := func(s string) bool { return strings.Contains(strings.ToLower(s), text) }
+	short := text != "" && len(text) < minRandomMatch
+	contains := func(s string) bool {
+		s = strings.ToLower(s)
+		return strings.Contains(s, text) && (!short || strings.Contains(uuids.ReplaceAllString(s, "\x00"), text))
+	}
 	pattern := shape(text)
 	inError := func(e queue.Entry) bool { // as stored, or as a list shows it
 		return contains(e.LastError) || contains(Headline(e.LastError)) ||
 			pattern != text && strings.Contains(shape(strings.ToLower(Pattern(e))), pattern)
 	}
 	return func(e queue.Entry) bool {
-		return (contains(e.ID) || contains(e.FailedName) || contains(e.Key) || inError(e)) &&
+		name := e.FailedName
+		if short {
+			name, _, _ = strings.Cut(name, "~")
+		}
+		return (contains(e.ID) || contains(name) || contains(e.Key) || inError(e)) &&
 			(f.Group == "" || f.Group == groupID(Pattern(e)))
 	}
 }

@@ -34,7 +34,6 @@ a backup or verify is running.`,
 			in := sess.WithChange
 			if o.DryRun {
 				in = sess.WithReadOnly
-				defer sess.WatchLock(ctx)() // a dry run also takes the lock
 			}
 			return in(ctx, func(s session.Store) error { return collect(ctx, sess, s, o) })
 		},

@@ -3,9 +3,9 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 
@@ -21,8 +21,7 @@ import (
 
 // InitCommand returns the init command.
 func InitCommand(sess *session.Session) *cobra.Command {
-	var resume bool
-	var onDeadOwner string
+	c := &initCommand{Session: sess}
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Create a store",
@@ -36,72 +35,103 @@ If a process dies during a commit, a file store refuses writes until you run
 "holdfast recover". Use --on-dead-owner recover to make that automatic. It is
 the default under Termux, because Android often kills processes.`,
 		Example: `  holdfast init --store ./jobs --on-dead-owner recover
-  holdfast init --store sqlite:jobs.db
+  holdfast init --store sqlite:jobs.db --if-not-exists
   holdfast init --store redis://localhost:6379`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if !sess.IsFile() {
-				return sess.ExplainMissingParent(initDatabase(cmd.Context(), sess))
+			if c.policy != "" && c.policy != string(holdfast.Stop) && c.policy != string(holdfast.AutoRecover) {
+				return clierr.Usagef("--on-dead-owner %q: must be stop or recover", c.policy)
 			}
-			o := sess.Options()
-			why := ""
-			switch onDeadOwner {
-			case "":
-				o.OnDeadOwner = holdfast.Stop
-				if sess.InTermux() {
-					o.OnDeadOwner, why = holdfast.AutoRecover, ", the default under Termux"
-				}
-			case string(holdfast.Stop), string(holdfast.AutoRecover):
-				o.OnDeadOwner = holdfast.OnDeadOwner(onDeadOwner)
-			default:
-				return clierr.Usagef("--on-dead-owner %q: must be stop or recover", onDeadOwner)
+			ctx, create := cmd.Context(), c.createDatabase
+			if sess.IsFile() {
+				create = c.createDirectory
 			}
-			create, verb := sess.Engine.Create, "created"
-			if resume {
-				create, verb = sess.Engine.Resume, "finished creating"
-			}
-			return sess.ExplainMissingParent(session.Use(cmd.Context(), create, sess.Dir, o, func(s session.FileStore) error {
-				sess.RecordChange(verb, "a store in "+sess.Dir)
-				if slices.Contains([]string{".db", ".sqlite", ".sqlite3"}, filepath.Ext(sess.Dir)) {
-					sess.Note("directory", "this store is a directory; for a SQLite database, remove it and use --store %s", display.ShellQuote("sqlite:"+sess.Dir))
-				}
-				if sess.JSON {
-					sess.PrintJSON(struct {
-						Dir         string               `json:"dir"`
-						Store       string               `json:"store"`
-						OnDeadOwner holdfast.OnDeadOwner `json:"on_dead_owner"`
-						Resumed     bool                 `json:"resumed"`
-					}{sess.Dir, s.ID(), o.OnDeadOwner, resume})
+			err := create(ctx)
+			if c.ifNotExists && errors.Is(err, queue.ErrExists) {
+				return sess.ReadWithin(ctx, sess.ReadLockTimeout, func(s session.Store) error {
+					c.print(s, "found", initLine{})
 					return nil
-				}
-				sess.Printf("%s a store in %s\n", verb, display.Printable(sess.Dir))
-				recovery := "automatic"
-				if o.OnDeadOwner == holdfast.Stop {
-					recovery = "manual"
-				}
-				sess.Printf("crash recovery is %s (on_dead_owner=%s%s)\n", recovery, o.OnDeadOwner, why)
-				return nil
-			}))
+				})
+			}
+			return sess.ExplainMissingParent(err)
 		},
 	}
-	cmd.Flags().BoolVar(&resume, "resume", false, "finish an interrupted init")
-	cmd.Flags().StringVar(&onDeadOwner, "on-dead-owner", "", "`POLICY` after a crash during a commit: stop or recover")
+	cmd.Flags().BoolVar(&c.ifNotExists, "if-not-exists", false, "if the store exists, leave it unchanged and succeed")
+	cmd.Flags().BoolVar(&c.resume, "resume", false, "finish an interrupted init")
+	cmd.Flags().StringVar(&c.policy, "on-dead-owner", "", "`POLICY` after a crash during a commit: stop or recover")
 	return cmd
 }
 
-// initDatabase creates a SQLite or Redis store.
-func initDatabase(ctx context.Context, sess *session.Session) error {
-	err := session.Use(ctx, storeurl.Create, sess.URL.Raw(), nil, func(s session.Store) error {
-		sess.RecordChange("created", "a store in "+sess.Location())
-		if sess.JSON {
-			sess.PrintJSON(map[string]string{"url": sess.Location(), "store": s.ID()})
-		} else {
-			sess.Printf("created a store in %s\n", display.Printable(sess.Location()))
+type initCommand struct {
+	*session.Session
+	ifNotExists, resume bool
+	policy              string
+}
+
+// initLine is the JSON output of init.
+type initLine struct {
+	Dir         string               `json:"dir,omitempty"`
+	URL         string               `json:"url,omitempty"`
+	Store       string               `json:"store"`
+	OnDeadOwner holdfast.OnDeadOwner `json:"on_dead_owner,omitempty"`
+	Resumed     bool                 `json:"resumed"`
+	Created     bool                 `json:"created"`
+}
+
+func (c *initCommand) print(s session.Store, verb string, line initLine) {
+	if line.Created {
+		c.RecordChange(verb, "a store in "+c.Location())
+	}
+	if !c.JSON {
+		c.Printf("%s a store in %s\n", verb, display.Printable(c.Location()))
+		return
+	}
+	if line.Dir, line.Store = c.Dir, s.ID(); !c.IsFile() {
+		line.URL = c.Location()
+	}
+	c.PrintJSON(line)
+}
+
+// createDirectory creates a file store.
+func (c *initCommand) createDirectory(ctx context.Context) error {
+	o, why := c.Options(), ""
+	o.OnDeadOwner = cmp.Or(holdfast.OnDeadOwner(c.policy), holdfast.Stop)
+	if c.policy == "" && c.InTermux() {
+		o.OnDeadOwner, why = holdfast.AutoRecover, ", the default under Termux"
+	}
+	create, verb := c.Engine.Create, "created"
+	if c.resume {
+		create, verb = c.Engine.Resume, "finished creating"
+	}
+	err := session.Use(ctx, create, c.Dir, o, func(s session.FileStore) error {
+		if slices.Contains([]string{".db", ".sqlite", ".sqlite3"}, filepath.Ext(c.Dir)) {
+			c.Note("directory", "this store is a directory; for a SQLite database, remove it and use %s", c.Suggest("--store sqlite:%s", c.Dir))
+		}
+		c.print(s, verb, initLine{OnDeadOwner: o.OnDeadOwner, Resumed: c.resume, Created: true})
+		recovery := "automatic"
+		if o.OnDeadOwner == holdfast.Stop {
+			recovery = "manual"
+		}
+		if !c.JSON {
+			c.Printf("crash recovery is %s (on_dead_owner=%s%s)\n", recovery, o.OnDeadOwner, why)
 		}
 		return nil
 	})
+	if errors.Is(err, holdfast.ErrInterruptedInit) && c.ifNotExists && !c.resume && o.OnDeadOwner == holdfast.AutoRecover {
+		c.resume = true // as OpenOrCreate does
+		return c.createDirectory(ctx)
+	}
+	return err
+}
+
+// createDatabase creates a SQLite or Redis store.
+func (c *initCommand) createDatabase(ctx context.Context) error {
+	err := session.Use(ctx, storeurl.Create, c.URL.Raw(), nil, func(s session.Store) error {
+		c.print(s, "created", initLine{Created: true})
+		return nil
+	})
 	if errors.Is(err, queue.ErrVersion) { // the same exit code as for a directory that is in use
-		return fmt.Errorf("%s holds other data or a store of another version; choose another location: %w", sess.Location(), queue.ErrNotEmpty)
+		return clierr.Wrapf(queue.ErrNotEmpty, "%s holds other data or a store of another version; choose another location", c.Location())
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -39,6 +40,9 @@ Without --queue (file engine only):
 			ctx := cmd.Context()
 			if cmd.Flags().Changed("queue") {
 				return setQueue(ctx, sess, name, args)
+			}
+			if len(args) > 0 && queue.CheckQueue(args[0]) == nil && !slices.Contains(queueSettings, args[0]) && args[0] != "on_dead_owner" {
+				return clierr.With(clierr.Usagef("a setting is NAME=VALUE; name a queue with --queue"), clierr.Details{Run: sess.Repeat(args[1:], "queue", args[0])})
 			}
 			for _, arg := range args {
 				if err := applySetting(&holdfast.Settings{}, arg); err != nil {
@@ -80,9 +84,11 @@ Without --queue (file engine only):
 	return cmd
 }
 
+var queueSettings = []string{"failed_namespace", "retention", "concurrency", "rate"}
+
 func applySetting(set *holdfast.Settings, arg string) error {
 	name, value, ok := strings.Cut(arg, "=")
-	if slices.Contains([]string{"failed_namespace", "retention", "concurrency", "rate"}, name) {
+	if slices.Contains(queueSettings, name) {
 		return clierr.Usagef("%s is a queue setting; name the queue with --queue", name)
 	}
 	if !ok || name != "on_dead_owner" {

@@ -44,7 +44,7 @@ func printSettled(sess *session.Session, r queue.Receipt, usual string, out queu
 	switch {
 	case sess.JSON:
 		sess.PrintJSON(SettledLine{r.String(), r.Queue, r.ID, result, failedName, forms.OrNull(notBefore)})
-	case failedName != "":
+	case failedName != "" && failedName != r.ID:
 		sess.Printf("%s %s %s as %s\n", result, r.Queue, r.ID, failedName)
 	case !notBefore.IsZero():
 		sess.Printf("%s %s %s, scheduled for %s\n", result, r.Queue, r.ID, display.Time(notBefore))
@@ -61,11 +61,13 @@ type receiptAction func(ctx context.Context, s session.Store, r queue.Receipt) (
 // verb is used in the summary after an interrupt.
 func eachReceipt(sess *session.Session, cmd *cobra.Command, given []string, verb string, act receiptAction) error {
 	ctx := cmd.Context()
-	return sess.WithChange(ctx, func(s session.Store) error {
-		if !strings.Contains(strings.Join(given, ""), ":") { // every receipt has one
+	if !strings.Contains(strings.Join(given, ""), ":") { // every receipt has one
+		return sess.ReadWithin(ctx, sess.ReadLockTimeout, func(s session.Store) error {
 			explainIDs(ctx, sess, s, given)
 			return nil
-		}
+		})
+	}
+	return sess.WithChange(ctx, func(s session.Store) error {
 		leases := leaseFinder{s: s}
 		ops := make([]session.Operand, len(given))
 		for i, text := range given {

@@ -152,7 +152,7 @@ func (c *command) print(r storecopy.Report) {
 	} else if r.Resumed {
 		verb = "resumed, copied"
 	}
-	c.Printf("%s and verified %s: %d pending (%d of them were processing), %d failed\n",
+	c.Printf("%s and verified %s: %d pending (%d had been processing), %d failed\n",
 		verb, display.Plural(r.Queues, "queue"), r.Pending, r.Released, r.Failed)
 	c.Printf("point your clients at %s; the source still holds the same messages, so do not use both\n", display.Printable(c.to.String()))
 }

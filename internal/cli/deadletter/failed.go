@@ -27,7 +27,7 @@ func FailedCommand(sess *session.Session) *cobra.Command {
   holdfast failed show welcome-ann`,
 		RunE: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return clierr.Usagef("unknown command %q for holdfast failed", args[0])
+				return clierr.Usagef("unknown subcommand %q; use ls, groups, show or purge, or holdfast reprocess", args[0])
 			}
 			return clierr.Usagef("missing subcommand: ls, groups, show or purge")
 		},
@@ -82,36 +82,37 @@ func failedRow(e *queue.Entry) string {
 
 func failedShowCommand(sess *session.Session) *cobra.Command {
 	var payload bool
-	var space string
+	var f filterFlags
 	cmd := &cobra.Command{
-		Use:   "show NAME",
+		Use:   "show [QUEUE] ID",
 		Short: "Show one failed message",
-		Long: `Show a failed message with its full error and its payload. NAME is usually the
-message's ID. A unique prefix or suffix is enough.`,
+		Long: `Show a failed message with its full error and its payload. Without a QUEUE, ID
+is a NAME from "holdfast failed ls". A unique prefix or suffix is enough.`,
 		Example: `  holdfast failed show welcome-ann
   holdfast failed show welcome-ann --payload > payload.json`,
-		Args: cobra.ExactArgs(1),
+		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if payload && sess.JSON {
 				return clierr.Usagef("use --payload or --json, not both")
 			}
+			if len(args) == 2 {
+				f.queue = args[0]
+			}
 			ctx := cmd.Context()
 			return sess.WithReadOnly(ctx, func(s session.Store) error {
-				return inspect.WithFailed(ctx, sess, s, inspect.ForRead, space, args[0], func(name string) error {
-					e, err := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: space})
-					if err != nil {
-						return err
-					}
-					if payload {
-						return inspect.PrintPayload(sess, []queue.Entry{e})
-					}
-					return inspect.PrintEntries(ctx, sess, s, e.Queue, []queue.Entry{e})
-				})
+				e, err := f.lookUp(ctx, sess, s, inspect.ForRead, args[len(args)-1])
+				if err != nil {
+					return err
+				}
+				if payload {
+					return inspect.PrintPayload(sess, []queue.Entry{e})
+				}
+				return inspect.PrintEntries(ctx, sess, s, e.Queue, []queue.Entry{e})
 			})
 		},
 	}
 	cmd.Flags().BoolVar(&payload, "payload", false, "print only the payload, byte for byte")
 	cmd.Flags().BoolVarP(&sess.Verbose, "verbose", "v", false, "also show the generation and storage details")
-	cmd.Flags().StringVar(&space, "namespace", "", "look in this failed `NAMESPACE`")
+	cmd.Flags().StringVar(&f.namespace, "namespace", "", "look in this failed `NAMESPACE`")
 	return cmd
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"example.com/holdfast/internal/cli/clierr"
 	"example.com/holdfast/internal/cli/flagval"
 	"example.com/holdfast/internal/triage"
 	"example.com/holdfast/queue"
@@ -20,6 +21,7 @@ type filterFlags struct {
 func (f *filterFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.match, "match", "", "select by `TEXT` in the name, ID, key or error, ignoring case")
 	cmd.Flags().StringVar(&f.group, "group", "", "select the group with this `ID` from \"failed groups\"")
+	cmd.Flags().StringVar(&f.queue, "queue", "", "look only in this `QUEUE`")
 	cmd.Flags().StringVar(&f.namespace, "namespace", "", "look only in this failed `NAMESPACE`")
 }
 
@@ -31,6 +33,9 @@ func (f filterFlags) filter(cmd *cobra.Command, queues []string) (out triage.Fil
 	}
 	out = triage.Filter{State: queue.Failed, Queue: f.queue, Text: f.match, Group: f.group}
 	if len(queues) > 0 {
+		if len(queues) > 1 || f.queue != "" {
+			return out, clierr.Usagef("a filter takes at most one queue and no IDs")
+		}
 		out.Queue = queues[0]
 	}
 	if len(queues) > 0 || out.Queue != "" {

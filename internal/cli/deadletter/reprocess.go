@@ -4,6 +4,7 @@ package deadletter
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -16,15 +17,16 @@ import (
 	"example.com/holdfast/queue"
 )
 
-const selectionHelp = `Name the messages, or select them with --match, --group or --all. A name is
-looked up in the default namespace unless you give --namespace. For a generated
-ID, the first or last 8 characters are enough. Exits with 1 if nothing matches.`
+const selectionHelp = `Give IDs, or select messages with --match, --group or --all. Without a QUEUE,
+each ID is a NAME from "holdfast failed ls", in the default namespace unless you
+give --namespace. For a generated ID, the last 8 characters are enough; --match
+ignores such IDs if its text is shorter. Exits with 1 if nothing matches.`
 
 // ReprocessCommand returns the reprocess command.
 func ReprocessCommand(sess *session.Session) *cobra.Command {
 	b := &bulk{sess: sess, action: triage.Reprocess, verb: "reprocessed", format: "reprocessed %s: %s %s is pending\n"}
 	return b.command(&cobra.Command{
-		Use:   "reprocess NAME... | --match TEXT | --group ID | --all",
+		Use:   "reprocess [QUEUE] {ID... | --match TEXT | --group ID | --all}",
 		Short: "Return failed messages to their queues",
 		Long: `Return failed messages to their original positions in their queues, and reset
 their failure counts. A message stays failed if another with its ID has been
@@ -32,8 +34,8 @@ claimed and is not finished. In a flow, a parent that failed because of its
 children returns with the last of them.
 
 ` + selectionHelp,
-		Example: `  holdfast reprocess welcome-ann
-  holdfast reprocess --match 'HTTP 429' --queue mail
+		Example: `  holdfast reprocess mail welcome-ann
+  holdfast reprocess mail --match 'HTTP 429'
   holdfast reprocess --all`,
 	})
 }
@@ -45,14 +47,14 @@ func failedPurgeCommand(sess *session.Session) *cobra.Command {
 		return yes || !sess.IsTerminal(sess.In) || sess.Confirm("permanently delete "+display.Plural(int64(n), "failed message")+"?")
 	}
 	cmd := b.command(&cobra.Command{
-		Use:   "purge NAME... | --match TEXT | --group ID | --all",
+		Use:   "purge [QUEUE] {ID... | --match TEXT | --group ID | --all}",
 		Short: "Delete failed messages",
 		Long: `Delete failed messages permanently. On a terminal, --match, --group and --all
 ask for confirmation. Messages that fail after the question are kept.
 
 ` + selectionHelp,
-		Example: `  holdfast failed purge welcome-ann
-  holdfast failed purge --match 'no such user' --queue mail`,
+		Example: `  holdfast failed purge mail welcome-ann
+  holdfast failed purge mail --match 'no such user'`,
 	})
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	return cmd
@@ -73,29 +75,33 @@ type bulk struct {
 func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 	b.add(cmd)
 	cmd.Flags().BoolVar(&b.all, "all", false, "select all failed messages")
-	cmd.Flags().StringVar(&b.queue, "queue", "", "select only from this `QUEUE`")
 	cmd.Args = cobra.ArbitraryArgs
-	cmd.RunE = func(cmd *cobra.Command, names []string) error {
-		filter, err := b.filter(cmd, nil)
-		named, filtered := len(names) > 0, b.match != "" || b.group != ""
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		filtered := b.match != "" || b.group != ""
+		named, queues := !filtered && !b.all, args
+		if named {
+			queues = nil
+		}
+		filter, err := b.filter(cmd, queues)
 		switch {
 		case err != nil:
 			return err
-		case named == (filtered || b.all), filtered && b.all:
-			return clierr.Usagef("give either names, a filter (--match, --group) or --all")
-		case named && b.queue != "":
-			return clierr.Usagef("--queue requires --match, --group or --all")
+		case named && len(args) == 0, filtered && b.all:
+			return clierr.Usagef("give either IDs, a filter (--match, --group) or --all")
 		}
 		ctx := cmd.Context()
 		return b.sess.WithChange(ctx, func(s session.Store) error {
 			if named {
-				return b.applyNamed(ctx, s, names)
+				return b.applyNamed(ctx, s, args)
 			}
 			targets, err := triage.Select(ctx, s, filter)
 			switch {
 			case err != nil:
 				return err
 			case len(targets) == 0:
+				if filter.Queue != "" {
+					b.sess.WarnMisspelled(ctx, s, filter.Queue)
+				}
 				run := b.sess.Suggest("holdfast failed ls --namespace %s {store}", b.namespace)
 				return clierr.With(clierr.Nothingf("no failed message matches"), clierr.Details{Namespace: b.namespace, Run: run})
 			case b.confirm != nil && !b.confirm(len(targets)):
@@ -107,36 +113,44 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 	return cmd
 }
 
-func (b *bulk) applyNamed(ctx context.Context, s session.Store, names []string) error {
+func (b *bulk) applyNamed(ctx context.Context, s session.Store, args []string) error {
+	names, err := b.splitQueue(ctx, b.sess, s, args)
+	if err != nil {
+		return err
+	}
 	var entries []queue.Entry
-	for _, given := range names {
-		err := inspect.WithFailed(ctx, b.sess, s, inspect.ForWrite, b.namespace, given, func(name string) error {
-			e, err := s.ShowFailed(ctx, name, queue.FailedFilter{Namespace: b.namespace})
-			if e.Payload = nil; err == nil {
-				entries = append(entries, e)
-			}
+	seen := map[queue.Ref]bool{}
+	for _, name := range names {
+		switch e, err := b.lookUp(ctx, b.sess, s, inspect.ForWrite, name); {
+		case clierr.Interrupted(err):
 			return err
-		})
-		if clierr.Interrupted(err) {
-			return err
-		} else if err != nil {
+		case err != nil:
 			b.sess.Report(err)
+		case !seen[e.Ref()]:
+			e.Payload, seen[e.Ref()] = nil, true
+			entries = append(entries, e)
 		}
 	}
 	return b.apply(ctx, s, triage.Targets(entries))
 }
 
 func (b *bulk) apply(ctx context.Context, s session.Store, targets []triage.Target) (err error) {
-	done, total := 0, len(targets)
+	done, gone, total := 0, 0, len(targets)
 	for len(targets) > 0 && err == nil {
 		targets, err = b.action.Step(ctx, s, targets, func(t triage.Target, refusal error) {
-			if refusal != nil {
+			switch {
+			case errors.Is(refusal, queue.ErrNotFailed):
+				gone++
+			case refusal != nil:
 				b.sess.Report(clierr.With(refusal, clierr.Details{Queue: t.Queue, ID: t.ID, FailedName: t.FailedName, Namespace: t.Namespace}))
-				return
+			default:
+				done++
+				b.print(t)
 			}
-			done++
-			b.print(t)
 		})
+	}
+	if gone > 0 {
+		b.sess.Report(clierr.Wrapf(queue.ErrNotFailed, "skipped %s that someone else reprocessed or purged first", display.Plural(int64(gone), "message")))
 	}
 	if clierr.Interrupted(err) && done > 0 {
 		return &clierr.StoppedError{Text: fmt.Sprintf("stopped: %d of %d %s, %d not tried", done, total, b.verb, len(targets))}

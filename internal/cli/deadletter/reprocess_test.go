@@ -15,6 +15,8 @@ import (
 	"example.com/holdfast/internal/cli/display"
 	"example.com/holdfast/internal/cli/session"
 	"example.com/holdfast/internal/cli/status"
+	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/queue/storeurl"
 )
 
 // failAll creates failed messages from triples of queue, ID and cause.
@@ -39,7 +41,7 @@ func TestReprocessMatching(t *testing.T) {
 		"all":          {[]string{"--all"}, "m1 m2 m3 m4"},
 		"queue":        {[]string{"--all", "--queue", "mail"}, "m3"},
 		"match, queue": {[]string{"--match", "refused", "--queue", "chat"}, "m1"},
-		"names":        {[]string{"m2", "m1"}, "m1 m2"},
+		"names":        {[]string{"m2", "m1", "m2"}, "m1 m2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := clitest.NewStore(t)
@@ -184,4 +186,22 @@ func TestDamageInANamespace(t *testing.T) {
 		s.Must("reprocess", "m", "--namespace", "dead")
 	}
 	s.Must("ack", s.Claim("chat", "m").Receipt)
+}
+
+func TestLostRaceIsReportedOnce(t *testing.T) {
+	s := clitest.NewStore(t)
+	failAll(s, [3]string{"chat", "m1", "x"}, [3]string{"chat", "m2", "x"}, [3]string{"chat", "m3", "x"})
+	var out, stderr strings.Builder
+	b := &bulk{sess: session.New(nil, &out, &stderr), action: triage.Purge, format: "%[1]s"}
+	err := session.Use(t.Context(), storeurl.Open, s.Dir, nil, func(store session.Store) error {
+		targets, err := triage.Select(t.Context(), store, triage.Filter{})
+		if err != nil {
+			return err
+		}
+		s.Must("reprocess", "m1", "m3")
+		return b.apply(t.Context(), store, targets)
+	})
+	if err != nil || out.String() != "m2" || len(clitest.Lines(stderr.String())) != 1 || b.sess.ExitCode != clierr.ExitNothing {
+		t.Errorf("purged %q with exit code %d, %v: %s", &out, b.sess.ExitCode, err, &stderr)
+	}
 }

@@ -28,14 +28,17 @@ func EntryLineOf(e queue.Entry, confirmed bool) EntryLine {
 // AttemptsText formats a message's attempts, uncounted attempts and lease
 // expiries.
 func AttemptsText(e queue.Entry) string {
-	text := strconv.FormatUint(e.Attempts, 10)
+	var notes []string
 	if e.Uncounted > 0 {
-		text += fmt.Sprintf(", %d uncounted", e.Uncounted)
+		notes = append(notes, fmt.Sprintf("%d uncounted", e.Uncounted))
 	}
 	if e.Expiries > 0 {
-		text += fmt.Sprintf(", %d expired", e.Expiries)
+		notes = append(notes, fmt.Sprintf("%d expired", e.Expiries))
 	}
-	return text
+	if len(notes) == 0 {
+		return Uint(e.Attempts)
+	}
+	return fmt.Sprintf("%d (%s)", e.Attempts, strings.Join(notes, ", "))
 }
 
 // StateText formats a message's state with its deadline or due time.
@@ -61,7 +64,7 @@ func StateText(e queue.Entry) string {
 		fmt.Fprintf(&b, " (%s)", e.Label)
 	}
 	if e.Returned != "" {
-		fmt.Fprintf(&b, ", returned: %s", e.Returned)
+		fmt.Fprintf(&b, ", was %s", e.Returned)
 	}
 	return b.String()
 }
@@ -80,7 +83,7 @@ func OptionalFields(e queue.Entry) [][2]string {
 		fields = append(fields, [2]string{"parent", e.Parent.Queue + " " + e.Parent.ID})
 	}
 	if e.Children > 0 {
-		fields = append(fields, [2]string{"children", fmt.Sprintf("%d, %d unfinished", e.Children, e.LiveChildren)})
+		fields = append(fields, [2]string{"children", fmt.Sprintf("%d (%d unfinished)", e.Children, e.LiveChildren)})
 	}
 	return fields
 }

@@ -104,7 +104,11 @@ func fitColumns(columns []Column, shown, need []int, width int) ([]int, []int) {
 			}
 		}
 		if last < 0 {
-			break // the caller truncates the line
+			// The caller truncates the line, which would hide a number at its end.
+			if first := shown[0]; columns[first].MinWidth > 0 && columns[shown[len(shown)-1]].AlignRight {
+				widths[first] -= min(sum-width, widths[first]/2)
+			}
+			break
 		}
 		shown = append(shown[:last:last], shown[last+1:]...)
 		sum = total()

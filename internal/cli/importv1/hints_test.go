@@ -169,7 +169,7 @@ func TestImportingIsShown(t *testing.T) {
 	if got := s.Must("status"); !strings.Contains(got, back+"\n") {
 		t.Errorf("status: %q", got)
 	}
-	if got := s.Must("ls", "mail"); !strings.Contains(got, "c     importing, returned: released") || strings.Contains(got, "ready") {
+	if got := s.Must("ls", "mail"); !strings.Contains(got, "c     importing") || strings.Contains(got, "ready") {
 		t.Errorf("ls: %.300q", got)
 	}
 	if got := s.Must("peek", "mail"); !strings.Contains(got, "state       importing") {

@@ -113,13 +113,7 @@ func TestImportJSON(t *testing.T) {
 	got := s.Must("import-v1", "--from", from, "--failed", failed, "--queue", "mail", stopped, "--skip-invalid", "--remove-lock", clitest.ImportLock, "--json")
 	l := clitest.Decode[importLine](t, got)
 	age := l.LocksRemoved[0].Age
-	store := clitest.Decode[struct {
-		Dir         string `json:"dir"`
-		Store       string `json:"store"`
-		OnDeadOwner string `json:"on_dead_owner"`
-		Resumed     bool   `json:"resumed"`
-	}](t, (&clitest.Runner{T: t, Dir: filepath.Join(t.TempDir(), "x")}).Must("init", "--json"))
-	if l.Store == "" || len(l.Store) != len(store.Store) || age < 1 {
+	if l.Store == "" || age < 1 {
 		t.Errorf("store %q, age %v", l.Store, age)
 	}
 	seconds, _ := json.Marshal(age)

@@ -83,7 +83,7 @@ func printEntry(sess *session.Session, e queue.Entry, confirmed bool) {
 		sess.PrintField("object", "%s", e.Location)
 		sess.PrintField("fence", "%d", e.Fence)
 	}
-	sess.PrintField("payload", "%d bytes", e.PayloadBytes)
+	sess.PrintField("payload", "%s", display.Plural(int64(e.PayloadBytes), "byte"))
 	if len(e.Payload) > 0 {
 		sess.Printf("  %s\n", display.Printable(string(display.AppendCompact(nil, e.Payload))))
 	}

@@ -47,7 +47,9 @@ func Command(sess *session.Session) *cobra.Command {
 ID. Completed and cancelled messages are remembered only if the message or its
 queue has a retention.
 
-Exit codes: 0 completed, 1 not finished, 6 failed, 7 cancelled, 8 unknown.`,
+Exit codes: 0 completed, 1 not finished, 6 failed, 7 cancelled, 8 unknown.
+The code is also 1 while a final state cannot be confirmed as durable, for
+example because a stalled writer holds a file store's lock.`,
 		Example: `  holdfast outcome reports march
   holdfast outcome reports march --result`,
 		Args: cobra.ExactArgs(2),
@@ -80,10 +82,14 @@ func (q *Query) Report(ctx context.Context, sess *session.Session) error {
 	})
 }
 
+// readsAreDurable reports whether a final outcome needs no confirmation by
+// WaitOutcome, which would wait for the write lock.
+func readsAreDurable(sess *session.Session) bool { return sess.URL.Engine() == storeurl.SQLite }
+
 // confirm checks that neither a crash nor a failover can undo a final outcome.
 func confirm(ctx context.Context, sess *session.Session, s session.Store, seen queue.Outcome) (queue.Outcome, error) {
-	if sess.URL.Engine() == storeurl.SQLite {
-		return seen, nil // its reads are durable, and WaitOutcome needs the write lock
+	if readsAreDurable(sess) {
+		return seen, nil
 	}
 	ref, timeout := seen.Ref, sess.ConfirmTimeout
 	if st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{ref.Queue}}); err == nil && !st.Confirmed {
@@ -93,7 +99,7 @@ func confirm(ctx context.Context, sess *session.Session, s session.Store, seen q
 	defer cancel()
 	out, err := s.WaitOutcome(ctx, ref)
 	if clierr.TimedOut(err) {
-		err = clierr.With(clierr.Wrapf(clierr.ErrLive, "%s %s appears %s, but this is unconfirmed", ref.Queue, ref.ID, seen.State),
+		err = clierr.With(clierr.Wrapf(clierr.ErrLive, "%s %s appears %s, but this is not confirmed as durable, so it does not count as finished yet", ref.Queue, ref.ID, seen.State),
 			clierr.Details{Queue: ref.Queue, ID: ref.ID})
 	}
 	return out, err
@@ -124,9 +130,9 @@ func (q *Query) Wait(ctx context.Context, sess *session.Session, within time.Dur
 // message.
 func (q *Query) await(ctx context.Context, sess *session.Session, s session.Store) error {
 	out, err := session.WhileUnavailable(ctx, sess.NoteUnavailable, func() (queue.Outcome, error) {
-		if q.Generation == "" {
+		if q.Generation == "" || readsAreDurable(sess) {
 			out, err := s.Outcome(ctx, q.Ref)
-			if err != nil || out.State == queue.Unknown {
+			if err != nil || out.State == queue.Unknown || readsAreDurable(sess) && !out.State.Live() {
 				return out, err
 			}
 			q.Ref = out.Ref

@@ -35,7 +35,10 @@ func TestScripts(t *testing.T) {
 				t.Fatalf("no scripts in testdata/%s", dir)
 			}
 			for _, file := range files {
-				t.Run(engine+"-"+filepath.Base(file), func(t *testing.T) { run(t, engine, file) })
+				t.Run(engine+"-"+filepath.Base(file), func(t *testing.T) {
+					t.Parallel()
+					run(t, engine, file)
+				})
 			}
 		}
 	}

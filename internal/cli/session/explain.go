@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"example.com/holdfast/internal/cli/clierr"
+	"example.com/holdfast/internal/web/listen"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -19,8 +20,9 @@ import (
 func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, run string) {
 	run = sess.NextCommand(k, f)
 	text = strings.ReplaceAll(sess.redact(err.Error()), "\n", " ")
-	for _, vague := range []error{queue.ErrInvalid, errors.ErrUnsupported} {
-		if k.Err == vague {
+	// These errors follow a sentence that already says more.
+	for _, vague := range []error{queue.ErrInvalid, queue.ErrInvalidName, queue.ErrLeased, errors.ErrUnsupported, listen.ErrAddress} {
+		if k.Err == vague || k.Err == clierr.ErrUsage {
 			text = strings.TrimSuffix(text, ": "+vague.Error())
 		}
 	}

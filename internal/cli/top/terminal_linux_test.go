@@ -185,3 +185,15 @@ func (m *tmux) settings() unix.Termios {
 	}
 	return *s
 }
+
+// A suggested command has a redacted URL, and asks for the full one.
+func TestTopAsksForHiddenCredentials(t *testing.T) {
+	sandbox.StartsProcess(t)
+	m := newTmux(t, 200, 20)
+	for _, try := range [][2]string{{"redis://:pw@127.0.0.1:1?probe=1", `parameter "probe"`}, {"redis://:pw@other", "HOLDFAST_STORE"}} {
+		m.do("send-keys", "clear; "+clitest.AsCommand+"=1 "+display.ShellQuote(os.Args[0])+" top --store 'redis://xxxxx@127.0.0.1:1?probe=1'; echo code=$?=", "Enter")
+		clitest.Within(t, "the prompt", func() bool { return strings.HasSuffix(strings.TrimSpace(m.screen()), "password:") })
+		m.do("send-keys", try[0], "Enter")
+		m.wait(try[1], "code=2=")
+	}
+}

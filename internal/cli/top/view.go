@@ -5,6 +5,7 @@ package top
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"strings"
 
 	tea "charm.land/bubbletea/v2"
@@ -29,7 +30,7 @@ var processingColumns = []display.Column{
 }
 
 func (m *model) processingRow(e queue.Entry) []string {
-	return []string{e.Queue, e.ID, e.Label, e.Key, display.ShortAge(m.now.At.Sub(m.seen[e.Receipt])), m.deadline(e), display.Uint(e.Attempts), triage.Headline(e.LastError)}
+	return []string{e.Queue, e.ID, e.Label, e.Key, display.ShortAge(m.now.At.Sub(m.seen[e.Receipt])), m.deadline(e), display.Uint(e.Attempts), errorSummary(e.LastError)}
 }
 
 // deadline formats the time until or since a claim's deadline.
@@ -53,8 +54,17 @@ var failedColumns = []display.Column{
 }
 
 func (m *model) failedRow(e queue.Entry) []string {
-	return []string{e.FailedName, e.Queue, display.ShortAge(m.now.At.Sub(e.FailedAt)) + " ago", display.Uint(e.Attempts), cmp.Or(triage.Headline(e.LastError), "-")}
+	return []string{e.FailedName, e.Queue, display.ShortAge(m.now.At.Sub(e.FailedAt)) + " ago", display.Uint(e.Attempts), cmp.Or(errorSummary(e.LastError), "-")}
 }
+
+// errorSummary shortens an error for a table. The detail view shows the rest.
+func errorSummary(text string) string {
+	return exitStatus.ReplaceAllString(triage.Headline(text), "$2 ($1)")
+}
+
+// exitStatus matches the error of a command. In a narrow column its prefix would
+// make all errors look alike.
+var exitStatus = regexp.MustCompile(`^(exit status \d+): (.+)`)
 
 // View draws the screen. All text from the store must be escaped with
 // display.Printable, as display.Table and model.text do.
@@ -135,6 +145,9 @@ func (m *model) tabs() string {
 	names := []string{"1:queues", "2:processing", "3:failed"}
 	names[m.page] = "[" + names[m.page] + "]"
 	line := strings.Join(names, "  ")
+	if len(line) > m.width {
+		line = names[m.page]
+	}
 	if m.filter != "" || m.typing {
 		line += "  /" + m.filter
 	}

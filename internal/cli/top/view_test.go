@@ -91,3 +91,14 @@ func TestTopShowsProcessingBehindAScheduledBacklog(t *testing.T) {
 	b.press("2")
 	b.has("running")
 }
+
+func TestNarrowTopShowsFailures(t *testing.T) {
+	v := sampleSnapshot()
+	v.Status.Queues["a-queue-with-a-long-name"] = queue.QueueStatus{Failed: 7531}
+	v.Failed[0].LastError = "exit status 65: boom"
+	b := newFixture(t, &fakeBackend{view: v}, 30, 20)
+	b.has("7531")
+	b.press("3")
+	b.has("[3:failed]")
+	b.has("boom")
+}

@@ -148,7 +148,7 @@ func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, l
 func commandError(prefix string, end supervise.Result) error {
 	text := fmt.Sprintf("%sexit status %d", prefix, end.Status.ExitStatus())
 	if end.Status.Signaled() {
-		text = prefix + "ended by signal " + end.Status.Signal().String()
+		text = fmt.Sprintf("%sended by signal %d (%[2]v)", prefix, end.Status.Signal())
 	}
 	if tail := strings.TrimSpace(strings.ToValidUTF8(end.StderrTail, "\uFFFD")); tail != "" {
 		text += ": "

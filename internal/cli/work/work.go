@@ -85,6 +85,8 @@ environment, results and signals.`,
 				return clierr.Usagef("--max-failures 0: must be at least 1")
 			case o.Retry.MaxExpiries == 0:
 				return clierr.Usagef("--max-expiries 0: must be at least 1")
+			case min(o.Retry.Base, o.Retry.Max) < time.Millisecond:
+				return clierr.Usagef("--base-delay and --max-delay must be at least 1ms")
 			case o.CollectEvery < 0:
 				return clierr.Usagef("--collect-every %s: must not be negative", o.CollectEvery)
 			case w.limits.Timeout < 0:
@@ -93,6 +95,14 @@ environment, results and signals.`,
 				return clierr.Usagef("--grace %s: must not be negative", w.limits.Grace)
 			case w.drain < 0:
 				return clierr.Usagef("--drain %s: must not be negative", w.drain)
+			}
+			switch given := cmd.Flags().Changed; { // the worker fits a default to the other delay
+			case !given("base-delay"):
+				o.Retry.Base = 0
+			case !given("max-delay"):
+				o.Retry.Max = 0
+			case o.Retry.Base > o.Retry.Max:
+				return clierr.Usagef("--base-delay must not be longer than --max-delay")
 			}
 			o.Lease = d
 			// The handler stops its own processes. The worker must keep each lease

@@ -59,7 +59,7 @@ func TestWorkExitStatus(t *testing.T) {
 		{"bad data, silent", "exit 65", "exit status 65", 1},
 		{"temporary", "echo busy >&2; exit 75", "exit status 75: busy", 3},
 		{"other exit status", "echo first >&2; echo last >&2; exit 1", "exit status 1: first\nlast", 3},
-		{"a signal", "kill -9 $$", "ended by signal killed", 3},
+		{"a signal", "kill -9 $$", "ended by signal 9 (killed)", 3},
 		{"succeeds eventually", `test "$HOLDFAST_ATTEMPT" = 3`, "", 3},
 		{"input not read", "exec <&-; exit 0", "", 1},
 	} {

@@ -16,7 +16,7 @@ type Store interface {
 	Snapshot(ctx context.Context, f func(Snapshot) error) error
 
 	// Exclusive calls f under the lock, once the state is known to be durable.
-	// It fails if a reader has pinned the objects. A dry run only takes the lock.
+	// It fails if a reader has pinned the objects. A dry run only reads.
 	Exclusive(ctx context.Context, f func(State) error) error
 
 	// Commit calls f and durably commits its changes, if there are any. It may

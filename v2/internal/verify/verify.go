@@ -25,7 +25,7 @@ const (
 // Validate returns queue.ErrInvalid if an option is out of range.
 func (o Options) Validate() error {
 	if o.Workers < 0 || o.Workers > maxWorkers {
-		return fmt.Errorf("option Workers is %d; use 1 to %d, or 0 for the default: %w", o.Workers, maxWorkers, queue.ErrInvalid)
+		return fmt.Errorf("the number of workers is %d; use 1 to %d, or 0 for the default: %w", o.Workers, maxWorkers, queue.ErrInvalid)
 	}
 	return nil
 }
