@@ -204,10 +204,21 @@ type Returned struct {
 type ReapCause string
 
 const (
-	ByDeadline ReapCause = "deadline" // the lease expired
-	ByProof    ReapCause = "proof"    // the holder is dead
-	ByOperator ReapCause = "operator" // the caller passed the receipt
+	ByDeadline    ReapCause = "deadline"    // the lease expired
+	ByWorkerDeath ReapCause = "worker_died" // the worker's process is known to be dead
+	ByOperator    ReapCause = "operator"    // the caller passed the receipt
 )
+
+// Description returns the cause as a phrase for logs.
+func (c ReapCause) Description() string {
+	switch c {
+	case ByWorkerDeath:
+		return "the previous worker died"
+	case ByOperator:
+		return "the lease was ended on request"
+	}
+	return "the lease expired"
+}
 
 // FailOptions configures Fail.
 type FailOptions struct {

@@ -277,7 +277,7 @@ func TestReapAfterKill(t *testing.T) {
 	for i, line := range lines {
 		old, err := queue.ParseReceipt(line)
 		mustDo(t, err)
-		if b := back[i]; b.Cause != queue.ByProof || b.ID != old.ID || b.Attempt != old.Attempt || b.Expiries != 1 || b.FailedName != "" {
+		if b := back[i]; b.Cause != queue.ByWorkerDeath || b.ID != old.ID || b.Attempt != old.Attempt || b.Expiries != 1 || b.FailedName != "" {
 			t.Errorf("reaped %+v, want attempt %d of %s because its holder died", b, old.Attempt, old.ID)
 		}
 	}

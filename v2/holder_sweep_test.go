@@ -96,7 +96,7 @@ func TestSweepWaitsForTheCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 	back, err := s.Reap(t.Context(), queue.ReapOptions{})
-	if err != nil || len(back) != 1 || back[0].Cause != queue.ByProof {
+	if err != nil || len(back) != 1 || back[0].Cause != queue.ByWorkerDeath {
 		t.Errorf("second Reap = %+v, %v; want one lease of a dead holder", back, err)
 	}
 }

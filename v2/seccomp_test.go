@@ -219,7 +219,7 @@ func leaseSteps(ctx context.Context, s *Store, dir string) []apiStep {
 		}},
 		{"reap a dead holder", func() error {
 			claims := leaveDeadHolder(ctx, dir, "lease")
-			return errors.Join(claims, reap(1, queue.ByProof, queue.ReapOptions{}))
+			return errors.Join(claims, reap(1, queue.ByWorkerDeath, queue.ReapOptions{}))
 		}},
 		{"failed namespace", func() error { return s.SetFailedNamespace(ctx, "lease", "aside") }},
 		{"update", func() error {

@@ -37,10 +37,10 @@ func (w *worker) collect() {
 		freed, err := w.store.(queue.Collector).CollectGarbage(w.claimCtx)
 		w.guard("log", func() {
 			if freed > 0 {
-				w.o.Logger.InfoContext(w.base, "worker: garbage collected", "bytes", freed)
+				w.o.Logger.InfoContext(w.base, "worker: freed disk space", "bytes", freed)
 			}
 			if err != nil && !cancelledBy(w.claimCtx, err) {
-				w.o.Logger.WarnContext(w.base, "worker: garbage collection failed", "error", err)
+				w.o.Logger.WarnContext(w.base, "worker: could not free disk space", "error", err)
 			}
 		})
 		spread := w.o.CollectEvery / 10

@@ -73,7 +73,7 @@ func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err erro
 	w.reaping.reset()
 	w.delays = 0
 	for _, r := range returned {
-		why := fmt.Errorf("the lease was reaped (reason: %s)", r.Cause)
+		why := errors.New(r.Cause.Description())
 		if r.Cancelled {
 			why = fmt.Errorf("%w: %w", why, ErrCancelled)
 		}

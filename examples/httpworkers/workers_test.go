@@ -57,7 +57,9 @@ func needNode(t *testing.T) {
 func (f *fixture) testWorker() {
 	t := f.t
 	f.expect(f.enqueue(`null`), queue.Failed, "")
-	f.expect(f.enqueue(`{"n":"`+strings.Repeat("9", 9000)+`"}`), queue.Failed, "") // the result is too large
+	for _, digits := range []int{9000, 40000} { // too large for a result, and for a request
+		f.expect(f.enqueue(`{"n":"`+strings.Repeat("9", digits)+`"}`), queue.Failed, "")
+	}
 	if c := f.expect(f.enqueue(`{"n":7,"fail":1}`), queue.Completed, `"49"`); c.Retried != 1 {
 		t.Errorf("%d retries, want 1", c.Retried)
 	}
@@ -102,6 +104,9 @@ func start(t *testing.T, interpreter, script string) *fixture {
 	f.startServer()
 	proxy := httptest.NewServer(&httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
+			if r.In.ContentLength > 65536 {
+				panic(http.ErrAbortHandler) // as the server may
+			}
 			if r.In.URL.Path == "/v1/ack" && f.dropAcks.Load() {
 				f.dropped.Store(true)
 				panic(http.ErrAbortHandler)

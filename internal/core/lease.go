@@ -67,12 +67,12 @@ func (tx *Tx) leaseEnded(l *Lease) (queue.ReapCause, error) {
 	case expired && l.Deadline != 0:
 		return queue.ByDeadline, nil
 	case expired: // the holder ran before a reboot
-		return queue.ByProof, nil
+		return queue.ByWorkerDeath, nil
 	}
 	if dead, err := tx.holderDead(l.Holder); !dead || err != nil {
 		return "", err
 	}
-	return queue.ByProof, nil
+	return queue.ByWorkerDeath, nil
 }
 
 func (tx *Tx) holderDead(holder string) (bool, error) {

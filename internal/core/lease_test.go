@@ -19,14 +19,14 @@ func TestLeaseEnd(t *testing.T) {
 		"wall clock set forward":     {minute, time.Hour, 0, "a", "a", "live", ""},
 		"wall clock set back":        {minute, -time.Hour, minute, "a", "a", "live", queue.ByDeadline},
 		"reboot":                     {minute, 0, 0, "a", "b", "", queue.ByDeadline},
-		"reboot, only a holder":      {forever, 0, 0, "a", "b", "live", queue.ByProof},
+		"reboot, only a holder":      {forever, 0, 0, "a", "b", "live", queue.ByWorkerDeath},
 		"reboot, unlimited lease":    {forever, 0, 0, "a", "b", "", ""},
 		"boot clock lost":            {minute, minute - 1, time.Hour, "a", "", "live", ""},
 		"boot clock lost, expired":   {minute, minute, 0, "a", "", "live", queue.ByDeadline},
 		"boot clock gained":          {minute, minute - 1, time.Hour, "", "a", "live", ""},
 		"boot clock gained, expired": {minute, minute, 0, "", "a", "live", queue.ByDeadline},
-		"dead holder":                {minute, 0, 0, "a", "a", "dead", queue.ByProof},
-		"dead holder, no deadline":   {forever, 0, 0, "a", "a", "dead", queue.ByProof},
+		"dead holder":                {minute, 0, 0, "a", "a", "dead", queue.ByWorkerDeath},
+		"dead holder, no deadline":   {forever, 0, 0, "a", "a", "dead", queue.ByWorkerDeath},
 		"live holder, no deadline":   {forever, time.Hour, time.Hour, "a", "a", "live", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

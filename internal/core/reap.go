@@ -82,7 +82,7 @@ func (tx *Tx) reapOne(r queue.Receipt, maxExpiries uint64) (queue.Returned, erro
 // so that a message that kills its workers does not circulate forever.
 func (q *queueTx) expire(id string, s Slot, cause queue.ReapCause, maxExpiries uint64) queue.Returned {
 	m, lease := *s.Claimed, *s.Claimed.Lease
-	if cause == queue.ByProof {
+	if cause == queue.ByWorkerDeath {
 		lease.Holder = "" // only another process can extend it now
 	}
 	m.Returned, m.Lease = reaped, &lease

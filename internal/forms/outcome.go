@@ -29,7 +29,7 @@ type Returned struct {
 	Queue      string     `json:"queue"`
 	ID         string     `json:"id"`
 	Result     string     `json:"result" doc:"retried or reaped if it is pending again; failed if it reached its limit; or cancelled"`
-	Cause      string     `json:"cause,omitempty" doc:"why it was reaped: deadline (the lease expired), proof (the worker died) or operator (by receipt)"`
+	Cause      string     `json:"cause,omitempty" doc:"why it was reaped: deadline (the lease expired), worker_died or operator (by receipt)"`
 	Attempt    uint64     `json:"attempt" doc:"the attempt that ended"`
 	Expiries   uint64     `json:"expiries,omitempty"`
 	NotBefore  *time.Time `json:"not_before,omitempty" doc:"when it is due again; omitted if it is due now"`

@@ -17,15 +17,15 @@ func at(begin, end int64, st Step, a Result) porcupine.Operation {
 
 // The calls of these tests: one queue, one message, one process that dies.
 var (
-	enqueueA = Step{Op: Enqueue, Queue: "mail", IDs: []string{"a"}}
-	accepted = Result{Gens: []string{"g.0"}, Kept: []bool{false}, Revision: 2}
-	claimA   = Step{Op: Claim, Queue: "mail", N: 1, Holder: "p"}
-	nothing  = Result{}
-	unknown  = Result{Unknown: true}
-	dieP     = Step{Op: Die, Holder: "p"}
-	reapAll  = Step{Op: Reap}
-	byProof  = Result{Reaped: []Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByProof, Expiries: 1}}}
-	listMail = Step{Op: List, Queue: "mail"}
+	enqueueA      = Step{Op: Enqueue, Queue: "mail", IDs: []string{"a"}}
+	accepted      = Result{Gens: []string{"g.0"}, Kept: []bool{false}, Revision: 2}
+	claimA        = Step{Op: Claim, Queue: "mail", N: 1, Holder: "p"}
+	nothing       = Result{}
+	unknown       = Result{Unknown: true}
+	dieP          = Step{Op: Die, Holder: "p"}
+	reapAll       = Step{Op: Reap}
+	byWorkerDeath = Result{Reaped: []Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByWorkerDeath, Expiries: 1}}}
+	listMail      = Step{Op: List, Queue: "mail"}
 )
 
 // appended returns a copy of calls with rest added.
@@ -72,15 +72,15 @@ func TestCheck(t *testing.T) {
 		{"interrupted, visible and then missing", appended(cutOff, at(3, 4, listMail, listed("g.7")), at(5, 6, listMail, nothing)), false},
 		{"interrupted, with two generations", appended(cutOff, at(3, 4, listMail, listed("g.7")), at(5, 6, listMail, listed("g.8"))), false},
 
-		{"reaped before the death", appended(taken, at(5, 6, reapAll, byProof), at(7, 8, dieP, nothing)), false},
-		{"reaped while it died", appended(taken, at(5, 8, dieP, nothing), at(6, 7, reapAll, byProof)), true},
+		{"reaped before the death", appended(taken, at(5, 6, reapAll, byWorkerDeath), at(7, 8, dieP, nothing)), false},
+		{"reaped while it died", appended(taken, at(5, 8, dieP, nothing), at(6, 7, reapAll, byWorkerDeath)), true},
 		{"not reaped while it died", appended(taken, at(5, 8, dieP, nothing), at(6, 7, reapAll, nothing)), true},
 		{"not reaped after the death", appended(taken, at(5, 6, dieP, nothing), at(7, 8, reapAll, nothing)), false},
-		{"reaped twice", appended(taken, at(5, 6, dieP, nothing), at(7, 10, reapAll, byProof), at(8, 9, reapAll, byProof)), false},
-		{"a claim that was interrupted, reaped", appended(there, at(3, 6, claimA, unknown), at(5, 7, dieP, nothing), at(8, 9, reapAll, byProof)), true},
+		{"reaped twice", appended(taken, at(5, 6, dieP, nothing), at(7, 10, reapAll, byWorkerDeath), at(8, 9, reapAll, byWorkerDeath)), false},
+		{"a claim that was interrupted, reaped", appended(there, at(3, 6, claimA, unknown), at(5, 7, dieP, nothing), at(8, 9, reapAll, byWorkerDeath)), true},
 		{"a claim that was interrupted, not reaped", appended(there, at(3, 6, claimA, unknown), at(5, 7, dieP, nothing), at(8, 9, reapAll, nothing)), true},
-		{"a late ack succeeds although the message is claimed again", appended(taken, at(5, 6, dieP, nothing), at(7, 8, reapAll, byProof), at(9, 12, loadA, second), at(10, 13, ack, nothing)), false},
-		{"a late ack is refused during the next claim", appended(taken, at(5, 6, dieP, nothing), at(7, 8, reapAll, byProof), at(9, 12, loadA, second), at(10, 13, ack, stale)), true},
+		{"a late ack succeeds although the message is claimed again", appended(taken, at(5, 6, dieP, nothing), at(7, 8, reapAll, byWorkerDeath), at(9, 12, loadA, second), at(10, 13, ack, nothing)), false},
+		{"a late ack is refused during the next claim", appended(taken, at(5, 6, dieP, nothing), at(7, 8, reapAll, byWorkerDeath), at(9, 12, loadA, second), at(10, 13, ack, stale)), true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := Record{ops: tt.ops}

@@ -105,7 +105,7 @@ func (m *Model) leaseEnded(x *message) (queue.ReapCause, bool) {
 	case x.deadline != 0 && m.past(x.deadline):
 		return queue.ByDeadline, true
 	}
-	return queue.ByProof, x.holder != "" && slices.Contains(m.dead, x.holder)
+	return queue.ByWorkerDeath, x.holder != "" && slices.Contains(m.dead, x.holder)
 }
 
 func (m *Model) reap(st Step, got *Result) (want Result) {
@@ -143,7 +143,7 @@ func (m *Model) expire(name string, seq int, why queue.ReapCause, st Step, got *
 	x := &q.live[slices.IndexFunc(q.live, func(y message) bool { return y.seq == seq })]
 	x.expiries++
 	x.phase = reaped
-	if why == queue.ByProof {
+	if why == queue.ByWorkerDeath {
 		x.holder = ""
 	}
 	q.counters.Reaped++

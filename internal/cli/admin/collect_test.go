@@ -130,7 +130,7 @@ func TestWorkCollects(t *testing.T) {
 	s.Must("enqueue", "chat", "1", "--id", "m")
 	got := s.Run("work", "chat", "--until-complete", "--collect-every", "1ms", "--", "/bin/sh", "-c",
 		`until [ -z "$(ls "$0" | sed -n 2p)" ]; do :; done`, objects(s))
-	if got.Code != 0 || !strings.Contains(got.Err, "collected") || strings.Contains(got.Err, "exit status") {
+	if got.Code != 0 || !strings.Contains(got.Err, "bytes=") || strings.Contains(got.Err, "exit status") {
 		t.Errorf("work: %+v", got)
 	}
 	if got := s.Run("work", "chat", "--collect-every", "-1s", "--", "true"); got.Code != clierr.ExitUsage {

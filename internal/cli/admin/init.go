@@ -108,12 +108,12 @@ func (c *initCommand) createDirectory(ctx context.Context) error {
 			c.Note("directory", "this store is a directory; for a SQLite database, remove it and use %s", c.Suggest("--store sqlite:%s", c.Dir))
 		}
 		c.print(s, verb, initLine{OnDeadOwner: o.OnDeadOwner, Resumed: c.resume, Created: true})
-		recovery := "automatic"
-		if o.OnDeadOwner == holdfast.Stop {
-			recovery = "manual"
-		}
-		if !c.JSON {
-			c.Printf("crash recovery is %s (on_dead_owner=%s%s)\n", recovery, o.OnDeadOwner, why)
+		switch {
+		case c.JSON:
+		case o.OnDeadOwner == holdfast.Stop:
+			c.Printf("crash recovery is manual (on_dead_owner=stop); to make it automatic, run: %s\n", c.Suggest("holdfast set on_dead_owner=recover {store}"))
+		default:
+			c.Printf("crash recovery is automatic (on_dead_owner=recover%s)\n", why)
 		}
 		return nil
 	})

@@ -113,7 +113,7 @@ type reapedLine struct {
 	Queue      string `json:"queue"`
 	ID         string `json:"id"`
 	Result     string `json:"result"`  // reaped, failed or cancelled
-	Cause      string `json:"cause"`   // deadline, proof or operator
+	Cause      string `json:"cause"`   // deadline, worker_died or operator
 	Attempt    uint64 `json:"attempt"` // of the claim that ended
 	Expiries   uint64 `json:"expiries"`
 	FailedName string `json:"failed_name,omitempty"`
@@ -121,7 +121,7 @@ type reapedLine struct {
 
 func printReaped(sess *session.Session, r queue.Returned, receipt string) {
 	result, kept := resultOf(r, "reaped"), ""
-	if r.FailedName != "" {
+	if r.FailedName != "" && r.FailedName != r.ID {
 		kept = " as " + r.FailedName
 	}
 	sess.RecordChange(result, r.Queue+" "+r.ID)
@@ -129,10 +129,5 @@ func printReaped(sess *session.Session, r queue.Returned, receipt string) {
 		sess.PrintJSON(reapedLine{receipt, r.Queue, r.ID, result, string(r.Cause), r.Attempt, r.Expiries, r.FailedName})
 		return
 	}
-	why := map[queue.ReapCause]string{
-		queue.ByDeadline: "lease expired",
-		queue.ByProof:    "worker died",
-		queue.ByOperator: "ended on request",
-	}[r.Cause]
-	sess.Printf("%s %s %s%s: %s; attempt %d, reaped %s so far\n", result, r.Queue, r.ID, kept, why, r.Attempt, display.Plural(int64(r.Expiries), "time"))
+	sess.Printf("%s %s %s%s: %s; attempt %d, reaped %s so far\n", result, r.Queue, r.ID, kept, r.Cause.Description(), r.Attempt, display.Plural(int64(r.Expiries), "time"))
 }

@@ -106,7 +106,7 @@ func TestRemedies(t *testing.T) {
 	t.Run("stale locks", func(t *testing.T) {
 		f := newFixture(t, 1)
 		f.overwrite(f.from, "*lock")
-		f.copy(clierr.ExitOperator, "holdfast recover --dir "+f.from, "--yes")
+		f.copy(clierr.ExitOperator, "holdfast recover --store "+f.from, "--yes")
 		f.Must("recover")
 		for _, want := range []string{"1 pending", "already copied"} {
 			f.overwrite(f.to, "*lock")

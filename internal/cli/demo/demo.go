@@ -33,10 +33,10 @@ const (
 
 // nextCommands is what the demo suggests trying next.
 var nextCommands = []string{
-	`holdfast init --dir my-store`,
-	`holdfast enqueue jobs '{"hello":"world"}' --dir my-store`,
-	`holdfast work jobs --until-complete --dir my-store -- sh -c 'cat; echo'`,
-	`holdfast serve --dir my-store`,
+	`holdfast init --store my-store`,
+	`holdfast enqueue jobs '{"hello":"world"}' --store my-store`,
+	`holdfast work jobs --until-complete --store my-store -- sh -c 'cat; echo'`,
+	`holdfast serve --store my-store`,
 }
 
 // Command returns the demo command.

@@ -124,7 +124,7 @@ func printPeriodic(sess *session.Session, list ...queue.Periodic) {
 			continue
 		}
 		if i == 0 {
-			fmt.Fprintln(t, "QUEUE\tNAME\tSCHEDULE\tNEXT (LOCAL TIME)\tPAYLOAD")
+			fmt.Fprintln(t, "QUEUE\tNAME\tSCHEDULE\tNEXT\tPAYLOAD")
 		}
 		schedule := display.Printable(p.Cron + " in " + p.Zone)
 		if p.Cron == "" {
@@ -133,8 +133,12 @@ func printPeriodic(sess *session.Session, list ...queue.Periodic) {
 		if p.SkipMissed {
 			schedule += ", skip missed"
 		}
+		next := display.Time(p.Next)
+		if !p.Next.IsZero() {
+			next += p.Next.Local().Format(" MST") // which may differ from the schedule's zone
+		}
 		payload := display.Printable(string(display.AppendCompact(nil, p.Message.Payload)))
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", p.Queue, p.Name, schedule, display.Time(p.Next), display.TruncateRunes(payload, 40))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", p.Queue, p.Name, schedule, next, display.TruncateRunes(payload, 40))
 	}
 }
 

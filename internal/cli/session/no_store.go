@@ -48,7 +48,7 @@ func explainNoStore(dir string) (text, run string) {
 	case has("manifest.json") && has("state.json"):
 		return "; this is a backup: restore it into another directory", "holdfast restore {dir} --dir {dir}-restored"
 	}
-	return "; select a store with --store or HOLDFAST_STORE", "holdfast help stores"
+	return "; select a store with --store or HOLDFAST_STORE, or create one in an empty directory with holdfast init", "holdfast help stores"
 }
 
 // ExplainMissingParent rewords err if the store's parent directory does not

@@ -92,7 +92,7 @@ func (sess *Session) Repeat(operands []string, set ...string) string {
 func (sess *Session) storeArgs() string {
 	flag, where := "--store ", display.ShellQuote(sess.Location())
 	switch raw := sess.URL.Raw(); {
-	case sess.IsFile() && sess.StoreFlag == "":
+	case sess.IsFile() && (sess.DirFlag != "" || sess.StoreFlag+sess.Env("HOLDFAST_STORE") == ""):
 		flag, where = "--dir ", display.ShellQuote(cmp.Or(sess.Dir, "."))
 	case !sess.IsFile() && raw != sess.Location() && raw == sess.Env("HOLDFAST_STORE"):
 		where = `"$HOLDFAST_STORE"`

@@ -73,7 +73,7 @@ func (f *uncertainStore) Fail(_ context.Context, r queue.Receipt, o queue.FailOp
 }
 
 func (f *uncertainStore) Reap(_ context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
-	back := []queue.Returned{{Queue: "chat", ID: "m", Attempt: 2, Cause: queue.ByProof, Expiries: 2}}
+	back := []queue.Returned{{Queue: "chat", ID: "m", Attempt: 2, Cause: queue.ByWorkerDeath, Expiries: 2}}
 	if o.Receipt != nil {
 		back = []queue.Returned{{Queue: "chat", ID: "m", Attempt: 1, Cause: queue.ByOperator, Expiries: 10, FailedName: "m"}}
 	}
@@ -105,13 +105,13 @@ func TestUncertainChangeIsResolved(t *testing.T) {
 		{"extend " + r, "extended chat m until " + until + "\n"},
 		{"fail " + r + " --cause x", "failed chat m as kept\n"},
 		{"reap", "reaped chat m:"},
-		{"reap --receipt " + r, "failed chat m as m:"},
+		{"reap --receipt " + r, "failed chat m:"},
 		{"reprocess m", "reprocessed m: chat m is pending\n"},
 		{"pause chat", "paused chat\n"},
 		{"set --queue chat failed_namespace=x rate=1/s", "failed_namespace=x\nretention=0s\nconcurrency=0\nrate=1/1s\n"},
 		{"cancel chat m", "chat m: cancelling\n"},
 		{"run-now chat m", "chat m: due\n"},
-		{"periodic set chat p 1 --every 1s", "QUEUE  NAME  SCHEDULE  NEXT (LOCAL TIME)  PAYLOAD\nchat   p     every 1s  -                  1\n"},
+		{"periodic set chat p 1 --every 1s", "QUEUE  NAME  SCHEDULE  NEXT  PAYLOAD\nchat   p     every 1s  -     1\n"},
 		{"periodic delete chat p", "deleted chat p\n"},
 		{`enqueue chat --flow {"payload":1}`, "enqueued chat m\n"},
 		{"cursor chat --set 7", "set the cursor of chat to 7\n"},

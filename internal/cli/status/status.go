@@ -104,7 +104,9 @@ func Print(ctx context.Context, sess *session.Session, st holdfast.Inspection) {
 			complete := "no"
 			switch {
 			case st.Confirmed && q == queue.QueueStatus{}:
-				complete = "no such queue" // a known queue has nonzero counters
+				complete = "never used"
+			case st.Confirmed && q.Complete() && q.Failed > 0:
+				complete = "with failures"
 			case st.Confirmed && q.Complete():
 				complete = "yes"
 			case !st.Confirmed:
