@@ -78,15 +78,26 @@ pass to commands such as ack and release.`,
 					return err
 				}
 				return PrintListing(ctx, sess, f, row, func(o queue.ListOptions) (queue.Page, error) {
-					return s.List(ctx, args[0], o)
+					return listLive(ctx, s, args[0], o)
 				})
 			}), clierr.Details{Queue: args[0]})
 		},
 	}
 	f.Add(cmd)
-	cmd.Flags().StringVar(&f.state, "state", "", "only this `STATE`: ready, scheduled, blocked or processing")
+	cmd.Flags().StringVar(&f.state, "state", "", "only this `STATE`: pending (ready, scheduled, blocked) or processing")
 	cmd.Flags().BoolVar(&overdue, "overdue", false, "only expired leases; QUEUE is then optional")
 	return cmd
+}
+
+// listLive is like List, but also accepts "pending" for its three states.
+func listLive(ctx context.Context, s session.Store, name string, o queue.ListOptions) (queue.Page, error) {
+	if o.State != "pending" {
+		return s.List(ctx, name, o)
+	}
+	o.State = ""
+	page, err := s.List(ctx, name, o)
+	page.Entries = slices.DeleteFunc(page.Entries, func(e queue.Entry) bool { return e.State == queue.Processing })
+	return page, err
 }
 
 const liveHead = "ID\tSTATE\tKEY\tATTEMPTS\tBYTES\tENQUEUED\tRECEIPT"

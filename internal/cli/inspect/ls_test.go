@@ -21,6 +21,7 @@ func TestListFilters(t *testing.T) {
 	for flags, want := range map[string]string{
 		"--state processing": "held", "--state scheduled": "later", "--state ready": "a",
 		"--key k": "a b c", "--key k --state blocked": "b c", "--key other": "",
+		"--state pending": "a b c later",
 	} {
 		var ids []string
 		for _, l := range clitest.Lines(s.Must(strings.Fields("ls chat --json " + flags)...)) {
