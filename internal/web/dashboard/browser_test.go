@@ -50,9 +50,15 @@ func newBrowser(t *testing.T) *browser {
 	home := must(os.MkdirTemp("", "chromium"))
 	t.Cleanup(func() { _ = os.RemoveAll(home) })
 	ctx, stopBrowser := chromedp.NewExecAllocator(context.Background(), append(chromedp.DefaultExecAllocatorOptions[:],
-		chromedp.ExecPath(exe), chromedp.NoSandbox, chromedp.DisableGPU, chromedp.Flag("no-proxy-server", true),
+		chromedp.ExecPath(exe), chromedp.DisableGPU, chromedp.Flag("no-proxy-server", true),
+		chromedp.Flag("no-sandbox", os.Geteuid() == 0), // Chromium cannot sandbox root
 		chromedp.StartTimeout(2*time.Minute), chromedp.Env("HOME="+home, "XDG_CONFIG_HOME="+home, "XDG_CACHE_HOME="+home))...)
 	t.Cleanup(stopBrowser)
+	ctx, closeBrowser := chromedp.NewContext(ctx)
+	t.Cleanup(closeBrowser)
+	if _, err := chromedp.Run(ctx, chromedp.Evaluate[bool]("true")); err != nil {
+		testrun.Skip(t, "Chromium does not start: "+err.Error())
+	}
 	return newTab(t, ctx)
 }
 
