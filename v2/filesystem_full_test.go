@@ -138,7 +138,11 @@ func (f fullFilesystem) checkWithMargin(t *testing.T, dir string, margin int64) 
 		floor, err := Open(ctx, at, nil)
 		mustDo(t, err)
 		defer floor.Close()
-		if _, err := floor.Enqueue(ctx, "mail", small("below")); !errors.Is(err, queue.ErrFull) || errors.Is(err, f.errno) {
+		_, err = floor.Enqueue(ctx, "mail", small("below"))
+		if f.mayRefuse && errors.Is(err, ErrStaleLock) {
+			// Only s knows that its commit finished. It must still work below.
+			t.Log("there was no space to blank the owner record")
+		} else if !errors.Is(err, queue.ErrFull) || errors.Is(err, f.errno) {
 			t.Errorf("enqueue below MinFreeBytes: %v", err)
 		}
 	}
