@@ -28,9 +28,11 @@ func Find(ctx context.Context, s Reader, st queue.Status, id string) (found []qu
 			}
 		}
 	}
+	validID := queue.CheckID(id) == nil // a failed name need not be a valid ID
 	namespaces := map[string]bool{"": true}
 	for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
-		if namespaces[st.Queues[name].FailedNamespace] = true; queue.CheckID(id) != nil {
+		namespaces[st.Queues[name].FailedNamespace] = true
+		if !validID {
 			continue
 		}
 		out, err := s.Outcome(ctx, queue.Ref{Queue: name, ID: id})

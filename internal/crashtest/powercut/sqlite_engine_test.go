@@ -20,7 +20,9 @@ import (
 	"example.com/holdfast/queue/sqlite"
 )
 
-// The engine inherits SQLite's two weaknesses on f2fs; see docs/internals/power-cuts.md.
+// Like plain SQLite, the engine can lose commits on f2fs: with
+// fsync_mode=nobarrier, or if power fails again during the reboot. See
+// docs/internals/power-cuts.md.
 func TestSQLiteEngine(t *testing.T) {
 	kinds := filesystems()
 	if !*full {
