@@ -22,9 +22,9 @@ fuzz: ## run each fuzz target for FUZZTIME (30s)
 
 evidence: ## run the crash, fault and power-cut tests in full (needs root; see docs/internals/power-cuts.md)
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 1h ./v2
-	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -timeout 30m ./v1 ./internal/doctor ./internal/cli/doctorcmd
-	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Differential|Linearizable|Liveness)$$' ./queue/memory ./queue/redis
-	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m ./queue/sqlite
+	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -timeout 30m ./v1 ./cmd/holdfast/internal/doctor ./cmd/holdfast/internal/cli/doctorcmd
+	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Differential|Linearizable|Liveness)$$' ./engine/memory ./engine/redis
+	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m ./engine/sqlite
 	$(GO) test -v -timeout 1h ./internal/crashtest/powercut -full
 	$(GO) test -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs
 	$(MAKE) redis
@@ -33,7 +33,7 @@ redis: ## repeat the server faults on Valkey 9, Redis 8 and the system's Redis (
 	set -e; for name in valkey9 redis8 system; do \
 		server=$$(.ci/redis $$name); skip=; [ $$name != system ] || skip=Replicated; \
 		HOLDFAST_REDIS_SERVER=$$server HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 \
-			$(GO) test -v -timeout 30m -skip "$$skip" ./queue/redis/...; \
+			$(GO) test -v -timeout 30m -skip "$$skip" ./engine/redis/...; \
 	done
 
 arm64: ## run the tests of the store on linux/arm64 under qemu (needs qemu-user-static and root)
@@ -66,10 +66,10 @@ release: ## build reproducible binaries and SHA256SUMS into dist/
 
 man: ## write the manual pages into dist/man
 	mkdir -p dist/man
-	$(GO) run ./cmd/holdfast tree | $(GO) -C internal/mandoc run . -date $$(date -u +%Y-%m-%d) $(CURDIR)/dist/man
+	$(GO) run ./cmd/holdfast tree | $(GO) -C internal/tools/mandoc run . -date $$(date -u +%Y-%m-%d) $(CURDIR)/dist/man
 
 api: ## update api/ after an intended API change
-	$(GO) test ./internal/api -update
+	$(GO) test ./internal/tools/api -update
 
 demo: ## kill workers during a handler and a commit, and show that nothing is lost
 	$(GO) run ./cmd/holdfast demo

@@ -16,9 +16,9 @@ import (
 	"go.opentelemetry.io/otel/sdk/trace/tracetest"
 	"go.opentelemetry.io/otel/trace"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/otelholdfast"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/memory"
 	"example.com/holdfast/worker"
 )
 

@@ -2,8 +2,8 @@
 // interface that every engine implements, its types and its errors. It imports
 // no engine.
 //
-// Most programs open a store with an engine (v2 for files, queue/sqlite,
-// queue/redis or queue/memory), enqueue through a typed [Queue], and process
+// Most programs open a store with an engine (v2 for files, engine/sqlite,
+// engine/redis or engine/memory), enqueue through a typed [Queue], and process
 // messages with package worker:
 //
 //	mail := queue.New[Mail](store, "mail")

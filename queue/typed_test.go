@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/memory"
 )
 
 type typedMail struct {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/testrun"
-	"example.com/holdfast/internal/history"
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 )
 

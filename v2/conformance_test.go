@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/testrun"
-	"example.com/holdfast/queue/queuetest"
+	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/notify"
 )
@@ -23,10 +23,10 @@ func TestConformanceWithTinyIndex(t *testing.T) {
 
 func runConformance(t *testing.T, config index.Config) {
 	t.Parallel()
-	queuetest.Run(t, func(t *testing.T) queuetest.Engine {
+	conformance.Run(t, func(t *testing.T) conformance.Engine {
 		clock := &setClock{at: testEpoch}
 		s := conformanceStore(t, &Options{clock: clock, index: config, minReserve: 4 << 10})
-		return queuetest.Engine{
+		return conformance.Engine{
 			Store: s,
 			Now:   func() time.Time { return clock.Now().Wall },
 			Advance: func(d time.Duration) {

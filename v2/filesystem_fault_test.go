@@ -13,8 +13,8 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/mount"
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/liveness"
 )

@@ -12,7 +12,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/interleave"
 	"example.com/holdfast/internal/crashtest/testrun"
-	"example.com/holdfast/internal/history"
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 )
 

@@ -20,8 +20,8 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/fsguard"
-	"example.com/holdfast/internal/history"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/index"
 )

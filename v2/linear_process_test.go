@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"testing"
 
-	"example.com/holdfast/internal/history"
+	"example.com/holdfast/internal/enginetest/history"
 )
 
 func init() { roles["make calls"] = makeCalls }

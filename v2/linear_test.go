@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/enginetest"
-	"example.com/holdfast/internal/history"
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/index"
 )

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"log"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/memory"
 	"example.com/holdfast/worker"
 )
 

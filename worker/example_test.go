@@ -8,8 +8,8 @@ import (
 	"log/slog"
 	"time"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/memory"
 	"example.com/holdfast/worker"
 )
 

@@ -14,9 +14,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/leak"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/memory"
 )
 
 // A fixture runs a worker on a memory store in a synctest bubble. Randomness is

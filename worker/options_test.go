@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/memory"
 )
 
 func TestDefaults(t *testing.T) {

@@ -24,9 +24,9 @@ import (
 	"time"
 
 	"example.com/holdfast/bench/measure"
-	"example.com/holdfast/internal/crashtest/redistest"
+	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/storeurl"
 	holdfast "example.com/holdfast/v2"
 )
 

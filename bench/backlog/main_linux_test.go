@@ -6,8 +6,8 @@ import (
 	"os"
 	"testing"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/memory"
 )
 
 func TestMain(m *testing.M) {

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"example.com/holdfast/queue/redis"
-	"example.com/holdfast/queue/sqlite"
+	"example.com/holdfast/engine/redis"
+	"example.com/holdfast/engine/sqlite"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -51,7 +51,7 @@ func (q *fileEngine) StateFile() string {
 func HoldfastSQLite() Peer {
 	return Peer{
 		Key: "holdfast-sqlite", Name: "Holdfast SQLite", Engine: "SQLite",
-		Config: "Package queue/sqlite (pure Go) with default options. Producers and worker share one Store, as on the file engine.",
+		Config: "Package engine/sqlite (pure Go) with default options. Producers and worker share one Store, as on the file engine.",
 		Open:   openSQLiteEngine, HasWorker: true,
 	}
 }
@@ -73,7 +73,7 @@ func openSQLiteEngine(ctx context.Context, dir string) (Queue, error) {
 func HoldfastRedis() Peer {
 	return Peer{
 		Key: "holdfast-redis", Name: "Holdfast Redis", Engine: "Redis",
-		Config: "Package queue/redis over loopback TCP with default options. " +
+		Config: "Package engine/redis over loopback TCP with default options. " +
 			"The worker opens its own Store, so enqueues never share a script with claims and acks.",
 		Open: openRedisEngine, HasWorker: true, Missing: redisMissing(),
 		Only: append([]string{"one", "64", "256", "batch", "four", "1k", "10k", "100k", "cpu", "cpu-64"}, endToEnd...),

@@ -18,7 +18,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"example.com/holdfast/internal/crashtest/redistest"
+	"example.com/holdfast/internal/enginetest/redistest"
 )
 
 // redisSettings are passed to the server and read back by every peer. An AOF

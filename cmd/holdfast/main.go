@@ -7,7 +7,7 @@ package main
 import (
 	"os"
 
-	"example.com/holdfast/internal/cli"
+	"example.com/holdfast/cmd/holdfast/internal/cli"
 )
 
 func main() { os.Exit(cli.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }

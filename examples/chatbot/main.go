@@ -21,9 +21,9 @@ import (
 	"syscall"
 	"time"
 
+	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/examples/chatbot/chatapi"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/storeurl"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/worker"
 )

@@ -6,11 +6,11 @@ import (
 	"os"
 	"testing"
 
+	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/examples/internal/exampletest"
 	"example.com/holdfast/internal/crashtest/leak"
-	"example.com/holdfast/internal/crashtest/redistest"
+	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/storeurl"
 )
 
 func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }

@@ -4,9 +4,11 @@ package httpworkers
 
 import (
 	"bufio"
+	"encoding/json"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -15,13 +17,12 @@ import (
 	"time"
 
 	"example.com/holdfast/examples/internal/exampletest"
-	"example.com/holdfast/internal/cli"
-	"example.com/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/crashtest/leak"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
-func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }
+func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
 
 const bigSquare = `"81129638414606699710187514626049"` // of 2^53 + 1
 
@@ -134,7 +135,9 @@ func (f *fixture) startServer() {
 	f.killServer = exampletest.Start(f.t, cmd)
 	line, err := bufio.NewReader(out).ReadString('\n')
 	exampletest.Check(f.t, err)
-	f.host.Store(strings.TrimPrefix(clitest.Connect(f.t, line, f.token).URL, "http://"))
+	var notice struct{ Serving string }
+	exampletest.Check(f.t, json.Unmarshal([]byte(line), &notice))
+	f.host.Store(strings.TrimSuffix(strings.TrimPrefix(notice.Serving, "http://"), "/"))
 }
 
 func (f *fixture) enqueue(payload string) queue.Ref {

@@ -16,8 +16,8 @@ import (
 	"syscall"
 	"time"
 
+	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/storeurl"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/worker"
 )

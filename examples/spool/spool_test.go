@@ -18,12 +18,11 @@ import (
 	"testing"
 
 	"example.com/holdfast/examples/internal/exampletest"
-	"example.com/holdfast/internal/cli"
-	"example.com/holdfast/internal/cli/clitest"
+	"example.com/holdfast/internal/crashtest/leak"
 	"example.com/holdfast/queue"
 )
 
-func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }
+func TestMain(m *testing.M) { os.Exit(leak.Main(m)) }
 
 // setUp queues files that contain their own names, for upload to h. It puts the
 // script on the PATH and changes to the files' directory.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/memory"
 )
 
 func TestDefaultDoublesWithFailuresOnly(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/holdfast/internal/cron"
+	"example.com/holdfast/internal/core/cron"
 	"example.com/holdfast/queue"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"example.com/holdfast/internal/history"
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 )
 

@@ -18,10 +18,10 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/testrun"
-	"example.com/holdfast/internal/history"
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/memory"
 )
 
 var (

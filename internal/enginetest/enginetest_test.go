@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/inject"
-	"example.com/holdfast/internal/history"
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/memory"
 )
 
 func inMemory(wrap func(queue.Store) queue.Store) Open {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"example.com/holdfast/internal/history"
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 )
 

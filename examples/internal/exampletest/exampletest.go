@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/cli/clitest"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -36,14 +35,11 @@ func Need(t *testing.T, programs ...string) {
 	}
 }
 
-// InstallCommand puts holdfast on the PATH. TestMain must call clitest.Main.
+// InstallCommand builds holdfast and puts it on the PATH.
 func InstallCommand(t *testing.T) {
-	exe, err := os.Executable()
-	Check(t, err)
 	dir := t.TempDir()
-	Check(t, os.Symlink(exe, filepath.Join(dir, "holdfast")))
+	Run(t, "go", "build", "-buildvcs=false", "-o", dir, "example.com/holdfast/cmd/holdfast")
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-	t.Setenv(clitest.AsCommand, "1")
 }
 
 // NewStore creates a file store and returns it with its directory.

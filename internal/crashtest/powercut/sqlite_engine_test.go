@@ -14,10 +14,10 @@ import (
 
 	"github.com/ncruces/go-sqlite3/vfs"
 
+	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/internal/crashtest/mount"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/queue/sqlite"
 )
 
 // Like plain SQLite, the engine can lose commits on f2fs: with
@@ -67,7 +67,7 @@ func (f faultLog) Sync(flags vfs.SyncFlag) error {
 	return f.instead(func() error { return f.File.Sync(flags) })
 }
 
-// sqliteStore is the engine for package queue/sqlite.
+// sqliteStore is the engine for package engine/sqlite.
 type sqliteStore struct {
 	client[*sqlite.Store]
 	path    string

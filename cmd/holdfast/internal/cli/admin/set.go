@@ -1,0 +1,111 @@
+//go:build unix
+
+package admin
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+// SetCommand returns the set command.
+func SetCommand(sess *session.Session) *cobra.Command {
+	var name string
+	cmd := &cobra.Command{
+		Use:   "set [NAME=VALUE...]",
+		Short: "Show or change queue limits and store settings",
+		Long: `Change the given settings, or show them all. With --queue:
+
+  concurrency=N          limit processing messages, across all workers
+  rate=N/DURATION        limit claims to N in any such period
+  retention=DURATION     keep outcomes and results for this long
+  failed_namespace=NAME  keep new failures in a separate namespace
+
+The first three default to 0, which turns them off.
+
+Without --queue (file engine only):
+
+  on_dead_owner=stop|recover  whether crash recovery is manual or automatic`,
+		Example: `  holdfast set --queue mail
+  holdfast set --queue mail rate=30/1s concurrency=4 retention=7d
+  holdfast set on_dead_owner=recover`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx := cmd.Context()
+			if cmd.Flags().Changed("queue") {
+				return setQueue(ctx, sess, name, args)
+			}
+			if len(args) > 0 && queue.CheckQueue(args[0]) == nil && !slices.Contains(queueSettings, args[0]) && args[0] != "on_dead_owner" {
+				return clierr.With(clierr.Usagef("a setting is NAME=VALUE; name a queue with --queue"), clierr.Details{Run: sess.Repeat(args[1:], "queue", args[0])})
+			}
+			for _, arg := range args {
+				if err := applySetting(&holdfast.Settings{}, arg); err != nil {
+					return err
+				}
+			}
+			if err := sess.RequireFile("set without --queue"); err != nil {
+				return err
+			}
+			if len(args) == 0 {
+				return sess.WithReadOnly(ctx, func(s session.Store) error {
+					set, err := s.(session.FileStore).Settings(ctx)
+					if err == nil {
+						printSettings(sess, set)
+					}
+					return err
+				})
+			}
+			return sess.WithChange(ctx, func(s session.Store) error {
+				set, err := s.(session.FileStore).Settings(ctx)
+				if err != nil {
+					return err
+				}
+				for _, arg := range args {
+					if err := applySetting(&set, arg); err != nil {
+						return err
+					}
+				}
+				if _, err := uncertain.Resolve(ctx, s, s.(session.FileStore).Set(ctx, set)); err != nil {
+					return err
+				}
+				sess.RecordChange("set", "on_dead_owner="+string(set.OnDeadOwner))
+				printSettings(sess, set)
+				return nil
+			})
+		},
+	}
+	cmd.Flags().StringVar(&name, "queue", "", "show or change the settings of this `QUEUE`")
+	return cmd
+}
+
+var queueSettings = []string{"failed_namespace", "retention", "concurrency", "rate"}
+
+func applySetting(set *holdfast.Settings, arg string) error {
+	name, value, ok := strings.Cut(arg, "=")
+	if slices.Contains(queueSettings, name) {
+		return clierr.Usagef("%s is a queue setting; name the queue with --queue", name)
+	}
+	if !ok || name != "on_dead_owner" {
+		return clierr.Usagef("unknown store setting %q; use on_dead_owner=stop or on_dead_owner=recover, or name a queue with --queue", arg)
+	}
+	switch v := holdfast.OnDeadOwner(value); v {
+	case holdfast.Stop, holdfast.AutoRecover:
+		set.OnDeadOwner = v
+		return nil
+	}
+	return clierr.Usagef("on_dead_owner=%s: must be stop or recover", value)
+}
+
+func printSettings(sess *session.Session, set holdfast.Settings) {
+	if sess.JSON {
+		sess.PrintJSON(set)
+		return
+	}
+	sess.Printf("on_dead_owner=%s\n", set.OnDeadOwner)
+}

@@ -1,0 +1,116 @@
+//go:build unix
+
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/queue"
+)
+
+// setQueue shows the settings of one queue, or changes them.
+func setQueue(ctx context.Context, sess *session.Session, name string, args []string) error {
+	if _, err := editQueue(queue.QueueStatus{}, args); err != nil {
+		return err
+	}
+	if err := queue.CheckQueue(name); err != nil {
+		return err
+	}
+	open := sess.WithChange
+	if len(args) == 0 {
+		open = sess.WithReadOnly
+	}
+	var only []queue.Setting
+	for _, arg := range args {
+		if setting, _, _ := strings.Cut(arg, "="); setting != "failed_namespace" {
+			only = append(only, queue.Setting(setting))
+		}
+	}
+	return clierr.With(open(ctx, func(s session.Store) error {
+		st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{name}})
+		if err != nil {
+			return err
+		}
+		q, err := editQueue(st.Queues[name], args)
+		if err == nil && len(only) > 0 {
+			_, err = uncertain.Resolve(ctx, s, s.Configure(ctx, name, q.Settings, only...))
+			ctx = context.WithoutCancel(ctx) // an interrupt must not leave it half done
+		}
+		if err == nil && len(only) < len(args) {
+			_, err = uncertain.Resolve(ctx, s, s.SetFailedNamespace(ctx, name, q.FailedNamespace))
+		}
+		if err != nil {
+			return err
+		}
+		if len(args) > 0 {
+			sess.RecordChange("set", strings.Join(args, " ")+" of "+name)
+		}
+		printQueueSettings(sess, name, q)
+		return nil
+	}), clierr.Details{Queue: name})
+}
+
+// editQueue applies NAME=VALUE arguments to q.
+func editQueue(q queue.QueueStatus, args []string) (_ queue.QueueStatus, err error) {
+	for _, arg := range args {
+		name, value, ok := strings.Cut(arg, "=")
+		switch s := &q.Settings; name {
+		case "failed_namespace":
+			q.FailedNamespace = value
+		case "retention":
+			s.Retention, err = flagval.ParseDuration(value)
+		case "concurrency":
+			s.Concurrency, err = strconv.Atoi(value)
+		case "rate":
+			s.Rate, s.Per, ok = parseRate(value)
+		default:
+			ok = false
+		}
+		if !ok || err != nil {
+			return q, clierr.Usagef("invalid setting %q; examples are failed_namespace=NAME, retention=24h, concurrency=4 and rate=30/1s", arg)
+		}
+		if bad, ok := errors.AsType[*queue.FieldError](q.Settings.Check()); ok {
+			bad.Field = name
+			return q, bad
+		}
+	}
+	return q, queue.CheckNamespace(q.FailedNamespace)
+}
+
+// parseRate parses 0, or a rate such as 30/1s or 30/s.
+func parseRate(text string) (n int, per time.Duration, ok bool) {
+	count, period, _ := strings.Cut(text, "/")
+	if slices.Contains([]string{"s", "m", "h", "d"}, period) {
+		period = "1" + period
+	}
+	n, countErr := strconv.Atoi(count)
+	per, periodErr := flagval.ParseDuration(period)
+	return n, per, text == "0" || countErr == nil && periodErr == nil && n > 0 && per > 0
+}
+
+func printQueueSettings(sess *session.Session, name string, q queue.QueueStatus) {
+	s, rate := q.Settings, "0"
+	if sess.JSON {
+		sess.PrintJSON(struct {
+			Queue string `json:"queue"`
+			Space string `json:"failed_namespace"`
+			forms.Settings
+		}{name, q.FailedNamespace, forms.SettingsOf(s)})
+		return
+	}
+	if s.Rate > 0 {
+		rate = fmt.Sprint(s.Rate, "/", s.Per)
+	}
+	sess.Printf("failed_namespace=%s\nretention=%s\nconcurrency=%d\nrate=%s\n", q.FailedNamespace, s.Retention, s.Concurrency, rate)
+}

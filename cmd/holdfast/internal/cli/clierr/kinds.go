@@ -1,0 +1,206 @@
+//go:build unix
+
+package clierr
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"strings"
+	"syscall"
+
+	"example.com/holdfast/cmd/holdfast/internal/listen"
+	"example.com/holdfast/cmd/holdfast/internal/storecopy"
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/migrate"
+	"example.com/holdfast/queue"
+	v1 "example.com/holdfast/v1"
+	holdfast "example.com/holdfast/v2"
+)
+
+// A Kind maps a sentinel error to its stable JSON code, its exit code and a
+// suggested command, if any. Next is a template for Session.Suggest that may
+// also contain {command}, {dir} and the details {queue}, {id}, {name} and
+// {namespace}. If a detail is unknown, FallbackCommand is used instead.
+type Kind struct {
+	Err  error
+	Code string
+	Exit int
+	Next string
+}
+
+// FileOnly reports whether Next makes sense only for the file engine.
+func (k Kind) FileOnly() bool {
+	return strings.Contains(k.Next, "{dir}") || strings.HasPrefix(k.Next, "holdfast recover") || strings.HasPrefix(k.Next, "holdfast collect")
+}
+
+// FallbackCommand is suggested when no more specific command applies.
+const FallbackCommand = "holdfast status {store}"
+
+// Kinds lists every sentinel, most specific first. The first match wins, and
+// IOKind is the default.
+var Kinds = []Kind{
+	{ErrUsage, "usage", ExitUsage, "{command} --help"},
+	{listen.ErrAddress, "address", ExitUsage, "{command} --help"},
+	{ErrAmbiguous, "ambiguous", ExitUsage, "holdfast ls {queue} {store}"},
+	{ErrDemo, "demo", ExitOperator, "holdfast demo --keep"},
+	{ErrFaults, "faults", ExitOperator, ""},
+	{ErrUnsuitableDir, "unsuitable_dir", ExitOperator, "df {dir}"},
+	{ErrKillTest, "kill_test", ExitOperator, "holdfast version --json"},
+	{ErrPowerTest, "power_test", ExitOperator, "holdfast doctor {store}"},
+	{ErrNoPowerCut, "no_power_cut", ExitNothing, "rm -r {dir}/holdfast-power-test"},
+	{ErrNoPowerTest, "no_power_test", ExitNothing, "holdfast doctor --power-test prepare {store}"},
+	{ErrPowerTestExists, "power_test_exists", ExitRefused, "holdfast doctor --power-test check {store}"},
+	{ErrPowerTestRunning, "power_test_running", ExitRefused, ""}, // the message has the remedy
+	{ErrPowerMemory, "power_test_in_memory", ExitRefused, "df {dir}"},
+	{ErrJournal, "journal", ExitRefused, "{command} --help"},
+	{ErrNoDirectory, "no_directory", ExitRefused, "mkdir -m 700 -p {dir}"},
+	{ErrDeclined, "declined", ExitRefused, ""},
+	{ErrEmpty, "empty", ExitNothing, "holdfast status {queue} {store}"},
+	{errNothing, "nothing", ExitNothing, FallbackCommand},
+	{ErrTimedOut, "timed_out", ExitNothing, "holdfast status {queue} {store}"},
+	{ErrLive, "live", ExitNothing, "holdfast wait {queue} --message {id} {store}"},
+	{ErrFailed, "message_failed", ExitFailed, "holdfast failed show {name} --namespace {namespace} {store}"},
+	{ErrCancelled, "message_cancelled", ExitCancelled, ""},
+	{ErrUnknown, "message_unknown", ExitUnknown, "holdfast set --queue {queue} {store}"},
+
+	// Import errors precede the errors they wrap. Package importv1 overrides most
+	// of these commands.
+	{migrate.ErrSourceNotStopped, "v1_not_stopped", ExitUsage, "{command} --help"},
+	{migrate.ErrLocked, "v1_locked", ExitOperator, "{command} --help"},
+	{migrate.ErrAmbiguous, "v1_ambiguous", ExitOperator, "{command} --help"},
+	{migrate.ErrUnimportable, "unimportable", ExitUsage, "{command} --help"},
+	{migrate.ErrTaken, "ids_taken", ExitRefused, "holdfast ls {queue} {store}"},
+	{migrate.ErrOtherImport, "other_import", ExitRefused, FallbackCommand},
+	{migrate.ErrClosedSource, "closed_source", ExitRefused, "holdfast status {queue} {store}"},
+	{migrate.ErrOtherRole, "other_role", ExitRefused, "{command} --help"},
+	{migrate.ErrFailedTaken, "failed_taken", ExitRefused, "{command} --help"},
+	{migrate.ErrSwapped, "swapped", ExitUsage, "{command} --help"},
+	{migrate.ErrInStore, "in_store", ExitRefused, "{command} --help"},
+	{migrate.ErrEmptySource, "v1_empty", ExitNothing, "{command} --help"},
+	{migrate.ErrMarker, "marker", ExitOperator, FallbackCommand},
+	{migrate.ErrSourceChanged, "v1_changed", ExitOperator, "{command} --help"},
+	{migrate.ErrNoImport, "no_import", ExitNothing, FallbackCommand},
+	{migrate.ErrNotClosed, "not_closed", ExitRefused, FallbackCommand},
+
+	{storecopy.ErrSourceChanged, "source_changed", ExitRefused, ""},
+	{storecopy.ErrMismatch, "copy_mismatch", ExitOperator, ""},
+	{storecopy.ErrOpenImport, "importing", ExitRefused, ""},
+	{storecopy.ErrUnconfirmed, "stale_lock", ExitOperator, "holdfast recover {store}"},
+	{core.ErrMarker, "copy_conflict", ExitRefused, ""},
+
+	{queue.ErrUncertain, "uncertain", ExitOperator, "holdfast recover {store}"},
+	{queue.ErrUnresolved, "unresolved", ExitOperator, FallbackCommand},
+	{holdfast.ErrStaleLock, "stale_lock", ExitOperator, "holdfast recover {store}"},
+	{queue.ErrNoStore, "no_store", ExitOperator, "holdfast init {store}"}, // refined by Session.Report
+	{holdfast.ErrInterruptedInit, "interrupted_init", ExitOperator, "holdfast init --resume {store}"},
+	{holdfast.ErrInterruptedRestore, "interrupted_restore", ExitOperator, "rm -r {dir}/.fs-safe-queue-v2.restoring"},
+	{holdfast.ErrBackup, "bad_backup", ExitRefused, ""}, // only another backup helps
+	{queue.ErrUnsafe, "unsafe", ExitOperator, "ls -la {dir}"},
+	{queue.ErrVersion, "version", ExitOperator, "holdfast version"},
+	{queue.ErrCorrupt, "corrupt", ExitOperator, ""}, // see AdviceFor
+	{queue.ErrCopying, "copying", ExitOperator, "holdfast copy --help"},
+	{queue.ErrReplaced, "replaced", ExitOperator, FallbackCommand},
+
+	{queue.ErrDenied, "denied", ExitOperator, ""},
+	{queue.ErrUnavailable, "unavailable", ExitIO, ""},
+	{holdfast.ErrBusy, "busy", ExitIO, FallbackCommand},
+	{queue.ErrExists, "exists", ExitRefused, FallbackCommand},
+	{queue.ErrNotEmpty, "not_empty", ExitRefused, "holdfast init --dir {dir}/holdfast"},
+	{holdfast.ErrFilesystem, "unsupported_filesystem", ExitRefused, "df {dir}"},
+	{holdfast.ErrDeferred, "deferred", ExitRefused, "holdfast collect {store}"},
+	{queue.ErrReadOnly, "read_only", ExitRefused, FallbackCommand},
+	{holdfast.ErrImporting, "importing", ExitRefused, "holdfast status {queue} {store}"},
+	{holdfast.ErrNotImporting, "not_importing", ExitRefused, "holdfast status {queue} {store}"},
+
+	{queue.ErrInvalidName, "invalid_name", ExitUsage, "{command} --help"},
+	{queue.ErrInvalidPayload, "invalid_payload", ExitUsage, "{command} --help"},
+	{queue.ErrInvalidReceipt, "invalid_receipt", ExitUsage, "holdfast ls {queue} {store}"},
+	{queue.ErrTooLarge, "too_large", ExitUsage, "{command} --help"},
+	{queue.ErrInvalid, "invalid", ExitUsage, "{command} --help"},
+	{queue.ErrDuplicate, "duplicate", ExitRefused, "holdfast show {queue} {id} {store}"},
+	{queue.ErrFull, "full", ExitRefused, "holdfast collect {store}"},
+
+	{queue.ErrNotFound, "not_found", ExitNothing, "holdfast ls {queue} {store}"},
+	{queue.ErrLeased, "leased", ExitRefused, "holdfast show {queue} {id} {store}"},
+	{queue.ErrWaiting, "waiting", ExitRefused, "holdfast children {queue} {id} {store}"},
+	{queue.ErrDamaged, "damaged", ExitRefused, "holdfast failed show {name} --namespace {namespace} {store}"},
+
+	{queue.ErrStale, "stale", ExitRefused, "holdfast show {queue} {id} {store}"},
+	{queue.ErrGone, "gone", ExitRefused, "holdfast status {queue} {store}"},
+	{queue.ErrLost, "lost", ExitRefused, "holdfast status {queue} {store}"},
+
+	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast failed show {name} --namespace {namespace} {store}"},
+	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast failed ls --namespace {namespace} {store}"},
+	{queue.ErrInFlight, "in_flight", ExitRefused, "holdfast show {queue} {id} {store}"},
+
+	// Errors from v1. The codes follow the npm package where it has one.
+	{v1.ErrSourceBusy, "v1_busy", ExitRefused, FallbackCommand},
+	{v1.ErrNoDirectory, "v1_no_directory", ExitOperator, FallbackCommand},
+	{v1.ErrHelperUnavailable, "v1_helper_unavailable", ExitRefused, FallbackCommand},
+	{v1.ErrLockStale, "v1_lock_stale", ExitOperator, FallbackCommand},
+	{v1.ErrLockTimeout, "v1_lock_timeout", ExitOperator, FallbackCommand},
+	{v1.ErrPathMismatch, "v1_path_mismatch", ExitOperator, FallbackCommand},
+	{v1.ErrNotFile, "v1_not_file", ExitOperator, FallbackCommand},
+	{v1.ErrChanged, "v1_changed", ExitOperator, FallbackCommand},
+	{v1.ErrMigration, "v1_migration", ExitUsage, "{command} --help"},
+	{v1.ErrSettled, "v1_settled", ExitRefused, FallbackCommand},
+	{v1.ErrUncertain, "v1_uncertain", ExitIO, FallbackCommand},
+	{v1.ErrImported, "v1_imported", ExitRefused, FallbackCommand},
+	{v1.ErrAlreadyExists, "v1_already_exists", ExitRefused, FallbackCommand},
+	{v1.ErrNoFailedDir, "v1_no_failed_dir", ExitUsage, "{command} --help"},
+	{v1.ErrInvalidPath, "v1_invalid_path", ExitUsage, "{command} --help"},
+	{v1.ErrInvalidJSON, "v1_invalid_json", ExitUsage, "{command} --help"},
+	{v1.ErrTooLarge, "v1_too_large", ExitUsage, "{command} --help"},
+	{v1.ErrOptions, "v1_options", ExitUsage, "{command} --help"},
+	{v1.ErrNotFound, "v1_not_found", ExitNothing, FallbackCommand},
+
+	{queue.ErrNeedsOperator, "needs_operator", ExitOperator, FallbackCommand},
+	{queue.ErrClosed, "closed", ExitIO, FallbackCommand},
+	{errors.ErrUnsupported, "unsupported", ExitRefused, "{command} --help"},
+	{context.Canceled, "cancelled", ExitIO, ""},
+	{context.DeadlineExceeded, "timed_out", ExitNothing, FallbackCommand},
+	{fs.ErrPermission, "io", ExitIO, "ls -ld {dir}"},
+}
+
+// IOKind is the kind of an error that wraps no known sentinel.
+var IOKind = Kind{nil, "io", ExitIO, "holdfast verify {store}"}
+
+// KindOf classifies err.
+func KindOf(err error) Kind {
+	for _, k := range Kinds {
+		if errors.Is(err, k.Err) {
+			return k
+		}
+	}
+	return IOKind
+}
+
+// NoRepair is the advice for a store that cannot be read.
+const NoRepair = "this cannot be repaired; restore a backup into a new directory"
+
+// AdviceFor returns advice to print instead of a command, or "".
+func AdviceFor(k Kind, err error) string {
+	if _, ok := errors.AsType[*holdfast.RecoverySpaceError](err); ok {
+		return "then try again" // collect would need the same recovery
+	}
+	switch k.Err {
+	case queue.ErrCorrupt:
+		return NoRepair
+	case queue.ErrUnavailable:
+		return "check the URL and that the server is running"
+	}
+	return ""
+}
+
+// WritableByOthers reports whether the current user owns dir and others can
+// write to it, so that chmod would fix it.
+func WritableByOthers(dir string) bool {
+	info, err := os.Stat(dir)
+	if err != nil || info.Mode().Perm()&0o022 == 0 {
+		return false
+	}
+	st, ok := info.Sys().(*syscall.Stat_t)
+	return ok && int(st.Uid) == os.Geteuid()
+}

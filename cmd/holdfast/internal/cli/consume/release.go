@@ -1,0 +1,40 @@
+//go:build unix
+
+package consume
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/queue"
+)
+
+// ReleaseCommand returns the release command.
+func ReleaseCommand(sess *session.Session) *cobra.Command {
+	var delay string
+	cmd := &cobra.Command{
+		Use:   "release RECEIPT...",
+		Short: "Return claimed messages without counting a failure",
+		Long: `Put claimed messages back in their queue. The attempt does not count as a
+failure.`,
+		Example: `  holdfast release "$receipt"
+  holdfast release "$receipt" --delay 10m`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			d, err := flagval.ParseDelay(delay)
+			if err != nil {
+				return err
+			}
+			return eachReceipt(sess, cmd, args, "released", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
+				out, err := uncertain.Apply(ctx, s, queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: d}})
+				return func() { printSettled(sess, r, "released", out.Returned) }, err
+			})
+		},
+	}
+	cmd.Flags().StringVar(&delay, "delay", "0s", "wait this `DURATION` before the next attempt")
+	return cmd
+}

@@ -1,0 +1,191 @@
+//go:build unix
+
+// Package copycmd implements the copy command on top of package storecopy.
+package copycmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/cmd/holdfast/internal/storecopy"
+	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+type command struct {
+	*session.Session
+	from, to     storeurl.URL
+	yes, restart bool
+
+	phase   storecopy.Phase // of the last progress line
+	printed time.Time
+}
+
+// Command returns the copy command.
+func Command(sess *session.Session) *cobra.Command {
+	c := &command{Session: sess}
+	var from, to string
+	cmd := &cobra.Command{
+		Use:   "copy --from URL --to URL",
+		Short: "Copy a store to another engine or location",
+		Long: `Copy all queues and messages into a new store. Stop all producers and workers
+first. The source is not changed. Processing messages become pending in the
+copy.
+
+The destination is created if it is missing, and cannot be used until the copy
+has been verified. After an interruption, run the same command to resume.
+
+To keep a password off the command line, put that URL in HOLDFAST_STORE and omit
+its flag.`,
+		Example: `  holdfast copy --from ./jobs --to redis://localhost:6379
+  holdfast copy --from ./jobs --to sqlite:jobs.db --yes`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+			if sess.StoreFlag != "" || sess.DirFlag != "" || from == "" && to == "" {
+				return clierr.Usagef("name the stores with --from and --to")
+			}
+			if c.from, err = c.parse("--from", from); err != nil {
+				return err
+			}
+			if c.to, err = c.parse("--to", to); err != nil {
+				return err
+			}
+			// Options has no read timeout: an unlocked read is not confirmed.
+			sess.Select(c.from)
+			return c.explain(sess.With(cmd.Context(), sess.Engine.OpenReadOnly, sess.Options(), func(source session.Store) error {
+				return c.run(cmd.Context(), source)
+			}))
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&from, "from", "", "the `URL` of the source")
+	flags.StringVar(&to, "to", "", "the `URL` of the destination")
+	flags.BoolVar(&c.yes, "yes", false, "confirm that all clients of the source are stopped; required without a terminal")
+	flags.BoolVar(&c.restart, "restart", false, "discard an unfinished copy in the destination instead of resuming it")
+	return cmd
+}
+
+func (c *command) parse(flag, text string) (u storeurl.URL, err error) {
+	if text = cmp.Or(text, c.Env("HOLDFAST_STORE")); text == "" {
+		return u, clierr.Usagef("%s is required", flag)
+	}
+	if u, err = storeurl.Parse(text); err != nil {
+		return u, fmt.Errorf("%s: %w", flag, err)
+	}
+	return u, nil
+}
+
+func (c *command) run(ctx context.Context, source session.Store) error {
+	switch {
+	case c.yes:
+	case !c.IsTerminal(c.In):
+		return clierr.Usagef("stop all producers and workers of the source, then confirm that with --yes")
+	case !c.Confirm(fmt.Sprintf("are all producers and workers of %s stopped?", display.Printable(c.from.String()))):
+		return fmt.Errorf("nothing was copied: %w", clierr.ErrDeclined)
+	}
+	c.AwaitLock(ctx, source)
+	c.Select(c.to)
+	target, err := storeurl.OpenOrCreate(ctx, c.to.Raw(), &storeurl.Options{File: c.Options()})
+	if errors.Is(err, holdfast.ErrInterruptedInit) {
+		target, err = c.Engine.Resume(ctx, c.Dir, c.Options())
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		return clierr.With(err, clierr.Details{Advice: "create the parent directory first"})
+	}
+	if err != nil {
+		return err
+	}
+	defer target.Close() // every commit is durable already
+
+	report, err := storecopy.Copy(ctx, side(source), side(target), storecopy.Options{
+		Restart: c.restart, Progress: c.progress,
+		Recover: func(ctx context.Context) (err error) {
+			if file, ok := target.(session.FileStore); ok {
+				_, err = file.Recover(ctx)
+			}
+			return err
+		},
+	})
+	if err != nil {
+		return err
+	}
+	c.print(report)
+	return nil
+}
+
+func side(s session.Store) storecopy.Store {
+	return storecopy.Store{Transfer: core.TransferOf(s), ID: s.ID()}
+}
+
+// progress prints a line when a phase begins, and then every two seconds.
+func (c *command) progress(phase storecopy.Phase, done, total int64) {
+	if phase == c.phase && c.Now().Sub(c.printed) < 2*time.Second {
+		return
+	}
+	c.phase, c.printed = phase, c.Now()
+	if total == 0 {
+		c.Note("progress", "%s: %s so far", phase, display.Plural(done, "message"))
+	} else {
+		c.Note("progress", "%s: %d of %s", phase, done, display.Plural(total, "message"))
+	}
+}
+
+func (c *command) print(r storecopy.Report) {
+	if c.JSON {
+		c.PrintJSON(r)
+		return
+	}
+	verb := "copied"
+	if r.AlreadyCopied {
+		verb = "already copied"
+	} else if r.Resumed {
+		verb = "resumed, copied"
+	}
+	c.Printf("%s and verified %s: %d pending (%d had been processing), %d failed\n",
+		verb, display.Plural(r.Queues, "queue"), r.Pending, r.Released, r.Failed)
+	c.Printf("point your clients at %s; the source still holds the same messages, so do not use both\n", display.Printable(c.to.String()))
+}
+
+const resume = "run the same command again to resume"
+
+// remedies lists advice by error. The first match wins.
+var remedies = []struct {
+	err    error
+	advice string
+}{
+	{storecopy.ErrSourceChanged, "stop all clients of the source, then run the command again with --restart"},
+	{storecopy.ErrMismatch, "the destination is not usable; run the command again with --restart"},
+	{storecopy.ErrOpenImport, "finish or abandon it with holdfast import-v1, then copy again"},
+	{core.ErrMarker, "if another copy is running, let it finish"},
+	{queue.ErrDamaged, "cancel the message in the source (or purge it, if it has failed), then copy again"},
+	{queue.ErrNoStore, "check the URL"},
+	{queue.ErrNotEmpty, "choose a new location for --to"},
+	{queue.ErrFull, "free some space, then " + resume},
+	{queue.ErrUncertain, resume},
+	{queue.ErrUnavailable, resume},
+	{context.Canceled, resume},
+}
+
+// explain attributes err to one of the stores and adds a remedy.
+func (c *command) explain(err error) error {
+	if _, ok := errors.AsType[storecopy.SourceError](err); ok {
+		c.Select(c.from)
+	}
+	for _, r := range remedies {
+		if errors.Is(err, r.err) {
+			return clierr.With(err, clierr.Details{Advice: r.advice})
+		}
+	}
+	return err
+}

@@ -1,0 +1,48 @@
+//go:build unix
+
+package deadletter
+
+import (
+	"cmp"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
+	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/queue"
+)
+
+// filterFlags selects failed messages.
+type filterFlags struct {
+	queue, namespace, match, group string
+}
+
+func (f *filterFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.match, "match", "", "select by `TEXT` in the name, ID, key or error, ignoring case")
+	cmd.Flags().StringVar(&f.group, "group", "", "select the group with this `ID` from \"failed groups\"")
+	cmd.Flags().StringVar(&f.queue, "queue", "", "look only in this `QUEUE`")
+	cmd.Flags().StringVar(&f.namespace, "namespace", "", "look only in this failed `NAMESPACE`")
+}
+
+// filter validates the flags and the optional queue operand.
+func (f filterFlags) filter(cmd *cobra.Command, queues []string) (out triage.Filter, err error) {
+	// An unset shell variable must not widen the selection.
+	if err := flagval.NotEmpty(cmd.Flags(), "match", "group", "queue"); err != nil {
+		return out, err
+	}
+	out = triage.Filter{State: queue.Failed, Queue: f.queue, Text: f.match, Group: f.group}
+	if len(queues) > 0 {
+		if len(queues) > 1 || f.queue != "" {
+			return out, clierr.Usagef("a filter takes at most one queue and no IDs")
+		}
+		out.Queue = queues[0]
+	}
+	if len(queues) > 0 || out.Queue != "" {
+		err = queue.CheckQueue(out.Queue)
+	}
+	if cmd.Flags().Changed("namespace") {
+		out.Namespace = &f.namespace
+	}
+	return out, cmp.Or(err, queue.CheckNamespace(f.namespace))
+}

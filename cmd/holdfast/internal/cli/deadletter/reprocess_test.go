@@ -1,0 +1,207 @@
+//go:build unix
+
+package deadletter
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
+	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/cmd/holdfast/internal/cli/status"
+	"example.com/holdfast/engine/storeurl"
+	"example.com/holdfast/internal/triage"
+)
+
+// failAll creates failed messages from triples of queue, ID and cause.
+func failAll(s *clitest.Runner, rows ...[3]string) {
+	s.T.Helper()
+	for _, r := range rows {
+		s.Must("fail", s.Claimed(r[0], r[1], "none").Receipt, "--cause", r[2])
+	}
+}
+
+func TestReprocessMatching(t *testing.T) {
+	for name, try := range map[string]struct {
+		args []string
+		want string // sorted IDs
+	}{
+		"name":         {[]string{"--match", "renamed"}, "m4"},
+		"id":           {[]string{"--match", "m4"}, "m4"},
+		"id or name":   {[]string{"--match", "m"}, "m1 m2 m3 m4"},
+		"last error":   {[]string{"--match", "refused"}, "m1 m3"},
+		"case":         {[]string{"--match", "Refused"}, "m1 m3"},
+		"no pattern":   {[]string{"--match", "m."}, ""},
+		"all":          {[]string{"--all"}, "m1 m2 m3 m4"},
+		"queue":        {[]string{"--all", "--queue", "mail"}, "m3"},
+		"match, queue": {[]string{"--match", "refused", "--queue", "chat"}, "m1"},
+		"names":        {[]string{"m2", "m1", "m2"}, "m1 m2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := clitest.NewStore(t)
+			failAll(s, [3]string{"chat", "m1", "connection refused"}, [3]string{"chat", "m2", "timed out"}, [3]string{"mail", "m3", "refused"})
+			s.Must("fail", s.Claimed("chat", "m4", "none").Receipt, "--cause", "x", "--as", "renamed")
+			got := s.Run(append([]string{"reprocess", "--json"}, try.args...)...)
+			var ids []string
+			for _, l := range clitest.Lines(got.Out) {
+				ids = append(ids, clitest.Decode[map[string]string](t, l)["id"])
+			}
+			if slices.Sort(ids); strings.Join(ids, " ") != try.want {
+				t.Errorf("got %q, want %s", ids, try.want)
+			}
+			if (got.Code == clierr.ExitNothing) != (try.want == "") || got.Code != clierr.ExitNothing && got.Code != clierr.ExitDone {
+				t.Errorf("exit %d, %s", got.Code, got.Err)
+			}
+			if left := clitest.Lines(s.Must("failed", "ls", "--json")); len(left) != 4-len(ids) {
+				t.Errorf("left: %q", left)
+			}
+		})
+	}
+}
+
+func TestReprocessContinuesAfterErrors(t *testing.T) {
+	s := clitest.NewStore(t)
+	failAll(s, [3]string{"chat", "m1", "x"}, [3]string{"chat", "m2", "x"}, [3]string{"chat", "m3", "x"})
+	busy := s.Claimed("chat", "m2", "none")
+	got := s.Run("reprocess", "--all", "--json")
+	if l := clitest.Decode[session.ErrorLine](t, got.Err); got.Code != clierr.ExitRefused || len(clitest.Lines(got.Out)) != 2 || l.Code != "in_flight" || l.Name != "m2" || l.ID != "m2" || l.Queue != "chat" {
+		t.Errorf("%+v", got)
+	}
+	got = s.Run("reprocess", "nobody", "m2", "m.")
+	if got.Code != clierr.ExitUsage || len(clitest.Lines(got.Err)) != 3 { // the usage error determines the exit code
+		t.Errorf("%+v", got)
+	}
+	s.Must("ack", busy.Receipt)
+	if got := s.Must("reprocess", "m2"); got != "reprocessed m2: chat m2 is pending\n" {
+		t.Errorf("%q", got)
+	}
+}
+
+// A reprocessed message keeps its position, ahead of a newer one with its ID.
+func TestReprocessKeepsPosition(t *testing.T) {
+	s := clitest.NewStore(t)
+	failAll(s, [3]string{"chat", "m", "x"})
+	s.Must("enqueue", "chat", `"other"`, "--id", "n")
+	s.Must("enqueue", "chat", `"newer"`, "--id", "m")
+	s.Must("reprocess", "m")
+	for _, want := range []string{`"m"`, `"other"`, `"newer"`} {
+		c := clitest.Decode[clitest.ClaimLine](t, s.Must("claim", "chat", "--json"))
+		if string(c.Payload) != want {
+			t.Errorf("got %s, want %s", c.Payload, want)
+		}
+		s.Must("ack", c.Receipt)
+	}
+}
+
+func TestFailedNamespaces(t *testing.T) {
+	s := clitest.NewStore(t)
+	failAll(s, [3]string{"chat", "m", "common"})
+	if got := s.Must("set", "--queue", "chat", "failed_namespace=bot/dead"); !strings.HasPrefix(got, "failed_namespace=bot/dead\n") {
+		t.Errorf("set: %q", got)
+	}
+	if got := s.Must("set", "--queue", "chat", "--json"); got != `{"queue":"chat","failed_namespace":"bot/dead","retention_ms":0,"concurrency":0,"rate":0,"per_ms":0}`+"\n" {
+		t.Errorf("set: %s", got)
+	}
+	failAll(s, [3]string{"chat", "m", "apart"}) // the name is free there
+	if q := clitest.Decode[status.Line](t, s.Must("status", "--json")).Queues["chat"]; q.Space != "bot/dead" || q.Failed != 2 {
+		t.Errorf("status: %+v", q)
+	}
+	// A name conflict reports the namespace.
+	got := s.Refused(clierr.ExitRefused, "failed_exists", "fail", s.Claimed("chat", "m", "none").Receipt, "--cause", "x")
+	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Namespace != "bot/dead" || !strings.Contains(l.Run, " --as m~") {
+		t.Errorf("%+v", l)
+	}
+	s.Must("clear", "chat", "--processing")
+
+	causes := func(args ...string) (causes []string) {
+		t.Helper()
+		for _, l := range clitest.Lines(s.Run(append([]string{"failed", "ls", "--json"}, args...)...).Out) {
+			causes = append(causes, clitest.Decode[display.EntryLine](t, l).LastError)
+		}
+		return causes
+	}
+	for _, try := range []struct {
+		args []string
+		want string
+	}{
+		{nil, "[common apart]"}, {[]string{"chat"}, "[common apart]"}, {[]string{"--namespace", "bot/dead"}, "[apart]"},
+		{[]string{"chat", "--namespace", ""}, "[common]"}, {[]string{"other"}, "[]"},
+	} {
+		if got := fmt.Sprint(causes(try.args...)); got != try.want {
+			t.Errorf("failed ls %q: got %s, want %s", try.args, got, try.want)
+		}
+	}
+	if got := s.Must("failed", "show", "m", "--namespace", "bot/dead"); !strings.Contains(got, "  namespace   bot/dead\n") || !strings.Contains(got, "apart") {
+		t.Errorf("failed show: %q", got)
+	}
+	if l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitNothing, "not_failed", "failed", "show", "x", "--namespace", "bot/dead").Err); l.Run != "holdfast failed ls --namespace bot/dead --dir "+s.Dir {
+		t.Errorf("failed show: %+v", l)
+	}
+	s.Must("reprocess", "--all", "--namespace", "bot/dead")
+	if got := fmt.Sprint(causes("--namespace", "bot/dead")); got != "[]" {
+		t.Errorf("left: %s", got)
+	}
+	s.Must("fail", s.Claim("chat", "m").Receipt, "--cause", "again")
+	s.Must("reprocess", "m", "--namespace", "bot/dead")
+	s.Must("fail", s.Claim("chat", "m").Receipt, "--cause", "again")
+	s.Must("failed", "purge", "m", "--namespace", "bot/dead")
+	if got := fmt.Sprint(causes()); got != "[common]" {
+		t.Errorf("left: %s", got)
+	}
+	s.Must("set", "--queue", "chat", "failed_namespace=")
+	if got := fmt.Sprint(causes("chat")); got != "[common]" {
+		t.Errorf("after resetting the namespace: %s", got)
+	}
+}
+
+// A damaged message moves to the queue's failed namespace, which the hint
+// names.
+func TestDamageInANamespace(t *testing.T) {
+	s := &clitest.Runner{T: t, Dir: filepath.Join(t.TempDir(), "store")}
+	s.Must("init")
+	s.Must("set", "--queue", "chat", "failed_namespace=dead")
+	s.Must("enqueue", "chat", `"whole"`, "--id", "m")
+	payloads, err := filepath.Glob(filepath.Join(s.Dir, ".fs-safe-queue-v2", "objects", "*", "payload.json"))
+	if err != nil || len(payloads) != 1 {
+		t.Fatal(payloads, err)
+	}
+	for _, command := range [][]string{{"claim", "chat"}, {"load", "chat", "m"}} {
+		if err := os.WriteFile(payloads[0], []byte(`"wh0le"`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		l := clitest.Decode[session.ErrorLine](t, s.Refused(clierr.ExitRefused, "damaged", command...).Err)
+		if l.Name != "m" || l.Namespace != "dead" || l.Run != "holdfast failed show m --namespace dead --dir "+s.Dir {
+			t.Errorf("%s: %+v", command[0], l)
+		}
+		// Once the payload is repaired, the message can be reprocessed.
+		if err := os.WriteFile(payloads[0], []byte(`"whole"`), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		s.Must("reprocess", "m", "--namespace", "dead")
+	}
+	s.Must("ack", s.Claim("chat", "m").Receipt)
+}
+
+func TestLostRaceIsReportedOnce(t *testing.T) {
+	s := clitest.NewStore(t)
+	failAll(s, [3]string{"chat", "m1", "x"}, [3]string{"chat", "m2", "x"}, [3]string{"chat", "m3", "x"})
+	var out, stderr strings.Builder
+	b := &bulk{sess: session.New(nil, &out, &stderr), action: triage.Purge, format: "%[1]s"}
+	err := session.Use(t.Context(), storeurl.Open, s.Dir, nil, func(store session.Store) error {
+		targets, err := triage.Select(t.Context(), store, triage.Filter{})
+		if err != nil {
+			return err
+		}
+		s.Must("reprocess", "m1", "m3")
+		return b.apply(t.Context(), store, targets)
+	})
+	if err != nil || out.String() != "m2" || len(clitest.Lines(stderr.String())) != 1 || b.sess.ExitCode != clierr.ExitNothing {
+		t.Errorf("purged %q with exit code %d, %v: %s", &out, b.sess.ExitCode, err, &stderr)
+	}
+}

@@ -1,0 +1,180 @@
+//go:build unix
+
+package enqueue
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
+	"example.com/holdfast/cmd/holdfast/internal/cli/outcome"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/queue"
+)
+
+// enqueueFlags holds the command's flags.
+type enqueueFlags struct {
+	messageFlags
+	ndjson, envelope, flow, wait bool
+	timeout                      string
+}
+
+// Command returns the enqueue command.
+func Command(sess *session.Session) *cobra.Command {
+	var f enqueueFlags
+	cmd := &cobra.Command{
+		Use:   "enqueue QUEUE [PAYLOAD]",
+		Short: "Add messages to a queue",
+		Long: `Add a message to a queue. The payload is one JSON value of up to 16 MiB, read
+from the argument, --file or stdin. The message is durable when the command
+succeeds.
+
+With --ndjson, each input line is a message. Invalid lines are reported and
+skipped. For per-message options and flows, see "holdfast help envelopes".
+
+With --wait, print the message's result and exit with 0 if it completed, 6 if it
+failed, 7 if it was cancelled, or 1 on --timeout. The outcome is kept for an
+hour unless the message or queue has a retention.`,
+		Example: `  holdfast enqueue mail '{"to":"ada@example.com"}'
+  holdfast enqueue mail '"reminder"' --delay 2d --id remind-42
+  holdfast enqueue chat '{"text":"hi"}' --key room-7
+  holdfast enqueue mail --ndjson --file messages.ndjson
+  holdfast enqueue reports '{"month":3}' --wait --timeout 5m`,
+		Args: cobra.RangeArgs(1, 2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cmp.Or(f.parse(cmd.Flags()), f.check(cmd.Flags(), args)); err != nil {
+				return err
+			}
+			if f.ndjson {
+				return enqueueStream(cmd.Context(), sess, args[0], f)
+			}
+			return enqueueOne(cmd.Context(), sess, args, f)
+		},
+	}
+	flags := cmd.Flags()
+	f.addAll(flags)
+	flags.BoolVar(&f.ndjson, "ndjson", false, "enqueue each input line as a message")
+	flags.BoolVar(&f.envelope, "envelope", false, "with --ndjson, read each line as a payload with options")
+	flags.BoolVar(&f.flow, "flow", false, "read a tree of messages; parents run after their children")
+	flags.BoolVar(&f.wait, "wait", false, "wait for the message to finish and print its result")
+	flags.StringVar(&f.timeout, "timeout", "none", "with --wait, give up after this `DURATION`")
+	return cmd
+}
+
+func (f *enqueueFlags) check(flags *pflag.FlagSet, args []string) error {
+	switch {
+	case f.envelope && !f.ndjson:
+		return clierr.Usagef("--envelope requires --ndjson")
+	case flags.Changed("timeout") && !f.wait:
+		return clierr.Usagef("--timeout requires --wait")
+	case !f.ndjson:
+	case len(args) == 2:
+		return errTwoInputs
+	case f.flow || f.wait:
+		return clierr.Usagef("--ndjson cannot be combined with --flow or --wait")
+	case f.ID != "" || f.Unique != "":
+		return clierr.Usagef("--id and --unique name one message; with --ndjson, use --envelope and set them per line")
+	case f.IfExists != queue.Refuse && !f.envelope:
+		return clierr.Usagef("--if-exists is for messages with an ID or a unique key; with --ndjson it requires --envelope")
+	}
+	m := f.Message
+	if f.envelope || f.flow {
+		m.UniqueFor = 0 // the input has the unique key
+	}
+	return cmp.Or(queue.CheckQueue(args[0]), m.Check())
+}
+
+// enqueueOne enqueues a message or a flow.
+func enqueueOne(ctx context.Context, sess *session.Session, args []string, f enqueueFlags) error {
+	within, err := flagval.ParseTimeout(f.timeout)
+	if err != nil {
+		return err
+	}
+	root := queue.Flow{Queue: args[0], Message: f.Message}
+	if root.Message.Payload, err = payloadOf(sess, args[1:], f.file); err == nil && f.flow {
+		root, err = decodeFlow(root.Message.Payload, args[0], f.Message)
+	}
+	if err != nil {
+		return err
+	}
+	var done []queue.Enqueued
+	err = sess.WithChange(ctx, func(s session.Store) (err error) {
+		done, err = commit(ctx, s, root, f)
+		if err == nil && !f.wait {
+			for _, e := range done {
+				printEnqueued(sess, e, 0)
+			}
+		}
+		if errors.Is(err, queue.ErrDuplicate) && f.Unique != "" && f.IfExists == queue.Refuse {
+			err = clierr.With(err, clierr.Details{Advice: "to treat a duplicate as success, add --if-exists keep"})
+		}
+		return clierr.With(err, clierr.Details{Queue: root.Queue, ID: root.Message.ID})
+	})
+	if err != nil || !f.wait {
+		return suggestString(sess, err, args, 1)
+	}
+	return await(ctx, sess, done[0], within)
+}
+
+// waitRetention leaves time to ask again after --wait was interrupted.
+const waitRetention = time.Hour
+
+func commit(ctx context.Context, s session.Store, root queue.Flow, f enqueueFlags) (done []queue.Enqueued, err error) {
+	if m := &root.Message; f.wait {
+		st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{root.Queue}})
+		if err != nil {
+			return nil, err
+		}
+		m.Retention = max(cmp.Or(m.Retention, st.Queues[root.Queue].Settings.Retention, waitRetention), queue.WaitRetention)
+	}
+	if f.flow {
+		done, err = s.EnqueueFlow(ctx, root)
+	} else {
+		done = make([]queue.Enqueued, 1)
+		done[0], err = s.Enqueue(ctx, root.Queue, root.Message)
+	}
+	u, err := uncertain.Resolve(ctx, s, err)
+	if u != nil {
+		done = u.Enqueued
+	}
+	return done, nameJSONField(err)
+}
+
+// await prints the result of e. An error that is not an outcome says that e was
+// accepted, so that the user does not enqueue it again.
+func await(ctx context.Context, sess *session.Session, e queue.Enqueued, within time.Duration) error {
+	sess.RecordChange("accepted", e.Queue+" "+e.ID)
+	q := outcome.Query{Ref: e.Ref(), ResultOnly: true}
+	err := q.Wait(ctx, sess, within)
+	if err == nil || clierr.DetailsOf(err).ID != "" {
+		return err
+	}
+	return clierr.With(fmt.Errorf("%s %s is enqueued: %w", e.Queue, e.ID, err), clierr.Details{Queue: e.Queue, ID: e.ID})
+}
+
+// EnqueuedLine is the JSON output of enqueue.
+type EnqueuedLine struct {
+	forms.Enqueued
+	Line int `json:"line,omitempty"` // NDJSON line number, from 1
+}
+
+func printEnqueued(sess *session.Session, e queue.Enqueued, line int) {
+	sess.RecordChange("accepted", e.Queue+" "+e.ID)
+	switch {
+	case sess.JSON:
+		sess.PrintJSON(EnqueuedLine{forms.Enqueued(e), line})
+	case e.Kept:
+		sess.Printf("kept %s %s (already enqueued)\n", e.Queue, e.ID)
+	default:
+		sess.Printf("enqueued %s %s\n", e.Queue, e.ID)
+	}
+}

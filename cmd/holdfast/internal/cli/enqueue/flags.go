@@ -1,0 +1,75 @@
+//go:build unix
+
+package enqueue
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
+	"example.com/holdfast/queue"
+)
+
+// messageFlags holds the flags that describe a message.
+type messageFlags struct {
+	queue.Message
+	headers                   []string
+	file, ifExists, delay, at string
+}
+
+// addTemplate adds the flags that also apply to a periodic message.
+func (f *messageFlags) addTemplate(flags *pflag.FlagSet) {
+	flags.StringVar(&f.ID, "id", "", "message `ID` (default: generated)")
+	flags.StringVar(&f.file, "file", "", "read the input from `FILE`, or - for stdin")
+	flags.StringVar(&f.Key, "key", "", "deliver messages with this `KEY` in order, one at a time")
+	flags.IntVar(&f.Priority, "priority", 0, "priority `N` from 0 to 1000; higher is claimed first")
+	flags.DurationVar(&f.Retention, "retention", 0, "keep the outcome for this long (default: the queue's retention)")
+	flags.StringVar(&f.Kind, "kind", "", "message `KIND`, used to choose a handler")
+	flags.StringArrayVar(&f.headers, "header", nil, "a header as `NAME=VALUE`; may be repeated")
+}
+
+func (f *messageFlags) addAll(flags *pflag.FlagSet) {
+	f.addTemplate(flags)
+	flags.StringVar(&f.ifExists, "if-exists", "refuse", "`ACTION` for a duplicate ID or unique key: refuse, keep or replace")
+	flags.StringVar(&f.delay, "delay", "", "deliver after this `DURATION`, such as 10m or 2d")
+	flags.StringVar(&f.at, "at", "", "deliver at this `TIME`, such as 2030-01-31T08:00:00Z")
+	flags.StringVar(&f.Unique, "unique", "", "treat other messages with this unique `KEY` as duplicates")
+	flags.DurationVar(&f.UniqueFor, "unique-for", 0, "remember the unique key this long after completion (default 24h)")
+}
+
+// parse completes f.Message, except for its payload. It does not call Check.
+func (f *messageFlags) parse(flags *pflag.FlagSet) (err error) {
+	if err := flagval.NotEmpty(flags, "id", "key", "kind", "unique", "if-exists"); err != nil {
+		return err
+	}
+	if f.IfExists, err = queue.ParseIfExists(cmp.Or(f.ifExists, "refuse")); err != nil {
+		return clierr.Usagef("--if-exists: %v", err)
+	}
+	if f.headers != nil {
+		f.Headers = map[string]string{}
+	}
+	for _, header := range f.headers {
+		name, value, ok := strings.Cut(header, "=")
+		if _, repeated := f.Headers[name]; !ok || repeated {
+			return clierr.Usagef("--header %q: must be NAME=VALUE, with a different name each time", name)
+		}
+		f.Headers[name] = value
+	}
+	switch set := flags.Changed; {
+	case set("unique-for") && f.UniqueFor <= 0:
+		return clierr.Usagef("--unique-for %s: must be at least 1ms", f.UniqueFor)
+	case set("delay") && set("at"):
+		return clierr.Usagef("give --delay or --at, not both")
+	case set("delay"):
+		f.Delay, err = flagval.ParseDelay(f.delay)
+	case set("at"):
+		if f.NotBefore, err = time.Parse(time.RFC3339, f.at); err != nil {
+			return clierr.Usagef("--at %q: must be a time such as 2026-01-31T08:00:00Z or 2026-01-31T08:00:00+01:00", f.at)
+		}
+	}
+	return err
+}

@@ -1,0 +1,179 @@
+//go:build unix
+
+package enqueue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/forms"
+	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/queue"
+)
+
+// PeriodicCommand returns the periodic command.
+func PeriodicCommand(sess *session.Session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "periodic",
+		Short: "Enqueue messages on a schedule",
+		Long: `Manage periodic messages. Their schedules are kept in the store, and any running
+worker enqueues them when they are due.`,
+		Example: `  holdfast periodic set feeds poll '{}' --every 5m
+  holdfast periodic list`,
+		RunE: func(*cobra.Command, []string) error {
+			return clierr.Usagef("choose a subcommand: set, list or delete")
+		},
+	}
+	cmd.AddCommand(periodicSet(sess), periodicList(sess), periodicDelete(sess))
+	return cmd
+}
+
+func periodicSet(sess *session.Session) *cobra.Command {
+	var p queue.Periodic
+	var f messageFlags
+	cmd := &cobra.Command{
+		Use:   "set QUEUE NAME [PAYLOAD]",
+		Short: "Add or replace a periodic message",
+		Long: `Enqueue a message of up to 16 KiB on a schedule. Any worker, claim or reap
+enqueues it when it is due. Setting the same schedule again does not change the
+next run.
+
+After downtime, one message is enqueued for all the missed runs. With --id, a
+run is skipped while the previous message is pending or processing.`,
+		Example: `  holdfast periodic set reports nightly '{}' --cron '30 2 * * *' --zone UTC
+  holdfast periodic set feeds poll '{}' --every 5m --id poll`,
+		Args: cobra.RangeArgs(2, 3),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			if err = f.parse(cmd.Flags()); err != nil {
+				return err
+			}
+			p.Queue, p.Name, p.Message = args[0], args[1], f.Message
+			if p.Message.Payload, err = payloadOf(sess, args[2:], f.file); err != nil {
+				return err
+			}
+			return sess.WithChange(cmd.Context(), func(s session.Store) error {
+				p.Next, err = s.SetPeriodic(cmd.Context(), p) // zero if the commit was uncertain
+				if _, err := uncertain.Resolve(cmd.Context(), s, err); err != nil {
+					return clierr.With(suggestString(sess, err, args, 2), clierr.Details{Queue: p.Queue})
+				}
+				sess.RecordChange("set", p.Queue+" "+p.Name)
+				printPeriodic(sess, p)
+				return nil
+			})
+		},
+	}
+	flags := cmd.Flags()
+	f.addTemplate(flags)
+	flags.StringVar(&p.Cron, "cron", "", "a five-field cron `EXPRESSION`, or a name such as @daily")
+	flags.StringVar(&p.Zone, "zone", "", "time `ZONE` such as UTC or Europe/Oslo; required with --cron")
+	flags.DurationVar(&p.Every, "every", 0, "run at this interval instead of --cron; at least 1s")
+	flags.BoolVar(&p.SkipMissed, "skip-missed", false, "do not make up for runs missed during downtime")
+	return cmd
+}
+
+func periodicList(sess *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:     "list [QUEUE...]",
+		Aliases: []string{"ls"},
+		Short:   "List periodic messages",
+		Long: `List the periodic messages of the given queues, or of all queues, with the time
+of their next run.`,
+		Example: `  holdfast periodic list reports`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return sess.WithReadOnly(cmd.Context(), func(s session.Store) error {
+				st, err := s.Status(cmd.Context(), queue.StatusOptions{Queues: args})
+				if err != nil {
+					return err
+				}
+				var all []queue.Periodic
+				for _, name := range slices.Sorted(maps.Keys(st.Queues)) {
+					if st.Queues[name].Periodic == 0 {
+						continue
+					}
+					list, err := s.ListPeriodic(cmd.Context(), name)
+					if err != nil {
+						return err
+					}
+					all = append(all, list...)
+				}
+				if len(all) == 0 {
+					sess.Tip("no periodic messages")
+				}
+				printPeriodic(sess, all...)
+				return nil
+			})
+		},
+	}
+}
+
+func printPeriodic(sess *session.Session, list ...queue.Periodic) {
+	t := tabwriter.NewWriter(sess.Out, 0, 8, 2, ' ', 0)
+	defer t.Flush()
+	for i, p := range list {
+		if sess.JSON {
+			sess.PrintJSON(forms.PeriodicOf(p))
+			continue
+		}
+		if i == 0 {
+			fmt.Fprintln(t, "QUEUE\tNAME\tSCHEDULE\tNEXT\tPAYLOAD")
+		}
+		schedule := display.Printable(p.Cron + " in " + p.Zone)
+		if p.Cron == "" {
+			schedule = "every " + p.Every.String()
+		}
+		if p.SkipMissed {
+			schedule += ", skip missed"
+		}
+		next := display.Time(p.Next)
+		if !p.Next.IsZero() {
+			next += p.Next.Local().Format(" MST") // which may differ from the schedule's zone
+		}
+		payload := display.Printable(string(display.AppendCompact(nil, p.Message.Payload)))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", p.Queue, p.Name, schedule, next, display.TruncateRunes(payload, 40))
+	}
+}
+
+func periodicDelete(sess *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:     "delete QUEUE NAME...",
+		Short:   "Delete periodic messages",
+		Long:    `Delete schedules. Messages that they have already enqueued are kept.`,
+		Example: `  holdfast periodic delete reports nightly`,
+		Args:    cobra.MinimumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			q := args[0]
+			return sess.WithChange(cmd.Context(), func(s session.Store) error {
+				var ops []session.Operand
+				for _, name := range args[1:] {
+					ops = append(ops, session.Operand{Key: name, Do: func(ctx context.Context) (func(), error) {
+						_, err := uncertain.Resolve(ctx, s, s.DeletePeriodic(ctx, q, name))
+						if errors.Is(err, queue.ErrNotFound) {
+							err = clierr.With(clierr.Wrapf(err, "%s has no periodic message named %s", q, name),
+								clierr.Details{Queue: q, Run: sess.Suggest("holdfast periodic list %s {store}", q)})
+						}
+						return func() { printDeleted(sess, q, name) }, err
+					}})
+				}
+				return sess.EachOperand(cmd.Context(), "deleted", ops)
+			})
+		},
+	}
+}
+
+func printDeleted(sess *session.Session, q, name string) {
+	sess.RecordChange("deleted", q+" "+name)
+	if sess.JSON {
+		sess.PrintJSON(map[string]string{"queue": q, "name": name, "result": "deleted"})
+	} else {
+		sess.Printf("deleted %s %s\n", q, name)
+	}
+}

@@ -1,0 +1,98 @@
+//go:build unix
+
+package inspect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/triage"
+	"example.com/holdfast/queue"
+)
+
+// Find looks up an exact ID or failed name in the given queues, or in all.
+func Find(ctx context.Context, s session.Store, id string, queues ...string) ([]queue.Outcome, error) {
+	st, err := s.Status(ctx, queue.StatusOptions{Queues: queues})
+	if err != nil {
+		return nil, err
+	}
+	return triage.Find(ctx, s, st, id)
+}
+
+// Redirect rewords err, the refusal of a message that is in the wrong state for
+// the running command, and suggests the command that the user probably wants.
+func Redirect(sess *session.Session, out queue.Outcome, err error) error {
+	q, id := out.Ref.Queue, out.Ref.ID
+	running := func(names ...string) bool {
+		return slices.Contains(names, strings.TrimPrefix(sess.Command, "holdfast "))
+	}
+	again := running("retry", "release", "reprocess", "run-now", "load")
+	command := "show"
+	switch failed := out.FailedName != ""; {
+	case failed && again:
+		command = "reprocess"
+	case failed && running("cancel"):
+		command = "failed purge"
+	case failed:
+		command = "failed show"
+	case !out.State.Live():
+		command = "outcome"
+	case running("failed purge"):
+		command = "cancel"
+	case out.State == queue.Scheduled && again:
+		command = "run-now"
+	case out.State != queue.Processing && running("ack", "fail"):
+		command = "load"
+	}
+	state, run := "is "+string(out.State), sess.Suggest("holdfast "+command+" %s %s {store}", q, id)
+	if out.FailedName != "" {
+		state, run = "has failed", sess.Suggest("holdfast "+command+" %s --namespace %s {store}", out.FailedName, out.Namespace)
+		if out.FailedName != id {
+			state += " as " + out.FailedName
+		}
+		if out.Namespace != "" {
+			state += " in namespace " + out.Namespace
+		}
+	} else if out.State == queue.Failed {
+		state = "has failed and was purged"
+	}
+	return clierr.With(clierr.Wrapf(err, "%s %s %s", q, id, state),
+		clierr.Details{Queue: q, ID: id, FailedName: out.FailedName, Namespace: out.Namespace, Run: run})
+}
+
+// ExplainMissing adds a suggested command to queue.ErrNotFound if the message
+// has finished or its queue's name looks misspelled.
+func ExplainMissing(ctx context.Context, sess *session.Session, s session.Store, ref queue.Ref, err error) error {
+	if !errors.Is(err, queue.ErrNotFound) {
+		return err
+	}
+	found, _ := Find(ctx, s, ref.ID, ref.Queue) // err is right without a hint
+	if len(found) > 0 && !found[0].State.Live() {
+		return Redirect(sess, found[0], err)
+	}
+	if similar := session.SimilarQueue(ctx, s, ref.Queue); similar != "" {
+		return clierr.With(clierr.Wrapf(err, "queue %s does not exist; did you mean %s?", ref.Queue, similar),
+			clierr.Details{Run: sess.Suggest("holdfast show %s %s {store}", similar, ref.ID)})
+	}
+	return err
+}
+
+// explainNotFailed adds a suggested command to queue.ErrNotFailed if name is a
+// queue, or a message in another state or namespace.
+func explainNotFailed(ctx context.Context, sess *session.Session, s session.Store, name string, err error) error {
+	st, _ := s.Status(ctx, queue.StatusOptions{}) // err is right without a hint
+	found, _ := triage.Find(ctx, s, st, name)
+	if i := slices.IndexFunc(found, func(o queue.Outcome) bool { return o.FailedName != "" }); len(found) > 0 {
+		return fmt.Errorf("%v; %w", err, Redirect(sess, found[max(i, 0)], err))
+	}
+	if _, ok := st.Queues[name]; ok {
+		return clierr.With(clierr.Wrapf(err, "%s is a queue, not the name of a failed message", name),
+			clierr.Details{Run: sess.Suggest("holdfast failed ls %s {store}", name)})
+	}
+	return err
+}

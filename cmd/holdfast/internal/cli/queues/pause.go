@@ -1,0 +1,84 @@
+//go:build unix
+
+package queues
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/internal/uncertain"
+	"example.com/holdfast/queue"
+)
+
+// PauseCommand returns the pause command.
+func PauseCommand(sess *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:   "pause QUEUE...",
+		Short: "Stop delivering messages from queues",
+		Long: `Stop workers from claiming messages until you run "holdfast resume". Producers
+can still enqueue, and processing messages can finish. You can pause a queue
+before its first message arrives.`,
+		Example: `  holdfast pause mail`,
+		Args:    cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return eachQueue(sess, cmd, args, "paused", session.Store.Pause, isNew)
+		},
+	}
+}
+
+// isNew reports whether the queue is known not to exist.
+func isNew(ctx context.Context, s session.Store, q string) bool {
+	st, err := s.Status(ctx, queue.StatusOptions{Queues: []string{q}})
+	return err == nil && st.Confirmed && st.Queues[q] == queue.QueueStatus{}
+}
+
+// eachQueue applies change to each queue, reporting errors and continuing. It
+// calls fresh first to decide whether to report the queue as new.
+func eachQueue(sess *session.Session, cmd *cobra.Command, queues []string, result string, change func(s session.Store, ctx context.Context, q string) error, fresh func(ctx context.Context, s session.Store, q string) bool) error {
+	ctx := cmd.Context()
+	return sess.WithChange(ctx, func(s session.Store) error {
+		sess.WarnMisspelled(ctx, s, queues...)
+		ops := make([]session.Operand, len(queues))
+		for i, q := range queues {
+			ops[i] = session.Operand{Key: q, Err: queue.CheckQueue(q), Do: func(ctx context.Context) (func(), error) {
+				isNew := fresh(ctx, s, q)
+				_, err := uncertain.Resolve(ctx, s, change(s, ctx, q))
+				return func() { printSwitched(sess, q, result, isNew) }, clierr.With(err, clierr.Details{Queue: q})
+			}}
+		}
+		return sess.EachOperand(ctx, result, ops)
+	})
+}
+
+func printSwitched(sess *session.Session, q, result string, isNew bool) {
+	sess.RecordChange(result, q)
+	if sess.JSON {
+		sess.PrintJSON(struct {
+			Queue  string `json:"queue"`
+			Result string `json:"result"` // paused or resumed
+			New    bool   `json:"new,omitempty"`
+		}{q, result, isNew})
+		return
+	}
+	sess.Printf("%s %s\n", result, q)
+	if isNew {
+		sess.Note("new", "queue %s did not exist; it was created paused", q)
+	}
+}
+
+// ResumeCommand returns the resume command.
+func ResumeCommand(sess *session.Session) *cobra.Command {
+	return &cobra.Command{
+		Use:     "resume QUEUE...",
+		Short:   "Resume paused queues",
+		Long:    `Let workers claim from paused queues again. Other queues are unchanged.`,
+		Example: `  holdfast resume mail`,
+		Args:    cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return eachQueue(sess, cmd, args, "resumed", session.Store.Resume, func(context.Context, session.Store, string) bool { return false })
+		},
+	}
+}

@@ -1,0 +1,59 @@
+//go:build unix
+
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"strings"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/listen"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+// explain returns the text of an error with its remedy, and a suggested command
+// or "".
+func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, run string) {
+	run = sess.NextCommand(k, f)
+	text = strings.ReplaceAll(sess.redact(err.Error()), "\n", " ")
+	// These errors follow a sentence that already says more.
+	for _, vague := range []error{queue.ErrInvalid, queue.ErrInvalidName, queue.ErrLeased, errors.ErrUnsupported, listen.ErrAddress} {
+		if k.Err == vague || k.Err == clierr.ErrUsage {
+			text = strings.TrimSuffix(text, ": "+vague.Error())
+		}
+	}
+	if k.Err == context.Canceled {
+		text = strings.Replace(text, k.Err.Error(), "interrupted", 1)
+	}
+	if stale, ok := errors.AsType[*holdfast.StaleLockError](err); ok {
+		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) // the exact command follows
+	}
+	switch {
+	case k.Err == holdfast.ErrImporting:
+		text += "; finish or abandon the v1 import first"
+	case sess.isV1Directory(k):
+		text += "; this is a v1 queue directory: create a store elsewhere and import it"
+		run = "holdfast import-v1 --help"
+	case k.Exit != clierr.ExitUsage && !f.External && isDatabase(sess.Dir):
+		text += "; this is a SQLite database: put sqlite: before its path"
+		run = sess.Suggest("holdfast status --store sqlite:%s", sess.Dir)
+	case k.Err == holdfast.ErrNoStore && sess.IsFile() && !f.External && f.Path == "" && f.Run == "":
+		var more string
+		more, k.Next = explainNoStore(cmp.Or(sess.Dir, "."))
+		if errors.Is(err, fs.ErrNotExist) {
+			text = k.Err.Error()
+		}
+		text, run = text+more, sess.NextCommand(k, f)
+	}
+	if advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err)); advice != "" {
+		if advice == clierr.NoRepair && !sess.IsFile() {
+			advice = "this cannot be repaired; restore a backup of the database"
+		}
+		text, run = text+"; "+advice, ""
+	}
+	return text, run
+}

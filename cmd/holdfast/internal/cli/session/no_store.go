@@ -1,0 +1,82 @@
+//go:build unix
+
+package session
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	v1 "example.com/holdfast/v1"
+	holdfast "example.com/holdfast/v2"
+)
+
+// isV1Directory reports whether an error of kind k was caused by pointing --dir
+// at a v1 queue.
+func (sess *Session) isV1Directory(k clierr.Kind) bool {
+	if !slices.Contains([]error{holdfast.ErrNoStore, holdfast.ErrNotEmpty}, k.Err) {
+		return false
+	}
+	listed, err := os.ReadDir(sess.Dir)
+	if err != nil {
+		return false
+	}
+	names := make([]string, len(listed))
+	for i, e := range listed {
+		names[i] = e.Name()
+	}
+	return v1.LooksLikeQueue(names)
+}
+
+// explainNoStore describes a directory that has no store and suggests a
+// command. It suggests init only if the directory is empty or missing.
+func explainNoStore(dir string) (text, run string) {
+	listed, err := os.ReadDir(dir)
+	has := func(name string) bool {
+		return slices.ContainsFunc(listed, func(e fs.DirEntry) bool { return e.Name() == name })
+	}
+	const mount = "; check the path and that its disk is mounted, or create a store"
+	switch {
+	case errors.Is(err, fs.ErrNotExist), err == nil && len(listed) == 0:
+		return mount, "holdfast init {store}"
+	case err != nil:
+		return mount, "ls -ld {dir}"
+	case has("manifest.json") && has("state.json"):
+		return "; this is a backup: restore it into another directory", "holdfast restore {dir} --dir {dir}-restored"
+	}
+	return "; select a store with --store or HOLDFAST_STORE, or create one in an empty directory with holdfast init", "holdfast help stores"
+}
+
+// ExplainMissingParent rewords err if the store's parent directory does not
+// exist.
+func (sess *Session) ExplainMissingParent(err error) error {
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	parent := filepath.Dir(sess.URL.Path())
+	if _, statErr := os.Stat(parent); !errors.Is(statErr, fs.ErrNotExist) {
+		return err
+	}
+	return clierr.With(fmt.Errorf("the parent directory %s does not exist", parent),
+		clierr.Details{Run: sess.Suggest("mkdir -p %s", parent)})
+}
+
+// isDatabase reports whether path is a file with SQLite's header.
+func isDatabase(path string) bool {
+	const magic = "SQLite format 3\x00"
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	header := make([]byte, len(magic))
+	_, err = f.ReadAt(header, 0)
+	return err == nil && string(header) == magic
+}

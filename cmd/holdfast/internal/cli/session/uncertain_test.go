@@ -1,0 +1,161 @@
+//go:build unix
+
+package session_test
+
+import (
+	"context"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
+	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+)
+
+// An uncertainStore reports every commit as uncertain, with a chosen outcome.
+type uncertainStore struct {
+	session.FileStore
+	happened bool
+	refused  error
+}
+
+func (f *uncertainStore) ID() string   { return "s" }
+func (f *uncertainStore) Close() error { return nil }
+
+func (f *uncertainStore) Resolve(context.Context, *queue.UncertainError) (bool, error) {
+	return f.happened, nil
+}
+
+func (f *uncertainStore) err(u queue.UncertainError) error {
+	u.Err, u.Refused = syscall.EIO, f.refused
+	return &u
+}
+
+func (f *uncertainStore) AckWithResult(context.Context, queue.Receipt, []byte) error {
+	return f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) RunNow(context.Context, queue.Ref) error {
+	return f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) Retry(_ context.Context, r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
+	back := queue.Returned{Queue: r.Queue, ID: r.ID, Attempt: 1, FailedName: "m~g"}
+	return queue.Returned{}, f.err(queue.UncertainError{Returned: []queue.Returned{back}})
+}
+
+func (f *uncertainStore) Cancel(context.Context, queue.Ref) (bool, error) {
+	return false, f.err(queue.UncertainError{Applied: []queue.Applied{{Cancelling: true}}})
+}
+
+func (f *uncertainStore) Configure(context.Context, string, queue.Settings, ...queue.Setting) error {
+	return f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) DeletePeriodic(context.Context, string, string) error {
+	return f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) SetPeriodic(context.Context, queue.Periodic) (time.Time, error) {
+	return time.Time{}, f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) EnqueueFlow(context.Context, queue.Flow) ([]queue.Enqueued, error) {
+	return nil, f.err(queue.UncertainError{Enqueued: []queue.Enqueued{{Queue: "chat", ID: "m"}}})
+}
+
+func (f *uncertainStore) Fail(_ context.Context, r queue.Receipt, o queue.FailOptions) (string, error) {
+	return "", f.err(queue.UncertainError{Failed: "kept"})
+}
+
+func (f *uncertainStore) Reap(_ context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+	back := []queue.Returned{{Queue: "chat", ID: "m", Attempt: 2, Cause: queue.ByWorkerDeath, Expiries: 2}}
+	if o.Receipt != nil {
+		back = []queue.Returned{{Queue: "chat", ID: "m", Attempt: 1, Cause: queue.ByOperator, Expiries: 10, FailedName: "m"}}
+	}
+	return nil, f.err(queue.UncertainError{Returned: back})
+}
+
+func (f *uncertainStore) ShowFailed(_ context.Context, name string, o queue.FailedFilter) (queue.Entry, error) {
+	return queue.Entry{FailedName: name, Queue: "chat", ID: "m", Namespace: o.Namespace}, nil
+}
+
+func (f *uncertainStore) Pause(context.Context, string) error { return f.err(queue.UncertainError{}) }
+
+func (f *uncertainStore) SetFailedNamespace(context.Context, string, string) error {
+	return f.err(queue.UncertainError{})
+}
+
+func (f *uncertainStore) Update(context.Context, ...queue.Change) ([]queue.Applied, error) {
+	return nil, f.err(queue.UncertainError{Applied: []queue.Applied{{Deadline: time.Unix(4e9, 0)}}})
+}
+
+// A resolved commit produces the same output as a normal one.
+func TestUncertainChangeIsResolved(t *testing.T) {
+	const r = "s:chat:m:g.0:1"
+	until := display.Time(time.Unix(4e9, 0))
+	for _, try := range []struct{ args, want string }{
+		{"ack " + r, "acked chat m\n"},
+		{"release " + r, "released chat m\n"},
+		{"retry --delay=0s " + r, "failed chat m as m~g\n"},
+		{"extend " + r, "extended chat m until " + until + "\n"},
+		{"fail " + r + " --cause x", "failed chat m as kept\n"},
+		{"reap", "reaped chat m:"},
+		{"reap --receipt " + r, "failed chat m:"},
+		{"reprocess m", "reprocessed m: chat m is pending\n"},
+		{"pause chat", "paused chat\n"},
+		{"set --queue chat failed_namespace=x rate=1/s", "failed_namespace=x\nretention=0s\nconcurrency=0\nrate=1/1s\n"},
+		{"cancel chat m", "chat m: cancelling\n"},
+		{"run-now chat m", "chat m: due\n"},
+		{"periodic set chat p 1 --every 1s", "QUEUE  NAME  SCHEDULE  NEXT  PAYLOAD\nchat   p     every 1s  -     1\n"},
+		{"periodic delete chat p", "deleted chat p\n"},
+		{`enqueue chat --flow {"payload":1}`, "enqueued chat m\n"},
+		{"cursor chat --set 7", "set the cursor of chat to 7\n"},
+	} {
+		args := strings.Fields(try.args)
+		t.Run(args[0], func(t *testing.T) {
+			f := &uncertainStore{happened: true}
+			s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(f)}
+			if got := s.Must(args...); !strings.HasPrefix(got, try.want) {
+				t.Errorf("committed: got %q, want %q", got, try.want)
+			}
+			f.refused = &queue.LostError{Queue: "chat", ID: "m", Attempt: 1, Err: queue.ErrStale}
+			if got := s.Refused(clierr.ExitRefused, "stale", args...); got.Out != "" {
+				t.Errorf("refused: %q", got.Out)
+			}
+			f.happened, f.refused = false, nil
+			got := s.Refused(clierr.ExitIO, "io", args...)
+			if l := clitest.Decode[session.ErrorLine](t, got.Err); got.Out != "" || !strings.Contains(l.Error, "nothing") {
+				t.Errorf("not committed: %+v", got)
+			}
+		})
+	}
+}
+
+// The error for a single change has no batch index.
+func TestRefusedCursorHasNoBatchIndex(t *testing.T) {
+	f := &refusingStore{}
+	s := &clitest.Runner{T: t, Dir: "/fake", Engine: clitest.EngineFor(f)}
+	got := s.Refused(clierr.ExitRefused, "full", "cursor", "chat", "--set", "7")
+	if l := clitest.Decode[session.ErrorLine](t, got.Err); l.Error != queue.ErrFull.Error() || l.Queue != "chat" {
+		t.Errorf("%+v", l)
+	}
+}
+
+// A refusingStore refuses every Update.
+type refusingStore struct{ session.FileStore }
+
+func (f *refusingStore) Close() error { return nil }
+
+func (f *refusingStore) Update(context.Context, ...queue.Change) ([]queue.Applied, error) {
+	return nil, &queue.UpdateError{Err: queue.ErrFull}
+}
+
+// Status is needed because pause calls it first.
+func (*uncertainStore) Status(context.Context, queue.StatusOptions) (queue.Status, error) {
+	return queue.Status{}, nil
+}

@@ -1,0 +1,130 @@
+//go:build unix
+
+package status
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/flagval"
+	"example.com/holdfast/cmd/holdfast/internal/cli/inspect"
+	"example.com/holdfast/cmd/holdfast/internal/cli/outcome"
+	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+// WaitCommand returns the wait command.
+func WaitCommand(sess *session.Session) *cobra.Command {
+	var o queue.WaitOptions
+	var timeout string
+	var one outcome.Query
+	cmd := &cobra.Command{
+		Use:   "wait [QUEUE...]",
+		Short: "Wait for queues to empty or a message to finish",
+		Long: `Wait until nothing is pending or processing in the given queues, or in all
+queues, and print their status. Failed messages do not affect the exit code.
+
+With --message, wait for one message and print its outcome. The exit code is
+then 0 if it completed, 6 if it failed, 7 if it was cancelled and 8 if it is
+unknown. A --timeout always exits with 1.`,
+		Example: `  holdfast wait mail --timeout 10m
+  holdfast wait reports --message march --result`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			within, err := flagval.ParseTimeout(timeout)
+			if err != nil {
+				return err
+			}
+			o.Queues = args
+			if err := flagval.NotEmpty(cmd.Flags(), "message", "generation"); err != nil {
+				return err
+			}
+			switch {
+			case one == outcome.Query{}:
+			case one.ID == "":
+				return clierr.Usagef("--generation and --result require --message")
+			case o.IgnoreScheduled:
+				return clierr.Usagef("use --ignore-scheduled or --message, not both")
+			case len(args) != 1:
+				return clierr.Usagef("--message requires exactly one queue")
+			default:
+				one.Queue = args[0]
+				return one.Wait(cmd.Context(), sess, within)
+			}
+			if err := o.Check(); err != nil {
+				return err
+			}
+			return wait(cmd.Context(), sess, o, within)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&timeout, "timeout", "none", "give up after this `DURATION`; 0s checks once")
+	one.AddFlags(flags)
+	flags.StringVar(&one.ID, "message", "", "wait only for the message with this `ID`")
+	flags.BoolVar(&o.IgnoreScheduled, "ignore-scheduled", false, "do not wait for scheduled messages")
+	return cmd
+}
+
+// wait waits for completion and prints the final status. within may be
+// flagval.NoTimeout.
+func wait(ctx context.Context, sess *session.Session, o queue.WaitOptions, within time.Duration) error {
+	if within == 0 {
+		return checkOnce(ctx, sess, o, 0)
+	}
+	st := holdfast.Inspection{Orphans: -1, OrphanBytes: -1}
+	waiting, cancel := flagval.WithTimeout(ctx, within)
+	defer cancel()
+	err := sess.WithWait(waiting, func(s session.Store) (err error) {
+		st.Status, err = session.Wait(waiting, s, o, sess.NoteUnavailable)
+		return err
+	})
+	switch {
+	case err == nil:
+		warnUnknown(sess, o.Queues, st.Status)
+		Print(ctx, sess, st)
+		return nil
+	case errors.Is(err, context.DeadlineExceeded) && context.Cause(waiting) == clierr.ErrTimedOut:
+		return checkOnce(ctx, sess, o, within) // it may be complete by now
+	case clierr.Interrupted(err):
+		return &clierr.StoppedError{Text: "stopped waiting"}
+	}
+	return err
+}
+
+// warnUnknown reports the named queues that have never been used.
+func warnUnknown(sess *session.Session, names []string, st queue.Status) {
+	for _, name := range names {
+		if st.Queues[name] == (queue.QueueStatus{}) {
+			sess.Note("unknown_queue", "queue %s does not exist and counts as empty; to wait for one message, use --message ID", name)
+		}
+	}
+}
+
+// notComplete prints the status and returns the timeout error.
+func notComplete(ctx context.Context, sess *session.Session, o queue.WaitOptions, st holdfast.Inspection, within time.Duration) error {
+	Print(ctx, sess, st)
+	f := clierr.Details{Run: sess.Suggest("holdfast status %s {store}", o.Queues)}
+	what := "the store"
+	if len(o.Queues) > 0 {
+		what = strings.Join(o.Queues, ", ")
+	}
+	if len(o.Queues) == 1 {
+		f.Queue = o.Queues[0]
+	}
+	err := fmt.Errorf("%w after %s waiting for %s", clierr.ErrTimedOut, within, what)
+	var processing uint64
+	for _, q := range st.Queues {
+		processing += q.Processing
+	}
+	if processing > 0 {
+		err = fmt.Errorf("%w; %d processing; %s", err, processing, inspect.ReapHint)
+		f.Run = sess.Suggest("holdfast reap %s {store}", o.Queues)
+	}
+	return clierr.With(err, f)
+}

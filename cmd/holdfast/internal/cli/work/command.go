@@ -1,0 +1,159 @@
+//go:build unix
+
+package work
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
+	"example.com/holdfast/cmd/holdfast/internal/cli/display"
+	"example.com/holdfast/cmd/holdfast/internal/supervise"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/worker"
+)
+
+const (
+	exDataErr  = 65              // EX_DATAERR of sysexits.h
+	notStarted = 5 * time.Second // delay after a command could not be started
+)
+
+// A command is the handler of `work`: it runs one process tree per message.
+type command struct {
+	template supervise.Command
+	env      []string // variables that are the same for every message
+	result   string   // format of the result; empty: none
+	log      *slog.Logger
+
+	claiming context.Context         // ends when the drain begins
+	shutdown context.CancelCauseFunc // ends claiming
+	drain    time.Duration
+
+	running sync.WaitGroup
+	active  sync.Map // message ID → channel closed when its tree has ended
+}
+
+func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+	c.running.Add(1)
+	defer c.running.Done()
+	defer c.lock(m.Receipt.ID)()
+	if ctx.Err() != nil || c.claiming.Err() != nil {
+		return stopped(ctx)
+	}
+	log := c.log.With("queue", m.Receipt.Queue, "id", m.Receipt.ID)
+	var stdout resultBuffer
+	end, err := c.run(ctx, m.Delivery, &stdout, log)
+	if err != nil {
+		log.Error("the command was not started", "error", err, "delay", notStarted)
+		return clierr.Wrapf(worker.Snooze(notStarted), "%v", err)
+	}
+	outputLost := end.StdoutError != "" && c.template.NeedStdout
+	if outputLost {
+		err := fmt.Errorf("the command's output was lost, so its message was not acked: %s", end.StdoutError)
+		c.shutdown(clierr.With(err, clierr.Details{External: true}))
+	}
+	switch {
+	case end.TimedOut:
+		return commandError("timed out: ", end)
+	case end.Interrupted && (c.claiming.Err() != nil || ctx.Err() != nil):
+		return stopped(ctx)
+	case end.Interrupted:
+		return commandError("interrupted: ", end)
+	case end.Status.ExitStatus() == exDataErr:
+		return worker.Fail(commandError("", end))
+	case end.Status != 0:
+		return commandError("", end)
+	case outputLost, c.result != "" && end.StdoutError != "":
+		return clierr.Wrapf(worker.Snooze(0), "the command's output was lost: %s", end.StdoutError)
+	case c.result != "":
+		result, err := stdout.value(c.result)
+		if err != nil {
+			return worker.Fail(fmt.Errorf("the command succeeded, but its output is not a valid --result: %w", err))
+		}
+		return m.SetResult(result)
+	}
+	return nil
+}
+
+// stopped returns the message without counting a failure, and gives the log the
+// reason: a cancellation, a lost lease or a shutdown.
+func stopped(ctx context.Context) error {
+	return clierr.Wrapf(worker.Snooze(0), "%v", cmp.Or(context.Cause(ctx), worker.ErrDraining))
+}
+
+// lock waits until no tree is running for id. After a lost lease, another slot
+// can claim the message while the old tree is still in its grace period.
+func (c *command) lock(id string) (unlock func()) {
+	done := make(chan struct{})
+	for {
+		other, taken := c.active.LoadOrStore(id, done)
+		if !taken {
+			return func() { c.active.Delete(id); close(done) }
+		}
+		<-other.(chan struct{})
+	}
+}
+
+func (c *command) run(ctx context.Context, d queue.Delivery, result io.Writer, log *slog.Logger) (supervise.Result, error) {
+	cmd, r := c.template, d.Receipt
+	cmd.Stdin = d.Payload
+	if c.result != "" {
+		pipe, flush, err := asFile(result)
+		if err != nil {
+			return supervise.Result{}, err
+		}
+		defer flush()
+		cmd.Stdout = pipe
+	}
+	headers := "{}"
+	if d.Headers != nil {
+		headers = string(display.JSON(d.Headers))
+	}
+	cmd.Env = append([]string{
+		"HOLDFAST_QUEUE=" + r.Queue, "HOLDFAST_ID=" + r.ID, "HOLDFAST_KEY=" + d.Key,
+		fmt.Sprint("HOLDFAST_ATTEMPT=", r.Attempt), fmt.Sprint("HOLDFAST_FENCE=", d.Fence), "HOLDFAST_RECEIPT=" + r.String(),
+		"HOLDFAST_GENERATION=" + r.Generation, "HOLDFAST_KIND=" + d.Kind, "HOLDFAST_HEADERS=" + headers, fmt.Sprint("HOLDFAST_CHILDREN=", d.Children),
+	}, c.env...)
+	cmd.OnLinger = func() { log.Warn("the command exited; waiting for its background processes") }
+	p, err := supervise.Start(cmd)
+	if err != nil {
+		return supervise.Result{}, err
+	}
+	defer context.AfterFunc(c.claiming, func() {
+		time.AfterFunc(c.drain, func() {
+			p.Stop()
+			time.AfterFunc(cmd.Grace, p.Kill)
+		})
+	})()
+	defer context.AfterFunc(ctx, func() {
+		p.Stop()
+		if errors.Is(context.Cause(ctx), worker.ErrDraining) {
+			// The store has failed. The worker releases the message in a second.
+			time.AfterFunc(time.Second/2, p.Kill)
+		}
+	})()
+	return p.Wait()
+}
+
+// commandError describes how a command ended, followed by as much of the end of
+// its stderr as fits in a last error.
+func commandError(prefix string, end supervise.Result) error {
+	text := fmt.Sprintf("%sexit status %d", prefix, end.Status.ExitStatus())
+	if end.Status.Signaled() {
+		text = fmt.Sprintf("%sended by signal %d (%[2]v)", prefix, end.Status.Signal())
+	}
+	if tail := strings.TrimSpace(strings.ToValidUTF8(end.StderrTail, "\uFFFD")); tail != "" {
+		text += ": "
+		excess := max(0, len(text)+len(tail)-queue.MaxErrorBytes)
+		text += strings.ToValidUTF8(tail[excess:], "")
+	}
+	return errors.New(text)
+}

@@ -1,0 +1,12 @@
+//go:build unix
+
+package work_test
+
+import (
+	"testing"
+
+	"example.com/holdfast/cmd/holdfast/internal/cli"
+	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
+)
+
+func TestMain(m *testing.M) { clitest.Main(m, cli.Main, cli.Run) }

@@ -1,0 +1,242 @@
+//go:build unix
+
+package storecopy
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"example.com/holdfast/engine/memory"
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+var (
+	small   = Options{PageSize: 3}
+	restart = Options{PageSize: 3, Restart: true}
+)
+
+func TestEveryPairOfEngines(t *testing.T) {
+	forEngines(t, func(t *testing.T, source func() store) {
+		forEngines(t, func(t *testing.T, destination func() store) {
+			from, to := fill(source()), destination()
+			r := must(Copy(ctx, side(from), side(to), small))
+			if want := (Report{Totals: Totals{Queues: 4, Pending: 12, Released: 2, Failed: 3, PayloadBytes: 15 * 59}}); r != want {
+				t.Errorf("got %+v, want %+v", r, want)
+			}
+			wantCopy(t, from, to)
+			if got, want := drain(to), drain(from); !slices.Equal(got, want) || len(got) != 9 {
+				t.Errorf("delivered %q, want %q", got, want)
+			}
+			wantError(t, errOf(Copy(ctx, side(fill(source())), side(to), restart)), queue.ErrNotEmpty)
+		})
+	})
+}
+
+// drain shows what no read does: the fence, the next position and the fair turn.
+func drain(s store) (out []string) {
+	enqueue(s, "mail", "new", "k1", 0)
+	for range 20 {
+		for _, d := range must(s.Claim(ctx, "mail", queue.ClaimOptions{Fair: true})).Deliveries {
+			out = append(out, fmt.Sprintln(d.Receipt.ID, d.Fence, d.Attempt(), d.Failures))
+			check(s.Ack(ctx, d.Receipt))
+		}
+	}
+	return out
+}
+
+func TestResumeAfterEveryCommit(t *testing.T) {
+	forEngines(t, func(t *testing.T, create func() store) {
+		from, to := fill(create()), create()
+		for runs := 1; runs < 100; runs++ {
+			r, err := Copy(ctx, side(from), killedAfter(to, 1), Options{PageSize: 1})
+			if err == nil {
+				if wantCopy(t, from, to); !r.AlreadyCopied || runs < 15 {
+					t.Errorf("got %+v after %d runs", r, runs)
+				}
+				return
+			}
+			wantError(t, err, errKilled)
+			if must(side(to).Export(ctx, "", 1)).Marker != "" {
+				wantClosed(t, to)
+			}
+		}
+		t.Fatal("the copy makes no progress")
+	})
+}
+
+func TestRestartAfterSourceChanged(t *testing.T) {
+	forEngines(t, func(t *testing.T, create func() store) {
+		for n := 2; n <= 8; n += 3 { // up to the last page
+			from, to := fill(memory.New(nil)), create()
+			wantError(t, errOf(Copy(ctx, side(from), killedAfter(to, n), small)), errKilled)
+			wantError(t, errOf(Copy(ctx, side(to), side(memory.New(nil)), small)), queue.ErrCopying)
+			must(from.DeleteQueue(ctx, "mail/out"))
+			wantError(t, errOf(Copy(ctx, side(from), side(to), small)), ErrSourceChanged)
+
+			// An interrupted restart resumes too.
+			wantError(t, errOf(Copy(ctx, side(from), killedAfter(to, 1), restart)), errKilled)
+			wantClosed(t, to)
+			must(Copy(ctx, side(from), side(to), small))
+			wantCopy(t, from, to)
+		}
+	})
+}
+
+// during returns options that call f once, in the given phase.
+func during(phase Phase, f func()) Options {
+	return Options{PageSize: 3, Progress: func(p Phase, _, _ int64) {
+		if p == phase {
+			phase = ""
+			f()
+		}
+	}}
+}
+
+func TestSourceChangesDuringCopy(t *testing.T) {
+	forEngines(t, func(t *testing.T, create func() store) {
+		from := fill(create())
+		for _, phase := range []Phase{Checking, Copying, Verifying} {
+			to := memory.New(nil)
+			_, err := Copy(ctx, side(from), side(to), during(phase, func() { enqueue(from, "mail", "0", "", 0) }))
+			wantError(t, err, ErrSourceChanged)
+			wantClosed(t, to)
+		}
+	})
+}
+
+func TestSecondCopyTakesOver(t *testing.T) {
+	forEngines(t, func(t *testing.T, create func() store) {
+		for _, phase := range []Phase{Checking, Copying, Verifying} {
+			from, other, to := fill(memory.New(nil)), fill(memory.New(nil)), create()
+			_, err := Copy(ctx, side(from), side(to), during(phase, func() {
+				wantError(t, errOf(Copy(ctx, side(other), killedAfter(to, 2), restart)), errKilled)
+			}))
+			wantError(t, err, core.ErrMarker)
+			must(Copy(ctx, side(other), side(to), small))
+			wantCopy(t, other, to)
+		}
+	})
+}
+
+func TestEnqueueJustBeforeDestinationCloses(t *testing.T) {
+	forEngines(t, func(t *testing.T, create func() store) {
+		to := create()
+		_, err := Copy(ctx, side(fill(memory.New(nil))), withHook(to, func(_ []core.Record, commit func() error) error {
+			enqueue(to, "mail", "accepted", "", 0)
+			return commit()
+		}), restart)
+		wantError(t, err, core.ErrMarker)
+		must(to.Show(ctx, "mail", "accepted"))
+	})
+}
+
+func TestVerificationDetectsFaults(t *testing.T) {
+	message := func(edit func(*core.Message)) func(any) any {
+		return func(v any) any { return core.EditMessages(v, edit) }
+	}
+	for key, fault := range map[string]func(any) any{
+		"slot mail a":      func(any) any { return nil },
+		"slot mail m":      message(func(m *core.Message) { m.Payload.Data[8] ^= 1 }),
+		"slot mail z":      message(func(m *core.Message) { m.Seq += 100 }),
+		"slot mail later":  message(func(m *core.Message) { m.NotBefore++ }),
+		"failed aside bad": message(func(m *core.Message) { m.LastError = "" }),
+		"queue drained":    func(any) any { return core.Queue{} },
+		"fence":            func(any) any { return uint64(1) },
+	} {
+		t.Run(key, func(t *testing.T) {
+			from, to := fill(memory.New(nil)), memory.New(nil)
+			_, err := Copy(ctx, side(from), withHook(to, func(records []core.Record, commit func() error) error {
+				for i, r := range records {
+					if r.Key == key {
+						records[i].Value = fault(r.Value)
+					}
+				}
+				return commit()
+			}), small)
+			wantError(t, err, ErrMismatch)
+			wantClosed(t, to)
+			must(Copy(ctx, side(from), side(to), restart))
+			wantCopy(t, from, to)
+		})
+	}
+}
+
+// lossy leaves one message out of every export.
+type lossy struct{ core.Transfer }
+
+func (l lossy) Export(ctx context.Context, after string, limit int) (core.Exported, error) {
+	page, err := l.Transfer.Export(ctx, after, limit)
+	page.Records = slices.DeleteFunc(page.Records, func(r core.Record) bool { return r.Key == "slot mail a" })
+	return page, err
+}
+
+func TestIncompleteExportIsDetected(t *testing.T) {
+	from := Store{lossy{side(fill(memory.New(nil)))}, "lossy"}
+	wantError(t, errOf(Copy(ctx, from, side(memory.New(nil)), small)), queue.ErrCorrupt)
+}
+
+func TestUnfinishedRemovalInSource(t *testing.T) {
+	forEngines(t, func(t *testing.T, create func() store) {
+		// Build the state that a crash after the removals' first commits leaves.
+		from, to := create(), memory.New(nil)
+		records := must(side(fill(memory.New(nil))).Export(ctx, "", 100)).Records
+		for i, r := range records {
+			records[i].Value = core.Portable(r.Value)
+			if q, ok := r.Value.(core.Queue); ok {
+				q.Removal = map[string]core.Removal{"queue mail": "pending", "queue mail/out": "queue"}[r.Key]
+				records[i].Value = q
+			}
+		}
+		records = append(records, core.Record{Key: "note mail/out removal", Value: core.Note{Expires: 1}})
+		check(side(from).Import(ctx, "", "", records))
+		wantError(t, errOf(Copy(ctx, side(from), side(to), small)), queue.ErrNeedsOperator)
+		must(to.Status(ctx, queue.StatusOptions{}))
+		must(from.Reap(ctx, queue.ReapOptions{})) // finishes only the removal with a note
+		if r := must(Copy(ctx, side(from), side(to), small)); r.Totals != (Totals{Queues: 3}) {
+			t.Errorf("got %+v", r)
+		}
+		wantCopy(t, from, to)
+	})
+}
+
+func TestLargePayloadsGoOnePerStep(t *testing.T) {
+	sizes := []int{core.ExportBytes, queue.DefaultMaxPayloadBytes}
+	if testing.Short() || testrun.RaceDetector() {
+		sizes = sizes[:1]
+	}
+	from := memory.New(nil)
+	for _, size := range sizes {
+		must(from.Enqueue(ctx, "mail", queue.Message{Payload: bytes.Repeat([]byte("1"), size)}))
+	}
+	forEngines(t, func(t *testing.T, create func() store) {
+		last := map[Phase]int64{}
+		must(Copy(ctx, side(from), side(create()), Options{Progress: func(p Phase, done, _ int64) {
+			if done > last[p]+1 {
+				t.Errorf("%s took %d messages in one step", p, done-last[p])
+			}
+			last[p] = done
+		}}))
+	})
+}
+
+func TestFullDestination(t *testing.T) {
+	from, dir := fill(memory.New(nil)), filepath.Join(t.TempDir(), "to")
+	full := must(holdfast.Create(ctx, dir, &holdfast.Options{MinFreeBytes: math.MaxInt64 / 2}))
+	defer full.Close()
+	earlier := must(holdfast.Open(ctx, dir, nil))
+	defer earlier.Close()
+	must(earlier.Status(ctx, queue.StatusOptions{}))
+
+	wantError(t, errOf(Copy(ctx, side(from), side(full), small)), queue.ErrFull)
+	wantClosed(t, earlier)
+	must(Copy(ctx, side(from), side(earlier), small))
+	wantCopy(t, from, full)
+}

@@ -1,0 +1,152 @@
+//go:build unix
+
+package storecopy
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"example.com/holdfast/engine/memory"
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+)
+
+var one = []byte("1")
+
+func load(s store, name, id string) queue.Receipt {
+	return must(s.Load(ctx, name, id, queue.LoadOptions{})).Receipt
+}
+
+// fillFeatures leaves every feature in mid-use. It returns the earlier of two
+// completed generations of an ID.
+func fillFeatures(s store) (past queue.Ref) {
+	add := func(name string, m queue.Message) queue.Ref {
+		m.Payload = one
+		return must(s.Enqueue(ctx, name, m)).Ref()
+	}
+	flow := func(parent string, children ...string) {
+		f := queue.Flow{Queue: "parents", Message: queue.Message{ID: parent, Key: "k", Payload: one}}
+		for _, id := range children {
+			f.Children = append(f.Children, queue.Flow{Queue: "jobs", Message: queue.Message{ID: id, Payload: one}})
+		}
+		must(s.EnqueueFlow(ctx, f))
+	}
+	check(s.Configure(ctx, "jobs", queue.Settings{Retention: time.Hour}))
+	past = add("jobs", queue.Message{ID: "twice", Unique: "https://done"})
+	check(s.AckWithResult(ctx, load(s, "jobs", "twice"), []byte(`[ 9007199254740993,"<é>" ]`)))
+	add("jobs", queue.Message{ID: "twice"})
+	check(s.AckWithResult(ctx, load(s, "jobs", "twice"), []byte("2")))
+
+	flow("half", "finished", "running")
+	check(s.AckWithResult(ctx, load(s, "jobs", "finished"), []byte("3")))
+	must(s.Update(ctx, queue.ExtendChange{Receipt: load(s, "jobs", "running"), Progress: one}))
+	flow("failed", "broken")
+	must(s.Fail(ctx, load(s, "jobs", "broken"), queue.FailOptions{Cause: "bounced"}))
+	flow("doomed", "stopped")
+	must(s.Cancel(ctx, load(s, "jobs", "stopped").Ref()))
+	add("other", queue.Message{ID: "stopped"})
+	must(s.Cancel(ctx, load(s, "other", "stopped").Ref()))
+
+	check(s.Configure(ctx, "limited", queue.Settings{Rate: 2, Per: time.Hour, Concurrency: 5}))
+	add("limited", queue.Message{})
+	check(s.Ack(ctx, must(s.Claim(ctx, "limited", queue.ClaimOptions{})).Deliveries[0].Receipt))
+	add("limited", queue.Message{ID: "low", Priority: 1, Unique: "live"})
+	high := queue.Message{ID: "high", Priority: queue.MaxPriority, Kind: "mail", Headers: map[string]string{"to": "a\nb"}, Payload: one}
+	add("limited", high)
+	must(s.SetPeriodic(ctx, queue.Periodic{Queue: "clock", Name: "leap", Cron: "30 2 29 2 *", Zone: "Europe/Oslo", SkipMissed: true, Message: high}))
+
+	flow("cancelled", "orphan") // Update leaves the cascade to a sweep
+	must(s.Update(ctx, queue.CancelChange{Ref: queue.Ref{Queue: "parents", ID: "cancelled"}}))
+	return past
+}
+
+func wantFeatures(t *testing.T, from, to store, past queue.Ref) {
+	equal := func(got, want any) {
+		t.Helper()
+		if fmt.Sprint(got) != fmt.Sprint(want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+	outcome := func(name, id string) string {
+		o := must(to.Outcome(ctx, queue.Ref{Queue: name, ID: id}))
+		return fmt.Sprintf("%s:%s%s", o.State, o.Result, o.Error)
+	}
+	claim := func(name string) (out []string) {
+		for _, d := range must(to.Claim(ctx, name, queue.ClaimOptions{Max: 9})).Deliveries {
+			out = append(out, fmt.Sprint(d.Receipt.ID, d.Kind, d.Headers["to"]))
+			for _, child := range must(to.Children(ctx, d.Receipt.Ref())) {
+				out = append(out, string(child.Result))
+			}
+			check(to.AckWithResult(ctx, d.Receipt, []byte("4")))
+		}
+		return out
+	}
+	equal(string(must(to.Outcome(ctx, past)).Result), `[ 9007199254740993,"<é>" ]`)
+	equal(outcome("jobs", "twice"), "completed:2")
+	equal(outcome("jobs", "broken"), "failed:bounced")
+	for name, key := range map[string]string{"jobs": "https://done", "limited": "live"} {
+		wantError(t, errOf(to.Enqueue(ctx, name, queue.Message{Unique: key, Payload: one})), queue.ErrDuplicate)
+	}
+	equal(must(to.ListPeriodic(ctx, "clock")), must(from.ListPeriodic(ctx, "clock")))
+	equal(claim("limited"), "[highmaila\nb]") // the rate allows one more
+
+	// Cancellations end with a claim or a reap, whichever is first.
+	equal(claim("other"), "[]")
+	equal(outcome("jobs", "orphan"), "ready:")
+	must(to.Reap(ctx, queue.ReapOptions{}))
+	equal(outcome("jobs", "orphan"), "cancelled:cancelled")
+	equal(outcome("jobs", "stopped"), "cancelled:cancelled")
+	equal(outcome("parents", "doomed"), "failed:child jobs/stopped was cancelled")
+
+	check(to.Reprocess(ctx, "broken", queue.ReprocessOptions{}))
+	equal(claim("parents"), "[]")
+	equal(claim("jobs"), "[running broken]")
+	equal(claim("parents"), "[half 3 4]")
+	equal(claim("parents"), "[failed 4]")
+}
+
+func TestFeaturesSurviveRestartAndResume(t *testing.T) {
+	other, o := memory.New(nil), Options{PageSize: 7}
+	fillFeatures(other)
+	forEngines(t, func(t *testing.T, source func() store) {
+		from := source()
+		past := fillFeatures(from)
+		forEngines(t, func(t *testing.T, destination func() store) {
+			to := destination()
+			wantError(t, errOf(Copy(ctx, side(other), killedAfter(to, 2), Options{})), errKilled)
+			_, err := Copy(ctx, side(from), killedAfter(to, 1), restart)
+			for runs := 0; errors.Is(err, errKilled) && runs < 100; runs++ {
+				_, err = Copy(ctx, side(from), killedAfter(to, 1), o)
+			}
+			wantError(t, err, nil)
+			wantFeatures(t, from, to, past)
+		})
+	})
+}
+
+func TestLargeResults(t *testing.T) {
+	const perPage = core.ExportBytes / queue.MaxInlineBytes
+	from := memory.New(nil)
+	for range perPage + 10 {
+		e := must(from.Enqueue(ctx, "q", queue.Message{Payload: one, Retention: time.Hour}))
+		check(from.AckWithResult(ctx, load(from, "q", e.ID), bytes.Repeat(one, queue.MaxInlineBytes)))
+	}
+	forEngines(t, func(t *testing.T, create func() store) {
+		to := create()
+		must(Copy(ctx, side(from), side(to), Options{}))
+		for page, more := (core.Exported{}), true; more; more = page.Next != "" {
+			if page = must(side(to).Export(ctx, page.Next, 500)); len(page.Records) > perPage {
+				t.Errorf("a page has %d results", len(page.Records))
+			}
+		}
+	})
+	full := must(holdfast.Create(ctx, filepath.Join(t.TempDir(), "to"), &holdfast.Options{MinFreeBytes: math.MaxInt64 / 2}))
+	defer full.Close()
+	wantError(t, errOf(Copy(ctx, side(from), side(full), Options{})), queue.ErrFull)
+}

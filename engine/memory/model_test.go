@@ -1,0 +1,35 @@
+package memory
+
+import (
+	"cmp"
+	"flag"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/enginetest/history"
+)
+
+var (
+	modelSeed = flag.Uint64("model.seed", 0, "first seed of TestModel; 0: random")
+	modelRuns = flag.Uint64("model.runs", 16, "number of sequences that TestModel checks")
+)
+
+func TestModel(t *testing.T) {
+	first := cmp.Or(*modelSeed, rand.Uint64())
+	t.Logf("replay with -model.seed=%d", first)
+	for run := range *modelRuns {
+		clock := history.NewClock()
+		s := New(&Options{Now: clock.Now})
+		c := history.Caller{Mix: history.Standard.With(time.Minute), Make: history.On(s, clock)}
+		c.Mix.Holder = "self"
+		if run%2 == 1 { // more contention for keys
+			c.Mix.Queues, c.Mix.IDs = []string{"mail"}, []string{"a", "b", "c", "d", "e"}
+		}
+		check := func() error { return s.db.Run(t.Context(), &core.Op{Apply: (*core.Tx).Check}) }
+		if err := history.CheckSequence(t.Context(), c, first+run, 300, check); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,65 @@
+package redis
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"testing"
+	"time"
+
+	"example.com/holdfast/engine/redis/internal/testclock"
+	"example.com/holdfast/internal/enginetest/conformance"
+	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/queue"
+)
+
+// A fixture is a new store with a fake clock. Its cleanup verifies the store
+// unless the test has closed it.
+type fixture struct {
+	*Store
+	t                        *testing.T
+	server                   *redistest.Server
+	clock                    *history.Clock
+	url                      string
+	records, index, payloads string
+}
+
+// startServer starts a server without fsyncs.
+func startServer(t *testing.T) *redistest.Server {
+	return redistest.Start(t, redistest.Options{Config: []string{"appendfsync no"}})
+}
+
+func newFixture(t *testing.T, server *redistest.Server) *fixture {
+	f := &fixture{t: t, server: server, clock: history.NewClock(), url: server.URL(rand.Text()) + "&accept_data_loss=true&timeout=2m"}
+	var err error
+	f.Store, err = Create(testclock.With(t.Context(), f.clock.Now), f.url, nil)
+	f.is(err, nil)
+	f.records, f.index, f.payloads = f.r.keys[0], f.r.keys[1], f.r.keys[2]
+	t.Cleanup(func() {
+		if err := f.Verify(context.Background()); err != nil && !errors.Is(err, queue.ErrClosed) {
+			t.Error(err)
+		}
+		f.Close()
+	})
+	return f
+}
+
+func (f *fixture) is(err, want error) {
+	f.t.Helper()
+	if !errors.Is(err, want) {
+		f.t.Fatalf("got error %v, want %v", err, want)
+	}
+}
+
+func TestConformance(t *testing.T) {
+	server := startServer(t)
+	conformance.Run(t, func(t *testing.T) conformance.Engine {
+		f := newFixture(t, server)
+		return conformance.Engine{Store: f.Store, Now: f.clock.Now, Advance: func(d time.Duration) {
+			f.clock.Advance(d)
+			// Save the suite's waiters from waiting for their next poll.
+			server.Must(t, "SPUBLISH", f.r.conn.Key("events"), "+mail +spool/out +desk")
+		}}
+	})
+}

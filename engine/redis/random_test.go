@@ -1,0 +1,42 @@
+package redis_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"example.com/holdfast/engine/redis"
+	"example.com/holdfast/engine/redis/internal/testclock"
+	"example.com/holdfast/internal/enginetest"
+	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/queue"
+)
+
+// The client reads the fake clock before it sends a script. The real clock is
+// read inside the script.
+func TestLinearizable(t *testing.T) {
+	enginetest.Linearizable(t, twoHandles(t), enginetest.BetweenCalls)
+}
+
+func TestDifferential(t *testing.T) { enginetest.Differential(t, twoHandles(t)) }
+
+func twoHandles(t *testing.T) enginetest.Open {
+	server := redistest.Start(t, redistest.Options{})
+	return func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Store) {
+		open := func() queue.Store {
+			s, err := redis.OpenOrCreate(testclock.With(t.Context(), clock.Now), server.URL(fmt.Sprint(seed)), nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() {
+				if err := s.Verify(context.Background()); err != nil {
+					t.Error(err)
+				}
+				s.Close()
+			})
+			return s
+		}
+		return open(), open()
+	}
+}

@@ -1,0 +1,159 @@
+package redis
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"strings"
+
+	"example.com/holdfast/engine/redis/internal/conn"
+	"example.com/holdfast/engine/redis/internal/testclock"
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/groupcommit"
+	"example.com/holdfast/queue"
+)
+
+// Limits of one call, which keep its script from blocking the server for long.
+// A call that sends more returns queue.ErrTooLarge and changes nothing.
+const (
+	// MaxBatch limits the messages of an EnqueueBatch and the queues that a call
+	// names. The claims of one Update stop at this many messages in total.
+	MaxBatch = 10000
+
+	// MaxCallBytes limits the total size of the payloads that a call sends.
+	// Claims and Peek stop before they would return more.
+	MaxCallBytes = 64 << 20
+)
+
+// Options configures a store handle. Nil and the zero value select the defaults.
+// Connection and durability settings are part of the URL.
+type Options struct {
+	// MaxPayloadBytes limits the size of a payload, up to [MaxCallBytes].
+	// Zero: 16 MiB.
+	MaxPayloadBytes int
+
+	// MaxPayloadDepth limits the nesting of arrays and objects. Zero: 512.
+	MaxPayloadDepth int
+
+	// TLS enables TLS and replaces the URL's TLS parameters. Nil: as in the URL.
+	TLS *tls.Config
+}
+
+// Store is a [queue.Store] and [queue.Resolver] on a Redis or Valkey server.
+type Store struct {
+	*operations
+	r *runner
+}
+
+// operations provides most methods of queue.Store.
+type operations = core.Client
+
+var (
+	_ queue.Store    = (*Store)(nil)
+	_ queue.Resolver = (*Store)(nil)
+)
+
+// Open opens an existing store and writes nothing. See the package documentation
+// for the URL. Errors wrap queue.ErrInvalid, ErrUnavailable, ErrDenied, ErrUnsafe,
+// ErrNoStore, ErrVersion or ErrCorrupt, and never contain a password.
+func Open(ctx context.Context, url string, o *Options) (*Store, error) {
+	return connect(ctx, url, o, (*runner).open)
+}
+
+// Create creates a store, which is durable on return. Beside the errors of
+// [Open] it returns queue.ErrExists, or ErrNotEmpty if other data has the keys.
+// After ErrUncertain, call [OpenOrCreate].
+func Create(ctx context.Context, url string, o *Options) (*Store, error) {
+	return connect(ctx, url, o, (*runner).create)
+}
+
+// OpenOrCreate opens a store, or creates it if none of its keys exists. Several
+// processes may call it at once.
+func OpenOrCreate(ctx context.Context, url string, o *Options) (*Store, error) {
+	return connect(ctx, url, o, func(r *runner, ctx context.Context) (string, error) {
+		id, err := r.open(ctx)
+		if errors.Is(err, queue.ErrNoStore) {
+			id, err = r.create(ctx)
+		}
+		if errors.Is(err, queue.ErrExists) {
+			return r.open(ctx)
+		}
+		return id, err
+	})
+}
+
+func connect(ctx context.Context, url string, o *Options, identify func(*runner, context.Context) (string, error)) (*Store, error) {
+	switch o = cmp.Or(o, &Options{}); {
+	case o.MaxPayloadBytes < 0 || o.MaxPayloadBytes > MaxCallBytes:
+		return nil, fmt.Errorf("MaxPayloadBytes is %d, must be from 0 to %d: %w", o.MaxPayloadBytes, MaxCallBytes, queue.ErrInvalid)
+	case o.MaxPayloadDepth < 0:
+		return nil, fmt.Errorf("MaxPayloadDepth is %d, must not be negative: %w", o.MaxPayloadDepth, queue.ErrInvalid)
+	}
+	config, err := conn.ParseURL(url)
+	if err != nil {
+		return nil, err
+	}
+	config.TLS = cmp.Or(o.TLS, config.TLS)
+	c, err := conn.Open(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	r := &runner{conn: c, keys: []string{c.Key("records"), c.Key("index"), c.Key("payloads")}, clock: testclock.From(ctx)}
+	r.batcher = groupcommit.New(r, 0)
+	maxBytes := cmp.Or(o.MaxPayloadBytes, queue.DefaultMaxPayloadBytes)
+	s := &Store{core.NewClient(r, maxBytes, cmp.Or(o.MaxPayloadDepth, queue.DefaultMaxPayloadDepth)), r}
+	if r.id, err = identify(r, ctx); err != nil {
+		s.Close()
+		return nil, fmt.Errorf("%s: %w", config, err)
+	}
+	return s, nil
+}
+
+func (r *runner) open(ctx context.Context) (string, error) {
+	return query[string](ctx, r, "open")
+}
+
+func (r *runner) create(ctx context.Context) (string, error) {
+	id := strings.ToLower(rand.Text())
+	err := r.Run(ctx, &core.Op{Kind: core.Grow, Call: core.Call{Name: "create", Args: []any{id}}})
+	if errors.Is(err, queue.ErrVersion) {
+		err = fmt.Errorf("%w: %w", queue.ErrNotEmpty, err)
+	}
+	return id, err
+}
+
+// query runs a read and returns its result.
+func query[T any](ctx context.Context, r *runner, name string, args ...any) (out T, err error) {
+	err = r.read(ctx, core.Call{Name: name, Args: args, Result: &out}, false)
+	return out, err
+}
+
+// ID returns the store's random ID, which is part of every receipt.
+func (s *Store) ID() string { return s.r.id }
+
+// Close implements queue.Store. It may be called more than once.
+func (s *Store) Close() error {
+	defer s.r.batcher.Close()
+	return s.r.conn.Close() // first, because it ends the retries of a batch
+}
+
+// Verify checks records, indexes, counts and payload sizes against each other,
+// and returns queue.ErrCorrupt for the first mismatch. It changes nothing and
+// runs in short steps, so the store may be in use.
+func (s *Store) Verify(ctx context.Context) (err error) {
+	for _, check := range []string{"checkRecords", "checkIndex"} {
+		for cursor, more := "", true; more; more = cursor != "" {
+			if cursor, err = query[string](ctx, s.r, check, cursor); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// CollectGarbage implements [queue.Collector]. It does nothing: the server frees
+// finished messages.
+func (s *Store) CollectGarbage(context.Context) (freed int64, err error) { return 0, nil }

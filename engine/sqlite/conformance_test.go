@@ -1,0 +1,45 @@
+package sqlite
+
+import (
+	"cmp"
+	"flag"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"example.com/holdfast/internal/enginetest/conformance"
+	"example.com/holdfast/internal/enginetest/history"
+)
+
+func TestConformance(t *testing.T) {
+	conformance.Run(t, func(t *testing.T) conformance.Engine {
+		t.Parallel()
+		clock := history.NewClock()
+		s := newStore(t, &Options{Now: clock.Now, PollInterval: time.Millisecond})
+		return conformance.Engine{Store: s, Now: clock.Now, Advance: func(d time.Duration) { clock.Advance(d) }, Parked: s.parked}
+	})
+}
+
+var seedFlag = flag.Uint64("seed", 0, "seed of the random tests; 0: random")
+
+func newSeed(t *testing.T) uint64 {
+	seed := cmp.Or(*seedFlag, rand.Uint64())
+	t.Logf("replay with -seed=%d", seed)
+	return seed
+}
+
+// In the conformance suite the writer finds most records in its cache. Here it
+// has to read them back from SQL for every call.
+func TestModelWithoutCache(t *testing.T) {
+	seed := newSeed(t)
+	for run := range depth(2, 100) {
+		clock := history.NewClock()
+		s := newStore(t, &Options{Now: clock.Now})
+		c := history.Caller{Mix: history.Standard.With(time.Minute), Make: history.On(s, clock)}
+		c.Mix.Holder = "process"
+		must(t, history.CheckSequence(t.Context(), c, seed+uint64(run), 300, func() error {
+			s.db.writer.tables = nil
+			return s.Verify(t.Context())
+		}))
+	}
+}

@@ -1,0 +1,154 @@
+package sqlite
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ncruces/go-sqlite3"
+
+	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/queue"
+)
+
+func sized(bytes int) queue.Message {
+	return queue.Message{Payload: []byte(`"` + strings.Repeat("x", bytes-2) + `"`)}
+}
+
+var errEmpty = errors.New("nothing to claim")
+
+func claimAndAck(ctx context.Context, s *Store) error {
+	got, err := s.Claim(ctx, "q", queue.ClaimOptions{})
+	if len(got.Deliveries) == 0 {
+		return cmp.Or(err, errEmpty)
+	}
+	return s.Ack(ctx, got.Deliveries[0].Receipt)
+}
+
+func cycle(ctx context.Context, s *Store, m queue.Message) error {
+	return cmp.Or(errOf(s.Enqueue(ctx, "q", m)), claimAndAck(ctx, s))
+}
+
+// steps returns the instructions that SQLite has run on c since the last call.
+func (c *conn) steps() (n int) {
+	for _, s := range c.statements {
+		n += s.Status(sqlite3.STMTSTATUS_VM_STEP, true)
+	}
+	return n
+}
+
+func TestCostIsFlat(t *testing.T) {
+	type change = queue.EnqueueChange
+	for name, shape := range map[string]struct {
+		edit   func(i int, c *change)
+		settle func(queue.Receipt) queue.Change
+	}{
+		"pending":     {},
+		"one key":     {edit: func(_ int, c *change) { c.Message.Key = "k" }},
+		"random":      {edit: func(_ int, c *change) { c.Message.ID, c.Message.Key = rand.Text(), rand.Text() }},
+		"scheduled":   {edit: func(_ int, c *change) { c.Message.Delay = time.Hour }},
+		"all due":     {edit: func(_ int, c *change) { c.Message.Delay = time.Millisecond }},
+		"many queues": {edit: func(i int, c *change) { c.Queue = fmt.Sprint("q", i) }},
+		"priorities":  {edit: func(i int, c *change) { c.Message.Priority = i % 5 }},
+		"outcomes and unique keys": {
+			edit:   func(_ int, c *change) { c.Message.Unique, c.Message.Retention = rand.Text(), time.Hour },
+			settle: func(r queue.Receipt) queue.Change { return queue.AckChange{Receipt: r, Result: []byte("1")} },
+		},
+		"processing": {settle: func(r queue.Receipt) queue.Change { return queue.ExtendChange{Receipt: r} }},
+		"failed":     {settle: func(r queue.Receipt) queue.Change { return queue.FailChange{Receipt: r} }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cost := func(backlog int) int {
+				ctx, clock := t.Context(), history.NewClock()
+				o := &Options{Now: clock.Now}
+				s, changes := openStore(t, newPath(t), o), make([]queue.Change, backlog)
+				for i := range changes {
+					c := change{Queue: "q", Message: message("")}
+					if shape.edit != nil {
+						shape.edit(i, &c)
+					}
+					changes[i] = c
+				}
+				must(t, errOf(s.Update(ctx, changes...)))
+				if shape.settle != nil {
+					got, err := s.Claim(ctx, "q", queue.ClaimOptions{Max: backlog})
+					must(t, err)
+					for i, d := range got.Deliveries {
+						changes[i] = shape.settle(d.Receipt)
+					}
+					must(t, errOf(s.Update(ctx, changes...)))
+				}
+				clock.Advance(time.Second)
+
+				s = openStore(t, s.db.path, o) // nothing is cached
+				s.db.writer.conn.steps()
+				must(t, cycle(ctx, s, queue.Message{Key: "k", Unique: "u", Retention: time.Hour, Payload: []byte("1")}))
+				must(t, errOf(s.Claim(ctx, "q", queue.ClaimOptions{Fair: true})))
+				must(t, errOf(s.Reap(ctx, queue.ReapOptions{})))
+				must(t, errOf(s.List(ctx, "q", queue.ListOptions{Limit: 1})))
+				must(t, errOf(s.ListFailed(ctx, queue.FailedFilter{Queue: "q"}, queue.ListOptions{Limit: 1})))
+				if name != "all due" { // Status counts those in the index
+					must(t, errOf(s.Status(ctx, queue.StatusOptions{Queues: []string{"q"}})))
+				}
+				reader := <-s.db.readers
+				s.db.readers <- reader
+				return s.db.writer.conn.steps() + reader.steps()
+			}
+			// A scan takes at least two steps for each of the additional rows.
+			if small, large := cost(600), cost(1600); small == 0 || large > small+1000 {
+				t.Errorf("%d steps with 600 messages, %d with 1600", small, large)
+			}
+		})
+	}
+}
+
+func TestCostOfOneMessage(t *testing.T) {
+	var f fault
+	s := newStore(t, f.options())
+	must(t, cycle(t.Context(), s, sized(512)))
+	f = fault{}
+	s.db.writer.conn.steps()
+	before := s.db.writer.space.logBytes
+	must(t, cycle(t.Context(), s, sized(512)))
+	if bytes, steps := s.db.writer.space.logBytes-before, s.db.writer.conn.steps(); f.syncs != 3 || f.writes != 3 || bytes > 32<<10 || steps > 1000 {
+		t.Errorf("three commits took %d syncs, %d writes, %d bytes and %d steps", f.syncs, f.writes, bytes, steps)
+	}
+}
+
+func TestLogIsRestarted(t *testing.T) {
+	s := newStore(t, nil)
+	for range 12 {
+		must(t, cycle(t.Context(), s, sized(maxLogBytes/4)))
+	}
+	info, err := os.Stat(s.db.path + "-wal")
+	if must(t, err); info.Size() > 2*maxLogBytes {
+		t.Errorf("the log has %d bytes", info.Size())
+	}
+}
+
+func BenchmarkCycle(b *testing.B) {
+	for _, callers := range []int{1, 64} {
+		b.Run(fmt.Sprint(callers), func(b *testing.B) {
+			s, m := newStore(b, nil), sized(512)
+			b.ResetTimer()
+			var wg sync.WaitGroup
+			for first := range callers {
+				wg.Go(func() {
+					for i := first; i < b.N; i += callers {
+						if err := cycle(b.Context(), s, m); err != nil {
+							b.Error(err)
+						}
+					}
+				})
+			}
+			wg.Wait()
+		})
+	}
+}

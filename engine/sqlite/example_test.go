@@ -1,0 +1,50 @@
+package sqlite_test
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"os"
+	"path/filepath"
+
+	"github.com/ncruces/go-sqlite3/driver"
+
+	"example.com/holdfast/engine/sqlite"
+	"example.com/holdfast/queue"
+)
+
+// A user and their welcome mail are stored together or not at all.
+func ExampleStore_EnqueueTx() {
+	check := func(err error) {
+		if err != nil {
+			log.Panic(err)
+		}
+	}
+	dir, err := os.MkdirTemp("", "example")
+	check(err)
+	defer os.RemoveAll(dir)
+	ctx, path := context.Background(), filepath.Join(dir, "app.db")
+
+	store, err := sqlite.OpenOrCreate(ctx, path, nil)
+	check(err)
+	defer store.Close()
+	db, err := driver.Open("file:" + path + "?_pragma=synchronous(full)")
+	check(err)
+	defer db.Close()
+	_, err = db.ExecContext(ctx, "CREATE TABLE users (name TEXT)")
+	check(err)
+
+	tx, err := db.BeginTx(ctx, nil)
+	check(err)
+	defer tx.Rollback()
+	_, err = tx.ExecContext(ctx, "INSERT INTO users VALUES ('ada')")
+	check(err)
+	_, err = store.EnqueueTx(ctx, tx, "mail", queue.Message{Payload: []byte(`{"welcome":"ada"}`)})
+	check(err)
+	check(tx.Commit())
+
+	claimed, err := store.Claim(ctx, "mail", queue.ClaimOptions{})
+	check(err)
+	fmt.Printf("%s\n", claimed.Deliveries[0].Payload)
+	// Output: {"welcome":"ada"}
+}

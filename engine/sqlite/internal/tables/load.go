@@ -1,0 +1,138 @@
+package tables
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"reflect"
+
+	"example.com/holdfast/engine/sqlite/internal/overlay"
+	"example.com/holdfast/internal/core"
+)
+
+// Tables implements core.Tables. Writes reach the database only in Save. After
+// a commit it may serve the next transaction, unless somebody else has
+// committed in between.
+type Tables struct {
+	overlay.Overlay
+	Header
+
+	conn     Conn
+	old, new []column // scratch space for Save
+	args     []any
+}
+
+// Open reads the header and returns the tables with nothing cached.
+func Open(c Conn) (t *Tables, err error) {
+	t = &Tables{conn: c}
+	t.Source = source{c, &t.Header}
+	t.Header, err = ReadHeader(c)
+	return t, err
+}
+
+// source implements overlay.Source.
+type source struct {
+	conn   Conn
+	header *Header
+}
+
+func (s source) Load(from, to string, limit int, add func(string, any)) (end string, err error) {
+	r := rangeFrom(from)
+	switch {
+	case from < r.start:
+		return r.start, nil
+	case from == copyKey:
+		if s.header.copying != "" {
+			add(copyKey, s.header.copying)
+		}
+		return r.end, nil
+	case from == fenceKey:
+		if s.header.Fence != 0 {
+			add(fenceKey, s.header.Fence)
+		}
+		return r.end, nil
+	}
+	var last string
+	var record any
+	var invalid error
+	row := r.newRow()
+	end = r.end
+	err = s.conn.Query(r.load, r.bound(from), values(nil, row.columns(nil)), func() bool {
+		key := row.key()
+		if key != last && record != nil {
+			add(last, record)
+			record, limit = nil, limit-1
+		}
+		switch {
+		case key < max(from, last):
+			invalid = corrupt("record %q is out of order", key)
+		case key >= to || limit == 0:
+			end = key
+			return false
+		default:
+			last, record = key, row.record(record)
+			invalid = validate(key, record)
+		}
+		return invalid == nil
+	})
+	if err = cmp.Or(err, invalid); err == nil && record != nil {
+		add(last, record)
+	}
+	return end, err
+}
+
+func validate(key string, record any) error {
+	if record == nil {
+		return corrupt("record %q has conflicting rows or invalid JSON", key)
+	}
+	_, err := core.Decode(key, func(p any) error {
+		reflect.ValueOf(p).Elem().Set(reflect.ValueOf(record))
+		return nil
+	})
+	if err != nil {
+		return corrupt("record %q: %v", key, err)
+	}
+	return nil
+}
+
+// Count counts within one index, which is all that core asks for.
+func (s source) Count(from, to string) (int, error) {
+	var n int64
+	r := rangeFrom(from)
+	err := s.conn.Query(r.count, append(r.bound(from), r.bound(to)...), []any{&n}, nil)
+	return int(n), err
+}
+
+// ReadPayload is the core.Tx function of that name. Offset is the payload_id.
+func (t *Tables) ReadPayload(p *core.Payload) (data []byte, damage string, err error) {
+	var sum int64
+	switch err = t.conn.Query("SELECT crc32, payload FROM holdfast_payloads WHERE payload_id = ?", []any{&p.Offset}, []any{&sum, &data}, nil); {
+	case err != nil:
+		return nil, "", err
+	case int64(len(data)) != p.Size || int64(crc32.ChecksumIEEE(data)) != sum:
+		return nil, fmt.Sprintf("row %d of holdfast_payloads is missing or altered", p.Offset), nil
+	}
+	return data, "", nil
+}
+
+// Verify checks the database file, the records and every payload.
+func Verify(c Conn, tx *core.Tx) error {
+	var result string
+	if err := c.Query("PRAGMA integrity_check(1)", nil, []any{&result}, nil); err != nil || result != "ok" {
+		return cmp.Or(err, corrupt("integrity check: %s", result))
+	}
+	if err := tx.Check(); err != nil {
+		return err
+	}
+	var messages, payloads int64
+	for m := range tx.Messages {
+		if _, damage, err := tx.ReadPayload(m.Payload); err != nil || damage != "" {
+			return cmp.Or(err, corrupt("%s/%s: %s", m.Queue, m.ID, damage))
+		}
+		messages++
+	}
+	if err := c.Query("SELECT count(*) FROM holdfast_payloads", nil, []any{&payloads}, nil); err != nil || payloads != messages {
+		return cmp.Or(err, corrupt("%d payloads for %d messages", payloads, messages))
+	}
+	return nil
+}

@@ -1,0 +1,172 @@
+package tables
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+
+	"example.com/holdfast/engine/sqlite/internal/overlay"
+	"example.com/holdfast/internal/core"
+)
+
+// Save writes the buffered changes and the header as the next revision. After
+// an error, or if the commit fails, t must not be used again.
+func (t *Tables) Save() error {
+	changes, err := t.Flush(func(key string) bool {
+		r := rangeFrom(key)
+		return r.table != nil || key <= r.start // not an index entry
+	})
+	if err != nil {
+		return err
+	}
+	if err := t.savePayloads(changes); err != nil {
+		return err
+	}
+	for _, c := range changes {
+		if err := t.saveRecord(c); err != nil {
+			return err
+		}
+	}
+	t.Revision++
+	_, err = t.conn.Exec("UPDATE holdfast_store SET revision = ?, fence = ?, payloads = ?, copying = ?, writers = ?",
+		&t.Revision, &t.Fence, &t.lastPayload, &t.copying, &t.Writers)
+	return err
+}
+
+// savePayloads inserts the new payloads and deletes those that lost their message.
+func (t *Tables) savePayloads(changes []overlay.Change) error {
+	kept := map[int64]bool{}
+	for _, c := range changes {
+		for m := range core.Refs(c.Key, c.New) {
+			p := m.Payload
+			if p.Data == nil {
+				kept[p.Offset] = true
+				continue
+			}
+			// IDs are not reused. Otherwise a message that lost its payload
+			// could deliver, and then delete, that of a later message.
+			t.lastPayload++
+			_, err := t.conn.Exec("INSERT INTO holdfast_payloads VALUES (?, ?, ?)", &t.lastPayload, new(int64(crc32.ChecksumIEEE(p.Data))), new(string(p.Data)))
+			if err != nil {
+				return err
+			}
+			p.Offset, p.Data = t.lastPayload, nil
+		}
+	}
+	for _, c := range changes {
+		for m := range core.Refs(c.Key, c.Old) {
+			if kept[m.Payload.Offset] {
+				continue
+			}
+			if _, err := t.conn.Exec("DELETE FROM holdfast_payloads WHERE payload_id = ?", &m.Payload.Offset); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (t *Tables) saveRecord(c overlay.Change) error {
+	r := rangeFrom(c.Key)
+	switch {
+	case c.Key == fenceKey:
+		t.Fence, _ = c.New.(uint64)
+		return nil
+	case c.Key == copyKey:
+		t.copying, _ = c.New.(string)
+		return nil
+	case c.Key < r.start:
+		return fmt.Errorf("the schema has no table for record %q", c.Key)
+	}
+	table, added := r.table, rowsOf(make([]row, 0, 2), c.Key, c.New)
+	for _, old := range rowsOf(make([]row, 0, 2), c.Key, c.Old) {
+		t.old = old.columns(t.old[:0])
+		key := t.old[:table.keys]
+		i := slices.IndexFunc(added, func(r row) bool {
+			t.new = r.columns(t.new[:0])
+			return slices.EqualFunc(key, t.new[:table.keys], equal)
+		})
+		var err error
+		if i < 0 {
+			err = t.write(table, nil, key)
+		} else {
+			added = slices.Delete(added, i, i+1)
+			if set := changed(t.old, t.new); len(set) > 0 {
+				err = t.write(table, set, key)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, r := range added {
+		t.new = r.columns(t.new[:0])
+		if err := t.write(table, changed(table.defaults, t.new), nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// write inserts a row if where is nil, deletes one if set is nil, and otherwise
+// updates one. SQLite leaves the indexes on other columns than set alone.
+func (t *Tables) write(table *table, set, where []column) error {
+	var query string
+	switch {
+	case where == nil:
+		query = "INSERT OR FAIL INTO " + table.name + " (" + join(set, "", ", ") + ") VALUES (" + placeholders(len(set)) + ")"
+	case set == nil:
+		query = "DELETE FROM " + table.name + " WHERE " + join(where, " = ?", " AND ")
+	default:
+		query = "UPDATE OR FAIL " + table.name + " SET " + join(set, " = ?", ", ") + " WHERE " + join(where, " = ?", " AND ")
+	}
+	t.args = values(values(t.args[:0], set), where)
+	n, err := t.conn.Exec(query, t.args...)
+	if err == nil && n != 1 {
+		return corrupt("a write to %s changed %d rows", table.name, n)
+	}
+	return err
+}
+
+// changed removes from now the columns that have the same value in before.
+func changed(before, now []column) []column {
+	list := now[:0]
+	for i, c := range now {
+		if !equal(before[i], c) {
+			list = append(list, c)
+		}
+	}
+	return list
+}
+
+func equal(a, b column) bool {
+	switch v := a.value.(type) {
+	case *string:
+		return *v == *b.value.(*string)
+	case *int64:
+		return *v == *b.value.(*int64)
+	case *uint64:
+		return *v == *b.value.(*uint64)
+	}
+	return *a.value.(*bool) == *b.value.(*bool)
+}
+
+func values(list []any, columns []column) []any {
+	list = slices.Grow(list, len(columns))
+	for _, c := range columns {
+		list = append(list, c.value)
+	}
+	return list
+}
+
+// join lists the names of columns, each followed by suffix.
+func join(columns []column, suffix, separator string) string {
+	b := make([]byte, 0, 512)
+	for _, c := range columns {
+		b = append(append(append(b, separator...), c.name...), suffix...)
+	}
+	return string(b[len(separator):])
+}
+
+func placeholders(n int) string { return strings.Repeat(", ?", n)[2:] }

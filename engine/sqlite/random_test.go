@@ -1,0 +1,21 @@
+package sqlite
+
+import (
+	"testing"
+
+	"example.com/holdfast/internal/enginetest"
+	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/queue"
+)
+
+// A write reads the clock when its transaction begins. Until it commits, a
+// reader can see a later time together with the earlier state.
+func TestLinearizable(t *testing.T) { enginetest.Linearizable(t, twoHandles, enginetest.BetweenCalls) }
+
+func TestDifferential(t *testing.T) { enginetest.Differential(t, twoHandles) }
+
+func twoHandles(t *testing.T, clock *history.Clock, _ uint64) (a, b queue.Store) {
+	o := &Options{Now: clock.Now}
+	s := newStore(t, o)
+	return s, openStore(t, s.db.path, o)
+}

@@ -1,0 +1,157 @@
+package conformance
+
+import (
+	"fmt"
+
+	"example.com/holdfast/queue"
+)
+
+var reprocessCases = []testCase{
+	{"returns to its original position", reprocessKeepsPosition},
+	{"resets the failure count", reprocessResetsFailures},
+	{"ahead of a pending message", reprocessAhead},
+	{"not while its ID is in flight", reprocessInFlight},
+	{"no such failed message", reprocessNotFailed},
+	{"by a generated name", reprocessGeneratedName},
+	{"by a chosen name", reprocessAs},
+	{"a key's older message", reprocessKey},
+	{"only the given failure", reprocessOnly},
+}
+
+func reprocessKeepsPosition(s *fixture) {
+	s.puts(mail, "a", "b")
+	first := s.entry(mail, "a")
+	s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{Cause: "before"})
+	s.take(mail, "a")
+	s.Advance(minute)
+	s.reapOne()
+	d := s.take(mail, "a")
+	s.fail(d.Receipt, "no")
+	s.reprocess("a")
+	e := s.entry(mail, "a")
+	equal(s, "generation", e.Generation, first.Generation)
+	equal(s, "sequence", e.Seq, first.Seq)
+	equal(s, "state, returned", fmt.Sprint(e.State, e.Returned), fmt.Sprint(queue.Ready, "reprocessed"))
+	equal(s, "attempts, uncounted, expiries", [3]uint64{e.Attempts, e.Uncounted, e.Expiries}, [3]uint64{3, 3, 0})
+	equal(s, "last error", e.LastError, "no")
+	equal(s, "payload", string(e.Payload), string(payloadOf("a")))
+	s.sameTime("enqueued at", e.EnqueuedAt, first.EnqueuedAt)
+	s.wantGauges(mail, gauges{ready: 2})
+	s.wantCounters(mail, queue.Counters{Enqueued: 2, Claimed: 3, Retried: 1, Reaped: 1, Failed: 1, Reprocessed: 1})
+	s.loses(d.Receipt, queue.ErrStale, 3, func() error { return s.Store.Ack(s.ctx, d.Receipt) })
+	ds := s.takes(mail, 5, "a b")
+	equal(s, "attempt", ds[0].Attempt(), 4)
+	equal(s, "failures and expiries", ds[0].Failures+ds[0].Expiries, 0)
+	equal(s, "last error", ds[0].LastError, "no")
+}
+
+func reprocessResetsFailures(s *fixture) {
+	s.put(mail, "a")
+	two := queue.RetryOptions{MaxFailures: 2}
+	s.retry(s.take(mail, "a").Receipt, two)
+	s.retry(s.take(mail, "a").Receipt, two)
+	s.reprocess("a")
+	equal(s, "failed name", s.retry(s.take(mail, "a").Receipt, two).FailedName, "")
+	equal(s, "failed name", s.retry(s.take(mail, "a").Receipt, two).FailedName, "a")
+	s.reprocess("a")
+	s.take(mail, "a")
+	s.Advance(minute)
+	equal(s, "reaped", reapedIDs(s.reap(queue.ReapOptions{MaxExpiries: 2})), "a")
+}
+
+func reprocessAhead(s *fixture) {
+	s.put(mail, "a", withPayload("1"))
+	s.fail(s.take(mail, "a").Receipt, "no")
+	s.put(mail, "a", withPayload("2"))
+	s.wantGauges(mail, gauges{ready: 1, failed: 1})
+	s.reprocess("a")
+	s.wantGauges(mail, gauges{ready: 1, blocked: 1})
+	d := s.take(mail, "a")
+	equal(s, "payload", string(d.Payload), "1")
+	s.takes(mail, 5, "")
+	s.ack(d.Receipt)
+	equal(s, "payload", string(s.take(mail, "a").Payload), "2")
+}
+
+func reprocessInFlight(s *fixture) {
+	s.put(mail, "a", withPayload("1"))
+	s.fail(s.take(mail, "a").Receipt, "no")
+	s.put(mail, "a", withPayload("2"))
+	again := func() error { return s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{}) }
+	d := s.take(mail, "a")
+	s.refuses(queue.ErrInFlight, again) // leased
+	s.Advance(minute)
+	s.refuses(queue.ErrInFlight, again) // overdue
+	s.release(d.Receipt, minute)
+	s.refuses(queue.ErrInFlight, again) // returned
+	s.ack(s.load(mail, "a").Receipt)
+	s.must(again())
+	equal(s, "payload", string(s.take(mail, "a").Payload), "1")
+}
+
+func reprocessNotFailed(s *fixture) {
+	s.puts(mail, "a", "b")
+	s.fail(s.take(mail, "a").Receipt, "no")
+	for _, c := range []struct{ name, space string }{{"b", ""}, {"unknown", ""}, {"a", "elsewhere"}, {"a~g", ""}} {
+		s.refuses(queue.ErrNotFailed, func() error {
+			return s.Store.Reprocess(s.ctx, c.name, queue.ReprocessOptions{Namespace: c.space})
+		})
+	}
+	s.reprocess("a")
+	s.refuses(queue.ErrNotFailed, func() error { return s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{}) })
+}
+
+func reprocessGeneratedName(s *fixture) {
+	s.put(mail, "a", withPayload("1"))
+	s.fail(s.take(mail, "a").Receipt, "no")
+	s.put(mail, "a", withPayload("2"))
+	generated := s.retry(s.take(mail, "a").Receipt, queue.RetryOptions{MaxFailures: 1}).FailedName
+	s.reprocess(generated)
+	s.wantGauges(mail, gauges{ready: 1, failed: 1})
+	d := s.take(mail, "a")
+	equal(s, "payload", string(d.Payload), "2")
+	equal(s, "failed name", s.retry(d.Receipt, queue.RetryOptions{MaxFailures: 1}).FailedName, generated)
+}
+
+func reprocessAs(s *fixture) {
+	s.put(mail, "a")
+	_, err := s.Store.Fail(s.ctx, s.take(mail, "a").Receipt, queue.FailOptions{As: "b"})
+	s.must(err)
+	s.put(mail, "b")
+	s.reprocess("b")
+	s.takes(mail, 5, "a b")
+}
+
+func reprocessKey(s *fixture) {
+	s.put(mail, "a", key("k"))
+	s.put(mail, "b", key("k"))
+	s.put(mail, "c", key("k"))
+	s.fail(s.take(mail, "a").Receipt, "no")
+	d := s.take(mail, "b")
+	s.reprocess("a")
+	s.wantGauges(mail, gauges{blocked: 2, processing: 1})
+	s.takes(mail, 5, "")
+	s.release(d.Receipt, 0)
+	d = s.take(mail, "a") // at its old place, ahead of b
+	equal(s, "key", d.Key, "k")
+	s.wantGauges(mail, gauges{blocked: 2, processing: 1})
+	s.ack(d.Receipt)
+	s.take(mail, "b")
+}
+
+func reprocessOnly(s *fixture) {
+	refused := func(f queue.Failure) {
+		s.Helper()
+		s.refuses(queue.ErrNotFailed, func() error { return s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{Only: f}) })
+		s.refuses(queue.ErrNotFailed, func() error { return s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Only: f}) })
+	}
+	s.failIn(mail, "a")
+	first := s.showFailed("a").Failure()
+	refused(queue.Failure{Generation: first.Generation, Attempts: first.Attempts, At: first.At.Add(-minute)})
+	s.must(s.Store.Reprocess(s.ctx, "a", queue.ReprocessOptions{Only: first}))
+	s.fail(s.take(mail, "a").Receipt, "no")
+	refused(first) // a later attempt
+	s.must(s.Store.Purge(s.ctx, "a", queue.PurgeOptions{Only: s.showFailed("a").Failure()}))
+	s.failIn(mail, "a")
+	refused(first) // another generation
+}

@@ -1,0 +1,129 @@
+package conformance
+
+import (
+	"runtime"
+	"testing"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// An Engine is one empty store under test.
+type Engine struct {
+	// Store is closed by the suite only to test Close. The caller must close it
+	// in its own cleanup.
+	Store queue.Store
+
+	// Now reads the engine's fake clock. It must start at a whole millisecond
+	// between the years 1971 and 9000, and move only by Advance.
+	Now func() time.Time
+
+	// Advance moves the clock forward and makes blocked calls read it again.
+	Advance func(d time.Duration)
+
+	// Parked returns the number of calls blocked in any Wait method. If it is
+	// nil, a test may send its wake-up before the call has blocked.
+	Parked func() int
+
+	// MaxPayloadBytes is the store's size limit. Zero:
+	// [queue.DefaultMaxPayloadBytes].
+	MaxPayloadBytes int
+
+	// MaxPayloadDepth is the store's nesting limit. Zero:
+	// [queue.DefaultMaxPayloadDepth].
+	MaxPayloadDepth int
+}
+
+// A testCase is a subtest with its own store.
+type testCase struct {
+	name string
+	run  func(s *fixture)
+}
+
+// groups lists all cases. Each group is defined in the file of the same name.
+var groups = []struct {
+	name  string
+	cases []testCase
+}{
+	{"enqueue", enqueueCases},
+	{"replace", replaceCases},
+	{"batch", batchCases},
+	{"claim", claimCases},
+	{"order", orderCases},
+	{"load", loadCases},
+	{"settle", settleCases},
+	{"fence", fenceCases},
+	{"retry", retryCases},
+	{"release", releaseCases},
+	{"extend", extendCases},
+	{"fail", failCases},
+	{"reap", reapCases},
+	{"reprocess", reprocessCases},
+	{"matrix", matrixCases()},
+	{"keys", keyCases},
+	{"blocking", blockingCases},
+	{"fair", fairCases},
+	{"update", updateCases},
+	{"combined", combinedCases},
+	{"rollback", rollbackCases},
+	{"cursor", cursorCases},
+	{"namespaces", namespaceCases},
+	{"pause", pauseCases},
+	{"clear", clearCases},
+	{"status", statusCases},
+	{"concurrent", concurrentCases},
+	{"wait", waitCases},
+	{"due", dueCases},
+	{"contexts", contextCases},
+	{"payloads", payloadCases},
+	{"lists", listCases},
+	{"endings", endingCases()},
+	{"outcomes", outcomeCases},
+	{"unique", uniqueCases},
+	{"cancel", cancelCases},
+	{"flows", flowCases},
+	{"periodic", periodicCases},
+	{"limits", limitCases},
+	{"fields", fieldCases},
+	{"close", closeCases},
+}
+
+// Run runs the suite. open must return a new, empty store for each subtest.
+func Run(t *testing.T, open func(t *testing.T) Engine) {
+	for _, g := range groups {
+		t.Run(g.name, func(t *testing.T) {
+			for _, c := range g.cases {
+				t.Run(c.name, func(t *testing.T) {
+					s := newFixture(t, open(t))
+					c.run(s)
+					s.audit()
+				})
+			}
+		})
+	}
+}
+
+// newFixture validates e and fills in its defaults.
+func newFixture(t *testing.T, e Engine) *fixture {
+	t.Helper()
+	if e.Store == nil || e.Now == nil || e.Advance == nil {
+		t.Fatal("the engine lacks Store, Now or Advance")
+	}
+	if now := e.Now(); !now.Equal(now.Truncate(time.Millisecond)) || now.Year() < 1971 || now.Year() >= 9000 {
+		t.Fatalf("the engine's clock begins at %s: want a whole millisecond between 1971 and 9000", now)
+	}
+	if e.MaxPayloadBytes == 0 {
+		e.MaxPayloadBytes = queue.DefaultMaxPayloadBytes
+	}
+	if e.MaxPayloadDepth == 0 {
+		e.MaxPayloadDepth = queue.DefaultMaxPayloadDepth
+	}
+	return &fixture{T: t, Engine: e, ctx: t.Context(), spaces: map[string]bool{"": true}}
+}
+
+// yield lets other goroutines run when there is no event to wait for.
+func yield() {
+	for range 100 {
+		runtime.Gosched()
+	}
+}
