@@ -66,6 +66,9 @@ func (m Message) Check() error {
 	if CheckText("kind", m.Kind) != nil {
 		return &FieldError{"Kind", "must be " + validText, ErrInvalidName}
 	}
+	if m.UniqueFor == UniqueWhileLive {
+		m.UniqueFor = 0
+	}
 	return cmp.Or(
 		checkDelay(m.Delay), checkHeaders(m.Headers), checkRange("Priority", m.Priority, MaxPriority),
 		checkRange("Retention", m.Retention, MaxLease), checkRange("UniqueFor", m.UniqueFor, MaxLease),

@@ -41,6 +41,22 @@
 // Delivery is at least once: a side effect may repeat if the process dies
 // before the ack is durable.
 //
+// Once faults stop, every due message runs within a bound, or Inspector.Health
+// or its [Blocker] names what is in the way. docs/guides/progress.md states the
+// bound.
+//
+// # Wrong clocks
+//
+// A tick, or the delay of a retry or snooze, that was computed at a time more
+// than three hours ahead of the clock is computed again from now, by the next
+// Reap or the next Claim on its queue. Smaller steps back are waited out, so
+// that no tick repeats. While the clock is earlier than the store's creation,
+// nothing is computed again, and ready messages still run.
+//
+// The store never moves a due time given to Enqueue, and never shortens a lease,
+// a unique window or a retention. What ran or expired while the clock was ahead
+// is not undone.
+//
 // # Large backlogs
 //
 // Two rules keep the work of one commit independent of the size of a queue.

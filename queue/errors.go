@@ -66,6 +66,11 @@ var (
 	// processing and IfExists is Refuse, or when a unique key is held.
 	ErrDuplicate = errors.New("duplicate message")
 
+	// ErrFlowFailed is returned when an enqueue repeats a flow whose root has
+	// failed; see [FailedFlowError]. Unlike after ErrDuplicate, the work does not
+	// run until somebody acts.
+	ErrFlowFailed = errors.New("the flow has failed")
+
 	// ErrFull is returned when the store has no space for new work. Messages
 	// can still be settled.
 	ErrFull = errors.New("the store is full")
@@ -114,6 +119,10 @@ var (
 	// ErrInFlight is returned by Reprocess when another generation of the ID
 	// has been claimed and is still live. The failed message is kept.
 	ErrInFlight = errors.New("another message with this ID has been claimed and is unfinished")
+
+	// ErrChildLost is returned by Reprocess for a parent whose required child was
+	// cancelled or purged, unless ReprocessOptions.WithoutChildren is set.
+	ErrChildLost = errors.New("a required child was cancelled or purged")
 )
 
 // Errors that any call can return.
@@ -199,6 +208,20 @@ func (e *DamagedError) Error() string {
 }
 
 func (e *DamagedError) Unwrap() error { return ErrDamaged }
+
+// A FailedFlowError names the failed root of a [Flow] that an enqueue would
+// repeat. It wraps [ErrFlowFailed].
+type FailedFlowError struct {
+	Root       Ref
+	FailedName string
+	Namespace  string // of FailedName
+}
+
+func (e *FailedFlowError) Error() string {
+	return fmt.Sprintf("the flow %s/%s has failed and is kept as %q; reprocess what failed, or cancel it before enqueueing it again", e.Root.Queue, e.Root.ID, e.FailedName)
+}
+
+func (e *FailedFlowError) Unwrap() error { return ErrFlowFailed }
 
 // A BatchError is returned when EnqueueBatch refuses a batch. Nothing was
 // enqueued. It lists all invalid messages or, if there are none, all that

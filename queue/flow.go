@@ -13,10 +13,16 @@ package queue
 // for it again. A failed parent is reprocessed together with the last of its
 // failed required children, unless one of them was purged or cancelled, or its
 // own ID or unique key is in use. Reprocessing the parent itself returns
-// ErrWaiting while it has such a failed child; purge the child to go without it.
+// ErrWaiting while it has such a failed child. If one was purged or cancelled, it
+// returns ErrChildLost unless ReprocessOptions.WithoutChildren is set.
 //
-// Cancelling a parent cancels its live descendants, also below a failed child.
-// If a parent fails or is removed in any other way, its children continue.
+// A failed root keeps its unique key until it is cancelled or purged. Until
+// then an enqueue with that key, or of a flow with the root's ID, returns a
+// *FailedFlowError, because the healthy children would run a second time.
+//
+// Cancelling a live or failed parent cancels its live descendants, also below a
+// failed child. If a parent fails or is removed in any other way, its children
+// continue.
 type Flow struct {
 	// Queue is required for the root. Empty in a child: the queue of its parent.
 	Queue string

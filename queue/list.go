@@ -35,6 +35,10 @@ type Entry struct {
 	// Set in a [Flow].
 	Parent                 Ref
 	Children, LiveChildren int
+	LostChild              bool // a required child was cancelled or purged
+
+	// Blocker is set by Show on a pending message.
+	Blocker Blocker
 
 	// Set while processing.
 	Progress   []byte
@@ -45,7 +49,8 @@ type Entry struct {
 	Label      string
 	Fence      uint64
 
-	// Set on a returned message: reaped, retried, released or reprocessed.
+	// Set on a returned message: reaped, retried, released, unhandled or
+	// reprocessed.
 	Returned string
 
 	// Set on a failed message.

@@ -33,11 +33,15 @@ type Message struct {
 
 	// Unique is any text that identifies the work within its queue. The message
 	// holds it while it is live and for UniqueFor after its ack. Failing,
-	// cancelling, clearing or replacing the message frees it at once. Another
-	// enqueue with a held key returns ErrDuplicate or, with Keep, the holder;
-	// Replace succeeds only if it replaces the holder. Empty: none.
+	// cancelling, clearing or replacing the message frees it at once, except
+	// that the failed root of a [Flow] keeps it. Empty: none.
+	//
+	// Another enqueue with a held key returns ErrDuplicate or, with Keep, the
+	// holder. Replace replaces a holder that was never claimed, whatever its ID.
+	// To wait behind one that was, the new message takes the holder's ID. If the
+	// holder has completed, Replace returns ErrDuplicate.
 	Unique    string
-	UniqueFor time.Duration // Zero: [DefaultUniqueFor]
+	UniqueFor time.Duration // or [UniqueWhileLive]. Zero: [DefaultUniqueFor]
 
 	// Priority is from 0 to [MaxPriority]. Ready messages with a higher one are
 	// claimed first, also by a fair claim, and equal ones in enqueue order. It
@@ -57,7 +61,12 @@ type Message struct {
 	Headers map[string]string
 }
 
-// IfExists selects how an enqueue handles an ID that is already live.
+// UniqueWhileLive is the Message.UniqueFor of a key that the ack frees.
+const UniqueWhileLive time.Duration = -1
+
+// IfExists selects how an enqueue handles an ID that is already live, or a
+// unique key that is held. Keep ignores a message whose cancellation has been
+// requested, so that success means that the work will run or has run.
 type IfExists int
 
 const (
@@ -178,6 +187,10 @@ type Claimed struct {
 // ReleaseOptions configures Release.
 type ReleaseOptions struct {
 	Delay time.Duration // until the message is due again (a snooze). Zero: at once
+
+	// Unhandled records that the worker has no handler for the message's kind.
+	// Health reports that until the message is claimed again.
+	Unhandled bool
 }
 
 // RetryOptions configures Retry.
@@ -244,6 +257,10 @@ type ReprocessOptions struct {
 	// Only makes the call return ErrNotFailed if the name now belongs to another
 	// message, or the message has failed again. Zero: no such check.
 	Only Failure
+
+	// WithoutChildren runs a parent although a required child was cancelled or
+	// purged. False: such a parent returns ErrChildLost.
+	WithoutChildren bool
 }
 
 // ClearOptions configures Clear.

@@ -14,7 +14,8 @@ type Periodic struct {
 
 	// Cron is five fields (minute, hour, day of month, month, day of week) or a
 	// name such as @daily. If both day fields are restricted, either may match.
-	// An expression that never matches is refused.
+	// The day of month L is the last day. An expression that never matches, or
+	// has a number outside its field's range, is refused.
 	//
 	// When the clocks change, a skipped time fires once at the change and a
 	// repeated time fires once, the first time. An expression that matches every
@@ -30,14 +31,23 @@ type Periodic struct {
 	// several remain. Without it, all due ticks together enqueue one message.
 	SkipMissed bool
 
+	// KeepAll enqueues every tick. Without it, a tick is skipped while the
+	// message of the previous one is unclaimed, released or snoozed, so a paused
+	// or unattended queue holds one message for the schedule.
+	KeepAll bool
+
 	// Message is the template, with a payload of at most [MaxInlineBytes]. An
-	// empty ID becomes NAME-TIME for each tick. With a fixed ID, a tick is dropped
+	// empty ID becomes NAME-TIME for each tick. With a fixed ID, a tick is skipped
 	// while the previous message is live. NotBefore, Delay, Unique and IfExists
 	// must be zero.
 	Message Message
 
 	// Next is the time of the next tick. It is ignored in an argument.
 	Next time.Time
+
+	// Skipped counts the ticks that were skipped because of the previous message.
+	// It is ignored in an argument.
+	Skipped uint64
 }
 
 // MaxPeriodic limits the periodic messages of one queue.

@@ -44,7 +44,8 @@ type Client interface {
 
 // A Producer adds messages. A queue is created on first use.
 type Producer interface {
-	// Enqueue adds one message. Errors: ErrDuplicate, ErrInvalid, ErrFull.
+	// Enqueue adds one message. Errors: ErrDuplicate, ErrInvalid, ErrFull,
+	// *FailedFlowError.
 	Enqueue(ctx context.Context, queue string, m Message) (Enqueued, error)
 
 	// EnqueueBatch adds the messages in order and in one commit. If any is
@@ -195,7 +196,7 @@ type Inspector interface {
 	List(ctx context.Context, queue string, o ListOptions) (Page, error)
 
 	// Show returns the live generations of an ID in delivery order, with their
-	// payloads, or ErrNotFound.
+	// payloads, or ErrNotFound. Entry.Blocker says why a pending one waits.
 	Show(ctx context.Context, queue, id string) ([]Entry, error)
 
 	// ListFailed returns a page of failed messages, sorted by failed name.
@@ -207,8 +208,15 @@ type Inspector interface {
 	// Status returns the counts and counters of queues from one snapshot.
 	Status(ctx context.Context, o StatusOptions) (Status, error)
 
+	// Health reports what keeps messages from running, with a remedy for each
+	// finding. It writes nothing, reads a bounded number of records per queue,
+	// and answers while a writer is stuck. A store that cannot be read is a
+	// finding too. Errors: ErrInvalid, ErrClosed, and that of ctx.
+	Health(ctx context.Context, o HealthOptions) (Health, error)
+
 	// Wait blocks until one snapshot shows the selected work complete, and
 	// returns that snapshot. It returns an error if the store needs recovery.
+	// A tick that has not fired is not a message yet; see Reaper.FirePeriodic.
 	Wait(ctx context.Context, o WaitOptions) (Status, error)
 }
 
@@ -217,8 +225,12 @@ type Admin interface {
 	// Cancel ends a live generation, or all of an ID if ref names none.
 	//
 	// A message in processing is durably marked instead, and running is true. It
-	// keeps its key until its lease ends. An ack still completes it, because the
-	// work is done; a release, retry, fail or reap ends it as cancelled.
+	// frees its unique key at once, and keeps its ordering key until its lease
+	// ends. An ack still completes it, because the work is done; a release,
+	// retry, fail or reap ends it as cancelled.
+	//
+	// A failed parent of a [Flow] can be cancelled too. That purges it and
+	// cancels its live descendants.
 	//
 	// Errors: ErrNotFound, also if the message has just completed.
 	Cancel(ctx context.Context, ref Ref) (running bool, err error)
@@ -235,8 +247,8 @@ type Admin interface {
 
 	// Reprocess returns a failed message to its old position, ahead of any newer
 	// generation of its ID. It resets the failure and expiry counts and keeps
-	// the last error. Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrFull;
-	// ErrDuplicate if another message holds its unique key.
+	// the last error. Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrChildLost,
+	// ErrFull; ErrDuplicate if another message holds its unique key.
 	Reprocess(ctx context.Context, failedName string, o ReprocessOptions) error
 
 	// Purge removes a failed message, or returns ErrNotFailed.
@@ -260,6 +272,12 @@ type Admin interface {
 	// SetFailedNamespace sets the namespace for the queue's messages that fail
 	// from now on. Every queue starts with the default namespace, "".
 	SetFailedNamespace(ctx context.Context, queue, namespace string) error
+
+	// AcceptClock moves the store's creation time back to now, if it is later.
+	// Call it if the store was created while the clock was ahead: a clock that is
+	// earlier than the creation counts as wrong. See "Wrong clocks" in the
+	// package documentation.
+	AcceptClock(ctx context.Context) error
 }
 
 // A Collector is a [Store] that frees the space of finished messages when asked

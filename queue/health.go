@@ -1,0 +1,100 @@
+package queue
+
+import (
+	"fmt"
+	"time"
+)
+
+// DefaultMaxWait is used when HealthOptions.MaxWait is zero.
+const DefaultMaxWait = 5 * time.Minute
+
+// HealthOptions configures Health.
+type HealthOptions struct {
+	// Queues selects the queues. Findings about the whole store are always
+	// reported. None: every queue.
+	Queues []string
+
+	// MaxWait is how long due work may wait for a worker. Ready messages are a
+	// warning after this time, and an expired lease or a due tick is a problem.
+	// Raise it if workers run only now and then. At most [MaxLease]. Zero:
+	// [DefaultMaxWait].
+	MaxWait time.Duration
+}
+
+// Health lists what keeps a store's messages from running.
+type Health struct {
+	// Findings has the most severe first. It is empty if the store is healthy.
+	Findings []Finding
+}
+
+// Severity returns the highest severity of the findings, or [Healthy].
+func (h Health) Severity() Severity {
+	highest := Healthy
+	for _, f := range h.Findings {
+		highest = max(highest, f.Severity)
+	}
+	return highest
+}
+
+// Severity ranks findings. A higher value is worse.
+type Severity int
+
+const (
+	Healthy Severity = iota // there is no finding
+	Warning                 // work waits, which may be intended or end by itself
+	Problem                 // some work does not run until somebody acts
+	Outage                  // the store cannot serve calls
+)
+
+// String returns "healthy", "warning", "problem" or "outage".
+func (s Severity) String() string {
+	switch s {
+	case Healthy:
+		return "healthy"
+	case Warning:
+		return "warning"
+	case Problem:
+		return "problem"
+	case Outage:
+		return "outage"
+	}
+	return fmt.Sprintf("Severity(%d)", int(s))
+}
+
+// A Finding is one thing that keeps messages from running. A report has at most
+// one for each Code and Queue.
+type Finding struct {
+	Code     FindingCode
+	Severity Severity
+	Queue    string    // empty: it concerns the whole store
+	Since    time.Time // when it began; zero: unknown
+	Detail   string    // what was found; the wording may change
+	Remedy   string    // what to do about it; never empty
+}
+
+// A FindingCode identifies the type of a [Finding]. Codes are stable.
+type FindingCode string
+
+// Findings about one queue.
+const (
+	FindingUnclaimed     FindingCode = "unclaimed"      // nobody has claimed ready messages for MaxWait
+	FindingPaused        FindingCode = "paused"         // the same, because the queue is paused
+	FindingLimited       FindingCode = "limited"        // the same, because of its concurrency limit
+	FindingImporting     FindingCode = "importing"      // an open import stops claims
+	FindingOverdueLeases FindingCode = "overdue_leases" // nobody has reaped expired leases
+	FindingOverdueTicks  FindingCode = "overdue_ticks"  // nobody has fired a due tick
+	FindingUnhandledKind FindingCode = "unhandled_kind" // workers have no handler for some messages
+)
+
+// Findings about the whole store.
+const (
+	// FindingClock means that the clock is earlier than times in the store. It
+	// names a queue if it is about a lease.
+	FindingClock FindingCode = "suspect_clock"
+
+	FindingLowSpace      FindingCode = "low_space"        // of disk space, inodes or server memory
+	FindingStuckLock     FindingCode = "stuck_lock"       // a writer holds the lock and does not finish
+	FindingNeedsRecovery FindingCode = "needs_recovery"   // a writer died inside a commit
+	FindingReplicas      FindingCode = "too_few_replicas" // writes cannot be confirmed
+	FindingUnavailable   FindingCode = "unavailable"      // the store cannot be read
+)
