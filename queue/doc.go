@@ -54,8 +54,8 @@
 // nothing is computed again, and ready messages still run.
 //
 // The store never moves a due time given to Enqueue, and never shortens a lease,
-// a unique window or a retention. What ran or expired while the clock was ahead
-// is not undone.
+// a unique window or a retention. What came due, ran or expired while the clock
+// was ahead is not undone.
 //
 // # Large backlogs
 //

@@ -38,8 +38,9 @@ type Message struct {
 	//
 	// Another enqueue with a held key returns ErrDuplicate or, with Keep, the
 	// holder. Replace replaces a holder that was never claimed, whatever its ID.
-	// To wait behind one that was, the new message takes the holder's ID. If the
-	// holder has completed, Replace returns ErrDuplicate.
+	// To wait behind one that was, the new message takes the holder's ID. Replace
+	// returns ErrDuplicate if the holder has completed, or if it must take that ID
+	// while its own is live or unrelated work is pending under the holder's.
 	Unique    string
 	UniqueFor time.Duration // or [UniqueWhileLive]. Zero: [DefaultUniqueFor]
 

@@ -33,6 +33,11 @@ func runConformance(t *testing.T, config index.Config) {
 				clock.advance(d)
 				s.wake.WakeAll() // its timers use the real clock
 			},
+			Jump: func(d time.Duration) {
+				now := clock.Now()
+				clock.set(now.Wall.Add(d), now.BootID, now.Boot)
+				s.wake.WakeAll()
+			},
 			Parked: func() int { return confJoined(s.wake) },
 		}
 	})

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
@@ -139,6 +140,8 @@ func (s *Store) build(root fsguard.Dir) error {
 		return err
 	}
 	st := &disk.State{Revision: 1, Tree: index.New(nil), Settings: Settings{OnDeadOwner: s.opts.OnDeadOwner}}
+	created := core.CreatedRecord(s.clock.Now())
+	st.Tree.Set(created.Key, created.Value, false)
 	for _, t := range []*disk.Token{&st.Store, &st.Commit} {
 		if *t, err = disk.NewToken(s.rand); err != nil {
 			return err

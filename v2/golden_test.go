@@ -57,7 +57,7 @@ func TestGolden(t *testing.T) {
 }
 
 func TestEarlierLayoutsAreRefused(t *testing.T) {
-	for _, name := range []string{"old-plain", "old-spares", "old-index"} {
+	for _, name := range []string{"old-plain", "old-spares", "old-index", "old-index-2"} {
 		t.Run(name, func(t *testing.T) {
 			mustBeRefused(t, goldenCopy(t, filepath.Join(goldenDir, name)), ErrVersion, disk.StateFile)
 		})

@@ -78,7 +78,7 @@ func badStores() []badStore {
 		{"state of zeros", editFile(disk.StateFile, "", strings.Repeat("\x00", 900)), ErrCorrupt, disk.StateFile},
 		{"not JSON", editFile(disk.StateFile, "", "hello"), ErrCorrupt, disk.StateFile},
 		{"future version", editFile(disk.StateFile, `"version":2`, `"version":3`), ErrVersion, "version 3"},
-		{"unknown feature", editFile(disk.StateFile, `["index-2"]`, `["index-2","wings"]`), ErrVersion, `feature "wings"`},
+		{"unknown feature", editFile(disk.StateFile, `["index-3"]`, `["index-3","wings"]`), ErrVersion, `feature "wings"`},
 		{"other protocol", editFile(disk.StateFile, "fs-safe-json-queue", "fs-safe-xml-queue"), ErrCorrupt, "fs-safe-xml-queue"},
 		{"duplicate key", editFile(disk.StateFile, `"recoveries":`, `"recoveries":0,"recoveries":`), ErrCorrupt, "duplicate"},
 		{"case variant of a key", editFile(disk.StateFile, `"recoveries":`, `"Recoveries":`), ErrCorrupt, "Recoveries"},

@@ -86,7 +86,7 @@ func checkLiveness(ctx context.Context, seed uint64, wrap func(queue.Store) queu
 	}
 	reap()
 	for _, key := range store.Keys() {
-		if key != "fence" && !strings.HasPrefix(key, "queue ") {
+		if key != "fence" && key != "created" && !strings.HasPrefix(key, "queue ") {
 			s.errorf("record %q is left", key)
 		}
 	}

@@ -43,6 +43,8 @@ func New(o *Options) *Store {
 	if db.now == nil {
 		db.now = time.Now
 	}
+	created := core.CreatedRecord(core.Instant{Wall: db.now()})
+	db.tables.Set(created.Key, created.Value, false)
 	maxBytes := cmp.Or(max(o.MaxPayloadBytes, 0), queue.DefaultMaxPayloadBytes)
 	maxDepth := cmp.Or(max(o.MaxPayloadDepth, 0), queue.DefaultMaxPayloadDepth)
 	return &Store{core.NewStore(db, maxBytes, maxDepth), db}

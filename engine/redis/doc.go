@@ -45,8 +45,8 @@
 //
 // holdfast:{NAME}:records is a hash. lua/record.lua defines its MessagePack values.
 //
-//	format                 the text "holdfast 1"
-//	header                 store ID, revision, fence, sizes of the keys
+//	format                 the text "holdfast 2"
+//	header                 store ID, creation time, revision, fence, sizes of the keys
 //	queue QUEUE            settings, counts and counters
 //	slot QUEUE ID          the pending and the claimed generation
 //	failed NAMESPACE NAME  a failed message
@@ -61,6 +61,8 @@
 //	head QUEUE SEQ⇥ID               ready, and first of its key
 //	STATE QUEUE SEQ⇥ID              scheduled, blocked or processing
 //	due QUEUE TIME SEQ⇥ID           scheduled
+//	delay TIME QUEUE SEQ⇥ID         scheduled, by when the store computed the delay
+//	unhandled QUEUE SEQ⇥ID          released for lack of a handler
 //	lease QUEUE DEADLINE SEQ⇥ID     processing
 //	key QUEUE KEY⇥RANK SEQ⇥ID       every live message with a key
 //	turn QUEUE KEY⇥ID               the ready message of a key
@@ -72,6 +74,7 @@
 //	expiry TIME QUEUE⇥NAME          notes that expire
 //	periodic QUEUE NAME⇥            every periodic message
 //	tick TIME QUEUE⇥NAME            the same, by the next tick
+//	plan TIME QUEUE⇥NAME            the same, by when that tick was computed
 //	queue REVISION⇥QUEUE            every queue, by its last change
 //
 // holdfast:{NAME}:payloads is a hash of payloads. The field is the generation, or

@@ -150,7 +150,7 @@ func (db *database) prepare(c *conn, mode openMode) error {
 			return err
 		}
 		db.id = newToken()
-		if err := tables.Create(c, db.id); err != nil {
+		if err := tables.Create(c, db.id, db.now()); err != nil {
 			return err
 		}
 		return c.run("COMMIT")

@@ -4,11 +4,25 @@ import "example.com/holdfast/queue"
 
 // cancel ends the selected generations, or marks one that is leased.
 func (tx *Tx) cancel(ref queue.Ref) (running bool, err error) {
-	found, running := tx.writable(ref.Queue).cancel(ref.ID, ref.Generation)
-	if !found {
+	q := tx.writable(ref.Queue)
+	// This comes first, because ending a live generation changes the ID's last outcome.
+	failed := q.cancelFailedParent(ref.ID, ref.Generation)
+	live, running := q.cancel(ref.ID, ref.Generation)
+	if !failed && !live {
 		return false, notFound(ref.Queue, ref.ID)
 	}
 	return running, nil
+}
+
+func (q *queueTx) cancelFailedParent(id, generation string) (found bool) {
+	m, failure := q.findFailed(id, generation)
+	if m == nil || m.meta().Children == 0 {
+		return false
+	}
+	n := cancelled(byCancel)
+	n.EndedAt = q.tx.Now.Millis()
+	q.endFailed(failure.Namespace, failure.FailedName, q.tx.failedOf(failure), n)
+	return true
 }
 
 func (q *queueTx) cancel(id, generation string) (found, running bool) {
@@ -19,6 +33,7 @@ func (q *queueTx) cancel(id, generation string) (found, running bool) {
 				q.finish(id, s, m, &q.Counters.Cancelled, cancelled(byCancel))
 			} else if !m.meta().Cancelled {
 				q.writeSlot(id, s, s.replace(m, m.edited(func(x *Meta) { x.Cancelled = true })))
+				q.releaseUnique(id, m)
 			}
 		}
 	}
@@ -59,6 +74,36 @@ func (tx *Tx) cancelPending(m *Message) bool {
 		return tx.cancelPending(parent)
 	}
 	return q.storedNote(flowNote+ref.Generation).State == queue.Cancelled
+}
+
+// cancelDoomed cancels the messages with the ID or unique key of in that a sweep
+// is going to cancel. An enqueue must not take them for work that will run.
+func (q *queueTx) cancelDoomed(in queue.Message) {
+	if !q.Extended {
+		return
+	}
+	owner, _ := q.uniqueOwner(in.Unique)
+	for _, id := range []string{owner.ID, in.ID} {
+		if id == "" {
+			continue
+		}
+		for m := range q.slot(id).messages {
+			if q.tx.cancelPending(m) {
+				q.tx.cancelWithAncestors(queue.Ref{Queue: q.name, ID: id, Generation: m.Generation})
+			}
+		}
+	}
+}
+
+// cancelWithAncestors works from the top, so that no parent fails for a
+// cancelled child.
+func (tx *Tx) cancelWithAncestors(ref queue.Ref) {
+	m := tx.queue(ref.Queue).findStored(ref.ID, ref.Generation)
+	if m == nil || m.meta().Cancelled {
+		return
+	}
+	tx.cancelWithAncestors(m.meta().Parent)
+	tx.cancelChild(Note{Queue: ref.Queue, ID: ref.ID, Generation: ref.Generation})
 }
 
 // dropChild does one step for the marker that dropChildren stored under name.
@@ -118,6 +163,7 @@ func (tx *Tx) runNow(ref queue.Ref) error {
 		if m.NotBefore > tx.Now.Millis() {
 			due := *m
 			due.NotBefore = tx.Now.Millis() // not 0: it must not overtake what came due earlier
+			due.DelayedAt = due.NotBefore
 			s = s.replace(m, &due)
 		}
 	}

@@ -72,9 +72,13 @@ func (tx *Tx) Check() error {
 			abortIf(tx.queue(name).checkNote(rest, r))
 		case Periodic:
 			balance[name] += hash(timeKey(tickIndex, r.Next, name, rest), rest)
+			if r.PlannedAt != 0 {
+				balance[name] += hash(timeKey(planIndex, r.PlannedAt, name, rest), rest)
+			}
 			countsOf(name).Periodic++
 		case string:
-			if strings.HasPrefix(key, expiryIndex) || strings.HasPrefix(key, tickIndex) {
+			switch table, _, _ := strings.Cut(key, " "); table {
+			case delayIndex, expiryIndex, planIndex, tickIndex:
 				name = queueOf(indexEntry{key: key})
 			}
 			if !strings.HasPrefix(key, importTable) {
@@ -128,8 +132,11 @@ func (q *queueTx) checkNote(name string, n Note) error {
 	case n.Expires != 0 || strings.HasPrefix(name, childNote):
 	case !strings.HasPrefix(name, uniqueNote):
 		q.tx.failedOf(n)
-	case uniqueNote+q.liveMeta(n).Unique != name:
-		return inconsistent("%s/%s holds a unique key, but no live message has that key", q.name, n.ID)
+	default:
+		m := q.findStored(n.ID, n.Generation)
+		if !m.needsUnique(strings.TrimPrefix(name, uniqueNote)) || m.State == queue.Failed && !m.meta().isRoot() {
+			return inconsistent("%s/%s holds a unique key, but no live message or failed flow has that key", q.name, n.ID)
+		}
 	}
 	return nil
 }
@@ -149,7 +156,8 @@ func (q *queueTx) checkMeta(m Ref) error {
 		return inconsistent("%s/%s has optional fields, but its queue is not marked for them", q.name, m.ID)
 	}
 	x := m.meta()
-	if owner, _ := q.uniqueOwner(x.Unique); x.Unique != "" && m.State != queue.Failed && owner.Generation != m.Generation {
+	owner, _ := q.uniqueOwner(x.Unique)
+	if x.Unique != "" && !x.Cancelled && m.State != queue.Failed && (owner.ID != m.ID || owner.Expires != 0) {
 		return inconsistent("%s/%s does not hold its unique key", q.name, m.ID)
 	}
 	if q.hides(m.State) {

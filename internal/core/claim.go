@@ -157,7 +157,7 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 	}
 	failures := m.failures()
 	m.Attempts = increment(m.Attempts, "the attempt number")
-	m.NotBefore, m.Returned, m.Lease = 0, "", tx.newLease(o)
+	m.NotBefore, m.DelayedAt, m.Returned, m.Lease = 0, 0, "", tx.newLease(o)
 	q.Counters.Claimed++
 	q.countClaim()
 	q.putSlot(id, s, Slot{s.replace(s.front(), nil).Pending, &m})

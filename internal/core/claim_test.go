@@ -14,7 +14,7 @@ func TestClaimFailsDamagedPayloads(t *testing.T) {
 			f.putFailed(0) // takes the name
 			for i := range damaged {
 				f.put(i, "k", 0)
-				f.front(i).Payload = &Payload{Object: "truncated", Size: 50}
+				f.setPayload(i, &Payload{Object: "truncated", Size: 50})
 			}
 			f.put("a", "k", 0)
 			f.put("b", "", 0)
@@ -35,7 +35,7 @@ func TestClaimFailsDamagedPayloads(t *testing.T) {
 func TestLoadFailsDamagedPayload(t *testing.T) {
 	f := newFixture(t)
 	f.put("a", "", 0)
-	f.front("a").Payload = &Payload{Object: "truncated", Size: 1}
+	f.setPayload("a", &Payload{Object: "truncated", Size: 1})
 	f.equal(strings.Contains(must(f.Peek(ctx, "q", 1))[0].LastError, "truncated"), true)
 	f.is(errOf(f.Load(ctx, "q", "a", queue.LoadOptions{})), queue.ErrDamaged)
 	f.equal(f.counts(), Counts{Failed: 1})
@@ -46,7 +46,7 @@ func TestClaimErrorsRollBack(t *testing.T) {
 		inject func(*fixture)
 		want   error
 	}{
-		"unreadable payload": {func(f *fixture) { f.front("b").Payload = &Payload{Object: "unreadable"} }, errInjected},
+		"unreadable payload": {func(f *fixture) { f.setPayload("b", &Payload{Object: "unreadable"}) }, errInjected},
 		"no holder":          {func(f *fixture) { f.tx.Holder = func() (string, error) { return "", errInjected } }, errInjected},
 		"attempt overflow":   {func(f *fixture) { f.front("b").Attempts = MaxNumber }, queue.ErrFull},
 		"fence overflow":     {func(f *fixture) { f.tables.tree.Set(fenceKey, uint64(MaxNumber)) }, queue.ErrFull},

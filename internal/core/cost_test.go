@@ -44,7 +44,7 @@ func TestClaimOfDamagedMessagesIsLinear(t *testing.T) {
 	f := newFixture(t)
 	for i := range n {
 		f.put(i, "", 0)
-		f.front(i).Payload = &Payload{Object: "missing", Size: 1}
+		f.setPayload(i, &Payload{Object: "missing", Size: 1})
 	}
 	f.equal(len(must(f.Claim(ctx, "q", queue.ClaimOptions{Max: n})).Damaged), n)
 	if f.maxTouched > 20*n {

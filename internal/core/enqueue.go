@@ -10,18 +10,34 @@ import (
 // enqueue adds a prepared message. flow holds its place in a flow, if it has one.
 func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued, error) {
 	q := tx.writable(name)
-	s := q.slot(in.ID)
 	result := func(id, generation string, kept bool) (queue.Enqueued, error) {
 		return queue.Enqueued{Queue: name, ID: id, Generation: generation, Revision: tx.Revision(), Kept: kept}, nil
 	}
-	switch owner, held := q.uniqueOwner(in.Unique); {
-	case held && in.IfExists == queue.Keep:
-		return result(owner.ID, owner.Generation, true)
-	case held && (s.Pending == nil || s.Pending.Generation != owner.Generation):
-		return queue.Enqueued{}, uniqueHeld(name, owner.ID)
-	case s.front() == nil:
-	case in.IfExists == queue.Keep:
-		return result(in.ID, cmp.Or(s.Pending, s.Claimed).Generation, true)
+	q.cancelDoomed(in)
+	if owner, held := q.uniqueOwner(in.Unique); held {
+		err := q.checkFailedRoot(owner.ID, owner.Generation)
+		switch {
+		case err != nil:
+		case in.IfExists == queue.Keep:
+			return result(owner.ID, owner.Generation, true)
+		case in.IfExists == queue.Refuse || owner.Expires != 0:
+			err = uniqueHeld(name, owner.ID)
+		default:
+			in.ID, err = q.replaceOwner(owner, in)
+		}
+		if err != nil {
+			return queue.Enqueued{}, err
+		}
+	}
+	s := q.slot(in.ID)
+	switch newest := cmp.Or(s.Pending, s.Claimed); {
+	case newest == nil && flow.isRoot():
+		if err := q.checkFailedRoot(in.ID, ""); err != nil {
+			return queue.Enqueued{}, err
+		}
+	case newest == nil:
+	case in.IfExists == queue.Keep && !newest.meta().Cancelled:
+		return result(in.ID, newest.Generation, true)
 	case in.IfExists == queue.Refuse && s.front().leased():
 		return queue.Enqueued{}, duplicate(name, in.ID, "processing")
 	case in.IfExists == queue.Refuse:

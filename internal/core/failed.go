@@ -49,7 +49,7 @@ func (q *queueTx) giveUp(id string, s Slot, m Message) string {
 
 // addFailed stores m as failed and returns its outcome.
 func (q *queueTx) addFailed(name, id string, m Message, at int64) Note {
-	m.State, m.Lease, m.Returned, m.NotBefore = queue.Failed, nil, "", 0
+	m.State, m.Lease, m.Returned, m.NotBefore, m.DelayedAt = queue.Failed, nil, "", 0, 0
 	q.putFailed(q.Namespace, name, Failed{q.name, id, at, &m})
 	return Note{ID: id, Generation: m.Generation, State: queue.Failed, EndedAt: at, Error: m.LastError, Namespace: q.Namespace, FailedName: name}
 }
@@ -57,14 +57,14 @@ func (q *queueTx) addFailed(name, id string, m Message, at int64) Note {
 func (q *queueTx) putFailed(namespace, name string, f Failed) {
 	q.tx.write(failedKey(namespace, name), nil, f)
 	q.tx.write(originKey(q.name, namespace, name), nil, f.ID)
-	q.Counts.Failed++
+	q.Counts.add(f.Message, 1)
 }
 
 // removeFailed deletes a failed message and increments counter.
 func (q *queueTx) removeFailed(namespace, name string, f Failed, counter *uint64) {
 	q.tx.write(failedKey(namespace, name), f, nil)
 	q.tx.write(originKey(q.name, namespace, name), f.ID, nil)
-	q.Counts.Failed--
+	q.Counts.add(f.Message, -1)
 	*counter++
 }
 
@@ -97,8 +97,8 @@ func (tx *Tx) resolveFailed(key string) (namespace, name string, f Failed) {
 	return namespace, name, f
 }
 
-func (tx *Tx) reprocess(namespace, name string, only queue.Failure) error {
-	f, err := tx.failure(namespace, name, only)
+func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
+	f, err := tx.failure(o.Namespace, name, o.Only)
 	if err != nil {
 		return err
 	}
@@ -111,14 +111,17 @@ func (tx *Tx) reprocess(namespace, name string, only queue.Failure) error {
 	if n := m.meta().FailedChildren; n > 0 {
 		return childrenFailed(f.Queue, f.ID, n)
 	}
-	if owner, held := q.uniqueOwner(m.meta().Unique); held {
+	if m.meta().LostChild && !o.WithoutChildren {
+		return childLost(f.Queue, f.ID)
+	}
+	if owner, held := q.uniqueOwner(m.meta().Unique); held && owner.Generation != m.Generation {
 		return uniqueHeld(f.Queue, owner.ID)
 	}
 	if m.meta().LostChild { // the caller has decided to go without it
 		m = *m.edited(func(x *Meta) { x.LostChild = false })
 	}
 	m.Returned, m.Uncounted, m.Expiries = reprocessed, m.Attempts, 0
-	q.removeFailed(namespace, name, f, &q.Counters.Reprocessed)
+	q.removeFailed(o.Namespace, name, f, &q.Counters.Reprocessed)
 	q.replaceFailure(f, Note{})
 	q.putSlot(f.ID, s, Slot{s.Pending, &m})
 	q.takeUnique(f.ID, &m)
@@ -136,11 +139,17 @@ func (tx *Tx) purge(namespace, name string, only queue.Failure) error {
 }
 
 func (q *queueTx) purge(namespace, name string, f Failed) {
+	q.endFailed(namespace, name, f, Note{State: queue.Failed, EndedAt: f.FailedAt, Error: f.Message.LastError})
+}
+
+// endFailed removes a failed message for good. n says how it ended.
+func (q *queueTx) endFailed(namespace, name string, f Failed, n Note) {
 	m := f.Message
-	n := Note{ID: f.ID, Generation: m.Generation, State: queue.Failed, EndedAt: f.FailedAt, Error: m.LastError}
+	n.ID, n.Generation = f.ID, m.Generation
 	q.removeFailed(namespace, name, f, &q.Counters.Purged)
 	q.replaceFailure(f, q.retained(m, n))
-	q.dropChildren(m, false)
+	q.releaseUnique(f.ID, m)
+	q.dropChildren(m, n.State == queue.Cancelled)
 	q.childPurged(m, n)
 }
 

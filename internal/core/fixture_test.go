@@ -188,12 +188,20 @@ func (f *fixture) status() queue.QueueStatus {
 
 func (f *fixture) counts() Counts {
 	s := f.status()
-	return Counts{int64(s.Ready), int64(s.Scheduled), int64(s.Blocked), int64(s.Processing), int64(s.Failed), 0, 0}
+	return Counts{Ready: int64(s.Ready), Scheduled: int64(s.Scheduled), Blocked: int64(s.Blocked), Processing: int64(s.Processing), Failed: int64(s.Failed)}
 }
 
 // front returns the stored message, for a test to tamper with.
 func (f *fixture) front(id any) *Message {
 	return must(f.tables.Get(fmt.Sprint("slot q ", id))).(Slot).front()
+}
+
+// setPayload changes the payload of a stored message, without a commit.
+func (f *fixture) setPayload(id any, p *Payload) {
+	m, q := f.front(id), must(f.tables.Get("queue q")).(Queue)
+	q.Counts.Bytes += p.Size - m.Payload.Size
+	m.Payload = p
+	f.tables.Set("queue q", q, true)
 }
 
 // populate adds a message in each state.

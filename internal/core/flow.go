@@ -59,6 +59,15 @@ func (q *queueTx) findFailed(id, generation string) (*Message, Note) {
 	return nil, Note{}
 }
 
+// checkFailedRoot returns a *queue.FailedFlowError if the generation, or the last
+// one of the ID, is the failed root of a flow.
+func (q *queueTx) checkFailedRoot(id, generation string) error {
+	if m, n := q.findFailed(id, generation); m != nil && m.meta().isRoot() {
+		return flowFailed(queue.Ref{Queue: q.name, ID: id, Generation: m.Generation}, n.Namespace, n.FailedName)
+	}
+	return nil
+}
+
 // updateParent stores n as the note of child and edits the parent's counts. It
 // returns the edited parent as find does.
 func (q *queueTx) updateParent(child *Message, n Note, edit func(*Meta)) (parent *Message, failure Note) {
@@ -87,7 +96,8 @@ func (q *queueTx) updateParent(child *Message, n Note, edit func(*Meta)) (parent
 func (q *queueTx) childEnded(m *Message, n Note) {
 	fatal := n.State != queue.Completed && !m.meta().Optional
 	parent, _ := q.updateParent(m, n, func(x *Meta) {
-		if x.LiveChildren--; fatal && n.State == queue.Failed {
+		x.LiveChildren--
+		if fatal && n.State == queue.Failed {
 			x.FailedChildren++
 		} else if fatal {
 			x.LostChild = true
@@ -110,12 +120,13 @@ func (q *queueTx) childEnded(m *Message, n Note) {
 func (q *queueTx) childReprocessed(id string, m *Message) {
 	required := !m.meta().Optional
 	parent, failure := q.updateParent(m, Note{ID: id, Generation: m.Generation}, func(x *Meta) {
-		if x.LiveChildren++; required {
+		x.LiveChildren++
+		if required {
 			x.FailedChildren--
 		}
 	})
 	if required && failure.FailedName != "" && parent.Attempts == 0 && !parent.Meta.LostChild {
-		_ = q.tx.reprocess(failure.Namespace, failure.FailedName, queue.Failure{}) // a refusal leaves it failed
+		_ = q.tx.reprocess(failure.FailedName, queue.ReprocessOptions{Namespace: failure.Namespace}) // a refusal leaves it failed
 	}
 }
 

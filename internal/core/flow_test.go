@@ -196,7 +196,7 @@ func TestCancelPassesThroughQueuesThatAreBeingDeleted(t *testing.T) {
 func TestDamagedChildFailsItsParent(t *testing.T) {
 	f := newFixture(t)
 	must(f.EnqueueFlow(ctx, node("q", "parent", node("q", "child"))))
-	f.front("child").Payload = &Payload{Object: "missing", Size: 1}
+	f.setPayload("child", &Payload{Object: "missing", Size: 1})
 	must(f.Claim(ctx, "q", queue.ClaimOptions{}))
 	f.equal(f.counts(), Counts{Failed: 2})
 }

@@ -20,6 +20,7 @@ const (
 	periodicTable = "periodic" // QUEUE NAME → Periodic
 	importTable   = "import"   // TOKEN → queue name
 	fenceKey      = "fence"    // → number of claims so far
+	createdKey    = "created"  // → time at which the store was created
 	copyKey       = "copy"     // → marker of an unfinished copy into this store
 )
 
@@ -38,11 +39,14 @@ const (
 	leaseIndex  = "lease"  // QUEUE HOLDER⇥BOOT⇥DEADLINE SEQ: processing
 	originIndex = "origin" // QUEUE NAMESPACE NAME: failed
 
-	priorityIndex = "priority" // QUEUE RANK SEQ: ready, with a priority of MaxPriority-RANK > 0
+	priorityIndex  = "priority"  // QUEUE RANK SEQ: ready, with a priority of MaxPriority-RANK > 0
+	unhandledIndex = "unhandled" // QUEUE SEQ: released as unhandled
+	delayIndex     = "delay"     // TIME QUEUE SEQ: scheduled, by DelayedAt
 
 	// The value of these is NAME.
 	expiryIndex = "expiry" // TIME QUEUE NAME: notes that expire
-	tickIndex   = "tick"   // TIME QUEUE NAME: periodic messages
+	tickIndex   = "tick"   // TIME QUEUE NAME: periodic messages, by Next
+	planIndex   = "plan"   // TIME QUEUE NAME: periodic messages, by PlannedAt
 )
 
 // Ranks in keyIndex. The first entry of a key decides who may be claimed.
@@ -110,6 +114,12 @@ func indexKeys(keys []string, name string, s Slot) []string {
 		}
 		if p := m.meta().Priority; p > 0 && m.State == queue.Ready {
 			keys = append(keys, prefix(priorityIndex, name)+number(int64(queue.MaxPriority-p))+" "+seq)
+		}
+		if m.State == queue.Scheduled && m.DelayedAt != 0 {
+			keys = append(keys, timeKey(delayIndex, m.DelayedAt, name, seq))
+		}
+		if m.Returned == unhandled {
+			keys = append(keys, prefix(unhandledIndex, name)+seq)
 		}
 		if m.Key != "" {
 			keys = append(keys, keyPrefix(name, m.Key)+rank+seq)

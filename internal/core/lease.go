@@ -14,6 +14,7 @@ type Lease struct {
 	Deadline     int64  `json:"deadline,omitzero"`
 	BootID       string `json:"boot,omitzero"`
 	BootDeadline int64  `json:"boot_deadline,omitzero"` // milliseconds since that boot
+	RenewedAt    int64  `json:"at,omitzero"`            // when Deadline was computed, if there is no boot ID
 	Holder       string `json:"holder,omitzero"`        // empty if the claim may outlive its process
 	Label        string `json:"label,omitzero"`
 	Progress     string `json:"progress,omitzero"` // JSON text
@@ -40,12 +41,14 @@ func (tx *Tx) Fence() uint64 {
 
 // renewed returns a copy of l that ends after length.
 func (l Lease) renewed(now Instant, length time.Duration) *Lease {
-	l.Deadline, l.BootID, l.BootDeadline = now.after(length), "", 0
+	l.Deadline, l.BootID, l.BootDeadline, l.RenewedAt = now.after(length), "", 0, 0
 	if l.Deadline != 0 || l.Holder != "" {
 		l.BootID = now.BootID
 	}
 	if l.Deadline != 0 && l.BootID != "" {
 		l.BootDeadline = (now.Boot + length + time.Millisecond - 1).Milliseconds()
+	} else if l.Deadline != 0 {
+		l.RenewedAt = now.Millis()
 	}
 	return &l
 }
@@ -58,6 +61,18 @@ func (l *Lease) Expired(now Instant) bool {
 		return l.Deadline != 0 && now.Millis() >= l.Deadline
 	}
 	return l.BootID != now.BootID || l.Deadline != 0 && now.Boot.Milliseconds() >= l.BootDeadline
+}
+
+// endedAt returns the time at which an expired lease ended, on today's wall clock.
+func (l *Lease) endedAt(now Instant) int64 {
+	if l.BootID == "" || now.BootID == "" {
+		return l.Deadline
+	}
+	bootedAt := now.Millis() - now.Boot.Milliseconds()
+	if l.BootID == now.BootID {
+		return bootedAt + l.BootDeadline
+	}
+	return bootedAt
 }
 
 // leaseEnded returns why a lease may be reaped, or "" if it may not.

@@ -27,7 +27,7 @@ func (tx *Tx) entry(name, id string, m *Message) queue.Entry {
 	}
 	x := m.meta()
 	e.Kind, e.Headers, e.Priority = x.Kind, maps.Clone(x.Headers), x.Priority
-	e.Parent, e.Children, e.LiveChildren = x.Parent, x.Children, x.LiveChildren
+	e.Parent, e.Children, e.LiveChildren, e.LostChild = x.Parent, x.Children, x.LiveChildren, x.LostChild
 	e.Progress, e.Cancelling = m.progress(), x.Cancelled
 	if m.leased() {
 		e.Receipt, e.Label, e.Fence = tx.receipt(name, id, m), m.Lease.Label, m.Lease.Fence
@@ -69,8 +69,11 @@ func (tx *Tx) peek(name string, n int) (out []queue.Entry) {
 func (tx *Tx) show(name, id string) (out []queue.Entry, err error) {
 	q := tx.queue(name)
 	q.catchUp(0)
-	for m := range q.visibleSlot(id).messages {
-		out = append(out, tx.withPayload(tx.entry(name, id, m), m))
+	s := q.visibleSlot(id)
+	for m := range s.messages {
+		e := tx.withPayload(tx.entry(name, id, m), m)
+		e.Blocker = q.blocker(id, s, m)
+		out = append(out, e)
 	}
 	if out == nil {
 		return nil, notFound(name, id)

@@ -14,10 +14,10 @@ type Meta struct {
 	Headers   map[string]string `json:"headers,omitzero"`
 	Priority  int               `json:"priority,omitzero"`
 	Retention int64             `json:"retention,omitzero"`
-	Unique    string            `json:"unique,omitzero"` // digest of the key
-	UniqueFor int64             `json:"unique_for,omitzero"`
-	Awaited   bool              `json:"awaited,omitzero"`   // by WaitOutcome
-	Cancelled bool              `json:"cancelled,omitzero"` // while it was leased
+	Unique    string            `json:"unique,omitzero"`     // digest of the key
+	UniqueFor int64             `json:"unique_for,omitzero"` // zero: only while it is live
+	Awaited   bool              `json:"awaited,omitzero"`    // by WaitOutcome
+	Cancelled bool              `json:"cancelled,omitzero"`  // while it was leased
 
 	// Of a child in a flow.
 	Parent   queue.Ref `json:"parent,omitzero"`
@@ -57,6 +57,9 @@ func newMeta(in queue.Message, x Meta) *Meta {
 	}
 	return new(x)
 }
+
+// isRoot reports whether x belongs to the root of a flow.
+func (x *Meta) isRoot() bool { return x.Children > 0 && x.Parent.ID == "" }
 
 func (x *Meta) valid() bool {
 	return x == nil || min(x.Priority, x.Position, x.LiveChildren, x.FailedChildren) >= 0 && min(x.Retention, x.UniqueFor) >= 0 &&

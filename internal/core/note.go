@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"example.com/holdfast/queue"
@@ -43,7 +44,7 @@ func childName(parent string, position int) string {
 	return fmt.Sprintf("%s%s:%04d", childNote, parent, position)
 }
 
-// timeKey returns the key in expiryIndex or tickIndex, or "" if at is 0.
+// timeKey returns the key in an index by time, or "" if at is 0.
 func timeKey(index string, at int64, queueName, name string) string {
 	if at == 0 {
 		return ""
@@ -66,7 +67,17 @@ func (tx *Tx) dueEntries(index string, limit int) []indexEntry {
 	return tx.entries(index+" ", index+" "+number(tx.Now.Millis()+1), limit)
 }
 
-// queueOf returns the queue name in an entry of expiryIndex or tickIndex.
+// timeOf returns the time in an entry of an index by time.
+func timeOf(e indexEntry) int64 {
+	text, _ := splitKey(e.key)
+	at, err := strconv.ParseInt(text[min(1, len(text)):], 10, 64)
+	if err != nil {
+		abortIf(inconsistent("malformed index key %q", e.key))
+	}
+	return at
+}
+
+// queueOf returns the queue name in an entry of an index by time.
 func queueOf(e indexEntry) string {
 	_, rest := splitKey(e.key)
 	name, _, _ := strings.Cut(rest, " ")

@@ -25,7 +25,12 @@ func (q *queueTx) finish(id string, s Slot, m *Message, counter *uint64, n Note)
 	}
 	n.ID, n.Generation, n.EndedAt = id, m.Generation, q.tx.Now.Millis()
 	q.recordOutcome(m, n)
-	q.releaseUnique(m, n)
+	switch {
+	case n.State == queue.Completed:
+		q.startUniqueWindow(id, m)
+	case n.State != queue.Failed || !m.meta().isRoot(): // repeating a failed flow would repeat its children
+		q.releaseUnique(id, m)
+	}
 	if n.State != queue.Failed { // a failed parent may be reprocessed
 		q.dropChildren(m, n.Error == byCancel)
 	}

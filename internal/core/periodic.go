@@ -12,13 +12,21 @@ import (
 // arithmetic, which a Redis script could not: a Client computes each next time
 // and stores it by compare-and-set (store_periodic.go).
 type Periodic struct {
-	Timing  Timing `json:"timing"`
-	Next    int64  `json:"next"`
-	Skip    bool   `json:"skip,omitzero"`
-	ID      string `json:"id,omitzero"`
-	Key     string `json:"key,omitzero"`
-	Payload string `json:"payload"`
-	Meta    *Meta  `json:"meta,omitzero"`
+	Timing    Timing `json:"timing"`
+	Next      int64  `json:"next"`
+	PlannedAt int64  `json:"planned_at,omitzero"` // when Next was computed
+	Skip      bool   `json:"skip,omitzero"`       // SkipMissed
+	KeepAll   bool   `json:"keep_all,omitzero"`
+	ID        string `json:"id,omitzero"`
+	Key       string `json:"key,omitzero"`
+	Payload   string `json:"payload"`
+	Meta      *Meta  `json:"meta,omitzero"`
+
+	// The message of the last tick that had one, and the ticks that had none
+	// because of an earlier message.
+	LastID         string `json:"last_id,omitzero"`
+	LastGeneration string `json:"last_gen,omitzero"`
+	Skipped        uint64 `json:"skipped,omitzero"`
 }
 
 // Timing holds either Cron and Zone, or Every in milliseconds.
@@ -51,6 +59,7 @@ func (q *queueTx) putPeriodic(name string, p Periodic) {
 	old, _ := q.periodic(name)
 	set(q.tx, prefix(periodicTable, q.name)+name, old, p)
 	q.tx.moveEntry(timeKey(tickIndex, old.Next, q.name, name), timeKey(tickIndex, p.Next, q.name, name), name)
+	q.tx.moveEntry(timeKey(planIndex, old.PlannedAt, q.name, name), timeKey(planIndex, p.PlannedAt, q.name, name), name)
 	q.Counts.Periodic += min(p.Next, 1) - min(old.Next, 1)
 	q.Extended = true
 }
@@ -63,9 +72,10 @@ func (tx *Tx) setPeriodic(queueName, name string, p Periodic) (next int64, err e
 	if !exists && q.Counts.Periodic >= queue.MaxPeriodic {
 		return 0, tooManyPeriodic(queueName)
 	}
-	if old.Timing == p.Timing {
-		p.Next = old.Next
+	if old.Timing == p.Timing && !tx.tooFarAhead(old.PlannedAt) {
+		p.Next, p.PlannedAt = old.Next, old.PlannedAt
 	}
+	p.LastID, p.LastGeneration, p.Skipped = old.LastID, old.LastGeneration, old.Skipped
 	if !reflect.DeepEqual(old, p) {
 		q.putPeriodic(name, p)
 	}
@@ -94,7 +104,7 @@ func (tx *Tx) listPeriodic(queueName string) (list []NamedPeriodic) {
 func (tx *Tx) resolvePeriodic(e indexEntry) NamedPeriodic {
 	name := queueOf(e)
 	p, _ := tx.queue(name).periodic(e.id)
-	if timeKey(tickIndex, p.Next, name, e.id) != e.key {
+	if timeKey(tickIndex, p.Next, name, e.id) != e.key && timeKey(planIndex, p.PlannedAt, name, e.id) != e.key {
 		abortIf(inconsistent("index entry %q has no periodic message", e.key))
 	}
 	return NamedPeriodic{name, e.id, p}
@@ -116,14 +126,17 @@ func (tx *Tx) nextTick() int64 {
 	return 0
 }
 
-// tickPending is the error of a claim that found a tick due. Run fires the tick
-// and repeats the operation; callers never see it.
+// tickPending is the error of a claim that found a tick due, or a misdated
+// delay or tick. Run does that work and repeats the operation; callers never see it.
 type tickPending struct{}
 
 func (tickPending) Error() string { return "a periodic message is due" }
 
 func (q *queueTx) awaitTick() {
-	if next := q.nextTick(); !q.tx.ticked && next != 0 && next <= q.tx.Now.Millis() {
+	if q.tx.ticked {
+		return
+	}
+	if next := q.nextTick(); next != 0 && next <= q.tx.Now.Millis() || q.needsCorrection() {
 		abortIf(tickPending{})
 	}
 }
@@ -134,6 +147,9 @@ type Maintenance struct {
 	Next     int64 // of the earliest tick, or 0
 	Sweep    bool
 	Periodic []NamedPeriodic // at most maxTicks
+
+	MisdatedTicks  []NamedPeriodic // at most maxTicks
+	MisdatedDelays bool
 }
 
 const maxTicks = 256
@@ -143,6 +159,10 @@ func (tx *Tx) maintenance() Maintenance {
 	for _, e := range tx.dueEntries(tickIndex, maxTicks) {
 		out.Periodic = append(out.Periodic, tx.resolvePeriodic(e))
 	}
+	for _, e := range tx.misdated(planIndex, maxTicks) {
+		out.MisdatedTicks = append(out.MisdatedTicks, tx.resolvePeriodic(e))
+	}
+	out.MisdatedDelays = tx.misdated(delayIndex, 1) != nil
 	return out
 }
 
@@ -152,25 +172,52 @@ type Tick struct {
 	Queue, Name, ID string
 	Timing          Timing
 	Due, Next       int64
+	PlannedAt       int64 // the time from which Next was computed
 }
 
 // tickRetry is the delay in milliseconds of a tick that cannot enqueue now.
 const tickRetry = 10000
 
-func (tx *Tx) tick(t Tick) {
-	q := tx.queue(t.Queue)
+func (tx *Tx) applyTicks(ticks []Tick) {
+	for _, t := range ticks {
+		tx.queue(t.Queue).tick(t)
+	}
+}
+
+func (q *queueTx) tick(t Tick) {
 	q.awaitRemoval()
 	p, _ := q.periodic(t.Name)
 	if p.Next != t.Due || p.Timing != t.Timing {
 		return
 	}
-	if p.Next = t.Next; q.importing() {
-		p.Next = tx.Now.Millis() + tickRetry
-	} else if t.ID != "" {
+	p.Next, p.PlannedAt = t.Next, t.PlannedAt
+	switch {
+	case t.ID == "":
+	case q.importing():
+		p.Next = t.PlannedAt + tickRetry
+	case !p.KeepAll && q.lastTickWaits(p):
+		p.Skipped++
+	default:
 		m := p.message()
 		m.ID, m.IfExists = cmp.Or(m.ID, t.ID), queue.Keep
-		_, err := tx.enqueue(t.Queue, m, Meta{})
+		e, err := q.tx.enqueue(q.name, m, Meta{})
 		abortIf(err)
+		if e.Kept {
+			p.Skipped++
+		}
+		p.LastID, p.LastGeneration = e.ID, e.Generation
 	}
 	q.putPeriodic(t.Name, p)
+}
+
+// lastTickWaits reports whether the message of the last tick is unclaimed,
+// released or snoozed. One that is being retried does not hold up the schedule.
+func (q *queueTx) lastTickWaits(p Periodic) bool {
+	if p.LastID == "" {
+		return false
+	}
+	for _, m := range q.slot(p.LastID).selected(p.LastGeneration) {
+		return m.Attempts == 0 || m.Returned == released || m.Returned == unhandled
+	}
+	return false
 }

@@ -26,6 +26,10 @@ type Queue struct {
 	Settings  Settings       `json:"settings,omitzero"`
 	Window    *[]Claims      `json:"window,omitzero"` // recent claims, if there is a rate limit
 
+	// WaitingSince is the time of the last claim, of the last resume, or at which
+	// the queue last went from no ready message to some, whichever was last.
+	WaitingSince int64 `json:"waiting_since,omitzero"`
+
 	// Extended is set once the queue has had settings, a note, a periodic message
 	// or a message with Meta. Until then, transitions look for none of them.
 	Extended bool `json:"extended,omitzero"`
@@ -41,6 +45,9 @@ type Counts struct {
 
 	Waiting  int64 `json:"waiting,omitzero"`  // blocked parents with live children
 	Periodic int64 `json:"periodic,omitzero"` // records in periodicTable
+
+	Bytes       int64 `json:"bytes,omitzero"` // of the payloads of live messages
+	FailedBytes int64 `json:"failed_bytes,omitzero"`
 }
 
 // of returns the count for state, or nil if there is no such state.
@@ -62,8 +69,14 @@ func (c *Counts) of(state queue.State) *int64 {
 
 // add counts m n times.
 func (c *Counts) add(m *Message, n int64) {
-	if *c.of(m.State) += n; m.State == queue.Blocked && m.waiting() {
+	*c.of(m.State) += n
+	if m.State == queue.Blocked && m.waiting() {
 		c.Waiting += n
+	}
+	if m.State == queue.Failed {
+		c.FailedBytes += n * m.Payload.Size
+	} else {
+		c.Bytes += n * m.Payload.Size
 	}
 }
 
@@ -101,6 +114,7 @@ type Message struct {
 	Payload    *Payload    `json:"payload"`
 	EnqueuedAt int64       `json:"at"`
 	NotBefore  int64       `json:"due,omitzero"`
+	DelayedAt  int64       `json:"delayed_at,omitzero"` // when NotBefore was computed, unless the producer chose it
 	Key        string      `json:"key,omitzero"`
 	Attempts   uint64      `json:"attempts,omitzero"`
 	Uncounted  uint64      `json:"uncounted,omitzero"` // attempts that were released or reprocessed
@@ -119,6 +133,7 @@ const (
 	reaped      = "reaped"
 	retried     = "retried"
 	released    = "released"
+	unhandled   = "unhandled" // released by a worker that has no handler for its kind
 	reprocessed = "reprocessed"
 )
 
@@ -169,12 +184,14 @@ func Decode(key string, unmarshal func(any) error) (any, error) {
 		return decode(unmarshal, func(n Note) bool { return n != Note{} && n.Expires >= 0 })
 	case periodicTable:
 		return decode(unmarshal, func(p Periodic) bool {
-			return p.Next > 0 && p.Payload != "" && p.Timing.Every >= 0 && (p.Timing.Every == 0) != (p.Timing.Cron == "") && p.Meta.valid()
+			return p.Next > 0 && p.PlannedAt >= 0 && p.Payload != "" && p.Timing.Every >= 0 && (p.Timing.Every == 0) != (p.Timing.Cron == "") && p.Meta.valid()
 		})
 	case fenceKey:
 		return decode(unmarshal, func(n uint64) bool { return n <= MaxNumber })
+	case createdKey:
+		return decode(unmarshal, func(at int64) bool { return at > 0 })
 	case copyKey, importTable, readyIndex, headIndex, scheduledIndex, blockedIndex, processingIndex, dueIndex, keyIndex, turnIndex, leaseIndex, originIndex,
-		priorityIndex, expiryIndex, tickIndex:
+		priorityIndex, unhandledIndex, delayIndex, expiryIndex, tickIndex, planIndex:
 		return decode(unmarshal, func(name string) bool { return name != "" })
 	}
 	return nil, errors.New("unknown table")
@@ -198,7 +215,7 @@ func decode[T any](unmarshal func(any) error, valid func(T) bool) (any, error) {
 func (m *Message) valid(failed bool) bool {
 	p := m.Payload
 	return p != nil && p.Size > 0 && p.Offset >= 0 && max(p.Size, p.Offset) <= MaxNumber &&
-		m.Generation != "" && m.Meta.valid() && m.NotBefore >= 0 && queue.CheckText("key", m.Key) == nil &&
+		m.Generation != "" && m.Meta.valid() && 0 <= m.DelayedAt && m.DelayedAt <= m.NotBefore && queue.CheckText("key", m.Key) == nil &&
 		max(m.Seq, m.Attempts, m.Uncounted, m.Expiries) <= MaxNumber && m.Uncounted+m.Expiries <= m.Attempts &&
 		(!m.leased() || m.failures() > 0) && (m.Returned != reaped || m.Expiries > 0) &&
 		new(Counts).of(m.State) != nil && (m.State == queue.Failed) == failed && (m.State == queue.Processing) == m.leased()

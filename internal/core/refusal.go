@@ -28,6 +28,8 @@ func Refusals() map[string]any {
 		"uniqueHeld":        uniqueHeld,
 		"childrenLive":      childrenLive,
 		"childrenFailed":    childrenFailed,
+		"childLost":         childLost,
+		"flowFailed":        flowFailed,
 		"tooManyPeriodic":   tooManyPeriodic,
 		"unfinishedRemoval": unfinishedRemoval,
 		"tickPending":       func() error { return tickPending{} },
@@ -49,6 +51,14 @@ func childrenLive(name, id string, n int) error {
 
 func childrenFailed(name, id string, n int) error {
 	return fmt.Errorf("%s/%s: %w (%d failed); reprocess or purge them first", name, id, queue.ErrWaiting, n)
+}
+
+func childLost(name, id string) error {
+	return fmt.Errorf("%s/%s: %w", name, id, queue.ErrChildLost)
+}
+
+func flowFailed(root queue.Ref, namespace, failedName string) error {
+	return &queue.FailedFlowError{Root: root, Namespace: namespace, FailedName: failedName}
 }
 
 func tooManyPeriodic(name string) error {

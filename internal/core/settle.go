@@ -64,17 +64,21 @@ func (tx *Tx) release(r queue.Receipt, o queue.ReleaseOptions) (out queue.Return
 	q, s, err := tx.claimed(r)
 	if err == nil {
 		out.Cancelled = s.Claimed.meta().Cancelled
-		q.release(r.ID, s, o.Delay)
+		q.release(r.ID, s, o)
 	}
 	return out, err
 }
 
-func (q *queueTx) release(id string, s Slot, delay time.Duration) {
+func (q *queueTx) release(id string, s Slot, o queue.ReleaseOptions) {
 	if q.finishIfCancelled(id, s) {
 		return
 	}
 	m := unreaped(*s.Claimed)
-	m.Returned, m.Lease, m.NotBefore = released, nil, q.tx.Now.after(delay)
+	m.Returned, m.Lease = released, nil
+	if o.Unhandled {
+		m.Returned = unhandled
+	}
+	q.tx.setDelay(&m, o.Delay)
 	m.Uncounted++
 	q.Counters.Released++
 	q.putSlot(id, s, Slot{s.Pending, &m})
@@ -95,7 +99,8 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 		out.FailedName = q.giveUp(r.ID, s, m)
 		return out, nil
 	}
-	m.Returned, m.Lease, m.NotBefore = retried, nil, tx.Now.after(o.Delay)
+	m.Returned, m.Lease = retried, nil
+	tx.setDelay(&m, o.Delay)
 	q.Counters.Retried++
 	q.putSlot(r.ID, s, Slot{s.Pending, &m})
 	out.NotBefore = optionalTime(m.NotBefore)
@@ -158,7 +163,7 @@ func (tx *Tx) Restart(gap uint64) (count int64) {
 		for _, e := range tx.oldest(q.inStates(queue.Processing), 0, math.MaxInt) {
 			s, _ := q.resolve(e)
 			if !q.finishIfCancelled(e.id, s) {
-				q.release(e.id, s, 0)
+				q.release(e.id, s, queue.ReleaseOptions{})
 				count++
 			}
 		}

@@ -68,7 +68,12 @@ func (tx *Tx) writable(name string) *queueTx {
 }
 
 func (q *queueTx) save() {
-	switch before, _ := q.stored.(Queue); {
+	before, _ := q.stored.(Queue)
+	claimed, resumed := q.Counters.Claimed != before.Counters.Claimed, before.Paused && !q.Paused
+	if claimed || resumed || before.Counts.Ready == 0 && q.Counts.Ready > 0 {
+		q.WaitingSince = q.tx.Now.Millis()
+	}
+	switch {
 	case q.deleted && q.stored != nil:
 		q.tx.write(queueTable+" "+q.name, q.stored, nil)
 	case !q.deleted && q.Queue != before:

@@ -77,7 +77,7 @@ func (tx *Tx) due(names []string) (yes bool, next int64) {
 			continue
 		}
 		tick := q.nextTick()
-		if tick != 0 && tick <= tx.Now.Millis() {
+		if tick != 0 && tick <= tx.Now.Millis() || q.needsCorrection() {
 			return true, 0
 		}
 		allowed, refill := q.allowance()

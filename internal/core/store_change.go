@@ -164,7 +164,7 @@ func (tx *Tx) apply(change queue.Change) (out queue.Applied, err error) {
 	case queue.ReapChange:
 		out.Returned, err = tx.reapOne(c.Receipt, c.MaxExpiries)
 	case queue.ReprocessChange:
-		err = tx.reprocess(c.Options.Namespace, c.FailedName, c.Options.Only)
+		err = tx.reprocess(c.FailedName, c.Options)
 	case queue.PurgeChange:
 		err = tx.purge(c.Options.Namespace, c.FailedName, c.Options.Only)
 	case queue.CursorChange:

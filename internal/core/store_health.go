@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 
 	"example.com/holdfast/queue"
@@ -28,9 +30,57 @@ type StatusFunc func(context.Context, queue.StatusOptions) (queue.Status, error)
 // on every engine. It only reads. A store that cannot be read is a finding; the
 // errors are those of queue.Inspector.Health.
 func Examine(ctx context.Context, r Runner, status StatusFunc, o queue.HealthOptions) (*Report, error) {
+	if o.MaxWait < 0 || o.MaxWait > queue.MaxLease {
+		return nil, invalidField("MaxWait", fmt.Sprintf("is %v, must be from 0 to 100 years", o.MaxWait))
+	}
+	if err := CheckQueues(o.Queues); err != nil {
+		return nil, err
+	}
 	report := &Report{}
-	_, err := status(ctx, queue.StatusOptions{Queues: o.Queues})
+	err := report.examine(ctx, &Client{runner: r}, status, o)
+	slices.SortStableFunc(report.Usage, func(a, b Usage) int { return cmp.Compare(b.Live+b.Failed, a.Live+a.Failed) })
 	return report, report.AddError(ctx, err)
+}
+
+// queuesPerRead limits how long a health check holds up other calls.
+const queuesPerRead = 100
+
+func (r *Report) examine(ctx context.Context, s *Client, status StatusFunc, o queue.HealthOptions) error {
+	names := slices.Compact(slices.Sorted(slices.Values(o.Queues)))
+	if len(names) == 0 {
+		all, err := status(ctx, queue.StatusOptions{})
+		if err != nil {
+			return err
+		}
+		maps.DeleteFunc(all.Queues, func(_ string, q queue.QueueStatus) bool { return q.Complete() && q.Failed == 0 })
+		names = slices.Sorted(maps.Keys(all.Queues))
+	}
+	facts, err := read(ctx, s, nil, call("storeFacts"), func(tx *Tx) (StoreFacts, error) { return tx.storeFacts(), nil })
+	if err != nil {
+		return err
+	}
+	j := judge{r, facts, cmp.Or(o.MaxWait, queue.DefaultMaxWait)}
+	j.clock()
+	for _, t := range facts.Ticks {
+		if len(o.Queues) == 0 || slices.Contains(names, t.Queue) {
+			j.tick(t)
+		}
+	}
+	for some := range slices.Chunk(names, queuesPerRead) {
+		queues, err := read(ctx, s, nil, call("queueFacts", some), func(tx *Tx) (out []QueueFacts, _ error) {
+			for _, q := range tx.selectQueues(some) {
+				out = append(out, q.facts())
+			}
+			return out, nil
+		})
+		if err != nil {
+			return err
+		}
+		for _, q := range queues {
+			j.queue(q)
+		}
+	}
+	return nil
 }
 
 // AddError turns the error of a read into a finding. It returns only the errors
@@ -77,9 +127,4 @@ func (s *Client) Health(ctx context.Context, o queue.HealthOptions) (queue.Healt
 		return queue.Health{}, err
 	}
 	return report.Health(), nil
-}
-
-// AcceptClock implements queue.Store.
-func (s *Client) AcceptClock(ctx context.Context) error {
-	return errors.ErrUnsupported
 }

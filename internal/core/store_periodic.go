@@ -58,7 +58,7 @@ func (s *Client) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, 
 	}
 	m := p.Message
 	record := Periodic{
-		Timing: Timing{p.Cron, p.Zone, millis(p.Every)}, Skip: p.SkipMissed,
+		Timing: Timing{p.Cron, p.Zone, millis(p.Every)}, Skip: p.SkipMissed, KeepAll: p.KeepAll,
 		ID: m.ID, Key: m.Key, Payload: string(m.Payload), Meta: newMeta(m, Meta{}),
 	}
 	clock, err := readMaintenance(ctx, s.runner)
@@ -69,7 +69,7 @@ func (s *Client) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, 
 	if err != nil {
 		return time.Time{}, err
 	}
-	record.Next = tickAfter(clock.Now)
+	record.Next, record.PlannedAt = tickAfter(clock.Now), clock.Now
 	next, err := run(ctx, s, &Op{Kind: Grow, Call: call("setPeriodic", p.Queue, p.Name, record)}, func(tx *Tx) (int64, error) {
 		return tx.setPeriodic(p.Queue, p.Name, record)
 	}, nil)
@@ -95,7 +95,7 @@ func (s *Client) ListPeriodic(ctx context.Context, name string) (out []queue.Per
 		r := p.Record
 		out = append(out, queue.Periodic{
 			Queue: p.Queue, Name: p.Name, Cron: r.Timing.Cron, Zone: r.Timing.Zone, Every: duration(r.Timing.Every),
-			SkipMissed: r.Skip, Message: r.message(), Next: time.UnixMilli(r.Next),
+			SkipMissed: r.Skip, KeepAll: r.KeepAll, Message: r.message(), Next: time.UnixMilli(r.Next), Skipped: r.Skipped,
 		})
 	}
 	return out, err
@@ -105,9 +105,18 @@ func readMaintenance(ctx context.Context, r Runner) (Maintenance, error) {
 	return read(ctx, &Client{runner: r}, nil, call("maintenance"), func(tx *Tx) (Maintenance, error) { return tx.maintenance(), nil })
 }
 
+// dueWork corrects what a wrong clock has left, and returns the work that is due.
+func dueWork(ctx context.Context, r Runner) (Maintenance, error) {
+	m, err := readMaintenance(ctx, r)
+	if err != nil {
+		return m, err
+	}
+	return m.correct(ctx, r)
+}
+
 // FirePeriodic implements queue.Store.
 func (s *Client) FirePeriodic(ctx context.Context) (time.Duration, error) {
-	m, err := readMaintenance(ctx, s.runner)
+	m, err := dueWork(ctx, s.runner)
 	if err == nil && len(m.Periodic) > 0 {
 		if _, err = m.fireAll(ctx, s.runner); err == nil {
 			m, err = readMaintenance(ctx, s.runner)
@@ -139,7 +148,7 @@ func sweep(ctx context.Context, r Runner) (err error) {
 // fireTicks fires the ticks that were due when it started, and reports whether
 // a sweep is due.
 func fireTicks(ctx context.Context, r Runner) (expired bool, _ error) {
-	m, err := readMaintenance(ctx, r)
+	m, err := dueWork(ctx, r)
 	if err != nil {
 		return false, err
 	}
@@ -163,6 +172,11 @@ func (m Maintenance) fireAll(ctx context.Context, r Runner) (expired bool, err e
 // missedAfter is the lateness in milliseconds at which a tick counts as missed.
 const missedAfter = 60000
 
+// postponed returns a tick that enqueues nothing and is tried again soon.
+func (m Maintenance) postponed(p NamedPeriodic) Tick {
+	return Tick{Queue: p.Queue, Name: p.Name, Timing: p.Record.Timing, Due: p.Record.Next, Next: m.Now + tickRetry, PlannedAt: m.Now}
+}
+
 // fire commits the due ticks of m, or postpones them. A schedule that this
 // process cannot parse is postponed and reported, so that it stops no other work.
 func (m Maintenance) fire(ctx context.Context, r Runner, postpone bool) error {
@@ -170,7 +184,7 @@ func (m Maintenance) fire(ctx context.Context, r Runner, postpone bool) error {
 	var invalid error
 	for i, named := range m.Periodic {
 		p, t := named.Record, &ticks[i]
-		*t = Tick{Queue: named.Queue, Name: named.Name, Timing: p.Timing, Due: p.Next, Next: m.Now + tickRetry}
+		*t = m.postponed(named)
 		if postpone {
 			continue
 		}
@@ -191,9 +205,7 @@ func (m Maintenance) fire(ctx context.Context, r Runner, postpone bool) error {
 		}
 	}
 	op.Call, op.Apply = call("tick", ticks), func(tx *Tx) error {
-		for _, t := range ticks {
-			tx.tick(t)
-		}
+		tx.applyTicks(ticks)
 		return nil
 	}
 	return cmp.Or(Run(ctx, r, op), invalid)

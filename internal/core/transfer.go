@@ -247,6 +247,7 @@ func EditMessages(record any, edit func(*Message)) any {
 func Portable(record any) any {
 	if q, ok := record.(Queue); ok {
 		q.Counters.Released += uint64(q.Counts.Processing)
+		q.WaitingSince = 0 // the wait starts again
 		q.Counts = Counts{Ready: q.Counts.pending() + q.Counts.Processing, Failed: q.Counts.Failed, Periodic: q.Counts.Periodic}
 		return q
 	}

@@ -7,6 +7,10 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// A note names the owner of a unique key. It does not expire while that is a
+// live message or the failed root of a flow. If a Replace waits behind a claimed
+// generation, both have the key and the newer one owns it.
+
 // digest returns the stored form of a unique key, which may be any text.
 func digest(key string) string {
 	sum := sha256.Sum256([]byte(key))
@@ -21,22 +25,62 @@ func (q *queueTx) uniqueOwner(digest string) (owner Note, held bool) {
 	return q.note(uniqueNote + digest)
 }
 
-// takeUnique makes m the owner of its unique key, which must be free. The note
-// does not expire, so a live message always owns its key.
+// needsUnique reports whether m keeps others from taking the key. m may be nil.
+func (m *Message) needsUnique(digest string) bool {
+	return m != nil && m.meta().Unique == digest && !m.meta().Cancelled
+}
+
+// takeUnique makes m the owner of its unique key.
 func (q *queueTx) takeUnique(id string, m *Message) {
 	if key := m.meta().Unique; key != "" {
 		q.putNote(uniqueNote+key, Note{ID: id, Generation: m.Generation})
 	}
 }
 
-// releaseUnique starts the window of a completed message's key. After any other
-// outcome the work is not done, so the key is free at once.
-func (q *queueTx) releaseUnique(m *Message, outcome Note) {
-	x := m.meta()
-	if owner, held := q.uniqueOwner(x.Unique); held && owner.Generation == m.Generation {
-		if owner.Expires = outcome.EndedAt + x.UniqueFor; outcome.State != queue.Completed {
-			owner = Note{}
-		}
-		q.putNote(uniqueNote+x.Unique, owner)
+// releaseUnique frees the key of a message whose work will not be done, or
+// returns it to the generation that m was waiting behind.
+func (q *queueTx) releaseUnique(id string, m *Message) {
+	key := m.meta().Unique
+	if owner, _ := q.uniqueOwner(key); owner.Generation != m.Generation {
+		return
 	}
+	if older := q.slot(id).Claimed; older.needsUnique(key) {
+		q.takeUnique(id, older)
+	} else {
+		q.putNote(uniqueNote+key, Note{})
+	}
+}
+
+// startUniqueWindow keeps the key of a completed message for its UniqueFor. If
+// its cancellation was requested, another message may hold the key for longer.
+func (q *queueTx) startUniqueWindow(id string, m *Message) {
+	x := m.meta()
+	if x.UniqueFor == 0 {
+		q.releaseUnique(id, m)
+		return
+	}
+	window := Note{ID: id, Generation: m.Generation, Expires: q.tx.Now.Millis() + x.UniqueFor}
+	owner, held := q.uniqueOwner(x.Unique)
+	if !held || owner.Generation == m.Generation || owner.Expires != 0 && owner.Expires < window.Expires {
+		q.putNote(uniqueNote+x.Unique, window)
+	}
+}
+
+// replaceOwner prepares a Replace of the live owner of in's unique key, and
+// returns the ID that the new message must have.
+func (q *queueTx) replaceOwner(owner Note, in queue.Message) (id string, err error) {
+	if owner.ID == in.ID {
+		return in.ID, nil
+	}
+	s := q.slot(owner.ID)
+	if !s.Claimed.needsUnique(in.Unique) {
+		q.finish(owner.ID, s, s.Pending, &q.Counters.Superseded, cancelled(byReplace))
+		return in.ID, nil
+	}
+	// Only a message with the same ID can wait behind a claimed one. Taking that
+	// ID must replace neither more nor less than the caller has named.
+	if q.slot(in.ID).front() != nil || s.Pending != nil && !s.Pending.needsUnique(in.Unique) {
+		return "", uniqueHeld(q.name, owner.ID)
+	}
+	return owner.ID, nil
 }

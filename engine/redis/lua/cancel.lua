@@ -1,7 +1,17 @@
 function tx.cancel(ref)
-  local found, running = tx.writable(ref.Queue):cancel(ref.ID, ref.Generation)
-  if not found then refuse('notFound', ref.Queue, ref.ID) end
+  local q = tx.writable(ref.Queue)
+  local failed = q:cancelFailedParent(ref.ID, ref.Generation)
+  local live, running = q:cancel(ref.ID, ref.Generation)
+  if not failed and not live then refuse('notFound', ref.Queue, ref.ID) end
   return running
+end
+
+function Queue:cancelFailedParent(id, generation)
+  local m, failure = self:findFailed(id, generation)
+  if not m or not meta(m).Children then return false end
+  local n = {State = 'cancelled', Error = 'cancelled', EndedAt = tx.now}
+  self:endFailed(failure.Namespace or '', failure.FailedName, tx.failedOf(failure), n)
+  return true
 end
 
 function Queue:cancel(id, generation)
@@ -15,6 +25,7 @@ function Queue:cancel(id, generation)
         self:finish(id, s, m, 'Cancelled', {State = 'cancelled', Error = 'cancelled'})
       elseif not meta(m).Cancelled then
         self:writeSlot(id, s, replace(s, m, edited(m, {Cancelled = true})))
+        self:releaseUnique(id, m)
       end
     end
   end
@@ -42,7 +53,7 @@ function tx.runNow(ref)
   local s, list = old, selected(old, ref.Generation)
   if not list[1] then refuse('notFound', ref.Queue, ref.ID) end
   for _, m in ipairs(list) do
-    if m.NotBefore > tx.now then s = replace(s, m, with(m, {NotBefore = tx.now})) end
+    if m.NotBefore > tx.now then s = replace(s, m, with(m, {NotBefore = tx.now, DelayedAt = tx.now})) end
   end
   if s ~= old then q:putSlot(ref.ID, old, s) end
 end

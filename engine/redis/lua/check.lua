@@ -11,10 +11,10 @@ local function checkIndexed(x, member)
   check(redis.call('ZSCORE', INDEX, x.prefix .. member), 'missing index entry', x.prefix .. member)
 end
 
-function Queue:checkMessage(key, m)
+function Queue:checkMessage(key, id, m)
   check(m.Seq < self.Next and (not m.Lease or m.Lease.Fence <= tx.header.Fence), 'number that was never issued in', key)
   check(redis.call('HSTRLEN', PAYLOADS, m.Payload) == m.Size, 'missing or damaged payload of', key)
-  if m.Meta then self:checkMeta(key, m) end
+  if m.Meta then self:checkMeta(key, id, m) end
 end
 
 -- liveMeta returns the Meta of the message in a note, or NONE unless it is live.
@@ -22,11 +22,11 @@ local function liveMeta(name, n)
   return meta(n.ID and selected(tx.queue(name):slot(n.ID), n.Generation)[1] or NONE)
 end
 
-function Queue:checkMeta(key, m)
+function Queue:checkMeta(key, id, m)
   local x, live, failed = m.Meta, 0, 0
   check(self.Extended, 'queue not marked for the optional fields of', key)
   local owner = self:uniqueOwner(x.Unique) or NONE
-  check(not x.Unique or m.State == 'failed' or owner.Generation == m.Generation, 'unique key not held by', key)
+  check(not x.Unique or x.Cancelled or m.State == 'failed' or owner.ID == id and not owner.Expires, 'unique key not held by', key)
   if self:hides(m.State) then return end -- its children no longer update it
   for i = 0, (x.Children or 0) - 1 do
     local n = self:storedNote(childName(m.Generation, i))
@@ -48,7 +48,9 @@ local function checkNote(key, queue, name)
   if n.Expires then
     checkIndexed(index('expiry '), timeKey(n.Expires, queue, name))
   elseif find(name, '^unique:') then
-    check('unique:' .. (liveMeta(queue, n).Unique or '') == name, 'no live message holds', key)
+    local m = n.ID and q:findStored(n.ID, n.Generation)
+    local holds = needsUnique(m, sub(name, #'unique:' + 1)) and (m.State ~= 'failed' or tx.isRoot(m.Meta))
+    check(holds, 'no live message or failed flow holds', key)
   elseif not find(name, '^child:') then
     tx.failedOf(n)
   end
@@ -57,9 +59,10 @@ end
 local function checkPeriodic(key, queue, name)
   local q = tx.queue(queue)
   local p = q:periodic(name)
-  check(p.Next and p.Timing and p.Payload, 'unreadable record', key)
+  check(p.Next and p.PlannedAt and p.Timing and p.Payload, 'unreadable record', key)
   checkIndexed(q:index('periodic'), name .. '\t')
   checkIndexed(index('tick '), timeKey(p.Next, queue, name))
+  if p.PlannedAt > 0 then checkIndexed(index('plan '), timeKey(p.PlannedAt, queue, name)) end
 end
 
 -- checkHead checks the rule that updateHead maintains.
@@ -87,7 +90,7 @@ local function checkSlot(key, name, id)
   local keys = q:indexKeys(id, s)
   for i = 1, #keys, 2 do checkIndexed(keys[i], keys[i + 1]) end
   for _, m in ipairs(messages(s)) do
-    q:checkMessage(key, m)
+    q:checkMessage(key, id, m)
     if m == s.front and m.Key ~= '' then
       q:checkHead(m.Key)
     else
@@ -101,7 +104,7 @@ local function checkFailed(key, namespace, name)
   local q, member = tx.queue(f.Queue), namespace .. ' ' .. name .. '\t' .. f.ID
   checkIndexed(index('failed '), member)
   checkIndexed(q:index('origin'), member)
-  q:checkMessage(key, f.Message)
+  q:checkMessage(key, f.ID, f.Message)
   local n = q:outcomeNote(f.ID, f.Message.Generation)
   check(n.FailedName == name and (n.Namespace or '') == namespace, 'an outcome does not match', key)
 end
@@ -129,7 +132,8 @@ end
 local function checkEntry(key)
   local kind, name, rest = splitKey(key)
   local prefix = kind .. ' '
-  if kind ~= 'queue' and kind ~= 'failed' and kind ~= 'expiry' and kind ~= 'tick' then prefix = prefix .. name .. ' ' end
+  local spansQueues = {queue = true, failed = true, expiry = true, tick = true, plan = true, delay = true}
+  if not spansQueues[kind] then prefix = prefix .. name .. ' ' end
   if kind == 'key' then prefix = prefix .. string.match(rest, '^[^\t]*\t?') end
   local e = index(prefix):entry(sub(key, #prefix + 1))
   if kind == 'queue' then
@@ -141,8 +145,10 @@ local function checkEntry(key)
     if e.id ~= '' or not get(plainRecord, prefix .. e.key) then mismatch(e) end
   elseif kind == 'expiry' then
     tx.resolveNote(e)
-  elseif kind == 'tick' then
+  elseif kind == 'tick' or kind == 'plan' then
     tx.resolvePeriodic(e)
+  elseif kind == 'delay' then
+    tx.resolveDelay(e)
   else
     tx.queue(name):resolve(e)
   end

@@ -4,6 +4,7 @@ local MAX_DAMAGED = 1000
 function tx.claim(name, o)
   local q, out = tx.writable(name), {Deliveries = {}, Damaged = {}}
   local want = min(o.Max, MAX_CLAIM - tx.delivered)
+  if not tx.ticked and q:needsCorrection() then refuse('tickPending') end
   if q.Extended then
     q:awaitTick()
     want = min(want, (q:allowance()))
@@ -98,7 +99,7 @@ function Queue:deliver(id, s, o, out)
   end
   local failed = failures(m)
   m.Attempts = increment(m.Attempts, 'the attempt number')
-  m.State, m.NotBefore, m.Returned, m.Lease = 'processing', 0, '', tx.newLease(o)
+  m.State, m.NotBefore, m.DelayedAt, m.Returned, m.Lease = 'processing', 0, 0, '', tx.newLease(o)
   self:count('Claimed')
   if self.Settings.Rate then self:countClaim() end
   self:putSlot(id, s, newSlot(s.Claimed and s.Pending, m))

@@ -1,17 +1,31 @@
+local function kept(name, id, generation)
+  return {Queue = name, ID = id, Generation = generation, Revision = tx.revision(), Kept = true}
+end
+
 -- enqueue adds a message. flow is nil, or a Meta with its place in a flow.
 function tx.enqueue(name, message, flow)
   local q, id, x, owner = tx.writable(name), message.ID, nil, nil
-  local s = q:slot(id)
   if flow or message.Kind or message.Headers or message.Priority or message.Retention or message.Unique then
     needRest()
-    x, owner = tx.newMeta(message, flow or {}), q:uniqueOwner(message.Unique)
+    x = tx.newMeta(message, flow or {})
   end
-  local kept = message.IfExists == 'keep' and (owner or s.Pending or s.Claimed)
-  if kept then
-    return {Queue = name, ID = kept.ID or id, Generation = kept.Generation, Revision = tx.revision(), Kept = true}
-  elseif owner and not (s.Pending and s.Pending.Generation == owner.Generation) then
-    refuse('uniqueHeld', name, owner.ID)
-  elseif s.front and message.IfExists ~= 'replace' then
+  if q.Extended then
+    q:cancelDoomed(message)
+    owner = q:uniqueOwner(message.Unique)
+  end
+  if owner then
+    q:checkFailedRoot(owner.ID, owner.Generation)
+    if message.IfExists == 'keep' then return kept(name, owner.ID, owner.Generation) end
+    if message.IfExists ~= 'replace' or owner.Expires then refuse('uniqueHeld', name, owner.ID) end
+    id = q:replaceOwner(owner, message)
+  end
+  local s = q:slot(id)
+  local newest = s.Pending or s.Claimed
+  if not newest then
+    if flow and tx.isRoot(flow) then q:checkFailedRoot(id, '') end
+  elseif message.IfExists == 'keep' and not (newest.Meta and newest.Meta.Cancelled) then
+    return kept(name, id, newest.Generation)
+  elseif not message.IfExists then
     refuse('duplicate', name, id, leased(s.front) and 'processing' or 'pending')
   elseif s.Pending then
     q:finish(id, s, s.Pending, 'Superseded', {State = 'cancelled', Error = 'replaced'})
@@ -32,7 +46,7 @@ function Queue:newMessage(payload)
   self:count('Enqueued')
   return {
     Generation = token, Seq = seq, State = 'ready', Payload = token, Size = #payload, EnqueuedAt = tx.now,
-    NotBefore = 0, Key = '', Attempts = 0, Uncounted = 0, Expiries = 0, LastError = '', Returned = '',
+    NotBefore = 0, DelayedAt = 0, Key = '', Attempts = 0, Uncounted = 0, Expiries = 0, LastError = '', Returned = '',
   }
 end
 
@@ -40,7 +54,7 @@ function calls.enqueueBatch(name, batch)
   local out, refused = {}, {}
   for i, message in ipairs(batch) do
     local err, enqueued = catchAbort(tx.enqueue, name, message)
-    if err and err[1] ~= 'duplicate' and err[1] ~= 'uniqueHeld' then error(err) end
+    if err and err[1] ~= 'duplicate' and err[1] ~= 'uniqueHeld' and err[1] ~= 'flowFailed' then error(err) end
     if err then refused[#refused + 1] = {Index = i - 1, Err = err} end
     out[i] = enqueued
   end

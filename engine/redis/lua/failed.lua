@@ -43,12 +43,14 @@ function Queue:writeFailed(namespace, name, f, present)
   set(failedRecord, failedKey(namespace, name), present and f)
   index('failed '):set(member, present)
   self:index('origin'):set(member, present)
-  self.Counts.failed = self.Counts.failed + (present and 1 or -1)
+  local n, sign = self.Counts, present and 1 or -1
+  n.failed = n.failed + sign
+  n.failedBytes = n.failedBytes + sign * f.Message.Size
 end
 
 -- addFailed changes m, which must be a copy, and returns its outcome.
 function Queue:addFailed(namespace, name, id, m, at)
-  m.State, m.Lease, m.Returned, m.NotBefore = 'failed', nil, '', 0
+  m.State, m.Lease, m.Returned, m.NotBefore, m.DelayedAt = 'failed', nil, '', 0, 0
   self:writeFailed(namespace, name, {Queue = self.name, ID = id, FailedAt = at, Message = m}, true)
   return {State = 'failed', Error = m.LastError, Namespace = namespace, FailedName = name}
 end
@@ -81,19 +83,20 @@ function tx.resolveFailed(e)
   return namespace, name, f
 end
 
-function tx.reprocess(namespace, name, only)
-  local f = tx.failure(namespace, name, only)
+function tx.reprocess(name, o)
+  local f = tx.failure(o.Namespace, name, o.Only)
   local q = tx.writable(f.Queue)
   local s = q:slot(f.ID)
   if s.Claimed then refuse('inFlight', f.Queue, f.ID) end
   local m = copyMessage(f.Message)
   local x = meta(m)
   if (x.FailedChildren or 0) > 0 then refuse('childrenFailed', f.Queue, f.ID, x.FailedChildren) end
+  if x.LostChild and not o.WithoutChildren then refuse('childLost', f.Queue, f.ID) end
   local owner = q:uniqueOwner(x.Unique)
-  if owner then refuse('uniqueHeld', f.Queue, owner.ID) end
+  if owner and owner.Generation ~= m.Generation then refuse('uniqueHeld', f.Queue, owner.ID) end
   if x.LostChild then m = edited(m, {LostChild = false}) end
   m.Returned, m.Uncounted, m.Expiries = 'reprocessed', m.Attempts, 0
-  q:removeFailed(namespace, name, f, 'Reprocessed')
+  q:removeFailed(o.Namespace, name, f, 'Reprocessed')
   q:replaceFailure(f, NONE)
   q:putSlot(f.ID, s, newSlot(s.Pending, m))
   q:takeUnique(f.ID, m)
@@ -106,11 +109,16 @@ function tx.purge(namespace, name, only)
 end
 
 function Queue:purge(namespace, name, f)
+  self:endFailed(namespace, name, f, {State = 'failed', EndedAt = f.FailedAt, Error = f.Message.LastError})
+end
+
+function Queue:endFailed(namespace, name, f, n)
   local m = f.Message
-  local n = {ID = f.ID, Generation = m.Generation, State = 'failed', EndedAt = f.FailedAt, Error = m.LastError}
+  n.ID, n.Generation = f.ID, m.Generation
   self:removeFailed(namespace, name, f, 'Purged')
   self:replaceFailure(f, self:retained(m, n))
-  self:dropChildren(m, false)
+  self:releaseUnique(f.ID, m)
+  self:dropChildren(m, n.State == 'cancelled')
   self:childPurged(m, n)
 end
 

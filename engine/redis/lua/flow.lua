@@ -2,6 +2,10 @@ function tx.waiting(m)
   return (meta(m).LiveChildren or 0) > 0 and m.Attempts == 0
 end
 
+function tx.isRoot(x)
+  return x.Children and not x.Parent
+end
+
 function tx.enqueueFlow(f, parent, position, out)
   local n = f.Children[1] and #f.Children
   local x = {Children = n, LiveChildren = n, Parent = parent, Position = position, Optional = f.Optional or nil}
@@ -29,6 +33,13 @@ end
 function Queue:findFailed(id, generation)
   local n = self:outcomeNote(id, generation)
   if n.FailedName then return tx.failedOf(n).Message, n end
+end
+
+function Queue:checkFailedRoot(id, generation)
+  local m, n = self:findFailed(id, generation)
+  if m and tx.isRoot(meta(m)) then
+    refuse('flowFailed', {Queue = self.name, ID = id, Generation = m.Generation}, n.Namespace or '', n.FailedName)
+  end
 end
 
 -- updateParent stores n as the note of child and adds live to the parent's count.
@@ -65,7 +76,7 @@ end
 function Queue:childReprocessed(id, m)
   local parent, failure = self:updateParent(m, {ID = id, Generation = m.Generation}, 1, -1, false)
   if failure and not m.Meta.Optional and parent.Attempts == 0 and not parent.Meta.LostChild then
-    local err = catchAbort(tx.reprocess, failure.Namespace or '', failure.FailedName)
+    local err = catchAbort(tx.reprocess, failure.FailedName, {Namespace = failure.Namespace or ''})
     -- These refusals come before any change, and leave the parent failed.
     if err and err[1] ~= 'inFlight' and err[1] ~= 'childrenFailed' and err[1] ~= 'uniqueHeld' then error(err) end
   end
@@ -88,6 +99,22 @@ function tx.cancelPending(m)
   local parent = q:findStored(ref.ID, ref.Generation)
   if parent then return tx.cancelPending(parent) end
   return q:storedNote('flow:' .. ref.Generation).State == 'cancelled'
+end
+
+function Queue:cancelDoomed(message)
+  local owner = self:uniqueOwner(message.Unique)
+  for _, id in ipairs(owner and {owner.ID, message.ID} or {message.ID}) do
+    for _, m in ipairs(messages(self:slot(id))) do
+      if tx.cancelPending(m) then tx.cancelWithAncestors({Queue = self.name, ID = id, Generation = m.Generation}) end
+    end
+  end
+end
+
+function tx.cancelWithAncestors(ref)
+  local m = tx.queue(ref.Queue):findStored(ref.ID, ref.Generation)
+  if not m or meta(m).Cancelled then return end
+  tx.cancelWithAncestors(m.Meta.Parent)
+  tx.cancelChild(ref)
 end
 
 function Queue:dropChild(name)

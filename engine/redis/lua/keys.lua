@@ -68,6 +68,14 @@ local function addIndexKeys(keys, q, id, s, m)
     if m == s.Pending and (s.Claimed or m.State == 'scheduled') or m.Meta and tx.waiting(m) then rank = RANK_ABSENT end
     keys[n + 3], keys[n + 4] = q:keyIndex(m.Key), rank .. seq
   end
+  if m.State == 'scheduled' and m.DelayedAt ~= 0 then
+    n = #keys
+    keys[n + 1], keys[n + 2] = index('delay '), number(m.DelayedAt) .. ' ' .. q.name .. ' ' .. seq
+  end
+  if m.Returned == 'unhandled' then
+    n = #keys
+    keys[n + 1], keys[n + 2] = q:index('unhandled'), seq
+  end
   if m.Meta then q:addMetaKeys(keys, m, seq) end
 end
 

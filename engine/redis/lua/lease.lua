@@ -3,12 +3,15 @@
 function tx.newLease(o)
   local fence = increment(tx.header.Fence, 'the fence')
   assign(tx.header, 'Fence', fence)
-  return {Deadline = tx.after(o.Lease), Held = not o.WithoutHolder, Label = o.Label, Fence = fence, Nonce = tx.newToken()}
+  return {
+    Deadline = tx.after(o.Lease), RenewedAt = tx.now, Held = not o.WithoutHolder, Label = o.Label, Fence = fence,
+    Nonce = tx.newToken(),
+  }
 end
 
 local function renewed(l, length, progress)
   return {
-    Deadline = tx.after(length), Held = l.Held, Label = l.Label, Fence = l.Fence, Nonce = l.Nonce,
+    Deadline = tx.after(length), RenewedAt = tx.now, Held = l.Held, Label = l.Label, Fence = l.Fence, Nonce = l.Nonce,
     Progress = progress ~= '' and progress or l.Progress,
   }
 end

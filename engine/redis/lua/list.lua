@@ -8,7 +8,7 @@ function tx.entry(name, id, m)
   local x = m.Meta
   if x then
     e.Kind, e.Headers, e.Priority, e.Cancelling = x.Kind, x.Headers, x.Priority, x.Cancelled
-    e.Parent, e.Children, e.LiveChildren = x.Parent, x.Children, x.LiveChildren
+    e.Parent, e.Children, e.LiveChildren, e.LostChild = x.Parent, x.Children, x.LiveChildren, x.LostChild
   end
   if leased(m) then
     e.Receipt, e.Label, e.Fence = tx.receipt(name, id, m), m.Lease.Label, m.Lease.Fence
@@ -53,7 +53,11 @@ end
 function calls.show(name, id)
   local q, out = tx.queue(name), {}
   q:catchUp(0)
-  for i, m in ipairs(messages(q:visibleSlot(id))) do out[i] = tx.withPayload(tx.entry(name, id, m), m) end
+  local s = q:visibleSlot(id)
+  for i, m in ipairs(messages(s)) do
+    out[i] = tx.withPayload(tx.entry(name, id, m), m)
+    out[i].Blocker = q:blocker(id, s, m)
+  end
   return out[1] and out or refuse('notFound', name, id)
 end
 

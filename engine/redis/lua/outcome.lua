@@ -6,7 +6,11 @@ function Queue:ended(id, m, n)
   self:recordOutcome(m, n)
   if not m.Meta then return end
   if m.Meta.Awaited or m.Meta.Retention then tx.announce('#', m.Generation) end
-  self:releaseUnique(m, n)
+  if n.State == 'completed' then
+    self:startUniqueWindow(id, m)
+  elseif n.State ~= 'failed' or not tx.isRoot(m.Meta) then
+    self:releaseUnique(id, m)
+  end
   if n.State ~= 'failed' then self:dropChildren(m, n.Error == 'cancelled') end
   self:childEnded(m, n)
 end

@@ -6,7 +6,10 @@ function Queue:periodic(name)
 end
 
 function Queue:putPeriodic(name, p)
-  self.Counts.periodic = self.Counts.periodic + (p.Next and 1 or 0) - (self:periodic(name).Next and 1 or 0)
+  local old = self:periodic(name)
+  self.Counts.periodic = self.Counts.periodic + (p.Next and 1 or 0) - (old.Next and 1 or 0)
+  if (old.PlannedAt or 0) > 0 then index('plan '):set(timeKey(old.PlannedAt, self.name, name), false) end
+  if (p.PlannedAt or 0) > 0 then index('plan '):set(timeKey(p.PlannedAt, self.name, name), true) end
   self:putNamed('periodic', name, p, 'tick ', 'Next')
   tx.announce('+', self.name)
 end
@@ -15,7 +18,8 @@ function calls.setPeriodic(queue, name, p)
   local q = tx.writable(queue)
   local old = q:periodic(name)
   if old == NONE and q.Counts.periodic >= MAX_PERIODIC then refuse('tooManyPeriodic', queue) end
-  if equal(old.Timing, p.Timing) then p.Next = old.Next end
+  if equal(old.Timing, p.Timing) and not tx.tooFarAhead(old.PlannedAt) then p.Next, p.PlannedAt = old.Next, old.PlannedAt end
+  if old ~= NONE then p.LastID, p.LastGeneration, p.Skipped = old.LastID, old.LastGeneration, old.Skipped end
   if not equal(old, p) then q:putPeriodic(name, p) end
   return p.Next
 end
@@ -39,7 +43,8 @@ end
 function tx.resolvePeriodic(e)
   local q = queueOf(e)
   local p = q:periodic(e.id)
-  if timeKey(p.Next, q.name, e.id) ~= e.member then mismatch(e) end
+  local at = e.index == index('plan ') and p.PlannedAt or p.Next
+  if timeKey(at, q.name, e.id) ~= e.member then mismatch(e) end
   return {Queue = q.name, Name = e.id, Record = p}
 end
 
@@ -60,21 +65,35 @@ function Queue:awaitTick()
 end
 
 function calls.maintenance()
-  local due = {}
-  for i, e in ipairs(tx.dueEntries('tick ', MAX_TICKS)) do due[i] = tx.resolvePeriodic(e) end
-  return {Now = tx.now, Next = tx.nextTick() or 0, Sweep = tx.dueEntries('expiry ', 1)[1] ~= nil, Periodic = due}
+  local out = {
+    Now = tx.now, Next = tx.nextTick() or 0, Sweep = tx.dueEntries('expiry ', 1)[1] ~= nil, Periodic = {},
+    MisdatedTicks = {}, MisdatedDelays = tx.misdated('delay ', 1)[1] ~= nil,
+  }
+  for i, e in ipairs(tx.dueEntries('tick ', MAX_TICKS)) do out.Periodic[i] = tx.resolvePeriodic(e) end
+  for i, e in ipairs(tx.misdated('plan ', MAX_TICKS)) do out.MisdatedTicks[i] = tx.resolvePeriodic(e) end
+  return out
+end
+
+function Queue:lastTickWaits(p)
+  local m = p.LastID ~= '' and selected(self:slot(p.LastID), p.LastGeneration)[1]
+  return m and (m.Attempts == 0 or m.Returned == 'released' or m.Returned == 'unhandled')
 end
 
 function tx.tick(t)
   local q = tx.writable(t.Queue)
   local p = q:periodic(t.Name)
   if p.Next ~= t.Due or not equal(p.Timing, t.Timing) then return end
-  if t.ID ~= '' then
+  p = with(p, {Next = t.Next, PlannedAt = t.PlannedAt})
+  if t.ID ~= '' and not p.KeepAll and q:lastTickWaits(p) then
+    p.Skipped = p.Skipped + 1
+  elseif t.ID ~= '' then
     local m = with(p.Meta or NONE, {ID = p.ID ~= '' and p.ID or t.ID, Key = p.Key, Payload = p.Payload, IfExists = 'keep'})
     m.Retention = m.Retention and m.Retention * 1000
-    tx.enqueue(t.Queue, m)
+    local e = tx.enqueue(t.Queue, m)
+    if e.Kept then p.Skipped = p.Skipped + 1 end
+    p.LastID, p.LastGeneration = e.ID, e.Generation
   end
-  q:putPeriodic(t.Name, with(p, {Next = t.Next}))
+  q:putPeriodic(t.Name, p)
 end
 
 function calls.tick(ticks)

@@ -8,7 +8,7 @@ local function copyMessage(m)
     Generation = m.Generation, Seq = m.Seq, State = m.State, Payload = m.Payload, Size = m.Size,
     EnqueuedAt = m.EnqueuedAt, NotBefore = m.NotBefore, Key = m.Key, Attempts = m.Attempts,
     Uncounted = m.Uncounted, Expiries = m.Expiries, LastError = m.LastError, Returned = m.Returned,
-    Lease = m.Lease, Meta = m.Meta,
+    DelayedAt = m.DelayedAt, Lease = m.Lease, Meta = m.Meta,
   }
 end
 
@@ -25,22 +25,24 @@ local function encodeMessage(m)
   local l = m.Lease
   return {
     m.Generation, m.Seq, m.State, m.Payload ~= m.Generation and m.Payload, m.Size,
-    m.EnqueuedAt, m.NotBefore, m.Key, m.Attempts, m.Uncounted, m.Expiries, m.LastError, m.Returned,
-    l and {l.Deadline, l.Held, l.Label, l.Fence, l.Nonce, l.Progress} or m.Meta and false, m.Meta,
+    m.EnqueuedAt, m.NotBefore, m.Key, m.Attempts, m.Uncounted, m.Expiries, m.LastError, m.Returned, m.DelayedAt,
+    l and {l.Deadline, l.RenewedAt, l.Held, l.Label, l.Fence, l.Nonce, l.Progress} or m.Meta and false, m.Meta,
   }
 end
 
 local function decodeMessage(a)
   if not a then return nil end
-  local l = a[14]
+  local l = a[15]
   local m = {
     Generation = a[1], Seq = a[2], State = a[3], Payload = a[4] or a[1], Size = a[5],
     EnqueuedAt = a[6], NotBefore = a[7], Key = a[8], Attempts = a[9],
-    Uncounted = a[10], Expiries = a[11], LastError = a[12], Returned = a[13],
-    Lease = l and {Deadline = l[1], Held = l[2], Label = l[3], Fence = l[4], Nonce = l[5], Progress = l[6]} or nil,
-    Meta = a[15],
+    Uncounted = a[10], Expiries = a[11], LastError = a[12], Returned = a[13], DelayedAt = a[14],
+    Lease = l and {
+      Deadline = l[1], RenewedAt = l[2], Held = l[3], Label = l[4], Fence = l[5], Nonce = l[6], Progress = l[7],
+    } or nil,
+    Meta = a[16],
   }
-  assert(STATES[m.State] and m.Returned and failures(m) >= 0 and leased(m) == (m.State == 'processing'))
+  assert(STATES[m.State] and m.DelayedAt and failures(m) >= 0 and leased(m) == (m.State == 'processing'))
   return m
 end
 
@@ -75,7 +77,7 @@ local plainRecord = {encode = checkTable, decode = checkTable}
 
 -- A queue is buffered as its array. Operations change a decoded working copy.
 -- The array has six more elements once the queue needs any of them.
-local EMPTY_QUEUE = {0, 0, false, '', '', '', '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
+local EMPTY_QUEUE = {0, 0, false, '', '', '', '', 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0}
 
 local queueRecord = {
   encode = checkTable,
@@ -89,9 +91,10 @@ local function encodeQueue(q)
     n.ready, n.scheduled, n.blocked, n.processing, n.failed,
     c.Enqueued, c.Superseded, c.Claimed, c.Completed, c.Retried, c.Released,
     c.Reaped, c.Failed, c.Reprocessed, c.Cleared, c.Purged, c.Damaged,
+    q.WaitingSince, n.bytes, n.failedBytes,
   }
   if q.Extended or c.Cancelled > 0 then
-    a[25], a[26], a[27], a[28], a[29], a[30] = c.Cancelled, n.waiting, n.periodic, q.Extended, q.Settings, q.Window
+    a[28], a[29], a[30], a[31], a[32], a[33] = c.Cancelled, n.waiting, n.periodic, q.Extended, q.Settings, q.Window
   end
   return a
 end
@@ -99,15 +102,21 @@ end
 local function decodeQueue(a)
   return {
     Revision = a[1], Next = a[2], Paused = a[3], Cursor = a[4], Turn = a[5], Namespace = a[6], Removal = a[7],
-    Extended = a[28] or false, Settings = a[29] or NONE, Window = a[30] or false,
+    WaitingSince = a[25], Extended = a[31] or false, Settings = a[32] or NONE, Window = a[33] or false,
     Counts = {
       ready = a[8], scheduled = a[9], blocked = a[10], processing = a[11], failed = a[12],
-      waiting = a[26] or 0, periodic = a[27] or 0,
+      bytes = a[26], failedBytes = a[27], waiting = a[29] or 0, periodic = a[30] or 0,
     },
     Counters = {
       Enqueued = a[13], Superseded = a[14], Claimed = a[15], Completed = a[16], Retried = a[17], Released = a[18],
       Reaped = a[19], Failed = a[20], Reprocessed = a[21], Cleared = a[22], Purged = a[23], Damaged = a[24],
-      Cancelled = a[25] or 0,
+      Cancelled = a[28] or 0,
     },
   }
+end
+
+-- restartsWait reports whether the change from the array a to q sets WaitingSince.
+local function restartsWait(q, a)
+  local paused, ready, claimed = a[3], a[8], a[15]
+  return q.Counters.Claimed ~= claimed or paused and not q.Paused or ready == 0 and q.Counts.ready > 0
 end

@@ -1,10 +1,32 @@
 local MAX_PROMOTE = 256
+local MAX_STEP_BACK = 3 * 3600 * 1000
 local MAX_MILLIS = 253402300799999
 
 -- after returns the time at which a delay in microseconds ends, or 0 for none.
 function tx.after(delay)
   if delay <= 0 then return 0 end
   return min(tx.now + math.ceil((tx.micros + delay) / 1000), MAX_MILLIS)
+end
+
+-- setDelay makes m, which must be a copy, due after a delay in microseconds.
+function tx.setDelay(m, delay)
+  m.NotBefore, m.DelayedAt = tx.after(delay), delay > 0 and tx.now or 0
+end
+
+function tx.tooFarAhead(at)
+  return at > tx.now + MAX_STEP_BACK and tx.now >= tx.header.Created
+end
+
+-- misdated returns the first entries of the delay or plan index that must be
+-- computed again.
+function tx.misdated(prefix, limit)
+  if tx.now < tx.header.Created then return NONE end
+  return index(prefix):entries(number(tx.now + MAX_STEP_BACK + 1), LAST, limit)
+end
+
+function Queue:needsCorrection()
+  local n = self.Counts
+  return n.scheduled > 0 and tx.misdated('delay ', 1)[1] or n.periodic > 0 and tx.misdated('plan ', 1)[1]
 end
 
 -- stateOf returns the state that reads report for m.

@@ -51,7 +51,8 @@ function tx.release(r, o)
   local q, s = tx.claimed(r)
   if q:finishIfCancelled(r.ID, s) then return {Cancelled = true} end
   local m = unreaped(s.Claimed)
-  m.Returned, m.Lease, m.NotBefore, m.Uncounted = 'released', nil, tx.after(o.Delay), m.Uncounted + 1
+  m.Returned, m.Lease, m.Uncounted = o.Unhandled and 'unhandled' or 'released', nil, m.Uncounted + 1
+  tx.setDelay(m, o.Delay)
   q:count('Released')
   q:putSlot(r.ID, s, newSlot(s.Pending, m))
 end
@@ -66,7 +67,8 @@ function tx.retry(r, o)
     out.FailedName = q:giveUp(r.ID, s, m)
     return out
   end
-  m.Returned, m.Lease, m.NotBefore = 'retried', nil, tx.after(o.Delay)
+  m.Returned, m.Lease = 'retried', nil
+  tx.setDelay(m, o.Delay)
   q:count('Retried')
   q:putSlot(r.ID, s, newSlot(s.Pending, m))
   out.NotBefore = m.NotBefore

@@ -44,6 +44,7 @@ function Queue:save()
     if not self.deleted then index('queue '):set(number(revision) .. '\t' .. self.name, true) end
   end
   self.Revision = revision
+  if restartsWait(self, self.stored or EMPTY_QUEUE) then self.WaitingSince = tx.now end
   local hasWork = self.Removal == '' and self.Counts.ready + self.Counts.scheduled > 0
   local quiet = hasWork and self.Extended and tx.events[self.name] ~= '+' and self:stillLimited()
   tx.events[self.name] = quiet and '-' or hasWork and '+' or '='
@@ -119,6 +120,11 @@ function Queue:putSlot(id, old, s)
   if key ~= '' and key ~= before then self:updateHead(key) end
 end
 
+local function countMessage(counts, m, sign)
+  counts[m.State] = counts[m.State] + sign
+  counts.bytes = counts.bytes + sign * m.Size
+end
+
 -- account adds (sign 1) or removes (-1) the counts of s, and those of its index
 -- entries that other does not have.
 local function account(q, id, s, other, sign)
@@ -127,8 +133,8 @@ local function account(q, id, s, other, sign)
   for i = 1, #keys, 2 do
     if not contains(kept, keys[i], keys[i + 1]) then keys[i]:set(keys[i + 1], sign > 0) end
   end
-  if s.Claimed then n[s.Claimed.State] = n[s.Claimed.State] + sign end
-  if s.Pending then n[s.Pending.State] = n[s.Pending.State] + sign end
+  if s.Claimed then countMessage(n, s.Claimed, sign) end
+  if s.Pending then countMessage(n, s.Pending, sign) end
   if s.front.Meta or s.Pending and s.Pending.Meta then q:accountMeta(s, sign) end
 end
 

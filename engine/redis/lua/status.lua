@@ -93,7 +93,7 @@ function calls.due(names, at)
   for _, q in ipairs(queues) do
     if not q.Paused and q.Removal == '' then
       local tick, allowed, refill = q:nextTick(), q:allowance()
-      if tick and tick <= tx.now then return {Found = q.name} end
+      if tick and tick <= tx.now or q:needsCorrection() then return {Found = q.name} end
       noteTime(step, tick)
       noteTime(step, refill)
       if allowed > 0 then

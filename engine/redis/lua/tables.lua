@@ -1,7 +1,7 @@
 -- Records and payloads, and the commit. doc.go describes the three keys.
 
 local RECORDS, PAYLOADS = KEYS[1], KEYS[3]
-local FORMAT = 'holdfast 1'
+local FORMAT = 'holdfast 2'
 
 -- In these tables, false means that there is no value.
 local stored, written, kinds = {}, {}, {} -- records by key
@@ -91,7 +91,9 @@ function calls.create(id)
     tx.begin()
     refuse('exists')
   end
-  tx.header = {ID = id, Revision = -1, Fence = 0, Deletions = 0, Records = 2, Entries = 0, Payloads = 0}
+  tx.header = {
+    ID = id, Created = max(1, tx.now), Revision = -1, Fence = 0, Deletions = 0, Records = 2, Entries = 0, Payloads = 0,
+  }
   index(''):set(marker(id), true)
   addPayload(marker(id), '')
 end

@@ -5,6 +5,7 @@ package cron
 import (
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 	_ "time/tzdata" // every worker must know the zone, also in an empty container
@@ -41,7 +42,7 @@ func Parse(expression, zone string) (Schedule, error) {
 		return invalid("Cron", "must have at most %d bytes and no time zone", maxExpression)
 	}
 	const fields = gocron.Minute | gocron.Hour | gocron.Dom | gocron.Month | gocron.Dow
-	parsed, err := gocron.MustNewParser(fields | gocron.Descriptor | gocron.DowOrDom).WithMaxSearchYears(searchYears).Parse(expression)
+	parsed, err := gocron.MustNewParser(fields | gocron.Descriptor | gocron.DowOrDom | gocron.DomL).WithMaxSearchYears(searchYears).Parse(expression)
 	if err != nil {
 		return invalid("Cron", "%q is not MINUTE HOUR DAY MONTH WEEKDAY: %v", expression, err)
 	}
@@ -49,10 +50,40 @@ func Parse(expression, zone string) (Schedule, error) {
 	if !ok {
 		return invalid("Cron", "%q is not a calendar schedule; set Every for an interval", expression)
 	}
+	if err := checkRanges(expression); err != nil {
+		return invalid("Cron", "%q is not MINUTE HOUR DAY MONTH WEEKDAY: %v", expression, err)
+	}
 	if spec.Next(time.Unix(0, 0).UTC()).IsZero() {
 		return invalid("Cron", "%q matches no date; check the day and month", expression)
 	}
 	return Schedule{spec, location}, nil
+}
+
+// limits lists the fields of an expression. Sunday is 0 or 7.
+var limits = []struct {
+	name        string
+	least, most int
+}{{"minute", 0, 59}, {"hour", 0, 23}, {"day", 1, 31}, {"month", 1, 12}, {"weekday", 0, 7}}
+
+// checkRanges checks the numbers of an expression that the library has accepted.
+// It lets a range such as 25/2 or 25-3 wrap around, and ignores the end of *-70.
+func checkRanges(expression string) error {
+	for i, field := range strings.Fields(expression) {
+		limit := limits[i]
+		for item := range strings.SplitSeq(field, ",") {
+			span, _, _ := strings.Cut(item, "/")
+			first, last, isRange := strings.Cut(span, "-")
+			if item == "" || isRange && (first == "*" || first == "?") {
+				return fmt.Errorf("the %s %q is malformed", limit.name, field)
+			}
+			for _, text := range []string{first, last} {
+				if n, err := strconv.Atoi(text); err == nil && (n < limit.least || n > limit.most) {
+					return fmt.Errorf("the %s is %d, must be from %d to %d", limit.name, n, limit.least, limit.most)
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // Next returns the first tick after t, or the zero time if there is none.

@@ -103,6 +103,25 @@ func TestFebruary29(t *testing.T) {
 	}
 }
 
+func TestLastDayOfMonth(t *testing.T) {
+	for expression, want := range map[string]string{
+		"0 9 L * *":    "01-31 02-29 03-31 04-30",
+		"0 9 15,L * *": "01-15 01-31 02-15 02-29",
+		"0 9 L-1 * *":  "01-30 02-28 03-30 04-29",
+		"0 9 L 2 *":    "02-29 02-28 02-28 02-28",
+	} {
+		s := parse(t, expression, "Europe/Berlin")
+		var got []string
+		for at := time.Date(2028, 1, 1, 0, 0, 0, 0, s.zone); len(got) < 4; {
+			at = s.Next(at)
+			got = append(got, at.In(s.zone).Format("01-02"))
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%q: got %v, want %s", expression, got, want)
+		}
+	}
+}
+
 func TestParseNamesTheInvalidField(t *testing.T) {
 	refused := func(field, expression, zone string) {
 		_, err := Parse(expression, zone)
@@ -112,6 +131,8 @@ func TestParseNamesTheInvalidField(t *testing.T) {
 	}
 	for _, expression := range []string{
 		"", "0 0 30 2 *", "0 0 31 4,6 *", "* * * *", "* * * * * *", "60 * * * *", "*/0 * * * *", ", * * * *", "* , * * *",
+		"0 25/2 * * *", "60/5 * * * *", "0 25-3 * * *", "0 0 32/2 * *", "0 0 1 13/2 *", "0 0 * * 8/2", "0 0 * * 9-1", "0 0 5-0 * *",
+		"*-70 * * * *", "1,,2 * * * *", "0 0 L-31 * *", "0 0 LW * *", "0 L * * *",
 		"@every 1h", "@reboot", "@manual", "TZ=UTC * * * * *", "CRON_TZ=UTC @daily", strings.Repeat("1,", 200) + "1 * * * *",
 	} {
 		refused("Cron", expression, "UTC")
@@ -124,7 +145,7 @@ func TestParseNamesTheInvalidField(t *testing.T) {
 // An accepted expression always has a next tick, wherever the search starts.
 func FuzzNext(f *testing.F) {
 	zones := []string{"UTC", "America/New_York", "Australia/Lord_Howe", "America/Santiago", "Pacific/Apia", "Africa/Casablanca"}
-	for i, expression := range []string{"@weekly", "30 2 * * *", "*/7 1-3 1,15 jan-oct 7", "0 0 29 2 *", "5 * 30 12 ?"} {
+	for i, expression := range []string{"@weekly", "30 2 * * *", "*/7 1-3 1,15 jan-oct 7", "0 0 29 2 *", "5 * 30 12 ?", "0 0 L * *"} {
 		f.Add(expression, uint8(i), uint32(1e9)*uint32(i))
 	}
 	f.Fuzz(func(t *testing.T, expression string, zone uint8, seconds uint32) {

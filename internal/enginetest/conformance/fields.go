@@ -79,7 +79,7 @@ func fieldsInvalid(s *fixture) {
 		"Rate":        {S{Rate: -1, Per: minute}, S{Rate: 1}, S{Per: minute}},
 		"Per":         {S{Rate: 1, Per: -1}},
 		"Priority":    {M{Priority: -1}, M{Priority: queue.MaxPriority + 1}, P{Every: minute, Message: M{Priority: -1}}},
-		"UniqueFor":   {M{UniqueFor: minute}, M{Unique: "u", UniqueFor: -1}},
+		"UniqueFor":   {M{UniqueFor: minute}, M{Unique: "u", UniqueFor: -2}},
 		"Kind":        {M{Kind: "a\n"}},
 		"Headers": {
 			M{Headers: headersOf(queue.MaxHeaders+1, 2)}, M{Headers: headersOf(1, queue.MaxHeaderBytes+1)},

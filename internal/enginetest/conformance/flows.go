@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -18,6 +19,8 @@ var flowCases = []testCase{
 	{"a parent runs without one child", flowWithout},
 	{"reprocess an optional child", flowOptional},
 	{"the parent's ID or unique key is in use", flowParentTaken},
+	{"a failed flow is not repeated", flowFailedRepeat},
+	{"cancel a failed parent", flowCancelFailed},
 	{"cancel reaches the descendants", flowCancel},
 	{"cancel outlasts the removal of a parent", flowCancelRemoved},
 	{"cancel and remove a running parent", flowCancelRunning},
@@ -168,12 +171,18 @@ func flowWithout(s *fixture) {
 	s.update(queue.PurgeChange{FailedName: "a"})
 	s.reprocess("b")
 	s.wantStates(es, "failed unknown ready ready")
-	s.reprocess("p")
+	without := func() {
+		s.Helper()
+		equal(s, "lost child", s.showFailed("p").LostChild, true)
+		s.refusedAt(0, queue.ErrChildLost, queue.ReprocessChange{FailedName: "p"})
+		s.update(queue.ReprocessChange{FailedName: "p", Options: queue.ReprocessOptions{WithoutChildren: true}})
+	}
+	without()
 	s.fail(s.take(mail, "b").Receipt, "again")
 	s.cancel(es[3].Ref(), false)
 	s.reprocess("b")
 	s.wantStates(es, "failed unknown ready unknown")
-	s.reprocess("p")
+	without()
 	s.complete(mail, "b", "")
 	s.isOutcome(s.children(s.take(desk, "p").Receipt.Ref(), 3)[0], queue.Failed, "no")
 }
@@ -191,7 +200,7 @@ func flowOptional(s *fixture) {
 }
 
 func flowParentTaken(s *fixture) {
-	es := s.flow(with(node(desk, "p", node(mail, "a")), unique("u", 0)))
+	es := s.flow(node(spool, "root", with(node(desk, "p", node(mail, "a")), unique("u", 0))))[1:]
 	for _, m := range []queue.Message{message("p"), message("x", unique("u", 0))} {
 		s.fail(s.running(), "no")
 		s.enqueueBatch(desk, m)
@@ -202,6 +211,55 @@ func flowParentTaken(s *fixture) {
 		s.reprocess("p")
 		s.wantStates(es, "blocked ready")
 	}
+}
+
+func flowFailedRepeat(s *fixture) {
+	s.keepFailedIn(desk, "space")
+	byID := with(node(desk, "p", node(mail, "a"), node(mail, "b")), ifExists(queue.Keep))
+	byKey := with(byID, unique("u", 0))
+	byKey.Message.ID = ""
+	for _, f := range []queue.Flow{byKey, byID} {
+		for _, end := range []func(queue.Ref){
+			func(root queue.Ref) { s.cancel(root, false) },
+			func(root queue.Ref) {
+				s.update(queue.PurgeChange{FailedName: root.ID, Options: queue.PurgeOptions{Namespace: "space"}})
+			},
+		} {
+			root := s.flow(f)[0].Ref()
+			s.fail(s.running(), "no")
+			s.reprocess("a") // and the root with it
+			equal(s, "kept", s.flow(f)[0].Ref(), root)
+			s.fail(s.running(), "no")
+			s.complete(mail, "b", "")
+
+			err := s.refuses(queue.ErrFlowFailed, func() error { return errOf(s.Store.EnqueueFlow(s.ctx, f)) })
+			got, _ := errors.AsType[*queue.FailedFlowError](err)
+			equal(s, "error", *got, queue.FailedFlowError{Root: root, FailedName: root.ID, Namespace: "space"})
+			equal(s, "duplicate", errors.Is(err, queue.ErrDuplicate), false)
+			if f.Message.Unique != "" {
+				batch := []queue.Message{message("x", unique("u", 0), ifExists(queue.Replace))}
+				s.refuses(queue.ErrFlowFailed, func() error { return errOf(s.Store.EnqueueBatch(s.ctx, desk, batch)) })
+			}
+			end(root)
+			s.update(queue.PurgeChange{FailedName: "a"})
+		}
+	}
+}
+
+func flowCancelFailed(s *fixture) {
+	s.configure(mail, queue.Settings{Retention: minute})
+	s.configure(desk, queue.Settings{Retention: minute})
+	es := s.flow(node(desk, "p", node(desk, "m", node(mail, "a"), node(mail, "b")), node(mail, "c"), node(mail, "d")))
+	s.fail(s.running(), "no")
+	s.refuses(queue.ErrNotFound, func() error { return errOf(s.Store.Cancel(s.ctx, es[2].Ref())) })
+	s.cancel(es[1].Ref(), false)
+	s.wantStates(es, "failed cancelled failed cancelled ready ready")
+	s.refusedAt(0, queue.ErrChildLost, queue.ReprocessChange{FailedName: "p"})
+	r := s.take(mail, "c").Receipt
+	s.cancel(ref(desk, "p"), false)
+	s.release(r, 0)
+	s.wantStates(es, "cancelled cancelled failed cancelled cancelled cancelled")
+	s.wantCounters(desk, queue.Counters{Enqueued: 2, Failed: 2, Purged: 2})
 }
 
 func flowCancel(s *fixture) {

@@ -12,6 +12,7 @@ var periodicCases = []testCase{
 	{"each tick fires once", periodicOnce},
 	{"firing without a claim", periodicFire},
 	{"downtime", periodicDowntime},
+	{"a tick is skipped while the last one waits", periodicSkips},
 	{"a fixed ID does not overlap", periodicFixedID},
 	{"set, list and delete", periodicManage},
 	{"clock changes", periodicClockChanges},
@@ -92,6 +93,7 @@ func periodicFire(s *fixture) {
 
 func periodicDowntime(s *fixture) {
 	p := every(time.Hour)
+	p.KeepAll = true
 	s.setPeriodic(p)
 	s.fires(100*time.Hour+20*minute, 1)
 	s.fires(39*minute, 0)
@@ -109,6 +111,32 @@ func periodicDowntime(s *fixture) {
 	s.fires(time.Second, 1)
 }
 
+func periodicSkips(s *fixture) {
+	p := every(time.Second)
+	s.setPeriodic(p)
+	claim := func() queue.Receipt { return s.claim(mail, queue.ClaimOptions{})[0].Receipt }
+	s.pause(mail)
+	s.fires(time.Second, 1)
+	s.fires(time.Second, 0) // unclaimed
+	s.resume(mail)
+	s.release(claim(), 0)
+	s.fires(time.Second, 0)
+	s.must(s.Store.Release(s.ctx, claim(), queue.ReleaseOptions{Delay: time.Second, Unhandled: true}))
+	s.fires(time.Second, 0)
+	s.retry(claim(), queue.RetryOptions{Delay: time.Hour})
+	s.fires(time.Second, 1)
+	claim()
+	s.fires(time.Second, 1)
+
+	p.Message.Payload = []byte("2")
+	s.setPeriodic(p)
+	s.fires(time.Second, 0)
+	p.KeepAll = true
+	s.setPeriodic(p)
+	s.fires(time.Second, 1)
+	equal(s, "skipped", s.listPeriodic(1)[0].Skipped, 4)
+}
+
 func periodicFixedID(s *fixture) {
 	p := every(time.Second)
 	p.Message.ID = "a"
@@ -116,6 +144,7 @@ func periodicFixedID(s *fixture) {
 	s.fires(time.Second, 1)
 	r := s.running()
 	s.fires(time.Second, 0)
+	equal(s, "skipped", s.listPeriodic(1)[0].Skipped, 1)
 	s.ack(r)
 	s.fires(0, 0)
 	s.fires(time.Second, 1)
@@ -145,19 +174,19 @@ func periodicManage(s *fixture) {
 }
 
 func periodicClockChanges(s *fixture) {
-	year := max(s.Now().Year()+1, 2007)
+	nextYear := max(s.Now().Year()+1, 2007)
 	for _, c := range []struct {
 		cron          string
 		from          time.Time     // the clocks change on the first Sunday
 		first, second time.Duration // the ticks, from midnight UTC on their day
 	}{
-		{"30 2 * * *", time.Date(year, time.March, 8, 0, 0, 0, 0, time.UTC), 420 * minute, 390 * minute},
-		{"30 1 * * *", time.Date(year, time.November, 1, 0, 0, 0, 0, time.UTC), 330 * minute, 390 * minute},
+		{"30 2 * * *", time.Date(nextYear, time.March, 8, 0, 0, 0, 0, time.UTC), 420 * minute, 390 * minute},
+		{"30 1 * * *", time.Date(nextYear, time.November, 1, 0, 0, 0, 0, time.UTC), 330 * minute, 390 * minute},
 	} {
 		sunday := c.from.AddDate(0, 0, (7-int(c.from.Weekday()))%7)
 		s.Advance(sunday.Sub(s.Now()))
 		p := every(0)
-		p.Cron, p.Zone = c.cron, "America/New_York"
+		p.Cron, p.Zone, p.KeepAll = c.cron, "America/New_York", true
 		s.sameTime("first tick", s.setPeriodic(p), sunday.Add(c.first))
 		s.fires(c.first, 1)
 		s.fires(2*time.Hour, 0)

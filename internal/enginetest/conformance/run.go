@@ -15,11 +15,15 @@ type Engine struct {
 	Store queue.Store
 
 	// Now reads the engine's fake clock. It must start at a whole millisecond
-	// between the years 1971 and 9000, and move only by Advance.
+	// between the years 1971 and 9000, and move only by Advance and Jump.
 	Now func() time.Time
 
 	// Advance moves the clock forward and makes blocked calls read it again.
 	Advance func(d time.Duration)
+
+	// Jump sets the wall clock forward or back, while no time passes. Nil: Advance,
+	// for an engine that has no other clock.
+	Jump func(d time.Duration)
 
 	// Parked returns the number of calls blocked in any Wait method. If it is
 	// nil, a test may send its wake-up before the call has blocked.
@@ -84,6 +88,8 @@ var groups = []struct {
 	{"flows", flowCases},
 	{"periodic", periodicCases},
 	{"limits", limitCases},
+	{"clocks", clockCases},
+	{"health", healthCases},
 	{"fields", fieldCases},
 	{"close", closeCases},
 }
@@ -111,6 +117,9 @@ func newFixture(t *testing.T, e Engine) *fixture {
 	}
 	if now := e.Now(); !now.Equal(now.Truncate(time.Millisecond)) || now.Year() < 1971 || now.Year() >= 9000 {
 		t.Fatalf("the engine's clock begins at %s: want a whole millisecond between 1971 and 9000", now)
+	}
+	if e.Jump == nil {
+		e.Jump = e.Advance
 	}
 	if e.MaxPayloadBytes == 0 {
 		e.MaxPayloadBytes = queue.DefaultMaxPayloadBytes

@@ -60,7 +60,10 @@ func (s *fixture) list(name string, revision uint64) []queue.Entry {
 		}
 		one := shown[e.ID][0]
 		shown[e.ID] = shown[e.ID][1:]
-		e.Payload = one.Payload
+		if pending := e.State != queue.Processing; pending != (one.Blocker.Reason != "") {
+			s.Fatalf("%s/%s is %s, with the blocker %q", name, e.ID, e.State, one.Blocker)
+		}
+		e.Payload, one.Blocker = one.Payload, queue.Blocker{}
 		if got, want := entryLine(one), entryLine(e); got != want {
 			s.Fatalf("Show and List differ\nshow: %s\nlist: %s", got, want)
 		}

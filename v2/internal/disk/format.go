@@ -27,7 +27,7 @@ const (
 	version  = 2
 
 	// indexFeature is required in every state. Earlier layouts lack it.
-	indexFeature = "index-2"
+	indexFeature = "index-3"
 
 	recordsStart = `,"records":[` + "\n"
 

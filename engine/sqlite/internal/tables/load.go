@@ -46,6 +46,9 @@ func (s source) Load(from, to string, limit int, add func(string, any)) (end str
 			add(copyKey, s.header.copying)
 		}
 		return r.end, nil
+	case from == createdKey:
+		add(createdKey, s.header.created)
+		return r.end, nil
 	case from == fenceKey:
 		if s.header.Fence != 0 {
 			add(fenceKey, s.header.Fence)

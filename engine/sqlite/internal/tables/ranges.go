@@ -18,14 +18,17 @@ type keyRange struct {
 
 // These records are columns of the header.
 const (
-	copyKey  = "copy"
-	fenceKey = "fence"
+	copyKey    = "copy"
+	createdKey = "created"
+	fenceKey   = "fence"
 )
 
 // ranges is sorted by key. INDEXED BY keeps the plans independent of statistics.
 var ranges = []keyRange{
 	byState("blocked", "blocked", 0),
 	{start: copyKey, end: copyKey + "\x00"},
+	{start: createdKey, end: createdKey + "\x00"},
+	index("delay", "holdfast_messages INDEXED BY holdfast_by_delay WHERE state = 'scheduled' AND delayed_at <> 0 AND", number("delayed_at"), word("queue"), number("seq")),
 	index("due", "holdfast_messages INDEXED BY holdfast_by_time WHERE state = 'scheduled' AND", word("queue"), number("not_before"), number("seq")),
 	byTime("expiry", "holdfast_notes INDEXED BY holdfast_notes_by_time WHERE expires <> 0 AND", "expires"),
 	primary("failed", failed, word("namespace"), word("name")),
@@ -36,6 +39,7 @@ var ranges = []keyRange{
 	primary("note", notes, word("queue"), word("name")),
 	index("origin", "holdfast_failed INDEXED BY holdfast_failed_by_queue WHERE", word("queue"), word("namespace"), word("name")),
 	primary("periodic", periodic, word("queue"), word("name")),
+	byTime("plan", "holdfast_periodic INDEXED BY holdfast_periodic_by_plan WHERE planned_at <> 0 AND", "planned_at"),
 	index("priority", "holdfast_messages INDEXED BY holdfast_by_priority WHERE prioritized = 1 AND", word("queue"), number("priority_rank"), number("seq")),
 	byState("processing", "processing", 0),
 	primary("queue", queues, word("name")),
@@ -44,6 +48,7 @@ var ranges = []keyRange{
 	primary("slot", messages, word("queue"), word("id")),
 	byTime("tick", "holdfast_periodic INDEXED BY holdfast_periodic_by_time WHERE", "next_tick"),
 	index("turn", "holdfast_messages INDEXED BY holdfast_by_ready_key WHERE key_head = 1 AND", word("queue"), text("key")),
+	index("unhandled", "holdfast_messages INDEXED BY holdfast_unhandled WHERE returned = 'unhandled' AND", word("queue"), number("seq")),
 }
 
 // lastRange is an empty range after every key.

@@ -91,6 +91,7 @@ func (r *queueRow) columns(list []column) []column {
 		{"total_completed", &c.Completed}, {"total_retried", &c.Retried}, {"total_released", &c.Released},
 		{"total_reaped", &c.Reaped}, {"total_failed", &c.Failed}, {"total_reprocessed", &c.Reprocessed},
 		{"total_cleared", &c.Cleared}, {"total_purged", &c.Purged}, {"total_damaged", &c.Damaged},
+		{"waiting_since", &r.WaitingSince}, {"live_bytes", &n.Bytes}, {"failed_bytes", &n.FailedBytes},
 	}...)
 }
 
@@ -167,6 +168,7 @@ func (r *liveRow) columns(list []column) []column {
 		{"not_before", &r.NotBefore}, {"returned", &r.Returned}, {"fence", &l.Fence}, {"deadline", &l.Deadline},
 		{"label", &l.Label}, {"holder", &l.Holder}, {"boot_id", &l.BootID}, {"lease_end", &r.leaseEnd},
 		{"progress", &l.Progress}, {"prioritized", &r.prioritized}, {"priority_rank", &r.priorityRank},
+		{"delayed_at", &r.DelayedAt}, {"renewed_at", &l.RenewedAt},
 	}...)
 }
 
@@ -238,7 +240,8 @@ func (r *periodicRow) columns(list []column) []column {
 	return append(list, []column{
 		{"queue", &r.queue}, {"name", &r.name}, {"next_tick", &r.Next}, {"cron", &t.Cron}, {"zone", &t.Zone},
 		{"every_ms", &t.Every}, {"skip_missed", &r.Skip}, {"id", &r.ID}, {"key", &r.Key}, {"meta", &r.meta},
-		{"payload", &r.Payload},
+		{"payload", &r.Payload}, {"planned_at", &r.PlannedAt}, {"keep_all", &r.KeepAll}, {"last_id", &r.LastID},
+		{"last_generation", &r.LastGeneration}, {"skipped", &r.Skipped},
 	}...)
 }
 

@@ -46,7 +46,7 @@ func TestEveryFieldHasAColumn(t *testing.T) {
 	r.Queue.Import = core.OpenImport{} // only the file engine opens imports
 	pending, failed := r.Slot.Pending, r.Failed.Message
 	pending.Lease, pending.Returned = nil, ""
-	failed.Lease, failed.Returned, failed.NotBefore, failed.State = nil, "", 0, queue.Failed
+	failed.Lease, failed.Returned, failed.NotBefore, failed.DelayedAt, failed.State = nil, "", 0, 0, queue.Failed
 
 	for key, want := range map[string]any{"queue q": r.Queue, "slot q a": r.Slot, "failed n a": r.Failed, "note q a": r.Note, "periodic q a": r.Periodic} {
 		for m := range core.Refs(key, want) {
@@ -67,7 +67,7 @@ func TestEveryFieldHasAColumn(t *testing.T) {
 }
 
 func TestSchemaChangesWithItsVersion(t *testing.T) {
-	if got := fmt.Sprintf("%d %08x", version, crc32.ChecksumIEEE([]byte(schema))); got != "2 a021e88c" {
+	if got := fmt.Sprintf("%d %08x", version, crc32.ChecksumIEEE([]byte(schema))); got != "3 2aa12d90" {
 		t.Errorf("version and checksum are %q: existing stores will be refused, so raise the version", got)
 	}
 }

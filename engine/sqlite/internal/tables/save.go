@@ -29,8 +29,8 @@ func (t *Tables) Save() error {
 		}
 	}
 	t.Revision++
-	_, err = t.conn.Exec("UPDATE holdfast_store SET revision = ?, fence = ?, payloads = ?, copying = ?, writers = ?",
-		&t.Revision, &t.Fence, &t.lastPayload, &t.copying, &t.Writers)
+	_, err = t.conn.Exec("UPDATE holdfast_store SET created = ?, revision = ?, fence = ?, payloads = ?, copying = ?, writers = ?",
+		&t.created, &t.Revision, &t.Fence, &t.lastPayload, &t.copying, &t.Writers)
 	return err
 }
 
@@ -72,6 +72,9 @@ func (t *Tables) saveRecord(c overlay.Change) error {
 	switch {
 	case c.Key == fenceKey:
 		t.Fence, _ = c.New.(uint64)
+		return nil
+	case c.Key == createdKey:
+		t.created, _ = c.New.(int64)
 		return nil
 	case c.Key == copyKey:
 		t.copying, _ = c.New.(string)

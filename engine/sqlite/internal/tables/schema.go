@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"strings"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
@@ -27,7 +28,7 @@ type Conn interface {
 }
 
 // version must change with every change to schema.sql, comments included.
-const version = 2
+const version = 3
 
 //go:embed schema.sql
 var schema string
@@ -35,13 +36,14 @@ var schema string
 func statements() []string { return strings.Split(strings.TrimSuffix(schema, ";\n"), ";\n\n") }
 
 // Create creates the tables of an empty store.
-func Create(c Conn, id string) error {
+func Create(c Conn, id string, now core.Instant) error {
 	for _, statement := range statements() {
 		if _, err := c.Exec(statement); err != nil {
 			return err
 		}
 	}
-	_, err := c.Exec("INSERT INTO holdfast_store (id, version) VALUES (?, ?)", &id, new(int64(version)))
+	created := core.CreatedRecord(now).Value.(int64)
+	_, err := c.Exec("INSERT INTO holdfast_store (id, version, created) VALUES (?, ?, ?)", &id, new(int64(version)), &created)
 	return err
 }
 
@@ -80,18 +82,18 @@ func checkVersion(v int64) error {
 
 // Header is the row of holdfast_store.
 type Header struct {
-	ID              string
-	Revision, Fence uint64
-	Writers         string
-	lastPayload     int64
-	copying         string
+	ID                   string
+	Revision, Fence      uint64
+	Writers              string
+	created, lastPayload int64
+	copying              string
 }
 
 // ReadHeader reads the header and checks the schema version.
 func ReadHeader(c Conn) (h Header, err error) {
 	var v, rows int64
-	err = c.Query("SELECT id, version, revision, fence, payloads, copying, writers FROM holdfast_store", nil,
-		[]any{&h.ID, &v, &h.Revision, &h.Fence, &h.lastPayload, &h.copying, &h.Writers}, func() bool { rows++; return true })
+	err = c.Query("SELECT id, version, created, revision, fence, payloads, copying, writers FROM holdfast_store", nil,
+		[]any{&h.ID, &v, &h.created, &h.Revision, &h.Fence, &h.lastPayload, &h.copying, &h.Writers}, func() bool { rows++; return true })
 	if err == nil && rows != 1 {
 		err = corrupt("holdfast_store has %d rows", rows)
 	}

@@ -1,6 +1,7 @@
 CREATE TABLE holdfast_store ( -- one row. Change these tables only through Holdfast
   id       TEXT NOT NULL,
   version  INTEGER NOT NULL,           -- of this schema
+  created  INTEGER NOT NULL,           -- Unix milliseconds
   revision INTEGER NOT NULL DEFAULT 0, -- commits so far
   fence    INTEGER NOT NULL DEFAULT 0, -- of the latest claim
   payloads INTEGER NOT NULL DEFAULT 0, -- the latest payload_id
@@ -17,6 +18,9 @@ CREATE TABLE holdfast_queues (
   failed            INTEGER NOT NULL DEFAULT 0,
   waiting           INTEGER NOT NULL DEFAULT 0, -- blocked parents with live children
   periodic          INTEGER NOT NULL DEFAULT 0,
+  live_bytes        INTEGER NOT NULL DEFAULT 0, -- of payloads
+  failed_bytes      INTEGER NOT NULL DEFAULT 0,
+  waiting_since     INTEGER NOT NULL DEFAULT 0, -- ready messages have seen no claim since then
   retention_ms      INTEGER NOT NULL DEFAULT 0,
   concurrency       INTEGER NOT NULL DEFAULT 0,
   rate              INTEGER NOT NULL DEFAULT 0,
@@ -57,6 +61,7 @@ CREATE TABLE holdfast_messages ( -- times are Unix milliseconds. 0 and '' mean n
   generation    TEXT NOT NULL,
   enqueued_at   INTEGER NOT NULL DEFAULT 0,
   not_before    INTEGER NOT NULL DEFAULT 0,
+  delayed_at    INTEGER NOT NULL DEFAULT 0, -- when not_before was computed, unless the producer chose it
   attempts      INTEGER NOT NULL DEFAULT 0,
   uncounted     INTEGER NOT NULL DEFAULT 0, -- attempts that were released or reprocessed
   expiries      INTEGER NOT NULL DEFAULT 0, -- attempts that were reaped
@@ -65,6 +70,7 @@ CREATE TABLE holdfast_messages ( -- times are Unix milliseconds. 0 and '' mean n
   payload_bytes INTEGER NOT NULL,
   fence         INTEGER NOT NULL DEFAULT 0, -- set while the last receipt is valid
   deadline      INTEGER NOT NULL DEFAULT 0,
+  renewed_at    INTEGER NOT NULL DEFAULT 0, -- when the deadline was computed, if there is no boot_id
   label         TEXT NOT NULL DEFAULT '',
   holder        TEXT NOT NULL DEFAULT '',
   boot_id       TEXT NOT NULL DEFAULT '',
@@ -78,6 +84,10 @@ CREATE TABLE holdfast_messages ( -- times are Unix milliseconds. 0 and '' mean n
 CREATE INDEX holdfast_by_state ON holdfast_messages (state, key_head, queue, seq);
 
 CREATE INDEX holdfast_by_time ON holdfast_messages (queue, not_before, seq) WHERE state = 'scheduled';
+
+CREATE INDEX holdfast_by_delay ON holdfast_messages (delayed_at, queue, seq) WHERE state = 'scheduled' AND delayed_at <> 0;
+
+CREATE INDEX holdfast_unhandled ON holdfast_messages (queue, seq) WHERE returned = 'unhandled';
 
 CREATE INDEX holdfast_by_key ON holdfast_messages (queue, key, key_rank, seq) WHERE key <> '';
 
@@ -146,18 +156,25 @@ SELECT queue AS parent_queue, substr(name, 7, length(name) - 11) AS parent_gener
 FROM holdfast_notes WHERE name GLOB 'child:*';
 
 CREATE TABLE holdfast_periodic (
-  queue       TEXT NOT NULL,
-  name        TEXT NOT NULL,
-  next_tick   INTEGER NOT NULL,
-  cron        TEXT NOT NULL DEFAULT '',
-  zone        TEXT NOT NULL DEFAULT '',
-  every_ms    INTEGER NOT NULL DEFAULT 0,
-  skip_missed INTEGER NOT NULL DEFAULT 0,
-  id          TEXT NOT NULL DEFAULT '',
-  key         TEXT NOT NULL DEFAULT '',
-  meta        TEXT NOT NULL DEFAULT '',
-  payload     TEXT NOT NULL,
+  queue           TEXT NOT NULL,
+  name            TEXT NOT NULL,
+  next_tick       INTEGER NOT NULL,
+  planned_at      INTEGER NOT NULL DEFAULT 0, -- when next_tick was computed
+  cron            TEXT NOT NULL DEFAULT '',
+  zone            TEXT NOT NULL DEFAULT '',
+  every_ms        INTEGER NOT NULL DEFAULT 0,
+  skip_missed     INTEGER NOT NULL DEFAULT 0,
+  keep_all        INTEGER NOT NULL DEFAULT 0,
+  skipped         INTEGER NOT NULL DEFAULT 0, -- ticks, because of an earlier message
+  last_id         TEXT NOT NULL DEFAULT '',   -- of the latest message
+  last_generation TEXT NOT NULL DEFAULT '',
+  id              TEXT NOT NULL DEFAULT '',
+  key             TEXT NOT NULL DEFAULT '',
+  meta            TEXT NOT NULL DEFAULT '',
+  payload         TEXT NOT NULL,
   PRIMARY KEY (queue, name)
 ) STRICT, WITHOUT ROWID;
 
 CREATE INDEX holdfast_periodic_by_time ON holdfast_periodic (next_tick, queue, name);
+
+CREATE INDEX holdfast_periodic_by_plan ON holdfast_periodic (planned_at, queue, name) WHERE planned_at <> 0;

@@ -1,0 +1,42 @@
+function Queue:blockedBy(reason, e)
+  if not e then refuse('inconsistent', 'missing index entry for the blocker of a message in', self.name) end
+  local _, m = self:resolve(e)
+  return {Reason = reason, Message = {Queue = self.name, ID = e.id, Generation = m.Generation}}
+end
+
+function Queue:firstLiveChild(parent)
+  for i = 0, parent.Meta.Children - 1 do
+    local n = self:storedNote(childName(parent.Generation, i))
+    if not n.State then return {Queue = n.Queue, ID = n.ID, Generation = n.Generation} end
+  end
+end
+
+function Queue:claimBlocker(m)
+  local allowed, refill = self:allowance()
+  if self.Paused then return {Reason = 'paused'} end
+  if refill then return {Reason = 'rate', Until = refill} end
+  if allowed == 0 then return self:blockedBy('concurrency', self:index('processing'):first('', LAST)) end
+  local first = self:prioritized(1)[1]
+  if first then
+    local _, other = self:resolve(first)
+    if other.Meta.Priority > (meta(m).Priority or 0) then return self:blockedBy('priority', first) end
+  end
+  return {Reason = 'workers'}
+end
+
+-- blocker returns the queue.Blocker of the message m of s, or nil if it is leased.
+function Queue:blocker(id, s, m)
+  if leased(m) then
+    return nil
+  elseif m ~= s.front then
+    return {Reason = 'generation', Message = {Queue = self.name, ID = id, Generation = s.front.Generation}}
+  elseif tx.waiting(m) then
+    return {Reason = 'children', Message = self:firstLiveChild(m)}
+  elseif tx.stateOf(m) == 'scheduled' then
+    local reasons = {[''] = 'schedule', unhandled = 'unhandled_kind'}
+    return {Reason = reasons[m.Returned] or 'backoff', Until = m.NotBefore}
+  elseif m.State == 'blocked' then
+    return self:blockedBy('key', self:keyIndex(m.Key):first('', RANK_ABSENT))
+  end
+  return self:claimBlocker(m)
+end

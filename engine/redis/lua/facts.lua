@@ -1,0 +1,67 @@
+local CLOCK_TOLERANCE = 60000
+local SAMPLE_SIZE = 100
+
+local function timeOf(e)
+  return tonumber(string.match(e.key, '^%l(%d+) ') or mismatch(e))
+end
+
+function calls.storeFacts()
+  local out, seen = {Now = tx.now, Created = tx.header.Created, Ahead = 0, Ticks = {}}, {}
+  for _, prefix in ipairs({'delay ', 'plan '}) do
+    local e = index(prefix):first(number(tx.now + CLOCK_TOLERANCE + 1), LAST)
+    if e then out.Ahead = max(out.Ahead, timeOf(e)) end
+  end
+  for _, e in ipairs(tx.dueEntries('tick ', MAX_CLAIM)) do
+    local name = string.match(e.key, ' (.*)') or mismatch(e)
+    if not seen[name] then
+      seen[name] = true
+      out.Ticks[#out.Ticks + 1] = {Queue = name, Name = e.id, Due = timeOf(e)}
+    end
+  end
+  return out
+end
+
+function Queue:addLeaseFacts(out)
+  local leases = self:index('lease')
+  local first = leases:first('', number(tx.now + 1))
+  out.OverdueSince = first and timeOf(first)
+  for _, e in ipairs(leases:entries(number(tx.now + MAX_STEP_BACK), NEVER, SAMPLE_SIZE)) do
+    local _, m = self:resolve(e)
+    if tx.tooFarAhead(m.Lease.RenewedAt) then
+      out.LeaseAhead = e.id
+      return
+    end
+  end
+end
+
+function Queue:addUnhandledFacts(out)
+  local x, seen = self:index('unhandled'), {}
+  out.Unhandled, out.Kinds = x:count(LAST), {}
+  for _, e in ipairs(x:entries('', LAST, min(out.Unhandled, SAMPLE_SIZE))) do
+    local _, m = self:resolve(e)
+    local kind = meta(m).Kind or ''
+    if not seen[kind] then
+      seen[kind] = true
+      out.Kinds[#out.Kinds + 1] = kind
+    end
+  end
+end
+
+function Queue:facts()
+  local n = self.Counts
+  local out = {Name = self.name, WaitingSince = self.WaitingSince, Bytes = n.bytes, FailedBytes = n.failedBytes}
+  local m = n.ready == 0 and self:nextDue()
+  if m and (out.WaitingSince < m.NotBefore or out.WaitingSince > tx.now) then out.WaitingSince = m.NotBefore end
+  tx.promoted = 0
+  out.Status = self:status()
+  out.RateLimited = select(2, self:allowance()) ~= nil
+  if out.Status.Processing > 0 then self:addLeaseFacts(out) end
+  if out.Status.Pending > 0 then self:addUnhandledFacts(out) end
+  return out
+end
+
+function calls.queueFacts(names)
+  local out = {}
+  for i, name in ipairs(names) do out[i] = tx.queue(name):facts() end
+  return out
+end

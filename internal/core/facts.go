@@ -1,0 +1,115 @@
+package core
+
+import (
+	"slices"
+
+	"example.com/holdfast/queue"
+)
+
+// These reads collect the facts for a health report. store_health.go judges
+// them, so that a state machine on a server needs no copy of those rules.
+
+// StoreFacts describes the store at its time Now.
+type StoreFacts struct {
+	Now, Created int64
+
+	// Ahead is a time at which a delay or tick was computed, if that is more than
+	// clockTolerance after Now.
+	Ahead int64
+
+	Ticks []DueTick // the earliest of each queue
+}
+
+// DueTick is a tick that has not been fired.
+type DueTick struct {
+	Queue, Name string
+	Due         int64
+}
+
+// QueueFacts describes one queue.
+type QueueFacts struct {
+	Name   string
+	Status queue.QueueStatus
+
+	WaitingSince int64 // the ready messages have seen no claim since then
+	RateLimited  bool
+	OverdueSince int64  // the earliest end of an expired lease
+	LeaseAhead   string // ID of a message that was leased while the clock was far ahead
+
+	Unhandled int      // messages that a worker released as unhandled
+	Kinds     []string // of the oldest of them
+
+	Bytes, FailedBytes int64
+}
+
+const (
+	clockTolerance = 60000 // milliseconds
+	sampleSize     = 100   // messages examined for one fact
+)
+
+func (tx *Tx) storeFacts() StoreFacts {
+	out := StoreFacts{Now: tx.Now.Millis(), Created: tx.created()}
+	for _, index := range []string{delayIndex, planIndex} {
+		for _, e := range tx.entriesAfter(index, out.Now+clockTolerance, 1) {
+			out.Ahead = max(out.Ahead, timeOf(e))
+		}
+	}
+	seen := map[string]bool{}
+	for _, e := range tx.dueEntries(tickIndex, queue.MaxClaim) {
+		if name := queueOf(e); !seen[name] {
+			seen[name] = true
+			out.Ticks = append(out.Ticks, DueTick{name, e.id, timeOf(e)})
+		}
+	}
+	return out
+}
+
+func (q *queueTx) facts() QueueFacts {
+	out := QueueFacts{Name: q.name, WaitingSince: q.WaitingSince, Bytes: q.Counts.Bytes, FailedBytes: q.Counts.FailedBytes}
+	if q.Counts.Ready == 0 {
+		// No commit records that a scheduled message has come due.
+		if m := q.nextDue(); m != nil && (q.WaitingSince < m.NotBefore || q.WaitingSince > q.tx.Now.Millis()) {
+			out.WaitingSince = m.NotBefore
+		}
+	}
+	q.tx.promoted = 0
+	out.Status = q.status()
+	_, refill := q.allowance()
+	out.RateLimited = refill != 0
+	if out.Status.Processing > 0 {
+		q.addLeaseFacts(&out)
+	}
+	if out.Status.Pending > 0 {
+		q.addUnhandledFacts(&out)
+	}
+	return out
+}
+
+func (q *queueTx) addLeaseFacts(out *QueueFacts) {
+	now := q.tx.Now
+	for g := range q.tx.leaseGroups(prefix(leaseIndex, q.name)) {
+		for _, e := range q.tx.entries(g.prefix, q.expiredEnd(g), 1) {
+			_, m := q.resolve(e)
+			out.OverdueSince = earliest(out.OverdueSince, m.Lease.endedAt(now))
+		}
+		if g.boot != "" {
+			continue // setting the wall clock does not affect these
+		}
+		for _, e := range q.tx.entries(g.prefix+number(now.Millis()+maxStepBack), g.prefix+never, sampleSize) {
+			if _, m := q.resolve(e); q.tx.tooFarAhead(m.Lease.RenewedAt) {
+				out.LeaseAhead = e.id
+				break
+			}
+		}
+	}
+}
+
+func (q *queueTx) addUnhandledFacts(out *QueueFacts) {
+	p := prefix(unhandledIndex, q.name)
+	out.Unhandled = q.tx.count(p, end(p))
+	for _, e := range q.tx.entries(p, end(p), min(out.Unhandled, sampleSize)) {
+		if _, m := q.resolve(e); !slices.Contains(out.Kinds, m.meta().Kind) {
+			out.Kinds = append(out.Kinds, m.meta().Kind)
+		}
+	}
+}

@@ -1,0 +1,146 @@
+package core
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// A judge turns facts into findings.
+type judge struct {
+	*Report
+	StoreFacts
+	maxWait time.Duration
+}
+
+// age returns the time since at.
+func (j judge) age(at int64) time.Duration { return time.UnixMilli(j.Now).Sub(time.UnixMilli(at)) }
+
+func seconds(d time.Duration) time.Duration { return d.Round(time.Second) }
+
+func timeText(at int64) string { return time.UnixMilli(at).UTC().Format(time.RFC3339) }
+
+// counted returns n and the noun, in the plural unless n is 1.
+func counted[N int | uint64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// overdue returns the severity of work that a worker should have done at a time.
+func (j judge) overdue(at int64) queue.Severity {
+	if j.age(at) >= j.maxWait {
+		return queue.Problem
+	}
+	return queue.Warning
+}
+
+func (j judge) clock() {
+	f := queue.Finding{Code: queue.FindingClock, Severity: queue.Warning}
+	switch {
+	case max(1, j.Now) < j.Created:
+		f.Severity = queue.Problem
+		f.Detail = fmt.Sprintf("the clock reads %s, but the store was created at %s; ready messages run, but schedules and delays wait",
+			timeText(j.Now), timeText(j.Created))
+		f.Remedy = "set the clock; if it is right and was wrong when the store was created, run: holdfast set --accept-clock"
+	case j.Ahead > j.Now+maxStepBack:
+		f.Detail = fmt.Sprintf("delays or ticks were computed at %s, but the clock reads %s", timeText(j.Ahead), timeText(j.Now))
+		f.Remedy = "check the clock; a running worker computes them again, and so does: holdfast reap"
+	case j.Ahead != 0:
+		f.Detail = fmt.Sprintf("the clock went back by at least %s, so some delays or ticks wait that much longer", seconds(-j.age(j.Ahead)))
+		f.Remedy = "check the clock; if it is right, this ends by itself within three hours"
+	default:
+		return
+	}
+	j.Add(f)
+}
+
+func (j judge) tick(t DueTick) {
+	if j.age(t.Due) < min(j.maxWait, duration(missedAfter)) {
+		return
+	}
+	j.Add(queue.Finding{
+		Code: queue.FindingOverdueTicks, Severity: j.overdue(t.Due), Queue: t.Queue, Since: time.UnixMilli(t.Due),
+		Detail: fmt.Sprintf("the periodic message %s has been due for %s, and nobody has fired it", t.Name, seconds(j.age(t.Due))),
+		Remedy: "start a worker: holdfast work " + t.Queue + " -- COMMAND",
+	})
+}
+
+func (j judge) queue(q QueueFacts) {
+	j.waiting(q)
+	j.leases(q)
+	if q.Unhandled > 0 {
+		kinds := make([]string, min(len(q.Kinds), 5))
+		for i := range kinds {
+			kinds[i] = strconv.Quote(q.Kinds[i])
+		}
+		j.Add(queue.Finding{
+			Code: queue.FindingUnhandledKind, Severity: queue.Warning, Queue: q.Name,
+			Detail: fmt.Sprintf("workers had no handler for %s; kinds include %s", counted(q.Unhandled, "message"), strings.Join(kinds, ", ")),
+			Remedy: "start a worker that handles these kinds, or cancel the messages",
+		})
+	}
+	if q.Bytes+q.FailedBytes > 0 {
+		j.Usage = append(j.Usage, Usage{q.Name, q.Bytes, q.FailedBytes})
+	}
+}
+
+// waiting reports ready messages that nobody claims.
+func (j judge) waiting(q QueueFacts) {
+	s := q.Status
+	f := queue.Finding{Severity: queue.Warning, Queue: q.Name}
+	if s.Importing {
+		f.Code, f.Detail = queue.FindingImporting, "an import is open, so the queue refuses all other changes"
+		f.Remedy = "wait for holdfast import-v1; if it was interrupted, run it again"
+		j.Add(f)
+		return
+	}
+	// After a large step back of the clock, the length of the wait is unknown.
+	unknown := q.WaitingSince > j.Now+maxStepBack
+	if s.Ready == 0 || !unknown && j.age(q.WaitingSince) < j.maxWait {
+		return
+	}
+	waited := counted(s.Ready, "ready message") + " and no claim since the clock went back"
+	if !unknown {
+		f.Since = time.UnixMilli(q.WaitingSince)
+		waited = fmt.Sprintf("%s and no claim for %s", counted(s.Ready, "ready message"), seconds(j.age(q.WaitingSince)))
+	}
+	switch limit := uint64(s.Settings.Concurrency); {
+	case s.Paused:
+		f.Code, f.Detail = queue.FindingPaused, waited+"; the queue is paused"
+		f.Remedy = "resume it: holdfast resume " + q.Name
+	case limit > 0 && s.Processing >= limit:
+		f.Code, f.Detail = queue.FindingLimited, fmt.Sprintf("%s; the queue is at its concurrency limit of %d", waited, limit)
+		f.Remedy = "raise the limit, or check what is taking so long: holdfast ls " + q.Name + " --state processing"
+	case q.RateLimited:
+		return // the limit is working, and the wait has a known end
+	case s.Processing > s.Overdue:
+		f.Code, f.Detail = queue.FindingUnclaimed, waited+"; the workers are busy or stuck"
+		f.Remedy = "add workers, or check what is taking so long: holdfast ls " + q.Name + " --state processing"
+	default:
+		f.Code, f.Detail = queue.FindingUnclaimed, waited
+		f.Remedy = "start a worker: holdfast work " + q.Name + " -- COMMAND"
+	}
+	j.Add(f)
+}
+
+func (j judge) leases(q QueueFacts) {
+	if n := q.Status.Overdue; n > 0 {
+		j.Add(queue.Finding{
+			Code: queue.FindingOverdueLeases, Severity: j.overdue(q.OverdueSince), Queue: q.Name, Since: time.UnixMilli(q.OverdueSince),
+			Detail: fmt.Sprintf("nobody has reaped %s; the first ended %s ago", counted(n, "expired lease"), seconds(max(0, j.age(q.OverdueSince)))),
+			Remedy: "start a worker, which reaps them, or run: holdfast reap " + q.Name,
+		})
+	}
+	if q.LeaseAhead != "" {
+		j.Add(queue.Finding{
+			Code: queue.FindingClock, Severity: queue.Problem, Queue: q.Name,
+			Detail: fmt.Sprintf("%s was leased while the clock was ahead, so its lease ends much too late", q.LeaseAhead),
+			Remedy: "if its worker is gone, reap it by its receipt, which this prints: holdfast show " + q.Name + " " + q.LeaseAhead,
+		})
+	}
+}
