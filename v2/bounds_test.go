@@ -63,7 +63,8 @@ func TestHugeSizeInTheState(t *testing.T) {
 	mustDo(t, second(s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"1234567"`)})))
 	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 	text := string(mustRead(t, path))
-	forged := disktest.WithValidSum(strings.Replace(text, `"size":9,`, `"size":9007199254740990,`, 1))
+	huge := strings.NewReplacer(`"size":9,`, `"size":9007199254740990,`, `"bytes":9}`, `"bytes":9007199254740990}`)
+	forged := disktest.WithValidSum(huge.Replace(text))
 	if !strings.Contains(forged, "9007199254740990") {
 		t.Fatal("the size was not found in the state")
 	}

@@ -71,7 +71,8 @@ func TestPeriodicWhileIdleAndSaturated(t *testing.T) {
 		})
 		s.pass(time.Second)
 		must(s.store.SetPeriodic(t.Context(), queue.Periodic{
-			Queue: "mail", Name: "tick", Every: time.Second, SkipMissed: true, Message: queue.Message{Payload: []byte(`""`)},
+			Queue: "mail", Name: "tick", Every: time.Second, SkipMissed: true, KeepAll: true,
+			Message: queue.Message{Payload: []byte(`""`)},
 		}))
 		s.pass(time.Minute + time.Millisecond)
 		want(t, "started", s.noted(), []string{"2s"})
