@@ -141,6 +141,14 @@ func (r *runner) serve(batch []*request) (rest []*request) {
 	ctx, cancel := whileAnyWaits(batch)
 	defer cancel()
 	results, payloads, err := splitReply(r.conn.Mutate(ctx, call))
+	if conn.ScriptFailed(err) && len(batch) > 1 {
+		// The script has written nothing. Halve the batch until the call that raises
+		// the error is alone. A rollback inside the script would not be exact,
+		// because the error may have interrupted an update of its caches.
+		half := len(batch) / 2
+		r.Serve(batch[:half])
+		return batch[half:]
+	}
 	u, uncertain := errors.AsType[*queue.UncertainError](err)
 	for i, req := range batch {
 		switch {

@@ -167,10 +167,7 @@ func TestFailedUpdateWritesNothing(t *testing.T) {
 		queue.ReprocessChange{FailedName: "x"}, queue.PurgeChange{FailedName: "y"}, queue.CursorChange{Queue: "q", Cursor: "1"},
 	}
 	type crash struct{ queue.Change } // the script raises a runtime error for it
-	update := func(changes ...queue.Change) *request {
-		op := &core.Op{Call: core.Call{Name: "update", Args: []any{changes}}}
-		return &request{ctx: ctx, op: op, encoded: encodeCall(op.Call)}
-	}
+	update := func(changes ...queue.Change) *request { return updateRequest(ctx, changes...) }
 	var merged []*request
 	check := f.noWrites()
 	for i := range len(changes) + 1 {

@@ -30,6 +30,7 @@ end
 -- update runs one operation, and rolls back its changes if it is refused.
 function tx.update(request)
   local mark, payloads = undoTop, #tx.payloads
+  workBefore = work
   tx.previous = tx.queues or {} -- merged calls mostly use the same queue
   tx.queues, tx.promoted, tx.delivered, tx.bytes = {}, 0, 0, 0
   if tx.ticked or tx.removing then tx.ticked, tx.removing = nil, nil end

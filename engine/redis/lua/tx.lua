@@ -56,11 +56,11 @@ local function newList(n)
   return {unpack(calls, 1, n)} -- n nils
 end
 
-local work = 0
+local work, workBefore = 0, 0 -- of the script, and of its earlier operations
 
 local function spend(n)
   work = work + n
-  if work > MAX_WORK then refuse('tooMuchWork') end
+  if work - workBefore > MAX_WORK then refuse('tooMuchWork') end
 end
 
 -- The undo log holds a function and its three arguments for each change.

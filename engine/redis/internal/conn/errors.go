@@ -53,10 +53,23 @@ func classify(err error) error {
 		return fmt.Errorf("%w: %v", queue.ErrUnavailable, err)
 	case code(err) == "OOM":
 		return fmt.Errorf("%w: the server has reached maxmemory", queue.ErrFull)
-	case code(err) == "NOPERM", code(err) == "ACL", strings.Contains(err.Error(), "user executing the script"):
+	case denied(err):
 		return fmt.Errorf("%w; grant the ACL rule in docs/reference/redis.md: %w", err, queue.ErrDenied)
 	}
 	return err
+}
+
+// denied reports whether the server's ACL refused a command. An error that a
+// script has caught and raised again starts with ERR, so its text is searched.
+func denied(err error) bool {
+	text := err.Error()
+	return code(err) == "NOPERM" || strings.Contains(text, "ACL failure") || strings.Contains(text, "user executing the script")
+}
+
+// ScriptFailed reports whether an error of Mutate was raised by the script's own
+// code. The server's state and permissions have sentinels instead.
+func ScriptFailed(err error) bool {
+	return code(err) != "" && !errors.Is(err, queue.ErrDenied)
 }
 
 // handshakeError explains a failed handshake. It omits the server's text, which

@@ -1,0 +1,82 @@
+package redis
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"example.com/holdfast/engine/redis/internal/conn"
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+)
+
+// updateRequest returns a request for an Update that skips validation.
+func updateRequest(ctx context.Context, changes ...queue.Change) *request {
+	op := &core.Op{Call: core.Call{Name: "update", Args: []any{changes}}}
+	return &request{ctx: ctx, op: op, encoded: encodeCall(op.Call)}
+}
+
+func TestLuaErrorFailsOnlyItsCall(t *testing.T) {
+	const calls = 7
+	server := startServer(t)
+	for _, bad := range []uint{0b1, 0b1000, 0b1000000, 0b0110010, 0b1111111} {
+		f, ctx := newFixture(t, server), t.Context()
+		var batch []*request
+		for i := range calls {
+			changes := []queue.Change{put("q", fmt.Sprint(i))}
+			if bad>>i&1 == 1 {
+				changes = append(changes, queue.AckChange{}) // the script indexes a nil receipt
+			}
+			batch = append(batch, updateRequest(ctx, changes...))
+		}
+		f.r.Serve(batch)
+		for i, r := range batch {
+			_, shown := f.Show(ctx, "q", fmt.Sprint(i))
+			if bad>>i&1 == 0 {
+				f.is(errors.Join(r.err, shown), nil)
+				continue
+			}
+			f.is(shown, queue.ErrNotFound)
+			if !conn.ScriptFailed(r.err) {
+				t.Errorf("call %d returned %v, want the script's error", i, r.err)
+			}
+		}
+	}
+}
+
+func TestDeniedBatchIsNotSplit(t *testing.T) {
+	f, ctx := newFixture(t, startServer(t)), t.Context()
+	batch := []*request{updateRequest(ctx, put("q", "a")), updateRequest(ctx, put("q", "b"))}
+	f.do("ACL", "SETUSER", "default", "-hget")
+	defer f.do("ACL", "SETUSER", "default", "+hget")
+	f.r.Serve(batch)
+	f.is(batch[0].err, queue.ErrDenied)
+	if batch[1].err != batch[0].err {
+		t.Errorf("got %v and %v, want the error of one script", batch[0].err, batch[1].err)
+	}
+}
+
+func TestMergedCallsHaveSeparateWorkLimits(t *testing.T) {
+	f, ctx := newFixture(t, startServer(t)), t.Context()
+	source := strings.Replace(link(everything), "local MAX_WORK = ", "local MAX_WORK = 50 -- ", 1)
+	call := f.r.newCall(conn.NewScript(source), "random")
+	var all []queue.Change
+	for i := range 30 {
+		call.Args = append(call.Args, updateRequest(ctx, put("small", fmt.Sprint(i))).encoded)
+		all = append(all, put("large", fmt.Sprint(i)))
+	}
+	call.Args = append(call.Args, updateRequest(ctx, all...).encoded)
+	results, _, err := splitReply(f.r.conn.Mutate(ctx, call))
+	f.is(err, nil)
+	for i := range len(all) + 1 {
+		refusal, err := decodeResult(results[i], nil, nil)
+		f.is(err, nil)
+		if i < len(all) {
+			f.is(refusal, nil)
+		} else {
+			f.is(refusal, queue.ErrTooLarge)
+		}
+	}
+}
