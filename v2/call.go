@@ -29,7 +29,8 @@ type call struct {
 	// uncertain adds the call's result to the error of an uncertain commit.
 	uncertain func(*queue.UncertainError)
 
-	err error // the result
+	err     error // the result
+	noSpace bool  // err says that its commit ran out of space or descriptors
 }
 
 // writesPayload reports whether c was applied and adds a payload to the commit.
@@ -65,16 +66,38 @@ func (s *Store) submit(ctx context.Context, c *call) error {
 		if err := s.batcher.Submit(ctx, c, cost); err != nil {
 			return err
 		}
-		if c.err != errNeedExclusive {
+		switch c.err {
+		case errNeedExclusive:
+			cost.Exclusive = true
+		case errRunAlone:
+			cost.Bytes = groupcommit.MaxBytes + 1
+		default:
 			return c.err
 		}
-		cost.Exclusive = true
 	}
 }
 
 // errNeedExclusive makes submit repeat a read under the exclusive lock, so that
 // the store can be recovered first.
 var errNeedExclusive = errors.New("the exclusive lock is needed")
+
+// errRunAlone makes submit repeat a call in a batch of its own.
+var errRunAlone = errors.New("the call must run alone")
+
+// separate has the calls that ran out of space together repeated one by one, so
+// that only those fail that do not fit by themselves.
+func separate(batch []*call) {
+	var failed []*call
+	for _, c := range batch {
+		if c.noSpace {
+			failed = append(failed, c)
+		}
+		c.noSpace = false
+	}
+	if len(failed) > 1 {
+		failAll(failed, errRunAlone)
+	}
+}
 
 func failAll(batch []*call, err error) {
 	for _, c := range batch {
@@ -86,7 +109,7 @@ func failAll(batch []*call, err error) {
 func refuse(batch []*call, err error, match func(*call) bool) (rest []*call) {
 	for _, c := range batch {
 		if match(c) {
-			c.err = disk.AsFull(err)
+			c.err, c.noSpace = disk.AsFull(err), true
 		} else {
 			rest = append(rest, c)
 		}
@@ -99,6 +122,7 @@ func refuse(batch []*call, err error, match func(*call) bool) (rest []*call) {
 func failCommit(batch []*call, err error) {
 	commit, uncertain := errors.AsType[*disk.UncertainCommit](err)
 	for _, c := range batch {
+		c.noSpace = disk.IsExhausted(err)
 		own := err
 		if uncertain {
 			u := &queue.UncertainError{

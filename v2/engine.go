@@ -40,6 +40,7 @@ func (e *engine) Serve(batch []*call) {
 		failAll(batch, err)
 	} else {
 		e.commit(v, batch)
+		separate(batch)
 	}
 }
 

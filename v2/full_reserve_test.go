@@ -115,3 +115,31 @@ func TestClaimBatchedWithOversizedEnqueue(t *testing.T) {
 		t.Errorf("claim: %v, %+v; load: %v", errs[1], claimed, loaded)
 	}
 }
+
+// Only the call that does not fit by itself is refused.
+func TestSmallCallsBatchedWithOversizedOne(t *testing.T) {
+	huge := []byte(`"` + strings.Repeat("x", 1<<20) + `"`)
+	for name, oversized := range map[string]func(queue.Receipt) queue.Change{
+		"enqueue": func(queue.Receipt) queue.Change {
+			return queue.EnqueueChange{Queue: "mail", Message: queue.Message{Payload: huge}}
+		},
+		"replace payload": func(r queue.Receipt) queue.Change { return queue.ReplacePayloadChange{Receipt: r, Payload: huge} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			d, s := onSmallDisk(t, 2)
+			ctx, held := t.Context(), mustClaim(t, s, "mail", queue.ClaimOptions{Max: 2})
+			d.SetFree(512 << 10)
+			followUp := queue.EnqueueChange{Queue: "mail", Message: small("follow-up")}
+			errs := inOneBatch(t, d, s,
+				func() error { return second(s.Update(ctx, oversized(held[0].Receipt))) },
+				func() error { return second(s.Enqueue(ctx, "mail", small("new"))) },
+				func() error { return second(s.Update(ctx, queue.AckChange{Receipt: held[1].Receipt}, followUp)) },
+			)
+			if !errors.Is(errs[0], queue.ErrFull) {
+				t.Errorf("the oversized call returned %v, want ErrFull", errs[0])
+			}
+			mustDo(t, errs[1:]...)
+			mustDo(t, second(s.Show(ctx, "mail", "new")), second(s.Show(ctx, "mail", "follow-up")))
+		})
+	}
+}
