@@ -143,3 +143,19 @@ func (c *endsAfter) Err() error {
 	}
 	return nil
 }
+
+func TestClaimNamesUnreadablePayload(t *testing.T) {
+	s, w := counted(t)
+	ctx := t.Context()
+	mustEnqueue(t, s, "mail", small("a"))
+	mustEnqueue(t, s, "mail", small("b"))
+	isPayload := func(_ fsguard.Op, path string) bool { return filepath.Base(path) == disk.PayloadFile }
+	w.Arm(faultfs.FailMatching(isPayload, syscall.EIO, 1000))
+	wantError(t, "claim", second(s.Claim(ctx, "mail", queue.ClaimOptions{})), syscall.EIO, "mail/a")
+	mustDo(t, second(s.Cancel(ctx, queue.Ref{Queue: "mail", ID: "a"})))
+	wantError(t, "next claim", second(s.Claim(ctx, "mail", queue.ClaimOptions{})), syscall.EIO, "mail/b")
+	w.Arm(faultfs.Plan{})
+	if got := mustClaim(t, s, "mail", queue.ClaimOptions{}); len(got) != 1 {
+		t.Errorf("got %d deliveries, want b", len(got))
+	}
+}

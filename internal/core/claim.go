@@ -2,6 +2,7 @@ package core
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"time"
 
@@ -143,7 +144,7 @@ func (tx *Tx) load(name, id string, o queue.LoadOptions) (out queue.Claimed, err
 // damaged, it fails the message instead and returns false.
 func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Claimed) bool {
 	tx, m := q.tx, *s.front()
-	payload, damage := tx.payload(m.Payload)
+	payload, damage := q.payloadToDeliver(id, m.Payload)
 	if damage != "" {
 		m.LastError = queue.CutError("damaged payload: " + damage)
 		q.Counters.Damaged++
@@ -169,6 +170,20 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 		Kind: m.meta().Kind, Headers: maps.Clone(m.meta().Headers), Children: m.meta().Children,
 	})
 	return true
+}
+
+// payloadToDeliver is like Tx.payload, but its error names the message. A read
+// error does not prove damage, so claims stop at that message until it is gone or
+// can be read.
+func (q *queueTx) payloadToDeliver(id string, p *Payload) (data []byte, damage string) {
+	err := catchAbort(func() error {
+		data, damage = q.tx.payload(p)
+		return nil
+	})
+	if err != nil {
+		abortIf(fmt.Errorf("cannot read the payload of %s/%s; correct the cause or cancel that message: %w", q.name, id, err))
+	}
+	return data, damage
 }
 
 // payload returns a copy of a payload, or the reason why it is damaged.
