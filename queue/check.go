@@ -184,6 +184,9 @@ func (o ReapOptions) Checked() (ReapOptions, error) {
 	if o.MaxExpiries == 0 {
 		o.MaxExpiries = DefaultMaxExpiries
 	}
+	if o.Receipt != nil {
+		return o, o.Receipt.Check()
+	}
 	return o, nil
 }
 

@@ -88,7 +88,7 @@ func TestCheckedKeepsExplicitValues(t *testing.T) {
 	if o, err := reap.Checked(); err != nil || o.Limit != MaxClaim || o.MaxExpiries != 1 || !slices.Equal(o.Queues, reap.Queues) {
 		t.Errorf("reap: %+v, %v", o, err)
 	}
-	if o, err := (ReapOptions{Receipt: &Receipt{}}).Checked(); err != nil || o.Receipt == nil {
+	if o, err := (ReapOptions{Receipt: &Receipt{Store: "s", Queue: "q", ID: "a", Generation: "g", Attempt: 1}}).Checked(); err != nil || o.Receipt == nil {
 		t.Errorf("reap: %+v, %v", o, err)
 	}
 }

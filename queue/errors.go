@@ -55,7 +55,7 @@ var (
 	// RFC 8259 in valid UTF-8, or nests too deeply.
 	ErrInvalidPayload = kind("invalid payload", ErrInvalid)
 
-	// ErrInvalidReceipt is returned when a receipt does not parse, or names
+	// ErrInvalidReceipt is returned when a receipt is malformed, or names
 	// another store.
 	ErrInvalidReceipt = kind("invalid receipt", ErrInvalid)
 

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -60,24 +61,39 @@ func ParseReceipt(text string) (Receipt, error) {
 		return Receipt{}, fmt.Errorf("%q: want STORE:QUEUE:ID:GENERATION:ATTEMPT: %w", clip(text), ErrInvalidReceipt)
 	}
 	r := Receipt{Store: parts[0], Queue: parts[1], ID: parts[2]}
-	r.Generation, r.Nonce, _ = strings.Cut(parts[3], "@")
-	for _, part := range append(strings.SplitN(parts[3], "@", 2), r.Store) {
-		if err := checkComponent("token", part); err != nil {
-			return Receipt{}, fmt.Errorf("%q: %v: %w", clip(text), err, ErrInvalidReceipt)
-		}
-	}
-	if err := CheckQueue(r.Queue); err != nil {
-		return Receipt{}, fmt.Errorf("%q: %v: %w", clip(text), err, ErrInvalidReceipt)
-	}
-	if err := CheckID(r.ID); err != nil {
-		return Receipt{}, fmt.Errorf("%q: %v: %w", clip(text), err, ErrInvalidReceipt)
+	var hasNonce bool
+	r.Generation, r.Nonce, hasNonce = strings.Cut(parts[3], "@")
+	if hasNonce && r.Nonce == "" {
+		return Receipt{}, fmt.Errorf("%q: the nonce must not be empty: %w", clip(text), ErrInvalidReceipt)
 	}
 	attempt, err := strconv.ParseUint(parts[4], 10, 64)
-	if err != nil || attempt == 0 || strconv.FormatUint(attempt, 10) != parts[4] {
+	if err != nil || strconv.FormatUint(attempt, 10) != parts[4] {
 		return Receipt{}, fmt.Errorf("%q: the attempt must be a positive integer: %w", clip(text), ErrInvalidReceipt)
 	}
 	r.Attempt = attempt
+	if err := r.Check(); err != nil {
+		return Receipt{}, fmt.Errorf("%q: %w", clip(text), err)
+	}
 	return r, nil
+}
+
+// maxAttempt is the largest number that every engine stores exactly.
+const maxAttempt = 1<<53 - 1
+
+// Check returns [ErrInvalidReceipt] if no store can have issued r, such as the
+// zero Receipt. It does not say whether the claim is still current.
+func (r Receipt) Check() error {
+	err := cmp.Or(checkComponent("store", r.Store), CheckQueue(r.Queue), CheckID(r.ID), checkComponent("generation", r.Generation))
+	if err == nil && r.Nonce != "" {
+		err = checkComponent("nonce", r.Nonce)
+	}
+	if err != nil {
+		return fmt.Errorf("%v: %w", err, ErrInvalidReceipt)
+	}
+	if r.Attempt == 0 || r.Attempt > maxAttempt {
+		return fmt.Errorf("the attempt must be from 1 to %d: %w", uint64(maxAttempt), ErrInvalidReceipt)
+	}
+	return nil
 }
 
 // clip shortens s for an error message.

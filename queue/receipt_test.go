@@ -3,14 +3,13 @@ package queue
 import (
 	"encoding/json"
 	"errors"
-	"math"
 	"strings"
 	"testing"
 )
 
 func TestReceiptText(t *testing.T) {
-	r := Receipt{Store: "abcdefghijklmnopqrstuvwxyz", Queue: "bot/inbox", ID: "update.42", Generation: "zyxwvutsrqponmlkjihgfedcba.7", Attempt: math.MaxUint64}
-	const text = "abcdefghijklmnopqrstuvwxyz:bot/inbox:update.42:zyxwvutsrqponmlkjihgfedcba.7:18446744073709551615"
+	r := Receipt{Store: "abcdefghijklmnopqrstuvwxyz", Queue: "bot/inbox", ID: "update.42", Generation: "zyxwvutsrqponmlkjihgfedcba.7", Attempt: maxAttempt}
+	const text = "abcdefghijklmnopqrstuvwxyz:bot/inbox:update.42:zyxwvutsrqponmlkjihgfedcba.7:9007199254740991"
 	if got := r.String(); got != text {
 		t.Errorf("String: %q; want %q", got, text)
 	}

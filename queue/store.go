@@ -17,6 +17,9 @@ import (
 // settlement returns ErrLost, and a repeated enqueue of a live ID follows
 // Message.IfExists.
 //
+// An engine may merge concurrent calls into one commit. A call that is invalid,
+// refused or too large for the free space does not fail the others.
+//
 // Cancelling the context has no effect once a call has entered a commit. The
 // call then waits for the commit and returns its result.
 type Store interface {
@@ -75,7 +78,8 @@ type Claimer interface {
 }
 
 // A Settler ends or changes a claim. Every method returns a *LostError, which
-// wraps ErrStale or ErrGone, if the receipt is no longer valid.
+// wraps ErrStale or ErrGone, if the receipt is no longer valid, and
+// ErrInvalidReceipt if this store cannot have issued it.
 type Settler interface {
 	// Ack removes a message as done.
 	Ack(ctx context.Context, r Receipt) error

@@ -35,6 +35,9 @@ type PayloadReader struct {
 // missing. Close the reader to release its descriptor, which also keeps the
 // disk space of a collected payload allocated.
 func (s *Store) OpenPayload(ctx context.Context, r queue.Receipt) (*PayloadReader, error) {
+	if err := r.Check(); err != nil {
+		return nil, err
+	}
 	var out *PayloadReader
 	drop := func() {
 		if out != nil {

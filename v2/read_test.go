@@ -112,6 +112,9 @@ var readCalls = []struct {
 	{"verify", func(ctx context.Context, s *Store) error { return second(s.Verify(ctx, VerifyOptions{})) }},
 }
 
+// anyReceipt is well formed, so that a call with it reaches the store.
+var anyReceipt = queue.Receipt{Store: "s", Queue: "mail", ID: "a", Generation: "g", Attempt: 1}
+
 var writeCalls = []struct {
 	name string
 	do   func(ctx context.Context, s *Store) error
@@ -122,14 +125,14 @@ var writeCalls = []struct {
 	{"load", func(ctx context.Context, s *Store) error {
 		return second(s.Load(ctx, "mail", "b", queue.LoadOptions{}))
 	}},
-	{"ack", func(ctx context.Context, s *Store) error { return s.Ack(ctx, queue.Receipt{}) }},
+	{"ack", func(ctx context.Context, s *Store) error { return s.Ack(ctx, anyReceipt) }},
 	{"release", func(ctx context.Context, s *Store) error {
-		return s.Release(ctx, queue.Receipt{}, queue.ReleaseOptions{})
+		return s.Release(ctx, anyReceipt, queue.ReleaseOptions{})
 	}},
 	{"fail", func(ctx context.Context, s *Store) error {
-		return second(s.Fail(ctx, queue.Receipt{}, queue.FailOptions{}))
+		return second(s.Fail(ctx, anyReceipt, queue.FailOptions{}))
 	}},
-	{"replace payload", func(ctx context.Context, s *Store) error { return s.ReplacePayload(ctx, queue.Receipt{}, []byte("1")) }},
+	{"replace payload", func(ctx context.Context, s *Store) error { return s.ReplacePayload(ctx, anyReceipt, []byte("1")) }},
 	{"clear", func(ctx context.Context, s *Store) error { return second(s.Clear(ctx, "mail", queue.ClearOptions{})) }},
 	{"purge", func(ctx context.Context, s *Store) error { return s.Purge(ctx, "a", queue.PurgeOptions{}) }},
 	{"set", func(ctx context.Context, s *Store) error { return s.Set(ctx, Settings{OnDeadOwner: AutoRecover}) }},

@@ -42,6 +42,9 @@ func (s *Store) Recover(ctx context.Context) (Recovery, error) {
 // first if necessary. It returns ErrStaleLock if another owner's record is in
 // the lock, and ErrUnresolved after more than 64 later recoveries.
 func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
+	if u == nil {
+		return false, fmt.Errorf("no commit to resolve: %w", queue.ErrInvalid)
+	}
 	token, ours := strings.CutPrefix(u.Commit, s.ID()+":")
 	commit, ok := disk.ParseToken(token)
 	if !ours || !ok {

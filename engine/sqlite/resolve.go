@@ -46,6 +46,9 @@ func findCommit(writers, name string, revision uint64) (bool, error) {
 // cannot change the answer. Any handle of the store may call it, until 64 other
 // handles have committed; then it returns queue.ErrUnresolved.
 func (s *Store) Resolve(ctx context.Context, u *queue.UncertainError) (committed bool, err error) {
+	if u == nil {
+		return false, fmt.Errorf("no commit to resolve: %w", queue.ErrInvalid)
+	}
 	name, ours := strings.CutPrefix(u.Commit, s.ID()+":")
 	if !ours {
 		return false, fmt.Errorf("commit %q does not belong to store %s: %w", u.Commit, s.ID(), queue.ErrInvalid)

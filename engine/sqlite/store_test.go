@@ -77,16 +77,6 @@ func TestWaitersWake(t *testing.T) {
 	}
 }
 
-// A receipt's fields are not validated before they become part of a key.
-func TestOddReceiptHidesNothing(t *testing.T) {
-	s := newStore(t, nil)
-	for _, name := range []string{"q\x01", "q ", "", "\xff"} {
-		must(t, openStore(t, s.db.path, nil).add("a"))
-		wantError(t, s.Ack(t.Context(), queue.Receipt{Store: s.ID(), Queue: name, ID: "z"}), queue.ErrGone)
-		must(t, claimAndAck(t.Context(), s))
-	}
-}
-
 func TestVerifyFindsDamage(t *testing.T) {
 	for _, damage := range []string{
 		"UPDATE holdfast_queues SET ready = 2",

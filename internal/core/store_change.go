@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -27,7 +28,7 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		c.Options, err = c.Options.Checked()
 		change, kind, err = c, Grow, cmp.Or(queue.CheckQueue(c.Queue), queue.CheckID(c.ID), err)
 	case queue.AckChange:
-		op.Acks, err = true, cmp.Or(queue.CheckResult(c.Result), op.addInline(len(c.Result)))
+		op.Acks, err = true, cmp.Or(c.Receipt.Check(), queue.CheckResult(c.Result), op.addInline(len(c.Result)))
 	case queue.FlowChange:
 		c.Flow, err = s.prepareFlow(op, c.Flow, 1, len(op.Payloads))
 		change, kind = c, Enqueue
@@ -37,25 +38,28 @@ func (s *Client) prepare(op *Op, change queue.Change) (_ queue.Change, err error
 		kind, err = Grow, c.Ref.Check()
 	case queue.ReleaseChange:
 		_, err = c.Options.Checked()
+		err = cmp.Or(c.Receipt.Check(), err)
 	case queue.RetryChange:
 		c.Options, err = c.Options.Checked()
-		change = c
+		change, err = c, cmp.Or(c.Receipt.Check(), err)
 	case queue.ExtendChange:
 		c.Lease, err = queue.CheckLease(c.Lease)
-		change, err = c, cmp.Or(err, queue.CheckProgress(c.Progress))
+		change, err = c, cmp.Or(c.Receipt.Check(), err, queue.CheckProgress(c.Progress))
 	case queue.FailChange:
 		c.Options, err = c.Options.Checked()
-		change = c
+		change, err = c, cmp.Or(c.Receipt.Check(), err)
 	case queue.ReplacePayloadChange:
 		c.Payload, err = s.preparePayload(op, c.Payload)
-		change, kind = c, Grow
+		change, kind, err = c, Grow, cmp.Or(c.Receipt.Check(), err)
 	case queue.ReapChange:
 		c.MaxExpiries = cmp.Or(c.MaxExpiries, queue.DefaultMaxExpiries)
-		change, op.Reaps = c, true
+		change, op.Reaps, err = c, true, c.Receipt.Check()
 	case queue.ReprocessChange:
-		kind, err = Grow, checkFailed(c.Options.Namespace, c.FailedName)
+		c.Options.Only.At = c.Options.Only.At.Truncate(time.Millisecond)
+		change, kind, err = c, Grow, checkFailed(c.Options.Namespace, c.FailedName)
 	case queue.PurgeChange:
-		err = checkFailed(c.Options.Namespace, c.FailedName)
+		c.Options.Only.At = c.Options.Only.At.Truncate(time.Millisecond)
+		change, err = c, checkFailed(c.Options.Namespace, c.FailedName)
 	case queue.CursorChange:
 		kind, err = Grow, cmp.Or(queue.CheckQueue(c.Queue), queue.CheckCursor(c.Cursor))
 	default:

@@ -50,6 +50,11 @@ func CheckReceipts(receipts []queue.Receipt) error {
 	if n := len(receipts); n < 1 || n > queue.MaxClaim {
 		return fmt.Errorf("got %d receipts, want 1 to %d: %w", n, queue.MaxClaim, queue.ErrInvalid)
 	}
+	for _, r := range receipts {
+		if err := r.Check(); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"example.com/holdfast/queue"
 )
@@ -69,7 +70,7 @@ func (s *Client) List(ctx context.Context, name string, o queue.ListOptions) (qu
 	if o.After != "" {
 		last, err := strconv.ParseUint(o.After, 10, 53)
 		if err != nil {
-			return queue.Page{}, fmt.Errorf("the cursor %q is not from an earlier page: %w", o.After, queue.ErrInvalid)
+			return queue.Page{}, invalidCursor(o.After)
 		}
 		from = last + 1
 	}
@@ -86,13 +87,30 @@ func (s *Client) ListFailed(ctx context.Context, f queue.FailedFilter, o queue.L
 		return queue.Page{}, fmt.Errorf("state %q does not apply to failed messages: %w", o.State, queue.ErrInvalid)
 	}
 	o.Limit = cmp.Or(o.Limit, defaultPage)
-	err := cmp.Or(checkLimit(o.Limit), queue.CheckNamespace(f.Namespace), queue.CheckText("key", o.Key))
+	err := cmp.Or(checkLimit(o.Limit), queue.CheckNamespace(f.Namespace), queue.CheckText("key", o.Key), checkFailedCursor(f, o.After))
 	if f.Queue != "" {
 		err = cmp.Or(err, queue.CheckQueue(f.Queue))
 	}
 	return read(ctx, s, err, call("listFailed", f, o), func(tx *Tx) (queue.Page, error) {
 		return tx.listFailed(f, o), nil
 	})
+}
+
+// checkFailedCursor accepts a failed name. In a listing of all namespaces, the
+// namespace and a space come first.
+func checkFailedCursor(f queue.FailedFilter, cursor string) error {
+	namespace, name := "", cursor
+	if f.AllNamespaces {
+		namespace, name, _ = strings.Cut(cursor, " ")
+	}
+	if cursor != "" && checkFailed(namespace, name) != nil {
+		return invalidCursor(cursor)
+	}
+	return nil
+}
+
+func invalidCursor(cursor string) error {
+	return fmt.Errorf("the cursor %.200q is not from an earlier page: %w", cursor, queue.ErrInvalid)
 }
 
 // ShowFailed implements queue.Store.

@@ -91,6 +91,7 @@ var groups = []struct {
 	{"clocks", clockCases},
 	{"health", healthCases},
 	{"fields", fieldCases},
+	{"isolation", isolationCases},
 	{"close", closeCases},
 }
 
