@@ -40,6 +40,11 @@ func TestDifferential(t *testing.T) {
 	enginetest.Differential(t, twoHandles(index.TinyConfig, index.DefaultConfig))
 }
 
+func TestExtremeArguments(t *testing.T) {
+	t.Parallel()
+	enginetest.ExtremeArguments(t, twoHandles(index.DefaultConfig))
+}
+
 func twoHandles(configs ...index.Config) enginetest.Open {
 	return func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Store) {
 		s, dir := newTestStore(t, &Options{clock: linClock{clock}, index: configs[seed%uint64(len(configs))]})

@@ -21,6 +21,8 @@ func TestLinearizable(t *testing.T) {
 
 func TestDifferential(t *testing.T) { enginetest.Differential(t, twoHandles(t)) }
 
+func TestExtremeArguments(t *testing.T) { enginetest.ExtremeArguments(t, twoHandles(t)) }
+
 func twoHandles(t *testing.T) enginetest.Open {
 	server := redistest.Start(t, redistest.Options{})
 	return func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Store) {

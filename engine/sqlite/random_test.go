@@ -14,6 +14,8 @@ func TestLinearizable(t *testing.T) { enginetest.Linearizable(t, twoHandles, eng
 
 func TestDifferential(t *testing.T) { enginetest.Differential(t, twoHandles) }
 
+func TestExtremeArguments(t *testing.T) { enginetest.ExtremeArguments(t, twoHandles) }
+
 func twoHandles(t *testing.T, clock *history.Clock, _ uint64) (a, b queue.Store) {
 	o := &Options{Now: clock.Now}
 	s := newStore(t, o)

@@ -4,7 +4,8 @@
 // [Linearizable] checks short concurrent histories against the independent model
 // in package history. [Differential] compares long sequences with the memory
 // engine, and so covers what the model leaves out: large backlogs, paging,
-// waits, and every field of every result and error.
+// waits, and every field of every result and error. [ExtremeArguments] does the
+// same with arguments at and beyond their limits.
 package enginetest
 
 import (
@@ -107,16 +108,21 @@ func differential(t *testing.T, open Open, seed uint64) error {
 		w, g := want.step(step), got.step(step)
 		for i := range w {
 			if g[i] != w[i] {
-				at := 0
-				for at < min(len(g[i]), len(w[i])) && g[i][at] == w[i][at] {
-					at++
-				}
-				at = max(0, at-200)
-				return fmt.Errorf("after\n%s\nstep %d differs: %.300s\n got …%.400s\nwant …%.400s",
-					strings.Join(calls[max(0, len(calls)-20):], "\n"), step, w[i], g[i][at:], w[i][at:])
+				return fmt.Errorf("after\n%s\nstep %d differs: %.300s\n%s",
+					strings.Join(calls[max(0, len(calls)-20):], "\n"), step, w[i], difference(g[i], w[i]))
 			}
 		}
 		calls = append(calls, fmt.Sprintf("%.300s", w[0]))
 	}
 	return nil
+}
+
+// difference shows two texts around the first byte that differs.
+func difference(got, want string) string {
+	at := 0
+	for at < min(len(got), len(want)) && got[at] == want[at] {
+		at++
+	}
+	at = max(0, at-200)
+	return fmt.Sprintf(" got …%.400s\nwant …%.400s", got[at:], want[at:])
 }

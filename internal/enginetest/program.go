@@ -234,6 +234,14 @@ func (p *program) listFailed(f queue.FailedFilter, o queue.ListOptions) {
 // wait makes a call that may block. If it blocked on the reference, it is
 // canceled soon, so a slow machine can miss a fault but cannot report one.
 func (p *program) wait(method string, args ...any) {
+	p.await(func(ctx context.Context) error {
+		_, err := p.record(ctx, p.store, method, args...)
+		return err
+	})
+}
+
+// await runs call with a context that ends as described for wait.
+func (p *program) await(call func(context.Context) error) {
 	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
 	defer cancel()
 	store := p.store
@@ -254,8 +262,7 @@ func (p *program) wait(method string, args ...any) {
 			cancel()
 		}).Stop()
 	}
-	_, err := p.record(ctx, p.store, method, args...)
-	p.blocked = err == context.Canceled
+	p.blocked = call(ctx) == context.Canceled
 }
 
 // cancelOnBlock is canceled as soon as the memory engine waits for it.
