@@ -167,6 +167,7 @@ func updateCopiesPayloads(s *fixture) {
 
 func updateValidatesChanges(s *fixture) {
 	var valid queue.Change = queue.CursorChange{Queue: mail, Cursor: "1"}
+	r := queue.Receipt{Store: "s", Queue: mail, ID: "a", Generation: "g", Attempt: 1}
 	for _, c := range []struct {
 		bad  queue.Change
 		want error
@@ -175,10 +176,10 @@ func updateValidatesChanges(s *fixture) {
 		{queue.EnqueueChange{Queue: "a", Message: queue.Message{ID: "."}}, queue.ErrInvalidName},
 		{queue.ClaimChange{Queue: "a/"}, queue.ErrInvalidName},
 		{queue.ClaimChange{Queue: "a", Options: queue.ClaimOptions{Max: -1}}, queue.ErrInvalid},
-		{queue.ReleaseChange{Options: queue.ReleaseOptions{Delay: -1}}, queue.ErrInvalid},
-		{queue.RetryChange{Options: queue.RetryOptions{Delay: -1}}, queue.ErrInvalid},
-		{queue.ExtendChange{Lease: 1}, queue.ErrInvalid},
-		{queue.FailChange{Options: queue.FailOptions{As: "a b"}}, queue.ErrInvalidName},
+		{queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: -1}}, queue.ErrInvalid},
+		{queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: -1}}, queue.ErrInvalid},
+		{queue.ExtendChange{Receipt: r, Lease: 1}, queue.ErrInvalid},
+		{queue.FailChange{Receipt: r, Options: queue.FailOptions{As: "a b"}}, queue.ErrInvalidName},
 		{queue.LoadChange{Queue: "a/", ID: "b"}, queue.ErrInvalidName},
 		{queue.LoadChange{Queue: "a"}, queue.ErrInvalidName},
 		{queue.LoadChange{Queue: "a", ID: "b", Options: queue.LoadOptions{Lease: 1}}, queue.ErrInvalid},
