@@ -74,9 +74,9 @@ const (
 // callBackoff tracks consecutive failures of one kind of store call and the
 // earliest time for the next try.
 type callBackoff struct {
-	failures int
-	outages  int // the failures that were queue.ErrUnavailable
-	after    time.Time
+	failures  int
+	uncounted int // the failures that do not count towards StoreFailures
+	after     time.Time
 }
 
 // fail records a failure and returns the pause before the next try. Jitter

@@ -2,7 +2,7 @@ package worker
 
 import (
 	"errors"
-	"slices"
+	"time"
 
 	"example.com/holdfast/queue"
 )
@@ -34,17 +34,6 @@ func (w *worker) batch(ready []*job, shares []share) *batch {
 	return b
 }
 
-// fitting returns the longest prefix of ready that leaves space for the claims.
-func fitting(ready []*job) []*job {
-	capacity := queue.MaxUpdate - MaxConcurrency
-	for i, m := range ready {
-		if capacity -= 1 + countFollowUps(m.verdict.followUps); capacity < 0 {
-			return ready[:i]
-		}
-	}
-	return ready
-}
-
 // batchCommitted handles the outcomes of a successful batch.
 func (w *worker) batchCommitted(b *batch, outcomes []queue.Applied, began mark) {
 	w.settling.reset()
@@ -58,9 +47,16 @@ func (w *worker) batchCommitted(b *batch, outcomes []queue.Applied, began mark) 
 	for i, m := range b.ready {
 		w.settled(m, outcomes[b.first[i]].Returned)
 	}
+	if len(b.shares) == 0 {
+		return
+	}
+	w.claimLimit = min(2*w.claimLimit, w.o.Concurrency)
+	w.isolation.pauseUntil = time.Time{}
+	first := len(w.jobs)
 	for i, s := range b.shares {
 		w.claimed(s, outcomes[b.claims+i].Claimed, began)
 	}
+	w.dispatch(w.jobs[first:])
 }
 
 // batchFailed handles a failed or uncertain batch.
@@ -75,7 +71,9 @@ func (w *worker) batchFailed(b *batch, err error) {
 	if errors.As(err, &refused) {
 		at = refused.Index
 	}
-	full := errors.Is(err, queue.ErrFull) && !errors.Is(err, queue.ErrUncertain)
+	if w.split(b, err) {
+		return
+	}
 	switch {
 	case at >= 0 && at < b.claims:
 		// The next iteration retries the rest of the batch.
@@ -83,13 +81,6 @@ func (w *worker) batchFailed(b *batch, err error) {
 	case at >= b.claims && at < len(b.changes):
 		s := b.shares[at-b.claims].source
 		w.failed("claim", &s.claims, err)
-	case full && b.claims > len(b.ready):
-		// A full disk accepts settlements only without follow-ups.
-		for _, m := range b.ready {
-			if len(m.verdict.followUps) > 0 {
-				w.refuseFollowUp(m, 0, err)
-			}
-		}
 	case len(b.shares) > 0:
 		if cancelledBy(w.claimCtx, err) {
 			return
@@ -97,12 +88,8 @@ func (w *worker) batchFailed(b *batch, err error) {
 		for _, s := range b.shares {
 			w.failed("claim", &s.source.claims, err)
 		}
-	case full && slices.ContainsFunc(b.ready, (*job).hasResult):
-		for _, m := range b.ready {
-			if m.hasResult() {
-				w.full(m, err)
-			}
-		}
+	case refusedAs(err, queue.ErrTooLarge), refusedAs(err, queue.ErrFull) && b.ready[0].verdict.addsData():
+		w.refuse(b.ready[0], err) // split has left no other message in the batch
 	case !cancelledBy(w.settleCtx, err):
 		for _, m := range b.ready {
 			m.tries++

@@ -20,7 +20,7 @@ type cancelWatch struct {
 }
 
 func (w *worker) needsWatch(m *job) bool {
-	return m.running && m.renewable() && !m.cancelling && !m.leased.IsZero() && w.due(m.started.Add(watchAfter))
+	return (m.running || m.held) && m.renewable() && !m.cancelling && !m.leased.IsZero() && w.due(m.started.Add(watchAfter))
 }
 
 // watchCancels keeps one WaitCancelled call running for the long handlers.
@@ -46,7 +46,7 @@ func (w *worker) watchCancels() {
 	}
 	ctx, stop := context.WithCancel(w.settleCtx)
 	c.stop, c.next = stop, w.now.Add(watchAfter)
-	w.beginSide(func() func() {
+	w.beginWait(func() func() {
 		defer stop()
 		changed, err := w.store.WaitCancelled(ctx, receipts...)
 		if ctx.Err() != nil {

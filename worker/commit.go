@@ -11,7 +11,7 @@ import (
 // commit runs an Update in the background and calls apply from the loop. apply
 // gets queue.ErrUncertain only if the outcome could not be resolved.
 func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, apply func([]queue.Applied, error)) {
-	w.begin(func() func() {
+	w.begin(op, func() func() {
 		outcomes, err := w.store.Update(ctx, changes...)
 		var u *queue.UncertainError
 		if !errors.As(err, &u) {

@@ -31,6 +31,11 @@ func (w *worker) drain(most time.Duration) {
 	w.phase, w.until = finishing, w.now.Add(max(most, 0))
 	w.stop()
 	w.unwatch()
+	for _, m := range w.jobs {
+		if m.held {
+			w.release(m, ErrDraining)
+		}
+	}
 	e := Event{Kind: EventDraining, Count: w.working()}
 	if e.Count > 0 {
 		e.Delay = max(most, 0)
@@ -95,12 +100,12 @@ func (w *worker) abandon(m *job) {
 	}
 	m.running = false
 	m.elapsed = w.now.Sub(m.started)
-	w.release(m)
+	w.release(m, ErrDraining)
 }
 
 // release queues an immediate release, which does not count as a failure.
-func (w *worker) release(m *job) {
-	m.settleAs(verdict{action: ActionRelease, err: ErrDraining, cause: ErrDraining.Error()}, w.o.hooks)
+func (w *worker) release(m *job, why error) {
+	m.settleAs(verdict{action: ActionRelease, err: why, cause: why.Error()}, w.o.hooks)
 }
 
 // finished reports whether Run can return.

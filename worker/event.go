@@ -12,8 +12,9 @@ import (
 type EventKind string
 
 // Message events. Each claim ends with exactly one of acked, discarded,
-// retried, failed, snoozed, released, cancelled, lost and unsettled. Panicked and
-// stuck may precede that event, and dropped may follow lost or released.
+// retried, failed, snoozed, unhandled, released, cancelled, lost and unsettled.
+// Alone, postponed, panicked and stuck may precede that event, and dropped may
+// follow lost or released.
 const (
 	EventClaimed   EventKind = "claimed"
 	EventAcked     EventKind = "acked"
@@ -21,13 +22,23 @@ const (
 	EventRetried   EventKind = "retried"   // see Err and Delay
 	EventFailed    EventKind = "failed"    // kept under FailedName
 	EventSnoozed   EventKind = "snoozed"   // see Delay
-	EventReleased  EventKind = "released"  // during shutdown
+	EventUnhandled EventKind = "unhandled" // released for Delay after [ErrUnknownKind]
+	EventReleased  EventKind = "released"  // during shutdown, or so that a message can run alone
 	EventCancelled EventKind = "cancelled" // by Store.Cancel
 	EventLost      EventKind = "lost"      // the worker no longer owns the claim
 	EventUnsettled EventKind = "unsettled" // the worker stopped before it could settle
 	EventPanicked  EventKind = "panicked"  // or called runtime.Goexit; Err is a *PanicError
 	EventStuck     EventKind = "stuck"     // the handler ignores its cancelled context; renewals ended
 	EventDropped   EventKind = "dropped"   // the handler returned too late; see Action
+
+	// EventAlone reports that a repeatedly reaped message starts while claims
+	// are stopped; see RetryPolicy.MaxExpiries. Count is the number of other
+	// handlers that have outlasted the wait for them.
+	EventAlone EventKind = "alone"
+
+	// EventPostponed reports that a message is released because its next expiry
+	// would fail it. Claims stop so that Count running handlers can finish first.
+	EventPostponed EventKind = "postponed"
 
 	EventReaped  EventKind = "reaped"  // any worker's lease was reaped; see Err
 	EventDamaged EventKind = "damaged" // failed because its payload is damaged
@@ -40,6 +51,9 @@ const (
 	EventUncertain   EventKind = "uncertain"    // Op returned an uncertain commit
 	EventJumped      EventKind = "jumped"       // the clock jumped, or the process paused, for Delay
 	EventDraining    EventKind = "draining"     // Count running handlers have Delay to finish
+
+	EventStoreSlow     EventKind = "store slow"     // Op has not returned for Elapsed; repeated at growing intervals
+	EventStoreAnswered EventKind = "store answered" // the slow calls have returned, after Elapsed
 )
 
 // An Event is passed to Options.Observe. Fields that do not apply are zero.
@@ -51,12 +65,14 @@ type Event struct {
 	Attempt uint64 // of the claim
 	Fence   uint64
 
+	MessageKind string // queue.Message.Kind, of a claimed message
+
 	Action     Action        // requested by the handler; empty if it has not returned
 	Failures   uint64        // of the message, including this one
 	Expiries   uint64        // of a reaped message
 	Delay      time.Duration // see the event's kind
 	FailedName string        // set if the message is now failed
-	Elapsed    time.Duration // how long the handler ran
+	Elapsed    time.Duration // how long the handler or the slow call ran
 	Count      int           // see the kind; for EventStoreFailed, consecutive failures
 	Op         string        // claim, settle, renew, reap, wait or watch (for cancellations)
 	Err        error
@@ -65,7 +81,7 @@ type Event struct {
 // eventFor returns an event that identifies m.
 func eventFor(kind EventKind, m *job) Event {
 	r := m.d.Receipt
-	return Event{Kind: kind, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Fence: m.d.Fence, Failures: m.d.Failures}
+	return Event{Kind: kind, Queue: r.Queue, ID: r.ID, Attempt: r.Attempt, Fence: m.d.Fence, MessageKind: m.d.Kind, Failures: m.d.Failures}
 }
 
 // logMessages describes the events whose kind alone would be unclear in a log.
@@ -77,13 +93,23 @@ var logMessages = map[EventKind]string{
 	EventDamaged:   "damaged payload",
 	EventUncertain: "uncertain commit",
 	EventJumped:    "clock jumped or process was suspended",
+	EventUnhandled: "no handler for this kind; leaving such messages to other workers",
+	EventAlone:     "running a repeatedly reaped message alone",
+	EventPostponed: "not claiming until the running handlers finish, to run a repeatedly reaped message alone",
+
+	EventStoreSlow:     "a store call has not returned; run holdfast health",
+	EventStoreAnswered: "the slow store call has returned",
 }
 
 // emit logs an event and passes it to the observer. It recovers from a panic in
 // either.
 func (w *worker) emit(e Event, cause string) {
 	w.guard("log", func() {
-		if level := e.level(); w.o.Logger.Enabled(w.base, level) { // skip building attributes for debug events
+		level := e.level()
+		if w.repeats.repeated(e, w.now) {
+			level = slog.LevelDebug
+		}
+		if w.o.Logger.Enabled(w.base, level) { // skip building attributes for debug events
 			w.o.Logger.LogAttrs(w.base, level, "worker: "+cmp.Or(logMessages[e.Kind], string(e.Kind)), e.attrs(cause)...)
 		}
 	})
@@ -110,14 +136,14 @@ func (e Event) level() slog.Level {
 			return slog.LevelInfo
 		}
 		return slog.LevelWarn
-	case EventDropped, EventJumped:
+	case EventDropped, EventJumped, EventUnhandled, EventAlone, EventPostponed, EventStoreSlow:
 		return slog.LevelWarn
 	case EventReaped:
 		if e.FailedName != "" {
 			return slog.LevelError
 		}
 		return slog.LevelWarn
-	case EventRetried, EventDiscarded, EventCancelled, EventDraining:
+	case EventRetried, EventDiscarded, EventCancelled, EventDraining, EventStoreAnswered:
 		return slog.LevelInfo
 	}
 	return slog.LevelDebug
@@ -144,6 +170,7 @@ func (e Event) attrs(cause string) []slog.Attr {
 	}
 	text("queue", e.Queue)
 	text("id", e.ID)
+	text("kind", e.MessageKind)
 	number("attempt", e.Attempt)
 	text("call", e.Op)
 	text("action", string(e.Action))

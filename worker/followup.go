@@ -49,7 +49,11 @@ func descendants(f queue.Flow) int {
 // because freeing space may also need its slot.
 func (w *worker) full(m *job, err error) {
 	w.collectIfFull(err)
-	if w.phase != releasing && (w.o.StoreFailures < 0 || m.tries+1 < w.o.StoreFailures) {
+	tries := w.o.StoreFailures
+	if tries < 0 {
+		tries = DefaultStoreFailures
+	}
+	if w.phase != releasing && m.tries+1 < tries {
 		w.retrySettling(m, err)
 		return
 	}
@@ -69,8 +73,12 @@ func (w *worker) refuseFollowUp(m *job, index int, err error) {
 	case errors.Is(err, queue.ErrFull):
 		w.full(m, err)
 	default:
-		err = fmt.Errorf("OnAck: %w", &queue.UpdateError{Index: index, Err: err})
-		m.uncertain = false // the ack was still valid, so no earlier try was committed
-		m.settleAs(failed(err, err.Error(), m.source.o.Retry, m.d.Failures).capped(m.d.Failures), w.o.hooks)
+		w.failAttempt(m, fmt.Errorf("OnAck: %w", &queue.UpdateError{Index: index, Err: err}))
 	}
+}
+
+// failAttempt replaces an ack that the store has refused with a failure.
+func (w *worker) failAttempt(m *job, err error) {
+	m.uncertain = false // an earlier try would have been refused too
+	m.settleAs(failed(err, err.Error(), m.source.o.Retry, m.d.Failures).capped(m.d.Failures), w.o.hooks)
 }

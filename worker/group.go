@@ -116,6 +116,10 @@ type source struct {
 	empty  bool // the last claim was short, and nothing has become due since
 	claims callBackoff
 	fireAt time.Time // when to call FirePeriodic, unless it is empty
+
+	expectSuspect bool      // the last message that was claimed or reaped is a suspect
+	yieldUntil    time.Time // until then, other workers claim first after a wake-up
+	claimAt       time.Time // when the present wait for them ends
 }
 
 // A rawHandler is a Handler that decodes the payload itself.

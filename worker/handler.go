@@ -15,12 +15,15 @@ import (
 //	an ordinary error    retry after a backoff; fail at MaxFailures
 //	RetryAfter(d, err)   retry after exactly d; fail at MaxFailures
 //	Snooze(d)            deliver again after d without counting a failure
+//	ErrUnknownKind       leave it to another worker without counting a failure
 //	Fail(err)            fail at once
 //	Discard(reason)      delete, and report it as discarded
 //
 // Only nil is success. The errors above may be wrapped, and the outermost one
 // counts. Among joined errors the most severe counts, in the order Fail,
-// RetryAfter, ordinary error, Snooze, Discard, so a join never hides a failure.
+// RetryAfter, ordinary error, ErrUnknownKind, Snooze, Discard, so a join never
+// hides a failure.
+//
 // A panic or runtime.Goexit is an ordinary error. The error's text, cut at
 // queue.MaxErrorBytes, is stored as the message's last error: keep payloads and
 // secrets out of it.
@@ -39,7 +42,8 @@ import (
 // If a change is invalid or the store refuses it, nothing is committed and the
 // attempt is a failure. The exception is queue.ErrFull: the worker keeps the
 // lease and repeats the commit, and releases the message after
-// Options.StoreFailures tries or when it stops.
+// Options.StoreFailures tries (20 if that is negative) or when it stops. Size
+// limits apply to each message's follow-ups, whatever other handlers attach.
 type Handler[T any] func(ctx context.Context, m *queue.Received[T]) error
 
 // A directive is an error that selects the outcome for a message.
@@ -75,10 +79,12 @@ func severity(a directive) int {
 		return 2
 	case *retryAfter:
 		return 1
-	case snooze:
+	case unknownKind:
 		return -1
-	case discard:
+	case snooze:
 		return -2
+	case discard:
+		return -3
 	}
 	return 0
 }

@@ -19,12 +19,16 @@ type job struct {
 	stuck     bool // still running Grace after its cancellation
 	abandoned bool // shutdown has stopped waiting for the handler
 
+	suspect bool // it has been reaped repeatedly
+	held    bool // it is a suspect whose handler waits for the other jobs
+	alone   bool // its handler was started as a suspect
+
 	cancelling bool // the store has reported that the message is cancelled
 	watched    bool // it has been passed to WaitCancelled
 
 	progress atomic.Pointer[[]byte] // set by the handler; nil once it is written
 
-	started   time.Time
+	started   time.Time // of the handler, or of the wait while it is held
 	cancel    context.CancelCauseFunc
 	cancelled time.Time // time of cancellation, or of the coming timeout; zero: none
 	cause     error     // of the cancellation
@@ -39,6 +43,8 @@ type job struct {
 	after     time.Time     // earliest time of the next try
 	uncertain bool          // a settlement may have been committed
 	err       error         // from the last try
+	deferred  bool          // a batch had no space for it
+	separate  bool          // it needs a commit to itself
 }
 
 // start runs the handler of a message that was just claimed.
@@ -72,6 +78,10 @@ func (w *worker) finish(m *job, v verdict) {
 		e.Err, e.Elapsed = v.err, m.elapsed
 		w.emit(e, v.cause)
 	}
+	w.survived(m, v)
+	if v.action == ActionUnhandled {
+		m.source.yieldUntil = w.now.Add(yieldPeriod)
+	}
 	if m.abandoned || m.lost != nil {
 		w.drop(m, v)
 		return
@@ -83,9 +93,9 @@ func (w *worker) finish(m *job, v verdict) {
 // settleAs sets the verdict for the next commit.
 func (m *job) settleAs(v verdict, s hooks) {
 	m.verdict, m.delay = v, v.delay(s)
+	m.held = false
+	m.separate = false
 }
-
-func (m *job) hasResult() bool { return len(m.verdict.result) > 0 }
 
 // drop reports a result that came too late, and frees the slot.
 func (w *worker) drop(m *job, v verdict) {

@@ -34,12 +34,18 @@ func (w *worker) maxDrift() time.Duration { return min(maxDrift, w.lease/3) }
 
 // jump handles a clock jump, which may have expired the leases of live workers.
 // The worker first renews its own, including those being claimed, and reaps
-// later.
+// later. It also claims and fires ticks again, because WaitDue and FirePeriodic
+// have computed their timers from the old time.
 func (w *worker) jump(by time.Duration) {
 	w.jumps++
 	w.justRenewed = false
 	for _, m := range w.jobs {
 		m.leased = time.Time{}
+	}
+	w.unwatch()
+	for _, s := range w.sources {
+		s.empty = false
+		s.fireAt = w.now
 	}
 	w.postponeReap(by)
 }

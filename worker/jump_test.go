@@ -178,7 +178,7 @@ func TestCallThatHangs(t *testing.T) {
 		s.pass(2*time.Minute + 30*time.Second)
 		must(s.store.Extend(t.Context(), theirs.Deliveries[0].Receipt, time.Minute))
 		s.pass(40 * time.Second)
-		want(t, "events", s.seen(), []string{"jumped", "acked ours"})
+		want(t, "events", s.seen(EventJumped, EventAcked, EventReaped, EventLost), []string{"jumped", "acked ours"})
 		w.wantStop()
 	})
 }

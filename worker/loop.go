@@ -45,6 +45,11 @@ type worker struct {
 	settling, renewing, reaping, waiting, fires callBackoff
 	timings                                     timings
 
+	isolation isolation
+	slow      slowCalls
+	repeats   repeats
+
+	claimLimit   int  // below Concurrency after a claim was refused as too large
 	passed       bool // the last batch skipped a queue whose claims are failing
 	justRenewed  bool // the last store call was a renewal
 	emptyWakeups int  // consecutive wake-ups that found no message
@@ -61,7 +66,7 @@ type worker struct {
 
 func newWorker(ctx context.Context, store Store, sources []source, o GroupOptions) *worker {
 	w := &worker{
-		store: store, o: o,
+		store: store, o: o, claimLimit: o.Concurrency,
 		base:     context.WithoutCancel(ctx),
 		results:  make(chan result, o.Concurrency),
 		returned: make(chan func()),
@@ -101,6 +106,7 @@ func (w *worker) run(ctx context.Context) error {
 		}
 		w.advance()
 		w.reportStuck()
+		w.startHeld()
 		w.watch()
 		w.watchCancels()
 		w.firePeriodic()
@@ -110,6 +116,7 @@ func (w *worker) run(ctx context.Context) error {
 		if !w.calling && w.phase != ended {
 			w.call()
 		}
+		w.reportSlow()
 		timer.Stop()
 		if !w.wake.IsZero() {
 			timer.Reset(time.Until(w.wake))
@@ -178,14 +185,15 @@ func (w *worker) call() {
 }
 
 // begin runs call in the background. The loop then runs the function it returns.
-func (w *worker) begin(call func() (apply func())) {
+func (w *worker) begin(op string, call func() (apply func())) {
 	w.calling = true
-	began := w.now
+	c := w.callBegan(op)
 	go func() {
 		apply := call()
 		w.returned <- func() {
 			w.calling = false
-			if took := w.now.Sub(began); took >= w.lease/3 {
+			w.callReturned(c)
+			if took := w.now.Sub(c.began); took >= w.lease/3 {
 				w.postponeReap(took) // other workers could not renew either
 			}
 			apply()
@@ -195,7 +203,20 @@ func (w *worker) begin(call func() (apply func())) {
 
 // beginSide runs call in the background, and the loop then runs the function it
 // returns. Unlike begin, it lets the loop start other store calls meanwhile.
-func (w *worker) beginSide(call func() (apply func())) {
+func (w *worker) beginSide(op string, call func() (apply func())) {
+	c := w.callBegan(op)
+	w.beginWait(func() func() {
+		apply := call()
+		return func() {
+			w.callReturned(c)
+			apply()
+		}
+	})
+}
+
+// beginWait runs a call beside the others that may block for any time, and is
+// therefore never reported as slow.
+func (w *worker) beginWait(call func() (apply func())) {
 	w.sideCalls++
 	go func() {
 		apply := call()
@@ -209,8 +230,10 @@ func (w *worker) beginSide(call func() (apply func())) {
 func (w *worker) failed(op string, p *callBackoff, err error) {
 	w.collectIfFull(err)
 	pause := p.fail(w.now, w.o.hooks)
+	if errors.Is(err, queue.ErrUnavailable) || errors.Is(err, queue.ErrFull) || errors.Is(err, queue.ErrTooLarge) {
+		p.uncounted++
+	}
 	if errors.Is(err, queue.ErrUnavailable) {
-		p.outages++
 		pause = min(pause, outagePause-w.o.hooks.draw(outagePause/2))
 		p.after = w.now.Add(pause)
 		w.reapAt = w.now.Add(w.lease) // other workers cannot renew either
@@ -220,7 +243,7 @@ func (w *worker) failed(op string, p *callBackoff, err error) {
 	switch {
 	case w.fatal(err):
 		giveUp.Failures = 1
-	case op != "reap" && op != "watch" && w.o.StoreFailures > 0 && p.failures-p.outages >= w.o.StoreFailures:
+	case op != "reap" && op != "watch" && w.o.StoreFailures > 0 && p.failures-p.uncounted >= w.o.StoreFailures:
 		giveUp.Failures = p.failures
 	default:
 		w.emit(e, "")
@@ -233,6 +256,9 @@ func (w *worker) failed(op string, p *callBackoff, err error) {
 
 // fatal reports whether retrying cannot cure err.
 func (w *worker) fatal(err error) bool {
+	if errors.Is(err, queue.ErrTooLarge) {
+		return false // it depends on the messages, not on the worker's options
+	}
 	for _, target := range []error{queue.ErrInvalid, queue.ErrClosed, errors.ErrUnsupported} {
 		if errors.Is(err, target) {
 			return true

@@ -17,7 +17,7 @@ func (w *worker) firePeriodic() {
 		return
 	}
 	w.firing = true
-	w.beginSide(func() func() {
+	w.beginSide("reap", func() func() {
 		next, err := w.store.FirePeriodic(w.claimCtx)
 		return func() { w.fired(next, err) }
 	})

@@ -16,7 +16,7 @@ func (w *worker) reap() bool {
 	}
 	o := w.reapSets()[w.reapSet]
 	w.reapBegan = w.now
-	w.beginSide(func() func() {
+	w.beginSide("reap", func() func() {
 		returned, err := w.store.Reap(w.claimCtx, o)
 		var u *queue.UncertainError
 		if !errors.As(err, &u) {
@@ -82,6 +82,7 @@ func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err erro
 			FailedName: r.FailedName, Err: why,
 		}, "")
 		w.renewIfOwn(r)
+		w.expectSuspects(r)
 	}
 	if len(returned) >= o.Limit {
 		return // there may be more, so reap again at once

@@ -9,12 +9,12 @@ import (
 )
 
 // renewable reports whether the lease should be renewed: the handler is running
-// normally, or the settlement is being retried.
+// normally or is held, or the settlement has to wait for another commit.
 func (m *job) renewable() bool {
 	if m.running {
 		return m.lost == nil && !m.stuck
 	}
-	return m.tries > 0
+	return m.held || m.deferred || m.tries > 0
 }
 
 // renewalDue reports whether any lease has used a third of its length. That
@@ -95,8 +95,12 @@ func (w *worker) renewed(kept []*job, applied []queue.Applied, began mark, err e
 		w.renewing.reset()
 		for i, m := range kept {
 			m.leased = w.leasedSince(began)
-			if m.cancelling = applied[i].Cancelling; m.cancelling && m.running {
+			m.cancelling = applied[i].Cancelling
+			if m.cancelling && m.running {
 				m.cancel(ErrCancelled)
+			}
+			if m.cancelling && m.held {
+				w.release(m, ErrCancelled)
 			}
 		}
 		w.emit(Event{Kind: EventRenewed, Count: len(kept)}, "")

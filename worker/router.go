@@ -3,15 +3,19 @@ package worker
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 
 	"example.com/holdfast/queue"
 )
 
-// ErrUnknownKind is returned when a [Router] has no handler for a message.
-var ErrUnknownKind = errors.New("no handler is registered for this kind")
+// ErrUnknownKind is returned when a [Router] has no handler for a message. Any
+// handler may return it to leave a message to a worker that knows its kind.
+//
+// The message is released without counting a failure, for up to 1 s at first
+// and up to 10 minutes after ten releases. Store.Health reports it meanwhile.
+// Wrap the error with [Fail] to fail the message instead.
+var ErrUnknownKind error = unknownKind{}
 
 // A Router selects a typed handler by queue.Message.Kind. The zero value is
 // ready for [Handle]. Pass its Dispatch method to [Run] or [Add].
@@ -37,8 +41,7 @@ func Handle[T any](r *Router, kind string, h Handler[T]) error {
 
 // Dispatch is a [Handler] that decodes m.Value and calls the handler of its
 // kind. A value that does not decode fails the message at once. An unknown kind
-// returns [ErrUnknownKind], which is retried like any error, because a newer
-// worker may know the kind.
+// returns [ErrUnknownKind].
 func (r *Router) Dispatch(ctx context.Context, m *queue.Received[json.RawMessage]) error {
 	if run := r.handlers[m.Kind]; run != nil {
 		return run.handle(ctx, m)

@@ -22,7 +22,7 @@ func TestRouter(t *testing.T) {
 	want(t, "result", string(try("double", "2").Value), "4")
 	want(t, "undecodable", try("double", "{}").Action, ActionFail)
 	unknown := try("new", "2")
-	want(t, "unknown kind", unknown.Action == ActionRetry && errors.Is(unknown.Err, ErrUnknownKind), true)
+	want(t, "unknown kind", unknown.Action == ActionUnhandled && errors.Is(unknown.Err, ErrUnknownKind), true)
 }
 
 func TestMiddleware(t *testing.T) {

@@ -2,6 +2,7 @@ package worker
 
 import (
 	"errors"
+	"fmt"
 
 	"example.com/holdfast/queue"
 )
@@ -13,7 +14,7 @@ func (w *worker) ready() []*job {
 	}
 	var ready []*job
 	for _, m := range w.jobs {
-		if !m.running && w.due(m.after) {
+		if !m.running && !m.held && w.due(m.after) {
 			ready = append(ready, m)
 		}
 	}
@@ -30,6 +31,8 @@ func (w *worker) settled(m *job, r queue.Returned) {
 		e.Kind = EventDiscarded
 	case ActionSnooze:
 		e.Kind = EventSnoozed
+	case ActionUnhandled:
+		e.Kind = EventUnhandled
 	case ActionRelease:
 		e.Kind = EventReleased
 	case ActionRetry, ActionFail:
@@ -57,11 +60,18 @@ func (w *worker) refuse(m *job, err error) {
 		// case.
 		w.settled(m, queue.Returned{})
 	case errors.Is(err, queue.ErrLost):
-		if m.verdict.action == ActionAck && len(m.verdict.followUps) == 0 && !m.hasResult() && m.tries == 0 && errors.Is(err, queue.ErrGone) {
+		if m.verdict.action == ActionAck && !m.verdict.addsData() && m.tries == 0 && errors.Is(err, queue.ErrGone) {
 			err = &elsewhereError{err}
 		}
 		w.lose(m, err)
-	case w.fatal(err) || w.o.StoreFailures > 0 && m.tries+1 >= w.o.StoreFailures:
+	case errors.Is(err, queue.ErrFull) && m.verdict.addsData():
+		w.full(m, err)
+	case errors.Is(err, queue.ErrFull):
+		w.collectIfFull(err)
+		w.retrySettling(m, err)
+	case errors.Is(err, queue.ErrTooLarge) && m.verdict.acks():
+		w.failAttempt(m, fmt.Errorf("the store refused the ack: %w", err))
+	case errors.Is(err, queue.ErrTooLarge), w.fatal(err), w.o.StoreFailures > 0 && m.tries+1 >= w.o.StoreFailures:
 		w.lose(m, err) // the lease will expire and be reaped
 	default:
 		// No other refusal is expected. Report it and retry only this message.

@@ -20,8 +20,10 @@ const (
 	ActionRetry   Action = "retry"   // returned, counting a failure
 	ActionFail    Action = "fail"    // kept as a failed message
 	ActionSnooze  Action = "snooze"  // returned with a delay, not counting a failure
-	ActionRelease Action = "release" // returned during shutdown, not counting a failure
+	ActionRelease Action = "release" // returned during shutdown or for [EventAlone], not counting a failure
 	ActionCancel  Action = "cancel"  // ended as cancelled, after Store.Cancel
+
+	ActionUnhandled Action = "unhandled" // returned after [ErrUnknownKind], not counting a failure
 )
 
 // A verdict describes how to settle a message.
@@ -29,6 +31,7 @@ type verdict struct {
 	action      Action
 	least, most time.Duration  // inclusive range of the delay
 	maxFailures uint64         // for RetryOptions
+	uncounted   uint64         // earlier attempts that were neither failures nor expiries
 	cause       string         // stored as the last error
 	err         error          // what the handler returned, or the *PanicError
 	panicked    bool           // or called Goexit
@@ -54,7 +57,11 @@ func verdictFor(ctx context.Context, err error, d *queue.Delivery, p RetryPolicy
 	if errors.Is(err, context.DeadlineExceeded) && errors.Is(context.Cause(ctx), ErrTimeout) {
 		text = ErrTimeout.Error() + ": " + text
 	}
-	return failed(err, text, p, failures).directed(ctx).capped(failures)
+	v := failed(err, text, p, failures)
+	if counted := failures + d.Expiries + 1; d.Attempt() > counted {
+		v.uncounted = d.Attempt() - counted
+	}
+	return v.directed(ctx).capped(failures)
 }
 
 // ActionFor returns the action that a handler with the context ctx requests by
@@ -122,8 +129,8 @@ func (v verdict) change(r queue.Receipt, delay time.Duration) queue.Change {
 	switch v.action {
 	case ActionAck, ActionDiscard:
 		return queue.AckChange{Receipt: r, Result: v.result}
-	case ActionSnooze, ActionRelease, ActionCancel:
-		return queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: delay}}
+	case ActionSnooze, ActionRelease, ActionCancel, ActionUnhandled:
+		return queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: delay, Unhandled: v.action == ActionUnhandled}}
 	}
 	return queue.RetryChange{Receipt: r, Options: queue.RetryOptions{Delay: delay, MaxFailures: v.maxFailures, Cause: v.cause}}
 }

@@ -65,6 +65,7 @@ func (w *worker) awake(err error) {
 		for _, s := range w.sources {
 			if slices.Contains(ended.names, s.name) {
 				s.empty, s.fireAt = false, w.now.Add(fireAfter)
+				w.yield(s)
 			}
 		}
 		if w.emptyWakeups++; w.emptyWakeups > maxEmptyWakeups {

@@ -23,12 +23,18 @@ func (w *worker) work() bool {
 	}
 	open, failing := w.open(ready)
 	free := w.o.Concurrency - len(w.jobs)
+	if w.isolating(nil) { // a failing queue is claimed from without the settlements
+		failing = nil
+	}
 	if len(failing) > 0 && free > 0 && (w.passed || len(ready) == 0 && len(open) == 0) {
 		ready, open, w.passed = nil, failing[:1], false
 	} else {
 		w.passed = len(failing) > 0
 	}
-	shares := w.shares(open, ready, free+len(ready))
+	if len(ready) > 0 && ready[0].separate {
+		open = nil
+	}
+	shares := singly(w.shares(open, ready, min(free+len(ready), w.claimLimit)))
 	if len(ready) == 0 && len(shares) == 0 {
 		return false
 	}
@@ -55,14 +61,14 @@ func (w *worker) work() bool {
 // open returns the sources that may have messages, split by whether their last
 // claim failed.
 func (w *worker) open(ready []*job) (open, failing []*source) {
-	if w.phase != running {
+	if w.phase != running || w.isolating(ready) {
 		return nil, nil
 	}
 	for _, s := range w.sources {
 		// A settlement may unblock a message with the same key or ID, and a
 		// claim in the same commit is free.
 		switch {
-		case s.empty && settles(ready, s) == 0 || !w.due(s.claims.after):
+		case s.empty && settles(ready, s) == 0 || !w.due(s.claims.after) || !w.due(s.claimAt):
 		case s.claims.failures > 0:
 			failing = append(failing, s)
 		default:
@@ -82,7 +88,7 @@ func (w *worker) shares(open []*source, ready []*job, free int) []share {
 	case len(open) > 1 && open[0].empty:
 		// Refill only its own slots. A queue at its concurrency limit can settle
 		// in every commit, and would leave the others unused forever.
-		n := settles(ready, open[0])
+		n := min(settles(ready, open[0]), free)
 		return append([]share{{open[0], n}}, w.shares(open[1:], ready, free-n)...)
 	}
 	return []share{{open[0], free}}
@@ -124,7 +130,7 @@ func settles(ready []*job, s *source) (n int) {
 	return n
 }
 
-// claimed starts handlers for the result of a claim.
+// claimed adds a job for each delivery of a claim.
 func (w *worker) claimed(s share, c queue.Claimed, began mark) {
 	found := len(c.Deliveries) + len(c.Damaged)
 	s.source.claims.reset()
@@ -135,14 +141,15 @@ func (w *worker) claimed(s share, c queue.Claimed, began mark) {
 	for _, d := range c.Damaged {
 		w.damaged(d)
 	}
+	suspects := false
 	for _, d := range c.Deliveries {
 		m := &job{source: s.source, d: d, leased: w.leasedSince(began)}
 		w.jobs = append(w.jobs, m)
 		w.emit(eventFor(EventClaimed, m), "")
-		if w.phase == running {
-			w.start(m)
-		} else {
-			w.release(m)
-		}
+		m.suspect = w.isSuspect(m)
+		suspects = suspects || m.suspect
+	}
+	if len(c.Deliveries) > 0 {
+		s.source.expectSuspect = suspects
 	}
 }

@@ -1,0 +1,88 @@
+package worker
+
+import (
+	"errors"
+	"maps"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// Some events repeat for as long as a fault lasts. The worker logs them at
+// their own level at doubling intervals, and at debug level in between.
+const (
+	firstLogInterval   = 5 * time.Second
+	longestLogInterval = time.Hour
+
+	// faultOverAfter is the time without an event after which the next one
+	// counts as a new fault.
+	faultOverAfter = 10 * time.Minute
+
+	// maxUnknownKinds limits the kinds that are remembered, and so the warnings
+	// about them in any hour.
+	maxUnknownKinds = 100
+)
+
+// repeats decides which of the repeating events to log.
+type repeats struct {
+	faults map[fault]faultLog
+	kinds  map[string]time.Time // when each unknown kind was logged
+}
+
+// A fault identifies the events that repeat each other.
+type fault struct {
+	kind        EventKind
+	op          string
+	unavailable bool
+	full        bool
+}
+
+type faultLog struct {
+	lines uint64
+	seen  time.Time // the last event
+	next  time.Time // earliest time of the next line
+}
+
+// repeated reports whether a recent log line has said the same as e.
+func (r *repeats) repeated(e Event, now time.Time) bool {
+	switch e.Kind {
+	case EventUnhandled:
+		return r.repeatedKind(e.MessageKind, now)
+	case EventStoreFailed:
+		return e.Delay > 0 && r.repeatedFault(e, now) // without a delay, it ends Run
+	case EventUncertain, EventStoreSlow, EventStoreAnswered, EventPostponed:
+		return r.repeatedFault(e, now)
+	}
+	return false
+}
+
+func (r *repeats) repeatedFault(e Event, now time.Time) bool {
+	key := fault{e.Kind, e.Op, errors.Is(e.Err, queue.ErrUnavailable), errors.Is(e.Err, queue.ErrFull)}
+	log := r.faults[key]
+	if now.Sub(log.seen) >= faultOverAfter {
+		log = faultLog{}
+	}
+	log.seen = now
+	repeated := now.Before(log.next)
+	if !repeated {
+		log.next = now.Add(doubled(firstLogInterval, longestLogInterval, log.lines))
+		log.lines++
+	}
+	if r.faults == nil {
+		r.faults = map[fault]faultLog{}
+	}
+	r.faults[key] = log
+	return repeated
+}
+
+func (r *repeats) repeatedKind(kind string, now time.Time) bool {
+	maps.DeleteFunc(r.kinds, func(_ string, logged time.Time) bool { return now.Sub(logged) >= longestLogInterval })
+	if _, logged := r.kinds[kind]; logged || len(r.kinds) >= maxUnknownKinds {
+		return true
+	}
+	if r.kinds == nil {
+		r.kinds = map[string]time.Time{}
+	}
+	r.kinds[kind] = now
+	return false
+}

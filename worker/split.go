@@ -1,0 +1,93 @@
+package worker
+
+import (
+	"errors"
+
+	"example.com/holdfast/queue"
+)
+
+// maxBatchBytes limits the follow-ups and results of a batch with several
+// messages. It is well below what any engine accepts in one call.
+const maxBatchBytes = 16 << 20
+
+// fitting returns the longest prefix of ready that one commit should settle,
+// leaving space for the claims. It marks the other jobs as deferred.
+func fitting(ready []*job) []*job {
+	changes := 0
+	bytes := 0
+	for i, m := range ready {
+		changes += 1 + countFollowUps(m.verdict.followUps)
+		bytes += m.verdict.size()
+		fits := changes <= queue.MaxUpdate-MaxConcurrency && bytes <= maxBatchBytes
+		if i > 0 && (!fits || m.separate || ready[0].separate) {
+			for _, later := range ready[i:] {
+				later.deferred = true
+			}
+			return ready[:i]
+		}
+	}
+	return ready
+}
+
+// split handles a refusal that may be due to the size of the batch, and reports
+// whether the next tries will be smaller. No message is blamed for such a
+// refusal until it has had a commit to itself.
+func (w *worker) split(b *batch, err error) bool {
+	tooLarge := refusedAs(err, queue.ErrTooLarge)
+	if len(b.ready) == 0 {
+		claims := 0
+		for _, s := range b.shares {
+			claims += s.n
+		}
+		if !tooLarge || claims == 1 {
+			return false
+		}
+		w.claimLimit = claims / 2
+		return true
+	}
+	if len(b.ready) == 1 && len(b.shares) == 0 {
+		return false
+	}
+	smaller := false
+	for _, m := range b.ready {
+		// Plain settlements need the least space if they stay together.
+		if tooLarge || refusedAs(err, queue.ErrFull) && m.verdict.addsData() {
+			m.separate = true
+			smaller = true
+		}
+	}
+	return smaller
+}
+
+// refusedAs reports whether err matches target and nothing was committed.
+func refusedAs(err, target error) bool {
+	return errors.Is(err, target) && !errors.Is(err, queue.ErrUncertain)
+}
+
+// addsData reports whether the settlement stores follow-ups or a result.
+func (v verdict) addsData() bool { return len(v.followUps) > 0 || len(v.result) > 0 }
+
+// size returns about how many bytes the follow-ups and the result have.
+func (v verdict) size() int {
+	n := len(v.result)
+	for _, c := range v.followUps {
+		switch c := c.(type) {
+		case queue.EnqueueChange:
+			n += flowSize(queue.Flow{Message: c.Message})
+		case queue.FlowChange:
+			n += flowSize(c.Flow)
+		}
+	}
+	return n
+}
+
+func flowSize(f queue.Flow) int {
+	n := len(f.Message.Payload)
+	for name, value := range f.Message.Headers {
+		n += len(name) + len(value)
+	}
+	for _, child := range f.Children {
+		n += flowSize(child)
+	}
+	return n
+}

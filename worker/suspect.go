@@ -1,0 +1,160 @@
+package worker
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// A crash costs every message in the worker one lease expiry, and the store
+// cannot tell which of them caused it. So a message that has been reaped
+// repeatedly is a suspect, and runs alone: the worker stops claiming, holds the
+// suspect until its other messages are settled, and then starts the handler.
+//
+// Neither the wait nor the run stops the claims for more than one lease, unless
+// the suspect's next expiry would fail it. Such a last attempt is never held or
+// run beside a handler. It is released, and claimed again when the worker is idle.
+
+// suspectExpiries is the number of expiries that makes a message a suspect. One
+// is usual after any crash, and should not slow down the restart.
+const suspectExpiries = 2
+
+// maxSurvivors limits the memory of isolation.survivors.
+const maxSurvivors = 10000
+
+var errSuspect = errors.New("a repeatedly reaped message has to run alone")
+
+// isolation is the state for running suspects alone.
+type isolation struct {
+	// pauseUntil is set when the worker has released a last attempt. It claims
+	// again when it is idle or, in case another worker has taken the message, at
+	// this time.
+	pauseUntil time.Time
+
+	// survivors has the expiries of the suspects that were returned to the queue
+	// without crashing this worker. A message that keeps snoozing would otherwise
+	// stop the other handlers at every delivery.
+	survivors map[queue.Ref]uint64
+}
+
+// lastAttempt reports whether a message that was reaped before fails at its
+// next expiry.
+func (s *source) lastAttempt(expiries uint64) bool {
+	return expiries > 0 && expiries+1 >= s.o.Retry.MaxExpiries
+}
+
+func (s *source) suspects(expiries uint64) bool {
+	return expiries >= suspectExpiries || s.lastAttempt(expiries)
+}
+
+func (m *job) lastAttempt() bool { return m.source.lastAttempt(m.d.Expiries) }
+
+// active reports whether a crash or a claim has to consider m. A stuck handler
+// may never return.
+func (m *job) active() bool { return !m.running || !m.stuck }
+
+func (w *worker) isSuspect(m *job) bool {
+	if !m.source.suspects(m.d.Expiries) {
+		return false
+	}
+	return m.lastAttempt() || w.isolation.survivors[m.d.Receipt.Ref()] != m.d.Expiries
+}
+
+// survived records that the handler of a suspect has returned.
+func (w *worker) survived(m *job, v verdict) {
+	if !m.suspect || v.acks() {
+		return
+	}
+	if w.isolation.survivors == nil || len(w.isolation.survivors) >= maxSurvivors {
+		w.isolation.survivors = map[queue.Ref]uint64{}
+	}
+	w.isolation.survivors[m.d.Receipt.Ref()] = m.d.Expiries
+}
+
+// dispatch starts the jobs that one commit has claimed. If there are suspects,
+// it holds the first and releases all other jobs.
+func (w *worker) dispatch(jobs []*job) {
+	first := slices.IndexFunc(jobs, func(m *job) bool { return m.suspect })
+	for i, m := range jobs {
+		switch {
+		case w.phase != running:
+			w.release(m, ErrDraining)
+		case first < 0:
+			w.start(m)
+		case i != first:
+			w.release(m, errSuspect)
+		case m.lastAttempt() && w.working() > 0:
+			w.release(m, errSuspect)
+			w.isolation.pauseUntil = w.now.Add(m.source.o.Lease)
+			w.emitSuspect(EventPostponed, m)
+		default:
+			m.held = true
+			m.started = w.now
+		}
+	}
+}
+
+// startHeld starts the suspect that is held, if its wait is over.
+func (w *worker) startHeld() {
+	at := slices.IndexFunc(w.jobs, func(m *job) bool { return m.held })
+	if at < 0 {
+		return
+	}
+	m := w.jobs[at]
+	for _, other := range w.jobs {
+		if other == m || !other.active() {
+			continue
+		}
+		if m.lastAttempt() || other.lastAttempt() || !w.due(m.started.Add(m.source.o.Lease)) {
+			return
+		}
+	}
+	m.held = false
+	m.alone = true
+	w.emitSuspect(EventAlone, m)
+	w.start(m)
+}
+
+func (w *worker) emitSuspect(kind EventKind, m *job) {
+	e := eventFor(kind, m)
+	e.Expiries = m.d.Expiries
+	e.Count = w.working()
+	w.emit(e, "")
+}
+
+// isolating reports whether a suspect forbids claims in the commit that settles
+// the given jobs.
+func (w *worker) isolating(settling []*job) bool {
+	for _, m := range w.jobs {
+		forbids := m.held || !w.due(w.isolation.pauseUntil)
+		if m.alone && (m.lastAttempt() || !w.due(m.started.Add(m.source.o.Lease))) {
+			forbids = true
+		}
+		if forbids && m.active() && !slices.Contains(settling, m) {
+			return true
+		}
+	}
+	return false
+}
+
+// singly reduces the shares to one message if a queue is likely to deliver a
+// suspect. All others would be released, and still count towards a rate limit.
+func singly(shares []share) []share {
+	for _, s := range shares {
+		if s.source.expectSuspect {
+			return []share{{s.source, 1}}
+		}
+	}
+	return shares
+}
+
+// expectSuspects notes a suspect that the worker has reaped.
+func (w *worker) expectSuspects(r queue.Returned) {
+	for _, s := range w.sources {
+		if s.name == r.Queue && s.suspects(r.Expiries) {
+			s.expectSuspect = true
+		}
+	}
+}
