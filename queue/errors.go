@@ -144,6 +144,10 @@ var (
 	// Nothing was changed, and the call may be repeated.
 	ErrUnavailable = errors.New("the store is unavailable")
 
+	// ErrImporting is returned for a change to a queue with an open import.
+	// Reads still work. Finish or abandon the import.
+	ErrImporting = errors.New("the queue has an unfinished import")
+
 	// ErrCorrupt is returned when stored data violates the format. Nothing is
 	// repaired automatically.
 	ErrCorrupt = kind("the store is corrupt", ErrNeedsOperator)

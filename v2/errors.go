@@ -3,7 +3,6 @@
 package holdfast
 
 import (
-	"errors"
 	"fmt"
 
 	"example.com/holdfast/internal/core"
@@ -76,7 +75,7 @@ var (
 
 	// ErrImporting is returned for a change to a queue with an open import.
 	// Reads still work. Finish or abandon the import.
-	ErrImporting = errors.New("the queue has an unfinished import")
+	ErrImporting = queue.ErrImporting
 
 	// ErrNotImporting is returned for an import that was closed or abandoned.
 	ErrNotImporting = core.ErrNotImporting

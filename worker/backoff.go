@@ -22,7 +22,10 @@ type RetryPolicy struct {
 	MaxFailures uint64
 
 	// MaxExpiries is the number of reaped leases at which a message is failed.
-	// It stops a message that crashes its workers. Zero: 10.
+	// It stops a message that crashes its workers. A crash costs every message in
+	// the worker one expiry, so a message runs alone after its second, and always
+	// on the attempt that would fail it. With 1 there is no such attempt, and a
+	// crash fails them all. Zero: 10.
 	MaxExpiries uint64
 }
 

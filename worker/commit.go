@@ -15,7 +15,12 @@ func (w *worker) commit(ctx context.Context, op string, changes []queue.Change, 
 		outcomes, err := w.store.Update(ctx, changes...)
 		var u *queue.UncertainError
 		if !errors.As(err, &u) {
-			return func() { apply(outcomes, err) }
+			return func() {
+				if err == nil {
+					w.outage = false
+				}
+				apply(outcomes, err)
+			}
 		}
 		original := err
 		if committed, open := w.resolve(u, err); open != nil {

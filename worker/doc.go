@@ -17,6 +17,10 @@
 // ([EventLost], [EventDropped]), or returned in an [UnsettledError]. Each case
 // is logged and passed to Options.Observe.
 //
+// One message does not fail another. A message that has been reaped repeatedly
+// runs alone before it is failed (see [RetryPolicy]), and a commit that is too
+// large is split before any message in it counts a failure.
+//
 // A handler that calls Enqueue may enqueue twice. Follow-ups attached with
 // m.OnAck are committed atomically with the ack, so they are enqueued exactly
 // once.

@@ -59,6 +59,19 @@ func (w *worker) postponeReap(by time.Duration) {
 	w.emit(Event{Kind: EventJumped, Delay: by, Count: len(w.jobs)}, "")
 }
 
+// postponeForOutage keeps the next reap one lease length away while the store is
+// unavailable, because other workers cannot renew either. Each outage counts as
+// one postponement, so that frequent ones do not stop reaping.
+func (w *worker) postponeForOutage() {
+	if !w.outage {
+		w.outage = true
+		w.delays++
+	}
+	if w.delays <= maxDelays {
+		w.reapAt = w.now.Add(w.lease)
+	}
+}
+
 // A mark records the start of a store call.
 type mark struct {
 	at    time.Time

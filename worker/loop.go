@@ -57,6 +57,7 @@ type worker struct {
 	reapAt    time.Time
 	reapBegan time.Time // of the call in progress; zero: none
 	delays    int       // consecutive postponements of reaping
+	outage    bool      // the store was unavailable, and no Update has succeeded since
 	reapSet   int       // next index into reapSets
 
 	phase phase
@@ -230,13 +231,13 @@ func (w *worker) beginWait(call func() (apply func())) {
 func (w *worker) failed(op string, p *callBackoff, err error) {
 	w.collectIfFull(err)
 	pause := p.fail(w.now, w.o.hooks)
-	if errors.Is(err, queue.ErrUnavailable) || errors.Is(err, queue.ErrFull) || errors.Is(err, queue.ErrTooLarge) {
+	if temporary(err) {
 		p.uncounted++
 	}
 	if errors.Is(err, queue.ErrUnavailable) {
 		pause = min(pause, outagePause-w.o.hooks.draw(outagePause/2))
 		p.after = w.now.Add(pause)
-		w.reapAt = w.now.Add(w.lease) // other workers cannot renew either
+		w.postponeForOutage()
 	}
 	e := Event{Kind: EventStoreFailed, Op: op, Err: err, Delay: pause, Count: p.failures}
 	giveUp := &StoreError{Op: op, Err: err}
@@ -252,6 +253,17 @@ func (w *worker) failed(op string, p *callBackoff, err error) {
 	e.Delay = 0 // there is no retry
 	w.emit(e, "")
 	w.fail(giveUp)
+}
+
+// temporary reports whether err describes a condition that ends without a
+// restart of the worker, or that concerns only some messages.
+func temporary(err error) bool {
+	for _, target := range []error{queue.ErrUnavailable, queue.ErrFull, queue.ErrImporting, queue.ErrTooLarge} {
+		if errors.Is(err, target) {
+			return true
+		}
+	}
+	return false
 }
 
 // fatal reports whether retrying cannot cure err.

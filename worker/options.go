@@ -76,16 +76,19 @@ type Options struct {
 	// Zero: 20, which takes about five minutes. Negative: no limit.
 	//
 	// queue.ErrUnavailable does not count: the worker retries within 2 s for as
-	// long as the server is down.
+	// long as the server is down. Neither do queue.ErrFull, queue.ErrImporting
+	// and queue.ErrTooLarge.
 	//
 	// Errors that repeating cannot cure end Run at once: queue.ErrNeedsOperator,
-	// queue.ErrInvalid, queue.ErrClosed and errors.ErrUnsupported.
+	// any other queue.ErrInvalid, queue.ErrClosed and errors.ErrUnsupported.
 	StoreFailures int
 
 	// Middleware wraps the handler. The first is the outermost. Nil: none.
 	Middleware []Middleware
 
-	// Logger receives the log. Nil: slog.Default().
+	// Logger receives the log. An event that repeats while a fault lasts is
+	// logged at intervals that double up to an hour, and at debug level in
+	// between. Nil: slog.Default().
 	Logger *slog.Logger
 
 	// Observe receives every event, for example for metrics. The loop calls it

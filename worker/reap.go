@@ -65,8 +65,12 @@ next:
 func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err error) {
 	w.reapBegan = time.Time{}
 	if err != nil {
-		if !cancelledBy(w.claimCtx, err) {
-			w.failed("reap", &w.reaping, err)
+		if cancelledBy(w.claimCtx, err) {
+			return
+		}
+		w.failed("reap", &w.reaping, err)
+		if len(w.reapSets()) > 1 {
+			w.nextReap() // the error may concern only these queues
 		}
 		return
 	}
@@ -84,10 +88,16 @@ func (w *worker) reaped(o queue.ReapOptions, returned []queue.Returned, err erro
 		w.renewIfOwn(r)
 		w.expectSuspects(r)
 	}
-	if len(returned) >= o.Limit {
-		return // there may be more, so reap again at once
+	if len(returned) < o.Limit { // else there may be more, so reap again at once
+		w.nextReap()
 	}
-	if w.reapSet++; w.reapSet < len(w.reapSets()) {
+}
+
+// nextReap selects the next set of queues, and after the last schedules the
+// next round.
+func (w *worker) nextReap() {
+	w.reapSet++
+	if w.reapSet < len(w.reapSets()) {
 		return
 	}
 	w.reapSet = 0

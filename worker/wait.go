@@ -17,6 +17,7 @@ const (
 // A watch is a WaitDue call in progress. It runs alongside other store calls.
 type watch struct {
 	names  []string
+	began  time.Time
 	cancel context.CancelFunc
 	ended  bool // cancelled by the worker
 }
@@ -43,7 +44,7 @@ func (w *worker) watch() {
 		return
 	}
 	ctx, cancel := context.WithCancel(w.claimCtx)
-	w.watching = &watch{names: empty, cancel: cancel}
+	w.watching = &watch{names: empty, began: w.now, cancel: cancel}
 	go func() { w.woken <- w.store.WaitDue(ctx, empty...) }()
 }
 
@@ -73,6 +74,16 @@ func (w *worker) awake(err error) {
 		}
 	case ended.ended || cancelledBy(w.claimCtx, err):
 	default:
+		if w.now.Sub(ended.began) >= longestPause {
+			w.waiting.reset() // it has worked since the previous failure
+		}
 		w.failed("wait", &w.waiting, err)
+		// Poll while WaitDue fails, because claims may still work.
+		for _, s := range w.sources {
+			if slices.Contains(ended.names, s.name) {
+				s.empty = false
+				s.claimAt = w.waiting.after
+			}
+		}
 	}
 }
