@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -21,16 +22,14 @@ import (
 	"example.com/holdfast/worker"
 )
 
-const (
-	exDataErr  = 65              // EX_DATAERR of sysexits.h
-	notStarted = 5 * time.Second // delay after a command could not be started
-)
+const exDataErr = 65 // EX_DATAERR of sysexits.h
 
 // A command is the handler of `work`: it runs one process tree per message.
 type command struct {
 	template supervise.Command
 	env      []string // variables that are the same for every message
 	result   string   // format of the result; empty: none
+	kinds    []string // that the command handles; none: all
 	log      *slog.Logger
 
 	claiming context.Context         // ends when the drain begins
@@ -42,6 +41,9 @@ type command struct {
 }
 
 func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+	if len(c.kinds) > 0 && !slices.Contains(c.kinds, m.Kind) {
+		return clierr.Wrapf(worker.ErrUnknownKind, "--kind does not list %q", m.Kind)
+	}
 	c.running.Add(1)
 	defer c.running.Done()
 	defer c.lock(m.Receipt.ID)()
@@ -52,8 +54,9 @@ func (c *command) handle(ctx context.Context, m *queue.Received[json.RawMessage]
 	var stdout resultBuffer
 	end, err := c.run(ctx, m.Delivery, &stdout, log)
 	if err != nil {
-		log.Error("the command was not started", "error", err, "delay", notStarted)
-		return clierr.Wrapf(worker.Snooze(notStarted), "%v", err)
+		// As for an unknown kind, the message is not at fault and another worker
+		// may be able to run it.
+		return clierr.Wrapf(worker.ErrUnknownKind, "the command was not started: %v", err)
 	}
 	outputLost := end.StdoutError != "" && c.template.NeedStdout
 	if outputLost {

@@ -28,6 +28,7 @@ import (
 type config struct {
 	queue         string
 	argv          []string
+	kinds         []string
 	options       worker.Options
 	drain         time.Duration
 	limits        supervise.Limits
@@ -125,6 +126,7 @@ environment, results and signals.`,
 	flags.DurationVar(&w.drain, "drain", worker.DefaultDrain, "time for running commands to finish at shutdown")
 	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free a file store's disk space at start and at this interval")
 	flags.StringVar(&w.result, "result", "", "save the command's stdout as the result, in `FORMAT` json or text")
+	flags.StringArrayVar(&w.kinds, "kind", nil, "handle only this `KIND` and leave others to other workers; repeatable")
 	flags.StringVar(&o.Label, "label", "", "a `NAME` for this worker, shown by ls and show")
 	flags.BoolVar(&w.recover, "recover", false, "recover the store automatically after a crash")
 	flags.BoolVar(&o.Fair, "fair", false, "take turns between keys instead of claiming the oldest first")
@@ -158,7 +160,7 @@ func work(ctx context.Context, sess *session.Session, w config) error {
 			Stdout: stdout, Stderr: stderr, TempDirs: tempDirs(sess.URL),
 		},
 		env: []string{"HOLDFAST_STORE=" + sess.URL.Raw(), "HOLDFAST_DIR=" + sess.Dir, "HOLDFAST_LEASE=" + w.options.Lease.String()},
-		log: log, drain: w.drain, result: w.result,
+		log: log, drain: w.drain, result: w.result, kinds: w.kinds,
 	}
 	options := sess.Options()
 	if w.recover {
@@ -237,7 +239,7 @@ func (c *command) consume(ctx context.Context, s session.Store, w config) (compl
 	c.claiming, c.shutdown = context.WithCancelCause(ctx)
 	if w.untilComplete {
 		c.running.Go(func() {
-			_, err := session.Wait(c.claiming, s, queue.WaitOptions{Queues: []string{w.queue}}, func(error) {}) // the worker logs outages
+			err := awaitComplete(c.claiming, s, w.queue)
 			complete = err == nil
 			c.shutdown(err)
 		})
@@ -250,4 +252,21 @@ func (c *command) consume(ctx context.Context, s session.Store, w config) (compl
 		err = cause
 	}
 	return complete, err
+}
+
+// awaitComplete blocks until the queue has no live message and the ticks that
+// were due have run. It fires them after the first wait, so that a full store
+// can drain before it has to accept them.
+func awaitComplete(ctx context.Context, s session.Store, name string) error {
+	quiet := func(error) {} // the worker logs outages
+	only := queue.WaitOptions{Queues: []string{name}}
+	if _, err := session.Wait(ctx, s, only, quiet); err != nil {
+		return err
+	}
+	fire := func() (time.Duration, error) { return s.FirePeriodic(ctx) }
+	if _, err := session.WhileUnavailable(ctx, quiet, fire); err != nil {
+		return err
+	}
+	_, err := session.Wait(ctx, s, only, quiet)
+	return err
 }

@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -146,6 +147,50 @@ func TestWorkDoesNotCountAFailedStart(t *testing.T) {
 	}
 	if e := s.Entry("chat"); e.Uncounted != e.Attempts {
 		t.Errorf("%+v", e)
+	}
+}
+
+func TestWorkLeavesOtherKinds(t *testing.T) {
+	s := clitest.NewStore(t)
+	s.Must("enqueue", "chat", "1", "--id", "m", "--kind", "new")
+	s.Must("enqueue", "chat", "2", "--kind", "old")
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	done := make(chan clitest.Result)
+	go func() {
+		done <- s.FeedFrom(ctx, strings.NewReader(""), "work", "chat", "--kind", "old", "--max-failures", "1", "--", "cat")
+	}()
+	until(s, "completed", func(q forms.Queue) bool { return q.Counters.Completed >= 1 })
+	stop()
+	if got := <-done; got.Code != 0 || got.Out != "2" || !strings.Contains(got.Err, "kind=new") {
+		t.Errorf("%+v", got)
+	}
+	if e := s.Entry("chat"); e.Uncounted != e.Attempts {
+		t.Errorf("%+v", e)
+	}
+}
+
+// A lateTickStore has a due tick that only FirePeriodic fires, as if the worker
+// had been too slow to do so.
+type lateTickStore struct {
+	session.FileStore
+	fired sync.Once
+}
+
+func (s *lateTickStore) FirePeriodic(ctx context.Context) (_ time.Duration, err error) {
+	s.fired.Do(func() { _, err = s.Enqueue(ctx, "chat", queue.Message{Payload: []byte("7")}) })
+	return 0, err
+}
+
+func TestWorkUntilCompleteRunsDueTicks(t *testing.T) {
+	s, e := clitest.NewStore(t), session.V2Engine()
+	e.Open = func(ctx context.Context, dir string, o *holdfast.Options) (session.FileStore, error) {
+		inner, err := session.V2Engine().Open(ctx, dir, o)
+		return &lateTickStore{FileStore: inner}, err
+	}
+	s.Engine = &e
+	if got := s.RunWork("chat", "--", "cat"); got.Code != 0 || got.Out != "7" {
+		t.Errorf("got %+v, want the output 7", got)
 	}
 }
 
