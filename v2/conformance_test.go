@@ -9,6 +9,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/conformance"
+	"example.com/holdfast/internal/enginetest/workertest"
 	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/notify"
 )
@@ -23,7 +24,13 @@ func TestConformanceWithTinyIndex(t *testing.T) {
 
 func runConformance(t *testing.T, config index.Config) {
 	t.Parallel()
-	conformance.Run(t, func(t *testing.T) conformance.Engine {
+	conformance.Run(t, engineWith(config))
+}
+
+func TestWorker(t *testing.T) { workertest.Run(t, engineWith(index.DefaultConfig)) }
+
+func engineWith(config index.Config) func(*testing.T) conformance.Engine {
+	return func(t *testing.T) conformance.Engine {
 		clock := &setClock{at: testEpoch}
 		s := conformanceStore(t, &Options{clock: clock, index: config, minReserve: 4 << 10})
 		return conformance.Engine{
@@ -40,7 +47,7 @@ func runConformance(t *testing.T, config index.Config) {
 			},
 			Parked: func() int { return confJoined(s.wake) },
 		}
-	})
+	}
 }
 
 // confJoined counts the waiters that have read the store and cannot miss a

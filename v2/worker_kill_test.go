@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"os/signal"
 	"path/filepath"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/enginetest/workertest"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
 )
@@ -21,6 +23,7 @@ import (
 func init() {
 	roles["killable worker"] = killableWorker
 	roles["killable claims"] = claimWithoutHolder
+	roles["crashing worker"] = crashingWorker
 }
 
 // longLease outlasts the test, so that only proof of death ends a lease early.
@@ -119,6 +122,25 @@ func TestWorkerKilledAndRestarted(t *testing.T) {
 			}
 		})
 	}
+}
+
+// crashingWorker exits in the handler of one message. Argument: directory.
+func crashingWorker(args []string) error {
+	s, err := Open(context.Background(), args[0], &Options{OnDeadOwner: AutoRecover})
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	return workertest.RunCrashing(context.Background(), s, func() { os.Exit(0) })
+}
+
+func TestOnlyTheMessageThatExitsFails(t *testing.T) {
+	t.Parallel()
+	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
+	workertest.CheckCrashes(t, s, func() {
+		_, err := start(t, "crashing worker", dir).Rest()
+		mustDo(t, err)
+	})
 }
 
 func smallStrings(from, to int) (ms []queue.Message) {

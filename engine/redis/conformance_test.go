@@ -11,6 +11,7 @@ import (
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/internal/enginetest/workertest"
 	"example.com/holdfast/queue"
 )
 
@@ -52,14 +53,17 @@ func (f *fixture) is(err, want error) {
 	}
 }
 
-func TestConformance(t *testing.T) {
-	server := startServer(t)
-	conformance.Run(t, func(t *testing.T) conformance.Engine {
+func TestConformance(t *testing.T) { conformance.Run(t, engineOn(startServer(t))) }
+
+func TestWorker(t *testing.T) { workertest.Run(t, engineOn(startServer(t))) }
+
+func engineOn(server *redistest.Server) func(*testing.T) conformance.Engine {
+	return func(t *testing.T) conformance.Engine {
 		f := newFixture(t, server)
 		return conformance.Engine{Store: f.Store, Now: f.clock.Now, Advance: func(d time.Duration) {
 			f.clock.Advance(d)
 			// Save the suite's waiters from waiting for their next poll.
 			server.Must(t, "SPUBLISH", f.r.conn.Key("events"), "+mail +spool/out +desk")
 		}}
-	})
+	}
 }

@@ -9,15 +9,18 @@ import (
 
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/enginetest/workertest"
 )
 
-func TestConformance(t *testing.T) {
-	conformance.Run(t, func(t *testing.T) conformance.Engine {
-		t.Parallel()
-		clock := history.NewClock()
-		s := newStore(t, &Options{Now: clock.Now, PollInterval: time.Millisecond})
-		return conformance.Engine{Store: s, Now: clock.Now, Advance: func(d time.Duration) { clock.Advance(d) }, Parked: s.parked}
-	})
+func TestConformance(t *testing.T) { conformance.Run(t, openEngine) }
+
+func TestWorker(t *testing.T) { workertest.Run(t, openEngine) }
+
+func openEngine(t *testing.T) conformance.Engine {
+	t.Parallel()
+	clock := history.NewClock()
+	s := newStore(t, &Options{Now: clock.Now, PollInterval: time.Millisecond})
+	return conformance.Engine{Store: s, Now: clock.Now, Advance: func(d time.Duration) { clock.Advance(d) }, Parked: s.parked}
 }
 
 var seedFlag = flag.Uint64("seed", 0, "seed of the random tests; 0: random")

@@ -1,0 +1,207 @@
+// Package workertest runs package worker on an engine, and checks that one bad
+// message hurts only itself. Only tests import it.
+package workertest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"example.com/holdfast/internal/enginetest/conformance"
+	"example.com/holdfast/queue"
+	"example.com/holdfast/worker"
+)
+
+// name is a queue whose waiters every engine's Advance wakes.
+const name = "mail"
+
+type message = queue.Received[json.RawMessage]
+
+// Run runs the suite. open returns an empty store, as for conformance.Run.
+func Run(t *testing.T, open func(*testing.T) conformance.Engine) {
+	t.Run("CrashingMessage", func(t *testing.T) { crashingMessage(t, open(t)) })
+	t.Run("LargeFollowUps", func(t *testing.T) { largeFollowUps(t, open(t)) })
+	t.Run("UnknownKind", func(t *testing.T) { unknownKind(t, open(t)) })
+}
+
+func crashingMessage(t *testing.T, e conformance.Engine) {
+	CheckCrashes(t, e.Store, func() {
+		store := &mortalStore{Store: e.Store}
+		err := RunCrashing(t.Context(), store, func() { store.dead.Store(true) })
+		if err != nil && !errors.Is(err, queue.ErrClosed) {
+			t.Fatal(err)
+		}
+		e.Advance(2 * worker.DefaultLease)
+	})
+}
+
+// A mortalStore refuses updates once its worker has died.
+type mortalStore struct {
+	queue.Store
+	dead atomic.Bool
+}
+
+func (s *mortalStore) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
+	if s.dead.Load() {
+		return nil, queue.ErrClosed
+	}
+	return s.Store.Update(ctx, changes...)
+}
+
+// CheckCrashes enqueues 20 messages, and calls run eleven times. Each call must
+// end in [RunCrashing] and leave the leases of a crash ready to be reaped.
+func CheckCrashes(t *testing.T, store queue.Store, run func()) {
+	enqueue(t, store, 20, "")
+	for range queue.DefaultMaxExpiries + 1 {
+		run()
+	}
+	wantCounts(t, store, 19, 1)
+	if _, err := store.ShowFailed(t.Context(), crashing, queue.FailedFilter{}); err != nil {
+		t.Errorf("the crashing message has not failed: %v", err)
+	}
+}
+
+// crashing is the ID of the message that kills its worker.
+const crashing = "m3"
+
+// RunCrashing runs eight handlers until the queue is complete. One message
+// calls crash, and no message that was started beside it finishes before that.
+func RunCrashing(ctx context.Context, store queue.Store, crash func()) error {
+	// The worker's own first reap may come after its first claim.
+	if _, err := store.Reap(ctx, queue.ReapOptions{}); err != nil {
+		return err
+	}
+	var claimed atomic.Bool
+	crashed := make(chan struct{})
+	o := worker.Options{Concurrency: 8, Observe: func(e worker.Event) {
+		if e.ID == crashing && (e.Kind == worker.EventClaimed || e.Kind == worker.EventReleased) {
+			claimed.Store(e.Kind == worker.EventClaimed)
+		}
+	}}
+	return untilComplete(ctx, store, o, func(_ context.Context, m *message) error {
+		if m.ID == crashing {
+			crash()
+			close(crashed)
+		}
+		if claimed.Load() {
+			<-crashed
+		}
+		return nil
+	})
+}
+
+// The follow-ups of all handlers together exceed what Redis accepts in one call.
+func largeFollowUps(t *testing.T, e conformance.Engine) {
+	const messages = 100
+	enqueue(t, e.Store, messages, "")
+	payload := []byte(`"` + strings.Repeat("x", 1<<20) + `"`)
+	var started atomic.Int64
+	all := make(chan struct{})
+	err := untilComplete(t.Context(), e.Store, worker.Options{Concurrency: messages}, func(_ context.Context, m *message) error {
+		m.OnAck(queue.EnqueueChange{Queue: "next", Message: queue.Message{Payload: payload}})
+		if started.Add(1) == messages {
+			close(all)
+		}
+		<-all
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	wantCounts(t, e.Store, messages, 0)
+	if got := status(t, e.Store, "next").Pending; got != messages {
+		t.Errorf("got %d follow-ups, want %d", got, messages)
+	}
+}
+
+// An old worker meets each message more often than MaxFailures, and then a new
+// worker starts beside it.
+func unknownKind(t *testing.T, e conformance.Engine) {
+	const messages = 100
+	enqueue(t, e.Store, messages, "new")
+	var old, current worker.Router
+	if err := worker.Handle(&current, "new", func(context.Context, *message) error { return nil }); err != nil {
+		t.Fatal(err)
+	}
+	// The lease outlasts all steps of the clock.
+	o := worker.Options{Concurrency: 50, Lease: queue.MaxLease, Retry: worker.RetryPolicy{MaxFailures: 5}}
+	runOld := func(ctx context.Context, returned func()) {
+		o := o
+		o.Observe = func(e worker.Event) {
+			if e.Action != "" {
+				returned()
+			}
+		}
+		if err := untilComplete(ctx, e.Store, o, old.Dispatch); err != nil {
+			t.Error(err)
+		}
+	}
+	for range o.Retry.MaxFailures + 1 {
+		ctx, stop := context.WithCancel(t.Context())
+		returned := 0
+		runOld(ctx, func() {
+			returned++
+			if returned == messages {
+				stop()
+			}
+		})
+		stop()
+		e.Advance(time.Hour)
+	}
+	var both sync.WaitGroup
+	both.Go(func() { runOld(t.Context(), func() { e.Advance(time.Hour) }) })
+	if err := untilComplete(t.Context(), e.Store, o, current.Dispatch); err != nil {
+		t.Error(err)
+	}
+	both.Wait()
+	wantCounts(t, e.Store, messages, 0)
+}
+
+// untilComplete runs a worker until the queue is complete or ctx ends.
+func untilComplete(ctx context.Context, store queue.Store, o worker.Options, h worker.Handler[json.RawMessage]) error {
+	ctx, stop := context.WithCancel(ctx)
+	var waiting sync.WaitGroup
+	defer waiting.Wait()
+	defer stop()
+	waiting.Go(func() {
+		defer stop()
+		_, _ = store.Wait(ctx, queue.WaitOptions{Queues: []string{name}}) // the caller checks the counts
+	})
+	o.Logger = slog.New(slog.DiscardHandler)
+	return worker.Run(ctx, queue.New[json.RawMessage](store, name), h, o)
+}
+
+func enqueue(t *testing.T, store queue.Store, n int, kind string) {
+	t.Helper()
+	var batch []queue.Message
+	for i := range n {
+		batch = append(batch, queue.Message{ID: fmt.Sprint("m", i), Kind: kind, Payload: []byte("1")})
+	}
+	if _, err := store.EnqueueBatch(t.Context(), name, batch); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func status(t *testing.T, store queue.Store, name string) queue.QueueStatus {
+	t.Helper()
+	st, err := store.Status(t.Context(), queue.StatusOptions{Queues: []string{name}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return st.Queues[name]
+}
+
+func wantCounts(t *testing.T, store queue.Store, completed, failed uint64) {
+	t.Helper()
+	c := status(t, store, name).Counters
+	if c.Completed != completed || c.Failed != failed || c.Retried != 0 {
+		t.Errorf("got %d completed, %d failed and %d retries; want %d, %d and 0", c.Completed, c.Failed, c.Retried, completed, failed)
+	}
+}
