@@ -96,10 +96,13 @@ func (s *fixture) crashRepeatedly(maxExpiries uint64, keys int, crashAfter time.
 		w := s.run(g.Run)
 		select {
 		case <-dead:
-		case <-time.After(200 * crashAfter):
+		case <-time.After(50 * crashAfter):
 		}
 		_ = w.stop() // after a crash it reports the unsettled messages
 		s.pass(2 * DefaultLease)
+		if must(s.store.Status(s.t.Context(), queue.StatusOptions{})).Complete() {
+			break
+		}
 	}
 	mail, post := s.status("mail").Counters, s.status("post").Counters
 	want(s.t, "completed and failed", []uint64{mail.Completed + post.Completed, mail.Failed + post.Failed}, []uint64{17, 3})

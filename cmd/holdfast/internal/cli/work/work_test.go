@@ -158,7 +158,7 @@ func TestWorkLeavesOtherKinds(t *testing.T) {
 	defer stop()
 	done := make(chan clitest.Result)
 	go func() {
-		done <- s.FeedFrom(ctx, strings.NewReader(""), "work", "chat", "--kind", "old", "--max-failures", "1", "--", "cat")
+		done <- s.FeedFrom(ctx, strings.NewReader(""), "work", "chat", "--kind", "old", "--max-failures", "1", "--", "/bin/sh", "-c", "cat")
 	}()
 	until(s, "completed", func(q forms.Queue) bool { return q.Counters.Completed >= 1 })
 	stop()
@@ -189,7 +189,7 @@ func TestWorkUntilCompleteRunsDueTicks(t *testing.T) {
 		return &lateTickStore{FileStore: inner}, err
 	}
 	s.Engine = &e
-	if got := s.RunWork("chat", "--", "cat"); got.Code != 0 || got.Out != "7" {
+	if got := s.RunWork("chat", "--", "/bin/sh", "-c", "cat"); got.Code != 0 || got.Out != "7" {
 		t.Errorf("got %+v, want the output 7", got)
 	}
 }
