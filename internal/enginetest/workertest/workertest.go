@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -155,6 +156,9 @@ func unknownKind(t *testing.T, e conformance.Engine) {
 		stop()
 		e.Advance(time.Hour)
 	}
+	if !reportsUnhandled(t, e.Store) {
+		t.Error("the health report does not name the kind that nobody handles")
+	}
 	var both sync.WaitGroup
 	both.Go(func() { runOld(t.Context(), func() { e.Advance(time.Hour) }) })
 	if err := untilComplete(t.Context(), e.Store, o, current.Dispatch); err != nil {
@@ -162,6 +166,18 @@ func unknownKind(t *testing.T, e conformance.Engine) {
 	}
 	both.Wait()
 	wantCounts(t, e.Store, messages, 0)
+	if reportsUnhandled(t, e.Store) {
+		t.Error("the health report names a kind that has been handled")
+	}
+}
+
+func reportsUnhandled(t *testing.T, store queue.Store) bool {
+	t.Helper()
+	health, err := store.Health(t.Context(), queue.HealthOptions{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.ContainsFunc(health.Findings, func(f queue.Finding) bool { return f.Code == queue.FindingUnhandledKind })
 }
 
 // untilComplete runs a worker until the queue is complete or ctx ends.
