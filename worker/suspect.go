@@ -14,12 +14,17 @@ import (
 // suspect until its other messages are settled, and then starts the handler.
 //
 // Neither the wait nor the run stops the claims for more than one lease, unless
-// the suspect's next expiry would fail it. Such a last attempt is never held or
-// run beside a handler. It is released, and claimed again when the worker is idle.
+// the suspect's next expiry would fail it. Such a last attempt is not held beside
+// a handler. It is released, and claimed again when the worker is idle. Claims
+// then stop until it returns.
 
 // suspectExpiries is the number of expiries that makes a message a suspect. One
 // is usual after any crash, and should not slow down the restart.
 const suspectExpiries = 2
+
+// longRunning is the age at which a last attempt stops waiting for a handler.
+// Otherwise one that runs for days would keep all other slots empty.
+const longRunning = 10 * time.Minute
 
 // maxSurvivors limits the memory of isolation.survivors.
 const maxSurvivors = 10000
@@ -55,6 +60,16 @@ func (m *job) lastAttempt() bool { return m.source.lastAttempt(m.d.Expiries) }
 // may never return.
 func (m *job) active() bool { return !m.running || !m.stuck }
 
+// delaysLastAttempt reports whether a last attempt must wait for m.
+func (w *worker) delaysLastAttempt(m *job) bool {
+	return m.active() && (!m.running || !w.due(m.started.Add(longRunning)))
+}
+
+// busy reports whether a last attempt must wait for a running handler.
+func (w *worker) busy() bool {
+	return slices.ContainsFunc(w.jobs, func(m *job) bool { return m.running && w.delaysLastAttempt(m) })
+}
+
 func (w *worker) isSuspect(m *job) bool {
 	if !m.source.suspects(m.d.Expiries) {
 		return false
@@ -85,7 +100,7 @@ func (w *worker) dispatch(jobs []*job) {
 			w.start(m)
 		case i != first:
 			w.release(m, errSuspect)
-		case m.lastAttempt() && w.working() > 0:
+		case m.lastAttempt() && w.busy():
 			w.release(m, errSuspect)
 			w.isolation.pauseUntil = w.now.Add(m.source.o.Lease)
 			w.emitSuspect(EventPostponed, m)
@@ -107,7 +122,12 @@ func (w *worker) startHeld() {
 		if other == m || !other.active() {
 			continue
 		}
-		if m.lastAttempt() || other.lastAttempt() || !w.due(m.started.Add(m.source.o.Lease)) {
+		switch {
+		case other.lastAttempt():
+			return
+		case m.lastAttempt() && w.delaysLastAttempt(other):
+			return
+		case !m.lastAttempt() && !w.due(m.started.Add(m.source.o.Lease)):
 			return
 		}
 	}

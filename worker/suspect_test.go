@@ -150,7 +150,8 @@ func TestSuspectBesideLongHandlers(t *testing.T) {
 		{"waits for the handler", 2, 10 * time.Second, 0, []string{"long 0s", "suspect 10s", "next 11s"}},
 		{"waits for one lease at most", 2, time.Hour, 0, []string{"long 0s", "suspect 1m0s", "next 1m1s"}},
 		{"runs alone for one lease at most", 2, 10 * time.Second, time.Hour, []string{"long 0s", "suspect 10s", "next 1m10s"}},
-		{"the last attempt has no limits", 9, 630 * time.Second, 10 * time.Minute, []string{"long 0s", "suspect 10m30s", "next 20m30s"}},
+		{"the last attempt waits longer", 9, 330 * time.Second, time.Hour, []string{"long 0s", "suspect 5m30s", "next 1h5m30s"}},
+		{"but not for a very long handler", 9, time.Hour, 0, []string{"long 0s", "suspect 10m0s", "next 10m1s"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
