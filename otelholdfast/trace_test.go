@@ -148,6 +148,7 @@ func TestSpanStatus(t *testing.T) {
 
 type fileLike struct{ queue.Store }
 
+func (fileLike) WaitGarbage(context.Context) error                            { return nil }
 func (fileLike) CollectGarbage(context.Context) (int64, error)                { return 7, nil }
 func (fileLike) Resolve(context.Context, *queue.UncertainError) (bool, error) { return true, nil }
 

@@ -292,6 +292,12 @@ type Collector interface {
 	// number of bytes freed, also on error. It may run concurrently with other
 	// calls, and may be interrupted and repeated at any time.
 	CollectGarbage(ctx context.Context) (freed int64, err error)
+
+	// WaitGarbage blocks until space or inodes are running out and a collection
+	// may help, whichever process used them up. It deletes nothing. Its returns
+	// are paced, so a loop may alternate it with CollectGarbage, even on a disk
+	// that stays full. An engine with nothing to collect blocks until ctx ends.
+	WaitGarbage(ctx context.Context) error
 }
 
 // A Resolver is a [Store] that can determine the outcome of an uncertain commit.

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/notify"
 )
@@ -31,7 +32,11 @@ func (b backend) Run(ctx context.Context, op *core.Op) error {
 			c.objects++
 		}
 	}
-	return b.submit(ctx, c)
+	err := b.submit(ctx, c)
+	if errors.Is(err, queue.ErrFull) && b.pressure.noteRefusal() {
+		b.wake.WakeAll()
+	}
+	return err
 }
 
 // Await blocks until check reports true. It always takes the lock, because an
@@ -53,7 +58,7 @@ func (b backend) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) 
 			if !v.confirmed {
 				return &StaleLockError{Owner: *v.owner}
 			}
-			seen = notify.Observe(v.base.Commit, b.session.Cached.Info)
+			seen = notify.Observe(v.base.Commit, b.session.Cached.Info, v.tx.Now.Wall)
 			return v.tx.View(func(tx *core.Tx) error {
 				done, seen.Next = check(tx)
 				return nil

@@ -70,6 +70,7 @@ func (s *Store) runCollection(ctx context.Context, o gc.Options, r *gc.Report) e
 	}
 	defer p.Close()
 	if !o.DryRun {
+		defer s.trackCollection(p, r)()
 		if ok, err := p.Namespace.TryLock(fsguard.Exclusive); err != nil {
 			return disk.LockError(err)
 		} else if !ok {

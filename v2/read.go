@@ -90,24 +90,32 @@ func (s *Store) readUnlocked(apply func(*view) error) (retry bool, err error) {
 	// This lock keeps Collect out. Without it, the result is valid only if the
 	// state is still current afterwards.
 	protected, _ := h.Objects.TryLock(fsguard.Shared) // false on error
-	c, err := disk.ReadUnlocked(h, disk.NewIndexReader(func() fsguard.Dir { return h.Objects }))
+	v, err := s.unlockedView(h)
 	if err != nil {
 		return false, err
 	}
-	if c.State.Store != s.id {
-		return false, fmt.Errorf("%s now holds a different store from the one that was opened: %w", s.dir, ErrReplaced)
-	}
-	v := &view{base: c.State, handles: h, unlocked: true}
-	var record [disk.RecordSize + 1]byte
-	n, _ := h.Lock.ReadAt(record[:], 0) // an unreadable record shows as an unknown owner
-	if owner, blank := disk.DecodeOwner(record[:n]); !blank {
-		v.owner = &owner
-	}
-	reader := &disk.PayloadReader{Objects: h.Objects}
-	defer reader.Close()
-	s.begin(v, c.State.Commit, s.clock.Now(), reader)
-	err = disk.IndexError(apply(v))
+	err = s.applyUnlocked(v, apply)
 	return !protected && errors.Is(v.checkCurrent(), errMoved), err
+}
+
+// unlockedView reads state.json and the owner record without any lock.
+func (s *Store) unlockedView(h *disk.Handles) (*view, error) {
+	c, err := disk.ReadUnlocked(h, disk.NewIndexReader(func() fsguard.Dir { return h.Objects }))
+	if err != nil {
+		return nil, err
+	}
+	if c.State.Store != s.id {
+		return nil, fmt.Errorf("%s now holds a different store from the one that was opened: %w", s.dir, ErrReplaced)
+	}
+	return &view{base: c.State, handles: h, unlocked: true, owner: disk.PeekOwner(h)}, nil
+}
+
+// applyUnlocked runs apply in a new transaction on a view from unlockedView.
+func (s *Store) applyUnlocked(v *view, apply func(*view) error) error {
+	reader := &disk.PayloadReader{Objects: v.handles.Objects}
+	defer reader.Close()
+	s.begin(v, v.base.Commit, s.clock.Now(), reader)
+	return disk.IndexError(apply(v))
 }
 
 // checkCurrent returns errMoved if state.json no longer holds v.base.

@@ -45,6 +45,8 @@ type Store struct {
 	session *disk.Session // used by the goroutine that serves a batch
 	swept   string        // where the last sweep of holders/ stopped
 	counted counters
+
+	pressure pressure // decides when WaitGarbage returns
 }
 
 var (

@@ -74,8 +74,8 @@ func TestDueTimeMoves(t *testing.T) {
 	})
 }
 
-// The next poll detects a forward clock step. A backward step restarts the timer
-// without a read.
+// The next poll detects a clock step in either direction, and the waiter reads
+// the store again.
 func TestClockIsSet(t *testing.T) {
 	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", time.Hour))
@@ -93,11 +93,13 @@ func TestClockIsSet(t *testing.T) {
 		wait := sc.due(t.Context(), "mail")
 		sc.parked(t, wait)
 		sc.clock.set.Store(-int64(time.Hour))
+		sc.pass(t, notify.PollWithEvents, wait)
+		sc.counted(t, "reads after the step", &sc.wake.Checks, 2)
 		mustDo(t, <-wait)
 		if got := time.Since(begin); got != 2*time.Hour {
 			t.Errorf("woken after %v, want two hours", got)
 		}
-		sc.counted(t, "reads", &sc.wake.Checks, 2)
+		sc.counted(t, "reads", &sc.wake.Checks, 3)
 	})
 }
 

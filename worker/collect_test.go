@@ -59,6 +59,11 @@ type collector struct {
 
 func (c *collector) CollectGarbage(ctx context.Context) (int64, error) { return 0, c.collect(ctx) }
 
+func (c *collector) WaitGarbage(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
 func TestCollectEveryRefused(t *testing.T) {
 	withFixture(t, func(s *fixture) { // its store is not a Collector
 		for _, every := range []time.Duration{-1, time.Hour} {
@@ -67,26 +72,5 @@ func TestCollectEveryRefused(t *testing.T) {
 				s.t.Errorf("CollectEvery %s: got %v, want ErrInvalid", every, err)
 			}
 		}
-	})
-}
-
-func TestCollectsAtOnceWhenFull(t *testing.T) {
-	withFixture(t, func(s *fixture) {
-		s.enqueue("a")
-		s.tap.before = func(string) error { return queue.ErrFull }
-		collections := 0
-		store := &collector{s.tap, func(context.Context) error {
-			if collections++; collections == 2 { // the first starts with Run
-				s.tap.heal()
-			}
-			return nil
-		}}
-		w := s.run(func(ctx context.Context) error {
-			h := succeed
-			return Run(ctx, queue.New[string](store, "mail"), h, s.options(Options{CollectEvery: time.Hour}))
-		})
-		s.pass(time.Second)
-		want(t, "acked", s.seen(EventAcked), []string{"acked a"})
-		w.wantStop()
 	})
 }

@@ -48,7 +48,6 @@ func descendants(f queue.Flow) int {
 // message waits, because settling others may free space. The wait is limited,
 // because freeing space may also need its slot.
 func (w *worker) full(m *job, err error) {
-	w.collectIfFull(err)
 	tries := w.o.StoreFailures
 	if tries < 0 {
 		tries = DefaultStoreFailures

@@ -61,7 +61,7 @@ func (g *Group) Run(ctx context.Context) error {
 		return fmt.Errorf("the group has no queue; call Add: %w", queue.ErrInvalid)
 	}
 	if _, ok := g.store.(queue.Collector); o.CollectEvery > 0 && !ok {
-		return fmt.Errorf("CollectEvery requires a queue.Collector; add a CollectGarbage method to %T: %w", g.store, queue.ErrInvalid)
+		return fmt.Errorf("CollectEvery requires a queue.Collector; add its methods to %T: %w", g.store, queue.ErrInvalid)
 	}
 	sources := slices.Clone(g.sources)
 	for i, s := range sources {

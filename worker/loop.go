@@ -35,8 +35,6 @@ type worker struct {
 	progressed chan struct{} // a handler has reported progress
 	progressAt time.Time     // earliest time of the next renewal for progress
 
-	collectNow chan struct{} // asks for an early collection
-
 	now   time.Time // start of this iteration, with a monotonic reading
 	seen  time.Time // the wall clock at the same moment
 	wake  time.Time // next timer; zero: none
@@ -74,7 +72,6 @@ func newWorker(ctx context.Context, store Store, sources []source, o GroupOption
 		woken:    make(chan error),
 
 		progressed: make(chan struct{}, 1),
-		collectNow: make(chan struct{}, 1),
 	}
 	for _, s := range sources {
 		s.fireAt = time.Now().Add(fireAfter)
@@ -229,7 +226,6 @@ func (w *worker) beginWait(call func() (apply func())) {
 // fatal or has occurred too often. Callers filter out cancellations by
 // shutdown.
 func (w *worker) failed(op string, p *callBackoff, err error) {
-	w.collectIfFull(err)
 	pause := p.fail(w.now, w.o.hooks)
 	if temporary(err) {
 		p.uncounted++

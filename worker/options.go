@@ -57,7 +57,7 @@ type Options struct {
 	// finished messages, with 10% jitter. The first collection starts with Run,
 	// so a process that restarts often still collects. Collection runs beside
 	// the handlers and stops when the drain begins. Its errors are logged.
-	// The worker also collects at once when the store returns queue.ErrFull.
+	// The worker also collects early when disk space or inodes run short.
 	//
 	// Only the file engine needs it; on the others it has no effect. A wrapper
 	// around a store must implement queue.Collector; otherwise Run returns

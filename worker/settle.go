@@ -67,7 +67,6 @@ func (w *worker) refuse(m *job, err error) {
 	case errors.Is(err, queue.ErrFull) && m.verdict.addsData():
 		w.full(m, err)
 	case errors.Is(err, queue.ErrFull):
-		w.collectIfFull(err)
 		w.retrySettling(m, err)
 	case errors.Is(err, queue.ErrTooLarge) && m.verdict.acks():
 		w.failAttempt(m, fmt.Errorf("the store refused the ack: %w", err))

@@ -55,6 +55,10 @@ func (db *database) Run(ctx context.Context, op *core.Op) error {
 	return err
 }
 
+// maxTimer limits how long a waiter relies on a timer, which does not follow the
+// clock when that is set.
+const maxTimer = 30 * time.Second
+
 func (db *database) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) error {
 	for {
 		var done bool
@@ -63,7 +67,7 @@ func (db *database) Await(ctx context.Context, check func(*core.Tx) (bool, int64
 		err := db.Run(ctx, &core.Op{Apply: func(tx *core.Tx) error {
 			var next int64
 			if done, next = check(tx); next != 0 {
-				due = time.After(time.UnixMilli(next).Sub(tx.Now.Wall))
+				due = time.After(min(time.UnixMilli(next).Sub(tx.Now.Wall), maxTimer))
 			}
 			changed = db.changed // under the mutex, so no change is missed
 			return nil

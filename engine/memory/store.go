@@ -76,3 +76,9 @@ func (s *Store) Recheck() {
 // CollectGarbage implements [queue.Collector]. It does nothing: the Go runtime
 // frees finished messages.
 func (s *Store) CollectGarbage(context.Context) (freed int64, err error) { return 0, nil }
+
+// WaitGarbage implements [queue.Collector]. It blocks until ctx ends.
+func (s *Store) WaitGarbage(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}

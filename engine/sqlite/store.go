@@ -92,3 +92,9 @@ func (s *Store) Close() error { return s.db.close() }
 // CollectGarbage implements [queue.Collector]. It does nothing: SQLite reuses the
 // pages of finished messages.
 func (s *Store) CollectGarbage(context.Context) (freed int64, err error) { return 0, nil }
+
+// WaitGarbage implements [queue.Collector]. It blocks until ctx ends.
+func (s *Store) WaitGarbage(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}

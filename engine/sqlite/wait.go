@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/holdfast/internal/bootclock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
@@ -56,28 +57,35 @@ func (db *database) Await(ctx context.Context, check func(*core.Tx) (bool, int64
 	for {
 		var done bool
 		var next int64
+		var clock bootclock.Mark
 		changed := db.watcher.next() // before the read, so that no commit is missed
 		err := db.read(ctx, func(_ *conn, tx *core.Tx) error {
+			clock = bootclock.NewMark(tx.Now.Wall)
 			done, next = check(tx)
 			return nil
 		})
 		if err != nil || done {
 			return err
 		}
-		if err := db.sleep(ctx, changed, next); err != nil {
+		if err := db.sleep(ctx, changed, next, clock); err != nil {
 			return err
 		}
 	}
 }
 
-// sleep polls until changed is closed, or until the time next unless that is 0.
-func (db *database) sleep(ctx context.Context, changed <-chan struct{}, next int64) error {
+// sleep polls until changed is closed, until the clock is set, or until the time
+// next unless that is 0.
+func (db *database) sleep(ctx context.Context, changed <-chan struct{}, next int64, clock bootclock.Mark) error {
 	db.watcher.parked.Add(1)
 	defer db.watcher.parked.Add(-1)
 	for {
+		now := db.now().Wall
+		if clock.Stepped(now) {
+			return nil
+		}
 		pause := db.options.PollInterval
 		if next != 0 {
-			if pause = min(pause, time.UnixMilli(next).Sub(db.now().Wall)); pause <= 0 {
+			if pause = min(pause, time.UnixMilli(next).Sub(now)); pause <= 0 {
 				return nil
 			}
 		}

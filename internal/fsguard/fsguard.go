@@ -161,6 +161,11 @@ type Space struct {
 	Type    string // such as "ext4" or "nfs"; "0x…" when unknown
 	Network bool   // locks and syncs cannot be trusted there
 	Free    uint64 // bytes that the caller may still use
+	Used    uint64 // bytes in use; with Free, it leaves out the superuser's reserve
+
+	// Inodes is the total number of inodes. It is zero if the filesystem has no
+	// such limit, as on btrfs.
+	Inodes, FreeInodes uint64
 }
 
 // A Dir is an open directory. It keeps its identity if its path is renamed. It

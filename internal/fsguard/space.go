@@ -15,8 +15,8 @@ func (d *dirHandle) Space() (space Space, err error) {
 	return space, wrap(OpSpace, d.name, err)
 }
 
-// freeBytes saturates on overflow, since FUSE servers can report any value.
-func freeBytes(blocks, size uint64) uint64 {
+// blockBytes saturates on overflow, since FUSE servers can report any value.
+func blockBytes(blocks, size uint64) uint64 {
 	high, low := bits.Mul64(blocks, size)
 	if high != 0 {
 		return math.MaxUint64

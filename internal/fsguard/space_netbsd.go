@@ -11,6 +11,8 @@ func fstatfs(fd int) (Space, error) {
 		return Space{}, err
 	}
 	space := typeSpace(st.Fstypename[:], uint64(st.Flag))
-	space.Free = freeBytes(uint64(st.Bavail), uint64(st.Frsize))
+	space.Free = blockBytes(uint64(st.Bavail), uint64(st.Frsize))
+	space.Used = blockBytes(uint64(st.Blocks-min(st.Bfree, st.Blocks)), uint64(st.Frsize))
+	space.Inodes, space.FreeInodes = uint64(st.Files), uint64(st.Favail)
 	return space, nil
 }

@@ -10,6 +10,8 @@ func fstatfs(fd int) (Space, error) {
 		return Space{}, err
 	}
 	space := typeSpace(st.Fstypename[:], uint64(st.Flags))
-	space.Free = freeBytes(available(int64(st.Bavail)), uint64(st.Bsize))
+	space.Free = blockBytes(available(int64(st.Bavail)), uint64(st.Bsize))
+	space.Used = blockBytes(uint64(st.Blocks-min(st.Bfree, st.Blocks)), uint64(st.Bsize))
+	space.Inodes, space.FreeInodes = uint64(st.Files), available(int64(st.Ffree))
 	return space, nil
 }

@@ -23,7 +23,7 @@ func testSpace(t *testing.T, fsys FS) {
 	}
 }
 
-func TestFreeBytes(t *testing.T) {
+func TestBlockBytes(t *testing.T) {
 	tests := []struct{ blocks, size, want uint64 }{
 		{0, 4096, 0},
 		{10, 4096, 40960},
@@ -32,8 +32,8 @@ func TestFreeBytes(t *testing.T) {
 		{math.MaxUint64, math.MaxUint64, math.MaxUint64},
 	}
 	for _, tt := range tests {
-		if got := freeBytes(tt.blocks, tt.size); got != tt.want {
-			t.Errorf("freeBytes(%d, %d): got %d, want %d", tt.blocks, tt.size, got, tt.want)
+		if got := blockBytes(tt.blocks, tt.size); got != tt.want {
+			t.Errorf("blockBytes(%d, %d): got %d, want %d", tt.blocks, tt.size, got, tt.want)
 		}
 	}
 }

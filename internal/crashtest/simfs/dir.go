@@ -233,7 +233,7 @@ func (s *simDir) Sync() error {
 func (s *simDir) Space() (space fsguard.Space, err error) {
 	err = s.do(fsguard.OpSpace, s.name, func() error {
 		space = s.p.d.conf.space
-		space.Free = s.p.d.freeBytes()
+		space.Free, space.Used = s.p.d.freeBytes(), s.p.d.used
 		return nil
 	})
 	return space, err

@@ -246,7 +246,7 @@ func TestSettings(t *testing.T) {
 	t.Error("no image contains the new name")
 lossy:
 	d.SetSpace(fsguard.Space{Type: "nfs", Network: true, Free: 7})
-	if got := must(dir.Space())(t); got != (fsguard.Space{Type: "nfs", Network: true, Free: 7}) {
+	if got := must(dir.Space())(t); got != (fsguard.Space{Type: "nfs", Network: true, Free: 7, Used: got.Used}) || got.Used == 0 {
 		t.Errorf("space is %+v", got)
 	}
 	d.SetReadOnly(true)

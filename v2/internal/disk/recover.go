@@ -11,6 +11,13 @@ import (
 // session's own uncertain commit, which it may recover without consent.
 func (s *Session) OwnsRecord(l *Lock) bool { return s.uncertain != "" && l.Found.Token == s.uncertain }
 
+// LeftRecord reports whether this session left the record o in the lock, so that
+// its next commit clears it without consent.
+func (s *Session) LeftRecord(o Owner) bool {
+	tokens := s.leftBehind.Load()
+	return tokens != nil && o.Token != "" && slices.Contains(*tokens, o.Token)
+}
+
 // Recover commits the state that Current returned again, as a new revision, and
 // returns the number of temporary files it removed. Repeating the fsync alone
 // would prove nothing, because it can succeed after a failure without writing.

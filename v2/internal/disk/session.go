@@ -32,7 +32,8 @@ type Config struct {
 }
 
 // Session is one handle's access to a store: its descriptors and its cached
-// state. Except for Reopen and Stats, one goroutine uses it at a time.
+// state. Except for Reopen, LeftRecord and Stats, one goroutine uses it at a
+// time.
 type Session struct {
 	Config
 	Handles *Handles     // nil after Close; Lock opens them again
@@ -45,6 +46,8 @@ type Session struct {
 	text      []byte     // buffer for the encoded state
 	uncertain string     // owner token of our unresolved uncertain commit
 	unblanked []string   // owner tokens of our finished commits that may remain in the lock
+
+	leftBehind atomic.Pointer[[]string] // a copy of those tokens, for LeftRecord
 
 	freeing sync.WaitGroup // see freeReplacedState
 }
@@ -158,6 +161,9 @@ func (s *Session) Unlock(l *Lock) {
 		s.unblanked = []string{l.Owner.Token, l.Found.Token}
 	} else if l.Written {
 		s.unblanked = nil
+	}
+	if s.uncertain != "" || s.unblanked != nil {
+		s.leftBehind.Store(new(append([]string{s.uncertain}, s.unblanked...)))
 	}
 	if l.ReserveUsed {
 		// After Blank, which needs free space on a copy-on-write filesystem.

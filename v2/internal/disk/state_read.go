@@ -129,3 +129,21 @@ func ReadFormat(p *Handles) (Token, error) {
 	}
 	return DecodeFormat(text)
 }
+
+// PeekCommit returns the commit token and the metadata of state.json. It takes
+// no lock and reads only the first bytes.
+func PeekCommit(p *Handles) (Token, fsguard.Info, error) {
+	file, err := OpenState(p)
+	if err != nil {
+		return Token{}, fsguard.Info{}, err
+	}
+	defer file.Close() // read-only
+	const prefix = `{"commit":"`
+	var head [len(prefix) + TokenChars]byte
+	if _, err := ReadFull(file, head[:], 0); err != nil && !errors.Is(err, io.EOF) {
+		return Token{}, fsguard.Info{}, err
+	}
+	commit, _ := ParseToken(head[len(prefix):]) // a full read reports damage
+	info, err := file.Info()
+	return commit, info, err
+}

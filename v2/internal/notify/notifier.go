@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"example.com/holdfast/internal/bootclock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
@@ -49,10 +50,11 @@ type Waiter struct {
 
 // Observed is the version of the store that a waiter last checked.
 type Observed struct {
-	Commit disk.Token   // of the committed state
-	File   fsguard.Info // state.json
-	young  bool         // the file was new; see poll
-	Next   int64        // when a message becomes due, Unix milliseconds; 0: never by itself
+	Commit disk.Token     // of the committed state
+	File   fsguard.Info   // state.json
+	young  bool           // the file was new; see poll
+	clock  bootclock.Mark // the store's clock at the check
+	Next   int64          // when a message becomes due, Unix milliseconds; 0: never by itself
 }
 
 // New returns a Notifier for the store in dir. Tests may turn polling off.
@@ -63,9 +65,10 @@ func New(fs fsguard.FS, now func() core.Instant, dir string, pollOff bool) *Noti
 	}
 }
 
-// Observe returns the observation of the state.json that holds commit.
-func Observe(commit disk.Token, file fsguard.Info) Observed {
-	return Observed{Commit: commit, File: file, young: young(file)}
+// Observe returns the observation of the state.json that holds commit. now is
+// the time that the check uses.
+func Observe(commit disk.Token, file fsguard.Info, now time.Time) Observed {
+	return Observed{Commit: commit, File: file, young: young(file), clock: bootclock.NewMark(now)}
 }
 
 // Observations returns what each waiter seen when it last began to wait.
@@ -158,6 +161,7 @@ func (p *Waiter) wake(commit disk.Token) {
 }
 
 // Wait returns nil when the store may have changed since seen, or at seen.Next.
+// It also returns within one poll after the clock was set.
 func (w *Notifier) Wait(ctx context.Context, p *Waiter, seen Observed) error {
 	w.mu.Lock()
 	p.last = seen
@@ -182,11 +186,11 @@ func (w *Notifier) Wait(ctx context.Context, p *Waiter, seen Observed) error {
 			return nil
 		case <-due:
 			left := w.until(seen.Next)
-			if left <= 0 {
+			if left <= 0 || seen.clock.Stepped(w.now().Wall) {
 				w.Wakes.Add(1)
 				return nil
 			}
-			timer.Reset(left) // the clock was set back, or is slower than the timer
+			timer.Reset(left) // the clock is slower than the timer
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-w.shut:

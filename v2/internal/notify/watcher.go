@@ -96,8 +96,8 @@ func (s *watcher) renew() bool {
 	return true
 }
 
-// poll wakes the waiters that saw a different state.json or whose time has
-// come.
+// poll wakes the waiters that saw a different state.json, whose time has come,
+// or that checked the store before the clock was set.
 func (s *watcher) poll() {
 	w := s.w
 	w.Polls.Add(1)
@@ -109,7 +109,7 @@ func (s *watcher) poll() {
 		}
 	}
 	file, err := w.fs.Stat(filepath.Join(w.space, disk.StateFile))
-	now := w.now().Millis()
+	now := w.now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for p := range w.waiters {
@@ -117,7 +117,8 @@ func (s *watcher) poll() {
 		// Two replacements within one timestamp tick can reuse the inode number,
 		// so without a watch a young file cannot be trusted to be unchanged.
 		blind := seen.young && (s.watch == nil || !s.watch.Reliable())
-		if renewed || err != nil || blind || !sameFile(file, seen.File) || seen.Next != 0 && now >= seen.Next {
+		due := seen.Next != 0 && now.Millis() >= seen.Next
+		if renewed || err != nil || blind || !sameFile(file, seen.File) || due || seen.clock.Stepped(now.Wall) {
 			p.wake(disk.Token{})
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,6 +17,8 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
 	"example.com/holdfast/cmd/holdfast/internal/listen"
+	"example.com/holdfast/internal/autocollect"
+	"example.com/holdfast/queue"
 	"example.com/holdfast/web"
 )
 
@@ -30,6 +33,7 @@ type serveFlags struct {
 	listen, unix, tokenFile string
 	metricsOpen             bool
 	connections             int
+	collectEvery            time.Duration
 }
 
 // Command returns the serve command.
@@ -59,6 +63,8 @@ socket. Use an SSH tunnel to reach it from another machine.`,
 				return clierr.Usagef("--unix is empty: name the socket")
 			case f.connections < 2 || f.connections > maxConnections:
 				return clierr.Usagef("--max-connections %d: must be 2 to %d", f.connections, maxConnections)
+			case f.collectEvery < 0 || f.collectEvery > queue.MaxLease:
+				return clierr.Usagef("--collect-every %s: must be from 0 to %s", f.collectEvery, queue.MaxLease)
 			case f.metricsOpen && f.unix != "":
 				return clierr.Usagef("use --metrics-open or --unix, not both")
 			}
@@ -77,6 +83,7 @@ socket. Use an SSH tunnel to reach it from another machine.`,
 	flags.StringVar(&f.tokenFile, "token-file", "", "`FILE` with the access token (default: holdfast/token in your config directory)")
 	flags.IntVar(&f.connections, "max-connections", web.DefaultMaxConnections, "accept `N` connections at once; half may wait for messages")
 	flags.BoolVar(&f.metricsOpen, "metrics-open", false, "serve /metrics without the token")
+	flags.DurationVar(&f.collectEvery, "collect-every", 0, "free a file store's disk space at start, at this interval and when it runs short")
 	return cmd
 }
 
@@ -110,6 +117,16 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 		sess.Printf("to see the access token, run: %s\n", sess.Suggest("cat %s", f.tokenFile))
 	}
 	sess.Flush() // cli.Run reports write errors
+	if collector, ok := s.(queue.Collector); ok && f.collectEvery > 0 {
+		stop := autocollect.Start(ctx, collector, autocollect.Options{Every: f.collectEvery, Report: func(freed int64, err error) {
+			if err != nil {
+				sess.Note("collect", "could not free disk space: %v", err)
+			} else {
+				sess.Note("collect", "freed %d bytes of disk space", freed)
+			}
+		}})
+		defer stop()
+	}
 	server := web.New(web.Config{
 		Store: s, Reader: reader, Token: token, MetricsOpen: f.metricsOpen, MaxConnections: f.connections,
 		Location: sess.Location(), RecoverCommand: sess.Suggest("holdfast recover {store}"),

@@ -124,7 +124,7 @@ environment, results and signals.`,
 	flags.DurationVar(&o.Retry.Base, "base-delay", worker.DefaultBase, "longest delay before the first retry; doubles each time")
 	flags.DurationVar(&o.Retry.Max, "max-delay", worker.DefaultMaxDelay, "longest delay before any retry")
 	flags.DurationVar(&w.drain, "drain", worker.DefaultDrain, "time for running commands to finish at shutdown")
-	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free a file store's disk space at start and at this interval")
+	flags.DurationVar(&o.CollectEvery, "collect-every", 0, "free a file store's disk space at start, at this interval and when it runs short")
 	flags.StringVar(&w.result, "result", "", "save the command's stdout as the result, in `FORMAT` json or text")
 	flags.StringArrayVar(&w.kinds, "kind", nil, "handle only this `KIND` and leave others to other workers; repeatable")
 	flags.StringVar(&o.Label, "label", "", "a `NAME` for this worker, shown by ls and show")

@@ -1,0 +1,124 @@
+package core
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"example.com/holdfast/queue"
+)
+
+// Supply describes a resource that a store can run out of: bytes or inodes.
+type Supply struct {
+	Free, Used int64
+	Floor      int64 // enqueues are refused while less than this is free
+}
+
+// Unlimited is a Supply that is never low.
+var Unlimited = Supply{Free: math.MaxInt64 / 4}
+
+// maxLowMargin keeps a large disk from counting as low with gigabytes free.
+const maxLowMargin = 256 << 20
+
+// Left returns what enqueues may still use. It is negative if they are refused.
+func (s Supply) Left() int64 { return s.Free - s.Floor }
+
+// Low reports whether less than a tenth of what enqueues can use is left.
+func (s Supply) Low() bool {
+	return s.Left() < 0 || s.Left() < min((s.Used+s.Left())/10, maxLowMargin)
+}
+
+// Severity returns the severity of a low_space finding about s, or Healthy.
+func (s Supply) Severity() queue.Severity {
+	switch {
+	case s.Left() < 0:
+		return queue.Problem
+	case s.Low():
+		return queue.Warning
+	}
+	return queue.Healthy
+}
+
+// A Share is one use of the space that is running out.
+type Share struct {
+	Bytes  int64
+	What   string // completes "3 MiB of"
+	Remedy string
+}
+
+// PayloadShares returns the shares of live and of failed payloads, and their sum.
+func PayloadShares(usage []Usage) (shares []Share, total int64) {
+	live := payloadShare(usage, "pending and processing", func(u Usage) int64 { return u.Live })
+	live.Remedy = "run workers to finish the pending messages, or delete them with holdfast clear"
+	failed := payloadShare(usage, "failed", func(u Usage) int64 { return u.Failed })
+	failed.Remedy = "reprocess the failed messages, or delete them with holdfast failed purge"
+	return []Share{live, failed}, live.Bytes + failed.Bytes
+}
+
+// maxNamedQueues is how many queues the description of a Share names.
+const maxNamedQueues = 3
+
+func payloadShare(usage []Usage, state string, size func(Usage) int64) (share Share) {
+	usage = slices.Clone(usage)
+	slices.SortStableFunc(usage, func(a, b Usage) int { return cmp.Compare(size(b), size(a)) })
+	var largest []string
+	for _, u := range usage {
+		share.Bytes += size(u)
+		if size(u) > 0 && len(largest) < maxNamedQueues {
+			largest = append(largest, fmt.Sprintf("%s in queue %s", FormatBytes(size(u)), u.Queue))
+		}
+	}
+	share.What = fmt.Sprintf("%s messages (%s)", state, strings.Join(largest, ", "))
+	return share
+}
+
+// LowSpace returns a low_space finding. Its detail continues with the shares,
+// largest first. Its remedy lists those of the shares that matter, and then last.
+func LowSpace(severity queue.Severity, detail string, shares []Share, last string) queue.Finding {
+	shares = slices.DeleteFunc(slices.Clone(shares), func(s Share) bool { return s.Bytes <= 0 })
+	slices.SortStableFunc(shares, func(a, b Share) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	var uses, remedies []string
+	for _, s := range shares {
+		uses = append(uses, FormatBytes(s.Bytes)+" of "+s.What)
+		if s.Bytes >= min(shares[0].Bytes/10, maxLowMargin/16) {
+			remedies = append(remedies, s.Remedy)
+		}
+	}
+	if severity > queue.Warning {
+		detail = "enqueues are refused: " + detail
+	}
+	if len(uses) > 0 {
+		detail += "; in use: " + strings.Join(uses, ", ")
+	}
+	remedy := strings.Join(append(remedies, last), "; or ")
+	return queue.Finding{Code: queue.FindingLowSpace, Severity: severity, Detail: detail, Remedy: remedy}
+}
+
+// FormatBytes formats a size for a finding.
+func FormatBytes(n int64) string {
+	switch {
+	case n >= 1<<30:
+		return fmt.Sprintf("%.1f GiB", float64(n)/(1<<30))
+	case n >= 1<<20:
+		return fmt.Sprintf("%.1f MiB", float64(n)/(1<<20))
+	case n >= 1<<10:
+		return fmt.Sprintf("%d KiB", n>>10)
+	}
+	return fmt.Sprintf("%d bytes", n)
+}
+
+// StoreUsage returns the usage of every queue, given the report that examine
+// returned for o. Space is shared, so the selection of queues does not apply.
+func StoreUsage(ctx context.Context, report *Report, o queue.HealthOptions, examine func(context.Context, queue.HealthOptions) (*Report, error)) ([]Usage, error) {
+	if len(o.Queues) == 0 {
+		return report.Usage, nil
+	}
+	all, err := examine(ctx, queue.HealthOptions{})
+	if err != nil {
+		return nil, err
+	}
+	return all.Usage, nil
+}
