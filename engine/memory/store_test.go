@@ -1,7 +1,9 @@
 package memory
 
 import (
+	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,6 +37,24 @@ func TestWaitDueWakesOnTimeWithoutPolling(t *testing.T) {
 		reads = 0
 		if err := s.WaitDue(t.Context()); err != nil || time.Since(start) != time.Hour || reads != 2 {
 			t.Errorf("got %v after %s and %d clock reads, want nil after 1h and 2", err, time.Since(start), reads)
+		}
+	})
+}
+
+func TestWaiterNoticesCorrectedClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var behind atomic.Int64
+		s := New(&Options{Now: func() time.Time { return time.Now().Add(-time.Duration(behind.Load())) }})
+		defer s.Close()
+		if _, err := s.Enqueue(t.Context(), "q", queue.Message{Payload: []byte("1"), Delay: time.Second}); err != nil {
+			t.Fatal(err)
+		}
+		behind.Store(int64(24 * time.Hour))
+		time.AfterFunc(time.Minute, func() { behind.Store(0) })
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+		defer cancel()
+		if err := s.WaitDue(ctx, "q"); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -2,16 +2,91 @@ package redis
 
 import (
 	"context"
+	"fmt"
 
+	"example.com/holdfast/engine/redis/internal/conn"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
-// Health implements queue.Store.
+// Health implements queue.Store. It adds the findings too_few_replicas and
+// low_space, and reports a server that refuses changes as unavailable.
+//
+// It uses a connection of its own, and gives up on the server after about three
+// seconds. A replica counts as missing once it has been silent for three seconds.
 func (s *Store) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
-	report, err := core.Examine(ctx, s.r, s.Status, o)
+	report, err := s.examine(ctx, o)
 	if err != nil {
 		return queue.Health{}, err
 	}
+	if !report.Unreadable() {
+		if err := report.AddError(ctx, s.addServer(ctx, report, o)); err != nil {
+			return queue.Health{}, err
+		}
+	}
 	return report.Health(), nil
+}
+
+func (s *Store) examine(ctx context.Context, o queue.HealthOptions) (*core.Report, error) {
+	if err := checkQueues(o.Queues); err != nil {
+		return nil, err
+	}
+	return core.Examine(ctx, s.probe, s.probe.status, o)
+}
+
+// addServer adds the findings about the server.
+func (s *Store) addServer(ctx context.Context, report *core.Report, o queue.HealthOptions) error {
+	server, err := s.probe.conn.Inspect(ctx)
+	if err != nil {
+		return err
+	}
+	addReplicas(report, server)
+	if server.DiskError != "" {
+		report.Add(queue.Finding{
+			Code: queue.FindingUnavailable, Severity: queue.Outage,
+			Detail: fmt.Sprintf("%s refuses changes because it cannot write to its disk: %s", server.Addr, server.DiskError),
+			Remedy: "free space on the server's disk, or correct the error in the server's log",
+		})
+	}
+
+	memory := core.Supply{Free: server.MaxMemory - server.UsedMemory, Used: server.UsedMemory}
+	severity := queue.Warning
+	switch {
+	case server.OutOfMemory:
+		severity = queue.Problem
+	case server.MaxMemory == 0 || !memory.Low():
+		return nil
+	}
+	usage, err := core.StoreUsage(ctx, report, o, s.examine)
+	if err != nil {
+		return err
+	}
+	shares, payloads := core.PayloadShares(usage)
+	shares = append(shares, core.Share{
+		Bytes: server.UsedMemory - payloads, What: "records, indexes and the server's other data",
+		Remedy: "delete other data on that server",
+	})
+	detail := fmt.Sprintf("%s has reached maxmemory", server.Addr)
+	if server.MaxMemory > 0 {
+		detail = fmt.Sprintf("%s uses %s of its maxmemory of %s", server.Addr, core.FormatBytes(server.UsedMemory), core.FormatBytes(server.MaxMemory))
+	}
+	report.Add(core.LowSpace(severity, detail, shares, "raise maxmemory"))
+	return nil
+}
+
+func addReplicas(report *core.Report, server conn.ServerState) {
+	f := queue.Finding{Code: queue.FindingReplicas, Severity: queue.Outage}
+	const repair = "restart, continue or replace the missing replicas; or accept weaker durability and lower "
+	switch {
+	case server.Responding < server.Required:
+		f.Detail = fmt.Sprintf("every change waits for %d replicas, but %s has %d connected, of which %d are in sync and respond",
+			server.Required, server.Addr, server.Connected, server.Responding)
+		f.Remedy = repair + "replicas in every client's URL"
+	case server.LacksReplicas:
+		f.Detail = fmt.Sprintf("%s refuses changes because it has fewer good replicas than its min-replicas-to-write", server.Addr)
+		f.Remedy = repair + "min-replicas-to-write"
+	default:
+		return
+	}
+	report.Add(f)
 }

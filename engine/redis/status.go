@@ -75,10 +75,14 @@ func checkQueues(names []string) error {
 // Status implements queue.Store. It reads the primary, and does not wait for
 // replicas as Wait does.
 func (s *Store) Status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
+	return s.r.status(ctx, o)
+}
+
+func (r *runner) status(ctx context.Context, o queue.StatusOptions) (queue.Status, error) {
 	if err := checkQueues(o.Queues); err != nil {
 		return queue.Status{}, err
 	}
-	all, err := s.r.scan(ctx, "status", o.Queues, false)
+	all, err := r.scan(ctx, "status", o.Queues, false)
 	return all.Status, err
 }
 

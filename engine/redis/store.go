@@ -45,7 +45,8 @@ type Options struct {
 // Store is a [queue.Store] and [queue.Resolver] on a Redis or Valkey server.
 type Store struct {
 	*operations
-	r *runner
+	r     *runner
+	probe *runner // for Health; it only reads
 }
 
 // operations provides most methods of queue.Store.
@@ -104,11 +105,13 @@ func connect(ctx context.Context, url string, o *Options, identify func(*runner,
 	r := &runner{conn: c, keys: []string{c.Key("records"), c.Key("index"), c.Key("payloads")}, clock: testclock.From(ctx)}
 	r.batcher = groupcommit.New(r, 0)
 	maxBytes := cmp.Or(o.MaxPayloadBytes, queue.DefaultMaxPayloadBytes)
-	s := &Store{core.NewClient(r, maxBytes, cmp.Or(o.MaxPayloadDepth, queue.DefaultMaxPayloadDepth)), r}
+	probe := &runner{conn: c.NewProbe(), keys: r.keys, clock: r.clock}
+	s := &Store{core.NewClient(r, maxBytes, cmp.Or(o.MaxPayloadDepth, queue.DefaultMaxPayloadDepth)), r, probe}
 	if r.id, err = identify(r, ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("%s: %w", config, err)
 	}
+	probe.id = r.id
 	return s, nil
 }
 
@@ -137,6 +140,7 @@ func (s *Store) ID() string { return s.r.id }
 // Close implements queue.Store. It may be called more than once.
 func (s *Store) Close() error {
 	defer s.r.batcher.Close()
+	defer s.probe.conn.Close()
 	return s.r.conn.Close() // first, because it ends the retries of a batch
 }
 

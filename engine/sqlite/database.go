@@ -89,7 +89,25 @@ func (db *database) Run(ctx context.Context, op *core.Op) error {
 }
 
 // read calls f on a snapshot.
-func (db *database) read(ctx context.Context, f func(*conn, *core.Tx) error) (err error) {
+func (db *database) read(ctx context.Context, f func(*conn, *core.Tx) error) error {
+	return db.withReader(ctx, func(c *conn) error {
+		return db.whileBusy(ctx, func() error { return db.view(c, f) })
+	})
+}
+
+// view calls f in a read transaction of c.
+func (db *database) view(c *conn, f func(*conn, *core.Tx) error) error {
+	return c.transact("BEGIN", func() error {
+		t, err := db.openTables(c)
+		if err != nil {
+			return err
+		}
+		return db.newTx(t).View(func(tx *core.Tx) error { return f(c, tx) })
+	})
+}
+
+// withReader lends f one of the reading connections.
+func (db *database) withReader(ctx context.Context, f func(*conn) error) (err error) {
 	select {
 	case db.reading <- struct{}{}:
 		defer func() { <-db.reading }()
@@ -110,15 +128,7 @@ func (db *database) read(ctx context.Context, f func(*conn, *core.Tx) error) (er
 		}
 	}
 	defer func() { db.readers <- c }()
-	return classify(db.whileBusy(ctx, func() error {
-		return c.transact("BEGIN", func() error {
-			t, err := db.openTables(c)
-			if err != nil {
-				return err
-			}
-			return db.newTx(t).View(func(tx *core.Tx) error { return f(c, tx) })
-		})
-	}))
+	return classify(f(c))
 }
 
 // checkFile refuses to use a file that nobody could open again.

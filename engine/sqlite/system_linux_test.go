@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -44,6 +45,10 @@ func TestFullDisk(t *testing.T) {
 						size /= 4
 					}
 				}
+				user := map[string]string{"messages": "pending", "another file": "other files"}[by]
+				if text := wantHealth(t, s, "problem low_space"); !strings.Contains(text, "MiB of "+user) {
+					t.Errorf("%q is not named as a large use: %s", user, text)
+				}
 				if by == "messages" {
 					must(t, s.Close())
 					s = openStore(t, s.db.path, nil)
@@ -54,6 +59,9 @@ func TestFullDisk(t *testing.T) {
 				wantError(t, claimAndAck(ctx, s), errEmpty)
 				must(t, s.add("fits-again"))
 				must(t, s.Verify(ctx))
+				if by == "messages" {
+					wantHealth(t, s) // the file is as large as before, but its pages are free
+				}
 			})
 		}
 	}

@@ -61,7 +61,9 @@ func (c *Conn) Close() error {
 	c.cancel()
 	c.mu.Unlock()
 	c.active.Wait()
-	c.current.Load().close()
+	if s := c.current.Load(); s != nil { // a probe may never have connected
+		s.close()
+	}
 	return nil
 }
 

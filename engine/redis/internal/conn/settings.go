@@ -25,6 +25,8 @@ func unsafe(s *session, format string, args ...any) error {
 	return fmt.Errorf("%w: %s %s", queue.ErrUnsafe, s.addr, fmt.Sprintf(format, args...))
 }
 
+func notPrimary(s *session) error { return fmt.Errorf("%s is a replica, not the primary", s.addr) }
+
 // check runs on every new session, because a restarted server or a promoted
 // replica can have other settings. It also measures the server's clock.
 func (c *Conn) check(ctx context.Context, s *session) error {
@@ -40,7 +42,7 @@ func (c *Conn) check(ctx context.Context, s *session) error {
 	case c.config.Replicas > 0 && slices.Compare(version, []int{7, 2}) < 0:
 		return unsafe(s, "has no WAITAOF; replicas=%d requires Redis 7.2 or later, or Valkey", c.config.Replicas)
 	case info["role"] != "master":
-		return fmt.Errorf("%s is a replica, not the primary", s.addr)
+		return notPrimary(s)
 	case info["maxmemory_policy"] != "noeviction":
 		// No opt-out: eviction would remove part of a store.
 		return unsafe(s, "has maxmemory-policy %s; set maxmemory-policy noeviction", info["maxmemory_policy"])

@@ -220,3 +220,18 @@ func TestReadsWhileAWriterHoldsTheLock(t *testing.T) {
 		}
 	}
 }
+
+func TestServeCollects(t *testing.T) {
+	s := clitest.NewStore(t)
+	s.Must("enqueue", "mail", "1")
+	s.Must("clear", "mail", "--yes")
+	_, end := startServer(s, "--collect-every", "1h")
+	for !strings.Contains(s.Must("status", "--orphans", "--json"), `"orphans":0`) {
+	}
+	if got := end(); got.Code != 0 || !strings.Contains(got.Err, "freed") {
+		t.Errorf("serve: %+v", got)
+	}
+	if got := s.Run("serve", "--collect-every", "-1s"); got.Code != clierr.ExitUsage {
+		t.Errorf("a negative interval: %+v", got)
+	}
+}

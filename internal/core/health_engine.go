@@ -46,7 +46,7 @@ func (s Supply) Severity() queue.Severity {
 type Share struct {
 	Bytes  int64
 	What   string // completes "3 MiB of"
-	Remedy string
+	Remedy string // may be empty
 }
 
 // PayloadShares returns the shares of live and of failed payloads, and their sum.
@@ -83,7 +83,7 @@ func LowSpace(severity queue.Severity, detail string, shares []Share, last strin
 	var uses, remedies []string
 	for _, s := range shares {
 		uses = append(uses, FormatBytes(s.Bytes)+" of "+s.What)
-		if s.Bytes >= min(shares[0].Bytes/10, maxLowMargin/16) {
+		if s.Remedy != "" && s.Bytes >= min(shares[0].Bytes/10, maxLowMargin/16) {
 			remedies = append(remedies, s.Remedy)
 		}
 	}
@@ -121,4 +121,10 @@ func StoreUsage(ctx context.Context, report *Report, o queue.HealthOptions, exam
 		return nil, err
 	}
 	return all.Usage, nil
+}
+
+// Unreadable reports whether the store could not be read, so that an engine need
+// not look further.
+func (r *Report) Unreadable() bool {
+	return slices.ContainsFunc(r.Findings, func(f queue.Finding) bool { return f.Code == queue.FindingUnavailable })
 }
