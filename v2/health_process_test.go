@@ -1,0 +1,56 @@
+//go:build unix
+
+package holdfast
+
+import (
+	"context"
+	"fmt"
+	"syscall"
+	"testing"
+
+	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
+)
+
+func init() { roles["stop in a commit"] = stopInCommit }
+
+// stopInCommit prints a line before its commit point, and gets no further.
+func stopInCommit(args []string) error {
+	fs := faultfs.Wrap(fsguard.OS(), watch(func(op fsguard.Op, path string) {
+		if isCommitPoint(op, path) {
+			fmt.Println("stopping")
+			for {
+				_ = syscall.Kill(syscall.Getpid(), syscall.SIGSTOP) // cannot fail
+			}
+		}
+	}))
+	s, err := Open(context.Background(), args[0], &Options{fs: fs})
+	if err != nil {
+		return err
+	}
+	return s.Pause(context.Background(), "mail")
+}
+
+func TestHealthOfStoppedProcess(t *testing.T) {
+	t.Parallel()
+	clock := &wakeClock{}
+	clock.set.Store(int64(slowCommit))
+	s, dir := newTestStore(t, &Options{clock: clock})
+	writer := start(t, "stop in a commit", dir)
+	writer.Line(t)
+	before := treeOf(t, dir)
+	wantOnly := func(code queue.FindingCode) {
+		t.Helper()
+		h, err := s.Health(t.Context(), queue.HealthOptions{})
+		if err != nil || len(h.Findings) != 1 || h.Findings[0].Code != code {
+			t.Fatalf("got %+v, %v; want %s", h, err, code)
+		}
+		wantMentions(t, h.Findings[0].Detail, fmt.Sprint("pid ", writer.Cmd.Process.Pid))
+		unchanged(t, dir, before)
+	}
+	wantOnly(queue.FindingStuckLock)
+	writer.Kill(t)
+	wantOnly(queue.FindingNeedsRecovery)
+	mustDo(t, second(s.Recover(t.Context())))
+}
