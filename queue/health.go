@@ -80,6 +80,7 @@ const (
 	FindingUnclaimed     FindingCode = "unclaimed"      // nobody has claimed ready messages for MaxWait
 	FindingPaused        FindingCode = "paused"         // the same, because the queue is paused
 	FindingLimited       FindingCode = "limited"        // the same, because of its concurrency limit
+	FindingUnreadable    FindingCode = "unreadable"     // the same, because the next one cannot be read
 	FindingImporting     FindingCode = "importing"      // an open import stops claims
 	FindingOverdueLeases FindingCode = "overdue_leases" // nobody has reaped expired leases
 	FindingOverdueTicks  FindingCode = "overdue_ticks"  // nobody has fired a due tick

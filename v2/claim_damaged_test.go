@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
@@ -152,6 +154,10 @@ func TestClaimNamesUnreadablePayload(t *testing.T) {
 	isPayload := func(_ fsguard.Op, path string) bool { return filepath.Base(path) == disk.PayloadFile }
 	w.Arm(faultfs.FailMatching(isPayload, syscall.EIO, 1000))
 	wantError(t, "claim", second(s.Claim(ctx, "mail", queue.ClaimOptions{})), syscall.EIO, "mail/a")
+	h, err := s.Health(ctx, queue.HealthOptions{MaxWait: time.Nanosecond})
+	if err != nil || h.Severity() != queue.Problem || h.Findings[0].Code != queue.FindingUnreadable || !strings.Contains(h.Findings[0].Detail, "mail/a") {
+		t.Errorf("health: %+v, %v; want it to name mail/a", h, err)
+	}
 	mustDo(t, second(s.Cancel(ctx, queue.Ref{Queue: "mail", ID: "a"})))
 	wantError(t, "next claim", second(s.Claim(ctx, "mail", queue.ClaimOptions{})), syscall.EIO, "mail/b")
 	w.Arm(faultfs.Plan{})

@@ -27,7 +27,8 @@ const (
 //
 // It reads the last commit through descriptors of its own, so it does not wait
 // behind this handle's other calls. If the lock is taken, it watches for progress
-// for up to 1.5 s. A commit counts as stuck once it is 5 s old.
+// for up to 1.5 s. Without progress, stuck_lock is a warning until the commit is
+// 5 s old, because a slow disk looks the same.
 func (s *Store) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
 	check := &healthCheck{store: s}
 	defer check.close()
@@ -148,7 +149,7 @@ func (c *healthCheck) stuckLock(state disk.LockState) (f queue.Finding, stuck bo
 	default:
 		// A negative age means that the clock was set back, and proves nothing.
 		if age := c.store.clock.Now().Wall.Sub(owner.Since); age >= 0 && age < slowCommit {
-			return f, false
+			f.Severity = queue.Warning
 		}
 		f.Since = owner.Since
 		f.Detail = fmt.Sprintf("pid %d on %s holds the lock and has not finished the commit that it began at %s",

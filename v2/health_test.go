@@ -183,8 +183,12 @@ func TestHealthOfBusyStore(t *testing.T) {
 					})
 					time.Sleep(30 * time.Millisecond)
 				}
+				allowed := queue.Healthy
+				if name == "slow fsync" {
+					allowed = queue.Warning
+				}
 				for range 10 {
-					if h, err := sc.Health(ctx, queue.HealthOptions{}); err != nil || len(h.Findings) > 0 {
+					if h, err := sc.Health(ctx, queue.HealthOptions{}); err != nil || h.Severity() > allowed {
 						t.Errorf("got %+v, %v", h, err)
 					}
 					time.Sleep(70 * time.Millisecond)

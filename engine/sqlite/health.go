@@ -27,7 +27,8 @@ const (
 // Health implements queue.Store. It adds the findings stuck_lock and low_space.
 //
 // If another connection has the write lock, it watches for progress for up to
-// 1.5 s. The lock counts as stuck once nothing has been written for 5 s.
+// 1.5 s. Without progress, stuck_lock is a warning until nothing has been written
+// for 5 s, because a slow disk looks the same.
 func (s *Store) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
 	db := s.db
 	report, err := db.examine(ctx, o)
@@ -93,12 +94,13 @@ func (db *database) addStuckLock(ctx context.Context, report *core.Report) error
 	if !isBusy(err) {
 		return err
 	}
+	severity := queue.Outage
 	// A negative age means that the clock was set back, and proves nothing.
 	if age := db.now().Wall.Sub(written); age >= 0 && age < slowCommit {
-		return nil
+		severity = queue.Warning
 	}
 	report.Add(queue.Finding{
-		Code: queue.FindingStuckLock, Severity: queue.Outage,
+		Code: queue.FindingStuckLock, Severity: severity,
 		Detail: "a connection holds the database's write lock and commits nothing",
 		Remedy: fmt.Sprintf("end the open transaction, or continue or kill its process (fuser or lsof lists those that have %s open)", db.path),
 	})

@@ -52,7 +52,7 @@ func TestHealthOfLockedDatabase(t *testing.T) {
 		blocked := background(func() error { return s.add("b") })
 
 		clock.set(s.db.lastWrite())
-		wantHealth(t, s) // it may be a slow fsync
+		wantHealth(t, s, "warning stuck_lock") // it may be a slow fsync
 		time.Sleep(slowCommit)
 		start := time.Now()
 		wantHealth(t, s, "outage stuck_lock")

@@ -144,7 +144,7 @@ func (tx *Tx) load(name, id string, o queue.LoadOptions) (out queue.Claimed, err
 // damaged, it fails the message instead and returns false.
 func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Claimed) bool {
 	tx, m := q.tx, *s.front()
-	payload, damage := q.payloadToDeliver(id, m.Payload)
+	payload, damage := tx.payloadOf(q.name, id, m.Payload)
 	if damage != "" {
 		m.LastError = queue.CutError("damaged payload: " + damage)
 		q.Counters.Damaged++
@@ -172,16 +172,16 @@ func (q *queueTx) deliver(id string, s Slot, o queue.LoadOptions, out *queue.Cla
 	return true
 }
 
-// payloadToDeliver is like Tx.payload, but its error names the message. A read
+// payloadOf is like payload, but its error names the message. A read
 // error does not prove damage, so claims stop at that message until it is gone or
 // can be read.
-func (q *queueTx) payloadToDeliver(id string, p *Payload) (data []byte, damage string) {
+func (tx *Tx) payloadOf(name, id string, p *Payload) (data []byte, damage string) {
 	err := catchAbort(func() error {
-		data, damage = q.tx.payload(p)
+		data, damage = tx.payload(p)
 		return nil
 	})
 	if err != nil {
-		abortIf(fmt.Errorf("cannot read the payload of %s/%s; correct the cause or cancel that message: %w", q.name, id, err))
+		abortIf(fmt.Errorf("cannot read the payload of %s/%s; correct the cause or cancel that message: %w", name, id, err))
 	}
 	return data, damage
 }

@@ -45,7 +45,7 @@ func (tx *Tx) failedEntry(namespace, name string, f Failed) queue.Entry {
 // withPayload adds m's payload to e, or reports damage in LastError.
 func (tx *Tx) withPayload(e queue.Entry, m *Message) queue.Entry {
 	var damage string
-	if e.Payload, damage = tx.payload(m.Payload); damage != "" {
+	if e.Payload, damage = tx.payloadOf(e.Queue, e.ID, m.Payload); damage != "" {
 		e.LastError = "damaged payload: " + damage
 	}
 	return e

@@ -80,6 +80,33 @@ func (r *Report) examine(ctx context.Context, s *Client, status StatusFunc, o qu
 			j.queue(q)
 		}
 	}
+	return r.explainUnclaimed(ctx, s)
+}
+
+// maxExplained limits the payloads that one health check reads.
+const maxExplained = 10
+
+// explainUnclaimed reads the next message of the queues that nobody claims from.
+// A read error stops every claim, because it does not prove that the message is
+// damaged.
+func (r *Report) explainUnclaimed(ctx context.Context, s *Client) error {
+	explained := 0
+	for i, f := range r.Findings {
+		if f.Code != queue.FindingUnclaimed || explained == maxExplained {
+			continue
+		}
+		explained++
+		_, err := s.Peek(ctx, f.Queue, 1)
+		if ctx.Err() != nil || errors.Is(err, queue.ErrClosed) || errors.Is(err, queue.ErrUnavailable) {
+			return err
+		}
+		if err != nil {
+			f.Code, f.Severity = queue.FindingUnreadable, queue.Problem
+			f.Detail = "every claim fails: " + err.Error()
+			f.Remedy = "check the disk and the permissions, and run: holdfast verify"
+			r.Findings[i] = f
+		}
+	}
 	return nil
 }
 
