@@ -43,9 +43,14 @@ type track struct {
 	known history.Known
 }
 
-// trackMix returns the queues, IDs and keys of a track.
+// trackMix returns the queues, IDs, keys and features of a track. No track
+// cancels flows, because the other one could cancel the descendants at any time.
 func trackMix(name, holder string) history.Mix {
 	x := history.Mix{Queues: []string{name, name + "/x"}, Keys: []string{"", "", "k", "l"}, Holder: holder}
+	x.Features = history.UniqueKeys | history.Cancellation | history.Priorities | history.Limits
+	if name == "b" {
+		x.Features = history.Flows | history.Outcomes
+	}
 	for i := range 4 {
 		x.IDs = append(x.IDs, fmt.Sprintf("%s-%d", name, i))
 	}

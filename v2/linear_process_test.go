@@ -166,10 +166,10 @@ func linProcesses(t *testing.T, rng *rand.Rand) *history.Record {
 	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
 	var ps []*linProcess
 	var callers []history.Caller
+	mix := history.Standard.Theme(rng.Uint64())
 	for i := range 3 {
 		p := startCalls(t, dir, fmt.Sprint("p", i))
 		ps = append(ps, p)
-		mix := history.Standard
 		mix.Holder = p.name
 		callers = append(callers, p.caller(0, mix), p.caller(1, mix))
 	}
@@ -208,7 +208,7 @@ func linProcesses(t *testing.T, rng *rand.Rand) *history.Record {
 			t.Error(err)
 		}
 	}
-	if err := r.ReadAll(t.Context(), 0, history.Caller{Mix: history.Standard, Make: history.On(s, nil)}); err != nil {
+	if err := r.ReadAll(t.Context(), 0, history.Caller{Mix: mix, Make: history.On(s, nil)}); err != nil {
 		t.Error(err)
 	}
 	for _, p := range ps {

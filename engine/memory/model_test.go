@@ -13,7 +13,7 @@ import (
 
 var (
 	modelSeed = flag.Uint64("model.seed", 0, "first seed of TestModel; 0: random")
-	modelRuns = flag.Uint64("model.runs", 16, "number of sequences that TestModel checks")
+	modelRuns = flag.Uint64("model.runs", 14, "number of sequences that TestModel checks")
 )
 
 func TestModel(t *testing.T) {
@@ -22,9 +22,9 @@ func TestModel(t *testing.T) {
 	for run := range *modelRuns {
 		clock := history.NewClock()
 		s := New(&Options{Now: clock.Now})
-		c := history.Caller{Mix: history.Standard.With(time.Minute), Make: history.On(s, clock)}
+		c := history.Caller{Mix: history.Standard.With(time.Minute).Theme(first + run), Make: history.On(s, clock)}
 		c.Mix.Holder = "self"
-		if run%2 == 1 { // more contention for keys
+		if (first+run)%2 == 1 { // more contention for keys
 			c.Mix.Queues, c.Mix.IDs = []string{"mail"}, []string{"a", "b", "c", "d", "e"}
 		}
 		check := func() error { return s.db.Run(t.Context(), &core.Op{Apply: (*core.Tx).Check}) }

@@ -38,7 +38,7 @@ func TestModelWithoutCache(t *testing.T) {
 	for run := range depth(2, 100) {
 		clock := history.NewClock()
 		s := newStore(t, &Options{Now: clock.Now})
-		c := history.Caller{Mix: history.Standard.With(time.Minute), Make: history.On(s, clock)}
+		c := history.Caller{Mix: history.Standard.With(time.Minute).Theme(seed + uint64(run)), Make: history.On(s, clock)}
 		c.Mix.Holder = "process"
 		must(t, history.CheckSequence(t.Context(), c, seed+uint64(run), 300, func() error {
 			s.db.writer.tables = nil

@@ -43,7 +43,7 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		c := queue.AckChange{Receipt: r, Result: p.value()}
 		return c, "AckWithResult", []any{r, c.Result}
 	case kind < 18:
-		o := queue.ReleaseOptions{Delay: p.delay()}
+		o := queue.ReleaseOptions{Delay: p.delay(), Unhandled: p.IntN(3) == 0}
 		return queue.ReleaseChange{Receipt: r, Options: o}, "Release", []any{r, o}
 	case kind < 21:
 		o := queue.RetryOptions{Delay: p.delay(), MaxFailures: p.Uint64N(3), Cause: p.text()}
@@ -65,7 +65,8 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 		c := queue.ReapChange{Receipt: r, MaxExpiries: p.Uint64N(3)}
 		return c, "Reap", []any{queue.ReapOptions{Receipt: &r, MaxExpiries: c.MaxExpiries}}
 	case kind < 28:
-		c := queue.ReprocessChange{FailedName: p.failedName(), Options: queue.ReprocessOptions{Namespace: p.namespace()}}
+		o := queue.ReprocessOptions{Namespace: p.namespace(), WithoutChildren: p.flip()}
+		c := queue.ReprocessChange{FailedName: p.failedName(), Options: o}
 		return c, "Reprocess", []any{c.FailedName, c.Options}
 	case kind < 29:
 		c := queue.PurgeChange{FailedName: p.failedName(), Options: queue.PurgeOptions{Namespace: p.namespace()}}
@@ -78,7 +79,8 @@ func (p *program) change() (_ queue.Change, method string, args []any) {
 func (p *program) message() queue.Message {
 	m := p.template()
 	if m.IfExists = queue.IfExists(p.IntN(3)); p.extended && p.IntN(3) == 0 {
-		m.Unique, m.UniqueFor = pick(p, "42:17", "a", "é \n"), pick(p, 0, 1, time.Minute, time.Minute, 2*time.Minute)
+		m.Unique = pick(p, "42:17", "a", "é \n")
+		m.UniqueFor = pick(p, 0, 1, time.Minute, time.Minute, 2*time.Minute, queue.UniqueWhileLive)
 	}
 	switch p.IntN(20) {
 	case 0:
@@ -112,6 +114,9 @@ func (p *program) flow(depth int) queue.Flow {
 	if p.IntN(5) > 0 {
 		f.Message.ID = fmt.Sprint("f", p.IntN(60))
 	}
+	if root := recent(p, p.parents); depth == 0 && root.ID != "" && p.IntN(5) == 0 { // it may have failed
+		f.Queue, f.Message.ID = root.Queue, root.ID
+	}
 	if depth == 0 || depth < 3 && p.IntN(3) == 0 {
 		for range 1 + p.IntN(2) {
 			f.Children = append(f.Children, p.flow(depth+1))
@@ -124,7 +129,7 @@ func (p *program) periodic() queue.Periodic {
 	s := pick(p, queue.Periodic{Every: time.Minute}, queue.Periodic{Every: 25 * time.Second},
 		queue.Periodic{Cron: "*/2 * * * *", Zone: "Asia/Kathmandu"})
 	s.Queue, s.Name, s.SkipMissed, s.Message = p.queue(), p.periodicName(), p.flip(), p.template()
-	s.Message.ID = pick(p, "", s.Message.ID)
+	s.Message.ID, s.KeepAll = pick(p, "", s.Message.ID), p.IntN(3) == 0
 	return s
 }
 

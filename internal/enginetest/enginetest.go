@@ -4,8 +4,8 @@
 // [Linearizable] checks short concurrent histories against the independent model
 // in package history. [Differential] compares long sequences with the memory
 // engine, and so covers what the model leaves out: large backlogs, paging,
-// waits, and every field of every result and error. [ExtremeArguments] does the
-// same with arguments at and beyond their limits.
+// waits, wrong clocks, health reports, and every field of every result and error.
+// [ExtremeArguments] does the same with arguments at and beyond their limits.
 package enginetest
 
 import (
@@ -36,7 +36,9 @@ type Open func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Stor
 
 // Linearizable checks random calls from four goroutines on two handles. A seed
 // repeats the random choices, but not the interleaving.
-func Linearizable(t *testing.T, open Open, mode ClockMode) { forSeeds(t, 12, open, mode.linearizable) }
+func Linearizable(t *testing.T, open Open, mode ClockMode) {
+	forSeeds(t, 2*uint64(len(history.Themes)), open, mode.linearizable)
+}
 
 // ClockMode says when Linearizable may move the clock.
 type ClockMode int
@@ -72,8 +74,11 @@ func forSeeds(t *testing.T, runs uint64, open Open, check func(*testing.T, Open,
 }
 
 func (mode ClockMode) linearizable(t *testing.T, open Open, seed uint64) error {
-	clock, mix := history.NewClock(), history.Standard.With(time.Minute)
+	clock, mix := history.NewClock(), history.Standard.With(time.Minute).Theme(seed)
 	mix.Holder = "self"
+	if mix.Features&history.Schedules != 0 {
+		mode = BetweenCalls
+	}
 	a, b := open(t, clock, seed)
 	var calls sync.RWMutex
 	caller := func(s queue.Store) history.Caller {

@@ -15,6 +15,9 @@ import (
 // steps is the length of a program.
 const steps = 800
 
+// wrongClocksFrom is the step from which the clock can also go back.
+const wrongClocksFrom = 400
+
 var (
 	queues     = []string{"mail", "mail/Out"}
 	namespaces = []string{"", "aside"}
@@ -29,6 +32,7 @@ type program struct {
 	store queue.Store
 	clock *history.Clock
 	large bool
+	skew  time.Duration // by which the clock is wrong
 
 	// extended adds flows, settings and the optional fields of a message. A
 	// program starts without, because engines have shortcuts for such queues.
@@ -66,6 +70,8 @@ func (p *program) step(n int) []string {
 		p.backlog()
 	case p.large && n%200 == 150:
 		p.remove(queues[0])
+	case n >= wrongClocksFrom && p.IntN(25) == 0:
+		p.jump()
 	case kind < 12:
 		_, method, args := p.change()
 		p.call(method, args...)
@@ -101,6 +107,20 @@ func (p *program) call(method string, args ...any) (result any, err error) {
 func (p *program) advance(d time.Duration) {
 	p.clock.Advance(d)
 	p.lines = append(p.lines, "advance "+d.String())
+}
+
+// jump sets the clock wrong, or corrects it if it is wrong. The steps are within
+// and beyond the three hours that a store waits out. One leads to a time before
+// the store's creation.
+func (p *program) jump() {
+	const year = 365 * 24 * time.Hour
+	if p.skew != 0 {
+		p.advance(-p.skew)
+		p.skew = 0
+		return
+	}
+	p.skew = pick(p, -5*time.Minute, 5*time.Minute, 3*time.Hour, 4*time.Hour, 4*time.Hour, year, -4*time.Hour, -50*year)
+	p.advance(p.skew)
 }
 
 // backlog makes more messages due at once than a call promotes (256), and adds
@@ -150,6 +170,8 @@ func (p *program) administer() {
 		p.call("SetPeriodic", p.periodic())
 	case kind == 19 && p.extended:
 		p.call("FirePeriodic")
+	case kind == 18 && p.extended && p.flip():
+		p.call("AcceptClock")
 	case kind == 20:
 		p.call("DeletePeriodic", name, p.periodicName())
 	case kind < 1 && !p.large:
@@ -172,7 +194,7 @@ func (p *program) read() {
 	if p.large {
 		page.Limit *= 70
 	}
-	switch name := p.queue(); p.IntN(13) {
+	switch name := p.queue(); p.IntN(15) {
 	case 0:
 		p.call("Peek", name, p.count())
 	case 1:
@@ -204,6 +226,11 @@ func (p *program) read() {
 		if p.extended {
 			p.wait("WaitOutcome", p.ref())
 		}
+	case 13:
+		p.call("Health", queue.HealthOptions{Queues: p.queues(), MaxWait: pick(p, 0, time.Millisecond, time.Minute)})
+	case 14: // mostly a pending message, which has a blocker
+		ref := p.ref()
+		p.call("Show", ref.Queue, ref.ID)
 	}
 }
 

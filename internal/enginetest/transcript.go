@@ -32,7 +32,12 @@ var sentinels = []error{
 	queue.ErrInvalid, queue.ErrInvalidName, queue.ErrInvalidPayload, queue.ErrInvalidReceipt,
 	queue.ErrDuplicate, queue.ErrNotFound, queue.ErrLeased, queue.ErrLost, queue.ErrStale, queue.ErrGone,
 	queue.ErrFailedExists, queue.ErrNotFailed, queue.ErrInFlight, queue.ErrUncertain, queue.ErrNeedsOperator,
-	queue.ErrWaiting, queue.ErrTooLarge,
+	queue.ErrWaiting, queue.ErrTooLarge, queue.ErrFlowFailed, queue.ErrChildLost,
+}
+
+// engineFindings lists the findings that do not follow from a store's records.
+var engineFindings = []queue.FindingCode{
+	queue.FindingLowSpace, queue.FindingStuckLock, queue.FindingNeedsRecovery, queue.FindingReplicas,
 }
 
 // generationInName matches the second part of the failed name ID~GENERATION.
@@ -47,6 +52,9 @@ func (t *transcript) record(ctx context.Context, s queue.Store, method string, a
 	out := reflect.ValueOf(&s).Elem().MethodByName(method).Call(in)
 	if err, _ = out[len(out)-1].Interface().(error); len(out) == 2 {
 		result = out[0].Interface()
+	}
+	if health, ok := result.(queue.Health); ok {
+		result = slices.DeleteFunc(health.Findings, func(f queue.Finding) bool { return slices.Contains(engineFindings, f.Code) })
 	}
 	t.lines = append(t.lines, method+t.format(args)+" = "+t.format(result)+t.formatError(err))
 	if flow, _ := result.([]queue.Enqueued); method == "EnqueueFlow" && err == nil {
@@ -74,7 +82,8 @@ func (t *transcript) formatError(err error) string {
 	lost, _ := errors.AsType[*queue.LostError](err)
 	batch, _ := errors.AsType[*queue.BatchError](err)
 	update, _ := errors.AsType[*queue.UpdateError](err)
-	return text + t.format([]any{lost, batch, update})
+	flow, _ := errors.AsType[*queue.FailedFlowError](err)
+	return text + t.format([]any{lost, batch, update, flow})
 }
 
 func (t *transcript) format(v any) string {

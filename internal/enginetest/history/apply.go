@@ -3,8 +3,6 @@ package history
 import (
 	"reflect"
 	"slices"
-
-	"example.com/holdfast/queue"
 )
 
 // Apply runs a step on the model, returns the expected result and reports
@@ -12,6 +10,35 @@ import (
 // is nil if the result is unknown. After a mismatch the model must be
 // discarded.
 func (m *Model) Apply(st Step, got *Result) (want Result, ok bool) {
+	want, ok = m.commit(st, got)
+	for _, op := range furtherCommits(st, want) {
+		m.commit(Step{Op: op}, nil)
+	}
+	return want, ok
+}
+
+// sweep is the Step.Op of the commit that cancels the descendants of cancelled
+// parents. No call consists of it alone.
+const sweep = "sweep"
+
+// furtherCommits returns what a call does after the commit that has its result.
+func furtherCommits(st Step, a Result) []string {
+	switch {
+	case a.Refused != "":
+		return nil
+	case st.Op == Reap && st.Receipt == "":
+		return []string{FirePeriodic, sweep}
+	case st.Op == Cancel:
+		return []string{sweep}
+	}
+	return nil
+}
+
+// commit is like Apply, but leaves out the further commits.
+func (m *Model) commit(st Step, got *Result) (want Result, ok bool) {
+	if m.claimFiresTicks(st) {
+		m.fireTicks()
+	}
 	if got == nil {
 		return m.apply(st, &Result{}), true
 	}
@@ -19,10 +46,14 @@ func (m *Model) Apply(st Step, got *Result) (want Result, ok bool) {
 	return want, reflect.DeepEqual(m.normalize(want), m.normalize(*got))
 }
 
+// apply makes one call or one change of an update.
 func (m *Model) apply(st Step, got *Result) Result {
+	defer m.forget()
 	switch st.Op {
 	case Enqueue:
 		return m.enqueue(st, got)
+	case EnqueueFlow:
+		return m.enqueueFlow(st, got)
 	case Claim:
 		return m.claim(st, got)
 	case Load:
@@ -31,10 +62,16 @@ func (m *Model) apply(st Step, got *Result) Result {
 		return m.settle(st, got)
 	case Reap:
 		return m.reap(st, got)
+	case Cancel:
+		return m.cancel(st)
+	case sweep:
+		m.sweep("")
+	case RunNow:
+		return m.runNow(st)
 	case Reprocess, Purge:
 		return m.removeFailed(st)
 	case Clear:
-		return m.clear(st)
+		return m.clear(st.Queue, st.Leased)
 	case DeleteQueue:
 		return m.deleteQueue(st.Queue)
 	case Pause:
@@ -43,6 +80,14 @@ func (m *Model) apply(st Step, got *Result) Result {
 		m.queue(st.Queue).paused = false
 	case Namespace:
 		m.queue(st.Queue).namespace = st.Space
+	case Configure:
+		m.configure(st)
+	case SetPeriodic:
+		return m.setPeriodic(st)
+	case DeletePeriodic:
+		return m.deletePeriodic(st)
+	case FirePeriodic:
+		m.fireTicks()
 	case Update:
 		return m.update(st, got)
 	case Advance:
@@ -93,6 +138,10 @@ func (m *Model) normalize(a Result) Result {
 		stamp(&x.EnqueuedAt)
 		stamp(&x.FailedAt)
 	}
+	a.Outcomes = slices.Clone(a.Outcomes)
+	for i := range a.Outcomes {
+		stamp(&a.Outcomes[i].EndedAt)
+	}
 	a.Applied = slices.Clone(a.Applied)
 	for i := range a.Applied {
 		a.Applied[i] = m.normalize(a.Applied[i])
@@ -107,88 +156,24 @@ func (m *Model) observeRevision(revision uint64) uint64 {
 	return m.revision
 }
 
-// enqueue adds all the messages, or none and lists the duplicates.
-func (m *Model) enqueue(st Step, got *Result) Result {
-	before := m.Clone()
-	var want Result
-	var at []int
-	for i, id := range st.IDs {
-		x := message{id: id, notBefore: max(st.NotBefore, m.later(st.Delay)), enqueuedAt: m.Now, phase: pending}
-		if i < len(st.Keys) {
-			x.key = st.Keys[i]
-		}
-		gen := ""
-		if i < len(got.Gens) {
-			gen = got.Gens[i]
-		}
-		as, kept := m.enqueueOne(st.Queue, x, st.IfExists, gen)
-		if as == nil {
-			at = append(at, i)
-			continue
-		}
-		want.Gens, want.Kept = append(want.Gens, as.gen), append(want.Kept, kept)
-	}
-	if at != nil {
-		*m = *before
-		want = refused(queue.ErrDuplicate)
-		if len(st.IDs) > 1 {
-			want.At = at
-		}
-		return want
-	}
-	if slices.Contains(want.Kept, false) {
-		want.Revision = m.observeRevision(got.Revision)
-	}
-	return want
-}
-
-// enqueueOne returns the new or kept generation, or nil for a duplicate.
-func (m *Model) enqueueOne(name string, x message, exists queue.IfExists, gen string) (as *message, kept bool) {
-	q := m.queue(name)
-	newest := q.find(x.id, true)
-	if newest == nil {
-		newest = q.find(x.id, false)
-	}
-	switch {
-	case newest == nil:
-	case exists == queue.Refuse:
-		return nil, false
-	case exists == queue.Keep:
-		m.learn(newest, x.id, gen)
-		return newest, true
-	case newest.phase == pending: // Replace
-		q.remove(newest)
-		q.counters.Superseded++
-	}
-	m.learn(&x, x.id, gen)
-	x.seq = q.next
-	q.next++
-	q.counters.Enqueued++
-	q.live = append(q.live, x)
-	return &x, false
-}
-
 // update applies all the changes in order, or none.
 func (m *Model) update(st Step, got *Result) Result {
 	before := m.Clone()
+	m.reached = nil // a change may be rolled back
 	var want Result
 	for i, c := range st.Changes {
-		var result Result
-		if i < len(got.Applied) {
-			result = got.Applied[i]
-		}
 		var out Result
 		if c.Op == Cursor {
 			m.queue(c.Queue).cursor = c.Cursor
 		} else {
-			out = m.apply(c, &result)
+			out = m.apply(c, new(nth(got.Applied, i)))
 		}
 		if out.Refused != "" {
 			*m = *before
-			out.At = []int{i}
-			return out
+			return Result{Refused: out.Refused, At: []int{i}, Current: out.Current}
 		}
 		want.Applied = append(want.Applied, out)
 	}
+	m.reached = before.reached
 	return want
 }

@@ -13,19 +13,43 @@ func single(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (out q
 	case Claim:
 		out.Claimed, err = s.Claim(ctx, st.Queue, claimOptions(st))
 	case Ack:
-		err = s.Ack(ctx, r)
+		if st.Version == 0 {
+			err = s.Ack(ctx, r)
+		} else {
+			err = s.AckWithResult(ctx, r, []byte(ackResult(st)))
+		}
 	case Release:
-		err = s.Release(ctx, r, queue.ReleaseOptions{Delay: st.Delay})
+		err = s.Release(ctx, r, releaseOptions(st))
 	case Retry:
 		out.Returned, err = s.Retry(ctx, r, retryOptions(st))
 	case Extend:
 		out.Deadline, err = s.Extend(ctx, r, leaseOf(st))
+	case EnqueueFlow:
+		out.Flow, err = s.EnqueueFlow(ctx, flowOf(st))
+	case Cancel:
+		out.Cancelling, err = s.Cancel(ctx, refOf(st))
+	case RunNow:
+		err = s.RunNow(ctx, refOf(st))
 	}
 	return out, err
 }
 
 func claimOptions(st Step) queue.ClaimOptions {
 	return queue.ClaimOptions{Max: st.N, Fair: st.Fair, Lease: leaseOf(st), WithoutHolder: st.Holder == ""}
+}
+
+func releaseOptions(st Step) queue.ReleaseOptions {
+	return queue.ReleaseOptions{Delay: st.Delay, Unhandled: st.Unhandled}
+}
+
+func refOf(st Step) queue.Ref { return queue.Ref{Queue: st.Queue, ID: st.IDs[0], Generation: st.Gen} }
+
+func flowOf(st Step) queue.Flow {
+	f := queue.Flow{Queue: st.Queue, Message: messages(st)[0], Optional: st.Optional}
+	for _, child := range st.Children {
+		f.Children = append(f.Children, flowOf(child))
+	}
+	return f
 }
 
 func retryOptions(st Step) queue.RetryOptions {
@@ -70,15 +94,21 @@ func change(st Step) (queue.Change, error) {
 	case Claim:
 		return queue.ClaimChange{Queue: st.Queue, Options: claimOptions(st)}, nil
 	case Ack:
-		return queue.AckChange{Receipt: r}, nil
+		return queue.AckChange{Receipt: r, Result: []byte(ackResult(st))}, nil
 	case Release:
-		return queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: st.Delay}}, nil
+		return queue.ReleaseChange{Receipt: r, Options: releaseOptions(st)}, nil
 	case Retry:
 		return queue.RetryChange{Receipt: r, Options: retryOptions(st)}, nil
 	case Extend:
 		return queue.ExtendChange{Receipt: r, Lease: leaseOf(st)}, nil
 	case Fail:
 		return queue.FailChange{Receipt: r, Options: queue.FailOptions{Cause: st.Cause, As: st.As}}, nil
+	case EnqueueFlow:
+		return queue.FlowChange{Flow: flowOf(st)}, nil
+	case Cancel:
+		return queue.CancelChange{Ref: refOf(st)}, nil
+	case RunNow:
+		return queue.RunNowChange{Ref: refOf(st)}, nil
 	case Cursor:
 		return queue.CursorChange{Queue: st.Queue, Cursor: st.Cursor}, nil
 	}
@@ -96,13 +126,17 @@ func outcome(st Step, out queue.Applied) (a Result, err error) {
 	switch st.Op {
 	case Enqueue:
 		a.accept(out.Enqueued)
+	case EnqueueFlow:
+		a.accept(out.Flow...)
+	case Cancel:
+		a.Cancelled = out.Cancelling
 	case Retry:
 		x := out.Returned
 		r, err := queue.ParseReceipt(st.Receipt)
 		if err != nil || x.Queue != r.Queue || x.ID != r.ID || x.Attempt != r.Attempt {
 			return a, fmt.Errorf("a retry of %s returned %+v", st.Receipt, x)
 		}
-		a.Failed, a.Until = x.FailedName, millis(x.NotBefore)
+		a.Failed, a.Until, a.Cancelled = x.FailedName, millis(x.NotBefore), x.Cancelled
 	case Extend:
 		a.Until = millis(out.Deadline)
 	case Fail:

@@ -18,7 +18,7 @@ func at(begin, end int64, st Step, a Result) porcupine.Operation {
 // The calls of these tests: one queue, one message, one process that dies.
 var (
 	enqueueA      = Step{Op: Enqueue, Queue: "mail", IDs: []string{"a"}}
-	accepted      = Result{Gens: []string{"g.0"}, Kept: []bool{false}, Revision: 2}
+	accepted      = Result{Refs: []queue.Ref{{Queue: "mail", ID: "a", Generation: "g.0"}}, Kept: []bool{false}, Revision: 2}
 	claimA        = Step{Op: Claim, Queue: "mail", N: 1, Holder: "p"}
 	nothing       = Result{}
 	unknown       = Result{Unknown: true}

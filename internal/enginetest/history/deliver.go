@@ -1,78 +1,84 @@
 package history
 
 import (
+	"cmp"
 	"slices"
 
 	"example.com/holdfast/queue"
 )
 
-// states returns the state of each live message.
-func (m *Model) states(q *queueState) []queue.State {
-	out := make([]queue.State, len(q.live))
-	for i := range q.live {
-		out[i] = m.state(q, i)
-	}
-	return out
-}
-
-func (m *Model) state(q *queueState, i int) queue.State {
-	x := q.live[i]
+// state returns the state of a live message.
+func (m *Model) state(x *message) queue.State {
 	switch {
 	case x.phase == leased:
 		return queue.Processing
-	case q.behind(x):
+	case m.behind(x) || m.waiting(x):
 		return queue.Blocked
 	case !m.due(x):
 		return queue.Scheduled
-	case x.key == "":
-		return queue.Ready
 	}
-	for j, y := range q.live {
-		if y.key == x.key && (y.phase == leased || j < i && m.blocksKey(q, y)) {
+	for _, y := range m.sameKey(x) {
+		if y.phase == leased || y.seq < x.seq && m.blocksKey(y) {
 			return queue.Blocked
 		}
 	}
 	return queue.Ready
 }
 
-// behind reports whether an older generation of the ID of x is in flight.
-func (q *queueState) behind(x message) bool { return x.phase == pending && q.find(x.id, false) != nil }
-
-// blocksKey reports whether the unleased message y blocks later ones of its key.
-func (m *Model) blocksKey(q *queueState, y message) bool {
-	return y.phase != pending || m.due(y) && !q.behind(y)
+// sameKey returns the other live messages with the key of x.
+func (m *Model) sameKey(x *message) []*message {
+	return m.all(func(y *message) bool {
+		return y != x && y.key != "" && y.key == x.key && y.queue == x.queue && y.live()
+	})
 }
 
-func (m *Model) due(x message) bool { return x.notBefore == 0 || m.past(x.notBefore) }
+// keyLeased reports whether another message of the key of x is leased.
+func (m *Model) keyLeased(x *message) bool {
+	return slices.ContainsFunc(m.sameKey(x), func(y *message) bool { return y.phase == leased })
+}
 
-// ready returns the sequence numbers of the claimable messages in claim order.
-func (m *Model) ready(q *queueState, fair bool) []int {
-	if q.paused {
+// behind reports whether an older generation of the ID of x is in flight.
+func (m *Model) behind(x *message) bool {
+	return x.phase == pending && m.inFlight(x.queue, x.id) != nil
+}
+
+// blocksKey reports whether the unleased message y blocks later ones of its key.
+func (m *Model) blocksKey(y *message) bool {
+	return y.attempts > 0 || m.due(y) && !m.behind(y) && !m.waiting(y)
+}
+
+func (m *Model) due(x *message) bool { return !m.lasts(x.notBefore) }
+
+// ready returns the claimable messages in claim order, whatever the limits.
+func (m *Model) ready(name string, fair bool) []*message {
+	if m.queue(name).paused {
 		return nil
 	}
-	byKey := map[string][]int{}
+	ready := slices.DeleteFunc(m.live(name), func(x *message) bool { return m.state(x) != queue.Ready })
+	slices.SortStableFunc(ready, func(a, b *message) int { return cmp.Compare(b.priority, a.priority) })
+	urgent := slices.IndexFunc(ready, func(x *message) bool { return x.priority == 0 })
+	if !fair || urgent < 0 {
+		return ready
+	}
+	return slices.Concat(ready[:urgent], inTurns(ready[urgent:], m.queue(name).turn))
+}
+
+// inTurns orders messages by serving their keys in turn, starting after last.
+func inTurns(ready []*message, last string) (order []*message) {
+	byKey := map[string][]*message{}
 	var keys []string // sorted, with the empty key last
-	var order []int
-	for i, state := range m.states(q) {
-		if state == queue.Ready {
-			x := q.live[i]
-			order = append(order, x.seq)
-			byKey[x.key] = append(byKey[x.key], x.seq)
-			keys = append(keys, x.key)
-		}
+	for _, x := range ready {
+		byKey[x.key] = append(byKey[x.key], x)
+		keys = append(keys, x.key)
 	}
-	if !fair {
-		return order
-	}
-	n := len(order)
 	slices.Sort(keys)
 	keys = slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return key == "" })
 	turn := 0
-	for turn < len(keys) && q.turn != "" && keys[turn] <= q.turn {
+	for turn < len(keys) && last != "" && keys[turn] <= last {
 		turn++
 	}
 	keys = append(keys, "")
-	for order = nil; len(order) < n; turn++ {
+	for ; len(order) < len(ready); turn++ {
 		key := keys[turn%len(keys)]
 		if mine := byKey[key]; len(mine) > 0 {
 			order = append(order, mine[0])
@@ -83,48 +89,51 @@ func (m *Model) ready(q *queueState, fair bool) []int {
 }
 
 func (m *Model) claim(st Step, got *Result) (want Result) {
-	q := m.queue(st.Queue)
-	for i, seq := range m.ready(q, st.Fair) {
-		if i == max(1, st.N) {
+	ready := m.ready(st.Queue, st.Fair)
+	for i, x := range ready[:min(len(ready), max(1, st.N))] {
+		if m.freeSlots(st.Queue) <= 0 {
+			m.reach("limit: concurrency stops a claim")
 			break
 		}
-		x := &q.live[slices.IndexFunc(q.live, func(y message) bool { return y.seq == seq })]
-		if st.Fair {
-			q.turn = x.key
+		if m.freeRate(st.Queue) <= 0 {
+			m.reach("limit: the rate stops a claim")
+			break
 		}
-		want.Deliveries = append(want.Deliveries, m.take(q, x, st, got, i))
+		if x.priority > 0 && slices.ContainsFunc(ready[i:], func(y *message) bool { return y.seq < x.seq }) {
+			m.reach("priority: it overtakes an older message")
+		}
+		if st.Fair && x.priority == 0 {
+			m.queue(st.Queue).turn = x.key
+		}
+		want.Deliveries = append(want.Deliveries, m.take(x, st, nth(got.Deliveries, i)))
 	}
 	return want
 }
 
-func (m *Model) load(st Step, got *Result) (want Result) {
-	q := m.queue(st.Queue)
-	x := q.find(st.IDs[0], false)
-	if x == nil {
-		x = q.find(st.IDs[0], true)
-	}
-	if x == nil {
+func (m *Model) load(st Step, got *Result) Result {
+	x := nth(m.selected(st.Queue, st.IDs[0], ""), 0)
+	if x == nil || x.cancelling {
 		return refused(queue.ErrNotFound)
+	}
+	if m.waiting(x) {
+		m.reach("flow: Load refuses a waiting parent")
+		return refused(queue.ErrWaiting)
 	}
 	if _, ended := m.leaseEnded(x); x.phase == leased && !ended && (x.deadline != 0 || x.holder != "") {
 		return refused(queue.ErrLeased)
 	}
-	if q.keyLeased(x) {
+	if m.keyLeased(x) {
 		return refused(queue.ErrLeased)
 	}
-	want.Deliveries = []Delivered{m.take(q, x, st, got, 0)}
-	return want
+	if m.freeSlots(st.Queue) <= 0 || m.freeRate(st.Queue) <= 0 {
+		m.reach("limit: Load ignores it")
+	}
+	return Result{Deliveries: []Delivered{m.take(x, st, nth(got.Deliveries, 0))}}
 }
 
-// keyLeased reports whether another message of the key of x is leased.
-func (q *queueState) keyLeased(x *message) bool {
-	return slices.ContainsFunc(q.live, func(y message) bool {
-		return y.seq != x.seq && y.key == x.key && y.key != "" && y.phase == leased
-	})
-}
-
-// take leases x as delivery i of the result.
-func (m *Model) take(q *queueState, x *message, st Step, got *Result, i int) Delivered {
+// take leases x. It learns unknown parts of the receipt from got.
+func (m *Model) take(x *message, st Step, got Delivered) Delivered {
+	q := m.queue(x.queue)
 	if x.phase == leased { // taken over
 		x.expiries++
 		q.counters.Reaped++
@@ -137,19 +146,16 @@ func (m *Model) take(q *queueState, x *message, st Step, got *Result, i int) Del
 	m.fence++
 	x.fence = m.fence
 	q.counters.Claimed++
-	receipt := ""
-	if i < len(got.Deliveries) {
-		receipt = got.Deliveries[i].Receipt
-	}
+	m.countClaim(x.queue)
 	return Delivered{
-		Receipt: m.receipt(st.Queue, x, receipt), Version: x.version, Key: x.key, Fence: x.fence,
+		Receipt: m.receipt(x, got.Receipt), Content: x.content, Key: x.key, Fence: x.fence,
 		Deadline: x.deadline, EnqueuedAt: x.enqueuedAt, LastError: x.lastError,
-		Failures: failures, Expiries: x.expiries,
+		Failures: failures, Expiries: x.expiries, Children: x.children,
 	}
 }
 
 // receipt returns the expected receipt of x. It learns unknown parts from got.
-func (m *Model) receipt(name string, x *message, got string) string {
+func (m *Model) receipt(x *message, got string) string {
 	r, err := queue.ParseReceipt(got)
 	if err == nil {
 		m.learn(x, r.ID, r.Generation)
@@ -157,5 +163,19 @@ func (m *Model) receipt(name string, x *message, got string) string {
 			m.store = r.Store
 		}
 	}
-	return queue.Receipt{Store: m.store, Queue: name, ID: x.id, Generation: x.gen, Nonce: r.Nonce, Attempt: x.attempts}.String()
+	return queue.Receipt{Store: m.store, Queue: x.queue, ID: x.id, Generation: x.gen, Nonce: r.Nonce, Attempt: x.attempts}.String()
+}
+
+func (m *Model) runNow(st Step) Result {
+	selected := m.selected(st.Queue, st.IDs[0], st.Gen)
+	if selected == nil {
+		return refused(queue.ErrNotFound)
+	}
+	for _, x := range selected {
+		if !m.due(x) {
+			m.reach("run now: a delay ends")
+			x.notBefore = m.Now
+		}
+	}
+	return Result{}
 }

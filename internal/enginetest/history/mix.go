@@ -3,7 +3,6 @@ package history
 import (
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -19,6 +18,9 @@ type Mix struct {
 	// Unit is the length of one Advance. Leases and delays are small multiples
 	// of it. With 0 the clock does not move, and they are absent or very long.
 	Unit time.Duration
+
+	// Features selects the optional rules to use. Zero: none.
+	Features Features
 }
 
 // Standard is the mix of most tests.
@@ -30,70 +32,29 @@ func (x Mix) With(unit time.Duration) Mix {
 	return x
 }
 
-// Known shares receipts and failed names between callers, so that steps also
-// use other callers' receipts and stale ones.
-type Known struct {
-	mu       sync.Mutex
-	receipts []string
-	failed   [][2]string // namespace and name
-}
-
-// otherNamespace is the second failed namespace.
-const otherNamespace = "aside"
-
-// Learn remembers the receipts and failed names in a result.
-func (k *Known) Learn(a Result) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.receipts = append(k.receipts, a.Receipts()...)
-	if a.Failed != "" { // the result has no namespace, so guess
-		k.failed = append(k.failed, [2]string{"", a.Failed})
-	}
-	for _, s := range a.Entries {
-		switch {
-		case s.Receipt != "" && !slices.Contains(k.receipts, s.Receipt):
-			k.receipts = append(k.receipts, s.Receipt)
-		case s.Failed != "" && !slices.Contains(k.failed, [2]string{s.Space, s.Failed}):
-			k.failed = append(k.failed, [2]string{s.Space, s.Failed})
-		}
-	}
-}
-
-// receipt returns a random recent receipt, or "" if there is none.
-func (k *Known) receipt(rng *rand.Rand) string { return k.receiptBefore(rng.IntN(5)) }
-
-// receiptBefore returns the receipt n before the latest, or the oldest.
-func (k *Known) receiptBefore(n int) string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if len(k.receipts) == 0 {
-		return ""
-	}
-	return k.receipts[max(0, len(k.receipts)-1-n)]
-}
-
-// failedName returns a name that is likely to belong to a failed message.
-func (k *Known) failedName(rng *rand.Rand, ids []string) (namespace, name string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if n := len(k.failed); n > 0 && rng.IntN(3) > 0 {
-		g := k.failed[max(0, n-1-rng.IntN(3))]
-		return g[0], g[1]
-	}
-	return pick(rng, "", "", otherNamespace), pick(rng, ids...)
-}
-
 func pick[T any](rng *rand.Rand, from ...T) T { return from[rng.IntN(len(from))] }
 
-// weights holds the relative frequency of each step.
-var weights = []struct {
-	op string
-	n  int
-}{
-	{Enqueue, 8}, {Claim, 8}, {Ack, 4}, {Retry, 4}, {Release, 2}, {Extend, 2}, {Fail, 2}, {ReplacePayload, 1},
-	{Reap, 4}, {Load, 2}, {Reprocess, 3}, {Purge, 1}, {Clear, 1}, {Pause, 1}, {Resume, 2}, {Namespace, 1},
-	{Update, 8}, {Status, 5}, {List, 2}, {ListFailed, 1}, {Peek, 1}, {Show, 1}, {Cursor, 1}, {Advance, 3},
-	{DeleteQueue, 1},
+// A weight is the relative frequency of a step in mixes with some features.
+type weight struct {
+	op    string
+	n     int
+	needs Features
+}
+
+// weights lists the steps. Those that appear several times add up.
+var weights = []weight{
+	{Enqueue, 8, 0}, {Claim, 8, 0}, {Ack, 4, 0}, {Retry, 4, 0}, {Release, 2, 0}, {Extend, 2, 0}, {Fail, 2, 0},
+	{ReplacePayload, 1, 0}, {Reap, 4, 0}, {Load, 2, 0}, {Reprocess, 3, 0}, {Purge, 1, 0}, {Clear, 1, 0},
+	{Pause, 1, 0}, {Resume, 2, 0}, {Namespace, 1, 0}, {Update, 8, 0}, {Status, 5, 0}, {List, 2, 0},
+	{ListFailed, 1, 0}, {Peek, 1, 0}, {Show, 1, 0}, {Cursor, 1, 0}, {Advance, 3, 0}, {DeleteQueue, 1, 0},
+
+	{EnqueueFlow, 8, Flows}, {Children, 2, Flows}, {Reprocess, 5, Flows}, {Claim, 3, Flows}, {Ack, 2, Flows},
+	{Enqueue, 8, UniqueKeys}, {Ack, 2, UniqueKeys},
+	{Cancel, 7, Cancellation},
+	{Outcome, 3, Outcomes}, {Configure, 1, Outcomes},
+	{SetPeriodic, 4, Schedules}, {DeletePeriodic, 1, Schedules}, {FirePeriodic, 2, Schedules},
+	{ListPeriodic, 2, Schedules}, {Advance, 7, Schedules}, {RunNow, 2, Schedules},
+	{Configure, 3, Limits}, {Claim, 4, Limits}, {Extend, 3, Limits}, {Enqueue, 4, Limits},
 }
 
 // Step returns a random step.
@@ -106,17 +67,13 @@ func (x Mix) Step(rng *rand.Rand, k *Known) Step {
 }
 
 func (x Mix) op(rng *rand.Rand) string {
-	total := 0
+	var ops []string
 	for _, w := range weights {
-		total += w.n
-	}
-	n := rng.IntN(total)
-	for _, w := range weights {
-		if n -= w.n; n < 0 {
-			return w.op
+		if x.has(w.needs) {
+			ops = append(ops, slices.Repeat([]string{w.op}, w.n)...)
 		}
 	}
-	panic("unreachable")
+	return pick(rng, ops...)
 }
 
 // Prime returns initial steps that create leased and failed messages. The
@@ -129,7 +86,7 @@ func (x Mix) Prime() []Step {
 		again := Step{Op: Enqueue, Queue: name, IDs: x.IDs[:1]}
 		out = append(out, enqueue, claim, Step{Op: Fail}, again, claim)
 	}
-	return out
+	return append(out, x.primeFeatures()...)
 }
 
 // step returns a random step of kind op, or false to choose another kind.
@@ -142,7 +99,7 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		st.N, st.Fair = 1+rng.IntN(3)/2, rng.IntN(2) == 0
 		x.lease(&st, rng)
 	case Load:
-		st.IDs = []string{pick(rng, x.IDs...)}
+		st.IDs = []string{x.id(rng)}
 		x.lease(&st, rng)
 	case Ack, Release, Retry, Extend, Fail, ReplacePayload:
 		return x.settlement(op, rng, k)
@@ -160,6 +117,7 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		var name string
 		st.Space, name = k.failedName(rng, x.IDs)
 		st.IDs = []string{name}
+		st.WithoutChildren = op == Reprocess && x.has(Flows) && rng.IntN(2) == 0
 	case Clear:
 		st.Leased = rng.IntN(3) == 0
 	case Namespace, ListFailed:
@@ -176,6 +134,11 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		st.IDs = []string{pick(rng, x.IDs...)}
 	case Update:
 		st.Queue = ""
+		if x.has(Flows|Cancellation) && rng.IntN(3) == 0 { // leaves the descendants to a later call
+			cancel, _ := x.step(Cancel, rng, k)
+			st.Changes = []Step{cancel}
+			break
+		}
 		for range 2 + rng.IntN(2) {
 			if c, ok := x.change(rng, k); ok {
 				st.Changes = append(st.Changes, c)
@@ -184,13 +147,31 @@ func (x Mix) step(op string, rng *rand.Rand, k *Known) (st Step, ok bool) {
 		return st, st.Changes != nil
 	case Advance:
 		return Step{Op: op, Delay: x.Unit}, x.Unit != 0
+	case EnqueueFlow:
+		st = x.flow(rng, st.Queue, pick(rng, x.IDs...), 0)
+	case Cancel, RunNow, Outcome, Children:
+		x.ref(&st, rng, k)
+	case Configure:
+		x.settings(&st, rng)
+	case SetPeriodic, DeletePeriodic:
+		st.Schedule = x.schedule(rng)
 	}
 	return st, true
 }
 
 // change returns a random change for an update.
 func (x Mix) change(rng *rand.Rand, k *Known) (Step, bool) {
-	op := pick(rng, Enqueue, Enqueue, Enqueue, Claim, Claim, Ack, Ack, Retry, Release, Extend, Fail, Cursor)
+	ops := []string{Enqueue, Enqueue, Enqueue, Claim, Claim, Ack, Ack, Retry, Release, Extend, Fail, Cursor}
+	if x.has(Flows) {
+		ops = append(ops, EnqueueFlow)
+	}
+	if x.has(Cancellation) {
+		ops = append(ops, Cancel, Cancel)
+	}
+	if x.has(Schedules) {
+		ops = append(ops, RunNow)
+	}
+	op := pick(rng, ops...)
 	st, ok := x.step(op, rng, k)
 	if op == Enqueue {
 		x.messages(&st, rng, 1)
@@ -202,9 +183,9 @@ func (x Mix) change(rng *rand.Rand, k *Known) (Step, bool) {
 }
 
 func (x Mix) messages(st *Step, rng *rand.Rand, n int) {
-	st.IDs, st.Keys, st.NotBefore, st.Delay = nil, nil, 0, 0
+	*st = Step{Op: st.Op, Queue: st.Queue}
 	for range n {
-		st.IDs, st.Keys = append(st.IDs, pick(rng, x.IDs...)), append(st.Keys, pick(rng, x.Keys...))
+		st.IDs, st.Keys = append(st.IDs, x.id(rng)), append(st.Keys, pick(rng, x.Keys...))
 	}
 	st.IfExists = pick(rng, queue.Refuse, queue.Refuse, queue.Keep, queue.Replace)
 	if rng.IntN(6) == 0 {
@@ -215,14 +196,19 @@ func (x Mix) messages(st *Step, rng *rand.Rand, n int) {
 	} else if rng.IntN(3) == 0 {
 		st.Delay = x.delay(rng)
 	}
+	x.messageOptions(st, rng)
 }
 
 // settlement returns a random step with a receipt, which may be stale.
 func (x Mix) settlement(op string, rng *rand.Rand, k *Known) (Step, bool) {
 	st := Step{Op: op, Receipt: k.receipt(rng)}
 	switch op {
+	case Ack:
+		if x.has(Outcomes) {
+			st.Version = rng.IntN(3)
+		}
 	case Release:
-		st.Delay = x.delay(rng)
+		st.Delay, st.Unhandled = x.delay(rng), x.Features != 0 && rng.IntN(4) == 0
 	case Retry:
 		st.Delay, st.Most = x.delay(rng), pick[uint64](rng, 0, 0, 1, 2)
 		st.Cause = pick(rng, "", "injected error", "another")

@@ -24,92 +24,164 @@ type Model struct {
 
 	Now int64 // Unix milliseconds
 
-	store    string // store ID, learned from the first receipt
-	revision uint64 // highest seen
-	fence    uint64 // claims so far
-	queues   map[string]*queueState
-	failed   []failed // by namespace and name
-	dead     []string // holders
-	gens     []string // all generations seen
+	store     string // store ID, learned from the first receipt
+	revision  uint64 // highest seen
+	fence     uint64 // claims so far
+	queues    map[string]*queueState
+	messages  []*message // live and ended, sorted by place
+	schedules []schedule // sorted by queue and name
+	claims    []claim    // those that count towards a rate limit
+	dead      []string   // holders
+	gens      []string   // all generations seen
+
+	reached map[string]int // see reach; nil: not counted
 }
 
 type queueState struct {
-	live      []message // sorted by seq
-	next      int       // sequence
+	next      int // sequence; DeleteQueue keeps it, so that no place is reused
 	counters  queue.Counters
+	settings  queue.Settings
 	paused    bool
 	namespace string // failed namespace
 	turn      string // key served last under fair rotation
 	cursor    string
 }
 
+// A place identifies a message even while its generation is unknown. The zero
+// value means none.
+type place struct {
+	queue string
+	seq   int
+}
+
+func (p place) compare(other place) int {
+	return cmp.Or(cmp.Compare(p.queue, other.queue), cmp.Compare(p.seq, other.seq))
+}
+
 // A message is one generation.
 type message struct {
+	place
 	id, gen, key string // gen is empty until a result shows it
-	seq          int
 	enqueuedAt   int64
 	notBefore    int64 // 0: none
-	version      int   // of the payload
+	content      Content
+	priority     int
+	retention    time.Duration
 	phase        phase
 
 	attempts, uncounted, expiries uint64
 	lastError                     string
 
 	// Of the last claim.
-	deadline int64  // 0: none
-	holder   string // empty: none
-	fence    uint64
+	deadline   int64  // 0: none
+	holder     string // empty: none
+	fence      uint64
+	cancelling bool
+
+	unique    string
+	uniqueFor time.Duration
+	keyUntil  int64 // it has ended, and holds its unique key until then
+
+	// In a flow.
+	parent   place
+	parentID string
+	position int // among its parent's children
+	children int
+	optional bool
+	waived   bool // it was lost, and its parent was reprocessed without it
+	cascade  bool // it has ended, and its descendants are still to be cancelled
+
+	ending
 }
 
-// phase is a message's latest transition. Only pending means never claimed.
+// phase is a message's latest transition.
 type phase string
 
+// Phases of a live message. Only a pending one can be replaced.
 const (
 	pending     phase = "pending"
 	leased      phase = "leased"
 	reaped      phase = "reaped"
 	retried     phase = "retried"
 	released    phase = "released"
+	unhandled   phase = "unhandled"
 	reprocessed phase = "reprocessed"
 )
 
-// failed is a failed message.
-type failed struct {
-	namespace, name, queue string
-	message
-	at int64
+// Phases of a message that has ended. The last three are also the reasons in a
+// cancelled outcome.
+const (
+	completed phase = "completed"
+	failed    phase = "failed"
+	purged    phase = "purged"
+	cancelled phase = "cancelled"
+	cleared   phase = "cleared"
+	replaced  phase = "replaced"
+)
+
+func (x *message) live() bool {
+	switch x.phase {
+	case completed, failed, purged, cancelled, cleared, replaced:
+		return false
+	}
+	return true
 }
+
+// stored reports whether x is live or failed.
+func (x *message) stored() bool { return x.live() || x.phase == failed }
 
 // Clone returns an independent copy.
 func (m *Model) Clone() *Model {
 	c := *m
 	c.queues = maps.Clone(m.queues)
 	for name, q := range c.queues {
-		own := *q
-		own.live = slices.Clone(q.live)
-		c.queues[name] = &own
+		c.queues[name] = new(*q)
 	}
-	c.failed = slices.Clone(m.failed)
+	c.messages = make([]*message, len(m.messages))
+	for i, x := range m.messages {
+		c.messages[i] = new(*x)
+	}
+	c.schedules, c.claims = slices.Clone(m.schedules), slices.Clone(m.claims)
 	c.dead, c.gens = slices.Clip(m.dead), slices.Clip(m.gens)
 	return &c
 }
 
-// String describes the state. The checker compares models by this text.
-func (m *Model) String() string {
-	var b strings.Builder
-	fmt.Fprintln(&b, m.Now, m.revision, m.fence, m.dead, len(m.gens))
+// parts lists the state as comparable values.
+func (m *Model) parts() []any {
+	parts := []any{m.Now, m.revision, m.fence, strings.Join(m.dead, " "), len(m.gens)}
 	for _, name := range slices.Sorted(maps.Keys(m.queues)) {
-		if text := fmt.Sprintf("%+v", *m.queues[name]); text != emptyQueue {
-			fmt.Fprintf(&b, "%s: %s\n", name, text)
+		if q := *m.queues[name]; q != (queueState{}) {
+			parts = append(parts, name, q)
 		}
 	}
-	for _, g := range m.failed {
-		fmt.Fprintf(&b, "%+v\n", g)
+	for _, x := range m.messages {
+		parts = append(parts, *x)
+	}
+	for _, s := range m.schedules {
+		parts = append(parts, s)
+	}
+	for _, c := range m.claims {
+		parts = append(parts, c)
+	}
+	return parts
+}
+
+// String describes the state.
+func (m *Model) String() string {
+	var b strings.Builder
+	for _, part := range m.parts() {
+		fmt.Fprintf(&b, "%+v\n", part)
 	}
 	return b.String()
 }
 
-var emptyQueue = fmt.Sprintf("%+v", queueState{})
+// reach counts one use of a rule. A test requires the mixes to reach every rule
+// that is named in a call of reach.
+func (m *Model) reach(rule string) {
+	if m.reached != nil {
+		m.reached[rule]++
+	}
+}
 
 // queue returns the named queue, creating it if necessary.
 func (m *Model) queue(name string) *queueState {
@@ -124,32 +196,46 @@ func (m *Model) queue(name string) *queueState {
 	return q
 }
 
-// find returns the never-claimed generation of an ID if waits is set, and
-// otherwise the claimed one.
-func (q *queueState) find(id string, waits bool) *message {
-	for i := range q.live {
-		if x := &q.live[i]; x.id == id && (x.phase == pending) == waits {
+// all returns the messages that match, oldest first within each queue.
+func (m *Model) all(match func(x *message) bool) (list []*message) {
+	for _, x := range m.messages {
+		if match(x) {
+			list = append(list, x)
+		}
+	}
+	return list
+}
+
+// newest returns the last message that matches, or nil.
+func (m *Model) newest(match func(x *message) bool) *message {
+	for _, x := range slices.Backward(m.messages) {
+		if match(x) {
 			return x
 		}
 	}
 	return nil
 }
 
-func (q *queueState) remove(x *message) {
-	seq := x.seq
-	q.live = slices.DeleteFunc(q.live, func(y message) bool { return y.seq == seq })
+// at returns the message at p, or nil if the model has forgotten it.
+func (m *Model) at(p place) *message {
+	return m.newest(func(x *message) bool { return x.place == p })
 }
 
-func (q *queueState) insert(x message) {
-	i, _ := slices.BinarySearchFunc(q.live, x.seq, func(y message, seq int) int { return cmp.Compare(y.seq, seq) })
-	q.live = slices.Insert(q.live, i, x)
+// live returns the live messages of a queue.
+func (m *Model) live(name string) []*message {
+	return m.all(func(x *message) bool { return x.queue == name && x.live() })
 }
 
-// failedAt searches m.failed like slices.BinarySearch.
-func (m *Model) failedAt(namespace, name string) (int, bool) {
-	return slices.BinarySearchFunc(m.failed, [2]string{namespace, name}, func(f failed, at [2]string) int {
-		return cmp.Or(cmp.Compare(f.namespace, at[0]), cmp.Compare(f.name, at[1]))
+// selected returns a live generation of an ID, or all of them if gen is empty.
+func (m *Model) selected(name, id, gen string) []*message {
+	return m.all(func(x *message) bool {
+		return x.queue == name && x.id == id && x.live() && (gen == "" || x.gen == gen)
 	})
+}
+
+// inFlight returns the live generation of an ID that is not pending, or nil.
+func (m *Model) inFlight(name, id string) *message {
+	return m.newest(func(x *message) bool { return x.queue == name && x.id == id && x.live() && x.phase != pending })
 }
 
 // learn sets the generation of x if it is still unknown. It ignores a
@@ -171,3 +257,14 @@ func (m *Model) later(d time.Duration) int64 {
 
 // past reports whether the non-zero time at has been reached.
 func (m *Model) past(at int64) bool { return !m.RealClock && at <= m.Now }
+
+// lasts reports whether the time until is set and has not been reached.
+func (m *Model) lasts(until int64) bool { return until != 0 && !m.past(until) }
+
+// nth returns list[i], or the zero value if the list is shorter.
+func nth[T any](list []T, i int) (zero T) {
+	if i < len(list) {
+		return list[i]
+	}
+	return zero
+}

@@ -2,6 +2,7 @@ package history
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"strconv"
 )
@@ -16,15 +17,37 @@ func Payload(id string, version int) []byte {
 	return []byte(`{ ` + v + `"id":"` + id + `", "n":9007199254740993, "s":"😀 <&> \u2028" }`)
 }
 
-// versionOf returns a payload's version, or an error if any byte is wrong.
-func versionOf(id string, payload []byte) (int, error) {
-	version := 0
-	if rest, found := bytes.CutPrefix(payload, []byte(`{ "v":`)); found {
-		number, _, _ := bytes.Cut(rest, []byte(`,`))
-		version, _ = strconv.Atoi(string(number)) // the comparison below catches an error
+// Content identifies a message's payload.
+type Content struct {
+	Version int `json:"version,omitempty"`
+
+	// Source is the ID or schedule name that the payload was made for, if the
+	// store gave the message another ID.
+	Source string `json:"source,omitempty"`
+}
+
+// contentOf identifies the payload of message id, or returns an error if any
+// byte is wrong.
+func contentOf(id string, payload []byte) (c Content, _ error) {
+	var fields struct {
+		V  int
+		ID string
 	}
-	if !bytes.Equal(payload, Payload(id, version)) {
-		return 0, fmt.Errorf("the payload of %s is %q", id, payload)
+	err := json.Unmarshal(payload, &fields)
+	if err != nil || !bytes.Equal(payload, Payload(fields.ID, fields.V)) {
+		return c, fmt.Errorf("the payload of %s is %q", id, payload)
 	}
-	return version, nil
+	c.Version = fields.V
+	if fields.ID != id {
+		c.Source = fields.ID
+	}
+	return c, nil
+}
+
+// ackResult returns the result of an ack step, which is empty for version 0.
+func ackResult(st Step) string {
+	if st.Version == 0 {
+		return ""
+	}
+	return strconv.Itoa(st.Version)
 }

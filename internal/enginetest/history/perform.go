@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -12,7 +13,7 @@ import (
 // refusals lists the errors that the model predicts.
 var refusals = []error{
 	queue.ErrDuplicate, queue.ErrStale, queue.ErrGone, queue.ErrFailedExists, queue.ErrNotFailed,
-	queue.ErrNotFound, queue.ErrLeased, queue.ErrInFlight,
+	queue.ErrNotFound, queue.ErrLeased, queue.ErrInFlight, queue.ErrWaiting, queue.ErrChildLost, queue.ErrFlowFailed,
 }
 
 // Perform runs a step on a store. Errors that the model predicts become part of
@@ -43,6 +44,9 @@ func refusedWith(err, refusal error) Result {
 	if errors.As(err, &lost) {
 		a.Current = lost.Current
 	}
+	if root, ok := errors.AsType[*queue.FailedFlowError](err); ok && a.At == nil {
+		a.Outcomes = []Fate{{Ref: root.Root, State: queue.Failed, Failed: root.FailedName, Space: root.Namespace}}
+	}
 	return a
 }
 
@@ -64,7 +68,7 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 		return a, a.deliver(d)
 	case Fail:
 		a.Failed, err = s.Fail(ctx, r, queue.FailOptions{Cause: st.Cause, As: st.As})
-	case Claim, Ack, Release, Retry, Extend:
+	case Claim, Ack, Release, Retry, Extend, EnqueueFlow, Cancel, RunNow:
 		var out queue.Applied
 		if out, err = single(ctx, s, st, r); err == nil {
 			a, err = outcome(st, out)
@@ -74,7 +78,7 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 	case Reap:
 		return reap(ctx, s, st, r)
 	case Reprocess:
-		err = s.Reprocess(ctx, st.IDs[0], queue.ReprocessOptions{Namespace: st.Space})
+		err = s.Reprocess(ctx, st.IDs[0], queue.ReprocessOptions{Namespace: st.Space, WithoutChildren: st.WithoutChildren})
 	case Purge:
 		err = s.Purge(ctx, st.IDs[0], queue.PurgeOptions{Namespace: st.Space})
 	case Clear:
@@ -87,6 +91,16 @@ func perform(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 		err = s.Resume(ctx, st.Queue)
 	case Namespace:
 		err = s.SetFailedNamespace(ctx, st.Queue, st.Space)
+	case Configure:
+		err = s.Configure(ctx, st.Queue, st.Settings, st.Only...)
+	case SetPeriodic:
+		var next time.Time
+		next, err = s.SetPeriodic(ctx, periodicOf(st))
+		a.Until = millis(next)
+	case DeletePeriodic:
+		err = s.DeletePeriodic(ctx, st.Queue, st.Schedule.Name)
+	case FirePeriodic:
+		_, err = s.FirePeriodic(ctx)
 	case Update:
 		return update(ctx, s, st)
 	default:
@@ -106,18 +120,19 @@ func enqueue(ctx context.Context, s queue.Store, st Step) (a Result, err error) 
 	if err != nil {
 		return a, err
 	}
-	for _, e := range es {
-		a.accept(e)
-	}
+	a.accept(es...)
 	return a, nil
 }
 
 func messages(st Step) []queue.Message {
 	var ms []queue.Message
 	for i, id := range st.IDs {
-		m := queue.Message{ID: id, Payload: Payload(id, 0), Delay: st.Delay, IfExists: st.IfExists}
-		if i < len(st.Keys) {
-			m.Key = st.Keys[i]
+		m := queue.Message{
+			ID: id, Payload: Payload(id, 0), Key: nth(st.Keys, i), Delay: st.Delay, IfExists: st.IfExists,
+			Unique: nth(st.Uniques, i), Priority: st.Priority, Retention: st.Retention,
+		}
+		if m.Unique != "" {
+			m.UniqueFor = st.UniqueFor
 		}
 		if st.NotBefore != 0 {
 			m.NotBefore = time.UnixMilli(st.NotBefore)
@@ -127,25 +142,42 @@ func messages(st Step) []queue.Message {
 	return ms
 }
 
-// accept adds an enqueue result. A kept message may report any revision in
-// which it was live, so that revision is ignored.
-func (a *Result) accept(e queue.Enqueued) {
-	a.Gens, a.Kept = append(a.Gens, e.Generation), append(a.Kept, e.Kept)
-	if !e.Kept {
-		a.Revision = e.Revision
+// cronFormat is the cron expression for Schedule.Minutes.
+const cronFormat = "*/%d * * * *"
+
+func periodicOf(st Step) queue.Periodic {
+	s := st.Schedule
+	p := queue.Periodic{
+		Queue: st.Queue, Name: s.Name, Every: s.Every, SkipMissed: s.SkipMissed, KeepAll: s.KeepAll,
+		Message: queue.Message{ID: s.ID, Payload: Payload(s.Name, 0), Key: s.Key, Priority: s.Priority},
+	}
+	if s.Minutes != 0 {
+		p.Cron, p.Zone = fmt.Sprintf(cronFormat, s.Minutes), "UTC"
+	}
+	return p
+}
+
+// accept adds enqueue results. A kept message may report any revision in which
+// it was live, so that revision is ignored.
+func (a *Result) accept(es ...queue.Enqueued) {
+	for _, e := range es {
+		a.Refs, a.Kept = append(a.Refs, e.Ref()), append(a.Kept, e.Kept)
+		if !e.Kept {
+			a.Revision = e.Revision
+		}
 	}
 }
 
 func (a *Result) deliver(ds ...queue.Delivery) error {
 	for _, d := range ds {
-		version, err := versionOf(d.Receipt.ID, d.Payload)
+		content, err := contentOf(d.Receipt.ID, d.Payload)
 		if err != nil {
 			return fmt.Errorf("%s: %w", d.Receipt, err)
 		}
 		a.Deliveries = append(a.Deliveries, Delivered{
-			Receipt: d.Receipt.String(), Version: version, Key: d.Key, Fence: d.Fence,
+			Receipt: d.Receipt.String(), Content: content, Children: d.Children, Key: d.Key, Fence: d.Fence,
 			Deadline: millis(d.Deadline), EnqueuedAt: millis(d.EnqueuedAt),
-			LastError: d.LastError, Failures: d.Failures, Expiries: d.Expiries,
+			LastError: errorText(d.LastError), Failures: d.Failures, Expiries: d.Expiries,
 		})
 	}
 	return nil
@@ -158,9 +190,18 @@ func reap(ctx context.Context, s queue.Store, st Step, r queue.Receipt) (a Resul
 	}
 	out, err := s.Reap(ctx, o)
 	for _, x := range out {
-		a.Reaped = append(a.Reaped, Reaped{x.Queue, x.ID, x.Attempt, x.Cause, x.Expiries, x.FailedName})
+		a.Reaped = append(a.Reaped, Reaped{x.Queue, x.ID, x.Attempt, x.Cause, x.Expiries, x.FailedName, x.Cancelled})
 	}
 	return a, err
+}
+
+// errorText removes the details from the last error of a parent that failed
+// because of a child. The contract does not say which child it names.
+func errorText(text string) string {
+	if before, _, found := strings.Cut(text, childError+" "); found {
+		return before + childError
+	}
+	return text
 }
 
 // leaseOf converts a step's lease to an option value.

@@ -32,6 +32,16 @@ func read(ctx context.Context, s queue.Store, st Step) (a Result, err error) {
 		entries, err = s.Peek(ctx, st.Queue, st.N)
 	case Show:
 		entries, err = s.Show(ctx, st.Queue, st.IDs[0])
+	case Outcome:
+		var o queue.Outcome
+		o, err = s.Outcome(ctx, refOf(st))
+		a.Outcomes = fates(o)
+	case Children:
+		var children []queue.Outcome
+		children, err = s.Children(ctx, refOf(st))
+		a.Outcomes = fates(children...)
+	case ListPeriodic:
+		a.Periodic, err = listPeriodic(ctx, s, st.Queue)
 	default:
 		err = fmt.Errorf("unknown step %q", st.Op)
 	}
@@ -49,16 +59,48 @@ func entry(e queue.Entry) (Entry, error) {
 	s := Entry{
 		Queue: e.Queue, ID: e.ID, Gen: e.Generation, State: e.State, Key: e.Key,
 		EnqueuedAt: millis(e.EnqueuedAt), NotBefore: millis(e.NotBefore),
-		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: e.LastError,
+		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: errorText(e.LastError),
 		Returned: e.Returned, Fence: e.Fence, Deadline: millis(e.Deadline), Overdue: e.Overdue,
 		Failed: e.FailedName, Space: e.Namespace, FailedAt: millis(e.FailedAt),
+		Priority: e.Priority, Cancelling: e.Cancelling,
+		Children: e.Children, LiveChildren: e.LiveChildren, LostChild: e.LostChild,
+	}
+	if e.Parent.ID != "" {
+		s.Parent = e.Parent.Queue + " " + e.Parent.ID
 	}
 	if e.State == queue.Processing {
 		s.Receipt = e.Receipt.String()
 	}
 	var err error
 	if e.Payload != nil {
-		s.Version, err = versionOf(e.ID, e.Payload)
+		s.Content, err = contentOf(e.ID, e.Payload)
 	}
 	return s, err
+}
+
+func fates(outcomes ...queue.Outcome) (out []Fate) {
+	for _, o := range outcomes {
+		out = append(out, Fate{
+			Ref: o.Ref, State: o.State, Result: string(o.Result), Error: errorText(o.Error),
+			Failed: o.FailedName, Space: o.Namespace, EndedAt: millis(o.EndedAt),
+		})
+	}
+	return out
+}
+
+func listPeriodic(ctx context.Context, s queue.Store, name string) (out []Periodic, _ error) {
+	list, err := s.ListPeriodic(ctx, name)
+	for _, p := range list {
+		listed := Schedule{
+			Name: p.Name, Every: p.Every, SkipMissed: p.SkipMissed, KeepAll: p.KeepAll,
+			ID: p.Message.ID, Key: p.Message.Key, Priority: p.Message.Priority,
+		}
+		if p.Cron != "" {
+			if _, err := fmt.Sscanf(p.Cron, cronFormat, &listed.Minutes); err != nil {
+				return nil, fmt.Errorf("cron expression %q: %w", p.Cron, err)
+			}
+		}
+		out = append(out, Periodic{listed, millis(p.Next), p.Skipped})
+	}
+	return out, err
 }

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"slices"
 
 	"example.com/holdfast/queue"
@@ -8,7 +9,6 @@ import (
 
 // read applies a read-only step.
 func (m *Model) read(st Step, got *Result) (want Result) {
-	q := m.queue(st.Queue)
 	switch st.Op {
 	case Status:
 		want.Revision, want.Gauges, want.Complete = m.observeRevision(got.Revision), map[string]queue.QueueStatus{}, true
@@ -18,32 +18,44 @@ func (m *Model) read(st Step, got *Result) (want Result) {
 			want.Complete = want.Complete && g.Pending == 0 && g.Processing == 0
 		}
 	case Cursor:
-		want.Cursor = q.cursor
+		want.Cursor = m.queue(st.Queue).cursor
 	case List:
-		want.Revision, want.Entries = m.observeRevision(got.Revision), m.entries(st, got, func(message) bool { return true })
+		list := slices.DeleteFunc(m.live(st.Queue), func(x *message) bool {
+			return st.State != "" && m.state(x) != st.State || st.Key != "" && x.key != st.Key
+		})
+		want.Revision, want.Entries = m.observeRevision(got.Revision), m.entries(st, list, got)
 	case ListFailed:
-		want.Revision, want.Entries = m.observeRevision(got.Revision), m.failedEntries(st, got)
+		want.Revision, want.Entries = m.observeRevision(got.Revision), m.entries(st, m.listFailed(st, got), got)
 	case Peek:
-		next := m.ready(q, false)
-		next = next[:min(st.N, len(next))]
-		want.Entries = m.entries(st, got, func(x message) bool { return slices.Contains(next, x.seq) })
+		next := m.ready(st.Queue, false)
+		want.Entries = m.entries(st, next[:min(st.N, len(next))], got)
 	case Show:
-		want.Entries = m.entries(st, got, func(x message) bool { return x.id == st.IDs[0] })
+		want.Entries = m.entries(st, m.selected(st.Queue, st.IDs[0], ""), got)
 		if want.Entries == nil {
 			return refused(queue.ErrNotFound)
 		}
+	case Outcome:
+		return m.outcome(st, got)
+	case Children:
+		return m.childOutcomes(st, got)
+	case ListPeriodic:
+		want.Periodic = m.schedulesOf(st.Queue)
 	}
 	return want
 }
 
 func (m *Model) gauges(name string) queue.QueueStatus {
 	q := m.queue(name)
-	g := queue.QueueStatus{Paused: q.paused, FailedNamespace: q.namespace, Counters: q.counters}
-	for i, state := range m.states(q) {
-		switch state {
+	g := queue.QueueStatus{
+		Paused: q.paused, FailedNamespace: q.namespace, Counters: q.counters, Settings: q.settings,
+		Periodic: uint64(len(m.schedulesOf(name))),
+		Failed:   uint64(len(m.all(func(x *message) bool { return x.queue == name && x.phase == failed }))),
+	}
+	for _, x := range m.live(name) {
+		switch m.state(x) {
 		case queue.Processing:
 			g.Processing++
-			if x := q.live[i]; x.deadline != 0 && m.past(x.deadline) {
+			if x.deadline != 0 && m.past(x.deadline) {
 				g.Overdue++
 			}
 			continue
@@ -54,71 +66,69 @@ func (m *Model) gauges(name string) queue.QueueStatus {
 		case queue.Blocked:
 			g.Blocked++
 		}
-		g.Pending++
-	}
-	for _, x := range m.failed {
-		if x.queue == name {
-			g.Failed++
+		if m.waiting(x) {
+			g.Waiting++
 		}
+		g.Pending++
 	}
 	return g
 }
 
-// entries returns the live messages that match asked and the step's filters.
-func (m *Model) entries(st Step, got *Result, asked func(x message) bool) (out []Entry) {
-	q := m.queue(st.Queue)
-	for i, state := range m.states(q) {
-		x := &q.live[i]
-		if !asked(*x) || st.State != "" && state != st.State || st.Key != "" && x.key != st.Key {
-			continue
-		}
-		if n := len(out); n < len(got.Entries) {
-			m.learn(x, got.Entries[n].ID, got.Entries[n].Gen)
-		}
-		s := m.entry(st, st.Queue, x)
-		s.State = state
-		switch x.phase {
-		case pending:
-		case leased:
-			reported := ""
-			if n := len(out); n < len(got.Entries) {
-				reported = got.Entries[n].Receipt
+// listFailed returns the failed messages that match the step, sorted by name.
+func (m *Model) listFailed(st Step, got *Result) []*message {
+	list := m.all(func(x *message) bool {
+		return x.phase == failed && x.namespace == st.Space && (st.Queue == "" || x.queue == st.Queue)
+	})
+	for _, x := range list { // the order can depend on generations
+		for _, e := range got.Entries {
+			if e.Queue == x.queue && e.Failed == cmp.Or(x.as, x.id+"~"+e.Gen) {
+				m.learn(x, e.ID, e.Gen)
 			}
-			s.Receipt, s.Fence, s.Deadline = m.receipt(st.Queue, x, reported), x.fence, x.deadline
-			s.Overdue = x.deadline != 0 && m.past(x.deadline)
-		default:
-			s.Returned = string(x.phase)
 		}
-		s.NotBefore = x.notBefore
+	}
+	slices.SortFunc(list, func(a, b *message) int { return cmp.Compare(a.failedName(), b.failedName()) })
+	return list
+}
+
+// entries describes live or failed messages. It learns unknown parts from got.
+func (m *Model) entries(st Step, list []*message, got *Result) (out []Entry) {
+	for i, x := range list {
+		s := m.entry(x, nth(got.Entries, i))
+		if st.Op == Peek || st.Op == Show {
+			s.Content = x.content
+		}
 		out = append(out, s)
 	}
 	return out
 }
 
-func (m *Model) entry(st Step, name string, x *message) Entry {
+func (m *Model) entry(x *message, got Entry) Entry {
+	m.learn(x, got.ID, got.Gen)
 	s := Entry{
-		Queue: name, ID: x.id, Gen: x.gen, Key: x.key, EnqueuedAt: x.enqueuedAt,
+		Queue: x.queue, ID: x.id, Gen: x.gen, Key: x.key, EnqueuedAt: x.enqueuedAt, Priority: x.priority,
 		Attempts: x.attempts, Uncounted: x.uncounted, Expiries: x.expiries, LastError: x.lastError,
+		Children: x.children, LostChild: m.hasChild(x, (*message).lostChild),
 	}
-	if st.Op == Peek || st.Op == Show {
-		s.Version = x.version
+	for _, child := range m.childrenOf(x) {
+		if child.live() {
+			s.LiveChildren++
+		}
+	}
+	if x.parentID != "" {
+		s.Parent = x.parent.queue + " " + x.parentID
+	}
+	if x.phase == failed {
+		s.State, s.Failed, s.Space, s.FailedAt = queue.Failed, x.failedName(), x.namespace, x.endedAt
+		return s
+	}
+	s.State, s.NotBefore = m.state(x), x.notBefore
+	switch x.phase {
+	case pending:
+	case leased:
+		s.Receipt, s.Fence, s.Deadline = m.receipt(x, got.Receipt), x.fence, x.deadline
+		s.Overdue, s.Cancelling = x.deadline != 0 && m.past(x.deadline), x.cancelling
+	default:
+		s.Returned = string(x.phase)
 	}
 	return s
-}
-
-// failedEntries returns the failed messages that match the step's filters.
-func (m *Model) failedEntries(st Step, got *Result) (out []Entry) {
-	for i := range m.failed {
-		g := &m.failed[i]
-		if g.namespace != st.Space || st.Queue != "" && g.queue != st.Queue {
-			continue
-		}
-		if n := len(out); n < len(got.Entries) {
-			m.learn(&g.message, got.Entries[n].ID, got.Entries[n].Gen)
-		}
-		s := m.entry(st, g.queue, &g.message)
-		s.State, s.Failed, s.Space, s.FailedAt = queue.Failed, g.name, g.namespace, g.at
-		out = append(out, s)
-	}
-	return out
 }

@@ -1,15 +1,11 @@
 package history
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"math/rand/v2"
 	"runtime"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -123,6 +119,15 @@ func (x Mix) ReadSteps() []Step {
 		}
 		for _, id := range x.IDs {
 			out = append(out, Step{Op: Show, Queue: name, IDs: []string{id}})
+			if x.has(Outcomes) {
+				out = append(out, Step{Op: Outcome, Queue: name, IDs: []string{id}})
+			}
+			if x.has(Flows) {
+				out = append(out, Step{Op: Children, Queue: name, IDs: []string{id}})
+			}
+		}
+		if x.has(Schedules) {
+			out = append(out, Step{Op: ListPeriodic, Queue: name})
 		}
 	}
 	return out
@@ -138,57 +143,4 @@ func (r *Record) Calls() (all, unknown int) {
 		}
 	}
 	return len(r.ops), unknown
-}
-
-// Check returns an error that lists the history unless it is linearizable,
-// starting from the state begin.
-func (r *Record) Check(begin *Model) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if porcupine.CheckOperations(sequential(begin), r.ops) {
-		return nil
-	}
-	var b strings.Builder
-	b.WriteString("the history is not linearizable:\n")
-	for _, op := range slices.SortedFunc(slices.Values(r.ops), func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) }) {
-		fmt.Fprintf(&b, "%d %d..%d %s -> %s\n", op.ClientId, op.Call, op.Return, text(op.Input), text(op.Output))
-	}
-	return errors.New(b.String())
-}
-
-// A snapshot is an immutable model with its text and hash.
-type snapshot struct {
-	model *Model
-	text  string
-	hash  uint64
-}
-
-func snapshotOf(m *Model) snapshot {
-	text := m.String()
-	h := fnv.New64a()
-	h.Write([]byte(text))
-	return snapshot{m, text, h.Sum64()}
-}
-
-// sequential adapts the model to porcupine. A call with an unknown outcome has
-// two successor states.
-func sequential(begin *Model) porcupine.Model {
-	m := porcupine.NondeterministicModel{
-		Init: func() []any { return []any{snapshotOf(begin.Clone())} },
-		Step: func(state, input, output any) []any {
-			st, got, before := input.(Step), output.(Result), state.(snapshot)
-			next := before.model.Clone()
-			if got.Unknown {
-				next.Apply(st, nil)
-				return []any{before, snapshotOf(next)}
-			}
-			if _, ok := next.Apply(st, &got); !ok {
-				return nil
-			}
-			return []any{snapshotOf(next)}
-		},
-		Equal: func(a, b any) bool { return a.(snapshot).text == b.(snapshot).text },
-		Hash:  func(a any) uint64 { return a.(snapshot).hash },
-	}
-	return m.ToModel()
 }

@@ -1,40 +1,41 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"example.com/holdfast/queue"
 )
 
 // byReceipt returns the message that a valid receipt refers to, or a refusal.
-func (m *Model) byReceipt(text string) (q *queueState, x *message, refusal Result) {
+func (m *Model) byReceipt(text string) (*message, Result) {
 	r, _ := queue.ParseReceipt(text) // Perform has validated it
-	q = m.queue(r.Queue)
-	for i := range q.live {
-		x := &q.live[i]
-		switch {
-		case x.gen != r.Generation || x.id != r.ID:
-			continue
-		case x.attempts == r.Attempt && (x.phase == leased || x.phase == reaped):
-			return q, x, Result{}
-		}
-		refusal = refused(queue.ErrStale)
-		refusal.Current = x.attempts
-		return nil, nil, refusal
+	x := nth(m.selected(r.Queue, r.ID, r.Generation), 0)
+	switch {
+	case x == nil:
+		return nil, refused(queue.ErrGone)
+	case x.attempts != r.Attempt || x.phase != leased && x.phase != reaped:
+		return nil, stale(x)
 	}
-	return nil, nil, refused(queue.ErrGone)
+	return x, Result{}
 }
+
+func stale(x *message) Result { return Result{Refused: queue.ErrStale.Error(), Current: x.attempts} }
 
 // settle applies any step with a receipt except Reap.
 func (m *Model) settle(st Step, got *Result) (want Result) {
-	q, x, refusal := m.byReceipt(st.Receipt)
+	x, refusal := m.byReceipt(st.Receipt)
 	if x == nil {
 		return refusal
 	}
-	r, _ := queue.ParseReceipt(st.Receipt) // Perform has validated it
+	if x.cancelling && (st.Op == Release || st.Op == Retry || st.Op == Fail) {
+		m.reach("cancel: a settlement ends a marked message")
+		m.end(x, cancelled)
+		return Result{Cancelled: st.Op == Retry}
+	}
+	q := m.queue(x.queue)
 	// A valid receipt cancels the expiry that a reap counted.
 	counted := x.expiries
 	if x.phase == reaped {
@@ -42,29 +43,35 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 	}
 	switch st.Op {
 	case Ack:
-		q.remove(x)
-		q.counters.Completed++
+		if x.cancelling {
+			m.reach("cancel: an ack completes a marked message")
+		}
+		x.result = ackResult(st)
+		m.end(x, completed)
 	case Release:
 		x.phase, x.expiries, x.notBefore = released, counted, m.later(st.Delay)
+		if st.Unhandled {
+			x.phase = unhandled
+		}
 		x.uncounted++
 		q.counters.Released++
 	case Retry:
 		x.expiries = counted
-		if st.Cause != "" {
-			x.lastError = st.Cause
-		}
-		if x.attempts-x.uncounted-x.expiries >= orElse(st.Most, queue.DefaultMaxFailures) {
-			want.Failed = m.fail(q, x, r.Queue, got.Failed)
+		x.lastError = cmp.Or(st.Cause, x.lastError)
+		if x.attempts-x.uncounted-x.expiries >= cmp.Or(st.Most, queue.DefaultMaxFailures) {
+			want.Failed = m.fail(x, got.Failed)
 			return want
 		}
 		x.phase, x.notBefore = retried, m.later(st.Delay)
 		q.counters.Retried++
 		want.Until = x.notBefore
 	case Extend:
-		if x.phase == reaped && q.keyLeased(x) {
-			refusal = refused(queue.ErrStale)
-			refusal.Current = x.attempts
-			return refusal
+		if x.phase == reaped && m.keyLeased(x) {
+			return stale(x)
+		}
+		if x.phase == reaped && m.freeSlots(x.queue) <= 0 {
+			m.reach("limit: concurrency stops the extension of a reaped lease")
+			return stale(x)
 		}
 		if x.phase == reaped && slices.Contains(m.dead, x.holder) {
 			x.holder = ""
@@ -72,29 +79,18 @@ func (m *Model) settle(st Step, got *Result) (want Result) {
 		x.phase, x.expiries, x.deadline = leased, counted, m.later(st.Lease)
 		want.Until = x.deadline
 	case Fail:
-		name := st.As
-		if name == "" {
-			name = x.id
-		}
-		if _, taken := m.failedAt(q.namespace, name); taken {
+		name := cmp.Or(st.As, x.id)
+		if m.failedAs(q.namespace, name) != nil {
 			return refused(queue.ErrFailedExists)
 		}
-		if st.Cause != "" {
-			x.lastError = st.Cause
-		}
-		m.failAs(q, x, r.Queue, name)
+		x.lastError = cmp.Or(st.Cause, x.lastError)
+		x.namespace, x.as = q.namespace, name
+		m.end(x, failed)
 		want.Failed = name
 	case ReplacePayload:
-		x.version = st.Version
+		x.content = Content{Version: st.Version}
 	}
 	return want
-}
-
-func orElse(n, zero uint64) uint64 {
-	if n == 0 {
-		return zero
-	}
-	return n
 }
 
 // leaseEnded reports whether a lease has ended, and why.
@@ -108,116 +104,52 @@ func (m *Model) leaseEnded(x *message) (queue.ReapCause, bool) {
 	return queue.ByWorkerDeath, x.holder != "" && slices.Contains(m.dead, x.holder)
 }
 
+// reap applies the first commit of a Reap.
 func (m *Model) reap(st Step, got *Result) (want Result) {
 	if st.Receipt != "" {
-		_, x, refusal := m.byReceipt(st.Receipt)
+		x, refusal := m.byReceipt(st.Receipt)
 		switch {
 		case x == nil:
 			return refusal
 		case x.phase == reaped:
-			refusal = refused(queue.ErrStale)
-			refusal.Current = x.attempts
-			return refusal
+			return stale(x)
 		}
-		r, _ := queue.ParseReceipt(st.Receipt) // Perform has validated it
-		return Result{Reaped: []Reaped{m.expire(r.Queue, x.seq, queue.ByOperator, st, got, 0)}}
+		return Result{Reaped: []Reaped{m.expire(x, queue.ByOperator, st, nth(got.Reaped, 0))}}
 	}
 	names := st.Queues
 	if len(names) == 0 {
 		names = slices.Sorted(maps.Keys(m.queues))
 	}
-	limit := int(orElse(uint64(st.N), queue.DefaultReapLimit))
 	for _, name := range names {
-		for _, x := range slices.Clone(m.queue(name).live) {
-			if why, ended := m.leaseEnded(&x); ended && len(want.Reaped) < limit {
-				want.Reaped = append(want.Reaped, m.expire(name, x.seq, why, st, got, len(want.Reaped)))
+		for _, x := range m.live(name) {
+			if why, ended := m.leaseEnded(x); ended && len(want.Reaped) < cmp.Or(st.N, queue.DefaultReapLimit) {
+				want.Reaped = append(want.Reaped, m.expire(x, why, st, nth(got.Reaped, len(want.Reaped))))
 			}
 		}
 	}
 	return want
 }
 
-// expire reaps one lease as entry i of the result.
-func (m *Model) expire(name string, seq int, why queue.ReapCause, st Step, got *Result, i int) Reaped {
-	q := m.queue(name)
-	x := &q.live[slices.IndexFunc(q.live, func(y message) bool { return y.seq == seq })]
+// expire reaps one lease. It learns an unknown generation from got.
+func (m *Model) expire(x *message, why queue.ReapCause, st Step, got Reaped) Reaped {
 	x.expiries++
 	x.phase = reaped
 	if why == queue.ByWorkerDeath {
 		x.holder = ""
 	}
-	q.counters.Reaped++
-	out := Reaped{Queue: name, ID: x.id, Attempt: x.attempts, Cause: why, Expiries: x.expiries}
-	if x.expiries >= orElse(st.Most, queue.DefaultMaxExpiries) {
+	m.queue(x.queue).counters.Reaped++
+	out := Reaped{Queue: x.queue, ID: x.id, Attempt: x.attempts, Cause: why, Expiries: x.expiries, Cancelled: x.cancelling}
+	switch {
+	case x.cancelling:
+		m.reach("cancel: a reap ends a marked message")
+		m.end(x, cancelled)
+	case x.expiries >= cmp.Or(st.Most, queue.DefaultMaxExpiries):
 		text := fmt.Sprintf("lease expired %d times", x.expiries)
 		if x.lastError != "" {
 			text += "; last error: " + x.lastError
 		}
 		x.lastError = text
-		reported := ""
-		if i < len(got.Reaped) {
-			reported = got.Reaped[i].Failed
-		}
-		out.Failed = m.fail(q, x, name, reported)
+		out.Failed = m.fail(x, got.Failed)
 	}
 	return out
-}
-
-// fail fails x under its ID or, if that is taken, ID~generation.
-func (m *Model) fail(q *queueState, x *message, name, reported string) string {
-	as := x.id
-	if _, taken := m.failedAt(q.namespace, as); taken {
-		_, gen, _ := strings.Cut(reported, "~")
-		m.learn(x, x.id, gen)
-		as += "~" + x.gen
-	}
-	m.failAs(q, x, name, as)
-	return as
-}
-
-func (m *Model) failAs(q *queueState, x *message, name, as string) {
-	i, _ := m.failedAt(q.namespace, as)
-	g := failed{namespace: q.namespace, name: as, queue: name, message: *x, at: m.Now}
-	m.failed = slices.Insert(m.failed, i, g)
-	q.counters.Failed++
-	q.remove(x)
-}
-
-// removeFailed applies a Reprocess or Purge.
-func (m *Model) removeFailed(st Step) Result {
-	i, found := m.failedAt(st.Space, st.IDs[0])
-	if !found {
-		return refused(queue.ErrNotFailed)
-	}
-	g := m.failed[i]
-	q := m.queue(g.queue)
-	if st.Op == Purge {
-		q.counters.Purged++
-	} else {
-		if q.find(g.id, false) != nil {
-			return refused(queue.ErrInFlight)
-		}
-		x := g.message
-		x.phase, x.notBefore, x.uncounted, x.expiries = reprocessed, 0, x.attempts, 0
-		q.insert(x)
-		q.counters.Reprocessed++
-	}
-	m.failed = slices.Delete(m.failed, i, i+1)
-	return Result{}
-}
-
-func (m *Model) clear(st Step) Result {
-	q := m.queue(st.Queue)
-	n := len(q.live)
-	q.live = slices.DeleteFunc(q.live, func(x message) bool { return st.Leased || x.phase != leased })
-	cleared := uint64(n - len(q.live))
-	q.counters.Cleared += cleared
-	return Result{Count: cleared}
-}
-
-func (m *Model) deleteQueue(name string) Result {
-	n := len(m.queue(name).live) + len(m.failed)
-	delete(m.queues, name)
-	m.failed = slices.DeleteFunc(m.failed, func(f failed) bool { return f.queue == name })
-	return Result{Count: uint64(n - len(m.failed))}
 }

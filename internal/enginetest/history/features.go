@@ -1,0 +1,177 @@
+package history
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// Features is a set of optional rules.
+type Features uint
+
+const (
+	Flows Features = 1 << iota
+	UniqueKeys
+	Cancellation
+	Priorities
+	Outcomes
+	Limits
+
+	// Schedules adds periodic messages and RunNow. It requires a Mix.Unit of one
+	// minute, and a clock that does not move during a call: a store computes ticks
+	// from the clock before it commits them.
+	Schedules
+)
+
+// Themes lists the sets of features that tests use in turn. Calls collide more
+// often with few features. The first is empty, because engines have shortcuts
+// for queues that use none.
+var Themes = []Features{
+	0,
+	Flows | Cancellation | Outcomes,
+	UniqueKeys | Cancellation | Outcomes,
+	Flows | UniqueKeys | Cancellation,
+	Limits | Priorities,
+	Schedules | Priorities | Cancellation,
+	Flows | UniqueKeys | Cancellation | Priorities | Outcomes | Limits | Schedules,
+}
+
+// Theme returns a copy of x with the features of Themes[n], counted cyclically.
+func (x Mix) Theme(n uint64) Mix {
+	x.Features = Themes[n%uint64(len(Themes))]
+	if x.Unit == 0 {
+		x.Features &^= Schedules
+	}
+	return x
+}
+
+func (x Mix) has(f Features) bool { return x.Features&f == f }
+
+// primeFeatures returns steps that put the features to use in the last queue, so
+// that a short history can reach their rules.
+func (x Mix) primeFeatures() (out []Step) {
+	name := x.Queues[len(x.Queues)-1]
+	if x.has(Flows | UniqueKeys) {
+		out = append(out, Step{Op: Clear, Queue: x.Queues[0]})
+	}
+	if x.has(Flows) {
+		node := func(id string, children ...Step) Step {
+			return Step{Op: EnqueueFlow, Queue: name, IDs: []string{id}, Children: children}
+		}
+		id := x.IDs[0]
+		root := node(id, node(id+"1", node(id+"11"), node(id+"12")), node(id+"2"))
+		if x.has(UniqueKeys) {
+			root.Uniques = []string{"u"}
+		}
+		out = append(out, Step{Op: Clear, Queue: name, Leased: true}, root, Step{Op: Claim, Queue: name, N: 2, Holder: x.Holder})
+	} else if x.has(UniqueKeys) {
+		enqueue := Step{Op: Enqueue, Queue: name, IDs: x.IDs[1:], Uniques: []string{"u", "v"}, IfExists: queue.Replace}
+		out = append(out, enqueue, Step{Op: Claim, Queue: name, Holder: x.Holder})
+	}
+	if x.has(Limits) {
+		out = append(out,
+			Step{Op: Configure, Queue: x.Queues[0], Settings: queue.Settings{Concurrency: 2}},
+			Step{Op: Configure, Queue: name, Settings: queue.Settings{Rate: 2, Per: x.period()}})
+	}
+	if x.has(Schedules) {
+		set := Step{Op: SetPeriodic, Queue: name, Schedule: Schedule{Name: "p", Every: x.Unit}}
+		out = append(out, set, Step{Op: Advance, Delay: x.Unit})
+	}
+	return out
+}
+
+// period returns the shortest time that a mix can wait out, if there is one.
+func (x Mix) period() time.Duration {
+	if x.Unit == 0 {
+		return far
+	}
+	return x.Unit
+}
+
+// id returns one of x.IDs, or sometimes the ID of a child in a flow.
+func (x Mix) id(rng *rand.Rand) string {
+	id := pick(rng, x.IDs...)
+	if x.has(Flows) {
+		id += pick(rng, "", "", "", "1", "2", "11")
+	}
+	return id
+}
+
+// ref selects a message for st, with or without its generation.
+func (x Mix) ref(st *Step, rng *rand.Rand, k *Known) {
+	r := k.ref(rng)
+	if r.ID == "" || rng.IntN(3) == 0 {
+		st.IDs = []string{pick(rng, x.IDs...)}
+		return
+	}
+	st.Queue, st.IDs, st.Gen = r.Queue, []string{r.ID}, pick(rng, "", r.Generation)
+}
+
+// messageOptions sets the optional fields of the messages of st.
+func (x Mix) messageOptions(st *Step, rng *rand.Rand) {
+	if x.has(UniqueKeys) {
+		for range st.IDs {
+			st.Uniques = append(st.Uniques, pick(rng, "", "u", "u", "v"))
+		}
+		st.UniqueFor = pick(rng, queue.UniqueWhileLive, queue.UniqueWhileLive, x.period(), x.period(), 2*x.period(), 0)
+		st.IfExists = pick(rng, queue.Refuse, queue.Keep, queue.Replace, queue.Replace)
+	}
+	if x.has(Priorities) {
+		st.Priority = pick(rng, 0, 0, 1, queue.MaxPriority)
+	}
+	if x.has(Outcomes) {
+		st.Retention = pick(rng, 0, x.period(), far)
+	}
+}
+
+// flow returns a tree of up to three levels. A child's ID extends its parent's,
+// so that a flow collides with an earlier one that has the same root.
+func (x Mix) flow(rng *rand.Rand, name, id string, depth int) Step {
+	st := Step{Op: EnqueueFlow, Queue: name}
+	x.messages(&st, rng, 1)
+	st.IDs, st.IfExists = []string{id}, queue.Refuse
+	if depth == 0 {
+		st.IfExists = pick(rng, queue.Refuse, queue.Keep)
+	} else {
+		st.Optional = rng.IntN(4) == 0
+		if rng.IntN(8) > 0 { // mostly let the child be enqueued and run
+			st.Uniques, st.NotBefore, st.Delay = nil, 0, 0
+		}
+	}
+	if depth == 0 || depth == 1 && rng.IntN(3) == 0 {
+		for _, suffix := range []string{"1", "2"}[:1+rng.IntN(2)] {
+			st.Children = append(st.Children, x.flow(rng, pick(rng, name, pick(rng, x.Queues...)), id+suffix, depth+1))
+		}
+	}
+	return st
+}
+
+func (x Mix) settings(st *Step, rng *rand.Rand) {
+	if x.has(Outcomes) {
+		st.Settings.Retention = pick(rng, 0, x.period(), 2*x.period())
+	}
+	if x.has(Limits) {
+		st.Settings.Concurrency = rng.IntN(3)
+		if rng.IntN(2) == 0 {
+			st.Settings.Rate, st.Settings.Per = 1+rng.IntN(3), pick(rng, x.period(), 2*x.period())
+		}
+	}
+	st.Only = pick(rng, nil, nil, []queue.Setting{queue.RateSetting}, []queue.Setting{queue.RetentionSetting, queue.ConcurrencySetting})
+}
+
+// schedule returns one of two periodic messages. SkipMissed goes with the name,
+// because a store reads it before it commits a tick. With it, no tick that
+// decides the result is late by exactly one minute.
+func (x Mix) schedule(rng *rand.Rand) Schedule {
+	s := pick(rng,
+		Schedule{Name: "p", Every: x.Unit}, Schedule{Name: "p", Every: x.Unit}, Schedule{Name: "p", Every: 2 * x.Unit},
+		Schedule{Name: "p", Minutes: 1},
+		Schedule{Name: "s", SkipMissed: true, Minutes: 2}, Schedule{Name: "s", SkipMissed: true, Every: 25 * time.Second},
+	)
+	s.KeepAll, s.ID, s.Key = rng.IntN(3) == 0, pick(rng, "", "", pick(rng, x.IDs...)), pick(rng, x.Keys...)
+	if x.has(Priorities) {
+		s.Priority = rng.IntN(2)
+	}
+	return s
+}

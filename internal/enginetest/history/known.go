@@ -1,0 +1,75 @@
+package history
+
+import (
+	"math/rand/v2"
+	"slices"
+	"sync"
+
+	"example.com/holdfast/queue"
+)
+
+// Known shares receipts, generations and failed names between callers, so that
+// steps also use other callers' receipts and stale ones.
+type Known struct {
+	mu       sync.Mutex
+	receipts []string
+	failed   [][2]string // namespace and name
+	refs     []queue.Ref // enqueued or claimed
+}
+
+// otherNamespace is the second failed namespace.
+const otherNamespace = "aside"
+
+// Learn remembers the receipts, generations and failed names in a result.
+func (k *Known) Learn(a Result) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.receipts = append(k.receipts, a.Receipts()...)
+	k.refs = append(k.refs, a.Refs...)
+	for _, text := range a.Receipts() {
+		r, _ := queue.ParseReceipt(text) // it came from Receipt.String
+		k.refs = append(k.refs, r.Ref())
+	}
+	if a.Failed != "" { // the result has no namespace, so guess
+		k.failed = append(k.failed, [2]string{"", a.Failed})
+	}
+	for _, s := range a.Entries {
+		switch {
+		case s.Receipt != "" && !slices.Contains(k.receipts, s.Receipt):
+			k.receipts = append(k.receipts, s.Receipt)
+		case s.Failed != "" && !slices.Contains(k.failed, [2]string{s.Space, s.Failed}):
+			k.failed = append(k.failed, [2]string{s.Space, s.Failed})
+		}
+	}
+}
+
+// receipt returns a random recent receipt, or "" if there is none.
+func (k *Known) receipt(rng *rand.Rand) string { return k.receiptBefore(rng.IntN(5)) }
+
+// receiptBefore returns the receipt n before the latest, or the oldest.
+func (k *Known) receiptBefore(n int) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.receipts) == 0 {
+		return ""
+	}
+	return k.receipts[max(0, len(k.receipts)-1-n)]
+}
+
+// failedName returns a name that is likely to belong to a failed message.
+func (k *Known) failedName(rng *rand.Rand, ids []string) (namespace, name string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if n := len(k.failed); n > 0 && rng.IntN(3) > 0 {
+		g := k.failed[max(0, n-1-rng.IntN(3))]
+		return g[0], g[1]
+	}
+	return pick(rng, "", "", otherNamespace), pick(rng, ids...)
+}
+
+// ref returns a random recent generation, which is zero if there is none.
+func (k *Known) ref(rng *rand.Rand) queue.Ref {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return nth(k.refs, max(0, len(k.refs)-1-rng.IntN(6)))
+}
