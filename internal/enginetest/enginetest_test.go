@@ -61,6 +61,9 @@ func TestFaultsAreDetected(t *testing.T) {
 		detects("differential: "+string(fault), differential, 6, fault.Wrap)
 		detects("linearizable: "+string(fault), BetweenCalls.linearizable, 1000, fault.Wrap)
 	}
+	for _, fault := range inject.FeatureFaults {
+		detects("linearizable: "+string(fault), BetweenCalls.linearizable, 10000, fault.Wrap)
+	}
 	detects("one-step clear", differential, 6, func(s queue.Store) queue.Store { return oneStepClear{s} })
 	detects("untyped error", differential, 6, func(s queue.Store) queue.Store { return untypedError{s} })
 	detects("always due", differential, 6, func(s queue.Store) queue.Store { return alwaysDue{s} })

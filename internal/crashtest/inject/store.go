@@ -3,6 +3,7 @@ package inject
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"example.com/holdfast/queue"
 )
@@ -23,7 +24,12 @@ const (
 )
 
 // Wrap returns inner with the fault injected.
-func (f StoreFault) Wrap(inner queue.Store) queue.Store { return store{inner, f} }
+func (f StoreFault) Wrap(inner queue.Store) queue.Store {
+	if slices.Contains(FeatureFaults, f) {
+		return featureStore{inner, f}
+	}
+	return store{inner, f}
+}
 
 type store struct {
 	queue.Store

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/anishathalye/porcupine"
 
@@ -85,6 +86,51 @@ func TestCheck(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			r := Record{ops: tt.ops}
 			if err := r.Check(&Model{RealClock: true}); (err == nil) != tt.want {
+				t.Errorf("linearizable: %t, want %t: %v", err == nil, tt.want, err)
+			}
+		})
+	}
+}
+
+// Other calls may come between the commits of one call, but all of them happen
+// before it returns.
+func TestCheckCallsOfSeveralCommits(t *testing.T) {
+	type ops = []porcupine.Operation
+	ref := func(id, gen string) queue.Ref { return queue.Ref{Queue: "mail", ID: id, Generation: gen} }
+	outcomeOf := func(id string) Step { return Step{Op: Outcome, Queue: "mail", IDs: []string{id}} }
+	is := func(r queue.Ref, state queue.State) Result { return Result{Outcomes: []Fate{{Ref: r, State: state}}} }
+	gone := func(id string) Result { return is(ref(id, ""), queue.Unknown) }
+
+	tree := Step{Op: EnqueueFlow, Queue: "mail", IDs: []string{"p"}, Children: []Step{enqueueA}}
+	flow := ops{at(1, 2, tree, Result{Refs: []queue.Ref{ref("p", "g.0"), ref("a", "g.1")}, Kept: []bool{false, false}})}
+	cancel := Step{Op: Cancel, Queue: "mail", IDs: []string{"p"}}
+	parentWaits, childReady := is(ref("p", "g.0"), queue.Blocked), is(ref("a", "g.1"), queue.Ready)
+
+	set := Step{Op: SetPeriodic, Queue: "mail", Schedule: Schedule{Name: "s", Every: time.Minute, ID: "a"}}
+	due := ops{at(1, 2, set, Result{Until: 60000}), at(3, 4, Step{Op: Advance, Delay: time.Minute}, nothing)}
+	tickReady := is(ref("a", "g.0"), queue.Ready)
+	tick := delivered("g.0", 1)
+	tick.Deliveries[0].Content.Source, tick.Deliveries[0].EnqueuedAt = "s", 60000
+
+	for _, tt := range []struct {
+		name string
+		ops  ops
+		want bool
+	}{
+		{"a child outlives its parent during Cancel", appended(flow, at(3, 8, cancel, nothing), at(4, 5, outcomeOf("p"), gone("p")), at(6, 7, outcomeOf("a"), childReady)), true},
+		{"a child outlives Cancel", appended(flow, at(3, 4, cancel, nothing), at(5, 6, outcomeOf("a"), childReady)), false},
+		{"a child is cancelled before its parent", appended(flow, at(3, 8, cancel, nothing), at(4, 5, outcomeOf("a"), gone("a")), at(6, 7, outcomeOf("p"), parentWaits)), false},
+		{"a child outlives an interrupted Cancel", appended(flow, at(3, 4, cancel, unknown), at(5, 6, outcomeOf("p"), gone("p")), at(7, 8, outcomeOf("a"), childReady)), true},
+		{"a child outlives the next Reap too", appended(flow, at(3, 4, cancel, unknown), at(5, 6, outcomeOf("p"), gone("p")), at(7, 8, reapAll, nothing), at(9, 10, outcomeOf("a"), childReady)), false},
+
+		{"a tick is ready during the Claim that fires it", appended(due, at(5, 8, claimA, tick), at(6, 7, outcomeOf("a"), tickReady)), true},
+		{"a tick fires without a call", appended(due, at(5, 6, outcomeOf("a"), tickReady)), false},
+		{"Claim leaves a due tick", appended(due, at(5, 6, claimA, nothing)), false},
+		{"Reap leaves a due tick", appended(due, at(5, 6, reapAll, nothing), at(7, 8, outcomeOf("a"), gone("a"))), false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			r := Record{ops: tt.ops}
+			if err := r.Check(&Model{}); (err == nil) != tt.want {
 				t.Errorf("linearizable: %t, want %t: %v", err == nil, tt.want, err)
 			}
 		})

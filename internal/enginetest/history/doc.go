@@ -14,6 +14,16 @@
 // histories: a few callers, about ten calls each, two queues and three IDs. The
 // model therefore does not cover the rules for large backlogs.
 //
+// A [Mix] uses a few [Features] at a time, so that its calls collide. Each rule
+// of those features is named in a call of Model.reach, and a test requires both
+// short and long histories to reach all of them.
+//
+// # Calls of several commits
+//
+// Reap fires ticks and cancels descendants after its first commit, Cancel does
+// the latter, and Claim fires ticks before it claims. The checker treats each
+// commit as an operation within the interval of its call.
+//
 // # Crashes and time
 //
 // If a process is killed during a call, the checker tries both outcomes. The
@@ -21,5 +31,7 @@
 // first result that contains them.
 //
 // A process's death is the step [Die], which takes effect between the signal
-// and the kernel's report of the exit. The step [Advance] moves the clock.
+// and the kernel's report of the exit. The step [Advance] moves the clock
+// forward. The model does not cover a clock that goes back, because the result
+// then depends on when an engine has noticed what was due.
 package history
