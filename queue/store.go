@@ -251,8 +251,9 @@ type Admin interface {
 
 	// Reprocess returns a failed message to its old position, ahead of any newer
 	// generation of its ID. It resets the failure and expiry counts and keeps
-	// the last error. Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrChildLost,
-	// ErrFull; ErrDuplicate if another message holds its unique key.
+	// the last error, and the due time of a message that was never claimed.
+	// Errors: ErrNotFailed, ErrInFlight, ErrWaiting, ErrChildLost, ErrFull;
+	// ErrDuplicate if another message holds its unique key.
 	Reprocess(ctx context.Context, failedName string, o ReprocessOptions) error
 
 	// Purge removes a failed message, or returns ErrNotFailed.

@@ -153,6 +153,7 @@ func (tx *Tx) children(ref queue.Ref, from int) (page childrenPage, err error) {
 		return page, notFound(ref.Queue, ref.ID)
 	}
 	page.Generation, page.Total = parent.Generation, parent.meta().Children
+	caughtUp := map[string]bool{}
 	for i := from; i < min(page.Total, from+removeStep); i++ {
 		n := q.storedNote(childName(parent.Generation, i))
 		if n.ID == "" {
@@ -160,6 +161,10 @@ func (tx *Tx) children(ref queue.Ref, from int) (page childrenPage, err error) {
 		}
 		out := n.outcome(queue.Ref{Queue: n.Queue, ID: n.ID})
 		if n.State == "" {
+			if !caughtUp[n.Queue] {
+				caughtUp[n.Queue] = true
+				tx.queue(n.Queue).catchUp(0)
+			}
 			out = tx.outcome(out.Ref)
 		}
 		page.Outcomes = append(page.Outcomes, out)

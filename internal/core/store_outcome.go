@@ -11,7 +11,10 @@ import (
 
 // Outcome implements queue.Store.
 func (s *Client) Outcome(ctx context.Context, ref queue.Ref) (queue.Outcome, error) {
-	return read(ctx, s, ref.Check(), call("outcome", ref), func(tx *Tx) (queue.Outcome, error) { return tx.outcome(ref), nil })
+	return read(ctx, s, ref.Check(), call("outcome", ref), func(tx *Tx) (queue.Outcome, error) {
+		tx.queue(ref.Queue).catchUp(0)
+		return tx.outcome(ref), nil
+	})
 }
 
 // PrepareWait is the first half of WaitOutcome: it selects the generation and

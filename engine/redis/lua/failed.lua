@@ -50,7 +50,8 @@ end
 
 -- addFailed changes m, which must be a copy, and returns its outcome.
 function Queue:addFailed(namespace, name, id, m, at)
-  m.State, m.Lease, m.Returned, m.NotBefore, m.DelayedAt = 'failed', nil, '', 0, 0
+  m.State, m.Lease, m.Returned, m.DelayedAt = 'failed', nil, '', 0
+  if m.Attempts > 0 then m.NotBefore = 0 end -- a reprocess keeps the due time from the enqueue
   self:writeFailed(namespace, name, {Queue = self.name, ID = id, FailedAt = at, Message = m}, true)
   return {State = 'failed', Error = m.LastError, Namespace = namespace, FailedName = name}
 end

@@ -141,11 +141,16 @@ function calls.children(ref, from)
   local q, out = tx.queue(ref.Queue), {}
   local parent = q:find(ref.ID, ref.Generation) or refuse('notFound', ref.Queue, ref.ID)
   local total = meta(parent).Children or 0
+  local caughtUp = {}
   for i = from, min(total, from + REMOVE_STEP) - 1 do
     local name = childName(parent.Generation, i)
     local n = q:storedNote(name)
     if not n.ID then refuse('inconsistent', 'missing note', name) end
-    out[#out + 1] = n.State and outcomeOf(n, n) or calls.outcome(n)
+    if not n.State and not caughtUp[n.Queue] then
+      caughtUp[n.Queue] = true
+      tx.queue(n.Queue):catchUp(0)
+    end
+    out[#out + 1] = n.State and outcomeOf(n, n) or tx.outcome(n)
   end
   return {Generation = parent.Generation, Total = total, Outcomes = out}
 end

@@ -55,7 +55,7 @@ local function outcomeOf(n, ref)
   }
 end
 
-function calls.outcome(ref)
+function tx.outcome(ref)
   local q, n = tx.queue(ref.Queue), nil
   local m, hidden = selected(q:visibleSlot(ref.ID), ref.Generation)[1], selected(q:slot(ref.ID), ref.Generation)[1]
   if q.Removal == 'queue' then
@@ -71,11 +71,16 @@ function calls.outcome(ref)
   return outcomeOf(n, ref)
 end
 
+function calls.outcome(ref)
+  tx.queue(ref.Queue):catchUp(0)
+  return tx.outcome(ref)
+end
+
 function calls.await(ref)
   local q = tx.queue(ref.Queue)
   local s, m = q:slot(ref.ID), selected(q:visibleSlot(ref.ID), ref.Generation)[1]
   if m and not meta(m).Awaited and (meta(m).Retention or 0) < WAIT_RETENTION then
     q:writeSlot(ref.ID, s, replace(s, m, edited(m, {Awaited = true})))
   end
-  return calls.outcome(ref)
+  return tx.outcome(ref)
 end

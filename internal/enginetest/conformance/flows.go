@@ -14,6 +14,8 @@ var flowCases = []testCase{
 	{"a blocked parent is pending", flowWaiting},
 	{"all or nothing", flowAtomic},
 	{"a shared key", flowKey},
+	{"the outcome of a due child behind its key", flowDueBehindKey},
+	{"a reprocessed parent keeps its due time", flowKeepsDueTime},
 	{"a failure propagates to ancestors and is reprocessed", flowDeep},
 	{"reprocess the last failed child", flowReprocess},
 	{"a parent runs without one child", flowWithout},
@@ -104,6 +106,24 @@ func flowWaiting(s *fixture) {
 	s.ack(s.running())
 	p.returns(func() { s.complete(desk, "m", "") })
 	s.wantStates(es[:1], "scheduled")
+}
+
+func flowDueBehindKey(s *fixture) {
+	s.put(mail, "first", key("k"))
+	es := s.flow(node(desk, "p", with(with(node(mail, "a"), key("k")), s.after(time.Hour))))
+	s.Advance(time.Hour)
+	s.wantStates(es, "blocked blocked")
+	s.isOutcome(s.children(es[0].Ref(), 1)[0], queue.Blocked, "")
+}
+
+func flowKeepsDueTime(s *fixture) {
+	es := s.flow(with(node(desk, "p", node(mail, "a")), s.after(time.Hour)))
+	s.reprocess(s.fail(s.take(mail, "a").Receipt, "injected error"))
+	s.complete(mail, "a", "")
+	s.wantStates(es[:1], "scheduled")
+	s.takes(desk, 1, "")
+	s.Advance(time.Hour)
+	s.take(desk, "p")
 }
 
 func flowAtomic(s *fixture) {

@@ -66,7 +66,7 @@ func (m *Model) reprocess(x *message, withoutChildren bool) error {
 	for _, child := range m.childrenOf(x) {
 		child.waived = child.waived || child.lostChild()
 	}
-	x.phase, x.notBefore, x.uncounted, x.expiries = reprocessed, 0, x.attempts, 0
+	x.phase, x.uncounted, x.expiries = reprocessed, x.attempts, 0
 	x.ending, x.keyUntil = ending{}, 0
 	m.queue(x.queue).counters.Reprocessed++
 	m.reprocessParent(x)

@@ -107,7 +107,7 @@ func (m *Model) entry(x *message, got Entry) Entry {
 	s := Entry{
 		Queue: x.queue, ID: x.id, Gen: x.gen, Key: x.key, EnqueuedAt: x.enqueuedAt, Priority: x.priority,
 		Attempts: x.attempts, Uncounted: x.uncounted, Expiries: x.expiries, LastError: x.lastError,
-		Children: x.children, LostChild: m.hasChild(x, (*message).lostChild),
+		NotBefore: x.notBefore, Children: x.children, LostChild: m.hasChild(x, (*message).lostChild),
 	}
 	for _, child := range m.childrenOf(x) {
 		if child.live() {
@@ -121,7 +121,7 @@ func (m *Model) entry(x *message, got Entry) Entry {
 		s.State, s.Failed, s.Space, s.FailedAt = queue.Failed, x.failedName(), x.namespace, x.endedAt
 		return s
 	}
-	s.State, s.NotBefore = m.state(x), x.notBefore
+	s.State = m.state(x)
 	switch x.phase {
 	case pending:
 	case leased:
