@@ -73,6 +73,9 @@ func reachedBy(t *testing.T, histories uint64, calls int, primed bool) map[strin
 		for range calls {
 			do(mix.Step(rng, &known))
 		}
+		for _, st := range mix.ReadSteps() {
+			do(st)
+		}
 	}
 	return reached
 }

@@ -104,12 +104,10 @@ func (m *Model) refusedBy(x *message, err error, got *Result) Result {
 // add enqueues x and returns it, or returns the message that is kept or that
 // causes the refusal.
 func (m *Model) add(x *message, exists queue.IfExists) (_ *message, kept bool, _ error) {
-	for _, met := range append(m.selected(x.queue, x.id, ""), m.keyHolder(x.queue, x.unique)) {
-		if met != nil && met.live() && !met.cancelling && m.ancestorCancelled(met) {
-			m.reach("cancel: an enqueue applies an ancestor's cancellation")
-			m.cancelLive(met)
-		}
+	if holder := m.keyHolder(x.queue, x.unique); holder != nil {
+		m.applyCancellations(x.queue, holder.id)
 	}
+	m.applyCancellations(x.queue, x.id)
 	if holder := m.keyHolder(x.queue, x.unique); holder != nil {
 		switch {
 		case holder.phase == failed:
@@ -152,6 +150,16 @@ func (m *Model) add(x *message, exists queue.IfExists) (_ *message, kept bool, _
 	return x, false, nil
 }
 
+// applyCancellations cancels the generations of an ID that a sweep would cancel.
+func (m *Model) applyCancellations(name, id string) {
+	for _, x := range m.selected(name, id, "") {
+		if !x.cancelling && m.ancestorCancelled(x) {
+			m.reach("cancel: an enqueue applies an ancestor's cancellation")
+			m.cancelDownTo(x)
+		}
+	}
+}
+
 // replaceHolder makes way for x, which replaces the live holder of its key.
 func (m *Model) replaceHolder(x, holder *message) error {
 	claimed := m.inFlight(holder.queue, holder.id)
@@ -162,6 +170,9 @@ func (m *Model) replaceHolder(x, holder *message) error {
 		m.end(holder, replaced)
 	case m.selected(x.queue, x.id, "") != nil:
 		m.reach("unique: Replace cannot wait behind two IDs")
+		return queue.ErrDuplicate
+	case slices.ContainsFunc(m.selected(x.queue, holder.id, ""), func(y *message) bool { return y.unique != x.unique }):
+		m.reach("unique: Replace spares unrelated work behind the holder")
 		return queue.ErrDuplicate
 	default:
 		m.reach("unique: Replace takes the ID of a claimed holder")

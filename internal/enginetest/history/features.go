@@ -52,9 +52,7 @@ func (x Mix) has(f Features) bool { return x.Features&f == f }
 // that a short history can reach their rules.
 func (x Mix) primeFeatures() (out []Step) {
 	name := x.Queues[len(x.Queues)-1]
-	if x.has(Flows | UniqueKeys) {
-		out = append(out, Step{Op: Clear, Queue: x.Queues[0]})
-	}
+	load := func(id string) Step { return Step{Op: Load, Queue: name, IDs: []string{id}, Holder: x.Holder} }
 	if x.has(Flows) {
 		node := func(id string, children ...Step) Step {
 			return Step{Op: EnqueueFlow, Queue: name, IDs: []string{id}, Children: children}
@@ -64,15 +62,21 @@ func (x Mix) primeFeatures() (out []Step) {
 		if x.has(UniqueKeys) {
 			root.Uniques = []string{"u"}
 		}
-		out = append(out, Step{Op: Clear, Queue: name, Leased: true}, root, Step{Op: Claim, Queue: name, N: 2, Holder: x.Holder})
+		out = append(out, Step{Op: Clear, Queue: name, Leased: true}, root, Step{Op: Claim, Queue: name, Holder: x.Holder})
+		if x.has(UniqueKeys) { // fails the root and leaves two leaves live
+			out = append(out, Step{Op: Retry, Most: 1})
+		}
 	} else if x.has(UniqueKeys) {
-		enqueue := Step{Op: Enqueue, Queue: name, IDs: x.IDs[1:], Uniques: []string{"u", "v"}, IfExists: queue.Replace}
-		out = append(out, enqueue, Step{Op: Claim, Queue: name, Holder: x.Holder})
+		unique := func(id string) Step {
+			return Step{Op: Enqueue, Queue: name, IDs: []string{id}, Uniques: []string{"u"}, UniqueFor: x.period(), IfExists: queue.Replace}
+		}
+		fails, holds := x.IDs[1], x.IDs[2]
+		out = append(out, unique(fails), load(fails), Step{Op: Retry, Most: 1}, unique(holds), load(holds))
 	}
 	if x.has(Limits) {
 		out = append(out,
-			Step{Op: Configure, Queue: x.Queues[0], Settings: queue.Settings{Concurrency: 2}},
-			Step{Op: Configure, Queue: name, Settings: queue.Settings{Rate: 2, Per: x.period()}})
+			Step{Op: Configure, Queue: x.Queues[0], Settings: queue.Settings{Rate: 2, Per: x.period()}},
+			Step{Op: Configure, Queue: name, Settings: queue.Settings{Concurrency: 2}})
 	}
 	if x.has(Schedules) {
 		set := Step{Op: SetPeriodic, Queue: name, Schedule: Schedule{Name: "p", Every: x.Unit}}
@@ -100,8 +104,8 @@ func (x Mix) id(rng *rand.Rand) string {
 
 // ref selects a message for st, with or without its generation.
 func (x Mix) ref(st *Step, rng *rand.Rand, k *Known) {
-	r := k.ref(rng)
-	if r.ID == "" || rng.IntN(3) == 0 {
+	r := k.ref(rng, x.has(Flows) && rng.IntN(2) == 0)
+	if r.ID == "" || rng.IntN(4) == 0 {
 		st.IDs = []string{pick(rng, x.IDs...)}
 		return
 	}
@@ -152,7 +156,7 @@ func (x Mix) settings(st *Step, rng *rand.Rand) {
 		st.Settings.Retention = pick(rng, 0, x.period(), 2*x.period())
 	}
 	if x.has(Limits) {
-		st.Settings.Concurrency = rng.IntN(3)
+		st.Settings.Concurrency = pick(rng, 0, 1, 1, 2)
 		if rng.IntN(2) == 0 {
 			st.Settings.Rate, st.Settings.Per = 1+rng.IntN(3), pick(rng, x.period(), 2*x.period())
 		}

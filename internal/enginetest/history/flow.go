@@ -73,22 +73,17 @@ func (m *Model) reprocessParent(child *message) {
 // cancel applies the first commit of a Cancel, or a CancelChange.
 func (m *Model) cancel(st Step) (want Result) {
 	live := m.selected(st.Queue, st.IDs[0], st.Gen)
-	for _, x := range slices.Backward(live) {
-		if x.live() { // cancelling the other generation may have failed it
-			m.cancelLive(x)
-			want.Cancelled = want.Cancelled || x.live()
-		}
-	}
-	if live != nil {
-		return want
-	}
-	x := m.tracked(st)
-	if x == nil || x.phase != failed || x.children == 0 {
+	if x := m.ended(st); x != nil && x.phase == failed && x.children > 0 {
+		m.reach("cancel: a failed parent is removed")
+		x.endedAt = m.Now
+		m.purge(x, cancelled)
+	} else if live == nil {
 		return refused(queue.ErrNotFound)
 	}
-	m.reach("cancel: a failed parent is removed")
-	x.endedAt = m.Now
-	m.purge(x, cancelled)
+	for _, x := range slices.Backward(live) {
+		m.cancelLive(x)
+		want.Cancelled = want.Cancelled || x.live()
+	}
 	return want
 }
 
@@ -128,17 +123,30 @@ func (m *Model) sweep(name string) {
 	}
 }
 
+// cancelDownTo applies the cancellation of an ancestor to x and those between.
+func (m *Model) cancelDownTo(x *message) {
+	if x == nil || !x.stored() || x.cancelling {
+		return
+	}
+	m.cancelDownTo(m.at(x.parent))
+	m.cancelDescendant(x)
+}
+
 func (m *Model) cancelBelow(parent *message) {
 	for _, child := range m.childrenOf(parent) {
-		switch {
-		case child.phase == failed:
-			m.cancelBelow(child)
-		case child.live():
-			if parent.phase == failed {
-				m.reach("cancel: it reaches below a failed child")
-			}
-			m.reach("cancel: it reaches a child")
-			m.cancelLive(child)
+		if parent.phase == failed && child.live() {
+			m.reach("cancel: it reaches below a failed child")
 		}
+		m.cancelDescendant(child)
+	}
+}
+
+func (m *Model) cancelDescendant(x *message) {
+	switch {
+	case x.phase == failed:
+		m.cancelBelow(x)
+	case x.live():
+		m.reach("cancel: it reaches a descendant")
+		m.cancelLive(x)
 	}
 }

@@ -15,6 +15,7 @@ type Known struct {
 	receipts []string
 	failed   [][2]string // namespace and name
 	refs     []queue.Ref // enqueued or claimed
+	roots    []queue.Ref // the first of each flow or batch
 }
 
 // otherNamespace is the second failed namespace.
@@ -29,6 +30,19 @@ func (k *Known) Learn(a Result) {
 	for _, text := range a.Receipts() {
 		r, _ := queue.ParseReceipt(text) // it came from Receipt.String
 		k.refs = append(k.refs, r.Ref())
+	}
+	for _, x := range a.Reaped { // its receipt is still valid, so make it recent again
+		for _, text := range slices.Backward(k.receipts) {
+			r, _ := queue.ParseReceipt(text) // it came from Receipt.String
+			if r.Queue == x.Queue && r.ID == x.ID {
+				k.receipts = append(k.receipts, text)
+				break
+			}
+		}
+	}
+	if len(a.Refs) > 1 { // probably a flow, whose root can fail without a result that names it
+		k.roots = append(k.roots, a.Refs[0])
+		k.failed = append(k.failed, [2]string{"", a.Refs[0].ID})
 	}
 	if a.Failed != "" { // the result has no namespace, so guess
 		k.failed = append(k.failed, [2]string{"", a.Failed})
@@ -67,9 +81,12 @@ func (k *Known) failedName(rng *rand.Rand, ids []string) (namespace, name string
 	return pick(rng, "", "", otherNamespace), pick(rng, ids...)
 }
 
-// ref returns a random recent generation, which is zero if there is none.
-func (k *Known) ref(rng *rand.Rand) queue.Ref {
+// ref returns a random recent generation or root, or zero if there is none.
+func (k *Known) ref(rng *rand.Rand, root bool) queue.Ref {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if root {
+		return nth(k.roots, max(0, len(k.roots)-1-rng.IntN(2)))
+	}
 	return nth(k.refs, max(0, len(k.refs)-1-rng.IntN(6)))
 }

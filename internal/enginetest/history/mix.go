@@ -48,13 +48,14 @@ var weights = []weight{
 	{Pause, 1, 0}, {Resume, 2, 0}, {Namespace, 1, 0}, {Update, 8, 0}, {Status, 5, 0}, {List, 2, 0},
 	{ListFailed, 1, 0}, {Peek, 1, 0}, {Show, 1, 0}, {Cursor, 1, 0}, {Advance, 3, 0}, {DeleteQueue, 1, 0},
 
-	{EnqueueFlow, 8, Flows}, {Children, 2, Flows}, {Reprocess, 5, Flows}, {Claim, 3, Flows}, {Ack, 2, Flows},
-	{Enqueue, 8, UniqueKeys}, {Ack, 2, UniqueKeys},
+	{EnqueueFlow, 8, Flows}, {Children, 2, Flows}, {Reprocess, 5, Flows}, {Claim, 6, Flows}, {Ack, 5, Flows},
+	{Retry, 2, Flows}, {Fail, 3, Flows}, {Load, 2, Flows},
+	{Enqueue, 8, UniqueKeys}, {Claim, 4, UniqueKeys}, {Ack, 4, UniqueKeys}, {Fail, 2, UniqueKeys}, {Reprocess, 2, UniqueKeys},
 	{Cancel, 7, Cancellation},
 	{Outcome, 3, Outcomes}, {Configure, 1, Outcomes},
 	{SetPeriodic, 4, Schedules}, {DeletePeriodic, 1, Schedules}, {FirePeriodic, 2, Schedules},
-	{ListPeriodic, 2, Schedules}, {Advance, 7, Schedules}, {RunNow, 2, Schedules},
-	{Configure, 3, Limits}, {Claim, 4, Limits}, {Extend, 3, Limits}, {Enqueue, 4, Limits},
+	{ListPeriodic, 2, Schedules}, {Advance, 7, Schedules}, {RunNow, 3, Schedules},
+	{Configure, 3, Limits}, {Claim, 4, Limits}, {Extend, 5, Limits}, {Reap, 4, Limits}, {Enqueue, 4, Limits}, {Load, 5, Limits},
 }
 
 // Step returns a random step.

@@ -89,10 +89,15 @@ func (m *Model) tracked(st Step) *message {
 	if live := m.selected(st.Queue, st.IDs[0], st.Gen); live != nil {
 		return live[len(live)-1]
 	}
+	return m.ended(st)
+}
+
+// ended is like tracked, but ignores live generations.
+func (m *Model) ended(st Step) *message {
 	if st.Gen == "" {
 		return m.endedLast(st.Queue, st.IDs[0])
 	}
-	return m.newest(func(x *message) bool { return x.ref() == refOf(st) && m.known(x) })
+	return m.newest(func(x *message) bool { return x.ref() == refOf(st) && !x.live() && m.known(x) })
 }
 
 func (m *Model) outcome(st Step, got *Result) Result {

@@ -12,7 +12,7 @@ import (
 type schedule struct {
 	Periodic
 	queue    string
-	previous place // the message of the last tick that had one
+	previous place // the message that the last tick enqueued or kept
 }
 
 // findSchedule searches m.schedules like slices.BinarySearch.
@@ -108,10 +108,6 @@ func (m *Model) fire(s *schedule) {
 		m.reach("periodic: a tick is skipped while the previous one waits")
 		s.Skipped++
 		return
-	case m.selected(s.queue, s.ID, "") != nil:
-		m.reach("periodic: a tick is skipped while its fixed ID is live")
-		s.Skipped++
-		return
 	case unclaimed:
 		m.reach("periodic: KeepAll adds to an unclaimed tick")
 	case len(ticks) > 1:
@@ -119,6 +115,10 @@ func (m *Model) fire(s *schedule) {
 	}
 	id := cmp.Or(s.ID, s.Name+time.UnixMilli(ticks[0]).UTC().Format("-20060102T150405Z"))
 	x := &message{place: place{queue: s.queue}, id: id, key: s.Key, priority: s.Priority, content: Content{Source: s.Name}}
-	m.insert(x)
+	x, kept, _ := m.add(x, queue.Keep) // only a unique key or a flow can be refused
+	if kept {
+		m.reach("periodic: a tick is skipped while its fixed ID is live")
+		s.Skipped++
+	}
 	s.previous = x.place
 }
