@@ -21,12 +21,13 @@ var linRounds = flag.Int("linear.rounds", 6, "number of histories that TestLinea
 
 func payloadOf(id string) []byte { return history.Payload(id, 0) }
 
-// linClock derives the wall and boot clocks from a history.Clock.
+// linClock derives the wall and boot clocks from a history.Clock. The machine
+// booted in 1970, so that the boot clock stays positive when a test steps back.
 type linClock struct{ *history.Clock }
 
 func (c linClock) Now() instant {
 	now := c.Clock.Now()
-	return instant{Wall: now, BootID: "11111111-2222-3333-4444-555555555555", Boot: now.Sub(time.UnixMilli(history.Begin)) + time.Hour}
+	return instant{Wall: now, BootID: "11111111-2222-3333-4444-555555555555", Boot: now.Sub(time.UnixMilli(0))}
 }
 
 func TestLinearizable(t *testing.T) {

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/inject"
@@ -61,12 +63,47 @@ func TestFaultsAreDetected(t *testing.T) {
 		detects("differential: "+string(fault), differential, 6, fault.Wrap)
 		detects("linearizable: "+string(fault), BetweenCalls.linearizable, 1000, fault.Wrap)
 	}
-	for _, fault := range inject.FeatureFaults {
-		detects("linearizable: "+string(fault), BetweenCalls.linearizable, 10000, fault.Wrap)
-	}
 	detects("one-step clear", differential, 6, func(s queue.Store) queue.Store { return oneStepClear{s} })
 	detects("untyped error", differential, 6, func(s queue.Store) queue.Store { return untypedError{s} })
 	detects("always due", differential, 6, func(s queue.Store) queue.Store { return alwaysDue{s} })
+}
+
+// Both model checks find a fault in each feature, with a theme that has it.
+func TestFeatureFaultsAreDetected(t *testing.T) {
+	needs := map[inject.StoreFault]history.Features{
+		inject.IgnoreLostChild:   history.Flows | history.Cancellation,
+		inject.SpareDescendants:  history.Flows | history.Cancellation,
+		inject.IgnoreUniqueKey:   history.UniqueKeys,
+		inject.IgnorePriority:    history.Priorities | history.Schedules,
+		inject.ExceedConcurrency: history.Limits,
+		inject.ExceedRate:        history.Limits,
+		inject.RestartSchedule:   history.Schedules,
+		inject.DropResult:        history.Outcomes,
+	}
+	sequence := func(t *testing.T, open Open, seed uint64) error {
+		clock := history.NewClock()
+		s, _ := open(t, clock, seed)
+		c := history.Caller{Mix: history.Standard.With(time.Minute).Theme(seed), Make: history.On(s, clock)}
+		return history.CheckSequence(t.Context(), c, seed, 60, nil)
+	}
+	for _, fault := range inject.FeatureFaults {
+		theme := slices.IndexFunc(history.Themes, func(f history.Features) bool { return f&needs[fault] == needs[fault] })
+		detects := func(check func(*testing.T, Open, uint64) error) bool {
+			for round := range 2000 {
+				if check(t, inMemory(fault.Wrap), uint64(round*len(history.Themes)+theme)) != nil {
+					t.Logf("%s: found in history %d", fault, round+1)
+					return true
+				}
+			}
+			return false
+		}
+		if !detects(sequence) {
+			t.Errorf("not detected in a sequence: %s", fault)
+		}
+		if !detects(BetweenCalls.linearizable) {
+			t.Errorf("not detected in concurrent calls: %s", fault)
+		}
+	}
 }
 
 func TestProgramCoversEveryMethod(t *testing.T) {

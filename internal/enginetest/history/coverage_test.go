@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -33,49 +34,47 @@ func rules(t *testing.T) (list []string) {
 	return list
 }
 
-// Long sequences and short primed histories each reach every rule. Run with -v
-// to see how often.
+// Histories as short as those of a linearizability check reach every rule. A long
+// sequence starts in the same way. Run with -v to see the counts.
 func TestMixesReachEveryRule(t *testing.T) {
-	long := reachedBy(t, 70, 300, false)
-	short := reachedBy(t, 700, 40, true)
-	for _, rule := range rules(t) {
-		t.Logf("%5d %5d  %s", long[rule], short[rule], rule)
-		if long[rule] == 0 || short[rule] == 0 {
-			t.Errorf("not reached: %s", rule)
+	const often, limit = 3, 5000
+	rules, reached := rules(t), map[string]int{}
+	rare := func(rule string) bool { return reached[rule] < often }
+	var histories uint64
+	for ; histories < limit && slices.ContainsFunc(rules, rare); histories++ {
+		countRules(t, histories, reached)
+	}
+	t.Logf("%d histories", histories)
+	for _, rule := range rules {
+		t.Logf("%5d  %s", reached[rule], rule)
+		if rare(rule) {
+			t.Errorf("reached only %d times: %s", reached[rule], rule)
 		}
 	}
 }
 
-// reachedBy checks histories of one caller, and counts the rules that they use.
-func reachedBy(t *testing.T, histories uint64, calls int, primed bool) map[string]int {
-	reached := map[string]int{}
-	for seed := range histories {
-		clock, mix := NewClock(), Standard.With(time.Minute).Theme(seed)
-		call := On(memory.New(&memory.Options{Now: clock.Now}), clock)
-		m, rng := &Model{Now: Begin}, rand.New(rand.NewPCG(seed, 0))
-		var known Known
-		do := func(st Step) {
-			got, err := call(t.Context(), st)
-			if err != nil {
-				t.Fatalf("seed %d: %s: %v", seed, text(st), err)
-			}
-			if want, ok := m.Apply(st, &got); !ok {
-				t.Fatalf("seed %d: %s\n got %s\nwant %s", seed, text(st), text(got), text(want))
-			}
-			known.Learn(got)
+// countRules checks a history of one caller, and counts the rules that it uses
+// after priming.
+func countRules(t *testing.T, seed uint64, reached map[string]int) {
+	clock, mix := NewClock(), Standard.With(time.Minute).Theme(seed)
+	call := On(memory.New(&memory.Options{Now: clock.Now}), clock)
+	m, rng := &Model{Now: Begin}, rand.New(rand.NewPCG(seed, 0))
+	var known Known
+	do := func(st Step) {
+		got, err := call(t.Context(), st)
+		if err != nil {
+			t.Fatalf("seed %d: %s: %v", seed, text(st), err)
 		}
-		if primed {
-			for _, st := range mix.Prime() {
-				do(st.With(known.receiptBefore(0)))
-			}
+		if want, ok := m.Apply(st, &got); !ok {
+			t.Fatalf("seed %d: %s\n got %s\nwant %s", seed, text(st), text(got), text(want))
 		}
-		m.reached = reached
-		for range calls {
-			do(mix.Step(rng, &known))
-		}
-		for _, st := range mix.ReadSteps() {
-			do(st)
-		}
+		known.Learn(got)
 	}
-	return reached
+	for _, st := range mix.Prime() {
+		do(st.With(known.receiptBefore(0)))
+	}
+	m.reached = reached
+	for range 40 {
+		do(mix.Step(rng, &known))
+	}
 }

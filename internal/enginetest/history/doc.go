@@ -15,8 +15,8 @@
 // model therefore does not cover the rules for large backlogs.
 //
 // A [Mix] uses a few [Features] at a time, so that its calls collide. Each rule
-// of those features is named in a call of Model.reach, and a test requires both
-// short and long histories to reach all of them.
+// of those features is named in a call of Model.reach, and a test requires short
+// histories to reach all of them.
 //
 // # Calls of several commits
 //

@@ -48,8 +48,8 @@ func (x Mix) Theme(n uint64) Mix {
 
 func (x Mix) has(f Features) bool { return x.Features&f == f }
 
-// primeFeatures returns steps that put the features to use in the last queue, so
-// that a short history can reach their rules.
+// primeFeatures returns steps that put the features to use, so that a short
+// history can reach their rules.
 func (x Mix) primeFeatures() (out []Step) {
 	name := x.Queues[len(x.Queues)-1]
 	load := func(id string) Step { return Step{Op: Load, Queue: name, IDs: []string{id}, Holder: x.Holder} }
@@ -74,9 +74,14 @@ func (x Mix) primeFeatures() (out []Step) {
 		out = append(out, unique(fails), load(fails), Step{Op: Retry, Most: 1}, unique(holds), load(holds))
 	}
 	if x.has(Limits) {
+		first := x.Queues[0]
+		if x.Unit != 0 { // leaves a reaped lease in the queue that is at its limit
+			expires := Step{Op: Load, Queue: first, IDs: x.IDs[1:2], Lease: x.Unit}
+			out = append(out, expires, Step{Op: Advance, Delay: x.Unit}, Step{Op: Reap, Queues: x.Queues})
+		}
 		out = append(out,
-			Step{Op: Configure, Queue: x.Queues[0], Settings: queue.Settings{Rate: 2, Per: x.period()}},
-			Step{Op: Configure, Queue: name, Settings: queue.Settings{Concurrency: 2}})
+			Step{Op: Configure, Queue: first, Settings: queue.Settings{Concurrency: 1}},
+			Step{Op: Configure, Queue: name, Settings: queue.Settings{Rate: 1, Per: x.period()}})
 	}
 	if x.has(Schedules) {
 		set := Step{Op: SetPeriodic, Queue: name, Schedule: Schedule{Name: "p", Every: x.Unit}}
@@ -156,9 +161,9 @@ func (x Mix) settings(st *Step, rng *rand.Rand) {
 		st.Settings.Retention = pick(rng, 0, x.period(), 2*x.period())
 	}
 	if x.has(Limits) {
-		st.Settings.Concurrency = pick(rng, 0, 1, 1, 2)
+		st.Settings.Concurrency = pick(rng, 0, 0, 1, 2)
 		if rng.IntN(2) == 0 {
-			st.Settings.Rate, st.Settings.Per = 1+rng.IntN(3), pick(rng, x.period(), 2*x.period())
+			st.Settings.Rate, st.Settings.Per = pick(rng, 1, 1, 2, 3), pick(rng, x.period(), 2*x.period())
 		}
 	}
 	st.Only = pick(rng, nil, nil, []queue.Setting{queue.RateSetting}, []queue.Setting{queue.RetentionSetting, queue.ConcurrencySetting})

@@ -10,20 +10,13 @@ import (
 )
 
 func TestCheckSequenceDetectsFaults(t *testing.T) {
-	detects := func(fault inject.StoreFault) bool {
-		for seed := range uint64(10 * len(history.Themes)) {
-			clock := history.NewClock()
-			s := fault.Wrap(memory.New(&memory.Options{Now: clock.Now}))
-			c := history.Caller{Mix: history.Standard.With(time.Minute).Theme(seed), Make: history.On(s, clock)}
-			if history.CheckSequence(t.Context(), c, seed, 100, nil) != nil {
-				return true
-			}
-		}
-		return false
-	}
-	basic := []inject.StoreFault{inject.AcceptStaleReceipt, inject.LoseMessage, inject.DeliverTwice, inject.SplitUpdate}
-	for _, fault := range append(basic, inject.FeatureFaults...) {
-		if !detects(fault) {
+	for _, fault := range []inject.StoreFault{
+		inject.AcceptStaleReceipt, inject.LoseMessage, inject.DeliverTwice, inject.SplitUpdate,
+	} {
+		clock := history.NewClock()
+		s := fault.Wrap(memory.New(&memory.Options{Now: clock.Now}))
+		c := history.Caller{Mix: history.Standard.With(time.Minute), Make: history.On(s, clock)}
+		if history.CheckSequence(t.Context(), c, 1, 5000, nil) == nil {
 			t.Errorf("not detected: %s", fault)
 		}
 	}

@@ -10,7 +10,8 @@ import (
 // CheckSequence is the stateful property test. It makes n random calls on an
 // empty store whose clock is at Begin, and compares each result with the model.
 // After each call it also compares the store's contents and runs check, unless
-// that is nil. An error lists the calls made; the same seed repeats them.
+// that is nil. An error lists the calls made; the same seed repeats them. A mix
+// with features starts with the steps of [Mix.Prime].
 func CheckSequence(ctx context.Context, c Caller, seed uint64, n int, check func() error) error {
 	rng, model := rand.New(rand.NewPCG(seed, 0)), &Model{Now: Begin}
 	var known Known
@@ -31,8 +32,15 @@ func CheckSequence(ctx context.Context, c Caller, seed uint64, n int, check func
 		return check()
 	}
 	var calls strings.Builder
-	for range n {
+	var prime []Step
+	if c.Mix.Features != 0 {
+		prime = c.Mix.Prime()
+	}
+	for i := range n {
 		st := c.Mix.Step(rng, &known)
+		if i < len(prime) {
+			st = prime[i].With(known.receiptBefore(0))
+		}
 		fmt.Fprintln(&calls, text(st))
 		if err := compare(append([]Step{st}, c.Mix.ReadSteps()...)); err != nil {
 			return fmt.Errorf("seed %d:\n%s\n%w", seed, &calls, err)
