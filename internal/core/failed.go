@@ -49,10 +49,10 @@ func (q *queueTx) giveUp(id string, s Slot, m Message) string {
 
 // addFailed stores m as failed and returns its outcome.
 func (q *queueTx) addFailed(name, id string, m Message, at int64) Note {
-	m.State, m.Lease, m.Returned, m.DelayedAt = queue.Failed, nil, "", 0
-	if m.Attempts > 0 { // otherwise it is the due time from the enqueue, which a reprocess keeps
-		m.NotBefore = 0
+	if m.Attempts > 0 || m.DelayedAt != 0 { // only the producer's due time outlasts a failure
+		m.NotBefore, m.DelayedAt = 0, 0
 	}
+	m.State, m.Lease, m.Returned = queue.Failed, nil, ""
 	q.putFailed(q.Namespace, name, Failed{q.name, id, at, &m})
 	return Note{ID: id, Generation: m.Generation, State: queue.Failed, EndedAt: at, Error: m.LastError, Namespace: q.Namespace, FailedName: name}
 }

@@ -50,8 +50,9 @@ end
 
 -- addFailed changes m, which must be a copy, and returns its outcome.
 function Queue:addFailed(namespace, name, id, m, at)
-  m.State, m.Lease, m.Returned, m.DelayedAt = 'failed', nil, '', 0
-  if m.Attempts > 0 then m.NotBefore = 0 end -- a reprocess keeps the due time from the enqueue
+  -- Only the producer's due time outlasts a failure.
+  if m.Attempts > 0 or m.DelayedAt ~= 0 then m.NotBefore, m.DelayedAt = 0, 0 end
+  m.State, m.Lease, m.Returned = 'failed', nil, ''
   self:writeFailed(namespace, name, {Queue = self.name, ID = id, FailedAt = at, Message = m}, true)
   return {State = 'failed', Error = m.LastError, Namespace = namespace, FailedName = name}
 end

@@ -174,7 +174,7 @@ func (m *Model) runNow(st Step) Result {
 	for _, x := range selected {
 		if !m.due(x) {
 			m.reach("run now: a delay ends")
-			x.notBefore = m.Now
+			x.notBefore, x.hurried = m.Now, true
 		}
 	}
 	return Result{}

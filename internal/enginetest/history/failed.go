@@ -21,6 +21,9 @@ func (m *Model) fail(x *message, reported string) string {
 	} else if id, gen, found := strings.Cut(reported, "~"); found {
 		m.learn(x, id, gen)
 	}
+	if x.hurried { // only the producer's due time is kept
+		x.notBefore = 0
+	}
 	m.end(x, failed)
 	return x.failedName()
 }

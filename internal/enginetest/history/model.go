@@ -64,6 +64,7 @@ type message struct {
 	id, gen, key string // gen is empty until a result shows it
 	enqueuedAt   int64
 	notBefore    int64 // 0: none
+	hurried      bool  // RunNow has replaced notBefore
 	content      Content
 	priority     int
 	retention    time.Duration

@@ -121,7 +121,7 @@ func (r *messageRow) columns(list []column) []column {
 		{"queue", &r.queue}, {"id", &r.id}, {"seq", &r.Seq}, {"key", &r.Key}, {"generation", &r.Generation},
 		{"enqueued_at", &r.EnqueuedAt}, {"attempts", &r.Attempts}, {"uncounted", &r.Uncounted},
 		{"expiries", &r.Expiries}, {"payload_id", &r.payloadID}, {"payload_bytes", &r.payloadBytes},
-		{"last_error", &r.LastError}, {"meta", &r.meta},
+		{"not_before", &r.NotBefore}, {"last_error", &r.LastError}, {"meta", &r.meta},
 	}...)
 }
 
@@ -165,7 +165,7 @@ func (r *liveRow) columns(list []column) []column {
 	l := &r.lease
 	return append(r.messageRow.columns(list), []column{
 		{"state", (*string)(&r.State)}, {"key_head", &r.keyHead}, {"key_rank", &r.keyRank},
-		{"not_before", &r.NotBefore}, {"returned", &r.Returned}, {"fence", &l.Fence}, {"deadline", &l.Deadline},
+		{"returned", &r.Returned}, {"fence", &l.Fence}, {"deadline", &l.Deadline},
 		{"label", &l.Label}, {"holder", &l.Holder}, {"boot_id", &l.BootID}, {"lease_end", &r.leaseEnd},
 		{"progress", &l.Progress}, {"prioritized", &r.prioritized}, {"priority_rank", &r.priorityRank},
 		{"delayed_at", &r.DelayedAt}, {"renewed_at", &l.RenewedAt},

@@ -46,7 +46,7 @@ func TestEveryFieldHasAColumn(t *testing.T) {
 	r.Queue.Import = core.OpenImport{} // only the file engine opens imports
 	pending, failed := r.Slot.Pending, r.Failed.Message
 	pending.Lease, pending.Returned = nil, ""
-	failed.Lease, failed.Returned, failed.NotBefore, failed.DelayedAt, failed.State = nil, "", 0, 0, queue.Failed
+	failed.Lease, failed.Returned, failed.DelayedAt, failed.State = nil, "", 0, queue.Failed
 
 	for key, want := range map[string]any{"queue q": r.Queue, "slot q a": r.Slot, "failed n a": r.Failed, "note q a": r.Note, "periodic q a": r.Periodic} {
 		for m := range core.Refs(key, want) {

@@ -107,6 +107,7 @@ CREATE TABLE holdfast_failed (
   key           TEXT NOT NULL DEFAULT '',
   generation    TEXT NOT NULL,
   enqueued_at   INTEGER NOT NULL DEFAULT 0,
+  not_before    INTEGER NOT NULL DEFAULT 0, -- the producer's due time, if it was never claimed
   attempts      INTEGER NOT NULL DEFAULT 0,
   uncounted     INTEGER NOT NULL DEFAULT 0,
   expiries      INTEGER NOT NULL DEFAULT 0,
