@@ -21,34 +21,43 @@ var linRounds = flag.Int("linear.rounds", 6, "number of histories that TestLinea
 
 func payloadOf(id string) []byte { return history.Payload(id, 0) }
 
-// linClock derives the wall and boot clocks from a history.Clock. The machine
-// booted in 1970, so that the boot clock stays positive when a test steps back.
+// linClock derives the wall and boot clocks from a history.Clock.
 type linClock struct{ *history.Clock }
 
 func (c linClock) Now() instant {
 	now := c.Clock.Now()
-	return instant{Wall: now, BootID: "11111111-2222-3333-4444-555555555555", Boot: now.Sub(time.UnixMilli(0))}
+	return instant{Wall: now, BootID: "11111111-2222-3333-4444-555555555555", Boot: now.Sub(time.UnixMilli(history.Begin)) + time.Hour}
 }
+
+// wallClock has no boot clock, so that a wrong time affects leases as it does on
+// the other engines.
+type wallClock struct{ *history.Clock }
+
+func (c wallClock) Now() instant { return instant{Wall: c.Clock.Now()} }
 
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
-	enginetest.Linearizable(t, twoHandles(index.DefaultConfig, index.TinyConfig, alwaysCompact), enginetest.DuringCalls)
+	enginetest.Linearizable(t, twoHandles(true, index.DefaultConfig, index.TinyConfig, alwaysCompact), enginetest.DuringCalls)
 }
 
 func TestDifferential(t *testing.T) {
 	t.Parallel()
 	// Odd seeds have large backlogs, which would need thousands of tiny segments.
-	enginetest.Differential(t, twoHandles(index.TinyConfig, index.DefaultConfig))
+	enginetest.Differential(t, twoHandles(false, index.TinyConfig, index.DefaultConfig))
 }
 
 func TestExtremeArguments(t *testing.T) {
 	t.Parallel()
-	enginetest.ExtremeArguments(t, twoHandles(index.DefaultConfig))
+	enginetest.ExtremeArguments(t, twoHandles(true, index.DefaultConfig))
 }
 
-func twoHandles(configs ...index.Config) enginetest.Open {
+func twoHandles(bootClock bool, configs ...index.Config) enginetest.Open {
 	return func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Store) {
-		s, dir := newTestStore(t, &Options{clock: linClock{clock}, index: configs[seed%uint64(len(configs))]})
+		opts := &Options{clock: wallClock{clock}, index: configs[seed%uint64(len(configs))]}
+		if bootClock {
+			opts.clock = linClock{clock}
+		}
+		s, dir := newTestStore(t, opts)
 		other, err := Open(t.Context(), dir, &s.opts)
 		mustDo(t, err)
 		t.Cleanup(func() { other.Close() })
