@@ -4,10 +4,10 @@ import "time"
 
 // A Periodic enqueues a message on a schedule that is kept in the store.
 //
-// A due tick is fired by the next Claim on its queue or the next Reap on any
-// queue, and it wakes WaitDue. Advancing the schedule and enqueueing are one
-// commit, so each tick fires once however many workers there are. If the store
-// is full, the tick is tried again ten seconds later.
+// A due tick is fired by the next Reap on any queue, or the next Claim on any
+// queue that has a periodic message, and it wakes WaitDue. Advancing the schedule
+// and enqueueing are one commit, so each tick fires once however many workers
+// there are. If the store is full, the tick is tried again ten seconds later.
 type Periodic struct {
 	Queue string
 	Name  string // unique in the queue; a valid ID of at most 100 bytes

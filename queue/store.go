@@ -72,8 +72,9 @@ type Claimer interface {
 	// dead, or that has neither deadline nor holder. A takeover counts as a
 	// lease expiry.
 	//
-	// Errors: ErrNotFound; ErrLeased, also if another message of the key is
-	// leased; ErrWaiting; *DamagedError, after failing the message.
+	// Errors: ErrNotFound, also if the message is cancelled; ErrLeased, also if
+	// another message of the key is leased; ErrWaiting; *DamagedError, after
+	// failing the message.
 	Load(ctx context.Context, queue, id string, o LoadOptions) (Delivery, error)
 }
 
