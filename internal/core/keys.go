@@ -109,7 +109,8 @@ func indexKeys(keys []string, name string, s Slot) []string {
 		case m.State == queue.Ready && m.Key != "":
 			keys, byState = append(keys, prefix(turnIndex, name)+m.Key), headIndex
 		}
-		if m == s.Pending && (s.Claimed != nil || m.State == queue.Scheduled) || m.waiting() {
+		neverDue := m.State == queue.Scheduled && (m == s.Pending || m.Attempts == 0)
+		if neverDue || m == s.Pending && s.Claimed != nil || m.waiting() {
 			rank = rankAbsent
 		}
 		if p := m.meta().Priority; p > 0 && m.State == queue.Ready {

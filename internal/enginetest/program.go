@@ -28,11 +28,12 @@ var (
 type program struct {
 	*rand.Rand
 	transcript
-	ctx   context.Context
-	store queue.Store
-	clock *history.Clock
-	large bool
-	skew  time.Duration // by which the clock is wrong
+	ctx    context.Context
+	store  queue.Store
+	clock  *history.Clock
+	steady bool // the clock never goes back
+	large  bool
+	skew   time.Duration // by which the clock is wrong
 
 	// extended adds flows, settings and the optional fields of a message. A
 	// program starts without, because engines have shortcuts for such queues.
@@ -51,10 +52,11 @@ func newProgram(ctx context.Context, seed uint64) *program {
 }
 
 // Play makes the random calls of [Differential] on a memory store that reads
-// clock. After each step it passes a description of the call to check.
+// clock, which it moves only forward. After each step it passes a description of
+// the call to check.
 func Play(ctx context.Context, s queue.Store, clock *history.Clock, seed uint64, check func(call string)) {
 	p := newProgram(ctx, seed)
-	p.store, p.clock = s, clock
+	p.store, p.clock, p.steady = s, clock, true
 	for n := range steps {
 		check(p.step(n)[0])
 	}
@@ -70,7 +72,7 @@ func (p *program) step(n int) []string {
 		p.backlog()
 	case p.large && n%200 == 150:
 		p.remove(queues[0])
-	case n >= wrongClocksFrom && p.IntN(25) == 0:
+	case n >= wrongClocksFrom && !p.steady && p.IntN(25) == 0:
 		p.jump()
 	case kind < 12:
 		_, method, args := p.change()

@@ -65,7 +65,8 @@ local function addIndexKeys(keys, q, id, s, m)
   if x then keys[n + 1], keys[n + 2], n = x, member, n + 2 end
   keys[n + 1], keys[n + 2] = q:index(byState), seq
   if m.Key ~= '' then
-    if m == s.Pending and (s.Claimed or m.State == 'scheduled') or m.Meta and tx.waiting(m) then rank = RANK_ABSENT end
+    local neverDue = m.State == 'scheduled' and (m == s.Pending or m.Attempts == 0)
+    if neverDue or m == s.Pending and s.Claimed or m.Meta and tx.waiting(m) then rank = RANK_ABSENT end
     keys[n + 3], keys[n + 4] = q:keyIndex(m.Key), rank .. seq
   end
   if m.State == 'scheduled' and m.DelayedAt ~= 0 then

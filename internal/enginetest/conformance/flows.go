@@ -117,10 +117,12 @@ func flowDueBehindKey(s *fixture) {
 }
 
 func flowKeepsDueTime(s *fixture) {
-	es := s.flow(with(node(desk, "p", node(mail, "a")), s.after(time.Hour)))
+	es := s.flow(with(with(node(desk, "p", node(mail, "a")), key("k")), s.after(time.Hour)))
 	s.reprocess(s.fail(s.take(mail, "a").Receipt, "injected error"))
 	s.complete(mail, "a", "")
 	s.wantStates(es[:1], "scheduled")
+	s.put(desk, "later", key("k")) // the parent does not block its key yet
+	s.complete(desk, "later", "")
 	s.takes(desk, 1, "")
 	s.Advance(time.Hour)
 	s.take(desk, "p")

@@ -153,7 +153,9 @@ func newLiveRow(name, id string, s core.Slot, m *core.Message) *liveRow {
 	}
 	switch {
 	case m.Key == "" || m.State == queue.Processing:
-	case m == s.Pending && (s.Claimed != nil || m.State == queue.Scheduled), m.Meta != nil && m.Meta.LiveChildren > 0 && m.Attempts == 0:
+	case m.State == queue.Scheduled && (m == s.Pending || m.Attempts == 0),
+		m == s.Pending && s.Claimed != nil,
+		m.Meta != nil && m.Meta.LiveChildren > 0 && m.Attempts == 0:
 		r.keyRank = 2
 	default:
 		r.keyRank, r.keyHead = 1, m.State == queue.Ready
