@@ -175,8 +175,8 @@ func TestRefusals(t *testing.T) {
 
 func TestDeadWriterErrorNamesTheCommand(t *testing.T) {
 	s := newFixture(t)
-	s.RecoverCommand = "holdfast recover --store jobs"
-	if l, _ := s.errorResponse(&holdfast.StaleLockError{}); !strings.HasSuffix(l.Error, s.RecoverCommand) || strings.Contains(l.Error, "Options.") {
+	s.StoreFlags = "--store jobs"
+	if l, _ := s.errorResponse(&holdfast.StaleLockError{}); !strings.HasSuffix(l.Error, "holdfast recover --store jobs") || strings.Contains(l.Error, "Options.") {
 		t.Errorf("got %q", l.Error)
 	}
 }

@@ -1,14 +1,15 @@
 //go:build unix
 
-// Package web serves a store over HTTP: a JSON API, a dashboard and /metrics.
-// It implements "holdfast serve"; see docs/reference/http.md.
+// Package web serves a store over HTTP: a JSON API, a dashboard, /metrics and
+// /healthz. It implements "holdfast serve"; see docs/reference/http.md.
 //
 // # Security
 //
 // The server listens only on a loopback address or a Unix socket. Every request
 // that reads or changes the store needs the token, unless Config.MetricsOpen
-// exempts /metrics. Static files and the OpenAPI document do not. To prevent
-// DNS rebinding, the Host header must be localhost or a loopback address.
+// exempts /metrics. Static files, the OpenAPI document and the bare status of
+// /healthz do not. To prevent DNS rebinding, the Host header must be localhost
+// or a loopback address, except for that status.
 // Cross-origin reads are not allowed. Requests have size and time limits.
 //
 // # Claims

@@ -79,6 +79,7 @@ type errorLine struct {
 	Attempt    uint64        `json:"attempt,omitempty" doc:"the attempt that the rejected receipt belongs to"`
 	Current    uint64        `json:"current_attempt,omitempty" doc:"the message's current attempt; omitted if the message is gone"`
 	FailedName string        `json:"failed_name,omitempty"`
+	Namespace  string        `json:"namespace,omitempty" doc:"of failed_name; omitted for the default namespace"`
 	Refused    []refusalLine `json:"refused,omitempty" doc:"the messages that caused a batch to be refused"`
 
 	Revision  uint64           `json:"revision,omitempty" doc:"the revision of an uncertain commit, if it took effect"`
@@ -103,7 +104,10 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 	}
 	text, field := forms.Reword(err)
 	if stale, ok := errors.AsType[*holdfast.StaleLockError](err); ok {
-		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) + "; run: " + s.RecoverCommand
+		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) + "; run: " + strings.TrimSpace("holdfast recover "+s.StoreFlags)
+	}
+	if errors.Is(err, queue.ErrChildLost) {
+		text += "; to run the parent anyway, send it to /v1/reprocess with without_children"
 	}
 	l := errorLine{Error: strings.ReplaceAll(text, "\n", " "), Field: field}
 	l.Code, l.Exit = s.Classify(err)
@@ -124,6 +128,9 @@ func (s *Server) errorResponse(err error) (errorLine, int) {
 			text, _ := forms.Reword(r.Err)
 			l.Refused = append(l.Refused, refusalLine{r.Index, code, text})
 		}
+	}
+	if flow, ok := errors.AsType[*queue.FailedFlowError](err); ok {
+		l.Queue, l.ID, l.FailedName, l.Namespace = flow.Root.Queue, flow.Root.ID, flow.FailedName, flow.Namespace
 	}
 	return l, StatusOf(l.Code, l.Exit)
 }

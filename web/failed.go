@@ -35,20 +35,40 @@ func (in failedIn) entry(ctx context.Context, s queue.Inspector) (queue.Entry, e
 	return e, err
 }
 
-// onFailed returns a handler that applies an action to one message.
-func onFailed(action triage.Action) func(context.Context, *Server, failedIn) (nothing, error) {
-	return func(ctx context.Context, s *Server, in failedIn) (_ nothing, err error) {
-		target := triage.Target{Namespace: in.Namespace, FailedName: in.Name}
-		if in.Generation != "" || in.Attempts != nil {
-			e, err := in.entry(ctx, s.Store)
-			if err != nil {
-				return nothing{}, err
-			}
-			target = triage.Targets([]queue.Entry{e})[0]
-		}
-		_, err = uncertain.Apply(ctx, s.Store, action.Change(target))
+// target returns the failure that in names.
+func (in failedIn) target(ctx context.Context, s *Server) (triage.Target, error) {
+	if in.Generation == "" && in.Attempts == nil {
+		return triage.Target{Namespace: in.Namespace, FailedName: in.Name}, nil
+	}
+	e, err := in.entry(ctx, s.Store)
+	if err != nil {
+		return triage.Target{}, err
+	}
+	return triage.Targets([]queue.Entry{e})[0], nil
+}
+
+type reprocessIn struct {
+	failedIn
+	WithoutChildren bool `json:"without_children" doc:"run a parent although a required child was cancelled or purged"`
+}
+
+func reprocess(ctx context.Context, s *Server, in reprocessIn) (nothing, error) {
+	target, err := in.target(ctx, s)
+	if err != nil {
 		return nothing{}, err
 	}
+	target.WithoutChildren = in.WithoutChildren
+	_, err = uncertain.Apply(ctx, s.Store, triage.Reprocess.Change(target))
+	return nothing{}, err
+}
+
+func purge(ctx context.Context, s *Server, in failedIn) (nothing, error) {
+	target, err := in.target(ctx, s)
+	if err != nil {
+		return nothing{}, err
+	}
+	_, err = uncertain.Apply(ctx, s.Store, triage.Purge.Change(target))
+	return nothing{}, err
 }
 
 // A selection is a fixed set of failures and the progress made on it.
@@ -136,11 +156,11 @@ func onSelection(action triage.Action) func(context.Context, *Server, selectionI
 				return
 			}
 			p.Skipped++
-			code, _ := s.Classify(refusal)
-			if i := slices.IndexFunc(p.Reasons, func(r reasonLine) bool { return r.Code == code }); i >= 0 {
+			line, _ := s.errorResponse(refusal)
+			if i := slices.IndexFunc(p.Reasons, func(r reasonLine) bool { return r.Code == line.Code }); i >= 0 {
 				p.Reasons[i].Count++
 			} else {
-				p.Reasons = append(p.Reasons, reasonLine{code, 1, refusal.Error(), t.FailedName})
+				p.Reasons = append(p.Reasons, reasonLine{line.Code, 1, line.Error, t.FailedName})
 			}
 		})
 		return progressOut{p.Done, p.Skipped, len(sel.targets), append([]reasonLine{}, p.Reasons...)}, err

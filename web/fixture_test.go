@@ -31,6 +31,8 @@ type hookStore struct {
 	acks    func(ctx context.Context) error                 // called before an ack
 	waits   func(ctx context.Context, q ...string) error    // nil: the store's own
 	status  func(queue.StatusOptions) (queue.Status, error) // nil: the store's own
+
+	health func(context.Context, queue.HealthOptions) (queue.Health, error) // nil: the store's own
 }
 
 func (*hookStore) ID() string { return "teststore" }
@@ -89,6 +91,13 @@ func (s *hookStore) Status(ctx context.Context, o queue.StatusOptions) (queue.St
 		return s.status(o)
 	}
 	return s.Store.Status(ctx, o)
+}
+
+func (s *hookStore) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
+	if s.health != nil {
+		return s.health(ctx, o)
+	}
+	return s.Store.Health(ctx, o)
 }
 
 func (s *hookStore) Inspect(ctx context.Context, o holdfast.InspectOptions) (holdfast.Inspection, error) {

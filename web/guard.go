@@ -29,7 +29,8 @@ func guarded(next http.Handler) http.Handler {
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
 		h.Set("Cache-Control", "no-store")
 		h.Set("Connection", "close")
-		if !localHost(r.Host) {
+		// A load balancer's probe may send any Host header, or none.
+		if !localHost(r.Host) && r.URL.Path != probePath {
 			writeError(w, "host", "the Host header must be localhost or a loopback address")
 			return
 		}
@@ -67,13 +68,18 @@ func localHost(host string) bool {
 	return err == nil && addr.Unmap().IsLoopback() && addr.Zone() == ""
 }
 
-// requireToken rejects requests without the token. It compares hashes, so that
-// timing reveals neither the token's length nor a prefix.
+// hasToken reports whether r has the token. It compares hashes, so that timing
+// reveals neither the token's length nor a prefix.
+func (s *Server) hasToken(r *http.Request) bool {
+	given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
+	sum := sha256.Sum256([]byte(given))
+	return subtle.ConstantTimeCompare(sum[:], s.token[:]) == 1 && ok
+}
+
+// requireToken rejects requests without the token.
 func (s *Server) requireToken(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		given, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
-		sum := sha256.Sum256([]byte(given))
-		if subtle.ConstantTimeCompare(sum[:], s.token[:]) != 1 || !ok {
+		if !s.hasToken(r) {
 			w.Header().Set("WWW-Authenticate", `Bearer realm="holdfast"`)
 			writeError(w, "unauthorized", `the token is missing or wrong: send "Authorization: Bearer TOKEN" with the contents of the token file`)
 			return

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/web/internal/webtest"
@@ -19,7 +20,7 @@ import (
 
 // servePanic is a subprocess that sends a request to a store that panics.
 func servePanic(args []string) error {
-	store := &hookStore{status: func(queue.StatusOptions) (queue.Status, error) { panic("injected store panic") }}
+	store := &hookStore{Store: memory.New(nil), status: func(queue.StatusOptions) (queue.Status, error) { panic("injected store panic") }}
 	s := New(Config{Store: store, Token: webToken, Classify: webtest.Classify})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

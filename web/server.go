@@ -53,8 +53,13 @@ type Config struct {
 	// Location is the store's path or URL, without a password.
 	Location string
 
-	// RecoverCommand is the shell command to suggest after a writer has died.
-	RecoverCommand string
+	// StoreFlags is added to the holdfast commands that errors and remedies
+	// suggest, for example "--dir /srv/jobs". It must be quoted for a shell.
+	StoreFlags string
+
+	// MaxWait is passed to the store's Health method. Zero means
+	// queue.DefaultMaxWait.
+	MaxWait time.Duration
 
 	// MetricsOpen lets /metrics be read without the token.
 	MetricsOpen bool
@@ -80,6 +85,9 @@ type Server struct {
 
 	history    map[string]*timeline.Ring // by range
 	selections *lru.Cache[string, *selection]
+
+	checkMu sync.Mutex
+	check   *healthCheck // the latest; nil before the first
 }
 
 // New returns a server with the given configuration.
@@ -103,6 +111,7 @@ func New(c Config) *Server {
 		metrics = s.requireToken(metrics)
 	}
 	mux.Handle("GET /metrics", metrics)
+	mux.HandleFunc("GET "+probePath, s.serveProbe)
 	mux.Handle("GET /openapi.json", serveDescription())
 	dashboard.Register(mux)
 	s.handler = guarded(mux)
@@ -114,9 +123,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // unrecovered runs f in a new goroutine so that a panic ends the process.
-// net/http and Prometheus would recover from it, possibly with the store's lock
-// held. If f panics, unrecovered never returns, because an empty response would
-// look like success.
+// net/http would recover from it, possibly with the store's lock held. If f
+// panics, unrecovered never returns, because an empty response would look like
+// success.
 func unrecovered(f func()) {
 	done := make(chan struct{})
 	go func() {
@@ -137,7 +146,6 @@ const (
 	maxHeader     = 16 << 10
 	maxWait       = 25 * time.Second
 	reapEvery     = 5 * time.Second // during a waiting claim
-	scrapeWithin  = 10 * time.Second
 	releaseWithin = 30 * time.Second
 )
 

@@ -47,7 +47,8 @@ func ack(ctx context.Context, s *Server, in ackIn) (nothing, error) {
 
 type releaseIn struct {
 	receiptIn
-	DelayMS int64 `json:"delay_ms" doc:"the delay before the next attempt; default: 0"`
+	DelayMS   int64 `json:"delay_ms" doc:"the delay before the next attempt; default: 0"`
+	Unhandled bool  `json:"unhandled" doc:"this worker has no handler for the message's kind, which the health report then names; also set a delay"`
 }
 
 type releaseOut struct {
@@ -55,7 +56,7 @@ type releaseOut struct {
 }
 
 func release(ctx context.Context, s *Server, in releaseIn) (releaseOut, error) {
-	var o queue.ReleaseOptions
+	o := queue.ReleaseOptions{Unhandled: in.Unhandled}
 	if err := forms.SetDuration(&o.Delay, "delay_ms", in.DelayMS); err != nil {
 		return releaseOut{}, err
 	}

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"example.com/holdfast/internal/forms"
@@ -145,10 +146,18 @@ func (s *Server) metricsHandler() http.Handler {
 	if file, ok := s.Store.(fileStore); ok {
 		stats = file.Stats
 	}
-	return metrics.Handler(func() (st queue.Status, err error) {
-		ctx, cancel := context.WithTimeout(s.ending, scrapeWithin)
-		defer cancel()
-		unrecovered(func() { st, err = s.Reader.Status(ctx, queue.StatusOptions{}) })
-		return st, err
-	}, stats)
+	return metrics.Handler(s.sample, stats)
+}
+
+// sample reads the status and the health at the same time, so that a scrape of
+// a store that does not answer takes no longer than checkWithin.
+func (s *Server) sample() metrics.Sample {
+	ctx, cancel := context.WithTimeout(s.ending, checkWithin)
+	defer cancel()
+	var out metrics.Sample
+	var reads sync.WaitGroup
+	reads.Go(func() { out.Status, out.Err = s.Reader.Status(ctx, queue.StatusOptions{}) })
+	out.Health = s.checkHealth(0)
+	reads.Wait()
+	return out
 }

@@ -30,6 +30,8 @@ type Entry struct {
 	Parent       queue.Ref         `json:"parent,omitzero"`
 	Children     int               `json:"children,omitempty" doc:"the number of its children in a flow"`
 	LiveChildren int               `json:"live_children,omitempty"`
+	LostChild    bool              `json:"lost_child,omitempty" doc:"a required child was cancelled or purged"`
+	Blocker      *Blocker          `json:"blocker,omitempty" doc:"why a pending message waits; not set in listings"`
 	Progress     json.RawMessage   `json:"progress,omitempty" doc:"last reported by the running attempt"`
 	Cancelling   bool              `json:"cancelling,omitempty" doc:"cancelled, but still processing"`
 
@@ -38,11 +40,19 @@ type Entry struct {
 	Overdue  bool       `json:"overdue"`
 	Label    string     `json:"label,omitempty" doc:"the label that the worker gave in its claim"`
 	Fence    uint64     `json:"fence,omitempty"`
-	Returned string     `json:"returned,omitempty" doc:"why it is pending again: reaped, retried, released or reprocessed"`
+	Returned string     `json:"returned,omitempty" doc:"why it is pending again: reaped, retried, released, unhandled or reprocessed"`
 
 	FailedName string     `json:"failed_name,omitempty"`
 	Namespace  string     `json:"namespace,omitempty"`
 	FailedAt   *time.Time `json:"failed_at,omitempty"`
+}
+
+// A Blocker is the JSON form of queue.Blocker.
+type Blocker struct {
+	Reason     string     `json:"reason" doc:"generation, children, unhandled_kind, backoff, schedule, key, import, paused, concurrency, rate, priority or workers"`
+	WaitingFor string     `json:"waiting_for" doc:"the reason in words, which may change"`
+	Message    queue.Ref  `json:"message,omitzero" doc:"the message that it waits for"`
+	Until      *time.Time `json:"until,omitempty" doc:"when the reason ends by itself, if known"`
 }
 
 // EntryOf converts an entry to its JSON form.
@@ -53,12 +63,15 @@ func EntryOf(e queue.Entry) Entry {
 		Attempts: e.Attempts, Uncounted: e.Uncounted, Expiries: e.Expiries, LastError: e.LastError,
 		PayloadBytes: e.PayloadBytes, Object: e.Location,
 		Kind: e.Kind, Headers: e.Headers, Priority: e.Priority, Progress: e.Progress, Cancelling: e.Cancelling,
-		Parent: e.Parent, Children: e.Children, LiveChildren: e.LiveChildren,
+		Parent: e.Parent, Children: e.Children, LiveChildren: e.LiveChildren, LostChild: e.LostChild,
 		Deadline: OrNull(e.Deadline), Overdue: e.Overdue, Label: e.Label, Fence: e.Fence, Returned: e.Returned,
 		FailedName: e.FailedName, Namespace: e.Namespace, FailedAt: OrNull(e.FailedAt),
 	}
 	if e.Receipt.Store != "" {
 		l.Receipt = e.Receipt.String()
+	}
+	if b := e.Blocker; b.Reason != "" {
+		l.Blocker = &Blocker{Reason: string(b.Reason), WaitingFor: b.String(), Message: b.Message, Until: OrNull(b.Until)}
 	}
 	return l
 }

@@ -27,7 +27,7 @@ type Message struct {
 	DelayMS     int64      `json:"delay_ms" doc:"instead of not_before: the delay before delivery"`
 	IfExists    string     `json:"if_exists" doc:"what to do when the ID is live or the unique key is held: refuse (the default), keep or replace"`
 	Unique      string     `json:"unique" doc:"any text that identifies the work; held while the message is live and for unique_for_ms after its ack"`
-	UniqueForMS int64      `json:"unique_for_ms" doc:"default: 24 hours"`
+	UniqueForMS *int64     `json:"unique_for_ms" doc:"0 frees the key at the ack; default: 24 hours"`
 }
 
 // Value converts m. The store validates the result.
@@ -45,10 +45,15 @@ func (m Message) Value() (queue.Message, error) {
 		}
 		out.NotBefore = *m.NotBefore
 	}
+	if m.UniqueForMS != nil {
+		if err := SetDuration(&out.UniqueFor, "unique_for_ms", *m.UniqueForMS); err != nil {
+			return out, err
+		}
+		out.UniqueFor = cmp.Or(out.UniqueFor, queue.UniqueWhileLive)
+	}
 	err = cmp.Or(
 		SetDuration(&out.Delay, "delay_ms", m.DelayMS),
 		SetDuration(&out.Retention, "retention_ms", m.RetentionMS),
-		SetDuration(&out.UniqueFor, "unique_for_ms", m.UniqueForMS),
 	)
 	return out, err
 }
@@ -97,14 +102,16 @@ type Periodic struct {
 	Zone       string     `json:"zone,omitempty" doc:"IANA time zone; required with cron"`
 	EveryMS    int64      `json:"every_ms,omitempty" doc:"instead of cron: the interval, at least 1,000"`
 	SkipMissed bool       `json:"skip_missed" doc:"drop missed ticks instead of running once for all of them"`
+	KeepAll    bool       `json:"keep_all" doc:"enqueue every tick; by default a tick is skipped while the previous message is unclaimed, released or snoozed"`
 	Message    Template   `json:"message" required:"true" doc:"the payload is limited to 16 KiB. If id is set, ticks are skipped while the previous message is live"`
 	Next       *time.Time `json:"next" doc:"the next tick; ignored in a request"`
+	Skipped    uint64     `json:"skipped" doc:"the ticks skipped because of the previous message; ignored in a request"`
 }
 
 // Value converts p. The store validates the result.
 func (p Periodic) Value() (queue.Periodic, error) {
 	m, err := Message{Template: p.Message}.Value()
-	out := queue.Periodic{Queue: p.Queue, Name: p.Name, Cron: p.Cron, Zone: p.Zone, SkipMissed: p.SkipMissed, Message: m}
+	out := queue.Periodic{Queue: p.Queue, Name: p.Name, Cron: p.Cron, Zone: p.Zone, SkipMissed: p.SkipMissed, KeepAll: p.KeepAll, Message: m}
 	err = cmp.Or(err, SetDuration(&out.Every, "every_ms", p.EveryMS))
 	return out, err
 }
@@ -113,5 +120,5 @@ func (p Periodic) Value() (queue.Periodic, error) {
 func PeriodicOf(p queue.Periodic) Periodic {
 	m := p.Message
 	template := Template{m.ID, m.Payload, m.Key, m.Priority, m.Retention.Milliseconds(), m.Kind, m.Headers}
-	return Periodic{p.Queue, p.Name, p.Cron, p.Zone, p.Every.Milliseconds(), p.SkipMissed, template, OrNull(p.Next)}
+	return Periodic{p.Queue, p.Name, p.Cron, p.Zone, p.Every.Milliseconds(), p.SkipMissed, p.KeepAll, template, OrNull(p.Next), p.Skipped}
 }

@@ -21,6 +21,10 @@ type Store interface {
 type Target struct {
 	Queue, ID, Namespace, FailedName string
 
+	// WithoutChildren is passed to Reprocess. Set it only for a message that the
+	// user has named.
+	WithoutChildren bool
+
 	failure queue.Failure
 	stage   int // higher for a parent than for its children
 	seq     uint64
@@ -56,7 +60,10 @@ func Targets(entries []queue.Entry) []Target {
 				stage--
 			}
 		}
-		targets[i] = Target{e.Queue, e.ID, e.Namespace, e.FailedName, e.Failure(), stage, e.Seq, e.Parent.Generation, false}
+		targets[i] = Target{
+			Queue: e.Queue, ID: e.ID, Namespace: e.Namespace, FailedName: e.FailedName,
+			failure: e.Failure(), stage: stage, seq: e.Seq, parent: e.Parent.Generation,
+		}
 	}
 	return targets
 }
@@ -75,11 +82,12 @@ func (a Action) Change(t Target) queue.Change {
 	if a == Purge {
 		return queue.PurgeChange{FailedName: t.FailedName, Options: queue.PurgeOptions{Namespace: t.Namespace, Only: t.failure}}
 	}
-	return queue.ReprocessChange{FailedName: t.FailedName, Options: queue.ReprocessOptions{Namespace: t.Namespace, Only: t.failure}}
+	o := queue.ReprocessOptions{Namespace: t.Namespace, Only: t.failure, WithoutChildren: t.WithoutChildren}
+	return queue.ReprocessChange{FailedName: t.FailedName, Options: o}
 }
 
 // refusals are the errors that concern one message and not the whole store.
-var refusals = []error{queue.ErrNotFailed, queue.ErrInFlight, queue.ErrWaiting, queue.ErrDuplicate}
+var refusals = []error{queue.ErrNotFailed, queue.ErrInFlight, queue.ErrWaiting, queue.ErrChildLost, queue.ErrDuplicate}
 
 // Step applies a to as many as 1,000 targets, in one commit unless some are refused.
 // Children go before their parents, and older messages before newer ones, so that a

@@ -3,9 +3,7 @@
 package dashboard_test
 
 import (
-	"bytes"
 	"net/http"
-	"net/http/httptest"
 	"sync"
 
 	"github.com/chromedp/chromedp"
@@ -41,13 +39,6 @@ func testServerErrors(p *page) {
 	p.see("main > [data-code=unreachable]")
 	p.see("[data-row]", "job-00000")
 
-	p.intercept("/v1/status", func(w http.ResponseWriter, r *http.Request) {
-		response := httptest.NewRecorder()
-		p.server.ServeHTTP(response, r)
-		_, _ = w.Write(bytes.ReplaceAll(response.Body.Bytes(), []byte(`"confirmed":true,"owner":null`), []byte(`"confirmed":false,"owner":{"pid":4711}`)))
-	})
-	p.press("r")
-	p.see("[data-code=unconfirmed]", "4711")
 	p.restore()
 	p.press("r")
 	p.wait(`!$("[role=alert]")`)

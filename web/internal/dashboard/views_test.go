@@ -67,6 +67,7 @@ func testQueueActions(p *page) {
 	p.visit("schedules")
 	p.click("[data-row]", "daily-digest")
 	p.see("dialog pre", `"month": 11`)
+	p.see("dialog dl", "Skip the new run", "Skipped runs0")
 	p.press("Escape")
 	p.confirm("Delete")
 	p.see(".empty")

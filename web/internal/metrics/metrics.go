@@ -1,6 +1,6 @@
 //go:build unix
 
-// Package metrics reports a store's status to Prometheus.
+// Package metrics reports a store's status and health to Prometheus.
 package metrics
 
 import (
@@ -19,6 +19,9 @@ import (
 // MaxQueues limits label cardinality. Further queues, in name order, are only
 // counted.
 const MaxQueues = 500
+
+// MaxFindings limits the findings of one scrape to the most severe.
+const MaxFindings = 1000
 
 // A metric extracts one Prometheus value from a T.
 type metric[T any] struct {
@@ -44,26 +47,34 @@ func (m metric[T]) of(x T, labels ...string) prometheus.Metric {
 }
 
 var (
-	ofStore  = family[statusSample]("holdfast_")
-	ofQueue  = family[queue.QueueStatus]("holdfast_queue_", "queue")
-	ofHandle = family[holdfast.Stats]("holdfast_handle_")
+	ofStore   = family[Sample]("holdfast_")
+	ofFinding = family[queue.Finding]("holdfast_health_", "code", "severity", "queue")
+	ofQueue   = family[queue.QueueStatus]("holdfast_queue_", "queue")
+	ofHandle  = family[holdfast.Stats]("holdfast_handle_")
 )
 
-// A statusSample holds the result of one status read.
-type statusSample struct {
-	status queue.Status
-	err    error
-	hidden int // queues beyond MaxQueues
+// A Sample holds the reads of one scrape.
+type Sample struct {
+	Status queue.Status
+	Err    error // of reading Status
+	Health queue.Health
 }
 
-// storeMetrics starts with the two metrics that are reported even if the read
-// fails.
-var storeMetrics = []metric[statusSample]{
-	ofStore("up", "1 if this scrape could read the store's status.", func(l statusSample) uint64 { return flag(l.err == nil) }),
-	ofStore("confirmed", "1 if the status is known to be durable; 0 if a writer is stuck or the store needs recovery.", func(l statusSample) uint64 { return flag(l.err == nil && l.status.Confirmed) }),
-	ofStore("revision", "Commits to the store by all processes.", func(l statusSample) uint64 { return l.status.Revision }),
-	ofStore("queues", "Queues in the store.", func(l statusSample) uint64 { return uint64(len(l.status.Queues)) }),
-	ofStore("queues_hidden", "Queues beyond the first 500, which have no metrics of their own.", func(l statusSample) uint64 { return uint64(l.hidden) }),
+func (s Sample) up() bool { return s.Err == nil && s.Health.Severity() < queue.Outage }
+
+// healthMetrics are reported even if the status cannot be read.
+var healthMetrics = []metric[Sample]{
+	ofStore("up", "1 if the store can serve calls; 0 during an outage.", func(s Sample) uint64 { return flag(s.up()) }),
+	ofStore("confirmed", "1 if the store is up and its status is known to be durable.", func(s Sample) uint64 { return flag(s.up() && s.Status.Confirmed) }),
+	ofStore("health_severity", "The worst finding: 0 healthy, 1 warning, 2 problem, 3 outage.", func(s Sample) uint64 { return uint64(s.Health.Severity()) }),
+}
+
+var findingMetric = ofFinding("finding", "1 for each finding of the health report. The queue is empty if it concerns the whole store.", func(queue.Finding) uint64 { return 1 })
+
+var storeMetrics = []metric[Sample]{
+	ofStore("revision", "Commits to the store by all processes.", func(s Sample) uint64 { return s.Status.Revision }),
+	ofStore("queues", "Queues in the store.", func(s Sample) uint64 { return uint64(len(s.Status.Queues)) }),
+	ofStore("queues_hidden", "Queues beyond the first 500, which have no metrics of their own.", func(s Sample) uint64 { return uint64(max(0, len(s.Status.Queues)-MaxQueues)) }),
 }
 
 var queueMetrics = []metric[queue.QueueStatus]{
@@ -108,14 +119,15 @@ var handleMetrics = []metric[holdfast.Stats]{
 	ofHandle("last_revision", "The revision of this server's newest commit; 0 before the first.", func(s holdfast.Stats) uint64 { return s.LastRevision }),
 }
 
-// A collector reads the store's status once per scrape and caches nothing.
+// A collector reads the store once per scrape and caches nothing.
 type collector struct {
-	status func() (queue.Status, error)
+	sample func() Sample
 	stats  func() holdfast.Stats
 }
 
 func (c collector) Describe(out chan<- *prometheus.Desc) {
-	for _, m := range storeMetrics {
+	out <- findingMetric.desc
+	for _, m := range slices.Concat(healthMetrics, storeMetrics) {
 		out <- m.desc
 	}
 	for _, m := range queueMetrics {
@@ -127,20 +139,22 @@ func (c collector) Describe(out chan<- *prometheus.Desc) {
 }
 
 func (c collector) Collect(out chan<- prometheus.Metric) {
-	var l statusSample
-	l.status, l.err = c.status()
-	names := slices.Sorted(maps.Keys(l.status.Queues))
-	l.hidden = max(0, len(names)-MaxQueues)
-	reported := storeMetrics
-	if l.err != nil {
-		reported = storeMetrics[:2] // the other values are unknown
+	s := c.sample()
+	for _, m := range healthMetrics {
+		out <- m.of(s)
 	}
-	for _, m := range reported {
-		out <- m.of(l)
+	for _, f := range s.Health.Findings[:min(len(s.Health.Findings), MaxFindings)] {
+		out <- findingMetric.of(f, string(f.Code), f.Severity.String(), f.Queue)
 	}
-	for _, name := range names[:len(names)-l.hidden] {
+	if s.Err == nil {
+		for _, m := range storeMetrics {
+			out <- m.of(s)
+		}
+	}
+	names := slices.Sorted(maps.Keys(s.Status.Queues))
+	for _, name := range names[:min(len(names), MaxQueues)] {
 		for _, m := range queueMetrics {
-			out <- m.of(l.status.Queues[name], name)
+			out <- m.of(s.Status.Queues[name], name)
 		}
 	}
 	if c.stats != nil {
@@ -160,8 +174,8 @@ func flag(b bool) uint64 {
 
 // Handler returns the handler of /metrics. It uses a private registry. stats is nil
 // except on the file engine.
-func Handler(status func() (queue.Status, error), stats func() holdfast.Stats) http.Handler {
+func Handler(sample func() Sample, stats func() holdfast.Stats) http.Handler {
 	r := prometheus.NewPedanticRegistry()
-	r.MustRegister(collector{status, stats})
+	r.MustRegister(collector{sample, stats})
 	return promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 4})
 }

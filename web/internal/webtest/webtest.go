@@ -24,6 +24,7 @@ func Classify(err error) (string, int) {
 		{queue.ErrDuplicate, "duplicate", 5}, {queue.ErrFull, "full", 5}, {queue.ErrNotFound, "not_found", 1},
 		{queue.ErrLeased, "leased", 5}, {queue.ErrDamaged, "damaged", 5}, {queue.ErrStale, "stale", 5}, {queue.ErrGone, "gone", 5},
 		{queue.ErrFailedExists, "failed_exists", 5}, {queue.ErrNotFailed, "not_failed", 1}, {queue.ErrClosed, "closed", 4},
+		{queue.ErrFlowFailed, "flow_failed", 5}, {queue.ErrChildLost, "child_lost", 5},
 		{context.DeadlineExceeded, "timed_out", 1},
 	} {
 		if errors.Is(err, k.err) {

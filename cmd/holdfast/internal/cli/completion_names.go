@@ -49,7 +49,7 @@ var operandSpecs = map[string]operandSpec{
 	"cancel": {[]nameSource{queueNames, liveIDs}, true}, "run-now": {[]nameSource{queueNames, liveIDs}, true},
 	"periodic set": {sources: []nameSource{queueNames}}, "periodic delete": {sources: []nameSource{queueNames}}, "periodic list": {[]nameSource{queueNames}, true},
 	"pause": {[]nameSource{queueNames}, true}, "resume": {[]nameSource{queueNames}, true}, "wait": {[]nameSource{queueNames}, true},
-	"status": {[]nameSource{queueNames}, true}, "reap": {[]nameSource{queueNames}, true},
+	"status": {[]nameSource{queueNames}, true}, "health": {[]nameSource{queueNames}, true}, "reap": {[]nameSource{queueNames}, true},
 	"failed groups": {sources: []nameSource{queueNames}},
 	"failed show":   {sources: []nameSource{failedNames}}, "failed purge": {[]nameSource{failedNames}, true}, "reprocess": {[]nameSource{failedNames}, true},
 }

@@ -3,6 +3,7 @@
 package admin
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -18,6 +19,7 @@ import (
 // SetCommand returns the set command.
 func SetCommand(sess *session.Session) *cobra.Command {
 	var name string
+	var accept bool
 	cmd := &cobra.Command{
 		Use:   "set [NAME=VALUE...]",
 		Short: "Show or change queue limits and store settings",
@@ -32,12 +34,21 @@ The first three default to 0, which turns them off.
 
 Without --queue (file engine only):
 
-  on_dead_owner=stop|recover  whether crash recovery is manual or automatic`,
+  on_dead_owner=stop|recover  whether crash recovery is manual or automatic
+
+A clock that is earlier than the store's creation counts as wrong. If the clock
+is right now and was ahead when the store was created, use --accept-clock.`,
 		Example: `  holdfast set --queue mail
   holdfast set --queue mail rate=30/1s concurrency=4 retention=7d
   holdfast set on_dead_owner=recover`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
+			if accept {
+				if len(args) > 0 || cmd.Flags().Changed("queue") {
+					return clierr.Usagef("--accept-clock cannot be combined with settings or --queue")
+				}
+				return acceptClock(ctx, sess)
+			}
 			if cmd.Flags().Changed("queue") {
 				return setQueue(ctx, sess, name, args)
 			}
@@ -81,7 +92,23 @@ Without --queue (file engine only):
 		},
 	}
 	cmd.Flags().StringVar(&name, "queue", "", "show or change the settings of this `QUEUE`")
+	cmd.Flags().BoolVar(&accept, "accept-clock", false, "trust the clock although it is earlier than the store's creation")
 	return cmd
+}
+
+func acceptClock(ctx context.Context, sess *session.Session) error {
+	return sess.WithChange(ctx, func(s session.Store) error {
+		if _, err := uncertain.Resolve(ctx, s, s.AcceptClock(ctx)); err != nil {
+			return err
+		}
+		sess.RecordChange("accepted", "the clock")
+		if sess.JSON {
+			sess.PrintJSON(map[string]string{"result": "accepted"})
+		} else {
+			sess.Printf("accepted the clock\n")
+		}
+		return nil
+	})
 }
 
 var queueSettings = []string{"failed_namespace", "retention", "concurrency", "rate"}

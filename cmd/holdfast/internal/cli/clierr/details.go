@@ -97,5 +97,9 @@ func DetailsOf(err error) Details {
 	if errors.As(err, &damaged) {
 		f.Queue, f.ID, f.FailedName = damaged.Queue, damaged.ID, damaged.FailedName
 	}
+	var flow *queue.FailedFlowError
+	if errors.As(err, &flow) {
+		f.Queue, f.ID, f.FailedName, f.Namespace = flow.Root.Queue, flow.Root.ID, flow.FailedName, flow.Namespace
+	}
 	return f
 }

@@ -119,6 +119,7 @@ var Kinds = []Kind{
 	{queue.ErrInvalidReceipt, "invalid_receipt", ExitUsage, "holdfast ls {queue} {store}"},
 	{queue.ErrTooLarge, "too_large", ExitUsage, "{command} --help"},
 	{queue.ErrInvalid, "invalid", ExitUsage, "{command} --help"},
+	{queue.ErrFlowFailed, "flow_failed", ExitRefused, "holdfast children {queue} {id} {store}"},
 	{queue.ErrDuplicate, "duplicate", ExitRefused, "holdfast show {queue} {id} {store}"},
 	{queue.ErrFull, "full", ExitRefused, "holdfast collect {store}"},
 
@@ -133,6 +134,7 @@ var Kinds = []Kind{
 
 	{queue.ErrFailedExists, "failed_exists", ExitRefused, "holdfast failed show {name} --namespace {namespace} {store}"},
 	{queue.ErrNotFailed, "not_failed", ExitNothing, "holdfast failed ls --namespace {namespace} {store}"},
+	{queue.ErrChildLost, "child_lost", ExitRefused, "holdfast reprocess {name} --namespace {namespace} --without-children {store}"},
 	{queue.ErrInFlight, "in_flight", ExitRefused, "holdfast show {queue} {id} {store}"},
 
 	// Errors from v1. The codes follow the npm package where it has one.

@@ -16,11 +16,13 @@ import (
 // ReleaseCommand returns the release command.
 func ReleaseCommand(sess *session.Session) *cobra.Command {
 	var delay string
+	var unhandled bool
 	cmd := &cobra.Command{
 		Use:   "release RECEIPT...",
 		Short: "Return claimed messages without counting a failure",
 		Long: `Put claimed messages back in their queue. The attempt does not count as a
-failure.`,
+failure. With --unhandled, "holdfast health" reports the message's kind until
+another worker claims it.`,
 		Example: `  holdfast release "$receipt"
   holdfast release "$receipt" --delay 10m`,
 		Args: cobra.MinimumNArgs(1),
@@ -30,11 +32,12 @@ failure.`,
 				return err
 			}
 			return eachReceipt(sess, cmd, args, "released", func(ctx context.Context, s session.Store, r queue.Receipt) (func(), error) {
-				out, err := uncertain.Apply(ctx, s, queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: d}})
+				out, err := uncertain.Apply(ctx, s, queue.ReleaseChange{Receipt: r, Options: queue.ReleaseOptions{Delay: d, Unhandled: unhandled}})
 				return func() { printSettled(sess, r, "released", out.Returned) }, err
 			})
 		},
 	}
 	cmd.Flags().StringVar(&delay, "delay", "0s", "wait this `DURATION` before the next attempt")
+	cmd.Flags().BoolVar(&unhandled, "unhandled", false, "record that this worker has no handler for the kind")
 	return cmd
 }

@@ -25,19 +25,22 @@ ignores such IDs if its text is shorter. Exits with 1 if nothing matches.`
 // ReprocessCommand returns the reprocess command.
 func ReprocessCommand(sess *session.Session) *cobra.Command {
 	b := &bulk{sess: sess, action: triage.Reprocess, verb: "reprocessed", format: "reprocessed %s: %s %s is pending\n"}
-	return b.command(&cobra.Command{
+	cmd := b.command(&cobra.Command{
 		Use:   "reprocess [QUEUE] {ID... | --match TEXT | --group ID | --all}",
 		Short: "Return failed messages to their queues",
 		Long: `Return failed messages to their original positions in their queues, and reset
 their failure counts. A message stays failed if another with its ID has been
 claimed and is not finished. In a flow, a parent that failed because of its
-children returns with the last of them.
+children returns with the last of them. If a required child was cancelled or
+purged, the parent stays failed until you name it with --without-children.
 
 ` + selectionHelp,
 		Example: `  holdfast reprocess mail welcome-ann
   holdfast reprocess mail --match 'HTTP 429'
   holdfast reprocess --all`,
 	})
+	cmd.Flags().BoolVar(&b.withoutChildren, "without-children", false, "run a named parent although a required child was cancelled or purged")
+	return cmd
 }
 
 func failedPurgeCommand(sess *session.Session) *cobra.Command {
@@ -69,7 +72,7 @@ type bulk struct {
 	confirm func(n int) bool // approves a selection by filter; may be nil
 
 	filterFlags
-	all bool
+	all, withoutChildren bool
 }
 
 func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
@@ -88,6 +91,8 @@ func (b *bulk) command(cmd *cobra.Command) *cobra.Command {
 			return err
 		case named && len(args) == 0, filtered && b.all:
 			return clierr.Usagef("give either IDs, a filter (--match, --group) or --all")
+		case b.withoutChildren && !named:
+			return clierr.Usagef("--without-children requires IDs; it cannot be combined with --match, --group or --all")
 		}
 		ctx := cmd.Context()
 		return b.sess.WithChange(ctx, func(s session.Store) error {
@@ -131,23 +136,33 @@ func (b *bulk) applyNamed(ctx context.Context, s session.Store, args []string) e
 			entries = append(entries, e)
 		}
 	}
-	return b.apply(ctx, s, triage.Targets(entries))
+	targets := triage.Targets(entries)
+	for i := range targets {
+		targets[i].WithoutChildren = b.withoutChildren
+	}
+	return b.apply(ctx, s, targets)
 }
 
 func (b *bulk) apply(ctx context.Context, s session.Store, targets []triage.Target) (err error) {
-	done, gone, total := 0, 0, len(targets)
+	done, gone, parents, total := 0, 0, 0, len(targets)
 	for len(targets) > 0 && err == nil {
 		targets, err = b.action.Step(ctx, s, targets, func(t triage.Target, refusal error) {
 			switch {
 			case errors.Is(refusal, queue.ErrNotFailed):
 				gone++
 			case refusal != nil:
+				if errors.Is(refusal, queue.ErrChildLost) {
+					parents++
+				}
 				b.sess.Report(clierr.With(refusal, clierr.Details{Queue: t.Queue, ID: t.ID, FailedName: t.FailedName, Namespace: t.Namespace}))
 			default:
 				done++
 				b.print(t)
 			}
 		})
+	}
+	if parents > 0 && total > 1 {
+		b.sess.Note("child_lost", "skipped %s whose required child was cancelled or purged", display.Plural(int64(parents), "parent"))
 	}
 	if gone > 0 {
 		b.sess.Report(clierr.Wrapf(queue.ErrNotFailed, "skipped %s that someone else reprocessed or purged first", display.Plural(int64(gone), "message")))

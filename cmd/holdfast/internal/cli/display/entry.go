@@ -69,6 +69,14 @@ func StateText(e queue.Entry) string {
 	return b.String()
 }
 
+// BlockerText formats what a message is waiting for, and until when.
+func BlockerText(b queue.Blocker) string {
+	if b.Until.IsZero() {
+		return b.String()
+	}
+	return fmt.Sprintf("%s, until %s", b, Time(b.Until))
+}
+
 // OptionalFields returns the names and values of the fields that only some
 // messages have. An unused one has an empty value or is left out.
 func OptionalFields(e queue.Entry) [][2]string {
@@ -84,6 +92,9 @@ func OptionalFields(e queue.Entry) [][2]string {
 	}
 	if e.Children > 0 {
 		fields = append(fields, [2]string{"children", fmt.Sprintf("%d (%d unfinished)", e.Children, e.LiveChildren)})
+	}
+	if e.LostChild {
+		fields = append(fields, [2]string{"lost child", queue.ErrChildLost.Error()})
 	}
 	return fields
 }

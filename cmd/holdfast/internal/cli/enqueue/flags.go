@@ -38,7 +38,7 @@ func (f *messageFlags) addAll(flags *pflag.FlagSet) {
 	flags.StringVar(&f.delay, "delay", "", "deliver after this `DURATION`, such as 10m or 2d")
 	flags.StringVar(&f.at, "at", "", "deliver at this `TIME`, such as 2030-01-31T08:00:00Z")
 	flags.StringVar(&f.Unique, "unique", "", "treat other messages with this unique `KEY` as duplicates")
-	flags.DurationVar(&f.UniqueFor, "unique-for", 0, "remember the unique key this long after completion (default 24h)")
+	flags.DurationVar(&f.UniqueFor, "unique-for", 0, "remember the unique key this long after completion; 0: not at all (default 24h)")
 }
 
 // parse completes f.Message, except for its payload. It does not call Check.
@@ -59,9 +59,13 @@ func (f *messageFlags) parse(flags *pflag.FlagSet) (err error) {
 		}
 		f.Headers[name] = value
 	}
+	if f.UniqueFor < 0 {
+		return clierr.Usagef("--unique-for %s: must not be negative", f.UniqueFor)
+	}
+	if flags.Changed("unique-for") && f.UniqueFor == 0 {
+		f.UniqueFor = queue.UniqueWhileLive
+	}
 	switch set := flags.Changed; {
-	case set("unique-for") && f.UniqueFor <= 0:
-		return clierr.Usagef("--unique-for %s: must be at least 1ms", f.UniqueFor)
 	case set("delay") && set("at"):
 		return clierr.Usagef("give --delay or --at, not both")
 	case set("delay"):

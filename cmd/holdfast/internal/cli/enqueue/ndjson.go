@@ -210,7 +210,7 @@ func (f *stream) accept(done []queue.Enqueued) {
 func (f *stream) drop(batch *queue.BatchError) error {
 	refused := map[int]error{}
 	for _, r := range batch.Refused {
-		if !errors.Is(r.Err, queue.ErrInvalid) && !errors.Is(r.Err, queue.ErrDuplicate) {
+		if !errors.Is(r.Err, queue.ErrInvalid) && !errors.Is(r.Err, queue.ErrDuplicate) && !errors.Is(r.Err, queue.ErrFlowFailed) {
 			return clierr.With(r.Err, clierr.Details{Line: f.lines[r.Index]})
 		}
 		refused[r.Index] = r.Err

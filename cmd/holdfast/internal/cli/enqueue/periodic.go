@@ -47,8 +47,11 @@ func periodicSet(sess *session.Session) *cobra.Command {
 enqueues it when it is due. Setting the same schedule again does not change the
 next run.
 
-After downtime, one message is enqueued for all the missed runs. With --id, a
-run is skipped while the previous message is pending or processing.`,
+After downtime, one message is enqueued for all the missed runs. A run is
+skipped while the previous message is unclaimed, released or snoozed, unless you
+give --keep-all. With --id, it is skipped until that message has finished.
+
+In a cron expression, the day of month L is the last day: '0 18 L * *'.`,
 		Example: `  holdfast periodic set reports nightly '{}' --cron '30 2 * * *' --zone UTC
   holdfast periodic set feeds poll '{}' --every 5m --id poll`,
 		Args: cobra.RangeArgs(2, 3),
@@ -77,6 +80,7 @@ run is skipped while the previous message is pending or processing.`,
 	flags.StringVar(&p.Zone, "zone", "", "time `ZONE` such as UTC or Europe/Oslo; required with --cron")
 	flags.DurationVar(&p.Every, "every", 0, "run at this interval instead of --cron; at least 1s")
 	flags.BoolVar(&p.SkipMissed, "skip-missed", false, "do not make up for runs missed during downtime")
+	flags.BoolVar(&p.KeepAll, "keep-all", false, "enqueue every run, even if the previous message is still waiting")
 	return cmd
 }
 
@@ -86,7 +90,8 @@ func periodicList(sess *session.Session) *cobra.Command {
 		Aliases: []string{"ls"},
 		Short:   "List periodic messages",
 		Long: `List the periodic messages of the given queues, or of all queues, with the time
-of their next run.`,
+of their next run. SKIPPED counts the runs that were skipped because of the
+previous message.`,
 		Example: `  holdfast periodic list reports`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return sess.WithReadOnly(cmd.Context(), func(s session.Store) error {
@@ -124,7 +129,7 @@ func printPeriodic(sess *session.Session, list ...queue.Periodic) {
 			continue
 		}
 		if i == 0 {
-			fmt.Fprintln(t, "QUEUE\tNAME\tSCHEDULE\tNEXT\tPAYLOAD")
+			fmt.Fprintln(t, "QUEUE\tNAME\tSCHEDULE\tNEXT\tSKIPPED\tPAYLOAD")
 		}
 		schedule := display.Printable(p.Cron + " in " + p.Zone)
 		if p.Cron == "" {
@@ -133,12 +138,15 @@ func printPeriodic(sess *session.Session, list ...queue.Periodic) {
 		if p.SkipMissed {
 			schedule += ", skip missed"
 		}
+		if p.KeepAll {
+			schedule += ", keep all"
+		}
 		next := display.Time(p.Next)
 		if !p.Next.IsZero() {
 			next += p.Next.Local().Format(" MST") // which may differ from the schedule's zone
 		}
 		payload := display.Printable(string(display.AppendCompact(nil, p.Message.Payload)))
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", p.Queue, p.Name, schedule, next, display.TruncateRunes(payload, 40))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%d\t%s\n", p.Queue, p.Name, schedule, next, p.Skipped, display.TruncateRunes(payload, 40))
 	}
 }
 

@@ -57,6 +57,9 @@ func printEntry(sess *session.Session, e queue.Entry, confirmed bool) {
 	}
 	sess.Printf("%s %s\n", e.Queue, e.ID)
 	sess.PrintField("state", "%s", display.StateText(e))
+	if e.Blocker.Reason != "" {
+		sess.PrintField("waiting for", "%s", display.BlockerText(e.Blocker))
+	}
 	if e.FailedName != "" {
 		sess.PrintField("failed", "as %s at %s", e.FailedName, display.Time(e.FailedAt))
 	}

@@ -28,7 +28,7 @@ var readCommands = [][]string{
 	{"failed", "ls"}, {"failed", "show", "bad"}, {"failed", "show", "bad", "--payload"},
 	{"verify"}, {"verify", "--json"}, {"collect", "--dry-run"}, {"status", "--orphans"}, {"set"}, {"set", "--queue", "chat"}, {"cursor", "chat"},
 	{"ls", "--overdue"}, {"failed", "ls", "chat"}, {"wait", "done"}, {"wait", "done", "--message", "m"},
-	{"outcome", "done", "m"}, {"children", "chat", "m"}, {"periodic", "list"},
+	{"outcome", "done", "m"}, {"children", "chat", "m"}, {"periodic", "list"}, {"health"},
 }
 
 func fill(s *clitest.Runner) {
@@ -90,7 +90,7 @@ func TestReadsNeedNoWritePermission(t *testing.T) {
 	os.Chmod(base, 0o755)
 	chmod(0)
 	defer chmod(0o200)
-	for _, args := range [][]string{{"status", "--json"}, {"ls", "chat"}, {"show", "chat", "m", "--payload"}, {"failed", "show", "bad"}, {"verify"}, {"cursor", "chat"}, {"wait", "other"}} {
+	for _, args := range [][]string{{"status", "--json"}, {"health"}, {"ls", "chat"}, {"show", "chat", "m", "--payload"}, {"failed", "show", "bad"}, {"verify"}, {"cursor", "chat"}, {"wait", "other"}} {
 		cmd := exec.Command(command, append([]string{"--dir", s.Dir}, args...)...)
 		cmd.Env = append(os.Environ(), clitest.AsCommand+"=1")
 		cmd.SysProcAttr = attr

@@ -25,9 +25,9 @@ func ShowCommand(sess *session.Session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "show QUEUE ID",
 		Short: "Show a message and its payload",
-		Long: `Show a pending, processing or failed message. You can shorten the ID to any
-unique prefix or suffix. For a completed or cancelled message, use "holdfast
-outcome".
+		Long: `Show a pending, processing or failed message, and what a pending one is waiting
+for. You can shorten the ID to any unique prefix or suffix. For a completed or
+cancelled message, use "holdfast outcome".
 
 If the ID was enqueued again while it was processing, both generations are
 shown.`,

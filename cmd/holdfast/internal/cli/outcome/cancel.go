@@ -25,8 +25,9 @@ func CancelCommand(sess *session.Session) *cobra.Command {
 message, the worker is asked to stop; it may still complete the message first.
 Use "holdfast wait --message" to see which happened.
 
-Cancelling a parent cancels its descendants. Cancelling a required child fails
-its parent. Exits with 1 if the message has already finished.`,
+Cancelling a parent cancels its descendants. This also works for a parent that
+has failed, and removes it from the failed messages. Cancelling a required child
+fails its parent. Exits with 1 if the message has already finished.`,
 		Example: `  holdfast cancel reports march april`,
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli/clierr"
 	"example.com/holdfast/cmd/holdfast/internal/cli/display"
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
+	"example.com/holdfast/cmd/holdfast/internal/cli/status"
 	"example.com/holdfast/cmd/holdfast/internal/listen"
 	"example.com/holdfast/internal/autocollect"
 	"example.com/holdfast/queue"
@@ -34,6 +35,7 @@ type serveFlags struct {
 	metricsOpen             bool
 	connections             int
 	collectEvery            time.Duration
+	maxWait                 time.Duration
 }
 
 // Command returns the serve command.
@@ -44,7 +46,8 @@ func Command(sess *session.Session) *cobra.Command {
 		Short: "Serve the dashboard, HTTP API and metrics",
 		Long: `Serve the web dashboard, the JSON API and Prometheus /metrics until interrupted.
 Open the printed address in a browser and sign in with the token. API clients
-send it as "Authorization: Bearer TOKEN".
+send it as "Authorization: Bearer TOKEN". /healthz needs no token, and returns
+503 while the store cannot serve calls.
 
 The token is read from --token-file, which is created if it is missing. Traffic
 is not encrypted, so the server listens only on a loopback address or a Unix
@@ -68,6 +71,9 @@ socket. Use an SSH tunnel to reach it from another machine.`,
 			case f.metricsOpen && f.unix != "":
 				return clierr.Usagef("use --metrics-open or --unix, not both")
 			}
+			if err := status.CheckMaxWait(f.maxWait); err != nil {
+				return err
+			}
 			ctx := cmd.Context()
 			return sess.WithStore(ctx, func(s session.Store) error {
 				if !sess.IsFile() {
@@ -81,6 +87,7 @@ socket. Use an SSH tunnel to reach it from another machine.`,
 	flags.StringVar(&f.listen, "listen", defaultListen, "loopback `ADDRESS` to listen on; port 0 picks a free port")
 	flags.StringVar(&f.unix, "unix", "", "listen on the Unix socket at `PATH` instead")
 	flags.StringVar(&f.tokenFile, "token-file", "", "`FILE` with the access token (default: holdfast/token in your config directory)")
+	status.MaxWaitFlag(flags, &f.maxWait)
 	flags.IntVar(&f.connections, "max-connections", web.DefaultMaxConnections, "accept `N` connections at once; half may wait for messages")
 	flags.BoolVar(&f.metricsOpen, "metrics-open", false, "serve /metrics without the token")
 	flags.DurationVar(&f.collectEvery, "collect-every", 0, "free a file store's disk space at start, at this interval and when it runs short")
@@ -129,7 +136,7 @@ func serve(ctx context.Context, sess *session.Session, s, reader session.Store, 
 	}
 	server := web.New(web.Config{
 		Store: s, Reader: reader, Token: token, MetricsOpen: f.metricsOpen, MaxConnections: f.connections,
-		Location: sess.Location(), RecoverCommand: sess.Suggest("holdfast recover {store}"),
+		Location: sess.Location(), StoreFlags: sess.StoreFlags(), MaxWait: f.maxWait,
 		Classify: func(err error) (string, int) {
 			k := clierr.KindOf(err)
 			return k.Code, k.Exit

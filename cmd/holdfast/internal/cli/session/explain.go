@@ -33,6 +33,10 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) // the exact command follows
 	}
 	switch {
+	case k.Err == queue.ErrFlowFailed:
+		text += " (" + sess.Suggest("holdfast cancel %s %s {store}", f.Queue, f.ID) + ")"
+	case k.Err == queue.ErrChildLost:
+		text += "; should the parent run anyway?"
 	case k.Err == holdfast.ErrImporting:
 		text += "; finish or abandon the v1 import first"
 	case sess.isV1Directory(k):
@@ -49,11 +53,31 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 		}
 		text, run = text+more, sess.NextCommand(k, f)
 	}
-	if advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err)); advice != "" {
-		if advice == clierr.NoRepair && !sess.IsFile() {
-			advice = "this cannot be repaired; restore a backup of the database"
-		}
+	if advice := sess.advice(err, k, f); advice != "" {
 		text, run = text+"; "+advice, ""
 	}
 	return text, run
+}
+
+// Outage returns the health finding for a store that cannot be opened.
+func (sess *Session) Outage(err error) queue.Finding {
+	k, f := clierr.KindOf(err), clierr.DetailsOf(err)
+	text, run := sess.explain(err, k, f)
+	finding := queue.Finding{Code: queue.FindingUnavailable, Severity: queue.Outage}
+	advice := sess.advice(err, k, f)
+	finding.Detail = strings.TrimSuffix(text, "; "+advice)
+	finding.Remedy = cmp.Or(advice, "correct what the error names")
+	if run != "" {
+		finding.Remedy = "run " + sess.redact(run)
+	}
+	return finding
+}
+
+// advice returns the remedy for an error that no command fixes, or "".
+func (sess *Session) advice(err error, k clierr.Kind, f clierr.Details) string {
+	advice := cmp.Or(f.Advice, clierr.AdviceFor(k, err))
+	if advice == clierr.NoRepair && !sess.IsFile() {
+		return "this cannot be repaired; restore a backup of the database"
+	}
+	return advice
 }

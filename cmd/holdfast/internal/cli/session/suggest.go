@@ -40,7 +40,7 @@ func (sess *Session) Suggest(template string, values ...any) string {
 	for words := strings.Fields(template); len(words) > 0; words = words[1:] {
 		switch word := words[0]; {
 		case word == "{store}":
-			add(&options, sess.storeArgs())
+			add(&options, sess.StoreFlags())
 		case strings.HasPrefix(word, "--") && len(words) > 1 && strings.Contains(words[1], "%s"):
 			words = words[1:]
 			for _, v := range next() {
@@ -88,8 +88,8 @@ func (sess *Session) Repeat(operands []string, set ...string) string {
 	return sess.Suggest(template+" {store}", values...)
 }
 
-// storeArgs returns the flags that select the store, without any password.
-func (sess *Session) storeArgs() string {
+// StoreFlags returns the flags that select the store, without any password.
+func (sess *Session) StoreFlags() string {
 	flag, where := "--store ", display.ShellQuote(sess.Location())
 	switch raw := sess.URL.Raw(); {
 	case sess.IsFile() && (sess.DirFlag != "" || sess.StoreFlag+sess.Env("HOLDFAST_STORE") == ""):

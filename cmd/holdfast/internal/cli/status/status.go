@@ -30,7 +30,7 @@ func Command(sess *session.Session) *cobra.Command {
 		Long: `Count the messages in the given queues, or in all queues. PENDING is the sum of
 READY, SCHEDULED and BLOCKED. OVERDUE counts processing messages whose lease has
 expired. A queue is COMPLETE when nothing is pending or processing, even if some
-messages failed.
+messages failed. To learn why messages are not running, use "holdfast health".
 
 --watch adds the age of the oldest message and the number of messages entering
 and leaving each queue per second.`,

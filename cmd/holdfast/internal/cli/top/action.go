@@ -55,6 +55,9 @@ func (l *liveStore) do(ctx context.Context, d action) (notice string, err error)
 	switch {
 	case err == nil:
 		return notice, nil
+	case errors.Is(err, queue.ErrChildLost):
+		run := l.sess.NextCommand(clierr.KindOf(err), clierr.Details{FailedName: d.entry.FailedName, Namespace: d.entry.Namespace})
+		return "", fmt.Errorf("%w; to run the parent anyway: %s", queue.ErrChildLost, run)
 	case clierr.TimedOut(err):
 		_, who := l.sess.LockHolder(ctx)
 		return "", fmt.Errorf("store busy for %s%s; nothing was changed", actionTimeout, who)

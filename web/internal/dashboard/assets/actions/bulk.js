@@ -36,9 +36,14 @@ const operations = [
 const summary = (operation, { done, skipped, remaining }) =>
   `${operation.past} ${number(done)} of ${plural(done + skipped + remaining, "message")}`;
 
+const childLost =
+  "a required child was cancelled or purged. To run such a parent anyway, open it and choose “Run without children”.";
+
 function Progress({ progress: { done, skipped, remaining, reasons } }) {
-  const reason = ({ count, failed_name, message }) => html`
-    <p class="notice warning">${`Skipped ${number(count)}, such as ${failed_name}: ${message}`}</p>
+  const reason = ({ code, count, failed_name, message }) => html`
+    <p class="notice warning">
+      ${`Skipped ${number(count)}, such as ${failed_name}: ${code === "child_lost" ? childLost : message}`}
+    </p>
   `;
   return html`
     <progress aria-label="Progress" value=${done + skipped} max=${done + skipped + remaining} />

@@ -41,9 +41,28 @@ const actions = [
     },
   },
   {
+    label: "Cancel flow",
+    title: "Cancel this failed parent?",
+    danger: true,
+    applies: (entry) => entry.state === "failed" && entry.children,
+    text: "It is deleted, and its unfinished descendants are cancelled. This cannot be undone.",
+    run: (entry) => post("cancel", refOf(entry)).then(() => "Cancelled the flow."),
+  },
+  {
+    label: "Run without children",
+    title: "Run this parent although a required child is missing?",
+    danger: true,
+    applies: (entry) => entry.state === "failed" && entry.lost_child,
+    text: "A required child was cancelled or purged, so its work was not done. Continue only if the parent is safe to run without it.",
+    run: (entry) =>
+      post("reprocess", { ...failureOf(entry), without_children: true }).then(
+        () => "Returned the message to its queue.",
+      ),
+  },
+  {
     label: "Reprocess",
     title: "Reprocess this message?",
-    applies: (entry) => entry.state === "failed",
+    applies: (entry) => entry.state === "failed" && !entry.lost_child,
     text: "It returns to its old position in the queue, and its failure count is reset.",
     run: (entry) =>
       post("reprocess", failureOf(entry)).then(() => "Returned the message to its queue."),

@@ -6,6 +6,7 @@ import { logOut } from "../lib/session.js";
 import { inScope, sum } from "../lib/status.js";
 import { toggleTheme } from "../lib/theme.js";
 import { openDialog } from "./dialog.js";
+import { HealthBanner } from "./health.js";
 import { Icon, IconButton } from "./icon.js";
 import { focusMain, Help, useShortcuts } from "./keyboard.js";
 import { Badge } from "./text.js";
@@ -94,11 +95,6 @@ function Freshness({ error }) {
   `;
 }
 
-const advice = ({ owner }) =>
-  `${owner?.pid ? `Process ${owner.pid}` : "A writer"} holds the store's lock or died during a commit. ` +
-  "This page shows the last commit. If the process is suspended, resume it. " +
-  "If it has died, run “holdfast recover” with the same --store as the server.";
-
 export function Shell({ view, queue, status, children }) {
   useShortcuts();
   useLayoutEffect(() => {
@@ -128,12 +124,7 @@ export function Shell({ view, queue, status, children }) {
       </div>
     </header>
     <main tabindex="-1" class=${status.error ? "outdated" : ""}>
-      ${
-        status.data?.stuck &&
-        html`
-          <p class="notice warning" role="alert" data-code="unconfirmed">${advice(status.data)}</p>
-        `
-      }
+      <${HealthBanner} />
       ${children}
     </main>
   `;

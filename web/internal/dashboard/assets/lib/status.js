@@ -12,9 +12,7 @@ async function load(path, params, signal) {
   const status = await get(path, params, AbortSignal.any([signal, AbortSignal.timeout(20000)]));
   const time = Date.parse(status.now);
   setServerTime(time);
-  // A busy writer can leave a single read unconfirmed.
-  const stuck = !status.confirmed && !samples.at(-1)?.confirmed;
-  samples.push({ time, confirmed: status.confirmed, queues: status.queues });
+  samples.push({ time, queues: status.queues });
   while (samples[1]?.time < time - rateWindow) samples.shift();
 
   const minutes = (time - samples[0].time) / 60000;
@@ -32,7 +30,7 @@ async function load(path, params, signal) {
       completedRate: rate("completed"),
     };
   });
-  return { ...status, stuck, queues };
+  return { ...status, queues };
 }
 
 /** Polls the store's status. Its queues are an array, with names and rates per minute. */

@@ -4,13 +4,13 @@ import { Empty, Loaded } from "../components/feedback.js";
 import { Flow } from "../components/flow.js";
 import { Outcomes, StateBadge } from "../components/message-table.js";
 import { Card } from "../components/page.js";
-import { Facts, Name } from "../components/text.js";
+import { Facts, Name, Time } from "../components/text.js";
 import { getText } from "../lib/api.js";
 import { bytes, dateTime, number, relative } from "../lib/format.js";
 import { html, useTitle } from "../lib/html.js";
 import { members } from "../lib/json.js";
 import { useResource } from "../lib/resource.js";
-import { link, refOf } from "../lib/router.js";
+import { link, messageLink, refOf } from "../lib/router.js";
 
 async function load(...request) {
   const text = await getText(...request);
@@ -63,6 +63,28 @@ function factsOf(message) {
   };
 }
 
+function Blocker({ blocker: { reason, waiting_for, message, until } }) {
+  return html`
+    <p class="notice blocker" data-blocker=${reason}>
+      ${`Waiting for ${waiting_for}. `}
+      ${
+        until &&
+        html`
+          ${"That ends "}
+          <${Time} value=${until} />
+          ${". "}
+        `
+      }
+      ${
+        message &&
+        html`
+          <a href=${messageLink(message)}>${`Open ${message.id}`}</a>
+        `
+      }
+    </p>
+  `;
+}
+
 function Details({ message }) {
   const { id, state, entry, ancestors, others } = message;
   const error = message.error ?? entry?.last_error;
@@ -76,6 +98,12 @@ function Details({ message }) {
     ? "The payload is damaged and cannot be shown."
     : `This message was ${state === "failed" ? "purged" : state}, so its payload and headers are no longer stored.`;
   return html`
+    ${
+      entry?.blocker &&
+      html`
+        <${Blocker} blocker=${entry.blocker} />
+      `
+    }
     <div class="details">
       <div class="stack">
         ${

@@ -5,7 +5,7 @@ import { Filter, Heading, matches } from "../components/page.js";
 import { actionsTitle, paginate, Table } from "../components/table.js";
 import { Facts, Name, Time } from "../components/text.js";
 import { getText, post } from "../lib/api.js";
-import { dateTime, duration } from "../lib/format.js";
+import { dateTime, duration, number } from "../lib/format.js";
 import { html } from "../lib/html.js";
 import { members } from "../lib/json.js";
 import { useResource } from "../lib/resource.js";
@@ -25,6 +25,8 @@ function Details({ schedule }) {
     Runs: timing(schedule),
     "Next run": schedule.next && dateTime(schedule.next),
     "Missed runs": schedule.skip_missed ? "Skipped" : "Combined into one",
+    "If one is waiting": schedule.keep_all ? "Keep every run" : "Skip the new run",
+    "Skipped runs": number(schedule.skipped),
   };
   return html`
     <${Dialog} title=${schedule.name}>
@@ -70,6 +72,11 @@ const columns = [
     cell: (schedule) => html`
       <code>${timing(schedule)}</code>
     `,
+  },
+  {
+    title: "Skipped",
+    class: "wide short",
+    cell: ({ keep_all, skipped }) => (keep_all && !skipped ? "Keeps all" : number(skipped)),
   },
   {
     title: "Next run",
