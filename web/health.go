@@ -54,7 +54,8 @@ func (s *Server) checkHealth(maxAge time.Duration) queue.Health {
 func (s *Server) runCheck(c *healthCheck) {
 	ctx, cancel := context.WithDeadline(s.ending, c.deadline)
 	defer cancel()
-	report, err := s.Reader.Health(ctx, queue.HealthOptions{MaxWait: s.MaxWait})
+	// Unlike Reader, Store can tell whether writes are possible.
+	report, err := s.Store.Health(ctx, queue.HealthOptions{MaxWait: s.MaxWait})
 	if err != nil {
 		report = noAnswer(err)
 	}
