@@ -170,3 +170,33 @@ func TestErrorsNameTheField(t *testing.T) {
 	s.expect("status", "", `"revision":0`)
 	s.expect("enqueue-flow", nested(queue.MaxFlowDepth))
 }
+
+func TestUniqueWhileLive(t *testing.T) {
+	s := newFixture(t)
+	const body = `{"queue":"q","payload":1,"unique":"u","unique_for_ms":0}`
+	s.expect("enqueue", body)
+	status, text := s.post("/v1/enqueue", body)
+	refused(t, status, text, 409, "duplicate")
+	s.expect("ack", s.take()+"}")
+	s.expect("enqueue", body)
+}
+
+func TestReleaseOfAnUnhandledKind(t *testing.T) {
+	s := newFixture(t)
+	s.expect("enqueue", `{"queue":"q","id":"a","payload":1,"kind":"resize"}`)
+	s.expect("release", s.take()+`,"unhandled":true,"delay_ms":60000}`)
+	s.expect("message?queue=q&id=a", "", `"blocker":{"reason":"unhandled_kind"`, `"returned":"unhandled"`)
+}
+
+func TestSkippedTicks(t *testing.T) {
+	withFakeClock(t, func(t *testing.T, s *fixture) {
+		s.expect("set-periodic", `{"queue":"q","name":"p","every_ms":1000,"message":{"payload":1}}`)
+		s.expect("set-periodic", `{"queue":"all","name":"p","every_ms":1000,"keep_all":true,"message":{"payload":1}}`)
+		for range 3 {
+			time.Sleep(time.Second)
+			s.expect("reap", "{}")
+		}
+		s.expect("periodic?queue=q", "", `"keep_all":false`, `"skipped":2`)
+		s.expect("periodic?queue=all", "", `"keep_all":true`, `"skipped":0`)
+	})
+}

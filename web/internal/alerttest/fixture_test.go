@@ -59,7 +59,7 @@ func onSQLite(f *fixture) {
 
 func onRedis(f *fixture) {
 	f.primary = redistest.Start(f.t, redistest.Options{})
-	f.serve(f.create(f.primary.URL("alerts")), nil)
+	f.serve(f.create(f.primary.URL("alerts")+"&timeout=3s"), nil)
 }
 
 func onReplicatedRedis(f *fixture) {

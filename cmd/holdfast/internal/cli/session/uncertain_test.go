@@ -111,7 +111,7 @@ func TestUncertainChangeIsResolved(t *testing.T) {
 		{"set --queue chat failed_namespace=x rate=1/s", "failed_namespace=x\nretention=0s\nconcurrency=0\nrate=1/1s\n"},
 		{"cancel chat m", "chat m: cancelling\n"},
 		{"run-now chat m", "chat m: due\n"},
-		{"periodic set chat p 1 --every 1s", "QUEUE  NAME  SCHEDULE  NEXT  PAYLOAD\nchat   p     every 1s  -     1\n"},
+		{"periodic set chat p 1 --every 1s", "QUEUE  NAME  SCHEDULE  NEXT  SKIPPED  PAYLOAD\nchat   p     every 1s  -     0        1\n"},
 		{"periodic delete chat p", "deleted chat p\n"},
 		{`enqueue chat --flow {"payload":1}`, "enqueued chat m\n"},
 		{"cursor chat --set 7", "set the cursor of chat to 7\n"},

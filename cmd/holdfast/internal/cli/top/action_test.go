@@ -108,6 +108,16 @@ func TestTopActionsOnChangedTargets(t *testing.T) {
 	}
 }
 
+func TestTopDoesNotRunAParentWithALostChild(t *testing.T) {
+	s := clitest.NewStore(t)
+	s.Must("enqueue", "chat", "--flow", `{"id":"p","payload":0,"children":[{"id":"c","payload":1}]}`)
+	s.Must("cancel", "chat", "c")
+	b := topOn(t, newSession(s.Dir, nil))
+	b.press("3 r y")
+	b.has("holdfast reprocess p")
+	s.Must("failed", "show", "p")
+}
+
 // A refusingStore shows one of everything, and refuses every change.
 type refusingStore struct {
 	session.FileStore
