@@ -114,7 +114,7 @@ func TestTopDoesNotRunAParentWithALostChild(t *testing.T) {
 	s.Must("cancel", "chat", "c")
 	b := topOn(t, newSession(s.Dir, nil))
 	b.press("3 r y")
-	b.has("holdfast reprocess p")
+	b.has("--without-children")
 	s.Must("failed", "show", "p")
 }
 
