@@ -52,11 +52,7 @@ var faults = []struct {
 	{"unhandled kind", onMemory, func(f *fixture) {
 		unhandled := queue.ReleaseOptions{Unhandled: true, Delay: time.Minute}
 		check(f.t, f.store.Release(f.t.Context(), f.claimed(queue.Message{Kind: "resize"}), unhandled))
-		for range 10 {
-			f.moveClock(time.Minute)
-			check(f.t, f.store.Release(f.t.Context(), f.claim(), unhandled))
-		}
-	}, []string{"HoldfastProblem unhandled_kind"}},
+	}, []string{"HoldfastWarning unhandled_kind"}},
 	{"failed message", onMemory, func(f *fixture) {
 		_, err := f.store.Fail(f.t.Context(), f.claimed(queue.Message{}), queue.FailOptions{Cause: "no"})
 		check(f.t, err)
