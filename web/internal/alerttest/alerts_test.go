@@ -3,6 +3,7 @@
 package alerttest
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -81,6 +82,10 @@ var faults = []struct {
 		check(f.t, err)
 		f.t.Cleanup(func() { db.Close() })
 		check(f.t, db.Exec("BEGIN IMMEDIATE"))
+		// A recent write would make the writer look merely slow.
+		past := time.Now().Add(-time.Hour)
+		check(f.t, os.Chtimes(f.path, past, past))
+		check(f.t, os.Chtimes(f.path+"-wal", past, past))
 	}, []string{"HoldfastOutage", "HoldfastProblem stuck_lock"}},
 	{"low space", onRedis, func(f *fixture) {
 		f.primary.Must(f.t, "CONFIG", "SET", "maxmemory", "1")
