@@ -60,8 +60,12 @@ func Find(ctx context.Context, s Reader, st queue.Status, id string) (found []qu
 		} else if !errors.Is(err, queue.ErrNotFailed) {
 			return nil, err
 		}
-		// Within a namespace the cursor is a failed name.
-		p, err := s.ListFailed(ctx, in, queue.ListOptions{After: id + "~"})
+		if !validID {
+			continue
+		}
+		// Within a namespace the cursor is a failed name. This is the first valid one
+		// of the form ID~generation.
+		p, err := s.ListFailed(ctx, in, queue.ListOptions{After: id + "~-"})
 		if err != nil {
 			return nil, err
 		}
