@@ -15,9 +15,9 @@ type HealthOptions struct {
 	Queues []string
 
 	// MaxWait is how long due work may wait for a worker. Ready messages are a
-	// warning after this time, and an expired lease or a due tick is a problem.
-	// Raise it if workers run only now and then. At most [MaxLease]. Zero:
-	// [DefaultMaxWait].
+	// warning after this time, and an expired lease, a due tick or a kind without
+	// a handler is a problem. Raise it if workers run only now and then. At most
+	// [MaxLease]. Zero: [DefaultMaxWait].
 	MaxWait time.Duration
 }
 

@@ -36,8 +36,9 @@ type QueueFacts struct {
 	OverdueSince int64  // the earliest end of an expired lease
 	LeaseAhead   string // ID of a message that was leased while the clock was far ahead
 
-	Unhandled int      // messages that a worker released as unhandled
-	Kinds     []string // of the oldest of them
+	Unhandled      int      // messages that a worker released as unhandled
+	Kinds          []string // of the oldest of them
+	UnhandledSince int64    // the earliest among those
 
 	Bytes, FailedBytes int64
 }
@@ -108,7 +109,9 @@ func (q *queueTx) addUnhandledFacts(out *QueueFacts) {
 	p := prefix(unhandledIndex, q.name)
 	out.Unhandled = q.tx.count(p, end(p))
 	for _, e := range q.tx.entries(p, end(p), min(out.Unhandled, sampleSize)) {
-		if _, m := q.resolve(e); !slices.Contains(out.Kinds, m.meta().Kind) {
+		_, m := q.resolve(e)
+		out.UnhandledSince = earliest(out.UnhandledSince, m.meta().UnhandledSince)
+		if !slices.Contains(out.Kinds, m.meta().Kind) {
 			out.Kinds = append(out.Kinds, m.meta().Kind)
 		}
 	}

@@ -79,7 +79,7 @@ func (j judge) queue(q QueueFacts) {
 			kinds[i] = strconv.Quote(q.Kinds[i])
 		}
 		j.Add(queue.Finding{
-			Code: queue.FindingUnhandledKind, Severity: queue.Warning, Queue: q.Name,
+			Code: queue.FindingUnhandledKind, Severity: j.overdue(q.UnhandledSince), Queue: q.Name, Since: optionalTime(q.UnhandledSince),
 			Detail: fmt.Sprintf("workers had no handler for %s; kinds include %s", counted(q.Unhandled, "message"), strings.Join(kinds, ", ")),
 			Remedy: "start a worker that handles these kinds, or cancel the messages",
 		})

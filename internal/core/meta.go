@@ -19,6 +19,9 @@ type Meta struct {
 	Awaited   bool              `json:"awaited,omitzero"`    // by WaitOutcome
 	Cancelled bool              `json:"cancelled,omitzero"`  // while it was leased
 
+	// UnhandledSince is the first of the latest releases for lack of a handler.
+	UnhandledSince int64 `json:"unhandled_since,omitzero"`
+
 	// Of a child in a flow.
 	Parent   queue.Ref `json:"parent,omitzero"`
 	Position int       `json:"position,omitzero"`

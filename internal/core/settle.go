@@ -78,10 +78,23 @@ func (q *queueTx) release(id string, s Slot, o queue.ReleaseOptions) {
 	if o.Unhandled {
 		m.Returned = unhandled
 	}
+	q.tx.trackUnhandled(&m)
 	q.tx.setDelay(&m, o.Delay)
 	m.Uncounted++
 	q.Counters.Released++
 	q.putSlot(id, s, Slot{s.Pending, &m})
+}
+
+// trackUnhandled starts or ends the time for which no worker has had a handler
+// for m. m must be a copy that was just returned.
+func (tx *Tx) trackUnhandled(m *Message) {
+	var since int64
+	if m.Returned == unhandled {
+		since = earliest(m.meta().UnhandledSince, tx.Now.Millis())
+	}
+	if since != m.meta().UnhandledSince {
+		*m = *m.edited(func(x *Meta) { x.UnhandledSince = since })
+	}
 }
 
 func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, error) {
@@ -100,6 +113,7 @@ func (tx *Tx) retry(r queue.Receipt, o queue.RetryOptions) (queue.Returned, erro
 		return out, nil
 	}
 	m.Returned, m.Lease = retried, nil
+	tx.trackUnhandled(&m)
 	tx.setDelay(&m, o.Delay)
 	q.Counters.Retried++
 	q.putSlot(r.ID, s, Slot{s.Pending, &m})

@@ -39,7 +39,8 @@ function Queue:addUnhandledFacts(out)
   out.Unhandled, out.Kinds = x:count(LAST), {}
   for _, e in ipairs(x:entries('', LAST, min(out.Unhandled, SAMPLE_SIZE))) do
     local _, m = self:resolve(e)
-    local kind = meta(m).Kind or ''
+    local kind, since = meta(m).Kind or '', meta(m).UnhandledSince or 0
+    if since > 0 then out.UnhandledSince = min(out.UnhandledSince or since, since) end
     if not seen[kind] then
       seen[kind] = true
       out.Kinds[#out.Kinds + 1] = kind

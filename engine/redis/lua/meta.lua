@@ -28,6 +28,13 @@ local function edited(m, changes)
   return m
 end
 
+function tx.trackUnhandled(m)
+  local old = meta(m).UnhandledSince or 0
+  local since = 0
+  if m.Returned == 'unhandled' then since = old > 0 and min(old, tx.now) or tx.now end
+  if since ~= old then m.Meta = with(meta(m), {UnhandledSince = since}) end
+end
+
 local function millis(micros)
   return micros and math.ceil(micros / 1000)
 end

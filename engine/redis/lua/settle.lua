@@ -52,6 +52,7 @@ function tx.release(r, o)
   if q:finishIfCancelled(r.ID, s) then return {Cancelled = true} end
   local m = unreaped(s.Claimed)
   m.Returned, m.Lease, m.Uncounted = o.Unhandled and 'unhandled' or 'released', nil, m.Uncounted + 1
+  tx.trackUnhandled(m)
   tx.setDelay(m, o.Delay)
   q:count('Released')
   q:putSlot(r.ID, s, newSlot(s.Pending, m))
@@ -68,6 +69,7 @@ function tx.retry(r, o)
     return out
   end
   m.Returned, m.Lease = 'retried', nil
+  tx.trackUnhandled(m)
   tx.setDelay(m, o.Delay)
   q:count('Retried')
   q:putSlot(r.ID, s, newSlot(s.Pending, m))

@@ -119,11 +119,17 @@ func healthUnhandled(s *fixture) {
 	if detail := s.wantFindings("warning unhandled_kind mail").Findings[0].Detail; !strings.Contains(detail, "resize") {
 		s.Fatalf("the detail %q does not name the kind", detail)
 	}
-	s.Advance(time.Second)
+	began, unhandled := s.Now(), queue.ReleaseOptions{Unhandled: true}
+	s.Advance(queue.DefaultMaxWait)
+	s.must(s.Store.Release(s.ctx, s.running(), unhandled))
+	s.sameTime("since", s.wantFindings("problem unhandled_kind mail").Findings[0].Since, began)
+
 	d := s.take(mail, "a")
 	equal(s, "failures", d.Failures, 0)
 	s.release(d.Receipt, 0)
 	s.wantFindings("")
+	s.must(s.Store.Release(s.ctx, s.running(), unhandled))
+	s.wantFindings("warning unhandled_kind mail")
 }
 
 func healthOptions(s *fixture) {
