@@ -66,7 +66,7 @@ func TestKeysKeepTheirOrder(t *testing.T) {
 	if q := clitest.Decode[status.Line](t, s.Must("status", "--json")).Queues["chat"]; q.Blocked != 2 || q.Processing != 3 {
 		t.Errorf("status: %+v", q)
 	}
-	if got := s.Must("show", "chat", "a2"); !strings.Contains(got, "  state       blocked\n  key         a\n") {
+	if got := s.Must("show", "chat", "a2"); !strings.Contains(got, "  state       blocked\n  waiting for chat/a1, which has the same key\n  key         a\n") {
 		t.Errorf("show: %q", got)
 	}
 	if rows := clitest.Lines(s.Must("ls", "chat")); !strings.HasPrefix(rows[0], "ID  STATE") || !strings.Contains(rows[0], "  KEY  ") || !strings.Contains(rows[2], "  blocked  ") || !strings.Contains(rows[2], "  a    0  ") {

@@ -111,7 +111,7 @@ var Kinds = []Kind{
 	{holdfast.ErrFilesystem, "unsupported_filesystem", ExitRefused, "df {dir}"},
 	{holdfast.ErrDeferred, "deferred", ExitRefused, "holdfast collect {store}"},
 	{queue.ErrReadOnly, "read_only", ExitRefused, FallbackCommand},
-	{holdfast.ErrImporting, "importing", ExitRefused, "holdfast status {queue} {store}"},
+	{queue.ErrImporting, "importing", ExitRefused, "holdfast status {queue} {store}"},
 	{holdfast.ErrNotImporting, "not_importing", ExitRefused, "holdfast status {queue} {store}"},
 
 	{queue.ErrInvalidName, "invalid_name", ExitUsage, "{command} --help"},

@@ -37,7 +37,7 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 		text += " (" + sess.Suggest("holdfast cancel %s %s {store}", f.Queue, f.ID) + ")"
 	case k.Err == queue.ErrChildLost:
 		text += "; should the parent run anyway?"
-	case k.Err == holdfast.ErrImporting:
+	case k.Err == queue.ErrImporting:
 		text += "; finish or abandon the v1 import first"
 	case sess.isV1Directory(k):
 		text += "; this is a v1 queue directory: create a store elsewhere and import it"
