@@ -188,7 +188,7 @@ func (c *healthCheck) addSpace(ctx context.Context, report *core.Report, o queue
 	const collect = "run holdfast collect, or pass --collect-every to work or serve"
 	const deleteOthers = "delete other files on that disk"
 	store, measured := disk.MeasureStore(c.handles)
-	last := "enlarge the disk"
+	last := "enlarge the disk. Finished or deleted messages free their space only after holdfast collect"
 	switch {
 	case !measured:
 		detail += "; the store has too many files to measure here"

@@ -79,7 +79,7 @@ func addReplicas(report *core.Report, server conn.ServerState) {
 	const repair = "restart, continue or replace the missing replicas; or accept weaker durability and lower "
 	switch {
 	case server.Responding < server.Required:
-		f.Detail = fmt.Sprintf("every change waits for %d replicas, but %s has %d connected, of which %d are in sync and respond",
+		f.Detail = fmt.Sprintf("the URL sets replicas=%d, so every change waits, but %s has %d connected, of which %d are in sync and respond",
 			server.Required, server.Addr, server.Connected, server.Responding)
 		f.Remedy = repair + "replicas in every client's URL"
 	case server.LacksReplicas:

@@ -156,8 +156,8 @@ func (db *database) addLowSpace(ctx context.Context, report *core.Report, o queu
 		core.Share{Bytes: inUse - payloads, What: "records, indexes and other tables in the database"},
 		core.Share{Bytes: log, What: "write-ahead log"},
 		core.Share{Bytes: diskUsed - size - log, What: "other files on the disk", Remedy: "delete other files on that disk"})
-	detail := fmt.Sprintf("the database has %s of free pages, and the disk has %s free, of which enqueues leave %s",
-		core.FormatBytes(reusable), core.FormatBytes(diskFree), core.FormatBytes(reservedBytes))
+	detail := fmt.Sprintf("the database has %s of free pages, and the disk has %s free, of which enqueues leave %s, so one of more than about %s is refused",
+		core.FormatBytes(reusable), core.FormatBytes(diskFree), core.FormatBytes(reservedBytes), core.FormatBytes(supply.Free))
 	report.Add(core.LowSpace(supply.Severity(), detail, shares, "enlarge the disk"))
 	return nil
 }

@@ -20,7 +20,9 @@ func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued,
 		case err != nil:
 		case in.IfExists == queue.Keep:
 			return result(owner.ID, owner.Generation, true)
-		case in.IfExists == queue.Refuse || owner.Expires != 0:
+		case owner.Expires != 0:
+			err = uniqueCompleted(name, owner.ID, owner.Expires)
+		case in.IfExists == queue.Refuse:
 			err = uniqueHeld(name, owner.ID)
 		default:
 			in.ID, err = q.replaceOwner(owner, in)

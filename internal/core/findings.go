@@ -81,7 +81,7 @@ func (j judge) queue(q QueueFacts) {
 		j.Add(queue.Finding{
 			Code: queue.FindingUnhandledKind, Severity: j.overdue(q.UnhandledSince), Queue: q.Name, Since: optionalTime(q.UnhandledSince),
 			Detail: fmt.Sprintf("workers had no handler for %s; kinds include %s", counted(q.Unhandled, "message"), strings.Join(kinds, ", ")),
-			Remedy: "start a worker that handles these kinds, or cancel the messages",
+			Remedy: "start a worker that handles these kinds, or cancel the messages; this lists the queue: holdfast ls " + q.Name,
 		})
 	}
 	if q.Bytes+q.FailedBytes > 0 {

@@ -51,17 +51,16 @@ type Share struct {
 
 // PayloadShares returns the shares of live and of failed payloads, and their sum.
 func PayloadShares(usage []Usage) (shares []Share, total int64) {
-	live := payloadShare(usage, "pending and processing", func(u Usage) int64 { return u.Live })
-	live.Remedy = "run workers to finish the pending messages, or delete them with holdfast clear"
-	failed := payloadShare(usage, "failed", func(u Usage) int64 { return u.Failed })
-	failed.Remedy = "reprocess the failed messages, or delete them with holdfast failed purge"
+	live := payloadShare(usage, "pending and processing", "run workers to finish the pending messages, or delete them (holdfast clear %s)", func(u Usage) int64 { return u.Live })
+	failed := payloadShare(usage, "failed", "reprocess the failed messages, or delete them (holdfast failed purge %s --all)", func(u Usage) int64 { return u.Failed })
 	return []Share{live, failed}, live.Bytes + failed.Bytes
 }
 
 // maxNamedQueues is how many queues the description of a Share names.
 const maxNamedQueues = 3
 
-func payloadShare(usage []Usage, state string, size func(Usage) int64) (share Share) {
+// payloadShare fills in remedy with the queue that uses the most.
+func payloadShare(usage []Usage, state, remedy string, size func(Usage) int64) (share Share) {
 	usage = slices.Clone(usage)
 	slices.SortStableFunc(usage, func(a, b Usage) int { return cmp.Compare(size(b), size(a)) })
 	var largest []string
@@ -70,6 +69,9 @@ func payloadShare(usage []Usage, state string, size func(Usage) int64) (share Sh
 		if size(u) > 0 && len(largest) < maxNamedQueues {
 			largest = append(largest, fmt.Sprintf("%s in queue %s", FormatBytes(size(u)), u.Queue))
 		}
+	}
+	if len(usage) > 0 {
+		share.Remedy = fmt.Sprintf(remedy, usage[0].Queue)
 	}
 	share.What = fmt.Sprintf("%s messages (%s)", state, strings.Join(largest, ", "))
 	return share

@@ -26,6 +26,7 @@ func Refusals() map[string]any {
 		"updateRefused":     updateRefused,
 		"batchRefused":      batchRefused,
 		"uniqueHeld":        uniqueHeld,
+		"uniqueCompleted":   uniqueCompleted,
 		"childrenLive":      childrenLive,
 		"childrenFailed":    childrenFailed,
 		"childLost":         childLost,
@@ -43,6 +44,10 @@ func duplicate(name, id, state string) error {
 
 func uniqueHeld(name, id string) error {
 	return fmt.Errorf("%s/%s already has that unique key: %w", name, id, queue.ErrDuplicate)
+}
+
+func uniqueCompleted(name, id string, until int64) error {
+	return fmt.Errorf("%s/%s has completed with that unique key, and keeps it until %s: %w", name, id, timeText(until), queue.ErrDuplicate)
 }
 
 func childrenLive(name, id string, n int) error {

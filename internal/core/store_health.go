@@ -116,8 +116,10 @@ func (r *Report) AddError(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil || errors.Is(err, queue.ErrInvalid) || errors.Is(err, queue.ErrClosed) {
 		return err
 	}
-	remedy := "run holdfast verify and follow its advice"
+	code, remedy := queue.FindingUnavailable, "run holdfast verify and follow its advice"
 	switch {
+	case errors.Is(err, queue.ErrFull):
+		code, remedy = queue.FindingLowSpace, "free some space on the store's disk"
 	case errors.Is(err, queue.ErrUnavailable):
 		remedy = "check that the server is running and can be reached"
 	case errors.Is(err, queue.ErrCopying):
@@ -127,7 +129,7 @@ func (r *Report) AddError(ctx context.Context, err error) error {
 	case errors.Is(err, queue.ErrDenied), errors.Is(err, queue.ErrUnsafe):
 		remedy = "correct the permissions or settings that the error names"
 	}
-	r.Add(queue.Finding{Code: queue.FindingUnavailable, Severity: queue.Outage, Detail: err.Error(), Remedy: remedy})
+	r.Add(queue.Finding{Code: code, Severity: queue.Outage, Detail: err.Error(), Remedy: remedy})
 	return nil
 }
 

@@ -16,7 +16,8 @@ function tx.enqueue(name, message, flow)
   if owner then
     q:checkFailedRoot(owner.ID, owner.Generation)
     if message.IfExists == 'keep' then return kept(name, owner.ID, owner.Generation) end
-    if message.IfExists ~= 'replace' or owner.Expires then refuse('uniqueHeld', name, owner.ID) end
+    if owner.Expires then refuse('uniqueCompleted', name, owner.ID, owner.Expires) end
+    if message.IfExists ~= 'replace' then refuse('uniqueHeld', name, owner.ID) end
     id = q:replaceOwner(owner, message)
   end
   local s = q:slot(id)
@@ -52,9 +53,10 @@ end
 
 function calls.enqueueBatch(name, batch)
   local out, refused = {}, {}
+  local conflicts = {duplicate = true, uniqueHeld = true, uniqueCompleted = true, flowFailed = true}
   for i, message in ipairs(batch) do
     local err, enqueued = catchAbort(tx.enqueue, name, message)
-    if err and err[1] ~= 'duplicate' and err[1] ~= 'uniqueHeld' and err[1] ~= 'flowFailed' then error(err) end
+    if err and not conflicts[err[1]] then error(err) end
     if err then refused[#refused + 1] = {Index = i - 1, Err = err} end
     out[i] = enqueued
   end

@@ -121,7 +121,7 @@ var Kinds = []Kind{
 	{queue.ErrInvalid, "invalid", ExitUsage, "{command} --help"},
 	{queue.ErrFlowFailed, "flow_failed", ExitRefused, "holdfast children {queue} {id} {store}"},
 	{queue.ErrDuplicate, "duplicate", ExitRefused, "holdfast show {queue} {id} {store}"},
-	{queue.ErrFull, "full", ExitRefused, "holdfast collect {store}"},
+	{queue.ErrFull, "full", ExitRefused, "holdfast health {store}"},
 
 	{queue.ErrNotFound, "not_found", ExitNothing, "holdfast ls {queue} {store}"},
 	{queue.ErrLeased, "leased", ExitRefused, "holdfast show {queue} {id} {store}"},
@@ -185,13 +185,13 @@ const NoRepair = "this cannot be repaired; restore a backup into a new directory
 // AdviceFor returns advice to print instead of a command, or "".
 func AdviceFor(k Kind, err error) string {
 	if _, ok := errors.AsType[*holdfast.RecoverySpaceError](err); ok {
-		return "then try again" // collect would need the same recovery
+		return "then try again" // the error already says to free space
 	}
 	switch k.Err {
 	case queue.ErrCorrupt:
 		return NoRepair
 	case queue.ErrUnavailable:
-		return "check the URL and that the server is running"
+		return "check the URL, and that the server and any required replicas are running"
 	}
 	return ""
 }

@@ -132,14 +132,14 @@ func TestWorstExitCode(t *testing.T) {
 	}
 }
 
-func TestFullStoreSuggestsCollectUnlessRecoveryFailed(t *testing.T) {
+func TestFullStoreSuggestsHealthUnlessRecoveryFailed(t *testing.T) {
 	for err, want := range map[error]bool{
 		queue.ErrFull: true,
 		&holdfast.RecoverySpaceError{Err: queue.ErrFull}: false,
 	} {
 		k := KindOf(err)
-		if got := AdviceFor(k, err) == "" && strings.HasPrefix(k.Next, "holdfast collect"); got != want {
-			t.Errorf("%v: suggests collect = %t, want %t", err, got, want)
+		if got := AdviceFor(k, err) == "" && strings.HasPrefix(k.Next, "holdfast health"); got != want {
+			t.Errorf("%v: suggests health = %t, want %t", err, got, want)
 		}
 	}
 }

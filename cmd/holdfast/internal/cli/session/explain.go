@@ -67,7 +67,9 @@ func (sess *Session) Outage(err error) queue.Finding {
 	advice := sess.advice(err, k, f)
 	finding.Detail = strings.TrimSuffix(text, "; "+advice)
 	finding.Remedy = cmp.Or(advice, "correct what the error names")
-	if run != "" {
+	if k.Err == queue.ErrFull {
+		finding.Code, finding.Remedy = queue.FindingLowSpace, "free some space on the store's disk"
+	} else if run != "" {
 		finding.Remedy = "run " + sess.redact(run)
 	}
 	return finding
