@@ -3,6 +3,7 @@
 package simfs
 
 import (
+	"errors"
 	"io/fs"
 	"runtime"
 	"syscall"
@@ -79,4 +80,21 @@ func TestWaitingLockEnds(t *testing.T) {
 	try(t, openRoot(t, d.Process()), fsguard.Shared, false)
 	ok(t, a.Close())
 	try(t, openRoot(t, d.Process()), fsguard.Shared, true)
+}
+
+func TestInterceptedProcessCanStopAndDieWithItsLock(t *testing.T) {
+	d, _, other := store(t)
+	p := d.Process()
+	p.Intercept(func(op fsguard.Op) {
+		if op == fsguard.OpUnlock {
+			try(t, other, fsguard.Exclusive, false) // the disk still serves others
+			p.Kill()
+		}
+	})
+	dir := openRoot(t, p)
+	ok(t, dir.Lock(fsguard.Exclusive))
+	if err := dir.Unlock(); !errors.Is(err, ErrKilled) {
+		t.Errorf("Unlock got %v, want ErrKilled", err)
+	}
+	try(t, other, fsguard.Exclusive, true)
 }

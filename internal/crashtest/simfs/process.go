@@ -21,6 +21,8 @@ type Process struct {
 	uid  uint32
 	dead bool
 	open map[*desc]bool
+
+	before func(fsguard.Op) // nil: none
 }
 
 var _ fsguard.FS = (*Process)(nil)
@@ -54,6 +56,11 @@ func (p *Process) kill() {
 	p.d.wake.Broadcast()
 }
 
+// Intercept makes p call before ahead of each operation. It holds no lock
+// meanwhile, so before may kill p, or block to simulate SIGSTOP while other
+// processes continue. Call Intercept before using p.
+func (p *Process) Intercept(before func(fsguard.Op)) { p.before = before }
+
 // Open counts the descriptors that the process holds.
 func (p *Process) Open() int {
 	p.d.mu.Lock()
@@ -63,6 +70,9 @@ func (p *Process) Open() int {
 
 // do runs body under the disk's lock unless p is dead, and wraps the error.
 func (p *Process) do(op fsguard.Op, name string, body func() error) error {
+	if p.before != nil {
+		p.before(op)
+	}
 	p.d.mu.Lock()
 	defer p.d.mu.Unlock()
 	err := ErrKilled
