@@ -57,6 +57,7 @@ func (g *Group) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	o.hooks = o.hooks.from(ctx)
 	if len(g.sources) == 0 {
 		return fmt.Errorf("the group has no queue; call Add: %w", queue.ErrInvalid)
 	}
