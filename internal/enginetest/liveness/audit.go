@@ -1,0 +1,97 @@
+package liveness
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing/synctest"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// auditEvery is the time between two audits. A stall is noticed up to this much
+// later than the bounds say.
+const auditEvery = 5 * time.Second
+
+func (s *sim) auditFor(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		s.sleep(auditEvery)
+		s.unlocked(synctest.Wait) // so that the store and the ledger stand still
+		if s.recovered() && !s.storeFault.isOutage() {
+			s.auditJobs()
+			s.auditSchedules()
+		}
+	}
+}
+
+// auditUntilSteady goes on until steadyPhase has passed without a crash.
+func (s *sim) auditUntilSteady() {
+	s.auditFor(steadyPhase / 2)
+	for time.Since(s.lastFault) < s.recoveryBound()+steadyPhase && len(s.report.violations) == 0 {
+		s.auditFor(auditEvery)
+	}
+}
+
+// auditJobs checks that every live job is running or has a reason to wait.
+func (s *sim) auditJobs() {
+	now := time.Now()
+	for _, j := range s.jobs {
+		if !j.owed || j.excused.After(now) {
+			continue
+		}
+		if j.running > 0 {
+			j.excused = now
+			continue
+		}
+		e, live := s.show(j)
+		if !live {
+			continue
+		}
+		wait, why := s.explain(j, e)
+		if why == "" {
+			j.excused = now.Add(min(wait, recheckEvery))
+		} else if waited := now.Sub(j.excused); waited > auditEvery+wakeBound {
+			s.violate(ruleWaiting, j.name, "%s for %v with the blocker %+v, but %s", e.State, waited.Round(time.Second), e.Blocker, why)
+		}
+	}
+}
+
+// recheckEvery is how long the audit relies on a reason that lasts.
+const recheckEvery = 10 * time.Minute
+
+// show returns the stored form of j. If j is not live, it tells the ledger why.
+func (s *sim) show(j *job) (e queue.Entry, live bool) {
+	ctx, store := context.Background(), s.observer.handle.Store
+	entries, err := store.Show(ctx, j.ref.Queue, j.ref.ID)
+	if !errors.Is(err, queue.ErrNotFound) {
+		s.must(err)
+	}
+	i := slices.IndexFunc(entries, func(e queue.Entry) bool { return s.jobOf(e.Ref(), e.Payload) == j })
+	if i >= 0 {
+		return entries[i], true
+	}
+	outcome, err := store.Outcome(ctx, j.ref)
+	s.must(err)
+	if outcome.State == queue.Failed {
+		s.failed(j, outcome.Error)
+	} else {
+		s.vanished(j)
+	}
+	return e, false
+}
+
+// find returns the job of a live message, which the audit watches from then on.
+func (s *sim) find(ref queue.Ref) (*job, queue.Entry) {
+	entries, _ := s.observer.handle.Store.Show(context.Background(), ref.Queue, ref.ID) // none on an error
+	for _, e := range entries {
+		if e.Generation == ref.Generation {
+			j := s.jobOf(ref, e.Payload)
+			if !j.owed {
+				s.owe(j)
+			}
+			return j, e
+		}
+	}
+	return nil, queue.Entry{}
+}

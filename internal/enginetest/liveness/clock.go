@@ -1,0 +1,125 @@
+package liveness
+
+import (
+	"sync"
+	"time"
+
+	"example.com/holdfast/internal/core"
+)
+
+// recomputeBeyond is how far ahead a tick or back-off must have been set for
+// the store to compute it again. The simulation's jumps stay well clear of it on
+// either side, so that the expected behavior is never in doubt.
+const recomputeBeyond = 3 * time.Hour
+
+// A clock is the wall clock and boot clock of the simulated machine. The
+// monotonic clock is that of synctest.
+type clock struct {
+	began  time.Time // on the monotonic clock
+	bootID string    // empty: leases depend on the wall clock
+
+	mu     sync.Mutex
+	asleep time.Duration // total time that the machine was suspended
+	wrong  time.Duration // error of the wall clock
+	left   []reading     // just before each change of wrong
+}
+
+// A reading is a time of the wall clock with its error.
+type reading struct {
+	wall  time.Time
+	wrong time.Duration
+}
+
+func (r reading) farAhead() bool { return r.wrong > recomputeBeyond }
+
+var epoch = time.Date(2026, time.January, 24, 23, 40, 0, 0, time.UTC)
+
+func (c *clock) instant() core.Instant {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := core.Instant{Wall: c.readLocked().wall, BootID: c.bootID}
+	if c.bootID != "" {
+		now.Boot = time.Since(c.began) + c.asleep
+	}
+	return now
+}
+
+func (c *clock) readLocked() reading {
+	return reading{epoch.Add(time.Since(c.began) + c.asleep + c.wrong), c.wrong}
+}
+
+func (c *clock) read() reading {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.readLocked()
+}
+
+func (c *clock) now() time.Time { return c.read().wall }
+
+// suspend simulates a sleep of the machine, which the monotonic clock omits.
+func (c *clock) suspend(d time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.asleep += d
+}
+
+// setWrong sets the error of the wall clock. Zero corrects it.
+func (c *clock) setWrong(by time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.left = append(c.left, c.readLocked())
+	c.wrong = by
+}
+
+// to1970 returns the error of a machine that has just booted without a clock.
+func (c *clock) to1970() time.Duration {
+	r := c.read()
+	return r.wrong + time.Unix(30, 0).Sub(r.wall)
+}
+
+// watch returns a function that reports the latest reading since the call. No
+// store call in between can have used a later time.
+func (c *clock) watch() (latest func() reading) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	from := len(c.left)
+	return func() reading {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		last := c.readLocked()
+		for _, r := range c.left[from:] {
+			if r.wall.After(last.wall) {
+				last = r
+			}
+		}
+		return last
+	}
+}
+
+// waitsOut returns the latest time that the clock has shown, apart from the
+// times that were far ahead. The store waits for the clock to reach it again.
+func (c *clock) waitsOut() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var last time.Time
+	for _, r := range c.left {
+		if !r.farAhead() {
+			last = later(last, r.wall)
+		}
+	}
+	return last
+}
+
+// wentBack reports whether the clock has ever been set.
+func (c *clock) wentBack() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.left) > 0
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

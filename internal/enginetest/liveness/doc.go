@@ -1,0 +1,2 @@
+// Package liveness simulates workers and producers under faults.
+package liveness

@@ -1,0 +1,181 @@
+package liveness
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"example.com/holdfast/queue"
+)
+
+// indefinitely is the wait behind a permanent fault. checkHealth asserts that
+// the health report names each of them.
+const indefinitely = 100 * year
+
+// explain checks the reason that Show gives for the waiting of j against the
+// ledger. It returns how long the reason is sure to last, which may be zero, or
+// why it is no reason.
+func (s *sim) explain(j *job, e queue.Entry) (wait time.Duration, objection string) {
+	j.behind = nil
+	if s.storeFault == diskFull {
+		return indefinitely, ""
+	}
+	if e.State == queue.Processing {
+		return s.explainLease(j, e)
+	}
+	switch b := e.Blocker; b.Reason {
+	case queue.BlockedBySchedule:
+		return s.explainDelay(b.Until, j.due)
+	case queue.BlockedByBackoff:
+		return s.explainDelay(b.Until, s.backoffLimit(j))
+	case queue.BlockedByKind:
+		return s.explainKind(j, e)
+	case queue.BlockedByPause:
+		if !s.paused || j.queue != pausedQueue {
+			return 0, "the queue is not paused"
+		}
+		return indefinitely, ""
+	case queue.BlockedByRate:
+		return s.explainRate(j, b)
+	case queue.BlockedByWorkers:
+		return s.explainWorkers(j)
+	case queue.BlockedByGeneration, queue.BlockedByChildren, queue.BlockedByKey, queue.BlockedByConcurrency, queue.BlockedByPriority:
+		return s.explainBehind(j, b)
+	}
+	return 0, "no fault has that effect"
+}
+
+func (s *sim) explainLease(j *job, e queue.Entry) (time.Duration, string) {
+	switch c := j.claim; {
+	case c != nil && c.attempt == e.Attempts && c.process.alive():
+		if c.suspect && c.process.running > 0 {
+			return 0, "" // it waits for its turn to run alone
+		}
+		return 0, c.process.name + " neither runs nor settles it"
+	case s.unconsumed(j.queue):
+		return indefinitely, ""
+	case e.Deadline.Sub(s.clock.now()) > 0 && !e.Overdue && s.clock.wentBack():
+		// The store never shortens a lease. See leaseAhead for the report.
+		return e.Deadline.Sub(s.clock.now()) + s.recoveryBound(), ""
+	}
+	return 0, "its worker is dead and nobody reaps it"
+}
+
+// explainDelay accepts a due time that is not later than limit.
+func (s *sim) explainDelay(until, limit time.Time) (time.Duration, string) {
+	switch now := s.clock.now(); {
+	case !until.After(now):
+		return 0, "that time has passed"
+	case until.After(limit.Add(time.Millisecond)) && s.storeFault != clockIn1970 && s.storeFault != noWorkers:
+		return 0, fmt.Sprintf("it is now %v, and it must be due by %v", now, limit)
+	default:
+		return until.Sub(now), ""
+	}
+}
+
+// backoffLimit returns the latest end of a retry or snooze delay of j.
+func (s *sim) backoffLimit(j *job) time.Time {
+	if j.redoneDelay == 0 {
+		return j.backoffEnds
+	}
+	return later(j.backoffEnds, s.correctedBy().Add(j.redoneDelay))
+}
+
+// correctedBy returns the latest time from which the store may have computed a
+// tick or back-off again.
+func (s *sim) correctedBy() time.Time {
+	return later(s.clock.waitsOut(), s.lastFaultWall.Add(s.recoveryBound()))
+}
+
+func (s *sim) explainKind(j *job, e queue.Entry) (time.Duration, string) {
+	switch {
+	case j.message.Kind == orphanKind:
+		return indefinitely, ""
+	case j.message.Kind != newKind:
+		return 0, "every worker handles its kind"
+	case e.NotBefore.After(s.clock.now()):
+		return s.explainDelay(e.NotBefore, s.backoffLimit(j))
+	}
+	return s.explainWorkers(j)
+}
+
+func (s *sim) explainRate(j *job, b queue.Blocker) (time.Duration, string) {
+	window, now := s.limits.Per*17/16+time.Millisecond, s.clock.now()
+	claims := 0
+	for _, at := range s.limitedClaims {
+		if now.Sub(at) <= window {
+			claims++
+		}
+	}
+	if j.queue != limitedQueue || s.limits.Rate == 0 || claims < s.limits.Rate {
+		return 0, fmt.Sprintf("the queue has had only %d recent claims", claims)
+	}
+	return s.explainDelay(b.Until, now.Add(window))
+}
+
+// explainWorkers accepts that no worker has a slot for j.
+func (s *sim) explainWorkers(j *job) (time.Duration, string) {
+	if s.unconsumed(j.queue) {
+		return indefinitely, ""
+	}
+	for _, v := range s.services {
+		handles := slices.Contains(v.queues, j.queue) && !(v.old && j.message.Kind == newKind)
+		if handles && !s.busy(v) {
+			return 0, v.process.name + " has a free slot"
+		}
+	}
+	return 0, ""
+}
+
+// busy reports whether v is running as many handlers as it may.
+func (s *sim) busy(v *service) bool {
+	p := v.process
+	runsAlone := func(j *job) bool {
+		return j.claim != nil && j.claim.process == p && j.claim.suspect && !j.claim.settled
+	}
+	return p.running == v.concurrency || p.running > 0 && slices.ContainsFunc(s.jobs, runsAlone)
+}
+
+func (s *sim) unconsumed(name string) bool {
+	return !slices.ContainsFunc(s.services, func(v *service) bool { return !v.retired && slices.Contains(v.queues, name) })
+}
+
+// explainBehind accepts another live message as the reason, if it can block j.
+// That message needs a reason in its turn, so the chain ends at a running
+// message, a due time or a permanent fault unless it is a cycle.
+func (s *sim) explainBehind(j *job, b queue.Blocker) (time.Duration, string) {
+	other, e := s.find(b.Message)
+	if other == nil {
+		return 0, "that message is not live"
+	}
+	var blocks bool
+	switch sameQueue := other.queue == j.queue; b.Reason {
+	case queue.BlockedByGeneration:
+		blocks = sameQueue && other.ref.ID == j.ref.ID
+	case queue.BlockedByChildren:
+		blocks = other.parent == j
+	case queue.BlockedByKey:
+		blocks = sameQueue && j.message.Key != "" && other.message.Key == j.message.Key
+	case queue.BlockedByConcurrency:
+		blocks = sameQueue && e.State == queue.Processing && s.atConcurrencyLimit(j.queue)
+	case queue.BlockedByPriority:
+		blocks = sameQueue && e.State == queue.Ready && other.message.Priority > j.message.Priority
+	}
+	if !blocks {
+		return 0, other.name + " cannot block it in that way"
+	}
+	for next := other; next != nil; next = next.behind {
+		if next == j {
+			return 0, other.name + " waits for it in turn"
+		}
+	}
+	j.behind = other
+	if b.Reason == queue.BlockedByConcurrency && s.limits.Concurrency > 1 {
+		return 0, "" // another slot may become free first
+	}
+	return max(time.Until(other.excused), 0), ""
+}
+
+func (s *sim) atConcurrencyLimit(name string) bool {
+	return name == limitedQueue && s.limits.Concurrency > 0 && s.status().Queues[name].Processing >= uint64(s.limits.Concurrency)
+}

@@ -1,0 +1,151 @@
+package liveness
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"example.com/holdfast/queue"
+	"example.com/holdfast/worker"
+)
+
+// A job is one generation of a message: what its handler does, and what the
+// ledger knows about it.
+type job struct {
+	name    string // for the trace
+	queue   string
+	message queue.Message
+
+	takes     time.Duration // of each attempt
+	errors    uint64        // attempts that return an error before one succeeds
+	snooze    time.Duration // returned by the first attempt
+	broken    bool          // the next attempt fails the message
+	crashes   int           // attempts that kill their process
+	followUp  *job
+	oversized bool // followUp does not fit in any call
+
+	ignoresCancel bool // the handler takes its full time
+	witness       bool // it shows a permanent fault, so nobody cancels it
+
+	parent   *job
+	children []*job
+	optional bool
+
+	schedule *schedule // if it is a tick
+
+	entry
+}
+
+// forever is the crashes of a poison message.
+const forever = 1 << 30
+
+// A payload names the job or, for a tick, the schedule.
+type payload struct {
+	Job      int    `json:"job,omitzero"`      // index in ledger.jobs, plus 1
+	Schedule int    `json:"schedule,omitzero"` // index in ledger.schedules, plus 1
+	Padding  string `json:"padding,omitzero"`
+}
+
+func (p payload) encode() []byte {
+	data, _ := json.Marshal(p) // cannot fail
+	return data
+}
+
+// newJob returns a healthy job whose payload has about size bytes.
+func (s *sim) newJob(queueName string, takes time.Duration, size int) *job {
+	number := len(s.jobs) + 1
+	j := &job{name: fmt.Sprintf("job%d", number), queue: queueName, takes: takes}
+	j.message.ID = j.name
+	j.message.Payload = payload{Job: number, Padding: strings.Repeat("x", size)}.encode()
+	s.jobs = append(s.jobs, j)
+	return j
+}
+
+// jobOf returns the job of a stored message. A tick gets one when it is first seen.
+func (s *sim) jobOf(ref queue.Ref, data []byte) *job {
+	if j := s.generations[ref.Generation]; j != nil {
+		return j
+	}
+	var p payload
+	s.must(json.Unmarshal(data, &p))
+	var j *job
+	if p.Schedule != 0 {
+		j = s.newTick(s.schedules[p.Schedule-1], ref.ID)
+	} else {
+		j = s.jobs[p.Job-1]
+	}
+	s.accepted(j, ref)
+	return j
+}
+
+func (s *sim) handler(p *process) worker.Handler[json.RawMessage] {
+	return func(ctx context.Context, m *queue.Received[json.RawMessage]) (err error) {
+		if !p.proceed() {
+			return queue.ErrClosed
+		}
+		s.locked(func() { err = s.attempt(ctx, p, m) })
+		return err
+	}
+}
+
+func (s *sim) attempt(ctx context.Context, p *process, m *queue.Received[json.RawMessage]) error {
+	j := s.jobOf(m.Receipt.Ref(), m.Payload)
+	s.started(j)
+	p.running++
+	j.running++
+	takes := j.takes + s.latency(p, m.Fence)
+	if j.ignoresCancel {
+		ctx = context.WithoutCancel(ctx)
+	}
+	s.unlocked(func() {
+		select {
+		case <-time.After(takes):
+		case <-ctx.Done():
+		case <-p.ctx.Done():
+		}
+		p.proceed()
+	})
+	p.running--
+	j.running--
+	j.excuseUntil(time.Now())
+
+	switch {
+	case !p.alive():
+		return queue.ErrClosed
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case j.crashes > 0:
+		s.crash(p, j, m.Expiries)
+		return queue.ErrClosed
+	case j.broken:
+		j.broken = false
+		j.mayFail = true
+		return worker.Fail(errors.New("broken"))
+	case m.Failures < j.errors:
+		return errors.New("try again")
+	case j.snooze > 0:
+		delay := j.snooze
+		j.snooze = 0
+		return worker.Snooze(delay)
+	case j.followUp != nil:
+		m.OnAck(queue.EnqueueChange{Queue: j.followUp.queue, Message: j.followUp.message})
+	}
+	return nil
+}
+
+// crash kills the process that runs j.
+func (s *sim) crash(p *process, j *job, expiries uint64) {
+	s.note(aboutFaults, "%s crashes %s", j.name, p.name)
+	j.crashes--
+	j.mayFail = true
+	if expiries >= s.retry.MaxExpiries {
+		s.violate(ruleRepeated, j.name, "it still crashes workers after %d expiries", expiries)
+		j.crashes = 0 // or the simulation would never end
+	}
+	p.crashed = true
+	p.kill()
+	s.disturb()
+}
