@@ -17,8 +17,7 @@ type faults struct {
 	lastRisk      time.Time // the latest time at which a live worker may have missed a renewal
 	risks         int       // faults in progress that can have that effect
 
-	jumpedFar  bool // the clock has been wrong by more than recomputeBeyond
-	diskFilled bool // other programs have filled the disk at some time
+	jumpedFar bool // the clock has been wrong by more than recomputeBeyond
 
 	permanentFaults
 }
@@ -179,7 +178,6 @@ func (s *sim) setPaused(paused bool) {
 // meanwhile, and then gives it back.
 func (s *sim) fillDisk(r dice) {
 	defer s.risk()()
-	s.diskFilled = true
 	for _, free := range []uint64{MinFreeBytes / 2, r.Uint64N(16 << 10), 0, 0} {
 		s.setFree(free)
 		s.sleep(r.between(0, 30*time.Second))

@@ -118,8 +118,7 @@ func (s *sim) expectStoreFindings(e expectation) {
 // expectJobFindings adds the findings that a live job calls for.
 func (s *sim) expectJobFindings(e expectation, j *job, aged bool) {
 	if j.message.Kind != "" && j.claim != nil {
-		released := !j.claim.unhandled.IsZero()
-		e.add(queue.FindingUnhandledKind, j.queue, aged && released && j.message.Kind == orphanKind)
+		e.add(queue.FindingUnhandledKind, j.queue, aged && j.claim.unhandled && j.message.Kind == orphanKind)
 	}
 	if s.storeFault.isOutage() {
 		e.add(queue.FindingClock, j.queue, false)

@@ -140,7 +140,7 @@ func (s *sim) attempt(ctx context.Context, p *process, m *queue.Received[json.Ra
 func (s *sim) crash(p *process, j *job, expiries uint64) {
 	s.note(aboutFaults, "%s crashes %s", j.name, p.name)
 	j.crashes--
-	j.mayFail = true
+	j.mayFail = j.mayFail || expiries+1 >= s.retry.MaxExpiries
 	if expiries >= s.retry.MaxExpiries {
 		s.violate(ruleRepeated, j.name, "it still crashes workers after %d expiries", expiries)
 		j.crashes = 0 // or the simulation would never end

@@ -16,7 +16,6 @@ type ledger struct {
 
 	limitedClaims []time.Time // wall times of the claims from limitedQueue
 	attempts      int         // handlers started
-	unhandled     int         // releases for lack of a handler
 }
 
 // An entry is the ledger's record of one job.
@@ -32,7 +31,7 @@ type entry struct {
 	maybeAcked bool // its worker died in a commit with the ack
 	cancelled  bool // Cancel has succeeded
 	mayVanish  bool // it may have been cancelled or replaced
-	mayFail    bool // its handler has asked for that, or has crashed
+	mayFail    bool // its handler has asked for that, or has crashed on its last attempt
 
 	backoffEnds time.Time     // the latest end of a retry or snooze delay, by the wall clock
 	redoneDelay time.Duration // the longest delay that began while the clock was far ahead
@@ -49,7 +48,7 @@ type claim struct {
 	at        time.Time // on the monotonic clock
 	deadline  time.Time // the latest that it has had, by the wall clock
 	settled   bool
-	unhandled time.Time // when it was released for lack of a handler; zero: it was not
+	unhandled bool // it was released for lack of a handler
 }
 
 func (j *job) excuseUntil(t time.Time) { j.excused = later(j.excused, t) }
@@ -92,8 +91,7 @@ func (s *sim) committed(p *process, changes []queue.Change, applied []queue.Appl
 		case queue.ReleaseChange:
 			j := s.settled(c.Receipt, "released", c.Options.Delay, at)
 			if c.Options.Unhandled {
-				j.claim.unhandled = time.Now()
-				s.unhandled++
+				j.claim.unhandled = true
 			}
 		}
 	}
@@ -177,9 +175,7 @@ func (s *sim) deservesFailure(j *job) bool {
 		return true
 	}
 	if j.claim == nil {
-		return slices.ContainsFunc(j.children, func(child *job) bool {
-			return !child.optional && (child.mayVanish || s.deservesFailure(child))
-		})
+		return s.lacksChild(j)
 	}
 	// Injected faults can use up the expiries of any message. Another job's
 	// crash must never take the last one.
@@ -187,6 +183,14 @@ func (s *sim) deservesFailure(j *job) bool {
 	injected := !last.process.crashed && (!last.process.alive() || s.leasesAtRiskSince(last.at))
 	j.mayFail = !last.settled && last.attempt >= s.retry.MaxExpiries && injected
 	return j.mayFail
+}
+
+// lacksChild reports whether a required descendant of j has had a reason to end
+// without completing.
+func (s *sim) lacksChild(j *job) bool {
+	return slices.ContainsFunc(j.children, func(child *job) bool {
+		return !child.optional && (child.mayVanish || s.deservesFailure(child) || s.lacksChild(child))
+	})
 }
 
 // vanished records that j is neither live nor failed, and checks that it had a

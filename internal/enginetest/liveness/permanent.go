@@ -13,8 +13,7 @@ type permanentFaults struct {
 	paused    bool // pausedQueue
 	diskTight bool // only tightSpace is free for messages and garbage
 
-	storeFault   storeFault
-	storeFaultAt time.Time // on the monotonic clock
+	storeFault storeFault
 }
 
 // A storeFault affects every queue. A seed has at most one.
@@ -126,7 +125,6 @@ func (s *sim) leaveStoreFault(r dice) {
 		return
 	}
 	s.storeFault = pick(r, choices...)
-	s.storeFaultAt = time.Now()
 	s.note(aboutFaults, "permanent: %s", s.storeFault)
 	switch s.storeFault {
 	case noWorkers:
@@ -138,7 +136,6 @@ func (s *sim) leaveStoreFault(r dice) {
 		s.jumpClock(s.clock.to1970())
 	case diskFull:
 		s.risk()
-		s.diskFilled = true
 		s.setFree(pick[uint64](r, 0, 4<<10, MinFreeBytes/2))
 	case stoppedWriter:
 		s.risk()

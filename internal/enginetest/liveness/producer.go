@@ -30,17 +30,19 @@ func (p *producer) run() {
 	actions = append(actions, p.enqueuePlain)
 	for p.producing {
 		pick(p.r, actions...)()
-		if p.diskTight && p.r.chance(0.5) {
-			p.enqueue(p.newJob(mainQueue, 0, tightSpace/12))
+		if p.diskTight {
+			p.enqueue(p.newJob(mainQueue, 0, tightSpace/8))
 		}
 		p.sleep(p.r.between(0, 30*time.Second))
 	}
 }
 
-// job returns a healthy job for any queue.
-func (p *producer) job() *job {
-	return p.jobIn(pick(p.r, mainQueue, mainQueue, limitedQueue, pausedQueue, sideQueue))
+func (p *producer) anyQueue() string {
+	return pick(p.r, mainQueue, mainQueue, limitedQueue, pausedQueue, sideQueue)
 }
+
+// job returns a healthy job for any queue.
+func (p *producer) job() *job { return p.jobIn(p.anyQueue()) }
 
 func (p *producer) jobIn(name string) *job {
 	j := p.newJob(name, p.r.between(0, 3*time.Second), 0)
@@ -51,7 +53,7 @@ func (p *producer) jobIn(name string) *job {
 func (p *producer) enqueuePlain() { p.enqueue(p.job()) }
 
 func (p *producer) enqueueKeyed() {
-	name, key := p.job().queue, pick(p.r, "k1", "k2")
+	name, key := p.anyQueue(), pick(p.r, "k1", "k2")
 	for range 1 + p.r.IntN(3) {
 		j := p.jobIn(name)
 		j.message.Key = key

@@ -35,7 +35,7 @@ func (s *sim) supervise(v *service) {
 		s.note(p.name, "starts on %v with %d slots; old: %t", v.queues, v.concurrency, v.old)
 		s.goroutines.Go(func() {
 			err := s.runWorker(ctx, v, p)
-			s.locked(func() { s.exited(p, err) })
+			s.locked(func() { s.exited(p, ctx.Err() != nil, err) })
 		})
 		s.unlocked(func() { <-p.ctx.Done() })
 		s.sleep(restartDelay - s.latency(p, 0))
@@ -43,25 +43,19 @@ func (s *sim) supervise(v *service) {
 }
 
 // exited handles the return of worker.Run.
-func (s *sim) exited(p *process, err error) {
+func (s *sim) exited(p *process, terminated bool, err error) {
 	if !p.alive() {
 		return
 	}
 	s.note(p.name, "exits: %v", err)
 	p.kill()
-	_, unsettled := errors.AsType[*worker.UnsettledError](err)
-	_, gaveUp := errors.AsType[*worker.StoreError](err)
-	switch {
-	case s.storeFault == deadWriter:
-		return
-	case errors.Is(err, queue.ErrFull) && s.diskFilled:
-	case err == nil, unsettled && !gaveUp: // after SIGTERM
-	default:
+	if s.storeFault == deadWriter {
+		return // it is right to wait for an operator
+	}
+	if _, unsettled := errors.AsType[*worker.UnsettledError](err); !terminated || err != nil && !unsettled {
 		s.violate(ruleStopped, p.name, "%v", err)
 	}
-	if s.storeFault == noFault {
-		s.disturb()
-	}
+	s.disturb()
 }
 
 func (s *sim) runWorker(ctx context.Context, v *service, p *process) error {

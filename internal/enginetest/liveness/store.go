@@ -27,6 +27,7 @@ const (
 	methodWaitDue
 	methodWaitCancelled
 	methodCollect
+	methodWaitGarbage
 )
 
 func (w *workerStore) call(method uint64, f func() error) error {
@@ -104,4 +105,8 @@ func (w *workerStore) CollectGarbage(ctx context.Context) (freed int64, err erro
 		return err
 	})
 	return freed, err
+}
+
+func (w *workerStore) WaitGarbage(ctx context.Context) error {
+	return w.call(methodWaitGarbage, func() error { return w.Store.WaitGarbage(ctx) })
 }

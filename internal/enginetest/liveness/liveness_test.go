@@ -1,0 +1,225 @@
+package liveness
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+)
+
+// Each mutant is a store with one bug, which some early seed must report under
+// the right rule.
+func TestDetectsFaults(t *testing.T) {
+	for _, tt := range []struct {
+		bug    bug
+		rule   rule
+		detail string
+	}{
+		{neverReaps, ruleWaiting, "nobody reaps it"},
+		{wakesLate, ruleWaiting, "has a free slot"},
+		{lengthensRetries, ruleWaiting, "must be due by"},
+		{blamesPause, ruleWaiting, "not paused"},
+		{slowsSchedules, ruleTicks, "a tick was due"},
+		{gathersTicks, ruleTicks, "unclaimed"},
+		{failsAtFirstExpiry, ruleFailed, "lease expired"},
+		{dropsMessages, ruleRuns, "gone without an ack"},
+		{keepsCancelled, ruleRuns, "although it is cancelled"},
+		{forgetsAcks, ruleRepeated, "after its ack"},
+		{shortensLeases, ruleRepeated, "still has attempt"},
+		{repeatsFlows, ruleRepeated, "children run twice"},
+		{ignoresLostChildren, ruleParent, "has not completed"},
+		{refusesReplace, ruleRefused, "duplicate"},
+		{refusesLargeFollowUps, ruleStopped, "invalid argument"},
+		{writesHeartbeats, ruleCommits, "commits in an hour"},
+		{collectsWithoutPause, ruleLogs, "lines in an hour"},
+		{hidesFindings, ruleUnnamed, "want"},
+		{inventsFinding, ruleUnclean, "low_space"},
+		{writesInHealth, ruleReadOnly, "changed"},
+	} {
+		t.Run(string(tt.bug), func(t *testing.T) {
+			t.Parallel()
+			matches := func(v violation) bool { return v.rule == tt.rule && strings.Contains(v.detail, tt.detail) }
+			for seed := range uint64(50) {
+				if slices.ContainsFunc(simulate(t, tt.bug.engine, 1+seed).violations, matches) {
+					return
+				}
+			}
+			t.Errorf("no seed reported %q with %q", tt.rule, tt.detail)
+		})
+	}
+}
+
+type bug string
+
+const (
+	neverReaps            bug = "never reaps"
+	wakesLate             bug = "wakes late"
+	lengthensRetries      bug = "lengthens retries"
+	blamesPause           bug = "blames a pause"
+	slowsSchedules        bug = "slows schedules"
+	gathersTicks          bug = "gathers ticks"
+	failsAtFirstExpiry    bug = "fails at the first expiry"
+	dropsMessages         bug = "drops messages"
+	keepsCancelled        bug = "keeps a cancelled message"
+	forgetsAcks           bug = "forgets acks"
+	shortensLeases        bug = "shortens leases"
+	repeatsFlows          bug = "repeats flows"
+	ignoresLostChildren   bug = "ignores lost children"
+	refusesReplace        bug = "refuses to replace"
+	refusesLargeFollowUps bug = "refuses large follow-ups"
+	writesHeartbeats      bug = "writes heartbeats"
+	collectsWithoutPause  bug = "collects without a pause"
+	hidesFindings         bug = "hides findings"
+	inventsFinding        bug = "invents a finding"
+	writesInHealth        bug = "writes in Health"
+)
+
+func (b bug) engine(t *testing.T, now func() core.Instant, random *rand.Rand) Backend {
+	backend := Memory(t, now, random)
+	return Backend{Open: func(step func()) (Handle, error) {
+		h, err := backend.Open(step)
+		h.Store = mutant{h.Store, b}
+		return h, err
+	}}
+}
+
+type mutant struct {
+	Store
+	bug bug
+}
+
+func (m mutant) heartbeat(ctx context.Context) {
+	_, _ = m.Store.Update(ctx, queue.CursorChange{Queue: mainQueue, Cursor: time.Now().String()})
+}
+
+func (m mutant) Reap(ctx context.Context, o queue.ReapOptions) ([]queue.Returned, error) {
+	switch m.bug {
+	case neverReaps:
+		o.Queues = []string{"other"}
+	case failsAtFirstExpiry:
+		o.MaxExpiries = 1
+	case writesHeartbeats:
+		m.heartbeat(ctx)
+	}
+	return m.Store.Reap(ctx, o)
+}
+
+func (m mutant) WaitDue(ctx context.Context, queues ...string) error {
+	err := m.Store.WaitDue(ctx, queues...)
+	if m.bug == wakesLate {
+		time.Sleep(15 * time.Second)
+	}
+	return err
+}
+
+func (m mutant) Update(ctx context.Context, changes ...queue.Change) ([]queue.Applied, error) {
+	if m.bug == refusesLargeFollowUps && payloadBytes(changes) > maxCallBytes/2 {
+		return nil, queue.ErrInvalid
+	}
+	var edited []queue.Change
+	for _, c := range changes {
+		edited = append(edited, m.edit(c))
+	}
+	return m.Store.Update(ctx, edited...)
+}
+
+func (m mutant) edit(change queue.Change) queue.Change {
+	switch c := change.(type) {
+	case queue.RetryChange:
+		if m.bug == lengthensRetries {
+			c.Options.Delay += time.Hour
+		}
+		return c
+	case queue.AckChange:
+		if m.bug == forgetsAcks && c.Receipt.Attempt == 1 {
+			return queue.ReleaseChange{Receipt: c.Receipt}
+		}
+	case queue.ExtendChange:
+		if m.bug == shortensLeases && c.Receipt.Attempt == 1 {
+			c.Lease = time.Millisecond
+		}
+		return c
+	}
+	return change
+}
+
+func (m mutant) Show(ctx context.Context, name, id string) ([]queue.Entry, error) {
+	entries, err := m.Store.Show(ctx, name, id)
+	if m.bug == blamesPause {
+		for i := range entries {
+			entries[i].Blocker = queue.Blocker{Reason: queue.BlockedByPause}
+		}
+	}
+	return entries, err
+}
+
+func (m mutant) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, error) {
+	switch m.bug {
+	case slowsSchedules:
+		p.Every *= 2
+	case gathersTicks:
+		p.KeepAll = true
+	}
+	return m.Store.SetPeriodic(ctx, p)
+}
+
+func (m mutant) Enqueue(ctx context.Context, name string, in queue.Message) (queue.Enqueued, error) {
+	if m.bug == keepsCancelled && in.IfExists == queue.Keep {
+		if entries, err := m.Store.Show(ctx, name, in.ID); err == nil {
+			return queue.Enqueued{Queue: name, ID: in.ID, Generation: entries[0].Generation, Kept: true}, nil
+		}
+	}
+	if m.bug == refusesReplace && in.IfExists == queue.Replace {
+		in.IfExists = queue.Refuse
+	}
+	e, err := m.Store.Enqueue(ctx, name, in)
+	if m.bug == dropsMessages && in.Delay > 0 {
+		_, _ = m.Store.Cancel(ctx, e.Ref())
+	}
+	return e, err
+}
+
+func (m mutant) EnqueueFlow(ctx context.Context, f queue.Flow) ([]queue.Enqueued, error) {
+	if m.bug == repeatsFlows {
+		f.Message.Unique = ""
+	}
+	return m.Store.EnqueueFlow(ctx, f)
+}
+
+func (m mutant) Reprocess(ctx context.Context, name string, o queue.ReprocessOptions) error {
+	o.WithoutChildren = m.bug == ignoresLostChildren
+	return m.Store.Reprocess(ctx, name, o)
+}
+
+func (m mutant) WaitGarbage(ctx context.Context) error {
+	if m.bug != collectsWithoutPause {
+		return m.Store.WaitGarbage(ctx)
+	}
+	time.Sleep(10 * time.Second)
+	return ctx.Err()
+}
+
+func (m mutant) CollectGarbage(ctx context.Context) (int64, error) {
+	if m.bug == collectsWithoutPause {
+		return 1, nil
+	}
+	return m.Store.CollectGarbage(ctx)
+}
+
+func (m mutant) Health(ctx context.Context, o queue.HealthOptions) (queue.Health, error) {
+	h, err := m.Store.Health(ctx, o)
+	switch m.bug {
+	case hidesFindings:
+		h.Findings = nil
+	case inventsFinding:
+		h.Findings = append(h.Findings, queue.Finding{Code: queue.FindingLowSpace, Remedy: "none"})
+	case writesInHealth:
+		m.heartbeat(ctx)
+	}
+	return h, err
+}
