@@ -110,8 +110,8 @@ func (c *clock) waitsOut() time.Time {
 	return last
 }
 
-// wentBack reports whether the clock has ever been set.
-func (c *clock) wentBack() bool {
+// wasSet reports whether the clock has ever been set.
+func (c *clock) wasSet() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.left) > 0

@@ -29,7 +29,7 @@ func (s *sim) explain(j *job, e queue.Entry) (wait time.Duration, objection stri
 	case queue.BlockedByBackoff:
 		return s.explainDelay(b.Until, s.backoffLimit(j))
 	case queue.BlockedByKind:
-		return s.explainKind(j, e)
+		return s.explainKind(j, b)
 	case queue.BlockedByPause:
 		if !s.paused || j.queue != pausedQueue {
 			return 0, "the queue is not paused"
@@ -54,8 +54,9 @@ func (s *sim) explainLease(j *job, e queue.Entry) (time.Duration, string) {
 		return 0, c.process.name + " neither runs nor settles it"
 	case s.unconsumed(j.queue):
 		return indefinitely, ""
-	case e.Deadline.Sub(s.clock.now()) > 0 && !e.Overdue && s.clock.wentBack():
-		// The store never shortens a lease. See leaseAhead for the report.
+	case !e.Overdue && s.clock.wasSet():
+		// The store never shortens a lease. checkHealth expects a finding for one
+		// that was taken while the clock was ahead.
 		return e.Deadline.Sub(s.clock.now()) + s.recoveryBound(), ""
 	}
 	return 0, "its worker is dead and nobody reaps it"
@@ -87,16 +88,11 @@ func (s *sim) correctedBy() time.Time {
 	return later(s.clock.waitsOut(), s.lastFaultWall.Add(s.recoveryBound()))
 }
 
-func (s *sim) explainKind(j *job, e queue.Entry) (time.Duration, string) {
-	switch {
-	case j.message.Kind == orphanKind:
-		return indefinitely, ""
-	case j.message.Kind != newKind:
+func (s *sim) explainKind(j *job, b queue.Blocker) (time.Duration, string) {
+	if j.message.Kind == "" {
 		return 0, "every worker handles its kind"
-	case e.NotBefore.After(s.clock.now()):
-		return s.explainDelay(e.NotBefore, s.backoffLimit(j))
 	}
-	return s.explainWorkers(j)
+	return s.explainDelay(b.Until, s.backoffLimit(j))
 }
 
 func (s *sim) explainRate(j *job, b queue.Blocker) (time.Duration, string) {

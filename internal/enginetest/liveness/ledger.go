@@ -16,6 +16,7 @@ type ledger struct {
 
 	limitedClaims []time.Time // wall times of the claims from limitedQueue
 	attempts      int         // handlers started
+	renewals      int
 }
 
 // An entry is the ledger's record of one job.
@@ -46,7 +47,6 @@ type claim struct {
 	attempt   uint64
 	suspect   bool      // it has been reaped before, so it may have to run alone
 	at        time.Time // on the monotonic clock
-	deadline  time.Time // the latest that it has had, by the wall clock
 	settled   bool
 	unhandled bool // it was released for lack of a handler
 }
@@ -78,8 +78,7 @@ func (s *sim) committed(p *process, changes []queue.Change, applied []queue.Appl
 				s.claimed(p, d, at)
 			}
 		case queue.ExtendChange:
-			claim := s.generations[c.Receipt.Generation].claim
-			claim.deadline = later(claim.deadline, applied[i].Deadline)
+			s.renewals++
 		case queue.EnqueueChange:
 			s.jobOf(applied[i].Enqueued.Ref(), c.Message.Payload)
 		case queue.AckChange:
@@ -120,7 +119,7 @@ func (s *sim) claimed(p *process, d queue.Delivery, at reading) {
 	case last != nil && !last.settled && last.process.alive() && !s.leasesAtRiskSince(last.at):
 		s.violate(ruleRepeated, j.name, "%s still has attempt %d", last.process.name, last.attempt)
 	}
-	j.claim = &claim{process: p, attempt: d.Attempt(), suspect: d.Expiries > 0, at: time.Now(), deadline: d.Deadline}
+	j.claim = &claim{process: p, attempt: d.Attempt(), suspect: d.Expiries > 0, at: time.Now()}
 	j.maybeAcked = false
 	j.behind = nil
 	s.owe(j)

@@ -94,11 +94,11 @@ func (s *sim) retire(v *service) {
 	v.process.kill()
 }
 
-// leaveLeaseAhead kills a worker that has claimed while the clock was a year
-// ahead. Unless the engine notices the death or has a boot clock, the lease
-// lasts for that year.
+// leaveLeaseAhead kills a worker that has claimed while the clock was ahead.
+// Unless the engine notices the death or has a boot clock, the lease lasts that
+// much longer.
 func (p *producer) leaveLeaseAhead() {
-	p.jumpClock(year)
+	p.jumpClock(pick(p.r, time.Hour, year))
 	j := p.enqueueWitness(pick(p.r, mainQueue, limitedQueue), "")
 	p.sleep(p.r.between(0, time.Second))
 	if j.claim != nil {

@@ -7,21 +7,22 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// What an hour without new work may cost.
+// What any hour without new work may cost. Ticks and delayed messages still run
+// meanwhile, and have an allowance of their own.
 const (
-	idleCommits       = 10 // for expired keys and outcomes, and for collection
-	commitsPerAttempt = 8  // its claim, renewals and settlement
-	commitsPerOrphan  = 2 * 70
-
-	// postponedEvery is how often the store tries to fire a tick on a full disk.
-	postponedEvery = 10 * time.Second
+	idleCommits       = 10 // for expired keys, and for collection
+	commitsPerAttempt = 2  // its claim and its settlement
+	commitsPerOrphan  = 50 // two for each delivery, at intervals that double
 
 	idleLines       = 10 // of one worker
-	linesPerAttempt = 2
-	linesPerOrphan  = 70
+	linesPerAttempt = 1
+	linesInOutage   = 40
+	linesPerRestart = 4
 
-	// troubleLines is allowed while the store refuses or blocks calls.
-	troubleLines = 20 * 60
+	// On a full disk the store tries to fire each due tick every 10 s. Each worker
+	// collects once a minute, which may commit and log.
+	fullDiskTickEvery    = 10 * time.Second
+	fullDiskCollectEvery = time.Minute
 )
 
 func (s *sim) status() queue.Status {
@@ -39,46 +40,55 @@ func (s *sim) revision() uint64 {
 	return s.status().Revision
 }
 
-// checkQuietHour checks that workers that have next to nothing to run cause few
-// commits and log lines, but do log an outage.
-func (s *sim) checkQuietHour() {
-	revision, attempts := s.revision(), s.attempts
+// checkQuiet checks that workers that have next to nothing to run cause few
+// commits and log lines, but do log an outage. d is at most an hour.
+func (s *sim) checkQuiet(d time.Duration) {
+	revision := s.revision()
+	s.attempts = 0
+	s.renewals = 0
 	for _, v := range s.services {
 		v.logLines = 0
 	}
-	s.auditFor(quietPhase)
+	s.auditFor(d)
+
 	commits := int(s.revision() - revision)
-	attempts = s.attempts - attempts
-
-	mostCommits := idleCommits + commitsPerAttempt*attempts
-	mostLines := idleLines + linesPerAttempt*attempts
-	for _, c := range s.schedules {
-		period := c.period
-		if s.storeFault == diskFull {
-			period = postponedEvery
-		}
-		mostCommits += int(quietPhase/period) + 1
-	}
-	for _, j := range s.jobs {
-		if j.owed && j.message.Kind == orphanKind {
-			mostCommits += commitsPerOrphan
-			mostLines += linesPerOrphan
-		}
-	}
-	if s.storeFault.isOutage() || s.storeFault == diskFull {
-		mostLines += troubleLines
-	}
-
-	s.note(aboutFaults, "the quiet hour had %d attempts and %d commits", attempts, commits)
+	mostCommits, mostLines := s.allowance(d)
+	s.note(aboutFaults, "%v without new work had %d attempts and %d commits", d, s.attempts, commits)
 	if commits > mostCommits {
-		s.violate(ruleCommits, "store", "%d commits in an hour, want at most %d", commits, mostCommits)
+		s.violate(ruleCommits, "store", "%d commits in %v, want at most %d", commits, d, mostCommits)
 	}
 	for _, v := range s.services {
 		switch {
 		case v.logLines > mostLines:
-			s.violate(ruleLogs, v.process.name, "%d lines in an hour, want at most %d", v.logLines, mostLines)
+			s.violate(ruleLogs, v.process.name, "%d lines in %v, want at most %d", v.logLines, d, mostLines)
 		case v.logLines == 0 && !v.retired && s.storeFault.isOutage():
-			s.violate(ruleLogs, v.process.name, "no line in an hour, although %s", s.storeFault)
+			s.violate(ruleLogs, v.process.name, "no line in %v, although %s", d, s.storeFault)
 		}
 	}
+}
+
+// allowance returns the most commits of the store, and log lines of one worker,
+// in the quiet time d that has just passed.
+func (s *sim) allowance(d time.Duration) (commits, lines int) {
+	times := func(every time.Duration) int { return int(d/every) + 1 }
+	commits = idleCommits + commitsPerAttempt*s.attempts + s.renewals
+	lines = idleLines + linesPerAttempt*s.attempts
+	for _, c := range s.schedules {
+		commits += times(c.period)
+	}
+	for _, j := range s.jobs {
+		if j.owed && j.message.Kind == orphanKind {
+			commits += commitsPerOrphan
+		}
+	}
+	switch s.storeFault {
+	case diskFull:
+		commits += len(s.schedules)*times(fullDiskTickEvery) + len(s.services)*times(fullDiskCollectEvery)
+		lines += linesInOutage + times(fullDiskCollectEvery)
+	case stoppedWriter:
+		lines += linesInOutage
+	case deadWriter:
+		lines += linesPerRestart * times(restartDelay)
+	}
+	return commits, lines
 }

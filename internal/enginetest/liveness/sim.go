@@ -13,7 +13,6 @@ import (
 const (
 	faultPhase  = 6 * time.Minute
 	steadyPhase = 4 * time.Minute // counted from the end of the recovery bound
-	quietPhase  = time.Hour
 )
 
 // A sim is the run of one seed.
@@ -78,7 +77,7 @@ func (s *sim) run() {
 	s.producing = false
 	s.note(aboutFaults, "no more work arrives")
 	s.auditUntilSteady()
-	s.checkQuietHour()
+	s.checkQuiet(pick(r, 12*time.Minute, 12*time.Minute, 12*time.Minute, time.Hour))
 	s.checkHealth()
 	s.checkBacklogOfTicks()
 }
