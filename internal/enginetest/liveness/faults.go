@@ -49,7 +49,7 @@ func (s *sim) leasesAtRiskSince(t time.Time) bool {
 // injectFaults runs the first phase. Each type of fault that the seed has
 // selected comes and goes in a goroutine of its own, so the types overlap.
 func (s *sim) injectFaults(r dice) {
-	types := some(r, 0.6, s.killWorker, s.stopWorker, s.restartWorker, s.suspendMachine, s.setClockWrong, s.pauseQueue)
+	types := some(r, 0.6, s.killWorker, s.stopWorker, s.restartWorker, s.suspendMachine, s.disturbClock, s.pauseQueue)
 	if s.backend.Disk != nil {
 		types = append(types, some(r, 0.6, s.killInCommit, s.stopInCommit, s.fillDisk)...)
 	}
@@ -72,8 +72,6 @@ func (s *sim) injectFaults(r dice) {
 	}
 	s.sleep(faultPhase)
 	s.unlocked(injectors.Wait)
-	s.injecting = false
-	s.disturb()
 }
 
 func (s *sim) anyWorker(r dice) *process { return pick(r, s.services...).process }
@@ -144,7 +142,11 @@ const year = 365 * 24 * time.Hour
 
 func (s *sim) setClockWrong(r dice) {
 	minutes := r.between(time.Minute, 10*time.Minute)
-	s.jumpClock(pick(r, minutes, -minutes, time.Hour, -time.Hour, 9*time.Hour, -9*time.Hour, year, year, s.clock.to1970()))
+	s.jumpClock(pick(r, minutes, -minutes, time.Hour, time.Hour, -time.Hour, 9*time.Hour, -9*time.Hour, year, year, s.clock.to1970()))
+}
+
+func (s *sim) disturbClock(r dice) {
+	s.setClockWrong(r)
 	s.sleep(r.between(time.Second, 2*time.Minute))
 	s.jumpClock(0)
 }

@@ -130,8 +130,8 @@ func (s *sim) expectJobFindings(e expectation, j *job, aged bool) {
 	}
 	now := s.clock.now()
 	switch {
-	case stored.State == queue.Ready && j.witness && j.claim == nil && s.unconsumed(j.queue) && j.queue != pausedQueue:
-		e.add(queue.FindingUnclaimed, j.queue, aged && now.Sub(stored.EnqueuedAt) > maxWait)
+	case stored.State == queue.Ready && j.witness && j.claim == nil && s.unconsumed(j.queue):
+		e.add(queue.FindingUnclaimed, j.queue, aged && (j.queue == mainQueue || j.queue == sideQueue))
 	case stored.State != queue.Processing:
 	case stored.Overdue:
 		if s.unconsumed(j.queue) {

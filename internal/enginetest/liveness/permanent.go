@@ -34,11 +34,19 @@ func (f storeFault) isOutage() bool { return f == stoppedWriter || f == deadWrit
 const tightSpace = 256 << 10
 
 // leaveQueueFaults starts permanent faults that leave most work unaffected.
+// They may begin while the clock is wrong, which is corrected afterwards.
 func (s *sim) leaveQueueFaults(r dice) {
+	if r.chance(0.5) {
+		s.setClockWrong(r)
+	}
 	p := &producer{sim: s, r: r}
-	for _, leave := range some(r, 0.3, p.leavePoison, p.leaveOrphan, p.leavePause, p.leaveQueue, p.leaveLeaseAhead, p.leaveTightDisk) {
+	for _, leave := range some(r, 0.35, p.leavePoison, p.leaveOrphan, p.leavePause, p.leaveQueue, p.leaveLease, p.leaveTightDisk) {
 		leave()
 	}
+	if s.clock.read().wrong != 0 {
+		s.jumpClock(0)
+	}
+	s.injecting = false
 	s.disturb()
 }
 
@@ -94,18 +102,15 @@ func (s *sim) retire(v *service) {
 	v.process.kill()
 }
 
-// leaveLeaseAhead kills a worker that has claimed while the clock was ahead.
-// Unless the engine notices the death or has a boot clock, the lease lasts that
-// much longer.
-func (p *producer) leaveLeaseAhead() {
-	p.jumpClock(pick(p.r, time.Hour, year))
+// leaveLease kills a worker that has a lease. If the clock is ahead, the lease
+// lasts that much longer, unless the engine notices the death or has a boot clock.
+func (p *producer) leaveLease() {
 	j := p.enqueueWitness(pick(p.r, mainQueue, limitedQueue), "")
 	p.sleep(p.r.between(0, time.Second))
 	if j.claim != nil {
 		p.note(aboutFaults, "permanent: kill %s, which has claimed %s", j.claim.process.name, j.name)
 		j.claim.process.kill()
 	}
-	p.jumpClock(0)
 }
 
 func (p *producer) leaveTightDisk() {
