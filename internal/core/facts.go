@@ -34,7 +34,8 @@ type QueueFacts struct {
 	WaitingSince int64 // the ready messages have seen no claim since then
 	RateLimited  bool
 	OverdueSince int64  // the earliest end of an expired lease
-	LeaseAhead   string // ID of a message that was leased while the clock was far ahead
+	LeaseAhead   string // ID of a message that was leased while the clock was ahead
+	LeasedAt     int64  // the time that the clock showed then
 
 	Unhandled      int      // messages that a worker released as unhandled
 	Kinds          []string // of the oldest of them
@@ -93,13 +94,22 @@ func (q *queueTx) addLeaseFacts(out *QueueFacts) {
 			_, m := q.resolve(e)
 			out.OverdueSince = earliest(out.OverdueSince, m.Lease.endedAt(now))
 		}
-		if g.boot != "" {
-			continue // setting the wall clock does not affect these
+		// Setting the wall clock does not affect a lease with a boot ID.
+		if g.boot == "" && now.Millis() >= q.tx.created() {
+			q.addLeaseAhead(out, g)
 		}
-		for _, e := range q.tx.entries(g.prefix+number(now.Millis()+maxStepBack), g.prefix+never, sampleSize) {
-			if _, m := q.resolve(e); q.tx.tooFarAhead(m.Lease.RenewedAt) {
-				out.LeaseAhead = e.id
-				break
+	}
+}
+
+// addLeaseAhead looks for a lease that was renewed at a time later than now. It
+// takes a second sample because ordinary leases can fill the first.
+func (q *queueTx) addLeaseAhead(out *QueueFacts, g leaseGroup) {
+	now := q.tx.Now.Millis()
+	for _, step := range []int64{clockTolerance, maxStepBack} {
+		for _, e := range q.tx.entries(g.prefix+number(now+step), g.prefix+never, sampleSize) {
+			_, m := q.resolve(e)
+			if m.Lease.RenewedAt > max(now+clockTolerance, out.LeasedAt) {
+				out.LeaseAhead, out.LeasedAt = e.id, m.Lease.RenewedAt
 			}
 		}
 	}

@@ -99,8 +99,8 @@ func (j judge) waiting(q QueueFacts) {
 		j.Add(f)
 		return
 	}
-	// After a large step back of the clock, the length of the wait is unknown.
-	unknown := q.WaitingSince > j.Now+maxStepBack
+	// After a step back of the clock, the length of the wait is unknown.
+	unknown := q.WaitingSince > j.Now+clockTolerance
 	if s.Ready == 0 || !unknown && j.age(q.WaitingSince) < j.maxWait {
 		return
 	}
@@ -137,9 +137,13 @@ func (j judge) leases(q QueueFacts) {
 		})
 	}
 	if q.LeaseAhead != "" {
+		severity := queue.Warning
+		if q.LeasedAt > j.Now+maxStepBack {
+			severity = queue.Problem
+		}
 		j.Add(queue.Finding{
-			Code: queue.FindingClock, Severity: queue.Problem, Queue: q.Name,
-			Detail: fmt.Sprintf("%s was leased while the clock was ahead, so its lease ends much too late", q.LeaseAhead),
+			Code: queue.FindingClock, Severity: severity, Queue: q.Name,
+			Detail: fmt.Sprintf("%s was leased while the clock was ahead, so its lease ends at least %s too late", q.LeaseAhead, seconds(-j.age(q.LeasedAt))),
 			Remedy: "if its worker is gone, reap it by its receipt, which this prints: holdfast show " + q.Name + " " + q.LeaseAhead,
 		})
 	}

@@ -25,11 +25,14 @@ function Queue:addLeaseFacts(out)
   local leases = self:index('lease')
   local first = leases:first('', number(tx.now + 1))
   out.OverdueSince = first and timeOf(first)
-  for _, e in ipairs(leases:entries(number(tx.now + MAX_STEP_BACK), NEVER, SAMPLE_SIZE)) do
-    local _, m = self:resolve(e)
-    if tx.tooFarAhead(m.Lease.RenewedAt) then
-      out.LeaseAhead = e.id
-      return
+  if tx.now < tx.header.Created then return end
+  -- There is a second sample because ordinary leases can fill the first.
+  for _, step in ipairs({CLOCK_TOLERANCE, MAX_STEP_BACK}) do
+    for _, e in ipairs(leases:entries(number(tx.now + step), NEVER, SAMPLE_SIZE)) do
+      local _, m = self:resolve(e)
+      if m.Lease.RenewedAt > max(tx.now + CLOCK_TOLERANCE, out.LeasedAt or 0) then
+        out.LeaseAhead, out.LeasedAt = e.id, m.Lease.RenewedAt
+      end
     end
   end
 end

@@ -16,6 +16,7 @@ var clockCases = []testCase{
 	{"accepting an earlier clock", clockAccept},
 	{"times that stay", clockTimesStay},
 	{"a lease from the future", clockLease},
+	{"a small step hides no waiting work", clockSmallStepFindings},
 }
 
 const year = 365 * 24 * time.Hour
@@ -111,7 +112,7 @@ func clockSmallStep(s *fixture) {
 	before := s.revision()
 	s.setPeriodic(p)
 	s.takes(desk, 1, "")
-	s.wantFindings("warning suspect_clock")
+	s.wantFindings("warning suspect_clock, warning unclaimed mail")
 	s.fires(3*time.Hour, 0) // the clock passes midnight again
 	equal(s, "revision", s.revision(), before)
 	s.sameTime("due", s.entry(desk, "a").NotBefore, due)
@@ -178,4 +179,21 @@ func clockLease(s *fixture) {
 	}
 	s.ack(s.running())
 	s.wantFindings("")
+}
+
+// A step that is waited out can hold up work for hours, so it is reported too.
+func clockSmallStepFindings(s *fixture) {
+	s.whileAhead(time.Hour, func() { s.put(desk, "a") })
+	s.wantFindings("warning unclaimed desk")
+	s.ack(s.take(desk, "a").Receipt)
+
+	s.put(mail, "a")
+	s.whileAhead(time.Hour, func() { s.running() })
+	s.Advance(minute)
+	if len(s.reap(queue.ReapOptions{})) > 0 {
+		return // the lease has ended by the boot clock
+	}
+	s.wantFindings("warning suspect_clock mail")
+	s.Advance(time.Hour)
+	equal(s, "reaped", len(s.reap(queue.ReapOptions{})), 1)
 }
