@@ -3,7 +3,7 @@ GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 
-.PHONY: help check test race fuzz evidence redis arm64 cross interop bench backlogs demo release man api
+.PHONY: help check test race fuzz evidence liveness redis arm64 cross interop bench backlogs demo release man api
 
 help: ## print this help
 	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -23,11 +23,16 @@ fuzz: ## run each fuzz target for FUZZTIME (30s)
 evidence: ## run the crash, fault and power-cut tests in full (needs root; see docs/internals/power-cuts.md)
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 1h ./v2
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -timeout 30m ./v1 ./cmd/holdfast/internal/doctor ./cmd/holdfast/internal/cli/doctorcmd
-	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Differential|ExtremeArguments|Linearizable|Liveness)$$' ./engine/memory ./engine/redis
+	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Differential|ExtremeArguments|Linearizable|Drain)$$' ./engine/memory ./engine/redis
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m ./engine/sqlite
 	$(GO) test -v -timeout 1h ./internal/crashtest/powercut -full
 	$(GO) test -v -timeout 1h -exec "$(CURDIR)/.ci/guest" ./internal/crashtest/powercut -full -f2fs
+	$(MAKE) liveness
 	$(MAKE) redis
+
+liveness: ## run 10,000 seeds of the liveness simulation (see docs/internals/testing.md)
+	$(GO) test -timeout 1h -run '^TestLiveness$$' ./engine/memory -liveness.seeds=8000
+	$(GO) test -timeout 1h -run '^TestLiveness$$' ./v2 -liveness.seeds=2000
 
 redis: ## repeat the server faults on Valkey 9, Redis 8 and the system's Redis (needs micromamba)
 	set -e; for name in valkey9 redis8 system; do \
