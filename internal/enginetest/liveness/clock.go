@@ -1,6 +1,7 @@
 package liveness
 
 import (
+	"slices"
 	"sync"
 	"time"
 
@@ -115,6 +116,18 @@ func (c *clock) wasSet() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.left) > 0
+}
+
+// repeats reports whether the clock is passing times that it showed while it was
+// ahead, or has done so within d. What the store recorded then looks new.
+func (c *clock) repeats(d time.Duration) bool {
+	const longestJump = 15 * time.Minute // including suspends
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	now := c.readLocked().wall
+	return slices.ContainsFunc(c.left, func(r reading) bool {
+		return r.wrong > 0 && now.After(r.wall.Add(-longestJump)) && !now.After(r.wall.Add(d))
+	})
 }
 
 func later(a, b time.Time) time.Time {

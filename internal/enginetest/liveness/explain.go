@@ -54,10 +54,13 @@ func (s *sim) explainLease(j *job, e queue.Entry) (time.Duration, string) {
 		return 0, c.process.name + " neither runs nor settles it"
 	case s.unconsumed(j.queue):
 		return indefinitely, ""
-	case !e.Overdue && s.clock.wasSet():
-		// The store never shortens a lease. checkHealth expects a finding for one
-		// that was taken while the clock was ahead.
-		return e.Deadline.Sub(s.clock.now()) + s.recoveryBound(), ""
+	}
+	// The store never shortens a lease that was taken while the clock was ahead.
+	// checkHealth expects a finding for it.
+	left := e.Deadline.Sub(s.clock.now())
+	endedByBootClock := e.Overdue && left > 0
+	if wait := left + s.reapEvery*11/10; wait > 0 && s.clock.wasSet() && !endedByBootClock {
+		return wait, ""
 	}
 	return 0, "its worker is dead and nobody reaps it"
 }

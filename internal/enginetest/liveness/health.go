@@ -70,7 +70,7 @@ func (s *sim) expectedFindings() expectation {
 	// In 1970 nothing has an age, and in an outage the report may stop at that.
 	aged := s.storeFault != clockIn1970 && !s.storeFault.isOutage()
 	if s.paused {
-		e.add(queue.FindingPaused, pausedQueue, aged)
+		e.add(queue.FindingPaused, pausedQueue, aged && !s.clock.repeats(maxWait))
 	}
 	for _, name := range allQueues {
 		if s.unconsumed(name) || s.storeFault.isOutage() || s.storeFault == diskFull {
@@ -131,7 +131,7 @@ func (s *sim) expectJobFindings(e expectation, j *job, aged bool) {
 	now := s.clock.now()
 	switch {
 	case stored.State == queue.Ready && j.witness && j.claim == nil && s.unconsumed(j.queue):
-		e.add(queue.FindingUnclaimed, j.queue, aged && (j.queue == mainQueue || j.queue == sideQueue))
+		e.add(queue.FindingUnclaimed, j.queue, aged && !s.clock.repeats(maxWait) && (j.queue == mainQueue || j.queue == sideQueue))
 	case stored.State != queue.Processing:
 	case stored.Overdue:
 		if s.unconsumed(j.queue) {

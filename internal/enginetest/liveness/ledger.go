@@ -55,8 +55,11 @@ func (j *job) excuseUntil(t time.Time) { j.excused = later(j.excused, t) }
 
 // accepted records that j is in the store.
 func (s *sim) accepted(j *job, ref queue.Ref) {
-	if j.ref.Generation != "" {
+	if j.ref == ref {
 		return
+	}
+	if j.ref.Generation != "" {
+		s.violate(ruleRepeated, j.name, "it was enqueued twice")
 	}
 	s.note(j.name, "is %s/%s", ref.Queue, ref.ID)
 	j.ref = ref
