@@ -93,6 +93,7 @@ func (s *sim) setUp(r dice) {
 	s.setSchedules(r)
 	for _, v := range s.services {
 		s.spawn(func() { s.supervise(v) })
+		s.sleep(r.between(time.Millisecond, time.Second))
 	}
 }
 
