@@ -3,7 +3,7 @@ GO       ?= go
 FUZZTIME ?= 30s
 INTEROP  ?= $(or $(HOLDFAST_FS_SAFE),$(HOME)/.cache/holdfast-interop)
 
-.PHONY: help check test race fuzz evidence liveness redis arm64 cross interop bench backlogs demo release man api
+.PHONY: help check test race fuzz evidence liveness liveness-memory liveness-file redis arm64 cross interop bench backlogs demo release man api
 
 help: ## print this help
 	@awk 'BEGIN { FS = ":.*## " } /^[a-z0-9]+:.*## / { printf "  make %-8s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -31,7 +31,12 @@ evidence: ## run the crash, fault and power-cut tests in full (needs root; see d
 	$(MAKE) redis
 
 liveness: ## run 10,000 seeds of the liveness simulation (see docs/internals/testing.md)
+	$(MAKE) -j2 liveness-memory liveness-file
+
+# Each run uses one thread, and both take about the same time.
+liveness-memory:
 	$(GO) test -timeout 1h -run '^TestLiveness$$' ./engine/memory -liveness.seeds=8000
+liveness-file:
 	$(GO) test -timeout 1h -run '^TestLiveness$$' ./v2 -liveness.seeds=2000
 
 redis: ## repeat the server faults on Valkey 9, Redis 8 and the system's Redis (needs micromamba)

@@ -27,7 +27,6 @@ func (s *sim) auditFor(d time.Duration) {
 
 // auditUntilSteady goes on until steadyPhase has passed without a crash.
 func (s *sim) auditUntilSteady() {
-	s.auditFor(steadyPhase / 2)
 	for time.Since(s.lastFault) < s.recoveryBound()+steadyPhase && len(s.report.violations) == 0 {
 		s.auditFor(auditEvery)
 	}
@@ -48,11 +47,15 @@ func (s *sim) auditJobs() {
 		if !live {
 			continue
 		}
-		wait, why := s.explain(j, e)
-		if why == "" {
+		wait, objection := s.explain(j, e)
+		if objection == "" {
 			j.excused = now.Add(min(wait, recheckEvery))
-		} else if waited := now.Sub(j.excused); waited > auditEvery+wakeBound {
-			s.violate(ruleWaiting, j.name, "%s for %v with the blocker %+v, but %s", e.State, waited.Round(time.Second), e.Blocker, why)
+			continue
+		}
+		// Its reason may have ended at any time since the previous audit.
+		waited := now.Sub(later(j.excused, s.lastFault.Add(s.recoveryBound())))
+		if waited > auditEvery+wakeBound {
+			s.violate(ruleWaiting, j.name, "%s, waiting for %q, but %s", e.State, e.Blocker, objection)
 		}
 	}
 }

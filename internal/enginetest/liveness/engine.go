@@ -2,7 +2,6 @@ package liveness
 
 import (
 	"flag"
-	"fmt"
 	"math/rand/v2"
 	"runtime"
 	"testing"
@@ -59,6 +58,7 @@ type Disk interface {
 const MinFreeBytes = 8 << 20
 
 // Run simulates the seeds from 1 to sample, or those that the flags select.
+// The test must not be parallel, because Run changes GOMAXPROCS.
 func Run(t *testing.T, engine Engine, sample uint64) {
 	first, last := uint64(1), sample
 	switch {
@@ -67,27 +67,30 @@ func Run(t *testing.T, engine Engine, sample uint64) {
 	case *seedsFlag != 0:
 		last = *seedsFlag
 	}
-	name, shards := t.Name(), uint64(runtime.GOMAXPROCS(0))
-	for shard := range shards {
-		t.Run(fmt.Sprint(shard), func(t *testing.T) {
-			t.Parallel()
-			failures := 0
-			for seed := first + shard; seed <= last && failures < maxFailedSeeds; seed += shards {
-				r := simulate(t, engine, seed)
-				if *traceFlag {
-					t.Logf("seed %d:\n%s", seed, r.trace.all())
-				}
-				for _, v := range r.violations {
-					t.Errorf("seed %d: %s\nreplay: -run '^%s$' -liveness.seed=%d -liveness.trace", seed, v, name, seed)
-				}
-				failures += min(len(r.violations), 1)
-			}
-		})
+	defer useOneThread()()
+	failed := 0
+	for seed := first; seed <= last && failed < maxFailedSeeds; seed++ {
+		r := simulate(t, engine, seed)
+		if *traceFlag {
+			t.Logf("seed %d:\n%s", seed, r.trace.all())
+		}
+		for _, v := range r.violations {
+			t.Errorf("seed %d: %s\nreplay: -v -run '^%s$' -liveness.seed=%d -liveness.trace", seed, v, t.Name(), seed)
+		}
+		if len(r.violations) > 0 {
+			failed++
+		}
 	}
 }
 
-// maxFailedSeeds ends a shard early, because one bug fails many seeds.
+// maxFailedSeeds ends a run early, because one bug fails many seeds.
 const maxFailedSeeds = 5
+
+// useOneThread makes goroutines that wake together run in a repeatable order.
+func useOneThread() (restore func()) {
+	previous := runtime.GOMAXPROCS(1)
+	return func() { runtime.GOMAXPROCS(previous) }
+}
 
 // simulate runs one seed to its end.
 func simulate(t *testing.T, engine Engine, seed uint64) *report {

@@ -48,7 +48,7 @@ func (p *producer) enqueueFlow() {
 		return
 	}
 	p.flows = append(p.flows, root)
-	if p.r.chance(0.2) {
+	if p.r.chance(0.3) {
 		p.cancel(pick(p.r, root.children...))
 	}
 }

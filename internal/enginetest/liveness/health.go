@@ -128,19 +128,32 @@ func (s *sim) expectJobFindings(e expectation, j *job, aged bool) {
 	if !live {
 		return
 	}
-	now := s.clock.now()
-	switch {
-	case stored.State == queue.Ready && j.witness && j.claim == nil && s.unconsumed(j.queue):
-		e.add(queue.FindingUnclaimed, j.queue, aged && !s.clock.repeats(maxWait) && (j.queue == mainQueue || j.queue == sideQueue))
-	case stored.State != queue.Processing:
-	case stored.Overdue:
-		if s.unconsumed(j.queue) {
-			e.add(queue.FindingOverdueLeases, j.queue, aged && now.Sub(stored.Deadline) > maxWait)
-		}
-	case stored.Deadline.Sub(now) > s.lease:
-		// It was taken while the clock was ahead.
-		abandoned := j.claim == nil || !j.claim.process.alive()
-		e.add(queue.FindingClock, j.queue, aged && abandoned && stored.Deadline.Sub(now) > s.lease+maxWait)
+	switch stored.State {
+	case queue.Ready:
+		s.expectReadyFindings(e, j, aged)
+	case queue.Processing:
+		s.expectLeaseFindings(e, j, stored, aged)
+	}
+}
+
+func (s *sim) expectReadyFindings(e expectation, j *job, aged bool) {
+	if _, objection := s.explainWorkers(j); objection == "" {
+		// The other queues may report a pause or a limit instead.
+		plain := j.queue == mainQueue || j.queue == sideQueue
+		waited := j.witness && j.claim == nil && s.unconsumed(j.queue) && !s.clock.repeats(maxWait)
+		e.add(queue.FindingUnclaimed, j.queue, aged && plain && waited)
+	}
+	if s.atConcurrencyLimit(j.queue) {
 		e.add(queue.FindingLimited, j.queue, false)
+	}
+}
+
+func (s *sim) expectLeaseFindings(e expectation, j *job, stored queue.Entry, aged bool) {
+	switch left := stored.Deadline.Sub(s.clock.now()); {
+	case stored.Overdue:
+		e.add(queue.FindingOverdueLeases, j.queue, aged && -left > maxWait)
+	case left > s.lease: // it was taken while the clock was ahead
+		abandoned := j.claim == nil || !j.claim.process.alive()
+		e.add(queue.FindingClock, j.queue, aged && abandoned && left > s.lease+maxWait)
 	}
 }

@@ -139,6 +139,7 @@ func (s *sim) attempt(ctx context.Context, p *process, m *queue.Received[json.Ra
 // crash kills the process that runs j.
 func (s *sim) crash(p *process, j *job, expiries uint64) {
 	s.note(aboutFaults, "%s crashes %s", j.name, p.name)
+	s.crashes++
 	j.crashes--
 	j.mayFail = j.mayFail || expiries+1 >= s.retry.MaxExpiries
 	if expiries >= s.retry.MaxExpiries {

@@ -15,9 +15,11 @@ type ledger struct {
 	schedules   []*schedule
 
 	limitedClaims []time.Time // wall times of the claims from limitedQueue
-	attempts      int         // handlers started
-	renewals      int
+	activity
 }
+
+// activity counts the work that explains commits and log lines.
+type activity struct{ attempts, renewals, crashes int }
 
 // An entry is the ledger's record of one job.
 type entry struct {
@@ -159,7 +161,7 @@ func (s *sim) started(j *job) {
 		}
 	}
 	if j.schedule != nil {
-		j.schedule.ran = s.clock.read()
+		j.schedule.left = s.clock.read()
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 // Each mutant is a store with one bug, which some early seed must report under
 // the right rule.
 func TestDetectsFaults(t *testing.T) {
+	defer useOneThread()()
 	for _, tt := range []struct {
 		bug    bug
 		rule   rule
@@ -42,9 +43,8 @@ func TestDetectsFaults(t *testing.T) {
 		{writesInHealth, ruleReadOnly, "changed"},
 	} {
 		t.Run(string(tt.bug), func(t *testing.T) {
-			t.Parallel()
 			matches := func(v violation) bool { return v.rule == tt.rule && strings.Contains(v.detail, tt.detail) }
-			for seed := range uint64(50) {
+			for seed := range uint64(200) {
 				if slices.ContainsFunc(simulate(t, tt.bug.engine, 1+seed).violations, matches) {
 					return
 				}

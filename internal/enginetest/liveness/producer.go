@@ -186,6 +186,9 @@ func (p *producer) cancel(j *job) {
 		return
 	}
 	j.cancelled = j.cancelled || err == nil
+	if j.schedule != nil {
+		j.schedule.left = p.clock.read()
+	}
 	for _, d := range j.tree() {
 		d.mayVanish = true
 	}

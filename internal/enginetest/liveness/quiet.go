@@ -12,10 +12,12 @@ import (
 const (
 	idleCommits       = 10 // for expired keys, and for collection
 	commitsPerAttempt = 2  // its claim and its settlement
+	commitsPerCrash   = 20 // to reap and release the other messages of the worker
 	commitsPerOrphan  = 50 // two for each delivery, at intervals that double
 
 	idleLines       = 10 // of one worker
 	linesPerAttempt = 1
+	linesPerCrash   = 10
 	linesInOutage   = 40
 	linesPerRestart = 4
 
@@ -44,8 +46,7 @@ func (s *sim) revision() uint64 {
 // commits and log lines, but do log an outage. d is at most an hour.
 func (s *sim) checkQuiet(d time.Duration) {
 	revision := s.revision()
-	s.attempts = 0
-	s.renewals = 0
+	s.activity = activity{}
 	for _, v := range s.services {
 		v.logLines = 0
 	}
@@ -71,8 +72,8 @@ func (s *sim) checkQuiet(d time.Duration) {
 // in the quiet time d that has just passed.
 func (s *sim) allowance(d time.Duration) (commits, lines int) {
 	times := func(every time.Duration) int { return int(d/every) + 1 }
-	commits = idleCommits + commitsPerAttempt*s.attempts + s.renewals
-	lines = idleLines + linesPerAttempt*s.attempts
+	commits = idleCommits + commitsPerAttempt*s.attempts + s.renewals + commitsPerCrash*s.crashes
+	lines = idleLines + linesPerAttempt*s.attempts + linesPerCrash*s.crashes
 	for _, c := range s.schedules {
 		commits += times(c.period)
 	}

@@ -14,7 +14,7 @@ type schedule struct {
 	queue.Periodic
 	period time.Duration
 
-	ran     reading         // when a tick last started
+	left    reading         // when a tick last left the queue
 	pending time.Time       // the last audit that found a tick in the queue, by the wall clock
 	ids     map[string]bool // of the ticks so far
 }
@@ -59,8 +59,8 @@ func (s *sim) auditSchedules() {
 	now := s.clock.now()
 	for _, c := range s.schedules {
 		last := later(s.correctedBy(), c.pending)
-		if !c.ran.farAhead() {
-			last = later(last, c.ran.wall)
+		if !c.left.farAhead() {
+			last = later(last, c.left.wall)
 		}
 		// If its own workers are dead, it depends on another worker's reap.
 		deadline := last.Add(c.period + wakeBound)

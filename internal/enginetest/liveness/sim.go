@@ -76,8 +76,9 @@ func (s *sim) run() {
 
 	s.producing = false
 	s.note(aboutFaults, "no more work arrives")
-	s.auditUntilSteady()
+	s.auditFor(time.Minute)
 	s.checkQuiet(pick(r, 12*time.Minute, 12*time.Minute, 12*time.Minute, time.Hour))
+	s.auditUntilSteady()
 	s.checkHealth()
 	s.checkBacklogOfTicks()
 }
