@@ -1,6 +1,7 @@
 package liveness
 
 import (
+	"cmp"
 	"flag"
 	"math/rand/v2"
 	"runtime"
@@ -12,8 +13,8 @@ import (
 )
 
 var (
-	seedFlag  = flag.Uint64("liveness.seed", 0, "run only this seed of the liveness simulation")
-	seedsFlag = flag.Uint64("liveness.seeds", 0, "run the seeds from 1 to this number; 0: a small sample")
+	seedFlag  = flag.Uint64("liveness.seed", 0, "first seed of the liveness simulation; 0: 1")
+	seedsFlag = flag.Uint64("liveness.seeds", 0, "number of seeds; 0: a small sample, or only -liveness.seed")
 	traceFlag = flag.Bool("liveness.trace", false, "print the whole trace of each seed")
 )
 
@@ -60,16 +61,14 @@ const MinFreeBytes = 8 << 20
 // Run simulates the seeds from 1 to sample, or those that the flags select.
 // The test must not be parallel, because Run changes GOMAXPROCS.
 func Run(t *testing.T, engine Engine, sample uint64) {
-	first, last := uint64(1), sample
-	switch {
-	case *seedFlag != 0:
-		first, last = *seedFlag, *seedFlag
-	case *seedsFlag != 0:
-		last = *seedsFlag
+	first, count := uint64(1), sample
+	if *seedFlag != 0 {
+		first, count = *seedFlag, 1
 	}
+	count = cmp.Or(*seedsFlag, count)
 	defer useOneThread()()
 	failed := 0
-	for seed := first; seed <= last && failed < maxFailedSeeds; seed++ {
+	for seed := first; seed < first+count && failed < maxFailedSeeds; seed++ {
 		r := simulate(t, engine, seed)
 		if *traceFlag {
 			t.Logf("seed %d:\n%s", seed, r.trace.all())
