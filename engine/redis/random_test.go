@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"example.com/holdfast/engine/redis"
-	"example.com/holdfast/engine/redis/internal/testclock"
 	"example.com/holdfast/internal/enginetest"
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/internal/enginetest/redistest"
+	"example.com/holdfast/internal/testhook"
 	"example.com/holdfast/queue"
 )
 
@@ -27,7 +27,7 @@ func twoHandles(t *testing.T) enginetest.Open {
 	server := redistest.Start(t, redistest.Options{})
 	return func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Store) {
 		open := func() queue.Store {
-			s, err := redis.OpenOrCreate(testclock.With(t.Context(), clock.Now), server.URL(fmt.Sprint(seed)), nil)
+			s, err := redis.OpenOrCreate(testhook.WithClock(t.Context(), clock.Now), server.URL(fmt.Sprint(seed)), nil)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"example.com/holdfast/engine/redis/internal/conn"
-	"example.com/holdfast/engine/redis/internal/testclock"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/groupcommit"
+	"example.com/holdfast/internal/testhook"
 	"example.com/holdfast/queue"
 )
 
@@ -102,7 +102,7 @@ func connect(ctx context.Context, url string, o *Options, identify func(*runner,
 	if err != nil {
 		return nil, err
 	}
-	r := &runner{conn: c, keys: []string{c.Key("records"), c.Key("index"), c.Key("payloads")}, clock: testclock.From(ctx)}
+	r := &runner{conn: c, keys: []string{c.Key("records"), c.Key("index"), c.Key("payloads")}, clock: testhook.Clock(ctx)}
 	r.batcher = groupcommit.New(r, 0)
 	maxBytes := cmp.Or(o.MaxPayloadBytes, queue.DefaultMaxPayloadBytes)
 	probe := &runner{conn: c.NewProbe(), keys: r.keys, clock: r.clock}
