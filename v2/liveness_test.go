@@ -17,7 +17,7 @@ import (
 	"example.com/holdfast/v2/internal/liveness"
 )
 
-func TestLiveness(t *testing.T) { simulation.Run(t, newSimulatedMachine, 12) }
+func TestLiveness(t *testing.T) { simulation.Run(t, newSimulatedMachine, 15) }
 
 // A simulatedMachine runs the processes of the liveness simulation on a
 // simulated disk.

@@ -32,10 +32,11 @@
 // all of its events.
 //
 // Every random choice derives from the seed, and each store call of a worker
-// has a latency of its own, so simulated time orders nearly all events. The Go
-// scheduler still orders the goroutines that one event releases together, as
-// when a stopped process continues or unlocks the store, and it chooses between
-// the ready cases of a select. If a replay passes, repeat it with -count.
+// has a latency of its own, so simulated time orders nearly all events. The
+// simulation runs on one thread, which usually fixes the order of goroutines that
+// wake together. The Go runtime can still preempt them, and it chooses at random
+// between timers that fire together and between the ready cases of a select. If
+// a replay passes, repeat it with -count.
 //
 // The package may import engine/memory, but no other engine.
 package liveness

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
@@ -62,6 +63,9 @@ const MinFreeBytes = 8 << 20
 // The test must not be parallel, because Run changes GOMAXPROCS.
 func Run(t *testing.T, engine Engine, sample uint64) {
 	first, count := uint64(1), sample
+	if testing.Short() || testrun.RaceDetector() {
+		count = max(sample/10, 1)
+	}
 	if *seedFlag != 0 {
 		first, count = *seedFlag, 1
 	}

@@ -9,12 +9,16 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
 
 // Each mutant is a store with one bug, which some early seed must report under
 // the right rule.
 func TestDetectsFaults(t *testing.T) {
+	if testrun.RaceDetector() {
+		t.Skip("slow; the tests of the engines run the simulation under the race detector")
+	}
 	defer useOneThread()()
 	for _, tt := range []struct {
 		bug    bug
@@ -35,6 +39,7 @@ func TestDetectsFaults(t *testing.T) {
 		{repeatsFlows, ruleRepeated, "children run twice"},
 		{ignoresLostChildren, ruleParent, "has not completed"},
 		{refusesReplace, ruleRefused, "duplicate"},
+		{staysFull, ruleRefused, "has filled the disk"},
 		{refusesLargeFollowUps, ruleStopped, "invalid argument"},
 		{writesHeartbeats, ruleCommits, "commits in"},
 		{collectsWithoutPause, ruleLogs, "lines in"},
@@ -71,6 +76,7 @@ const (
 	repeatsFlows          bug = "repeats flows"
 	ignoresLostChildren   bug = "ignores lost children"
 	refusesReplace        bug = "refuses to replace"
+	staysFull             bug = "stays full"
 	refusesLargeFollowUps bug = "refuses large follow-ups"
 	writesHeartbeats      bug = "writes heartbeats"
 	collectsWithoutPause  bug = "collects without a pause"
@@ -169,6 +175,9 @@ func (m mutant) SetPeriodic(ctx context.Context, p queue.Periodic) (time.Time, e
 }
 
 func (m mutant) Enqueue(ctx context.Context, name string, in queue.Message) (queue.Enqueued, error) {
+	if m.bug == staysFull {
+		return queue.Enqueued{}, queue.ErrFull
+	}
 	if m.bug == keepsCancelled && in.IfExists == queue.Keep {
 		if entries, err := m.Store.Show(ctx, name, in.ID); err == nil {
 			return queue.Enqueued{Queue: name, ID: in.ID, Generation: entries[0].Generation, Kept: true}, nil

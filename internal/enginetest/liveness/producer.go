@@ -192,7 +192,9 @@ func (p *producer) cancel(j *job) {
 	for _, d := range j.tree() {
 		d.mayVanish = true
 	}
-	p.checkError(j, err)
+	if err != nil {
+		p.checkError(j, err)
+	}
 }
 
 func (p *producer) enqueue(j *job) {
