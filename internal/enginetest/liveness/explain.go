@@ -132,7 +132,8 @@ func (s *sim) busy(v *service) bool {
 	runsAlone := func(j *job) bool {
 		return j.claim != nil && j.claim.process == p && j.claim.suspect && !j.claim.settled
 	}
-	return p.running == v.concurrency || p.running > 0 && slices.ContainsFunc(s.jobs, runsAlone)
+	isolating := time.Since(p.postponed) < s.lease || slices.ContainsFunc(s.jobs, runsAlone)
+	return p.running == v.concurrency || p.running > 0 && isolating
 }
 
 func (s *sim) unconsumed(name string) bool {

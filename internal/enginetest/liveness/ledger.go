@@ -15,6 +15,7 @@ type ledger struct {
 	schedules   []*schedule
 
 	limitedClaims []time.Time // wall times of the claims from limitedQueue
+	unseenClaim   time.Time   // when a process last died in a commit with a claim
 	activity
 }
 
@@ -47,7 +48,7 @@ type entry struct {
 type claim struct {
 	process   *process
 	attempt   uint64
-	suspect   bool      // it has been reaped before, so it may have to run alone
+	suspect   bool      // it has been reaped repeatedly, so it may have to run alone
 	at        time.Time // on the monotonic clock
 	settled   bool
 	unhandled bool // it was released for lack of a handler
@@ -96,6 +97,8 @@ func (s *sim) committed(p *process, changes []queue.Change, applied []queue.Appl
 			j := s.settled(c.Receipt, "released", c.Options.Delay, at)
 			if c.Options.Unhandled {
 				j.claim.unhandled = true
+			} else if j.claim.suspect && c.Options.Delay == 0 {
+				p.postponed = time.Now()
 			}
 		}
 	}
@@ -105,6 +108,8 @@ func (s *sim) committed(p *process, changes []queue.Change, applied []queue.Appl
 func (s *sim) interrupted(changes []queue.Change, at reading) {
 	for _, c := range changes {
 		switch c := c.(type) {
+		case queue.ClaimChange:
+			s.unseenClaim = time.Now()
 		case queue.AckChange:
 			s.generations[c.Receipt.Generation].maybeAcked = true
 		case queue.RetryChange:
@@ -124,7 +129,7 @@ func (s *sim) claimed(p *process, d queue.Delivery, at reading) {
 	case last != nil && !last.settled && last.process.alive() && !s.leasesAtRiskSince(last.at):
 		s.violate(ruleRepeated, j.name, "%s still has attempt %d", last.process.name, last.attempt)
 	}
-	j.claim = &claim{process: p, attempt: d.Attempt(), suspect: d.Expiries > 0, at: time.Now()}
+	j.claim = &claim{process: p, attempt: d.Attempt(), suspect: d.Expiries > 1, at: time.Now()}
 	j.maybeAcked = false
 	j.behind = nil
 	s.owe(j)
@@ -185,7 +190,8 @@ func (s *sim) deservesFailure(j *job) bool {
 	// crash must never take the last one.
 	last := j.claim
 	injected := !last.process.crashed && (!last.process.alive() || s.leasesAtRiskSince(last.at))
-	j.mayFail = !last.settled && last.attempt >= s.retry.MaxExpiries && injected
+	j.mayFail = !last.settled && last.attempt >= s.retry.MaxExpiries && injected ||
+		last.attempt+1 >= s.retry.MaxExpiries && s.unseenClaim.After(last.at)
 	return j.mayFail
 }
 

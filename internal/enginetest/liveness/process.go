@@ -22,6 +22,8 @@ type process struct {
 
 	running int  // handlers
 	crashed bool // one of them killed the process
+
+	postponed time.Time // when it last released a suspect, to run it alone later
 }
 
 // A trap interrupts a commit.
