@@ -35,7 +35,7 @@ type QueueFacts struct {
 	RateLimited  bool
 	OverdueSince int64  // the earliest end of an expired lease
 	LeaseAhead   string // ID of a message that was leased while the clock was ahead
-	LeasedAt     int64  // the time that the clock showed then
+	LeasedAt     int64  // when that lease was last renewed
 
 	Unhandled      int      // messages that a worker released as unhandled
 	Kinds          []string // of the oldest of them
@@ -89,30 +89,43 @@ func (q *queueTx) facts() QueueFacts {
 
 func (q *queueTx) addLeaseFacts(out *QueueFacts) {
 	now := q.tx.Now
+	var byWall []leaseGroup
 	for g := range q.tx.leaseGroups(prefix(leaseIndex, q.name)) {
 		for _, e := range q.tx.entries(g.prefix, q.expiredEnd(g), 1) {
 			_, m := q.resolve(e)
 			out.OverdueSince = earliest(out.OverdueSince, m.Lease.endedAt(now))
 		}
-		// Setting the wall clock does not affect a lease with a boot ID.
-		if g.boot == "" && now.Millis() >= q.tx.created() {
-			q.addLeaseAhead(out, g)
+		if g.boot == "" { // setting the wall clock affects only these
+			byWall = append(byWall, g)
+		}
+	}
+	if now.Millis() < q.tx.created() {
+		return
+	}
+	// Ordinary leases must not fill the sample of those that are far ahead.
+	for _, margin := range []int64{maxStepBack, clockTolerance} {
+		if id, m := q.leaseRenewedAfter(byWall, now.Millis()+margin); m != nil {
+			out.LeaseAhead, out.LeasedAt = id, m.Lease.RenewedAt
+			return
 		}
 	}
 }
 
-// addLeaseAhead looks for a lease that was renewed at a time later than now. It
-// takes a second sample because ordinary leases can fill the first.
-func (q *queueTx) addLeaseAhead(out *QueueFacts, g leaseGroup) {
-	now := q.tx.Now.Millis()
-	for _, step := range []int64{clockTolerance, maxStepBack} {
-		for _, e := range q.tx.entries(g.prefix+number(now+step), g.prefix+never, sampleSize) {
-			_, m := q.resolve(e)
-			if m.Lease.RenewedAt > max(now+clockTolerance, out.LeasedAt) {
-				out.LeaseAhead, out.LeasedAt = e.id, m.Lease.RenewedAt
+// leaseRenewedAfter returns the message whose lease ends first among those that
+// were renewed after at, or nil.
+func (q *queueTx) leaseRenewedAfter(groups []leaseGroup, at int64) (id string, found *Message) {
+	var first string // deadline and sequence number
+	for _, g := range groups {
+		for _, e := range q.tx.entries(g.prefix+number(at), g.prefix+never, sampleSize) {
+			if _, m := q.resolve(e); m.Lease.RenewedAt > at {
+				if order := e.key[len(g.prefix):]; found == nil || order < first {
+					id, found, first = e.id, m, order
+				}
+				break
 			}
 		}
 	}
+	return id, found
 }
 
 func (q *queueTx) addUnhandledFacts(out *QueueFacts) {

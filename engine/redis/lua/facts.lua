@@ -26,12 +26,12 @@ function Queue:addLeaseFacts(out)
   local first = leases:first('', number(tx.now + 1))
   out.OverdueSince = first and timeOf(first)
   if tx.now < tx.header.Created then return end
-  -- There is a second sample because ordinary leases can fill the first.
-  for _, step in ipairs({CLOCK_TOLERANCE, MAX_STEP_BACK}) do
-    for _, e in ipairs(leases:entries(number(tx.now + step), NEVER, SAMPLE_SIZE)) do
+  for _, margin in ipairs({MAX_STEP_BACK, CLOCK_TOLERANCE}) do
+    for _, e in ipairs(leases:entries(number(tx.now + margin), NEVER, SAMPLE_SIZE)) do
       local _, m = self:resolve(e)
-      if m.Lease.RenewedAt > max(tx.now + CLOCK_TOLERANCE, out.LeasedAt or 0) then
+      if m.Lease.RenewedAt > tx.now + margin then
         out.LeaseAhead, out.LeasedAt = e.id, m.Lease.RenewedAt
+        return
       end
     end
   end
