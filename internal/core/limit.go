@@ -54,7 +54,7 @@ const windowSlices = 16
 func (q *queueTx) window() (window []Claims) {
 	if now, per := q.tx.Now.Millis(), q.Settings.Per; q.Window != nil {
 		for _, c := range *q.Window {
-			if now-per < c.At && c.At <= now+per {
+			if now-per < c.At && c.At <= now+min(per, maxStepBack) {
 				window = append(window, c)
 			}
 		}

@@ -19,7 +19,7 @@ end
 function Queue:window()
   local list, per = {}, self.Settings.Per
   for _, c in ipairs(self.Window or NONE) do
-    if tx.now - per < c.At and c.At <= tx.now + per then list[#list + 1] = c end
+    if tx.now - per < c.At and c.At <= tx.now + min(per, MAX_STEP_BACK) then list[#list + 1] = c end
   end
   return list
 end

@@ -14,6 +14,7 @@ var clockCases = []testCase{
 	{"a small step is waited out", clockSmallStep},
 	{"before the creation", clockBeforeCreation},
 	{"accepting an earlier clock", clockAccept},
+	{"a long rate period", clockRate},
 	{"times that stay", clockTimesStay},
 	{"a lease from the future", clockLease},
 	{"a small step hides no waiting work", clockSmallStepFindings},
@@ -196,4 +197,14 @@ func clockSmallStepFindings(s *fixture) {
 	s.wantFindings("warning suspect_clock mail")
 	s.Advance(time.Hour)
 	equal(s, "reaped", len(s.reap(queue.ReapOptions{})), 1)
+}
+
+func clockRate(s *fixture) {
+	s.configure(mail, queue.Settings{Rate: 1, Per: 24 * time.Hour})
+	s.puts(mail, "a", "b", "c")
+	s.whileAhead(20*time.Hour, func() { s.ack(s.running()) })
+	s.ack(s.take(mail, "b").Receipt)
+	s.whileAhead(-3*time.Hour, func() { s.takes(mail, 1, "") })
+	s.Advance(24 * time.Hour)
+	s.take(mail, "c")
 }
