@@ -124,6 +124,7 @@ func (tx *Tx) reprocess(name string, o queue.ReprocessOptions) error {
 		m = *m.edited(func(x *Meta) { x.LostChild = false })
 	}
 	m.Returned, m.Uncounted, m.Expiries = reprocessed, m.Attempts, 0
+	tx.trackUnhandled(&m)
 	q.removeFailed(o.Namespace, name, f, &q.Counters.Reprocessed)
 	q.replaceFailure(f, Note{})
 	q.putSlot(f.ID, s, Slot{s.Pending, &m})

@@ -98,6 +98,7 @@ function tx.reprocess(name, o)
   if owner and owner.Generation ~= m.Generation then refuse('uniqueHeld', f.Queue, owner.ID) end
   if x.LostChild then m = edited(m, {LostChild = false}) end
   m.Returned, m.Uncounted, m.Expiries = 'reprocessed', m.Attempts, 0
+  tx.trackUnhandled(m)
   q:removeFailed(o.Namespace, name, f, 'Reprocessed')
   q:replaceFailure(f, NONE)
   q:putSlot(f.ID, s, newSlot(s.Pending, m))

@@ -130,6 +130,12 @@ func healthUnhandled(s *fixture) {
 	s.wantFindings("")
 	s.must(s.Store.Release(s.ctx, s.running(), unhandled))
 	s.wantFindings("warning unhandled_kind mail")
+
+	name := s.fail(s.running(), "no")
+	s.Advance(queue.DefaultMaxWait)
+	s.reprocess(name)
+	s.must(s.Store.Release(s.ctx, s.running(), unhandled))
+	s.wantFindings("warning unhandled_kind mail")
 }
 
 func healthOptions(s *fixture) {
