@@ -32,11 +32,13 @@ func (tx *Tx) enqueue(name string, in queue.Message, flow Meta) (queue.Enqueued,
 		}
 	}
 	s := q.slot(in.ID)
-	switch newest := cmp.Or(s.Pending, s.Claimed); {
-	case newest == nil && flow.isRoot():
-		if err := q.checkFailedRoot(in.ID, ""); err != nil {
+	newest := cmp.Or(s.Pending, s.Claimed)
+	if flow.isRoot() && (newest == nil || newest.meta().Cancelled) {
+		if err := q.checkFailedRootID(in.ID); err != nil {
 			return queue.Enqueued{}, err
 		}
+	}
+	switch {
 	case newest == nil:
 	case in.IfExists == queue.Keep && !newest.meta().Cancelled:
 		return result(in.ID, newest.Generation, true)

@@ -68,6 +68,18 @@ func (q *queueTx) checkFailedRoot(id, generation string) error {
 	return nil
 }
 
+// checkFailedRootID is like checkFailedRoot for an ID. Another generation may
+// have ended after the root, so it also looks at the failed message of that name.
+func (q *queueTx) checkFailedRootID(id string) error {
+	if err := q.checkFailedRoot(id, ""); err != nil {
+		return err
+	}
+	if f, ok := get[Failed](q.tx, failedKey(q.Namespace, id)); ok && f.Queue == q.name && f.ID == id {
+		return q.checkFailedRoot(id, f.Message.Generation)
+	}
+	return nil
+}
+
 // updateParent stores n as the note of child and edits the parent's counts. It
 // returns the edited parent as find does.
 func (q *queueTx) updateParent(child *Message, n Note, edit func(*Meta)) (parent *Message, failure Note) {

@@ -22,11 +22,11 @@ function tx.enqueue(name, message, flow)
   end
   local s = q:slot(id)
   local newest = s.Pending or s.Claimed
-  if not newest then
-    if flow and tx.isRoot(flow) then q:checkFailedRoot(id, '') end
-  elseif message.IfExists == 'keep' and not (newest.Meta and newest.Meta.Cancelled) then
+  local wanted = newest and not (newest.Meta and newest.Meta.Cancelled)
+  if flow and not wanted and tx.isRoot(flow) then q:checkFailedRootID(id) end
+  if wanted and message.IfExists == 'keep' then
     return kept(name, id, newest.Generation)
-  elseif not message.IfExists then
+  elseif newest and not message.IfExists then
     refuse('duplicate', name, id, leased(s.front) and 'processing' or 'pending')
   elseif s.Pending then
     q:finish(id, s, s.Pending, 'Superseded', {State = 'cancelled', Error = 'replaced'})

@@ -42,6 +42,12 @@ function Queue:checkFailedRoot(id, generation)
   end
 end
 
+function Queue:checkFailedRootID(id)
+  self:checkFailedRoot(id, '')
+  local f = get(failedRecord, failedKey(self.Namespace, id))
+  if f and f.Queue == self.name and f.ID == id then self:checkFailedRoot(id, f.Message.Generation) end
+end
+
 -- updateParent stores n as the note of child and adds live to the parent's count.
 -- failed and lost apply only to a required child. It returns what find does.
 function Queue:updateParent(child, n, live, failed, lost)

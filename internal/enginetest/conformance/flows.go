@@ -22,6 +22,7 @@ var flowCases = []testCase{
 	{"reprocess an optional child", flowOptional},
 	{"the parent's ID or unique key is in use", flowParentTaken},
 	{"a failed flow is not repeated", flowFailedRepeat},
+	{"another generation does not hide a failed root", flowFailedBehind},
 	{"cancel a failed parent", flowCancelFailed},
 	{"cancel reaches the descendants", flowCancel},
 	{"cancel outlasts the removal of a parent", flowCancelRemoved},
@@ -266,6 +267,22 @@ func flowFailedRepeat(s *fixture) {
 			s.update(queue.PurgeChange{FailedName: "a"})
 		}
 	}
+}
+
+func flowFailedBehind(s *fixture) {
+	f := with(node(desk, "p", node(mail, "a"), node(mail, "b")), ifExists(queue.Keep))
+	repeat := func() error { return errOf(s.Store.EnqueueFlow(s.ctx, f)) }
+	s.put(desk, "p")
+	older := s.take(desk, "p").Receipt
+	s.cancel(older.Ref(), true)
+	root := s.flow(f)[0].Ref()
+	s.fail(s.running(), "no")
+	s.complete(mail, "b", "")
+	s.refuses(queue.ErrFlowFailed, repeat)
+	s.release(older, 0)
+	s.refuses(queue.ErrFlowFailed, repeat)
+	s.cancel(root, false)
+	s.must(repeat())
 }
 
 func flowCancelFailed(s *fixture) {

@@ -128,10 +128,12 @@ func (m *Model) add(x *message, exists queue.IfExists) (_ *message, kept bool, _
 		}
 	}
 	same := m.selected(x.queue, x.id, "")
-	if same == nil && x.root() {
-		if last := m.endedLast(x.queue, x.id); last != nil && last.phase == failed && last.root() {
-			m.reach("flow: a failed root refuses its ID")
-			return last, false, queue.ErrFlowFailed
+	if x.root() && (same == nil || same[len(same)-1].cancelling) {
+		for _, y := range []*message{m.endedLast(x.queue, x.id), m.failedAs(m.queue(x.queue).namespace, x.id)} {
+			if y != nil && y.sameID(x) && y.phase == failed && y.root() {
+				m.reach("flow: a failed root refuses its ID")
+				return y, false, queue.ErrFlowFailed
+			}
 		}
 	}
 	if same != nil {
