@@ -62,7 +62,7 @@ func TestPollWakes(t *testing.T) {
 		}{
 			{time.Now(), true}, {time.Now().Add(-youngFile), false}, {time.Now().Add(time.Hour), false}, {time.Unix(0, 1), false},
 		} {
-			if got := Observe(disk.Token{}, fsguard.Info{CtimeNanos: c.ctime.UnixNano()}).young; got != c.want {
+			if got := Observe(disk.Token{}, fsguard.Info{CtimeNanos: c.ctime.UnixNano()}, time.Now()).young; got != c.want {
 				t.Errorf("made at %v: young %v, want %v", c.ctime, got, c.want)
 			}
 		}
