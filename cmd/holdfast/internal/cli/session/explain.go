@@ -32,9 +32,11 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 	if stale, ok := errors.AsType[*holdfast.StaleLockError](err); ok {
 		text = strings.Replace(text, stale.Error(), stale.Reason(), 1) // the exact command follows
 	}
+	if flow, ok := errors.AsType[*queue.FailedFlowError](err); ok {
+		root := flow.Root // its ID alone may select another message
+		text += " (" + sess.Suggest("holdfast cancel %s %s --generation %s {store}", root.Queue, root.ID, root.Generation) + ")"
+	}
 	switch {
-	case k.Err == queue.ErrFlowFailed:
-		text += " (" + sess.Suggest("holdfast cancel %s %s {store}", f.Queue, f.ID) + ")"
 	case k.Err == queue.ErrChildLost:
 		text += "; should the parent run anyway?"
 	case k.Err == queue.ErrImporting:
