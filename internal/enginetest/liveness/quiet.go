@@ -22,7 +22,8 @@ const (
 	linesPerRestart = 4
 
 	// On a full disk the store tries to fire each due tick every 10 s. Each worker
-	// collects once a minute, which may commit and log.
+	// then collects once a minute, which logs and compacts what those commits wrote.
+	commitsPerCollection = 2
 	fullDiskTickEvery    = 10 * time.Second
 	fullDiskCollectEvery = time.Minute
 )
@@ -84,7 +85,7 @@ func (s *sim) allowance(d time.Duration) (commits, lines int) {
 	}
 	switch s.storeFault {
 	case diskFull:
-		commits += len(s.schedules)*times(fullDiskTickEvery) + len(s.services)*times(fullDiskCollectEvery)
+		commits += len(s.schedules)*times(fullDiskTickEvery) + commitsPerCollection*len(s.services)*times(fullDiskCollectEvery)
 		lines += linesInOutage + times(fullDiskCollectEvery)
 	case stoppedWriter:
 		lines += linesInOutage
