@@ -27,7 +27,7 @@ func TestPayloadLimitOptions(t *testing.T) {
 }
 
 // The conformance suite calls Recheck, so it does not depend on the timer.
-func TestWaitDueWakesOnTimeWithoutPolling(t *testing.T) {
+func TestWaitDueWakesOnTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start, reads := time.Now(), 0
 		s := New(&Options{Now: func() time.Time { reads++; return time.Now() }})
@@ -35,8 +35,9 @@ func TestWaitDueWakesOnTimeWithoutPolling(t *testing.T) {
 			t.Fatal(err)
 		}
 		reads = 0
-		if err := s.WaitDue(t.Context()); err != nil || time.Since(start) != time.Hour || reads != 2 {
-			t.Errorf("got %v after %s and %d clock reads, want nil after 1h and 2", err, time.Since(start), reads)
+		want := int(time.Hour/maxTimer) + 1 // it looks for a change of the clock, and no more often
+		if err := s.WaitDue(t.Context()); err != nil || time.Since(start) != time.Hour || reads != want {
+			t.Errorf("got %v after %s and %d clock reads, want nil after 1h and %d", err, time.Since(start), reads, want)
 		}
 	})
 }

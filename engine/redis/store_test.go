@@ -75,7 +75,7 @@ func TestLostOrForeignKeys(t *testing.T) {
 		"no index entry": {"redis.call('ZPOPMAX', I)", queue.ErrCorrupt, queue.ErrCorrupt},
 		"foreign index":  {"redis.call('SET', I, 'x')", queue.ErrCorrupt, queue.ErrCorrupt},
 		"foreign":        {"redis.call('SET', R, 'x')", queue.ErrReplaced, queue.ErrVersion},
-		"newer":          {"redis.call('HSET', R, 'format', 'holdfast 2')", queue.ErrVersion, queue.ErrVersion},
+		"newer":          {"redis.call('HSET', R, 'format', 'holdfast 999')", queue.ErrVersion, queue.ErrVersion},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f, ctx := newFixture(t, server), t.Context()
@@ -111,17 +111,17 @@ func TestVerifyFindsDamage(t *testing.T) {
 		{"damaged payload", "slot q a", "redis.call('HSET', P, r[2][1], '1')"},
 		{"damaged payload", "failed  b", "redis.call('HDEL', P, r[4][1])"},
 		{"number of payloads", "header", "redis.call('HSET', P, 'x', '1')"},
-		{"missing index entry", "slot q a", "r[2][14][1] = 5"},
+		{"missing index entry", "slot q a", "r[2][15][1] = 5"},
 		{"missing index entry", "header", `redis.call('ZREM', I, 'failed  b\tb')`},
 		{"out of order", "slot q m0", `r[1][8] = 'k' redis.call('ZREM', I, 'ready q a2\tm0')
 			redis.call('ZADD', I, 0, 'head q a2\tm0', 0, 'turn q k\tm0', 0, 'key q k\t1 a2\tm0', 0, 'key q k\t0 a0\ta')`},
 		{"missing index entry", "note q last:b", "r.Expires = 2^50"},
 		{"outcome does not match", "note q last:b", "r.Generation = 'x'"},
-		{"unique key not held", "slot q a", "r[2][15] = {Unique = 'x'}"},
-		{"missing child", "slot q a", "r[2][15] = {Children = 1}"},
+		{"unique key not held", "slot q a", "r[2][16] = {Unique = 'x'}"},
+		{"missing child", "slot q a", "r[2][16] = {Children = 1}"},
 		{"outcome does not match", "header", `redis.call('HDEL', R, 'note q last:b')`},
-		{"number of failed children", "slot q a", "r[2][15] = {FailedChildren = 1}"},
-		{"number of live children", "slot q a", "r[2][15] = {LiveChildren = 1}"},
+		{"number of failed children", "slot q a", "r[2][16] = {FailedChildren = 1}"},
+		{"number of live children", "slot q a", "r[2][16] = {LiveChildren = 1}"},
 		{"no record matches", "header", `redis.call('ZADD', I, 0, 'expiry a1 q\tlast:b')`},
 		{"no record matches", "header", `redis.call('ZADD', I, 0, 'tick a1 q\tx')`},
 		{"no record matches", "header", `redis.call('ZADD', I, 0, 'turn q k\ta')`}, // in the second step

@@ -30,11 +30,11 @@ type StatusFunc func(context.Context, queue.StatusOptions) (queue.Status, error)
 // on every engine. It only reads. A store that cannot be read is a finding; the
 // errors are those of queue.Inspector.Health.
 func Examine(ctx context.Context, r Runner, status StatusFunc, o queue.HealthOptions) (*Report, error) {
-	if o.MaxWait < 0 || o.MaxWait > queue.MaxLease {
-		return nil, invalidField("MaxWait", fmt.Sprintf("is %v, must be from 0 to 100 years", o.MaxWait))
-	}
 	if err := CheckQueues(o.Queues); err != nil {
 		return nil, err
+	}
+	if o.MaxWait < 0 || o.MaxWait > queue.MaxLease {
+		return nil, invalidField("MaxWait", fmt.Sprintf("is %v, must be from 0 to 100 years", o.MaxWait))
 	}
 	report := &Report{}
 	err := report.examine(ctx, &Client{runner: r}, status, o)
