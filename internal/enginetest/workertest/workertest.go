@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/worker"
@@ -102,7 +103,11 @@ func RunCrashing(ctx context.Context, store queue.Store, crash func()) error {
 func largeFollowUps(t *testing.T, e conformance.Engine) {
 	const messages = 100
 	enqueue(t, e.Store, messages, "")
-	payload := []byte(`"` + strings.Repeat("x", 1<<20) + `"`)
+	size := 1 << 20
+	if testrun.RaceDetector() { // 100 MiB is too slow there, and CI also runs without it
+		size = 1 << 10
+	}
+	payload := []byte(`"` + strings.Repeat("x", size) + `"`)
 	var started atomic.Int64
 	all := make(chan struct{})
 	err := untilComplete(t.Context(), e.Store, worker.Options{Concurrency: messages}, func(_ context.Context, m *message) error {
