@@ -6,7 +6,7 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// These reads collect the facts for a health report. store_health.go judges
+// These reads collect the facts for a health report. findings.go judges
 // them, so that a state machine on a server needs no copy of those rules.
 
 // StoreFacts describes the store at its time Now.

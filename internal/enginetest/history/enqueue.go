@@ -210,7 +210,8 @@ func (m *Model) keyHolder(name, unique string) *message {
 	return holder
 }
 
-// keyUntil returns how long x keeps its unique key if it ends now, or 0.
+// keyUntil returns the time until which x holds its unique key if x ends now in
+// the given phase. It returns 0 if x then holds no key.
 func (m *Model) keyUntil(x *message, how phase) int64 {
 	holder := m.keyHolder(x.queue, x.unique)
 	switch {

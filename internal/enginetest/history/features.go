@@ -169,9 +169,10 @@ func (x Mix) settings(st *Step, rng *rand.Rand) {
 	st.Only = pick(rng, nil, nil, []queue.Setting{queue.RateSetting}, []queue.Setting{queue.RetentionSetting, queue.ConcurrencySetting})
 }
 
-// schedule returns one of two periodic messages. SkipMissed goes with the name,
-// because a store reads it before it commits a tick. With it, no tick that
-// decides the result is late by exactly one minute.
+// schedule returns a random schedule named "p" or "s". Only "s" sets SkipMissed.
+// The option never changes for a name, because a store reads it before it
+// commits a tick. "s" does not use a period of one minute, which is also the
+// limit after which a tick counts as missed.
 func (x Mix) schedule(rng *rand.Rand) Schedule {
 	s := pick(rng,
 		Schedule{Name: "p", Every: x.Unit}, Schedule{Name: "p", Every: x.Unit}, Schedule{Name: "p", Every: 2 * x.Unit},
