@@ -11,5 +11,6 @@
 // and the differences between the engines.
 //
 // Importing this package links all three engines. A program that needs only one
-// should import that engine instead.
+// should import that engine instead. The build tag holdfast_lite omits SQLite
+// and Redis.
 package storeurl

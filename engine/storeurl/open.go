@@ -5,8 +5,6 @@ package storeurl
 import (
 	"context"
 
-	"example.com/holdfast/engine/redis"
-	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 )
@@ -21,42 +19,50 @@ type Store interface {
 	ID() string
 }
 
-// Options holds the options of each engine. Only those of the URL's engine are
-// used. Nil, here or in a field, selects the defaults.
-type Options struct {
-	File   *holdfast.Options
-	SQLite *sqlite.Options
-	Redis  *redis.Options
-}
-
 // Open opens an existing store and never creates one.
 //
 // Errors include [queue.ErrInvalid] for a bad URL, [queue.ErrNoStore],
 // [queue.ErrVersion], [queue.ErrUnsafe], [queue.ErrDenied] and
-// [queue.ErrUnavailable]. They contain no password.
+// [queue.ErrUnavailable], and [errors.ErrUnsupported] for an engine that the
+// build omits. They contain no password.
 func Open(ctx context.Context, url string, o *Options) (Store, error) {
-	return openers{holdfast.Open, sqlite.Open, redis.Open}.open(ctx, url, o)
+	return open(ctx, openExisting, url, o)
 }
 
 // Create creates a store, which is durable on return, and opens it. It returns
 // [queue.ErrExists] if there is one already, and otherwise fails as Open does.
 func Create(ctx context.Context, url string, o *Options) (Store, error) {
-	return openers{holdfast.Create, sqlite.Create, redis.Create}.open(ctx, url, o)
+	return open(ctx, createNew, url, o)
 }
 
 // OpenOrCreate opens a store, creating it first if there is none.
 func OpenOrCreate(ctx context.Context, url string, o *Options) (Store, error) {
-	return openers{holdfast.OpenOrCreate, sqlite.OpenOrCreate, redis.OpenOrCreate}.open(ctx, url, o)
+	return open(ctx, openOrCreate, url, o)
 }
 
-// openers holds the same function of each engine.
-type openers struct {
-	file   func(context.Context, string, *holdfast.Options) (*holdfast.Store, error)
-	sqlite func(context.Context, string, *sqlite.Options) (*sqlite.Store, error)
-	redis  func(context.Context, string, *redis.Options) (*redis.Store, error)
+// A mode selects one of the three functions that every engine has.
+type mode int
+
+const (
+	openExisting mode = iota
+	createNew
+	openOrCreate
+)
+
+// openers holds those functions of one engine, in the order of the modes.
+type openers[S Store, O any] [3]func(context.Context, string, *O) (S, error)
+
+func (f openers[S, O]) open(ctx context.Context, m mode, location string, o *O) (Store, error) {
+	s, err := f[m](ctx, location, o)
+	if err != nil {
+		return nil, err // s is a nil pointer, which would make a non-nil Store
+	}
+	return s, nil
 }
 
-func (f openers) open(ctx context.Context, url string, o *Options) (Store, error) {
+var fileOpeners = openers[*holdfast.Store, holdfast.Options]{holdfast.Open, holdfast.Create, holdfast.OpenOrCreate}
+
+func open(ctx context.Context, m mode, url string, o *Options) (Store, error) {
 	u, err := Parse(url)
 	if err != nil {
 		return nil, err
@@ -64,17 +70,8 @@ func (f openers) open(ctx context.Context, url string, o *Options) (Store, error
 	if o == nil {
 		o = &Options{}
 	}
-	var s Store
-	switch u.engine {
-	case File:
-		s, err = f.file(ctx, u.path, o.File)
-	case SQLite:
-		s, err = f.sqlite(ctx, u.path, o.SQLite)
-	case Redis:
-		s, err = f.redis(ctx, u.raw, o.Redis)
+	if u.engine == File {
+		return fileOpeners.open(ctx, m, u.path, o.File)
 	}
-	if err != nil {
-		return nil, err // s holds a nil pointer
-	}
-	return s, nil
+	return openDatabase(ctx, m, u, o)
 }

@@ -84,7 +84,6 @@ func newRoot(sess *session.Session) *cobra.Command {
 	flags.BoolVar(&sess.JSON, "json", false, "print results and errors as JSON lines")
 	flags.BoolVar(&sess.AllowUnsafeRoot, "allow-unsafe-root", false, "accept a store directory that other users own or can write to")
 	root.Flags().Bool("version", false, "print the version")
-	root.SetVersionTemplate("{{.Version}}\n")
 	addCommands(sess, root)
 	addHelp(root)
 	usageOnBadArgs(root)

@@ -37,15 +37,15 @@ func versionCommand(sess *session.Session) *cobra.Command {
 				sess.PrintJSON(v)
 				return nil
 			}
-			sess.Printf("%s\n", v)
+			sess.Printf("holdfast version %s\n", v) // as cobra prints --version
 			return nil
 		},
 	}
 }
 
-// String returns the text output of version.
+// String returns the text output of version, without the name of the program.
 func (v versionLine) String() string {
-	s := "holdfast " + v.Version
+	s := v.Version
 	if v.Commit != "" {
 		s += " (commit " + v.Commit
 		if v.Time != "" {

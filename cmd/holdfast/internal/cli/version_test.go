@@ -24,14 +24,14 @@ func TestVersion(t *testing.T) {
 		want          string
 		trimmed, cgo  bool
 	}{
-		{name: "no build info", want: "holdfast unknown, " + system},
-		{name: "go run", known: true, want: "holdfast (devel), " + system},
+		{name: "no build info", want: "unknown, " + system},
+		{name: "go run", known: true, want: "(devel), " + system},
 		{name: "a release", version: "v1.2.3", known: true, trimmed: true,
 			settings: settings("vcs.revision", "c0ffee", "vcs.time", "2026-11-30T16:00:00Z", "vcs.modified", "false", "CGO_ENABLED", "0", "-trimpath", "true"),
-			want:     "holdfast v1.2.3 (commit c0ffee, 2026-11-30T16:00:00Z), " + system},
+			want:     "v1.2.3 (commit c0ffee, 2026-11-30T16:00:00Z), " + system},
 		{name: "modified checkout", version: "v0.0.0-1+dirty", known: true, cgo: true,
 			settings: settings("vcs.revision", "c0ffee", "vcs.modified", "true", "CGO_ENABLED", "1"),
-			want:     "holdfast v0.0.0-1+dirty (commit c0ffee, modified), " + system},
+			want:     "v0.0.0-1+dirty (commit c0ffee, modified), " + system},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			info := &debug.BuildInfo{Main: debug.Module{Version: c.version}, Settings: c.settings}

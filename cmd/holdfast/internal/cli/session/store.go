@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"time"
 
-	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -62,7 +61,7 @@ func (sess *Session) with(ctx context.Context, openFile openFunc, o *holdfast.Op
 	if sess.IsFile() {
 		return Use(ctx, openFile, sess.Dir, o, func(s FileStore) error { return do(s) })
 	}
-	return Use(ctx, storeurl.Open, sess.URL.Raw(), &storeurl.Options{SQLite: &sqlite.Options{OnBusy: onBusy}}, do)
+	return Use(ctx, storeurl.Open, sess.URL.Raw(), databaseOptions(onBusy), do)
 }
 
 // Use opens a store, calls do and closes the store.

@@ -1,0 +1,12 @@
+//go:build unix && holdfast_lite
+
+package session
+
+import (
+	"time"
+
+	"example.com/holdfast/engine/storeurl"
+)
+
+// databaseOptions returns nil, because this build has only the file engine.
+func databaseOptions(func(time.Duration) error) *storeurl.Options { return nil }

@@ -1,0 +1,22 @@
+//go:build unix && holdfast_lite
+
+package storeurl
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	holdfast "example.com/holdfast/v2"
+)
+
+// Options holds the options of the file engine, the only one in this build. Nil,
+// here or in the field, selects the defaults.
+type Options struct {
+	File *holdfast.Options
+}
+
+func openDatabase(_ context.Context, _ mode, u URL, _ *Options) (Store, error) {
+	return nil, fmt.Errorf("this program was built without the %s engine; use a directory as the store, or build it without -tags holdfast_lite: %w",
+		u.engine, errors.ErrUnsupported)
+}
