@@ -138,7 +138,7 @@ func TestSpanStatus(t *testing.T) {
 				panic(name)
 			}
 			return map[string]error{"snooze": worker.Snooze(1), "retry": errors.New("no"), "fail": worker.Fail(nil)}[name]
-		}, 1, worker.TryOptions{Middleware: []worker.Middleware{otelholdfast.Middleware(o)}})
+		}, 1, worker.TryOptions{Options: worker.Options{Middleware: []worker.Middleware{otelholdfast.Middleware(o)}}})
 		if string(r.Action) != name && !r.Panicked {
 			t.Errorf("%s: action %s", name, r.Action)
 		}

@@ -26,7 +26,7 @@ func Example_followUp() {
 	}
 	go stopWhenComplete(ctx, store, stop)
 
-	g := worker.NewGroup(store, worker.GroupOptions{Logger: quick.Logger})
+	g := worker.NewGroup(store, worker.Options{Logger: quick.Logger})
 	worker.Add(g, orders, func(_ context.Context, m *queue.Received[string]) error {
 		fmt.Println("packing", m.Value)
 		mail, err := mails.Message(m.Value+" are on their way", queue.EnqueueOptions{ID: m.Receipt.ID})
@@ -35,11 +35,11 @@ func Example_followUp() {
 		}
 		m.OnAck(queue.EnqueueChange{Queue: mails.Name(), Message: mail})
 		return nil
-	}, worker.QueueOptions{Retry: quick.Retry})
+	}, worker.Options{Retry: quick.Retry})
 	worker.Add(g, mails, func(_ context.Context, m *queue.Received[string]) error {
 		fmt.Println("mail of", m.Receipt.ID+":", m.Value)
 		return nil
-	}, worker.QueueOptions{Retry: quick.Retry})
+	}, worker.Options{Retry: quick.Retry})
 	fmt.Println("ended:", g.Run(ctx))
 	// Output:
 	// packing two hats

@@ -90,13 +90,13 @@ func ExampleGroup() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	store := memory.New(nil)
-	g := worker.NewGroup(store, worker.GroupOptions{Concurrency: 4, Logger: slog.New(slog.DiscardHandler)})
-	worker.Add(g, queue.New[Mail](store, "urgent"), send, worker.QueueOptions{})
+	g := worker.NewGroup(store, worker.Options{Concurrency: 4, Logger: slog.New(slog.DiscardHandler)})
+	worker.Add(g, queue.New[Mail](store, "urgent"), send, worker.Options{})
 	worker.Add(g, queue.New[string](store, "log"), func(_ context.Context, m *queue.Received[string]) error {
 		fmt.Println(m.Value)
 		cancel()
 		return nil
-	}, worker.QueueOptions{Lease: 10 * time.Minute})
+	}, worker.Options{Lease: 10 * time.Minute})
 	if _, err := queue.New[string](store, "log").Enqueue(ctx, "nothing urgent", queue.EnqueueOptions{}); err != nil {
 		log.Fatal(err)
 	}

@@ -18,8 +18,8 @@ import (
 // keeps failing, and an *[UnsettledError] if claims remain. It may be called
 // again.
 func Run[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o Options) error {
-	g := NewGroup(q.Store(), o.group())
-	Add(g, q, h, o.queue())
+	g := NewGroup(q.Store(), o)
+	Add(g, q, h, Options{})
 	return g.Run(ctx)
 }
 
@@ -27,18 +27,21 @@ func Run[T any](ctx context.Context, q queue.Queue[T], h Handler[T], o Options) 
 // Create it with [NewGroup], call [Add] for each queue, and then run it.
 type Group struct {
 	store   Store
-	o       GroupOptions
+	o       Options
 	sources []source
 	err     error // first error from Add
 }
 
 // NewGroup returns an empty group. [Group.Run] validates the options.
-func NewGroup(store Store, o GroupOptions) *Group { return &Group{store: store, o: o} }
+func NewGroup(store Store, o Options) *Group { return &Group{store: store, o: o} }
 
-// Add adds a queue to a group that is not running yet. Unless the group is
-// Weighted, earlier queues have priority. [Group.Run] reports invalid
-// arguments.
-func Add[T any](g *Group, q queue.Queue[T], h Handler[T], o QueueOptions) {
+// Add adds a queue to a group that is not running yet. Unless a queue has a
+// Weight, earlier queues have priority.
+//
+// o may set Lease, Timeout, Retry, Fair and Weight, which replace the group's
+// values, and Middleware, which runs inside the group's. [Group.Run] reports
+// any other field, and other invalid arguments, as queue.ErrInvalid.
+func Add[T any](g *Group, q queue.Queue[T], h Handler[T], o Options) {
 	s := source{name: q.Name(), o: o}
 	if h != nil {
 		s.run = typed(q, h)
@@ -50,12 +53,12 @@ func Add[T any](g *Group, q queue.Queue[T], h Handler[T], o QueueOptions) {
 
 // Run is [Run] for the queues of the group.
 func (g *Group) Run(ctx context.Context) error {
-	if g.err != nil {
-		return g.err
-	}
 	o, err := g.o.checked()
 	if err != nil {
 		return err
+	}
+	if g.err != nil {
+		return g.err
 	}
 	o.hooks = o.hooks.from(ctx)
 	if len(g.sources) == 0 {
@@ -66,7 +69,7 @@ func (g *Group) Run(ctx context.Context) error {
 	}
 	sources := slices.Clone(g.sources)
 	for i, s := range sources {
-		if sources[i].run, err = wrap(s.run, o.Middleware); err != nil {
+		if sources[i].run, err = wrap(s.run, s.o.Middleware); err != nil {
 			return err
 		}
 	}
@@ -91,7 +94,7 @@ func (g *Group) add(s source, store queue.Client) error {
 		}
 	}
 	var err error
-	if s.o, err = s.o.checked(); err != nil {
+	if s.o, err = g.o.forQueue(s.o); err != nil {
 		return err
 	}
 	s.children = store.Children
@@ -108,7 +111,7 @@ func same(a, b Store) bool {
 // A source is one queue of a group, without its type parameter.
 type source struct {
 	name string
-	o    QueueOptions
+	o    Options // the group's, with the queue's own fields
 	run  rawHandler
 
 	children func(context.Context, queue.Ref) ([]queue.Outcome, error)

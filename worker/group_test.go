@@ -13,7 +13,7 @@ import (
 )
 
 // group runs a group whose handlers record "queue/id" and take one second.
-func (s *fixture) group(o GroupOptions, names []string, weights ...int) *runningWorker {
+func (s *fixture) group(o Options, names []string, weights ...int) *runningWorker {
 	p := s.options(Options{Concurrency: o.Concurrency})
 	o.Observe, o.Logger = p.Observe, p.Logger
 	if o.hooks.draw == nil {
@@ -21,7 +21,7 @@ func (s *fixture) group(o GroupOptions, names []string, weights ...int) *running
 	}
 	g := NewGroup(s.tap, o)
 	for i, name := range names {
-		qo := QueueOptions{}
+		qo := Options{}
 		if weights != nil {
 			qo.Weight = weights[i]
 		}
@@ -38,7 +38,7 @@ func TestStrictGroup(t *testing.T) {
 		for i := range 3 {
 			s.put("low", fmt.Sprint(i), "")
 		}
-		w := s.group(GroupOptions{}, []string{"high", "low"})
+		w := s.group(Options{}, []string{"high", "low"})
 		s.pass(1500 * time.Millisecond) // low/1 is running
 		s.put("high", "0", "")
 		s.put("high", "1", "")
@@ -56,7 +56,7 @@ func TestStrictGroup(t *testing.T) {
 // An idle group uses one WaitDue call and one Reap call for all its queues.
 func TestGroupWaitsInOneCall(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		w := s.group(GroupOptions{Concurrency: 2}, []string{"x", "y", "z"})
+		w := s.group(Options{Concurrency: 2}, []string{"x", "y", "z"})
 		synctest.Wait()
 		calls := s.tap.takeCalls()
 		want(t, "last call", calls[len(calls)-1], "wait x y z")
@@ -81,7 +81,7 @@ func TestWeightedGroup(t *testing.T) {
 			s.put("big", fmt.Sprint(i), "")
 			s.put("small", fmt.Sprint(i), "")
 		}
-		o := GroupOptions{Concurrency: 4, Weighted: true}
+		o := Options{Concurrency: 4}
 		turn := 0
 		p := s.options(Options{})
 		o.hooks.wall = p.hooks.wall
@@ -108,7 +108,7 @@ func TestWeightedGroupWithEmptyQueue(t *testing.T) {
 		for i := range 8 {
 			s.put("small", fmt.Sprint(i), "")
 		}
-		w := s.group(GroupOptions{Concurrency: 4, Weighted: true}, []string{"big", "small"}, 1000, 1)
+		w := s.group(Options{Concurrency: 4}, []string{"big", "small"}, 1000, 1)
 		s.pass(1500 * time.Millisecond)
 		want(t, "started", len(s.noted()), 8)
 		w.wantStop()
@@ -117,8 +117,8 @@ func TestWeightedGroupWithEmptyQueue(t *testing.T) {
 
 // Failing claims on one queue block neither settlements nor other queues.
 func TestGroupWithQueueThatCannotBeClaimed(t *testing.T) {
-	for _, weighted := range []bool{false, true} {
-		t.Run(fmt.Sprintf("weighted %v", weighted), func(t *testing.T) {
+	for _, weight := range []int{0, 1} {
+		t.Run(fmt.Sprintf("weight %d", weight), func(t *testing.T) {
 			withFixture(t, func(s *fixture) {
 				s.put("bad", "0", "")
 				for i := range 40 {
@@ -130,7 +130,7 @@ func TestGroupWithQueueThatCannotBeClaimed(t *testing.T) {
 					}
 					return nil
 				}
-				w := s.group(GroupOptions{Concurrency: 2, Weighted: weighted}, []string{"bad", "good"})
+				w := s.group(Options{Concurrency: 2, Weight: weight}, []string{"bad", "good"})
 				s.pass(10500 * time.Millisecond)
 				if n := len(s.noted()); n < 18 {
 					t.Errorf("%d handlers of the healthy queue started in 10 s, want at least 18", n)
@@ -148,12 +148,12 @@ func TestGroupWithQueueThatCannotBeClaimed(t *testing.T) {
 // Each queue has its own MaxExpiries.
 func TestGroupReapsByMaxExpiries(t *testing.T) {
 	withFixture(t, func(s *fixture) {
-		g := NewGroup(s.tap, s.options(Options{}).group())
+		g := NewGroup(s.tap, s.options(Options{}))
 		for i, name := range []string{"x", "y", "z"} {
 			s.put(name, "0", "")
 			must(s.store.Claim(t.Context(), name, queue.ClaimOptions{Lease: time.Second}))
 			Add(g, queue.New[string](s.tap, name), func(context.Context, *queue.Received[string]) error { return Snooze(time.Hour) },
-				QueueOptions{Retry: RetryPolicy{MaxExpiries: []uint64{1, 5, 1}[i]}})
+				Options{Retry: RetryPolicy{MaxExpiries: []uint64{1, 5, 1}[i]}})
 		}
 		s.pass(2 * time.Second)
 		w := s.run(g.Run)
@@ -174,31 +174,36 @@ func TestGroupRefusals(t *testing.T) {
 			group func() *Group
 			want  string
 		}{
-			{"no queue", func() *Group { return NewGroup(s.tap, GroupOptions{}) }, "the group has no queue; call Add"},
+			{"no queue", func() *Group { return NewGroup(s.tap, Options{}) }, "the group has no queue; call Add"},
 			{"no store", func() *Group {
-				g := NewGroup(nil, GroupOptions{})
-				Add(g, queue.New[string](nil, "mail"), h, QueueOptions{})
+				g := NewGroup(nil, Options{})
+				Add(g, queue.New[string](nil, "mail"), h, Options{})
 				return g
 			}, "store"},
 			{"no handler", func() *Group {
-				g := NewGroup(s.tap, GroupOptions{})
-				Add(g, mail, nil, QueueOptions{})
+				g := NewGroup(s.tap, Options{})
+				Add(g, mail, nil, Options{})
 				return g
 			}, "handler"},
 			{"another store", func() *Group {
-				g := NewGroup(s.store, GroupOptions{})
-				Add(g, mail, h, QueueOptions{})
+				g := NewGroup(s.store, Options{})
+				Add(g, mail, h, Options{})
 				return g
 			}, "different store"},
 			{"the same queue twice", func() *Group {
-				g := NewGroup(s.tap, GroupOptions{})
-				Add(g, mail, h, QueueOptions{})
-				Add(g, mail, h, QueueOptions{})
+				g := NewGroup(s.tap, Options{})
+				Add(g, mail, h, Options{})
+				Add(g, mail, h, Options{})
 				return g
 			}, "already"},
+			{"an option of the whole group", func() *Group {
+				g := NewGroup(s.tap, Options{})
+				Add(g, mail, h, Options{Concurrency: 2})
+				return g
+			}, "Concurrency applies to the whole group"},
 			{"a bad name", func() *Group {
-				g := NewGroup(s.tap, GroupOptions{})
-				Add(g, queue.New[string](s.tap, "a//b"), h, QueueOptions{})
+				g := NewGroup(s.tap, Options{})
+				Add(g, queue.New[string](s.tap, "a//b"), h, Options{})
 				return g
 			}, "a//b"},
 		} {

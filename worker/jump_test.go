@@ -99,7 +99,7 @@ func TestJumpBeforeReaping(t *testing.T) {
 
 // A very late timer postpones reaping by one lease.
 func TestStoppedProcess(t *testing.T) {
-	w := &worker{o: GroupOptions{Logger: slog.New(slog.DiscardHandler)}, lease: time.Minute}
+	w := &worker{o: Options{Logger: slog.New(slog.DiscardHandler)}, lease: time.Minute}
 	var err error
 	if w.o, err = w.o.checked(); err != nil {
 		t.Fatal(err)

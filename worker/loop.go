@@ -13,7 +13,7 @@ import (
 type worker struct {
 	store   Store
 	sources []*source
-	o       GroupOptions
+	o       Options
 	lease   time.Duration // the shortest of the sources
 
 	base      context.Context // for handlers and logs; never cancelled
@@ -63,7 +63,7 @@ type worker struct {
 	err   error     // first fatal error
 }
 
-func newWorker(ctx context.Context, store Store, sources []source, o GroupOptions) *worker {
+func newWorker(ctx context.Context, store Store, sources []source, o Options) *worker {
 	w := &worker{
 		store: store, o: o, claimLimit: o.Concurrency,
 		base:     context.WithoutCancel(ctx),

@@ -1,9 +1,12 @@
 package worker
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"reflect"
+	"slices"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -23,7 +26,10 @@ const (
 	MinLease       = 100 * time.Millisecond
 )
 
-// Options configures [Run]. The zero value is valid.
+// Options configures [Run] or a [Group]. The zero value is valid.
+//
+// In a group, Lease, Timeout, Retry, Fair, Weight and Middleware may differ
+// between queues; see [Add]. The other fields apply to all queues together.
 type Options struct {
 	// Concurrency is how many handlers run at once, [MaxConcurrency] at most. Zero: 1.
 	Concurrency int
@@ -70,6 +76,11 @@ type Options struct {
 	// Fair rotates over keys; see queue.ClaimOptions. False: oldest first.
 	Fair bool
 
+	// Weight is a queue's share of a group's free slots while other queues have
+	// messages due too. If no queue of the group has a weight, a queue is served
+	// only when those added before it have nothing due. Otherwise, zero: 1.
+	Weight int
+
 	// StoreFailures is the number of consecutive failures of one kind of call
 	// (claim, settle, renew or wait) at which Run stops. The backoff doubles
 	// from 100 ms to 30 s. Failed reaps and watches are retried without limit.
@@ -99,41 +110,6 @@ type Options struct {
 	hooks hooks
 }
 
-// GroupOptions configures a [Group]. The fields shared with [Options] apply to
-// all its queues together.
-type GroupOptions struct {
-	Concurrency   int
-	Grace         time.Duration
-	Drain         time.Duration
-	ReapEvery     time.Duration
-	CollectEvery  time.Duration
-	Label         string
-	StoreFailures int
-	Middleware    []Middleware
-	Logger        *slog.Logger
-	Observe       func(Event)
-
-	// Weighted assigns each free slot to a random queue, by weight. If it is
-	// false, a queue is served only when those added before it have nothing
-	// due.
-	Weighted bool
-
-	hooks hooks
-}
-
-// QueueOptions configures one queue of a [Group]. See [Options] for the fields
-// other than Weight.
-type QueueOptions struct {
-	Lease   time.Duration
-	Timeout time.Duration
-	Retry   RetryPolicy
-	Fair    bool
-
-	// Weight is the queue's share of the free slots in a weighted group, while others
-	// have messages due too. Zero: 1.
-	Weight int
-}
-
 // hooks lets tests replace the wall clock and the random source.
 type hooks struct {
 	wall func(now time.Time) time.Time          // nil: returns now
@@ -150,20 +126,32 @@ func (s hooks) checked() hooks {
 	return s
 }
 
-func (o Options) group() GroupOptions {
-	return GroupOptions{
-		Concurrency: o.Concurrency, Grace: o.Grace, Drain: o.Drain, ReapEvery: o.ReapEvery, Label: o.Label,
-		CollectEvery: o.CollectEvery, Middleware: o.Middleware,
-		StoreFailures: o.StoreFailures, Logger: o.Logger, Observe: o.Observe, hooks: o.hooks,
+// forQueue returns the options of one queue of a group: those of the group,
+// with the fields that own sets. It refuses a field that applies to the whole
+// worker.
+func (o Options) forQueue(own Options) (Options, error) {
+	rest := reflect.ValueOf(own)
+	for i := range rest.NumField() {
+		name := rest.Type().Field(i).Name
+		if !rest.Field(i).IsZero() && !slices.Contains(queueFields, name) {
+			return o, &queue.FieldError{Field: name, Reason: "applies to the whole group; pass it to NewGroup", Err: queue.ErrInvalid}
+		}
 	}
+	o.Lease = cmp.Or(own.Lease, o.Lease)
+	o.Timeout = cmp.Or(own.Timeout, o.Timeout)
+	o.Retry = cmp.Or(own.Retry, o.Retry)
+	o.Fair = cmp.Or(own.Fair, o.Fair)
+	o.Weight = cmp.Or(own.Weight, o.Weight)
+	o.Middleware = slices.Concat(o.Middleware, own.Middleware)
+	return o.checked()
 }
 
-func (o Options) queue() QueueOptions {
-	return QueueOptions{Lease: o.Lease, Timeout: o.Timeout, Retry: o.Retry, Fair: o.Fair}
-}
+// queueFields are the fields of Options that may differ between the queues of
+// a group.
+var queueFields = []string{"Lease", "Timeout", "Retry", "Fair", "Weight", "Middleware"}
 
 // checked validates the options and fills in the defaults.
-func (o GroupOptions) checked() (GroupOptions, error) {
+func (o Options) checked() (Options, error) {
 	if o.Concurrency < 0 || o.Concurrency > MaxConcurrency {
 		return o, fmt.Errorf("concurrency is %d, must be from 1 to %d: %w", o.Concurrency, MaxConcurrency, queue.ErrInvalid)
 	}
@@ -192,11 +180,6 @@ func (o GroupOptions) checked() (GroupOptions, error) {
 		o.Logger = slog.Default()
 	}
 	o.hooks = o.hooks.checked()
-	return o, nil
-}
-
-// checked validates the options and fills in the defaults.
-func (o QueueOptions) checked() (QueueOptions, error) {
 	if err := atLeast("lease", &o.Lease, DefaultLease, MinLease); err != nil {
 		return o, err
 	}
@@ -204,10 +187,7 @@ func (o QueueOptions) checked() (QueueOptions, error) {
 		return o, fmt.Errorf("timeout is %s, must not be negative: %w", o.Timeout, queue.ErrInvalid)
 	}
 	if o.Weight < 0 || o.Weight > 1e6 {
-		return o, fmt.Errorf("weight is %d, must be from 1 to 1000000: %w", o.Weight, queue.ErrInvalid)
-	}
-	if o.Weight == 0 {
-		o.Weight = 1
+		return o, fmt.Errorf("weight is %d, must be from 0 to 1000000: %w", o.Weight, queue.ErrInvalid)
 	}
 	var err error
 	o.Retry, err = o.Retry.checked()

@@ -1,6 +1,8 @@
 package worker
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"strings"
 	"testing"
@@ -11,35 +13,43 @@ import (
 )
 
 func TestDefaults(t *testing.T) {
-	g, err := Options{}.group().checked()
+	o, err := Options{}.checked()
 	if err != nil {
 		t.Fatal(err)
 	}
-	q, err := Options{}.queue().checked()
-	if err != nil {
-		t.Fatal(err)
-	}
-	want(t, "group", []any{g.Concurrency, g.Grace, g.Drain, g.ReapEvery, g.StoreFailures, g.Weighted, g.Logger != nil},
-		[]any{1, 10 * time.Second, 20 * time.Second, 15 * time.Second, 20, false, true})
-	want(t, "queue", q, QueueOptions{Lease: time.Minute, Weight: 1,
-		Retry: RetryPolicy{Base: 2 * time.Second, Max: time.Hour, MaxFailures: 20, MaxExpiries: 10}})
+	want(t, "options", []any{o.Concurrency, o.Grace, o.Drain, o.ReapEvery, o.StoreFailures, o.Lease, o.Logger != nil},
+		[]any{1, 10 * time.Second, 20 * time.Second, 15 * time.Second, 20, time.Minute, true})
+	want(t, "retry", o.Retry, RetryPolicy{Base: 2 * time.Second, Max: time.Hour, MaxFailures: 20, MaxExpiries: 10})
 	p, err := RetryPolicy{Base: 2 * time.Hour}.checked()
 	if err != nil || p.Max != 2*time.Hour {
 		t.Errorf("a base above the longest delay: got %+v, %v", p, err)
 	}
 }
 
-// Every option of a Run reaches its group and its queue.
-func TestOptionsArePassedOn(t *testing.T) {
-	o := Options{
-		Concurrency: 3, Lease: 5 * time.Second, Timeout: 6 * time.Second, Grace: 7 * time.Second,
-		Retry: RetryPolicy{Base: 8, Max: 9, MaxFailures: 10, MaxExpiries: 11}, Drain: 12, ReapEvery: 13,
-		Label: "l", Fair: true, StoreFailures: 14,
-	}
-	want(t, "queue", o.queue(), QueueOptions{Lease: 5 * time.Second, Timeout: 6 * time.Second, Retry: o.Retry, Fair: true})
-	g := o.group()
-	want(t, "group", []any{g.Concurrency, g.Grace, g.Drain, g.ReapEvery, g.Label, g.StoreFailures},
-		[]any{3, 7 * time.Second, time.Duration(12), time.Duration(13), "l", 14})
+func TestQueueOptionsReplaceThoseOfTheGroup(t *testing.T) {
+	withFixture(t, func(s *fixture) {
+		tag := func(text string) []Middleware {
+			return []Middleware{func(next Handler[json.RawMessage]) Handler[json.RawMessage] {
+				return func(ctx context.Context, m *queue.Received[json.RawMessage]) error {
+					s.note(text)
+					return next(ctx, m)
+				}
+			}}
+		}
+		h := func(_ context.Context, m *queue.Received[string]) error {
+			s.note(m.Deadline.Sub(s.began).String())
+			return nil
+		}
+		s.put("plain", "a", "")
+		s.put("own", "b", "")
+		g := NewGroup(s.tap, s.options(Options{Lease: 5 * time.Second, Middleware: tag("group")}))
+		Add(g, queue.New[string](s.tap, "plain"), h, Options{})
+		Add(g, queue.New[string](s.tap, "own"), h, Options{Lease: 9 * time.Second, Middleware: tag("queue")})
+		w := s.run(g.Run)
+		s.pass(time.Second)
+		w.wantStop()
+		want(t, "calls", s.noted(), []string{"group", "5s", "group", "queue", "9s"})
+	})
 }
 
 func TestBadOptions(t *testing.T) {

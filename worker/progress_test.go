@@ -145,9 +145,9 @@ func TestFailingReapDoesNotStopOtherQueues(t *testing.T) {
 			}
 			return nil
 		}
-		g := NewGroup(s.tap, s.options(Options{}).group())
-		Add(g, queue.New[string](s.tap, "other"), succeed, QueueOptions{Retry: RetryPolicy{MaxExpiries: 3}})
-		Add(g, queue.New[string](s.tap, "mail"), succeed, QueueOptions{})
+		g := NewGroup(s.tap, s.options(Options{}))
+		Add(g, queue.New[string](s.tap, "other"), succeed, Options{Retry: RetryPolicy{MaxExpiries: 3}})
+		Add(g, queue.New[string](s.tap, "mail"), succeed, Options{})
 		w := s.run(g.Run)
 		s.pass(2 * DefaultLease)
 		s.wantCounters("claimed 2, completed 1, reaped 1")

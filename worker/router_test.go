@@ -38,7 +38,7 @@ func TestMiddleware(t *testing.T) {
 	h := func(ctx context.Context, m *queue.Received[int]) error {
 		return errors.Join(m.SetResult(m.Value), m.SetProgress(len(must(m.ChildOutcomes(ctx)))))
 	}
-	r := Try(t.Context(), h, 1, TryOptions{Middleware: []Middleware{appendDigit('2'), appendDigit('3')}, Children: make([]queue.Outcome, 5)})
+	r := Try(t.Context(), h, 1, TryOptions{Options: Options{Middleware: []Middleware{appendDigit('2'), appendDigit('3')}}, Children: make([]queue.Outcome, 5)})
 	want(t, "result", string(r.Value), "123")
 	want(t, "progress", string(r.Progress), "5")
 	err := Run(t.Context(), queue.New[int](&stubStore{}, "mail"), h, Options{Middleware: []Middleware{nil}})

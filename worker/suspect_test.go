@@ -87,11 +87,11 @@ func (s *fixture) crashRepeatedly(maxExpiries uint64, keys int, crashAfter time.
 			})
 			return err
 		}
-		o := s.options(Options{Concurrency: 8}).group()
-		o.Weighted = true
+		o := s.options(Options{Concurrency: 8})
+		o.Weight = 1
 		g := NewGroup(store, o)
 		for _, name := range names {
-			Add(g, queue.New[string](store, name), h, QueueOptions{Retry: RetryPolicy{MaxExpiries: maxExpiries}})
+			Add(g, queue.New[string](store, name), h, Options{Retry: RetryPolicy{MaxExpiries: maxExpiries}})
 		}
 		w := s.run(g.Run)
 		select {

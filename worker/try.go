@@ -21,9 +21,8 @@ type TryOptions struct {
 	// Children is what the handler gets from ChildOutcomes.
 	Children []queue.Outcome
 
-	Middleware []Middleware  // as in Options
-	Timeout    time.Duration // as in Options
-	Retry      RetryPolicy   // as in Options
+	// Options are the worker's. Try uses Middleware, Timeout and Retry.
+	Options Options
 }
 
 // A Result describes how the worker would settle a message.
@@ -59,7 +58,7 @@ type Result struct {
 func Try[T any](ctx context.Context, h Handler[T], value T, o TryOptions) Result {
 	d := withDefaults(o.Delivery)
 	q := queue.New[T](nil, d.Receipt.Queue)
-	checked, err := QueueOptions{Timeout: o.Timeout, Retry: o.Retry}.checked()
+	checked, err := o.Options.checked()
 	if err == nil && h == nil {
 		err = fmt.Errorf("the handler is nil: %w", queue.ErrInvalid)
 	}
@@ -71,7 +70,7 @@ func Try[T any](ctx context.Context, h Handler[T], value T, o TryOptions) Result
 	}
 	var run rawHandler
 	if err == nil {
-		run, err = wrap(typed(q, h), o.Middleware)
+		run, err = wrap(typed(q, h), checked.Middleware)
 	}
 	if err != nil {
 		return Result{Action: ActionFail, Cause: queue.CutError(err.Error()), Err: err}

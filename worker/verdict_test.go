@@ -239,8 +239,8 @@ func TestTryRefusals(t *testing.T) {
 		got  Result
 	}{
 		{"no handler", Try(t.Context(), nil, 1, TryOptions{})},
-		{"a negative timeout", Try(t.Context(), never, nil, TryOptions{Timeout: -1})},
-		{"an inconsistent retry policy", Try(t.Context(), never, nil, TryOptions{Retry: RetryPolicy{Base: time.Minute, Max: time.Second}})},
+		{"a negative timeout", Try(t.Context(), never, nil, TryOptions{Options: Options{Timeout: -1}})},
+		{"an inconsistent retry policy", Try(t.Context(), never, nil, TryOptions{Options: Options{Retry: RetryPolicy{Base: time.Minute, Max: time.Second}}})},
 		{"a value that does not encode", Try(t.Context(), func(context.Context, *queue.Received[any]) error { panic("called") }, any(func() {}), TryOptions{})},
 	} {
 		if c.got.Action != ActionFail || !errors.Is(c.got.Err, queue.ErrInvalid) || c.got.Cause == "" || c.got.Panicked {
@@ -278,7 +278,7 @@ func tryContexts(t *testing.T) {
 		{"time limit", t.Context(), wait,
 			Result{Action: ActionRetry, DelayMax: 2 * time.Second, Cause: "the handler timed out: send: context deadline exceeded"}},
 	} {
-		got := Try(c.ctx, c.h, "a", TryOptions{Timeout: time.Millisecond})
+		got := Try(c.ctx, c.h, "a", TryOptions{Options: Options{Timeout: time.Millisecond}})
 		got.Err = nil
 		want(t, c.name, got, c.want)
 	}

@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"slices"
 	"time"
 
 	"example.com/holdfast/queue"
@@ -83,7 +84,7 @@ func (w *worker) shares(open []*source, ready []*job, free int) []share {
 	switch {
 	case free <= 0 || len(open) == 0:
 		return nil
-	case len(open) > 1 && w.o.Weighted:
+	case len(open) > 1 && w.weighted():
 		return w.weightedShares(free, open)
 	case len(open) > 1 && open[0].empty:
 		// Refill only its own slots. A queue at its concurrency limit can settle
@@ -94,18 +95,26 @@ func (w *worker) shares(open []*source, ready []*job, free int) []share {
 	return []share{{open[0], free}}
 }
 
+// weighted reports whether any queue has a weight.
+func (w *worker) weighted() bool {
+	return slices.ContainsFunc(w.sources, func(s *source) bool { return s.o.Weight > 0 })
+}
+
+func (s *source) weight() int { return max(s.o.Weight, 1) }
+
 // weightedShares assigns each free slot to a random source, by weight.
 func (w *worker) weightedShares(free int, open []*source) []share {
 	total := 0
 	for _, s := range open {
-		total += s.o.Weight
+		total += s.weight()
 	}
 	n := make([]int, len(open))
 	for range free {
 		// The duration serves as a plain integer here.
 		at := int(w.o.hooks.draw(time.Duration(total - 1)))
 		for i, s := range open {
-			if at -= s.o.Weight; at < 0 {
+			at -= s.weight()
+			if at < 0 {
 				n[i]++
 				break
 			}

@@ -81,12 +81,16 @@ func (s *sim) runWorker(ctx context.Context, v *service, p *process) error {
 			ReapEvery: s.reapEvery, CollectEvery: s.collectEvery, Logger: logger,
 		})
 	}
-	g := worker.NewGroup(store, worker.GroupOptions{
-		Concurrency: v.concurrency, Weighted: v.weighted,
+	weight := 0
+	if v.weighted {
+		weight = 1
+	}
+	g := worker.NewGroup(store, worker.Options{
+		Concurrency: v.concurrency, Weight: weight,
 		ReapEvery: s.reapEvery, CollectEvery: s.collectEvery, Logger: logger,
 	})
 	for _, name := range v.queues {
-		worker.Add(g, queue.New[json.RawMessage](store, name), router.Dispatch, worker.QueueOptions{Lease: s.lease, Retry: s.retry})
+		worker.Add(g, queue.New[json.RawMessage](store, name), router.Dispatch, worker.Options{Lease: s.lease, Retry: s.retry})
 	}
 	return g.Run(ctx)
 }
