@@ -21,7 +21,7 @@ fuzz: ## run each fuzz target for FUZZTIME (30s)
 	.ci/fuzz $(FUZZTIME)
 
 evidence: ## run the crash, fault and power-cut tests in full (needs root; see docs/internals/power-cuts.md)
-	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 1h ./v2
+	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 HOLDFAST_DRAIN_MESSAGES=100000 $(GO) test -v -timeout 1h ./v2/...
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -v -timeout 30m ./v1 ./cmd/holdfast/internal/doctor ./cmd/holdfast/internal/cli/doctorcmd
 	HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m -run '^Test(Differential|ExtremeArguments|Linearizable|Drain)$$' ./engine/memory ./engine/redis
 	HOLDFAST_REQUIRE_ALL=1 HOLDFAST_EXHAUSTIVE=1 $(GO) test -timeout 30m ./engine/sqlite
@@ -37,7 +37,7 @@ liveness: ## run 10,000 seeds of the liveness simulation (see docs/internals/tes
 liveness-memory:
 	$(GO) test -timeout 1h -run '^TestLiveness$$' ./engine/memory -liveness.seeds=8000
 liveness-file:
-	$(GO) test -timeout 1h -run '^TestLiveness$$' ./v2 -liveness.seeds=2000
+	$(GO) test -timeout 1h -run '^TestLiveness$$' ./v2/internal/suite/linear -liveness.seeds=2000
 
 redis: ## repeat the server faults on Valkey 9, Redis 8 and the system's Redis (needs micromamba)
 	set -e; for name in valkey9 redis8 system; do \

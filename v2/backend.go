@@ -77,7 +77,7 @@ func (b backend) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) 
 }
 
 // begin starts a transaction on v.base.
-func (s *Store) begin(v *view, commit disk.Token, now instant, reader *disk.PayloadReader) {
+func (s *Store) begin(v *view, commit disk.Token, now core.Instant, reader *disk.PayloadReader) {
 	v.next = v.base.Next(commit)
 	v.tx = &core.Tx{
 		Tables: v.next.Tree, StoreID: s.ID(), Commit: commit.String(), Base: v.base.Revision,

@@ -151,7 +151,7 @@ func restoreTarget(dir string, o *Options, r RestoreOptions) (backup.Target, err
 	}
 	return backup.Target{
 		FS: s.fs, Dir: s.dir, AllowUnsafe: s.opts.AllowUnsafeRoot,
-		Now: s.clock.Now(), Rand: s.rand, Index: s.opts.index, Verify: verify.Options(r),
+		Now: s.now(), Rand: s.rand, Index: s.opts.seam.Index, Verify: verify.Options(r),
 		CreateReserve: func(namespace fsguard.Dir, st *disk.State, size int64) error {
 			return disk.CreateReserve(namespace, s.session.ReserveFileSize(st, size))
 		},

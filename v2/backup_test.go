@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"bytes"
@@ -16,28 +16,31 @@ import (
 
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/disk/disktest"
 	"example.com/holdfast/v2/internal/index"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // backupFixture returns a store with segments, messages in every state, a paused
 // queue, a cursor, notes and two imports. It also returns the receipts of its
 // active and reaped leases.
-func backupFixture(t *testing.T, o *Options) (s *Store, dir string, out []queue.Receipt) {
+func backupFixture(t *testing.T, o *holdfast.Options) (s *holdfast.Store, dir string, out []queue.Receipt) {
 	t.Helper()
 	if o == nil {
-		o = &Options{}
+		o = &holdfast.Options{}
 	}
-	o.index = index.TinyConfig
-	clock := &manualClock{testEpoch}
-	o.clock = clock
-	s, dir = newTestStore(t, o)
+	storetest.Seams(o).Index = index.TinyConfig
+	clock := &manualClock{storetest.Epoch}
+	storetest.Seams(o).Clock = clock
+	s, dir = storetest.New(t, o)
 	ctx := t.Context()
 	for i := range 30 {
 		mustEnqueue(t, s, "mail", small(fmt.Sprintf("m%02d", i)))
 	}
-	mustEnqueue(t, s, "mail", smalls(20)...)
+	mustEnqueue(t, s, "mail", storetest.Smalls(20)...)
 	mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: fmt.Appendf(nil, `"%s"`, strings.Repeat("x", 2*disk.SmallPayload)), Key: "k"})
 	mustEnqueue(t, s, "later", queue.Message{ID: "scheduled", Payload: []byte(`1`), NotBefore: clock.Wall.Add(time.Hour)})
 	for i, d := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: 12, Lease: time.Hour, Label: "w"}) {
@@ -57,18 +60,18 @@ func backupFixture(t *testing.T, o *Options) (s *Store, dir string, out []queue.
 	}
 	mustEnqueue(t, s, "mail", small("x"))
 	mustDo(t, s.Pause(ctx, "later"), second(s.Update(ctx, queue.CursorChange{Queue: "feed", Cursor: "offset 42"})))
-	mustImport(t, s, "old", namedToken("open"), importedMessage("a", ImportedPending), importedMessage("b", ImportedFailed))
-	closed := mustImport(t, s, "older", namedToken("closed"), importedMessage("a", ImportedClaimed))
+	storetest.MustImport(t, s, "old", storetest.NamedToken("open"), storetest.ImportedMessage("a", holdfast.ImportedPending), storetest.ImportedMessage("b", holdfast.ImportedFailed))
+	closed := storetest.MustImport(t, s, "older", storetest.NamedToken("closed"), storetest.ImportedMessage("a", holdfast.ImportedClaimed))
 	mustDo(t, closed.Close(ctx))
 	withNotes(t, s, "hooks")
 	return s, dir, out
 }
 
 // contents describes the messages and queue data that a restore must preserve.
-func contents(t testing.TB, s *Store) []string {
+func contents(t testing.TB, s *holdfast.Store) []string {
 	t.Helper()
 	ctx := context.Background()
-	lines, err := dumpNotes(s)
+	lines, err := storetest.DumpNotes(s)
 	mustDo(t, err)
 	line := func(e queue.Entry) {
 		lines = append(lines, fmt.Sprintf("%s/%s %s %d %q %s %s", e.Queue, e.ID, e.Generation, e.Seq, e.FailedName, e.EnqueuedAt, e.Payload))
@@ -109,28 +112,28 @@ func contents(t testing.TB, s *Store) []string {
 // backupForm is a backup format: directory or tar.
 type backupForm struct {
 	name    string
-	backup  func(ctx context.Context, s *Store, to string, o BackupOptions) (BackupReport, error)
-	restore func(ctx context.Context, from, dir string, o *Options, r RestoreOptions) (Restored, error)
+	backup  func(ctx context.Context, s *holdfast.Store, to string, o holdfast.BackupOptions) (holdfast.BackupReport, error)
+	restore func(ctx context.Context, from, dir string, o *holdfast.Options, r holdfast.RestoreOptions) (holdfast.Restored, error)
 }
 
 var backupForms = []backupForm{
-	{"directory", func(ctx context.Context, s *Store, to string, o BackupOptions) (BackupReport, error) {
+	{"directory", func(ctx context.Context, s *holdfast.Store, to string, o holdfast.BackupOptions) (holdfast.BackupReport, error) {
 		return s.Backup(ctx, to, o)
-	}, Restore},
-	{"tar", func(ctx context.Context, s *Store, to string, o BackupOptions) (BackupReport, error) {
+	}, holdfast.Restore},
+	{"tar", func(ctx context.Context, s *holdfast.Store, to string, o holdfast.BackupOptions) (holdfast.BackupReport, error) {
 		var b bytes.Buffer
 		r, err := s.BackupTar(ctx, &b, o)
 		if err == nil {
 			err = os.WriteFile(to, b.Bytes(), 0o600)
 		}
 		return r, err
-	}, func(ctx context.Context, from, dir string, o *Options, r RestoreOptions) (Restored, error) {
+	}, func(ctx context.Context, from, dir string, o *holdfast.Options, r holdfast.RestoreOptions) (holdfast.Restored, error) {
 		f, err := os.Open(from)
 		if err != nil {
-			return Restored{}, err
+			return holdfast.Restored{}, err
 		}
 		defer f.Close()
-		return RestoreTar(ctx, f, dir, o, r)
+		return holdfast.RestoreTar(ctx, f, dir, o, r)
 	}},
 }
 
@@ -144,30 +147,30 @@ func TestBackupAndRestore(t *testing.T) {
 			ctx := t.Context()
 			copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
 			was := contents(t, s)
-			verified, err := s.Verify(ctx, VerifyOptions{})
+			verified, err := s.Verify(ctx, holdfast.VerifyOptions{})
 			mustDo(t, err)
 			if verified.IndexObjects < 4 || verified.Processing != 3 || verified.Failed != 4 || verified.OpenImports != 1 {
 				t.Fatalf("unexpected fixture: %+v", verified)
 			}
-			before := treeOf(t, dir)
-			b, err := form.backup(ctx, s, copied, BackupOptions{})
+			before := storetest.TreeOf(t, dir)
+			b, err := form.backup(ctx, s, copied, holdfast.BackupOptions{})
 			mustDo(t, err)
-			unchanged(t, dir, before)
+			storetest.Unchanged(t, dir, before)
 			if b.Store != s.ID() || b.Revision != verified.Revision || b.Messages != verified.Messages || b.Failed != verified.Failed || b.Files != verified.Objects+2 {
 				t.Errorf("backup: %+v\nverify: %+v", b, verified)
 			}
-			o := &Options{clock: s.clock, index: index.TinyConfig}
-			set := ownHolders(&o)
-			r, err := form.restore(ctx, copied, to, o, RestoreOptions{})
+			o := storetest.Options(seam.Options{Clock: storetest.Inside(s).Options.Clock, Index: index.TinyConfig})
+			set := storetest.OwnHolders(&o)
+			r, err := form.restore(ctx, copied, to, o, holdfast.RestoreOptions{})
 			mustDo(t, err)
-			want := Restored{
+			want := holdfast.Restored{
 				Store: r.Store, Revision: b.Revision + 1, CopyOf: s.ID(), CopyRevision: b.Revision, Messages: b.Messages, Failed: b.Failed,
 				Returned: 3, OpenImports: 1, Objects: r.Objects, PayloadBytes: verified.PayloadBytes,
 			}
 			if r != want || r.Store == s.ID() {
 				t.Errorf("restored %+v, want %+v", r, want)
 			}
-			again, err := Open(ctx, to, o)
+			again, err := holdfast.Open(ctx, to, o)
 			mustDo(t, err)
 			defer set.CloseAll()
 			defer again.Close()
@@ -177,7 +180,7 @@ func TestBackupAndRestore(t *testing.T) {
 			if again.ID() != r.Store {
 				t.Errorf("store ID is %s, want %s", again.ID(), r.Store)
 			}
-			mustVerify(t, to)
+			storetest.MustVerify(t, to)
 			for _, receipt := range out {
 				if err := again.Ack(ctx, receipt); !errors.Is(err, queue.ErrInvalidReceipt) {
 					t.Errorf("ack by a receipt of the copied store: %v", err)
@@ -189,7 +192,7 @@ func TestBackupAndRestore(t *testing.T) {
 				mustDo(t, again.Ack(ctx, d.Receipt))
 			}
 			mustEnqueue(t, again, "mail", small("after"))
-			mustVerify(t, to)
+			storetest.MustVerify(t, to)
 		})
 	}
 }
@@ -203,7 +206,7 @@ func TestBackupDuringCommits(t *testing.T) {
 			was := contents(t, s)
 			calls := 0
 			copied, to := filepath.Join(t.TempDir(), "copy"), filepath.Join(t.TempDir(), "restored")
-			_, err := form.backup(t.Context(), s, copied, BackupOptions{Progress: func(done, total int64) {
+			_, err := form.backup(t.Context(), s, copied, holdfast.BackupOptions{Progress: func(done, total int64) {
 				calls++
 				mustEnqueue(t, s, "mail", queue.Message{Payload: []byte(`"new"`)})
 				if calls == 1 {
@@ -222,10 +225,10 @@ func TestBackupDuringCommits(t *testing.T) {
 			if calls < 20 || !objectsAreFree(t, dir) {
 				t.Errorf("%d files; objects/ is free: %v", calls, objectsAreFree(t, dir))
 			}
-			o := &Options{clock: s.clock}
-			_, err = form.restore(t.Context(), copied, to, o, RestoreOptions{})
+			o := storetest.Options(seam.Options{Clock: storetest.Inside(s).Options.Clock})
+			_, err = form.restore(t.Context(), copied, to, o, holdfast.RestoreOptions{})
 			mustDo(t, err)
-			again, err := OpenReadOnly(t.Context(), to, o)
+			again, err := holdfast.OpenReadOnly(t.Context(), to, o)
 			mustDo(t, err)
 			defer again.Close()
 			if is := contents(t, again); !slices.Equal(is, was) {
@@ -238,20 +241,20 @@ func TestBackupDuringCommits(t *testing.T) {
 // A read-only handle can make a backup. The backup cannot be opened as a store.
 func TestBackupReadOnly(t *testing.T) {
 	s, dir, _ := backupFixture(t, nil)
-	o, w := watched(t)
-	reader, err := OpenReadOnly(t.Context(), dir, o)
+	o, w := storetest.Watched(t)
+	reader, err := holdfast.OpenReadOnly(t.Context(), dir, o)
 	mustDo(t, err)
 	defer reader.Close()
-	before := treeOf(t, dir)
+	before := storetest.TreeOf(t, dir)
 	copied := filepath.Join(t.TempDir(), "copy")
-	b, err := reader.Backup(t.Context(), copied, BackupOptions{})
+	b, err := reader.Backup(t.Context(), copied, holdfast.BackupOptions{})
 	mustDo(t, err)
-	unchanged(t, dir, before)
+	storetest.Unchanged(t, dir, before)
 	if time.Until(b.Taken) > time.Minute || b.Store != s.ID() {
 		t.Errorf("%+v", b)
 	}
-	_, err = Open(t.Context(), copied, nil)
-	wantError(t, "open", err, ErrNoStore, "copy")
+	_, err = holdfast.Open(t.Context(), copied, nil)
+	storetest.WantError(t, "open", err, holdfast.ErrNoStore, "copy")
 	mustDo(t, reader.Close())
 	if open := w.Open(); len(open) > 0 {
 		t.Errorf("left open: %q", open)
@@ -259,18 +262,18 @@ func TestBackupReadOnly(t *testing.T) {
 }
 
 // restoredCopy backs s up and opens the restored store.
-func restoredCopy(t *testing.T, s *Store) (*Store, BackupReport, Restored) {
+func restoredCopy(t *testing.T, s *holdfast.Store) (*holdfast.Store, holdfast.BackupReport, holdfast.Restored) {
 	t.Helper()
 	var stream bytes.Buffer
-	b, err := s.BackupTar(t.Context(), &stream, BackupOptions{})
+	b, err := s.BackupTar(t.Context(), &stream, holdfast.BackupOptions{})
 	mustDo(t, err)
-	dir, o := filepath.Join(t.TempDir(), "restored"), &Options{index: s.opts.index}
-	r, err := RestoreTar(t.Context(), &stream, dir, o, RestoreOptions{})
+	dir, o := filepath.Join(t.TempDir(), "restored"), storetest.Options(seam.Options{Index: storetest.Inside(s).Options.Index})
+	r, err := holdfast.RestoreTar(t.Context(), &stream, dir, o, holdfast.RestoreOptions{})
 	mustDo(t, err)
-	restored, err := Open(t.Context(), dir, o)
+	restored, err := holdfast.Open(t.Context(), dir, o)
 	mustDo(t, err)
 	t.Cleanup(func() { restored.Close() })
-	if v, err := restored.Verify(t.Context(), VerifyOptions{}); err != nil || !v.OK || v.Orphans != 0 || v.Processing != 0 {
+	if v, err := restored.Verify(t.Context(), holdfast.VerifyOptions{}); err != nil || !v.OK || v.Orphans != 0 || v.Processing != 0 {
 		t.Errorf("got %+v, %v; want no faults, orphans or leases", v, err)
 	}
 	return restored, b, r
@@ -279,15 +282,15 @@ func restoredCopy(t *testing.T, s *Store) (*Store, BackupReport, Restored) {
 // Releasing the leases overflows the write buffer, so the restore must flush.
 func TestRestoreManyLeases(t *testing.T) {
 	t.Parallel()
-	s, _ := newTestStore(t, &Options{index: index.TinyConfig})
-	messages := smalls(200)
+	s, _ := storetest.New(t, storetest.Options(seam.Options{Index: index.TinyConfig}))
+	messages := storetest.Smalls(200)
 	for i := range messages {
 		messages[i].Key = fmt.Sprint(i % 150)
 	}
 	mustEnqueue(t, s, "mail", messages...)
 	before := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 200})
 	restored, _, r := restoredCopy(t, s)
-	if size := len(mustRead(t, filepath.Join(restored.Dir(), disk.NamespaceDir, disk.StateFile))); size > 8<<10 {
+	if size := len(storetest.MustRead(t, filepath.Join(restored.Dir(), disk.NamespaceDir, disk.StateFile))); size > 8<<10 {
 		t.Errorf("state.json has %d bytes", size)
 	}
 	after := mustClaim(t, restored, "mail", queue.ClaimOptions{Max: 200, WithoutHolder: true})
@@ -309,8 +312,8 @@ func TestRestoreFinishesRemoval(t *testing.T) {
 		"pending": {2, 1}, "live": {0, 1}, "queue": {0, 0},
 	} {
 		t.Run(string(removal), func(t *testing.T) {
-			s, dir := newTestStore(t, nil)
-			messages := smalls(600) // more than one removal step
+			s, dir := storetest.New(t, nil)
+			messages := storetest.Smalls(600) // more than one removal step
 			mustEnqueue(t, s, "mail", messages[:10]...)
 			mustEnqueue(t, s, "mail", messages[10:]...)
 			claimed := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 3})
@@ -320,7 +323,7 @@ func TestRestoreFinishesRemoval(t *testing.T) {
 			if b.Messages != want.messages || b.Failed != want.failed || r.Messages != want.messages || r.Failed != want.failed {
 				t.Errorf("backup %+v, restored %+v; want %+v", b, r, want)
 			}
-			mustDo(t, core.FinishRemoval(t.Context(), backend{s}, "mail"))
+			mustDo(t, core.FinishRemoval(t.Context(), storetest.Inside(s).Backend, "mail"))
 			if got, want := contents(t, restored), contents(t, s); !slices.Equal(got, want) {
 				t.Errorf("got %q, want %q", got, want)
 			}
@@ -331,9 +334,9 @@ func TestRestoreFinishesRemoval(t *testing.T) {
 // A restore ends a child that was cancelled while running. Its parent fails,
 // under a name that an unfinished removal in another queue has to free first.
 func TestRestoreEndsCancelledChild(t *testing.T) {
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	ctx := t.Context()
-	withFlow(t, nil, s)
+	storetest.WithFlow(t, nil, s)
 	mustEnqueue(t, s, "other", small("parent"))
 	mustDo(t, second(s.Fail(ctx, mustClaim(t, s, "other", queue.ClaimOptions{})[0].Receipt, queue.FailOptions{})),
 		second(s.Cancel(ctx, queue.Ref{Queue: "mail", ID: "a"})))

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"errors"
@@ -8,46 +8,16 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/simfs"
-	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
-	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/storetest"
 )
-
-// waitFor blocks until n calls are queued.
-func waitFor(s *Store, n int) { until(func() bool { return s.batcher.State().Waiting >= n }) }
-
-// inOneBatch runs calls in one batch, in order, by holding the lock until all
-// are queued.
-func inOneBatch(t *testing.T, d *simfs.Disk, s *Store, calls ...func() error) []error {
-	t.Helper()
-	root, err := d.Process().OpenRoot(simDir + "/" + disk.NamespaceDir)
-	mustDo(t, err)
-	lock, err := root.OpenWrite(disk.LockFile)
-	mustDo(t, err)
-	mustDo(t, lock.Lock(fsguard.Exclusive))
-	errs := make([]error, len(calls))
-	done := make(chan int)
-	for i, call := range calls {
-		go func() {
-			errs[i] = call()
-			done <- i
-		}()
-		waitFor(s, i+1)
-	}
-	mustDo(t, lock.Unlock())
-	for range calls {
-		<-done
-	}
-	return errs
-}
 
 // Refusals and reads may depend on other calls of their batch, so they share the
 // result of its last fsync.
 func TestBatchSharesUncertainty(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
-	w.Arm(faultfs.FailMatching(lastSync(), syscall.EIO, 1))
-	errs := inOneBatch(t, d, s,
+	w.Arm(faultfs.FailMatching(storetest.LastSync(), syscall.EIO, 1))
+	errs := storetest.InOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 		func() error { _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); return err },
@@ -84,9 +54,9 @@ func TestBatchSharesUncertainty(t *testing.T) {
 // An error before the rename fails the whole batch and changes nothing.
 func TestErrorBeforeTheRename(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
-	temp := isStateSync
+	temp := storetest.IsStateSync
 	w.Arm(faultfs.FailMatching(temp, syscall.EIO, 1))
-	errs := inOneBatch(t, d, s,
+	errs := storetest.InOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 	)

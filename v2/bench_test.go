@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"bytes"
@@ -12,8 +12,11 @@ import (
 	"time"
 
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // BenchmarkCollect deletes 100,000 orphans of 1 KiB. Run it with -benchtime 1x.
@@ -24,9 +27,9 @@ func BenchmarkCollect(b *testing.B) {
 	for range b.N {
 		b.StopTimer()
 		dir := filepath.Join(b.TempDir(), "store")
-		s, err := Create(b.Context(), dir, &Options{holders: &liveness.Registry{}})
+		s, err := holdfast.Create(b.Context(), dir, storetest.Options(seam.Options{Holders: &liveness.Registry{}}))
 		mustDo(b, err)
-		for _, m := range smalls(1000) {
+		for _, m := range storetest.Smalls(1000) {
 			mustEnqueue(b, s, "mail", m)
 		}
 		payload := make([]byte, 1<<10)
@@ -37,7 +40,7 @@ func BenchmarkCollect(b *testing.B) {
 			mustDo(b, os.Mkdir(at, 0o700), os.WriteFile(filepath.Join(at, disk.PayloadFile), payload, 0o600))
 		}
 		b.StartTimer()
-		r, err := s.Collect(b.Context(), CollectOptions{})
+		r, err := s.Collect(b.Context(), holdfast.CollectOptions{})
 		b.StopTimer()
 		if err != nil || r.Objects < orphans {
 			b.Fatalf("%+v, %v", r, err)
@@ -54,7 +57,7 @@ func BenchmarkCollect(b *testing.B) {
 // BenchmarkVerify verifies 256 cached objects of 1 MiB each.
 func BenchmarkVerify(b *testing.B) {
 	const messages = 256
-	s, err := Create(b.Context(), filepath.Join(b.TempDir(), "store"), &Options{holders: &liveness.Registry{}})
+	s, err := holdfast.Create(b.Context(), filepath.Join(b.TempDir(), "store"), storetest.Options(seam.Options{Holders: &liveness.Registry{}}))
 	mustDo(b, err)
 	defer s.Close()
 	payload := bytes.Repeat([]byte(`{"to":"ann","text":"as a mail may be"},`), 1<<20/39)
@@ -66,7 +69,7 @@ func BenchmarkVerify(b *testing.B) {
 		b.Run(fmt.Sprintf("workers=%d", workers), func(b *testing.B) {
 			b.SetBytes(int64(messages * len(payload)))
 			for b.Loop() {
-				r, err := s.Verify(b.Context(), VerifyOptions{Workers: workers})
+				r, err := s.Verify(b.Context(), holdfast.VerifyOptions{Workers: workers})
 				if err != nil || !r.OK || r.Messages != messages {
 					b.Fatalf("%+v, %v", r, err)
 				}

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"errors"
@@ -13,18 +13,20 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/disk/disktest"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // The reserve grows with the claims, so all of them can be acked after the disk
 // fills, even while another handle is open.
 func TestSettlingOnAFullDiskAfterLargeClaims(t *testing.T) {
 	t.Parallel()
-	d, s := onSmallDisk(t, 420)
+	d, s := storetest.OnSmallDisk(t, 420)
 	c, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{Max: 420, Label: strings.Repeat("w", queue.MaxNameBytes)})
 	mustDo(t, err)
-	idle, err := Open(t.Context(), simDir, crashOptions(d.Process()))
+	idle, err := holdfast.Open(t.Context(), simDir, storetest.SimOptions(d.Process()))
 	mustDo(t, err)
 	defer idle.Close()
 	mustDo(t, second(idle.Status(t.Context(), queue.StatusOptions{})))
@@ -46,7 +48,7 @@ func TestResourceErrorFailsOneCall(t *testing.T) {
 			w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 				return op == fsguard.OpCreate && strings.HasSuffix(path, disk.PayloadFile)
 			}, errno, 0))
-			errs := inOneBatch(t, d, s,
+			errs := storetest.InOneBatch(t, d, s,
 				func() error { return s.Ack(t.Context(), held[0].Receipt) },
 				func() error { _, err := s.Enqueue(t.Context(), "mail", small("b")); return err },
 			)
@@ -59,17 +61,17 @@ func TestResourceErrorFailsOneCall(t *testing.T) {
 
 // A forged payload size causes neither a huge allocation nor a panic.
 func TestHugeSizeInTheState(t *testing.T) {
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	mustDo(t, second(s.Enqueue(t.Context(), "mail", queue.Message{ID: "a", Payload: []byte(`"1234567"`)})))
 	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
-	text := string(mustRead(t, path))
+	text := string(storetest.MustRead(t, path))
 	huge := strings.NewReplacer(`"size":9,`, `"size":9007199254740990,`, `"bytes":9}`, `"bytes":9007199254740990}`)
 	forged := disktest.WithValidSum(huge.Replace(text))
 	if !strings.Contains(forged, "9007199254740990") {
 		t.Fatal("the size was not found in the state")
 	}
 	mustDo(t, os.WriteFile(path, []byte(forged), 0o600))
-	r, err := VerifyDir(t.Context(), dir, nil, VerifyOptions{})
+	r, err := holdfast.VerifyDir(t.Context(), dir, nil, holdfast.VerifyOptions{})
 	if err != nil || r.OK || len(r.Faults) != 1 || !strings.Contains(r.Faults[0].Reason, "ends after 9 of 9007199254740990") {
 		t.Errorf("verify: %+v, %v", r, err)
 	}
@@ -89,24 +91,24 @@ func TestCounterOverflow(t *testing.T) {
 		{`"next":1`, `"next":9007199254740991`},
 	} {
 		dir := filepath.Join(t.TempDir(), "store")
-		s, err := Create(t.Context(), dir, nil)
+		s, err := holdfast.Create(t.Context(), dir, nil)
 		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("a"))
-		mustDo(t, s.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
+		mustDo(t, s.Set(t.Context(), holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}))
 		s.Close()
 		path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
-		text := string(mustRead(t, path))
+		text := string(storetest.MustRead(t, path))
 		forged := disktest.WithValidSum(strings.Replace(text, change[0], change[1], 1))
 		if !strings.Contains(forged, change[1]) {
 			t.Fatalf("%s is not in the state", change[0])
 		}
 		mustDo(t, os.WriteFile(path, []byte(forged), 0o600))
-		s, err = Open(t.Context(), dir, nil)
+		s, err = holdfast.Open(t.Context(), dir, nil)
 		mustDo(t, err)
 		if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, queue.ErrFull) {
 			t.Errorf("%s: %v", change[1], err)
 		}
-		if got := string(mustRead(t, path)); got != forged {
+		if got := string(storetest.MustRead(t, path)); got != forged {
 			t.Errorf("%s: the state changed", change[1])
 		}
 		s.Close()
@@ -122,7 +124,7 @@ func TestPayloadsAreNotShared(t *testing.T) {
 			return err
 		}
 	}
-	errs := inOneBatch(t, d, s,
+	errs := storetest.InOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err }, load(&first), load(&second))
 	if err := errors.Join(errs...); err != nil {
 		t.Fatal(err)
@@ -135,18 +137,18 @@ func TestPayloadsAreNotShared(t *testing.T) {
 
 // An open store refuses an older state.json, which would reissue receipts.
 func TestOlderStateIsRefused(t *testing.T) {
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	path := filepath.Join(dir, disk.NamespaceDir, disk.StateFile)
 	mustEnqueue(t, s, "mail", small("a"))
-	old := mustRead(t, path)
+	old := storetest.MustRead(t, path)
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{})
-	newer := mustRead(t, path)
+	newer := storetest.MustRead(t, path)
 	replace := func(text []byte) {
 		t.Helper()
 		mustDo(t, errors.Join(os.WriteFile(path+".put", text, 0o600), os.Rename(path+".put", path)))
 	}
 	replace(old)
-	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); !errors.Is(err, ErrReplaced) {
+	if _, err := s.Claim(t.Context(), "mail", queue.ClaimOptions{}); !errors.Is(err, holdfast.ErrReplaced) {
 		t.Errorf("claim over an older state: %v, want ErrReplaced", err)
 	}
 	replace(newer)

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -17,15 +17,18 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // manyDamaged returns a store with n damaged messages followed by an intact one.
-func manyDamaged(t *testing.T, n int, o *Options) *Store {
+func manyDamaged(t *testing.T, n int, o *holdfast.Options) *holdfast.Store {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "store")
-	set := ownHolders(&o)
-	s, err := Create(t.Context(), dir, o)
+	set := storetest.OwnHolders(&o)
+	s, err := holdfast.Create(t.Context(), dir, o)
 	mustDo(t, err)
 	t.Cleanup(func() {
 		mustDo(t, s.Close())
@@ -116,7 +119,7 @@ func TestClaimReturnsPartialDamageOnError(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
-			s := manyDamaged(t, core.MaxDamaged+10, &Options{fs: w})
+			s := manyDamaged(t, core.MaxDamaged+10, storetest.Options(seam.Options{FS: w}))
 			w.Arm(c.plan())
 			got, err := s.Claim(c.ctx, "mail", queue.ClaimOptions{Max: 5})
 			if err != nil || len(got.Damaged) != core.MaxDamaged || len(got.Deliveries) != 0 {
@@ -147,19 +150,19 @@ func (c *endsAfter) Err() error {
 }
 
 func TestClaimNamesUnreadablePayload(t *testing.T) {
-	s, w := counted(t)
+	s, w := storetest.Counted(t)
 	ctx := t.Context()
 	mustEnqueue(t, s, "mail", small("a"))
 	mustEnqueue(t, s, "mail", small("b"))
 	isPayload := func(_ fsguard.Op, path string) bool { return filepath.Base(path) == disk.PayloadFile }
 	w.Arm(faultfs.FailMatching(isPayload, syscall.EIO, 1000))
-	wantError(t, "claim", second(s.Claim(ctx, "mail", queue.ClaimOptions{})), syscall.EIO, "mail/a")
+	storetest.WantError(t, "claim", second(s.Claim(ctx, "mail", queue.ClaimOptions{})), syscall.EIO, "mail/a")
 	h, err := s.Health(ctx, queue.HealthOptions{MaxWait: time.Nanosecond})
 	if err != nil || h.Severity() != queue.Problem || h.Findings[0].Code != queue.FindingUnreadable || !strings.Contains(h.Findings[0].Detail, "mail/a") {
 		t.Errorf("health: %+v, %v; want it to name mail/a", h, err)
 	}
 	mustDo(t, second(s.Cancel(ctx, queue.Ref{Queue: "mail", ID: "a"})))
-	wantError(t, "next claim", second(s.Claim(ctx, "mail", queue.ClaimOptions{})), syscall.EIO, "mail/b")
+	storetest.WantError(t, "next claim", second(s.Claim(ctx, "mail", queue.ClaimOptions{})), syscall.EIO, "mail/b")
 	w.Arm(faultfs.Plan{})
 	if got := mustClaim(t, s, "mail", queue.ClaimOptions{}); len(got) != 1 {
 		t.Errorf("got %d deliveries, want b", len(got))

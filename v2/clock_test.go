@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -9,8 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // clockJumps lists changes to the wall and boot clocks.
@@ -45,13 +49,13 @@ func TestClockJumpLeavesOneValidReceipt(t *testing.T) {
 			t.Run(j.name+"/"+how, func(t *testing.T) {
 				ctx := t.Context()
 				clock, jump := jumpingClock()
-				s, dir := newTestStore(t, &Options{clock: clock})
+				s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: clock}))
 				mustEnqueue(t, s, "mail", small("a"))
 				first := mustClaim(t, s, "mail", queue.ClaimOptions{Lease: jumpLease})[0]
-				var o *Options
-				set := ownHolders(&o)
-				o.clock = clock
-				other, err := Open(ctx, dir, o)
+				var o *holdfast.Options
+				set := storetest.OwnHolders(&o)
+				storetest.Seams(o).Clock = clock
+				other, err := holdfast.Open(ctx, dir, o)
 				mustDo(t, err)
 				defer set.CloseAll()
 				defer other.Close()
@@ -98,21 +102,21 @@ func TestClockJumpDoesNotAffectLock(t *testing.T) {
 	for _, j := range clockJumps {
 		t.Run(j.name, func(t *testing.T) {
 			clock, jump := jumpingClock()
-			s, dir := newTestStore(t, &Options{clock: clock})
-			lock := openLock(t, dir)
-			lock.lock(t)
+			s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: clock}))
+			lock := storetest.OpenLock(t, dir)
+			lock.Lock(t)
 			writeOwnerRecord(t, dir, disk.EncodeOwner(disk.NewOwner(disk.Token{9}, clock.Now())))
 			result := make(chan error, 1)
 			go func() { result <- second(s.Enqueue(t.Context(), "mail", small("a"))) }()
-			waitFor(s, 1)
+			storetest.WaitFor(s, 1)
 			jump(j.wall, j.boot)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 			defer cancel()
 			if err := second(s.Recover(ctx)); !errors.Is(err, context.DeadlineExceeded) || len(result) != 0 {
 				t.Errorf("while its owner is alive: %v, %d results", err, len(result))
 			}
-			lock.unlock(t)
-			if err := <-result; !errors.Is(err, ErrStaleLock) {
+			lock.Unlock(t)
+			if err := <-result; !errors.Is(err, holdfast.ErrStaleLock) {
 				t.Errorf("after its owner's death: %v", err)
 			}
 			mustDo(t, second(s.Recover(t.Context())))
@@ -123,8 +127,8 @@ func TestClockJumpDoesNotAffectLock(t *testing.T) {
 
 // A missing boot ID is not treated as a reboot. Leases use the wall clock.
 func TestNoBootID(t *testing.T) {
-	now := &manualClock{instant{Wall: time.UnixMilli(1_767_323_045_678)}}
-	s, dir := newTestStore(t, &Options{clock: now})
+	now := &manualClock{core.Instant{Wall: time.UnixMilli(1_767_323_045_678)}}
+	s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: now}))
 	mustEnqueue(t, s, "mail", small("a"))
 	first := mustClaim(t, s, "mail", queue.ClaimOptions{Lease: time.Minute})[0]
 	now.Wall = first.Deadline.Add(-time.Millisecond)
@@ -132,8 +136,8 @@ func TestNoBootID(t *testing.T) {
 		t.Errorf("load before the deadline: %v", err)
 	}
 	// The reader has a boot ID, but the lease does not.
-	withBootID := &manualClock{instant{Wall: now.Wall, BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
-	other, err := Open(t.Context(), dir, &Options{clock: withBootID})
+	withBootID := &manualClock{core.Instant{Wall: now.Wall, BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}}
+	other, err := holdfast.Open(t.Context(), dir, storetest.Options(seam.Options{Clock: withBootID}))
 	mustDo(t, err)
 	defer other.Close()
 	if _, err := other.Load(t.Context(), "mail", "a", queue.LoadOptions{}); !errors.Is(err, queue.ErrLeased) {
@@ -154,10 +158,10 @@ func TestNoBootID(t *testing.T) {
 
 type setClock struct {
 	mu sync.Mutex
-	at instant
+	at core.Instant
 }
 
-func (c *setClock) Now() instant {
+func (c *setClock) Now() core.Instant {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.at
@@ -166,7 +170,7 @@ func (c *setClock) Now() instant {
 func (c *setClock) set(wall time.Time, boot string, since time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.at = instant{Wall: wall, BootID: boot, Boot: since}
+	c.at = core.Instant{Wall: wall, BootID: boot, Boot: since}
 }
 
 func (c *setClock) advance(d time.Duration) {

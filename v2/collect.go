@@ -109,7 +109,7 @@ func (s *Store) Collect(ctx context.Context, o CollectOptions) (CollectReport, e
 		return CollectReport(r), ErrReadOnly
 	}
 	err := s.runCollection(ctx, gc.Options{
-		Layout: gcLayout, Index: s.opts.index,
+		Layout: gcLayout, Index: s.opts.seam.Index,
 		DryRun: o.DryRun, StepEntries: cmp.Or(o.StepEntries, defaultStepEntries),
 		Progress: func() {
 			if o.Progress != nil {

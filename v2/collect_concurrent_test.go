@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -12,10 +12,18 @@ import (
 	"sync"
 	"testing"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
+	"example.com/holdfast/v2/internal/storetest/modeltest"
 )
 
 func init() { roles["read by path"] = readByPath }
@@ -28,7 +36,7 @@ type halt struct {
 
 func (h *halt) plan() faultfs.Plan {
 	return faultfs.FailMatching(func(op fsguard.Op, path string) bool {
-		if isCommitPoint(op, path) {
+		if storetest.IsCommitPoint(op, path) {
 			h.once.Do(func() {
 				close(h.reached)
 				<-h.on
@@ -44,21 +52,21 @@ func TestCollectDuringEnqueues(t *testing.T) {
 	t.Parallel()
 	const enqueuers = 8
 	each := 12
-	if testing.Short() || raceDetector() {
+	if testing.Short() || testrun.RaceDetector() {
 		each = 4
 	}
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
 	stopped := &halt{reached: make(chan struct{}), on: make(chan struct{})}
 
 	done := make(chan struct{})
 	var enqueuing, collecting sync.WaitGroup
 	for i := range enqueuers {
-		o := &Options{holders: &liveness.Registry{}}
+		o := storetest.Options(seam.Options{Holders: &liveness.Registry{}})
 		if i == 0 {
-			o.fs = w
+			storetest.Seams(o).FS = w
 		}
-		h, err := Open(t.Context(), dir, o)
+		h, err := holdfast.Open(t.Context(), dir, o)
 		mustDo(t, err)
 		if i == 0 {
 			w.Arm(stopped.plan())
@@ -67,16 +75,16 @@ func TestCollectDuringEnqueues(t *testing.T) {
 			defer h.Close()
 			for n := range each {
 				id := fmt.Sprintf("e%d-%d", i, n)
-				if _, err := h.Enqueue(context.Background(), "mail", queue.Message{ID: id, Payload: payloadOf(id)}); err != nil {
+				if _, err := h.Enqueue(context.Background(), "mail", queue.Message{ID: id, Payload: modeltest.PayloadOf(id)}); err != nil {
 					t.Errorf("%s: %v", id, err)
 				}
 				switch n % 3 {
 				case 1:
-					if err := ackOf(h, id); err != nil {
+					if err := storetest.AckOf(h, id); err != nil {
 						t.Errorf("%s: %v", id, err)
 					}
 				case 2:
-					_, err := h.Enqueue(context.Background(), "mail", queue.Message{ID: id, Payload: payloadOf(id), IfExists: queue.Replace})
+					_, err := h.Enqueue(context.Background(), "mail", queue.Message{ID: id, Payload: modeltest.PayloadOf(id), IfExists: queue.Replace})
 					if err != nil {
 						t.Errorf("%s: %v", id, err)
 					}
@@ -88,7 +96,7 @@ func TestCollectDuringEnqueues(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	called := make(chan error)
 	go func() {
-		r, err := s.Collect(ctx, CollectOptions{})
+		r, err := s.Collect(ctx, holdfast.CollectOptions{})
 		if r.Objects > 0 {
 			err = fmt.Errorf("%+v, %w", r, err)
 		}
@@ -101,7 +109,7 @@ func TestCollectDuringEnqueues(t *testing.T) {
 	var freed int64
 	collecting.Go(func() {
 		for last := false; ; {
-			r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 4})
+			r, err := s.Collect(t.Context(), holdfast.CollectOptions{StepEntries: 4})
 			if err != nil || len(r.Kept) > 0 {
 				t.Errorf("collect: %+v, %v", r, err)
 				return
@@ -120,7 +128,7 @@ func TestCollectDuringEnqueues(t *testing.T) {
 	enqueuing.Wait()
 	close(done)
 	collecting.Wait()
-	mustBeClean(t, s, 0, 0)
+	storetest.MustBeClean(t, s, 0, 0)
 	want := 0
 	for n := range each {
 		if n%3 != 1 {
@@ -129,7 +137,7 @@ func TestCollectDuringEnqueues(t *testing.T) {
 	}
 	got := mustClaim(t, s, "mail", queue.ClaimOptions{Max: enqueuers * each})
 	for _, d := range got {
-		if string(d.Payload) != string(payloadOf(d.Receipt.ID)) {
+		if string(d.Payload) != string(modeltest.PayloadOf(d.Receipt.ID)) {
 			t.Errorf("%s: %s", d.Receipt.ID, d.Payload)
 		}
 	}
@@ -140,13 +148,13 @@ func TestCollectDuringEnqueues(t *testing.T) {
 
 // readByPath pins the objects of store args[0] until stdin closes.
 func readByPath(args []string) error {
-	s, err := Open(context.Background(), args[0], nil)
+	s, err := holdfast.Open(context.Background(), args[0], nil)
 	if err != nil {
 		return err
 	}
 	var shared fsguard.Dir
-	if err := s.read(context.Background(), func(v *view) (err error) {
-		shared, err = v.handles.ShareObjects()
+	if err := storetest.Inside(s).Read(context.Background(), func(handles *disk.Handles, _ *core.Tx) (err error) {
+		shared, err = handles.ShareObjects()
 		return err
 	}); err != nil {
 		return err
@@ -158,19 +166,19 @@ func readByPath(args []string) error {
 
 // Another process's pin defers Collect until that process dies.
 func TestCollectIsDeferredByAProcess(t *testing.T) {
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	mustEnqueue(t, s, "mail", small("a"), small("b"))
 	_, err := s.Clear(t.Context(), "mail", queue.ClearOptions{})
 	mustDo(t, err)
-	reader := start(t, "read by path", dir)
+	reader := reexec.Start(t, "read by path", dir)
 	if line := reader.Line(t); line != "shared" {
 		t.Fatalf("the reader printed %q", line)
 	}
-	if r, err := s.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrDeferred) || r.Objects > 0 {
+	if r, err := s.Collect(t.Context(), holdfast.CollectOptions{}); !errors.Is(err, holdfast.ErrDeferred) || r.Objects > 0 {
 		t.Errorf("while the reader runs: %+v, %v", r, err)
 	}
 	reader.Kill(t)
-	if r, err := s.Collect(t.Context(), CollectOptions{}); err != nil || r.Objects != 1 {
+	if r, err := s.Collect(t.Context(), holdfast.CollectOptions{}); err != nil || r.Objects != 1 {
 		t.Errorf("after its death: %+v, %v", r, err)
 	}
 }

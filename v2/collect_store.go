@@ -40,7 +40,7 @@ func (s gcStore) locked(ctx context.Context, kind core.Kind, f func(*view) error
 			return &StaleLockError{Owner: *v.owner}
 		}
 		if start.IsZero() && !v.unlocked {
-			start = s.clock.Now().Wall
+			start = s.now().Wall
 		}
 		s.report.Revision = v.base.Revision
 		return f(v)
@@ -53,7 +53,7 @@ func (s gcStore) locked(ctx context.Context, kind core.Kind, f func(*view) error
 	}
 	if !start.IsZero() {
 		s.report.Holds++
-		s.report.LongestHold = max(s.report.LongestHold, s.clock.Now().Wall.Sub(start))
+		s.report.LongestHold = max(s.report.LongestHold, s.now().Wall.Sub(start))
 	}
 	return err
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -16,32 +16,34 @@ import (
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // Collect deletes exactly the unreferenced objects and temporary files.
 func TestCollect(t *testing.T) {
-	_, s, w := simFixture(t, withGarbage)
-	before := mustDump(t, s)
-	names := objectNames(t, w, simDir)
-	mustBeClean(t, s, garbage, 1)
+	_, s, w := storetest.SimFixture(t, storetest.WithGarbage)
+	before := storetest.MustDump(t, s)
+	names := storetest.ObjectNames(t, w, simDir)
+	storetest.MustBeClean(t, s, garbage, 1)
 
-	want := CollectReport{
-		Done: true, Revision: s.session.Cached.State.Revision, Objects: garbage, Bytes: 3 * int64(len(small("m000").Payload)), Temps: 1, TempBytes: int64(len("half")),
-		LiveObjects: int64(len(names)) - garbage, Examined: int64(len(names)) + 1, Total: int64(len(names)) + 1, Holds: 2, Kept: []CollectKept{},
+	want := holdfast.CollectReport{
+		Done: true, Revision: storetest.Inside(s).Session.Cached.State.Revision, Objects: garbage, Bytes: 3 * int64(len(small("m000").Payload)), Temps: 1, TempBytes: int64(len("half")),
+		LiveObjects: int64(len(names)) - garbage, Examined: int64(len(names)) + 1, Total: int64(len(names)) + 1, Holds: 2, Kept: []holdfast.CollectKept{},
 	}
-	got, err := s.Collect(t.Context(), CollectOptions{})
+	got, err := s.Collect(t.Context(), holdfast.CollectOptions{})
 	want.LiveBytes, want.ReserveBytes, want.FreedBytes = got.LiveBytes, 32<<10, want.Bytes+want.TempBytes
 	if fmt.Sprint(got) != fmt.Sprint(want) || err != nil {
 		t.Errorf("collect: %+v, %v\nwant %+v", got, err, want)
 	}
-	mustBeClean(t, s, 0, 0)
-	if after := mustDump(t, s); after != before {
+	storetest.MustBeClean(t, s, 0, 0)
+	if after := storetest.MustDump(t, s); after != before {
 		t.Errorf("found\n%swant\n%s", after, before)
 	}
 	want.Objects, want.Bytes, want.Temps, want.TempBytes, want.FreedBytes = 0, 0, 0, 0, 0
 	want.Examined, want.Total = want.LiveObjects, want.LiveObjects
-	got, err = s.Collect(t.Context(), CollectOptions{})
+	got, err = s.Collect(t.Context(), holdfast.CollectOptions{})
 	if fmt.Sprint(got) != fmt.Sprint(want) || err != nil {
 		t.Errorf("collect again: %+v, %v\nwant %+v", got, err, want)
 	}
@@ -49,21 +51,21 @@ func TestCollect(t *testing.T) {
 
 // A dry run works on a read-only handle and predicts the real report.
 func TestCollectDryRun(t *testing.T) {
-	d, s, w := simFixture(t, withGarbage)
-	reader, err := OpenReadOnly(t.Context(), simDir, crashOptions(d.Process()))
+	d, s, w := storetest.SimFixture(t, storetest.WithGarbage)
+	reader, err := holdfast.OpenReadOnly(t.Context(), simDir, storetest.SimOptions(d.Process()))
 	mustDo(t, err)
 	defer reader.Close()
-	before := objectNames(t, w, simDir)
+	before := storetest.ObjectNames(t, w, simDir)
 	w.Arm(faultfs.Plan{})
-	dry, err := reader.Collect(t.Context(), CollectOptions{DryRun: true})
+	dry, err := reader.Collect(t.Context(), holdfast.CollectOptions{DryRun: true})
 	mustDo(t, err)
-	if after := objectNames(t, w, simDir); !slices.Equal(after, before) || w.Count(fsguard.OpRemove, fsguard.OpRemoveDir, fsguard.OpWrite, fsguard.OpSyncDir) > 0 {
+	if after := storetest.ObjectNames(t, w, simDir); !slices.Equal(after, before) || w.Count(fsguard.OpRemove, fsguard.OpRemoveDir, fsguard.OpWrite, fsguard.OpSyncDir) > 0 {
 		t.Errorf("a dry run left %q of %q\n%s", after, before, w.Trace())
 	}
-	if _, err := reader.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrReadOnly) {
+	if _, err := reader.Collect(t.Context(), holdfast.CollectOptions{}); !errors.Is(err, holdfast.ErrReadOnly) {
 		t.Errorf("collect of a store opened read-only: %v", err)
 	}
-	done, err := s.Collect(t.Context(), CollectOptions{})
+	done, err := s.Collect(t.Context(), holdfast.CollectOptions{})
 	dry.FreedBytes, dry.ReclaimableBytes = dry.ReclaimableBytes, dry.FreedBytes
 	if dry.DryRun = false; err != nil || fmt.Sprint(dry) != fmt.Sprint(done) {
 		t.Errorf("dry run %+v\nreal run %+v, %v", dry, done, err)
@@ -71,22 +73,22 @@ func TestCollectDryRun(t *testing.T) {
 }
 
 func TestCollectRefuses(t *testing.T) {
-	_, s, w := simFixture(t, withGarbage)
-	for _, n := range []int{-1, maxStepEntries + 1} {
-		if _, err := s.Collect(t.Context(), CollectOptions{StepEntries: n}); !errors.Is(err, queue.ErrInvalid) {
+	_, s, w := storetest.SimFixture(t, storetest.WithGarbage)
+	for _, n := range []int{-1, holdfast.MaxStepEntries + 1} {
+		if _, err := s.Collect(t.Context(), holdfast.CollectOptions{StepEntries: n}); !errors.Is(err, queue.ErrInvalid) {
 			t.Errorf("steps of %d: %v", n, err)
 		}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := s.Collect(ctx, CollectOptions{}); !errors.Is(err, context.Canceled) {
+	if _, err := s.Collect(ctx, holdfast.CollectOptions{}); !errors.Is(err, context.Canceled) {
 		t.Errorf("cancelled: %v", err)
 	}
 	mustDo(t, s.Close())
-	if _, err := s.Collect(t.Context(), CollectOptions{}); !errors.Is(err, queue.ErrClosed) {
+	if _, err := s.Collect(t.Context(), holdfast.CollectOptions{}); !errors.Is(err, queue.ErrClosed) {
 		t.Errorf("closed: %v", err)
 	}
-	if n := len(removals(w)); n > 0 {
+	if n := len(storetest.Removals(w)); n > 0 {
 		t.Errorf("%d removals", n)
 	}
 }
@@ -94,48 +96,40 @@ func TestCollectRefuses(t *testing.T) {
 // Collect refuses a store that needs recovery, but resolves an uncertain commit
 // of its own handle.
 func TestCollectRequiresRecovery(t *testing.T) {
-	d, s, w := simFixture(t, withGarbage)
-	lock := d.ReadRaw(inSim(disk.LockFile))
-	setDeadOwner(d)
+	d, s, w := storetest.SimFixture(t, storetest.WithGarbage)
+	lock := d.ReadRaw(storetest.InSim(disk.LockFile))
+	storetest.SetDeadOwner(d)
 	for _, dry := range []bool{false, true} {
-		if _, err := s.Collect(t.Context(), CollectOptions{DryRun: dry}); !errors.Is(err, ErrStaleLock) {
+		if _, err := s.Collect(t.Context(), holdfast.CollectOptions{DryRun: dry}); !errors.Is(err, holdfast.ErrStaleLock) {
 			t.Errorf("under a dead owner's record, dry %v: %v", dry, err)
 		}
 	}
-	d.WriteRaw(inSim(disk.LockFile), lock)
-	other := openSecond(t, d)
+	d.WriteRaw(storetest.InSim(disk.LockFile), lock)
+	other := storetest.OpenSecond(t, d)
 
-	w.Arm(faultfs.FailMatching(lastSync(), unix.EIO, 1))
-	if err := ackOf(s, "m010"); !errors.Is(err, queue.ErrUncertain) {
+	w.Arm(faultfs.FailMatching(storetest.LastSync(), unix.EIO, 1))
+	if err := storetest.AckOf(s, "m010"); !errors.Is(err, queue.ErrUncertain) {
 		t.Fatalf("the commit: %v", err)
 	}
 	w.Arm(faultfs.Plan{})
-	if _, err := other.Collect(t.Context(), CollectOptions{}); !errors.Is(err, ErrStaleLock) {
+	if _, err := other.Collect(t.Context(), holdfast.CollectOptions{}); !errors.Is(err, holdfast.ErrStaleLock) {
 		t.Errorf("with an uncertain commit: %v", err)
 	}
-	before := other.session.Cached.State.Revision - 1 // other has read the uncertain commit
-	r, err := s.Collect(t.Context(), CollectOptions{})
+	before := storetest.Inside(other).Session.Cached.State.Revision - 1 // other has read the uncertain commit
+	r, err := s.Collect(t.Context(), holdfast.CollectOptions{})
 	if err != nil || r.Revision <= before+1 || r.Objects != garbage {
 		t.Errorf("after an uncertain commit at revision %d: %+v, %v", before+1, r, err)
 	}
-	mustBeClean(t, s, 0, 0)
-}
-
-func ackOf(s *Store, id string) error {
-	d, err := s.Load(context.Background(), "mail", id, queue.LoadOptions{})
-	if err != nil {
-		return err
-	}
-	return s.Ack(context.Background(), d.Receipt)
+	storetest.MustBeClean(t, s, 0, 0)
 }
 
 // Deleting needs no space, even if nothing can be written at all.
 func TestCollectOnAFullDisk(t *testing.T) {
-	d, s, w := simFixture(t, withGarbage)
-	s.opts.index.BufferBytes = 100 // make compacting worthwhile
+	d, s, w := storetest.SimFixture(t, storetest.WithGarbage)
+	storetest.Inside(s).Options.Index.BufferBytes = 100 // make compacting worthwhile
 	d.SetFree(0)
 	w.Arm(faultfs.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpCreate }, unix.ENOSPC, 0))
-	r, err := s.Collect(t.Context(), CollectOptions{})
+	r, err := s.Collect(t.Context(), holdfast.CollectOptions{})
 	if err != nil || r.Objects != garbage || !r.OutOfSpace {
 		t.Errorf("collect: %+v, %v", r, err)
 	}
@@ -151,53 +145,53 @@ func TestCollectKeeps(t *testing.T) {
 		entry  string
 		fails  error
 	}{
-		{"name", func(d *simfs.Disk, in string) { d.WriteRaw(in+"/notes.txt", nil) }, KeptName, "notes.txt", nil},
-		{"upper-case name", func(d *simfs.Disk, in string) { d.MkdirAll(in + "/" + strings.ToUpper(tok)) }, KeptName, strings.ToUpper(tok), nil},
-		{"a file", func(d *simfs.Disk, in string) { d.WriteRaw(in+"/"+tok, nil) }, KeptKind, tok, nil},
+		{"name", func(d *simfs.Disk, in string) { d.WriteRaw(in+"/notes.txt", nil) }, holdfast.KeptName, "notes.txt", nil},
+		{"upper-case name", func(d *simfs.Disk, in string) { d.MkdirAll(in + "/" + strings.ToUpper(tok)) }, holdfast.KeptName, strings.ToUpper(tok), nil},
+		{"a file", func(d *simfs.Disk, in string) { d.WriteRaw(in+"/"+tok, nil) }, holdfast.KeptKind, tok, nil},
 		{"a symlink", func(d *simfs.Disk, in string) {
 			d.MkdirAll("/data/other")
 			d.WriteRaw("/data/other/"+disk.PayloadFile, []byte("precious"))
 			d.Symlink("/data/other", in+"/"+tok)
-		}, KeptKind, tok, nil},
+		}, holdfast.KeptKind, tok, nil},
 		{"a payload that is a symlink", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.Symlink("/data/other", in+"/"+tok+"/"+disk.PayloadFile)
-		}, KeptKind, tok + "/" + disk.PayloadFile, nil},
-		{"a payload that is a directory", func(d *simfs.Disk, in string) { d.MkdirAll(in + "/" + tok + "/" + disk.PayloadFile) }, KeptKind, tok + "/" + disk.PayloadFile, nil},
+		}, holdfast.KeptKind, tok + "/" + disk.PayloadFile, nil},
+		{"a payload that is a directory", func(d *simfs.Disk, in string) { d.MkdirAll(in + "/" + tok + "/" + disk.PayloadFile) }, holdfast.KeptKind, tok + "/" + disk.PayloadFile, nil},
 		{"a payload with a second link", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.HardLink(in+"/"+tok+"/"+disk.PayloadFile, "/data/backup")
-		}, KeptKind, tok + "/" + disk.PayloadFile, nil},
+		}, holdfast.KeptKind, tok + "/" + disk.PayloadFile, nil},
 		{"an object with an extra file", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.WriteRaw(in+"/"+tok+"/payload.json~", []byte("1"))
-		}, KeptKind, tok + "/payload.json~", nil},
+		}, holdfast.KeptKind, tok + "/payload.json~", nil},
 		{"unreadable", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.Chmod(in+"/"+tok, 0)
-		}, KeptUnreadable, tok, unix.EACCES},
+		}, holdfast.KeptUnreadable, tok, unix.EACCES},
 		{"unremovable", func(d *simfs.Disk, in string) {
 			d.MkdirAll(in + "/" + tok)
 			d.WriteRaw(in+"/"+tok+"/"+disk.PayloadFile, []byte("1"))
 			d.Chmod(in+"/"+tok, 0o500)
-		}, KeptRefused, tok, unix.EACCES},
-		{"a temp that is a symlink", func(d *simfs.Disk, in string) { d.Symlink(in, in+"/../"+disk.StateTemp(disk.Token{5})) }, KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
-		{"a temp that is a directory", func(d *simfs.Disk, in string) { d.MkdirAll(inSim(disk.StateTemp(disk.Token{5}))) }, KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
+		}, holdfast.KeptRefused, tok, unix.EACCES},
+		{"a temp that is a symlink", func(d *simfs.Disk, in string) { d.Symlink(in, in+"/../"+disk.StateTemp(disk.Token{5})) }, holdfast.KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
+		{"a temp that is a directory", func(d *simfs.Disk, in string) { d.MkdirAll(storetest.InSim(disk.StateTemp(disk.Token{5}))) }, holdfast.KeptTemp, "../" + disk.StateTemp(disk.Token{5}), nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			d, s, _ := simFixture(t, withGarbage)
-			c.create(d, inSim(disk.ObjectsDir))
-			r, err := s.Collect(t.Context(), CollectOptions{StepEntries: 3})
+			d, s, _ := storetest.SimFixture(t, storetest.WithGarbage)
+			c.create(d, storetest.InSim(disk.ObjectsDir))
+			r, err := s.Collect(t.Context(), holdfast.CollectOptions{StepEntries: 3})
 			if !errors.Is(err, c.fails) || !r.Done || r.Objects != garbage || r.Temps != 1 {
 				t.Errorf("collect: %+v, %v; want the others gone, and %v", r, err, c.fails)
 			}
-			if len(r.Kept) != 1 || r.kept(c.reason) != 1 || !strings.Contains(disk.ObjectsDir+"/"+c.entry+" "+strings.TrimPrefix(c.entry, "../"), r.Kept[0].First) || (r.Kept[0].Error != "") != (c.fails != nil) {
+			if len(r.Kept) != 1 || storetest.KeptFor(r, c.reason) != 1 || !strings.Contains(disk.ObjectsDir+"/"+c.entry+" "+strings.TrimPrefix(c.entry, "../"), r.Kept[0].First) || (r.Kept[0].Error != "") != (c.fails != nil) {
 				t.Errorf("kept %+v, want one %q", r.Kept, c.reason)
 			}
-			d.Chmod(inSim(disk.ObjectsDir), 0o700)
-			if !d.Exists(inSim(disk.ObjectsDir + "/" + c.entry)) {
+			d.Chmod(storetest.InSim(disk.ObjectsDir), 0o700)
+			if !d.Exists(storetest.InSim(disk.ObjectsDir + "/" + c.entry)) {
 				t.Error("the entry was deleted")
 			}
 			if c.name == "a symlink" && string(d.ReadRaw("/data/other/"+disk.PayloadFile)) != "precious" {
@@ -213,16 +207,16 @@ func TestCollectStopsAtPersistentError(t *testing.T) {
 		errno       unix.Errno
 		occurrences int
 	}{{unix.EROFS, 1}, {unix.EMFILE, 1}, {unix.EIO, garbage}} {
-		_, s, w := simFixture(t, withGarbage)
+		_, s, w := storetest.SimFixture(t, storetest.WithGarbage)
 		w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpRemoveDir }, c.errno, 0))
-		r, err := s.Collect(t.Context(), CollectOptions{})
-		if n := r.kept(KeptRefused); !errors.Is(err, c.errno) || n != int64(c.occurrences) || r.Done != (c.occurrences > 1) {
+		r, err := s.Collect(t.Context(), holdfast.CollectOptions{})
+		if n := storetest.KeptFor(r, holdfast.KeptRefused); !errors.Is(err, c.errno) || n != int64(c.occurrences) || r.Done != (c.occurrences > 1) {
 			t.Errorf("%v: %+v, %v; want the error %d times", c.errno, r, err, c.occurrences)
 		}
 		w.Arm(faultfs.Plan{})
-		if r, err := s.Collect(t.Context(), CollectOptions{}); err != nil || r.Objects != garbage {
+		if r, err := s.Collect(t.Context(), holdfast.CollectOptions{}); err != nil || r.Objects != garbage {
 			t.Errorf("after %v: %+v, %v", c.errno, r, err)
 		}
-		mustBeClean(t, s, 0, 0)
+		storetest.MustBeClean(t, s, 0, 0)
 	}
 }

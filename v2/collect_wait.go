@@ -47,7 +47,7 @@ func (s *Store) WaitGarbage(ctx context.Context) error {
 		if due {
 			return nil
 		}
-		now := s.clock.Now().Wall
+		now := s.now().Wall
 		seen := notify.Observe(commit, file, now)
 		if recheck > 0 {
 			seen.Next = now.Add(recheck).UnixMilli() + 1

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -15,12 +15,14 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/notify"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // countingCollector counts the collections and reports of the collection loop.
 type countingCollector struct {
-	*Store
+	*holdfast.Store
 	collections, reports atomic.Int64
 }
 
@@ -32,7 +34,7 @@ func (c *countingCollector) CollectGarbage(ctx context.Context) (int64, error) {
 // withCollectLoop runs play on a disk of 32 MiB, after the first collection of
 // a loop whose interval is too long to matter.
 func withCollectLoop(t *testing.T, play func(*testing.T, *wakeFixture, *countingCollector)) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		sc.disk.SetFree(31 << 20)
 		c := &countingCollector{Store: sc.Store}
 		stop := autocollect.Start(t.Context(), c, autocollect.Options{
@@ -53,7 +55,7 @@ func TestCollectsBeforeEnqueuesAreRefused(t *testing.T) {
 		watch.signal()
 		other := sc.other(t)
 		for i := range 150 {
-			mustEnqueue(t, other, "mail", sizedMessage(fmt.Sprint(i), 500_000))
+			mustEnqueue(t, other, "mail", storetest.SizedMessage(fmt.Sprint(i), 500_000))
 			finishOne(t, other, "mail")
 			time.Sleep(100 * time.Millisecond)
 		}
@@ -65,11 +67,11 @@ func TestCollectsBeforeEnqueuesAreRefused(t *testing.T) {
 
 func TestCollectsOldGarbageWhenAnotherProgramFillsTheDisk(t *testing.T) {
 	withCollectLoop(t, func(t *testing.T, sc *wakeFixture, c *countingCollector) {
-		mustEnqueue(t, sc.Store, "mail", sizedMessage("a", 5<<20))
+		mustEnqueue(t, sc.Store, "mail", storetest.SizedMessage("a", 5<<20))
 		finishOne(t, sc.Store, "mail")
 		sc.pass(t, time.Hour)
 		sc.counted(t, "collections with ample space", &c.collections, 1)
-		sc.disk.SetFree(DefaultMinFreeBytes - 1<<20)
+		sc.disk.SetFree(holdfast.DefaultMinFreeBytes - 1<<20)
 		sc.pass(t, notify.PollWithEvents+time.Second)
 		sc.wantHealth(t, sc.Store)
 	})
@@ -79,7 +81,7 @@ func TestCollectsOldGarbageWhenAnotherProgramFillsTheDisk(t *testing.T) {
 func TestCollectsAfterFullDiskIsDrained(t *testing.T) {
 	withCollectLoop(t, func(t *testing.T, sc *wakeFixture, c *countingCollector) {
 		n := 0
-		for second(sc.Enqueue(t.Context(), "mail", sizedMessage(fmt.Sprint(n), 500_000))) == nil {
+		for second(sc.Enqueue(t.Context(), "mail", storetest.SizedMessage(fmt.Sprint(n), 500_000))) == nil {
 			n++
 			synctest.Wait()
 		}
@@ -90,7 +92,7 @@ func TestCollectsAfterFullDiskIsDrained(t *testing.T) {
 		for range n {
 			finishOne(t, sc.Store, "mail")
 		}
-		sc.pass(t, maxCollectPause)
+		sc.pass(t, holdfast.MaxCollectPause)
 		sc.wantHealth(t, sc.Store)
 	})
 }
@@ -102,7 +104,7 @@ func TestCollectsAfterRefusal(t *testing.T) {
 		sc.pass(t, time.Minute)
 		sc.ops.Arm(faultfs.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpMkdir }, syscall.EDQUOT, 0))
 		for range 10 {
-			wantError(t, "enqueue", <-enqueueLater(t.Context(), sc.Store, "b"), queue.ErrFull, "")
+			storetest.WantError(t, "enqueue", <-enqueueLater(t.Context(), sc.Store, "b"), queue.ErrFull, "")
 			sc.pass(t, time.Second)
 		}
 		sc.counted(t, "collections", &c.collections, 2)
@@ -117,14 +119,14 @@ func TestCollectionIsBoundedOnFullDisk(t *testing.T) {
 	}{
 		"idle": {most: 1},
 		"refused enqueues": {most: 1, everySecond: func(t *testing.T, sc *wakeFixture, _ int) {
-			wantError(t, "enqueue", <-enqueueLater(t.Context(), sc.Store, "a"), queue.ErrFull, "")
+			storetest.WantError(t, "enqueue", <-enqueueLater(t.Context(), sc.Store, "a"), queue.ErrFull, "")
 		}},
 		"commits without garbage": {most: seconds/60 + 8, everySecond: func(t *testing.T, sc *wakeFixture, i int) {
 			mustDo(t, sc.SetFailedNamespace(t.Context(), "mail", fmt.Sprint("n", i)))
 		}},
 		"failing collections": {most: seconds/60 + 8, begin: func(t *testing.T, sc *wakeFixture, _ int) {
 			mustDo(t, sc.Pause(t.Context(), "mail"))
-			setDeadOwner(sc.disk)
+			storetest.SetDeadOwner(sc.disk)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

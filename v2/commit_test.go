@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"bytes"
@@ -13,8 +13,10 @@ import (
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/disk/disktest"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // simSpace opens the store's namespace in a new simulated process.
@@ -39,7 +41,7 @@ func hookAt(kind fsguard.Op, name string, do func()) faultfs.Plan {
 func TestChangedStateWithSameMetadata(t *testing.T) {
 	d, s, _ := wrappedSimStore(t)
 	mustEnqueue(t, s, "mail", small("a"))
-	waitIdle(s)
+	storetest.WaitIdle(s)
 	file, err := simSpace(t, d).OpenWrite(disk.StateFile)
 	mustDo(t, err)
 	text, err := fsguard.ReadAll(file, 1<<20)
@@ -49,8 +51,8 @@ func TestChangedStateWithSameMetadata(t *testing.T) {
 		t.Fatalf("%s", text)
 	}
 	changed = []byte(disktest.WithValidSum(string(changed)))
-	d.WriteRaw(inSim(disk.StateFile), changed) // the checksum may have another length
-	s.session.Cached.Info, err = file.Info()   // simulate coarse timestamps
+	d.WriteRaw(storetest.InSim(disk.StateFile), changed)       // the checksum may have another length
+	storetest.Inside(s).Session.Cached.Info, err = file.Info() // simulate coarse timestamps
 	mustDo(t, err)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	if err != nil || st.Revision != 8 {
@@ -67,7 +69,7 @@ func TestReplacedInsideACommit(t *testing.T) {
 	mustDo(t, err)
 	w.Arm(hookAt(fsguard.OpSyncDir, disk.ObjectsDir, func() { mustDo(t, space.Rename("foreign", disk.StateFile)) }))
 	_, err = s.Enqueue(t.Context(), "mail", small("b"))
-	wantError(t, "enqueue", err, ErrReplaced, disk.StateFile)
+	storetest.WantError(t, "enqueue", err, holdfast.ErrReplaced, disk.StateFile)
 	if is, err := space.Lstat(disk.StateFile); err != nil || is.Identity != info.Identity {
 		t.Errorf("state.json was overwritten: %+v, %v", is, err)
 	}
@@ -85,8 +87,8 @@ func createIn(in fsguard.Dir, name string) (fsguard.File, fsguard.Info, error) {
 // A failure that leaves the old state in place is definite and leaves no files.
 func TestRenameThatDidNotHappen(t *testing.T) {
 	for name, match := range map[string]func(fsguard.Op, string) bool{
-		"commit point": isCommitPoint,
-		"sync":         isStateSync,
+		"commit point": storetest.IsCommitPoint,
+		"sync":         storetest.IsStateSync,
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, s, w := wrappedSimStore(t)
@@ -95,11 +97,11 @@ func TestRenameThatDidNotHappen(t *testing.T) {
 			if !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
 				t.Errorf("enqueue: %v, want EIO and no uncertainty", err)
 			}
-			st, err := s.Inspect(t.Context(), InspectOptions{Orphans: true})
+			st, err := s.Inspect(t.Context(), holdfast.InspectOptions{Orphans: true})
 			if err != nil || !st.Confirmed || st.Orphans != 0 {
 				t.Errorf("status %+v, %v; want it confirmed, without orphans", st, err)
 			}
-			report, err := s.Verify(t.Context(), VerifyOptions{})
+			report, err := s.Verify(t.Context(), holdfast.VerifyOptions{})
 			if err != nil || !report.OK || report.Temps != 0 {
 				t.Errorf("verify %+v, %v", report, err)
 			}
@@ -116,7 +118,7 @@ func TestFailedSyncOfObjectsTriedAgain(t *testing.T) {
 	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
 		return op == fsguard.OpSyncDir && path == filepath.Join(disk.NamespaceDir, disk.ObjectsDir)
 	}, syscall.ENOSPC, 1))
-	errs := inOneBatch(t, d, s,
+	errs := storetest.InOneBatch(t, d, s,
 		func() error { _, err := s.Enqueue(t.Context(), "mail", small("b")); return err },
 		func() error { return s.ReplacePayload(t.Context(), held[0].Receipt, []byte(`"other"`)) },
 	)
@@ -131,14 +133,14 @@ func TestNoStateIsHeldOpen(t *testing.T) {
 	d := simfs.NewDisk()
 	p := d.Process()
 	d.MkdirAll("/data")
-	o := crashOptions(p)
-	s, err := Create(t.Context(), simDir, o)
+	o := storetest.SimOptions(p)
+	s, err := holdfast.Create(t.Context(), simDir, o)
 	mustDo(t, err)
 	defer s.Close()
 	for _, id := range []string{"a", "b", "c", "d", "e", "f"} {
 		mustEnqueue(t, s, "mail", small(id))
 		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
-		waitIdle(s)
+		storetest.WaitIdle(s)
 		if n := p.Open(); n > pinned {
 			t.Errorf("after %s: %d descriptors are open, want %d", id, n, pinned)
 		}
@@ -148,16 +150,13 @@ func TestNoStateIsHeldOpen(t *testing.T) {
 	}
 }
 
-// waitIdle returns when no goroutine is serving calls.
-func waitIdle(s *Store) { until(func() bool { return !s.batcher.State().Running }) }
-
 // Recover removes and counts a dead writer's temporary files.
 func TestRecoverRemovesTemps(t *testing.T) {
 	d, s, _ := wrappedSimStore(t)
 	space := simSpace(t, d)
 	temp := disk.StateTemp(disk.Token{9})
-	d.WriteRaw(inSim(temp), []byte("half"))
-	setDeadOwner(d)
+	d.WriteRaw(storetest.InSim(temp), []byte("half"))
+	storetest.SetDeadOwner(d)
 	recovery, err := s.Recover(t.Context())
 	if err != nil || recovery.Owner == nil || recovery.TempsRemoved != 1 {
 		t.Errorf("recovery %+v, %v; want one temp removed", recovery, err)

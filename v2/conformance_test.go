@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -10,8 +10,11 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/internal/enginetest/workertest"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/notify"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 func TestConformance(t *testing.T) { runConformance(t, index.DefaultConfig) }
@@ -31,21 +34,21 @@ func TestWorker(t *testing.T) { workertest.Run(t, engineWith(index.DefaultConfig
 
 func engineWith(config index.Config) func(*testing.T) conformance.Engine {
 	return func(t *testing.T) conformance.Engine {
-		clock := &setClock{at: testEpoch}
-		s := conformanceStore(t, &Options{clock: clock, index: config, minReserve: 4 << 10})
+		clock := &setClock{at: storetest.Epoch}
+		s := conformanceStore(t, storetest.Options(seam.Options{Clock: clock, Index: config, MinReserve: 4 << 10}))
 		return conformance.Engine{
 			Store: s,
 			Now:   func() time.Time { return clock.Now().Wall },
 			Advance: func(d time.Duration) {
 				clock.advance(d)
-				s.wake.WakeAll() // its timers use the real clock
+				storetest.Inside(s).Wake.WakeAll() // its timers use the real clock
 			},
 			Jump: func(d time.Duration) {
 				now := clock.Now()
 				clock.set(now.Wall.Add(d), now.BootID, now.Boot)
-				s.wake.WakeAll()
+				storetest.Inside(s).Wake.WakeAll()
 			},
-			Parked: func() int { return confJoined(s.wake) },
+			Parked: func() int { return confJoined(storetest.Inside(s).Wake) },
 		}
 	}
 }
@@ -64,16 +67,16 @@ func confJoined(w *notify.Notifier) int {
 
 // conformanceStore returns a store that is verified at cleanup. The suite needs
 // hundreds of them, so a default run uses the simulated disk.
-func conformanceStore(t *testing.T, o *Options) *Store {
+func conformanceStore(t *testing.T, o *holdfast.Options) *holdfast.Store {
 	if testrun.Exhaustive() {
-		s, _ := newTestStore(t, o)
+		s, _ := storetest.New(t, o)
 		return s
 	}
-	ownHolders(&o)
-	d, s := simStore(t, o)
+	storetest.OwnHolders(&o)
+	d, s := storetest.SimStore(t, o)
 	t.Cleanup(func() {
 		mustDo(t, s.Close())
-		r, err := VerifyDir(context.Background(), simDir, &Options{fs: d.Process()}, VerifyOptions{})
+		r, err := holdfast.VerifyDir(context.Background(), simDir, storetest.Options(seam.Options{FS: d.Process()}), holdfast.VerifyOptions{})
 		if err != nil || !r.OK || !r.Confirmed {
 			t.Errorf("verify: %+v, %v", r, err)
 		}

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"bytes"
@@ -9,13 +9,16 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // The bytes written to enqueue, claim and ack one message stay far below the
 // size of the backlog's records (over 500 KiB here), whatever its shape.
 func TestWriteCostIsFlat(t *testing.T) {
-	skipUnderRace(t)
+	storetest.SkipUnderRace(t)
 	const backlog, messages, limit = 2000, 100, 64 << 10
 	type enqueue = queue.EnqueueChange
 	for name, shape := range map[string]struct {
@@ -25,7 +28,7 @@ func TestWriteCostIsFlat(t *testing.T) {
 		"plain":         {},
 		"100 keys":      {edit: func(i int, c *enqueue) { c.Message.Key = fmt.Sprint(i % 100) }},
 		"one key each":  {edit: func(i int, c *enqueue) { c.Message.Key = fmt.Sprint(i) }},
-		"random IDs":    {edit: func(i int, c *enqueue) { c.Message.ID = namedToken(fmt.Sprint(i)).String() }},
+		"random IDs":    {edit: func(i int, c *enqueue) { c.Message.ID = storetest.NamedToken(fmt.Sprint(i)).String() }},
 		"ten per queue": {edit: func(i int, c *enqueue) { c.Queue = fmt.Sprint("q", i%(backlog/10)) }},
 		"scheduled":     {edit: func(i int, c *enqueue) { c.Message.Delay = time.Duration(max(0, backlog-i)) * time.Minute }},
 		"processing":    {settle: func(r queue.Receipt) queue.Change { return queue.ExtendChange{Receipt: r} }},
@@ -36,8 +39,8 @@ func TestWriteCostIsFlat(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, d := t.Context(), newDisk()
-			s, err := Create(ctx, simDir, crashOptions(d.Process()))
+			ctx, d := t.Context(), storetest.NewDisk()
+			s, err := holdfast.Create(ctx, simDir, storetest.SimOptions(d.Process()))
 			mustDo(t, err)
 			defer s.Close()
 			message := func(i int) enqueue {
@@ -77,7 +80,7 @@ func TestWriteCostIsFlat(t *testing.T) {
 
 // TestOperationsOfACommit pins the number of filesystem operations per call.
 func TestOperationsOfACommit(t *testing.T) {
-	s, w := counted(t)
+	s, w := storetest.Counted(t)
 	ctx := t.Context()
 	var d []queue.Delivery
 	claim := func() error {
@@ -108,16 +111,16 @@ func TestOperationsOfACommit(t *testing.T) {
 // TestAllocationsOfAMessage bounds the allocations of one enqueue, claim and
 // ack.
 func TestAllocationsOfAMessage(t *testing.T) {
-	if raceDetector() {
+	if testrun.RaceDetector() {
 		t.Skip("the race detector allocates too")
 	}
 	const most = 560
 	for _, pending := range []int{0, 200} {
 		t.Run(fmt.Sprint(pending, " pending"), func(t *testing.T) {
-			s, _ := newTestStore(t, nil)
+			s, _ := storetest.New(t, nil)
 			ctx := t.Context()
 			if pending > 0 {
-				mustEnqueue(t, s, "mail", smalls(pending)...)
+				mustEnqueue(t, s, "mail", storetest.Smalls(pending)...)
 			}
 			payload := []byte(`{"to":"ann","n":1}`)
 			got := testing.AllocsPerRun(100, func() {

@@ -135,12 +135,12 @@ func (s *Store) build(root fsguard.Dir) error {
 	if err != nil {
 		return err
 	}
-	err = disk.CreateReserve(space, s.opts.minReserve)
+	err = disk.CreateReserve(space, s.opts.seam.MinReserve)
 	if err != nil {
 		return err
 	}
 	st := &disk.State{Revision: 1, Tree: index.New(nil), Settings: Settings{OnDeadOwner: s.opts.OnDeadOwner}}
-	created := core.CreatedRecord(s.clock.Now())
+	created := core.CreatedRecord(s.now())
 	st.Tree.Set(created.Key, created.Value, false)
 	for _, t := range []*disk.Token{&st.Store, &st.Commit} {
 		if *t, err = disk.NewToken(s.rand); err != nil {

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -19,34 +19,11 @@ import (
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
-
-// simStore creates a store on a new simulated disk.
-func simStore(t testing.TB, o *Options) (*simfs.Disk, *Store) {
-	t.Helper()
-	d := newDisk()
-	return d, simCreate(t, d, o)
-}
-
-func simCreate(t testing.TB, d *simfs.Disk, o *Options) *Store {
-	t.Helper()
-	with := Options{}
-	if o != nil {
-		with = *o
-	}
-	with.fs = d.Process()
-	s, err := Create(context.Background(), simDir, &with)
-	mustDo(t, err)
-	t.Cleanup(func() { s.Close() })
-	return s
-}
-
-const simDir = "/data/store"
-
-func inSim(names ...string) string {
-	return filepath.Join(append([]string{simDir, disk.NamespaceDir}, names...)...)
-}
 
 // Create either makes a store or leaves the path untouched.
 func TestCreateDestinations(t *testing.T) {
@@ -66,14 +43,14 @@ func TestCreateDestinations(t *testing.T) {
 		return func(t *testing.T, dir string) { mustDo(t, os.Mkdir(dir, 0o700), os.Chmod(dir, perm)) }
 	}
 	store := func(t *testing.T, dir string) {
-		s, err := Create(t.Context(), dir, nil)
+		s, err := holdfast.Create(t.Context(), dir, nil)
 		mustDo(t, err)
 		s.Close()
 	}
 	for _, c := range []struct {
 		name    string
 		prepare func(t *testing.T, dir string)
-		o       Options
+		o       holdfast.Options
 		want    error
 		names   string // expected in the error
 	}{
@@ -84,51 +61,51 @@ func TestCreateDestinations(t *testing.T) {
 			mustDo(t, os.Mkdir(dir+"-real", 0o700), os.Symlink(dir+"-real", dir))
 		}},
 		{name: "no parent", prepare: func(t *testing.T, dir string) { mustDo(t, os.Remove(filepath.Dir(dir))) }, want: fs.ErrNotExist, names: "home"},
-		{name: "a file", prepare: func(t *testing.T, dir string) { mustDo(t, os.WriteFile(dir, nil, 0o600)) }, want: ErrUnsafe, names: "store"},
+		{name: "a file", prepare: func(t *testing.T, dir string) { mustDo(t, os.WriteFile(dir, nil, 0o600)) }, want: holdfast.ErrUnsafe, names: "store"},
 		{name: "a dangling symlink", prepare: func(t *testing.T, dir string) { mustDo(t, os.Symlink("nowhere", dir)) }, want: fs.ErrNotExist, names: "store"},
-		{name: "a FIFO", prepare: func(t *testing.T, dir string) { mustDo(t, unix.Mkfifo(dir, 0o600)) }, want: ErrUnsafe, names: "store"},
-		{name: "an unrelated file", prepare: inside("notes.txt"), want: ErrNotEmpty, names: `"notes.txt"`},
-		{name: "a hidden file", prepare: inside(".nomedia"), want: ErrNotEmpty, names: `".nomedia"`},
-		{name: "an unrelated directory", prepare: inside("lost+found/"), want: ErrNotEmpty, names: `"lost+found"`},
-		{name: "a store", prepare: store, want: ErrExists, names: "store"},
-		{name: "a store and a file", prepare: func(t *testing.T, dir string) { store(t, dir); inside("zebra")(t, dir) }, want: ErrExists, names: "store"},
-		{name: "an empty namespace", prepare: inside(disk.NamespaceDir + "/"), want: ErrInterruptedInit, names: "store"},
-		{name: "a foreign namespace", prepare: inside(disk.NamespaceDir + "/notes.txt"), want: ErrCorrupt, names: "notes.txt"},
-		{name: "a namespace with an object", prepare: inside(disk.NamespaceDir + "/objects/a/"), want: ErrCorrupt, names: "objects/"},
-		{name: "a file as the namespace", prepare: inside(disk.NamespaceDir), want: ErrUnsafe, names: disk.NamespaceDir},
+		{name: "a FIFO", prepare: func(t *testing.T, dir string) { mustDo(t, unix.Mkfifo(dir, 0o600)) }, want: holdfast.ErrUnsafe, names: "store"},
+		{name: "an unrelated file", prepare: inside("notes.txt"), want: holdfast.ErrNotEmpty, names: `"notes.txt"`},
+		{name: "a hidden file", prepare: inside(".nomedia"), want: holdfast.ErrNotEmpty, names: `".nomedia"`},
+		{name: "an unrelated directory", prepare: inside("lost+found/"), want: holdfast.ErrNotEmpty, names: `"lost+found"`},
+		{name: "a store", prepare: store, want: holdfast.ErrExists, names: "store"},
+		{name: "a store and a file", prepare: func(t *testing.T, dir string) { store(t, dir); inside("zebra")(t, dir) }, want: holdfast.ErrExists, names: "store"},
+		{name: "an empty namespace", prepare: inside(disk.NamespaceDir + "/"), want: holdfast.ErrInterruptedInit, names: "store"},
+		{name: "a foreign namespace", prepare: inside(disk.NamespaceDir + "/notes.txt"), want: holdfast.ErrCorrupt, names: "notes.txt"},
+		{name: "a namespace with an object", prepare: inside(disk.NamespaceDir + "/objects/a/"), want: holdfast.ErrCorrupt, names: "objects/"},
+		{name: "a file as the namespace", prepare: inside(disk.NamespaceDir), want: holdfast.ErrUnsafe, names: disk.NamespaceDir},
 		{name: "a symlink as the namespace", prepare: func(t *testing.T, dir string) {
 			store(t, dir+"-other")
 			mustDo(t, os.Mkdir(dir, 0o700), os.Symlink(filepath.Join(dir+"-other", disk.NamespaceDir), filepath.Join(dir, disk.NamespaceDir)))
-		}, want: ErrUnsafe, names: disk.NamespaceDir},
-		{name: "a directory that the world may write", prepare: mode(0o707), want: ErrUnsafe, names: "0707"},
-		{name: "a directory that the group may write", prepare: mode(0o770), want: ErrUnsafe, names: "0770"},
-		{name: "a sticky world-writable directory", prepare: mode(0o777 | fs.ModeSticky), want: ErrUnsafe, names: "0777"},
-		{name: "a directory that others may write, allowed", prepare: mode(0o777), o: Options{AllowUnsafeRoot: true}},
+		}, want: holdfast.ErrUnsafe, names: disk.NamespaceDir},
+		{name: "a directory that the world may write", prepare: mode(0o707), want: holdfast.ErrUnsafe, names: "0707"},
+		{name: "a directory that the group may write", prepare: mode(0o770), want: holdfast.ErrUnsafe, names: "0770"},
+		{name: "a sticky world-writable directory", prepare: mode(0o777 | fs.ModeSticky), want: holdfast.ErrUnsafe, names: "0777"},
+		{name: "a directory that others may write, allowed", prepare: mode(0o777), o: holdfast.Options{AllowUnsafeRoot: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			home := filepath.Join(t.TempDir(), "home")
 			dir := filepath.Join(home, "store")
 			mustDo(t, os.Mkdir(home, 0o700))
 			c.prepare(t, dir)
-			before := treeOf(t, filepath.Dir(home))
-			o, w := watched(t)
+			before := storetest.TreeOf(t, filepath.Dir(home))
+			o, w := storetest.Watched(t)
 			o.AllowUnsafeRoot = c.o.AllowUnsafeRoot
-			s, err := Create(t.Context(), dir, o)
+			s, err := holdfast.Create(t.Context(), dir, o)
 			if c.want != nil {
-				wantError(t, "create", err, c.want, c.names)
-				if errors.Is(c.want, ErrInterruptedInit) { // ResumeCreate would succeed
+				storetest.WantError(t, "create", err, c.want, c.names)
+				if errors.Is(c.want, holdfast.ErrInterruptedInit) { // ResumeCreate would succeed
 					return
 				}
-				unchanged(t, filepath.Dir(home), before)
-				if _, err := ResumeCreate(t.Context(), dir, o); err == nil {
+				storetest.Unchanged(t, filepath.Dir(home), before)
+				if _, err := holdfast.ResumeCreate(t.Context(), dir, o); err == nil {
 					t.Error("resume: no error")
 				}
-				unchanged(t, filepath.Dir(home), before)
+				storetest.Unchanged(t, filepath.Dir(home), before)
 				if !strings.HasPrefix(c.name, "a store") {
-					_, err := OpenOrCreate(t.Context(), dir, o)
-					wantError(t, "open or create", err, c.want, c.names)
+					_, err := holdfast.OpenOrCreate(t.Context(), dir, o)
+					storetest.WantError(t, "open or create", err, c.want, c.names)
 				}
-				unchanged(t, filepath.Dir(home), before)
+				storetest.Unchanged(t, filepath.Dir(home), before)
 				if open := w.Open(); len(open) > 0 {
 					t.Errorf("left open: %q", open)
 				}
@@ -137,7 +114,7 @@ func TestCreateDestinations(t *testing.T) {
 			mustDo(t, err)
 			mustEnqueue(t, s, "mail", small("a"))
 			mustDo(t, s.Close())
-			s, err = Open(t.Context(), dir, o)
+			s, err = holdfast.Open(t.Context(), dir, o)
 			mustDo(t, err)
 			pendingAre(1)(t, s)
 			mustDo(t, s.Close())
@@ -150,20 +127,20 @@ func TestCreateDestinations(t *testing.T) {
 
 func TestRootOfAnotherUser(t *testing.T) {
 	for _, part := range []string{"", disk.NamespaceDir} {
-		d, s := simStore(t, nil)
+		d, s := storetest.SimStore(t, nil)
 		mustEnqueue(t, s, "mail", small("a"))
 		s.Close()
 		d.Chown(filepath.Join(simDir, part), 4711)
 		d.Chmod(filepath.Join(simDir, part), 0o755)
 		before := d.Tree()
 		names := filepath.Base(filepath.Join(simDir, part))
-		_, err := Open(t.Context(), simDir, &Options{fs: d.Process()})
-		wantError(t, "open", err, ErrUnsafe, names)
+		_, err := holdfast.Open(t.Context(), simDir, storetest.Options(seam.Options{FS: d.Process()}))
+		storetest.WantError(t, "open", err, holdfast.ErrUnsafe, names)
 		if part == "" {
-			_, err = Create(t.Context(), simDir, &Options{fs: d.Process()})
-			wantError(t, "create", err, ErrUnsafe, names)
-			_, err = ResumeCreate(t.Context(), simDir, &Options{fs: d.Process()})
-			wantError(t, "resume", err, ErrUnsafe, names)
+			_, err = holdfast.Create(t.Context(), simDir, storetest.Options(seam.Options{FS: d.Process()}))
+			storetest.WantError(t, "create", err, holdfast.ErrUnsafe, names)
+			_, err = holdfast.ResumeCreate(t.Context(), simDir, storetest.Options(seam.Options{FS: d.Process()}))
+			storetest.WantError(t, "resume", err, holdfast.ErrUnsafe, names)
 		}
 		if d.Tree() != before {
 			t.Errorf("changed:\n%s", d.Tree())
@@ -176,20 +153,20 @@ func TestRootOfAnotherUser(t *testing.T) {
 func TestRacingCreates(t *testing.T) {
 	t.Parallel()
 	for range 100 {
-		d := newDisk()
+		d := storetest.NewDisk()
 		raceToCreate(t, func() fsguard.FS { return d.Process() }, simDir)
 	}
 	for range 5 {
 		dir := filepath.Join(t.TempDir(), "store")
 		raceToCreate(t, fsguard.OS, dir)
-		mustVerify(t, dir)
-		mustVerify(t, dir+"-2")
+		storetest.MustVerify(t, dir)
+		storetest.MustVerify(t, dir+"-2")
 	}
 }
 
 func raceToCreate(t *testing.T, fsys func() fsguard.FS, dir string) {
 	t.Helper()
-	race := func(dir string, way func(context.Context, string, *Options) (*Store, error)) (ids []string, errs []error) {
+	race := func(dir string, way func(context.Context, string, *holdfast.Options) (*holdfast.Store, error)) (ids []string, errs []error) {
 		const racers = 4
 		ids, errs = make([]string, racers), make([]error, racers)
 		var wg sync.WaitGroup
@@ -197,7 +174,7 @@ func raceToCreate(t *testing.T, fsys func() fsguard.FS, dir string) {
 		for i := range racers {
 			wg.Go(func() {
 				<-start
-				s, err := way(t.Context(), dir, &Options{fs: fsys()})
+				s, err := way(t.Context(), dir, storetest.Options(seam.Options{FS: fsys()}))
 				if errs[i] = err; err == nil {
 					ids[i] = s.ID()
 					s.Close()
@@ -209,19 +186,19 @@ func raceToCreate(t *testing.T, fsys func() fsguard.FS, dir string) {
 		return ids, errs
 	}
 	won := 0
-	_, errs := race(dir, Create)
+	_, errs := race(dir, holdfast.Create)
 	for _, err := range errs {
 		switch {
 		case err == nil:
 			won++
-		case !errors.Is(err, ErrExists):
+		case !errors.Is(err, holdfast.ErrExists):
 			t.Errorf("create: %v", err)
 		}
 	}
 	if won != 1 {
 		t.Errorf("%d creates won", won)
 	}
-	ids, errs := race(dir+"-2", OpenOrCreate)
+	ids, errs := race(dir+"-2", holdfast.OpenOrCreate)
 	for i, err := range errs {
 		if err != nil || ids[i] != ids[0] {
 			t.Errorf("open or create: %v; stores %q", err, ids)
@@ -233,8 +210,8 @@ func raceToCreate(t *testing.T, fsys func() fsguard.FS, dir string) {
 // killed itself and repeated.
 func TestResumeAfterEveryPrefix(t *testing.T) {
 	t.Parallel()
-	d := newDisk()
-	ops := interruptCreate(d, Create, faultfs.Plan{Mode: faultfs.StoppingBefore})
+	d := storetest.NewDisk()
+	ops := interruptCreate(d, holdfast.Create, faultfs.Plan{Mode: faultfs.StoppingBefore})
 	found := map[string]int{}
 	step := 1
 	if !testrun.Exhaustive() {
@@ -242,8 +219,8 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 	}
 	for n := 1; n <= ops; n++ {
 		for _, mode := range []faultfs.Mode{faultfs.StoppingBefore, faultfs.StoppingAfter} {
-			d := newDisk()
-			interruptCreate(d, Create, faultfs.Plan{Mode: mode, N: n})
+			d := storetest.NewDisk()
+			interruptCreate(d, holdfast.Create, faultfs.Plan{Mode: mode, N: n})
 			at := fmt.Sprintf("create interrupted at %d of %d", n, ops)
 			state := classifyStore(t, d, at)
 			found[state]++
@@ -251,10 +228,10 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 			if state != "interrupted" || mode == faultfs.StoppingBefore {
 				continue
 			}
-			resumeOps := interruptCreate(d.Clone(), ResumeCreate, faultfs.Plan{Mode: faultfs.StoppingBefore})
+			resumeOps := interruptCreate(d.Clone(), holdfast.ResumeCreate, faultfs.Plan{Mode: faultfs.StoppingBefore})
 			for m := 1 + n%step; m <= resumeOps; m += step {
 				d := d.Clone()
-				interruptCreate(d, ResumeCreate, faultfs.Plan{Mode: faultfs.StoppingAfter, N: m})
+				interruptCreate(d, holdfast.ResumeCreate, faultfs.Plan{Mode: faultfs.StoppingAfter, N: m})
 				at := fmt.Sprintf("%s, resume at %d of %d", at, m, resumeOps)
 				checkResume(t, d, at, classifyStore(t, d, at))
 			}
@@ -270,11 +247,11 @@ func TestResumeAfterEveryPrefix(t *testing.T) {
 
 // interruptCreate runs a creation until plan kills it, and returns its operation
 // count.
-func interruptCreate(d *simfs.Disk, way func(context.Context, string, *Options) (*Store, error), plan faultfs.Plan) int {
+func interruptCreate(d *simfs.Disk, way func(context.Context, string, *holdfast.Options) (*holdfast.Store, error), plan faultfs.Plan) int {
 	p := d.Process()
 	plan.SplitWrites, plan.OnStop = true, p.Kill
 	w := faultfs.Wrap(p, plan)
-	if s, err := way(context.Background(), simDir, &Options{fs: w}); err == nil {
+	if s, err := way(context.Background(), simDir, storetest.Options(seam.Options{FS: w})); err == nil {
 		s.Close()
 	}
 	p.Kill()
@@ -286,20 +263,20 @@ func classifyStore(t *testing.T, d *simfs.Disk, at string) string {
 	t.Helper()
 	before := d.Tree()
 	p := d.Process()
-	s, err := Open(t.Context(), simDir, &Options{fs: p})
+	s, err := holdfast.Open(t.Context(), simDir, storetest.Options(seam.Options{FS: p}))
 	state := ""
 	switch {
 	case err == nil:
 		state = "whole"
 		s.Close()
-	case errors.Is(err, ErrNoStore):
+	case errors.Is(err, holdfast.ErrNoStore):
 		state = "nothing"
-	case errors.Is(err, ErrInterruptedInit):
+	case errors.Is(err, holdfast.ErrInterruptedInit):
 		state = "interrupted"
 	default:
 		t.Errorf("%s: open: %v\n%s", at, err, before)
 	}
-	_, err = OpenReadOnly(t.Context(), simDir, &Options{fs: p})
+	_, err = holdfast.OpenReadOnly(t.Context(), simDir, storetest.Options(seam.Options{FS: p}))
 	if (err == nil) != (state == "whole") {
 		t.Errorf("%s: %s, but open read-only: %v", at, state, err)
 	}
@@ -312,16 +289,16 @@ func classifyStore(t *testing.T, d *simfs.Disk, at string) string {
 func checkResume(t *testing.T, d *simfs.Disk, at, state string) {
 	t.Helper()
 	before := d.Tree()
-	o := &Options{fs: d.Process()}
+	o := storetest.Options(seam.Options{FS: d.Process()})
 	if state == "interrupted" {
-		for name, way := range map[string]func(context.Context, string, *Options) (*Store, error){"create": Create, "open or create": OpenOrCreate} {
-			if _, err := way(t.Context(), simDir, o); !errors.Is(err, ErrInterruptedInit) || d.Tree() != before {
+		for name, way := range map[string]func(context.Context, string, *holdfast.Options) (*holdfast.Store, error){"create": holdfast.Create, "open or create": holdfast.OpenOrCreate} {
+			if _, err := way(t.Context(), simDir, o); !errors.Is(err, holdfast.ErrInterruptedInit) || d.Tree() != before {
 				t.Errorf("%s: %s: %v\n%s", at, name, err, d.Tree())
 			}
 		}
 	}
-	s, err := ResumeCreate(t.Context(), simDir, o)
-	want := map[string]error{"interrupted": nil, "nothing": ErrNoStore, "whole": ErrExists}[state]
+	s, err := holdfast.ResumeCreate(t.Context(), simDir, o)
+	want := map[string]error{"interrupted": nil, "nothing": holdfast.ErrNoStore, "whole": holdfast.ErrExists}[state]
 	if !errors.Is(err, want) {
 		t.Errorf("%s: %s: resume: %v", at, state, err)
 		return
@@ -330,13 +307,13 @@ func checkResume(t *testing.T, d *simfs.Disk, at, state string) {
 		t.Errorf("%s: %s: resume changed\n%sinto\n%s", at, state, before, d.Tree())
 	}
 	if err != nil {
-		if s, err = OpenOrCreate(t.Context(), simDir, o); err != nil {
+		if s, err = holdfast.OpenOrCreate(t.Context(), simDir, o); err != nil {
 			t.Errorf("%s: %s: open or create: %v", at, state, err)
 			return
 		}
 	}
 	mustEnqueue(t, s, "mail", small("a"))
-	r, err := s.Verify(t.Context(), VerifyOptions{})
+	r, err := s.Verify(t.Context(), holdfast.VerifyOptions{})
 	if err != nil || !r.OK || !r.Confirmed || r.Temps > 0 || r.Messages != 1 {
 		t.Errorf("%s: %s: verify: %+v, %v", at, state, r, err)
 	}

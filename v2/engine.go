@@ -73,7 +73,7 @@ func (e *engine) load(batch []*call) (v *view, err error) {
 // commit applies the batch and commits it. It starts over with less if space or
 // descriptors run out.
 func (e *engine) commit(v *view, batch []*call) {
-	now := e.clock.Now()
+	now := e.now()
 	holders := e.newProver(v.handles)
 	defer holders.Close()
 	var space disk.SpaceLimit

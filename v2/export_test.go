@@ -2,9 +2,55 @@
 
 package holdfast
 
-// Exported for the tests in package holdfast_test.
-var (
-	Roles          = roles
-	LeaveDeadOwner = leaveDeadOwner
-	NewSeed        = newSeed
+import (
+	"context"
+
+	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/liveness"
 )
+
+// This file has what only the tests in this directory need. The suites in other
+// directories use package seam.
+
+const (
+	MaxStepEntries  = maxStepEntries
+	MaxCollectPause = maxCollectPause
+	SlowCommit      = slowCommit
+)
+
+var ErrMoved = errMoved
+
+func (s *Store) OpenedWith() *Options    { return &s.opts }
+func (s *Store) IsReadOnly() bool        { return s.readOnly }
+func (s *Store) Swept() string           { return s.swept }
+func (s *Store) HolderKey() liveness.Key { return s.holderKey(s.session.Handles) }
+
+func (i *Import) SetToken(t disk.Token) { i.token = t }
+
+// ImportWith returns the handle of an import without opening it.
+func (s *Store) ImportWith(t disk.Token) *Import { return &Import{s: s, token: t} }
+
+// CommitSomething commits a changed setting and returns the new revision.
+func (s *Store) CommitSomething(ctx context.Context) (revision uint64, err error) {
+	err = s.submit(ctx, &call{writes: true, apply: func(v *view) error {
+		v.next.Settings.OnDeadOwner = Stop
+		if v.base.Settings.OnDeadOwner == Stop {
+			v.next.Settings.OnDeadOwner = AutoRecover
+		}
+		revision = v.next.Revision
+		return nil
+	}})
+	return revision, err
+}
+
+// SnapshotUnlocked reads the state without the lock, calls meanwhile and then
+// takes a snapshot.
+func (s *Store) SnapshotUnlocked(meanwhile func()) error {
+	_, err := s.readUnlocked(func(v *view) error {
+		meanwhile()
+		h, err := v.snapshot()
+		h.Release()
+		return err
+	})
+	return err
+}

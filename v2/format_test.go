@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"bytes"
@@ -11,13 +11,15 @@ import (
 	"time"
 
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/disk/disktest"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // exampleStore writes the documented example to a new directory.
 func exampleStore(t *testing.T) (dir string, at func(...string) string) {
-	dir, at = copyOf(t, t.TempDir())
+	dir, at = storetest.CopyOf(t, t.TempDir())
 	for name, data := range disktest.ExampleFiles(t, "..") {
 		mustDo(t, os.MkdirAll(filepath.Dir(at(name)), 0o700), os.WriteFile(at(name), data, 0o600))
 	}
@@ -27,8 +29,8 @@ func exampleStore(t *testing.T) (dir string, at func(...string) string) {
 
 func TestDocumentedExample(t *testing.T) {
 	dir, _ := exampleStore(t)
-	mustVerify(t, dir)
-	s, err := Open(t.Context(), dir, nil)
+	storetest.MustVerify(t, dir)
+	s, err := holdfast.Open(t.Context(), dir, nil)
 	mustDo(t, err)
 	defer s.Close()
 	for id, want := range map[string]queue.State{"ann": queue.Processing, "bob": queue.Ready} {
@@ -48,9 +50,9 @@ func TestDocumentedExample(t *testing.T) {
 	}
 }
 
-func sampleOwner() Owner {
-	return Owner{
-		Token: namedToken("owner").String(), PID: 4711, Host: "phone", Boot: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11",
+func sampleOwner() holdfast.Owner {
+	return holdfast.Owner{
+		Token: storetest.NamedToken("owner").String(), PID: 4711, Host: "phone", Boot: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11",
 		Since: time.Date(2026, 1, 2, 3, 4, 5, 678e6, time.UTC),
 	}
 }
@@ -70,13 +72,13 @@ func TestInvalidRecordsAreRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, at := exampleStore(t)
-			editFile(disk.StateFile, edit[0], edit[1])(t, at)
-			s, err := Open(t.Context(), dir, nil)
+			storetest.EditFile(disk.StateFile, edit[0], edit[1])(t, at)
+			s, err := holdfast.Open(t.Context(), dir, nil)
 			if err == nil {
 				defer s.Close()
 				err = errors.Join(second(s.Show(t.Context(), "mail", "ann")), second(s.Show(t.Context(), "mail", "bob")))
 			}
-			wantError(t, "show", err, ErrCorrupt, disk.StateFile)
+			storetest.WantError(t, "show", err, holdfast.ErrCorrupt, disk.StateFile)
 		})
 	}
 }

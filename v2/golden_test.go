@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"errors"
@@ -12,10 +12,30 @@ import (
 	"testing"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
+
+// withNotes gives a queue settings, a periodic message, outcomes, a unique key
+// and a flow whose child b is still pending.
+func withNotes(t testing.TB, s *holdfast.Store, name string) {
+	ctx := t.Context()
+	mustDo(t, s.Configure(ctx, name, storetest.EverySetting), second(s.SetPeriodic(ctx, storetest.EveryMinute(name))),
+		second(s.EnqueueFlow(ctx, storetest.FlowTo(name))), second(s.Enqueue(ctx, name, storetest.WithEveryOption)))
+	for _, d := range mustClaim(t, s, name, queue.ClaimOptions{Max: 2, WithoutHolder: true}) {
+		mustDo(t, s.AckWithResult(ctx, d.Receipt, []byte(`{"sent":true}`)))
+	}
+	again := storetest.WithEveryOption
+	again.Unique = "another"
+	mustEnqueue(t, s, name, again)
+	mustDo(t, second(s.Cancel(ctx, queue.Ref{Queue: name, ID: again.ID})))
+	mustEnqueue(t, s, name, again)
+}
 
 // Golden stores are complete store directories that earlier builds wrote. With
 // -update, TestGolden creates those that are missing and rewrites want.txt. It
@@ -25,13 +45,13 @@ var updateGolden = flag.Bool("update", false, "write the golden stores and their
 const goldenDir = "testdata/golden"
 
 // goldenNow is the time at which tests read the golden stores.
-var goldenNow = instant{Wall: time.UnixMilli(1_767_323_045_678), BootID: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11", Boot: 912_345 * time.Millisecond}
+var goldenNow = core.Instant{Wall: time.UnixMilli(1_767_323_045_678), BootID: "6f1c2a34-0d1e-4c55-9a77-2d1b8f0e9c11", Boot: 912_345 * time.Millisecond}
 
 func TestGolden(t *testing.T) {
-	for name, build := range map[string]func(*testing.T, *Store, *manualClock){
+	for name, build := range map[string]func(*testing.T, *holdfast.Store, *manualClock){
 		"busy":        makeBusy,
-		"notes":       func(t *testing.T, s *Store, _ *manualClock) { withNotes(t, s, "mail") },
-		"import-open": func(t *testing.T, s *Store, now *manualClock) { makeImport(t, s, now) },
+		"notes":       func(t *testing.T, s *holdfast.Store, _ *manualClock) { withNotes(t, s, "mail") },
+		"import-open": func(t *testing.T, s *holdfast.Store, now *manualClock) { makeImport(t, s, now) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			from := filepath.Join(goldenDir, name)
@@ -39,19 +59,19 @@ func TestGolden(t *testing.T) {
 				writeGolden(t, from, build)
 			}
 			dir := goldenCopy(t, from)
-			mustVerify(t, dir)
-			s, err := Open(t.Context(), dir, &Options{clock: fixedClock{goldenNow}, index: alwaysCompact})
+			storetest.MustVerify(t, dir)
+			s, err := holdfast.Open(t.Context(), dir, storetest.Options(seam.Options{Clock: storetest.FixedClock{At: goldenNow}, Index: storetest.AlwaysCompact}))
 			mustDo(t, err)
 			defer s.Close()
-			got, file := mustDump(t, s), filepath.Join(from, "want.txt")
+			got, file := storetest.MustDump(t, s), filepath.Join(from, "want.txt")
 			if *updateGolden {
 				mustDo(t, os.WriteFile(file, []byte(got), 0o644))
 			}
-			if want := string(mustRead(t, file)); got != want {
+			if want := string(storetest.MustRead(t, file)); got != want {
 				t.Errorf("got\n%swant\n%s", got, want)
 			}
 			mustEnqueue(t, s, "new", small("a"))
-			mustVerify(t, dir)
+			storetest.MustVerify(t, dir)
 		})
 	}
 }
@@ -59,18 +79,18 @@ func TestGolden(t *testing.T) {
 func TestEarlierLayoutsAreRefused(t *testing.T) {
 	for _, name := range []string{"old-plain", "old-spares", "old-index", "old-index-2"} {
 		t.Run(name, func(t *testing.T) {
-			mustBeRefused(t, goldenCopy(t, filepath.Join(goldenDir, name)), ErrVersion, disk.StateFile)
+			storetest.MustBeRefused(t, goldenCopy(t, filepath.Join(goldenDir, name)), holdfast.ErrVersion, disk.StateFile)
 		})
 	}
 }
 
 // writeGolden builds a store and copies it without its reserve and garbage.
-func writeGolden(t *testing.T, to string, build func(*testing.T, *Store, *manualClock)) {
+func writeGolden(t *testing.T, to string, build func(*testing.T, *holdfast.Store, *manualClock)) {
 	now := &manualClock{goldenNow}
 	now.Wall, now.Boot = now.Wall.Add(-10*time.Minute), now.Boot-10*time.Minute
-	s, dir := newTestStore(t, &Options{clock: now, index: index.TinyConfig})
+	s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: now, Index: index.TinyConfig}))
 	build(t, s, now)
-	mustDo(t, second(s.Collect(t.Context(), CollectOptions{})), os.CopyFS(to, os.DirFS(dir)))
+	mustDo(t, second(s.Collect(t.Context(), holdfast.CollectOptions{})), os.CopyFS(to, os.DirFS(dir)))
 	for _, name := range disk.ReserveNames {
 		mustDo(t, os.Remove(filepath.Join(to, disk.NamespaceDir, name)))
 	}
@@ -79,7 +99,7 @@ func writeGolden(t *testing.T, to string, build func(*testing.T, *Store, *manual
 // goldenCopy copies a golden store and restores its modes and empty directories.
 func goldenCopy(t *testing.T, from string) string {
 	t.Helper()
-	dir, at := copyOf(t, from)
+	dir, at := storetest.CopyOf(t, from)
 	mustDo(t, os.RemoveAll(filepath.Join(dir, "want.txt")))
 	for _, name := range []string{disk.ObjectsDir, disk.HoldersDir} {
 		if err := os.Mkdir(at(name), 0o700); !errors.Is(err, fs.ErrExist) {
@@ -92,11 +112,11 @@ func goldenCopy(t *testing.T, from string) string {
 // An import that an earlier build left open can be finished.
 func TestGoldenImportResumes(t *testing.T) {
 	dir := goldenCopy(t, filepath.Join(goldenDir, "import-open"))
-	s, err := Open(t.Context(), dir, &Options{clock: fixedClock{goldenNow}})
+	s, err := holdfast.Open(t.Context(), dir, storetest.Options(seam.Options{Clock: storetest.FixedClock{At: goldenNow}}))
 	mustDo(t, err)
-	i, err := s.OpenImport(t.Context(), "mail", ImportToken(namedToken("import")))
+	i, err := s.OpenImport(t.Context(), "mail", holdfast.ImportToken(storetest.NamedToken("import")))
 	mustDo(t, err)
-	n, err := i.Add(t.Context(), importedMessage("twice", ImportedClaimed), importedMessage("new", ImportedPending), importedMessage("bad", ImportedFailed))
+	n, err := i.Add(t.Context(), storetest.ImportedMessage("twice", holdfast.ImportedClaimed), storetest.ImportedMessage("new", holdfast.ImportedPending), storetest.ImportedMessage("bad", holdfast.ImportedFailed))
 	if err != nil || n != 1 {
 		t.Errorf("added %d, %v; want 1", n, err)
 	}
@@ -110,11 +130,11 @@ func TestGoldenImportResumes(t *testing.T) {
 		t.Errorf("claimed %v, want %v", got, want)
 	}
 	mustDo(t, s.Close())
-	mustVerify(t, dir)
+	storetest.MustVerify(t, dir)
 }
 
 // makeBusy creates messages and queues in every state.
-func makeBusy(t *testing.T, s *Store, now *manualClock) {
+func makeBusy(t *testing.T, s *holdfast.Store, now *manualClock) {
 	ctx := t.Context()
 	pass := func(d time.Duration) { now.Wall, now.Boot = now.Wall.Add(d), now.Boot+d }
 	claim := func(lease time.Duration, label string) queue.Receipt {
@@ -150,16 +170,16 @@ func makeBusy(t *testing.T, s *Store, now *manualClock) {
 	mustDo(t, s.Pause(ctx, "keyed"), second(s.Update(ctx, queue.CursorChange{Queue: "keyed", Cursor: "42"})))
 	mustEnqueue(t, s, "bin", small("x"), small("y"))
 	mustDo(t, second(s.Clear(ctx, "bin", queue.ClearOptions{})))
-	mustDo(t, s.Set(ctx, Settings{OnDeadOwner: AutoRecover}))
+	mustDo(t, s.Set(ctx, holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}))
 }
 
 // makeImport leaves an open import with messages in each state in an existing
 // queue.
-func makeImport(t *testing.T, s *Store, now *manualClock) *Import {
+func makeImport(t *testing.T, s *holdfast.Store, now *manualClock) *holdfast.Import {
 	mustEnqueue(t, s, "mail", small("old"), small("both"))
 	mustDo(t, s.SetFailedNamespace(t.Context(), "mail", "mail-failed"))
 	now.Wall, now.Boot = now.Wall.Add(time.Second), now.Boot+time.Second
-	return mustImport(t, s, "mail", namedToken("import"),
-		importedMessage("both", ImportedClaimed), importedMessage("twice", ImportedClaimed), importedMessage("twice", ImportedPending),
-		importedMessage("waits", ImportedPending), importedMessage("bad", ImportedFailed))
+	return storetest.MustImport(t, s, "mail", storetest.NamedToken("import"),
+		storetest.ImportedMessage("both", holdfast.ImportedClaimed), storetest.ImportedMessage("twice", holdfast.ImportedClaimed), storetest.ImportedMessage("twice", holdfast.ImportedPending),
+		storetest.ImportedMessage("waits", holdfast.ImportedPending), storetest.ImportedMessage("bad", holdfast.ImportedFailed))
 }

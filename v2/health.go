@@ -148,7 +148,7 @@ func (c *healthCheck) stuckLock(state disk.LockState) (f queue.Finding, stuck bo
 		f.Detail = "a writer holds the lock and commits nothing"
 	default:
 		// A negative age means that the clock was set back, and proves nothing.
-		if age := c.store.clock.Now().Wall.Sub(owner.Since); age >= 0 && age < slowCommit {
+		if age := c.store.now().Wall.Sub(owner.Since); age >= 0 && age < slowCommit {
 			f.Severity = queue.Warning
 		}
 		f.Since = owner.Since

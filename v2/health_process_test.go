@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -9,23 +9,27 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 func init() { roles["stop in a commit"] = stopInCommit }
 
 // stopInCommit prints a line before its commit point, and gets no further.
 func stopInCommit(args []string) error {
-	fs := faultfs.Wrap(fsguard.OS(), watch(func(op fsguard.Op, path string) {
-		if isCommitPoint(op, path) {
+	fs := faultfs.Wrap(fsguard.OS(), storetest.Watch(func(op fsguard.Op, path string) {
+		if storetest.IsCommitPoint(op, path) {
 			fmt.Println("stopping")
 			for {
 				_ = syscall.Kill(syscall.Getpid(), syscall.SIGSTOP) // cannot fail
 			}
 		}
 	}))
-	s, err := Open(context.Background(), args[0], &Options{fs: fs})
+	s, err := holdfast.Open(context.Background(), args[0], storetest.Options(seam.Options{FS: fs}))
 	if err != nil {
 		return err
 	}
@@ -35,11 +39,11 @@ func stopInCommit(args []string) error {
 func TestHealthOfStoppedProcess(t *testing.T) {
 	t.Parallel()
 	clock := &wakeClock{}
-	clock.set.Store(int64(slowCommit))
-	s, dir := newTestStore(t, &Options{clock: clock})
-	writer := start(t, "stop in a commit", dir)
+	clock.set.Store(int64(holdfast.SlowCommit))
+	s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: clock}))
+	writer := reexec.Start(t, "stop in a commit", dir)
 	writer.Line(t)
-	before := treeOf(t, dir)
+	before := storetest.TreeOf(t, dir)
 	wantOnly := func(code queue.FindingCode) {
 		t.Helper()
 		h, err := s.Health(t.Context(), queue.HealthOptions{})
@@ -47,7 +51,7 @@ func TestHealthOfStoppedProcess(t *testing.T) {
 			t.Fatalf("got %+v, %v; want %s", h, err, code)
 		}
 		wantMentions(t, h.Findings[0].Detail, fmt.Sprint("pid ", writer.Cmd.Process.Pid))
-		unchanged(t, dir, before)
+		storetest.Unchanged(t, dir, before)
 	}
 	wantOnly(queue.FindingStuckLock)
 	writer.Kill(t)

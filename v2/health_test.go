@@ -1,55 +1,24 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
-
-// wantHealth checks that Health answers within two seconds with findings such as
-// "outage stuck_lock", that it changes nothing, and that it closes what it opens.
-// It returns the details and remedies.
-func (sc *wakeFixture) wantHealth(t *testing.T, s *Store, want ...string) (text string) {
-	t.Helper()
-	synctest.Wait()
-	begin, open, version := time.Now(), sc.ops.Open(), sc.disk.Version()
-	h, err := s.Health(t.Context(), queue.HealthOptions{MaxWait: 24 * time.Hour})
-	mustDo(t, err)
-	var got []string
-	for _, f := range h.Findings {
-		got = append(got, fmt.Sprint(f.Severity, " ", f.Code))
-		text += f.Detail + "\n" + f.Remedy + "\n"
-		if f.Detail == "" || f.Remedy == "" {
-			t.Errorf("incomplete finding %+v", f)
-		}
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("got findings %q, want %q\n%s", got, want, text)
-	}
-	if took := time.Since(begin); took > 2*time.Second {
-		t.Errorf("Health took %v", took)
-	}
-	if sc.disk.Version() != version {
-		t.Error("Health changed the disk")
-	}
-	if now := sc.ops.Open(); !slices.Equal(now, open) {
-		t.Errorf("open descriptors went from %q to %q", open, now)
-	}
-	return text
-}
 
 func wantMentions(t *testing.T, text string, parts ...string) {
 	t.Helper()
@@ -58,14 +27,6 @@ func wantMentions(t *testing.T, text string, parts ...string) {
 			t.Errorf("%q is missing from:\n%s", part, text)
 		}
 	}
-}
-
-func (sc *wakeFixture) readOnly(t *testing.T) *Store {
-	t.Helper()
-	s, err := OpenReadOnly(t.Context(), simDir, &Options{fs: sc.fs, clock: sc.clock})
-	mustDo(t, err)
-	t.Cleanup(func() { s.Close() })
-	return s
 }
 
 // slowSyncs is a filesystem that calls pause before the fsyncs of a commit.
@@ -79,31 +40,23 @@ func (f slowSyncs) SyncAll(targets ...fsguard.Syncer) error {
 	return f.FS.SyncAll(targets...)
 }
 
-func (sc *wakeFixture) slowWriter(t *testing.T, pause func()) *Store {
-	t.Helper()
-	s, err := Open(t.Context(), simDir, &Options{fs: slowSyncs{sc.disk.Process(), pause}, clock: sc.clock, batchDelay: -1})
-	mustDo(t, err)
-	t.Cleanup(func() { s.Close() })
-	return s
-}
-
-func enqueueLater(ctx context.Context, s *Store, id string) <-chan error {
+func enqueueLater(ctx context.Context, s *holdfast.Store, id string) <-chan error {
 	return wakeGo(func() error { return second(s.Enqueue(ctx, "mail", small(id))) })
 }
 
 func TestHealthNamesStoppedWriter(t *testing.T) {
 	for name, step := range map[string]time.Duration{"right clock": 0, "clock set back": -time.Hour} {
 		t.Run(name, func(t *testing.T) {
-			withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+			withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 				reader := sc.readOnly(t)
 				sc.wantHealth(t, sc.Store)
 				resume := make(chan struct{})
 				stopped := enqueueLater(t.Context(), sc.slowWriter(t, func() { <-resume }), "a")
 				sc.parked(t, stopped)
 				blocked := enqueueLater(t.Context(), sc.Store, "b")
-				sc.pass(t, slowCommit, stopped, blocked)
+				sc.pass(t, holdfast.SlowCommit, stopped, blocked)
 				sc.clock.set.Store(int64(step))
-				for _, s := range []*Store{sc.Store, reader} {
+				for _, s := range []*holdfast.Store{sc.Store, reader} {
 					h, err := s.Health(t.Context(), queue.HealthOptions{})
 					mustDo(t, err)
 					if f := h.Findings[0]; f.Code != queue.FindingStuckLock || f.Since.IsZero() {
@@ -130,16 +83,16 @@ func TestHealthFindsHoldersWithoutRecord(t *testing.T) {
 		{disk.FormatFile, func(h *disk.Handles) error { return h.Format.Lock(fsguard.Exclusive) }},
 	} {
 		t.Run(c.mention, func(t *testing.T) {
-			withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+			withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 				reader, holder := sc.readOnly(t), sc.other(t)
-				mustDo(t, c.hold(holder.session.Handles))
+				mustDo(t, c.hold(storetest.Inside(holder).Session.Handles))
 				wantMentions(t, sc.wantHealth(t, reader, "outage stuck_lock"), c.mention)
 				blocked := enqueueLater(t.Context(), sc.Store, "a")
 				wantMentions(t, sc.wantHealth(t, sc.Store, "outage stuck_lock"), c.mention)
 
 				ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 				defer cancel()
-				wantError(t, "Health", second(sc.Health(ctx, queue.HealthOptions{})), context.DeadlineExceeded, "")
+				storetest.WantError(t, "Health", second(sc.Health(ctx, queue.HealthOptions{})), context.DeadlineExceeded, "")
 				holder.Close()
 				sc.over(t, blocked)
 				sc.wantHealth(t, reader)
@@ -157,7 +110,7 @@ func TestHealthOfBusyStore(t *testing.T) {
 		}
 	}
 	reader := func(t *testing.T, sc *wakeFixture) func(int) {
-		h := sc.other(t).session.Handles
+		h := storetest.Inside(sc.other(t)).Session.Handles
 		return func(int) {
 			if l, err := disk.Acquire(h, fsguard.Shared); err == nil {
 				time.Sleep(100 * time.Millisecond)
@@ -169,7 +122,7 @@ func TestHealthOfBusyStore(t *testing.T) {
 		"many writers": writer(50 * time.Millisecond), "slow fsync": writer(4 * time.Second), "overlapping readers": reader,
 	} {
 		t.Run(name, func(t *testing.T) {
-			withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+			withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 				var clients sync.WaitGroup
 				defer clients.Wait()
 				ctx, cancel := context.WithCancel(t.Context())
@@ -200,18 +153,18 @@ func TestHealthOfBusyStore(t *testing.T) {
 
 // Health never recovers the store, whatever consent there is.
 func TestHealthAfterInterruptedCommit(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		reader := sc.readOnly(t)
-		consenting, err := Open(t.Context(), simDir, &Options{fs: sc.fs, clock: sc.clock, OnDeadOwner: AutoRecover})
+		consenting, err := holdfast.Open(t.Context(), simDir, storetest.WithSeams(holdfast.Options{OnDeadOwner: holdfast.AutoRecover}, seam.Options{FS: sc.fs, Clock: sc.clock}))
 		mustDo(t, err)
 		defer consenting.Close()
-		setDeadOwner(sc.disk)
+		storetest.SetDeadOwner(sc.disk)
 		wantMentions(t, sc.wantHealth(t, sc.Store, "outage needs_recovery"), "holdfast recover")
 		sc.wantHealth(t, reader, "outage needs_recovery")
 		sc.wantHealth(t, consenting, "warning needs_recovery")
 
 		// A stopped reader is not confused with the dead writer.
-		held, err := disk.Acquire(sc.other(t).session.Handles, fsguard.Shared)
+		held, err := disk.Acquire(storetest.Inside(sc.other(t)).Session.Handles, fsguard.Shared)
 		mustDo(t, err)
 		wantMentions(t, sc.wantHealth(t, reader, "outage needs_recovery", "outage stuck_lock"), "a reader")
 		held.Release()
@@ -220,57 +173,52 @@ func TestHealthAfterInterruptedCommit(t *testing.T) {
 
 		// A handle resolves its own uncertain commit without consent.
 		sc.ops.Arm(faultfs.FailMatching(func(op fsguard.Op, _ string) bool { return op == fsguard.OpSyncDir }, syscall.EIO, 1))
-		wantError(t, "Pause", sc.Pause(t.Context(), "mail"), queue.ErrUncertain, "")
+		storetest.WantError(t, "Pause", sc.Pause(t.Context(), "mail"), queue.ErrUncertain, "")
 		sc.wantHealth(t, sc.Store, "warning needs_recovery")
 		sc.wantHealth(t, reader, "outage needs_recovery")
 
-		mustDo(t, sc.Set(t.Context(), Settings{OnDeadOwner: AutoRecover}))
-		setDeadOwner(sc.disk)
+		mustDo(t, sc.Set(t.Context(), holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}))
+		storetest.SetDeadOwner(sc.disk)
 		sc.wantHealth(t, sc.Store, "warning needs_recovery")
 		sc.wantHealth(t, reader, "warning needs_recovery")
 	})
 }
 
 func TestHealthOfUnusableStore(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		reader := sc.readOnly(t)
 		sc.disk.SetReadOnly(true)
 		sc.wantHealth(t, sc.Store, "outage unavailable")
 		sc.wantHealth(t, reader)
 		sc.disk.SetReadOnly(false)
-		sc.disk.WriteRaw(inSim(disk.StateFile), []byte("{}"))
+		sc.disk.WriteRaw(storetest.InSim(disk.StateFile), []byte("{}"))
 		sc.wantHealth(t, reader, "outage unavailable")
 		reader.Close()
-		wantError(t, "Health", second(reader.Health(t.Context(), queue.HealthOptions{})), queue.ErrClosed, "")
+		storetest.WantError(t, "Health", second(reader.Health(t.Context(), queue.HealthOptions{})), queue.ErrClosed, "")
 	})
 }
 
-// sizedMessage returns a message with a payload of size bytes.
-func sizedMessage(id string, size int) queue.Message {
-	return queue.Message{ID: id, Payload: []byte(`"` + strings.Repeat("x", size-2) + `"`)}
-}
-
 // finishOne claims and acks the next message of a queue.
-func finishOne(t *testing.T, s *Store, name string) {
+func finishOne(t *testing.T, s *holdfast.Store, name string) {
 	t.Helper()
 	mustDo(t, s.Ack(t.Context(), mustClaim(t, s, name, queue.ClaimOptions{})[0].Receipt))
 }
 
 func TestHealthSaysWhatUsesSpace(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
-		mustEnqueue(t, sc.Store, "done", sizedMessage("a", 4<<20))
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
+		mustEnqueue(t, sc.Store, "done", storetest.SizedMessage("a", 4<<20))
 		finishOne(t, sc.Store, "done")
-		mustEnqueue(t, sc.Store, "mail", sizedMessage("a", 2<<20))
-		mustEnqueue(t, sc.Store, "photos", sizedMessage("a", 3<<20))
+		mustEnqueue(t, sc.Store, "mail", storetest.SizedMessage("a", 2<<20))
+		mustEnqueue(t, sc.Store, "photos", storetest.SizedMessage("a", 3<<20))
 		mustDo(t, second(sc.Fail(t.Context(), mustClaim(t, sc.Store, "photos", queue.ClaimOptions{})[0].Receipt, queue.FailOptions{Cause: "broken"})))
 		sc.disk.WriteRaw("/data/video", make([]byte, 5<<20))
 
-		sc.disk.SetFree(DefaultMinFreeBytes + 4<<20)
+		sc.disk.SetFree(holdfast.DefaultMinFreeBytes + 4<<20)
 		sc.wantHealth(t, sc.Store)
-		sc.disk.SetFree(DefaultMinFreeBytes)
+		sc.disk.SetFree(holdfast.DefaultMinFreeBytes)
 		sc.wantHealth(t, sc.Store, "warning low_space")
 		mustEnqueue(t, sc.Store, "tiny", small("last"))
-		wantError(t, "enqueue", <-enqueueLater(t.Context(), sc.Store, "b"), queue.ErrFull, "")
+		storetest.WantError(t, "enqueue", <-enqueueLater(t.Context(), sc.Store, "b"), queue.ErrFull, "")
 		wantMentions(t, sc.wantHealth(t, sc.Store, "problem low_space"),
 			"5.0 MiB of other files", "4.0 MiB of garbage", "3.0 MiB in queue photos", "2.0 MiB in queue mail",
 			"holdfast collect", "holdfast failed purge")
@@ -283,7 +231,7 @@ func TestHealthSaysWhatUsesSpace(t *testing.T) {
 		sc.disk.SetFree(0)
 		sc.wantHealth(t, sc.Store, "problem low_space")
 		for _, name := range disk.ReserveNames {
-			sc.disk.Remove(inSim(name))
+			sc.disk.Remove(storetest.InSim(name))
 		}
 		sc.disk.SetFree(0)
 		sc.wantHealth(t, sc.Store, "outage low_space")
@@ -291,7 +239,7 @@ func TestHealthSaysWhatUsesSpace(t *testing.T) {
 }
 
 func TestHealthCountsInodes(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		sc.disk.SetSpace(fsguard.Space{Type: "btrfs"})
 		sc.wantHealth(t, sc.Store)
 		sc.disk.SetSpace(fsguard.Space{Inodes: 1000, FreeInodes: 50})
@@ -302,9 +250,9 @@ func TestHealthCountsInodes(t *testing.T) {
 }
 
 func TestHealthDoesNotScan(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		for range 10 {
-			messages := smalls(2000)
+			messages := storetest.Smalls(2000)
 			for i := range messages {
 				messages[i].ID = ""
 			}
@@ -315,7 +263,7 @@ func TestHealthDoesNotScan(t *testing.T) {
 		sc.wantHealth(t, sc.Store, "problem low_space")
 		health := sc.ops.Count(fsguard.OpRead)
 		sc.ops.Arm(faultfs.Plan{Reads: true})
-		mustDo(t, second(sc.Inspect(t.Context(), InspectOptions{Orphans: true})))
+		mustDo(t, second(sc.Inspect(t.Context(), holdfast.InspectOptions{Orphans: true})))
 		if scan := sc.ops.Count(fsguard.OpRead); health > 40 || scan < 200 {
 			t.Errorf("Health made %d reads, and a scan %d", health, scan)
 		}
@@ -325,18 +273,18 @@ func TestHealthDoesNotScan(t *testing.T) {
 // Health does not make a collection give up, and survives one that deletes the
 // index under it.
 func TestHealthDuringCollect(t *testing.T) {
-	d, s, _ := simFixture(t, withGarbage)
-	mustEnqueue(t, s, "old", smalls(5000)...)
+	d, s, _ := storetest.SimFixture(t, storetest.WithGarbage)
+	mustEnqueue(t, s, "old", storetest.Smalls(5000)...)
 	mustDo(t, second(s.Clear(t.Context(), "old", queue.ClearOptions{})))
-	collector := openSecond(t, d)
+	collector := storetest.OpenSecond(t, d)
 	w := faultfs.Wrap(d.Process(), faultfs.Plan{})
-	reader, err := OpenReadOnly(t.Context(), simDir, crashOptions(w))
+	reader, err := holdfast.OpenReadOnly(t.Context(), simDir, storetest.SimOptions(w))
 	mustDo(t, err)
 	defer reader.Close()
-	var report CollectReport
-	w.Arm(watch(func(op fsguard.Op, path string) {
+	var report holdfast.CollectReport
+	w.Arm(storetest.Watch(func(op fsguard.Op, path string) {
 		if op == fsguard.OpOpen && strings.HasSuffix(path, disk.IndexFile) && !report.Done {
-			report, err = collector.Collect(t.Context(), CollectOptions{})
+			report, err = collector.Collect(t.Context(), holdfast.CollectOptions{})
 			mustDo(t, err)
 		}
 	}))

@@ -21,7 +21,7 @@ func (s *Store) holderKey(p *disk.Handles) liveness.Key {
 }
 
 func (s *Store) newProver(p *disk.Handles) *liveness.Prover {
-	return liveness.NewProver(p, func() *liveness.Holder { return s.opts.holders.Get(s.holderKey(p)) }, &s.swept)
+	return liveness.NewProver(p, func() *liveness.Holder { return s.opts.seam.Holders.Get(s.holderKey(p)) }, &s.swept)
 }
 
 // byHolderName adapts a check to the holder names that leases store.
@@ -36,7 +36,7 @@ func byHolderName(check func(disk.Token) (bool, error)) func(string) (bool, erro
 // The caller holds the transfer lock exclusively.
 func (s *Store) holder(p *disk.Handles) (disk.Token, error) {
 	key := s.holderKey(p)
-	if h := s.opts.holders.Get(key); h != nil {
+	if h := s.opts.seam.Holders.Get(key); h != nil {
 		return h.Name, nil
 	}
 	// Every commit needs an inode, so the last reserve file must keep its own.
@@ -45,15 +45,15 @@ func (s *Store) holder(p *disk.Handles) (disk.Token, error) {
 	} else if err != nil {
 		return disk.Token{}, err
 	}
-	h, err := s.opts.holders.Create(key, p, s.rand)
+	h, err := s.opts.seam.Holders.Create(key, p, s.rand)
 	if disk.IsFull(err) {
 		dead := s.newProver(p)
 		dead.Sweep(s.session.Cached.State.HasLease())
 		dead.Close()
-		h, err = s.opts.holders.Create(key, p, s.rand)
+		h, err = s.opts.seam.Holders.Create(key, p, s.rand)
 	}
 	for disk.IsFull(err) && disk.ReleaseReserve(p, 1) {
-		h, err = s.opts.holders.Create(key, p, s.rand)
+		h, err = s.opts.seam.Holders.Create(key, p, s.rand)
 	}
 	if err != nil {
 		return disk.Token{}, disk.AsFull(fmt.Errorf("creating this process's file in %s/: %w", disk.HoldersDir, err))
@@ -79,5 +79,5 @@ func (s *Store) Holder(ctx context.Context) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.opts.holders.Get(key).File.Dup()
+	return s.opts.seam.Holders.Get(key).File.Dup()
 }

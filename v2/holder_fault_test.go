@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"errors"
@@ -12,10 +12,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // A holder file that cannot be locked is removed, and a retry succeeds.
@@ -27,7 +30,7 @@ func TestHolderThatCannotBeLocked(t *testing.T) {
 			err  error
 			want error
 		}{
-			{"no flock here", unix.ENOLCK, ErrFilesystem},
+			{"no flock here", unix.ENOLCK, holdfast.ErrFilesystem},
 			{"a broken disk", unix.EIO, unix.EIO},
 		} {
 			p := b.process(t)
@@ -35,8 +38,8 @@ func TestHolderThatCannotBeLocked(t *testing.T) {
 				return op == fsguard.OpLock && filepath.Dir(path) == filepath.Join(disk.NamespaceDir, disk.HoldersDir)
 			}, c.err, 1))
 			s := b.handle(t, p, w)
-			name, err := holdNow(s)
-			wantError(t, c.name, err, c.want, "holders/")
+			name, err := storetest.HoldNow(s)
+			storetest.WantError(t, c.name, err, c.want, "holders/")
 			if !name.IsZero() {
 				t.Errorf("%s: got both a name and an error", c.name)
 			}
@@ -56,7 +59,7 @@ func TestHolderLockedFirstByAnother(t *testing.T) {
 	d := b.disk
 	p := b.process(t)
 	var once sync.Once
-	w := faultfs.Wrap(p.sim, watch(func(op fsguard.Op, path string) {
+	w := faultfs.Wrap(p.sim, storetest.Watch(func(op fsguard.Op, path string) {
 		if op != fsguard.OpLock || filepath.Dir(path) != filepath.Join(disk.NamespaceDir, disk.HoldersDir) {
 			return
 		}
@@ -71,8 +74,8 @@ func TestHolderLockedFirstByAnother(t *testing.T) {
 		})
 	}))
 	other := b.handle(t, p, w)
-	_, err := holdNow(other)
-	wantError(t, "hold", err, ErrUnsafe, "locked by another process")
+	_, err := storetest.HoldNow(other)
+	storetest.WantError(t, "hold", err, holdfast.ErrUnsafe, "locked by another process")
 	b.wantFiles(t)
 	mustHold(t, other)
 }
@@ -86,9 +89,9 @@ func TestHolderOnAFullDisk(t *testing.T) {
 		mustHold(t, b.process(t).Store)
 	}
 	b.disk.SetFree(0)
-	_, err := holdNow(b.process(t).Store)
-	wantError(t, "hold", err, queue.ErrFull, "holders/")
-	wantError(t, "hold", err, unix.ENOSPC, "holders/")
+	_, err := storetest.HoldNow(b.process(t).Store)
+	storetest.WantError(t, "hold", err, queue.ErrFull, "holders/")
+	storetest.WantError(t, "hold", err, unix.ENOSPC, "holders/")
 }
 
 var holderFaults = []unix.Errno{unix.EMFILE, unix.EIO, unix.EACCES, unix.ENFILE, unix.EROFS}
@@ -114,19 +117,19 @@ func holderFault(t *testing.T, b holderFixture, plan faultfs.Plan) (fired bool) 
 	what := fmt.Sprintf("%v at %d", plan.Err, plan.N)
 	var name disk.Token
 	var failed error
-	mustDo(t, s.submit(t.Context(), &call{writes: true, apply: func(v *view) error {
+	mustDo(t, storetest.Inside(s).Write(t.Context(), func(handles *disk.Handles, _ *core.Tx) error {
 		before := w.Open()
 		w.Arm(plan)
-		name, failed = s.holder(v.handles)
+		name, failed = storetest.Inside(s).Holder(handles)
 		fired = w.Fired()
 		w.Arm(faultfs.Plan{})
 		if after := w.Open(); failed != nil && !slices.Equal(after, before) {
 			t.Errorf("%s: %q are open, were %q", what, after, before)
 		}
 		return nil
-	}}))
+	}))
 	if failed != nil {
-		if !errors.Is(failed, plan.Err) || !name.IsZero() || p.set.Get(p.holderKey(p.session.Handles)) != nil {
+		if !errors.Is(failed, plan.Err) || !name.IsZero() || p.set.Get(p.HolderKey()) != nil {
 			t.Errorf("%s: %v, holder %s", what, failed, name)
 		}
 		if left := b.files(t); len(left) > 1 || len(left) == 1 && plan.Mode == faultfs.FailingAt {

@@ -1,22 +1,28 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
 
+	"golang.org/x/sys/unix"
+
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // holderProcess simulates a process: its handles share one holder registry.
 type holderProcess struct {
-	*Store
+	*holdfast.Store
 	set *liveness.Registry
 	sim *simfs.Process // nil: on the real filesystem
 }
@@ -30,9 +36,9 @@ type holderFixture struct {
 // simHolderFixture creates the fixture on a simulated disk.
 func simHolderFixture(t testing.TB) holderFixture {
 	t.Helper()
-	d := newDisk()
+	d := storetest.NewDisk()
 	p := d.Process()
-	s, err := Create(t.Context(), simDir, crashOptions(p))
+	s, err := holdfast.Create(t.Context(), simDir, storetest.SimOptions(p))
 	mustDo(t, err, s.Close())
 	p.Kill()
 	return holderFixture{simDir, d}
@@ -40,7 +46,7 @@ func simHolderFixture(t testing.TB) holderFixture {
 
 func osHolderFixture(t *testing.T) holderFixture {
 	t.Helper()
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	mustDo(t, s.Close())
 	return holderFixture{dir: dir}
 }
@@ -63,17 +69,17 @@ func (b holderFixture) process(t testing.TB) *holderProcess {
 }
 
 // handle opens another handle in h, through w unless w is nil.
-func (b holderFixture) handle(t testing.TB, h *holderProcess, w fsguard.FS) *Store {
+func (b holderFixture) handle(t testing.TB, h *holderProcess, w fsguard.FS) *holdfast.Store {
 	t.Helper()
-	o := &Options{holders: h.set, fs: w}
+	o := storetest.Options(seam.Options{Holders: h.set, FS: w})
 	if b.disk != nil {
-		o = crashOptions(h.sim)
-		o.holders = h.set
+		o = storetest.SimOptions(h.sim)
+		storetest.Seams(o).Holders = h.set
 		if w != nil {
-			o.fs = w
+			storetest.Seams(o).FS = w
 		}
 	}
-	s, err := Open(context.Background(), b.dir, o)
+	s, err := holdfast.Open(context.Background(), b.dir, o)
 	mustDo(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s
@@ -96,18 +102,9 @@ func (h *holderProcess) kill() {
 	h.set.CloseAll()
 }
 
-// holdNow makes the holder, as a claim would.
-func holdNow(s *Store) (name disk.Token, err error) {
-	err = s.submit(context.Background(), &call{writes: true, apply: func(v *view) (err error) {
-		name, err = s.holder(v.handles)
-		return err
-	}})
-	return name, err
-}
-
-func mustHold(t testing.TB, s *Store) disk.Token {
+func mustHold(t testing.TB, s *holdfast.Store) disk.Token {
 	t.Helper()
-	name, err := holdNow(s)
+	name, err := storetest.HoldNow(s)
 	mustDo(t, err)
 	if name.IsZero() {
 		t.Fatal("a holder without a name")
@@ -115,24 +112,15 @@ func mustHold(t testing.TB, s *Store) disk.Token {
 	return name
 }
 
-// proveUnderLock runs f with a prover, under the lock.
-func proveUnderLock(s *Store, f func(v *liveness.Prover) error) error {
-	return s.submit(context.Background(), &call{writes: true, apply: func(v *view) error {
-		p := s.newProver(v.handles)
-		defer p.Close()
-		return f(p)
-	}})
-}
-
-func holderDead(s *Store, h disk.Token) (dead bool, err error) {
-	err = proveUnderLock(s, func(v *liveness.Prover) (err error) {
+func holderDead(s *holdfast.Store, h disk.Token) (dead bool, err error) {
+	err = storetest.ProveUnderLock(s, func(v *liveness.Prover) (err error) {
 		dead, err = v.Dead(h)
 		return err
 	})
 	return dead, err
 }
 
-func wantHolderDead(t testing.TB, s *Store, h disk.Token, want bool) {
+func wantHolderDead(t testing.TB, s *holdfast.Store, h disk.Token, want bool) {
 	t.Helper()
 	if got, err := holderDead(s, h); err != nil || got != want {
 		t.Fatalf("dead: %v, %v; want %v", got, err, want)
@@ -140,9 +128,9 @@ func wantHolderDead(t testing.TB, s *Store, h disk.Token, want bool) {
 }
 
 // sweepHolders sweeps as if only the named holders had leases.
-func sweepHolders(t testing.TB, s *Store, named ...disk.Token) {
+func sweepHolders(t testing.TB, s *holdfast.Store, named ...disk.Token) {
 	t.Helper()
-	mustDo(t, proveUnderLock(s, func(v *liveness.Prover) error {
+	mustDo(t, storetest.ProveUnderLock(s, func(v *liveness.Prover) error {
 		v.Sweep(func(h disk.Token) bool { return slices.Contains(named, h) })
 		return nil
 	}))
@@ -178,4 +166,13 @@ func (b holderFixture) wantFiles(t testing.TB, want ...disk.Token) {
 	if got := b.files(t); !slices.Equal(got, names) {
 		t.Fatalf("holders/ has %q, want %q", got, names)
 	}
+}
+
+// awaitFree blocks until the holder file is unlocked.
+func (b holderFixture) awaitFree(t *testing.T, h disk.Token) {
+	t.Helper()
+	f, err := os.Open(b.at(h.String()))
+	mustDo(t, err)
+	defer f.Close()
+	mustDo(t, unix.Flock(int(f.Fd()), unix.LOCK_EX))
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -19,8 +19,11 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 func init() {
@@ -33,11 +36,11 @@ func init() {
 
 // holdRole creates a holder in store args[0] and waits for stdin to close.
 func holdRole(args []string) error {
-	s, err := Open(context.Background(), args[0], nil)
+	s, err := holdfast.Open(context.Background(), args[0], nil)
 	if err != nil {
 		return err
 	}
-	name, err := holdNow(s)
+	name, err := storetest.HoldNow(s)
 	if err != nil {
 		return err
 	}
@@ -56,7 +59,7 @@ func stayRole([]string) error {
 // the holder's descriptor if args[1] is "inherits".
 func holdAndRun(args []string) error {
 	ctx := context.Background()
-	s, err := Open(ctx, args[0], nil)
+	s, err := holdfast.Open(ctx, args[0], nil)
 	if err != nil {
 		return err
 	}
@@ -64,7 +67,7 @@ func holdAndRun(args []string) error {
 	if err != nil {
 		return err
 	}
-	name, err := holdNow(s)
+	name, err := storetest.HoldNow(s)
 	if err != nil {
 		return err
 	}
@@ -89,9 +92,9 @@ func holdAndRun(args []string) error {
 }
 
 // startHolder starts a child and returns its holder once it is ready.
-func startHolder(t *testing.T, role string, args ...string) (*process, disk.Token) {
+func startHolder(t *testing.T, role string, args ...string) (*reexec.Process, disk.Token) {
 	t.Helper()
-	p := start(t, role, args...)
+	p := reexec.Start(t, role, args...)
 	name, ok := disk.ParseToken(p.Line(t))
 	if line := p.Line(t); !ok || line != "here" {
 		t.Fatalf("holder %v, %v, %q", name, ok, line)
@@ -138,24 +141,15 @@ func TestInheritedHolder(t *testing.T) {
 	}
 }
 
-// awaitFree blocks until the holder file is unlocked.
-func (b holderFixture) awaitFree(t *testing.T, h disk.Token) {
-	t.Helper()
-	f, err := os.Open(b.at(h.String()))
-	mustDo(t, err)
-	defer f.Close()
-	mustDo(t, unix.Flock(int(f.Fd()), unix.LOCK_EX))
-}
-
 // Concurrent sweeps remove every dead holder's file and no live one's.
 func TestHoldersWhileSweeping(t *testing.T) {
 	t.Parallel()
 	const processes, restarts = 8, 12
 	b := osHolderFixture(t)
 	checker := b.process(t)
-	children := make([]*process, processes)
+	children := make([]*reexec.Process, processes)
 	for i := range children {
-		children[i] = start(t, "hold many", b.dir, fmt.Sprint(restarts))
+		children[i] = reexec.Start(t, "hold many", b.dir, fmt.Sprint(restarts))
 	}
 	ended := make(chan error, processes)
 	for _, p := range children {
@@ -190,16 +184,16 @@ func holdMany(args []string) error {
 	if err != nil {
 		return err
 	}
-	other, err := Open(context.Background(), args[0], nil)
+	other, err := holdfast.Open(context.Background(), args[0], nil)
 	if err != nil {
 		return err
 	}
 	for range restarts {
 		p := &holderProcess{set: &liveness.Registry{}}
-		if p.Store, err = Open(context.Background(), args[0], &Options{holders: p.set}); err != nil {
+		if p.Store, err = holdfast.Open(context.Background(), args[0], storetest.Options(seam.Options{Holders: p.set})); err != nil {
 			return err
 		}
-		name, err := holdNow(p.Store)
+		name, err := storetest.HoldNow(p.Store)
 		if err != nil {
 			return err
 		}
@@ -215,12 +209,12 @@ func holdMany(args []string) error {
 }
 
 // stillHolds checks that the holder is alive and its path names the locked file.
-func stillHolds(s *Store, p *holderProcess, name disk.Token) error {
-	return proveUnderLock(s, func(v *liveness.Prover) error {
+func stillHolds(s *holdfast.Store, p *holderProcess, name disk.Token) error {
+	return storetest.ProveUnderLock(s, func(v *liveness.Prover) error {
 		if dead, err := v.Dead(name); dead || err != nil {
 			return fmt.Errorf("dead: %v, %w", dead, err)
 		}
-		dir, err := s.session.Handles.Namespace.OpenDir(disk.HoldersDir)
+		dir, err := storetest.Inside(s).Session.Handles.Namespace.OpenDir(disk.HoldersDir)
 		if err != nil {
 			return err
 		}
@@ -229,7 +223,7 @@ func stillHolds(s *Store, p *holderProcess, name disk.Token) error {
 		if err != nil {
 			return err
 		}
-		if made := p.set.Get(p.holderKey(p.session.Handles)); made != nil {
+		if made := p.set.Get(p.HolderKey()); made != nil {
 			if is, err := made.File.Info(); err != nil || is.Identity != info.Identity {
 				return fmt.Errorf("the path names %v, locked is %v, %v", info.Identity, is.Identity, err)
 			}
@@ -240,7 +234,7 @@ func stillHolds(s *Store, p *holderProcess, name disk.Token) error {
 
 // claimAndDie claims four messages, prints their receipts and kills itself.
 func claimAndDie(args []string) error {
-	s, err := Open(context.Background(), args[0], nil)
+	s, err := holdfast.Open(context.Background(), args[0], nil)
 	if err != nil {
 		return err
 	}
@@ -259,11 +253,11 @@ func claimAndDie(args []string) error {
 
 // A killed process's leases are reaped at once, with or without a deadline.
 func TestReapAfterKill(t *testing.T) {
-	s, dir := newTestStore(t, &Options{clock: fixedClock{systemClock{}.Now()}})
+	s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: storetest.FixedClock{At: seam.SystemClock{}.Now()}}))
 	ctx := t.Context()
-	mustDo(t, second(s.EnqueueBatch(ctx, "mail", smalls(100))))
-	lines, err := start(t, "claim and die", dir).Rest()
-	if killedBy(err) != unix.SIGKILL || len(lines) != 4 {
+	mustDo(t, second(s.EnqueueBatch(ctx, "mail", storetest.Smalls(100))))
+	lines, err := reexec.Start(t, "claim and die", dir).Rest()
+	if reexec.KilledBy(err) != unix.SIGKILL || len(lines) != 4 {
 		t.Fatalf("%v %q", err, lines)
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{})

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"errors"
@@ -15,7 +15,9 @@ import (
 
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // A missing or irregular holder file proves no death and is not swept.
@@ -50,8 +52,8 @@ func TestIrregularHolderFiles(t *testing.T) {
 		t.Errorf("a sweep left %q of %q", after, before)
 	}
 
-	var report Report
-	mustDo(t, verifyHolders(p.session.Handles, &report))
+	var report holdfast.Report
+	mustDo(t, verifyHolders(storetest.Inside(p.Store).Session.Handles, &report))
 	var got []string
 	for _, f := range report.Faults {
 		got = append(got, f.File+" "+f.Reason)
@@ -74,7 +76,7 @@ func TestSweepIsRemembered(t *testing.T) {
 	p := b.process(t)
 	mustHold(t, p.Store)
 	sweepHolders(t, p.Store)
-	if p.swept == "" {
+	if p.Swept() == "" {
 		t.Error("the handle did not record its sweep")
 	}
 }
@@ -84,14 +86,14 @@ func TestSweepIsRemembered(t *testing.T) {
 func TestSweepWaitsForTheCommit(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
 	p := d.Process()
-	other, err := Open(t.Context(), simDir, crashOptions(p))
+	other, err := holdfast.Open(t.Context(), simDir, storetest.SimOptions(p))
 	mustDo(t, err)
 	mustEnqueue(t, other, "mail", small("a"))
 	mustClaim(t, other, "mail", queue.ClaimOptions{Lease: queue.NoDeadline})
 	p.Kill()
 	_ = other.Close()
 
-	w.Arm(faultfs.FailMatching(isStateSync, syscall.EIO, 1))
+	w.Arm(faultfs.FailMatching(storetest.IsStateSync, syscall.EIO, 1))
 	if _, err := s.Reap(t.Context(), queue.ReapOptions{}); !errors.Is(err, syscall.EIO) {
 		t.Fatal(err)
 	}

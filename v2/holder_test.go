@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -13,10 +13,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // All handles of a process share one holder, which outlives them.
@@ -34,7 +37,7 @@ func TestHolderIsPerProcess(t *testing.T) {
 			t.Error("two processes share a holder")
 		}
 		b.wantFiles(t, name, theirs)
-		for _, s := range []*Store{one.Store, second} {
+		for _, s := range []*holdfast.Store{one.Store, second} {
 			wantHolderDead(t, s, name, false)
 			mustDo(t, s.Close())
 			wantHolderDead(t, other.Store, name, false)
@@ -54,18 +57,18 @@ func TestHolderCost(t *testing.T) {
 		p := b.process(t)
 		w := faultfs.Wrap(b.inner(p), faultfs.Plan{})
 		s := b.handle(t, p, w)
-		count := func(f func(v *view) error) (ops, changes int) {
-			mustDo(t, s.submit(t.Context(), &call{writes: true, apply: func(v *view) error {
+		count := func(f func(handles *disk.Handles) error) (ops, changes int) {
+			mustDo(t, storetest.Inside(s).Write(t.Context(), func(handles *disk.Handles, _ *core.Tx) error {
 				w.Arm(faultfs.Plan{})
-				err := f(v)
+				err := f(handles)
 				ops, changes = w.Count(), w.Ops()
 				return err
-			}}))
+			}))
 			return ops, changes
 		}
 		var name disk.Token
-		holder := func(v *view) (err error) {
-			name, err = s.holder(v.handles)
+		holder := func(handles *disk.Handles) (err error) {
+			name, err = storetest.Inside(s).Holder(handles)
 			return err
 		}
 		if _, changes := count(holder); changes != 2 || w.Syncs() != 0 {
@@ -74,8 +77,8 @@ func TestHolderCost(t *testing.T) {
 		if ops, _ := count(holder); ops != 0 {
 			t.Errorf("again: %d operations", ops)
 		}
-		ops, _ := count(func(v *view) error {
-			p := s.newProver(v.handles)
+		ops, _ := count(func(handles *disk.Handles) error {
+			p := storetest.Inside(s).NewProver(handles)
 			defer p.Close()
 			for _, h := range []disk.Token{name, {}} {
 				if dead, err := p.Dead(h); dead || err != nil {
@@ -126,7 +129,7 @@ func TestHolderOfARestoredStore(t *testing.T) {
 // The descriptor from Holder keeps the holder alive until it is closed.
 func TestHolderDescriptor(t *testing.T) {
 	b := holderFixture{}
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	b.dir = dir
 	mustDo(t, s.Close())
 	one, other := b.process(t), b.process(t)
@@ -153,7 +156,7 @@ func TestHolderDescriptor(t *testing.T) {
 	}
 }
 
-func mustStatus(t testing.TB, s *Store) queue.Status {
+func mustStatus(t testing.TB, s *holdfast.Store) queue.Status {
 	t.Helper()
 	st, err := s.Status(context.Background(), queue.StatusOptions{})
 	mustDo(t, err)
@@ -167,7 +170,7 @@ func TestHolderCreatedConcurrently(t *testing.T) {
 	second := b.handle(t, p, nil)
 	var wg sync.WaitGroup
 	for i := range 12 {
-		s := []*Store{p.Store, second}[i%2]
+		s := []*holdfast.Store{p.Store, second}[i%2]
 		wg.Go(func() {
 			file, err := s.Holder(t.Context())
 			if err != nil {
@@ -192,26 +195,26 @@ func TestHolderRefusals(t *testing.T) {
 	cancel()
 	closed := b.process(t).Store
 	mustDo(t, closed.Close())
-	reader, err := OpenReadOnly(t.Context(), b.dir, crashOptions(d.Process()))
+	reader, err := holdfast.OpenReadOnly(t.Context(), b.dir, storetest.SimOptions(d.Process()))
 	mustDo(t, err)
 	defer reader.Close()
 	for _, c := range []struct {
 		name string
 		ctx  context.Context
-		s    *Store
+		s    *holdfast.Store
 		want error
 	}{
 		{"simulated", t.Context(), p.Store, errors.ErrUnsupported},
 		{"cancelled", cancelled, p.Store, context.Canceled},
 		{"closed", t.Context(), closed, queue.ErrClosed},
-		{"read-only", t.Context(), reader, ErrReadOnly},
+		{"read-only", t.Context(), reader, holdfast.ErrReadOnly},
 	} {
 		if f, err := c.s.Holder(c.ctx); f != nil || !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, %v; want %v", c.name, f, err, c.want)
 		}
 	}
 	d.Remove(b.at())
-	if f, err := b.process(t).Holder(t.Context()); f != nil || !errors.Is(err, ErrCorrupt) {
+	if f, err := b.process(t).Holder(t.Context()); f != nil || !errors.Is(err, holdfast.ErrCorrupt) {
 		t.Errorf("without holders/: %v, %v", f, err)
 	}
 }
@@ -224,9 +227,9 @@ func TestHoldersDirectory(t *testing.T) {
 		names   string
 		fault   string // expected from Verify
 	}{
-		{"missing", func(d *simfs.Disk, at string) {}, ErrCorrupt, "holders: missing", "holders is missing"},
-		{"a symlink", func(d *simfs.Disk, at string) { d.Symlink(disk.ObjectsDir, at) }, ErrUnsafe, "holders", ""},
-		{"a file", func(d *simfs.Disk, at string) { d.WriteRaw(at, nil) }, ErrUnsafe, "holders", ""},
+		{"missing", func(d *simfs.Disk, at string) {}, holdfast.ErrCorrupt, "holders: missing", "holders is missing"},
+		{"a symlink", func(d *simfs.Disk, at string) { d.Symlink(disk.ObjectsDir, at) }, holdfast.ErrUnsafe, "holders", ""},
+		{"a file", func(d *simfs.Disk, at string) { d.WriteRaw(at, nil) }, holdfast.ErrUnsafe, "holders", ""},
 		{"not readable", func(d *simfs.Disk, at string) { d.MkdirAll(at); d.Chmod(at, 0) }, fs.ErrPermission, "holders", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -240,8 +243,8 @@ func TestHoldersDirectory(t *testing.T) {
 			before := d.Tree()
 
 			p := b.process(t)
-			_, err := holdNow(p.Store)
-			wantError(t, "hold", err, c.want, c.names)
+			_, err := storetest.HoldNow(p.Store)
+			storetest.WantError(t, "hold", err, c.want, c.names)
 			if dead, err := holderDead(p.Store, name); dead || (err != nil) != (c.want == fs.ErrPermission) {
 				t.Errorf("dead: %v, %v", dead, err)
 			}
@@ -252,8 +255,8 @@ func TestHoldersDirectory(t *testing.T) {
 			if c.want == fs.ErrPermission {
 				return
 			}
-			var report Report
-			mustDo(t, verifyHolders(p.session.Handles, &report))
+			var report holdfast.Report
+			mustDo(t, verifyHolders(storetest.Inside(p.Store).Session.Handles, &report))
 			reasons := ""
 			for _, f := range report.Faults {
 				reasons += f.File + " " + f.Reason

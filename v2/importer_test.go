@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"errors"
@@ -14,45 +14,30 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/disk/disktest"
+	"example.com/holdfast/v2/internal/storetest"
 )
-
-// importTime is the enqueue time of imported test messages.
-var importTime = time.UnixMilli(1_700_000_000_123)
-
-func importedMessage(id string, state ImportedState) Imported {
-	return Imported{ID: id, Payload: []byte(`{"v1":"` + id + `","was":"` + state.String() + `"}`), State: state, Time: importTime}
-}
-
-func mustImport(t testing.TB, s *Store, name string, x disk.Token, ms ...Imported) *Import {
-	t.Helper()
-	i, err := s.OpenImport(t.Context(), name, ImportToken(x))
-	mustDo(t, err)
-	if n, err := i.Add(t.Context(), ms...); err != nil || n != len(ms) {
-		t.Fatalf("added %d of %d: %v", n, len(ms), err)
-	}
-	return i
-}
 
 // A second handle resumes and closes an import. Reopening it changes nothing.
 func TestImport(t *testing.T) {
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	ctx := t.Context()
-	x := namedToken("import")
-	i := mustImport(t, s, "mail", x, importedMessage("both", ImportedClaimed), importedMessage("both", ImportedPending), importedMessage("f", ImportedFailed))
-	if i.Token() != ImportToken(x) || i.Queue() != "mail" || i.Closed() {
+	x := storetest.NamedToken("import")
+	i := storetest.MustImport(t, s, "mail", x, storetest.ImportedMessage("both", holdfast.ImportedClaimed), storetest.ImportedMessage("both", holdfast.ImportedPending), storetest.ImportedMessage("f", holdfast.ImportedFailed))
+	if i.Token() != holdfast.ImportToken(x) || i.Queue() != "mail" || i.Closed() {
 		t.Errorf("import %s into %s, closed %v", i.Token(), i.Queue(), i.Closed())
 	}
 	st, err := s.Status(ctx, queue.StatusOptions{})
 	if err != nil || st.Complete() || !st.Queues["mail"].Importing {
 		t.Errorf("status %+v, %v", st, err)
 	}
-	var open *ImportingError
-	if _, err := s.Claim(ctx, "mail", queue.ClaimOptions{}); !errors.Is(err, ErrImporting) || !errors.As(err, &open) || open.Token != i.Token() || open.Queue != "mail" {
+	var open *holdfast.ImportingError
+	if _, err := s.Claim(ctx, "mail", queue.ClaimOptions{}); !errors.Is(err, holdfast.ErrImporting) || !errors.As(err, &open) || open.Token != i.Token() || open.Queue != "mail" {
 		t.Errorf("claim: %v", err)
 	}
-	if _, err := s.EnqueueBatch(ctx, "mail", smalls(3)); !errors.Is(err, ErrImporting) {
+	if _, err := s.EnqueueBatch(ctx, "mail", storetest.Smalls(3)); !errors.Is(err, holdfast.ErrImporting) {
 		t.Errorf("enqueue: %v", err)
 	}
 	if errors.Is(open, queue.ErrNeedsOperator) {
@@ -60,23 +45,23 @@ func TestImport(t *testing.T) {
 	}
 	// Reads show the imported messages.
 	shown, err := s.Show(ctx, "mail", "both")
-	if err != nil || len(shown) != 2 || string(shown[0].Payload) != `{"v1":"both","was":"claimed"}` || shown[0].Returned != "released" || !shown[1].EnqueuedAt.Equal(importTime) {
+	if err != nil || len(shown) != 2 || string(shown[0].Payload) != `{"v1":"both","was":"claimed"}` || shown[0].Returned != "released" || !shown[1].EnqueuedAt.Equal(storetest.ImportTime) {
 		t.Errorf("shown %+v, %v", shown, err)
 	}
 	if peeked, err := s.Peek(ctx, "mail", 9); err != nil || len(peeked) != 1 {
 		t.Errorf("peeked %+v, %v", peeked, err)
 	}
-	if f, err := s.ShowFailed(ctx, "f", queue.FailedFilter{}); err != nil || !f.FailedAt.Equal(importTime) || f.LastError == "" {
+	if f, err := s.ShowFailed(ctx, "f", queue.FailedFilter{}); err != nil || !f.FailedAt.Equal(storetest.ImportTime) || f.LastError == "" {
 		t.Errorf("failed %+v, %v", f, err)
 	}
-	mustVerify(t, dir)
+	storetest.MustVerify(t, dir)
 
-	other, err := Open(ctx, dir, nil)
+	other, err := holdfast.Open(ctx, dir, nil)
 	mustDo(t, err)
 	defer other.Close()
-	again, err := other.OpenImport(ctx, "mail", ImportToken(x))
+	again, err := other.OpenImport(ctx, "mail", holdfast.ImportToken(x))
 	mustDo(t, err)
-	n, err := again.Add(ctx, importedMessage("both", ImportedClaimed), importedMessage("both", ImportedPending), importedMessage("f", ImportedFailed), importedMessage("new", ImportedPending))
+	n, err := again.Add(ctx, storetest.ImportedMessage("both", holdfast.ImportedClaimed), storetest.ImportedMessage("both", holdfast.ImportedPending), storetest.ImportedMessage("f", holdfast.ImportedFailed), storetest.ImportedMessage("new", holdfast.ImportedPending))
 	if err != nil || n != 1 {
 		t.Errorf("added %d, %v; want 1", n, err)
 	}
@@ -84,14 +69,14 @@ func TestImport(t *testing.T) {
 	if !i.Closed() || !again.Closed() {
 		t.Error("not closed")
 	}
-	want := []ImportInfo{{ImportToken(x), "mail", true}}
+	want := []holdfast.ImportInfo{{holdfast.ImportToken(x), "mail", true}}
 	if got, err := s.Imports(ctx); err != nil || fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("remembered %+v, %v", got, err)
 	}
-	if n, err := i.Add(ctx, importedMessage("late", ImportedPending)); n != 0 || !errors.Is(err, ErrNotImporting) {
+	if n, err := i.Add(ctx, storetest.ImportedMessage("late", holdfast.ImportedPending)); n != 0 || !errors.Is(err, holdfast.ErrNotImporting) {
 		t.Errorf("added %d, %v", n, err)
 	}
-	if err := i.Abandon(ctx); !errors.Is(err, ErrNotImporting) {
+	if err := i.Abandon(ctx); !errors.Is(err, holdfast.ErrNotImporting) {
 		t.Errorf("abandon: %v", err)
 	}
 
@@ -100,29 +85,29 @@ func TestImport(t *testing.T) {
 		t.Errorf("claimed %+v", d)
 	}
 	mustDo(t, s.Ack(ctx, d[0].Receipt))
-	before := treeOf(t, dir)
-	once, err := s.OpenImport(ctx, "mail", ImportToken(x))
+	before := storetest.TreeOf(t, dir)
+	once, err := s.OpenImport(ctx, "mail", holdfast.ImportToken(x))
 	if err != nil || !once.Closed() {
 		t.Errorf("opened once more: closed %v, %v", once.Closed(), err)
 	}
-	unchanged(t, dir, before)
+	storetest.Unchanged(t, dir, before)
 }
 
 func TestImportTokens(t *testing.T) {
-	a, b := NewImportToken(), NewImportToken()
+	a, b := holdfast.NewImportToken(), holdfast.NewImportToken()
 	if a == b {
 		t.Error("two new tokens are equal")
 	}
-	if got, err := ParseImportToken(a.String()); err != nil || got != a {
+	if got, err := holdfast.ParseImportToken(a.String()); err != nil || got != a {
 		t.Errorf("%s parses to %s, %v", a, got, err)
 	}
-	for _, bad := range []string{"", "x", strings.ToUpper(a.String()), a.String() + "a", (ImportToken{}).String()} {
-		if _, err := ParseImportToken(bad); !errors.Is(err, queue.ErrInvalid) {
+	for _, bad := range []string{"", "x", strings.ToUpper(a.String()), a.String() + "a", (holdfast.ImportToken{}).String()} {
+		if _, err := holdfast.ParseImportToken(bad); !errors.Is(err, queue.ErrInvalid) {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}
-	s, _ := newTestStore(t, nil)
-	if _, err := s.OpenImport(t.Context(), "mail", ImportToken{}); !errors.Is(err, queue.ErrInvalid) {
+	s, _ := storetest.New(t, nil)
+	if _, err := s.OpenImport(t.Context(), "mail", holdfast.ImportToken{}); !errors.Is(err, queue.ErrInvalid) {
 		t.Errorf("the zero token: %v", err)
 	}
 	if _, err := s.OpenImport(t.Context(), "mail/size", a); !errors.Is(err, queue.ErrInvalidName) {
@@ -132,30 +117,30 @@ func TestImportTokens(t *testing.T) {
 
 // One invalid message fails the whole batch.
 func TestImportValidation(t *testing.T) {
-	s, _ := newTestStore(t, &Options{MaxPayloadBytes: 64, MaxPayloadDepth: 2})
-	i, err := s.OpenImport(t.Context(), "mail", NewImportToken())
+	s, _ := storetest.New(t, &holdfast.Options{MaxPayloadBytes: 64, MaxPayloadDepth: 2})
+	i, err := s.OpenImport(t.Context(), "mail", holdfast.NewImportToken())
 	mustDo(t, err)
-	change := func(f func(m *Imported)) Imported {
-		m := importedMessage("m", ImportedPending)
+	change := func(f func(m *holdfast.Imported)) holdfast.Imported {
+		m := storetest.ImportedMessage("m", holdfast.ImportedPending)
 		f(&m)
 		return m
 	}
 	for name, c := range map[string]struct {
-		m   Imported
+		m   holdfast.Imported
 		err error
 	}{
-		"no ID":             {change(func(m *Imported) { m.ID = "" }), queue.ErrInvalidName},
-		"a bad ID":          {change(func(m *Imported) { m.ID = "a/b" }), queue.ErrInvalidName},
-		"invalid JSON":      {change(func(m *Imported) { m.Payload = []byte("{") }), queue.ErrInvalidPayload},
-		"too deep":          {change(func(m *Imported) { m.Payload = []byte("[[[1]]]") }), queue.ErrInvalidPayload},
-		"too large":         {change(func(m *Imported) { m.Payload = []byte(`"` + strings.Repeat("x", 64) + `"`) }), queue.ErrTooLarge},
-		"no state":          {change(func(m *Imported) { m.State = 3 }), queue.ErrInvalid},
-		"a negative state":  {change(func(m *Imported) { m.State = -1 }), queue.ErrInvalid},
-		"before 1970":       {change(func(m *Imported) { m.Time = time.UnixMilli(-1) }), queue.ErrInvalid},
-		"after 9999":        {change(func(m *Imported) { m.Time = time.UnixMilli(core.MaxMillis + 1) }), queue.ErrInvalid},
-		"twice in one call": {importedMessage("first", ImportedPending), queue.ErrInvalid},
+		"no ID":             {change(func(m *holdfast.Imported) { m.ID = "" }), queue.ErrInvalidName},
+		"a bad ID":          {change(func(m *holdfast.Imported) { m.ID = "a/b" }), queue.ErrInvalidName},
+		"invalid JSON":      {change(func(m *holdfast.Imported) { m.Payload = []byte("{") }), queue.ErrInvalidPayload},
+		"too deep":          {change(func(m *holdfast.Imported) { m.Payload = []byte("[[[1]]]") }), queue.ErrInvalidPayload},
+		"too large":         {change(func(m *holdfast.Imported) { m.Payload = []byte(`"` + strings.Repeat("x", 64) + `"`) }), queue.ErrTooLarge},
+		"no state":          {change(func(m *holdfast.Imported) { m.State = 3 }), queue.ErrInvalid},
+		"a negative state":  {change(func(m *holdfast.Imported) { m.State = -1 }), queue.ErrInvalid},
+		"before 1970":       {change(func(m *holdfast.Imported) { m.Time = time.UnixMilli(-1) }), queue.ErrInvalid},
+		"after 9999":        {change(func(m *holdfast.Imported) { m.Time = time.UnixMilli(core.MaxMillis + 1) }), queue.ErrInvalid},
+		"twice in one call": {storetest.ImportedMessage("first", holdfast.ImportedPending), queue.ErrInvalid},
 	} {
-		n, err := i.Add(t.Context(), importedMessage("first", ImportedPending), importedMessage("first", ImportedClaimed), c.m)
+		n, err := i.Add(t.Context(), storetest.ImportedMessage("first", holdfast.ImportedPending), storetest.ImportedMessage("first", holdfast.ImportedClaimed), c.m)
 		var batch *queue.BatchError
 		if n != 0 || !errors.Is(err, c.err) || !errors.As(err, &batch) || len(batch.Refused) != 1 || batch.Refused[0].Index != 2 {
 			t.Errorf("%s: added %d, %v", name, n, err)
@@ -166,7 +151,7 @@ func TestImportValidation(t *testing.T) {
 	}
 	// The limits are inclusive, and the caller may reuse its payload.
 	payload := []byte(`"` + strings.Repeat("x", 62) + `"`)
-	n, err := i.Add(t.Context(), change(func(m *Imported) { m.Payload, m.Time = payload, time.UnixMilli(0) }), Imported{ID: "now", Payload: []byte("1")})
+	n, err := i.Add(t.Context(), change(func(m *holdfast.Imported) { m.Payload, m.Time = payload, time.UnixMilli(0) }), holdfast.Imported{ID: "now", Payload: []byte("1")})
 	if n != 2 || err != nil {
 		t.Errorf("added %d, %v", n, err)
 	}
@@ -182,7 +167,7 @@ func TestImportValidation(t *testing.T) {
 		t.Errorf("shown %+v, %v", e, err)
 	}
 	mustDo(t, i.Abandon(t.Context()), i.Abandon(t.Context()))
-	if err := i.Close(t.Context()); !errors.Is(err, ErrNotImporting) || i.Closed() {
+	if err := i.Close(t.Context()); !errors.Is(err, holdfast.ErrNotImporting) || i.Closed() {
 		t.Errorf("close of an abandoned one: %v, closed %v", err, i.Closed())
 	}
 }
@@ -190,29 +175,29 @@ func TestImportValidation(t *testing.T) {
 // Within one commit, only changes to the importing queue are refused.
 func TestImportInAGroup(t *testing.T) {
 	d, s, _ := wrappedSimStore(t)
-	x := namedToken("import")
-	mustImport(t, s, "mail", x, importedMessage("a", ImportedPending))
-	commits := s.session.Stats.Commits.Load()
+	x := storetest.NamedToken("import")
+	storetest.MustImport(t, s, "mail", x, storetest.ImportedMessage("a", holdfast.ImportedPending))
+	commits := storetest.Inside(s).Session.Stats.Commits.Load()
 	var added int
-	errs := inOneBatch(t, d, s,
+	errs := storetest.InOneBatch(t, d, s,
 		func() error { return second(s.Enqueue(t.Context(), "mail", small("z"))) },
 		func() error { return second(s.Enqueue(t.Context(), "news", small("z"))) },
 		func() (err error) {
-			added, err = (&Import{s: s, token: x}).Add(t.Context(), importedMessage("a", ImportedPending), importedMessage("b", ImportedFailed))
+			added, err = s.ImportWith(x).Add(t.Context(), storetest.ImportedMessage("a", holdfast.ImportedPending), storetest.ImportedMessage("b", holdfast.ImportedFailed))
 			return err
 		},
-		func() error { return (&Import{s: s, token: x}).Close(t.Context()) },
+		func() error { return s.ImportWith(x).Close(t.Context()) },
 		func() error { return second(s.Enqueue(t.Context(), "mail", small("late"))) },
 		func() error {
-			return second((&Import{s: s, token: x}).Add(t.Context(), importedMessage("c", ImportedFailed)))
+			return second(s.ImportWith(x).Add(t.Context(), storetest.ImportedMessage("c", holdfast.ImportedFailed)))
 		},
 	)
-	for i, want := range []error{ErrImporting, nil, nil, nil, nil, ErrNotImporting} {
+	for i, want := range []error{holdfast.ErrImporting, nil, nil, nil, nil, holdfast.ErrNotImporting} {
 		if !errors.Is(errs[i], want) || want == nil && errs[i] != nil {
 			t.Errorf("call %d: %v, want %v", i, errs[i], want)
 		}
 	}
-	if n := s.session.Stats.Commits.Load() - commits; n != 1 || added != 1 {
+	if n := storetest.Inside(s).Session.Stats.Commits.Load() - commits; n != 1 || added != 1 {
 		t.Errorf("%d commits, %d added; want one of each", n, added)
 	}
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
@@ -223,10 +208,10 @@ func TestImportInAGroup(t *testing.T) {
 
 // Waiters stay blocked while an import into their queue is open.
 func TestWaitForAnImport(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		ctx := t.Context()
-		x := namedToken("import")
-		i := mustImport(t, sc.Store, "mail", x)
+		x := storetest.NamedToken("import")
+		i := storetest.MustImport(t, sc.Store, "mail", x)
 		waits := map[string]<-chan error{}
 		for name, o := range map[string]queue.WaitOptions{
 			"all": {}, "queue": {Queues: []string{"mail"}}, "aside": {Queues: []string{"mail"}, IgnoreScheduled: true},
@@ -237,7 +222,7 @@ func TestWaitForAnImport(t *testing.T) {
 		due := sc.due(ctx)
 		all := []<-chan error{waits["all"], waits["queue"], waits["aside"], waits["message"], due}
 		sc.parked(t, all...)
-		mustDo(t, second(i.Add(ctx, importedMessage("a", ImportedPending))))
+		mustDo(t, second(i.Add(ctx, storetest.ImportedMessage("a", holdfast.ImportedPending))))
 		sc.parked(t, all...)
 		mustDo(t, i.Close(ctx))
 		sc.over(t, due, waits["message"])
@@ -249,18 +234,18 @@ func TestWaitForAnImport(t *testing.T) {
 
 // On a full disk Add fails, but Close and Abandon can use the reserve.
 func TestImportOnAFullDisk(t *testing.T) {
-	for name, end := range map[string]func(t *testing.T, i *Import) error{
-		"close":   func(t *testing.T, i *Import) error { return i.Close(t.Context()) },
-		"abandon": func(t *testing.T, i *Import) error { return i.Abandon(t.Context()) },
+	for name, end := range map[string]func(t *testing.T, i *holdfast.Import) error{
+		"close":   func(t *testing.T, i *holdfast.Import) error { return i.Close(t.Context()) },
+		"abandon": func(t *testing.T, i *holdfast.Import) error { return i.Abandon(t.Context()) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := newFullStore(t, Options{MinFreeBytes: -1})
-			i := mustImport(t, f.Store, "in", namedToken("import"), importedMessage("a", ImportedPending), importedMessage("b", ImportedFailed))
-			f.disk.SetFree(0)
-			if n, err := i.Add(t.Context(), importedMessage("c", ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) || !errors.Is(err, syscall.ENOSPC) {
+			f := storetest.NewFullStore(t, holdfast.Options{MinFreeBytes: -1})
+			i := storetest.MustImport(t, f.Store, "in", storetest.NamedToken("import"), storetest.ImportedMessage("a", holdfast.ImportedPending), storetest.ImportedMessage("b", holdfast.ImportedFailed))
+			f.Disk.SetFree(0)
+			if n, err := i.Add(t.Context(), storetest.ImportedMessage("c", holdfast.ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) || !errors.Is(err, syscall.ENOSPC) {
 				t.Errorf("added %d, %v", n, err)
 			}
-			if !f.hasReserve() {
+			if !f.HasReserve() {
 				t.Error("Add used the reserve")
 			}
 			again, err := f.OpenImport(t.Context(), "in", i.Token()) // needs no space
@@ -278,15 +263,15 @@ func TestImportOnAFullDisk(t *testing.T) {
 
 // Below MinFreeBytes, Add fails without writing.
 func TestImportBelowMinFreeBytes(t *testing.T) {
-	f := newFullStore(t, Options{MinFreeBytes: 1 << 20})
-	i := mustImport(t, f.Store, "in", namedToken("import"))
-	f.disk.SetFree(1<<20 - 1)
-	f.w.Arm(faultfs.Plan{})
-	if n, err := i.Add(t.Context(), importedMessage("c", ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) {
+	f := storetest.NewFullStore(t, holdfast.Options{MinFreeBytes: 1 << 20})
+	i := storetest.MustImport(t, f.Store, "in", storetest.NamedToken("import"))
+	f.Disk.SetFree(1<<20 - 1)
+	f.W.Arm(faultfs.Plan{})
+	if n, err := i.Add(t.Context(), storetest.ImportedMessage("c", holdfast.ImportedPending)); n != 0 || !errors.Is(err, queue.ErrFull) {
 		t.Errorf("added %d, %v", n, err)
 	}
-	if n := f.w.Count(writeOps...); n != 0 {
-		t.Errorf("a refused import did %d write operations:\n%s", n, f.w.Trace())
+	if n := f.W.Count(storetest.WriteOps...); n != 0 {
+		t.Errorf("a refused import did %d write operations:\n%s", n, f.W.Trace())
 	}
 	mustDo(t, i.Close(t.Context()))
 }
@@ -295,21 +280,21 @@ func TestImportBelowMinFreeBytes(t *testing.T) {
 // before the import, and an interrupted one is finished by a restore.
 func TestAbandonLargeImport(t *testing.T) {
 	t.Parallel()
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	mustEnqueue(t, s, "mail", small("failed"), small("0"), small("1"))
 	mustDo(t, second(s.Fail(t.Context(), mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt, queue.FailOptions{})))
-	messages := []Imported{importedMessage("0", ImportedClaimed)} // blocks the older message
+	messages := []holdfast.Imported{storetest.ImportedMessage("0", holdfast.ImportedClaimed)} // blocks the older message
 	for n := range 1200 {
-		messages = append(messages, importedMessage(fmt.Sprint("e", n/3), ImportedState(n%3)))
+		messages = append(messages, storetest.ImportedMessage(fmt.Sprint("e", n/3), holdfast.ImportedState(n%3)))
 	}
-	i := mustImport(t, s, "mail", namedToken("import"), messages...)
+	i := storetest.MustImport(t, s, "mail", storetest.NamedToken("import"), messages...)
 	intact, _, _ := restoredCopy(t, s)
 	resumed, err := intact.OpenImport(t.Context(), "mail", i.Token())
 	mustDo(t, err)
 	disktest.EditRecord(t, filepath.Join(dir, disk.NamespaceDir), "queue mail", func(q *core.Queue) { q.Removal = "import" })
 	interrupted, _, _ := restoredCopy(t, s)
 	mustDo(t, resumed.Abandon(t.Context()), i.Abandon(t.Context()))
-	for _, s := range []*Store{s, intact, interrupted} {
+	for _, s := range []*holdfast.Store{s, intact, interrupted} {
 		st, err := s.Status(t.Context(), queue.StatusOptions{})
 		if q := st.Queues["mail"]; err != nil || q.Importing || q.Pending != 2 || q.Ready != 2 || q.Failed != 1 {
 			t.Errorf("got %+v, %v; want 2 ready and 1 failed", q, err)

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -10,7 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 func init() {
@@ -20,14 +23,14 @@ func init() {
 // Contending writers and readers all get the lock.
 func TestHandOvers(t *testing.T) {
 	t.Parallel()
-	processes, commits := 3, sized[uint64](500, 1500)
-	s, dir := newTestStore(t, nil)
+	processes, commits := 3, storetest.Sized[uint64](500, 1500)
+	s, dir := storetest.New(t, nil)
 	st, err := s.Status(t.Context(), queue.StatusOptions{})
 	mustDo(t, err)
 	last := st.Revision + commits
-	children := make([]*process, processes)
+	children := make([]*reexec.Process, processes)
 	for i := range children {
-		children[i] = start(t, "hand over", dir, fmt.Sprint(last))
+		children[i] = reexec.Start(t, "hand over", dir, fmt.Sprint(last))
 		children[i].Line(t) // it is ready
 	}
 	for _, p := range children {
@@ -88,11 +91,11 @@ func handOver(args []string) error {
 	if err != nil {
 		return err
 	}
-	s, err := Open(ctx, args[0], nil)
+	s, err := holdfast.Open(ctx, args[0], nil)
 	if err != nil {
 		return err
 	}
-	reader, err := OpenReadOnly(ctx, args[0], nil)
+	reader, err := holdfast.OpenReadOnly(ctx, args[0], nil)
 	if err != nil {
 		return err
 	}
@@ -113,11 +116,7 @@ func handOver(args []string) error {
 		}
 	}()
 	for made := uint64(0); made < last; {
-		err := s.submit(ctx, &call{writes: true, apply: func(v *view) error {
-			v.next.Settings.OnDeadOwner = map[OnDeadOwner]OnDeadOwner{Stop: AutoRecover, AutoRecover: Stop}[v.base.Settings.OnDeadOwner] // forces a commit
-			made = v.next.Revision
-			return nil
-		}})
+		made, err = s.CommitSomething(ctx)
 		if err != nil {
 			return err
 		}

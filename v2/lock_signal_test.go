@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -13,7 +13,11 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/fsguard"
+	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 func init() { roles["signalled waiter"] = signalledWaiter }
@@ -35,14 +39,14 @@ func signalledWaiter(args []string) error {
 		}
 	}()
 	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
-	s, err := Open(context.Background(), args[0], &Options{fs: w})
+	s, err := holdfast.Open(context.Background(), args[0], storetest.Options(seam.Options{FS: w}))
 	if err != nil {
 		return err
 	}
 	var asked atomic.Int32
-	w.Arm(watch(func(op fsguard.Op, path string) {
+	w.Arm(storetest.Watch(func(op fsguard.Op, path string) {
 		// The first attempt does not block.
-		if op == fsguard.OpLock && path == lockPath && asked.Add(1) == 2 {
+		if op == fsguard.OpLock && path == storetest.LockPath && asked.Add(1) == 2 {
 			report("waiting")
 		}
 	}))
@@ -57,10 +61,10 @@ func signalledWaiter(args []string) error {
 // itself.
 func TestLockWaitSurvivesSignals(t *testing.T) {
 	t.Parallel()
-	s, dir := newTestStore(t, nil)
-	lock := openLock(t, dir)
-	lock.lock(t)
-	p := start(t, "signalled waiter", dir)
+	s, dir := storetest.New(t, nil)
+	lock := storetest.OpenLock(t, dir)
+	lock.Lock(t)
+	p := reexec.Start(t, "signalled waiter", dir)
 	if got := p.Line(t); got != "waiting" {
 		t.Fatalf("got %q, want the child to wait", got)
 	}
@@ -72,11 +76,11 @@ func TestLockWaitSurvivesSignals(t *testing.T) {
 			t.Fatalf("%q while the lock is held", got)
 		}
 	}
-	lock.unlock(t)
+	lock.Unlock(t)
 	if lines, err := p.Rest(); err != nil || len(lines) != 1 || lines[0] != "done" {
 		t.Fatalf("%q %v", lines, err)
 	}
-	if q := gaugesOf(t, s); q.Ready != 1 {
+	if q := storetest.GaugesOf(t, s); q.Ready != 1 {
 		t.Errorf("%+v", q)
 	}
 }

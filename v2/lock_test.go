@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -15,27 +15,30 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // waiter is a store whose lock the test holds.
 type waiter struct {
-	*Store
+	*holdfast.Store
 	w    *faultfs.Wrapper
-	lock externalLock
+	lock storetest.ExternalLock
 }
 
 // newWaiter returns a store with one enqueue blocked in flock, and a channel for
 // its result.
 func newWaiter(t *testing.T, ctx context.Context) (waiter, <-chan error) {
-	s, w := counted(t)
-	lock := openLock(t, s.dir)
-	lock.lock(t)
+	s, w := storetest.Counted(t)
+	lock := storetest.OpenLock(t, s.Dir())
+	lock.Lock(t)
 	waits := make(chan struct{})
 	var asked atomic.Int32
-	w.Arm(watch(func(op fsguard.Op, path string) {
+	w.Arm(storetest.Watch(func(op fsguard.Op, path string) {
 		// The first attempt does not block.
-		if op == fsguard.OpLock && path == lockPath && asked.Add(1) == 2 {
+		if op == fsguard.OpLock && path == storetest.LockPath && asked.Add(1) == 2 {
 			close(waits)
 		}
 	}))
@@ -53,9 +56,9 @@ func (w waiter) locks() string {
 	turn, lock := 0, 0
 	for _, e := range w.w.Events() {
 		switch {
-		case e.Op == fsguard.OpLock && e.Path == turnPath:
+		case e.Op == fsguard.OpLock && e.Path == storetest.TurnPath:
 			turn++
-		case e.Op == fsguard.OpLock && e.Path == lockPath:
+		case e.Op == fsguard.OpLock && e.Path == storetest.LockPath:
 			lock++
 		}
 	}
@@ -71,7 +74,7 @@ func TestAbandonedWaitIsReused(t *testing.T) {
 	if err := <-first; !errors.Is(err, context.Canceled) {
 		t.Fatalf("cancelled: %v", err)
 	}
-	if got := w.lock.probe(t, "try"); got != "held" {
+	if got := w.lock.Probe(t, "try"); got != "held" {
 		t.Fatalf("the lock is %s", got)
 	}
 	next := make(chan error, 1)
@@ -79,8 +82,8 @@ func TestAbandonedWaitIsReused(t *testing.T) {
 		_, err := w.Enqueue(t.Context(), "mail", small("next"))
 		next <- err
 	}()
-	waitFor(w.Store, 1)
-	w.lock.unlock(t)
+	storetest.WaitFor(w.Store, 1)
+	w.lock.Unlock(t)
 	mustDo(t, <-next)
 	if got := w.locks(); got != "2 turnstile, 2 lock" { // one non-blocking and one blocking attempt
 		t.Errorf("two waits took %s", got)
@@ -100,11 +103,11 @@ func TestAbandonedWaitUnlocks(t *testing.T) {
 	if err := <-first; !errors.Is(err, context.Canceled) {
 		t.Fatalf("cancelled: %v", err)
 	}
-	w.lock.unlock(t)
-	if got := w.lock.probe(t, "wait"); got != "taken" {
+	w.lock.Unlock(t)
+	if got := w.lock.Probe(t, "wait"); got != "taken" {
 		t.Fatalf("the lock is %s", got)
 	}
-	waitIdle(w.Store)
+	storetest.WaitIdle(w.Store)
 	if got := w.w.Count(fsguard.OpWrite, fsguard.OpCreate); got != 0 {
 		t.Errorf("the abandoned wait wrote:\n%s", w.w.Trace())
 	}
@@ -123,18 +126,18 @@ func TestLockWaitIsShared(t *testing.T) {
 			}
 		})
 	}
-	waitFor(w.Store, callers+1)
-	if got := w.lock.probe(t, "try"); got != "held" {
+	storetest.WaitFor(w.Store, callers+1)
+	if got := w.lock.Probe(t, "try"); got != "held" {
 		t.Fatalf("the lock is %s", got)
 	}
 	if got := w.locks(); got != "2 turnstile, 2 lock" { // one non-blocking and one blocking attempt
 		t.Errorf("while %d callers wait: %s", callers+1, got)
 	}
 	before := w.Stats()
-	w.lock.unlock(t)
+	w.lock.Unlock(t)
 	wg.Wait()
 	mustDo(t, <-first)
-	got := w.Stats().minus(before)
+	got := minus(w.Stats(), before)
 	if got.Calls != callers+1 || got.Rounds != 1 || got.LargestRound != callers+1 || got.Commits != 1 || w.Stats().LockWaits != 1 {
 		t.Errorf("got %+v, want one lock wait and one commit for %d calls", got, callers+1)
 	}
@@ -148,14 +151,14 @@ func TestCloseWhileWaiting(t *testing.T) {
 	if err := <-first; !errors.Is(err, queue.ErrClosed) {
 		t.Fatalf("the waiting call: %v", err)
 	}
-	if got := w.lock.probe(t, "try"); got != "held" {
+	if got := w.lock.Probe(t, "try"); got != "held" {
 		t.Fatalf("the lock is %s", got)
 	}
-	w.lock.unlock(t)
-	if got := w.lock.probe(t, "wait"); got != "taken" {
+	w.lock.Unlock(t)
+	if got := w.lock.Probe(t, "wait"); got != "taken" {
 		t.Fatalf("the lock is %s", got)
 	}
-	until(func() bool { return len(w.w.Open()) == 0 })
+	storetest.Until(func() bool { return len(w.w.Open()) == 0 })
 	if _, err := w.Enqueue(t.Context(), "mail", small("late")); !errors.Is(err, queue.ErrClosed) {
 		t.Errorf("enqueue after close: %v", err)
 	}
@@ -163,17 +166,17 @@ func TestCloseWhileWaiting(t *testing.T) {
 
 // Handles block in flock instead of polling.
 func TestHandOverDoesNotPoll(t *testing.T) {
-	_, dir := newTestStore(t, nil)
-	out := openLock(t, dir)
-	out.lock(t)
-	var handles []*Store
+	_, dir := storetest.New(t, nil)
+	out := storetest.OpenLock(t, dir)
+	out.Lock(t)
+	var handles []*holdfast.Store
 	var ops []*faultfs.Wrapper
 	var waiting sync.WaitGroup
 	for i := range 4 {
 		w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
-		o := &Options{fs: w}
-		ownHolders(&o)
-		s, err := Open(t.Context(), dir, o)
+		o := storetest.Options(seam.Options{FS: w})
+		storetest.OwnHolders(&o)
+		s, err := holdfast.Open(t.Context(), dir, o)
 		mustDo(t, err)
 		defer s.Close()
 		w.Arm(faultfs.Plan{})
@@ -185,11 +188,11 @@ func TestHandOverDoesNotPoll(t *testing.T) {
 		handles, ops = append(handles, s), append(ops, w)
 	}
 	for _, s := range handles {
-		until(func() bool {
-			return s.batcher.State().Locking
+		storetest.Until(func() bool {
+			return storetest.Inside(s).Batcher.State().Locking
 		})
 	}
-	out.unlock(t)
+	out.Unlock(t)
 	waiting.Wait()
 	for i, w := range ops {
 		// One or two non-blocking attempts precede the two blocking calls.
@@ -203,31 +206,31 @@ func TestHandOverDoesNotPoll(t *testing.T) {
 // Two handles in one process exclude each other. Closing a third does not
 // release the lock.
 func TestLockExcludesOtherHandles(t *testing.T) {
-	s, w := counted(t)
-	other, err := Open(t.Context(), s.dir, nil)
+	s, w := storetest.Counted(t)
+	other, err := holdfast.Open(t.Context(), s.Dir(), nil)
 	mustDo(t, err)
-	third, err := Open(t.Context(), s.dir, nil)
+	third, err := holdfast.Open(t.Context(), s.Dir(), nil)
 	mustDo(t, err)
 	defer third.Close()
-	lock := openLock(t, s.dir)
+	lock := storetest.OpenLock(t, s.Dir())
 	inside, goOn := make(chan struct{}), make(chan struct{})
 	var once sync.Once
-	w.Arm(watch(func(op fsguard.Op, path string) {
-		if isCommitPoint(op, path) {
+	w.Arm(storetest.Watch(func(op fsguard.Op, path string) {
+		if storetest.IsCommitPoint(op, path) {
 			once.Do(func() { close(inside); <-goOn })
 		}
 	}))
 	results := make(chan error, 2)
-	enqueue := func(s *Store, id string) {
+	enqueue := func(s *holdfast.Store, id string) {
 		_, err := s.Enqueue(t.Context(), "mail", small(id))
 		results <- err
 	}
 	go enqueue(s, "a")
 	<-inside
 	go enqueue(third, "b")
-	waitFor(third, 1)
+	storetest.WaitFor(third, 1)
 	mustDo(t, other.Close())
-	if got := lock.probe(t, "try"); got != "held" {
+	if got := lock.Probe(t, "try"); got != "held" {
 		t.Errorf("another handle was closed, and the lock is %s", got)
 	}
 	if n := len(results); n != 0 {
@@ -242,7 +245,7 @@ func TestLockExcludesOtherHandles(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 40 {
 		wg.Go(func() {
-			if _, err := []*Store{s, third}[i%2].Enqueue(t.Context(), "mail", small(fmt.Sprint(i))); err != nil {
+			if _, err := []*holdfast.Store{s, third}[i%2].Enqueue(t.Context(), "mail", small(fmt.Sprint(i))); err != nil {
 				t.Error(err)
 			}
 		})
@@ -256,19 +259,19 @@ func TestLockExcludesOtherHandles(t *testing.T) {
 // An oversized lock file is corrupt, because a blank record cannot clear it.
 func TestLockFileTooLong(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "store")
-	s, err := Create(t.Context(), dir, nil)
+	s, err := holdfast.Create(t.Context(), dir, nil)
 	mustDo(t, err)
 	defer s.Close()
 	lock := filepath.Join(dir, disk.NamespaceDir, disk.LockFile)
 	mustDo(t, os.WriteFile(lock, []byte(disk.BlankRecord+" "), 0o600))
-	var corrupt *CorruptError
+	var corrupt *holdfast.CorruptError
 	if _, err := s.Enqueue(t.Context(), "mail", queue.Message{Payload: []byte(`1`)}); !errors.As(err, &corrupt) || corrupt.File != disk.LockFile {
 		t.Errorf("enqueue: %v", err)
 	}
-	if _, err := s.Recover(t.Context()); !errors.Is(err, ErrCorrupt) {
+	if _, err := s.Recover(t.Context()); !errors.Is(err, holdfast.ErrCorrupt) {
 		t.Errorf("recover: %v", err)
 	}
-	r, err := VerifyDir(t.Context(), dir, nil, VerifyOptions{})
+	r, err := holdfast.VerifyDir(t.Context(), dir, nil, holdfast.VerifyOptions{})
 	if err != nil || r.OK || len(r.Faults) != 1 || r.Faults[0].Code != "lock" {
 		t.Errorf("verify: %+v, %v", r, err)
 	}

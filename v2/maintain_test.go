@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -12,8 +12,12 @@ import (
 	"time"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 func init() { roles["claim at"] = claimAt }
@@ -21,8 +25,8 @@ func init() { roles["claim at"] = claimAt }
 // claimAt reads lines "QUEUE MINUTES". For each it sets its clock, claims one
 // message at a time until it gets none, and prints how many it got.
 func claimAt(args []string) error {
-	ctx, clock := context.Background(), &manualClock{testEpoch}
-	s, err := Open(ctx, args[0], &Options{clock: clock})
+	ctx, clock := context.Background(), &manualClock{storetest.Epoch}
+	s, err := holdfast.Open(ctx, args[0], storetest.Options(seam.Options{Clock: clock}))
 	if err != nil {
 		return err
 	}
@@ -32,7 +36,7 @@ func claimAt(args []string) error {
 		if _, err := fmt.Scan(&name, &minutes); err != nil {
 			return s.Close()
 		}
-		clock.Wall = testEpoch.Wall.Add(time.Duration(minutes) * time.Minute)
+		clock.Wall = storetest.Epoch.Wall.Add(time.Duration(minutes) * time.Minute)
 		for ; ; n++ {
 			if c, err := s.Claim(ctx, name, queue.ClaimOptions{}); err != nil {
 				return err
@@ -50,13 +54,13 @@ func claimAt(args []string) error {
 
 func TestTicksAndLimitsAcrossProcesses(t *testing.T) {
 	t.Parallel()
-	s, dir := newTestStore(t, &Options{clock: fixedClock{testEpoch}})
+	s, dir := storetest.New(t, storetest.Options(seam.Options{Clock: storetest.FixedClock{At: storetest.Epoch}}))
 	ctx := t.Context()
-	mustDo(t, second(s.SetPeriodic(ctx, everyMinute("ticks"))),
+	mustDo(t, second(s.SetPeriodic(ctx, storetest.EveryMinute("ticks"))),
 		s.Configure(ctx, "rate", queue.Settings{Rate: 2, Per: time.Minute}), s.Configure(ctx, "slots", queue.Settings{Concurrency: 3}))
-	mustEnqueue(t, s, "rate", smalls(20)...)
-	mustEnqueue(t, s, "slots", smalls(20)...)
-	workers := []*process{start(t, "claim at", dir), start(t, "claim at", dir), start(t, "claim at", dir)}
+	mustEnqueue(t, s, "rate", storetest.Smalls(20)...)
+	mustEnqueue(t, s, "slots", storetest.Smalls(20)...)
+	workers := []*reexec.Process{reexec.Start(t, "claim at", dir), reexec.Start(t, "claim at", dir), reexec.Start(t, "claim at", dir)}
 	for minute := 1; minute <= 5; minute++ {
 		for name, want := range map[string]int{"ticks": 1, "rate": 2, "slots": 3} {
 			for _, p := range workers {
@@ -84,21 +88,21 @@ func TestTicksAndLimitsAcrossProcesses(t *testing.T) {
 func TestLimitedWorkerIsIdle(t *testing.T) {
 	for name, limit := range map[string]queue.Settings{"rate": {Rate: 1, Per: time.Minute}, "concurrency": {Concurrency: 1}, "tick": {}} {
 		t.Run(name, func(t *testing.T) {
-			withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, f *wakeFixture) {
+			withWakeFixture(t, *storetest.Options(seam.Options{PollOff: true}), func(t *testing.T, f *wakeFixture) {
 				ctx, other := t.Context(), f.other(t)
 				mustDo(t, other.Configure(ctx, "mail", limit))
 				if name == "tick" {
-					mustDo(t, second(other.SetPeriodic(ctx, everyMinute("mail"))))
+					mustDo(t, second(other.SetPeriodic(ctx, storetest.EveryMinute("mail"))))
 				}
-				mustEnqueue(t, other, "mail", smalls(2)...)
+				mustEnqueue(t, other, "mail", storetest.Smalls(2)...)
 				held := mustClaim(t, other, "mail", queue.ClaimOptions{Max: 2, Lease: time.Hour})
 				f.ops.Arm(faultfs.Plan{})
 				mustClaim(t, f.Store, "mail", queue.ClaimOptions{})
 				mustDo(t, second(f.Reap(ctx, queue.ReapOptions{})))
 				due := f.due(ctx, "mail")
 				f.pass(t, time.Minute-time.Millisecond, due)
-				f.counted(t, "reads", &f.wake.Checks, 1)
-				if f.ops.Count(writeOps...) != 0 {
+				f.counted(t, "reads", &storetest.Inside(f.Store).Wake.Checks, 1)
+				if f.ops.Count(storetest.WriteOps...) != 0 {
 					t.Errorf("an idle worker wrote:\n%s", f.ops.Trace())
 				}
 				if f.pass(t, time.Millisecond); name == "concurrency" {
@@ -113,7 +117,7 @@ func TestLimitedWorkerIsIdle(t *testing.T) {
 
 func TestFullDiskPostponesTicks(t *testing.T) {
 	for _, floor := range []int64{0, -1} {
-		withWakeFixture(t, Options{MinFreeBytes: floor}, func(t *testing.T, f *wakeFixture) {
+		withWakeFixture(t, holdfast.Options{MinFreeBytes: floor}, func(t *testing.T, f *wakeFixture) {
 			ctx := t.Context()
 			claim := func(want int) {
 				t.Helper()
@@ -121,7 +125,7 @@ func TestFullDiskPostponesTicks(t *testing.T) {
 					t.Fatalf("floor %d: claimed %+v, want %d", floor, got, want)
 				}
 			}
-			mustDo(t, second(f.SetPeriodic(ctx, everyMinute("mail"))))
+			mustDo(t, second(f.SetPeriodic(ctx, storetest.EveryMinute("mail"))))
 			mustEnqueue(t, f.Store, "mail", small("a"))
 			f.disk.SetFree(0)
 			f.pass(t, time.Minute)
@@ -139,9 +143,9 @@ func TestFullDiskPostponesTicks(t *testing.T) {
 // Retained results can use up the reserve. Only acks with results are then
 // refused, and only until a sweep has deleted the earlier ones.
 func TestResultsOnAFullDisk(t *testing.T) {
-	d, s := onSmallDisk(t, 30)
-	ctx, clock := t.Context(), &manualClock{crashClock.at}
-	s.clock = clock
+	d, s := storetest.OnSmallDisk(t, 30)
+	ctx, clock := t.Context(), &manualClock{storetest.SimClock.At}
+	storetest.Inside(s).Options.Clock = clock
 	mustDo(t, s.Configure(ctx, "mail", queue.Settings{Retention: time.Minute}))
 	held := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 30})
 	d.SetFree(0)
@@ -150,7 +154,7 @@ func TestResultsOnAFullDisk(t *testing.T) {
 	for n < 28 && ack() == nil {
 		n++
 	}
-	errs := inOneBatch(t, d, s, ack, func() error { return s.Ack(ctx, held[29].Receipt) })
+	errs := storetest.InOneBatch(t, d, s, ack, func() error { return s.Ack(ctx, held[29].Receipt) })
 	if n == 0 || !errors.Is(errs[0], queue.ErrFull) || errs[1] != nil {
 		t.Fatalf("after %d results, acks with and without one returned %v; want ErrFull and nil", n, errs)
 	}
@@ -161,11 +165,11 @@ func TestResultsOnAFullDisk(t *testing.T) {
 // A call reports the uncertain commit of a tick, and the tick is not repeated.
 func TestUncertainTick(t *testing.T) {
 	for _, claims := range []bool{false, true} {
-		withWakeFixture(t, Options{}, func(t *testing.T, f *wakeFixture) {
+		withWakeFixture(t, holdfast.Options{}, func(t *testing.T, f *wakeFixture) {
 			ctx := t.Context()
-			mustDo(t, second(f.SetPeriodic(ctx, everyMinute("mail"))))
+			mustDo(t, second(f.SetPeriodic(ctx, storetest.EveryMinute("mail"))))
 			f.pass(t, time.Minute)
-			f.ops.Arm(faultfs.FailMatching(lastSync(), syscall.EIO, 1))
+			f.ops.Arm(faultfs.FailMatching(storetest.LastSync(), syscall.EIO, 1))
 			var err error
 			if claims {
 				_, err = f.Claim(ctx, "mail", queue.ClaimOptions{})
@@ -186,10 +190,10 @@ func TestUncertainTick(t *testing.T) {
 // WaitOutcome works without write access, and reports no outcome that may not
 // be durable.
 func TestWaitOutcomeReadOnlyAndStale(t *testing.T) {
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	ctx, ref := t.Context(), queue.Ref{Queue: "mail", ID: "a"}
 	mustEnqueue(t, s, "mail", queue.Message{ID: "a", Payload: []byte(`1`), Retention: time.Hour})
-	reader := byEvent(t, dir, OpenReadOnly)
+	reader := byEvent(t, dir, holdfast.OpenReadOnly)
 	var got queue.Outcome
 	wait := wakeGo(func() (err error) { got, err = reader.WaitOutcome(ctx, ref); return err })
 	awaitReads(reader, 1)
@@ -197,10 +201,10 @@ func TestWaitOutcomeReadOnlyAndStale(t *testing.T) {
 	if got.State != queue.Completed || string(got.Result) != "42" {
 		t.Errorf("got %+v", got)
 	}
-	mustDo(t, leaveDeadOwner(dir))
-	for _, s := range []*Store{s, reader} {
-		if got, err := s.WaitOutcome(ctx, ref); !errors.Is(err, ErrStaleLock) {
-			t.Errorf("read-only %v: got %+v, %v; want ErrStaleLock", s.readOnly, got, err)
+	mustDo(t, storetest.LeaveDeadOwner(dir))
+	for _, s := range []*holdfast.Store{s, reader} {
+		if got, err := s.WaitOutcome(ctx, ref); !errors.Is(err, holdfast.ErrStaleLock) {
+			t.Errorf("read-only %v: got %+v, %v; want ErrStaleLock", s.IsReadOnly(), got, err)
 		}
 	}
 	mustDo(t, second(s.Recover(ctx)))
@@ -210,15 +214,15 @@ func TestWaitOutcomeReadOnlyAndStale(t *testing.T) {
 // reserve they take, the queue drains as they expire.
 func TestDrainWithResultsOnAFullDisk(t *testing.T) {
 	t.Parallel()
-	for size, n := range sized(map[int]int{queue.MaxInlineBytes: 100}, map[int]int{queue.MaxInlineBytes: 100, 1 << 10: 2000, 2000: 600}) {
-		d := newDisk()
-		ctx, clock, o := t.Context(), &manualClock{crashClock.at}, crashOptions(d.Process())
-		o.clock, o.minReserve = clock, disk.MinReserveFile
-		s, err := Create(ctx, simDir, o)
+	for size, n := range storetest.Sized(map[int]int{queue.MaxInlineBytes: 100}, map[int]int{queue.MaxInlineBytes: 100, 1 << 10: 2000, 2000: 600}) {
+		d := storetest.NewDisk()
+		ctx, clock, o := t.Context(), &manualClock{storetest.SimClock.At}, storetest.SimOptions(d.Process())
+		storetest.Seams(o).Clock, storetest.Seams(o).MinReserve = clock, disk.MinReserveFile
+		s, err := holdfast.Create(ctx, simDir, o)
 		mustDo(t, err)
 		defer s.Close()
 		mustDo(t, s.Configure(ctx, "mail", queue.Settings{Retention: time.Minute}))
-		mustEnqueue(t, s, "mail", smalls(n)...)
+		mustEnqueue(t, s, "mail", storetest.Smalls(n)...)
 		d.SetFree(0)
 		var acks []queue.Change
 		work := func() error {
@@ -242,7 +246,7 @@ func TestDrainWithResultsOnAFullDisk(t *testing.T) {
 			if refused++; refused > 1 {
 				clock.Wall = clock.Wall.Add(time.Minute)
 			}
-			cleanup := errors.Join(second(s.Reap(ctx, queue.ReapOptions{})), second(s.Collect(ctx, CollectOptions{})))
+			cleanup := errors.Join(second(s.Reap(ctx, queue.ReapOptions{})), second(s.Collect(ctx, holdfast.CollectOptions{})))
 			if !errors.Is(err, queue.ErrFull) || refused > 5 {
 				t.Errorf("results of %d bytes: stuck with %d left: %v; reap and collect: %v", size, n, err, cleanup)
 				break

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"bytes"
@@ -18,20 +18,23 @@ import (
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/disk/disktest"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // Open never mistakes a running Create for an interrupted one.
 func TestOpenDuringCreate(t *testing.T) {
 	t.Parallel()
 	for range 40 {
-		d := newDisk()
+		d := storetest.NewDisk()
 		var wg sync.WaitGroup
 		made := make(chan struct{})
 		wg.Go(func() {
 			defer close(made)
-			s, err := Create(t.Context(), simDir, &Options{fs: d.Process()})
+			s, err := holdfast.Create(t.Context(), simDir, storetest.Options(seam.Options{FS: d.Process()}))
 			if err != nil {
 				t.Error(err)
 				return
@@ -47,12 +50,12 @@ func TestOpenDuringCreate(t *testing.T) {
 						last = true
 					default:
 					}
-					s, err := Open(t.Context(), simDir, &Options{fs: p})
+					s, err := holdfast.Open(t.Context(), simDir, storetest.Options(seam.Options{FS: p}))
 					if err == nil {
 						s.Close()
 						break
 					}
-					if !errors.Is(err, ErrNoStore) || last {
+					if !errors.Is(err, holdfast.ErrNoStore) || last {
 						t.Errorf("Open during Create: %v", err)
 						break
 					}
@@ -70,7 +73,7 @@ func TestOpenDuringCreate(t *testing.T) {
 func TestReplacedWhileOpen(t *testing.T) {
 	t.Parallel()
 	other := func(t *testing.T, dir string) string {
-		s, err := Create(t.Context(), dir+"-other", nil)
+		s, err := holdfast.Create(t.Context(), dir+"-other", nil)
 		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("theirs"))
 		s.Close()
@@ -87,65 +90,65 @@ func TestReplacedWhileOpen(t *testing.T) {
 		do          func(t *testing.T, dir string)
 		want        error
 	}{
-		{"the root was moved", "store", func(t *testing.T, dir string) { mustDo(t, os.Rename(dir, dir+"-moved")) }, ErrReplaced},
+		{"the root was moved", "store", func(t *testing.T, dir string) { mustDo(t, os.Rename(dir, dir+"-moved")) }, holdfast.ErrReplaced},
 		{"the root was swapped", "store", func(t *testing.T, dir string) {
 			otherDir := other(t, dir)
 			mustDo(t, os.Rename(dir, dir+"-moved"), os.Rename(otherDir, dir))
-		}, ErrReplaced},
+		}, holdfast.ErrReplaced},
 		{"the root is another directory", "store", func(t *testing.T, dir string) {
 			mustDo(t, os.Rename(dir, dir+"-moved"), os.Mkdir(dir, 0o700))
-		}, ErrReplaced},
+		}, holdfast.ErrReplaced},
 		{"the root became a symlink to another", "store", func(t *testing.T, dir string) {
 			mustDo(t, os.Rename(dir, dir+"-moved"), os.Symlink(other(t, dir), dir))
-		}, ErrReplaced},
-		{"the namespace was swapped", disk.NamespaceDir, swap(""), ErrReplaced},
+		}, holdfast.ErrReplaced},
+		{"the namespace was swapped", disk.NamespaceDir, swap(""), holdfast.ErrReplaced},
 		{"the namespace is gone", disk.NamespaceDir, func(t *testing.T, dir string) {
 			mustDo(t, os.Rename(filepath.Join(dir, disk.NamespaceDir), dir+"-away"))
-		}, ErrReplaced},
-		{"the lock was swapped", disk.LockFile, swap(disk.LockFile), ErrReplaced},
+		}, holdfast.ErrReplaced},
+		{"the lock was swapped", disk.LockFile, swap(disk.LockFile), holdfast.ErrReplaced},
 		{"the lock is gone", disk.LockFile, func(t *testing.T, dir string) {
 			mustDo(t, os.Remove(filepath.Join(dir, disk.NamespaceDir, disk.LockFile)))
-		}, ErrReplaced},
+		}, holdfast.ErrReplaced},
 		{"the lock was recreated", disk.LockFile, func(t *testing.T, dir string) {
 			path := filepath.Join(dir, disk.NamespaceDir, disk.LockFile)
 			mustDo(t, os.Remove(path), os.WriteFile(path, []byte(disk.BlankRecord), 0o600))
-		}, ErrReplaced},
-		{"the format was swapped", disk.FormatFile, swap(disk.FormatFile), ErrReplaced},
-		{"objects/ was swapped", disk.ObjectsDir, swap(disk.ObjectsDir), ErrReplaced},
-		{"the state is another store's", disk.StateFile, swap(disk.StateFile), ErrCorrupt},
+		}, holdfast.ErrReplaced},
+		{"the format was swapped", disk.FormatFile, swap(disk.FormatFile), holdfast.ErrReplaced},
+		{"objects/ was swapped", disk.ObjectsDir, swap(disk.ObjectsDir), holdfast.ErrReplaced},
+		{"the state is another store's", disk.StateFile, swap(disk.StateFile), holdfast.ErrCorrupt},
 		{"the state is gone", disk.StateFile, func(t *testing.T, dir string) {
 			mustDo(t, os.Remove(filepath.Join(dir, disk.NamespaceDir, disk.StateFile)))
-		}, ErrCorrupt},
+		}, holdfast.ErrCorrupt},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "store")
-			o, w := watched(t)
-			s, err := Create(t.Context(), dir, o)
+			o, w := storetest.Watched(t)
+			s, err := holdfast.Create(t.Context(), dir, o)
 			mustDo(t, err)
 			defer s.Close()
-			reader, err := OpenReadOnly(t.Context(), dir, o)
+			reader, err := holdfast.OpenReadOnly(t.Context(), dir, o)
 			mustDo(t, err)
 			defer reader.Close()
 			mustEnqueue(t, s, "mail", small("a"))
 
 			c.do(t, dir)
-			before := treeOf(t, filepath.Dir(dir))
+			before := storetest.TreeOf(t, filepath.Dir(dir))
 			w.Arm(faultfs.Plan{})
 			for i := range 2 {
 				_, err := s.Enqueue(t.Context(), "mail", small("b"))
-				wantError(t, "enqueue", err, c.want, c.names)
+				storetest.WantError(t, "enqueue", err, c.want, c.names)
 				_, err = s.Claim(t.Context(), "mail", queue.ClaimOptions{})
-				wantError(t, "claim", err, c.want, c.names)
+				storetest.WantError(t, "claim", err, c.want, c.names)
 				_, err = reader.Status(t.Context(), queue.StatusOptions{})
-				wantError(t, "status", err, c.want, c.names)
+				storetest.WantError(t, "status", err, c.want, c.names)
 				if t.Failed() {
 					t.Fatalf("in round %d", i)
 				}
 			}
-			if n := w.Count(writeOps...); n > 0 {
+			if n := w.Count(storetest.WriteOps...); n > 0 {
 				t.Errorf("%d write operations:\n%s", n, w.Trace())
 			}
-			unchanged(t, filepath.Dir(dir), before)
+			storetest.Unchanged(t, filepath.Dir(dir), before)
 		})
 	}
 }
@@ -153,62 +156,62 @@ func TestReplacedWhileOpen(t *testing.T) {
 // Any change to state.json invalidates the cached state.
 func TestChangedStateIsDetected(t *testing.T) {
 	// later returns the state after one more enqueue.
-	later := func(t *testing.T, s *Store) []byte {
-		other, err := Open(t.Context(), copyStore(t, s.Dir()), nil)
+	later := func(t *testing.T, s *holdfast.Store) []byte {
+		other, err := holdfast.Open(t.Context(), storetest.CopyStore(t, s.Dir()), nil)
 		mustDo(t, err)
 		defer other.Close()
 		mustEnqueue(t, other, "mail", small("b"))
-		return stateTextOf(t, other.Dir())
+		return storetest.StateTextOf(t, other.Dir())
 	}
 	for _, c := range []struct {
 		name   string
-		change func(t *testing.T, path string, s *Store)
-		check  func(t *testing.T, s *Store)
+		change func(t *testing.T, path string, s *holdfast.Store)
+		check  func(t *testing.T, s *holdfast.Store)
 	}{
-		{"by rename", func(t *testing.T, path string, s *Store) {
+		{"by rename", func(t *testing.T, path string, s *holdfast.Store) {
 			mustDo(t, os.WriteFile(path+".new", later(t, s), 0o600), os.Rename(path+".new", path))
 		}, pendingAre(2)},
-		{"in place", func(t *testing.T, path string, s *Store) {
+		{"in place", func(t *testing.T, path string, s *holdfast.Store) {
 			mustDo(t, os.WriteFile(path, later(t, s), 0o600))
 		}, pendingAre(2)},
-		{"in place, other revision", func(t *testing.T, path string, s *Store) {
-			text := bytes.Replace(mustRead(t, path), []byte(`"revision":"2"`), []byte(`"revision":"8"`), 1)
+		{"in place, other revision", func(t *testing.T, path string, s *holdfast.Store) {
+			text := bytes.Replace(storetest.MustRead(t, path), []byte(`"revision":"2"`), []byte(`"revision":"8"`), 1)
 			text = []byte(disktest.WithValidSum(string(text)))
 			mustDo(t, os.WriteFile(path, text, 0o600))
-		}, func(t *testing.T, s *Store) {
+		}, func(t *testing.T, s *holdfast.Store) {
 			st, err := s.Status(t.Context(), queue.StatusOptions{})
 			if err != nil || st.Revision != 8 {
 				t.Errorf("revision %d, %v; want 8", st.Revision, err)
 			}
 		}},
-		{"by rename, same bytes", func(t *testing.T, path string, s *Store) {
-			mustDo(t, os.WriteFile(path+".new", mustRead(t, path), 0o600), os.Rename(path+".new", path))
+		{"by rename, same bytes", func(t *testing.T, path string, s *holdfast.Store) {
+			mustDo(t, os.WriteFile(path+".new", storetest.MustRead(t, path), 0o600), os.Rename(path+".new", path))
 		}, pendingAre(1)},
-		{"truncated in place", func(t *testing.T, path string, s *Store) {
+		{"truncated in place", func(t *testing.T, path string, s *holdfast.Store) {
 			mustDo(t, os.Truncate(path, 300))
-		}, func(t *testing.T, s *Store) {
+		}, func(t *testing.T, s *holdfast.Store) {
 			_, err := s.Status(t.Context(), queue.StatusOptions{})
-			wantError(t, "status", err, ErrCorrupt, disk.StateFile)
+			storetest.WantError(t, "status", err, holdfast.ErrCorrupt, disk.StateFile)
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "store")
-			s, err := Create(t.Context(), dir, nil)
+			s, err := holdfast.Create(t.Context(), dir, nil)
 			mustDo(t, err)
 			defer s.Close()
 			mustEnqueue(t, s, "mail", small("a"))
-			parses := s.session.Stats.Parses.Load()
+			parses := storetest.Inside(s).Session.Stats.Parses.Load()
 			c.change(t, filepath.Join(dir, disk.NamespaceDir, disk.StateFile), s)
 			c.check(t, s)
-			if got := s.session.Stats.Parses.Load() - parses; got != 1 {
+			if got := storetest.Inside(s).Session.Stats.Parses.Load() - parses; got != 1 {
 				t.Errorf("the changed file was parsed %d times, want once", got)
 			}
 		})
 	}
 }
 
-func pendingAre(n uint64) func(t *testing.T, s *Store) {
-	return func(t *testing.T, s *Store) {
+func pendingAre(n uint64) func(t *testing.T, s *holdfast.Store) {
+	return func(t *testing.T, s *holdfast.Store) {
 		t.Helper()
 		st, err := s.Status(t.Context(), queue.StatusOptions{Queues: []string{"mail"}})
 		if err != nil || st.Queues["mail"].Pending != n {
@@ -224,14 +227,14 @@ func TestNoFlock(t *testing.T) {
 			unsupported(t, func(d *simfs.Disk) { d.SetLockError(errno) }, errno, true)
 
 			// An open store fails until flock works again.
-			d, s := simStore(t, nil)
+			d, s := storetest.SimStore(t, nil)
 			mustEnqueue(t, s, "mail", small("a"))
 			before := d.Tree()
 			d.SetLockError(errno)
 			for _, write := range writeCalls[:4] {
-				wantError(t, write.name, write.do(t.Context(), s), ErrFilesystem, "flock")
+				storetest.WantError(t, write.name, write.do(t.Context(), s), holdfast.ErrFilesystem, "flock")
 			}
-			wantError(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), ErrFilesystem, "flock")
+			storetest.WantError(t, "status", second(s.Status(t.Context(), queue.StatusOptions{})), holdfast.ErrFilesystem, "flock")
 			if after := d.Tree(); after != before {
 				t.Errorf("changed:\n%s", after)
 			}
@@ -258,20 +261,20 @@ func TestNetworkFilesystem(t *testing.T) {
 func unsupported(t *testing.T, lack func(*simfs.Disk), errno error, readOnlyToo bool) {
 	type opener struct {
 		name string
-		do   func(context.Context, string, *Options) (*Store, error)
+		do   func(context.Context, string, *holdfast.Options) (*holdfast.Store, error)
 	}
-	openers := []opener{{"Create", Create}, {"ResumeCreate", ResumeCreate}, {"Open", Open}, {"OpenOrCreate", OpenOrCreate}}
+	openers := []opener{{"Create", holdfast.Create}, {"ResumeCreate", holdfast.ResumeCreate}, {"Open", holdfast.Open}, {"OpenOrCreate", holdfast.OpenOrCreate}}
 	if readOnlyToo {
-		openers = append(openers, opener{"OpenReadOnly", OpenReadOnly})
+		openers = append(openers, opener{"OpenReadOnly", holdfast.OpenReadOnly})
 	}
 	for _, otherDir := range []string{"nothing", "an empty root", "a store"} {
 		for _, w := range openers {
-			d := newDisk()
+			d := storetest.NewDisk()
 			switch otherDir {
 			case "an empty root":
 				d.MkdirAll(simDir)
 			case "a store":
-				s := simCreate(t, d, nil)
+				s := storetest.SimCreate(t, d, nil)
 				mustEnqueue(t, s, "mail", small("a"))
 				s.Close()
 			}
@@ -282,14 +285,14 @@ func unsupported(t *testing.T, lack func(*simfs.Disk), errno error, readOnlyToo 
 			before := d.Tree()
 			lack(d)
 			p := d.Process()
-			s, err := w.do(t.Context(), simDir, &Options{fs: p})
+			s, err := w.do(t.Context(), simDir, storetest.Options(seam.Options{FS: p}))
 			switch {
 			case err == nil:
 				t.Errorf("%s on %s: no error", w.name, otherDir)
 				s.Close()
-			case opens && otherDir == "an empty root" && errors.Is(err, ErrNoStore):
-			case !errors.Is(err, ErrFilesystem), errno != nil && !errors.Is(err, errno):
-				t.Errorf("%s on %s: %v; want %v and %v", w.name, otherDir, err, ErrFilesystem, errno)
+			case opens && otherDir == "an empty root" && errors.Is(err, holdfast.ErrNoStore):
+			case !errors.Is(err, holdfast.ErrFilesystem), errno != nil && !errors.Is(err, errno):
+				t.Errorf("%s on %s: %v; want %v and %v", w.name, otherDir, err, holdfast.ErrFilesystem, errno)
 			}
 			if after := d.Tree(); after != before {
 				t.Errorf("%s on %s left\n%swant\n%s", w.name, otherDir, after, before)

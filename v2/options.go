@@ -3,14 +3,11 @@
 package holdfast
 
 import (
-	"io"
 	"time"
 
-	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
-	"example.com/holdfast/v2/internal/index"
-	"example.com/holdfast/v2/internal/liveness"
+	"example.com/holdfast/v2/internal/seam"
 )
 
 // Defaults of Options.
@@ -54,19 +51,7 @@ type Options struct {
 	// wait until the context ends.
 	ReadLockTimeout time.Duration
 
-	// The rest is set only by tests.
-	fs    fsguard.FS // nil: the operating system
-	clock clock      // nil: the system's
-	rand  io.Reader  // nil: the system's
-
-	index   index.Config // zero: index.DefaultConfig
-	pollOff bool         // waiters rely on filesystem events alone
-
-	minReserve int64 // smallest size of a reserve file; zero: minReserveFile
-
-	batchDelay time.Duration // see groupcommit.New
-
-	holders *liveness.Registry // nil: this process's; another one simulates another process
+	seam seam.Options // set only by tests
 }
 
 // OnDeadOwner says what a process does when the last owner of the transfer lock

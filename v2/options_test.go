@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"errors"
@@ -17,18 +17,22 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
-	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // rerunInChild reruns the current test in a child with extra environment
 // variables.
 func rerunInChild(t *testing.T, dir string, env ...string) string {
 	t.Helper()
-	sandbox.StartsProcess(t)
+	testrun.StartsProcess(t)
 	exe, err := os.Executable()
 	mustDo(t, err)
 	cmd := exec.CommandContext(t.Context(), exe, "-test.run=^"+t.Name()+"$", "-test.v")
@@ -49,41 +53,41 @@ func TestOptions(t *testing.T) {
 	home := t.TempDir()
 	for _, c := range []struct {
 		name  string
-		o     *Options
+		o     *holdfast.Options
 		names string // expected in the error; empty for success
 	}{
 		{"nil", nil, ""},
-		{"zero", &Options{}, ""},
-		{"all set", &Options{MaxPayloadBytes: 1, MaxPayloadDepth: 1, MinFreeBytes: 1, AllowUnsafeRoot: true, OnDeadOwner: AutoRecover, ReadLockTimeout: time.Second}, ""},
-		{"no floor", &Options{MinFreeBytes: -1}, ""},
-		{"maximum values", &Options{MaxPayloadBytes: math.MaxInt, MaxPayloadDepth: math.MaxInt, ReadLockTimeout: math.MaxInt64}, ""},
-		{"payload bytes", &Options{MaxPayloadBytes: -1}, "MaxPayloadBytes"},
-		{"payload depth", &Options{MaxPayloadDepth: -1}, "MaxPayloadDepth"},
-		{"read lock timeout", &Options{ReadLockTimeout: -1}, "ReadLockTimeout"},
-		{"on dead owner", &Options{OnDeadOwner: "guess"}, `"guess"`},
-		{"on dead owner in upper case", &Options{OnDeadOwner: "Stop"}, `"Stop"`},
+		{"zero", &holdfast.Options{}, ""},
+		{"all set", &holdfast.Options{MaxPayloadBytes: 1, MaxPayloadDepth: 1, MinFreeBytes: 1, AllowUnsafeRoot: true, OnDeadOwner: holdfast.AutoRecover, ReadLockTimeout: time.Second}, ""},
+		{"no floor", &holdfast.Options{MinFreeBytes: -1}, ""},
+		{"maximum values", &holdfast.Options{MaxPayloadBytes: math.MaxInt, MaxPayloadDepth: math.MaxInt, ReadLockTimeout: math.MaxInt64}, ""},
+		{"payload bytes", &holdfast.Options{MaxPayloadBytes: -1}, "MaxPayloadBytes"},
+		{"payload depth", &holdfast.Options{MaxPayloadDepth: -1}, "MaxPayloadDepth"},
+		{"read lock timeout", &holdfast.Options{ReadLockTimeout: -1}, "ReadLockTimeout"},
+		{"on dead owner", &holdfast.Options{OnDeadOwner: "guess"}, `"guess"`},
+		{"on dead owner in upper case", &holdfast.Options{OnDeadOwner: "Stop"}, `"Stop"`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := filepath.Join(home, strings.ReplaceAll(c.name, " ", "-"))
-			s, err := Create(t.Context(), dir, c.o)
+			s, err := holdfast.Create(t.Context(), dir, c.o)
 			if c.names != "" {
-				wantError(t, "create", err, queue.ErrInvalid, c.names)
+				storetest.WantError(t, "create", err, queue.ErrInvalid, c.names)
 				if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) {
 					t.Errorf("a refused create left %s: %v", dir, err)
 				}
-				_, err = Open(t.Context(), dir, c.o)
-				wantError(t, "open", err, queue.ErrInvalid, c.names)
+				_, err = holdfast.Open(t.Context(), dir, c.o)
+				storetest.WantError(t, "open", err, queue.ErrInvalid, c.names)
 				return
 			}
 			mustDo(t, err)
 			defer s.Close()
 			mustEnqueue(t, s, "mail", queue.Message{ID: "a", Payload: []byte("1")})
-			other, err := Open(t.Context(), dir, c.o)
+			other, err := holdfast.Open(t.Context(), dir, c.o)
 			mustDo(t, err)
 			defer other.Close()
 			pendingAre(1)(t, other)
 			set, err := other.Settings(t.Context())
-			want := Stop
+			want := holdfast.Stop
 			if c.o != nil && c.o.OnDeadOwner != "" {
 				want = c.o.OnDeadOwner
 			}
@@ -95,11 +99,11 @@ func TestOptions(t *testing.T) {
 }
 
 func TestOptionsAreCopied(t *testing.T) {
-	o := &Options{}
-	s, err := Create(t.Context(), filepath.Join(t.TempDir(), "store"), o)
+	o := &holdfast.Options{}
+	s, err := holdfast.Create(t.Context(), filepath.Join(t.TempDir(), "store"), o)
 	mustDo(t, err)
 	defer s.Close()
-	if *o != (Options{}) {
+	if *o != (holdfast.Options{}) {
 		t.Errorf("the caller's options became %+v", o)
 	}
 	o.MaxPayloadBytes = 1
@@ -111,19 +115,19 @@ func TestNoHomeOrTempDir(t *testing.T) {
 	t.Parallel()
 	if dir := os.Getenv("HOLDFAST_TEST_DIR"); dir != "" { // the child
 		w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
-		s, err := Create(t.Context(), dir, &Options{fs: w, OnDeadOwner: AutoRecover})
+		s, err := holdfast.Create(t.Context(), dir, storetest.WithSeams(holdfast.Options{OnDeadOwner: holdfast.AutoRecover}, seam.Options{FS: w}))
 		mustDo(t, err)
 		mustEnqueue(t, s, "mail", small("a"), small("b"))
 		d := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 2})
 		mustDo(t, s.Ack(t.Context(), d[0].Receipt))
-		writeOwnerRecord(t, dir, disk.EncodeOwner(Owner{Token: namedToken("dead").String(), Host: "localhost"}))
+		writeOwnerRecord(t, dir, disk.EncodeOwner(holdfast.Owner{Token: storetest.NamedToken("dead").String(), Host: "localhost"}))
 		mustDo(t, s.Release(t.Context(), d[1].Receipt, queue.ReleaseOptions{}), s.Close())
 		for _, e := range w.Events() {
 			if e.Op == fsguard.OpOpenRoot && e.Path != dir && e.Path != filepath.Dir(dir) {
 				t.Errorf("opened %s", e.Path)
 			}
 		}
-		mustVerify(t, dir)
+		storetest.MustVerify(t, dir)
 		return
 	}
 	for _, c := range []struct {
@@ -137,14 +141,14 @@ func TestNoHomeOrTempDir(t *testing.T) {
 	} {
 		home, parent := t.TempDir(), t.TempDir()
 		mustDo(t, os.Mkdir(home+"/ro", 0o500))
-		before := treeOf(t, home)
+		before := storetest.TreeOf(t, home)
 		dir := filepath.Join(parent, "store")
 		rerunInChild(t, home, append(c.env(home), "HOLDFAST_TEST_DIR="+dir)...)
-		unchanged(t, home, before)
+		storetest.Unchanged(t, home, before)
 		if names, err := os.ReadDir(parent); err != nil || len(names) != 1 {
 			t.Errorf("%s: found %v next to the store, %v", c.name, names, err)
 		}
-		mustVerify(t, dir)
+		storetest.MustVerify(t, dir)
 	}
 }
 
@@ -157,9 +161,9 @@ func writeOwnerRecord(t testing.TB, dir string, record []byte) {
 	mustDo(t, err, f.Close())
 }
 
-type manualClock struct{ instant }
+type manualClock struct{ core.Instant }
 
-func (c *manualClock) Now() instant { return c.instant }
+func (c *manualClock) Now() core.Instant { return c.Instant }
 
 // Directories have mode 0700 and files 0600, for any umask and parent mode.
 func TestFileModes(t *testing.T) {
@@ -205,13 +209,13 @@ func checkModes(t *testing.T, dir string) {
 	}
 	// Check the modes before each write and fsync.
 	watch := faultfs.FailMatching(func(op fsguard.Op, _ string) bool {
-		if slices.Contains(writeOps, op) || op == fsguard.OpSync {
+		if slices.Contains(storetest.WriteOps, op) || op == fsguard.OpSync {
 			checkTree(true)
 		}
 		return false
 	}, nil, 0)
 	w := faultfs.Wrap(fsguard.OS(), watch)
-	s, err := Create(t.Context(), dir, &Options{fs: w})
+	s, err := holdfast.Create(t.Context(), dir, storetest.Options(seam.Options{FS: w}))
 	mustDo(t, err)
 	for i := range 5 {
 		mustEnqueue(t, s, "mail", small(fmt.Sprint(i)))
@@ -225,5 +229,5 @@ func checkModes(t *testing.T, dir string) {
 	}
 	mustDo(t, s.Close())
 	checkTree(true)
-	mustVerify(t, dir)
+	storetest.MustVerify(t, dir)
 }

@@ -1,11 +1,10 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,7 +15,10 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // Every write happens under the exclusive lock with the owner record set, also
@@ -24,12 +26,12 @@ import (
 func TestWritesHoldExclusiveLock(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		set  Settings
+		set  holdfast.Settings
 		dead bool // an owner has died
-		do   func(t *testing.T, s *Store) error
+		do   func(t *testing.T, s *holdfast.Store) error
 	}{
-		{"enqueue", Settings{OnDeadOwner: Stop}, false, func(t *testing.T, s *Store) error { return second(s.Enqueue(t.Context(), "mail", small("a"))) }},
-		{"read with AutoRecover", Settings{OnDeadOwner: AutoRecover}, true, func(t *testing.T, s *Store) error {
+		{"enqueue", holdfast.Settings{OnDeadOwner: holdfast.Stop}, false, func(t *testing.T, s *holdfast.Store) error { return second(s.Enqueue(t.Context(), "mail", small("a"))) }},
+		{"read with AutoRecover", holdfast.Settings{OnDeadOwner: holdfast.AutoRecover}, true, func(t *testing.T, s *holdfast.Store) error {
 			return second(s.Status(t.Context(), queue.StatusOptions{}))
 		}},
 	} {
@@ -37,7 +39,7 @@ func TestWritesHoldExclusiveLock(t *testing.T) {
 			d, s, w := wrappedSimStore(t)
 			mustDo(t, s.Set(t.Context(), tt.set))
 			if tt.dead {
-				setDeadOwner(d)
+				storetest.SetDeadOwner(d)
 			}
 			lock, err := simSpace(t, d).Open(disk.LockFile)
 			mustDo(t, err)
@@ -74,7 +76,7 @@ func TestFailedUnlock(t *testing.T) {
 		return op == fsguard.OpUnlock && path == filepath.Join(disk.NamespaceDir, disk.LockFile)
 	}, syscall.EIO, 1))
 	mustEnqueue(t, s, "mail", small("a"))
-	waitIdle(s)
+	storetest.WaitIdle(s)
 	lock, err := simSpace(t, d).Open(disk.LockFile)
 	mustDo(t, err)
 	if free, err := lock.TryLock(fsguard.Exclusive); err != nil || !free {
@@ -100,12 +102,12 @@ func TestRecordThatCouldNotBeBlanked(t *testing.T) {
 		w.Arm(faultfs.FailMatching(lockWrite(2), syscall.EIO, 1))
 		mustEnqueue(t, s, "mail", small("a"))
 		w.Arm(faultfs.Plan{})
-		waitIdle(s)
+		storetest.WaitIdle(s)
 		if others {
-			setDeadOwner(d)
+			storetest.SetDeadOwner(d)
 		}
 		_, err := s.Enqueue(t.Context(), "mail", small("b"))
-		if others != errors.Is(err, ErrStaleLock) || !others && err != nil {
+		if others != errors.Is(err, holdfast.ErrStaleLock) || !others && err != nil {
 			t.Errorf("foreign owner record %v: %v", others, err)
 		}
 	}
@@ -134,12 +136,12 @@ func TestFailedOwnerWriteIsCleared(t *testing.T) {
 // A handle with an uncertain commit does not recover another owner's record.
 func TestDeadOwnerAfterUncertainCommit(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
-	w.Arm(faultfs.FailMatching(lastSync(), syscall.EIO, 1))
+	w.Arm(faultfs.FailMatching(storetest.LastSync(), syscall.EIO, 1))
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); !errors.Is(err, queue.ErrUncertain) {
 		t.Fatal(err)
 	}
-	setDeadOwner(d)
-	if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, ErrStaleLock) {
+	storetest.SetDeadOwner(d)
+	if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, holdfast.ErrStaleLock) {
 		t.Errorf("with a foreign owner record: %v, want ErrStaleLock", err)
 	}
 }
@@ -148,17 +150,17 @@ func TestDeadOwnerAfterUncertainCommit(t *testing.T) {
 // resolves it.
 func TestUncertainRecovery(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
-	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
-	d.WriteRaw(inSim(disk.LockFile), disk.EncodeOwner(dead))
-	w.Arm(faultfs.FailMatching(lastSync(), syscall.EIO, 1))
+	dead := disk.NewOwner(disk.Token{7}, storetest.SimClock.At)
+	d.WriteRaw(storetest.InSim(disk.LockFile), disk.EncodeOwner(dead))
+	w.Arm(faultfs.FailMatching(storetest.LastSync(), syscall.EIO, 1))
 	if _, err := s.Recover(t.Context()); !errors.Is(err, queue.ErrUncertain) && !errors.Is(err, syscall.EIO) {
 		t.Fatal(err)
 	}
 	w.Arm(faultfs.Plan{})
-	other, err := Open(t.Context(), simDir, crashOptions(d.Process()))
+	other, err := holdfast.Open(t.Context(), simDir, storetest.SimOptions(d.Process()))
 	mustDo(t, err)
 	defer other.Close()
-	st, err := other.Inspect(t.Context(), InspectOptions{})
+	st, err := other.Inspect(t.Context(), holdfast.InspectOptions{})
 	if err != nil || st.Owner == nil || st.Owner.Token != dead.Token || !st.Owner.Uncertain {
 		t.Errorf("another process sees %+v, %v; want the dead owner's record, uncertain", st.Owner, err)
 	}
@@ -168,13 +170,13 @@ func TestUncertainRecovery(t *testing.T) {
 // A failed recovery keeps the dead owner's record.
 func TestFailedRecovery(t *testing.T) {
 	d, s, w := wrappedSimStore(t)
-	dead := disk.NewOwner(disk.Token{7}, crashClock.at)
-	d.WriteRaw(inSim(disk.LockFile), disk.EncodeOwner(dead))
-	w.Arm(faultfs.FailMatching(isStateSync, syscall.EIO, 1))
+	dead := disk.NewOwner(disk.Token{7}, storetest.SimClock.At)
+	d.WriteRaw(storetest.InSim(disk.LockFile), disk.EncodeOwner(dead))
+	w.Arm(faultfs.FailMatching(storetest.IsStateSync, syscall.EIO, 1))
 	if _, err := s.Recover(t.Context()); !errors.Is(err, syscall.EIO) || errors.Is(err, queue.ErrUncertain) {
 		t.Fatal(err)
 	}
-	var stale *StaleLockError
+	var stale *holdfast.StaleLockError
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); !errors.As(err, &stale) || stale.Owner.Token != dead.Token {
 		t.Errorf("after it: %v, want the dead owner's record", err)
 	}
@@ -187,7 +189,7 @@ func TestFailedRecovery(t *testing.T) {
 func TestOwnerRecordRequiresRecovery(t *testing.T) {
 	t.Parallel()
 	tok := disk.Token{1, 2, 3}
-	now := systemClock{}.Now()
+	now := seam.SystemClock{}.Now()
 	owner := func(pid int, uncertain bool) string {
 		o := disk.NewOwner(tok, now)
 		o.PID, o.Uncertain = pid, uncertain
@@ -205,67 +207,42 @@ func TestOwnerRecordRequiresRecovery(t *testing.T) {
 		"zeros":                      strings.Repeat("\x00", disk.RecordSize),
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, consent := range []OnDeadOwner{Stop, AutoRecover} {
-				s, dir := newTestStore(t, &Options{OnDeadOwner: consent})
+			for _, consent := range []holdfast.OnDeadOwner{holdfast.Stop, holdfast.AutoRecover} {
+				s, dir := storetest.New(t, &holdfast.Options{OnDeadOwner: consent})
 				ctx := t.Context()
 				mustDo(t, second(s.Enqueue(ctx, "mail", small("before"))))
-				lock := openLock(t, dir)
-				mustDo(t, os.WriteFile(lock.file.Name(), []byte(record), 0o600))
+				lock := storetest.OpenLock(t, dir)
+				mustDo(t, os.WriteFile(lock.File.Name(), []byte(record), 0o600))
 				want, _ := disk.DecodeOwner([]byte(record))
-				if consent == Stop {
-					mustStop(t, s, lock, want)
+				if consent == holdfast.Stop {
+					storetest.MustStop(t, s, lock, want)
 					if r, err := s.Recover(ctx); err != nil || r.Owner == nil || *r.Owner != want {
 						t.Fatalf("recover: %+v %v", r, err)
 					}
 				}
 				// With AutoRecover, this read performs the recovery.
-				if st, err := s.Inspect(ctx, InspectOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
+				if st, err := s.Inspect(ctx, holdfast.InspectOptions{}); err != nil || !st.Confirmed || st.Owner != nil || st.Queues["mail"].Ready != 1 {
 					t.Fatalf("status: %+v %v", st, err)
 				}
 				mustDo(t, second(s.Enqueue(ctx, "mail", small("after"))))
-				if lock.record(t) != disk.BlankRecord {
-					t.Errorf("the record is %q", lock.record(t))
+				if lock.Record(t) != disk.BlankRecord {
+					t.Errorf("the record is %q", lock.Record(t))
 				}
-				if s.session.Cached.State.Recoveries != 1 {
-					t.Errorf("%d recoveries were counted", s.session.Cached.State.Recoveries)
+				if storetest.Inside(s).Session.Cached.State.Recoveries != 1 {
+					t.Errorf("%d recoveries were counted", storetest.Inside(s).Session.Cached.State.Recoveries)
 				}
 			}
 		})
 	}
 }
 
-// mustStop checks that writes fail, that reads report owner want, and that the
-// record stays.
-func mustStop(t *testing.T, s *Store, lock externalLock, want Owner) {
-	t.Helper()
-	ctx := t.Context()
-	record := lock.record(t)
-	for range 2 {
-		_, err := s.Enqueue(ctx, "mail", small("x"))
-		var stale *StaleLockError
-		if !errors.Is(err, ErrStaleLock) || !errors.As(err, &stale) || stale.Owner != want {
-			t.Fatalf("enqueue: %v, want the owner %+v", err, want)
-		}
-		if want.Token != "" && (!strings.Contains(err.Error(), fmt.Sprint(want.PID)) || !strings.Contains(err.Error(), want.Since.Format("15:04:05"))) {
-			t.Errorf("%q does not name the owner and its start time", err)
-		}
-	}
-	st, err := s.Inspect(ctx, InspectOptions{Queues: []string{"nothing"}})
-	if err != nil || st.Confirmed || st.Complete() || st.Owner == nil || *st.Owner != want {
-		t.Errorf("status: %+v %v", st, err)
-	}
-	if got := lock.record(t); got != record {
-		t.Errorf("the record %q has become %q", record, got)
-	}
-}
-
 // Even AutoRecover waits for an owner that still holds the lock.
 func TestOwnerRecordOfLiveProcess(t *testing.T) {
-	s, dir := newTestStore(t, &Options{OnDeadOwner: AutoRecover})
-	lock := openLock(t, dir)
-	lock.lock(t)
-	mustDo(t, second(lock.file.WriteAt(disk.EncodeOwner(disk.NewOwner(disk.Token{9}, systemClock{}.Now())), 0)))
-	before := lock.record(t)
+	s, dir := storetest.New(t, &holdfast.Options{OnDeadOwner: holdfast.AutoRecover})
+	lock := storetest.OpenLock(t, dir)
+	lock.Lock(t)
+	mustDo(t, second(lock.File.WriteAt(disk.EncodeOwner(disk.NewOwner(disk.Token{9}, seam.SystemClock{}.Now())), 0)))
+	before := lock.Record(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
 	_, err := s.Enqueue(ctx, "mail", small("a"))
@@ -273,10 +250,10 @@ func TestOwnerRecordOfLiveProcess(t *testing.T) {
 	if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(recovered, context.DeadlineExceeded) {
 		t.Errorf("enqueue: %v, recover: %v", err, recovered)
 	}
-	if got := lock.record(t); got != before {
+	if got := lock.Record(t); got != before {
 		t.Errorf("the record is now %q", got)
 	}
-	lock.unlock(t) // simulates the owner's death
+	lock.Unlock(t) // simulates the owner's death
 	if _, err := s.Enqueue(t.Context(), "mail", small("a")); err != nil {
 		t.Error(err)
 	}

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 
 	"example.com/holdfast/queue"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // storedPayloadFiles returns the content of every payload object, shortest
@@ -19,7 +20,7 @@ func storedPayloadFiles(t *testing.T, dir string) (contents []string) {
 	files, err := filepath.Glob(filepath.Join(dir, disk.NamespaceDir, disk.ObjectsDir, "*", disk.PayloadFile))
 	mustDo(t, err)
 	for _, file := range files {
-		contents = append(contents, string(mustRead(t, file)))
+		contents = append(contents, string(storetest.MustRead(t, file)))
 	}
 	slices.SortFunc(contents, func(a, b string) int { return len(a) - len(b) })
 	return contents
@@ -40,7 +41,7 @@ func TestPacking(t *testing.T) {
 		"one byte too many":      {append(slices.Clone(fifteen), rest+"1"), []string{rest + "1", array(fifteen)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, dir := newTestStore(t, nil)
+			s, dir := storetest.New(t, nil)
 			var batch []queue.Message
 			for i, p := range c.payloads { // IDs sort against the delivery order
 				batch = append(batch, queue.Message{ID: fmt.Sprint(99 - i), Payload: []byte(p)})
@@ -59,7 +60,7 @@ func TestPacking(t *testing.T) {
 }
 
 func TestPackingKeepsOnlyFinalPayloads(t *testing.T) {
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	mustEnqueue(t, s, "mail", small("a"), queue.Message{ID: "a", Payload: []byte("1"), IfExists: queue.Replace})
 	r := mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt
 	mustDo(t, second(s.Update(t.Context(), queue.ReplacePayloadChange{Receipt: r, Payload: []byte("22")},

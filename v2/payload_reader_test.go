@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"bytes"
@@ -16,13 +16,15 @@ import (
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // claimedPayloads returns a store with one large and two small claimed messages.
-func claimedPayloads(t *testing.T) (d *simfs.Disk, s *Store, w *faultfs.Wrapper, held map[string]queue.Delivery) {
-	d, s, w = simFixture(t, func(t testing.TB, _ *simfs.Disk, s *Store) {
-		mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: bigPayload}, small("a"), small("b"))
+func claimedPayloads(t *testing.T) (d *simfs.Disk, s *holdfast.Store, w *faultfs.Wrapper, held map[string]queue.Delivery) {
+	d, s, w = storetest.SimFixture(t, func(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
+		mustEnqueue(t, s, "mail", queue.Message{ID: "big", Payload: storetest.BigPayload}, small("a"), small("b"))
 	})
 	held = map[string]queue.Delivery{}
 	for _, d := range mustClaim(t, s, "mail", queue.ClaimOptions{Max: 3}) {
@@ -33,11 +35,15 @@ func claimedPayloads(t *testing.T) (d *simfs.Disk, s *Store, w *faultfs.Wrapper,
 
 // An open reader is not affected by changes to its message.
 func TestOpenPayload(t *testing.T) {
-	for name, around := range map[string]func(s *Store, r queue.Receipt) error{
-		"nothing":    func(s *Store, r queue.Receipt) error { return nil },
-		"superseded": func(s *Store, r queue.Receipt) error { return s.ReplacePayload(t.Context(), r, []byte(`"newer"`)) },
-		"acked":      func(s *Store, r queue.Receipt) error { return s.Ack(t.Context(), r) },
-		"released":   func(s *Store, r queue.Receipt) error { return s.Release(t.Context(), r, queue.ReleaseOptions{}) },
+	for name, around := range map[string]func(s *holdfast.Store, r queue.Receipt) error{
+		"nothing": func(s *holdfast.Store, r queue.Receipt) error { return nil },
+		"superseded": func(s *holdfast.Store, r queue.Receipt) error {
+			return s.ReplacePayload(t.Context(), r, []byte(`"newer"`))
+		},
+		"acked": func(s *holdfast.Store, r queue.Receipt) error { return s.Ack(t.Context(), r) },
+		"released": func(s *holdfast.Store, r queue.Receipt) error {
+			return s.Release(t.Context(), r, queue.ReleaseOptions{})
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, s, w, held := claimedPayloads(t)
@@ -49,7 +55,7 @@ func TestOpenPayload(t *testing.T) {
 				mustDo(t, err)
 				mustDo(t, around(s, held[id].Receipt))
 				if name == "acked" && id == "b" {
-					if r, err := s.Collect(t.Context(), CollectOptions{}); err != nil || r.Objects != 2 {
+					if r, err := s.Collect(t.Context(), holdfast.CollectOptions{}); err != nil || r.Objects != 2 {
 						t.Errorf("collect: %+v, %v", r, err)
 					}
 				}
@@ -93,15 +99,15 @@ func TestOpenPayloadDamaged(t *testing.T) {
 		text []byte
 		why  string
 	}{
-		"changed": {bytes.Replace(bigPayload, []byte("x"), []byte("y"), 1), "checksum"},
-		"short":   {bigPayload[:100], "ends after 100"},
+		"changed": {bytes.Replace(storetest.BigPayload, []byte("x"), []byte("y"), 1), "checksum"},
+		"short":   {storetest.BigPayload[:100], "ends after 100"},
 		"missing": {nil, "missing"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, s, _, held := claimedPayloads(t)
 			shown, err := s.Show(t.Context(), "mail", "big")
 			mustDo(t, err)
-			file := inSim(disk.ObjectsDir + "/" + shown[0].Location + "/" + disk.PayloadFile)
+			file := storetest.InSim(disk.ObjectsDir + "/" + shown[0].Location + "/" + disk.PayloadFile)
 			if d.Remove(file); c.text != nil {
 				d.WriteRaw(file, c.text)
 			}
@@ -142,8 +148,8 @@ func TestOpenPayloadReadError(t *testing.T) {
 // A payload that the same commit replaces has no object yet.
 func TestOpenPayloadInSameCommit(t *testing.T) {
 	d, s, _, held := claimedPayloads(t)
-	var p *PayloadReader
-	mustDo(t, inOneBatch(t, d, s,
+	var p *holdfast.PayloadReader
+	mustDo(t, storetest.InOneBatch(t, d, s,
 		func() error { return s.ReplacePayload(t.Context(), held["a"].Receipt, []byte(`"newer"`)) },
 		func() (err error) {
 			p, err = s.OpenPayload(t.Context(), held["a"].Receipt)

@@ -114,7 +114,7 @@ func (s *Store) unlockedView(h *disk.Handles) (*view, error) {
 func (s *Store) applyUnlocked(v *view, apply func(*view) error) error {
 	reader := &disk.PayloadReader{Objects: v.handles.Objects}
 	defer reader.Close()
-	s.begin(v, v.base.Commit, s.clock.Now(), reader)
+	s.begin(v, v.base.Commit, s.now(), reader)
 	return disk.IndexError(apply(v))
 }
 

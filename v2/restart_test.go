@@ -21,10 +21,11 @@ import (
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 func init() {
-	holdfast.Roles["example program"] = func(args []string) error {
+	roles["example program"] = func(args []string) error {
 		log.SetOutput(io.Discard)
 		// Each line of input lets one handler finish, so a kill always finds work
 		// in progress. The end of input lets all of them finish.
@@ -59,7 +60,7 @@ func TestExampleProgramSurvivesKills(t *testing.T) {
 		kills = 200
 	}
 	ctx, dir := t.Context(), filepath.Join(t.TempDir(), "store")
-	rng := rand.New(rand.NewPCG(holdfast.NewSeed(t), 0))
+	rng := rand.New(rand.NewPCG(storetest.NewSeed(t), 0))
 	store, err := holdfast.Create(ctx, dir, nil) // this handle never recovers
 	check(t, err)
 	defer store.Close()
@@ -132,7 +133,7 @@ func TestConsentAppliesToOneHandle(t *testing.T) {
 	check(t, err)
 	defer consenting.Close()
 	for range 2 {
-		check(t, holdfast.LeaveDeadOwner(dir))
+		check(t, storetest.LeaveDeadOwner(dir))
 		if err := strict.Pause(ctx, "mail"); !errors.Is(err, holdfast.ErrStaleLock) {
 			t.Fatalf("without consent: %v, want ErrStaleLock", err)
 		}

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"errors"
@@ -11,10 +11,12 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
-func (s Stats) minus(before Stats) Stats {
-	return Stats{
+func minus(s, before holdfast.Stats) holdfast.Stats {
+	return holdfast.Stats{
 		Calls: s.Calls - before.Calls, Rounds: s.Rounds - before.Rounds, LargestRound: s.LargestRound,
 		Commits: s.Commits - before.Commits, Retries: s.Retries - before.Retries, Uncertain: s.Uncertain - before.Uncertain,
 		LockWaits: s.LockWaits - before.LockWaits, Parses: s.Parses - before.Parses, Syncs: s.Syncs - before.Syncs,
@@ -25,7 +27,7 @@ func (s Stats) minus(before Stats) Stats {
 
 // TestStats checks the counters of each call against the recorded operations.
 func TestStats(t *testing.T) {
-	s, w := counted(t)
+	s, w := storetest.Counted(t)
 	ctx := t.Context()
 	var d queue.Delivery
 	revision := s.Stats().LastRevision
@@ -37,7 +39,7 @@ func TestStats(t *testing.T) {
 		payloads uint64 // minimum payload bytes written
 	}{
 		{"enqueue", func() error { _, err := s.Enqueue(ctx, "mail", small("a")); return err }, 1, 1, 10},
-		{"a batch of one object", func() error { _, err := s.EnqueueBatch(ctx, "mail", smalls(20)); return err }, 1, 1, 20 * 13},
+		{"a batch of one object", func() error { _, err := s.EnqueueBatch(ctx, "mail", storetest.Smalls(20)); return err }, 1, 1, 20 * 13},
 		{"status", func() error { _, err := s.Status(ctx, queue.StatusOptions{}); return err }, 0, 0, 0},
 		{"claim", func() error {
 			c, err := s.Claim(ctx, "mail", queue.ClaimOptions{WithoutHolder: true})
@@ -57,12 +59,12 @@ func TestStats(t *testing.T) {
 			before := s.Stats()
 			w.Arm(faultfs.Plan{})
 			mustDo(t, step.do())
-			got := s.Stats().minus(before)
+			got := minus(s.Stats(), before)
 			revision += step.commits
 			if (got.Syncs > 0) != (step.commits > 0) {
 				t.Errorf("%d syncs for %d commits", got.Syncs, step.commits)
 			}
-			want := Stats{
+			want := holdfast.Stats{
 				Calls: 1, Rounds: 1, LargestRound: 1, Commits: step.commits, Syncs: uint64(w.Syncs()), ObjectsMade: step.made,
 				LastRevision: got.LastRevision, BytesWritten: got.BytesWritten,
 			}
@@ -85,19 +87,19 @@ func TestStats(t *testing.T) {
 
 // A failed commit is not counted. An uncertain one adds a recovery commit.
 func TestStatsOfFailedCommits(t *testing.T) {
-	s, w := counted(t)
+	s, w := storetest.Counted(t)
 	mustEnqueue(t, s, "mail", small("a"))
-	other, err := Open(t.Context(), s.Dir(), nil)
+	other, err := holdfast.Open(t.Context(), s.Dir(), nil)
 	mustDo(t, err)
 	defer other.Close()
 	mustEnqueue(t, other, "mail", small("b"))
 	for _, c := range []struct {
 		name  string
 		match func(fsguard.Op, string) bool
-		want  Stats
+		want  holdfast.Stats
 	}{
-		{"before the commit point", isCommitPoint, Stats{Calls: 2, Rounds: 2, Commits: 1, Parses: 1}},
-		{"after the commit point", lastSync(), Stats{Calls: 2, Rounds: 2, Commits: 2, Uncertain: 1, Parses: 1}},
+		{"before the commit point", storetest.IsCommitPoint, holdfast.Stats{Calls: 2, Rounds: 2, Commits: 1, Parses: 1}},
+		{"after the commit point", storetest.LastSync(), holdfast.Stats{Calls: 2, Rounds: 2, Commits: 2, Uncertain: 1, Parses: 1}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			before := s.Stats()
@@ -107,8 +109,8 @@ func TestStatsOfFailedCommits(t *testing.T) {
 			}
 			w.Arm(faultfs.Plan{})
 			mustEnqueue(t, s, "mail", queue.Message{Payload: []byte("2")})
-			got := s.Stats().minus(before)
-			got = Stats{Calls: got.Calls, Rounds: got.Rounds, Commits: got.Commits, Uncertain: got.Uncertain, Parses: got.Parses}
+			got := minus(s.Stats(), before)
+			got = holdfast.Stats{Calls: got.Calls, Rounds: got.Rounds, Commits: got.Commits, Uncertain: got.Uncertain, Parses: got.Parses}
 			if got != c.want {
 				t.Errorf("got  %+v\nwant %+v", got, c.want)
 			}
@@ -118,14 +120,14 @@ func TestStatsOfFailedCommits(t *testing.T) {
 
 // ENOSPC counts as one retry of the batch.
 func TestStatsOfRetries(t *testing.T) {
-	s, w := counted(t)
+	s, w := storetest.Counted(t)
 	mustEnqueue(t, s, "mail", small("a"))
 	before := s.Stats()
 	w.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool { return op == fsguard.OpMkdir }, syscall.ENOSPC, 1))
 	if _, err := s.Enqueue(t.Context(), "mail", small("b")); !errors.Is(err, queue.ErrFull) {
 		t.Fatalf("got %v, want ErrFull", err)
 	}
-	if got := s.Stats().minus(before); got.Retries != 1 || got.Commits != 0 {
+	if got := minus(s.Stats(), before); got.Retries != 1 || got.Commits != 0 {
 		t.Errorf("%d retries and %d commits, want 1 and 0", got.Retries, got.Commits)
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/notify"
+	"example.com/holdfast/v2/internal/seam"
 )
 
 // Store is an open store. All methods are safe for concurrent use; any number of
@@ -34,7 +35,6 @@ type Store struct {
 	opts     Options
 	readOnly bool
 	fs       fsguard.FS
-	clock    clock
 	rand     io.Reader
 	id       disk.Token
 	wake     *notify.Notifier
@@ -67,12 +67,13 @@ func newStore(dir string, o *Options, readOnly bool) (*Store, error) {
 	if err := s.opts.fill(); err != nil {
 		return nil, err
 	}
-	s.fs, s.clock, s.rand = s.opts.fs, s.opts.clock, s.opts.rand
-	s.batcher = groupcommit.New[*call](&engine{Store: s}, s.opts.batchDelay)
-	s.wake = notify.New(s.fs, s.clock.Now, dir, s.opts.pollOff)
+	s.fs = s.opts.seam.FS
+	s.rand = s.opts.seam.Rand
+	s.batcher = groupcommit.New[*call](&engine{Store: s}, s.opts.seam.BatchDelay)
+	s.wake = notify.New(s.fs, s.now, dir, s.opts.seam.PollOff)
 	s.session = &disk.Session{Config: disk.Config{
 		FS: s.fs, Dir: dir, AllowUnsafe: s.opts.AllowUnsafeRoot, ReadOnly: readOnly, Rand: s.rand,
-		Index: s.opts.index, MinReserve: s.opts.minReserve, MinFreeBytes: s.opts.MinFreeBytes,
+		Index: s.opts.seam.Index, MinReserve: s.opts.seam.MinReserve, MinFreeBytes: s.opts.MinFreeBytes,
 		OnCommit: s.wake.Committed,
 	}}
 	s.operations = core.NewStore(backend{s}, s.opts.MaxPayloadBytes, s.opts.MaxPayloadDepth)
@@ -83,7 +84,7 @@ func (o *Options) fill() error {
 	if o.ReadLockTimeout < 0 {
 		return fmt.Errorf("ReadLockTimeout is negative: %w", queue.ErrInvalid)
 	}
-	o.index = cmp.Or(o.index, index.DefaultConfig)
+	o.seam.Index = cmp.Or(o.seam.Index, index.DefaultConfig)
 	if o.MaxPayloadBytes < 0 || o.MaxPayloadDepth < 0 {
 		return fmt.Errorf("MaxPayloadBytes or MaxPayloadDepth is negative: %w", queue.ErrInvalid)
 	}
@@ -99,20 +100,20 @@ func (o *Options) fill() error {
 	if o.OnDeadOwner == "" {
 		o.OnDeadOwner = Stop
 	}
-	if o.fs == nil {
-		o.fs = fsguard.OS()
+	if o.seam.FS == nil {
+		o.seam.FS = fsguard.OS()
 	}
-	if o.clock == nil {
-		o.clock = systemClock{}
+	if o.seam.Clock == nil {
+		o.seam.Clock = seam.SystemClock{}
 	}
-	if o.rand == nil {
-		o.rand = rand.Reader
+	if o.seam.Rand == nil {
+		o.seam.Rand = rand.Reader
 	}
-	if o.minReserve == 0 {
-		o.minReserve = disk.MinReserveFile
+	if o.seam.MinReserve == 0 {
+		o.seam.MinReserve = disk.MinReserveFile
 	}
-	if o.holders == nil {
-		o.holders = &processHolders
+	if o.seam.Holders == nil {
+		o.seam.Holders = &processHolders
 	}
 	return Settings{OnDeadOwner: o.OnDeadOwner}.Check()
 }
@@ -193,6 +194,8 @@ func incomplete(err error) bool {
 	}
 	return errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrNoStore)
 }
+
+func (s *Store) now() core.Instant { return s.opts.seam.Clock.Now() }
 
 // Dir returns the store's absolute directory.
 func (s *Store) Dir() string { return s.dir }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"fmt"
@@ -12,18 +12,21 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // TestSyncBudget checks the number and grouping of each call's fsyncs.
 func TestSyncBudget(t *testing.T) {
-	s, w := counted(t)
-	s.session.Index.BufferBytes = 1 << 20 // TestSyncBudgetOfCompaction covers flushes
+	s, w := storetest.Counted(t)
+	storetest.Inside(s).Session.Index.BufferBytes = 1 << 20 // TestSyncBudgetOfCompaction covers flushes
 	ctx := t.Context()
 	var d []queue.Delivery
-	imports, many := &Import{s: s, token: namedToken("import")}, make([]Imported, 30)
+	imports, many := s.ImportWith(storetest.NamedToken("import")), make([]holdfast.Imported, 30)
 	for i := range many {
-		many[i] = importedMessage(fmt.Sprint("v1-", i), ImportedState(i%3))
+		many[i] = storetest.ImportedMessage(fmt.Sprint("v1-", i), holdfast.ImportedState(i%3))
 	}
 	claim := func(n int) func() error {
 		return func() error {
@@ -40,7 +43,7 @@ func TestSyncBudget(t *testing.T) {
 		groups []int // syncs submitted together, in order
 	}{
 		{"enqueue", func() error { _, err := s.Enqueue(ctx, "mail", small("a")); return err }, withObject},
-		{"enqueue batch", func() error { _, err := s.EnqueueBatch(ctx, "mail", smalls(100)); return err }, withObject},
+		{"enqueue batch", func() error { _, err := s.EnqueueBatch(ctx, "mail", storetest.Smalls(100)); return err }, withObject},
 		{"enqueue refused", func() error { s.Enqueue(ctx, "mail", small("a")); return nil }, nil},
 		{"claim one", claim(1), one},
 		{"ack", func() error { return s.Ack(ctx, d[0].Receipt) }, one},
@@ -92,14 +95,14 @@ func TestSyncBudget(t *testing.T) {
 		{"import a batch", func() error { return second(imports.Add(ctx, many...)) }, withObject},
 		{"import it again", func() error { return second(imports.Add(ctx, many...)) }, nil},
 		{"import some more", func() error {
-			return second(imports.Add(ctx, append(many[:9:9], importedMessage("last", ImportedPending))...))
+			return second(imports.Add(ctx, append(many[:9:9], storetest.ImportedMessage("last", holdfast.ImportedPending))...))
 		}, withObject},
 		{"refused by the import", func() error { s.Claim(ctx, "old", queue.ClaimOptions{}); return nil }, nil},
 		{"close the import", func() error { return imports.Close(ctx) }, one},
 		{"close it again", func() error { return imports.Close(ctx) }, nil},
 		{"open the closed one", func() error { return second(s.OpenImport(ctx, "old", imports.Token())) }, nil},
 		{"open another", func() error {
-			imports.token = namedToken("another import")
+			imports.SetToken(storetest.NamedToken("another import"))
 			return second(s.OpenImport(ctx, "old", imports.Token()))
 		}, one},
 		{"abandon it", func() error { return imports.Abandon(ctx) }, one},
@@ -128,7 +131,7 @@ func syncGroups(w *faultfs.Wrapper) []int {
 
 // Each extra object costs two fsyncs: its file and its directory.
 func TestSyncBudgetOfSeveralObjects(t *testing.T) {
-	s, w := counted(t)
+	s, w := storetest.Counted(t)
 	big := queue.Message{ID: "big", Payload: []byte(`"` + strings.Repeat("x", disk.SmallPayload) + `"`)}
 	w.Arm(faultfs.Plan{})
 	mustDo(t, second(s.EnqueueBatch(t.Context(), "mail", []queue.Message{small("a"), big, small("b")})))
@@ -139,23 +142,23 @@ func TestSyncBudgetOfSeveralObjects(t *testing.T) {
 
 // A handle parses state.json only after another handle has committed.
 func TestUnchangedStateIsNotParsedAgain(t *testing.T) {
-	s, dir := newTestStore(t, nil)
-	other, err := Open(t.Context(), dir, nil)
+	s, dir := storetest.New(t, nil)
+	other, err := holdfast.Open(t.Context(), dir, nil)
 	mustDo(t, err)
 	defer other.Close()
-	before := s.session.Stats.Parses.Load()
+	before := storetest.Inside(s).Session.Stats.Parses.Load()
 	for i := range 20 {
 		mustDo(t, second(s.Enqueue(t.Context(), "mail", small(fmt.Sprint(i)))))
 		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 	}
-	if got := s.session.Stats.Parses.Load() - before; got != 0 {
+	if got := storetest.Inside(s).Session.Stats.Parses.Load() - before; got != 0 {
 		t.Errorf("%d parses over own commits, want 0", got)
 	}
 	mustDo(t, second(other.Enqueue(t.Context(), "mail", small("other"))))
 	for range 3 {
 		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 	}
-	if got := s.session.Stats.Parses.Load() - before; got != 1 {
+	if got := storetest.Inside(s).Session.Stats.Parses.Load() - before; got != 1 {
 		t.Errorf("%d parses after one foreign commit, want 1", got)
 	}
 }
@@ -163,9 +166,9 @@ func TestUnchangedStateIsNotParsedAgain(t *testing.T) {
 // Index objects are synced together with the other new files of their commit.
 func TestSyncBudgetOfCompaction(t *testing.T) {
 	w := faultfs.Wrap(fsguard.OS(), faultfs.Plan{})
-	s, _ := newTestStore(t, &Options{fs: w, index: alwaysCompact})
+	s, _ := storetest.New(t, storetest.Options(seam.Options{FS: w, Index: storetest.AlwaysCompact}))
 	w.Arm(faultfs.Plan{})
-	withSix(t, nil, s)
+	storetest.WithSix(t, nil, s)
 	n := int(s.Stats().IndexObjects)
 	if got, want := syncGroups(w), []int{4 + 2*n, 1}; n == 0 || !slices.Equal(got, want) {
 		t.Errorf("%d index objects: sync groups %v, want %v", n, got, want)

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"errors"
@@ -15,26 +15,28 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // An update that writes no payload works on a full disk.
 func TestUpdateSettlesOnAFullDisk(t *testing.T) {
-	f := newFullStore(t, Options{MinFreeBytes: -1})
-	f.disk.SetFree(0)
+	f := storetest.NewFullStore(t, holdfast.Options{MinFreeBytes: -1})
+	f.Disk.SetFree(0)
 	out, err := f.Update(t.Context(),
-		queue.ExtendChange{Receipt: f.held[0], Lease: time.Hour},
-		queue.AckChange{Receipt: f.held[1]},
-		queue.ReleaseChange{Receipt: f.held[2]},
-		queue.RetryChange{Receipt: f.held[3], Options: queue.RetryOptions{Cause: "no"}},
-		queue.FailChange{Receipt: f.held[4], Options: queue.FailOptions{Cause: "no"}},
-		queue.ReapChange{Receipt: f.held[5], MaxExpiries: 1},
+		queue.ExtendChange{Receipt: f.Held[0], Lease: time.Hour},
+		queue.AckChange{Receipt: f.Held[1]},
+		queue.ReleaseChange{Receipt: f.Held[2]},
+		queue.RetryChange{Receipt: f.Held[3], Options: queue.RetryOptions{Cause: "no"}},
+		queue.FailChange{Receipt: f.Held[4], Options: queue.FailOptions{Cause: "no"}},
+		queue.ReapChange{Receipt: f.Held[5], MaxExpiries: 1},
 		queue.PurgeChange{FailedName: "bad"},
 		queue.ClaimChange{Queue: "mail"},
 		queue.CursorChange{Queue: "mail", Cursor: "1"},
 	)
 	mustDo(t, err)
-	if out[4].Failed != f.held[4].ID || out[5].Returned.FailedName != f.held[5].ID {
+	if out[4].Failed != f.Held[4].ID || out[5].Returned.FailedName != f.Held[5].ID {
 		t.Errorf("outcomes %+v", out)
 	}
 	st, err := f.Status(t.Context(), queue.StatusOptions{})
@@ -56,21 +58,21 @@ var fullChanges = map[string]func(a queue.Receipt) queue.Change{
 func TestUpdateWithPayloadOnAFullDisk(t *testing.T) {
 	for _, name := range slices.Sorted(maps.Keys(fullChanges)) {
 		t.Run(name, func(t *testing.T) {
-			f := newFullStore(t, Options{MinFreeBytes: -1})
-			f.disk.SetFree(0)
-			before := f.disk.ReadRaw(inSim(disk.StateFile))
-			ack, other := queue.AckChange{Receipt: f.held[0]}, fullChanges[name](f.held[1])
+			f := storetest.NewFullStore(t, holdfast.Options{MinFreeBytes: -1})
+			f.Disk.SetFree(0)
+			before := f.Disk.ReadRaw(storetest.InSim(disk.StateFile))
+			ack, other := queue.AckChange{Receipt: f.Held[0]}, fullChanges[name](f.Held[1])
 			for _, changes := range [][]queue.Change{{other}, {ack, other}, {other, ack}} {
 				_, err := f.Update(t.Context(), changes...)
 				if !errors.Is(err, queue.ErrFull) || !errors.Is(err, syscall.ENOSPC) {
 					t.Errorf("%d changes: %v, want ErrFull", len(changes), err)
 				}
 			}
-			if after := f.disk.ReadRaw(inSim(disk.StateFile)); string(after) != string(before) || !f.hasReserve() {
-				t.Errorf("a refused update left a trace; reserve %v", f.hasReserve())
+			if after := f.Disk.ReadRaw(storetest.InSim(disk.StateFile)); string(after) != string(before) || !f.HasReserve() {
+				t.Errorf("a refused update left a trace; reserve %v", f.HasReserve())
 			}
 			mustDo(t, second(f.Update(t.Context(), ack)))
-			f.disk.SetFree(1 << 20)
+			f.Disk.SetFree(1 << 20)
 			mustEnqueue(t, f.Store, "mail", small("again"))
 			mustDo(t, second(f.Update(t.Context(), other)))
 		})
@@ -80,12 +82,12 @@ func TestUpdateWithPayloadOnAFullDisk(t *testing.T) {
 // An UncertainError from Update carries the outcome of every change.
 func TestUpdateUncertain(t *testing.T) {
 	_, s, w := wrappedSimStore(t)
-	mustEnqueue(t, s, "mail", smalls(6)...)
+	mustEnqueue(t, s, "mail", storetest.Smalls(6)...)
 	d := mustClaim(t, s, "mail", queue.ClaimOptions{Max: 5})
 	for i, id := range []string{"p", "q"} {
 		mustDo(t, second(s.Fail(t.Context(), d[i].Receipt, queue.FailOptions{As: id})))
 	}
-	w.Arm(faultfs.FailMatching(lastSync(), syscall.EIO, 1))
+	w.Arm(faultfs.FailMatching(storetest.LastSync(), syscall.EIO, 1))
 	_, err := s.Update(t.Context(),
 		queue.LoadChange{Queue: "mail", ID: "m005"},
 		queue.ReplacePayloadChange{Receipt: d[2].Receipt, Payload: []byte("2")},
@@ -118,7 +120,7 @@ func TestUpdateUncertain(t *testing.T) {
 
 // A damaged payload is an outcome of an update. A read error refuses the update.
 func TestUpdateLoadsBadPayload(t *testing.T) {
-	s, w := counted(t)
+	s, w := storetest.Counted(t)
 	ctx := t.Context()
 	mustEnqueue(t, s, "mail", small("a"), small("b"))
 	ack := queue.AckChange{Receipt: mustClaim(t, s, "mail", queue.ClaimOptions{})[0].Receipt}
@@ -127,9 +129,9 @@ func TestUpdateLoadsBadPayload(t *testing.T) {
 		w.Arm(faultfs.FailMatching(func(_ fsguard.Op, path string) bool { return strings.HasSuffix(path, disk.PayloadFile) }, errno, 1))
 	}
 	failPayload(syscall.EIO)
-	wantError(t, "unreadable", second(s.Update(ctx, ack, load)), syscall.EIO, disk.PayloadFile)
+	storetest.WantError(t, "unreadable", second(s.Update(ctx, ack, load)), syscall.EIO, disk.PayloadFile)
 	failPayload(syscall.ENOENT)
-	wantError(t, "second ack", second(s.Update(ctx, load, ack, ack)), queue.ErrGone, "mail")
+	storetest.WantError(t, "second ack", second(s.Update(ctx, load, ack, ack)), queue.ErrGone, "mail")
 	failPayload(syscall.ENOENT)
 	out, err := s.Update(ctx, load, ack) // neither refused update changed anything
 	if err != nil || len(out[0].Claimed.Damaged) != 1 {

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -15,24 +15,27 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/notify"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // With a dead owner, waits return ErrStaleLock unless the handle is writable and
 // AutoRecover is set.
 func TestWaitWithDeadOwner(t *testing.T) {
-	for _, on := range []OnDeadOwner{Stop, AutoRecover} {
+	for _, on := range []holdfast.OnDeadOwner{holdfast.Stop, holdfast.AutoRecover} {
 		for _, readOnly := range []bool{false, true} {
 			for _, parkedBefore := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s, read only %v, parked %v", on, readOnly, parkedBefore), func(t *testing.T) {
-					withWakeFixture(t, Options{OnDeadOwner: on}, func(t *testing.T, sc *wakeFixture) {
+					withWakeFixture(t, holdfast.Options{OnDeadOwner: on}, func(t *testing.T, sc *wakeFixture) {
 						mustEnqueue(t, sc.Store, "busy", small("a"))
 						if readOnly {
-							o := sc.opts
+							o := *sc.OpenedWith()
 							mustDo(t, sc.Close())
 							var err error
-							sc.Store, err = OpenReadOnly(t.Context(), simDir, &o)
+							sc.Store, err = holdfast.OpenReadOnly(t.Context(), simDir, &o)
 							mustDo(t, err)
 						}
 						waits := func() []<-chan error {
@@ -45,14 +48,14 @@ func TestWaitWithDeadOwner(t *testing.T) {
 							wait = waits()
 							sc.parked(t, wait...)
 						}
-						dead := disk.NewOwner(namedToken("dead"), sc.clock.Now())
-						sc.disk.WriteRaw(inSim(disk.LockFile), disk.EncodeOwner(dead))
+						dead := disk.NewOwner(storetest.NamedToken("dead"), sc.clock.Now())
+						sc.disk.WriteRaw(storetest.InSim(disk.LockFile), disk.EncodeOwner(dead))
 						if parkedBefore {
-							sc.wake.WakeAll()
+							storetest.Inside(sc.Store).Wake.WakeAll()
 						} else {
 							wait = waits()
 						}
-						if on == AutoRecover && !readOnly {
+						if on == holdfast.AutoRecover && !readOnly {
 							sc.parked(t, wait...)
 							st, err := sc.Status(t.Context(), queue.StatusOptions{})
 							if err != nil || !st.Confirmed {
@@ -66,8 +69,8 @@ func TestWaitWithDeadOwner(t *testing.T) {
 						}
 						for i, c := range wait {
 							err := <-c
-							var stale *StaleLockError
-							if !errors.As(err, &stale) || !errors.Is(err, ErrStaleLock) || stale.Owner.Token != dead.Token {
+							var stale *holdfast.StaleLockError
+							if !errors.As(err, &stale) || !errors.Is(err, holdfast.ErrStaleLock) || stale.Owner.Token != dead.Token {
 								t.Errorf("wait %d: %v", i, err)
 							}
 						}
@@ -80,16 +83,16 @@ func TestWaitWithDeadOwner(t *testing.T) {
 
 // Wait never uses an unlocked read, and writes nothing on a read-only handle.
 func TestWaitOnReadOnlyHandle(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "busy", small("a"))
 		r := mustClaim(t, sc.Store, "busy", queue.ClaimOptions{})[0].Receipt
 		writer := sc.other(t)
 		ops := faultfs.Wrap(sc.disk.Process(), faultfs.Plan{})
-		reader, err := OpenReadOnly(t.Context(), simDir, &Options{fs: ops, clock: sc.clock, ReadLockTimeout: time.Millisecond})
+		reader, err := holdfast.OpenReadOnly(t.Context(), simDir, storetest.WithSeams(holdfast.Options{ReadLockTimeout: time.Millisecond}, seam.Options{FS: ops, Clock: sc.clock}))
 		mustDo(t, err)
 		defer reader.Close()
 		ops.Arm(faultfs.Plan{})
-		held, err := disk.Acquire(writer.session.Handles, fsguard.Exclusive)
+		held, err := disk.Acquire(storetest.Inside(writer).Session.Handles, fsguard.Exclusive)
 		mustDo(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
 		empty := wakeGo(func() error { return second(reader.Wait(ctx, queue.WaitOptions{Queues: []string{"mail"}})) })
@@ -107,7 +110,7 @@ func TestWaitOnReadOnlyHandle(t *testing.T) {
 		mustDo(t, sc.Ack(t.Context(), r))
 		sc.pass(t, notify.PollWithoutEvents)
 		sc.over(t, busy)
-		if n := ops.Count(append(writeOps, fsguard.OpSync, fsguard.OpSyncDir)...); n != 0 {
+		if n := ops.Count(append(storetest.WriteOps, fsguard.OpSync, fsguard.OpSyncDir)...); n != 0 {
 			t.Errorf("%d write operations:\n%s", n, ops.Trace())
 		}
 	})
@@ -116,14 +119,14 @@ func TestWaitOnReadOnlyHandle(t *testing.T) {
 // A failed commit does not fail the waits in its batch.
 func TestWaitSurvivesFailedCommit(t *testing.T) {
 	for name, plan := range map[string]faultfs.Plan{
-		"before the rename": faultfs.FailMatching(isStateSync, unix.EIO, 1),
-		"uncertain":         faultfs.FailMatching(lastSync(), unix.EIO, 1),
+		"before the rename": faultfs.FailMatching(storetest.IsStateSync, unix.EIO, 1),
+		"uncertain":         faultfs.FailMatching(storetest.LastSync(), unix.EIO, 1),
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, s, w := wrappedSimStore(t)
 			mustEnqueue(t, s, "other", small("x"))
 			w.Arm(plan)
-			errs := inOneBatch(t, d, s,
+			errs := storetest.InOneBatch(t, d, s,
 				func() error { _, err := s.Enqueue(t.Context(), "mail", small("a")); return err },
 				func() error { _, err := s.Wait(t.Context(), queue.WaitOptions{Queues: []string{"third"}}); return err },
 				func() error { return s.WaitDue(t.Context(), "other") },

@@ -1,22 +1,77 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/fsguard"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/liveness"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
+
+// wantHealth checks that Health answers within two seconds with findings such as
+// "outage stuck_lock", that it changes nothing, and that it closes what it opens.
+// It returns the details and remedies.
+func (sc *wakeFixture) wantHealth(t *testing.T, s *holdfast.Store, want ...string) (text string) {
+	t.Helper()
+	synctest.Wait()
+	begin, open, version := time.Now(), sc.ops.Open(), sc.disk.Version()
+	h, err := s.Health(t.Context(), queue.HealthOptions{MaxWait: 24 * time.Hour})
+	mustDo(t, err)
+	var got []string
+	for _, f := range h.Findings {
+		got = append(got, fmt.Sprint(f.Severity, " ", f.Code))
+		text += f.Detail + "\n" + f.Remedy + "\n"
+		if f.Detail == "" || f.Remedy == "" {
+			t.Errorf("incomplete finding %+v", f)
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got findings %q, want %q\n%s", got, want, text)
+	}
+	if took := time.Since(begin); took > 2*time.Second {
+		t.Errorf("Health took %v", took)
+	}
+	if sc.disk.Version() != version {
+		t.Error("Health changed the disk")
+	}
+	if now := sc.ops.Open(); !slices.Equal(now, open) {
+		t.Errorf("open descriptors went from %q to %q", open, now)
+	}
+	return text
+}
+
+func (sc *wakeFixture) readOnly(t *testing.T) *holdfast.Store {
+	t.Helper()
+	s, err := holdfast.OpenReadOnly(t.Context(), simDir, storetest.Options(seam.Options{FS: sc.fs, Clock: sc.clock}))
+	mustDo(t, err)
+	t.Cleanup(func() { s.Close() })
+	return s
+}
+
+func (sc *wakeFixture) slowWriter(t *testing.T, pause func()) *holdfast.Store {
+	t.Helper()
+	s, err := holdfast.Open(t.Context(), simDir, storetest.Options(seam.Options{FS: slowSyncs{sc.disk.Process(), pause}, Clock: sc.clock, BatchDelay: -1}))
+	mustDo(t, err)
+	t.Cleanup(func() { s.Close() })
+	return s
+}
 
 // wakeFS is a filesystem whose watches the test controls.
 type wakeFS struct {
@@ -36,7 +91,7 @@ func (f *wakeFS) Watch(dir, name string) (fsguard.Watch, error) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if dir != inSim() || name != disk.StateFile {
+	if dir != storetest.InSim() || name != disk.StateFile {
 		return nil, errors.New("watched a file other than state.json")
 	}
 	if f.tried++; f.refuse != nil {
@@ -79,29 +134,29 @@ func (w *wakeWatch) signal()            { w.c <- struct{}{} }
 // wakeClock is the synctest clock plus an offset.
 type wakeClock struct{ set atomic.Int64 }
 
-func (c *wakeClock) Now() instant {
-	return instant{Wall: time.Now().Add(time.Duration(c.set.Load()))}
+func (c *wakeClock) Now() core.Instant {
+	return core.Instant{Wall: time.Now().Add(time.Duration(c.set.Load()))}
 }
 
 // wakeFixture is a store on a simulated disk in a synctest bubble.
 type wakeFixture struct {
-	*Store
+	*holdfast.Store
 	disk  *simfs.Disk
 	fs    *wakeFS
 	ops   *faultfs.Wrapper
 	clock *wakeClock
 }
 
-func withWakeFixture(t *testing.T, o Options, play func(t *testing.T, sc *wakeFixture)) {
+func withWakeFixture(t *testing.T, o holdfast.Options, play func(t *testing.T, sc *wakeFixture)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		d := newDisk()
+		d := storetest.NewDisk()
 		sc := &wakeFixture{disk: d, clock: &wakeClock{}}
 		sc.ops = faultfs.Wrap(d.Process(), faultfs.Plan{})
 		sc.fs = &wakeFS{FS: sc.ops}
-		o.fs, o.clock, o.holders, o.batchDelay = sc.fs, sc.clock, &liveness.Registry{}, -1
+		storetest.Seams(&o).FS, storetest.Seams(&o).Clock, storetest.Seams(&o).Holders, storetest.Seams(&o).BatchDelay = sc.fs, sc.clock, &liveness.Registry{}, -1
 		var err error
-		sc.Store, err = Create(t.Context(), simDir, &o)
+		sc.Store, err = holdfast.Create(t.Context(), simDir, &o)
 		mustDo(t, err)
 		defer sc.Close()
 		play(t, sc)
@@ -109,9 +164,9 @@ func withWakeFixture(t *testing.T, o Options, play func(t *testing.T, sc *wakeFi
 }
 
 // other opens the store in a new simulated process.
-func (sc *wakeFixture) other(t *testing.T) *Store {
+func (sc *wakeFixture) other(t *testing.T) *holdfast.Store {
 	t.Helper()
-	s, err := Open(t.Context(), simDir, &Options{fs: sc.disk.Process(), clock: sc.clock, holders: &liveness.Registry{}})
+	s, err := holdfast.Open(t.Context(), simDir, storetest.Options(seam.Options{FS: sc.disk.Process(), Clock: sc.clock, Holders: &liveness.Registry{}}))
 	mustDo(t, err)
 	t.Cleanup(func() { s.Close() })
 	return s

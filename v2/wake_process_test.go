@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -14,9 +14,14 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/faultfs"
+	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 func init() {
@@ -27,16 +32,16 @@ func init() {
 func needEvents(t *testing.T) {
 	t.Helper()
 	if runtime.GOOS != "linux" && runtime.GOOS != "android" {
-		skip(t, "file events are unreliable on this system")
+		testrun.Skip(t, "file events are unreliable on this system")
 	}
 }
 
 // byEvent opens a store with polling disabled.
-func byEvent(t *testing.T, dir string, open func(context.Context, string, *Options) (*Store, error)) *Store {
+func byEvent(t *testing.T, dir string, open func(context.Context, string, *holdfast.Options) (*holdfast.Store, error)) *holdfast.Store {
 	t.Helper()
 	needEvents(t)
-	o := &Options{pollOff: true}
-	holders := ownHolders(&o)
+	o := storetest.Options(seam.Options{PollOff: true})
+	holders := storetest.OwnHolders(&o)
 	s, err := open(t.Context(), dir, o)
 	mustDo(t, err)
 	t.Cleanup(func() {
@@ -47,13 +52,15 @@ func byEvent(t *testing.T, dir string, open func(context.Context, string, *Optio
 }
 
 // awaitReads blocks until the waiters of s have made n reads.
-func awaitReads(s *Store, n int64) { until(func() bool { return s.wake.Checks.Load() >= n }) }
+func awaitReads(s *holdfast.Store, n int64) {
+	storetest.Until(func() bool { return storetest.Inside(s).Wake.Checks.Load() >= n })
+}
 
 // A filesystem event wakes another handle, including a read-only one.
 func TestHandlesWakeByEvent(t *testing.T) {
-	for name, open := range map[string]func(context.Context, string, *Options) (*Store, error){"Open": Open, "OpenReadOnly": OpenReadOnly} {
+	for name, open := range map[string]func(context.Context, string, *holdfast.Options) (*holdfast.Store, error){"Open": holdfast.Open, "OpenReadOnly": holdfast.OpenReadOnly} {
 		t.Run(name, func(t *testing.T) {
-			one, dir := newTestStore(t, nil)
+			one, dir := storetest.New(t, nil)
 			mustEnqueue(t, one, "busy", small("b"))
 			two := byEvent(t, dir, open)
 			due := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
@@ -70,9 +77,9 @@ func TestHandlesWakeByEvent(t *testing.T) {
 
 // A filesystem event wakes a waiter in another process.
 func TestProcessesWakeByEvent(t *testing.T) {
-	s, dir := newTestStore(t, nil)
-	byEvent(t, dir, Open)
-	p := start(t, "park", dir)
+	s, dir := storetest.New(t, nil)
+	byEvent(t, dir, holdfast.Open)
+	p := reexec.Start(t, "park", dir)
 	for _, id := range []string{"a", "b", "c"} {
 		if got := p.Line(t); got != "parked" {
 			t.Fatalf("got %q", got)
@@ -91,12 +98,12 @@ func TestProcessesWakeByEvent(t *testing.T) {
 // parkRole waits for, claims and acks three messages without polling.
 func parkRole(args []string) error {
 	ctx := context.Background()
-	s, err := Open(ctx, args[0], &Options{pollOff: true})
+	s, err := holdfast.Open(ctx, args[0], storetest.Options(seam.Options{PollOff: true}))
 	if err != nil {
 		return err
 	}
 	for range 3 {
-		before := s.wake.Checks.Load()
+		before := storetest.Inside(s).Wake.Checks.Load()
 		wait := wakeGo(func() error { return s.WaitDue(ctx, "mail") })
 		awaitReads(s, before+1)
 		fmt.Println("parked")
@@ -117,26 +124,26 @@ func parkRole(args []string) error {
 
 // Reads and failed commits of other handles wake no waiter.
 func TestNoiseDoesNotWake(t *testing.T) {
-	s, dir := newTestStore(t, nil)
-	two := byEvent(t, dir, Open)
-	noisy, err := Open(t.Context(), dir, &Options{fs: faultfs.Wrap(fsguard.OS(), faultfs.FailMatching(func(op fsguard.Op, path string) bool {
-		return isCommitPoint(op, path)
-	}, syscall.EIO, 0))})
+	s, dir := storetest.New(t, nil)
+	two := byEvent(t, dir, holdfast.Open)
+	noisy, err := holdfast.Open(t.Context(), dir, storetest.Options(seam.Options{FS: faultfs.Wrap(fsguard.OS(), faultfs.FailMatching(func(op fsguard.Op, path string) bool {
+		return storetest.IsCommitPoint(op, path)
+	}, syscall.EIO, 0))}))
 	mustDo(t, err)
 	defer noisy.Close()
 	wait := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
 	awaitReads(two, 1)
 	for range 20 {
 		_, err := noisy.Enqueue(t.Context(), "mail", small("a"))
-		wantError(t, "a commit that fails", err, syscall.EIO, "")
+		storetest.WantError(t, "a commit that fails", err, syscall.EIO, "")
 		mustDo(t, second(s.Status(t.Context(), queue.StatusOptions{})))
 	}
 	mustEnqueue(t, s, "mail", small("b"))
 	mustDo(t, <-wait)
-	if got := two.wake.Checks.Load(); got != 2 {
+	if got := storetest.Inside(two).Wake.Checks.Load(); got != 2 {
 		t.Errorf("%d reads, want 2", got)
 	}
-	if got := two.session.Stats.Commits.Load() + noisy.session.Stats.Commits.Load(); got != 0 {
+	if got := storetest.Inside(two).Session.Stats.Commits.Load() + storetest.Inside(noisy).Session.Stats.Commits.Load(); got != 0 {
 		t.Errorf("%d commits", got)
 	}
 }
@@ -144,14 +151,14 @@ func TestNoiseDoesNotWake(t *testing.T) {
 // Waits race with commits. Polling is off, so a missed event hangs the test.
 func TestNoWakeIsMissed(t *testing.T) {
 	const producers, each = 3, 40
-	s, dir := newTestStore(t, nil)
+	s, dir := storetest.New(t, nil)
 	var consumers sync.WaitGroup
 	var got sync.Map
 	left := make(chan struct{}, producers*each)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	for range 2 {
-		c := byEvent(t, dir, Open)
+		c := byEvent(t, dir, holdfast.Open)
 		consumers.Go(func() {
 			for {
 				err := c.WaitDue(ctx, "mail")
@@ -190,12 +197,12 @@ func TestNoWakeIsMissed(t *testing.T) {
 
 // Moving the store wakes its waiters with ErrReplaced.
 func TestWaitOnMovedStore(t *testing.T) {
-	s, dir := newTestStore(t, nil)
-	two := byEvent(t, dir, Open)
+	s, dir := storetest.New(t, nil)
+	two := byEvent(t, dir, holdfast.Open)
 	wait := wakeGo(func() error { return two.WaitDue(t.Context(), "mail") })
 	awaitReads(two, 1)
 	space := filepath.Join(dir, disk.NamespaceDir)
 	mustDo(t, os.Rename(space, space+"-moved")) // the directory that is watched
-	wantError(t, "a wait", <-wait, ErrReplaced, "")
+	storetest.WantError(t, "a wait", <-wait, holdfast.ErrReplaced, "")
 	mustDo(t, os.Rename(space+"-moved", space), s.Close())
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -13,22 +13,25 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/notify"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // An uncertain commit wakes waiters, whose next read resolves it.
 func TestUncertainCommitWakes(t *testing.T) {
-	withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, *storetest.Options(seam.Options{PollOff: true}), func(t *testing.T, sc *wakeFixture) {
 		wait := sc.due(t.Context(), "mail")
 		sc.parked(t, wait)
 		renamed := false
 		sc.ops.Arm(faultfs.FailMatching(func(op fsguard.Op, path string) bool {
-			renamed = renamed || isCommitPoint(op, path)
+			renamed = renamed || storetest.IsCommitPoint(op, path)
 			return renamed && op == fsguard.OpSyncDir
 		}, syscall.EIO, 1))
 		_, err := sc.Enqueue(t.Context(), "mail", small("a"))
-		wantError(t, "enqueue", err, queue.ErrUncertain, "")
+		storetest.WantError(t, "enqueue", err, queue.ErrUncertain, "")
 		sc.over(t, wait)
 		mustClaim(t, sc.Store, "mail", queue.ClaimOptions{})
 	})
@@ -36,52 +39,52 @@ func TestUncertainCommitWakes(t *testing.T) {
 
 // A commit that both the handle and the watch report causes one read.
 func TestOneReadPerCommit(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		wait := sc.due(t.Context(), "mail")
 		sc.parked(t, wait)
 		reported, _ := sc.fs.last()
 		// The event comes at the rename, long before the commit is durable.
 		renamed := false
-		sc.ops.Arm(watch(func(op fsguard.Op, path string) {
+		sc.ops.Arm(storetest.Watch(func(op fsguard.Op, path string) {
 			switch {
-			case isCommitPoint(op, path):
+			case storetest.IsCommitPoint(op, path):
 				renamed = true
 				reported.signal()
 			case op == fsguard.OpSyncDir && renamed:
 				renamed = false
-				waitFor(sc.Store, 1)
+				storetest.WaitFor(sc.Store, 1)
 			}
 		}))
 		mustEnqueue(t, sc.Store, "other", small("a"))
 		sc.parked(t, wait)
-		sc.counted(t, "reads", &sc.wake.Checks, 2)
+		sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 2)
 		mustEnqueue(t, sc.Store, "mail", small("a"))
 		sc.over(t, wait)
-		sc.counted(t, "reads", &sc.wake.Checks, 3)
+		sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 3)
 	})
 }
 
 // Waiters are woken only when the commit is durable.
 func TestNoWakeupBeforeTheLastSync(t *testing.T) {
-	withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, *storetest.Options(seam.Options{PollOff: true}), func(t *testing.T, sc *wakeFixture) {
 		sc.fs.refuse = errors.ErrUnsupported
 		wait := sc.due(t.Context(), "mail")
 		sc.parked(t, wait)
 		renamed, synced := false, 0
-		sc.ops.Arm(watch(func(op fsguard.Op, path string) {
+		sc.ops.Arm(storetest.Watch(func(op fsguard.Op, path string) {
 			switch {
-			case isCommitPoint(op, path):
+			case storetest.IsCommitPoint(op, path):
 				renamed = true
 			case op == fsguard.OpSyncDir && renamed:
 				renamed = false
 				synced++
 				synctest.Wait()
-				sc.counted(t, "wake-ups", &sc.wake.Wakes, 0)
+				sc.counted(t, "wake-ups", &storetest.Inside(sc.Store).Wake.Wakes, 0)
 			}
 		}))
 		mustEnqueue(t, sc.Store, "mail", small("a"))
 		sc.over(t, wait)
-		sc.counted(t, "wake-ups", &sc.wake.Wakes, 1)
+		sc.counted(t, "wake-ups", &storetest.Inside(sc.Store).Wake.Wakes, 1)
 		if synced != 1 {
 			t.Errorf("%d last syncs, want 1", synced)
 		}
@@ -92,19 +95,19 @@ func TestNoWakeupBeforeTheLastSync(t *testing.T) {
 // is missed.
 func TestWatchThenReadThenBlock(t *testing.T) {
 	t.Run("a read waits for the watch", func(t *testing.T) {
-		withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, sc *wakeFixture) {
+		withWakeFixture(t, *storetest.Options(seam.Options{PollOff: true}), func(t *testing.T, sc *wakeFixture) {
 			installed := make(chan struct{})
 			sc.fs.onWatch = func() { <-installed }
 			waits := []<-chan error{sc.due(t.Context(), "mail"), sc.due(t.Context(), "mail")}
 			sc.parked(t, waits...)
-			sc.counted(t, "reads", &sc.wake.Checks, 0)
+			sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 0)
 			mustEnqueue(t, sc.other(t), "mail", small("a"))
 			close(installed)
 			sc.over(t, waits...)
 		})
 	})
 	t.Run("between read and blocking", func(t *testing.T) {
-		withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, sc *wakeFixture) {
+		withWakeFixture(t, *storetest.Options(seam.Options{PollOff: true}), func(t *testing.T, sc *wakeFixture) {
 			other, first := sc.other(t), true
 			committed := make(chan struct{})
 			sc.ops.Arm(hookAt(fsguard.OpUnlock, disk.LockFile, func() {
@@ -121,7 +124,7 @@ func TestWatchThenReadThenBlock(t *testing.T) {
 			}))
 			sc.over(t, sc.due(t.Context(), "mail"))
 			<-committed
-			sc.counted(t, "reads", &sc.wake.Checks, 2)
+			sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 2)
 		})
 	})
 }
@@ -129,7 +132,7 @@ func TestWatchThenReadThenBlock(t *testing.T) {
 // A notification between the read and blocking causes another read, unless it is
 // for the commit that was just read.
 func TestNotifiedBeforeBlocking(t *testing.T) {
-	one, two := namedToken("one"), namedToken("two")
+	one, two := storetest.NamedToken("one"), storetest.NamedToken("two")
 	for _, c := range []struct {
 		name     string
 		reported []disk.Token
@@ -147,15 +150,15 @@ func TestNotifiedBeforeBlocking(t *testing.T) {
 		{"the observed commit, then an event", []disk.Token{one, {}}, one, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, sc *wakeFixture) {
+			withWakeFixture(t, *storetest.Options(seam.Options{PollOff: true}), func(t *testing.T, sc *wakeFixture) {
 				ctx, cancel := context.WithCancel(t.Context())
-				p, err := sc.wake.Join()
+				p, err := storetest.Inside(sc.Store).Wake.Join()
 				mustDo(t, err)
-				defer sc.wake.Leave(p)
+				defer storetest.Inside(sc.Store).Wake.Leave(p)
 				for _, commit := range c.reported {
-					sc.wake.Committed(commit)
+					storetest.Inside(sc.Store).Wake.Committed(commit)
 				}
-				wait := wakeGo(func() error { return sc.wake.Wait(ctx, p, notify.Observed{Commit: c.saw}) })
+				wait := wakeGo(func() error { return storetest.Inside(sc.Store).Wake.Wait(ctx, p, notify.Observed{Commit: c.saw}) })
 				if c.want {
 					sc.over(t, wait)
 				} else {
@@ -170,7 +173,7 @@ func TestNotifiedBeforeBlocking(t *testing.T) {
 // A lost watch is replaced before the next read. If that fails, the notifier
 // polls every second and retries every 30 seconds.
 func TestLostWatch(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		wait := sc.due(t.Context(), "mail")
 		sc.parked(t, wait)
 		first, _ := sc.fs.last()
@@ -181,27 +184,27 @@ func TestLostWatch(t *testing.T) {
 		if n != 2 || first.closes.Load() != 1 || second.closes.Load() != 0 {
 			t.Fatalf("%d watches; the first closed %d times, the second %d", n, first.closes.Load(), second.closes.Load())
 		}
-		sc.counted(t, "reads", &sc.wake.Checks, 2)
+		sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 2)
 
 		// The poll detects a watch that was lost silently.
 		second.lost.Store(true)
 		sc.fs.refuseWith(syscall.EMFILE)
 		sc.pass(t, notify.PollWithEvents, wait)
-		sc.counted(t, "polls", &sc.wake.Polls, 1)
-		sc.counted(t, "reads", &sc.wake.Checks, 3)
+		sc.counted(t, "polls", &storetest.Inside(sc.Store).Wake.Polls, 1)
+		sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 3)
 		if second.closes.Load() != 1 {
 			t.Error("the second watch is not closed")
 		}
 		sc.pass(t, notify.PollWithEvents-1, wait)
-		sc.counted(t, "polls", &sc.wake.Polls, 1+29)
-		sc.counted(t, "watches tried", &sc.wake.Watches, 3)
-		sc.counted(t, "reads", &sc.wake.Checks, 3)
+		sc.counted(t, "polls", &storetest.Inside(sc.Store).Wake.Polls, 1+29)
+		sc.counted(t, "watches tried", &storetest.Inside(sc.Store).Wake.Watches, 3)
+		sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 3)
 		sc.fs.refuseWith(nil)
 		sc.pass(t, 1, wait)
-		sc.counted(t, "watches tried", &sc.wake.Watches, 4)
-		sc.counted(t, "reads", &sc.wake.Checks, 4) // a new watch causes a read
+		sc.counted(t, "watches tried", &storetest.Inside(sc.Store).Wake.Watches, 4)
+		sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 4) // a new watch causes a read
 		sc.pass(t, notify.PollWithEvents, wait)
-		sc.counted(t, "polls", &sc.wake.Polls, 1+30+1)
+		sc.counted(t, "polls", &storetest.Inside(sc.Store).Wake.Polls, 1+30+1)
 
 		third, _ := sc.fs.last()
 		mustEnqueue(t, sc.other(t), "mail", small("a"))
@@ -227,19 +230,19 @@ func TestPollFindsACommit(t *testing.T) {
 		{"silent watch", nil, false, notify.PollWithEvents, 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+			withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 				sc.fs.refuse, sc.fs.unreliable = c.refuse, c.unreliable
 				wait := sc.due(t.Context(), "mail")
 				sc.parked(t, wait)
 				sc.pass(t, time.Minute, wait)
-				sc.counted(t, "reads", &sc.wake.Checks, 1)
-				sc.counted(t, "polls", &sc.wake.Polls, int64(time.Minute/c.every))
+				sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 1)
+				sc.counted(t, "polls", &storetest.Inside(sc.Store).Wake.Polls, int64(time.Minute/c.every))
 				mustEnqueue(t, sc.other(t), "mail", small("a"))
 				sc.pass(t, c.every-1, wait)
 				sc.pass(t, 1)
 				sc.over(t, wait)
-				sc.counted(t, "reads", &sc.wake.Checks, 2)
-				sc.counted(t, "watches tried", &sc.wake.Watches, int64(c.tried))
+				sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 2)
+				sc.counted(t, "watches tried", &storetest.Inside(sc.Store).Wake.Watches, int64(c.tried))
 			})
 		})
 	}

@@ -1,6 +1,6 @@
 //go:build unix
 
-package holdfast
+package holdfast_test
 
 import (
 	"context"
@@ -12,8 +12,11 @@ import (
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
 	"example.com/holdfast/v2/internal/notify"
+	"example.com/holdfast/v2/internal/seam"
+	"example.com/holdfast/v2/internal/storetest"
 )
 
 // wakeLater returns a message that is due after the given delay.
@@ -25,7 +28,7 @@ func wakeLater(sc *wakeFixture, id string, after time.Duration) queue.Message {
 
 // A waiter wakes exactly when a message is due, and does not read before then.
 func TestDueTimeWakes(t *testing.T) {
-	for _, o := range []Options{{}, {pollOff: true}} {
+	for _, o := range []holdfast.Options{{}, *storetest.Options(seam.Options{PollOff: true})} {
 		withWakeFixture(t, o, func(t *testing.T, sc *wakeFixture) {
 			const after = time.Hour + 123*time.Millisecond
 			mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "late", 3*time.Hour), wakeLater(sc, "early", after))
@@ -35,9 +38,9 @@ func TestDueTimeWakes(t *testing.T) {
 			if got := time.Since(begin); got != after {
 				t.Errorf("woken after %v, want %v", got, after)
 			}
-			sc.counted(t, "reads", &sc.wake.Checks, 2)
-			if !o.pollOff {
-				sc.counted(t, "polls", &sc.wake.Polls, int64(after/notify.PollWithEvents))
+			sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 2)
+			if !storetest.Seams(&o).PollOff {
+				sc.counted(t, "polls", &storetest.Inside(sc.Store).Wake.Polls, int64(after/notify.PollWithEvents))
 			}
 			if got := mustClaim(t, sc.Store, "mail", queue.ClaimOptions{})[0].Receipt.ID; got != "early" {
 				t.Errorf("claimed %s", got)
@@ -55,7 +58,7 @@ func TestDueTimeWakes(t *testing.T) {
 
 // Adding or removing the earliest message resets the timer.
 func TestDueTimeMoves(t *testing.T) {
-	withWakeFixture(t, Options{pollOff: true}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, *storetest.Options(seam.Options{PollOff: true}), func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", time.Hour))
 		begin := time.Now()
 		wait := sc.due(t.Context())
@@ -70,14 +73,14 @@ func TestDueTimeMoves(t *testing.T) {
 		if got := time.Since(begin); got != 2*time.Hour {
 			t.Errorf("woken after %v, want two hours", got)
 		}
-		sc.counted(t, "reads", &sc.wake.Checks, 1+3+1)
+		sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 1+3+1)
 	})
 }
 
 // The next poll detects a clock step in either direction, and the waiter reads
 // the store again.
 func TestClockIsSet(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", time.Hour))
 		wait := sc.due(t.Context(), "mail")
 		sc.pass(t, 10*time.Minute, wait)
@@ -85,21 +88,21 @@ func TestClockIsSet(t *testing.T) {
 		sc.pass(t, notify.PollWithEvents-1, wait)
 		sc.pass(t, 1)
 		sc.over(t, wait)
-		sc.counted(t, "reads", &sc.wake.Checks, 2)
+		sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 2)
 	})
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", time.Hour))
 		begin := time.Now()
 		wait := sc.due(t.Context(), "mail")
 		sc.parked(t, wait)
 		sc.clock.set.Store(-int64(time.Hour))
 		sc.pass(t, notify.PollWithEvents, wait)
-		sc.counted(t, "reads after the step", &sc.wake.Checks, 2)
+		sc.counted(t, "reads after the step", &storetest.Inside(sc.Store).Wake.Checks, 2)
 		mustDo(t, <-wait)
 		if got := time.Since(begin); got != 2*time.Hour {
 			t.Errorf("woken after %v, want two hours", got)
 		}
-		sc.counted(t, "reads", &sc.wake.Checks, 3)
+		sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, 3)
 	})
 }
 
@@ -111,7 +114,7 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 		every  time.Duration
 	}{{"with a watch", nil, notify.PollWithEvents}, {"without", errors.ErrUnsupported, notify.PollWithoutEvents}} {
 		t.Run(c.name, func(t *testing.T) {
-			withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+			withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 				sc.fs.refuse = c.refuse
 				mustEnqueue(t, sc.Store, "mail", wakeLater(sc, "a", 100*time.Hour))
 				ctx, cancel := context.WithCancel(t.Context())
@@ -121,9 +124,9 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 				const idle = time.Hour
 				sc.pass(t, idle, waits...)
 				polls := int(idle / c.every)
-				sc.counted(t, "reads", &sc.wake.Checks, int64(len(waits)))
-				sc.counted(t, "wake-ups", &sc.wake.Wakes, 0)
-				sc.counted(t, "polls", &sc.wake.Polls, int64(polls))
+				sc.counted(t, "reads", &storetest.Inside(sc.Store).Wake.Checks, int64(len(waits)))
+				sc.counted(t, "wake-ups", &storetest.Inside(sc.Store).Wake.Wakes, 0)
+				sc.counted(t, "polls", &storetest.Inside(sc.Store).Wake.Polls, int64(polls))
 				if all, stats := sc.ops.Count(), sc.ops.Count(fsguard.OpStat); all != polls || stats != polls {
 					t.Errorf("%d operations, %d of them a stat; want %d", all, stats, polls)
 				}
@@ -136,7 +139,7 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 
 				synctest.Wait()
 				sc.pass(t, idle)
-				sc.counted(t, "polls", &sc.wake.Polls, int64(polls))
+				sc.counted(t, "polls", &storetest.Inside(sc.Store).Wake.Polls, int64(polls))
 			})
 		})
 	}
@@ -144,7 +147,7 @@ func TestIdleWaitDoesNothing(t *testing.T) {
 
 // The watch is open only while there are waiters.
 func TestLastWaiterClosesWatch(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		for round := range 3 {
 			ctx, cancel := context.WithCancel(t.Context())
 			waits := []<-chan error{sc.due(ctx, "mail"), sc.due(t.Context(), "mail")}
@@ -174,7 +177,7 @@ func TestLastWaiterClosesWatch(t *testing.T) {
 
 // Close ends every wait and leaks no watch or goroutine.
 func TestCloseReleasesWaits(t *testing.T) {
-	withWakeFixture(t, Options{}, func(t *testing.T, sc *wakeFixture) {
+	withWakeFixture(t, holdfast.Options{}, func(t *testing.T, sc *wakeFixture) {
 		mustEnqueue(t, sc.Store, "busy", small("a"))
 		var waits []<-chan error
 		for range 5 {
@@ -183,10 +186,10 @@ func TestCloseReleasesWaits(t *testing.T) {
 			}))
 		}
 		sc.parked(t, waits...)
-		held, err := disk.Acquire(sc.other(t).session.Handles, fsguard.Exclusive) // blocks the next read
+		held, err := disk.Acquire(storetest.Inside(sc.other(t)).Session.Handles, fsguard.Exclusive) // blocks the next read
 		mustDo(t, err)
 		synctest.Wait()
-		sc.wake.WakeAll()
+		storetest.Inside(sc.Store).Wake.WakeAll()
 		waits = append(waits, sc.due(t.Context(), "mail"))
 		synctest.Wait()
 		mustDo(t, sc.Close())
@@ -199,7 +202,7 @@ func TestCloseReleasesWaits(t *testing.T) {
 		if n != 1 || watcher.closes.Load() != 1 {
 			t.Errorf("%d watches, the last closed %d times", n, watcher.closes.Load())
 		}
-		wantError(t, "a wait on a closed store", sc.WaitDue(t.Context()), queue.ErrClosed, "")
+		storetest.WantError(t, "a wait on a closed store", sc.WaitDue(t.Context()), queue.ErrClosed, "")
 		if _, n := sc.fs.last(); n != 1 {
 			t.Error("a closed store created a watcher")
 		}

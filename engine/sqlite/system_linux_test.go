@@ -95,5 +95,5 @@ func TestUnderAndroidFilter(t *testing.T) {
 	if !testrun.Exhaustive() {
 		suite.Exclude["^TestConformance$"] = "is slow and makes no other system calls"
 	}
-	must(t, suite.Run(t, l, sandbox.AsAppWithoutLinks, l.BuildTests(t)))
+	must(t, suite.Run(t, l, sandbox.AsAppWithoutLinks, l.BuildTests(t, ".")))
 }

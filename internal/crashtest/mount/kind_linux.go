@@ -8,7 +8,6 @@ import (
 	"slices"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/sandbox"
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
@@ -63,7 +62,7 @@ func (k Kind) Sized(size int64) Kind {
 // Need calls testrun.Skip unless the process can mount loop devices.
 func Need(t testing.TB) {
 	t.Helper()
-	sandbox.StartsProcess(t)
+	testrun.StartsProcess(t)
 	if os.Geteuid() != 0 {
 		testrun.Skip(t, "mounts filesystems: needs root and loop devices")
 	}

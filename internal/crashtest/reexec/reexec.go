@@ -17,7 +17,7 @@ import (
 	"testing"
 
 	"example.com/holdfast/internal/crashtest/leak"
-	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // Env is the environment variable that selects the role.
@@ -46,7 +46,7 @@ func Main(m *testing.M, roles map[string]func(args []string) error) {
 // skips the test in a confined run.
 func Command(t testing.TB, role string, args ...string) *exec.Cmd {
 	t.Helper()
-	sandbox.StartsProcess(t)
+	testrun.StartsProcess(t)
 	exe, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

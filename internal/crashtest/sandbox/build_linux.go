@@ -48,10 +48,11 @@ func (l *Launcher) build(t *testing.T, pkg string, args ...string) string {
 	return path
 }
 
-// BuildTests builds the calling package's tests and returns the binary's path.
-func (l *Launcher) BuildTests(t *testing.T) string {
+// BuildTests builds the tests of the package in dir and returns the binary's
+// path.
+func (l *Launcher) BuildTests(t *testing.T, dir string) string {
 	t.Helper()
-	return l.build(t, ".", "test", "-c", "-vet=off")
+	return l.build(t, dir, "test", "-c", "-vet=off")
 }
 
 // Command returns a command that runs path under a filter. It unsets the

@@ -2,11 +2,6 @@
 
 package sandbox
 
-import (
-	"os"
-	"testing"
-)
-
 // A Confinement is a filter that a process is started under.
 type Confinement string
 
@@ -20,20 +15,3 @@ const (
 	// WithoutLinks kills the process if it creates a link.
 	WithoutLinks Confinement = "without-links"
 )
-
-// Env is the environment variable that holds the process's Confinement.
-const Env = "HOLDFAST_TEST_CONFINED"
-
-// Confined is the filter that this process was started under, or "".
-func Confined() Confinement { return Confinement(os.Getenv(Env)) }
-
-const startsProcess = "starts a process, which the seccomp filter does not support"
-
-// StartsProcess skips the test in a confined run. Package os/exec makes calls
-// that Android forbids, and the library itself starts no processes.
-func StartsProcess(t testing.TB) {
-	t.Helper()
-	if Confined() != "" {
-		t.Skip(startsProcess)
-	}
-}

@@ -9,10 +9,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // A Suite is all tests of a package, to be run under a filter.
 type Suite struct {
+	// Dir is the working directory of the tests. Empty: the caller's.
+	Dir string
 	// Exclude maps -test.skip patterns to the reasons for them.
 	Exclude map[string]string
 	// Skips lists substrings of acceptable skip messages, besides
@@ -35,8 +39,10 @@ func (s Suite) Run(t *testing.T, l *Launcher, how Confinement, path string) erro
 		only = "."
 	}
 	excluded := slices.Sorted(maps.Keys(s.Exclude))
-	out, err := l.Command(t, how, path, "-test.v=test2json", "-test.short", "-test.timeout=10m",
-		"-test.run="+only, "-test.skip="+strings.Join(excluded, "|")).CombinedOutput()
+	cmd := l.Command(t, how, path, "-test.v=test2json", "-test.short", "-test.timeout=10m",
+		"-test.run="+only, "-test.skip="+strings.Join(excluded, "|"))
+	cmd.Dir = s.Dir
+	out, err := cmd.CombinedOutput()
 	r := parse(string(out))
 	t.Logf("%s: %s", how, r.summary(s))
 	return r.check(s, how, tests(string(listed)), err)
@@ -147,7 +153,7 @@ func (r result) failed() string {
 }
 
 func (s Suite) mayBeSkipped(why string) bool {
-	return why == startsProcess || slices.ContainsFunc(s.Skips, func(part string) bool { return strings.Contains(why, part) })
+	return why == testrun.StartsProcessReason || slices.ContainsFunc(s.Skips, func(part string) bool { return strings.Contains(why, part) })
 }
 
 // summary counts passed top-level tests and lists skipped ones.

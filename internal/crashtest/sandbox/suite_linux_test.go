@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // Sample output in the format of -test.v=test2json.
@@ -33,7 +35,7 @@ func TestSuiteResultIsChecked(t *testing.T) {
 		{name: "a subtest, for a reason given", listed: "TestD", text: subtest, suite: Suite{Skips: []string{"no reason"}}},
 		{name: "a subtest without a reason", listed: "TestA TestD", text: passed + strings.Replace(subtest, "    d_test.go:1: no reason\n", "", 1),
 			want: `TestD/one was skipped for an unexpected reason: ""`},
-		{name: "starts a process", listed: "TestA TestB", text: passed + fmt.Sprintf(skips, startsProcess)},
+		{name: "starts a process", listed: "TestA TestB", text: passed + fmt.Sprintf(skips, testrun.StartsProcessReason)},
 		{name: "another reason, given", listed: "TestA TestB", text: passed + fmt.Sprintf(skips, "not with -short"), suite: Suite{Skips: []string{"-short"}}},
 		{name: "another reason", listed: "TestA TestB", text: passed + fmt.Sprintf(skips, "no room"), want: `TestB was skipped for an unexpected reason: "no room"`},
 		{name: "apart", listed: "TestA TestB", text: passed, suite: Suite{Exclude: map[string]string{"^TestB$": "why"}}},
@@ -43,7 +45,7 @@ func TestSuiteResultIsChecked(t *testing.T) {
 		{name: "only one", listed: "TestA TestB", text: passed, suite: Suite{Only: "^TestA$"}},
 		{name: "not run", listed: "TestA TestB", text: passed, want: "TestB did not finish"},
 		{name: "cut short", listed: "TestA TestB", text: passed + mark + "=== RUN   TestB\n", want: "TestB did not finish"},
-		{name: "nothing passed", listed: "TestB", text: fmt.Sprintf(skips, startsProcess), want: "no test passed"},
+		{name: "nothing passed", listed: "TestB", text: fmt.Sprintf(skips, testrun.StartsProcessReason), want: "no test passed"},
 		{name: "nonzero exit status", listed: "TestA", text: passed + "why\n", err: errors.New("exit status 1"), want: "exit status 1\n=== RUN   TestA\n--- PASS: TestA (0.00s)\nwhy\n"},
 		{name: "one failed", listed: "TestA TestB", text: passed + strings.ReplaceAll(fmt.Sprintf(skips, "got 1, want 2"), "SKIP", "FAIL"), err: errors.New("exit status 1"),
 			want: "exit status 1\nTestB: b_test.go:12: got 1, want 2\n"},
@@ -61,8 +63,8 @@ func TestSuiteResultIsChecked(t *testing.T) {
 
 // The summary lists skipped tests and subtests.
 func TestSummary(t *testing.T) {
-	got := parse(passed + fmt.Sprintf(skips, startsProcess) + noise + subtest).summary(Suite{Exclude: map[string]string{"^TestE$": "too long"}})
-	want := "3 tests passed\n1 skipped: no reason\n\tTestD/one\n1 skipped: " + startsProcess + "\n\tTestB\nexcluded: ^TestE$: too long"
+	got := parse(passed + fmt.Sprintf(skips, testrun.StartsProcessReason) + noise + subtest).summary(Suite{Exclude: map[string]string{"^TestE$": "too long"}})
+	want := "3 tests passed\n1 skipped: no reason\n\tTestD/one\n1 skipped: " + testrun.StartsProcessReason + "\n\tTestB\nexcluded: ^TestE$: too long"
 	if got != want {
 		t.Errorf("got %q\nwant %q", got, want)
 	}

@@ -54,5 +54,5 @@ func (r result) trapped() string {
 		return "\n" + strings.Join(lines[max(0, len(lines)-40):], "\n")
 	}
 	lines := strings.Split(after, "\n")
-	return fmt.Sprintf(": %s is not allowed (a test that starts a process must call sandbox.StartsProcess)\n%s", Trapped(r.text, nil), strings.Join(lines[:min(len(lines), 40)], "\n"))
+	return fmt.Sprintf(": %s is not allowed (a test that starts a process must call testrun.StartsProcess)\n%s", Trapped(r.text, nil), strings.Join(lines[:min(len(lines), 40)], "\n"))
 }

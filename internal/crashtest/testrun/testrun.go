@@ -32,3 +32,19 @@ func RaceDetector() bool {
 // Exhaustive reports whether HOLDFAST_EXHAUSTIVE=1 is set. Explorations then
 // visit every crash point instead of a sample.
 func Exhaustive() bool { return os.Getenv("HOLDFAST_EXHAUSTIVE") == "1" }
+
+// ConfinedEnv is the environment variable that names the seccomp filter that
+// this process was started under. See package sandbox.
+const ConfinedEnv = "HOLDFAST_TEST_CONFINED"
+
+// StartsProcessReason is the skip message of StartsProcess.
+const StartsProcessReason = "starts a process, which the seccomp filter does not support"
+
+// StartsProcess skips the test under a seccomp filter. Package os/exec makes
+// calls that Android forbids, and the library itself starts no processes.
+func StartsProcess(t testing.TB) {
+	t.Helper()
+	if os.Getenv(ConfinedEnv) != "" {
+		t.Skip(StartsProcessReason)
+	}
+}

@@ -21,7 +21,6 @@ import (
 
 	"github.com/valkey-io/valkey-go"
 
-	"example.com/holdfast/internal/crashtest/sandbox"
 	"example.com/holdfast/internal/crashtest/testrun"
 )
 
@@ -70,7 +69,7 @@ type Server struct {
 // as testrun.Skip does, if none is installed.
 func Start(t testing.TB, o Options) *Server {
 	t.Helper()
-	sandbox.StartsProcess(t)
+	testrun.StartsProcess(t)
 	if _, err := Binary(); err != nil && o.Binary == "" && os.Getenv(Env) == "" {
 		testrun.Skip(t, err.Error())
 	}

@@ -19,7 +19,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/holdfast/cmd/holdfast/internal/cli/session"
-	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 func testRoot() *cobra.Command { return newRoot(session.New(nil, io.Discard, io.Discard)) }
@@ -49,7 +49,7 @@ func checkExamples(text string) error {
 }
 
 func TestHelp(t *testing.T) {
-	sandbox.StartsProcess(t)
+	testrun.StartsProcess(t)
 	if err := checkExamples(rootHelp); err != nil {
 		t.Error(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"syscall"
 
 	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 func main() {
@@ -34,6 +35,6 @@ func run(how string, argv []string) error {
 	if err := sandbox.Confine(sandbox.Confinement(how)); err != nil {
 		return err
 	}
-	err := syscall.Exec(argv[0], argv, append(os.Environ(), sandbox.Env+"="+how))
+	err := syscall.Exec(argv[0], argv, append(os.Environ(), testrun.ConfinedEnv+"="+how))
 	return fmt.Errorf("%s: %w", argv[0], err)
 }

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 func TestShellQuote(t *testing.T) {
-	sandbox.StartsProcess(t)
+	testrun.StartsProcess(t)
 	words := []string{"", "~", "~/a", "a=~/b", "a:~", "-n", "$(id)", "a\nb\n\n", "é\u00a0'\u202e1", "\x1b[2J%s\\c"}
 	for c := range byte(255) {
 		words = append(words, string([]byte{c + 1}))

@@ -18,7 +18,7 @@ import (
 	"example.com/holdfast/cmd/holdfast/internal/cli"
 	"example.com/holdfast/cmd/holdfast/internal/cli/clitest"
 	"example.com/holdfast/internal/crashtest/reexec"
-	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/redistest"
 )
 
@@ -60,7 +60,7 @@ type script struct {
 }
 
 func run(t *testing.T, engine, file string) {
-	sandbox.StartsProcess(t)
+	testrun.StartsProcess(t)
 	s := &script{jobs: map[string]*exec.Cmd{}}
 	url, addr := map[string]string{"file": "store", "sqlite": "sqlite:store"}[engine], ""
 	if engine == "redis" {

@@ -188,7 +188,7 @@ func (m *tmux) settings() unix.Termios {
 
 // A suggested command has a redacted URL, and asks for the full one.
 func TestTopAsksForHiddenCredentials(t *testing.T) {
-	sandbox.StartsProcess(t)
+	testrun.StartsProcess(t)
 	m := newTmux(t, 200, 20)
 	for _, try := range [][2]string{{"redis://:pw@127.0.0.1:1?probe=1", `parameter "probe"`}, {"redis://:pw@other", "HOLDFAST_STORE"}} {
 		m.do("send-keys", "clear; "+clitest.AsCommand+"=1 "+display.ShellQuote(os.Args[0])+" top --store 'redis://xxxxx@127.0.0.1:1?probe=1'; echo code=$?=", "Enter")

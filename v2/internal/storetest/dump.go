@@ -1,0 +1,127 @@
+//go:build unix
+
+package storetest
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/v2/internal/disk"
+)
+
+func MustDump(t testing.TB, s *holdfast.Store) string {
+	got, err := DumpStore(s)
+	Must(t, err)
+	return got
+}
+
+// OtherNamespace is the only non-default failed namespace that dumpStore lists.
+const OtherNamespace = "aside"
+
+// DumpStore describes a store without its tokens, revisions and probe queue.
+func DumpStore(s *holdfast.Store) (string, error) {
+	ctx := context.Background()
+	var b strings.Builder
+	status, err := s.Status(ctx, queue.StatusOptions{})
+	if err != nil {
+		return "", err
+	}
+	settings, err := s.Settings(ctx)
+	if err != nil {
+		return "", err
+	}
+	fmt.Fprintf(&b, "settings %+v\n", settings)
+	var names []string
+	for name := range status.Queues {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		if name == "probe" {
+			continue
+		}
+		fmt.Fprintf(&b, "queue %s %+v\n", name, status.Queues[name])
+		cursor, err := s.Cursor(ctx, name)
+		if err != nil {
+			return "", err
+		}
+		fmt.Fprintf(&b, "  cursor %q\n", cursor)
+		page, err := s.List(ctx, name, queue.ListOptions{})
+		if err != nil {
+			return "", err
+		}
+		for _, e := range page.Entries {
+			shown, err := s.Show(ctx, name, e.ID)
+			if err != nil {
+				return "", err
+			}
+			for _, x := range shown {
+				if x.Seq == e.Seq {
+					fmt.Fprintf(&b, "  %s\n", describe(x))
+				}
+			}
+		}
+	}
+	for _, space := range []string{"", OtherNamespace} {
+		failed, err := s.ListFailed(ctx, queue.FailedFilter{Namespace: space}, queue.ListOptions{})
+		if err != nil {
+			return "", err
+		}
+		for _, e := range failed.Entries {
+			x, err := s.ShowFailed(ctx, e.FailedName, queue.FailedFilter{Namespace: space})
+			if err != nil {
+				return "", err
+			}
+			fmt.Fprintf(&b, "failed %s %s from %s: %s\n", space, x.FailedName, x.Queue, describe(x))
+		}
+	}
+	lines, err := DumpNotes(s)
+	return b.String() + strings.Join(lines, ""), err
+}
+
+var generationToken = regexp.MustCompile(`[a-z2-7]{26}\.`)
+
+// DumpNotes describes the notes, periodic messages, rate windows and optional
+// message fields. It reads the records, because no call shows an expired note.
+func DumpNotes(s *holdfast.Store) (lines []string, _ error) {
+	add := func(key string, value any) {
+		if text := JsonOf(value); text != "null" {
+			lines = append(lines, generationToken.ReplaceAllString(key+" "+text+"\n", "GEN."))
+		}
+	}
+	err := Inside(s).Read(context.Background(), func(_ *disk.Handles, tx *core.Tx) error {
+		return tx.Tables.Scan("", "~", func(key string, record any) bool {
+			switch r := record.(type) {
+			case core.Note, core.Periodic:
+				add(key, r)
+			case core.Queue:
+				add(key, r.Window)
+			}
+			for m := range core.Refs(key, record) {
+				add(key, m.Meta)
+				if m.Lease != nil && m.Lease.Progress != "" {
+					add(key, m.Lease.Progress)
+				}
+			}
+			return true
+		})
+	})
+	slices.Sort(lines)
+	return lines, err
+}
+
+func describe(e queue.Entry) string {
+	payload := string(e.Payload)
+	if len(payload) > 40 {
+		payload = fmt.Sprintf("%s… (%d bytes, %08x)", payload[:20], len(payload), disk.Checksum(e.Payload))
+	}
+	return fmt.Sprintf("%s %s %s seq=%d attempts=%d uncounted=%d expiries=%d back=%q deadline=%d label=%q fence=%d key=%q error=%q %s",
+		e.ID, e.State, e.NotBefore.UTC(), e.Seq, e.Attempts, e.Uncounted, e.Expiries, e.Returned, e.Deadline.UnixMilli(), e.Label, e.Fence, e.Key, e.LastError, payload)
+}

@@ -1,0 +1,80 @@
+//go:build unix
+
+package storetest
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"flag"
+	"math/rand/v2"
+	"runtime"
+	"runtime/debug"
+	"testing"
+	"time"
+
+	"example.com/holdfast/internal/core"
+	"example.com/holdfast/internal/crashtest/reexec"
+	"example.com/holdfast/internal/crashtest/testrun"
+	"example.com/holdfast/v2/internal/disk"
+)
+
+// SkipUnderRace skips a slow single-goroutine test under the race detector.
+func SkipUnderRace(t testing.TB) {
+	t.Helper()
+	if testrun.RaceDetector() {
+		t.Skip("single goroutine: runs without the race detector")
+	}
+}
+
+var seedFlag = flag.Uint64("store.seed", 0, "seed of the random runs on the real filesystem; 0: a new one")
+
+// NewSeed returns a seed and logs how to replay it.
+func NewSeed(t *testing.T) uint64 {
+	seed := *seedFlag
+	if seed == 0 {
+		seed = rand.Uint64()
+	}
+	t.Logf("replay with -run '^%s$' -store.seed=%d", t.Name(), seed)
+	return seed
+}
+
+// Until spins until cond is true.
+func Until(cond func() bool) {
+	for !cond() {
+		runtime.Gosched()
+	}
+}
+
+func JsonOf(v any) string {
+	b, err := json.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	return string(b)
+}
+
+// NamedToken derives a token from name.
+func NamedToken(name string) disk.Token {
+	sum := sha256.Sum256([]byte(name))
+	return disk.Token(sum[:16])
+}
+
+var Epoch = core.Instant{Wall: time.UnixMilli(1_764_500_000_000), BootID: "11111111-2222-3333-4444-555555555555", Boot: time.Hour}
+
+// Sized returns full in an exhaustive run, and otherwise short.
+func Sized[T any](short, full T) T {
+	if !testrun.Exhaustive() {
+		return short
+	}
+	return full
+}
+
+// Roles maps names to the entry points of child processes. Test files add to it
+// in init.
+var Roles = map[string]func(args []string) error{"probe the lock": probeLock}
+
+// Main runs the tests, or a role in a child process. Call it from TestMain.
+func Main(m *testing.M) {
+	debug.SetGCPercent(400) // explorations allocate much and keep little
+	reexec.Main(m, Roles)
+}

@@ -1,0 +1,137 @@
+//go:build unix
+
+package scenario
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/queue"
+	holdfast "example.com/holdfast/v2"
+	"example.com/holdfast/v2/internal/storetest"
+)
+
+// withOverdue extends withThree with expired leases on b and c.
+func withOverdue(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
+	storetest.WithThree(t, d, s)
+	p := d.Process()
+	o := storetest.SimOptions(p)
+	early := storetest.SimClock.At
+	early.Wall, early.Boot = early.Wall.Add(-time.Minute), early.Boot-time.Minute
+	storetest.Seams(o).Clock = storetest.FixedClock{At: early}
+	old, err := holdfast.Open(t.Context(), storetest.SimDir, o)
+	storetest.Must(t, err)
+	defer p.Kill()
+	defer old.Close()
+	for _, id := range []string{"b", "c"} {
+		storetest.Must(t, storetest.Second(old.Load(t.Context(), "mail", id, queue.LoadOptions{Lease: time.Second, Label: "gone"})))
+	}
+}
+
+// withReaped is withOverdue after b was reaped.
+func withReaped(t testing.TB, d *simfs.Disk, s *holdfast.Store) {
+	withOverdue(t, d, s)
+	storetest.Must(t, storetest.Second(s.Reap(t.Context(), queue.ReapOptions{Limit: 1})))
+}
+
+// withKeys is a store with messages of two keys and one without.
+func withKeys(t testing.TB, _ *simfs.Disk, s *holdfast.Store) {
+	var ms []queue.Message
+	for _, m := range []struct{ id, key string }{{"a1", "a"}, {"a2", "a"}, {"free", ""}, {"b1", "b"}} {
+		ms = append(ms, queue.Message{ID: m.id, Key: m.key, Payload: []byte(`"` + m.id + `"`)})
+	}
+	storetest.Must(t, storetest.Second(s.EnqueueBatch(t.Context(), "mail", ms)))
+}
+
+// settle returns a step that calls f with the receipt of message id.
+func settle(id string, f func(ctx context.Context, s *holdfast.Store, r queue.Receipt) error) Step {
+	return func(ctx context.Context, s *holdfast.Store, r Receipts) error { return f(ctx, s, r[id]) }
+}
+
+var returnScenarios = []Scenario{
+	{Name: "retry", Setup: storetest.WithClaims, Steps: []Step{
+		settle("a", func(ctx context.Context, s *holdfast.Store, r queue.Receipt) error {
+			return storetest.Second(s.Retry(ctx, r, queue.RetryOptions{Delay: time.Minute, Cause: "not yet"}))
+		}),
+		settle("b", func(ctx context.Context, s *holdfast.Store, r queue.Receipt) error {
+			return storetest.Second(s.Retry(ctx, r, queue.RetryOptions{MaxFailures: 1, Cause: "never"}))
+		}),
+	}},
+	{Name: "release-delay", Setup: storetest.WithClaims, Steps: []Step{
+		settle("a", func(ctx context.Context, s *holdfast.Store, r queue.Receipt) error {
+			return s.Release(ctx, r, queue.ReleaseOptions{Delay: time.Hour})
+		}),
+	}},
+	{Name: "extend", Setup: storetest.WithClaims, Steps: []Step{
+		settle("a", func(ctx context.Context, s *holdfast.Store, r queue.Receipt) error {
+			return storetest.Second(s.Extend(ctx, r, time.Hour))
+		}),
+	}},
+	{Name: "reap", Setup: withOverdue, Steps: []Step{
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			got, err := s.Reap(ctx, queue.ReapOptions{Limit: 1})
+			if err == nil && len(got) != 1 {
+				return fmt.Errorf("reaped %v", got)
+			}
+			return err
+		},
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			return storetest.Second(s.Reap(ctx, queue.ReapOptions{MaxExpiries: 1}))
+		},
+	}},
+	{Name: "reap-named", Setup: storetest.WithClaims, Steps: []Step{
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			receipt := r["c"]
+			return storetest.Second(s.Reap(ctx, queue.ReapOptions{Receipt: &receipt}))
+		},
+	}},
+	{Name: "extend-reaped", Setup: withReaped, Steps: []Step{
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			shown, err := s.Show(ctx, "mail", "b")
+			if err != nil {
+				return err
+			}
+			_, err = s.Extend(ctx, queue.Receipt{
+				Store: s.ID(), Queue: "mail", ID: "b", Generation: shown[0].Generation, Attempt: shown[0].Attempts,
+			}, time.Hour)
+			return err
+		},
+	}},
+	{Name: "reprocess", Setup: withFailed, Steps: []Step{
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			return s.Reprocess(ctx, "a", queue.ReprocessOptions{})
+		},
+	}},
+	{Name: "pause", Setup: storetest.WithThree, Steps: []Step{
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error { return s.Pause(ctx, "mail") },
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error { return s.Resume(ctx, "mail") },
+	}},
+	{Name: "failed-namespace", Setup: storetest.WithClaims, Steps: []Step{
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			return s.SetFailedNamespace(ctx, "mail", storetest.OtherNamespace)
+		},
+		settle("b", func(ctx context.Context, s *holdfast.Store, r queue.Receipt) error {
+			return storetest.Second(s.Fail(ctx, r, queue.FailOptions{Cause: "no"}))
+		}),
+	}},
+	{Name: "claim-fair", Setup: withKeys, Steps: []Step{
+		take(queue.ClaimOptions{Fair: true}),
+		take(queue.ClaimOptions{Fair: true, Max: 3}),
+	}},
+	{Name: "update", Setup: storetest.WithClaims, Steps: []Step{
+		func(ctx context.Context, s *holdfast.Store, r Receipts) error {
+			_, err := s.Update(ctx,
+				queue.AckChange{Receipt: r["a"]},
+				queue.RetryChange{Receipt: r["b"], Options: queue.RetryOptions{Cause: "again"}},
+				queue.ExtendChange{Receipt: r["c"], Lease: time.Hour},
+				queue.EnqueueChange{Queue: "next", Message: storetest.Small("follow-up")},
+				queue.ClaimChange{Queue: "next", Options: queue.ClaimOptions{Label: "same commit"}},
+				queue.CursorChange{Queue: "next", Cursor: "offset 42"},
+			)
+			return err
+		},
+	}},
+}
