@@ -23,6 +23,8 @@ import (
 	"syscall"
 	"time"
 
+	_ "github.com/ncruces/go-sqlite3/driver" // for sqlite:PATH
+
 	"example.com/holdfast/bench/measure"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/enginetest/redistest"

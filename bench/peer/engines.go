@@ -10,6 +10,7 @@ import (
 
 	"example.com/holdfast/engine/redis"
 	"example.com/holdfast/engine/sqlite"
+	"example.com/holdfast/engine/storeurl"
 	holdfast "example.com/holdfast/v2"
 )
 
@@ -51,7 +52,7 @@ func (q *fileEngine) StateFile() string {
 func HoldfastSQLite() Peer {
 	return Peer{
 		Key: "holdfast-sqlite", Name: "Holdfast SQLite", Engine: "SQLite",
-		Config: "Package engine/sqlite (pure Go) with default options. Producers and worker share one Store, as on the file engine.",
+		Config: "Package engine/sqlite on " + sqliteDriver + ", as package storeurl opens it. Producers and worker share one Store, as on the file engine.",
 		Open:   openSQLiteEngine, HasWorker: true,
 	}
 }
@@ -62,11 +63,11 @@ type sqliteEngine struct {
 }
 
 func openSQLiteEngine(ctx context.Context, dir string) (Queue, error) {
-	s, err := sqlite.OpenOrCreate(ctx, filepath.Join(dir, "queue.db"), nil)
+	s, err := storeurl.OpenOrCreate(ctx, "sqlite:"+filepath.Join(dir, "queue.db"), nil)
 	if err != nil {
 		return nil, err
 	}
-	return &sqliteEngine{holdfastQueue{s}, s}, nil
+	return &sqliteEngine{holdfastQueue{s}, s.(*sqlite.Store)}, nil
 }
 
 // HoldfastRedis returns a peer for the Redis engine.

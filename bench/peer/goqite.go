@@ -15,6 +15,9 @@ import (
 	"maragu.dev/goqite"
 )
 
+// sqliteDriver is also the driver of the SQLite engine.
+const sqliteDriver = "mattn/go-sqlite3 (cgo)"
+
 // Goqite returns a peer for goqite on SQLite.
 func Goqite() Peer {
 	return Peer{

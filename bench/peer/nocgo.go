@@ -2,6 +2,10 @@
 
 package peer
 
+import _ "github.com/ncruces/go-sqlite3/driver" // for the SQLite engine
+
+const sqliteDriver = "ncruces/go-sqlite3"
+
 // Goqite returns an unavailable peer: its SQLite driver needs cgo.
 func Goqite() Peer {
 	return Peer{Key: "goqite", Name: "goqite (SQLite)", Missing: withoutCgo}

@@ -1,132 +1,93 @@
 package sqlite
 
 import (
-	"cmp"
 	"context"
-	"errors"
+	"database/sql"
 	"fmt"
-	"math/bits"
-	"math/rand/v2"
-	"net/url"
-	"strings"
-	"syscall"
-	"time"
-
-	"github.com/ncruces/go-sqlite3"
-
-	"example.com/holdfast/internal/core"
-	"example.com/holdfast/queue"
 )
 
-// conn is a connection that keeps its prepared statements. It implements
-// tables.Conn. One goroutine uses it at a time.
-type conn struct {
-	raw        *sqlite3.Conn
-	statements map[string]*sqlite3.Stmt
+// session is a *sql.Conn or a *sql.Tx.
+type session interface {
+	PrepareContext(ctx context.Context, query string) (*sql.Stmt, error)
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
 }
 
-const (
-	maxStatements = 256
+// conn runs statements for the duration of one call. It implements tables.Conn.
+// One goroutine uses it at a time.
+type conn struct {
+	session session
 
-	// The driver panics if a connection outgrows its address space, and an
-	// insert can take four times the payload. The application's connections
-	// have 256 MiB by default.
-	maxMemory       = 256 << 20 << (bits.UintSize / 64)
-	maxPayloadBytes = 32 << 20
-)
+	// interrupt ends running statements. It is only set for reads, because SQLite
+	// answers an interrupted write by rolling back the whole transaction.
+	interrupt context.Context
 
-// connect opens an existing file without reading it.
-func (db *database) connect() (*conn, error) {
-	// modeof gives the write-ahead log the permissions of the database.
-	query := url.Values{"mode": {"rw"}, "modeof": {db.path}, "vfs": {vfsName}}
-	uri := url.URL{Scheme: "file", Path: db.path, RawQuery: strings.ReplaceAll(query.Encode(), "+", "%20")}
-	raw, err := sqlite3.OpenContext(sqlite3.WithMaxMemory(context.Background(), maxMemory), uri.String())
-	if err != nil {
-		return nil, err
-	}
-	// Without this, SQLite plans a statement again for each set of arguments.
-	if _, err := raw.Config(sqlite3.DBCONFIG_ENABLE_QPSG, true); err != nil {
-		return nil, errors.Join(err, raw.Close())
-	}
-	return &conn{raw, map[string]*sqlite3.Stmt{}}, nil
+	prepare    func(query string) (*sql.Stmt, error)
+	statements map[string]*sql.Stmt
+
+	// failed is the first error of Query or Exec. SQLite may have rolled back
+	// then, and would commit each later statement by itself.
+	failed error
+}
+
+func newConn(s session) *conn {
+	c := &conn{session: s, interrupt: context.Background(), statements: map[string]*sql.Stmt{}}
+	c.prepare = func(query string) (*sql.Stmt, error) { return s.PrepareContext(c.interrupt, query) }
+	return c
 }
 
 func (c *conn) Query(query string, args, dest []any, next func() bool) error {
-	s, err := c.bind(query, args)
-	if err != nil {
-		return err
-	}
-	for more := true; more && s.Step(); more = next != nil && next() {
-		for i, d := range dest {
-			switch d := d.(type) {
-			case *string:
-				if text := s.ColumnRawText(i); *d != string(text) {
-					*d = string(text)
-				}
-			case *int64:
-				*d = s.ColumnInt64(i)
-			case *uint64:
-				*d = uint64(s.ColumnInt64(i))
-			case *bool:
-				*d = s.ColumnBool(i)
-			default:
-				*d.(*[]byte) = s.ColumnBlob(i, nil)
-			}
+	return c.withStatement(query, func(s *sql.Stmt) error {
+		rows, err := s.QueryContext(c.interrupt, dereference(args)...)
+		if err != nil {
+			return err
 		}
-	}
-	return cmp.Or(s.Err(), s.Reset(), s.ClearBindings())
+		return scan(rows, dest, next)
+	})
 }
 
 func (c *conn) Exec(query string, args ...any) (changed int64, err error) {
-	err = c.Query(query, args, nil, nil)
-	return c.raw.Changes(), err
+	err = c.withStatement(query, func(s *sql.Stmt) error {
+		result, err := s.ExecContext(c.interrupt, dereference(args)...)
+		if err != nil {
+			return err
+		}
+		changed, err = result.RowsAffected()
+		return err
+	})
+	return changed, err
 }
 
-// run runs a statement without arguments and stores its first row in dest.
-func (c *conn) run(query string, dest ...any) error { return c.Query(query, nil, dest, nil) }
-
-func (c *conn) bind(query string, args []any) (s *sqlite3.Stmt, err error) {
-	if s = c.statements[query]; s == nil {
-		if len(c.statements) == maxStatements {
-			c.closeStatements()
-		}
-		if s, _, err = c.raw.PrepareFlags(query, sqlite3.PREPARE_PERSISTENT); err != nil {
-			return nil, err
+func (c *conn) withStatement(query string, f func(*sql.Stmt) error) error {
+	if c.failed != nil {
+		return c.failed
+	}
+	s := c.statements[query]
+	if s == nil {
+		var err error
+		if s, err = c.prepare(query); err != nil {
+			c.failed = fromDriver(err)
+			return c.failed
 		}
 		c.statements[query] = s
 	}
-	for i, arg := range args {
-		switch arg := arg.(type) {
-		case *string:
-			err = s.BindText(i+1, *arg)
-		case *int64:
-			err = s.BindInt64(i+1, *arg)
-		case *uint64:
-			err = s.BindInt64(i+1, int64(*arg))
-		default:
-			err = s.BindBool(i+1, *arg.(*bool))
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return s, nil
+	c.failed = fromDriver(f(s))
+	return c.failed
 }
 
-// transact calls f in a transaction, and rolls back unless f commits.
-func (c *conn) transact(begin string, f func() error) error {
-	if err := c.run(begin); err != nil {
-		return err
+// run runs a PRAGMA or a transaction statement, and stores its first row in
+// dest. It keeps no prepared statement: SQLite evaluates most pragmas while it
+// prepares them.
+func (c *conn) run(query string, dest ...any) error {
+	if len(dest) == 0 {
+		_, err := c.session.ExecContext(context.Background(), query)
+		return fromDriver(err)
 	}
-	defer c.rollback()
-	return f()
-}
-
-// rollback ends the transaction, if SQLite has not done so after an error.
-func (c *conn) rollback() {
-	if !c.raw.GetAutocommit() {
-		_ = c.run("ROLLBACK") // if this fails, so does the next BEGIN
+	rows, err := c.session.QueryContext(context.Background(), query)
+	if err != nil {
+		return fromDriver(err)
 	}
+	return fromDriver(scan(rows, dest, nil))
 }
 
 func (c *conn) closeStatements() {
@@ -136,51 +97,69 @@ func (c *conn) closeStatements() {
 	clear(c.statements)
 }
 
-func (c *conn) close() error {
-	c.closeStatements()
-	return c.raw.Close()
+// dereference converts the arguments of tables.Conn to driver values.
+func dereference(args []any) []any {
+	values := make([]any, len(args))
+	for i, arg := range args {
+		switch arg := arg.(type) {
+		case *string:
+			values[i] = *arg
+		case *int64:
+			values[i] = *arg
+		case *uint64:
+			values[i] = int64(*arg)
+		case *bool:
+			values[i] = *arg
+		default:
+			panic(fmt.Sprintf("unsupported argument type %T", arg))
+		}
+	}
+	return values
 }
 
-func isBusy(err error) bool { return errors.Is(err, sqlite3.BUSY) || errors.Is(err, sqlite3.PROTOCOL) }
-
-// whileBusy calls f until it is not refused by another connection's lock. The
-// pauses stay short, because SQLite does not queue those who wait.
-func (db *database) whileBusy(ctx context.Context, f func() error) error {
-	var since time.Time
-	for pause := 100 * time.Microsecond; ; pause = min(2*pause, 4*time.Millisecond) {
-		if err := cmp.Or(ctx.Err(), context.Cause(db.open)); err != nil {
-			return err
+// scan reads rows as tables.Conn.Query describes, and closes them.
+func scan(rows *sql.Rows, dest []any, next func() bool) error {
+	defer rows.Close()
+	targets := make([]any, len(dest))
+	for i, d := range dest {
+		switch d := d.(type) {
+		case *int64:
+			targets[i] = (*signedColumn)(d)
+		case *uint64:
+			targets[i] = (*unsignedColumn)(d)
+		default:
+			targets[i] = d
 		}
-		if err := f(); !isBusy(err) {
-			return err
-		}
-		if since = cmp.Or(since, time.Now()); db.options.OnBusy != nil {
-			if err := db.options.OnBusy(time.Since(since)); err != nil {
-				return err
-			}
-		}
-		time.Sleep(rand.N(pause))
 	}
+	for rows.Next() {
+		if err := rows.Scan(targets...); err != nil {
+			return err
+		}
+		if next == nil || !next() {
+			return rows.Close()
+		}
+	}
+	return rows.Err()
 }
 
-// classify adds the matching error of package queue to an error from SQLite.
-func classify(err error) error {
-	var class error
-	switch {
-	case err == nil:
-		return nil
-	case errors.Is(err, sqlite3.FULL), errors.Is(err, sqlite3.IOERR_SHMSIZE), errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
-		class = queue.ErrFull
-	case errors.Is(err, sqlite3.CORRUPT), errors.Is(err, sqlite3.CONSTRAINT), errors.Is(err, core.ErrInconsistent):
-		class = queue.ErrCorrupt
-	case errors.Is(err, sqlite3.NOTADB):
-		class = queue.ErrVersion
-	case errors.Is(err, sqlite3.READONLY):
-		class = queue.ErrReadOnly
-	case isBusy(err):
-		class = ErrBusy
-	default:
-		return err
+// signedColumn scans an integer without the reflection that database/sql uses.
+type signedColumn int64
+
+func (c *signedColumn) Scan(value any) error {
+	n, ok := value.(int64)
+	if !ok {
+		return fmt.Errorf("got %T, want an integer", value)
 	}
-	return fmt.Errorf("%w: %w", err, class)
+	*c = signedColumn(n)
+	return nil
+}
+
+// unsignedColumn reverses the conversion in dereference.
+type unsignedColumn uint64
+
+func (c *unsignedColumn) Scan(value any) error {
+	var n signedColumn
+	err := n.Scan(value)
+	*c = unsignedColumn(n)
+	return err
 }

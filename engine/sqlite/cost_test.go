@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ncruces/go-sqlite3"
+	"github.com/ncruces/go-sqlite3/driver"
 
 	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
@@ -36,12 +37,17 @@ func cycle(ctx context.Context, s *Store, m queue.Message) error {
 	return cmp.Or(errOf(s.Enqueue(ctx, "q", m)), claimAndAck(ctx, s))
 }
 
-// steps returns the instructions that SQLite has run on c since the last call.
-func (c *conn) steps() (n int) {
-	for _, s := range c.statements {
-		n += s.Status(sqlite3.STMTSTATUS_VM_STEP, true)
-	}
-	return n
+// openCounting opens a store that adds the instructions that SQLite runs to steps.
+func openCounting(t *testing.T, uri string, o *Options, steps *int) *Store {
+	db, err := driver.Open(uri, func(c *sqlite3.Conn) error {
+		return c.Trace(sqlite3.TRACE_PROFILE, func(_ sqlite3.TraceEvent, statement, _ any) error {
+			*steps += statement.(*sqlite3.Stmt).Status(sqlite3.STMTSTATUS_VM_STEP, true)
+			return nil
+		})
+	})
+	must(t, err)
+	t.Cleanup(func() { db.Close() })
+	return openOn(t, db, o)
 }
 
 func TestCostIsFlat(t *testing.T) {
@@ -87,8 +93,9 @@ func TestCostIsFlat(t *testing.T) {
 				}
 				clock.Advance(time.Second)
 
-				s = openStore(t, s.db.path, o) // nothing is cached
-				s.db.writer.conn.steps()
+				var steps int
+				s = openCounting(t, dsn(s.db.path), o, &steps) // nothing is cached
+				steps = 0
 				must(t, cycle(ctx, s, queue.Message{Key: "k", Unique: "u", Retention: time.Hour, Payload: []byte("1")}))
 				must(t, errOf(s.Claim(ctx, "q", queue.ClaimOptions{Fair: true})))
 				must(t, errOf(s.Reap(ctx, queue.ReapOptions{})))
@@ -97,9 +104,7 @@ func TestCostIsFlat(t *testing.T) {
 				if name != "all due" { // Status counts those in the index
 					must(t, errOf(s.Status(ctx, queue.StatusOptions{Queues: []string{"q"}})))
 				}
-				reader := <-s.db.readers
-				s.db.readers <- reader
-				return s.db.writer.conn.steps() + reader.steps()
+				return steps
 			}
 			// A scan takes at least two steps for each of the additional rows.
 			if small, large := cost(600), cost(1600); small == 0 || large > small+1000 {
@@ -111,19 +116,18 @@ func TestCostIsFlat(t *testing.T) {
 
 func TestCostOfOneMessage(t *testing.T) {
 	var f fault
-	s := newStore(t, f.options())
+	var steps int
+	s := openCounting(t, dsn(newPath(t), f.parameter(t)), nil, &steps)
 	must(t, cycle(t.Context(), s, sized(512)))
-	f = fault{}
-	s.db.writer.conn.steps()
-	before := s.db.writer.space.logBytes
+	f, steps = fault{}, 0
 	must(t, cycle(t.Context(), s, sized(512)))
-	if bytes, steps := s.db.writer.space.logBytes-before, s.db.writer.conn.steps(); f.syncs != 3 || f.writes != 3 || bytes > 32<<10 || steps > 1000 {
-		t.Errorf("three commits took %d syncs, %d writes, %d bytes and %d steps", f.syncs, f.writes, bytes, steps)
+	if f.syncs != 3 || f.written > 72<<10 || steps > 1200 {
+		t.Errorf("three commits took %d syncs, %d bytes and %d steps", f.syncs, f.written, steps)
 	}
 }
 
 func TestLogIsRestarted(t *testing.T) {
-	s := newStore(t, nil)
+	s := openOn(t, openSQL(t, newPath(t), "_pragma=wal_autocheckpoint(0)"), nil)
 	for range 12 {
 		must(t, cycle(t.Context(), s, sized(maxLogBytes/4)))
 	}

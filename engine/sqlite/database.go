@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"crypto/rand"
+	"database/sql"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,38 +17,41 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// database implements core.Backend with one writing connection and a few
-// reading ones.
+// database implements core.Backend on the application's connection pool.
 type database struct {
+	pool     *sql.DB
 	options  Options
 	path, id string
 	file     fs.FileInfo
+	log      writeAheadLog
 
 	open  context.Context // ends with the cause queue.ErrClosed
 	close func() error
 
 	writer    *writer
-	readers   chan *conn    // idle ones
 	reading   chan struct{} // one element per read in progress
 	watcher   watcher
 	enqueueTx sync.Mutex
 }
 
+// maxReaders limits the connections that reads take from the pool.
 const maxReaders = 4
 
-func newDatabase(o Options) *database {
+func newDatabase(pool *sql.DB, o Options) *database {
 	open, cancel := context.WithCancelCause(context.Background())
-	db := &database{options: o, open: open, readers: make(chan *conn, maxReaders), reading: make(chan struct{}, maxReaders)}
-	db.close = sync.OnceValue(func() (err error) {
+	db := &database{pool: pool, options: o, open: open, reading: make(chan struct{}, maxReaders)}
+	db.watcher.arrived = make(chan struct{}, 1)
+	db.close = sync.OnceValue(func() error {
 		cancel(queue.ErrClosed)
+		db.watcher.close()
 		for range maxReaders {
 			db.reading <- struct{}{}
 		}
-		for len(db.readers) > 0 {
-			err = errors.Join(err, (<-db.readers).close())
+		err := db.writer.close()
+		if o.CloseDB {
+			return errors.Join(err, pool.Close())
 		}
-		// The last connection checkpoints, so it needs the writer's settings.
-		return errors.Join(err, db.writer.close())
+		return err
 	})
 	return db
 }
@@ -61,9 +65,9 @@ func (db *database) now() core.Instant {
 	return core.Instant(bootclock.Read())
 }
 
-// openTables reads the header in c's transaction.
-func (db *database) openTables(c tables.Conn) (*tables.Tables, error) {
-	t, err := tables.Open(c)
+// openTables reads the header in c's transaction. cached may be nil.
+func (db *database) openTables(c tables.Conn, cached *tables.Tables) (*tables.Tables, error) {
+	t, err := tables.Open(c, cached)
 	if err != nil {
 		return nil, err
 	}
@@ -90,45 +94,46 @@ func (db *database) Run(ctx context.Context, op *core.Op) error {
 
 // read calls f on a snapshot.
 func (db *database) read(ctx context.Context, f func(*conn, *core.Tx) error) error {
-	return db.withReader(ctx, func(c *conn) error {
-		return db.whileBusy(ctx, func() error { return db.view(c, f) })
-	})
+	return db.readWith(ctx, db.whileBusy, func(l *loan) error { return db.view(l, f) })
 }
 
-// view calls f in a read transaction of c.
-func (db *database) view(c *conn, f func(*conn, *core.Tx) error) error {
-	return c.transact("BEGIN", func() error {
-		t, err := db.openTables(c)
+// view calls f in a read transaction.
+func (db *database) view(l *loan, f func(*conn, *core.Tx) error) error {
+	return l.transact("BEGIN", func() error {
+		t, err := db.openTables(l.conn, nil)
 		if err != nil {
 			return err
 		}
-		return db.newTx(t).View(func(tx *core.Tx) error { return f(c, tx) })
+		db.log.durable.Store(t.Revision)
+		return fromCore(db.newTx(t).View(func(tx *core.Tx) error { return f(l.conn, tx) }))
 	})
 }
 
-// withReader lends f one of the reading connections.
-func (db *database) withReader(ctx context.Context, f func(*conn) error) (err error) {
+// readWith lends f a connection for each attempt that retry makes.
+func (db *database) readWith(ctx context.Context, retry func(context.Context, func() error) error, f func(*loan) error) error {
+	if db.open.Err() != nil {
+		return queue.ErrClosed
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(db.open, func() { cancel(queue.ErrClosed) })()
+	ctx, stop := db.limitWait(ctx)
+	defer stop()
+
 	select {
 	case db.reading <- struct{}{}:
 		defer func() { <-db.reading }()
 	case <-ctx.Done():
-		return ctx.Err()
-	case <-db.open.Done():
-		return queue.ErrClosed
+		return whyEnded(ctx)
 	}
-	if err := checkFile(db.path, db.file); err != nil {
-		return err
-	}
-	var c *conn
-	select {
-	case c = <-db.readers:
-	default:
-		if c, err = db.connect(); err != nil {
-			return classify(err)
+	return retry(ctx, func() error {
+		l, err := db.connect(ctx)
+		if err != nil {
+			return err
 		}
-	}
-	defer func() { db.readers <- c }()
-	return classify(f(c))
+		defer l.release()
+		return f(l)
+	})
 }
 
 // checkFile refuses to use a file that nobody could open again.

@@ -2,12 +2,13 @@ package sqlite_test
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 	"log"
 	"os"
 	"path/filepath"
 
-	"github.com/ncruces/go-sqlite3/driver"
+	_ "github.com/ncruces/go-sqlite3/driver" // or another SQLite driver
 
 	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/queue"
@@ -25,12 +26,12 @@ func ExampleStore_EnqueueTx() {
 	defer os.RemoveAll(dir)
 	ctx, path := context.Background(), filepath.Join(dir, "app.db")
 
-	store, err := sqlite.OpenOrCreate(ctx, path, nil)
-	check(err)
-	defer store.Close()
-	db, err := driver.Open("file:" + path + "?_pragma=synchronous(full)")
+	db, err := sql.Open("sqlite3", "file:"+path+"?_pragma=busy_timeout(10000)&_pragma=synchronous(full)")
 	check(err)
 	defer db.Close()
+	store, err := sqlite.OpenOrCreate(ctx, db, nil)
+	check(err)
+	defer store.Close()
 	_, err = db.ExecContext(ctx, "CREATE TABLE users (name TEXT)")
 	check(err)
 

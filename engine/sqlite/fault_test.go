@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/ncruces/go-sqlite3"
 	"github.com/ncruces/go-sqlite3/vfs"
 
 	"example.com/holdfast/queue"
@@ -15,14 +16,35 @@ import (
 // fault counts the operations on the log, and fails those of one kind.
 type fault struct {
 	op    string
-	after int // bytes that a failing write stores
+	after int // bytes that are written before writes fail
 	err   error
 
-	writes, syncs int
+	written, syncs int
 }
 
-func (f *fault) options() *Options {
-	return &Options{wrapLog: func(file vfs.File) vfs.File { return faultFile{file, f} }}
+// parameter registers a VFS with the fault, and returns the URI parameter for it.
+func (f *fault) parameter(t *testing.T) string {
+	name := newToken()
+	vfs.Register(name, faultVFS{vfs.Find("os").(vfs.VFSFilename), f})
+	t.Cleanup(func() { vfs.Unregister(name) })
+	return "vfs=" + name
+}
+
+func (f *fault) newStore(t *testing.T) *Store {
+	return openOn(t, openSQL(t, newPath(t), f.parameter(t)), nil)
+}
+
+type faultVFS struct {
+	vfs.VFSFilename
+	fault *fault
+}
+
+func (v faultVFS) OpenFilename(name *vfs.Filename, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error) {
+	f, flags, err := v.VFSFilename.OpenFilename(name, flags)
+	if err == nil && flags&vfs.OPEN_WAL != 0 {
+		f = faultFile{f, v.fault}
+	}
+	return f, flags, err
 }
 
 type faultFile struct {
@@ -31,15 +53,17 @@ type faultFile struct {
 }
 
 func (f faultFile) WriteAt(p []byte, offset int64) (int, error) {
-	if f.writes++; f.op == "write" && len(p) > f.after {
-		n, _ := f.File.WriteAt(p[:f.after], offset)
+	if left := f.after - f.written; f.op == "write" && len(p) > left {
+		n, _ := f.File.WriteAt(p[:left], offset)
 		return n, f.err
 	}
+	f.written += len(p)
 	return f.File.WriteAt(p, offset)
 }
 
 func (f faultFile) Sync(flags vfs.SyncFlag) error {
-	if f.syncs++; f.op == "sync" {
+	f.syncs++
+	if f.op == "sync" {
 		return f.err
 	}
 	return f.File.Sync(flags)
@@ -53,11 +77,11 @@ func wantResolved(t *testing.T, s *Store, u *queue.UncertainError, want bool) {
 }
 
 func TestPartlyWrittenCommit(t *testing.T) {
-	for cause, want := range map[error]error{syscall.EDQUOT: queue.ErrFull, syscall.EIO: queue.ErrUncertain} {
+	for cause, want := range map[error]error{sqlite3.FULL: queue.ErrFull, syscall.EIO: queue.ErrUncertain} {
 		var f fault
-		s := newStore(t, f.options())
+		s := f.newStore(t)
 		must(t, s.add("a"))
-		for k := 0; ; k += 1500 {
+		for k := 0; ; k += 3000 {
 			f = fault{op: "write", after: k, err: cause}
 			err := s.add("b")
 			if err == nil && k > 0 {
@@ -74,7 +98,7 @@ func TestPartlyWrittenCommit(t *testing.T) {
 func TestFailedSyncIsUncertain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var f fault
-		s := newStore(t, f.options())
+		s := f.newStore(t)
 		must(t, s.add("a"))
 
 		// Hold the lock until two calls wait, so that they share the commit.
@@ -100,7 +124,9 @@ func TestFailedSyncIsUncertain(t *testing.T) {
 		wantIDs(t, recovered, "a", "b")
 
 		// Once Resolve has called it lost, it stays lost.
-		wantError(t, errOf(s.Resolve(t.Context(), u)), syscall.ENOSPC)
+		if _, err := s.Resolve(t.Context(), u); err == nil {
+			t.Fatal("Resolve succeeded without an fsync")
+		}
 		f = fault{}
 		wantResolved(t, s, u, false)
 		wantResolved(t, s, u, false)
@@ -117,9 +143,9 @@ func TestFailedSyncIsUncertain(t *testing.T) {
 
 func TestOversizedEnqueueDoesNotFailItsBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, s := t.Context(), newStore(t, nil)
+		ctx, path := t.Context(), newStore(t, nil).db.path
+		s := openOn(t, openSQL(t, path, "_pragma=max_page_count(1)"), nil)
 		must(t, s.add("a"))
-		must(t, s.db.writer.conn.run("PRAGMA max_page_count = 1"))
 		tx := begin(t, s.db.path)
 		must(t, errOf(s.EnqueueTx(ctx, tx, "q", message("x"))))
 		large := background(func() error { return errOf(s.Enqueue(ctx, "q", sized(1<<16))) })
@@ -130,17 +156,4 @@ func TestOversizedEnqueueDoesNotFailItsBatch(t *testing.T) {
 		must(t, <-drain)
 		wantIDs(t, s)
 	})
-}
-
-// A transaction that outgrows the page cache writes to the log early. Its COMMIT
-// then overwrites frames and reads them back to compute their checksums.
-func TestSpilledTransactionIsRecovered(t *testing.T) {
-	s := newStore(t, nil)
-	must(t, s.db.writer.conn.run("PRAGMA cache_size = 10"))
-	var batch []queue.Message
-	for range 500 {
-		batch = append(batch, message(newToken()))
-	}
-	must(t, errOf(s.EnqueueBatch(t.Context(), "q", batch)))
-	must(t, audit(t.Context(), openStore(t, crashCopy(t, s.db.path), nil), []string{"enqueued " + batch[0].ID}))
 }

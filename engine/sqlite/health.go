@@ -58,17 +58,15 @@ func (r impatientReader) Run(ctx context.Context, op *core.Op) error {
 }
 
 func (r impatientReader) read(ctx context.Context, f func(*conn, *core.Tx) error) error {
-	return r.db.withReader(ctx, func(c *conn) error {
-		return whileBusyBriefly(ctx, func() error { return r.db.view(c, f) })
-	})
+	return r.db.readWith(ctx, whileBusyBriefly, func(l *loan) error { return r.db.view(l, f) })
 }
 
 // whileBusyBriefly calls f until it is not refused by a lock, for lockPatience.
 // It counts the pauses, not the time, in case this process is suspended itself.
 func whileBusyBriefly(ctx context.Context, f func() error) error {
 	for left := lockPatience; ; left -= lockPoll {
-		if err := ctx.Err(); err != nil {
-			return err
+		if ctx.Err() != nil {
+			return whyEnded(ctx)
 		}
 		if err := f(); !isBusy(err) || left <= 0 {
 			return err
@@ -83,13 +81,11 @@ func (db *database) addStuckLock(ctx context.Context, report *core.Report) error
 		return nil
 	}
 	written := db.lastWrite()
-	err := whileBusyBriefly(ctx, func() error {
+	err := db.readWith(ctx, whileBusyBriefly, func(l *loan) error {
 		if !db.lastWrite().Equal(written) {
 			return nil
 		}
-		return db.withReader(ctx, func(c *conn) error {
-			return c.transact("BEGIN IMMEDIATE", func() error { return nil })
-		})
+		return l.transact("BEGIN IMMEDIATE", func() error { return nil })
 	})
 	if !isBusy(err) {
 		return err
@@ -118,7 +114,7 @@ func (db *database) lastWrite() (last time.Time) {
 	return last
 }
 
-// addLowSpace applies the rule of space.allocate: enqueues use the free pages of
+// addLowSpace applies the rule of space.checkGrowth: enqueues use the free pages of
 // the file, and then the disk down to reservedBytes.
 func (db *database) addLowSpace(ctx context.Context, report *core.Report, o queue.HealthOptions) error {
 	if report.Unreadable() {
@@ -138,8 +134,9 @@ func (db *database) addLowSpace(ctx context.Context, report *core.Report, o queu
 		return err
 	}
 	inUse := (pages - freePages) * db.writer.space.pageSize
-	reusable := max(size-inUse, 0)
-	supply := core.Supply{Free: reusable + max(diskFree-reservedBytes, 0), Used: diskUsed - reusable, Floor: enqueueBytes}
+	reusable := freePages * db.writer.space.pageSize
+	unwritten := max(pages*db.writer.space.pageSize-size, 0) // only in the log so far
+	supply := core.Supply{Free: reusable + max(diskFree-unwritten-reservedBytes, 0), Used: diskUsed + unwritten - reusable, Floor: enqueueBytes}
 	if !supply.Low() {
 		return nil
 	}
@@ -147,10 +144,7 @@ func (db *database) addLowSpace(ctx context.Context, report *core.Report, o queu
 	if err != nil {
 		return err
 	}
-	var log int64
-	if info, err := os.Stat(db.path + "-wal"); err == nil {
-		log = info.Size()
-	}
+	log := db.writer.space.logBytes()
 	shares, payloads := core.PayloadShares(usage)
 	shares = append(shares,
 		core.Share{Bytes: inUse - payloads, What: "records, indexes and other tables in the database"},

@@ -1,100 +1,130 @@
 package sqlite
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
-	"syscall"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"reflect"
+	"sync"
+	"sync/atomic"
 
-	"github.com/ncruces/go-sqlite3"
-	"github.com/ncruces/go-sqlite3/util/vfsutil"
-	"github.com/ncruces/go-sqlite3/vfs"
+	"example.com/holdfast/queue"
 )
 
-// vfsName names the default VFS with a logFile around each write-ahead log.
-const vfsName = "holdfast"
+// writeAheadLog makes sure that the store reports nothing that a power cut could
+// still undo.
+//
+// The first connection after a crash recovers the log, including a commit whose
+// writer died before its fsync. The pool may close all its connections at any
+// time, so every new connection may be that first one.
+type writeAheadLog struct {
+	path    string
+	durable atomic.Uint64 // a recent revision that is known to be durable
 
-func init() { vfs.Register(vfsName, logVFS{vfs.Find("os").(vfs.VFSFilename)}) }
+	mu    sync.Mutex
+	known map[any]fs.FileInfo // the log that each driver connection has open
+}
 
-type logVFS struct{ vfs.VFSFilename }
+// maxKnown bounds writeAheadLog.known, since the pool does not say when it closes
+// a connection. A forgotten connection costs another sync.
+const maxKnown = 64
 
-func (v logVFS) OpenFilename(name *vfs.Filename, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error) {
-	f, flags, err := v.VFSFilename.OpenFilename(name, flags)
-	if err == nil && flags&vfs.OPEN_WAL != 0 {
-		f = &logFile{File: f}
+// validate checks the settings of a borrowed connection. If the store has not
+// used that connection before, and it sees a new revision, it also syncs the log.
+func (w *writeAheadLog) validate(l *loan) error {
+	w.mu.Lock()
+	opened := w.known[l.identity()]
+	w.mu.Unlock()
+	if opened != nil {
+		if err := checkFile(w.path, opened); err != nil {
+			return err
+		}
+		return checkDurability(l.conn)
 	}
-	return f, flags, err
-}
-
-// fileOf returns the open database file or log that pointer selects.
-func fileOf[T vfs.File](c *conn, pointer sqlite3.FcntlOpcode) (file T, err error) {
-	f, err := c.raw.FileControl("", pointer)
-	if err == nil {
-		file, _ = vfsutil.UnwrapFile[T](f.(vfs.File))
+	var revision uint64
+	if err := l.run("SELECT revision FROM holdfast_store", &revision); err != nil {
+		return err
 	}
-	return file, err
+	return w.adopt(l, revision != w.durable.Load())
 }
 
-// logFile merges the writes of a COMMIT, of which SQLite makes two per page.
-// That is safe with synchronous=FULL: SQLite syncs the log before it shows the
-// commit to other connections. Outside of commit, nothing is buffered.
-type logFile struct {
-	vfs.File
-	committing bool
-	buffer     []byte
-	offset     int64 // of buffer
-	cause      error // of the last failure, which the driver does not report
+// adopt checks and remembers a new connection, which must have read the database.
+// recovered says whether it may have recovered a commit.
+func (w *writeAheadLog) adopt(l *loan, recovered bool) error {
+	if err := checkDurability(l.conn); err != nil {
+		return err
+	}
+	if err := enableFullSync(l.conn); err != nil {
+		return err
+	}
+	if recovered {
+		if err := w.syncRecovered(l); err != nil {
+			return err
+		}
+	}
+	opened, err := os.Stat(w.path)
+	if err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.known == nil || len(w.known) == maxKnown {
+		w.known = map[any]fs.FileInfo{}
+	}
+	if id := l.identity(); id != nil {
+		w.known[id] = opened
+	}
+	return nil
 }
 
-const maxLogBuffer = 256 << 10
-
-// commit commits the transaction of c, whose log f is.
-func (f *logFile) commit(c *conn) error {
-	f.committing, f.cause = true, nil
-	err := c.run("COMMIT")
-	f.committing, f.buffer = false, f.buffer[:0]
-	if err != nil && f.cause != nil {
-		return fmt.Errorf("%w: %w", err, f.cause)
+// syncRecovered makes everything that l can read durable.
+func (w *writeAheadLog) syncRecovered(l *loan) error {
+	if err := w.sync(); err != nil {
+		return err
+	}
+	// If the dead writer's fsync failed, the kernel will not write those pages
+	// again. A checkpoint does. It is refused while another one is running.
+	err := l.checkpoint("PASSIVE")
+	if isBusy(err) || errors.Is(err, queue.ErrFull) || errors.Is(err, queue.ErrReadOnly) {
+		return nil
 	}
 	return err
 }
 
-func (f *logFile) WriteAt(p []byte, offset int64) (int, error) {
-	if !f.committing {
-		return f.File.WriteAt(p, offset)
-	}
-	if offset != f.offset+int64(len(f.buffer)) || len(f.buffer) >= maxLogBuffer {
-		if err := f.flush(); err != nil {
-			return 0, err
+// sync makes the log and its name durable.
+//
+// The log is the only one of SQLite's files that may be opened here. SQLite
+// holds POSIX locks on the database and on its -shm file, and a process loses
+// those when it closes any descriptor of the file
+// (https://sqlite.org/howtocorrupt.html, section 2.2).
+func (w *writeAheadLog) sync() error {
+	for _, name := range []string{w.path, filepath.Dir(w.path)} {
+		f, err := os.Open(name)
+		if err != nil {
+			return err
 		}
-		f.offset = offset
+		if err := cmp.Or(f.Sync(), f.Close()); err != nil {
+			return err
+		}
 	}
-	f.buffer = append(f.buffer, p...)
-	return len(p), nil
+	return nil
 }
 
-func (f *logFile) ReadAt(p []byte, offset int64) (int, error) {
-	if err := f.flush(); err != nil {
-		return 0, err
-	}
-	return f.File.ReadAt(p, offset)
-}
-
-func (f *logFile) Sync(flags vfs.SyncFlag) error {
-	if err := f.flush(); err != nil {
-		return err
-	}
-	f.cause = f.File.Sync(flags)
-	return f.cause
-}
-
-func (f *logFile) flush() error {
-	if len(f.buffer) == 0 {
+// identity returns a map key for the driver's connection, or nil if it has none.
+func (l *loan) identity() (id any) {
+	_ = l.pooled.Raw(func(driverConn any) error { // on error, id stays nil
+		if reflect.TypeOf(driverConn).Kind() == reflect.Pointer {
+			id = driverConn
+		}
 		return nil
-	}
-	_, f.cause = f.File.WriteAt(f.buffer, f.offset)
-	f.buffer = f.buffer[:0]
-	if errors.Is(f.cause, syscall.ENOSPC) || errors.Is(f.cause, syscall.EDQUOT) {
-		return sqlite3.FULL
-	}
-	return f.cause
+	})
+	return id
+}
+
+// checkpoint copies the log into the database file, as far as the other
+// connections allow.
+func (l *loan) checkpoint(mode string) error {
+	return l.run("PRAGMA main.wal_checkpoint("+mode+")", new(int64), new(int64), new(int64))
 }

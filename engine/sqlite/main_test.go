@@ -1,22 +1,21 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
 	"net/url"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/ncruces/go-sqlite3/driver"
 
-	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/queue"
 )
-
-func TestMain(m *testing.M) { reexec.Main(m, map[string]func([]string) error{"work": work}) }
 
 func must(t testing.TB, err error) {
 	t.Helper()
@@ -27,10 +26,34 @@ func must(t testing.TB, err error) {
 
 func newPath(t testing.TB) string { return filepath.Join(t.TempDir(), "queue.db") }
 
-// openStore opens or creates a store that is closed when the test ends.
+// dsn names a database with the settings that the documentation asks for.
+func dsn(path string, parameters ...string) string {
+	query := append([]string{"_pragma=synchronous(full)", "_txlock=deferred"}, parameters...)
+	return (&url.URL{Scheme: "file", Path: path, RawQuery: strings.Join(query, "&")}).String()
+}
+
+// openSQL opens a database as an application would.
+func openSQL(t testing.TB, path string, parameters ...string) *sql.DB {
+	db, err := driver.Open(dsn(path, parameters...))
+	must(t, err)
+	t.Cleanup(func() { db.Close() })
+	return db
+}
+
+// openStore opens or creates a store on a pool of its own.
 func openStore(t testing.TB, path string, o *Options) *Store {
 	t.Helper()
-	s, err := OpenOrCreate(t.Context(), path, o)
+	options := *cmp.Or(o, &Options{})
+	options.CloseDB = true
+	return openOn(t, openSQL(t, path), &options)
+}
+
+// openOn opens or creates a store that is closed when the test ends.
+func openOn(t testing.TB, db *sql.DB, o *Options) *Store {
+	t.Helper()
+	options := *cmp.Or(o, &Options{})
+	options.BusyTimeout = cmp.Or(options.BusyTimeout, -1) // the machine may be slow
+	s, err := OpenOrCreate(context.Background(), db, &options)
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Close()) })
 	return s
@@ -40,12 +63,7 @@ func openStore(t testing.TB, path string, o *Options) *Store {
 func newStore(t testing.TB, o *Options) *Store {
 	t.Helper()
 	s := openStore(t, newPath(t), o)
-	t.Cleanup(func() {
-		other, err := Open(context.Background(), s.db.path, nil)
-		must(t, err)
-		defer other.Close()
-		must(t, other.Verify(context.Background()))
-	})
+	t.Cleanup(func() { must(t, openStore(t, s.db.path, nil).Verify(context.Background())) })
 	return s
 }
 
@@ -79,14 +97,6 @@ func wantIDs(t *testing.T, s *Store, want ...string) {
 	if !slices.EqualFunc(page.Entries, want, func(e queue.Entry, id string) bool { return e.ID == id }) {
 		t.Fatalf("got messages %+v, want %q", page.Entries, want)
 	}
-}
-
-// openSQL opens a database as an application would.
-func openSQL(t *testing.T, path string) *sql.DB {
-	db, err := driver.Open((&url.URL{Scheme: "file", Path: path, RawQuery: "_txlock=deferred"}).String())
-	must(t, err)
-	t.Cleanup(func() { db.Close() })
-	return db
 }
 
 func execSQL(t *testing.T, path, script string) {

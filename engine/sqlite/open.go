@@ -3,41 +3,42 @@ package sqlite
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 
-	"github.com/ncruces/go-sqlite3"
-
 	"example.com/holdfast/engine/sqlite/internal/tables"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
 )
 
-// Open opens the store in the database at path, which is a file name and not a
-// URI. o may be nil. It returns queue.ErrNoStore if there is no such file or it
-// has no store, and queue.ErrVersion if it is not a SQLite database or its
-// holdfast_ tables are not those of this version. A refused file is unchanged.
-// On Linux it returns queue.ErrUnsafe if another handle has the file open with a
-// different write-ahead log, as through a hard link.
-func Open(ctx context.Context, path string, o *Options) (*Store, error) {
-	return open(ctx, path, o, mustExist)
+// Open opens the store in db, a SQLite database in a file. db may come from any
+// driver, and the application may keep using it. o may be nil.
+//
+// The connections of db need synchronous=FULL and a busy timeout; the package
+// documentation has an example for each driver. Otherwise Open returns
+// queue.ErrUnsafe and names the parameter to add. It returns queue.ErrNoStore if
+// the database has no store, queue.ErrVersion if it is not a SQLite database or
+// its holdfast_ tables are not those of this version, queue.ErrInvalid if it is
+// in memory, and [ErrBusy].
+func Open(ctx context.Context, db *sql.DB, o *Options) (*Store, error) {
+	return open(ctx, db, o, mustExist)
 }
 
-// Create adds a store to the database at path and switches that to WAL mode. A
-// missing file is created with mode 0600; its directory must exist. On nil the
-// store is durable. Create returns queue.ErrExists if the database has a
-// store, and refuses the same foreign files as [Open]. Creation is atomic.
-func Create(ctx context.Context, path string, o *Options) (*Store, error) {
-	return open(ctx, path, o, mustCreate)
+// Create adds a store to db and switches the database to WAL mode. On nil the
+// store is durable. Create returns queue.ErrExists if the database has a store,
+// and otherwise fails as [Open] does. Creation is atomic.
+func Create(ctx context.Context, db *sql.DB, o *Options) (*Store, error) {
+	return open(ctx, db, o, mustCreate)
 }
 
-// OpenOrCreate opens the store at path, or creates it if there is none. Several
-// processes may call it at once.
-func OpenOrCreate(ctx context.Context, path string, o *Options) (*Store, error) {
-	return open(ctx, path, o, mayCreate)
+// OpenOrCreate opens the store in db, or creates it if there is none. Several
+// processes may call it at once. It fails as [Open] does.
+func OpenOrCreate(ctx context.Context, db *sql.DB, o *Options) (*Store, error) {
+	return open(ctx, db, o, mayCreate)
 }
 
 type openMode int
@@ -48,133 +49,139 @@ const (
 	mayCreate
 )
 
-func open(ctx context.Context, path string, o *Options, mode openMode) (*Store, error) {
+// minPageBytes is the size of the smallest database that is not empty.
+const minPageBytes = 512
+
+func open(ctx context.Context, pool *sql.DB, o *Options, mode openMode) (*Store, error) {
+	if pool == nil {
+		return nil, &queue.FieldError{Field: "db", Reason: "is nil", Err: queue.ErrInvalid}
+	}
 	options, err := cmp.Or(o, &Options{}).checked()
-	if err := cmp.Or(err, ctx.Err()); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	db := newDatabase(options)
-	if err = db.locate(path, mode); err == nil {
-		err = db.start(ctx, mode)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, classify(err))
+	db := newDatabase(pool, options)
+	ctx, cancel := db.limitWait(ctx)
+	defer cancel()
+	if err := db.whileBusy(ctx, func() error { return db.start(ctx, mode) }); err != nil {
+		if db.path != "" {
+			return nil, fmt.Errorf("%s: %w", db.path, err)
+		}
+		return nil, err
 	}
 	return &Store{core.NewStore(db, options.MaxPayloadBytes, options.MaxPayloadDepth), db}, nil
 }
 
-// locate finds or creates the database file.
-func (db *database) locate(path string, mode openMode) (err error) {
-	if path == "" || path == ":memory:" {
-		return fmt.Errorf("the path must name a file: %w", queue.ErrInvalid)
+// start validates the database, and creates the store if necessary. It writes
+// nothing before the validation has passed.
+func (db *database) start(ctx context.Context, mode openMode) error {
+	l, err := db.borrow(ctx)
+	if err != nil {
+		return err
 	}
-	if mode != mustExist {
-		f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-		if err == nil {
-			err = f.Close()
-		}
-		if err != nil && !errors.Is(err, fs.ErrExist) {
+	defer l.release()
+	if err := db.locate(l.conn); err != nil {
+		return err
+	}
+	var exists bool
+	err = l.transact("BEGIN", func() (err error) {
+		exists, err = db.inspect(l.conn, mode)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := checkSynchronous(l.conn); err != nil {
+		return err
+	}
+	if l.busyTimeout == 0 {
+		const problem = "busy_timeout is 0, so the application's writes would fail whenever a worker writes"
+		return unsafeSetting(problem, "_pragma=busy_timeout(10000)", "_busy_timeout=10000")
+	}
+	if err := enableWAL(l.conn); err != nil {
+		return err
+	}
+	if err := db.log.adopt(l, true); err != nil {
+		return err
+	}
+	if !exists {
+		if err := l.transact("BEGIN IMMEDIATE", func() error { return db.create(l.conn, mode) }); err != nil {
 			return err
 		}
 	}
-	switch db.file, err = os.Stat(path); {
+	space, err := newSpace(l.conn, db.path)
+	if err != nil {
+		return err
+	}
+	db.writer = newWriter(db, space)
+	return nil
+}
+
+// mainFile returns the name of c's database file, or "" if it has none.
+func mainFile(c *conn) (path string, err error) {
+	err = c.run("PRAGMA database_list", new(int64), new(string), &path)
+	return path, err
+}
+
+// locate finds the database file.
+func (db *database) locate(c *conn) error {
+	path, err := mainFile(c)
+	if err != nil {
+		return err
+	}
+	file, err := os.Stat(path)
+	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return queue.ErrNoStore
+		return &queue.FieldError{Field: "db", Reason: "must be a database in a file; for tests, use a temporary directory or package memory", Err: queue.ErrInvalid}
 	case err != nil:
 		return err
-	case !db.file.Mode().IsRegular():
-		return fmt.Errorf("not a regular file: %w", queue.ErrVersion)
+	case file.Size() > 0 && file.Size() < minPageBytes: // SQLite would overwrite a file of one byte
+		return fmt.Errorf("%s is not a database: %w", path, queue.ErrVersion)
 	}
-	if path, err = filepath.EvalSymlinks(path); err == nil {
-		db.path, err = filepath.Abs(path)
-	}
-	return err
-}
-
-// start opens the connection that writes.
-func (db *database) start(ctx context.Context, mode openMode) error {
-	_, noLog := os.Lstat(db.path + "-wal")
-	c, err := db.connect()
-	if err != nil {
-		return err
-	}
-	if err = db.whileBusy(ctx, func() error { return db.prepare(c, mode) }); err == nil {
-		err = db.requireOneLog(c)
-	}
-	if err == nil {
-		err = db.syncLog(c)
-	}
-	if err == nil {
-		db.writer, err = newWriter(db, c)
-	}
-	if err != nil {
-		// Closing must not copy somebody else's log into a refused database.
-		_, _ = c.raw.Config(sqlite3.DBCONFIG_NO_CKPT_ON_CLOSE, noLog == nil)
-		_ = c.close() // err is the one to report
-	}
-	return err
-}
-
-// prepare validates the database, configures it and creates the store if
-// necessary. It writes nothing before the validation has passed.
-func (db *database) prepare(c *conn, mode openMode) error {
-	var exists bool
-	inspect := func() (err error) {
-		switch exists, err = tables.Exists(c); {
-		case exists && mode == mustCreate:
-			return queue.ErrExists
-		case exists:
-			header, err := tables.ReadHeader(c)
-			db.id = header.ID
-			return err
-		case err == nil && mode == mustExist:
-			return queue.ErrNoStore
-		}
-		return err
-	}
-	if err := c.transact("BEGIN", inspect); err != nil {
-		return err
-	}
-	if err := c.raw.Exec(writerSettings); err != nil {
-		return err
-	}
-	var journal string
-	if err := c.run("PRAGMA journal_mode = WAL", &journal); err != nil || journal != "wal" {
-		return cmp.Or(err, fmt.Errorf("WAL mode is not available here: %w", errors.ErrUnsupported))
-	}
-	if exists {
-		return c.transact("BEGIN", inspect) // opens the log if the mode has changed
-	}
-	return c.transact("BEGIN IMMEDIATE", func() error {
-		if err := inspect(); err != nil || exists { // another process was faster
-			return err
-		}
-		db.id = newToken()
-		if err := tables.Create(c, db.id, db.now()); err != nil {
-			return err
-		}
-		return c.run("COMMIT")
-	})
-}
-
-// syncLog makes everything that c can read durable. The first connection after
-// a crash also recovers a commit whose writer died before its fsync.
-func (db *database) syncLog(c *conn) error {
-	for _, name := range []string{db.path + "-wal", filepath.Dir(db.path)} {
-		f, err := os.Open(name)
-		if err == nil {
-			err = cmp.Or(f.Sync(), f.Close())
-		}
-		if err != nil {
-			return err
-		}
-	}
-	// If that writer's fsync failed, the kernel will not write those pages
-	// again. A checkpoint does. It is refused while another one is running.
-	if _, _, err := c.raw.WALCheckpoint("main", sqlite3.CHECKPOINT_PASSIVE); err != nil && !isBusy(err) && !errors.Is(classify(err), queue.ErrFull) {
-		return err
-	}
-	// The driver creates this file by the umask. It may belong to another user.
-	_ = os.Chmod(db.path+"-shm", db.file.Mode().Perm())
+	db.path, db.file = filepath.Clean(path), file
+	db.log.path = db.path + "-wal"
 	return nil
+}
+
+// inspect reports whether the database has a store, and reads its ID. It returns
+// an error if mode forbids what it finds.
+func (db *database) inspect(c *conn, mode openMode) (exists bool, err error) {
+	exists, err = tables.Exists(c)
+	switch {
+	case err != nil:
+		return false, err
+	case !exists && mode == mustExist:
+		return false, queue.ErrNoStore
+	case !exists:
+		return false, nil
+	case mode == mustCreate:
+		return true, queue.ErrExists
+	}
+	header, err := tables.ReadHeader(c)
+	db.id = header.ID
+	return true, err
+}
+
+// enableWAL changes a setting of the file, which all connections then follow.
+func enableWAL(c *conn) error {
+	var journal string
+	if err := c.run("PRAGMA main.journal_mode = WAL", &journal); err != nil {
+		return err
+	}
+	if journal != "wal" {
+		return fmt.Errorf("WAL mode is not available here: %w", errors.ErrUnsupported)
+	}
+	return c.run("PRAGMA schema_version", new(int64)) // opens the log
+}
+
+// create creates the store and commits, unless another process was faster.
+func (db *database) create(c *conn, mode openMode) error {
+	if exists, err := db.inspect(c, mode); err != nil || exists {
+		return err
+	}
+	db.id = newToken()
+	if err := tables.Create(c, db.id, db.now()); err != nil {
+		return err
+	}
+	return c.run("COMMIT")
 }

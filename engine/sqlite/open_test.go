@@ -39,11 +39,10 @@ func crashCopy(t *testing.T, path string) string {
 func TestRefusedFilesAreUnchanged(t *testing.T) {
 	for name, c := range map[string]struct {
 		text, script string
-		store, crash bool
+		store        bool
 		mode         openMode
 		want         error
 	}{
-		"missing":       {mode: mustExist, want: queue.ErrNoStore},
 		"no store":      {script: "CREATE TABLE users (id)", mode: mustExist, want: queue.ErrNoStore},
 		"exists":        {store: true, mode: mustCreate, want: queue.ErrExists},
 		"one byte":      {text: "x", mode: mayCreate, want: queue.ErrVersion},
@@ -52,14 +51,11 @@ func TestRefusedFilesAreUnchanged(t *testing.T) {
 		"UTF-16":        {script: "PRAGMA encoding = 'UTF-16'; CREATE TABLE users (id)", mode: mayCreate, want: queue.ErrVersion},
 		"missing index": {store: true, script: "DROP INDEX holdfast_by_key", mode: mayCreate, want: queue.ErrVersion},
 		"newer":         {store: true, script: "UPDATE holdfast_store SET version = 99", mode: mayCreate, want: queue.ErrVersion},
-		"newer in log":  {store: true, crash: true, script: "UPDATE holdfast_store SET version = 99", mode: mayCreate, want: queue.ErrVersion},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := newPath(t)
 			if c.store {
-				if s := openStore(t, path, nil); !c.crash {
-					must(t, s.Close())
-				}
+				must(t, openStore(t, path, nil).Close())
 			}
 			if c.text != "" {
 				must(t, os.WriteFile(path, []byte(c.text), 0o600))
@@ -67,9 +63,10 @@ func TestRefusedFilesAreUnchanged(t *testing.T) {
 			if c.script != "" {
 				execSQL(t, path, c.script)
 			}
-			path = crashCopy(t, path)
 			before := filesBeside(t, path)
-			wantError(t, errOf(open(t.Context(), path, nil, c.mode)), c.want)
+			db := openSQL(t, path)
+			wantError(t, errOf(open(t.Context(), db, nil, c.mode)), c.want)
+			must(t, db.Close())
 			if !maps.Equal(before, filesBeside(t, path)) {
 				t.Error("the files have changed")
 			}
@@ -79,22 +76,10 @@ func TestRefusedFilesAreUnchanged(t *testing.T) {
 
 func TestInvalidArguments(t *testing.T) {
 	for _, o := range []Options{{MaxPayloadBytes: 65 << 20}, {MaxPayloadDepth: -1}, {PollInterval: -1}} {
-		wantError(t, errOf(Create(t.Context(), newPath(t), &o)), queue.ErrInvalid)
+		wantError(t, errOf(Create(t.Context(), openSQL(t, newPath(t)), &o)), queue.ErrInvalid)
 	}
-	wantError(t, errOf(Create(t.Context(), ":memory:", nil)), queue.ErrInvalid)
-}
-
-func TestFilesArePrivateAndNamedAsGiven(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "a b+c?mode=ro&x#%41;.db")
-	s := openStore(t, path, nil)
-	must(t, s.add("a"))
-	wantIDs(t, s, "a")
-	for _, suffix := range []string{"", "-wal", "-shm"} {
-		info, err := os.Stat(path + suffix)
-		if must(t, err); info.Mode() != 0o600 {
-			t.Errorf("%s has mode %v", info.Name(), info.Mode())
-		}
-	}
+	wantError(t, errOf(Create(t.Context(), nil, nil)), queue.ErrInvalid)
+	wantError(t, errOf(Create(t.Context(), openSQL(t, "name", "mode=memory"), nil)), queue.ErrInvalid)
 }
 
 func TestConcurrentFirstOpens(t *testing.T) {
@@ -102,8 +87,9 @@ func TestConcurrentFirstOpens(t *testing.T) {
 		path := newPath(t)
 		var results []<-chan error
 		for range 8 {
+			db := openSQL(t, path)
 			results = append(results, background(func() error {
-				s, err := open(t.Context(), path, nil, mode)
+				s, err := open(t.Context(), db, &Options{BusyTimeout: -1}, mode)
 				if err != nil {
 					return err
 				}

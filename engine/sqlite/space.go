@@ -1,95 +1,109 @@
 package sqlite
 
 import (
-	"cmp"
 	"fmt"
+	"os"
 	"path/filepath"
-	"time"
-
-	"github.com/ncruces/go-sqlite3"
-	"github.com/ncruces/go-sqlite3/vfs"
 
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 )
 
-// space keeps a store usable on a full disk.
+// space keeps a store usable on a disk that its own messages fill.
 //
 // Left alone, SQLite accepts commits into the log that do not fit into the
 // database file. It can then neither checkpoint nor commit, not even a DELETE.
-// So the file grows before each commit that needs it. A checkpoint then needs
-// no space, and makes the log reusable.
+// So a commit that adds pages must leave enough free space for the checkpoint.
 type space struct {
-	conn     *conn
+	path     string
 	dir      fsguard.Dir
-	file     vfs.FileSizeHint
-	pageSize int64
+	pageSize int64 // cannot change in WAL mode
 
-	logBytes     int64 // after the last commit
-	checkpointed int64 // logBytes at the last checkpoint, unless the log has restarted
+	untruncated int64 // size of the log after the last attempt to truncate it
 }
 
 const (
-	growthStep     = 256 << 10
-	maxLogBytes    = 4 << 20
-	reservedBytes  = 2 * maxLogBytes // that enqueues leave free, for the log and for claims
-	checkpointWait = 50 * time.Millisecond
+	// maxLogBytes is a little more than SQLite's automatic checkpoint allows with
+	// the default page size.
+	maxLogBytes = 5 << 20
+
+	// reservedBytes is what enqueues leave free, for the log and for claims.
+	reservedBytes = 8 << 20
+
+	checkpointWaitMillis = 50
 )
 
 func newSpace(c *conn, path string) (*space, error) {
-	file, err := fileOf[vfs.FileSizeHint](c, sqlite3.FCNTL_FILE_POINTER)
-	s := &space{conn: c, file: file}
-	if err := cmp.Or(err, c.run("PRAGMA page_size", &s.pageSize)); err != nil {
+	s := &space{path: path}
+	if err := c.run("PRAGMA page_size", &s.pageSize); err != nil {
 		return nil, err
 	}
-	c.raw.WALHook(func(_ *sqlite3.Conn, _ string, pages int) error {
-		s.logBytes = int64(pages) * s.pageSize
-		return nil
-	})
-	s.dir, err = fsguard.OS().OpenRoot(filepath.Dir(path))
-	return s, err
+	dir, err := fsguard.OS().OpenRoot(filepath.Dir(path))
+	if err != nil {
+		return nil, err
+	}
+	s.dir = dir
+	return s, nil
 }
 
-// allocate extends the database file to the size that the open transaction needs.
-func (s *space) allocate(enqueues bool) error {
-	var pages int64
-	size, err := s.file.Size()
-	if err := cmp.Or(err, s.conn.run("PRAGMA page_count", &pages)); err != nil || pages*s.pageSize <= size {
+// checkGrowth returns queue.ErrFull if the database file cannot grow to the given
+// number of pages.
+func (s *space) checkGrowth(pages int64, enqueues bool) error {
+	file, err := os.Stat(s.path)
+	if err != nil {
 		return err
 	}
 	disk, err := s.dir.Space()
 	if err != nil {
 		return err
 	}
-	growth := pages*s.pageSize - size
-	switch {
-	case disk.Free >= uint64(growth+reservedBytes):
-		growth += growthStep
-	case enqueues || disk.Free < uint64(growth):
+	needed := max(pages*s.pageSize-file.Size(), 0)
+	if enqueues {
+		needed += reservedBytes
+	}
+	if disk.Free < uint64(needed) {
 		return fmt.Errorf("the database cannot grow with %d bytes free; finish messages or free disk space: %w", disk.Free, queue.ErrFull)
 	}
-	return s.file.SizeHint(size + growth)
+	return nil
 }
 
-// limitLog replaces SQLite's automatic checkpoint, which never gets to restart
-// the log while other connections keep reading or writing.
-func (s *space) limitLog() {
-	if s.logBytes < s.checkpointed {
-		s.checkpointed = 0
+// exhausted reports whether the -shm file cannot grow by another region.
+func (s *space) exhausted() bool {
+	const regionBytes = 32 << 10
+	disk, err := s.dir.Space()
+	return err == nil && disk.Free < regionBytes
+}
+
+// limitLog helps SQLite's automatic checkpoint, which never gets to restart the
+// log while other connections keep reading or writing.
+func (s *space) limitLog(l *loan) {
+	size := s.logBytes()
+	if size < s.untruncated {
+		s.untruncated = 0
 	}
-	if s.logBytes >= s.checkpointed+maxLogBytes {
-		s.checkpoint()
+	if size >= s.untruncated+maxLogBytes {
+		checkpointAndWait(l, "TRUNCATE")
+		s.untruncated = s.logBytes()
 	}
 }
 
-// checkpoint copies the log into the database file. If that fails, the commits
-// stay in the log, and the next checkpoint writes them again.
-func (s *space) checkpoint() {
-	raw := s.conn.raw
-	_ = raw.BusyTimeout(checkpointWait) // cannot fail on an open connection
-	if _, _, err := raw.WALCheckpoint("main", sqlite3.CHECKPOINT_RESTART); err == nil {
-		s.logBytes = 0
+// logBytes returns 0 on error. The next loan reports a missing log.
+func (s *space) logBytes() int64 {
+	info, err := os.Stat(s.path + "-wal")
+	if err != nil {
+		return 0
 	}
-	s.checkpointed = s.logBytes
-	_ = raw.BusyTimeout(0) // likewise
+	return info.Size()
+}
+
+// checkpointAndWait runs a checkpoint that briefly waits for readers. If it
+// fails, the commits stay in the log, and the next checkpoint writes them again.
+func checkpointAndWait(l *loan, mode string) {
+	if l.busyTimeout == 0 { // setting one would remove the application's busy handler
+		_ = l.checkpoint(mode)
+		return
+	}
+	if err := l.setBusyTimeout(checkpointWaitMillis); err == nil { // release restores it
+		_ = l.checkpoint(mode)
+	}
 }

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ncruces/go-sqlite3/vfs"
-
 	"example.com/holdfast/engine/sqlite/internal/tables"
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/queue"
@@ -28,22 +26,35 @@ type Options struct {
 	// Zero: 512.
 	MaxPayloadDepth int
 
-	// PollInterval is how often blocked Wait and WaitDue calls read one row to
-	// notice the commits of other handles and of EnqueueTx. The handle's own
-	// commits wake them at once. Zero: 50 ms.
-	PollInterval time.Duration
+	// BusyTimeout is how long a call waits for a connection from the pool and for
+	// SQLite's write lock before it returns [ErrBusy]. Negative: until the context
+	// ends. Zero: 10 s.
+	BusyTimeout time.Duration
 
 	// OnBusy is called repeatedly, from any goroutine, while a call waits for
 	// another connection's lock. If it returns an error, the waiting calls fail
-	// with it and change nothing. Nil: wait until the context ends.
+	// with it and change nothing. It may be nil.
 	OnBusy func(waited time.Duration) error
 
-	// Now replaces the clock, for tests. Blocked calls read it every
-	// PollInterval. Nil: the wall clock, and the boot clock for leases.
-	Now func() time.Time
+	// PollInterval is how often the store reads one row, while a Wait or WaitDue
+	// call is blocked, to notice the commits of other handles and of EnqueueTx.
+	// The handle's own commits wake those calls at once. Zero: on Linux, after
+	// each write to the database and every 10 s; elsewhere every 50 ms. Set it in a
+	// testing/synctest bubble, which cannot wait for file events.
+	PollInterval time.Duration
 
-	wrapLog func(vfs.File) vfs.File // tests inject faults through it
+	// CloseDB makes Close also close the *sql.DB.
+	CloseDB bool
+
+	// Now replaces the clock, for tests. Blocked calls read it every
+	// PollInterval, which then defaults to 50 ms. Nil: the wall clock, and the
+	// boot clock for leases.
+	Now func() time.Time
 }
+
+// maxPayloadBytes keeps an insert, which can take four times the payload, within
+// the 256 MiB that a connection of ncruces/go-sqlite3 may use.
+const maxPayloadBytes = 32 << 20
 
 func (o Options) checked() (Options, error) {
 	switch {
@@ -56,7 +67,10 @@ func (o Options) checked() (Options, error) {
 	}
 	o.MaxPayloadBytes = cmp.Or(o.MaxPayloadBytes, queue.DefaultMaxPayloadBytes)
 	o.MaxPayloadDepth = cmp.Or(o.MaxPayloadDepth, queue.DefaultMaxPayloadDepth)
-	o.PollInterval = cmp.Or(o.PollInterval, 50*time.Millisecond)
+	o.BusyTimeout = cmp.Or(o.BusyTimeout, 10*time.Second)
+	if o.Now != nil {
+		o.PollInterval = cmp.Or(o.PollInterval, pollWithoutEvents)
+	}
 	return o, nil
 }
 
@@ -78,7 +92,7 @@ func (s *Store) ID() string { return s.db.id }
 // and does not block writers.
 func (s *Store) Verify(ctx context.Context) error {
 	return s.db.read(ctx, func(c *conn, tx *core.Tx) error {
-		defer c.raw.SetInterrupt(c.raw.SetInterrupt(ctx))
+		c.interrupt = ctx
 		err := tables.Verify(c, tx)
 		return cmp.Or(ctx.Err(), err)
 	})
@@ -86,7 +100,8 @@ func (s *Store) Verify(ctx context.Context) error {
 
 // Close waits for the transactions in progress, but not for another
 // connection's lock. Waiting and later calls return queue.ErrClosed. Leases stay
-// valid. Close may be called more than once.
+// valid. The *sql.DB stays open, unless Options.CloseDB is set. Close may be called
+// more than once.
 func (s *Store) Close() error { return s.db.close() }
 
 // CollectGarbage implements [queue.Collector]. It does nothing: SQLite reuses the

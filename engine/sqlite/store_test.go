@@ -15,7 +15,7 @@ import (
 
 func TestWhileAnotherConnectionHoldsTheLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, s := t.Context(), newStore(t, nil)
+		ctx, s := t.Context(), newStore(t, &Options{PollInterval: time.Second})
 		due := message("a")
 		due.Delay = time.Second
 		must(t, errOf(s.Enqueue(ctx, "q", due)))

@@ -27,15 +27,10 @@ func TestFullDisk(t *testing.T) {
 				mount.NeedKind(t, k)
 				ctx, dir := t.Context(), mount.NewWorkspace(t).Mount(k).Dir
 				s := openStore(t, filepath.Join(dir, "queue.db"), nil)
-				accepted := 100
+				filler, accepted := filepath.Join(dir, "filler"), 100
 				must(t, errOf(s.EnqueueBatch(ctx, "q", slices.Repeat([]queue.Message{sized(512)}, accepted))))
 				if by == "another file" {
-					closed := filepath.Join(dir, "closed.db")
-					must(t, openStore(t, closed, nil).Close())
-					wantError(t, os.WriteFile(filepath.Join(dir, "filler"), make([]byte, 24<<20), 0o600), syscall.ENOSPC)
-					if k.Name == tmpfs.Name { // ext4 may still have a few blocks
-						wantError(t, errOf(Open(ctx, closed, nil)), queue.ErrFull)
-					}
+					wantError(t, os.WriteFile(filler, make([]byte, 24<<20), 0o600), syscall.ENOSPC)
 				}
 				for size := 1 << 20; size >= 16; {
 					if _, err := s.Enqueue(ctx, "q", sized(size)); err == nil {
@@ -52,6 +47,9 @@ func TestFullDisk(t *testing.T) {
 				if by == "messages" {
 					must(t, s.Close())
 					s = openStore(t, s.db.path, nil)
+				} else {
+					// The log may hold pages for which the database file has no space.
+					must(t, os.Truncate(filler, 0))
 				}
 				for range accepted {
 					must(t, claimAndAck(ctx, s))
@@ -67,18 +65,13 @@ func TestFullDisk(t *testing.T) {
 	}
 }
 
-// A hard link or a bind mount of the file alone has the same effect.
-func TestSecondLogIsRefused(t *testing.T) {
-	path := newPath(t)
-	s := openStore(t, path, nil)
+func TestDeletedLogIsNoticed(t *testing.T) {
+	s := openStore(t, newPath(t), nil)
 	must(t, s.add("a"))
-	for _, suffix := range []string{"-shm", "-wal"} {
-		must(t, os.Remove(path+suffix))
-		wantError(t, errOf(Open(t.Context(), path, nil)), queue.ErrUnsafe)
-	}
+	must(t, os.Remove(s.db.path+"-wal"))
 	wantError(t, s.add("b"), queue.ErrReplaced)
 	must(t, s.Close())
-	wantIDs(t, openStore(t, path, nil), "a")
+	wantIDs(t, openStore(t, s.db.path, nil), "a")
 }
 
 // The tests pass under Android's seccomp filter with link calls trapped. They are

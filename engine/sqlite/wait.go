@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -11,25 +12,55 @@ import (
 	"example.com/holdfast/queue"
 )
 
+// Pauses between two polls. A poll reads the header.
+const (
+	// firstPoll follows a write to the log. That write comes before the commit is
+	// visible: the writer still has to fsync and to update shared memory, which
+	// causes no event. So the polls go on, with pauses that double.
+	firstPoll = 2 * time.Millisecond
+
+	// pollWithEvents catches what events miss, such as a replaced database or a
+	// clock that was set.
+	pollWithEvents = 10 * time.Second
+
+	pollWithoutEvents = 50 * time.Millisecond
+)
+
 // watcher tells blocked calls about new revisions. SQLite does not announce the
-// commits of other connections, so those calls take turns to poll.
+// commits of other connections, so a goroutine polls while any call is blocked.
 type watcher struct {
-	parked atomic.Int64 // blocked calls, for tests
+	start   sync.Once
+	running sync.WaitGroup
+	parked  atomic.Int64  // blocked calls
+	arrived chan struct{} // capacity 1: a call has blocked
+	polls   atomic.Int64  // counted for tests
 
 	mu       sync.Mutex
 	revision uint64        // the last observed
 	changed  chan struct{} // closed when revision changes; nil if nobody waits
-	polled   time.Time
 }
 
+// observe wakes the blocked calls if revision is not the last observed one.
 func (w *watcher) observe(revision uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if revision != w.revision && w.changed != nil {
+	if revision != w.revision {
+		w.wakeLocked()
+	}
+	w.revision = revision
+}
+
+func (w *watcher) wake() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.wakeLocked()
+}
+
+func (w *watcher) wakeLocked() {
+	if w.changed != nil {
 		close(w.changed)
 		w.changed = nil
 	}
-	w.revision = revision
 }
 
 // next returns a channel that is closed when another revision is observed.
@@ -42,15 +73,10 @@ func (w *watcher) next() <-chan struct{} {
 	return w.changed
 }
 
-// takeTurn reports whether nobody has polled for the given time.
-func (w *watcher) takeTurn(interval time.Duration) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if time.Since(w.polled) < interval {
-		return false
-	}
-	w.polled = time.Now()
-	return true
+// close waits for the polling goroutine. The database must be closed.
+func (w *watcher) close() {
+	w.start.Do(func() {}) // it must not start later
+	w.running.Wait()
 }
 
 func (db *database) Await(ctx context.Context, check func(*core.Tx) (bool, int64)) error {
@@ -73,21 +99,28 @@ func (db *database) Await(ctx context.Context, check func(*core.Tx) (bool, int64
 	}
 }
 
-// sleep polls until changed is closed, until the clock is set, or until the time
+// sleep blocks until changed is closed, until the clock is set, or until the time
 // next unless that is 0.
 func (db *database) sleep(ctx context.Context, changed <-chan struct{}, next int64, clock bootclock.Mark) error {
-	db.watcher.parked.Add(1)
-	defer db.watcher.parked.Add(-1)
+	w := &db.watcher
+	w.parked.Add(1)
+	defer w.parked.Add(-1)
+	w.start.Do(func() { w.running.Go(db.watch) })
+	select {
+	case w.arrived <- struct{}{}:
+	default: // a signal is already pending
+	}
 	for {
 		now := db.now().Wall
 		if clock.Stepped(now) {
 			return nil
 		}
-		pause := db.options.PollInterval
+		pause := cmp.Or(db.options.PollInterval, pollWithEvents)
 		if next != 0 {
-			if pause = min(pause, time.UnixMilli(next).Sub(now)); pause <= 0 {
-				return nil
-			}
+			pause = min(pause, time.UnixMilli(next).Sub(now))
+		}
+		if pause <= 0 {
+			return nil
 		}
 		select {
 		case <-changed:
@@ -98,15 +131,67 @@ func (db *database) sleep(ctx context.Context, changed <-chan struct{}, next int
 			return queue.ErrClosed
 		case <-time.After(pause):
 		}
-		if !db.watcher.takeTurn(db.options.PollInterval) {
-			continue
+	}
+}
+
+// watch polls until the database is closed.
+func (db *database) watch() {
+	if db.options.PollInterval == 0 {
+		// It is not an error if the system has no events, or has none left.
+		if events, err := watchLog(db.log.path); err == nil {
+			db.pollAfterWrites(events)
 		}
-		err := db.read(ctx, func(_ *conn, tx *core.Tx) error {
-			db.watcher.observe(tx.Base)
-			return nil
-		})
+	}
+	for db.pause(cmp.Or(db.options.PollInterval, pollWithoutEvents)) {
+		db.poll()
+	}
+}
+
+// pollAfterWrites returns when the database is closed or events fails.
+func (db *database) pollAfterWrites(events *logEvents) {
+	defer events.close()
+	defer context.AfterFunc(db.open, events.close)()
+	// A commit may have been written before the watch began.
+	for pause := firstPoll; ; {
+		written, err := events.wait(pause)
 		if err != nil {
-			return err
+			return
 		}
+		pause = min(2*pause, pollWithEvents)
+		if written {
+			pause = firstPoll
+			db.pause(firstPoll) // limits the polls of a busy database
+		}
+		db.poll()
+	}
+}
+
+// pause sleeps, and reports whether the database is still open.
+func (db *database) pause(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-db.open.Done():
+		return false
+	}
+}
+
+// poll reads the revision as soon as any call is blocked.
+func (db *database) poll() {
+	w := &db.watcher
+	for w.parked.Load() == 0 {
+		select {
+		case <-w.arrived:
+		case <-db.open.Done():
+			return
+		}
+	}
+	w.polls.Add(1)
+	err := db.read(context.Background(), func(_ *conn, tx *core.Tx) error {
+		w.observe(tx.Base)
+		return nil
+	})
+	if err != nil {
+		w.wake() // each call gets the error from its own read
 	}
 }

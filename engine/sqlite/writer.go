@@ -3,12 +3,11 @@ package sqlite
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"errors"
-	"io/fs"
-	"os"
+	"strings"
 	"sync"
-
-	"github.com/ncruces/go-sqlite3"
+	"time"
 
 	"example.com/holdfast/engine/sqlite/internal/tables"
 	"example.com/holdfast/internal/core"
@@ -16,32 +15,22 @@ import (
 	"example.com/holdfast/queue"
 )
 
-// writerSettings last for the connection, except for page_size, which affects
-// only a new file. A commit changes a few bytes on each of several pages, so
-// small pages write less. Android has no directory for temporary files. The
-// page cache keeps its default size: a commit that has rebalanced a B-tree walks
-// the whole cache, so a larger one is slower.
-const writerSettings = `
-	PRAGMA page_size = 2048;
-	PRAGMA synchronous = FULL;
-	PRAGMA fullfsync = ON;
-	PRAGMA temp_store = MEMORY;
-	PRAGMA journal_size_limit = 8388608`
-
 // writer implements groupcommit.Engine: one batch is one SQLite transaction.
 type writer struct {
-	db       *database
-	conn     *conn
-	log      *logFile
-	logInfo  fs.FileInfo
-	space    *space
-	batcher  *groupcommit.Batcher[*call]
-	release  sync.Once
-	released chan struct{}
+	db         *database
+	space      *space
+	statements statementCache
+	batcher    *groupcommit.Batcher[*call]
+	release    sync.Once
+	released   chan struct{}
 
-	name    string         // in the header's list of writers; see resolve.go
-	tables  *tables.Tables // from the last transaction, or nil
-	version any            // SQLite's data version for which tables is valid
+	name   string         // in the header's list of writers; see resolve.go
+	tables *tables.Tables // from the last transaction, or nil
+
+	// These are set from Lock until the end of Serve.
+	loan *loan
+	tx   *sql.Tx
+	conn *conn // on tx
 }
 
 type call struct {
@@ -51,137 +40,207 @@ type call struct {
 	retry bool // the batch did not fit on the disk
 }
 
-func newWriter(db *database, c *conn) (_ *writer, err error) {
-	w := &writer{db: db, conn: c, name: newWriterName(), released: make(chan struct{})}
+// loneWait is how long a lone caller waits for a connection itself, unable to
+// notice its context. After that a goroutine waits for it.
+const loneWait = 10 * time.Millisecond
+
+func newWriter(db *database, s *space) *writer {
+	w := &writer{db: db, space: s, name: newWriterName(), released: make(chan struct{})}
 	w.batcher = groupcommit.New(w, 0)
-	if w.log, err = fileOf[*logFile](c, sqlite3.FCNTL_JOURNAL_POINTER); err != nil {
-		return nil, err
-	}
-	if w.logInfo, err = os.Stat(db.path + "-wal"); err != nil {
-		return nil, err
-	}
-	if wrap := db.options.wrapLog; wrap != nil {
-		w.log.File = wrap(w.log.File)
-	}
-	w.space, err = newSpace(c, db.path)
-	return w, err
+	return w
 }
 
 func (w *writer) submit(ctx context.Context, c *call) error {
+	ctx, cancel := w.db.limitWait(ctx)
+	defer cancel()
 	cost := groupcommit.Cost{Exclusive: true}
 	for _, size := range c.op.Payloads {
 		cost.Bytes += int64(size)
 	}
-	if err := w.batcher.Submit(ctx, c, cost); err != nil {
-		return err
-	}
-	if c.retry {
+	err := w.submitUntilServed(ctx, c, cost)
+	if c.retry && errors.Is(err, queue.ErrFull) {
 		// Run alone, so that an enqueue that does not fit cannot fail an ack.
 		cost.Bytes = groupcommit.MaxBytes + 1
-		if err := w.batcher.Submit(ctx, c, cost); err != nil {
-			return err
-		}
+		return w.submitUntilServed(ctx, c, cost)
 	}
-	return c.err
+	return err
 }
 
+// submitUntilServed repeats a call that meets a lock in the middle of its batch.
+// With cache=shared, readers lock single tables.
+func (w *writer) submitUntilServed(ctx context.Context, c *call, cost groupcommit.Cost) error {
+	var unserved error
+	err := w.db.whileBusy(ctx, func() error {
+		if unserved = w.batcher.Submit(ctx, c, cost); unserved != nil {
+			return nil
+		}
+		return c.err
+	})
+	if unserved != nil && unserved == ctx.Err() {
+		return whyEnded(ctx)
+	}
+	return cmp.Or(unserved, err)
+}
+
+// Lock waits until the store is closed. The callers leave at their own deadlines.
 func (w *writer) Lock(_, wait bool) (locked bool, err error) {
-	begin := func() error { return w.conn.run("BEGIN IMMEDIATE") }
 	if wait {
-		err = w.db.whileBusy(context.Background(), begin)
-	} else if err = begin(); isBusy(err) {
+		err := w.db.whileBusy(w.db.open, func() error { return w.begin(w.db.open) })
+		return err == nil, err
+	}
+	ctx, cancel := context.WithTimeoutCause(w.db.open, loneWait, errTimedOut)
+	defer cancel()
+	err = w.begin(ctx)
+	if isBusy(err) {
 		return false, nil
 	}
-	return err == nil, classify(err)
+	return err == nil, err
+}
+
+// begin borrows a connection and tries once to take the write lock.
+func (w *writer) begin(ctx context.Context) error {
+	w.statements.prepareMissed(ctx, w.db.pool)
+	l, err := w.db.connect(ctx)
+	if err != nil {
+		return err
+	}
+	// Only a *sql.Tx can use the pool's statements on a chosen connection.
+	tx, err := l.pooled.BeginTx(context.Background(), nil)
+	if err != nil {
+		l.release()
+		return fromDriver(err)
+	}
+	c := newConn(tx)
+	c.prepare = func(query string) (*sql.Stmt, error) { return w.statements.get(tx, query) }
+	w.loan, w.tx, w.conn = l, tx, c
+	if err := takeWriteLock(c); err != nil {
+		w.rollback()
+		w.returnLoan()
+		return err
+	}
+	return nil
+}
+
+// takeWriteLock upgrades a transaction that the driver may have begun as
+// deferred. It changes no row.
+func takeWriteLock(c *conn) error {
+	_, err := c.Exec("DELETE FROM holdfast_store WHERE 0")
+	return err
+}
+
+// rollback ends the transaction, unless it has been committed.
+func (w *writer) rollback() {
+	if err := w.tx.Rollback(); err != nil && !errors.Is(err, sql.ErrTxDone) {
+		w.loan.rollback()
+	}
+}
+
+func (w *writer) returnLoan() {
+	w.loan.release()
+	w.loan, w.tx, w.conn = nil, nil, nil
 }
 
 func (w *writer) Serve(batch []*call) {
+	defer w.returnLoan()
 	err := w.apply(batch)
-	w.conn.rollback()
+	w.rollback()
 	if err == nil {
-		w.space.limitLog()
+		w.space.limitLog(w.loan)
 		return
 	}
 	w.tables = nil
 	if u, ok := errors.AsType[*queue.UncertainError](err); ok {
-		for _, c := range batch {
-			own := *u
-			if own.Refused = c.err; c.err == nil && c.op.Uncertain != nil {
-				c.op.Uncertain(&own)
-			}
-			c.err = &own
+		reportUncertain(batch, u)
+		if w.space.exhausted() { // SQLite reports an I/O error if it cannot index a longer log
+			checkpointAndWait(w.loan, "RESTART")
 		}
 		return
 	}
 	// Refusals are void too: they may depend on an earlier call of the batch.
-	err = classify(err)
 	full := errors.Is(err, queue.ErrFull)
 	for _, c := range batch {
-		c.err, c.retry = err, full
+		c.err, c.retry = fromCore(err), full
 	}
 	if full {
-		w.space.checkpoint()
+		checkpointAndWait(w.loan, "RESTART")
+	}
+}
+
+// reportUncertain gives each call its own copy of u, with the call's result.
+func reportUncertain(batch []*call, u *queue.UncertainError) {
+	for _, c := range batch {
+		own := *u
+		own.Refused = c.err
+		if c.err == nil && c.op.Uncertain != nil {
+			c.op.Uncertain(&own)
+		}
+		c.err, c.retry = &own, false
 	}
 }
 
 // apply runs the calls and commits their changes.
 func (w *writer) apply(batch []*call) error {
-	if err := w.refresh(); err != nil {
+	t, err := w.db.openTables(w.conn, w.tables)
+	if err != nil {
 		return err
 	}
-	tx, force, enqueues := w.db.newTx(w.tables), false, false
+	w.tables = t
+	tx, force, enqueues := w.db.newTx(t), false, false
 	for _, c := range batch {
-		err := tx.Update(c.op.Apply)
-		if w.conn.raw.GetAutocommit() { // SQLite has rolled back after an I/O error
-			return cmp.Or(err, error(sqlite3.ABORT_ROLLBACK))
+		c.err = fromCore(tx.Update(c.op.Apply))
+		if w.conn.failed != nil {
+			return w.conn.failed
 		}
-		c.err = classify(err)
-		force, enqueues = force || c.force, enqueues || c.op.Kind == core.Enqueue
+		force = force || c.force
+		enqueues = enqueues || c.op.Kind == core.Enqueue
 	}
 	if !tx.Changed() && !force {
-		_, err := w.tables.Flush(func(string) bool { return false })
+		_, err := t.Flush(func(string) bool { return false })
 		return err
 	}
-	w.tables.Writers = recordCommit(w.tables.Writers, w.name, tx.Base+1)
-	if err := w.tables.Save(); err != nil {
-		return err
-	}
-	if err := w.space.allocate(enqueues); err != nil {
+	t.Writers = recordCommit(t.Writers, w.name, tx.Base+1)
+	if err := w.save(enqueues); err != nil {
 		return err
 	}
 	return w.commit()
 }
 
-// refresh drops the cached records if another connection has committed.
-func (w *writer) refresh() error {
-	if err := cmp.Or(checkFile(w.db.path, w.db.file), checkFile(w.db.path+"-wal", w.logInfo)); err != nil {
+// save writes the changes, and refuses them if they add pages that do not fit on
+// the disk.
+func (w *writer) save(enqueues bool) error {
+	// Unlike most pragmas, this one is evaluated each time it runs.
+	const pageCount = "PRAGMA page_count"
+	var before, after int64
+	if err := w.conn.Query(pageCount, nil, []any{&before}, nil); err != nil {
 		return err
 	}
-	version, err := w.conn.raw.FileControl("", sqlite3.FCNTL_DATA_VERSION)
-	if err == nil && (w.tables == nil || version != w.version) {
-		w.tables, err = w.db.openTables(w.conn)
+	if err := w.tables.Save(); err != nil {
+		return err
 	}
-	w.version = version
-	return err
+	if err := w.conn.Query(pageCount, nil, []any{&after}, nil); err != nil {
+		return err
+	}
+	if after <= before {
+		return nil
+	}
+	return w.space.checkGrowth(after, enqueues)
 }
 
 func (w *writer) commit() error {
-	switch err := w.log.commit(w.conn); { // the commit point
-	case errors.Is(err, sqlite3.FULL): // a write failed, so the log has no commit record
-		return err
-	case err != nil:
-		// The commit record may be in the log, where recovery would find it.
-		u := &queue.UncertainError{Revision: w.tables.Revision, Commit: w.db.id + ":" + w.name, Err: err}
-		w.name = newWriterName()
-		if errors.Is(err, sqlite3.IOERR_SHMSIZE) { // no space to index a longer log
-			w.conn.rollback()
-			w.space.checkpoint()
-		}
-		return u
+	err := w.tx.Commit() // the commit point
+	if err == nil {
+		w.db.log.durable.Store(w.tables.Revision)
+		w.db.watcher.observe(w.tables.Revision)
+		return nil
 	}
-	w.version, _ = w.conn.raw.FileControl("", sqlite3.FCNTL_DATA_VERSION) // nil drops the cache
-	w.db.watcher.observe(w.tables.Revision)
-	return nil
+	w.loan.rollback() // not every driver does
+	if known := fromDriver(err); isBusy(known) || strings.Contains(err.Error(), sqliteFull) {
+		return known // the log has no commit record
+	}
+	// The commit record may be in the log, where recovery would find it.
+	u := &queue.UncertainError{Revision: w.tables.Revision, Commit: w.db.id + ":" + w.name, Err: err}
+	w.name = newWriterName()
+	return u
 }
 
 func (w *writer) Release() { w.release.Do(func() { close(w.released) }) }
@@ -189,5 +248,6 @@ func (w *writer) Release() { w.release.Do(func() { close(w.released) }) }
 func (w *writer) close() error {
 	w.batcher.Close()
 	<-w.released // Lock gives up once the database is closed
-	return errors.Join(w.conn.close(), w.space.dir.Close())
+	w.statements.close()
+	return w.space.dir.Close()
 }

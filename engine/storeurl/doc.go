@@ -10,6 +10,9 @@
 // Write rediss instead of redis for TLS. docs/reference/engines.md lists the parameters
 // and the differences between the engines.
 //
+// For SQLite the program must import a driver; see [Options]. A missing database
+// file is created with mode 0600.
+//
 // Importing this package links all three engines. A program that needs only one
 // should import that engine instead. The build tag holdfast_lite omits SQLite
 // and Redis.

@@ -16,17 +16,19 @@ type Options struct {
 	File   *holdfast.Options
 	SQLite *sqlite.Options
 	Redis  *redis.Options
+
+	// SQLiteDriver is the database/sql name of the SQLite driver, which the program
+	// must import. Empty: "sqlite" or "sqlite3", if exactly one is registered.
+	// The store has its own connections. For EnqueueTx, use package sqlite.
+	SQLiteDriver string
 }
 
-var (
-	sqliteOpeners = openers[*sqlite.Store, sqlite.Options]{sqlite.Open, sqlite.Create, sqlite.OpenOrCreate}
-	redisOpeners  = openers[*redis.Store, redis.Options]{redis.Open, redis.Create, redis.OpenOrCreate}
-)
+var redisOpeners = openers[*redis.Store, redis.Options]{redis.Open, redis.Create, redis.OpenOrCreate}
 
 // openDatabase opens a store in SQLite or Redis.
 func openDatabase(ctx context.Context, m mode, u URL, o *Options) (Store, error) {
 	if u.engine == SQLite {
-		return sqliteOpeners.open(ctx, m, u.path, o.SQLite)
+		return openSQLite(ctx, m, u.path, o)
 	}
 	return redisOpeners.open(ctx, m, u.raw, o.Redis)
 }

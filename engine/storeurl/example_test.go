@@ -8,6 +8,8 @@ import (
 	"log"
 	"os"
 
+	_ "github.com/ncruces/go-sqlite3/driver" // for sqlite:PATH
+
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/queue"
 )

@@ -21,6 +21,8 @@ import (
 	"syscall"
 	"time"
 
+	_ "github.com/ncruces/go-sqlite3/driver" // for sqlite:PATH
+
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/examples/chatbot/chatapi"
 	"example.com/holdfast/queue"

@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"time"
 
+	_ "github.com/ncruces/go-sqlite3/driver" // for sqlite:PATH
+
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"

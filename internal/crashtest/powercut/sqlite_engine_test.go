@@ -4,14 +4,16 @@ package powercut
 
 import (
 	"context"
+	"crypto/rand"
+	"database/sql"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"reflect"
 	"syscall"
 	"testing"
 
+	"github.com/ncruces/go-sqlite3/driver"
 	"github.com/ncruces/go-sqlite3/vfs"
 
 	"example.com/holdfast/engine/sqlite"
@@ -29,7 +31,7 @@ func TestSQLiteEngine(t *testing.T) {
 		kinds = kinds[:1]
 	}
 	onEach(t, kinds, func(t *testing.T, k mount.Kind) {
-		results := cutWorkload(t, k, sqliteWith(nil))
+		results := cutWorkload(t, k, sqliteWith("os"))
 		if k.Name == "f2fs,fsync_mode=nobarrier" {
 			wantLoss(t, results[transition])
 			return
@@ -52,10 +54,25 @@ func TestSQLiteEngineDroppedSyncIsCaught(t *testing.T) {
 	})
 }
 
-func replaceLogSync(instead func(sync func() error) error) *sqlite.Options {
-	var o sqlite.Options
-	option(&o, "wrapLog").Set(reflect.ValueOf(func(f vfs.File) vfs.File { return faultLog{f, instead} }))
-	return &o
+// replaceLogSync registers a VFS that calls instead for each fsync of the log, and
+// returns its name.
+func replaceLogSync(instead func(sync func() error) error) string {
+	name := rand.Text()
+	vfs.Register(name, faultVFS{vfs.Find("os").(vfs.VFSFilename), instead})
+	return name
+}
+
+type faultVFS struct {
+	vfs.VFSFilename
+	instead func(sync func() error) error
+}
+
+func (v faultVFS) OpenFilename(name *vfs.Filename, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error) {
+	f, flags, err := v.VFSFilename.OpenFilename(name, flags)
+	if err == nil && flags&vfs.OPEN_WAL != 0 {
+		f = faultLog{f, v.instead}
+	}
+	return f, flags, err
 }
 
 type faultLog struct {
@@ -70,14 +87,26 @@ func (f faultLog) Sync(flags vfs.SyncFlag) error {
 // sqliteStore is the engine for package engine/sqlite.
 type sqliteStore struct {
 	client[*sqlite.Store]
-	path    string
-	options *sqlite.Options
+	path, vfs string
 }
 
-func sqliteWith(o *sqlite.Options) func(*testing.T, string) engine {
+func sqliteWith(vfs string) func(*testing.T, string) engine {
 	return func(t *testing.T, dir string) engine {
-		return &sqliteStore{newClient[*sqlite.Store](t), filepath.Join(dir, "queue.db"), o}
+		return &sqliteStore{newClient[*sqlite.Store](t), filepath.Join(dir, "queue.db"), vfs}
 	}
+}
+
+// openSQLite calls open on a new connection pool, which the store then owns.
+func openSQLite(open func(context.Context, *sql.DB, *sqlite.Options) (*sqlite.Store, error), path, vfs string) (*sqlite.Store, error) {
+	db, err := driver.Open("file:" + path + "?_pragma=page_size(2048)&_pragma=synchronous(full)&vfs=" + vfs)
+	if err != nil {
+		return nil, err
+	}
+	s, err := open(context.Background(), db, &sqlite.Options{CloseDB: true})
+	if err != nil {
+		db.Close()
+	}
+	return s, err
 }
 
 func (e *sqliteStore) apply(o op) error {
@@ -101,7 +130,7 @@ func (e *sqliteStore) apply(o op) error {
 // message, and so has to make it durable.
 func commitAndDie(args []string) error {
 	ctx, armed := context.Background(), false
-	s, err := sqlite.Open(ctx, args[0], replaceLogSync(func(sync func() error) error {
+	s, err := openSQLite(sqlite.Open, args[0], replaceLogSync(func(sync func() error) error {
 		if armed {
 			return syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		}
@@ -117,10 +146,10 @@ func commitAndDie(args []string) error {
 }
 
 func (e *sqliteStore) recover() (existed bool, err error) {
-	if e.store, err = sqlite.Open(e.t.Context(), e.path, e.options); !errors.Is(err, queue.ErrNoStore) {
+	if e.store, err = openSQLite(sqlite.Open, e.path, e.vfs); !errors.Is(err, queue.ErrNoStore) {
 		return true, err
 	}
-	e.store, err = sqlite.Create(e.t.Context(), e.path, e.options)
+	e.store, err = openSQLite(sqlite.Create, e.path, e.vfs)
 	return false, err
 }
 

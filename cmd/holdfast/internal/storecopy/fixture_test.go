@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/ncruces/go-sqlite3/driver" // for sqlite:PATH
+
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/engine/storeurl"
 	"example.com/holdfast/internal/core"

@@ -22,12 +22,20 @@ type Tables struct {
 	args     []any
 }
 
-// Open reads the header and returns the tables with nothing cached.
-func Open(c Conn) (t *Tables, err error) {
-	t = &Tables{conn: c}
+// Open reads the header in c's transaction. It returns cached, the tables of an
+// earlier transaction, if nobody has committed since. cached may be nil.
+func Open(c Conn, cached *Tables) (*Tables, error) {
+	header, err := ReadHeader(c)
+	if err != nil {
+		return nil, err
+	}
+	t := cached
+	if t == nil || t.Header != header {
+		t = &Tables{Header: header}
+	}
+	t.conn = c
 	t.Source = source{c, &t.Header}
-	t.Header, err = ReadHeader(c)
-	return t, err
+	return t, nil
 }
 
 // source implements overlay.Source.

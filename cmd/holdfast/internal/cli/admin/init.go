@@ -126,7 +126,7 @@ func (c *initCommand) createDirectory(ctx context.Context) error {
 
 // createDatabase creates a SQLite or Redis store.
 func (c *initCommand) createDatabase(ctx context.Context) error {
-	err := session.Use(ctx, storeurl.Create, c.URL.Raw(), nil, func(s session.Store) error {
+	err := session.Use(ctx, storeurl.Create, c.URL.Raw(), c.StoreOptions(), func(s session.Store) error {
 		c.print(s, "created", initLine{Created: true})
 		return nil
 	})

@@ -96,7 +96,7 @@ func (c *command) run(ctx context.Context, source session.Store) error {
 	}
 	c.AwaitLock(ctx, source)
 	c.Select(c.to)
-	target, err := storeurl.OpenOrCreate(ctx, c.to.Raw(), &storeurl.Options{File: c.Options()})
+	target, err := storeurl.OpenOrCreate(ctx, c.to.Raw(), c.StoreOptions())
 	if errors.Is(err, holdfast.ErrInterruptedInit) {
 		target, err = c.Engine.Resume(ctx, c.Dir, c.Options())
 	}

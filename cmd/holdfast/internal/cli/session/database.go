@@ -5,11 +5,16 @@ package session
 import (
 	"time"
 
+	"example.com/holdfast/cmd/holdfast/internal/sqlitedriver"
 	"example.com/holdfast/engine/sqlite"
 	"example.com/holdfast/engine/storeurl"
 )
 
-// databaseOptions returns the options for a store in SQLite or Redis.
+// databaseOptions returns the options for a store in SQLite or Redis. onBusy alone
+// decides how long to wait for a lock.
 func databaseOptions(onBusy func(time.Duration) error) *storeurl.Options {
-	return &storeurl.Options{SQLite: &sqlite.Options{OnBusy: onBusy}}
+	return &storeurl.Options{
+		SQLite:       &sqlite.Options{BusyTimeout: -1, OnBusy: onBusy},
+		SQLiteDriver: sqlitedriver.Name,
+	}
 }

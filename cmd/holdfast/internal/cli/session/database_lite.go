@@ -8,5 +8,5 @@ import (
 	"example.com/holdfast/engine/storeurl"
 )
 
-// databaseOptions returns nil, because this build has only the file engine.
-func databaseOptions(func(time.Duration) error) *storeurl.Options { return nil }
+// databaseOptions returns no options, because this build has only the file engine.
+func databaseOptions(func(time.Duration) error) *storeurl.Options { return &storeurl.Options{} }

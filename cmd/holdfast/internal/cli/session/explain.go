@@ -44,8 +44,8 @@ func (sess *Session) explain(err error, k clierr.Kind, f clierr.Details) (text, 
 	case sess.isV1Directory(k):
 		text += "; this is a v1 queue directory: create a store elsewhere and import it"
 		run = "holdfast import-v1 --help"
-	case k.Exit != clierr.ExitUsage && !f.External && isDatabase(sess.Dir):
-		text += "; this is a SQLite database: put sqlite: before its path"
+	case k.Exit != clierr.ExitUsage && !f.External && mayBeDatabase(sess.Dir):
+		text += "; if this is a SQLite database, put sqlite: before its path"
 		run = sess.Suggest("holdfast status --store sqlite:%s", sess.Dir)
 	case k.Err == holdfast.ErrNoStore && sess.IsFile() && !f.External && f.Path == "" && f.Run == "":
 		var more string

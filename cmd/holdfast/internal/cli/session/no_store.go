@@ -65,18 +65,10 @@ func (sess *Session) ExplainMissingParent(err error) error {
 		clierr.Details{Run: sess.Suggest("mkdir -p %s", parent)})
 }
 
-// isDatabase reports whether path is a file with SQLite's header.
-func isDatabase(path string) bool {
-	const magic = "SQLite format 3\x00"
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-		return false
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer f.Close()
-	header := make([]byte, len(magic))
-	_, err = f.ReadAt(header, 0)
-	return err == nil && string(header) == magic
+// mayBeDatabase reports whether path is a file of whole SQLite pages. It does not
+// read the header: only the driver may open a database.
+func mayBeDatabase(path string) bool {
+	const smallestPage = 512
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular() && info.Size() > 0 && info.Size()%smallestPage == 0
 }

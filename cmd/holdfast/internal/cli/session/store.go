@@ -48,12 +48,22 @@ func (sess *Session) WithWait(ctx context.Context, do func(Store) error) error {
 // With opens the existing store, calls do and closes the store. openFile and o
 // apply to the file engine.
 func (sess *Session) With(ctx context.Context, openFile openFunc, o *holdfast.Options, do func(s Store) error) error {
-	return sess.with(ctx, openFile, o, do, func(waited time.Duration) error {
-		if waited >= sess.LockNoticeDelay {
-			sess.noteWait("")
-		}
-		return nil
-	})
+	return sess.with(ctx, openFile, o, do, sess.noteBusy)
+}
+
+// StoreOptions returns the options for opening a store of any engine for writing.
+func (sess *Session) StoreOptions() *storeurl.Options {
+	o := databaseOptions(sess.noteBusy)
+	o.File = sess.Options()
+	return o
+}
+
+// noteBusy reports a long wait for SQLite's lock, and keeps waiting.
+func (sess *Session) noteBusy(waited time.Duration) error {
+	if waited >= sess.LockNoticeDelay {
+		sess.noteWait("")
+	}
+	return nil
 }
 
 // with is like With, and passes onBusy to the SQLite engine.

@@ -1,0 +1,98 @@
+//go:build unix && !holdfast_lite
+
+// Package sqlitedriver registers the SQLite driver of the holdfast command. It is
+// ncruces/go-sqlite3, changed so that a command cannot lock an application out of
+// its own database.
+//
+// Whoever opens a database first creates its -wal and -shm files. The plain driver
+// makes them belong to that user. An application that runs as another user could
+// then not write while the command runs, or ever again if the command is killed.
+package sqlitedriver
+
+import (
+	"database/sql"
+	"database/sql/driver"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"slices"
+	"strconv"
+
+	ncruces "github.com/ncruces/go-sqlite3/driver"
+	"github.com/ncruces/go-sqlite3/vfs"
+
+	"example.com/holdfast/internal/emptyfile"
+)
+
+// Name is the name of the driver for sql.Open. A data source name must be a URI
+// with parameters.
+const Name = "holdfast-sqlite"
+
+func init() {
+	vfs.Register(Name, sharingVFS{vfs.Find("os").(vfs.VFSFilename)})
+	sql.Register(Name, sharingDriver{})
+}
+
+type sharingDriver struct{}
+
+func (sharingDriver) Open(uri string) (driver.Conn, error) {
+	return new(ncruces.SQLite).Open(uri + "&vfs=" + Name)
+}
+
+type sharingVFS struct{ vfs.VFSFilename }
+
+// OpenFilename creates the files beside the database before the driver does.
+// SQLite holds a lock on the database here, so no other process can delete them
+// in between.
+func (v sharingVFS) OpenFilename(name *vfs.Filename, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error) {
+	var paths []string
+	switch {
+	case flags&vfs.OPEN_WAL != 0:
+		paths = []string{name.String(), name.Database() + "-shm"}
+	case flags&vfs.OPEN_MAIN_JOURNAL != 0 && flags&vfs.OPEN_CREATE != 0:
+		paths = []string{name.String()}
+	}
+	for _, path := range paths {
+		err := emptyfile.Create(path, func(f *os.File) error { return shareLike(name.Database(), f) })
+		if err != nil {
+			return nil, flags, err
+		}
+	}
+	return v.VFSFilename.OpenFilename(name, flags)
+}
+
+// shareLike makes f writable for everyone who can write the database, or returns
+// an error.
+func shareLike(database string, f *os.File) error {
+	info, err := os.Stat(database)
+	if err != nil {
+		return err
+	}
+	mode := info.Mode().Perm()
+	uid, gid := emptyfile.Owner(info)
+	_ = f.Chmod(mode) // fails on filesystems that have one mode for all files
+	if f.Chown(uid, gid) == nil {
+		return nil
+	}
+	const groupBits, otherBits = 0o060, 0o006
+	sameGroup := f.Chown(-1, gid) == nil
+	switch {
+	case uid == os.Geteuid(), mode&otherBits == otherBits:
+		return nil
+	case sameGroup && mode&groupBits == groupBits && (uid == 0 || isMember(uid, gid)):
+		return nil
+	}
+	return fmt.Errorf("the database belongs to user %d, who could not write the files that this command would create beside it; "+
+		"run the command as that user or as root, or while the application has the database open: %w", uid, fs.ErrPermission)
+}
+
+// isMember reports whether a user is known to be in a group.
+func isMember(uid, gid int) bool {
+	u, err := user.LookupId(strconv.Itoa(uid))
+	if err != nil {
+		return false
+	}
+	groups, err := u.GroupIds()
+	return err == nil && slices.Contains(groups, strconv.Itoa(gid))
+}
