@@ -3,14 +3,11 @@
 package holdfast_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
-	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/enginetest/conformance"
 	"example.com/holdfast/internal/enginetest/workertest"
-	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/index"
 	"example.com/holdfast/v2/internal/notify"
 	"example.com/holdfast/v2/internal/seam"
@@ -35,7 +32,7 @@ func TestWorker(t *testing.T) { workertest.Run(t, engineWith(index.DefaultConfig
 func engineWith(config index.Config) func(*testing.T) conformance.Engine {
 	return func(t *testing.T) conformance.Engine {
 		clock := &setClock{at: storetest.Epoch}
-		s := conformanceStore(t, storetest.Options(seam.Options{Clock: clock, Index: config, MinReserve: 4 << 10}))
+		s := storetest.NewFast(t, storetest.Options(seam.Options{Clock: clock, Index: config, MinReserve: 4 << 10}))
 		return conformance.Engine{
 			Store: s,
 			Now:   func() time.Time { return clock.Now().Wall },
@@ -63,23 +60,4 @@ func confJoined(w *notify.Notifier) int {
 		}
 	}
 	return n
-}
-
-// conformanceStore returns a store that is verified at cleanup. The suite needs
-// hundreds of them, so a default run uses the simulated disk.
-func conformanceStore(t *testing.T, o *holdfast.Options) *holdfast.Store {
-	if testrun.Exhaustive() {
-		s, _ := storetest.New(t, o)
-		return s
-	}
-	storetest.OwnHolders(&o)
-	d, s := storetest.SimStore(t, o)
-	t.Cleanup(func() {
-		mustDo(t, s.Close())
-		r, err := holdfast.VerifyDir(context.Background(), simDir, storetest.Options(seam.Options{FS: d.Process()}), holdfast.VerifyOptions{})
-		if err != nil || !r.OK || !r.Confirmed {
-			t.Errorf("verify: %+v, %v", r, err)
-		}
-	})
-	return s
 }

@@ -1,8 +1,6 @@
 package memory
 
 import (
-	"runtime"
-	"strings"
 	"testing"
 	"time"
 
@@ -26,20 +24,6 @@ func openEngine(t *testing.T) conformance.Engine {
 			clock.Advance(d)
 			s.Recheck()
 		},
-		Parked: countWaiters,
+		Parked: func() int { return int(s.db.parked.Load()) },
 	}
-}
-
-// countWaiters counts the goroutines that are blocked in Await.
-func countWaiters() int {
-	buf := make([]byte, 1<<20)
-	buf = buf[:runtime.Stack(buf, true)]
-	n := 0
-	for g := range strings.SplitSeq(string(buf), "\n\n") {
-		head, rest, _ := strings.Cut(g, "\n")
-		if strings.Contains(head, "[select") && strings.Contains(rest, "memory.(*database).Await(") {
-			n++
-		}
-	}
-	return n
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sort"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidwall/btree"
@@ -23,6 +24,8 @@ type database struct {
 	revision uint64
 	closed   bool
 	changed  chan struct{} // closed and replaced by wake
+
+	parked atomic.Int32 // calls that are blocked in Await; tests wait for them
 }
 
 func (db *database) wake() {
@@ -75,11 +78,13 @@ func (db *database) Await(ctx context.Context, check func(*core.Tx) (bool, int64
 		if err != nil || done {
 			return err
 		}
+		db.parked.Add(1)
 		select {
 		case <-ctx.Done():
 		case <-changed:
 		case <-due:
 		}
+		db.parked.Add(-1)
 	}
 }
 

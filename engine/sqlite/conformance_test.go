@@ -17,7 +17,6 @@ func TestConformance(t *testing.T) { conformance.Run(t, openEngine) }
 func TestWorker(t *testing.T) { workertest.Run(t, openEngine) }
 
 func openEngine(t *testing.T) conformance.Engine {
-	t.Parallel()
 	clock := history.NewClock()
 	s := newStore(t, &Options{Now: clock.Now, PollInterval: time.Millisecond})
 	return conformance.Engine{Store: s, Now: clock.Now, Advance: func(d time.Duration) { clock.Advance(d) }, Parked: s.parked}

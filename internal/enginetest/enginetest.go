@@ -36,8 +36,8 @@ type Open func(t *testing.T, clock *history.Clock, seed uint64) (a, b queue.Stor
 
 // Linearizable checks random calls from four goroutines on two handles. A seed
 // repeats the random choices, but not the interleaving.
-func Linearizable(t *testing.T, open Open, mode ClockMode) {
-	forSeeds(t, 2*uint64(len(history.Themes)), open, mode.linearizable)
+func Linearizable(t *testing.T, open Open, mode ClockMode, search history.Search) {
+	forSeeds(t, 2*uint64(len(history.Themes)), open, linearizability{mode, search}.check)
 }
 
 // ClockMode says when Linearizable may move the clock.
@@ -73,7 +73,13 @@ func forSeeds(t *testing.T, runs uint64, open Open, check func(*testing.T, Open,
 	}
 }
 
-func (mode ClockMode) linearizable(t *testing.T, open Open, seed uint64) error {
+type linearizability struct {
+	mode   ClockMode
+	search history.Search
+}
+
+func (l linearizability) check(t *testing.T, open Open, seed uint64) error {
+	mode := l.mode
 	clock, mix := history.NewClock(), history.Standard.With(time.Minute).Theme(seed)
 	mix.Holder = "self"
 	if mix.Features&history.Schedules != 0 {
@@ -100,7 +106,7 @@ func (mode ClockMode) linearizable(t *testing.T, open Open, seed uint64) error {
 	if err := r.ReadAll(t.Context(), 1, two); err != nil {
 		return err
 	}
-	return r.Check(&history.Model{Now: history.Begin})
+	return r.Check(&history.Model{Now: history.Begin}, l.search)
 }
 
 func differential(t *testing.T, open Open, seed uint64) error {

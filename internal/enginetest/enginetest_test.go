@@ -12,6 +12,7 @@ import (
 	"example.com/holdfast/engine/memory"
 	"example.com/holdfast/internal/crashtest/inject"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/enginetest/linearize"
 	"example.com/holdfast/queue"
 )
 
@@ -25,7 +26,7 @@ func inMemory(wrap func(queue.Store) queue.Store) Open {
 func TestCorrectStorePasses(t *testing.T) {
 	open := inMemory(func(s queue.Store) queue.Store { return s })
 	Differential(t, open)
-	Linearizable(t, open, DuringCalls)
+	Linearizable(t, open, DuringCalls, linearize.Search)
 }
 
 // oneStepClear counts only the messages of a removal's first step.
@@ -61,7 +62,7 @@ func TestFaultsAreDetected(t *testing.T) {
 	}
 	for _, fault := range []inject.StoreFault{inject.AcceptStaleReceipt, inject.LoseMessage, inject.DeliverTwice, inject.SplitUpdate} {
 		detects("differential: "+string(fault), differential, 6, fault.Wrap)
-		detects("linearizable: "+string(fault), BetweenCalls.linearizable, 1000, fault.Wrap)
+		detects("linearizable: "+string(fault), linearizability{BetweenCalls, linearize.Search}.check, 1000, fault.Wrap)
 	}
 	detects("one-step clear", differential, 6, func(s queue.Store) queue.Store { return oneStepClear{s} })
 	detects("untyped error", differential, 6, func(s queue.Store) queue.Store { return untypedError{s} })
@@ -100,7 +101,7 @@ func TestFeatureFaultsAreDetected(t *testing.T) {
 		if !detects(sequence) {
 			t.Errorf("not detected in a sequence: %s", fault)
 		}
-		if !detects(BetweenCalls.linearizable) {
+		if !detects(linearizability{BetweenCalls, linearize.Search}.check) {
 			t.Errorf("not detected in concurrent calls: %s", fault)
 		}
 	}

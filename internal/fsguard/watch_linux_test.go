@@ -1,23 +1,17 @@
 package fsguard
 
 import (
-	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
-
-	"example.com/holdfast/internal/crashtest/sandbox"
 )
 
 func init() {
-	acts["watch fails"] = watchFails
 }
 
 // watchedDir watches "state" in a new directory, buffering signals for
@@ -268,34 +262,4 @@ func descriptors(t *testing.T) (open []string) {
 		}
 	}
 	return open
-}
-
-// Kernel errors are passed through without leaking descriptors.
-func TestWatchErrnos(t *testing.T) {
-	sandbox.Need(t)
-	for _, c := range []struct {
-		call  string
-		errno syscall.Errno
-	}{
-		{"inotify_init1", unix.EMFILE}, {"inotify_init1", unix.ENOSYS},
-		{"inotify_add_watch", unix.ENOSPC}, {"inotify_add_watch", unix.EACCES},
-	} {
-		t.Run(c.call+"="+strconv.Itoa(int(c.errno)), func(t *testing.T) {
-			runChild(t, "seccomp", strconv.Itoa(int(c.errno)), c.call, "watch fails", t.TempDir())
-		})
-	}
-}
-
-func watchFails(dir string, errno syscall.Errno) error {
-	w, err := OS().Watch(dir, "state")
-	if w != nil {
-		return errors.New("got both a watch and an error")
-	}
-	fds, derr := os.ReadDir("/proc/self/fd")
-	for _, fd := range fds {
-		if to, _ := os.Readlink("/proc/self/fd/" + fd.Name()); to == "anon_inode:inotify" {
-			derr = fmt.Errorf("descriptor %s leaked", fd.Name())
-		}
-	}
-	return errors.Join(failure(err, OpWatch, errno), derr)
 }

@@ -25,8 +25,8 @@ type Engine struct {
 	// for an engine that has no other clock.
 	Jump func(d time.Duration)
 
-	// Parked returns the number of calls blocked in any Wait method. If it is
-	// nil, a test may send its wake-up before the call has blocked.
+	// Parked returns the number of calls blocked in a Wait method of this store.
+	// If it is nil, a test may send its wake-up before the call has blocked.
 	Parked func() int
 
 	// MaxPayloadBytes is the store's size limit. Zero:
@@ -96,11 +96,20 @@ var groups = []struct {
 }
 
 // Run runs the suite. open must return a new, empty store for each subtest.
-func Run(t *testing.T, open func(t *testing.T) Engine) {
+// The subtests run in parallel.
+func Run(t *testing.T, open func(t *testing.T) Engine) { run(t, open, (*testing.T).Parallel) }
+
+// RunInOrder is like Run, but runs one subtest at a time. With -failfast it
+// stops at the first failure, before a faulty store can block a later subtest.
+func RunInOrder(t *testing.T, open func(t *testing.T) Engine) { run(t, open, func(*testing.T) {}) }
+
+func run(t *testing.T, open func(t *testing.T) Engine, start func(*testing.T)) {
 	for _, g := range groups {
 		t.Run(g.name, func(t *testing.T) {
+			start(t)
 			for _, c := range g.cases {
 				t.Run(c.name, func(t *testing.T) {
+					start(t)
 					s := newFixture(t, open(t))
 					c.run(s)
 					s.audit()

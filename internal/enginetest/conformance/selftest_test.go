@@ -21,7 +21,7 @@ func TestConformanceDetectsFaults(t *testing.T) {
 	} {
 		t.Run(string(fault), func(t *testing.T) {
 			reexec.MustFail(t, "--- FAIL: "+t.Name()+"/.+/", func() {
-				conformance.Run(t, func(t *testing.T) conformance.Engine {
+				conformance.RunInOrder(t, func(t *testing.T) conformance.Engine {
 					e := memoryEngine(t)
 					e.Store = fault.Wrap(e.Store)
 					return e

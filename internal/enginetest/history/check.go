@@ -7,22 +7,45 @@ import (
 	"hash/maphash"
 	"slices"
 	"strings"
-
-	"github.com/anishathalye/porcupine"
 )
 
-// Check returns an error that lists the history unless it is linearizable,
-// starting from the state begin.
-func (r *Record) Check(begin *Model) error {
+// An Operation is a call with the logical times of its start and end.
+type Operation struct {
+	Caller        int
+	Input, Output any
+	Call, Return  int64
+}
+
+// A Spec describes the legal sequences of operations. Step returns the states
+// that an operation's input can lead to, and none if it is illegal.
+type Spec struct {
+	Init  any
+	Step  func(state, input any) []any
+	Equal func(a, b any) bool
+	Hash  func(state any) uint64
+}
+
+// A Search reports whether ops have an order that obeys both their times and
+// spec. Package linearize provides it.
+type Search func(spec Spec, ops []Operation) bool
+
+// Check calls [Check] on the recorded calls.
+func (r *Record) Check(begin *Model, search Search) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if porcupine.CheckOperations(sequential(begin), commitsOf(r.ops)) {
+	return Check(r.ops, begin, search)
+}
+
+// Check returns an error that lists the calls unless they are linearizable,
+// starting from the state begin. Each input is a Step and each output a Result.
+func Check(calls []Operation, begin *Model, search Search) error {
+	if search(sequential(begin), commitsOf(calls)) {
 		return nil
 	}
 	var b strings.Builder
 	b.WriteString("the history is not linearizable:\n")
-	for _, op := range slices.SortedFunc(slices.Values(r.ops), func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) }) {
-		fmt.Fprintf(&b, "%d %d..%d %s -> %s\n", op.ClientId, op.Call, op.Return, text(op.Input), text(op.Output))
+	for _, op := range slices.SortedFunc(slices.Values(calls), func(a, b Operation) int { return cmp.Compare(a.Call, b.Call) }) {
+		fmt.Fprintf(&b, "%d %d..%d %s -> %s\n", op.Caller, op.Call, op.Return, text(op.Input), text(op.Output))
 	}
 	return errors.New(b.String())
 }
@@ -39,12 +62,12 @@ type commit struct {
 }
 
 // commitsOf divides calls into commits, each with the interval of its call.
-func commitsOf(calls []porcupine.Operation) (out []porcupine.Operation) {
-	periodic := slices.ContainsFunc(calls, func(op porcupine.Operation) bool { return op.Input.(Step).Op == SetPeriodic })
+func commitsOf(calls []Operation) (out []Operation) {
+	periodic := slices.ContainsFunc(calls, func(op Operation) bool { return op.Input.(Step).Op == SetPeriodic })
 	for i, op := range calls {
 		add := func(c commit) {
 			c.call = i
-			out = append(out, porcupine.Operation{ClientId: op.ClientId, Input: c, Call: op.Call, Return: op.Return})
+			out = append(out, Operation{Caller: op.Caller, Input: c, Call: op.Call, Return: op.Return})
 		}
 		st, got := op.Input.(Step), op.Output.(Result)
 		if periodic && st.claims() {
@@ -114,14 +137,13 @@ func (s snapshot) after(c commit) (states []any) {
 	return states
 }
 
-// sequential adapts the model to porcupine. The commits made so far determine
+// sequential returns the model as a Spec. The commits made so far determine
 // snapshot.owed, so it is not compared.
-func sequential(begin *Model) porcupine.Model {
-	m := porcupine.NondeterministicModel{
-		Init:  func() []any { return []any{snapshotOf(begin.Clone(), nil)} },
-		Step:  func(state, input, _ any) []any { return state.(snapshot).after(input.(commit)) },
+func sequential(begin *Model) Spec {
+	return Spec{
+		Init:  snapshotOf(begin.Clone(), nil),
+		Step:  func(state, input any) []any { return state.(snapshot).after(input.(commit)) },
 		Equal: func(a, b any) bool { return slices.Equal(a.(snapshot).parts, b.(snapshot).parts) },
 		Hash:  func(a any) uint64 { return a.(snapshot).hash },
 	}
-	return m.ToModel()
 }

@@ -9,8 +9,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/anishathalye/porcupine"
-
 	"example.com/holdfast/queue"
 )
 
@@ -40,7 +38,7 @@ type Record struct {
 	instant atomic.Int64 // logical clock for the starts and ends of calls
 
 	mu  sync.Mutex
-	ops []porcupine.Operation
+	ops []Operation
 }
 
 // Do makes a call and records it, unless it fails with an error other than ErrDied.
@@ -57,7 +55,7 @@ func (r *Record) Do(caller int, st Step, do func() (Result, error)) (Result, err
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.Known.Learn(a)
-	r.ops = append(r.ops, porcupine.Operation{ClientId: caller, Input: st, Output: a, Call: begin, Return: end})
+	r.ops = append(r.ops, Operation{Caller: caller, Input: st, Output: a, Call: begin, Return: end})
 	return a, err
 }
 

@@ -28,9 +28,16 @@ type message = queue.Received[json.RawMessage]
 
 // Run runs the suite. open returns an empty store, as for conformance.Run.
 func Run(t *testing.T, open func(*testing.T) conformance.Engine) {
-	t.Run("CrashingMessage", func(t *testing.T) { crashingMessage(t, open(t)) })
-	t.Run("LargeFollowUps", func(t *testing.T) { largeFollowUps(t, open(t)) })
-	t.Run("UnknownKind", func(t *testing.T) { unknownKind(t, open(t)) })
+	for name, test := range map[string]func(*testing.T, conformance.Engine){
+		"CrashingMessage": crashingMessage,
+		"LargeFollowUps":  largeFollowUps,
+		"UnknownKind":     unknownKind,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, open(t))
+		})
+	}
 }
 
 func crashingMessage(t *testing.T, e conformance.Engine) {

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 	"unicode/utf8"
-
-	"pgregory.net/rapid"
 )
 
 func sampleOwner() Owner {
@@ -19,21 +17,21 @@ func sampleOwner() Owner {
 }
 
 func TestOwnerRecordRoundTrip(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		o := Owner{
-			Token: namedToken(rapid.String().Draw(t, "token")).String(), PID: rapid.IntRange(0, 1<<31-1).Draw(t, "pid"),
-			Host: rapid.StringN(0, 20, -1).Draw(t, "host"), Boot: rapid.StringN(0, 20, -1).Draw(t, "boot"),
-			Since:     time.UnixMilli(rapid.Int64Range(0, 253402300799999).Draw(t, "since")).UTC(),
-			Uncertain: rapid.Bool().Draw(t, "uncertain"),
-		}
+	token := namedToken("owner").String()
+	for _, o := range []Owner{
+		sampleOwner(),
+		{Token: token, Since: time.UnixMilli(0).UTC()},
+		{Token: token, PID: 1<<31 - 1, Since: time.UnixMilli(253402300799999).UTC(), Uncertain: true},
+		{Token: token, PID: 1, Host: "é😀\"\\<\u2028", Boot: "\x00\n\t \ufffd", Since: time.UnixMilli(1).UTC()},
+	} {
 		b := EncodeOwner(o)
 		if len(b) != RecordSize {
 			t.Fatalf("a record of %d bytes", len(b))
 		}
 		if got, blank := DecodeOwner(b); got != o || blank {
-			t.Fatalf("got %+v, blank %v; want %+v", got, blank, o)
+			t.Errorf("got %+v, blank %v; want %+v", got, blank, o)
 		}
-	})
+	}
 }
 
 // A torn record must not decode as blank or as another owner.
@@ -56,11 +54,17 @@ func FuzzDecodeOwner(f *testing.F) {
 
 // Long fields are truncated to keep the record's size fixed.
 func TestOwnerRecordIsTruncated(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	var texts []string
+	for _, piece := range []string{"h", "é", "\x00", "\"", "\xff", "😀"} {
+		for _, n := range []int{0, 1, 16, 63, 64, 65, 600} {
+			texts = append(texts, strings.Repeat(piece, n), "a"+strings.Repeat(piece, n))
+		}
+	}
+	for i := range len(texts) * len(texts) {
 		o := sampleOwner()
 		o.PID = 1<<31 - 1
-		o.Host = rapid.String().Draw(t, "host") + strings.Repeat(rapid.SampledFrom([]string{"h", "é", "\x00", "\"", "\xff", "😀"}).Draw(t, "piece"), rapid.IntRange(0, 600).Draw(t, "n"))
-		o.Boot = strings.Repeat(rapid.SampledFrom([]string{"b", "é", "\x00", "\xff"}).Draw(t, "piece"), rapid.IntRange(0, 600).Draw(t, "n"))
+		o.Host = texts[i/len(texts)]
+		o.Boot = texts[i%len(texts)]
 		b := EncodeOwner(o)
 		got, blank := DecodeOwner(b)
 		switch {
@@ -73,7 +77,7 @@ func TestOwnerRecordIsTruncated(t *testing.T) {
 		case len(o.Host) <= 64 && utf8.ValidString(o.Host) && !strings.Contains(o.Host, "\x00") && got.Host != o.Host && len(o.Boot) <= 64:
 			t.Fatalf("host %q was needlessly truncated to %q", o.Host, got.Host)
 		}
-	})
+	}
 }
 
 func TestOwnerRecordRefusals(t *testing.T) {

@@ -1,7 +1,9 @@
 package index
 
 import (
+	"cmp"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"io/fs"
@@ -13,7 +15,8 @@ import (
 	"testing"
 
 	"github.com/go-json-experiment/json"
-	"pgregory.net/rapid"
+
+	"example.com/holdfast/internal/crashtest/testrun"
 )
 
 // fixture is a tree whose objects are in memory.
@@ -24,12 +27,7 @@ type fixture struct {
 	names, reads, written int
 }
 
-type fataler interface {
-	Helper()
-	Fatalf(string, ...any)
-}
-
-func check(t fataler, err error) {
+func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatalf("%v", err)
@@ -65,7 +63,7 @@ func (f *fixture) name() (string, error) {
 }
 
 // store adds objects and deletes those that the tree no longer needs.
-func (f *fixture) store(t fataler, objects []Object) {
+func (f *fixture) store(t testing.TB, objects []Object) {
 	for _, o := range objects {
 		f.objects[o.Name] = o.Data
 		f.written += len(o.Data)
@@ -75,13 +73,13 @@ func (f *fixture) store(t fataler, objects []Object) {
 	maps.DeleteFunc(f.objects, func(name string, _ []byte) bool { return live[name] == 0 })
 }
 
-func (f *fixture) commit(t fataler) {
+func (f *fixture) commit(t testing.TB) {
 	objects, err := f.Maintain(f.cfg, f.name)
 	check(t, err)
 	f.store(t, objects)
 }
 
-func (f *fixture) compact(t fataler) {
+func (f *fixture) compact(t testing.TB) {
 	for depth := 0; depth >= 0; {
 		var objects []Object
 		var err error
@@ -92,7 +90,7 @@ func (f *fixture) compact(t fataler) {
 }
 
 // reopen encodes the tree and reads it back with an empty cache.
-func (f *fixture) reopen(t fataler) {
+func (f *fixture) reopen(t testing.TB) {
 	buffer, err := f.AppendBuffer(nil)
 	check(t, err)
 	var levels []Level
@@ -117,62 +115,96 @@ func keyOf(n int) string {
 	return fmt.Sprintf(`%07d"é\`, n)
 }
 
-func TestMatchesSortedMap(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		f, model, serial := newFixture(TinyConfig), map[string]any{}, 0
-		number := rapid.IntRange(0, 900)
-		change := func(remove bool) func(*rapid.T) {
-			return func(t *rapid.T) {
-				stride := rapid.SampledFrom([]int{1, 1, 7, 101}).Draw(t, "stride")
-				start := number.Draw(t, "start")
-				for i := range rapid.SampledFrom([]int{1, 5, 40, 500}).Draw(t, "count") {
-					key := keyOf((start + i*stride) % 900)
-					_, exists := model[key]
-					serial++
-					if model[key] = strconv.Itoa(serial); remove {
-						delete(model, key)
-					}
-					f.Set(key, model[key], exists)
-				}
-				if rapid.Bool().Draw(t, "commit") {
-					f.commit(t)
-				}
-			}
+// A mirror makes the same random changes to a tree and to a map.
+type mirror struct {
+	*fixture
+	t      *testing.T
+	rng    *rand.Rand
+	model  map[string]any
+	serial int
+}
+
+func (m *mirror) oneOf(numbers ...int) int { return numbers[m.rng.IntN(len(numbers))] }
+
+// change sets or deletes a run of keys, and commits half of the time.
+func (m *mirror) change(remove bool) {
+	start := m.rng.IntN(900)
+	stride := m.oneOf(1, 1, 7, 101)
+	for i := range m.oneOf(1, 5, 40, 500) {
+		key := keyOf((start + i*stride) % 900)
+		_, exists := m.model[key]
+		m.serial++
+		m.model[key] = strconv.Itoa(m.serial)
+		if remove {
+			delete(m.model, key)
 		}
-		t.Repeat(map[string]func(*rapid.T){
-			"put": change(false), "delete": change(true),
-			"reopen": func(t *rapid.T) { f.reopen(t) },
-			"abandon a clone": func(t *rapid.T) {
-				f.commit(t)
-				clone := f.Clone()
-				for key := range model {
-					clone.Set(key, nil, true)
-				}
-				_, err := clone.Maintain(f.cfg, f.name)
-				check(t, err)
-			},
-			"": func(t *rapid.T) {
-				first := number.Draw(t, "from")
-				from, to := keyOf(first), keyOf(first+rapid.SampledFrom([]int{0, 3, 200, 900}).Draw(t, "width"))
-				var want []string
-				for _, key := range slices.Sorted(maps.Keys(model)) {
-					if from <= key && key < to {
-						want = append(want, fmt.Sprint(key, "=", model[key]))
-					}
-				}
-				for _, limit := range []int{1, 1000} {
-					if got, err := f.list(from, to, limit); err != nil || !slices.Equal(got, want[:min(limit, len(want))]) {
-						t.Fatalf("Scan = %q, %v; want the first %d of %q", got, err, limit, want)
-					}
-				}
-				if got, err := f.Count(from, to); err != nil || got != len(want) {
-					t.Fatalf("Count = %d, %v; want %d", got, err, len(want))
-				}
-				if got, err := f.Get(from); err != nil || got != model[from] {
-					t.Fatalf("Get = %v, %v; want %v", got, err, model[from])
-				}
-			},
-		})
+		m.Set(key, m.model[key], exists)
+	}
+	if m.rng.IntN(2) == 0 {
+		m.commit(m.t)
+	}
+}
+
+// abandonClone deletes every key of a clone, which must not affect the tree.
+func (m *mirror) abandonClone() {
+	m.commit(m.t)
+	clone := m.Clone()
+	for key := range m.model {
+		clone.Set(key, nil, true)
+	}
+	_, err := clone.Maintain(m.cfg, m.name)
+	check(m.t, err)
+}
+
+// compare reads a random range.
+func (m *mirror) compare() {
+	first := m.rng.IntN(900)
+	from, to := keyOf(first), keyOf(first+m.oneOf(0, 3, 200, 900))
+	var want []string
+	for _, key := range slices.Sorted(maps.Keys(m.model)) {
+		if from <= key && key < to {
+			want = append(want, fmt.Sprint(key, "=", m.model[key]))
+		}
+	}
+	for _, limit := range []int{1, 1000} {
+		if got, err := m.list(from, to, limit); err != nil || !slices.Equal(got, want[:min(limit, len(want))]) {
+			m.t.Fatalf("Scan = %q, %v; want the first %d of %q", got, err, limit, want)
+		}
+	}
+	if got, err := m.Count(from, to); err != nil || got != len(want) {
+		m.t.Fatalf("Count = %d, %v; want %d", got, err, len(want))
+	}
+	if got, err := m.Get(from); err != nil || got != m.model[from] {
+		m.t.Fatalf("Get = %v, %v; want %v", got, err, m.model[from])
+	}
+}
+
+var seedFlag = flag.Uint64("index.seed", 0, "first seed of TestMatchesSortedMap; 0: random")
+
+func TestMatchesSortedMap(t *testing.T) {
+	first := cmp.Or(*seedFlag, rand.Uint64())
+	t.Logf("replay with -index.seed=%d", first)
+	runs := uint64(20)
+	if testrun.Exhaustive() {
+		runs = 500
+	}
+	for run := range runs {
+		f := newFixture(TinyConfig)
+		model := map[string]any{}
+		m := &mirror{fixture: f, t: t, rng: rand.New(rand.NewPCG(first, run)), model: model}
+		for range 1 + m.rng.IntN(60) {
+			switch m.rng.IntN(4) {
+			case 0:
+				m.change(false)
+			case 1:
+				m.change(true)
+			case 2:
+				m.reopen(t)
+			case 3:
+				m.abandonClone()
+			}
+			m.compare()
+		}
 		check(t, errors.Join(f.Check()...))
 		f.compact(t)
 		if f.Obsolete() != 0 || f.Stored().Entries != len(model) {
@@ -183,7 +215,7 @@ func TestMatchesSortedMap(t *testing.T) {
 				t.Fatalf("object %s is not JSON: %v", name, err)
 			}
 		}
-	})
+	}
 }
 
 func filled(t *testing.T, cfg Config, n int) *fixture {

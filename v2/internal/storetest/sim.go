@@ -13,6 +13,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/crashtest/faultfs"
 	"example.com/holdfast/internal/crashtest/simfs"
+	"example.com/holdfast/internal/crashtest/testrun"
 	"example.com/holdfast/internal/fsguard"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/disk"
@@ -20,10 +21,7 @@ import (
 	"example.com/holdfast/v2/internal/seam"
 )
 
-// A crash scenario is a list of steps. A run without faults records the store's
-// contents after each step. After a crash the contents must match either the
-// last acknowledged step or the step that was in progress.
-
+// FixedClock always reads At.
 type FixedClock struct{ At core.Instant }
 
 func (c FixedClock) Now() core.Instant { return c.At }
@@ -43,6 +41,26 @@ func SimOptions(fs fsguard.FS) *holdfast.Options {
 		binary.LittleEndian.PutUint64(seed[:], processes.Add(1))
 	}
 	return Options(seam.Options{FS: fs, Clock: SimClock, Rand: rand.NewChaCha8(seed), Holders: &liveness.Registry{}, BatchDelay: -1, MinReserve: 4 << 10})
+}
+
+// NewFast is like New, for tests that need many stores or commits. It uses the
+// simulated disk unless the run is exhaustive.
+func NewFast(t *testing.T, o *holdfast.Options) *holdfast.Store {
+	t.Helper()
+	if testrun.Exhaustive() {
+		s, _ := New(t, o)
+		return s
+	}
+	OwnHolders(&o)
+	d, s := SimStore(t, o)
+	t.Cleanup(func() {
+		Must(t, s.Close())
+		r, err := holdfast.VerifyDir(context.Background(), SimDir, Options(seam.Options{FS: d.Process()}), holdfast.VerifyOptions{})
+		if err != nil || !r.OK || !r.Confirmed {
+			t.Errorf("verify: %+v, %v", r, err)
+		}
+	})
+	return s
 }
 
 // SimStore creates a store on a new simulated disk.

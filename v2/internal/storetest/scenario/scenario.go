@@ -24,6 +24,10 @@ import (
 	"example.com/holdfast/v2/internal/storetest"
 )
 
+// A scenario is a list of steps. A run without faults records the store's
+// contents after each step. After a crash the contents must match either the
+// last acknowledged step or the step that was in progress.
+
 // Step makes one call and saves any new receipts in r.
 type Step func(ctx context.Context, s *holdfast.Store, r Receipts) error
 

@@ -17,6 +17,7 @@ import (
 	"example.com/holdfast/internal/crashtest/interleave"
 	"example.com/holdfast/internal/crashtest/simfs"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/enginetest/linearize"
 	"example.com/holdfast/internal/fsguard"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
@@ -303,7 +304,7 @@ func (p *interRun) Cut() func(t testing.TB, fs fsguard.FS, lost bool) error {
 		if err := p.recordFinal(r, s, lost); err != nil {
 			return err
 		}
-		return r.Check(&history.Model{Now: history.Begin})
+		return r.Check(&history.Model{Now: history.Begin}, linearize.Search)
 	}
 }
 

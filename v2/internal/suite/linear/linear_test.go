@@ -10,6 +10,7 @@ import (
 	"example.com/holdfast/internal/core"
 	"example.com/holdfast/internal/enginetest"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/enginetest/linearize"
 	"example.com/holdfast/queue"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/index"
@@ -35,7 +36,7 @@ func (c wallClock) Now() core.Instant { return core.Instant{Wall: c.Clock.Now()}
 
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
-	enginetest.Linearizable(t, twoHandles(true, index.DefaultConfig, index.TinyConfig, storetest.AlwaysCompact), enginetest.DuringCalls)
+	enginetest.Linearizable(t, twoHandles(true, index.DefaultConfig, index.TinyConfig, storetest.AlwaysCompact), enginetest.DuringCalls, linearize.Search)
 }
 
 func TestDifferential(t *testing.T) {
@@ -55,8 +56,8 @@ func twoHandles(bootClock bool, configs ...index.Config) enginetest.Open {
 		if bootClock {
 			storetest.Seams(opts).Clock = linClock{clock}
 		}
-		s, dir := storetest.New(t, opts)
-		other, err := holdfast.Open(t.Context(), dir, storetest.WithSeams(*opts, *storetest.Inside(s).Options))
+		s := storetest.NewFast(t, opts)
+		other, err := holdfast.Open(t.Context(), s.Dir(), storetest.WithSeams(*opts, *storetest.Inside(s).Options))
 		mustDo(t, err)
 		t.Cleanup(func() { other.Close() })
 		return s, other

@@ -17,6 +17,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/enginetest/linearize"
 	holdfast "example.com/holdfast/v2"
 	"example.com/holdfast/v2/internal/storetest"
 )
@@ -153,7 +154,7 @@ func TestLinearizableProcesses(t *testing.T) {
 		if t.Failed() {
 			t.FailNow()
 		}
-		if err := r.Check(&history.Model{RealClock: true}); err != nil {
+		if err := r.Check(&history.Model{RealClock: true}, linearize.Search); err != nil {
 			t.Fatalf("round %d: %v", round, err)
 		}
 		all, open := r.Calls()

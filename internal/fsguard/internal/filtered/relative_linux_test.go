@@ -1,6 +1,6 @@
 //go:build linux
 
-package fsguard
+package filtered
 
 import (
 	"errors"
@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/fsguard"
 )
 
 func init() { roles["no relative calls"] = noRelativeRole }
@@ -58,7 +59,7 @@ func noRelativeRole(args []string) error {
 	if err := sandbox.RefuseRelative(strings.Split(args[1], ","), syscall.Errno(errno)); err != nil {
 		return err
 	}
-	err = CheckRelative()
+	err = fsguard.CheckRelative()
 	if !errors.Is(err, errors.ErrUnsupported) || !errors.Is(err, syscall.Errno(errno)) {
 		return fmt.Errorf("CheckRelative: got %v, want unsupported and %v", err, syscall.Errno(errno))
 	}
@@ -66,15 +67,15 @@ func noRelativeRole(args []string) error {
 	if args[1] != strings.Join(relative, ",") {
 		return nil
 	}
-	if err := exercise(OS(), args[2]); !errors.Is(err, syscall.Errno(errno)) {
+	if err := exercise(fsguard.OS(), args[2]); !errors.Is(err, syscall.Errno(errno)) {
 		return fmt.Errorf("OS: got %v, want %v; the filter had no effect", err, syscall.Errno(errno))
 	}
 	dir := filepath.Join(args[2], "paths")
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
-	if err := exerciseLink(Paths(), dir); err != nil {
+	if err := exerciseLink(fsguard.Paths(), dir); err != nil {
 		return err
 	}
-	return exercise(Paths(), dir)
+	return exercise(fsguard.Paths(), dir)
 }

@@ -1,6 +1,6 @@
 //go:build linux
 
-package fsguard
+package filtered
 
 import (
 	"errors"
@@ -17,6 +17,7 @@ import (
 
 	"example.com/holdfast/internal/crashtest/reexec"
 	"example.com/holdfast/internal/crashtest/sandbox"
+	"example.com/holdfast/internal/fsguard"
 )
 
 func init() {
@@ -122,26 +123,26 @@ func TestErrnos(t *testing.T) {
 
 // acts are the checks that a child runs while a filter injects errno.
 var acts = map[string]func(dir string, errno syscall.Errno) error{
-	"exercise":       func(dir string, _ syscall.Errno) error { return exercise(OS(), dir) },
-	"exercise paths": func(dir string, _ syscall.Errno) error { return exercise(Paths(), dir) },
-	"link":           func(dir string, _ syscall.Errno) error { return exerciseLink(OS(), dir) },
+	"exercise":       func(dir string, _ syscall.Errno) error { return exercise(fsguard.OS(), dir) },
+	"exercise paths": func(dir string, _ syscall.Errno) error { return exercise(fsguard.Paths(), dir) },
+	"link":           func(dir string, _ syscall.Errno) error { return exerciseLink(fsguard.OS(), dir) },
 	"make": func(dir string, _ syscall.Errno) error {
 		syscall.Umask(0)
-		return makeAll(OS(), dir)
+		return makeAll(fsguard.OS(), dir)
 	},
 	"make paths": func(dir string, _ syscall.Errno) error {
 		syscall.Umask(0)
-		return makeAll(Paths(), dir)
+		return makeAll(fsguard.Paths(), dir)
 	},
 	"lock fails": func(dir string, errno syscall.Errno) error {
-		return withFile(dir, func(d Dir, f File) error {
-			for _, l := range []Locker{d, f} {
-				held, tryErr := l.TryLock(Exclusive)
+		return withFile(dir, func(d fsguard.Dir, f fsguard.File) error {
+			for _, l := range []fsguard.Locker{d, f} {
+				held, tryErr := l.TryLock(fsguard.Exclusive)
 				if held {
 					return errors.New("held")
 				}
-				err := errors.Join(failure(l.Lock(Exclusive), OpLock, errno),
-					failure(tryErr, OpLock, errno), failure(l.Unlock(), OpUnlock, errno))
+				err := errors.Join(failure(l.Lock(fsguard.Exclusive), fsguard.OpLock, errno),
+					failure(tryErr, fsguard.OpLock, errno), failure(l.Unlock(), fsguard.OpUnlock, errno))
 				if err != nil {
 					return err
 				}
@@ -150,7 +151,7 @@ var acts = map[string]func(dir string, errno syscall.Errno) error{
 		})
 	},
 	"allocate": func(dir string, _ syscall.Errno) error {
-		return withFile(dir, func(d Dir, f File) error {
+		return withFile(dir, func(d fsguard.Dir, f fsguard.File) error {
 			if err := f.Allocate(200_000); err != nil {
 				return err
 			}
@@ -158,14 +159,19 @@ var acts = map[string]func(dir string, errno syscall.Errno) error{
 			if err != nil {
 				return err
 			}
-			allocated, err := reserved(f.(*osFile))
-			if err != nil {
+			if err := f.Sync(); err != nil {
 				return err
 			}
-			if allocated < 200_000 && !zerosAreFree(space) {
+			var st unix.Stat_t
+			if err := unix.Stat(filepath.Join(dir, "a"), &st); err != nil {
+				return err
+			}
+			allocated := int64(st.Blocks) * 512
+			compresses := slices.Contains([]string{"zfs", "btrfs", "bcachefs", "fuse"}, space.Type)
+			if allocated < 200_000 && !compresses {
 				return fmt.Errorf("got %d bytes of blocks: the file is sparse", allocated)
 			}
-			data, err := ReadAll(f, 1<<20)
+			data, err := fsguard.ReadAll(f, 1<<20)
 			if err != nil {
 				return err
 			}
@@ -173,65 +179,66 @@ var acts = map[string]func(dir string, errno syscall.Errno) error{
 		})
 	},
 	"allocate fails": func(dir string, errno syscall.Errno) error {
-		return withFile(dir, func(_ Dir, f File) error {
-			return failure(f.Allocate(200_000), OpAllocate, errno)
+		return withFile(dir, func(_ fsguard.Dir, f fsguard.File) error {
+			return failure(f.Allocate(200_000), fsguard.OpAllocate, errno)
 		})
 	},
-	"sync fails":       syncFails(OS()),
-	"sync fails paths": syncFails(Paths()),
-	"link fails":       twoNamesFail(OpLink, Dir.Link),
-	"move fails":       twoNamesFail(OpMove, Dir.Move),
-	"movenew fails":    twoNamesFail(OpMoveNew, Dir.MoveNew),
+	"sync fails":       syncFails(fsguard.OS()),
+	"sync fails paths": syncFails(fsguard.Paths()),
+	"watch fails":      watchFails,
+	"link fails":       twoNamesFail(fsguard.OpLink, fsguard.Dir.Link),
+	"move fails":       twoNamesFail(fsguard.OpMove, fsguard.Dir.Move),
+	"movenew fails":    twoNamesFail(fsguard.OpMoveNew, fsguard.Dir.MoveNew),
 	"dup fails": func(dir string, errno syscall.Errno) error {
-		return withFile(dir, func(_ Dir, f File) error {
+		return withFile(dir, func(_ fsguard.Dir, f fsguard.File) error {
 			dup, err := f.Dup()
 			if dup != nil {
 				return errors.New("got both a duplicate and an error")
 			}
-			return errors.Join(failure(err, OpDup, errno), held(f.TryLock(Exclusive)))
+			return errors.Join(failure(err, fsguard.OpDup, errno), held(f.TryLock(fsguard.Exclusive)))
 		})
 	},
 	"create fails": func(dir string, errno syscall.Errno) error {
-		return withFile(dir, func(d Dir, _ File) error {
+		return withFile(dir, func(d fsguard.Dir, _ fsguard.File) error {
 			syscall.Umask(0o777)
 			_, err := d.Create("b")
 			names, derr := d.ReadDir()
-			return errors.Join(failure(err, OpCreate, errno), derr, equal(fmt.Sprint(names), "[a]"))
+			return errors.Join(failure(err, fsguard.OpCreate, errno), derr, equal(fmt.Sprint(names), "[a]"))
 		})
 	},
 	"mkdir fails": func(dir string, errno syscall.Errno) error {
-		return withFile(dir, func(d Dir, _ File) error {
+		return withFile(dir, func(d fsguard.Dir, _ fsguard.File) error {
 			syscall.Umask(0o777)
 			err := d.Mkdir("b")
 			names, derr := d.ReadDir()
-			return errors.Join(failure(err, OpMkdir, errno), derr, equal(fmt.Sprint(names), "[a]"))
+			return errors.Join(failure(err, fsguard.OpMkdir, errno), derr, equal(fmt.Sprint(names), "[a]"))
 		})
 	},
 }
 
 // syncFails checks that WriteFile changes nothing if its sync fails, which
 // proves that it syncs before the rename.
-func syncFails(fsys FS) func(dir string, errno syscall.Errno) error {
+func syncFails(fsys fsguard.FS) func(dir string, errno syscall.Errno) error {
 	return func(dir string, errno syscall.Errno) error {
-		return withFileOf(fsys, dir, func(d Dir, f File) error {
-			err := errors.Join(failure(f.Sync(), OpSync, errno), failure(d.Sync(), OpSyncDir, errno),
-				failure(d.WriteFile("a", []byte("new")), OpWriteFile, errno))
+		return withFileOf(fsys, dir, func(d fsguard.Dir, f fsguard.File) error {
+			err := errors.Join(failure(f.Sync(), fsguard.OpSync, errno), failure(d.Sync(), fsguard.OpSyncDir, errno),
+				failure(d.WriteFile("a", []byte("new")), fsguard.OpWriteFile, errno))
 			names, derr := d.ReadDir()
-			data, rerr := ReadAll(f, 100)
+			data, rerr := fsguard.ReadAll(f, 100)
 			return errors.Join(err, derr, rerr, equal(fmt.Sprint(names), "[a]"), equal(string(data), "content"))
 		})
 	}
 }
 
 // twoNamesFail returns a check that op fails with errno and has no fallback.
-func twoNamesFail(op Op, do func(d Dir, oldName string, to Dir, newName string) error) func(string, syscall.Errno) error {
+func twoNamesFail(op fsguard.Op, do func(d fsguard.Dir, oldName string, to fsguard.Dir, newName string) error) func(string, syscall.Errno) error {
 	return func(dir string, errno syscall.Errno) (err error) {
 		for _, s := range systems {
 			path := filepath.Join(dir, s.name)
 			if err := os.Mkdir(path, 0o700); err != nil {
 				return err
 			}
-			err = errors.Join(err, withFileOf(s.fsys, path, func(d Dir, _ File) error {
+			err = errors.Join(err, withFileOf(s.fsys, path, func(d fsguard.Dir, _ fsguard.File) error {
 				if err := d.Mkdir("sub"); err != nil {
 					return err
 				}
@@ -251,9 +258,11 @@ func twoNamesFail(op Op, do func(d Dir, oldName string, to Dir, newName string) 
 }
 
 // withFile makes the file "a" that holds "content".
-func withFile(dir string, act func(Dir, File) error) error { return withFileOf(OS(), dir, act) }
+func withFile(dir string, act func(fsguard.Dir, fsguard.File) error) error {
+	return withFileOf(fsguard.OS(), dir, act)
+}
 
-func withFileOf(fsys FS, dir string, act func(Dir, File) error) error {
+func withFileOf(fsys fsguard.FS, dir string, act func(fsguard.Dir, fsguard.File) error) error {
 	d, err := fsys.OpenRoot(dir)
 	if err != nil {
 		return err
@@ -269,8 +278,8 @@ func withFileOf(fsys FS, dir string, act func(Dir, File) error) error {
 }
 
 // failure checks that err is an *Error of op with errno.
-func failure(err error, op Op, errno syscall.Errno) error {
-	var e *Error
+func failure(err error, op fsguard.Op, errno syscall.Errno) error {
+	var e *fsguard.Error
 	if !errors.As(err, &e) || e.Op != op || !errors.Is(err, errno) {
 		return fmt.Errorf("got %v, want op %s and %v", err, op, errno)
 	}
@@ -302,4 +311,34 @@ func forbiddenRole(args []string) error {
 		return err
 	}
 	return sandbox.Make(args[1])
+}
+
+// Kernel errors are passed through without leaking descriptors.
+func TestWatchErrnos(t *testing.T) {
+	sandbox.Need(t)
+	for _, c := range []struct {
+		call  string
+		errno syscall.Errno
+	}{
+		{"inotify_init1", unix.EMFILE}, {"inotify_init1", unix.ENOSYS},
+		{"inotify_add_watch", unix.ENOSPC}, {"inotify_add_watch", unix.EACCES},
+	} {
+		t.Run(c.call+"="+strconv.Itoa(int(c.errno)), func(t *testing.T) {
+			runChild(t, "seccomp", strconv.Itoa(int(c.errno)), c.call, "watch fails", t.TempDir())
+		})
+	}
+}
+
+func watchFails(dir string, errno syscall.Errno) error {
+	w, err := fsguard.OS().Watch(dir, "state")
+	if w != nil {
+		return errors.New("got both a watch and an error")
+	}
+	fds, derr := os.ReadDir("/proc/self/fd")
+	for _, fd := range fds {
+		if to, _ := os.Readlink("/proc/self/fd/" + fd.Name()); to == "anon_inode:inotify" {
+			derr = fmt.Errorf("descriptor %s leaked", fd.Name())
+		}
+	}
+	return errors.Join(failure(err, fsguard.OpWatch, errno), derr)
 }

@@ -1,4 +1,4 @@
-package history
+package linearize
 
 import (
 	"fmt"
@@ -6,50 +6,49 @@ import (
 	"testing"
 	"time"
 
-	"github.com/anishathalye/porcupine"
-
+	"example.com/holdfast/internal/enginetest/history"
 	"example.com/holdfast/queue"
 )
 
 // at returns a call with its start and end times.
-func at(begin, end int64, st Step, a Result) porcupine.Operation {
-	return porcupine.Operation{Input: st, Output: a, Call: begin, Return: end}
+func at(begin, end int64, st history.Step, a history.Result) history.Operation {
+	return history.Operation{Input: st, Output: a, Call: begin, Return: end}
 }
 
 // The calls of these tests: one queue, one message, one process that dies.
 var (
-	enqueueA      = Step{Op: Enqueue, Queue: "mail", IDs: []string{"a"}}
-	accepted      = Result{Refs: []queue.Ref{{Queue: "mail", ID: "a", Generation: "g.0"}}, Kept: []bool{false}, Revision: 2}
-	claimA        = Step{Op: Claim, Queue: "mail", N: 1, Holder: "p"}
-	nothing       = Result{}
-	unknown       = Result{Unknown: true}
-	dieP          = Step{Op: Die, Holder: "p"}
-	reapAll       = Step{Op: Reap}
-	byWorkerDeath = Result{Reaped: []Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByWorkerDeath, Expiries: 1}}}
-	listMail      = Step{Op: List, Queue: "mail"}
+	enqueueA      = history.Step{Op: history.Enqueue, Queue: "mail", IDs: []string{"a"}}
+	accepted      = history.Result{Refs: []queue.Ref{{Queue: "mail", ID: "a", Generation: "g.0"}}, Kept: []bool{false}, Revision: 2}
+	claimA        = history.Step{Op: history.Claim, Queue: "mail", N: 1, Holder: "p"}
+	nothing       = history.Result{}
+	unknown       = history.Result{Unknown: true}
+	dieP          = history.Step{Op: history.Die, Holder: "p"}
+	reapAll       = history.Step{Op: history.Reap}
+	byWorkerDeath = history.Result{Reaped: []history.Reaped{{Queue: "mail", ID: "a", Attempt: 1, Cause: queue.ByWorkerDeath, Expiries: 1}}}
+	listMail      = history.Step{Op: history.List, Queue: "mail"}
 )
 
 // appended returns a copy of calls with rest added.
-func appended(calls []porcupine.Operation, rest ...porcupine.Operation) []porcupine.Operation {
+func appended(calls []history.Operation, rest ...history.Operation) []history.Operation {
 	return append(slices.Clone(calls), rest...)
 }
 
 // delivered is the result of claiming attempt n of a generation.
-func delivered(gen string, n uint64) Result {
-	return Result{Deliveries: []Delivered{{Receipt: fmt.Sprintf("s:mail:a:%s:%d", gen, n), Fence: n}}}
+func delivered(gen string, n uint64) history.Result {
+	return history.Result{Deliveries: []history.Delivered{{Receipt: fmt.Sprintf("s:mail:a:%s:%d", gen, n), Fence: n}}}
 }
 
 // listed is the result of List while message a is ready.
-func listed(gen string) Result {
-	return Result{Entries: []Entry{{Queue: "mail", ID: "a", Gen: gen, State: queue.Ready}}}
+func listed(gen string) history.Result {
+	return history.Result{Entries: []history.Entry{{Queue: "mail", ID: "a", Gen: gen, State: queue.Ready}}}
 }
 
 func TestCheck(t *testing.T) {
-	ack := Step{Op: Ack, Receipt: "s:mail:a:g.0:1"}
-	stale := Result{Refused: queue.ErrStale.Error(), Current: 2}
-	loadA := Step{Op: Load, Queue: "mail", IDs: []string{"a"}}
-	second := Result{Deliveries: []Delivered{{Receipt: "s:mail:a:g.0:2", Fence: 2, Expiries: 1}}}
-	type ops = []porcupine.Operation
+	ack := history.Step{Op: history.Ack, Receipt: "s:mail:a:g.0:1"}
+	stale := history.Result{Refused: queue.ErrStale.Error(), Current: 2}
+	loadA := history.Step{Op: history.Load, Queue: "mail", IDs: []string{"a"}}
+	second := history.Result{Deliveries: []history.Delivered{{Receipt: "s:mail:a:g.0:2", Fence: 2, Expiries: 1}}}
+	type ops = []history.Operation
 	there := ops{at(1, 2, enqueueA, accepted)}
 	taken := append(there, at(3, 4, claimA, delivered("g.0", 1)))
 	cutOff := ops{at(1, 2, enqueueA, unknown)}
@@ -65,7 +64,7 @@ func TestCheck(t *testing.T) {
 		{"one claim issued twice", appended(there, at(3, 6, claimA, delivered("g.0", 1)), at(4, 5, claimA, delivered("g.0", 1))), false},
 		{"acked twice", appended(taken, at(5, 8, ack, nothing), at(6, 7, ack, nothing)), false},
 		{"a generation issued twice", appended(taken, at(5, 6, ack, nothing), at(7, 8, enqueueA, accepted)), false},
-		{"a revision that is older", appended(there, at(3, 4, Step{Op: ListFailed}, Result{Revision: 1})), false},
+		{"a revision that is older", appended(there, at(3, 4, history.Step{Op: history.ListFailed}, history.Result{Revision: 1})), false},
 
 		{"interrupted and committed", appended(cutOff, at(3, 4, claimA, delivered("g.7", 1))), true},
 		{"interrupted and not committed", appended(cutOff, at(3, 4, claimA, nothing)), true},
@@ -84,8 +83,7 @@ func TestCheck(t *testing.T) {
 		{"a late ack is refused during the next claim", appended(taken, at(5, 6, dieP, nothing), at(7, 8, reapAll, byWorkerDeath), at(9, 12, loadA, second), at(10, 13, ack, stale)), true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			r := Record{ops: tt.ops}
-			if err := r.Check(&Model{RealClock: true}); (err == nil) != tt.want {
+			if err := history.Check(tt.ops, &history.Model{RealClock: true}, Search); (err == nil) != tt.want {
 				t.Errorf("linearizable: %t, want %t: %v", err == nil, tt.want, err)
 			}
 		})
@@ -95,19 +93,23 @@ func TestCheck(t *testing.T) {
 // Other calls may come between the commits of one call, but all of them happen
 // before it returns.
 func TestCheckCallsOfSeveralCommits(t *testing.T) {
-	type ops = []porcupine.Operation
+	type ops = []history.Operation
 	ref := func(id, gen string) queue.Ref { return queue.Ref{Queue: "mail", ID: id, Generation: gen} }
-	outcomeOf := func(id string) Step { return Step{Op: Outcome, Queue: "mail", IDs: []string{id}} }
-	is := func(r queue.Ref, state queue.State) Result { return Result{Outcomes: []Fate{{Ref: r, State: state}}} }
-	gone := func(id string) Result { return is(ref(id, ""), queue.Unknown) }
+	outcomeOf := func(id string) history.Step {
+		return history.Step{Op: history.Outcome, Queue: "mail", IDs: []string{id}}
+	}
+	is := func(r queue.Ref, state queue.State) history.Result {
+		return history.Result{Outcomes: []history.Fate{{Ref: r, State: state}}}
+	}
+	gone := func(id string) history.Result { return is(ref(id, ""), queue.Unknown) }
 
-	tree := Step{Op: EnqueueFlow, Queue: "mail", IDs: []string{"p"}, Children: []Step{enqueueA}}
-	flow := ops{at(1, 2, tree, Result{Refs: []queue.Ref{ref("p", "g.0"), ref("a", "g.1")}, Kept: []bool{false, false}})}
-	cancel := Step{Op: Cancel, Queue: "mail", IDs: []string{"p"}}
+	tree := history.Step{Op: history.EnqueueFlow, Queue: "mail", IDs: []string{"p"}, Children: []history.Step{enqueueA}}
+	flow := ops{at(1, 2, tree, history.Result{Refs: []queue.Ref{ref("p", "g.0"), ref("a", "g.1")}, Kept: []bool{false, false}})}
+	cancel := history.Step{Op: history.Cancel, Queue: "mail", IDs: []string{"p"}}
 	parentWaits, childReady := is(ref("p", "g.0"), queue.Blocked), is(ref("a", "g.1"), queue.Ready)
 
-	set := Step{Op: SetPeriodic, Queue: "mail", Schedule: Schedule{Name: "s", Every: time.Minute, ID: "a"}}
-	due := ops{at(1, 2, set, Result{Until: 60000}), at(3, 4, Step{Op: Advance, Delay: time.Minute}, nothing)}
+	set := history.Step{Op: history.SetPeriodic, Queue: "mail", Schedule: history.Schedule{Name: "s", Every: time.Minute, ID: "a"}}
+	due := ops{at(1, 2, set, history.Result{Until: 60000}), at(3, 4, history.Step{Op: history.Advance, Delay: time.Minute}, nothing)}
 	tickReady := is(ref("a", "g.0"), queue.Ready)
 	tick := delivered("g.0", 1)
 	tick.Deliveries[0].Content.Source, tick.Deliveries[0].EnqueuedAt = "s", 60000
@@ -129,8 +131,7 @@ func TestCheckCallsOfSeveralCommits(t *testing.T) {
 		{"Reap leaves a due tick", appended(due, at(5, 6, reapAll, nothing), at(7, 8, outcomeOf("a"), gone("a"))), false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			r := Record{ops: tt.ops}
-			if err := r.Check(&Model{}); (err == nil) != tt.want {
+			if err := history.Check(tt.ops, &history.Model{}, Search); (err == nil) != tt.want {
 				t.Errorf("linearizable: %t, want %t: %v", err == nil, tt.want, err)
 			}
 		})

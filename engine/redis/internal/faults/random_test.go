@@ -1,4 +1,4 @@
-package redis_test
+package faults
 
 import (
 	"context"
@@ -8,6 +8,7 @@ import (
 	"example.com/holdfast/engine/redis"
 	"example.com/holdfast/internal/enginetest"
 	"example.com/holdfast/internal/enginetest/history"
+	"example.com/holdfast/internal/enginetest/linearize"
 	"example.com/holdfast/internal/enginetest/redistest"
 	"example.com/holdfast/internal/testhook"
 	"example.com/holdfast/queue"
@@ -16,7 +17,7 @@ import (
 // The client reads the fake clock before it sends a script. The real clock is
 // read inside the script.
 func TestLinearizable(t *testing.T) {
-	enginetest.Linearizable(t, twoHandles(t), enginetest.BetweenCalls)
+	enginetest.Linearizable(t, twoHandles(t), enginetest.BetweenCalls, linearize.Search)
 }
 
 func TestDifferential(t *testing.T) { enginetest.Differential(t, twoHandles(t)) }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package fsguard
+package filtered
 
 import (
 	"errors"
@@ -9,11 +9,13 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"example.com/holdfast/internal/fsguard"
 )
 
 func TestExercise(t *testing.T) { each(t, testExercise) }
 
-func testExercise(t *testing.T, fsys FS) {
+func testExercise(t *testing.T, fsys fsguard.FS) {
 	dir := t.TempDir()
 	ok(t, exercise(fsys, dir))
 	ok(t, exercise(fsys, dir)) // the first run must have cleaned up
@@ -22,7 +24,7 @@ func testExercise(t *testing.T, fsys FS) {
 }
 
 // exercise smoke-tests every method except Link, for use under seccomp filters.
-func exercise(fsys FS, path string) (err error) {
+func exercise(fsys fsguard.FS, path string) (err error) {
 	d, err := fsys.OpenRoot(path)
 	if err != nil {
 		return err
@@ -31,8 +33,8 @@ func exercise(fsys FS, path string) (err error) {
 	if err != nil {
 		return err
 	}
-	var w Watch
-	var sub Dir
+	var w fsguard.Watch
+	var sub fsguard.Dir
 	steps := []struct {
 		name string
 		step func() error
@@ -41,13 +43,13 @@ func exercise(fsys FS, path string) (err error) {
 		{"dir name", func() error { return equal(d.Name(), path) }},
 		{"dir info", func() error { _, err := d.Info(); return err }},
 		{"space", func() error { _, err := d.Space(); return err }},
-		{"dir lock", func() error { return d.Lock(Exclusive) }},
-		{"dir try", func() error { return held(d.TryLock(Shared)) }},
+		{"dir lock", func() error { return d.Lock(fsguard.Exclusive) }},
+		{"dir try", func() error { return held(d.TryLock(fsguard.Shared)) }},
 		{"dir unlock", func() error { return d.Unlock() }},
 		{"file name", func() error { return equal(f.Name(), "a") }},
 		{"file info", func() error { _, err := f.Info(); return err }},
-		{"file lock", func() error { return f.Lock(Shared) }},
-		{"file try", func() error { return held(f.TryLock(Exclusive)) }},
+		{"file lock", func() error { return f.Lock(fsguard.Shared) }},
+		{"file try", func() error { return held(f.TryLock(fsguard.Exclusive)) }},
 		{"file unlock", func() error { return f.Unlock() }},
 		{"write", func() error { _, err := f.WriteAt([]byte("abc"), 0); return err }},
 		{"allocate", func() error { return f.Allocate(100_000) }},
@@ -90,8 +92,8 @@ func exercise(fsys FS, path string) (err error) {
 		{"move back", func() error { return sub.Move("b", d, "a") }},
 		{"close sub", func() error { return sub.Close() }},
 		{"opendir .", func() error { return closed(d.OpenDir(".")) }},
-		{"opendir of a file", func() error { _, err := d.OpenDir("a"); return is(err, ErrNotPlain) }},
-		{"open of a directory", func() error { _, err := d.OpenWrite("sub"); return is(err, ErrNotPlain) }},
+		{"opendir of a file", func() error { _, err := d.OpenDir("a"); return is(err, fsguard.ErrNotPlain) }},
+		{"open of a directory", func() error { _, err := d.OpenWrite("sub"); return is(err, fsguard.ErrNotPlain) }},
 		{"open of a missing file", func() error { _, err := d.Open("c"); return is(err, fs.ErrNotExist) }},
 		{"readdir", func() error {
 			names, err := d.ReadDir()
@@ -112,7 +114,7 @@ func exercise(fsys FS, path string) (err error) {
 }
 
 // exerciseLink is exercise for the one call that an Android app may not make.
-func exerciseLink(fsys FS, path string) error {
+func exerciseLink(fsys fsguard.FS, path string) error {
 	d, err := fsys.OpenRoot(path)
 	if err != nil {
 		return err
@@ -152,7 +154,7 @@ func held(got bool, err error) error {
 	return err
 }
 
-func closed(d Dir, err error) error {
+func closed(d fsguard.Dir, err error) error {
 	if err != nil {
 		return err
 	}
